@@ -267,11 +267,15 @@ func (t *memberTable) compareRank(place uint32, r ranking) int {
 	return rankingOf(t.all[place], place).compare(r)
 }
 
-// rankOf returns the FNV-1a hash of a name.
+// rankOf returns a hash of a name: FNV-1a, scrambled with an arbitrary odd number. With FNV-1a
+// alone, web-10 to web-19 would follow one another, and such members often fail together.
 func rankOf(name string) uint64 {
 	h := uint64(14695981039346656037)
 	for i := range len(name) {
 		h = (h ^ uint64(name[i])) * 1099511628211
+	}
+	for range 2 {
+		h = (h ^ h>>32) * 0x8a5b4c90cb5dd811
 	}
 	return h
 }

@@ -258,3 +258,21 @@ func TestPresentMembersAreListedOncePerChange(t *testing.T) {
 		t.Error("a member that is gone was chosen")
 	}
 }
+
+// Members with similar names often share a rack, so they must not be neighbours in rank.
+func TestRanksSeparateSimilarNames(t *testing.T) {
+	var names []string
+	for i := range 1000 {
+		names = append(names, fmt.Sprintf("web-%03d", i))
+	}
+	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(rankOf(a), rankOf(b)) })
+	together := 0
+	for i := 1; i < len(names); i++ {
+		if names[i][:6] == names[i-1][:6] {
+			together++
+		}
+	}
+	if together > 25 {
+		t.Errorf("%d neighbours differ in the last digit only; by chance it would be 9", together)
+	}
+}
