@@ -391,6 +391,24 @@ type ConfigAdditions struct {
 	// live.
 	PauseTolerance time.Duration
 
+	// Wires is the number of members to which this node keeps an idle stream; about as many keep
+	// one to this node. When a process dies, its host ends these streams and refuses new ones. So
+	// all members know of the crash after about 0.15 s with the LAN defaults, instead of 5 to 10 s.
+	// A host that loses power or its network ends no stream, and takes the longer time.
+	//
+	// Zero means 2 with the NetTransport, and none with any other Transport. Set it for another
+	// Transport only if its packets do not travel over streams or through the same proxy. A negative
+	// value means none, as do DisableTcpPings and ProbeInterval 0. Values above 4 count as 4. Read
+	// at Create.
+	Wires int
+
+	// RestartTolerance is how long a process that ended without Leave or Shutdown has to come back,
+	// with the same name and address, before it is reported as failed. Zero reports it at once. It
+	// only delays what Wires find: the member is dead when an ordinary suspicion ends (see
+	// SuspicionMult), even if that is sooner. Give all members the same value, because the
+	// neighbours of the crashed member decide for all. Read live.
+	RestartTolerance time.Duration
+
 	// FlapHold is how long a member is hidden when it returns after a third failure within
 	// minutes. The protocol treats it like any other member, but Members and the events
 	// leave it out until it has stayed alive for this time. Each further failure doubles the

@@ -69,6 +69,7 @@ func create(conf *Config, log *logs.Logger, transport Transport) (*Memberlist, e
 		meter:       meter.New(conf.MetricLabels),
 		swim:        swim.New(conf.coreParams(), unpredictable()),
 		waits:       make(map[swim.Ticket]chan<- swim.Completion),
+		wires:       make(map[swim.DialID]context.CancelFunc),
 		view:        new(view),
 		alarm:       newAlarm(),
 		ctx:         ctx,

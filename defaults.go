@@ -92,6 +92,7 @@ const (
 	defaultUDPBufferSize           = 1400
 	defaultQueueCheckInterval      = 30 * time.Second
 	defaultPushPullNodes           = 1
+	defaultWires                   = 2
 	defaultHealInterval            = 30 * time.Second
 	defaultFlapHold                = 30 * time.Second
 	defaultHealTimeout             = 72 * time.Hour
@@ -228,6 +229,7 @@ func (v *validator) timing() {
 		{"GossipInterval", c.GossipInterval},
 		{"GossipToTheDeadTime", c.GossipToTheDeadTime},
 		{"DeadNodeReclaimTime", c.DeadNodeReclaimTime},
+		{"RestartTolerance", c.RestartTolerance},
 		{"QueueCheckInterval", c.QueueCheckInterval},
 	} {
 		if f.value < 0 {
@@ -301,6 +303,14 @@ func (c *Config) healInterval() time.Duration {
 // flapHold returns zero when damping is switched off, by a negative value.
 func (c *Config) flapHold() time.Duration { return max(0, cmp.Or(c.FlapHold, defaultFlapHold)) }
 
+// wires returns how many wires this node opens.
+func (c *Config) wires() int {
+	if _, plain := c.Transport.(*NetTransport); c.Wires == 0 && (plain || c.Transport == nil) {
+		return defaultWires
+	}
+	return min(max(0, c.Wires), swim.MaxWires)
+}
+
 func positive[T ~int | ~int64](v, def T) T {
 	if v <= 0 {
 		return def
@@ -343,6 +353,8 @@ func (c *Config) coreParams() swim.Params {
 		AwarenessMax:   positive(c.AwarenessMaxMultiplier, defaultAwarenessMaxMultiplier),
 
 		PauseTolerance: period(c.PauseTolerance), FlapHold: period(c.flapHold()), ConfirmNewcomers: c.ConfirmNewcomers,
+
+		Wires: c.wires(), RestartTolerance: period(c.RestartTolerance),
 
 		SuspicionMult:    positive(c.SuspicionMult, defaultSuspicionMult),
 		SuspicionMaxMult: positive(c.SuspicionMaxTimeoutMult, defaultSuspicionMaxTimeoutMult),

@@ -71,6 +71,18 @@
 // settings that is 4 s up to ten members and 8 s at a hundred. PauseTolerance can make it
 // shorter.
 //
+// # When a process dies
+//
+// Most failures need no such wait. When a process is killed or panics, its host ends its
+// connections and refuses new ones. So each node keeps an idle stream, a wire, to two other
+// members, and two keep one to it. When a wire ends, the node pings the member. If two such
+// witnesses are refused and get no answer for 0.1 s, the member is dead, and all know it
+// 0.15 s after the crash. If its host shuts down too, and so refuses nothing, they wait 2 s.
+//
+// Leave and Shutdown send a farewell on the wires, so a planned restart has the time of a
+// suspicion. So has a process that is frozen or cut off, because its wires do not end. See
+// Wires and RestartTolerance in [ConfigAdditions].
+//
 // # Lifeguard
 //
 // The fault may be in the node that accuses: a process that gets too little processor
@@ -240,6 +252,7 @@
 //	memberlist.go, step.go      the API; how a step of the protocol is run and carried out
 //	net.go, send.go             packets in and out; security.go: the keys
 //	stream.go, frame.go         streams: who opens and answers them; their bytes
+//	wires.go                    idle streams whose end tells of a crash
 //	pushpull.go                 the exchange of whole tables
 //	join.go, heal.go            who begins one: Join, and the search for lost members
 //	events.go, messages.go      the order in which delegates are told of events and messages

@@ -129,7 +129,7 @@ func TestEventsAddUpToMembersWhateverTheSpeedOfCallbacks(t *testing.T) {
 			events.check(m)
 			heard.check(m)
 			for _, r := range m.table() {
-				if n := find(m, r.Node.Name); (n != nil) != (r.Node.State < StateDead) || n != nil && n != (*Node)(r.Node) {
+				if n := find(m, r.Node.Name); (n != nil) != (r.Node.State < StateDead) || n != nil && n != published(r.Node) {
 					t.Errorf("Members has %+v, the newest record is %+v", n, r.Node)
 				}
 			}

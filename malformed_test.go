@@ -130,7 +130,7 @@ func runVector(t *testing.T, v vector) {
 		}
 	default:
 		tap.dialed = answerWith(b)
-		contacted = m.dialPing(swim.Dial{Kind: swim.DialPing, To: swim.Endpoint{Host: "x", Name: "node-b"}, Seq: 42, Deadline: time.Now().Add(time.Second)})
+		contacted = m.dialPing(swim.Dial{Kind: swim.DialPing, To: swim.Endpoint{Host: "x", Name: "node-b"}, Seq: 42, Deadline: time.Now().Add(time.Second)}) == nil
 	}
 	synctest.Wait()
 	if slices.Contains(asksFirst, v.Name) {
@@ -214,7 +214,7 @@ func entriesOf(m *Memberlist) map[string]string {
 	states := []string{"alive", "suspect", "dead", "left"}
 	table := make(map[string]string)
 	for _, r := range m.table() {
-		s := r.Wire()
+		s := r.Wire(new(swim.Versions))
 		vsn := strings.Trim(strings.ReplaceAll(fmt.Sprint(s.Vsn), " ", ","), "[]")
 		table[string(s.Name)] = fmt.Sprintf("state=%s inc=%d addr=%x port=%d meta=%x vsn=%s", states[s.State], s.Incarnation, s.Addr, s.Port, s.Meta, vsn)
 	}

@@ -38,8 +38,9 @@ type Memberlist struct {
 	clock       clock
 	alarm       alarm
 	waits       map[swim.Ticket]chan<- swim.Completion
-	left        chan struct{} // not nil once Leave was called; closed when that call is over
-	metaUpdates uint64        // how often UpdateNode has announced metadata
+	wires       map[swim.DialID]context.CancelFunc // each makes an open wire say farewell
+	left        chan struct{}                      // not nil once Leave was called; closed when that call is over
+	metaUpdates uint64                             // how often UpdateNode has announced metadata
 
 	reader    packetReader
 	self      atomic.Pointer[Node] // never nil
@@ -64,6 +65,7 @@ type Memberlist struct {
 	//	packetLoop, timerLoop, streamLoop  loops: from Create to Shutdown
 	//	joining.run                        loops: for each argument and address of a Join
 	//	serveStream, runDial               loops, then workers: for each stream
+	//	wireLoop                           wireLoops, then workers: for each open wire
 	//	openStream                         workers: while the transport dials
 	//	deliverNext                        workers: for each event
 	//	messageLoop                        workers: while there is something to deliver
@@ -72,6 +74,7 @@ type Memberlist struct {
 	//	reportBlocked                      loops: now and then while callbacks run
 	callbacks callGate    // calls of user code in progress
 	loops     wait.Gate   // goroutines that end soon after stop is closed
+	wireLoops wait.Gate   // goroutines that end when their wires have said farewell
 	workers   wait.Gate   // goroutines that may be inside user code
 	closing   atomic.Bool // Shutdown has been called
 	ctx       context.Context
@@ -270,9 +273,12 @@ func (m *Memberlist) PingContext(ctx context.Context, node string, addr net.Addr
 // Shutdown stops this node and always returns nil. When it returns, the transport is
 // closed, its address is free again, and the goroutines of this Memberlist have ended,
 // except for calls of the program's code that are still in progress. Shutdown waits only
-// 10 ms for these, because one of them may have called it. It sends nothing: call Leave
-// first, or others take the silence for a failure. It may be called more than once, and
-// from callbacks (see the package documentation).
+// 10 ms for these, because one of them may have called it. It may be called more than once,
+// and from callbacks (see the package documentation).
+//
+// Call Leave first, or others take the silence for a failure after some seconds. A program that
+// restarts within that time stays a member. A process that ends without Shutdown has crashed,
+// and is reported at once: see Config.RestartTolerance.
 //
 // No callback starts after Shutdown has returned. Other methods that are waiting return
 // ErrShutdown.
@@ -285,6 +291,8 @@ func (m *Memberlist) Shutdown() error {
 	m.events.stop()
 	m.messages.stop()
 	m.cancel(ErrShutdown)
+	m.wireLoops.Close()
+	<-m.wireLoops.Empty() // the farewells need the transport
 	// Until the transport is closed, the loops read and drop what arrives, because the
 	// transport may wait for a reader.
 	if err := m.transport.Shutdown(); err != nil {

@@ -175,7 +175,7 @@ type tableState struct {
 func (s *tableState) message() streamMessage {
 	s.size = len(s.header().Append(nil)) + len(s.user)
 	for _, r := range s.records {
-		s.size += r.Wire().Len()
+		s.size += r.Wire(new(swim.Versions)).Len()
 	}
 	return streamMessage{s.size, s.pieces}
 }
@@ -187,7 +187,7 @@ func (s *tableState) header() wire.PushPullHeader {
 func (s *tableState) pieces(yield func([]byte) bool) {
 	b := s.header().Append(make([]byte, 0, min(s.size, pieceSize+1024)))
 	for _, r := range s.records {
-		if b = r.Wire().Append(b); len(b) >= pieceSize {
+		if b = r.Wire(new(swim.Versions)).Append(b); len(b) >= pieceSize {
 			if !yield(b) {
 				return
 			}

@@ -27,9 +27,9 @@ func TestTableStateInPieces(t *testing.T) {
 		want := wire.PushPullHeader{Nodes: c.members, UserStateLen: c.user, Join: c.members > 1}.Append(nil)
 		for i := range c.members {
 			n := &swim.Node{Name: fmt.Sprint("member-", i), Addr: []byte{10, 0, 0, 1}, Port: uint16(i), Meta: make([]byte, c.meta), State: NodeStateType(i % 4), PMax: 5}
-			r := swim.Entry{Node: n, Incarnation: uint32(i) << (i % 25)}
+			r := swim.Entry{Node: &swim.Record{Node: *n}, Incarnation: uint32(i) << (i % 25)}
 			local.records = append(local.records, r)
-			want = r.Wire().Append(want)
+			want = r.Wire(new(swim.Versions)).Append(want)
 		}
 		want = append(want, local.user...)
 		msg := local.message()

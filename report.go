@@ -34,6 +34,17 @@ func (m *Memberlist) report(e *swim.TraceEvent, began time.Time) {
 		if e.N < e.Wanted {
 			m.meter.Report(meter.DegradedTimeout, 1)
 		}
+	case swim.TraceRefused:
+		m.meter.Report(meter.Crashes, 1)
+		m.log.Write(logs.Crashed, e.Node, e.N)
+	case swim.TraceVanished:
+		m.log.Write(logs.Vanished, e.Node, e.N)
+	case swim.TraceManyCrashes:
+		m.log.Write(logs.ManyCrashes, e.N)
+	case swim.TraceFalseAlarm:
+		m.meter.Report(meter.FalseAlarms, 1)
+	case swim.TraceWiresReset:
+		m.log.Write(logs.WiresReset)
 	case swim.TraceRefuted:
 		if e.From == "alive" {
 			m.log.Write(logs.RefutedAlive, e.Node)

@@ -50,14 +50,17 @@ func (m *Memberlist) run(f func(s *swim.Core, now time.Time), direct bool) error
 	return m.perform(o, now, direct)
 }
 
-// settle collects the waits that are over, and queues the notices. The caller must hold
-// m.mu. settle reports whether the caller must start deliverNext.
+// settle collects the waits that are over, lets wires say farewell, and queues the notices. The
+// caller must hold m.mu. settle reports whether the caller must start deliverNext.
 func (m *Memberlist) settle(o *outcome) (start bool) {
 	for _, c := range o.fx.Completed {
 		if done, ok := m.waits[c.Ticket]; ok {
 			delete(m.waits, c.Ticket)
 			o.ends = append(o.ends, ended{done, c})
 		}
+	}
+	for _, id := range o.fx.Farewells {
+		m.wires[id]()
 	}
 	return m.pushNotices(o.fx.Notices)
 }

@@ -17,10 +17,10 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Each stream carries one request: a push/pull, a ping or a user message.
+// Each stream carries one request: a push/pull, a ping, a user message or a wire.
 //
 //	others open it:       streamLoop → serveStream → answer
-//	                           → answerPushPull, answerPing or takeUserMessage
+//	                           → answerPushPull, answerPing, takeUserMessage or acceptWire
 //	this node opens it:   runDial for the protocol, Join or SendReliable for the program
 //	                           → dial → request
 
@@ -89,10 +89,15 @@ func (m *Memberlist) leaveLoops(notifyUser func()) {
 	}
 }
 
-// serveRequest does what the other end asks for, and closes the stream. notifyUser gives the
-// received message or user state to the Delegate. It is nil if there is none.
+// serveRequest does what the other end asks for, and closes the stream unless it is a wire.
+// notifyUser gives the received message or user state to the Delegate. It is nil if there is none.
 func (m *Memberlist) serveRequest(conn net.Conn) (notifyUser func()) {
-	defer conn.Close()
+	kept := false
+	defer func() {
+		if !kept {
+			conn.Close()
+		}
+	}()
 	defer context.AfterFunc(m.ctx, func() { conn.Close() })()
 	m.meter.Report(meter.TCPAccept, 1)
 	m.log.Write(logs.StreamOpened, conn.RemoteAddr())
@@ -126,6 +131,8 @@ func (m *Memberlist) serveRequest(conn net.Conn) (notifyUser func()) {
 	switch kind {
 	case wire.TypePing:
 		err = m.answerPing(r)
+	case wire.TypeWire:
+		kept, err = m.acceptWire(r)
 	case wire.TypeUser:
 		notifyUser, err = m.takeUserMessage(r)
 	case wire.TypePushPull:
@@ -222,14 +229,16 @@ func (m *Memberlist) startDial(d swim.Dial) {
 // serveStream does.
 func (m *Memberlist) runDial(d swim.Dial) {
 	var notifyUser func()
-	var ok bool
-	if d.Kind == swim.DialPing {
-		ok = m.streams.pings.Add(1) <= maxStreamPings && m.dialPing(d)
-		m.streams.pings.Add(-1)
-	} else {
+	switch d.Kind {
+	case swim.DialWire:
+		m.openWire(d)
+	case swim.DialPing:
+		m.runPing(d)
+	default:
+		var ok bool
 		notifyUser, ok = m.runPushPull(d)
+		m.step(func(s *swim.Core, now time.Time) { s.Dialed(now, d.ID, ok) })
 	}
-	m.step(func(s *swim.Core, now time.Time) { s.Dialed(now, d.ID, ok) })
 	m.leaveLoops(notifyUser)
 }
 
@@ -251,35 +260,62 @@ func (m *Memberlist) runPushPull(d swim.Dial) (notifyUser func(), ok bool) {
 	return notifyUser, err == nil
 }
 
-// dialPing pings a node over a stream, because the node has not answered packets.
-func (m *Memberlist) dialPing(d swim.Dial) bool {
+// runPing pings a node over a stream, because the node has not answered packets.
+func (m *Memberlist) runPing(d swim.Dial) {
+	err := errNoStreamPing
+	if m.streams.pings.Add(1) <= maxStreamPings {
+		err = m.dialPing(d)
+	}
+	m.streams.pings.Add(-1)
+	refused := connectionRefused(err)
+	m.step(func(s *swim.Core, now time.Time) {
+		if refused {
+			s.Refused(now, d.ID)
+		} else {
+			s.Dialed(now, d.ID, err == nil)
+		}
+	})
+}
+
+func (m *Memberlist) dialPing(d swim.Dial) error {
+	conn, err := m.dialForAck(d)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
+// dialForAck opens a stream for a ping or a wire, and returns it when the ack has arrived.
+func (m *Memberlist) dialForAck(d swim.Dial) (net.Conn, error) {
 	if disabled := m.config.DisableTcpPingsForNode; disabled != nil {
 		if call, ok := m.enterCall("DisableTcpPingsForNode", d.To.Name, time.Now()); ok {
 			off := disabled(d.To.Name)
 			m.leaveCall(call)
 			if off {
-				return false
+				return nil, errNoStreamPing
 			}
 		}
 	}
 	timeout := time.Until(d.Deadline)
 	if timeout <= 0 {
-		return false
+		return nil, errNoStreamPing
 	}
 	conn, err := m.dial(m.ctx, d.To, timeout)
 	if err != nil {
-		return false // not logged, because the packets got no answer either
+		return nil, err // not logged, because probes report a member that does not answer
 	}
-	defer conn.Close()
 	defer context.AfterFunc(m.ctx, func() { conn.Close() })()
 	self := m.self.Load()
 	ping := wire.Ping{
 		SeqNo: d.Seq, Node: wire.Bytes(d.To.Name),
 		SourceAddr: self.Addr, SourcePort: self.Port, SourceNode: wire.Bytes(self.Name),
+	}.Append(nil)
+	if d.Kind == swim.DialWire {
+		ping[0] = byte(wire.TypeWire)
 	}
 	r := &frameReader{m: m, conn: conn, own: true}
 	defer r.close()
-	kind, err := m.request(m.ctx, r, whole(ping.Append(nil)), time.Until(d.Deadline))
+	kind, err := m.request(m.ctx, r, whole(ping), time.Until(d.Deadline))
 	var ack wire.Ack
 	switch {
 	case err != nil:
@@ -290,10 +326,14 @@ func (m *Memberlist) dialPing(d swim.Dial) bool {
 			err = fmt.Errorf("sequence number from ack (%d) doesn't match ping (%d)", ack.SeqNo, d.Seq)
 		}
 	}
-	if err != nil && !m.closing.Load() {
+	if err == nil {
+		return conn, nil
+	}
+	conn.Close()
+	if d.Kind == swim.DialPing && !m.closing.Load() {
 		m.log.Write(logs.StreamPingFailed, err, d.To.Name, d.To)
 	}
-	return err == nil
+	return nil, err
 }
 
 // dial opens a stream and sends the label header. It gives up after timeout, or when ctx
@@ -401,6 +441,7 @@ func (m *Memberlist) dialerError(ctx context.Context, err error) error {
 
 var (
 	errTooManyPushPulls = errors.New("too many push/pulls in progress")
+	errNoStreamPing     = errors.New("the ping over a stream was not tried")
 	errOtherCluster     = errors.New("the node at this address belongs to another cluster")
 	errNoConnection     = errors.New("the transport returned neither a connection nor an error")
 	errBusy             = fmt.Errorf("%w: too many large exchanges in progress", ErrTimeout)

@@ -185,15 +185,15 @@ func TestFallbackPingOverAStream(t *testing.T) {
 		}
 		off.Store(true)
 		ping := swim.Dial{Kind: swim.DialPing, To: nodeEndpoint(b.LocalNode()), Seq: 1, Deadline: time.Now().Add(time.Second)}
-		if m.dialPing(ping) || !asked.Load() {
+		if m.dialPing(ping) == nil || !asked.Load() {
 			t.Error("a ping that was switched off went out")
 		}
 		off.Store(false)
-		if !m.dialPing(ping) {
+		if m.dialPing(ping) != nil {
 			t.Error("no answer")
 		}
 		ping.Deadline = time.Now()
-		if m.dialPing(ping) {
+		if m.dialPing(ping) == nil {
 			t.Error("an answer after the deadline")
 		}
 		m.Shutdown()

@@ -82,6 +82,9 @@ const (
 	EvidenceWithheld     // its probe failed, but this node is Doubtful and accused nobody
 	EvidenceHeld         // it returned after repeated failures; users do not see it for D
 	EvidenceShown        // users see it again
+	EvidenceWireBroken   // its idle stream to this node (Config.Wires) ended without a farewell
+	EvidenceRefused      // its port refuses connections; N members have found it gone
+	EvidenceVanished     // its wires ended and it has been silent since; N members have found it gone
 )
 
 // VerdictDelegate may be implemented by Config.Events in addition. NotifyVerdict is then

@@ -22,8 +22,8 @@ func TestEvidenceKindsAreThoseOfTheProtocol(t *testing.T) {
 		return names
 	}
 	users, protocol := kinds("suspicion.go"), kinds("internal/swim/evidence.go")
-	if len(users) != int(EvidenceShown)+1 || !slices.Equal(users, protocol) {
-		t.Errorf("users have %d kinds\n%v\nthe protocol has\n%v", EvidenceShown+1, users, protocol)
+	if len(users) != int(EvidenceVanished)+1 || !slices.Equal(users, protocol) {
+		t.Errorf("users have %d kinds\n%v\nthe protocol has\n%v", EvidenceVanished+1, users, protocol)
 	}
 }
 

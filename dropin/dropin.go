@@ -121,6 +121,15 @@ const EvidenceHeld = real.EvidenceHeld
 // The kinds of Evidence.
 const EvidenceShown = real.EvidenceShown
 
+// The kinds of Evidence.
+const EvidenceWireBroken = real.EvidenceWireBroken
+
+// The kinds of Evidence.
+const EvidenceRefused = real.EvidenceRefused
+
+// The kinds of Evidence.
+const EvidenceVanished = real.EvidenceVanished
+
 // Broadcast is a message that a TransmitLimitedQueue hands out.
 type Broadcast = real.Broadcast
 

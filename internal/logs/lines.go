@@ -42,6 +42,22 @@ var (
 		"Marking {member} as failed, suspect timeout reached ({confirmations} peer confirmations)",
 		"The member did not answer, and did not refute in time. It is no longer a member.",
 		"Look at its host. `Memberlist.Explain` says what was tried.")
+	Crashed = event(warn, "member has crashed",
+		"Marking {member} as failed, its process has ended: its port refuses connections (witnesses: {witnesses})",
+		"The process ended without `Leave` or `Shutdown`. Its host still answers.",
+		"Look on its host why the process ended: a panic, a signal, too little memory.")
+	Vanished = event(warn, "member has vanished",
+		"Marking {member} as failed, its connections have ended and it does not answer (witnesses: {witnesses})",
+		"The process has ended, and its host or its network went down with it.",
+		"Look at its host.")
+	ManyCrashes = event(warn, "many members crash together",
+		"{count} members seem to have crashed together; each gets a whole suspicion to refute. Check for a new firewall rule or a bad release",
+		"Too many members refuse connections to believe it at once. They are declared dead some seconds later.",
+		"Check for a new firewall rule or a bad release.")
+	WiresReset = lasting(warn, "connections to living members are reset",
+		"Idle connections to living members are reset again and again, so hosts that shut down are noticed later. Check firewalls and proxies",
+		"Three wires (`Wires`) have ended within ten minutes although their members live. Killed processes are still noticed at once.",
+		"Let firewalls and proxies between the members keep idle connections.")
 	ProbeFailed = event(info, "member does not answer",
 		"Suspect {member} has failed, no acks received",
 		"The member did not answer a probe. It may still refute.",

@@ -47,6 +47,12 @@ var (
 		"Returns of members that are not shown yet, because they failed again and again. See Config.FlapHold.")
 	Withheld = define(Counter, "withheld", "members",
 		"Members that this node did not accuse though their probes failed, because it doubts its own judgement. See Memberlist.Doubtful.")
+	Wires = define(Gauge, "wires", "streams",
+		"Idle streams to neighbours, whose end tells of a crash: usually twice Config.Wires. With fewer than 2, a crash of this node may be noticed only after seconds.")
+	FalseAlarms = define(Counter, "false_alarms", "wires",
+		"Wires that ended without a farewell although the member lives. Something in the network resets connections.")
+	Crashes = define(Counter, "crashes", "members",
+		"Members declared dead at once, because their wires ended and their ports refuse connections.")
 	Gossip = define(Sample, "gossip", "ms",
 		"How long a round of gossip took.")
 	QueueBroadcasts = define(Sample, "queue.broadcasts", "messages",

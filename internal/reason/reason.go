@@ -30,6 +30,7 @@ const (
 	Incarnation
 	UnknownParties
 	TooManyRelays
+	Wire
 
 	// Members that are not taken in.
 
@@ -102,6 +103,9 @@ var list = [count]struct{ name, meaning, advice string }{
 
 	OtherNode: {"other node",
 		"The ping is for a node with another name.", wrongNode},
+	Wire: {"wire",
+		"The request for a wire (Config.Wires) comes from a node that is no member here, or this node takes no more wires.",
+		"Nothing while members join or leave: the other node asks again."},
 	QueueFull: {"queue full",
 		"The user message found too many others waiting for Delegate.NotifyMsg.",
 		"Make NotifyMsg return sooner, or raise Config.HandoffQueueDepth."},

@@ -15,7 +15,7 @@ func Forge(rng *rand.Rand, victim wire.Alive, from string, forger netip.AddrPort
 	dead := wire.Dead{Incarnation: victim.Incarnation, Node: victim.Node, From: []byte(from)}
 	switch rng.IntN(6) {
 	case 0:
-		return wire.Suspect(dead).Append(nil)
+		return wire.Suspect{Incarnation: dead.Incarnation, Node: dead.Node, From: dead.From, Ended: rng.IntN(2) == 0}.Append(nil)
 	case 1:
 		return dead.Append(nil)
 	case 2:

@@ -55,6 +55,8 @@ var settings = map[string]func(p *swim.Params, v string) error{
 	"heal":         func(p *swim.Params, v string) error { return parseInto(&p.HealInterval, v, time.ParseDuration) },
 	"healfor":      func(p *swim.Params, v string) error { return parseInto(&p.HealFor, v, time.ParseDuration) },
 	"tolerance":    func(p *swim.Params, v string) error { return parseInto(&p.PauseTolerance, v, time.ParseDuration) },
+	"restart":      func(p *swim.Params, v string) error { return parseInto(&p.RestartTolerance, v, time.ParseDuration) },
+	"wires":        func(p *swim.Params, v string) error { return parseInto(&p.Wires, v, strconv.Atoi) },
 	"streampings":  func(p *swim.Params, v string) error { return parseInto(&p.StreamPings, v, strconv.ParseBool) },
 	"usermessages": func(p *swim.Params, v string) error { return parseInto(&p.UserGossip, v, strconv.ParseBool) },
 	"confirm":      func(p *swim.Params, v string) error { return parseInto(&p.ConfirmNewcomers, v, strconv.ParseBool) },

@@ -124,11 +124,11 @@ func (c *Cluster) startWarm() {
 				continue
 			}
 			if c.options.Check {
-				r = &swim.Record{Node: r.Node} // a record can be in one roster only
+				r = r.Copy() // a record can be in one roster only
 				n.roster.Publish(nil, r, c.places.IntN)
 			}
 			others = append(others, r)
-			n.views[i].joined = true
+			n.joined[i] = true
 		}
 		n.Core.Know(epoch, others)
 		c.wake(n)
@@ -208,7 +208,9 @@ func (c *Cluster) step() bool {
 	case simnet.Stream:
 		c.streamArrived(n, ev.ID)
 	case simnet.StreamFailed:
-		c.streamFailed(ev.ID)
+		c.streamFailed(ev.ID, ev.Refused)
+	case simnet.Closed:
+		c.wireClosed(n, ev.ID)
 	}
 	if n.up {
 		c.perform(n)
@@ -241,6 +243,9 @@ func (c *Cluster) perform(n *Node) {
 		}
 		for _, d := range fx.Dials {
 			c.dial(n, d)
+		}
+		for _, id := range fx.Farewells {
+			c.closeWires(n, false, func(w *wireEnd) bool { return w.id == id })
 		}
 		for _, done := range fx.Completed {
 			t := ticket{n, n.life, done.Ticket}
@@ -276,19 +281,20 @@ func (c *Cluster) noticed(n *Node, x swim.Notice) {
 	if about == nil || c.merged(n, x.Node) {
 		return
 	}
-	v := &n.views[about.i]
 	switch x.Kind {
 	case swim.NoticeJoin:
-		if v.joined {
+		if n.joined[about.i] {
 			c.broken(n, "joined twice without leaving: %s", x.Node.Name)
 		}
-		v.joined = true
+		n.joined[about.i] = true
 	case swim.NoticeLeave:
-		if !v.joined {
+		if !n.joined[about.i] {
 			c.broken(n, "left without having joined: %s", x.Node.Name)
 		}
-		v.joined = false
-		v.gone = true // the name may get another address in the same step
+		n.joined[about.i] = false
+		if c.options.Check {
+			n.views[about.i].gone = true // the name may get another address in the same step
+		}
 	}
 	if c.options.Check && x.Kind != swim.NoticeConflict && x.Kind != swim.NoticePong {
 		n.roster.Publish(x.Was, x.Node, c.places.IntN)

@@ -105,7 +105,7 @@ func TestSimCheckerNotices(t *testing.T) {
 			c.noticed(n, swim.Notice{Kind: swim.NoticeLeave, Node: record(n)})
 			c.noticed(n, swim.Notice{Kind: swim.NoticeLeave, Node: record(n)})
 		}, "left without having joined"},
-		{"state without event", func(c *Cluster, n *Node) { n.views[1].joined = false }, "last event"},
+		{"state without event", func(c *Cluster, n *Node) { n.joined[1] = false }, "last event"},
 		{"change not shown", func(c *Cluster, n *Node) {
 			n.roster.Publish(record(n), &swim.Record{Node: record(n).Node}, c.places.IntN)
 		}, "is not what is listed"},

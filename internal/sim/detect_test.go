@@ -454,7 +454,7 @@ func TestDetectFlapping(t *testing.T) {
 	}
 	c.Run(swim.FlapHoldMax * swim.LAN().FlapHold)
 	for _, other := range c.Nodes {
-		if !other.views[7].joined {
+		if !other.joined[7] {
 			t.Errorf("%s never shows a member that has been well for %v", other.Name, swim.FlapHoldMax*swim.LAN().FlapHold)
 		}
 	}

@@ -14,8 +14,10 @@ type Fault = scenario.Fault
 
 // faultVerbs says how many nodes each verb names; -1 is any number. As text:
 //
-//	12s crash n3 for=10s moved       the process ends, and another one starts; moved: at a new port;
+//	12s crash n3 for=10s moved       the host loses power, and another process starts; moved: at a new port;
 //	                                 recycled: at the address of another node that does not run
+//	12s kill n3 for=10s              the same, but only the process dies; also: halt, the host shuts
+//	                                 down; shutdown, the program calls Shutdown
 //	12s leave n3 for=10s             it leaves, its process ends, and another one starts
 //	12s rival n3 n4 for=9s goodbye   n3 restarts with the name of n4, and later with its own again;
 //	                                 goodbye: it leaves before that
@@ -23,6 +25,9 @@ type Fault = scenario.Fault
 //	12s slow n3 by=500ms for=9s      it reads packets late, by up to 500 ms
 //	12s clock n3 by=-3s              its clock jumps
 //	12s mute n3 for=5s               its host refuses to send
+//	12s reset n3 share=0.5           a share of its wires is reset
+//	12s reject n3 share=0.5 for=5s   the same, and a firewall rejects new streams and all packets to it
+//	12s backlog n3 for=5s            its accept queue is full
 //	12s starve n3 share=2000 for=5s  its host sends at most 2,000 bytes per second
 //	12s cut n3 n4 for=5s             nothing passes from n3 to n4
 //	12s partition n3 n4 for=5s       nothing passes between these nodes and the others
@@ -38,7 +43,13 @@ type Fault = scenario.Fault
 //	12s join n3 n4                   a user joins
 var faultVerbs = map[string]int{
 	"crash": 1, "leave": 1, "pause": 1, "slow": 1, "clock": 1, "mute": 1, "starve": 1, "meta": 1, "forge": 1,
+	"kill": 1, "halt": 1, "shutdown": 1, "reset": 1, "reject": 1, "backlog": 1,
 	"rival": 2, "lie": 2, "cut": 2, "accuse": 2, "ping": 2, "join": 2, "partition": -1, "loss": 0, "duplicate": 0, "reorder": 0, "latency": 0,
+}
+
+// endings are the verbs that end a process.
+var endings = map[string]func(*Cluster, *Node){
+	"crash": (*Cluster).crash, "kill": (*Cluster).kill, "halt": (*Cluster).halt, "shutdown": (*Cluster).shutDown, "leave": (*Cluster).leave,
 }
 
 // Schedule makes a fault happen at its time, or now if that has passed.
@@ -78,13 +89,25 @@ func (c *Cluster) apply(f Fault) (undo func()) {
 		}
 	}
 	link := c.Net.Default()
+	plainPort := func() {
+		if alive() {
+			c.Net.SetPort(n.i, simnet.Plain)
+		}
+	}
+	if end := endings[f.Verb]; end != nil {
+		end(c, n)
+		return back
+	}
 	switch f.Verb {
-	case "crash":
-		c.crash(n)
-		return back
-	case "leave":
-		c.leave(n)
-		return back
+	case "reset":
+		c.resetWires(n, f.Share)
+	case "reject":
+		c.resetWires(n, f.Share)
+		c.Net.SetPort(n.i, simnet.Rejects)
+		return plainPort
+	case "backlog":
+		c.Net.SetPort(n.i, simnet.Silent)
+		return plainPort
 	case "pause":
 		c.Net.Pause(n.i, f.Word == "stopped")
 		return func() {
@@ -161,6 +184,7 @@ func (c *Cluster) calm() {
 		c.Net.SetBandwidth(n.i, 0, 0)
 		c.Net.Slow(n.i, simnet.Delay{})
 		if n.up {
+			c.Net.SetPort(n.i, simnet.Plain)
 			c.Net.Resume(n.i)
 		}
 	}

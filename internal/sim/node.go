@@ -27,9 +27,11 @@ type Node struct {
 	life    int           // processes so far
 	began   time.Duration // of the present one, or of the last one
 	meta    int           // updates of metadata so far
-	views   []view        // of all nodes, by number
+	joined  []bool        // by number: the last notice said that the node is a member
+	wires   []*wireEnd
 
 	// With Options.Check:
+	views     []view              // of all nodes, by number
 	steps     uint32              // how many have been checked
 	roster    swim.Roster         // the members that users see
 	timesSent map[string]sentNews // by message
@@ -55,10 +57,14 @@ func (c *Cluster) start(n *Node) {
 		c.options.Params(&p)
 	}
 	c.Net.Restart(n.i, n.Core != nil && n.addr() != addrPort(n.Core.Self()))
+	c.Net.SetPort(n.i, simnet.Plain)
 	n.life++
 	n.began = c.Net.Now()
 	n.up, n.leaving, n.mute = true, false, false
-	n.views, n.roster = make([]view, len(c.Nodes)), swim.Roster{}
+	n.joined = make([]bool, len(c.Nodes))
+	if c.options.Check {
+		n.views, n.roster = make([]view, len(c.Nodes)), swim.Roster{}
+	}
 	n.timesSent, n.largest = map[string]sentNews{}, 1
 	n.Params, n.Core = p, swim.New(p, simnet.NewRand(c.options.Seed, uint64(n.i)<<20|uint64(n.life)))
 	n.Core.CountPings()
@@ -71,10 +77,36 @@ func (c *Cluster) start(n *Node) {
 	c.perform(n)
 }
 
-// crash ends the process at n.
-func (c *Cluster) crash(n *Node) {
+// A process can end in four ways:
+//
+//	           its wires          new streams
+//	shutDown   say farewell       are refused
+//	kill       break              are refused
+//	halt       break              get no answer: the host shuts down too
+//	crash      time out later     get no answer: the host has lost power
+
+func (c *Cluster) shutDown(n *Node) {
+	c.closeWires(n, false, everyWire)
 	n.up = false
 	c.Net.Crash(n.i)
+}
+
+func (c *Cluster) kill(n *Node) {
+	c.closeWires(n, true, everyWire)
+	c.shutDown(n)
+}
+
+func (c *Cluster) halt(n *Node) {
+	c.kill(n)
+	c.Net.SetPort(n.i, simnet.Silent)
+}
+
+func (c *Cluster) crash(n *Node) {
+	for _, w := range n.wires {
+		c.keepAliveFails(w.other)
+	}
+	n.wires = nil
+	c.halt(n)
 }
 
 // restart starts a new process at n, at another port if moved is true. It joins through
@@ -110,7 +142,7 @@ func (c *Cluster) leave(n *Node) {
 	wait, life := n.Core.Leave(c.now(n)), n.life
 	stop := func() {
 		if n.up && n.life == life {
-			c.crash(n)
+			c.shutDown(n)
 		}
 	}
 	c.After(leaveTimeout, stop)
@@ -133,7 +165,7 @@ func (c *Cluster) updateMeta(n *Node, size int) {
 func (c *Cluster) accuse(n, other *Node, incarnation uint32, from string, dead bool) {
 	m := swim.Message{Type: wire.TypeSuspect, Suspect: wire.Suspect{Incarnation: incarnation, Node: []byte(other.Name), From: []byte(from)}}
 	if dead {
-		m = swim.Message{Type: wire.TypeDead, Dead: wire.Dead(m.Suspect)}
+		m = swim.Message{Type: wire.TypeDead, Dead: wire.Dead{Incarnation: incarnation, Node: m.Suspect.Node, From: m.Suspect.From}}
 	}
 	n.Core.Handle(c.now(n), &m)
 	c.perform(n)

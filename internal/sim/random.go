@@ -52,6 +52,8 @@ func RandomCase(seed uint64) *Case {
 	pick("pushpull", "", "5s", "10s")
 	pick("reclaim", "", "", "1ms", "10s")
 	pick("tolerance", "", "", "1s", "10s")
+	pick("wires", "", "", "", "", "0", "1", "4")
+	pick("restart", "", "", "", "3s")
 	pick("awareness", "", "", "1", "3")
 	pick("streampings", "", "", "false")
 	pick("usermessages", "", "", "true")
@@ -91,7 +93,7 @@ func randomFault(rng *rand.Rand, c *Case) Fault {
 	}
 	f.Nodes = append(f.Nodes, rng.Perm(c.Nodes)[:count]...)
 	switch f.Verb {
-	case "crash", "leave":
+	case "crash", "kill", "halt", "shutdown", "leave":
 		if rng.IntN(4) > 0 {
 			f.Lasts = until(40 * time.Second)
 		}
@@ -114,7 +116,11 @@ func randomFault(rng *rand.Rand, c *Case) Fault {
 		f.By, f.Lasts = time.Duration(rng.IntN(4000))*time.Millisecond, until(time.Minute)
 	case "clock":
 		f.By = time.Duration(rng.IntN(60000)-20000) * time.Millisecond
-	case "mute":
+	case "reset":
+		f.Share = float64(1+rng.IntN(2)) / 2
+	case "reject":
+		f.Share, f.Lasts = float64(rng.IntN(3))/2, until(20*time.Second)
+	case "mute", "backlog":
 		f.Lasts = until(20 * time.Second)
 	case "starve":
 		f.Share, f.Lasts = float64(200+rng.IntN(5000)), until(time.Minute)

@@ -14,11 +14,8 @@ import (
 // The rules that hold after every step of every node, whatever the network does.
 // swim.Core.CheckAt has those about the inside of one core.
 
-// view is what a node has said of another node, and what it believed after a step.
+// view is what a node believed about another node after a step.
 type view struct {
-	joined bool // the last notice said that it is a member
-
-	// With Options.Check:
 	step        uint32 // the last step after which the node was in the table
 	incarnation uint32
 	addr        netip.AddrPort
@@ -49,8 +46,8 @@ func (c *Cluster) checkNode(n *Node) {
 			}
 		}
 		v.step, v.incarnation, v.addr, v.gone = n.steps, m.Incarnation, addr, m.Gone()
-		if v.joined != m.Shown {
-			c.broken(n, "%s is %s but the last event said joined=%v", m.Name, stateNames[m.State], v.joined)
+		if n.joined[other.i] != m.Shown {
+			c.broken(n, "%s is %s but the last event said joined=%v", m.Name, stateNames[m.State], n.joined[other.i])
 		}
 		place := m.Place()
 		if place > len(n.roster.Nodes) || place > 0 && n.roster.Nodes[place-1] != &m.Node {
@@ -179,11 +176,11 @@ const joinTime = 15 * time.Second
 // harmless reports whether a fault must not hurt the nodes that it names. A rival restarts,
 // which Node.began shows.
 func harmless(f *Fault) bool {
-	return slices.Contains([]string{"meta", "ping", "join", "accuse", "forge", "lie", "rival"}, f.Verb)
+	return slices.Contains([]string{"meta", "ping", "join", "accuse", "forge", "lie", "rival", "reset"}, f.Verb)
 }
 
 // With harmlessSettings the protocol is as good at telling failures as without them.
-var harmlessSettings = []string{"heal", "healfor", "pushpull", "reclaim", "usermessages", "streampings", "confirm"}
+var harmlessSettings = []string{"heal", "healfor", "pushpull", "reclaim", "usermessages", "streampings", "confirm", "wires", "restart"}
 
 // checkDeath checks that n has not reported a node as failed or left that is well, while n
 // is well itself. Faults of other nodes are no excuse. But a node that has not joined yet

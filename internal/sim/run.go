@@ -129,7 +129,7 @@ func oldNewsTime(p *swim.Params, nodes int) time.Duration {
 func (c *Case) heals(p *swim.Params) bool {
 	return p.HealInterval > 0 && c.Settings["healfor"] == "" &&
 		!slices.ContainsFunc(c.Faults, func(f Fault) bool {
-			return slices.Contains([]string{"crash", "leave", "rival", "forge", "lie"}, f.Verb)
+			return endings[f.Verb] != nil || slices.Contains([]string{"rival", "forge", "lie"}, f.Verb)
 		})
 }
 

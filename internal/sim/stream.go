@@ -8,18 +8,20 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// stream is a ping over a stream, or a push/pull. It carries node states without encoding
-// them. The tests of package wire show that encoding changes nothing.
+// stream is a ping over a stream, the request for a wire, or a push/pull. It carries node states
+// without encoding them. The tests of package wire show that encoding changes nothing.
 type stream struct {
 	opener        *Node
 	dial          swim.DialID // 0: a join, which no core asked for
 	ping          bool        // otherwise a push/pull
+	wire          *wireEnd    // the opener's, if the ping asks for a wire
 	name          string      // the node that the opener wants to reach; empty: any
 	to            netip.AddrPort
 	look          bool // the opener only wants to see the other table
 	join          bool // the opener merges the table of any cluster
 	states, reply []wire.NodeState
 	answered      bool
+	refused       bool
 
 	// The ids of the clusters, of the opener and of the other node.
 	ids, replyIDs swim.ClusterIDs
@@ -35,6 +37,8 @@ func (c *Cluster) dial(n *Node, d swim.Dial) {
 	switch d.Kind {
 	case swim.DialPing:
 		timeout = d.Deadline.Sub(c.now(n))
+	case swim.DialWire:
+		s.ping, s.wire = true, c.newWire(n, d.ID)
 	case swim.DialHeal:
 		s.join = true
 	case swim.DialSeed:
@@ -66,7 +70,7 @@ func (c *Cluster) open(s *stream, to *Node, timeout time.Duration) {
 		n, life := s.opener, s.opener.life
 		c.After(time.Millisecond, func() {
 			if n.up && n.life == life {
-				c.streamFailed(id)
+				c.streamFailed(id, true)
 				c.perform(n)
 			} else {
 				delete(c.streams, id)
@@ -95,7 +99,7 @@ func (c *Cluster) streamArrived(n *Node, id uint64) {
 	switch {
 	case s.ping && !s.answered:
 		s.answered = true
-		if s.name != "" && s.name != n.Name {
+		if s.name != "" && s.name != n.Name || s.wire != nil && !c.acceptWire(n, s.wire) {
 			c.Net.Abort(n.i, id)
 			return
 		}
@@ -132,8 +136,9 @@ func (c *Cluster) looked(id uint64, s *stream) {
 	}
 }
 
-func (c *Cluster) streamFailed(id uint64) {
-	if c.streams[id] != nil {
+func (c *Cluster) streamFailed(id uint64, refused bool) {
+	if s := c.streams[id]; s != nil {
+		s.refused = refused
 		c.endStream(id, false)
 	}
 }
@@ -146,6 +151,10 @@ func (c *Cluster) endStream(id uint64, ok bool) {
 	c.reuse(s.reply)
 	n, life := s.opener, s.opener.life
 	switch {
+	case s.wire != nil:
+		c.wireAnswered(s.wire, ok)
+	case s.ping && s.refused:
+		n.Core.Refused(c.now(n), s.dial)
 	case s.dial != 0:
 		n.Core.Dialed(c.now(n), s.dial, ok)
 	case !ok || len(n.Core.AppendEntries(nil)) == 1: // the other node may have the same name
@@ -179,8 +188,10 @@ func (c *Cluster) statesOf(n *Node) []wire.NodeState {
 	if last := len(c.states) - 1; last >= 0 {
 		states, c.states = c.states[last][:0], c.states[:last]
 	}
-	for _, r := range n.Core.AppendEntries(nil) {
-		states = append(states, r.Wire())
+	entries := n.Core.AppendEntries(nil)
+	versions := make([]swim.Versions, len(entries))
+	for i, r := range entries {
+		states = append(states, r.Wire(&versions[i]))
 	}
 	return states
 }

@@ -60,7 +60,9 @@ func (t *Trace) event(c *Cluster, ev simnet.Event) {
 	case simnet.Stream:
 		t.add(c, name, "<- %s: stream %d %s", from, ev.ID, c.streamText(ev.ID))
 	case simnet.StreamFailed:
-		t.add(c, name, "stream %d to %s failed", ev.ID, from)
+		t.add(c, name, "stream %d to %s failed; refused: %v", ev.ID, from, ev.Refused)
+	case simnet.Closed:
+		t.add(c, name, "wire to %s ended", from)
 	}
 }
 
@@ -86,6 +88,8 @@ func (c *Cluster) streamText(id uint64) string {
 	switch {
 	case s == nil:
 		return "given up"
+	case s.wire != nil:
+		return "wire"
 	case s.ping:
 		return "ping"
 	}

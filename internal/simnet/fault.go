@@ -30,6 +30,19 @@ func (n *Network) Restart(node int, newAddress bool) {
 	}
 }
 
+// Port is what the host of a node does with new streams.
+type Port uint8
+
+const (
+	Plain   Port = iota // accepts them while a process runs, and refuses them otherwise
+	Silent              // does not answer: the host is down, or the accept queue is full
+	Rejects             // a firewall refuses them, and drops all packets to the node
+	Proxied             // a proxy accepts them, and closes them if no process runs
+)
+
+// SetPort changes what the host of a node does with new streams. Open streams go on.
+func (n *Network) SetPort(node int, p Port) { n.nodes[node].port = p }
+
 // Down reports whether no process runs at the node.
 func (n *Network) Down(node int) bool { return n.nodes[node].down }
 

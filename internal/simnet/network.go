@@ -22,6 +22,7 @@ const (
 	Packet                       // a packet has arrived
 	Stream                       // a message of a stream has arrived
 	StreamFailed                 // a stream that Node opened was refused, reset or too slow
+	Closed                       // the other end of an idle stream was closed: see Close
 	Mark                         // the time given to At has come; Node is -1
 )
 
@@ -30,7 +31,8 @@ type Event struct {
 	Kind    Kind
 	Node    int
 	From    int    // Packet and Stream: the sender
-	ID      uint64 // Stream and StreamFailed: the id given to Open; Mark: the id given to At
+	ID      uint64 // the id given to Open, Close or At
+	Refused bool   // StreamFailed: nothing listens at the port
 	Payload []byte // Packet: valid until the next call of Next
 }
 
@@ -56,6 +58,7 @@ const maxHeld = 4096
 type node struct {
 	down, paused, timersStop bool
 
+	port    Port
 	address uint32 // increased by Restart with a new address
 	life    uint32 // increased by Crash
 	group   int32
@@ -264,7 +267,7 @@ func (n *Network) Next() (Event, bool) {
 			n.last = slot
 			n.stats.Events++
 			b := &n.queue.bodies[slot]
-			return Event{Kind: b.kind, Node: int(b.node), From: int(b.from), ID: b.id, Payload: b.payload}, true
+			return Event{Kind: b.kind, Node: int(b.node), From: int(b.from), ID: b.id, Refused: b.refused, Payload: b.payload}, true
 		}
 		if !keep {
 			n.queue.release(slot)
@@ -286,7 +289,7 @@ func (n *Network) arrive(slot int32) (happens, keep bool) {
 		return n.arriveFailure(slot)
 	}
 	nd := &n.nodes[b.node]
-	if b.kind == Packet && (nd.down || nd.address != b.address) {
+	if b.kind == Packet && (nd.down || nd.address != b.address || nd.port == Rejects) {
 		n.stats.Nobody++
 		return false, false
 	}

@@ -14,6 +14,7 @@ type body struct {
 	kind     Kind
 	late     bool // the delay of Slow has been added already
 	opens    bool // streams: this message opens the stream
+	refused  bool // see Event
 }
 
 // key is the entry of an event in the heap. Keys are sorted by time and then by the order

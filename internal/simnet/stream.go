@@ -36,7 +36,7 @@ func (n *Network) Open(from, to int, id uint64, size int, deadline time.Duration
 	}
 	end := streamEnd{opener: int32(from), listener: int32(to), openerLife: nd.life, deadline: max(int64(deadline), n.now)}
 	n.open[id] = end
-	n.fail(id, end.deadline)
+	n.fail(id, end.deadline, false)
 	n.message(from, to, id, size, true, end.deadline)
 }
 
@@ -51,8 +51,25 @@ func (n *Network) Respond(node int, id uint64, size int) {
 func (n *Network) Abort(node int, id uint64) {
 	if end, ok := n.open[id]; ok {
 		link := n.linkOf(end.listener, end.opener)
-		n.fail(id, n.now+link.Latency.draw(n.rng))
+		n.fail(id, n.now+link.Latency.draw(n.rng), false)
 	}
+}
+
+// Close tells a node that the other end of an idle stream was closed or reset. The node gets a
+// Closed event with this id. Close returns false if the news cannot get there.
+func (n *Network) Close(from, to int, id uint64) bool {
+	link := n.linkOf(int32(from), int32(to))
+	lost := n.retransmits(1, retransmitTimeout, link.Loss)
+	if n.severed(int32(from), int32(to)) || lost > int64(time.Minute) {
+		return false
+	}
+	slot, ok := n.queue.take()
+	if ok {
+		b := &n.queue.bodies[slot]
+		b.kind, b.node, b.from, b.id = Closed, int32(to), int32(from), id
+		n.queue.push(n.now+lost+link.Latency.draw(n.rng), slot)
+	}
+	return ok
 }
 
 // message sends the request or the response of a stream. The network knows only its size;
@@ -90,6 +107,15 @@ func (n *Network) carry(slot int32) {
 	if b.opens {
 		at += n.retransmits(1, handshakeTimeout, there.Loss) + there.Latency.draw(n.rng)
 		at += n.retransmits(1, handshakeTimeout, back.Loss) + back.Latency.draw(n.rng)
+		nd := &n.nodes[b.node]
+		if refused := nd.port == Rejects || nd.port == Plain && nd.down; refused || nd.port == Silent {
+			id := b.id
+			n.queue.release(slot)
+			if refused {
+				n.fail(id, at, true)
+			}
+			return
+		}
 	}
 	segments := min(1+size/segmentSize, windowSize)
 	at += n.retransmits(segments, retransmitTimeout, there.Loss) + there.Latency.draw(n.rng)
@@ -131,9 +157,9 @@ func (n *Network) listening(b *body) bool {
 	nd := &n.nodes[b.node]
 	if b.opens {
 		if nd.down || nd.life != b.life {
-			if ok {
+			if ok && nd.port != Silent {
 				link := n.linkOf(b.node, b.from)
-				n.fail(b.id, n.now+link.Latency.draw(n.rng)) // refused
+				n.fail(b.id, n.now+link.Latency.draw(n.rng), false) // accepted, and then reset
 			}
 			return false
 		}
@@ -150,10 +176,10 @@ func (n *Network) listening(b *body) bool {
 }
 
 // fail schedules a StreamFailed event. It does not happen if the response arrives first.
-func (n *Network) fail(id uint64, at int64) {
+func (n *Network) fail(id uint64, at int64, refused bool) {
 	if slot, ok := n.queue.take(); ok {
 		end, b := n.open[id], &n.queue.bodies[slot]
-		b.kind, b.node, b.from, b.id = StreamFailed, end.opener, end.listener, id
+		b.kind, b.node, b.from, b.id, b.refused = StreamFailed, end.opener, end.listener, id, refused
 		n.queue.push(at, slot)
 	}
 }

@@ -10,6 +10,7 @@ import (
 //
 //	*probe     a probe, which may send two pings
 //	*lastLook  the last ping before a member is declared dead
+//	*alarm     pings to a member that may have crashed
 //	*farewell  a ping to a member that is said to leave
 //	*former    a ping to the former owner of a name
 //	*rival     a ping to another node with this node's name
@@ -50,6 +51,8 @@ func (c *Core) handleAck(now, received time.Time, from *Endpoint, m *wire.Ack) {
 		c.probeAcked(now, received, what, from, m)
 	case *lastLook:
 		c.postpone(now, what)
+	case *alarm:
+		c.alarmAnswered(now, what)
 	case *farewell:
 		if m.Left {
 			c.believeGoodbye(now, what.member)

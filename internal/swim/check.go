@@ -27,6 +27,7 @@ func (c *Core) CheckAt(now time.Time) error {
 	k.self()
 	k.members()
 	k.probes()
+	k.wires()
 	k.deadlines()
 	k.bounds()
 	return errors.Join(k.errs...)
@@ -192,15 +193,31 @@ func (k *checker) probes() {
 	}
 }
 
+// wires checks the wires and their alarms.
+func (k *checker) wires() {
+	c := k.c
+	accepted := c.acceptedWires()
+	if opened := len(c.wires.ends) - accepted; opened > c.p.Wires || accepted > maxAccepted || len(c.alarms.active) > maxAlarms {
+		k.broken("%d wires opened, %d accepted, %d alarms", opened, accepted, len(c.alarms.active))
+	}
+	for _, a := range c.alarms.active {
+		m := a.member
+		if m.gone() || m.incarnation != a.incarnation || m.details().farewell != nil || c.awaited[a.seq] != any(a) {
+			k.broken("the alarm about %q has outlived its reason", m.node.Name)
+		}
+	}
+}
+
 // deadlines checks that every deadline has a reason, and that there is one for the news.
 func (k *checker) deadlines() {
 	c, w := k.c, k.waits
 	reasons := k.suspicions + w.probes + w.relays + w.pings + w.greetings + k.farewells + k.formers + len(c.claims) + w.lateLooks
-	for _, t := range [...]*deadline.Item[any]{&c.probeTimer, &c.gossipTimer, &c.pushPullTimer, &c.reapTimer, &c.heal.timer} {
+	for _, t := range [...]*deadline.Item[any]{&c.probeTimer, &c.gossipTimer, &c.pushPullTimer, &c.reapTimer, &c.callOutTimer, &c.heal.timer} {
 		if t.Scheduled() {
 			reasons++
 		}
 	}
+	reasons += len(c.alarms.active)
 	held := 0
 	for _, f := range c.flaps {
 		if !f.timer.Scheduled() {
@@ -222,7 +239,7 @@ func (k *checker) deadlines() {
 	}
 }
 
-// maxStreams is how many streams there may be besides those of probes and last looks:
+// maxStreams is how many streams there may be besides those of probes and looks:
 // push/pulls, and those of healing, of which one begins every second at most.
 const maxStreams = 16
 
@@ -232,7 +249,7 @@ func (k *checker) bounds() {
 	if c.Queued() > c.table.len() {
 		k.broken("%d messages queued about %d members", c.Queued(), c.table.len())
 	}
-	if len(c.dials) > w.probes+w.looks+maxStreams {
+	if len(c.dials) > w.probes+w.looks+len(c.alarms.active)+maxStreams {
 		k.broken("%d streams for %d probes and %d last looks", len(c.dials), w.probes, w.looks)
 	}
 	if len(c.claims) > maxClaims {

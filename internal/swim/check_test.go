@@ -52,7 +52,7 @@ func TestCheckNotices(t *testing.T) {
 		{"last look lost", func(s *Core, now time.Time, b *member) {
 			s.suspect(now, b, 1, "c")
 			s.startLastLook(now, b)
-			b.details().suspicion.look = &lastLook{member: b}
+			b.details().suspicion.look = &lastLook{look{member: b}}
 		}, "last look at \"b\" is lost"},
 		{"probe without member", func(s *Core, now time.Time, b *member) {
 			s.startProbe(now, b)

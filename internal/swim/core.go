@@ -5,6 +5,7 @@
 // Read the files in this order:
 //
 //	node.go, member.go          a member, as users see it and as this package keeps it
+//	versions.go                 what a member announces behind its six version bytes
 //	effects.go, trace.go        what one step asks the shell to do, and what it reports
 //	core.go, params.go          the state of the protocol, and its settings
 //	message.go, acks.go         the messages; which ping an ack belongs to
@@ -13,7 +14,9 @@
 //	roster.go                   the list of members that users see
 //	heard.go                    who has answered somebody, and who may be invented
 //	probe.go, rtt.go, relay.go  the failure detector; late acks; pings for other members
-//	suspicion.go, lastlook.go   how long a suspicion lasts; the last ping before a death
+//	suspicion.go                how long a suspicion lasts
+//	look.go, lastlook.go        asking one member whether it lives; doing so before its death
+//	wires.go, alarm.go          idle streams to neighbours; the quick verdict when they break
 //	claim.go, rival.go          a name, and this node's name, at a second address
 //	damping.go                  members that fail repeatedly
 //	awareness.go, doubt.go      how healthy this node is; whether it may accuse others
@@ -89,6 +92,10 @@ type Core struct {
 	relaying     int            // pings in flight for other members
 	pinging      int            // pings in flight for calls of Memberlist.Ping
 
+	// Crashes.
+	wires  wiring
+	alarms alarms
+
 	// Gossip.
 	gossip       gossipQueue
 	pacer        pacer
@@ -117,6 +124,7 @@ type Core struct {
 	gossipTimer   deadline.Item[any]
 	pushPullTimer deadline.Item[any]
 	reapTimer     deadline.Item[any]
+	callOutTimer  deadline.Item[any]
 
 	lastTicket Ticket
 	fx         *Effects // of the inputs since the last Take
@@ -141,13 +149,14 @@ func New(p Params, rng *rand.Rand) *Core {
 	c.gossipTimer.Value = roundGossip
 	c.pushPullTimer.Value = roundPushPull
 	c.reapTimer.Value = roundReap
+	c.callOutTimer.Value = roundCallOut
 	c.heal.timer.Value = roundHeal
 	return c
 }
 
-// Configure replaces all settings except the name.
+// Configure replaces all settings except Name and Wires, which this node has announced.
 func (c *Core) Configure(p Params) {
-	p.Name = c.p.Name
+	p.Name, p.Wires = c.p.Name, c.p.Wires
 	c.p = p
 	c.health.max = p.AwarenessMax
 	if p.GossipInterval <= 0 {
@@ -164,7 +173,8 @@ func (c *Core) Start(now time.Time, self *Node) {
 	c.hearing.lastAnswer = now // nobody can have answered before
 	if self != nil {
 		c.incarnation = 1
-		m := c.table.insert(self.clone(), 1, now, c.rng)
+		r := Record{Node: *self, wired: c.p.Wires > 0 && c.p.ProbeInterval > 0 && c.p.StreamPings && c.p.has(mechWires)}
+		m := c.table.insert(r.clone(), 1, now, c.rng)
 		c.self = m
 		c.notify(NoticeJoin, m, nil)
 		c.trace(TraceEvent{Kind: TraceAlive})
@@ -197,6 +207,8 @@ func (c *Core) Expire(now time.Time) {
 			c.endGreeting(what)
 		case *lastLook:
 			c.lookLate(now, what)
+		case *alarm:
+			c.alarmDue(now, what)
 		case *farewell:
 			c.farewellDue(now, what)
 		case *former:
@@ -212,7 +224,7 @@ func (c *Core) Expire(now time.Time) {
 	c.wakeForUser(now)
 }
 
-// round is a periodic task. It is the Value of the task's timer. For the Values of other
+// round is a task that the core does again and again. It is the Value of the task's timer. For the Values of other
 // timers see Expire.
 type round uint8
 
@@ -222,6 +234,7 @@ const (
 	roundPushPull
 	roundReap
 	roundHeal
+	roundCallOut
 )
 
 func (c *Core) runRound(now, due time.Time, r round) {
@@ -236,6 +249,8 @@ func (c *Core) runRound(now, due time.Time, r round) {
 		c.reap(now)
 	case roundHeal:
 		c.healRound(now)
+	case roundCallOut:
+		c.callOutToNeighbours(now)
 	}
 }
 
@@ -296,15 +311,19 @@ type pendingDial struct {
 	kind  DialKind
 	to    Endpoint
 	began time.Time
-	asker any // for DialPing: the *probe or *lastLook that needs the answer
+	asker any // for DialPing: the *probe, *lastLook or *alarm that needs the answer
 }
 
 func (c *Core) dial(now time.Time, d Dial, asker any) DialID {
-	c.lastDial++
-	d.ID = c.lastDial
+	d.ID = c.newDialID()
 	c.dials[d.ID] = &pendingDial{kind: d.Kind, to: d.To, began: now, asker: asker}
 	c.fx.Dials = append(c.fx.Dials, d)
 	return d.ID
+}
+
+func (c *Core) newDialID() DialID {
+	c.lastDial++
+	return c.lastDial
 }
 
 func (c *Core) randomUpTo(d time.Duration) time.Duration {

@@ -27,6 +27,10 @@ const (
 	flapHalfLife = 5 * time.Minute
 	flapLimit    = 2.2 // two deaths, and what is left of older ones
 
+	// A crash that witnesses have seen adds less than a point, because it is no mistake of the
+	// failure detector. So a member is held after its seventh crash at the earliest.
+	crashPenalty = 1.0 / 3
+
 	// The first hold lasts Config.FlapHold. Each further death doubles it, up to
 	// flapHoldMax times FlapHold.
 	flapHoldMax = 20
@@ -82,8 +86,8 @@ func (c *Core) excuse() {
 	}
 }
 
-// countDeath adds a point to the penalty of a member that has just died.
-func (c *Core) countDeath(now time.Time, name string) {
+// countDeath adds points to the penalty of a member that has just died.
+func (c *Core) countDeath(now time.Time, name string, points float64) {
 	if !c.p.has(mechDamping) || c.p.FlapHold == 0 {
 		c.forgive(name)
 		return
@@ -117,7 +121,7 @@ func (c *Core) countDeath(now time.Time, name string) {
 		c.flaps[name] = f
 	}
 	f.before = f.penaltyAt(now)
-	f.penalty, f.at = f.before+1, now
+	f.penalty, f.at = f.before+points, now
 }
 
 // forgive drops the penalty of a name. A member that leaves in good order does not flap.

@@ -12,13 +12,14 @@ type Effects struct {
 	Msgs      [][]byte // encoded messages, in the present or an earlier memory of buf
 	buf       []byte
 	Dials     []Dial
+	Farewells []DialID // wires to close, each with a farewell
 	Notices   []Notice
 	Completed []Completion
 	Trace     []TraceEvent
 }
 
 func (fx *Effects) empty() bool {
-	return len(fx.Datagrams)+len(fx.Dials)+len(fx.Notices)+len(fx.Completed)+len(fx.Trace) == 0
+	return len(fx.Datagrams)+len(fx.Dials)+len(fx.Farewells)+len(fx.Notices)+len(fx.Completed)+len(fx.Trace) == 0
 }
 
 // Large reports whether the effects hold too much memory to be kept for reuse. A merge of
@@ -36,7 +37,7 @@ func (fx *Effects) Reset() {
 	clear(fx.Trace)
 	*fx = Effects{
 		Datagrams: fx.Datagrams[:0], Msgs: fx.Msgs[:0], buf: fx.buf[:0], Dials: fx.Dials[:0],
-		Notices: fx.Notices[:0], Completed: fx.Completed[:0], Trace: fx.Trace[:0],
+		Farewells: fx.Farewells[:0], Notices: fx.Notices[:0], Completed: fx.Completed[:0], Trace: fx.Trace[:0],
 	}
 }
 
@@ -51,12 +52,13 @@ type Datagram struct {
 	Seq      uint32 // if not 0, report a failed send to Core.SendFailed
 }
 
-// Dial is a stream to open. The shell reports to Core.Dialed how it ended.
+// Dial is a stream to open. The shell reports to Core.Dialed how it ended. For a DialWire it
+// calls Core.WireOpened and Core.WireEnded instead.
 type Dial struct {
 	ID       DialID
 	Kind     DialKind
 	To       Endpoint
-	Seq      uint32    // DialPing: sequence number of the ping
+	Seq      uint32    // DialPing, DialWire: sequence number of the ping
 	Deadline time.Time // DialPing: after this the answer is useless
 	Look     bool      // read the other table first, and merge only if Core.Recognize allows it
 }
@@ -71,6 +73,7 @@ const (
 	DialPing                     // ping a member that does not answer packets
 	DialHeal                     // join again through a lost member that has answered
 	DialSeed                     // join through an address that was given to Join: To.Host
+	DialWire                     // open a wire
 )
 
 // Notice is a change for delegates and for the member list. The shell must handle notices

@@ -62,6 +62,12 @@ const (
 	EvidenceHeld
 	// It is shown to users again.
 	EvidenceShown
+	// Its wire to this node ended without a farewell.
+	EvidenceWireBroken
+	// Its port refuses streams. N members, this node among them, have found it gone.
+	EvidenceRefused
+	// Its wires broke, and it has been silent since. N members have found it gone.
+	EvidenceVanished
 )
 
 // String returns the evidence as a sentence without the time. Durations are rounded.
@@ -113,8 +119,21 @@ func (e Evidence) String() string {
 		return fmt.Sprintf("came back after failing again and again; not reported for %v", e.D)
 	case EvidenceShown:
 		return "reported as a member"
+	case EvidenceWireBroken:
+		return "its connection to this node ended without a farewell"
+	case EvidenceRefused:
+		return "its port refuses connections, " + seenBy(e.N)
+	case EvidenceVanished:
+		return "silent since its connections ended, " + seenBy(e.N)
 	}
 	return fmt.Sprintf("evidence %d", e.Kind)
+}
+
+func seenBy(members int) string {
+	if members == 1 {
+		return "seen by this node"
+	}
+	return fmt.Sprintf("seen by %d members", members)
 }
 
 // note adds a piece of evidence about m.

@@ -70,6 +70,7 @@ func (c *Core) Members(yield func(Member) bool) {
 // Know adds members that are alive at incarnation 1, as if the core had known them for a
 // long time: it tells neither users nor other members. It drops all other news, too.
 func (c *Core) Know(now time.Time, members []*Record) {
+	c.table.reserve(1 + len(members))
 	for _, r := range members {
 		c.table.insert(r, 1, now, c.rng)
 	}
@@ -99,5 +100,5 @@ func (c *Core) LastPing() uint32 { return c.seq }
 // LastDial returns the ID of the last stream that the core has asked for.
 func (c *Core) LastDial() DialID { return c.lastDial }
 
-// Place returns the index of the record in its Roster + 1, or 0 if no roster has it.
-func (r *Record) Place() int { return int(r.place) }
+// Copy returns a record with the same contents that is in no Roster.
+func (r *Record) Copy() *Record { return r.clone() }

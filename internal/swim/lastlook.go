@@ -2,9 +2,6 @@ package swim
 
 import (
 	"time"
-
-	"github.com/swimguard/memberlist/internal/deadline"
-	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // Before this node declares a member dead, it pings the member once more: the last look.
@@ -18,16 +15,14 @@ import (
 //	                                       ping ── stream ── end ┘
 //
 // The look ends together with the suspicion, so it takes no extra time. Another member's
-// verdict takes effect one ack timeout later. A dead member costs each node one ping, and
-// a stream or a second ping. A healthy member that a sick node has accused is spared if
-// it answers. An answer to any probe since the suspicion began counts as much.
+// verdict takes effect one ack timeout later, or sooner if the member's port refuses the
+// stream. A dead member costs each node two pings and a stream at most. A healthy member
+// that a sick node has accused is spared if it answers. An answer to any probe since the
+// suspicion began counts as much.
 
 // lastLook is the last ping before a member is declared dead.
 type lastLook struct {
-	seq    uint32
-	member *member
-	stream DialID
-	timer  deadline.Item[any] // when to try a stream or a second ping
+	look
 }
 
 // maxSpared is how often an answer can put off the end of one suspicion. A member that
@@ -74,47 +69,49 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	if !c.mayLook(sp) {
 		return false
 	}
-	timeout := c.ackTimeout(m)
-	l := &lastLook{member: m}
-	l.seq = c.awaitAck(l)
+	l := new(lastLook)
 	sp.look = l
-	c.timers.Set(now, &sp.timer, now.Add(timeout))
-	l.timer.Value = l
-	c.timers.Set(now, &l.timer, now.Add(timeout/2))
-
-	c.note(now, m, Evidence{Kind: EvidenceLastLook, D: timeout})
-	c.pingLast(l)
+	c.startLook(now, &l.look, m, l)
+	c.note(now, m, Evidence{Kind: EvidenceLastLook, D: l.timeout})
+	c.timers.Set(now, &sp.timer, now.Add(l.timeout))
+	late := l.timeout / 2
+	if sp.declaredDead && m.node.wired {
+		late = c.earlyStream(&l.look)
+	}
+	c.timers.Set(now, &l.timer, now.Add(late))
 	return true
 }
 
-// pingLast sends the last ping. The accusation or the verdict stands before it in the
-// same packet, so that the ack can carry the refutation.
-func (c *Core) pingLast(l *lastLook) {
-	m, sp := l.member, l.member.details().suspicion
-	name := wire.Bytes(m.node.Name)
-	if !sp.declaredDead {
-		c.sendTo(m, c.encoded(c.appendSuspect(c.fx.buf, m)))
-	} else {
-		c.sendTo(m, c.encoded(wire.Dead{Incarnation: m.incarnation, Node: name, From: wire.Bytes(sp.declaredBy)}.Append(c.fx.buf)))
-	}
-	c.attach(c.appendPing(c.fx.buf, l.seq, name))
-}
-
-// lookLate tries a stream when the last ping is not answered in time, or a second ping if
-// m cannot be pinged over a stream.
+// lookLate tries a stream when the last ping is not answered in time. Halfway through the look
+// it sends a second ping, if it has tried the stream earlier or cannot try one.
 func (c *Core) lookLate(now time.Time, l *lastLook) {
 	m := l.member
-	if !c.streamPings(&m.node.Node) {
-		c.pingLast(l)
+	if l.stream != 0 || !c.streamPings(&m.node.Node) {
+		c.pingAccused(m, l.seq)
 		return
 	}
-	l.stream = c.dial(now, Dial{Kind: DialPing, To: m.endpoint(), Seq: l.seq, Deadline: m.details().suspicion.timer.At()}, l)
+	c.lookOverStream(now, &l.look, m.details().suspicion.timer.At())
+	if halfway := l.began.Add(l.timeout / 2); now.Before(halfway) {
+		c.timers.Set(now, &l.timer, halfway)
+	}
+}
+
+// lastLookRefused shortens the look at a member with wires that another member has declared
+// dead. Its host may refuse streams and still take packets, so it keeps one ack timeout from the
+// accusation on to refute.
+func (c *Core) lastLookRefused(now time.Time, l *lastLook) {
+	sp := l.member.details().suspicion
+	sp.refused = true
+	if sp.declaredDead && l.member.node.wired {
+		c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout))
+	}
 }
 
 // postpone ends a last look because the member has answered a ping, and lets its
 // suspicion begin again.
 func (c *Core) postpone(now time.Time, l *lastLook) {
-	c.endLook(l)
+	c.endLastLook(l)
+	c.endAlarm(l.member)
 	c.ownerAnswered(now, l.member)
 	c.startAnew(now, l.member, now)
 }
@@ -126,13 +123,11 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 	c.trace(TraceEvent{Kind: TraceSpared, Node: m.node.Name})
 	c.note(now, m, Evidence{Kind: EvidenceSpared})
 	sp.spared++
-	sp.start = answered
+	sp.start, sp.refused = answered, false
 	c.awaitEnd(now, m)
 }
 
-func (c *Core) endLook(l *lastLook) {
-	c.timers.Remove(&l.timer)
-	delete(c.awaited, l.seq)
-	delete(c.dials, l.stream)
+func (c *Core) endLastLook(l *lastLook) {
+	c.endLook(&l.look)
 	l.member.details().suspicion.look = nil
 }

@@ -22,6 +22,8 @@ func (c *Core) Leave(now time.Time) Ticket {
 	}
 	c.leaving = true
 	c.scheduleHeal(now) // stops the search for lost members, because c.leaving is set
+	c.endAlarms()
+	c.closeWires(func(*wireEnd) bool { return true })
 	if c.self == nil {
 		return 0
 	}
@@ -121,6 +123,7 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 	if cl := c.claimOf(m); cl != nil && cl.alive.Incarnation <= incarnation {
 		c.forgetClaim(cl)
 	}
+	c.endAlarm(m)
 	m.incarnation = incarnation
 	c.queueDead(now, m, m.node.Name)
 	half := min(c.ackTimeout(m), c.p.ProbeTimeout/2, farewellMost/2)

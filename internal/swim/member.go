@@ -73,11 +73,13 @@ func (m *member) editDetails(f func(r *details)) {
 	*m.extra = r
 }
 
-// history is what this node remembers about a member that was in doubt or has moved.
+// history is what this node remembers about a member that was in doubt, has moved, or announces
+// more than this node understands.
 type history struct {
 	answered time.Time  // when the member last answered while another node claimed its name
 	former   *former    // the owner of the name before it moved, or nil
 	evidence []Evidence // the last maxEvidence pieces
+	versions []byte     // read with foreignVersions
 }
 
 // history returns a copy of m's history.

@@ -16,6 +16,7 @@ type news struct {
 	from        *string // the accuser, for suspect and dead
 	incarnation uint32
 	kind        wire.Type // alive, suspect or dead
+	witness     bool      // for suspect: the accuser is a witness of a crash
 }
 
 // appendTo appends the message.
@@ -23,12 +24,13 @@ func (n *news) appendTo(dst []byte) []byte {
 	m := n.about.node
 	switch n.kind {
 	case wire.TypeSuspect:
-		return wire.Suspect{Incarnation: n.incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.from)}.Append(dst)
+		return wire.Suspect{Incarnation: n.incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.from), Ended: n.witness}.Append(dst)
 	case wire.TypeDead:
 		return wire.Dead{Incarnation: n.incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.from)}.Append(dst)
 	}
 	return wire.Alive{
-		Incarnation: n.incarnation, Node: wire.Bytes(m.Name), Addr: m.Addr, Port: m.Port, Meta: m.Meta, Vsn: m.vsn(),
+		Incarnation: n.incarnation, Node: wire.Bytes(m.Name), Addr: m.Addr, Port: m.Port, Meta: m.Meta,
+		Vsn: n.about.versions(new(Versions)),
 	}.Append(dst)
 }
 
@@ -94,6 +96,15 @@ func (c *Core) queueConfirmation(now time.Time, m *member, from string) {
 		}
 	}
 	c.queueSuspect(now, m, from, headStart)
+}
+
+// markWitness lets the queued accusation of m say that its accuser is a witness, if that is from.
+func (c *Core) markWitness(now time.Time, m *member, from string) {
+	if e := m.news; e != nil && e.Value.kind == wire.TypeSuspect && *e.Value.from == from {
+		n := e.Value
+		n.witness = true
+		c.queue(now, n, e.Transmits())
+	}
 }
 
 func (c *Core) queueDead(now time.Time, m *member, from string) {

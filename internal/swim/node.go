@@ -77,20 +77,21 @@ func (n *Node) SetVersions(vsn []byte) {
 }
 
 // Record is a Node that belongs to the protocol. Once it is published, only the Roster
-// modifies it, and only place. ip and place cost no memory: a Node takes 88 bytes, and Go
+// modifies it, and only place. Its own fields cost no memory: a Node takes 88 bytes, and Go
 // allocates 96 for it.
 type Record struct {
 	Node
 	ip    [net.IPv4len]byte // where Addr points for IPv4; this saves an allocation
-	place int32             // index in the Roster + 1, or 0; only the Roster uses it
+	wired bool              // the member has announced flagWires
+	place [3]byte           // read with Place; only the Roster uses it
 }
 
 // clone returns a copy, which may be changed until it is published.
-func (n *Node) clone() *Record { return n.withAddr(n.Addr) }
+func (r *Record) clone() *Record { return r.withAddr(r.Addr) }
 
 // withAddr returns a copy with another address.
-func (n *Node) withAddr(addr []byte) *Record {
-	c := &Record{Node: *n}
+func (r *Record) withAddr(addr []byte) *Record {
+	c := &Record{Node: r.Node, wired: r.wired}
 	if len(addr) == net.IPv4len {
 		c.ip = [net.IPv4len]byte(addr)
 		c.Addr = c.ip[:]

@@ -28,6 +28,9 @@ type Params struct {
 	SuspicionMaxMult int
 	PauseTolerance   time.Duration // upper limit for the shortest suspicion; 0: no limit
 
+	Wires            int           // how many this node opens, at most MaxWires; never changes
+	RestartTolerance time.Duration // an alarm declares no member dead before this time
+
 	GossipInterval time.Duration // 0: gossip travels only with pings and acks
 	GossipNodes    int           // members in each round; 0: as with GossipInterval 0
 	GossipToDead   time.Duration // Config.GossipToTheDeadTime // how long dead members get gossip
@@ -77,6 +80,8 @@ const (
 	mechQuietConfirm                          // a confirmation is sent less often than the first accusation
 	mechStandIn                               // a member takes the turn of its failed successor, and probes for it
 	mechHeard                                 // a member that has answered nobody gets pings only
+	mechWires                                 // idle streams to neighbours tell of crashes
+	mechLookAround                            // a witness of a crash also looks at the member that is its neighbour now
 
 	mechAll = 1<<iota - 1
 )
@@ -113,6 +118,8 @@ func mechanisms() []namedMechanism {
 		{mechQuietConfirm, "quiet confirmations"},
 		{mechStandIn, "stand-ins"},
 		{mechHeard, "unheard members"},
+		{mechWires, "wires"},
+		{mechLookAround, "looking around"},
 	}
 }
 
@@ -144,7 +151,7 @@ func LAN() Params {
 	return Params{
 		ProtocolVersion: 2, BindPort: 7946,
 		ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, IndirectChecks: 3, StreamPings: true, AwarenessMax: 8,
-		SuspicionMult: 4, SuspicionMaxMult: 6,
+		SuspicionMult: 4, SuspicionMaxMult: 6, Wires: 2,
 		GossipInterval: 200 * time.Millisecond, GossipNodes: 3, GossipToDead: 30 * time.Second, RetransmitMult: 4,
 		PacketRoom:       1400 - wire.CompoundHeaderLen - wire.ChecksumLen,
 		PushPullInterval: 30 * time.Second, PushPullNodes: 1,

@@ -37,8 +37,9 @@ func (c *Core) checkPause(now time.Time) {
 
 // giveBack makes up for the time lost, in which this node did not run or received nothing. No
 // other member must suffer from it. So probes in flight begin anew, and suspicions are put
-// off, because refutations may still arrive.
+// off, because refutations may still arrive. Alarms end.
 func (c *Core) giveBack(now time.Time, lost time.Duration) {
+	c.endAlarms()
 	for _, m := range c.table.all {
 		r := m.details()
 		if r.probe != nil || r.suspicion != nil {

@@ -54,6 +54,7 @@ func (c *Core) probeRound(now, due time.Time) {
 		next = next.Add(missed.Truncate(c.p.ProbeInterval) + c.p.ProbeInterval)
 	}
 	c.timers.Set(now, &c.probeTimer, next)
+	c.tendWires(now)
 	c.extraStarted = 0
 	if m := c.nextTarget(now); m != nil {
 		c.startProbe(now, m)
@@ -386,6 +387,7 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *Endpoint, m *
 // endAnswered ends a probe whose target has answered, by packet or over a stream.
 func (c *Core) endAnswered(now time.Time, p *probe) {
 	c.showIfNotHeld(p.member)
+	c.signOfLife(now, p.member)
 	c.ownerAnswered(now, p.member)
 	c.doubt.failed = 0
 	c.endProbe(now, p, -1)
@@ -448,6 +450,7 @@ func (c *Core) handlePing(now time.Time, from *Endpoint, m *wire.Ping, ackPayloa
 		d.Checksum = member.node.PMax >= 5
 		c.noteHost(now, from, member)
 		c.pingedByMember(now)
+		c.signOfLife(now, member)
 		c.accuse(member)
 		if c.mayTell(now, member) {
 			c.fill()

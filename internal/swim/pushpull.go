@@ -50,7 +50,7 @@ const pushPullScale = 32
 
 // Entry is a member of the table at one moment.
 type Entry struct {
-	Node        *Node
+	Node        *Record
 	Incarnation uint32
 }
 
@@ -59,18 +59,18 @@ type Entry struct {
 func (c *Core) AppendEntries(dst []Entry) []Entry {
 	dst = slices.Grow(dst, c.table.len())
 	for _, m := range c.table.all {
-		dst = append(dst, Entry{&m.node.Node, m.incarnation})
+		dst = append(dst, Entry{m.node, m.incarnation})
 	}
 	return dst
 }
 
-// Wire returns the entry as it is sent. Its byte slices belong to the immutable Node.
-// They stay valid and must not be modified.
-func (r Entry) Wire() wire.NodeState {
+// Wire returns the entry as it is sent. Its byte slices belong to room or to the immutable
+// Node, and must not be modified.
+func (r Entry) Wire(room *Versions) wire.NodeState {
 	n := r.Node
 	return wire.NodeState{
 		Name: wire.Bytes(n.Name), Addr: n.Addr, Port: n.Port, Meta: n.Meta,
-		Incarnation: r.Incarnation, State: int(n.State), Vsn: n.vsn(),
+		Incarnation: r.Incarnation, State: int(n.State), Vsn: n.versions(room),
 	}
 }
 
@@ -267,6 +267,10 @@ func (c *Core) streamPinged(now time.Time, what any, ok bool) {
 	case *lastLook:
 		if ok {
 			c.postpone(now, what)
+		}
+	case *alarm:
+		if ok {
+			c.alarmAnswered(now, what)
 		}
 	}
 }

@@ -62,7 +62,7 @@ func (c *Core) rivalAnswered() {
 		c.conflict(c.self, &wire.Alive{Addr: other.Addr, Meta: other.Meta}, other.Port)
 		return
 	}
-	c.fx.Notices = append(c.fx.Notices, Notice{Kind: NoticeConflict, Node: other.clone(), Other: &self.Node})
+	c.fx.Notices = append(c.fx.Notices, Notice{Kind: NoticeConflict, Node: &Record{Node: *other}, Other: &self.Node})
 	c.trace(TraceEvent{Kind: TraceNameTaken, Node: c.p.Name, From: other.Address()})
 }
 

@@ -48,9 +48,11 @@ func (c *Core) ackTimeout(m *member) time.Duration {
 	if !c.p.has(mechAdaptiveTimeout) || rtt.mean == 0 {
 		return longest
 	}
-	return min(longest, max(longest/ackTimeoutDivisor, c.health.scale(rtt.timeout())))
+	return min(longest, max(c.p.shortestAckTimeout(), c.health.scale(rtt.timeout())))
 }
 
 // ackTimeoutDivisor keeps ackTimeout from falling below ProbeTimeout/ackTimeoutDivisor,
 // because a garbage collection or a busy scheduler at the target is not a failure.
 const ackTimeoutDivisor = 5
+
+func (p *Params) shortestAckTimeout() time.Duration { return p.ProbeTimeout / ackTimeoutDivisor }

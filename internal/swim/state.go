@@ -55,7 +55,7 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 		return
 	}
 	if m == c.self {
-		same := slices.Equal(a.Meta, m.node.Meta) && slices.Equal(a.Vsn, m.node.vsn())
+		same := slices.Equal(a.Meta, m.node.Meta) && m.node.matches(a.Vsn)
 		if a.Incarnation > m.incarnation || a.Incarnation == m.incarnation && !same {
 			c.refute(now, a.Incarnation, "alive", m.node.Name)
 		}
@@ -63,6 +63,8 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	}
 	if a.Incarnation > m.incarnation {
 		c.alive(now, m, a, port)
+	} else if a.Incarnation == m.incarnation && announcesWires(a.Vsn) {
+		c.addWires(now, m)
 	}
 }
 
@@ -150,6 +152,7 @@ func (n *newcomers) admit(now time.Time, members int) bool {
 // alive makes m alive, or updates it, as the message says. The caller has checked that
 // the message is valid and new.
 func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
+	c.endAlarm(m)
 	c.accusationEnded(now, m.details().suspicion, false)
 	c.endSuspicion(m)
 	if c.endFarewell(m) {
@@ -161,15 +164,16 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		c.note(now, m, Evidence{Kind: EvidenceRefuted, From: m.node.Name, N: int(a.Incarnation)})
 	}
 	c.trace(TraceEvent{Kind: TraceAlive})
-	old := m.node
+	m.keepForeignVersions(a.Vsn)
+	old, wired := m.node, announcesWires(a.Vsn)
 	metaChanged := !slices.Equal(a.Meta, old.Meta)
-	if old.State == Alive && !metaChanged && port == old.Port && slices.Equal(a.Addr, old.Addr) &&
+	if old.State == Alive && !metaChanged && wired == old.wired && port == old.Port && slices.Equal(a.Addr, old.Addr) &&
 		(len(a.Vsn) < 6 || slices.Equal(a.Vsn[:6], old.vsn())) {
 		c.queueAlive(now, m)
 		return // only the incarnation is new, which users do not see
 	}
 	n := old.withAddr(a.Addr)
-	n.State, n.Port = Alive, port
+	n.State, n.Port, n.wired = Alive, port, wired
 	if metaChanged {
 		n.Meta = slices.Clone(a.Meta)
 	}
@@ -226,7 +230,11 @@ func (c *Core) handleSuspect(now time.Time, s *wire.Suspect) {
 		c.dropped(reason.BadAccusation)
 		return
 	}
-	if c.reachable(now, s.Incarnation, refuteRoom) {
+	switch {
+	case !c.reachable(now, s.Incarnation, refuteRoom):
+	case s.Ended:
+		c.suspectByWitness(now, m, s.Incarnation, string(s.From))
+	default:
 		c.suspect(now, m, s.Incarnation, string(s.From))
 	}
 }
@@ -342,6 +350,7 @@ func (c *Core) endOldSuspicion(now time.Time, m *member, incarnation uint32) {
 	if incarnation <= m.incarnation {
 		return
 	}
+	c.endAlarm(m)
 	c.endFarewell(m)
 	if sp := m.details().suspicion; sp != nil {
 		c.accusationEnded(now, sp, false)
@@ -355,7 +364,7 @@ func (c *Core) endSuspicion(m *member) {
 		return
 	}
 	if sp.look != nil {
-		c.endLook(sp.look)
+		c.endLastLook(sp.look)
 	}
 	c.timers.Remove(&sp.timer)
 	m.editDetails(func(r *details) { r.suspicion = nil })
@@ -381,14 +390,25 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 			return
 		}
 	}
-	if !sp.declaredDead {
+	c.bury(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
+}
+
+// bury declares m dead, which is suspect. crashed says that witnesses have seen its process end.
+func (c *Core) bury(now time.Time, m *member, crashed bool) {
+	sp, penalty := m.details().suspicion, 1.0
+	if crashed {
+		penalty = crashPenalty
+		c.reportCrash(now, m)
+	} else if !sp.declaredDead {
 		c.note(now, m, Evidence{Kind: EvidenceExpired, N: len(sp.confirmers)})
+		c.trace(TraceEvent{Kind: TraceSuspicionFail, Node: m.node.Name, N: len(sp.confirmers), Wanted: sp.k})
 	}
+	c.endAlarm(m)
 	c.accusationEnded(now, sp, true)
 	c.endSuspicion(m)
 	c.markGone(now, m, Dead)
+	c.countDeath(now, m.node.Name, penalty)
 	if !sp.declaredDead {
-		c.trace(TraceEvent{Kind: TraceSuspicionFail, Node: m.node.Name, N: len(sp.confirmers), Wanted: sp.k})
 		c.queueDead(now, m, c.p.Name)
 	}
 	c.nameIsFree(now, m)
@@ -464,10 +484,7 @@ func (c *Core) declaredDead(now time.Time, m *member, incarnation uint32, from s
 		sp.max = sp.min
 		c.awaitEnd(now, m)
 	} else if !c.startLastLook(now, m) {
-		c.accusationEnded(now, sp, true)
-		c.endSuspicion(m)
-		c.markGone(now, m, Dead)
-		c.nameIsFree(now, m)
+		c.bury(now, m, false)
 	}
 }
 
@@ -487,13 +504,10 @@ func (c *Core) markGone(now time.Time, m *member, state State) {
 	}
 	m.editDetails(func(r *details) { r.hidden = false })
 	c.trace(TraceEvent{Kind: TraceDead})
-	if state == Dead {
-		c.countDeath(now, n.Name)
-		if !m.details().unheard {
-			c.seek(now, &n.Node)
-		}
-	} else {
+	if state == Left {
 		c.forgive(n.Name)
+	} else if !m.details().unheard {
+		c.seek(now, &n.Node)
 	}
 	c.memberGone(now, m)
 	c.armReaper(now)
@@ -566,9 +580,10 @@ func (c *Core) portOf(port uint16) uint16 {
 	return port
 }
 
-// badVersions reports whether the lowest protocol version is 0 or above the highest.
+// badVersions reports whether the lowest protocol version is 0 or above the highest, or the
+// tail is too long.
 func badVersions(vsn []byte) bool {
-	return len(vsn) >= 3 && (vsn[0] == 0 || vsn[0] > vsn[1])
+	return len(vsn) >= 3 && (vsn[0] == 0 || vsn[0] > vsn[1] || len(vsn) > versionsLen+maxTail)
 }
 
 func (c *Core) dropped(why reason.Reason) { c.trace(TraceEvent{Kind: TraceDropped, Reason: why}) }

@@ -30,6 +30,9 @@ type suspicion struct {
 	spared       int       // how often an answer has put off the end
 	declaredDead bool      // another member declared the accused dead
 	declaredBy   string    // the name of that member; may be empty
+	witnesses    []string  // the accusers that are witnesses of a crash: see alarm
+	witnessed    time.Time // since when there are enough of them, or zero
+	refused      bool      // the port of the accused has refused a stream of this node
 	timer        deadline.Item[any]
 }
 

@@ -35,6 +35,16 @@ const (
 	TraceStreamSaved
 	// Node was declared dead after a suspicion with N of Wanted confirmations.
 	TraceSuspicionFail
+	// Node was declared dead because its port refuses streams. N members have found it gone.
+	TraceRefused
+	// Node was declared dead because it has been silent since its wires broke. N is as above.
+	TraceVanished
+	// N members fail together, so alarms declare nobody dead for a while.
+	TraceManyCrashes
+	// The wire to Node broke, but Node lives.
+	TraceFalseAlarm
+	// False alarms are frequent, so silence after a broken wire no longer counts.
+	TraceWiresReset
 	// This node refuted a message about itself. From is the type of the message: "alive",
 	// "suspect" or "dead". Node is the accuser or "push/pull", and for "alive" this node.
 	TraceRefuted

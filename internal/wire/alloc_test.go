@@ -15,7 +15,8 @@ func fullMessages() []message {
 		&IndirectPing{70000, addr, 7946, name, true, addr, 7946, name},
 		&Ack{SeqNo: 70000, Payload: []byte("payload")},
 		&Nack{70000},
-		&Suspect{300, name, name},
+		&Suspect{300, name, name, false},
+		&Suspect{300, name, name, true},
 		&Dead{300, name, name},
 		&Alive{300, name, addr, 7946, []byte("meta"), vsn},
 		&NodeState{name, addr, 7946, []byte(strings.Repeat("m", 100)), 300, 3, vsn},
@@ -63,7 +64,7 @@ func TestAllocations(t *testing.T) {
 		}
 	})
 	name := "node-a"
-	budget("Bytes", func() { buf = Suspect{1, Bytes(name), Bytes("")}.Append(buf[:0]) })
+	budget("Bytes", func() { buf = Suspect{1, Bytes(name), Bytes(""), false}.Append(buf[:0]) })
 }
 
 func TestBytes(t *testing.T) {

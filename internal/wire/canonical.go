@@ -84,9 +84,10 @@ func (m *Ack) decodeCanonical(b []byte) (rest []byte, ok bool) {
 	return c.b, !c.lost
 }
 
-func canonicalAccusation(b []byte) (incarnation uint32, node, from, rest []byte, ok bool) {
-	c := cursor{b: b}
-	from, c = c.key("\x83\xa4From").bytes()
+// canonicalAccusation reads the fields that suspect and dead have in common. c is behind the
+// header of the map.
+func canonicalAccusation(c cursor) (incarnation uint32, node, from, rest []byte, ok bool) {
+	from, c = c.key("\xa4From").bytes()
 	incarnation, c = c.key("\xabIncarnation").uint32()
 	node, c = c.key("\xa4Node").bytes()
 	return incarnation, node, from, c.b, !c.lost

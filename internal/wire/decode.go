@@ -7,7 +7,8 @@ var (
 	indirectPingFields = []string{"SeqNo", "Target", "Port", "Node", "Nack", "SourceAddr", "SourcePort", "SourceNode"}
 	ackFields          = []string{"SeqNo", "Payload", "Left"}
 	nackFields         = []string{"SeqNo"}
-	accusationFields   = []string{"Incarnation", "Node", "From"}
+	suspectFields      = []string{"Incarnation", "Node", "From", "Ended"}
+	deadFields         = []string{"Incarnation", "Node", "From"}
 	aliveFields        = []string{"Incarnation", "Node", "Addr", "Port", "Meta", "Vsn"}
 	nodeStateFields    = []string{"Name", "Addr", "Port", "Meta", "Incarnation", "State", "Vsn"}
 	pushPullFields     = []string{"Nodes", "UserStateLen", "Join", "Cluster"}
@@ -105,42 +106,51 @@ func (m *Nack) Decode(b []byte) (rest []byte, err error) {
 }
 
 func (m *Suspect) Decode(b []byte) (rest []byte, err error) {
+	c := cursor{b: b}.key("\x83")
+	if m.Ended = c.lost; m.Ended {
+		c = cursor{b: b}.key(endedHeader)
+	}
 	var ok bool
-	if m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(b); ok {
+	if m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(c); ok {
 		return rest, nil
 	}
 	*m = Suspect{}
 	d := decoder{b: b}
-	m.Incarnation, m.Node, m.From = d.accusation()
+	for d.next(suspectFields) {
+		if string(d.key) == "Ended" {
+			m.Ended = d.bool()
+		} else {
+			d.accusationField(&m.Incarnation, &m.Node, &m.From)
+		}
+	}
 	return d.finish("suspect")
 }
 
 func (m *Dead) Decode(b []byte) (rest []byte, err error) {
 	var ok bool
-	if m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(b); ok {
+	if m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(cursor{b: b}.key("\x83")); ok {
 		return rest, nil
 	}
 	*m = Dead{}
 	d := decoder{b: b}
-	m.Incarnation, m.Node, m.From = d.accusation()
+	for d.next(deadFields) {
+		d.accusationField(&m.Incarnation, &m.Node, &m.From)
+	}
 	return d.finish("dead")
 }
 
-// accusation reads the fields that suspect and dead have in common.
-func (d *decoder) accusation() (incarnation uint32, node, from []byte) {
-	for d.next(accusationFields) {
-		switch string(d.key) {
-		case "Incarnation":
-			incarnation = d.uint32()
-		case "Node":
-			node = d.string()
-		case "From":
-			from = d.string()
-		default:
-			d.skip()
-		}
+// accusationField reads one of the fields that suspect and dead have in common.
+func (d *decoder) accusationField(incarnation *uint32, node, from *[]byte) {
+	switch string(d.key) {
+	case "Incarnation":
+		*incarnation = d.uint32()
+	case "Node":
+		*node = d.string()
+	case "From":
+		*from = d.string()
+	default:
+		d.skip()
 	}
-	return incarnation, node, from
 }
 
 func (m *Alive) Decode(b []byte) (rest []byte, err error) {

@@ -39,16 +39,23 @@ func (m Nack) Append(dst []byte) []byte {
 	return appendUint(append(dst, "\xa5SeqNo"...), m.SeqNo)
 }
 
+// endedHeader begins a map of four fields, of which the first is Ended: true.
+const endedHeader = "\x84\xa5Ended\xc3"
+
 func (m Suspect) Append(dst []byte) []byte {
-	return appendAccusation(append(dst, byte(TypeSuspect)), m.Incarnation, m.Node, m.From)
+	if m.Ended {
+		dst = append(append(dst, byte(TypeSuspect)), endedHeader...)
+	} else {
+		dst = append(dst, byte(TypeSuspect), fixMap|3)
+	}
+	return appendAccusation(dst, m.Incarnation, m.Node, m.From)
 }
 
 func (m Dead) Append(dst []byte) []byte {
-	return appendAccusation(append(dst, byte(TypeDead)), m.Incarnation, m.Node, m.From)
+	return appendAccusation(append(dst, byte(TypeDead), fixMap|3), m.Incarnation, m.Node, m.From)
 }
 
 func appendAccusation(dst []byte, incarnation uint32, node, from []byte) []byte {
-	dst = append(dst, fixMap|3)
 	dst = appendString(append(dst, "\xa4From"...), from)
 	dst = appendUint(append(dst, "\xabIncarnation"...), incarnation)
 	return appendString(append(dst, "\xa4Node"...), node)

@@ -43,8 +43,13 @@ const (
 	TypeNack         Type = 11
 	TypeChecksum     Type = 12
 	TypeError        Type = 13
+	TypeWire         Type = 14 // on streams only, with the body of a Ping; v0.7.0 does not know it
 	TypeLabel        Type = 244
 )
+
+// Farewell is the byte that a member sends before it closes a stream of TypeWire. It is never
+// encrypted, because a forged one only withholds a hint.
+const Farewell = 0
 
 // Names and texts are strings in the protocol, but []byte here. For them nil and empty
 // are the same. In the fields marked "may be nil" nil and empty are different values,
@@ -87,6 +92,10 @@ type Nack struct{ SeqNo uint32 }
 type Suspect struct {
 	Incarnation uint32
 	Node, From  []byte
+
+	// Ended says that From is a witness of a crash: a wire has ended, and Node has not answered
+	// since. It is omitted when false. v0.7.0 passes the message on without it.
+	Ended bool
 }
 
 // Dead says that From declares Node dead, or left when From is Node itself.

@@ -39,6 +39,13 @@ type oracleAck struct {
 
 type oracleNack struct{ SeqNo uint32 }
 
+type oracleSuspect struct {
+	Incarnation uint32
+	Node        string
+	From        string
+	Ended       bool `codec:",omitempty"`
+}
+
 type oracleAccusation struct {
 	Incarnation uint32
 	Node        string
@@ -91,7 +98,9 @@ func oracle(m message) any {
 		return new(oracleAck)
 	case *Nack:
 		return new(oracleNack)
-	case *Suspect, *Dead:
+	case *Suspect:
+		return new(oracleSuspect)
+	case *Dead:
 		return new(oracleAccusation)
 	case *Alive:
 		return new(oracleAlive)

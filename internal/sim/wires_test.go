@@ -1,0 +1,301 @@
+//go:build !race
+
+package sim
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/simnet"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// untilAllKnow ends the processes of some nodes at once, and returns how long it takes until every
+// survivor has reported them all.
+func (c *Cluster) untilAllKnow(t *testing.T, end func(*Cluster, *Node), victims []*Node) (took time.Duration) {
+	t.Helper()
+	start := c.Net.Now()
+	for _, n := range victims {
+		end(c, n)
+	}
+	missing := len(victims) * len(c.live())
+	c.OnNotice = func(n *Node, x swim.Notice) {
+		if x.Kind != swim.NoticeLeave {
+			return
+		}
+		if c.named(n, x.Node.Name).up {
+			t.Errorf("%s reports %s, which lives", n, x.Node.Name)
+		}
+		missing, took = missing-1, c.Net.Now()-start
+	}
+	if !c.RunUntil(3*time.Minute, 20*time.Millisecond, func() bool { return missing == 0 }) {
+		t.Fatalf("%d reports are missing", missing)
+	}
+	return took
+}
+
+func (c *Cluster) randomNodes(n int) (nodes []*Node) {
+	for _, i := range c.rng.Perm(len(c.Nodes))[:n] {
+		nodes = append(nodes, c.Nodes[i])
+	}
+	return nodes
+}
+
+// resetAllWires resets about this share of all wires. Each wire has two nodes.
+func (c *Cluster) resetAllWires(share float64) {
+	for _, n := range c.Nodes {
+		c.resetWires(n, share/2)
+	}
+}
+
+// runWithResets lets time pass while a tenth of all wires is reset each second.
+func (c *Cluster) runWithResets(d time.Duration) {
+	for range d / time.Second {
+		c.resetAllWires(0.1)
+		c.Run(time.Second)
+	}
+}
+
+func killBehindProxy(c *Cluster, n *Node) {
+	c.kill(n)
+	c.Net.SetPort(n.i, simnet.Proxied)
+}
+
+// TestDetectByCause measures the first table of docs/detection.md.
+func TestDetectByCause(t *testing.T) {
+	testkit.Slow(t)
+	const ms = time.Millisecond
+	for _, tt := range []struct {
+		cause string
+		end   func(*Cluster, *Node)
+		share float64 // of the members; one at least
+		most  time.Duration
+		seeds int // in the full run of 1,000 members; smaller clusters have 100
+	}{
+		{"kill", (*Cluster).kill, 0, 160 * ms, 100},
+		{"kill-twentieth", (*Cluster).kill, 0.05, 300 * ms, 100},
+		{"kill-fifth", (*Cluster).kill, 0.2, 400 * ms, 100},
+		{"halt", (*Cluster).halt, 0, 2200 * ms, 20},
+		{"proxy", killBehindProxy, 0, 2200 * ms, 20},
+		{"power", (*Cluster).crash, 0, 14000 * ms, 20},
+	} {
+		for _, n := range []int{8, 128, 1000} {
+			t.Run(fmt.Sprint(tt.cause, "/", n), func(t *testing.T) {
+				runs := runsOf(5, 100)
+				if n == 1000 {
+					runs = runsOf(1, tt.seeds)
+				}
+				var took []time.Duration
+				for seed := range uint64(runs) {
+					c := warmCluster(n, seed, fixedLink, nil)
+					took = append(took, c.untilAllKnow(t, tt.end, c.randomNodes(max(1, int(math.Round(tt.share*float64(n)))))))
+				}
+				median, most := durationQuantile(took, 0.5), durationQuantile(took, 1)
+				t.Logf("%d runs: known to all after %.3f s, at most %.3f s", runs, median.Seconds(), most.Seconds())
+				if most > tt.most {
+					t.Errorf("the target is %v; the slowest runs took %v", tt.most, took[max(0, runs-5):])
+				}
+			})
+		}
+	}
+}
+
+// Faults that look like a crash in one way or another, while the member lives.
+func TestLivingMembersAreNotBuried(t *testing.T) {
+	testkit.Slow(t)
+	faults := func(lines string) func(*Cluster) {
+		return func(c *Cluster) {
+			run, err := ParseCase("cluster nodes=2 ends=1m\n" + lines)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, f := range run.Faults {
+				f.At += c.Net.Now()
+				c.Schedule(f)
+			}
+		}
+	}
+	for name, fault := range map[string]func(*Cluster){
+		"frozen":                     faults("0s pause n1 for=3.5s stopped"),
+		"full accept queue":          faults("0s backlog n1 for=20s\n1s reset n1 share=1"),
+		"rejected":                   faults("0s reject n1 for=3s"),
+		"rejected, some wires reset": faults("0s reject n1 share=0.3 for=3s"),
+		"rejected, all wires reset":  faults("0s reject n1 share=1 for=3s"),
+		"rejected, reset in turn":    faults("0s reject n1 share=0.3 for=3s\n30ms reset n1 share=0.3\n90ms reset n1 share=0.5\n1.5s reset n1 share=1"),
+		"shut down and started":      faults("0s shutdown n1 for=2s"),
+		"killed and started at once": faults("0s kill n1 for=50ms"),
+		"forged witnesses": func(c *Cluster) {
+			faults("0s reject n1 for=3s")(c)
+			for _, n := range c.Nodes[2:] {
+				for _, witness := range []string{"n0", "n2", "n3", n.Name} {
+					c.handle(n, strangerAddr, wire.Suspect{Incarnation: 1, Node: []byte("n1"), From: []byte(witness), Ended: true}.Append(nil))
+					c.perform(n)
+				}
+			}
+		},
+	} {
+		for _, n := range []int{2, 3, 8, 32} {
+			for seed := range uint64(runsOf(10, 100)) {
+				c := warmCluster(n, seed, LocalLink, nil)
+				left := c.countLeaves()
+				fault(c)
+				if c.Run(30 * time.Second); len(left) > 0 {
+					t.Errorf("%s, %d members, seed %d: reported as gone: %v", name, n, seed, left)
+				}
+			}
+		}
+	}
+}
+
+// countLeaves counts how often each member is reported as gone.
+func (c *Cluster) countLeaves() map[string]int {
+	left := map[string]int{}
+	c.OnNotice = func(_ *Node, x swim.Notice) {
+		if x.Kind == swim.NoticeLeave {
+			left[x.Node.Name]++
+		}
+	}
+	return left
+}
+
+func TestResetWiresCauseNoFalseDeath(t *testing.T) {
+	testkit.Slow(t)
+	minutes := time.Duration(fewOrFull(1, 5)) * time.Minute
+	lossy := func(loss float64) func(*Cluster) {
+		return func(c *Cluster) {
+			link := fixedLink
+			link.Loss = loss
+			c.Net.SetDefault(link)
+			c.runWithResets(minutes)
+		}
+	}
+	for name, run := range map[string]func(*Cluster){
+		"loss-20": lossy(0.2),
+		"loss-30": lossy(0.3),
+		"one-way-cut": func(c *Cluster) {
+			for i := range 100 {
+				c.Net.Cut(i/10, 10+i%10)
+			}
+			c.runWithResets(minutes)
+		},
+		// After the first false alarms, silence is no evidence any more.
+		"frozen": func(c *Cluster) {
+			c.runWithResets(time.Minute)
+			for _, n := range c.randomNodes(6) {
+				c.Net.Pause(n.i, true)
+				c.resetWires(n, 1)
+				c.runWithResets(5 * time.Second)
+				c.Net.Resume(n.i)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for seed := range uint64(runsOf(1, 20)) {
+				c := warmCluster(64, seed, fixedLink, nil)
+				left := c.countLeaves()
+				if run(c); len(left) > 0 {
+					t.Errorf("seed %d: reported as gone: %v", seed, left)
+				}
+			}
+		})
+	}
+}
+
+// Every member restarts in turn, and is back after two seconds.
+func TestRollingRestart(t *testing.T) {
+	testkit.Slow(t)
+	n := fewOrFull(32, 128)
+	for _, tt := range []struct {
+		name      string
+		end       func(*Cluster, *Node)
+		tolerance time.Duration
+		told      int // of each restart
+	}{
+		{"Shutdown", (*Cluster).shutDown, 0, 0},
+		{"killed", (*Cluster).kill, 0, n - 1},
+		{"killed, with RestartTolerance", (*Cluster).kill, 3 * time.Second, 0},
+	} {
+		c := warmCluster(n, 0, LocalLink, func(p *swim.Params) { p.RestartTolerance = tt.tolerance })
+		left := c.countLeaves()
+		for _, node := range c.Nodes {
+			tt.end(c, node)
+			c.Run(2 * time.Second)
+			if left[node.Name] != tt.told {
+				t.Errorf("%s: %d members have reported %s, want %d", tt.name, left[node.Name], node, tt.told)
+			}
+			delete(left, node.Name)
+			c.restart(node, false)
+			c.Run(time.Second)
+		}
+		if c.Run(time.Minute); len(left) > 0 || c.Disagreement() != "" {
+			t.Errorf("%s: reported while they ran: %v. %s", tt.name, left, c.Disagreement())
+		}
+	}
+}
+
+// However soon a new process takes the place of a killed one, it is a member a second later, and
+// stays one.
+func TestSuccessorIsNotBuried(t *testing.T) {
+	for after := time.Duration(0); after < 300*time.Millisecond; after += 5 * time.Millisecond {
+		c := warmCluster(16, uint64(after), LocalLink, nil)
+		c.kill(c.Nodes[1])
+		c.Run(after)
+		c.restart(c.Nodes[1], false)
+		c.Run(50 * time.Millisecond) // for its refutation
+		left := c.countLeaves()
+		c.Run(time.Second)
+		wrong := c.Disagreement()
+		if c.Run(30 * time.Second); len(left) > 0 || wrong != "" {
+			t.Errorf("back after %v: reported as gone: %v. %s", after, left, wrong)
+		}
+	}
+}
+
+// A member that has said farewell keeps its time, also when its neighbour crashes meanwhile.
+func TestCrashDoesNotBuryANeighbourThatRestarts(t *testing.T) {
+	for _, n := range []int{4, 5, 6, 7, 16} {
+		for killed := 1; killed < n; killed++ {
+			c := warmCluster(n, 0, LocalLink, nil)
+			left := c.countLeaves()
+			c.shutDown(c.Nodes[0])
+			c.kill(c.Nodes[killed])
+			if c.Run(3 * time.Second); left["n0"] > 0 || len(left) != 1 {
+				t.Errorf("n%d of %d is killed: reported as gone: %v", killed, n, left)
+			}
+		}
+	}
+}
+
+// When half of the members seem to crash, a firewall may be the reason.
+func TestManyCrashesTakeTheOrdinaryTime(t *testing.T) {
+	c := warmCluster(32, 0, fixedLink, nil)
+	left := c.countLeaves()
+	for _, n := range c.randomNodes(16) {
+		c.kill(n)
+	}
+	if c.Run(5 * time.Second); len(left) > 8 {
+		t.Errorf("%d of 32 members were declared dead at once", len(left))
+	}
+	if c.Run(10 * time.Second); c.Disagreement() != "" {
+		t.Error(c.Disagreement())
+	}
+}
+
+// An idle cluster has four wires at each member, keeps them, and sends the same packets as without.
+func TestIdleWiresCostNoPacket(t *testing.T) {
+	with, without := warmCluster(16, 0, fixedLink, nil), warmCluster(16, 0, fixedLink, switchOff("wires"))
+	before := slices.Clone(with.Nodes[0].wires)
+	with.Run(10 * time.Minute)
+	without.Run(10 * time.Minute)
+	if with.messages != without.messages {
+		t.Errorf("messages by type: %v with wires, %v without", with.messages[:14], without.messages[:14])
+	}
+	if after := with.Nodes[0].wires; len(after) != 4 || !slices.Equal(before, after) {
+		t.Errorf("%d wires at first, and %d others later", len(before), len(after))
+	}
+}

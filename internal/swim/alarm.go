@@ -1,0 +1,295 @@
+package swim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A broken wire raises an alarm: this node looks at the member again and again, with pauses that
+// double. If the member's port refuses a stream, or an ack timeout passes in silence, this node is
+// a witness. It accuses the member, and tells its own neighbours directly, because they had wires
+// to the member too. A witness that knows of a second one declares the member dead:
+//
+//	wire breaks    6 ms                      100 ms                    2 s
+//	├── ping ──────┼── pings and streams ────┼── pings and streams ────┤
+//	               refused: witness          refused again: dead
+//	                                         silent: witness           still silent: dead
+//
+// Refusals mean that the process has died. Silence means that its host is shutting down too, or
+// that a proxy accepts its streams. A process that is frozen or cut off breaks no wire.
+//
+// Only witnesses decide this early. The other members hear an ordinary accusation and an ordinary
+// verdict, and take their last look. Any sign of life ends an alarm.
+
+const (
+	// alarmIntervals is how many ProbeIntervals a member may be silent after its wires broke.
+	alarmIntervals = 2
+
+	// maxAlarms is how many alarms a node has at the same time. A node that finds this many
+	// neighbours gone is probably cut off itself.
+	maxAlarms = 8
+
+	// Alarms declare one in crashShare members dead within crashIntervals ProbeIntervals, or two
+	// members in a small cluster. If more fail together, a firewall may reject a whole zone. Then
+	// suspicions take their ordinary time.
+	crashShare     = 4
+	crashIntervals = 10
+
+	// After maxFalseAlarms within falseAlarmTime, something in the network resets streams. Then
+	// silence after a broken wire proves nothing, and only refusals count.
+	maxFalseAlarms = 3
+	falseAlarmTime = 10 * time.Minute
+)
+
+// alarmTime returns how long an alarm lasts if the member is silent.
+func (p *Params) alarmTime() time.Duration {
+	return max(alarmIntervals*p.ProbeInterval, p.RestartTolerance)
+}
+
+// alarm is a look at a member that may have crashed.
+type alarm struct {
+	look
+	incarnation uint32    // the member's when the alarm began; the accusation names it
+	broken      bool      // a wire to the member broke; otherwise see testify
+	witness     bool      // this node has accused the member
+	refusals    int       // streams that were refused
+	tried       time.Time // when the last ping was sent
+}
+
+// alarms holds the alarms of a node, and what bounds them.
+type alarms struct {
+	active      []*alarm
+	falseAt     [maxFalseAlarms]time.Time // the last false alarms, the oldest first
+	crashes     int                       // members that have crashed since crashesFrom
+	crashesFrom time.Time
+	restrained  time.Time // until then alarms declare nobody dead
+}
+
+func (c *Core) alarmAbout(m *member) *alarm {
+	for _, a := range c.alarms.active {
+		if a.member == m {
+			return a
+		}
+	}
+	return nil
+}
+
+// raiseAlarm begins to look at m, which is alive or suspect.
+func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
+	if c.alarmAbout(m) != nil || m.details().farewell != nil || len(c.alarms.active) == maxAlarms {
+		return
+	}
+	if broken {
+		c.note(now, m, Evidence{Kind: EvidenceWireBroken})
+	}
+	a := &alarm{incarnation: m.incarnation, broken: broken, tried: now}
+	c.alarms.active = append(c.alarms.active, a)
+	c.startLook(now, &a.look, m, a)
+	c.scheduleAlarm(now, a)
+}
+
+// scheduleAlarm sets the time of the next ping. One is sent when a verdict becomes possible.
+func (c *Core) scheduleAlarm(now time.Time, a *alarm) {
+	next := a.tried.Add(min(max(a.tried.Sub(a.began), c.earlyStream(&a.look), time.Microsecond), 2*a.timeout))
+	due, _ := c.verdictDue(a)
+	for _, at := range []time.Time{due, a.began.Add(c.p.alarmTime())} {
+		if at.After(a.tried) && at.Before(next) {
+			next = at
+		}
+	}
+	c.timers.Set(now, &a.timer, next)
+}
+
+// witnessesNeeded returns how many witnesses a verdict takes: two, if there are two.
+func (c *Core) witnessesNeeded() int { return min(2, c.table.live()-1) }
+
+// verdictDue returns from when on the alarm may declare the member dead. ok is false while
+// witnesses are missing. The last of them must have been known for long enough that the member
+// can call out: see countBrokenWire.
+func (c *Core) verdictDue(a *alarm) (due time.Time, ok bool) {
+	sp := a.member.details().suspicion
+	if !a.witness || sp == nil || sp.witnessed.IsZero() {
+		return time.Time{}, false
+	}
+	return maxTime(a.began.Add(max(a.timeout, c.p.RestartTolerance)), sp.witnessed.Add(a.timeout*3/4)), true
+}
+
+// alarmDue draws the conclusions from the member's silence, and pings it again.
+func (c *Core) alarmDue(now time.Time, a *alarm) {
+	silent := now.Sub(a.began)
+	counts := a.refusals > 0 || !c.wiresAreReset(now)
+	if silent >= max(c.p.alarmTime(), 4*a.timeout) || c.deaf(now) {
+		if !counts || !c.declareCrashed(now, a) {
+			c.endAlarm(a.member)
+		}
+		return
+	}
+	if counts && silent >= a.timeout {
+		c.testify(now, a)
+	}
+	a.tried = now
+	c.pingAccused(a.member, a.seq)
+	c.lookOverStream(now, &a.look, now.Add(2*a.timeout))
+	c.scheduleAlarm(now, a)
+}
+
+func (c *Core) alarmRefused(now time.Time, a *alarm) {
+	c.testify(now, a)
+	if a.refusals++; a.refusals > 1 {
+		c.declareCrashed(now, a)
+	}
+}
+
+// testify makes this node a witness, unless it is one. The member's wires have gone with it. So
+// this node also looks at the member that is its neighbour now, because all neighbours of that
+// one may have crashed together.
+func (c *Core) testify(now time.Time, a *alarm) {
+	if a.witness {
+		return
+	}
+	a.witness = true
+	m := a.member
+	c.suspectByWitness(now, m, a.incarnation, c.p.Name)
+	near, beyond := c.survivingNeighbours(now)
+	report := wire.Suspect{Incarnation: a.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(c.p.Name), Ended: true}
+	for _, to := range append(near, beyond...) {
+		c.sendTo(to, c.encoded(report.Append(c.fx.buf)))
+	}
+	if c.p.has(mechLookAround) {
+		for _, next := range beyond {
+			c.raiseAlarm(now, next, false)
+		}
+	}
+}
+
+// survivingNeighbours returns the neighbours that this node would have without the members that
+// its alarms have accused. near are its neighbours already; beyond would take the empty places.
+func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
+	for _, direction := range []int{following, preceding} {
+		found := 0
+		for i, m := range c.neighbours(nil, now, direction, c.p.Wires+maxAlarms) {
+			if a := c.alarmAbout(m); a != nil && a.witness || found == c.p.Wires {
+				continue
+			}
+			found++
+			if i >= c.p.Wires {
+				beyond = append(beyond, m)
+			} else if !slices.Contains(near, m) {
+				near = append(near, m)
+			}
+		}
+	}
+	// In a small cluster the two directions meet.
+	return near, slices.DeleteFunc(beyond, func(m *member) bool { return slices.Contains(near, m) })
+}
+
+// suspectByWitness is suspect for the accusation of a witness.
+func (c *Core) suspectByWitness(now time.Time, m *member, incarnation uint32, from string) {
+	c.suspect(now, m, incarnation, from)
+	sp := m.details().suspicion
+	if sp == nil || incarnation != m.incarnation || len(sp.witnesses) == 2*MaxWires || slices.Contains(sp.witnesses, from) {
+		return
+	}
+	sp.witnesses = append(sp.witnesses, from)
+	c.markWitness(now, m, from)
+	if sp.witnessed.IsZero() && len(sp.witnesses) >= c.witnessesNeeded() {
+		sp.witnessed = now
+	}
+	if a := c.alarmAbout(m); a != nil {
+		c.scheduleAlarm(now, a)
+	}
+}
+
+// declareCrashed declares the member dead if the alarm may, and reports whether it did.
+func (c *Core) declareCrashed(now time.Time, a *alarm) bool {
+	if due, ok := c.verdictDue(a); !ok || now.Before(due) || c.deaf(now) || c.tooManyCrashes(now) {
+		return false
+	}
+	a.member.details().suspicion.refused = a.refusals > 0
+	c.bury(now, a.member, true)
+	return true
+}
+
+// tooManyCrashes reports whether more members seem to crash together than alarms may declare dead.
+func (c *Core) tooManyCrashes(now time.Time) bool {
+	all := &c.alarms
+	failing := c.table.counts[Suspect] + c.recentCrashes(now)
+	if now.After(all.restrained) && (len(all.active) == maxAlarms || failing > max(2, c.table.len()/crashShare)) {
+		all.restrained = now.Add(crashIntervals * c.p.ProbeInterval)
+		c.trace(TraceEvent{Kind: TraceManyCrashes, N: failing})
+	}
+	return !now.After(all.restrained)
+}
+
+func (c *Core) recentCrashes(now time.Time) int {
+	if now.Sub(c.alarms.crashesFrom) > crashIntervals*c.p.ProbeInterval {
+		return 0
+	}
+	return c.alarms.crashes
+}
+
+// reportCrash counts and explains the crash of m, which is about to be declared dead.
+func (c *Core) reportCrash(now time.Time, m *member) {
+	if c.alarms.crashes = c.recentCrashes(now) + 1; c.alarms.crashes == 1 {
+		c.alarms.crashesFrom = now
+	}
+	sp := m.details().suspicion
+	seen := len(sp.witnesses)
+	if !slices.Contains(sp.witnesses, c.p.Name) {
+		seen++ // in its last look
+	}
+	evidence, trace := EvidenceVanished, TraceVanished
+	if sp.refused {
+		evidence, trace = EvidenceRefused, TraceRefused
+	}
+	c.note(now, m, Evidence{Kind: evidence, N: seen})
+	c.trace(TraceEvent{Kind: trace, Node: m.node.Name, N: seen})
+}
+
+// signOfLife ends the alarm about m, because m has sent a ping or answered a probe. At the
+// beginning of the alarm that does not count: the packet may be older than the crash.
+func (c *Core) signOfLife(now time.Time, m *member) {
+	if a := c.alarmAbout(m); a != nil && now.Sub(a.began) > a.timeout/2 {
+		c.alarmAnswered(now, a)
+	}
+}
+
+// alarmAnswered ends an alarm because the member lives. After a refusal the alarm was no false
+// one: a new process has started.
+func (c *Core) alarmAnswered(now time.Time, a *alarm) {
+	c.endAlarm(a.member)
+	if !a.broken {
+		return
+	}
+	c.note(now, a.member, Evidence{Kind: EvidenceAck, D: now.Sub(a.began)})
+	if a.refusals > 0 {
+		return
+	}
+	at := c.alarms.falseAt[:]
+	at[copy(at, at[1:])] = now
+	c.trace(TraceEvent{Kind: TraceFalseAlarm, Node: a.member.node.Name})
+	if c.wiresAreReset(now) {
+		c.trace(TraceEvent{Kind: TraceWiresReset})
+	}
+}
+
+// wiresAreReset reports whether there have been too many false alarms lately.
+func (c *Core) wiresAreReset(now time.Time) bool {
+	return now.Sub(c.alarms.falseAt[0]) < falseAlarmTime
+}
+
+// endAlarm ends the alarm about m, if there is one. A suspicion that it has caused goes on.
+func (c *Core) endAlarm(m *member) {
+	if a := c.alarmAbout(m); a != nil {
+		c.endLook(&a.look)
+		c.alarms.active = slices.DeleteFunc(c.alarms.active, func(other *alarm) bool { return other == a })
+	}
+}
+
+func (c *Core) endAlarms() {
+	for len(c.alarms.active) > 0 {
+		c.endAlarm(c.alarms.active[0].member)
+	}
+}

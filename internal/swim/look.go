@@ -1,0 +1,78 @@
+package swim
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// look asks one member directly whether it lives, with pings in packets and over streams. An
+// answer to any of them ends the look. A lastLook and an alarm are looks: they differ in when
+// they ping, and in what they conclude.
+type look struct {
+	member  *member
+	seq     uint32 // of all its pings
+	began   time.Time
+	timeout time.Duration      // the member's ack timeout at that time
+	stream  DialID             // the last one, or 0
+	timer   deadline.Item[any] // when to try again; its Value is the *lastLook or *alarm
+}
+
+// startLook sends the first ping. owner contains l, and gets its acks, streams and timer.
+func (c *Core) startLook(now time.Time, l *look, m *member, owner any) {
+	*l = look{member: m, seq: c.awaitAck(owner), began: now, timeout: c.ackTimeout(m)}
+	l.timer.Value = owner
+	c.pingAccused(m, l.seq)
+}
+
+// pingAccused pings m. If m is suspect, the accusation or the verdict stands before the ping in
+// the same packet, so that the ack can carry the refutation.
+func (c *Core) pingAccused(m *member, seq uint32) {
+	name := wire.Bytes(m.node.Name)
+	switch sp := m.details().suspicion; {
+	case sp == nil:
+		c.sendTo(m, c.encoded(c.appendPing(c.fx.buf, seq, name)))
+		return
+	case sp.declaredDead:
+		c.sendTo(m, c.encoded(wire.Dead{Incarnation: m.incarnation, Node: name, From: wire.Bytes(sp.declaredBy)}.Append(c.fx.buf)))
+	default:
+		c.sendTo(m, c.encoded(c.appendSuspect(c.fx.buf, m)))
+	}
+	c.attach(c.appendPing(c.fx.buf, seq, name))
+}
+
+// earlyStream returns how long a look that expects a crash waits for an ack before it tries a
+// stream: 6 ms in a local network. So a living member usually gets no stream.
+func (c *Core) earlyStream(l *look) time.Duration {
+	return min(l.timeout/2, max(l.timeout/16, 2*c.roundTripOf(l.member).average()))
+}
+
+// lookOverStream pings the member over a stream, unless the last one is still under way.
+func (c *Core) lookOverStream(now time.Time, l *look, deadline time.Time) {
+	if c.streamPings(&l.member.node.Node) && c.dials[l.stream] == nil {
+		l.stream = c.dial(now, Dial{Kind: DialPing, To: l.member.endpoint(), Seq: l.seq, Deadline: deadline}, l.timer.Value)
+	}
+}
+
+// Refused is Dialed for a DialPing that the member's host has refused, because no process
+// listens at the port.
+func (c *Core) Refused(now time.Time, id DialID) {
+	d := c.dials[id]
+	if d == nil {
+		return
+	}
+	c.Dialed(now, id, false)
+	switch what := d.asker.(type) {
+	case *lastLook:
+		c.lastLookRefused(now, what)
+	case *alarm:
+		c.alarmRefused(now, what)
+	}
+}
+
+func (c *Core) endLook(l *look) {
+	c.timers.Remove(&l.timer)
+	delete(c.awaited, l.seq)
+	delete(c.dials, l.stream)
+}

@@ -1,0 +1,227 @@
+package swim
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A wire is an idle stream between two members. When a process dies, its kernel ends its
+// streams, so the other ends learn of the crash at once. Each member opens a wire to the next
+// Params.Wires members in the order of ranks. With two, each member has four neighbours:
+//
+//	   ┌───────────┐ ┌───────────┐
+//	   a     b ───► c ───► d     e
+//
+// A member that closes a wire on purpose sends a farewell first. A wire that ends without a
+// farewell is broken, and raises an alarm: see alarm.go.
+
+const (
+	// MaxWires is the highest value of Params.Wires.
+	MaxWires = 4
+
+	// maxAccepted is how many wires of other members this node keeps. It leaves room for members
+	// whose tables differ from that of this node.
+	maxAccepted = 2 * MaxWires
+
+	// After a wire has ended or could not be opened, the next attempt comes one ProbeInterval
+	// later. The pause doubles with each failure, up to maxWirePause intervals.
+	maxWirePause = 60
+
+	// maxCallOuts is how often broken wires can make this node call out in one ProbeInterval.
+	maxCallOuts = 2
+)
+
+// wireEnd is this node's end of a wire.
+type wireEnd struct {
+	member *member
+	at     netip.AddrPort // the address of member when the wire was made
+	id     DialID         // 0 during a pause
+	since  time.Time      // when the wire was opened; zero while it is not open
+
+	// Of a wire that the member has opened:
+	accepted bool
+	unproven bool // it came from another host than the member's, so anybody may have opened it
+
+	// Of a wire that this node opens, in ProbeIntervals:
+	pause     int // after the last failure
+	pauseLeft int
+}
+
+// current reports whether the member is still where the wire leads.
+func (w *wireEnd) current() bool { return !w.member.gone() && w.member.endpoint().Addr == w.at }
+
+// wiring holds the wires of a node.
+type wiring struct {
+	ends       []*wireEnd
+	lastBroken time.Time
+	callOuts   int // in this ProbeInterval
+}
+
+// keepsWires reports whether this node opens and accepts wires.
+func (c *Core) keepsWires() bool { return c.self != nil && c.self.node.wired && !c.leaving }
+
+// The two directions in the order of ranks.
+const (
+	following = 1
+	preceding = -1
+)
+
+// neighbours appends the n members with wires that are next to this node in one direction, or
+// as many as there are.
+func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*member {
+	order := c.table.byRankPresent()
+	self, _ := slices.BinarySearchFunc(order, rankingOf(c.self, 0), c.table.compareRank)
+	for i := 1; i < len(order) && n > 0; i++ {
+		if m := c.table.all[order[(self+len(order)+direction*i)%len(order)]]; m.node.wired && c.heard(now, m) {
+			dst = append(dst, m)
+			n--
+		}
+	}
+	return dst
+}
+
+// tendWires closes the wires that are no longer needed, and opens one that is missing. It runs
+// once in each ProbeInterval, so members that come and go cause few streams.
+func (c *Core) tendWires(now time.Time) {
+	if !c.keepsWires() {
+		return
+	}
+	c.wires.callOuts = 0
+	wanted := c.neighbours(make([]*member, 0, MaxWires), now, following, c.p.Wires)
+	c.closeWires(func(w *wireEnd) bool { return !w.current() || !w.accepted && !slices.Contains(wanted, w.member) })
+	var missing *wireEnd
+	for _, m := range wanted {
+		w := c.findWire(func(w *wireEnd) bool { return w.member == m && !w.accepted })
+		if w == nil {
+			w = &wireEnd{member: m, at: m.endpoint().Addr}
+			c.wires.ends = append(c.wires.ends, w)
+		}
+		if w.pauseLeft = max(0, w.pauseLeft-1); w.id == 0 && w.pauseLeft == 0 && missing == nil {
+			missing = w
+		}
+	}
+	if missing != nil {
+		missing.id = c.newDialID()
+		c.fx.Dials = append(c.fx.Dials, Dial{ID: missing.id, Kind: DialWire, To: missing.member.endpoint(), Seq: c.newSeq()})
+	}
+}
+
+func (c *Core) findWire(matches func(*wireEnd) bool) *wireEnd {
+	if i := slices.IndexFunc(c.wires.ends, matches); i >= 0 {
+		return c.wires.ends[i]
+	}
+	return nil
+}
+
+// closeWires forgets the wires that match, and asks the shell to say farewell on the open ones.
+func (c *Core) closeWires(matches func(*wireEnd) bool) {
+	c.wires.ends = slices.DeleteFunc(c.wires.ends, func(w *wireEnd) bool {
+		unwanted := matches(w)
+		if unwanted && !w.since.IsZero() {
+			c.fx.Farewells = append(c.fx.Farewells, w.id)
+		}
+		return unwanted
+	})
+}
+
+// WireOpened says that the member has accepted the wire of a DialWire. If it returns false, the
+// wire is no longer needed, and the shell must say farewell.
+func (c *Core) WireOpened(now time.Time, id DialID) (keep bool) {
+	w := c.findWire(func(w *wireEnd) bool { return w.id == id })
+	if w != nil {
+		w.since = now
+	}
+	return w != nil
+}
+
+// AcceptWire handles the request for a wire. host is where the stream comes from, or invalid if
+// the transport does not know it. AcceptWire returns the ID of the wire, or 0 to refuse it.
+//
+// A member behind a proxy, or with several interfaces, connects from another host than it
+// announces. Its wire is accepted, because the member learns from it when this node crashes.
+// But that wire raises no alarm here, and never takes the place of another one.
+func (c *Core) AcceptWire(now time.Time, host netip.Addr, req *wire.Ping) DialID {
+	m := c.table.find(req.SourceNode)
+	w := &wireEnd{member: m, at: addrPort(req.SourceAddr, req.SourcePort), since: now, accepted: true}
+	if !c.keepsWires() || string(req.Node) != c.p.Name || m == nil || m == c.self || !w.current() {
+		return 0
+	}
+	w.unproven = host.IsValid() && host != w.at.Addr()
+	if !w.unproven {
+		full := c.acceptedWires() == maxAccepted
+		c.closeWires(func(old *wireEnd) bool { return old.accepted && old.member == m || full && old.unproven })
+		c.setUnheard(m, false)
+	}
+	if c.acceptedWires() == maxAccepted {
+		return 0
+	}
+	w.id = c.newDialID()
+	c.wires.ends = append(c.wires.ends, w)
+	return w.id
+}
+
+func (c *Core) acceptedWires() (n int) {
+	for _, w := range c.wires.ends {
+		if w.accepted {
+			n++
+		}
+	}
+	return n
+}
+
+// WireEnded says that a wire has ended, or could not be opened. broken says that it was closed or
+// reset without a farewell. A timeout does not break a wire, because a host that is only cut off
+// causes one too.
+func (c *Core) WireEnded(now time.Time, id DialID, broken bool) {
+	w := c.findWire(func(w *wireEnd) bool { return w.id == id })
+	if w == nil {
+		return
+	}
+	// If a wire ends at once, the other member may have given up before it knew that the wire
+	// was open.
+	stood := !w.since.IsZero() && now.Sub(w.since) >= c.p.shortestAckTimeout()
+	if stood {
+		w.pause = 0
+	}
+	w.pause = min(max(1, 2*w.pause), maxWirePause)
+	w.id, w.since, w.pauseLeft = 0, time.Time{}, w.pause
+	c.closeWires(func(other *wireEnd) bool { return other == w && w.accepted })
+	if !broken || !stood || !w.current() {
+		return
+	}
+	c.countBrokenWire(now)
+	if !w.unproven {
+		c.raiseAlarm(now, w.member, true)
+	}
+}
+
+// countBrokenWire schedules callOutToNeighbours if this node has lost enough wires for its
+// neighbours to declare it dead. A firewall may have reset them, and may now refuse everything,
+// so that this node would not hear the accusation.
+//
+// The delay lets the neighbours notice their broken wires first. Otherwise they would accuse the
+// new incarnation. Their verdict waits longer: see verdictDue.
+func (c *Core) countBrokenWire(now time.Time) {
+	enough := c.witnessesNeeded() == 1 || now.Sub(c.wires.lastBroken) <= c.p.alarmTime()
+	c.wires.lastBroken = now
+	if enough && !c.callOutTimer.Scheduled() && c.wires.callOuts < maxCallOuts && c.p.has(mechCallOut) {
+		c.wires.callOuts++
+		c.timers.Set(now, &c.callOutTimer, now.Add(c.p.shortestAckTimeout()/2))
+	}
+}
+
+// callOutToNeighbours refutes what the neighbours may have said about this node. They get the
+// refutation directly, because they decide.
+func (c *Core) callOutToNeighbours(now time.Time) {
+	if c.leaving || !c.renew(0) {
+		return
+	}
+	c.announce(now)
+	near, beyond := c.survivingNeighbours(now)
+	for _, m := range append(near, beyond...) {
+		c.sendTo(m, c.encoded(c.appendSelf(c.fx.buf)))
+	}
+}

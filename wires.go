@@ -1,0 +1,148 @@
+package memberlist
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"runtime"
+	"syscall"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A wire is an idle stream whose end tells of a crash. internal/swim/wires.go decides which wires
+// this node has. This file holds their streams:
+//
+//	openWire ── ping, as wire.TypeWire ──► acceptWire
+//	         ◄──────────── ack ───────────
+//	wireLoop ◄──── farewell, or nothing ─► wireLoop
+
+const (
+	// wireKeepAlive is the time between the TCP keepalives of the node that has opened a wire.
+	// Balancers and firewalls forget a stream that is idle for four to six minutes. The other node
+	// waits twice as long, so it sends keepalives only when none arrive.
+	wireKeepAlive = time.Minute
+
+	// farewellTimeout limits the wait for a custom transport to take a farewell. TCP takes it at once.
+	farewellTimeout = 100 * time.Millisecond
+)
+
+var errWireRefused = errors.New("the wire is not from a member, or this node takes no more wires")
+
+// openWire opens the wire that the protocol asks for.
+func (m *Memberlist) openWire(d swim.Dial) {
+	d.Deadline = time.Now().Add(m.config.tcpTimeout())
+	conn, err := m.dialForAck(d)
+	if err != nil {
+		m.step(func(s *swim.Core, now time.Time) { s.WireEnded(now, d.ID, false) })
+		return
+	}
+	ctx, cancel := context.WithCancel(m.ctx)
+	m.step(func(s *swim.Core, now time.Time) {
+		if m.wires[d.ID] = cancel; !s.WireOpened(now, d.ID) {
+			cancel()
+		}
+	})
+	m.keepWire(ctx, d.ID, conn, wireKeepAlive)
+}
+
+// acceptWire answers the request for a wire. If kept is true, the caller must not close the stream.
+func (m *Memberlist) acceptWire(r *frameReader) (kept bool, err error) {
+	var req wire.Ping
+	if err := r.decode(req.Decode); err != nil {
+		return false, fmt.Errorf("failed to decode the request for a wire: %w", err)
+	}
+	host := sourceEndpoint(r.conn.RemoteAddr()).Addr.Addr().WithZone("")
+	var id swim.DialID
+	var ctx context.Context
+	m.step(func(s *swim.Core, now time.Time) {
+		if id = s.AcceptWire(now, host, &req); id != 0 {
+			ctx, m.wires[id] = context.WithCancel(m.ctx)
+		}
+	})
+	if id == 0 {
+		m.meter.ReportDropped(reason.Wire)
+		m.answerError(r, errWireRefused)
+		return false, nil
+	}
+	if r.answer(whole(wire.Ack{SeqNo: req.SeqNo}.Append(nil))) != nil {
+		m.wireEnded(id, false)
+		return false, nil
+	}
+	m.keepWire(ctx, id, r.conn, 2*wireKeepAlive)
+	return true, nil
+}
+
+// keepWire hands the stream of an open wire to wireLoop.
+func (m *Memberlist) keepWire(ctx context.Context, id swim.DialID, conn net.Conn, keepAlive time.Duration) {
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: keepAlive})
+	}
+	conn.SetDeadline(time.Time{})
+	if !m.wireLoops.Enter() {
+		sayFarewell(conn)
+		return
+	}
+	m.reportWires()
+	go m.wireLoop(ctx, id, conn)
+}
+
+// wireLoop waits for the end of a wire. keepWire starts it. When ctx ends, it says farewell and
+// ends too; Shutdown waits for it in m.wireLoops.
+func (m *Memberlist) wireLoop(ctx context.Context, id swim.DialID, conn net.Conn) {
+	stop := context.AfterFunc(ctx, func() { sayFarewell(conn) })
+	n, err := conn.Read(make([]byte, 1))
+	stop()
+	conn.Close()
+	// The step may call the Delegate, which may call Shutdown.
+	entered := m.workers.Enter()
+	m.wireLoops.Leave()
+	if entered {
+		defer m.workers.Leave()
+		m.wireEnded(id, n == 0 && ctx.Err() == nil && closedOrReset(err))
+	}
+}
+
+func (m *Memberlist) wireEnded(id swim.DialID, broken bool) {
+	m.step(func(s *swim.Core, now time.Time) {
+		m.wires[id]()
+		delete(m.wires, id)
+		s.WireEnded(now, id, broken)
+	})
+	m.reportWires()
+}
+
+func (m *Memberlist) reportWires() {
+	m.mu.Lock()
+	open := len(m.wires)
+	m.mu.Unlock()
+	m.meter.Report(meter.Wires, open)
+}
+
+// sayFarewell closes a wire so that the other end does not take it for a crash.
+func sayFarewell(conn net.Conn) {
+	conn.SetWriteDeadline(time.Now().Add(farewellTimeout))
+	conn.Write([]byte{wire.Farewell})
+	conn.Close()
+}
+
+// Package syscall has other numbers for these errors than Windows uses.
+const (
+	windowsReset   = syscall.Errno(10054)
+	windowsRefused = syscall.Errno(10061)
+)
+
+// closedOrReset reports whether a stream was ended by the other end, or by a firewall.
+func closedOrReset(err error) bool {
+	return closedByPeer(err) || errors.Is(err, syscall.ECONNABORTED) || runtime.GOOS == "windows" && errors.Is(err, windowsReset)
+}
+
+// connectionRefused reports whether a stream could not be opened because nothing listens.
+func connectionRefused(err error) bool {
+	return errors.Is(err, syscall.ECONNREFUSED) || runtime.GOOS == "windows" && errors.Is(err, windowsRefused)
+}
