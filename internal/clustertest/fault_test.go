@@ -20,6 +20,7 @@ import (
 //
 //	12s crash n3 for=10s recycled      the process ends, and another one starts; moved: at a new
 //	                                   address; recycled: at one that another process has given back
+//	12s kill n3 for=10s                the same, but the others see its streams end
 //	12s leave n3 for=10s               it leaves, its process ends, and another one starts
 //	12s pause n3 for=5s                it sends and receives nothing
 //	12s cut n3 n4 for=5s               nothing passes from n3 to n4
@@ -34,7 +35,7 @@ import (
 //	12s lie n3 n4 share=5 for=9s       the same from n3 to n4
 //	12s meta n3                        new metadata
 var verbs = map[string]int{
-	"crash": 1, "leave": 1, "pause": 1, "callbacks": 1, "writes": 1, "rival": 1, "forge": 1, "meta": 1,
+	"crash": 1, "kill": 1, "leave": 1, "pause": 1, "callbacks": 1, "writes": 1, "rival": 1, "forge": 1, "meta": 1,
 	"lie": 2, "cut": 2, "partition": -1, "loss": 0, "latency": 0,
 }
 
@@ -46,9 +47,12 @@ func (w *world) apply(f scenario.Fault) (undo func()) {
 	n := w.nodes[f.Nodes[0]]
 	p := w.processOf(n)
 	switch f.Verb {
-	case "crash", "leave":
+	case "crash", "kill", "leave":
 		if p == nil || p.leaving {
 			return nil
+		}
+		if f.Verb == "kill" {
+			p.link.Shutdown()
 		}
 		w.end(p, f.Verb == "leave")
 		return func() {

@@ -62,6 +62,11 @@ var setters = map[string]func(s *settings, v string) error{
 	"reclaim": func(s *settings, v string) error {
 		return s.config(v, func(c *memberlist.Config, d time.Duration) { c.DeadNodeReclaimTime = d })
 	},
+	"wires": func(s *settings, v string) error {
+		n, err := strconv.Atoi(v)
+		s.edit = append(s.edit, func(c *memberlist.Config) { c.Wires = n })
+		return err
+	},
 	"streampings": func(s *settings, v string) error {
 		ok, err := strconv.ParseBool(v)
 		s.edit = append(s.edit, func(c *memberlist.Config) { c.DisableTcpPings = !ok })
@@ -132,6 +137,7 @@ func randomCase(seed uint64, allowed []string) *scenario.Case {
 	pick("heal", "", "", "10s")
 	pick("reclaim", "", "", "30s")
 	pick("streampings", "", "", "false")
+	pick("wires", "", "2", "2")
 	kinds := rng.Perm(len(allowed))[:min(len(allowed), 1+rng.IntN(4))]
 	for range rng.IntN(7) {
 		c.Faults = append(c.Faults, randomFault(rng, c, allowed[kinds[rng.IntN(len(kinds))]]))
@@ -156,7 +162,7 @@ func randomFault(rng *rand.Rand, c *scenario.Case, verb string) scenario.Fault {
 		return ""
 	}
 	switch verb {
-	case "crash", "leave":
+	case "crash", "kill", "leave":
 		f.Word = one("", "moved", "recycled", "recycled")
 	case "callbacks":
 		f.By, f.Word = time.Duration(1+rng.IntN(3000))*time.Millisecond, one("", "", "blocked")
