@@ -56,8 +56,13 @@ func (w *wireEnd) current() bool { return !w.member.gone() && w.member.endpoint(
 // wiring holds the wires of a node.
 type wiring struct {
 	ends       []*wireEnd
-	lastBroken time.Time
+	broken []brokenWire // the last maxAccepted
 	callOuts   int // in this ProbeInterval
+}
+
+type brokenWire struct {
+	member *member
+	at time.Time
 }
 
 // keepsWires reports whether this node opens and accepts wires.
@@ -192,33 +197,38 @@ func (c *Core) WireEnded(now time.Time, id DialID, broken bool) {
 	if !broken || !stood || !w.current() {
 		return
 	}
-	c.countBrokenWire(now)
+	c.countBrokenWire(now, w.member)
 	if !w.unproven {
 		c.raiseAlarm(now, w.member, true)
 	}
 }
 
-// countBrokenWire schedules callOutToNeighbours if this node has lost enough wires for its
-// neighbours to declare it dead. A firewall may have reset them, and may now refuse everything,
-// so that this node would not hear the accusation.
-//
-// The delay lets the neighbours notice their broken wires first. Otherwise they would accuse the
-// new incarnation. Their verdict waits longer: see verdictDue.
-func (c *Core) countBrokenWire(now time.Time) {
-	enough := c.witnessesNeeded() == 1 || now.Sub(c.wires.lastBroken) <= c.p.alarmTime()
-	c.wires.lastBroken = now
-	if enough && !c.callOutTimer.Scheduled() && c.wires.callOuts < maxCallOuts && c.p.has(mechCallOut) {
-		c.wires.callOuts++
+// countBrokenWire notes that the wire to m has broken, and schedules callOutToNeighbours. The
+// delay lets the neighbours notice their broken wires first. Otherwise they would accuse the new
+// incarnation. Their verdict waits longer: see verdictDue.
+func (c *Core) countBrokenWire(now time.Time, m *member) {
+	w := &c.wires
+	w.broken = append(w.broken[max(0, len(w.broken)+1-maxAccepted):], brokenWire{m, now})
+	if !c.callOutTimer.Scheduled() && c.p.has(mechCallOut) {
 		c.timers.Set(now, &c.callOutTimer, now.Add(c.p.shortestAckTimeout()/2))
 	}
 }
 
-// callOutToNeighbours refutes what the neighbours may have said about this node. They get the
-// refutation directly, because they decide.
+// callOutToNeighbours refutes in advance if this node has lost enough wires for its neighbours to
+// declare it dead. A firewall may have reset them, and may now reject everything, so that this
+// node would not hear the accusation. The neighbours get the refutation directly, because they
+// decide. A wire does not count if another witness confirms that its member has crashed.
 func (c *Core) callOutToNeighbours(now time.Time) {
-	if c.leaving || !c.renew(0) {
+	w := &c.wires
+	w.broken = slices.DeleteFunc(w.broken, func(b brokenWire) bool {
+		a, sp := c.alarmAbout(b.member), b.member.details().suspicion
+		crashed := a != nil && a.refusals > 0 && sp != nil && len(sp.witnesses) > 1
+		return crashed || b.member.gone() || now.Sub(b.at) > c.p.alarmTime()+c.p.ProbeTimeout
+	})
+	if len(w.broken) < max(1, c.witnessesNeeded()) || w.callOuts == maxCallOuts || c.leaving || !c.renew(0) {
 		return
 	}
+	w.callOuts++
 	c.announce(now)
 	near, beyond := c.survivingNeighbours(now)
 	for _, m := range append(near, beyond...) {
