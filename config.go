@@ -145,8 +145,11 @@ type Config struct {
 	//
 	// The minimum applies when SuspicionMult-2 others have confirmed the suspicion. Until
 	// then the time is longer, see SuspicionMaxTimeoutMult. With SuspicionMult 1 or 2, or
-	// with too few members to confirm, the minimum always applies. Zero means 4. A larger
-	// value gives slow members more time; a smaller one notices crashes sooner. Read live.
+	// with too few members to confirm, the minimum always applies. Above 100 nodes, n counts
+	// as 100 if one more member confirms for each factor of ten, and few others are suspect.
+	//
+	// Zero means 4. A larger value gives slow members more time; a smaller one notices silent
+	// hosts sooner. Read live.
 	SuspicionMult int
 
 	// SuspicionMaxTimeoutMult bounds how long an unconfirmed suspicion lasts (Lifeguard,

@@ -68,8 +68,9 @@
 //	min = SuspicionMult · max(1, log10(n)) · ProbeInterval
 //
 // because gossip takes longer to reach everybody in a larger cluster. With the LAN
-// settings that is 4 s up to ten members and 8 s at a hundred. PauseTolerance can make it
-// shorter.
+// settings that is 4 s up to ten members and 8 s at a hundred. Above a hundred it stays at
+// 8 s if enough members confirm the suspicion and few others are suspect. PauseTolerance can
+// make it shorter.
 //
 // # When a process dies
 //

@@ -98,7 +98,7 @@ const blockedThreads = 4
 // settled is how long a cluster runs before an experiment (section V-A).
 const settled = 15 * time.Second
 
-// interval runs one cell of the grid.
+// interval runs one cell of the grid. In each round a fifth of all wires is reset too.
 func (v variant) interval(nodes, anomalous int, d, i, lasts time.Duration, seed uint64) (f tally, err error) {
 	c := New(Options{Nodes: nodes, Seed: seed, Link: LocalLink, Warm: true, Params: v.configure})
 	c.Net.SetBuffers(4096, blockedThreads)
@@ -122,6 +122,7 @@ func (v variant) interval(nodes, anomalous int, d, i, lasts time.Duration, seed 
 				c.Net.Pause(n.i, false)
 			}
 		}
+		c.resetAllWires(0.2)
 		c.Run(d)
 		for _, n := range c.Nodes {
 			c.Net.Resume(n.i)
@@ -290,5 +291,12 @@ func TestLifeguardExperiments(t *testing.T) {
 	}
 	if got, want := quantile(byName["ours, default"].first, 0.5), quantile(byName["SWIM"].first, 0.5); got > want {
 		t.Errorf("ours detects after %.2f s, SWIM after %.2f s (medians)", got, want)
+	}
+}
+
+// resetAllWires resets about this share of all wires. Each wire has two nodes.
+func (c *Cluster) resetAllWires(share float64) {
+	for _, n := range c.Nodes {
+		c.resetWires(n, share/2)
 	}
 }

@@ -46,13 +46,6 @@ func (c *Cluster) randomNodes(n int) (nodes []*Node) {
 	return nodes
 }
 
-// resetAllWires resets about this share of all wires. Each wire has two nodes.
-func (c *Cluster) resetAllWires(share float64) {
-	for _, n := range c.Nodes {
-		c.resetWires(n, share/2)
-	}
-}
-
 // runWithResets lets time pass while a tenth of all wires is reset each second.
 func (c *Cluster) runWithResets(d time.Duration) {
 	for range d / time.Second {
@@ -79,10 +72,10 @@ func TestDetectByCause(t *testing.T) {
 	}{
 		{"kill", (*Cluster).kill, 0, 160 * ms, 100},
 		{"kill-twentieth", (*Cluster).kill, 0.05, 300 * ms, 100},
-		{"kill-fifth", (*Cluster).kill, 0.2, 400 * ms, 100},
+		{"kill-fifth", (*Cluster).kill, 0.2, 300 * ms, 100},
 		{"halt", (*Cluster).halt, 0, 2200 * ms, 20},
 		{"proxy", killBehindProxy, 0, 2200 * ms, 20},
-		{"power", (*Cluster).crash, 0, 14000 * ms, 20},
+		{"power", (*Cluster).crash, 0, 10500 * ms, 20},
 	} {
 		for _, n := range []int{8, 128, 1000} {
 			t.Run(fmt.Sprint(tt.cause, "/", n), func(t *testing.T) {

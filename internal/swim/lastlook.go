@@ -32,9 +32,13 @@ const maxSpared = 3
 // mayLook reports whether a last look can still spare the suspect.
 func (c *Core) mayLook(sp *suspicion) bool { return c.p.has(mechVerify) && sp.spared < maxSpared }
 
-// awaitEnd sets the timer of m's suspicion: to the last look or, without one, to the end.
+// awaitEnd sets the timer of m's suspicion: to the next reminder, the last look or the end.
 func (c *Core) awaitEnd(now time.Time, m *member) {
-	c.timers.Set(now, &m.details().suspicion.timer, c.lookDue(m))
+	sp, due := m.details().suspicion, c.lookDue(m)
+	if c.mayRemind(sp) && sp.remindAt.Before(due) {
+		due = sp.remindAt
+	}
+	c.timers.Set(now, &sp.timer, due)
 }
 
 // lookDue returns when the last look at m must begin, so that it ends together with the

@@ -82,6 +82,8 @@ const (
 	mechHeard                                 // a member that has answered nobody gets pings only
 	mechWires                                 // idle streams to neighbours tell of crashes
 	mechLookAround                            // a witness of a crash also looks at the member that is its neighbour now
+	mechCap                                   // a confirmed suspicion lasts no longer than among 100 members
+	mechRemind                                // a suspect that few accuse is pinged, in case its refutation was lost
 
 	mechAll = 1<<iota - 1
 )
@@ -120,6 +122,8 @@ func mechanisms() []namedMechanism {
 		{mechHeard, "unheard members"},
 		{mechWires, "wires"},
 		{mechLookAround, "looking around"},
+		{mechCap, "capped suspicion"},
+		{mechRemind, "reminders"},
 	}
 }
 

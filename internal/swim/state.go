@@ -370,7 +370,7 @@ func (c *Core) endSuspicion(m *member) {
 	m.editDetails(func(r *details) { r.suspicion = nil })
 }
 
-// suspicionExpired takes the last look at m or, after that, declares m dead.
+// suspicionExpired reminds m, takes the last look at it or, after that, declares it dead.
 func (c *Core) suspicionExpired(now time.Time, m *member) {
 	sp := m.details().suspicion
 	if m.details().farewell != nil {
@@ -382,8 +382,14 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 		return
 	}
 	if sp.look == nil {
-		if due := c.lookDue(m); now.Before(due) {
-			c.timers.Set(now, &sp.timer, due) // m's ack timeout has become shorter
+		if sp.capped > 0 && c.strained() {
+			sp.capped = 0
+		}
+		if now.Before(c.lookDue(m)) {
+			if c.mayRemind(sp) && !now.Before(sp.remindAt) {
+				c.remind(now, m)
+			}
+			c.awaitEnd(now, m)
 			return
 		}
 		if c.spareIfAnswered(now, m) || c.startLastLook(now, m) {

@@ -17,14 +17,20 @@ import (
 //	min ┤       ╲●────
 //	    └─┬───┬───┬──► c confirmations
 //	      0   1   k
+//
+// min grows with the cluster. In a large one, further confirmations bring the timeout down to
+// that of cappedSize members.
 type suspicion struct {
 	start        time.Time     // when the timeout began
 	notBefore    time.Time     // the suspicion does not end before this time; zero: see putOff
 	putOffLeft   time.Duration // by how much it may still be put off
 	min, max     time.Duration
-	k            int       // confirmations that shorten the timeout to min
+	k            int           // confirmations that shorten the timeout to min
+	capped       time.Duration // the timeout with k+more confirmations; 0: min is the shortest
+	more         int
+	remindAt     time.Time // see remind
 	accuser      string    // the first accuser; empty if a push/pull brought the accusation
-	confirmers   []string  // the members that confirmed, at most k
+	confirmers   []string  // the members that confirmed, at most k+more
 	look         *lastLook // in progress, or nil
 	answered     time.Time // when the accused last answered a probe of this node
 	spared       int       // how often an answer has put off the end
@@ -40,14 +46,59 @@ type suspicion struct {
 // shortest timeout is no longer than that, if other members can confirm it.
 func (p *Params) newSuspicion(now time.Time, accuser string, n int) *suspicion {
 	k, shortest, longest := p.SuspicionTimes(n)
+	remindAt := now.Add(shortest)
 	if !p.has(mechConfirmations) {
 		k = 0
 	}
 	if p.PauseTolerance > 0 && k > 0 {
 		shortest = min(shortest, p.PauseTolerance)
 	}
-	return &suspicion{start: now, accuser: accuser, k: k, min: shortest, max: longest, putOffLeft: maxPutOff * shortest}
+	sp := &suspicion{start: now, accuser: accuser, k: k, min: shortest, max: longest, remindAt: remindAt, putOffLeft: maxPutOff * shortest}
+	if _, capped, _ := p.SuspicionTimes(cappedSize); capped < shortest && k > 0 && p.has(mechCap) {
+		sp.capped = capped
+		for size := 10 * cappedSize; size <= n; size *= 10 {
+			sp.more++
+		}
+	}
+	return sp
 }
+
+// cappedSize is the number of members above which a confirmed suspicion lasts no longer. SWIM
+// lets it grow because news needs more intervals in a larger cluster, but here a refutation is
+// everywhere within a fraction of one. What does grow is the number of members that could be
+// accused wrongly. So each factor of ten takes one more confirmation.
+const cappedSize = 100
+
+// strained reports whether refutations may be late: more than one member in a hundred is
+// suspect, or more news waits than gossip sends in a ProbeInterval. Then no suspicion is capped.
+func (c *Core) strained() bool {
+	const newsSize = 64 // bytes, roughly
+	if 100*c.table.counts[Suspect] > c.table.len() || c.p.GossipInterval <= 0 {
+		return true
+	}
+	rounds := float64(c.p.ProbeInterval) / float64(c.p.GossipInterval)
+	return float64(c.Queued())*float64(c.transmitLimit())*newsSize > rounds*float64(c.p.GossipNodes)*float64(c.p.PacketRoom)
+}
+
+// mayRemind reports whether the accused gets reminders: only if it also gets a last look.
+func (c *Core) mayRemind(sp *suspicion) bool {
+	return c.p.has(mechRemind) && c.p.ProbeInterval > 0 && c.mayLook(sp)
+}
+
+// remind sends m the accusation with a ping, because its suspicion has outlasted the shortest
+// timeout without enough confirmations. Probably m has refuted, and this node has missed every
+// copy. The ack brings the refutation. This node reminds one member in each ProbeInterval.
+func (c *Core) remind(now time.Time, m *member) {
+	m.details().suspicion.remindAt = now.Add(remindIntervals * c.p.ProbeInterval)
+	if now.Sub(c.reminded) >= c.p.ProbeInterval && m.details().probe == nil {
+		c.reminded = now
+		c.pingAccused(m, c.newSeq())
+	}
+}
+
+// remindIntervals is the number of ProbeIntervals between two reminders of one member. At 30 %
+// loss half of them fail, and a suspicion among 64 members has time for 18.
+const remindIntervals = 2
 
 // maxPutOff limits by how much a suspicion can be put off in all, in shortest timeouts.
 // Without it, a node that hears one stray packet now and then would never notice that all
@@ -68,9 +119,9 @@ func (s *suspicion) putOff(now, end time.Time, lost time.Duration) time.Time {
 }
 
 // confirm counts an accusation by another member. It returns false if that changes
-// nothing: the member was counted before, or there are k confirmations.
+// nothing: the member was counted before, or there are enough confirmations.
 func (s *suspicion) confirm(from string) bool {
-	if len(s.confirmers) >= s.k || s.accusedBy(from) {
+	if len(s.confirmers) >= s.k+s.more || s.accusedBy(from) {
 		return false
 	}
 	s.confirmers = append(s.confirmers, from)
@@ -92,6 +143,9 @@ func (s *suspicion) deadline() time.Time {
 func (s *suspicion) timeout() time.Duration {
 	if s.k < 1 {
 		return s.min
+	}
+	if s.capped > 0 && len(s.confirmers) == s.k+s.more {
+		return s.capped
 	}
 	lo, hi := s.min.Seconds(), s.max.Seconds()
 	share := math.Log(float64(len(s.confirmers))+1) / math.Log(float64(s.k)+1)

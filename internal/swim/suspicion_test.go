@@ -74,3 +74,23 @@ func TestSuspicionCountsEachAccuserOnce(t *testing.T) {
 		t.Errorf("%d confirmers kept, want k = 2", len(s.confirmers))
 	}
 }
+
+// Above 100 members more confirmations take the place of more time, and no suspicion lasts longer
+// than SWIM and Lifeguard say.
+func TestSuspicionIsCapped(t *testing.T) {
+	with, without := LAN(), LAN().Without("capped suspicion")
+	for n, needed := range map[int]int{100: 2, 128: 2, 999: 2, 1000: 3, 10_000: 4, 100_000: 5} {
+		capped, plain := with.newSuspicion(protocolStart, "a", n), without.newSuspicion(protocolStart, "a", n)
+		for confirmations := range 7 {
+			want := plain.timeout()
+			if confirmations >= needed {
+				want = 8 * time.Second
+			}
+			if got := capped.timeout(); got != want {
+				t.Errorf("%d members, %d confirmations: %v, want %v", n, confirmations, got, want)
+			}
+			capped.confirm(fmt.Sprint(confirmations))
+			plain.confirm(fmt.Sprint(confirmations))
+		}
+	}
+}
