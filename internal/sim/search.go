@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/scenario"
@@ -17,6 +18,8 @@ type Search struct {
 	// case. Several goroutines may call them at the same time. OnTrace may be nil.
 	OnFailure func(*Case, Result)
 	OnTrace   func(*Trace)
+
+	namesakes atomic.Int64 // runs that ruleNamesake has ended
 
 	mu    sync.Mutex
 	began time.Time
@@ -49,6 +52,10 @@ func (s *Search) try(seed uint64) {
 			r.Rule, r.Err = "twice", fmt.Errorf("two runs differ: traces %x and %x, %d and %d events", r.Hash, again.Hash, r.Events, again.Events)
 		}
 	}
+	if r.Rule == ruleNamesake {
+		s.namesakes.Add(1)
+		r.Err = nil
+	}
 	s.add(r, twice)
 	if r.Err != nil {
 		s.OnFailure(c, r)
@@ -79,9 +86,9 @@ func (s *Search) String() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	begun := s.Begun()
-	return fmt.Sprintf("%d runs, seeds %d to %d, %d of them twice: %v of cluster life, %d events in %.1f s, %d false deaths; components agreed within %v; %d clusters had fallen apart and agreed within %v of joining",
+	return fmt.Sprintf("%d runs, seeds %d to %d, %d of them twice: %v of cluster life, %d events in %.1f s, %d false deaths; components agreed within %v; %d clusters had fallen apart and agreed within %v of joining; %d runs ended early because of a namesake",
 		begun, s.First, s.First+begun-1, s.twice, s.total.Lasted.Round(time.Second), s.total.Events, time.Since(s.began).Seconds(),
-		s.total.Deaths, s.total.Healed, s.total.Components, s.total.Joined)
+		s.total.Deaths, s.total.Healed, s.total.Components, s.total.Joined, s.namesakes.Load())
 }
 
 // Explain says why c failed with the result r: with the smallest case that violates the

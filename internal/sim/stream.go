@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"net/netip"
 	"time"
 
@@ -26,6 +27,12 @@ type stream struct {
 	// The ids of the clusters, of the opener and of the other node.
 	ids, replyIDs swim.ClusterIDs
 }
+
+// ruleNamesake ends a run in which a node that is still alone has got the name and the address of
+// a member of another cluster, and that cluster sends it a push/pull. No evidence tells this from a
+// member that has restarted and must be taken back: see docs/automatic.md. A Search counts such
+// runs apart from failures.
+const ruleNamesake = "namesake"
 
 // streamTimeout is how long a push/pull may take: Config.TCPTimeout.
 const streamTimeout = 10 * time.Second
@@ -108,6 +115,9 @@ func (c *Cluster) streamArrived(n *Node, id uint64) {
 		c.endStream(id, true)
 	case !s.answered:
 		s.answered = true
+		if s.opener.cluster != n.cluster && s.name == n.Name && !s.join && !s.look && n.Core.Alone() {
+			c.fail(n, ruleNamesake, errors.New("cannot be told from a member of another cluster"))
+		}
 		s.reply, s.replyIDs = c.statesOf(n), n.Core.ClusterIDs()
 		if !c.merge(n, s.opener.addr().Addr(), netip.AddrPort{}, s.states, s.ids, s.join) && s.join {
 			c.Net.Abort(n.i, id)
