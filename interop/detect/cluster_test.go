@@ -46,6 +46,7 @@ type node struct {
 	m    member
 	life int // processes so far
 	addr string
+	link *memberlisttest.Transport
 	meta int
 	// cluster.mu guards what follows.
 	up   bool
@@ -103,7 +104,7 @@ func (c *cluster) start(n *node, moved bool) {
 	} else {
 		t = c.network.Transport(n.name)
 	}
-	n.addr = t.Addr()
+	n.addr, n.link = t.Addr(), t
 	c.mu.Lock()
 	n.life++
 	life := n.life
@@ -223,6 +224,12 @@ func (c *cluster) startAll() {
 		})
 	}
 	all.Wait()
+	if len(c.nodes) >= 1000 { // the incumbent's push/pulls would need many minutes
+		for _, n := range c.nodes[1:] {
+			c.join(n, first)
+		}
+		time.Sleep(time.Minute) // for the gossip about it
+	}
 	if !c.until(10*time.Minute, c.agreed) {
 		c.t.Fatalf("%s, seed %d: the cluster does not come together", c.sys.name, c.seed)
 	}
