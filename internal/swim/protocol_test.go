@@ -52,7 +52,7 @@ func (r *protocolRunner) run(c script.Command) string {
 			r.s.handleAlive(r.now, &a)
 		}
 	case "suspect":
-		r.s.handleSuspect(r.now, &wire.Suspect{Incarnation: r.num(c, "inc", "1"), Node: []byte(c.Args[0]), From: []byte(c.Arg("from", ""))})
+		r.s.handleSuspect(r.now, &wire.Suspect{Incarnation: r.num(c, "inc", "1"), Node: []byte(c.Args[0]), From: []byte(c.Arg("from", "")), Ended: c.Arg("ended", "") == "yes"})
 	case "dead":
 		r.s.handleDead(r.now, &wire.Dead{Incarnation: r.num(c, "inc", "1"), Node: []byte(c.Args[0]), From: []byte(c.Arg("from", ""))})
 	case "ping":
@@ -79,6 +79,13 @@ func (r *protocolRunner) run(c script.Command) string {
 		r.merge(c)
 	case "dialed":
 		r.s.Dialed(r.now, DialID(r.num(c, "id", "1")), c.Arg("ok", "yes") == "yes")
+	case "refused":
+		r.s.Refused(r.now, DialID(r.num(c, "id", "1")))
+	case "wire": // a member asks for one
+		req := wire.Ping{Node: []byte("me"), SourceNode: []byte(c.Args[0]), SourceAddr: addrOf(c.Args[0]), SourcePort: 7946}
+		fmt.Fprintf(&r.out, "wire %d\n", r.s.AcceptWire(r.now, endpointOf(c.Arg("host", c.Args[0])).Addr.Addr(), &req))
+	case "ended":
+		r.s.WireEnded(r.now, DialID(r.num(c, "id", "1")), c.Arg("farewell", "no") == "no")
 	case "sendfailed":
 		r.s.SendFailed(r.now, r.num(c, "seq", "1"))
 	case "update":
@@ -148,6 +155,7 @@ func (r *protocolRunner) node(c script.Command) {
 		Reclaim: duration("reclaim", "0"), PushPullInterval: duration("pushpull", "0"),
 		HealInterval: duration("heal", "0"), HealFor: 72 * time.Hour, FlapHold: LAN().FlapHold,
 	}
+	p.Wires = int(r.num(c, "wires", "0"))
 	p.ConfirmNewcomers = c.Arg("confirm", "no") == "yes"
 	p.off = map[string]mechanism{"": 0, "verify": mechVerify, "deafness": mechDeafness}[c.Arg("off", "")]
 	if c.Arg("unheard", "no") == "no" {
@@ -315,12 +323,15 @@ func (r *protocolRunner) effects(prefix string) {
 		if d.Kind == DialPing {
 			line("stream %d to %s: ping seq=%d by %.3fs", d.ID, d.To.Name, d.Seq, d.Deadline.Sub(protocolStart).Seconds())
 		} else {
-			kind := map[DialKind]string{DialPushPull: "push/pull", DialHeal: "join again", DialSeed: "join a seed"}[d.Kind]
+			kind := map[DialKind]string{DialPushPull: "push/pull", DialHeal: "join again", DialSeed: "join a seed", DialWire: "wire"}[d.Kind]
 			if d.Look {
 				kind += ", if it is ours"
 			}
 			line("stream %d to %s: %s", d.ID, d.To.Name+d.To.Host, kind)
 		}
+	}
+	for _, id := range fx.Farewells {
+		line("farewell on wire %d", id)
 	}
 	for _, done := range fx.Completed {
 		line("done %d ok=%v", done.Ticket, done.OK)
@@ -338,6 +349,8 @@ func traceText(e TraceEvent) string {
 		return e.Node + " answers streams but no packets"
 	case TraceSuspicionFail:
 		return fmt.Sprintf("suspicion of %s expires with %d of %d confirmations", e.Node, e.N, e.Wanted)
+	case TraceFalseAlarm:
+		return "false alarm about " + e.Node
 	case TraceRefuted:
 		return fmt.Sprintf("refute %s from %s", e.From, e.Node)
 	case TraceReclaimed:
@@ -407,6 +420,9 @@ func (r *protocolRunner) message(msg []byte) string {
 		var m wire.Suspect
 		_, err = m.Decode(body)
 		text = fmt.Sprintf("suspect %s inc=%d from %s", m.Node, m.Incarnation, m.From)
+		if m.Ended {
+			text += ", a witness"
+		}
 	case wire.TypeDead:
 		var m wire.Dead
 		_, err = m.Decode(body)

@@ -55,14 +55,14 @@ func (w *wireEnd) current() bool { return !w.member.gone() && w.member.endpoint(
 
 // wiring holds the wires of a node.
 type wiring struct {
-	ends       []*wireEnd
-	broken []brokenWire // the last maxAccepted
-	callOuts   int // in this ProbeInterval
+	ends     []*wireEnd
+	broken   []brokenWire // the last maxAccepted
+	callOuts int          // in this ProbeInterval
 }
 
 type brokenWire struct {
 	member *member
-	at time.Time
+	at     time.Time
 }
 
 // keepsWires reports whether this node opens and accepts wires.

@@ -73,3 +73,18 @@ func mustDecode(t testing.TB, m message, b []byte) (rest []byte) {
 	}
 	return rest
 }
+
+func TestAccusationOfAWitness(t *testing.T) {
+	const golden = "\x03\x84\xa5Ended\xc3\xa4From\xa1a\xabIncarnation\x07\xa4Node\xa1b"
+	if got := (Suspect{Incarnation: 7, Node: []byte("b"), From: []byte("a"), Ended: true}).Append(nil); string(got) != golden {
+		t.Errorf("encoded as %q", got)
+	}
+	var ours Suspect
+	if _, err := ours.Decode([]byte(golden[1:])); err != nil || difference(&ours, &oracleSuspect{7, "b", "a", true}) != "" {
+		t.Errorf("decoded as %+v, %v", ours, err)
+	}
+	var old oracleAccusation
+	if _, err := oracleDecode(&old, []byte(golden[1:])); err != nil || old != (oracleAccusation{7, "b", "a"}) {
+		t.Errorf("without the field Ended it is decoded as %+v, %v", old, err)
+	}
+}
