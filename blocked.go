@@ -145,6 +145,8 @@ func (m *Memberlist) consequence(method string) string {
 		return eventsWait
 	case "NotifyConflict", "NotifyPingComplete":
 		return eventsWait
+	case "WatchConfig.Notify":
+		return "Until it returns, the events of this watch wait, and the oldest are dropped"
 	case "NotifyMsg", "MergeRemoteState":
 		return "Until it returns, user data from other members waits, and is dropped when there is too much"
 	default:

@@ -187,6 +187,7 @@
 //	NotifyConflict, NotifyPingComplete
 //	NotifyMsg                            tell  one goroutine for packets,      everything
 //	                                           one per stream
+//	WatchConfig.Notify                   tell  one for each Watch              everything
 //	MergeRemoteState                     tell  push/pull, or caller of Join    everything
 //	NotifyAlive                          veto  packet reader, push/pull, Join, what does not wait
 //	                                           Create, UpdateNode
@@ -197,7 +198,7 @@
 //	SelectNodes                          ask   timers: must not block          what does not wait
 //
 // These do not wait: Members, NumMembers, LocalNode, GetHealthScore, ProtocolVersion,
-// Status, Explain, Doubtful, RTT, EventBacklog, Forget, Subscribe, and every method of
+// Status, Explain, Doubtful, RTT, EventBacklog, Forget, Subscribe, Watch, and every method of
 // TransmitLimitedQueue. SendBestEffort and SendToAddress wait only for the transport; a
 // NetTransport waits for DNS if the address has a host name. These wait: Join, JoinUntil,
 // Leave, UpdateNode, Ping, SendReliable and Shutdown.
@@ -259,6 +260,7 @@
 //	events.go, messages.go      the order in which delegates are told of events and messages
 //	userdata.go                 user messages and user states that came over streams
 //	subscribe.go                events for a loop
+//	watch.go                    members that are pinged many times a second
 //	callbacks.go, blocked.go    the calls of all other delegates; which calls do not return
 //	transport.go                what carries packets and streams; net_transport.go: UDP and TCP
 //	outbox.go                   packets that wait for another transport

@@ -415,3 +415,25 @@ func ExampleTransport() {
 	fmt.Println("the packet was counted:", transport.packets.Load() > 0)
 	// Output: the packet was counted: true
 }
+
+// Learn within a second that the leader no longer answers.
+func ExampleMemberlist_Watch() {
+	leader := start(exampleConfig("leader"))
+	follower := start(exampleConfig("follower"), leader)
+	defer follower.Shutdown()
+
+	events := make(chan memberlist.WatchEvent, 1)
+	watch, err := follower.Watch("leader", memberlist.WatchConfig{
+		Phi:    8,
+		Notify: func(e memberlist.WatchEvent) { events <- e },
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer watch.Stop()
+
+	leader.Shutdown()
+	e := <-events
+	fmt.Println(e.Node, "is up:", e.Up)
+	// Output: leader is up: false
+}

@@ -39,8 +39,9 @@ type Memberlist struct {
 	alarm       alarm
 	waits       map[swim.Ticket]chan<- swim.Completion
 	wires       map[swim.DialID]context.CancelFunc // each makes an open wire say farewell
-	left        chan struct{}                      // not nil once Leave was called; closed when that call is over
-	metaUpdates uint64                             // how often UpdateNode has announced metadata
+	watches     map[*swim.Watch]*Watch
+	left        chan struct{} // not nil once Leave was called; closed when that call is over
+	metaUpdates uint64        // how often UpdateNode has announced metadata
 
 	reader    packetReader
 	self      atomic.Pointer[Node] // never nil
@@ -69,6 +70,7 @@ type Memberlist struct {
 	//	openStream                         workers: while the transport dials
 	//	deliverNext                        workers: for each event
 	//	messageLoop                        workers: while there is something to deliver
+	//	notifyLoop                         workers: for each Watch with a Notify
 	//	tellLater                          workers: until the program has the user data
 	//	writeLoop                          workers: while packets wait for a custom transport
 	//	reportBlocked                      loops: now and then while callbacks run

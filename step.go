@@ -62,6 +62,9 @@ func (m *Memberlist) settle(o *outcome) (start bool) {
 	for _, id := range o.fx.Farewells {
 		m.wires[id]()
 	}
+	for _, c := range o.fx.Watches {
+		m.watches[c.Watch].push(WatchEvent(c.Event))
+	}
 	return m.pushNotices(o.fx.Notices)
 }
 

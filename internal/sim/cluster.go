@@ -27,6 +27,9 @@ type Cluster struct {
 	OnNotice func(*Node, swim.Notice)
 	OnTrace  func(*Node, swim.TraceEvent)
 
+	// OnWatch is called when a watch goes down or up. It may be nil.
+	OnWatch func(swim.WatchChange)
+
 	// OnStray is called with the length in bytes of each packet, and with 0 for each stream,
 	// to an address where no node has ever been. It may be nil.
 	OnStray func(to netip.AddrPort, size int)
@@ -235,6 +238,11 @@ func (c *Cluster) perform(n *Node) {
 				c.options.Trace.notice(c, n, x)
 			}
 			c.noticed(n, x)
+		}
+		if c.OnWatch != nil {
+			for _, x := range fx.Watches {
+				c.OnWatch(x)
+			}
 		}
 		if c.OnTrace != nil {
 			for _, e := range fx.Trace {

@@ -40,11 +40,12 @@ type Fault = scenario.Fault
 //	12s forge n3 share=5 for=9s      a stranger sends n3 five forged messages a second
 //	12s lie n3 n4 share=5 for=9s     n3 does that to n4, and lies about all members in push/pulls
 //	12s ping n3 n4                   a user pings
+//	12s watch n3 n4 for=9s           a user watches n4, with phi 8
 //	12s join n3 n4                   a user joins
 var faultVerbs = map[string]int{
 	"crash": 1, "leave": 1, "pause": 1, "slow": 1, "clock": 1, "mute": 1, "starve": 1, "meta": 1, "forge": 1,
 	"kill": 1, "halt": 1, "shutdown": 1, "reset": 1, "reject": 1, "backlog": 1,
-	"rival": 2, "lie": 2, "cut": 2, "accuse": 2, "ping": 2, "join": 2, "partition": -1, "loss": 0, "duplicate": 0, "reorder": 0, "latency": 0,
+	"rival": 2, "lie": 2, "cut": 2, "accuse": 2, "ping": 2, "watch": 2, "join": 2, "partition": -1, "loss": 0, "duplicate": 0, "reorder": 0, "latency": 0,
 }
 
 // endings are the verbs that end a process.
@@ -161,6 +162,8 @@ func (c *Cluster) apply(f Fault) (undo func()) {
 			n.Core.Ping(c.now(n), swim.Endpoint{Addr: to.addr(), Name: to.Name})
 			c.perform(n)
 		}
+	case "watch":
+		return c.watch(n, to)
 	case "join":
 		if n.up && to.up && !n.leaving && n.cluster == to.cluster {
 			c.join(n, to)

@@ -161,6 +161,20 @@ func (c *Cluster) updateMeta(n *Node, size int) {
 	c.perform(n)
 }
 
+// watch lets n watch another node, and returns what ends the watch, or nil if n cannot.
+func (c *Cluster) watch(n, other *Node) (stop func()) {
+	if !n.up {
+		return nil
+	}
+	core := n.Core
+	w, err := core.Watch(c.now(n), other.Name, swim.WatchParams{Phi: 8})
+	if err != nil {
+		return nil
+	}
+	c.perform(n)
+	return func() { core.Unwatch(w) }
+}
+
 // accuse tells n that from suspects another node, or declares it dead, at an incarnation.
 func (c *Cluster) accuse(n, other *Node, incarnation uint32, from string, dead bool) {
 	m := swim.Message{Type: wire.TypeSuspect, Suspect: wire.Suspect{Incarnation: incarnation, Node: []byte(other.Name), From: []byte(from)}}

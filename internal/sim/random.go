@@ -124,7 +124,7 @@ func randomFault(rng *rand.Rand, c *Case) Fault {
 		f.Lasts = until(20 * time.Second)
 	case "starve":
 		f.Share, f.Lasts = float64(200+rng.IntN(5000)), until(time.Minute)
-	case "cut", "partition":
+	case "cut", "partition", "watch":
 		f.Lasts = until(time.Minute)
 	case "loss":
 		f.Share, f.Lasts = float64(rng.IntN(100))/100, until(30*time.Second)

@@ -16,6 +16,7 @@ import (
 //	*rival     a ping to another node with this node's name
 //	*relay     a ping on behalf of another member
 //	*userPing  a call of Memberlist.Ping
+//	*heartbeat a ping to a watched member
 //	*lostPing  a ping to a lost member
 //	*greeting  a ping to a newcomer before it gets gossip
 //	*goodbye   a ping which says that this node leaves
@@ -69,6 +70,8 @@ func (c *Core) handleAck(now, received time.Time, from *Endpoint, m *wire.Ack) {
 		c.reply(what.to, what.gossip, c.encoded(wire.Ack{SeqNo: what.seq}.Append(c.fx.buf)))
 	case *userPing:
 		c.endPing(what, true, received.Sub(what.sent))
+	case *heartbeat:
+		c.heartbeatAcked(now, received, what, m.SeqNo)
 	case *lostPing:
 		delete(c.awaited, m.SeqNo)
 		c.lostMemberAnswered(now, what.to)

@@ -28,6 +28,7 @@ func (c *Core) CheckAt(now time.Time) error {
 	k.members()
 	k.probes()
 	k.wires()
+	k.watches()
 	k.deadlines()
 	k.bounds()
 	return errors.Join(k.errs...)
@@ -208,6 +209,27 @@ func (k *checker) wires() {
 	}
 }
 
+// watches checks the heartbeats, and that no watch of a member that is gone is up.
+func (k *checker) watches() {
+	c := k.c
+	pings := 0
+	for name, h := range c.heartbeats {
+		pings += len(h.pings)
+		if !h.timer.Scheduled() || len(h.watches) == 0 || len(h.pings) > watchPings {
+			k.broken("the heartbeat of %q has no deadline, no watch or too many pings", name)
+		}
+		m := c.table.named(name)
+		for _, w := range h.watches {
+			if w.up && (m == nil || m.gone()) {
+				k.broken("%q is gone, and its watch is up", name)
+			}
+		}
+	}
+	if pings != k.waits.heartbeats {
+		k.broken("heartbeats know of %d pings, and %d are awaited", pings, k.waits.heartbeats)
+	}
+}
+
 // deadlines checks that every deadline has a reason, and that there is one for the news.
 func (k *checker) deadlines() {
 	c, w := k.c, k.waits
@@ -218,6 +240,7 @@ func (k *checker) deadlines() {
 		}
 	}
 	reasons += len(c.alarms.active)
+	reasons += len(c.heartbeats)
 	held := 0
 	for _, f := range c.flaps {
 		if !f.timer.Scheduled() {
@@ -279,6 +302,7 @@ func (k *checker) bounds() {
 // waits counts what waits for acks.
 type waits struct {
 	probes, looks, farewells, relays, pings, reunions, greetings int
+	heartbeats                                                   int // their pings
 	lateLooks                                                    int // looks that have yet to try a stream
 }
 
@@ -300,6 +324,8 @@ func (c *Core) waits() (w waits) {
 			w.relays++
 		case *userPing:
 			w.pings++
+		case *heartbeat:
+			w.heartbeats++
 		case *greeting:
 			w.greetings++
 		case *lostPing:

@@ -17,6 +17,7 @@
 //	suspicion.go                how long a suspicion lasts
 //	look.go, lastlook.go        asking one member whether it lives; doing so before its death
 //	wires.go, alarm.go          idle streams to neighbours; the quick verdict when they break
+//	watch.go, phi.go            members that the program wants pinged many times a second
 //	claim.go, rival.go          a name, and this node's name, at a second address
 //	damping.go                  members that fail repeatedly
 //	awareness.go, doubt.go      how healthy this node is; whether it may accuse others
@@ -119,6 +120,8 @@ type Core struct {
 
 	claims []*claim // to the names of members
 
+	heartbeats map[string]*heartbeat // by the name of the watched member
+
 	// Timers.
 	timers        deadline.Queue[any]
 	probeTimer    deadline.Item[any]
@@ -204,6 +207,8 @@ func (c *Core) Expire(now time.Time) {
 			c.relayLate(now, what)
 		case *userPing:
 			c.endPing(what, false, 0)
+		case *heartbeat:
+			c.runHeartbeat(now, what)
 		case *greeting:
 			c.endGreeting(what)
 		case *lastLook:

@@ -14,12 +14,13 @@ type Effects struct {
 	Dials     []Dial
 	Farewells []DialID // wires to close, each with a farewell
 	Notices   []Notice
+	Watches   []WatchChange
 	Completed []Completion
 	Trace     []TraceEvent
 }
 
 func (fx *Effects) empty() bool {
-	return len(fx.Datagrams)+len(fx.Dials)+len(fx.Farewells)+len(fx.Notices)+len(fx.Completed)+len(fx.Trace) == 0
+	return len(fx.Datagrams)+len(fx.Dials)+len(fx.Farewells)+len(fx.Notices)+len(fx.Watches)+len(fx.Completed)+len(fx.Trace) == 0
 }
 
 // Large reports whether the effects hold too much memory to be kept for reuse. A merge of
@@ -34,10 +35,11 @@ func (fx *Effects) Reset() {
 	clear(fx.Msgs)
 	clear(fx.Dials)
 	clear(fx.Notices)
+	clear(fx.Watches)
 	clear(fx.Trace)
 	*fx = Effects{
 		Datagrams: fx.Datagrams[:0], Msgs: fx.Msgs[:0], buf: fx.buf[:0], Dials: fx.Dials[:0],
-		Farewells: fx.Farewells[:0], Notices: fx.Notices[:0], Completed: fx.Completed[:0], Trace: fx.Trace[:0],
+		Farewells: fx.Farewells[:0], Notices: fx.Notices[:0], Watches: fx.Watches[:0], Completed: fx.Completed[:0], Trace: fx.Trace[:0],
 	}
 }
 

@@ -137,7 +137,7 @@ func (c *Core) ringTarget() *member {
 	return nil
 }
 
-// extraProbes is how many probes standIn and followUp together may start in one interval.
+// extraProbes is how many probes standIn, followUp and watches may start in one interval.
 const extraProbes = 2
 
 // standIn takes over the probes of the next members in the order of ranks that are

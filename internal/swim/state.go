@@ -515,6 +515,7 @@ func (c *Core) markGone(now time.Time, m *member, state State) {
 	} else if !m.details().unheard {
 		c.seek(now, &n.Node)
 	}
+	c.watchedGone(now, m)
 	c.memberGone(now, m)
 	c.armReaper(now)
 }

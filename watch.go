@@ -1,0 +1,213 @@
+package memberlist
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+// The errors of [Memberlist.Watch], to test for with errors.Is. Nothing was done.
+var (
+	// ErrUnknownMember means that no other member that is alive or suspect has the name.
+	ErrUnknownMember = swim.ErrUnknownMember
+
+	// ErrTooManyWatches means that this node watches 32 members, or that member 64 times.
+	ErrTooManyWatches = swim.ErrTooManyWatches
+
+	// ErrWatchConfig means that a field of the WatchConfig is out of its range.
+	ErrWatchConfig = errors.New("memberlist: invalid WatchConfig")
+)
+
+// WatchConfig says when a watched member is down. The zero value pings every 100 ms, and
+// reports a silence of one second. No duration may be longer than an hour.
+type WatchConfig struct {
+	// Interval is the time between pings, at least 10 ms. Zero means 100 ms. It is raised to
+	// 1 ms for each member of the cluster, so that no member gets over 1,000 pings a second.
+	Interval time.Duration
+
+	// Timeout is the silence after which the member is down, at least 10 ms. It is raised to
+	// 3 intervals. Zero means 10 intervals. A negative value leaves the decision to Phi.
+	Timeout time.Duration
+
+	// Phi is the level of [Watch.Phi] at which the member is down, from 1 to 300. Zero means
+	// off. The usual 8 takes 5.4 intervals on a steady network, and longer on a lossy one.
+	Phi float64
+
+	// Pause is the silence that Phi forgives. Zero means 3 intervals.
+	Pause time.Duration
+
+	// Notify, if not nil, is told of the changes one at a time: down, up, down and so on. It
+	// may call every method. While it blocks, 16 events wait at most. Older ones are dropped
+	// in pairs, so the last event is always the true state.
+	Notify func(WatchEvent)
+}
+
+const maxWatchEvents = 16
+
+func (c *WatchConfig) check() error {
+	switch {
+	case c.Interval != 0 && c.Interval < swim.MinWatchInterval, c.Interval > time.Hour:
+		return fmt.Errorf("%w: Interval %v is not between 10ms and 1h", ErrWatchConfig, c.Interval)
+	case c.Timeout > 0 && c.Timeout < swim.MinWatchInterval, c.Timeout > time.Hour:
+		return fmt.Errorf("%w: Timeout %v is not between 10ms and 1h", ErrWatchConfig, c.Timeout)
+	case c.Pause < 0 || c.Pause > time.Hour:
+		return fmt.Errorf("%w: Pause %v is not between 0 and 1h", ErrWatchConfig, c.Pause)
+	case c.Phi != 0 && !(c.Phi >= 1 && c.Phi <= swim.MaxPhi): // also NaN
+		return fmt.Errorf("%w: Phi %v is not between 1 and 300", ErrWatchConfig, c.Phi)
+	case c.Phi == 0 && c.Timeout < 0:
+		return fmt.Errorf("%w: Timeout and Phi are both off", ErrWatchConfig)
+	}
+	return nil
+}
+
+// WatchEvent says that a watched member has gone down or come up.
+type WatchEvent struct {
+	Node   string        // the name of the member
+	Up     bool          // the new state
+	At     time.Time     // when the state changed
+	Silent time.Duration // from the previous answer to At
+	Phi    float64       // the level of that silence
+	By     string        // down: "timeout", "phi", "dead" or "left"; up: "answer"
+}
+
+// Watch follows one member closely. [Memberlist.Watch] makes one. Its methods may be called
+// from any goroutine.
+type Watch struct {
+	m      *Memberlist
+	core   *swim.Watch   // guarded by m.mu
+	events []WatchEvent  // for Notify; guarded by m.mu
+	wake   chan struct{} // has a value when there are new events
+	calls  wait.Gate     // the call of Notify
+	cancel context.CancelFunc
+}
+
+// Watch pings a member many times a second, until Stop or Shutdown. It is meant for a few
+// members that matter, such as a leader. The watch is up at first, without an event. It goes
+// down when the member is silent, dead or has left. It goes up when a member of that name
+// answers again, at any address. Time in which this process did not run is no silence.
+//
+// Down is only the opinion of this node: a watch declares nobody dead. All watches of one
+// member share their pings. Watch does not wait. Its errors match ErrWatchConfig,
+// ErrUnknownMember, ErrTooManyWatches, ErrLeft or ErrShutdown.
+func (m *Memberlist) Watch(name string, c WatchConfig) (*Watch, error) {
+	err := errors.Join(c.check(), m.usable())
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(m.ctx)
+	w := &Watch{m: m, wake: make(chan struct{}, 1), cancel: cancel}
+	m.step(func(s *swim.Core, now time.Time) {
+		w.core, err = s.Watch(now, name, swim.WatchParams{Interval: c.Interval, Timeout: c.Timeout, Pause: c.Pause, Phi: c.Phi})
+		if err != nil {
+			return
+		}
+		if m.watches == nil {
+			m.watches = map[*swim.Watch]*Watch{}
+		}
+		m.watches[w.core] = w
+	})
+	if err != nil {
+		cancel()
+		return nil, fmt.Errorf("watch %q: %w", name, err)
+	}
+	if c.Notify != nil && m.workers.Enter() {
+		go w.notifyLoop(ctx, c.Notify)
+	}
+	return w, nil
+}
+
+// Up reports whether the member answers. It does not wait for Notify to hear of a change. It
+// is false after Stop or Shutdown.
+func (w *Watch) Up() bool {
+	w.m.mu.Lock()
+	defer w.m.mu.Unlock()
+	return w.core.Up() && !w.m.closing.Load()
+}
+
+// Phi returns how unusual the present silence is, from 0 to 300: -log10 of the chance that an
+// answer is still to come, judged by the last 1,000 gaps between answers. It has no meaning
+// after Stop or Shutdown.
+func (w *Watch) Phi() float64 {
+	w.m.mu.Lock()
+	defer w.m.mu.Unlock()
+	return w.core.Phi(w.m.clock.now())
+}
+
+// RTT returns the median and the 99th percentile of the last 1,000 round trip times. Both are
+// zero before the first answer.
+func (w *Watch) RTT() (p50, p99 time.Duration) {
+	w.m.mu.Lock()
+	rtts := w.core.RTTs()
+	w.m.mu.Unlock()
+	if len(rtts) == 0 {
+		return 0, 0
+	}
+	slices.Sort(rtts)
+	return rtts[len(rtts)/2], rtts[len(rtts)*99/100]
+}
+
+// Stop ends the watch, and drops the events that wait for Notify. Like Shutdown, it waits only
+// 10 ms for a call of Notify in progress, because Notify may be the caller. Stop may be called
+// more than once.
+func (w *Watch) Stop() {
+	w.cancel()
+	w.m.mu.Lock() // no step, because Unwatch has no effects and an early alarm is harmless
+	if w.m.watches[w.core] != nil {
+		w.calls.Close()
+		delete(w.m.watches, w.core)
+		w.m.swim.Unwatch(w.core)
+	}
+	w.m.mu.Unlock()
+	select {
+	case <-w.calls.Empty():
+	case <-time.After(shutdownGrace):
+	}
+}
+
+// push queues an event for Notify. The caller must hold m.mu.
+func (w *Watch) push(e WatchEvent) {
+	if len(w.events) == maxWatchEvents {
+		w.events = slices.Delete(w.events, 0, 2)
+	}
+	w.events = append(w.events, e)
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (w *Watch) pop() (e WatchEvent, ok bool) {
+	w.m.mu.Lock()
+	defer w.m.mu.Unlock()
+	if len(w.events) == 0 {
+		return e, false
+	}
+	e = w.events[0]
+	w.events = w.events[1:]
+	return e, true
+}
+
+// notifyLoop delivers the events. Memberlist.Watch starts it, Stop and Shutdown end it, and
+// Shutdown waits for it in m.workers.
+func (w *Watch) notifyLoop(ctx context.Context, notify func(WatchEvent)) {
+	defer w.m.workers.Leave()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-w.wake:
+		}
+		for e, ok := w.pop(); ok && w.calls.Enter(); e, ok = w.pop() {
+			if call, ok := w.m.enterCall("WatchConfig.Notify", e.Node, time.Now()); ok {
+				notify(e)
+				w.m.leaveCall(call)
+			}
+			w.calls.Leave()
+		}
+	}
+}

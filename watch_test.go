@@ -1,0 +1,84 @@
+package memberlist
+
+import (
+	"errors"
+	"math"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestWatchRefusesBadInput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := pair(t, func(int, *Config) {})
+		try := func(name string, c WatchConfig, want error) {
+			if _, err := a.Watch(name, c); !errors.Is(err, want) {
+				t.Errorf("%s, %+v: %v, want %v", name, c, err, want)
+			}
+		}
+		for _, c := range []WatchConfig{{Interval: 100}, {Timeout: 5}, {Timeout: -1}, {Pause: -1}, {Phi: math.NaN()}} {
+			try(b.name, c, ErrWatchConfig)
+		}
+		try("nobody", WatchConfig{}, ErrUnknownMember)
+		try(a.name, WatchConfig{}, ErrUnknownMember)
+		for range 64 {
+			try(b.name, WatchConfig{}, nil)
+		}
+		try(b.name, WatchConfig{}, ErrTooManyWatches)
+		a.Shutdown()
+		try(b.name, WatchConfig{}, ErrShutdown)
+	})
+}
+
+type mutedTransport struct {
+	Transport
+	mute *atomic.Bool
+}
+
+func (t mutedTransport) WriteTo(b []byte, addr string) (time.Time, error) {
+	if t.mute.Load() {
+		return time.Now(), nil
+	}
+	return t.Transport.WriteTo(b, addr)
+}
+
+// Notify blocks while the member goes down and up 30 times. Then it calls the API.
+func TestWatchWithBlockedNotify(t *testing.T) {
+	for _, then := range []string{"Up", "Stop", "Shutdown"} {
+		synctest.Test(t, func(t *testing.T) {
+			var mute atomic.Bool
+			a, b := pair(t, func(_ int, c *Config) {
+				quiet(c)
+				c.Transport = mutedTransport{c.Transport, &mute}
+			})
+			var got []bool
+			release := make(chan func())
+			w, err := a.Watch(b.name, WatchConfig{Notify: func(e WatchEvent) {
+				if got = append(got, e.Up); len(got) == 1 {
+					(<-release)()
+				}
+			}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for range 30 {
+				mute.Store(true)
+				time.Sleep(2 * time.Second)
+				mute.Store(false)
+				time.Sleep(time.Second)
+			}
+			release <- map[string]func(){"Up": func() { w.Up() }, "Stop": w.Stop, "Shutdown": func() { a.Shutdown() }}[then]
+			time.Sleep(time.Second)
+			synctest.Wait()
+			want := 1
+			if then == "Up" {
+				want = maxWatchEvents
+			}
+			if len(got) != want || got[want-1] != w.Up() {
+				t.Errorf("%s: events %v, up %v", then, got, w.Up())
+			}
+			w.Stop()
+		})
+	}
+}
