@@ -262,6 +262,15 @@ type NodeAwareTransport = real.NodeAwareTransport
 // IngestionAwareTransport is a transport that accepts packets and streams which the program received in another way.
 type IngestionAwareTransport = real.IngestionAwareTransport
 
+// WatchConfig says when a watched member is down.
+type WatchConfig = real.WatchConfig
+
+// WatchEvent says that a watched member has gone down or come up.
+type WatchEvent = real.WatchEvent
+
+// Watch follows one member closely.
+type Watch = real.Watch
+
 // ErrShutdown is returned by methods that are called after Shutdown, and then nothing was done.
 var ErrShutdown = real.ErrShutdown
 
@@ -303,6 +312,15 @@ var ErrMessageTooLarge = real.ErrMessageTooLarge
 
 // ErrMalformed is matched by errors about received bytes that the protocol does not allow.
 var ErrMalformed = real.ErrMalformed
+
+// ErrUnknownMember means that no other member that is alive or suspect has the name.
+var ErrUnknownMember = real.ErrUnknownMember
+
+// ErrTooManyWatches means that this node watches 32 members, or that member 64 times.
+var ErrTooManyWatches = real.ErrTooManyWatches
+
+// ErrWatchConfig means that a field of the WatchConfig is out of its range.
+var ErrWatchConfig = real.ErrWatchConfig
 
 // AddLabelHeaderToPacket returns a new slice that holds the header for label and then buf.
 func AddLabelHeaderToPacket(buf []byte, label string) ([]byte, error) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -61,8 +62,9 @@ func TestWatchFollowsTheMember(t *testing.T) {
 
 // A false alarm is an answer and then k rounds in a row that lose the ping or the ack.
 func TestWatchFalseAlarmsAreAsCalculated(t *testing.T) {
-	if testing.Short() {
-		t.Skip("virtual days")
+	testkit.Slow(t)
+	if testkit.RaceEnabled {
+		t.Skip("four virtual days in one goroutine")
 	}
 	for _, tc := range []struct {
 		loss       float64
