@@ -98,14 +98,15 @@ func TestWatchFalseAlarmsAreAsCalculated(t *testing.T) {
 
 func TestWatchCostIsBounded(t *testing.T) {
 	const nodes = 200
-	c := New(Options{Nodes: nodes, Seed: 1, Link: LocalLink, Warm: true})
+	// No regular probes, because they would make the member suspect before the watches go down.
+	c := New(Options{Nodes: nodes, Seed: 1, Link: LocalLink, Warm: true, Params: func(p *swim.Params) { p.ProbeInterval = 1000 * time.Hour }})
 	for _, n := range c.Nodes[1:] {
 		for range 10 {
 			mustWatch(t, c, n, swim.WatchParams{Interval: swim.MinWatchInterval, Timeout: swim.MinWatchInterval})
 		}
 	}
 	c.Run(10 * time.Second)
-	pings, probes := c.messages[wire.TypePing]/10-nodes, 0
+	pings, probes := c.messages[wire.TypePing]/10, 0
 	c.OnTrace = func(_ *Node, e swim.TraceEvent) {
 		if e.Kind == swim.TraceProbeStart && e.Node == "n0" {
 			probes++
