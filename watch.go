@@ -14,10 +14,10 @@ import (
 // The errors of [Memberlist.Watch], to test for with errors.Is. Nothing was done.
 var (
 	// ErrUnknownMember means that no other member that is alive or suspect has the name.
-	ErrUnknownMember = swim.ErrUnknownMember
+	ErrUnknownMember error = swim.ErrUnknownMember
 
 	// ErrTooManyWatches means that this node watches 32 members, or that member 64 times.
-	ErrTooManyWatches = swim.ErrTooManyWatches
+	ErrTooManyWatches error = swim.ErrTooManyWatches
 
 	// ErrWatchConfig means that a field of the WatchConfig is out of its range.
 	ErrWatchConfig = errors.New("memberlist: invalid WatchConfig")

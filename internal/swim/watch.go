@@ -2,7 +2,6 @@ package swim
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"time"
 
@@ -27,10 +26,14 @@ const (
 	watchProbers = 8   // nodes that probe a silent member, on average, if all watch it
 )
 
+type watchError string
+
+func (e watchError) Error() string { return string(e) }
+
 // The errors of Core.Watch.
-var (
-	ErrUnknownMember  = errors.New("memberlist: no other member has this name")
-	ErrTooManyWatches = errors.New("memberlist: too many watches")
+const (
+	ErrUnknownMember  = watchError("memberlist: no other member has this name")
+	ErrTooManyWatches = watchError("memberlist: too many watches")
 )
 
 // WatchParams are the numbers of memberlist.WatchConfig. The shell has checked them.
