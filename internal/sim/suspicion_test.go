@@ -31,25 +31,28 @@ func TestDetectLifeguardGrid(t *testing.T) {
 	}
 }
 
-// In each minute one member in a hundred freezes for 7 s, each at a moment of its own. So few are
-// suspect at a time, and their suspicions are capped.
+// In each minute one member in a hundred freezes for 7 s: all at the same moment, or each at a
+// moment of its own.
 func TestDetectFrozenHundredth(t *testing.T) {
 	testkit.Slow(t)
-	n := fewOrFull(300, 10_000)
-	c := warmCluster(n, 0, fixedLink, nil)
-	left := c.countLeaves()
-	frozen := c.randomNodes(n / 100)
-	for minute := range fewOrFull(1, 10) {
-		for _, node := range frozen {
-			at := c.Net.Now() + time.Duration(c.rng.Int64N(int64(50*time.Second)))
-			c.Schedule(Fault{At: at, Verb: "pause", Word: "stopped", Nodes: []int{node.i}, Lasts: 7 * time.Second})
+	freeze := func(t *testing.T, n int, within time.Duration) {
+		c := warmCluster(n, 0, fixedLink, nil)
+		left := c.countLeaves()
+		frozen := c.randomNodes(n / 100)
+		for minute := range fewOrFull(1, 10) {
+			for _, node := range frozen {
+				at := c.Net.Now() + time.Duration(c.rng.Int64N(int64(within)))
+				c.Schedule(Fault{At: at, Verb: "pause", Word: "stopped", Nodes: []int{node.i}, Lasts: 7 * time.Second})
+			}
+			c.Run(time.Minute)
+			t.Logf("%d members, minute %d: %d reported as gone", n, minute+1, len(left))
 		}
-		c.Run(time.Minute)
-		t.Logf("%d members, minute %d: %d reported as gone", n, minute+1, len(left))
+		if len(left) > 0 {
+			t.Errorf("reported as gone: %v", left)
+		}
 	}
-	if len(left) > 0 {
-		t.Errorf("reported as gone: %v", left)
-	}
+	t.Run("together", func(t *testing.T) { freeze(t, fewOrFull(300, 10_000), time.Millisecond) })
+	t.Run("apart", func(t *testing.T) { freeze(t, fewOrFull(300, 1000), 50*time.Second) })
 }
 
 // While more than one member in a hundred is suspect, suspicions last as long as SWIM says.
