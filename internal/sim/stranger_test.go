@@ -238,3 +238,36 @@ func TestForgedNewsKeepsNoPartitionApart(t *testing.T) {
 		}
 	}
 }
+
+// failOnLeave fails the test if a member is reported as gone.
+func (c *Cluster) failOnLeave(t *testing.T) {
+	c.OnNotice = func(n *Node, x swim.Notice) {
+		if x.Kind == swim.NoticeLeave {
+			t.Errorf("%s reports %s as gone", n, x.Node.Name)
+		}
+	}
+}
+
+// incarnationLimit returns the highest incarnation that n believes now.
+func (c *Cluster) incarnationLimit(n *Node) uint32 { return uint32(c.now(n).Unix()) + 1<<22 }
+
+// A member refutes each goodbye that another one believes, and the refutation is believed. This holds
+// after forged news that the member is alive at the limit, and if clocks differ.
+func TestRefutationsAtTheLimitAreBelieved(t *testing.T) {
+	for _, skew := range []time.Duration{0, -25 * time.Second, 25 * time.Second} {
+		for _, below := range []uint32{0, 30, 60} {
+			c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true})
+			n, victim := c.Nodes[0], c.Nodes[3]
+			c.Net.JumpClock(n.i, max(0, skew))
+			c.Net.JumpClock(victim.i, max(0, -skew))
+			c.Run(10 * time.Second)
+			c.failOnLeave(t)
+			c.handle(victim, strangerAddr, wire.Alive{
+				Incarnation: c.incarnationLimit(victim) - below, Node: []byte(victim.Name), Addr: victim.addr().Addr().AsSlice(), Port: victim.port,
+			}.Append(nil))
+			c.perform(victim)
+			c.accuse(n, victim, c.incarnationLimit(n)-60, victim.Name, true)
+			c.Run(5 * time.Second)
+		}
+	}
+}

@@ -43,7 +43,7 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 		c.dropped(reason.BadRecord)
 		return
 	}
-	if !c.reachable(now, a.Incarnation, 0) {
+	if !c.reachable(now, a.Incarnation, c.roomFor(m, 0)) {
 		return
 	}
 	if claimed != addrPort(m.node.Addr, m.node.Port) {
@@ -79,10 +79,23 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 //
 // For accusations the limit is refuteRoom lower. Otherwise the others would believe the
 // refutation of an accusation at the limit a second late, and by then there may be a new one.
+//
+// For all news about this node the limit lies between the two. So this node refutes each accusation
+// that another member believes, and that member believes the refutation, even if their clocks
+// differ by almost ownRoom seconds.
 const (
 	maxJump    = 1 << 22
 	refuteRoom = 60
+	ownRoom    = refuteRoom / 2
 )
+
+// roomFor returns room, or ownRoom if m is this node.
+func (c *Core) roomFor(m *member, room int64) int64 {
+	if m == c.self {
+		return ownRoom
+	}
+	return room
+}
 
 // reachable reports whether a member can have reached an incarnation, with room for further
 // ones. If not, it counts the message as dropped.
@@ -231,7 +244,7 @@ func (c *Core) handleSuspect(now time.Time, s *wire.Suspect) {
 		return
 	}
 	switch {
-	case !c.reachable(now, s.Incarnation, refuteRoom):
+	case !c.reachable(now, s.Incarnation, c.roomFor(m, refuteRoom)):
 	case s.Ended:
 		c.suspectByWitness(now, m, s.Incarnation, string(s.From))
 	default:
@@ -286,7 +299,7 @@ func (c *Core) suspect(now time.Time, m *member, incarnation uint32, from string
 // not name the accuser. So it confirms nothing, and this node does not gossip it, because
 // that would turn one accuser into many. Instead this node tells m, so that m can refute.
 func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
-	if incarnation < m.incarnation || incarnation == math.MaxUint32 || m.gone() || !c.reachable(now, incarnation, refuteRoom) {
+	if incarnation < m.incarnation || incarnation == math.MaxUint32 || m.gone() || !c.reachable(now, incarnation, c.roomFor(m, refuteRoom)) {
 		return
 	}
 	c.endOldSuspicion(now, m, incarnation)
@@ -439,7 +452,7 @@ func (c *Core) handleDead(now time.Time, d *wire.Dead) {
 		c.dropped(reason.BadAccusation)
 		return
 	}
-	if c.reachable(now, d.Incarnation, refuteRoom) {
+	if c.reachable(now, d.Incarnation, c.roomFor(m, refuteRoom)) {
 		c.dead(now, m, d.Incarnation, string(d.From))
 	}
 }
