@@ -271,3 +271,28 @@ func TestRefutationsAtTheLimitAreBelieved(t *testing.T) {
 		}
 	}
 }
+
+// forgeWires lets a host open two wires to n in the name of a member, and break them.
+func (c *Cluster) forgeWires(n *Node, host netip.Addr, as *Node) {
+	req := wire.Ping{Node: []byte(n.Name), SourceNode: []byte(as.Name), SourceAddr: as.addr().Addr().AsSlice(), SourcePort: as.port}
+	for range 2 {
+		id := n.Core.AcceptWire(c.now(n), host, &req)
+		c.perform(n)
+		c.Run(200 * time.Millisecond)
+		n.Core.WireEnded(c.now(n), id, true)
+		c.perform(n)
+	}
+}
+
+// Broken wires raise the incarnation twice a second, and the limit rises only once a second.
+func TestBrokenWiresTakeNobodyBeyondTheLimit(t *testing.T) {
+	c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true})
+	c.failOnLeave(t)
+	n, victim := c.Nodes[0], c.Nodes[3]
+	c.accuse(victim, victim, c.incarnationLimit(victim)-60, "x", false)
+	for range 500 {
+		c.forgeWires(victim, n.addr().Addr(), n)
+	}
+	c.accuse(n, victim, c.incarnationLimit(n)-60, victim.Name, true)
+	c.Run(5 * time.Second)
+}

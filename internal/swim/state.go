@@ -97,10 +97,15 @@ func (c *Core) roomFor(m *member, room int64) int64 {
 	return room
 }
 
+// roomAbove returns how far an incarnation is below the limit.
+func roomAbove(now time.Time, incarnation uint32) int64 {
+	return now.Unix() + maxJump - int64(incarnation)
+}
+
 // reachable reports whether a member can have reached an incarnation, with room for further
 // ones. If not, it counts the message as dropped.
 func (c *Core) reachable(now time.Time, incarnation uint32, room int64) bool {
-	if int64(incarnation)+room > now.Unix()+maxJump {
+	if roomAbove(now, incarnation) < room {
 		c.dropped(reason.Incarnation)
 		return false
 	}

@@ -225,6 +225,9 @@ func (c *Core) callOutToNeighbours(now time.Time) {
 		crashed := a != nil && a.refusals > 0 && sp != nil && len(sp.witnesses) > 1
 		return crashed || b.member.gone() || now.Sub(b.at) > c.p.alarmTime()+c.p.ProbeTimeout
 	})
+	if roomAbove(now, c.incarnation) < ownRoom {
+		return // wires can break faster than the limit of incarnations rises
+	}
 	if len(w.broken) < max(1, c.witnessesNeeded()) || w.callOuts == maxCallOuts || c.leaving || !c.renew(0) {
 		return
 	}
