@@ -296,3 +296,17 @@ func TestBrokenWiresTakeNobodyBeyondTheLimit(t *testing.T) {
 	c.accuse(n, victim, c.incarnationLimit(n)-60, victim.Name, true)
 	c.Run(5 * time.Second)
 }
+
+// A recorded request for a wire stays valid, so this attack needs no key.
+func TestWiresOfStrangersCauseNoGossip(t *testing.T) {
+	c := New(Options{Nodes: 8, Seed: 1, Link: LocalLink, Warm: true, Check: true})
+	c.Run(5 * time.Second)
+	for _, as := range c.Nodes[1:] {
+		c.forgeWires(c.Nodes[0], strangerAddr.Addr(), as)
+	}
+	c.Run(time.Second)
+	c.must(t)
+	if n := c.messages[wire.TypeAlive]; n > 0 {
+		t.Errorf("the members have sent %d alive messages", n)
+	}
+}

@@ -194,13 +194,20 @@ func (c *Core) WireEnded(now time.Time, id DialID, broken bool) {
 	w.pause = min(max(1, 2*w.pause), maxWirePause)
 	w.id, w.since, w.pauseLeft = 0, time.Time{}, w.pause
 	c.closeWires(func(other *wireEnd) bool { return other == w && w.accepted })
-	if !broken || !stood || !w.current() {
+	if !broken || !stood || !w.current() || w.unproven && !c.missesWireOf(now, w.member) {
 		return
 	}
 	c.countBrokenWire(now, w.member)
 	if !w.unproven {
 		c.raiseAlarm(now, w.member, true)
 	}
+}
+
+// missesWireOf reports whether m should have opened a wire to this node, and none is open. Otherwise
+// an unproven wire that has ended was probably a stranger's, and is no reason to call out.
+func (c *Core) missesWireOf(now time.Time, m *member) bool {
+	return c.findWire(func(w *wireEnd) bool { return w.accepted && w.member == m }) == nil &&
+		slices.Contains(c.neighbours(nil, now, preceding, c.p.Wires), m)
 }
 
 // countBrokenWire notes that the wire to m has broken, and schedules callOutToNeighbours. The
