@@ -310,3 +310,20 @@ func TestWiresOfStrangersCauseNoGossip(t *testing.T) {
 		t.Errorf("the members have sent %d alive messages", n)
 	}
 }
+
+// Each goodbye names a higher incarnation than the refutation that is on its way. A suspicion from
+// before them must not run out meanwhile.
+func TestRisingGoodbyesRemoveNobody(t *testing.T) {
+	c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true, Check: true})
+	c.failOnLeave(t)
+	n, victim := c.Nodes[0], c.Nodes[3]
+	for _, from := range []string{"x", "y", "z"} {
+		c.accuse(n, victim, 1, from, false)
+	}
+	for i := range uint32(4500) {
+		c.accuse(n, victim, 3+2*i, victim.Name, true)
+		c.Run(time.Millisecond)
+	}
+	c.Run(5 * time.Second)
+	c.must(t)
+}
