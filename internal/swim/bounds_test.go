@@ -185,3 +185,36 @@ func TestInventedMembersEndNoSearchForASeed(t *testing.T) {
 		t.Error("the seed is no longer tried")
 	}
 }
+
+// countSent takes the effects, and counts the messages of a type that contain a name.
+func countSent(s *Core, kind wire.Type, name string) (n int) {
+	var fx Effects
+	s.Take(&fx)
+	for _, msg := range fx.Msgs {
+		if wire.Type(msg[0]) == kind && strings.Contains(string(msg), name) {
+			n++
+		}
+	}
+	return n
+}
+
+// Most members ask only once whether a goodbye is true. They must get the refutation, even if
+// longer news about invented members fills the ack.
+func TestOtherNewsDoesNotCrowdOutARefutation(t *testing.T) {
+	for meta := range 100 {
+		s, now := loneCore(nil)
+		s.handleAlive(now, testkit.Alive("b", 1, 2))
+		for i := range 30 {
+			a := testkit.Alive(fmt.Sprint("invented-", i), 1, 9)
+			s.handleAlive(now, a)
+			a.Incarnation, a.Meta = 2, make([]byte, meta)
+			s.handleAlive(now, a)
+		}
+		b := s.table.named("b").endpoint()
+		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("me"), From: []byte("me")})
+		s.handlePing(now, &b, &wire.Ping{SeqNo: 1, SourceNode: []byte("b")}, nil)
+		if n := countSent(s, wire.TypeAlive, "me"); n != 1 {
+			t.Fatalf("with metadata of %d bytes, b gets %d refutations", meta, n)
+		}
+	}
+}

@@ -455,7 +455,7 @@ func (c *Core) handlePing(now time.Time, from *Endpoint, m *wire.Ping, ackPayloa
 		if c.mayTell(now, member) {
 			c.fill()
 		}
-		if c.oldAccused.Equal(now) { // the same packet brought the accusation
+		if c.owesRefutation(now) {
 			c.sendTo(member, c.encoded(c.appendSelf(c.fx.buf)))
 		}
 	}

@@ -32,6 +32,7 @@ func (c *Core) refute(now time.Time, incarnation uint32, kind, from string) {
 		c.adjustHealth(1)
 	}
 	c.trace(TraceEvent{Kind: TraceRefuted, Node: from, From: kind})
+	c.refuted = now
 	c.announce(now)
 }
 
@@ -74,6 +75,12 @@ func (c *Core) oldAccusation(now time.Time, m *member, accuser []byte) {
 	if a := c.table.find(accuser); a != nil && a != c.self && !a.gone() {
 		c.sendTo(a, c.encoded(c.appendSelf(c.fx.buf)))
 	}
+}
+
+// owesRefutation reports whether the packet with a ping also brought an accusation, and the ack
+// may lack the refutation: the accusation was old, or other news has filled the ack.
+func (c *Core) owesRefutation(now time.Time) bool {
+	return c.oldAccused.Equal(now) || c.refuted.Equal(now) && c.self.news != nil && c.self.news.Transmits() == 0
 }
 
 // UpdateMeta announces new metadata. The caller must not modify meta afterwards. The
