@@ -218,3 +218,25 @@ func TestOtherNewsDoesNotCrowdOutARefutation(t *testing.T) {
 		}
 	}
 }
+
+// A compressed packet or push/pull holds very many goodbyes or accusations. Each can name a higher
+// incarnation of the same member, which may be invented at a third party's address.
+func TestQuestionsAreBounded(t *testing.T) {
+	for heard, want := range map[bool]int{true: maxQuestions, false: maxUnheardQuestions} {
+		for state, kind := range map[State]wire.Type{Suspect: wire.TypeSuspect, Left: wire.TypeDead} {
+			s, now := loneCore(func(p *Params) { p.ProbeInterval = 0 })
+			s.handleAlive(now, testkit.Alive("victim", 1, 2))
+			m := s.table.named("victim")
+			s.setUnheard(m, !heard)
+			for range 2 {
+				for range 2 * maxQuestions {
+					s.Merge(now, []wire.NodeState{{Name: []byte("victim"), Incarnation: m.incarnation + 1, State: int(state)}})
+				}
+				if n := countSent(s, kind, "victim"); n != want {
+					t.Errorf("heard %v, state %d: %d packets, want %d", heard, state, n, want)
+				}
+				now = now.Add(time.Second)
+			}
+		}
+	}
+}

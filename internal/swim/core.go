@@ -88,6 +88,7 @@ type Core struct {
 	// Probes and other pings.
 	extraStarted int            // probes beyond the regular one in this interval
 	reminded     time.Time      // when this node last reminded a suspect
+	questions    questions      // see mayAsk
 	rtt          roundTrip      // of all members together
 	newSeq       func() uint32  // returns a random sequence number
 	seq          uint32         // sequence number of the last ping

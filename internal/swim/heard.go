@@ -128,3 +128,31 @@ func (c *Core) endGreeting(g *greeting) {
 	c.timers.Remove(&g.timer)
 	delete(c.awaited, g.seq)
 }
+
+// A goodbye, or an accusation in a push/pull, makes this node send the member a packet at once: a
+// question. One compressed message can hold thousands of them. So this node sends maxQuestions in
+// a second, and only the first maxUnheardQuestions may go to unheard members. A member that is heard
+// is asked later in any case.
+const (
+	maxQuestions        = 1024
+	maxUnheardQuestions = 4
+)
+
+// questions counts the questions since a second began.
+type questions struct {
+	second time.Time
+	sent   int
+}
+
+// mayAsk reports whether m may get a question now, and counts it.
+func (c *Core) mayAsk(now time.Time, m *member) bool {
+	q := &c.questions
+	if now.Sub(q.second) >= time.Second {
+		*q = questions{second: now}
+	}
+	if q.sent >= maxQuestions || q.sent >= maxUnheardQuestions && !c.heard(now, m) {
+		return false
+	}
+	q.sent++
+	return true
+}

@@ -135,7 +135,7 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 	f := &farewell{member: m, expires: now.Add(2 * half)}
 	f.timer.Value = f
 	m.editDetails(func(r *details) { r.farewell = f })
-	if c.rng.IntN(c.table.live()) < farewellAskers {
+	if c.rng.IntN(c.table.live()) < farewellAskers && c.mayAsk(now, m) {
 		c.askLeaver(f)
 	} else {
 		f.expires = f.expires.Add(c.p.GossipInterval)

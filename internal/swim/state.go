@@ -317,7 +317,9 @@ func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
 	}
 	m.incarnation = incarnation
 	c.beginSuspicion(now, m, "")
-	c.sendTo(m, c.encoded(c.appendSuspect(c.fx.buf, m)))
+	if c.mayAsk(now, m) {
+		c.sendTo(m, c.encoded(c.appendSuspect(c.fx.buf, m)))
+	}
 }
 
 // beginSuspicion makes m suspect. accuser may be empty.
