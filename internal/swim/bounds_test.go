@@ -240,3 +240,17 @@ func TestQuestionsAreBounded(t *testing.T) {
 		}
 	}
 }
+
+// A stranger can answer so slowly that this node is always reading one of its tables.
+func TestSlowStrangerStopsNoPushPull(t *testing.T) {
+	s, now := loneCore(func(p *Params) { p.ProbeInterval = 0 })
+	s.handleAlive(now, testkit.Alive("b", 1, 2))
+	s.handleGossip(now, &Endpoint{Addr: netip.MustParseAddrPort("203.0.113.1:53")}, testkit.Alive("x", 1, 9))
+	for round := range 3 {
+		last := s.LastDial()
+		if now = pass(s, now, 2*s.p.PushPullInterval); s.LastDial() == last {
+			t.Fatalf("no push/pull in round %d", round)
+		}
+		s.Dialed(now, s.LastDial(), true)
+	}
+}

@@ -96,7 +96,6 @@ func (c *Core) strangersNews(now time.Time) {
 	}
 	h.askPause = min(max(2*h.askPause, firstAskPause), c.p.PushPullInterval)
 	h.askAgain = now.Add(h.askPause)
-	c.pushPulls++
 	c.dial(now, Dial{Kind: DialPushPull, To: Endpoint{Addr: h.sender}, Look: true}, nil)
 }
 

@@ -237,6 +237,9 @@ func (c *Core) Dialed(now time.Time, id DialID, ok bool) {
 	case DialPing:
 		c.streamPinged(now, d.asker, ok)
 	case DialPushPull:
+		if d.to.Name == "" {
+			return // not part of a round, because rounds must not wait for a stranger: see strangersNews
+		}
 		if c.pushPulls--; c.pushPulls == 0 && c.p.PushPullInterval > 0 && !c.pushPullTimer.Scheduled() {
 			c.timers.Set(now, &c.pushPullTimer, now.Add(c.pushPullPause()))
 		}
