@@ -177,6 +177,12 @@ func (r *frameReader) open(header, sealed []byte) ([]byte, error) {
 	return ring.open(sealed, slices.Concat(header, r.m.label))
 }
 
+// beginsWithFrameHeader reports whether a label begins like an encrypted frame of n sealed bytes.
+// With such a label, a recorded frame would be a valid packet.
+func beginsWithFrameHeader(label []byte, n int) bool {
+	return len(label) >= frameHeaderLen && wire.Type(label[0]) == wire.TypeEncrypt && binary.BigEndian.Uint32(label[1:]) == uint32(n)
+}
+
 // decompress replaces a compressed message in r.buf by its content, which is not empty.
 func (r *frameReader) decompress() error {
 	r.buf = r.buf[1:]

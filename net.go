@@ -154,7 +154,7 @@ func (r *packetReader) unwrap(b []byte) (body []byte, ok bool) {
 		return nil, false
 	}
 	skip := conf.SkipInboundLabelCheck
-	if !skip && string(label) != conf.Label {
+	if string(label) != conf.Label && (!skip || beginsWithFrameHeader(label, len(b))) {
 		r.drop(reason.Label, &labelError{string(label), conf.Label})
 		return nil, false
 	}

@@ -219,6 +219,25 @@ func TestPacketsAndStreamsCannotStandInForEachOther(t *testing.T) {
 	})
 }
 
+// With SkipInboundLabelCheck the sender chooses the label. The header of a frame, as the label of a
+// packet, would authenticate that frame.
+func TestHeaderOfAFrameIsNoLabel(t *testing.T) {
+	sink := metertest.NewSink(t)
+	synctest.Test(t, func(t *testing.T) {
+		a := newWiretap(t, "a", sink, keyed(1))
+		b := newWiretap(t, "b", sink, func(c *Config) { keyed(1)(c); c.SkipInboundLabelCheck = true })
+		frame, err := a.encodeFrame(whole(wire.UserHeader{}.Append(nil)), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.tap.packets <- &Packet{Buf: append([]byte{byte(wire.TypeLabel), frameHeaderLen}, frame...)}
+		synctest.Wait()
+		if got, want := sink.Reasons(), []string{"label"}; !slices.Equal(got, want) {
+			t.Errorf("counted under %q, want %q", got, want)
+		}
+	})
+}
+
 // R75: a client that speaks HTTP to the port and waits for the end of the answer gets it
 // at once. Its stream does not stay open until TCPTimeout.
 func TestRefusedStreamsEndWithTheAnswer(t *testing.T) {
