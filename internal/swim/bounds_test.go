@@ -254,3 +254,19 @@ func TestSlowStrangerStopsNoPushPull(t *testing.T) {
 		s.Dialed(now, s.LastDial(), true)
 	}
 }
+
+// Otherwise invented members could keep the sides of a partition apart for ever.
+func TestInventedMembersEndNoSearchForALostOne(t *testing.T) {
+	s, now := loneCore(nil)
+	s.handleAlive(now, testkit.Alive("b", 1, 2))
+	b := s.table.named("b")
+	b.rtt.observe(time.Millisecond)
+	s.markGone(now, b, Dead)
+	for i := range 10 * maxLost {
+		s.handleAlive(now, testkit.Alive(fmt.Sprint(i), 1, 9))
+		s.markGone(now, s.table.named(fmt.Sprint(i)), Dead)
+	}
+	if !s.seeksAt([]byte("b"), b.endpoint().Addr) {
+		t.Error("b is forgotten")
+	}
+}

@@ -68,7 +68,7 @@ func TestCheckNotices(t *testing.T) {
 				s.dial(now, Dial{Kind: DialHeal, To: b.endpoint()}, nil)
 			}
 		}, "streams for"},
-		{"looks for one that is here", func(s *Core, now time.Time, b *member) { s.seek(now, &b.node.Node) }, "which is here"},
+		{"looks for one that is here", func(s *Core, now time.Time, b *member) { s.seek(now, b) }, "which is here"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s, now := loneCore(nil)

@@ -23,7 +23,7 @@ import (
 // the other table before it merges anything: see Recognize.
 const (
 	// maxLost is how many lost members are remembered. When there are more, a new one
-	// replaces a random one.
+	// replaces a random one, if it has ever answered this node. Otherwise it may be invented.
 	maxLost = 256
 
 	// The first attempt comes about healFirst·ProbeInterval after a loss. Each further
@@ -60,15 +60,16 @@ type healer struct {
 }
 
 // seek begins to look for a member that was declared dead.
-func (c *Core) seek(now time.Time, n *Node) {
+func (c *Core) seek(now time.Time, m *member) {
 	if c.p.HealInterval <= 0 {
 		return
 	}
+	n := &m.node.Node
 	c.stopSeeking(n.Name)
 	l := lost{node: n, since: now, cluster: c.cluster}
 	if len(c.heal.lost) < maxLost {
 		c.heal.lost = append(c.heal.lost, l)
-	} else {
+	} else if m.rtt.mean > 0 {
 		c.heal.lost[c.rng.IntN(maxLost)] = l
 	}
 	c.hurryHeal(now)

@@ -174,7 +174,7 @@ func (c *Core) believeGoodbye(now time.Time, m *member) {
 	c.endSuspicion(m)
 	c.markGone(now, m, Left)
 	if 2*c.table.live() <= c.table.len() && !m.details().unheard {
-		c.seek(now, &m.node.Node)
+		c.seek(now, m)
 	}
 	c.nameIsFree(now, m)
 }

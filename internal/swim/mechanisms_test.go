@@ -262,7 +262,7 @@ func TestHealingIsBounded(t *testing.T) {
 		for i := range others {
 			s.handleAlive(now, testkit.Alive(fmt.Sprint("m", i), 1, byte(i)))
 		}
-		s.seek(now, &Node{Name: "lost", Addr: []byte{10, 0, 0, 2}, Port: 7946})
+		s.seek(now, &member{node: &Record{Node: Node{Name: "lost", Addr: []byte{10, 0, 0, 2}, Port: 7946}}})
 		pings := 0
 		watch(s, now, hours*time.Hour, func(fx *Effects) { pings += len(fx.Datagrams) })
 		longest := s.p.HealInterval * time.Duration(1+s.table.live()/healTogether)
@@ -276,7 +276,7 @@ func TestHealingIsBounded(t *testing.T) {
 	pings, soonest := 0, max(healFirst*s.p.ProbeInterval, time.Second)/2
 	const lasts = 10 * time.Minute
 	for i := range int(lasts / (100 * time.Millisecond)) {
-		s.seek(now, &Node{Name: fmt.Sprint(i % 500), Addr: []byte{10, 0, 0, 2}, Port: 7946})
+		s.seek(now, &member{node: &Record{Node: Node{Name: fmt.Sprint(i % 500), Addr: []byte{10, 0, 0, 2}, Port: 7946}}})
 		now = watch(s, now, 100*time.Millisecond, func(fx *Effects) { pings += len(fx.Datagrams) })
 	}
 	if most := int(lasts / soonest); pings > most || pings < most/4 || len(s.heal.lost) != maxLost {

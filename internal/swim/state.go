@@ -533,7 +533,7 @@ func (c *Core) markGone(now time.Time, m *member, state State) {
 	if state == Left {
 		c.forgive(n.Name)
 	} else if !m.details().unheard {
-		c.seek(now, &n.Node)
+		c.seek(now, m)
 	}
 	c.watchedGone(now, m)
 	c.memberGone(now, m)
