@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,7 +28,7 @@ type event struct {
 	// because JSON would change it.
 	Meta       string `json:"meta,omitempty"`
 	MetaBase64 string `json:"meta_base64,omitempty"`
-	// Text is the text of a message or the explanation of a conflict.
+	// Text is the text of a message, or the explanation of a failure or a conflict.
 	Text string `json:"text,omitempty"`
 }
 
@@ -67,8 +68,8 @@ func (p *printer) print(e event) {
 }
 
 // node prints an event about a member.
-func (p *printer) node(what string, n *memberlist.Node) {
-	e := event{Event: what, Name: n.Name, Addr: n.Address()}
+func (p *printer) node(what string, n *memberlist.Node, text string) {
+	e := event{Event: what, Name: n.Name, Addr: n.Address(), Text: text}
 	e.setMeta(n.Meta)
 	p.print(e)
 }
@@ -116,22 +117,36 @@ func plain(name string) string {
 // NotifyJoin implements memberlist.EventDelegate.
 func (p *printer) NotifyJoin(n *memberlist.Node) {
 	if n.Name == p.self {
-		p.node("started", n)
+		p.node("started", n, "")
 	} else {
-		p.node("joined", n)
+		p.node("joined", n, "")
 	}
 }
 
 // NotifyUpdate implements memberlist.EventDelegate.
-func (p *printer) NotifyUpdate(n *memberlist.Node) { p.node("updated", n) }
+func (p *printer) NotifyUpdate(n *memberlist.Node) { p.node("updated", n, "") }
 
-// NotifyLeave implements memberlist.EventDelegate.
-func (p *printer) NotifyLeave(n *memberlist.Node) {
+// NotifyLeave implements memberlist.EventDelegate. NotifyVerdict has printed the event.
+func (p *printer) NotifyLeave(*memberlist.Node) {}
+
+// NotifyVerdict implements memberlist.VerdictDelegate.
+func (p *printer) NotifyVerdict(n *memberlist.Node, why memberlist.Explanation) {
 	if n.State == memberlist.StateLeft {
-		p.node("left", n)
+		p.node("left", n, "")
 	} else {
-		p.node("failed", n)
+		p.node("failed", n, cause(why))
 	}
+}
+
+// cause returns the piece of evidence that decided a failure.
+func cause(why memberlist.Explanation) string {
+	for _, e := range slices.Backward(why.Evidence) {
+		switch e.Kind {
+		case memberlist.EvidenceRefused, memberlist.EvidenceVanished, memberlist.EvidenceExpired, memberlist.EvidenceDeclared:
+			return e.String()
+		}
+	}
+	return ""
 }
 
 // NotifyConflict implements memberlist.ConflictDelegate.

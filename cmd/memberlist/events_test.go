@@ -22,6 +22,9 @@ func testNode(name string, state memberlist.NodeStateType, meta string) *memberl
 }
 
 func TestEventLines(t *testing.T) {
+	why := memberlist.Explanation{Evidence: []memberlist.Evidence{
+		{Kind: memberlist.EvidenceDeclared, From: "c"}, {Kind: memberlist.EvidenceRefused, N: 3}, {Kind: memberlist.EvidenceDead},
+	}}
 	for _, tc := range []struct {
 		name string
 		do   func(*printer)
@@ -34,12 +37,12 @@ func TestEventLines(t *testing.T) {
 		{"join", func(p *printer) { p.NotifyJoin(testNode("b", memberlist.StateAlive, "role=db")) },
 			`joined    b  10.0.0.1:7946  meta "role=db"`,
 			`"event":"joined","name":"b","addr":"10.0.0.1:7946","meta":"role=db"}`},
-		{"goodbye", func(p *printer) { p.NotifyLeave(testNode("b", memberlist.StateLeft, "")) },
+		{"goodbye", func(p *printer) { p.NotifyVerdict(testNode("b", memberlist.StateLeft, ""), why) },
 			`left      b  10.0.0.1:7946`,
 			`"event":"left","name":"b","addr":"10.0.0.1:7946"}`},
-		{"crash", func(p *printer) { p.NotifyLeave(testNode("b", memberlist.StateDead, "")) },
-			`failed    b  10.0.0.1:7946`,
-			`"event":"failed","name":"b","addr":"10.0.0.1:7946"}`},
+		{"crash", func(p *printer) { p.NotifyVerdict(testNode("b", memberlist.StateDead, ""), why) },
+			`failed    b  10.0.0.1:7946  "its port refuses connections, seen by 3 members"`,
+			`"event":"failed","name":"b","addr":"10.0.0.1:7946","text":"its port refuses connections, seen by 3 members"}`},
 		{"update", func(p *printer) { p.NotifyUpdate(testNode("b", memberlist.StateAlive, "x")) },
 			`updated   b  10.0.0.1:7946  meta "x"`,
 			`"event":"updated","name":"b","addr":"10.0.0.1:7946","meta":"x"}`},

@@ -31,6 +31,9 @@ type agentOptions struct {
 	stdin        bool
 	leaveTimeout time.Duration
 	reclaim      time.Duration
+
+	wires            int
+	restartTolerance time.Duration
 }
 
 // listFlag is a flag that may be repeated and may have several values separated by
@@ -65,6 +68,8 @@ func (o *agentOptions) flags() *flag.FlagSet {
 	fs.BoolVar(&o.stdin, "stdin", false, "send every line typed on standard input to all members")
 	fs.DurationVar(&o.leaveTimeout, "leave-timeout", 5*time.Second, "`time` to tell the others when told to stop")
 	fs.DurationVar(&o.reclaim, "reclaim", 0, "keep the name of a failed member for its address for this `time`\n(default: it may come back at any other at once)")
+	fs.IntVar(&o.wires, "wires", 0, "keep idle connections, whose end tells of a crash, to this `number` of members;\nat most 4, and -1 for none (default 2)")
+	fs.DurationVar(&o.restartTolerance, "restart-tolerance", 0, "`time` that a killed member has to come back before it is reported as failed;\ngive all members the same")
 	return fs
 }
 
@@ -122,6 +127,10 @@ func (o *agentOptions) config(logs io.Writer) (*memberlist.Config, error) {
 		return nil, fmt.Errorf("-reclaim %v: must not be negative", o.reclaim)
 	}
 	c.DeadNodeReclaimTime = o.reclaim
+	if o.restartTolerance < 0 {
+		return nil, fmt.Errorf("-restart-tolerance %v: must not be negative", o.restartTolerance)
+	}
+	c.Wires, c.RestartTolerance = o.wires, o.restartTolerance
 	if len(o.meta) > memberlist.MetaMaxSize {
 		return nil, fmt.Errorf("-meta of %d bytes: at most %d", len(o.meta), memberlist.MetaMaxSize)
 	}

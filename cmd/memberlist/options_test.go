@@ -133,7 +133,7 @@ func TestAgentConfig(t *testing.T) {
 	o, c, err := parseAgent(t,
 		"-name", "n1", "-bind", "127.0.0.1:4000", "-advertise", "192.0.2.7",
 		"-join", "a:1, b:2", "-join", "c", "-label", "blue", "-meta", "role=db", "-profile", "wan",
-		"-key", strings.Repeat("0f", 32), "-leave-timeout", "2s", "-reclaim", "30s")
+		"-key", strings.Repeat("0f", 32), "-leave-timeout", "2s", "-reclaim", "30s", "-wires", "-1", "-restart-tolerance", "3s")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,6 +151,9 @@ func TestAgentConfig(t *testing.T) {
 	}
 	if c.DeadNodeReclaimTime != 30*time.Second {
 		t.Errorf("reclaim time: %v", c.DeadNodeReclaimTime)
+	}
+	if c.Wires != -1 || c.RestartTolerance != 3*time.Second {
+		t.Errorf("wires and restart tolerance: %d %v", c.Wires, c.RestartTolerance)
 	}
 	if !c.EncryptionEnabled() {
 		t.Error("the key is not in use")
@@ -180,6 +183,7 @@ func TestAgentRefusesBadFlags(t *testing.T) {
 		{[]string{"-log", "loud"}, "-log"},
 		{[]string{"-leave-timeout", "0s"}, "-leave-timeout"},
 		{[]string{"-reclaim", "-1s"}, "-reclaim"},
+		{[]string{"-restart-tolerance", "-1s"}, "-restart-tolerance"},
 		{[]string{"-join-once"}, "-join"},
 		{[]string{"-join", ":7946"}, `-join ":7946": missing host`},
 		{[]string{"-join", "10.0.0.1:"}, `-join "10.0.0.1:": invalid port`},

@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
@@ -161,16 +160,11 @@ func TestAgentsTellACrashFromAGoodbye(t *testing.T) {
 	a.await(patience, "joined", "c")
 	b.await(patience, "joined", "c")
 
-	promise := predictDetection(memberlist.DefaultLocalConfig(), 3, 3)
-	killed := time.Now()
+	// interop/crash measures how long this takes.
 	c.signal(syscall.SIGKILL)
 	for _, p := range []*process{a, b} {
-		e := p.await(promise.latest+patience, "failed", "c")
-		took := e.Time.Sub(killed)
-		t.Logf("%s reported c failed after %v; promised %v to %v", p.name, took, promise.earliest, promise.latest)
-		// A process on a busy machine may be a little late.
-		if took < promise.earliest-demoSlack || took > promise.latest+time.Second {
-			t.Errorf("%s reported the crash after %v, but %v to %v were promised", p.name, took, promise.earliest, promise.latest)
+		if e := p.await(4*patience, "failed", "c"); e.Text == "" {
+			t.Errorf("%s does not say why c failed", p.name)
 		}
 	}
 
