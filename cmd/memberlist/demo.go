@@ -10,12 +10,12 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// demoNames are the members in the order in which they start.
-var demoNames = []string{"alder", "birch", "cedar", "elm", "fir", "hazel", "larch", "maple"}
+// demoNames are the members in this process, in the order in which they start.
+var demoNames = []string{"alder", "birch", "cedar", "elm", "fir", "holly", "larch", "maple"}
 
 const (
 	// demoPause is the time to read a step before the next begins.
-	demoPause = 2 * time.Second
+	demoPause = 1800 * time.Millisecond
 
 	// demoPatience is how long a step may take that needs a few rounds of gossip.
 	demoPatience = 5 * time.Second
@@ -25,19 +25,21 @@ const (
 	demoPoll = 5 * time.Millisecond
 )
 
-// demoOptions are the flags of the demo, and the transports, which tests replace.
+// demoOptions are the flags of the demo, and the parts that tests replace.
 type demoOptions struct {
 	pause   time.Duration
 	verbose bool
+	child   string
 
-	// transport returns the transport of a member. nil means real sockets.
-	transport func(name string) memberlist.Transport
+	config     func(name string, logs io.Writer) *memberlist.Config
+	startChild func(seed string, logs io.Writer) (kill func(), err error)
 }
 
 func (o *demoOptions) flags() *flag.FlagSet {
 	fs := flag.NewFlagSet("demo", flag.ContinueOnError)
 	fs.DurationVar(&o.pause, "pause", demoPause, "`time` to read after each step")
 	fs.BoolVar(&o.verbose, "v", false, "print the members' own logs too, on standard error")
+	fs.StringVar(&o.child, "child", "", "used by the demo itself: be its child process, and join this `address`")
 	return fs
 }
 
@@ -45,18 +47,22 @@ func demoUsage(w io.Writer) {
 	fmt.Fprintf(w, `Usage: memberlist demo [flags]
 
 Runs %d members on loopback sockets in this process. They find each other
-through one seed, exchange a message and a metadata update, one leaves, one is
-killed and found out. Each step is checked: the exit status is 0 only if all of
-it happened. Takes about 15 seconds and touches nothing outside 127.0.0.1.
+through one seed, exchange a message and a metadata update, and one leaves.
+Then a child process joins, is killed and found out. Each step is checked: the
+exit status is 0 only if all of it happened. Takes about 15 seconds and touches
+nothing outside 127.0.0.1.
 
 `, len(demoNames))
 	printFlags(w, new(demoOptions).flags())
 }
 
 func demoCommand(args []string, std streams) int {
-	var o demoOptions
+	o := demoOptions{config: demoConfig, startChild: startChild}
 	if status, ok := parseFlags(o.flags(), args, std); !ok {
 		return status
+	}
+	if o.child != "" {
+		return runChild(o.child, std)
 	}
 	logs := io.Discard
 	if o.verbose {
@@ -76,6 +82,11 @@ type demo struct {
 	tell    narrator
 	conf    *memberlist.Config // settings that all members have in common
 	members []*demoMember
+
+	// Of the child process, once it has joined:
+	victim    *memberlist.Node
+	wired     time.Time // when its wires stand
+	killChild func()
 }
 
 // demoStep is a part of the demo. run returns an error if something did not happen as the
@@ -91,7 +102,8 @@ var demoSteps = []demoStep{
 	{"one says something to all", (*demo).talk},
 	{"one changes its metadata", (*demo).update},
 	{"one leaves", (*demo).leave},
-	{"one is killed", (*demo).kill},
+	{"another process joins", (*demo).spawn},
+	{"that process is killed", (*demo).kill},
 	{"do the others agree?", (*demo).agree},
 }
 
@@ -100,7 +112,7 @@ var errDemo = errors.New("a step did not happen")
 func (d *demo) run() error {
 	d.conf = demoConfig("", d.logs)
 	d.tell.line("A cluster of %d members in this process, each with its own UDP and TCP socket", len(demoNames))
-	d.tell.line("on 127.0.0.1. Timing: the LAN profile at double speed, that is a probe every")
+	d.tell.line("on 127.0.0.1. Timing: the defaults of the LAN profile, that is a probe every")
 	d.tell.line("%.1f s and gossip every %.1f s. Times are seconds since the start.",
 		d.conf.ProbeInterval.Seconds(), d.conf.GossipInterval.Seconds())
 	defer d.stop()
@@ -119,14 +131,17 @@ func (d *demo) run() error {
 	return nil
 }
 
-// stop shuts down all members without leaving.
+// stop shuts down all members without leaving, and ends the child process.
 func (d *demo) stop() {
+	if d.killChild != nil {
+		d.killChild()
+	}
 	for _, m := range d.members {
 		m.list.Shutdown()
 	}
 }
 
-// running returns the members that have not left and were not killed.
+// running returns the members that have not left.
 func (d *demo) running() []*demoMember {
 	var ms []*demoMember
 	for _, m := range d.members {

@@ -15,7 +15,7 @@ type demoMember struct {
 	name    string
 	list    *memberlist.Memberlist
 	talk    *chat
-	running bool // false after the member has left or was killed
+	running bool // false after the member has left
 
 	mu       sync.Mutex
 	messages []toldMessage
@@ -38,15 +38,11 @@ type toldGoodbye struct {
 	state memberlist.NodeStateType
 }
 
-// demoConfig returns the LAN configuration at double speed, on any free port of
-// 127.0.0.1.
+// demoConfig returns the LAN configuration, on any free port of 127.0.0.1.
 func demoConfig(name string, logs io.Writer) *memberlist.Config {
 	c := memberlist.DefaultLANConfig()
 	c.Name = name
 	c.BindAddr, c.BindPort, c.AdvertisePort = "127.0.0.1", 0, 0
-	c.ProbeInterval /= 2
-	c.ProbeTimeout /= 2
-	c.GossipInterval /= 2
 	// With eight members and the LAN configuration, some member misses about one piece of
 	// news in a thousand, until the next push/pull. The demo does not wait for a
 	// push/pull, so it makes this less likely.

@@ -16,7 +16,8 @@ const (
 	demoSpeaker = 2 // cedar
 	demoUpdater = 3 // elm
 	demoLeaver  = 4 // fir
-	demoVictim  = 5 // hazel
+
+	demoVictim = "hazel" // the child process
 )
 
 const (
@@ -27,11 +28,7 @@ const (
 
 func (d *demo) start() error {
 	for _, name := range demoNames {
-		c := demoConfig(name, d.logs)
-		if d.transport != nil {
-			c.Transport = d.transport(name)
-		}
-		m, err := startMember(c, demoMeta)
+		m, err := startMember(d.config(name, d.logs), demoMeta)
 		if err != nil {
 			return err
 		}
@@ -140,126 +137,61 @@ func (d *demo) leave() error {
 	return nil
 }
 
+func (d *demo) spawn() (err error) {
+	seed := d.members[demoSeed]
+	if d.killChild, err = d.startChild(seed.list.LocalNode().Address(), d.logs); err != nil {
+		return fmt.Errorf("%s could not start: %w", demoVictim, err)
+	}
+	if _, _, err := all(d.running(), time.Now(), demoPatience, "learn about "+demoVictim, func(m *demoMember) (time.Time, bool) {
+		d.victim = m.believes(demoVictim)
+		return time.Now(), d.victim != nil
+	}); err != nil {
+		return err
+	}
+	d.wired = time.Now().Add(3 * d.conf.ProbeInterval) // a member opens one wire in each interval
+	d.tell.say("%s, a child process on %s, is known to all", demoVictim, d.victim.Address())
+	d.tell.note("Like every member, it gets idle connections to four others. When a process dies, its kernel ends them.")
+	return nil
+}
+
+// incumbentCrashTime is the median that `make -C interop crash` has measured for v0.7.0, with
+// one of eight processes killed.
+const incumbentCrashTime = 5954 * time.Millisecond
+
 func (d *demo) kill() error {
-	victim := d.members[demoVictim]
-	survivors := d.others(victim)
-	promise := predictDetection(d.conf, len(d.members), len(survivors)+1)
-
-	d.tell.say("%s is killed: its sockets close and it says nothing", victim.name)
+	time.Sleep(time.Until(d.wired))
+	survivors := d.running()
+	d.tell.say("%s is killed with SIGKILL", demoVictim)
 	begin := time.Now()
-	victim.running = false
-	if err := victim.list.Shutdown(); err != nil {
-		return fmt.Errorf("%s could not be killed: %w", victim.name, err)
-	}
-	d.tell.note("What should happen now: one of the others probes it, within %.1f~s or so. When neither that one nor %d helpers get"+
-		" an answer, it suspects %s. If %s were alive, it would hear of that and object. It has %.1f~s for that if %d others"+
-		" cannot reach it either, and up to %.1f~s if nobody else tries. In the end it is pinged a last time, and declared failed.",
-		d.conf.ProbeInterval.Seconds(), d.conf.IndirectChecks, victim.name, victim.name,
-		promise.min.Seconds(), promise.confirms, promise.max.Seconds())
-
-	suspected, accusers, err := d.awaitSuspicion(survivors, victim.name, promise.latest)
-	if err != nil {
-		return err
-	}
-	d.tell.say("%s got no answer and suspect%s %s", listing(names(accusers)), verbEnding(len(accusers)), victim.name)
-
-	gone := func(m *demoMember) (time.Time, bool) {
-		g, ok := m.goodbye(victim.name)
-		return g.at, ok
-	}
-	var judge *demoMember
-	if !until(promise.latest, func() bool {
-		for _, m := range survivors {
-			if _, ok := gone(m); ok {
-				judge = m
-				return true
-			}
-		}
-		return false
-	}) {
-		return fmt.Errorf("nobody found out within %s that %s is gone", seconds(promise.latest), victim.name)
-	}
-	d.tell.say("%s: no objection, so %s has failed", judge.name, victim.name)
-
-	first, last, err := all(survivors, begin, demoPatience, "find out", gone)
-	if err != nil {
-		return err
-	}
-	for _, m := range survivors {
-		if g, _ := m.goodbye(victim.name); g.state != memberlist.StateDead {
-			return fmt.Errorf("%s was told that %s %s, not that it failed", m.name, victim.name, stateWord(g.state))
-		}
-	}
-	d.tell.say("all %d survivors know", len(survivors))
-	d.tell.note("From the crash until it was suspected %s, declared failed %s, known to all %s. Predicted for these settings:"+
-		" declared failed after %s at the earliest, usually about %s, %s at the latest.",
-		seconds(suspected.Sub(begin)), seconds(first), seconds(last),
-		seconds(promise.earliest), seconds(promise.usual), seconds(promise.latest))
-	if err := d.explain(accusers[0], victim, begin); err != nil {
-		return err
-	}
-	if first < promise.earliest-demoSlack {
-		return fmt.Errorf("%s was declared failed before its time to object was over", victim.name)
-	}
-	if first > promise.latest {
-		return fmt.Errorf("it took longer than predicted to declare %s failed", victim.name)
-	}
-	return nil
-}
-
-// demoSlack is how much earlier than predicted a member may be declared failed. A probe
-// can have begun just before the crash.
-const demoSlack = 100 * time.Millisecond
-
-// awaitSuspicion waits for the first members whose own probe of name failed. It looks at
-// the evidence, because there is no event for a suspicion.
-func (d *demo) awaitSuspicion(ms []*demoMember, name string, patience time.Duration) (at time.Time, accusers []*demoMember, err error) {
-	ok := until(patience, func() bool {
-		for _, m := range ms {
-			why, _ := m.list.Explain(name)
-			for _, e := range why.Evidence {
-				if e.Kind == memberlist.EvidenceProbeFailed {
-					at, accusers = e.At, append(accusers, m)
-					break
-				}
-			}
-		}
-		return len(accusers) > 0
+	d.killChild()
+	// A busy machine may take the time of an ordinary suspicion.
+	_, last, err := all(survivors, begin, 3*demoPatience, "find out", func(m *demoMember) (time.Time, bool) {
+		g, ok := m.goodbye(demoVictim)
+		return g.at, ok && g.state == memberlist.StateDead
 	})
-	if !ok {
-		return at, nil, fmt.Errorf("nobody suspected %s within %s", name, seconds(patience))
+	if err != nil {
+		return err
 	}
-	return at, accusers, nil
+	d.tell.say("all %d survivors know, after %d~ms", len(survivors), last.Milliseconds())
+	d.tell.note("hashicorp/memberlist v0.7.0 took %d~ms, the median in a cluster of this size. To measure both: make~-C~interop~crash",
+		incumbentCrashTime.Milliseconds())
+	for _, m := range survivors {
+		why, _ := m.list.Explain(demoVictim)
+		if slices.ContainsFunc(why.Evidence, func(e memberlist.Evidence) bool { return e.Kind == memberlist.EvidenceWireBroken }) {
+			d.explain(m.name, why, begin)
+			return nil
+		}
+	}
+	return fmt.Errorf("no member saw a connection of %s end", demoVictim)
 }
 
-// explain prints the evidence of one member about another.
-func (d *demo) explain(accuser, about *demoMember, begin time.Time) error {
-	why, ok := accuser.list.Explain(about.name)
-	if !ok || len(why.Evidence) == 0 {
-		return fmt.Errorf("%s cannot say why it declared %s failed", accuser.name, about.name)
-	}
+// explain prints the evidence of a witness.
+func (d *demo) explain(witness string, why memberlist.Explanation, begin time.Time) {
 	d.tell.note("")
-	d.tell.note("What %s found out about %s, in seconds since the crash:", accuser.name, about.name)
-	for i := 0; i < len(why.Evidence); {
-		e, same := why.Evidence[i], 1
-		for i+same < len(why.Evidence) && why.Evidence[i+same].String() == e.String() {
-			same++
-		}
-		text := e.String()
-		if same > 1 {
-			text += fmt.Sprintf(" (%d times)", same)
-		}
-		d.tell.item(fmt.Sprintf("%+.2f", e.At.Sub(begin).Seconds()), text)
-		i += same
+	d.tell.note("What Explain(%q) says on %s, with the time since the kill:", why.Node, witness)
+	for _, e := range why.Evidence {
+		d.tell.item(fmt.Sprintf("%3d ms", e.At.Sub(begin).Milliseconds()), e.String())
 	}
-	return nil
-}
-
-func verbEnding(subjects int) string {
-	if subjects == 1 {
-		return "s"
-	}
-	return ""
 }
 
 func (d *demo) agree() error {
@@ -280,15 +212,18 @@ func (d *demo) agree() error {
 	d.tell.say("yes. This is how %s sees the cluster:", seed.name)
 	d.tell.line("")
 	rows := [][]string{{"MEMBER", "ADDRESS", "STATE", "METADATA", "LISTED BY"}}
+	var nodes []*memberlist.Node
 	for _, m := range d.members {
-		self := m.list.LocalNode()
-		row := []string{m.name, self.Address(), "", string(self.Meta), count(d.listedBy(m.name), len(running))}
-		if n := seed.believes(m.name); n != nil {
+		nodes = append(nodes, m.list.LocalNode())
+	}
+	for _, self := range append(nodes, d.victim) {
+		row := []string{self.Name, self.Address(), "", string(self.Meta), count(d.listedBy(self.Name), len(running))}
+		if n := seed.believes(self.Name); n != nil {
 			row[2], row[3] = stateWord(n.State), string(n.Meta)
-		} else if g, ok := seed.goodbye(m.name); ok {
+		} else if g, ok := seed.goodbye(self.Name); ok {
 			row[2] = stateWord(g.state)
 		} else {
-			return fmt.Errorf("%s neither lists %s nor was told that it is gone", seed.name, m.name)
+			return fmt.Errorf("%s neither lists %s nor was told that it is gone", seed.name, self.Name)
 		}
 		rows = append(rows, row)
 	}

@@ -21,13 +21,26 @@ func runDemo(t *testing.T, title string, meddle func(*memberlisttest.Network)) (
 		network := memberlisttest.New(memberlisttest.Options{Seed: 1})
 		defer network.Close()
 		var out bytes.Buffer
+		config := func(name string, logs io.Writer) *memberlist.Config {
+			c := demoConfig(name, logs)
+			c.Transport, c.Wires = network.Transport(name), 2
+			return c
+		}
+		startChild := func(seed string, logs io.Writer) (func(), error) {
+			c := config(demoVictim, logs)
+			list, err := joinAsVictim(c, seed)
+			if err != nil {
+				return nil, err
+			}
+			return func() {
+				c.Transport.Shutdown() // first, so that no farewell is sent
+				list.Shutdown()
+			}, nil
+		}
 		d := &demo{
-			demoOptions: demoOptions{
-				pause:     time.Second,
-				transport: func(name string) memberlist.Transport { return network.Transport(name) },
-			},
-			logs: io.Discard,
-			tell: narrator{w: &meddler{&out, title, func() { meddle(network) }}, start: time.Now()},
+			demoOptions: demoOptions{pause: time.Second, config: config, startChild: startChild},
+			logs:        io.Discard,
+			tell:        narrator{w: &meddler{&out, title, func() { meddle(network) }}, start: time.Now()},
 		}
 		err = d.run()
 		story = out.String()
@@ -59,7 +72,7 @@ func TestDemoTellsTheWholeStory(t *testing.T) {
 	for _, want := range []string{
 		`alder listens on 10\.0\.0\.1:7946; it will be the seed`,
 		`Each of them knows only itself`,
-		`birch, cedar, elm, fir, hazel, larch and maple have joined through alder`,
+		`birch, cedar, elm, fir, holly, larch and maple have joined through alder`,
 		`all 8 know all 8`,
 		`cedar says "lunch is ready"`,
 		`all 7 others have heard it`,
@@ -67,19 +80,18 @@ func TestDemoTellsTheWholeStory(t *testing.T) {
 		`all 7 others have it`,
 		`fir says goodbye`,
 		`all 7 others know that it left`,
+		`hazel, a child process on 10\.0\.0\.9:7946, is known to all`,
 		`hazel is killed`,
-		`\w+ got no answer and suspects? hazel`,
-		`no objection, so hazel has failed`,
-		`all 6 survivors know`,
-		`Predicted for these settings: declared failed after 2\.15 s at the earliest, usually about 2\.65 s, 18\.25 s at the latest`,
-		`What \w+ found out about hazel`,
-		`\+\d\.\d\d asked 3 other members to ping it`,
-		`\+\d\.\d\d dead`,
-		`alder 10\.0\.0\.1:7946 alive role=worker 6 of 6`,
-		`elm 10\.0\.0\.4:7946 alive role=leader 6 of 6`,
-		`fir 10\.0\.0\.5:7946 left role=worker 0 of 6`,
-		`hazel 10\.0\.0\.6:7946 failed role=worker 0 of 6`,
-		`All 7 steps happened as they should`,
+		`all 7 survivors know, after \d+ ms`,
+		`v0\.7\.0 took \d+ ms.* make -C interop crash`,
+		`What Explain\("hazel"\) says on \w+`,
+		`\d ms its connection to this node ended without a farewell`,
+		`\d ms dead`,
+		`alder 10\.0\.0\.1:7946 alive role=worker 7 of 7`,
+		`elm 10\.0\.0\.4:7946 alive role=leader 7 of 7`,
+		`fir 10\.0\.0\.5:7946 left role=worker 0 of 7`,
+		`hazel 10\.0\.0\.9:7946 failed role=worker 0 of 7`,
+		`All 8 steps happened as they should`,
 	} {
 		at := regexp.MustCompile(want).FindStringIndex(story)
 		if at == nil {
@@ -119,7 +131,7 @@ func TestDemoFailsWhenAStepDoesNotHappen(t *testing.T) {
 		{"a goodbye does not arrive", "one leaves",
 			func(n *memberlisttest.Network) { n.Cut("fir", memberlisttest.Any) },
 			"not that it left|did not learn that it left|could not leave"},
-		{"a survivor does not notice the crash", "one is killed",
+		{"a survivor does not notice the crash", "that process is killed",
 			func(n *memberlisttest.Network) { n.Pause("maple") },
 			"maple did not find out"},
 		{"the survivors disagree", "do the others agree",
@@ -131,7 +143,7 @@ func TestDemoFailsWhenAStepDoesNotHappen(t *testing.T) {
 			if err == nil {
 				t.Fatalf("the demo was content:\n%s", story)
 			}
-			if !regexp.MustCompile(`(?s)FAILED: .*(` + tc.want + `)`).MatchString(story) {
+			if !regexp.MustCompile(`FAILED: .*(` + tc.want + `)`).MatchString(strings.Join(strings.Fields(story), " ")) {
 				t.Errorf("want %q after FAILED in\n%s", tc.want, story)
 			}
 			if strings.Contains(story, "as they should") {

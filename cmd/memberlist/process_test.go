@@ -273,3 +273,29 @@ func TestAgentOutlivesTheReaderOfItsOutput(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestKilledDemoLeavesNoProcess(t *testing.T) {
+	testkit.Slow(t)
+	// With -v the child inherits the pipe. So the pipe ends when both processes have ended.
+	out, in, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+	demo := exec.Command(command, "demo", "-v", "-pause", "0")
+	demo.Stdout, demo.Stderr = in, in
+	if err := demo.Start(); err != nil {
+		t.Fatal(err)
+	}
+	in.Close()
+	joined := false
+	for lines := bufio.NewScanner(out); !joined && lines.Scan(); {
+		joined = strings.Contains(lines.Text(), "a child process on")
+	}
+	demo.Process.Kill()
+	demo.Wait()
+	out.SetReadDeadline(time.Now().Add(patience))
+	if _, err := io.Copy(io.Discard, out); err != nil || !joined {
+		t.Errorf("the child has joined: %v; waiting for its end: %v", joined, err)
+	}
+}

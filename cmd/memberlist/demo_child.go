@@ -1,0 +1,56 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+
+	"github.com/swimguard/memberlist"
+)
+
+// startChild runs this program again, as the member that the demo kills. kill sends SIGKILL and
+// waits for the end of the process; it may be called more than once.
+func startChild(seed string, logs io.Writer) (kill func(), err error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	child := exec.Command(self, "demo", "-child", seed)
+	child.Stderr = logs
+	// The kernel closes this pipe however the demo ends, and then the child ends too.
+	if _, err := child.StdinPipe(); err != nil {
+		return nil, err
+	}
+	if err := child.Start(); err != nil {
+		return nil, err
+	}
+	return func() {
+		child.Process.Kill()
+		child.Wait()
+	}, nil
+}
+
+// runChild is the child process. It is a member until its standard input ends.
+func runChild(seed string, std streams) int {
+	list, err := joinAsVictim(demoConfig(demoVictim, std.err), seed)
+	if err != nil {
+		fmt.Fprintf(std.err, "memberlist demo: %v\n", err)
+		return exitFailed
+	}
+	defer list.Shutdown()
+	io.Copy(io.Discard, std.in)
+	return exitOK
+}
+
+func joinAsVictim(c *memberlist.Config, seed string) (*memberlist.Memberlist, error) {
+	m, err := startMember(c, demoMeta)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := m.list.Join([]string{seed}); err != nil {
+		m.list.Shutdown()
+		return nil, err
+	}
+	return m.list, nil
+}
