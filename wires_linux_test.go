@@ -1,0 +1,77 @@
+package memberlist
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/testkit"
+)
+
+// keepAlives counts this process's descriptors of streams to and from the ports of the nodes, by
+// the seconds until their keepalive.
+func keepAlives(t *testing.T, nodes []*Memberlist) map[int]int {
+	ofNode := func(sa syscall.Sockaddr) bool {
+		a, ok := sa.(*syscall.SockaddrInet4)
+		return ok && slices.ContainsFunc(nodes, func(m *Memberlist) bool { return int(m.LocalNode().Port) == a.Port })
+	}
+	files, err := os.ReadDir("/proc/self/fd")
+	if err != nil {
+		t.Skip(err)
+	}
+	found := map[int]int{}
+	for _, f := range files {
+		fd, _ := strconv.Atoi(f.Name())
+		near, _ := syscall.Getsockname(fd)
+		if far, err := syscall.Getpeername(fd); err == nil && (ofNode(near) || ofNode(far)) {
+			on, _ := syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_KEEPALIVE)
+			idle, _ := syscall.GetsockoptInt(fd, syscall.IPPROTO_TCP, syscall.TCP_KEEPIDLE)
+			found[on*idle]++
+		}
+	}
+	return found
+}
+
+// The scenario "idle" in interop/netns counts the keepalives themselves.
+func TestWiresOnSockets(t *testing.T) {
+	for name, stop := range plannedStops {
+		t.Run(name, func(t *testing.T) {
+			var nodes []*Memberlist
+			for _, name := range []string{"a", "b", "c", "d", "e"} {
+				c := loopback(name)
+				c.ProbeInterval, c.ProbeTimeout, c.SuspicionMult = 100*time.Millisecond, 50*time.Millisecond, 100
+				labelAndKey(c)
+				m := start(t, c)
+				for _, other := range nodes {
+					join(t, m, other)
+				}
+				nodes = append(nodes, m)
+			}
+			awaitWires(t, 4, nodes...)
+			testkit.Await(t, "four descriptors for each node", 10*time.Millisecond, time.Minute, func() (any, bool) {
+				got := keepAlives(t, nodes)
+				return got, maps.Equal(got, map[int]int{60: 2 * len(nodes), 120: 2 * len(nodes)})
+			})
+			time.Sleep(100 * time.Millisecond) // the end of a younger wire never counts
+
+			if err := stop(nodes[0]); err != nil {
+				t.Fatal(err)
+			}
+			nodes[0].Shutdown()
+			time.Sleep(100 * time.Millisecond) // for an alarm, which must not come
+			wantEvidence(t, nodes[1:], "a", EvidenceWireBroken, false)
+
+			for _, m := range nodes {
+				m.Shutdown()
+			}
+			testkit.Await(t, "the end of all streams and goroutines", 10*time.Millisecond, 5*time.Second, func() (any, bool) {
+				streams, stacks := keepAlives(t, nodes), testkit.Goroutines()
+				return []any{streams, stacks}, len(streams) == 0 && stacks == ""
+			})
+		})
+	}
+}

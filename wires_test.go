@@ -1,0 +1,248 @@
+package memberlist
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// wiredCluster is five nodes in memory, so each pair has one wire. It does the work of a kernel:
+// it ends the streams of a killed node, and refuses new ones.
+type wiredCluster struct {
+	nodes   []*Memberlist
+	traffic atomic.Int64 // bytes on all streams
+
+	mu      sync.Mutex
+	streams map[string][]net.Conn // by the names of both ends
+	killed  string
+}
+
+func newWiredCluster(t *testing.T, change func(*Config)) *wiredCluster {
+	t.Helper()
+	w := &wiredCluster{streams: map[string][]net.Conn{}}
+	w.nodes = group(t, new(MockNetwork), 5, func(_ int, c *Config) {
+		c.Wires, c.PushPullInterval, c.RetransmitMult = 2, 0, 8
+		c.Transport = wiredTransport{c.Transport.(*MockTransport), c.Name, w}
+		if change != nil {
+			change(c)
+		}
+	})
+	time.Sleep(10 * time.Second)
+	awaitWires(t, 4, w.nodes...)
+	return w
+}
+
+// reset ends the streams of m without a farewell.
+func (w *wiredCluster) reset(m *Memberlist) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, conn := range w.streams[m.name] {
+		conn.Close()
+	}
+}
+
+func (w *wiredCluster) kill(m *Memberlist) {
+	w.mu.Lock()
+	w.killed = m.name
+	w.mu.Unlock()
+	m.transport.Shutdown()
+	w.reset(m)
+	m.Shutdown()
+}
+
+type wiredTransport struct {
+	*MockTransport
+	name string
+	w    *wiredCluster
+}
+
+func (t wiredTransport) DialAddressTimeout(a Address, timeout time.Duration) (net.Conn, error) {
+	conn, err := t.MockTransport.DialAddressTimeout(a, timeout)
+	t.w.mu.Lock()
+	defer t.w.mu.Unlock()
+	if err != nil && a.Name == t.w.killed {
+		return nil, syscall.ECONNREFUSED
+	} else if err != nil {
+		return nil, err
+	}
+	for _, name := range []string{t.name, a.Name} {
+		t.w.streams[name] = append(t.w.streams[name], conn)
+	}
+	return trafficConn{conn, &t.w.traffic}, nil
+}
+
+// trafficConn counts the bytes in both directions.
+type trafficConn struct {
+	net.Conn
+	bytes *atomic.Int64
+}
+
+func (c trafficConn) Read(b []byte) (int, error)  { return c.count(c.Conn.Read(b)) }
+func (c trafficConn) Write(b []byte) (int, error) { return c.count(c.Conn.Write(b)) }
+func (c trafficConn) count(n int, err error) (int, error) {
+	c.bytes.Add(int64(n))
+	return n, err
+}
+
+// awaitWires waits until each of the nodes has this number of wires.
+func awaitWires(t *testing.T, want int, nodes ...*Memberlist) {
+	t.Helper()
+	for _, m := range nodes {
+		testkit.Await(t, fmt.Sprint(want, " wires of ", m.name), 10*time.Millisecond, time.Minute, func() (any, bool) {
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			return len(m.wires), len(m.wires) == want
+		})
+	}
+}
+
+// wantEvidence checks whether the nodes have evidence of this kind about a member.
+func wantEvidence(t *testing.T, nodes []*Memberlist, about string, kind EvidenceKind, want bool) {
+	t.Helper()
+	for _, m := range nodes {
+		why, _ := m.Explain(about)
+		if slices.ContainsFunc(why.Evidence, func(e Evidence) bool { return e.Kind == kind }) != want {
+			t.Errorf("%s: want %v for %q in %v", m.name, want, Evidence{Kind: kind}, why)
+		}
+	}
+}
+
+func labelAndKey(c *Config) { c.Label, c.SecretKey = "blue", []byte("0123456789abcdef") }
+
+func TestWiresFindACrash(t *testing.T) {
+	for name, change := range map[string]func(*Config){
+		"plain":            nil,
+		"label and key":    labelAndKey,
+		"RestartTolerance": func(c *Config) { c.RestartTolerance = 3 * time.Second },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWiredCluster(t, change)
+				w.kill(w.nodes[0])
+				time.Sleep(max(100*time.Millisecond, w.nodes[1].config.RestartTolerance) - time.Millisecond)
+				wantEvidence(t, w.nodes[1:], "a", EvidenceDead, false)
+				time.Sleep(50 * time.Millisecond)
+				wantEvidence(t, w.nodes[1:], "a", EvidenceRefused, true)
+				wantEvidence(t, w.nodes[1:], "a", EvidenceDead, true)
+			})
+		})
+	}
+}
+
+func TestIdleWiresCarryNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWiredCluster(t, nil)
+		w.traffic.Store(0)
+		time.Sleep(10 * time.Minute)
+		awaitWires(t, 4, w.nodes...)
+		if n := w.traffic.Load(); n != 0 {
+			t.Errorf("%d bytes on streams", n)
+		}
+	})
+}
+
+func TestResetWiresAreOpenedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWiredCluster(t, nil)
+		w.reset(w.nodes[0])
+		time.Sleep(10 * time.Second)
+		wantEvidence(t, w.nodes[1:], "a", EvidenceWireBroken, true)
+		wantEvidence(t, w.nodes[1:], "a", EvidenceAccused, false)
+		awaitWires(t, 4, w.nodes...)
+	})
+}
+
+// plannedStops are the calls that say farewell on wires.
+var plannedStops = map[string]func(*Memberlist) error{
+	"Shutdown": (*Memberlist).Shutdown,
+	"Leave":    func(m *Memberlist) error { return m.Leave(time.Minute) },
+}
+
+func TestPlannedStopsBreakNoWire(t *testing.T) {
+	for name, stop := range plannedStops {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWiredCluster(t, labelAndKey)
+				if err := stop(w.nodes[0]); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(3 * time.Second)
+				awaitWires(t, 0, w.nodes[0])
+				wantEvidence(t, w.nodes[1:], "a", EvidenceWireBroken, false)
+				wantEvidence(t, w.nodes[1:], "a", EvidenceDead, false)
+			})
+		})
+	}
+}
+
+// askForWire sends friend's request for a wire, and returns the type of the answer.
+func askForWire(t *testing.T, m *Memberlist, tap *tapTransport) wire.Type {
+	near, far := net.Pipe()
+	t.Cleanup(func() { near.Close() })
+	tap.streams <- far
+	request := pingPacket(m.name, 1).Buf
+	request[0] = byte(wire.TypeWire)
+	near.Write(request)
+	answer := make([]byte, 1024)
+	if _, err := near.Read(answer); err != nil {
+		t.Fatal(err)
+	}
+	return wire.Type(answer[0])
+}
+
+func TestWireOfAStrangerIsRefusedAndNoWireHoldsUpShutdown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, tap := tapConfig("a")
+		c.Wires, c.ProbeInterval = 2, time.Second
+		m := start(t, c)
+		if got := askForWire(t, m, tap); got != wire.TypeError {
+			t.Errorf("a stranger gets %v", got)
+		}
+		befriend(m)
+		if got := askForWire(t, m, tap); got != wire.TypeAck {
+			t.Errorf("a member gets %v", got)
+		}
+		synctest.Wait()
+		began := time.Now()
+		m.Shutdown() // friend does not read the farewell
+		if took := time.Since(began); took != farewellTimeout {
+			t.Errorf("Shutdown took %v", took)
+		}
+	})
+}
+
+func TestNumberOfWires(t *testing.T) {
+	for _, tc := range []struct {
+		transport Transport
+		set, want int
+	}{{nil, 0, 2}, {new(NetTransport), 0, 2}, {newTap(), 0, 0}, {newTap(), 1, 1}, {nil, -1, 0}, {nil, 5, 4}} {
+		c := DefaultLANConfig()
+		c.Transport, c.Wires = tc.transport, tc.set
+		if got := c.wires(); got != tc.want {
+			t.Errorf("Wires %d with %T means %d, want %d", tc.set, tc.transport, got, tc.want)
+		}
+	}
+}
+
+// A host that is only cut off causes timeouts and "no route".
+func TestOnlyAnEndOrAResetBreaksAWire(t *testing.T) {
+	for err, want := range map[error]bool{
+		io.EOF: true, syscall.ECONNRESET: true, syscall.ECONNABORTED: true,
+		syscall.ETIMEDOUT: false, syscall.EHOSTUNREACH: false, os.ErrDeadlineExceeded: false, net.ErrClosed: false,
+	} {
+		if got := closedOrReset(&net.OpError{Op: "read", Err: err}); got != want {
+			t.Errorf("%v: %v, want %v", err, got, want)
+		}
+	}
+}
