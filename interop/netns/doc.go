@@ -6,8 +6,8 @@
 //	go test -v . -netns=quick    a few, in less than a minute, for CI
 //	go test -v . -netns=full -run /kill
 //
-// It needs Linux with namespaces (root, or user namespaces for everybody), ip
-// and nft, and says so and skips when they are missing. Loss, delay, reordering
+// It needs Linux with namespaces (root, or user namespaces for everybody), ip,
+// ss and nft, and says so and skips when they are missing. Loss, delay, reordering
 // and duplication are the kernel's (tc netem) where it has that, and otherwise
 // those of a wire in this package, see line_test.go; the output says which.
 //

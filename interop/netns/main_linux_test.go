@@ -116,7 +116,7 @@ func runAgain(agent string, namespaces uintptr) (*exec.Cmd, error) {
 // missing tries everything that the scenarios need, in a namespace that is
 // thrown away, and returns what fails.
 func missing() string {
-	for _, tool := range []string{"ip", "nft"} {
+	for _, tool := range []string{"ip", "ss", "nft"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			return fmt.Sprintf("%s is not installed (Debian: apt-get install iproute2 nftables)", tool)
 		}

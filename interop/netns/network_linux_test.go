@@ -111,9 +111,7 @@ func (h *host) mtu(bytes int) {
 // no error, as on a network.
 func (h *host) dropIn(match string) {
 	h.net.t.Helper()
-	h.run("nft add table inet fence")
-	h.run("nft add chain inet fence input { type filter hook input priority 0 ; }")
-	h.run("nft add rule inet fence input " + match + " drop")
+	h.filterIn(match + " drop")
 }
 
 func (h *host) dropOut(match string) {
@@ -123,6 +121,14 @@ func (h *host) dropOut(match string) {
 	h.net.must(h.net.hub, "nft add rule netdev "+h.port+" ingress "+match+" drop")
 }
 
+// filterIn adds a rule of nft for what arrives at the host.
+func (h *host) filterIn(rule string) {
+	h.net.t.Helper()
+	h.run("nft add table inet fence")
+	h.run("nft add chain inet fence input { type filter hook input priority 0 ; }")
+	h.run("nft add rule inet fence input " + rule)
+}
+
 // drop is dropIn and dropOut of a protocol.
 func (h *host) drop(protocol string) {
 	h.net.t.Helper()
@@ -130,7 +136,7 @@ func (h *host) drop(protocol string) {
 	h.dropOut("meta l4proto " + protocol)
 }
 
-// pass removes the rules of dropIn and dropOut.
+// pass removes the rules of filterIn, dropIn and dropOut.
 func (h *host) pass() {
 	h.net.t.Helper()
 	h.ns.run("nft delete table inet fence") // an error says that there are none

@@ -2,6 +2,7 @@ package netns
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -25,7 +26,7 @@ const (
 	// joinTime is for all to hear of all: joins and a few rounds of gossip.
 	joinTime = 20 * time.Second
 
-	// failTime is the longest for a verdict on a member that is gone: its turn
+	// failTime is the longest for a verdict on a silent member: its turn
 	// in the rounds of twenty probers, a suspicion that nobody confirms, and
 	// dissemination on a busy machine. Mostly it is 5 to 8 s.
 	failTime = 60 * time.Second
@@ -39,7 +40,7 @@ func TestScenarios(t *testing.T) {
 	if skip != "" {
 		t.Skip(skip)
 	}
-	for number, s := range scenarios {
+	for number, s := range slices.Concat(scenarios, wireScenarios) {
 		t.Run(s.name, func(t *testing.T) {
 			if *mode == modeQuick && !s.quick {
 				t.Skip("not one of the quick ones")
@@ -212,9 +213,7 @@ var scenarios = []scenario{
 		hosts: 6, have: onlyIPv6,
 		run: func(t *testing.T, nw *network) string {
 			took := nw.gatherWith(func(h *host) []string { return h.addresses6(nw.hosts[0]) })
-			gone := nw.hosts[3]
-			gone.kill()
-			return fmt.Sprintf("together after %s; kill known to all after %s", round(took), round(nw.lose(gone)))
+			return fmt.Sprintf("together after %s; kill %s", round(took), nw.crash(refused, nw.hosts[3]))
 		},
 	},
 	{
@@ -233,9 +232,7 @@ var scenarios = []scenario{
 				return flags
 			})
 			failed := nw.none(nw.watch(nw.log.mark(), 20*time.Second))
-			gone := nw.hosts[3]
-			gone.kill()
-			return fmt.Sprintf("together after %s; %s; kill known to all after %s", round(took), failed, round(nw.lose(gone)))
+			return fmt.Sprintf("together after %s; %s; kill %s", round(took), failed, nw.crash(refused, nw.hosts[3]))
 		},
 	},
 	{
@@ -289,11 +286,7 @@ var scenarios = []scenario{
 		hosts: 6, have: onlyIPv4,
 		run: func(t *testing.T, nw *network) string {
 			nw.gather()
-			stopped, mark := nw.hosts[3], nw.log.mark()
-			stopped.signal(syscall.SIGSTOP)
-			nw.watch(mark, 3*time.Second)
-			stopped.signal(syscall.SIGCONT)
-			return nw.none(nw.watch(mark, 12*time.Second))
+			return nw.freeze(nw.hosts[3], 3*time.Second, func() {})
 		},
 	},
 	{
@@ -317,13 +310,7 @@ var scenarios = []scenario{
 		hosts: 20, have: onlyIPv4,
 		run: func(t *testing.T, nw *network) string {
 			nw.gather()
-			mark := nw.log.mark()
-			a, b := nw.hosts[3], nw.hosts[11]
-			a.kill()
-			b.kill()
-			took := nw.lose(a, b)
-			nw.none(nw.log.since(mark, "failed", nw.others(a, b)))
-			return fmt.Sprintf("known to all after %s; no other verdict", round(took))
+			return nw.crash(refused, nw.hosts[3], nw.hosts[11])
 		},
 	},
 	{
@@ -359,7 +346,7 @@ func (h *host) addresses6(join *host) []string {
 }
 
 // gather starts an agent on every host but those in but, and waits until all
-// know each other.
+// know each other and have their wires. It returns the time without the wires.
 func (nw *network) gather(but ...*host) time.Duration {
 	nw.t.Helper()
 	return nw.gatherWith(func(h *host) []string { return h.addresses(nw.hosts[0]) }, but...)
@@ -375,7 +362,9 @@ func (nw *network) gatherWith(flags func(*host) []string, but ...*host) time.Dur
 		}
 	}
 	nw.know(joinTime, nw.except(but...), nw.others(but...))
-	return time.Since(began)
+	took := time.Since(began)
+	nw.awaitWires(nw.except(but...))
+	return took
 }
 
 // impair makes the lines of all hosts bad.
@@ -450,7 +439,7 @@ func (nw *network) none(failed []event) string {
 		return "nobody failed"
 	}
 	for _, e := range failed {
-		nw.t.Errorf("%s: %s %s", e.on, e.Event, e.Name)
+		nw.t.Errorf("%s: %s %s: %s", e.on, e.Event, e.Name, e.Text)
 	}
 	return fmt.Sprintf("%d verdicts", len(failed))
 }
