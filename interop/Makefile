@@ -9,4 +9,9 @@ test:
 full:
 	$(GO) test -count=1 -timeout 24h -v $(TESTFLAGS) . -full
 
-.PHONY: test full
+# Real processes are killed: this library beside v0.7.0.
+RUNS ?= 5
+crash:
+	$(GO) test -count=1 -timeout 2h -v -run Table $(TESTFLAGS) ./crash -runs $(RUNS)
+
+.PHONY: test full crash

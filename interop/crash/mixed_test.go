@@ -1,0 +1,130 @@
+package crash
+
+import (
+	"io"
+	"net"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// usualLine matches what v0.7.0 logs about joins, crashes and restarts among its own kind.
+var usualLine = regexp.MustCompile(`Stream connection from|Initiating push/pull|Failed UDP ping|Suspect \w+ has failed|` +
+	`Marking \w+ as failed|Refuting an? \w+ message|Push/Pull with \w+ failed: .*connection refused`)
+
+func (c *cluster) checkTheirLogs() {
+	c.t.Helper()
+	for _, a := range c.agents {
+		for line := range strings.Lines(c.read(a.log)) {
+			if a.library == theirs && !usualLine.MatchString(line) {
+				c.t.Errorf("%s logs %s", a.name, line)
+			}
+		}
+	}
+}
+
+// half returns eight libraries. The odd ones alternate with the seed's.
+func half(seed, odd library) []library { return slices.Repeat([]library{seed, odd}, 4) }
+
+// last returns the youngest agent of a library.
+func (c *cluster) last(l library) (found *agent) {
+	for _, a := range c.agents {
+		if a.library == l {
+			found = a
+		}
+	}
+	return found
+}
+
+// A seed of v0.7.0 loses the version byte that announces wires in its push/pulls.
+func TestMixedCluster(t *testing.T) {
+	t.Parallel()
+	for _, libraries := range [][]library{half(ours, theirs), half(theirs, ours)} {
+		t.Run("seed "+string(libraries[0]), func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, libraries...)
+			c.crashEarly(c.last(ours)) // only our verdict can tell v0.7.0 this early
+			c.checkTheirLogs()
+			if took, reports := c.crash(c.last(theirs)); took < early {
+				t.Errorf("a member without wires had no whole suspicion: %v", reports)
+			}
+			c.checkTheirLogs()
+		})
+	}
+}
+
+// The gossip about each of our members is over when the next one joins. So the next one knows it
+// only from the push/pull of v0.7.0, as in a rolling upgrade.
+func TestLateJoinsThroughTheIncumbent(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, theirs, theirs, theirs, theirs)
+	for _, name := range []string{"a", "b", "c", "d"} {
+		c.start(ours, name, freeAddress(t))
+		c.settle()
+	}
+	c.crashEarly(c.agents[4])
+	c.crashEarly(c.last(ours))
+	c.checkTheirLogs()
+}
+
+func TestRestartWithTheOtherLibrary(t *testing.T) {
+	t.Parallel()
+	for name, pause := range map[string]time.Duration{"at once": 0, "after a second": time.Second} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, half(theirs, ours)...)
+			a := c.last(ours)
+			for _, l := range []library{theirs, ours} {
+				c.kill(a)
+				time.Sleep(pause)
+				a = c.start(l, a.name, a.addr)
+				c.settle()
+				c.checkTheirLogs() // v0.7.0 logs an error for the request for a wire
+			}
+			c.crashEarly(a)
+		})
+	}
+}
+
+// After Shutdown nobody accuses the member, so v0.7.0 has no suspicion to refute. The others
+// must still learn that the member takes no more wires.
+func TestIncumbentTakesOverAfterShutdown(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, half(theirs, ours)...)
+	conf := memberlist.DefaultLANConfig() // in this process, because an agent always leaves
+	conf.Name, conf.BindAddr, conf.BindPort, conf.LogOutput = "back", "127.0.0.1", testkit.FreePort(t), io.Discard
+	list, err := memberlist.Create(conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer list.Shutdown()
+	if _, err := list.Join([]string{c.agents[0].addr}); err != nil {
+		t.Fatal(err)
+	}
+	c.settle()
+	list.Shutdown()
+	c.start(theirs, conf.Name, list.LocalNode().Address())
+	c.settle()
+	c.checkTheirLogs()
+}
+
+func TestIncumbentReadsTheAccusationOfAWitness(t *testing.T) {
+	c := &cluster{t: t}
+	a := c.start(theirs, "accused", freeAddress(t))
+	conn, err := net.Dial("udp", a.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	conn.Write(wire.Suspect{Incarnation: 1, Node: []byte(a.name), From: []byte("witness"), Ended: true}.Append(nil))
+	testkit.Await(t, "a refutation", poll, patience, func() (any, bool) {
+		return nil, strings.Contains(c.read(a.log), "Refuting a suspect message (from: witness)")
+	})
+	c.checkTheirLogs()
+}
