@@ -354,7 +354,7 @@ func (c *Config) coreParams() swim.Params {
 
 		PauseTolerance: period(c.PauseTolerance), FlapHold: period(c.flapHold()), ConfirmNewcomers: c.ConfirmNewcomers,
 
-		Wires: c.wires(), RestartTolerance: period(c.RestartTolerance),
+		Wires: c.wires(), RestartTolerance: period(c.RestartTolerance), WiredIncarnation: wiredIncarnation,
 
 		SuspicionMult:    positive(c.SuspicionMult, defaultSuspicionMult),
 		SuspicionMaxMult: positive(c.SuspicionMaxTimeoutMult, defaultSuspicionMaxTimeoutMult),

@@ -170,7 +170,7 @@ func (c *Core) Configure(p Params) {
 	}
 }
 
-// Start announces self, at incarnation 1, and begins to probe, to gossip and to
+// Start announces self, at its first incarnation, and begins to probe, to gossip and to
 // push/pull. Each of these begins at a random phase, because nodes that are started
 // together must not act together. If the shell refused this node as a member, self is
 // nil: the node then watches the cluster without being a member.
@@ -180,7 +180,10 @@ func (c *Core) Start(now time.Time, self *Node) {
 	if self != nil {
 		c.incarnation = 1
 		r := Record{Node: *self, wired: c.p.Wires > 0 && c.p.ProbeInterval > 0 && c.p.StreamPings && c.p.has(mechWires)}
-		m := c.table.insert(r.clone(), 1, now, c.rng)
+		if r.wired {
+			c.incarnation = max(1, c.p.WiredIncarnation)
+		}
+		m := c.table.insert(r.clone(), c.incarnation, now, c.rng)
 		c.self = m
 		c.notify(NoticeJoin, m, nil)
 		c.trace(TraceEvent{Kind: TraceAlive})

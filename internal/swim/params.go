@@ -31,6 +31,9 @@ type Params struct {
 	Wires            int           // how many this node opens, at most MaxWires; never changes
 	RestartTolerance time.Duration // an alarm declares no member dead before this time
 
+	// WiredIncarnation is the first incarnation of a node with wires. Zero means 1.
+	WiredIncarnation uint32
+
 	GossipInterval time.Duration // 0: gossip travels only with pings and acks
 	GossipNodes    int           // members in each round; 0: as with GossipInterval 0
 	GossipToDead   time.Duration // Config.GossipToTheDeadTime // how long dead members get gossip
