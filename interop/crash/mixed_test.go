@@ -18,11 +18,16 @@ import (
 var usualLine = regexp.MustCompile(`Stream connection from|Initiating push/pull|Failed UDP ping|Suspect \w+ has failed|` +
 	`Marking \w+ as failed|Refuting an? \w+ message|Push/Pull with \w+ failed: .*connection refused`)
 
-func (c *cluster) checkTheirLogs() {
+// checkTheirLogs checks that v0.7.0 has logged nothing new. A successor has taken the place of one
+// of our members. Two neighbours may each ask it for a wire before its refutation reaches them.
+func (c *cluster) checkTheirLogs(successors ...*agent) {
 	c.t.Helper()
 	for _, a := range c.agents {
+		asked := 0
 		for line := range strings.Lines(c.read(a.log)) {
-			if a.library == theirs && !usualLine.MatchString(line) {
+			if slices.Contains(successors, a) && asked < 2 && strings.Contains(line, "invalid msgType (14)") {
+				asked++
+			} else if a.library == theirs && !usualLine.MatchString(line) {
 				c.t.Errorf("%s logs %s", a.name, line)
 			}
 		}
@@ -85,7 +90,7 @@ func TestRestartWithTheOtherLibrary(t *testing.T) {
 				time.Sleep(pause)
 				a = c.start(l, a.name, a.addr)
 				c.settle()
-				c.checkTheirLogs() // v0.7.0 logs an error for the request for a wire
+				c.checkTheirLogs(a)
 			}
 			c.crashEarly(a)
 		})
@@ -109,9 +114,9 @@ func TestIncumbentTakesOverAfterShutdown(t *testing.T) {
 	}
 	c.settle()
 	list.Shutdown()
-	c.start(theirs, conf.Name, list.LocalNode().Address())
+	a := c.start(theirs, conf.Name, list.LocalNode().Address())
 	c.settle()
-	c.checkTheirLogs()
+	c.checkTheirLogs(a)
 }
 
 func TestIncumbentReadsTheAccusationOfAWitness(t *testing.T) {
