@@ -89,12 +89,17 @@ func (c *Core) MayMerge(received []byte, from netip.Addr, entries int, states []
 	if len(ids) == 0 || len(c.cluster) == 0 || entries <= 1 || c.cluster.intersects(ids) {
 		return true
 	}
+	onItsHost := 0 // one of these members may be the other node itself
 	return slices.ContainsFunc(states, func(r wire.NodeState) bool {
 		listens := addrPort(r.Addr, c.portOf(r.Port))
-		if string(r.Name) == c.p.Name && !c.Alone() {
+		if string(r.Name) == c.p.Name && !c.Alone() || !c.knewAt(r.Name, listens) {
 			return false
 		}
-		return listens.Addr() != from && c.knewAt(r.Name, listens)
+		if listens.Addr() != from || string(r.Name) == c.p.Name {
+			return true
+		}
+		onItsHost++
+		return onItsHost > 1
 	})
 }
 

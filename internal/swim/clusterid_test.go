@@ -1,0 +1,37 @@
+package swim
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// Members that have joined through v0.7.0 have no id in common. If all share one host, a third
+// member there must do as evidence.
+func TestMembersOfOneHostMergeWithoutACommonID(t *testing.T) {
+	host, vsn := addrOf("me"), []byte{1, 5, 2, 0, 0, 0}
+	p := LAN()
+	p.Name = "me"
+	c := New(p, rand.New(rand.NewPCG(1, 1)))
+	c.cluster = idsOf("m")
+	c.Start(protocolStart, &Node{Name: "me", Addr: host, Port: 1})
+	mayMerge := func(table []wire.NodeState) bool {
+		return c.MayMerge(idsOf("b"), addrPort(host, 0).Addr(), len(table), table)
+	}
+	table := []wire.NodeState{
+		{Name: []byte("b"), Addr: host, Port: 2, Incarnation: 1, Vsn: vsn},
+		{Name: []byte("me"), Addr: host, Port: 1, Incarnation: 1, Vsn: vsn},
+		{Name: []byte("seed"), Addr: host, Port: 3, Incarnation: 1, Vsn: vsn},
+	}
+	if !mayMerge(table) {
+		t.Error("a node that has restarted is not taken back")
+	}
+	c.Merge(protocolStart, table)
+	if !mayMerge(table) {
+		t.Error("a table with the same three members is refused")
+	}
+	if mayMerge(table[:2]) {
+		t.Error("the two nodes themselves count as evidence")
+	}
+}
