@@ -270,3 +270,19 @@ func TestInventedMembersEndNoSearchForALostOne(t *testing.T) {
 		t.Error("b is forgotten")
 	}
 }
+
+// In a large cluster, two members may exchange no packet for minutes.
+func TestMemberThatHasStayedIsAskedAboutItsGoodbye(t *testing.T) {
+	s, now := loneCore(nil)
+	for i := range 1000 {
+		s.handleAlive(now, testkit.Alive(fmt.Sprint("n", i), 1, 2))
+	}
+	m := s.table.named("n1")
+	s.setUnheard(m, true)
+	now = now.Add(time.Minute)
+	s.hearGoodbye(now, m, 1)
+	s.farewellDue(now, m.details().farewell)
+	if countSent(s, wire.TypeDead, "n1") == 0 {
+		t.Error("the member is not asked")
+	}
+}

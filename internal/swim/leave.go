@@ -158,7 +158,7 @@ func (c *Core) askLeaver(f *farewell) {
 func (c *Core) farewellDue(now time.Time, f *farewell) {
 	if now.Before(f.expires) {
 		c.timers.Set(now, &f.timer, f.expires)
-		if f.seq != 0 || !f.member.details().unheard {
+		if f.seq != 0 || c.heard(now, f.member) {
 			c.askLeaver(f)
 		}
 		return
