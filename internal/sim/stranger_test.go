@@ -327,3 +327,25 @@ func TestRisingGoodbyesRemoveNobody(t *testing.T) {
 	c.Run(5 * time.Second)
 	c.must(t)
 }
+
+// A stranger first fills the list of ids with large ones, and then sends a small one.
+func TestFullListOfClusterIDsKeepsTheCommonOne(t *testing.T) {
+	c := New(Options{Nodes: 4, Seed: 100, Link: LocalLink, Warm: true, Check: true})
+	c.Run(10 * time.Second)
+	c.Net.Partition(1, 0, 1)
+	c.Run(2 * time.Minute)
+	for i, n := range c.Nodes {
+		var large []byte
+		for j := range 8 {
+			large = fmt.Appendf(large, "large-%d%d", i, j)
+		}
+		n.Core.MergeClusterIDs(large, 2)
+		n.Core.MergeClusterIDs([]byte{7: byte(i)}, 2)
+	}
+	c.Net.Heal()
+	c.Run(10 * time.Minute)
+	c.must(t)
+	if d := c.disagreement(c.Nodes); d != "" {
+		t.Error("ten minutes after the partition: ", d)
+	}
+}

@@ -123,6 +123,13 @@ func (ids ClusterIDs) adopt(id []byte) ClusterIDs {
 	return listIDs(id, ids)
 }
 
+// extend adds former ids. It leaves the last place to adopt, which would otherwise replace the
+// present id, although that may be the only one that all members have in common.
+func (ids ClusterIDs) extend(former ClusterIDs) ClusterIDs {
+	all := listIDs(ids, former)
+	return all[:min(len(all), max(len(ids), (maxClusterIDs-1)*clusterIDLen))]
+}
+
 // MergeClusterIDs decides which id stays when this node merges a table. It must be called
 // before Merge. received is what the header of the push/pull contains, and entries is the
 // length of the table.
@@ -147,12 +154,12 @@ func (c *Core) MergeClusterIDs(received []byte, entries int) (two bool) {
 		}
 	case entries == 1 && c.table.len() > 1: // the other node is alone
 	case entries > 1 && c.table.len() <= 1: // this node is alone
-		c.cluster = listIDs(theirs, mine)
+		c.cluster = theirs.extend(mine)
 	case theirsIsSmaller:
-		c.cluster = listIDs(mine.adopt(theirs.present()), theirs)
+		c.cluster = mine.adopt(theirs.present()).extend(theirs)
 		return entries > 1
 	default:
-		c.cluster = listIDs(mine, theirs)
+		c.cluster = mine.extend(theirs)
 		return entries > 1
 	}
 	return false
