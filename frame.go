@@ -336,7 +336,7 @@ func (r *frameReader) more() error {
 	if r.read >= maxFrame {
 		return errFrameTooLarge
 	}
-	if len(r.buf) >= cmp.Or(r.limit, largeFrame) {
+	if r.read >= cmp.Or(r.limit, largeFrame) {
 		if err := r.takePlace(); err != nil {
 			return err
 		}

@@ -238,6 +238,22 @@ func TestHeaderOfAFrameIsNoLabel(t *testing.T) {
 	})
 }
 
+// Node states stay in memory after they have been read, so they count towards largeFrame.
+func TestFewLongStatesAreALargeFrame(t *testing.T) {
+	c, _ := tapConfig("a")
+	m := start(t, c)
+	const states = 100
+	frame := wire.PushPullHeader{Nodes: states}.Append(nil)
+	for range states {
+		frame = wire.NodeState{Meta: make([]byte, 2*largeFrame/states)}.Append(frame)
+	}
+	r := &frameReader{m: m, conn: &inputConn{in: frame[1:]}}
+	defer r.close()
+	if _, err := m.readState(r); err != nil || r.place == nil {
+		t.Errorf("%d bytes were read: error %v, place %v", r.read, err, r.place)
+	}
+}
+
 // R75: a client that speaks HTTP to the port and waits for the end of the answer gets it
 // at once. Its stream does not stay open until TCPTimeout.
 func TestRefusedStreamsEndWithTheAnswer(t *testing.T) {
