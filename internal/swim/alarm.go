@@ -62,7 +62,7 @@ type alarm struct {
 type alarms struct {
 	active      []*alarm
 	falseAt     [maxFalseAlarms]time.Time // the last false alarms, the oldest first
-	crashes     int                       // members that have crashed since crashesFrom
+	crashed     map[string]bool           // members that have crashed since crashesFrom
 	crashesFrom time.Time
 	restrained  time.Time // until then alarms declare nobody dead
 }
@@ -204,7 +204,7 @@ func (c *Core) suspectByWitness(now time.Time, m *member, incarnation uint32, fr
 
 // declareCrashed declares the member dead if the alarm may, and reports whether it did.
 func (c *Core) declareCrashed(now time.Time, a *alarm) bool {
-	if due, ok := c.verdictDue(a); !ok || now.Before(due) || c.deaf(now) || c.tooManyCrashes(now) {
+	if due, ok := c.verdictDue(a); !ok || now.Before(due) || c.deaf(now) || c.tooManyCrashes(now, a.member) {
 		return false
 	}
 	a.member.details().suspicion.refused = a.refusals > 0
@@ -213,9 +213,13 @@ func (c *Core) declareCrashed(now time.Time, a *alarm) bool {
 }
 
 // tooManyCrashes reports whether more members seem to crash together than alarms may declare dead.
-func (c *Core) tooManyCrashes(now time.Time) bool {
-	all := &c.alarms
-	failing := c.table.counts[Suspect] + c.recentCrashes(now)
+// The suspect m counts once, however often it has crashed.
+func (c *Core) tooManyCrashes(now time.Time, m *member) bool {
+	all, recent := &c.alarms, c.recentCrashes(now)
+	failing := c.table.counts[Suspect] + len(recent)
+	if recent[m.node.Name] {
+		failing--
+	}
 	if now.After(all.restrained) && (len(all.active) == maxAlarms || failing > max(2, c.table.len()/crashShare)) {
 		all.restrained = now.Add(crashIntervals * c.p.ProbeInterval)
 		c.trace(TraceEvent{Kind: TraceManyCrashes, N: failing})
@@ -223,18 +227,19 @@ func (c *Core) tooManyCrashes(now time.Time) bool {
 	return !now.After(all.restrained)
 }
 
-func (c *Core) recentCrashes(now time.Time) int {
+func (c *Core) recentCrashes(now time.Time) map[string]bool {
 	if now.Sub(c.alarms.crashesFrom) > crashIntervals*c.p.ProbeInterval {
-		return 0
+		return nil
 	}
-	return c.alarms.crashes
+	return c.alarms.crashed
 }
 
 // reportCrash counts and explains the crash of m, which is about to be declared dead.
 func (c *Core) reportCrash(now time.Time, m *member) {
-	if c.alarms.crashes = c.recentCrashes(now) + 1; c.alarms.crashes == 1 {
-		c.alarms.crashesFrom = now
+	if c.recentCrashes(now) == nil {
+		c.alarms.crashed, c.alarms.crashesFrom = map[string]bool{}, now
 	}
+	c.alarms.crashed[m.node.Name] = true
 	sp := m.details().suspicion
 	seen := len(sp.witnesses)
 	if !slices.Contains(sp.witnesses, c.p.Name) {

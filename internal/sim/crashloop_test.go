@@ -1,0 +1,33 @@
+//go:build !race
+
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// crashLoop kills a node every three seconds. Each time it is back after one.
+func (c *Cluster) crashLoop(n *Node, times int) {
+	for range times {
+		c.kill(n)
+		c.Run(time.Second)
+		c.restart(n, false)
+		c.Run(2 * time.Second)
+	}
+}
+
+func TestCrashLoopCountsAsOneMember(t *testing.T) {
+	c := warmCluster(5, 0, LocalLink, nil)
+	c.OnTrace = func(n *Node, e swim.TraceEvent) {
+		if e.Kind == swim.TraceManyCrashes {
+			t.Errorf("%s says that %d members have crashed together", n, e.N)
+		}
+	}
+	c.crashLoop(c.Nodes[1], 3)
+	if took := c.untilAllKnow(t, (*Cluster).kill, c.Nodes[2:3]); took > 200*time.Millisecond {
+		t.Errorf("the crash of another member is known after %v", took)
+	}
+}
