@@ -31,3 +31,14 @@ func TestCrashLoopCountsAsOneMember(t *testing.T) {
 		t.Errorf("the crash of another member is known after %v", took)
 	}
 }
+
+// Each new process refutes, but the witnesses were right about the old one.
+func TestCrashLoopMakesNobodyDoubtful(t *testing.T) {
+	c := warmCluster(5, 0, LocalLink, func(p *swim.Params) { p.RestartTolerance = 3 * time.Second })
+	c.OnTrace = func(n *Node, e swim.TraceEvent) {
+		if e.Kind == swim.TraceDoubtful {
+			t.Errorf("%s doubts its judgement", n)
+		}
+	}
+	c.crashLoop(c.Nodes[1], 20)
+}

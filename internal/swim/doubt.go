@@ -1,6 +1,9 @@
 package swim
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A node that doubts its own judgement keeps most accusations to itself. It doubts when
 // its probes fail one after the other, whichever member it probes. An answered probe ends
@@ -73,6 +76,8 @@ func (c *Core) accusationEnded(now time.Time, sp *suspicion, right bool) {
 	case sp == nil || sp.accuser != c.p.Name:
 	case right:
 		c.doubt.refutations = 0
+	case slices.Contains(sp.witnesses, c.p.Name):
+		// This node saw the process end, so the refutation is probably that of a new one.
 	default:
 		c.doubt.refutations++
 		c.doubt.lastRefuted = now
