@@ -122,3 +122,32 @@ func TestNothingIsLoggedAfterShutdown(t *testing.T) {
 		}
 	})
 }
+
+// A program may call Shutdown while it holds the lock that its delegates wait for.
+func TestShutdownLeavesABlockedCallbackBehind(t *testing.T) {
+	run := func(t *testing.T, c *Config, send func(*Memberlist, []byte)) {
+		d := &userDelegate{}
+		c.Alive = d
+		m := start(t, c)
+		blocked, release := make(chan struct{}), make(chan struct{})
+		defer close(release)
+		d.setOn(func(string) {
+			close(blocked)
+			<-release
+		})
+		send(m, aliveMessage("b", 2))
+		<-blocked
+		go m.Shutdown()
+		select {
+		case <-m.done:
+		case <-time.After(10 * time.Second):
+			t.Error("Shutdown waits for NotifyAlive")
+		}
+	}
+	synctest.Test(t, func(t *testing.T) {
+		c, tap := tapConfig("a")
+		run(t, c, func(_ *Memberlist, b []byte) { tap.packets <- packetOf(b) })
+	})
+	// A NetTransport calls the delegate on a goroutine of its own.
+	run(t, loopback("a"), func(m *Memberlist, b []byte) { m.transport.WriteTo(b, m.LocalNode().Address()) })
+}

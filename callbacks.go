@@ -20,6 +20,10 @@ const (
 	// Shutdown.
 	shutdownGrace = 10 * time.Millisecond
 
+	// loopsGrace is how long Shutdown waits for the loops while a callback runs. A callback
+	// may hold up a loop for ever, for example if the caller of Shutdown has its lock.
+	loopsGrace = 100 * time.Millisecond
+
 	// slowQuery is how long AckPayload, GetBroadcasts and SelectNodes may take. Slower
 	// calls are logged and counted, because packets or timers wait for them. On a busy host
 	// a call that does nothing may take tens of milliseconds.

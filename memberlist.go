@@ -60,7 +60,7 @@ type Memberlist struct {
 	streams     streamLimits
 	slowQueries atomic.Uint64
 
-	// Every goroutine is counted in loops or workers. Shutdown waits for loops, but for
+	// Every goroutine is counted in loops or workers. Shutdown waits for loops (awaitLoops), but for
 	// callbacks and workers only shutdownGrace, because a callback may have called Shutdown.
 	//
 	//	packetLoop, timerLoop, streamLoop  loops: from Create to Shutdown
@@ -275,7 +275,8 @@ func (m *Memberlist) PingContext(ctx context.Context, node string, addr net.Addr
 // Shutdown stops this node and always returns nil. When it returns, the transport is
 // closed, its address is free again, and the goroutines of this Memberlist have ended,
 // except for calls of the program's code that are still in progress. Shutdown waits only
-// 10 ms for these, because one of them may have called it. It may be called more than once,
+// 10 ms for these, because one of them may have called it, and 0.1 s more if one of them
+// holds up packets, streams or timers. It may be called more than once,
 // and from callbacks (see the package documentation).
 //
 // Call Leave first, or others take the silence for a failure after some seconds. A program that
@@ -297,13 +298,15 @@ func (m *Memberlist) Shutdown() error {
 	<-m.wireLoops.Empty() // the farewells need the transport
 	// Until the transport is closed, the loops read and drop what arrives, because the
 	// transport may wait for a reader.
-	if err := m.transport.Shutdown(); err != nil {
+	if m.netTransport != nil {
+		m.netTransport.closeSockets()
+	} else if err := m.transport.Shutdown(); err != nil {
 		m.log.Write(logs.ShutdownFailed, err)
 	}
 	close(m.stop)
 	m.loops.Close()
 	m.workers.Close()
-	<-m.loops.Empty()
+	m.awaitLoops()
 	grace, cancel := context.WithTimeout(context.Background(), shutdownGrace)
 	defer cancel()
 	for _, g := range []*wait.Gate{&m.callbacks.Gate, &m.workers} {
@@ -315,6 +318,25 @@ func (m *Memberlist) Shutdown() error {
 	m.log.FlushSuppressed(true)
 	close(m.done)
 	return nil
+}
+
+// awaitLoops waits for the end of the loops, also those of a NetTransport. It gives up if a
+// callback still runs after loopsGrace, because a loop may have called it.
+func (m *Memberlist) awaitLoops() {
+	ended := make(chan struct{})
+	go func() { // ends with the last loop
+		defer close(ended)
+		<-m.loops.Empty()
+		if m.netTransport != nil {
+			m.netTransport.Shutdown()
+		}
+	}()
+	select {
+	case <-ended:
+	case <-m.callbacks.Empty():
+		<-ended
+	case <-time.After(loopsGrace):
+	}
 }
 
 // usable returns ErrShutdown or ErrLeft if this node can no longer begin anything.

@@ -360,12 +360,17 @@ func (t *NetTransport) DialAddressTimeout(a Address, timeout time.Duration) (net
 // closes streams that have not been taken. It always returns nil. Another call waits for
 // the first one.
 func (t *NetTransport) Shutdown() error {
+	t.closeSockets()
+	t.loops.Wait()
+	return nil
+}
+
+// closeSockets frees the port. It does not wait for the goroutines that read the sockets.
+func (t *NetTransport) closeSockets() {
 	t.shutdown.Do(func() {
 		t.stop()
 		sockets.Close(t.sockets)
-		t.loops.Wait()
 	})
-	return nil
 }
 
 func (t *NetTransport) stopped() bool { return t.running.Err() != nil }
