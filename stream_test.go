@@ -219,3 +219,17 @@ func TestHTTPOnTheGossipPort(t *testing.T) {
 		}
 	})
 }
+
+// A process that is being killed closes its streams too.
+func TestUnansweredPingBlamesNoLabel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, tap := tapConfig("a")
+		w := &logLines{}
+		c.Logger.SetOutput(w)
+		tap.dialed = answerWith(nil)
+		start(t, c).dialForAck(swim.Dial{Kind: swim.DialPing, To: swim.Endpoint{Name: "b"}, Deadline: time.Now().Add(time.Minute)})
+		if !strings.Contains(w.text(), "Failed fallback TCP ping: EOF\n") {
+			t.Errorf("the log: %q", w.text())
+		}
+	})
+}
