@@ -31,7 +31,8 @@ type WatchConfig struct {
 	Interval time.Duration
 
 	// Timeout is the silence after which the member is down, at least 10 ms. It is raised to
-	// 3 intervals. Zero means 10 intervals. A negative value leaves the decision to Phi.
+	// 3 intervals. Zero means 10 intervals plus Pause, if that is set. A negative value leaves
+	// the decision to Phi.
 	Timeout time.Duration
 
 	// Phi is the level of [Watch.Phi] at which the member is down, from 1 to 300. Zero means
@@ -57,6 +58,8 @@ func (c *WatchConfig) check() error {
 		return fmt.Errorf("%w: Timeout %v is not between 10ms and 1h", ErrWatchConfig, c.Timeout)
 	case c.Pause < 0 || c.Pause > time.Hour:
 		return fmt.Errorf("%w: Pause %v is not between 0 and 1h", ErrWatchConfig, c.Pause)
+	case c.Pause > 0 && c.Pause < shortestTime:
+		return fmt.Errorf("%w: Pause %v is too short; is the unit missing, such as time.Second?", ErrWatchConfig, c.Pause)
 	case c.Phi != 0 && !(c.Phi >= 1 && c.Phi <= swim.MaxPhi): // also NaN
 		return fmt.Errorf("%w: Phi %v is not between 1 and 300", ErrWatchConfig, c.Phi)
 	case c.Phi == 0 && c.Timeout < 0:

@@ -17,7 +17,7 @@ func TestWatchRefusesBadInput(t *testing.T) {
 				t.Errorf("%s, %+v: %v, want %v", name, c, err, want)
 			}
 		}
-		for _, c := range []WatchConfig{{Interval: 100}, {Timeout: 5}, {Timeout: -1}, {Pause: -1}, {Phi: math.NaN()}} {
+		for _, c := range []WatchConfig{{Interval: 100}, {Timeout: 5}, {Timeout: -1}, {Pause: -1}, {Pause: 3}, {Phi: math.NaN()}} {
 			try(b.name, c, ErrWatchConfig)
 		}
 		try("nobody", WatchConfig{}, ErrUnknownMember)
@@ -81,4 +81,22 @@ func TestWatchWithBlockedNotify(t *testing.T) {
 			w.Stop()
 		})
 	}
+}
+
+func TestWatchForgivesItsPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := pair(t, func(int, *Config) {})
+		w, err := a.Watch(b.name, WatchConfig{Phi: 8, Pause: 2 * time.Second})
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		b.Shutdown()
+		if time.Sleep(1800 * time.Millisecond); !w.Up() {
+			t.Error("down before the end of Pause")
+		}
+		if time.Sleep(time.Second); w.Up() {
+			t.Error("up long after the end of Pause")
+		}
+	})
 }

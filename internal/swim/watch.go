@@ -256,7 +256,7 @@ func (w *Watch) expected() (mean, deviation float64) {
 
 // limit returns the silence after which w goes down, and which detector says so.
 func (w *Watch) limit() (limit time.Duration, by string) {
-	timeout := max(cmp.Or(w.p.Timeout, 10*w.interval()), 3*w.interval())
+	timeout := max(cmp.Or(w.p.Timeout, 10*w.interval()+w.p.Pause), 3*w.interval())
 	if w.p.Phi > 0 {
 		mean, deviation := w.expected()
 		if limit = time.Duration(mean + w.deviations*deviation); w.p.Timeout < 0 || limit < timeout {
