@@ -21,8 +21,9 @@ type Explanation struct {
 	// too often. It is alive then, but missing from Members. If it stays alive, its return
 	// is reported at this time.
 	HeldUntil time.Time
-	// Penalty rises by one with each failure and halves every five minutes. Above 2.2 the
-	// next return of the member is held back. In NotifyVerdict it is always zero.
+	// Penalty rises by one with each failure, or by a third if Wires have found it, and
+	// halves every five minutes. Above 2.2 the next return of the member is held back.
+	// In NotifyVerdict it is always zero.
 	Penalty float64
 	// Evidence is what this node learned while the member was in doubt: the last 32 pieces,
 	// oldest first. It is empty for a member that never was in doubt. This node keeps
@@ -35,6 +36,9 @@ func (e Explanation) String() string {
 	const clock = "15:04:05.000"
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %v since %s", e.Node, e.State, e.Since.Format(clock))
+	if !e.HeldUntil.IsZero() {
+		fmt.Fprintf(&b, ", but hidden until %s (FlapHold)", e.HeldUntil.Format(clock))
+	}
 	for _, found := range e.Evidence {
 		fmt.Fprintf(&b, "\n%s %v", found.At.Format(clock), found)
 	}

@@ -37,3 +37,11 @@ func TestExplanationIsReadable(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
+
+func TestExplanationSaysThatAMemberIsHidden(t *testing.T) {
+	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	why := Explanation{Node: "a", State: StateAlive, Since: noon, HeldUntil: noon.Add(time.Minute)}
+	if got, want := why.String(), "a: alive since 12:00:00.000, but hidden until 12:01:00.000 (FlapHold)"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
