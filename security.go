@@ -421,6 +421,8 @@ func dropReason(err error) reason.Reason {
 		return reason.Truncated
 	case errors.Is(err, ErrMalformed):
 		return reason.Malformed
+	case errors.Is(err, errOtherCluster):
+		return reason.OtherCluster
 	}
 	return reason.Stream
 }

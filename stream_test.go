@@ -233,3 +233,9 @@ func TestUnansweredPingBlamesNoLabel(t *testing.T) {
 		}
 	})
 }
+
+func TestAnotherClusterIsNoFaultOfTheNetwork(t *testing.T) {
+	if got := dropReason(errOtherCluster).String(); got != "other cluster" {
+		t.Errorf("dropped for %q", got)
+	}
+}
