@@ -93,6 +93,7 @@ func create(conf *Config, log *logs.Logger, transport Transport) (*Memberlist, e
 	self := m.selfNode(ip, port, meta)
 	m.self.Store(self)
 	m.warnIfPublic(self)
+	m.warnIfToleranceIsCut()
 	member := self
 	if err := m.approveSelf(self); err != nil {
 		m.log.Write(logs.SelfRefused, err)
@@ -218,5 +219,15 @@ func (m *Memberlist) warnIfPublic(n *Node) {
 	ip = ip.Unmap()
 	if ip.IsGlobalUnicast() && !ip.IsPrivate() && !sharedAddresses.Contains(ip) && !m.config.EncryptionEnabled() {
 		m.log.Write(logs.Unencrypted)
+	}
+}
+
+// warnIfToleranceIsCut logs that a suspicion may end before RestartTolerance. That is no error,
+// because suspicions last longer in larger clusters.
+func (m *Memberlist) warnIfToleranceIsCut() {
+	p := m.config.coreParams()
+	_, shortest, _ := p.SuspicionTimes(1)
+	if shortest = min(shortest, positive(p.PauseTolerance, shortest)); p.RestartTolerance > shortest {
+		m.log.Write(logs.ToleranceCut, p.RestartTolerance, shortest)
 	}
 }

@@ -168,3 +168,16 @@ func TestFailedCreateLeavesTheCallersTransportAlone(t *testing.T) {
 		t.Error("it was shut down")
 	}
 }
+
+func TestCreateWarnsOfARestartToleranceThatIsCutShort(t *testing.T) {
+	for tolerance, want := range map[time.Duration]bool{0: false, 4 * time.Second: false, 30 * time.Second: true} {
+		c, _ := tapConfig("a")
+		w := &logLines{}
+		c.Logger.SetOutput(w)
+		c.Wires, c.RestartTolerance = 2, tolerance
+		start(t, c)
+		if strings.Contains(w.text(), "may be declared dead after 4s") != want {
+			t.Errorf("with %v: %q", tolerance, w.text())
+		}
+	}
+}

@@ -150,6 +150,10 @@ var (
 		"Binding to public address without encryption!",
 		"Anybody who can reach the port can join.",
 		"Set `SecretKey`.")
+	ToleranceCut = lasting(warn, "restart tolerance is longer than a suspicion",
+		"RestartTolerance is {tolerance}, but a member that restarts may be declared dead after {limit}. Raise SuspicionMult, and PauseTolerance if it is set",
+		"A suspicion ends the wait for a restart. The line has its time for up to ten members; with 100 it is up to twice as long.",
+		"Raise `SuspicionMult`, and `PauseTolerance` if it is set.")
 	SlowCallback = lasting(warn, "callback blocks packets",
 		"{callback} took {time}; it must not block, because packets wait for it",
 		"The program's code delays this node.",
