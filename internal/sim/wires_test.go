@@ -249,6 +249,22 @@ func TestSuccessorIsNotBuried(t *testing.T) {
 	}
 }
 
+// A successor that calls no Join knows no member, so its refutations reach nobody.
+func TestSuccessorWithoutJoinIsNotBuried(t *testing.T) {
+	for _, tolerance := range []time.Duration{0, 3 * time.Second} {
+		for _, n := range []int{2, 3, 16} {
+			c := warmCluster(n, 0, LocalLink, func(p *swim.Params) { p.RestartTolerance = tolerance })
+			left := c.countLeaves()
+			c.kill(c.Nodes[1])
+			c.Run(50*time.Millisecond + tolerance/2)
+			c.start(c.Nodes[1])
+			if c.Run(time.Minute); len(left) > 0 || c.Disagreement() != "" {
+				t.Errorf("%d members, tolerance %v: reported as gone: %v. %s", n, tolerance, left, c.Disagreement())
+			}
+		}
+	}
+}
+
 // A member that has said farewell keeps its time, also when its neighbour crashes meanwhile.
 func TestCrashDoesNotBuryANeighbourThatRestarts(t *testing.T) {
 	for _, n := range []int{4, 5, 6, 7, 16} {

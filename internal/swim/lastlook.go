@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"slices"
 	"time"
 )
 
@@ -129,6 +130,13 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 	sp.spared++
 	sp.start, sp.refused = answered, false
 	c.awaitEnd(now, m)
+	// This node saw m's process end, and now m answers again and again without a refutation. So m
+	// is a new process that has not joined. Regular push/pulls leave suspects out. The first answer
+	// does not count, because a node of another cluster needs time to join its own.
+	if sp.spared > 1 && slices.Contains(sp.witnesses, c.p.Name) && c.p.PushPullInterval > 0 && !c.leaving {
+		c.pushPulls++
+		c.dial(now, Dial{Kind: DialPushPull, To: m.endpoint()}, nil)
+	}
 }
 
 func (c *Core) endLastLook(l *lastLook) {
