@@ -280,6 +280,23 @@ func TestCrashDoesNotBuryANeighbourThatRestarts(t *testing.T) {
 	}
 }
 
+// The witnesses of two crashes look around, and both find a member whose wires have not broken.
+func TestTwoCrashesBuryNoBystander(t *testing.T) {
+	freeze := func(c *Cluster, n *Node) { c.Net.Pause(n.i, true) }
+	for how, stop := range map[string]func(*Cluster, *Node){"frozen": freeze, "shut down": (*Cluster).shutDown} {
+		for killed := 2; killed < 12; killed++ {
+			c := warmCluster(12, 0, LocalLink, nil)
+			left := c.countLeaves()
+			stop(c, c.Nodes[0])
+			c.kill(c.Nodes[killed-1])
+			c.kill(c.Nodes[killed])
+			if c.Run(3 * time.Second); left["n0"] > 0 || len(left) != 2 {
+				t.Errorf("n0 is %s, n%d and n%d are killed: reported as gone: %v", how, killed-1, killed, left)
+			}
+		}
+	}
+}
+
 // When half of the members seem to crash, a firewall may be the reason.
 func TestManyCrashesTakeTheOrdinaryTime(t *testing.T) {
 	c := warmCluster(32, 0, fixedLink, nil)

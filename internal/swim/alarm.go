@@ -78,7 +78,11 @@ func (c *Core) alarmAbout(m *member) *alarm {
 
 // raiseAlarm begins to look at m, which is alive or suspect.
 func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
-	if c.alarmAbout(m) != nil || m.details().farewell != nil || len(c.alarms.active) == maxAlarms {
+	if a := c.alarmAbout(m); a != nil {
+		a.broken = a.broken || broken
+		return
+	}
+	if m.details().farewell != nil || len(c.alarms.active) == maxAlarms {
 		return
 	}
 	if broken {
@@ -206,6 +210,9 @@ func (c *Core) suspectByWitness(now time.Time, m *member, incarnation uint32, fr
 func (c *Core) declareCrashed(now time.Time, a *alarm) bool {
 	if due, ok := c.verdictDue(a); !ok || now.Before(due) || c.deaf(now) || c.tooManyCrashes(now, a.member) {
 		return false
+	}
+	if !a.broken && c.hasLivingNeighbour(a.member) {
+		return false // only the neighbour can tell a crash from a pause or a farewell
 	}
 	a.member.details().suspicion.refused = a.refusals > 0
 	c.bury(now, a.member, true)

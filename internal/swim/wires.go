@@ -88,6 +88,22 @@ func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*mem
 	return dst
 }
 
+// hasLivingNeighbour reports whether one of the members that should have a wire with m is alive.
+func (c *Core) hasLivingNeighbour(m *member) bool {
+	size := c.table.len()
+	for _, direction := range []int{following, preceding} {
+		for i, n := 1, c.p.Wires; i < size && n > 0; i++ {
+			if next := c.table.after(m, size+direction*i).node; next.wired {
+				if next.State == Alive {
+					return true
+				}
+				n--
+			}
+		}
+	}
+	return false
+}
+
 // tendWires closes the wires that are no longer needed, and opens one that is missing. It runs
 // once in each ProbeInterval, so members that come and go cause few streams.
 func (c *Core) tendWires(now time.Time) {
