@@ -69,8 +69,11 @@ func (c *Core) setUnheard(m *member, unheard bool) {
 	}
 	if unheard {
 		c.unheard++
-	} else {
-		c.unheard--
+		return
+	}
+	c.unheard--
+	if sp := m.details().suspicion; sp != nil {
+		sp.spared = 0 // see beginSuspicion
 	}
 }
 
@@ -92,9 +95,6 @@ func (c *Core) answeredUs(m *member) {
 		return
 	}
 	c.setUnheard(m, false)
-	if sp := m.details().suspicion; sp != nil {
-		sp.spared = 0 // see beginSuspicion
-	}
 	if !m.gone() && c.gossip.len() > 0 {
 		at := len(c.fx.Msgs)
 		c.fx.Datagrams = append(c.fx.Datagrams, Datagram{To: m.endpoint(), Lo: at, Hi: at, Checksum: m.node.PMax >= 5})
