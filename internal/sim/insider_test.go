@@ -34,3 +34,20 @@ func TestNewcomerThatHasPingedGetsALastLook(t *testing.T) {
 		t.Errorf("reported as gone: %v", left)
 	}
 }
+
+// A member is 150 ms away. Most others have not measured that yet, and expect its ack sooner.
+func TestVerdictWithoutSuspicionBuriesNoDistantMember(t *testing.T) {
+	c := New(Options{Nodes: 32, Seed: 1, Link: LocalLink, Warm: true, Check: true})
+	left, victim, far := c.countLeaves(), c.Nodes[3], LocalLink
+	far.Latency.Min = 75 * time.Millisecond
+	for i := range c.Nodes {
+		c.Net.SetLink(i, victim.i, &far)
+		c.Net.SetLink(victim.i, i, &far)
+	}
+	c.Run(10 * time.Second)
+	c.accuse(c.Nodes[1], victim, victim.Core.Incarnation(), "n0", true)
+	c.Run(5 * time.Second)
+	if c.must(t); len(left) > 0 {
+		t.Errorf("reported as gone: %v", left)
+	}
+}

@@ -16,8 +16,10 @@ import (
 //	                                       ping ── stream ── end ┘
 //
 // The look ends together with the suspicion, so it takes no extra time. Another member's
-// verdict takes effect one ack timeout later, or sooner if the member's port refuses the
-// stream. A dead member costs each node two pings and a stream at most. A healthy member
+// verdict takes effect one ack timeout later, and a ProbeTimeout after the first accusation
+// at the earliest. It does so sooner if the member's port refuses the stream.
+//
+// A dead member costs each node two pings and a stream at most. A healthy member
 // that a sick node has accused is spared if it answers. An answer to any probe since the
 // suspicion began counts as much.
 
@@ -77,8 +79,13 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	l := new(lastLook)
 	sp.look = l
 	c.startLook(now, &l.look, m, l)
-	c.note(now, m, Evidence{Kind: EvidenceLastLook, D: l.timeout})
-	c.timers.Set(now, &sp.timer, now.Add(l.timeout))
+	end := now.Add(l.timeout)
+	if sp.declaredDead {
+		// The ack timeout is only a guess, and this verdict may be the first accusation.
+		end = maxTime(end, sp.start.Add(c.p.ProbeTimeout))
+	}
+	c.note(now, m, Evidence{Kind: EvidenceLastLook, D: end.Sub(now)})
+	c.timers.Set(now, &sp.timer, end)
 	late := l.timeout / 2
 	if sp.declaredDead && m.node.wired {
 		late = c.earlyStream(&l.look)
