@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -49,5 +50,34 @@ func TestVerdictWithoutSuspicionBuriesNoDistantMember(t *testing.T) {
 	c.Run(5 * time.Second)
 	if c.must(t); len(left) > 0 {
 		t.Errorf("reported as gone: %v", left)
+	}
+}
+
+// A member goes silent, waits until the others look for it, and answers with invented members.
+func TestLostMemberCannotFillTheTable(t *testing.T) {
+	c := warmCluster(3, 1, LocalLink, nil)
+	c.Net.Partition(1, 0)
+	c.Run(time.Minute)
+	c.Net.Heal()
+	c.Nodes[0].Core.Forget("n1")
+	c.Nodes[0].Core.Forget("n2")
+	var search *stream
+	for search == nil && c.Net.Now() < time.Hour && c.step() {
+		for _, s := range c.streams {
+			if s.join && !s.look {
+				search = s
+			}
+		}
+	}
+	if search == nil {
+		t.Fatal("nobody looks for n0")
+	}
+	invented := make([]wire.NodeState, 10_000)
+	for i := range invented {
+		invented[i] = wire.NodeState{Incarnation: 1, Name: fmt.Append(nil, "invented-", i), Addr: []byte{203, 0, 113, 7}, Port: 53, Vsn: []byte{1, 5, 2, 0, 0, 0}}
+	}
+	c.merge(search.opener, search.to.Addr(), search.to, invented, nil, search.join)
+	if known := len(search.opener.Core.AppendEntries(nil)); known > 5000 {
+		t.Errorf("%s knows %d members", search.opener, known)
 	}
 }

@@ -173,6 +173,16 @@ func (c *Core) lostMemberAnswered(now time.Time, to Endpoint) {
 	c.dial(now, Dial{Kind: DialHeal, To: to, Look: true}, nil)
 }
 
+// healsThrough reports whether this node is joining again through a lost member on that host.
+func (c *Core) healsThrough(host netip.Addr) bool {
+	for _, d := range c.dials {
+		if d.kind == DialHeal && d.to.Addr.Addr() == host {
+			return true
+		}
+	}
+	return false
+}
+
 // Sighting is what a node said in a push/pull in which this node sent no members.
 type Sighting struct {
 	At      Endpoint // the address that was dialed
