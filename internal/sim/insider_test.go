@@ -81,3 +81,16 @@ func TestLostMemberCannotFillTheTable(t *testing.T) {
 		t.Errorf("%s knows %d members", search.opener, known)
 	}
 }
+
+// After forged news at the limit of incarnations, a member cannot refute for a while.
+func TestMemberAtTheLimitSurvivesAPause(t *testing.T) {
+	c := warmCluster(3, 1, LocalLink, nil)
+	c.failOnLeave(t)
+	n, victim := c.Nodes[1], c.Nodes[2]
+	c.forgeAlive(n, victim, c.incarnationLimit(n))
+	c.Run(time.Second)
+	c.Net.Pause(victim.i, true)
+	c.Run(2500 * time.Millisecond)
+	c.Net.Resume(victim.i)
+	c.Run(2 * time.Minute)
+}

@@ -134,7 +134,9 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 	sp := m.details().suspicion
 	c.trace(TraceEvent{Kind: TraceSpared, Node: m.node.Name})
 	c.note(now, m, Evidence{Kind: EvidenceSpared})
-	sp.spared++
+	if roomAbove(now, m.incarnation) >= refuteRoom { // otherwise m may be unable to refute yet
+		sp.spared++
+	}
 	sp.start, sp.refused = answered, false
 	c.awaitEnd(now, m)
 	// This node saw m's process end, and now m answers again and again without a refutation. So m
