@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -93,4 +94,27 @@ func TestMemberAtTheLimitSurvivesAPause(t *testing.T) {
 	c.Run(2500 * time.Millisecond)
 	c.Net.Resume(victim.i)
 	c.Run(2 * time.Minute)
+}
+
+// A push/pull uses up the questions of a node, so the member does not learn that it is suspect
+// there. The goodbye comes just before the reminder.
+func TestGoodbyeBeforeAReminderRemovesNobody(t *testing.T) {
+	c := New(Options{Nodes: 32, Seed: 1, Link: LocalLink, Warm: true})
+	c.failOnLeave(t)
+	n, victims := c.Nodes[1], c.Nodes[2:8]
+	var table []wire.NodeState
+	for i := range uint32(1024) {
+		table = append(table, wire.NodeState{Name: []byte("n0"), Incarnation: 1 + i, State: int(swim.Suspect)})
+	}
+	for _, victim := range victims {
+		table = append(table, wire.NodeState{Name: []byte(victim.Name), Incarnation: 1, State: int(swim.Suspect)})
+	}
+	n.Core.Merge(c.now(n), table)
+	c.perform(n)
+	_, reminder, _ := n.Params.SuspicionTimes(len(c.Nodes))
+	c.Run(reminder - time.Millisecond)
+	for _, victim := range victims {
+		c.accuse(n, victim, 1, victim.Name, true)
+	}
+	c.Run(5 * time.Second)
 }

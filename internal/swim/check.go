@@ -143,7 +143,7 @@ func (k *checker) suspicion(m *member, sp *suspicion) {
 		if look.member != m || c.awaited[look.seq] != any(look) {
 			k.broken("the last look at %q is lost", m.node.Name)
 		}
-	} else if !k.endsInTime(sp) {
+	} else if m.details().farewell == nil && !k.endsInTime(sp) {
 		k.broken("the suspicion of %q ends at %v, not at its deadline %v", m.node.Name, sp.timer.At(), sp.deadline())
 	}
 }

@@ -124,11 +124,6 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 		c.forgetClaim(cl)
 	}
 	c.endAlarm(m)
-	if m.node.State == Suspect && incarnation > m.incarnation {
-		// The old suspicion may be almost over, and its end would cut the farewell short.
-		c.endOldSuspicion(now, m, incarnation)
-		c.beginSuspicion(now, m, "")
-	}
 	m.incarnation = incarnation
 	c.queueDead(now, m, m.node.Name)
 	half := min(c.ackTimeout(m), c.p.ProbeTimeout/2, farewellMost/2)

@@ -393,8 +393,9 @@ func (c *Core) endSuspicion(m *member) {
 // suspicionExpired reminds m, takes the last look at it or, after that, declares it dead.
 func (c *Core) suspicionExpired(now time.Time, m *member) {
 	sp := m.details().suspicion
-	if m.details().farewell != nil {
-		c.believeGoodbye(now, m)
+	if f := m.details().farewell; f != nil {
+		// The farewell decides, because m may not have been asked yet. Its end removes this timer.
+		c.timers.Set(now, &sp.timer, maxTime(now, f.expires).Add(farewellMost))
 		return
 	}
 	if c.deaf(now) {
