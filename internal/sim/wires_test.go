@@ -297,6 +297,21 @@ func TestTwoCrashesBuryNoBystander(t *testing.T) {
 	}
 }
 
+// A firewall rejects three members, and resets half of their wires. A member may lose only one wire,
+// while a witness that looks around is the second one.
+func TestOneResetWireBuriesNobody(t *testing.T) {
+	for seed := range uint64(runsOf(20, 300)) {
+		c := warmCluster(8, seed, LocalLink, nil)
+		left := c.countLeaves()
+		for i := 1; i <= 3; i++ {
+			c.Schedule(Fault{At: c.Net.Now(), Verb: "reject", Nodes: []int{i}, Share: 0.5, Lasts: 3 * time.Second})
+		}
+		if c.Run(5 * time.Second); len(left) > 0 {
+			t.Errorf("seed %d: reported as gone: %v", seed, left)
+		}
+	}
+}
+
 // When half of the members seem to crash, a firewall may be the reason.
 func TestManyCrashesTakeTheOrdinaryTime(t *testing.T) {
 	c := warmCluster(32, 0, fixedLink, nil)

@@ -276,5 +276,10 @@ func (c *Core) streamPinged(now time.Time, what any, ok bool) {
 		if ok {
 			c.alarmAnswered(now, what)
 		}
+		// The stream was answered and the packet was not, so a firewall may reject this node. The
+		// wire counts twice, because a member that looks around can be the second witness.
+		if ok && what.broken && what.refusals == 0 {
+			c.countBrokenWire(now, what.member)
+		}
 	}
 }
