@@ -118,3 +118,25 @@ func TestGoodbyeBeforeAReminderRemovesNobody(t *testing.T) {
 	}
 	c.Run(5 * time.Second)
 }
+
+// A push/pull accuses a newcomer when the node may ask no more unheard members. The newcomer would
+// never learn of that suspicion.
+func TestHearsayBuriesNoNewcomerUntold(t *testing.T) {
+	c := warmCluster(8, 1, LocalLink, func(p *swim.Params) {
+		p.ProbeInterval, p.PushPullInterval, p.GossipInterval = 0, 0, 0 // in a large cluster two members rarely meet
+	})
+	n, newcomer := c.Nodes[1], c.Nodes[3]
+	c.shutDown(newcomer)
+	c.accuse(n, newcomer, 1, newcomer.Name, true)
+	c.Run(time.Minute)
+	newcomer.port++
+	c.start(newcomer)
+	c.join(newcomer, c.Nodes[2])
+	c.forgeAlive(n, newcomer, 1)
+	c.failOnLeave(t)
+	for i, name := range []string{"n0", "n0", "n0", "n0", newcomer.Name} {
+		n.Core.Merge(c.now(n), []wire.NodeState{{Name: []byte(name), Incarnation: uint32(1 + i), State: int(swim.Suspect)}})
+	}
+	c.perform(n)
+	c.Run(time.Minute)
+}

@@ -307,17 +307,21 @@ func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
 	if incarnation < m.incarnation || incarnation == math.MaxUint32 || m.gone() || !c.reachable(now, incarnation, c.roomFor(m, refuteRoom)) {
 		return
 	}
-	c.endOldSuspicion(now, m, incarnation)
-	if r := m.details(); r.suspicion != nil || r.farewell != nil {
+	if r := m.details(); incarnation == m.incarnation && (r.suspicion != nil || r.farewell != nil) {
 		return
 	}
 	if m == c.self {
 		c.refute(now, incarnation, "suspect", "push/pull")
 		return
 	}
+	ask := c.mayAsk(now, m)
+	if !ask && !c.heard(now, m) {
+		return // m gets no reminder and no last look, so it would never learn of the suspicion
+	}
+	c.endOldSuspicion(now, m, incarnation)
 	m.incarnation = incarnation
 	c.beginSuspicion(now, m, "")
-	if c.mayAsk(now, m) {
+	if ask {
 		c.sendTo(m, c.encoded(c.appendSuspect(c.fx.buf, m)))
 	}
 }
