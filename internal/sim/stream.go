@@ -115,7 +115,7 @@ func (c *Cluster) streamArrived(n *Node, id uint64) {
 		c.endStream(id, true)
 	case !s.answered:
 		s.answered = true
-		if s.opener.cluster != n.cluster && s.name == n.Name && !s.join && !s.look && n.Core.Alone() {
+		if s.opener.cluster != n.cluster && s.name == n.Name && !s.look && n.Core.Alone() {
 			c.fail(n, ruleNamesake, errors.New("cannot be told from a member of another cluster"))
 		}
 		s.reply, s.replyIDs = c.statesOf(n), n.Core.ClusterIDs()

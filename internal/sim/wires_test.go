@@ -265,6 +265,22 @@ func TestSuccessorWithoutJoinIsNotBuried(t *testing.T) {
 	}
 }
 
+// The first member of a cluster often calls no Join. Without wires it would still be a member when
+// its supervisor has started it again.
+func TestSuccessorWithoutJoinIsTakenBack(t *testing.T) {
+	for down, taken := range map[time.Duration]bool{time.Second: true, 4 * time.Second: true, 20 * time.Second: false} {
+		for _, n := range []int{2, 3, 16} {
+			c := warmCluster(n, 0, LocalLink, nil)
+			c.kill(c.Nodes[1])
+			c.Run(down)
+			c.start(c.Nodes[1])
+			if c.Run(35 * time.Second); (c.Disagreement() == "") != taken {
+				t.Errorf("%d members, back after %v: taken back: %v", n, down, !taken)
+			}
+		}
+	}
+}
+
 // A member that has said farewell keeps its time, also when its neighbour crashes meanwhile.
 func TestCrashDoesNotBuryANeighbourThatRestarts(t *testing.T) {
 	for _, n := range []int{4, 5, 6, 7, 16} {

@@ -34,6 +34,10 @@ const (
 	// healTogether is the cluster size beyond which each member makes fewer attempts,
 	// because all members look for the same lost ones.
 	healTogether = 32
+
+	// restartIntervals is for how many ProbeIntervals after a crash a lone node with the member's
+	// name and address may be its new process. It covers the first two attempts.
+	restartIntervals = 15
 )
 
 // lost is a failed member that this node looks for.
@@ -42,6 +46,8 @@ type lost struct {
 	since   time.Time
 	cluster ClusterIDs // this node's when it lost the member, whatever it merges later
 	reached bool       // tables were exchanged, and the member is still not alive here
+	crashed bool       // witnesses have seen its process end
+	alone   bool       // soon after that, a node with its name and address was found alone
 }
 
 func (l *lost) addr() netip.AddrPort { return addrPort(l.node.Addr, l.node.Port) }
@@ -73,6 +79,14 @@ func (c *Core) seek(now time.Time, m *member) {
 		c.heal.lost[c.rng.IntN(maxLost)] = l
 	}
 	c.hurryHeal(now)
+}
+
+// lostNamed returns the lost member of that name, or nil.
+func (c *Core) lostNamed(name string) *lost {
+	if i := slices.IndexFunc(c.heal.lost, func(l lost) bool { return l.node.Name == name }); i >= 0 {
+		return &c.heal.lost[i]
+	}
+	return nil
 }
 
 // stopSeeking ends the search for the lost member of that name. It reports whether there
@@ -202,17 +216,18 @@ type Sighting struct {
 //
 // A node that is alone has nobody to show. Its own name and address are enough if it has no
 // id, or if the program has given its address to Join: it may have restarted, and then it
-// has a new id.
+// has a new id. They are also enough soon after a crash, because the quick verdict has left the
+// member no time to restart. But then the node must still be alone at the next attempt, because a
+// node of another cluster needs time to join its own.
 func (c *Core) Recognize(now time.Time, id DialID, s *Sighting) bool {
 	d, known := c.dials[id]
 	if !known || c.leaving {
 		return false
 	}
 	ids, alone := receivedIDs(s.Cluster), s.Members == 1
-	ours := c.cluster.intersects(ids) || slices.ContainsFunc(c.heal.lost, func(l lost) bool {
-		return l.node.Name == d.to.Name && l.cluster.intersects(ids)
-	})
-	if !ours && (len(ids) == 0 || alone && c.isSeed(d, s.At.Addr)) {
+	l := c.lostNamed(d.to.Name)
+	ours := c.cluster.intersects(ids) || l != nil && l.cluster.intersects(ids)
+	if !ours && (len(ids) == 0 || alone && (c.isSeed(d, s.At.Addr) || l != nil && l.alone)) {
 		ours = slices.ContainsFunc(s.States, func(r wire.NodeState) bool {
 			at := addrPort(r.Addr, c.portOf(r.Port))
 			itself := at == s.At.Addr || string(r.Name) == d.to.Name
@@ -226,6 +241,10 @@ func (c *Core) Recognize(now time.Time, id DialID, s *Sighting) bool {
 		return false // this node was not looking for anybody there: see strangersNews
 	}
 	delete(c.dials, id)
+	if alone && l != nil && l.crashed && now.Sub(l.since) <= restartIntervals*c.p.ProbeInterval {
+		l.alone = true
+		return false
+	}
 	c.forgetAddress(s.At.Addr)
 	if d.kind == DialSeed {
 		c.heal.dialing = false
@@ -260,12 +279,12 @@ func (c *Core) lostMemberReached(now time.Time, to Endpoint) {
 	}
 	// There may be more members to find, so the pauses become short again. But a delegate
 	// may refuse this member each time. Then the pauses go on growing.
-	i := slices.IndexFunc(c.heal.lost, func(l lost) bool { return l.node.Name == to.Name })
-	if i < 0 || !c.heal.lost[i].reached {
+	l := c.lostNamed(to.Name)
+	if l == nil || !l.reached {
 		c.hurryHeal(now)
 	}
-	if i >= 0 {
-		c.heal.lost[i].reached = true
+	if l != nil {
+		l.reached = true
 	}
 	c.send(to, c.encoded(c.appendSelf(c.fx.buf)))
 }
@@ -274,7 +293,7 @@ func (c *Core) lostMemberReached(now time.Time, to Endpoint) {
 // They have become alive since it began. The lost member itself may still have to refute.
 func (c *Core) sayFound(now, began time.Time, through Endpoint) {
 	var found names
-	if slices.ContainsFunc(c.heal.lost, func(l lost) bool { return l.node.Name == through.Name && !l.reached }) {
+	if l := c.lostNamed(through.Name); l != nil && !l.reached {
 		found.add(through.Name)
 	}
 	for _, m := range c.table.all {

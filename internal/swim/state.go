@@ -439,6 +439,9 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 	c.endSuspicion(m)
 	c.markGone(now, m, Dead)
 	c.countDeath(now, m.node.Name, penalty)
+	if l := c.lostNamed(m.node.Name); l != nil {
+		l.crashed = crashed
+	}
 	if !sp.declaredDead {
 		c.queueDead(now, m, c.p.Name)
 	}
