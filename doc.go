@@ -34,7 +34,8 @@
 //
 //   - The node sends a ping and waits for the ack: ProbeTimeout (500 ms) at most, and
 //     less if the member usually answers much faster. Halfway it sends the ping again,
-//     because the first may have been lost.
+//     because the first may have been lost. If a suspect has lately refuted, up to three
+//     more pings follow.
 //   - If no ack comes, it asks IndirectChecks (3) other members to ping the target.
 //     That tells a crashed target from a bad path to it. At the same time it tries a
 //     ping over a stream, because something on the path may drop packets but let
@@ -114,8 +115,9 @@
 // # Gossip
 //
 // News (alive, suspect, dead) waits in a queue. Every ping and ack carries some of it.
-// The node also sends it to GossipNodes (3) members at a time, on average once per
-// GossipInterval (200 ms), and in quick bursts after a quiet time. Half of these
+// The node also sends it to GossipNodes (3) members at a time, on average at most once
+// per GossipInterval (200 ms). The first six transmissions leave at once. The others
+// wait for pings, acks and later news, unless the packets are full. Half of these
 // members are random. The others follow from a pattern that all nodes share, so that
 // bad luck leaves nobody out.
 //
@@ -263,6 +265,7 @@
 //	watch.go                    members that are pinged many times a second
 //	callbacks.go, blocked.go    the calls of all other delegates; which calls do not return
 //	transport.go                what carries packets and streams; net_transport.go: UDP and TCP
+//	recent.go                   which user messages are new, and which are repeats
 //	outbox.go                   packets that wait for another transport
 //	internal/wire               messages as bytes
 //	internal/sim                clusters with a simulated network and clock

@@ -57,6 +57,7 @@ type Memberlist struct {
 	unreachable atomic.Int64 // when others last seemed not to reach this node at its address
 
 	outbox      outbox
+	recent      recentMessages
 	streams     streamLimits
 	slowQueries atomic.Uint64
 

@@ -125,8 +125,8 @@ func (r *packetReader) take(p *Packet) {
 		}
 		if len(r.userMsgs) > 0 && r.m.config.Delegate != nil {
 			r.m.pushMessages(r.userMsgs, r.from)
-			// The Delegate may pass them on, so it should be asked for broadcasts soon.
-			if !r.received.Before(r.nextUserNews) {
+			// The Delegate may pass new ones on, so it should be asked for broadcasts soon.
+			if r.m.recent.received(r.userMsgs) && !r.received.Before(r.nextUserNews) {
 				r.m.step(func(s *swim.Core, now time.Time) { r.nextUserNews = s.UserNews(now) })
 			}
 		}

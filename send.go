@@ -124,10 +124,14 @@ func (m *Memberlist) sendUser(to swim.Endpoint, checksum bool, msg []byte) error
 // asks the Delegate for broadcasts to fill it. p must be empty, and is empty afterwards.
 // watch times the Delegate. direct says that the caller may wait for the transport.
 func (m *Memberlist) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]byte, watch *stopwatch, direct bool) error {
+	if d.Spare && p.repeats {
+		return nil // the repeats wait for pings, acks and later rounds
+	}
+	p.repeats = false
 	defer p.reset()
 	p.parts = append(p.parts, msgs...)
 	if d.Room > userOverhead && (direct || m.goesOutNow(d)) {
-		m.fill(p, d.Room, watch)
+		m.fill(p, d, watch)
 	}
 	err := m.sendParts(p, d, p.parts, direct)
 	// User messages for which the first packet has no room go into further packets. A
@@ -159,14 +163,17 @@ func (m *Memberlist) goesOutNow(d *swim.Datagram) bool {
 	return m.netTransport != nil || m.config.Delegate == nil || !m.outbox.writing(&route{d.To, d.Gossip})
 }
 
-// fill asks the Delegate for broadcasts. It puts those that fit in room bytes into
+// fill asks the Delegate for broadcasts. It puts those that fit in d.Room bytes into
 // p.parts and the others into p.rest.
-func (m *Memberlist) fill(p *packetBuffers, room int, watch *stopwatch) {
+func (m *Memberlist) fill(p *packetBuffers, d *swim.Datagram, watch *stopwatch) {
+	room := d.Room
 	msgs := m.userBroadcasts(room, watch)
 	size := 0
 	for _, msg := range msgs {
 		size += wire.UserHeaderLen + len(msg)
 	}
+	// If the packet is half full, more broadcasts may wait.
+	p.repeats = d.Gossip && size > 0 && m.recent.sent(msgs) && !d.Spare && size < room/2
 	if cap(p.userMsgs) < size {
 		p.userMsgs = make([]byte, 0, size) // it must not grow later, because p.parts points into it
 	}
@@ -363,6 +370,7 @@ type packetBuffers struct {
 	userMsgs   []byte   // all user messages with their type bytes; parts and rest point into it
 	buf        []byte   // the whole packet, unless a custom transport gets it
 	compressed []byte   // its messages, compressed
+	repeats    bool     // the last packet had only a few repeats of user broadcasts; reset keeps this
 }
 
 var packetPool = sync.Pool{New: func() any { return new(packetBuffers) }}

@@ -101,12 +101,12 @@ type Core struct {
 	alarms alarms
 
 	// Gossip.
-	gossip       gossipQueue
-	pacer        pacer
-	gossipRounds int               // rounds sent so far
-	selection    Selection         // which members get gossip and push/pulls
-	busy         map[Endpoint]bool // to which gossip is still under way: see SetBusy
-	answered     answered          // the members that have got gossip with an answer lately
+	gossip    gossipQueue
+	pacer     pacer
+	userStep  int               // the last step of the pattern for user broadcasts
+	selection Selection         // which members get gossip and push/pulls
+	busy      map[Endpoint]bool // to which gossip is still under way: see SetBusy
+	answered  answered          // the members that have got gossip with an answer lately
 
 	// Push/pull and other streams.
 	dials       map[DialID]*pendingDial

@@ -31,6 +31,11 @@ type hearing struct {
 	deafSince    time.Time // start of the first probe that found this node deaf, or zero
 }
 
+// noPackets reports whether this node is deaf, or its last message was an ack over a stream.
+func (h *hearing) noPackets() bool {
+	return !h.deafSince.IsZero() || !h.lastStream.IsZero() && h.lastStream.Equal(h.lastReceived)
+}
+
 // noteReception notes that a message has arrived. If this node was deaf, it gives the
 // other members the lost time back.
 func (c *Core) noteReception(now time.Time) {
@@ -89,13 +94,15 @@ func (c *Core) deafFor() time.Duration {
 
 // callOut refutes accusations that this node cannot hear. A deaf node does not learn that
 // it is suspected, but its own packets may still arrive. So a short fault in one
-// direction does not make it dead. This costs one message for each failed probe.
+// direction does not make it dead. All members pass each refutation on, so there are only two
+// in the time of the shortest suspicion, and one at the end.
 func (c *Core) callOut(now time.Time) {
 	if !c.p.has(mechCallOut) || c.self == nil || c.leaving || now.Sub(c.announced) < c.p.ProbeInterval {
 		return
 	}
 	_, shortest, _ := c.p.SuspicionTimes(c.table.len())
-	if now.Sub(c.hearing.deafSince) > callOutFor*shortest {
+	left := callOutFor*shortest - now.Sub(c.hearing.deafSince)
+	if left < 0 || left > c.p.ProbeInterval && now.Sub(c.announced) < shortest/2 {
 		return
 	}
 	if c.renew(0) {

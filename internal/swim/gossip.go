@@ -8,14 +8,34 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// freshRounds returns how many rounds follow quickly on fresh news. In a time of false alarms
+// there are half as many, because the rounds for the next news will carry this news too.
+func (c *Core) freshRounds(now time.Time) int {
+	packets := freshPackets
+	if c.falseAlarms(now) {
+		packets /= 2
+	}
+	return 1 + (packets-1)/max(1, c.p.GossipNodes)
+}
+
 // wakeGossip schedules a round because there is news. So news does not wait for a fixed
 // tick, and a node without news does not wake up.
 func (c *Core) wakeGossip(now time.Time) {
-	if c.p.has(mechEagerGossip) {
-		c.gossipAt(now, c.pacer.next(now, c.p.GossipInterval))
-	} else {
-		c.gossipAt(now, c.pacer.nextTick(now, c.p.GossipInterval))
+	var due time.Time
+	switch {
+	case c.p.GossipInterval <= 0:
+		return
+	case !c.p.has(mechEagerGossip):
+		due = c.pacer.nextTick(now, c.p.GossipInterval)
+	case c.pacer.full, c.self != nil && c.self.news != nil: // UpdateNode and Leave wait for this node's news
+		due = c.pacer.nextFull(now, c.p.GossipInterval)
+	default:
+		due = c.pacer.next(now, c.p.GossipInterval)
 	}
+	if c.pacer.due.Before(now) || !c.gossipTimer.Scheduled() || due.Before(c.pacer.due) {
+		c.pacer.due = due
+	}
+	c.gossipAt(now, c.pacer.due)
 }
 
 // gossipAt makes sure that the next round is due at that time or earlier.
@@ -51,10 +71,13 @@ func (c *Core) gossipRound(now time.Time) {
 		return
 	}
 	limit := c.transmitLimit()
-	c.pacer.sent(now, c.p.GossipInterval, c.gossip.len() > 0, limit/max(1, c.p.GossipNodes))
-	c.gossipRounds++
+	share := c.p.UserGossip && (c.pacer.userFresh > 0 || now.Sub(c.pacer.last) >= c.p.GossipInterval/2)
+	news := c.pacer.takesNews(now, c.gossip.len())
+	routine := !news && c.pacer.userFresh == 0
+	c.pacer.sent(now, c.p.GossipInterval, news, limit/max(1, c.p.GossipNodes))
 	for i, m := range targets {
-		if p := c.patternTarget(now, i, limit); p != nil {
+		spare := routine && i > 0
+		if p := c.patternTarget(now, i, limit, news, spare); p != nil {
 			at := slices.Index(targets, p)
 			if at > i {
 				targets[at] = m
@@ -66,12 +89,17 @@ func (c *Core) gossipRound(now time.Time) {
 			}
 		}
 		room := c.p.PacketRoom
-		if c.p.UserGossip && i == 0 {
-			// Half of one packet in each round is kept for user broadcasts.
+		if share && i == 0 {
+			// Half of one packet is kept for user broadcasts, except within a burst of news.
 			room /= 2
 		}
-		d := Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Checksum: m.node.PMax >= 5}
-		d.Room = max(0, c.p.PacketRoom-c.gossip.fill(c.fx, wire.CompoundPartLen, room, limit, true))
+		d := Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Spare: spare, Checksum: m.node.PMax >= 5}
+		d.Room = c.p.PacketRoom
+		if news {
+			waiting := c.gossip.len()
+			d.Room = max(0, d.Room-c.gossip.fill(c.fx, wire.CompoundPartLen, room, limit, true))
+			c.pacer.full = len(c.fx.Msgs)-d.Lo < waiting
+		}
 		if m.rtt.mean == 0 && c.table.stateAge(now, m) < c.p.GossipInterval {
 			// m has not answered yet, so it may have just joined. Then it is still processing
 			// the user state of its join, which may say which messages are too old for it
@@ -83,6 +111,9 @@ func (c *Core) gossipRound(now time.Time) {
 			break
 		}
 		c.fx.Datagrams = append(c.fx.Datagrams, d)
+	}
+	if c.pacer.full {
+		c.pacer.fresh = c.freshRounds(now) // for the news that had no room
 	}
 	if len(targets) == 0 && (c.unheard == 0 || c.leaving) {
 		c.dropGossip()
@@ -126,16 +157,22 @@ func (c *Core) listens(now time.Time, m *member) bool {
 // the same transmission, and change it every patternLasts. So each member is the target
 // of equally many nodes, and misses the news only if all of them miss it. If the new news
 // does not fit into one packet, the rest goes to the same member.
-func (c *Core) patternTarget(now time.Time, i, limit int) *member {
+func (c *Core) patternTarget(now time.Time, i, limit int, news, spare bool) *member {
 	n := c.table.live()
-	if n < 2 || c.self == nil || !c.p.has(mechPattern) || c.selection.Pool != nil || c.selection.Preferred != "" {
+	if spare || n < 2 || c.self == nil || !c.p.has(mechPattern) || c.selection.Pool != nil || c.selection.Preferred != "" {
 		return nil
 	}
 	steps := (limit + patternStep - 1) / patternStep
-	step := c.gossipRounds % max(1, steps) // for user broadcasts, once in each round
-	if sent := c.gossip.leastSent(); sent >= 0 && sent%patternStep == 0 {
+	var step int
+	switch sent := c.gossip.leastSent(); {
+	case news && sent >= 0 && sent%patternStep == 0:
 		step = sent / patternStep
-	} else if i > 0 || !c.p.UserGossip {
+	case (!news || sent < 0) && c.p.UserGossip && i%patternStep == 0:
+		// Only the Delegate knows how often a broadcast was sent. So the distances take turns,
+		// and are so few that a broadcast in a TransmitLimitedQueue meets each of them.
+		c.userStep = (c.userStep + 1) % max(minUserSteps, transmit.SteppedLimit(c.p.RetransmitMult, n)/patternStep)
+		step = c.userStep
+	default:
 		return nil
 	}
 	pattern := uint64(now.UnixNano() / int64(patternLasts))
@@ -151,6 +188,9 @@ func (c *Core) patternTarget(now time.Time, i, limit int) *member {
 // patternStep is how many transmissions there are for each one that follows the pattern.
 // Random ones are faster, because fewer of them reach members that know the news.
 const patternStep = 2
+
+// minUserSteps keeps two rounds in a row from having the same targets.
+const minUserSteps = 4
 
 // patternLasts is how long all nodes use the same distances. News spreads in much less
 // time, and a bad pattern does not last long enough to do harm.
@@ -171,21 +211,20 @@ func (c *Core) dropGossip() {
 // wakeForUser schedules one round per GossipInterval as long as a Delegate may have
 // broadcasts, because the only way to know is to ask.
 func (c *Core) wakeForUser(now time.Time) {
-	if c.p.UserGossip {
-		c.gossipAt(now, c.pacer.last.Add(c.p.GossipInterval))
+	if c.p.UserGossip && c.p.GossipInterval > 0 {
+		c.gossipAt(now, c.pacer.nextUser(now, c.p.GossipInterval))
 	}
 }
 
 // UserNews lets the broadcasts of the Delegate travel as fast as other news. The shell
-// calls it when there may be some: after user messages have arrived, which the Delegate
-// may pass on, and when the Delegate had broadcasts the last time. The shell need not
-// call it again before the returned time.
+// calls it after new user messages have arrived, because the Delegate may pass them on. The
+// shell need not call it again before the returned time.
 func (c *Core) UserNews(now time.Time) (until time.Time) {
 	if !c.p.UserGossip || c.p.GossipInterval <= 0 {
 		return now.Add(time.Second) // gossip may be switched on
 	}
-	c.pacer.urgeUser()
-	c.wakeGossip(now)
+	c.pacer.urgeUser(now)
+	c.wakeForUser(now)
 	return c.gossipTimer.At()
 }
 

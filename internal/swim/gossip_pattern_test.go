@@ -87,3 +87,28 @@ func BenchmarkGossipRound(b *testing.B) {
 		})
 	}
 }
+
+// X47: any two rounds in a row bring user broadcasts to the same members of the pattern. So each
+// member gets a broadcast from several others, whenever they began to pass it on.
+func TestUserBroadcastsMeetTheWholePattern(t *testing.T) {
+	s, now := crowdedCore(31, func(p *Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = 0, 0, true })
+	now = pass(s, now, now.Truncate(patternLasts).Add(6*patternLasts).Sub(now))
+	const pairs = 5
+	told := map[Endpoint]int{}
+	for range pairs {
+		s.UserNews(now)
+		now = watch(s, now, s.p.GossipInterval/10, func(fx *Effects) {
+			for _, d := range fx.Datagrams {
+				told[d.To]++
+			}
+		})
+		now = pass(s, now, time.Second)
+	}
+	always := 0
+	for _, n := range told {
+		always += n / pairs
+	}
+	if always < minUserSteps {
+		t.Errorf("%d members got every broadcast, want %d: %v", always, minUserSteps, told)
+	}
+}

@@ -133,6 +133,7 @@ func TestProbesOfAnIntervalAreBounded(t *testing.T) {
 	now = pass(s, now, time.Second)
 	start, most := 0, 0
 	for i := range 20 {
+		s.doubt.falseAlarm = time.Time{}
 		accuseAll(s, now, uint32(i+1))
 		start = 0
 		now = watch(s, now, s.p.ProbeInterval, func(fx *Effects) { start += countTraces(fx, TraceProbeStart) })
@@ -314,7 +315,7 @@ func TestConfirmationsAreQuiet(t *testing.T) {
 	}
 }
 
-// The node before a member that is gone sends that member's probe too, but not to a suspect
+// The node before a suspect sends that member's probe too, but not to another suspect
 // (X44).
 func TestTheGoneHaveAStandIn(t *testing.T) {
 	for _, tt := range []struct{ gone, suspect, stoodIn bool }{{}, {gone: true, stoodIn: true}, {gone: true, suspect: true}} {
@@ -324,12 +325,11 @@ func TestTheGoneHaveAStandIn(t *testing.T) {
 		}
 		next := s.table.after(s.self, 1)
 		if tt.gone {
-			s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte(next.node.Name), From: []byte(next.node.Name)})
-			s.believeGoodbye(now, next)
+			s.suspect(now, next, 1, "accuser")
 		}
 		var fx Effects
 		var mine, its *member
-		for now = s.probeTimer.At(); mine == nil || its == nil; now = now.Add(s.p.ProbeInterval) {
+		for now = s.probeTimer.At(); mine == nil || its == nil || mine == next || its == s.table.after(next, 1); now = now.Add(s.p.ProbeInterval) {
 			mine, its = s.coordinatedTarget(now, s.self), s.coordinatedTarget(now, next)
 		}
 		now = now.Add(-s.p.ProbeInterval)

@@ -53,6 +53,7 @@ func (c *Core) queue(now time.Time, n news, headStart int) {
 	if replaced := c.gossip.push(n, size, headStart); replaced != 0 {
 		c.fx.Completed = append(c.fx.Completed, Completion{Ticket: replaced, OK: true})
 	}
+	c.pacer.fresh = c.freshRounds(now)
 	c.wakeGossip(now)
 	if n.about == c.self {
 		c.announceAgain = false

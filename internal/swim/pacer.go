@@ -5,13 +5,16 @@ import (
 	"time"
 )
 
-// pacer decides when the next round of gossip is due. On average there is one round per
-// GossipInterval. After a quiet time, up to gossipBurst rounds may follow one another
-// quickly, so that news travels at the pace of the network:
+// pacer decides when the next round of gossip is due. On average there is at most one round
+// per GossipInterval. Fresh news gets freshPackets packets at once, so that it travels at the
+// pace of the network. These reach nearly all members. The other transmissions only make up
+// for loss, so they wait, and share packets with pings, acks and later news:
 //
-//	news     ▼
-//	rounds   ││││││││││││││││││││││││││      │      │      │      │
-//	         a burst, interval/40 apart      then one per interval
+//	news     ▼                   ▼
+//	rounds   ││           │      ││           │           │
+//
+// The more of the budget is used up, the longer fresh news waits for more news. Waiting saves
+// nothing when packets are full, so then up to gossipBurst rounds follow one another quickly.
 //
 // Each round with news uses up one interval of the budget. A round that only asks the
 // Delegate, and gets nothing, is free: otherwise a program with a Delegate would never
@@ -27,7 +30,10 @@ type pacer struct {
 	urgentPaid   time.Time // the same for urgent rounds alone
 	userPaid     time.Time // the same for rounds with broadcasts of the Delegate
 	urgentRounds int       // rounds still to come that are urgent
-	userWaiting  bool      // the Delegate has broadcasts for the next round
+	due          time.Time // when the news about members needs its next round, or zero
+	full         bool      // the last packet had no room for all news
+	fresh        int       // rounds still to come for fresh news about members
+	userFresh    int       // the same for new broadcasts of the Delegate
 }
 
 const (
@@ -35,7 +41,18 @@ const (
 	// carry a burst of it.
 	gossipBatch = 40
 
-	// gossipBurst is how many rounds may follow one another after a quiet time.
+	// freshPackets is how many packets follow quickly on fresh news: two rounds by default.
+	freshPackets = 6
+
+	// repeatPause is how many intervals lie between rounds that only repeat news.
+	repeatPause = 10
+
+	// Fresh news waits a whole interval when freshBurst rounds of the budget are used up.
+	// userBurst is the same for broadcasts of the Delegate.
+	freshBurst = 32
+	userBurst  = 12
+
+	// gossipBurst is how many rounds of full packets may follow one another after a quiet time.
 	gossipBurst = 64
 
 	// gossipOverdraft is how many intervals news about newcomers waits at most for its
@@ -47,18 +64,50 @@ const (
 // how many rounds that news is sent.
 func (p *pacer) urge() { p.urgentRounds = math.MaxInt }
 
-// urgeUser says that the Delegate has broadcasts for the next round.
-func (p *pacer) urgeUser() { p.userWaiting = true }
-
-// next returns when the next round with news is due.
-func (p *pacer) next(now time.Time, interval time.Duration) time.Time {
-	paid := p.paid
-	if p.urgentRounds > 0 {
-		paid = p.urgentPaid
-	} else if p.userWaiting {
-		paid = p.userPaid
+// urgeUser says that the Delegate may have new broadcasts. If they follow closely on others,
+// they get one quick round and not two, because further rounds are likely to carry them too.
+func (p *pacer) urgeUser(now time.Time) {
+	p.userFresh = 2
+	if p.userPaid.After(now) {
+		p.userFresh = 1
 	}
-	return maxTime(paid.Add(-(gossipBurst-1)*interval), now.Add(interval/gossipBatch))
+}
+
+// nextFull returns when the next round is due if waiting would save no packets.
+func (p *pacer) nextFull(now time.Time, interval time.Duration) time.Time {
+	return maxTime(p.budget().Add(-(gossipBurst-1)*interval), now.Add(interval/gossipBatch))
+}
+
+// next returns when the next round with news about members is due.
+func (p *pacer) next(now time.Time, interval time.Duration) time.Time {
+	due := p.last.Add(repeatPause * interval)
+	if p.fresh > 0 {
+		due = p.last.Add(freshPause(p.budget().Sub(p.last), interval, freshBurst))
+	}
+	return maxTime(due, p.nextFull(now, interval))
+}
+
+// nextUser returns when the Delegate is asked for broadcasts next.
+func (p *pacer) nextUser(now time.Time, interval time.Duration) time.Time {
+	if p.userFresh == 0 {
+		return p.last.Add(interval)
+	}
+	return maxTime(p.last.Add(freshPause(p.userPaid.Sub(p.last), interval, userBurst)), now.Add(interval/gossipBatch))
+}
+
+// budget returns until when the budget for the waiting news is used up.
+func (p *pacer) budget() time.Time {
+	if p.urgentRounds > 0 {
+		return p.urgentPaid
+	}
+	return p.paid
+}
+
+// freshPause returns the time between two rounds with fresh news. It grows with the third
+// power of the budget that is used: an eighth of an interval after half of a burst.
+func freshPause(used, interval time.Duration, burst float64) time.Duration {
+	share := min(1, max(0, float64(used)/float64(interval)/burst))
+	return time.Duration(share * share * share * float64(interval))
 }
 
 // nextTick returns when the next round is due if there are no bursts: one interval after
@@ -69,6 +118,16 @@ func (p *pacer) nextTick(now time.Time, interval time.Duration) time.Time {
 		due = due.Add(missed.Truncate(interval) + interval)
 	}
 	return maxTime(due, now.Add(interval/gossipBatch))
+}
+
+// takesNews reports whether the round that begins now carries the waiting news. A round that
+// only asks a silent Delegate does not, because repeats would then cost packets of their own.
+func (p *pacer) takesNews(now time.Time, waiting int) bool {
+	if waiting > 0 && now.Before(p.due) && p.fresh == 0 && p.userFresh == 0 {
+		return false
+	}
+	p.due, p.full = time.Time{}, false
+	return waiting > 0
 }
 
 // sent records that a round is being sent. news says whether there was any about members, and
@@ -84,9 +143,12 @@ func (p *pacer) sent(now time.Time, interval time.Duration, news bool, rounds in
 			}
 		}
 	}
-	if p.userWaiting {
-		p.userPaid = maxTime(p.userPaid, now).Add(interval)
+	if p.userFresh > 0 {
+		p.userFresh--
+		if p.userPaid.Sub(now) < userBurst*interval { // rounds for other news must not run up a debt
+			p.userPaid = maxTime(p.userPaid, now).Add(2 * interval) // for the repeats too
+		}
 	}
-	p.userWaiting = false
+	p.fresh = max(0, p.fresh-1)
 	p.urgentRounds = max(0, min(p.urgentRounds, rounds)-1)
 }

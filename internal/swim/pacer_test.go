@@ -11,7 +11,7 @@ func pacerRun(p *pacer, now time.Time, lasts, interval time.Duration, urgent boo
 		if urgent {
 			p.urge()
 		}
-		due := p.next(now, interval)
+		due := p.nextFull(now, interval)
 		if due.After(end) {
 			return rounds, end
 		}
@@ -41,16 +41,9 @@ func TestPacer(t *testing.T) {
 				p.sent(start, interval, false, 4)
 			}
 		}, batch},
-		{"rounds with broadcasts of the Delegate are not", func(p *pacer) {
-			for range gossipBurst {
-				p.urgeUser()
-				p.sent(start, interval, false, 4)
-			}
-			p.urgeUser()
-		}, interval},
-		{"they leave news about members its burst", func(p *pacer) {
+		{"broadcasts of the Delegate leave news about members its burst", func(p *pacer) {
 			for range 2 * gossipBurst {
-				p.urgeUser()
+				p.urgeUser(start)
 				p.sent(start, interval, false, 4)
 			}
 			p.urge()
@@ -75,7 +68,7 @@ func TestPacer(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			var p pacer
 			tt.before(&p)
-			if got := p.next(start, interval).Sub(start); got != tt.due {
+			if got := p.nextFull(start, interval).Sub(start); got != tt.due {
 				t.Errorf("the next round is due after %v, want %v", got, tt.due)
 			}
 		})
@@ -107,6 +100,29 @@ func TestPacerTicks(t *testing.T) {
 	} {
 		if got := p.nextTick(start.Add(after), interval).Sub(start); got != want {
 			t.Errorf("after %v: the next tick is at %v, want %v", after, got, want)
+		}
+	}
+}
+
+// X49: only the first transmissions of news get packets of their own at once, and fewer of them
+// after a false alarm. Rounds that ask the Delegate do not hurry the rest.
+func TestRepeatsOfNewsWait(t *testing.T) {
+	for alarm, want := range map[bool]int{false: freshPackets, true: freshPackets / 2} {
+		s, now := crowdedCore(40, func(p *Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = time.Hour, 0, true })
+		now = pass(s, now, time.Minute)
+		if alarm {
+			s.doubt.falseAlarm = now
+		}
+		s.queueAlive(now, s.table.named("m1"))
+		sent := 0
+		for _, step := range []struct {
+			lasts time.Duration
+			sent  int
+		}{{10 * time.Millisecond, want}, {time.Second, want}, {10 * time.Second, s.transmitLimit()}} {
+			now = watch(s, now, step.lasts, func(fx *Effects) { sent += len(fx.Msgs) })
+			if sent != step.sent {
+				t.Errorf("false alarm %v: %d transmissions after %v more, want %d", alarm, sent, step.lasts, step.sent)
+			}
 		}
 	}
 }

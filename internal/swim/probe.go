@@ -25,7 +25,7 @@ type probe struct {
 	incarnation    uint32 // the target's when the probe began; an accusation names it
 	sent, deadline time.Time
 	late           time.Time // when the direct ack is late
-	again          uint32    // sequence number of the second ping; seq until it is sent
+	again          uint32    // sequence number of the latest ping
 	sentAgain      time.Time
 	indirect       bool      // the direct ack is late, and helpers have been asked
 	asked          time.Time // when the helpers were asked
@@ -140,17 +140,26 @@ func (c *Core) ringTarget() *member {
 // extraProbes is how many probes standIn, followUp and watches may start in one interval.
 const extraProbes = 2
 
+// falseAlarms reports whether a suspect has refuted in the last calmAfter intervals. Then a
+// suspicion points to loss, not to a crash. Extra probes would fail too, and each failure would
+// make all members start more of them.
+func (c *Core) falseAlarms(now time.Time) bool {
+	return now.Sub(c.doubt.falseAlarm) < calmAfter*c.p.ProbeInterval
+}
+
+const calmAfter = 30
+
 // standIn takes over the probes of the next members in the order of ranks that are
-// suspect or gone, because they may have stopped probing. Without it, after a fifth of
+// suspect, because they may have stopped probing. Without it, after a fifth of
 // the members have failed at once, one in a hundred of them would have only failed
 // probers for three intervals.
 func (c *Core) standIn(now time.Time) {
-	if !c.p.has(mechStandIn) || !c.p.has(mechCoordinated) || c.self == nil {
+	if !c.p.has(mechStandIn) || !c.p.has(mechCoordinated) || c.self == nil || c.falseAlarms(now) {
 		return
 	}
 	for i := 1; i <= extraProbes && c.extraStarted < extraProbes; i++ {
 		next := c.table.after(c.self, i)
-		if next == c.self || next.node.State == Alive {
+		if next == c.self || next.node.State != Suspect {
 			return
 		}
 		// A suspect has been probed, and its own turn comes soon enough.
@@ -165,7 +174,7 @@ func (c *Core) standIn(now time.Time) {
 // one member down (a rack, a switch, a bad release) often takes others too, and this
 // finds them sooner.
 func (c *Core) followUp(now time.Time) {
-	if !c.p.has(mechFollowUp) || c.p.ProbeInterval <= 0 || c.extraStarted >= extraProbes {
+	if !c.p.has(mechFollowUp) || c.p.ProbeInterval <= 0 || c.extraStarted >= extraProbes || c.falseAlarms(now) {
 		return
 	}
 	if m := c.ringTarget(); m != nil {
@@ -193,9 +202,9 @@ func (c *Core) startProbe(now time.Time, m *member) {
 // pingAgainAfter returns how long after the first ping the second one is sent, in case
 // the first or its ack is lost: half of the ack timeout. If m may need that long to
 // answer, it returns the whole timeout, and there is no second ping. Nor does a suspect get one
-// that has never answered anybody.
+// that has never answered anybody. A node that receives no packets sends none either.
 func (c *Core) pingAgainAfter(m *member, timeout time.Duration) time.Duration {
-	if m.node.State == Suspect && m.details().unheard {
+	if m.node.State == Suspect && m.details().unheard || c.hearing.noPackets() {
 		return timeout
 	}
 	if again := timeout / 2; c.p.has(mechPingAgain) && c.health.scale(c.roundTripOf(m).timeout()) <= again {
@@ -204,14 +213,29 @@ func (c *Core) pingAgainAfter(m *member, timeout time.Duration) time.Duration {
 	return timeout
 }
 
-// pingAgain sends the second ping. It has its own sequence number, so that the round trip
+// nextPing returns when the ping after this one is due, or p.late if there is none. In a time of
+// false alarms up to three pings follow the second one, because a ping costs much less than an
+// accusation and its refutation, which all members pass on.
+func (c *Core) nextPing(now time.Time, p *probe) time.Time {
+	m := p.member
+	pause := max(p.late.Sub(p.sent)/8, c.roundTripOf(m).timeout())
+	if !c.falseAlarms(now) || m.node.State != Alive || !c.heard(now, m) || pause <= 0 || p.late.Sub(now) < 2*pause {
+		return p.late
+	}
+	return now.Add(pause)
+}
+
+// pingAgain repeats the ping. The new one has its own sequence number, so that the round trip
 // is measured from the ping that was answered.
 func (c *Core) pingAgain(now time.Time, p *probe) {
+	if p.again != p.seq {
+		delete(c.awaited, p.again)
+	}
 	p.again, p.sentAgain = c.awaitAck(p), now
 	c.pingTarget(now, p, p.again)
 }
 
-// pingTarget sends one of the two pings. To a suspect it carries the accusation.
+// pingTarget sends one of the pings. To a suspect it carries the accusation.
 // Otherwise the first one carries gossip. The second one does not, because a member that
 // answers makes better use of that transmission. Nor do pings that ask newcomers whether
 // they are there: when many join at once, they would use up the news of each other.
@@ -239,7 +263,7 @@ func (c *Core) streamPings(n *Node) bool { return c.p.StreamPings && n.PMax >= 3
 // continueProbe sends the second ping, asks the helpers or ends the probe, whichever is due.
 func (c *Core) continueProbe(now time.Time, p *probe) {
 	if !p.indirect && now.Before(p.late) {
-		c.timers.Set(now, &p.timer, p.late)
+		c.timers.Set(now, &p.timer, c.nextPing(now, p))
 		c.pingAgain(now, p)
 		return
 	}
@@ -267,7 +291,11 @@ func (c *Core) askHelpers(now time.Time, p *probe) {
 		c.pingOverStream(now, p)
 		return
 	}
-	helpers := c.table.pick(c.p.IndirectChecks, c.rng, func(m *member) bool {
+	checks := c.p.IndirectChecks
+	if !c.hearing.deafSince.IsZero() {
+		checks = min(checks, 1) // one nack is enough to end deafness
+	}
+	helpers := c.table.pick(checks, c.rng, func(m *member) bool {
 		return m != c.self && m != p.member && m.node.State == Alive && c.heard(now, m)
 	})
 	for _, h := range helpers {
@@ -408,6 +436,9 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 	delta := 1
 	if len(p.helpers) > 0 {
 		delta = max(0, len(p.helpers)-p.nacks)
+	}
+	if !c.hearing.deafSince.IsZero() && len(p.helpers) > 0 {
+		delta = c.p.IndirectChecks // the one helper of a deaf node stands for all
 	}
 	if p.member.details().unheard {
 		delta = 0 // the member may never have existed

@@ -9,7 +9,7 @@ import (
 
 // TestJoinStorm lets everybody join through one member within 100 ms.
 func TestJoinStorm(t *testing.T) {
-	tb := newTable(t, "members", "system", "runs", "all know all p50", "most", "packets/node", "bytes/node", "stream bytes/node")
+	tb := newTable(t, "members", "system", "runs", "all know all p50", "most", "packets, bytes/node (to the incumbent's)", "stream bytes/node")
 	sizes := []int{64}
 	if *full {
 		sizes = []int{128, 256, 512}
@@ -58,7 +58,7 @@ func TestJoinStorm(t *testing.T) {
 				sum.streamBytes += r.load.streamBytes / float64(runs)
 			}
 			tb.row(count(n), sys.name, count(runs), secs(quantile(took, 0.5)), secs(quantile(took, 1)),
-				fmt.Sprintf("%.0f", sum.packets), fmt.Sprintf("%.0f", sum.bytes), fmt.Sprintf("%.0f", sum.streamBytes))
+				tb.cost(count(n), sys, sum), fmt.Sprintf("%.0f", sum.streamBytes))
 			if sys == current && quantile(took, 0.5) > targets[n] {
 				t.Errorf("join storm of %d: %v, target %v", n, quantile(took, 0.5), targets[n])
 			}
@@ -71,7 +71,7 @@ func TestJoinStorm(t *testing.T) {
 // 10 s one crashes and returns a second later under its name at a new address.
 func TestChurn(t *testing.T) {
 	n := sized(32, 64)
-	tb := newTable(t, "minutes", "system", "runs", "wrong views meanwhile", "all true after it stopped, at most", "never within 5 min")
+	tb := newTable(t, "minutes", "system", "runs", "wrong views meanwhile", "all true after it stopped, at most", "never within 5 min", costHead)
 	type result struct {
 		wrong, views int
 		took         time.Duration
@@ -91,6 +91,7 @@ func TestChurn(t *testing.T) {
 		for _, r := range each(t, runs, func(t *testing.T, seed uint64) (r result) {
 			run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
 				c.startAll()
+				defer tb.measure(c, time.Duration(minutes)*time.Minute)()
 				r = churn(c, time.Duration(minutes)*time.Minute)
 			})
 			return r
@@ -103,7 +104,7 @@ func TestChurn(t *testing.T) {
 			}
 		}
 		share := float64(sum.wrong) / float64(sum.views)
-		tb.row(count(minutes), sys.name, count(runs), fmt.Sprintf("%.2f %%", 100*share), secs(sum.took), count(never))
+		tb.row(count(minutes), sys.name, count(runs), fmt.Sprintf("%.2f %%", 100*share), secs(sum.took), count(never), tb.cost("churn", sys, tb.measured()))
 		if sys == incumbent {
 			reference = share
 		}

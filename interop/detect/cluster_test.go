@@ -36,7 +36,7 @@ type cluster struct {
 	onEvent func(e event)
 	onMeta  func(at, about *node, meta []byte)
 	started time.Time
-	traffic func(n *node) traffic // may be nil
+	traffic func(n *node) traffic
 }
 
 // node is a name and what runs under it.
@@ -65,6 +65,8 @@ type options struct {
 	nodes int
 	seed  uint64
 	loss  float64
+
+	noStreams bool // Config.DisableTcpPings
 }
 
 // run has f play a scenario on a cluster whose members do not run yet.
@@ -78,6 +80,7 @@ func run(t *testing.T, o options, f func(c *cluster)) {
 				Seed: o.seed, Faults: memberlisttest.Faults{Latency: latency, Loss: o.loss},
 			}),
 		}
+		c.traffic = func(*node) traffic { return traffic{noStreams: o.noStreams} }
 		for range o.nodes {
 			c.add()
 		}
@@ -116,9 +119,7 @@ func (c *cluster) start(n *node, moved bool) {
 		updated: func(name string, meta []byte) { c.heardMeta(n, life, name, meta) },
 		meta:    func() []byte { return fmt.Appendf(nil, "%d", n.meta) },
 	}
-	if c.traffic != nil {
-		h.traffic = c.traffic(n)
-	}
+	h.traffic = c.traffic(n)
 	m, err := c.sys.create(n.i, n.name, t, h)
 	if err != nil {
 		c.t.Fatal(err)

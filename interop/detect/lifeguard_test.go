@@ -85,7 +85,9 @@ func threshold(t *testing.T, sys *system, n, anomalous int, d time.Duration, see
 		for s := range sick {
 			c.network.Pause(s.name)
 		}
+		load := c.load(n)
 		time.Sleep(d)
+		r.load = load()
 		c.watch(nil)
 	})
 	return r
@@ -108,7 +110,7 @@ func TestLifeguardInterval(t *testing.T) {
 	all := systems(incumbent, current, tolerant)
 	head := []string{"C", "D", "I"}
 	for _, sys := range all {
-		head = append(head, sys.name+": all", "at healthy", "packets, bytes/node·s")
+		head = append(head, sys.name+": all", "at healthy", costHead)
 	}
 	tb := newTable(t, head...)
 	sums := map[*system]*lifeguard{}
@@ -138,7 +140,7 @@ func TestLifeguardInterval(t *testing.T) {
 				}
 				for _, sys := range all {
 					r := of[sys]
-					row = append(row, count(r.false), count(r.falseHealthy), fmt.Sprintf("%.2f, %.0f", r.load.packets, r.load.bytes))
+					row = append(row, count(r.false), count(r.falseHealthy), tb.cost(fmt.Sprint(row[:3]), sys, r.load))
 				}
 				tb.row(row...)
 			}
@@ -147,7 +149,7 @@ func TestLifeguardInterval(t *testing.T) {
 	row := []string{"sum", "", ""}
 	for _, sys := range all {
 		l := meanLoad(loads[sys])
-		row = append(row, count(sums[sys].false), count(sums[sys].falseHealthy), fmt.Sprintf("%.2f, %.0f", l.packets, l.bytes))
+		row = append(row, count(sums[sys].false), count(sums[sys].falseHealthy), tb.cost("sum", sys, l))
 	}
 	tb.row(row...)
 	tb.print()
@@ -162,7 +164,7 @@ func TestLifeguardInterval(t *testing.T) {
 }
 
 func TestLifeguardThreshold(t *testing.T) {
-	tb := newTable(t, "C", "system", "first healthy member knows: median", "99 %", "99.9 %", "all healthy members know: median", "99 %", "99.9 %", "found", "false deaths")
+	tb := newTable(t, "C", "system", "first healthy member knows: median", "99 %", "99.9 %", "all healthy members know: median", "99 %", "99.9 %", "found", "false deaths", costHead)
 	n, cs := sized(48, 128), []int{6}
 	if *full {
 		cs = []int{1, 4, 16, 32}
@@ -173,12 +175,15 @@ func TestLifeguardThreshold(t *testing.T) {
 		for _, sys := range systems(incumbent, current, tolerant) {
 			runs := pick(1, max(4, 64/c))
 			var sum lifeguard
+			var loads []load
 			for _, r := range each(t, runs, func(t *testing.T, seed uint64) lifeguard { return threshold(t, sys, n, c, 60*time.Second, seed) }) {
 				sum.add(r)
+				loads = append(loads, r.load)
 			}
 			f, a := sum.first, sum.all
 			tb.row(count(c), sys.name, secs(quantile(f, 0.5)), secs(quantile(f, 0.99)), secs(quantile(f, 0.999)),
-				secs(quantile(a, 0.5)), secs(quantile(a, 0.99)), secs(quantile(a, 0.999)), fmt.Sprintf("%d of %d", len(a), c*runs), count(sum.false))
+				secs(quantile(a, 0.5)), secs(quantile(a, 0.99)), secs(quantile(a, 0.999)), fmt.Sprintf("%d of %d", len(a), c*runs), count(sum.false),
+				tb.cost(count(c), sys, meanLoad(loads)))
 			p50[sys] = quantile(a, 0.5)
 			if sys != incumbent && (len(a) < c*runs || sum.false > 0) {
 				t.Errorf("%s: %d of %d blocked members found by all, %d false deaths", sys.name, len(a), c*runs, sum.false)

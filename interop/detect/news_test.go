@@ -72,7 +72,7 @@ func TestUpdate(t *testing.T) {
 	if *full {
 		n = 256
 	}
-	tb := newTable(t, "members", "system", "updates", "99 % know p50", "p99", "all know p50", "p99", "not all within 20 s", "packets, bytes/node·s")
+	tb := newTable(t, "members", "system", "updates", "99 % know p50", "p99", "all know p50", "p99", "not all within 20 s", costHead)
 	sizes := []int{n}
 	if *full {
 		sizes = append(sizes, 1000)
@@ -112,7 +112,7 @@ func TestUpdate(t *testing.T) {
 			}
 			l := meanLoad(loads)
 			tb.row(count(n), sys.name, count(len(all)), secs(quantile(most, 0.5)), secs(quantile(most, 0.99)), secs(quantile(all, 0.5)), secs(quantile(all, 0.99)),
-				count(missed), fmt.Sprintf("%.2f, %.0f", l.packets, l.bytes))
+				count(missed), tb.cost(count(n), sys, l))
 			if sys == current && (quantile(most, 0.99) > 50*time.Millisecond || quantile(all, 0.99) > 400*time.Millisecond) {
 				t.Errorf("%d members: 99 %% after %v, all after %v", n, quantile(most, 0.99), quantile(all, 0.99))
 			}
@@ -126,7 +126,7 @@ func TestUpdate(t *testing.T) {
 func TestManyUpdates(t *testing.T) {
 	n := sized(64, 128)
 	chosen := n * 100 / 128
-	tb := newTable(t, "system", "runs", "all know all p50", "p99", "unknown after 10 s, of all pairs", "packets, bytes/node·s")
+	tb := newTable(t, "system", "runs", "all know all p50", "p99", "unknown after 10 s, of all pairs", costHead)
 	for _, sys := range systems(incumbent, current, mixed) {
 		if !*full && sys == mixed {
 			continue
@@ -153,7 +153,7 @@ func TestManyUpdates(t *testing.T) {
 			}
 			return secs(d)
 		}
-		tb.row(sys.name, count(runs), took(p50), took(p99), fmt.Sprintf("%.2f %%", 100*share), fmt.Sprintf("%.2f, %.0f", l.packets, l.bytes))
+		tb.row(sys.name, count(runs), took(p50), took(p99), fmt.Sprintf("%.2f %%", 100*share), tb.cost(count(n), sys, l))
 		if sys == current && (unknown > 0 || p50 > time.Second || p99 > 3*time.Second) {
 			t.Errorf("%d updates: p50 %v, p99 %v, %d unknown", chosen, p50, p99, unknown)
 		}

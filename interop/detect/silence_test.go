@@ -11,18 +11,20 @@ import (
 // TestSilence has nodes that hear little or nothing, and must tell whether the others are
 // gone or the fault is their own. No result may be much worse than the incumbent's.
 func TestSilence(t *testing.T) {
-	tb := newTable(t, "scenario", "members", "system", "runs", "result, median", "worst")
+	tb := newTable(t, "scenario", "members", "system", "runs", "result, median", "worst", costHead)
 	for _, tt := range []struct {
 		what  string
 		sizes []int
 		slack time.Duration // by how much the result may exceed the incumbent's worst; single runs vary by seconds
+		most  float64       // packets for each of the incumbent's; its last member sends less than an idle one
 		run   func(c *cluster) time.Duration
 	}{
-		{"crash of one, all UDP dropped, until all know", []int{5, 10, 32}, 5 * time.Second, crashWithoutUDP},
-		{"all others crash, until the last one knows", []int{3, 10}, 2 * time.Second, func(c *cluster) time.Duration { return lastOne(c, 0) }},
-		{"the same with a stray packet every 9 s", []int{10}, 5 * time.Second, func(c *cluster) time.Duration { return lastOne(c, 9*time.Second) }},
-		{"one is blocked for three minutes, members that it declares dead", []int{10, 32}, 0, blocked},
+		{"crash of one, all UDP dropped, until all know", []int{5, 10, 32}, 5 * time.Second, mostPackets, crashWithoutUDP},
+		{"all others crash, until the last one knows", []int{3, 10}, 2 * time.Second, 3, func(c *cluster) time.Duration { return lastOne(c, 0) }},
+		{"the same with a stray packet every 9 s", []int{10}, 5 * time.Second, 6, func(c *cluster) time.Duration { return lastOne(c, 9*time.Second) }},
+		{"one is blocked for three minutes, members that it declares dead", []int{10, 32}, 0, mostPackets, blocked},
 	} {
+		tb.most = tt.most
 		for _, n := range tt.sizes {
 			if !*full && n != 10 {
 				continue
@@ -32,12 +34,13 @@ func TestSilence(t *testing.T) {
 				results := each(t, pick(1, 5), func(t *testing.T, seed uint64) (r time.Duration) {
 					run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
 						c.startAll()
+						defer tb.measure(c, time.Minute)()
 						r = tt.run(c)
 					})
 					return r
 				})
 				p50, most := quantile(results, 0.5), quantile(results, 1)
-				tb.row(tt.what, count(n), sys.name, count(len(results)), fmt.Sprint(p50), fmt.Sprint(most))
+				tb.row(tt.what, count(n), sys.name, count(len(results)), fmt.Sprint(p50), fmt.Sprint(most), tb.cost(tt.what+", "+count(n), sys, tb.measured()))
 				if sys == incumbent {
 					reference = most
 				} else if reference > 0 && most > reference+tt.slack {

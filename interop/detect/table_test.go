@@ -92,10 +92,15 @@ func each[T any](t *testing.T, runs int, f func(t *testing.T, seed uint64) T) []
 type table struct {
 	t *testing.T
 	b strings.Builder
+
+	most      float64         // see cost
+	reference map[string]load // the incumbent's, by scenario
+	mu        sync.Mutex      // guards loads while clusters run
+	loads     []load          // see measure
 }
 
 func newTable(t *testing.T, head ...string) *table {
-	tb := &table{t: t}
+	tb := &table{t: t, most: mostPackets, reference: map[string]load{}}
 	tb.row(head...)
 	tb.row(slices.Repeat([]string{"---"}, len(head))...)
 	return tb

@@ -15,6 +15,7 @@ import (
 // transportKind is a way in which custom transports differ from UDP.
 type transportKind struct {
 	name   string
+	most   float64 // packets for each that the incumbent sends on a transport like UDP
 	faults memberlisttest.Faults
 	write  func(c *cluster, draw func(n int) int, to string) error
 }
@@ -22,25 +23,25 @@ type transportKind struct {
 var errWrite = errors.New("the transport could not write")
 
 var transportKinds = []transportKind{
-	{name: "is like UDP"},
-	{name: "takes 200 ms for each packet", write: func(*cluster, func(int) int, string) error {
+	{name: "is like UDP", most: 1},
+	{name: "takes 200 ms for each packet", most: 1.25, write: func(*cluster, func(int) int, string) error {
 		time.Sleep(200 * time.Millisecond)
 		return nil
 	}},
-	{name: "blocks for 5 s, once in 100 packets and for who is gone", write: func(c *cluster, draw func(int) int, to string) error {
+	{name: "blocks for 5 s, once in 100 packets and for who is gone", most: 1, write: func(c *cluster, draw func(int) int, to string) error {
 		if c.gone(to) || draw(100) == 0 {
 			time.Sleep(5 * time.Second)
 			return errWrite
 		}
 		return nil
 	}},
-	{name: "fails for one packet in 5", write: func(_ *cluster, draw func(int) int, _ string) error {
+	{name: "fails for one packet in 5", most: 1, write: func(_ *cluster, draw func(int) int, _ string) error {
 		if draw(5) == 0 {
 			return errWrite
 		}
 		return nil
 	}},
-	{name: "delays each packet by up to 200 ms, so that they overtake each other", faults: memberlisttest.Faults{Latency: latency, Jitter: 200 * time.Millisecond}},
+	{name: "delays each packet by up to 200 ms, so that they overtake each other", most: 1.05, faults: memberlisttest.Faults{Latency: latency, Jitter: 200 * time.Millisecond}},
 }
 
 // gone reports whether nobody runs at addr.
@@ -73,7 +74,7 @@ func TestTransports(t *testing.T) {
 	seconds := sized(30, 120)
 	// One short run says little about how long a crash takes, and counts the packets of the
 	// first seconds, in which the members learn how slow the transport is.
-	slack, most := time.Duration(sized(5, 1))*probeInterval, float64(sized(20, 15))/10
+	slack, warmUp := time.Duration(sized(5, 1))*probeInterval, float64(sized(12, 10))/10
 	tb := newTable(t, "transport", "system", "runs", "false deaths", "crash known to all, p50", "lost broadcasts", "a broadcast takes, p50", "longest UpdateNode", "packets/node·s")
 	var usual float64 // packets of the incumbent on the first transport; it sends fewer where it is held up
 	for _, kind := range transportKinds {
@@ -96,9 +97,11 @@ func TestTransports(t *testing.T) {
 				secs(sum.spread), secs(sum.blocked), fmt.Sprintf("%.1f", sum.packets))
 		}
 		us, them := results[current], results[incumbent]
-		usual = max(usual, them.packets)
+		if usual == 0 {
+			usual = them.packets
+		}
 		if *only == "" && (us.deaths > them.deaths || us.found > them.found+slack || us.lost > them.lost ||
-			us.blocked > them.blocked+probeInterval/4 || us.packets > most*usual) {
+			us.blocked > them.blocked+probeInterval/4 || us.packets > warmUp*kind.most*usual) {
 			t.Errorf("a transport that %s: ours %+v, the incumbent %+v", kind.name, us, them)
 		}
 	}
@@ -108,45 +111,20 @@ func TestTransports(t *testing.T) {
 func carry(t *testing.T, sys *system, kind transportKind, n, seconds int, seed uint64) (r carried) {
 	run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
 		var mu sync.Mutex // of what follows, and of the random numbers
-		queues := make([]broadcasts, n)
-		seen := map[string]bool{}        // member and message
-		queued := map[string]time.Time{} // by message
-		var took []time.Duration
 		broken := false
 		draw := func(k int) int { mu.Lock(); defer mu.Unlock(); return c.rng.IntN(k) }
-		c.traffic = func(at *node) traffic {
-			var q broadcasts = &ourQueue{ours.TransmitLimitedQueue{NumNodes: func() int { return n }, RetransmitMult: retransmits}}
-			if sys == incumbent {
-				q = &theirQueue{theirs.TransmitLimitedQueue{NumNodes: func() int { return n }, RetransmitMult: retransmits}}
-			}
-			queues[at.i] = q
-			return traffic{
-				noStreams:  true,
-				broadcasts: q.GetBroadcasts,
-				received: func(msg []byte) {
-					key := at.name + " " + string(msg)
-					mu.Lock()
-					known := seen[key]
-					seen[key] = true
-					if !known {
-						took = append(took, time.Since(queued[string(msg)]))
-					}
-					mu.Unlock()
-					if !known {
-						q.put([]byte(string(msg)))
-					}
-				},
-				write: func(to string) error {
-					mu.Lock()
-					on := broken && kind.write != nil
-					mu.Unlock()
-					if on {
-						return kind.write(c, draw, to)
-					}
-					return nil
-				},
-			}
-		}
+		relays := relayBroadcasts(c, func() broadcasts { return newQueue(sys, n, retransmits) }, traffic{
+			noStreams: true,
+			write: func(to string) error {
+				mu.Lock()
+				on := broken && kind.write != nil
+				mu.Unlock()
+				if on {
+					return kind.write(c, draw, to)
+				}
+				return nil
+			},
+		})
 		c.startAll()
 		mu.Lock()
 		broken = true
@@ -163,12 +141,7 @@ func carry(t *testing.T, sys *system, kind transportKind, n, seconds int, seed u
 		var calls sync.WaitGroup
 		for s := range seconds {
 			for _, at := range c.nodes {
-				msg := fmt.Appendf(nil, "message %d of %s", s, at.name)
-				mu.Lock()
-				seen[at.name+" "+string(msg)] = true
-				queued[string(msg)] = time.Now()
-				mu.Unlock()
-				queues[at.i].put(msg)
+				relays.broadcast(at, s)
 			}
 			if s%10 == 0 {
 				at := c.nodes[s/10%n]
@@ -186,10 +159,8 @@ func carry(t *testing.T, sys *system, kind transportKind, n, seconds int, seed u
 		r.packets = load().packets
 		calls.Wait()
 		time.Sleep(30 * time.Second)
-		mu.Lock()
-		r.lost = n*n*seconds - len(seen)
-		r.spread = quantile(took, 0.5)
-		mu.Unlock()
+		took := relays.deliveries()
+		r.lost, r.spread = n*(n-1)*seconds-len(took), quantile(took, 0.5)
 		c.crash(c.nodes[n-1])
 		r.found, _ = c.untilAgreed(time.Now(), 5*time.Minute)
 	})
@@ -200,6 +171,13 @@ func carry(t *testing.T, sys *system, kind transportKind, n, seconds int, seed u
 type broadcasts interface {
 	GetBroadcasts(overhead, limit int) [][]byte
 	put(msg []byte)
+}
+
+func newQueue(sys *system, n, mult int) broadcasts {
+	if sys == incumbent {
+		return &theirQueue{theirs.TransmitLimitedQueue{NumNodes: func() int { return n }, RetransmitMult: mult}}
+	}
+	return &ourQueue{ours.TransmitLimitedQueue{NumNodes: func() int { return n }, RetransmitMult: mult}}
 }
 
 // retransmits is what the documentation of TransmitLimitedQueue recommends.

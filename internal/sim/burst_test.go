@@ -1,0 +1,39 @@
+//go:build !race
+
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// Accusations of a fifth of the members take several packets, and still travel at the pace of
+// the network.
+func TestDetectManyAccusations(t *testing.T) {
+	for _, n := range []int{128, fewOrFull(256, 1000)} {
+		var took []time.Duration
+		for seed := range runsOf(2, 3) {
+			c := warmCluster(n, uint64(seed), fixedLink, nil)
+			accused, others := c.Nodes[:n/5], c.Nodes[n/5:]
+			missing := len(accused) * len(others)
+			c.OnTrace = func(_ *Node, e swim.TraceEvent) {
+				if e.Kind == swim.TraceSuspect {
+					missing--
+				}
+			}
+			for i, x := range accused {
+				c.crash(x)
+				c.accuse(others[i], x, 1, others[i].Name, false)
+			}
+			start := c.Net.Now()
+			c.RunUntil(5*time.Second, time.Millisecond, func() bool { return missing <= 0 })
+			took = append(took, c.Net.Now()-start)
+		}
+		t.Logf("%d of %d accused: all know all after %v", n/5, n, took)
+		if most := durationQuantile(took, 1); most > 200*time.Millisecond {
+			t.Errorf("%d members: %v", n, most)
+		}
+	}
+}
