@@ -286,7 +286,10 @@ func TestJoinBlamesSlowLocalState(t *testing.T) {
 		})
 		slow.setOn(func(call string) {
 			if strings.HasPrefix(call, "LocalState") {
-				time.Sleep(3 * a.config.TCPTimeout)
+				select {
+				case <-time.After(3 * a.config.TCPTimeout):
+				case <-t.Context().Done():
+				}
 			}
 		})
 		_, err := a.Join([]string{address(b)})
