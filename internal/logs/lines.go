@@ -123,7 +123,7 @@ var (
 // This node.
 var (
 	Paused = event(warn, "this process did not run",
-		"This process did not run for {time}; what it missed is not held against others. Check the load of this host, and whether it was suspended",
+		"This process did not run for {duration}; what it missed is not held against others. Check the load of this host, and whether it was suspended",
 		"The process or its machine was stopped, or its clock has jumped.",
 		"Look at the load of this host, and whether the machine was suspended.")
 	Deaf = event(warn, "nothing is received",
@@ -155,15 +155,15 @@ var (
 		"A suspicion ends the wait for a restart. The line has its time for up to ten members; with 100 it is up to twice as long.",
 		"Raise `SuspicionMult`, and `PauseTolerance` if it is set.")
 	SlowCallback = lasting(warn, "callback blocks packets",
-		"{callback} took {time}; it must not block, because packets wait for it",
+		"{callback} took {duration}; it must not block, because packets wait for it",
 		"The program's code delays this node.",
 		"Let the callback return at once.").with("calls")
 	Blocked = event(warn, "callback blocks",
-		"{callback} has been running for {time}. {consequence}",
+		"{callback} has been running for {duration}. {consequence}",
 		"The program's code has not returned.",
 		"Let the callback return at once, and do its work elsewhere.")
 	Returned = event(info, "callback has returned",
-		"{callback} has returned after {time}",
+		"{callback} has returned after {duration}",
 		"The program's code no longer blocks.",
 		"Nothing.")
 	UserDataFull = lasting(warn, "user data dropped",

@@ -30,6 +30,16 @@ func TestWarningsAreWhatOperatorsActOn(t *testing.T) {
 	}
 }
 
+func TestNoAttributeHasAKeyOfSlog(t *testing.T) {
+	for _, l := range All {
+		for _, key := range []string{slog.TimeKey, slog.LevelKey, slog.MessageKey, slog.SourceKey} {
+			if strings.Contains(l.Text, "{"+key+"}") {
+				t.Errorf("a record of %q has the key %q twice", l.Message, key)
+			}
+		}
+	}
+}
+
 func TestDocumentedLines(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("\n| level | line | message for `Slog` | means | what to do |\n|---|---|---|---|---|\n")
