@@ -98,6 +98,31 @@ func TestDetectByCause(t *testing.T) {
 	}
 }
 
+// Gossip saves packets for a while after a false accusation, but not on a crash.
+func TestCrashAfterARefutationIsKnownAsSoon(t *testing.T) {
+	for seed := range uint64(10) {
+		c := warmCluster(64, seed, fixedLink, nil)
+		c.accuse(c.Nodes[0], c.Nodes[1], 1, "n2", false)
+		c.Run(5 * time.Second)
+		if took := c.untilAllKnow(t, (*Cluster).kill, c.randomNodes(12)); took > 170*time.Millisecond {
+			t.Errorf("seed %d: known to all after %v", seed, took)
+		}
+	}
+}
+
+func TestMissedVerdictIsAskedFor(t *testing.T) {
+	c := warmCluster(32, 0, fixedLink, nil)
+	victim := c.Nodes[0]
+	distant := slices.IndexFunc(c.Nodes, func(n *Node) bool {
+		return n != victim && !slices.ContainsFunc(n.wires, func(w *wireEnd) bool { return w.other.node == victim })
+	})
+	c.After(90*time.Millisecond, func() { c.Net.Partition(1, distant) })
+	c.After(155*time.Millisecond, c.Net.Heal)
+	if took := c.untilAllKnow(t, (*Cluster).kill, []*Node{victim}); took < 155*time.Millisecond || took > 200*time.Millisecond {
+		t.Errorf("known to all after %v", took)
+	}
+}
+
 // Faults that look like a crash in one way or another, while the member lives.
 func TestLivingMembersAreNotBuried(t *testing.T) {
 	testkit.Slow(t)

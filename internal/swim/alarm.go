@@ -65,6 +65,10 @@ type alarms struct {
 	crashed     map[string]bool           // members that have crashed since crashesFrom
 	crashesFrom time.Time
 	restrained  time.Time // until then alarms declare nobody dead
+
+	// The last accusation by a witness: see tellVerdict.
+	askedAbout *member
+	askedAt    time.Time
 }
 
 func (c *Core) alarmAbout(m *member) *alarm {
@@ -203,6 +207,35 @@ func (c *Core) suspectByWitness(now time.Time, m *member, incarnation uint32, fr
 	}
 	if a := c.alarmAbout(m); a != nil {
 		c.scheduleAlarm(now, a)
+	} else if len(sp.witnesses) == 1 && sp.look == nil && c.mayLook(sp) {
+		sp.askAt = now.Add(max(c.ackTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
+		c.awaitEnd(now, m)
+	}
+}
+
+// askForVerdict asks some members whether m is dead, because a witness has accused m and the
+// verdict is overdue. When many members crash together, gossip misses a node now and then. The
+// question is the witness's accusation with a ping behind it, and the ack brings the verdict.
+func (c *Core) askForVerdict(now time.Time, m *member) {
+	sp := m.details().suspicion
+	sp.askAt = time.Time{}
+	accusation := wire.Suspect{Incarnation: m.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(sp.witnesses[0]), Ended: true}
+	for _, to := range c.table.pick(verdictAsked, c.rng, func(o *member) bool {
+		return o != c.self && o.node.State == Alive && o.node.wired && c.heard(now, o)
+	}) {
+		c.sendTo(to, c.encoded(accusation.Append(c.fx.buf)))
+		c.attach(c.appendPing(c.fx.buf, c.newSeq(), wire.Bytes(to.node.Name)))
+	}
+}
+
+// verdictAsked is how many members askForVerdict asks. One of them may have missed the verdict too.
+const verdictAsked = 2
+
+// tellVerdict adds a verdict to an ack if the packet of the ping has asked for one.
+func (c *Core) tellVerdict(now time.Time) {
+	m := c.alarms.askedAbout
+	if c.alarms.askedAbout = nil; m != nil && c.alarms.askedAt.Equal(now) && m.node.State == Dead {
+		c.attach(c.appendDead(c.fx.buf, m))
 	}
 }
 

@@ -154,7 +154,7 @@ func (k *checker) endsInTime(sp *suspicion) bool {
 	if ends.Before(due) {
 		// The last look begins an ack timeout earlier. That timeout may have been longer
 		// when the deadline was set.
-		return ends.Equal(sp.start) || c.mayRemind(sp) && !ends.Before(sp.remindAt) || c.mayLook(sp) && due.Sub(ends) <= c.p.ProbeTimeout
+		return ends.Equal(sp.start) || !sp.askAt.IsZero() || c.mayRemind(sp) && !ends.Before(sp.remindAt) || c.mayLook(sp) && due.Sub(ends) <= c.p.ProbeTimeout
 	}
 	// A late accuser may move the deadline into the past: then the suspicion ends now. A
 	// deaf node puts the end off by an interval, again and again.

@@ -41,6 +41,9 @@ func (c *Core) awaitEnd(now time.Time, m *member) {
 	if c.mayRemind(sp) && sp.remindAt.Before(due) {
 		due = sp.remindAt
 	}
+	if !sp.askAt.IsZero() && sp.askAt.Before(due) {
+		due = sp.askAt
+	}
 	c.timers.Set(now, &sp.timer, due)
 }
 

@@ -483,6 +483,7 @@ func (c *Core) handlePing(now time.Time, from *Endpoint, m *wire.Ping, ackPayloa
 		c.pingedByMember(now)
 		c.signOfLife(now, member)
 		c.accuse(member)
+		c.tellVerdict(now)
 		if c.mayTell(now, member) {
 			c.fill()
 		}

@@ -237,6 +237,9 @@ func (c *Core) handleSuspect(now time.Time, s *wire.Suspect) {
 		return
 	}
 	m := c.accused(s.Node)
+	if s.Ended {
+		c.alarms.askedAbout, c.alarms.askedAt = m, now
+	}
 	if m == nil || m.gone() {
 		return
 	}
@@ -411,6 +414,9 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 			sp.capped = 0
 		}
 		if now.Before(c.lookDue(m)) {
+			if !sp.askAt.IsZero() && !now.Before(sp.askAt) {
+				c.askForVerdict(now, m)
+			}
 			if c.mayRemind(sp) && !now.Before(sp.remindAt) {
 				c.remind(now, m)
 			}
@@ -434,6 +440,9 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 		c.note(now, m, Evidence{Kind: EvidenceExpired, N: len(sp.confirmers)})
 		c.trace(TraceEvent{Kind: TraceSuspicionFail, Node: m.node.Name, N: len(sp.confirmers), Wanted: sp.k})
 	}
+	if !sp.declaredDead {
+		c.queueDead(now, m, c.p.Name)
+	}
 	c.endAlarm(m)
 	c.accusationEnded(now, sp, true)
 	c.endSuspicion(m)
@@ -441,9 +450,6 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 	c.countDeath(now, m.node.Name, penalty)
 	if l := c.lostNamed(m.node.Name); l != nil {
 		l.crashed = crashed
-	}
-	if !sp.declaredDead {
-		c.queueDead(now, m, c.p.Name)
 	}
 	c.nameIsFree(now, m)
 }

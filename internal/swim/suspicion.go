@@ -38,6 +38,7 @@ type suspicion struct {
 	declaredBy   string    // the name of that member; may be empty
 	witnesses    []string  // the accusers that are witnesses of a crash: see alarm
 	witnessed    time.Time // since when there are enough of them, or zero
+	askAt        time.Time // when to ask for their verdict, or zero
 	refused      bool      // the port of the accused has refused a stream of this node
 	timer        deadline.Item[any]
 }
