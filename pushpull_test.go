@@ -280,6 +280,7 @@ func TestJoinBlamesSlowLocalState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := &userDelegate{}
 		a, b := pair(t, func(i int, c *Config) {
+			c.PushPullInterval = 0 // a periodic one could still be in LocalState when the test ends
 			if i == 0 {
 				c.Delegate = slow
 			}

@@ -20,6 +20,7 @@ func TestMissedRefutationIsRepeated(t *testing.T) {
 		for seed := range uint64(5) {
 			c := New(Options{Nodes: 8, Seed: seed, Link: LocalLink, Warm: true, Check: true, Params: func(p *swim.Params) {
 				p.StreamPings, p.PushPullInterval = false, 0
+				p.GossipNodes, p.RetransmitMult = 6, 3 // one round has all copies of the refutation
 				*p = p.Without(off...)
 			}})
 			c.OnNotice = func(_ *Node, x swim.Notice) {

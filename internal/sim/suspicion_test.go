@@ -74,7 +74,10 @@ func TestManySuspectsLiftTheCap(t *testing.T) {
 func TestReminderBringsAMissedRefutation(t *testing.T) {
 	deaths := func(off ...string) (n int) {
 		for seed := range uint64(4) {
-			c := warmCluster(200, seed, fixedLink, func(p *swim.Params) { *p = p.Without(off...); p.PushPullInterval = 0 })
+			c := warmCluster(200, seed, fixedLink, func(p *swim.Params) {
+				*p = p.Without(off...)
+				p.PushPullInterval, p.GossipNodes = 0, 14 // one round has all copies of the refutation
+			})
 			left := c.countLeaves()
 			holder, accused := c.Nodes[0], c.Nodes[3+seed]
 			for i := range c.Nodes {

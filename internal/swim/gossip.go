@@ -32,7 +32,7 @@ func (c *Core) wakeGossip(now time.Time) {
 	default:
 		due = c.pacer.next(now, c.p.GossipInterval)
 	}
-	if c.pacer.due.Before(now) || !c.gossipTimer.Scheduled() || due.Before(c.pacer.due) {
+	if c.pacer.due.Before(now) || due.Before(c.pacer.due) {
 		c.pacer.due = due
 	}
 	c.gossipAt(now, c.pacer.due)
@@ -113,7 +113,7 @@ func (c *Core) gossipRound(now time.Time) {
 		c.fx.Datagrams = append(c.fx.Datagrams, d)
 	}
 	if c.pacer.full {
-		c.pacer.fresh = c.freshRounds(now) // for the news that had no room
+		c.pacer.fresh = max(c.pacer.fresh, c.freshRounds(now)) // for the news that had no room
 	}
 	if len(targets) == 0 && (c.unheard == 0 || c.leaving) {
 		c.dropGossip()

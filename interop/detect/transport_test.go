@@ -74,7 +74,7 @@ func TestTransports(t *testing.T) {
 	seconds := sized(30, 120)
 	// One short run says little about how long a crash takes, and counts the packets of the
 	// first seconds, in which the members learn how slow the transport is.
-	slack, warmUp := time.Duration(sized(5, 1))*probeInterval, float64(sized(12, 10))/10
+	slack, warmUp := time.Duration(sized(5, 1))*probeInterval, float64(sized(14, 10))/10
 	tb := newTable(t, "transport", "system", "runs", "false deaths", "crash known to all, p50", "lost broadcasts", "a broadcast takes, p50", "longest UpdateNode", "packets/node·s")
 	var usual float64 // packets of the incumbent on the first transport; it sends fewer where it is held up
 	for _, kind := range transportKinds {
