@@ -103,7 +103,7 @@ type sentNews struct {
 
 // checkDatagram checks that no news is sent more often than the limit. What a node tells
 // a member directly does not count: news about that member, with a ping or an answer (the
-// buddy system), and news about itself, when it has found a lost member or leaves.
+// buddy system), and news about itself, when it has found a lost member, refutes or leaves.
 func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 	for _, msg := range msgs {
 		about, err := subject(msg)
@@ -111,7 +111,8 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 			c.broken(n, "sends an unreadable message: %v", err)
 		}
 		goodbye := about == n.Name && n.leaving && wire.Type(msgs[0][0]) == wire.TypePing
-		if about == "" || about == d.To.Name || goodbye || len(msgs) == 1 && !d.Gossip {
+		refutation := about == n.Name && wire.Type(msgs[0][0]) == wire.TypeAck && d.Room == 0
+		if about == "" || about == d.To.Name || goodbye || refutation || len(msgs) == 1 && !d.Gossip {
 			continue
 		}
 		s := n.timesSent[string(msg)]

@@ -74,8 +74,7 @@ type Core struct {
 	rival         rival   // another node with the same name
 	incarnation   uint32
 	announced     time.Time // when this node last gossiped about itself
-	refuted       time.Time // when this node last refuted
-	oldAccused    time.Time // when this node last heard an accusation that it had refuted
+	accusedAt     time.Time // when this node last heard an accusation of itself
 	announceAgain bool      // the last announcement reached no member
 	leaving       bool
 	goodbye       *goodbye // nil until this node has told others that it leaves

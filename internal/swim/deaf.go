@@ -81,6 +81,17 @@ func (c *Core) deaf(now time.Time) bool {
 	return !c.hearing.deafSince.IsZero() && now.Sub(c.hearing.lastAnswer) <= c.deafFor()
 }
 
+// unanswered reports whether no probe has been answered for so long that more pings would not help,
+// and this node does not believe yet that the others are gone. Meanwhile it probes a third as often.
+func (c *Core) unanswered(now time.Time) bool {
+	if c.doubt.failed == 0 || !c.p.has(mechDeafness) {
+		return false
+	}
+	_, shortest, _ := c.p.SuspicionTimes(c.table.len())
+	silent := now.Sub(c.hearing.lastAnswer)
+	return callOutFor*shortest < silent && silent <= c.deafFor()
+}
+
 // deafFor returns how long a deaf node waits, from the last answer on, before it believes
 // that the others are gone. In a cluster that is too small for confirmations, that is as
 // long as a suspicion.
@@ -102,6 +113,9 @@ func (c *Core) callOut(now time.Time) {
 	}
 	_, shortest, _ := c.p.SuspicionTimes(c.table.len())
 	left := callOutFor*shortest - now.Sub(c.hearing.deafSince)
+	if now.Sub(c.hearing.lastAnswer) > (callOutFor+1)*shortest {
+		return // a stray packet has made the deafness begin anew
+	}
 	if left < 0 || left > c.p.ProbeInterval && now.Sub(c.announced) < shortest/2 {
 		return
 	}

@@ -27,7 +27,7 @@ func (c *Core) wakeGossip(now time.Time) {
 		return
 	case !c.p.has(mechEagerGossip):
 		due = c.pacer.nextTick(now, c.p.GossipInterval)
-	case c.pacer.full, c.self != nil && c.self.news != nil: // UpdateNode and Leave wait for this node's news
+	case c.pacer.full, c.pacer.crashRounds > 0, c.self != nil && c.self.news != nil: // UpdateNode and Leave wait for this node's news
 		due = c.pacer.nextFull(now, c.p.GossipInterval)
 	default:
 		due = c.pacer.next(now, c.p.GossipInterval)
@@ -113,7 +113,9 @@ func (c *Core) gossipRound(now time.Time) {
 		c.fx.Datagrams = append(c.fx.Datagrams, d)
 	}
 	if c.pacer.full {
-		c.pacer.fresh = max(c.pacer.fresh, c.freshRounds(now)) // for the news that had no room
+		c.pacer.fresh = c.freshRounds(now) // for the news that had no room
+	} else if news && c.falseAlarms(now) {
+		c.pacer.save(c.p.GossipInterval)
 	}
 	if len(targets) == 0 && (c.unheard == 0 || c.leaving) {
 		c.dropGossip()

@@ -53,9 +53,9 @@ func (c *Core) queue(now time.Time, n news, headStart int) {
 	if replaced := c.gossip.push(n, size, headStart); replaced != 0 {
 		c.fx.Completed = append(c.fx.Completed, Completion{Ticket: replaced, OK: true})
 	}
-	c.pacer.fresh = max(c.pacer.fresh, c.freshRounds(now))
-	if n.witness { // the verdict follows within an ack timeout, so no transmission may wait
-		c.pacer.fresh = max(c.pacer.fresh, c.transmitLimit()/max(1, c.p.GossipNodes)+1)
+	c.pacer.fresh = c.freshRounds(now)
+	if sp := n.about.details().suspicion; sp != nil && len(sp.witnesses) > 0 {
+		c.pacer.crashRounds = c.transmitLimit()/max(1, c.p.GossipNodes) + 1
 	}
 	c.wakeGossip(now)
 	if n.about == c.self {

@@ -33,6 +33,7 @@ type pacer struct {
 	due          time.Time // when the news about members needs its next round, or zero
 	full         bool      // the last packet had no room for all news
 	fresh        int       // rounds still to come for fresh news about members
+	crashRounds  int       // rounds still to come for news about a crash, which never waits
 	userFresh    int       // the same for new broadcasts of the Delegate
 }
 
@@ -104,9 +105,10 @@ func (p *pacer) budget() time.Time {
 }
 
 // freshPause returns the time between two rounds with fresh news. It grows with the third
-// power of the budget that is used: an eighth of an interval after half of a burst.
+// power of the budget that is used: an eighth of an interval after half of a burst, and
+// four thirds at most.
 func freshPause(used, interval time.Duration, burst float64) time.Duration {
-	share := min(1, max(0, float64(used)/float64(interval)/burst))
+	share := min(1.1, max(0, float64(used)/float64(interval)/burst))
 	return time.Duration(share * share * share * float64(interval))
 }
 
@@ -119,6 +121,10 @@ func (p *pacer) nextTick(now time.Time, interval time.Duration) time.Time {
 	}
 	return maxTime(due, now.Add(interval/gossipBatch))
 }
+
+// save lets the last round use up a quarter more of the budget. So a steady flow of accusations and
+// refutations travels in fewer and fuller packets.
+func (p *pacer) save(interval time.Duration) { p.urgentPaid = p.urgentPaid.Add(interval / 4) }
 
 // takesNews reports whether the round that begins now carries the waiting news. A round that
 // only asks a silent Delegate does not, because repeats would then cost packets of their own.
@@ -149,6 +155,6 @@ func (p *pacer) sent(now time.Time, interval time.Duration, news bool, rounds in
 			p.userPaid = maxTime(p.userPaid, now).Add(2 * interval) // for the repeats too
 		}
 	}
-	p.fresh = max(0, p.fresh-1)
+	p.fresh, p.crashRounds = max(0, p.fresh-1), max(0, p.crashRounds-1)
 	p.urgentRounds = max(0, min(p.urgentRounds, rounds)-1)
 }

@@ -56,6 +56,9 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.timers.Set(now, &c.probeTimer, next)
 	c.tendWires(now)
 	c.extraStarted = 0
+	if c.unanswered(now) && now.UnixNano()/int64(c.p.ProbeInterval)%3 != 0 {
+		return
+	}
 	if m := c.nextTarget(now); m != nil {
 		c.startProbe(now, m)
 		if !c.heard(now, m) {
@@ -154,7 +157,7 @@ const calmAfter = 30
 // the members have failed at once, one in a hundred of them would have only failed
 // probers for three intervals.
 func (c *Core) standIn(now time.Time) {
-	if !c.p.has(mechStandIn) || !c.p.has(mechCoordinated) || c.self == nil || c.falseAlarms(now) {
+	if !c.p.has(mechStandIn) || !c.p.has(mechCoordinated) || c.self == nil || c.falseAlarms(now) || c.unanswered(now) {
 		return
 	}
 	for i := 1; i <= extraProbes && c.extraStarted < extraProbes; i++ {
@@ -174,7 +177,7 @@ func (c *Core) standIn(now time.Time) {
 // one member down (a rack, a switch, a bad release) often takes others too, and this
 // finds them sooner.
 func (c *Core) followUp(now time.Time) {
-	if !c.p.has(mechFollowUp) || c.p.ProbeInterval <= 0 || c.extraStarted >= extraProbes || c.falseAlarms(now) {
+	if !c.p.has(mechFollowUp) || c.p.ProbeInterval <= 0 || c.extraStarted >= extraProbes || c.falseAlarms(now) || c.unanswered(now) {
 		return
 	}
 	if m := c.ringTarget(); m != nil {
@@ -195,7 +198,7 @@ func (c *Core) startProbe(now time.Time, m *member) {
 	p.timer.Value = p
 	timeout := c.ackTimeout(m)
 	p.late = now.Add(timeout)
-	c.timers.Set(now, &p.timer, now.Add(c.pingAgainAfter(m, timeout)))
+	c.timers.Set(now, &p.timer, now.Add(c.pingAgainAfter(now, m, timeout)))
 	c.pingTarget(now, p, p.seq)
 }
 
@@ -203,8 +206,8 @@ func (c *Core) startProbe(now time.Time, m *member) {
 // the first or its ack is lost: half of the ack timeout. If m may need that long to
 // answer, it returns the whole timeout, and there is no second ping. Nor does a suspect get one
 // that has never answered anybody. A node that receives no packets sends none either.
-func (c *Core) pingAgainAfter(m *member, timeout time.Duration) time.Duration {
-	if m.node.State == Suspect && m.details().unheard || c.hearing.noPackets() {
+func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) time.Duration {
+	if m.node.State == Suspect && m.details().unheard || c.hearing.noPackets() || c.unanswered(now) {
 		return timeout
 	}
 	if again := timeout / 2; c.p.has(mechPingAgain) && c.health.scale(c.roundTripOf(m).timeout()) <= again {
@@ -292,7 +295,7 @@ func (c *Core) askHelpers(now time.Time, p *probe) {
 		return
 	}
 	checks := c.p.IndirectChecks
-	if !c.hearing.deafSince.IsZero() {
+	if !c.hearing.deafSince.IsZero() || c.unanswered(now) {
 		checks = min(checks, 1) // one nack is enough to end deafness
 	}
 	helpers := c.table.pick(checks, c.rng, func(m *member) bool {
@@ -484,11 +487,10 @@ func (c *Core) handlePing(now time.Time, from *Endpoint, m *wire.Ping, ackPayloa
 		c.signOfLife(now, member)
 		c.accuse(member)
 		c.tellVerdict(now)
-		if c.mayTell(now, member) {
+		if c.accusedAt.Equal(now) && !c.leaving { // the same packet brought an accusation
+			c.attachRefutation(member)
+		} else if c.mayTell(now, member) {
 			c.fill()
-		}
-		if c.owesRefutation(now) {
-			c.sendTo(member, c.encoded(c.appendSelf(c.fx.buf)))
 		}
 	}
 }

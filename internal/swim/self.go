@@ -32,7 +32,7 @@ func (c *Core) refute(now time.Time, incarnation uint32, kind, from string) {
 		c.adjustHealth(1)
 	}
 	c.trace(TraceEvent{Kind: TraceRefuted, Node: from, From: kind})
-	c.refuted = now
+	c.accusedAt = now
 	c.announce(now)
 }
 
@@ -67,7 +67,7 @@ func (c *Core) oldAccusation(now time.Time, m *member, accuser []byte) {
 	if m != c.self || c.leaving || !c.p.has(mechRefuteAgain) {
 		return
 	}
-	c.oldAccused = now
+	c.accusedAt = now
 	if m.news != nil || now.Sub(c.announced) < c.p.ProbeInterval {
 		return
 	}
@@ -77,10 +77,15 @@ func (c *Core) oldAccusation(now time.Time, m *member, accuser []byte) {
 	}
 }
 
-// owesRefutation reports whether the packet with a ping also brought an accusation, and the ack
-// may lack the refutation: the accusation was old, or other news has filled the ack.
-func (c *Core) owesRefutation(now time.Time) bool {
-	return c.oldAccused.Equal(now) || c.refuted.Equal(now) && c.self.news != nil && c.self.news.Transmits() == 0
+// attachRefutation adds to the ack for m that this node is alive. If the ack has no room for that,
+// it follows in a packet of its own.
+func (c *Core) attachRefutation(m *member) {
+	buf := c.appendSelf(c.fx.buf)
+	if len(buf)-len(c.fx.buf)+wire.CompoundPartLen <= c.room() {
+		c.attach(buf)
+	} else {
+		c.sendTo(m, c.encoded(buf))
+	}
 }
 
 // UpdateMeta announces new metadata. The caller must not modify meta afterwards. The

@@ -56,15 +56,20 @@ func (c *Core) sendPiggyback(to Endpoint, msg []byte, seq uint32) {
 	c.fill()
 }
 
+// room returns how many bytes are left in the last datagram.
+func (c *Core) room() int {
+	room := c.p.PacketRoom
+	for _, msg := range c.fx.Msgs[c.fx.Datagrams[len(c.fx.Datagrams)-1].Lo:] {
+		room -= len(msg) + wire.CompoundPartLen
+	}
+	return max(0, room)
+}
+
 // fill adds as much gossip as fits to the last datagram. The caller must not attach more
 // messages afterwards, because Room would not count them.
 func (c *Core) fill() {
 	d := &c.fx.Datagrams[len(c.fx.Datagrams)-1]
-	d.Room = c.p.PacketRoom
-	for _, msg := range c.fx.Msgs[d.Lo:] {
-		d.Room -= len(msg) + wire.CompoundPartLen
-	}
-	d.Room = max(0, d.Room)
+	d.Room = c.room()
 	if c.gossip.len() > 0 { // because transmitLimit takes a logarithm
 		d.Room -= c.gossip.fill(c.fx, wire.CompoundPartLen, d.Room, c.transmitLimit(), false)
 	}

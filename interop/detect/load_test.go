@@ -47,7 +47,7 @@ func (tb *table) cost(scenario string, sys *system, l load) string {
 	if sys == incumbent || !ok {
 		return cell
 	}
-	most := tb.most
+	most := mostPackets
 	if !*full {
 		most += noise
 	}

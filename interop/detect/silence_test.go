@@ -16,22 +16,20 @@ func TestSilence(t *testing.T) {
 		what  string
 		sizes []int
 		slack time.Duration // by how much the result may exceed the incumbent's worst; single runs vary by seconds
-		most  float64       // packets for each of the incumbent's; its last member sends less than an idle one
 		run   func(c *cluster) time.Duration
 	}{
-		{"crash of one, all UDP dropped, until all know", []int{5, 10, 32}, 5 * time.Second, mostPackets, crashWithoutUDP},
-		{"all others crash, until the last one knows", []int{3, 10}, 2 * time.Second, 3, func(c *cluster) time.Duration { return lastOne(c, 0) }},
-		{"the same with a stray packet every 9 s", []int{10}, 5 * time.Second, 6, func(c *cluster) time.Duration { return lastOne(c, 9*time.Second) }},
-		{"one is blocked for three minutes, members that it declares dead", []int{10, 32}, 0, mostPackets, blocked},
+		{"crash of one, all UDP dropped, until all know", []int{5, 10, 32}, 5 * time.Second, crashWithoutUDP},
+		{"all others crash, until the last one knows", []int{3, 10}, 2 * time.Second, func(c *cluster) time.Duration { return lastOne(c, 0) }},
+		{"the same with a stray packet every 9 s", []int{10}, 5 * time.Second, func(c *cluster) time.Duration { return lastOne(c, 9*time.Second) }},
+		{"one is blocked for three minutes, members that it declares dead", []int{10, 32}, 0, blocked},
 	} {
-		tb.most = tt.most
 		for _, n := range tt.sizes {
 			if !*full && n != 10 {
 				continue
 			}
 			var reference time.Duration
 			for _, sys := range systems(incumbent, current) {
-				results := each(t, pick(1, 5), func(t *testing.T, seed uint64) (r time.Duration) {
+				results := each(t, pick(3, 5), func(t *testing.T, seed uint64) (r time.Duration) {
 					run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
 						c.startAll()
 						defer tb.measure(c, time.Minute)()

@@ -93,14 +93,13 @@ type table struct {
 	t *testing.T
 	b strings.Builder
 
-	most      float64         // see cost
 	reference map[string]load // the incumbent's, by scenario
 	mu        sync.Mutex      // guards loads while clusters run
 	loads     []load          // see measure
 }
 
 func newTable(t *testing.T, head ...string) *table {
-	tb := &table{t: t, most: mostPackets, reference: map[string]load{}}
+	tb := &table{t: t, reference: map[string]load{}}
 	tb.row(head...)
 	tb.row(slices.Repeat([]string{"---"}, len(head))...)
 	return tb
