@@ -42,3 +42,19 @@ func TestCrashLoopMakesNobodyDoubtful(t *testing.T) {
 	}
 	c.crashLoop(c.Nodes[1], 20)
 }
+
+// The packets of a probe find no process, and its stream finds the new one.
+func TestRestartIsNoLossOfPackets(t *testing.T) {
+	for after := time.Duration(0); after < 200*time.Millisecond; after += 5 * time.Millisecond {
+		c := warmCluster(2, uint64(after), LocalLink, nil)
+		c.OnTrace = func(n *Node, e swim.TraceEvent) {
+			if e.Kind == swim.TraceStreamSaved {
+				t.Errorf("back after %v: %s says that only streams work", after, n)
+			}
+		}
+		c.kill(c.Nodes[1])
+		c.Run(after)
+		c.restart(c.Nodes[1], false)
+		c.Run(3 * time.Second)
+	}
+}

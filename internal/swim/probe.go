@@ -429,7 +429,9 @@ func (c *Core) endAnswered(now time.Time, p *probe) {
 func (c *Core) endUnacked(now time.Time, p *probe) {
 	name := p.member.node.Name
 	if p.streamAnswered {
-		c.trace(TraceEvent{Kind: TraceStreamSaved, Node: name})
+		if p.incarnation == p.member.incarnation { // otherwise it may have restarted after the packets
+			c.trace(TraceEvent{Kind: TraceStreamSaved, Node: name})
+		}
 		c.note(now, p.member, Evidence{Kind: EvidenceStreamOK})
 		c.endAnswered(now, p)
 		return
