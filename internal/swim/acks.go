@@ -11,7 +11,7 @@ import (
 //	*probe     a probe, which may send two pings
 //	*lastLook  the last ping before a member is declared dead
 //	*alarm     pings to a member that may have crashed
-//	*farewell  a ping to a member that is said to leave
+//	*departure a ping to a member that is said to leave
 //	*former    a ping to the former owner of a name
 //	*rival     a ping to another node with this node's name
 //	*relay     a ping on behalf of another member
@@ -54,7 +54,7 @@ func (c *Core) handleAck(now, received time.Time, from *Endpoint, m *wire.Ack) {
 		c.postpone(now, what)
 	case *alarm:
 		c.alarmAnswered(now, what)
-	case *farewell:
+	case *departure:
 		if m.Left {
 			c.believeGoodbye(now, what.member)
 			c.stopSeeking(what.member.node.Name)

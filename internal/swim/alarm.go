@@ -86,7 +86,7 @@ func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
 		a.broken = a.broken || broken
 		return
 	}
-	if m.details().farewell != nil || len(c.alarms.active) == maxAlarms {
+	if m.details().departure != nil || len(c.alarms.active) == maxAlarms {
 		return
 	}
 	if broken {

@@ -281,7 +281,7 @@ func TestMemberThatHasStayedIsAskedAboutItsGoodbye(t *testing.T) {
 	s.setUnheard(m, true)
 	now = now.Add(time.Minute)
 	s.hearGoodbye(now, m, 1)
-	s.farewellDue(now, m.details().farewell)
+	s.departureDue(now, m.details().departure)
 	if countSent(s, wire.TypeDead, "n1") == 0 {
 		t.Error("the member is not asked")
 	}

@@ -43,7 +43,7 @@ type checker struct {
 
 	// Numbers of members: suspect, being probed, with a last look, and hidden from users.
 	suspicions, probed, looks, hidden int
-	farewells, formers                int // members that leave, and names that have moved
+	departures, formers               int // members that leave, and names that have moved
 }
 
 func (k *checker) broken(rule string, args ...any) {
@@ -98,8 +98,8 @@ func (k *checker) members() {
 		if r.hidden {
 			k.hidden++
 		}
-		if r.farewell != nil {
-			k.farewells++
+		if r.departure != nil {
+			k.departures++
 			if m.gone() {
 				k.broken("%q is gone and about to leave", n.Name)
 			}
@@ -143,7 +143,7 @@ func (k *checker) suspicion(m *member, sp *suspicion) {
 		if look.member != m || c.awaited[look.seq] != any(look) {
 			k.broken("the last look at %q is lost", m.node.Name)
 		}
-	} else if m.details().farewell == nil && !k.endsInTime(sp) {
+	} else if m.details().departure == nil && !k.endsInTime(sp) {
 		k.broken("the suspicion of %q ends at %v, not at its deadline %v", m.node.Name, sp.timer.At(), sp.deadline())
 	}
 }
@@ -203,7 +203,7 @@ func (k *checker) wires() {
 	}
 	for _, a := range c.alarms.active {
 		m := a.member
-		if m.gone() || m.incarnation != a.incarnation || m.details().farewell != nil || c.awaited[a.seq] != any(a) {
+		if m.gone() || m.incarnation != a.incarnation || m.details().departure != nil || c.awaited[a.seq] != any(a) {
 			k.broken("the alarm about %q has outlived its reason", m.node.Name)
 		}
 	}
@@ -233,7 +233,7 @@ func (k *checker) watches() {
 // deadlines checks that every deadline has a reason, and that there is one for the news.
 func (k *checker) deadlines() {
 	c, w := k.c, k.waits
-	reasons := k.suspicions + w.probes + w.relays + w.pings + w.greetings + k.farewells + k.formers + len(c.claims) + w.lateLooks
+	reasons := k.suspicions + w.probes + w.relays + w.pings + w.greetings + k.departures + k.formers + len(c.claims) + w.lateLooks
 	for _, t := range [...]*deadline.Item[any]{&c.probeTimer, &c.gossipTimer, &c.pushPullTimer, &c.reapTimer, &c.callOutTimer, &c.heal.timer} {
 		if t.Scheduled() {
 			reasons++
@@ -301,9 +301,9 @@ func (k *checker) bounds() {
 
 // waits counts what waits for acks.
 type waits struct {
-	probes, looks, farewells, relays, pings, reunions, greetings int
-	heartbeats                                                   int // their pings
-	lateLooks                                                    int // looks that have yet to try a stream
+	probes, looks, departures, relays, pings, reunions, greetings int
+	heartbeats                                                    int // their pings
+	lateLooks                                                     int // looks that have yet to try a stream
 }
 
 func (c *Core) waits() (w waits) {
@@ -318,8 +318,8 @@ func (c *Core) waits() (w waits) {
 			if what.timer.Scheduled() {
 				w.lateLooks++
 			}
-		case *farewell:
-			w.farewells++
+		case *departure:
+			w.departures++
 		case *relay:
 			w.relays++
 		case *userPing:
@@ -340,9 +340,9 @@ func (c *Core) waits() (w waits) {
 func (c *Core) CheckRest() error {
 	// Only answers of others can improve a health score.
 	unwell := c.health.score > 0 && c.table.live() > 1
-	if w := c.waits(); c.Queued() > 0 || w.relays+w.pings+w.looks+w.farewells > 0 || unwell {
-		return fmt.Errorf("still has %d messages queued, %d relays, %d pings, %d last looks, %d farewells, health score %d",
-			c.Queued(), w.relays, w.pings, w.looks, w.farewells, c.health.score)
+	if w := c.waits(); c.Queued() > 0 || w.relays+w.pings+w.looks+w.departures > 0 || unwell {
+		return fmt.Errorf("still has %d messages queued, %d relays, %d pings, %d last looks, %d departures, health score %d",
+			c.Queued(), w.relays, w.pings, w.looks, w.departures, c.health.score)
 	}
 	return nil
 }

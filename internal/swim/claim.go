@@ -111,7 +111,7 @@ func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint1
 // will decide.
 func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16) {
 	switch r := m.details(); {
-	case r.probe != nil || r.suspicion != nil && r.suspicion.accusedBy(c.p.Name) || r.farewell != nil:
+	case r.probe != nil || r.suspicion != nil && r.suspicion.accusedBy(c.p.Name) || r.departure != nil:
 	case c.p.ProbeInterval > 0:
 		c.startProbe(now, m)
 	default:

@@ -219,8 +219,8 @@ func (c *Core) Expire(now time.Time) {
 			c.lookLate(now, what)
 		case *alarm:
 			c.alarmDue(now, what)
-		case *farewell:
-			c.farewellDue(now, what)
+		case *departure:
+			c.departureDue(now, what)
 		case *former:
 			c.formerDue(now, what)
 		case *claim:

@@ -33,7 +33,7 @@ type doubt struct {
 	failed      int // probes that failed since the last one that was answered
 	refutations int // accusations refuted since one of them ended with a death
 	lastRefuted time.Time
-	falseAlarm  time.Time // when a suspicion was last refuted, whoever the accuser was
+	anyRefuted  time.Time // when a suspect last refuted the accusation of any member
 	since       time.Time // when the doubt began, or zero
 	accused     time.Time // when this node last accused a member in spite of the doubt
 }
@@ -74,7 +74,7 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 // that the accused is dead.
 func (c *Core) accusationEnded(now time.Time, sp *suspicion, right bool) {
 	if sp != nil && !right {
-		c.doubt.falseAlarm = now
+		c.doubt.anyRefuted = now
 	}
 	switch {
 	case sp == nil || sp.accuser != c.p.Name:

@@ -8,11 +8,11 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// freshRounds returns how many rounds follow quickly on fresh news. In a time of false alarms
+// freshRounds returns how many rounds follow quickly on fresh news. In an unsettled cluster
 // there are half as many, because the rounds for the next news will carry this news too.
 func (c *Core) freshRounds(now time.Time) int {
 	packets := freshPackets
-	if c.falseAlarms(now) {
+	if c.unsettled(now) {
 		packets /= 2
 	}
 	return 1 + (packets-1)/max(1, c.p.GossipNodes)
@@ -114,7 +114,7 @@ func (c *Core) gossipRound(now time.Time) {
 	}
 	if c.pacer.full {
 		c.pacer.fresh = c.freshRounds(now) // for the news that had no room
-	} else if news && c.falseAlarms(now) {
+	} else if news && c.unsettled(now) {
 		c.pacer.save(c.p.GossipInterval)
 	}
 	if len(targets) == 0 && (c.unheard == 0 || c.leaving) {

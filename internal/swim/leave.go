@@ -101,21 +101,21 @@ func (c *Core) LeaveConfirmed() bool { return c.goodbye != nil && c.goodbye.unan
 // A member that says goodbye never counts as failed, even if its process ends at once:
 // accusations of the same incarnation are ignored from now on.
 
-// farewell is another member's goodbye that this node does not believe yet.
-type farewell struct {
+// departure is another member's goodbye that this node does not believe yet.
+type departure struct {
 	member  *member
 	expires time.Time
 	seq     uint32 // of the last ping to the member, or 0
 	timer   deadline.Item[any]
 }
 
-// farewellAskers is how many members, on average, ask at once. So the answers to a forged
+// departureAskers is how many members, on average, ask at once. So the answers to a forged
 // goodbye cost the same in a cluster of any size.
-const farewellAskers = 4
+const departureAskers = 4
 
-// farewellMost is how long a member can have to refute, besides the GossipInterval. A process
+// departureMost is how long a member can have to refute, besides the GossipInterval. A process
 // often ends at once, and the program should not see it for long after that.
-const farewellMost = time.Second
+const departureMost = time.Second
 
 // hearGoodbye handles the news that m, alive or suspect here, says that it leaves.
 func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
@@ -126,11 +126,11 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 	c.endAlarm(m)
 	m.incarnation = incarnation
 	c.queueDead(now, m, m.node.Name)
-	half := min(c.ackTimeout(m), c.p.ProbeTimeout/2, farewellMost/2)
-	f := &farewell{member: m, expires: now.Add(2 * half)}
+	half := min(c.ackTimeout(m), c.p.ProbeTimeout/2, departureMost/2)
+	f := &departure{member: m, expires: now.Add(2 * half)}
 	f.timer.Value = f
-	m.editDetails(func(r *details) { r.farewell = f })
-	if c.rng.IntN(c.table.live()) < farewellAskers && c.mayAsk(now, m) {
+	m.editDetails(func(r *details) { r.departure = f })
+	if c.rng.IntN(c.table.live()) < departureAskers && c.mayAsk(now, m) {
 		c.askLeaver(f)
 	} else {
 		f.expires = f.expires.Add(c.p.GossipInterval)
@@ -140,7 +140,7 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 
 // askLeaver sends the member its goodbye with a ping, so that the ack can carry the
 // refutation.
-func (c *Core) askLeaver(f *farewell) {
+func (c *Core) askLeaver(f *departure) {
 	m := f.member
 	name := wire.Bytes(m.node.Name)
 	c.stopAwaiting(f.seq, f)
@@ -149,8 +149,8 @@ func (c *Core) askLeaver(f *farewell) {
 	c.attach(c.appendPing(c.fx.buf, f.seq, name))
 }
 
-// farewellDue asks the member for the last time, or believes its goodbye.
-func (c *Core) farewellDue(now time.Time, f *farewell) {
+// departureDue asks the member for the last time, or believes its goodbye.
+func (c *Core) departureDue(now time.Time, f *departure) {
 	if now.Before(f.expires) {
 		c.timers.Set(now, &f.timer, f.expires)
 		if f.seq != 0 || c.heard(now, f.member) {
@@ -165,7 +165,7 @@ func (c *Core) farewellDue(now time.Time, f *farewell) {
 // somebody forges goodbyes. So this node looks for m, unless m has answered that it has left. At
 // least one side of each partition loses half of the members.
 func (c *Core) believeGoodbye(now time.Time, m *member) {
-	c.endFarewell(m)
+	c.endDeparture(m)
 	c.endSuspicion(m)
 	c.markGone(now, m, Left)
 	if 2*c.table.live() <= c.table.len() && !m.details().unheard {
@@ -174,14 +174,14 @@ func (c *Core) believeGoodbye(now time.Time, m *member) {
 	c.nameIsFree(now, m)
 }
 
-// endFarewell forgets m's goodbye, and reports whether there was one.
-func (c *Core) endFarewell(m *member) bool {
-	f := m.details().farewell
+// endDeparture forgets m's goodbye, and reports whether there was one.
+func (c *Core) endDeparture(m *member) bool {
+	f := m.details().departure
 	if f == nil {
 		return false
 	}
 	c.timers.Remove(&f.timer)
 	c.stopAwaiting(f.seq, f)
-	m.editDetails(func(r *details) { r.farewell = nil })
+	m.editDetails(func(r *details) { r.departure = nil })
 	return true
 }

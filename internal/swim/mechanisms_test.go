@@ -133,7 +133,7 @@ func TestProbesOfAnIntervalAreBounded(t *testing.T) {
 	now = pass(s, now, time.Second)
 	start, most := 0, 0
 	for i := range 20 {
-		s.doubt.falseAlarm = time.Time{}
+		s.doubt.anyRefuted = time.Time{}
 		accuseAll(s, now, uint32(i+1))
 		start = 0
 		now = watch(s, now, s.p.ProbeInterval, func(fx *Effects) { start += countTraces(fx, TraceProbeStart) })

@@ -41,7 +41,7 @@ func addrPort(ip []byte, port uint16) netip.AddrPort {
 type details struct {
 	probe     *probe     // in flight
 	suspicion *suspicion // not nil exactly while the state is Suspect
-	farewell  *farewell  // the member's goodbye, which this node does not believe yet
+	departure *departure // the member's goodbye, which this node does not believe yet
 	history   *history   // read with history, write with editHistory
 	nackTime  roundTrip  // how long the member, as a helper, takes to send a nack
 	hidden    bool       // users are not told about the member

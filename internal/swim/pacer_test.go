@@ -105,13 +105,13 @@ func TestPacerTicks(t *testing.T) {
 }
 
 // X49: only the first transmissions of news get packets of their own at once, and fewer of them
-// after a false alarm. Rounds that ask the Delegate do not hurry the rest.
+// after a refutation. Rounds that ask the Delegate do not hurry the rest.
 func TestRepeatsOfNewsWait(t *testing.T) {
-	for alarm, want := range map[bool]int{false: freshPackets, true: freshPackets / 2} {
+	for unsettled, want := range map[bool]int{false: freshPackets, true: freshPackets / 2} {
 		s, now := crowdedCore(40, func(p *Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = time.Hour, 0, true })
 		now = pass(s, now, time.Minute)
-		if alarm {
-			s.doubt.falseAlarm = now
+		if unsettled {
+			s.doubt.anyRefuted = now
 		}
 		s.queueAlive(now, s.table.named("m1"))
 		sent := 0
@@ -121,7 +121,7 @@ func TestRepeatsOfNewsWait(t *testing.T) {
 		}{{10 * time.Millisecond, want}, {time.Second, want}, {10 * time.Second, s.transmitLimit()}} {
 			now = watch(s, now, step.lasts, func(fx *Effects) { sent += len(fx.Msgs) })
 			if sent != step.sent {
-				t.Errorf("false alarm %v: %d transmissions after %v more, want %d", alarm, sent, step.lasts, step.sent)
+				t.Errorf("unsettled %v: %d transmissions after %v more, want %d", unsettled, sent, step.lasts, step.sent)
 			}
 		}
 	}

@@ -51,7 +51,7 @@ func (c *Core) giveBack(now time.Time, lost time.Duration) {
 				c.startProbe(now, m)
 			}
 		}
-		if f := r.farewell; f != nil {
+		if f := r.departure; f != nil {
 			f.expires = now.Add(c.p.ProbeTimeout)
 			c.timers.Set(now, &f.timer, f.expires)
 		}

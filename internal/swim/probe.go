@@ -143,11 +143,11 @@ func (c *Core) ringTarget() *member {
 // extraProbes is how many probes standIn, followUp and watches may start in one interval.
 const extraProbes = 2
 
-// falseAlarms reports whether a suspect has refuted in the last calmAfter intervals. Then a
+// unsettled reports whether a suspect has refuted in the last calmAfter intervals. Then a
 // suspicion points to loss, not to a crash. Extra probes would fail too, and each failure would
 // make all members start more of them.
-func (c *Core) falseAlarms(now time.Time) bool {
-	return now.Sub(c.doubt.falseAlarm) < calmAfter*c.p.ProbeInterval
+func (c *Core) unsettled(now time.Time) bool {
+	return now.Sub(c.doubt.anyRefuted) < calmAfter*c.p.ProbeInterval
 }
 
 const calmAfter = 30
@@ -157,7 +157,7 @@ const calmAfter = 30
 // the members have failed at once, one in a hundred of them would have only failed
 // probers for three intervals.
 func (c *Core) standIn(now time.Time) {
-	if !c.p.has(mechStandIn) || !c.p.has(mechCoordinated) || c.self == nil || c.falseAlarms(now) || c.unanswered(now) {
+	if !c.p.has(mechStandIn) || !c.p.has(mechCoordinated) || c.self == nil || c.unsettled(now) || c.unanswered(now) {
 		return
 	}
 	for i := 1; i <= extraProbes && c.extraStarted < extraProbes; i++ {
@@ -177,7 +177,7 @@ func (c *Core) standIn(now time.Time) {
 // one member down (a rack, a switch, a bad release) often takes others too, and this
 // finds them sooner.
 func (c *Core) followUp(now time.Time) {
-	if !c.p.has(mechFollowUp) || c.p.ProbeInterval <= 0 || c.extraStarted >= extraProbes || c.falseAlarms(now) || c.unanswered(now) {
+	if !c.p.has(mechFollowUp) || c.p.ProbeInterval <= 0 || c.extraStarted >= extraProbes || c.unsettled(now) || c.unanswered(now) {
 		return
 	}
 	if m := c.ringTarget(); m != nil {
@@ -216,13 +216,13 @@ func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) t
 	return timeout
 }
 
-// nextPing returns when the ping after this one is due, or p.late if there is none. In a time of
-// false alarms up to three pings follow the second one, because a ping costs much less than an
+// nextPing returns when the ping after this one is due, or p.late if there is none. In an unsettled
+// cluster up to three pings follow the second one, because a ping costs much less than an
 // accusation and its refutation, which all members pass on.
 func (c *Core) nextPing(now time.Time, p *probe) time.Time {
 	m := p.member
 	pause := max(p.late.Sub(p.sent)/8, c.roundTripOf(m).timeout())
-	if !c.falseAlarms(now) || m.node.State != Alive || !c.heard(now, m) || pause <= 0 || p.late.Sub(now) < 2*pause {
+	if !c.unsettled(now) || m.node.State != Alive || !c.heard(now, m) || pause <= 0 || p.late.Sub(now) < 2*pause {
 		return p.late
 	}
 	return now.Add(pause)

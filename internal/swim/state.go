@@ -173,7 +173,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	c.endAlarm(m)
 	c.accusationEnded(now, m.details().suspicion, false)
 	c.endSuspicion(m)
-	if c.endFarewell(m) {
+	if c.endDeparture(m) {
 		c.trace(TraceEvent{Kind: TraceStays, Node: m.node.Name})
 	}
 	returned := c.seeksAt(a.Node, addrPort(a.Addr, port)) // then it has answered before
@@ -276,7 +276,7 @@ func (c *Core) suspect(now time.Time, m *member, incarnation uint32, from string
 		return
 	}
 	c.endOldSuspicion(now, m, incarnation)
-	if m.details().farewell != nil {
+	if m.details().departure != nil {
 		return // m is leaving, so its silence proves nothing
 	}
 	if sp := m.details().suspicion; sp != nil {
@@ -310,7 +310,7 @@ func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
 	if incarnation < m.incarnation || incarnation == math.MaxUint32 || m.gone() || !c.reachable(now, incarnation, c.roomFor(m, refuteRoom)) {
 		return
 	}
-	if r := m.details(); incarnation == m.incarnation && (r.suspicion != nil || r.farewell != nil) {
+	if r := m.details(); incarnation == m.incarnation && (r.suspicion != nil || r.departure != nil) {
 		return
 	}
 	if m == c.self {
@@ -378,7 +378,7 @@ func (c *Core) endOldSuspicion(now time.Time, m *member, incarnation uint32) {
 		return
 	}
 	c.endAlarm(m)
-	c.endFarewell(m)
+	c.endDeparture(m)
 	if sp := m.details().suspicion; sp != nil {
 		c.accusationEnded(now, sp, false)
 		c.endSuspicion(m)
@@ -400,9 +400,9 @@ func (c *Core) endSuspicion(m *member) {
 // suspicionExpired reminds m, takes the last look at it or, after that, declares it dead.
 func (c *Core) suspicionExpired(now time.Time, m *member) {
 	sp := m.details().suspicion
-	if f := m.details().farewell; f != nil {
-		// The farewell decides, because m may not have been asked yet. Its end removes this timer.
-		c.timers.Set(now, &sp.timer, maxTime(now, f.expires).Add(farewellMost))
+	if f := m.details().departure; f != nil {
+		// The departure decides, because m may not have been asked yet. Its end removes this timer.
+		c.timers.Set(now, &sp.timer, maxTime(now, f.expires).Add(departureMost))
 		return
 	}
 	if c.deaf(now) {
@@ -479,7 +479,7 @@ func (c *Core) handleDead(now time.Time, d *wire.Dead) {
 }
 
 // dead handles the news that m is dead, or has left if m itself says so. A live member
-// gets a last look or a farewell first. This node refutes news about itself.
+// is asked first. This node refutes news about itself.
 func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string) {
 	if m == c.self {
 		if !c.leaving {
@@ -492,10 +492,10 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string) {
 		return
 	}
 	switch {
-	case m.details().farewell != nil && incarnation <= m.incarnation:
+	case m.details().departure != nil && incarnation <= m.incarnation:
 		// m is leaving, and this is no news.
 	case from == m.node.Name:
-		c.endFarewell(m)
+		c.endDeparture(m)
 		c.hearGoodbye(now, m, incarnation)
 	default:
 		c.endOldSuspicion(now, m, incarnation)

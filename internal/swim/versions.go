@@ -71,7 +71,7 @@ func (r *Record) matches(vsn []byte) bool {
 // addWires notes that m accepts wires, although its incarnation is the known one: the first
 // copy of the news had lost its tail, or m has restarted with this library in place of v0.7.0.
 func (c *Core) addWires(now time.Time, m *member) {
-	if m.node.wired || m.node.State != Alive || m.details().farewell != nil {
+	if m.node.wired || m.node.State != Alive || m.details().departure != nil {
 		return
 	}
 	n := m.node.clone()
