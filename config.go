@@ -183,7 +183,7 @@ type Config struct {
 	//	time = ProbeInterval × (1 + health score)
 	//
 	// All members together probe each member about once per interval, whatever n is. A
-	// shorter interval notices crashes sooner and costs bandwidth; it should be several
+	// shorter interval notices silent members sooner and costs bandwidth; it should be several
 	// round trip times long. Create decides whether there is probing at all; the interval is
 	// read live.
 	ProbeInterval time.Duration
@@ -201,10 +201,12 @@ type Config struct {
 	// DisableTcpPings switches off the last attempt of a failing probe, a ping over a
 	// stream. That ping shows that a member is alive although packets do not reach it. Set
 	// DisableTcpPings if a stream says nothing about packets, or costs too much. Read live.
+	// If it is set at Create, it also switches off Wires.
 	DisableTcpPings bool
 
 	// DisableTcpPingsForNode does the same for single members: it returns true for those
-	// that must not be pinged over a stream. Nil means none. It is called while a probe
+	// that must not be pinged over a stream. This node opens no wire to them, but accepts
+	// theirs. Nil means none. It is called while a probe
 	// waits, so it must not block, and it may be called concurrently with itself. Read live.
 	DisableTcpPingsForNode func(nodeName string) bool
 
@@ -215,7 +217,7 @@ type Config struct {
 	// crashes later. Read live.
 	AwarenessMaxMultiplier int
 
-	// GossipInterval is the average time between two rounds of gossip, each to GossipNodes
+	// GossipInterval is the shortest average time between two rounds of gossip, each to GossipNodes
 	// other members. 0 means that gossip only travels along with probes. A shorter interval
 	// spreads news faster. A busy node uses a bandwidth of GossipNodes × UDPBufferSize /
 	// GossipInterval, a quiet one uses none. Read live.
@@ -384,12 +386,12 @@ type ConfigAdditions struct {
 	HealTimeout time.Duration
 
 	// PauseTolerance shortens the minimum time for which a member stays suspect (see
-	// SuspicionMult). Zero leaves the minimum as it is: 4 s to 12 s with the LAN defaults
+	// SuspicionMult). Zero leaves the minimum as it is: usually 4 s to 8 s with the LAN defaults
 	// and up to 1000 nodes. A value above the minimum does not change it.
 	//
 	// With a positive value some members probe a suspect at once. The suspect is dead as
 	// soon as SuspicionMult-2 of them have confirmed the suspicion and PauseTolerance has
-	// passed. A shorter time notices crashes sooner, but also takes a process for dead that
+	// passed. A shorter time notices silent members sooner, but also takes a process for dead that
 	// only paused. Use at least three times the longest pause of a healthy process. Read
 	// live.
 	PauseTolerance time.Duration
@@ -400,7 +402,7 @@ type ConfigAdditions struct {
 	// A host that loses power or its network ends no stream, and takes the longer time.
 	//
 	// Zero means 2 with the NetTransport, and none with any other Transport. Set it for another
-	// Transport only if its packets do not travel over streams or through the same proxy. A negative
+	// Transport only if a fault of its streams does not stop its packets too. A negative
 	// value means none, as do DisableTcpPings and ProbeInterval 0. Values above 4 count as 4. Read
 	// at Create.
 	Wires int
@@ -415,7 +417,8 @@ type ConfigAdditions struct {
 	// FlapHold is how long a member is hidden when it returns after a third failure within
 	// minutes. The protocol treats it like any other member, but Members and the events
 	// leave it out until it has stayed alive for this time. Each further failure doubles the
-	// time, up to 20 × FlapHold. Failures do not count while half of the members are gone,
+	// time, up to 20 × FlapHold. A killed process counts as a third of a failure.
+	// Failures do not count while half of the members are gone,
 	// because this node may have been cut off. Zero means 30 s. A negative value switches
 	// this off: every failure and return is then reported at once. Read live.
 	FlapHold time.Duration

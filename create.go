@@ -71,7 +71,7 @@ func create(conf *Config, log *logs.Logger, transport Transport) (*Memberlist, e
 		waits:       make(map[swim.Ticket]chan<- swim.Completion),
 		wires:       make(map[swim.DialID]context.CancelFunc),
 		view:        new(view),
-		alarm:       newAlarm(),
+		wakeup:      newWakeup(),
 		ctx:         ctx,
 		cancel:      cancel,
 		stop:        make(chan struct{}),
@@ -227,7 +227,7 @@ func (m *Memberlist) warnIfPublic(n *Node) {
 func (m *Memberlist) warnIfToleranceIsCut() {
 	p := m.config.coreParams()
 	_, shortest, _ := p.SuspicionTimes(1)
-	if shortest = min(shortest, positive(p.PauseTolerance, shortest)); p.RestartTolerance > shortest {
+	if shortest = min(shortest, positive(p.PauseTolerance, shortest)); p.Wires > 0 && p.RestartTolerance > shortest {
 		m.log.Write(logs.ToleranceCut, p.RestartTolerance, shortest)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// DefaultLANConfig returns a new Config for members that share a local network. A crash
+// DefaultLANConfig returns a new Config for members that share a local network. A silent host
 // is noticed within seconds, at the price of a little steady traffic. Name is the host
 // name, or empty if the system does not tell it.
 func DefaultLANConfig() *Config {

@@ -34,7 +34,7 @@
 //
 //   - The node sends a ping and waits for the ack: ProbeTimeout (500 ms) at most, and
 //     less if the member usually answers much faster. Halfway it sends the ping again,
-//     because the first may have been lost. If a suspect has lately refuted, up to three
+//     because the first may have been lost. If any suspect has refuted lately, up to three
 //     more pings follow.
 //   - If no ack comes, it asks IndirectChecks (3) other members to ping the target.
 //     That tells a crashed target from a bad path to it. At the same time it tries a
@@ -43,7 +43,7 @@
 //   - If no ack has come by any path when the interval ends, or when all helpers have
 //     answered, the target becomes a suspect.
 //
-// So a crashed member is a suspect after about one interval, however large the cluster
+// So a silent member is a suspect after about one interval, however large the cluster
 // is.
 //
 // # Suspicion
@@ -81,9 +81,9 @@
 // witnesses are refused and get no answer for 0.1 s, the member is dead, and all know it
 // 0.15 s after the crash. If its host shuts down too, and so refuses nothing, they wait 2 s.
 //
-// Leave and Shutdown send a farewell on the wires, so a planned restart has the time of a
-// suspicion. So has a process that is frozen or cut off, because its wires do not end. See
-// Wires and RestartTolerance in [ConfigAdditions].
+// Leave and Shutdown send a farewell on the wires, so a restart after Shutdown has the time of
+// a suspicion. A process that is frozen or cut off has that time too, because its wires do not
+// end. See Wires and RestartTolerance in [ConfigAdditions].
 //
 // # Lifeguard
 //
@@ -116,8 +116,8 @@
 //
 // News (alive, suspect, dead) waits in a queue. Every ping and ack carries some of it.
 // The node also sends it to GossipNodes (3) members at a time, on average at most once
-// per GossipInterval (200 ms). The first six transmissions leave at once. The others
-// wait for pings, acks and later news, unless the packets are full. Half of these
+// per GossipInterval (200 ms). The first six transmissions leave at once. Later ones
+// wait for pings, acks and later news, unless the packets are full. Half of the receiving
 // members are random. The others follow from a pattern that all nodes share, so that
 // bad luck leaves nobody out.
 //
@@ -164,7 +164,7 @@
 // member, but Members and the events leave it out until it has stayed for half a minute
 // (FlapHold). Each further failure doubles that time, up to ten minutes.
 // [Explanation.HeldUntil] says when that time ends. A failure that is five minutes old
-// counts half.
+// counts half. A killed process counts as a third of a failure.
 //
 // # Why a member failed
 //

@@ -5,10 +5,10 @@ package memberlist
 func StopProcess(m *Memberlist) (resume func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.alarm.timer.Stop() // alarm.due stays, so that no step sets the timer again
+	m.wakeup.timer.Stop() // alarm.due stays, so that no step sets the timer again
 	return func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.alarm.timer.Reset(0)
+		m.wakeup.timer.Reset(0)
 	}
 }

@@ -54,7 +54,7 @@ func fuzzNode(f *testing.F, label string, sealed bool) (*Memberlist, *tapTranspo
 	m := &Memberlist{
 		config: conf, name: conf.Name, label: []byte(label), transport: tap, aware: tap,
 		log: newLogger(conf), meter: meter.New(nil), waits: make(map[swim.Ticket]chan<- swim.Completion),
-		alarm: newAlarm(), ctx: ctx, cancel: cancel, stop: make(chan struct{}), done: make(chan struct{}),
+		wakeup: newWakeup(), ctx: ctx, cancel: cancel, stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	m.streams.init()
 	m.renew()

@@ -36,7 +36,7 @@ type Memberlist struct {
 	mu          sync.Mutex
 	swim        *swim.Core
 	clock       clock
-	alarm       alarm
+	wakeup      wakeup
 	waits       map[swim.Ticket]chan<- swim.Completion
 	wires       map[swim.DialID]context.CancelFunc // each makes an open wire say farewell
 	watches     map[*swim.Watch]*Watch
@@ -281,7 +281,7 @@ func (m *Memberlist) PingContext(ctx context.Context, node string, addr net.Addr
 // and from callbacks (see the package documentation).
 //
 // Call Leave first, or others take the silence for a failure after some seconds. A program that
-// restarts within that time stays a member. A process that ends without Shutdown has crashed,
+// restarts within that time stays a member. A process that ends without either has crashed,
 // and is reported at once: see Config.RestartTolerance.
 //
 // No callback starts after Shutdown has returned. Other methods that are waiting return

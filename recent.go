@@ -10,11 +10,11 @@ import (
 // messages are worth a quick round of gossip, and copies are not. The hashes decide only when
 // the Delegate is asked for broadcasts, so a collision loses no message.
 type recentMessages struct {
-	mu     sync.Mutex // leaf
-	hashes [recentLen]uint16
-	passed [recentLen]uint8 // how often rounds have carried each message, up to passedMost
-	heard  [recentLen]bool  // another member has sent the message
-	next   uint8
+	mu         sync.Mutex // leaf
+	hashes     [recentLen]uint16
+	passed     [recentLen]uint8 // how often rounds have carried each message, up to passedMost
+	fromOthers [recentLen]bool  // another member has sent the message
+	next       uint8
 }
 
 const recentLen = 32
@@ -28,14 +28,14 @@ const (
 
 var messageSeed = maphash.MakeSeed()
 
-// place returns the index of msg. A fresh message replaces the oldest. r.mu must be held.
-func (r *recentMessages) place(msg []byte) (i int, fresh bool) {
+// indexOf returns the index of msg. A fresh message replaces the oldest. r.mu must be held.
+func (r *recentMessages) indexOf(msg []byte) (i int, fresh bool) {
 	h := uint16(maphash.Bytes(messageSeed, msg))
 	if i = slices.Index(r.hashes[:], h); i >= 0 {
 		return i, false
 	}
 	i, r.next = int(r.next), (r.next+1)%recentLen
-	r.hashes[i], r.passed[i], r.heard[i] = h, 0, false
+	r.hashes[i], r.passed[i], r.fromOthers[i] = h, 0, false
 	return i, true
 }
 
@@ -44,8 +44,8 @@ func (r *recentMessages) received(msgs [][]byte) (fresh bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, msg := range msgs {
-		i, unknown := r.place(msg)
-		r.heard[i], fresh = true, fresh || unknown
+		i, unknown := r.indexOf(msg)
+		r.fromOthers[i], fresh = true, fresh || unknown
 	}
 	return fresh
 }
@@ -57,8 +57,8 @@ func (r *recentMessages) sent(msgs [][]byte) (repeats bool) {
 	defer r.mu.Unlock()
 	repeats = true
 	for _, msg := range msgs {
-		i, _ := r.place(msg)
-		repeats = repeats && r.heard[i] && passedLeast <= r.passed[i] && r.passed[i] < passedMost
+		i, _ := r.indexOf(msg)
+		repeats = repeats && r.fromOthers[i] && passedLeast <= r.passed[i] && r.passed[i] < passedMost
 		r.passed[i] = min(r.passed[i]+1, passedMost)
 	}
 	return repeats

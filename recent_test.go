@@ -6,7 +6,7 @@ func TestOnlyBroadcastsThatOthersSendTooAreRepeats(t *testing.T) {
 	var r recentMessages
 	r.received([][]byte{[]byte("any")})
 	msgs := [][]byte{[]byte("m")}
-	for _, fresh := r.place(msgs[0]); !fresh; _, fresh = r.place(msgs[0]) {
+	for _, fresh := r.indexOf(msgs[0]); !fresh; _, fresh = r.indexOf(msgs[0]) {
 		msgs[0] = append(msgs[0], 'm') // its hash was taken
 	}
 	for range 2 * passedLeast {

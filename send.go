@@ -124,7 +124,7 @@ func (m *Memberlist) sendUser(to swim.Endpoint, checksum bool, msg []byte) error
 // asks the Delegate for broadcasts to fill it. p must be empty, and is empty afterwards.
 // watch times the Delegate. direct says that the caller may wait for the transport.
 func (m *Memberlist) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]byte, watch *stopwatch, direct bool) error {
-	if d.Spare && p.repeats {
+	if d.Optional && p.repeats {
 		return nil // the repeats wait for pings, acks and later rounds
 	}
 	p.repeats = false
@@ -173,7 +173,7 @@ func (m *Memberlist) fill(p *packetBuffers, d *swim.Datagram, watch *stopwatch) 
 		size += wire.UserHeaderLen + len(msg)
 	}
 	// If the packet is half full, more broadcasts may wait.
-	p.repeats = d.Gossip && size > 0 && m.recent.sent(msgs) && !d.Spare && size < room/2
+	p.repeats = d.Gossip && size > 0 && m.recent.sent(msgs) && !d.Optional && size < room/2
 	if cap(p.userMsgs) < size {
 		p.userMsgs = make([]byte, 0, size) // it must not grow later, because p.parts points into it
 	}

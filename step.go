@@ -37,7 +37,7 @@ func (m *Memberlist) run(f func(s *swim.Core, now time.Time), direct bool) error
 		start = m.settle(o)
 	}
 	m.swim.Collect(before)
-	m.alarm.set(now, m.swim.NextDeadline())
+	m.wakeup.set(now, m.swim.NextDeadline())
 	m.mu.Unlock()
 
 	if start && m.workers.Enter() {
@@ -141,18 +141,18 @@ func (o *outcome) release() {
 // starts it. It ends when Shutdown closes m.stop; Shutdown waits for it in m.loops.
 func (m *Memberlist) timerLoop() {
 	defer m.loops.Leave()
-	defer m.alarm.timer.Stop()
+	defer m.wakeup.timer.Stop()
 	reported := time.Now()
 	busy := map[swim.Endpoint]bool{} // for which gossip still waits in the outbox
 	for {
 		select {
 		case <-m.stop:
 			return
-		case <-m.alarm.timer.C:
+		case <-m.wakeup.timer.C:
 		}
 		m.mu.Lock()
 		m.clock.base = time.Now()
-		m.alarm.due = time.Time{} // the timer has fired, so the next step must set it
+		m.wakeup.due = time.Time{} // the timer has fired, so the next step must set it
 		m.mu.Unlock()
 		p, sel := m.config.coreParams(), m.askSelection()
 		queued := 0
@@ -187,21 +187,21 @@ func (c *clock) now() time.Time {
 	return c.base.Add(time.Since(c.base))
 }
 
-// alarm wakes timerLoop at the protocol's next deadline. Each step sets it, to a later
+// wakeup wakes timerLoop at the protocol's next deadline. Each step sets it, to a later
 // time too: an ack usually removes the next deadline, and resetting the timer costs less
 // than waking timerLoop for nothing.
-type alarm struct {
+type wakeup struct {
 	timer *time.Timer
 	due   time.Time // when timer fires; zero for never
 }
 
-func newAlarm() alarm {
+func newWakeup() wakeup {
 	timer := time.NewTimer(time.Hour)
 	timer.Stop()
-	return alarm{timer: timer}
+	return wakeup{timer: timer}
 }
 
-func (a *alarm) set(now, due time.Time) {
+func (a *wakeup) set(now, due time.Time) {
 	switch {
 	case due.Equal(a.due):
 		return

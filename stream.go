@@ -332,7 +332,7 @@ func (m *Memberlist) dialForAck(d swim.Dial) (net.Conn, error) {
 	conn.Close()
 	if d.Kind == swim.DialPing && !m.closing.Load() {
 		if closed, ok := errors.AsType[*noAnswerError](err); ok {
-			err = closed.cause // a member has the right label, so its process is probably ending
+			err = closed.cause // without the hint about labels, because a member has the right one
 		}
 		m.log.Write(logs.StreamPingFailed, err, d.To.Name, d.To)
 	}

@@ -21,7 +21,7 @@ type Explanation struct {
 	// too often. It is alive then, but missing from Members. If it stays alive, its return
 	// is reported at this time.
 	HeldUntil time.Time
-	// Penalty rises by one with each failure, or by a third if Wires have found it, and
+	// Penalty rises by one with each failure, or by a third if its process was killed, and
 	// halves every five minutes. Above 2.2 the next return of the member is held back.
 	// In NotifyVerdict it is always zero.
 	Penalty float64

@@ -43,6 +43,8 @@ type Packet struct {
 //   - Of a stream, the library only uses SetDeadline, Read, Write, Close and RemoteAddr,
 //     and CloseWrite if the stream has it.
 //     An exchange takes at most Config.TCPTimeout for each direction.
+//
+// A wire (Config.Wires) stays open, without a deadline.
 //   - Shutdown is called once by the library.
 //
 // What is expected of it:

@@ -31,7 +31,7 @@ type WatchConfig struct {
 	Interval time.Duration
 
 	// Timeout is the silence after which the member is down, at least 10 ms. It is raised to
-	// 3 intervals. Zero means 10 intervals plus Pause, if that is set. A negative value leaves
+	// 3 intervals. Zero means 10 intervals and, if it is not zero, Pause. A negative value leaves
 	// the decision to Phi.
 	Timeout time.Duration
 
@@ -92,10 +92,12 @@ type Watch struct {
 // Watch pings a member many times a second, until Stop or Shutdown. It is meant for a few
 // members that matter, such as a leader. The watch is up at first, without an event. It goes
 // down when the member is silent, dead or has left. It goes up when a member of that name
-// answers again, at any address. Time in which this process did not run is no silence.
+// answers again, at any address. Time in which this process did not run does not count as
+// silence.
 //
 // Down is only the opinion of this node: a watch declares nobody dead. All watches of one
-// member share their pings. Watch does not wait. Its errors match ErrWatchConfig,
+// member share their pings, so a new one goes down at once if the member is silent already.
+// Watch does not wait. Its errors match ErrWatchConfig,
 // ErrUnknownMember, ErrTooManyWatches, ErrLeft or ErrShutdown.
 func (m *Memberlist) Watch(name string, c WatchConfig) (*Watch, error) {
 	err := errors.Join(c.check(), m.usable())
@@ -159,7 +161,7 @@ func (w *Watch) RTT() (p50, p99 time.Duration) {
 // more than once.
 func (w *Watch) Stop() {
 	w.cancel()
-	w.m.mu.Lock() // no step, because Unwatch has no effects and an early alarm is harmless
+	w.m.mu.Lock() // no step, because Unwatch has no effects and an early timer is harmless
 	if w.m.watches[w.core] != nil {
 		w.calls.Close()
 		delete(w.m.watches, w.core)

@@ -131,7 +131,7 @@ func (m *Memberlist) reportWires() {
 
 // sayFarewell closes a wire so that the other end does not take it for a crash.
 func sayFarewell(conn net.Conn) {
-	conn.SetWriteDeadline(time.Now().Add(farewellTimeout))
+	conn.SetDeadline(time.Now().Add(farewellTimeout))
 	conn.Write([]byte{wire.Farewell})
 	conn.Close()
 }

@@ -85,7 +85,7 @@ type demo struct {
 
 	// Of the child process, once it has joined:
 	victim    *memberlist.Node
-	wired     time.Time // when its wires stand
+	wired     time.Time // when its wires are open
 	killChild func()
 }
 

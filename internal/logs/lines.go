@@ -52,7 +52,7 @@ var (
 		"Look at its host.")
 	ManyCrashes = event(warn, "many members crash together",
 		"{count} members seem to have crashed together; each gets a whole suspicion to refute. Check for a new firewall rule or a bad release",
-		"Too many members refuse connections to believe it at once. They are declared dead some seconds later.",
+		"Many members fail together, so the network may be the cause. They are declared dead some seconds later.",
 		"Check for a new firewall rule or a bad release.")
 	WiresReset = lasting(warn, "connections to living members are reset",
 		"Idle connections to living members are reset again and again, so hosts that shut down are noticed later. Check firewalls and proxies",
@@ -152,7 +152,7 @@ var (
 		"Set `SecretKey`.")
 	ToleranceCut = lasting(warn, "restart tolerance is longer than a suspicion",
 		"RestartTolerance is {tolerance}, but a member that restarts may be declared dead after {limit}. Raise SuspicionMult, and PauseTolerance if it is set",
-		"A suspicion ends the wait for a restart. The line has its time for up to ten members; with 100 it is up to twice as long.",
+		"A suspicion ends the wait for a restart. The limit in the line is for up to ten members; with 100 it is up to twice as long.",
 		"Raise `SuspicionMult`, and `PauseTolerance` if it is set.")
 	SlowCallback = lasting(warn, "callback blocks packets",
 		"{callback} took {duration}; it must not block, because packets wait for it",

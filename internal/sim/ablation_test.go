@@ -36,8 +36,8 @@ func TestAblation(t *testing.T) {
 	if !*ablationFlag {
 		t.Skip("needs -sim.ablation")
 	}
-	fmt.Println("| off | crash of one | of a fifth | messages | news | flip-flop | cut off | on waking | churn | suspected |")
-	fmt.Println("|---|---|---|---|---|---|---|---|---|---|")
+	fmt.Println("| off | killed | crash of one | of a fifth | messages | news | flip-flop | cut off | on waking | churn | suspected |")
+	fmt.Println("|---|---|---|---|---|---|---|---|---|---|---|")
 	lines := [][]string{nil}
 	for _, name := range swim.Mechanisms() {
 		lines = append(lines, []string{name})
@@ -50,8 +50,13 @@ func TestAblation(t *testing.T) {
 			took, messages := crashKnownToAll(64, 1, seed, change)
 			one, sent = append(one, took), sent+messages
 		}
+		var killed time.Duration
+		for seed := range uint64(5) {
+			c := warmCluster(64, seed, fixedLink, change)
+			killed = max(killed, c.untilAllKnow(t, (*Cluster).kill, c.randomNodes(13)))
+		}
 		fifth, _ := crashKnownToAll(64, 13, 1, change)
-		fmt.Printf("| %s | %.1f s | %.1f s | %d | %d ms | %d | %d | %d | %.1f %% | %d |\n", cmp.Or(name, "all on"),
+		fmt.Printf("| %s | %.2f s | %.1f s | %.1f s | %d | %d ms | %d | %d | %d | %.1f %% | %d |\n", cmp.Or(name, "all on"), killed.Seconds(),
 			durationQuantile(one, 0.5).Seconds(), fifth.Seconds(), sent/5, ablationNews(change).Milliseconds(),
 			ablationFlipFlop(change), ablationCutOff(change), ablationFrozen(change), ablationChurn(change), ablationLoss(change))
 	}

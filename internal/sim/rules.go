@@ -105,6 +105,9 @@ type sentNews struct {
 // a member directly does not count: news about that member, with a ping or an answer (the
 // buddy system), and news about itself, when it has found a lost member, refutes or leaves.
 func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
+	if len(msgs) == 2 && wire.Type(msgs[1][0]) == wire.TypePing {
+		return // a question
+	}
 	for _, msg := range msgs {
 		about, err := subject(msg)
 		if err != nil {

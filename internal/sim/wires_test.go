@@ -290,6 +290,19 @@ func TestSuccessorWithoutJoinIsNotBuried(t *testing.T) {
 	}
 }
 
+// The witnesses ask once more at the very end of RestartTolerance.
+func TestRestartToleranceHoldsToItsEnd(t *testing.T) {
+	const tolerance = 2950 * time.Millisecond
+	c := warmCluster(8, 0, fixedLink, func(p *swim.Params) { p.RestartTolerance = tolerance })
+	left := c.countLeaves()
+	c.kill(c.Nodes[1])
+	c.Run(tolerance - 10*time.Millisecond)
+	c.start(c.Nodes[1])
+	if c.Run(time.Second); len(left) > 0 {
+		t.Errorf("reported as gone: %v", left)
+	}
+}
+
 // The first member of a cluster often calls no Join. Without wires it would still be a member when
 // its supervisor has started it again.
 func TestSuccessorWithoutJoinIsTakenBack(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 // awaitAck returns a sequence number for a ping and remembers what the ping is for:
 //
-//	*probe     a probe, which may send two pings
+//	*probe     a probe, which may send several pings
 //	*lastLook  the last ping before a member is declared dead
 //	*alarm     pings to a member that may have crashed
 //	*departure a ping to a member that is said to leave

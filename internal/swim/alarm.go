@@ -31,7 +31,7 @@ const (
 	// neighbours gone is probably cut off itself.
 	maxAlarms = 8
 
-	// Alarms declare one in crashShare members dead within crashIntervals ProbeIntervals, or two
+	// Alarms declare at most one in crashShare members dead within crashIntervals ProbeIntervals, or two
 	// members in a small cluster. If more fail together, a firewall may reject a whole zone. Then
 	// suspicions take their ordinary time.
 	crashShare     = 4
@@ -43,16 +43,17 @@ const (
 	falseAlarmTime = 10 * time.Minute
 )
 
-// alarmTime returns how long an alarm lasts if the member is silent.
+// alarmTime returns how long an alarm lasts if the member is silent. It leaves time for the answer
+// to a ping at the end of RestartTolerance.
 func (p *Params) alarmTime() time.Duration {
-	return max(alarmIntervals*p.ProbeInterval, p.RestartTolerance)
+	return max(alarmIntervals*p.ProbeInterval, p.RestartTolerance+p.ProbeTimeout)
 }
 
 // alarm is a look at a member that may have crashed.
 type alarm struct {
 	look
 	incarnation uint32    // the member's when the alarm began; the accusation names it
-	broken      bool      // a wire to the member broke; otherwise see testify
+	broken      bool      // a wire to the member broke; false if testify raised the alarm
 	witness     bool      // this node has accused the member
 	refusals    int       // streams that were refused
 	tried       time.Time // when the last ping was sent
@@ -60,11 +61,11 @@ type alarm struct {
 
 // alarms holds the alarms of a node, and what bounds them.
 type alarms struct {
-	active      []*alarm
-	falseAt     [maxFalseAlarms]time.Time // the last false alarms, the oldest first
-	crashed     map[string]bool           // members that have crashed since crashesFrom
-	crashesFrom time.Time
-	restrained  time.Time // until then alarms declare nobody dead
+	active          []*alarm
+	falseAt         [maxFalseAlarms]time.Time // the last false alarms, the oldest first
+	crashed         map[string]bool           // members that have crashed since crashesFrom
+	crashesFrom     time.Time
+	noVerdictsUntil time.Time // until then alarms declare nobody dead
 
 	// The last accusation by a witness: see tellVerdict.
 	askedAbout *member
@@ -110,7 +111,7 @@ func (c *Core) scheduleAlarm(now time.Time, a *alarm) {
 	c.timers.Set(now, &a.timer, next)
 }
 
-// witnessesNeeded returns how many witnesses a verdict takes: two, if there are two.
+// witnessesNeeded returns how many witnesses a verdict takes: two, or one in a cluster of two.
 func (c *Core) witnessesNeeded() int { return min(2, c.table.live()-1) }
 
 // verdictDue returns from when on the alarm may declare the member dead. ok is false while
@@ -127,14 +128,14 @@ func (c *Core) verdictDue(a *alarm) (due time.Time, ok bool) {
 // alarmDue draws the conclusions from the member's silence, and pings it again.
 func (c *Core) alarmDue(now time.Time, a *alarm) {
 	silent := now.Sub(a.began)
-	counts := a.refusals > 0 || !c.wiresAreReset(now)
+	silenceCounts := a.refusals > 0 || !c.wiresAreReset(now)
 	if silent >= max(c.p.alarmTime(), 4*a.timeout) || c.deaf(now) {
-		if !counts || !c.declareCrashed(now, a) {
+		if !silenceCounts || !c.declareCrashed(now, a) {
 			c.endAlarm(a.member)
 		}
 		return
 	}
-	if counts && silent >= a.timeout {
+	if silenceCounts && silent >= a.timeout {
 		c.testify(now, a)
 	}
 	a.tried = now
@@ -193,7 +194,7 @@ func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
 	return near, slices.DeleteFunc(beyond, func(m *member) bool { return slices.Contains(near, m) })
 }
 
-// suspectByWitness is suspect for the accusation of a witness.
+// suspectByWitness handles an accusation, and records the accuser as a witness.
 func (c *Core) suspectByWitness(now time.Time, m *member, incarnation uint32, from string) {
 	c.suspect(now, m, incarnation, from)
 	sp := m.details().suspicion
@@ -208,7 +209,7 @@ func (c *Core) suspectByWitness(now time.Time, m *member, incarnation uint32, fr
 	if a := c.alarmAbout(m); a != nil {
 		c.scheduleAlarm(now, a)
 	} else if len(sp.witnesses) == 1 && sp.look == nil && c.mayLook(sp) {
-		sp.askAt = now.Add(max(c.ackTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
+		sp.askVerdictAt = now.Add(max(c.ackTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
 		c.awaitEnd(now, m)
 	}
 }
@@ -218,7 +219,7 @@ func (c *Core) suspectByWitness(now time.Time, m *member, incarnation uint32, fr
 // question is the witness's accusation with a ping behind it, and the ack brings the verdict.
 func (c *Core) askForVerdict(now time.Time, m *member) {
 	sp := m.details().suspicion
-	sp.askAt = time.Time{}
+	sp.askVerdictAt = time.Time{}
 	accusation := wire.Suspect{Incarnation: m.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(sp.witnesses[0]), Ended: true}
 	for _, to := range c.table.pick(verdictAsked, c.rng, func(o *member) bool {
 		return o != c.self && o.node.State == Alive && o.node.wired && c.heard(now, o)
@@ -232,10 +233,10 @@ func (c *Core) askForVerdict(now time.Time, m *member) {
 const verdictAsked = 2
 
 // tellVerdict adds a verdict to an ack if the packet of the ping has asked for one.
-func (c *Core) tellVerdict(now time.Time) {
+func (c *Core) tellVerdict(now time.Time, to *member) {
 	m := c.alarms.askedAbout
 	if c.alarms.askedAbout = nil; m != nil && c.alarms.askedAt.Equal(now) && m.node.State == Dead {
-		c.attach(c.appendDead(c.fx.buf, m))
+		c.attachOrSend(to, c.appendDead(c.fx.buf, m))
 	}
 }
 
@@ -244,7 +245,7 @@ func (c *Core) declareCrashed(now time.Time, a *alarm) bool {
 	if due, ok := c.verdictDue(a); !ok || now.Before(due) || c.deaf(now) || c.tooManyCrashes(now, a.member) {
 		return false
 	}
-	if !a.broken && c.hasLivingNeighbour(a.member) {
+	if !a.broken && c.hasLivingNeighbour(now, a.member) {
 		return false // only the neighbour can tell a crash from a pause or a farewell
 	}
 	a.member.details().suspicion.refused = a.refusals > 0
@@ -260,11 +261,11 @@ func (c *Core) tooManyCrashes(now time.Time, m *member) bool {
 	if recent[m.node.Name] {
 		failing--
 	}
-	if now.After(all.restrained) && (len(all.active) == maxAlarms || failing > max(2, c.table.len()/crashShare)) {
-		all.restrained = now.Add(crashIntervals * c.p.ProbeInterval)
+	if now.After(all.noVerdictsUntil) && (len(all.active) == maxAlarms || failing > max(2, c.table.len()/crashShare)) {
+		all.noVerdictsUntil = now.Add(crashIntervals * c.p.ProbeInterval)
 		c.trace(TraceEvent{Kind: TraceManyCrashes, N: failing})
 	}
-	return !now.After(all.restrained)
+	return !now.After(all.noVerdictsUntil)
 }
 
 func (c *Core) recentCrashes(now time.Time) map[string]bool {

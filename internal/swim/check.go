@@ -135,8 +135,8 @@ func (k *checker) suspicion(m *member, sp *suspicion) {
 	if !sp.timer.Scheduled() || sp.timer.Value != any(m) {
 		k.broken("the suspicion of %q has no deadline of its own", m.node.Name)
 	}
-	if len(sp.confirmers) > sp.k+sp.more {
-		k.broken("the suspicion of %q counts %d of %d accusers", m.node.Name, len(sp.confirmers), sp.k+sp.more)
+	if len(sp.confirmers) > sp.k+sp.extra {
+		k.broken("the suspicion of %q counts %d of %d accusers", m.node.Name, len(sp.confirmers), sp.k+sp.extra)
 	}
 	if look := sp.look; look != nil {
 		k.looks++
@@ -154,7 +154,7 @@ func (k *checker) endsInTime(sp *suspicion) bool {
 	if ends.Before(due) {
 		// The last look begins an ack timeout earlier. That timeout may have been longer
 		// when the deadline was set.
-		return ends.Equal(sp.start) || !sp.askAt.IsZero() || c.mayRemind(sp) && !ends.Before(sp.remindAt) || c.mayLook(sp) && due.Sub(ends) <= c.p.ProbeTimeout
+		return ends.Equal(sp.start) || !sp.askVerdictAt.IsZero() || c.mayRemind(sp) && !ends.Before(sp.remindAt) || c.mayLook(sp) && due.Sub(ends) <= c.p.ProbeTimeout
 	}
 	// A late accuser may move the deadline into the past: then the suspicion ends now. A
 	// deaf node puts the end off by an interval, again and again.

@@ -172,7 +172,7 @@ func (c *Core) Configure(p Params) {
 // Start announces self, at its first incarnation, and begins to probe, to gossip and to
 // push/pull. Each of these begins at a random phase, because nodes that are started
 // together must not act together. If the shell refused this node as a member, self is
-// nil: the node then watches the cluster without being a member.
+// nil: the node then follows the cluster without being a member.
 func (c *Core) Start(now time.Time, self *Node) {
 	c.pacer.last = now.Add(-c.randomUpTo(c.p.GossipInterval))
 	c.hearing.lastAnswer = now // nobody can have answered before

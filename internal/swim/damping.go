@@ -27,7 +27,7 @@ const (
 	flapHalfLife = 5 * time.Minute
 	flapLimit    = 2.2 // two deaths, and what is left of older ones
 
-	// A crash that witnesses have seen adds less than a point, because it is no mistake of the
+	// A crash with a refused stream adds less than a point, because it is no mistake of the
 	// failure detector. So a member is held after its seventh crash at the earliest.
 	crashPenalty = 1.0 / 3
 

@@ -73,7 +73,7 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 // accusationEnded notes how a suspicion ended, if this node was the accuser: right means
 // that the accused is dead.
 func (c *Core) accusationEnded(now time.Time, sp *suspicion, right bool) {
-	if sp != nil && !right {
+	if sp != nil && !right && len(sp.witnesses) == 0 { // with witnesses it is a restart
 		c.doubt.anyRefuted = now
 	}
 	switch {

@@ -51,7 +51,7 @@ type Datagram struct {
 	Room     int    // bytes left for user broadcasts; each takes 3 more than its length
 	Checksum bool   // the recipient is known to speak protocol version 5 or later
 	Gossip   bool   // a packet of a gossip round, which may leave later than a ping or an ack
-	Spare    bool   // not needed if the first packet of its round only repeats user broadcasts
+	Optional bool   // not needed if the first packet of its round only repeats user broadcasts
 	Seq      uint32 // if not 0, report a failed send to Core.SendFailed
 }
 

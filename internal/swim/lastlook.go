@@ -41,8 +41,8 @@ func (c *Core) awaitEnd(now time.Time, m *member) {
 	if c.mayRemind(sp) && sp.remindAt.Before(due) {
 		due = sp.remindAt
 	}
-	if !sp.askAt.IsZero() && sp.askAt.Before(due) {
-		due = sp.askAt
+	if !sp.askVerdictAt.IsZero() && sp.askVerdictAt.Before(due) {
+		due = sp.askVerdictAt
 	}
 	c.timers.Set(now, &sp.timer, due)
 }

@@ -55,7 +55,7 @@ func (c *Core) lookOverStream(now time.Time, l *look, deadline time.Time) {
 	}
 }
 
-// Refused is Dialed for a DialPing that the member's host has refused, because no process
+// Refused takes the place of Dialed for a DialPing that the member's host has refused, because no process
 // listens at the port.
 func (c *Core) Refused(now time.Time, id DialID) {
 	d := c.dials[id]

@@ -102,7 +102,7 @@ func (c *Core) queueConfirmation(now time.Time, m *member, from string) {
 	c.queueSuspect(now, m, from, headStart)
 }
 
-// markWitness lets the queued accusation of m say that its accuser is a witness, if that is from.
+// markWitness sets the witness flag in the queued accusation of m, if from is its accuser.
 func (c *Core) markWitness(now time.Time, m *member, from string) {
 	if e := m.news; e != nil && e.Value.kind == wire.TypeSuspect && *e.Value.from == from {
 		n := e.Value

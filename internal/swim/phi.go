@@ -10,7 +10,7 @@ const (
 	maxSamples   = 1000
 	minGaps      = 100  // missing gaps count as regular, so that one early loss weighs little
 	longestGap   = 10   // a longer gap is an outage, and says nothing about the usual gaps
-	minDeviation = 0.25 // without it, the least delay on a steady network would be an alarm
+	minDeviation = 0.25 // without it, the least delay on a steady network would take a watch down
 	MaxPhi       = 300  // a float64 cannot hold a much smaller chance
 )
 

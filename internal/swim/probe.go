@@ -205,7 +205,7 @@ func (c *Core) startProbe(now time.Time, m *member) {
 // pingAgainAfter returns how long after the first ping the second one is sent, in case
 // the first or its ack is lost: half of the ack timeout. If m may need that long to
 // answer, it returns the whole timeout, and there is no second ping. Nor does a suspect get one
-// that has never answered anybody. A node that receives no packets sends none either.
+// that has never answered anybody. A node that receives no packets sends no second ping either.
 func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) time.Duration {
 	if m.node.State == Suspect && m.details().unheard || c.hearing.noPackets() || c.unanswered(now) {
 		return timeout
@@ -263,7 +263,7 @@ func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
 // since protocol version 3.
 func (c *Core) streamPings(n *Node) bool { return c.p.StreamPings && n.PMax >= 3 }
 
-// continueProbe sends the second ping, asks the helpers or ends the probe, whichever is due.
+// continueProbe repeats the ping, asks the helpers or ends the probe, whichever is due.
 func (c *Core) continueProbe(now time.Time, p *probe) {
 	if !p.indirect && now.Before(p.late) {
 		c.timers.Set(now, &p.timer, c.nextPing(now, p))
@@ -488,9 +488,9 @@ func (c *Core) handlePing(now time.Time, from *Endpoint, m *wire.Ping, ackPayloa
 		c.pingedByMember(now)
 		c.signOfLife(now, member)
 		c.accuse(member)
-		c.tellVerdict(now)
+		c.tellVerdict(now, member)
 		if c.accusedAt.Equal(now) && !c.leaving { // the same packet brought an accusation
-			c.attachRefutation(member)
+			c.attachOrSend(member, c.appendSelf(c.fx.buf))
 		} else if c.mayTell(now, member) {
 			c.fill()
 		}

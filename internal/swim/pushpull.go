@@ -146,7 +146,8 @@ const SampleStep = 64
 // can then hold. Otherwise growing the lists step by step would take a sixth of the time of
 // a merge, and leave as much garbage as the lists hold.
 func (c *Core) BeginMerge(from netip.Addr, asked bool, sample [][]byte, n int) (members int) {
-	// Any member can get lost on purpose. So only a node that is alone trusts its table as that of Join.
+	// Any member can get lost on purpose. So this node trusts a lost member's table like one from Join
+	// only while it is alone.
 	c.partner, c.asked = from, asked && (c.Alone() || !c.healsThrough(from))
 	c.merged.left = max(c.merged.left, 1) // for the other node, which comes first in its table
 	c.joining = c.table.len() == 1 && c.self != nil && n > 1

@@ -77,17 +77,6 @@ func (c *Core) oldAccusation(now time.Time, m *member, accuser []byte) {
 	}
 }
 
-// attachRefutation adds to the ack for m that this node is alive. If the ack has no room for that,
-// it follows in a packet of its own.
-func (c *Core) attachRefutation(m *member) {
-	buf := c.appendSelf(c.fx.buf)
-	if len(buf)-len(c.fx.buf)+wire.CompoundPartLen <= c.room() {
-		c.attach(buf)
-	} else {
-		c.sendTo(m, c.encoded(buf))
-	}
-}
-
 // UpdateMeta announces new metadata. The caller must not modify meta afterwards. The
 // ticket completes when the news has been sent as often as the retransmit limit says. It
 // is zero if no other member lives, or if this node was refused or is leaving.

@@ -45,6 +45,16 @@ func (c *Core) attach(buf []byte) {
 	c.fx.Datagrams[len(c.fx.Datagrams)-1].Hi++
 }
 
+// attachOrSend adds a message to the last datagram, which goes to m. If that has no room, the message
+// follows in a datagram of its own. For buf see encoded.
+func (c *Core) attachOrSend(m *member, buf []byte) {
+	if len(buf)-len(c.fx.buf)+wire.CompoundPartLen <= c.room() {
+		c.attach(buf)
+	} else {
+		c.sendTo(m, c.encoded(buf))
+	}
+}
+
 // sendPiggyback sends msg with as much gossip as fits behind it. seq is the number of the
 // ping in msg whose failure the shell must report, or 0.
 func (c *Core) sendPiggyback(to Endpoint, msg []byte, seq uint32) {

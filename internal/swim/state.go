@@ -414,7 +414,7 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 			sp.capped = 0
 		}
 		if now.Before(c.lookDue(m)) {
-			if !sp.askAt.IsZero() && !now.Before(sp.askAt) {
+			if !sp.askVerdictAt.IsZero() && !now.Before(sp.askVerdictAt) {
 				c.askForVerdict(now, m)
 			}
 			if c.mayRemind(sp) && !now.Before(sp.remindAt) {
@@ -433,8 +433,10 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 // bury declares m dead, which is suspect. crashed says that witnesses have seen its process end.
 func (c *Core) bury(now time.Time, m *member, crashed bool) {
 	sp, penalty := m.details().suspicion, 1.0
-	if crashed {
+	if crashed && sp.refused {
 		penalty = crashPenalty
+	}
+	if crashed {
 		c.reportCrash(now, m)
 	} else if !sp.declaredDead {
 		c.note(now, m, Evidence{Kind: EvidenceExpired, N: len(sp.confirmers)})

@@ -26,11 +26,11 @@ type suspicion struct {
 	putOffLeft   time.Duration // by how much it may still be put off
 	min, max     time.Duration
 	k            int           // confirmations that shorten the timeout to min
-	capped       time.Duration // the timeout with k+more confirmations; 0: min is the shortest
-	more         int
+	capped       time.Duration // the timeout with k+extra confirmations; 0: min is the shortest
+	extra        int
 	remindAt     time.Time // see remind
 	accuser      string    // the first accuser; empty if a push/pull brought the accusation
-	confirmers   []string  // the members that confirmed, at most k+more
+	confirmers   []string  // the members that confirmed, at most k+extra
 	look         *lastLook // in progress, or nil
 	answered     time.Time // when the accused last answered a probe of this node
 	spared       int       // how often an answer has put off the end
@@ -38,7 +38,7 @@ type suspicion struct {
 	declaredBy   string    // the name of that member; may be empty
 	witnesses    []string  // the accusers that are witnesses of a crash: see alarm
 	witnessed    time.Time // since when there are enough of them, or zero
-	askAt        time.Time // when to ask for their verdict, or zero
+	askVerdictAt time.Time // when to ask for their verdict, or zero
 	refused      bool      // the port of the accused has refused a stream of this node
 	timer        deadline.Item[any]
 }
@@ -58,13 +58,13 @@ func (p *Params) newSuspicion(now time.Time, accuser string, n int) *suspicion {
 	if _, capped, _ := p.SuspicionTimes(cappedSize); capped < shortest && k > 0 && p.has(mechCap) {
 		sp.capped = capped
 		for size := 10 * cappedSize; size <= n; size *= 10 {
-			sp.more++
+			sp.extra++
 		}
 	}
 	return sp
 }
 
-// cappedSize is the number of members above which a confirmed suspicion lasts no longer. SWIM
+// cappedSize is the number of members above which a confirmed suspicion stops growing. SWIM
 // lets it grow because news needs more intervals in a larger cluster, but here a refutation is
 // everywhere within a fraction of one. What does grow is the number of members that could be
 // accused wrongly. So each factor of ten takes one more confirmation.
@@ -122,7 +122,7 @@ func (s *suspicion) putOff(now, end time.Time, lost time.Duration) time.Time {
 // confirm counts an accusation by another member. It returns false if that changes
 // nothing: the member was counted before, or there are enough confirmations.
 func (s *suspicion) confirm(from string) bool {
-	if len(s.confirmers) >= s.k+s.more || s.accusedBy(from) {
+	if len(s.confirmers) >= s.k+s.extra || s.accusedBy(from) {
 		return false
 	}
 	s.confirmers = append(s.confirmers, from)
@@ -145,7 +145,7 @@ func (s *suspicion) timeout() time.Duration {
 	if s.k < 1 {
 		return s.min
 	}
-	if s.capped > 0 && len(s.confirmers) == s.k+s.more {
+	if s.capped > 0 && len(s.confirmers) == s.k+s.extra {
 		return s.capped
 	}
 	lo, hi := s.min.Seconds(), s.max.Seconds()

@@ -16,9 +16,9 @@ const (
 	MinWatchInterval     = 10 * time.Millisecond
 	defaultWatchInterval = 100 * time.Millisecond
 
-	// watchShare is the shortest interval for each member of the cluster. So a member gets at
+	// intervalPerMember is the shortest interval for each member of the cluster. So a member gets at
 	// most 1,000 pings a second, even if all others watch it.
-	watchShare = time.Millisecond
+	intervalPerMember = time.Millisecond
 
 	maxWatched   = 32  // members that one node watches
 	maxWatches   = 64  // watches of one member at one node
@@ -80,7 +80,7 @@ type heartbeat struct {
 	probed   time.Time     // see maybeProbeWatched
 	gaps     gaps
 	rtts     samples[time.Duration]
-	timer    deadline.Item[any] // the next ping or alarm; always set
+	timer    deadline.Item[any] // the next ping or deadline; always set
 }
 
 type watchPing struct {
@@ -124,7 +124,7 @@ func (c *Core) Unwatch(w *Watch) {
 	}
 }
 
-// runHeartbeat sends the ping and raises the alarms that are due, and sets the timer.
+// runHeartbeat sends the ping and takes overdue watches down, and sets the timer.
 func (c *Core) runHeartbeat(now time.Time, h *heartbeat) {
 	h.excused = now.Sub(h.answered) - h.silence(now)
 	h.pace(now, c.table.live())
@@ -137,11 +137,11 @@ func (c *Core) runHeartbeat(now time.Time, h *heartbeat) {
 			continue
 		}
 		limit, by := w.limit()
-		if alarm := h.answered.Add(h.excused + limit); !alarm.After(now) {
+		if due := h.answered.Add(h.excused + limit); !due.After(now) {
 			c.setWatch(now, w, false, by)
 			c.maybeProbeWatched(now, h)
-		} else if alarm.Before(next) {
-			next = alarm
+		} else if due.Before(next) {
+			next = due
 		}
 	}
 	c.timers.Set(now, &h.timer, next)
@@ -157,7 +157,7 @@ func (h *heartbeat) silence(now time.Time) time.Duration {
 // because the member has missed only the pings that were sent.
 func (h *heartbeat) pace(now time.Time, members int) {
 	old := h.interval
-	h.floor = time.Duration(members) * watchShare
+	h.floor = time.Duration(members) * intervalPerMember
 	h.interval = h.watches[0].interval()
 	for _, w := range h.watches[1:] {
 		h.interval = min(h.interval, w.interval())

@@ -89,12 +89,14 @@ func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*mem
 }
 
 // hasLivingNeighbour reports whether one of the members that should have a wire with m is alive.
-func (c *Core) hasLivingNeighbour(m *member) bool {
+func (c *Core) hasLivingNeighbour(now time.Time, m *member) bool {
 	size := c.table.len()
 	for _, direction := range []int{following, preceding} {
 		for i, n := 1, c.p.Wires; i < size && n > 0; i++ {
-			if next := c.table.after(m, size+direction*i).node; next.wired {
-				if next.State == Alive {
+			next := c.table.after(m, size+direction*i)
+			replaced := next.gone() && c.table.stateAge(now, next) > c.p.ProbeInterval
+			if next.node.wired && !replaced {
+				if next.node.State == Alive {
 					return true
 				}
 				n--
@@ -203,14 +205,14 @@ func (c *Core) WireEnded(now time.Time, id DialID, broken bool) {
 	}
 	// If a wire ends at once, the other member may have given up before it knew that the wire
 	// was open.
-	stood := !w.since.IsZero() && now.Sub(w.since) >= c.p.shortestAckTimeout()
-	if stood {
+	established := !w.since.IsZero() && now.Sub(w.since) >= c.p.shortestAckTimeout()
+	if established {
 		w.pause = 0
 	}
 	w.pause = min(max(1, 2*w.pause), maxWirePause)
 	w.id, w.since, w.pauseLeft = 0, time.Time{}, w.pause
 	c.closeWires(func(other *wireEnd) bool { return other == w && w.accepted })
-	if !broken || !stood || !w.current() || w.unproven && !c.missesWireOf(now, w.member) {
+	if !broken || !established || !w.current() || w.unproven && !c.missesWireOf(now, w.member) {
 		return
 	}
 	c.countBrokenWire(now, w.member)

@@ -48,7 +48,7 @@ const (
 )
 
 // Farewell is the byte that a member sends before it closes a stream of TypeWire. It is never
-// encrypted, because a forged one only withholds a hint.
+// encrypted, because a forged one only makes a crash take the time of a suspicion.
 const Farewell = 0
 
 // Names and texts are strings in the protocol, but []byte here. For them nil and empty
@@ -93,8 +93,8 @@ type Suspect struct {
 	Incarnation uint32
 	Node, From  []byte
 
-	// Ended says that From is a witness of a crash: a wire has ended, and Node has not answered
-	// since. It is omitted when false. v0.7.0 passes the message on without it.
+	// Ended says that From is a witness of a crash: a wire to Node or to a member near it has
+	// ended, and Node has not answered since. It is omitted when false. v0.7.0 passes the message on without it.
 	Ended bool
 }
 
