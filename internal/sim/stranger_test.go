@@ -162,7 +162,9 @@ func TestForgedDeathsKeepNoNewcomerOut(t *testing.T) {
 // busy that nobody notices a crash.
 func TestInventedMembersHideNoCrash(t *testing.T) {
 	testkit.Slow(t)
-	for _, pushPull := range []bool{false, true} {
+	member, theirOwn := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("203.0.113.7")
+	for _, from := range []netip.Addr{{}, member, theirOwn} { // the host that sends a push/pull
+		pushPull := from.IsValid()
 		c := New(Options{Nodes: 30, Seed: 1, Link: LocalLink, Warm: true})
 		c.Run(time.Minute)
 		n, victim := c.Nodes[1], c.Nodes[7]
@@ -177,7 +179,7 @@ func TestInventedMembersHideNoCrash(t *testing.T) {
 		}
 		if pushPull {
 			for _, n := range c.Nodes {
-				c.merge(n, c.Nodes[1].addr().Addr(), netip.AddrPort{}, invented, nil, false)
+				c.merge(n, from, netip.AddrPort{}, invented, nil, false)
 			}
 		}
 		for _, n := range c.Nodes {
@@ -193,7 +195,7 @@ func TestInventedMembersHideNoCrash(t *testing.T) {
 		}
 		c.RunUntil(time.Minute, 100*time.Millisecond, func() bool { return known == 29 })
 		if took := c.Net.Now() - began; known < 29 || took > 25*time.Second {
-			t.Errorf("push/pull %v: %d of 29 members know of the crash after %v", pushPull, known, took)
+			t.Errorf("push/pull from %v: %d of 29 members know of the crash after %v", from, known, took)
 		}
 	}
 }
@@ -204,7 +206,7 @@ func TestForgedNewsKeepsNoPartitionApart(t *testing.T) {
 	for _, tt := range []struct {
 		claim string
 		after time.Duration
-	}{{"alive", 0}, {"moved", 0}, {"moved", 20 * time.Second}, {"left", 0}, {"left", 20 * time.Second}} {
+	}{{"alive", 0}, {"moved", 0}, {"moved", 20 * time.Second}, {"merged", 20 * time.Second}, {"left", 0}, {"left", 20 * time.Second}} {
 		c := New(Options{Nodes: 8, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 		c.Run(time.Minute)
 		for i := range 4 {
@@ -216,6 +218,12 @@ func TestForgedNewsKeepsNoPartitionApart(t *testing.T) {
 				n := c.Nodes[(i+4)%8]
 				if tt.claim == "left" {
 					c.accuse(n, lost, lost.Core.Incarnation(), lost.Name, true)
+				} else if tt.claim == "merged" {
+					moved := wire.NodeState{Incarnation: 9, Name: []byte(lost.Name), Addr: strangerAddr.Addr().AsSlice(), Port: 1, Vsn: []byte{1, 5, 2, 0, 0, 0}}
+					for _, n := range c.Nodes[(1-i/4)*4:][:4] {
+						c.merge(n, strangerAddr.Addr(), netip.AddrPort{}, []wire.NodeState{moved}, nil, true)
+						c.perform(n)
+					}
 				} else if m, ok := n.Core.Explain(c.now(n), lost.Name); ok && m.State == swim.Dead {
 					a := wire.Alive{
 						Incarnation: lost.Core.Incarnation() + 9, Node: []byte(lost.Name), Addr: lost.addr().Addr().AsSlice(), Port: lost.port, Vsn: []byte{1, 5, 2, 0, 0, 0},

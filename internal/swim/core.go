@@ -61,6 +61,7 @@ type Core struct {
 	hosts     hosts
 	newcomers newcomers  // how many more unknown members gossip may bring
 	merged    newcomers  // the same for push/pulls
+	trusted   newcomers  // the same for takesOnTrust
 	merging   bool       // Merge is running
 	asked     bool       // this node has asked for the table that it merges, in order to join
 	newcomer  *details   // of the members about which only this is known: they are unheard

@@ -19,7 +19,7 @@ import (
 //     it sends a ping instead, and the gossip as soon as the ack arrives. So a newcomer gets
 //     its news one round trip later.
 //   - A packet about the member comes from the member's own address. To forge that, a
-//     stranger has to send a packet to each node that is to believe it.
+//     stranger has to send a packet to each node that is to believe it. See maxTrusted.
 //   - The member stays alive for heardAfter rounds of probes, because other members would
 //     have accused it if it did not answer them.
 //
@@ -53,8 +53,18 @@ func (c *Core) justStarted(now time.Time) bool {
 // vouchedFor reports whether a push/pull shows that a new member is not invented: this node
 // has asked for the table in order to join, or the member is on the host at the other
 // end of the stream. Some transports do not know that host. Then every member counts.
-func (c *Core) vouchedFor(n *Record) bool {
-	return c.merging && (c.asked || !c.partner.IsValid() || c.partner == addrPort(n.Addr, n.Port).Addr())
+func (c *Core) vouchedFor(now time.Time, n *Record) bool {
+	return c.merging && (c.asked || !c.partner.IsValid() || c.partner == addrPort(n.Addr, n.Port).Addr() && c.takesOnTrust(now, n.Name))
+}
+
+// maxTrusted is how many members count as heard in newcomerTime only because their own host has
+// announced them. A stranger can invent any number on its own host. Further ones have to answer.
+const maxTrusted = 16
+
+// takesOnTrust reports whether the word of its own host is enough for a member, and counts it. It
+// is never enough for the name of a lost member, because the search for that one would end.
+func (c *Core) takesOnTrust(now time.Time, name string) bool {
+	return c.lostNamed(name) == nil && c.trusted.admit(now, maxTrusted)
 }
 
 // setUnheard notes whether m still has to answer somebody.
@@ -79,11 +89,11 @@ func (c *Core) setUnheard(m *member, unheard bool) {
 
 // heardFrom notes that a packet came from an address, and was about the member with that name
 // or sent in its name.
-func (c *Core) heardFrom(from Endpoint, name []byte) {
+func (c *Core) heardFrom(now time.Time, from Endpoint, name []byte) {
 	if c.unheard == 0 {
 		return
 	}
-	if m := c.table.find(name); m != nil && m.details().unheard && m.endpoint().Addr == from.Addr {
+	if m := c.table.find(name); m != nil && m.details().unheard && m.endpoint().Addr == from.Addr && c.takesOnTrust(now, m.node.Name) {
 		c.setUnheard(m, false)
 	}
 }

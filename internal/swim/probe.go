@@ -480,7 +480,7 @@ func (c *Core) handlePing(now time.Time, from *Endpoint, m *wire.Ping, ackPayloa
 		return
 	}
 	d := c.emit(c.encoded(wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving}.Append(c.fx.buf)))
-	c.heardFrom(*from, m.SourceNode)
+	c.heardFrom(now, *from, m.SourceNode)
 	member := c.replyTo(&d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
 	if member != nil {
 		d.Checksum = member.node.PMax >= 5

@@ -145,10 +145,11 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 // admits reports whether one more unknown member may come. Gossip and push/pulls are counted
 // apart, so forged packets do not keep out the members that push/pulls bring.
 func (c *Core) admits(now time.Time) bool {
+	most := max(maxNewcomers, c.table.len())
 	if !c.merging {
-		return c.newcomers.admit(now, c.table.len())
+		return c.newcomers.admit(now, most)
 	}
-	return c.asked || c.merged.admit(now, c.table.len())
+	return c.asked || c.merged.admit(now, most)
 }
 
 // newcomers counts how many more unknown members may come within newcomerTime.
@@ -157,11 +158,10 @@ type newcomers struct {
 	left  int
 }
 
-// admit counts one more newcomer. It returns false if there were too many lately for a
-// table with this number of members.
-func (n *newcomers) admit(now time.Time, members int) bool {
+// admit counts one more newcomer. It returns false if there were more than most lately.
+func (n *newcomers) admit(now time.Time, most int) bool {
 	if now.Sub(n.since) >= newcomerTime {
-		*n = newcomers{now, max(maxNewcomers, members)}
+		*n = newcomers{now, most}
 	}
 	n.left--
 	return n.left >= 0
@@ -213,7 +213,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	if moved || m.gone() { // another process, or another path to it
 		m.rtt = roundTrip{}
 		m.editDetails(func(r *details) { r.nackTime = roundTrip{} })
-		c.setUnheard(m, c.p.has(mechHeard) && !returned && !c.justStarted(now) && !c.vouchedFor(n))
+		c.setUnheard(m, c.p.has(mechHeard) && !returned && !c.justStarted(now) && !c.vouchedFor(now, n))
 	}
 	if !m.details().unheard { // otherwise the news may be forged: see healRound
 		c.stopSeeking(n.Name)

@@ -176,7 +176,7 @@ func (c *Core) AcceptWire(now time.Time, host netip.Addr, req *wire.Ping) DialID
 	if !w.unproven {
 		full := c.acceptedWires() == maxAccepted
 		c.closeWires(func(old *wireEnd) bool { return old.accepted && old.member == m || full && old.unproven })
-		c.setUnheard(m, false)
+		c.heardFrom(now, m.endpoint(), req.SourceNode)
 	}
 	if c.acceptedWires() == maxAccepted {
 		return 0
