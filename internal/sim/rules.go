@@ -103,19 +103,20 @@ type sentNews struct {
 
 // checkDatagram checks that no news is sent more often than the limit. What a node tells
 // a member directly does not count: news about that member, with a ping or an answer (the
-// buddy system), and news about itself, when it has found a lost member, refutes or leaves.
+// buddy system), and news about itself, when it has found a lost member, refutes or leaves. Nor do
+// questions count, and the verdicts at the beginning of acks that answer them.
 func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 	if len(msgs) == 2 && wire.Type(msgs[1][0]) == wire.TypePing {
 		return // a question
 	}
-	for _, msg := range msgs {
+	for i, msg := range msgs {
 		about, err := subject(msg)
 		if err != nil {
 			c.broken(n, "sends an unreadable message: %v", err)
 		}
 		goodbye := about == n.Name && n.leaving && wire.Type(msgs[0][0]) == wire.TypePing
-		refutation := about == n.Name && wire.Type(msgs[0][0]) == wire.TypeAck && d.Room == 0
-		if about == "" || about == d.To.Name || goodbye || refutation || len(msgs) == 1 && !d.Gossip {
+		answer := wire.Type(msgs[0][0]) == wire.TypeAck && (about == n.Name && d.Room == 0 || i <= 2 && wire.Type(msg[0]) == wire.TypeDead)
+		if about == "" || about == d.To.Name || goodbye || answer || len(msgs) == 1 && !d.Gossip {
 			continue
 		}
 		s := n.timesSent[string(msg)]
