@@ -286,3 +286,15 @@ func TestMemberThatHasStayedIsAskedAboutItsGoodbye(t *testing.T) {
 		t.Error("the member is not asked")
 	}
 }
+
+// Each verdict of a higher incarnation would begin another last look.
+func TestVerdictsCauseFewPings(t *testing.T) {
+	c, now := crowdedCore(8, nil)
+	c.Take(new(Effects))
+	for i := range uint32(1000) {
+		c.handleDead(now, &wire.Dead{Incarnation: 1 + i, Node: []byte("m1"), From: []byte("m2")})
+	}
+	if sent := len(c.fx.Datagrams); sent > 1+extraProbes {
+		t.Errorf("%d packets", sent)
+	}
+}

@@ -81,7 +81,8 @@ func (c *Core) ClusterIDs() ClusterIDs { return c.cluster }
 //
 // The tables of one cluster have an id in common, or a member besides the two nodes. from is
 // the host at the other end of the stream, or invalid if the transport does not know it. A node
-// that has restarted, and is alone, has only its own name and address in common with the others.
+// that has restarted has only its own name and address in common with the others, while it is alone
+// or has merged no table yet.
 //
 // states may be a part of the table. entries is the length of all of it.
 func (c *Core) MayMerge(received []byte, from netip.Addr, entries int, states []wire.NodeState) bool {
@@ -92,7 +93,7 @@ func (c *Core) MayMerge(received []byte, from netip.Addr, entries int, states []
 	onItsHost := 0 // one of these members may be the other node itself
 	return slices.ContainsFunc(states, func(r wire.NodeState) bool {
 		listens := addrPort(r.Addr, c.portOf(r.Port))
-		if string(r.Name) == c.p.Name && !c.Alone() || !c.knewAt(r.Name, listens) {
+		if string(r.Name) == c.p.Name && c.hasMerged && !c.Alone() || !c.knewAt(r.Name, listens) {
 			return false
 		}
 		if listens.Addr() != from || string(r.Name) == c.p.Name {

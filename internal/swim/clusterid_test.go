@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/swimguard/memberlist/internal/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -33,5 +34,19 @@ func TestMembersOfOneHostMergeWithoutACommonID(t *testing.T) {
 	}
 	if mayMerge(table[:2]) {
 		t.Error("the two nodes themselves count as evidence")
+	}
+}
+
+// A member restarts without Join, and hears of a neighbour on its host before the first push/pull.
+func TestRestartedNodeIsTakenBackAfterGossip(t *testing.T) {
+	c, now := loneCore(nil)
+	c.cluster = idsOf("m")
+	c.handleAlive(now, testkit.Alive("b", 1, 2))
+	var table []wire.NodeState
+	for _, e := range c.AppendEntries(nil) {
+		table = append(table, e.Wire(new(Versions)))
+	}
+	if !c.MayMerge(idsOf("b"), endpointOf("b").Addr.Addr(), len(table), table) {
+		t.Error("it refuses the table of its own cluster")
 	}
 }

@@ -62,6 +62,7 @@ type Core struct {
 	newcomers newcomers  // how many more unknown members gossip may bring
 	merged    newcomers  // the same for push/pulls
 	trusted   newcomers  // the same for takesOnTrust
+	hasMerged bool       // Merge has been given a member
 	merging   bool       // Merge is running
 	asked     bool       // this node has asked for the table that it merges, in order to join
 	newcomer  *details   // of the members about which only this is known: they are unheard

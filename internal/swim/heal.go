@@ -36,7 +36,8 @@ const (
 	healTogether = 32
 
 	// restartIntervals is for how many ProbeIntervals after a crash a lone node with the member's
-	// name and address may be its new process. It covers the first two attempts.
+	// name and address may be its new process. It covers the first two attempts, and
+	// three times as long covers the third.
 	restartIntervals = 15
 )
 
@@ -227,7 +228,7 @@ func (c *Core) Recognize(now time.Time, id DialID, s *Sighting) bool {
 	ids, alone := receivedIDs(s.Cluster), s.Members == 1
 	l := c.lostNamed(d.to.Name)
 	ours := c.cluster.intersects(ids) || l != nil && l.cluster.intersects(ids)
-	if !ours && (len(ids) == 0 || alone && (c.isSeed(d, s.At.Addr) || l != nil && l.alone)) {
+	if !ours && (len(ids) == 0 || alone && (c.isSeed(d, s.At.Addr) || l != nil && l.alone && now.Sub(l.since) <= 3*restartIntervals*c.p.ProbeInterval)) {
 		ours = slices.ContainsFunc(s.States, func(r wire.NodeState) bool {
 			at := addrPort(r.Addr, c.portOf(r.Port))
 			itself := at == s.At.Addr || string(r.Name) == d.to.Name

@@ -74,6 +74,7 @@ func (c *Core) Know(now time.Time, members []*Record) {
 	for _, r := range members {
 		c.table.insert(r, 1, now, c.rng)
 	}
+	c.hasMerged = true
 	c.ForgetNews()
 	c.timers.Remove(&c.gossipTimer)
 }

@@ -84,6 +84,7 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	c.startLook(now, &l.look, m, l)
 	end := now.Add(l.timeout)
 	if sp.declaredDead {
+		m.editHistory().lookedAt = now
 		// The ack timeout is only a guess, and this verdict may be the first accusation.
 		end = maxTime(end, sp.start.Add(c.p.ProbeTimeout))
 	}

@@ -77,6 +77,7 @@ func (m *member) editDetails(f func(r *details)) {
 // more than this node understands.
 type history struct {
 	answered time.Time  // when the member last answered while another node claimed its name
+	lookedAt time.Time  // when a verdict last made this node look at the member
 	former   *former    // the owner of the name before it moved, or nil
 	evidence []Evidence // the last maxEvidence pieces
 	versions []byte     // read with foreignVersions

@@ -170,7 +170,7 @@ func (c *Core) BeginMerge(from netip.Addr, asked bool, sample [][]byte, n int) (
 func (c *Core) Merge(now time.Time, remote []wire.NodeState) {
 	c.noteReception(now)
 	before := c.table.len()
-	c.merging = true
+	c.merging, c.hasMerged = true, c.hasMerged || len(remote) > 0
 	for i := range remote {
 		r := &remote[i]
 		switch State(r.State) {

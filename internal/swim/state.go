@@ -499,6 +499,8 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string) {
 	case from == m.node.Name:
 		c.endDeparture(m)
 		c.hearGoodbye(now, m, incarnation)
+	case now.Sub(m.history().lookedAt) < c.p.shortestAckTimeout():
+		// Nobody finds a member dead twice in that time, and each verdict costs the member a ping.
 	default:
 		c.endOldSuspicion(now, m, incarnation)
 		c.declaredDead(now, m, incarnation, from)
