@@ -36,7 +36,8 @@ func TestSlowTransportKillsNobody(t *testing.T) {
 	for _, n := range []int{2, 3, 8} {
 		synctest.Test(t, func(t *testing.T) {
 			var network MockNetwork
-			var leaves, changes atomic.Int32
+			var leaves atomic.Int32
+			unwell := 0 // samples; a probe fails now and then when two pings and two acks wait in turn
 			var nodes []*Memberlist
 			for i := range n {
 				c := slowConfig(&network, string(rune('a'+i)))
@@ -56,7 +57,7 @@ func TestSlowTransportKillsNobody(t *testing.T) {
 			for range 300 {
 				time.Sleep(time.Second)
 				for _, m := range nodes { // news all the time
-					changes.Add(1)
+					unwell += min(1, m.GetHealthScore())
 					if err := m.UpdateNode(time.Minute); err != nil {
 						t.Fatal(err)
 					}
@@ -66,9 +67,12 @@ func TestSlowTransportKillsNobody(t *testing.T) {
 				t.Errorf("%d members: %d failures reported", n, leaves.Load())
 			}
 			for _, m := range nodes {
-				if score := m.GetHealthScore(); m.NumMembers() != n || score > 0 {
-					t.Errorf("%d members: %s sees %d, health %d", n, m.name, m.NumMembers(), score)
+				if m.NumMembers() != n {
+					t.Errorf("%d members: %s sees %d", n, m.name, m.NumMembers())
 				}
+			}
+			if unwell > 300*n/20 {
+				t.Errorf("%d members: the health score was above 0 in %d of %d samples", n, unwell, 300*n)
 			}
 			stopSlowly(nodes...)
 		})
