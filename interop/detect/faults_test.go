@@ -1,6 +1,7 @@
 package detect
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -200,14 +201,14 @@ func TestPartition(t *testing.T) {
 	const n = 32
 	// The incumbent's halves find each other by Join only, which nobody calls.
 	const patience = 5 * time.Minute
-	tb := newTable(t, "partition", "for", "system", "runs", "all know all after the heal, at most", "never, of the runs", costHead)
+	tb := newTable(t, "partition", "for", "system", "runs", "all know all after the heal: median", "most", "never, of the runs", costHead)
 	type result struct {
 		took time.Duration
 		ok   bool
 	}
 	for _, minority := range []int{n / 2, 1} {
 		for _, outage := range []time.Duration{10 * time.Second, time.Minute, 10 * time.Minute, 24 * time.Hour} {
-			if !*full && outage != time.Minute {
+			if chosen := cmp.Or(*outageFlag, time.Minute); outage != chosen && (!*full || *outageFlag != 0) {
 				continue
 			}
 			limit := 30 * time.Second
@@ -222,7 +223,8 @@ func TestPartition(t *testing.T) {
 				if outage == 24*time.Hour {
 					runs = 1
 				}
-				worst, never := time.Duration(0), 0
+				var took []time.Duration
+				never := 0
 				for _, r := range each(t, runs, func(t *testing.T, seed uint64) (r result) {
 					run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
 						c.startAll()
@@ -239,12 +241,13 @@ func TestPartition(t *testing.T) {
 					return r
 				}) {
 					if r.ok {
-						worst = max(worst, r.took)
+						took = append(took, r.took)
 					} else {
 						never++
 					}
 				}
-				tb.row(count(minority)+" of "+count(n), outage.String(), sys.name, count(runs), secs(worst), count(never),
+				worst := quantile(took, 1)
+				tb.row(count(minority)+" of "+count(n), outage.String(), sys.name, count(runs), secs(quantile(took, 0.5)), secs(worst), count(never),
 					tb.cost(count(minority)+" for "+outage.String(), sys, tb.measured()))
 				if sys == current && (worst > limit || never > 0) {
 					t.Errorf("partition %d|%d for %v: %v, %d never; target %v", minority, n-minority, outage, worst, never, limit)

@@ -12,13 +12,14 @@ import (
 )
 
 var (
-	full     = flag.Bool("full", false, "run the scenarios in full and print their tables")
-	gridC    = flag.String("c", "", "numbers of anomalous members in the Lifeguard experiments, comma-separated; empty means as many as the tables say")
-	gridD    = flag.String("d", "", "lengths of their anomalies in milliseconds")
-	gridI    = flag.String("i", "", "pauses between these in milliseconds")
-	only     = flag.String("system", "", "comma-separated systems to run: incumbent, ours, tolerance, mixed; empty means those of each table")
-	seeds    = flag.Int("seeds", 0, "runs of each scenario, with the seeds from 0 up; 0 means as many as each table says")
-	parallel = flag.Int("clusters", 1, "clusters that run at the same time")
+	full       = flag.Bool("full", false, "run the scenarios in full and print their tables")
+	gridC      = flag.String("c", "", "numbers of anomalous members in the Lifeguard experiments, comma-separated; empty means as many as the tables say")
+	gridD      = flag.String("d", "", "lengths of their anomalies in milliseconds")
+	gridI      = flag.String("i", "", "pauses between these in milliseconds")
+	outageFlag = flag.Duration("outage", 0, "only partitions of this length: 10s, 1m, 10m or 24h")
+	only       = flag.String("system", "", "comma-separated systems to run: incumbent, ours, tolerance, mixed; empty means those of each table")
+	seeds      = flag.Int("seeds", 0, "runs of each scenario, with the seeds from 0 up; 0 means as many as each table says")
+	parallel   = flag.Int("clusters", 1, "clusters that run at the same time")
 )
 
 // pick is few in the ordinary run, and many, or -seeds, in the full one.
