@@ -32,3 +32,6 @@ func BenchmarkHeap(b *testing.B) {
 		}
 	}
 }
+
+// CI runs no benchmarks. This test fails if a limit of the library keeps them from filling a table.
+func TestLargeTablesCanBeFilled(t *testing.T) { newTestNode(t, plain).fill(10_000, nil) }

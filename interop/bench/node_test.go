@@ -29,6 +29,7 @@ type memTransport struct {
 	reached chan struct{} // the target-th packet was sent
 	last    atomic.Pointer[[]byte]
 	keep    atomic.Bool // remember the last packet
+	answer  []byte      // what the next stream that the node opens will read
 }
 
 func newMemTransport() *memTransport {
@@ -59,11 +60,14 @@ func (t *memTransport) WriteToAddress(b []byte, a Address) (time.Time, error) {
 func (t *memTransport) PacketCh() <-chan *Packet { return t.packets }
 
 func (t *memTransport) DialTimeout(string, time.Duration) (net.Conn, error) {
-	return nil, errors.New("nobody is there")
+	if t.answer == nil {
+		return nil, errors.New("nobody is there")
+	}
+	return newRecordedConn(t.answer, nil), nil
 }
 
-func (t *memTransport) DialAddressTimeout(Address, time.Duration) (net.Conn, error) {
-	return nil, errors.New("nobody is there")
+func (t *memTransport) DialAddressTimeout(a Address, timeout time.Duration) (net.Conn, error) {
+	return t.DialTimeout(a.Addr, timeout)
 }
 
 func (t *memTransport) StreamCh() <-chan net.Conn { return t.streams }
@@ -210,7 +214,7 @@ func (n *testNode) fill(size int, meta []byte) {
 	const most = 25_000
 	from := 1
 	for ; from < min(size, 2*most); from += most {
-		n.exchange(n.streamFrame(pushPull(nodeStates(from, min(from+most, size), 1, meta))))
+		n.join(nodeStates(from, min(from+most, size), 1, meta))
 	}
 	for from < size {
 		var msgs [][]byte
@@ -227,6 +231,17 @@ func (n *testNode) fill(size int, meta []byte) {
 		n.b.Fatalf("%d members, expected %d", got, size)
 	}
 	n.incarnations = slices.Repeat([]uint32{1}, size)
+}
+
+// join lets the node join a peer with this table. Ours takes any number of members only that way.
+func (n *testNode) join(table []wire.NodeState) {
+	n.b.Helper()
+	_, n.t.answer, _ = wire.CutLabel(n.streamFrame(pushPull(table))) // answers have no label
+	if _, err := n.m.Join([]string{peerAddr.String()}); err != nil {
+		n.b.Fatal(err)
+	}
+	n.t.answer = nil
+	n.awaitMerged()
 }
 
 // nextMember goes through the members.
