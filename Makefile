@@ -3,7 +3,7 @@
 #   make test      all tests, with the race detector where it can run (two to four minutes)
 #   make quick     after an edit: all tests but the slow ones (seconds)
 #   make check     before a commit: format, vet, staticcheck, all tests
-#   make demo      a real cluster on loopback: it talks, crashes, heals (15 s)
+#   make demo      a real cluster on loopback: members join, talk and leave, and one is killed (15 s)
 #   make sim       random faults, first in the simulated protocol and then in whole clusters, each for
 #                  MINUTES=5 from new seeds, or from SEED=n on; SEED=n without MINUTES repeats one run of each
 #   make lifeguard   the experiments of the Lifeguard paper, as tables (GRID=full, minutes; half: a tenth)

@@ -98,6 +98,23 @@ func TestDetectByCause(t *testing.T) {
 	}
 }
 
+// A member is killed together with all its neighbours, so no survivor had a wire to it.
+func TestLookingAroundFindsAMemberWithoutNeighbours(t *testing.T) {
+	took := func(off ...string) time.Duration {
+		c := warmCluster(32, 0, fixedLink, switchOff(off...))
+		victims := []*Node{c.Nodes[0]}
+		for _, w := range c.Nodes[0].wires {
+			victims = append(victims, w.other.node)
+		}
+		return c.untilAllKnow(t, (*Cluster).kill, victims)
+	}
+	with, without := took(), took("looking around")
+	t.Logf("known to all after %v, and after %v without looking around", with, without)
+	if with > 200*time.Millisecond || without < time.Second {
+		t.Fail()
+	}
+}
+
 // Gossip saves packets for a while after a false accusation, but not on a crash.
 func TestCrashAfterARefutationIsKnownAsSoon(t *testing.T) {
 	for seed := range uint64(10) {
