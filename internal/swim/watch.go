@@ -22,7 +22,7 @@ const (
 
 	maxWatched   = 32  // members that one node watches
 	maxWatches   = 64  // watches of one member at one node
-	watchPings   = 128 // an ack counts for so many intervals: 1.28 s at the shortest
+	watchPings   = 128 // pings that wait for an ack: those of 1.28 s at the shortest interval
 	watchProbers = 8   // nodes that probe a silent member, on average, if all watch it
 )
 
