@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -55,6 +56,45 @@ func TestRestartIsNoLossOfPackets(t *testing.T) {
 		c.kill(c.Nodes[1])
 		c.Run(after)
 		c.restart(c.Nodes[1], false)
+		c.Run(3 * time.Second)
+	}
+}
+
+func TestRepairedMemberIsShownAfterFlapHold(t *testing.T) {
+	c := warmCluster(5, 0, LocalLink, nil)
+	c.crashLoop(c.Nodes[1], 100)
+	n := c.Nodes[0]
+	if n.Core.Member("n1").Shown {
+		t.Error("the member is not held")
+	}
+	if c.Run(n.Params.FlapHold); !n.Core.Member("n1").Shown {
+		t.Error("the member is still held")
+	}
+}
+
+// Two neighbours are frozen while a member is killed and replaced. They wake up during a pause of
+// the new process, and read its refutation before they see that their wires have ended.
+func TestOldWiresBuryNoSuccessor(t *testing.T) {
+	for seed := range uint64(20) {
+		c := warmCluster(5, seed, LocalLink, nil)
+		c.failOnLeave(t)
+		member, frozen := c.Nodes[1], c.Nodes[3:]
+		old := slices.Clone(member.wires)
+		member.wires = slices.DeleteFunc(member.wires, func(w *wireEnd) bool { return slices.Contains(frozen, w.other.node) })
+		for _, n := range frozen {
+			c.Net.Pause(n.i, true)
+		}
+		c.kill(member)
+		c.Run(20 * time.Millisecond)
+		c.restart(member, false)
+		c.Run(300 * time.Millisecond)
+		for _, w := range old {
+			c.tellEnd(w.other, true)
+		}
+		c.Net.Pause(member.i, true)
+		for _, n := range frozen {
+			c.Net.Resume(n.i)
+		}
 		c.Run(3 * time.Second)
 	}
 }

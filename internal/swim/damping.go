@@ -28,8 +28,10 @@ const (
 	flapLimit    = 2.2 // two deaths, and what is left of older ones
 
 	// A crash with a refused stream adds less than a point, because it is no mistake of the
-	// failure detector. So a member is held after its seventh crash at the earliest.
+	// failure detector. So a member is held after its seventh crash at the earliest. Crashes do not
+	// raise the penalty above firstHold, because an operator waits for the repaired member.
 	crashPenalty = 1.0 / 3
+	firstHold    = 3 // the penalty for which a member is held for FlapHold
 
 	// The first hold lasts Config.FlapHold. Each further death doubles it, up to
 	// flapHoldMax times FlapHold.
@@ -86,8 +88,8 @@ func (c *Core) excuse() {
 	}
 }
 
-// countDeath adds points to the penalty of a member that has just died.
-func (c *Core) countDeath(now time.Time, name string, points float64) {
+// countDeath raises the penalty of a member that has just died.
+func (c *Core) countDeath(now time.Time, name string, crashed bool) {
 	if !c.p.has(mechDamping) || c.p.FlapHold == 0 {
 		c.forgive(name)
 		return
@@ -121,7 +123,10 @@ func (c *Core) countDeath(now time.Time, name string, points float64) {
 		c.flaps[name] = f
 	}
 	f.before = f.penaltyAt(now)
-	f.penalty, f.at = f.before+points, now
+	f.penalty, f.at = f.before+1, now
+	if crashed {
+		f.penalty = min(f.before+crashPenalty, max(f.before, firstHold))
+	}
 }
 
 // forgive drops the penalty of a name. A member that leaves in good order does not flap.
@@ -156,7 +161,7 @@ func (c *Core) flapHoldFor(penalty float64) time.Duration {
 	if penalty <= flapLimit {
 		return 0
 	}
-	times := math.Exp2(math.Round(penalty) - 3)
+	times := math.Exp2(math.Round(penalty) - firstHold)
 	return time.Duration(float64(c.p.FlapHold) * min(max(1, times), flapHoldMax))
 }
 

@@ -25,8 +25,8 @@ func TestHoldsGrowAndAreBounded(t *testing.T) {
 
 func TestPenaltyDecays(t *testing.T) {
 	s, now := loneCore(nil)
-	s.countDeath(now, "b", 1)
-	s.countDeath(now.Add(flapHalfLife), "b", 1)
+	s.countDeath(now, "b", false)
+	s.countDeath(now.Add(flapHalfLife), "b", false)
 	if got := s.flaps["b"].penaltyAt(now.Add(2 * flapHalfLife)); got != 0.75 {
 		t.Errorf("penalty %v, want 0.75", got)
 	}
@@ -40,7 +40,7 @@ func TestMassDeathsAreNoFlapping(t *testing.T) {
 	}
 	for range 3 {
 		for i := range 40 {
-			s.countDeath(now, fmt.Sprint(i), 1)
+			s.countDeath(now, fmt.Sprint(i), false)
 		}
 		now = now.Add(flapTogether)
 	}
@@ -54,7 +54,7 @@ func TestMassDeathsAreNoFlapping(t *testing.T) {
 func TestOneThatFlapsQuicklyIsNoMassDeath(t *testing.T) {
 	s, now := loneCore(nil)
 	for range 5 {
-		s.countDeath(now, "b", 1)
+		s.countDeath(now, "b", false)
 		now = now.Add(time.Second)
 	}
 	if got := s.flaps["b"].penaltyAt(now); got < 4.9 {
@@ -67,7 +67,7 @@ func TestDeathAmongManyEndsAHold(t *testing.T) {
 	s, now := loneCore(nil)
 	b := s.table.insert(&Record{Node: Node{Name: "b"}}, 1, now, s.rng)
 	for range 3 {
-		s.countDeath(now, "b", 1)
+		s.countDeath(now, "b", false)
 	}
 	s.hideIfUnproven(now, b)
 	f := s.flaps["b"]
@@ -76,10 +76,10 @@ func TestDeathAmongManyEndsAHold(t *testing.T) {
 	}
 	now = now.Add(flapTogether)
 	for i := range 3 {
-		s.countDeath(now, fmt.Sprint(i), 1)
+		s.countDeath(now, fmt.Sprint(i), false)
 	}
 	penalty := f.penaltyAt(now)
-	if s.countDeath(now, "b", 1); f.timer.Scheduled() || f.penaltyAt(now) != penalty {
+	if s.countDeath(now, "b", false); f.timer.Scheduled() || f.penaltyAt(now) != penalty {
 		t.Errorf("b died among many: to be shown %v, penalty %v and then %v", f.timer.Scheduled(), penalty, f.penaltyAt(now))
 	}
 }
@@ -89,15 +89,15 @@ func TestDeathAmongManyEndsAHold(t *testing.T) {
 func TestFlapsAreBounded(t *testing.T) {
 	s, now := loneCore(nil)
 	for range 3 {
-		s.countDeath(now, "held", 1)
+		s.countDeath(now, "held", false)
 	}
 	for i := range maxFlaps - 1 {
-		s.countDeath(now.Add(time.Duration(i+1)*flapTogether), fmt.Sprint(i), 1)
+		s.countDeath(now.Add(time.Duration(i+1)*flapTogether), fmt.Sprint(i), false)
 	}
 	m := s.table.insert(&Record{Node: Node{Name: "held"}}, 1, now, s.rng)
 	s.hideIfUnproven(now, m)
 	later := now.Add((maxFlaps + 1) * flapTogether)
-	s.countDeath(later, "new", 1)
+	s.countDeath(later, "new", false)
 	if len(s.flaps) != maxFlaps || s.flaps["new"] == nil || s.flaps["0"] != nil || s.flaps["1"] == nil || s.flaps["held"] == nil {
 		t.Errorf("%d names; new %v, 0 %v, 1 %v, held %v", len(s.flaps), s.flaps["new"], s.flaps["0"], s.flaps["1"], s.flaps["held"])
 	}
@@ -125,7 +125,7 @@ func TestDampingCanBeSwitchedOff(t *testing.T) {
 	for _, name := range []string{"back", "doubted", "dies"} {
 		for range 3 {
 			s.burst = deathBurst{}
-			s.countDeath(now, name, 1)
+			s.countDeath(now, name, false)
 		}
 		s.hideIfUnproven(now, s.table.insert(&Record{Node: Node{Name: name}}, 1, now, s.rng))
 		if s.heldUntil(name).IsZero() {
@@ -136,8 +136,8 @@ func TestDampingCanBeSwitchedOff(t *testing.T) {
 	hold, off := s.p.FlapHold, s.p
 	off.FlapHold = 0
 	s.Configure(off)
-	s.countDeath(now, "dies", 1)
-	s.countDeath(now, "new", 1)
+	s.countDeath(now, "dies", false)
+	s.countDeath(now, "new", false)
 	if s.flaps["dies"] != nil || s.flaps["new"] != nil {
 		t.Errorf("held against the dead: %v, %v", s.flaps["dies"], s.flaps["new"])
 	}

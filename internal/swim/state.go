@@ -185,6 +185,9 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	m.keepForeignVersions(a.Vsn)
 	old, wired := m.node, announcesWires(a.Vsn)
 	metaChanged := !slices.Equal(a.Meta, old.Meta)
+	if old.wired && (old.State != Alive || !metaChanged) {
+		c.noteRefutation(now, m)
+	}
 	if old.State == Alive && !metaChanged && wired == old.wired && port == old.Port && slices.Equal(a.Addr, old.Addr) &&
 		(len(a.Vsn) < 6 || slices.Equal(a.Vsn[:6], old.vsn())) {
 		c.queueAlive(now, m)
@@ -432,10 +435,7 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 
 // bury declares m dead, which is suspect. crashed says that witnesses have seen its process end.
 func (c *Core) bury(now time.Time, m *member, crashed bool) {
-	sp, penalty := m.details().suspicion, 1.0
-	if crashed && sp.refused {
-		penalty = crashPenalty
-	}
+	sp := m.details().suspicion
 	if crashed {
 		c.reportCrash(now, m)
 	} else if !sp.declaredDead {
@@ -449,7 +449,7 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 	c.accusationEnded(now, sp, true)
 	c.endSuspicion(m)
 	c.markGone(now, m, Dead)
-	c.countDeath(now, m.node.Name, penalty)
+	c.countDeath(now, m.node.Name, crashed && sp.refused)
 	if l := c.lostNamed(m.node.Name); l != nil {
 		l.crashed = crashed
 	}

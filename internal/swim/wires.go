@@ -41,6 +41,8 @@ type wireEnd struct {
 	id     DialID         // 0 during a pause
 	since  time.Time      // when the wire was opened; zero while it is not open
 
+	refuted time.Time // when this node last read a refutation of the member
+
 	// Of a wire that the member has opened:
 	accepted bool
 	unproven bool // it came from another host than the member's, so anybody may have opened it
@@ -216,8 +218,19 @@ func (c *Core) WireEnded(now time.Time, id DialID, broken bool) {
 		return
 	}
 	c.countBrokenWire(now, w.member)
-	if !w.unproven {
+	// After a pause, this node reads what has waited in any order. So the wire may be that of a former
+	// process, and the refutation that of its successor, which must not be accused.
+	if !w.unproven && now.Sub(w.refuted) >= c.p.shortestAckTimeout()/4 {
 		c.raiseAlarm(now, w.member, true)
+	}
+}
+
+// noteRefutation records on the wires to m that m has refuted: see WireEnded.
+func (c *Core) noteRefutation(now time.Time, m *member) {
+	for _, w := range c.wires.ends {
+		if w.member == m {
+			w.refuted = now
+		}
 	}
 }
 
