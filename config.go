@@ -392,8 +392,8 @@ type ConfigAdditions struct {
 	// With a positive value some members probe a suspect at once. The suspect is dead as
 	// soon as SuspicionMult-2 of them have confirmed the suspicion and PauseTolerance has
 	// passed. A shorter time notices silent members sooner, but also takes a process for dead that
-	// only paused. Use at least three times the longest pause of a healthy process. Read
-	// live.
+	// only paused. Use at least three times the longest pause of a healthy process. Set it
+	// on all members, because a node without it does not believe so early a verdict. Read live.
 	PauseTolerance time.Duration
 
 	// Wires is the number of members to which this node keeps an idle stream; about as many keep

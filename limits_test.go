@@ -323,7 +323,7 @@ func TestStreamPingsAreBounded(t *testing.T) {
 			news = append(news, alive(*testkit.Alive(name, 1, 9)), dead(name, 1))
 		}
 		m.feed(news...)
-		time.Sleep(c.ProbeTimeout + time.Second)
+		time.Sleep(11 * time.Second) // longer than any verdict waits
 		if n := most.Load(); n != maxStreamPings {
 			t.Errorf("%d at a time", n)
 		}

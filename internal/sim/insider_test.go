@@ -140,3 +140,120 @@ func TestHearsayBuriesNoNewcomerUntold(t *testing.T) {
 	c.perform(n)
 	c.Run(time.Minute)
 }
+
+// invent lets n0 tell n of members that do not exist.
+func (c *Cluster) invent(n *Node, members int) {
+	for i := range members {
+		a := wire.Alive{Incarnation: 1, Node: fmt.Append(nil, "invented-", i), Addr: []byte{203, 0, 113, 7}, Port: 53, Vsn: []byte{1, 5, 2, 0, 0, 0}}
+		c.handle(n, c.Nodes[0].addr(), a.Append(nil))
+	}
+	c.perform(n)
+}
+
+func TestInventedMembersSlowNoWatch(t *testing.T) {
+	c := warmCluster(4, 1, LocalLink, nil)
+	c.Run(10 * time.Second)
+	n, watched, down := c.Nodes[1], c.Nodes[2], false
+	c.watch(n, watched)
+	c.invent(n, 2000)
+	c.Run(3 * time.Second)
+	c.OnWatch = func(swim.WatchChange) { down = true }
+	c.crash(watched)
+	if c.Run(700 * time.Millisecond); !down {
+		t.Error("the watch is still up")
+	}
+}
+
+func TestNewsAtTheLimitHidesNoCrash(t *testing.T) {
+	c := warmCluster(32, 1, LocalLink, nil)
+	c.forgeAlive(c.Nodes[1], c.Nodes[2], c.incarnationLimit(c.Nodes[1]))
+	c.Run(time.Second)
+	if took := c.untilAllKnow(t, (*Cluster).kill, c.Nodes[2:3]); took > 200*time.Millisecond {
+		t.Errorf("known to all after %v", took)
+	}
+}
+
+// A member at the limit cannot refute yet, so only its acks protect it.
+func TestMemberAtTheLimitSurvivesForgedNews(t *testing.T) {
+	for _, from := range []string{"n0", "n2"} { // verdicts, goodbyes
+		c := warmCluster(8, 1, LocalLink, nil)
+		c.failOnLeave(t)
+		n, victim := c.Nodes[1], c.Nodes[2]
+		limit := c.incarnationLimit(n)
+		c.forgeAlive(n, victim, limit)
+		for range 1000 {
+			c.Run(100 * time.Millisecond)
+			c.accuse(n, victim, limit, from, true)
+		}
+	}
+}
+
+// Invented members fill the gossip of a node, so a newcomer does not hear what is said about it. Two cuts
+// stand for an attacker who leaves no byte of a packet free.
+func TestFloodOfGossipRemovesNoNewcomer(t *testing.T) {
+	for _, from := range []string{"n0", "n3"} { // a verdict, a goodbye
+		c := warmCluster(4, 1, LocalLink, func(p *swim.Params) {
+			p.ProbeInterval, p.PushPullInterval = 0, 0 // in a large cluster two members rarely meet
+		})
+		n, newcomer := c.Nodes[1], c.Nodes[3]
+		c.leave(newcomer)
+		c.Run(time.Minute)
+		c.Net.Partition(1, n.i)
+		c.restart(newcomer, true)
+		c.Run(time.Minute)
+		c.Net.Heal()
+		c.forgeAlive(n, newcomer, 1)
+		c.failOnLeave(t)
+		c.Net.Cut(n.i, 0)
+		c.Net.Cut(n.i, 2)
+		c.invent(n, 4000)
+		c.accuse(n, newcomer, 1, from, true)
+		c.Run(20 * time.Second)
+	}
+}
+
+func TestOneMemberMakesNobodyDoubt(t *testing.T) {
+	for name, attack := range map[string]func(c *Cluster){
+		"accusations in the names of others": func(c *Cluster) {
+			for _, n := range c.Nodes[1:5] {
+				for _, accused := range c.Nodes[5:] {
+					c.accuse(n, accused, accused.Core.Incarnation(), n.Name, false)
+					c.Run(500 * time.Millisecond)
+				}
+			}
+		},
+		"silence and refutations": func(c *Cluster) {
+			for range 40 {
+				c.Net.Pause(0, true)
+				c.Run(2 * time.Second)
+				c.Net.Resume(0)
+				c.Run(time.Second)
+			}
+		},
+	} {
+		c := warmCluster(8, 1, LocalLink, nil)
+		attack(c)
+		c.OnTrace = func(n *Node, e swim.TraceEvent) {
+			if e.Kind == swim.TraceDoubtful || e.Kind == swim.TraceWithheld {
+				t.Errorf("%s: %s doubts its judgement", name, n)
+			}
+		}
+		c.untilAllKnow(t, (*Cluster).crash, c.Nodes[5:])
+	}
+}
+
+// n0 has intervals that are much too short, so it declares a member dead that only pauses.
+func TestHastyVerdictConvincesNobody(t *testing.T) {
+	c := warmCluster(8, 1, LocalLink, func(p *swim.Params) {
+		if p.Name == "n0" {
+			p.ProbeInterval, p.ProbeTimeout = 20*time.Millisecond, 10*time.Millisecond
+		}
+	})
+	left := c.countLeaves()
+	c.Net.Pause(3, true)
+	c.Run(2500 * time.Millisecond)
+	c.Net.Resume(3)
+	if c.Run(10 * time.Second); left["n3"] != 1 || c.Disagreement() != "" {
+		t.Errorf("reported as gone: %v, want n3 by n0 alone. %s", left, c.Disagreement())
+	}
+}

@@ -54,3 +54,27 @@ func TestCrashedMemberIsSoonFoundElsewhere(t *testing.T) {
 		})
 	}
 }
+
+// An operator starts the new process of a member at another address, and then stops the old one.
+func TestWaitingNamesakeGetsTheName(t *testing.T) {
+	for how, end := range map[string]func(*Cluster, *Node){"leaves": (*Cluster).leave, "is killed": (*Cluster).kill} {
+		for _, overlap := range []time.Duration{2 * time.Second, 20 * time.Second, 5 * time.Minute} {
+			for seed := range uint64(10) {
+				c := warmCluster(8, seed, LocalLink, nil)
+				owner, namesake := c.Nodes[1], c.Nodes[2]
+				c.leave(namesake)
+				c.Run(time.Minute)
+				namesake.Name = owner.Name
+				c.restart(namesake, false)
+				c.Run(overlap)
+				end(c, owner)
+				c.Run(time.Second)
+				for _, n := range c.live() {
+					if m := n.Core.Member(owner.Name); m.Gone() || addrPort(&m.Node) != namesake.addr() {
+						t.Fatalf("seed %d: the owner %s after %v, and a second later %s does not list the namesake", seed, how, overlap, n)
+					}
+				}
+			}
+		}
+	}
+}

@@ -160,7 +160,7 @@ func (c *Core) testify(now time.Time, a *alarm) {
 	}
 	a.witness = true
 	m := a.member
-	c.suspectByWitness(now, m, a.incarnation, c.p.Name)
+	c.suspect(now, m, accusation{incarnation: a.incarnation, from: c.p.Name, witness: true})
 	near, beyond := c.survivingNeighbours(now)
 	report := wire.Suspect{Incarnation: a.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(c.p.Name), Ended: true}
 	for _, to := range append(near, beyond...) {
@@ -194,11 +194,10 @@ func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
 	return near, slices.DeleteFunc(beyond, func(m *member) bool { return slices.Contains(near, m) })
 }
 
-// suspectByWitness handles an accusation, and records the accuser as a witness.
-func (c *Core) suspectByWitness(now time.Time, m *member, incarnation uint32, from string) {
-	c.suspect(now, m, incarnation, from)
+// addWitness records that an accuser of the suspect m is a witness.
+func (c *Core) addWitness(now time.Time, m *member, from string) {
 	sp := m.details().suspicion
-	if sp == nil || incarnation != m.incarnation || len(sp.witnesses) == 2*MaxWires || slices.Contains(sp.witnesses, from) {
+	if len(sp.witnesses) == 2*MaxWires || slices.Contains(sp.witnesses, from) {
 		return
 	}
 	sp.witnesses = append(sp.witnesses, from)
@@ -220,11 +219,11 @@ func (c *Core) suspectByWitness(now time.Time, m *member, incarnation uint32, fr
 func (c *Core) askForVerdict(now time.Time, m *member) {
 	sp := m.details().suspicion
 	sp.askVerdictAt = time.Time{}
-	accusation := wire.Suspect{Incarnation: m.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(sp.witnesses[0]), Ended: true}
+	question := wire.Suspect{Incarnation: m.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(sp.witnesses[0]), Ended: true}
 	for _, to := range c.table.pick(verdictAsked, c.rng, func(o *member) bool {
 		return o != c.self && o.node.State == Alive && o.node.wired && c.heard(now, o)
 	}) {
-		c.sendTo(to, c.encoded(accusation.Append(c.fx.buf)))
+		c.sendTo(to, c.encoded(question.Append(c.fx.buf)))
 		c.attach(c.appendPing(c.fx.buf, c.newSeq(), wire.Bytes(to.node.Name)))
 	}
 }

@@ -34,23 +34,23 @@ func TestCheckNotices(t *testing.T) {
 			b.editDetails(func(r *details) { r.suspicion = &suspicion{} })
 		}, "with suspicion true"},
 		{"suspicion without deadline", func(s *Core, now time.Time, b *member) {
-			s.suspect(now, b, 1, "c")
+			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
 			s.timers.Remove(&b.details().suspicion.timer)
 		}, "no deadline of its own"},
 		{"suspicion too short", func(s *Core, now time.Time, b *member) {
-			s.suspect(now, b, 1, "c")
+			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
 			s.timers.Set(protocolStart, &b.details().suspicion.timer, now.Add(time.Second))
 		}, "not at its deadline"},
 		{"suspicion too long", func(s *Core, now time.Time, b *member) {
-			s.suspect(now, b, 1, "c")
+			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
 			s.timers.Set(protocolStart, &b.details().suspicion.timer, now.Add(time.Hour))
 		}, "not at its deadline"},
 		{"too many accusers", func(s *Core, now time.Time, b *member) {
-			s.suspect(now, b, 1, "c")
+			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
 			b.details().suspicion.confirmers = make([]string, 5)
 		}, "counts 5 of 0 accusers"},
 		{"last look lost", func(s *Core, now time.Time, b *member) {
-			s.suspect(now, b, 1, "c")
+			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
 			s.startLastLook(now, b)
 			b.details().suspicion.look = &lastLook{look{member: b}}
 		}, "last look at \"b\" is lost"},

@@ -73,7 +73,8 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 			c.reserve(now, cl, c.p.Reclaim)
 		}
 	case !m.gone():
-		if now.Sub(m.history().answered) >= conflictPause && c.rememberClaim(now, m, a, port) != nil {
+		inDoubt := m.node.State == Suspect || m.details().departure != nil
+		if (inDoubt || now.Sub(m.history().answered) >= conflictPause) && c.rememberClaim(now, m, a, port) != nil {
 			c.checkOwner(now, m, a, port)
 		}
 	case a.Incarnation > m.incarnation:
@@ -152,8 +153,7 @@ func (c *Core) claimDue(now time.Time, cl *claim) {
 	m := cl.member
 	if m.node.State == Dead && c.p.Reclaim <= 0 && !cl.told && c.table.stateAge(now, m) < c.p.GossipToDead {
 		cl.told = true
-		at := Endpoint{Addr: addrPort(cl.alive.Addr, cl.alive.Port), Name: m.node.Name}
-		c.send(at, c.encoded(c.appendDead(c.fx.buf, m)))
+		c.tellClaimant(m, addrPort(cl.alive.Addr, cl.alive.Port))
 		c.reserve(now, cl, 2*c.p.GossipInterval)
 		return
 	}
@@ -161,6 +161,11 @@ func (c *Core) claimDue(now time.Time, cl *claim) {
 	if m.gone() && (c.p.Reclaim > 0 || cl.alive.Incarnation > m.incarnation) {
 		c.moveName(now, m, &cl.alive, cl.alive.Port)
 	}
+}
+
+// tellClaimant tells the node at that address that m is dead. If it lives, it announces itself.
+func (c *Core) tellClaimant(m *member, at netip.AddrPort) {
+	c.send(Endpoint{Addr: at, Name: m.node.Name}, c.encoded(c.appendDead(c.fx.buf, m)))
 }
 
 // ownerAnswered ends a claim to m's name because m has answered: two nodes have the name.
@@ -171,16 +176,22 @@ func (c *Core) ownerAnswered(now time.Time, m *member) {
 		return
 	}
 	c.forgetClaim(cl)
-	m.editHistory().answered = now
+	h := m.editHistory()
+	h.answered, h.claimant = now, addrPort(cl.alive.Addr, cl.alive.Port)
 	c.conflict(m, &cl.alive, cl.alive.Port)
 	c.sendTo(m, c.encoded(cl.alive.Append(c.fx.buf)))
 }
 
 // nameIsFree gives the name of m, which has just died or left, to the node that claims it. If
-// m has died, the news of that has to spread first.
+// m has died, the news of that has to spread first. A node whose claim has failed earlier is told, so
+// that it claims the name again: it may be the replacement of m.
 func (c *Core) nameIsFree(now time.Time, m *member) {
 	cl := c.claimOf(m)
 	if cl == nil {
+		if at := m.history().claimant; at.IsValid() {
+			m.editHistory().claimant = netip.AddrPort{}
+			c.tellClaimant(m, at)
+		}
 		return
 	}
 	if m.node.State == Left {
@@ -201,7 +212,7 @@ func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
 	c.alive(now, m, a, port)
 	f.timer.Value = f
 	h := m.editHistory()
-	h.former, h.answered = f, time.Time{}
+	h.former, h.answered, h.claimant = f, time.Time{}, netip.AddrPort{}
 	c.timers.Set(now, &f.timer, now.Add(formerPause))
 }
 

@@ -109,7 +109,7 @@ func (c *Core) MayMerge(received []byte, from netip.Addr, entries int, states []
 func (c *Core) RefusedMerge(now time.Time, at netip.AddrPort) {
 	for _, m := range c.table.all {
 		if m != c.self && m.endpoint().Addr == at {
-			c.suspect(now, m, m.incarnation, c.p.Name)
+			c.suspect(now, m, accusation{incarnation: m.incarnation, from: c.p.Name})
 		}
 	}
 }

@@ -59,14 +59,15 @@ type Core struct {
 	table     memberTable
 	explained []*member // the members with evidence, in the order of their first piece
 	hosts     hosts
-	newcomers newcomers  // how many more unknown members gossip may bring
-	merged    newcomers  // the same for push/pulls
-	trusted   newcomers  // the same for takesOnTrust
-	hasMerged bool       // Merge has been given a member
-	merging   bool       // Merge is running
-	asked     bool       // this node has asked for the table that it merges, in order to join
-	newcomer  *details   // of the members about which only this is known: they are unheard
-	unheard   int        // members that have not answered anybody: see heard
+	newcomers newcomers // how many more unknown members gossip may bring
+	merged    newcomers // the same for push/pulls
+	trusted   newcomers // the same for takesOnTrust
+	hasMerged bool      // Merge has been given a member
+	merging   bool      // Merge is running
+	asked     bool      // this node has asked for the table that it merges, in order to join
+	newcomer  *details  // of the members about which only this is known: they are unheard
+	unheard   int       // members that have not answered anybody: see heard
+	census    census
 	joining   bool       // this node knew only itself when the merge began
 	partner   netip.Addr // the host that has sent the table; may be invalid
 	unknown   Record     // the record of a newcomer until alive makes a real one
@@ -90,6 +91,7 @@ type Core struct {
 	extraStarted int            // probes beyond the regular one in this interval
 	reminded     time.Time      // when this node last reminded a suspect
 	questions    questions      // see mayAsk
+	askedHosts   askedHosts     // see mayAskUnheard
 	rtt          roundTrip      // of all members together
 	newSeq       func() uint32  // returns a random sequence number
 	seq          uint32         // sequence number of the last ping

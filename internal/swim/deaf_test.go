@@ -10,7 +10,7 @@ import (
 func TestASuspicionIsPutOffWithinBounds(t *testing.T) {
 	s, now := crowdedCore(2, nil)
 	accused := s.table.named("m1")
-	s.suspect(now, accused, 1, s.p.Name)
+	s.suspect(now, accused, accusation{incarnation: 1, from: s.p.Name})
 	sp := accused.details().suspicion
 	due, deafFor := sp.deadline(), time.Second
 	for i := 1; i <= 2*maxPutOff*int(sp.min/deafFor); i++ {

@@ -33,6 +33,7 @@ type doubt struct {
 	failed      int // probes that failed since the last one that was answered
 	refutations int // accusations refuted since one of them ended with a death
 	lastRefuted time.Time
+	lastRefuter *member
 	anyRefuted  time.Time // when a suspect last refuted the accusation of any member
 	since       time.Time // when the doubt began, or zero
 	accused     time.Time // when this node last accused a member in spite of the doubt
@@ -70,9 +71,10 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 	return true
 }
 
-// accusationEnded notes how a suspicion ended, if this node was the accuser: right means
-// that the accused is dead.
-func (c *Core) accusationEnded(now time.Time, sp *suspicion, right bool) {
+// accusationEnded notes how the suspicion of m has ended, if there is one: right means that m is
+// dead.
+func (c *Core) accusationEnded(now time.Time, m *member, right bool) {
+	sp := m.details().suspicion
 	if sp != nil && !right && len(sp.witnesses) == 0 { // with witnesses it is a restart
 		c.doubt.anyRefuted = now
 	}
@@ -82,9 +84,11 @@ func (c *Core) accusationEnded(now time.Time, sp *suspicion, right bool) {
 		c.doubt.refutations = 0
 	case slices.Contains(sp.witnesses, c.p.Name):
 		// This node saw the process end, so the refutation is probably that of a new one.
-	default:
+	case !sp.ownProbe:
+		// The accusation may have been forged in the name of this node.
+	case m != c.doubt.lastRefuter: // otherwise the fault is probably m's
 		c.doubt.refutations++
-		c.doubt.lastRefuted = now
+		c.doubt.lastRefuted, c.doubt.lastRefuter = now, m
 	}
 }
 

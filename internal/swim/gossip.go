@@ -138,6 +138,16 @@ func (c *Core) SetBusy(endpoints map[Endpoint]bool) { c.busy = endpoints }
 // transmitLimit returns how often each piece of news is sent.
 func (c *Core) transmitLimit() int { return transmit.Limit(c.p.RetransmitMult, c.table.len()) }
 
+// gossipIsBehind reports whether more news waits than gossip sends in a ProbeInterval.
+func (c *Core) gossipIsBehind() bool {
+	const newsSize = 64 // bytes, roughly
+	if c.p.GossipInterval <= 0 {
+		return true
+	}
+	rounds := float64(c.p.ProbeInterval) / float64(c.p.GossipInterval)
+	return float64(c.Queued())*float64(c.transmitLimit())*newsSize > rounds*float64(c.p.GossipNodes)*float64(c.p.PacketRoom)
+}
+
 // listens reports whether m should get gossip now.
 func (c *Core) listens(now time.Time, m *member) bool {
 	switch {

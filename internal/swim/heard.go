@@ -1,6 +1,8 @@
 package swim
 
 import (
+	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
@@ -43,6 +45,29 @@ func (c *Core) heard(now time.Time, m *member) bool {
 	// a round takes longer if there are many.
 	rounds := heardAfter * c.table.len() / max(1, c.table.len()-c.unheard)
 	return c.table.stateAge(now, m) > time.Duration(rounds)*c.p.ProbeInterval
+}
+
+// census is the last count of heardMembers.
+type census struct {
+	at    time.Time
+	heard int
+}
+
+// heardMembers returns how many members are alive or suspect, and heard. The number may be a
+// second old, because counting reads the whole table.
+func (c *Core) heardMembers(now time.Time) int {
+	if c.unheard == 0 {
+		return c.table.live()
+	}
+	if now.Sub(c.census.at) >= time.Second {
+		c.census = census{at: now}
+		for _, m := range c.table.all {
+			if !m.gone() && c.heard(now, m) {
+				c.census.heard++
+			}
+		}
+	}
+	return c.census.heard
 }
 
 // justStarted reports whether this node has not run for long.
@@ -152,6 +177,29 @@ const (
 type questions struct {
 	second time.Time
 	sent   int
+}
+
+// askedHosts holds the hosts that mayAskUnheard has allowed since newcomerTime began.
+type askedHosts struct {
+	since time.Time
+	hosts []netip.Addr
+}
+
+const maxAskedHosts = 64
+
+// mayAskUnheard reports whether an unheard member gets one ping before it is removed. Usually gossip
+// tells it of the accusation and brings its refutation, but not while gossip is behind. Invented members
+// can cause that. So each host gets one such ping in newcomerTime, however many members it has.
+func (c *Core) mayAskUnheard(now time.Time, m *member) bool {
+	a, host := &c.askedHosts, m.endpoint().Addr.Addr()
+	if now.Sub(a.since) >= newcomerTime {
+		*a = askedHosts{since: now}
+	}
+	if !c.gossipIsBehind() || len(a.hosts) == maxAskedHosts || slices.Contains(a.hosts, host) {
+		return false
+	}
+	a.hosts = append(a.hosts, host)
+	return true
 }
 
 // mayAsk reports whether m may get a question now, and counts it.

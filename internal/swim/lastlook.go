@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -16,8 +17,7 @@ import (
 //	                                       ping ── stream ── end ┘
 //
 // The look ends together with the suspicion, so it takes no extra time. Another member's
-// verdict takes effect one ack timeout later, and a ProbeTimeout after the first accusation
-// at the earliest. It does so sooner if the member's port refuses the stream.
+// verdict takes effect one ack timeout later, and not before earliestVerdict.
 //
 // A dead member costs each node two pings and a stream at most. A healthy member
 // that a sick node has accused is spared if it answers. An answer to any probe since the
@@ -85,8 +85,7 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	end := now.Add(l.timeout)
 	if sp.declaredDead {
 		m.editHistory().lookedAt = now
-		// The ack timeout is only a guess, and this verdict may be the first accusation.
-		end = maxTime(end, sp.start.Add(c.p.ProbeTimeout))
+		end = maxTime(end, c.earliestVerdict(sp))
 	}
 	c.note(now, m, Evidence{Kind: EvidenceLastLook, D: end.Sub(now)})
 	c.timers.Set(now, &sp.timer, end)
@@ -97,6 +96,21 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	c.timers.Set(now, &l.timer, now.Add(late))
 	return true
 }
+
+// earliestVerdict returns from when on this node believes another member's verdict. That member
+// may lie, or have intervals that are much too short. So the accused gets three quarters of this node's
+// shortest suspicion; the last quarter allows for an accusation that arrived late. If there are signs
+// of a crash, the accused gets only the time to answer.
+func (c *Core) earliestVerdict(sp *suspicion) time.Time {
+	wait := c.p.ProbeTimeout
+	if len(sp.witnesses) == 0 && !sp.refused {
+		wait = max(wait, min(cmp.Or(sp.capped, sp.min)/4*3, maxVerdictWait))
+	}
+	return sp.start.Add(wait)
+}
+
+// maxVerdictWait bounds that wait, because a node with very long intervals relies on the verdicts of others.
+const maxVerdictWait = 10 * time.Second
 
 // lookLate tries a stream when the last ping is not answered in time. Halfway through the look
 // it sends a second ping, if it has tried the stream earlier or cannot try one.
@@ -112,14 +126,18 @@ func (c *Core) lookLate(now time.Time, l *lastLook) {
 	}
 }
 
-// lastLookRefused shortens the look at a member with wires that another member has declared
-// dead. Its host may refuse streams and still take packets, so it keeps one ack timeout from the
-// accusation on to refute.
+// lastLookRefused shortens the look at a member that another member has declared dead. Its host
+// may refuse streams and still take packets, so even a member with wires keeps one ack timeout from
+// the accusation on to refute.
 func (c *Core) lastLookRefused(now time.Time, l *lastLook) {
 	sp := l.member.details().suspicion
 	sp.refused = true
-	if sp.declaredDead && l.member.node.wired {
+	switch {
+	case !sp.declaredDead:
+	case l.member.node.wired:
 		c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout))
+	default:
+		c.timers.Set(now, &sp.timer, maxTime(l.began.Add(l.timeout), c.earliestVerdict(sp)))
 	}
 }
 

@@ -94,6 +94,7 @@ func (c *Core) LeaveConfirmed() bool { return c.goodbye != nil && c.goodbye.unan
 // Only a few nodes send the first ping. The others wait one GossipInterval longer, and
 // usually hear the refutation before they would ask. They do not ask an unheard member at all,
 // because a stranger could invent members that say goodbye, and make all nodes ping one address.
+// For an exception see mayAskUnheard.
 //
 // An ack is no refutation, because a node that has left answers until its process ends. It
 // says in the ack that it has left, and then the asker waits no longer.
@@ -153,7 +154,7 @@ func (c *Core) askLeaver(f *departure) {
 func (c *Core) departureDue(now time.Time, f *departure) {
 	if now.Before(f.expires) {
 		c.timers.Set(now, &f.timer, f.expires)
-		if f.seq != 0 || c.heard(now, f.member) {
+		if f.seq != 0 || c.heard(now, f.member) || c.mayAskUnheard(now, f.member) {
 			c.askLeaver(f)
 		}
 		return

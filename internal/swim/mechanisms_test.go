@@ -325,7 +325,7 @@ func TestTheGoneHaveAStandIn(t *testing.T) {
 		}
 		next := s.table.after(s.self, 1)
 		if tt.gone {
-			s.suspect(now, next, 1, "accuser")
+			s.suspect(now, next, accusation{incarnation: 1, from: "accuser"})
 		}
 		var fx Effects
 		var mine, its *member
@@ -334,7 +334,7 @@ func TestTheGoneHaveAStandIn(t *testing.T) {
 		}
 		now = now.Add(-s.p.ProbeInterval)
 		if tt.suspect {
-			s.suspect(now, its, 1, "accuser")
+			s.suspect(now, its, accusation{incarnation: 1, from: "accuser"})
 		}
 		want := []string{mine.node.Name}
 		if tt.stoodIn {

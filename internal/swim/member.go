@@ -76,11 +76,12 @@ func (m *member) editDetails(f func(r *details)) {
 // history is what this node remembers about a member that was in doubt, has moved, or announces
 // more than this node understands.
 type history struct {
-	answered time.Time  // when the member last answered while another node claimed its name
-	lookedAt time.Time  // when a verdict last made this node look at the member
-	former   *former    // the owner of the name before it moved, or nil
-	evidence []Evidence // the last maxEvidence pieces
-	versions []byte     // read with foreignVersions
+	answered time.Time      // when the member last answered while another node claimed its name
+	claimant netip.AddrPort // that node
+	lookedAt time.Time      // when a verdict last made this node look at the member
+	former   *former        // the owner of the name before it moved, or nil
+	evidence []Evidence     // the last maxEvidence pieces
+	versions []byte         // read with foreignVersions
 }
 
 // history returns a copy of m's history.

@@ -82,8 +82,8 @@ func (c *Core) queueNewcomer(now time.Time, m *member) {
 // as soon as without this saving. With limit/3 it takes a second longer.
 const newcomerSaving = 7
 
-func (c *Core) queueSuspect(now time.Time, m *member, from string, headStart int) {
-	c.queueUrgent(now, news{kind: wire.TypeSuspect, about: m, incarnation: m.incarnation, from: &from}, headStart)
+func (c *Core) queueSuspect(now time.Time, m *member, a accusation, headStart int) {
+	c.queueUrgent(now, news{kind: wire.TypeSuspect, about: m, incarnation: a.incarnation, from: new(a.from), witness: a.witness}, headStart)
 }
 
 // queueConfirmation queues another member's confirmation of m's suspicion. It is sent
@@ -91,7 +91,7 @@ func (c *Core) queueSuspect(now time.Time, m *member, from string, headStart int
 // refutation to all. A member that misses the confirmation still hears from others that m
 // is dead. If the previous accusation is still queued, the confirmation takes its place,
 // and starts with its number of transmissions if that is lower.
-func (c *Core) queueConfirmation(now time.Time, m *member, from string) {
+func (c *Core) queueConfirmation(now time.Time, m *member, a accusation) {
 	headStart := 0
 	if c.p.has(mechQuietConfirm) {
 		headStart = c.transmitLimit() / 2
@@ -99,10 +99,11 @@ func (c *Core) queueConfirmation(now time.Time, m *member, from string) {
 			headStart = min(headStart, m.news.Transmits())
 		}
 	}
-	c.queueSuspect(now, m, from, headStart)
+	c.queueSuspect(now, m, a, headStart)
 }
 
-// markWitness sets the witness flag in the queued accusation of m, if from is its accuser.
+// markWitness queues the accusation of m again as news of a crash, if from is its accuser. The first
+// copy may have come through v0.7.0, which drops the witness flag.
 func (c *Core) markWitness(now time.Time, m *member, from string) {
 	if e := m.news; e != nil && e.Value.kind == wire.TypeSuspect && *e.Value.from == from {
 		n := e.Value

@@ -457,7 +457,7 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 	deaf := c.deafTo(now, p)
 	c.endProbe(now, p, delta)
 	if !deaf && !c.withhold(now, p.member) {
-		c.suspect(now, p.member, p.incarnation, c.p.Name)
+		c.suspect(now, p.member, accusation{incarnation: p.incarnation, from: c.p.Name, ownProbe: true})
 	}
 	c.askNewcomer(now, p.member)
 }

@@ -112,6 +112,13 @@ func (c *Core) reachable(now time.Time, incarnation uint32, room int64) bool {
 	return true
 }
 
+// accusable reports whether an accusation of m at that incarnation counts. If forged news has taken
+// m to the limit, m cannot refute yet. The accusation still counts, because m may have crashed, and
+// an answer to the last look spares it.
+func (c *Core) accusable(now time.Time, m *member, incarnation uint32) bool {
+	return m != c.self && incarnation == m.incarnation && c.heard(now, m) || c.reachable(now, incarnation, c.roomFor(m, refuteRoom))
+}
+
 func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 	switch {
 	case string(a.Node) == c.p.Name:
@@ -171,7 +178,7 @@ func (n *newcomers) admit(now time.Time, most int) bool {
 // the message is valid and new.
 func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	c.endAlarm(m)
-	c.accusationEnded(now, m.details().suspicion, false)
+	c.accusationEnded(now, m, false)
 	c.endSuspicion(m)
 	if c.endDeparture(m) {
 		c.trace(TraceEvent{Kind: TraceStays, Node: m.node.Name})
@@ -254,12 +261,8 @@ func (c *Core) handleSuspect(now time.Time, s *wire.Suspect) {
 		c.dropped(reason.BadAccusation)
 		return
 	}
-	switch {
-	case !c.reachable(now, s.Incarnation, c.roomFor(m, refuteRoom)):
-	case s.Ended:
-		c.suspectByWitness(now, m, s.Incarnation, string(s.From))
-	default:
-		c.suspect(now, m, s.Incarnation, string(s.From))
+	if c.accusable(now, m, s.Incarnation) {
+		c.suspect(now, m, accusation{incarnation: s.Incarnation, from: string(s.From), witness: s.Ended})
 	}
 }
 
@@ -272,45 +275,51 @@ func (c *Core) accused(name []byte) *member {
 	return c.table.find(name)
 }
 
-// suspect handles the accusation of m by from. It makes m suspect or, if m is suspect
+// accusation is a member's statement that another one does not answer.
+type accusation struct {
+	incarnation uint32
+	from        string
+	witness     bool // from is a witness of a crash: see alarm
+	ownProbe    bool // a probe of this node has failed
+}
+
+// suspect handles an accusation of m. It makes m suspect or, if m is suspect
 // already, counts a confirmation. This node refutes an accusation of itself.
-func (c *Core) suspect(now time.Time, m *member, incarnation uint32, from string) {
-	if incarnation < m.incarnation {
-		return
-	}
-	c.endOldSuspicion(now, m, incarnation)
-	if m.details().departure != nil {
-		return // m is leaving, so its silence proves nothing
-	}
-	if sp := m.details().suspicion; sp != nil {
-		if sp.confirm(from) {
-			if sp.look == nil {
-				c.awaitEnd(now, m)
-			}
-			c.note(now, m, Evidence{Kind: EvidenceConfirmed, From: from, N: len(sp.confirmers), D: max(0, sp.deadline().Sub(now))})
-			if !sp.declaredDead { // the confirmation would replace the news that m is dead
-				c.queueConfirmation(now, m, from)
-			}
-		}
-		return
-	}
-	if m.gone() {
+func (c *Core) suspect(now time.Time, m *member, a accusation) {
+	if a.incarnation < m.incarnation || m.gone() {
 		return
 	}
 	if m == c.self {
-		c.refute(now, incarnation, "suspect", from)
+		c.refute(now, a.incarnation, "suspect", a.from)
 		return
 	}
-	m.incarnation = incarnation
-	c.queueSuspect(now, m, from, 0)
-	c.beginSuspicion(now, m, from)
+	c.endOldSuspicion(now, m, a.incarnation)
+	if m.details().departure != nil {
+		return // m is leaving, so its silence proves nothing
+	}
+	if sp := m.details().suspicion; sp == nil {
+		m.incarnation = a.incarnation
+		c.queueSuspect(now, m, a, 0)
+		c.beginSuspicion(now, m, a.from).ownProbe = a.ownProbe
+	} else if sp.confirm(a.from) {
+		if sp.look == nil {
+			c.awaitEnd(now, m)
+		}
+		c.note(now, m, Evidence{Kind: EvidenceConfirmed, From: a.from, N: len(sp.confirmers), D: max(0, sp.deadline().Sub(now))})
+		if !sp.declaredDead { // the confirmation would replace the news that m is dead
+			c.queueConfirmation(now, m, a)
+		}
+	}
+	if a.witness {
+		c.addWitness(now, m, a.from)
+	}
 }
 
 // suspectByMerge handles a push/pull entry that calls m suspect or dead. The entry does
 // not name the accuser. So it confirms nothing, and this node does not gossip it, because
 // that would turn one accuser into many. Instead this node tells m, so that m can refute.
 func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
-	if incarnation < m.incarnation || incarnation == math.MaxUint32 || m.gone() || !c.reachable(now, incarnation, c.roomFor(m, refuteRoom)) {
+	if incarnation < m.incarnation || incarnation == math.MaxUint32 || m.gone() || !c.accusable(now, m, incarnation) {
 		return
 	}
 	if r := m.details(); incarnation == m.incarnation && (r.suspicion != nil || r.departure != nil) {
@@ -382,10 +391,8 @@ func (c *Core) endOldSuspicion(now time.Time, m *member, incarnation uint32) {
 	}
 	c.endAlarm(m)
 	c.endDeparture(m)
-	if sp := m.details().suspicion; sp != nil {
-		c.accusationEnded(now, sp, false)
-		c.endSuspicion(m)
-	}
+	c.accusationEnded(now, m, false)
+	c.endSuspicion(m)
 }
 
 func (c *Core) endSuspicion(m *member) {
@@ -429,6 +436,12 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 		if c.spareIfAnswered(now, m) || c.startLastLook(now, m) {
 			return
 		}
+		if m.details().unheard && c.mayAskUnheard(now, m) {
+			c.pingAccused(m, c.newSeq())
+			sp.notBefore = now.Add(c.p.ProbeTimeout)
+			c.awaitEnd(now, m)
+			return
+		}
 	}
 	c.bury(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
 }
@@ -446,7 +459,7 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 		c.queueDead(now, m, c.p.Name)
 	}
 	c.endAlarm(m)
-	c.accusationEnded(now, sp, true)
+	c.accusationEnded(now, m, true)
 	c.endSuspicion(m)
 	c.markGone(now, m, Dead)
 	c.countDeath(now, m.node.Name, crashed && sp.refused)
@@ -475,7 +488,10 @@ func (c *Core) handleDead(now time.Time, d *wire.Dead) {
 		c.dropped(reason.BadAccusation)
 		return
 	}
-	if c.reachable(now, d.Incarnation, c.roomFor(m, refuteRoom)) {
+	if string(d.From) == m.node.Name && !c.reachable(now, d.Incarnation, c.roomFor(m, refuteRoom)) {
+		return // an ack does not undo a goodbye, so m must be able to refute
+	}
+	if c.accusable(now, m, d.Incarnation) {
 		c.dead(now, m, d.Incarnation, string(d.From))
 	}
 }

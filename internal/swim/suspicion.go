@@ -33,6 +33,7 @@ type suspicion struct {
 	confirmers   []string  // the members that confirmed, at most k+extra
 	look         *lastLook // in progress, or nil
 	answered     time.Time // when the accused last answered a probe of this node
+	ownProbe     bool      // the suspicion began with a failed probe of this node
 	spared       int       // how often an answer has put off the end
 	declaredDead bool      // another member declared the accused dead
 	declaredBy   string    // the name of that member; may be empty
@@ -71,14 +72,9 @@ func (p *Params) newSuspicion(now time.Time, accuser string, n int) *suspicion {
 const cappedSize = 100
 
 // strained reports whether refutations may be late: more than one member in a hundred is
-// suspect, or more news waits than gossip sends in a ProbeInterval. Then no suspicion is capped.
+// suspect, or gossip is behind. Then no suspicion is capped.
 func (c *Core) strained() bool {
-	const newsSize = 64 // bytes, roughly
-	if 100*c.table.counts[Suspect] > c.table.len() || c.p.GossipInterval <= 0 {
-		return true
-	}
-	rounds := float64(c.p.ProbeInterval) / float64(c.p.GossipInterval)
-	return float64(c.Queued())*float64(c.transmitLimit())*newsSize > rounds*float64(c.p.GossipNodes)*float64(c.p.PacketRoom)
+	return 100*c.table.counts[Suspect] > c.table.len() || c.gossipIsBehind()
 }
 
 // mayRemind reports whether the accused gets reminders: only if it also gets a last look.

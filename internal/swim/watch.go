@@ -16,7 +16,7 @@ const (
 	MinWatchInterval     = 10 * time.Millisecond
 	defaultWatchInterval = 100 * time.Millisecond
 
-	// intervalPerMember is the shortest interval for each member of the cluster. So a member gets at
+	// intervalPerMember is the shortest interval for each member that is heard. So a member gets at
 	// most 1,000 pings a second, even if all others watch it.
 	intervalPerMember = time.Millisecond
 
@@ -127,7 +127,7 @@ func (c *Core) Unwatch(w *Watch) {
 // runHeartbeat sends the ping and takes overdue watches down, and sets the timer.
 func (c *Core) runHeartbeat(now time.Time, h *heartbeat) {
 	h.excused = now.Sub(h.answered) - h.silence(now)
-	h.pace(now, c.table.live())
+	h.pace(now, c.heardMembers(now))
 	if now.Sub(h.pinged) >= h.interval {
 		c.pingWatched(now, h)
 	}
