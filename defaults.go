@@ -308,9 +308,14 @@ func (c *Config) healInterval() time.Duration {
 // flapHold returns zero when damping is switched off, by a negative value.
 func (c *Config) flapHold() time.Duration { return max(0, cmp.Or(c.FlapHold, defaultFlapHold)) }
 
+func (c *Config) usesNetTransport() bool {
+	_, ok := c.Transport.(*NetTransport)
+	return ok || c.Transport == nil
+}
+
 // wires returns how many wires this node opens.
 func (c *Config) wires() int {
-	if _, plain := c.Transport.(*NetTransport); c.Wires == 0 && (plain || c.Transport == nil) {
+	if c.Wires == 0 && c.usesNetTransport() {
 		return defaultWires
 	}
 	return min(max(0, c.Wires), swim.MaxWires)
@@ -350,6 +355,8 @@ func (c *Config) coreParams() swim.Params {
 		DelegateMax:     c.DelegateProtocolMax,
 		DelegateVersion: c.DelegateProtocolVersion,
 		BindPort:        uint16(c.BindPort),
+
+		SendsFromOwnPort: c.usesNetTransport(),
 
 		ProbeInterval:  min(period(c.ProbeInterval), longestProbe),
 		ProbeTimeout:   period(c.probeTimeout()),

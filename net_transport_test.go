@@ -481,3 +481,27 @@ func TestChooseAdvertised(t *testing.T) {
 		}
 	}
 }
+
+// Two clusters share a host, and a node of one gets the port of a member of the other. That cluster
+// still gossips to the port.
+func TestClustersOnOneHostStayApartWhenAPortIsReused(t *testing.T) {
+	a, b, other := start(t, loopback("a")), start(t, loopback("b")), start(t, loopback("x"))
+	join(t, b, a)
+	testkit.Await(t, "b to join", time.Millisecond, time.Minute, func() (any, bool) { return a.Members(), a.NumMembers() == 2 })
+	c := loopback("y")
+	c.BindPort = int(b.LocalNode().Port)
+	b.Shutdown()
+	successor := start(t, c)
+	join(t, successor, other)
+	if err := a.UpdateNode(time.Minute); err != nil {
+		t.Fatal(err)
+	}
+	// The ack shows that the successor has read the gossip.
+	testkit.Await(t, "an ack", time.Millisecond, time.Minute, func() (any, bool) {
+		_, err := a.Ping("y", &net.UDPAddr{IP: successor.LocalNode().Addr, Port: c.BindPort})
+		return err, err == nil
+	})
+	if find(successor, "a") != nil {
+		t.Errorf("the members of the second cluster are %v", successor.Members())
+	}
+}

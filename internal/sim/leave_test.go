@@ -131,3 +131,24 @@ func TestLeaveIsKnownQuickly(t *testing.T) {
 		}
 	}
 }
+
+// A node leaves as soon as Join returns, when only the member that it has joined knows it.
+func TestGoodbyeMayOvertakeTheJoin(t *testing.T) {
+	for seed := range uint64(50) {
+		c := warmCluster(16, seed, LocalLink, nil)
+		visitor := c.Nodes[3]
+		c.leave(visitor)
+		c.Run(time.Minute)
+		c.OnNotice = func(n *Node, x swim.Notice) {
+			if x.Kind == swim.NoticeLeave && x.Node.State != swim.Left {
+				t.Fatalf("seed %d: %s reports that %s has failed", seed, n, x.Node.Name)
+			}
+		}
+		c.restart(visitor, false)
+		for visitor.Core.Alone() {
+			c.step()
+		}
+		c.leave(visitor)
+		c.Run(time.Minute)
+	}
+}

@@ -104,37 +104,39 @@ func TestSeedsAreTriedOneAtATime(t *testing.T) {
 // Members of another cluster may gossip to this node, because it has the address of one that
 // has crashed.
 func TestNewsFromStrangersIsIgnored(t *testing.T) {
-	s, now := loneCore(nil)
-	s.handleAlive(now, testkit.Alive("b", 1, 2))
-	hear := func(host byte, a *wire.Alive) {
-		s.Handle(now, &Message{Type: wire.TypeAlive, Alive: *a, From: Endpoint{Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, host}), 1)}})
-	}
-	knows := func(want string) {
-		t.Helper()
-		var got []string
-		for _, m := range s.table.all[1:] {
-			got = append(got, m.node.Name+" at "+m.node.Address())
+	const b, otherPort, stranger, second, third = "10.0.0.2:7946", "10.0.0.2:1", "10.0.0.7:1", "10.0.0.8:1", "10.0.0.9:1"
+	for _, tt := range []struct {
+		pings    []string // where pings in the name of b have come from
+		ago      time.Duration
+		news     string // where the news comes from
+		custom   bool   // the transport
+		believed bool
+	}{
+		{news: b, believed: true},
+		{news: stranger},
+		{news: otherPort},
+		{news: otherPort, custom: true, believed: true},
+		{pings: []string{otherPort}, news: "10.0.0.2:2", believed: true},
+		{pings: []string{otherPort}, news: stranger},
+		{pings: []string{stranger}, news: stranger, believed: true},
+		{pings: []string{stranger, stranger}, news: third},
+		{pings: []string{stranger, second}, news: third, believed: true},
+		{pings: []string{stranger, second}, ago: time.Minute, news: second},
+		{pings: []string{otherPort}, ago: time.Minute, news: otherPort},
+	} {
+		s, now := loneCore(func(p *Params) { p.SendsFromOwnPort = !tt.custom })
+		s.handleAlive(now, testkit.Alive("b", 1, 2))
+		for _, from := range tt.pings {
+			s.Handle(now, &Message{Type: wire.TypePing, From: Endpoint{Addr: netip.MustParseAddrPort(from)},
+				Ping: wire.Ping{SeqNo: 1, SourceAddr: []byte{10, 0, 0, 2}, SourcePort: 7946, SourceNode: []byte("b")}})
 		}
-		if strings.Join(got, ", ") != want {
-			t.Errorf("knows %q, want %q", got, want)
+		for _, name := range []string{"b", "c"} {
+			s.Handle(now.Add(tt.ago), &Message{Type: wire.TypeAlive, Alive: *testkit.Alive(name, 7, 3), From: Endpoint{Addr: netip.MustParseAddrPort(tt.news)}})
+		}
+		if newcomer, claim := s.table.named("c") != nil, len(s.claims) > 0; newcomer != tt.believed || claim != tt.believed {
+			t.Errorf("%+v: believes a newcomer: %v, a new address: %v", tt, newcomer, claim)
 		}
 	}
-	hear(9, testkit.Alive("stranger", 1, 9))
-	hear(9, testkit.Alive("b", 7, 9))
-	knows("b at 10.0.0.2:7946")
-	hear(2, testkit.Alive("c", 1, 3))
-	hear(3, testkit.Alive("d", 1, 4)) // c is a member now
-	knows("b at 10.0.0.2:7946, c at 10.0.0.3:7946, d at 10.0.0.4:7946")
-
-	// A ping of b from another host shows that addresses are translated. It may be forged, so
-	// that does not count for ever.
-	s.Handle(now, &Message{Type: wire.TypePing, From: Endpoint{Addr: netip.MustParseAddrPort("10.0.0.8:1")},
-		Ping: wire.Ping{SeqNo: 1, Node: []byte("me"), SourceAddr: []byte{10, 0, 0, 2}, SourcePort: 7946, SourceNode: []byte("b")}})
-	hear(8, testkit.Alive("e", 1, 5))
-	knows("b at 10.0.0.2:7946, c at 10.0.0.3:7946, d at 10.0.0.4:7946, e at 10.0.0.5:7946")
-	now = now.Add(time.Minute)
-	hear(8, testkit.Alive("f", 1, 6))
-	knows("b at 10.0.0.2:7946, c at 10.0.0.3:7946, d at 10.0.0.4:7946, e at 10.0.0.5:7946")
 }
 
 // This node reads the table of a host that sends it news of unknown members. Forged packets can

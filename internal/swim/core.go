@@ -123,7 +123,8 @@ type Core struct {
 	flaps   map[string]*flap // by name, for members that died lately
 	burst   deathBurst
 
-	claims []*claim // to the names of members
+	claims        []*claim // to the names of members
+	earlyGoodbyes []earlyGoodbye
 
 	heartbeats map[string]*heartbeat // by the name of the watched member
 

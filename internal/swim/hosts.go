@@ -12,20 +12,26 @@ import (
 // The address of a member that has crashed may belong to a node of another cluster within
 // seconds. Until the members notice the crash, and for some time after it, they gossip to
 // that address. So a node believes news of members that it does not know, or of new addresses,
-// only if it comes from the host of a member. Push/pulls bring the same news with the id of
-// the cluster.
+// only if it comes from the host of a member, and with UDP from its port, because clusters can share
+// a host. Push/pulls bring the same news with the id of the cluster.
 //
 // Some networks translate addresses, and some transports do not know them. There a host proves
 // nothing, so the node believes all news.
 
 // hosts knows whether the host that sent a message is that of a member.
 type hosts struct {
-	sender     netip.AddrPort // of the message that is being handled; invalid in a push/pull
-	translated time.Time      // when a member last sent a ping from another host than its own
+	sender netip.AddrPort // of the message that is being handled; invalid in a push/pull
 
-	// The last answer: whether the host last has a member. One packet often brings news of
+	// What the pings of members have shown, and when.
+	alias           netip.Addr // a member has sent from this host, which is not its own
+	aliasSeen       time.Time
+	translated      time.Time // there are several such hosts
+	portsTranslated time.Time // a member has sent from another port than its own
+
+	// The last answer: whether a member is at last, where port 0 is any port.
+	// One packet often brings news of
 	// many newcomers, so a yes stays valid while members come.
-	last   netip.Addr
+	last   netip.AddrPort
 	member bool
 
 	// Entries of the table that were read since the second began.
@@ -43,30 +49,43 @@ type hosts struct {
 // push/pull.
 const maxHostReads = 1 << 23
 
-// noteHost learns from the ping of a member whether addresses are translated.
+// noteHost learns from the ping of a member whether addresses are translated. Anybody can forge
+// such a ping. So the first other host only counts as that of a member, and it takes a second one
+// until hosts prove nothing.
 func (c *Core) noteHost(now time.Time, from *Endpoint, m *member) {
-	if from.Addr.IsValid() && from.Addr.Addr() != m.endpoint().Addr.Addr() {
-		c.hosts.translated = now
+	h, known := &c.hosts, m.endpoint().Addr
+	switch host := from.Addr.Addr(); {
+	case from.Addr == known || !host.IsValid():
+	case host == known.Addr():
+		h.portsTranslated = now
+	default:
+		if host != h.alias && c.stillCounts(now, h.aliasSeen) {
+			h.translated = now
+		}
+		h.alias, h.aliasSeen = host, now
 	}
 }
 
-// translated reports whether a member has lately sent a ping from another host than its own.
-// Each member probes this node once in as many intervals as there are members. Anybody can
-// forge such a ping, so it does not count for longer than translatedFor such rounds.
-func (c *Core) translated(now time.Time) bool {
-	return now.Sub(c.hosts.translated) < translatedFor*time.Duration(c.table.len())*c.p.ProbeInterval
+// stillCounts reports whether a ping from that time still says something about addresses. Each member
+// probes this node once in as many intervals as there are members. A ping counts for translatedFor
+// such rounds.
+func (c *Core) stillCounts(now, pinged time.Time) bool {
+	return now.Sub(pinged) < translatedFor*time.Duration(c.table.len())*c.p.ProbeInterval
 }
 
 const translatedFor = 3
 
-// sentByMember reports whether the message that is being handled came from the host of a
-// member, or may have.
+// sentByMember reports whether the message that is being handled came from a member, or may have.
 func (c *Core) sentByMember(now time.Time) bool {
-	h := &c.hosts
-	if !h.sender.IsValid() || c.translated(now) {
+	h, sender := &c.hosts, c.hosts.sender
+	if !sender.IsValid() || c.stillCounts(now, h.translated) || sender.Addr() == h.alias && c.stillCounts(now, h.aliasSeen) {
 		return true
 	}
-	if h.sender.Addr() == h.last {
+	anyPort := !c.p.SendsFromOwnPort || c.stillCounts(now, h.portsTranslated)
+	if anyPort {
+		sender = netip.AddrPortFrom(sender.Addr(), 0)
+	}
+	if sender == h.last {
 		return h.member
 	}
 	if now.Sub(h.second) >= time.Second {
@@ -75,8 +94,10 @@ func (c *Core) sentByMember(now time.Time) bool {
 	if h.read += c.table.len(); h.read > maxHostReads {
 		return false
 	}
-	h.last = h.sender.Addr()
-	h.member = slices.ContainsFunc(c.table.all, func(m *member) bool { return m.endpoint().Addr.Addr() == h.last })
+	h.last = sender
+	h.member = slices.ContainsFunc(c.table.all, func(m *member) bool {
+		return (anyPort || m.node.Port == sender.Port()) && m.endpoint().Addr.Addr() == sender.Addr()
+	})
 	return h.member
 }
 

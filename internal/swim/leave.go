@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
@@ -185,4 +186,31 @@ func (c *Core) endDeparture(m *member) bool {
 	c.stopAwaiting(f.seq, f)
 	m.editDetails(func(r *details) { r.departure = nil })
 	return true
+}
+
+// earlyGoodbye is the goodbye of an unknown node. A node that leaves right after Join is often
+// faster than the news that it has joined, and would be reported as failed.
+type earlyGoodbye struct {
+	rank        uint64 // stands for the name, which may be long
+	incarnation uint32
+	at          time.Time
+}
+
+// This node keeps the last maxEarlyGoodbyes, each for departureMost.
+const maxEarlyGoodbyes = 16
+
+func (c *Core) keepEarlyGoodbye(now time.Time, d *wire.Dead) {
+	g := earlyGoodbye{rankOf(string(d.Node)), d.Incarnation, now}
+	kept := slices.DeleteFunc(c.earlyGoodbyes, func(old earlyGoodbye) bool { return old.rank == g.rank })
+	c.earlyGoodbyes = append(kept[max(0, len(kept)+1-maxEarlyGoodbyes):], g)
+}
+
+// applyEarlyGoodbye handles the goodbye of the newcomer m, if that has come first.
+func (c *Core) applyEarlyGoodbye(now time.Time, m *member) {
+	c.earlyGoodbyes = slices.DeleteFunc(c.earlyGoodbyes, func(g earlyGoodbye) bool { return now.Sub(g.at) > departureMost })
+	for _, g := range c.earlyGoodbyes {
+		if name := wire.Bytes(m.node.Name); g.rank == rankOf(m.node.Name) {
+			c.handleDead(now, &wire.Dead{Incarnation: g.incarnation, Node: name, From: name})
+		}
+	}
 }

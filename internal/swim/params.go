@@ -18,6 +18,9 @@ type Params struct {
 	DelegateVersion uint8
 	BindPort        uint16 // used for members that announce port 0
 
+	// SendsFromOwnPort says that the transport sends packets from the port at which it listens.
+	SendsFromOwnPort bool
+
 	ProbeInterval  time.Duration // 0: no probing
 	ProbeTimeout   time.Duration
 	IndirectChecks int
@@ -156,7 +159,7 @@ func (p Params) Without(names ...string) Params {
 // test compares the two.
 func LAN() Params {
 	return Params{
-		ProtocolVersion: 2, BindPort: 7946,
+		ProtocolVersion: 2, BindPort: 7946, SendsFromOwnPort: true,
 		ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, IndirectChecks: 3, StreamPings: true, AwarenessMax: 8,
 		SuspicionMult: 4, SuspicionMaxMult: 6, Wires: 2,
 		GossipInterval: 200 * time.Millisecond, GossipNodes: 3, GossipToDead: 30 * time.Second, RetransmitMult: 4,

@@ -147,6 +147,7 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 	c.unknown = Record{Node: Node{Name: string(a.Node), State: Dead}}
 	m := c.table.insert(&c.unknown, 0, now, c.rng)
 	c.alive(now, m, a, c.portOf(a.Port))
+	c.applyEarlyGoodbye(now, m)
 }
 
 // admits reports whether one more unknown member may come. Gossip and push/pulls are counted
@@ -208,7 +209,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	n.SetVersions(a.Vsn)
 	moved := addrPort(n.Addr, n.Port) != addrPort(old.Addr, old.Port)
 	if moved && !c.hosts.member {
-		c.hosts.last = netip.Addr{} // this host may have a member now
+		c.hosts.last = netip.AddrPort{} // this host may have a member now
 	}
 	kind, was := NoticeChanged, old
 	switch {
@@ -472,8 +473,11 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 // handleDead handles the news that a member is dead, or has left if it says so itself.
 func (c *Core) handleDead(now time.Time, d *wire.Dead) {
 	c.noteReception(now)
-	m := c.accused(d.Node)
+	m, goodbye := c.accused(d.Node), slices.Equal(d.From, d.Node)
 	if m == nil {
+		if goodbye && !c.merging {
+			c.keepEarlyGoodbye(now, d)
+		}
 		return
 	}
 	if d.Incarnation < m.incarnation {
@@ -488,7 +492,7 @@ func (c *Core) handleDead(now time.Time, d *wire.Dead) {
 		c.dropped(reason.BadAccusation)
 		return
 	}
-	if string(d.From) == m.node.Name && !c.reachable(now, d.Incarnation, c.roomFor(m, refuteRoom)) {
+	if goodbye && !c.reachable(now, d.Incarnation, c.roomFor(m, refuteRoom)) {
 		return // an ack does not undo a goodbye, so m must be able to refute
 	}
 	if c.accusable(now, m, d.Incarnation) {
@@ -615,7 +619,7 @@ func (c *Core) reap(now time.Time) {
 		age := c.table.stateAge(now, m)
 		if age > c.p.GossipToDead && c.claimOf(m) == nil { // a claim to the name is due as well
 			c.gossip.drop(m) // if the name returns, it is another member
-			c.hosts.last = netip.Addr{}
+			c.hosts.last = netip.AddrPort{}
 			c.forgetFormer(m)
 			c.setUnheard(m, false)
 			return true
