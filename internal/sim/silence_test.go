@@ -122,3 +122,17 @@ func TestNodesThatAreCutOffHideNobody(t *testing.T) {
 		}
 	}
 }
+
+// The last of three members knows as soon as of one crash. It accuses nobody in gossip, because
+// the fault could as well be its own.
+func TestLastOfThreeKnowsSoonAndKeepsItToItself(t *testing.T) {
+	for seed := range uint64(20) {
+		c := warmCluster(3, seed, fixedLink, nil)
+		if took := c.untilAllKnow(t, (*Cluster).crash, c.Nodes[1:]); took > 6500*time.Millisecond {
+			t.Errorf("seed %d: known after %v", seed, took)
+		}
+		if c.Run(time.Minute); c.messages[wire.TypeDead] > 2 { // a ping may carry one
+			t.Errorf("seed %d: %d verdicts were sent", seed, c.messages[wire.TypeDead])
+		}
+	}
+}

@@ -81,6 +81,9 @@ func (c *Core) deaf(now time.Time) bool {
 	return !c.hearing.deafSince.IsZero() && now.Sub(c.hearing.lastAnswer) <= c.deafFor()
 }
 
+// givenUp reports whether this node has received nothing for so long that it believes all others gone.
+func (c *Core) givenUp(now time.Time) bool { return !c.hearing.deafSince.IsZero() && !c.deaf(now) }
+
 // unanswered reports whether no probe has been answered for so long that more pings would not help,
 // and this node does not believe yet that the others are gone. Meanwhile it probes a third as often.
 func (c *Core) unanswered(now time.Time) bool {

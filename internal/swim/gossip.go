@@ -8,15 +8,22 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// freshRounds returns how many rounds follow quickly on fresh news. In an unsettled cluster
+// freshRounds returns how many rounds follow quickly on fresh news. While news keeps coming
 // there are half as many, because the rounds for the next news will carry this news too.
 func (c *Core) freshRounds(now time.Time) int {
 	packets := freshPackets
-	if c.unsettled(now) {
+	if c.expectsNews(now) {
 		packets /= 2
 	}
 	return 1 + (packets-1)/max(1, c.p.GossipNodes)
 }
+
+// expectsNews reports whether more accusations, refutations or verdicts are likely to follow soon.
+func (c *Core) expectsNews(now time.Time) bool {
+	return c.unsettled(now) || c.table.counts[Suspect] >= manySuspects && c.pacer.crashRounds == 0
+}
+
+const manySuspects = 4
 
 // wakeGossip schedules a round because there is news. So news does not wait for a fixed
 // tick, and a node without news does not wake up.
@@ -114,7 +121,7 @@ func (c *Core) gossipRound(now time.Time) {
 	}
 	if c.pacer.full {
 		c.pacer.fresh = c.freshRounds(now) // for the news that had no room
-	} else if news && c.unsettled(now) {
+	} else if news && c.expectsNews(now) {
 		c.pacer.save(c.p.GossipInterval)
 	}
 	if len(targets) == 0 && (c.unheard == 0 || c.leaving) {
@@ -152,6 +159,8 @@ func (c *Core) gossipIsBehind() bool {
 func (c *Core) listens(now time.Time, m *member) bool {
 	switch {
 	case m == c.self || m.node.State == Left || len(c.busy) > 0 && c.busy[m.endpoint()]:
+		return false
+	case c.givenUp(now): // if this node can still send, it would accuse every healthy member
 		return false
 	case m.node.State == Dead:
 		return c.table.stateAge(now, m) <= c.p.GossipToDead

@@ -152,15 +152,22 @@ func (c *Core) unsettled(now time.Time) bool {
 
 const calmAfter = 30
 
+// mayProbeMore reports whether an extra probe is worth its packets. It is not if packets are being
+// lost, or if so many members are suspect that the network is probably partitioned.
+func (c *Core) mayProbeMore(now time.Time) bool {
+	return c.extraStarted < extraProbes && !c.unsettled(now) && !c.unanswered(now) &&
+		c.table.counts[Suspect] <= max(manySuspects, c.table.len()/crashShare)
+}
+
 // standIn takes over the probes of the next members in the order of ranks that are
 // suspect, because they may have stopped probing. Without it, after a fifth of
 // the members have failed at once, one in a hundred of them would have only failed
 // probers for three intervals.
 func (c *Core) standIn(now time.Time) {
-	if !c.p.has(mechStandIn) || !c.p.has(mechCoordinated) || c.self == nil || c.unsettled(now) || c.unanswered(now) {
+	if !c.p.has(mechStandIn) || !c.p.has(mechCoordinated) || c.self == nil {
 		return
 	}
-	for i := 1; i <= extraProbes && c.extraStarted < extraProbes; i++ {
+	for i := 1; i <= extraProbes && c.mayProbeMore(now); i++ {
 		next := c.table.after(c.self, i)
 		if next == c.self || next.node.State != Suspect {
 			return
@@ -177,7 +184,7 @@ func (c *Core) standIn(now time.Time) {
 // one member down (a rack, a switch, a bad release) often takes others too, and this
 // finds them sooner.
 func (c *Core) followUp(now time.Time) {
-	if !c.p.has(mechFollowUp) || c.p.ProbeInterval <= 0 || c.extraStarted >= extraProbes || c.unsettled(now) || c.unanswered(now) {
+	if !c.p.has(mechFollowUp) || c.p.ProbeInterval <= 0 || !c.mayProbeMore(now) {
 		return
 	}
 	if m := c.ringTarget(); m != nil {
@@ -190,7 +197,7 @@ func (c *Core) startProbe(now time.Time, m *member) {
 	c.trace(TraceEvent{Kind: TraceProbeStart, Node: m.node.Name, N: c.health.score})
 	p := &probe{
 		member: m, incarnation: m.incarnation,
-		sent: now, deadline: now.Add(c.health.scale(c.p.ProbeInterval)),
+		sent: now, deadline: now.Add(c.probeTime(now)),
 	}
 	p.seq = c.awaitAck(p)
 	p.again, p.sentAgain = p.seq, now
@@ -200,6 +207,16 @@ func (c *Core) startProbe(now time.Time, m *member) {
 	p.late = now.Add(timeout)
 	c.timers.Set(now, &p.timer, now.Add(c.pingAgainAfter(now, m, timeout)))
 	c.pingTarget(now, p, p.seq)
+}
+
+// probeTime returns how long a probe may take. A deaf node has the worst health, but its probes must
+// not outlast the time after which it believes that the others are gone.
+func (c *Core) probeTime(now time.Time) time.Duration {
+	d := c.health.scale(c.p.ProbeInterval)
+	if h := &c.hearing; !h.deafSince.IsZero() {
+		return min(d, max(0, c.deafFor()-now.Sub(h.lastAnswer))+c.p.ProbeInterval)
+	}
+	return d
 }
 
 // pingAgainAfter returns how long after the first ping the second one is sent, in case
