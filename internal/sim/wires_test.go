@@ -411,3 +411,21 @@ func TestIdleWiresCostNoPacket(t *testing.T) {
 		t.Errorf("%d wires at first, and %d others later", len(before), len(after))
 	}
 }
+
+// A device on the path resets only the neighbours' ends of the wires, and rejects everything for 0.3 s.
+// The member notices nothing, and the neighbours see exactly what a crash looks like.
+func TestImitatedCrashIsShortAndRestartToleranceHidesIt(t *testing.T) {
+	for _, tolerance := range []time.Duration{0, time.Second} {
+		for seed := range uint64(20) {
+			c := warmCluster(16, seed, LocalLink, func(p *swim.Params) { p.RestartTolerance = tolerance })
+			left := c.countLeaves()
+			for _, w := range c.Nodes[1].wires {
+				c.tellEnd(w.other, true)
+			}
+			c.Schedule(Fault{At: c.Net.Now(), Verb: "reject", Nodes: []int{1}, Lasts: 300 * time.Millisecond})
+			if c.Run(1500 * time.Millisecond); tolerance > 0 && len(left) > 0 || c.Disagreement() != "" {
+				t.Errorf("tolerance %v, seed %d: reported as gone: %v. %s", tolerance, seed, left, c.Disagreement())
+			}
+		}
+	}
+}
