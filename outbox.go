@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
@@ -153,13 +154,31 @@ func (m *Memberlist) addWriters() {
 func (m *Memberlist) writeLoop(w *writer) {
 	defer m.workers.Leave()
 	for m.outbox.take(w) {
-		if err := m.writeCustom(w.buf, w.addr); err != nil && !m.closing.Load() {
+		if err := m.write(w); err != nil && !m.closing.Load() {
 			m.reportSendError(w.to, err)
 			if w.seq != 0 {
 				m.step(func(s *swim.Core, now time.Time) { s.SendFailed(now, w.seq) })
 			}
 		}
 	}
+}
+
+// write gives the packet of w to the transport. It tells the protocol if gossip is slow or fails.
+func (m *Memberlist) write(w *writer) error {
+	if !w.gossip {
+		return m.writeCustom(w.buf, w.addr)
+	}
+	began := time.Now()
+	err := m.writeCustom(w.buf, w.addr)
+	took := time.Since(began)
+	if err == nil && took < swim.SlowWrite || m.closing.Load() {
+		return err
+	}
+	m.step(func(s *swim.Core, now time.Time) { s.Congested(now, took) })
+	if err == nil {
+		m.log.Write(logs.TransportSlow, took.Round(time.Millisecond), w.to.Name)
+	}
+	return err
 }
 
 // take gives w the next packet. If there is none, it reports false, and w must end.

@@ -208,3 +208,41 @@ func TestRecommendedMultiplierReachesEverybody(t *testing.T) {
 		}
 	})
 }
+
+// The program always has one broadcast.
+func TestCongestedTransportGetsFewerPackets(t *testing.T) {
+	for _, tt := range []struct {
+		takes    time.Duration
+		size     int // of a broadcast
+		perRound int
+	}{{0, 10, 3}, {150 * time.Millisecond, 10, 1}, {150 * time.Millisecond, 1000, 3}} {
+		synctest.Test(t, func(t *testing.T) {
+			var packets atomic.Int32
+			nodes := group(t, new(MockNetwork), 5, func(i int, c *Config) {
+				c.ProbeInterval, c.GossipInterval = 0, 200*time.Millisecond
+				if i == 0 {
+					c.Delegate = chatter{size: tt.size}
+					c.Transport = &hookTransport{c.Transport.(*MockTransport), func([]byte, Address) {
+						packets.Add(1)
+						time.Sleep(tt.takes)
+					}}
+				}
+			})
+			time.Sleep(time.Minute)
+			packets.Store(0)
+			const rounds = 100
+			time.Sleep(rounds * 200 * time.Millisecond)
+			if got := (int(packets.Load()) + rounds/2) / rounds; got != tt.perRound {
+				t.Errorf("%+v: %d packets in each round", tt, got)
+			}
+			stopSlowly(nodes...)
+		})
+	}
+}
+
+type chatter struct {
+	NopDelegate
+	size int
+}
+
+func (c chatter) GetBroadcasts(int, int) [][]byte { return [][]byte{make([]byte, c.size)} }

@@ -210,6 +210,10 @@ var (
 		"Dropped a packet or a part of it from={addr} ({reason}): {err}",
 		"The packet could not be used.",
 		"See [why something was dropped](metrics.md#why-something-was-dropped).").with("advice")
+	TransportSlow = lasting(info, "transport is slow",
+		"The transport took {duration} for a packet to {member}; broadcasts travel in fewer packets for a while",
+		"A custom transport has needed 0.1 s or longer to write gossip.",
+		"Nothing if the member has failed. Otherwise look at the way to it.")
 	SendFailed = lasting(warn, "packet not sent",
 		"Failed to send packet to {addr}: {err}",
 		"The system or the transport refused the packet.",

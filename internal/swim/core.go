@@ -23,6 +23,7 @@
 //	awareness.go, doubt.go      how healthy this node is; whether it may accuse others
 //	pause.go, deaf.go           whether it was suspended; whether it receives anything
 //	gossip.go, pacer.go         to whom news is sent, and when
+//	congestion.go               fewer packets for a transport that is slow or fails
 //	news.go, send.go            which news is sent; how a datagram is put together
 //	pushpull.go, clusterid.go   the exchange of whole tables; which cluster this is
 //	hosts.go                    whose news counts
@@ -104,12 +105,13 @@ type Core struct {
 	alarms alarms
 
 	// Gossip.
-	gossip    gossipQueue
-	pacer     pacer
-	userStep  int               // the last step of the pattern for user broadcasts
-	selection Selection         // which members get gossip and push/pulls
-	busy      map[Endpoint]bool // to which gossip is still under way: see SetBusy
-	answered  answered          // the members that have got gossip with an answer lately
+	gossip     gossipQueue
+	pacer      pacer
+	congestion congestion
+	userStep   int               // the last step of the pattern for user broadcasts
+	selection  Selection         // which members get gossip and push/pulls
+	busy       map[Endpoint]bool // to which gossip is still under way: see SetBusy
+	answered   answered          // the members that have got gossip with an answer lately
 
 	// Push/pull and other streams.
 	dials       map[DialID]*pendingDial

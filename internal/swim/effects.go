@@ -52,6 +52,7 @@ type Datagram struct {
 	Checksum bool   // the recipient is known to speak protocol version 5 or later
 	Gossip   bool   // a packet of a gossip round, which may leave later than a ping or an ack
 	Optional bool   // not needed if the first packet of its round only repeats user broadcasts
+	Overflow bool   // not needed unless the packet before it is half full
 	Seq      uint32 // if not 0, report a failed send to Core.SendFailed
 }
 

@@ -82,9 +82,14 @@ func (c *Core) gossipRound(now time.Time) {
 	news := c.pacer.takesNews(now, c.gossip.len())
 	routine := !news && c.pacer.userFresh == 0
 	c.pacer.sent(now, c.p.GossipInterval, news, limit/max(1, c.p.GossipNodes))
+	needed := len(targets)
+	if !news {
+		needed = c.congestion.packets(now, needed)
+	}
 	for i, m := range targets {
 		optional := routine && i > 0
-		if p := c.patternTarget(now, i, limit, news, optional); p != nil {
+		// The few distances of the pattern alone may not connect all members.
+		if p := c.patternTarget(now, i, limit, news, optional || needed < len(targets)); p != nil {
 			at := slices.Index(targets, p)
 			if at > i {
 				targets[at] = m
@@ -100,7 +105,7 @@ func (c *Core) gossipRound(now time.Time) {
 			// Half of one packet is kept for user broadcasts, except within a burst of news.
 			room /= 2
 		}
-		d := Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Optional: optional, Checksum: m.node.PMax >= 5}
+		d := Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Optional: optional, Overflow: i >= needed, Checksum: m.node.PMax >= 5}
 		d.Room = c.p.PacketRoom
 		if news {
 			waiting := c.gossip.len()
@@ -178,9 +183,9 @@ func (c *Core) listens(now time.Time, m *member) bool {
 // the same transmission, and change it every patternLasts. So each member is the target
 // of equally many nodes, and misses the news only if all of them miss it. If the new news
 // does not fit into one packet, the rest goes to the same member.
-func (c *Core) patternTarget(now time.Time, i, limit int, news, optional bool) *member {
+func (c *Core) patternTarget(now time.Time, i, limit int, news, random bool) *member {
 	n := c.table.live()
-	if optional || n < 2 || c.self == nil || !c.p.has(mechPattern) || c.selection.Pool != nil || c.selection.Preferred != "" {
+	if random || n < 2 || c.self == nil || !c.p.has(mechPattern) || c.selection.Pool != nil || c.selection.Preferred != "" {
 		return nil
 	}
 	steps := (limit + patternStep - 1) / patternStep

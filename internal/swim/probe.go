@@ -204,6 +204,11 @@ func (c *Core) startProbe(now time.Time, m *member) {
 	m.editDetails(func(r *details) { r.probe = p })
 	p.timer.Value = p
 	timeout := c.ackTimeout(m)
+	if c.congestion.slow(now) {
+		// The ping and the ack may each wait behind another packet, and helpers would make the queues longer.
+		timeout = min(max(c.p.ProbeTimeout, 2*c.roundTripOf(m).average()), 2*c.p.ProbeTimeout)
+		p.deadline = maxTime(p.deadline, now.Add(2*timeout))
+	}
 	p.late = now.Add(timeout)
 	c.timers.Set(now, &p.timer, now.Add(c.pingAgainAfter(now, m, timeout)))
 	c.pingTarget(now, p, p.seq)
@@ -224,7 +229,7 @@ func (c *Core) probeTime(now time.Time) time.Duration {
 // answer, it returns the whole timeout, and there is no second ping. Nor does a suspect get one
 // that has never answered anybody. A node that receives no packets sends no second ping either.
 func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) time.Duration {
-	if m.node.State == Suspect && m.details().unheard || c.hearing.noPackets() || c.unanswered(now) {
+	if m.node.State == Suspect && m.details().unheard || c.hearing.noPackets() || c.unanswered(now) || c.congestion.slow(now) {
 		return timeout
 	}
 	if again := timeout / 2; c.p.has(mechPingAgain) && c.health.scale(c.roundTripOf(m).timeout()) <= again {

@@ -15,7 +15,6 @@ import (
 // transportKind is a way in which custom transports differ from UDP.
 type transportKind struct {
 	name   string
-	most   float64 // packets for each that the incumbent sends on a transport like UDP
 	faults memberlisttest.Faults
 	write  func(c *cluster, draw func(n int) int, to string) error
 }
@@ -23,25 +22,25 @@ type transportKind struct {
 var errWrite = errors.New("the transport could not write")
 
 var transportKinds = []transportKind{
-	{name: "is like UDP", most: 1},
-	{name: "takes 200 ms for each packet", most: 1.25, write: func(*cluster, func(int) int, string) error {
+	{name: "is like UDP"},
+	{name: "takes 200 ms for each packet", write: func(*cluster, func(int) int, string) error {
 		time.Sleep(200 * time.Millisecond)
 		return nil
 	}},
-	{name: "blocks for 5 s, once in 100 packets and for who is gone", most: 1, write: func(c *cluster, draw func(int) int, to string) error {
+	{name: "blocks for 5 s, once in 100 packets and for who is gone", write: func(c *cluster, draw func(int) int, to string) error {
 		if c.gone(to) || draw(100) == 0 {
 			time.Sleep(5 * time.Second)
 			return errWrite
 		}
 		return nil
 	}},
-	{name: "fails for one packet in 5", most: 1, write: func(_ *cluster, draw func(int) int, _ string) error {
+	{name: "fails for one packet in 5", write: func(_ *cluster, draw func(int) int, _ string) error {
 		if draw(5) == 0 {
 			return errWrite
 		}
 		return nil
 	}},
-	{name: "delays each packet by up to 200 ms, so that they overtake each other", most: 1.05, faults: memberlisttest.Faults{Latency: latency, Jitter: 200 * time.Millisecond}},
+	{name: "delays each packet by up to 200 ms, so that they overtake each other", faults: memberlisttest.Faults{Latency: latency, Jitter: 200 * time.Millisecond}},
 }
 
 // gone reports whether nobody runs at addr.
@@ -72,17 +71,15 @@ type carried struct {
 func TestTransports(t *testing.T) {
 	const n = 8
 	seconds := sized(30, 120)
-	// One short run says little about how long a crash takes, and counts the packets of the
-	// first seconds, in which the members learn how slow the transport is.
-	slack, warmUp := time.Duration(sized(5, 1))*probeInterval, float64(sized(14, 10))/10
+	slack := time.Duration(sized(5, 1)) * probeInterval // one short run says little about how long a crash takes
+	var most float64                                    // packets
 	tb := newTable(t, "transport", "system", "runs", "false deaths", "crash known to all, p50", "lost broadcasts", "a broadcast takes, p50", "longest UpdateNode", "packets/node·s")
-	var usual float64 // packets of the incumbent on the first transport; it sends fewer where it is held up
 	for _, kind := range transportKinds {
 		results := map[*system]carried{}
 		for _, sys := range systems(incumbent, current) {
 			var sum carried
 			var found []time.Duration
-			runs := pick(1, 5)
+			runs := pick(1, 10)
 			for _, r := range each(t, runs, func(t *testing.T, seed uint64) carried { return carry(t, sys, kind, n, seconds, seed) }) {
 				sum.deaths += r.deaths
 				sum.lost += r.lost
@@ -97,11 +94,15 @@ func TestTransports(t *testing.T) {
 				secs(sum.spread), secs(sum.blocked), fmt.Sprintf("%.1f", sum.packets))
 		}
 		us, them := results[current], results[incumbent]
-		if usual == 0 {
-			usual = them.packets
+		// On a slow transport the incumbent's packets vary from 7 to 13 with its false suspicions. So a single
+		// run is compared with its packets on the first transport.
+		if *full {
+			most = them.packets
+		} else if most == 0 {
+			most = (1 + 2*noise) * them.packets
 		}
 		if *only == "" && (us.deaths > them.deaths || us.found > them.found+slack || us.lost > them.lost ||
-			us.blocked > them.blocked+probeInterval/4 || us.packets > warmUp*kind.most*usual) {
+			us.blocked > them.blocked+probeInterval/4 || us.packets > most || *full && us.spread > them.spread) {
 			t.Errorf("a transport that %s: ours %+v, the incumbent %+v", kind.name, us, them)
 		}
 	}

@@ -1,0 +1,48 @@
+package swim
+
+import "time"
+
+// A custom transport may open a connection for each packet. When it is slow or fails, more packets
+// make that worse. So rounds that carry only broadcasts of the Delegate get fewer and fuller packets.
+// Each broadcast is still sent as often, and a round with full packets keeps all of them.
+
+// congestion says until when the transport counts as slow, and as failing.
+type congestion struct {
+	slowUntil, failingUntil time.Time
+}
+
+const (
+	// SlowWrite is the time from which on a write is slow.
+	SlowWrite = 100 * time.Millisecond
+
+	// A slow write counts for slowFactor times as long as it took, and all together for slowMost.
+	slowFactor = 8
+	slowMost   = time.Minute
+
+	// failingFor is how long a failed write counts.
+	failingFor = time.Second
+)
+
+// Congested says that the transport has failed to write gossip, or has taken SlowWrite or longer.
+func (c *Core) Congested(now time.Time, took time.Duration) {
+	g := &c.congestion
+	if took < SlowWrite {
+		g.failingUntil = now.Add(failingFor)
+		return
+	}
+	g.slowUntil = now.Add(min(max(0, g.slowUntil.Sub(now))+slowFactor*took, slowMost))
+}
+
+func (g *congestion) slow(now time.Time) bool { return now.Before(g.slowUntil) }
+
+// packets returns how many packets of a round are sent even if they are not full. A failing transport
+// gets two, because one may be lost.
+func (g *congestion) packets(now time.Time, usual int) int {
+	switch {
+	case g.slow(now):
+		return min(1, usual)
+	case now.Before(g.failingUntil):
+		return min(2, usual)
+	}
+	return usual
+}
