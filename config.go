@@ -195,6 +195,7 @@ type Config struct {
 	// The wait is shorter for a member that is known to answer faster. After half of the
 	// wait the ping is sent once more, unless this member may need longer to answer. A node
 	// that probes for another one reports after 80 % of its own wait that it got no ack.
+	// On a custom transport that is slow, a probe sends one ping and may wait twice as long.
 	// Ping waits for ProbeTimeout too. Read live.
 	ProbeTimeout time.Duration
 
@@ -225,7 +226,8 @@ type Config struct {
 
 	// GossipNodes is the number of members that get gossip in each GossipInterval. 0 means
 	// none, as if GossipInterval were 0. News reaches all members after about
-	// log(n)/log(1+GossipNodes) intervals. Read live.
+	// log(n)/log(1+GossipNodes) intervals. A custom transport that is slow or fails gets fewer and
+	// fuller packets. Read live.
 	GossipNodes int
 
 	// GossipToTheDeadTime is how long a dead member still gets gossip, so that it can
@@ -393,7 +395,7 @@ type ConfigAdditions struct {
 	// soon as SuspicionMult-2 of them have confirmed the suspicion and PauseTolerance has
 	// passed. A shorter time notices silent members sooner, but also takes a process for dead that
 	// only paused. Use at least three times the longest pause of a healthy process. Set it
-	// on all members, because a node without it does not believe so early a verdict. Read live.
+	// on all members, because a node without it delays such early verdicts. Read live.
 	PauseTolerance time.Duration
 
 	// Wires is the number of members to which this node keeps an idle stream; about as many keep
@@ -417,8 +419,8 @@ type ConfigAdditions struct {
 	// FlapHold is how long a member is hidden when it returns after a third failure within
 	// minutes. The protocol treats it like any other member, but Members and the events
 	// leave it out until it has stayed alive for this time. Each further failure doubles the
-	// time, up to 20 × FlapHold. A killed process counts as a third of a failure.
-	// Failures do not count while half of the members are gone,
+	// time, up to 20 × FlapHold. A killed process counts as a third of a failure, and never
+	// lengthens the time. Failures do not count while half of the members are gone,
 	// because this node may have been cut off. Zero means 30 s. A negative value switches
 	// this off: every failure and return is then reported at once. Read live.
 	FlapHold time.Duration

@@ -164,7 +164,7 @@
 // member, but Members and the events leave it out until it has stayed for half a minute
 // (FlapHold). Each further failure doubles that time, up to ten minutes.
 // [Explanation.HeldUntil] says when that time ends. A failure that is five minutes old
-// counts half. A killed process counts as a third of a failure, and doubles nothing.
+// counts half. A killed process counts as a third of a failure, and never lengthens that time.
 //
 // # Why a member failed
 //

@@ -154,7 +154,7 @@ func (m *Memberlist) addWriters() {
 func (m *Memberlist) writeLoop(w *writer) {
 	defer m.workers.Leave()
 	for m.outbox.take(w) {
-		if err := m.write(w); err != nil && !m.closing.Load() {
+		if err := m.writeTimed(w); err != nil && !m.closing.Load() {
 			m.reportSendError(w.to, err)
 			if w.seq != 0 {
 				m.step(func(s *swim.Core, now time.Time) { s.SendFailed(now, w.seq) })
@@ -163,20 +163,20 @@ func (m *Memberlist) writeLoop(w *writer) {
 	}
 }
 
-// write gives the packet of w to the transport. It tells the protocol if gossip is slow or fails.
-func (m *Memberlist) write(w *writer) error {
+// writeTimed gives the packet of w to the transport. It tells the protocol if gossip is slow or fails.
+func (m *Memberlist) writeTimed(w *writer) error {
 	if !w.gossip {
 		return m.writeCustom(w.buf, w.addr)
 	}
 	began := time.Now()
 	err := m.writeCustom(w.buf, w.addr)
-	took := time.Since(began)
-	if err == nil && took < swim.SlowWrite || m.closing.Load() {
-		return err
-	}
-	m.step(func(s *swim.Core, now time.Time) { s.Congested(now, took) })
-	if err == nil {
+	switch took := time.Since(began); {
+	case m.closing.Load():
+	case took >= swim.SlowWrite:
+		m.step(func(s *swim.Core, now time.Time) { s.WriteWasSlow(now, took) })
 		m.log.Write(logs.TransportSlow, took.Round(time.Millisecond), w.to.Name)
+	case err != nil:
+		m.step((*swim.Core).WriteFailed)
 	}
 	return err
 }

@@ -124,10 +124,10 @@ func (m *Memberlist) sendUser(to swim.Endpoint, checksum bool, msg []byte) error
 // asks the Delegate for broadcasts to fill it. p must be empty, and is empty afterwards.
 // watch times the Delegate. direct says that the caller may wait for the transport.
 func (m *Memberlist) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]byte, watch *stopwatch, direct bool) error {
-	if p.roomy && (d.Overflow || d.Optional && p.repeats) {
+	if p.underHalfFull && (d.OnlyIfHalfFull || d.Optional && p.repeats) {
 		return nil // the broadcasts wait for pings, acks and later rounds
 	}
-	p.roomy, p.repeats = false, false
+	p.underHalfFull, p.repeats = false, false
 	defer p.reset()
 	p.parts = append(p.parts, msgs...)
 	if d.Room > userOverhead && (direct || m.goesOutNow(d)) {
@@ -172,7 +172,7 @@ func (m *Memberlist) fill(p *packetBuffers, d *swim.Datagram, watch *stopwatch) 
 	for _, msg := range msgs {
 		size += wire.UserHeaderLen + len(msg)
 	}
-	p.roomy = size > 0 && size < room/2 // otherwise more broadcasts may wait, or one that is too long
+	p.underHalfFull = size > 0 && size < room/2 // otherwise more broadcasts may wait, or one that is too long
 	p.repeats = d.Gossip && size > 0 && m.recent.sent(msgs) && !d.Optional
 	if cap(p.userMsgs) < size {
 		p.userMsgs = make([]byte, 0, size) // it must not grow later, because p.parts points into it
@@ -372,8 +372,8 @@ type packetBuffers struct {
 	compressed []byte   // its messages, compressed
 
 	// The user broadcasts of the last packet; reset keeps these.
-	roomy   bool // they took less than half of the room
-	repeats bool // all were repeats
+	underHalfFull bool // they took less than half of the room
+	repeats       bool // all were repeats
 }
 
 var packetPool = sync.Pool{New: func() any { return new(packetBuffers) }}

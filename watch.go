@@ -27,7 +27,8 @@ var (
 // reports a silence of one second. No duration may be longer than an hour.
 type WatchConfig struct {
 	// Interval is the time between pings, at least 10 ms. Zero means 100 ms. It is raised to
-	// 1 ms for each member of the cluster, so that no member gets over 1,000 pings a second.
+	// 1 ms for each member that has been heard from, so that no member gets over
+	// 1,000 pings a second.
 	Interval time.Duration
 
 	// Timeout is the silence after which the member is down, at least 10 ms. It is raised to

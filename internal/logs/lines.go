@@ -213,7 +213,7 @@ var (
 	TransportSlow = lasting(info, "transport is slow",
 		"The transport took {duration} for a packet to {member}; broadcasts travel in fewer packets for a while",
 		"A custom transport has needed 0.1 s or longer to write gossip.",
-		"Nothing if the member has failed. Otherwise look at the way to it.")
+		"Nothing if the member has failed. Otherwise check the network path to it.")
 	SendFailed = lasting(warn, "packet not sent",
 		"Failed to send packet to {addr}: {err}",
 		"The system or the transport refused the packet.",

@@ -173,7 +173,15 @@ func TestNewsAtTheLimitHidesNoCrash(t *testing.T) {
 	}
 }
 
-// A member at the limit cannot refute yet, so only its acks protect it.
+func TestMemberAtTheLimitReturnsAtOnce(t *testing.T) {
+	c := warmCluster(16, 1, LocalLink, nil)
+	c.forgeAlive(c.Nodes[1], c.Nodes[2], c.incarnationLimit(c.Nodes[1]))
+	c.Run(time.Second)
+	if c.crashLoop(c.Nodes[2], 1); c.Disagreement() != "" {
+		t.Error(c.Disagreement())
+	}
+}
+
 func TestMemberAtTheLimitSurvivesForgedNews(t *testing.T) {
 	for _, from := range []string{"n0", "n2"} { // verdicts, goodbyes
 		c := warmCluster(8, 1, LocalLink, nil)
@@ -255,5 +263,17 @@ func TestHastyVerdictConvincesNobody(t *testing.T) {
 	c.Net.Resume(3)
 	if c.Run(10 * time.Second); left["n3"] != 1 || c.Disagreement() != "" {
 		t.Errorf("reported as gone: %v, want n3 by n0 alone. %s", left, c.Disagreement())
+	}
+}
+
+func TestWitnessBehindTheVerdictEndsItsWait(t *testing.T) {
+	c := warmCluster(8, 1, LocalLink, nil)
+	n, victim := c.Nodes[1], c.Nodes[2]
+	c.crash(victim)
+	c.accuse(n, victim, 1, "n0", true)
+	c.handle(n, c.Nodes[0].addr(), wire.Suspect{Incarnation: 1, Node: []byte(victim.Name), From: []byte("n0"), Ended: true}.Append(nil))
+	c.perform(n)
+	if c.Run(time.Second); !n.Core.Member(victim.Name).Gone() {
+		t.Error("the verdict still waits")
 	}
 }

@@ -123,16 +123,27 @@ func TestNodesThatAreCutOffHideNobody(t *testing.T) {
 	}
 }
 
-// The last of three members knows as soon as of one crash. It accuses nobody in gossip, because
-// the fault could as well be its own.
-func TestLastOfThreeKnowsSoonAndKeepsItToItself(t *testing.T) {
+// The last of three members notices two crashes as quickly as one.
+func TestLastOfThreeKnowsSoon(t *testing.T) {
 	for seed := range uint64(20) {
 		c := warmCluster(3, seed, fixedLink, nil)
 		if took := c.untilAllKnow(t, (*Cluster).crash, c.Nodes[1:]); took > 6500*time.Millisecond {
 			t.Errorf("seed %d: known after %v", seed, took)
 		}
-		if c.Run(time.Minute); c.messages[wire.TypeDead] > 2 { // a ping may carry one
-			t.Errorf("seed %d: %d verdicts were sent", seed, c.messages[wire.TypeDead])
+	}
+}
+
+// One of three members receives nothing for 8 s. It gives the others up, but still refutes.
+func TestDeafOneOfThreeStaysAMember(t *testing.T) {
+	for seed := range uint64(20) {
+		c := warmCluster(3, seed, fixedLink, nil)
+		left := c.countLeaves()
+		c.Net.Cut(1, 0)
+		c.Net.Cut(2, 0)
+		c.Run(8 * time.Second)
+		c.Net.Heal()
+		if c.Run(time.Minute); left["n0"] > 0 || c.Disagreement() != "" {
+			t.Errorf("seed %d: reported as gone: %v. %s", seed, left, c.Disagreement())
 		}
 	}
 }

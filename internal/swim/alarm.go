@@ -202,6 +202,7 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 	}
 	sp.witnesses = append(sp.witnesses, from)
 	c.markWitness(now, m, from)
+	c.shortenLastLook(now, sp)
 	if sp.witnessed.IsZero() && len(sp.witnesses) >= c.witnessesNeeded() {
 		sp.witnessed = now
 	}

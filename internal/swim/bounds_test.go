@@ -114,15 +114,17 @@ func TestNewsFromStrangersIsIgnored(t *testing.T) {
 	}{
 		{news: b, believed: true},
 		{news: stranger},
-		{news: otherPort},
-		{news: otherPort, custom: true, believed: true},
-		{pings: []string{otherPort}, news: "10.0.0.2:2", believed: true},
+		{news: "10.0.0.1:1"}, // the host of this node
+		{news: otherPort, believed: true},
+		{pings: []string{b}, news: otherPort},
+		{pings: []string{b}, news: otherPort, custom: true, believed: true},
+		{pings: []string{b, otherPort}, news: "10.0.0.2:2", believed: true},
 		{pings: []string{otherPort}, news: stranger},
 		{pings: []string{stranger}, news: stranger, believed: true},
 		{pings: []string{stranger, stranger}, news: third},
 		{pings: []string{stranger, second}, news: third, believed: true},
 		{pings: []string{stranger, second}, ago: time.Minute, news: second},
-		{pings: []string{otherPort}, ago: time.Minute, news: otherPort},
+		{pings: []string{b, otherPort}, ago: time.Minute, news: otherPort},
 	} {
 		s, now := loneCore(func(p *Params) { p.SendsFromOwnPort = !tt.custom })
 		s.handleAlive(now, testkit.Alive("b", 1, 2))

@@ -39,7 +39,8 @@ const (
 	maxClaims = 256
 	claimLife = 2 * time.Minute
 
-	// conflictPause is how long further claims are ignored after the owner has answered.
+	// conflictPause is how long further claims are ignored after the owner has answered, unless
+	// the owner is suspect or leaves.
 	conflictPause = 30 * time.Second
 )
 
@@ -73,8 +74,8 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 			c.reserve(now, cl, c.p.Reclaim)
 		}
 	case !m.gone():
-		inDoubt := m.node.State == Suspect || m.details().departure != nil
-		if (inDoubt || now.Sub(m.history().answered) >= conflictPause) && c.rememberClaim(now, m, a, port) != nil {
+		mayBeGone := m.node.State == Suspect || m.details().departure != nil
+		if (mayBeGone || now.Sub(m.history().answered) >= conflictPause) && c.rememberClaim(now, m, a, port) != nil {
 			c.checkOwner(now, m, a, port)
 		}
 	case a.Incarnation > m.incarnation:

@@ -12,10 +12,10 @@ type congestion struct {
 }
 
 const (
-	// SlowWrite is the time from which on a write is slow.
+	// A write that takes SlowWrite or longer is slow.
 	SlowWrite = 100 * time.Millisecond
 
-	// A slow write counts for slowFactor times as long as it took, and all together for slowMost.
+	// Each slow write extends slowUntil by slowFactor times its duration, to at most slowMost from now.
 	slowFactor = 8
 	slowMost   = time.Minute
 
@@ -23,13 +23,12 @@ const (
 	failingFor = time.Second
 )
 
-// Congested says that the transport has failed to write gossip, or has taken SlowWrite or longer.
-func (c *Core) Congested(now time.Time, took time.Duration) {
+// WriteFailed says that the transport has failed to write gossip.
+func (c *Core) WriteFailed(now time.Time) { c.congestion.failingUntil = now.Add(failingFor) }
+
+// WriteWasSlow says that the transport has taken SlowWrite or longer to write gossip.
+func (c *Core) WriteWasSlow(now time.Time, took time.Duration) {
 	g := &c.congestion
-	if took < SlowWrite {
-		g.failingUntil = now.Add(failingFor)
-		return
-	}
 	g.slowUntil = now.Add(min(max(0, g.slowUntil.Sub(now))+slowFactor*took, slowMost))
 }
 

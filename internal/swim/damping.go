@@ -29,9 +29,9 @@ const (
 
 	// A crash with a refused stream adds less than a point, because it is no mistake of the
 	// failure detector. So a member is held after its seventh crash at the earliest. Crashes do not
-	// raise the penalty above firstHold, because an operator waits for the repaired member.
-	crashPenalty = 1.0 / 3
-	firstHold    = 3 // the penalty for which a member is held for FlapHold
+	// raise the penalty above firstHoldPenalty, because an operator waits for the repaired member.
+	crashPenalty     = 1.0 / 3
+	firstHoldPenalty = 3 // the penalty for which a member is held for FlapHold
 
 	// The first hold lasts Config.FlapHold. Each further death doubles it, up to
 	// flapHoldMax times FlapHold.
@@ -125,7 +125,7 @@ func (c *Core) countDeath(now time.Time, name string, crashed bool) {
 	f.before = f.penaltyAt(now)
 	f.penalty, f.at = f.before+1, now
 	if crashed {
-		f.penalty = min(f.before+crashPenalty, max(f.before, firstHold))
+		f.penalty = min(f.before+crashPenalty, max(f.before, firstHoldPenalty))
 	}
 }
 
@@ -161,7 +161,7 @@ func (c *Core) flapHoldFor(penalty float64) time.Duration {
 	if penalty <= flapLimit {
 		return 0
 	}
-	times := math.Exp2(math.Round(penalty) - firstHold)
+	times := math.Exp2(math.Round(penalty) - firstHoldPenalty)
 	return time.Duration(float64(c.p.FlapHold) * min(max(1, times), flapHoldMax))
 }
 

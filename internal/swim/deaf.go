@@ -81,8 +81,10 @@ func (c *Core) deaf(now time.Time) bool {
 	return !c.hearing.deafSince.IsZero() && now.Sub(c.hearing.lastAnswer) <= c.deafFor()
 }
 
-// givenUp reports whether this node has received nothing for so long that it believes all others gone.
-func (c *Core) givenUp(now time.Time) bool { return !c.hearing.deafSince.IsZero() && !c.deaf(now) }
+// believesAllGone reports whether this node has received nothing for so long that it believes all others gone.
+func (c *Core) believesAllGone(now time.Time) bool {
+	return !c.hearing.deafSince.IsZero() && !c.deaf(now)
+}
 
 // unanswered reports whether no probe has been answered for so long that more pings would not help,
 // and this node does not believe yet that the others are gone. Meanwhile it probes a third as often.
@@ -122,8 +124,14 @@ func (c *Core) callOut(now time.Time) {
 	if left < 0 || left > c.p.ProbeInterval && now.Sub(c.announced) < shortest/2 {
 		return
 	}
-	if c.renew(0) {
-		c.announce(now)
+	if !c.renew(0) {
+		return
+	}
+	c.announce(now)
+	if c.believesAllGone(now) { // so it no longer gossips
+		for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return m != c.self && !m.details().unheard }) {
+			c.sendTo(m, c.encoded(c.appendSelf(c.fx.buf)))
+		}
 	}
 }
 

@@ -71,22 +71,21 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 	return true
 }
 
-// accusationEnded notes how the suspicion of m has ended, if there is one: right means that m is
-// dead.
-func (c *Core) accusationEnded(now time.Time, m *member, right bool) {
+// accusationEnded notes how the suspicion of m has ended, if there is one.
+func (c *Core) accusationEnded(now time.Time, m *member, died bool) {
 	sp := m.details().suspicion
-	if sp != nil && !right && len(sp.witnesses) == 0 { // with witnesses it is a restart
+	if sp != nil && !died && len(sp.witnesses) == 0 { // with witnesses it is a restart
 		c.doubt.anyRefuted = now
 	}
 	switch {
 	case sp == nil || sp.accuser != c.p.Name:
-	case right:
-		c.doubt.refutations = 0
+	case died:
+		c.doubt.refutations, c.doubt.lastRefuter = 0, nil
 	case slices.Contains(sp.witnesses, c.p.Name):
 		// This node saw the process end, so the refutation is probably that of a new one.
 	case !sp.ownProbe:
 		// The accusation may have been forged in the name of this node.
-	case m != c.doubt.lastRefuter: // otherwise the fault is probably m's
+	case m != c.doubt.lastRefuter: // a member that refutes twice in a row is probably at fault itself
 		c.doubt.refutations++
 		c.doubt.lastRefuted, c.doubt.lastRefuter = now, m
 	}

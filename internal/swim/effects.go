@@ -46,14 +46,14 @@ func (fx *Effects) Reset() {
 // Datagram is a packet under construction. Its messages are Effects.Msgs[Lo:Hi]. The
 // shell adds user broadcasts. If there is still no message then, it sends nothing.
 type Datagram struct {
-	To       Endpoint
-	Lo, Hi   int
-	Room     int    // bytes left for user broadcasts; each takes 3 more than its length
-	Checksum bool   // the recipient is known to speak protocol version 5 or later
-	Gossip   bool   // a packet of a gossip round, which may leave later than a ping or an ack
-	Optional bool   // not needed if the first packet of its round only repeats user broadcasts
-	Overflow bool   // not needed unless the packet before it is half full
-	Seq      uint32 // if not 0, report a failed send to Core.SendFailed
+	To             Endpoint
+	Lo, Hi         int
+	Room           int    // bytes left for user broadcasts; each takes 3 more than its length
+	Checksum       bool   // the recipient is known to speak protocol version 5 or later
+	Gossip         bool   // a packet of a gossip round, which may leave later than a ping or an ack
+	Optional       bool   // not needed if the first packet of its round only repeats user broadcasts
+	OnlyIfHalfFull bool   // not needed unless the packet before it is half full
+	Seq            uint32 // if not 0, report a failed send to Core.SendFailed
 }
 
 // Dial is a stream to open. The shell reports to Core.Dialed how it ended. For a DialWire it

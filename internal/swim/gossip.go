@@ -23,6 +23,7 @@ func (c *Core) expectsNews(now time.Time) bool {
 	return c.unsettled(now) || c.table.counts[Suspect] >= manySuspects && c.pacer.crashRounds == 0
 }
 
+// manySuspects bring enough confirmations and verdicts to carry the repeats of each other.
 const manySuspects = 4
 
 // wakeGossip schedules a round because there is news. So news does not wait for a fixed
@@ -88,7 +89,7 @@ func (c *Core) gossipRound(now time.Time) {
 	}
 	for i, m := range targets {
 		optional := routine && i > 0
-		// The few distances of the pattern alone may not connect all members.
+		// A shortened round has random targets, because a part of the pattern may not reach all members.
 		if p := c.patternTarget(now, i, limit, news, optional || needed < len(targets)); p != nil {
 			at := slices.Index(targets, p)
 			if at > i {
@@ -105,7 +106,7 @@ func (c *Core) gossipRound(now time.Time) {
 			// Half of one packet is kept for user broadcasts, except within a burst of news.
 			room /= 2
 		}
-		d := Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Optional: optional, Overflow: i >= needed, Checksum: m.node.PMax >= 5}
+		d := Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Optional: optional, OnlyIfHalfFull: i >= needed, Checksum: m.node.PMax >= 5}
 		d.Room = c.p.PacketRoom
 		if news {
 			waiting := c.gossip.len()
@@ -165,8 +166,8 @@ func (c *Core) listens(now time.Time, m *member) bool {
 	switch {
 	case m == c.self || m.node.State == Left || len(c.busy) > 0 && c.busy[m.endpoint()]:
 		return false
-	case c.givenUp(now): // if this node can still send, it would accuse every healthy member
-		return false
+	case c.believesAllGone(now) && !c.leaving:
+		return false // if this node can still send, it would accuse every healthy member
 	case m.node.State == Dead:
 		return c.table.stateAge(now, m) <= c.p.GossipToDead
 	}

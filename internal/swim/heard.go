@@ -179,12 +179,13 @@ type questions struct {
 	sent   int
 }
 
-// askedHosts holds the hosts that mayAskUnheard has allowed since newcomerTime began.
+// askedHosts holds the hosts that mayAskUnheard has allowed in this period of newcomerTime.
 type askedHosts struct {
 	since time.Time
 	hosts []netip.Addr
 }
 
+// maxAskedHosts keeps these pings to about one a second.
 const maxAskedHosts = 64
 
 // mayAskUnheard reports whether an unheard member gets one ping before it is removed. Usually gossip

@@ -18,7 +18,7 @@ import (
 // Some networks translate addresses, and some transports do not know them. There a host proves
 // nothing, so the node believes all news.
 
-// hosts knows whether the host that sent a message is that of a member.
+// hosts knows whether a message came from a member.
 type hosts struct {
 	sender netip.AddrPort // of the message that is being handled; invalid in a push/pull
 
@@ -27,12 +27,12 @@ type hosts struct {
 	aliasSeen       time.Time
 	translated      time.Time // there are several such hosts
 	portsTranslated time.Time // a member has sent from another port than its own
+	portsKept       bool      // a member on another host has sent from its own port
 
-	// The last answer: whether a member is at last, where port 0 is any port.
-	// One packet often brings news of
-	// many newcomers, so a yes stays valid while members come.
-	last   netip.AddrPort
-	member bool
+	// The last result of sentByMember, because one packet often brings news of many newcomers. Port 0
+	// means any port.
+	lastSender netip.AddrPort
+	isMember   bool
 
 	// Entries of the table that were read since the second began.
 	second time.Time
@@ -50,43 +50,55 @@ type hosts struct {
 const maxHostReads = 1 << 23
 
 // noteHost learns from the ping of a member whether addresses are translated. Anybody can forge
-// such a ping. So the first other host only counts as that of a member, and it takes a second one
-// until hosts prove nothing.
+// such a ping. So one other host is only accepted as a member's. After a second one, this node
+// accepts news from all hosts.
 func (c *Core) noteHost(now time.Time, from *Endpoint, m *member) {
 	h, known := &c.hosts, m.endpoint().Addr
 	switch host := from.Addr.Addr(); {
-	case from.Addr == known || !host.IsValid():
+	case !host.IsValid():
+	case from.Addr == known:
+		h.portsKept = h.portsKept || !c.isOwnHost(host)
 	case host == known.Addr():
 		h.portsTranslated = now
 	default:
-		if host != h.alias && c.stillCounts(now, h.aliasSeen) {
+		if host != h.alias && c.pingIsRecent(now, h.aliasSeen) {
 			h.translated = now
 		}
 		h.alias, h.aliasSeen = host, now
 	}
 }
 
-// stillCounts reports whether a ping from that time still says something about addresses. Each member
+// pingIsRecent reports whether a ping from that time still says something about addresses. Each member
 // probes this node once in as many intervals as there are members. A ping counts for translatedFor
 // such rounds.
-func (c *Core) stillCounts(now, pinged time.Time) bool {
+func (c *Core) pingIsRecent(now, pinged time.Time) bool {
 	return now.Sub(pinged) < translatedFor*time.Duration(c.table.len())*c.p.ProbeInterval
 }
 
 const translatedFor = 3
 
+func (c *Core) isOwnHost(host netip.Addr) bool {
+	return c.self != nil && c.self.endpoint().Addr.Addr() == host
+}
+
+// portCounts reports whether a member on that host would send from the port that it announces. Between
+// hosts, ports may be mapped until a ping has shown that they are not.
+func (c *Core) portCounts(now time.Time, host netip.Addr) bool {
+	return c.p.SendsFromOwnPort && !c.pingIsRecent(now, c.hosts.portsTranslated) && (c.hosts.portsKept || c.isOwnHost(host))
+}
+
 // sentByMember reports whether the message that is being handled came from a member, or may have.
 func (c *Core) sentByMember(now time.Time) bool {
 	h, sender := &c.hosts, c.hosts.sender
-	if !sender.IsValid() || c.stillCounts(now, h.translated) || sender.Addr() == h.alias && c.stillCounts(now, h.aliasSeen) {
+	if !sender.IsValid() || c.pingIsRecent(now, h.translated) || sender.Addr() == h.alias && c.pingIsRecent(now, h.aliasSeen) {
 		return true
 	}
-	anyPort := !c.p.SendsFromOwnPort || c.stillCounts(now, h.portsTranslated)
+	anyPort := !c.portCounts(now, sender.Addr())
 	if anyPort {
 		sender = netip.AddrPortFrom(sender.Addr(), 0)
 	}
-	if sender == h.last {
-		return h.member
+	if sender == h.lastSender {
+		return h.isMember
 	}
 	if now.Sub(h.second) >= time.Second {
 		h.second, h.read = now, 0
@@ -94,11 +106,11 @@ func (c *Core) sentByMember(now time.Time) bool {
 	if h.read += c.table.len(); h.read > maxHostReads {
 		return false
 	}
-	h.last = sender
-	h.member = slices.ContainsFunc(c.table.all, func(m *member) bool {
+	h.lastSender = sender
+	h.isMember = slices.ContainsFunc(c.table.all, func(m *member) bool {
 		return (anyPort || m.node.Port == sender.Port()) && m.endpoint().Addr.Addr() == sender.Addr()
 	})
-	return h.member
+	return h.isMember
 }
 
 // strangersNews counts news that is not believed because of the host that it came from.

@@ -17,9 +17,10 @@ import (
 //	                                       ping ── stream ── end ┘
 //
 // The look ends together with the suspicion, so it takes no extra time. Another member's
-// verdict takes effect one ack timeout later, and not before earliestVerdict.
+// verdict takes effect one ack timeout later, and not before earliestVerdict. It can do so
+// sooner if the member's port refuses the stream.
 //
-// A dead member costs each node two pings and a stream at most. A healthy member
+// A dead member costs each node two pings and a stream, rarely a third ping. A healthy member
 // that a sick node has accused is spared if it answers. An answer to any probe since the
 // suspicion began counts as much.
 
@@ -97,10 +98,10 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	return true
 }
 
-// earliestVerdict returns from when on this node believes another member's verdict. That member
-// may lie, or have intervals that are much too short. So the accused gets three quarters of this node's
-// shortest suspicion; the last quarter allows for an accusation that arrived late. If there are signs
-// of a crash, the accused gets only the time to answer.
+// earliestVerdict returns the earliest time at which this node believes another member's verdict.
+// That member may lie, or have intervals that are much too short. So the accused gets three
+// quarters of this node's shortest suspicion; the last quarter allows for an accusation that arrived
+// late. If there are signs of a crash, the accused gets only the time to answer.
 func (c *Core) earliestVerdict(sp *suspicion) time.Time {
 	wait := c.p.ProbeTimeout
 	if len(sp.witnesses) == 0 && !sp.refused {
@@ -112,29 +113,33 @@ func (c *Core) earliestVerdict(sp *suspicion) time.Time {
 // maxVerdictWait bounds that wait, because a node with very long intervals relies on the verdicts of others.
 const maxVerdictWait = 10 * time.Second
 
-// lookLate tries a stream when the last ping is not answered in time. Halfway through the look
-// it sends a second ping, if it has tried the stream earlier or cannot try one.
+// lookLate tries a stream when the last ping is not answered in time. Halfway through the ack timeout
+// it sends a second ping, if it has tried the stream earlier or cannot try one. If a verdict
+// has to wait, one more ping follows just before the end.
 func (c *Core) lookLate(now time.Time, l *lastLook) {
 	m := l.member
+	end := m.details().suspicion.timer.At()
 	if l.stream != 0 || !c.streamPings(&m.node.Node) {
 		c.pingAccused(m, l.seq)
-		return
+	} else {
+		c.lookOverStream(now, &l.look, now.Add(min(end.Sub(now), c.p.ProbeTimeout)))
+		if halfway := l.began.Add(l.timeout / 2); now.Before(halfway) {
+			c.timers.Set(now, &l.timer, halfway)
+			return
+		}
 	}
-	c.lookOverStream(now, &l.look, m.details().suspicion.timer.At())
-	if halfway := l.began.Add(l.timeout / 2); now.Before(halfway) {
-		c.timers.Set(now, &l.timer, halfway)
+	if last := end.Add(-c.p.ProbeTimeout); last.After(now) {
+		c.timers.Set(now, &l.timer, last)
 	}
 }
 
-// lastLookRefused shortens the look at a member that another member has declared dead. Its host
-// may refuse streams and still take packets, so even a member with wires keeps one ack timeout from
-// the accusation on to refute.
-func (c *Core) lastLookRefused(now time.Time, l *lastLook) {
-	sp := l.member.details().suspicion
-	sp.refused = true
-	switch {
-	case !sp.declaredDead:
-	case l.member.node.wired:
+// shortenLastLook ends the wait of another member's verdict sooner, because there is a new sign of a
+// crash. A host may refuse streams and still take packets, so the member has at least one ack timeout
+// after the accusation to refute.
+func (c *Core) shortenLastLook(now time.Time, sp *suspicion) {
+	switch l := sp.look; {
+	case l == nil || !sp.declaredDead:
+	case sp.refused && l.member.node.wired:
 		c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout))
 	default:
 		c.timers.Set(now, &sp.timer, maxTime(l.began.Add(l.timeout), c.earliestVerdict(sp)))

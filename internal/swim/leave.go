@@ -209,7 +209,8 @@ func (c *Core) keepEarlyGoodbye(now time.Time, d *wire.Dead) {
 func (c *Core) applyEarlyGoodbye(now time.Time, m *member) {
 	c.earlyGoodbyes = slices.DeleteFunc(c.earlyGoodbyes, func(g earlyGoodbye) bool { return now.Sub(g.at) > departureMost })
 	for _, g := range c.earlyGoodbyes {
-		if name := wire.Bytes(m.node.Name); g.rank == rankOf(m.node.Name) {
+		if g.rank == rankOf(m.node.Name) {
+			name := wire.Bytes(m.node.Name)
 			c.handleDead(now, &wire.Dead{Incarnation: g.incarnation, Node: name, From: name})
 		}
 	}

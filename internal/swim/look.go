@@ -65,7 +65,9 @@ func (c *Core) Refused(now time.Time, id DialID) {
 	c.Dialed(now, id, false)
 	switch what := d.asker.(type) {
 	case *lastLook:
-		c.lastLookRefused(now, what)
+		sp := what.member.details().suspicion
+		sp.refused = true
+		c.shortenLastLook(now, sp)
 	case *alarm:
 		c.alarmRefused(now, what)
 	}

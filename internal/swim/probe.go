@@ -153,10 +153,12 @@ func (c *Core) unsettled(now time.Time) bool {
 const calmAfter = 30
 
 // mayProbeMore reports whether an extra probe is worth its packets. It is not if packets are being
-// lost, or if so many members are suspect that the network is probably partitioned.
+// lost. Nor is it if many members are suspect and half of all are still alive, as in a partition:
+// then enough members are left to find the others.
 func (c *Core) mayProbeMore(now time.Time) bool {
-	return c.extraStarted < extraProbes && !c.unsettled(now) && !c.unanswered(now) &&
-		c.table.counts[Suspect] <= max(manySuspects, c.table.len()/crashShare)
+	n := c.table.len()
+	partition := c.table.counts[Suspect] > max(manySuspects, n/4) && 2*c.table.counts[Alive] >= n
+	return c.extraStarted < extraProbes && !partition && !c.unsettled(now) && !c.unanswered(now)
 }
 
 // standIn takes over the probes of the next members in the order of ranks that are

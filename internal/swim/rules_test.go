@@ -109,7 +109,7 @@ func TestRestartBelowItsOldIncarnation(t *testing.T) {
 		t.Errorf("at incarnation %d after its old goodbye, state %d", reborn.incarnation, reborn.self.node.State)
 	}
 	// R18 (scylladb#5164): a node may count in seconds since 1970, and its clock may be wrong.
-	seconds := uint32(now.Unix()) + maxJump
+	seconds := uint32(now.Unix()) + maxJump - refuteRoom
 	old.handleAlive(now, testkit.Alive("b", seconds, 2))
 	if got := old.table.named("b").incarnation; got != seconds {
 		t.Errorf("b is at %d", got)

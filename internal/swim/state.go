@@ -61,6 +61,7 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 		}
 		return
 	}
+	keepAccusable(now, a)
 	if a.Incarnation > m.incarnation {
 		c.alive(now, m, a, port)
 	} else if a.Incarnation == m.incarnation && announcesWires(a.Vsn) {
@@ -112,11 +113,15 @@ func (c *Core) reachable(now time.Time, incarnation uint32, room int64) bool {
 	return true
 }
 
-// accusable reports whether an accusation of m at that incarnation counts. If forged news has taken
-// m to the limit, m cannot refute yet. The accusation still counts, because m may have crashed, and
-// an answer to the last look spares it.
+// accusable reports whether m could refute an accusation at that incarnation.
 func (c *Core) accusable(now time.Time, m *member, incarnation uint32) bool {
-	return m != c.self && incarnation == m.incarnation && c.heard(now, m) || c.reachable(now, incarnation, c.roomFor(m, refuteRoom))
+	return c.reachable(now, incarnation, c.roomFor(m, refuteRoom))
+}
+
+// keepAccusable lowers an incarnation near the limit to one above the limit for accusations. It still
+// refutes each of them. Otherwise one forged alive message would hide a crash for refuteRoom seconds.
+func keepAccusable(now time.Time, a *wire.Alive) {
+	a.Incarnation -= uint32(max(0, refuteRoom-1-roomAbove(now, a.Incarnation)))
 }
 
 func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
@@ -143,6 +148,7 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 		c.dropped(reason.TooManyNewcomers)
 		return
 	}
+	keepAccusable(now, a)
 	// c.unknown can serve every newcomer, because alive replaces it at once.
 	c.unknown = Record{Node: Node{Name: string(a.Node), State: Dead}}
 	m := c.table.insert(&c.unknown, 0, now, c.rng)
@@ -208,8 +214,8 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	}
 	n.SetVersions(a.Vsn)
 	moved := addrPort(n.Addr, n.Port) != addrPort(old.Addr, old.Port)
-	if moved && !c.hosts.member {
-		c.hosts.last = netip.AddrPort{} // this host may have a member now
+	if moved && !c.hosts.isMember {
+		c.hosts.lastSender = netip.AddrPort{} // this host may have a member now
 	}
 	kind, was := NoticeChanged, old
 	switch {
@@ -438,7 +444,7 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 			return
 		}
 		if m.details().unheard && c.mayAskUnheard(now, m) {
-			c.pingAccused(m, c.newSeq())
+			c.pingAccused(m, c.newSeq()) // only a refutation counts, not the ack
 			sp.notBefore = now.Add(c.p.ProbeTimeout)
 			c.awaitEnd(now, m)
 			return
@@ -473,9 +479,9 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 // handleDead handles the news that a member is dead, or has left if it says so itself.
 func (c *Core) handleDead(now time.Time, d *wire.Dead) {
 	c.noteReception(now)
-	m, goodbye := c.accused(d.Node), slices.Equal(d.From, d.Node)
+	m := c.accused(d.Node)
 	if m == nil {
-		if goodbye && !c.merging {
+		if slices.Equal(d.From, d.Node) && !c.merging {
 			c.keepEarlyGoodbye(now, d)
 		}
 		return
@@ -491,9 +497,6 @@ func (c *Core) handleDead(now time.Time, d *wire.Dead) {
 	if len(d.From) > MaxNameLen {
 		c.dropped(reason.BadAccusation)
 		return
-	}
-	if goodbye && !c.reachable(now, d.Incarnation, c.roomFor(m, refuteRoom)) {
-		return // an ack does not undo a goodbye, so m must be able to refute
 	}
 	if c.accusable(now, m, d.Incarnation) {
 		c.dead(now, m, d.Incarnation, string(d.From))
@@ -619,7 +622,7 @@ func (c *Core) reap(now time.Time) {
 		age := c.table.stateAge(now, m)
 		if age > c.p.GossipToDead && c.claimOf(m) == nil { // a claim to the name is due as well
 			c.gossip.drop(m) // if the name returns, it is another member
-			c.hosts.last = netip.AddrPort{}
+			c.hosts.lastSender = netip.AddrPort{}
 			c.forgetFormer(m)
 			c.setUnheard(m, false)
 			return true

@@ -218,9 +218,10 @@ func (c *Core) WireEnded(now time.Time, id DialID, broken bool) {
 		return
 	}
 	c.countBrokenWire(now, w.member)
-	// After a pause, this node reads what has waited in any order. So the wire may be that of a former
-	// process, and the refutation that of its successor, which must not be accused.
-	if !w.unproven && now.Sub(w.refuted) >= c.p.shortestAckTimeout()/4 {
+	// After a pause, this node may read a new process's refutation just before it sees the old
+	// process's wire end. That end must raise no alarm.
+	justRefuted := now.Sub(w.refuted) < c.p.shortestAckTimeout()/10
+	if !w.unproven && !justRefuted {
 		c.raiseAlarm(now, w.member, true)
 	}
 }

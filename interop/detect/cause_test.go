@@ -112,11 +112,14 @@ func TestByCause(t *testing.T) {
 	tb := newTable(t, "cause", "members", "ours: median / most", "false deaths", "incumbent: median / most", "false deaths", "packets, to the incumbent's")
 	times := func(s summary) string { return secs(quantile(s.took, 0.5)) + " / " + secs(quantile(s.took, 1)) }
 	for _, n := range numbers(t, *sizes, 8, sized(16, 128)) {
-		us, them := summaries(t, wired, n), summaries(t, incumbent, n)
+		us, them := summaries(t, wired, n), make([]summary, len(causes))
+		if *only != "ours" {
+			them = summaries(t, incumbent, n)
+		}
 		for i, why := range causes {
 			packets, theirs := meanLoad(us[i].loads).packets, meanLoad(them[i].loads).packets
 			tb.row(why.name, count(n), times(us[i]), count(us[i].false), times(them[i]), count(them[i].false), ratio(packets, theirs))
-			if quantile(us[i].took, 1) > why.target || us[i].false > 0 || packets > 1.5*theirs {
+			if quantile(us[i].took, 1) > why.target || us[i].false > 0 || theirs > 0 && packets > mostPackets*theirs {
 				t.Errorf("%s, %d members: the targets are %v, no false death, 1.5 times the packets", why.name, n, why.target)
 			}
 		}
