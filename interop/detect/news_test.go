@@ -73,11 +73,11 @@ func TestUpdate(t *testing.T) {
 		n = 256
 	}
 	tb := newTable(t, "members", "system", "updates", "99 % know p50", "p99", "all know p50", "p99", "not all within 20 s", costHead)
-	sizes := []int{n}
+	usual := []int{n}
 	if *full {
-		sizes = append(sizes, 1000)
+		usual = append(usual, 1000)
 	}
-	for _, n := range sizes {
+	for _, n := range numbers(t, *sizes, usual...) {
 		for _, sys := range systems(incumbent, current, mixed) {
 			if n == 1000 && sys == mixed || !*full && sys == mixed {
 				continue
