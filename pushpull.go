@@ -421,9 +421,9 @@ func (m *Memberlist) reportMerger(remote *remoteState) {
 // mergeNodes merges the other node's table. When it returns, the events that this causes
 // are in the queue.
 func (m *Memberlist) mergeNodes(remote *remoteState) {
-	members, two := 0, false
+	origin, members, two := swim.Origin{}, 0, false
 	m.step(func(s *swim.Core, _ time.Time) {
-		members = s.BeginMerge(remote.host, remote.asked && remote.join, remote.sample, remote.count())
+		origin, members = s.BeginMerge(remote.host, remote.asked && remote.join, remote.sample, remote.count())
 		two = s.MergeClusterIDs(remote.cluster, remote.count())
 	})
 	if two {
@@ -443,7 +443,7 @@ func (m *Memberlist) mergeNodes(remote *remoteState) {
 			if remote.asked {
 				s.ReadOwnName(now, remote.from, states)
 			}
-			s.Merge(now, states)
+			s.Merge(now, origin, states)
 		})
 		return true
 	})

@@ -140,8 +140,8 @@ func (k *coreIntruder) act() {
 			})
 		}
 		if _, err := n.Core.Compatible(states); err == nil {
-			n.Core.BeginMerge(netip.Addr{}, true, nil, len(states))
-			n.Core.Merge(now, states)
+			origin, _ := n.Core.BeginMerge(netip.Addr{}, true, nil, len(states))
+			n.Core.Merge(now, origin, states)
 		}
 	case 8:
 		b := time.Duration(k.next())

@@ -187,8 +187,8 @@ func (c *Cluster) merge(n *Node, from netip.Addr, at netip.AddrPort, states []wi
 		return false
 	}
 	n.Core.MergeClusterIDs(ids, len(states))
-	n.Core.BeginMerge(from, join && at.IsValid(), nil, len(states))
-	n.Core.Merge(c.now(n), states)
+	origin, _ := n.Core.BeginMerge(from, join && at.IsValid(), nil, len(states))
+	n.Core.Merge(c.now(n), origin, states)
 	return true
 }
 

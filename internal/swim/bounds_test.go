@@ -23,7 +23,7 @@ func TestTableIsBounded(t *testing.T) {
 		t.Fatalf("%d members, and the last was refused", s.table.len())
 	}
 	s.handleAlive(now, testkit.Alive("gossiped", 1, 9))
-	s.Merge(now, []wire.NodeState{{Name: []byte("merged"), Addr: []byte{10, 0, 0, 9}, Port: 7946, Incarnation: 1, Vsn: []byte{1, 5, 2, 0, 0, 0}}})
+	s.Merge(now, Origin{}, []wire.NodeState{{Name: []byte("merged"), Addr: []byte{10, 0, 0, 9}, Port: 7946, Incarnation: 1, Vsn: []byte{1, 5, 2, 0, 0, 0}}})
 	if s.table.len() != maxMembers {
 		t.Errorf("%d members", s.table.len())
 	}
@@ -234,7 +234,7 @@ func TestQuestionsAreBounded(t *testing.T) {
 			s.setUnheard(m, !heard)
 			for range 2 {
 				for range 2 * maxQuestions {
-					s.Merge(now, []wire.NodeState{{Name: []byte("victim"), Incarnation: m.incarnation + 1, State: int(state)}})
+					s.Merge(now, Origin{}, []wire.NodeState{{Name: []byte("victim"), Incarnation: m.incarnation + 1, State: int(state)}})
 				}
 				if n := countSent(s, kind, "victim"); n != want {
 					t.Errorf("heard %v, state %d: %d packets, want %d", heard, state, n, want)

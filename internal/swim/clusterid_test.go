@@ -28,7 +28,7 @@ func TestMembersOfOneHostMergeWithoutACommonID(t *testing.T) {
 	if !mayMerge(table) {
 		t.Error("a node that has restarted is not taken back")
 	}
-	c.Merge(protocolStart, table)
+	c.Merge(protocolStart, Origin{}, table)
 	if !mayMerge(table) {
 		t.Error("a table with the same three members is refused")
 	}

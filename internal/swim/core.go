@@ -43,7 +43,6 @@ package swim
 
 import (
 	"math/rand/v2"
-	"net/netip"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
@@ -65,13 +64,11 @@ type Core struct {
 	trusted   newcomers // the same for takesOnTrust
 	hasMerged bool      // Merge has been given a member
 	merging   bool      // Merge is running
-	asked     bool      // this node has asked for the table that it merges, in order to join
+	origin    Origin    // of the table that it merges
 	newcomer  *details  // of the members about which only this is known: they are unheard
 	unheard   int       // members that have not answered anybody: see heard
 	census    census
-	joining   bool       // this node knew only itself when the merge began
-	partner   netip.Addr // the host that has sent the table; may be invalid
-	unknown   Record     // the record of a newcomer until alive makes a real one
+	unknown   Record // the record of a newcomer until alive makes a real one
 
 	// This node.
 	self          *member // nil if the shell refused this node as a member

@@ -79,7 +79,8 @@ func (c *Core) justStarted(now time.Time) bool {
 // has asked for the table in order to join, or the member is on the host at the other
 // end of the stream. Some transports do not know that host. Then every member counts.
 func (c *Core) vouchedFor(now time.Time, n *Record) bool {
-	return c.merging && (c.asked || !c.partner.IsValid() || c.partner == addrPort(n.Addr, n.Port).Addr() && c.takesOnTrust(now, n.Name))
+	o := &c.origin
+	return c.merging && (o.asked || !o.host.IsValid() || o.host == addrPort(n.Addr, n.Port).Addr() && c.takesOnTrust(now, n.Name))
 }
 
 // maxTrusted is how many members count as heard in newcomerTime only because their own host has

@@ -21,11 +21,11 @@ func TestJoiningIsQuiet(t *testing.T) {
 		}
 		return remote
 	}
-	s.BeginMerge(netip.Addr{}, true, nil, 99)
-	s.Merge(now, states(0, 40)) // X45: all parts of the table are quiet
-	s.Merge(now, states(40, 99))
-	s.BeginMerge(netip.Addr{}, true, nil, 100)
-	s.Merge(now, states(50, 150))
+	origin, _ := s.BeginMerge(netip.Addr{}, true, nil, 99)
+	s.Merge(now, origin, states(0, 40)) // X45: all parts of the table are quiet
+	s.Merge(now, origin, states(40, 99))
+	origin, _ = s.BeginMerge(netip.Addr{}, true, nil, 100)
+	s.Merge(now, origin, states(50, 150))
 	limit := transmit.Limit(s.p.RetransmitMult, 99)
 	for i := range 150 {
 		want := limit / newcomerSaving
@@ -47,8 +47,8 @@ func TestJoiningIsQuiet(t *testing.T) {
 // Who is alone with the one whom it joins has nobody to leave the news to.
 func TestJoiningAnotherThatIsAloneIsNotQuiet(t *testing.T) {
 	s, now := loneCore(nil)
-	s.BeginMerge(netip.Addr{}, true, nil, 1)
-	s.Merge(now, []wire.NodeState{{Name: []byte("b"), Addr: []byte{10, 0, 0, 2}, Port: 7946, Incarnation: 1, Vsn: []byte{1, 5, 2, 0, 0, 0}}})
+	origin, _ := s.BeginMerge(netip.Addr{}, true, nil, 1)
+	s.Merge(now, origin, []wire.NodeState{{Name: []byte("b"), Addr: []byte{10, 0, 0, 2}, Port: 7946, Incarnation: 1, Vsn: []byte{1, 5, 2, 0, 0, 0}}})
 	if got := s.table.named("b").news.Transmits(); got != 0 {
 		t.Errorf("%d transmissions are taken for made", got)
 	}

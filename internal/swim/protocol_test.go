@@ -227,11 +227,11 @@ func (r *protocolRunner) merge(c script.Command) {
 		return
 	}
 	r.s.MergeClusterIDs(idsOf(c.Arg("cluster", "")), len(states))
-	r.s.BeginMerge(netip.Addr{}, true, nil, len(states))
+	origin, _ := r.s.BeginMerge(netip.Addr{}, true, nil, len(states))
 	if c.Name == "joined" {
 		r.s.ReadOwnName(r.now, endpointOf("b").Addr, states)
 	}
-	r.s.Merge(r.now, states)
+	r.s.Merge(r.now, origin, states)
 }
 
 func (r *protocolRunner) states(c script.Command) (states []wire.NodeState) {

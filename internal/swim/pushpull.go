@@ -138,6 +138,14 @@ func (c *Core) mismatch(r *wire.NodeState) *Mismatch {
 // Reading the sample costs a hundredth of merging the table.
 const SampleStep = 64
 
+// Origin says how a table has come to this node. Each part of the table brings it along, because the
+// parts of several tables may alternate.
+type Origin struct {
+	host  netip.Addr // that has sent the table; may be invalid
+	asked bool       // this node has asked for the table in order to join
+	first bool       // this node knew only itself when the merge began
+}
+
 // BeginMerge prepares for the merge of a remote table with n entries, which the shell then
 // hands to Merge in one or more parts. from is the host that has sent the table, or invalid if
 // the transport does not know it. asked says that this node has asked for the table in order to
@@ -145,12 +153,12 @@ const SampleStep = 64
 // BeginMerge makes room for the new members and returns how many members this node's table
 // can then hold. Otherwise growing the lists step by step would take a sixth of the time of
 // a merge, and leave as much garbage as the lists hold.
-func (c *Core) BeginMerge(from netip.Addr, asked bool, sample [][]byte, n int) (members int) {
+func (c *Core) BeginMerge(from netip.Addr, asked bool, sample [][]byte, n int) (o Origin, members int) {
 	// Any member can get lost on purpose. So this node trusts a lost member's table like one from Join
 	// only while it is alone.
-	c.partner, c.asked = from, asked && (c.Alone() || !c.healsThrough(from))
+	o.host, o.asked = from, asked && (c.Alone() || !c.healsThrough(from))
+	o.first = c.table.len() == 1 && c.self != nil && n > 1
 	c.merged.left = max(c.merged.left, 1) // for the other node, which comes first in its table
-	c.joining = c.table.len() == 1 && c.self != nil && n > 1
 	unknown := 0
 	for _, b := range sample {
 		var r wire.NodeState
@@ -161,16 +169,16 @@ func (c *Core) BeginMerge(from netip.Addr, asked bool, sample [][]byte, n int) (
 	members = c.table.len() + min(n, unknown*SampleStep)
 	members = min(members+members/64+8, maxMembers) // the sample is rough
 	c.table.reserve(members)
-	return members
+	return o, members
 }
 
-// Merge handles a part of the remote table for which BeginMerge was called last. The
+// Merge handles a part of the remote table for which BeginMerge has returned o. The
 // program's delegates have accepted it. A member that is dead there is only suspected here,
 // so that it can refute.
-func (c *Core) Merge(now time.Time, remote []wire.NodeState) {
+func (c *Core) Merge(now time.Time, o Origin, remote []wire.NodeState) {
 	c.noteReception(now)
 	before := c.table.len()
-	c.merging, c.hasMerged = true, c.hasMerged || len(remote) > 0
+	c.merging, c.origin, c.hasMerged = true, o, c.hasMerged || len(remote) > 0
 	for i := range remote {
 		r := &remote[i]
 		switch State(r.State) {
@@ -191,7 +199,7 @@ func (c *Core) Merge(now time.Time, remote []wire.NodeState) {
 		}
 	}
 	c.merging = false
-	if c.joining && c.p.has(mechQuietJoin) {
+	if o.first && c.p.has(mechQuietJoin) {
 		c.quietJoin(c.table.all[before:])
 	}
 	if c.table.len() > before {

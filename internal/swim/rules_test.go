@@ -158,7 +158,7 @@ func TestAccusationsMakeNobodyKnown(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("x"), From: []byte("y")})
 	s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("x"), From: []byte("y")})
-	s.Merge(now, []wire.NodeState{
+	s.Merge(now, Origin{}, []wire.NodeState{
 		{Name: []byte("y"), Addr: []byte{10, 0, 0, 2}, Port: 1, Incarnation: 1, State: int(Dead), Vsn: []byte{1, 5, 2, 0, 0, 0}},
 		{Name: []byte("z"), Addr: []byte{10, 0, 0, 3}, Port: 1, Incarnation: 1, State: int(Left), Vsn: []byte{1, 5, 2, 0, 0, 0}},
 	})
@@ -172,7 +172,7 @@ func TestMembersWithoutANameAreDropped(t *testing.T) {
 	s, now := loneCore(nil)
 	a := testkit.Alive("", 1, 2)
 	s.handleAlive(now, a)
-	s.Merge(now, []wire.NodeState{{Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn}})
+	s.Merge(now, Origin{}, []wire.NodeState{{Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn}})
 	if s.table.len() != 1 {
 		t.Errorf("%d members", s.table.len())
 	}
@@ -271,7 +271,7 @@ func TestNewcomersByGossipAreBounded(t *testing.T) {
 		t.Errorf("%d entries, want %d", got, 1+maxNewcomers)
 	}
 	a := testkit.Alive("real", 1, 3)
-	s.Merge(now, []wire.NodeState{{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn}})
+	s.Merge(now, Origin{}, []wire.NodeState{{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn}})
 	if s.table.named("real") == nil {
 		t.Error("forged gossip keeps out what a push/pull brings")
 	}
@@ -297,8 +297,8 @@ func TestNewcomersByPushPullAreBounded(t *testing.T) {
 			table = append(table, wire.NodeState{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn})
 		}
 		before := s.table.len()
-		s.BeginMerge(netip.Addr{}, asked, nil, n)
-		s.Merge(now, table)
+		origin, _ := s.BeginMerge(netip.Addr{}, asked, nil, n)
+		s.Merge(now, origin, table)
 		return s.table.len() - before
 	}
 	if came := merge(false, "forged", 3*maxNewcomers); came != maxNewcomers {
@@ -438,5 +438,18 @@ func TestSuspectsGetUserMessages(t *testing.T) {
 		if len(fx.Datagrams) != 1 || fx.Datagrams[0].Room == 0 {
 			t.Errorf("%v: %+v", s.table.named("b").node.State, fx.Datagrams)
 		}
+	}
+}
+
+// A Join that begins while a stranger's table is being merged does not vouch for that table.
+func TestOverlappingMergesKeepTheirOrigins(t *testing.T) {
+	s, now := loneCore(func(p *Params) { p.off = 0 })
+	now = now.Add(time.Minute)
+	stranger, _ := s.BeginMerge(netip.MustParseAddr("192.0.2.1"), false, nil, 2)
+	s.BeginMerge(netip.MustParseAddr("10.0.0.2"), true, nil, 2)
+	a := testkit.Alive("invented", 1, 9)
+	s.Merge(now, stranger, []wire.NodeState{{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn}})
+	if s.heard(now, s.table.named("invented")) {
+		t.Error("the invented member counts as heard")
 	}
 }

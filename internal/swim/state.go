@@ -163,7 +163,7 @@ func (c *Core) admits(now time.Time) bool {
 	if !c.merging {
 		return c.newcomers.admit(now, most)
 	}
-	return c.asked || c.merged.admit(now, most)
+	return c.origin.asked || c.merged.admit(now, most)
 }
 
 // newcomers counts how many more unknown members may come within newcomerTime.
