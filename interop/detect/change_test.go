@@ -153,6 +153,13 @@ func churn(c *cluster, lasts time.Duration) (r struct {
 	for tick := 1; time.Since(start) < lasts; tick++ {
 		time.Sleep(100 * time.Millisecond)
 		drain()
+		if tick%100 == 0 { // first, so that no newcomer joins through the member that crashes
+			x := pickUp(leaving)
+			gone[x] = true
+			c.crash(x)
+			pending++
+			time.AfterFunc(time.Second, func() { back <- x })
+		}
 		if tick%20 == 0 {
 			x := pickUp(leaving)
 			leaving[x] = true
@@ -170,13 +177,6 @@ func churn(c *cluster, lasts time.Duration) (r struct {
 				via = pickUp(leaving)
 			}
 			go c.join(y, via)
-		}
-		if tick%100 == 0 {
-			x := pickUp(leaving)
-			gone[x] = true
-			c.crash(x)
-			pending++
-			time.AfterFunc(time.Second, func() { back <- x })
 		}
 		if tick%10 == 5 {
 			wrong, views := c.wrongViews()
