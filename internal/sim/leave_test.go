@@ -135,7 +135,7 @@ func TestLeaveIsKnownQuickly(t *testing.T) {
 // A node leaves as soon as Join returns, when only the member that it has joined knows it.
 func TestGoodbyeMayOvertakeTheJoin(t *testing.T) {
 	for seed := range uint64(50) {
-		c := warmCluster(16, seed, LocalLink, nil)
+		c := New(Options{Nodes: 16, Seed: seed, Link: LocalLink, Warm: true})
 		visitor := c.Nodes[3]
 		c.leave(visitor)
 		c.Run(time.Minute)

@@ -70,8 +70,8 @@ type carried struct {
 // on those of others once.
 func TestTransports(t *testing.T) {
 	const n = 8
-	seconds := sized(30, 120)
-	slack := time.Duration(sized(5, 1)) * probeInterval // one short run says little about how long a crash takes
+	const seconds = 120                                 // members send more in the first seconds, until they know how slow the transport is
+	slack := time.Duration(sized(5, 1)) * probeInterval // one run says little about how long a crash takes
 	var most float64                                    // packets
 	tb := newTable(t, "transport", "system", "runs", "false deaths", "crash known to all, p50", "lost broadcasts", "a broadcast takes, p50", "longest UpdateNode", "packets/node·s")
 	for _, kind := range transportKinds {
