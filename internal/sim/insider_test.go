@@ -196,8 +196,8 @@ func TestMemberAtTheLimitSurvivesForgedNews(t *testing.T) {
 	}
 }
 
-// Invented members fill the gossip of a node, so a newcomer does not hear what is said about it. Two cuts
-// stand for an attacker who leaves no byte of a packet free.
+// Invented members fill the gossip of n1, so the newcomer n3 does not hear that it is accused. The test
+// cuts the links from n1 to n0 and n2, because the short accusation would still fit into their packets.
 func TestFloodOfGossipRemovesNoNewcomer(t *testing.T) {
 	for _, from := range []string{"n0", "n3"} { // a verdict, a goodbye
 		c := warmCluster(4, 1, LocalLink, func(p *swim.Params) {

@@ -141,6 +141,23 @@ func TestNewsFromStrangersIsIgnored(t *testing.T) {
 	}
 }
 
+// A host that was a stranger counts as soon as a member has told of a newcomer there.
+func TestNewsFromANewcomerIsBelieved(t *testing.T) {
+	s, now := loneCore(nil)
+	s.handleAlive(now, testkit.Alive("b", 1, 2))
+	believes := func(from string, a *wire.Alive) bool {
+		s.Handle(now, &Message{Type: wire.TypeAlive, Alive: *a, From: Endpoint{Addr: netip.MustParseAddrPort(from)}})
+		return s.table.find(a.Node) != nil
+	}
+	const b, c = "10.0.0.2:7946", "10.0.0.3:7946"
+	if believes(c, testkit.Alive("d", 1, 4)) {
+		t.Error("believes c before it is a member")
+	}
+	if !believes(b, testkit.Alive("c", 1, 3)) || !believes(c, testkit.Alive("d", 1, 4)) {
+		t.Error("does not believe b about c, or c about d")
+	}
+}
+
 // This node reads the table of a host that sends it news of unknown members. Forged packets can
 // cause that only now and then, do not keep this node from doing it later, and end no search.
 func TestForgedNewsHasNoLastingEffect(t *testing.T) {

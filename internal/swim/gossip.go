@@ -23,7 +23,8 @@ func (c *Core) expectsNews(now time.Time) bool {
 	return c.unsettled(now) || c.table.counts[Suspect] >= manySuspects && c.pacer.crashRounds == 0
 }
 
-// manySuspects bring enough confirmations and verdicts to carry the repeats of each other.
+// manySuspects is the number of suspects from which on confirmations and verdicts come so often that
+// their packets can carry the repeats of older news.
 const manySuspects = 4
 
 // wakeGossip schedules a round because there is news. So news does not wait for a fixed

@@ -86,8 +86,6 @@ func TestCrash(t *testing.T) {
 			if !*full {
 				most = 1.6
 			}
-			// Random sequence numbers (X33) take up to 4 bytes more than those that the incumbent begins with.
-			l.bytes -= 4 * l.packets
 			if reference.packets > 0 && tt.n == n && tt.crashes == 1 && sys == current && (l.packets > most*reference.packets || l.bytes > most*reference.bytes) {
 				t.Errorf("crash of %s: %+v is more than %v times %+v", what, l, most, reference)
 			}
