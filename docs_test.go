@@ -261,7 +261,6 @@ func TestReadmeProgram(t *testing.T) {
 	name := fmt.Sprint("member-", second.Process.Pid)
 	firstSays("joined:  " + name)
 	secondSays("joined:  member-" + fmt.Sprint(first.Process.Pid))
-	secondSays("to add a member") // from here on it handles Ctrl-C
 	for _, p := range []*exec.Cmd{second, first} {
 		if err := p.Process.Signal(os.Interrupt); err != nil {
 			t.Fatal(err)

@@ -61,13 +61,13 @@ func runAgent(o *agentOptions, conf *memberlist.Config, std streams, stop <-chan
 	defer cancel()
 
 	failed := make(chan error, 1)
-	if len(o.join) > 0 {
-		loops.Go(func() {
-			if err := join(ctx, list, o.join, conf.Slog); err != nil && o.joinOnce {
-				failed <- err
-			}
-		})
-	}
+	joined := make(chan struct{})
+	loops.Go(func() {
+		defer close(joined)
+		if err := join(ctx, list, o.join, conf.Slog); err != nil && o.joinOnce {
+			failed <- err
+		}
+	})
 	if o.stdin {
 		// Do not wait for this goroutine: a read from a terminal cannot be interrupted.
 		go sayLines(std.in, talk, conf.Slog)
@@ -79,6 +79,11 @@ func runAgent(o *agentOptions, conf *memberlist.Config, std streams, stop <-chan
 		return exitFailed
 	case <-stop:
 	}
+	// A seed may list this member already. Without the seed's answer, Leave has nobody to tell.
+	select {
+	case <-joined:
+	case <-time.After(conf.ProbeTimeout):
+	}
 	return leave(list, o.leaveTimeout, events, std, stop)
 }
 
@@ -86,6 +91,9 @@ func runAgent(o *agentOptions, conf *memberlist.Config, std streams, stop <-chan
 // HealInterval): addresses that have never answered, and all of them when this member is
 // alone. So an agent may be started before the others.
 func join(ctx context.Context, list *memberlist.Memberlist, addrs []string, log *slog.Logger) error {
+	if len(addrs) == 0 {
+		return nil
+	}
 	_, err := list.JoinContext(ctx, addrs)
 	if ctx.Err() != nil {
 		return nil

@@ -66,6 +66,13 @@ func TestAgentLeavesOnASignal(t *testing.T) {
 	}
 }
 
+func TestAgentFinishesItsJoinBeforeItLeaves(t *testing.T) {
+	_, _, events, _ := stopAgent(t, false, 0)
+	if before, _, _ := strings.Cut(events, "leaving"); !strings.Contains(before, "joined    peer") {
+		t.Errorf("events:\n%s", events)
+	}
+}
+
 func TestAgentTakesAnEchoForOneSignal(t *testing.T) {
 	if status, _, _, errOut := stopAgent(t, false, 10*time.Second, 10*time.Second+time.Millisecond); status != exitOK || errOut != "" {
 		t.Errorf("status %d, standard error %q", status, errOut)
