@@ -133,14 +133,14 @@ func TestLastOfThreeKnowsSoon(t *testing.T) {
 	}
 }
 
-// One of three members receives nothing for 8 s. It gives the others up, but still refutes.
+// One of three members receives nothing for 10 s. It gives the others up, but still refutes.
 func TestDeafOneOfThreeStaysAMember(t *testing.T) {
 	for seed := range uint64(20) {
 		c := warmCluster(3, seed, fixedLink, nil)
 		left := c.countLeaves()
 		c.Net.Cut(1, 0)
 		c.Net.Cut(2, 0)
-		c.Run(8 * time.Second)
+		c.Run(10 * time.Second)
 		c.Net.Heal()
 		if c.Run(time.Minute); left["n0"] > 0 || c.Disagreement() != "" {
 			t.Errorf("seed %d: reported as gone: %v. %s", seed, left, c.Disagreement())

@@ -64,6 +64,8 @@ func (c *Core) probeRound(now, due time.Time) {
 		if !c.heard(now, m) {
 			c.probeHeard(now)
 		}
+	} else if c.believesAllGone(now) {
+		c.callOut(now) // no failed probe will do it
 	}
 	c.standIn(now)
 }
