@@ -181,7 +181,7 @@ var (
 	PushPullFailed = lasting(warn, "push/pull failed",
 		"Push/Pull with {member} failed: {err}",
 		"The tables could not be compared over TCP.",
-		"Look at the error; open the TCP port.").with("addr")
+		"Look at the error. If the connection was refused or timed out, open the TCP port.").with("addr")
 	ResolveFailed = lasting(warn, "seed not resolved",
 		"failed to resolve {host}: {err}",
 		"No address was found for an argument of `Join`.",
