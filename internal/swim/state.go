@@ -46,6 +46,9 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	if !c.reachable(now, a.Incarnation, c.roomFor(m, 0)) {
 		return
 	}
+	if m != c.self {
+		keepAccusable(now, a)
+	}
 	if claimed != addrPort(m.node.Addr, m.node.Port) {
 		if !c.sentByMember(now) {
 			c.strangersNews(now)
@@ -61,7 +64,6 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 		}
 		return
 	}
-	keepAccusable(now, a)
 	if a.Incarnation > m.incarnation {
 		c.alive(now, m, a, port)
 	} else if a.Incarnation == m.incarnation && announcesWires(a.Vsn) {
