@@ -87,12 +87,12 @@ func TestDetectByCause(t *testing.T) {
 				for seed := range uint64(runs) {
 					c := warmCluster(n, seed, fixedLink, nil)
 					took = append(took, c.untilAllKnow(t, tt.end, c.randomNodes(max(1, int(math.Round(tt.share*float64(n)))))))
+					if took[seed] > tt.most {
+						t.Errorf("seed %d: known to all after %v; the target is %v", seed, took[seed], tt.most)
+					}
 				}
 				median, most := durationQuantile(took, 0.5), durationQuantile(took, 1)
 				t.Logf("%d runs: known to all after %.3f s, at most %.3f s", runs, median.Seconds(), most.Seconds())
-				if most > tt.most {
-					t.Errorf("the target is %v; the slowest runs took %v", tt.most, took[max(0, runs-5):])
-				}
 			})
 		}
 	}
@@ -112,6 +112,22 @@ func TestLookingAroundFindsAMemberWithoutNeighbours(t *testing.T) {
 	t.Logf("known to all after %v, and after %v without looking around", with, without)
 	if with > 200*time.Millisecond || without < time.Second {
 		t.Fail()
+	}
+}
+
+// When a fifth of a large cluster is killed, it happens by chance that many victims are next to each other.
+func TestNineNeighboursCrashTogether(t *testing.T) {
+	c := warmCluster(64, 0, fixedLink, nil)
+	victims := []*Node{c.Nodes[0]}
+	for i := 0; len(victims) < 9; i++ {
+		for _, w := range victims[i].wires {
+			if !slices.Contains(victims, w.other.node) {
+				victims = append(victims, w.other.node)
+			}
+		}
+	}
+	if took := c.untilAllKnow(t, (*Cluster).kill, victims); took > 200*time.Millisecond {
+		t.Errorf("known to all after %v", took)
 	}
 }
 

@@ -28,8 +28,9 @@ const (
 	alarmIntervals = 2
 
 	// maxAlarms is how many alarms a node has at the same time. A node that finds this many
-	// neighbours gone is probably cut off itself.
-	maxAlarms = 8
+	// neighbours gone is probably cut off itself. When a fifth of 1,000 members crash, some
+	// survivor needs more than 8 alarms once in 100 times.
+	maxAlarms = 16
 
 	// Alarms declare at most one in crashShare members dead within crashIntervals ProbeIntervals, or two
 	// members in a small cluster. If more fail together, a firewall may reject a whole zone. Then

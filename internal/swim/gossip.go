@@ -169,10 +169,20 @@ func (c *Core) listens(now time.Time, m *member) bool {
 		return false
 	case c.believesAllGone(now) && !c.leaving:
 		return false // if this node can still send, it would accuse every healthy member
+	case m.node.State != Alive && c.manyHaveCrashed():
+		return false
 	case m.node.State == Dead:
 		return c.table.stateAge(now, m) <= c.p.GossipToDead
 	}
 	return true
+}
+
+// manyHaveCrashed reports whether this node is spreading the news of a crash that has hit many members,
+// but fewer than half. Then gossip leaves out the accused, because it would otherwise miss some of the
+// living. An accused member that lives is told by the pings of witnesses and of last looks.
+func (c *Core) manyHaveCrashed() bool {
+	accused := c.table.counts[Suspect] + c.table.counts[Dead]
+	return c.pacer.crashRounds > 0 && manySuspects <= accused && accused < c.table.counts[Alive]
 }
 
 // patternTarget returns the member that gets packet i of a round, or nil if a
