@@ -131,6 +131,24 @@ func TestNineNeighboursCrashTogether(t *testing.T) {
 	}
 }
 
+// The rules for a mass crash must not shorten the time that a living member has to answer.
+func TestForgedVerdictAfterManyCrashesBuriesNobody(t *testing.T) {
+	for _, after := range []time.Duration{130 * time.Millisecond, 5 * time.Second} {
+		c := warmCluster(64, 0, LocalLink, nil)
+		left := c.countLeaves()
+		for _, n := range c.Nodes[10:14] {
+			c.kill(n)
+		}
+		c.Run(after)
+		c.Schedule(Fault{At: c.Net.Now(), Verb: "reject", Nodes: []int{1}, Lasts: 40 * time.Millisecond})
+		c.Run(time.Millisecond)
+		c.accuse(c.Nodes[2], c.Nodes[1], 1, "n3", true)
+		if c.Run(6 * time.Second); left["n1"] > 0 {
+			t.Errorf("%v after the crashes: %d reports", after, left["n1"])
+		}
+	}
+}
+
 // Gossip saves packets for a while after a false accusation, but not on a crash.
 func TestCrashAfterARefutationIsKnownAsSoon(t *testing.T) {
 	for seed := range uint64(10) {

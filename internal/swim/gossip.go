@@ -63,8 +63,11 @@ func (c *Core) gossipAt(now, due time.Time) {
 // members that have answered nobody yet, one gets a ping instead.
 func (c *Core) gossipRound(now time.Time) {
 	c.trace(TraceEvent{Kind: TraceGossip})
-	greeted := false
-	targets := c.choose(c.p.GossipNodes, func(m *member) bool {
+	greeted, packets := false, c.p.GossipNodes
+	if c.pacer.full && c.manyHaveCrashed() {
+		packets *= 2 // or the verdicts would replace the accusations before all members have heard these
+	}
+	targets := c.choose(packets, func(m *member) bool {
 		if !c.listens(now, m) {
 			return false
 		}

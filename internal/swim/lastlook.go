@@ -135,13 +135,10 @@ func (c *Core) lookLate(now time.Time, l *lastLook) {
 
 // shortenLastLook ends the wait of another member's verdict sooner, because there is a new sign of a
 // crash. A host may refuse streams and still take packets, so the member has at least one ack timeout
-// after the accusation to refute. When many others have just crashed it has half of that, because
-// gossip is behind, and has brought the accusation late.
+// after the accusation to refute.
 func (c *Core) shortenLastLook(now time.Time, sp *suspicion) {
 	switch l := sp.look; {
 	case l == nil || !sp.declaredDead:
-	case sp.refused && l.member.node.wired && len(c.recentCrashes(now)) >= manySuspects:
-		c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout/2))
 	case sp.refused && l.member.node.wired:
 		c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout))
 	default:
