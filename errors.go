@@ -212,6 +212,7 @@ var remoteReasons = []struct {
 	err  error
 }{
 	{"decrypt", ErrDecrypt},
+	{") is incompatible: [", errRemoteVersion},
 	{"encryption version", ErrDecrypt},
 	{ErrNotEncrypted.Error(), ErrNotEncrypted},
 	{ErrEncryptionNotConfigured.Error(), ErrEncryptionNotConfigured},
@@ -257,3 +258,6 @@ func metaTooLarge(n int) error {
 func messageTooLarge(n, limit int) error {
 	return fmt.Errorf("%w: %d bytes, at most %d", ErrMessageTooLarge, n, limit)
 }
+
+// errRemoteVersion matches a RemoteError with the text of a VersionError.
+var errRemoteVersion = errors.New("no common protocol version")

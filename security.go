@@ -423,6 +423,8 @@ func dropReason(err error) reason.Reason {
 		return reason.Malformed
 	case errors.Is(err, errOtherCluster):
 		return reason.OtherCluster
+	case errors.As(err, new(*VersionError)), errors.Is(err, errRemoteVersion):
+		return reason.Version
 	}
 	return reason.Stream
 }

@@ -239,3 +239,12 @@ func TestAnotherClusterIsNoFaultOfTheNetwork(t *testing.T) {
 		t.Errorf("dropped for %q", got)
 	}
 }
+
+func TestVersionMismatchIsNoClosedPort(t *testing.T) {
+	mismatch := &VersionError{Delegate: true}
+	for _, err := range []error{mismatch, &RemoteError{mismatch.Error()}} {
+		if got := dropReason(err).String(); got != "version" {
+			t.Errorf("%v: reason %q", err, got)
+		}
+	}
+}
