@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"context"
 	"math/rand/v2"
 	"net/netip"
 	"time"
@@ -69,15 +70,19 @@ func (m *Memberlist) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 // can take three times TCPTimeout.
 const seedTries = 8
 
-// recognize asks a node for its table, without telling it of any member, and lets the
-// protocol decide whether the node belongs to this cluster. The other node merges nothing:
-// it gets an empty table in a push/pull that is not a join.
-func (m *Memberlist) recognize(d swim.Dial, at swim.Endpoint) (ours bool) {
-	remote, err := m.askState(m.ctx, at, func() streamMessage {
+// readTable asks a node for its table, without telling it of any member. The other node merges
+// nothing: it gets an empty table in a push/pull that is not a join.
+func (m *Memberlist) readTable(ctx context.Context, at swim.Endpoint) (*remoteState, error) {
+	return m.askState(ctx, at, func() streamMessage {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		return (&tableState{cluster: m.swim.ClusterIDs()}).message()
 	})
+}
+
+// recognize lets the protocol decide whether a node belongs to this cluster.
+func (m *Memberlist) recognize(d swim.Dial, at swim.Endpoint) (ours bool) {
+	remote, err := m.readTable(m.ctx, at)
 	if err != nil {
 		m.notFound(d, at, err)
 		return false

@@ -91,6 +91,35 @@ func (m *Memberlist) JoinContext(ctx context.Context, existing []string) (int, e
 	return 0, err
 }
 
+// JoinIf joins through an address that may belong to another cluster by now, such as one from a
+// file. It reads the members of the node there, and joins only if ours returns true for them.
+// Otherwise neither side learns of the other, and the error is ErrMergeRejected. Unlike Join, it
+// does not make this node try the address again later.
+func (m *Memberlist) JoinIf(ctx context.Context, at Address, ours func(members []*Node) bool) error {
+	within, to := m.currentCallback(), parseEndpoint(at.Addr, at.Name)
+	if err := m.usable(); err != nil {
+		return err
+	}
+	ctx, cancel := m.bind(ctx)
+	defer cancel()
+	remote, err := m.readTable(ctx, to)
+	if err != nil {
+		return err
+	}
+	if !ours(m.asNodes(remote)) {
+		return ErrMergeRejected
+	}
+	if remote, err = m.exchange(ctx, to, true); err != nil {
+		return err
+	}
+	if err := m.judge(remote, true); err != nil {
+		return err
+	}
+	m.mergeNodes(remote)
+	m.tellJoined(ctx, within, remote)
+	return nil
+}
+
 // JoinUntil calls Join again and again until this node has another member. Before each
 // attempt it asks addresses what to join, because a file or a cloud API may know more by
 // then. A DNS name can be returned as it is, because Join looks it up each time. An error of

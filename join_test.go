@@ -334,3 +334,20 @@ func TestJoiningDeadPeersForDaysLeavesNothingBehind(t *testing.T) {
 		}
 	})
 }
+
+func TestJoinIfLooksFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var network MockNetwork
+		a, b := start(t, testConfig(&network, "a")), start(t, testConfig(&network, "b"))
+		join := func(name string) error {
+			defer time.Sleep(time.Minute)
+			return a.JoinIf(t.Context(), b.LocalNode().FullAddress(), func(members []*Node) bool { return members[0].Name == name })
+		}
+		if err := join("c"); !errors.Is(err, ErrMergeRejected) || a.NumMembers()+b.NumMembers() != 2 {
+			t.Errorf("refused: %v; members %v and %v", err, a.Members(), b.Members())
+		}
+		if err := join("b"); err != nil || a.NumMembers()+b.NumMembers() != 4 {
+			t.Errorf("accepted: %v; members %v and %v", err, a.Members(), b.Members())
+		}
+	})
+}

@@ -100,6 +100,13 @@ func (m *Memberlist) SendReliableContext(ctx context.Context, to *Node, msg []by
 // Deprecated: use SendReliable.
 func (m *Memberlist) SendToTCP(to *Node, msg []byte) error { return m.SendReliable(to, msg) }
 
+// GossipSoon says that Delegate.GetBroadcasts has a new message. After a quiet time the message then
+// leaves within milliseconds, and not with the next GossipInterval. Frequent calls do not make
+// gossip more frequent on average. GossipSoon never waits.
+func (m *Memberlist) GossipSoon() {
+	m.step(func(s *swim.Core, now time.Time) { s.UserNews(now) })
+}
+
 var errNoNode = errors.New("memberlist: no node to send to")
 
 func (m *Memberlist) sendUser(to swim.Endpoint, checksum bool, msg []byte) error {
