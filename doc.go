@@ -130,7 +130,7 @@
 // packets. A program can keep them in a [TransmitLimitedQueue], which works like the
 // queue for news. The library does not pass on the user messages that it receives. A
 // program whose message must reach everybody queues it again when it receives it for
-// the first time.
+// the first time. Package [github.com/swimguard/memberlist/serf] does that, and has queries and tags too.
 //
 // # Push/pull
 //
@@ -200,9 +200,9 @@
 //	SelectNodes                          ask   timers: must not block          what does not wait
 //
 // These do not wait: Members, NumMembers, LocalNode, GetHealthScore, ProtocolVersion,
-// Status, Explain, Doubtful, RTT, EventBacklog, Forget, Subscribe, Watch, and every method of
+// Status, Explain, Doubtful, RTT, EventBacklog, Forget, GossipSoon, Subscribe, Watch, and every method of
 // TransmitLimitedQueue. SendBestEffort and SendToAddress wait only for the transport; a
-// NetTransport waits for DNS if the address has a host name. These wait: Join, JoinUntil,
+// NetTransport waits for DNS if the address has a host name. These wait: Join, JoinIf, JoinUntil,
 // Leave, UpdateNode, Ping, SendReliable and Shutdown.
 //
 // A slow "tell" delays only the calls behind it: the node goes on answering pings,

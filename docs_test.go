@@ -24,7 +24,7 @@ import (
 )
 
 // docs/regressions.md has one line for each hazard (H), regression (R) and defect that was
-// found from outside (X). A line names existing tests, or says why it does not apply or what
+// found from outside (X), and for those of Serf (D, SR). A line names existing tests, or says why it does not apply or what
 // it waits for.
 func TestRegressionTable(t *testing.T) {
 	raw, err := os.ReadFile("docs/regressions.md")
@@ -33,18 +33,14 @@ func TestRegressionTable(t *testing.T) {
 	}
 	exists := testNames(t)
 	missing := map[string]bool{}
-	for i := range 53 {
-		missing[fmt.Sprint("H", i+1)] = true
-	}
-	for i := range 109 {
-		missing[fmt.Sprint("R", i+1)] = true
-	}
-	for i := range 56 {
-		missing[fmt.Sprint("X", i+1)] = true
+	for letters, count := range map[string]int{"H": 53, "R": 109, "X": 56, "D": 43, "SR": 68} {
+		for i := range count {
+			missing[fmt.Sprint(letters, i+1)] = true
+		}
 	}
 	for line := range strings.Lines(string(raw)) {
 		cells := strings.Split(strings.Trim(strings.TrimSpace(line), "|"), "|")
-		if len(cells) != 5 || !regexp.MustCompile(`^\| [HRX]\d`).MatchString(line) {
+		if len(cells) != 5 || !regexp.MustCompile(`^\| [A-Z]+\d`).MatchString(line) {
 			continue
 		}
 		ref, tests, state := strings.TrimSpace(cells[0]), strings.TrimSpace(cells[2]), strings.TrimSpace(cells[3])

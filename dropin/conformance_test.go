@@ -1,19 +1,27 @@
 package memberlist
 
 import (
-	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
-	// With this import a change of the API also ends the caching of the result.
+	// With these imports a change of the API also ends the caching of the result.
 	_ "github.com/swimguard/memberlist"
+	_ "github.com/swimguard/memberlist/serf"
+)
+
+var toOriginal = strings.NewReplacer(
+	`"github.com/swimguard/memberlist"`, `"github.com/hashicorp/memberlist"`,
+	`"github.com/swimguard/memberlist/serf"`, `"github.com/hashicorp/serf/serf"`,
+	`"github.com/swimguard/memberlist/serf/coordinate"`, `"github.com/hashicorp/serf/coordinate"`,
 )
 
 // TestProgramsOfTheOriginalCompile builds and runs the programs that know every
-// identifier of the original, under the original's import path and with the
-// directives that a user writes.
+// identifier of the originals, under the originals' import paths and with the
+// directives that a user writes. It covers the module in the folder serf too,
+// because that module works only together with this one.
 func TestProgramsOfTheOriginalCompile(t *testing.T) {
 	dropin, err := filepath.Abs(".")
 	if err != nil {
@@ -47,23 +55,31 @@ func TestProgramsOfTheOriginalCompile(t *testing.T) {
 	run("mod", "edit", "-module=program", "-require=github.com/hashicorp/memberlist@v0.7.0",
 		"-replace=github.com/hashicorp/memberlist="+dropin, "-replace=github.com/swimguard/memberlist="+root)
 
-	for _, program := range []string{"conformance", "grafana"} {
+	check := func(program string) {
+		t.Helper()
 		source, err := os.ReadFile(filepath.Join(root, "internal", "apicheck", program, "main.go"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		ours, original := []byte(`"github.com/swimguard/memberlist"`), []byte(`"github.com/hashicorp/memberlist"`)
-		if bytes.Count(source, ours) != 1 {
-			t.Fatalf("%s does not import the package once", program)
+		moved := toOriginal.Replace(string(source))
+		if strings.Contains(moved, `"github.com/swimguard/`) {
+			t.Fatalf("%s still imports a package by its real path", program)
 		}
 		if err := os.Mkdir(filepath.Join(dir, program), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(filepath.Join(dir, program, "main.go"), bytes.Replace(source, ours, original, 1), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, program, "main.go"), []byte(moved), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		if out := run("run", "./"+program); out != "ok\n" {
 			t.Errorf("%s: %s", program, out)
 		}
 	}
+	check("conformance")
+	check("grafana")
+
+	run("mod", "edit", "-require=github.com/hashicorp/serf@v0.11.0",
+		"-replace=github.com/hashicorp/serf="+filepath.Join(dropin, "serf"))
+	check("serf")
+	run("build", "github.com/hashicorp/serf/...")
 }

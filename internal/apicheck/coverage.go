@@ -1,7 +1,8 @@
 // Package apicheck finds what a package exports beyond the API that it must have.
 //
 // That API is defined by the programs in its sub-packages: conformance uses everything in
-// hashicorp/memberlist v0.7.0, and grafana uses what Grafana's fork adds.
+// hashicorp/memberlist v0.7.0, and grafana uses what Grafana's fork adds. The program
+// serf uses everything in the packages serf and coordinate of hashicorp/serf v0.11.0.
 package apicheck
 
 import (

@@ -7,19 +7,29 @@ import (
 	"strings"
 	"testing"
 
-	// Without this import the go command would not run these tests again when the
-	// package changes, because they only inspect its export data.
+	// Without these imports the go command would not run these tests again when the
+	// packages change, because they only inspect their export data.
 	_ "github.com/swimguard/memberlist"
+	_ "github.com/swimguard/memberlist/serf"
 )
 
-// testdata/additions.txt lists every addition to the API of memberlist v0.7.0 with the
-// reason for it, so that nothing is exported by accident: it could not be removed later.
+// The files in testdata list every addition to the APIs of memberlist v0.7.0 and serf v0.11.0
+// with the reason for it, so that nothing is exported by accident: it could not be removed later.
 func TestAdditionsToTheAPIAreReviewed(t *testing.T) {
-	got, err := Additions("github.com/swimguard/memberlist", "conformance/main.go", "grafana/main.go")
+	const module = "github.com/swimguard/memberlist"
+	checkReviewed(t, module, "testdata/additions.txt", "conformance/main.go", "grafana/main.go")
+	checkReviewed(t, module+"/serf", "testdata/additions_serf.txt", "serf/main.go")
+	checkReviewed(t, module+"/serf/coordinate", "testdata/additions_coordinate.txt", "serf/main.go")
+}
+
+// checkReviewed checks that the file list names exactly what pkg exports and no program uses.
+func checkReviewed(t *testing.T, pkg, list string, programs ...string) {
+	t.Helper()
+	got, err := Additions(pkg, programs...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile("testdata/additions.txt")
+	text, err := os.ReadFile(list)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,12 +48,12 @@ func TestAdditionsToTheAPIAreReviewed(t *testing.T) {
 	}
 	for _, name := range got {
 		if reviewed[name] == "" {
-			t.Errorf("%s is exported and not in testdata/additions.txt", name)
+			t.Errorf("%s is exported and not in %s", name, list)
 		}
 		delete(reviewed, name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(reviewed)) {
-		t.Errorf("%s is in testdata/additions.txt and not exported", name)
+		t.Errorf("%s is in %s and not exported", name, list)
 	}
 }
 

@@ -4,27 +4,31 @@ import (
 	"bytes"
 	"flag"
 	"os"
+	"path/filepath"
 	"testing"
 )
 
-var write = flag.Bool("write", false, "write dropin/dropin.go")
+var write = flag.Bool("write", false, "write the generated files")
 
 func TestDropinIsFresh(t *testing.T) {
-	const file = "../../dropin/dropin.go"
-	want, err := Generate("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if *write {
-		if err := os.WriteFile(file, want, 0o644); err != nil {
+	const root = "../.."
+	for _, p := range Packages {
+		file := filepath.Join(root, p.File)
+		want, err := Generate(root, p)
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	got, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !bytes.Equal(got, want) {
-		t.Error("dropin/dropin.go is stale: run make golden")
+		if *write {
+			if err := os.WriteFile(file, want, 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		got, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !bytes.Equal(got, want) {
+			t.Errorf("%s is stale: run make golden", p.File)
+		}
 	}
 }

@@ -285,6 +285,12 @@ func lasting(level slog.Level, message, text string, help ...string) *Line {
 	return l
 }
 
+// aboutAny rations a line only by its kind, because its first value is not its subject.
+func (l *Line) aboutAny() *Line {
+	l.atOnce = 0
+	return l
+}
+
 // with adds values that only structured records have.
 func (l *Line) with(attrs ...string) *Line {
 	l.attrs = append(l.attrs, attrs...)

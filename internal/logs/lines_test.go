@@ -55,7 +55,7 @@ func TestDocumentedLines(t *testing.T) {
 	script.Section(t, "../../docs/operations.md", "lines", b.String())
 }
 
-// TestEveryLineIsWritten finds the calls of Write in the root package, and counts their
+// TestEveryLineIsWritten finds the calls of Write in the root package and in serf, and counts their
 // values.
 func TestEveryLineIsWritten(t *testing.T) {
 	lines := map[string]*Line{"suppressed": suppressed}
@@ -64,7 +64,8 @@ func TestEveryLineIsWritten(t *testing.T) {
 	}
 	written := map[string]bool{"suppressed": true}
 	files, _ := filepath.Glob("../../*.go")
-	for _, file := range files {
+	serf, _ := filepath.Glob("../../serf/*.go")
+	for _, file := range append(files, serf...) {
 		if strings.HasSuffix(file, "_test.go") {
 			continue
 		}
@@ -102,14 +103,18 @@ func TestEveryLineIsWritten(t *testing.T) {
 	}
 }
 
-// variables returns the names of the variables in lines.go that hold the lines of All, in
+// variables returns the names of the variables that hold the lines of All, in
 // the same order.
 func variables(t *testing.T) (names []string) {
-	parsed, err := parser.ParseFile(token.NewFileSet(), "lines.go", nil, parser.SkipObjectResolution)
-	if err != nil {
-		t.Fatal(err)
+	var decls []ast.Decl
+	for _, file := range []string{"lines.go", "serf.go"} {
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		decls = append(decls, parsed.Decls...)
 	}
-	for _, decl := range parsed.Decls {
+	for _, decl := range decls {
 		if g, ok := decl.(*ast.GenDecl); ok && g.Tok == token.VAR {
 			for _, spec := range g.Specs {
 				if v := spec.(*ast.ValueSpec); len(v.Values) == 1 {

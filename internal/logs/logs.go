@@ -33,6 +33,8 @@ const (
 // characters are escaped, so that names from the network cannot forge lines. All
 // methods are safe for concurrent use.
 type Logger struct {
+	Layer string // in place of "memberlist"; may be set before the first line
+
 	out    *log.Logger
 	slog   slog.Handler // if not nil, used instead of out
 	ration ration
@@ -43,7 +45,7 @@ type Logger struct {
 // New returns a logger that writes to the first argument that is not nil, and to
 // standard error if all are.
 func New(structured *slog.Logger, lines *log.Logger, output io.Writer) *Logger {
-	l := &Logger{ration: newRation()}
+	l := &Logger{Layer: "memberlist", ration: newRation()}
 	switch {
 	case structured != nil:
 		l.slog = structured.Handler()
@@ -96,7 +98,7 @@ func (l *Logger) write(level slog.Level, line *Line, values []any) {
 		attrs[i] = slog.Attr{Key: name, Value: printable(v)}
 	}
 	if l.slog == nil {
-		text := prefix(level) + line.text(attrs)
+		text := prefix(level) + l.Layer + ": " + line.text(attrs)
 		if l.out.Flags()&(log.Lshortfile|log.Llongfile) != 0 {
 			_ = l.out.Output(callers, text) // finds the code that logs on the stack of this goroutine
 			return
@@ -163,13 +165,13 @@ func (l *Line) text(attrs []slog.Attr) string {
 func prefix(level slog.Level) string {
 	switch level {
 	case slog.LevelDebug:
-		return "[DEBUG] memberlist: "
+		return "[DEBUG] "
 	case slog.LevelInfo:
-		return "[INFO] memberlist: "
+		return "[INFO] "
 	case slog.LevelWarn:
-		return "[WARN] memberlist: "
+		return "[WARN] "
 	default:
-		return "[ERR] memberlist: "
+		return "[ERR] "
 	}
 }
 

@@ -23,20 +23,17 @@ func TestDocumentedMetrics(t *testing.T) {
 }
 
 // TestEveryMetricIsReported looks for each variable of the list in the source of the
-// root package.
+// root package and of package serf.
 func TestEveryMetricIsReported(t *testing.T) {
-	list, err := os.ReadFile("metrics.go")
-	if err != nil {
-		t.Fatal(err)
-	}
 	var sources strings.Builder
 	files, _ := filepath.Glob("../../*.go")
-	for _, file := range append(files, "meter.go") {
+	serf, _ := filepath.Glob("../../serf/*.go")
+	for _, file := range append(append(files, serf...), "meter.go", "metrics.go", "serf.go", "../../serf/coordinate/client.go") {
 		if b, err := os.ReadFile(file); err == nil && !strings.HasSuffix(file, "_test.go") {
 			sources.WriteString(strings.ReplaceAll(string(b), "report(", "meter."))
 		}
 	}
-	names := regexp.MustCompile(`(?m)^\t(\w+) += define\(`).FindAllStringSubmatch(string(list), -1)
+	names := regexp.MustCompile(`(?m)^\t(\w+) += define(?:Serf)?\(`).FindAllStringSubmatch(sources.String(), -1)
 	if len(names) != len(meter.All) {
 		t.Errorf("%d variables for %d metrics", len(names), len(meter.All))
 	}

@@ -107,6 +107,20 @@ func (m *Meter) ReportCompression(metric *Metric, algorithm string) {
 // ReportDropped counts an event for Dropped.
 func (m *Meter) ReportDropped(why reason.Reason) { report(Dropped, 1, m.reasons[why]) }
 
+// ReportReason reports a number for a metric with the label "reason".
+func (m *Meter) ReportReason(metric *Metric, n int, why string) {
+	if listening() {
+		report(metric, n, m.with(metrics.Label{Name: "reason", Value: why}))
+	}
+}
+
+// ReportNamed counts an event for the metric whose name is that of counter, a dot and name.
+func (m *Meter) ReportNamed(counter *Metric, name string) {
+	if listening() {
+		metrics.IncrCounterWithLabels(append(counter.key, name), 1, m.labels)
+	}
+}
+
 func report(metric *Metric, n int, labels []metrics.Label) {
 	if !listening() {
 		return

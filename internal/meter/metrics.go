@@ -87,10 +87,13 @@ var (
 		"Calls of AckPayload, GetBroadcasts or SelectNodes that took more than 100 ms. Packets wait for them: they must not block.")
 )
 
-// define adds a metric to the list. Its key is a slice without spare capacity,
-// because go-metrics appends to the slices that it is given.
 func define(t Type, name, unit, help string, labels ...string) *Metric {
-	name = "memberlist." + name
+	return add(t, "memberlist."+name, unit, help, labels)
+}
+
+// add adds a metric to the list. Its key is a slice without spare capacity,
+// because go-metrics appends to the slices that it is given.
+func add(t Type, name, unit, help string, labels []string) *Metric {
 	parts := strings.Split(name, ".")
 	m := &Metric{Name: name, Type: t, Unit: unit, Labels: strings.Join(labels, ", "), Help: help, key: parts[:len(parts):len(parts)]}
 	All = append(All, m)

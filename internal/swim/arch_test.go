@@ -17,9 +17,10 @@ const module = "github.com/swimguard/memberlist/"
 // start a goroutine or log. The seeds of maphash are chance, but without effect:
 // as in a map, they decide where a name lies and not what is found.
 var coreImports = []string{
-	"bytes", "cmp", "errors", "fmt", "hash/maphash", "math", "math/rand/v2", "net/netip", "slices", "strconv", "time",
+	"bytes", "cmp", "errors", "fmt", "hash/maphash", "maps", "math", "math/rand/v2", "net/netip", "slices", "sort", "strconv", "time",
 	"net", "unsafe", // with limits, see impurities
 	module + "internal/deadline", module + "internal/reason", module + "internal/transmit", module + "internal/wire",
+	module + "internal/swim", module + "serf/internal/message", // for the core of serf
 }
 
 // unsafeFiles convert between types whose fields are equal.
@@ -38,10 +39,12 @@ var impure = map[string]func(name string) bool{
 }
 
 // The functional core: what this package holds is a pure function of inputs, time and
-// a seed. The simulator, the scripts and every claim about detection depend on it.
+// a seed. The simulator, the scripts and every claim about detection depend on it. The core of package
+// serf keeps the same rule.
 func TestCoreIsPure(t *testing.T) {
 	files, _ := filepath.Glob("*.go")
-	for _, name := range files {
+	serf, _ := filepath.Glob("../../serf/internal/core/*.go")
+	for _, name := range append(files, serf...) {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}

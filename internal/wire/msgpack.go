@@ -67,7 +67,7 @@ func appendUint(dst []byte, v uint32) []byte {
 
 // appendInt encodes the signed fields. Like the reference codec it never uses the
 // unsigned forms, so positive numbers from 128 on take 16 bits or more.
-func appendInt(dst []byte, n int) []byte {
+func appendInt[T int | int64](dst []byte, n T) []byte {
 	v := int64(n)
 	switch {
 	case v >= -32 && v <= math.MaxInt8:

@@ -1,0 +1,52 @@
+package wait
+
+import "sync"
+
+// Pool runs jobs on goroutines that exist only while there are jobs. With one goroutine the jobs run in order.
+type Pool struct {
+	Gate       *Gate // counts the goroutines; when it is closed, no further job starts
+	Goroutines int   // at most
+	Backlog    int   // jobs that may wait for a goroutine
+
+	mu      sync.Mutex // leaf
+	running int
+	waiting []func()
+}
+
+// Go starts a job or lets it wait. It returns false if the backlog is full.
+func (p *Pool) Go(job func()) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.running < p.Goroutines:
+		p.running++
+		go p.workLoop(job)
+	case len(p.waiting) < p.Backlog:
+		p.waiting = append(p.waiting, job)
+	default:
+		return false
+	}
+	return true
+}
+
+// workLoop ends when no job waits.
+func (p *Pool) workLoop(job func()) {
+	for ; job != nil; job = p.next() {
+		if p.Gate.Enter() {
+			job()
+			p.Gate.Leave()
+		}
+	}
+}
+
+func (p *Pool) next() (job func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.waiting) == 0 {
+		p.running, p.waiting = p.running-1, nil
+		return nil
+	}
+	job, p.waiting[0] = p.waiting[0], nil
+	p.waiting = p.waiting[1:]
+	return job
+}

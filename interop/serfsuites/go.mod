@@ -1,0 +1,3 @@
+module github.com/swimguard/memberlist/interop/serfsuites
+
+go 1.26

@@ -1,0 +1,157 @@
+package serfsuites
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const (
+	ours            = "github.com/swimguard/memberlist"
+	theirMemberlist = "github.com/hashicorp/memberlist"
+	theirSerf       = "github.com/hashicorp/serf"
+)
+
+// A suite is the tests of one program.
+type suite struct {
+	module   string            // path@version
+	sum      string            // as in go.sum
+	folder   string            // if set, only this folder is the program, and the rest of the module is replaced
+	packages []string          // patterns; one is tested after the other, because they may use the same ports
+	excluded map[string]string // test → reason
+}
+
+func (s suite) run(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs all of 127.0.0.x on the loopback interface")
+	}
+	dir := s.copy(t)
+	if !*original {
+		root, err := filepath.Abs("../..")
+		must(t, err)
+		goOutput(t, dir, "mod", "edit", "-replace="+ours+"="+root,
+			"-replace="+theirMemberlist+"="+filepath.Join(root, "dropin"),
+			"-replace="+theirSerf+"="+filepath.Join(root, "dropin", "serf"))
+		s.checkBuiltOn(t, dir, root)
+	}
+	// The programs' own vet findings are not under test.
+	args := []string{"test", "-json", "-count=1", "-vet=off", "-timeout=8m", "-run=" + *only}
+	names := slices.Sorted(maps.Keys(s.excluded))
+	for _, name := range names {
+		t.Logf("excluded %s: %s", name, s.excluded[name])
+	}
+	args = append(args, "-skip=^("+strings.Join(names, "|")+")$")
+	for _, pattern := range s.packages {
+		events, err := goCommand(t, dir, append(args, pattern)...).Output()
+		report(t, events)
+		if err != nil {
+			t.Errorf("%s: %v", pattern, err)
+		}
+	}
+}
+
+// copy copies the program, and returns the folder that holds its packages.
+func (s suite) copy(t *testing.T) string {
+	dir := t.TempDir()
+	var cached struct{ Path, Dir, Sum string }
+	must(t, json.Unmarshal(goOutput(t, dir, "mod", "download", "-json", s.module), &cached))
+	if cached.Sum != s.sum {
+		t.Fatalf("%s has the sum %s, want %s", s.module, cached.Sum, s.sum)
+	}
+	if s.folder == "" || *original {
+		must(t, os.CopyFS(dir, os.DirFS(cached.Dir)))
+		return filepath.Join(dir, s.folder)
+	}
+	// A module cannot replace itself. So the folder becomes a module of its own, with the same
+	// import paths, that requires the module from which it came.
+	must(t, os.CopyFS(dir, os.DirFS(filepath.Join(cached.Dir, s.folder))))
+	for _, name := range []string{"go.mod", "go.sum"} {
+		text, err := os.ReadFile(filepath.Join(cached.Dir, name))
+		must(t, err)
+		must(t, os.WriteFile(filepath.Join(dir, name), text, 0o644))
+	}
+	goOutput(t, dir, "mod", "edit", "-module="+cached.Path+"/"+s.folder, "-require="+s.module)
+	return dir
+}
+
+// checkBuiltOn checks that the tests link our package serf, and that every package of the
+// replaced modules is compiled from the checkout in root.
+func (s suite) checkBuiltOn(t *testing.T, dir, root string) {
+	const format = "{{with .Module}}{{.Path}} {{$.Dir}}{{end}}"
+	list := goOutput(t, dir, append([]string{"list", "-deps", "-test", "-f", format}, s.packages...)...)
+	var folders []string
+	for line := range strings.Lines(string(list)) {
+		module, folder, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if module != ours && module != theirMemberlist && module != theirSerf {
+			continue
+		}
+		if !strings.HasPrefix(folder, root) {
+			t.Fatalf("a package of %s comes from %s", module, folder)
+		}
+		folders = append(folders, folder)
+	}
+	for _, want := range []string{"serf", "dropin", "dropin/serf/serf"} {
+		if !slices.Contains(folders, filepath.Join(root, want)) {
+			t.Fatalf("the tests do not link our package %s", want)
+		}
+	}
+}
+
+// report reads the output of go test -json. It logs the counts, and the output of all that has
+// not passed.
+func report(t *testing.T, events []byte) {
+	output := map[string]string{}
+	tests, subtests := map[string]int{}, map[string]int{} // by action
+	for line := range bytes.Lines(events) {
+		var e struct{ Action, Package, Test, Output string }
+		must(t, json.Unmarshal(line, &e))
+		name := e.Package + " " + e.Test
+		output[name] += e.Output
+		if e.Action == "pass" || e.Action == "skip" && e.Test == "" {
+			delete(output, name)
+		}
+		if strings.Contains(e.Test, "/") {
+			subtests[e.Action]++
+		} else if e.Test != "" {
+			tests[e.Action]++
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(output)) {
+		t.Logf("%s\n%s", name, output[name])
+	}
+	t.Logf("tests: %d passed, %d failed, %d skipped; subtests: %d passed, %d failed, %d skipped",
+		tests["pass"], tests["fail"], tests["skip"], subtests["pass"], subtests["fail"], subtests["skip"])
+	if tests["pass"] == 0 && *only == "" {
+		t.Error("no test has passed")
+	}
+}
+
+func goCommand(t *testing.T, dir string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(t.Context(), "go", args...)
+	cmd.Dir, cmd.Stderr = dir, t.Output()
+	cmd.Env = append(cmd.Environ(), "GOWORK=off", "GOFLAGS=-mod=mod")
+	return cmd
+}
+
+func goOutput(t *testing.T, dir string, args ...string) []byte {
+	t.Helper()
+	out, err := goCommand(t, dir, args...).Output()
+	if err != nil {
+		t.Fatalf("go %q: %v\n%s", args, err, out)
+	}
+	return out
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,105 @@
+package serf
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/wait"
+	"github.com/swimguard/memberlist/serf/internal/core"
+)
+
+// Create starts a node. It has no other member until Join, unless its snapshot names some: then it
+// looks for them in the background. When Create fails, it leaves nothing running or bound.
+//
+// Create writes into conf.MemberlistConfig, where the program finds the port if it has asked for
+// any free one. The same conf may be used again, but not by two nodes that call SetTags.
+func Create(conf *Config) (*Serf, error) {
+	if conf == nil {
+		return nil, errors.New("serf: no configuration")
+	}
+	conf.Init()
+	conf.MemberlistConfig = unshared(conf.MemberlistConfig)
+	settings := conf.withDefaults()
+	if err := settings.validate(); err != nil {
+		return nil, err
+	}
+	s := newSerf(conf, settings)
+	defer close(s.created)
+	previous, err := s.openSnapshot()
+	if err != nil {
+		s.stop()
+		return nil, fmt.Errorf("Failed to setup snapshot: %w", err)
+	}
+	s.installDelegates()
+	if s.list, err = memberlist.Create(conf.MemberlistConfig); err != nil {
+		s.stop()
+		return nil, fmt.Errorf("Failed to create memberlist: %w", err)
+	}
+	s.callbacks.Enter()
+	go s.maintenanceLoop()
+	if s.snapshot != nil {
+		s.fileWriters.Enter()
+		go s.snapshotLoop()
+		s.step(func(c *core.Core, now time.Time) { c.Rejoin(now, previous.Alive, previous.Failed) })
+	}
+	return s, nil
+}
+
+// unshared returns conf, or a copy if a running node reads it.
+func unshared(conf *memberlist.Config) *memberlist.Config {
+	if conf == nil {
+		return memberlist.DefaultLANConfig()
+	}
+	if d, ok := conf.Delegate.(delegate); ok && d.State() != SerfShutdown {
+		return conf.Clone()
+	}
+	return conf
+}
+
+func newSerf(original *Config, conf Config) *Serf {
+	s := &Serf{
+		conf: conf, callersConf: original, params: conf.coreParams(),
+		log: logs.New(conf.Slog, conf.Logger, conf.LogOutput), meter: meter.New(conf.MetricLabels),
+		waits: map[core.Ticket]chan<- bool{}, asked: map[core.QueryID]*QueryResponse{}, dropped: map[string]uint64{},
+		created: make(chan struct{}), closed: make(chan struct{}), joinTurn: make(turn, 1),
+	}
+	s.log.Layer = "serf"
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.core = core.New(time.Now(), s.params, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
+	s.meta, _ = conf.encodeTags(conf.Tags) // validate has tried it
+	s.timer = time.AfterFunc(time.Hour, s.expire)
+	s.keys = &KeyManager{s: s, turn: make(turn, 1)}
+	if !conf.DisableCoordinates {
+		s.coordinates = newCoordinates(&conf)
+	}
+	s.sends = wait.Pool{Gate: &s.callbacks, Goroutines: 8, Backlog: 4096}
+	s.dials = wait.Pool{Gate: &s.callbacks, Goroutines: 32}
+	s.handlers = wait.Pool{Gate: &s.callbacks, Goroutines: 64, Backlog: 4096}
+	s.builtins = wait.Pool{Gate: &s.fileWriters, Goroutines: 1, Backlog: 256}
+	s.conflicts = wait.Pool{Gate: &s.callbacks, Goroutines: 1, Backlog: 16}
+	s.nameCheck = wait.Pool{Gate: &s.callbacks, Goroutines: 1}
+	return s
+}
+
+// maintenanceLoop reaps members and measures the queues, from Create to Shutdown.
+func (s *Serf) maintenanceLoop() {
+	defer s.callbacks.Leave()
+	reap, measure := time.Tick(s.conf.ReapInterval), time.Tick(s.conf.QueueCheckInterval)
+	for {
+		select {
+		case <-reap:
+			s.reap()
+		case <-measure:
+			s.measureQueues()
+			s.log.FlushSuppressed(false)
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}

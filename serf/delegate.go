@@ -1,0 +1,108 @@
+package serf
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/serf/internal/core"
+	"github.com/swimguard/memberlist/serf/internal/message"
+)
+
+// delegate has the methods that memberlist calls.
+type delegate struct{ *Serf }
+
+func (s *Serf) installDelegates() {
+	c, d := s.conf.MemberlistConfig, delegate{s}
+	c.Name, c.MetricLabels = s.conf.NodeName, s.conf.MetricLabels
+	c.ProtocolVersion = ProtocolVersionMap[s.conf.ProtocolVersion]
+	c.DelegateProtocolMin, c.DelegateProtocolMax, c.DelegateProtocolVersion = ProtocolVersionMin, ProtocolVersionMax, s.conf.ProtocolVersion
+	c.Delegate, c.Events, c.Conflict = d, d, d
+	if s.coordinates != nil {
+		c.Ping = d
+	} else if _, stale := c.Ping.(delegate); stale {
+		c.Ping = nil
+	}
+	if s.conf.Merge != nil {
+		c.Merge, c.Alive = d, d
+	} else if _, stale := c.Merge.(delegate); stale {
+		c.Merge, c.Alive = nil, nil
+	}
+	if c.Logger == nil && c.LogOutput == nil {
+		c.Slog = cmp.Or(c.Slog, s.conf.Slog)
+	}
+}
+
+func (d delegate) NodeMeta(int) []byte {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.meta
+}
+
+func (d delegate) NotifyMsg(b []byte) {
+	d.meter.Report(meter.SerfReceived, len(b))
+	d.step(func(c *core.Core, now time.Time) { c.HandleMessage(now, b) })
+}
+
+func (d delegate) GetBroadcasts(overhead, limit int) (msgs [][]byte) {
+	d.step(func(c *core.Core, now time.Time) { msgs = c.Broadcasts(now, overhead, limit) })
+	for _, msg := range msgs {
+		d.meter.Report(meter.SerfSent, len(msg))
+	}
+	return msgs
+}
+
+func (d delegate) LocalState(bool) []byte { return read(d.Serf, (*core.Core).State).Encode() }
+
+func (d delegate) MergeRemoteState(b []byte, join bool) {
+	var state message.State
+	if state.Decode(b) != nil || b[0] != message.TypeState {
+		d.drop(core.Malformed, "the state in a push/pull")
+		return
+	}
+	merge := core.NewMerge(&state, join)
+	for more := true; more; {
+		more = false // after Shutdown, step does nothing
+		d.step(func(c *core.Core, now time.Time) { more = c.Merge(now, merge) })
+	}
+}
+
+func (d delegate) NotifyJoin(n *memberlist.Node) {
+	d.step(func(c *core.Core, now time.Time) { c.HandleJoin(now, (*core.Node)(n)) })
+}
+
+func (d delegate) NotifyUpdate(n *memberlist.Node) {
+	d.step(func(c *core.Core, now time.Time) { c.HandleUpdate(now, (*core.Node)(n)) })
+}
+
+func (d delegate) NotifyLeave(n *memberlist.Node) {
+	d.step(func(c *core.Core, now time.Time) { c.HandleLeave(now, (*core.Node)(n)) })
+}
+
+func (d delegate) NotifyConflict(listed, other *memberlist.Node) {
+	if tell := d.conf.OnConflict; tell != nil && !d.spawn(&d.conflicts, func() { tell(candidate(listed), candidate(other)) }) {
+		d.drop(core.SlowProgram, "a conflict")
+	}
+	if other.Name == d.conf.NodeName && d.conf.EnableNameConflictResolution {
+		d.spawn(&d.nameCheck, d.yieldName) // unless it runs already
+	}
+}
+
+func (d delegate) NotifyAlive(n *memberlist.Node) error { return d.NotifyMerge([]*memberlist.Node{n}) }
+
+func (d delegate) NotifyMerge(nodes []*memberlist.Node) error {
+	members := make([]*Member, len(nodes))
+	for i, n := range nodes {
+		if len(n.Addr) != net.IPv4len && len(n.Addr) != net.IPv6len || len(n.Meta) > memberlist.MetaMaxSize {
+			return fmt.Errorf("serf: %q has an address of %d bytes and tags of %d bytes", n.Name, len(n.Addr), len(n.Meta))
+		}
+		if err := d.conf.validateName(n.Name); err != nil {
+			return err
+		}
+		members[i] = new(candidate(n))
+	}
+	return d.conf.Merge.NotifyMerge(members)
+}

@@ -1,0 +1,55 @@
+package serf
+
+import (
+	"bytes"
+
+	"github.com/swimguard/memberlist/serf/internal/core"
+)
+
+// deliverLoop gives the waiting events to the program. settle starts it when none runs. It ends when
+// no event waits, or with Shutdown.
+func (s *Serf) deliverLoop() {
+	defer s.callbacks.Leave()
+	<-s.created
+	for s.ctx.Err() == nil {
+		e, ok := s.nextEvent()
+		if !ok {
+			return
+		}
+		s.deliver(s.newEvent(e))
+	}
+}
+
+func (s *Serf) nextEvent() (e core.Event, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.delivering = s.core.HasEvent(); s.delivering {
+		e = s.core.NextEvent()
+	}
+	return e, s.delivering
+}
+
+func (s *Serf) newEvent(e core.Event) Event {
+	switch e.Kind {
+	case core.KindUser:
+		return UserEvent{LamportTime(e.User.LTime), string(e.User.Name), bytes.Clone(e.User.Payload), e.User.Coalesce}
+	case core.KindQuery:
+		return s.newQuery(e.Request)
+	}
+	return MemberEvent{EventType(e.Kind), newMembers(e.Members)}
+}
+
+func (s *Serf) deliver(e Event) {
+	if m, ok := e.(MemberEvent); ok && s.conf.OnMemberEvent != nil {
+		s.conf.OnMemberEvent(m)
+	}
+	if u, ok := e.(UserEvent); ok && s.conf.OnUserEvent != nil {
+		s.conf.OnUserEvent(u)
+	}
+	if s.conf.EventCh != nil && s.ctx.Err() == nil {
+		select {
+		case s.conf.EventCh <- e:
+		case <-s.ctx.Done():
+		}
+	}
+}

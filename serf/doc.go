@@ -1,0 +1,71 @@
+// Package serf adds to membership what most programs need next: tags that describe each member,
+// events that reach every member once, queries that every member answers, and a file with which a
+// node finds its cluster after a restart.
+//
+//	conf := serf.DefaultConfig()
+//	conf.Tags = map[string]string{"role": "web"}
+//	conf.OnUserEvent = func(e serf.UserEvent) { fmt.Printf("%s %s\n", e.Name, e.Payload) }
+//	s, err := serf.Create(conf)
+//	...
+//	_, err = s.Join([]string{"10.0.0.7:7946"}, true)
+//	...
+//	err = s.UserEvent("deploy", []byte("v42"), false)
+//
+// The API and the messages are those of github.com/hashicorp/serf/serf v0.11.0, and members of both
+// form one cluster. A node that uses only package memberlist cannot join it.
+// Addresses, keys and timing are set in Config.MemberlistConfig.
+//
+// # Members
+//
+// [Serf.Members] also lists failed and left members for a day, so check [Member].Status. A member that
+// has called [Serf.Leave] has left. One that has stopped in any other way has failed, and the others
+// try to reach it until [Serf.ForceLeave] says that it will not return.
+//
+// # Events
+//
+// Every member passes a new event on by gossip. A member that gossip has missed gets the event with
+// the next push/pull, if it is among the last 512 (EventBuffer). So does a newcomer, unless it joins
+// with ignoreOld. A process gets no event twice.
+//
+// Events may arrive in another order than they were sent. Each has a Lamport time, which is higher
+// than that of every event which its sender had seen. If two members send the same name and payload
+// at the same Lamport time, that is one event.
+//
+// # Queries
+//
+// [Serf.Query] reaches the members in the same way, but is not kept for those that were away. Each
+// member that matches its filters may answer with one packet. Lost answers are asked for again.
+// [QueryResponse.Answers] ends as soon as all have answered.
+//
+// # Handlers and the channel
+//
+// A program gets events through the functions in [ConfigAdditions], or through Config.EventCh, or
+// both. Events come one at a time, in the order in which they happened at this node, beginning with its
+// own join. Coalesced events come later. OnQuery and OnConflict run on other goroutines. A node gets its
+// own events and queries too. Handlers may call every method.
+//
+// The node never waits for the program. If 16 MiB of user events and queries have piled up, further
+// ones are dropped, logged and counted ([Serf.Dropped]). Events about members are never dropped:
+// beyond 16,384 they are coalesced.
+//
+// # Restarts
+//
+// With Config.SnapshotPath a node writes its members and clocks to a file twice a second. After a
+// restart it joins these members by itself, and gets only the events that are newer than the file.
+// So it may get those of the last half second again. Events that the program had not read before the
+// restart are lost. If the file names no other member, and the first member that the node meets has seen
+// fewer events, the node takes that for a new cluster and may get old events again.
+//
+// # Reading the source
+//
+// The protocol is the struct Core in internal/core, without goroutines, locks, clocks or sockets.
+// This package is the shell around it:
+//
+//	create.go, serf.go     start, stop and the API about members
+//	delegate.go, step.go   the calls of memberlist; how a step of the protocol is carried out
+//	event.go, deliver.go   events, and their way to the program
+//	ask.go, query.go       asking; answering
+//	keys.go, keyring.go    the same for keys
+//	internal/message       messages as bytes
+//	internal/snapshot      the file
+package serf

@@ -1,0 +1,52 @@
+package core
+
+import (
+	"strconv"
+	"time"
+)
+
+// clock is a Lamport clock. Its value is the time of this node's next message.
+type clock uint64
+
+// highestTime returns the highest Lamport time that is accepted. Without a limit, one forged message
+// could take a clock to its end, where nothing is newer. If the limit depended on the Lamport clock, a
+// few messages could raise one node's clock until the others refuse its messages. The limit follows the
+// wall clock, so all nodes share it, and it rises faster than any cluster counts.
+func highestTime(now time.Time) uint64 { return 1<<48 + uint64(max(0, now.UnixMicro())) }
+
+// witness moves k beyond t. It returns false if t is too high.
+func (c *Core) witness(now time.Time, k *clock, t uint64) bool {
+	if t < uint64(*k) {
+		return true
+	}
+	if t > highestTime(now) {
+		c.Drop(TimeTooHigh, "Lamport time "+strconv.FormatUint(t, 10))
+		return false
+	}
+	*k = clock(t + 1)
+	return true
+}
+
+// tick returns the time for a message of this node.
+func (k *clock) tick() uint64 {
+	*k++
+	return uint64(*k) - 1
+}
+
+// Times holds the last time that each clock has seen.
+type Times struct{ Member, Event, Query uint64 }
+
+func (c *Core) Times() Times {
+	return Times{uint64(c.memberClock) - 1, uint64(c.events.clock) - 1, uint64(c.queries.clock) - 1}
+}
+
+// Restore sets the clocks after a restart. Events and queries up to these times are not delivered again.
+func (c *Core) Restore(now time.Time, last Times) {
+	c.witness(now, &c.memberClock, last.Member)
+	if c.witness(now, &c.events.clock, last.Event) {
+		c.events.ignoreBefore(last.Event + 1)
+	}
+	if c.witness(now, &c.queries.clock, last.Query) {
+		c.queries.ignoreBefore(last.Query + 1)
+	}
+}

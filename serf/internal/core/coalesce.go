@@ -1,0 +1,104 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+)
+
+// Coalescing holds events back until none has come for Quiet, but for Longest at most.
+type Coalescing struct{ Longest, Quiet time.Duration }
+
+func (c Coalescing) on() bool { return c.Longest > 0 && c.Quiet > 0 }
+
+// period is the time in which events are held back.
+type period struct {
+	ends  time.Time // at the latest
+	timer deadline.Item[any]
+}
+
+// extend begins or prolongs a period, because an event was held.
+func (c *Core) extend(now time.Time, p *period, how Coalescing) {
+	if !p.timer.Scheduled() {
+		p.ends = now.Add(how.Longest)
+	}
+	c.timers.Set(now, &p.timer, now.Add(min(how.Quiet, p.ends.Sub(now))))
+}
+
+// holdChange adds a change to those of its member, and leaves out repetitions:
+//
+//	update, update          becomes  update
+//	failed, join, failed    becomes  failed
+//	join of a new member, ..., reap  becomes  nothing
+func (b *backlog) holdChange(change Change) {
+	name := change.Member.Name
+	held := b.heldChanges[name]
+	if change.Kind == KindReap && len(held) > 0 && held[0].New {
+		delete(b.heldChanges, name)
+		return
+	}
+	for i, old := range held {
+		if old.Kind == change.Kind && (old.Kind != KindUpdate || i == len(held)-1) {
+			held, change.New = held[:i], old.New
+			break
+		}
+	}
+	if b.heldChanges == nil {
+		b.heldChanges = map[string][]Change{}
+	}
+	b.heldChanges[name] = append(held, change)
+}
+
+// flushMembers releases the held changes if the backlog has room: the first change of each member,
+// in one event for each kind, then the second, and so on.
+func (b *backlog) flushMembers() {
+	if len(b.heldChanges) == 0 || b.changes >= maxBacklogChanges {
+		return
+	}
+	var rounds [][KindReap + 1][]Member
+	for _, name := range slices.Sorted(maps.Keys(b.heldChanges)) {
+		for i, change := range b.heldChanges[name] {
+			if i == len(rounds) {
+				rounds = append(rounds, [KindReap + 1][]Member{})
+			}
+			rounds[i][change.Kind] = append(rounds[i][change.Kind], change.Member)
+		}
+	}
+	for _, round := range rounds {
+		for kind, members := range round {
+			if members != nil {
+				b.add(Event{Kind: Kind(kind), Members: members})
+			}
+		}
+	}
+	b.heldChanges = nil
+}
+
+// holdUserEvent keeps the events with the highest time of each name.
+func (b *backlog) holdUserEvent(e Event) {
+	name := string(e.User.Name)
+	held := b.heldUsers[name]
+	if len(held) > 0 && e.User.LTime < held[0].User.LTime {
+		b.bytes -= e.size()
+		return
+	}
+	if len(held) > 0 && e.User.LTime > held[0].User.LTime {
+		for _, old := range held {
+			b.bytes -= old.size()
+		}
+		held = nil
+	}
+	if b.heldUsers == nil {
+		b.heldUsers = map[string][]Event{}
+	}
+	b.heldUsers[name] = append(held, e)
+}
+
+func (b *backlog) flushUserEvents() {
+	for _, name := range slices.Sorted(maps.Keys(b.heldUsers)) {
+		b.events = append(b.events, b.heldUsers[name]...)
+	}
+	b.heldUsers = nil
+}

@@ -1,0 +1,207 @@
+// Package core is the protocol of package serf, without goroutines, locks, clocks or sockets.
+//
+// The methods of Core take a message, a command or the time, and leave Effects for the shell.
+// Read in this order:
+//
+//	core.go                  the state, its inputs and its effects
+//	clock.go, window.go      Lamport times; which messages have been seen
+//	members.go, intents.go   who is alive, leaving, left or failed
+//	events.go                user events
+//	query.go, reply.go       asking; answering and relaying
+//	gossip.go, pushpull.go   how messages travel
+//	reconnect.go             the search for members that are gone
+//	backlog.go, coalesce.go  what waits for the program
+package core
+
+import (
+	"fmt"
+	"hash/maphash"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/serf/internal/message"
+)
+
+// Params are the settings of serf.Config that the protocol needs, with their defaults filled in.
+type Params struct {
+	Name           string
+	RetransmitMult int
+	GossipInterval time.Duration
+	PacketSize     int
+	MaxMessage     int // longer messages from the network are dropped
+
+	EventBuffer, QueryBuffer     int
+	MaxQueueDepth, MinQueueDepth int
+
+	LeaveTime         time.Duration // BroadcastTimeout + LeavePropagateDelay
+	IntentTimeout     time.Duration
+	ReconnectInterval time.Duration
+	FlapTimeout       time.Duration
+
+	MemberCoalescing, UserCoalescing Coalescing
+}
+
+// Node is a member as memberlist reports it. It never changes.
+type Node = swim.Node
+
+// Core is all that this node knows and intends. It is not safe for concurrent use.
+type Core struct {
+	p       Params
+	rng     *rand.Rand
+	fx      Effects
+	timers  deadline.Queue[any]
+	sweep   deadline.Item[any]
+	joining joining
+	leaving bool // Leave has been called
+
+	memberClock clock
+	members     map[string]*member
+	order       []*member // the same members; chooseRelays shuffles them
+	gone        []*member // failed and left members, the oldest first
+	mostLive    int
+	early       map[string]earlyIntent
+
+	events, queries window
+	history         history
+	open            map[QueryID]*openQuery
+	requests        []*Request // the last maxRequests
+	relays          relayBudget
+
+	gossip  gossip
+	search  search
+	backlog backlog
+}
+
+// New returns a Core without members. This node becomes one by HandleJoin, like any other.
+func New(now time.Time, p Params, rng *rand.Rand) *Core {
+	c := &Core{
+		p: p, rng: rng, memberClock: 1,
+		members: map[string]*member{}, early: map[string]earlyIntent{}, open: map[QueryID]*openQuery{},
+		events: window{clock: 1, size: p.EventBuffer}, queries: window{clock: 1, size: p.QueryBuffer},
+	}
+	c.history.seed = maphash.MakeSeed()
+	c.gossip.intentOf = map[string]*broadcast{}
+	c.timers.Set(now, &c.sweep, now.Add(sweepInterval))
+	c.timers.Set(now, &c.search.reconnect, now.Add(p.ReconnectInterval))
+	return c
+}
+
+// Effects is what the shell has to do after an input. Events for the program wait in the Core: see NextEvent.
+type Effects struct {
+	Packets    []Packet
+	Gossip     bool            // a message of this node waits for gossip
+	Completed  []Completion    // broadcasts that a caller waits for
+	Changes    []Change        // for the snapshot, the log and the metrics
+	UserEvents []message.Event // new ones, for the metrics
+	Requests   []*Request      // new queries; the shell calls Accept if their filters match
+	Replies    []Reply         // to queries of this node
+	Ended      []QueryID       // queries of this node that have timed out or were closed
+	Dials      []Contact
+	Abandoned  []string // members that need no longer be looked for
+	Drops      []Drop
+}
+
+// Packet is a message for one member.
+type Packet struct {
+	To  *Node
+	Msg []byte
+}
+
+// Take returns the effects since the last call.
+func (c *Core) Take() (fx Effects) {
+	fx, c.fx = c.fx, Effects{}
+	return fx
+}
+
+// HandleMessage handles a user message of memberlist. It copies what it keeps.
+func (c *Core) HandleMessage(now time.Time, b []byte) {
+	var err error
+	switch {
+	case len(b) == 0:
+	case len(b) > c.p.MaxMessage:
+		c.Drop(TooLarge, fmt.Sprint("a message of ", len(b), " bytes"))
+	case b[0] == message.TypeLeave, b[0] == message.TypeJoin:
+		err = c.handleIntent(now, b)
+	case b[0] == message.TypeEvent:
+		err = c.handleEvent(now, b)
+	case b[0] == message.TypeQuery:
+		err = c.handleQuery(now, b)
+	case b[0] == message.TypeResponse:
+		err = c.handleResponse(b)
+	case b[0] == message.TypeRelay:
+		err = c.handleRelay(now, b)
+	default:
+		err = fmt.Errorf("a message of type %d", b[0])
+	}
+	if err != nil {
+		c.Drop(Malformed, err.Error())
+	}
+}
+
+// Deadline returns when Expire must be called next. An early call is harmless.
+func (c *Core) Deadline() time.Time { return c.timers.Next() }
+
+// Expire does what is due.
+func (c *Core) Expire(now time.Time) {
+	for timer := c.timers.Pop(now); timer != nil; timer = c.timers.Pop(now) {
+		switch owner := timer.Value.(type) {
+		case *member:
+			c.departureDue(now, owner)
+		case *openQuery:
+			c.queryDue(now, owner)
+		}
+		switch timer {
+		case &c.sweep:
+			c.freeMemory(now)
+		case &c.search.reconnect:
+			c.reconnect(now)
+		case &c.search.rejoin:
+			c.rejoin(now)
+		case &c.backlog.memberPeriod.timer:
+			c.backlog.flushMembers()
+		case &c.backlog.userPeriod.timer:
+			c.backlog.flushUserEvents()
+		}
+	}
+}
+
+// sweepInterval is longer than gossip takes to spread a burst of messages.
+const sweepInterval = time.Minute
+
+func (c *Core) freeMemory(now time.Time) {
+	c.timers.Set(now, &c.sweep, now.Add(sweepInterval))
+	c.events.shrink()
+	c.queries.shrink()
+	maps.DeleteFunc(c.early, func(_ string, e earlyIntent) bool { return now.After(e.expires) && now.Sub(e.heard) > 2*intentLife })
+	c.dropExpired(now)
+	c.requests = slices.DeleteFunc(c.requests, func(r *Request) bool {
+		over := now.After(r.Deadline)
+		if over {
+			c.countHeldReplies(r)
+		}
+		return over
+	})
+}
+
+// Stats are numbers for operators.
+type Stats struct {
+	Members, Failed, Left               int
+	MemberTime, EventTime, QueryTime    uint64
+	IntentQueue, EventQueue, QueryQueue int
+	EventGaps                           uint64 // see window.gaps
+	Backlog                             int    // events that wait for the program
+}
+
+func (c *Core) Stats() Stats {
+	g, failed := &c.gossip, len(c.failed())
+	return Stats{
+		Members: len(c.members), Failed: failed, Left: len(c.gone) - failed,
+		MemberTime: uint64(c.memberClock), EventTime: uint64(c.events.clock), QueryTime: uint64(c.queries.clock),
+		IntentQueue: g.ownIntent.Len() + g.intents.Len(), EventQueue: g.events.Len(), QueryQueue: g.queries.Len(),
+		EventGaps: c.events.gaps(), Backlog: len(c.backlog.events),
+	}
+}

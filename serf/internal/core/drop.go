@@ -1,0 +1,62 @@
+package core
+
+// Reason is why something was dropped. It is the label of the metric serf.dropped.
+type Reason string
+
+const (
+	Malformed     Reason = "malformed"
+	TooLarge      Reason = "too large"
+	TimeTooHigh   Reason = "time too high"
+	TooOld        Reason = "too old"
+	NotMember     Reason = "not a member"
+	TooManyNames  Reason = "too many unknown names"
+	TooManyRelays Reason = "too many relays"
+	QueueFull     Reason = "queue full"
+	SlowProgram   Reason = "slow program"
+	BadFilter     Reason = "bad filter"
+	BadCoordinate Reason = "bad coordinate"
+)
+
+// Advice says what an operator can do.
+func (r Reason) Advice() string {
+	const checkSenders = "Check which programs can reach the port."
+	switch r {
+	case TooLarge:
+		return "Give all members the same size limits."
+	case TimeTooHigh:
+		return "No cluster counts so far, so a message was forged. " + checkSenders
+	case TooOld:
+		return "It may have been delivered before. Send fewer, or raise EventBuffer and QueryBuffer."
+	case NotMember:
+		return "Replies go only to the address that a member announces. " + checkSenders
+	case TooManyRelays:
+		return "Send fewer queries, or lower their RelayFactor."
+	case QueueFull:
+		return "The network cannot carry so many. Send fewer, or raise MaxQueueDepth."
+	case SlowProgram:
+		return "Look why the program does not read its channel, or why a handler does not return."
+	case BadFilter:
+		return "Correct FilterTags in the program that asks."
+	case BadCoordinate:
+		return "Restart that member if it goes on."
+	}
+	return checkSenders
+}
+
+// Drop counts things that were dropped for one reason.
+type Drop struct {
+	Reason Reason
+	What   string // the first of them
+	Count  int
+}
+
+// Drop counts something that was dropped.
+func (c *Core) Drop(why Reason, what string) {
+	for i := range c.fx.Drops {
+		if d := &c.fx.Drops[i]; d.Reason == why {
+			d.Count++
+			return
+		}
+	}
+	c.fx.Drops = append(c.fx.Drops, Drop{why, what, 1})
+}

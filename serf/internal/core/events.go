@@ -1,0 +1,81 @@
+package core
+
+import (
+	"bytes"
+	"hash/maphash"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/swimguard/memberlist/serf/internal/message"
+)
+
+// history holds the last user events, for members that have missed them: see State.
+type history struct {
+	events []message.Event // by ascending time
+	bytes  int
+	seed   maphash.Seed // of the hashes in the window
+}
+
+// maxHistory bounds the bytes of the history, which every push/pull carries. It has room for
+// DefaultBuffer events of the largest size.
+const maxHistory = 5 << 20
+
+// SendEvent sends a user event to all members, this node included. It returns false if gossip is
+// too far behind.
+func (c *Core) SendEvent(now time.Time, e message.Event) bool {
+	if c.congested(&c.gossip.events) {
+		return false
+	}
+	e.LTime = c.events.clock.tick()
+	c.acceptEvent(now, e, byGossip)
+	c.enqueue(&c.gossip.events, e.Encode())
+	c.fx.Gossip = true
+	return true
+}
+
+func (c *Core) handleEvent(now time.Time, b []byte) error {
+	var e message.Event
+	err := e.Decode(b)
+	if err == nil && c.acceptEvent(now, e, byGossip) {
+		c.enqueue(&c.gossip.events, bytes.Clone(b))
+	}
+	return err
+}
+
+// acceptEvent delivers an event if it is new, and reports whether it was.
+func (c *Core) acceptEvent(now time.Time, e message.Event, from source) bool {
+	if !c.witness(now, &c.events.clock, e.LTime) {
+		return false
+	}
+	h := &c.history
+	hash := maphash.Comparable(h.seed, [2]uint64{maphash.Bytes(h.seed, e.Name), maphash.Bytes(h.seed, e.Payload)})
+	fresh, tooOld := c.events.add(sighting{e.LTime, hash})
+	if tooOld && from == byGossip { // a member that is behind has old events in each push/pull
+		c.Drop(TooOld, "the user event "+string(e.Name))
+	}
+	if !fresh {
+		return false
+	}
+	kept := message.Event{LTime: e.LTime, Name: bytes.Clone(e.Name), Payload: bytes.Clone(e.Payload), Coalesce: e.Coalesce}
+	h.add(kept, c.p.EventBuffer)
+	c.fx.UserEvents = append(c.fx.UserEvents, kept)
+	c.deliver(now, Event{Kind: KindUser, User: kept})
+	return true
+}
+
+// add inserts e. It keeps the events of the last size times, and at least size events.
+func (h *history) add(e message.Event, size int) {
+	i := sort.Search(len(h.events), func(i int) bool { return h.events[i].LTime > e.LTime })
+	if (len(h.events)-i)/2 > size {
+		return // it is far behind, and inserting it would move all the others
+	}
+	h.events = slices.Insert(h.events, i, e)
+	h.bytes += Event{User: e}.size()
+	newest := h.events[len(h.events)-1].LTime
+	for h.bytes > maxHistory || len(h.events) > size && newest-h.events[0].LTime >= uint64(size) {
+		h.bytes -= Event{User: h.events[0]}.size()
+		h.events[0] = message.Event{}
+		h.events = h.events[1:]
+	}
+}

@@ -1,0 +1,211 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/transmit"
+)
+
+// gossip holds the messages that this node still has to pass on. Its own intent comes first in each
+// packet, so that no flood delays its leave. The other queues take turns to come next.
+type gossip struct {
+	ownIntent, intents, queries, events queue
+
+	intentOf   map[string]*broadcast // each member has one intent at most
+	lastTicket Ticket
+	turn       int
+}
+
+type queue struct {
+	transmit.Queue[payload]
+	unsent int // messages that were in no packet yet
+}
+
+type broadcast = transmit.Entry[payload]
+
+type payload struct {
+	msg     []byte
+	about   string // the member, if msg is an intent
+	ticket  Ticket
+	alone   bool      // there was nobody to tell when it was queued
+	expires time.Time // then it is no longer sent; zero for user events
+}
+
+func (p *payload) expired(now time.Time) bool { return !p.expires.IsZero() && now.After(p.expires) }
+
+const (
+	// intentLife is how long an intent may wait. If it waited until the members have forgotten its
+	// name, it would be new to them again, and would circulate for ever.
+	intentLife = time.Minute
+
+	// A query waits until its deadline, but at least queryLifeIntervals GossipIntervals. Otherwise the query
+	// of a node that was cut off would run hours later.
+	queryLifeIntervals = 50
+)
+
+// Ticket stands for a broadcast that a caller waits for. Zero means that there is nothing to wait for.
+type Ticket uint64
+
+// Completion ends a Ticket.
+type Completion struct {
+	Ticket Ticket
+	Sent   bool // false if the broadcast was given up
+}
+
+func (c *Core) queueDepth() int {
+	if c.p.MinQueueDepth > 0 {
+		return max(c.p.MinQueueDepth, 2*len(c.members))
+	}
+	return c.p.MaxQueueDepth
+}
+
+// keptDepth returns how many messages stay when a queue is full. A sixteenth goes at once, because
+// finding the last ones takes as long for one as for many.
+func (c *Core) keptDepth() int { return c.queueDepth() - max(1, c.queueDepth()/16) }
+
+// congested reports whether one more message could push out one that no member has got.
+func (c *Core) congested(q *queue) bool { return q.unsent > c.keptDepth() && !c.alone() }
+
+// enqueue adds a message. A full queue drops those that were sent most often.
+func (c *Core) enqueue(q *queue, msg []byte) *broadcast {
+	if q.Len() >= c.queueDepth() {
+		for _, b := range q.RemoveLast(q.Len() - c.keptDepth()) {
+			c.giveUp(q, b)
+		}
+	}
+	b := &broadcast{Value: payload{msg: msg, alone: c.alone()}}
+	q.Add(b, len(msg), 0)
+	q.unsent++
+	return b
+}
+
+// queueIntent adds an intent in place of an older one about the same member.
+func (c *Core) queueIntent(now time.Time, name string, msg []byte) *broadcast {
+	g := &c.gossip
+	q := &g.intents
+	if name == c.p.Name {
+		q = &g.ownIntent
+	}
+	if old := g.intentOf[name]; old != nil {
+		q.Remove(old)
+		c.retire(q, old, true)
+	}
+	b := c.enqueue(q, msg)
+	b.Value.about, b.Value.expires, g.intentOf[name] = name, now.Add(intentLife), b
+	return b
+}
+
+// giveUp ends a broadcast that has left q before it was sent often enough.
+func (c *Core) giveUp(q *queue, b *broadcast) {
+	c.retire(q, b, false)
+	if !b.Value.alone && !c.alone() {
+		c.Drop(QueueFull, "a broadcast")
+	}
+}
+
+// retire ends a broadcast that has left q.
+func (c *Core) retire(q *queue, b *broadcast, sent bool) {
+	if b.Transmits() == 0 {
+		q.unsent--
+	}
+	if c.gossip.intentOf[b.Value.about] == b {
+		delete(c.gossip.intentOf, b.Value.about)
+	}
+	c.endWait(b, sent)
+}
+
+func (c *Core) await(b *broadcast) Ticket {
+	if !c.alone() {
+		c.gossip.lastTicket++
+		b.Value.ticket = c.gossip.lastTicket
+	}
+	return b.Value.ticket
+}
+
+func (c *Core) endWait(b *broadcast, sent bool) {
+	if b.Value.ticket != 0 {
+		c.fx.Completed = append(c.fx.Completed, Completion{b.Value.ticket, sent})
+		b.Value.ticket = 0
+	}
+}
+
+// endAllWaits ends all waits, because no member is left to tell.
+func (c *Core) endAllWaits() {
+	for _, b := range c.gossip.intentOf {
+		c.endWait(b, true)
+	}
+}
+
+// Broadcasts returns messages for a packet with room bytes, of which each takes overhead more than
+// its length. Now and then it returns one that no packet has room for. Memberlist sends that alone.
+func (c *Core) Broadcasts(now time.Time, overhead, room int) (msgs [][]byte) {
+	g := &c.gossip
+	g.turn = (g.turn + 1) % 3
+	others := []*queue{&g.intents, &g.queries, &g.events, &g.intents, &g.queries}[g.turn:]
+	for _, q := range []*queue{&g.ownIntent, others[0], others[1], others[2]} {
+		if q.Len() == 0 || room <= 0 {
+			continue
+		}
+		first, used := q.Next(overhead, room, room > c.p.PacketSize/2)
+		room -= used
+		limit := c.transmitLimit(q)
+		chosen := make([]*broadcast, 0, 64)
+		for b := first; b != nil; b = b.Next {
+			chosen = append(chosen, b)
+		}
+		// Memberlist delivers the last message of a packet first.
+		slices.SortFunc(chosen, func(a, b *broadcast) int { return cmp.Compare(b.ID(), a.ID()) })
+		msgs = slices.Grow(msgs, len(chosen))
+		for _, b := range chosen {
+			if b.Transmits() == 0 {
+				q.unsent--
+			}
+			if b.Value.expired(now) {
+				q.Sent(b, 0) // with the limit 0, b leaves the queue
+				c.giveUp(q, b)
+				continue
+			}
+			msgs = append(msgs, b.Value.msg)
+			if q.Sent(b, limit) {
+				c.retire(q, b, true)
+			}
+		}
+	}
+	return msgs
+}
+
+// dropExpired removes the messages that Broadcasts would not send, because they delay the others.
+func (c *Core) dropExpired(now time.Time) {
+	g := &c.gossip
+	for _, q := range []*queue{&g.ownIntent, &g.intents, &g.queries} {
+		for _, b := range q.All() {
+			if b.Value.expired(now) {
+				q.Remove(b)
+				c.giveUp(q, b)
+			}
+		}
+	}
+}
+
+// transmitLimit returns how often this node sends each message of q. By default:
+//
+//	members            2   9   10   99   100   999
+//	intents            6   8    8   12    12    16
+//	events, queries    6   8    8    8    11    11
+//	hashicorp/serf     4   4    8    8    12    12
+//
+// Intents are rare, and get the limit of other news about members. Events and queries make most of
+// the traffic. From 10 members on, they are sent no more often than in Serf. They still miss fewer
+// members, because memberlist picks half of its targets by a pattern. From 100 members on they are sent
+// once less, which saves the bytes that reminders cost. With fewer than 8 the pattern loses much of its
+// effect. interop/serfvs has the measurements.
+func (c *Core) transmitLimit(q *queue) int {
+	mult, n := c.p.RetransmitMult, c.NumLive()
+	limit := transmit.Limit(mult, n)
+	if q == &c.gossip.events || q == &c.gossip.queries {
+		return min(limit, max(1, 2*mult, transmit.SteppedLimit(mult, n)-1))
+	}
+	return limit
+}

@@ -1,0 +1,186 @@
+package core
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/serf/internal/message"
+)
+
+// An intent says that a member joins or leaves on purpose. The intent with the highest Lamport time
+// counts. Any member may send a leave intent about another one, which refutes it if it lives.
+
+// earlyIntent is the newest intent about a name that is no member.
+type earlyIntent struct {
+	time           uint64
+	leave, guessed bool
+	expires        time.Time // then it is no longer applied
+	heard          time.Time // when the last copy came; it is remembered while more may come
+}
+
+const (
+	// maxEarlyIntents bounds the unknown names. Intents about further ones are dropped. If they
+	// replaced older ones, those would be new again, and would circulate for ever.
+	maxEarlyIntents = 8192
+
+	// leavingGrace is how much longer than LeaveTime a live member can be leaving. It covers the
+	// detection of a member that was forced to leave just after it had failed.
+	leavingGrace = 30 * time.Second
+)
+
+// source says how an intent or a user event has arrived.
+type source int
+
+const (
+	byGossip   source = iota // or from this node
+	byPushPull               // the time of a leave is a guess then: see NewMerge
+)
+
+func (c *Core) handleIntent(now time.Time, b []byte) error {
+	var in message.Intent
+	err := in.Decode(b)
+	if err == nil && c.applyIntent(now, in, byGossip) {
+		c.queueIntent(now, in.Node, bytes.Clone(b))
+	}
+	return err
+}
+
+// applyIntent applies an intent, and reports whether it is news for others.
+func (c *Core) applyIntent(now time.Time, in message.Intent, from source) bool {
+	if !c.witness(now, &c.memberClock, in.LTime) {
+		return false
+	}
+	m, guessed := c.members[in.Node], in.Leave && from == byPushPull
+	if m == nil {
+		return c.keepEarlyIntent(now, in, guessed)
+	}
+	// At equal times, an intent from gossip replaces a guessed leave. A repeated guess counts only for a
+	// failed member, and marks it as left.
+	winsTie := m.guessed && (from == byGossip || guessed && m.Status == Failed)
+	if in.LTime < m.statusTime || in.LTime == m.statusTime && !winsTie {
+		return false
+	}
+	if in.Node == c.p.Name && in.Leave != c.leaving {
+		c.announce(now)
+		return false
+	}
+	m.statusTime, m.guessed = in.LTime, guessed
+	switch {
+	case in.Leave:
+		c.applyLeave(now, m, in.Prune)
+	case m.Status == Leaving:
+		m.Status = Alive
+		c.endDeparture(m)
+	}
+	return true
+}
+
+func (c *Core) applyLeave(now time.Time, m *member, prune bool) {
+	switch m.Status {
+	case Alive:
+		m.Status = Leaving
+		m.departure = &departure{expires: now.Add(c.p.LeaveTime).Add(leavingGrace)}
+		m.departure.timer.Value = m
+		c.departureDue(now, m)
+	case Failed:
+		m.Status = Left
+		c.fx.Abandoned = append(c.fx.Abandoned, m.Name)
+		c.report(now, Change{Kind: KindLeave, Member: m.Member})
+	}
+	if prune && m.Status == Left {
+		c.erase(now, m)
+	} else if prune {
+		m.departure.pruneAt = now.Add(c.p.LeaveTime)
+	}
+}
+
+// departureDue ends the departure of m, or sets its timer. A live member is never pruned.
+func (c *Core) departureDue(now time.Time, m *member) {
+	switch d := m.departure; {
+	case m.Live() && now.Before(d.expires):
+		c.timers.Set(now, &d.timer, d.expires)
+	case m.Live(): // its refutation was lost, or the intent belongs to an earlier process
+		m.Status = Alive
+		c.endDeparture(m)
+	case d.pruneAt.IsZero():
+		c.endDeparture(m)
+	case now.Before(d.pruneAt):
+		c.timers.Set(now, &d.timer, d.pruneAt)
+	default:
+		c.erase(now, m)
+	}
+}
+
+func (c *Core) endDeparture(m *member) {
+	if m.departure != nil {
+		c.timers.Remove(&m.departure.timer)
+		m.departure = nil
+	}
+}
+
+// keepEarlyIntent remembers an intent about an unknown name, and reports whether it is new.
+func (c *Core) keepEarlyIntent(now time.Time, in message.Intent, guessed bool) bool {
+	old, known := c.early[in.Node]
+	switch {
+	case known && (in.LTime < old.time || in.LTime == old.time && (guessed || !old.guessed)):
+		old.heard = now
+		c.early[in.Node] = old
+		return false
+	case len(in.Node) > swim.MaxNameLen:
+		c.Drop(Malformed, "an intent with a name that is too long")
+		return false
+	case !known && len(c.early) >= maxEarlyIntents:
+		c.Drop(TooManyNames, "an intent about "+in.Node)
+		return false
+	}
+	c.early[in.Node] = earlyIntent{in.LTime, in.Leave, guessed, now.Add(c.p.IntentTimeout), now}
+	if in.Leave && !guessed {
+		c.abandon(in.Node)
+	}
+	return true
+}
+
+// applyEarlyIntent applies what is remembered about m, which has just joined. If only a push/pull has
+// said that m had left, that was an earlier process.
+func (c *Core) applyEarlyIntent(now time.Time, m *member) {
+	e, known := c.early[m.Name]
+	delete(c.early, m.Name)
+	if !known || now.After(e.expires) {
+		return
+	}
+	m.statusTime, m.guessed = e.time, e.guessed
+	if e.leave && !e.guessed && m.Name != c.p.Name {
+		c.applyLeave(now, m, false)
+	}
+}
+
+// announce sends a join intent, unless this node is leaving.
+func (c *Core) announce(now time.Time) {
+	if !c.leaving {
+		c.sendIntent(now, message.Intent{Node: c.p.Name})
+	}
+}
+
+// Leave tells all members that this node leaves.
+func (c *Core) Leave(now time.Time) Ticket {
+	c.leaving = true
+	c.timers.Remove(&c.search.reconnect)
+	c.timers.Remove(&c.search.rejoin)
+	return c.await(c.sendIntent(now, message.Intent{Leave: true, Node: c.p.Name}))
+}
+
+// ForceLeave tells all members that another one has left.
+func (c *Core) ForceLeave(now time.Time, name string, prune bool) Ticket {
+	if name == c.p.Name || len(name) > swim.MaxNameLen {
+		return 0
+	}
+	return c.await(c.sendIntent(now, message.Intent{Leave: true, Node: name, Prune: prune}))
+}
+
+func (c *Core) sendIntent(now time.Time, in message.Intent) *broadcast {
+	in.LTime = c.memberClock.tick()
+	c.applyIntent(now, in, byGossip)
+	c.fx.Gossip = true
+	return c.queueIntent(now, in.Node, in.Encode())
+}

@@ -1,0 +1,219 @@
+package core
+
+import (
+	"net"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// Status is the state of a member. Memberlist decides whether a member is there. Intents only say
+// whether it goes on purpose.
+//
+//	       ┌─ join intent, or time ─┐
+//	       ▼                        │
+//	──► alive ── leave intent ──► leaving
+//	       │                        │          memberlist: gone
+//	       ▼                        ▼
+//	    failed ── leave intent ──► left ──► reaped
+type Status int
+
+// The values are those of serf.MemberStatus.
+const (
+	Alive Status = iota + 1
+	Leaving
+	Left
+	Failed
+)
+
+// Member is a member at one moment.
+type Member struct {
+	*Node
+	Status Status
+	GoneAt time.Time // of a member that has failed or left
+}
+
+// Live reports whether memberlist lists the member.
+func (m Member) Live() bool { return m.Status == Alive || m.Status == Leaving }
+
+type member struct {
+	Member
+	statusTime uint64     // of the last intent about the member
+	guessed    bool       // that intent is a leave whose time a push/pull has guessed
+	departure  *departure // while it is leaving, or waits to be pruned
+}
+
+type departure struct {
+	expires time.Time // then a member that is still there is alive again
+	pruneAt time.Time // from then on it is erased if it has left; zero without a prune
+	timer   deadline.Item[any]
+}
+
+// Kind is the kind of an event. The values are those of serf.EventType.
+type Kind int
+
+const (
+	KindJoin Kind = iota
+	KindLeave
+	KindFailed
+	KindUpdate
+	KindReap
+	KindUser
+	KindQuery
+)
+
+// Change is an event about one member.
+type Change struct {
+	Kind   Kind
+	Member Member
+	New    bool // it joins, and was unknown
+	Flap   bool // it joins within FlapTimeout after a failure
+}
+
+// maxGone bounds the failed and left members, unless the cluster has had more live ones.
+const maxGone = 4096
+
+// HandleJoin handles NotifyJoin of memberlist.
+func (c *Core) HandleJoin(now time.Time, n *Node) {
+	m, known := c.members[n.Name]
+	if !known {
+		m = new(member)
+		c.members[n.Name], c.order = m, append(c.order, m)
+	} else {
+		c.gone = without(c.gone, m)
+	}
+	flap := m.Status == Failed && now.Sub(m.GoneAt) < c.p.FlapTimeout
+	m.Member = Member{Node: n, Status: Alive}
+	c.endDeparture(m)
+	c.applyEarlyIntent(now, m)
+	c.mostLive = max(c.mostLive, c.NumLive())
+	c.found(now, n.Name)
+	c.report(now, Change{Kind: KindJoin, Member: m.Member, New: !known, Flap: flap})
+	c.sendHeldReplies(now, n.Name)
+}
+
+// HandleUpdate handles NotifyUpdate.
+func (c *Core) HandleUpdate(now time.Time, n *Node) {
+	if m := c.members[n.Name]; m != nil {
+		m.Node = n
+		c.report(now, Change{Kind: KindUpdate, Member: m.Member})
+	}
+}
+
+// HandleLeave handles NotifyLeave. A member that has said goodbye to memberlist has left, even if
+// its intent has not arrived.
+func (c *Core) HandleLeave(now time.Time, n *Node) {
+	m := c.members[n.Name]
+	if m == nil || !m.Live() {
+		return
+	}
+	m.GoneAt = now
+	c.gone = append(c.gone, m)
+	if n.State == swim.Left || m.Status == Leaving && !m.guessed {
+		m.Status = Left
+		if n.State != swim.Left { // then memberlist looks for it
+			c.fx.Abandoned = append(c.fx.Abandoned, m.Name)
+		}
+		c.report(now, Change{Kind: KindLeave, Member: m.Member})
+	} else {
+		m.Status = Failed
+		c.report(now, Change{Kind: KindFailed, Member: m.Member})
+	}
+	if m.departure != nil {
+		c.departureDue(now, m)
+	}
+	if len(c.gone) > max(maxGone, c.mostLive) {
+		c.erase(now, c.gone[0])
+	}
+	if c.alone() {
+		c.endAllWaits()
+	}
+}
+
+// Reap erases a member that Gone has returned, unless it has changed since.
+func (c *Core) Reap(now time.Time, was Member) {
+	if m := c.members[was.Name]; m != nil && m.Member == was {
+		c.erase(now, m)
+	}
+}
+
+// erase forgets a member that is gone. Its status time stays for a while, so that copies of its
+// last intent are not passed on again.
+func (c *Core) erase(now time.Time, m *member) {
+	delete(c.members, m.Name)
+	c.order, c.gone = without(c.order, m), without(c.gone, m)
+	c.endDeparture(m)
+	if len(c.early) < maxEarlyIntents {
+		c.early[m.Name] = earlyIntent{time: m.statusTime, expires: now.Add(c.p.IntentTimeout), heard: now}
+	}
+	if m.Status == Failed {
+		c.search.rememberReaped(m.Node)
+	}
+	c.report(now, Change{Kind: KindReap, Member: m.Member})
+}
+
+func without(list []*member, m *member) []*member {
+	if i := slices.Index(list, m); i >= 0 {
+		return slices.Delete(list, i, i+1)
+	}
+	return list
+}
+
+// Member returns the member with that name.
+func (c *Core) Member(name string) (_ Member, ok bool) {
+	if m := c.members[name]; m != nil {
+		return m.Member, true
+	}
+	return Member{}, false
+}
+
+// Members returns all members, in no order.
+func (c *Core) Members() []Member {
+	all := make([]Member, 0, len(c.members))
+	for _, m := range c.order {
+		all = append(all, m.Member)
+	}
+	return all
+}
+
+// Gone returns the failed and left members.
+func (c *Core) Gone() (gone []Member) {
+	for _, m := range c.gone {
+		gone = append(gone, m.Member)
+	}
+	return gone
+}
+
+func (c *Core) failed() []Member {
+	return slices.DeleteFunc(c.Gone(), func(m Member) bool { return m.Status != Failed })
+}
+
+func (c *Core) NumMembers() int { return len(c.members) }
+func (c *Core) NumLive() int    { return len(c.members) - len(c.gone) }
+
+// alone reports whether no other member is live.
+func (c *Core) alone() bool {
+	self, _ := c.Member(c.p.Name)
+	return c.NumLive() == 0 || c.NumLive() == 1 && self.Live()
+}
+
+// memberAt returns the member that has this name and this address, or nil. Others that have left do
+// not count, because their addresses are used again. Old versions of Serf send no name. Then the address is enough.
+func (c *Core) memberAt(name string, ip net.IP, port uint16) *member {
+	matches := func(m *member) bool {
+		return m != nil && (m.Status != Left || m.Name == c.p.Name) && m.Port == port && m.Addr.Equal(ip)
+	}
+	if m := c.members[name]; matches(m) {
+		return m
+	}
+	if name == "" {
+		for _, m := range c.order {
+			if matches(m) && m.Live() {
+				return m
+			}
+		}
+	}
+	return nil
+}

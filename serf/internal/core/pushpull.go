@@ -1,0 +1,140 @@
+package core
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/serf/internal/message"
+)
+
+// State returns what this node sends in a push/pull. The shell may encode it without the lock.
+func (c *Core) State() *message.State {
+	s := &message.State{
+		LTime: uint64(c.memberClock), EventLTime: uint64(c.events.clock), QueryLTime: uint64(c.queries.clock),
+		StatusLTimes: make(map[string]uint64, len(c.members)), LeftMembers: []string{}, Events: []message.Slot{},
+	}
+	for name, m := range c.members {
+		s.StatusLTimes[name] = m.statusTime
+	}
+	for _, m := range c.gone {
+		if m.Status == Left {
+			s.LeftMembers = append(s.LeftMembers, m.Name)
+		}
+	}
+	for events := slices.Clone(c.history.events); len(events) > 0; {
+		n := 1
+		for n < len(events) && events[n].LTime == events[0].LTime {
+			n++
+		}
+		s.Events, events = append(s.Events, message.Slot{LTime: events[0].LTime, Events: events[:n]}), events[n:]
+	}
+	return s
+}
+
+// joining is a Join of the program.
+type joining struct {
+	running   bool
+	ignoreOld bool // no event that the joined members have seen is ever delivered
+
+	// The snapshot names no member. So the next cluster may be another one, whose events have lower
+	// times than those in the snapshot.
+	newCluster bool
+}
+
+// BeginJoin and EndJoin enclose a Join of the program.
+func (c *Core) BeginJoin(ignoreOld bool) { c.joining.running, c.joining.ignoreOld = true, ignoreOld }
+
+// EndJoin ends ignoreOld, unless this node is still alone. Then memberlist goes on with the Join, and
+// ignoreOld holds for the first cluster that it finds.
+func (c *Core) EndJoin(now, began time.Time, answered bool) {
+	c.joining.running, c.joining.ignoreOld = false, c.joining.ignoreOld && c.alone()
+	if answered {
+		c.Joined(now, began)
+	}
+}
+
+// Merge is another member's state on its way into the Core.
+type Merge struct {
+	join, begun bool
+	times       Times
+	intents     []message.Intent
+	events      []message.Event
+}
+
+// NewMerge sorts another member's state. It modifies s, and needs no lock.
+//
+// The state has no intents, only the time of the last one about each member. That may be a join,
+// even if the member has left. So the time of the leave is guessed to be one more.
+func NewMerge(s *message.State, join bool) *Merge {
+	m := &Merge{join: join, times: Times{max(1, s.LTime) - 1, max(1, s.EventLTime) - 1, max(1, s.QueryLTime) - 1}}
+	for _, name := range s.LeftMembers {
+		t := s.StatusLTimes[name]
+		m.intents = append(m.intents, message.Intent{Leave: true, LTime: max(t, t+1), Node: name})
+		delete(s.StatusLTimes, name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.StatusLTimes)) {
+		m.intents = append(m.intents, message.Intent{LTime: s.StatusLTimes[name], Node: name})
+	}
+	slices.SortFunc(s.Events, func(a, b message.Slot) int { return cmp.Compare(a.LTime, b.LTime) })
+	for _, slot := range s.Events {
+		for _, e := range slot.Events {
+			e.LTime = slot.LTime
+			m.events = append(m.events, e)
+		}
+	}
+	return m
+}
+
+// mergeStep is how many intents or events one call of Merge handles, because acks wait for the lock meanwhile.
+const mergeStep = 256
+
+// Merge takes in a part of m, and reports whether more is left. Nothing of it is passed on.
+func (c *Core) Merge(now time.Time, m *Merge) (more bool) {
+	if !m.begun {
+		m.begun = true
+		c.mergeTimes(now, m.times, m.join)
+	}
+	for range mergeStep {
+		switch {
+		case len(m.intents) > 0:
+			c.mergeIntent(now, m.intents[0])
+			m.intents = m.intents[1:]
+		case len(m.events) > 0:
+			if e := m.events[0]; len(e.Name)+len(e.Payload) > c.p.MaxMessage {
+				c.Drop(TooLarge, "a user event in a push/pull")
+			} else {
+				c.acceptEvent(now, e, byPushPull)
+			}
+			m.events = m.events[1:]
+		default:
+			return false
+		}
+	}
+	return true
+}
+
+func (c *Core) mergeIntent(now time.Time, in message.Intent) {
+	if m := c.members[in.Node]; in.Leave && m != nil && (m.Status == Left || m.Status == Leaving && !m.guessed) {
+		// Both agree. A guess would replace the real intent, and raise the time with each push/pull.
+		if c.witness(now, &c.memberClock, in.LTime-1) {
+			m.statusTime = max(m.statusTime, in.LTime-1)
+		}
+		return
+	}
+	c.applyIntent(now, in, byPushPull)
+}
+
+func (c *Core) mergeTimes(now time.Time, times Times, join bool) {
+	j := &c.joining
+	if j.newCluster && !c.alone() {
+		j.newCluster, c.events.start = false, min(c.events.start, times.Event+1)
+	}
+	c.witness(now, &c.memberClock, times.Member)
+	c.witness(now, &c.queries.clock, times.Query)
+	if c.witness(now, &c.events.clock, times.Event) && join && j.ignoreOld {
+		c.events.ignoreBefore(times.Event + 1)
+	}
+	j.ignoreOld = j.ignoreOld && (j.running || c.alone())
+}

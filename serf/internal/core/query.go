@@ -1,0 +1,150 @@
+package core
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/serf/internal/message"
+)
+
+// A query travels by gossip, but each reply is a single packet, which may be lost. So this node
+// reminds the members whose reply is missing, and they send it again:
+//
+//	query      reminders                              deadline
+//	├────────┼────────┼────────┼────────┼────────────────┤
+//
+// A reminder is a query with another ID that matches nobody and is not passed on. So members that
+// do not know FlagReminder ignore it, and a member that has restarted does not run the query twice.
+const (
+	reminders   = 4
+	reminderBit = 1 << 31 // is set in the ID of a reminder; queries have IDs of 31 bits
+
+	// reminderIntervals is the longest time between reminders, in GossipIntervals.
+	reminderIntervals = 5
+
+	// maxReminded bounds the packets of one round of reminders.
+	maxReminded = 256
+
+	// MaxUnexpected bounds the names that reply although they were no members when the query began.
+	MaxUnexpected = 256
+)
+
+// QueryID identifies a query.
+type QueryID struct {
+	LTime uint64
+	ID    uint32
+}
+
+// Reply is an ack or an answer.
+type Reply struct {
+	Query     QueryID
+	From      string
+	Ack       bool
+	Payload   []byte
+	Duplicate bool // the member has sent it before
+}
+
+// openQuery is a query of this node.
+type openQuery struct {
+	id       QueryID
+	deadline time.Time
+	pause    time.Duration
+	rounds   int // of reminders so far
+	expected []string
+	wantsAck bool
+	acked    map[string]bool
+	answered map[string]bool // has a key for each name that may reply
+	timer    deadline.Item[any]
+}
+
+// SendQuery sends a query to all members, this node included, and sets its LTime and ID. expected
+// are the members that match its filters. ok is false if gossip is too far behind.
+func (c *Core) SendQuery(now time.Time, q message.Query, expected []string) (id QueryID, ok bool) {
+	if c.congested(&c.gossip.queries) {
+		return id, false
+	}
+	q.LTime, q.ID = c.queries.clock.tick(), c.rng.Uint32N(reminderBit)
+	a := &openQuery{
+		id: QueryID{q.LTime, q.ID}, deadline: now.Add(q.Timeout), pause: min(q.Timeout/(reminders+1), reminderIntervals*c.p.GossipInterval),
+		expected: expected, wantsAck: q.Flags&message.FlagAck != 0, acked: map[string]bool{}, answered: map[string]bool{},
+	}
+	for _, name := range expected {
+		a.answered[name] = false
+	}
+	c.open[a.id], a.timer.Value = a, a
+	c.timers.Set(now, &a.timer, now.Add(a.pause))
+	c.handleQuery(now, q.Encode())
+	c.fx.Gossip = true
+	return a.id, true
+}
+
+// EndQuery stops collecting replies.
+func (c *Core) EndQuery(id QueryID) {
+	if a := c.open[id]; a != nil {
+		delete(c.open, id)
+		c.timers.Remove(&a.timer)
+		c.fx.Ended = append(c.fx.Ended, id)
+	}
+}
+
+func (c *Core) queryDue(now time.Time, a *openQuery) {
+	if !now.Before(a.deadline) {
+		c.EndQuery(a.id)
+		return
+	}
+	c.remind(a)
+	next := now.Add(a.pause)
+	if a.rounds++; a.rounds == reminders || next.After(a.deadline) {
+		next = a.deadline
+	}
+	c.timers.Set(now, &a.timer, next)
+}
+
+func (c *Core) remind(a *openQuery) {
+	var silent []*Node
+	for _, name := range a.expected {
+		if m, _ := c.Member(name); m.Live() && name != c.p.Name && (!a.answered[name] || a.wantsAck && !a.acked[name]) {
+			silent = append(silent, m.Node)
+		}
+	}
+	for _, n := range pick(c.rng, silent, maxReminded) {
+		c.fx.Packets = append(c.fx.Packets, Packet{n, message.EncodeReminder(a.id.LTime, a.id.ID|reminderBit, !a.acked[n.Name])})
+	}
+}
+
+// pick moves up to n random elements to the front of list, and returns them.
+func pick[T any](rng *rand.Rand, list []T, n int) []T {
+	n = min(n, len(list))
+	for i := range n {
+		j := i + rng.IntN(len(list)-i)
+		list[i], list[j] = list[j], list[i]
+	}
+	return list[:n]
+}
+
+func (c *Core) handleResponse(b []byte) error {
+	var r message.Response
+	if err := r.Decode(b); err != nil {
+		return err
+	}
+	a := c.open[QueryID{r.LTime, r.ID}]
+	if a == nil {
+		return nil // the query is over
+	}
+	if _, known := a.answered[r.From]; !known {
+		if len(a.answered) >= len(a.expected)+MaxUnexpected {
+			c.Drop(TooManyNames, "a reply of "+r.From)
+			return nil
+		}
+		a.answered[r.From] = false
+	}
+	got, ack := a.answered, r.Flags&message.FlagAck != 0
+	if ack {
+		got = a.acked
+	}
+	c.fx.Replies = append(c.fx.Replies, Reply{a.id, r.From, ack, bytes.Clone(r.Payload), got[r.From]})
+	got[r.From] = true
+	return nil
+}

@@ -1,0 +1,163 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// Memberlist heals partitions by itself for some days. This file adds what it cannot do: it brings
+// back a member that has restarted alone, and this node after its own restart, and it never gives up.
+// The address may belong to another cluster by now, so the shell reads the table there first: see Recognizes.
+
+// Contact is where a member was.
+type Contact struct {
+	Name, Addr string
+}
+
+func contactOf(n *Node) Contact { return Contact{n.Name, n.Address()} }
+
+type search struct {
+	reaped    []Contact // the last maxReaped members that were reaped after a failure
+	reconnect deadline.Item[any]
+
+	previous  map[string]string // addresses of the snapshot's members that have not been seen yet
+	rejoin    deadline.Item[any]
+	pause     time.Duration
+	arrivedAt time.Time // when the last join was answered that this node began before joinedAt
+	joinedAt  time.Time // when this node first had another member
+}
+
+const (
+	maxReaped = 32
+
+	// The whole cluster tries one reaped member in reapedIntervals ReconnectIntervals.
+	reapedIntervals = 10
+
+	// rejoinDials is how many members of the snapshot are tried together.
+	rejoinDials = 3
+
+	// rejoinTime is how long this node tries the members of the snapshot after it has found one. Nodes
+	// that restart together may first find each other in pairs.
+	rejoinTime = 10 * time.Minute
+
+	// maxRejoinPause is the longest pause between these attempts.
+	maxRejoinPause = 30 * time.Second
+
+	// A table with enoughKnown known members belongs to this cluster, even if most of its members are unknown.
+	enoughKnown = 8
+
+	newcomerTime = time.Minute
+)
+
+// reconnect tries a failed member. All members together try each one about once in an interval.
+func (c *Core) reconnect(now time.Time) {
+	s := &c.search
+	c.timers.Set(now, &s.reconnect, now.Add(c.p.ReconnectInterval))
+	failed, live := c.failed(), max(1, c.NumLive())
+	if c.rng.IntN(live) < len(failed) {
+		c.fx.Dials = append(c.fx.Dials, contactOf(failed[c.rng.IntN(len(failed))].Node))
+	}
+	if len(s.reaped) > 0 && c.rng.IntN(live*reapedIntervals) == 0 {
+		c.fx.Dials = append(c.fx.Dials, s.reaped[c.rng.IntN(len(s.reaped))])
+	}
+}
+
+func (s *search) rememberReaped(n *Node) {
+	s.reaped = append(s.reaped[max(0, len(s.reaped)+1-maxReaped):], contactOf(n))
+}
+
+// Rejoin begins to look for the members of the snapshot. It owns both maps from now on.
+// The failed ones count only if no other was alive: then this node was probably the one that was cut off.
+func (c *Core) Rejoin(now time.Time, previous, failed map[string]string) {
+	if delete(previous, c.p.Name); len(previous) == 0 {
+		previous = failed
+	}
+	c.search.previous = previous
+	c.joining.newCluster = len(previous) == 0
+	maps.DeleteFunc(previous, func(name, _ string) bool { return c.members[name] != nil })
+	c.rejoin(now)
+}
+
+func (c *Core) rejoin(now time.Time) {
+	s := &c.search
+	names, dials := slices.Sorted(maps.Keys(s.previous)), rejoinDials
+	if !c.alone() {
+		dials = 1
+		if now.Sub(s.joinedAt) > rejoinTime {
+			s.previous, c.fx.Abandoned = nil, append(c.fx.Abandoned, names...)
+		}
+	}
+	if len(s.previous) == 0 {
+		return
+	}
+	for _, name := range pick(c.rng, names, dials) {
+		c.fx.Dials = append(c.fx.Dials, Contact{name, s.previous[name]})
+	}
+	s.pause = min(max(time.Second, s.pause+s.pause/4), maxRejoinPause)
+	c.timers.Set(now, &s.rejoin, now.Add(s.pause))
+}
+
+// found ends the search for a member that has joined.
+func (c *Core) found(now time.Time, name string) {
+	c.search.forget(name)
+	if c.search.joinedAt.IsZero() && name != c.p.Name {
+		c.search.joinedAt = now
+	}
+}
+
+// abandon ends the search for a name that is no member.
+func (c *Core) abandon(name string) {
+	if c.Seeks(name) {
+		c.search.forget(name)
+		c.fx.Abandoned = append(c.fx.Abandoned, name)
+	}
+}
+
+func (s *search) forget(name string) {
+	s.reaped = slices.DeleteFunc(s.reaped, func(r Contact) bool { return r.Name == name })
+	delete(s.previous, name)
+}
+
+// Seeks reports whether this node looks for a name that is no member.
+func (c *Core) Seeks(name string) bool {
+	return c.search.previous[name] != "" || slices.ContainsFunc(c.search.reaped, func(r Contact) bool { return r.Name == name })
+}
+
+// Joined says that a join which this node has begun at that time was answered.
+func (c *Core) Joined(now, began time.Time) {
+	if s := &c.search; s.joinedAt.IsZero() || !s.joinedAt.Before(began) {
+		s.arrivedAt = now
+	}
+	c.announce(now)
+}
+
+// WasNewcomer reports whether this node had just come to its first cluster at that time. A node
+// that others have joined is no newcomer.
+func (c *Core) WasNewcomer(at time.Time) bool {
+	s := &c.search
+	return at.Sub(s.arrivedAt) < newcomerTime && !s.joinedAt.After(s.arrivedAt)
+}
+
+// Recognizes reports whether this node may join the node that has sent table when it was dialed. That
+// node must have the name that this node looks for, and most of its other members must be known here.
+// Only a node that has restarted and found nobody yet trusts the name alone.
+func (c *Core) Recognizes(dialed Contact, table []*Node) bool {
+	s := &c.search
+	there, known, strangers := false, 0, 0
+	for _, n := range table {
+		switch at := contactOf(n); {
+		case at == dialed:
+			there = n.State == swim.Alive
+		case c.memberAt(n.Name, n.Addr, n.Port) != nil || s.previous[at.Name] == at.Addr || slices.Contains(s.reaped, at):
+			known++
+		default:
+			strangers++
+		}
+	}
+	restarted := s.joinedAt.IsZero() && s.previous[dialed.Name] == dialed.Addr
+	return there && !c.leaving && (restarted || strangers == 0 || known > strangers || known >= enoughKnown)
+}

@@ -1,0 +1,199 @@
+package core
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/serf/internal/message"
+)
+
+// Request is a query that has reached this node. After Accept its exported fields never change.
+type Request struct {
+	message.Query
+	Deadline time.Time
+
+	ack, answer []byte // encoded; nil until there is one
+	held        bool   // the replies wait until the member that asks is known
+	reminded    int
+	size        int // of the message
+}
+
+const (
+	// maxRequests is for how many queries this node can send its replies again.
+	maxRequests = 1024
+
+	// maxRelayFactor bounds the packets that one query makes each member send.
+	maxRelayFactor = 8
+
+	// maxRelays is how many replies of others this node passes on in a second.
+	maxRelays = 1024
+
+	// relayVersion is the lowest protocol version that forwards replies.
+	relayVersion = 5
+)
+
+// The errors of Respond.
+const (
+	ErrResponded refusal = "response already sent"
+	ErrTooLate   refusal = "response is past the deadline"
+)
+
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+func (c *Core) handleQuery(now time.Time, b []byte) error {
+	var q message.Query
+	if err := q.Decode(b); err != nil {
+		return err
+	}
+	if q.Flags&message.FlagReminder != 0 {
+		c.handleReminder(&q)
+		return nil
+	}
+	if !c.witness(now, &c.queries.clock, q.LTime) {
+		return nil
+	}
+	fresh, tooOld := c.queries.add(sighting{q.LTime, uint64(q.ID)})
+	if tooOld {
+		c.Drop(TooOld, "the query "+q.Name)
+	}
+	if !fresh {
+		return nil
+	}
+	kept := bytes.Clone(b)
+	if q.Flags&message.FlagNoBroadcast == 0 {
+		c.enqueue(&c.gossip.queries, kept).Value.expires = now.Add(max(q.Timeout, queryLifeIntervals*c.p.GossipInterval))
+	}
+	r := &Request{Deadline: now.Add(q.Timeout), size: len(b)}
+	c.fx.Requests = append(c.fx.Requests, r)
+	return r.Decode(kept) // q borrows from b
+}
+
+// Accept takes a request whose filters match this node, and acks it if it asks for that.
+// forProgram makes it an event.
+func (c *Core) Accept(now time.Time, r *Request, forProgram bool) {
+	r.Filters = nil // decoded, they can take many times the memory of the message
+	if len(c.requests) == maxRequests {
+		c.countHeldReplies(c.requests[0])
+		c.requests = slices.Delete(c.requests, 0, 1)
+	}
+	c.requests = append(c.requests, r)
+	if r.Flags&message.FlagAck != 0 {
+		r.ack = (&message.Response{LTime: r.LTime, ID: r.ID, From: c.p.Name, Flags: message.FlagAck}).Encode()
+		c.sendReply(r, r.ack)
+	}
+	if forProgram {
+		c.deliver(now, Event{Kind: KindQuery, Request: r})
+	}
+}
+
+// Respond sends answer, which is an encoded Response.
+func (c *Core) Respond(now time.Time, r *Request, answer []byte) error {
+	switch {
+	case r.answer != nil:
+		return ErrResponded
+	case now.After(r.Deadline):
+		return ErrTooLate
+	}
+	r.answer = answer
+	c.sendReply(r, answer)
+	return nil
+}
+
+// sendReply sends a reply to the member that asks, and copies through other members. Replies go to
+// members only. Otherwise one forged query would make all members send packets to any address.
+func (c *Core) sendReply(r *Request, reply []byte) {
+	if reply == nil {
+		return
+	}
+	asker := c.memberAt(r.SourceNode, r.Addr, r.Port)
+	if r.held = asker == nil; r.held {
+		return
+	}
+	c.sendResponse(asker, reply)
+	if r.RelayFactor == 0 || asker.Name == c.p.Name {
+		return
+	}
+	relay := (&message.Relay{IP: r.Addr, Port: r.Port, DestName: r.SourceNode, Response: reply}).Encode()
+	for _, n := range c.chooseRelays(min(int(r.RelayFactor), maxRelayFactor), asker) {
+		c.fx.Packets = append(c.fx.Packets, Packet{n, relay})
+	}
+}
+
+// chooseRelays returns up to n random members that can pass a reply on to asker.
+func (c *Core) chooseRelays(n int, asker *member) (relays []*Node) {
+	for i := 0; i < len(c.order) && len(relays) < n; i++ {
+		m := pick(c.rng, c.order[i:], 1)[0]
+		if m.Status == Alive && m.DMax >= relayVersion && m != asker && m.Name != c.p.Name {
+			relays = append(relays, m.Node)
+		}
+	}
+	return relays
+}
+
+func (c *Core) sendResponse(to *member, response []byte) {
+	if to.Name == c.p.Name {
+		c.handleResponse(response) // behind a NAT this node may not reach its own address
+	} else {
+		c.fx.Packets = append(c.fx.Packets, Packet{to.Node, response})
+	}
+}
+
+// sendHeldReplies answers a newcomer whose query was faster than the news that it has joined.
+func (c *Core) sendHeldReplies(now time.Time, name string) {
+	for _, r := range c.requests {
+		if r.held && r.SourceNode == name && now.Before(r.Deadline) {
+			c.sendReply(r, r.ack)
+			c.sendReply(r, r.answer)
+		}
+	}
+}
+
+// countHeldReplies counts the replies of r as dropped if they still wait.
+func (c *Core) countHeldReplies(r *Request) {
+	if r.held {
+		c.Drop(NotMember, "a reply to "+r.SourceNode)
+	}
+}
+
+func (c *Core) handleReminder(q *message.Query) {
+	for _, r := range c.requests {
+		if r.LTime == q.LTime && r.ID|reminderBit == q.ID && r.reminded < reminders {
+			r.reminded++
+			if q.Flags&message.FlagAck != 0 {
+				c.sendReply(r, r.ack)
+			}
+			c.sendReply(r, r.answer)
+		}
+	}
+}
+
+// relayBudget counts the relayed replies since a second began.
+type relayBudget struct {
+	since time.Time
+	used  int
+}
+
+func (c *Core) handleRelay(now time.Time, b []byte) error {
+	var r message.Relay
+	if err := r.Decode(b); err != nil {
+		return err
+	}
+	if new(message.Response).Decode(r.Response) != nil || r.Response[0] != message.TypeResponse {
+		return errors.New("a relayed message that is no reply")
+	}
+	if now.Sub(c.relays.since) >= time.Second {
+		c.relays = relayBudget{since: now}
+	}
+	if c.relays.used++; c.relays.used > maxRelays {
+		c.Drop(TooManyRelays, "a reply for "+r.DestName)
+	} else if to := c.memberAt(r.DestName, r.IP, r.Port); to == nil {
+		c.Drop(NotMember, "a reply for "+r.DestName)
+	} else {
+		c.sendResponse(to, bytes.Clone(r.Response))
+	}
+	return nil
+}

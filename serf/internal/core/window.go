@@ -1,0 +1,80 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+)
+
+// window remembers which messages have been seen, so that each is delivered and passed on once.
+// A message is too old only if the window has forgotten one of the same or a later time. So a
+// clock that jumps, after a partition or a forgery, costs no message.
+//
+//	── ignored ──┼── too old ──┼── seen, or new ──┼── new ──►  Lamport time
+//	           start         floor              clock
+type window struct {
+	clock        clock
+	size         int // EventBuffer or QueryBuffer
+	start, floor uint64
+	seen         []sighting // ascending
+	swept        uint64     // the clock at the last call of shrink
+
+	first, distinct uint64 // the lowest time that was seen, and the number of different ones
+}
+
+// sighting identifies a message. id is the ID of a query, or a hash of an event.
+type sighting struct{ time, id uint64 }
+
+const (
+	// DefaultBuffer is the default size of a window. A program that chooses less asks for late
+	// messages to be dropped: those more than size behind the clock.
+	DefaultBuffer = 512
+
+	// In a burst a window grows to burstFactor times its size: by default 16,384 messages in 256 KB.
+	burstFactor = 32
+)
+
+// add remembers a message whose time the clock has seen. If the message is neither fresh nor too
+// old, it is a copy or is ignored.
+func (w *window) add(s sighting) (fresh, tooOld bool) {
+	i, seen := slices.BinarySearchFunc(w.seen, s, func(a, b sighting) int {
+		return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.id, b.id))
+	})
+	if seen || s.time < w.start {
+		return false, false
+	}
+	if s.time < w.floor || w.size < DefaultBuffer && s.time+uint64(w.size) < uint64(w.clock) {
+		return false, true
+	}
+	if w.distinct == 0 || s.time < w.first {
+		w.first = s.time
+	}
+	if (i == 0 || w.seen[i-1].time != s.time) && (i == len(w.seen) || w.seen[i].time != s.time) {
+		w.distinct++
+	}
+	w.seen = slices.Insert(w.seen, i, s)
+	if (len(w.seen)-1)/burstFactor >= max(w.size, DefaultBuffer) {
+		w.forgetOldest()
+	}
+	return true, false
+}
+
+func (w *window) forgetOldest() { w.floor, w.seen = w.seen[0].time+1, w.seen[1:] }
+
+func (w *window) ignoreBefore(time uint64) { w.start = max(w.start, time) }
+
+// shrink forgets the messages that were more than size behind the clock at the last call.
+func (w *window) shrink() {
+	for len(w.seen) > w.size && w.seen[0].time+uint64(w.size) < w.swept {
+		w.forgetOldest()
+	}
+	w.seen, w.swept = slices.Clone(w.seen), uint64(w.clock)
+}
+
+// gaps returns for how many times since its first message this node has seen none. Each stands
+// for a message that is still under way, or was missed.
+func (w *window) gaps() uint64 {
+	if w.distinct == 0 {
+		return 0
+	}
+	return uint64(w.clock) - w.first - w.distinct
+}

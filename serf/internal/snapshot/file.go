@@ -1,0 +1,211 @@
+package snapshot
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+)
+
+// File is a snapshot. Its methods only note facts in memory, so that a slow disk delays nobody.
+// Flush writes them. It writes the whole file again if that is missing or its size has changed.
+type File struct {
+	path             string
+	compactAt        int // bytes
+	rejoinAfterLeave bool
+
+	mu      sync.Mutex // leaf
+	state   State
+	left    bool
+	pending []byte // lines for the next Flush
+	rewrite bool   // lines are missing in the file and in pending
+
+	size int64 // of the whole lines in the file; belongs to the caller of Flush
+}
+
+const (
+	fileMode = 0o644
+
+	// A file is compacted when it has more than bytesPerMember for each member, and more than compactAt.
+	bytesPerMember = 256
+
+	// maxPending bounds the bytes that wait for a disk that hangs.
+	maxPending = 1 << 20
+)
+
+// Open reads or creates a snapshot. bad is the number of lines that could not be read.
+func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad int, err error) {
+	in, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
+	if err != nil {
+		return nil, 0, fmt.Errorf("failed to open snapshot: %w", err)
+	}
+	defer in.Close()
+	if info, err := in.Stat(); err != nil || !info.Mode().IsRegular() {
+		return nil, 0, fmt.Errorf("failed to stat snapshot: %w", cmp.Or(err, errors.New("not a regular file")))
+	}
+	text, err := io.ReadAll(in)
+	if err != nil {
+		return nil, 0, fmt.Errorf("failed to read snapshot: %w", err)
+	}
+	f := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState()}
+	for line := range strings.Lines(string(text)) {
+		line, whole := strings.CutSuffix(line, "\n")
+		if !whole {
+			break // the size differs now, so the next Flush rewrites the file
+		}
+		f.size += int64(len(line) + 1)
+		// After a loss of power, zeros may stand in place of earlier lines.
+		if !f.state.apply(strings.Clone(line[strings.LastIndexByte(line, 0)+1:]), rejoinAfterLeave) {
+			bad++
+		}
+	}
+	f.rewrite = bad > 0
+	return f, bad, nil
+}
+
+func (f *File) Path() string { return f.path }
+
+// State returns a copy of what was read and noted.
+func (f *File) State() State {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.state.clone()
+}
+
+// Alive notes where a member is.
+func (f *File) Alive(name, addr string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.left && f.state.Alive[name] != addr && !strings.ContainsAny(name, "\n\x00") { // such a name could forge lines
+		f.note(keyAlive + ": " + name + " " + addr)
+	}
+}
+
+// Gone notes that a member has left or failed.
+func (f *File) Gone(name string, failed bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	addr := cmp.Or(f.state.Alive[name], f.state.Failed[name])
+	if f.left || addr == "" {
+		return
+	}
+	f.note(keyNotAlive + ": " + name)
+	if failed {
+		f.note(keyFailed + ": " + name + " " + addr)
+	}
+}
+
+// SetClocks notes the clocks that have changed.
+func (f *File) SetClocks(now Clocks) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	was := f.state.Clocks
+	f.noteClock(keyClock, was.Member, now.Member)
+	f.noteClock(keyEventClock, was.Event, now.Event)
+	if !f.left || f.rejoinAfterLeave { // the next cluster may count from 1, and must be able to ask at once
+		f.noteClock(keyQueryClock, was.Query, now.Query)
+	}
+}
+
+func (f *File) noteClock(key string, was, now uint64) {
+	if now != was {
+		f.note(fmt.Sprint(key, ": ", now))
+	}
+}
+
+// Leave notes that this node leaves. Members are no longer noted afterwards.
+func (f *File) Leave() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.left = true
+	f.note(lineLeave)
+}
+
+// note applies a line and keeps it for Flush. f.mu must be held.
+func (f *File) note(line string) {
+	f.state.apply(line, f.rejoinAfterLeave)
+	if f.pending = append(append(f.pending, line...), '\n'); len(f.pending) > maxPending {
+		f.pending, f.rewrite = nil, true
+	}
+}
+
+// Written says what Flush has done.
+type Written int
+
+const (
+	Nothing Written = iota
+	Appended
+	Rewritten
+)
+
+// Flush brings the file up to date, and returns when the disk has it. After an error, the next call
+// writes everything anew. Calls must not overlap.
+func (f *File) Flush() (Written, error) {
+	info, err := os.Stat(f.path)
+	f.mu.Lock()
+	lines, intact := f.pending, err == nil && info.Size() == f.size && !f.rewrite
+	long := len(lines) > 0 && f.size+int64(len(lines)) > int64(max(f.compactAt, bytesPerMember*len(f.state.Alive)))
+	f.pending, f.rewrite = nil, false
+	var state State
+	if long || !intact {
+		state = f.state.clone()
+	}
+	f.mu.Unlock()
+
+	if long || !intact {
+		text := state.compacted()
+		if err = Replace(f.path, text, fileMode); err == nil {
+			f.size = int64(len(text))
+			return Rewritten, nil
+		}
+	} else if len(lines) == 0 {
+		return Nothing, nil
+	}
+	if intact { // also if Replace has failed: Windows refuses it while a reader has the file open
+		appendErr := write(f.path, os.O_APPEND, lines, fileMode)
+		if appendErr == nil {
+			f.size += int64(len(lines))
+			return Appended, err
+		}
+		err = appendErr
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.rewrite = true
+	return Nothing, err
+}
+
+// Replace writes a file so that it has either its old or its new text, whenever the process or the host stops.
+func Replace(path string, text []byte, mode os.FileMode) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	next := path + ".compact"
+	os.Remove(next) // an old one would keep its mode
+	err := write(next, os.O_CREATE|os.O_EXCL, text, mode)
+	if err == nil {
+		err = os.Rename(next, path)
+	}
+	if err != nil {
+		os.Remove(next)
+		return err
+	}
+	if dir, err := os.Open(filepath.Dir(path)); err == nil {
+		dir.Sync() // not every system can
+		dir.Close()
+	}
+	return nil
+}
+
+func write(path string, flag int, text []byte, mode os.FileMode) error {
+	out, err := os.OpenFile(path, os.O_WRONLY|flag, mode)
+	if err != nil {
+		return err
+	}
+	_, err = out.Write(text)
+	return errors.Join(err, out.Sync(), out.Close())
+}

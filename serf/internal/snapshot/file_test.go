@@ -1,0 +1,135 @@
+package snapshot
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/swimguard/memberlist/serf/internal/vectors"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// open returns a snapshot with that text, which is compacted as early as possible.
+func open(t *testing.T, text string, rejoinAfterLeave bool) *File {
+	path := filepath.Join(t.TempDir(), "snapshot")
+	must(t, os.WriteFile(path, []byte(text), fileMode))
+	f, _, err := Open(path, 1, rejoinAfterLeave)
+	must(t, err)
+	return f
+}
+
+// checkOnDisk checks that a restart would find all that f knows.
+func checkOnDisk(t *testing.T, f *File) {
+	t.Helper()
+	again, bad, err := Open(f.path, 1, f.rejoinAfterLeave)
+	if must(t, err); bad > 0 || !reflect.DeepEqual(again.State(), f.State()) {
+		t.Fatalf("the file has %d bad lines and says %v, want %v", bad, again.State(), f.State())
+	}
+}
+
+func flush(t *testing.T, f *File) {
+	t.Helper()
+	_, err := f.Flush()
+	must(t, err)
+	checkOnDisk(t, f)
+}
+
+func TestReplayVectors(t *testing.T) {
+	for _, v := range vectors.Of(t, "snapshot_replay") {
+		want := vectors.Parse[struct {
+			Alive  [][2]string
+			Member uint64 `json:"clock,string"`
+			Event  uint64 `json:"event_clock,string"`
+			Query  uint64 `json:"query_clock,string"`
+		}](t, v.Result)
+		alive := map[string]string{}
+		for _, m := range want.Alive {
+			alive[m[0]] = m[1]
+		}
+		got := open(t, v.Text, vectors.Parse[map[string]bool](t, v.Context)["rejoin_after_leave"]).State()
+		if !maps.Equal(got.Alive, alive) || got.Clocks != (Clocks{want.Member, want.Event, want.Query}) {
+			t.Errorf("%s: %v, want %v", v.Name, got, want)
+		}
+	}
+}
+
+// D28, SR52
+func TestFileThatIsCutAnywhereLosesOneLine(t *testing.T) {
+	const text = "alive: a 10.0.0.1:7946\nclock: 12\n\x00\x00\x00alive: b 10.0.0.2:7946\n"
+	for cut := range len(text) + 1 {
+		f := open(t, text[:cut], false)
+		f.Alive("next", "10.0.0.3:7946")
+		flush(t, f)
+		if got, want := f.State().Alive, 1+strings.Count(text[:cut], "7946\n"); len(got) != want {
+			t.Errorf("cut at %d: %v", cut, got)
+		}
+	}
+}
+
+// D10, SR53
+func TestNameCannotForgeLines(t *testing.T) {
+	f := open(t, "alive: a 10.0.0.1:1\n", false)
+	for _, name := range []string{"a\nleave\nalive: x", "\x00alive: x"} {
+		f.Alive(name, "10.0.0.2:1")
+		f.Gone(name, true)
+	}
+	if flush(t, f); len(f.State().Alive) != 1 {
+		t.Error(f.State())
+	}
+}
+
+// D27, SR49
+func TestDeletedFileIsWrittenAgain(t *testing.T) {
+	f := open(t, "alive: a 10.0.0.1:1\n", false)
+	must(t, os.Remove(f.path))
+	flush(t, f)
+}
+
+// D29
+func TestFileStaysShortAndKeepsItsMode(t *testing.T) {
+	f := open(t, "", false)
+	for i := range 2000 {
+		f.Alive(fmt.Sprint(i), "10.0.0.1:1")
+		if f.Gone(fmt.Sprint(i), true); i%100 == 0 {
+			flush(t, f)
+		}
+	}
+	info, err := os.Stat(f.path)
+	if must(t, err); info.Size() > 40*maxFailed || runtime.GOOS != "windows" && info.Mode()&^fileMode != 0 {
+		t.Errorf("%d bytes with mode %v", info.Size(), info.Mode())
+	}
+}
+
+// D27, D29, SR51: here a folder is in the way. Flush treats a refused rename like any other failure.
+func TestFailedCompactionLosesNothing(t *testing.T) {
+	f := open(t, strings.Repeat("clock: 1\n", 100), false)
+	must(t, os.MkdirAll(filepath.Join(f.path+".compact", "in the way"), 0o700))
+	f.Alive("a", "10.0.0.1:1")
+	if written, err := f.Flush(); written != Appended || err == nil {
+		t.Errorf("%v, %v", written, err)
+	}
+	checkOnDisk(t, f)
+}
+
+// SR54
+func TestNotesNeedNoDiskAndAreBounded(t *testing.T) {
+	f := open(t, "", false)
+	for i := range uint64(100_000) {
+		f.SetClocks(Clocks{Event: i})
+	}
+	if info, _ := os.Stat(f.path); info.Size() > 0 || len(f.pending) > maxPending {
+		t.Errorf("%d bytes are written, and %d wait", info.Size(), len(f.pending))
+	}
+	flush(t, f)
+}

@@ -1,0 +1,104 @@
+// Package snapshot keeps in a file what a node of package serf needs after a restart.
+//
+// The file has one fact in each line, and later lines overrule earlier ones:
+//
+//	alive: NAME IP:PORT      the name may contain spaces
+//	not-alive: NAME
+//	# failed: NAME IP:PORT   a comment for hashicorp/serf
+//	clock: N                 also event-clock and query-clock
+//	leave                    voids all earlier lines, unless the node is to rejoin after a leave
+package snapshot
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// State is what a file says.
+type State struct {
+	Alive, Failed map[string]string // addresses by name
+	Clocks        Clocks
+}
+
+// Clocks holds the last Lamport times.
+type Clocks struct{ Member, Event, Query uint64 }
+
+// maxFailed bounds the failed members. They matter if this node was cut off before its restart.
+const maxFailed = 64
+
+const (
+	keyAlive      = "alive"
+	keyNotAlive   = "not-alive"
+	keyFailed     = "# failed"
+	keyClock      = "clock"
+	keyEventClock = "event-clock"
+	keyQueryClock = "query-clock"
+	lineLeave     = "leave"
+)
+
+func newState() State { return State{Alive: map[string]string{}, Failed: map[string]string{}} }
+
+// apply takes in a line without its end, and reports whether it could be read.
+func (s *State) apply(line string, rejoinAfterLeave bool) bool {
+	if line == lineLeave {
+		if !rejoinAfterLeave {
+			*s = newState()
+		}
+		return true
+	}
+	switch key, value, _ := strings.Cut(line, ": "); key {
+	case keyAlive:
+		return move(value, s.Failed, s.Alive)
+	case keyFailed:
+		if len(s.Failed) == maxFailed {
+			delete(s.Failed, slices.Min(slices.Collect(maps.Keys(s.Failed)))) // any one, but the same in each replay
+		}
+		return move(value, s.Alive, s.Failed)
+	case keyNotAlive:
+		delete(s.Alive, value)
+		delete(s.Failed, value)
+		return true
+	case keyClock:
+		return parseClock(value, &s.Clocks.Member)
+	case keyEventClock:
+		return parseClock(value, &s.Clocks.Event)
+	case keyQueryClock:
+		return parseClock(value, &s.Clocks.Query)
+	default:
+		return key == "coordinate" || strings.HasPrefix(line, "#")
+	}
+}
+
+// move puts a member, written as "NAME IP:PORT", into one map and takes it out of another.
+func move(member string, from, to map[string]string) bool {
+	i := strings.LastIndexByte(member, ' ')
+	if i >= 0 {
+		delete(from, member[:i])
+		to[member[:i]] = member[i+1:]
+	}
+	return i >= 0
+}
+
+func parseClock(text string, clock *uint64) bool {
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err == nil {
+		*clock = n
+	}
+	return err == nil
+}
+
+// compacted returns the shortest file that says s.
+func (s *State) compacted() (b []byte) {
+	for _, name := range slices.Sorted(maps.Keys(s.Alive)) {
+		b = fmt.Appendf(b, "%s: %s %s\n", keyAlive, name, s.Alive[name])
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Failed)) {
+		b = fmt.Appendf(b, "%s: %s %s\n", keyFailed, name, s.Failed[name])
+	}
+	return fmt.Appendf(b, "%s: %d\n%s: %d\n%s: %d\n", keyClock, s.Clocks.Member, keyEventClock, s.Clocks.Event, keyQueryClock, s.Clocks.Query)
+}
+
+func (s *State) clone() State { return State{maps.Clone(s.Alive), maps.Clone(s.Failed), s.Clocks} }

@@ -1,0 +1,48 @@
+// Package vectors has, for tests, bytes and traces that were recorded from hashicorp/serf v0.11.0.
+package vectors
+
+import (
+	_ "embed"
+	"encoding/hex"
+	"encoding/json"
+	"slices"
+	"testing"
+)
+
+//go:embed vectors.json
+var recorded []byte
+
+// Vector is one recording. Its Kind says which fields it has.
+type Vector struct {
+	Name, Kind, Text        string
+	Hex                     Hex
+	Context, Fields, Result json.RawMessage
+}
+
+// Hex is bytes that JSON has in hexadecimal.
+type Hex []byte
+
+func (h *Hex) UnmarshalText(text []byte) (err error) {
+	*h, err = hex.DecodeString(string(text))
+	return err
+}
+
+// Of returns the vectors with one of these kinds or names. There must be some.
+func Of(t testing.TB, kinds ...string) []Vector {
+	found := slices.DeleteFunc(Parse[[]Vector](t, recorded), func(v Vector) bool {
+		return !slices.Contains(kinds, v.Kind) && !slices.Contains(kinds, v.Name)
+	})
+	if len(found) == 0 {
+		t.Fatalf("no vectors of %q", kinds)
+	}
+	return found
+}
+
+// Parse decodes a part of a vector.
+func Parse[T any](t testing.TB, text json.RawMessage) (v T) {
+	t.Helper()
+	if err := json.Unmarshal(text, &v); err != nil {
+		t.Fatal(err)
+	}
+	return v
+}

@@ -1,0 +1,86 @@
+package serf
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/serf/internal/core"
+)
+
+// Join connects this node to a cluster, and returns how many of the addresses have answered. For
+// addresses, errors and later attempts see [memberlist.Memberlist.Join].
+//
+// The last user events of the cluster arrive here as if they were new, unless ignoreOld is set.
+func (s *Serf) Join(existing []string, ignoreOld bool) (int, error) {
+	return s.JoinContext(context.Background(), existing, ignoreOld)
+}
+
+// JoinContext is Join limited by ctx.
+func (s *Serf) JoinContext(ctx context.Context, existing []string, ignoreOld bool) (int, error) {
+	const refusal = "Serf can't Join after Leave or Shutdown"
+	switch s.State() {
+	case SerfLeaving, SerfLeft:
+		return 0, wordedError{refusal, memberlist.ErrLeft}
+	case SerfShutdown:
+		return 0, wordedError{refusal, memberlist.ErrShutdown}
+	}
+	if err := s.joinTurn.take(ctx); err != nil {
+		return 0, err
+	}
+	defer s.joinTurn.release()
+	began := time.Now()
+	s.step(func(c *core.Core, _ time.Time) { c.BeginJoin(ignoreOld) })
+	joined, err := s.list.JoinContext(ctx, existing)
+	s.step(func(c *core.Core, now time.Time) { c.EndJoin(now, began, joined > 0) })
+	return joined, err
+}
+
+// dial joins a former member, if the node at its address still belongs to this cluster.
+func (s *Serf) dial(to core.Contact) {
+	began := time.Now()
+	err := s.list.JoinIf(s.ctx, memberlist.Address{Addr: to.Addr, Name: to.Name}, func(members []*memberlist.Node) bool {
+		table := make([]*core.Node, len(members))
+		for i, n := range members {
+			table[i] = (*core.Node)(n)
+		}
+		return read(s, func(c *core.Core) bool { return c.Recognizes(to, table) })
+	})
+	if err == nil {
+		s.step(func(c *core.Core, now time.Time) { c.Joined(now, began) })
+		s.log.Write(logs.SerfRejoined, to.Name, to.Addr)
+	} else if s.ctx.Err() == nil {
+		s.log.Write(logs.SerfNotRejoined, to.Name, to.Addr, err)
+	}
+}
+
+// nameIntervals is the number of ProbeIntervals that yieldName waits. A member that lists this node pings it
+// meanwhile, and that voids the claim of the other node.
+const nameIntervals = 10
+
+// yieldName shuts this node down if it has joined under the name of a living member. There is no
+// vote, because a node that gets no answers would lose it. Memberlist has the evidence: a member's
+// table lists the other node, the other node answers, and no member pings this one.
+func (s *Serf) yieldName() {
+	noticed := time.Now()
+	s.sleep(s.ctx, nameIntervals*s.conf.MemberlistConfig.ProbeInterval)
+	owner := s.list.Status().NameTakenBy
+	if owner == "" || !read(s, func(c *core.Core) bool { return c.WasNewcomer(noticed) }) {
+		return
+	}
+	// The other node may have stopped by now, for example because this node replaces it. Read its table,
+	// without joining, to see whether it still runs.
+	there := false
+	s.list.JoinIf(s.ctx, memberlist.Address{Addr: owner, Name: s.conf.NodeName}, func(members []*memberlist.Node) bool {
+		there = slices.ContainsFunc(members, func(n *memberlist.Node) bool {
+			return n.Name == s.conf.NodeName && n.Address() == owner && n.State == memberlist.StateAlive
+		})
+		return false
+	})
+	if there {
+		s.log.Write(logs.SerfNameTaken, owner, s.conf.NodeName)
+		s.Shutdown()
+	}
+}

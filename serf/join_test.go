@@ -1,0 +1,274 @@
+package serf
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/serf/internal/message"
+)
+
+func named(name string) func(*Config) { return func(conf *Config) { conf.NodeName = name } }
+
+// withSnapshots gives each name a snapshot.
+func withSnapshots(t *testing.T) func(*Config) {
+	dir := t.TempDir()
+	return func(conf *Config) { conf.SnapshotPath = filepath.Join(dir, conf.NodeName) }
+}
+
+// passive nodes do not look for failed members.
+func passive(conf *Config) {
+	noHealing(conf)
+	conf.ReconnectInterval = 1000 * time.Hour
+}
+
+// kill stops a node, and leaves its snapshot as a kill -9 would.
+func (c cluster) kill(n *node) {
+	text, err := os.ReadFile(n.conf.SnapshotPath)
+	c.must(err)
+	n.Shutdown()
+	c.must(os.WriteFile(n.conf.SnapshotPath, text, 0o600))
+}
+
+// D26, D30, SR18, SR48
+func TestKilledNodeFindsItsCluster(t *testing.T) {
+	for _, name := range []string{"n2", "renamed"} {
+		run(t, func(c cluster) {
+			files := withSnapshots(t)
+			nodes := c.form(3, files, passive)
+			c.kill(nodes[2])
+			pass(5 * time.Minute)
+			nodes[2] = c.start("n2", files, named(name))
+			pass(time.Second)
+			c.allSee(nodes, name, StatusAlive)
+		})
+	}
+}
+
+// D31, SR17
+func TestRejoinOutlastsAnOutage(t *testing.T) {
+	run(t, func(c cluster) {
+		files := withSnapshots(t)
+		nodes := c.form(3, files, passive)
+		c.isolate(nodes[2], nodes[:2])
+		pass(time.Minute)
+		c.allSee(nodes[2:], "n0", StatusFailed)
+		c.kill(nodes[2])
+		nodes[2] = c.start("n2", files)
+		pass(20 * time.Minute)
+		c.Heal()
+		pass(time.Minute)
+		c.allSee(nodes, "n2", StatusAlive)
+	})
+}
+
+func TestClusterThatRestartsInPairsBecomesOne(t *testing.T) {
+	run(t, func(c cluster) {
+		files := withSnapshots(t)
+		nodes := c.form(4, files)
+		for _, n := range nodes {
+			c.kill(n)
+		}
+		c.Partition([]string{"n0", "n1"}, []string{"n2", "n3"})
+		for i, n := range nodes {
+			nodes[i] = c.start(n.name, files)
+		}
+		pass(5 * time.Minute)
+		c.Heal()
+		pass(3 * time.Minute)
+		c.allSee(nodes, "n0", StatusAlive)
+	})
+}
+
+// D17, SR28
+func TestRestartAfterLeaveGetsOnlyMissedEvents(t *testing.T) {
+	for rejoin, members := range map[bool]int{false: 1, true: 2} {
+		run(t, func(c cluster) {
+			files, setting := withSnapshots(t), func(conf *Config) { conf.RejoinAfterLeave = rejoin }
+			nodes := c.form(2, files, setting, passive)
+			c.must(nodes[0].UserEvent("seen", nil, false))
+			c.must(nodes[1].Leave())
+			nodes[1].Shutdown()
+			c.must(nodes[0].UserEvent("missed", nil, false))
+			again := c.start("n1", files, setting)
+			pass(time.Minute)
+			c.equal("members", again.NumNodes(), members)
+			c.join(again, nodes[0])
+			pass(time.Minute)
+			c.equal("events", again.told("user"), "[user missed]")
+		})
+	}
+}
+
+// D1
+func TestPoisonedSnapshotIsMended(t *testing.T) {
+	run(t, func(c cluster) {
+		path := filepath.Join(t.TempDir(), "snapshot")
+		c.must(os.WriteFile(path, []byte("clock: 18446744073709551615\nevent-clock: 18446744073709551615\n"), 0o600))
+		for _, want := range []string{"map[time too high:2]", "map[]"} {
+			n := c.start("a", func(conf *Config) { conf.SnapshotPath = path })
+			c.equal("dropped", n.Dropped(), want)
+			n.Shutdown()
+		}
+	})
+}
+
+// D25, SR19
+func TestMemberThatRestartsAloneIsTakenBack(t *testing.T) {
+	run(t, func(c cluster) {
+		a, b := c.start("a", noHealing), c.start("rack/1")
+		c.join(b, a)
+		pass(time.Minute)
+		b.Shutdown()
+		pass(10 * time.Minute)
+		b = c.start("rack/1")
+		pass(time.Minute)
+		c.allSee([]*node{a, b}, "rack/1", StatusAlive)
+	})
+}
+
+// D24, SR16
+func TestPartitionHealsAfterTheReap(t *testing.T) {
+	testkit.Slow(t)
+	run(t, func(c cluster) {
+		nodes := c.form(4, noHealing, func(conf *Config) { conf.ReconnectTimeout, conf.ReconnectInterval = time.Minute, 2*time.Second })
+		c.Partition([]string{"n0", "n1"}, []string{"n2", "n3"})
+		pass(10 * time.Minute)
+		c.allSee(nodes[2:], "n0", StatusNone)
+		c.Heal()
+		pass(10 * time.Minute)
+		c.allSee(nodes, "n0", StatusAlive)
+	})
+}
+
+func TestRecycledAddressMergesNoClusters(t *testing.T) {
+	for _, name := range []string{"n1", "stranger"} {
+		run(t, func(c cluster) {
+			files := withSnapshots(t)
+			nodes := c.form(2, files)
+			nodes[1].Shutdown()
+			pass(5 * time.Minute)
+			other := c.start("other")
+			c.join(c.start("n1", named(name)), other)
+			pass(5 * time.Minute)
+			if name != "n1" { // a snapshot trusts the name and the address
+				c.kill(nodes[0])
+				c.start("n0", files)
+				pass(5 * time.Minute)
+			}
+			c.allSee([]*node{other}, "n0", StatusNone)
+		})
+	}
+}
+
+// D36
+func TestNewcomerYieldsAName(t *testing.T) {
+	for _, size := range []int{1, 2, 5} {
+		run(t, func(c cluster) {
+			nodes, conflicts := c.form(size), make(chan Member, 16)
+			twin := c.start("twin", named("n0"), func(conf *Config) { conf.OnConflict = func(listed, _ Member) { conflicts <- listed } })
+			c.join(twin, nodes[size-1])
+			pass(2 * time.Minute)
+			c.equal("owner and twin", []SerfState{nodes[0].State(), twin.State()}, "[alive shutdown]")
+			c.equal("log lines", twin.logged("[ERR] serf: Shutting down"), 1)
+			c.equal("listed", drain(conflicts)[0].Addr, nodes[0].LocalMember().Addr)
+			c.allSee(nodes, "n0", StatusAlive)
+		})
+	}
+}
+
+// D36, SR41
+func TestOwnerOfANameIsNeverStopped(t *testing.T) {
+	run(t, func(c cluster) {
+		lone := c.start("lone")
+		lone.below().NotifyConflict(invented("lone", 66), lone.Memberlist().LocalNode())
+
+		nodes := c.form(4)
+		c.isolate(nodes[0], nodes[1:])
+		pass(2 * time.Minute)
+		c.join(c.start("twin", named("n0")), nodes[1])
+		pass(time.Minute)
+		c.Heal()
+		pass(10 * time.Minute)
+		c.equal("states", []SerfState{lone.State(), nodes[0].State()}, "[alive alive]")
+	})
+}
+
+// SR42
+func TestReplacementThatStartsFirstGetsTheName(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(4)
+		next := c.start("next", named("n0"))
+		c.join(next, nodes[1])
+		pass(9 * time.Second)
+		nodes[0].Shutdown()
+		pass(2 * time.Minute)
+		c.equal("state", next.State(), SerfAlive)
+		c.allSee(nodes[1:], "n0", StatusAlive)
+	})
+}
+
+// A failed member and one that has left go to another cluster, with their names and addresses.
+func TestFormerMembersVouchForNoCluster(t *testing.T) {
+	run(t, func(c cluster) {
+		files := withSnapshots(t)
+		nodes, other := c.form(4, files), c.start("other")
+		c.must(nodes[3].Leave())
+		for _, n := range nodes[2:] {
+			n.Shutdown()
+			pass(2 * time.Minute)
+			c.join(c.start(n.name), other)
+		}
+		pass(5 * time.Minute)
+		c.kill(nodes[0])
+		nodes[0] = c.start("n0", files)
+		pass(5 * time.Minute)
+		c.allSee(nodes[:2], "other", StatusNone)
+	})
+}
+
+func TestSeedKeepsRunningWhenItsNamesakeJoins(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes, seed := c.form(2), c.start("seed", named("n0"))
+		c.join(seed, seed) // its list of seeds has its own address
+		pass(time.Second)
+		c.join(nodes[1], seed)
+		pass(2 * time.Minute)
+		c.equal("state", seed.State(), SerfAlive)
+	})
+}
+
+func TestNodeThatHasLeftGetsTheEventsOfAnotherCluster(t *testing.T) {
+	run(t, func(c cluster) {
+		files := withSnapshots(t)
+		n, seed := c.start("a", files), c.start("seed")
+		c.must(n.UserEvent("old", nil, false))
+		c.must(n.Leave())
+		n.Shutdown()
+		n = c.start("a", files)
+		c.join(n, seed)
+		n.below().NotifyMsg((&message.Event{LTime: 1, Name: []byte("new")}).Encode())
+		pass(0)
+		c.equal("events", n.told("user"), "[user new]")
+	})
+}
+
+func TestForceLeaveEndsTheSearchAtAnyTime(t *testing.T) {
+	for _, after := range []time.Duration{0, 30 * time.Second, 2 * time.Minute} { // undetected, failed, reaped
+		run(t, func(c cluster) {
+			nodes := c.form(3, func(conf *Config) { conf.ReconnectTimeout, conf.ReconnectInterval = time.Minute, time.Second })
+			nodes[2].Shutdown()
+			if pass(after); after == 0 {
+				c.must(nodes[0].RemoveFailedNode("n2"))
+			} else {
+				c.must(nodes[0].ForceLeave(c.Context(), "n2", false))
+			}
+			pass(time.Minute)
+			before := c.StatsTo("n2")
+			pass(5 * time.Minute)
+			c.equal("traffic after "+after.String(), c.StatsTo("n2"), before)
+		})
+	}
+}

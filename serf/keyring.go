@@ -1,0 +1,79 @@
+package serf
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/serf/internal/core"
+	"github.com/swimguard/memberlist/serf/internal/message"
+	"github.com/swimguard/memberlist/serf/internal/snapshot"
+)
+
+// EncryptionEnabled reports whether memberlist has a keyring.
+func (s *Serf) EncryptionEnabled() bool { return s.conf.MemberlistConfig.Keyring != nil }
+
+// answerAboutKeys does what the KeyManager of some member asks for.
+func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
+	ring := s.conf.MemberlistConfig.Keyring
+	switch {
+	case s.conf.KeyManagers != nil && !slices.Contains(s.conf.KeyManagers, q.SourceNode()):
+		return &message.KeyResponse{Message: "the member that asks is not among the KeyManagers"}
+	case ring == nil && q.Name == queryListKeys:
+		return &message.KeyResponse{Message: "Keyring is empty (encryption not enabled)"}
+	case q.Name == queryListKeys:
+		return s.listKeys(q, encodeKeys(ring))
+	}
+	var request message.KeyRequest
+	if request.Decode(q.Payload) != nil {
+		s.drop(core.Malformed, "a key request") // the error might quote a key
+		return new(message.KeyResponse)
+	}
+	if ring == nil {
+		return &message.KeyResponse{Message: "No keyring to modify (encryption not enabled)"}
+	}
+	change := map[string]func([]byte) error{queryInstallKey: ring.AddKey, queryUseKey: ring.UseKey, queryRemoveKey: ring.RemoveKey}[q.Name]
+	installed := slices.ContainsFunc(ring.GetKeys(), func(key []byte) bool { return slices.Equal(key, request.Key) })
+	if q.Name == queryInstallKey && !installed && len(ring.GetKeys()) >= maxKeys {
+		return &message.KeyResponse{Message: fmt.Sprintf("the keyring is full: it has %d keys", maxKeys)}
+	}
+	if err := change(request.Key); err != nil {
+		return &message.KeyResponse{Message: err.Error()}
+	}
+	s.log.Write(logs.SerfKeysChanged, q.SourceNode(), q.Name)
+	if path := s.conf.KeyringFile; path != "" {
+		text, _ := json.MarshalIndent(encodeKeys(ring), "", "  ")
+		if err := snapshot.Replace(path, text, 0o600); err != nil {
+			return &message.KeyResponse{Message: "the keys have changed, but their file was not written: " + err.Error()}
+		}
+	}
+	return &message.KeyResponse{Result: true}
+}
+
+// maxKeys bounds the keys that members can install, because each foreign packet is tried with all of them.
+const maxKeys = 256
+
+// encodeKeys returns all keys in base64, the primary one first.
+func encodeKeys(ring *memberlist.Keyring) []string {
+	keys := []string{}
+	for _, key := range ring.GetKeys() {
+		keys = append(keys, base64.StdEncoding.EncodeToString(key))
+	}
+	return keys
+}
+
+// listKeys returns as many keys as fit into the answer to q.
+func (s *Serf) listKeys(q *Query, keys []string) *message.KeyResponse {
+	r := &message.KeyResponse{Result: true, Keys: keys}
+	if len(keys) > 0 {
+		r.PrimaryKey = keys[0]
+	}
+	for len(r.Keys) > 0 && len(q.encodeAnswer(r.Encode())) > s.conf.QueryResponseSizeLimit {
+		r.Keys = r.Keys[:len(r.Keys)-1]
+		r.Message = fmt.Sprintf("truncated key list response, showing first %d of %d keys", len(r.Keys), len(keys))
+	}
+	return r
+}

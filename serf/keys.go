@@ -1,0 +1,213 @@
+package serf
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/serf/internal/core"
+	"github.com/swimguard/memberlist/serf/internal/message"
+)
+
+// KeyManager changes the encryption keys of all living members. A key is 16, 24 or 32 bytes in base64.
+// To replace one, call InstallKey and UseKey with the new key, then CheckRemoveKey and RemoveKey with
+// the old one. Repeat each step until it succeeds.
+//
+// Each method waits until all members have answered, or for Serf.DefaultQueryTimeout. It fails if a
+// member has refused or was silent. The KeyResponse is never nil, and names these members.
+type KeyManager struct {
+	s    *Serf
+	turn turn // one change at a time
+}
+
+// KeyManager returns the manager of the cluster's keys.
+func (s *Serf) KeyManager() *KeyManager { return s.keys }
+
+// KeyRequestOptions are settings of one call. nil means the zero value.
+type KeyRequestOptions struct {
+	RelayFactor uint8 // see QueryParam
+}
+
+// KeyResponse says how the members have answered.
+type KeyResponse struct {
+	Messages    map[string]string // by member: why it has refused, a warning, or "no answer"
+	NumNodes    int               // members that were asked
+	NumResp     int               // answers
+	NumErr      int               // refusals among them
+	Keys        map[string]int    // of ListKeys: how many members have each key
+	PrimaryKeys map[string]int    // of ListKeys: how many encrypt with it
+}
+
+// InstallKey makes all members accept messages with key.
+func (k *KeyManager) InstallKey(key string) (*KeyResponse, error) {
+	return k.InstallKeyWithOptions(key, nil)
+}
+
+// UseKey makes all members encrypt with key, which must be installed.
+func (k *KeyManager) UseKey(key string) (*KeyResponse, error) { return k.UseKeyWithOptions(key, nil) }
+
+// RemoveKey makes all members forget key. A member that encrypts with it refuses.
+func (k *KeyManager) RemoveKey(key string) (*KeyResponse, error) {
+	return k.RemoveKeyWithOptions(key, nil)
+}
+
+// ListKeys asks all members for their keys.
+func (k *KeyManager) ListKeys() (*KeyResponse, error) { return k.ListKeysWithOptions(nil) }
+
+// InstallKeyWithOptions is InstallKey with options.
+func (k *KeyManager) InstallKeyWithOptions(key string, opts *KeyRequestOptions) (*KeyResponse, error) {
+	return k.InstallKeyContext(context.Background(), key, opts)
+}
+
+// InstallKeyContext is InstallKeyWithOptions limited by ctx.
+func (k *KeyManager) InstallKeyContext(ctx context.Context, key string, opts *KeyRequestOptions) (*KeyResponse, error) {
+	return k.change(ctx, queryInstallKey, key, opts)
+}
+
+// UseKeyWithOptions is UseKey with options.
+func (k *KeyManager) UseKeyWithOptions(key string, opts *KeyRequestOptions) (*KeyResponse, error) {
+	return k.UseKeyContext(context.Background(), key, opts)
+}
+
+// UseKeyContext is UseKeyWithOptions limited by ctx.
+func (k *KeyManager) UseKeyContext(ctx context.Context, key string, opts *KeyRequestOptions) (*KeyResponse, error) {
+	return k.change(ctx, queryUseKey, key, opts)
+}
+
+// RemoveKeyWithOptions is RemoveKey with options.
+func (k *KeyManager) RemoveKeyWithOptions(key string, opts *KeyRequestOptions) (*KeyResponse, error) {
+	return k.RemoveKeyContext(context.Background(), key, opts)
+}
+
+// RemoveKeyContext is RemoveKeyWithOptions limited by ctx.
+func (k *KeyManager) RemoveKeyContext(ctx context.Context, key string, opts *KeyRequestOptions) (*KeyResponse, error) {
+	return k.change(ctx, queryRemoveKey, key, opts)
+}
+
+// ListKeysWithOptions is ListKeys with options.
+func (k *KeyManager) ListKeysWithOptions(opts *KeyRequestOptions) (*KeyResponse, error) {
+	return k.ListKeysContext(context.Background(), opts)
+}
+
+// ListKeysContext is ListKeysWithOptions limited by ctx.
+func (k *KeyManager) ListKeysContext(ctx context.Context, opts *KeyRequestOptions) (*KeyResponse, error) {
+	return summarize(k.ask(ctx, queryListKeys, []byte{}, opts))
+}
+
+// CheckRemoveKey returns nil if removing key cuts no member off. If it might, the error is ErrKeyNeeded,
+// and names the members: those that encrypt with key, lack a key that others encrypt with, are silent,
+// or have failed. A failed member may return with its old keys, unless Serf.ForceLeave gives it up.
+// Only the failures in this node's Members count, so ask a node that has run since before the change.
+func (k *KeyManager) CheckRemoveKey(ctx context.Context, key string) error {
+	raw, err := base64.StdEncoding.DecodeString(key)
+	if err = cmp.Or(err, memberlist.ValidateKey(raw)); err != nil {
+		return err
+	}
+	answers, err := k.ask(ctx, queryListKeys, []byte{}, nil)
+	if err != nil {
+		return err
+	}
+	reasons := answers.objections(base64.StdEncoding.EncodeToString(raw))
+	for _, m := range read(k.s, (*core.Core).Gone) {
+		if m.Status == core.Failed {
+			reasons = append(reasons, m.Name+" has failed")
+		}
+	}
+	if len(reasons) > 0 {
+		return fmt.Errorf("%w: %s", ErrKeyNeeded, strings.Join(reasons, ", "))
+	}
+	return nil
+}
+
+// keyAnswers has the answer of each member that was asked, or nil if it was silent.
+type keyAnswers map[string]*message.KeyResponse
+
+// objections returns what speaks against removing key.
+func (all keyAnswers) objections(key string) (reasons []string) {
+	sum, _ := summarize(all, nil)
+	delete(sum.PrimaryKeys, key)
+	inUse := slices.Collect(maps.Keys(sum.PrimaryKeys))
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		switch a := all[name]; {
+		case a == nil || !a.Result:
+			reasons = append(reasons, fmt.Sprintf("%s has not listed its keys (%s)", name, sum.Messages[name]))
+		case a.PrimaryKey == key:
+			reasons = append(reasons, name+" encrypts with it")
+		case slices.ContainsFunc(inUse, func(k string) bool { return !slices.Contains(a.Keys, k) }):
+			reasons = append(reasons, name+" lacks a key that others encrypt with")
+		}
+	}
+	return reasons
+}
+
+func (k *KeyManager) change(ctx context.Context, query, key string, opts *KeyRequestOptions) (*KeyResponse, error) {
+	raw, err := base64.StdEncoding.DecodeString(key)
+	if err != nil {
+		return summarize(nil, err)
+	}
+	if err := k.turn.take(ctx); err != nil {
+		return summarize(nil, err)
+	}
+	defer k.turn.release()
+	return summarize(k.ask(ctx, query, raw, opts))
+}
+
+func (k *KeyManager) ask(ctx context.Context, query string, key []byte, opts *KeyRequestOptions) (keyAnswers, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	params := &QueryParam{RelayFactor: cmp.Or(opts, new(KeyRequestOptions)).RelayFactor}
+	r, err := k.s.Query(query, (&message.KeyRequest{Key: key}).Encode(), params)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	all := keyAnswers{}
+	for _, name := range r.Missing() {
+		all[name] = nil
+	}
+	for a := range r.Answers(ctx) {
+		all[a.From] = new(message.KeyResponse)
+		if all[a.From].Decode(a.Payload) != nil || a.Payload[0] != message.TypeKeyResponse {
+			all[a.From] = &message.KeyResponse{Message: "malformed answer"}
+		}
+	}
+	return all, context.Cause(ctx)
+}
+
+// summarize counts the answers. Its error is err, and what is wrong with them.
+func summarize(all keyAnswers, err error) (*KeyResponse, error) {
+	sum := &KeyResponse{NumNodes: len(all), Messages: map[string]string{}, Keys: map[string]int{}, PrimaryKeys: map[string]int{}}
+	for name, a := range all {
+		if a == nil {
+			sum.Messages[name] = "no answer"
+			continue
+		}
+		sum.NumResp++
+		if !a.Result {
+			sum.NumErr++
+		}
+		if !a.Result || a.Message != "" {
+			sum.Messages[name] = a.Message
+		}
+		for _, key := range a.Keys {
+			sum.Keys[key]++
+		}
+		if a.PrimaryKey != "" {
+			sum.PrimaryKeys[a.PrimaryKey]++
+		}
+	}
+	switch {
+	case sum.NumErr > 0:
+		err = errors.Join(fmt.Errorf("%d/%d nodes reported failure", sum.NumErr, sum.NumNodes), err)
+	case sum.NumResp < sum.NumNodes:
+		err = errors.Join(fmt.Errorf("%d/%d nodes reported success", sum.NumResp, sum.NumNodes), err)
+	}
+	return sum, err
+}

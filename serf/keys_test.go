@@ -1,0 +1,90 @@
+package serf
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist"
+)
+
+func withKeys(keys ...string) func(*Config) {
+	return func(conf *Config) {
+		conf.MemberlistConfig.Keyring = new(memberlist.Keyring)
+		for _, key := range keys {
+			conf.MemberlistConfig.Keyring.AddKey([]byte(key))
+		}
+	}
+}
+
+func numberedKeys(n int) (keys []string) {
+	for i := range n {
+		keys = append(keys, fmt.Sprintf("key-%012d", i))
+	}
+	return keys
+}
+
+var (
+	withOldKey = withKeys("an old key of 16")
+	oldKey     = base64.StdEncoding.EncodeToString([]byte("an old key of 16"))
+	newKey     = base64.StdEncoding.EncodeToString([]byte("a new key of 16B"))
+)
+
+func errorOf[T any](_ T, err error) error { return err }
+
+// D37, SR46, SR47
+func TestKeyRotationNamesWhoIsNotReady(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(3, withOldKey)
+		keys := nodes[0].KeyManager()
+		c.Cut("n0", "n0")
+		nodes[2].Shutdown()
+		r, err := keys.InstallKey(newKey)
+		c.equal("with a dead member", fmt.Sprint(r.Messages, err), "map[n2:no answer] 2/3 nodes reported success")
+		pass(time.Minute)
+		c.must(errorOf(keys.InstallKey(newKey)))
+
+		err = keys.CheckRemoveKey(c.Context(), oldKey)
+		c.equal("too early", fmt.Sprint(errors.Is(err, ErrKeyNeeded), err),
+			"true serf: the key may still be needed: n0 encrypts with it, n1 encrypts with it, n2 has failed")
+		c.must(errorOf(keys.UseKey(newKey)))
+		c.must(nodes[0].ForceLeave(c.Context(), "n2", false))
+		c.must(keys.CheckRemoveKey(c.Context(), oldKey))
+		c.must(errorOf(keys.RemoveKey(oldKey)))
+
+		r, err = keys.ListKeys()
+		c.equal("at the end", fmt.Sprint(r.Keys, r.PrimaryKeys, err), fmt.Sprintf("map[%s:2] map[%[1]s:2] <nil>", newKey))
+		if errorOf(c.start("old", withOldKey).Join(nodes[1].address(), false)) == nil {
+			t.Error("the old key still joins")
+		}
+		c.join(c.start("new", withKeys("a new key of 16B")), nodes[1])
+	})
+}
+
+// D4, SR43, SR45
+func TestKeyringsOfAnySize(t *testing.T) {
+	for _, n := range []int{0, 1, 39, 40, 41, 60, maxKeys} {
+		run(t, func(c cluster) {
+			keys := c.start("a", withKeys(numberedKeys(n)...)).KeyManager()
+			if r, err := keys.ListKeys(); err != nil || len(r.Keys) < min(n, 30) || (len(r.Keys) < n) != (r.Messages["a"] != "") {
+				t.Errorf("%d keys: %+v, %v", n, r, err)
+			}
+			c.must(errorOf(keys.RemoveKey(oldKey)))
+			c.equal("refuses a further key", errorOf(keys.InstallKey(newKey)) != nil, n == maxKeys)
+		})
+	}
+}
+
+// D8
+func TestOnlyKeyManagersAreObeyed(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(2, withOldKey, func(conf *Config) { conf.KeyManagers = []string{"n0"} })
+		c.equal("install by another", errorOf(nodes[1].KeyManager().InstallKey(newKey)), "2/2 nodes reported failure")
+		r, _ := nodes[1].KeyManager().ListKeys()
+		c.equal("keys for another", r.Keys, "map[]")
+		r, _ = nodes[0].KeyManager().ListKeys()
+		c.equal("keys for the manager", r.Keys, map[string]int{oldKey: 2})
+	})
+}

@@ -1,0 +1,167 @@
+package serf
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/serf/internal/core"
+	"github.com/swimguard/memberlist/serf/internal/message"
+)
+
+// Member is a node of the cluster at one moment. It belongs to the program, which may modify it.
+type Member struct {
+	Name   string
+	Addr   net.IP
+	Port   uint16
+	Tags   map[string]string // never nil
+	Status MemberStatus
+
+	ProtocolMin, ProtocolMax, ProtocolCur uint8 // its versions of memberlist's protocol
+	DelegateMin, DelegateMax, DelegateCur uint8 // its versions of this package's protocol
+}
+
+// MemberStatus says whether a member is there, and if not, why.
+type MemberStatus int
+
+// The states of a member.
+const (
+	StatusNone    MemberStatus = iota // not a member yet
+	StatusAlive                       // it is there
+	StatusLeaving                     // it still runs, and its leave has been announced
+	StatusLeft                        // it is gone on purpose
+	StatusFailed                      // it has stopped answering without a leave
+)
+
+// String returns a word such as "alive". It panics for other values than the constants.
+func (s MemberStatus) String() string {
+	return [...]string{"none", "alive", "leaving", "left", "failed"}[s]
+}
+
+func newMember(m core.Member) Member {
+	tags, _ := message.DecodeTags(m.Meta) // logChange reports the error
+	return Member{
+		Name: m.Name, Addr: slices.Clone(m.Addr), Port: m.Port, Tags: tags, Status: MemberStatus(m.Status),
+		ProtocolMin: m.PMin, ProtocolMax: m.PMax, ProtocolCur: m.PCur,
+		DelegateMin: m.DMin, DelegateMax: m.DMax, DelegateCur: m.DCur,
+	}
+}
+
+func newMembers(from []core.Member) []Member {
+	members := make([]Member, len(from))
+	for i, m := range from {
+		members[i] = newMember(m)
+	}
+	return members
+}
+
+// candidate converts a node that need not be in Members.
+func candidate(n *memberlist.Node) Member {
+	m := newMember(core.Member{Node: (*core.Node)(n)})
+	if n.State == memberlist.StateLeft {
+		m.Status = StatusLeft
+	}
+	return m
+}
+
+// Members returns all members in no order: this node too, and those that have failed or left and
+// are not reaped yet. The event about a change may reach the program later than Members shows it.
+func (s *Serf) Members() []Member { return newMembers(read(s, (*core.Core).Members)) }
+
+// NumNodes returns len(Members()).
+func (s *Serf) NumNodes() (numNodes int) { return read(s, (*core.Core).NumMembers) }
+
+// LocalMember returns this node, also after Leave and Shutdown. If Config.Merge has refused it,
+// its status is StatusNone.
+func (s *Serf) LocalMember() Member {
+	if m, ok := s.member(s.conf.NodeName); ok {
+		return newMember(m)
+	}
+	return candidate(s.Memberlist().LocalNode())
+}
+
+func (s *Serf) member(name string) (core.Member, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.core.Member(name)
+}
+
+// SetTags replaces all tags of this node, and waits until the change has been sent. After a
+// *SizeError nothing has changed. After BroadcastTimeout the error is memberlist.ErrTimeout, and the
+// members are still being told.
+func (s *Serf) SetTags(tags map[string]string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), s.conf.BroadcastTimeout)
+	defer cancel()
+	return s.SetTagsContext(ctx, tags)
+}
+
+// SetTagsContext is SetTags limited by ctx instead of BroadcastTimeout.
+func (s *Serf) SetTagsContext(ctx context.Context, tags map[string]string) error {
+	meta, err := s.conf.encodeTags(tags)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.meta, s.callersConf.Tags = meta, maps.Clone(tags)
+	s.mu.Unlock()
+	return s.Memberlist().UpdateNodeContext(ctx)
+}
+
+func (c *Config) encodeTags(tags map[string]string) ([]byte, error) {
+	meta := message.EncodeTags(tags, c.ProtocolVersion)
+	if len(meta) > memberlist.MetaMaxSize {
+		return nil, &SizeError{len(meta), memberlist.MetaMaxSize, "Encoded length of tags exceeds limit of %d bytes"}
+	}
+	return meta, nil
+}
+
+// ForceLeave tells all members that a failed member has left, so that they stop looking for it.
+// With prune they also remove it from Members. The member may join again.
+//
+// After ErrUnknownMember and ErrMemberAlive nothing has changed. Otherwise ForceLeave waits until
+// the announcement has been sent, or until ctx ends.
+func (s *Serf) ForceLeave(ctx context.Context, name string, prune bool) error {
+	if m, ok := s.member(name); !ok && !read(s, func(c *core.Core) bool { return c.Seeks(name) }) {
+		return fmt.Errorf("%w: %q", ErrUnknownMember, name)
+	} else if m.Live() {
+		return fmt.Errorf("%w: %q", ErrMemberAlive, name)
+	}
+	return s.forceLeave(ctx, name, prune)
+}
+
+// RemoveFailedNode is ForceLeave for any name, limited by BroadcastTimeout. A living member refutes
+// it, and stays a member.
+func (s *Serf) RemoveFailedNode(node string) error { return s.removeNode(node, false) }
+
+// RemoveFailedNodePrune is RemoveFailedNode that also removes the member from Members.
+func (s *Serf) RemoveFailedNodePrune(node string) error { return s.removeNode(node, true) }
+
+func (s *Serf) removeNode(name string, prune bool) error {
+	ctx, cancel := context.WithTimeoutCause(context.Background(), s.conf.BroadcastTimeout, errRemovalTimeout)
+	defer cancel()
+	return s.forceLeave(ctx, name, prune)
+}
+
+func (s *Serf) forceLeave(ctx context.Context, name string, prune bool) error {
+	return s.broadcast(ctx, func(c *core.Core, now time.Time) core.Ticket { return c.ForceLeave(now, name, prune) })
+}
+
+// reap erases the members that have been gone for long enough.
+func (s *Serf) reap() {
+	for _, m := range read(s, (*core.Core).Gone) {
+		timeout := s.conf.TombstoneTimeout
+		if m.Status == core.Failed {
+			timeout = s.conf.ReconnectTimeout
+		}
+		if override := s.conf.ReconnectTimeoutOverride; override != nil {
+			timeout = override.ReconnectTimeout(new(newMember(m)), timeout)
+		}
+		if time.Since(m.GoneAt) > timeout {
+			s.step(func(c *core.Core, now time.Time) { c.Reap(now, m) })
+		}
+	}
+}

@@ -1,0 +1,138 @@
+package serf
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/serf/internal/core"
+	"github.com/swimguard/memberlist/serf/internal/message"
+)
+
+// InternalQueryPrefix begins the names of the queries that this package answers itself. They do not
+// reach the program. "_serf_ping" with RequestAck shows which members can be reached.
+const InternalQueryPrefix = "_serf_"
+
+const (
+	queryPing       = InternalQueryPrefix + "ping"
+	queryConflict   = InternalQueryPrefix + "conflict"
+	queryInstallKey = InternalQueryPrefix + "install-key"
+	queryUseKey     = InternalQueryPrefix + "use-key"
+	queryRemoveKey  = InternalQueryPrefix + "remove-key"
+	queryListKeys   = InternalQueryPrefix + "list-keys"
+)
+
+// Query is a question that has reached this node. The program may answer it with Respond, from any goroutine.
+type Query struct {
+	LTime   LamportTime
+	Name    string
+	Payload []byte
+
+	s        *Serf
+	request  *core.Request // nil in a Query literal of the program
+	answered atomic.Bool
+}
+
+func (s *Serf) newQuery(r *core.Request) *Query {
+	return &Query{LTime: LamportTime(r.LTime), Name: r.Name, Payload: bytes.Clone(r.Payload), s: s, request: r}
+}
+
+// EventType returns EventQuery.
+func (q *Query) EventType() EventType { return EventQuery }
+
+func (q *Query) String() string { return "query: " + q.Name }
+
+// SourceNode returns the name of the member that asks.
+func (q *Query) SourceNode() string {
+	if q.request == nil {
+		return ""
+	}
+	return q.request.SourceNode
+}
+
+// Deadline returns until when the query can be answered. After an answer it is zero.
+func (q *Query) Deadline() time.Time {
+	if q.request == nil || q.answered.Load() {
+		return time.Time{}
+	}
+	return q.request.Deadline
+}
+
+// Respond sends the answer, which may be empty. A nil error does not mean that the answer has arrived. After a
+// *SizeError a shorter answer may follow. The other errors are ErrResponded, ErrTooLate,
+// memberlist.ErrShutdown and those of the transport.
+func (q *Query) Respond(buf []byte) error {
+	if err := q.respond(buf); err != nil {
+		return fmt.Errorf("failed to respond to key query: %w", err) // the words of hashicorp/serf for any query
+	}
+	return nil
+}
+
+func (q *Query) respond(payload []byte) error {
+	if q.request == nil {
+		return errors.New("no member has sent this query")
+	}
+	s, answer := q.s, q.encodeAnswer(payload)
+	if limit := s.conf.QueryResponseSizeLimit; len(answer) > limit {
+		return &SizeError{len(answer), limit, "response exceeds limit of %d bytes"}
+	}
+	err := memberlist.ErrShutdown
+	fx := s.decide(func(c *core.Core, now time.Time) { err = c.Respond(now, q.request, answer) })
+	if err != nil {
+		return err
+	}
+	q.answered.Store(true)
+	if len(fx.Packets) > 0 { // the direct one is sent here, because the program may call Shutdown next
+		err, fx.Packets = s.send(fx.Packets[0]), fx.Packets[1:]
+	}
+	s.carryOut(&fx)
+	return err
+}
+
+func (q *Query) encodeAnswer(payload []byte) []byte {
+	return (&message.Response{LTime: q.request.LTime, ID: q.request.ID, From: q.s.conf.NodeName, Payload: payload}).Encode()
+}
+
+// handleRequest passes a new query to the program or to answerBuiltin, if its filters match this node.
+func (s *Serf) handleRequest(r *core.Request) {
+	matcher, err := message.NewMatcher(r.Filters)
+	if err != nil {
+		s.drop(core.BadFilter, fmt.Sprintf("the query %s of %s: %v", r.Name, r.SourceNode, err))
+		return
+	}
+	if !matcher.Matches(s.conf.NodeName, delegate{s}.NodeMeta(0)) {
+		return
+	}
+	builtin := strings.HasPrefix(r.Name, InternalQueryPrefix)
+	s.step(func(c *core.Core, now time.Time) { c.Accept(now, r, !builtin && s.conf.EventCh != nil) })
+	pool, handler := &s.handlers, s.conf.OnQuery
+	if builtin {
+		pool, handler = &s.builtins, s.answerBuiltin
+	}
+	if handler != nil && !s.spawn(pool, func() { handler(s.newQuery(r)) }) {
+		s.drop(core.SlowProgram, "the query "+r.Name)
+	}
+}
+
+func (s *Serf) answerBuiltin(q *Query) {
+	var err error
+	switch q.Name {
+	case queryPing: // the ack is the answer
+	case queryConflict: // members of hashicorp/serf vote on who has a name
+		if name := string(q.Payload); name != s.conf.NodeName {
+			m, _ := s.member(name)
+			err = q.respond(message.EncodeMember(m.Node, int(m.Status)))
+		}
+	case queryInstallKey, queryUseKey, queryRemoveKey, queryListKeys:
+		err = q.respond(s.answerAboutKeys(q).Encode())
+	default:
+		s.drop(core.Malformed, "the unknown query "+q.Name)
+	}
+	if _, tooLarge := errors.AsType[*SizeError](err); tooLarge {
+		s.drop(core.TooLarge, "the answer to "+q.Name)
+	}
+}

@@ -1,0 +1,222 @@
+package serf
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/wait"
+	"github.com/swimguard/memberlist/serf/internal/core"
+	"github.com/swimguard/memberlist/serf/internal/snapshot"
+)
+
+// Serf is one node of a cluster. Create makes one. All methods may be called from any goroutine at any time.
+type Serf struct {
+	conf        Config // a copy, with defaults
+	params      core.Params
+	log         *logs.Logger
+	meter       *meter.Meter
+	metricNames metricNames
+	keys        *KeyManager
+	snapshot    *snapshot.File // nil without a SnapshotPath
+	coordinates *coordinates   // nil with DisableCoordinates
+
+	// Memberlist calls the delegate before Create has stored list. So the delegate's work must wait for created.
+	list    *memberlist.Memberlist
+	created chan struct{}
+
+	// mu guards this group of fields. A goroutine that holds it does no I/O, does not wait, and calls
+	// neither the program nor memberlist.
+	mu          sync.Mutex
+	core        *core.Core
+	state       SerfState
+	meta        []byte  // this node's tags
+	callersConf *Config // programs read the present tags there
+	timer       *time.Timer
+	timerDue    time.Time
+	delivering  bool // a deliverLoop runs
+	waits       map[core.Ticket]chan<- bool
+	asked       map[core.QueryID]*QueryResponse
+	dropped     map[string]uint64
+
+	joinTurn turn
+
+	sends     wait.Pool // calls of memberlist, whose transport may block
+	dials     wait.Pool // joins with former members
+	handlers  wait.Pool // OnQuery
+	builtins  wait.Pool // the queries that this package answers
+	conflicts wait.Pool // OnConflict
+	nameCheck wait.Pool // yieldName
+
+	fileWriters wait.Gate // goroutines that write files; Shutdown waits diskGrace for them
+	callbacks   wait.Gate // goroutines that may be in the program's code; Shutdown waits callbackGrace
+	ctx         context.Context
+	cancel      context.CancelFunc // Shutdown has begun
+	closed      chan struct{}      // Shutdown is over
+}
+
+const (
+	diskGrace     = 5 * time.Second
+	callbackGrace = 10 * time.Millisecond // short, because a handler may be the caller of Shutdown
+)
+
+// SerfState says whether a node runs, is leaving, has left or is shut down. It changes only in that order.
+type SerfState int
+
+// The states of a node.
+const (
+	SerfAlive SerfState = iota
+	SerfLeaving
+	SerfLeft
+	SerfShutdown
+)
+
+func (s SerfState) String() string {
+	if s < SerfAlive || s > SerfShutdown {
+		return "unknown"
+	}
+	return [...]string{"alive", "leaving", "left", "shutdown"}[s]
+}
+
+// State returns the state of this node.
+func (s *Serf) State() SerfState { return s.advance(SerfAlive) }
+
+// advance raises the state, and returns what it was.
+func (s *Serf) advance(to SerfState) (was SerfState) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	was, s.state = s.state, max(s.state, to)
+	return was
+}
+
+// Memberlist returns the layer below, for its Status, Explain and Watch.
+func (s *Serf) Memberlist() *memberlist.Memberlist { return s.list }
+
+// ProtocolVersion returns Config.ProtocolVersion.
+func (s *Serf) ProtocolVersion() uint8 { return s.conf.ProtocolVersion }
+
+// ValidateNodeNames checks this node's name, if Config.ValidateNodeNames is set.
+func (s *Serf) ValidateNodeNames() error { return s.conf.validateName(s.conf.NodeName) }
+
+// Leave tells all members that this node goes on purpose. Call Shutdown afterwards. It usually takes
+// LeavePropagateDelay plus about a second, and at most LeavePropagateDelay + 2 × BroadcastTimeout. If
+// the members could not be told, it logs that and returns nil. It fails only during another Leave, and
+// after Shutdown.
+func (s *Serf) Leave() error {
+	err := s.LeaveContext(context.Background())
+	if unheard := (unheardError{}); errors.As(err, &unheard) {
+		s.log.Write(logs.SerfLeaveUnheard, err)
+		return nil
+	}
+	return err
+}
+
+// unheardError means that this node has left, and the members may not know.
+type unheardError struct{ error }
+
+func (e unheardError) Unwrap() error { return e.error }
+
+// LeaveContext is Leave limited by ctx. It returns an error if the members may not have been told.
+// This node has left in that case too.
+func (s *Serf) LeaveContext(ctx context.Context) error {
+	switch s.advance(SerfLeaving) {
+	case SerfLeaving:
+		return errors.New("Leave already in progress")
+	case SerfLeft:
+		return nil
+	case SerfShutdown:
+		return wordedError{"Leave called after Shutdown", memberlist.ErrShutdown}
+	}
+	defer s.advance(SerfLeft)
+	if s.snapshot != nil {
+		s.snapshot.Leave()
+	}
+	// The intent goes first, because members of hashicorp/serf take a goodbye without it for a failure.
+	timeout := s.conf.BroadcastTimeout
+	if end, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(end)/2) // leaves time for the goodbye
+	}
+	intent, cancel := context.WithTimeoutCause(ctx, timeout, memberlist.ErrTimeout)
+	defer cancel()
+	err := s.broadcast(intent, (*core.Core).Leave)
+	goodbye, cancel := context.WithTimeout(ctx, s.conf.BroadcastTimeout)
+	defer cancel()
+	err = cmp.Or(s.list.LeaveContext(goodbye), err)
+	s.sleep(ctx, s.conf.LeavePropagateDelay)
+	if err != nil {
+		return unheardError{err}
+	}
+	return nil
+}
+
+// sleep ends early with ctx or with Shutdown.
+func (s *Serf) sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	case <-s.ctx.Done():
+	}
+}
+
+// Shutdown stops this node, and always returns nil. Without Leave, the others report a failure.
+// When it returns, the address is free, the snapshot is written, and queries have ended. Events that
+// the program has not taken are lost. It may be called more than once, and from handlers.
+func (s *Serf) Shutdown() error {
+	if !s.stop() {
+		<-s.closed
+		return nil
+	}
+	defer close(s.closed)
+	s.list.Shutdown()
+	awaitEmpty(&s.fileWriters, diskGrace)
+	awaitEmpty(&s.callbacks, callbackGrace)
+	s.log.FlushSuppressed(true)
+	return nil
+}
+
+// stop ends the protocol and tells all goroutines to end. It returns false if that was done before.
+func (s *Serf) stop() bool {
+	if s.advance(SerfShutdown) == SerfShutdown {
+		return false
+	}
+	s.cancel()
+	s.fileWriters.Close()
+	s.callbacks.Close()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.timer.Stop()
+	for id := range s.asked {
+		s.endQuery(id)
+	}
+	return true
+}
+
+func awaitEmpty(g *wait.Gate, longest time.Duration) {
+	select {
+	case <-g.Empty():
+	case <-time.After(longest):
+	}
+}
+
+// ShutdownCh returns a channel that is closed when this node has stopped. A node can stop by itself:
+// see Config.EnableNameConflictResolution.
+func (s *Serf) ShutdownCh() <-chan struct{} { return s.closed }
+
+// turn is a lock that may be held while its holder waits for the network.
+type turn chan struct{}
+
+func (t turn) take(ctx context.Context) error {
+	select {
+	case t <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (t turn) release() { <-t }

@@ -1,0 +1,82 @@
+package serf
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/serf/internal/core"
+	"github.com/swimguard/memberlist/serf/internal/snapshot"
+)
+
+const (
+	flushInterval = 500 * time.Millisecond
+	compactSize   = 128 << 10
+)
+
+// openSnapshot restores the clocks, and returns what the file says.
+func (s *Serf) openSnapshot() (state snapshot.State, err error) {
+	if s.conf.SnapshotPath == "" {
+		return state, nil
+	}
+	if s.snapshot, err = openFile(s.conf.SnapshotPath, compactSize, s.conf.RejoinAfterLeave, s.log); err != nil {
+		return state, err
+	}
+	state = s.snapshot.State()
+	s.step(func(c *core.Core, now time.Time) { c.Restore(now, core.Times(state.Clocks)) })
+	return state, nil
+}
+
+func openFile(path string, compactAt int, rejoinAfterLeave bool, log *logs.Logger) (*snapshot.File, error) {
+	f, bad, err := snapshot.Open(path, compactAt, rejoinAfterLeave)
+	if bad > 0 {
+		log.Write(logs.SerfSnapshotDamaged, path, bad)
+	}
+	return f, err
+}
+
+func (s *Serf) noteInSnapshot(fx *core.Effects) {
+	for _, change := range fx.Changes {
+		noteMember(s.snapshot, EventType(change.Kind), change.Member.Name, change.Member.Address())
+	}
+	for _, name := range fx.Abandoned {
+		s.snapshot.Gone(name, false)
+	}
+}
+
+func noteMember(f *snapshot.File, event EventType, name, addr string) {
+	switch event {
+	case EventMemberJoin, EventMemberUpdate:
+		f.Alive(name, addr)
+	case EventMemberLeave, EventMemberFailed:
+		f.Gone(name, event == EventMemberFailed)
+	}
+}
+
+// snapshotLoop writes the snapshot from Create to Shutdown, which waits for it.
+func (s *Serf) snapshotLoop() {
+	defer s.fileWriters.Leave()
+	keepFlushed(s.snapshot, s.ctx.Done(), s.log, s.meter, func() snapshot.Clocks { return snapshot.Clocks(read(s, (*core.Core).Times)) })
+}
+
+// keepFlushed writes f in each flushInterval, and a last time when stop is closed.
+func keepFlushed(f *snapshot.File, stop <-chan struct{}, log *logs.Logger, metrics *meter.Meter, clocks func() snapshot.Clocks) {
+	tick := time.Tick(flushInterval)
+	for last := false; !last; {
+		select {
+		case <-tick:
+		case <-stop:
+			last = true
+		}
+		began := time.Now()
+		f.SetClocks(clocks())
+		switch written, err := f.Flush(); {
+		case err != nil:
+			log.Write(logs.SerfSnapshotFailed, f.Path(), err)
+		case written == snapshot.Appended:
+			metrics.ReportTime(meter.SerfAppend, time.Since(began))
+		case written == snapshot.Rewritten:
+			metrics.ReportTime(meter.SerfCompact, time.Since(began))
+		}
+	}
+}

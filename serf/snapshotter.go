@@ -1,0 +1,126 @@
+package serf
+
+import (
+	"log"
+	"math/rand/v2"
+	"net"
+	"strconv"
+	"sync"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/serf/internal/snapshot"
+)
+
+// Snapshotter reads and writes a snapshot without a node. It exists because hashicorp/serf exports it.
+// A node needs only Config.SnapshotPath.
+type Snapshotter struct {
+	file  *snapshot.File
+	loops sync.WaitGroup
+
+	mu     sync.Mutex // leaf
+	clocks snapshot.Clocks
+}
+
+// PreviousNode is a member in a snapshot. Addr is ip:port.
+type PreviousNode struct {
+	Name string
+	Addr string
+}
+
+func (p PreviousNode) String() string { return p.Name + ": " + p.Addr }
+
+// NewSnapshotter opens or creates a snapshot. Until shutdownCh is closed, it notes the time of clock
+// and the events that are sent to the returned channel. It passes each event on to outCh if that has
+// room. The file is compacted when it is longer than minCompactSize.
+func NewSnapshotter(path string, minCompactSize int, rejoinAfterLeave bool, logger *log.Logger,
+	clock *LamportClock, outCh chan<- Event, shutdownCh <-chan struct{}) (chan<- Event, *Snapshotter, error) {
+	lines := logs.New(nil, logger, nil)
+	lines.Layer = "serf"
+	file, err := openFile(path, minCompactSize, rejoinAfterLeave, lines)
+	if err != nil {
+		return nil, nil, err
+	}
+	s := &Snapshotter{file: file, clocks: file.State().Clocks}
+	in, drained := make(chan Event, 2048), make(chan struct{})
+	s.loops.Go(func() {
+		defer close(drained)
+		s.noteLoop(in, outCh, shutdownCh)
+	})
+	s.loops.Go(func() {
+		keepFlushed(file, drained, lines, meter.New(nil), func() snapshot.Clocks {
+			return s.raise(snapshot.Clocks{Member: uint64(max(1, clock.Time()) - 1)})
+		})
+	})
+	return in, s, nil
+}
+
+// noteLoop ends when stop is closed and the events that waited then are noted.
+func (s *Snapshotter) noteLoop(in <-chan Event, out chan<- Event, stop <-chan struct{}) {
+	for {
+		select {
+		case e := <-in:
+			s.note(e, out)
+		case <-stop:
+			for range len(in) {
+				s.note(<-in, out)
+			}
+			return
+		}
+	}
+}
+
+func (s *Snapshotter) note(e Event, out chan<- Event) {
+	switch e := e.(type) {
+	case MemberEvent:
+		for _, m := range e.Members {
+			noteMember(s.file, e.Type, m.Name, net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.Port))))
+		}
+	case UserEvent:
+		s.raise(snapshot.Clocks{Event: uint64(e.LTime)})
+	case *Query:
+		s.raise(snapshot.Clocks{Query: uint64(e.LTime)})
+	}
+	select {
+	case out <- e:
+	default:
+	}
+}
+
+// raise makes each clock at least as high as in to, and returns all.
+func (s *Snapshotter) raise(to snapshot.Clocks) snapshot.Clocks {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := &s.clocks
+	c.Member, c.Event, c.Query = max(c.Member, to.Member), max(c.Event, to.Event), max(c.Query, to.Query)
+	return *c
+}
+
+// LastClock returns the last time of joins and leaves.
+func (s *Snapshotter) LastClock() LamportTime { return LamportTime(s.raise(snapshot.Clocks{}).Member) }
+
+// LastEventClock returns the last time of user events.
+func (s *Snapshotter) LastEventClock() LamportTime {
+	return LamportTime(s.raise(snapshot.Clocks{}).Event)
+}
+
+// LastQueryClock returns the last time of queries.
+func (s *Snapshotter) LastQueryClock() LamportTime {
+	return LamportTime(s.raise(snapshot.Clocks{}).Query)
+}
+
+// AliveNodes returns the living members in random order.
+func (s *Snapshotter) AliveNodes() []*PreviousNode {
+	nodes := []*PreviousNode{}
+	for name, addr := range s.file.State().Alive {
+		nodes = append(nodes, &PreviousNode{name, addr})
+	}
+	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	return nodes
+}
+
+// Leave notes that the node leaves. Without rejoinAfterLeave, the members are forgotten.
+func (s *Snapshotter) Leave() { s.file.Leave() }
+
+// Wait returns when shutdownCh is closed and the file is complete.
+func (s *Snapshotter) Wait() { s.loops.Wait() }

@@ -1,0 +1,153 @@
+package serf
+
+import (
+	"context"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/wait"
+	"github.com/swimguard/memberlist/serf/internal/core"
+)
+
+// step gives the protocol an input, and carries out its effects. After Shutdown it does nothing.
+//
+//	lock → input → settle → unlock → carryOut
+func (s *Serf) step(input func(c *core.Core, now time.Time)) {
+	fx := s.decide(input)
+	s.carryOut(&fx)
+}
+
+// decide is the part of a step that holds the lock.
+func (s *Serf) decide(input func(c *core.Core, now time.Time)) (fx core.Effects) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.state != SerfShutdown {
+		now := time.Now()
+		input(s.core, now)
+		fx = s.core.Take()
+		s.settle(now, &fx)
+	}
+	return fx
+}
+
+// read asks the protocol something, also after Shutdown.
+func read[T any](s *Serf, ask func(*core.Core) T) T {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return ask(s.core)
+}
+
+// settle carries out the effects whose order matters. They only touch memory. s.mu must be held.
+func (s *Serf) settle(now time.Time, fx *core.Effects) {
+	for _, done := range fx.Completed {
+		s.waits[done.Ticket] <- done.Sent // has room
+		delete(s.waits, done.Ticket)
+	}
+	for _, r := range fx.Replies {
+		if !r.Duplicate {
+			s.asked[r.Query].add(now, r)
+		}
+	}
+	for _, id := range fx.Ended {
+		s.endQuery(id)
+	}
+	for _, d := range fx.Drops {
+		s.dropped[string(d.Reason)] += uint64(d.Count)
+	}
+	if s.snapshot != nil {
+		s.noteInSnapshot(fx)
+	}
+	if !s.delivering && s.core.HasEvent() && s.callbacks.Enter() {
+		s.delivering = true
+		go s.deliverLoop()
+	}
+	if due := s.core.Deadline(); !due.Equal(s.timerDue) {
+		s.timerDue = due
+		s.timer.Reset(due.Sub(now))
+	}
+}
+
+// carryOut does the rest, without the lock. It never waits for the network.
+func (s *Serf) carryOut(fx *core.Effects) {
+	if fx.Gossip {
+		select {
+		case <-s.created:
+			s.list.GossipSoon()
+		default:
+		}
+	}
+	for _, p := range fx.Packets {
+		if !s.spawn(&s.sends, func() { s.send(p) }) {
+			s.drop(core.QueueFull, "a packet to "+p.To.Name)
+		}
+	}
+	for _, to := range fx.Dials {
+		s.spawn(&s.dials, func() { s.dial(to) }) // if there are too many, the protocol asks again later
+	}
+	for _, name := range fx.Abandoned {
+		s.spawn(&s.sends, func() { s.list.Forget(name) })
+	}
+	for _, change := range fx.Changes {
+		if change.Kind == core.KindReap && s.coordinates != nil {
+			s.coordinates.forget(change.Member.Name)
+		}
+	}
+	for _, r := range fx.Requests {
+		s.handleRequest(r)
+	}
+	s.report(fx)
+}
+
+func (s *Serf) expire() {
+	s.step(func(c *core.Core, now time.Time) {
+		s.timerDue = time.Time{}
+		c.Expire(now)
+	})
+}
+
+// spawn lets a pool run a job, but not before Create has returned. It returns false if the pool is full.
+func (s *Serf) spawn(pool *wait.Pool, job func()) bool {
+	return pool.Go(func() {
+		if <-s.created; s.ctx.Err() == nil {
+			job()
+		}
+	})
+}
+
+// send waits for the transport.
+func (s *Serf) send(p core.Packet) error {
+	err := s.list.SendToAddress(memberlist.Address{Addr: p.To.Address(), Name: p.To.Name}, p.Msg)
+	if err != nil && s.ctx.Err() == nil {
+		s.log.Write(logs.SerfSendFailed, p.To.Name, err)
+	}
+	return err
+}
+
+// broadcast waits until the message that input queues has been sent often enough.
+func (s *Serf) broadcast(ctx context.Context, input func(*core.Core, time.Time) core.Ticket) error {
+	done := make(chan bool, 1)
+	s.step(func(c *core.Core, now time.Time) {
+		if ticket := input(c, now); ticket != 0 {
+			s.waits[ticket] = done
+		} else {
+			done <- true
+		}
+	})
+	select {
+	case sent := <-done:
+		if !sent {
+			return ErrBacklog
+		}
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-s.ctx.Done():
+		return memberlist.ErrShutdown
+	}
+}
+
+// drop counts and logs something that the shell has dropped.
+func (s *Serf) drop(why core.Reason, what string) {
+	s.step(func(c *core.Core, _ time.Time) { c.Drop(why, what) })
+}
