@@ -1,23 +1,20 @@
 package main
 
 import (
-	"bufio"
 	"context"
+	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"os/signal"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/serf"
 )
-
-// stdinLineMax limits a line on standard input. After a longer line nothing more is read.
-// A shorter one that is too long for a message is refused, and reading goes on.
-const stdinLineMax = 1 << 20
 
 // brokenPipe is SIGPIPE, a name that not every platform has. It would end the member together
 // with the program that reads its output.
@@ -44,15 +41,15 @@ func agentCommand(args []string, std streams) int {
 // runAgent runs one member until a signal arrives on stop.
 func runAgent(o *agentOptions, conf *memberlist.Config, std streams, stop <-chan os.Signal) int {
 	events := &printer{self: conf.Name, json: o.events == "json", now: time.Now, w: std.out}
-	talk := newChat(conf.Name, []byte(o.meta), events.heard)
-	conf.Delegate, conf.Events, conf.Conflict = talk, events, events
-
-	list, err := memberlist.Create(conf)
+	list, err := newMember(o, conf, events)
+	if _, ok := errors.AsType[*serf.SizeError](err); ok {
+		fmt.Fprintf(std.err, "memberlist agent: -tag: %v\n", err)
+		return exitUsage
+	}
 	if err != nil {
 		fmt.Fprintf(std.err, "memberlist agent: %v\n", err)
 		return exitFailed
 	}
-	talk.attach(list)
 
 	ctx, cancel := context.WithCancel(context.Background())
 	var loops sync.WaitGroup // the goroutine that joins; it ends with ctx
@@ -64,13 +61,21 @@ func runAgent(o *agentOptions, conf *memberlist.Config, std streams, stop <-chan
 	joined := make(chan struct{})
 	loops.Go(func() {
 		defer close(joined)
-		if err := join(ctx, list, o.join, conf.Slog); err != nil && o.joinOnce {
+		err := join(ctx, list, o.join, conf.Slog)
+		// A seed of this library refuses by a RemoteError, which has only the text of its VersionError.
+		if err != nil && strings.Contains(err.Error(), "delegate protocol version") {
+			fmt.Fprintln(std.err, "memberlist agent:", plainHint(o.plain))
+		}
+		if err != nil && o.joinOnce {
 			failed <- err
 		}
 	})
-	if o.stdin {
+	if m, ok := list.(*serfMember); ok && o.stdin {
 		// Do not wait for this goroutine: a read from a terminal cannot be interrupted.
-		go sayLines(std.in, talk, conf.Slog)
+		go func() {
+			<-joined // or a query from a pipe would ask only this member
+			m.stdinLoop(std)
+		}()
 	}
 
 	select {
@@ -90,7 +95,7 @@ func runAgent(o *agentOptions, conf *memberlist.Config, std streams, stop <-chan
 // join contacts the addresses once. The Memberlist itself tries again later (see
 // HealInterval): addresses that have never answered, and all of them when this member is
 // alone. So an agent may be started before the others.
-func join(ctx context.Context, list *memberlist.Memberlist, addrs []string, log *slog.Logger) error {
+func join(ctx context.Context, list member, addrs []string, log *slog.Logger) error {
 	if len(addrs) == 0 {
 		return nil
 	}
@@ -106,13 +111,21 @@ func join(ctx context.Context, list *memberlist.Memberlist, addrs []string, log 
 	return err
 }
 
+// plainHint says what to do about a cluster whose delegates speak another protocol.
+func plainHint(isPlain bool) string {
+	if isPlain {
+		return "that cluster is not plain memberlist. If its members are agents or use Serf, start this agent without -plain and -meta."
+	}
+	return "that cluster does not speak Serf's protocol. If its members are plain memberlist programs, start this agent with -plain."
+}
+
 // signalEcho is how long after a signal another one is ignored: the terminal and the
 // parent process may both pass on the same Ctrl-C.
 const signalEcho = time.Second
 
 // leave makes the member leave the cluster and returns the exit status. After signalEcho
 // another signal ends it at once.
-func leave(list *memberlist.Memberlist, timeout time.Duration, events *printer, std streams, stop <-chan os.Signal) int {
+func leave(list member, timeout time.Duration, events *printer, std streams, stop <-chan os.Signal) int {
 	events.print(event{Event: "leaving"})
 	left := make(chan error, 1)
 	go func() { left <- list.Leave(timeout) }() // ends after timeout or with Shutdown
@@ -138,21 +151,4 @@ func leave(list *memberlist.Memberlist, timeout time.Duration, events *printer, 
 	}
 	events.print(event{Event: "stopped"})
 	return exitOK
-}
-
-// sayLines sends every line of r to all members.
-func sayLines(r io.Reader, talk *chat, log *slog.Logger) {
-	lines := bufio.NewScanner(r)
-	lines.Buffer(nil, stdinLineMax)
-	for lines.Scan() {
-		if len(lines.Bytes()) == 0 {
-			continue
-		}
-		if err := talk.say(lines.Text()); err != nil {
-			log.Warn("line not sent", "err", err)
-		}
-	}
-	if err := lines.Err(); err != nil {
-		log.Warn("standard input is no longer read", "err", err)
-	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/serf"
 )
 
 // stopAgent runs an agent that has joined one other member, in virtual time, and sends it
@@ -26,13 +27,13 @@ func stopAgent(t *testing.T, mute bool, signals ...time.Duration) (status int, t
 		defer network.Close()
 		peerConf := memberlist.DefaultLocalConfig()
 		peerConf.Name, peerConf.Transport, peerConf.LogOutput = "peer", network.Transport("peer"), io.Discard
-		peer, err := memberlist.Create(peerConf)
+		peer, err := serf.Create(serfConfig(peerConf, nil))
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer peer.Shutdown()
 
-		o, conf, err := parseAgent(t, "-name", "agent", "-profile", "local", "-join", peer.LocalNode().Address(), "-log", "off")
+		o, conf, err := parseAgent(t, "-name", "agent", "-profile", "local", "-join", address(peer.LocalMember()), "-log", "off")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +69,7 @@ func TestAgentLeavesOnASignal(t *testing.T) {
 
 func TestAgentFinishesItsJoinBeforeItLeaves(t *testing.T) {
 	_, _, events, _ := stopAgent(t, false, 0)
-	if before, _, _ := strings.Cut(events, "leaving"); !strings.Contains(before, "joined    peer") {
+	if before, _, _ := strings.Cut(events, "left      agent"); !strings.Contains(before, "joined    peer") {
 		t.Errorf("events:\n%s", events)
 	}
 }
@@ -112,4 +113,48 @@ func TestAgentWarnsWhenOnlyItselfAnswers(t *testing.T) {
 			t.Errorf("log: %s", errs.String())
 		}
 	})
+}
+
+func TestAgentSaysWhenToUsePlain(t *testing.T) {
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		open("a", "-meta role=db")
+		open("b", "-join "+firstAgent).shows("start this agent with -plain")
+		open("c", "-plain -join "+firstAgent).shows(`joined    a  10.0.0.1:7946  meta "role=db"`)
+	})
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		open("a", "")
+		open("b", "-plain -join-once -join "+firstAgent).shows("without -plain", "exit 1")
+	})
+}
+
+func TestAgentRefusesTooManyTags(t *testing.T) {
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		open("a", "-tag k="+strings.Repeat("v", memberlist.MetaMaxSize)).shows("-tag: ", "exit 2")
+	})
+}
+
+func TestAgentsOutliveANameConflict(t *testing.T) {
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		a, twin := open("a", ""), open("twin", "-name a -stdin -join "+firstAgent)
+		time.Sleep(time.Minute)
+		a.shows("conflict  a  10.0.0.1:7946", "10.0.0.2:7946 has this name too")
+		twin.enter("event alive").shows("event     alive")
+	})
+}
+
+// Leaving takes longest with one other member, because each round of gossip then sends one packet.
+func TestAgentLeavesInTimeWithEachProfile(t *testing.T) {
+	for flags, limit := range map[string]time.Duration{
+		"-plain": time.Second, "-profile local": time.Second, "-profile lan": 2 * time.Second, "-profile wan": 5 * time.Second,
+	} {
+		t.Run(flags, func(t *testing.T) {
+			withTerminals(t, func(t *testing.T, open openFunc) {
+				a, b := open("a", flags), open("b", flags+" -join "+firstAgent)
+				b.stop <- os.Interrupt
+				time.Sleep(limit)
+				b.shows("leaving", "left      b", "stopped", "exit 0")
+				a.shows("left      b")
+			})
+		})
+	}
 }

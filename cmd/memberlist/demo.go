@@ -15,7 +15,7 @@ var demoNames = []string{"alder", "birch", "cedar", "elm", "fir", "holly", "larc
 
 const (
 	// demoPause is the time to read a step before the next begins.
-	demoPause = 1800 * time.Millisecond
+	demoPause = 1500 * time.Millisecond
 
 	// demoPatience is how long a step may take that needs a few rounds of gossip.
 	demoPatience = 5 * time.Second
@@ -47,7 +47,7 @@ func demoUsage(w io.Writer) {
 	fmt.Fprintf(w, `Usage: memberlist demo [flags]
 
 Runs %d members on loopback sockets in this process. They find each other
-through one seed, exchange a message and a metadata update, and one leaves.
+through one seed, exchange an event, new tags and a query, and one leaves.
 Then a child process joins, is killed and found out. Each step is checked: the
 exit status is 0 only if all of it happened. Takes about 15 seconds and touches
 nothing outside 127.0.0.1.
@@ -84,7 +84,6 @@ type demo struct {
 	members []*demoMember
 
 	// Of the child process, once it has joined:
-	victim    *memberlist.Node
 	wired     time.Time // when its wires are open
 	killChild func()
 }
@@ -99,8 +98,9 @@ type demoStep struct {
 var demoSteps = []demoStep{
 	{"eight members start", (*demo).start},
 	{"they find each other", (*demo).join},
-	{"one says something to all", (*demo).talk},
-	{"one changes its metadata", (*demo).update},
+	{"one sends an event to all", (*demo).talk},
+	{"one changes its tags", (*demo).update},
+	{"one asks all workers", (*demo).ask},
 	{"one leaves", (*demo).leave},
 	{"another process joins", (*demo).spawn},
 	{"that process is killed", (*demo).kill},
@@ -137,7 +137,7 @@ func (d *demo) stop() {
 		d.killChild()
 	}
 	for _, m := range d.members {
-		m.list.Shutdown()
+		m.node.Shutdown()
 	}
 }
 
@@ -206,20 +206,6 @@ func all(ms []*demoMember, begin time.Time, patience time.Duration, what string,
 		return 0, 0, fmt.Errorf("%s did not %s within %v", listing(names(missing)), what, patience)
 	}
 	return first, last, nil
-}
-
-// stateWord returns the name of a state in the demo's output.
-func stateWord(s memberlist.NodeStateType) string {
-	switch s {
-	case memberlist.StateAlive:
-		return "alive"
-	case memberlist.StateSuspect:
-		return "suspect"
-	case memberlist.StateLeft:
-		return "left"
-	default:
-		return "failed"
-	}
 }
 
 func count(n, of int) string { return fmt.Sprintf("%d of %d", n, of) }

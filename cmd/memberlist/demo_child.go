@@ -7,6 +7,7 @@ import (
 	"os/exec"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/serf"
 )
 
 // startChild runs this program again, as the member that the demo kills. kill sends SIGKILL and
@@ -33,24 +34,24 @@ func startChild(seed string, logs io.Writer) (kill func(), err error) {
 
 // runChild is the child process. It is a member until its standard input ends.
 func runChild(seed string, std streams) int {
-	list, err := joinAsVictim(demoConfig(demoVictim, std.err), seed)
+	node, err := joinAsVictim(demoConfig(demoVictim, std.err), seed)
 	if err != nil {
 		fmt.Fprintf(std.err, "memberlist demo: %v\n", err)
 		return exitFailed
 	}
-	defer list.Shutdown()
+	defer node.Shutdown()
 	io.Copy(io.Discard, std.in)
 	return exitOK
 }
 
-func joinAsVictim(c *memberlist.Config, seed string) (*memberlist.Memberlist, error) {
-	m, err := startMember(c, demoMeta)
+func joinAsVictim(c *memberlist.Config, seed string) (*serf.Serf, error) {
+	m, err := startMember(c)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := m.list.Join([]string{seed}); err != nil {
-		m.list.Shutdown()
+	if _, err := m.node.Join([]string{seed}, true); err != nil {
+		m.node.Shutdown()
 		return nil, err
 	}
-	return m.list, nil
+	return m.node, nil
 }

@@ -3,39 +3,31 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
+	"strconv"
 	"sync"
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/serf"
 )
 
-// demoMember is a member of the demo's cluster. It records the messages and events that
-// the member gets.
+// demoMember is a member of the demo's cluster. It records the events that the member gets.
 type demoMember struct {
 	name    string
-	list    *memberlist.Memberlist
-	talk    *chat
-	running bool // false after the member has left
+	node    *serf.Serf
+	list    *memberlist.Memberlist // the layer below node
+	running bool                   // false after the member has left
 
-	mu       sync.Mutex
-	messages []toldMessage
-	updates  map[string]toldUpdate // the latest for each name
-	goodbyes map[string]toldGoodbye
+	mu      sync.Mutex
+	events  map[string]time.Time // when each user event came, by name and payload
+	changes map[string]change    // the latest for each member
 }
 
-type toldMessage struct {
+// change is an event about a member.
+type change struct {
 	at time.Time
-	chatMessage
-}
-
-type toldUpdate struct {
-	at   time.Time
-	meta string
-}
-
-type toldGoodbye struct {
-	at    time.Time
-	state memberlist.NodeStateType
+	serf.Member
 }
 
 // demoConfig returns the LAN configuration, on any free port of 127.0.0.1.
@@ -52,81 +44,57 @@ func demoConfig(name string, logs io.Writer) *memberlist.Config {
 }
 
 // startMember creates a member that has joined no other.
-func startMember(c *memberlist.Config, meta string) (*demoMember, error) {
-	m := &demoMember{
-		name:     c.Name,
-		running:  true,
-		updates:  make(map[string]toldUpdate),
-		goodbyes: make(map[string]toldGoodbye),
+func startMember(list *memberlist.Config) (m *demoMember, err error) {
+	m = &demoMember{name: list.Name, running: true, events: map[string]time.Time{}, changes: map[string]change{}}
+	c := serfConfig(list, demoTags)
+	c.OnMemberEvent, c.OnUserEvent = m.handleMemberEvent, m.handleUserEvent
+	c.OnQuery = func(q *serf.Query) { q.Respond([]byte(demoLoad(m.name))) } // the step notices a missing answer
+	if m.node, err = serf.Create(c); err != nil {
+		return nil, fmt.Errorf("%s could not start: %w", m.name, err)
 	}
-	m.talk = newChat(c.Name, []byte(meta), m.heard)
-	c.Delegate, c.Events = m.talk, m
-	list, err := memberlist.Create(c)
-	if err != nil {
-		return nil, fmt.Errorf("%s could not start: %w", c.Name, err)
-	}
-	m.list = list
-	m.talk.attach(list)
+	m.list = m.node.Memberlist()
 	return m, nil
 }
 
-func (m *demoMember) heard(msg chatMessage) {
+// demoLoad invents the load of a member.
+func demoLoad(name string) string { return strconv.Itoa(int(name[0])*37%100) + "%" }
+
+func (m *demoMember) handleUserEvent(e serf.UserEvent) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.messages = append(m.messages, toldMessage{time.Now(), msg})
+	m.events[e.Name+" "+string(e.Payload)] = time.Now()
 }
 
-// NotifyJoin implements memberlist.EventDelegate.
-func (m *demoMember) NotifyJoin(n *memberlist.Node) {}
-
-// NotifyUpdate implements memberlist.EventDelegate.
-func (m *demoMember) NotifyUpdate(n *memberlist.Node) {
+func (m *demoMember) handleMemberEvent(e serf.MemberEvent) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.updates[n.Name] = toldUpdate{time.Now(), string(n.Meta)}
+	for _, changed := range e.Members {
+		m.changes[changed.Name] = change{time.Now(), changed}
+	}
 }
 
-// NotifyLeave implements memberlist.EventDelegate.
-func (m *demoMember) NotifyLeave(n *memberlist.Node) {
+// heard reports whether and when this member received a user event.
+func (m *demoMember) heard(name, payload string) (time.Time, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.goodbyes[n.Name] = toldGoodbye{time.Now(), n.State}
+	at, ok := m.events[name+" "+payload]
+	return at, ok
 }
 
-// heardText reports whether and when this member received text from another.
-func (m *demoMember) heardText(from, text string) (time.Time, bool) {
+// latest returns what this member was last told about name. Its status is none if it was told nothing.
+func (m *demoMember) latest(name string) change {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, msg := range m.messages {
-		if msg.From == from && msg.Text == text {
-			return msg.at, true
+	return m.changes[name]
+}
+
+// alive returns the sorted names of the members that this one lists as alive.
+func (m *demoMember) alive() (names []string) {
+	for _, other := range m.node.Members() {
+		if other.Status == serf.StatusAlive {
+			names = append(names, other.Name)
 		}
 	}
-	return time.Time{}, false
-}
-
-// updated reports whether and when this member learned that name has this metadata.
-func (m *demoMember) updated(name, meta string) (time.Time, bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	u, ok := m.updates[name]
-	return u.at, ok && u.meta == meta
-}
-
-// goodbye reports whether and how this member was told that name is gone.
-func (m *demoMember) goodbye(name string) (toldGoodbye, bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	g, ok := m.goodbyes[name]
-	return g, ok
-}
-
-// believes returns this member's record of name, or nil if Members does not list it.
-func (m *demoMember) believes(name string) *memberlist.Node {
-	for _, n := range m.list.Members() {
-		if n.Name == name {
-			return n
-		}
-	}
-	return nil
+	slices.Sort(names)
+	return names
 }

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/serf"
 )
 
 // The members that have a part in the demo. The seed must run until the end, because the
@@ -21,14 +24,19 @@ const (
 )
 
 const (
-	demoMessage = "lunch is ready"
-	demoMeta    = "role=worker"
-	demoNewMeta = "role=leader"
+	demoEvent   = "deploy"
+	demoPayload = "v42"
+	demoQuery   = "load"
+)
+
+var (
+	demoTags    = tagSet{"role": "worker"}
+	demoNewTags = tagSet{"role": "leader"}
 )
 
 func (d *demo) start() error {
 	for _, name := range demoNames {
-		m, err := startMember(d.config(name, d.logs), demoMeta)
+		m, err := startMember(d.config(name, d.logs))
 		if err != nil {
 			return err
 		}
@@ -38,7 +46,7 @@ func (d *demo) start() error {
 	d.tell.say("%s listens on %s; it will be the seed", seed.name, seed.list.LocalNode().Address())
 	d.tell.say("%s listen too", listing(names(d.members[1:])))
 	for _, m := range d.members {
-		if n := m.list.NumMembers(); n != 1 {
+		if n := len(m.alive()); n != 1 {
 			return fmt.Errorf("%s should only know itself, but knows %d members", m.name, n)
 		}
 	}
@@ -51,14 +59,14 @@ func (d *demo) join() error {
 	addr := seed.list.LocalNode().Address()
 	begin := time.Now()
 	for _, m := range d.others(seed) {
-		if _, err := m.list.Join([]string{addr}); err != nil {
+		if _, err := m.node.Join([]string{addr}, true); err != nil {
 			return fmt.Errorf("%s could not join: %w", m.name, err)
 		}
 	}
 	d.tell.say("%s have joined through %s", listing(names(d.others(seed))), seed.name)
 	want := len(d.members)
 	_, last, err := all(d.members, begin, demoPatience, "learn about everybody", func(m *demoMember) (time.Time, bool) {
-		return time.Now(), m.list.NumMembers() == want
+		return time.Now(), len(m.alive()) == want
 	})
 	if err != nil {
 		return err
@@ -71,19 +79,19 @@ func (d *demo) join() error {
 func (d *demo) talk() error {
 	speaker := d.members[demoSpeaker]
 	others := d.others(speaker)
-	d.tell.say("%s says %s", speaker.name, quoted(demoMessage))
+	d.tell.say("%s sends the event %q with the payload %q", speaker.name, demoEvent, demoPayload)
 	begin := time.Now()
-	if err := speaker.talk.say(demoMessage); err != nil {
+	if err := speaker.node.UserEvent(demoEvent, []byte(demoPayload), false); err != nil {
 		return err
 	}
 	first, last, err := all(others, begin, demoPatience, "hear it", func(m *demoMember) (time.Time, bool) {
-		return m.heardText(speaker.name, demoMessage)
+		return m.heard(demoEvent, demoPayload)
 	})
 	if err != nil {
 		return err
 	}
 	d.tell.say("all %d others have heard it: the first after %s, the last after %s", len(others), seconds(first), seconds(last))
-	d.tell.note("A message rides on gossip: whoever hears it for the first time passes it on to %d others, a few times over.",
+	d.tell.note("An event rides on gossip: a member that hears it for the first time passes it on to %d others, a few times over.",
 		d.conf.GossipNodes)
 	return nil
 }
@@ -91,19 +99,47 @@ func (d *demo) talk() error {
 func (d *demo) update() error {
 	updater := d.members[demoUpdater]
 	others := d.others(updater)
-	d.tell.say("%s changes its metadata from %s to %s", updater.name, quoted(demoMeta), quoted(demoNewMeta))
+	d.tell.say("%s changes its tags from %s to %s", updater.name, demoTags, demoNewTags)
 	begin := time.Now()
-	updater.talk.setMeta([]byte(demoNewMeta))
-	if err := updater.list.UpdateNode(demoPatience); err != nil {
-		return fmt.Errorf("%s could not spread its metadata: %w", updater.name, err)
+	if err := updater.node.SetTags(demoNewTags); err != nil {
+		return fmt.Errorf("%s could not spread its tags: %w", updater.name, err)
 	}
-	first, last, err := all(others, begin, demoPatience, "learn of the new metadata", func(m *demoMember) (time.Time, bool) {
-		return m.updated(updater.name, demoNewMeta)
+	first, last, err := all(others, begin, demoPatience, "learn of the new tags", func(m *demoMember) (time.Time, bool) {
+		c := m.latest(updater.name)
+		return c.at, maps.Equal(c.Tags, demoNewTags)
 	})
 	if err != nil {
 		return err
 	}
-	d.tell.say("all %d others have it: the first after %s, the last after %s", len(others), seconds(first), seconds(last))
+	d.tell.say("all %d others have them: the first after %s, the last after %s", len(others), seconds(first), seconds(last))
+	return nil
+}
+
+func (d *demo) ask() error {
+	leader := d.members[demoUpdater]
+	d.tell.say("%s sends the query %q to the members with %s", leader.name, demoQuery, demoTags)
+	response, err := leader.node.Query(demoQuery, nil, &serf.QueryParam{FilterTags: demoTags.filter(), Timeout: demoPatience})
+	if err != nil {
+		return fmt.Errorf("%s could not ask: %w", leader.name, err)
+	}
+	var got, want []string
+	var last time.Duration
+	for a := range response.Answers(context.Background()) {
+		got, last = append(got, a.From+tie+string(a.Payload)), a.Took
+	}
+	if missing := response.Missing(); len(missing) > 0 {
+		return fmt.Errorf("%s did not answer within %v", listing(missing), demoPatience)
+	}
+	for _, m := range d.others(leader) {
+		want = append(want, m.name+tie+demoLoad(m.name))
+	}
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
+		return fmt.Errorf("the answers are %s, not %s", listing(got), listing(want))
+	}
+	d.tell.say("%s answered in %s: %s", count(len(got), len(want)), seconds(last), listing(got))
+	d.tell.note("The loads are invented. %s knows who has the tag, so it waits no longer than for the last answer.", leader.name)
 	return nil
 }
 
@@ -112,24 +148,24 @@ func (d *demo) leave() error {
 	others := d.others(leaver)
 	d.tell.say("%s says goodbye", leaver.name)
 	begin := time.Now()
-	if err := leaver.list.Leave(demoPatience); err != nil {
+	if err := leaver.node.LeaveContext(context.Background()); err != nil {
 		return fmt.Errorf("%s could not leave: %w", leaver.name, err)
 	}
 	leaver.running = false
-	if err := leaver.list.Shutdown(); err != nil {
+	if err := leaver.node.Shutdown(); err != nil {
 		return fmt.Errorf("%s could not shut down: %w", leaver.name, err)
 	}
 	d.tell.say("%s has told enough others and is shut down", leaver.name)
 	_, last, err := all(others, begin, demoPatience, "learn that it left", func(m *demoMember) (time.Time, bool) {
-		g, ok := m.goodbye(leaver.name)
-		return g.at, ok
+		c := m.latest(leaver.name)
+		return c.at, c.Status == serf.StatusLeft || c.Status == serf.StatusFailed
 	})
 	if err != nil {
 		return err
 	}
 	for _, m := range others {
-		if g, _ := m.goodbye(leaver.name); g.state != memberlist.StateLeft {
-			return fmt.Errorf("%s was told that %s %s, not that it left", m.name, leaver.name, stateWord(g.state))
+		if c := m.latest(leaver.name); c.Status != serf.StatusLeft {
+			return fmt.Errorf("%s was told that %s %s, not that it left", m.name, leaver.name, c.Status)
 		}
 	}
 	d.tell.say("all %d others know that it left, the last of them after %s", len(others), seconds(last))
@@ -143,20 +179,20 @@ func (d *demo) spawn() (err error) {
 		return fmt.Errorf("%s could not start: %w", demoVictim, err)
 	}
 	if _, _, err := all(d.running(), time.Now(), demoPatience, "learn about "+demoVictim, func(m *demoMember) (time.Time, bool) {
-		d.victim = m.believes(demoVictim)
-		return time.Now(), d.victim != nil
+		c := m.latest(demoVictim)
+		return c.at, c.Status == serf.StatusAlive
 	}); err != nil {
 		return err
 	}
 	d.wired = time.Now().Add(3 * d.conf.ProbeInterval) // a member opens one wire in each interval
-	d.tell.say("%s, a child process on %s, is known to all", demoVictim, d.victim.Address())
+	d.tell.say("%s, a child process on %s, is known to all", demoVictim, address(seed.latest(demoVictim).Member))
 	d.tell.note("Like every member, it gets idle connections to four others. When a process dies, its kernel ends them.")
 	return nil
 }
 
 // incumbentCrashTime is the median that `make -C interop crash` has measured for v0.7.0, with
 // one of eight processes killed.
-const incumbentCrashTime = 5954 * time.Millisecond
+const incumbentCrashTime = 5415 * time.Millisecond
 
 func (d *demo) kill() error {
 	time.Sleep(time.Until(d.wired))
@@ -166,8 +202,8 @@ func (d *demo) kill() error {
 	d.killChild()
 	// A busy machine may take the time of an ordinary suspicion.
 	_, last, err := all(survivors, begin, 3*demoPatience, "find out", func(m *demoMember) (time.Time, bool) {
-		g, ok := m.goodbye(demoVictim)
-		return g.at, ok && g.state == memberlist.StateDead
+		c := m.latest(demoVictim)
+		return c.at, c.Status == serf.StatusFailed
 	})
 	if err != nil {
 		return err
@@ -199,46 +235,29 @@ func (d *demo) agree() error {
 	want := names(running)
 	slices.Sort(want)
 	for _, m := range running {
-		var got []string
-		for _, n := range m.list.Members() {
-			got = append(got, n.Name)
-		}
-		slices.Sort(got)
-		if !slices.Equal(got, want) {
+		if got := m.alive(); !slices.Equal(got, want) {
 			return fmt.Errorf("%s lists %s, but %s are running", m.name, listing(got), listing(want))
 		}
 	}
 	seed := d.members[demoSeed]
 	d.tell.say("yes. This is how %s sees the cluster:", seed.name)
 	d.tell.line("")
-	rows := [][]string{{"MEMBER", "ADDRESS", "STATE", "METADATA", "LISTED BY"}}
-	var nodes []*memberlist.Node
-	for _, m := range d.members {
-		nodes = append(nodes, m.list.LocalNode())
-	}
-	for _, self := range append(nodes, d.victim) {
-		row := []string{self.Name, self.Address(), "", string(self.Meta), count(d.listedBy(self.Name), len(running))}
-		if n := seed.believes(self.Name); n != nil {
-			row[2], row[3] = stateWord(n.State), string(n.Meta)
-		} else if g, ok := seed.goodbye(self.Name); ok {
-			row[2] = stateWord(g.state)
-		} else {
-			return fmt.Errorf("%s neither lists %s nor was told that it is gone", seed.name, self.Name)
-		}
-		rows = append(rows, row)
+	rows := [][]string{{"MEMBER", "ADDRESS", "STATE", "TAGS", "LISTED ALIVE BY"}}
+	members := seed.node.Members()
+	slices.SortFunc(members, func(a, b serf.Member) int { return strings.Compare(a.Name, b.Name) })
+	for _, m := range members {
+		rows = append(rows, []string{m.Name, address(m), m.Status.String(), tagSet(m.Tags).String(), count(d.listedBy(m.Name), len(running))})
 	}
 	d.tell.table(rows)
 	return nil
 }
 
-// listedBy returns how many running members list name.
+// listedBy returns how many running members list name as alive.
 func (d *demo) listedBy(name string) (n int) {
 	for _, m := range d.running() {
-		if m.believes(name) != nil {
+		if slices.Contains(m.alive(), name) {
 			n++
 		}
 	}
 	return n
 }
-
-func quoted(text string) string { return `"` + strings.ReplaceAll(text, `"`, `'`) + `"` }

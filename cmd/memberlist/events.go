@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,22 +15,30 @@ import (
 	"unicode/utf8"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/serf"
 )
 
 // event is a line that the agent prints.
 type event struct {
 	Time time.Time `json:"time"`
-	// Event is started, joined, left, failed, updated, conflict, message, leaving or
-	// stopped.
+	// Event is started, joined, left, failed, updated, conflict, event, query, answer,
+	// result, leaving or stopped.
 	Event string `json:"event"`
-	Name  string `json:"name,omitempty"`
+	Name  string `json:"name,omitempty"` // of a member; a user event does not name its sender
 	Addr  string `json:"addr,omitempty"`
+	Tags  tagSet `json:"tags,omitempty"`
 	// Meta is the metadata as text. If it is not valid UTF-8, MetaBase64 has it instead,
 	// because JSON would change it.
 	Meta       string `json:"meta,omitempty"`
 	MetaBase64 string `json:"meta_base64,omitempty"`
-	// Text is the text of a message, or the explanation of a failure or a conflict.
+	// Topic is the name of a user event or query. Its payload has the same two forms as Meta.
+	Topic         string `json:"topic,omitempty"`
+	Payload       string `json:"payload,omitempty"`
+	PayloadBase64 string `json:"payload_base64,omitempty"`
+	// Text explains a failure, a conflict or the result of a query.
 	Text string `json:"text,omitempty"`
+	// Missing names the members that have not answered a query.
+	Missing []string `json:"missing,omitempty"`
 }
 
 // printer writes each event as a line. It is safe for concurrent use.
@@ -70,16 +79,60 @@ func (p *printer) print(e event) {
 // node prints an event about a member.
 func (p *printer) node(what string, n *memberlist.Node, text string) {
 	e := event{Event: what, Name: n.Name, Addr: n.Address(), Text: text}
-	e.setMeta(n.Meta)
+	e.Meta, e.MetaBase64 = textOrBase64(n.Meta)
 	p.print(e)
 }
 
-func (e *event) setMeta(meta []byte) {
-	if utf8.Valid(meta) {
-		e.Meta = string(meta)
-	} else {
-		e.MetaBase64 = base64.StdEncoding.EncodeToString(meta)
+// member prints an event of package serf about a member.
+func (p *printer) member(kind serf.EventType, m serf.Member, why memberlist.Explanation) {
+	e := event{Name: m.Name, Addr: address(m), Tags: m.Tags}
+	switch kind {
+	case serf.EventMemberJoin:
+		e.Event = p.joinWord(m.Name)
+	case serf.EventMemberUpdate:
+		e.Event = "updated"
+	case serf.EventMemberLeave:
+		e.Event = "left"
+	case serf.EventMemberFailed:
+		e.Event, e.Text = "failed", cause(why)
+	default: // a member that is reaped was printed as left or failed before
+		return
 	}
+	p.print(e)
+}
+
+func address(m serf.Member) string {
+	return net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.Port)))
+}
+
+func (p *printer) joinWord(name string) string {
+	if name == p.self {
+		return "started"
+	}
+	return "joined"
+}
+
+// message prints a user event, a query or an answer.
+func (p *printer) message(what, from, topic string, payload []byte) {
+	e := event{Event: what, Name: from, Topic: topic}
+	e.Payload, e.PayloadBase64 = textOrBase64(payload)
+	p.print(e)
+}
+
+// result prints the end of a query that this member has asked.
+func (p *printer) result(topic string, answers int, missing []string, took time.Duration) {
+	text := "no member has these tags"
+	if asked := answers + len(missing); asked > 0 {
+		text = fmt.Sprintf("%s answered in %v", count(answers, asked), took.Round(time.Millisecond))
+	}
+	p.print(event{Event: "result", Topic: topic, Text: text, Missing: missing})
+}
+
+func textOrBase64(b []byte) (text, encoded string) {
+	if utf8.Valid(b) {
+		return string(b), ""
+	}
+	return "", base64.StdEncoding.EncodeToString(b)
 }
 
 // line returns the event as a line of text.
@@ -92,7 +145,17 @@ func (e *event) line() string {
 	if e.Addr != "" {
 		b.WriteString("  " + e.Addr)
 	}
+	if len(e.Tags) > 0 {
+		b.WriteString("  " + e.Tags.String())
+	}
+	if e.Topic != "" {
+		b.WriteString("  " + plain(e.Topic))
+	}
 	switch {
+	case e.PayloadBase64 != "":
+		b.WriteString("  base64:" + e.PayloadBase64)
+	case e.Payload != "":
+		b.WriteString("  " + strconv.Quote(e.Payload))
 	case e.MetaBase64 != "":
 		b.WriteString("  meta base64:" + e.MetaBase64)
 	case e.Meta != "":
@@ -100,6 +163,11 @@ func (e *event) line() string {
 	}
 	if e.Text != "" {
 		b.WriteString("  " + strconv.Quote(e.Text))
+	}
+	before := "  missing "
+	for _, name := range e.Missing {
+		b.WriteString(before + listItem(name))
+		before = ","
 	}
 	return strings.TrimRight(b.String(), " ") + "\n"
 }
@@ -115,13 +183,7 @@ func plain(name string) string {
 }
 
 // NotifyJoin implements memberlist.EventDelegate.
-func (p *printer) NotifyJoin(n *memberlist.Node) {
-	if n.Name == p.self {
-		p.node("started", n, "")
-	} else {
-		p.node("joined", n, "")
-	}
-}
+func (p *printer) NotifyJoin(n *memberlist.Node) { p.node(p.joinWord(n.Name), n, "") }
 
 // NotifyUpdate implements memberlist.EventDelegate.
 func (p *printer) NotifyUpdate(n *memberlist.Node) { p.node("updated", n, "") }
@@ -151,7 +213,12 @@ func cause(why memberlist.Explanation) string {
 
 // NotifyConflict implements memberlist.ConflictDelegate.
 func (p *printer) NotifyConflict(existing, other *memberlist.Node) {
-	text := fmt.Sprintf("the node at %s has this name too, and is not listed", other.Address())
+	p.nameConflict(existing.Name, existing.Address(), other.Address())
+}
+
+// nameConflict prints that the nodes at two addresses have one name.
+func (p *printer) nameConflict(name, listed, other string) {
+	text := fmt.Sprintf("the node at %s has this name too, and is not listed", other)
 	p.mu.Lock()
 	repeated := text == p.conflict && p.now().Sub(p.told) < conflictPause
 	if !repeated {
@@ -159,9 +226,6 @@ func (p *printer) NotifyConflict(existing, other *memberlist.Node) {
 	}
 	p.mu.Unlock()
 	if !repeated {
-		p.print(event{Event: "conflict", Name: existing.Name, Addr: existing.Address(), Text: text})
+		p.print(event{Event: "conflict", Name: name, Addr: listed, Text: text})
 	}
 }
-
-// heard prints a message of another member.
-func (p *printer) heard(m chatMessage) { p.print(event{Event: "message", Name: m.From, Text: m.Text}) }

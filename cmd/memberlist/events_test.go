@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/serf"
 )
 
 func testPrinter(asJSON bool) (*printer, *bytes.Buffer) {
@@ -52,9 +53,20 @@ func TestEventLines(t *testing.T) {
 		{"hostile name", func(p *printer) { p.NotifyJoin(testNode("b\n\x1b[2J c", memberlist.StateAlive, "")) },
 			`joined    "b\n\x1b[2J c"  10.0.0.1:7946`,
 			`"event":"joined","name":"b\n\u001b[2J c","addr":"10.0.0.1:7946"}`},
-		{"message", func(p *printer) { p.heard(chatMessage{From: "b", Text: "hi \x07 there"}) },
-			`message   b  "hi \a there"`,
-			`"event":"message","name":"b","text":"hi \u0007 there"}`},
+		{"hostile tags", func(p *printer) {
+			p.member(serf.EventMemberUpdate, serf.Member{Name: "b", Addr: net.IPv6loopback, Port: 1, Tags: tagSet{"a": "1,b=2", "c\n": ""}}, why)
+		},
+			`updated   b  [::1]:1  a="1,b=2","c\n"=""`,
+			`"event":"updated","name":"b","addr":"[::1]:1","tags":{"a":"1,b=2","c\n":""}}`},
+		{"hostile event", func(p *printer) { p.message("event", "", "a\nb", []byte("hi \x07\n")) },
+			`event     "a\nb"  "hi \a\n"`,
+			`"event":"event","topic":"a\nb","payload":"hi \u0007\n"}`},
+		{"an answer that is not text", func(p *printer) { p.message("answer", "b", "load", []byte("\xff\x00")) },
+			`answer    b  load  base64:/wA=`,
+			`"event":"answer","name":"b","topic":"load","payload_base64":"/wA="}`},
+		{"result", func(p *printer) { p.result("load", 1, []string{"b", "c\n"}, time.Second) },
+			`result    load  "1 of 3 answered in 1s"  missing b,"c\n"`,
+			`"event":"result","topic":"load","text":"1 of 3 answered in 1s","missing":["b","c\n"]}`},
 		{"a conflict that lasts", func(p *printer) {
 			for range 3 {
 				p.NotifyConflict(testNode("b", memberlist.StateAlive, ""), testNode("b", memberlist.StateAlive, ""))

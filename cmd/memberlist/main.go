@@ -1,6 +1,6 @@
 // Command memberlist runs members of a cluster: a demo with eight of them, or one agent.
 //
-//	memberlist demo     run a cluster on loopback and watch joins, messages and a crash
+//	memberlist demo     run a cluster on loopback and watch joins, an event, a query and a crash
 //	memberlist agent    run one member: it prints events and leaves on SIGTERM
 //	memberlist version  print version information
 //	memberlist help     explain how to use the others

@@ -24,6 +24,8 @@ type agentOptions struct {
 	joinOnce     bool
 	key, keyFile string
 	label        string
+	tags         tagSet
+	plain        bool // config sets it for -meta too
 	meta         string
 	profile      string
 	events       string
@@ -61,11 +63,13 @@ func (o *agentOptions) flags() *flag.FlagSet {
 	fs.StringVar(&o.key, "key", "", "encrypt with this `key`: 16, 24 or 32 bytes in hexadecimal or base64;\nother users of this machine can read it in the process list, so prefer -key-file")
 	fs.StringVar(&o.keyFile, "key-file", "", "`file` with a key on each line: encrypt with the first, accept all")
 	fs.StringVar(&o.label, "label", "", "only talk to members with the same `label`")
-	fs.StringVar(&o.meta, "meta", "", fmt.Sprintf("metadata of this member, at most %d bytes of `text`", memberlist.MetaMaxSize))
+	fs.Var(&o.tags, "tag", "describe this member with a `key=value`; repeat it for more tags")
+	fs.BoolVar(&o.plain, "plain", false, "membership only, without tags, events and queries:\nfor a cluster of programs that use memberlist without Serf")
+	fs.StringVar(&o.meta, "meta", "", fmt.Sprintf("metadata of this member, at most %d bytes of `text`; implies -plain", memberlist.MetaMaxSize))
 	fs.StringVar(&o.profile, "profile", "lan", "timing for members on one network, far apart or on one machine: `lan|wan|local`")
 	fs.StringVar(&o.events, "events", "text", "form of the events on standard output: `text|json`, json is one object a line")
 	fs.StringVar(&o.log, "log", "warn", "least important `level` to log on standard error: debug|info|warn|error|off")
-	fs.BoolVar(&o.stdin, "stdin", false, "send every line typed on standard input to all members")
+	fs.BoolVar(&o.stdin, "stdin", false, "send the events, queries and answers that are typed on standard input")
 	fs.DurationVar(&o.leaveTimeout, "leave-timeout", 5*time.Second, "`time` to tell the others when told to stop")
 	fs.DurationVar(&o.reclaim, "reclaim", 0, "keep the name of a failed member for its address for this `time`\n(default: it may come back at any other at once)")
 	fs.IntVar(&o.wires, "wires", 0, "keep idle connections, whose end tells of a crash, to this `number` of members;\nat most 4, and -1 for none (default 2)")
@@ -77,11 +81,16 @@ func agentUsage(w io.Writer) {
 	fmt.Fprint(w, `Usage: memberlist agent [flags]
 
 Runs one member and prints what happens in the cluster: members that join,
-leave of their own accord, fail, or change their metadata. SIGINT or SIGTERM
-makes it leave and exit with status 0; a second signal ends it at once.
+leave of their own accord, fail, or change their tags; events and queries.
+SIGINT or SIGTERM makes it leave and exit with status 0; a second signal ends
+it at once.
 
-  memberlist agent -name a -bind 127.0.0.1:7946
-  memberlist agent -name b -bind 127.0.0.1:7947 -join 127.0.0.1:7946
+  memberlist agent -name a -bind 127.0.0.1:7946 -stdin -tag zone=a
+  memberlist agent -name b -bind 127.0.0.1:7947 -stdin -join 127.0.0.1:7946
+
+With -stdin, type:
+
+`+stdinUsage+`
 
 `)
 	printFlags(w, new(agentOptions).flags())
@@ -102,6 +111,10 @@ func (o *agentOptions) config(logs io.Writer) (*memberlist.Config, error) {
 	}
 	if o.events != "text" && o.events != "json" {
 		return nil, fmt.Errorf("-events %q: must be text or json", o.events)
+	}
+	o.plain = o.plain || o.meta != ""
+	if o.plain && (len(o.tags) > 0 || o.stdin) {
+		return nil, errors.New("-plain and -meta exclude -tag and -stdin: a plain member has no tags, events or queries")
 	}
 	if o.leaveTimeout <= 0 {
 		return nil, fmt.Errorf("-leave-timeout %v: must be positive", o.leaveTimeout)

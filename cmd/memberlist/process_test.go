@@ -152,9 +152,9 @@ func (p *process) exit() (status int, kinds []string) {
 func TestAgentsTellACrashFromAGoodbye(t *testing.T) {
 	testkit.Slow(t)
 	a := launchMember(t, "a")
-	b := launchMember(t, "b", "-join", a.addr, "-meta", "role=db")
+	b := launchMember(t, "b", "-join", a.addr, "-tag", "role=db")
 	c := launchMember(t, "c", "-join", a.addr)
-	if e := a.await(patience, "joined", "b"); e.Meta != "role=db" || e.Addr != b.addr {
+	if e := a.await(patience, "joined", "b"); e.Tags["role"] != "db" || e.Addr != b.addr {
 		t.Errorf("a was told %+v about b", e)
 	}
 	a.await(patience, "joined", "c")
@@ -197,11 +197,12 @@ func TestAgentsWithKeyAndLabelTalk(t *testing.T) {
 	a := launchMember(t, "a", "-label", "blue", "-key-file", both, "-stdin")
 	b := launchMember(t, "b", "-label", "blue", "-key-file", both, "-join", a.addr, "-join-once")
 	a.await(patience, "joined", "b")
-	if _, err := io.WriteString(a.stdin, "hello, b\n"); err != nil {
+	b.await(patience, "joined", "a")
+	if _, err := io.WriteString(a.stdin, "event greet hello, b\n"); err != nil {
 		t.Fatal(err)
 	}
-	if e := b.await(patience, "message", "a"); e.Text != "hello, b" {
-		t.Errorf("b heard %q", e.Text)
+	if e := b.await(patience, "event", ""); e.Payload != "hello, b" {
+		t.Errorf("b heard %q", e.Payload)
 	}
 
 	for name, args := range map[string][]string{
