@@ -3,11 +3,11 @@ package detect
 import (
 	"io"
 	"log"
-	"net"
 	"time"
 
 	theirs "github.com/hashicorp/memberlist"
 	ours "github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/interop/internal/theirnet"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
@@ -73,7 +73,7 @@ func createOurs(change func(*ours.Config)) func(int, string, *memberlisttest.Tra
 
 func createIncumbent(_ int, name string, t *memberlisttest.Transport, h hooks) (member, error) {
 	c := theirs.DefaultLANConfig()
-	c.Name, c.Transport, c.Logger = name, newTheirTransport(&hookedTransport{t, h.write}), quiet
+	c.Name, c.Transport, c.Logger = name, theirnet.Adapt(&hookedTransport{t, h.write}), quiet
 	c.Events, c.Delegate, c.DisableTcpPings = theirEvents{h}, delegate{h}, h.noStreams
 	m, err := theirs.Create(c)
 	if err != nil {
@@ -127,54 +127,4 @@ func (h *hookedTransport) WriteToAddress(b []byte, to ours.Address) (time.Time, 
 		}
 	}
 	return h.Transport.WriteToAddress(b, to)
-}
-
-// theirTransport gives the incumbent our network.
-type theirTransport struct {
-	*hookedTransport
-	packets chan *theirs.Packet
-	done    chan struct{}
-}
-
-var _ theirs.NodeAwareTransport = (*theirTransport)(nil)
-
-func newTheirTransport(t *hookedTransport) *theirTransport {
-	a := &theirTransport{hookedTransport: t, packets: make(chan *theirs.Packet), done: make(chan struct{})}
-	// Ends with Shutdown.
-	go a.packetLoop()
-	return a
-}
-
-func (a *theirTransport) packetLoop() {
-	for {
-		select {
-		case p := <-a.Transport.PacketCh():
-			select {
-			case a.packets <- &theirs.Packet{Buf: p.Buf, From: p.From, Timestamp: p.Timestamp}:
-			case <-a.done:
-				return
-			}
-		case <-a.done:
-			return
-		}
-	}
-}
-
-func (a *theirTransport) PacketCh() <-chan *theirs.Packet { return a.packets }
-
-func (a *theirTransport) WriteToAddress(b []byte, addr theirs.Address) (time.Time, error) {
-	return a.hookedTransport.WriteToAddress(b, ours.Address(addr))
-}
-
-func (a *theirTransport) DialAddressTimeout(addr theirs.Address, timeout time.Duration) (net.Conn, error) {
-	return a.Transport.DialAddressTimeout(ours.Address(addr), timeout)
-}
-
-func (a *theirTransport) Shutdown() error {
-	select {
-	case <-a.done:
-	default:
-		close(a.done)
-	}
-	return a.Transport.Shutdown()
 }

@@ -12,4 +12,6 @@
 //   - Serf tells a leave from a failure by a message of its own, which precedes
 //     memberlist's. A plain node has to send it, or its leave counts as a failure.
 //   - It hears Serf's events and queries as user messages, and passes none on.
+//
+// A member of package serf has none of these limits: serf_test.go puts one beside an agent.
 package serfagent
