@@ -117,12 +117,13 @@ type Config struct {
 	// Create sets its name, versions, delegates and metric labels. It has its own Logger and LogOutput.
 	MemberlistConfig *memberlist.Config
 
-	// The log goes to Slog, or else to Logger, or else to LogOutput, or else to standard error.
+	// The log goes to Slog, or else to Logger, or else to LogOutput, or else to standard error. Logger and
+	// LogOutput do not get the lines of memberlist.
 	LogOutput io.Writer
 	Logger    *log.Logger
 
 	// SnapshotPath is the file with which this node finds its cluster after a restart. Its folder must
-	// exist. Empty means no file.
+	// exist, and each node needs a file of its own. Empty means no file.
 	SnapshotPath string
 
 	// RejoinAfterLeave makes a node join the members of its snapshot even if it had called Leave.
@@ -136,7 +137,8 @@ type Config struct {
 	DisableCoordinates bool
 
 	// KeyringFile is written whenever a KeyManager has changed this node's keys: a JSON list of them in
-	// base64, the primary one first. The program must read it at its start. Empty means no file.
+	// base64, the primary one first. The program must read it at its start, with ReadKeyringFile. Its folder
+	// must exist. Empty means no file.
 	KeyringFile string
 
 	// Merge may refuse members. It may be nil.

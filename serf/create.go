@@ -97,6 +97,7 @@ func (s *Serf) maintenanceLoop() {
 			s.reap()
 		case <-measure:
 			s.measureQueues()
+			s.reportStall()
 			s.log.FlushSuppressed(false)
 		case <-s.ctx.Done():
 			return

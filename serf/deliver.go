@@ -2,7 +2,9 @@ package serf
 
 import (
 	"bytes"
+	"time"
 
+	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/serf/internal/core"
 )
 
@@ -24,7 +26,7 @@ func (s *Serf) nextEvent() (e core.Event, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.delivering = s.core.HasEvent(); s.delivering {
-		e = s.core.NextEvent()
+		e, s.takenAt = s.core.NextEvent(), time.Now()
 	}
 	return e, s.delivering
 }
@@ -51,5 +53,17 @@ func (s *Serf) deliver(e Event) {
 		case s.conf.EventCh <- e:
 		case <-s.ctx.Done():
 		}
+	}
+}
+
+// stalledAfter is how long the program may take for one event before the log says so.
+const stalledAfter = 10 * time.Second
+
+func (s *Serf) reportStall() {
+	s.mu.Lock()
+	busy, took := s.delivering, time.Since(s.takenAt)
+	s.mu.Unlock()
+	if busy && took >= stalledAfter {
+		s.log.Write(logs.SerfStalled, took.Round(time.Second))
 	}
 }

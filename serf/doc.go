@@ -3,11 +3,12 @@
 // node finds its cluster after a restart.
 //
 //	conf := serf.DefaultConfig()
+//	conf.NodeName = "web-1" // unique in the cluster
 //	conf.Tags = map[string]string{"role": "web"}
 //	conf.OnUserEvent = func(e serf.UserEvent) { fmt.Printf("%s %s\n", e.Name, e.Payload) }
 //	s, err := serf.Create(conf)
 //	...
-//	_, err = s.Join([]string{"10.0.0.7:7946"}, true)
+//	_, err = s.Join([]string{"10.0.0.7:7946"}, false)
 //	...
 //	err = s.UserEvent("deploy", []byte("v42"), false)
 //
@@ -26,6 +27,9 @@
 // Every member passes a new event on by gossip. A member that gossip has missed gets the event with
 // the next push/pull, if it is among the last 512 (EventBuffer). So does a newcomer, unless it joins
 // with ignoreOld. A process gets no event twice.
+//
+// This is no message queue. By default gossip carries some dozens of small events a second without loss,
+// and about 400 at best. In larger bursts members miss some for good: see event_gaps in [Serf.Stats].
 //
 // Events may arrive in another order than they were sent. Each has a Lamport time, which is higher
 // than that of every event which its sender had seen. If two members send the same name and payload
@@ -51,10 +55,14 @@
 // # Restarts
 //
 // With Config.SnapshotPath a node writes its members and clocks to a file twice a second. After a
-// restart it joins these members by itself, and gets only the events that are newer than the file.
-// So it may get those of the last half second again. Events that the program had not read before the
-// restart are lost. If the file names no other member, and the first member that the node meets has seen
-// fewer events, the node takes that for a new cluster and may get old events again.
+// restart it joins these members by itself, unless it had called Leave (see RejoinAfterLeave).
+//
+//   - It gets the events that are newer than the file, unless it joins with ignoreOld. So it may get
+//     those of the last half second again. Events that the program had not read are lost.
+//   - If the file names no other member, and the first member that the node meets has seen fewer
+//     events, the node takes that for a new cluster. It may then get old events again.
+//   - Call Join before the first UserEvent or Query, with a file or without. Until then the node's
+//     Lamport time is old, and other members may ignore its messages as old ones.
 //
 // # Reading the source
 //

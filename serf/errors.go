@@ -31,8 +31,8 @@ var (
 	// ErrTooLate means that the deadline of the query has passed.
 	ErrTooLate error = core.ErrTooLate
 
-	// ErrKeyNeeded means that removing a key might cut members off: see KeyManager.CheckRemoveKey.
-	ErrKeyNeeded = errors.New("serf: the key may still be needed")
+	// ErrKeysNotReady means that the next step of a key rotation might cut members off: see KeyManager.CheckUseKey.
+	ErrKeysNotReady = errors.New("serf: not all members are ready for this change of a key")
 )
 
 // SizeError means that tags, an event, a query or an answer were too large. Nothing was changed or sent.

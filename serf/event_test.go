@@ -87,7 +87,8 @@ func TestSlowReaderCostsNoMemberAndItsLossesAreCounted(t *testing.T) {
 		}
 		other := c.start("other", noPushPull)
 		c.join(other, slow)
-		pass(20 * time.Second)
+		pass(30 * time.Second)
+		c.equal("warnings", slow.logged("The program has taken no event for 30s"), 1)
 		c.allSee([]*node{slow, other}, "slow", StatusAlive)
 		c.allSee([]*node{slow, other}, "other", StatusAlive)
 
@@ -196,4 +197,19 @@ func TestCopyOfAnEventCostsNoAllocation(t *testing.T) {
 			t.Errorf("%v allocations", n)
 		}
 	})
+}
+
+func TestLeaveSendsWaitingEventsOrSaysSo(t *testing.T) {
+	for count, inTime := range map[int]bool{500: true, 3000: false} {
+		run(t, func(c cluster) {
+			nodes := c.form(2, noPushPull, func(conf *Config) { conf.LeavePropagateDelay = 0 })
+			for range count {
+				c.must(nodes[0].UserEvent("e", nil, false))
+			}
+			err := nodes[0].LeaveContext(c.Context())
+			nodes[0].Shutdown()
+			pass(time.Second)
+			c.equal("all arrived, ErrBacklog", []bool{len(nodes[1].told("user")) == count, errors.Is(err, ErrBacklog)}, []bool{inTime, !inTime})
+		})
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
 
 	"github.com/swimguard/memberlist"
@@ -15,6 +16,21 @@ import (
 
 // EncryptionEnabled reports whether memberlist has a keyring.
 func (s *Serf) EncryptionEnabled() bool { return s.conf.MemberlistConfig.Keyring != nil }
+
+// ReadKeyringFile returns the keys in a Config.KeyringFile, for MemberlistConfig.Keyring. Leave SecretKey
+// empty then, or that becomes the primary key again. Before the first change of a key there is no
+// file, and the error is fs.ErrNotExist.
+func ReadKeyringFile(path string) (*memberlist.Keyring, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var keys [][]byte
+	if json.Unmarshal(text, &keys) != nil || len(keys) == 0 {
+		return nil, fmt.Errorf("serf: %s is not a JSON list of keys in base64", path)
+	}
+	return memberlist.NewKeyring(keys, keys[0])
+}
 
 // answerAboutKeys does what the KeyManager of some member asks for.
 func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {

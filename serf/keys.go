@@ -16,8 +16,9 @@ import (
 )
 
 // KeyManager changes the encryption keys of all living members. A key is 16, 24 or 32 bytes in base64.
-// To replace one, call InstallKey and UseKey with the new key, then CheckRemoveKey and RemoveKey with
-// the old one. Repeat each step until it succeeds.
+// To replace one, call InstallKey, CheckUseKey and UseKey with the new key, then CheckRemoveKey and
+// RemoveKey with the old one. Repeat each step until it succeeds. A member that was down during
+// InstallKey cannot return after UseKey, unless you give it the new key by hand.
 //
 // Each method waits until all members have answered, or for Serf.DefaultQueryTimeout. It fails if a
 // member has refused or was silent. The KeyResponse is never nil, and names these members.
@@ -100,11 +101,35 @@ func (k *KeyManager) ListKeysContext(ctx context.Context, opts *KeyRequestOption
 	return summarize(k.ask(ctx, queryListKeys, []byte{}, opts))
 }
 
-// CheckRemoveKey returns nil if removing key cuts no member off. If it might, the error is ErrKeyNeeded,
-// and names the members: those that encrypt with key, lack a key that others encrypt with, are silent,
-// or have failed. A failed member may return with its old keys, unless Serf.ForceLeave gives it up.
-// Only the failures in this node's Members count, so ask a node that has run since before the change.
+// CheckUseKey returns nil if UseKey would cut no member off. If it might, the error is ErrKeysNotReady,
+// and names the members: those that lack key, are silent, or have failed. A failed member may return
+// with its old keys, unless Serf.ForceLeave gives it up. Only the failures in this node's Members
+// count, so ask a node that has not just started.
+func (k *KeyManager) CheckUseKey(ctx context.Context, key string) error {
+	return k.check(ctx, key, func(key string, a *message.KeyResponse, _ []string) string {
+		if !slices.Contains(a.Keys, key) {
+			return "lacks it"
+		}
+		return ""
+	})
+}
+
+// CheckRemoveKey is CheckUseKey for RemoveKey. It names the members that encrypt with key, lack another
+// key that some member encrypts with, are silent, or have failed.
 func (k *KeyManager) CheckRemoveKey(ctx context.Context, key string) error {
+	return k.check(ctx, key, func(key string, a *message.KeyResponse, inUse []string) string {
+		switch {
+		case a.PrimaryKey == key:
+			return "encrypts with it"
+		case slices.ContainsFunc(inUse, func(other string) bool { return other != key && !slices.Contains(a.Keys, other) }):
+			return "lacks a key that others encrypt with"
+		}
+		return ""
+	})
+}
+
+// check lists the keys of all members. objection says why the member with the answer a is not ready, if it is not.
+func (k *KeyManager) check(ctx context.Context, key string, objection func(key string, a *message.KeyResponse, inUse []string) string) error {
 	raw, err := base64.StdEncoding.DecodeString(key)
 	if err = cmp.Or(err, memberlist.ValidateKey(raw)); err != nil {
 		return err
@@ -113,38 +138,29 @@ func (k *KeyManager) CheckRemoveKey(ctx context.Context, key string) error {
 	if err != nil {
 		return err
 	}
-	reasons := answers.objections(base64.StdEncoding.EncodeToString(raw))
+	sum, _ := summarize(answers, nil)
+	key, inUse := base64.StdEncoding.EncodeToString(raw), slices.Collect(maps.Keys(sum.PrimaryKeys))
+	var reasons []string
+	for name, a := range answers {
+		if a == nil || !a.Result {
+			reasons = append(reasons, fmt.Sprintf("%s has not listed its keys (%s)", name, sum.Messages[name]))
+		} else if why := objection(key, a, inUse); why != "" {
+			reasons = append(reasons, name+" "+why)
+		}
+	}
 	for _, m := range read(k.s, (*core.Core).Gone) {
 		if m.Status == core.Failed {
 			reasons = append(reasons, m.Name+" has failed")
 		}
 	}
-	if len(reasons) > 0 {
-		return fmt.Errorf("%w: %s", ErrKeyNeeded, strings.Join(reasons, ", "))
+	if slices.Sort(reasons); len(reasons) > 0 {
+		return fmt.Errorf("%w: %s", ErrKeysNotReady, strings.Join(reasons, ", "))
 	}
 	return nil
 }
 
 // keyAnswers has the answer of each member that was asked, or nil if it was silent.
 type keyAnswers map[string]*message.KeyResponse
-
-// objections returns what speaks against removing key.
-func (all keyAnswers) objections(key string) (reasons []string) {
-	sum, _ := summarize(all, nil)
-	delete(sum.PrimaryKeys, key)
-	inUse := slices.Collect(maps.Keys(sum.PrimaryKeys))
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		switch a := all[name]; {
-		case a == nil || !a.Result:
-			reasons = append(reasons, fmt.Sprintf("%s has not listed its keys (%s)", name, sum.Messages[name]))
-		case a.PrimaryKey == key:
-			reasons = append(reasons, name+" encrypts with it")
-		case slices.ContainsFunc(inUse, func(k string) bool { return !slices.Contains(a.Keys, k) }):
-			reasons = append(reasons, name+" lacks a key that others encrypt with")
-		}
-	}
-	return reasons
-}
 
 func (k *KeyManager) change(ctx context.Context, query, key string, opts *KeyRequestOptions) (*KeyResponse, error) {
 	raw, err := base64.StdEncoding.DecodeString(key)

@@ -47,13 +47,16 @@ func TestKeyRotationNamesWhoIsNotReady(t *testing.T) {
 		c.must(errorOf(keys.InstallKey(newKey)))
 
 		err = keys.CheckRemoveKey(c.Context(), oldKey)
-		c.equal("too early", fmt.Sprint(errors.Is(err, ErrKeyNeeded), err),
-			"true serf: the key may still be needed: n0 encrypts with it, n1 encrypts with it, n2 has failed")
-		c.must(errorOf(keys.UseKey(newKey)))
+		c.equal("too early", fmt.Sprint(errors.Is(err, ErrKeysNotReady), err),
+			"true serf: not all members are ready for this change of a key: n0 encrypts with it, n1 encrypts with it, n2 has failed")
+		c.equal("use", keys.CheckUseKey(c.Context(), newKey), ErrKeysNotReady.Error()+": n2 has failed")
 		c.must(nodes[0].ForceLeave(c.Context(), "n2", false))
+		c.must(keys.CheckUseKey(c.Context(), newKey))
+		c.must(errorOf(keys.UseKey(newKey)))
 		c.must(keys.CheckRemoveKey(c.Context(), oldKey))
 		c.must(errorOf(keys.RemoveKey(oldKey)))
 
+		c.equal("back", keys.CheckUseKey(c.Context(), oldKey), ErrKeysNotReady.Error()+": n0 lacks it, n1 lacks it")
 		r, err = keys.ListKeys()
 		c.equal("at the end", fmt.Sprint(r.Keys, r.PrimaryKeys, err), fmt.Sprintf("map[%s:2] map[%[1]s:2] <nil>", newKey))
 		if errorOf(c.start("old", withOldKey).Join(nodes[1].address(), false)) == nil {

@@ -78,6 +78,7 @@ func (q *Query) respond(payload []byte) error {
 	}
 	s, answer := q.s, q.encodeAnswer(payload)
 	if limit := s.conf.QueryResponseSizeLimit; len(answer) > limit {
+		s.drop(core.TooLarge, fmt.Sprintf("an answer of %d bytes to the query %s", len(answer), q.Name))
 		return &SizeError{len(answer), limit, "response exceeds limit of %d bytes"}
 	}
 	err := memberlist.ErrShutdown
@@ -118,21 +119,18 @@ func (s *Serf) handleRequest(r *core.Request) {
 	}
 }
 
+// answerBuiltin ignores the errors of respond, which logs those that an operator can mend.
 func (s *Serf) answerBuiltin(q *Query) {
-	var err error
 	switch q.Name {
 	case queryPing: // the ack is the answer
 	case queryConflict: // members of hashicorp/serf vote on who has a name
 		if name := string(q.Payload); name != s.conf.NodeName {
 			m, _ := s.member(name)
-			err = q.respond(message.EncodeMember(m.Node, int(m.Status)))
+			q.respond(message.EncodeMember(m.Node, int(m.Status)))
 		}
 	case queryInstallKey, queryUseKey, queryRemoveKey, queryListKeys:
-		err = q.respond(s.answerAboutKeys(q).Encode())
+		q.respond(s.answerAboutKeys(q).Encode())
 	default:
 		s.drop(core.Malformed, "the unknown query "+q.Name)
-	}
-	if _, tooLarge := errors.AsType[*SizeError](err); tooLarge {
-		s.drop(core.TooLarge, "the answer to "+q.Name)
 	}
 }

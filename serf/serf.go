@@ -1,9 +1,9 @@
 package serf
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -39,7 +39,8 @@ type Serf struct {
 	callersConf *Config // programs read the present tags there
 	timer       *time.Timer
 	timerDue    time.Time
-	delivering  bool // a deliverLoop runs
+	delivering  bool      // a deliverLoop runs
+	takenAt     time.Time // when it took its last event
 	waits       map[core.Ticket]chan<- bool
 	asked       map[core.QueryID]*QueryResponse
 	dropped     map[string]uint64
@@ -103,10 +104,10 @@ func (s *Serf) ProtocolVersion() uint8 { return s.conf.ProtocolVersion }
 // ValidateNodeNames checks this node's name, if Config.ValidateNodeNames is set.
 func (s *Serf) ValidateNodeNames() error { return s.conf.validateName(s.conf.NodeName) }
 
-// Leave tells all members that this node goes on purpose. Call Shutdown afterwards. It usually takes
-// LeavePropagateDelay plus about a second, and at most LeavePropagateDelay + 2 × BroadcastTimeout. If
-// the members could not be told, it logs that and returns nil. It fails only during another Leave, and
-// after Shutdown.
+// Leave tells all members that this node goes on purpose, and sends the user events that still wait.
+// Call Shutdown afterwards. It usually takes LeavePropagateDelay plus about a second, and at most
+// LeavePropagateDelay + 2 × BroadcastTimeout. If that time was too short, it logs a warning and returns
+// nil. It fails only during another Leave, and after Shutdown.
 func (s *Serf) Leave() error {
 	err := s.LeaveContext(context.Background())
 	if unheard := (unheardError{}); errors.As(err, &unheard) {
@@ -116,12 +117,12 @@ func (s *Serf) Leave() error {
 	return err
 }
 
-// unheardError means that this node has left, and the members may not know.
+// unheardError means that this node has left, and the members may not have got all its messages.
 type unheardError struct{ error }
 
 func (e unheardError) Unwrap() error { return e.error }
 
-// LeaveContext is Leave limited by ctx. It returns an error if the members may not have been told.
+// LeaveContext is Leave limited by ctx. It returns an error where Leave logs a warning.
 // This node has left in that case too.
 func (s *Serf) LeaveContext(ctx context.Context) error {
 	switch s.advance(SerfLeaving) {
@@ -143,15 +144,29 @@ func (s *Serf) LeaveContext(ctx context.Context) error {
 	}
 	intent, cancel := context.WithTimeoutCause(ctx, timeout, memberlist.ErrTimeout)
 	defer cancel()
-	err := s.broadcast(intent, (*core.Core).Leave)
+	err := errors.Join(s.broadcast(intent, (*core.Core).Leave), s.awaitOwnEvents(intent))
 	goodbye, cancel := context.WithTimeout(ctx, s.conf.BroadcastTimeout)
 	defer cancel()
-	err = cmp.Or(s.list.LeaveContext(goodbye), err)
+	err = errors.Join(err, s.list.LeaveContext(goodbye))
 	s.sleep(ctx, s.conf.LeavePropagateDelay)
 	if err != nil {
 		return unheardError{err}
 	}
 	return nil
+}
+
+// awaitOwnEvents waits until each user event of this node has been in a packet.
+func (s *Serf) awaitOwnEvents(ctx context.Context) error {
+	for {
+		unsent := read(s, (*core.Core).UnsentEvents)
+		if unsent == 0 {
+			return nil
+		}
+		if ctx.Err() != nil || s.ctx.Err() != nil {
+			return fmt.Errorf("%w: %d user events have not been sent", ErrBacklog, unsent)
+		}
+		s.sleep(ctx, s.params.GossipInterval)
+	}
 }
 
 // sleep ends early with ctx or with Shutdown.
@@ -164,8 +179,9 @@ func (s *Serf) sleep(ctx context.Context, d time.Duration) {
 }
 
 // Shutdown stops this node, and always returns nil. Without Leave, the others report a failure.
-// When it returns, the address is free, the snapshot is written, and queries have ended. Events that
-// the program has not taken are lost. It may be called more than once, and from handlers.
+// When it returns, the address is free, the snapshot is written, and queries have ended. Events that the
+// program has not taken are lost, and so are those that still wait for gossip. It may be called more
+// than once, and from handlers.
 func (s *Serf) Shutdown() error {
 	if !s.stop() {
 		<-s.closed

@@ -59,7 +59,7 @@ func (s *Serf) settle(now time.Time, fx *core.Effects) {
 		s.noteInSnapshot(fx)
 	}
 	if !s.delivering && s.core.HasEvent() && s.callbacks.Enter() {
-		s.delivering = true
+		s.delivering, s.takenAt = true, now
 		go s.deliverLoop()
 	}
 	if due := s.core.Deadline(); !due.Equal(s.timerDue) {

@@ -10,8 +10,12 @@ var (
 		"Dropped ({reason}): {what}. {advice}",
 		"Package `serf` has dropped a message or an event. The metric `serf.dropped` counts these.",
 		"Follow the advice in the line.")
+	SerfStalled = lasting(warn, "program takes no events",
+		"The program has taken no event for {duration}, and later ones wait. Check that it reads EventCh, and that its handlers return",
+		"The node goes on. If too many user events and queries pile up, it drops them.",
+		"Look at the program's goroutines.")
 	SerfQueueDeep = lasting(warn, "serf queue is deep",
-		"{queue} queue depth: {count}",
+		"{queue} queue depth: {count}. Gossip is behind; if that lasts, send fewer events and queries",
 		"At least `QueueDepthWarning` messages wait for gossip.",
 		"Send fewer events and queries.")
 	SerfSendFailed = lasting(warn, "reply not sent",
@@ -25,23 +29,23 @@ var (
 	SerfNotRejoined = event(debug, "former member not joined",
 		"Could not join the former member {member} at {addr}: {err}")
 	SerfLeaveUnheard = event(warn, "leave not confirmed",
-		"Other members may not know that this node leaves, and may report it as failed: {err}",
+		"Other members may not know that this node leaves, or may miss its last events: {err}",
 		"`Leave` of package `serf` could not tell the others in time.",
-		"Check the network. `ForceLeave` on another member corrects the status.")
+		"Check the network, or raise `BroadcastTimeout`. If the others report a failure, `ForceLeave` corrects that.")
 	SerfNameTaken = event(fault, "name is taken, shutting down",
 		"Shutting down, because the member at {addr} has the name {member} already. Give this node another NodeName",
 		"This node has joined under the name of a living member (`EnableNameConflictResolution`).",
 		"Give it another name.")
-	SerfKeysChanged = event(info, "keyring changed",
-		"Keyring changed by {member}: {query}",
+	SerfKeysChanged = event(info, "key request obeyed",
+		"Obeyed the key request of {member}: {query}",
 		"A member has installed, chosen or removed a key.",
-		"Nothing.")
+		"Nothing.").aboutAny()
 	SerfSnapshotFailed = lasting(fault, "snapshot not written",
 		"Failed to write the snapshot {path}: {err}. Writing is tried again; until then a restart may not find the cluster",
 		"The node goes on, and writes the whole file as soon as it can.",
 		"Look at the error: free space on the disk, or correct the permissions.")
 	SerfSnapshotDamaged = event(warn, "snapshot has bad lines",
-		"Skipped lines of the snapshot {path} that cannot be read: {count}",
+		"Skipped lines of the snapshot {path} that cannot be read: {count}. A copy of the old file has the suffix .bad",
 		"The other lines were used.",
-		"Check the disk, unless the host has lost power.")
+		"Check that `SnapshotPath` names the right file, and the disk.")
 )

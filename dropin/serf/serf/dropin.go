@@ -11,6 +11,7 @@
 package serf
 
 import (
+	"github.com/swimguard/memberlist"
 	"log"
 
 	real "github.com/swimguard/memberlist/serf"
@@ -178,8 +179,8 @@ var ErrResponded = real.ErrResponded
 // ErrTooLate means that the deadline of the query has passed.
 var ErrTooLate = real.ErrTooLate
 
-// ErrKeyNeeded means that removing a key might cut members off: see KeyManager.CheckRemoveKey.
-var ErrKeyNeeded = real.ErrKeyNeeded
+// ErrKeysNotReady means that the next step of a key rotation might cut members off: see KeyManager.CheckUseKey.
+var ErrKeysNotReady = real.ErrKeysNotReady
 
 // Create starts a node.
 func Create(conf *Config) (*Serf, error) { return real.Create(conf) }
@@ -191,3 +192,6 @@ func DefaultConfig() *Config { return real.DefaultConfig() }
 func NewSnapshotter(path string, minCompactSize int, rejoinAfterLeave bool, logger *log.Logger, clock *LamportClock, outCh chan<- Event, shutdownCh <-chan struct{}) (chan<- Event, *Snapshotter, error) {
 	return real.NewSnapshotter(path, minCompactSize, rejoinAfterLeave, logger, clock, outCh, shutdownCh)
 }
+
+// ReadKeyringFile returns the keys in a Config.KeyringFile, for MemberlistConfig.Keyring.
+func ReadKeyringFile(path string) (*memberlist.Keyring, error) { return real.ReadKeyringFile(path) }

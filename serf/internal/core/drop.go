@@ -22,13 +22,13 @@ func (r Reason) Advice() string {
 	const checkSenders = "Check which programs can reach the port."
 	switch r {
 	case TooLarge:
-		return "Give all members the same size limits."
+		return "Send less, or raise QueryResponseSizeLimit or QuerySizeLimit on all members."
 	case TimeTooHigh:
 		return "No cluster counts so far, so a message was forged. " + checkSenders
 	case TooOld:
 		return "It may have been delivered before. Send fewer, or raise EventBuffer and QueryBuffer."
 	case NotMember:
-		return "Replies go only to the address that a member announces. " + checkSenders
+		return "Replies go only to the address that a member announces. Check for a second node with this name."
 	case TooManyRelays:
 		return "Send fewer queries, or lower their RelayFactor."
 	case QueueFull:

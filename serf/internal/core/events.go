@@ -29,9 +29,19 @@ func (c *Core) SendEvent(now time.Time, e message.Event) bool {
 	}
 	e.LTime = c.events.clock.tick()
 	c.acceptEvent(now, e, byGossip)
-	c.enqueue(&c.gossip.events, e.Encode())
+	c.enqueue(&c.gossip.events, e.Encode()).Value.own = true
 	c.fx.Gossip = true
 	return true
+}
+
+// UnsentEvents returns how many events of this node were in no packet yet, although there are other members.
+func (c *Core) UnsentEvents() (n int) {
+	for _, b := range c.gossip.events.All() {
+		if b.Value.own && b.Transmits() == 0 && !c.alone() {
+			n++
+		}
+	}
+	return n
 }
 
 func (c *Core) handleEvent(now time.Time, b []byte) error {

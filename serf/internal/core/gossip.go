@@ -29,6 +29,7 @@ type payload struct {
 	msg     []byte
 	about   string // the member, if msg is an intent
 	ticket  Ticket
+	own     bool      // a user event of this node
 	alone   bool      // there was nobody to tell when it was queued
 	expires time.Time // then it is no longer sent; zero for user events
 }
@@ -101,7 +102,7 @@ func (c *Core) queueIntent(now time.Time, name string, msg []byte) *broadcast {
 func (c *Core) giveUp(q *queue, b *broadcast) {
 	c.retire(q, b, false)
 	if !b.Value.alone && !c.alone() {
-		c.Drop(QueueFull, "a broadcast")
+		c.Drop(QueueFull, "a broadcast before its last transmission, so some members may miss it")
 	}
 }
 

@@ -37,7 +37,8 @@ const (
 	maxPending = 1 << 20
 )
 
-// Open reads or creates a snapshot. bad is the number of lines that could not be read.
+// Open reads or creates a snapshot. bad is the number of lines that could not be read. If there are
+// any, Open keeps a copy of the file.
 func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad int, err error) {
 	in, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
 	if err != nil {
@@ -63,7 +64,12 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad int, 
 			bad++
 		}
 	}
-	f.rewrite = bad > 0
+	if f.size == 0 && len(text) > 0 {
+		bad++
+	}
+	if bad > 0 { // the path may name another program's file
+		f.rewrite = Replace(path+".bad", text, 0o600) == nil
+	}
 	return f, bad, nil
 }
 

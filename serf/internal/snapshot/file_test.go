@@ -133,3 +133,13 @@ func TestNotesNeedNoDiskAndAreBounded(t *testing.T) {
 	}
 	flush(t, f)
 }
+
+func TestForeignFileIsKept(t *testing.T) {
+	for _, text := range []string{"# settings\nport: 80\n", `["a key"]`} {
+		f := open(t, text, false)
+		flush(t, f)
+		if kept, err := os.ReadFile(f.path + ".bad"); string(kept) != text {
+			t.Errorf("%q, %v", kept, err)
+		}
+	}
+}
