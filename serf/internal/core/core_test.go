@@ -21,13 +21,17 @@ type story struct {
 	now time.Time
 }
 
-func newStory() *story {
-	s := &story{now: time.Unix(0, 0)}
-	s.Core = New(s.now, Params{
-		Name: "self", RetransmitMult: 4, GossipInterval: 200 * time.Millisecond, PacketSize: 1400, MaxMessage: 10_000,
+func testParams(name string) Params {
+	return Params{
+		Name: name, RetransmitMult: 4, GossipInterval: 200 * time.Millisecond, PacketSize: 1400, MaxMessage: 10_000,
 		EventBuffer: DefaultBuffer, QueryBuffer: DefaultBuffer, MaxQueueDepth: 16,
 		LeaveTime: 6 * time.Second, IntentTimeout: 5 * time.Minute, ReconnectInterval: 30 * time.Second,
-	}, rand.New(rand.NewPCG(1, 1)))
+	}
+}
+
+func newStory() *story {
+	s := &story{now: time.Unix(0, 0)}
+	s.Core = New(s.now, testParams("self"), rand.New(rand.NewPCG(1, 1)))
 	s.do("join", "self", 0)
 	s.NextEvent()
 	return s
