@@ -34,9 +34,10 @@ type cluster struct {
 	reminders atomic.Int64
 
 	// These are set before the first member starts.
-	missed    int  // deliveries or answers in a measurement
-	measuring bool // members take no notes
-	onEvent   func(payload []byte, coalesce bool)
+	missed     int  // deliveries or answers in a measurement
+	fastGossip bool // in a measurement
+	measuring  bool // members take no notes
+	onEvent    func(payload []byte, coalesce bool)
 }
 
 // run gives scenario an empty cluster in virtual time.

@@ -5,7 +5,7 @@
 //	go test -full -run Figures         the figures side by side, as tables in Markdown
 //	go test . -v -run Leave -log       with the log of every member
 //
-// The figures use the default settings of each library, with one exception: while events and queries
+// The figures use the default settings of each library, except where a test says so. While events and queries
 // are measured there is no periodic push/pull, because it would hide what gossip has missed. Bytes
 // are all that the members write to packets and streams, probes included, without IP and UDP headers.
 // CPU time includes the network in memory, and is taken with GOGC=400. Bytes, packets and CPU are given

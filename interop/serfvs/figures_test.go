@@ -76,7 +76,7 @@ func compare(t *testing.T, loads []load, head string, measure func(*cluster, *ki
 // apply forms the cluster and calls send for each event or query. It returns the cells under
 // costHead: what one of them has cost each member, until tail after the last one.
 func (c *cluster) apply(k *kind, l load, tail time.Duration, send func(i int, from *member)) string {
-	all := c.form(l.members, settings{noPushPull: true}, k)
+	all := c.form(l.members, settings{noPushPull: true, fastGossip: c.fastGossip}, k)
 	c.network.SetFaults(lan(l.loss))
 	runtime.GC()
 	before, cpu := c.network.Stats(), c.cpuTime()
@@ -193,11 +193,19 @@ func TestFigures20EventsASecond(t *testing.T) {
 	compare(t, lossy(sized(load{10, 100, pause, 0}, load{50, 600, pause, 0}, load{100, 1200, pause, 0})), head, measureEvents)
 }
 
-// overload is a pause between events at which both libraries miss about half of them.
+// overload is a pause between events at which both libraries miss about half of them by default.
 const overload = time.Second / 1000
 
 func TestFigures1000EventsASecond(t *testing.T) {
 	compare(t, sized(load{5, 1000, overload, 0}, load{10, 10000, overload, 0}, load{100, 5000, overload, 0}), head, measureEvents)
+}
+
+// With a GossipInterval of 10 ms there are enough packets for them.
+func TestFigures1000EventsASecondWithFastGossip(t *testing.T) {
+	compare(t, sized(load{5, 200, overload, 0}, load{10, 5000, overload, 0}, load{100, 2000, overload, 0}), head, func(c *cluster, k *kind, l load) string {
+		c.fastGossip = true
+		return measureEvents(c, k, l)
+	})
 }
 
 func TestFiguresQueries(t *testing.T) {

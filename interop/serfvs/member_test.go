@@ -26,6 +26,7 @@ type settings struct {
 	snapshot   string
 	version    uint8
 	noPushPull bool
+	fastGossip bool
 }
 
 // library is a running Serf of either kind.

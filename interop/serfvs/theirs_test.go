@@ -20,6 +20,9 @@ func startTheirs(m *member, s settings) (library, error) {
 	if s.version != 0 {
 		c.ProtocolVersion = s.version
 	}
+	if s.fastGossip {
+		list.GossipInterval /= 20
+	}
 	if s.noPushPull {
 		list.PushPullInterval = 0
 	}
