@@ -3,6 +3,7 @@ package serf
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
 	"maps"
 	"math"
@@ -51,7 +52,8 @@ const queryVersion = 4
 // Query asks all members that match params, this node included. params may be nil. Query copies
 // payload, and does not wait for answers.
 //
-// The errors are *SizeError, ErrBacklog, FeatureNotSupported and memberlist.ErrShutdown.
+// The errors are *SizeError, ErrBacklog, FeatureNotSupported and memberlist.ErrShutdown. Query also
+// fails if FilterTags would take the members too long.
 func (s *Serf) Query(name string, payload []byte, params *QueryParam) (r *QueryResponse, err error) {
 	if s.conf.ProtocolVersion < queryVersion {
 		return nil, FeatureNotSupported
@@ -61,7 +63,10 @@ func (s *Serf) Query(name string, payload []byte, params *QueryParam) (r *QueryR
 	if size := len(q.Encode()); size > s.conf.QuerySizeLimit {
 		return nil, &SizeError{size, s.conf.QuerySizeLimit, "query exceeds limit of %d bytes"}
 	}
-	expected := s.matching(q.Filters)
+	expected, err := s.matching(q.Filters)
+	if errors.Is(err, message.ErrComplex) { // other bad filters are only logged, as in hashicorp/serf
+		return nil, err
+	}
 	err = memberlist.ErrShutdown
 	s.step(func(c *core.Core, now time.Time) {
 		id, ok := c.SendQuery(now, q, expected)
@@ -97,17 +102,17 @@ func (s *Serf) queryMessage(name string, payload []byte, params *QueryParam) mes
 }
 
 // matching returns the living members that match filters.
-func (s *Serf) matching(filters [][]byte) (names []string) {
+func (s *Serf) matching(filters [][]byte) (names []string, err error) {
 	matcher, err := message.NewMatcher(filters)
 	if err != nil {
-		return nil // handleRequest logs it
+		return nil, err
 	}
 	for _, m := range read(s, (*core.Core).Members) {
 		if m.Live() && matcher.Matches(m.Name, m.Meta) {
 			names = append(names, m.Name)
 		}
 	}
-	return names
+	return names, nil
 }
 
 // QueryResponse collects the replies to a query: at most one ack and one answer of each member. Read

@@ -2,11 +2,14 @@ package serf
 
 import (
 	"context"
+	"net"
+	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/serf/internal/core"
 )
 
@@ -32,28 +35,61 @@ func (s *Serf) JoinContext(ctx context.Context, existing []string, ignoreOld boo
 	}
 	defer s.joinTurn.release()
 	began := time.Now()
-	s.step(func(c *core.Core, _ time.Time) { c.BeginJoin(ignoreOld) })
+	s.step(func(c *core.Core, _ time.Time) {
+		c.BeginJoin(ignoreOld)
+		s.seeds = slices.Concat(existing, s.seeds)
+		s.seeds = s.seeds[:min(len(s.seeds), maxSeeds)]
+	})
 	joined, err := s.list.JoinContext(ctx, existing)
-	s.step(func(c *core.Core, now time.Time) { c.EndJoin(now, began, joined > 0) })
+	s.step(func(c *core.Core, now time.Time) { c.EndJoin(now, began, joined, len(existing)) })
 	return joined, err
 }
 
 // dial joins a former member, if the node at its address still belongs to this cluster.
 func (s *Serf) dial(to core.Contact) {
 	began := time.Now()
-	err := s.list.JoinIf(s.ctx, memberlist.Address{Addr: to.Addr, Name: to.Name}, func(members []*memberlist.Node) bool {
-		table := make([]*core.Node, len(members))
-		for i, n := range members {
-			table[i] = (*core.Node)(n)
-		}
-		return read(s, func(c *core.Core) bool { return c.Recognizes(to, table) })
-	})
+	err := s.list.JoinIf(s.ctx, memberlist.Address{Addr: to.Addr, Name: to.Name}, func(members []*memberlist.Node) bool { return s.mayJoin(to, members) })
 	if err == nil {
 		s.step(func(c *core.Core, now time.Time) { c.Joined(now, began) })
 		s.log.Write(logs.SerfRejoined, to.Name, to.Addr)
 	} else if s.ctx.Err() == nil {
+		s.step((*core.Core).DialFailed)
 		s.log.Write(logs.SerfNotRejoined, to.Name, to.Addr, err)
 	}
+}
+
+func (s *Serf) mayJoin(to core.Contact, members []*memberlist.Node) bool {
+	table := make([]*core.Node, len(members))
+	for i, n := range members {
+		table[i] = (*core.Node)(n)
+	}
+	if found := read(s, func(c *core.Core) core.Recognition { return c.Recognize(to, table) }); found != core.Estranged {
+		return found == core.Recognized
+	}
+	// A seed that has restarted may have been joined by new nodes first.
+	if m, _ := s.member(to.Name); m.Status == core.Failed && s.isSeed(to.Addr) {
+		return true
+	}
+	s.log.Write(logs.SerfEstranged, to.Name, to.Addr)
+	return false
+}
+
+const maxSeeds = 32
+
+// isSeed reports whether an argument of Join stands for addr now.
+func (s *Serf) isSeed(addr string) bool {
+	s.mu.Lock()
+	seeds := s.seeds
+	s.mu.Unlock()
+	listConf := s.conf.MemberlistConfig
+	r := resolve.Resolver{
+		Port: uint16(listConf.BindPort), ConfigPath: listConf.DNSConfigPath, System: net.DefaultResolver.LookupNetIP,
+		FellBack: func(string, error) {},
+	}
+	return slices.ContainsFunc(seeds, func(seed string) bool {
+		_, found, _ := r.Resolve(s.ctx, seed)
+		return slices.ContainsFunc(found, func(at netip.AddrPort) bool { return at.String() == addr })
+	})
 }
 
 // nameIntervals is the number of ProbeIntervals that yieldName waits. A member that lists this node pings it

@@ -1,6 +1,7 @@
 package serf
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -153,6 +154,7 @@ func TestRecycledAddressMergesNoClusters(t *testing.T) {
 			other := c.start("other")
 			c.join(c.start("n1", named(name)), other)
 			pass(5 * time.Minute)
+			c.equal("has warned", nodes[0].logged("among unknown members") > 0, name == "n1")
 			if name != "n1" { // a snapshot trusts the name and the address
 				c.kill(nodes[0])
 				c.start("n0", files)
@@ -271,4 +273,57 @@ func TestForceLeaveEndsTheSearchAtAnyTime(t *testing.T) {
 			c.equal("traffic after "+after.String(), c.StatsTo("n2"), before)
 		})
 	}
+}
+
+func TestRestartedSeedWithANewMemberIsTakenBack(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(2)
+		nodes[0].Shutdown()
+		pass(2 * time.Minute)
+		c.join(c.start("new"), c.start("n0"))
+		pass(time.Minute)
+		c.allSee(nodes[1:], "new", StatusAlive)
+	})
+}
+
+func TestStaleAddressesDoNotDelayTheRejoin(t *testing.T) {
+	run(t, func(c cluster) {
+		gone, path := c.start("gone"), filepath.Join(t.TempDir(), "snapshot")
+		gone.Shutdown()
+		text := fmt.Appendln(nil, "alive: server", c.start("server").address()[0])
+		for i := range 200 {
+			text = fmt.Appendln(text, "alive:", i, gone.address()[0])
+		}
+		c.must(os.WriteFile(path, text, 0o600))
+		n := c.start("a", func(conf *Config) { conf.SnapshotPath = path })
+		pass(time.Second)
+		c.equal("server", n.status("server"), StatusAlive)
+	})
+}
+
+func TestSnapshotDoesNotPullBackAMemberThatHasLeft(t *testing.T) {
+	run(t, func(c cluster) {
+		files := withSnapshots(t)
+		nodes := c.form(4, files)
+		c.kill(nodes[1])
+		c.must(nodes[2].Leave())
+		nodes[2].Shutdown()
+		pass(2 * time.Minute)
+		c.start("n1", files)
+		pass(2 * time.Minute)
+		alone := c.start("n2")
+		pass(5 * time.Minute)
+		c.equal("members", alone.NumNodes(), 1)
+	})
+}
+
+func TestIgnoreOldEndsWhenAllAddressesHaveAnswered(t *testing.T) {
+	run(t, func(c cluster) {
+		seed, worker := c.start("seed"), c.start("worker")
+		c.must(errorOf(seed.Join(seed.address(), true)))
+		c.must(worker.UserEvent("hello", nil, false))
+		c.join(worker, seed)
+		pass(time.Second)
+		c.equal("events", seed.told("user"), "[user hello]")
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -50,6 +51,7 @@ func TestFiltersChooseWhoIsAsked(t *testing.T) {
 		for want, params := range map[string]*QueryParam{
 			"[n1 n2]": {FilterTags: map[string]string{"id": "[12]"}},
 			"[n1]":    {FilterTags: map[string]string{"id": "[12]", "missing": "^$"}, FilterNodes: []string{"n0", "n1"}},
+			"[n2]":    {FilterTags: map[string]string{"id": strings.Repeat("r-東京|", 20) + "n2"}},
 			"[]":      {FilterTags: map[string]string{"id": "("}},
 		} {
 			r := c.ask(nodes[0], "q", params)
@@ -57,6 +59,7 @@ func TestFiltersChooseWhoIsAsked(t *testing.T) {
 			c.equal("answers and missing", fmt.Sprint(c.answers(r), r.Missing()), want+" []")
 		}
 		c.equal("dropped", nodes[0].Dropped(), "map[bad filter:1]")
+		c.equal("too complex", errorOf(nodes[0].Query("q", nil, &QueryParam{FilterTags: map[string]string{"id": strings.Repeat(`\pL`, 20)}})), message.ErrComplex)
 	})
 }
 
@@ -208,5 +211,27 @@ func TestQueryOfALoneNodeDoesNotRunLater(t *testing.T) {
 		c.join(a, b)
 		pass(time.Minute)
 		c.equal("queries and drops", fmt.Sprint(b.told("query"), a.Dropped()), "[] map[]")
+	})
+}
+
+func TestMemberThatHasLeftStillGetsAnswers(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(2)
+		c.must(nodes[0].Leave())
+		c.equal("answers", c.answers(c.ask(nodes[0], "q", nil)), "[n0 n1]")
+	})
+}
+
+func TestRemindersOfManyQueriesAreBounded(t *testing.T) {
+	run(t, func(c cluster) {
+		o := c.observe()
+		for i := range 300 {
+			o.below().NotifyJoin(invented(fmt.Sprint(i), 2))
+		}
+		for range 6 {
+			c.ask(o.node, "q", nil)
+		}
+		pass(time.Second)
+		c.equal("packets", len(drain(o.packets)), 1024)
 	})
 }

@@ -35,8 +35,9 @@ type Serf struct {
 	mu          sync.Mutex
 	core        *core.Core
 	state       SerfState
-	meta        []byte  // this node's tags
-	callersConf *Config // programs read the present tags there
+	meta        []byte   // this node's tags
+	callersConf *Config  // programs read the present tags there
+	seeds       []string // the last maxSeeds arguments of Join
 	timer       *time.Timer
 	timerDue    time.Time
 	delivering  bool      // a deliverLoop runs

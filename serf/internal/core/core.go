@@ -65,11 +65,11 @@ type Core struct {
 	mostLive    int
 	early       map[string]earlyIntent
 
-	events, queries window
-	history         history
-	open            map[QueryID]*openQuery
-	requests        []*Request // the last maxRequests
-	relays          relayBudget
+	events, queries  window
+	history          history
+	open             map[QueryID]*openQuery
+	requests         []*Request // the last maxRequests
+	relays, reminded budget
 
 	gossip  gossip
 	search  search

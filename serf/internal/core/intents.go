@@ -135,7 +135,7 @@ func (c *Core) keepEarlyIntent(now time.Time, in message.Intent, guessed bool) b
 		return false
 	}
 	c.early[in.Node] = earlyIntent{in.LTime, in.Leave, guessed, now.Add(c.p.IntentTimeout), now}
-	if in.Leave && !guessed {
+	if in.Leave {
 		c.abandon(in.Node)
 	}
 	return true

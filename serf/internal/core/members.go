@@ -199,11 +199,11 @@ func (c *Core) alone() bool {
 	return c.NumLive() == 0 || c.NumLive() == 1 && self.Live()
 }
 
-// memberAt returns the member that has this name and this address, or nil. Others that have left do
-// not count, because their addresses are used again. Old versions of Serf send no name. Then the address is enough.
+// memberAt returns the member that has this name and this address, or nil. Old versions of Serf send no
+// name. Then the address is enough.
 func (c *Core) memberAt(name string, ip net.IP, port uint16) *member {
 	matches := func(m *member) bool {
-		return m != nil && (m.Status != Left || m.Name == c.p.Name) && m.Port == port && m.Addr.Equal(ip)
+		return m != nil && m.Port == port && m.Addr.Equal(ip)
 	}
 	if m := c.members[name]; matches(m) {
 		return m

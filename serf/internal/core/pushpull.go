@@ -46,11 +46,11 @@ type joining struct {
 // BeginJoin and EndJoin enclose a Join of the program.
 func (c *Core) BeginJoin(ignoreOld bool) { c.joining.running, c.joining.ignoreOld = true, ignoreOld }
 
-// EndJoin ends ignoreOld, unless this node is still alone. Then memberlist goes on with the Join, and
-// ignoreOld holds for the first cluster that it finds.
-func (c *Core) EndJoin(now, began time.Time, answered bool) {
-	c.joining.running, c.joining.ignoreOld = false, c.joining.ignoreOld && c.alone()
-	if answered {
+// EndJoin ends ignoreOld, unless an address has not answered and this node is still alone. Then
+// memberlist goes on with the Join, and ignoreOld holds for the first cluster that it finds.
+func (c *Core) EndJoin(now, began time.Time, answered, addresses int) {
+	c.joining.running, c.joining.ignoreOld = false, c.joining.ignoreOld && answered < addresses && c.alone()
+	if answered > 0 {
 		c.Joined(now, began)
 	}
 }
@@ -122,6 +122,9 @@ func (c *Core) mergeIntent(now time.Time, in message.Intent) {
 			m.statusTime = max(m.statusTime, in.LTime-1)
 		}
 		return
+	}
+	if c.members[in.Node] == nil && len(c.early) >= maxEarlyIntents/2 && !c.Seeks(in.Node) {
+		return // a peer may list thousands that have left long ago; the other half is for gossip
 	}
 	c.applyIntent(now, in, byPushPull)
 }

@@ -94,7 +94,7 @@ func (c *Core) queryDue(now time.Time, a *openQuery) {
 		c.EndQuery(a.id)
 		return
 	}
-	c.remind(a)
+	c.remind(now, a)
 	next := now.Add(a.pause)
 	if a.rounds++; a.rounds == reminders || next.After(a.deadline) {
 		next = a.deadline
@@ -102,7 +102,7 @@ func (c *Core) queryDue(now time.Time, a *openQuery) {
 	c.timers.Set(now, &a.timer, next)
 }
 
-func (c *Core) remind(a *openQuery) {
+func (c *Core) remind(now time.Time, a *openQuery) {
 	var silent []*Node
 	for _, name := range a.expected {
 		if m, _ := c.Member(name); m.Live() && name != c.p.Name && (!a.answered[name] || a.wantsAck && !a.acked[name]) {
@@ -110,6 +110,9 @@ func (c *Core) remind(a *openQuery) {
 		}
 	}
 	for _, n := range pick(c.rng, silent, maxReminded) {
+		if !c.reminded.take(now) {
+			return
+		}
 		c.fx.Packets = append(c.fx.Packets, Packet{n, message.EncodeReminder(a.id.LTime, a.id.ID|reminderBit, !a.acked[n.Name])})
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 // Memberlist heals partitions by itself for some days. This file adds what it cannot do: it brings
 // back a member that has restarted alone, and this node after its own restart, and it never gives up.
-// The address may belong to another cluster by now, so the shell reads the table there first: see Recognizes.
+// The address may belong to another cluster by now, so the shell reads the table there first: see Recognize.
 
 // Contact is where a member was.
 type Contact struct {
@@ -25,6 +25,7 @@ type search struct {
 	reconnect deadline.Item[any]
 
 	previous  map[string]string // addresses of the snapshot's members that have not been seen yet
+	untried   []string          // their names that this pass has not dialed
 	rejoin    deadline.Item[any]
 	pause     time.Duration
 	arrivedAt time.Time // when the last join was answered that this node began before joinedAt
@@ -92,13 +93,35 @@ func (c *Core) rejoin(now time.Time) {
 		}
 	}
 	if len(s.previous) == 0 {
+		s.untried = nil
 		return
 	}
-	for _, name := range pick(c.rng, names, dials) {
-		c.fx.Dials = append(c.fx.Dials, Contact{name, s.previous[name]})
+	if len(s.untried) == 0 {
+		s.untried = pick(c.rng, names, len(names))
+	}
+	for range dials {
+		c.dialUntried()
 	}
 	s.pause = min(max(time.Second, s.pause+s.pause/4), maxRejoinPause)
 	c.timers.Set(now, &s.rejoin, now.Add(s.pause))
+}
+
+// DialFailed makes a lone node try the next member of its snapshot at once, because most addresses may be stale.
+func (c *Core) DialFailed(time.Time) {
+	if c.alone() && !c.leaving {
+		c.dialUntried()
+	}
+}
+
+func (c *Core) dialUntried() {
+	for s := &c.search; len(s.untried) > 0; {
+		name := s.untried[0]
+		s.untried = s.untried[1:]
+		if addr, ok := s.previous[name]; ok {
+			c.fx.Dials = append(c.fx.Dials, Contact{name, addr})
+			return
+		}
+	}
 }
 
 // found ends the search for a member that has joined.
@@ -142,22 +165,35 @@ func (c *Core) WasNewcomer(at time.Time) bool {
 	return at.Sub(s.arrivedAt) < newcomerTime && !s.joinedAt.After(s.arrivedAt)
 }
 
-// Recognizes reports whether this node may join the node that has sent table when it was dialed. That
-// node must have the name that this node looks for, and most of its other members must be known here.
-// Only a node that has restarted and found nobody yet trusts the name alone.
-func (c *Core) Recognizes(dialed Contact, table []*Node) bool {
+// Recognition says what a dial has found.
+type Recognition int
+
+const (
+	Absent     Recognition = iota // a node with another name
+	Estranged                     // a node with the name, among members that are mostly unknown here
+	Recognized                    // a node with the name, alone or among members of this cluster
+)
+
+// Recognize judges the table of the node that was dialed. A node that has restarted and found nobody
+// yet trusts the name alone.
+func (c *Core) Recognize(dialed Contact, table []*Node) Recognition {
 	s := &c.search
 	there, known, strangers := false, 0, 0
 	for _, n := range table {
-		switch at := contactOf(n); {
+		switch at, m := contactOf(n), c.memberAt(n.Name, n.Addr, n.Port); {
 		case at == dialed:
 			there = n.State == swim.Alive
-		case c.memberAt(n.Name, n.Addr, n.Port) != nil || s.previous[at.Name] == at.Addr || slices.Contains(s.reaped, at):
+		case m != nil && m.Status != Left || s.previous[at.Name] == at.Addr || slices.Contains(s.reaped, at):
 			known++
 		default:
 			strangers++
 		}
 	}
-	restarted := s.joinedAt.IsZero() && s.previous[dialed.Name] == dialed.Addr
-	return there && !c.leaving && (restarted || strangers == 0 || known > strangers || known >= enoughKnown)
+	switch restarted := s.joinedAt.IsZero() && s.previous[dialed.Name] == dialed.Addr; {
+	case !there || c.leaving:
+		return Absent
+	case restarted || strangers == 0 || known > strangers || known >= enoughKnown:
+		return Recognized
+	}
+	return Estranged
 }

@@ -27,8 +27,8 @@ const (
 	// maxRelayFactor bounds the packets that one query makes each member send.
 	maxRelayFactor = 8
 
-	// maxRelays is how many replies of others this node passes on in a second.
-	maxRelays = 1024
+	// maxPackets is how many replies this node relays in a second, and how many reminders it sends.
+	maxPackets = 1024
 
 	// relayVersion is the lowest protocol version that forwards replies.
 	relayVersion = 5
@@ -171,10 +171,18 @@ func (c *Core) handleReminder(q *message.Query) {
 	}
 }
 
-// relayBudget counts the relayed replies since a second began.
-type relayBudget struct {
+// budget allows maxPackets packets in a second.
+type budget struct {
 	since time.Time
 	used  int
+}
+
+func (b *budget) take(now time.Time) bool {
+	if now.Sub(b.since) >= time.Second {
+		*b = budget{since: now}
+	}
+	b.used++
+	return b.used <= maxPackets
 }
 
 func (c *Core) handleRelay(now time.Time, b []byte) error {
@@ -185,10 +193,7 @@ func (c *Core) handleRelay(now time.Time, b []byte) error {
 	if new(message.Response).Decode(r.Response) != nil || r.Response[0] != message.TypeResponse {
 		return errors.New("a relayed message that is no reply")
 	}
-	if now.Sub(c.relays.since) >= time.Second {
-		c.relays = relayBudget{since: now}
-	}
-	if c.relays.used++; c.relays.used > maxRelays {
+	if !c.relays.take(now) {
 		c.Drop(TooManyRelays, "a reply for "+r.DestName)
 	} else if to := c.memberAt(r.DestName, r.IP, r.Port); to == nil {
 		c.Drop(NotMember, "a reply for "+r.DestName)

@@ -43,13 +43,26 @@ var tagFilterFields = []string{"Tag", "Expr"}
 // count as 2,000 steps.
 const maxSteps = 10_000
 
-// largeClass finds what may be a class of thousands of characters. Even parsing one can take
-// milliseconds, so each counts as classSteps beforehand.
-var largeClass = regexp.MustCompile(`\\[pP]|-(\\x\{|[^\x00-\x{7ff}])`)
-
+// Even parsing a class of thousands of characters can take milliseconds. So each one counts as
+// classSteps beforehand: a Unicode class, or a range beyond ASCII if case is ignored.
 const classSteps = 1000
 
-var errComplex = errors.New("the regular expressions are too complex")
+var (
+	unicodeClass = regexp.MustCompile(`\\[pP]`)
+	wideRange    = regexp.MustCompile(`-(\\[x0-7]|[^[:ascii:]])`)
+	ignoresCase  = regexp.MustCompile(`\(\?[a-zA-Z]*i`)
+)
+
+func largeClasses(expr string) int {
+	n := len(unicodeClass.FindAllStringIndex(expr, -1))
+	if ignoresCase.MatchString(expr) {
+		n += len(wideRange.FindAllStringIndex(expr, -1))
+	}
+	return n
+}
+
+// ErrComplex means that the filters have more than maxSteps.
+var ErrComplex = errors.New("the regular expressions of the query are too complex")
 
 // NewMatcher decodes filters. It can take milliseconds, so the caller must hold no lock.
 func NewMatcher(filters [][]byte) (*Matcher, error) {
@@ -79,15 +92,15 @@ func (m *Matcher) add(filter []byte) error {
 			text = r.Text()
 		}
 	}
-	if m.steps += classSteps * len(largeClass.FindAllStringIndex(text, -1)); m.steps > maxSteps {
-		return errComplex
+	if m.steps += classSteps * largeClasses(text); m.steps > maxSteps {
+		return ErrComplex
 	}
 	parsed, err := syntax.Parse(text, syntax.Perl)
 	if err != nil {
 		return err
 	}
 	if m.steps += steps(parsed); m.steps > maxSteps {
-		return errComplex
+		return ErrComplex
 	}
 	expr, err := regexp.Compile(text)
 	m.tags = append(m.tags, tagMatcher{tag, expr})

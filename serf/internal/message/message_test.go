@@ -164,7 +164,7 @@ func TestExpressionsAreBounded(t *testing.T) {
 
 func TestLargeClassesAreBounded(t *testing.T) {
 	for n, ok := range map[int]bool{9: true, 11: false} {
-		for _, class := range []string{"B-\U0001E942", `B-\x{1E942}`, `\pL`} {
+		for _, class := range []string{"B-\U0001E942", `B-\x{1E942}`, `\pL`, "B-\u07ff", `B-\777`} {
 			if _, err := NewMatcher([][]byte{TagFilter("role", "(?i)["+strings.Repeat(class, n)+"]")}); (err == nil) != ok {
 				t.Errorf("%d times %s: %v", n, class, err)
 			}

@@ -68,7 +68,10 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad int, 
 		bad++
 	}
 	if bad > 0 { // the path may name another program's file
-		f.rewrite = Replace(path+".bad", text, 0o600) == nil
+		if err := Replace(path+".bad", text, 0o600); err != nil && len(f.state.Alive) == 0 {
+			return nil, 0, fmt.Errorf("%s is no snapshot, and could not be copied: %w", path, err)
+		}
+		f.rewrite = true
 	}
 	return f, bad, nil
 }
