@@ -351,3 +351,25 @@ func TestJoinIfLooksFirst(t *testing.T) {
 		}
 	})
 }
+
+func TestMergerIsLoggedOnlyForMostlyUnknownMembers(t *testing.T) {
+	for table, want := range map[string]bool{"c d": true, "a b c": false} {
+		synctest.Test(t, func(t *testing.T) {
+			var network MockNetwork
+			var lines strings.Builder
+			conf := testConfig(&network, "a")
+			conf.Logger, conf.LogOutput = nil, &lines
+			a := start(t, conf)
+			start(t, testConfig(&network, "b")).Join([]string{address(a)})
+			synctest.Wait()
+			var remote remoteState
+			for name := range strings.FieldsSeq(table) {
+				remote.nodes = append(remote.nodes, encodedStates{wire.NodeState{Name: []byte(name)}.Append(nil), 1})
+			}
+			a.reportMerger(&remote)
+			if got := strings.Contains(lines.String(), "Two clusters are one now"); got != want {
+				t.Errorf("table %s: logged: %v", table, got)
+			}
+		})
+	}
+}

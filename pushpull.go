@@ -411,7 +411,8 @@ func (m *Memberlist) reportMerger(remote *remoteState) {
 	}
 	remote.batches(false, func(states []wire.NodeState) bool {
 		news := swim.Sighting{States: slices.DeleteFunc(states, func(s wire.NodeState) bool { return known[string(s.Name)] })}
-		if names := news.Names(); names != "" {
+		// Members that have joined through v0.7.0 have different ids at first, but nearly the same table.
+		if names := news.Names(); names != "" && 2*len(news.States) > len(states) {
 			m.log.Write(logs.Merged, names)
 		}
 		return false
