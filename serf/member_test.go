@@ -234,3 +234,15 @@ func TestEndlessBroadcastTimeoutSurvivesAPrune(t *testing.T) {
 		c.allSee(nodes, "n1", StatusAlive)
 	})
 }
+
+// D22
+func TestLeaveIsAlsoSentDirectly(t *testing.T) {
+	run(t, func(c cluster) {
+		o := c.observe()
+		for i := range 100 {
+			o.below().NotifyJoin(invented(fmt.Sprint(i), 2))
+		}
+		c.must(o.Leave())
+		c.equal("packets", len(drain(o.packets)), 64)
+	})
+}

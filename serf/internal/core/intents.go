@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
@@ -162,12 +163,21 @@ func (c *Core) announce(now time.Time) {
 	}
 }
 
+// toldOfLeave is how many members get this node's leave directly too, because a member of
+// hashicorp/serf that gossip misses reports a failure.
+const toldOfLeave = 64
+
 // Leave tells all members that this node leaves.
 func (c *Core) Leave(now time.Time) Ticket {
 	c.leaving = true
 	c.timers.Remove(&c.search.reconnect)
 	c.timers.Remove(&c.search.rejoin)
-	return c.await(c.sendIntent(now, message.Intent{Leave: true, Node: c.p.Name}))
+	b := c.sendIntent(now, message.Intent{Leave: true, Node: c.p.Name})
+	others := slices.DeleteFunc(c.Members(), func(m Member) bool { return !m.Live() || m.Name == c.p.Name })
+	for _, m := range pick(c.rng, others, toldOfLeave) {
+		c.fx.Packets = append(c.fx.Packets, Packet{m.Node, b.Value.msg})
+	}
+	return c.await(b)
 }
 
 // ForceLeave tells all members that another one has left.
