@@ -15,8 +15,8 @@ var (
 	FeatureNotSupported = errors.New("Feature not supported")
 
 	// ErrBacklog means that an event or query was not sent, because nearly MaxQueueDepth earlier ones
-	// have not left this node yet. Try again later. ForceLeave and LeaveContext return it if their
-	// announcement was dropped from the queue.
+	// have not left this node yet. Try again later. ForceLeave returns it if its announcement was dropped
+	// from the queue, and LeaveContext if user events were not sent.
 	ErrBacklog = errors.New("serf: too many messages wait for gossip")
 
 	// ErrUnknownMember means that ForceLeave has got a name that is neither in Members nor looked for.

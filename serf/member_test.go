@@ -46,7 +46,9 @@ func TestLeaveIsFirstInAFullQueue(t *testing.T) {
 			nodes[0].below().NotifyMsg(leaveOf(fmt.Sprint("unknown", i), 1))
 		}
 		c.equal("queued", nodes[0].Stats()["intent_queue"], 4096)
+		began := time.Now()
 		c.must(nodes[0].LeaveContext(c.Context()))
+		c.equal("sent before the timeout", time.Since(began) < nodes[0].conf.BroadcastTimeout, true)
 		nodes[0].Shutdown()
 		pass(2 * time.Second)
 		c.allSee(nodes, "n0", StatusLeft)

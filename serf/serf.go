@@ -143,9 +143,10 @@ func (s *Serf) LeaveContext(ctx context.Context) error {
 	if end, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(end)/2) // leaves time for the goodbye
 	}
-	intent, cancel := context.WithTimeoutCause(ctx, timeout, memberlist.ErrTimeout)
+	intent, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	err := errors.Join(s.broadcast(intent, (*core.Core).Leave), s.awaitOwnEvents(intent))
+	s.broadcast(intent, (*core.Core).Leave) // a timeout cuts off only repeats; the goodbye shows whether members hear this node
+	err := s.awaitOwnEvents(intent)
 	goodbye, cancel := context.WithTimeout(ctx, s.conf.BroadcastTimeout)
 	defer cancel()
 	err = errors.Join(err, s.list.LeaveContext(goodbye))
