@@ -169,7 +169,8 @@ func TestRecycledAddressMergesNoClusters(t *testing.T) {
 func TestNewcomerYieldsAName(t *testing.T) {
 	for _, size := range []int{1, 2, 5} {
 		run(t, func(c cluster) {
-			nodes, conflicts := c.form(size), make(chan Member, 16)
+			strict := func(conf *Config) { conf.MemberlistConfig.RequireNodeNames = size == 1 }
+			nodes, conflicts := c.form(size, strict), make(chan Member, 16)
 			twin := c.start("twin", named("n0"), func(conf *Config) { conf.OnConflict = func(listed, _ Member) { conflicts <- listed } })
 			c.join(twin, nodes[size-1])
 			pass(2 * time.Minute)

@@ -43,9 +43,9 @@ func (c *Core) ownNameClaimed(now time.Time, a *wire.Alive, port uint16) {
 	r.node = &Node{Name: c.p.Name, Addr: claimed.Addr, Port: port, Meta: claimed.Meta}
 	r.node.SetVersions(a.Vsn)
 	r.seq, r.pinged = c.awaitAck(r), now
-	// The ping does not name its source, because the other node would take the name and
-	// the address for its own, and answer itself.
-	ping := wire.Ping{SeqNo: r.seq, Node: wire.Bytes(c.p.Name)}
+	// The ping has no source address, so the answer goes to where the ping comes from. It has a source
+	// name, because a node with RequireNodeNames cannot answer otherwise.
+	ping := wire.Ping{SeqNo: r.seq, Node: wire.Bytes(c.p.Name), SourceNode: wire.Bytes(c.p.Name)}
 	c.send(Endpoint{Addr: at, Name: c.p.Name}, c.encoded(ping.Append(c.fx.buf)))
 }
 
