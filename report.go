@@ -13,8 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// report writes the log lines and metrics of a trace event, and stores the health score
-// for GetHealthScore. began is when its step began.
+// report writes the log lines and metrics of a trace event. began is when its step began.
 func (m *Memberlist) report(e *swim.TraceEvent, began time.Time) {
 	switch e.Kind {
 	case swim.TraceProbeStart:
@@ -84,8 +83,7 @@ func (m *Memberlist) report(e *swim.TraceEvent, began time.Time) {
 		m.meter.ReportDropped(reason.OtherNode)
 		m.log.Write(logs.OtherNode, e.Node, e.From)
 	case swim.TraceHealth:
-		m.health.Store(int64(e.N))
-		m.meter.Report(meter.HealthScore, e.N)
+		m.reportHealth()
 	case swim.TraceAlive:
 		m.meter.Report(meter.MsgAlive, 1)
 	case swim.TraceSuspect:
@@ -97,6 +95,15 @@ func (m *Memberlist) report(e *swim.TraceEvent, began time.Time) {
 	case swim.TraceDropped:
 		m.meter.ReportDropped(e.Reason)
 		m.log.Write(logs.BadMessage, e.Reason.Meaning())
+	}
+}
+
+// reportHealth sets the gauge to the present score. Steps report in any order, so the gauge is set
+// again if the score has changed meanwhile.
+func (m *Memberlist) reportHealth() {
+	for score := -1; score != m.GetHealthScore(); {
+		score = m.GetHealthScore()
+		m.meter.Report(meter.HealthScore, score)
 	}
 }
 

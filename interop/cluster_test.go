@@ -126,10 +126,10 @@ func (c *cluster) speakers() (found []node) {
 func (c *cluster) wait(d time.Duration) { <-time.After(d) }
 
 // eventually waits for something to become true, which why explains otherwise.
-// A real clock gets patience: the machine may be busy.
+// A real clock gets patience, but a minute more at most: the machine may be busy.
 func (c *cluster) eventually(within time.Duration, what string, why func() string) {
 	c.t.Helper()
-	within *= c.pace.patience
+	within = min(within*c.pace.patience, within+time.Minute)
 	deadline := time.Now().Add(within)
 	for {
 		reason := why()

@@ -302,6 +302,9 @@ func (c *Core) Counts() [4]int { return c.table.counts }
 // Queued returns the number of members about which there is news to gossip.
 func (c *Core) Queued() int { return c.gossip.len() }
 
+// Health returns the health score of this node.
+func (c *Core) Health() int { return c.health.score }
+
 func (c *Core) adjustHealth(delta int) {
 	if c.p.has(mechAwareness) && c.health.apply(delta) {
 		c.trace(TraceEvent{Kind: TraceHealth, N: c.health.score})
