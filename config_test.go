@@ -522,7 +522,7 @@ func TestGossipMayBeSwitchedOffWhileRunning(t *testing.T) {
 func TestCoreParamsOfTheLANDefault(t *testing.T) {
 	p := DefaultLANConfig().coreParams()
 	p.Name = ""
-	p.WiredIncarnation = 0 // simulations count from 1; the first number matters only to v0.7.0
+	p.FlaggedIncarnation = 0 // simulations count from 1; the first number matters only to v0.7.0
 	if p != swim.LAN() {
 		t.Errorf("DefaultLANConfig gives %+v, simulations run with %+v", p, swim.LAN())
 	}

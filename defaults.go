@@ -346,6 +346,11 @@ const (
 // period returns d within the range from zero to longestPeriod.
 func period(d time.Duration) time.Duration { return min(max(0, d), longestPeriod) }
 
+// A node that announces flags, for example for wires, starts at flaggedIncarnation, because v0.7.0
+// starts at 1. If v0.7.0 takes the node's place, it must refute the old record. So all members learn
+// that the flags are gone. Otherwise they would go on to send it what it logs as errors.
+const flaggedIncarnation = 2
+
 // coreParams returns the settings of the protocol. Defaults replace the zeros that cannot
 // work, zero stands for everything that is switched off, nothing is negative and nothing
 // overflows.
@@ -370,7 +375,7 @@ func (c *Config) coreParams() swim.Params {
 
 		PauseTolerance: period(c.PauseTolerance), FlapHold: period(c.flapHold()), ConfirmNewcomers: c.ConfirmNewcomers,
 
-		Wires: c.wires(), RestartTolerance: period(c.RestartTolerance), WiredIncarnation: wiredIncarnation,
+		Wires: c.wires(), RestartTolerance: period(c.RestartTolerance), FlaggedIncarnation: flaggedIncarnation,
 
 		SuspicionMult:    positive(c.SuspicionMult, defaultSuspicionMult),
 		SuspicionMaxMult: positive(c.SuspicionMaxTimeoutMult, defaultSuspicionMaxTimeoutMult),

@@ -30,11 +30,6 @@ const (
 
 	// farewellTimeout limits the wait for a custom transport to take a farewell. TCP takes it at once.
 	farewellTimeout = 100 * time.Millisecond
-
-	// A node with wires starts at wiredIncarnation, because v0.7.0 starts at 1. If v0.7.0 takes the
-	// node's place, it must refute the old record. So all members learn that it takes no wires.
-	// Otherwise they would go on to ask it for wires, which it logs as errors.
-	wiredIncarnation = 2
 )
 
 var errWireRefused = errors.New("the wire is not from a member, or this node takes no more wires")

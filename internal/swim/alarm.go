@@ -223,7 +223,7 @@ func (c *Core) askForVerdict(now time.Time, m *member) {
 	sp.askVerdictAt = time.Time{}
 	question := wire.Suspect{Incarnation: m.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(sp.witnesses[0]), Ended: true}
 	for _, to := range c.table.pick(verdictAsked, c.rng, func(o *member) bool {
-		return o != c.self && o.node.State == Alive && o.node.wired && c.heard(now, o)
+		return o != c.self && o.node.State == Alive && o.node.wired() && c.heard(now, o)
 	}) {
 		c.sendTo(to, c.encoded(question.Append(c.fx.buf)))
 		c.attach(c.appendPing(c.fx.buf, c.newSeq(), wire.Bytes(to.node.Name)))

@@ -185,9 +185,9 @@ func (c *Core) Start(now time.Time, self *Node) {
 	c.startLog(now)
 	if self != nil {
 		c.incarnation = 1
-		r := Record{Node: *self, wired: c.p.Wires > 0 && c.p.ProbeInterval > 0 && c.p.StreamPings && c.p.has(mechWires)}
-		if r.wired {
-			c.incarnation = max(1, c.p.WiredIncarnation)
+		r := Record{Node: *self, flags: c.ownFlags()}
+		if r.flags != 0 {
+			c.incarnation = max(1, c.p.FlaggedIncarnation)
 		}
 		m := c.table.insert(r.clone(), c.incarnation, now, c.rng)
 		c.self = m
@@ -208,6 +208,7 @@ func (c *Core) Start(now time.Time, self *Node) {
 // late call the other members get the lost time back: see checkPause.
 func (c *Core) Expire(now time.Time) {
 	c.checkPause(now)
+	c.announceSealing(now)
 	for it := c.timers.Pop(now); it != nil; it = c.timers.Pop(now) {
 		switch what := it.Value.(type) {
 		case round:

@@ -91,7 +91,7 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	c.note(now, m, Evidence{Kind: EvidenceLastLook, D: end.Sub(now)})
 	c.timers.Set(now, &sp.timer, end)
 	late := l.timeout / 2
-	if sp.declaredDead && m.node.wired {
+	if sp.declaredDead && m.node.wired() {
 		late = c.earlyStream(&l.look)
 	}
 	c.timers.Set(now, &l.timer, now.Add(late))
@@ -139,7 +139,7 @@ func (c *Core) lookLate(now time.Time, l *lastLook) {
 func (c *Core) shortenLastLook(now time.Time, sp *suspicion) {
 	switch l := sp.look; {
 	case l == nil || !sp.declaredDead:
-	case sp.refused && l.member.node.wired:
+	case sp.refused && l.member.node.wired():
 		c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout))
 	default:
 		c.timers.Set(now, &sp.timer, maxTime(l.began.Add(l.timeout), c.earliestVerdict(sp)))

@@ -82,7 +82,7 @@ func (n *Node) SetVersions(vsn []byte) {
 type Record struct {
 	Node
 	ip    [net.IPv4len]byte // where Addr points for IPv4; this saves an allocation
-	wired bool              // the member has announced flagWires
+	flags uint8             // the knownFlags that the member has announced
 	place [3]byte           // read with Place; only the Roster uses it
 }
 
@@ -91,7 +91,7 @@ func (r *Record) clone() *Record { return r.withAddr(r.Addr) }
 
 // withAddr returns a copy with another address.
 func (r *Record) withAddr(addr []byte) *Record {
-	c := &Record{Node: r.Node, wired: r.wired}
+	c := &Record{Node: r.Node, flags: r.flags}
 	if len(addr) == net.IPv4len {
 		c.ip = [net.IPv4len]byte(addr)
 		c.Addr = c.ip[:]

@@ -24,6 +24,9 @@ type Params struct {
 	// RequiresNames says that the shell cannot send to an address without the name of the node there.
 	RequiresNames bool
 
+	// Seal2 makes this node ask the other members for encryption version 2.
+	Seal2 bool
+
 	ProbeInterval  time.Duration // 0: no probing
 	ProbeTimeout   time.Duration
 	ProbeHistory   time.Duration // how far back the probe log goes; only Start reads it
@@ -38,8 +41,8 @@ type Params struct {
 	Wires            int           // how many this node opens, at most MaxWires; never changes
 	RestartTolerance time.Duration // an alarm declares no member dead before this time
 
-	// WiredIncarnation is the first incarnation of a node with wires. Zero means 1.
-	WiredIncarnation uint32
+	// FlaggedIncarnation is the first incarnation of a node that announces flags. Zero means 1.
+	FlaggedIncarnation uint32
 
 	GossipInterval time.Duration // 0: gossip travels only with pings and acks
 	GossipNodes    int           // members in each round; 0: as with GossipInterval 0

@@ -66,8 +66,8 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	}
 	if a.Incarnation > m.incarnation {
 		c.alive(now, m, a, port)
-	} else if a.Incarnation == m.incarnation && announcesWires(a.Vsn) {
-		c.addWires(now, m)
+	} else if a.Incarnation == m.incarnation && flagsOf(a.Vsn) != 0 {
+		c.addFlags(now, m, flagsOf(a.Vsn))
 	}
 }
 
@@ -199,18 +199,18 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	}
 	c.trace(TraceEvent{Kind: TraceAlive})
 	m.keepForeignVersions(a.Vsn)
-	old, wired := m.node, announcesWires(a.Vsn)
+	old, flags := m.node, flagsOf(a.Vsn)
 	metaChanged := !slices.Equal(a.Meta, old.Meta)
-	if old.wired && (old.State != Alive || !metaChanged) {
+	if old.wired() && (old.State != Alive || !metaChanged) {
 		c.noteRefutation(now, m)
 	}
-	if old.State == Alive && !metaChanged && wired == old.wired && port == old.Port && slices.Equal(a.Addr, old.Addr) &&
+	if old.State == Alive && !metaChanged && flags == old.flags && port == old.Port && slices.Equal(a.Addr, old.Addr) &&
 		(len(a.Vsn) < 6 || slices.Equal(a.Vsn[:6], old.vsn())) {
 		c.queueAlive(now, m)
 		return // only the incarnation is new, which users do not see
 	}
 	n := old.withAddr(a.Addr)
-	n.State, n.Port, n.wired = Alive, port, wired
+	n.State, n.Port, n.flags = Alive, port, flags
 	if metaChanged {
 		n.Meta = slices.Clone(a.Meta)
 	}

@@ -9,32 +9,46 @@ import (
 // byte holds flags that say what the member can do beyond the protocol of v0.7.0.
 //
 // v0.7.0 passes a tail on in gossip, and loses it in push/pulls. This library does the same with
-// a tail that it does not understand, except that its push/pulls keep flagWires.
+// a tail that it does not understand, except that its push/pulls keep the knownFlags.
 const (
 	versionsLen = 6
 	maxTail     = 256
 
+	flagSeal2 = 1  // the member asks for encryption version 2
 	flagWires = 32 // the member accepts wires
+
+	knownFlags = flagSeal2 | flagWires
 )
 
 // tailOf returns the bytes behind the six versions.
 func tailOf(vsn []byte) []byte { return vsn[min(len(vsn), versionsLen):] }
 
-// announcesWires reports whether the version bytes have flagWires.
-func announcesWires(vsn []byte) bool {
-	return len(vsn) > versionsLen && vsn[versionsLen]&flagWires != 0
+// flagsOf returns the knownFlags that the version bytes have.
+func flagsOf(vsn []byte) uint8 {
+	if len(vsn) <= versionsLen {
+		return 0
+	}
+	return vsn[versionsLen] & knownFlags
 }
+
+// hasForeignTail reports whether the tail is more than one byte with knownFlags.
+func hasForeignTail(vsn []byte) bool {
+	tail := tailOf(vsn)
+	return len(tail) > 1 || len(tail) == 1 && (tail[0] == 0 || tail[0] != flagsOf(vsn))
+}
+
+func (r *Record) wired() bool { return r.flags&flagWires != 0 }
 
 // Versions is room for the version bytes of one Record.
 type Versions [versionsLen + 1]byte
 
 // versions returns the version bytes of r, which may be in room.
 func (r *Record) versions(room *Versions) []byte {
-	if !r.wired {
+	if r.flags == 0 {
 		return r.vsn()
 	}
 	copy(room[:], r.vsn())
-	room[versionsLen] = flagWires
+	room[versionsLen] = r.flags
 	return room[:]
 }
 
@@ -46,7 +60,7 @@ func (m *member) versions(room *Versions) []byte {
 	return m.node.versions(room)
 }
 
-// foreignVersions returns m's version bytes if their tail is more than flagWires, or nil.
+// foreignVersions returns m's version bytes if they have a foreign tail, or nil.
 func (m *member) foreignVersions() []byte {
 	if m.extra == nil || m.extra.history == nil {
 		return nil
@@ -56,28 +70,53 @@ func (m *member) foreignVersions() []byte {
 
 // keepForeignVersions remembers version bytes that m's Record has no room for.
 func (m *member) keepForeignVersions(vsn []byte) {
-	if tail := tailOf(vsn); len(tail) > 1 || len(tail) == 1 && tail[0] != flagWires {
+	if hasForeignTail(vsn) {
 		m.editHistory().versions = bytes.Clone(vsn)
 	} else if m.foreignVersions() != nil {
 		m.editHistory().versions = nil
 	}
 }
 
-// matches reports whether vsn are the version bytes of r. They may have lost their tail.
+// matches reports whether vsn are the version bytes of r. They may have lost flags on their way.
 func (r *Record) matches(vsn []byte) bool {
-	return bytes.Equal(vsn, r.vsn()) || bytes.Equal(vsn, r.versions(new(Versions)))
+	return bytes.HasPrefix(vsn, r.vsn()) && !hasForeignTail(vsn) && flagsOf(vsn)&^r.flags == 0
 }
 
-// addWires notes that m accepts wires, although its incarnation is the known one: the first
+// addFlags notes that m has these flags, although its incarnation is the known one: the first
 // copy of the news had lost its tail, or m has restarted with this library in place of v0.7.0.
-func (c *Core) addWires(now time.Time, m *member) {
-	if m.node.wired || m.node.State != Alive || m.details().departure != nil {
+func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
+	if flags&^m.node.flags == 0 || m.node.State != Alive || m.details().departure != nil {
 		return
 	}
 	n := m.node.clone()
-	n.wired = true
+	n.flags |= flags
 	c.notify(NoticeChanged, m, c.table.set(m, n, now))
 	if !c.merging || m.news != nil { // the queue must know the new length of the news
 		c.queueNewcomer(now, m)
 	}
 }
+
+// ownFlags returns the flags that the settings ask for.
+func (c *Core) ownFlags() (flags uint8) {
+	if c.p.Seal2 {
+		flags |= flagSeal2
+	}
+	if c.p.Wires > 0 && c.p.ProbeInterval > 0 && c.p.StreamPings && c.p.has(mechWires) {
+		flags |= flagWires
+	}
+	return flags
+}
+
+// announceSealing tells the cluster if Params.Seal2 has changed.
+func (c *Core) announceSealing(now time.Time) {
+	if c.self == nil || c.self.node.Seal2() == c.p.Seal2 || c.leaving || !c.renew(0) {
+		return
+	}
+	n := c.self.node.clone()
+	n.flags ^= flagSeal2
+	c.notify(NoticeChanged, c.self, c.table.set(c.self, n, now))
+	c.announce(now)
+}
+
+// Seal2 reports whether the member has asked for encryption version 2.
+func (r *Record) Seal2() bool { return r.flags&flagSeal2 != 0 }

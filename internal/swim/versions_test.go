@@ -20,7 +20,7 @@ func TestTailOfVersions(t *testing.T) {
 	announce := func(name string, incarnation uint32, tail string) {
 		c.handleAlive(protocolStart, &wire.Alive{Incarnation: incarnation, Node: []byte(name), Addr: addrOf(name), Port: 7946, Vsn: []byte(six + tail)})
 	}
-	longest := "\x21" + strings.Repeat("x", maxTail-1)
+	longest := "\xa0" + strings.Repeat("x", maxTail-1)
 	for i, tt := range []struct {
 		incarnation            uint32
 		tail, gossip, pushPull string
@@ -30,8 +30,10 @@ func TestTailOfVersions(t *testing.T) {
 		{1, "", "\x20", "\x20"},
 		{2, longest, longest, "\x20"},
 		{3, longest + "x", longest, "\x20"},
-		{3, "\x01", "\x01", ""},
+		{3, "\x80", "\x80", ""},
 		{4, "", "", ""},
+		{4, "\x01", "\x01", "\x01"},
+		{4, "\x20", "\x21", "\x21"},
 	} {
 		announce("b", tt.incarnation, tt.tail)
 		var news wire.Alive

@@ -68,7 +68,7 @@ type brokenWire struct {
 }
 
 // keepsWires reports whether this node opens and accepts wires.
-func (c *Core) keepsWires() bool { return c.self != nil && c.self.node.wired && !c.leaving }
+func (c *Core) keepsWires() bool { return c.self != nil && c.self.node.wired() && !c.leaving }
 
 // The two directions in the order of ranks.
 const (
@@ -82,7 +82,7 @@ func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*mem
 	order := c.table.byRankPresent()
 	self, _ := slices.BinarySearchFunc(order, rankingOf(c.self, 0), c.table.compareRank)
 	for i := 1; i < len(order) && n > 0; i++ {
-		if m := c.table.all[order[(self+len(order)+direction*i)%len(order)]]; m.node.wired && c.heard(now, m) {
+		if m := c.table.all[order[(self+len(order)+direction*i)%len(order)]]; m.node.wired() && c.heard(now, m) {
 			dst = append(dst, m)
 			n--
 		}
@@ -97,7 +97,7 @@ func (c *Core) hasLivingNeighbour(now time.Time, m *member) bool {
 		for i, n := 1, c.p.Wires; i < size && n > 0; i++ {
 			next := c.table.after(m, size+direction*i)
 			replaced := next.gone() && c.table.stateAge(now, next) > c.p.ProbeInterval
-			if next.node.wired && !replaced {
+			if next.node.wired() && !replaced {
 				if next.node.State == Alive {
 					return true
 				}
