@@ -92,7 +92,9 @@ func create(conf *Config, log *logs.Logger, transport Transport) (*Memberlist, e
 	}
 	self := m.selfNode(ip, port, meta)
 	m.self.Store(self)
-	m.warnIfPublic(self)
+	if t, ok := transport.(attachable); !ok || !t.Attach(m.name, m.log, m.meter) {
+		m.warnIfPublic(self)
+	}
 	m.warnIfToleranceIsCut()
 	member := self
 	if err := m.approveSelf(self); err != nil {
@@ -110,6 +112,12 @@ func create(conf *Config, log *logs.Logger, transport Transport) (*Memberlist, e
 		m.netTransport.deliverTo(m.receive)
 	}
 	return m, nil
+}
+
+// attachable is a transport of package tlstransport or quictransport. These report the connections
+// that they refuse in the log and the metrics of the node.
+type attachable interface {
+	Attach(name string, log *logs.Logger, meter *meter.Meter) (keepsStrangersOut bool)
 }
 
 // unpredictable returns a source of random numbers that nobody can predict from the

@@ -198,6 +198,18 @@ var (
 		"stream from={addr} failed: {err}. {advice}",
 		"A stream that another host opened could not be answered.",
 		"As the line says. Streams that do not speak this protocol come from strangers, such as port scanners.")
+	HandshakeFailed = lasting(warn, "handshake failed",
+		"No connection with {addr}: {err}",
+		"The other end does not use `tlstransport` or `quictransport` as this node does, has just stopped, or opens too many connections.",
+		"Give all members the same transport. Other addresses are strangers, such as port scanners.")
+	CertificateRefused = lasting(warn, "TLS certificate refused",
+		"No trust between this node and {addr}: {err}",
+		"One end of a TLS or QUIC connection does not accept the other's certificate.",
+		"As the line says, if the address is a member's.")
+	OldTransport = lasting(warn, "old transport is still open",
+		"Nodes without a certificate can still join, through the old transport",
+		"`Old` is set in the configuration of `tlstransport`.",
+		"Remove `Old` when no member sends with it any more.")
 	TooManyStreams = lasting(warn, "too many streams",
 		"Too many streams in progress from={addr} (limit {limit})",
 		"The stream was closed at once.",

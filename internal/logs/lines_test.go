@@ -55,7 +55,7 @@ func TestDocumentedLines(t *testing.T) {
 	script.Section(t, "../../docs/operations.md", "lines", b.String())
 }
 
-// TestEveryLineIsWritten finds the calls of Write in the root package and in serf, and counts their
+// TestEveryLineIsWritten finds the calls of Write in the packages that log, and counts their
 // values.
 func TestEveryLineIsWritten(t *testing.T) {
 	lines := map[string]*Line{"suppressed": suppressed}
@@ -63,9 +63,12 @@ func TestEveryLineIsWritten(t *testing.T) {
 		lines[name] = All[i]
 	}
 	written := map[string]bool{"suppressed": true}
-	files, _ := filepath.Glob("../../*.go")
-	serf, _ := filepath.Glob("../../serf/*.go")
-	for _, file := range append(files, serf...) {
+	var files []string
+	for _, folder := range []string{"../..", "../../serf", "../../tlstransport", "../hub"} {
+		found, _ := filepath.Glob(folder + "/*.go")
+		files = append(files, found...)
+	}
+	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") {
 			continue
 		}

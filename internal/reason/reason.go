@@ -20,6 +20,9 @@ const (
 	Decompression
 	Stream
 	TooManyStreams
+	Handshake
+	Certificate
+	OwnCertificate
 
 	// Messages that are read and not used.
 
@@ -101,6 +104,15 @@ var list = [count]struct{ name, meaning, advice string }{
 	TooManyStreams: {"too many streams",
 		"The stream was closed at once, because too many are in progress, in all or from its host.",
 		"Look for a host that opens streams and does not use them."},
+	Handshake: {"handshake",
+		"A connection of tlstransport or quictransport ended in its handshake, or the other end speaks another protocol.",
+		"Give all members the same transport. If the address is not a member's, check who can reach the port."},
+	Certificate: {"certificate",
+		"The TLS certificate of the other end is missing, from another authority, expired, or for another name or use.",
+		"Read the log line: it names the host and what is wrong with its certificate."},
+	OwnCertificate: {"own certificate",
+		"The other end refuses the TLS certificate of this node.",
+		"If the address in the log is a member's, check the dates, the authority and the names of this node's certificate."},
 
 	OtherNode: {"other node",
 		"The ping is for a node with another name.", wrongNode},

@@ -1,0 +1,90 @@
+package hub
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+)
+
+// Package tlstransport exports and describes these errors.
+var (
+	ErrCertificate    = errors.New("this node refuses the other end's certificate")
+	ErrOwnCertificate = errors.New("the other end refuses this node's certificate")
+	ErrHandshake      = errors.New("the handshake failed")
+)
+
+// ErrAlert stands for the alert with which a dialer refuses a certificate. It gives no reason.
+var ErrAlert = fmt.Errorf("%w: check its dates, authority and names; the log at the other end says which", ErrOwnCertificate)
+
+// ErrCrowded says that a connection is refused or ended because of a bound.
+var ErrCrowded = errors.New("too many connections, in all or from that host; check who can reach the port")
+
+var (
+	errQueueFull = errors.New("too many packets wait for the connection")
+	errNoHello   = errors.New("the other end speaks another protocol")
+)
+
+// verdict is what a node thinks of a certificate. The numbers are on the wire.
+type verdict uint8
+
+const (
+	accepted verdict = iota
+	foreign
+	expired
+	misnamed
+	wrongUsage
+)
+
+func (v verdict) String() string {
+	switch v {
+	case expired:
+		return "it has expired or is not valid yet; renew it, and check both clocks"
+	case misnamed:
+		return "it is for another name; issue it for the name that Verify or ServerName expects"
+	case wrongUsage:
+		return "it is not for this use; issue it for both server and client authentication"
+	}
+	return "it is not trusted; have it signed by an authority that all members trust"
+}
+
+func verdictOf(err error) verdict {
+	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
+	switch {
+	case ok && invalid.Reason == x509.Expired:
+		return expired
+	case ok && invalid.Reason == x509.IncompatibleUsage:
+		return wrongUsage
+	case errors.As(err, new(x509.HostnameError)):
+		return misnamed
+	}
+	return foreign
+}
+
+// refusal says why this node refuses a certificate. It matches ErrCertificate.
+type refusal struct {
+	verdict verdict
+	cause   error
+}
+
+// Error cuts the cause short, because it may quote a stranger's certificate.
+func (r *refusal) Error() string {
+	return fmt.Sprintf("%v: %v (%.200v)", ErrCertificate, r.verdict, r.cause)
+}
+
+func (r *refusal) Unwrap() []error { return []error{ErrCertificate, r.cause} }
+
+// HandshakeError returns the error to report when err has ended a handshake or a hello.
+func HandshakeError(err error) error {
+	if r, ok := errors.AsType[*refusal](err); ok {
+		return r
+	}
+	// Package tls has no type for the alerts that it receives.
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" && op.Err.Error() == "tls: bad certificate" {
+		return ErrAlert
+	}
+	if errors.Is(err, ErrOwnCertificate) || errors.Is(err, ErrCrowded) {
+		return err
+	}
+	return fmt.Errorf("%w: %w; check that a member with the same transport runs at the other end", ErrHandshake, err)
+}

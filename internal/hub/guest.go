@@ -1,0 +1,132 @@
+package hub
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/binary"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"os"
+	"time"
+
+	"github.com/swimguard/memberlist"
+)
+
+// Guest is a connection that another host has dialed.
+type Guest struct {
+	// Context ends when the transport must close the connection: its time is over, another
+	// connection needs its place, or the Hub shuts down.
+	Context context.Context
+
+	hub    *Hub
+	remote net.Addr
+	host   netip.Addr
+	cancel context.CancelCauseFunc
+	timer  *time.Timer
+	room   *room          // guests.mu guards it
+	source netip.AddrPort // of its packets: the host of remote, and the port in the hello
+}
+
+// Arrive gives a new connection a place, and HandshakeTimeout. The caller must call Leave.
+func (h *Hub) Arrive(remote net.Addr) *Guest {
+	g := &Guest{hub: h, remote: remote, host: hostOf(AddrPort(remote).Addr())}
+	g.Context, g.cancel = context.WithCancelCause(h.Running)
+	g.timer = time.AfterFunc(HandshakeTimeout, func() { g.cancel(os.ErrDeadlineExceeded) })
+	h.guests.move(g, &h.guests.waiting)
+	return g
+}
+
+// Known reports whether a connection for packets from the same host has been admitted.
+func (g *Guest) Known() bool {
+	all := &g.hub.guests
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.admitted.byHost[g.host] > 0
+}
+
+// Pace returns an error if the host has begun too many handshakes of TLS in vain.
+func (g *Guest) Pace() error {
+	if !g.Known() && !g.hub.guests.allows(g.host) {
+		return ErrCrowded
+	}
+	return nil
+}
+
+// Leave gives the place back, and ends Context.
+func (g *Guest) Leave() {
+	g.cancel(nil)
+	g.timer.Stop()
+	g.hub.guests.move(g, nil)
+}
+
+// Fail counts and logs that err has ended the handshake.
+func (g *Guest) Fail(err error) {
+	g.hub.report(g.remote, HandshakeError(cmp.Or(context.Cause(g.Context), err)))
+}
+
+// Greet reads the hello, verifies the certificate in peer, and answers. Nothing else that the
+// connection brings may be used unless ok is true. Greet reports its failures.
+func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bool) {
+	h, valid := g.hub, maxAge
+	hello, name, err := readHello(conn)
+	if err == nil && h.trust != nil {
+		valid, err = h.trust.check(name, peer, x509.ExtKeyUsageClientAuth)
+	}
+	if err != nil {
+		g.Fail(err)
+		if r, ok := errors.AsType[*refusal](err); ok {
+			writeHeader(conn, answer{Verdict: r.verdict}, "")
+			conn.Read(make([]byte, 1)) // until the dialer closes, because QUIC sends nothing after Close
+		}
+		return 0, false
+	}
+	g.source = netip.AddrPortFrom(AddrPort(g.remote).Addr(), hello.Port)
+	h.guests.forgive(g.host)
+	h.links.heardFrom(g.source.String(), hello.Process)
+	valid = min(valid, maxAge-rand.N(maxAge/4)) // connections that began together end apart
+	if hello.Kind == KindPackets {
+		h.guests.move(g, &h.guests.admitted)
+		g.timer.Reset(valid + Grace)
+	}
+	return hello.Kind, writeHeader(conn, answer{accepted, h.process, seconds(valid)}, "") == nil
+}
+
+// Receive delivers what link.send writes, until the connection ends or is idle.
+func (g *Guest) Receive(conn net.Conn) {
+	r, length, receipt := bufio.NewReaderSize(conn, 512), make([]byte, 2), []byte{0}
+	for {
+		if r.Buffered() == 0 {
+			conn.SetDeadline(time.Now().Add(IdleTimeout + Grace))
+		}
+		_, err := io.ReadFull(r, length)
+		if err != nil {
+			break
+		}
+		if b := make([]byte, binary.BigEndian.Uint16(length)); len(b) == 0 {
+			_, err = conn.Write(receipt)
+		} else if _, err = io.ReadFull(r, b); err == nil {
+			g.Deliver(b)
+		}
+		if err != nil {
+			break
+		}
+	}
+	if context.Cause(g.Context) == ErrCrowded {
+		g.Fail(ErrCrowded)
+	}
+}
+
+// Deliver gives a packet of this guest to the library.
+func (g *Guest) Deliver(b []byte) {
+	from := g.remote
+	if g.source.IsValid() {
+		from = net.UDPAddrFromAddrPort(g.source)
+	}
+	g.hub.Deliver(&memberlist.Packet{Buf: b, From: from, Timestamp: time.Now()})
+}

@@ -1,0 +1,126 @@
+package hub
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// Every connection begins with a hello and its answer. Only the answer shows that a member is at
+// the other end, because a proxy may accept connections that it cannot complete.
+//
+//	dialer:    magic[3] kind[1] process[8] port[2] length[2] name
+//	listener:  magic[3] verdict[1] process[8] seconds[2]
+//
+// Numbers are big-endian.
+const Magic = "ML\x01"
+
+// Kind says what follows the hello.
+type Kind byte
+
+const (
+	KindPackets Kind = 'P' // see link.send
+	KindStream  Kind = 'S' // one stream of the library
+)
+
+type hello struct {
+	Kind    Kind
+	Process uint64
+	Port    uint16 // that the dialer advertises
+	NameLen uint16
+}
+
+type answer struct {
+	Verdict verdict
+	Process uint64
+	Seconds uint16 // how long the dialer may send packets; no date, because clocks differ
+}
+
+func writeHeader(w io.Writer, header any, name string) error {
+	b, _ := binary.Append([]byte(Magic), binary.BigEndian, header) // both headers have a fixed size
+	_, err := w.Write(append(b, name...))
+	return err
+}
+
+func readHeader(r io.Reader, header any) error {
+	var magic [len(Magic)]byte
+	if _, err := io.ReadFull(r, magic[:]); err != nil {
+		return err
+	}
+	if string(magic[:]) != Magic {
+		return errNoHello
+	}
+	return binary.Read(r, binary.BigEndian, header)
+}
+
+func readHello(r io.Reader) (h hello, name string, err error) {
+	if err := readHeader(r, &h); err != nil {
+		return h, "", err
+	}
+	if h.Kind != KindPackets && h.Kind != KindStream || h.NameLen > swim.MaxNameLen {
+		return h, "", errNoHello
+	}
+	b := make([]byte, h.NameLen)
+	_, err = io.ReadFull(r, b)
+	return h, string(b), err
+}
+
+// Connect opens a connection for one stream.
+func (h *Hub) Connect(ctx context.Context, to memberlist.Address) (net.Conn, error) {
+	conn, _, err := h.connect(ctx, to, KindStream)
+	return conn, err
+}
+
+// connect dials and says hello. It reports a refusal, but not silence or a closed port, because
+// probes report those.
+func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (conn net.Conn, a answer, err error) {
+	var conf *tls.Config
+	valid := maxAge
+	if h.trust != nil {
+		conf = h.trust.client(to.Name, &valid)
+	}
+	if conn, err = h.dial(ctx, to.Addr, conf); err == nil {
+		a, err = h.sayHello(ctx, conn, kind)
+	}
+	switch {
+	case err == nil:
+		a.Seconds = min(a.Seconds, seconds(valid))
+		return conn, a, nil
+	case ctx.Err() != nil:
+		err = fmt.Errorf("no connection to %s: %w", to.Addr, ctx.Err())
+	case errors.Is(err, ErrCertificate), errors.Is(err, ErrOwnCertificate), errors.Is(err, ErrHandshake):
+		h.report(to.Addr, err)
+	}
+	return nil, answer{}, err
+}
+
+// sayHello closes conn if it fails.
+func (h *Hub) sayHello(ctx context.Context, conn net.Conn, kind Kind) (a answer, err error) {
+	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	name := h.owner.Load().name
+	if err = writeHeader(conn, hello{kind, h.process, uint16(h.port.Load()), uint16(len(name))}, name); err == nil {
+		err = readHeader(conn, &a)
+	}
+	if !stop() {
+		return a, ctx.Err()
+	}
+	if err == nil && a.Verdict != accepted {
+		err = fmt.Errorf("%w: %v", ErrOwnCertificate, a.Verdict)
+	}
+	if err != nil {
+		conn.Close()
+		return a, HandshakeError(err)
+	}
+	return a, nil
+}
+
+// seconds rounds up, so that a certificate's last second does not cost a handshake for each packet.
+func seconds(d time.Duration) uint16 { return uint16((d + time.Second - 1) / time.Second) }

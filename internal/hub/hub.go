@@ -1,0 +1,211 @@
+// Package hub has what tlstransport and quictransport share: it carries packets over connections
+// whose two ends have checked each other's certificates.
+//
+//	Write → link (link.go) → Connect ── hello.go ──► Arrive (guest.go) → Greet → Receive → Packets
+//
+// A connection carries packets only from the node that has dialed it. So a packet goes only to
+// the process that listens at its address, whatever other nodes say about themselves.
+package hub
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	sockaddr "github.com/hashicorp/go-sockaddr"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+const (
+	// HandshakeTimeout is how long a new connection may take until the hello is answered.
+	HandshakeTimeout = 5 * time.Second
+
+	// IdleTimeout ends a connection without packets. Among n members a node probes each one every
+	// n seconds. So a cluster of up to 600 keeps its connections, and pings wait for no handshake.
+	IdleTimeout = 10 * time.Minute
+
+	// maxAge ends every connection for packets, so that certificates are checked again.
+	maxAge = time.Hour
+
+	// Grace is how long a connection stays after its time, for what is under way.
+	Grace = 10 * time.Second
+
+	// flushTimeout is how long Shutdown waits for the last packets, which often hold a goodbye.
+	flushTimeout = 500 * time.Millisecond
+
+	// packetQueue is how many received packets wait for the library. Then the connections wait.
+	packetQueue = 64
+)
+
+// Dialer opens a connection and makes the handshake of TLS, unless conf is nil. Close of the
+// result must not block, and must end the whole connection.
+type Dialer func(ctx context.Context, addr string, conf *tls.Config) (net.Conn, error)
+
+// Hub holds the connections of one transport.
+type Hub struct {
+	Packets chan *memberlist.Packet
+	Streams chan net.Conn
+	Running context.Context // ends when Shutdown closes the connections
+
+	trust   *Trust // nil: no TLS
+	dial    Dialer
+	process uint64 // random; tells other nodes that this one has restarted
+	port    atomic.Uint32
+	owner   atomic.Pointer[owner]
+	links   links
+	guests  guests
+
+	stop       context.CancelFunc
+	closing    atomic.Bool
+	goroutines wait.Gate
+	done       chan struct{}
+}
+
+// owner is the Memberlist that uses the transport.
+type owner struct {
+	name  string
+	log   *logs.Logger
+	meter *meter.Meter
+}
+
+// New returns a Hub without connections.
+func New(trust *Trust, dial Dialer) *Hub {
+	h := &Hub{
+		Packets: make(chan *memberlist.Packet, packetQueue),
+		Streams: make(chan net.Conn),
+		trust:   trust,
+		dial:    dial,
+		process: rand.Uint64(),
+		links:   links{byAddress: map[memberlist.Address]*link{}},
+		guests:  newGuests(),
+		done:    make(chan struct{}),
+	}
+	h.Running, h.stop = context.WithCancel(context.Background())
+	h.Attach("", logs.New(nil, nil, nil), meter.New(nil))
+	return h
+}
+
+// Attach sets the name of this node, and where failures are reported.
+func (h *Hub) Attach(name string, log *logs.Logger, meter *meter.Meter) {
+	h.owner.Store(&owner{name, log, meter})
+}
+
+// Log returns the log of the Memberlist, or standard error before Attach.
+func (h *Hub) Log() *logs.Logger { return h.owner.Load().log }
+
+// report counts and logs a connection that one of its ends has refused. Certificates have a log
+// line of their own, so that port scanners do not use up its ration.
+func (h *Hub) report(addr any, err error) {
+	why, line := reason.Handshake, logs.HandshakeFailed
+	switch {
+	case h.closing.Load():
+		return
+	case errors.Is(err, ErrCertificate):
+		why, line = reason.Certificate, logs.CertificateRefused
+	case errors.Is(err, ErrOwnCertificate):
+		why, line = reason.OwnCertificate, logs.CertificateRefused
+	case errors.Is(err, ErrCrowded):
+		why = reason.TooManyStreams
+	}
+	h.owner.Load().meter.ReportDropped(why)
+	h.Log().Write(line, addr, err)
+}
+
+// SetPort sets the port that other nodes see as the source of this node's packets.
+func (h *Hub) SetPort(port int) { h.port.Store(uint32(port)) }
+
+// Advertise is FinalAdvertiseAddr for a transport that listens at bound, which may be invalid.
+func (h *Hub) Advertise(bound netip.AddrPort, ip string, port int) (net.IP, int, error) {
+	if ip == "" && bound.IsValid() {
+		ip, port = bound.Addr().WithZone("").String(), 0
+		if bound.Addr().IsUnspecified() {
+			ip, _ = sockaddr.GetPrivateIP() // empty after an error
+		}
+	}
+	addr, err := netip.ParseAddr(ip)
+	port = cmp.Or(port, int(bound.Port()))
+	if err != nil || addr.IsUnspecified() || port <= 0 || port > 65535 {
+		return nil, 0, fmt.Errorf("cannot advertise IP address %q and port %d: set AdvertiseAddr and AdvertisePort to where others reach this node", ip, port)
+	}
+	h.SetPort(port)
+	return addr.Unmap().AsSlice(), port, nil
+}
+
+// AddrPort returns the IP address and port in addr. The result is invalid if there are none.
+func AddrPort(addr net.Addr) netip.AddrPort {
+	a, _ := netip.ParseAddrPort(fmt.Sprint(addr))
+	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
+}
+
+// Within returns a context that ends with Shutdown, and after timeout unless that is zero.
+func (h *Hub) Within(timeout time.Duration) (context.Context, context.CancelFunc) {
+	if timeout == 0 {
+		return context.WithCancel(h.Running)
+	}
+	return context.WithTimeout(h.Running, timeout)
+}
+
+// Deliver waits until the library has room for a packet, or until Shutdown.
+func (h *Hub) Deliver(p *memberlist.Packet) {
+	select {
+	case h.Packets <- p:
+	case <-h.Running.Done():
+	}
+}
+
+// Offer gives a stream to the library. It closes the stream if ctx ends first.
+func (h *Hub) Offer(ctx context.Context, stream net.Conn) {
+	select {
+	case h.Streams <- stream:
+	case <-ctx.Done():
+		stream.Close()
+	}
+}
+
+// Go runs f on a goroutine for which Shutdown waits, so f must return when Running ends. After
+// that Go returns false, and does not call f.
+func (h *Hub) Go(f func()) bool {
+	if !h.goroutines.Enter() {
+		return false
+	}
+	go func() {
+		defer h.goroutines.Leave()
+		f()
+	}()
+	return true
+}
+
+// Shutdown sends the packets that wait, calls stopAccepting, and closes all connections. A second
+// call only waits for the first.
+func (h *Hub) Shutdown(stopAccepting func() error) error {
+	if h.closing.Swap(true) {
+		<-h.done
+		return nil
+	}
+	defer close(h.done)
+	flush, cancel := h.Within(flushTimeout)
+	defer cancel()
+	for _, l := range h.links.retireAll() {
+		select {
+		case <-l.ctx.Done():
+		case <-flush.Done():
+		}
+	}
+	h.stop()
+	err := stopAccepting()
+	h.goroutines.Close()
+	<-h.goroutines.Empty()
+	return err
+}

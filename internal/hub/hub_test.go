@@ -1,0 +1,90 @@
+package hub
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist"
+)
+
+// silent returns a Hub whose dials get no answer.
+func silent(t *testing.T) *Hub {
+	h := New(nil, func(ctx context.Context, _ string, _ *tls.Config) (net.Conn, error) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	})
+	t.Cleanup(func() { h.Shutdown(func() error { return nil }) })
+	return h
+}
+
+func TestQueuesAndLinksAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, packet := silent(t), make([]byte, 1024-packetCost)
+		for i := range maxLinks + 10 {
+			queued := 0
+			for ; queued <= queueBytes; queued += 1024 {
+				if _, err := h.Write(packet, memberlist.Address{Addr: fmt.Sprint(i)}); err != nil {
+					break
+				}
+			}
+			want := queueReserve
+			if i < allQueueBytes/queueBytes {
+				want = queueBytes
+			}
+			if queued != want {
+				t.Fatalf("link %d took %d bytes, want %d", i, queued, want)
+			}
+		}
+		h.links.mu.Lock()
+		if n := len(h.links.byAddress); n != maxLinks {
+			t.Errorf("%d links", n)
+		}
+		h.links.mu.Unlock()
+		time.Sleep(HandshakeTimeout + redialPause)
+		if synctest.Wait(); len(h.links.byAddress) > 0 || h.links.queued > 0 {
+			t.Errorf("%d links and %d bytes are left", len(h.links.byAddress), h.links.queued)
+		}
+	})
+}
+
+func TestFloodDisplacesOnlyItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := silent(t)
+		arrive := func(ip string) *Guest { return h.Arrive(&net.TCPAddr{IP: net.ParseIP(ip)}) }
+		member, first := arrive("fd00:1::1"), arrive("fd00:2::ffff")
+		for i := range 2 * maxWaiting {
+			arrive(fmt.Sprintf("fd00:2::%x", i))
+		}
+		if member.Context.Err() != nil || context.Cause(first.Context) != ErrCrowded {
+			t.Errorf("the member: %v; the stranger: %v", member.Context.Err(), first.Context.Err())
+		}
+	})
+}
+
+func TestAdvertise(t *testing.T) {
+	bound := netip.MustParseAddrPort("10.0.0.1:1")
+	for _, tt := range []struct {
+		bound netip.AddrPort
+		ip    string
+		port  int
+		want  string // empty: an error
+	}{
+		{bound, "", 7946, "10.0.0.1 1"},
+		{bound, "fd00::2", 0, "fd00::2 1"},
+		{bound, "0.0.0.0", 2, ""},
+		{bound, "10.0.0.2", 65536, ""},
+		{netip.AddrPort{}, "10.0.0.2", 2, "10.0.0.2 2"},
+		{netip.AddrPort{}, "", 2, ""},
+	} {
+		ip, port, err := silent(t).Advertise(tt.bound, tt.ip, tt.port)
+		if (err != nil) != (tt.want == "") || err == nil && fmt.Sprint(ip, port) != tt.want {
+			t.Errorf("%+v: got %v %d, %v", tt, ip, port, err)
+		}
+	}
+}

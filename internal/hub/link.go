@@ -1,0 +1,170 @@
+package hub
+
+import (
+	"context"
+	"encoding/binary"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+const (
+	// redialPause is the time between a failed dial and the next one to the same address.
+	redialPause = time.Second
+
+	// receiptTimeout ends a connection whose other end does not confirm packets. TCP would try for
+	// a quarter of an hour, with pauses of up to two minutes. It is below the shortest suspicion (4 s).
+	receiptTimeout = 3 * time.Second
+
+	// receiptBytes is after how many bytes a link asks for a receipt at the latest, so that a slow
+	// connection does not look dead.
+	receiptBytes = 16 << 10
+)
+
+// link is one connection that this node dials for packets. When it ends, the next packet starts another.
+type link struct {
+	hub    *Hub
+	to     memberlist.Address
+	ctx    context.Context // its end closes the connection
+	cancel context.CancelFunc
+	woken  chan struct{}
+	dialed chan struct{} // closed when conn or err is set
+	busy   wait.Gate     // counts missing receipts, and streams: see Borrow
+
+	// links.mu guards these.
+	conn    net.Conn
+	err     error
+	process uint64 // at the other end
+	queue   [][]byte
+	queued  int // bytes
+	used    time.Time
+	retired bool
+
+	mu      sync.Mutex // guards missing and the read deadline
+	missing int        // receipts
+}
+
+func newLink(h *Hub, to memberlist.Address) *link {
+	l := &link{hub: h, to: to, woken: make(chan struct{}, 1), dialed: make(chan struct{})}
+	l.ctx, l.cancel = context.WithCancel(h.Running)
+	return l
+}
+
+func (l *link) wake() {
+	select {
+	case l.woken <- struct{}{}:
+	default:
+	}
+}
+
+// run dials, sends and closes. Packets that wait when the connection fails are lost.
+func (l *link) run() {
+	all := &l.hub.links
+	defer l.cancel()
+	defer all.take(l, true)
+	ctx, cancel := context.WithTimeout(l.ctx, HandshakeTimeout)
+	conn, a, err := l.hub.connect(ctx, l.to, KindPackets)
+	cancel()
+	all.mu.Lock()
+	l.conn, l.process, l.err = conn, a.Process, err
+	retired := l.retired
+	all.mu.Unlock()
+	close(l.dialed)
+	if err != nil {
+		if !retired {
+			wait.Sleep(l.ctx, redialPause)
+		}
+		return
+	}
+	defer conn.Close()
+	defer context.AfterFunc(l.ctx, func() { conn.Close() })()
+	l.hub.Go(l.receiptLoop)
+	if l.sendLoop(time.Now().Add(time.Duration(a.Seconds)*time.Second)) == nil {
+		l.busy.Close()
+		select {
+		case <-l.busy.Empty():
+		case <-l.ctx.Done():
+		case <-time.After(Grace):
+		}
+	}
+}
+
+// sendLoop returns nil when the link is retired and has sent all its packets.
+func (l *link) sendLoop(deadline time.Time) error {
+	timer := time.NewTimer(IdleTimeout)
+	defer timer.Stop()
+	for {
+		timer.Reset(min(IdleTimeout, time.Until(deadline)))
+		over := false
+		select {
+		case <-l.woken:
+		case <-timer.C:
+			over = true
+		case <-l.ctx.Done():
+			return l.ctx.Err()
+		}
+		packets, last := l.hub.links.take(l, over)
+		if last && len(packets) == 0 {
+			return nil
+		}
+		// Without packets, send only asks for a receipt. So a stream finds a dead connection too.
+		if err := l.send(packets); err != nil || last {
+			return err
+		}
+	}
+}
+
+// send writes each packet behind its length[2], or as a datagram of QUIC if it fits into one. Then
+// it writes the length 0, which the other end answers with a receipt of one byte.
+func (l *link) send(packets [][]byte) error {
+	datagrams, _ := l.conn.(interface{ SendDatagram([]byte) error })
+	for {
+		l.expectReceipt() // first, because receiptLoop ends a write that blocks
+		var b []byte
+		for size := 0; len(packets) > 0 && size < receiptBytes; packets = packets[1:] {
+			p := packets[0]
+			size += len(p)
+			if datagrams == nil || datagrams.SendDatagram(p) != nil {
+				b = append(binary.BigEndian.AppendUint16(b, uint16(len(p))), p...)
+			}
+		}
+		if _, err := l.conn.Write(append(b, 0, 0)); err != nil || len(packets) == 0 {
+			return err
+		}
+	}
+}
+
+func (l *link) expectReceipt() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.missing++; l.missing == 1 {
+		l.busy.Enter()
+		l.conn.SetReadDeadline(time.Now().Add(receiptTimeout))
+	}
+}
+
+// receiptLoop ends the link when the connection ends, or a receipt is late or was not asked for.
+func (l *link) receiptLoop() {
+	defer l.cancel()
+	b := make([]byte, 16)
+	for {
+		if n, err := l.conn.Read(b); err != nil || n > 0 && !l.countReceipts(n) {
+			return
+		}
+	}
+}
+
+func (l *link) countReceipts(n int) (expected bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	deadline := time.Now().Add(receiptTimeout)
+	if l.missing -= n; l.missing == 0 {
+		l.busy.Leave()
+		deadline = time.Time{}
+	}
+	l.conn.SetReadDeadline(deadline)
+	return l.missing >= 0
+}

@@ -1,0 +1,130 @@
+package hub
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Protocol is the name of the protocol for ALPN.
+const Protocol = "memberlist/1"
+
+// Trust decides which certificates are members'. It verifies them itself, because crypto/tls by
+// default accepts every client, and every server that a public authority has signed.
+type Trust struct {
+	conf   *tls.Config
+	verify func(node string, peer tls.ConnectionState) error // may be nil
+}
+
+// NewTrust refuses a conf that would admit strangers, or that works in one role only.
+func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) (*Trust, error) {
+	if conf == nil {
+		return nil, errors.New("Config.TLS is nil")
+	}
+	verifiesItself := conf.InsecureSkipVerify && (conf.VerifyPeerCertificate != nil || conf.VerifyConnection != nil)
+	switch {
+	case conf.RootCAs == nil && conf.ClientCAs == nil && !verifiesItself:
+		return nil, errors.New("Config.TLS would admit strangers: set RootCAs to the cluster's authority, or set InsecureSkipVerify and verify in VerifyConnection")
+	case len(conf.Certificates) == 0 && (conf.GetCertificate == nil || conf.GetClientCertificate == nil):
+		return nil, errors.New("Config.TLS needs Certificates, or both GetCertificate and GetClientCertificate, because a member is server and client")
+	case conf.GetConfigForClient != nil:
+		return nil, errors.New("Config.TLS has GetConfigForClient, which does not apply when this node dials: use GetCertificate, GetClientCertificate and VerifyConnection")
+	case conf.MaxVersion != 0 && conf.MaxVersion < tls.VersionTLS13:
+		return nil, errors.New("Config.TLS has a MaxVersion below TLS 1.3")
+	}
+	t := &Trust{conf.Clone(), verify}
+	if t.conf.Time == nil {
+		t.conf.Time = time.Now
+	}
+	return t, nil
+}
+
+// Server returns the settings for accepting. The handshake only proves that the dialer has the key
+// of its certificate. Guest.Greet verifies the certificate, and can tell the dialer what is wrong.
+func (t *Trust) Server() *tls.Config {
+	c := t.conf.Clone()
+	c.MinVersion, c.NextProtos, c.SessionTicketsDisabled = tls.VersionTLS13, []string{Protocol}, true
+	c.ClientAuth, c.ClientCAs = tls.RequestClientCert, nil
+	c.VerifyPeerCertificate, c.VerifyConnection = nil, nil
+	return c
+}
+
+// client returns the settings for dialing a node. The handshake stores in valid how long the
+// node's certificate stays valid.
+func (t *Trust) client(node string, valid *time.Duration) *tls.Config {
+	c := t.Server()
+	c.InsecureSkipVerify = true
+	c.VerifyConnection = func(peer tls.ConnectionState) (err error) {
+		*valid, err = t.check(node, peer, x509.ExtKeyUsageServerAuth)
+		return err
+	}
+	return c
+}
+
+// check verifies the other end of a connection, and returns how long the result holds.
+func (t *Trust) check(node string, peer tls.ConnectionState, role x509.ExtKeyUsage) (valid time.Duration, err error) {
+	if peer.Version < tls.VersionTLS13 || peer.NegotiatedProtocol != Protocol {
+		return 0, fmt.Errorf("the other end does not speak TLS 1.3 with the protocol %s", Protocol)
+	}
+	if len(peer.PeerCertificates) == 0 {
+		return 0, &refusal{foreign, errors.New("no certificate was shown")}
+	}
+	leaf, now := peer.PeerCertificates[0], t.conf.Time()
+	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
+		detail := fmt.Sprintf("it is valid from %v to %v", leaf.NotBefore, leaf.NotAfter)
+		return 0, &refusal{expired, x509.CertificateInvalidError{Cert: leaf, Reason: x509.Expired, Detail: detail}}
+	}
+	if err := t.checkChain(&peer, role); err != nil {
+		return 0, &refusal{verdictOf(err), err}
+	}
+	if t.verify != nil {
+		if err := t.verify(node, peer); err != nil {
+			return 0, &refusal{misnamed, err}
+		}
+	}
+	return min(maxAge, leaf.NotAfter.Sub(now)), nil
+}
+
+// checkChain sets peer.VerifiedChains, and asks the callbacks of the program's tls.Config.
+func (t *Trust) checkChain(peer *tls.ConnectionState, role x509.ExtKeyUsage) (err error) {
+	c := t.conf
+	opts := x509.VerifyOptions{
+		Roots: cmp.Or(c.RootCAs, c.ClientCAs), Intermediates: x509.NewCertPool(),
+		DNSName: c.ServerName, CurrentTime: c.Time(), KeyUsages: []x509.ExtKeyUsage{role},
+	}
+	if role == x509.ExtKeyUsageClientAuth {
+		opts.Roots = cmp.Or(c.ClientCAs, c.RootCAs)
+	}
+	var raw [][]byte
+	for _, cert := range peer.PeerCertificates {
+		raw = append(raw, cert.Raw)
+		opts.Intermediates.AddCert(cert)
+	}
+	peer.VerifiedChains = nil // an HTTPS server may have used other authorities
+	if opts.Roots != nil {
+		peer.VerifiedChains, err = peer.PeerCertificates[0].Verify(opts)
+	}
+	if err == nil && c.VerifyPeerCertificate != nil {
+		err = c.VerifyPeerCertificate(raw, peer.VerifiedChains)
+	}
+	if err == nil && c.VerifyConnection != nil {
+		err = c.VerifyConnection(*peer)
+	}
+	return err
+}
+
+// VerifyName demands node among the DNS names of the certificate, unless node is empty.
+func VerifyName(node string, peer tls.ConnectionState) error {
+	var names []string
+	if len(peer.PeerCertificates) > 0 {
+		names = peer.PeerCertificates[0].DNSNames
+	}
+	if node != "" && !slices.Contains(names, node) {
+		return fmt.Errorf("the node is %q, and the certificate has the DNS names %q", node, names)
+	}
+	return nil
+}

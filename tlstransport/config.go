@@ -1,0 +1,94 @@
+// Package tlstransport carries a cluster over TCP alone: with TLS 1.3 and a certificate at both
+// ends, or in plaintext where a service mesh encrypts. Use it where UDP does not pass or
+// certificates are the rule, for up to some 300 members.
+//
+//	listener, err := net.Listen("tcp", "10.0.0.7:7946")
+//	...
+//	conf := memberlist.DefaultLANConfig()
+//	conf.Transport, err = tlstransport.New(tlstransport.Config{
+//		Listener: listener,
+//		TLS:      &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: authority},
+//	})
+//
+// The transport can share a port with HTTPS ([Transport.ConfigureServer]), and a running cluster
+// can move to it and back ([Config.Old]). Refused connections appear in the log and the metrics of
+// the Memberlist. docs/transports.md has the costs and the limits, and says when to set
+// memberlist.Config.Wires.
+package tlstransport
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/hub"
+)
+
+// Protocol is the name of the protocol for ALPN, "memberlist/1".
+const Protocol = hub.Protocol
+
+// Errors of Join, SendReliable and other methods that dial, for errors.Is. The text of the error
+// around them says what to do.
+var (
+	// ErrCertificate says that this node refuses the certificate of the other end. The error of
+	// package x509 or of Config.Verify is wrapped too.
+	ErrCertificate = hub.ErrCertificate
+
+	// ErrOwnCertificate says that the other end refuses the certificate of this node.
+	ErrOwnCertificate = hub.ErrOwnCertificate
+
+	// ErrHandshake says that the other end took the connection, but did not answer as a member with
+	// the same transport does.
+	ErrHandshake = hub.ErrHandshake
+)
+
+// Config says where a Transport listens and whom it admits. Set either TLS or Plain.
+type Config struct {
+	// Listener accepts TCP connections. Shutdown closes it. If it is nil, connections come from Old
+	// or through Serve.
+	Listener net.Listener
+
+	// TLS has the certificate of this node and the authority of the cluster. New copies it.
+	//
+	// The certificate is in Certificates, or comes from GetCertificate and GetClientCertificate,
+	// which can renew it. It must be good for both server and client authentication.
+	//
+	// Both ends always verify each other, whatever ClientAuth says: every holder of a certificate
+	// from RootCAs or ClientCAs can join. If one of the two is nil, the other takes its place. The
+	// authorities of the system are never used. If ServerName is set, each certificate must have
+	// that name; addresses are not checked. VerifyPeerCertificate and VerifyConnection are called
+	// in both roles. With InsecureSkipVerify and no authorities they decide alone.
+	TLS *tls.Config
+
+	// Plain switches TLS off. Anybody who reaches the port can join then, unless there is a Keyring.
+	Plain bool
+
+	// Verify may refuse a certificate that TLS accepts; see VerifyName. node is the name that this
+	// node dials, or that a dialing node gives itself. It is empty if unknown, as in a Join to a
+	// bare address. Verify is called concurrently, and must not block. Nil refuses nothing.
+	Verify func(node string, peer tls.ConnectionState) error
+
+	// Dial opens a TCP connection, for example through a proxy. Nil dials from the IP address of
+	// Listener.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+
+	// Old is the transport from which, or to which, the cluster moves. Its packets and streams are
+	// accepted without a certificate. Its streams may be connections of this transport too, so
+	// with a memberlist.NetTransport the port stays the same and Listener stays nil. Shutdown shuts
+	// Old down. Finish each step on all members before the next; the way back is the reverse:
+	//
+	//  1. Set Old, and let SendOld return true.
+	//  2. Let SendOld return false.
+	//  3. Set Listener instead of Old.
+	Old memberlist.Transport
+
+	// SendOld says whether to send with Old. It is called for each packet and stream, concurrently.
+	// Nil means false.
+	SendOld func() bool
+}
+
+// VerifyName is a Config.Verify that demands the name of the node among the DNS names of its
+// certificate, letter for letter. Then only that node receives what is sent to its name. An empty
+// name passes; memberlist.Config.RequireNodeNames keeps this node from sending without one.
+func VerifyName(node string, peer tls.ConnectionState) error { return hub.VerifyName(node, peer) }

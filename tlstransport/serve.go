@@ -1,0 +1,129 @@
+package tlstransport
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/hub"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+const (
+	// firstOfTLS is the first byte of a TLS handshake. No stream of the library begins with it, or
+	// with the first byte of hub.Magic.
+	firstOfTLS = 0x16
+
+	// acceptPause is the time after a failed accept, for example with too many open files.
+	acceptPause = 100 * time.Millisecond
+)
+
+var (
+	errNoTLS = errors.New("the other end does not use TLS")
+	errTLS   = errors.New("the other end uses TLS, and this node does not")
+)
+
+// acceptLoop ends when Shutdown closes the Listener.
+func (t *Transport) acceptLoop() {
+	for {
+		nc, err := t.conf.Listener.Accept()
+		switch {
+		case err == nil:
+			t.start(nc)
+		case t.hub.Running.Err() != nil || errors.Is(err, net.ErrClosed):
+			return
+		default:
+			t.hub.Log().Write(logs.AcceptFailed, err)
+			wait.Sleep(t.hub.Running, acceptPause)
+		}
+	}
+}
+
+// oldLoop reads the channels of Old until Old has shut down, as the library would.
+func (t *Transport) oldLoop() {
+	packets, streams := t.conf.Old.PacketCh(), t.conf.Old.StreamCh()
+	for {
+		select {
+		case p, ok := <-packets:
+			if !ok {
+				packets = nil
+			} else {
+				t.hub.Deliver(p)
+			}
+		case nc, ok := <-streams:
+			if !ok {
+				streams = nil
+			} else if nc != nil {
+				t.start(nc)
+			}
+		case <-t.oldDown:
+			return
+		}
+	}
+}
+
+// Serve takes a connection that the program has accepted, and returns when it is closed. If it is a
+// *tls.Conn, its server must offer Protocol and ask for the client's certificate. Serve verifies
+// that certificate by Config.TLS, whatever the server has checked.
+func (t *Transport) Serve(conn net.Conn) { <-t.start(conn).open.Done() }
+
+// start serves a connection on a goroutine of its own.
+func (t *Transport) start(nc net.Conn) *conn {
+	c, guest := t.newConn(nc, 2*keepAlive), t.hub.Arrive(nc.RemoteAddr())
+	if !t.hub.Go(func() { t.serve(c, guest) }) {
+		guest.Leave()
+	}
+	return c
+}
+
+func (t *Transport) serve(c *conn, guest *hub.Guest) {
+	defer guest.Leave()
+	stop := context.AfterFunc(guest.Context, c.cancel)
+	c.SetDeadline(time.Time{}) // an HTTP server may have set one
+	switch kind, ok := t.handshake(c, guest); {
+	case ok && kind == hub.KindPackets:
+		guest.Receive(c)
+	case ok && stop():
+		t.hub.Offer(guest.Context, c)
+		return
+	}
+	c.Close()
+}
+
+// handshake finds out what a connection brings, and reports whether that may be used.
+func (t *Transport) handshake(c *conn, guest *hub.Guest) (kind hub.Kind, ok bool) {
+	var err error
+	secure, _ := c.Conn.(*tls.Conn)
+	if secure == nil {
+		first := make([]byte, 1)
+		_, err = io.ReadFull(c.raw, first)
+		c.Conn = &peeked{c.raw, first}
+		switch {
+		case err != nil && guest.Context.Err() == nil:
+			return 0, false // opened and closed again, as health checks do
+		case err != nil:
+		case first[0] == firstOfTLS && t.server == nil:
+			err = errTLS
+		case first[0] == firstOfTLS:
+			secure, err = tls.Server(c.Conn, t.server), guest.Pace()
+		case first[0] != hub.Magic[0] && t.conf.Old != nil:
+			return hub.KindStream, true
+		case t.server != nil:
+			err = errNoTLS
+		}
+	}
+	var peer tls.ConnectionState
+	if err == nil && secure != nil {
+		err = secure.Handshake()
+		c.Conn, peer = secure, secure.ConnectionState()
+	}
+	if err != nil {
+		guest.Fail(err)
+		return 0, false
+	}
+	return guest.Greet(c, peer)
+}
