@@ -2,11 +2,13 @@ package memberlist
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"net/netip"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
@@ -105,6 +107,9 @@ func (m *Memberlist) notFound(d swim.Dial, at any, err error) {
 	default:
 		m.noteJoin([]error{&JoinFailure{Address: d.To.Host, Unresolved: at == nil, Err: err}})
 		advice := dropReason(err).Advice()
+		if e, ok := errors.AsType[*reason.Error](err); ok { // of tlstransport or quictransport
+			advice = e.Reason.Advice()
+		}
 		if at == nil {
 			advice = "Check the name and DNS."
 		}

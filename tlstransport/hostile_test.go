@@ -118,6 +118,8 @@ func TestOtherTransportIsNamed(t *testing.T) {
 			}
 		}
 		c.Reported(plain, "handshake", "uses TLS, and this node does not")
+		time.Sleep(5 * time.Second) // Join goes on
+		c.Reported(secure, "handshake", "Give all members the same transport")
 	})
 }
 

@@ -5,20 +5,22 @@ import (
 	"errors"
 	"fmt"
 	"net"
+
+	"github.com/swimguard/memberlist/internal/reason"
 )
 
 // Package tlstransport exports and describes these errors.
 var (
-	ErrCertificate    = errors.New("this node refuses the other end's certificate")
-	ErrOwnCertificate = errors.New("the other end refuses this node's certificate")
-	ErrHandshake      = errors.New("the handshake failed")
+	ErrCertificate    error = &reason.Error{Reason: reason.Certificate, Text: "this node refuses the other end's certificate"}
+	ErrOwnCertificate error = &reason.Error{Reason: reason.OwnCertificate, Text: "the other end refuses this node's certificate"}
+	ErrHandshake      error = &reason.Error{Reason: reason.Handshake, Text: "the handshake failed"}
 )
 
 // ErrAlert stands for the alert with which a dialer refuses a certificate. It gives no reason.
 var ErrAlert = fmt.Errorf("%w: check its dates, authority and names; the log at the other end says which", ErrOwnCertificate)
 
 // ErrCrowded says that a connection is refused or ended because of a bound.
-var ErrCrowded = errors.New("too many connections, in all or from that host; check who can reach the port")
+var ErrCrowded error = &reason.Error{Reason: reason.TooManyStreams, Text: "too many connections, in all or from that host; check who can reach the port"}
 
 var (
 	errQueueFull = errors.New("too many packets wait for the connection")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -96,7 +95,7 @@ func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (co
 		return conn, a, nil
 	case ctx.Err() != nil:
 		err = fmt.Errorf("no connection to %s: %w", to.Addr, ctx.Err())
-	case errors.Is(err, ErrCertificate), errors.Is(err, ErrOwnCertificate), errors.Is(err, ErrHandshake):
+	default:
 		h.report(to.Addr, err)
 	}
 	return nil, answer{}, err

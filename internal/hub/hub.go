@@ -108,18 +108,15 @@ func (h *Hub) Log() *logs.Logger { return h.owner.Load().log }
 // report counts and logs a connection that one of its ends has refused. Certificates have a log
 // line of their own, so that port scanners do not use up its ration.
 func (h *Hub) report(addr any, err error) {
-	why, line := reason.Handshake, logs.HandshakeFailed
-	switch {
-	case h.closing.Load():
+	e, refused := errors.AsType[*reason.Error](err)
+	if !refused || h.closing.Load() {
 		return
-	case errors.Is(err, ErrCertificate):
-		why, line = reason.Certificate, logs.CertificateRefused
-	case errors.Is(err, ErrOwnCertificate):
-		why, line = reason.OwnCertificate, logs.CertificateRefused
-	case errors.Is(err, ErrCrowded):
-		why = reason.TooManyStreams
 	}
-	h.owner.Load().meter.ReportDropped(why)
+	line := logs.HandshakeFailed
+	if e == ErrCertificate || e == ErrOwnCertificate {
+		line = logs.CertificateRefused
+	}
+	h.owner.Load().meter.ReportDropped(e.Reason)
 	h.Log().Write(line, addr, err)
 }
 

@@ -49,6 +49,14 @@ const (
 	count
 )
 
+// Error is an error that names its reason.
+type Error struct {
+	Reason Reason
+	Text   string
+}
+
+func (e *Error) Error() string { return e.Text }
+
 // All returns every reason.
 func All() []Reason {
 	all := make([]Reason, count)
@@ -109,7 +117,7 @@ var list = [count]struct{ name, meaning, advice string }{
 		"Give all members the same transport. If the address is not a member's, check who can reach the port."},
 	Certificate: {"certificate",
 		"The TLS certificate of the other end is missing, from another authority, expired, or for another name or use.",
-		"Read the log line: it names the host and what is wrong with its certificate."},
+		"If the address in the log is a member's, replace its certificate: the log says what is wrong with it."},
 	OwnCertificate: {"own certificate",
 		"The other end refuses the TLS certificate of this node.",
 		"If the address in the log is a member's, check the dates, the authority and the names of this node's certificate."},
