@@ -60,6 +60,8 @@ func TestSourceIsTheHostOfTheConnection(t *testing.T) { hubtest.Run(t, open, hub
 
 func TestConnectionsEndWithTheirCertificates(t *testing.T) { hubtest.Run(t, open, hubtest.Expiry) }
 
+func TestRenewalLosesNoPacket(t *testing.T) { hubtest.Run(t, open, hubtest.Handover) }
+
 func TestBusyConnectionsAreVerifiedAgain(t *testing.T) { hubtest.Run(t, open, hubtest.Revocation) }
 
 func TestConnectionsReturnAfterAPartition(t *testing.T) { hubtest.Run(t, open, hubtest.Partition) }

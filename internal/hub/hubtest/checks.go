@@ -12,6 +12,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/hub"
+	"github.com/swimguard/memberlist/memberlisttest"
 )
 
 // BadCertificates checks that both ends name and count a refusal, whichever of them dials.
@@ -90,6 +91,25 @@ func Expiry(c *Cluster) {
 	time.Sleep(40 * time.Second)
 	c.AllSee(c.Members[:2])
 	c.Reported(c.Members[0], "certificate", "renew it")
+}
+
+// Handover checks that no packet is lost while connections are replaced, and that none goes to a
+// node whose certificate has expired.
+func Handover(c *Cluster) {
+	const pause = 20 * time.Millisecond
+	c.Network.SetFaults(memberlisttest.Faults{Latency: 2 * pause}) // packets are always under way
+	a := c.Start("a", c.Authority.Renewing("a", 4*time.Second))
+	b := c.Start("b", c.Authority.With(c.Authority.Issue("b", 20*time.Second)))
+	for _, want := range []int{900, 0} {
+		for range 900 {
+			a.SendBestEffort(b.LocalNode(), []byte("x"))
+			time.Sleep(pause)
+		}
+		time.Sleep(4 * time.Second)
+		if got := b.TakeMessages(); got != want {
+			c.Errorf("%d packets arrived, want %d", got, want)
+		}
+	}
 }
 
 // Revocation checks that a busy connection is verified again within an hour.
