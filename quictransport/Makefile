@@ -1,0 +1,9 @@
+# The nested module's gate in CI. Users import this module, so it is checked like the root.
+GO ?= go
+
+.PHONY: test
+test:
+	$(GO) mod tidy -diff
+	$(MAKE) -f ../Makefile vet staticcheck
+	GOOS=windows $(GO) build .
+	$(GO) test -race -count=1 .

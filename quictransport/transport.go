@@ -1,0 +1,156 @@
+package quictransport
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quic-go/quic-go"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/hub"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+)
+
+// Transport is a memberlist.NodeAwareTransport. It dials one connection to each member, for its
+// packets and streams. All methods may be called from any goroutine.
+type Transport struct {
+	hub      *hub.Hub
+	socket   *quic.Transport
+	listener *quic.EarlyListener
+	opening  atomic.Int32 // see maxOpening
+	close    func() error // closes the socket, once
+}
+
+var _ memberlist.NodeAwareTransport = (*Transport)(nil)
+
+func quicConfig() *quic.Config {
+	return &quic.Config{
+		EnableDatagrams:       true,
+		HandshakeIdleTimeout:  hub.HandshakeTimeout,
+		MaxIdleTimeout:        hub.IdleTimeout + hub.Grace, // the hub finds dead connections itself
+		MaxIncomingUniStreams: -1,
+
+		// A stranger can fill these before it is refused. They grow when a stream is read.
+		InitialStreamReceiveWindow:     32 << 10,
+		InitialConnectionReceiveWindow: 256 << 10,
+	}
+}
+
+// New starts a transport. It refuses a TLS configuration that would admit strangers. After an
+// error, Conn still belongs to the caller.
+func New(conf Config) (*Transport, error) {
+	if conf.Conn == nil {
+		return nil, errors.New("quictransport: Config.Conn is nil")
+	}
+	trust, err := hub.NewTrust(conf.TLS, conf.Verify)
+	if err != nil {
+		return nil, fmt.Errorf("quictransport: %w", err)
+	}
+	t := new(Transport)
+	t.hub = hub.New(trust, t.dial)
+	t.socket = &quic.Transport{
+		Conn:        conf.Conn,
+		ConnContext: t.arrive,
+		// This costs a round trip. Without it, forged packets could use up the share of a member's host.
+		VerifySourceAddress: func(net.Addr) bool { return true },
+	}
+	t.close = sync.OnceValue(func() error { return errors.Join(t.socket.Close(), conf.Conn.Close()) })
+	// An early listener returns connections during their handshake, so they can be closed then. 0-RTT stays off.
+	if t.listener, err = t.socket.ListenEarly(trust.Server(), quicConfig()); err != nil {
+		return nil, fmt.Errorf("quictransport: %w", err)
+	}
+	t.hub.Go(t.acceptLoop)
+	return t, nil
+}
+
+// Attach is for memberlist.Create, which passes the node's name, log and metrics. A type that wraps
+// a Transport should embed it. Otherwise refused connections are logged to standard error.
+func (t *Transport) Attach(name string, log *logs.Logger, meter *meter.Meter) (keepsStrangersOut bool) {
+	t.hub.Attach(name, log, meter)
+	return true
+}
+
+// FinalAdvertiseAddr returns ip and port or, if ip is empty, the address of the socket. For a
+// socket on all interfaces that is a private address of this host.
+func (t *Transport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
+	return t.hub.Advertise(hub.AddrPort(t.listener.Addr()), ip, port)
+}
+
+// PacketCh returns the channel on which packets arrive. The source of a packet is the host that
+// made the handshake, with the port that the sender advertises.
+func (t *Transport) PacketCh() <-chan *memberlist.Packet { return t.hub.Packets }
+
+// StreamCh returns the channel on which streams arrive.
+func (t *Transport) StreamCh() <-chan net.Conn { return t.hub.Streams }
+
+// WriteTo is WriteToAddress without a name.
+func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
+	return t.hub.Write(b, memberlist.Address{Addr: addr})
+}
+
+// WriteToAddress queues a packet of up to 65,535 bytes, and does not wait for the connection. It
+// fails if the queue is full, and for a second after a failed dial.
+func (t *Transport) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error) {
+	return t.hub.Write(b, to)
+}
+
+// DialTimeout is DialAddressTimeout without a name.
+func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	return t.DialAddressTimeout(memberlist.Address{Addr: addr}, timeout)
+}
+
+// DialAddressTimeout opens a stream, and returns when the other end has accepted it.
+func (t *Transport) DialAddressTimeout(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := t.hub.Within(timeout)
+	defer cancel()
+	borrowed, release, err := t.hub.Borrow(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	c := borrowed.(*connection)
+	opened, err := c.quic.OpenStreamSync(ctx)
+	if err != nil {
+		release()
+		return nil, err
+	}
+	s := t.newStream(opened, c.addresses, release)
+	deadline, _ := ctx.Deadline()
+	if err := s.begin(deadline); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// dial is the hub.Dialer.
+func (t *Transport) dial(ctx context.Context, addr string, conf *tls.Config) (net.Conn, error) {
+	to, err := net.ResolveUDPAddr("udp", addr)
+	if err != nil {
+		return nil, err
+	}
+	qc, err := t.socket.Dial(ctx, to, conf, quicConfig())
+	if errors.As(err, new(*quic.TransportError)) {
+		err = hub.HandshakeError(err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c := &connection{quic: qc, addresses: addresses{qc.LocalAddr(), tcpAddr(to)}}
+	if c.Stream, err = qc.OpenStream(); err != nil {
+		c.Close()
+		return nil, hub.HandshakeError(err)
+	}
+	return c, nil
+}
+
+// Shutdown closes all connections and the socket. Before that it waits up to half a second for the
+// packets and streams that this node is sending. It may be called more than once.
+func (t *Transport) Shutdown() error {
+	return errors.Join(t.hub.Shutdown(t.listener.Close), t.close())
+}

@@ -1,0 +1,122 @@
+package quictransport
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/quic-go/quic-go"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/hub"
+	"github.com/swimguard/memberlist/internal/hub/hubtest"
+	"github.com/swimguard/memberlist/internal/wire"
+	"github.com/swimguard/memberlist/memberlisttest"
+)
+
+func open(s *hubtest.Socket, conf *tls.Config) memberlist.NodeAwareTransport {
+	return hubtest.Must(New(Config{Conn: s, TLS: conf, Verify: hub.VerifyName}))
+}
+
+func TestSuiteOnSockets(t *testing.T) {
+	authority := hubtest.NewAuthority()
+	memberlisttest.TestTransport(t, func(t *testing.T, name string) memberlist.Transport {
+		socket := hubtest.Must(net.ListenPacket("udp", "127.0.0.1:0"))
+		return hubtest.Must(New(Config{Conn: socket, TLS: authority.Config(name), Verify: hub.VerifyName}))
+	})
+}
+
+func TestBadCertificatesAreReportedAtBothEnds(t *testing.T) {
+	hubtest.Run(t, open, hubtest.BadCertificates)
+}
+
+func TestLabelAndKeysStillApply(t *testing.T) { hubtest.Run(t, open, hubtest.LabelAndKeys) }
+
+func TestSourceIsTheHostOfTheConnection(t *testing.T) { hubtest.Run(t, open, hubtest.Source) }
+
+func TestConnectionsEndWithTheirCertificates(t *testing.T) { hubtest.Run(t, open, hubtest.Expiry) }
+
+func TestRenewalLosesNoPacket(t *testing.T) { hubtest.Run(t, open, hubtest.Handover) }
+
+func TestBusyConnectionsAreVerifiedAgain(t *testing.T) { hubtest.Run(t, open, hubtest.Revocation) }
+
+func TestConnectionsReturnAfterAPartition(t *testing.T) { hubtest.Run(t, open, hubtest.Partition) }
+
+func TestDeadConnectionsAreReplaced(t *testing.T) { hubtest.Run(t, open, hubtest.HostRestart) }
+
+func TestShutdownSendsWhatWaits(t *testing.T) { hubtest.Run(t, open, hubtest.LastWords) }
+
+func TestShutdownBreaksNoWire(t *testing.T) { hubtest.Run(t, open, hubtest.Restart) }
+
+func TestHandshakesOfStrangersArePaced(t *testing.T) { hubtest.Run(t, open, hubtest.Pace) }
+
+func TestKilledProcessIsFoundBySilence(t *testing.T) {
+	hubtest.Run(t, open, func(c *hubtest.Cluster) {
+		c.Grow(5, c.Authority.Config)
+		c.Members[4].Kill()
+		time.Sleep(4 * time.Second)
+		c.NoneLeft()
+		time.Sleep(6 * time.Second)
+		c.AllSee(c.Members[:4])
+	})
+}
+
+func TestDatagramsOfStrangersAreNotRead(t *testing.T) {
+	hubtest.Run(t, open, func(c *hubtest.Cluster) {
+		m := c.Start("m", c.Authority.Config("m"))
+		stranger := &quic.Transport{Conn: hubtest.NewSocket(c.Network.Transport("stranger"))}
+		defer stranger.Close()
+		conf := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{hub.Protocol}}
+		for _, hello := range []string{"", hub.Magic + "P12345678\x00\x01\x00\x00"} {
+			qc := hubtest.Must(stranger.Dial(c.Context(), m.Socket.LocalAddr(), conf, quicConfig()))
+			hubtest.Must(qc.OpenStream()).Write([]byte(hello))
+			qc.SendDatagram([]byte{byte(wire.TypeUser), 'x'})
+			time.Sleep(hub.HandshakeTimeout + time.Second)
+			if n := m.TakeMessages(); n > 0 || qc.Context().Err() == nil {
+				c.Errorf("%d messages arrived; the connection: %v", n, qc.Context().Err())
+			}
+		}
+		c.Reported(m, "handshake", "timeout")
+		c.Reported(m, "certificate", "no certificate")
+	})
+}
+
+func TestUnfinishedHandshakesAreBounded(t *testing.T) {
+	hubtest.Run(t, open, func(c *hubtest.Cluster) {
+		var first *Transport
+		c.Change = func(conf *memberlist.Config) { first, c.Change = conf.Transport.(*Transport), nil }
+		c.Grow(2, c.Authority.Config)
+		ctx, cancel := context.WithCancel(c.Context())
+		for i := range maxOpening/2 + 1 {
+			from := &net.UDPAddr{IP: net.IP{10, 9, byte(i >> 8), byte(i)}}
+			if _, err := first.arrive(ctx, &quic.ClientInfo{RemoteAddr: from}); (err == nil) != (i < maxOpening/2) {
+				c.Fatalf("handshake %d: %v", i, err)
+			}
+		}
+		if _, err := first.arrive(ctx, &quic.ClientInfo{RemoteAddr: c.Members[1].Socket.LocalAddr()}); err != nil {
+			c.Errorf("the host of a member: %v", err)
+		}
+		cancel()
+		c.Grow(1, c.Authority.Config)
+	})
+}
+
+// Datagrams are not sent again, and the bytes of a stream are.
+func TestOnlyLongPacketsTravelOnAStream(t *testing.T) {
+	hubtest.Run(t, open, func(c *hubtest.Cluster) {
+		a, _ := c.Transport("a", c.Authority.Config("a"))
+		b, at := c.Transport("b", c.Authority.Config("b"))
+		a.WriteTo([]byte("first"), at.Node.Addr())
+		<-b.PacketCh()
+		c.Network.Cut("a", "b")
+		a.WriteTo(make([]byte, PacketSize), at.Node.Addr())
+		a.WriteTo(make([]byte, 1400), at.Node.Addr())
+		time.Sleep(100 * time.Millisecond)
+		c.Network.Heal()
+		if p := <-b.PacketCh(); len(p.Buf) != 1400 {
+			c.Errorf("the packet of %d bytes was sent again", len(p.Buf))
+		}
+	})
+}
