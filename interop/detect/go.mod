@@ -1,10 +1,15 @@
 module github.com/swimguard/memberlist/interop/detect
 
-go 1.26
+go 1.26.0
 
 require (
 	github.com/hashicorp/memberlist v0.7.0
-	github.com/swimguard/memberlist v0.0.0
+	github.com/swimguard/memberlist v0.1.0
+)
+
+require (
+	github.com/quic-go/quic-go v0.67.0 // indirect
+	golang.org/x/crypto v0.60.0 // indirect
 )
 
 require (
@@ -19,10 +24,13 @@ require (
 	github.com/miekg/dns v1.1.73 // indirect
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
 	github.com/swimguard/memberlist/interop v0.0.0
-	golang.org/x/net v0.57.0 // indirect
-	golang.org/x/sys v0.47.0 // indirect
+	github.com/swimguard/memberlist/quictransport v0.0.0
+	golang.org/x/net v0.64.0 // indirect
+	golang.org/x/sys v0.50.0 // indirect
 )
 
 replace github.com/swimguard/memberlist => ../../
 
 replace github.com/swimguard/memberlist/interop => ../
+
+replace github.com/swimguard/memberlist/quictransport => ../../quictransport
