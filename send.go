@@ -137,7 +137,7 @@ func (m *Memberlist) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]b
 	p.underHalfFull, p.repeats = false, false
 	defer p.reset()
 	p.parts = append(p.parts, msgs...)
-	if d.Room > userOverhead && (direct || m.goesOutNow(d)) {
+	if d.Room > userOverhead && (direct || d.Follows || m.goesOutNow(d)) {
 		m.fill(p, d, watch)
 	}
 	err := m.sendParts(p, d, p.parts, direct)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/transmit"
 )
 
 // A step is the only way to change the protocol's state, which is in m.swim:
@@ -158,13 +159,17 @@ func (m *Memberlist) timerLoop() {
 		m.wakeup.due = time.Time{} // the timer has fired, so the next step must set it
 		m.mu.Unlock()
 		p, sel := m.config.coreParams(), m.askSelection()
-		queued := 0
+		queued, unsent := 0, transmit.Bytes(0)
+		if d, ok := m.config.Delegate.(transmit.Backlog); ok {
+			unsent = d.Unsent()
+		}
 		clear(busy)
 		m.outbox.gossiping(busy)
 		m.step(func(s *swim.Core, now time.Time) {
 			s.Configure(p)
 			s.Select(sel)
 			s.SetBusy(busy)
+			s.SetUserUnsent(int(unsent))
 			s.Expire(now)
 			s.SetBusy(nil) // other steps may run while busy changes
 			queued = s.Queued()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/transmit"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
@@ -54,6 +55,8 @@ func (d delegate) GetBroadcasts(overhead, limit int) (msgs [][]byte) {
 	}
 	return msgs
 }
+
+func (d delegate) Unsent() transmit.Bytes { return read(d.Serf, (*core.Core).UnsentBytes) }
 
 func (d delegate) LocalState(bool) []byte { return read(d.Serf, (*core.Core).State).Encode() }
 

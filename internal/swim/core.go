@@ -24,6 +24,7 @@
 //	awareness.go, doubt.go      how healthy this node is; whether it may accuse others
 //	pause.go, deaf.go           whether it was suspended; whether it receives anything
 //	gossip.go, pacer.go         to whom news is sent, and when
+//	flood.go                    more broadcasts of the Delegate than gossip can carry
 //	congestion.go               fewer packets for a transport that is slow or fails
 //	news.go, send.go            which news is sent; how a datagram is put together
 //	pushpull.go, clusterid.go   the exchange of whole tables; which cluster this is
@@ -107,6 +108,7 @@ type Core struct {
 	gossip     gossipQueue
 	pacer      pacer
 	congestion congestion
+	userUnsent int               // see SetUserUnsent
 	userStep   int               // the last step of the pattern for user broadcasts
 	selection  Selection         // which members get gossip and push/pulls
 	busy       map[Endpoint]bool // to which gossip is still under way: see SetBusy

@@ -53,6 +53,7 @@ type Datagram struct {
 	Gossip         bool   // a packet of a gossip round, which may leave later than a ping or an ack
 	Optional       bool   // not needed if the first packet of its round only repeats user broadcasts
 	OnlyIfHalfFull bool   // not needed unless the packet before it is half full
+	Follows        bool   // may wait behind the packet before it, which has the same target
 	Seq            uint32 // if not 0, report a failed send to Core.SendFailed
 }
 

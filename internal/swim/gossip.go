@@ -91,10 +91,18 @@ func (c *Core) gossipRound(now time.Time) {
 	if !news {
 		needed = c.congestion.packets(now, needed)
 	}
+	next, flooded := c.floodTarget(now)
+	c.pacer.flooded = flooded > 1
+	if news {
+		flooded = 0 // news about members needs different targets
+	}
 	for i, m := range targets {
 		optional := routine && i > 0
 		// A shortened round has random targets, because a part of the pattern may not reach all members.
-		if p := c.patternTarget(now, i, limit, news, optional || needed < len(targets)); p != nil {
+		random := optional || needed < len(targets)
+		if i < flooded {
+			m = next
+		} else if p := c.patternTarget(now, i, limit, news, random); p != nil {
 			at := slices.Index(targets, p)
 			if at > i {
 				targets[at] = m
@@ -111,7 +119,7 @@ func (c *Core) gossipRound(now time.Time) {
 			room /= 2
 		}
 		d := Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Optional: optional, OnlyIfHalfFull: i >= needed, Checksum: m.node.PMax >= 5}
-		d.Room = c.p.PacketRoom
+		d.Room, d.Follows = c.p.PacketRoom, 0 < i && i < flooded
 		if news {
 			waiting := c.gossip.len()
 			d.Room = max(0, d.Room-c.gossip.fill(c.fx, wire.CompoundPartLen, room, limit, true))
@@ -203,7 +211,7 @@ func (c *Core) manyHaveCrashed() bool {
 // does not fit into one packet, the rest goes to the same member.
 func (c *Core) patternTarget(now time.Time, i, limit int, news, random bool) *member {
 	n := c.table.live()
-	if random || n < 2 || c.self == nil || !c.p.has(mechPattern) || c.selection.Pool != nil || c.selection.Preferred != "" {
+	if random || !c.followsPattern() {
 		return nil
 	}
 	steps := (limit + patternStep - 1) / patternStep
@@ -219,14 +227,24 @@ func (c *Core) patternTarget(now time.Time, i, limit int, news, random bool) *me
 	default:
 		return nil
 	}
-	pattern := uint64(now.UnixNano() / int64(patternLasts))
-	// Knuth's multiplicative hash.
-	h := (pattern*uint64(steps) + uint64(step)) * 0x9e3779b97f4a7c15
-	m := c.table.presentAfter(c.self, 1+int(h>>32%uint64(n-1)))
+	m := c.table.presentAfter(c.self, c.patternDistance(now, step, steps))
 	if !c.listens(now, m) || !c.heard(now, m) {
 		return nil
 	}
 	return m
+}
+
+// followsPattern reports whether targets may be chosen by their rank.
+func (c *Core) followsPattern() bool {
+	return c.table.live() >= 2 && c.self != nil && c.p.has(mechPattern) && c.selection.Pool == nil && c.selection.Preferred == ""
+}
+
+// patternDistance returns the distance that all nodes use now for one of the steps.
+func (c *Core) patternDistance(now time.Time, step, steps int) int {
+	pattern := uint64(now.UnixNano() / int64(patternLasts))
+	// Knuth's multiplicative hash.
+	h := (pattern*uint64(steps) + uint64(step)) * 0x9e3779b97f4a7c15
+	return 1 + int(h>>32%uint64(c.table.live()-1))
 }
 
 // patternStep is how many transmissions there are for each one that follows the pattern.

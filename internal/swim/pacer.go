@@ -35,6 +35,9 @@ type pacer struct {
 	fresh        int       // rounds still to come for fresh news about members
 	crashRounds  int       // rounds still to come for news about a crash, which never waits
 	userFresh    int       // the same for new broadcasts of the Delegate
+
+	userAhead time.Duration // how much earlier than one per interval the rounds for the Delegate have come
+	flooded   bool          // new broadcasts filled several packets of the last round
 }
 
 const (
@@ -90,6 +93,10 @@ func (p *pacer) next(now time.Time, interval time.Duration) time.Time {
 
 // nextUser returns when the Delegate is asked for broadcasts next.
 func (p *pacer) nextUser(now time.Time, interval time.Duration) time.Time {
+	if p.flooded && p.userPaid.Sub(p.last) >= userBurst*interval {
+		// Longer pauses make up for the quick rounds at the beginning of the flood.
+		return p.last.Add(interval + min(p.userAhead, interval/6))
+	}
 	if p.userFresh == 0 {
 		return p.last.Add(interval)
 	}
@@ -139,6 +146,12 @@ func (p *pacer) takesNews(now time.Time, waiting int) bool {
 // sent records that a round is being sent. news says whether there was any about members, and
 // rounds is how many rounds it takes to send each piece of news often enough.
 func (p *pacer) sent(now time.Time, interval time.Duration, news bool, rounds int) {
+	if !p.userPaid.After(now) {
+		p.userAhead = 0
+	}
+	if early := interval - now.Sub(p.last); p.userFresh > 0 || early < 0 {
+		p.userAhead = min(max(0, p.userAhead+early), userBurst*interval)
+	}
 	p.last = now
 	if news {
 		p.paid = maxTime(p.paid, now).Add(interval)

@@ -20,8 +20,17 @@ type gossip struct {
 
 type queue struct {
 	transmit.Queue[payload]
-	unsent int // messages that were in no packet yet
+	unsent      int // messages that were in no packet yet
+	unsentBytes int
 }
+
+func (q *queue) countUnsent(b *broadcast, sign int) {
+	q.unsent += sign
+	q.unsentBytes += sign * len(b.Value.msg)
+}
+
+// UnsentBytes returns the length of the user events that were in no packet yet.
+func (c *Core) UnsentBytes() transmit.Bytes { return transmit.Bytes(c.gossip.events.unsentBytes) }
 
 type broadcast = transmit.Entry[payload]
 
@@ -78,7 +87,7 @@ func (c *Core) enqueue(q *queue, msg []byte) *broadcast {
 	}
 	b := &broadcast{Value: payload{msg: msg, alone: c.alone()}}
 	q.Add(b, len(msg), 0)
-	q.unsent++
+	q.countUnsent(b, 1)
 	return b
 }
 
@@ -109,7 +118,7 @@ func (c *Core) giveUp(q *queue, b *broadcast) {
 // retire ends a broadcast that has left q.
 func (c *Core) retire(q *queue, b *broadcast, sent bool) {
 	if b.Transmits() == 0 {
-		q.unsent--
+		q.countUnsent(b, -1)
 	}
 	if c.gossip.intentOf[b.Value.about] == b {
 		delete(c.gossip.intentOf, b.Value.about)
@@ -161,7 +170,7 @@ func (c *Core) Broadcasts(now time.Time, overhead, room int) (msgs [][]byte) {
 		msgs = slices.Grow(msgs, len(chosen))
 		for _, b := range chosen {
 			if b.Transmits() == 0 {
-				q.unsent--
+				q.countUnsent(b, -1)
 			}
 			if b.Value.expired(now) {
 				q.Sent(b, 0) // with the limit 0, b leaves the queue
