@@ -51,6 +51,8 @@ func (m *Memberlist) JoinContext(ctx context.Context, existing []string) (int, e
 	}
 	ctx, cancel := m.bind(ctx)
 	defer cancel()
+	release := m.holdUserData()
+	defer release()
 	j := &joining{m: m, ctx: ctx, results: make(chan joinResult, joinParallel)}
 	for i, arg := range existing {
 		j.todo = append(j.todo, joinTask{position: []int{i}, arg: arg})
@@ -68,6 +70,7 @@ func (m *Memberlist) JoinContext(ctx context.Context, existing []string) (int, e
 				// Programs rely on it that Join counts this node too, but it is nobody to join.
 				if r.task.to.Addr != nodeEndpoint(m.LocalNode()).Addr {
 					reached[r.task.position[0]] = true
+					release()
 				}
 			}
 		}

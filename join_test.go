@@ -373,3 +373,32 @@ func TestMergerIsLoggedOnlyForMostlyUnknownMembers(t *testing.T) {
 		})
 	}
 }
+
+// The seed knows the newcomer before the newcomer has merged the seed's state. Serf's ignoreOld needs that state first.
+func TestUserDataWaitsBrieflyForTheFirstJoin(t *testing.T) {
+	for delay, want := range map[time.Duration]int{50 * time.Millisecond: 0, time.Second: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			network, user := new(MockNetwork), new(userDelegate)
+			seedConf, conf := testConfig(network, "a"), testConfig(network, "b")
+			seedUser := &userDelegate{state: []byte{1}}
+			seedConf.Delegate, conf.Delegate, conf.Merge = seedUser, user, user
+			seed, m := start(t, seedConf), start(t, conf)
+			user.setOn(func(call string) {
+				if strings.HasPrefix(call, "NotifyMerge") {
+					seed.SendBestEffort(m.LocalNode(), []byte("old"))
+					seedUser.state = []byte{2}
+					seed.dialPushPull(nodeEndpoint(m.LocalNode()), false)
+					time.Sleep(delay)
+				}
+			})
+			join(t, m, seed)
+			synctest.Wait()
+			calls := slices.DeleteFunc(user.take(), func(call string) bool {
+				return !strings.HasPrefix(call, "NotifyMsg") && !strings.HasPrefix(call, "MergeRemoteState")
+			})
+			if len(calls) != 3 || calls[want] != "MergeRemoteState 01" {
+				t.Errorf("Join took %v: want its state at index %d of %q", delay, want, calls)
+			}
+		})
+	}
+}

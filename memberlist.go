@@ -49,6 +49,7 @@ type Memberlist struct {
 	events    eventQueue
 	messages  messageQueue
 	userData  userData
+	firstJoin firstJoin
 	health    atomic.Int64
 	joinError atomic.Pointer[string] // see Status.JoinError
 
@@ -294,6 +295,7 @@ func (m *Memberlist) Shutdown() error {
 	m.callbacks.Close()
 	m.events.stop()
 	m.messages.stop()
+	m.firstJoin.progress.Stop()
 	m.cancel(ErrShutdown)
 	m.wireLoops.Close()
 	<-m.wireLoops.Empty() // the farewells need the transport

@@ -92,6 +92,7 @@ func (m *Memberlist) messageLoop() {
 		if n == 0 {
 			return
 		}
+		m.firstJoin.await()
 		for rest := hand[:n]; len(rest) > 0; rest = m.notifyQueued(rest) {
 			if after := rest[0].after; after > passed {
 				m.events.progress.AwaitBriefly(after)

@@ -2,11 +2,13 @@ package memberlist
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 
 	"github.com/swimguard/memberlist/internal/goroutine"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // User data that has come by stream waits here until the Delegate takes it: user messages,
@@ -53,7 +55,33 @@ func (m *Memberlist) userState(state []byte, join bool) (notifyUser func()) {
 	last := m.events.progress.Last()
 	return m.keepForUser(len(state), func() {
 		m.events.progress.Await(m.ctx, last, 0)
+		if !join {
+			m.firstJoin.await()
+		}
 		m.mergeRemoteState(state, join)
+	})
+}
+
+// firstJoin is a Join of a node that is alone. The seed may gossip to this node before Join has merged the
+// seed's user state, which may say which messages are too old (Serf does this). So user messages from
+// packets and the user states of other push/pulls wait briefly for that Join.
+type firstJoin struct {
+	running  atomic.Bool
+	progress wait.Progress
+}
+
+func (j *firstJoin) await() { j.progress.AwaitBriefly(j.progress.Last()) }
+
+// holdUserData begins a firstJoin, unless one runs or this node is not alone. release ends it, and may be called again.
+func (m *Memberlist) holdUserData() (release func()) {
+	j := &m.firstJoin
+	if m.NumMembers() > 1 || j.running.Swap(true) {
+		return func() {}
+	}
+	j.progress.Push()
+	return sync.OnceFunc(func() {
+		j.progress.Finish()
+		j.running.Store(false)
 	})
 }
 
