@@ -508,6 +508,7 @@ func TestGossipMayBeSwitchedOffWhileRunning(t *testing.T) {
 				a, b := start(t, c), start(t, testConfig(network, "b"))
 				join(t, a, b)
 				time.Sleep(time.Second)
+				synctest.Wait()                                // timerLoop may have woken at the same instant
 				a.step(func(*swim.Core, time.Time) { off(c) }) // between two reads by timerLoop
 				time.Sleep(10 * time.Second)
 				if n := a.NumMembers(); n != 2 {
