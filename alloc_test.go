@@ -198,7 +198,7 @@ func TestFrameTakesNoMoreThanItNeeds(t *testing.T) {
 		n := newIdle(t, 1, config.set...)
 		for _, parts := range [][][]byte{{[]byte("one")}, {[]byte("one"), []byte("of"), []byte("three")}} {
 			for _, checksum := range []bool{false, true} {
-				b, _, err := n.m.encodePacket(new(packetBuffers), nil, parts, checksum)
+				b, _, err := n.m.encodePacket(new(packetBuffers), nil, parts, &swim.Datagram{Checksum: checksum})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -92,7 +92,7 @@ func (n *idle) sealed(msg []byte) []byte {
 	b := append(n.out[:0], n.m.labelHeader...)
 	if ring := n.m.config.Keyring; ring.enabled() {
 		var err error
-		if b, err = ring.seal(b, sealUnpadded, msg, n.m.label); err != nil {
+		if b, err = ring.primary().seal(b, sealUnpadded, msg, n.m.label); err != nil {
 			panic(err)
 		}
 	} else {

@@ -129,14 +129,13 @@ func (m *Memberlist) measureAll(ctx context.Context, pings []pingFunc, pause tim
 	defer cancel()
 	ends, errs := make([]swim.Completion, len(pings)), make([]error, len(pings))
 	var waits sync.WaitGroup
+	began := time.Now()
 	for i, ping := range pings {
-		waits.Go(func() {
-			if wait.Sleep(ctx, time.Duration(i)*pause) {
-				ends[i], errs[i] = m.measure(ctx, ping)
-			} else {
-				errs[i] = context.Cause(ctx)
-			}
-		})
+		if !wait.Sleep(ctx, time.Until(began.Add(time.Duration(i)*pause))) {
+			errs[i] = context.Cause(ctx)
+			break
+		}
+		waits.Go(func() { ends[i], errs[i] = m.measure(ctx, ping) })
 	}
 	waits.Wait()
 	return ends, cmp.Or(errs...)

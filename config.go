@@ -438,6 +438,11 @@ type ConfigAdditions struct {
 	// (ProbeInterval 0) it has no effect. Read live.
 	ConfirmNewcomers bool
 
+	// SealPolicy says which versions of the encryption this node uses. SealRequired refuses recorded
+	// packets and streams. It needs a key, GossipVerifyIncoming and GossipVerifyOutgoing. Zero means
+	// SealCompatible. Read live.
+	SealPolicy SealPolicy
+
 	// NodeSelection narrows down with which members this node gossips and exchanges state;
 	// nil means all. Read live.
 	NodeSelection NodeSelectionDelegate

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -110,6 +111,7 @@ func (c *Config) Validate() error {
 	v := validator{c: c}
 	v.versions()
 	v.secrets()
+	v.sealing()
 	v.logs()
 	v.identity()
 	v.addresses()
@@ -155,6 +157,21 @@ func (v *validator) secrets() {
 		v.complain("SecretKey", nil, "SecretKey of %d bytes: %w", len(key), err)
 	}
 }
+
+func (v *validator) sealing() {
+	switch c := v.c; {
+	case c.SealPolicy > SealRequired:
+		v.complain("SealPolicy", c.SealPolicy, "%v is none of SealCompatible, SealPreferred and SealRequired", c.SealPolicy)
+	case c.SealPolicy < SealRequired:
+	case !c.willHaveKeys():
+		v.complain("SealPolicy", c.SealPolicy, "SealRequired needs a key")
+	case !c.GossipVerifyIncoming || !c.GossipVerifyOutgoing:
+		v.complain("SealPolicy", c.SealPolicy, "SealRequired needs GossipVerifyIncoming and GossipVerifyOutgoing")
+	}
+}
+
+// willHaveKeys reports whether the Keyring has a key after Create.
+func (c *Config) willHaveKeys() bool { return c.EncryptionEnabled() || len(c.SecretKey) > 0 }
 
 func (v *validator) logs() {
 	c := v.c
@@ -267,7 +284,7 @@ func (v *validator) numbers() {
 	}
 	if b := c.UDPBufferSize; b < 0 {
 		v.complain("UDPBufferSize", b, "UDPBufferSize %d is negative: must be 0 or more", b)
-	} else if need := c.maxPacketOverhead(c.EncryptionEnabled() || len(c.SecretKey) > 0) + aliveOverhead + len(c.Name); c.packetSize() < need {
+	} else if need := c.maxPacketOverhead(c.willHaveKeys()) + aliveOverhead + len(c.Name); c.packetSize() < need {
 		v.complain("UDPBufferSize", b, "UDPBufferSize %d is too small to hold anything: with this Name, Label and encryption must be at least %d",
 			c.packetSize(), need)
 	}
@@ -365,6 +382,7 @@ func (c *Config) coreParams() swim.Params {
 
 		SendsFromOwnPort: c.usesNetTransport(),
 		RequiresNames:    c.RequireNodeNames,
+		Seal2:            c.sealPolicy() != SealCompatible,
 
 		ProbeInterval:  min(period(c.ProbeInterval), longestProbe),
 		ProbeTimeout:   period(c.probeTimeout()),
@@ -412,10 +430,13 @@ func (c *Config) maxPacketOverhead(encrypted bool) int {
 	if c.Label != "" {
 		n += wire.LabelHeaderLen + len(c.Label)
 	}
-	if encrypted && c.GossipVerifyOutgoing {
-		n += sealOverhead(c.sealVersion())
+	switch {
+	case !encrypted || !c.GossipVerifyOutgoing:
+		return n
+	case c.SealPolicy == SealCompatible:
+		return n + sealOverhead(c.sealVersion())
 	}
-	return n
+	return n + max(sealOverhead(c.sealVersion()), seal.Overhead)
 }
 
 // packetSize returns the size in bytes of the largest packet to fill with gossip.
@@ -432,7 +453,7 @@ func (c *Config) packetRoom() int {
 	return max(0, c.packetSize()-c.maxPacketOverhead(c.EncryptionEnabled()))
 }
 
-// sealVersion returns the encryption version of what this node sends. Receivers
+// sealVersion returns which of the encryption versions 0 and 1 this node sends. Receivers
 // understand both.
 func (c *Config) sealVersion() uint8 {
 	if c.ProtocolVersion == 1 {

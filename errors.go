@@ -60,6 +60,10 @@ var (
 	// reason is a wrong key, a wrong label or a modified message. Nothing was merged.
 	ErrDecrypt = errors.New("memberlist: No installed keys could decrypt the message")
 
+	// ErrSealPolicy is returned when one end of a stream has SealRequired, and the other has
+	// SealCompatible or does not know version 2 of the encryption. Nothing was merged.
+	ErrSealPolicy = errors.New("memberlist: one node has SealRequired, and the other has sent the encryption of v0.7.0; it needs SealPreferred at least")
+
 	// ErrMergeRejected is matched by the error of Join when the MergeDelegate of either side
 	// refused the members of the other. The error contains the text of the delegate. An
 	// error from the delegate of this node is wrapped as well; one from the other side
@@ -147,7 +151,7 @@ func (e *VersionError) Error() string { return (*swim.Mismatch)(e).String() }
 // known. The other end wrote Text: treat it as untrusted.
 //
 // When Text gives a reason in the words of this library or of hashicorp/memberlist, the
-// error matches ErrDecrypt, ErrNotEncrypted, ErrEncryptionNotConfigured or ErrMalformed.
+// error matches ErrDecrypt, ErrNotEncrypted, ErrEncryptionNotConfigured, ErrSealPolicy or ErrMalformed.
 type RemoteError struct{ Text string }
 
 // Error returns Text after "remote error: ".
@@ -216,6 +220,7 @@ var remoteReasons = []struct {
 	{"encryption version", ErrDecrypt},
 	{ErrNotEncrypted.Error(), ErrNotEncrypted},
 	{ErrEncryptionNotConfigured.Error(), ErrEncryptionNotConfigured},
+	{"SealRequired", ErrSealPolicy},
 	{"malformed", ErrMalformed},
 	{wire.ErrShort.Error(), ErrMalformed},
 	{io.ErrUnexpectedEOF.Error(), ErrMalformed},

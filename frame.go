@@ -10,10 +10,12 @@ import (
 	"io"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/places"
+	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -24,10 +26,10 @@ import (
 //	message   = type[1] body
 //
 // The dialer sends the label header before its frame, the listener sends none. Both
-// authenticate encrypted frames with the label.
+// authenticate encrypted frames with the label. For version 2 of the encryption see handshake.go.
 //
 //	reading:   readLabel → readType (decrypt, decompress) → take, decode
-//	writing:   writeFrame or answer → encodeFrame (compress, encrypt)
+//	writing:   send → encodeFrame (compress, encrypt)
 
 const (
 	frameHeaderLen = 1 + 4 // type and length of an encrypted frame
@@ -67,6 +69,7 @@ type frameReader struct {
 	all   bool          // buf holds the whole rest of the frame, which was encrypted or compressed
 	own   bool          // this node opened the stream
 	place *places.Place // for a large frame, or nil
+	chain *chain        // nil unless the stream is in version 2 of the encryption
 
 	// limit is how many bytes r may receive without a place. Zero means largeFrame.
 	limit int
@@ -115,7 +118,7 @@ func (r *frameReader) readType() (wire.Type, error) {
 		if err := r.decrypt(); err != nil {
 			return 0, err
 		}
-	case keys && conf.GossipVerifyIncoming:
+	case keys && conf.GossipVerifyIncoming, r.chain != nil, conf.sealPolicy() == SealRequired:
 		return 0, ErrNotEncrypted
 	}
 	if wire.Type(r.buf[0]) == wire.TypeCompress {
@@ -137,40 +140,59 @@ func (r *frameReader) decrypt() error {
 	if n > wire.MaxCiphertext {
 		return fmt.Errorf("%w: encrypted frame of %d bytes, at most %d", ErrMalformed, n, wire.MaxCiphertext)
 	}
-	r.m.meter.Report(meter.SizeRemote, int(n))
 	if n > warnFrame {
 		r.m.log.Write(logs.LargeState, r.conn.RemoteAddr(), n, wire.MaxCiphertext)
 	}
-	r.limit = largeSealed
 	header, err := r.take(frameHeaderLen)
+	if err == nil {
+		err = r.need(min(int(n), 1))
+	}
+	var plain []byte
+	var key *ringKey
+	switch {
+	case err != nil:
+	case seal.IsVersion2(r.buf):
+		plain, key, err = r.openParts(int(n))
+	case r.chain != nil || r.m.config.sealPolicy() == SealRequired:
+		err = ErrSealPolicy
+	default:
+		plain, key, err = r.openWhole(header, int(n))
+	}
+	if !hasType(plain, wire.TypeChallenge) {
+		r.m.meter.Report(meter.SizeRemote, int(n))
+	}
 	if err != nil {
 		return err
 	}
-	sealed, err := r.take(int(n))
-	if err != nil {
-		return err
-	}
-	plain, err := r.open(header, sealed)
-	if err != nil {
-		if !errors.Is(err, ErrDecrypt) {
-			err = fmt.Errorf("%w: %w", ErrDecrypt, err)
-		}
-		return err
-	}
+	key.countOpened(time.Now())
 	r.buf, r.all = plain, true
 	return nil
+}
+
+// openWhole reads and decrypts a frame of n bytes in version 0 or 1.
+func (r *frameReader) openWhole(header []byte, n int) ([]byte, *ringKey, error) {
+	r.limit = largeSealed
+	sealed, err := r.take(n)
+	if err != nil {
+		return nil, nil, err
+	}
+	plain, key, err := r.open(header, sealed)
+	if err != nil && !errors.Is(err, ErrDecrypt) {
+		err = fmt.Errorf("%w: %w", ErrDecrypt, err)
+	}
+	return plain, key, err
 }
 
 // open decrypts what follows the header of a frame. The frame is authenticated with its
 // header and a label: the one that the stream carries or, if a proxy has removed that,
 // the label of this node.
-func (r *frameReader) open(header, sealed []byte) ([]byte, error) {
+func (r *frameReader) open(header, sealed []byte) ([]byte, *ringKey, error) {
 	ring := r.m.config.Keyring
 	if r.openerLabel != nil && !bytes.Equal(r.openerLabel, r.m.label) {
 		// ring.open may overwrite its input when it fails, and sealed is needed again below.
-		plain, err := ring.open(bytes.Clone(sealed), slices.Concat(header, r.openerLabel))
+		plain, key, err := ring.open(bytes.Clone(sealed), slices.Concat(header, r.openerLabel))
 		if err == nil {
-			return plain, nil
+			return plain, key, nil
 		}
 		r.openerLabel = nil
 	}
@@ -394,39 +416,36 @@ func (r *frameReader) close() {
 	}
 }
 
-// writeFrame sends a message on a stream that this node opened.
-func (m *Memberlist) writeFrame(conn net.Conn, msg streamMessage) error {
-	return m.writeFrameAs(conn, msg, m.label)
-}
-
-// answer sends a message on a stream that the other end opened.
-func (r *frameReader) answer(msg streamMessage) error {
-	return r.m.writeFrameAs(r.conn, msg, r.answerLabel())
-}
-
-// answerLabel returns the label that answers on the stream are authenticated with: the label of
+// label returns the label that frames on the stream are authenticated with: the label of
 // this node or, with SkipInboundLabelCheck, the label that the opener of the stream uses.
-func (r *frameReader) answerLabel() []byte {
+func (r *frameReader) label() []byte {
 	if r.openerLabel != nil {
 		return r.openerLabel
 	}
 	return r.m.label
 }
 
-func (m *Memberlist) writeFrameAs(conn net.Conn, msg streamMessage, label []byte) error {
+// send writes a message to the stream, as one frame.
+func (r *frameReader) send(msg streamMessage) (err error) {
+	m := r.m
 	if msg.size > wire.MaxDecompressed {
 		return messageTooLarge(msg.size, wire.MaxDecompressed)
 	}
-	if m.config.EnableCompression || m.seals() {
-		frame, err := m.encodeFrame(msg, label)
-		if err != nil {
-			return err
-		}
+	var frame []byte
+	if r.chain != nil {
+		frame, err = r.sealParts(msg)
+	} else if m.config.EnableCompression || m.seals() {
+		frame, err = m.encodeFrame(msg, r.label())
+	}
+	if err != nil {
+		return err
+	}
+	if frame != nil {
 		msg = whole(frame)
 	}
 	m.meter.Report(meter.TCPSent, msg.size)
 	for piece := range msg.pieces {
-		if _, err := conn.Write(piece); err != nil {
+		if _, err := r.conn.Write(piece); err != nil {
 			return err
 		}
 	}
@@ -462,7 +481,7 @@ func (m *Memberlist) encodeFrame(msg streamMessage, label []byte) ([]byte, error
 	frame[0] = byte(wire.TypeEncrypt)
 	binary.BigEndian.PutUint32(frame[1:], uint32(n))
 	header := frame[:frameHeaderLen]
-	return conf.Keyring.seal(header, version, frame[body:], slices.Concat(header, label))
+	return conf.Keyring.primary().seal(header, version, frame[body:], slices.Concat(header, label))
 }
 
 // seals reports whether this node encrypts the packets and frames that it sends.

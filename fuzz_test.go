@@ -110,7 +110,7 @@ func wrapFuzzed(way int, msg []byte) []byte {
 	if w.sealed && w.sealVersion != 255 {
 		ring, _ := NewKeyring(nil, fuzzKey)
 		buf := append(make([]byte, sealHeaderSize, sealHeaderSize+len(b)+64), b...)
-		b, _ = ring.seal(buf[:0], w.sealVersion, buf[sealHeaderSize:], []byte(w.label))
+		b, _ = ring.primary().seal(buf[:0], w.sealVersion, buf[sealHeaderSize:], []byte(w.label))
 	}
 	if w.sealVersion != 255 {
 		b = append(labelHeader(w.label), b...)

@@ -278,11 +278,11 @@ func TestSkipInboundLabelCheckAcceptsWhatWasCutOff(t *testing.T) {
 		if kind, err := r.readType(); err != nil || kind != wire.TypeUser {
 			t.Errorf("a stream that carries %q: %v, %v", carried, kind, err)
 		}
-		if string(r.answerLabel()) != "blue" {
-			t.Errorf("a stream that carries %q is answered under %q", carried, r.answerLabel())
+		if string(r.label()) != "blue" {
+			t.Errorf("a stream that carries %q is answered under %q", carried, r.label())
 		}
 
-		packet, err := c.Keyring.seal(labelHeader(carried), sealUnpadded, []byte{byte(wire.TypeUser), 1, 2, 3}, m.label)
+		packet, err := c.Keyring.primary().seal(labelHeader(carried), sealUnpadded, []byte{byte(wire.TypeUser), 1, 2, 3}, m.label)
 		if err != nil {
 			t.Fatal(err)
 		}

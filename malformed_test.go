@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -66,6 +67,7 @@ var differs = map[string]struct {
 	"s_enc_unknown_inner_type": {"the other end is told", []string{"stream reply: an error"}},
 	"s_compress_nested":        {"the other end is told", []string{"stream reply: an error"}},
 	"s_compress_enc":           {"the other end is told", []string{"stream reply: an error"}},
+	"s_enc_bad_version":        {"version 2 exists, and its key is unknown", []string{"stream reply: in version 2"}},
 	"s_compress_label":         {"the other end is told", []string{"stream reply: an error"}},
 }
 
@@ -233,7 +235,10 @@ func plain(m *Memberlist, b []byte) string {
 	if wire.Type(b[0]) == wire.TypeEncrypt {
 		aad, sealed = append(slices.Clone(b[:5]), m.label...), b[5:]
 	}
-	opened, err := ring.open(sealed, aad)
+	if seal.IsVersion2(sealed) {
+		return "in version 2"
+	}
+	opened, _, err := ring.open(sealed, aad)
 	if err != nil {
 		return "cannot open: " + err.Error()
 	}

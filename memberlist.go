@@ -57,6 +57,7 @@ type Memberlist struct {
 	accused     atomic.Int64 // when this node last refuted an accusation
 	unreachable atomic.Int64 // when others last seemed not to reach this node at its address
 
+	sealer      sealer
 	outbox      outbox
 	recent      recentMessages
 	streams     streamLimits

@@ -13,6 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -20,6 +21,7 @@ import (
 // The way of a received packet, on one call stack:
 //
 //	Transport → receive → unwrap: cut the label, decrypt, check the checksum
+//	          → useIfFresh, in version 2 of the encryption → use
 //	          → dispatch: split, decompress → decode → prepare: ask the delegates
 //	          → flush: handle the messages in a step
 //
@@ -90,11 +92,14 @@ func (m *Memberlist) receiveBurst(p *Packet, behind <-chan *Packet) {
 
 // packetReader turns packets into messages, one packet at a time.
 type packetReader struct {
-	turn         sync.Mutex // held while a packet is handled, also during calls of delegates
-	m            *Memberlist
-	source       net.Addr      // sender of the packet; may be nil
-	from         swim.Endpoint // the same
-	received     time.Time
+	turn     sync.Mutex // held while a packet is handled, also during calls of delegates
+	m        *Memberlist
+	source   net.Addr      // sender of the packet; may be nil
+	from     swim.Endpoint // the same
+	sender   swim.Endpoint // where a doubtful packet says that it is from
+	received time.Time
+	opened
+	guard        *replayGuard
 	room         int    // bytes to which the rest of the packet may decompress
 	free         int    // how many of them do not count towards budget
 	messages     int    // of this packet
@@ -110,6 +115,24 @@ type packetReader struct {
 // take handles a packet. It leaves the packet's messages in the batch, unless there are
 // user or dead messages, which must come after them.
 func (r *packetReader) take(p *Packet) {
+	r.begin(p)
+	switch body, ok := r.unwrap(p.Buf); {
+	case !ok:
+	case r.sealing == swim.SealNew:
+		r.useIfFresh(body)
+	case r.m.config.sealPolicy() == SealRequired:
+		r.useDoubtful(body)
+		if !hasType(body, wire.TypePing) { // members with SealPreferred repeat pings in version 1
+			r.drop(reason.OldSealing, ErrSealPolicy)
+		}
+	default:
+		r.use(body)
+	}
+	r.source = nil
+}
+
+// begin makes p the present packet.
+func (r *packetReader) begin(p *Packet) {
 	r.source, r.from, r.received = p.From, sourceEndpoint(p.From), p.Timestamp
 	if r.received.IsZero() {
 		r.received = time.Now()
@@ -117,31 +140,33 @@ func (r *packetReader) take(p *Packet) {
 	r.room = max(packetExpansion, packetExpansionFactor*len(p.Buf))
 	r.free = r.m.config.freeDecompression()
 	r.messages, r.pings = 0, 0
+	r.opened = opened{}
+}
 
-	if body, ok := r.unwrap(p.Buf); ok {
-		r.dispatch(body, 0)
-		if len(r.userMsgs)+len(r.lastMsgs) > 0 {
-			r.flush()
+// use handles the messages in the body of the present packet.
+func (r *packetReader) use(body []byte) {
+	r.dispatch(body, 0)
+	if len(r.userMsgs)+len(r.lastMsgs) > 0 {
+		r.flush()
+	}
+	if len(r.userMsgs) > 0 && r.m.config.Delegate != nil {
+		flood := r.m.pushMessages(r.userMsgs, r.from) > 4*recentLen // too many to tell new ones from copies
+		// The Delegate may pass new ones on, so it should be asked for broadcasts soon.
+		if (flood || r.m.recent.received(r.userMsgs)) && !r.received.Before(r.nextUserNews) {
+			r.m.step(func(s *swim.Core, now time.Time) { r.nextUserNews = s.UserNews(now) })
 		}
-		if len(r.userMsgs) > 0 && r.m.config.Delegate != nil {
-			flood := r.m.pushMessages(r.userMsgs, r.from) > 4*recentLen // too many to tell new ones from copies
-			// The Delegate may pass new ones on, so it should be asked for broadcasts soon.
-			if (flood || r.m.recent.received(r.userMsgs)) && !r.received.Before(r.nextUserNews) {
-				r.m.step(func(s *swim.Core, now time.Time) { r.nextUserNews = s.UserNews(now) })
-			}
-		}
-		// A member that leaves may say so in a user message, which must come before its
-		// dead message: see wait.Progress. A ping behind a dead message asks whether that is
-		// true, so the ack must come after it.
-		for _, b := range r.lastMsgs {
-			if err := r.addToBatch(wire.Type(b[0]), b[1:]); err != nil {
-				r.malformed(err)
-			}
+	}
+	// A member that leaves may say so in a user message, which must come before its
+	// dead message: see wait.Progress. A ping behind a dead message asks whether that is
+	// true, so the ack must come after it.
+	for _, b := range r.lastMsgs {
+		if err := r.addToBatch(wire.Type(b[0]), b[1:]); err != nil {
+			r.malformed(err)
 		}
 	}
 	clear(r.userMsgs)
 	clear(r.lastMsgs)
-	r.userMsgs, r.lastMsgs, r.source = r.userMsgs[:0], r.lastMsgs[:0], nil
+	r.userMsgs, r.lastMsgs = r.userMsgs[:0], r.lastMsgs[:0]
 }
 
 // unwrap removes the label, decrypts the packet and checks its checksum. ok is false if
@@ -158,17 +183,12 @@ func (r *packetReader) unwrap(b []byte) (body []byte, ok bool) {
 		r.drop(reason.Label, &labelError{string(label), conf.Label})
 		return nil, false
 	}
-	if ring := conf.Keyring; ring.enabled() {
-		keep := func() []byte {
-			if (skip || !conf.GossipVerifyIncoming) && len(b) > scratchSize {
-				return bytes.Clone(b) // b is needed if open fails, which may overwrite it
-			}
-			return b
-		}
-		plain, err := ring.open(keep(), label)
-		if err != nil && skip && !bytes.Equal(label, r.m.label) {
-			// A proxy may have removed the label with which the packet is authenticated.
-			plain, err = ring.open(keep(), r.m.label)
+	if conf.Keyring.enabled() {
+		// A proxy may have removed the label with which the packet is authenticated.
+		twoLabels := skip && !bytes.Equal(label, r.m.label)
+		plain, err := r.decrypt(b, label, twoLabels || !conf.GossipVerifyIncoming)
+		if err != nil && twoLabels {
+			plain, err = r.decrypt(b, r.m.label, !conf.GossipVerifyIncoming)
 		}
 		switch {
 		case err == nil:
@@ -184,6 +204,26 @@ func (r *packetReader) unwrap(b []byte) (body []byte, ok bool) {
 		return nil, false
 	}
 	return b, true
+}
+
+// decrypt opens a packet in any version of the encryption. If it fails and keep is set, b is unchanged.
+func (r *packetReader) decrypt(b, label []byte, keep bool) (plain []byte, err error) {
+	if keep && (seal.IsVersion2(b) || len(b) > scratchSize) {
+		b = bytes.Clone(b)
+	}
+	var key *ringKey
+	sealing := swim.SealOld
+	if seal.IsVersion2(b) {
+		sealing = swim.SealNew
+		plain, key, err = r.openNew(b, label)
+	} else {
+		plain, key, err = r.m.config.Keyring.open(b, label)
+	}
+	if err == nil {
+		r.key, r.sealing = key.ID, sealing
+		key.countOpened(r.received)
+	}
+	return plain, err
 }
 
 // Errors of messages that are not used, in addition to those of package wire.
@@ -213,6 +253,8 @@ func (r *packetReader) dispatch(b []byte, depth int) {
 		r.split(body, depth+1)
 	case kind == wire.TypeCompress:
 		r.decompress(body, depth+1)
+	case r.doubtful:
+		r.dispatchDoubtful(kind, body)
 	case kind == wire.TypeUser:
 		r.userMsgs = append(r.userMsgs, body)
 	case kind == wire.TypeDead, kind == wire.TypePing && len(r.lastMsgs) > 0:
@@ -283,7 +325,10 @@ func (r *packetReader) addToBatch(kind wire.Type, body []byte) (err error) {
 	msgs = slices.Grow(msgs, 1)
 	msgs = msgs[:len(msgs)+1]
 	in := &msgs[len(msgs)-1]
-	in.From, in.Received = r.from, r.received
+	in.From, in.Received, in.Key, in.Sealing = r.from, r.received, r.key, swim.SealAny
+	if r.m.config.sealPolicy() == SealPreferred {
+		in.Sealing = r.sealing // the sender opens its own version, whatever the table says
+	}
 	keep := true
 	if err = in.Decode(kind, body); err == nil {
 		keep, err = r.prepare(in)
@@ -413,9 +458,11 @@ var batches = sync.Pool{New: func() any { return new(batch) }}
 func (r *packetReader) malformed(err error) { r.drop(reason.Malformed, err) }
 
 // drop counts and logs why a packet or message is not used.
-func (r *packetReader) drop(why reason.Reason, err error) {
-	r.m.meter.ReportDropped(why)
-	r.m.log.Write(logs.Dropped, r.from, why, err, why.Advice())
+func (r *packetReader) drop(why reason.Reason, err error) { r.m.dropPacket(r.from, why, err) }
+
+func (m *Memberlist) dropPacket(from swim.Endpoint, why reason.Reason, err error) {
+	m.meter.ReportDropped(why)
+	m.log.Write(logs.Dropped, from, why, err, why.Advice())
 }
 
 // sourceEndpoint converts the address of a sender. nil gives the zero endpoint.

@@ -26,7 +26,7 @@ func TestEncryptionIsRolledOutStepByStep(t *testing.T) {
 		if len(sent) != 1 || wire.Type(sent[0].buf[0]) != wire.TypeAck {
 			t.Fatalf("a plaintext ping got %v", sent)
 		}
-		sealed, err := c.Keyring.seal(nil, sealUnpadded, pingPacket("a", 2).Buf, nil)
+		sealed, err := c.Keyring.primary().seal(nil, sealUnpadded, pingPacket("a", 2).Buf, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -54,13 +54,24 @@ func (m *Memberlist) exchange(ctx context.Context, to swim.Endpoint, join bool) 
 
 // askState is exchange with another message in place of the state of this node.
 func (m *Memberlist) askState(ctx context.Context, to swim.Endpoint, message func() streamMessage) (*remoteState, error) {
+	remote, err := m.askStateIn(ctx, m.sealingFor(to), to, message)
+	if errors.Is(err, ErrSealPolicy) && m.config.sealPolicy() == SealPreferred {
+		return m.askStateIn(ctx, swim.SealNew, to, message)
+	}
+	return remote, err
+}
+
+// askStateIn is askState in one version of the encryption.
+func (m *Memberlist) askStateIn(ctx context.Context, sealing swim.Sealing, to swim.Endpoint, message func() streamMessage) (*remoteState, error) {
 	began := time.Now()
 	defer func() { m.meter.ReportTime(meter.PushPullNode, time.Since(began)) }()
 	timeout := m.config.tcpTimeout()
-	conn, err := m.dial(ctx, to, timeout)
+	r, err := m.connect(ctx, to, sealing, wire.TypePushPull, timeout)
 	if err != nil {
 		return nil, err
 	}
+	defer r.close()
+	conn := r.conn
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	m.meter.Report(meter.TCPConnect, 1)
@@ -69,8 +80,6 @@ func (m *Memberlist) askState(ctx context.Context, to swim.Endpoint, message fun
 	local := message()
 	waited := time.Since(connected)
 	conn.SetDeadline(time.Now().Add(timeout))
-	r := &frameReader{m: m, conn: conn, own: true}
-	defer r.close()
 	kind, err := m.request(ctx, r, local, timeout)
 	if err != nil && waited >= timeout && ctx.Err() == nil {
 		return nil, fmt.Errorf("%w: the other end has closed the stream, because LocalState took %v", ErrTimeout, waited.Round(time.Millisecond))
@@ -135,7 +144,7 @@ func (m *Memberlist) answerPushPull(r *frameReader) (notifyUser func(), err erro
 		}
 	}
 	r.conn.SetDeadline(time.Now().Add(m.config.tcpTimeout()))
-	if err := r.answer(local); err != nil {
+	if err := r.send(local); err != nil {
 		return nil, fmt.Errorf("failed to push local state: %w", err)
 	}
 	r.conn.Close()

@@ -157,7 +157,7 @@ func TestRefusedStreamsSayWhy(t *testing.T) {
 		{"length too long", keyed(1), keyed(1), lengthen(1), ErrMalformed, "truncated"},
 		{"length absurd", keyed(1), keyed(1), lengthen(1 << 30), ErrMalformed, "malformed"},
 		{"version flipped", keyed(1), keyed(1), versionTo(sealPadded), ErrDecrypt, "decrypt"},
-		{"version unknown", keyed(1), keyed(1), versionTo(2), ErrDecrypt, "encryption version"},
+		{"version unknown", keyed(1), keyed(1), versionTo(7), ErrDecrypt, "encryption version"},
 		{"nonce flipped", keyed(1), keyed(1), flipAt(frameHeaderLen + 1), ErrDecrypt, "decrypt"},
 		{"body flipped", keyed(1), keyed(1), flipAt(frameHeaderLen + sealHeaderSize + 7), ErrDecrypt, "decrypt"},
 		{"tag flipped", keyed(1), keyed(1), flipAt(-1), ErrDecrypt, "decrypt"},

@@ -1,222 +1,21 @@
 package memberlist
 
-// Keyring holds the encryption keys. Its method seal encrypts and its method open
-// decrypts, with AES-GCM. They are called
+// Versions 0 and 1 of the encryption, which v0.7.0 speaks too: AES-GCM with random nonces. For version 2
+// see sealing.go. ringKey.seal encrypts and Keyring.open decrypts. They are called
 //
 //	             to encrypt                            to decrypt
-//	packets      Memberlist.encodePacket in send.go    packetReader.unwrap in net.go
+//	packets      Memberlist.encodePacket in send.go    packetReader.decrypt in net.go
 //	streams      Memberlist.encodeFrame in frame.go    frameReader.decrypt in frame.go
 
 import (
-	"bytes"
-	"crypto/aes"
-	"crypto/cipher"
 	"crypto/rand"
-	"crypto/subtle"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/swimguard/memberlist/internal/reason"
-)
-
-// Keyring is an ordered set of encryption keys. This node encrypts with the first key,
-// which is the primary key. To decrypt, it tries all keys in order. A ring with at least
-// one key switches encryption on.
-//
-// To rotate a key without interruption, add the new key on all members, then make it the
-// primary key on all members, then remove the old key.
-//
-// The zero value is an empty ring. All methods may be called from any goroutine, also
-// while the ring is in use, and none blocks. A change applies to the next packet. Methods
-// copy the keys that they take and return. Printing a ring with any verb of package fmt
-// shows only how many keys it holds. A Keyring must not be copied after first use.
-type Keyring struct {
-	// A change stores a new slice and never modifies the old one, so packets are encrypted
-	// and decrypted without a lock. Nil means empty.
-	ring atomic.Pointer[[]ringKey]
-}
-
-// NewKeyring returns a ring that holds primaryKey first and then keys in their order,
-// without duplicates. The primary key need not be among keys. Without any key the ring is
-// empty, and encryption is off until AddKey is called.
-//
-// It fails when there are keys but no primary key, and when a key is not 16, 24 or 32
-// bytes long.
-func NewKeyring(keys [][]byte, primaryKey []byte) (*Keyring, error) {
-	k := new(Keyring)
-	if len(primaryKey) == 0 {
-		if len(keys) == 0 {
-			return k, nil
-		}
-		return nil, errNoPrimaryKey
-	}
-	if err := k.AddKey(primaryKey); err != nil {
-		return nil, err
-	}
-	for _, key := range keys {
-		if err := k.AddKey(key); err != nil {
-			return nil, err
-		}
-	}
-	return k, nil
-}
-
-// ValidateKey returns nil when key has one of the sizes that AES accepts: 16,
-// 24 or 32 bytes, for AES-128, AES-192 or AES-256.
-func ValidateKey(key []byte) error {
-	switch len(key) {
-	case 16, 24, 32:
-		return nil
-	}
-	return errKeySize
-}
-
-// AddKey adds key to the end of the ring, so that the node can decrypt with it. It
-// becomes the primary key only when the ring was empty. Adding a key that the ring
-// already holds changes nothing and is no error. It fails, without a change, when key is
-// not 16, 24 or 32 bytes long.
-func (k *Keyring) AddKey(key []byte) error {
-	if err := ValidateKey(key); err != nil {
-		return err
-	}
-	added := ringKey{secret: bytes.Clone(key)}
-	block, err := aes.NewCipher(added.secret)
-	if err != nil {
-		return fmt.Errorf("failed to prepare key: %w", err)
-	}
-	if added.aead, err = cipher.NewGCM(block); err != nil {
-		return fmt.Errorf("failed to prepare key: %w", err)
-	}
-	return k.change(func(ring []ringKey) ([]ringKey, error) {
-		if indexKey(ring, key) >= 0 {
-			return ring, nil
-		}
-		return append(ring, added), nil
-	})
-}
-
-// UseKey makes key the primary key; the other keys keep their order. It fails, without a
-// change, when the ring does not hold key.
-func (k *Keyring) UseKey(key []byte) error {
-	return k.change(func(ring []ringKey) ([]ringKey, error) {
-		i := indexKey(ring, key)
-		if i < 0 {
-			return nil, errKeyNotInRing
-		}
-		used := ring[i]
-		return slices.Insert(slices.Delete(ring, i, i+1), 0, used), nil
-	})
-}
-
-// RemoveKey removes key from the ring. It fails when key is the primary key: make another
-// key the primary key first. Removing a key that the ring does not hold changes nothing
-// and is no error.
-func (k *Keyring) RemoveKey(key []byte) error {
-	return k.change(func(ring []ringKey) ([]ringKey, error) {
-		switch i := indexKey(ring, key); i {
-		case -1:
-			return ring, nil
-		case 0:
-			return nil, errRemovePrimary
-		default:
-			return slices.Delete(ring, i, i+1), nil
-		}
-	})
-}
-
-// GetKeys returns copies of all keys, the primary key first. It returns an empty slice
-// when the ring is empty.
-func (k *Keyring) GetKeys() [][]byte {
-	ring := k.keys()
-	keys := make([][]byte, len(ring))
-	for i := range ring {
-		keys[i] = bytes.Clone(ring[i].secret)
-	}
-	return keys
-}
-
-// GetPrimaryKey returns a copy of the primary key, or nil when the ring is
-// empty.
-func (k *Keyring) GetPrimaryKey() (key []byte) {
-	if ring := k.keys(); len(ring) > 0 {
-		return bytes.Clone(ring[0].secret)
-	}
-	return nil
-}
-
-// String says how many keys the ring holds, and never shows a key.
-func (k *Keyring) String() string {
-	if k == nil {
-		return "no keyring"
-	}
-	return fmt.Sprintf("keyring of %d keys", len(k.keys()))
-}
-
-// GoString is String, so that %#v shows no key either.
-func (k *Keyring) GoString() string { return k.String() }
-
-// Format writes String for every verb, because others, such as %x, would print the keys.
-func (k *Keyring) Format(f fmt.State, _ rune) { io.WriteString(f, k.String()) }
-
-// ringKey is a key and its cipher. Making the cipher costs more than decrypting a packet.
-type ringKey struct {
-	secret []byte
-	aead   cipher.AEAD
-}
-
-func (k *Keyring) enabled() bool { return len(k.keys()) > 0 }
-
-// keys returns the keys, which the caller must not modify. k may be nil.
-func (k *Keyring) keys() []ringKey {
-	if k == nil {
-		return nil
-	}
-	if ring := k.ring.Load(); ring != nil {
-		return *ring
-	}
-	return nil
-}
-
-// change replaces the keys by what f makes of a copy of them, unless f fails. It calls f
-// again if another goroutine has changed the ring in the meantime.
-func (k *Keyring) change(f func(ring []ringKey) ([]ringKey, error)) error {
-	for {
-		old := k.ring.Load()
-		var ring []ringKey
-		if old != nil {
-			ring = slices.Clone(*old)
-		}
-		ring, err := f(ring)
-		if err != nil {
-			return err
-		}
-		if k.ring.CompareAndSwap(old, &ring) {
-			return nil
-		}
-	}
-}
-
-// indexKey returns the index of key in the ring, or -1. It compares all bytes of all
-// keys, so that the time it takes says nothing about them.
-func indexKey(ring []ringKey, key []byte) int {
-	found := -1
-	for i := range ring {
-		if subtle.ConstantTimeCompare(ring[i].secret, key) == 1 {
-			found = i
-		}
-	}
-	return found
-}
-
-var (
-	errKeySize       = errors.New("key size must be 16, 24 or 32 bytes")
-	errNoPrimaryKey  = errors.New("empty primary key not allowed")
-	errKeyNotInRing  = errors.New("requested key is not in the keyring")
-	errRemovePrimary = errors.New("removing the primary key is not allowed")
 )
 
 // A sealed message is
@@ -241,14 +40,14 @@ const (
 	scratchSize = 64 << 10
 )
 
-// seal encrypts plaintext with the primary key, authenticates it together with aad, and
+// seal encrypts plaintext, authenticates it together with aad, and
 // appends the sealed message to dst. It does not allocate if dst has room for
 // len(plaintext) + sealOverhead(version) more bytes.
 //
 // plaintext may lie in dst's spare capacity, and is overwritten then. If it lies at
 // dst[len(dst)+sealHeaderSize:] it is encrypted without being moved. aad must not lie in
 // dst's spare capacity.
-func (k *Keyring) seal(dst []byte, version uint8, plaintext, aad []byte) ([]byte, error) {
+func (k *ringKey) seal(dst []byte, version uint8, plaintext, aad []byte) ([]byte, error) {
 	var nonce [sealNonceSize]byte
 	rand.Read(nonce[:]) // never returns an error: it ends the process instead
 	return k.sealWithNonce(dst, version, &nonce, plaintext, aad)
@@ -256,14 +55,14 @@ func (k *Keyring) seal(dst []byte, version uint8, plaintext, aad []byte) ([]byte
 
 // sealWithNonce is seal with a given nonce. Only seal and tests may call it, because two
 // messages with the same key and nonce reveal both.
-func (k *Keyring) sealWithNonce(dst []byte, version uint8, nonce *[sealNonceSize]byte, plaintext, aad []byte) ([]byte, error) {
+func (k *ringKey) sealWithNonce(dst []byte, version uint8, nonce *[sealNonceSize]byte, plaintext, aad []byte) ([]byte, error) {
 	if version > sealUnpadded {
 		return dst, fmt.Errorf("%w %d", errSealUnknown, version)
 	}
-	ring := k.keys()
-	if len(ring) == 0 {
+	if k == nil {
 		return dst, errNoKeys
 	}
+	k.sealedOld.Add(1)
 	padding := 0
 	if version == sealPadded {
 		padding = sealBlockSize - len(plaintext)%sealBlockSize
@@ -284,7 +83,7 @@ func (k *Keyring) sealWithNonce(dst []byte, version uint8, nonce *[sealNonceSize
 	}
 	dst[start] = version
 	copy(dst[start+1:], nonce[:])
-	ring[0].aead.Seal(body[:0], dst[start+1:start+sealHeaderSize], body, aad)
+	k.gcm.Seal(body[:0], dst[start+1:start+sealHeaderSize], body, aad)
 	return dst, nil
 }
 
@@ -298,23 +97,23 @@ func sealOverhead(version uint8) int {
 	return sealHeaderSize + sealTagSize
 }
 
-// open decrypts the sealed message b with the first key that fits, and returns its
+// open decrypts the sealed message b with the first key that fits, and returns that key and the
 // plaintext, which lies in b and is never empty. The error matches ErrDecrypt if no key
 // fits, and ErrMalformed otherwise.
 //
 // If open fails, b is unchanged up to a length of scratchSize, because b may be a
 // plaintext packet while a cluster is moved to encryption. A longer b may have been
 // overwritten. aad must not overlap with b.
-func (k *Keyring) open(b, aad []byte) (plaintext []byte, err error) {
+func (k *Keyring) open(b, aad []byte) (plaintext []byte, key *ringKey, err error) {
 	if len(b) == 0 {
-		return nil, errSealedEmpty
+		return nil, nil, errSealedEmpty
 	}
 	version := b[0]
 	if version > sealUnpadded {
-		return nil, fmt.Errorf("%w %d", errSealVersion, version)
+		return nil, nil, fmt.Errorf("%w %d", errSealVersion, version)
 	}
 	if len(b) < sealOverhead(version) {
-		return nil, fmt.Errorf("%w: %d bytes", errSealedShort, len(b))
+		return nil, nil, fmt.Errorf("%w: %d bytes", errSealedShort, len(b))
 	}
 	ring := k.keys()
 	nonce, sealed := b[1:sealHeaderSize], b[sealHeaderSize:]
@@ -332,16 +131,16 @@ func (k *Keyring) open(b, aad []byte) (plaintext []byte, err error) {
 		if i == len(ring)-1 && !keep {
 			dst = sealed
 		}
-		opened, err := ring[i].aead.Open(dst[:0], nonce, sealed, aad)
+		opened, err := ring[i].gcm.Open(dst[:0], nonce, sealed, aad)
 		if err != nil {
 			continue
 		}
 		if opened, err = unpad(version, opened); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		return sealed[:copy(sealed, opened)], nil
+		return sealed[:copy(sealed, opened)], ring[i], nil
 	}
-	return nil, ErrDecrypt
+	return nil, nil, ErrDecrypt
 }
 
 // unpad removes the padding of version 0 from a decrypted message. It checks all of the
@@ -415,6 +214,12 @@ func dropReason(err error) reason.Reason {
 		return reason.Encrypted
 	case errors.Is(err, errSealVersion): // a packet in plaintext usually looks like this
 		return reason.SealVersion
+	case errors.Is(err, ErrSealPolicy):
+		return reason.OldSealing
+	case errors.Is(err, errOtherStream):
+		return reason.Replay
+	case errors.As(err, new(unknownKeyError)):
+		return reason.UnknownKey
 	case errors.Is(err, ErrDecrypt):
 		return reason.Decrypt
 	case errors.Is(err, io.ErrUnexpectedEOF):

@@ -206,16 +206,16 @@ func TestKeyringRotatesWhileInUse(t *testing.T) {
 	for range 3 {
 		readers.Go(func() {
 			for stop.Load() == 0 {
-				b, err := stays.seal(nil, sealUnpadded, []byte("hello"), nil)
+				b, err := stays.primary().seal(nil, sealUnpadded, []byte("hello"), nil)
 				if err != nil {
 					t.Error(err)
 					return
 				}
-				if got, err := k.open(b, nil); err != nil || string(got) != "hello" {
+				if got, _, err := k.open(b, nil); err != nil || string(got) != "hello" {
 					t.Errorf("open = %q, %v", got, err)
 					return
 				}
-				if b, err = k.seal(b[:0], sealPadded, []byte("hello"), nil); err != nil || len(b) == 0 {
+				if b, err = k.primary().seal(b[:0], sealPadded, []byte("hello"), nil); err != nil || len(b) == 0 {
 					t.Error(err)
 					return
 				}
@@ -312,7 +312,7 @@ func TestOpenAcceptsWhatTheIncumbentSealed(t *testing.T) {
 		}
 		n++
 		t.Run(v.Name, func(t *testing.T) {
-			got, err := v.ring(t).open(v.sealed(t), unhex(t, v.AAD))
+			got, _, err := v.ring(t).open(v.sealed(t), unhex(t, v.AAD))
 			if v.Plaintext == "" {
 				if !errors.Is(err, errSealedNoMessage) {
 					t.Errorf("open = %x, %v; want %v", got, err, errSealedNoMessage)
@@ -339,7 +339,7 @@ func TestSealMakesTheIncumbentsBytes(t *testing.T) {
 		t.Run(v.Name, func(t *testing.T) {
 			want := v.sealed(t)
 			prefix := []byte("before")
-			got, err := v.ring(t).sealWithNonce(bytes.Clone(prefix), want[0], (*[sealNonceSize]byte)(want[1:]), unhex(t, v.Plaintext), unhex(t, v.AAD))
+			got, err := v.ring(t).primary().sealWithNonce(bytes.Clone(prefix), want[0], (*[sealNonceSize]byte)(want[1:]), unhex(t, v.Plaintext), unhex(t, v.AAD))
 			if err != nil || !bytes.Equal(got, append(prefix, want...)) {
 				t.Errorf("seal = %x, %v; want %x after the prefix", got, err, want)
 			}
@@ -378,7 +378,7 @@ func TestOpenRefuses(t *testing.T) {
 		t.Run(v.Name, func(t *testing.T) {
 			b := v.sealed(t)
 			before := bytes.Clone(b)
-			got, err := v.ring(t).open(b, unhex(t, v.AAD))
+			got, _, err := v.ring(t).open(b, unhex(t, v.AAD))
 			if v.Name == "odd_v0_to_v1_flip" {
 				// The message cannot be distinguished from an unpadded one that ends in
 				// these bytes.
@@ -407,7 +407,7 @@ func TestOpenRefusesEveryFlippedVersion(t *testing.T) {
 	// never so here.
 	k := testRing(t, testKey('k', 16))
 	for n := 1; n <= 100; n++ {
-		b, err := k.seal(nil, sealUnpadded, bytes.Repeat([]byte{200}, n), nil)
+		b, err := k.primary().seal(nil, sealUnpadded, bytes.Repeat([]byte{200}, n), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -416,7 +416,7 @@ func TestOpenRefusesEveryFlippedVersion(t *testing.T) {
 		if len(b) < sealOverhead(sealPadded) {
 			want = errSealedShort
 		}
-		if got, err := k.open(b, nil); !errors.Is(err, want) {
+		if got, _, err := k.open(b, nil); !errors.Is(err, want) {
 			t.Errorf("%d bytes: open = %x, %v; want %v", n, got, err, want)
 		}
 	}
@@ -436,12 +436,12 @@ func TestOpenChecksEveryPadByte(t *testing.T) {
 			if wrong >= 0 {
 				plain[len(plain)-1-wrong] ^= 0x80
 			}
-			b, err := k.seal(nil, sealUnpadded, plain, nil)
+			b, err := k.primary().seal(nil, sealUnpadded, plain, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
 			b[0] = sealPadded
-			got, err := k.open(b, nil)
+			got, _, err := k.open(b, nil)
 			if good := wrong < 0 && 1 <= padding && padding <= 16; good != (err == nil) {
 				t.Errorf("pad of %d, byte %d wrong: open = %x, %v", padding, wrong, got, err)
 			} else if good && len(got) != 48-padding {
@@ -454,11 +454,11 @@ func TestOpenChecksEveryPadByte(t *testing.T) {
 func TestOpenRefusesAuthenticatedNothing(t *testing.T) {
 	k := testRing(t, testKey('k', 16))
 	for _, version := range []uint8{sealPadded, sealUnpadded} {
-		b, err := k.seal(nil, version, nil, nil)
+		b, err := k.primary().seal(nil, version, nil, nil)
 		if err != nil || len(b) != sealOverhead(version) {
 			t.Fatalf("seal = %d bytes, %v", len(b), err)
 		}
-		if got, err := k.open(b, nil); !errors.Is(err, errSealedNoMessage) {
+		if got, _, err := k.open(b, nil); !errors.Is(err, errSealedNoMessage) {
 			t.Errorf("version %d: open = %x, %v", version, got, err)
 		}
 	}
@@ -477,7 +477,7 @@ func TestOpenErrorTexts(t *testing.T) {
 		{make([]byte, 44), "memberlist: malformed message: sealed message is too short: 44 bytes"},
 		{make([]byte, 45), "memberlist: No installed keys could decrypt the message"},
 	} {
-		_, err := k.open(tc.in, nil)
+		_, _, err := k.open(tc.in, nil)
 		if err == nil || err.Error() != tc.want {
 			t.Errorf("open(%x) = %v, want %s", tc.in, err, tc.want)
 		}
@@ -494,23 +494,23 @@ func TestOpenTriesEveryKeyAndDecryptsInPlace(t *testing.T) {
 	for _, size := range []int{1, 1400, scratchSize + 1} {
 		plain := bytes.Repeat([]byte("0123456789abcdef"), size/16+1)[:size]
 		for i, key := range keys {
-			b, err := testRing(t, key).seal(nil, sealUnpadded, plain, aad)
+			b, err := testRing(t, key).primary().seal(nil, sealUnpadded, plain, aad)
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := all.open(b, aad)
+			got, _, err := all.open(b, aad)
 			if err != nil || !bytes.Equal(got, plain) {
 				t.Errorf("%d bytes, key %d: %v", size, i, err)
 			} else if &got[0] != &b[sealHeaderSize] {
 				t.Errorf("%d bytes, key %d: not opened in place", size, i)
 			}
 		}
-		b, err := testRing(t, testKey('d', 16)).seal(nil, sealUnpadded, plain, aad)
+		b, err := testRing(t, testKey('d', 16)).primary().seal(nil, sealUnpadded, plain, aad)
 		if err != nil {
 			t.Fatal(err)
 		}
 		before := bytes.Clone(b)
-		if got, err := all.open(b, aad); !errors.Is(err, ErrDecrypt) {
+		if got, _, err := all.open(b, aad); !errors.Is(err, ErrDecrypt) {
 			t.Errorf("%d bytes, foreign key: open = %x, %v", size, got, err)
 		}
 		if len(b) <= scratchSize && !bytes.Equal(b, before) {
@@ -532,11 +532,11 @@ func TestSealTakesItsPlaintextFromAnywhere(t *testing.T) {
 				}
 				dst, plain := array[:10:10+room], array[offset:offset+40]
 				want := bytes.Clone(plain)
-				b, err := k.seal(dst, version, plain, nil)
+				b, err := k.primary().seal(dst, version, plain, nil)
 				if err != nil {
 					t.Fatal(err)
 				}
-				if got, err := k.open(b[10:], nil); err != nil || !bytes.Equal(got, want) {
+				if got, _, err := k.open(b[10:], nil); err != nil || !bytes.Equal(got, want) {
 					t.Errorf("version %d, offset %d, room %d: open = %x, %v", version, offset, room, got, err)
 				}
 				for i := range 10 {
@@ -551,10 +551,10 @@ func TestSealTakesItsPlaintextFromAnywhere(t *testing.T) {
 
 func TestSealRefuses(t *testing.T) {
 	dst := []byte("dst")
-	if b, err := new(Keyring).seal(dst, sealUnpadded, []byte{1}, nil); !errors.Is(err, errNoKeys) || string(b) != "dst" {
+	if b, err := new(Keyring).primary().seal(dst, sealUnpadded, []byte{1}, nil); !errors.Is(err, errNoKeys) || string(b) != "dst" {
 		t.Errorf("empty ring: seal = %q, %v", b, err)
 	}
-	if b, err := testRing(t, testKey('k', 16)).seal(dst, 2, []byte{1}, nil); !errors.Is(err, errSealUnknown) || string(b) != "dst" {
+	if b, err := testRing(t, testKey('k', 16)).primary().seal(dst, 2, []byte{1}, nil); !errors.Is(err, errSealUnknown) || string(b) != "dst" {
 		t.Errorf("version 2: seal = %q, %v", b, err)
 	}
 }
@@ -563,7 +563,7 @@ func TestSealNeverRepeatsANonce(t *testing.T) {
 	k := testRing(t, testKey('k', 16))
 	seen := make(map[[sealNonceSize]byte]bool)
 	for range 10_000 {
-		b, err := k.seal(nil, sealUnpadded, []byte{1}, nil)
+		b, err := k.primary().seal(nil, sealUnpadded, []byte{1}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -587,11 +587,11 @@ func TestSealAndOpenDoNotAllocate(t *testing.T) {
 	for _, version := range []uint8{sealPadded, sealUnpadded} {
 		for name, receiver := range map[string]*Keyring{"primary key": one, "second key": two} {
 			allocs := testing.AllocsPerRun(100, func() {
-				b, err := one.seal(dst, version, plain, aad)
+				b, err := one.primary().seal(dst, version, plain, aad)
 				if err != nil {
 					t.Fatal(err)
 				}
-				if _, err := receiver.open(b, aad); err != nil {
+				if _, _, err := receiver.open(b, aad); err != nil {
 					t.Fatal(err)
 				}
 			})
@@ -614,7 +614,7 @@ func FuzzOpen(f *testing.F) {
 			k = testRing(t, testKey('x', 32), key)
 		}
 		before := bytes.Clone(b)
-		got, err := k.open(b, aad)
+		got, _, err := k.open(b, aad)
 		if err != nil {
 			if len(b) <= scratchSize && !bytes.Equal(b, before) {
 				t.Errorf("refused message was modified")
@@ -624,7 +624,7 @@ func FuzzOpen(f *testing.F) {
 		if len(got) == 0 || len(got)+sealOverhead(sealUnpadded) > len(b) {
 			t.Errorf("plaintext of %d bytes from %d", len(got), len(b))
 		}
-		again, err := testRing(t, key).sealWithNonce(nil, before[0], (*[sealNonceSize]byte)(before[1:]), got, aad)
+		again, err := testRing(t, key).primary().sealWithNonce(nil, before[0], (*[sealNonceSize]byte)(before[1:]), got, aad)
 		if err != nil || !bytes.Equal(again, before) {
 			t.Errorf("sealing what was opened gives other bytes: %x, want %x (%v)", again, before, err)
 		}
@@ -637,7 +637,7 @@ func BenchmarkSeal(b *testing.B) {
 	b.SetBytes(int64(len(plain)))
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := k.seal(dst, sealUnpadded, plain, nil); err != nil {
+		if _, err := k.primary().seal(dst, sealUnpadded, plain, nil); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -649,7 +649,7 @@ func BenchmarkOpen(b *testing.B) {
 		"second":  testRing(b, testKey('j', 16), testKey('k', 16)),
 	} {
 		b.Run(name, func(b *testing.B) {
-			sealed, err := testRing(b, testKey('k', 16)).seal(nil, sealUnpadded, make([]byte, 1360), nil)
+			sealed, err := testRing(b, testKey('k', 16)).primary().seal(nil, sealUnpadded, make([]byte, 1360), nil)
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -658,7 +658,7 @@ func BenchmarkOpen(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				copy(in, sealed)
-				if _, err := k.open(in, nil); err != nil {
+				if _, _, err := k.open(in, nil); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -672,12 +672,12 @@ func BenchmarkNonce(b *testing.B) {
 	nonce := new([sealNonceSize]byte)
 	b.Run("random", func(b *testing.B) {
 		for b.Loop() {
-			k.seal(dst, sealUnpadded, dst[:1], nil)
+			k.primary().seal(dst, sealUnpadded, dst[:1], nil)
 		}
 	})
 	b.Run("fixed", func(b *testing.B) {
 		for b.Loop() {
-			k.sealWithNonce(dst, sealUnpadded, nonce, dst[:1], nil)
+			k.primary().sealWithNonce(dst, sealUnpadded, nonce, dst[:1], nil)
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -57,7 +58,8 @@ func (m *Memberlist) SendToUDP(to *Node, msg []byte) error { return m.SendBestEf
 // SendReliable sends msg to a node over a stream of its own. It returns when the local
 // end of the stream has taken msg; nil does not mean that the receiver got or accepted
 // it. Opening the stream and writing may take Config.TCPTimeout each. msg may be reused
-// afterwards. An empty message is not delivered.
+// afterwards. An empty message is not delivered. In version 2 of the encryption ([SealPolicy]) it
+// also waits that long for a handshake with the receiver, whose Name must be right or empty.
 //
 // The program may make the Node itself: only Name, Addr and Port are used. A message of
 // more than 20 MiB gives ErrMessageTooLarge, because no member would accept it. Other
@@ -81,15 +83,16 @@ func (m *Memberlist) SendReliableContext(ctx context.Context, to *Node, msg []by
 	ctx, cancel := m.bind(ctx)
 	defer cancel()
 	timeout := m.config.tcpTimeout()
-	conn, err := m.dial(ctx, nodeEndpoint(to), timeout)
+	r, err := m.connect(ctx, nodeEndpoint(to), m.sealingFor(nodeEndpoint(to)), wire.TypeUser, timeout)
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	conn.SetDeadline(time.Now().Add(timeout))
+	defer r.close()
+	defer r.conn.Close()
+	defer context.AfterFunc(ctx, func() { r.conn.Close() })()
+	r.conn.SetDeadline(time.Now().Add(timeout))
 	b := wire.UserHeader{UserMsgLen: len(msg)}.Append(nil)
-	if err := m.writeFrame(conn, whole(append(b, msg...))); err != nil {
+	if err := r.send(whole(append(b, msg...))); err != nil {
 		return m.dialerError(ctx, err)
 	}
 	return nil
@@ -124,7 +127,7 @@ func (m *Memberlist) sendUser(to swim.Endpoint, checksum bool, msg []byte) error
 	defer p.release()
 	p.userMsgs = append(append(p.userMsgs, byte(wire.TypeUser)), msg...)
 	p.parts = append(p.parts, p.userMsgs)
-	return m.sendPacket(p, &swim.Datagram{To: to, Checksum: checksum}, p.parts, true)
+	return m.sendPacket(p, &swim.Datagram{To: to, Checksum: checksum, Sealing: m.sealingFor(to)}, p.parts, true)
 }
 
 // sendDatagram sends a packet that a step asks for. If the packet has room, sendDatagram
@@ -227,7 +230,7 @@ func (m *Memberlist) sendPacket(p *packetBuffers, d *swim.Datagram, parts [][]by
 	if m.netTransport != nil {
 		buf = p.buf[:0]
 	}
-	buf, labelled, err := m.encodePacket(p, buf, parts, d.Checksum)
+	buf, labelled, err := m.encodePacket(p, buf, parts, d)
 	if err != nil {
 		return err
 	}
@@ -271,10 +274,19 @@ func (m *Memberlist) writeCustom(buf []byte, to Address) (err error) {
 // encodePacket makes one packet of parts, in buf, which must be empty. If buf is too small,
 // encodePacket allocates just as much as the packet needs, because a custom transport may keep
 // it. labelled is the length of the label header.
-func (m *Memberlist) encodePacket(p *packetBuffers, buf []byte, parts [][]byte, checksum bool) (framed []byte, labelled int, err error) {
-	conf := m.config
-	sealed := m.seals()
-	size := m.packetOverhead(len(parts), checksum, sealed)
+func (m *Memberlist) encodePacket(p *packetBuffers, buf []byte, parts [][]byte, d *swim.Datagram) (framed []byte, labelled int, err error) {
+	conf, checksum := m.config, d.Checksum
+	key, version2, err := m.packetKey(d)
+	if err != nil {
+		return nil, 0, err
+	}
+	labelled = len(m.labelHeader)
+	start, size := labelled, m.packetOverhead(len(parts), checksum) // start is where the plaintext begins
+	if version2 {
+		start, size = start+seal.HeaderLen, size+seal.Overhead
+	} else if key != nil {
+		start, size = start+sealHeaderSize, size+sealOverhead(conf.sealVersion())
+	}
 	for _, part := range parts {
 		size += len(part)
 	}
@@ -282,11 +294,6 @@ func (m *Memberlist) encodePacket(p *packetBuffers, buf []byte, parts [][]byte, 
 		buf = make([]byte, 0, size)
 	}
 	buf = append(buf, m.labelHeader...)
-	labelled = len(buf)
-	start := labelled // where the plaintext begins
-	if sealed {
-		start += sealHeaderSize
-	}
 	body := start
 	if checksum {
 		body += wire.ChecksumLen
@@ -297,7 +304,7 @@ func (m *Memberlist) encodePacket(p *packetBuffers, buf []byte, parts [][]byte, 
 	} else {
 		buf = wire.AppendCompound(buf, parts)
 	}
-	if conf.EnableCompression && len(buf)-body > wire.TooShort {
+	if conf.EnableCompression && len(buf)-body > wire.TooShort && !hasType(buf[body:], wire.TypeChallenge) { // see useIfFresh
 		p.compressed = m.compress(p.compressed[:0], buf[body:])
 		if len(p.compressed) < len(buf)-body {
 			buf = append(buf[:body], p.compressed...)
@@ -306,23 +313,23 @@ func (m *Memberlist) encodePacket(p *packetBuffers, buf []byte, parts [][]byte, 
 	if checksum {
 		wire.PutChecksum(buf[start:])
 	}
-	if sealed {
-		buf, err = conf.Keyring.seal(buf[:labelled], conf.sealVersion(), buf[start:], m.label)
+	if version2 {
+		h := m.beginSeal(&p.cipher, key, &seal.Scope{Label: m.label, To: d.To.Name})
+		buf = p.cipher.Seal(append(buf[:labelled], h[:]...), buf[start:])
+	} else if key != nil {
+		buf, err = key.seal(buf[:labelled], conf.sealVersion(), buf[start:], m.label)
 	}
 	return buf, labelled, err
 }
 
-// packetOverhead returns how many bytes a packet needs in addition to its parts.
-func (m *Memberlist) packetOverhead(parts int, checksum, sealed bool) int {
+// packetOverhead returns how many bytes a packet needs in addition to its parts and its encryption.
+func (m *Memberlist) packetOverhead(parts int, checksum bool) int {
 	n := len(m.labelHeader)
 	if parts > 1 {
 		n += wire.CompoundHeaderLen + parts*wire.CompoundPartLen
 	}
 	if checksum {
 		n += wire.ChecksumLen
-	}
-	if sealed {
-		n += sealOverhead(m.config.sealVersion())
 	}
 	return n
 }
@@ -377,6 +384,7 @@ type packetBuffers struct {
 	userMsgs   []byte   // all user messages with their type bytes; parts and rest point into it
 	buf        []byte   // the whole packet, unless a custom transport gets it
 	compressed []byte   // its messages, compressed
+	cipher     seal.Cipher
 
 	// The user broadcasts of the last packet; reset keeps these.
 	underHalfFull bool // they took less than half of the room

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -253,7 +254,7 @@ func TestCompressionAlgorithm(t *testing.T) {
 			join(t, a, b)
 
 			user := append([]byte{byte(wire.TypeUser)}, text...)
-			packet, _, err := a.encodePacket(new(packetBuffers), make([]byte, 0, 2000), [][]byte{user}, false)
+			packet, _, err := a.encodePacket(new(packetBuffers), make([]byte, 0, 2000), [][]byte{user}, new(swim.Datagram))
 			if err != nil {
 				t.Fatal(err)
 			}

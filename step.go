@@ -51,11 +51,15 @@ func (m *Memberlist) run(f func(s *swim.Core, now time.Time), direct bool) error
 	return m.perform(o, now, direct)
 }
 
-// settle publishes the health score, collects the waits that are over, lets wires say farewell, and queues
-// the notices. The caller must hold m.mu. settle reports whether the caller must start deliverNext.
+// settle publishes the health score, chooses the encryption of packets, collects the waits that are over, lets
+// wires say farewell, and queues the notices. The caller must hold m.mu. settle reports whether the
+// caller must start deliverNext.
 func (m *Memberlist) settle(o *outcome) (start bool) {
 	if score := m.swim.Health(); score != m.GetHealthScore() {
 		m.health.Store(int64(score))
+	}
+	if m.config.sealPolicy() == SealPreferred {
+		m.swim.ChooseSealings()
 	}
 	for _, c := range o.fx.Completed {
 		if done, ok := m.waits[c.Ticket]; ok {

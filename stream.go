@@ -22,7 +22,7 @@ import (
 //	others open it:       streamLoop → serveStream → answer
 //	                           → answerPushPull, answerPing, takeUserMessage or acceptWire
 //	this node opens it:   runDial for the protocol, Join or SendReliable for the program
-//	                           → dial → request
+//	                           → connect → dial → request
 
 // streamLoop serves the streams that others open. Create starts it. It ends when Shutdown
 // closes m.stop; Shutdown waits for it in m.loops.
@@ -120,7 +120,7 @@ func (m *Memberlist) serveRequest(conn net.Conn) (notifyUser func()) {
 	if m.config.SkipInboundLabelCheck {
 		r.openerLabel = []byte(label)
 	}
-	kind, err := r.readType()
+	kind, err := r.readRequest()
 	if err != nil {
 		if !errors.Is(err, io.EOF) {
 			m.streamFailed(conn, fmt.Errorf("failed to receive: %w", err))
@@ -157,7 +157,7 @@ func (m *Memberlist) answerPing(r *frameReader) error {
 		m.log.Write(logs.OtherNode, []byte(ping.Node), r.conn.RemoteAddr())
 		return nil
 	}
-	if err := r.answer(whole(wire.Ack{SeqNo: ping.SeqNo}.Append(nil))); err != nil {
+	if err := r.send(whole(wire.Ack{SeqNo: ping.SeqNo}.Append(nil))); err != nil {
 		return fmt.Errorf("failed to answer TCP ping: %w", err)
 	}
 	return nil
@@ -190,7 +190,7 @@ func (m *Memberlist) answerError(r *frameReader, cause error) {
 	drained := make(chan struct{})
 	go drain(conn, drained)
 	msg := wire.ErrorResponse{Error: []byte(cause.Error())}.Append(nil)
-	if err := r.answer(whole(msg)); err == nil {
+	if err := r.send(whole(msg)); err == nil {
 		// A client that does not know the protocol may wait for the end of the stream.
 		if half, ok := conn.(interface{ CloseWrite() error }); ok {
 			half.CloseWrite()
@@ -300,21 +300,23 @@ func (m *Memberlist) dialForAck(d swim.Dial) (net.Conn, error) {
 	if timeout <= 0 {
 		return nil, errNoStreamPing
 	}
-	conn, err := m.dial(m.ctx, d.To, timeout)
+	request := wire.TypePing
+	if d.Kind == swim.DialWire {
+		request = wire.TypeWire
+	}
+	r, err := m.connect(m.ctx, d.To, m.sealingFor(d.To), request, timeout)
 	if err != nil {
 		return nil, err // not logged, because probes report a member that does not answer
 	}
+	defer r.close()
+	conn := r.conn
 	defer context.AfterFunc(m.ctx, func() { conn.Close() })()
 	self := m.self.Load()
 	ping := wire.Ping{
 		SeqNo: d.Seq, Node: wire.Bytes(d.To.Name),
 		SourceAddr: self.Addr, SourcePort: self.Port, SourceNode: wire.Bytes(self.Name),
 	}.Append(nil)
-	if d.Kind == swim.DialWire {
-		ping[0] = byte(wire.TypeWire)
-	}
-	r := &frameReader{m: m, conn: conn, own: true}
-	defer r.close()
+	ping[0] = byte(request)
 	kind, err := m.request(m.ctx, r, whole(ping), time.Until(d.Deadline))
 	var ack wire.Ack
 	switch {
@@ -403,7 +405,7 @@ func (m *Memberlist) openStream(ctx context.Context, to swim.Endpoint, timeout t
 // request sends a message on a stream that this node opened, and reads the beginning of
 // the answer. If the answer reports an error, request returns it as a RemoteError.
 func (m *Memberlist) request(ctx context.Context, r *frameReader, msg streamMessage, timeout time.Duration) (wire.Type, error) {
-	sendErr := m.writeFrame(r.conn, msg)
+	sendErr := r.send(msg)
 	if sendErr != nil && !closedByPeer(sendErr) {
 		return 0, m.dialerError(ctx, sendErr)
 	}

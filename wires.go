@@ -70,7 +70,7 @@ func (m *Memberlist) acceptWire(r *frameReader) (kept bool, err error) {
 		m.answerError(r, errWireRefused)
 		return false, nil
 	}
-	if r.answer(whole(wire.Ack{SeqNo: req.SeqNo}.Append(nil))) != nil {
+	if r.send(whole(wire.Ack{SeqNo: req.SeqNo}.Append(nil))) != nil {
 		m.wireEnded(id, false)
 		return false, nil
 	}

@@ -67,6 +67,15 @@ const ProbeNotSent = real.ProbeNotSent
 // The results of a Probe.
 const ProbeReceived = real.ProbeReceived
 
+// SealCompatible sends what v0.7.0 sends, and accepts all versions.
+const SealCompatible = real.SealCompatible
+
+// SealPreferred sends version 2 to members with SealPreferred or SealRequired, and accepts all versions.
+const SealPreferred = real.SealPreferred
+
+// SealRequired sends and accepts version 2.
+const SealRequired = real.SealRequired
+
 // StateAlive is a member that is not suspected.
 const StateAlive = real.StateAlive
 
@@ -229,6 +238,15 @@ type NoPingResponseError = real.NoPingResponseError
 // ConfigError is one complaint of Config.Validate.
 type ConfigError = real.ConfigError
 
+// KeyID names a key in logs, metrics and packets.
+type KeyID = real.KeyID
+
+// KeyUsage says what the users of a Keyring have done with one key since it was added.
+type KeyUsage = real.KeyUsage
+
+// Keyring is an ordered set of encryption keys.
+type Keyring = real.Keyring
+
 // Memberlist is the membership of this node in a cluster.
 type Memberlist = real.Memberlist
 
@@ -253,8 +271,14 @@ type Probe = real.Probe
 // ProbeResult says how a probe has ended.
 type ProbeResult = real.ProbeResult
 
-// Keyring is an ordered set of encryption keys.
-type Keyring = real.Keyring
+// Readiness says whether the cluster is ready for the next step of a change of keys, or of [SealPolicy].
+type Readiness = real.Readiness
+
+// KeyReadiness says how far one key has spread.
+type KeyReadiness = real.KeyReadiness
+
+// SealPolicy says which versions of the encryption a node uses.
+type SealPolicy = real.SealPolicy
 
 // Node describes a node as it was at one moment.
 type Node = real.Node
@@ -331,6 +355,9 @@ var ErrEncryptionNotConfigured = real.ErrEncryptionNotConfigured
 // ErrDecrypt is returned when no key in the Keyring opens what was received.
 var ErrDecrypt = real.ErrDecrypt
 
+// ErrSealPolicy is returned when one end of a stream has SealRequired, and the other has SealCompatible or does not know version 2 of the encryption.
+var ErrSealPolicy = real.ErrSealPolicy
+
 // ErrMergeRejected is matched by the error of Join when the MergeDelegate of either side refused the members of the other.
 var ErrMergeRejected = real.ErrMergeRejected
 
@@ -373,6 +400,9 @@ func DefaultLocalConfig() *Config { return real.DefaultLocalConfig() }
 
 // DefaultWANConfig returns a new Config for members that reach each other over the Internet.
 func DefaultWANConfig() *Config { return real.DefaultWANConfig() }
+
+// IDOfKey returns the id of a key.
+func IDOfKey(key []byte) (KeyID, error) { return real.IDOfKey(key) }
 
 // LogAddress returns "from=<addr>", which is how log lines name a peer.
 func LogAddress(addr net.Addr) string { return real.LogAddress(addr) }

@@ -222,6 +222,10 @@ var (
 		"Dropped a packet or a part of it from={addr} ({reason}): {err}",
 		"The packet could not be used.",
 		"See [why something was dropped](metrics.md#why-something-was-dropped).").with("advice")
+	ClocksDiffer = lasting(warn, "clocks differ",
+		"The clocks of this node and of {addr} differ by {duration}; set the wrong one",
+		"Encryption version 2 works all the same, but the first packet from each member waits for a round trip.",
+		"Run NTP on both hosts. If many members are named, the clock of this node is the wrong one.")
 	TransportSlow = lasting(info, "transport is slow",
 		"The transport took {duration} for a packet to {member}; broadcasts travel in fewer packets for a while",
 		"A custom transport has needed 0.1 s or longer to write gossip.",

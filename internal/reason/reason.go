@@ -11,6 +11,10 @@ const (
 
 	Label Reason = iota
 	Decrypt
+	UnknownKey
+	Replay
+	Unproven
+	OldSealing
 	SealVersion
 	NotEncrypted
 	Encrypted
@@ -87,7 +91,18 @@ var list = [count]struct{ name, meaning, advice string }{
 		"The packet or stream has another label than Config.Label, or none.",
 		"Give all members the same label. If two clusters can reach each other, this keeps them apart, as it should."},
 	Decrypt: {"decrypt",
-		"No key in the Keyring opens it: another key, another label, or a change on the way.", sameKeys},
+		"No key in the Keyring opens it: another key, another label, a change on the way or, in encryption version 2, another recipient.", sameKeys},
+	UnknownKey: {"unknown key",
+		"It is in encryption version 2, under a key that is not in the Keyring. The log names the id of the key.", sameKeys},
+	Replay: {"replay",
+		"The packet has arrived before or is too old, or the frame belongs to another stream.",
+		"Nothing, if the network duplicates packets or this node was stopped. Otherwise somebody sends recordings: check who can reach the port."},
+	Unproven: {"unproven",
+		"The time in the packet is more than 30 s from this node's clock, and the sender has not answered a challenge.",
+		"If the sender is a member, set both clocks. Otherwise somebody sends recordings: check who can reach the port."},
+	OldSealing: {"old sealing",
+		"It is in encryption version 0 or 1, and this node has SealRequired.",
+		"Give the sender SealPreferred or SealRequired. With SealPreferred a few of these are normal."},
 	SealVersion: {"encryption version",
 		"The packet or stream says that it is encrypted in a way that this node does not know. Packets in plaintext look like this too.",
 		sameKeys},

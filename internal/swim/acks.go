@@ -44,12 +44,12 @@ func (c *Core) stopAwaiting(seq uint32, what any) {
 	}
 }
 
-// handleAck handles an ack that arrived at the time received.
-func (c *Core) handleAck(now, received time.Time, from *Endpoint, m *wire.Ack) {
+func (c *Core) handleAck(now time.Time, in *Message) {
+	m, received := &in.Ack, in.Received
 	c.noteReception(now)
 	switch what := c.awaited[m.SeqNo].(type) {
 	case *probe:
-		c.probeAcked(now, received, what, from, m)
+		c.probeAcked(now, received, what, &in.From, m)
 	case *lastLook:
 		c.postpone(now, what)
 	case *alarm:
@@ -69,7 +69,7 @@ func (c *Core) handleAck(now, received time.Time, from *Endpoint, m *wire.Ack) {
 		c.endRelay(what)
 		c.reply(what.to, what.gossip, c.encoded(wire.Ack{SeqNo: what.seq}.Append(c.fx.buf)))
 	case *userPing:
-		c.endPing(what, Completion{OK: true, RTT: received.Sub(what.sent), Got: string(m.Got)})
+		c.endPing(what, Completion{OK: true, RTT: received.Sub(what.sent), Key: in.Key, Got: string(m.Got)})
 	case *heartbeat:
 		c.heartbeatAcked(now, received, what, m.SeqNo)
 	case *lostPing:

@@ -48,13 +48,15 @@ func (fx *Effects) Reset() {
 type Datagram struct {
 	To             Endpoint
 	Lo, Hi         int
-	Room           int    // bytes left for user broadcasts; each takes 3 more than its length
-	Checksum       bool   // the recipient is known to speak protocol version 5 or later
-	Gossip         bool   // a packet of a gossip round, which may leave later than a ping or an ack
-	Optional       bool   // not needed if the first packet of its round only repeats user broadcasts
-	OnlyIfHalfFull bool   // not needed unless the packet before it is half full
-	Follows        bool   // may wait behind the packet before it, which has the same target
-	Seq            uint32 // if not 0, report a failed send to Core.SendFailed
+	Room           int  // bytes left for user broadcasts; each takes 3 more than its length
+	Checksum       bool // the recipient is known to speak protocol version 5 or later
+	Gossip         bool // a packet of a gossip round, which may leave later than a ping or an ack
+	Optional       bool // not needed if the first packet of its round only repeats user broadcasts
+	OnlyIfHalfFull bool // not needed unless the packet before it is half full
+	Follows        bool // may wait behind the packet before it, which has the same target
+	Sealing        Sealing
+	Key            [4]byte // the id of the key to encrypt with; zero for the primary key
+	Seq            uint32  // if not 0, report a failed send to Core.SendFailed
 }
 
 // Dial is a stream to open. The shell reports to Core.Dialed how it ended. For a DialWire it
@@ -116,8 +118,9 @@ type Completion struct {
 	Ticket Ticket
 	OK     bool // false only for a ping without an answer
 	RTT    time.Duration
-	Nacked bool   // the helper of PingThrough has sent a nack
-	Got    string // the answer to the request of PingFor
+	Nacked bool    // the helper of PingThrough has sent a nack
+	Key    [4]byte // the id of the key with which the ack was encrypted
+	Got    string  // the answer to the request of PingFor
 }
 
 // Ticket identifies a wait that a call of the API began. Zero means that there is

@@ -53,6 +53,16 @@ type lost struct {
 
 func (l *lost) addr() netip.AddrPort { return addrPort(l.node.Addr, l.node.Port) }
 
+// LostNames returns the names of the members that this node looks for.
+func (c *Core) LostNames() (names []string) {
+	for _, l := range c.heal.lost {
+		if l.node.State != Left && c.Member(l.node.Name).Gone() {
+			names = append(names, l.node.Name)
+		}
+	}
+	return names
+}
+
 // lostPing is a ping to a lost member.
 type lostPing struct{ to Endpoint }
 

@@ -11,6 +11,8 @@ import (
 // Type is set. Its bytes belong to the packet that contained the message.
 type Message struct {
 	Type       wire.Type
+	Sealing    Sealing   // the version for the ack of this ping
+	Key        [4]byte   // the id of the key that opened the packet
 	From       Endpoint  // where the packet came from
 	Received   time.Time // when the packet arrived
 	AckPayload []byte    // what the PingDelegate adds to the ack of this ping
@@ -72,11 +74,14 @@ func (t UnknownType) Error() string { return fmt.Sprintf("msg type (%d) not supp
 func (c *Core) Handle(now time.Time, m *Message) {
 	switch m.Type {
 	case wire.TypePing:
-		c.handlePing(now, &m.From, &m.Ping, m.AckPayload)
+		ack := len(c.fx.Datagrams)
+		if c.handlePing(now, &m.From, &m.Ping, m.AckPayload); m.Sealing != SealAny && ack < len(c.fx.Datagrams) {
+			c.fx.Datagrams[ack].Sealing = m.Sealing
+		}
 	case wire.TypeIndirectPing:
 		c.handleIndirectPing(now, &m.From, &m.IndirectPing)
 	case wire.TypeAck:
-		c.handleAck(now, m.Received, &m.From, &m.Ack)
+		c.handleAck(now, m)
 	case wire.TypeNack:
 		c.handleNack(now, m.From, &m.Nack)
 	case wire.TypeAlive:

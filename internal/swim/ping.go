@@ -40,6 +40,13 @@ func (c *Core) PingFor(now time.Time, n *Node, want []byte) Ticket {
 	})
 }
 
+// PingUnder sends a ping without gossip, encrypted with the key that has that id.
+func (c *Core) PingUnder(now time.Time, n *Node, key [4]byte) Ticket {
+	return c.startPing(now, c.p.ProbeTimeout, func(seq uint32) {
+		c.sendMeasuring(n, c.appendPing(c.fx.buf, seq, wire.Bytes(n.Name)), seq).Key = key
+	})
+}
+
 // PingThrough asks helper to ping target. It waits one ProbeTimeout for each of the two round trips.
 func (c *Core) PingThrough(now time.Time, helper, target *Node) Ticket {
 	return c.startPing(now, 2*c.p.ProbeTimeout, func(seq uint32) {
@@ -48,9 +55,10 @@ func (c *Core) PingThrough(now time.Time, helper, target *Node) Ticket {
 }
 
 // sendMeasuring sends a ping or a request for one. For buf see encoded.
-func (c *Core) sendMeasuring(to *Node, buf []byte, seq uint32) {
+func (c *Core) sendMeasuring(to *Node, buf []byte, seq uint32) *Datagram {
 	d := c.send(Endpoint{Addr: addrPort(to.Addr, to.Port), Name: to.Name}, c.encoded(buf))
 	d.Checksum, d.Seq = to.PMax >= 5, seq
+	return d
 }
 
 func (c *Core) startPing(now time.Time, wait time.Duration, send func(seq uint32)) Ticket {

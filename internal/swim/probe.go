@@ -281,7 +281,10 @@ func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
 		c.sendTo(m, c.encoded(c.appendSuspect(c.fx.buf, m))).Seq = seq
 		c.attach(c.appendPing(c.fx.buf, seq, name))
 	case seq != p.seq || c.awaitsAnswer(m) || !c.heard(now, m):
-		c.send(m.endpoint(), c.encoded(c.appendPing(c.fx.buf, seq, name))).Seq = seq
+		d := c.send(m.endpoint(), c.encoded(c.appendPing(c.fx.buf, seq, name)))
+		if d.Seq = seq; seq != p.seq {
+			d.Sealing = SealFallback // v0.7.0 may have taken the member's place
+		}
 	default:
 		c.sendPiggyback(m.endpoint(), c.encoded(c.appendPing(c.fx.buf, seq, name)), seq)
 	}

@@ -68,7 +68,7 @@ func (r *protocolRunner) run(c script.Command) string {
 		source := endpointOf(from)
 		r.s.handleIndirectPing(r.now, &source, &m)
 	case "ack":
-		r.s.handleAck(r.now, r.now, &Endpoint{}, &wire.Ack{SeqNo: r.num(c, "seq", "1"), Payload: []byte(c.Arg("payload", "")), Left: c.Arg("left", "") == "yes"})
+		r.s.handleAck(r.now, &Message{Received: r.now, Ack: wire.Ack{SeqNo: r.num(c, "seq", "1"), Payload: []byte(c.Arg("payload", "")), Left: c.Arg("left", "") == "yes"}})
 	case "nack":
 		var from Endpoint
 		if name := c.Arg("from", ""); name != "" {

@@ -70,7 +70,7 @@ func TestLateAcksMakeTheAckTimeoutLonger(t *testing.T) {
 		t.Fatal("the ack is not late")
 	}
 	from := b.endpoint()
-	s.handleAck(now, now, &from, &wire.Ack{SeqNo: seq})
+	s.handleAck(now, &Message{Received: now, From: from, Ack: wire.Ack{SeqNo: seq}})
 	if got := s.ackTimeout(b); got < 300*time.Millisecond {
 		t.Errorf("an ack took 300 ms, and the next one may take %v", got)
 	}

@@ -234,7 +234,7 @@ func TestBlindAcksHideNoCrash(t *testing.T) {
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
 	for range 600 { // a minute
 		for seq := range uint32(1000) {
-			s.handleAck(now, now, &Endpoint{}, &wire.Ack{SeqNo: seq})
+			s.handleAck(now, &Message{Received: now, Ack: wire.Ack{SeqNo: seq}})
 		}
 		now = pass(s, now, 100*time.Millisecond)
 	}

@@ -4,7 +4,10 @@ go 1.26.0
 
 require github.com/swimguard/memberlist v0.0.0
 
-require github.com/hashicorp/memberlist v0.7.0 // indirect
+require (
+	github.com/hashicorp/memberlist v0.7.0 // indirect
+	golang.org/x/crypto v0.57.0 // indirect
+)
 
 require (
 	github.com/google/btree v1.1.3 // indirect

@@ -1,0 +1,132 @@
+// Package seal is version 2 of the encryption: XChaCha20-Poly1305 with counted nonces, and the
+// rules that tell a fresh packet from a recorded one. It reads no clock and does no I/O.
+//
+//	header = version[1] key[4] session[8] time[4] seq[4]
+//	packet = header ciphertext tag[16]
+//	frame  = header part ...                     part = ciphertext[PartLen] tag[16]
+//	nonce  = key session time seq index[4]       the index of the part; 0 in a packet
+//	aad    = version kind[1] len(label)[1] label previous to
+//
+// Numbers are big-endian. kind is 0 for a packet, and counts the frames of a stream from 1.
+// previous is the header of the frame before, without its version. to is the name of the
+// recipient if the version is Addressed. The last part of a frame may be shorter, and its index
+// has the highest bit set.
+package seal
+
+import (
+	"crypto/cipher"
+	"crypto/hkdf"
+	"crypto/sha256"
+	"encoding/binary"
+
+	"golang.org/x/crypto/chacha20poly1305"
+)
+
+// The first byte of a header. Versions 0 and 1 are those of v0.7.0.
+const (
+	Unaddressed = 2 // every node with the key can open it
+	Addressed   = 3 // only a node with the recipient's name opens it
+)
+
+// IsVersion2 reports whether b begins like a header.
+func IsVersion2(b []byte) bool { return len(b) > 0 && (b[0] == Unaddressed || b[0] == Addressed) }
+
+// Lengths in bytes.
+const (
+	HeaderLen = 1 + 4 + 8 + 4 + 4
+	TagLen    = chacha20poly1305.Overhead
+	Overhead  = HeaderLen + TagLen // of a packet
+	PartLen   = 64 << 10           // of the plaintext in one part of a frame
+)
+
+// Header begins a packet or a frame. No two are equal, because a Sender counts them.
+type Header [HeaderLen]byte
+
+func (h *Header) KeyID() [4]byte  { return [4]byte(h[1:]) }
+func (h *Header) Session() uint64 { return binary.BigEndian.Uint64(h[5:]) }
+
+// Time returns the sender's clock in Unix seconds.
+func (h *Header) Time() int64 { return int64(binary.BigEndian.Uint32(h[13:])) }
+
+func (h *Header) seq() uint32 { return binary.BigEndian.Uint32(h[17:]) }
+
+// Key is what version 2 derives from a secret of any length. The ID tells nothing about the
+// secret, and the cipher shares nothing with AES-GCM under the same secret.
+type Key struct {
+	ID   [4]byte
+	aead cipher.AEAD
+}
+
+// NewKey derives a Key.
+func NewKey(secret []byte) (Key, error) {
+	id, err := hkdf.Key(sha256.New, secret, nil, "memberlist key id", 4)
+	if err != nil {
+		return Key{}, err
+	}
+	derived, err := hkdf.Key(sha256.New, secret, nil, "memberlist seal 2", chacha20poly1305.KeySize)
+	if err != nil {
+		return Key{}, err
+	}
+	aead, err := chacha20poly1305.NewX(derived)
+	return Key{[4]byte(id), aead}, err
+}
+
+// Scope says where a packet or frame is valid. It is authenticated, but not sent.
+type Scope struct {
+	Label    []byte
+	To       string // the name of the recipient; it counts only with an Addressed header
+	Frame    uint8  // 0 for a packet, 1 for the first frame of a stream, and so on
+	Previous Header // of the frame before; it counts from the second frame on
+}
+
+// Cipher seals or opens one packet or frame. It can be used again, and then allocates nothing.
+type Cipher struct {
+	aead  cipher.AEAD
+	nonce [chacha20poly1305.NonceSizeX]byte
+	aad   []byte
+}
+
+// Reset prepares c for what follows the header h.
+func (c *Cipher) Reset(key *Key, h *Header, s *Scope) {
+	c.aead = key.aead
+	copy(c.nonce[:], h[1:])
+	c.SetPart(0, false)
+	c.aad = append(append(c.aad[:0], h[0], s.Frame, byte(len(s.Label))), s.Label...)
+	if s.Frame > 1 {
+		c.aad = append(c.aad, s.Previous[1:]...)
+	}
+	if h[0] == Addressed {
+		c.aad = append(c.aad, s.To...)
+	}
+}
+
+// SetPart prepares c for a part of a frame. So parts cannot change places, and a frame cannot be cut short.
+func (c *Cipher) SetPart(index uint32, last bool) {
+	if last {
+		index |= 1 << 31
+	}
+	binary.BigEndian.PutUint32(c.nonce[HeaderLen-1:], index)
+}
+
+// Seal appends ciphertext and tag to dst. plain may lie right behind dst. Seal must not be
+// called twice for the same header and part.
+func (c *Cipher) Seal(dst, plain []byte) []byte { return c.aead.Seal(dst, c.nonce[:], plain, c.aad) }
+
+// Open appends the plaintext to dst, which may be sealed[:0]. If it fails, it may overwrite the room behind dst.
+func (c *Cipher) Open(dst, sealed []byte) (plain []byte, ok bool) {
+	plain, err := c.aead.Open(dst, c.nonce[:], sealed, c.aad)
+	return plain, err == nil
+}
+
+// SealParts appends all parts of a frame to dst. plain must not be empty.
+func (c *Cipher) SealParts(dst, plain []byte) []byte {
+	for index := uint32(0); len(plain) > 0; index++ {
+		n := min(len(plain), PartLen)
+		c.SetPart(index, n == len(plain))
+		dst, plain = c.Seal(dst, plain[:n]), plain[n:]
+	}
+	return dst
+}
+
+// FrameLen returns the length of a frame with n bytes of plaintext.
+func FrameLen(n int) int { return HeaderLen + n + (n+PartLen-1)/PartLen*TagLen }

@@ -1,0 +1,182 @@
+package seal
+
+import (
+	"encoding/hex"
+	"math"
+	"math/rand/v2"
+	"testing"
+)
+
+const epoch = 1800000000
+
+// at returns the time of a node that was created at epoch, and whose wall clock is wrong by skew.
+func at(uptime, skew int64) Time { return Time{epoch + uptime + skew, uptime} }
+
+func testKey(t *testing.T) *Key {
+	secret := make([]byte, 32)
+	for i := range secret {
+		secret[i] = byte(i)
+	}
+	key, err := NewKey(secret)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &key
+}
+
+func TestVectorsOfVersion2(t *testing.T) {
+	for addressed, want := range map[bool]string{
+		false: "02adc3383f11223344556677886b49d2000000000143af1fb6233161cbf682a9d3a988454cb159c3a6932f",
+		true:  "03adc3383f11223344556677886b49d2000000000143af1fb62331915f9954561e313228882f637a441dae",
+	} {
+		sender := Sender{session: 0x1122334455667788, left: 1, start: epoch}
+		h := sender.Next(at(0, 0), testKey(t), addressed)
+		var c Cipher
+		c.Reset(testKey(t), &h, &Scope{Label: []byte("blue"), To: "n2"})
+		if got := hex.EncodeToString(c.Seal(h[:], []byte("\x08hello"))); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestSealHoldsOnlyInItsScope(t *testing.T) {
+	key, label := testKey(t), []byte("blue")
+	h := new(Sender).Next(at(0, 0), key, true)
+	right := Scope{label, "n2", 2, Header{1: 1}}
+	var c Cipher
+	c.Reset(key, &h, &right)
+	sealed := c.SealParts(nil, []byte("hello"))
+	for name, tt := range map[string]struct {
+		scope Scope
+		index uint32
+		last  bool
+	}{
+		"right":          {right, 0, true},
+		"other part":     {right, 1, true},
+		"not the last":   {right, 0, false},
+		"other label":    {Scope{[]byte("blu"), "n2", 2, right.Previous}, 0, true},
+		"other name":     {Scope{label, "n3", 2, right.Previous}, 0, true},
+		"reflected":      {Scope{label, "n2", 3, right.Previous}, 0, true},
+		"other question": {Scope{label, "n2", 2, Header{1: 2}}, 0, true},
+	} {
+		c.Reset(key, &h, &tt.scope)
+		c.SetPart(tt.index, tt.last)
+		if _, ok := c.Open(nil, sealed); ok != (name == "right") {
+			t.Errorf("%s: opened: %v", name, ok)
+		}
+	}
+}
+
+func TestSessionEndsBeforeANonceRepeats(t *testing.T) {
+	var s Sender
+	next := func(s *Sender, now Time) uint64 {
+		h := s.Next(now, new(Key), false)
+		return h.Session()
+	}
+	first := next(&s, at(0, 0))
+	if next(&s, at(1e6, maxJump)) != first {
+		t.Error("a session has ended without a reason")
+	}
+	for _, skew := range []int64{maxJump + 1, -maxJump - 1} {
+		one, two := s, s // two copies of a snapshot
+		if a, b := next(&one, at(1e6, skew)), next(&two, at(1e6, skew)); a == first || a == b {
+			t.Errorf("the session goes on after the clock was set by %d s", skew)
+		}
+	}
+	s.left = 1
+	if next(&s, at(1e6, 0)) != first || next(&s, at(1e6, 0)) == first {
+		t.Error("the session does not end with its last number")
+	}
+}
+
+func TestOnlyRecentChallengesCount(t *testing.T) {
+	var s, other Sender
+	h := s.Next(at(100, 0), new(Key), false)
+	other.Next(at(100, 0), new(Key), false)
+	if !s.MadeLately(at(100+ProofTime, 0), &h) {
+		t.Error("a recent header does not count")
+	}
+	if s.MadeLately(at(101+ProofTime, 0), &h) || s.MadeLately(at(200, -100), &h) || other.MadeLately(at(100, 0), &h) {
+		t.Error("an old or foreign header counts")
+	}
+}
+
+func TestWindowAgreesWithASet(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 1))
+	top := int64(math.MaxUint32 - 50000) // so the numbers wrap
+	w, seen := window{top: uint32(top)}, map[int64]bool{}
+	for i := range 200000 {
+		seq := top + 20 - rng.Int64N(windowLen+40)
+		if i%500 == 0 {
+			seq = top + rng.Int64N(2*windowLen)
+		}
+		if got, want := w.admit(uint32(seq)), !seen[seq] && top-seq < windowLen; got != want {
+			t.Fatalf("%d below the top: %v, want %v", top-seq, got, want)
+		}
+		top, seen[seq] = max(top, seq), true
+	}
+}
+
+func TestWhatCountsAsFresh(t *testing.T) {
+	var sender Sender
+	var s Sessions
+	send := func(now Time) *Header {
+		h := sender.Next(now, new(Key), false)
+		return &h
+	}
+	want := func(what string, now Time, h *Header, want Verdict) {
+		t.Helper()
+		if got := s.Judge(now, h); got != want {
+			t.Errorf("%s: verdict %d, want %d", what, got, want)
+		}
+	}
+	reset := func() { sender, s = Sender{}, Sessions{Max: 10} }
+
+	reset()
+	before := send(at(-2, 0))
+	want("from before the restart", at(10, 0), before, Unproven)
+	want("from the moment of the restart", at(10, 0), send(at(0, 0)), Fresh)
+	want("from before the restart, in a known session", at(10, 0), before, Replay)
+
+	reset()
+	late, overtaken, h := send(at(100, 0)), send(at(100, 0)), send(at(100, 0))
+	want("first", at(100, 0), h, Fresh)
+	want("again", at(100, 0), h, Replay)
+	want("overtaken", at(100+MaxAge, 0), overtaken, Fresh)
+	want("too late", at(101+MaxAge, 0), late, Replay)
+	want("held back", at(150, 0), send(at(100, 0)), Unproven)
+	want("forgotten", at(300, 0), h, Unproven)
+	want("forgotten, and the clock set back", at(300, -200), h, Unproven)
+	if s.Len() != 0 {
+		t.Error("a silent session is kept")
+	}
+
+	reset()
+	want("first", at(100, 0), send(at(100, 0)), Fresh)
+	want("the own clock was set", at(101, 9999), send(at(101, 0)), Fresh)
+	want("this node was suspended", at(102, 600), send(at(702, 0)), Fresh)
+
+	for _, skew := range []int64{MaxAge + 1, -MaxAge - 1, 3 * 3600, -3 * 3600} {
+		reset()
+		old, h := send(at(100, skew)), send(at(200, skew))
+		want("wrong clock", at(200, 0), h, Unproven)
+		s.Prove(at(200, 0), send(at(200, skew)))
+		want("proven", at(200, 0), h, Fresh)
+		want("old, in a proven session", at(200, 0), old, Replay)
+		for uptime := int64(200); uptime < 5*3600; uptime++ {
+			if s.Judge(at(uptime, 0), h) == Fresh {
+				t.Fatalf("clock wrong by %d s: the packet is fresh again after %d s", skew, uptime)
+			}
+		}
+	}
+}
+
+func TestSessionsAreBounded(t *testing.T) {
+	s := Sessions{Max: 100}
+	for range 1000 {
+		h := new(Sender).Next(at(0, 0), new(Key), false)
+		if s.Judge(at(0, 0), &h) != Fresh || s.Len() > s.Max {
+			t.Fatalf("refused, or too many sessions: %d", s.Len())
+		}
+	}
+}

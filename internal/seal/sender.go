@@ -1,0 +1,65 @@
+package seal
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+)
+
+// Time is a reading of a node's two clocks, in seconds.
+type Time struct {
+	Unix   int64 // the wall clock, which may be wrong, and may be set at any moment
+	Uptime int64 // since the node was created; it may stand still while the machine is suspended
+}
+
+// start returns when the node was created, by the present wall clock.
+func (t Time) start() int64 { return t.Unix - t.Uptime }
+
+const (
+	// sessionLen is the number of headers in a session. The difference of any two of their
+	// sequence numbers fits into an int32.
+	sessionLen = 1 << 31
+
+	// maxJump is how many seconds the two clocks may move apart within a session. More means that
+	// the wall clock was set, or that the machine was suspended or restored from a snapshot. Two
+	// copies of a snapshot would use the same nonces.
+	maxJump = 5
+
+	// ProofTime is how many seconds the answer to a challenge may take.
+	ProofTime = 5
+)
+
+// Sender makes the headers of one node. They belong to a session, which has a random number. Within
+// a session the sequence number counts up and the time passes evenly. The zero value is ready for use.
+type Sender struct {
+	session uint64
+	seq     uint32
+	left    uint32 // headers until the session ends
+	start   int64  // Time.start when the session began
+}
+
+// Next returns a new header.
+func (s *Sender) Next(now Time, key *Key, addressed bool) (h Header) {
+	if s.left == 0 || abs(now.start()-s.start) > maxJump {
+		var random [8 + 4]byte
+		rand.Read(random[:]) // never returns an error: it ends the process instead
+		*s = Sender{binary.BigEndian.Uint64(random[:]), binary.BigEndian.Uint32(random[8:]), sessionLen, now.start()}
+	}
+	s.seq++
+	s.left--
+	if h[0] = Unaddressed; addressed {
+		h[0] = Addressed
+	}
+	copy(h[1:], key.ID[:])
+	binary.BigEndian.PutUint64(h[5:], s.session)
+	binary.BigEndian.PutUint32(h[13:], uint32(now.Unix))
+	binary.BigEndian.PutUint32(h[17:], s.seq)
+	return h
+}
+
+// MadeLately reports whether h is from the present session, and at most ProofTime old. A
+// message that quotes such a header was not recorded before.
+func (s *Sender) MadeLately(now Time, h *Header) bool {
+	return s.left > 0 && h.Session() == s.session && abs(now.start()-s.start) <= maxJump && now.Unix-h.Time() <= ProofTime
+}
+
+func abs(n int64) int64 { return max(n, -n) }

@@ -1,0 +1,36 @@
+package seal
+
+// windowLen is how far a packet may be overtaken. A sender counts its packets to all recipients
+// together, so one message to each of 1,000 members uses most of it.
+const windowLen = 1024
+
+// window remembers which of the last windowLen sequence numbers have arrived.
+type window struct {
+	top  uint32                 // the highest one
+	seen [windowLen / 64]uint64 // a bit for each, at seq % windowLen
+}
+
+func (w *window) isNewest(seq uint32) bool { return int32(seq-w.top) > 0 }
+
+// admit reports whether seq arrives for the first time, and remembers it.
+func (w *window) admit(seq uint32) bool {
+	switch ahead := int32(seq - w.top); {
+	case ahead <= -windowLen:
+		return false
+	case ahead >= windowLen:
+		*w = window{top: seq}
+	}
+	for w.isNewest(seq) {
+		w.top++
+		word, bit := w.place(w.top)
+		*word &^= bit
+	}
+	word, bit := w.place(seq)
+	first := *word&bit == 0
+	*word |= bit
+	return first
+}
+
+func (w *window) place(seq uint32) (word *uint64, bit uint64) {
+	return &w.seen[seq%windowLen/64], 1 << (seq % 64)
+}

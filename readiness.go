@@ -1,0 +1,147 @@
+package memberlist
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// Readiness says whether the cluster is ready for the next step of a change of keys, or of [SealPolicy].
+// The lists hold sorted names of members. This node can be among them.
+type Readiness struct {
+	// Keys has an entry for each key of this node, the primary key first.
+	Keys []KeyReadiness
+
+	// Silent members are alive or suspect, but have answered under no key. They may use a key that this node lacks.
+	Silent []string
+
+	// Lost members have failed, and may come back with the keys that they had. MayUse and MayRemove ignore them.
+	Lost []string
+
+	// OldSealing members have SealCompatible, or do not know version 2 of the encryption.
+	OldSealing []string
+}
+
+// KeyReadiness says how far one key has spread.
+type KeyReadiness struct {
+	ID      KeyID
+	Missing []string // these members have answered under another key, but not under this one
+	Using   []string // these members have it as their primary key
+}
+
+// MayUse reports whether all members have the key, so that it may become the primary key.
+func (r *Readiness) MayUse(id KeyID) bool {
+	return len(r.Silent) == 0 && slices.ContainsFunc(r.Keys, func(k KeyReadiness) bool { return k.ID == id && len(k.Missing) == 0 })
+}
+
+// MayRemove reports whether no member uses the key, and all members have another one.
+func (r *Readiness) MayRemove(id KeyID) bool {
+	used := slices.ContainsFunc(r.Keys, func(k KeyReadiness) bool { return k.ID == id && len(k.Using) > 0 })
+	return !used && slices.ContainsFunc(r.Keys, func(k KeyReadiness) bool { return k.ID != id && r.MayUse(k.ID) })
+}
+
+// Readiness pings each member up to readinessTries times under each key.
+const (
+	readinessTries = 3
+	readinessPause = time.Second / 200
+)
+
+// Readiness finds out which keys the members have and use. It pings each member under each key of this node:
+// a member answers if it has that key, and encrypts the answer with its primary key. So it works with members
+// of any implementation. A member that lacks a key logs these pings as packets that it cannot decrypt.
+// No member is suspected because of them.
+//
+// Readiness sends 200 pings a second, and tries each three times. With 1,000 members and two keys it takes 10 s.
+// Lost packets can make a step look unsafe, but never safe. Errors match ErrShutdown or the cause of ctx.
+func (m *Memberlist) Readiness(ctx context.Context) (*Readiness, error) {
+	if m.closing.Load() {
+		return nil, ErrShutdown
+	}
+	r, members := m.readinessByTable()
+	for _, key := range m.config.Keyring.keys() {
+		r.Keys = append(r.Keys, KeyReadiness{ID: key.ID})
+	}
+	if len(r.Keys) == 0 {
+		return r, nil
+	}
+	answers, err := m.pingUnderKeys(ctx, members, r.Keys)
+	if err != nil {
+		return nil, err
+	}
+	for i, n := range members {
+		r.add(n.Name, answers[i*len(r.Keys):][:len(r.Keys)])
+	}
+	return r, nil
+}
+
+// readinessByTable returns what needs no pings, and the members that are alive or suspect, in the order of names.
+func (m *Memberlist) readinessByTable() (r *Readiness, members []*swim.Node) {
+	r = new(Readiness)
+	m.mu.Lock()
+	r.Lost = m.swim.LostNames()
+	for member := range m.swim.Members {
+		if member.State == swim.Dead {
+			r.Lost = append(r.Lost, member.Name)
+		}
+		if member.Gone() {
+			continue
+		}
+		members = append(members, &member.Node)
+		if !member.Seal2() {
+			r.OldSealing = append(r.OldSealing, member.Name)
+		}
+	}
+	m.mu.Unlock()
+	slices.SortFunc(members, func(a, b *swim.Node) int { return strings.Compare(a.Name, b.Name) })
+	slices.Sort(r.OldSealing)
+	slices.Sort(r.Lost)
+	r.Lost = slices.Compact(r.Lost)
+	return r, members
+}
+
+// pingUnderKeys returns the answers of the first member under each key, then those of the second, and so on.
+func (m *Memberlist) pingUnderKeys(ctx context.Context, members []*swim.Node, keys []KeyReadiness) ([]swim.Completion, error) {
+	answers := make([]swim.Completion, len(members)*len(keys))
+	for range readinessTries {
+		var pings []pingFunc
+		var places []int
+		for i := range answers {
+			n, key := members[i/len(keys)], keys[i%len(keys)].ID
+			if n.Name == m.name {
+				answers[i] = swim.Completion{OK: true, Key: keys[0].ID}
+			}
+			if !answers[i].OK {
+				pings = append(pings, func(s *swim.Core, now time.Time) swim.Ticket { return s.PingUnder(now, n, key) })
+				places = append(places, i)
+			}
+		}
+		ends, err := m.measureAll(ctx, pings, readinessPause)
+		if err != nil {
+			return nil, err
+		}
+		for i, end := range ends {
+			answers[places[i]] = end
+		}
+	}
+	return answers, nil
+}
+
+// add notes the answers of one member, one for each key.
+func (r *Readiness) add(name string, answers []swim.Completion) {
+	if !slices.ContainsFunc(answers, func(a swim.Completion) bool { return a.OK }) {
+		r.Silent = append(r.Silent, name)
+		return
+	}
+	for i := range r.Keys {
+		k := &r.Keys[i]
+		if !answers[i].OK {
+			k.Missing = append(k.Missing, name)
+		}
+		if slices.ContainsFunc(answers, func(a swim.Completion) bool { return a.OK && a.Key == k.ID }) {
+			k.Using = append(k.Using, name)
+		}
+	}
+}
