@@ -70,11 +70,7 @@ func (n *idle) meet(tb testing.TB, from, to int) {
 		state := wire.NodeState{Name: idleName(i), Addr: n.from.IP, Port: uint16(n.from.Port), Incarnation: 1, Vsn: []byte{1, 5, 5, 0, 0, 0}}
 		message = state.Append(message)
 	}
-	frame, err := n.m.encodeFrame(whole(message), n.m.label)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	r, remote := readPushPull(tb, n.m, frame)
+	r, remote := readPushPull(tb, reader(new(Config), nil, 0).m, message)
 	remote.asked, remote.join = true, true // a join brings any number of members
 	n.m.mergeNodes(remote)
 	r.close()

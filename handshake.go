@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/seal"
@@ -154,6 +155,9 @@ func (r *frameReader) openParts(n int) (plain []byte, key *ringKey, err error) {
 			return nil, nil, err
 		}
 		n -= len(part)
+		if cap(plain)-len(plain) < len(part) { // Open would copy all earlier parts for each new one
+			plain = slices.Grow(plain, len(part)+min(len(plain), n))
+		}
 		open := func() (ok bool) {
 			scope.Label = r.label()
 			c.cipher.Reset(&key.Key, &c.last, scope)

@@ -178,7 +178,7 @@ func (r *packetReader) takeProof(now seal.Time, quoted []byte) {
 		return
 	}
 	g, session := r.guard, r.header.Session()
-	g.sessions.Prove(now, &r.header)
+	g.sessions.Prove(now, &r.header, (*seal.Header)(quoted))
 	if skew := (time.Duration(r.header.Time()-now.Unix) * time.Second).Abs(); skew > seal.MaxAge*time.Second {
 		r.m.log.Write(logs.ClocksDiffer, r.from, skew)
 	}

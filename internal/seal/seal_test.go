@@ -130,6 +130,10 @@ func TestWhatCountsAsFresh(t *testing.T) {
 			t.Errorf("%s: verdict %d, want %d", what, got, want)
 		}
 	}
+	prove := func(now Time, h *Header) {
+		challenge := new(Sender).Next(now, new(Key), false)
+		s.Prove(now, h, &challenge)
+	}
 	reset := func() { sender, s = Sender{}, Sessions{Max: 10} }
 
 	reset()
@@ -145,11 +149,38 @@ func TestWhatCountsAsFresh(t *testing.T) {
 	want("overtaken", at(100+MaxAge, 0), overtaken, Fresh)
 	want("too late", at(101+MaxAge, 0), late, Replay)
 	want("held back", at(150, 0), send(at(100, 0)), Unproven)
-	want("forgotten", at(300, 0), h, Unproven)
-	want("forgotten, and the clock set back", at(300, -200), h, Unproven)
+	const later = 200 + keepTime
+	want("forgotten", at(later, 0), h, Unproven)
+	want("forgotten, and the clock set back", at(later, 100-later), h, Unproven)
 	if s.Len() != 0 {
 		t.Error("a silent session is kept")
 	}
+
+	reset()
+	h, next := send(at(100, 0)), send(at(101, 0))
+	want("first", at(100, 0), h, Fresh)
+	want("forgotten", at(later, 0), h, Unproven)
+	want("new, and the clock set back", at(later, 100-later), next, Fresh)
+	want("forgotten, in a session that is known again", at(later, 100-later), h, Replay)
+
+	reset()
+	h = send(at(100, 0))
+	want("first", at(100, 0), h, Fresh)
+	s.Judge(at(700, 0), send(at(101, 0)))
+	prove(at(700, 0), send(at(101, 0)))
+	want("from before the sender's clocks stood still", at(700, 0), h, Replay)
+
+	reset()
+	s.Max = 1
+	h = send(at(100, 0))
+	want("first", at(100, 0), h, Fresh)
+	other := new(Sender).Next(at(101, 0), new(Key), false)
+	want("another session", at(101, 0), &other, Fresh)
+	want("evicted", at(110, 0), h, Unproven)
+	next = send(at(110, 0))
+	prove(at(110, 0), send(at(110, 0)))
+	want("evicted, in a proven session", at(110, 0), h, Replay)
+	want("new, in that session", at(110, 0), next, Fresh)
 
 	reset()
 	want("first", at(100, 0), send(at(100, 0)), Fresh)
@@ -160,7 +191,7 @@ func TestWhatCountsAsFresh(t *testing.T) {
 		reset()
 		old, h := send(at(100, skew)), send(at(200, skew))
 		want("wrong clock", at(200, 0), h, Unproven)
-		s.Prove(at(200, 0), send(at(200, skew)))
+		prove(at(200, 0), send(at(200, skew)))
 		want("proven", at(200, 0), h, Fresh)
 		want("old, in a proven session", at(200, 0), old, Replay)
 		for uptime := int64(200); uptime < 5*3600; uptime++ {
@@ -173,9 +204,9 @@ func TestWhatCountsAsFresh(t *testing.T) {
 
 func TestSessionsAreBounded(t *testing.T) {
 	s := Sessions{Max: 100}
-	for range 1000 {
-		h := new(Sender).Next(at(0, 0), new(Key), false)
-		if s.Judge(at(0, 0), &h) != Fresh || s.Len() > s.Max {
+	for uptime := range int64(1000) {
+		h := new(Sender).Next(at(uptime, 0), new(Key), false)
+		if s.Judge(at(uptime, 0), &h) != Fresh || s.Len() > s.Max {
 			t.Fatalf("refused, or too many sessions: %d", s.Len())
 		}
 	}

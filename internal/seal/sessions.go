@@ -14,12 +14,11 @@ const (
 	// MaxAge is how long a packet may be on its way, and how far clocks may differ without a proof.
 	MaxAge = 30
 
-	// A session is kept until none of its packets can look new: keepTime after the last one, by both
-	// clocks. A proven session is kept longer, because each proof costs two packets.
-	keepTime   = 2*MaxAge + 4
-	keepProven = 3600
+	// keepTime is how long a silent session is kept, by both clocks. A minute would do if all clocks ran. But
+	// the clocks of a suspended machine may stand still, and its last packets look new when it goes on.
+	keepTime = 3600
 
-	sweepInterval = 16
+	sweepInterval = 60
 )
 
 // Sessions is what a node remembers about the senders of its packets. It must only be given headers that
@@ -27,16 +26,18 @@ const (
 type Sessions struct {
 	Max int // sessions that are kept; only a holder of the key can make more
 
-	known     map[uint64]*session
-	swept     int64 // Uptime
-	forgotten int64 // the newest time of any forgotten session; it matters when the wall clock is set back
+	known map[uint64]*session
+	swept int64 // Uptime
+
+	// No forgotten session has had a packet after this time. Unix is by the senders' clocks.
+	forgotten Time
 }
 
 type session struct {
 	window
-	start  int64 // the sender's clock when this node was created
-	heard  int64 // Uptime at the last fresh packet
-	proven bool
+	start int64 // the sender's clock when this node was created
+	floor int64 // packets with a time up to this may have been used before the session was forgotten
+	heard int64 // Uptime at the last fresh packet
 }
 
 // Judge returns the verdict on a packet, and remembers a Fresh one.
@@ -46,13 +47,14 @@ func (s *Sessions) Judge(now Time, h *Header) Verdict {
 	}
 	sent, from := h.Time(), s.known[h.Session()]
 	switch {
-	case from == nil && (tooOld(now, now.start(), sent) || sent > now.Unix+MaxAge || sent <= s.forgotten):
+	case from == nil && (tooOld(now, now.start(), sent) || sent > now.Unix+MaxAge || sent <= s.forgotten.Unix):
 		return Unproven
 	case from == nil:
-		from = s.add(h, now.start())
-	case tooOld(now, from.start, sent) && from.isNewest(h.seq()):
-		return Unproven // the sender's clock may have stood still
-	case tooOld(now, from.start, sent):
+		from = s.add(h, now.start(), s.forgotten.Unix)
+	case tooOld(now, from.start, sent) || sent <= from.floor:
+		if from.isNewest(h.seq()) {
+			return Unproven // the sender's clock may have stood still
+		}
 		return Replay
 	}
 	if !from.admit(h.seq()) {
@@ -69,28 +71,34 @@ func tooOld(now Time, start, sent int64) bool {
 	return sent < start+now.Uptime-MaxAge || sent < start-1
 }
 
-// Prove says that h was made just now, because its packet answers a challenge. So the sender's
+// Prove says that h was made after this node's challenge, because its packet answers that. So the sender's
 // clock is known, however wrong it is.
-func (s *Sessions) Prove(now Time, h *Header) {
+func (s *Sessions) Prove(now Time, h, challenge *Header) {
+	// An attacker may have held the answer back, to make the sender's older packets look newer. One
+	// second of difference may come from rounding.
+	start := h.Time() - now.Uptime + max(0, now.Unix-challenge.Time()-1)
 	from := s.known[h.Session()]
 	if from == nil {
-		from = s.add(h, 0)
+		from = s.add(h, start, 0)
+		if s.forgotten != (Time{}) {
+			from.floor = start + s.forgotten.Uptime + 1
+		}
 	}
 	from.admit(h.seq())
-	from.start, from.heard, from.proven = h.Time()-now.Uptime, now.Uptime, true
+	from.start, from.heard = start, now.Uptime
 }
 
 // Len returns the number of sessions that are kept.
 func (s *Sessions) Len() int { return len(s.known) }
 
-func (s *Sessions) add(h *Header, start int64) *session {
+func (s *Sessions) add(h *Header, start, floor int64) *session {
 	if s.known == nil {
 		s.known = make(map[uint64]*session)
 	}
 	if len(s.known) >= s.Max {
 		s.evict()
 	}
-	added := &session{window: window{top: h.seq()}, start: start}
+	added := &session{window: window{top: h.seq()}, start: start, floor: floor}
 	s.known[h.Session()] = added
 	return added
 }
@@ -108,16 +116,24 @@ func (s *Sessions) evict() {
 			break
 		}
 	}
-	delete(s.known, oldest)
+	s.forget(oldest)
 }
 
 func (s *Sessions) sweep(now Time) {
 	s.swept = now.Uptime
 	for id, from := range s.known {
-		silent, newest := now.Uptime-from.heard, from.start+from.heard
-		if silent > keepTime && now.Unix-newest > keepTime && (!from.proven || silent > keepProven) {
-			s.forgotten = max(s.forgotten, newest)
-			delete(s.known, id)
+		if now.Uptime-from.heard > keepTime && now.Unix-from.newest() > keepTime {
+			s.forget(id)
 		}
 	}
 }
+
+func (s *Sessions) forget(id uint64) {
+	if from := s.known[id]; from != nil {
+		s.forgotten = Time{max(s.forgotten.Unix, from.newest()), max(s.forgotten.Uptime, from.heard)}
+		delete(s.known, id)
+	}
+}
+
+// newest returns the sender's clock at the last fresh packet.
+func (s *session) newest() int64 { return s.start + s.heard }

@@ -78,6 +78,7 @@ type Core struct {
 	incarnation   uint32
 	announced     time.Time // when this node last gossiped about itself
 	accusedAt     time.Time // when this node last heard an accusation of itself
+	toldSealing   time.Time // when an ack in version 1 last carried the record of this node
 	announceAgain bool      // the last announcement reached no member
 	leaving       bool
 	goodbye       *goodbye // nil until this node has told others that it leaves

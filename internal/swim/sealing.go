@@ -46,6 +46,10 @@ func (c *Core) SealingFor(to Endpoint) Sealing {
 	return SealNew
 }
 
+// tellSealingPause is the least time between two acks in version 1 that carry this node's record. The ping may be a
+// recording, and the record is much longer than the ping.
+const tellSealingPause = 100 * time.Millisecond
+
 // HandleDoubtful handles a ping or an ack that may be a recording, and returns where its sender can be
 // reached. A ping gets an ack, and changes nothing. An ack in version 2 counts if this node waits for
 // its number, which is random.
@@ -62,7 +66,8 @@ func (c *Core) HandleDoubtful(now time.Time, m *Message) (sender Endpoint) {
 		return sender // an ack without the log would say that this node keeps none
 	}
 	c.send(sender, c.encoded(wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving}.Append(c.fx.buf))).Sealing = m.Sealing
-	if m.Sealing == SealOld && member != nil && c.self != nil && !c.leaving {
+	if m.Sealing == SealOld && member != nil && c.self != nil && !c.leaving && now.Sub(c.toldSealing) >= tellSealingPause {
+		c.toldSealing = now
 		c.attachOrSend(member, c.appendSelf(c.fx.buf)) // the member may have missed flagSeal2
 	}
 	return sender
