@@ -8,10 +8,12 @@ import (
 	"context"
 	"io"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/testkit"
@@ -21,16 +23,18 @@ import (
 // fuzzKey is the key of the node, which the fuzzer knows too.
 var fuzzKey = []byte("0123456789abcdef")
 
-// fuzzWraps holds the ways to wrap a fuzzed message so that it reaches the node: plain,
-// and in every layer that a sender can add. The node is configured to match.
-var fuzzWraps = []struct {
+type fuzzWrap struct {
 	name        string
 	label       string
 	sealed      bool
 	sealVersion uint8
 	compress    string // "lzw", "snappy" or none
 	checksum    bool
-}{
+}
+
+// fuzzWraps holds the ways to wrap a fuzzed message so that it reaches the node: plain,
+// and in every layer that a sender can add. The node is configured to match.
+var fuzzWraps = []fuzzWrap{
 	{name: "plain"},
 	{name: "labelled", label: "blue"},
 	{name: "sealed", sealed: true, sealVersion: sealUnpadded},
@@ -40,6 +44,9 @@ var fuzzWraps = []struct {
 	{name: "checksum", checksum: true},
 	{name: "everything", label: "blue", sealed: true, sealVersion: sealUnpadded, compress: "lzw", checksum: true},
 	{name: "raw bytes to a node with a key and a label", label: "blue", sealed: true, sealVersion: 255},
+	{name: "version 2", sealed: true, sealVersion: seal.Addressed},
+	{name: "version 2 and everything", label: "blue", sealed: true, sealVersion: seal.Addressed, compress: "lzw", checksum: true},
+	{name: "version 2 with a wrong clock, or without a handshake", sealed: true, sealVersion: seal.Unaddressed},
 }
 
 // fuzzNode returns a node without sockets, whose only goroutine is a writeLoop. The fuzz targets call what
@@ -52,7 +59,7 @@ func fuzzNode(f *testing.F, label string, sealed bool) (*Memberlist, *tapTranspo
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
 	m := &Memberlist{
-		config: conf, name: conf.Name, label: []byte(label), transport: tap, aware: tap,
+		config: conf, created: time.Now().Add(-time.Minute), name: conf.Name, label: []byte(label), transport: tap, aware: tap,
 		log: newLogger(conf), meter: meter.New(nil), waits: make(map[swim.Ticket]chan<- swim.Completion),
 		wakeup: newWakeup(), ctx: ctx, cancel: cancel, stop: make(chan struct{}), done: make(chan struct{}),
 	}
@@ -107,7 +114,17 @@ func wrapFuzzed(way int, msg []byte) []byte {
 		b = append(make([]byte, wire.ChecksumLen), b...)
 		wire.PutChecksum(b)
 	}
-	if w.sealed && w.sealVersion != 255 {
+	if seal.IsVersion2([]byte{w.sealVersion}) {
+		now := seal.Time{Unix: time.Now().Unix()}
+		if w.sealVersion == seal.Unaddressed {
+			now.Unix -= 3600
+		}
+		key, _ := seal.NewKey(fuzzKey)
+		h := new(seal.Sender).Next(now, &key, w.sealVersion == seal.Addressed)
+		var c seal.Cipher
+		c.Reset(&key, &h, &seal.Scope{Label: []byte(w.label), To: "a"})
+		b = c.Seal(h[:], b)
+	} else if w.sealed && w.sealVersion != 255 {
 		ring, _ := NewKeyring(nil, fuzzKey)
 		buf := append(make([]byte, sealHeaderSize, sealHeaderSize+len(b)+64), b...)
 		b, _ = ring.primary().seal(buf[:0], w.sealVersion, buf[sealHeaderSize:], []byte(w.label))
@@ -125,6 +142,9 @@ func wrapFuzzed(way int, msg []byte) []byte {
 func FuzzPacketPath(f *testing.F) {
 	for way := range fuzzWraps {
 		f.Add(byte(way), []byte{})
+		f.Add(byte(way), append([]byte{byte(wire.TypeChallenge)}, pingPacket("", 0).Buf[1:]...))
+		f.Add(byte(way), append([]byte{byte(wire.TypeProof)}, make([]byte, seal.HeaderLen)...))
+		f.Add(byte(way), append(labelHeader("blue"), wrapFuzzed(len(fuzzWraps)-1, []byte{byte(wire.TypeUser)})...))
 	}
 	for i, b := range append(goldenInputs(f, "packets.json"), goldenInputs(f, "malformed.json")...) {
 		f.Add(byte(i), b)
@@ -191,6 +211,8 @@ func FuzzStreamPath(f *testing.F) {
 		f.Add(byte(i), byte(i), b)
 		f.Add(byte(0), byte(255), b)
 	}
+	raw := slices.IndexFunc(fuzzWraps, func(w fuzzWrap) bool { return w.sealVersion == 255 })
+	f.Add(byte(raw), byte(0), append(append(labelHeader("blue"), byte(wire.TypeEncrypt), 0, 0, 0, seal.Overhead+1), wrapFuzzed(len(fuzzWraps)-1, challengeMessage)...))
 	type node struct {
 		m   *Memberlist
 		tap *tapTransport
@@ -206,8 +228,10 @@ func FuzzStreamPath(f *testing.F) {
 		i := int(way) % len(fuzzWraps)
 		w, m := fuzzWraps[i], nodes[i].m
 		m.renew()
-		stream := in
-		if w.sealVersion != 255 {
+		conn := &fuzzConn{inputConn: inputConn{in: in, step: 1 + int(step)*int(step)}}
+		if seal.IsVersion2([]byte{w.sealVersion}) {
+			conn.dialVersion2(t, m, in, w.sealVersion == seal.Addressed)
+		} else if w.sealVersion != 255 {
 			plain := *m.config
 			m.config.EnableCompression, m.config.CompressionAlgorithm = w.compress != "", CompressionAlgorithm(w.compress)
 			if w.sealed && w.sealVersion == sealPadded {
@@ -218,9 +242,8 @@ func FuzzStreamPath(f *testing.F) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			stream = append(labelHeader(w.label), frame...)
+			conn.in = append(labelHeader(w.label), frame...)
 		}
-		conn := &fuzzConn{inputConn: inputConn{in: stream, step: 1 + int(step)*int(step)}}
 		if tell := m.serveRequest(conn); tell != nil {
 			tell()
 		}
@@ -243,6 +266,32 @@ type fuzzConn struct {
 	inputConn
 	wrote  int
 	closed bool
+	answer func(written []byte) // is called for the first Write; may be nil
+}
+
+// dialVersion2 makes c a stream in version 2 whose request is msg, with or without the handshake.
+func (c *fuzzConn) dialVersion2(t *testing.T, m *Memberlist, msg []byte, handshake bool) {
+	dialer := &frameReader{m: m, own: true, chain: new(chain)}
+	send := func(msg []byte) {
+		frame, err := dialer.sealParts(whole(msg))
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.in = append(c.in, frame...)
+	}
+	c.in = labelHeader(m.config.Label)
+	if !handshake {
+		send(msg)
+		return
+	}
+	send(challengeMessage)
+	c.answer = func(written []byte) {
+		dialer.conn = &inputConn{in: written}
+		if kind, err := dialer.readType(); err != nil || kind != wire.TypeChallenge {
+			t.Fatalf("the handshake has failed: type %d, %v", kind, err)
+		}
+		send(msg)
+	}
 }
 
 func (c *fuzzConn) Read(b []byte) (int, error) {
@@ -252,6 +301,9 @@ func (c *fuzzConn) Read(b []byte) (int, error) {
 	return c.inputConn.Read(b)
 }
 func (c *fuzzConn) Write(b []byte) (int, error) {
+	if c.wrote == 0 && c.answer != nil {
+		c.answer(b)
+	}
 	c.wrote += len(b)
 	return len(b), nil
 }

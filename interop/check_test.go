@@ -99,17 +99,17 @@ func checkMeta(c *cluster) {
 	})
 }
 
-func checkPackets(c *cluster) { sendAll(c, "packet", node.sendPacket) }
-func checkStreams(c *cluster) { sendAll(c, "stream", node.sendStream) }
+func checkPackets(c *cluster) { sendAll(c, c.speakers(), "packet", node.sendPacket) }
+func checkStreams(c *cluster) { sendAll(c, c.speakers(), "stream", node.sendStream) }
 
-// sendAll: a node of each kind sends to all others, which get it once.
-func sendAll(c *cluster, how string, send func(from, to node, msg string) error) {
+// sendAll: each of the senders sends to all others, which get it once.
+func sendAll(c *cluster, senders []node, how string, send func(from, to node, msg string) error) {
 	c.t.Helper()
 	c.words++
 	text := func(from, to node) string {
 		return fmt.Sprintf("%s %d from %s to %s", how, c.words, from.name(), to.name())
 	}
-	for _, from := range c.speakers() {
+	for _, from := range senders {
 		for _, to := range c.nodes {
 			if from == to {
 				continue
@@ -120,7 +120,7 @@ func sendAll(c *cluster, how string, send func(from, to node, msg string) error)
 		}
 	}
 	c.eventually(c.unit, how, func() string {
-		for _, from := range c.speakers() {
+		for _, from := range senders {
 			for _, to := range c.nodes {
 				if n := to.book().received(text(from, to)); from != to && n != 1 {
 					return fmt.Sprintf("%s: received %d times", text(from, to), n)

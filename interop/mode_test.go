@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"time"
+
+	"github.com/swimguard/memberlist"
 )
 
 // mode is a way of speaking on the wire. In a migration half of the nodes have
@@ -13,6 +15,14 @@ type mode struct {
 	configure func(s *setup, migrated bool)
 	// migrate, if set, completes the migration of the running cluster.
 	migrate func(c *cluster)
+	// stages, if set, are what roll replaces all nodes by, in place of ours and then theirs.
+	stages []stage
+}
+
+// stage is a kind of node with its SealPolicy.
+type stage struct {
+	kind   kind
+	policy memberlist.SealPolicy
 }
 
 var (
@@ -70,6 +80,14 @@ var modes = []mode{
 			s.label = "blue"
 		}
 	}, migrate: migrateLabel},
+	{name: "sealing", configure: func(s *setup, m bool) {
+		encrypted(5, key32)(s, m)
+		s.label, s.policy = "blue", memberlist.SealPreferred
+	}, stages: []stage{
+		{ours, memberlist.SealCompatible}, {ours, memberlist.SealPreferred}, {ours, memberlist.SealRequired},
+		{ours, memberlist.SealPreferred}, {ours, memberlist.SealCompatible}, {kind: theirs},
+		{ours, memberlist.SealPreferred}, {kind: theirs},
+	}},
 }
 
 // migrateKeys completes the rotation that was under way, and does a whole one,

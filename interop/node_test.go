@@ -3,6 +3,8 @@ package interop
 import (
 	"net/netip"
 	"time"
+
+	"github.com/swimguard/memberlist"
 )
 
 // kind is which library a node runs.
@@ -53,6 +55,7 @@ type setup struct {
 	keyring   bool           // have a ring, if only an empty one
 	verifyIn  bool
 	verifyOut bool
+	policy    memberlist.SealPolicy // of ours
 	pace      pace
 }
 

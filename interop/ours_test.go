@@ -27,7 +27,7 @@ func newOurs(s setup, transport memberlist.Transport) (node, error) {
 	c.GossipInterval, c.PushPullInterval = s.pace.gossip, s.pace.pushPull
 	c.GossipToTheDeadTime, c.TCPTimeout = s.pace.gossipToDead, s.pace.stream
 	c.SuspicionMult, c.IndirectChecks = s.pace.suspicionMult, allRelays
-	c.HealInterval = s.pace.heal
+	c.HealInterval, c.SealPolicy = s.pace.heal, s.policy
 	c.LogOutput, c.Delegate, c.Events = n.b, n.b, n
 	if s.keyring {
 		ring, err := memberlist.NewKeyring(s.keys, first(s.keys))

@@ -1,8 +1,11 @@
 package interop
 
 import (
+	"context"
 	"fmt"
 	"slices"
+
+	"github.com/swimguard/memberlist"
 )
 
 // replacedNodes is the size of the cluster that is replaced.
@@ -33,17 +36,55 @@ func roll(t tester, m medium, md mode, pc pace, how replacement) {
 	}
 	c.eventually(3*c.unit, "join", agree(c.nodes))
 	users := c.talk()
-	for _, k := range []kind{ours, theirs} {
+	stages := md.stages
+	if stages == nil {
+		stages = []stage{{kind: ours}, {kind: theirs}}
+	}
+	before := stage{kind: theirs}
+	for _, st := range stages {
+		k := st.kind
+		if st.policy == memberlist.SealRequired {
+			c.eventually(3*c.unit, "readiness", c.oldSealing)
+		}
 		for _, s := range c.plan {
+			s.policy = st.policy
 			i := slices.IndexFunc(c.nodes, func(n node) bool { return n.name() == s.name })
 			c.replace(users, c.nodes[i], k, s, how)
+			if md.stages != nil {
+				// v0.7.0 in the place of SealPreferred misses packets until the others hear of the change.
+				c.liveOn(k == ours || before.policy == memberlist.SealCompatible)
+			}
 		}
+		before = st
 		if got := len(c.of(k)); got != replacedNodes {
 			t.Fatalf("%d nodes are %s", got, k)
 		}
 	}
 	checkTruth(c)
 	t.Logf("%d reliable messages, none lost", users.end())
+}
+
+// liveOn checks that packets arrive between all nodes, and that nobody fails in some probe intervals.
+func (c *cluster) liveOn(packets bool) {
+	c.t.Helper()
+	since := c.marks()
+	if packets {
+		sendAll(c, c.nodes, "packet", node.sendPacket)
+	}
+	c.wait(3 * c.pace.probe)
+	if why := c.nobodyLeft(since); why != "" {
+		c.t.Error(why)
+	}
+}
+
+// oldSealing explains which node is not ready for SealRequired.
+func (c *cluster) oldSealing() string {
+	for _, n := range c.nodes {
+		if r, err := n.(*ourNode).list.Readiness(context.Background()); err != nil || len(r.OldSealing) > 0 {
+			return fmt.Sprintf("%s: %+v, %v", n.name(), r, err)
+		}
+	}
+	return ""
 }
 
 // replace puts a node of a kind in the place of another of that name.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
@@ -26,7 +27,7 @@ func TestRandomFaults(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*runs; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			run(t, func(c cluster) {
-				r := &randomRun{cluster: c, sent: map[string]*node{}, rng: rand.New(rand.NewPCG(seed, 0))}
+				r := &randomRun{cluster: c, sent: map[string]*node{}, rng: rand.New(rand.NewPCG(seed, 0)), sealed: seed%2 == 1}
 				r.nodes = c.form(3+r.rng.IntN(6), r.vary)
 				for step := range 40 {
 					r.act(fmt.Sprint("#", step))
@@ -46,10 +47,18 @@ type randomRun struct {
 	rng   *rand.Rand
 	nodes []*node          // the newest process of each name; the first one never stops
 	sent  map[string]*node // the sender of each event
+
+	sealed bool // the nodes have a key, and SealPreferred or SealRequired
 }
 
 // vary gives some nodes coalescing, and some a slow handler.
 func (r *randomRun) vary(conf *Config) {
+	if list := conf.MemberlistConfig; r.sealed {
+		list.SecretKey, list.SealPolicy = []byte("0123456789abcdef"), memberlist.SealRequired
+		if conf.NodeName == "n1" {
+			list.SealPolicy = memberlist.SealPreferred
+		}
+	}
 	switch handler := conf.OnMemberEvent; r.rng.IntN(4) {
 	case 0:
 		conf.CoalescePeriod, conf.QuiescentPeriod = 30*time.Second, 10*time.Second

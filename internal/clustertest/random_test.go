@@ -67,6 +67,24 @@ var setters = map[string]func(s *settings, v string) error{
 		s.edit = append(s.edit, func(c *memberlist.Config) { c.Wires = n })
 		return err
 	},
+	"seal": func(s *settings, v string) error {
+		// All members have a key, and one of the policies in a list such as "preferred+required".
+		var policies []memberlist.SealPolicy
+		for name := range strings.SplitSeq(v, "+") {
+			policies = append(policies, 0)
+			if err := policies[len(policies)-1].UnmarshalText([]byte(name)); err != nil {
+				return err
+			}
+		}
+		s.edit = append(s.edit, func(c *memberlist.Config) {
+			sum := 0
+			for _, letter := range c.Name {
+				sum += int(letter)
+			}
+			c.SecretKey, c.SealPolicy = []byte("0123456789abcdef"), policies[sum%len(policies)]
+		})
+		return nil
+	},
 	"streampings": func(s *settings, v string) error {
 		ok, err := strconv.ParseBool(v)
 		s.edit = append(s.edit, func(c *memberlist.Config) { c.DisableTcpPings = !ok })
@@ -143,6 +161,7 @@ func randomCase(seed uint64, allowed []string) *scenario.Case {
 		c.Faults = append(c.Faults, randomFault(rng, c, allowed[kinds[rng.IntN(len(kinds))]]))
 	}
 	slices.SortStableFunc(c.Faults, func(a, b scenario.Fault) int { return cmp.Compare(a.At, b.At) })
+	pick("seal", "", "", "", "required", "preferred+required", "compatible+preferred")
 	return c
 }
 

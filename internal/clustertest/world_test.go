@@ -224,8 +224,8 @@ func (w *world) start(n *node, at netip.AddrPort, rival bool) *process {
 // live creates the Memberlist of a process and joins its cluster, once, as a program does.
 func (w *world) live(p *process) {
 	conf := memberlist.DefaultLANConfig()
-	w.configure(conf)
 	conf.Name, conf.Transport = p.node.name, p.link
+	w.configure(conf)
 	conf.Events, conf.Delegate = p.witness, metadata{p: p}
 	conf.Logger = log.New(w.log, p.id+" ", 0)
 	list, err := memberlist.Create(conf)
