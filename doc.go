@@ -262,6 +262,7 @@
 //	memberlist.go, step.go      the API; how a step of the protocol is run and carried out
 //	net.go, send.go             packets in and out; security.go: the keys
 //	stream.go, frame.go         streams: who opens and answers them; their bytes
+//	sealing.go, internal/seal   encryption version 2; replay.go: its packets; handshake.go: its streams
 //	wires.go                    idle streams whose end tells of a crash
 //	pushpull.go                 the exchange of whole tables
 //	join.go, heal.go            who begins one: Join, and the search for lost members

@@ -23,7 +23,8 @@ import (
 // network duplicates packets. msg is copied, and may be empty.
 //
 // The program may make the Node itself: Name, Addr and Port say where to send, and with
-// PMax 5 or more a checksum is added. A message that does not fit into a packet of the
+// PMax 5 or more a checksum is added. In version 2 of the encryption ([SealPolicy]) Name must
+// be the receiver's, or empty. A message that does not fit into a packet of the
 // NetTransport (about 64 KiB) gives ErrMessageTooLarge. One that is larger than
 // Config.UDPBufferSize may be fragmented or lost on the way. Other errors:
 // ErrNodeNameRequired, ErrShutdown, and those of the transport.
