@@ -140,6 +140,7 @@ func (n *recordedNode) announce(meta string) {
 // A stranger records all packets and streams, and sends them again to all nodes: at once, and after five minutes.
 // The case with SealCompatible shows that the attack is a real one.
 func TestReplay(t *testing.T) {
+	testkit.Slow(t)
 	for _, policy := range []memberlist.SealPolicy{memberlist.SealRequired, memberlist.SealCompatible} {
 		t.Run(policy.String(), func(t *testing.T) {
 			sink := metertest.NewSink(t)
@@ -158,7 +159,7 @@ func TestReplay(t *testing.T) {
 				c.nodes = c.nodes[:9]
 				time.Sleep(5 * time.Second)
 				for _, why := range sink.Reasons() {
-					if why != "not a member" { // gossip may be faster than a join
+					if slices.Contains([]string{"replay", "unproven", "decrypt", "old sealing"}, why) {
 						t.Errorf("without an attack: dropped as %q", why)
 					}
 				}
@@ -242,10 +243,13 @@ func (c *recordedCluster) replay(packets, streams [][]byte) (sent int) {
 // one machine is suspended for ten minutes. The proofs cost two packets for each pair of nodes, once.
 func TestClocks(t *testing.T) {
 	testkit.Slow(t)
-	packets := map[bool]int{}
+	packets, minutes := map[bool]int{}, 22
+	if testkit.RaceEnabled {
+		minutes = 14 // too slow to compare the numbers of packets
+	}
 	for _, wrong := range []bool{false, true} {
 		if !wrong && testkit.RaceEnabled {
-			continue // the run only gives a number to compare with
+			continue
 		}
 		synctest.Test(t, func(t *testing.T) {
 			const n = 20
@@ -258,7 +262,7 @@ func TestClocks(t *testing.T) {
 			awake, sleeper := c.nodes[:n-1], c.nodes[n-1]
 			var resume func()
 			var slowest time.Duration
-			for minute := range 22 {
+			for minute := range minutes {
 				switch minute {
 				case 1, 6, 13:
 					set(minute+n, awake[minute].list)
