@@ -1,11 +1,13 @@
 package memberlist
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log"
 	"log/slog"
 	"net"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -36,8 +38,8 @@ const (
 // DefaultWANConfig or DefaultLocalConfig and change what you need.
 //
 // Create checks the values with Validate, keeps the pointer, and sets up to three fields:
-// Keyring if SecretKey is set, and BindPort and AdvertisePort if BindPort is 0 and
-// Transport is nil. To run a second Memberlist, use Clone.
+// Keyring if SecretKey or KeySource is set, and BindPort and AdvertisePort if BindPort is 0
+// and Transport is nil. To run a second Memberlist, use Clone.
 //
 // Each field says when it is read. "Read live" means at each use, so a change takes
 // effect while the Memberlist runs. The read is not synchronised: such a change is a data
@@ -338,8 +340,8 @@ type Config struct {
 	// MetricLabels are added to every metric. Read at Create.
 	MetricLabels []metrics.Label
 
-	// QueueCheckInterval is the time between reports of the metric
-	// memberlist.queue.broadcasts. Zero means 30 s. Read live.
+	// QueueCheckInterval is the time between reports of the metrics
+	// memberlist.queue.broadcasts and memberlist.key.sealed. Zero means 30 s. Read live.
 	QueueCheckInterval time.Duration
 
 	// MsgpackUseNewTimeFormat has no effect, because no message contains a time. It
@@ -438,9 +440,17 @@ type ConfigAdditions struct {
 	// (ProbeInterval 0) it has no effect. Read live.
 	ConfirmNewcomers bool
 
+	// KeySource returns all keys, the primary key first: see KeyFile. Create, ReloadKeys and a timer each
+	// minute call it, never twice at a time, and its keys replace those of Keyring. So it undoes
+	// other changes of the Keyring, and excludes SecretKey. Its context ends after 10 s.
+	//
+	// If it fails, takes longer or returns no key, the node logs that and keeps its keys. Create
+	// fails in that case, unless Keyring has keys already. Nil means none. Read at Create.
+	KeySource func(context.Context) ([][]byte, error)
+
 	// SealPolicy says which versions of the encryption this node uses. SealRequired refuses recorded
 	// packets and streams. It needs a key, GossipVerifyIncoming and GossipVerifyOutgoing. Zero means
-	// SealCompatible. Read live.
+	// SealCompatible. Read live; Memberlist.SetSealPolicy changes it without a data race.
 	SealPolicy SealPolicy
 
 	// NodeSelection narrows down with which members this node gossips and exchanges state;
@@ -455,6 +465,35 @@ func (c Config) Format(f fmt.State, verb rune) {
 	type fields Config // without this method
 	c.SecretKey = make([]byte, len(c.SecretKey))
 	fmt.Fprintf(f, fmt.FormatString(f, verb), fields(c))
+}
+
+// LogValue implements slog.LogValuer: a group of the fields that are not zero. It has ids in place
+// of keys, and only the types of delegates, functions, loggers and the Transport.
+func (c Config) LogValue() slog.Value {
+	var attrs []slog.Attr
+	fields := reflect.ValueOf(c)
+	for _, f := range reflect.VisibleFields(fields.Type()) {
+		v := fields.FieldByIndex(f.Index)
+		if !f.IsExported() || v.IsZero() {
+			continue
+		}
+		var shown any
+		switch kind := v.Kind(); {
+		case f.Name == "SecretKey":
+			shown = "invalid"
+			if id, err := IDOfKey(c.SecretKey); err == nil {
+				shown = id
+			}
+		case f.Name == "Keyring":
+			shown = c.Keyring.ids()
+		case kind == reflect.Interface, kind == reflect.Pointer, kind == reflect.Func:
+			shown = fmt.Sprintf("%T", v.Interface()) // the value may hold a key
+		default:
+			shown = v.Interface()
+		}
+		attrs = append(attrs, slog.Any(f.Name, shown))
+	}
+	return slog.GroupValue(attrs...)
 }
 
 // BuildVsnArray returns the six version bytes that this node announces: the

@@ -20,12 +20,12 @@ import (
 // others.
 //
 // Create refuses a Config about which Config.Validate complains. It returns
-// ErrMetaTooLarge if Delegate.NodeMeta returns too much. Other errors come from the
-// transport and its address. When Create fails, it leaves nothing running or bound. A
+// ErrMetaTooLarge if Delegate.NodeMeta returns too much. Other errors come from
+// KeySource, the transport and its address. When Create fails, it leaves nothing running or bound. A
 // Transport that the caller supplied stays open and belongs to the caller.
 //
 // Create keeps conf and reads it as long as the node runs. See Config for the changes
-// that are possible meanwhile. Create itself sets Keyring if SecretKey is set. If
+// that are possible meanwhile. Create itself sets Keyring if SecretKey or KeySource is set. If
 // BindPort is 0 and Transport is nil, it sets BindPort, and AdvertisePort unless
 // AdvertiseAddr is set and AdvertisePort is neither 0 nor 7946.
 //
@@ -40,11 +40,15 @@ func Create(conf *Config) (*Memberlist, error) {
 		return nil, err
 	}
 	log := newLogger(conf)
+	keys, err := openKeySource(conf, log)
+	if err != nil {
+		return nil, err
+	}
 	transport, own, err := openTransport(conf, log)
 	if err != nil {
 		return nil, err
 	}
-	m, err := create(conf, log, transport)
+	m, err := create(conf, log, transport, keys)
 	if err != nil && own {
 		err = errors.Join(err, transport.Shutdown())
 	}
@@ -52,7 +56,7 @@ func Create(conf *Config) (*Memberlist, error) {
 }
 
 // create starts a node on a transport.
-func create(conf *Config, log *logs.Logger, transport Transport) (*Memberlist, error) {
+func create(conf *Config, log *logs.Logger, transport Transport, keys *keySource) (*Memberlist, error) {
 	ip, port, err := advertised(conf, transport)
 	if err != nil {
 		return nil, err
@@ -64,6 +68,7 @@ func create(conf *Config, log *logs.Logger, transport Transport) (*Memberlist, e
 		label:       []byte(conf.Label),
 		labelHeader: labelHeader(conf.Label),
 		transport:   transport,
+		keySource:   keys,
 		created:     time.Now(),
 		log:         log,
 		meter:       meter.New(conf.MetricLabels),
@@ -107,6 +112,9 @@ func create(conf *Config, log *logs.Logger, transport Transport) (*Memberlist, e
 	for _, loop := range []func(){m.packetLoop, m.streamLoop, m.timerLoop} {
 		m.loops.Enter()
 		go loop()
+	}
+	if keys != nil && m.loops.Enter() {
+		go m.keyLoop()
 	}
 	if m.netTransport != nil {
 		m.netTransport.deliverTo(m.receive)

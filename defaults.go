@@ -152,6 +152,9 @@ func (v *validator) secrets() {
 	if len(key) == 0 {
 		return
 	}
+	if v.c.KeySource != nil {
+		v.complain("SecretKey", nil, "SecretKey and KeySource exclude each other; keys for the case that KeySource fails at the start belong in Keyring")
+	}
 	if err := ValidateKey(key); err != nil {
 		// No value: a key with a mistake in it is a secret, too.
 		v.complain("SecretKey", nil, "SecretKey of %d bytes: %w", len(key), err)
@@ -171,7 +174,9 @@ func (v *validator) sealing() {
 }
 
 // willHaveKeys reports whether the Keyring has a key after Create.
-func (c *Config) willHaveKeys() bool { return c.EncryptionEnabled() || len(c.SecretKey) > 0 }
+func (c *Config) willHaveKeys() bool {
+	return c.EncryptionEnabled() || len(c.SecretKey) > 0 || c.KeySource != nil
+}
 
 func (v *validator) logs() {
 	c := v.c
@@ -433,7 +438,7 @@ func (c *Config) maxPacketOverhead(encrypted bool) int {
 	switch {
 	case !encrypted || !c.GossipVerifyOutgoing:
 		return n
-	case c.SealPolicy == SealCompatible:
+	case c.SealPolicy.load() == SealCompatible:
 		return n + sealOverhead(c.sealVersion())
 	}
 	return n + max(sealOverhead(c.sealVersion()), seal.Overhead)

@@ -5,10 +5,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"log"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -377,6 +380,70 @@ func ExampleKeyring() {
 	// everybody accepts the new key
 	// everybody uses the new key
 	// nobody accepts the old key
+}
+
+// Rotate a key through a file. Readiness says when the next step is safe.
+func ExampleKeyFile() {
+	dir, err := os.MkdirTemp("", "keys")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	write := func(member string, keys ...[]byte) {
+		var text string
+		for _, key := range keys {
+			text += base64.StdEncoding.EncodeToString(key) + "\n"
+		}
+		// After a rename, no reader sees half of a file.
+		path := filepath.Join(dir, member)
+		if err := cmp.Or(os.WriteFile(path+".new", []byte(text), 0o600), os.Rename(path+".new", path)); err != nil {
+			log.Fatal(err)
+		}
+	}
+
+	oldKey, newKey := []byte("an old 16 b. key"), []byte("a new, much longer 32 bytes key.")
+	oldID, _ := memberlist.IDOfKey(oldKey)
+	newID, _ := memberlist.IDOfKey(newKey)
+	var lists []*memberlist.Memberlist
+	for _, name := range []string{"a", "b"} {
+		write(name, oldKey)
+		conf := exampleConfig(name)
+		conf.KeySource = memberlist.KeyFile(filepath.Join(dir, name))
+		list := start(conf, lists...)
+		defer list.Shutdown()
+		lists = append(lists, list)
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	deploy := func(keys ...[]byte) {
+		for _, list := range lists {
+			write(list.LocalNode().Name, keys...)
+			if err := list.ReloadKeys(ctx); err != nil { // or wait for a minute
+				log.Fatal(err)
+			}
+		}
+	}
+	await := func(what string, safe func(*memberlist.Readiness) bool) {
+		for ; ; time.Sleep(time.Second) {
+			r, err := lists[1].Readiness(ctx)
+			if err != nil {
+				log.Fatal(err)
+			}
+			if safe(r) {
+				fmt.Println(what)
+				return
+			}
+		}
+	}
+	deploy(oldKey, newKey)
+	await("everybody has the new key", func(r *memberlist.Readiness) bool { return r.MayUse(newID) })
+	deploy(newKey, oldKey)
+	await("nobody uses the old key", func(r *memberlist.Readiness) bool { return r.MayRemove(oldID) })
+	deploy(newKey)
+	// Output:
+	// everybody has the new key
+	// nobody uses the old key
 }
 
 // countingTransport is a NetTransport that counts the packets sent. A program can also

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/seal"
 )
 
@@ -79,7 +80,8 @@ type ringKey struct {
 	sealedOld  atomic.Uint64 // in versions 0 and 1
 	sealedNew  atomic.Uint64 // in version 2
 	opened     atomic.Uint64
-	lastOpened atomic.Int64 // Unix nanoseconds
+	lastOpened atomic.Int64  // Unix nanoseconds
+	reported   atomic.Uint64 // how many of sealedOld and sealedNew the metric has counted
 }
 
 func newRingKey(secret []byte) (*ringKey, error) {
@@ -103,4 +105,27 @@ func newRingKey(secret []byte) (*ringKey, error) {
 func (k *ringKey) countOpened(now time.Time) {
 	k.lastOpened.Store(now.UnixNano())
 	k.opened.Add(1)
+}
+
+// wornAfter is half of the 2^32 messages that AES-GCM may encrypt under one key with random
+// nonces (NIST SP 800-38D, section 8.3).
+const wornAfter = 1 << 31
+
+// reportKeys reports what each key has encrypted since the last call. Once a day it warns if the
+// primary key wears out; warned is when it last did.
+func (m *Memberlist) reportKeys(now time.Time, warned *time.Time) {
+	for i, key := range m.config.Keyring.keys() {
+		// Nodes may share a Keyring. Only the node that advances reported counts the difference.
+		before := key.reported.Load()
+		old := key.sealedOld.Load()
+		if all := old + key.sealedNew.Load(); all > before && key.reported.CompareAndSwap(before, all) {
+			m.meter.ReportSealed(key.ID, int(all-before))
+		}
+		// All members use the key about as much as this node.
+		if total := old * uint64(m.NumMembers()); i == 0 && total > wornAfter &&
+			m.config.sealPolicy() != SealRequired && now.Sub(*warned) >= 24*time.Hour {
+			*warned = now
+			m.log.Write(logs.KeyWorn, total, KeyID(key.ID))
+		}
+	}
 }

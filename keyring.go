@@ -180,6 +180,14 @@ func (k *Keyring) primary() *ringKey {
 	return nil
 }
 
+// ids returns the ids of all keys, the primary key first.
+func (k *Keyring) ids() (ids []KeyID) {
+	for _, key := range k.keys() {
+		ids = append(ids, key.ID)
+	}
+	return ids
+}
+
 // keyWithID returns the key with that id, or nil.
 func keyWithID(ring []*ringKey, id KeyID) *ringKey {
 	for _, key := range ring {

@@ -27,6 +27,7 @@ type Memberlist struct {
 	transport    Transport
 	aware        NodeAwareTransport // transport, if it is one
 	netTransport *NetTransport      // transport, if it is one
+	keySource    *keySource         // nil without Config.KeySource
 	created      time.Time
 	log          *logs.Logger
 	meter        *meter.Meter
@@ -57,6 +58,8 @@ type Memberlist struct {
 	accused     atomic.Int64 // when this node last refuted an accusation
 	unreachable atomic.Int64 // when others last seemed not to reach this node at its address
 
+	policyChange sync.Mutex // held by SetSealPolicy, which takes mu under it
+
 	sealer      sealer
 	outbox      outbox
 	recent      recentMessages
@@ -67,6 +70,7 @@ type Memberlist struct {
 	// callbacks and workers only shutdownGrace, because a callback may have called Shutdown.
 	//
 	//	packetLoop, timerLoop, streamLoop  loops: from Create to Shutdown
+	//	keyLoop                            loops: the same, with a KeySource
 	//	joining.run                        loops: for each argument and address of a Join
 	//	serveStream, runDial               loops, then workers: for each stream
 	//	wireLoop                           wireLoops, then workers: for each open wire
@@ -76,6 +80,7 @@ type Memberlist struct {
 	//	notifyLoop                         workers: for each Watch with a Notify
 	//	tellLater                          workers: until the program has the user data
 	//	writeLoop                          workers: while packets wait for a custom transport
+	//	keySource.load                     workers: while the KeySource runs
 	//	reportBlocked                      loops: now and then while callbacks run
 	callbacks callGate    // calls of user code in progress
 	loops     wait.Gate   // goroutines that end soon after stop is closed
@@ -105,6 +110,10 @@ func (m *Memberlist) NumMembers() int { return int(m.view.count.Load()) }
 // StateLeft. The result is shared and must not be modified. It never changes, so call
 // LocalNode again to see changes. LocalNode takes constant time and no lock.
 func (m *Memberlist) LocalNode() *Node { return m.self.Load() }
+
+// Format prints the name of this node for every verb, because package fmt would print the
+// Config with its SecretKey for some of them.
+func (m *Memberlist) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "memberlist %q", m.name) }
 
 // ProtocolVersion returns the present value of Config.ProtocolVersion.
 func (m *Memberlist) ProtocolVersion() uint8 { return m.config.ProtocolVersion }

@@ -20,7 +20,7 @@ import (
 //
 // A new cluster can begin with SealRequired. A running cluster takes one step at a time, on all members,
 // forth or back: neighbouring policies understand each other.
-type SealPolicy uint8
+type SealPolicy uint32
 
 const (
 	// SealCompatible sends what v0.7.0 sends, and accepts all versions.
@@ -59,10 +59,11 @@ func (p *SealPolicy) UnmarshalText(text []byte) error {
 
 // sealPolicy returns the policy that is in force. A node that sends plaintext has SealCompatible.
 func (c *Config) sealPolicy() SealPolicy {
-	if c.SealPolicy == SealCompatible || !c.GossipVerifyOutgoing || !c.Keyring.enabled() {
+	p := c.SealPolicy.load()
+	if p == SealCompatible || !c.GossipVerifyOutgoing || !c.Keyring.enabled() {
 		return SealCompatible
 	}
-	return min(c.SealPolicy, SealRequired)
+	return min(p, SealRequired)
 }
 
 // sealingFor returns the version for a stream, or for a packet of the program.
@@ -89,7 +90,7 @@ func (m *Memberlist) packetKey(d *swim.Datagram) (key *ringKey, version2 bool, e
 	case conf.GossipVerifyOutgoing || d.Sealing == swim.SealNew:
 		key = conf.Keyring.primary()
 	}
-	return key, key != nil && (d.Sealing == swim.SealNew || d.Sealing != swim.SealOld && conf.SealPolicy >= SealRequired), nil
+	return key, key != nil && (d.Sealing == swim.SealNew || d.Sealing != swim.SealOld && conf.SealPolicy.load() >= SealRequired), nil
 }
 
 // sealer makes the headers of everything that this node sends in version 2.

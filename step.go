@@ -145,12 +145,13 @@ func (o *outcome) release() {
 }
 
 // timerLoop runs a step whenever the protocol's next deadline has come. Now and then it
-// also reports the length of the gossip queue, and lets the outbox free memory. Create
-// starts it. It ends when Shutdown closes m.stop; Shutdown waits for it in m.loops.
+// also reports the length of the gossip queue and the use of keys, and lets the outbox free memory.
+// Create starts it. It ends when Shutdown closes m.stop; Shutdown waits for it in m.loops.
 func (m *Memberlist) timerLoop() {
 	defer m.loops.Leave()
 	defer m.wakeup.timer.Stop()
 	reported := time.Now()
+	var warnedOfWear time.Time
 	busy := map[swim.Endpoint]bool{} // for which gossip still waits in the outbox
 	for {
 		select {
@@ -181,6 +182,7 @@ func (m *Memberlist) timerLoop() {
 		if now := time.Now(); now.Sub(reported) >= m.config.queueCheckInterval() {
 			reported = now
 			m.meter.Report(meter.QueueBroadcasts, queued)
+			m.reportKeys(now, &warnedOfWear)
 			m.log.FlushSuppressed(false)
 			m.outbox.trim()
 		}

@@ -11,6 +11,7 @@
 package memberlist
 
 import (
+	"context"
 	"net"
 
 	real "github.com/swimguard/memberlist"
@@ -403,6 +404,14 @@ func DefaultWANConfig() *Config { return real.DefaultWANConfig() }
 
 // IDOfKey returns the id of a key.
 func IDOfKey(key []byte) (KeyID, error) { return real.IDOfKey(key) }
+
+// KeyFile returns a Config.KeySource that reads the file at path.
+func KeyFile(path string) func(context.Context) ([][]byte, error) { return real.KeyFile(path) }
+
+// KeyFromPassphrase derives a key of 32 bytes.
+func KeyFromPassphrase(passphrase string, cluster string) ([]byte, error) {
+	return real.KeyFromPassphrase(passphrase, cluster)
+}
 
 // LogAddress returns "from=<addr>", which is how log lines name a peer.
 func LogAddress(addr net.Addr) string { return real.LogAddress(addr) }

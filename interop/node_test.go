@@ -52,6 +52,7 @@ type setup struct {
 	protocol  uint8
 	addr      netip.AddrPort // where it listens; zero: the medium chooses
 	keys      [][]byte       // the first is primary
+	keyFile   string         // of ours, in place of keys
 	keyring   bool           // have a ring, if only an empty one
 	verifyIn  bool
 	verifyOut bool

@@ -29,7 +29,9 @@ func newOurs(s setup, transport memberlist.Transport) (node, error) {
 	c.SuspicionMult, c.IndirectChecks = s.pace.suspicionMult, allRelays
 	c.HealInterval, c.SealPolicy = s.pace.heal, s.policy
 	c.LogOutput, c.Delegate, c.Events = n.b, n.b, n
-	if s.keyring {
+	if s.keyFile != "" {
+		c.KeySource = memberlist.KeyFile(s.keyFile)
+	} else if s.keyring {
 		ring, err := memberlist.NewKeyring(s.keys, first(s.keys))
 		if err != nil {
 			return nil, err

@@ -17,6 +17,10 @@ import (
 // EncryptionEnabled reports whether memberlist has a keyring.
 func (s *Serf) EncryptionEnabled() bool { return s.conf.MemberlistConfig.Keyring != nil }
 
+// Format prints the name of this node for every verb, because package fmt would print the
+// SecretKey of memberlist for some of them.
+func (s *Serf) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "serf %q", s.conf.NodeName) }
+
 // ReadKeyringFile returns the keys in a Config.KeyringFile, for MemberlistConfig.Keyring. Leave SecretKey
 // empty then, or that becomes the primary key again. Before the first change of a key there is no
 // file, and the error is fs.ErrNotExist.
@@ -55,6 +59,13 @@ func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
 	installed := slices.ContainsFunc(ring.GetKeys(), func(key []byte) bool { return slices.Equal(key, request.Key) })
 	if q.Name == queryInstallKey && !installed && len(ring.GetKeys()) >= maxKeys {
 		return &message.KeyResponse{Message: fmt.Sprintf("the keyring is full: it has %d keys", maxKeys)}
+	}
+	if s.conf.MemberlistConfig.KeySource != nil { // the next reload would undo a change
+		primary := slices.Equal(ring.GetPrimaryKey(), request.Key)
+		if map[string]bool{queryInstallKey: installed, queryUseKey: primary, queryRemoveKey: !installed}[q.Name] {
+			return &message.KeyResponse{Result: true}
+		}
+		return &message.KeyResponse{Message: "this member takes its keys from a KeySource; change them there"}
 	}
 	if err := change(request.Key); err != nil {
 		return &message.KeyResponse{Message: err.Error()}

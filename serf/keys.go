@@ -18,7 +18,8 @@ import (
 // KeyManager changes the encryption keys of all living members. A key is 16, 24 or 32 bytes in base64.
 // To replace one, call InstallKey, CheckUseKey and UseKey with the new key, then CheckRemoveKey and
 // RemoveKey with the old one. Repeat each step until it succeeds. A member that was down during
-// InstallKey cannot return after UseKey, unless you give it the new key by hand.
+// InstallKey cannot return after UseKey, unless you give it the new key by hand. A member with a
+// memberlist.Config.KeySource refuses every request that would change its keys.
 //
 // Each method waits until all members have answered, or for Serf.DefaultQueryTimeout. It fails if a
 // member has refused or was silent. The KeyResponse is never nil, and names these members.

@@ -1,6 +1,7 @@
 package serf
 
 import (
+	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/testkit"
 )
 
 func withKeys(keys ...string) func(*Config) {
@@ -89,5 +91,35 @@ func TestOnlyKeyManagersAreObeyed(t *testing.T) {
 		c.equal("keys for another", r.Keys, "map[]")
 		r, _ = nodes[0].KeyManager().ListKeys()
 		c.equal("keys for the manager", r.Keys, map[string]int{oldKey: 2})
+	})
+}
+
+func TestKeyManagerDoesNotFightAKeySource(t *testing.T) {
+	run(t, func(c cluster) {
+		s := c.start("a", func(conf *Config) {
+			conf.MemberlistConfig.KeySource = func(context.Context) ([][]byte, error) { return [][]byte{[]byte("an old key of 16")}, nil }
+		})
+		keys := s.KeyManager()
+		r, err := keys.InstallKey(newKey)
+		c.equal("a change", fmt.Sprint(r.Messages, err), "map[a:this member takes its keys from a KeySource; change them there] 1/1 nodes reported failure")
+		c.must(errorOf(keys.InstallKey(oldKey)))
+		c.must(errorOf(keys.UseKey(oldKey)))
+		c.must(errorOf(keys.RemoveKey(newKey)))
+		if errorOf(keys.UseKey(newKey)) == nil || errorOf(keys.RemoveKey(oldKey)) == nil {
+			t.Error("a change was confirmed")
+		}
+		r, err = keys.ListKeys()
+		c.equal("the keys", fmt.Sprint(r.Keys, err), fmt.Sprintf("map[%s:1] <nil>", oldKey))
+	})
+}
+
+func TestNoKeyIsPrinted(t *testing.T) {
+	key := []byte("an old key of 16")
+	conf := DefaultConfig()
+	conf.MemberlistConfig.SecretKey = key
+	testkit.HidesKeys(t, testkit.Printed(conf)+testkit.Printed(*conf), key)
+	run(t, func(c cluster) {
+		n := c.start("a", func(conf *Config) { conf.MemberlistConfig.SecretKey = key })
+		testkit.HidesKeys(t, testkit.Printed(n.Serf), key)
 	})
 }

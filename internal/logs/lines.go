@@ -150,6 +150,22 @@ var (
 		"Binding to public address without encryption!",
 		"Anybody who can reach the port can join.",
 		"Set `SecretKey`.")
+	KeysLoaded = event(info, "keys loaded",
+		"Keys loaded: encrypting with {primary}, accepting {keys}",
+		"`KeySource` has returned other keys than the node had. The line has their ids.",
+		"Nothing.").aboutAny()
+	KeysNotLoaded = lasting(warn, "keys not loaded",
+		"Keeping the present keys: {err}",
+		"`KeySource` has failed, has not answered, or has returned no key or a wrong one. The node asks again each minute.",
+		"Repair the source before the next step of a rotation, and before a restart.")
+	KeyFileOpen = lasting(warn, "key file is open to all users",
+		"The key file {path} is open to all users of this host; use chmod 600",
+		"Every user who can enter its directory can read or change the keys.",
+		"Restrict the file. Replace the keys if others may have read it.")
+	KeyWorn = lasting(warn, "key wears out",
+		"The cluster has encrypted about {messages} messages with key {key}; it is safe up to 4294967296. Replace the key, or move to SealRequired",
+		"Version 1 of the encryption draws random nonces, and two equal ones allow forgeries. The number is this node's count since its start, times the members. The line comes once a day.",
+		"Replace the key, or move to `SealRequired`.")
 	ToleranceCut = lasting(warn, "restart tolerance is longer than a suspicion",
 		"RestartTolerance is {tolerance}, but a member that restarts may be declared dead after {limit}. Raise SuspicionMult, and PauseTolerance if it is set",
 		"A suspicion ends the wait for a restart. The limit in the line is for up to ten members; with 100 it is up to twice as long.",

@@ -3,6 +3,7 @@
 package meter
 
 import (
+	"encoding/hex"
 	"slices"
 	"sync"
 	"time"
@@ -111,6 +112,13 @@ func (m *Meter) ReportDropped(why reason.Reason) { report(Dropped, 1, m.reasons[
 func (m *Meter) ReportReason(metric *Metric, n int, why string) {
 	if listening() {
 		report(metric, n, m.with(metrics.Label{Name: "reason", Value: why}))
+	}
+}
+
+// ReportSealed counts messages for KeySealed.
+func (m *Meter) ReportSealed(id [4]byte, n int) {
+	if listening() {
+		report(KeySealed, n, m.with(metrics.Label{Name: "key", Value: hex.EncodeToString(id[:])}))
 	}
 }
 

@@ -81,6 +81,8 @@ var (
 		"Compressed messages received.", "algo")
 	DecompressErrors = define(Counter, "decompress.errors_total", "messages",
 		"Compressed messages that could not be decompressed.", "algo")
+	KeySealed = define(Counter, "key.sealed", "messages",
+		"Packets and stream frames that this node has encrypted, by the id of the key. Reported every Config.QueueCheckInterval. Without SealRequired, replace a key before the sum over all members reaches 2^32.", "key")
 	Dropped = define(Counter, "dropped", "events",
 		"Packets, messages, streams and members that were not used, for one of the reasons below.", "reason")
 	SlowCallback = define(Counter, "slow_callback", "calls",

@@ -1,0 +1,93 @@
+// Package keyfile reads encryption keys from text and from files. No error contains a key, or
+// text that may be a mistyped key.
+package keyfile
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"strings"
+)
+
+// MaxSize is the size in bytes of the largest key file.
+const MaxSize = 1 << 20
+
+// ParseKey decodes a key of 16, 24 or 32 bytes in hexadecimal or base64. Text that is
+// valid in both forms counts as hexadecimal: 32 hexadecimal digits are also the base64
+// form of 24 bytes, but a random key has this form only once in 2^49 times.
+func ParseKey(text string) ([]byte, error) {
+	for _, decode := range []func(string) ([]byte, error){
+		hex.DecodeString,
+		base64.StdEncoding.DecodeString, base64.RawStdEncoding.DecodeString,
+		base64.URLEncoding.DecodeString, base64.RawURLEncoding.DecodeString,
+	} {
+		if key, err := decode(strings.TrimSpace(text)); err == nil && (len(key) == 16 || len(key) == 24 || len(key) == 32) {
+			return key, nil
+		}
+	}
+	return nil, errors.New("a key is 16, 24 or 32 bytes in hexadecimal or base64")
+}
+
+// Read returns the keys of a file, at least one. The file has one key on each line, where # begins
+// a comment, or is the JSON list that Serf writes.
+func Read(path string) ([][]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		if _, notKey := ParseKey(path); notKey == nil {
+			return nil, fmt.Errorf("the path of the key file looks like a key: %w", errors.Unwrap(err))
+		}
+		return nil, err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
+	if err != nil {
+		return nil, err
+	}
+	keys, err := parse(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return keys, nil
+}
+
+func parse(data []byte) (keys [][]byte, err error) {
+	switch {
+	case len(data) > MaxSize:
+		return nil, fmt.Errorf("the file is larger than %d bytes", MaxSize)
+	case bytes.HasPrefix(data, []byte("\xff\xfe")), bytes.HasPrefix(data, []byte("\xfe\xff")):
+		return nil, errors.New("the file is in UTF-16; save it as UTF-8")
+	}
+	text := strings.TrimPrefix(string(data), "\ufeff")
+	lines, unit := strings.Split(text, "\n"), "line"
+	if strings.HasPrefix(strings.TrimSpace(text), "[") {
+		if lines, unit = nil, "entry"; json.Unmarshal([]byte(text), &lines) != nil {
+			return nil, errors.New("the file is not a JSON list of keys") // the error of package json quotes the text
+		}
+	}
+	for i, line := range lines {
+		if line, _, _ = strings.Cut(line, "#"); strings.TrimSpace(line) == "" {
+			continue
+		}
+		key, err := ParseKey(line)
+		if err != nil {
+			return nil, fmt.Errorf("%s %d: %w", unit, i+1, err)
+		}
+		keys = append(keys, key)
+	}
+	if len(keys) == 0 {
+		return nil, errors.New("no key in it")
+	}
+	return keys, nil
+}
+
+// OpenToAll reports whether every user may read or write the file. On Windows it reports false.
+func OpenToAll(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode()&0o006 != 0 && runtime.GOOS != "windows"
+}
