@@ -25,8 +25,8 @@ func agentUsage(w io.Writer) {
 
 Runs one member and prints what happens in the cluster. The other verbs talk to
 it through its socket. SIGINT or SIGTERM makes it leave and exit with status 0;
-a second signal ends it at once. SIGHUP reads keys, tags, handlers and the log
-level anew.
+a second signal ends it at once. SIGHUP reads keys, -seal, tags, handlers and
+the log level anew.
 
   memberlist agent -name a -bind 127.0.0.1:7946 -http 127.0.0.1:7980
   memberlist agent -name b -bind 127.0.0.1:7947 -join 127.0.0.1:7946

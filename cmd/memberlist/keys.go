@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/base64"
 	"flag"
@@ -18,8 +19,10 @@ import (
 var keysVerb = clientVerb{
 	name: "keys", summary: "list or change the encryption keys of all members", args: "[list | install KEY | use KEY | remove KEY]",
 	most: math.MaxInt, timeout: 2 * time.Minute, // the general error about too many arguments would print a key
-	help: `Prints ids, never keys. To replace a key: install the new one, use it, and remove
-the old one. KEY is a key, the id of an installed one, or - for standard input,
+	help: `Pings all members under each key, and prints who has which and the next safe step.
+It prints ids, never keys. To replace a key: install the new one, use it, and remove
+the old one; an agent with -plain only lists.
+KEY is a key, the id of an installed one, or - for standard input,
 which keeps the key out of the process list. The exit status is 4 if use or remove
 might cut a member off, and 1 if a member was silent or has refused.`,
 	define: func(fs *flag.FlagSet) action {
@@ -48,14 +51,22 @@ might cut a member off, and 1 if a member was silent or has refused.`,
 }
 
 func (c *client) printKeys(all agent.Keys) {
-	rows := [][]string{{"ID", "INSTALLED", "PRIMARY"}}
+	rows := [][]string{{"ID", "INSTALLED", "PRIMARY", "MISSING ON"}}
 	for _, k := range all.Keys {
-		rows = append(rows, []string{k.ID, count(k.Installed, all.Members), count(k.Primary, all.Members)})
+		missing := human.Names(k.Missing)
+		if missing == "" && k.Installed < all.Members {
+			missing = "?"
+		}
+		rows = append(rows, []string{k.ID, count(k.Installed, all.Members), count(k.Primary, all.Members), cmp.Or(missing, "-")})
 	}
 	human.Table(c.out, rows)
 	for _, member := range slices.Sorted(maps.Keys(all.Problems)) {
 		c.say("%s: %s", human.Name(member), all.Problems[member])
 	}
+	for _, step := range all.Next {
+		c.say("next: %s", step)
+	}
+	c.say("seal: %v here. %s", all.Seal.Policy, all.Seal.Next)
 	if all.Warning != "" {
 		c.say("warning: %s", all.Warning)
 	}

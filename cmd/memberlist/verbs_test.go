@@ -128,6 +128,41 @@ func TestKeysAreRotatedAndSurviveARestart(t *testing.T) {
 	})
 }
 
+func TestKeysNamesTheNextStep(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		restart := func(name string, keys ...string) {
+			c.check("leave -agent http://"+name, exitOK)
+			os.WriteFile(name+".keys", []byte(strings.Join(keys, "\n")), 0o600)
+			c.start(name, "-join=10.0.0.1")
+			time.Sleep(5 * time.Second)
+		}
+		restart("c2", testKeys...)
+		c.check("keys", exitOK, "83eea98a  1 of 6     0 of 6   ?", "other members have 83eea98a")
+		c.check("keys -agent http://c2", exitOK, "if 8659c6c6 is the new key, remove 83eea98a", "if 83eea98a is the new key, install 83eea98a on a1, a2, b1, b2, c1")
+		c.check("keys install 83eea98a", exitOK, "next: use 83eea98a on a1, a2, b1, b2, c1 and 1 more")
+		restart("c2", testKeys[1], testKeys[0])
+		c.check("keys", exitOK, "next: use 83eea98a on a1, a2, b1, b2, c1:")
+
+		c.isolate("c1")
+		c.check("keys", exitFailed, "change no key yet: no answer from c1")
+		time.Sleep(time.Minute)
+		c.check("keys", exitOK, "first start or forget what has failed, because it would return with its old keys: c1.")
+		c.check("forget c1", exitOK)
+		time.Sleep(5 * time.Second)
+		if out := c.check("keys", exitOK, "5 of 5"); strings.Contains(out, "c1") {
+			t.Errorf("a forgotten member still holds up the rotation:\n%s", out)
+		}
+
+		os.WriteFile("both.keys", []byte(strings.Join(testKeys, "\n")), 0o600)
+		c.start("p1", "-plain", "-key-file=both.keys", "-seal=preferred")
+		c.start("p2", "-plain")
+		c.check("join 10.0.0.7 -agent http://p2", exitOK)
+		c.check("keys -agent http://p1", exitOK, "83eea98a  1 of 2     0 of 2   p2", "install 83eea98a on p2: append it to the key files.",
+			"seal: preferred here. Before -seal required, set -seal preferred on p2.")
+		c.check("keys use 83eea98a -agent http://p1", exitFailed, "only lists keys")
+	})
+}
+
 func TestVerbsOnTheirEdges(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.start("plain", "-plain", "-map=off")

@@ -11,6 +11,7 @@
 //	api.go, info.go         its own HTTP paths; its load and profiles
 //	message.go, tags.go     user events and queries; tags
 //	keys.go, rotation.go    reading keys; changing them on all members
+//	nextstep.go             what the verb keys advises
 //	health.go, consul.go    systemd and Kubernetes; the members in Consul's shape
 //	handlers.go, rpc.go     scripts and webhooks; Serf's RPC
 //	timing.go               the flags that advise and simulate have too
@@ -66,6 +67,7 @@ type Agent struct {
 	current        atomic.Pointer[Options]    // as at the last SIGHUP
 	lastQuery      atomic.Pointer[serf.Query] // the one that a typed answer is for
 	earlierTraffic atomic.Pointer[traffic]    // see trafficLoop
+	seal           atomic.Uint32              // the memberlist.SealPolicy in force
 	ready          atomic.Bool                // the cluster has had -expect members
 	leaving        atomic.Bool
 	tagsTurn       chan struct{} // has a value while the tags are being changed
@@ -89,6 +91,7 @@ func Start(o *Options, p Process) (*Agent, error) {
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	a.current.Store(o)
+	a.seal.Store(uint32(o.seal))
 	a.earlierTraffic.Store(trafficNow())
 	a.openLog()
 	a.openOutput()

@@ -30,7 +30,7 @@ func (a *Agent) addPaths() {
 		"POST /v1/agent/tags":    a.needsSerf(withBody(a.serveTags)),
 		"POST /v1/agent/event":   a.needsSerf(withBody(a.serveEvent)),
 		"POST /v1/agent/query":   a.needsSerf(httpapi.Stream(a.streamQuery)),
-		"POST /v1/agent/keys":    a.needsSerf(withBody(a.serveKeys)),
+		"POST /v1/agent/keys":    withBody(a.serveKeys),
 		"POST /v1/agent/log":     httpapi.Stream(a.streamLog),
 		"POST /v1/agent/profile": httpapi.Func(serveProfiles),
 	} {
@@ -73,7 +73,7 @@ func (a *Agent) needsSerf(h http.Handler) http.Handler {
 		return h
 	}
 	return httpapi.Func(func(*http.Request) (any, error) {
-		return nil, httpapi.Errorf(http.StatusConflict, "tags, events, queries and changes of keys need an agent without -plain and -meta")
+		return nil, httpapi.Errorf(http.StatusConflict, "tags, events and queries need an agent without -plain and -meta")
 	})
 }
 

@@ -87,6 +87,9 @@ func (o *Options) config() (*memberlist.Config, error) {
 	if err := o.keys(c); err != nil {
 		return nil, err
 	}
+	if c.SealPolicy = o.seal; o.seal != memberlist.SealCompatible && !c.EncryptionEnabled() {
+		return nil, fmt.Errorf("-seal %v needs -key-file or -key", o.seal)
+	}
 	return c, c.Validate()
 }
 

@@ -27,6 +27,7 @@ type Options struct {
 	joinOnce     bool
 	key, keyFile string
 	keyVersion   string // changes with -key, and whenever -key-file is written; it holds the keys
+	seal         memberlist.SealPolicy
 	label        string
 	tags         Tags
 	plain        bool // config sets it for -meta too
@@ -81,6 +82,7 @@ func (o *Options) Flags() *flag.FlagSet {
 	fs.BoolVar(&o.joinOnce, "join-once", false, "exit with status 1 when none of the -join addresses answers,\ninstead of going on to try them in the background")
 	fs.StringVar(&o.key, "key", "", "encrypt with this `key`: 16, 24 or 32 bytes in hexadecimal or base64;\nother users of this machine can read it in the process list, so prefer -key-file")
 	fs.StringVar(&o.keyFile, "key-file", "", "`file` with a key on each line: encrypt with the first, accept all;\nthe verb keys rewrites it")
+	fs.TextVar(&o.seal, "seal", memberlist.SealCompatible, "version of the encryption: `compatible|preferred|required`; required refuses recorded\npackets, and a running cluster gets there through preferred")
 	fs.StringVar(&o.label, "label", "", "only talk to members with the same `label`")
 	fs.Var(&o.tags, "tag", "describe this member with a `key=value`; repeat it for more tags")
 	fs.BoolVar(&o.plain, "plain", false, "membership only, without tags, events and queries:\nfor a cluster of programs that use memberlist without Serf")

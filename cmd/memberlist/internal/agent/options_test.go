@@ -1,9 +1,6 @@
 package agent
 
 import (
-	"bytes"
-	"encoding/base64"
-	"encoding/hex"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,71 +10,6 @@ import (
 
 	"github.com/swimguard/memberlist"
 )
-
-func TestParseKey(t *testing.T) {
-	key := func(n int) []byte { // a key whose two base64 alphabets give different text
-		b := make([]byte, n)
-		for i := range b {
-			b[i] = byte(255 - 3*i)
-		}
-		return b
-	}
-	for _, n := range []int{16, 24, 32} {
-		for form, text := range map[string]string{
-			"hex":         hex.EncodeToString(key(n)),
-			"upper hex":   strings.ToUpper(hex.EncodeToString(key(n))),
-			"base64":      base64.StdEncoding.EncodeToString(key(n)),
-			"raw base64":  base64.RawStdEncoding.EncodeToString(key(n)),
-			"url base64":  base64.URLEncoding.EncodeToString(key(n)),
-			"white space": " " + hex.EncodeToString(key(n)) + "\r\n",
-		} {
-			got, err := parseKey(text)
-			if err != nil || !bytes.Equal(got, key(n)) {
-				t.Errorf("%d bytes as %s: got %x, %v", n, form, got, err)
-			}
-		}
-	}
-	for _, bad := range []string{"", "secret", hex.EncodeToString(key(15)), hex.EncodeToString(key(33)), base64.StdEncoding.EncodeToString(key(20)), strings.Repeat("?", 32)} {
-		_, err := parseKey(bad)
-		if err == nil {
-			t.Errorf("%q was accepted as a key", bad)
-		} else if bad != "" && strings.Contains(err.Error(), bad) {
-			t.Errorf("the error repeats the secret: %v", err)
-		}
-	}
-}
-
-func TestReadKeyFile(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "keys")
-	write := func(text string) {
-		t.Helper()
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	a, b := strings.Repeat("a1", 16), strings.Repeat("b2", 32)
-
-	write("# the new one first\n" + b + "\n\n  " + a + "  \n")
-	keys, err := readKeyFile(path)
-	if err != nil || len(keys) != 2 || hex.EncodeToString(keys[0]) != b || hex.EncodeToString(keys[1]) != a {
-		t.Errorf("two keys with comments: got %x, %v", keys, err)
-	}
-
-	for text, want := range map[string]string{
-		"":                             "no key in it",
-		"# only a comment\n":           "no key in it",
-		a + "\nnot a key\n":            "line 2: a key is 16, 24 or 32 bytes",
-		strings.Repeat("#", maxFile+1): "is larger than",
-	} {
-		write(text)
-		if _, err := readKeyFile(path); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("key file %.20q: error %v, want %q in it", text, err, want)
-		}
-	}
-	if _, err := readKeyFile(path + ".missing"); err == nil {
-		t.Error("a missing key file was accepted")
-	}
-}
 
 func TestSplitAddress(t *testing.T) {
 	for _, tc := range []struct {

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 )
 
@@ -14,6 +15,10 @@ func (a *Agent) reload() error {
 	if next.plain != a.o.plain || next.keyFile != a.o.keyFile || (next.key == "") != (a.o.key == "") {
 		return errors.New("switching -plain or encryption on or off, or to another -key-file, takes a restart")
 	}
+	if err := a.list.SetSealPolicy(next.seal); err != nil {
+		return fmt.Errorf("-seal: %w", err)
+	}
+	a.seal.Store(uint32(next.seal))
 	if !a.o.plain {
 		if _, err := a.changeTags(a.ctx, func(Tags) Tags { return next.tags }); err != nil {
 			return err
@@ -26,7 +31,7 @@ func (a *Agent) reload() error {
 	}
 	// The same -key as before, or a file that the agent could not write, must not undo a rotation.
 	if before := a.current.Swap(next); next.keyVersion != before.keyVersion {
-		if err := replaceKeys(a.o.Config.Keyring, next.Config.Keyring.GetKeys()); err != nil {
+		if err := a.o.Config.Keyring.SetKeys(next.Config.Keyring.GetKeys()); err != nil {
 			return err
 		}
 	}
@@ -48,4 +53,4 @@ func (a *Agent) reload() error {
 }
 
 // reloaded are the flags that reload puts into effect.
-var reloaded = []string{"key", "log", "tag", "on", "on-timeout", "webhook-key-file"}
+var reloaded = []string{"key", "log", "tag", "on", "on-timeout", "seal", "webhook-key-file"}

@@ -67,3 +67,27 @@ func TestAgentWarnsOfSecretsThatDoNotProtect(t *testing.T) {
 		a.shows("takes a restart", "setting=serf-rpc-key", "takes a restart", "setting=token-file")
 	})
 }
+
+func TestReloadTakesOnlySafeStepsOfTheSealPolicy(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeIn(t, ".", "keys", strings.Repeat("0a", 16))
+	writeIn(t, ".", "a.json", `{}`)
+	if _, err := Load([]string{"-seal", "preferred"}, environment{}.lookup); err == nil || !strings.Contains(err.Error(), "needs -key-file") {
+		t.Errorf("-seal without a key: %v", err)
+	}
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		a := open("a", "-key-file keys -config a.json")
+		open("b", "-key-file keys -join "+firstAgent).shows("joined    a")
+		set := func(policy, want string, logged ...string) {
+			t.Helper()
+			writeIn(t, ".", "a.json", `{"seal": "`+policy+`"}`)
+			a.hangUp <- syscall.SIGHUP
+			a.shows(logged...)
+			a.answers("POST /v1/agent/keys", 200, `"policy":"`+want+`"`)
+		}
+		set("required", "compatible", "cannot go from compatible to required")
+		set("preferred", "preferred")
+		set("required", "preferred", "would cut off 1 of the members")
+		set("sealed", "preferred", "is no seal policy")
+	})
+}

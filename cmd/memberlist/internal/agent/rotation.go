@@ -3,10 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
-	"crypto/hkdf"
-	"crypto/sha256"
 	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,45 +11,64 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
+	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/serf"
 )
 
 // KeysRequest is the body of POST /v1/agent/keys.
 type KeysRequest struct {
 	Action string `json:"action"` // list (the default), install, use or remove
-	Key    string `json:"key"`    // for use and remove also its id
+	Key    string `json:"key"`    // or the id of a key that some member has
 	Force  bool   `json:"force"`  // go on even if that may cut members off
 }
 
 // Keys says which keys the members have after a KeysRequest.
 type Keys struct {
 	Members  int               `json:"members"`
-	Keys     []KeyCount        `json:"keys"`
+	Keys     []KeyCount        `json:"keys"`           // those of this agent first, beginning with its primary key
+	Lost     []string          `json:"lost,omitempty"` // failed members, which may return with old keys
+	Next     []string          `json:"next"`           // the next safe step of a rotation, in sentences
+	Seal     Seal              `json:"seal"`
 	Problems map[string]string `json:"problems,omitempty"` // by member
 	Warning  string            `json:"warning,omitempty"`
 }
 
 // KeyCount says how many members accept a key, and how many encrypt with it.
 type KeyCount struct {
-	ID        string `json:"id"`
-	Installed int    `json:"installed"`
-	Primary   int    `json:"primary"`
+	ID        string   `json:"id"`
+	Installed int      `json:"installed"`
+	Primary   int      `json:"primary"`
+	Missing   []string `json:"missing,omitempty"` // known only for the keys of this agent
 }
 
-// keyID names a key, given in base64, without telling anything about it.
+// Seal says how far the move to memberlist.SealRequired is.
+type Seal struct {
+	Policy memberlist.SealPolicy `json:"policy"`        // of this agent
+	Old    []string              `json:"old,omitempty"` // see memberlist.Readiness.OldSealing
+	Next   string                `json:"next"`
+}
+
+// keyID returns the id of a key in base64, or "invalid" for other text.
 func keyID(key string) string {
 	secret, _ := base64.StdEncoding.DecodeString(key)
-	id, _ := hkdf.Key(sha256.New, secret, nil, "memberlist key id", 4)
-	return hex.EncodeToString(id)
+	id, err := memberlist.IDOfKey(secret)
+	if err != nil {
+		return "invalid"
+	}
+	return id.String()
 }
 
 func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
-	if !a.node.EncryptionEnabled() { // the key would travel in the clear
+	if !a.o.Config.EncryptionEnabled() { // the key would travel in the clear
 		return nil, httpapi.Errorf(http.StatusConflict, "this agent does not encrypt; make a key with keygen, and start all agents with -key-file")
 	}
 	all := Keys{Problems: map[string]string{}}
 	if r.Action != "" && r.Action != "list" {
+		if a.o.plain {
+			return nil, httpapi.Errorf(http.StatusConflict, "an agent with -plain or -meta only lists keys; to change them, edit each -key-file and send SIGHUP")
+		}
 		changed, err := a.changeKey(ctx, r)
 		if changed == nil || changed.NumNodes == 0 {
 			return nil, err
@@ -61,16 +77,50 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 			all.Warning = "this agent has -key, so a restart undoes the change; use -key-file"
 		}
 	}
-	listed, err := a.node.KeyManager().ListKeysContext(ctx, nil)
-	if all.Members = listed.NumNodes; all.Members == 0 {
+	ready, err := a.list.Readiness(ctx)
+	if err != nil {
 		return nil, err
 	}
-	maps.Copy(all.Problems, listed.Messages)
-	for key, n := range listed.Keys {
-		all.Keys = append(all.Keys, KeyCount{keyID(key), n, listed.PrimaryKeys[key]})
+	all.count(ready)
+	if !a.o.plain {
+		listed, err := a.node.KeyManager().ListKeysContext(ctx, nil)
+		if listed.NumNodes == 0 {
+			return nil, err
+		}
+		all.addOthers(listed)
 	}
-	slices.SortFunc(all.Keys, func(a, b KeyCount) int { return cmp.Or(b.Primary-a.Primary, cmp.Compare(a.ID, b.ID)) })
+	policy := memberlist.SealPolicy(a.seal.Load())
+	all.Next, all.Seal = a.nextKeyStep(ready, &all), Seal{policy, ready.OldSealing, nextSealStep(policy, ready, all.Members)}
 	return all, nil
+}
+
+// count adds the keys of this agent.
+func (all *Keys) count(r *memberlist.Readiness) {
+	var answered []string
+	for _, k := range r.Keys {
+		answered = append(answered, k.Using...)
+	}
+	slices.Sort(answered) // a member that has changed its primary key meanwhile is there twice
+	n := len(slices.Compact(answered))
+	all.Members, all.Lost = n+len(r.Silent), r.Lost
+	for _, k := range r.Keys {
+		all.Keys = append(all.Keys, KeyCount{k.ID.String(), n - len(k.Missing), len(k.Using), k.Missing})
+	}
+	for _, name := range r.Silent {
+		all.Problems[name] = cmp.Or(all.Problems[name], "no answer")
+	}
+}
+
+// addOthers adds the keys that only other members have, which pings cannot find.
+func (all *Keys) addOthers(listed *serf.KeyResponse) {
+	maps.Copy(all.Problems, listed.Messages)
+	own := len(all.Keys)
+	for key, n := range listed.Keys {
+		if id := keyID(key); !slices.ContainsFunc(all.Keys, func(k KeyCount) bool { return k.ID == id }) {
+			all.Keys = append(all.Keys, KeyCount{ID: id, Installed: n, Primary: listed.PrimaryKeys[key]})
+		}
+	}
+	slices.SortFunc(all.Keys[own:], func(a, b KeyCount) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 var stepBefore = map[string]string{"use": `"keys install" with this key`, "remove": `"keys use" with another key`}
@@ -104,7 +154,7 @@ func (a *Agent) changeKey(ctx context.Context, r KeysRequest) (*serf.KeyResponse
 
 // findKey takes a key or the id of an installed key, and returns the key in base64.
 func (a *Agent) findKey(ctx context.Context, text string) (string, error) {
-	secret, err := parseKey(text)
+	secret, err := keyfile.ParseKey(text)
 	if err == nil {
 		return base64.StdEncoding.EncodeToString(secret), nil
 	}

@@ -1,0 +1,81 @@
+package agent
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/human"
+)
+
+// nextKeyStep says in sentences how a rotation goes on. all has the counts of r.
+func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string) {
+	switch newest, known := a.newestKey(r); {
+	case len(r.Silent) > 0:
+		return []string{fmt.Sprintf("change no key yet: no answer from %s. Such a member is down, or encrypts with a key that this agent lacks.", human.Names(r.Silent))}
+	case len(r.Keys) == 1 && len(all.Keys) > 1:
+		return []string{fmt.Sprintf("other members have %s, and this agent does not. Install it here if it is new, or remove it there if it is old.", all.Keys[1].ID)}
+	case len(r.Keys) == 1:
+		return []string{"no rotation is under way. To begin one, install a new key on all members."}
+	case known:
+		lines = []string{a.stepTowards(newest, r)}
+	default:
+		for _, k := range []memberlist.KeyReadiness{r.Keys[0], r.Keys[len(r.Keys)-1]} {
+			lines = append(lines, fmt.Sprintf("if %v is the new key, %s", k.ID, a.stepTowards(k, r)))
+		}
+	}
+	if len(r.Lost) > 0 {
+		lines = slices.Insert(lines, 0, fmt.Sprintf("first start or forget what has failed, because it would return with its old keys: %s.", human.Names(r.Lost)))
+	}
+	return lines
+}
+
+// newestKey returns the key that this agent has got last. The order of the keys that it has started with is not known.
+func (a *Agent) newestKey(r *memberlist.Readiness) (newest memberlist.KeyReadiness, known bool) {
+	last := a.started
+	for _, u := range a.o.Config.Keyring.Usage() {
+		i := slices.IndexFunc(r.Keys, func(k memberlist.KeyReadiness) bool { return k.ID == u.ID })
+		if i >= 0 && u.Added.After(last) {
+			newest, known, last = r.Keys[i], true, u.Added
+		}
+	}
+	return newest, known
+}
+
+// stepTowards returns the next safe step that makes key the only one. r has at least two keys, and nobody is silent.
+func (a *Agent) stepTowards(key memberlist.KeyReadiness, r *memberlist.Readiness) string {
+	how := func(verb, inFiles string) string {
+		if a.o.plain {
+			return inFiles + "."
+		}
+		return fmt.Sprintf("run \"keys %s\", or %s.", verb, inFiles)
+	}
+	if !r.MayUse(key.ID) {
+		return fmt.Sprintf("install %v on %s: %s", key.ID, human.Names(key.Missing), how("install "+key.ID.String(), "append it to the key files"))
+	}
+	var others, behind []string
+	for _, k := range r.Keys {
+		if k.ID != key.ID {
+			others, behind = append(others, k.ID.String()), append(behind, k.Using...)
+		}
+	}
+	if slices.Sort(behind); len(behind) > 0 {
+		return fmt.Sprintf("use %v on %s: %s", key.ID, human.Names(slices.Compact(behind)), how("use "+key.ID.String(), "put it first in the key files"))
+	}
+	return fmt.Sprintf("remove %s everywhere: %s", others[0], how("remove "+others[0], "delete it from the key files"))
+}
+
+// nextSealStep says how the move to SealRequired goes on. Members announce SealPreferred and SealRequired alike.
+func nextSealStep(own memberlist.SealPolicy, r *memberlist.Readiness, members int) string {
+	switch old := human.Names(r.OldSealing); {
+	case len(r.OldSealing) == members:
+		return "Recordings are accepted. The first step against that is -seal preferred on all members."
+	case len(r.OldSealing) > 0:
+		return fmt.Sprintf("Before -seal required, set -seal preferred on %s. hashicorp/memberlist cannot do that.", old)
+	case len(r.Lost) > 0 && own != memberlist.SealRequired:
+		return fmt.Sprintf("Before -seal required, start or forget what has failed: %s.", human.Names(r.Lost))
+	case own != memberlist.SealRequired:
+		return "All members are ready for -seal required."
+	}
+	return "This agent refuses recordings. Each other member needs -seal required too."
+}
