@@ -150,6 +150,8 @@ func (m *Memberlist) consequence(method string) string {
 		return eventsWait
 	case "WatchConfig.Notify":
 		return "Until it returns, the events of this watch wait, and the oldest are dropped"
+	case "Identity.Key":
+		return "Until it returns, this node cannot refute accusations, and UpdateNode and Leave wait"
 	case "NotifyMsg", "MergeRemoteState":
 		return "Until it returns, user data from other members waits, and is dropped when there is too much"
 	default:

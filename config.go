@@ -453,6 +453,10 @@ type ConfigAdditions struct {
 	// SealCompatible. Read live; Memberlist.SetSealPolicy changes it without a data race.
 	SealPolicy SealPolicy
 
+	// Identity gives this node a key of its own, and makes it check those of the other members. Nil
+	// means that every node with the cluster's key can speak for every member. Read at Create.
+	Identity *Identity
+
 	// NodeSelection narrows down with which members this node gossips and exchanges state;
 	// nil means all. Read live.
 	NodeSelection NodeSelectionDelegate

@@ -106,6 +106,9 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *keySource
 		m.log.Write(logs.SelfRefused, err)
 		member = nil
 	}
+	if err := m.introduce(self); err != nil {
+		return nil, err
+	}
 	m.step(func(s *swim.Core, now time.Time) { s.Start(now, (*swim.Node)(member)) })
 	m.awaitEvents(context.Background(), 0, 0) // for as long as NotifyJoin takes
 	// The loops begin after Start, because before it this node could not answer.

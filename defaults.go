@@ -113,6 +113,7 @@ func (c *Config) Validate() error {
 	v.secrets()
 	v.sealing()
 	v.logs()
+	v.names()
 	v.identity()
 	v.addresses()
 	v.timing()
@@ -192,7 +193,7 @@ func (v *validator) logs() {
 	}
 }
 
-func (v *validator) identity() {
+func (v *validator) names() {
 	c := v.c
 	if c.Name == "" {
 		v.complain("Name", "", "Name is empty: every member needs a name of its own, 1 to %d bytes", swim.MaxNameLen)
@@ -289,7 +290,7 @@ func (v *validator) numbers() {
 	}
 	if b := c.UDPBufferSize; b < 0 {
 		v.complain("UDPBufferSize", b, "UDPBufferSize %d is negative: must be 0 or more", b)
-	} else if need := c.maxPacketOverhead(c.willHaveKeys()) + aliveOverhead + len(c.Name); c.packetSize() < need {
+	} else if need := c.maxPacketOverhead(c.willHaveKeys()) + aliveOverhead + c.Identity.overhead() + len(c.Name); c.packetSize() < need {
 		v.complain("UDPBufferSize", b, "UDPBufferSize %d is too small to hold anything: with this Name, Label and encryption must be at least %d",
 			c.packetSize(), need)
 	}
@@ -388,6 +389,7 @@ func (c *Config) coreParams() swim.Params {
 		SendsFromOwnPort: c.usesNetTransport(),
 		RequiresNames:    c.RequireNodeNames,
 		Seal2:            c.sealPolicy() != SealCompatible,
+		Identity:         c.Identity.policy(),
 
 		ProbeInterval:  min(period(c.ProbeInterval), longestProbe),
 		ProbeTimeout:   period(c.probeTimeout()),

@@ -262,6 +262,7 @@
 //	memberlist.go, step.go      the API; how a step of the protocol is run and carried out
 //	net.go, send.go             packets in and out; security.go: the keys
 //	keysource.go, readiness.go  where keys come from; whether they may be changed
+//	sign.go, verify.go          signatures of members that have an Identity
 //	stream.go, frame.go         streams: who opens and answers them; their bytes
 //	sealing.go, internal/seal   encryption version 2; replay.go: its packets; handshake.go: its streams
 //	wires.go                    idle streams whose end tells of a crash

@@ -64,6 +64,10 @@ var (
 	// SealCompatible or does not know version 2 of the encryption. Nothing was merged.
 	ErrSealPolicy = errors.New("memberlist: one node has SealRequired, and the other has sent the encryption of v0.7.0; it needs SealPreferred at least")
 
+	// ErrIdentity is matched by the error of Join when either side refuses the other's [Identity]: it is
+	// missing, or its certificate is foreign or has expired. The error says which. Nothing was merged here.
+	ErrIdentity = errors.New("memberlist: identity refused")
+
 	// ErrMergeRejected is matched by the error of Join when the MergeDelegate of either side
 	// refused the members of the other. The error contains the text of the delegate. An
 	// error from the delegate of this node is wrapped as well; one from the other side
@@ -151,7 +155,8 @@ func (e *VersionError) Error() string { return (*swim.Mismatch)(e).String() }
 // known. The other end wrote Text: treat it as untrusted.
 //
 // When Text gives a reason in the words of this library or of hashicorp/memberlist, the
-// error matches ErrDecrypt, ErrNotEncrypted, ErrEncryptionNotConfigured, ErrSealPolicy or ErrMalformed.
+// error matches ErrDecrypt, ErrNotEncrypted, ErrEncryptionNotConfigured, ErrSealPolicy,
+// ErrIdentity or ErrMalformed.
 type RemoteError struct{ Text string }
 
 // Error returns Text after "remote error: ".
@@ -221,6 +226,7 @@ var remoteReasons = []struct {
 	{ErrNotEncrypted.Error(), ErrNotEncrypted},
 	{ErrEncryptionNotConfigured.Error(), ErrEncryptionNotConfigured},
 	{"SealRequired", ErrSealPolicy},
+	{ErrIdentity.Error(), ErrIdentity},
 	{"malformed", ErrMalformed},
 	{wire.ErrShort.Error(), ErrMalformed},
 	{io.ErrUnexpectedEOF.Error(), ErrMalformed},

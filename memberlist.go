@@ -61,6 +61,7 @@ type Memberlist struct {
 	policyChange sync.Mutex // held by SetSealPolicy, which takes mu under it
 
 	sealer      sealer
+	identity    *identity // nil without Config.Identity
 	outbox      outbox
 	recent      recentMessages
 	streams     streamLimits
@@ -81,6 +82,7 @@ type Memberlist struct {
 	//	tellLater                          workers: until the program has the user data
 	//	writeLoop                          workers: while packets wait for a custom transport
 	//	keySource.load                     workers: while the KeySource runs
+	//	signLoop                           workers: from Create to Shutdown, with an Identity
 	//	reportBlocked                      loops: now and then while callbacks run
 	callbacks callGate    // calls of user code in progress
 	loops     wait.Gate   // goroutines that end soon after stop is closed

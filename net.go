@@ -356,7 +356,13 @@ func (r *packetReader) prepare(in *swim.Message) (keep bool, err error) {
 			}
 		}
 	case wire.TypeAlive:
-		return r.m.sourceAllowed(r.source) && r.m.admit(&in.Alive), nil
+		return r.m.sourceAllowed(r.source) && r.m.verifyGossip(&in.Alive) && r.m.admit(&in.Alive), nil
+	case wire.TypeAck:
+		if len(in.Ack.Alive) > 0 {
+			return r.m.verifyAnswer(in)
+		}
+	case wire.TypeDead:
+		return r.m.verifyGoodbye(&in.Dead), nil
 	}
 	return true, nil
 }

@@ -44,7 +44,7 @@ func (m *Memberlist) dialPushPull(to swim.Endpoint, join bool) (notifyUser func(
 // exchange sends the state of this node to another node and returns the state of that
 // node. It merges nothing.
 func (m *Memberlist) exchange(ctx context.Context, to swim.Endpoint, join bool) (*remoteState, error) {
-	remote, err := m.askState(ctx, to, func() streamMessage { return m.localMessage(join) })
+	remote, err := m.askState(ctx, to, func() streamMessage { return m.localMessage(join, nil) })
 	if err != nil {
 		return nil, m.refusedJoin(err, join)
 	}
@@ -134,7 +134,7 @@ func (m *Memberlist) answerPushPull(r *frameReader) (notifyUser func(), err erro
 	}
 	defer m.streams.pushPulls.Leave(place)
 	join := remote.join
-	local := m.localMessage(join)
+	local := m.localMessage(join, remote)
 	if join {
 		// A join is refused before the answer, because the other node would merge the
 		// answer, whatever this node decides afterwards.
@@ -158,13 +158,20 @@ func (m *Memberlist) answerPushPull(r *frameReader) (notifyUser func(), err erro
 	return m.userState(remote.user, join), nil
 }
 
-func (m *Memberlist) localMessage(join bool) streamMessage {
+// localMessage returns the state of this node. request is the state that it answers, or nil.
+func (m *Memberlist) localMessage(join bool, request *remoteState) streamMessage {
 	local := tableState{join: join}
 	m.mu.Lock()
 	local.records = m.swim.AppendEntries(nil)
 	local.cluster = m.swim.ClusterIDs()
+	if m.identity != nil {
+		local.versions = m.swim.Credentials(local.records)
+	}
 	counts := m.swim.Counts()
 	m.mu.Unlock()
+	if m.identity != nil {
+		local.trimCredentials(request)
+	}
 	m.meter.ReportStates(counts)
 	local.user = m.localState(join)
 	msg := local.message()
@@ -174,19 +181,29 @@ func (m *Memberlist) localMessage(join bool) streamMessage {
 
 // tableState is what this node sends: its table at one moment, and its user state.
 type tableState struct {
-	records []swim.Entry
-	user    []byte
-	join    bool
-	cluster swim.ClusterIDs
-	size    int // of the message in bytes; set by message
+	records  []swim.Entry
+	versions [][]byte // replace the version bytes of the records; nil, or one for each, which may be nil
+	user     []byte
+	join     bool
+	cluster  swim.ClusterIDs
+	size     int // of the message in bytes; set by message
 }
 
 func (s *tableState) message() streamMessage {
 	s.size = len(s.header().Append(nil)) + len(s.user)
-	for _, r := range s.records {
-		s.size += r.Wire(new(swim.Versions)).Len()
+	for i := range s.records {
+		s.size += s.state(i, new(swim.Versions)).Len()
 	}
 	return streamMessage{s.size, s.pieces}
+}
+
+// state returns record i as it is sent. For room see swim.Entry.Wire.
+func (s *tableState) state(i int, room *swim.Versions) wire.NodeState {
+	state := s.records[i].Wire(room)
+	if s.versions != nil && s.versions[i] != nil {
+		state.Vsn = s.versions[i]
+	}
+	return state
 }
 
 func (s *tableState) header() wire.PushPullHeader {
@@ -195,8 +212,8 @@ func (s *tableState) header() wire.PushPullHeader {
 
 func (s *tableState) pieces(yield func([]byte) bool) {
 	b := s.header().Append(make([]byte, 0, min(s.size, pieceSize+1024)))
-	for _, r := range s.records {
-		if b = r.Wire(new(swim.Versions)).Append(b); len(b) >= pieceSize {
+	for i := range s.records {
+		if b = s.state(i, new(swim.Versions)).Append(b); len(b) >= pieceSize {
 			if !yield(b) {
 				return
 			}
@@ -374,6 +391,9 @@ func (m *Memberlist) judge(remote *remoteState, join bool) (err error) {
 	if !join {
 		return m.checkCluster(remote)
 	}
+	if err := m.judgeIdentity(remote); err != nil {
+		return err
+	}
 	return m.notifyMerge(func() []*Node { return m.asNodes(remote) })
 }
 
@@ -443,11 +463,8 @@ func (m *Memberlist) mergeNodes(remote *remoteState) {
 	remote.sample = nil // or it would keep the frame in memory until the merge is over
 	asked := m.config.Alive != nil || m.config.IPMustBeChecked()
 	remote.batches(true, func(states []wire.NodeState) bool {
-		states = slices.DeleteFunc(states, func(r wire.NodeState) bool {
-			if !asked || NodeStateType(r.State) != StateAlive {
-				return false
-			}
-			return !m.admit(&wire.Alive{Node: r.Name, Addr: r.Addr, Port: r.Port, Meta: r.Meta, Vsn: r.Vsn})
+		states = slices.DeleteFunc(m.verifyStates(states, remote.asked && remote.join), func(r wire.NodeState) bool {
+			return asked && NodeStateType(r.State) == StateAlive && !m.admit(new(r.Alive()))
 		})
 		m.step(func(s *swim.Core, now time.Time) {
 			if remote.asked {

@@ -26,6 +26,10 @@ type Readiness struct {
 
 	// OldSealing members have SealCompatible, or do not know version 2 of the encryption.
 	OldSealing []string
+
+	// Unsigned members have shown no key of their own, or no certificate if this node has Identity.Authorities. When
+	// none is left, Identity.Require may be set. If this node has no [Identity], the list is empty.
+	Unsigned []string
 }
 
 // KeyReadiness says how far one key has spread.
@@ -137,10 +141,14 @@ func (m *Memberlist) readinessByTable() (r *Readiness, members []*swim.Node) {
 		if !member.Seal2() {
 			r.OldSealing = append(r.OldSealing, member.Name)
 		}
+		if m.swim.FallsShort(member.Name) {
+			r.Unsigned = append(r.Unsigned, member.Name)
+		}
 	}
 	m.mu.Unlock()
 	slices.SortFunc(members, func(a, b *swim.Node) int { return strings.Compare(a.Name, b.Name) })
 	slices.Sort(r.OldSealing)
+	slices.Sort(r.Unsigned)
 	slices.Sort(r.Lost)
 	r.Lost = slices.Compact(r.Lost)
 	return r, members

@@ -61,6 +61,12 @@ func (m *Memberlist) report(e *swim.TraceEvent, began time.Time) {
 		m.log.Write(logs.Moved, e.Node, e.From, e.To)
 	case swim.TraceVersion:
 		m.refused(reason.Version, e.Node, errVersions)
+	case swim.TraceIdentity:
+		m.refused(e.Reason, e.Node, identityError(e.Reason))
+	case swim.TraceHearsay:
+		m.meter.ReportDropped(reason.Hearsay)
+	case swim.TraceNewKey:
+		m.log.Write(logs.NewKey, e.Node)
 	case swim.TracePaused:
 		m.log.Write(logs.Paused, e.D.Round(time.Millisecond))
 	case swim.TraceDeaf:

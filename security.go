@@ -205,7 +205,12 @@ func putScratch(b *[]byte) {
 
 // dropReason returns the reason to count for a packet or stream that was dropped with err.
 func dropReason(err error) reason.Reason {
+	if refused, ok := errors.AsType[identityError](err); ok {
+		return reason.Reason(refused)
+	}
 	switch {
+	case errors.Is(err, ErrIdentity):
+		return reason.OwnIdentity
 	case errors.Is(err, ErrLabelMismatch):
 		return reason.Label
 	case errors.Is(err, ErrNotEncrypted):

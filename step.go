@@ -107,6 +107,9 @@ func (m *Memberlist) perform(o *outcome, began time.Time, direct bool) (sendErr 
 	for i := range o.fx.Trace {
 		m.report(&o.fx.Trace[i], began)
 	}
+	if o.fx.Sign {
+		m.identity.wake()
+	}
 	if len(o.failed) > 0 {
 		m.step(func(s *swim.Core, now time.Time) {
 			for _, seq := range o.failed {

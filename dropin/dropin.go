@@ -12,7 +12,10 @@ package memberlist
 
 import (
 	"context"
+	"crypto"
+	"crypto/ed25519"
 	"net"
+	"time"
 
 	real "github.com/swimguard/memberlist"
 )
@@ -239,6 +242,9 @@ type NoPingResponseError = real.NoPingResponseError
 // ConfigError is one complaint of Config.Validate.
 type ConfigError = real.ConfigError
 
+// Identity is a member's own key, and its rules for the keys of other members.
+type Identity = real.Identity
+
 // KeyID names a key in logs, metrics and packets.
 type KeyID = real.KeyID
 
@@ -359,6 +365,9 @@ var ErrDecrypt = real.ErrDecrypt
 // ErrSealPolicy is returned when one end of a stream has SealRequired, and the other has SealCompatible or does not know version 2 of the encryption.
 var ErrSealPolicy = real.ErrSealPolicy
 
+// ErrIdentity is matched by the error of Join when either side refuses the other's [Identity]: it is missing, or its certificate is foreign or has expired.
+var ErrIdentity = real.ErrIdentity
+
 // ErrMergeRejected is matched by the error of Join when the MergeDelegate of either side refused the members of the other.
 var ErrMergeRejected = real.ErrMergeRejected
 
@@ -405,6 +414,9 @@ func DefaultWANConfig() *Config { return real.DefaultWANConfig() }
 // IDOfKey returns the id of a key.
 func IDOfKey(key []byte) (KeyID, error) { return real.IDOfKey(key) }
 
+// IdentityFile returns an Identity with the key in a file.
+func IdentityFile(path string) (*Identity, error) { return real.IdentityFile(path) }
+
 // KeyFile returns a Config.KeySource that reads the file at path.
 func KeyFile(path string) func(context.Context) ([][]byte, error) { return real.KeyFile(path) }
 
@@ -443,6 +455,11 @@ func RemoveLabelHeaderFromPacket(buf []byte) ([]byte, string, error) {
 // RemoveLabelHeaderFromStream reads the label header, if there is one, from the beginning of a stream.
 func RemoveLabelHeaderFromStream(conn net.Conn) (net.Conn, string, error) {
 	return real.RemoveLabelHeaderFromStream(conn)
+}
+
+// SignMember returns the certificate with which an authority says that a name in the cluster with that label belongs to a key, until that time.
+func SignMember(authority crypto.Signer, label string, name string, member ed25519.PublicKey, until time.Time) ([]byte, error) {
+	return real.SignMember(authority, label, name, member, until)
 }
 
 // ValidateKey returns nil when key has one of the sizes that AES accepts: 16, 24 or 32 bytes, for AES-128, AES-192 or AES-256.

@@ -43,6 +43,7 @@ var modes = []mode{
 		}
 	}},
 	{name: "plain, version 1", configure: func(s *setup, _ bool) { s.protocol = 1 }},
+	certifiedMode,
 	{name: "uncompressed", configure: func(s *setup, _ bool) { s.compress = false }},
 	{name: "label", configure: func(s *setup, _ bool) { s.label = "blue" }},
 	{name: "AES-128", configure: encrypted(2, key16)},

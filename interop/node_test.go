@@ -46,6 +46,7 @@ type node interface {
 type setup struct {
 	name      string
 	meta      string
+	certified bool // each process of ours has a new key and a certificate
 	label     string
 	skipLabel bool
 	compress  bool

@@ -28,6 +28,9 @@ func newOurs(s setup, transport memberlist.Transport) (node, error) {
 	c.GossipToTheDeadTime, c.TCPTimeout = s.pace.gossipToDead, s.pace.stream
 	c.SuspicionMult, c.IndirectChecks = s.pace.suspicionMult, allRelays
 	c.HealInterval, c.SealPolicy = s.pace.heal, s.policy
+	if s.certified {
+		c.Identity = certified(s.name)
+	}
 	c.LogOutput, c.Delegate, c.Events = n.b, n.b, n
 	if s.keyFile != "" {
 		c.KeySource = memberlist.KeyFile(s.keyFile)

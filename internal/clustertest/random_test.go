@@ -39,6 +39,7 @@ type settings struct {
 	spread time.Duration // all members start within this time
 	lag    time.Duration // others see a new process in DNS after this time
 	dials  bool          // the transport dials for every packet
+	trust  trust         // whether members have keys of their own
 	edit   []func(*memberlist.Config)
 }
 
@@ -62,6 +63,7 @@ var setters = map[string]func(s *settings, v string) error{
 	"reclaim": func(s *settings, v string) error {
 		return s.config(v, func(c *memberlist.Config, d time.Duration) { c.DeadNodeReclaimTime = d })
 	},
+	"keys": func(s *settings, v string) error { s.trust = trust(v); return nil },
 	"wires": func(s *settings, v string) error {
 		n, err := strconv.Atoi(v)
 		s.edit = append(s.edit, func(c *memberlist.Config) { c.Wires = n })
@@ -162,6 +164,7 @@ func randomCase(seed uint64, allowed []string) *scenario.Case {
 	}
 	slices.SortStableFunc(c.Faults, func(a, b scenario.Fault) int { return cmp.Compare(a.At, b.At) })
 	pick("seal", "", "", "", "required", "preferred+required", "compatible+preferred")
+	pick("keys", "", "", "", "", string(firstUse), string(firstUseRequired), string(authority), string(authorityRequired))
 	return c
 }
 

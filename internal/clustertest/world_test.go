@@ -227,6 +227,7 @@ func (w *world) live(p *process) {
 	conf.Name, conf.Transport = p.node.name, p.link
 	w.configure(conf)
 	conf.Events, conf.Delegate = p.witness, metadata{p: p}
+	conf.Identity = w.identityOf(p)
 	conf.Logger = log.New(w.log, p.id+" ", 0)
 	list, err := memberlist.Create(conf)
 	if err != nil {
@@ -251,6 +252,16 @@ func (w *world) live(p *process) {
 			fmt.Fprintf(w.log, "%s Join: %v\n", p.id, err)
 		}
 	}
+}
+
+// identityOf gives a process the key of its node or, in half of the cases, a new one. A rival's certificate
+// does not last longer than the owner's, because that would give it the name.
+func (w *world) identityOf(p *process) *memberlist.Identity {
+	generation := int(w.run.Seed%2) * int(p.began.Sub(epoch)/time.Millisecond)
+	if p.rival {
+		generation = -generation
+	}
+	return w.trust.identity(p.node.name, generation)
 }
 
 // metadata is a Delegate that only has metadata.

@@ -112,8 +112,12 @@ var (
 		"Check `AdvertiseAddr` of that member, unless it has moved.")
 	Refused = lasting(warn, "member refused",
 		"ignoring alive message for '{member}': {err}",
-		"`CIDRsAllowed`, the program's `AliveDelegate` or the protocol versions do not permit this member.",
+		"`CIDRsAllowed`, the program's `AliveDelegate`, the protocol versions or the `Identity` do not permit this member.",
 		"Change what refuses it, if the member is welcome.")
+	NewKey = event(warn, "member has another key",
+		"{member} has come back with another key of its own, or without one. If nobody has replaced it, another node has taken its name",
+		"The member's `Identity` has changed, and it had not left before.",
+		"Check that the address is that of the member. Keep its key in a file that outlasts a restart.")
 	SenderRefused = lasting(warn, "sender refused",
 		"Blocked alive message from={addr}: {err}",
 		"The sender's address is outside `CIDRsAllowed`.",
@@ -146,6 +150,14 @@ var (
 		"This node is refused as a member: {err}",
 		"`CIDRsAllowed` or the program's `AliveDelegate` does not permit this node. Others do not see it.",
 		"Change what refuses it.")
+	SignerFailed = lasting(fault, "this node cannot sign",
+		"This node cannot sign its record, so it cannot refute accusations or announce changes: {err}. Check Identity.Key",
+		"`Identity.Key` has returned an error or a wrong signature. The node tries again each second.",
+		"Repair the signer.")
+	CertificateEnds = lasting(warn, "member certificate expires",
+		"The certificate of this node ends at {until}; after that, members that do not know this node refuse it. Get a new one and restart",
+		"`Identity.Certificate` expires within seven days, or has expired.",
+		"Let the authority sign a new certificate, and restart the node with it.")
 	Unencrypted = lasting(warn, "public address without encryption",
 		"Binding to public address without encryption!",
 		"Anybody who can reach the port can join.",

@@ -39,6 +39,9 @@ const (
 	TooManyRelays
 	Wire
 	LogRequest
+	Signature
+	TooManySignatures
+	Hearsay
 
 	// Members that are not taken in.
 
@@ -49,6 +52,10 @@ const (
 	Delegate
 	TableFull
 	TooManyNewcomers
+	NoIdentity
+	Authority
+	Expired
+	OwnIdentity
 
 	count
 )
@@ -158,6 +165,15 @@ var list = [count]struct{ name, meaning, advice string }{
 		"The request to ping somebody comes from a stranger and is about a stranger, or its target has no valid address.", harmless},
 	TooManyRelays: {"too many relays",
 		"The request to ping somebody found too many others in progress.", harmless},
+	Signature: {"signature",
+		"The record or goodbye of a member has a wrong signature.",
+		"Look for a node with the cluster's key that changes what others say."},
+	TooManySignatures: {"signatures",
+		"The record's signature was not checked, because this node has checked 1,000 in this second.",
+		"Nothing, if thousands of members are starting: the next push/pulls bring the rest. Otherwise look for a node that floods this one."},
+	Hearsay: {"hearsay",
+		"The record would change a member that has a key, and that key has not signed it. This node asks the member.",
+		"Nothing, if it is rare or v0.7.0 is among the members. Otherwise look for a node that speaks for others."},
 
 	Version: {"version",
 		"The member has no protocol versions, or contradictory ones, or none in common with this node.",
@@ -179,4 +195,16 @@ var list = [count]struct{ name, meaning, advice string }{
 	TooManyNewcomers: {"too many newcomers",
 		"The member is unknown, and gossip or push/pulls have brought thousands of unknown members within a minute.",
 		"Nothing, if thousands of members are starting: the next push/pulls bring the rest. Otherwise somebody invents members."},
+	NoIdentity: {"no identity",
+		"The member shows no key of its own, or no certificate, and this node has Identity.Require.",
+		"Give that member an Identity, with a certificate if the cluster has an authority."},
+	Authority: {"authority",
+		"The member's certificate is not from one of Identity.Authorities, or is for another name, key or label.",
+		"Let the cluster's authority sign that member's name and key, or add its authority on all members."},
+	Expired: {"expired",
+		"The member's certificate has expired.",
+		"Give that member a new certificate and restart it, or set the clock of the node that refuses it."},
+	OwnIdentity: {"own identity",
+		"The node that this one wants to join refuses its Identity.",
+		"Give this node an Identity, with a valid certificate if the cluster has an authority."},
 }

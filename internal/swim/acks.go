@@ -12,6 +12,7 @@ import (
 //	*lastLook  the last ping before a member is declared dead
 //	*alarm     pings to a member that may have crashed
 //	*departure a ping to a member that is said to leave
+//	*inquiry   a ping that asks a member for its signed record
 //	*former    a ping to the former owner of a name
 //	*rival     a ping to another node with this node's name
 //	*relay     a ping on behalf of another member
@@ -55,10 +56,9 @@ func (c *Core) handleAck(now time.Time, in *Message) {
 	case *alarm:
 		c.alarmAnswered(now, what)
 	case *departure:
-		if m.Left {
-			c.believeGoodbye(now, what.member)
-			c.stopSeeking(what.member.node.Name)
-		}
+		c.leaverAnswered(now, what.member, m.Left)
+	case *inquiry:
+		c.inquiryAnswered(now, what, in)
 	case *former:
 		c.stopAwaiting(m.SeqNo, what)
 		c.formerAnswered(now, what)

@@ -240,7 +240,7 @@ func (k *checker) deadlines() {
 		}
 	}
 	reasons += len(c.alarms.active)
-	reasons += len(c.heartbeats)
+	reasons += len(c.heartbeats) + len(c.inquiries)
 	held := 0
 	for _, f := range c.flaps {
 		if !f.timer.Scheduled() {

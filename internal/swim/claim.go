@@ -60,7 +60,7 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 	switch {
 	case m == c.self:
 		c.ownNameClaimed(now, a, port)
-	case byFormer && a.Incarnation <= m.incarnation:
+	case byFormer && !c.supersedes(a, m):
 		// old news from the time before the name moved
 	case byFormer && !former.left:
 		c.formerClaims(now, former, a, port)
@@ -205,16 +205,23 @@ func (c *Core) nameIsFree(now time.Time, m *member) {
 // moveName gives the name of m, which is dead or has left, to the node at another address.
 func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
 	f := &former{member: m, at: m.endpoint(), checksum: m.node.PMax >= 5, left: m.node.State == Left}
-	c.traceMove(m, f.at.Addr, addrPort(a.Addr, port))
+	c.replace(now, m, a, port)
+	f.timer.Value = f
+	h := m.editHistory()
+	h.former, h.answered, h.claimant = f, time.Time{}, netip.AddrPort{}
+	c.timers.Set(now, &f.timer, now.Add(formerPause))
+}
+
+// replace makes a record m's, whatever incarnation and address m has had, and ends all claims to the name.
+func (c *Core) replace(now time.Time, m *member, a *wire.Alive, port uint16) {
+	if to := addrPort(a.Addr, port); to != m.endpoint().Addr {
+		c.traceMove(m, m.endpoint().Addr, to)
+	}
 	c.forgetFormer(m)
 	if cl := c.claimOf(m); cl != nil {
 		c.forgetClaim(cl)
 	}
 	c.alive(now, m, a, port)
-	f.timer.Value = f
-	h := m.editHistory()
-	h.former, h.answered, h.claimant = f, time.Time{}, netip.AddrPort{}
-	c.timers.Set(now, &f.timer, now.Add(formerPause))
 }
 
 func (c *Core) traceMove(m *member, from, to netip.AddrPort) {
@@ -281,7 +288,7 @@ func (c *Core) formerClaims(now time.Time, f *former, a *wire.Alive, port uint16
 // may not know that it was declared dead. This node tells it, and it refutes.
 func (c *Core) formerAnswered(now time.Time, f *former) {
 	m, a := f.member, f.claim
-	if a == nil || a.Incarnation <= m.incarnation {
+	if a == nil || !c.supersedes(a, m) {
 		c.send(f.at, c.encoded(c.appendDead(c.fx.buf, m))).Checksum = f.checksum
 		return
 	}

@@ -20,6 +20,8 @@
 //	wires.go, alarm.go          idle streams to neighbours; the quick verdict when they break
 //	watch.go, phi.go            members that the program wants pinged many times a second
 //	claim.go, rival.go          a name, and this node's name, at a second address
+//	identity.go, inquiry.go     which records count if members have keys; asking a member for its own
+//	signing.go                  this node's record while it waits for its signature
 //	damping.go                  members that fail repeatedly
 //	awareness.go, doubt.go      how healthy this node is; whether it may accuse others
 //	pause.go, deaf.go           whether it was suspended; whether it receives anything
@@ -28,6 +30,7 @@
 //	congestion.go               fewer packets for a transport that is slow or fails
 //	news.go, send.go            which news is sent; how a datagram is put together
 //	pushpull.go, clusterid.go   the exchange of whole tables; which cluster this is
+//	storm.go                    many members with keys join at once
 //	hosts.go                    whose news counts
 //	heal.go, seeds.go           the search for lost members, and for the addresses of Join
 //	evidence.go                 why a member is believed to be in its state
@@ -82,6 +85,7 @@ type Core struct {
 	announceAgain bool      // the last announcement reached no member
 	leaving       bool
 	goodbye       *goodbye // nil until this node has told others that it leaves
+	signing       signing
 
 	// How far this node can trust what it observes.
 	health  awareness
@@ -119,6 +123,7 @@ type Core struct {
 	dials       map[DialID]*pendingDial
 	lastDial    DialID
 	pushPulls   int  // periodic push/pulls in progress
+	stormPulls  int  // rounds that are to come soon: see noteStorm
 	syncedAgain bool // the exchange that follows a join has been scheduled
 
 	// Members that failed, and how to tell them from those of other clusters.
@@ -129,6 +134,7 @@ type Core struct {
 
 	claims        []*claim // to the names of members
 	earlyGoodbyes []earlyGoodbye
+	inquiries     map[*member]*inquiry
 
 	heartbeats map[string]*heartbeat // by the name of the watched member
 
@@ -168,9 +174,9 @@ func New(p Params, rng *rand.Rand) *Core {
 	return c
 }
 
-// Configure replaces all settings except Name and Wires, which this node has announced.
+// Configure replaces all settings except Name, Wires and Identity, which this node has announced.
 func (c *Core) Configure(p Params) {
-	p.Name, p.Wires = c.p.Name, c.p.Wires
+	p.Name, p.Wires, p.Identity = c.p.Name, c.p.Wires, c.p.Identity
 	c.p = p
 	c.health.max = p.AwarenessMax
 	if p.GossipInterval <= 0 {
@@ -194,6 +200,10 @@ func (c *Core) Start(now time.Time, self *Node) {
 		}
 		m := c.table.insert(r.clone(), c.incarnation, now, c.rng)
 		c.self = m
+		if first := c.signing.first; first != nil {
+			c.incarnation, m.incarnation, c.signing.first = first.entry.Incarnation, first.entry.Incarnation, nil
+			c.keepSigned(first)
+		}
 		c.notify(NoticeJoin, m, nil)
 		c.trace(TraceEvent{Kind: TraceAlive})
 		c.announce(now)
@@ -236,6 +246,8 @@ func (c *Core) Expire(now time.Time) {
 			c.formerDue(now, what)
 		case *claim:
 			c.claimDue(now, what)
+		case *inquiry:
+			c.inquiryDue(now, what)
 		case *member:
 			c.suspicionExpired(now, what)
 		case *flap:

@@ -130,7 +130,7 @@ func (c *Core) callOut(now time.Time) {
 	c.announce(now)
 	if c.believesAllGone(now) { // so it no longer gossips
 		for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return m != c.self && !m.details().unheard }) {
-			c.sendTo(m, c.encoded(c.appendSelf(c.fx.buf)))
+			c.tellSelf(m)
 		}
 	}
 }

@@ -17,10 +17,11 @@ type Effects struct {
 	Watches   []WatchChange
 	Completed []Completion
 	Trace     []TraceEvent
+	Sign      bool // Core.Unsigned has something
 }
 
 func (fx *Effects) empty() bool {
-	return len(fx.Datagrams)+len(fx.Dials)+len(fx.Farewells)+len(fx.Notices)+len(fx.Watches)+len(fx.Completed)+len(fx.Trace) == 0
+	return len(fx.Datagrams)+len(fx.Dials)+len(fx.Farewells)+len(fx.Notices)+len(fx.Watches)+len(fx.Completed)+len(fx.Trace) == 0 && !fx.Sign
 }
 
 // Large reports whether the effects hold too much memory to be kept for reuse. A merge of

@@ -297,7 +297,9 @@ func (c *Core) lostMemberReached(now time.Time, to Endpoint) {
 	if l != nil {
 		l.reached = true
 	}
-	c.send(to, c.encoded(c.appendSelf(c.fx.buf)))
+	if !c.tellLater(to) {
+		c.send(to, c.encoded(c.appendSelf(c.fx.buf)))
+	}
 }
 
 // sayFound reports the members that were found by a push/pull with a lost member or a seed.

@@ -29,12 +29,14 @@ func (c *Core) Leave(now time.Time) Ticket {
 		return 0
 	}
 	c.markGone(now, c.self, Left)
+	c.afterSignature(0) // new metadata will not be signed any more
 	if c.NameOwner() != nil {
 		return 0
 	}
 	c.queueDead(now, c.self, c.p.Name)
+	c.signing.goodbye, c.fx.Sign = c.p.Identity.On, c.p.Identity.On
 	wait := c.awaitNews()
-	if wait != 0 {
+	if wait != 0 && !c.signing.goodbye {
 		c.sayGoodbye(wait)
 	}
 	return wait
@@ -63,7 +65,7 @@ func (c *Core) sayGoodbye(wait Ticket) {
 	}
 	c.goodbye = &goodbye{wait, len(told)}
 	alive := c.appendSelf(nil)
-	dead := wire.Dead{Incarnation: c.incarnation, Node: wire.Bytes(c.p.Name), From: wire.Bytes(c.p.Name)}.Append(nil)
+	dead := (&news{kind: wire.TypeDead, about: c.self, incarnation: c.incarnation, from: &c.p.Name}).appendTo(nil)
 	for _, m := range told {
 		seq := c.awaitAck(c.goodbye)
 		msg := c.encoded(c.appendPing(c.fx.buf, seq, wire.Bytes(m.node.Name)))
@@ -100,6 +102,9 @@ func (c *Core) LeaveConfirmed() bool { return c.goodbye != nil && c.goodbye.unan
 // An ack is no refutation, because a node that has left answers until its process ends. It
 // says in the ack that it has left, and then the asker waits no longer.
 //
+// A member with a key signs its goodbye: see signedGoodbye. One without the signature may have come through
+// v0.7.0. This node asks as above, but takes any ack for an answer, and passes the goodbye on when it believes it.
+//
 // A member that says goodbye never counts as failed, even if its process ends at once:
 // accusations of the same incarnation are ignored from now on.
 
@@ -127,7 +132,9 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 	}
 	c.endAlarm(m)
 	m.incarnation = incarnation
-	c.queueDead(now, m, m.node.Name)
+	if !c.keyed(m) {
+		c.queueDead(now, m, m.node.Name)
+	}
 	half := min(c.ackTimeout(m), c.p.ProbeTimeout/2, departureMost/2)
 	f := &departure{member: m, expires: now.Add(2 * half)}
 	f.timer.Value = f
@@ -151,6 +158,17 @@ func (c *Core) askLeaver(f *departure) {
 	c.attach(c.appendPing(c.fx.buf, f.seq, name))
 }
 
+// leaverAnswered handles the ack of a member that is said to leave. left is what the ack says.
+func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
+	if left {
+		c.believeGoodbye(now, m)
+		c.stopSeeking(m.node.Name)
+	} else if c.keyed(m) {
+		c.endDeparture(m)
+		c.trace(TraceEvent{Kind: TraceStays, Node: m.node.Name})
+	}
+}
+
 // departureDue asks the member for the last time, or believes its goodbye.
 func (c *Core) departureDue(now time.Time, f *departure) {
 	if now.Before(f.expires) {
@@ -169,6 +187,9 @@ func (c *Core) departureDue(now time.Time, f *departure) {
 func (c *Core) believeGoodbye(now time.Time, m *member) {
 	c.endDeparture(m)
 	c.endSuspicion(m)
+	if c.keyed(m) {
+		c.queueDead(now, m, m.node.Name)
+	}
 	c.markGone(now, m, Left)
 	if 2*c.table.live() <= c.table.len() && !m.details().unheard {
 		c.seek(now, m)

@@ -73,8 +73,8 @@ func (m *member) editDetails(f func(r *details)) {
 	*m.extra = r
 }
 
-// history is what this node remembers about a member that was in doubt, has moved, or announces
-// more than this node understands.
+// history is what this node remembers about a member that was in doubt, has moved, has a key, or
+// announces more than this node understands.
 type history struct {
 	answered time.Time      // when the member last answered while another node claimed its name
 	claimant netip.AddrPort // that node
@@ -82,6 +82,7 @@ type history struct {
 	former   *former        // the owner of the name before it moved, or nil
 	evidence []Evidence     // the last maxEvidence pieces
 	versions []byte         // read with foreignVersions
+	signed   *signed        // read with member.signed
 }
 
 // history returns a copy of m's history.

@@ -8,7 +8,7 @@ import (
 )
 
 // Message is one decoded message. Of the seven fields at the end only the one for its
-// Type is set. Its bytes belong to the packet that contained the message.
+// Type is set, and Alive for an ack that holds one. Its bytes belong to the packet that contained the message.
 type Message struct {
 	Type       wire.Type
 	Sealing    Sealing   // the version for the ack of this ping
@@ -57,6 +57,9 @@ func (m *Message) Release() {
 	case wire.TypePing:
 		m.Ping, m.AckPayload = wire.Ping{}, nil
 	case wire.TypeAck:
+		if m.Ack.Alive != nil {
+			m.Alive = wire.Alive{}
+		}
 		m.Ack = wire.Ack{}
 	case wire.TypeAlive:
 		m.Alive = wire.Alive{}

@@ -17,6 +17,7 @@ type news struct {
 	incarnation uint32
 	kind        wire.Type // alive, suspect or dead
 	witness     bool      // for suspect: the accuser is a witness of a crash
+	short       bool      // for alive: see wire.ForNewcomer
 }
 
 // appendTo appends the message.
@@ -26,12 +27,20 @@ func (n *news) appendTo(dst []byte) []byte {
 	case wire.TypeSuspect:
 		return wire.Suspect{Incarnation: n.incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.from), Ended: n.witness}.Append(dst)
 	case wire.TypeDead:
-		return wire.Dead{Incarnation: n.incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.from)}.Append(dst)
+		dead := wire.Dead{Incarnation: n.incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.from)}
+		if s := n.about.signed(); s != nil && *n.from == m.Name {
+			dead.Sig = s.goodbye
+		}
+		return dead.Append(dst)
 	}
-	return wire.Alive{
-		Incarnation: n.incarnation, Node: wire.Bytes(m.Name), Addr: m.Addr, Port: m.Port, Meta: m.Meta,
-		Vsn: n.about.versions(new(Versions)),
-	}.Append(dst)
+	incarnation, vsn := n.incarnation, n.about.versions(new(Versions))
+	if s := n.about.signed(); s != nil && s.entry.Node != nil {
+		m, incarnation = s.entry.Node, s.entry.Incarnation
+	}
+	if n.short {
+		vsn = wire.ForNewcomer(vsn)
+	}
+	return m.alive(incarnation, vsn).Append(dst)
 }
 
 // queueUrgent queues news that is not about a newcomer. Such news has a burst of rounds
@@ -71,10 +80,15 @@ func (c *Core) queueAlive(now time.Time, m *member) {
 
 // queueNewcomer queues the news that m is new. When hundreds of members join, this is
 // most of what is sent, so it is sent a little less often than other news. A member that
-// misses it learns of m from a push/pull, and newcomers begin one soon.
-func (c *Core) queueNewcomer(now time.Time, m *member) {
-	n := news{kind: wire.TypeAlive, about: m, incarnation: m.incarnation}
-	c.queue(now, n, min(2, c.transmitLimit()/newcomerSaving))
+// misses it learns of m from a push/pull, and newcomers begin one soon. unknown says that m's name
+// was not in the table.
+func (c *Core) queueNewcomer(now time.Time, m *member, unknown bool) {
+	n := news{kind: wire.TypeAlive, about: m, incarnation: m.incarnation, short: unknown && c.p.Identity.On}
+	headStart := min(2, c.transmitLimit()/newcomerSaving)
+	if c.keyed(m) && c.noteStorm(now) {
+		headStart = max(headStart, c.transmitLimit()-stormTransmits)
+	}
+	c.queue(now, n, headStart)
 }
 
 // News about a newcomer starts as if it had been sent limit/newcomerSaving times, 2 at

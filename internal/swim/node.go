@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"strconv"
 	"unsafe"
+
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // State is what a node believes about a member.
@@ -68,6 +70,11 @@ func (n *Node) Address() string {
 // vsn returns the six version bytes as they are sent. They are the fields PMin to DCur,
 // which lie next to each other in this order.
 func (n *Node) vsn() []byte { return (*[6]byte)(unsafe.Pointer(&n.PMin))[:] }
+
+// alive returns the message that announces n. It borrows from n.
+func (n *Node) alive(incarnation uint32, vsn []byte) wire.Alive {
+	return wire.Alive{Incarnation: incarnation, Node: wire.Bytes(n.Name), Addr: n.Addr, Port: n.Port, Meta: n.Meta, Vsn: vsn}
+}
 
 // SetVersions sets the six version fields. It does nothing if vsn is shorter.
 func (n *Node) SetVersions(vsn []byte) {

@@ -27,6 +27,8 @@ type Params struct {
 	// Seal2 makes this node ask the other members for encryption version 2.
 	Seal2 bool
 
+	Identity IdentityPolicy // never changes
+
 	ProbeInterval  time.Duration // 0: no probing
 	ProbeTimeout   time.Duration
 	ProbeHistory   time.Duration // how far back the probe log goes; only Start reads it

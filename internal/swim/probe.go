@@ -520,6 +520,10 @@ func (c *Core) handlePing(now time.Time, from *Endpoint, m *wire.Ping, ackPayloa
 		c.handleLogRequest(now, from, m)
 		return
 	}
+	if m.Ask && c.p.Identity.On {
+		c.answerInquiry(from, m)
+		return
+	}
 	d := c.emit(c.encoded(wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving}.Append(c.fx.buf)))
 	c.heardFrom(now, *from, m.SourceNode)
 	member := c.replyTo(&d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
@@ -531,7 +535,7 @@ func (c *Core) handlePing(now time.Time, from *Endpoint, m *wire.Ping, ackPayloa
 		c.signOfLife(now, member)
 		c.accuse(member)
 		c.tellVerdict(now, member)
-		if c.accusedAt.Equal(now) && !c.leaving { // the same packet brought an accusation
+		if c.accusedAt.Equal(now) && !c.leaving && !c.tellLater(member.endpoint()) { // the same packet brought an accusation
 			c.attachOrSend(member, c.appendSelf(c.fx.buf))
 		} else if c.mayTell(now, member) {
 			c.fill()

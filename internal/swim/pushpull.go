@@ -19,6 +19,7 @@ func (c *Core) pushPullRound(now time.Time) {
 	if c.p.PushPullInterval <= 0 || c.leaving {
 		return
 	}
+	c.stormPulls = max(0, c.stormPulls-1)
 	targets := c.pushPullTargets(now, max(1, c.p.PushPullNodes))
 	if len(targets) == 0 {
 		c.timers.Set(now, &c.pushPullTimer, now.Add(c.pushPullPause()))
@@ -190,9 +191,7 @@ func (c *Core) Merge(now time.Time, o Origin, remote []wire.NodeState) {
 				c.trace(TraceEvent{Kind: TraceVersion, Node: string(r.Name[:min(len(r.Name), 64)])})
 				continue
 			}
-			c.handleAlive(now, &wire.Alive{
-				Incarnation: r.Incarnation, Node: r.Name, Addr: r.Addr, Port: r.Port, Meta: r.Meta, Vsn: r.Vsn,
-			})
+			c.handleAlive(now, new(r.Alive()))
 		case Suspect, Dead:
 			if m := c.table.find(r.Name); m != nil {
 				c.suspectByMerge(now, m, r.Incarnation)
@@ -207,6 +206,7 @@ func (c *Core) Merge(now time.Time, o Origin, remote []wire.NodeState) {
 	}
 	if c.table.len() > before {
 		c.syncAgain(now)
+		c.hurryPushPull(now)
 	}
 }
 
@@ -255,6 +255,7 @@ func (c *Core) Dialed(now time.Time, id DialID, ok bool) {
 		}
 		if c.pushPulls--; c.pushPulls == 0 && c.p.PushPullInterval > 0 && !c.pushPullTimer.Scheduled() {
 			c.timers.Set(now, &c.pushPullTimer, now.Add(c.pushPullPause()))
+			c.hurryPushPull(now)
 		}
 	case DialHeal:
 		if ok {

@@ -88,7 +88,7 @@ func (c *Core) ReadOwnName(now time.Time, from netip.AddrPort, table []wire.Node
 	}
 	for i := range table {
 		r := &table[i]
-		if string(r.Name) != c.p.Name {
+		if string(r.Name) != c.p.Name || c.credentialOf(r.Vsn).signed && c.outlasts(r.Vsn) {
 			continue
 		}
 		at := addrPort(r.Addr, c.portOf(r.Port))

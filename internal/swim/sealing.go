@@ -54,7 +54,7 @@ const tellSealingPause = 100 * time.Millisecond
 // reached. A ping gets an ack, and changes nothing. An ack in version 2 counts if this node waits for
 // its number, which is random.
 func (c *Core) HandleDoubtful(now time.Time, m *Message) (sender Endpoint) {
-	if m.Type == wire.TypeAck && m.Sealing == SealNew && c.awaited[m.Ack.SeqNo] != nil {
+	if m.Type == wire.TypeAck && m.Sealing == SealNew && m.Ack.Alive == nil && c.awaited[m.Ack.SeqNo] != nil {
 		c.Handle(now, m)
 	}
 	ping := &m.Ping
@@ -62,8 +62,8 @@ func (c *Core) HandleDoubtful(now time.Time, m *Message) (sender Endpoint) {
 		return m.From
 	}
 	member := c.replyTo(&sender, &m.From, ping.SourceAddr, ping.SourcePort, ping.SourceNode)
-	if len(ping.Want) > 0 {
-		return sender // an ack without the log would say that this node keeps none
+	if len(ping.Want) > 0 || ping.Ask {
+		return sender // a bare ack would say that this node keeps no log, or has no key
 	}
 	c.send(sender, c.encoded(wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving}.Append(c.fx.buf))).Sealing = m.Sealing
 	if m.Sealing == SealOld && member != nil && c.self != nil && !c.leaving && now.Sub(c.toldSealing) >= tellSealingPause {

@@ -8,9 +8,12 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// announce gossips that this node is alive.
+// announce gossips that this node is alive, or asks for the signature that it needs for that.
 func (c *Core) announce(now time.Time) {
-	c.announced = now
+	if c.announced = now; c.awaitsSignature() {
+		c.fx.Sign = true
+		return
+	}
 	c.queueAlive(now, c.self)
 }
 
@@ -73,7 +76,7 @@ func (c *Core) oldAccusation(now time.Time, m *member, accuser []byte) {
 	}
 	c.announce(now)
 	if a := c.table.find(accuser); a != nil && a != c.self && !a.gone() {
-		c.sendTo(a, c.encoded(c.appendSelf(c.fx.buf)))
+		c.tellSelf(a)
 	}
 }
 
@@ -106,6 +109,10 @@ func (c *Core) awaitNews() Ticket {
 		return 0
 	}
 	wait := c.newTicket()
-	c.gossip.await(c.self, wait)
+	if c.awaitsSignature() {
+		c.afterSignature(wait)
+	} else {
+		c.gossip.await(c.self, wait)
+	}
 	return wait
 }

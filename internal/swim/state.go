@@ -33,42 +33,42 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	if m == c.self && c.leaving {
 		return
 	}
-	if badVersions(a.Vsn) {
-		c.trace(TraceEvent{Kind: TraceVersion, Node: m.node.Name})
-		return
-	}
-	port := c.portOf(a.Port)
-	claimed := addrPort(a.Addr, port)
-	if !claimed.IsValid() || a.Incarnation == 0 || len(a.Meta) > MaxMeta {
-		c.dropped(reason.BadRecord)
-		return
-	}
-	if !c.reachable(now, a.Incarnation, c.roomFor(m, 0)) {
+	if !c.plausible(now, m, a) {
 		return
 	}
 	if m != c.self {
-		keepAccusable(now, a)
+		c.keepAccusable(now, a)
 	}
-	if claimed != addrPort(m.node.Addr, m.node.Port) {
-		if !c.sentByMember(now) {
-			c.strangersNews(now, a)
-			return
-		}
+	port := c.portOf(a.Port)
+	switch moved := addrPort(a.Addr, port) != addrPort(m.node.Addr, m.node.Port); {
+	case moved && !c.sentByMember(now):
+		c.strangersNews(now, a)
+	case c.p.Identity.On && m != c.self && !c.screen(now, m, a, moved):
+	case moved:
 		c.claimedElsewhere(now, m, a, port)
-		return
-	}
-	if m == c.self {
-		same := slices.Equal(a.Meta, m.node.Meta) && m.node.matches(a.Vsn)
+	case m == c.self:
+		same := slices.Equal(a.Meta, m.node.Meta) && c.areOwnVersions(a.Vsn)
 		if a.Incarnation > m.incarnation || a.Incarnation == m.incarnation && !same {
 			c.refute(now, a.Incarnation, "alive", m.node.Name)
 		}
-		return
-	}
-	if a.Incarnation > m.incarnation {
+	case a.Incarnation > m.incarnation:
 		c.alive(now, m, a, port)
-	} else if a.Incarnation == m.incarnation && flagsOf(a.Vsn) != 0 {
+	case a.Incarnation == m.incarnation && flagsOf(a.Vsn) != 0:
 		c.addFlags(now, m, flagsOf(a.Vsn))
 	}
+}
+
+// plausible reports whether m can have announced a record. If not, it counts the message as dropped.
+func (c *Core) plausible(now time.Time, m *member, a *wire.Alive) bool {
+	if badVersions(a.Vsn) {
+		c.trace(TraceEvent{Kind: TraceVersion, Node: m.node.Name})
+		return false
+	}
+	if !addrPort(a.Addr, 0).IsValid() || a.Incarnation == 0 || len(a.Meta) > MaxMeta {
+		c.dropped(reason.BadRecord)
+		return false
+	}
+	return c.reachable(now, a.Incarnation, c.roomFor(m, 0))
 }
 
 // maxJump is how far an incarnation can be above the clock in seconds: 48 days. Members count
@@ -115,15 +115,19 @@ func (c *Core) reachable(now time.Time, incarnation uint32, room int64) bool {
 	return true
 }
 
-// accusable reports whether m could refute an accusation at that incarnation.
+// accusable reports whether m could refute an accusation at that incarnation. A member with
+// a key can always be accused, because its incarnation is not lowered. At the limit, its acks keep it a member.
 func (c *Core) accusable(now time.Time, m *member, incarnation uint32) bool {
-	return c.reachable(now, incarnation, c.roomFor(m, refuteRoom))
+	return c.keyed(m) || c.reachable(now, incarnation, c.roomFor(m, refuteRoom))
 }
 
 // keepAccusable lowers an incarnation near the limit to one above the limit for accusations. It still
 // refutes each of them. Otherwise one forged alive message would hide a crash for refuteRoom seconds.
-func keepAccusable(now time.Time, a *wire.Alive) {
-	a.Incarnation -= uint32(max(0, refuteRoom-1-roomAbove(now, a.Incarnation)))
+// A signed record must stay as it is.
+func (c *Core) keepAccusable(now time.Time, a *wire.Alive) {
+	if excess := refuteRoom - 1 - roomAbove(now, a.Incarnation); excess > 0 && !c.credentialOf(a.Vsn).signed {
+		a.Incarnation -= uint32(excess)
+	}
 }
 
 func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
@@ -146,16 +150,21 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 	case !c.sentByMember(now):
 		c.strangersNews(now, a)
 		return
+	case c.p.Identity.On && !c.accepts(now, a):
+		return
 	case !c.admits(now):
 		c.dropped(reason.TooManyNewcomers)
 		return
 	}
-	keepAccusable(now, a)
+	c.keepAccusable(now, a)
 	// c.unknown can serve every newcomer, because alive replaces it at once.
 	c.unknown = Record{Node: Node{Name: string(a.Node), State: Dead}}
 	m := c.table.insert(&c.unknown, 0, now, c.rng)
 	c.alive(now, m, a, c.portOf(a.Port))
 	c.applyEarlyGoodbye(now, m)
+	if c.p.Identity.On && wire.HasIdentity(a.Vsn) && !c.keyed(m) {
+		c.inquire(now, m)
+	}
 }
 
 // admits reports whether one more unknown member may come. Gossip and push/pulls are counted
@@ -198,6 +207,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		c.note(now, m, Evidence{Kind: EvidenceRefuted, From: m.node.Name, N: int(a.Incarnation)})
 	}
 	c.trace(TraceEvent{Kind: TraceAlive})
+	c.noteKey(m, a.Vsn)
 	m.keepForeignVersions(a.Vsn)
 	old, flags := m.node, flagsOf(a.Vsn)
 	metaChanged := !slices.Equal(a.Meta, old.Meta)
@@ -239,7 +249,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	}
 	c.table.set(m, n, now)
 	if kind == NoticeJoin {
-		c.queueNewcomer(now, m)
+		c.queueNewcomer(now, m, old == &c.unknown)
 	} else {
 		c.queueAlive(now, m)
 	}
@@ -271,7 +281,7 @@ func (c *Core) handleSuspect(now time.Time, s *wire.Suspect) {
 		return
 	}
 	if c.accusable(now, m, s.Incarnation) {
-		c.suspect(now, m, accusation{incarnation: s.Incarnation, from: string(s.From), witness: s.Ended})
+		c.suspect(now, m, accusation{incarnation: c.accusedIncarnation(m, s.Incarnation), from: string(s.From), witness: s.Ended})
 	}
 }
 
@@ -331,6 +341,7 @@ func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
 	if incarnation < m.incarnation || incarnation == math.MaxUint32 || m.gone() || !c.accusable(now, m, incarnation) {
 		return
 	}
+	incarnation = c.accusedIncarnation(m, incarnation)
 	if r := m.details(); incarnation == m.incarnation && (r.suspicion != nil || r.departure != nil) {
 		return
 	}
@@ -500,8 +511,13 @@ func (c *Core) handleDead(now time.Time, d *wire.Dead) {
 		c.dropped(reason.BadAccusation)
 		return
 	}
-	if c.accusable(now, m, d.Incarnation) {
-		c.dead(now, m, d.Incarnation, string(d.From))
+	switch goodbye := c.keyed(m) && slices.Equal(d.From, d.Node); {
+	case goodbye && len(d.Sig) > 0:
+		c.signedGoodbye(now, m, d)
+	case goodbye && c.p.Identity.Require:
+		c.suspectByMerge(now, m, d.Incarnation) // m may have crashed, and a liar says that it has left
+	case c.accusable(now, m, d.Incarnation):
+		c.dead(now, m, c.accusedIncarnation(m, d.Incarnation), string(d.From))
 	}
 }
 

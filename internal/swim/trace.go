@@ -59,6 +59,12 @@ const (
 	TraceReclaimed
 	// An alive message about Node was ignored because of its versions.
 	TraceVersion
+	// Node is not taken in because of its key or certificate, for Reason.
+	TraceIdentity
+	// A record was not used because the member's key has not signed it.
+	TraceHearsay
+	// Node has another key now, or none.
+	TraceNewKey
 	// This process did not run for D.
 	TracePaused
 	// This node receives nothing from any member.

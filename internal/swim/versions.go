@@ -9,7 +9,8 @@ import (
 // byte holds flags that say what the member can do beyond the protocol of v0.7.0.
 //
 // v0.7.0 passes a tail on in gossip, and loses it in push/pulls. This library does the same with
-// a tail that it does not understand, except that its push/pulls keep the knownFlags.
+// a tail that it does not understand, except that its push/pulls keep the knownFlags. A tail
+// with a wire.Credential is kept like a foreign one, and only identity.go reads it.
 const (
 	versionsLen = 6
 	maxTail     = 256
@@ -77,9 +78,14 @@ func (m *member) keepForeignVersions(vsn []byte) {
 	}
 }
 
-// matches reports whether vsn are the version bytes of r. They may have lost flags on their way.
-func (r *Record) matches(vsn []byte) bool {
-	return bytes.HasPrefix(vsn, r.vsn()) && !hasForeignTail(vsn) && flagsOf(vsn)&^r.flags == 0
+// areOwnVersions reports whether vsn are the version bytes of this node. They may have lost flags on their way.
+func (c *Core) areOwnVersions(vsn []byte) bool {
+	r, foreign := c.self.node, hasForeignTail(vsn)
+	if c.p.Identity.On {
+		key := c.credentialOf(vsn).key
+		foreign = key != nil && !bytes.Equal(key, c.signing.own.Key)
+	}
+	return bytes.HasPrefix(vsn, r.vsn()) && !foreign && flagsOf(vsn)&^r.flags == 0
 }
 
 // addFlags notes that m has these flags, although its incarnation is the known one: the first
@@ -92,7 +98,7 @@ func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
 	n.flags |= flags
 	c.notify(NoticeChanged, m, c.table.set(m, n, now))
 	if !c.merging || m.news != nil { // the queue must know the new length of the news
-		c.queueNewcomer(now, m)
+		c.queueNewcomer(now, m, false)
 	}
 }
 

@@ -274,6 +274,6 @@ func (c *Core) callOutToNeighbours(now time.Time) {
 	c.announce(now)
 	near, beyond := c.survivingNeighbours(now)
 	for _, m := range append(near, beyond...) {
-		c.sendTo(m, c.encoded(c.appendSelf(c.fx.buf)))
+		c.tellSelf(m)
 	}
 }

@@ -11,13 +11,16 @@ func fullMessages() []message {
 	name, addr := []byte("node-a.example"), []byte{192, 0, 2, 7}
 	vsn := []byte{1, 5, 2, 0, 0, 0}
 	return []message{
-		&Ping{70000, name, addr, 7946, name, nil},
+		&Ping{70000, name, addr, 7946, name, nil, false},
+		&Ping{70000, name, addr, 7946, name, nil, true},
 		&IndirectPing{70000, addr, 7946, name, true, addr, 7946, name},
 		&Ack{SeqNo: 70000, Payload: []byte("payload")},
+		&Ack{SeqNo: 70000, Left: true, Alive: name},
 		&Nack{70000},
 		&Suspect{300, name, name, false},
 		&Suspect{300, name, name, true},
-		&Dead{300, name, name},
+		&Dead{300, name, name, nil},
+		&Dead{300, name, name, make([]byte, SignatureLen)},
 		&Alive{300, name, addr, 7946, []byte("meta"), vsn},
 		&NodeState{name, addr, 7946, []byte(strings.Repeat("m", 100)), 300, 3, vsn},
 		&PushPullHeader{Nodes: 1000, UserStateLen: 100000, Join: true},

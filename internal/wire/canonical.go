@@ -68,7 +68,7 @@ func (c cursor) bytes() ([]byte, cursor) {
 
 func (m *Ping) decodeCanonical(b []byte) (rest []byte, ok bool) {
 	c := cursor{b: b}
-	m.Want = nil
+	m.Want, m.Ask = nil, false
 	m.Node, c = c.key("\x85\xa4Node").bytes()
 	m.SeqNo, c = c.key("\xa5SeqNo").uint32()
 	m.SourceAddr, c = c.key("\xaaSourceAddr").bytes()
@@ -79,7 +79,7 @@ func (m *Ping) decodeCanonical(b []byte) (rest []byte, ok bool) {
 
 func (m *Ack) decodeCanonical(b []byte) (rest []byte, ok bool) {
 	c := cursor{b: b}
-	m.Left, m.Got = false, nil
+	m.Left, m.Got, m.Alive = false, nil, nil
 	m.Payload, c = c.key("\x82\xa7Payload").bytes()
 	m.SeqNo, c = c.key("\xa5SeqNo").uint32()
 	return c.b, !c.lost

@@ -3,12 +3,12 @@ package wire
 // Field names in the order of the protocol: a struct that arrives as an array has its
 // values in this order. The order of the fields in message.go does not matter.
 var (
-	pingFields         = []string{"SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode", "Want"}
+	pingFields         = []string{"SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode", "Want", "Ask"}
 	indirectPingFields = []string{"SeqNo", "Target", "Port", "Node", "Nack", "SourceAddr", "SourcePort", "SourceNode"}
-	ackFields          = []string{"SeqNo", "Payload", "Left", "Got"}
+	ackFields          = []string{"SeqNo", "Payload", "Left", "Got", "Alive"}
 	nackFields         = []string{"SeqNo"}
 	suspectFields      = []string{"Incarnation", "Node", "From", "Ended"}
-	deadFields         = []string{"Incarnation", "Node", "From"}
+	deadFields         = []string{"Incarnation", "Node", "From", "Sig"}
 	aliveFields        = []string{"Incarnation", "Node", "Addr", "Port", "Meta", "Vsn"}
 	nodeStateFields    = []string{"Name", "Addr", "Port", "Meta", "Incarnation", "State", "Vsn"}
 	pushPullFields     = []string{"Nodes", "UserStateLen", "Join", "Cluster"}
@@ -37,6 +37,8 @@ func (m *Ping) Decode(b []byte) (rest []byte, err error) {
 			m.SourceNode = d.string()
 		case "Want":
 			m.Want = d.extension()
+		case "Ask":
+			m.Ask = !d.skipExtension() && d.bool()
 		default:
 			d.skip()
 		}
@@ -88,6 +90,8 @@ func (m *Ack) Decode(b []byte) (rest []byte, err error) {
 			m.Left = d.bool()
 		case "Got":
 			m.Got = d.extension()
+		case "Alive":
+			m.Alive = d.extension()
 		default:
 			d.skip()
 		}
@@ -133,12 +137,17 @@ func (m *Suspect) Decode(b []byte) (rest []byte, err error) {
 func (m *Dead) Decode(b []byte) (rest []byte, err error) {
 	var ok bool
 	if m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(cursor{b: b}.key("\x83")); ok {
+		m.Sig = nil
 		return rest, nil
 	}
 	*m = Dead{}
 	d := decoder{b: b}
 	for d.next(deadFields) {
-		d.accusationField(&m.Incarnation, &m.Node, &m.From)
+		if string(d.key) == "Sig" {
+			m.Sig = d.extension()
+		} else {
+			d.accusationField(&m.Incarnation, &m.Node, &m.From)
+		}
 	}
 	return d.finish("dead")
 }

@@ -8,6 +8,10 @@ import "unsafe"
 func (m Ping) Append(dst []byte) []byte {
 	fields := 2 + sourceFields(m.SourceAddr, m.SourcePort, m.SourceNode) + min(1, len(m.Want))
 	dst = append(dst, byte(TypePing), fixMap|byte(fields))
+	if m.Ask {
+		dst[len(dst)-1]++
+		dst = appendBool(append(dst, "\xa3Ask"...), true)
+	}
 	dst = appendString(append(dst, "\xa4Node"...), m.Node)
 	dst = appendUint(append(dst, "\xa5SeqNo"...), m.SeqNo)
 	dst = appendSource(dst, m.SourceAddr, m.SourcePort, m.SourceNode)
@@ -31,6 +35,10 @@ func (m IndirectPing) Append(dst []byte) []byte {
 func (m Ack) Append(dst []byte) []byte {
 	dst = append(dst, byte(TypeAck), fixMap|2)
 	fields := len(dst) - 1
+	if len(m.Alive) > 0 {
+		dst[fields]++
+		dst = appendBytes(append(dst, "\xa5Alive"...), m.Alive)
+	}
 	if len(m.Got) > 0 {
 		dst[fields]++
 		dst = appendBytes(append(dst, "\xa3Got"...), m.Got)
@@ -61,7 +69,11 @@ func (m Suspect) Append(dst []byte) []byte {
 }
 
 func (m Dead) Append(dst []byte) []byte {
-	return appendAccusation(append(dst, byte(TypeDead), fixMap|3), m.Incarnation, m.Node, m.From)
+	dst = appendAccusation(append(dst, byte(TypeDead), fixMap|byte(3+min(1, len(m.Sig)))), m.Incarnation, m.Node, m.From)
+	if len(m.Sig) > 0 {
+		dst = appendBytes(append(dst, "\xa3Sig"...), m.Sig)
+	}
+	return dst
 }
 
 func appendAccusation(dst []byte, incarnation uint32, node, from []byte) []byte {

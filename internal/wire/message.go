@@ -67,6 +67,7 @@ type Ping struct {
 	SourcePort uint16 // omitted when zero
 	SourceNode []byte // omitted when empty
 	Want       []byte // a probelog.Request; omitted when empty; v0.7.0 does not know it
+	Ask        bool   // the sender wants Ack.Alive; omitted when false; v0.7.0 does not know it
 }
 
 // IndirectPing asks the receiver to ping Target for the sender.
@@ -87,6 +88,7 @@ type Ack struct {
 	Payload []byte // may be nil
 	Left    bool   // the sender has left the cluster; omitted when false; v0.7.0 does not know it
 	Got     []byte // the answer to Ping.Want; omitted when empty
+	Alive   []byte // the answer to Ping.Ask: the body of the sender's Alive; omitted when empty
 }
 
 // Nack tells the sender of an IndirectPing that no ack arrived in time.
@@ -106,6 +108,7 @@ type Suspect struct {
 type Dead struct {
 	Incarnation uint32
 	Node, From  []byte
+	Sig         []byte // of GoodbyeStatement; omitted when empty; v0.7.0 passes the message on without it
 }
 
 // Alive announces a member.
@@ -127,6 +130,11 @@ type NodeState struct {
 	Incarnation uint32
 	State       int // 0 alive, 1 suspect, 2 dead, 3 left; Decode accepts any number
 	Vsn         []byte
+}
+
+// Alive returns the record in the entry, whatever its State.
+func (m *NodeState) Alive() Alive {
+	return Alive{Incarnation: m.Incarnation, Node: m.Name, Addr: m.Addr, Port: m.Port, Meta: m.Meta, Vsn: m.Vsn}
 }
 
 // PushPullHeader precedes the node states and the user state. Decode accepts any

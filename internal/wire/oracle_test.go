@@ -19,6 +19,7 @@ type oraclePing struct {
 	SourcePort uint16 `codec:",omitempty"`
 	SourceNode string `codec:",omitempty"`
 	Want       []byte `codec:",omitempty"`
+	Ask        bool   `codec:",omitempty"`
 }
 
 type oracleIndirectPing struct {
@@ -37,6 +38,7 @@ type oracleAck struct {
 	Payload []byte
 	Left    bool   `codec:",omitempty"`
 	Got     []byte `codec:",omitempty"`
+	Alive   []byte `codec:",omitempty"`
 }
 
 type oracleNack struct{ SeqNo uint32 }
@@ -52,6 +54,7 @@ type oracleAccusation struct {
 	Incarnation uint32
 	Node        string
 	From        string
+	Sig         []byte `codec:",omitempty"`
 }
 
 type oracleAlive struct {
@@ -130,7 +133,15 @@ func oracleDecode(v any, b []byte) (rest []byte, err error) {
 			Payload []byte
 			Left    bool
 			Got     []byte `codec:"-"`
+			Alive   []byte `codec:"-"`
 		})(a)
+	}
+	if d, ok := v.(*oracleAccusation); ok && isArray {
+		v = (*struct {
+			Incarnation uint32
+			Node, From  string
+			Sig         []byte `codec:"-"`
+		})(d)
 	}
 	if p, ok := v.(*oraclePing); ok && isArray {
 		v = (*struct {
@@ -140,6 +151,7 @@ func oracleDecode(v any, b []byte) (rest []byte, err error) {
 			SourcePort uint16
 			SourceNode string
 			Want       []byte `codec:"-"`
+			Ask        bool   `codec:"-"`
 		})(p)
 	}
 	r := bytes.NewReader(b)

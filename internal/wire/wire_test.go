@@ -84,7 +84,7 @@ func TestAccusationOfAWitness(t *testing.T) {
 		t.Errorf("decoded as %+v, %v", ours, err)
 	}
 	var old oracleAccusation
-	if _, err := oracleDecode(&old, []byte(golden[1:])); err != nil || old != (oracleAccusation{7, "b", "a"}) {
+	if _, err := oracleDecode(&old, []byte(golden[1:])); err != nil || difference(&Dead{7, []byte("b"), []byte("a"), nil}, &old) != "" {
 		t.Errorf("without the field Ended it is decoded as %+v, %v", old, err)
 	}
 }

@@ -1,0 +1,172 @@
+package memberlist
+
+import (
+	"bytes"
+	"crypto"
+	"crypto/ed25519"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// Identity is a member's own key, and its rules for the keys of other members. A member signs its address,
+// its metadata and its goodbye. Members with an Identity let nobody else change these, not even a node with
+// the cluster's key. Members without one, and those of v0.7.0, can stay in the cluster until Require is set.
+//
+// Without Authorities, the first key that a name is seen with counts until that member has failed or left. That
+// protects the members that are there, and not the names that are free. With Authorities and Require, only
+// certified members get in.
+//
+// Accusations and user messages are not signed. Printing an Identity, also with log/slog, shows no secret.
+type Identity struct {
+	// Key is an Ed25519 key, such as an ed25519.PrivateKey. It signs once for each change of this node and each
+	// refutation, 20 times a second at most. A slow signer delays only these.
+	Key crypto.Signer
+
+	// Certificate is what [SignMember] has returned for this node's label, name and key, or nil.
+	Certificate []byte
+
+	// Authorities are the public keys of which one must have signed each certificate. Nil means that
+	// certificates are ignored.
+	Authorities []ed25519.PublicKey
+
+	// Require refuses members without a key, and with Authorities also those without a certificate. Set it
+	// when [Readiness.Unsigned] is empty.
+	Require bool
+}
+
+// String returns the public key and the settings.
+func (id Identity) String() string {
+	text := fmt.Sprintf("key %x", id.publicKey())
+	if len(id.Certificate) == wire.CertificateLen {
+		text += ", certified until " + id.until().Format(time.RFC3339)
+	}
+	return fmt.Sprintf("%s, %d authorities, require %t", text, len(id.Authorities), id.Require)
+}
+
+// Format writes String for every verb.
+func (id Identity) Format(f fmt.State, _ rune) { fmt.Fprint(f, id.String()) }
+
+// LogValue returns String.
+func (id Identity) LogValue() slog.Value { return slog.StringValue(id.String()) }
+
+// MarshalText returns String, so that encoders such as encoding/json do not write the key.
+func (id Identity) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
+
+// publicKey returns nil unless Key is an Ed25519 key.
+func (id *Identity) publicKey() ed25519.PublicKey { return publicKeyOf(id.Key) }
+
+func publicKeyOf(key crypto.Signer) ed25519.PublicKey {
+	if private, ok := key.(ed25519.PrivateKey); key == nil || ok && len(private) != ed25519.PrivateKeySize {
+		return nil
+	}
+	if public, _ := key.Public().(ed25519.PublicKey); len(public) == ed25519.PublicKeySize {
+		return public
+	}
+	return nil
+}
+
+func (id *Identity) until() time.Time {
+	return time.Unix(wire.Credential{Certificate: id.Certificate}.Until(), 0).UTC()
+}
+
+func (id *Identity) policy() swim.IdentityPolicy {
+	if id == nil {
+		return swim.IdentityPolicy{}
+	}
+	return swim.IdentityPolicy{On: true, Authority: len(id.Authorities) > 0, Require: id.Require}
+}
+
+// overhead returns how many bytes the Identity adds to this node's record at most.
+func (id *Identity) overhead() int {
+	if id == nil {
+		return 0
+	}
+	return wire.MaxCredentialLen + 2 // the length takes two bytes more
+}
+
+// SignMember returns the certificate with which an authority says that a name in the cluster with that
+// label belongs to a key, until that time. It has 68 bytes and is no secret. authority must be an Ed25519 key.
+//
+// An expired certificate throws no member out, but nodes that do not know the member refuse it. When two keys
+// have a certificate for one name, the certificate that lasts longer wins. So give a new key a later time.
+func SignMember(authority crypto.Signer, label, name string, member ed25519.PublicKey, until time.Time) ([]byte, error) {
+	switch {
+	case publicKeyOf(authority) == nil:
+		return nil, errors.New("memberlist: the authority's key is no Ed25519 key")
+	case len(member) != ed25519.PublicKeySize:
+		return nil, fmt.Errorf("memberlist: the member's public key has %d bytes, not %d", len(member), ed25519.PublicKeySize)
+	case name == "" || len(name) > swim.MaxNameLen || len(label) > LabelMaxSize:
+		return nil, fmt.Errorf("memberlist: a name has 1 to %d bytes, and a label %d at most", swim.MaxNameLen, LabelMaxSize)
+	case until.Unix() < 1 || until.Unix() > math.MaxUint32:
+		return nil, fmt.Errorf("memberlist: a certificate must end between 1970 and 2106, not at %v", until)
+	}
+	end := uint32(until.Unix())
+	signature, err := sign(authority, wire.MemberStatement([]byte(label), []byte(name), member, end))
+	if err != nil {
+		return nil, fmt.Errorf("memberlist: the authority cannot sign: %w", err)
+	}
+	return append(binary.BigEndian.AppendUint32(nil, end), signature...), nil
+}
+
+// sign also checks the signature, because key may be any code.
+func sign(key crypto.Signer, statement []byte) ([]byte, error) {
+	signature, err := key.Sign(rand.Reader, statement, crypto.Hash(0))
+	if err != nil {
+		return nil, err
+	}
+	if public := publicKeyOf(key); public == nil || !ed25519.Verify(public, statement, signature) {
+		return nil, errors.New("the signature does not fit the public key")
+	}
+	return signature, nil
+}
+
+// certified reports whether one of the authorities has signed the certificate in c, for that label and name.
+func certified(authorities []ed25519.PublicKey, label, name []byte, c wire.Credential) bool {
+	statement := wire.MemberStatement(label, name, c.Key, uint32(c.Until()))
+	return slices.ContainsFunc(authorities, func(authority ed25519.PublicKey) bool {
+		return ed25519.Verify(authority, statement, c.Certificate[wire.CertificateLen-wire.SignatureLen:])
+	})
+}
+
+// MemberKey returns the public key of an alive or suspect member, so that the program can check what members
+// sign for it. ok is false if the member has shown none, or if this node has no [Identity]. Until
+// Identity.Require is set, the key may lack a certificate. MemberKey never waits.
+func (m *Memberlist) MemberKey(name string) (key ed25519.PublicKey, ok bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.swim.Member(name).Gone() {
+		key = bytes.Clone(m.swim.KeyOf(name))
+	}
+	return key, key != nil
+}
+
+func (v *validator) identity() {
+	id := v.c.Identity
+	if id == nil {
+		return
+	}
+	own := wire.Credential{Key: id.publicKey(), Certificate: id.Certificate}
+	switch {
+	case own.Key == nil:
+		v.complain("Identity", nil, "Identity.Key is no Ed25519 key; IdentityFile makes one")
+	case slices.ContainsFunc(id.Authorities, func(key ed25519.PublicKey) bool { return len(key) != ed25519.PublicKeySize }):
+		v.complain("Identity", nil, "each of Identity.Authorities must be an Ed25519 public key of %d bytes", ed25519.PublicKeySize)
+	case len(id.Certificate) == 0:
+		if id.Require && len(id.Authorities) > 0 {
+			v.complain("Identity", nil, "Identity.Require with Authorities needs a Certificate: see SignMember")
+		}
+	case len(id.Certificate) != wire.CertificateLen:
+		v.complain("Identity", nil, "Identity.Certificate has %d bytes, and SignMember returns %d", len(id.Certificate), wire.CertificateLen)
+	case len(id.Authorities) > 0 && !certified(id.Authorities, []byte(v.c.Label), []byte(v.c.Name), own):
+		v.complain("Identity", nil, "Identity.Certificate is not from one of the Authorities, or not for the name %q, the label %q and this key", v.c.Name, v.c.Label)
+	}
+}

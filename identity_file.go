@@ -1,0 +1,59 @@
+package memberlist
+
+import (
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// IdentityFile returns an Identity with the key in a file. If there is no such file, it makes one with a new
+// key, which only the owner may read. The file is in the PEM form of "openssl genpkey -algorithm ed25519". It
+// can hold the key of an authority too.
+func IdentityFile(path string) (*Identity, error) {
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		if err = createIdentityFile(path); err == nil {
+			text, err = os.ReadFile(path)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("memberlist: identity file %s: %w", path, err)
+	}
+	if block, _ := pem.Decode(text); block != nil {
+		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
+		if key, ok := key.(ed25519.PrivateKey); ok {
+			return &Identity{Key: key}, nil
+		}
+	}
+	return nil, fmt.Errorf("memberlist: identity file %s holds no Ed25519 private key in PEM form; a new key is made if there is no file", path)
+}
+
+// createIdentityFile gives the file its name when it is complete. So a crash leaves no half file, and of two
+// processes that start together, both read the same key.
+func createIdentityFile(path string) error {
+	_, key, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		return err
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*") // with mode 0600
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	if err := errors.Join(pem.Encode(f, &pem.Block{Type: "PRIVATE KEY", Bytes: der}), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Link(f.Name(), path); err == nil || errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	return os.Rename(f.Name(), path) // the file system has no links
+}

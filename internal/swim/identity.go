@@ -1,0 +1,201 @@
+package swim
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// With Params.Identity, members have keys of their own, and only the holder of a member's key can change
+// its record. This file decides which records count. inquiry.go asks a member when a record is in doubt,
+// and signing.go has this node's own record.
+//
+// The core has no cryptography. The shell checks each signature and certificate before a step, and passes
+// on only those that are right. So a signature in a message is a valid one by the key beside it.
+
+// IdentityPolicy says how this node treats the keys of members. The zero value ignores them.
+type IdentityPolicy struct {
+	On        bool
+	Authority bool // the shell checks certificates; otherwise they mean nothing here
+	Require   bool // a member needs a key, and with Authority a certificate
+}
+
+// credential is a wire.Credential as this node rates it.
+type credential struct {
+	key    []byte // nil if there is none
+	signed bool
+	until  int64 // when the certificate expires, in Unix seconds; 0 without one
+}
+
+func (c *Core) credentialOf(vsn []byte) (k credential) {
+	if !c.p.Identity.On {
+		return k
+	}
+	shown, _ := wire.CredentialOf(vsn)
+	if c.p.Identity.Authority {
+		k.until = shown.Until()
+	}
+	k.key, k.signed = shown.Key, shown.Signature != nil
+	return k
+}
+
+func (k credential) sameKey(other credential) bool {
+	return k.key != nil && bytes.Equal(k.key, other.key)
+}
+
+// keyed reports whether m is another member whose key this node knows.
+func (c *Core) keyed(m *member) bool {
+	return m != c.self && c.credentialOf(m.foreignVersions()).key != nil
+}
+
+// KeyOf returns the key of a member, which may be gone, or nil. The caller must not modify it.
+func (c *Core) KeyOf(name string) []byte {
+	if m := c.table.named(name); m != nil {
+		return c.credentialOf(m.foreignVersions()).key
+	}
+	return nil
+}
+
+// FallsShort reports whether a member of the table lacks the key or the certificate that Require asks for.
+func (c *Core) FallsShort(name string) bool {
+	return c.p.Identity.On && c.fallsShort(c.credentialOf(c.table.named(name).foreignVersions()))
+}
+
+func (c *Core) fallsShort(k credential) bool {
+	return k.key == nil || c.p.Identity.Authority && k.until == 0
+}
+
+// Compare tells the shell whether a signature is worth checking. known says that the record is about a member
+// in the table. old says that the signature would change nothing: the same key has signed as much already.
+func (c *Core) Compare(a *wire.Alive) (known, old bool) {
+	m := c.table.find(a.Node)
+	if m == nil {
+		return false, false
+	}
+	have := c.credentialOf(m.foreignVersions())
+	return true, have.signed && have.sameKey(c.credentialOf(a.Vsn)) && a.Incarnation <= m.incarnation
+}
+
+// Refusal returns why the credential in a record is not enough for a member. A key that this node knows
+// already is always enough, so an expired certificate throws nobody out.
+func (c *Core) Refusal(now time.Time, a *wire.Alive) (why reason.Reason, refused bool) {
+	got := c.credentialOf(a.Vsn)
+	switch {
+	case got.key != nil && bytes.Equal(got.key, c.KeyOf(string(a.Node))):
+	case got.until > 0 && got.until < now.Unix():
+		return reason.Expired, true
+	case c.p.Identity.Require && c.fallsShort(got):
+		return reason.NoIdentity, true
+	}
+	return 0, false
+}
+
+// accepts is Refusal for a record that is about to be used. It reports a refusal, unless the record only says
+// that its member has a key: push/pulls leave keys out, and this node gets them when it dials itself.
+func (c *Core) accepts(now time.Time, a *wire.Alive) bool {
+	why, refused := c.Refusal(now, a)
+	if refused && (!wire.HasIdentity(a.Vsn) || c.credentialOf(a.Vsn).key != nil) {
+		c.trace(TraceEvent{Kind: TraceIdentity, Node: string(a.Node), Reason: why})
+	}
+	return !refused
+}
+
+// screen applies the rules for keys to a record of m, which is another member. moved says that the record has
+// another address than m. screen returns true if the rules for members without keys decide now.
+func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool {
+	have, got := c.credentialOf(m.foreignVersions()), c.credentialOf(a.Vsn)
+	sameKey, newer := have.sameKey(got), a.Incarnation > m.incarnation
+	switch {
+	case sameKey && have.signed && !newer:
+		return false // old news
+	case got.until > have.until && !(sameKey && have.signed) && (newer || moved && have.key != nil):
+		// The certificate that lasts longer wins, even against a thief who answers with the former key.
+		if c.accepts(now, a) {
+			c.replace(now, m, a, a.Port)
+		}
+		return false
+	case sameKey && got.signed && newer:
+		return true
+	case moved: // a claim: the name moves only when m is gone
+		return got.until >= have.until && (newer || got.key != nil || !c.p.Identity.Require) && c.accepts(now, a)
+	case have.key == nil && m.gone():
+		return c.accepts(now, a)
+	case have.key == nil:
+		// Only m itself can show its first key. Otherwise a liar could lock m out with a key of its own.
+		if wire.HasIdentity(a.Vsn) {
+			a.Vsn = wire.Credential{}.Into(a.Vsn)
+			c.inquire(now, m)
+		}
+		return true
+	case newer || got.key != nil && !sameKey || !have.signed && !m.isAsIn(a):
+		c.hearsay(now, m, a)
+	}
+	return false
+}
+
+// outlasts reports whether this node's certificate wins against the one in a record with its name.
+func (c *Core) outlasts(vsn []byte) bool {
+	return c.p.Identity.Authority && c.signing.own.Until() > c.credentialOf(vsn).until
+}
+
+// isAsIn reports whether a record with m's address says about m what this node knows.
+func (m *member) isAsIn(a *wire.Alive) bool {
+	return a.Incarnation == m.incarnation && bytes.Equal(a.Meta, m.node.Meta) && bytes.HasPrefix(a.Vsn, m.node.vsn())
+}
+
+// noteKey is called before a record of m is stored. It reports a change of m's key, and forgets m's goodbye.
+func (c *Core) noteKey(m *member, vsn []byte) {
+	if have := c.credentialOf(m.foreignVersions()); have.key != nil && !have.sameKey(c.credentialOf(vsn)) && m.node.State != Left {
+		c.trace(TraceEvent{Kind: TraceNewKey, Node: m.node.Name})
+	}
+	if m.signed() != nil {
+		m.editHistory().signed = nil
+	}
+}
+
+// supersedes reports whether a record is newer than m's. Incarnations under different keys cannot be compared.
+func (c *Core) supersedes(a *wire.Alive, m *member) bool {
+	return a.Incarnation > m.incarnation || c.keyed(m) && !c.credentialOf(m.foreignVersions()).sameKey(c.credentialOf(a.Vsn))
+}
+
+// accusedIncarnation returns the incarnation at which an accusation of m counts. Accusations are not signed, so
+// they cannot raise the incarnation of a member with a key.
+func (c *Core) accusedIncarnation(m *member, incarnation uint32) uint32 {
+	if c.keyed(m) {
+		return min(incarnation, m.incarnation)
+	}
+	return incarnation
+}
+
+// signedGoodbye makes m left at once.
+func (c *Core) signedGoodbye(now time.Time, m *member, d *wire.Dead) {
+	if m.node.State == Left {
+		return
+	}
+	m.editHistory().signed = &signed{goodbye: bytes.Clone(d.Sig)}
+	if m.gone() {
+		c.deadAgain(now, m, d.Incarnation, m.node.Name)
+		return
+	}
+	c.endAlarm(m)
+	m.incarnation = d.Incarnation
+	c.believeGoodbye(now, m)
+	c.stopSeeking(m.node.Name)
+}
+
+// Credentials returns the version bytes for each of the entries from AppendEntries, or nil for a member without a key.
+// It replaces this node's entry by the one that was signed last.
+func (c *Core) Credentials(entries []Entry) (versions [][]byte) {
+	versions = make([][]byte, len(entries))
+	for i, m := range c.table.all {
+		if c.credentialOf(m.foreignVersions()).key != nil {
+			versions[i] = m.foreignVersions()
+		}
+		if m == c.self && !c.leaving {
+			entries[i] = m.signed().entry
+		}
+	}
+	return versions
+}

@@ -1,0 +1,138 @@
+package swim
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A record of a member with a key is hearsay if it would change something and that key has not signed it. It
+// may be forged, or v0.7.0 has cut the signature off, or the member has restarted with another key or with none.
+// This node neither stores it nor passes it on. It asks the member at the known address:
+//
+//	ping with Ask ─┬─ ack with a signed record ► that record counts, also with another key
+//	               ├─ ack without one ─────────► the member has no key any more, and the hearsay counts
+//	               └─ no ack ──────────────────► nothing changes
+//
+// Only a node that receives the ping knows its number. So a liar cannot answer, unless it reads the member's packets.
+
+// inquiry is the question to one member. It lasts one ProbeTimeout beyond its last ping, so a member gets one such
+// ping in that time at most.
+type inquiry struct {
+	member   *member
+	seq      uint32
+	pings    int         // that are still to be sent, unless an ack comes
+	hearsay  *wire.Alive // the last one without a key, or nil
+	answered bool        // see TakeAnswer
+	timer    deadline.Item[any]
+}
+
+const inquiryPings = 3
+
+// hearsay handles a record of m that m's key has not signed.
+func (c *Core) hearsay(now time.Time, m *member, a *wire.Alive) {
+	c.trace(TraceEvent{Kind: TraceHearsay})
+	q := c.inquire(now, m)
+	if !wire.HasIdentity(a.Vsn) {
+		q.hearsay = new(cloneAlive(a, c.portOf(a.Port)))
+	}
+}
+
+// inquire asks m for its record, now or when the last ping to it has timed out.
+func (c *Core) inquire(now time.Time, m *member) *inquiry {
+	q := c.inquiries[m]
+	if q != nil {
+		q.pings = inquiryPings
+		return q
+	}
+	if c.inquiries == nil {
+		c.inquiries = make(map[*member]*inquiry)
+	}
+	q = &inquiry{member: m, pings: inquiryPings}
+	q.timer.Value, c.inquiries[m] = q, q
+	c.inquiryDue(now, q)
+	return q
+}
+
+// inquiryDue sends the next ping, or ends the inquiry.
+func (c *Core) inquiryDue(now time.Time, q *inquiry) {
+	m := q.member
+	if q.pings == 0 || c.table.named(m.node.Name) != m {
+		c.stopAwaiting(q.seq, q)
+		delete(c.inquiries, m)
+		return
+	}
+	q.pings--
+	c.timers.Set(now, &q.timer, now.Add(c.p.ProbeTimeout))
+	if !c.mayAsk(now, m) {
+		return
+	}
+	if c.awaited[q.seq] != any(q) {
+		q.seq = c.awaitAck(q)
+	}
+	q.answered = false
+	ping := wire.Ping{SeqNo: q.seq, Node: wire.Bytes(m.node.Name), Ask: true}
+	ping.SourceAddr, ping.SourcePort, ping.SourceNode = c.source()
+	c.sendTo(m, c.encoded(ping.Append(c.fx.buf)))
+}
+
+// TakeAnswer reports whether an ack with that number is the first answer to the last ping of an inquiry. So the
+// shell checks one signature for each ping at most.
+func (c *Core) TakeAnswer(seq uint32) bool {
+	q, ok := c.awaited[seq].(*inquiry)
+	if ok = ok && !q.answered; ok {
+		q.answered = true
+	}
+	return ok
+}
+
+// inquiryAnswered handles the ack. The shell has decoded Ack.Alive into in.Alive.
+func (c *Core) inquiryAnswered(now time.Time, q *inquiry, in *Message) {
+	m, a, hearsay := q.member, &in.Alive, q.hearsay
+	c.stopAwaiting(q.seq, q)
+	q.pings, q.hearsay = 0, nil
+	switch {
+	case c.table.named(m.node.Name) != m || in.Ack.Left:
+	case len(in.Ack.Alive) > 0:
+		if string(a.Node) == m.node.Name && addrPort(a.Addr, a.Port) == m.endpoint().Addr && c.plausible(now, m, a) {
+			c.ownRecordShown(now, m, a)
+		}
+	case !c.p.Identity.Require:
+		c.noteKey(m, nil)
+		c.setVersions(now, m, nil)
+		if hearsay != nil {
+			c.handleAlive(now, hearsay)
+		}
+	}
+}
+
+// ownRecordShown handles the record with which m has answered an inquiry.
+func (c *Core) ownRecordShown(now time.Time, m *member, a *wire.Alive) {
+	have, got := c.credentialOf(m.foreignVersions()), c.credentialOf(a.Vsn)
+	switch {
+	case !got.signed || have.signed && have.sameKey(got) && a.Incarnation <= m.incarnation || !c.accepts(now, a):
+	case m.isAsIn(a) && (have.key == nil || have.sameKey(got)):
+		c.addFlags(now, m, flagsOf(a.Vsn))
+		c.setVersions(now, m, a.Vsn) // no news for others
+	default:
+		c.alive(now, m, a, a.Port)
+	}
+}
+
+// setVersions replaces m's foreign version bytes. The queue must know the new length of news about m.
+func (c *Core) setVersions(now time.Time, m *member, vsn []byte) {
+	m.keepForeignVersions(vsn)
+	if e := m.news; e != nil {
+		c.queue(now, e.Value, e.Transmits())
+	}
+}
+
+// answerInquiry answers a ping with Ask. Only members get an answer, because it is many times as long as the
+// ping. An ack without the record would say that this node has no key.
+func (c *Core) answerInquiry(from *Endpoint, ping *wire.Ping) {
+	var to Endpoint
+	if m := c.replyTo(&to, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode); m != nil && c.self != nil {
+		c.sendTo(m, c.encoded(wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving, Alive: c.appendSelf(nil)[1:]}.Append(c.fx.buf)))
+	}
+}

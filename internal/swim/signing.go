@@ -1,0 +1,148 @@
+package swim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A node with a key signs each of its records, and its goodbye. The signer is the program's code, and may be slow.
+// So the core changes its record at once, but goes on sending the last signed one until the signature is there:
+//
+//	refute, UpdateMeta, Leave ► Effects.Sign ► the shell: Unsigned, sign, Signed ► gossip
+
+// signed is what a member has signed, beyond its version bytes.
+type signed struct {
+	entry   Entry  // for this node only: the record that the version bytes sign
+	goodbye []byte // the signature of the goodbye, or nil
+}
+
+// signed returns nil for most members.
+func (m *member) signed() *signed {
+	if m.extra == nil || m.extra.history == nil {
+		return nil
+	}
+	return m.extra.history.signed
+}
+
+// signing is what waits for this node's next signature.
+type signing struct {
+	own     wire.Credential // without a signature
+	first   *Statement      // from Introduce until Start
+	goodbye bool            // Leave has queued a goodbye
+	ticket  Ticket          // of UpdateMeta or Leave
+	waiting []Endpoint      // these nodes get the signed record directly
+}
+
+// maxWaiting is above the number of members that watch one suspect.
+const maxWaiting = 16
+
+// Statement is something that this node has to sign.
+type Statement struct {
+	entry     Entry
+	own       wire.Credential
+	Goodbye   bool
+	Signature []byte // the shell sets it; it may stay nil for a goodbye
+}
+
+// Bytes returns what is to be signed.
+func (s *Statement) Bytes(label []byte) []byte {
+	n := s.entry.Node
+	if s.Goodbye {
+		return wire.GoodbyeStatement(label, wire.Bytes(n.Name), s.entry.Incarnation)
+	}
+	return wire.AliveStatement(label, new(n.alive(s.entry.Incarnation, s.versions())), s.own.Certificate)
+}
+
+func (s *Statement) versions() []byte {
+	shown := s.own
+	shown.Signature = s.Signature
+	return shown.Into(s.entry.Node.versions(new(Versions)))
+}
+
+// Introduce gives this node its key and certificate, and returns its first record. The shell must sign that before
+// Start. The first incarnation is the Unix time, so that the records of a former process are older.
+func (c *Core) Introduce(now time.Time, self *Node, own wire.Credential) *Statement {
+	r := Record{Node: *self, flags: c.ownFlags()}
+	c.signing = signing{own: own, first: &Statement{entry: Entry{r.clone(), uint32(max(1, now.Unix()))}, own: own}}
+	return c.signing.first
+}
+
+// Unsigned returns what waits for a signature, or nil.
+func (c *Core) Unsigned() *Statement {
+	if !c.awaitsSignature() {
+		return nil
+	}
+	return &Statement{entry: Entry{c.self.node, c.incarnation}, own: c.signing.own, Goodbye: c.leaving}
+}
+
+func (c *Core) awaitsSignature() bool {
+	if c.self == nil || c.self.signed() == nil {
+		return false
+	}
+	if c.leaving {
+		return c.signing.goodbye
+	}
+	return c.self.signed().entry.Incarnation != c.incarnation
+}
+
+// Signed sends what Unsigned has returned. The node may have changed again meanwhile. The record is sent all the
+// same, because otherwise an accuser could keep every signature out of date.
+func (c *Core) Signed(now time.Time, s *Statement) {
+	if s.Goodbye != c.leaving {
+		c.fx.Sign = true
+		return
+	}
+	if s.Goodbye {
+		c.self.signed().goodbye, c.signing.goodbye = s.Signature, false
+		c.queueDead(now, c.self, c.p.Name)
+	} else {
+		c.keepSigned(s)
+		c.queueAlive(now, c.self)
+	}
+	for _, to := range c.signing.waiting {
+		c.send(to, c.encoded(c.appendSelf(c.fx.buf)))
+	}
+	c.signing.waiting = nil
+	if c.fx.Sign = c.awaitsSignature(); c.signing.ticket == 0 || c.fx.Sign && c.self.node != s.entry.Node {
+		return // the ticket waits for newer metadata
+	}
+	c.gossip.await(c.self, c.signing.ticket)
+	if s.Goodbye {
+		c.sayGoodbye(c.signing.ticket)
+	}
+	c.signing.ticket = 0
+}
+
+func (c *Core) keepSigned(s *Statement) {
+	h := c.self.editHistory()
+	h.versions, h.signed = s.versions(), &signed{entry: s.entry}
+}
+
+// afterSignature makes ticket wait for the signature first. Like newer news, it ends the wait of an older ticket.
+func (c *Core) afterSignature(ticket Ticket) {
+	if older := c.signing.ticket; older != 0 {
+		c.fx.Completed = append(c.fx.Completed, Completion{Ticket: older, OK: true})
+	}
+	c.signing.ticket = ticket
+}
+
+// tellLater reports whether this node's record waits for its signature. If so, the node at to gets it then.
+func (c *Core) tellLater(to Endpoint) bool {
+	s := &c.signing
+	if !c.awaitsSignature() {
+		return false
+	}
+	if len(s.waiting) < maxWaiting && !slices.Contains(s.waiting, to) {
+		s.waiting = append(s.waiting, to)
+	}
+	return true
+}
+
+// tellSelf sends this node's record to m.
+func (c *Core) tellSelf(m *member) {
+	if !c.tellLater(m.endpoint()) {
+		c.sendTo(m, c.encoded(c.appendSelf(c.fx.buf)))
+	}
+}

@@ -1,0 +1,37 @@
+package swim
+
+import "time"
+
+// Keys make the news about a newcomer two to four times as long, and they do not compress. So in a join storm
+// gossip sends that news only a few times, and push/pulls fetch the rest: they carry just the keys that are missing.
+
+const (
+	// In a storm, news about 1/stormShare of the members waits, and about stormNews at least. Below that,
+	// a push/pull would cost more than it saves.
+	stormShare = 8
+	stormNews  = 8
+
+	stormTransmits = 3
+
+	// stormPulls push/pulls follow a storm, each after stormPause to twice that. One is not enough, because
+	// the other member may have missed the same news.
+	stormPulls = 2
+	stormPause = 100 * time.Millisecond
+)
+
+// noteStorm reports whether many members join at once. If so, it asks for push/pulls.
+func (c *Core) noteStorm(now time.Time) bool {
+	if c.gossip.len() < max(stormNews, c.table.len()/stormShare) || c.p.PushPullInterval <= 0 {
+		return false
+	}
+	c.stormPulls = stormPulls
+	c.hurryPushPull(now)
+	return true
+}
+
+// hurryPushPull brings the next round forward if a storm has asked for one.
+func (c *Core) hurryPushPull(now time.Time) {
+	if t := &c.pushPullTimer; c.stormPulls > 0 && t.Scheduled() && t.At().After(now.Add(2*stormPause)) {
+		c.timers.Set(now, t, now.Add(stormPause+c.randomUpTo(stormPause)))
+	}
+}

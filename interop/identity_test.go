@@ -1,0 +1,87 @@
+package interop
+
+import (
+	"crypto/ed25519"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist"
+)
+
+var authority = ed25519.NewKeyFromSeed(key32)
+
+var certifiedMode = mode{name: "members' own keys", configure: func(s *setup, _ bool) { s.certified = true }}
+
+func certified(name string) *memberlist.Identity {
+	public, key, _ := ed25519.GenerateKey(nil)
+	certificate, err := memberlist.SignMember(authority, "", name, public, time.Now().AddDate(1, 0, 0))
+	if err != nil {
+		panic(err)
+	}
+	return &memberlist.Identity{Key: key, Certificate: certificate, Authorities: []ed25519.PublicKey{authority.Public().(ed25519.PublicKey)}}
+}
+
+// All join through v0.7.0, whose tables have no keys.
+func TestIdentitiesAmongUnmodifiedMembers(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c := newCluster(t, newMemory(), certifiedMode, fakePace, proportion{5, 5, theirs})
+		defer c.close()
+		c.start()
+		for _, n := range c.nodes[1:] {
+			if err := n.join(c.nodes[0].addr()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		keysKnown := func() string {
+			for _, n := range c.of(ours) {
+				for _, about := range c.of(ours) {
+					if key, _ := n.(*ourNode).list.MemberKey(about.name()); !key.Equal(about.(*ourNode).conf.Identity.Key.Public()) {
+						return fmt.Sprintf("%s has the key %x for %s", n.name(), key, about.name())
+					}
+				}
+			}
+			return ""
+		}
+		c.eventually(10*c.unit, "keys", keysKnown)
+		oursKnow := func(about node) func() string {
+			return func() string {
+				for _, n := range c.of(ours) {
+					if got, want := n.members()[about.name()], truth([]node{about})[about.name()]; got != want {
+						return fmt.Sprintf("%s sees %q, not %q", n.name(), got, want)
+					}
+				}
+				return ""
+			}
+		}
+		for i := range 100 {
+			n := c.of(ours)[i%5]
+			n.book().setMeta(fmt.Sprint("update ", i))
+			go n.updateNode(time.Second)
+			c.eventually(time.Second, "an update", oursKnow(n))
+			c.wait(time.Second)
+		}
+
+		leaver, since := c.of(ours)[0], c.marks()
+		c.remove(leaver)
+		if err := leaver.leave(c.unit); err != nil {
+			t.Fatal(err)
+		}
+		leaver.shutdown()
+		c.wait(time.Second)
+		for _, n := range c.of(ours) {
+			if events := n.book().eventsSince(since[n]); !slices.Equal(events, []event{{"leave", leaver.name(), true}}) {
+				t.Errorf("%s was told %v", n.name(), events)
+			}
+		}
+
+		back := c.add(ours, c.setup(leaver.name(), false)) // with a new key and certificate
+		if err := back.join(c.nodes[0].addr()); err != nil {
+			t.Fatal(err)
+		}
+		c.eventually(time.Second, "the restart", oursKnow(back))
+		c.eventually(10*c.unit, "the new key", keysKnown)
+		c.eventually(3*c.unit, "agreement with v0.7.0", agree(c.nodes))
+	})
+}

@@ -1,0 +1,123 @@
+package memberlist
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/rate"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wait"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// This file signs this node's records, outside the lock. verify.go checks those of other members.
+
+const (
+	// signPause follows each signature, because every accusation asks for one, and all members check it.
+	signPause = 50 * time.Millisecond
+	signRetry = time.Second
+
+	// The log warns from certificateWarning before the end of the certificate on, once in certificateCheck.
+	certificateWarning = 7 * 24 * time.Hour
+	certificateCheck   = 6 * time.Hour
+)
+
+// identity is Config.Identity as it was at Create, and what this node needs to use it.
+type identity struct {
+	Identity
+	unsigned chan struct{} // wakes signLoop
+
+	mu             sync.Mutex // leaf
+	gossip, tables rate.Limiter
+}
+
+func (id *identity) wake() {
+	select {
+	case id.unsigned <- struct{}{}:
+	default:
+	}
+}
+
+// introduce signs the first record of a node that has an Identity, and starts signLoop.
+func (m *Memberlist) introduce(self *Node) error {
+	if m.config.Identity == nil {
+		return nil
+	}
+	if self.Port == 0 {
+		return errors.New("memberlist: a node with an Identity cannot advertise port 0")
+	}
+	id := &identity{Identity: *m.config.Identity, unsigned: make(chan struct{}, 1)}
+	id.Authorities = slices.Clone(id.Authorities)
+	own := wire.Credential{Key: bytes.Clone(id.publicKey())}
+	if len(id.Certificate) > 0 {
+		id.Certificate = bytes.Clone(id.Certificate)
+		own.Certificate = id.Certificate
+	}
+	m.identity = id
+	if err := m.sign(m.swim.Introduce(time.Now(), (*swim.Node)(self), own)); err != nil {
+		return fmt.Errorf("memberlist: Identity.Key cannot sign: %w", err)
+	}
+	m.warnIfCertificateEnds()
+	m.workers.Enter()
+	go m.signLoop()
+	return nil
+}
+
+func (m *Memberlist) sign(s *swim.Statement) (err error) {
+	call, ok := m.enterCall("Identity.Key", "", time.Now())
+	if !ok {
+		return ErrShutdown
+	}
+	defer m.leaveCall(call)
+	s.Signature, err = sign(m.identity.Key, s.Bytes(m.label))
+	return err
+}
+
+// signLoop signs what the protocol asks for. Create starts it. It ends with m.ctx, or when the signer returns after
+// that; Shutdown waits for it in m.workers.
+func (m *Memberlist) signLoop() {
+	defer m.workers.Leave()
+	check := time.NewTicker(certificateCheck)
+	defer check.Stop()
+	for {
+		select {
+		case <-m.ctx.Done():
+			return
+		case <-check.C:
+			m.warnIfCertificateEnds()
+		case <-m.identity.unsigned:
+			wait.Sleep(m.ctx, m.signNext())
+		}
+	}
+}
+
+// signNext signs what waits for a signature, and returns the pause that must follow.
+func (m *Memberlist) signNext() time.Duration {
+	m.mu.Lock()
+	statement := m.swim.Unsigned()
+	m.mu.Unlock()
+	if statement == nil {
+		return 0
+	}
+	err := m.sign(statement)
+	if err != nil && !m.closing.Load() {
+		m.log.Write(logs.SignerFailed, err)
+	}
+	if err != nil && !statement.Goodbye { // a goodbye without a signature is better than none
+		m.identity.wake()
+		return signRetry
+	}
+	m.step(func(s *swim.Core, now time.Time) { s.Signed(now, statement) })
+	return signPause
+}
+
+func (m *Memberlist) warnIfCertificateEnds() {
+	if id := m.identity; len(id.Certificate) > 0 && time.Until(id.until()) < certificateWarning {
+		m.log.Write(logs.CertificateEnds, id.until().Format(time.RFC3339))
+	}
+}

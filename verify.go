@@ -1,0 +1,188 @@
+package memberlist
+
+import (
+	"crypto/ed25519"
+	"fmt"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/rate"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A node with an Identity checks signatures and certificates before the step. The protocol believes each one that
+// it gets, so this file drops a message with a wrong one, and removes one that it has not checked. Who may hold
+// which key is decided in internal/swim/identity.go.
+
+// checksPerSecond bounds the records from gossip that this node checks, and as many from push/pulls. With
+// certificates, each of the two takes a tenth of a processor. Answers to this node's own questions do not count.
+const checksPerSecond = 1000
+
+// mayCheck reports whether the limiter, which may be nil, allows another check.
+func (m *Memberlist) mayCheck(l *rate.Limiter) bool {
+	m.identity.mu.Lock()
+	defer m.identity.mu.Unlock()
+	if l == nil || l.Take(time.Now(), time.Second/checksPerSecond, time.Second) {
+		return true
+	}
+	m.meter.ReportDropped(reason.TooManySignatures)
+	return false
+}
+
+// verifyGossip reports whether an alive message may go to the protocol.
+func (m *Memberlist) verifyGossip(a *wire.Alive) bool {
+	return m.identity == nil || m.verify(a, &m.identity.gossip)
+}
+
+// verifyStates returns the entries of a push/pull that may go to the protocol. joined says that this node has
+// asked for the table in order to join.
+func (m *Memberlist) verifyStates(states []wire.NodeState, joined bool) []wire.NodeState {
+	if m.identity == nil {
+		return states
+	}
+	limit, kept := &m.identity.tables, states[:0]
+	if joined {
+		limit = nil
+	}
+	for _, s := range states {
+		if a := s.Alive(); NodeStateType(s.State) != StateAlive || m.verify(&a, limit) {
+			s.Vsn = a.Vsn
+			kept = append(kept, s)
+		}
+	}
+	return kept
+}
+
+// verify checks a record unless it is old news, as most copies are. Beyond the limit, the record of a known member
+// goes on without its signature. So the protocol asks the member, and a flood of records hides no refutation.
+func (m *Memberlist) verify(a *wire.Alive, limit *rate.Limiter) bool {
+	if c, ok := wire.CredentialOf(a.Vsn); ok && c.Signature == nil {
+		return true
+	}
+	m.mu.Lock()
+	known, old := m.swim.Compare(a)
+	m.mu.Unlock()
+	if !old && m.mayCheck(limit) {
+		// This node must refute a forged record of itself, because members without an Identity believe it.
+		if ok := m.passes(a, m.check(a)); ok || string(a.Node) != m.name {
+			return ok
+		}
+	}
+	a.Vsn = wire.WithoutSignature(a.Vsn)
+	return known
+}
+
+// check returns an identityError if the credential in a record is wrong.
+func (m *Memberlist) check(a *wire.Alive) error {
+	c, ok := wire.CredentialOf(a.Vsn)
+	switch authorities := m.identity.Authorities; {
+	case ok && c.Signature == nil:
+	case !ok || a.Port == 0 || len(a.Node) > swim.MaxNameLen || len(a.Meta) > MetaMaxSize,
+		!ed25519.Verify(c.Key, wire.AliveStatement(m.label, a, c.Certificate), c.Signature):
+		return identityError(reason.Signature)
+	case c.Certificate != nil && len(authorities) > 0 && !certified(authorities, m.label, a.Node, c):
+		return identityError(reason.Authority)
+	}
+	return nil
+}
+
+// passes reports whether err, the result of check, is nil. If not, it counts and logs the record as refused.
+func (m *Memberlist) passes(a *wire.Alive, err error) bool {
+	if err != nil {
+		m.refused(dropReason(err), string(a.Node[:min(len(a.Node), swim.MaxNameLen)]), err)
+	}
+	return err == nil
+}
+
+// verifyAnswer decodes the record in an ack, and reports whether the ack may go to the protocol.
+func (m *Memberlist) verifyAnswer(in *swim.Message) (bool, error) {
+	m.mu.Lock()
+	asked := m.swim.TakeAnswer(in.Ack.SeqNo)
+	m.mu.Unlock()
+	if !asked {
+		return false, nil
+	}
+	if _, err := in.Alive.Decode(in.Ack.Alive); err != nil {
+		return false, err
+	}
+	return m.passes(&in.Alive, m.check(&in.Alive)) && m.admit(&in.Alive), nil
+}
+
+// verifyGoodbye reports whether a dead message may go to the protocol.
+func (m *Memberlist) verifyGoodbye(d *wire.Dead) bool {
+	if len(d.Sig) == 0 || m.identity == nil {
+		return true
+	}
+	m.mu.Lock()
+	name := string(d.Node)
+	member, key := m.swim.Member(name), m.swim.KeyOf(name)
+	old := key == nil || member.State == swim.Left || d.Incarnation < member.Incarnation
+	m.mu.Unlock()
+	if old || !m.mayCheck(&m.identity.gossip) {
+		d.Sig = nil
+	} else if !ed25519.Verify(key, wire.GoodbyeStatement(m.label, d.Node, d.Incarnation), d.Sig) {
+		m.meter.ReportDropped(reason.Signature)
+		d.Sig = nil // the member may have left with a new key
+	}
+	return true
+}
+
+// judgeIdentity returns an error if this node would refuse the other node of a join, which comes first in its table.
+func (m *Memberlist) judgeIdentity(remote *remoteState) (err error) {
+	if m.identity == nil {
+		return nil
+	}
+	remote.batches(false, func(states []wire.NodeState) bool {
+		a := states[0].Alive()
+		if err = m.check(&a); err == nil {
+			m.mu.Lock()
+			if why, refused := m.swim.Refusal(time.Now(), &a); refused {
+				err = identityError(why)
+			}
+			m.mu.Unlock()
+		}
+		if err != nil {
+			err = fmt.Errorf("%s refuses %s: %w", human.Name(m.name), human.Name(string(a.Node)), err)
+		}
+		return false
+	})
+	return err
+}
+
+// trimCredentials leaves out the keys and signatures that the other node does not need, so that an idle cluster sends
+// one in each table: that of the sender. The dialer, whose request is nil, sends all in a join. Otherwise it only says
+// whose keys it has, and the listener answers with the others. A dialer without an Identity gets none.
+func (s *tableState) trimCredentials(request *remoteState) {
+	has := make(map[string]uint32) // the incarnations of the members whose keys the dialer has
+	if request != nil {
+		request.batches(false, func(states []wire.NodeState) bool {
+			for _, r := range states {
+				if wire.HasIdentity(r.Vsn) {
+					has[string(r.Name)] = r.Incarnation
+				}
+			}
+			return true
+		})
+	}
+	for i := 1; i < len(s.records); i++ {
+		e, vsn := s.records[i], s.versions[i]
+		switch {
+		case vsn == nil, e.Node.State == swim.Alive && request == nil && s.join:
+		case e.Node.State != swim.Alive, len(has) == 0, has[e.Node.Name] == e.Incarnation:
+			s.versions[i] = wire.Credential{}.Into(vsn)
+		case has[e.Node.Name] == 0:
+			s.versions[i] = wire.ForNewcomer(vsn)
+		}
+	}
+}
+
+// identityError is why a member's Identity is refused. It matches ErrIdentity.
+type identityError reason.Reason
+
+func (e identityError) Error() string {
+	return fmt.Sprintf("%v (%v): %s %s", ErrIdentity, reason.Reason(e), reason.Reason(e).Meaning(), reason.Reason(e).Advice())
+}
+
+func (e identityError) Unwrap() error { return ErrIdentity }
