@@ -67,6 +67,9 @@ func (c *client) printKeys(all agent.Keys) {
 		c.say("next: %s", step)
 	}
 	c.say("seal: %v here. %s", all.Seal.Policy, all.Seal.Next)
+	if all.Identity != "" {
+		c.say("identity: %s", all.Identity)
+	}
 	if all.Warning != "" {
 		c.say("warning: %s", all.Warning)
 	}

@@ -57,6 +57,8 @@ func verbs() []verb {
 		forgetVerb.verb(),
 		keysVerb.verb(),
 		{"keygen", "print a new encryption key", keygenCommand, nil, keygenFlags},
+		{"identity", "print the public key of a member or an authority", identityCommand, identityUsage, nil},
+		{"authority", "sign the certificate of a member", authorityCommand, authorityUsage, new(authorityOptions).flags},
 		debugVerb.verb(),
 		adviseVerb.verb(),
 		simulateVerb.verb(),

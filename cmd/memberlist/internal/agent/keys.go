@@ -42,7 +42,7 @@ func (o *Options) keys(c *memberlist.Config) error {
 
 // warnOfOpenSecrets does not refuse such a file, because its directory may keep other users out.
 func (a *Agent) warnOfOpenSecrets() {
-	for _, path := range []string{a.o.keyFile, a.o.tokenFile, a.o.rpc.keyFile, a.o.on.keyFile} {
+	for _, path := range []string{a.o.keyFile, a.o.identity.file, a.o.tokenFile, a.o.rpc.keyFile, a.o.on.keyFile} {
 		if keyfile.OpenToAll(path) {
 			a.log.Warn("a file with a secret is open to all users; use chmod 600", "file", path)
 		}

@@ -55,10 +55,15 @@ func Load(args []string, lookupEnv func(string) (string, bool)) (*Options, error
 	if err := cmp.Or(l.readEnvironment(), l.readFiles()); err != nil {
 		return nil, err
 	}
-	for name, variable := range map[string]string{"key": "MEMBERLIST_KEY", "key-file": "MEMBERLIST_KEY_FILE"} {
-		// A secret that a script has failed to fetch must not switch encryption off.
-		if _, isSet := lookupEnv(variable); (isSet || slices.Contains(l.sources[name], "flag")) && o.key+o.keyFile == "" {
-			return nil, fmt.Errorf("-%s or %s is empty; to run without encryption, leave it out", name, variable)
+	// A value that a script has failed to fetch must not switch a protection off.
+	for _, s := range []struct{ name, variable, value, without string }{
+		{"key", "MEMBERLIST_KEY", o.key + o.keyFile, "encryption"},
+		{"key-file", "MEMBERLIST_KEY_FILE", o.key + o.keyFile, "encryption"},
+		{"identity", "MEMBERLIST_IDENTITY", o.identity.file, "an identity"},
+		{"authority", "MEMBERLIST_AUTHORITY", o.identity.authorities.String(), "an authority"},
+	} {
+		if _, isSet := lookupEnv(s.variable); (isSet || slices.Contains(l.sources[s.name], "flag")) && s.value == "" {
+			return nil, fmt.Errorf("-%s or %s is empty; to run without %s, leave it out", s.name, s.variable, s.without)
 		}
 	}
 	if err := o.check(); err != nil {

@@ -42,9 +42,10 @@ type Options struct {
 	wires            int
 	restartTolerance time.Duration
 
-	timing timingOptions
-	on     handlerOptions
-	rpc    rpcOptions
+	timing   timingOptions
+	identity identityOptions
+	on       handlerOptions
+	rpc      rpcOptions
 
 	logFormat           string
 	level               slog.Level // of log
@@ -109,6 +110,7 @@ func (o *Options) Flags() *flag.FlagSet {
 	fs.DurationVar(&o.history, "history", 6*time.Hour, "keep this member's probes for this `time`, at most 24h; 0 keeps none")
 	fs.IntVar(&o.expect, "expect", 2, "/readyz answers 200 once the cluster has had this `number` of members")
 	o.timing.addFlags(fs)
+	o.identity.addFlags(fs)
 	o.on.addFlags(fs)
 	o.rpc.addFlags(fs)
 	return fs

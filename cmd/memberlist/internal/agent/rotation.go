@@ -31,6 +31,7 @@ type Keys struct {
 	Lost     []string          `json:"lost,omitempty"` // failed members, which may return with old keys
 	Next     []string          `json:"next"`           // the next safe step of a rotation, in sentences
 	Seal     Seal              `json:"seal"`
+	Identity string            `json:"identity,omitempty"` // the next step of the move to -require-identity
 	Problems map[string]string `json:"problems,omitempty"` // by member
 	Warning  string            `json:"warning,omitempty"`
 }
@@ -91,6 +92,7 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 	}
 	policy := memberlist.SealPolicy(a.seal.Load())
 	all.Next, all.Seal = a.nextKeyStep(ready, &all), Seal{policy, ready.OldSealing, nextSealStep(policy, ready, all.Members)}
+	all.Identity = a.o.identity.nextStep(ready)
 	return all, nil
 }
 

@@ -1,0 +1,93 @@
+package main
+
+import (
+	"crypto/ed25519"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+)
+
+func identityUsage(w io.Writer) {
+	fmt.Fprint(w, `Usage: memberlist identity FILE
+
+Prints the public key for the private key in FILE, and makes that file if it is missing.
+The file is for the -identity of an agent, or for the -key-file of the verb authority.
+`)
+}
+
+func identityCommand(args []string, std streams) int {
+	args, status, ok := parseArgs(flag.NewFlagSet("identity", flag.ContinueOnError), args, 1, std)
+	if !ok {
+		return status
+	}
+	if len(args) == 0 {
+		return report("identity", usagef("name the FILE"), std)
+	}
+	id, err := memberlist.IdentityFile(args[0])
+	if err == nil {
+		fmt.Fprintf(std.out, "%x\n", id.Key.Public().(ed25519.PublicKey))
+	}
+	return report("identity", err, std)
+}
+
+type authorityOptions struct {
+	keyFile, label string
+	lasts          time.Duration
+}
+
+func (o *authorityOptions) flags() *flag.FlagSet {
+	fs := flag.NewFlagSet("authority", flag.ContinueOnError)
+	fs.StringVar(&o.keyFile, "key-file", "", "`file` with the authority's key, which the verb identity has made")
+	fs.StringVar(&o.label, "label", "", "the cluster's `label`")
+	fs.DurationVar(&o.lasts, "for", 365*24*time.Hour, "`time` until the certificate expires")
+	return fs
+}
+
+func authorityUsage(w io.Writer) {
+	fmt.Fprint(w, `Usage: memberlist authority -key-file FILE [flags] NAME PUBLIC_KEY
+
+Prints the -certificate for the member NAME. PUBLIC_KEY is what the verb identity prints
+on that member. If two keys have a certificate for one name, the one that ends later wins.
+
+`)
+	printFlags(w, new(authorityOptions).flags())
+}
+
+func authorityCommand(args []string, std streams) int {
+	var o authorityOptions
+	args, status, ok := parseArgs(o.flags(), args, 2, std)
+	if !ok {
+		return status
+	}
+	certificate, err := o.sign(args)
+	if err == nil {
+		fmt.Fprintf(std.out, "%x\n", certificate)
+	}
+	return report("authority", err, std)
+}
+
+func (o *authorityOptions) sign(args []string) ([]byte, error) {
+	if o.keyFile == "" || len(args) < 2 {
+		return nil, usagef("give -key-file, the member's NAME and its PUBLIC_KEY")
+	}
+	if o.lasts <= 0 {
+		return nil, usagef("-for %v: must be positive", o.lasts)
+	}
+	member, err := agent.ParsePublicKey(args[1])
+	if err != nil {
+		return nil, usagef("%v", err)
+	}
+	if _, err := os.Stat(o.keyFile); err != nil { // a mistyped path must not make a second authority
+		return nil, fmt.Errorf(`%w; "memberlist identity FILE" makes the key of a new authority`, err)
+	}
+	authority, err := memberlist.IdentityFile(o.keyFile)
+	if err != nil {
+		return nil, err
+	}
+	return memberlist.SignMember(authority.Key, o.label, args[0], member, time.Now().Add(o.lasts))
+}

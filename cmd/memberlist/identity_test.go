@@ -1,0 +1,57 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestAgentsMoveToRequiredCertificates(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("MEMBERLIST_AGENT", "http://a")
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, time.Millisecond)
+		printed := func(line string) string { return strings.TrimSpace(c.check(line, exitOK)) }
+		authority := printed("identity authority.key")
+		start := func(name string, flags ...string) {
+			certificate := printed("authority -key-file authority.key " + name + " " + printed("identity "+name+".identity"))
+			c.start(name, append(flags, "-join=10.0.0.1", "-identity", name+".identity", "-certificate", certificate, "-authority", authority)...)
+			time.Sleep(5 * time.Second)
+		}
+		start("a")
+		c.start("b", "-join=10.0.0.1")
+		time.Sleep(5 * time.Second)
+		c.check("keys", exitOK, "identity: Before -require-identity, restart b with -identity and -certificate.")
+		c.check("leave -agent http://b", exitOK)
+		start("b", "-require-identity")
+		c.check("keys", exitOK, "identity: All members are ready for -require-identity.")
+		c.check("keys -agent http://b", exitOK, "identity: This agent refuses members without -identity and -certificate.")
+
+		c.start("stranger", "-identity=stranger.identity")
+		c.check("join 10.0.0.2 -agent http://stranger", exitFailed, "b refuses stranger", "(no identity)")
+
+		c.check("authority -key-file mistyped.key a "+authority, exitFailed, "no such file")
+		c.check("authority -key-file a.keys a "+authority, exitFailed, "holds no Ed25519 private key")
+		c.check("authority -key-file authority.key a a.identity", exitUsage, "64 hexadecimal digits")
+		c.check("authority -key-file authority.key -for 0s a "+authority, exitUsage, "must be positive")
+		c.check("authority a", exitUsage)
+		c.check("identity", exitUsage)
+		if _, err := os.Stat("mistyped.key"); err == nil {
+			t.Error("a second authority was made")
+		}
+		forB := printed("authority -key-file authority.key b " + printed("identity a.identity"))
+		for flags, want := range map[string]string{
+			"-require-identity":                                                      "need -identity",
+			"-identity=":                                                             "is empty",
+			"-identity a.identity -authority=":                                       "is empty",
+			"-identity a.identity -certificate a.cert":                               "not a file",
+			"-identity a.identity -authority authority.key":                          "64 hexadecimal digits",
+			"-identity a.identity -require-identity -authority " + authority:         "needs -certificate",
+			"-identity a.identity -certificate " + forB + " -authority " + authority: `not for the name "a"`,
+		} {
+			c.check("agent -print-config -name a "+flags, exitUsage, want)
+		}
+	})
+}

@@ -1,0 +1,80 @@
+package agent
+
+import (
+	"crypto/ed25519"
+	"encoding/hex"
+	"errors"
+	"flag"
+	"fmt"
+	"strings"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/human"
+)
+
+// identityOptions are the flags for memberlist.Identity.
+type identityOptions struct {
+	file, certificate string
+	authorities       listFlag
+	require           bool
+}
+
+func (o *identityOptions) addFlags(fs *flag.FlagSet) {
+	fs.StringVar(&o.file, "identity", "", "`file` with this member's own key, made if it is missing;\nmembers with such keys cannot speak for each other")
+	fs.StringVar(&o.certificate, "certificate", "", "the `text` that the verb authority has printed for this member")
+	fs.Var(&o.authorities, "authority", "public `key` of an authority that signs members; may be repeated")
+	fs.BoolVar(&o.require, "require-identity", false, "refuse members without -identity, and with -authority those without -certificate")
+}
+
+func (o *identityOptions) apply(c *memberlist.Config) error {
+	switch {
+	case o.file == "" && (o.certificate != "" || len(o.authorities) > 0 || o.require):
+		return errors.New("-certificate, -authority and -require-identity need -identity")
+	case o.file == "":
+		return nil
+	case o.require && len(o.authorities) > 0 && o.certificate == "":
+		return errors.New("-require-identity with -authority needs -certificate: see memberlist help authority")
+	}
+	id, err := memberlist.IdentityFile(o.file)
+	if err != nil {
+		return fmt.Errorf("-identity: %w", err)
+	}
+	if id.Certificate, err = hex.DecodeString(strings.TrimSpace(o.certificate)); err != nil {
+		return errors.New("-certificate: give the hexadecimal digits that the verb authority has printed, not a file")
+	}
+	for _, text := range o.authorities {
+		key, err := ParsePublicKey(text)
+		if err != nil {
+			return fmt.Errorf("-authority: %w", err)
+		}
+		id.Authorities = append(id.Authorities, key)
+	}
+	id.Require, c.Identity = o.require, id
+	return nil
+}
+
+// ParsePublicKey reads what the verb identity prints. Its error does not quote text, which may be a secret by mistake.
+func ParsePublicKey(text string) (ed25519.PublicKey, error) {
+	key, err := hex.DecodeString(strings.TrimSpace(text))
+	if err != nil || len(key) != ed25519.PublicKeySize {
+		return nil, errors.New(`a public key is the 64 hexadecimal digits that "memberlist identity FILE" prints`)
+	}
+	return key, nil
+}
+
+// nextStep says how far the move to -require-identity is. It is empty without -identity.
+func (o *identityOptions) nextStep(r *memberlist.Readiness) string {
+	needed := "-identity"
+	if len(o.authorities) > 0 {
+		needed = "-identity and -certificate"
+	}
+	switch {
+	case o.file == "":
+		return ""
+	case o.require:
+		return "This agent refuses members without " + needed + ". Each other member needs -require-identity too."
+	case len(r.Unsigned) > 0:
+		return fmt.Sprintf("Before -require-identity, restart %s with %s.", human.Names(r.Unsigned), needed)
+	}
+	return "All members are ready for -require-identity."
+}
