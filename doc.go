@@ -245,11 +245,19 @@
 // # Security
 //
 // Without keys, anybody who can send packets to the port can join and can declare
-// members dead. With SecretKey or a [Keyring], packets and streams are encrypted and
-// authenticated with AES-GCM. Keys can be changed while the cluster runs: add the new
-// key on all members, then use it on all, then remove the old one. A Label separates
-// clusters that could meet by mistake. It is no secret. Nothing protects against
-// replayed packets.
+// members dead. Three settings add to each other:
+//
+//	conf.KeySource = memberlist.KeyFile(path)          // strangers cannot read or send
+//	conf.SealPolicy = memberlist.SealRequired          // recordings are refused
+//	conf.Identity, err = memberlist.IdentityFile(path) // members cannot speak for each other
+//
+// SecretKey or a [Keyring] can take the place of the file. Keys can be changed while the
+// cluster runs: add the new key on all members, then use it on all, then remove the old
+// one. A running cluster can also move to [SealRequired] and to an [Identity], one member
+// at a time. [Memberlist.Readiness] says when the next step is safe.
+//
+// A Label separates clusters that could meet by mistake. It is no secret. Package
+// [github.com/swimguard/memberlist/tlstransport] carries a cluster over TLS where UDP does not pass.
 //
 // # Reading the source
 //
