@@ -352,19 +352,25 @@ func TestJoinIfLooksFirst(t *testing.T) {
 	})
 }
 
-func TestMergerIsLoggedOnlyForMostlyUnknownMembers(t *testing.T) {
-	for table, want := range map[string]bool{"c d": true, "a b c": false} {
+// Members that have joined through v0.7.0 have different cluster ids, and gossip may have missed one of them.
+func TestMergerIsLoggedOnlyWithoutACommonMember(t *testing.T) {
+	// "b'" has the name of b, and another address.
+	for table, want := range map[string]bool{"c d": true, "b' c": true, "a b c": false, "c d e a b": false, "c d b": false} {
 		synctest.Test(t, func(t *testing.T) {
 			var network MockNetwork
 			var lines strings.Builder
 			conf := testConfig(&network, "a")
 			conf.Logger, conf.LogOutput = nil, &lines
-			a := start(t, conf)
-			start(t, testConfig(&network, "b")).Join([]string{address(a)})
+			a, b := start(t, conf), start(t, testConfig(&network, "b"))
+			b.Join([]string{address(a)})
 			synctest.Wait()
 			var remote remoteState
 			for name := range strings.FieldsSeq(table) {
-				remote.nodes = append(remote.nodes, encodedStates{wire.NodeState{Name: []byte(name)}.Append(nil), 1})
+				state := wire.NodeState{Name: []byte(name[:1]), Addr: []byte{192, 0, 2, 1}, Port: 1}
+				if m := map[string]*Memberlist{"a": a, "b": b}[name]; m != nil {
+					state.Addr, state.Port = m.LocalNode().Addr, m.LocalNode().Port
+				}
+				remote.nodes = append(remote.nodes, encodedStates{state.Append(nil), 1})
 			}
 			a.reportMerger(&remote)
 			if got := strings.Contains(lines.String(), "Two clusters are one now"); got != want {

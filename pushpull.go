@@ -431,21 +431,29 @@ func (m *Memberlist) asNodes(remote *remoteState) (nodes []*Node) {
 	return nodes
 }
 
-// reportMerger logs whose cluster becomes one with that of this node. Nodes that have heard
-// of the others by gossip log nothing. The first batch of the table is enough for a line.
+// reportMerger logs whose cluster becomes one with that of this node. It logs nothing if the two
+// tables have a member in common: this node has heard of the others by gossip, or both nodes have joined
+// through v0.7.0, which passes on no cluster id.
 func (m *Memberlist) reportMerger(remote *remoteState) {
-	known := make(map[string]bool)
+	members := make(map[string]*Node)
 	for _, n := range m.Members() {
-		known[n.Name] = true
+		members[n.Name] = n
 	}
+	common := func(s wire.NodeState) bool {
+		n := members[string(s.Name)]
+		return n != nil && n.Addr.Equal(s.Addr) && n.Port == m.portOf(s.Port)
+	}
+	names, apart := "", true
 	remote.batches(false, func(states []wire.NodeState) bool {
-		news := swim.Sighting{States: slices.DeleteFunc(states, func(s wire.NodeState) bool { return known[string(s.Name)] })}
-		// Members that have joined through v0.7.0 have different ids at first, but nearly the same table.
-		if names := news.Names(); names != "" && 2*len(news.States) > len(states) {
-			m.log.Write(logs.Merged, names)
+		if names == "" { // one batch has enough names for a line
+			names = (&swim.Sighting{States: states}).Names()
 		}
-		return false
+		apart = !slices.ContainsFunc(states, common)
+		return apart
 	})
+	if apart && names != "" {
+		m.log.Write(logs.Merged, names)
+	}
 }
 
 // mergeNodes merges the other node's table. When it returns, the events that this causes
