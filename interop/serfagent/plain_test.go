@@ -121,7 +121,7 @@ func (p *plain) event(kind memberlist.NodeEventType, n *memberlist.Node) {
 	p.news()
 }
 
-// news wakes those who wait; it expects the lock.
+// news wakes the goroutines that wait for more. It expects the lock.
 func (p *plain) news() {
 	close(p.more)
 	p.more = make(chan struct{})

@@ -183,14 +183,14 @@ const (
 )
 
 func TestFiguresSingleEvents(t *testing.T) {
-	compare(t, lossy(sized(load{10, 10, apart, 0}, load{50, 30, apart, 0}, load{100, 10, apart, 0})), head, measureEvents)
+	compare(t, lossy(sized(load{10, 10, apart, 0}, load{10, 100, apart, 0}, load{50, 30, apart, 0}, load{100, 10, apart, 0})), head, measureEvents)
 }
 
 // Among 100 members Serf misses fewer than one delivery in 10,000. Events that share their packets
 // give enough deliveries to count that.
 func TestFigures20EventsASecond(t *testing.T) {
 	const pause = time.Second / 20
-	compare(t, lossy(sized(load{10, 100, pause, 0}, load{50, 600, pause, 0}, load{100, 1200, pause, 0})), head, measureEvents)
+	compare(t, lossy(sized(load{10, 100, pause, 0}, load{10, 1200, pause, 0}, load{50, 600, pause, 0}, load{100, 1200, pause, 0})), head, measureEvents)
 }
 
 // overload is a pause between events at which both libraries miss about half of them by default.
@@ -209,7 +209,7 @@ func TestFigures1000EventsASecondWithFastGossip(t *testing.T) {
 }
 
 func TestFiguresQueries(t *testing.T) {
-	compare(t, lossy(sized(load{10, 10, apart, 0}, load{100, 10, apart, 0})), head, measureQueries)
+	compare(t, lossy(sized(load{10, 10, apart, 0}, load{10, 100, apart, 0}, load{100, 10, apart, 0})), head, measureQueries)
 }
 
 // The memory includes the network's, and for Serf one goroutine of the adapter.
@@ -221,7 +221,7 @@ func TestFiguresIdleMemory(t *testing.T) {
 		runtime.ReadMemStats(&s)
 		return float64(s.HeapAlloc), float64(s.StackInuse), float64(runtime.NumGoroutine())
 	}
-	compare(t, sized(load{members: 10}, load{members: 100}), "heap | stacks | goroutines | packet bytes a second", func(c *cluster, k *kind, l load) string {
+	compare(t, sized(load{members: 10}, load{members: 10}, load{members: 100}), "heap | stacks | goroutines | packet bytes a second", func(c *cluster, k *kind, l load) string {
 		heap0, stacks0, goroutines0 := inUse()
 		c.form(l.members, settings{}, k)
 		before := c.network.Stats().SentBytes
