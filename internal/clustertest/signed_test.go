@@ -234,12 +234,14 @@ func TestLiarCannotGiveAMemberAKey(t *testing.T) {
 		victim := c.startWith("old", nil, c.network.Transport("old"))
 		victim.join(c.members[0])
 		l, own := c.startLiar(), keyOf("liar", 0)
+		c.network.Pause("old") // or its answer would undo the damage before the test looks
 		l.say(signedAs(recordOf(victim, 1000, ""), &memberlist.Identity{Key: own}, own))
 		for _, m := range c.members {
 			if _, ok := m.MemberKey("old"); ok {
 				t.Errorf("%s has taken the liar's key", m.name)
 			}
 		}
+		c.network.Resume("old")
 		if r, err := c.members[0].Readiness(t.Context()); err != nil || !slices.Equal(r.Unsigned, []string{"old"}) {
 			t.Errorf("Readiness = %+v, %v", r, err)
 		}
