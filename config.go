@@ -441,8 +441,8 @@ type ConfigAdditions struct {
 	ConfirmNewcomers bool
 
 	// KeySource returns all keys, the primary key first: see KeyFile. Create, ReloadKeys and a timer each
-	// minute call it, never twice at a time, and its keys replace those of Keyring. So it undoes
-	// other changes of the Keyring, and excludes SecretKey. Its context ends after 10 s.
+	// minute call it, one call at a time. Its keys replace those of Keyring, which undoes other changes
+	// of the Keyring. SecretKey must not be set too. The context of a call ends after 10 s.
 	//
 	// If it fails, takes longer or returns no key, the node logs that and keeps its keys. Create
 	// fails in that case, unless Keyring has keys already. Nil means none. Read at Create.
@@ -453,7 +453,7 @@ type ConfigAdditions struct {
 	// SealCompatible. Read live; Memberlist.SetSealPolicy changes it without a data race.
 	SealPolicy SealPolicy
 
-	// Identity gives this node a key of its own, and makes it check those of the other members. Nil
+	// Identity gives this node a key of its own, and makes it check the other members' signatures. Nil
 	// means that every node with the cluster's key can speak for every member. Read at Create.
 	Identity *Identity
 

@@ -371,7 +371,8 @@ func period(d time.Duration) time.Duration { return min(max(0, d), longestPeriod
 
 // A node that announces flags, for example for wires, starts at flaggedIncarnation, because v0.7.0
 // starts at 1. If v0.7.0 takes the node's place, it must refute the old record. So all members learn
-// that the flags are gone. Otherwise they would go on to send it what it logs as errors.
+// that the flags are gone. Otherwise they would go on to use wires or encryption version 2 with
+// v0.7.0, which logs both as errors.
 const flaggedIncarnation = 2
 
 // coreParams returns the settings of the protocol. Defaults replace the zeros that cannot

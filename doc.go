@@ -245,7 +245,7 @@
 // # Security
 //
 // Without keys, anybody who can send packets to the port can join and can declare
-// members dead. Three settings add to each other:
+// members dead. Each of these three settings adds a protection:
 //
 //	conf.KeySource = memberlist.KeyFile(path)          // strangers cannot read or send
 //	conf.SealPolicy = memberlist.SealRequired          // recordings are refused
@@ -268,7 +268,8 @@
 //
 //	internal/swim               the protocol; core.go there lists its files in order
 //	memberlist.go, step.go      the API; how a step of the protocol is run and carried out
-//	net.go, send.go             packets in and out; security.go: the keys
+//	net.go, send.go             packets in and out
+//	keyring.go, security.go     the keys; encryption versions 0 and 1
 //	keysource.go, readiness.go  where keys come from; whether they may be changed
 //	sign.go, verify.go          signatures of members that have an Identity
 //	stream.go, frame.go         streams: who opens and answers them; their bytes

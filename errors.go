@@ -65,7 +65,8 @@ var (
 	ErrSealPolicy = errors.New("memberlist: one node has SealRequired, and the other has sent the encryption of v0.7.0; it needs SealPreferred at least")
 
 	// ErrIdentity is matched by the error of Join when either side refuses the other's [Identity]: it is
-	// missing, or its certificate is foreign or has expired. The error says which. Nothing was merged here.
+	// missing, or its certificate is from another authority or has expired. The error says which. This node
+	// has merged nothing.
 	ErrIdentity = errors.New("memberlist: identity refused")
 
 	// ErrMergeRejected is matched by the error of Join when the MergeDelegate of either side

@@ -40,7 +40,7 @@ func (m *Memberlist) connect(ctx context.Context, to swim.Endpoint, sealing swim
 		return r, nil
 	}
 	r.chain = new(chain)
-	if request != wire.TypePushPull { // any member may answer that, and programs give Join names such as "*"
+	if request != wire.TypePushPull { // any member may answer a push/pull, and programs give Join names such as "*"
 		r.chain.to = to.Name
 	}
 	if request == wire.TypePing {
@@ -87,9 +87,9 @@ func (r *frameReader) readRequest() (wire.Type, error) {
 // chain links the frames of a stream in version 2.
 type chain struct {
 	to     string      // the name of the other node, or empty
-	frames uint8       // so far, in both directions
+	frames uint8       // how many were sent and received
 	last   seal.Header // of the last frame
-	behind []byte      // has arrived behind the last frame
+	behind []byte      // the bytes that were read beyond the last frame
 	cipher seal.Cipher
 }
 
@@ -99,6 +99,7 @@ func (c *chain) next(label []byte, to string) *seal.Scope {
 	return &seal.Scope{Label: label, To: to, Frame: c.frames, Previous: c.last}
 }
 
+// nextFrame drops the present frame, so that readType reads the next one.
 func (r *frameReader) nextFrame() { r.buf, r.read, r.all = r.chain.behind, len(r.chain.behind), false }
 
 // sealParts is encodeFrame for version 2.
@@ -123,8 +124,8 @@ func (r *frameReader) sealParts(msg streamMessage) ([]byte, error) {
 	return c.cipher.SealParts(frame, plain), nil
 }
 
-// openParts reads and decrypts a frame of n bytes in version 2. It opens each part when it has arrived. So
-// a stranger gets no further than one part, which needs no place for a large frame.
+// openParts reads and decrypts a frame of n bytes in version 2. It opens each part as soon as the part has
+// arrived. So the node reads one part of a stranger's frame at most, and that takes none of the places for large frames.
 func (r *frameReader) openParts(n int) (plain []byte, key *ringKey, err error) {
 	if r.chain == nil {
 		if r.own {

@@ -21,20 +21,20 @@ import (
 // its metadata and its goodbye. Members with an Identity let nobody else change these, not even a node with
 // the cluster's key. Members without one, and those of v0.7.0, can stay in the cluster until Require is set.
 //
-// Without Authorities, the first key that a name is seen with counts until that member has failed or left. That
-// protects the members that are there, and not the names that are free. With Authorities and Require, only
-// certified members get in.
+// Without Authorities, a node trusts the first key that it sees for a name, until that member has failed or left.
+// That protects living members, but any holder of the cluster's key can take a free name. With Authorities and
+// Require, only certified members get in.
 //
 // Accusations and user messages are not signed. Printing an Identity, also with log/slog, shows no secret.
 type Identity struct {
 	// Key is an Ed25519 key, such as an ed25519.PrivateKey. It signs once for each change of this node and each
-	// refutation, 20 times a second at most. A slow signer delays only these.
+	// refutation, 20 times a second at most. A slow signer delays only these and Leave.
 	Key crypto.Signer
 
 	// Certificate is what [SignMember] has returned for this node's label, name and key, or nil.
 	Certificate []byte
 
-	// Authorities are the public keys of which one must have signed each certificate. Nil means that
+	// Authorities are public keys. One of them must have signed each member's certificate. Nil means that
 	// certificates are ignored.
 	Authorities []ed25519.PublicKey
 
@@ -93,8 +93,8 @@ func (id *Identity) overhead() int {
 	return wire.MaxCredentialLen + 2 // the length takes two bytes more
 }
 
-// SignMember returns the certificate with which an authority says that a name in the cluster with that
-// label belongs to a key, until that time. It has 68 bytes and is no secret. authority must be an Ed25519 key.
+// SignMember returns a certificate. It says that name belongs to the key member, in the cluster with that
+// label, until that time. It has 68 bytes and is no secret. authority must be an Ed25519 key.
 //
 // An expired certificate throws no member out, but nodes that do not know the member refuse it. When two keys
 // have a certificate for one name, the certificate that lasts longer wins. So give a new key a later time.
@@ -117,7 +117,7 @@ func SignMember(authority crypto.Signer, label, name string, member ed25519.Publ
 	return append(binary.BigEndian.AppendUint32(nil, end), signature...), nil
 }
 
-// sign also checks the signature, because key may be any code.
+// sign signs a statement. It checks the signature, because the program's signer may return a wrong one.
 func sign(key crypto.Signer, statement []byte) ([]byte, error) {
 	signature, err := key.Sign(rand.Reader, statement, crypto.Hash(0))
 	if err != nil {
@@ -137,8 +137,8 @@ func certified(authorities []ed25519.PublicKey, label, name []byte, c wire.Crede
 	})
 }
 
-// MemberKey returns the public key of an alive or suspect member, so that the program can check what members
-// sign for it. ok is false if the member has shown none, or if this node has no [Identity]. Until
+// MemberKey returns the public key of an alive or suspect member, so that the program can check data that the
+// member has signed. ok is false if the member has shown no key, or if this node has no [Identity]. Until
 // Identity.Require is set, the key may lack a certificate. MemberKey never waits.
 func (m *Memberlist) MemberKey(name string) (key ed25519.PublicKey, ok bool) {
 	m.mu.Lock()

@@ -47,7 +47,7 @@ type KeyUsage struct {
 	ID         KeyID
 	Primary    bool
 	Added      time.Time
-	LastOpened time.Time // zero if Opened is
+	LastOpened time.Time // zero if Opened is 0
 
 	// Sealed and Opened count the packets and the frames on streams that were encrypted and
 	// decrypted. The pings of [Memberlist.Readiness] count too.
@@ -121,7 +121,7 @@ func (m *Memberlist) reportKeys(now time.Time, warned *time.Time) {
 		if all := old + key.sealedNew.Load(); all > before && key.reported.CompareAndSwap(before, all) {
 			m.meter.ReportSealed(key.ID, int(all-before))
 		}
-		// All members use the key about as much as this node.
+		// The total is an estimate: each member uses the key about as much as this node.
 		if total := old * uint64(m.NumMembers()); i == 0 && total > wornAfter &&
 			m.config.sealPolicy() != SealRequired && now.Sub(*warned) >= 24*time.Hour {
 			*warned = now

@@ -11,7 +11,7 @@ import (
 )
 
 // Keyring is an ordered set of encryption keys. This node encrypts with the first key,
-// which is the primary key. To decrypt, it tries all keys in order. A ring with at least
+// which is the primary key. It decrypts with any of the keys. A ring with at least
 // one key switches encryption on.
 //
 // To rotate a key without interruption, add the new key on all members, then make it the
@@ -152,8 +152,8 @@ func (k *Keyring) GetKeys() [][]byte {
 // GetPrimaryKey returns a copy of the primary key, or nil when the ring is
 // empty.
 func (k *Keyring) GetPrimaryKey() (key []byte) {
-	if ring := k.keys(); len(ring) > 0 {
-		return bytes.Clone(ring[0].secret)
+	if primary := k.primary(); primary != nil {
+		return bytes.Clone(primary.secret)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ const (
 func KeyFile(path string) func(context.Context) ([][]byte, error) {
 	return func(ctx context.Context) ([][]byte, error) {
 		keys, err := keyfile.Read(path)
-		if s, ok := ctx.Value(askingSource{}).(*keySource); ok && err == nil && keyfile.OpenToAll(path) && !s.warned.Swap(true) {
+		if s, ok := ctx.Value(sourceInContext{}).(*keySource); ok && err == nil && keyfile.OpenToAll(path) && !s.warned.Swap(true) {
 			s.log.Write(logs.KeyFileOpen, path)
 		}
 		return keys, err
@@ -42,7 +42,7 @@ func KeyFile(path string) func(context.Context) ([][]byte, error) {
 // cluster is no secret: it makes the keys of two clusters differ. It fails if the passphrase has
 // fewer than 12 characters.
 //
-// Prefer a random key, because one recorded packet is enough to try passphrases at leisure. Each
+// Prefer a random key, because an attacker with one recorded packet can try passphrases offline. Each
 // try, like each call, takes 64 MiB and some tenths of a second (Argon2id, RFC 9106, section 4).
 func KeyFromPassphrase(passphrase, cluster string) ([]byte, error) {
 	if utf8.RuneCountInString(passphrase) < passphraseMin {
@@ -54,8 +54,8 @@ func KeyFromPassphrase(passphrase, cluster string) ([]byte, error) {
 }
 
 // ReloadKeys asks Config.KeySource now, and gives its keys to the Keyring. It waits for 10 s at most.
-// After an error the keys are unchanged. Errors match that of the source, the cause of ctx,
-// ErrTimeout or ErrShutdown. It is an error too if there is no KeySource.
+// After an error the keys are unchanged. The error matches the source's error, the cause of ctx,
+// ErrTimeout or ErrShutdown. ReloadKeys also fails if there is no KeySource.
 func (m *Memberlist) ReloadKeys(ctx context.Context) error {
 	if m.closing.Load() {
 		return ErrShutdown
@@ -91,8 +91,8 @@ type keySource struct {
 	warned atomic.Bool // the log has named a key file that is open to all
 }
 
-// askingSource is the key under which KeyFile finds the keySource in its context.
-type askingSource struct{}
+// sourceInContext is the context key under which KeyFile finds the keySource in its context.
+type sourceInContext struct{}
 
 // openKeySource loads the first keys and sets conf.Keyring. It returns nil if there is no KeySource.
 func openKeySource(conf *Config, log *logs.Logger) (*keySource, error) {
@@ -120,7 +120,7 @@ func (s *keySource) load(ctx context.Context, workers *wait.Gate) (err error) {
 			err = fmt.Errorf("memberlist: KeySource: %w", err)
 		}
 	}()
-	ctx, cancel := context.WithTimeoutCause(context.WithValue(ctx, askingSource{}, s), keySourceTimeout, errKeySourceSlow)
+	ctx, cancel := context.WithTimeoutCause(context.WithValue(ctx, sourceInContext{}, s), keySourceTimeout, errKeySourceSlow)
 	defer cancel()
 	select {
 	case s.turn <- struct{}{}:

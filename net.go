@@ -96,7 +96,7 @@ type packetReader struct {
 	m        *Memberlist
 	source   net.Addr      // sender of the packet; may be nil
 	from     swim.Endpoint // the same
-	sender   swim.Endpoint // where a doubtful packet says that it is from
+	sender   swim.Endpoint // where to send the challenge for a doubtful packet
 	received time.Time
 	opened
 	guard        *replayGuard
@@ -327,7 +327,7 @@ func (r *packetReader) addToBatch(kind wire.Type, body []byte) (err error) {
 	in := &msgs[len(msgs)-1]
 	in.From, in.Received, in.Key, in.Sealing = r.from, r.received, r.key, swim.SealAny
 	if r.m.config.sealPolicy() == SealPreferred {
-		in.Sealing = r.sealing // the sender opens its own version, whatever the table says
+		in.Sealing = r.sealing // answer in the ping's version, because the table may be out of date
 	}
 	keep := true
 	if err = in.Decode(kind, body); err == nil {

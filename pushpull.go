@@ -158,7 +158,7 @@ func (m *Memberlist) answerPushPull(r *frameReader) (notifyUser func(), err erro
 	return m.userState(remote.user, join), nil
 }
 
-// localMessage returns the state of this node. request is the state that it answers, or nil.
+// localMessage returns the state of this node. request is the dialer's state, or nil if this node is the dialer.
 func (m *Memberlist) localMessage(join bool, request *remoteState) streamMessage {
 	local := tableState{join: join}
 	m.mu.Lock()
@@ -182,7 +182,7 @@ func (m *Memberlist) localMessage(join bool, request *remoteState) streamMessage
 // tableState is what this node sends: its table at one moment, and its user state.
 type tableState struct {
 	records  []swim.Entry
-	versions [][]byte // replace the version bytes of the records; nil, or one for each, which may be nil
+	versions [][]byte // nil, or for each record its version bytes with the credential; nil for a record without one
 	user     []byte
 	join     bool
 	cluster  swim.ClusterIDs

@@ -102,7 +102,8 @@ const (
 // of any implementation. A member that lacks a key logs these pings as packets that it cannot decrypt.
 // No member is suspected because of them.
 //
-// Readiness sends 200 pings a second, and tries each three times. With 1,000 members and two keys it takes 10 s.
+// Readiness sends 200 pings a second, and repeats a ping without an answer twice. With 1,000 members and two
+// keys it takes 10 s, or 20 s if the others lack one of the keys.
 // Lost packets can make a step look unsafe, but never safe. Errors match ErrShutdown or the cause of ctx.
 func (m *Memberlist) Readiness(ctx context.Context) (*Readiness, error) {
 	if m.closing.Load() {
@@ -125,7 +126,7 @@ func (m *Memberlist) Readiness(ctx context.Context) (*Readiness, error) {
 	return r, nil
 }
 
-// readinessByTable returns what needs no pings, and the members that are alive or suspect, in the order of names.
+// readinessByTable fills the lists that need no pings. members are those that are alive or suspect, sorted by name.
 func (m *Memberlist) readinessByTable() (r *Readiness, members []*swim.Node) {
 	r = new(Readiness)
 	m.mu.Lock()
@@ -159,7 +160,7 @@ func (m *Memberlist) pingUnderKeys(ctx context.Context, members []*swim.Node, ke
 	answers := make([]swim.Completion, len(members)*len(keys))
 	for range readinessTries {
 		var pings []pingFunc
-		var places []int
+		var indexes []int // in answers, for each of pings
 		for i := range answers {
 			n, key := members[i/len(keys)], keys[i%len(keys)].ID
 			if n.Name == m.name {
@@ -167,7 +168,7 @@ func (m *Memberlist) pingUnderKeys(ctx context.Context, members []*swim.Node, ke
 			}
 			if !answers[i].OK {
 				pings = append(pings, func(s *swim.Core, now time.Time) swim.Ticket { return s.PingUnder(now, n, key) })
-				places = append(places, i)
+				indexes = append(indexes, i)
 			}
 		}
 		ends, err := m.measureAll(ctx, pings, readinessPause)
@@ -175,7 +176,7 @@ func (m *Memberlist) pingUnderKeys(ctx context.Context, members []*swim.Node, ke
 			return nil, err
 		}
 		for i, end := range ends {
-			answers[places[i]] = end
+			answers[indexes[i]] = end
 		}
 	}
 	return answers, nil

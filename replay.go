@@ -22,7 +22,7 @@ import (
 //	       ◄─ challenge ──────────────────────────────
 //	       ── proof, which quotes the challenge's header ► judges the packet again
 //
-// Neither node remembers a challenge, so recordings cannot use up anything that a proof needs. Pings and
+// The proof is checked by the header that it quotes, so a flood of recordings cannot make it fail. Pings and
 // acks do not wait for the proof, so failure detection does not depend on clocks.
 
 const (
@@ -116,10 +116,10 @@ func (r *packetReader) useDoubtful(body []byte) (sender swim.Endpoint) {
 	return r.sender
 }
 
-// dispatchDoubtful is dispatch for one message of such a packet.
+// dispatchDoubtful is dispatch for one message of a packet that may be a recording.
 func (r *packetReader) dispatchDoubtful(kind wire.Type, body []byte) {
 	if kind == wire.TypeDead {
-		r.pings = packetPings // the ack for a ping behind it would say that this node has used the message
+		r.pings = packetPings // answer no further ping: its ack would say that this node has used the dead message
 	}
 	if kind != wire.TypePing && kind != wire.TypeAck || r.pings >= packetPings {
 		return

@@ -13,13 +13,13 @@ import (
 )
 
 // This file chooses the version of the encryption. internal/seal has the format of version 2,
-// replay.go its way in for packets, and handshake.go its streams.
+// replay.go receives its packets, and handshake.go has its streams.
 
 // SealPolicy says which versions of the encryption a node uses. Version 1 is that of v0.7.0. Version 2
 // refuses recorded packets and streams, and its keys do not wear out. Both use the same keys.
 //
 // A new cluster can begin with SealRequired. A running cluster takes one step at a time, on all members,
-// forth or back: neighbouring policies understand each other.
+// in either direction: SealPreferred works with each of the other two policies.
 type SealPolicy uint32
 
 const (
@@ -30,7 +30,7 @@ const (
 	// does not yet protect from recordings. Take the next step when [Readiness.OldSealing] is empty.
 	SealPreferred
 
-	// SealRequired sends and accepts version 2. Of older versions it only answers pings.
+	// SealRequired sends and accepts only version 2, except that it answers pings in older versions.
 	SealRequired
 )
 
@@ -117,7 +117,7 @@ func (m *Memberlist) beginSeal(c *seal.Cipher, key *ringKey, scope *seal.Scope) 
 	return h
 }
 
-// sealedLately reports whether this node has made h within the last seconds.
+// sealedLately reports whether this node has made h within the last seal.ProofTime seconds.
 func (m *Memberlist) sealedLately(now seal.Time, h *seal.Header) bool {
 	m.sealer.mu.Lock()
 	defer m.sealer.mu.Unlock()

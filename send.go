@@ -305,7 +305,7 @@ func (m *Memberlist) encodePacket(p *packetBuffers, buf []byte, parts [][]byte, 
 	} else {
 		buf = wire.AppendCompound(buf, parts)
 	}
-	if conf.EnableCompression && len(buf)-body > wire.TooShort && !hasType(buf[body:], wire.TypeChallenge) { // see useIfFresh
+	if conf.EnableCompression && len(buf)-body > wire.TooShort && !hasType(buf[body:], wire.TypeChallenge) { // useIfFresh does not decompress
 		p.compressed = m.compress(p.compressed[:0], buf[body:])
 		if len(p.compressed) < len(buf)-body {
 			buf = append(buf[:body], p.compressed...)

@@ -18,11 +18,11 @@ import (
 // This file signs this node's records, outside the lock. verify.go checks those of other members.
 
 const (
-	// signPause follows each signature, because every accusation asks for one, and all members check it.
+	// signPause limits the rate of signatures, because each accusation causes one, and all members must check it.
 	signPause = 50 * time.Millisecond
 	signRetry = time.Second
 
-	// The log warns from certificateWarning before the end of the certificate on, once in certificateCheck.
+	// When the certificate has less than certificateWarning left, the log warns every certificateCheck.
 	certificateWarning = 7 * 24 * time.Hour
 	certificateCheck   = 6 * time.Hour
 )
@@ -32,8 +32,8 @@ type identity struct {
 	Identity
 	unsigned chan struct{} // wakes signLoop
 
-	mu             sync.Mutex // leaf
-	gossip, tables rate.Limiter
+	mu             sync.Mutex   // leaf
+	gossip, tables rate.Limiter // see checksPerSecond
 }
 
 func (id *identity) wake() {
@@ -59,7 +59,7 @@ func (m *Memberlist) introduce(self *Node) error {
 		own.Certificate = id.Certificate
 	}
 	m.identity = id
-	if err := m.sign(m.swim.Introduce(time.Now(), (*swim.Node)(self), own)); err != nil {
+	if err := m.signStatement(m.swim.Introduce(time.Now(), (*swim.Node)(self), own)); err != nil {
 		return fmt.Errorf("memberlist: Identity.Key cannot sign: %w", err)
 	}
 	m.warnIfCertificateEnds()
@@ -68,7 +68,8 @@ func (m *Memberlist) introduce(self *Node) error {
 	return nil
 }
 
-func (m *Memberlist) sign(s *swim.Statement) (err error) {
+// signStatement calls the program's signer, and sets s.Signature.
+func (m *Memberlist) signStatement(s *swim.Statement) (err error) {
 	call, ok := m.enterCall("Identity.Key", "", time.Now())
 	if !ok {
 		return ErrShutdown
@@ -104,7 +105,7 @@ func (m *Memberlist) signNext() time.Duration {
 	if statement == nil {
 		return 0
 	}
-	err := m.sign(statement)
+	err := m.signStatement(statement)
 	if err != nil && !m.closing.Load() {
 		m.log.Write(logs.SignerFailed, err)
 	}

@@ -62,7 +62,7 @@ func (m *Memberlist) userState(state []byte, join bool) (notifyUser func()) {
 	})
 }
 
-// firstJoin is a Join of a node that is alone. The seed may gossip to this node before Join has merged the
+// firstJoin tracks a Join by a node that is still alone. The seed may gossip to this node before Join has merged the
 // seed's user state, which may say which messages are too old (Serf does this). So user messages from
 // packets and the user states of other push/pulls wait briefly for that Join.
 type firstJoin struct {

@@ -12,15 +12,16 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A node with an Identity checks signatures and certificates before the step. The protocol believes each one that
-// it gets, so this file drops a message with a wrong one, and removes one that it has not checked. Who may hold
-// which key is decided in internal/swim/identity.go.
+// A node with an Identity checks signatures and certificates before the step. The protocol believes every
+// signature that it gets. So this file drops a record with a wrong signature, and removes a signature that it has
+// not checked. internal/swim/identity.go decides which member may hold which key.
 
-// checksPerSecond bounds the records from gossip that this node checks, and as many from push/pulls. With
-// certificates, each of the two takes a tenth of a processor. Answers to this node's own questions do not count.
+// checksPerSecond bounds the records that this node checks. Gossip and push/pulls have one such limit each. With
+// certificates, each takes a tenth of a processor at the limit. Answers to this node's inquiries and to its own
+// Join have no limit.
 const checksPerSecond = 1000
 
-// mayCheck reports whether the limiter, which may be nil, allows another check.
+// mayCheck reports whether l allows another check, and counts a drop if not. A nil l allows every check.
 func (m *Memberlist) mayCheck(l *rate.Limiter) bool {
 	m.identity.mu.Lock()
 	defer m.identity.mu.Unlock()
@@ -55,8 +56,9 @@ func (m *Memberlist) verifyStates(states []wire.NodeState, joined bool) []wire.N
 	return kept
 }
 
-// verify checks a record unless it is old news, as most copies are. Beyond the limit, the record of a known member
-// goes on without its signature. So the protocol asks the member, and a flood of records hides no refutation.
+// verify reports whether a record may go to the protocol. It does not check old news, and most copies are old.
+// Beyond the limit, it removes the signature from a known member's record. The protocol then asks that member,
+// so a flood of records hides no refutation.
 func (m *Memberlist) verify(a *wire.Alive, limit *rate.Limiter) bool {
 	if c, ok := wire.CredentialOf(a.Vsn); ok && c.Signature == nil {
 		return true
@@ -151,9 +153,12 @@ func (m *Memberlist) judgeIdentity(remote *remoteState) (err error) {
 	return err
 }
 
-// trimCredentials leaves out the keys and signatures that the other node does not need, so that an idle cluster sends
-// one in each table: that of the sender. The dialer, whose request is nil, sends all in a join. Otherwise it only says
-// whose keys it has, and the listener answers with the others. A dialer without an Identity gets none.
+// trimCredentials leaves out the keys and signatures that the other node does not need. The sender's own
+// credential, in record 0, always stays. request is nil if this node is the dialer.
+//
+//   - In a join, the dialer sends the credentials of all alive members.
+//   - In other push/pulls, the dialer only marks the members whose keys it has.
+//   - The listener sends the credentials that the dialer lacks, or none if the dialer has no Identity.
 func (s *tableState) trimCredentials(request *remoteState) {
 	has := make(map[string]uint32) // the incarnations of the members whose keys the dialer has
 	if request != nil {

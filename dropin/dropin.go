@@ -77,7 +77,7 @@ const SealCompatible = real.SealCompatible
 // SealPreferred sends version 2 to members with SealPreferred or SealRequired, and accepts all versions.
 const SealPreferred = real.SealPreferred
 
-// SealRequired sends and accepts version 2.
+// SealRequired sends and accepts only version 2, except that it answers pings in older versions.
 const SealRequired = real.SealRequired
 
 // StateAlive is a member that is not suspected.
@@ -365,7 +365,7 @@ var ErrDecrypt = real.ErrDecrypt
 // ErrSealPolicy is returned when one end of a stream has SealRequired, and the other has SealCompatible or does not know version 2 of the encryption.
 var ErrSealPolicy = real.ErrSealPolicy
 
-// ErrIdentity is matched by the error of Join when either side refuses the other's [Identity]: it is missing, or its certificate is foreign or has expired.
+// ErrIdentity is matched by the error of Join when either side refuses the other's [Identity]: it is missing, or its certificate is from another authority or has expired.
 var ErrIdentity = real.ErrIdentity
 
 // ErrMergeRejected is matched by the error of Join when the MergeDelegate of either side refused the members of the other.
@@ -457,7 +457,7 @@ func RemoveLabelHeaderFromStream(conn net.Conn) (net.Conn, string, error) {
 	return real.RemoveLabelHeaderFromStream(conn)
 }
 
-// SignMember returns the certificate with which an authority says that a name in the cluster with that label belongs to a key, until that time.
+// SignMember returns a certificate.
 func SignMember(authority crypto.Signer, label string, name string, member ed25519.PublicKey, until time.Time) ([]byte, error) {
 	return real.SignMember(authority, label, name, member, until)
 }

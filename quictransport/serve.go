@@ -13,7 +13,7 @@ import (
 
 const (
 	// maxOpening bounds the connections whose first message of TLS is incomplete, because only
-	// quic-go's timeout can end them. The upper half is for hosts that have a connection already.
+	// quic-go's timeout can end them. Beyond half of it, only hosts with an admitted connection get a place.
 	maxOpening = 4096
 
 	// badCertificate is alert 42 of TLS as an error code of QUIC (RFC 9001, 4.8).
@@ -24,7 +24,7 @@ const (
 type arrival struct {
 	guest    *hub.Guest
 	remote   net.Addr    // proven by the handshake; a connection may move to another address later
-	takeOver func() bool // false: the connection has ended, and that has been reported
+	takeOver func() bool // makes serve the owner of guest; false if the connection has ended and was reported
 }
 
 type arrivalKey struct{}

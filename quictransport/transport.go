@@ -58,7 +58,7 @@ func New(conf Config) (*Transport, error) {
 	t.socket = &quic.Transport{
 		Conn:        conf.Conn,
 		ConnContext: t.arrive,
-		// This costs a round trip. Without it, forged packets could use up the share of a member's host.
+		// This costs a round trip. Without it, packets with a forged source could use up the handshakes of a member's host.
 		VerifySourceAddress: func(net.Addr) bool { return true },
 	}
 	t.close = sync.OnceValue(func() error { return errors.Join(t.socket.Close(), conf.Conn.Close()) })

@@ -1,6 +1,6 @@
 // Package tlstransport carries a cluster over TCP alone: with TLS 1.3 and a certificate at both
 // ends, or in plaintext where a service mesh encrypts. Use it where UDP does not pass or
-// certificates are the rule, for up to some 300 members.
+// certificates are required, for up to some 300 members.
 //
 //	listener, err := net.Listen("tcp", "10.0.0.7:7946")
 //	...
@@ -73,9 +73,9 @@ type Config struct {
 	// Listener.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
-	// Old is the transport from which, or to which, the cluster moves. Its packets and streams are
-	// accepted without a certificate. Its streams may be connections of this transport too, so
-	// with a memberlist.NetTransport the port stays the same and Listener stays nil. Shutdown shuts
+	// Old is the other transport while a cluster moves to this one or back. Its packets and streams
+	// are accepted without a certificate. Connections of this transport are accepted on its port too.
+	// So with a memberlist.NetTransport the port stays the same, and Listener stays nil. Shutdown shuts
 	// Old down. Finish each step on all members before the next; the way back is the reverse:
 	//
 	//  1. Set Old, and let SendOld return true.

@@ -16,7 +16,7 @@ var (
 	ErrHandshake      error = &reason.Error{Reason: reason.Handshake, Text: "the handshake failed"}
 )
 
-// ErrAlert stands for the alert with which a dialer refuses a certificate. It gives no reason.
+// ErrAlert stands for the TLS alert with which a dialer refuses this node's certificate. The alert gives no reason.
 var ErrAlert = fmt.Errorf("%w: check its dates, authority and names; the log at the other end says which", ErrOwnCertificate)
 
 // ErrCrowded says that a connection is refused or ended because of a bound.

@@ -50,7 +50,7 @@ func (g *Guest) Known() bool {
 	return all.admitted.byHost[g.host] > 0
 }
 
-// Pace returns an error if the host has begun too many handshakes of TLS in vain.
+// Pace counts a TLS handshake. It returns ErrCrowded if the host has begun too many without success.
 func (g *Guest) Pace() error {
 	if !g.Known() && !g.hub.guests.allows(g.host) {
 		return ErrCrowded
@@ -89,7 +89,7 @@ func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bo
 	g.source = netip.AddrPortFrom(AddrPort(g.remote).Addr(), hello.Port)
 	h.guests.forgive(g.host)
 	h.links.heardFrom(g.source.String(), hello.Process)
-	valid = min(valid, maxAge-rand.N(maxAge/4)) // connections that began together end apart
+	valid = min(valid, maxAge-rand.N(maxAge/4)) // so that not all connections end at the same time
 	if hello.Kind == KindPackets {
 		h.guests.move(g, &h.guests.admitted)
 		g.timer.Reset(valid + Grace)

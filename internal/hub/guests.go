@@ -15,7 +15,8 @@ const (
 	maxWaiting  = 512
 	maxAdmitted = 4096
 
-	// fewGuests is how many connections a member may need at once.
+	// fewGuests is how many connections a member may need at once. A full room does not single out
+	// a host with no more than that.
 	fewGuests = 8
 
 	// A host from which no packets come may begin a handshake every handshakePause, and

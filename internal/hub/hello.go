@@ -78,7 +78,7 @@ func (h *Hub) Connect(ctx context.Context, to memberlist.Address) (net.Conn, err
 	return conn, err
 }
 
-// connect dials and says hello. It reports a refusal, but not silence or a closed port, because
+// connect dials and says hello. It logs and counts a refusal, but not silence or a closed port, because
 // probes report those.
 func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (conn net.Conn, a answer, err error) {
 	var conf *tls.Config

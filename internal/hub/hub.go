@@ -39,13 +39,13 @@ const (
 	// maxAge ends every connection for packets, so that certificates are checked again.
 	maxAge = time.Hour
 
-	// Grace is how long a connection stays after its time, for what is under way.
+	// Grace is how long a connection stays open after its time is over, so that packets and streams can finish.
 	Grace = 10 * time.Second
 
 	// flushTimeout is how long Shutdown waits for the last packets, which often hold a goodbye.
 	flushTimeout = 500 * time.Millisecond
 
-	// packetQueue is how many received packets wait for the library. Then the connections wait.
+	// packetQueue is how many received packets wait for the library. When it is full, connections are not read.
 	packetQueue = 64
 )
 
@@ -106,7 +106,7 @@ func (h *Hub) Attach(name string, log *logs.Logger, meter *meter.Meter) {
 func (h *Hub) Log() *logs.Logger { return h.owner.Load().log }
 
 // report counts and logs a connection that one of its ends has refused. Certificates have a log
-// line of their own, so that port scanners do not use up its ration.
+// line of their own, because each line has a rate limit, and port scanners use up that of HandshakeFailed.
 func (h *Hub) report(addr any, err error) {
 	e, refused := errors.AsType[*reason.Error](err)
 	if !refused || h.closing.Load() {

@@ -16,10 +16,10 @@ const (
 	redialPause = time.Second
 
 	// receiptTimeout ends a connection whose other end does not confirm packets. TCP would try for
-	// a quarter of an hour, with pauses of up to two minutes. It is below the shortest suspicion (4 s).
+	// a quarter of an hour, with pauses of up to two minutes. 3 s is below the shortest default suspicion on a LAN (4 s).
 	receiptTimeout = 3 * time.Second
 
-	// receiptBytes is after how many bytes a link asks for a receipt at the latest, so that a slow
+	// A link asks for a receipt after every receiptBytes or sooner, so that a slow
 	// connection does not look dead.
 	receiptBytes = 16 << 10
 )

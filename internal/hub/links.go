@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// maxLinks bounds the links. One more ends another: see leastNeeded.
+	// maxLinks bounds the links. Beyond it, each new link closes an old one: see leastNeeded.
 	maxLinks = 4096
 
 	// Bounds on the bytes that wait for one link and for all. A link with less than queueReserve
-	// always takes a packet, so that members that do not read cannot keep pings from others.
+	// always takes a packet, so that members that do not read cannot block the pings to other members.
 	queueBytes    = 512 << 10
 	allQueueBytes = 32 << 20
 	queueReserve  = 4 << 10

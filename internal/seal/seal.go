@@ -5,9 +5,9 @@
 //	packet = header ciphertext tag[16]
 //	frame  = header part ...                     part = ciphertext[PartLen] tag[16]
 //	nonce  = key session time seq index[4]       the index of the part; 0 in a packet
-//	aad    = version kind[1] len(label)[1] label previous to
+//	aad    = version frame[1] len(label)[1] label previous to
 //
-// Numbers are big-endian. kind is 0 for a packet, and counts the frames of a stream from 1.
+// Numbers are big-endian. frame[1] is 0 for a packet, and counts the frames of a stream from 1.
 // previous is the header of the frame before, without its version. to is the name of the
 // recipient if the version is Addressed. The last part of a frame may be shorter, and its index
 // has the highest bit set.
@@ -51,7 +51,7 @@ func (h *Header) Time() int64 { return int64(binary.BigEndian.Uint32(h[13:])) }
 func (h *Header) seq() uint32 { return binary.BigEndian.Uint32(h[17:]) }
 
 // Key is what version 2 derives from a secret of any length. The ID tells nothing about the
-// secret, and the cipher shares nothing with AES-GCM under the same secret.
+// secret. The cipher has a derived key, because versions 0 and 1 use the secret itself.
 type Key struct {
 	ID   [4]byte
 	aead cipher.AEAD
@@ -100,7 +100,8 @@ func (c *Cipher) Reset(key *Key, h *Header, s *Scope) {
 	}
 }
 
-// SetPart prepares c for a part of a frame. So parts cannot change places, and a frame cannot be cut short.
+// SetPart prepares c for a part of a frame. The nonce holds index and last, so an attacker cannot swap parts
+// or cut a frame short.
 func (c *Cipher) SetPart(index uint32, last bool) {
 	if last {
 		index |= 1 << 31

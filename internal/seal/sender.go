@@ -29,7 +29,7 @@ const (
 )
 
 // Sender makes the headers of one node. They belong to a session, which has a random number. Within
-// a session the sequence number counts up and the time passes evenly. The zero value is ready for use.
+// a session the sequence number counts up and the wall clock does not jump. The zero value is ready for use.
 type Sender struct {
 	session uint64
 	seq     uint32
@@ -57,7 +57,7 @@ func (s *Sender) Next(now Time, key *Key, addressed bool) (h Header) {
 }
 
 // MadeLately reports whether h is from the present session, and at most ProofTime old. A
-// message that quotes such a header was not recorded before.
+// message that quotes such a header was made after it, so it is no old recording.
 func (s *Sender) MadeLately(now Time, h *Header) bool {
 	return s.left > 0 && h.Session() == s.session && abs(now.start()-s.start) <= maxJump && now.Unix-h.Time() <= ProofTime
 }

@@ -17,7 +17,7 @@ type Effects struct {
 	Watches   []WatchChange
 	Completed []Completion
 	Trace     []TraceEvent
-	Sign      bool // Core.Unsigned has something
+	Sign      bool // a statement waits for its signature: see Core.Unsigned
 }
 
 func (fx *Effects) empty() bool {

@@ -6,11 +6,11 @@ import "time"
 // A broadcast then walks from member to member, and stops at the first one that has it already. A random walk
 // soon meets such a member. So packets with only first transmissions follow one ring through all members.
 
-// SetUserUnsent says how many bytes of the Delegate's broadcasts were in no packet yet, if that is known.
+// SetUserUnsent says how many bytes of the Delegate's broadcasts have never been sent. It is 0 if that is unknown.
 func (c *Core) SetUserUnsent(bytes int) { c.userUnsent = bytes }
 
 // floodTarget returns the next member of the ring, and how many packets of this round it gets.
-// The ring changes every patternLasts, because this node may not reach that member.
+// The ring changes every patternLasts, because the next member may be unreachable from this node.
 func (c *Core) floodTarget(now time.Time) (m *member, packets int) {
 	packets = c.userUnsent / max(1, c.p.PacketRoom)
 	if packets == 0 || !c.followsPattern() || c.congestion.slow(now) {

@@ -91,16 +91,16 @@ func (c *Core) gossipRound(now time.Time) {
 	if !news {
 		needed = c.congestion.packets(now, needed)
 	}
-	next, flooded := c.floodTarget(now)
-	c.pacer.flooded = flooded > 1
+	next, ringPackets := c.floodTarget(now)
+	c.pacer.flooded = ringPackets > 1
 	if news {
-		flooded = 0 // news about members needs different targets
+		ringPackets = 0 // news about members needs different targets
 	}
 	for i, m := range targets {
 		optional := routine && i > 0
 		// A shortened round has random targets, because a part of the pattern may not reach all members.
 		random := optional || needed < len(targets)
-		if i < flooded {
+		if i < ringPackets {
 			m = next
 		} else if p := c.patternTarget(now, i, limit, news, random); p != nil {
 			at := slices.Index(targets, p)
@@ -119,7 +119,7 @@ func (c *Core) gossipRound(now time.Time) {
 			room /= 2
 		}
 		d := Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Optional: optional, OnlyIfHalfFull: i >= needed, Checksum: m.node.PMax >= 5}
-		d.Room, d.Follows = c.p.PacketRoom, 0 < i && i < flooded
+		d.Room, d.Follows = c.p.PacketRoom, 0 < i && i < ringPackets
 		if news {
 			waiting := c.gossip.len()
 			d.Room = max(0, d.Room-c.gossip.fill(c.fx, wire.CompoundPartLen, room, limit, true))

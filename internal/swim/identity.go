@@ -13,7 +13,7 @@ import (
 // and signing.go has this node's own record.
 //
 // The core has no cryptography. The shell checks each signature and certificate before a step, and passes
-// on only those that are right. So a signature in a message is a valid one by the key beside it.
+// on only those that are right. So each signature that the core sees fits the key in the same message.
 
 // IdentityPolicy says how this node treats the keys of members. The zero value ignores them.
 type IdentityPolicy struct {
@@ -68,7 +68,8 @@ func (c *Core) fallsShort(k credential) bool {
 }
 
 // Compare tells the shell whether a signature is worth checking. known says that the record is about a member
-// in the table. old says that the signature would change nothing: the same key has signed as much already.
+// in the table. old says that the signature would change nothing: the table has a signed record with the
+// same key and this incarnation or a higher one.
 func (c *Core) Compare(a *wire.Alive) (known, old bool) {
 	m := c.table.find(a.Node)
 	if m == nil {
@@ -92,8 +93,9 @@ func (c *Core) Refusal(now time.Time, a *wire.Alive) (why reason.Reason, refused
 	return 0, false
 }
 
-// accepts is Refusal for a record that is about to be used. It reports a refusal, unless the record only says
-// that its member has a key: push/pulls leave keys out, and this node gets them when it dials itself.
+// accepts reports whether Refusal has no objection to a record, and traces a refusal. It traces nothing if the
+// record only says that its member has a key. A dialer sends such records in a push/pull, and this node gets the
+// key in a push/pull that it begins itself.
 func (c *Core) accepts(now time.Time, a *wire.Alive) bool {
 	why, refused := c.Refusal(now, a)
 	if refused && (!wire.HasIdentity(a.Vsn) || c.credentialOf(a.Vsn).key != nil) {
@@ -103,7 +105,7 @@ func (c *Core) accepts(now time.Time, a *wire.Alive) bool {
 }
 
 // screen applies the rules for keys to a record of m, which is another member. moved says that the record has
-// another address than m. screen returns true if the rules for members without keys decide now.
+// another address than m. screen returns true if the caller must go on with the usual rules for an alive message.
 func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool {
 	have, got := c.credentialOf(m.foreignVersions()), c.credentialOf(a.Vsn)
 	sameKey, newer := have.sameKey(got), a.Incarnation > m.incarnation
@@ -140,7 +142,7 @@ func (c *Core) outlasts(vsn []byte) bool {
 	return c.p.Identity.Authority && c.signing.own.Until() > c.credentialOf(vsn).until
 }
 
-// isAsIn reports whether a record with m's address says about m what this node knows.
+// isAsIn reports whether a record has the incarnation, metadata and versions that this node knows of m.
 func (m *member) isAsIn(a *wire.Alive) bool {
 	return a.Incarnation == m.incarnation && bytes.Equal(a.Meta, m.node.Meta) && bytes.HasPrefix(a.Vsn, m.node.vsn())
 }

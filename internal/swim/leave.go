@@ -102,8 +102,9 @@ func (c *Core) LeaveConfirmed() bool { return c.goodbye != nil && c.goodbye.unan
 // An ack is no refutation, because a node that has left answers until its process ends. It
 // says in the ack that it has left, and then the asker waits no longer.
 //
-// A member with a key signs its goodbye: see signedGoodbye. One without the signature may have come through
-// v0.7.0. This node asks as above, but takes any ack for an answer, and passes the goodbye on when it believes it.
+// A member with a key signs its goodbye: see signedGoodbye. A goodbye without the signature may have come
+// through v0.7.0. This node then asks the member as above, with two differences. An ack without Left shows that
+// the member stays. And this node gossips the goodbye only when it believes it.
 //
 // A member that says goodbye never counts as failed, even if its process ends at once:
 // accusations of the same incarnation are ignored from now on.

@@ -8,7 +8,8 @@ import (
 )
 
 // Message is one decoded message. Of the seven fields at the end only the one for its
-// Type is set, and Alive for an ack that holds one. Its bytes belong to the packet that contained the message.
+// Type is set. An ack that answers an inquiry has Alive too. The bytes belong to the packet that
+// contained the message.
 type Message struct {
 	Type       wire.Type
 	Sealing    Sealing   // the version for the ack of this ping

@@ -36,7 +36,7 @@ type pacer struct {
 	crashRounds  int       // rounds still to come for news about a crash, which never waits
 	userFresh    int       // the same for new broadcasts of the Delegate
 
-	userAhead time.Duration // how much earlier than one per interval the rounds for the Delegate have come
+	userAhead time.Duration // how far the rounds for the Delegate are ahead of one round per interval
 	flooded   bool          // new broadcasts filled several packets of the last round
 }
 

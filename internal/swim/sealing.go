@@ -83,7 +83,7 @@ func (c *Core) Challenge(to Endpoint) {
 		}
 	}
 	if to.Name == "" && (c.p.RequiresNames || to == Endpoint{}) {
-		return // the node's next ping will say where it is
+		return // there is no address or name to send to; the sender's next ping has both
 	}
 	msg := c.encoded(c.appendPing(c.fx.buf, 0, nil))
 	msg[0] = byte(wire.TypeChallenge)

@@ -12,7 +12,7 @@ import (
 //
 //	refute, UpdateMeta, Leave ► Effects.Sign ► the shell: Unsigned, sign, Signed ► gossip
 
-// signed is what a member has signed, beyond its version bytes.
+// signed holds the signed data of a member that its version bytes have no room for.
 type signed struct {
 	entry   Entry  // for this node only: the record that the version bytes sign
 	goodbye []byte // the signature of the goodbye, or nil
@@ -120,7 +120,8 @@ func (c *Core) keepSigned(s *Statement) {
 	h.versions, h.signed = s.versions(), &signed{entry: s.entry}
 }
 
-// afterSignature makes ticket wait for the signature first. Like newer news, it ends the wait of an older ticket.
+// afterSignature makes ticket wait for the signature, and then for the gossip. An older ticket that waits for a
+// signature completes, as it does in the gossip queue when newer news replaces its news.
 func (c *Core) afterSignature(ticket Ticket) {
 	if older := c.signing.ticket; older != 0 {
 		c.fx.Completed = append(c.fx.Completed, Completion{Ticket: older, OK: true})
@@ -128,7 +129,7 @@ func (c *Core) afterSignature(ticket Ticket) {
 	c.signing.ticket = ticket
 }
 
-// tellLater reports whether this node's record waits for its signature. If so, the node at to gets it then.
+// tellLater reports whether this node's record waits for its signature. If so, Signed sends it to that node.
 func (c *Core) tellLater(to Endpoint) bool {
 	s := &c.signing
 	if !c.awaitsSignature() {

@@ -6,11 +6,12 @@ import "time"
 // gossip sends that news only a few times, and push/pulls fetch the rest: they carry just the keys that are missing.
 
 const (
-	// In a storm, news about 1/stormShare of the members waits, and about stormNews at least. Below that,
-	// a push/pull would cost more than it saves.
+	// A storm begins when the gossip queue has news about 1/stormShare of the members, and about stormNews
+	// members or more. Below that, a push/pull would cost more than it saves.
 	stormShare = 8
 	stormNews  = 8
 
+	// stormTransmits is how often the news about a newcomer is sent in a storm.
 	stormTransmits = 3
 
 	// stormPulls push/pulls follow a storm, each after stormPause to twice that. One is not enough, because

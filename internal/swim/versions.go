@@ -10,7 +10,7 @@ import (
 //
 // v0.7.0 passes a tail on in gossip, and loses it in push/pulls. This library does the same with
 // a tail that it does not understand, except that its push/pulls keep the knownFlags. A tail
-// with a wire.Credential is kept like a foreign one, and only identity.go reads it.
+// with a wire.Credential is stored like a foreign tail; credentialOf reads it.
 const (
 	versionsLen = 6
 	maxTail     = 256
@@ -32,7 +32,7 @@ func flagsOf(vsn []byte) uint8 {
 	return vsn[versionsLen] & knownFlags
 }
 
-// hasForeignTail reports whether the tail is more than one byte with knownFlags.
+// hasForeignTail reports whether a Record cannot hold the tail. It holds one byte with some of the knownFlags.
 func hasForeignTail(vsn []byte) bool {
 	tail := tailOf(vsn)
 	return len(tail) > 1 || len(tail) == 1 && (tail[0] == 0 || tail[0] != flagsOf(vsn))

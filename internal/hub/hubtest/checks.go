@@ -207,7 +207,7 @@ func Restart(c *Cluster) {
 	c.NoneLeft()
 }
 
-// Pace checks that a stranger gets only so many handshakes, and that members do not notice.
+// Pace checks that a stranger's handshakes are limited, and that members can still join.
 func Pace(c *Cluster) {
 	c.Grow(1, c.Authority.Config)
 	stranger := c.Start("stranger", NewAuthority().Config("stranger"))

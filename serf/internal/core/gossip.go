@@ -24,6 +24,7 @@ type queue struct {
 	unsentBytes int
 }
 
+// countUnsent adds b to the unsent messages if sign is 1, and subtracts it if sign is -1.
 func (q *queue) countUnsent(b *broadcast, sign int) {
 	q.unsent += sign
 	q.unsentBytes += sign * len(b.Value.msg)

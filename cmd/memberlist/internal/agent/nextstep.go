@@ -8,7 +8,7 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-// nextKeyStep says in sentences how a rotation goes on. all has the counts of r.
+// nextKeyStep returns the next step of a rotation, in sentences. all also has the keys that only other members have.
 func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string) {
 	switch newest, known := a.newestKey(r); {
 	case len(r.Silent) > 0:
@@ -30,7 +30,7 @@ func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string)
 	return lines
 }
 
-// newestKey returns the key that this agent has got last. The order of the keys that it has started with is not known.
+// newestKey returns the key that was added last. known is false if the agent has had all its keys since its start.
 func (a *Agent) newestKey(r *memberlist.Readiness) (newest memberlist.KeyReadiness, known bool) {
 	last := a.started
 	for _, u := range a.o.Config.Keyring.Usage() {

@@ -20,7 +20,7 @@ import (
 // KeysRequest is the body of POST /v1/agent/keys.
 type KeysRequest struct {
 	Action string `json:"action"` // list (the default), install, use or remove
-	Key    string `json:"key"`    // or the id of a key that some member has
+	Key    string `json:"key"`    // a key, or the id of a key that some member has
 	Force  bool   `json:"force"`  // go on even if that may cut members off
 }
 
@@ -51,7 +51,7 @@ type Seal struct {
 	Next   string                `json:"next"`
 }
 
-// keyID returns the id of a key in base64, or "invalid" for other text.
+// keyID takes a key in base64 and returns its id, or "invalid" for other text.
 func keyID(key string) string {
 	secret, _ := base64.StdEncoding.DecodeString(key)
 	id, err := memberlist.IDOfKey(secret)
