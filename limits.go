@@ -165,18 +165,12 @@ func (s *sourceLimit) leave(source netip.Addr) {
 	}
 }
 
-// sourceOf returns the host that a stream comes from: its IPv4 address, or the /64 of its
-// IPv6 address, because a host may use any address in that. All streams of a transport
+// sourceOf returns the host that a stream comes from. All streams of a transport
 // without IP addresses have the same source.
 func sourceOf(conn net.Conn) netip.Addr {
 	remote, ok := conn.RemoteAddr().(*net.TCPAddr)
 	if !ok || remote == nil {
 		return netip.Addr{}
 	}
-	a := remote.AddrPort().Addr().Unmap()
-	if a.Is6() {
-		p, _ := a.Prefix(64) // removes the zone; cannot fail
-		a = p.Addr()
-	}
-	return a
+	return places.HostOf(remote.AddrPort().Addr())
 }

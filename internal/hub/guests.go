@@ -105,9 +105,3 @@ func (r *room) remove(g *Guest) {
 		delete(r.byHost, g.host)
 	}
 }
-
-// hostOf returns an IPv4 address, or the /64 of an IPv6 address, because a host may use all of that.
-func hostOf(addr netip.Addr) netip.Addr {
-	prefix, _ := addr.Prefix(min(64, addr.BitLen()))
-	return prefix.Addr()
-}

@@ -166,3 +166,13 @@ func (p *Places) Len() int {
 	defer p.mu.Unlock()
 	return len(p.taken)
 }
+
+// HostOf returns the address by which limits count a host: its IPv4 address, or the /64 of its
+// IPv6 address, because a host may use any address in that.
+func HostOf(a netip.Addr) netip.Addr {
+	if a = a.Unmap(); a.Is6() {
+		p, _ := a.Prefix(64) // removes the zone; cannot fail
+		a = p.Addr()
+	}
+	return a
+}
