@@ -474,3 +474,48 @@ func TestRecordingsCostLittle(t *testing.T) {
 		})
 	}
 }
+
+// A holder of the key can seal packets in the session of a member. That must not outlast its key.
+func TestForgedSessionHasNoLastingEffect(t *testing.T) {
+	const year = 365 * 24 * 3600
+	sink := metertest.NewSink(t)
+	for name, tc := range map[string]struct {
+		later, ahead uint32 // added to the time and to the number in a header of the member
+	}{
+		"number":          {0, 1 << 30},
+		"time":            {year, 1000},
+		"number and time": {year, 1 << 30},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a, b := newWiretap(t, "a", sink, withPolicy(SealRequired, keyed(1, 2))), newWiretap(t, "b", sink, withPolicy(SealRequired, keyed(1, 2)))
+			packet := a.packet(t)
+			h := seal.Header(packet)
+			b.receives(packet)
+			binary.BigEndian.PutUint32(h[13:], uint32(h.Time())+tc.later)
+			binary.BigEndian.PutUint32(h[17:], binary.BigEndian.Uint32(h[17:])+tc.ahead)
+			var c seal.Cipher
+			c.Reset(&a.config.Keyring.primary().Key, &h, &seal.Scope{To: "b"})
+			b.receives(c.Seal(h[:], []byte{byte(wire.TypeUser), 'x'}))
+			if got := b.messages(); got != 2 {
+				t.Fatalf("%s: %d messages, want the member's and the forged one", name, got)
+			}
+			for _, w := range []*wiretap{a, b} {
+				w.config.Keyring.SetKeys(w.config.Keyring.GetKeys()[1:])
+			}
+
+			exchange := func() int {
+				for _, challenge := range b.receives(a.packet(t)) {
+					b.receives(a.receives(challenge.buf)[0].buf)
+				}
+				return b.messages()
+			}
+			for range seal.MaxAge + 1 {
+				time.Sleep(time.Second)
+				exchange()
+			}
+			if exchange() != 1 {
+				t.Errorf("%s: the member's packets are still refused", name)
+			}
+		})
+	}
+}

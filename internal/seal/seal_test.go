@@ -211,3 +211,37 @@ func TestSessionsAreBounded(t *testing.T) {
 		}
 	}
 }
+
+// A holder of the key proves a time far ahead in a member's session, before the receiver has heard the member.
+func TestForgedProofHasNoLastingEffect(t *testing.T) {
+	s := Sessions{Max: 10, forgotten: at(1, 0)}
+	var member Sender
+	prove := func(now Time, h Header) {
+		challenge := new(Sender).Next(now, new(Key), false)
+		s.Prove(now, &h, &challenge)
+	}
+	forged := member.Next(at(100, 0), new(Key), false)
+	forged[13]++ // half a year
+	prove(at(100, 0), forged)
+	prove(at(101, 0), member.Next(at(101, 0), new(Key), false))
+	now := at(102+MaxAge, 0)
+	if h := member.Next(now, new(Key), false); s.Judge(now, &h) != Fresh {
+		t.Error("the member's packets are still refused")
+	}
+}
+
+// A proof that replaces a forged window must not let the member's earlier packets in again.
+func TestReplacedWindowRefusesEarlierPackets(t *testing.T) {
+	s := Sessions{Max: 10}
+	var member Sender
+	forged := member.Next(at(100, 0), new(Key), false)
+	forged[17] += 0x40
+	s.Judge(at(100, 0), &forged)
+	now := at(101+MaxAge, 0)
+	before, proof, after := member.Next(now, new(Key), false), member.Next(now, new(Key), false), member.Next(now, new(Key), false)
+	challenge := new(Sender).Next(now, new(Key), false)
+	s.Prove(now, &proof, &challenge)
+	if got := [...]Verdict{s.Judge(now, &before), s.Judge(now, &proof), s.Judge(now, &after)}; got != [...]Verdict{Replay, Replay, Fresh} {
+		t.Errorf("verdicts %v", got)
+	}
+}

@@ -55,14 +55,25 @@ func (s *Sessions) Judge(now Time, h *Header) Verdict {
 		if from.isNewest(h.seq()) {
 			return Unproven // the sender's clock may have stood still
 		}
-		return Replay
+		return from.refusal(now)
 	}
 	if !from.admit(h.seq()) {
-		return Replay
+		return from.refusal(now)
 	}
 	from.start, from.heard = max(from.start, sent-now.Uptime), now.Uptime
 	return Fresh
 }
+
+// refusal returns the verdict on a packet that the session does not admit. A holder of the key can forge
+// a number or a time that shuts the true sender out. So a session that has become silent asks for a proof.
+func (s *session) refusal(now Time) Verdict {
+	if s.silent(now) {
+		return Unproven
+	}
+	return Replay
+}
+
+func (s *session) silent(now Time) bool { return now.Uptime-s.heard > MaxAge }
 
 // tooOld reports whether a packet was sent more than MaxAge ago, or before this node was created: an
 // earlier process may have used it then. start and sent are readings of the same clock. They are rounded
@@ -83,9 +94,12 @@ func (s *Sessions) Prove(now Time, h, challenge *Header) {
 		if s.forgotten != (Time{}) {
 			from.floor = start + s.forgotten.Uptime + 1
 		}
+	} else if from.silent(now) && !from.isNewest(h.seq()) {
+		from.restart(h.seq()) // h is newer than all that the sender has had admitted, so the top was forged
 	}
 	from.admit(h.seq())
 	from.start, from.heard = start, now.Uptime
+	from.floor = min(from.floor, h.Time()+MaxAge) // a higher one was forged
 }
 
 // Len returns the number of sessions that are kept.

@@ -31,6 +31,14 @@ func (w *window) admit(seq uint32) bool {
 	return first
 }
 
+// restart makes seq the highest number, and refuses it and all below.
+func (w *window) restart(seq uint32) {
+	w.top = seq
+	for i := range w.seen {
+		w.seen[i] = ^uint64(0)
+	}
+}
+
 func (w *window) place(seq uint32) (word *uint64, bit uint64) {
 	return &w.seen[seq%windowLen/64], 1 << (seq % 64)
 }
