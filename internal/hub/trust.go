@@ -13,6 +13,9 @@ import (
 // Protocol is the name of the protocol for ALPN.
 const Protocol = "memberlist/1"
 
+// maxChain bounds the certificates that the other end may show.
+const maxChain = 8
+
 // Trust decides which certificates are members'. It verifies them itself, because crypto/tls by
 // default accepts every client, and every server that a public authority has signed.
 type Trust struct {
@@ -73,6 +76,9 @@ func (t *Trust) check(node string, peer tls.ConnectionState, role x509.ExtKeyUsa
 	if len(peer.PeerCertificates) == 0 {
 		return 0, &refusal{foreign, errors.New("no certificate was shown")}
 	}
+	if n := len(peer.PeerCertificates); n > maxChain {
+		return 0, &refusal{foreign, fmt.Errorf("%d certificates were shown, at most %d", n, maxChain)}
+	}
 	leaf, now := peer.PeerCertificates[0], t.conf.Time()
 	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
 		detail := fmt.Sprintf("it is valid from %v to %v", leaf.NotBefore, leaf.NotAfter)
@@ -93,7 +99,7 @@ func (t *Trust) check(node string, peer tls.ConnectionState, role x509.ExtKeyUsa
 func (t *Trust) checkChain(peer *tls.ConnectionState, role x509.ExtKeyUsage) (err error) {
 	c := t.conf
 	opts := x509.VerifyOptions{
-		Roots: cmp.Or(c.RootCAs, c.ClientCAs), Intermediates: x509.NewCertPool(),
+		Roots:   cmp.Or(c.RootCAs, c.ClientCAs),
 		DNSName: c.ServerName, CurrentTime: c.Time(), KeyUsages: []x509.ExtKeyUsage{role},
 	}
 	if role == x509.ExtKeyUsageClientAuth {
@@ -102,11 +108,10 @@ func (t *Trust) checkChain(peer *tls.ConnectionState, role x509.ExtKeyUsage) (er
 	var raw [][]byte
 	for _, cert := range peer.PeerCertificates {
 		raw = append(raw, cert.Raw)
-		opts.Intermediates.AddCert(cert)
 	}
 	peer.VerifiedChains = nil // an HTTPS server may have used other authorities
 	if opts.Roots != nil {
-		peer.VerifiedChains, err = peer.PeerCertificates[0].Verify(opts)
+		peer.VerifiedChains, err = verifyFromRoots(peer.PeerCertificates, opts)
 	}
 	if err == nil && c.VerifyPeerCertificate != nil {
 		err = c.VerifyPeerCertificate(raw, peer.VerifiedChains)
@@ -115,6 +120,33 @@ func (t *Trust) checkChain(peer *tls.ConnectionState, role x509.ExtKeyUsage) (er
 		err = c.VerifyConnection(*peer)
 	}
 	return err
+}
+
+// verifyFromRoots verifies shown[0]. It uses the key of an intermediate certificate only when that certificate
+// is verified itself. Package x509 begins at the leaf, and would check up to a hundred signatures
+// with keys that a stranger has chosen, which takes a third of a second.
+func verifyFromRoots(shown []*x509.Certificate, opts x509.VerifyOptions) ([][]*x509.Certificate, error) {
+	opts.Intermediates = x509.NewCertPool()
+	anyUse := opts
+	anyUse.DNSName, anyUse.KeyUsages = "", []x509.ExtKeyUsage{x509.ExtKeyUsageAny}
+	var lapsed error
+	for rest, before := slices.Clone(shown[1:]), 0; len(rest) != before; {
+		before = len(rest)
+		rest = slices.DeleteFunc(rest, func(cert *x509.Certificate) bool {
+			_, err := cert.Verify(anyUse)
+			if err == nil {
+				opts.Intermediates.AddCert(cert)
+			} else if verdictOf(err) == expired {
+				lapsed = err
+			}
+			return err == nil
+		})
+	}
+	chains, err := shown[0].Verify(opts)
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		err = cmp.Or(lapsed, err)
+	}
+	return chains, err
 }
 
 // VerifyName demands node among the DNS names of the certificate, unless node is empty.

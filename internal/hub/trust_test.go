@@ -1,0 +1,104 @@
+package hub
+
+import (
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// issuer is a certificate that may sign others.
+type issuer struct {
+	cert *x509.Certificate
+	key  ed25519.PrivateKey
+}
+
+// issue returns a certificate that parent has signed. The zero parent makes a root.
+func (parent issuer) issue(t *testing.T, subject string, key ed25519.PrivateKey, lasts time.Duration) issuer {
+	if key == nil {
+		_, key, _ = ed25519.GenerateKey(nil)
+	}
+	cert := &x509.Certificate{
+		Subject: pkix.Name{CommonName: subject}, DNSNames: []string{rand.Text()},
+		IsCA: true, BasicConstraintsValid: true, NotAfter: time.Now().Add(lasts),
+	}
+	if parent.cert == nil {
+		parent = issuer{cert, key}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, cert, parent.cert, key.Public(), parent.key)
+	if err == nil {
+		cert, err = x509.ParseCertificate(der)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return issuer{cert, key}
+}
+
+func (root issuer) check(t *testing.T, chain ...issuer) (time.Duration, error) {
+	conf := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: make([]tls.Certificate, 1)}
+	conf.RootCAs.AddCert(root.cert)
+	trust, err := NewTrust(conf, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	peer := tls.ConnectionState{Version: tls.VersionTLS13, NegotiatedProtocol: Protocol}
+	for _, link := range chain {
+		peer.PeerCertificates = append(peer.PeerCertificates, link.cert)
+	}
+	return trust.check("", peer, x509.ExtKeyUsageClientAuth)
+}
+
+func TestIntermediateAuthorities(t *testing.T) {
+	const day = 24 * time.Hour
+	root := issuer{}.issue(t, "root", nil, day)
+	upper := root.issue(t, "upper", nil, day)
+	lower := upper.issue(t, "lower", nil, day)
+	leaf := lower.issue(t, "leaf", nil, day)
+	foreign := issuer{}.issue(t, "root", nil, day)
+	crossSigned := foreign.issue(t, "upper", upper.key, day)
+	lapsed := upper.issue(t, "lower", lower.key, -time.Minute)
+	for name, tt := range map[string]struct {
+		chain []issuer
+		says  string
+	}{
+		"in order":           {[]issuer{leaf, lower, upper}, "<nil>"},
+		"with the root":      {[]issuer{leaf, lower, upper, root}, "<nil>"},
+		"out of order":       {[]issuer{leaf, upper, lower}, "<nil>"},
+		"with a second path": {[]issuer{leaf, lower, lapsed, upper, crossSigned}, "<nil>"},
+		"with a gap":         {[]issuer{leaf, upper}, "not trusted"},
+		"of another root":    {[]issuer{leaf, lower, crossSigned, foreign}, "not trusted"},
+		"expired":            {[]issuer{leaf, lapsed, upper}, "renew it"},
+		"longest":            {append([]issuer{leaf, lower}, slices.Repeat([]issuer{upper}, maxChain-2)...), "<nil>"},
+		"too long":           {append([]issuer{leaf, lower}, slices.Repeat([]issuer{upper}, maxChain-1)...), "certificates were shown"},
+	} {
+		if _, err := root.check(t, tt.chain...); !strings.Contains(fmt.Sprint(err), tt.says) {
+			t.Errorf("%s: got %v, want %s", name, err, tt.says)
+		}
+	}
+}
+
+// Certificates that sign each other make package x509 check a hundred signatures, with keys that the stranger
+// has chosen. To use such a key here is a panic.
+func TestKeysOfAStrangersChainAreNotUsed(t *testing.T) {
+	root := issuer{}.issue(t, "root", nil, time.Hour)
+	chain := []issuer{issuer{}.issue(t, "x", nil, time.Hour)}
+	for range 5 {
+		chain = append(chain, chain[0].issue(t, "x", chain[0].key, time.Hour))
+	}
+	for _, link := range chain {
+		link.cert.PublicKey = (*ecdsa.PublicKey)(nil)
+		link.cert.SignatureAlgorithm = x509.ECDSAWithSHA512
+	}
+	if _, err := root.check(t, chain...); !errors.Is(err, ErrCertificate) {
+		t.Errorf("got %v", err)
+	}
+}
