@@ -164,6 +164,14 @@ func TestWhatCountsAsFresh(t *testing.T) {
 	want("forgotten, in a session that is known again", at(later, 100-later), h, Replay)
 
 	reset()
+	slowProof := send(at(99, 0))
+	h = send(at(100, 0))
+	want("first", at(100, 0), h, Fresh)
+	prove(at(100, 0), slowProof)
+	want("forgotten", at(later, 0), h, Unproven)
+	want("forgotten after a slow proof, and the clock set back", at(later, 100-later), h, Unproven)
+
+	reset()
 	h = send(at(100, 0))
 	want("first", at(100, 0), h, Fresh)
 	s.Judge(at(700, 0), send(at(101, 0)))
@@ -243,5 +251,61 @@ func TestReplacedWindowRefusesEarlierPackets(t *testing.T) {
 	s.Prove(now, &proof, &challenge)
 	if got := [...]Verdict{s.Judge(now, &before), s.Judge(now, &proof), s.Judge(now, &after)}; got != [...]Verdict{Replay, Replay, Fresh} {
 		t.Errorf("verdicts %v", got)
+	}
+}
+
+// An attacker without the key delays and repeats packets and proofs, while clocks are set, machines are suspended,
+// and sessions are forgotten.
+func TestNoPacketIsFreshTwice(t *testing.T) {
+	type node struct {
+		Sender
+		now Time
+	}
+	type packet struct{ header, challenge Header } // a proof has a challenge
+	for seed := range uint64(300) {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		nodes := make([]node, 4) // the first one receives
+		for i := range nodes {
+			nodes[i].now = at(0, []int64{0, 0, 20, -20, 100, -5000}[rng.IntN(6)])
+		}
+		self, s := &nodes[0], Sessions{Max: []int{2, 100}[seed%2]}
+		var recorded []packet
+		used := map[Header]bool{}
+		for step := range 1000 {
+			n := &nodes[rng.IntN(len(nodes))]
+			switch roll := rng.IntN(100); {
+			case roll < 20:
+				passed := []int64{1, 1, 1, 1, 2, 4, 10, 31, 4000}[rng.IntN(9)]
+				for i := range nodes {
+					nodes[i].now.Unix += passed
+					if &nodes[i] != n || rng.IntN(20) > 0 { // or it is suspended
+						nodes[i].now.Uptime += passed
+					}
+				}
+			case roll < 22:
+				n.now.Unix += []int64{-40, 40}[rng.IntN(2)]
+			case roll < 23: // a sender's clock that loses an hour is a limit: see keepTime
+				self.now.Unix += []int64{-4000, 4000}[rng.IntN(2)]
+			case roll < 50:
+				p := packet{header: n.Next(n.now, new(Key), false)}
+				if roll < 30 {
+					p.challenge = self.Next(self.now, new(Key), false)
+				}
+				recorded = append(recorded, p)
+			case len(recorded) > 0:
+				p := recorded[len(recorded)-1-rng.IntN(min(len(recorded), []int{2, 10, 1000}[rng.IntN(3)]))]
+				switch verdict := s.Judge(self.now, &p.header); {
+				case verdict == Replay:
+				case p.challenge != Header{}:
+					if self.MadeLately(self.now, &p.challenge) {
+						s.Prove(self.now, &p.header, &p.challenge)
+					}
+				case verdict == Fresh && used[p.header]:
+					t.Errorf("seed %d, step %d: a packet is fresh again", seed, step)
+				case verdict == Fresh:
+					used[p.header] = true
+				}
+			}
+		}
 	}
 }

@@ -35,9 +35,10 @@ type Sessions struct {
 
 type session struct {
 	window
-	start int64 // the sender's clock when this node was created
-	floor int64 // packets with a time up to this may have been used before the session was forgotten
-	heard int64 // Uptime at the last fresh packet
+	start  int64 // the sender's clock when this node was created
+	floor  int64 // packets with a time up to this may have been used before the session was forgotten
+	heard  int64 // Uptime at the last fresh packet
+	newest int64 // the highest time in a fresh packet or a proof
 }
 
 // Judge returns the verdict on a packet, and remembers a Fresh one.
@@ -60,7 +61,7 @@ func (s *Sessions) Judge(now Time, h *Header) Verdict {
 	if !from.admit(h.seq()) {
 		return from.refusal(now)
 	}
-	from.start, from.heard = max(from.start, sent-now.Uptime), now.Uptime
+	from.start, from.heard, from.newest = max(from.start, sent-now.Uptime), now.Uptime, max(from.newest, sent)
 	return Fresh
 }
 
@@ -98,7 +99,7 @@ func (s *Sessions) Prove(now Time, h, challenge *Header) {
 		from.restart(h.seq()) // h is newer than all that the sender has had admitted, so the top was forged
 	}
 	from.admit(h.seq())
-	from.start, from.heard = start, now.Uptime
+	from.start, from.heard, from.newest = start, now.Uptime, max(from.newest, h.Time())
 	from.floor = min(from.floor, h.Time()+MaxAge) // a higher one was forged
 }
 
@@ -136,7 +137,7 @@ func (s *Sessions) evict() {
 func (s *Sessions) sweep(now Time) {
 	s.swept = now.Uptime
 	for id, from := range s.known {
-		if now.Uptime-from.heard > keepTime && now.Unix-from.newest() > keepTime {
+		if now.Uptime-from.heard > keepTime && now.Unix-from.newest > keepTime {
 			s.forget(id)
 		}
 	}
@@ -144,10 +145,7 @@ func (s *Sessions) sweep(now Time) {
 
 func (s *Sessions) forget(id uint64) {
 	if from := s.known[id]; from != nil {
-		s.forgotten = Time{max(s.forgotten.Unix, from.newest()), max(s.forgotten.Uptime, from.heard)}
+		s.forgotten = Time{max(s.forgotten.Unix, from.newest), max(s.forgotten.Uptime, from.heard)}
 		delete(s.known, id)
 	}
 }
-
-// newest returns the sender's clock at the last fresh packet.
-func (s *session) newest() int64 { return s.start + s.heard }
