@@ -56,6 +56,11 @@ func TestBadCertificatesAreReportedAtBothEnds(t *testing.T) {
 
 func TestLabelAndKeysStillApply(t *testing.T) { hubtest.Run(t, open, hubtest.LabelAndKeys) }
 
+func TestVersion2AndIdentitiesStillApply(t *testing.T) {
+	hubtest.Run(t, open, hubtest.AllLocks)
+	hubtest.Run(t, openPlain, hubtest.AllLocks)
+}
+
 func TestSourceIsTheHostOfTheConnection(t *testing.T) { hubtest.Run(t, open, hubtest.Source) }
 
 func TestConnectionsEndWithTheirCertificates(t *testing.T) { hubtest.Run(t, open, hubtest.Expiry) }

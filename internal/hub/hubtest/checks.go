@@ -2,6 +2,7 @@ package hubtest
 
 import (
 	"bytes"
+	"crypto/ed25519"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -62,6 +63,43 @@ func LabelAndKeys(c *Cluster) {
 	refused(memberlist.ErrDecrypt)
 	label, key = "red", 1
 	refused(memberlist.ErrLabelMismatch)
+}
+
+// AllLocks checks that version 2 of the encryption and certified identities work.
+func AllLocks(c *Cluster) {
+	authority, signer, _ := ed25519.GenerateKey(nil)
+	certify := func(conf *memberlist.Config) {
+		public, key, _ := ed25519.GenerateKey(nil)
+		certificate := Must(memberlist.SignMember(signer, "blue", conf.Name, public, time.Now().Add(Day)))
+		conf.Identity = &memberlist.Identity{Key: key, Certificate: certificate, Authorities: []ed25519.PublicKey{authority}, Require: true}
+	}
+	c.Change = func(conf *memberlist.Config) {
+		conf.Label, conf.SecretKey, conf.SealPolicy = "blue", make([]byte, 32), memberlist.SealRequired
+		certify(conf)
+	}
+	c.Grow(4, c.Authority.Config)
+	c.Talk(2)
+	r := Must(c.Members[0].Readiness(c.Context()))
+	if !r.MayUse(r.Keys[0].ID) || len(r.OldSealing)+len(r.Unsigned) > 0 {
+		c.Errorf("readiness: %+v", r)
+	}
+	if err := c.Members[3].Leave(time.Minute); err != nil {
+		c.Error(err)
+	}
+	time.Sleep(time.Second)
+	c.AllSee(c.Members[:3])
+	c.NoneLeft("n3")
+
+	member := c.Change
+	for want, lack := range map[error]func(*memberlist.Config){
+		memberlist.ErrSealPolicy: func(conf *memberlist.Config) { conf.SealPolicy = memberlist.SealCompatible },
+		memberlist.ErrIdentity:   func(conf *memberlist.Config) { conf.Identity = nil },
+	} {
+		c.Change = func(conf *memberlist.Config) { member(conf); lack(conf) }
+		if _, err := c.Start("x", c.Authority.Config("x")).Join(c.Members[0].Seed()); !errors.Is(err, want) {
+			c.Errorf("got %v, want %v", err, want)
+		}
+	}
 }
 
 // Source checks that a sender chooses the port of its packets' source, and not the host.
