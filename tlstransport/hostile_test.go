@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -168,4 +169,27 @@ func TestIdleConnectionsLockNobodyOut(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnnouncedPacketsTakeNoMemory(t *testing.T) {
+	hubtest.Run(t, openPlain, func(c *hubtest.Cluster) {
+		m, stranger := c.Start("m", nil), c.Network.Transport("stranger")
+		var conns []net.Conn
+		for range 200 {
+			conn := hubtest.Must(stranger.DialTimeout(m.Socket.Node.Addr(), 0))
+			io.WriteString(conn, hello)
+			conns = append(conns, conn)
+		}
+		time.Sleep(time.Second)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		for _, conn := range conns {
+			io.WriteString(conn, "\xff\xff")
+		}
+		time.Sleep(time.Second)
+		runtime.ReadMemStats(&after)
+		if each := int(after.TotalAlloc-before.TotalAlloc) / len(conns); each > 16<<10 {
+			c.Errorf("a length without a packet takes %d bytes", each)
+		}
+	})
 }

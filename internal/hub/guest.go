@@ -109,9 +109,10 @@ func (g *Guest) Receive(conn net.Conn) {
 		if err != nil {
 			break
 		}
-		if b := make([]byte, binary.BigEndian.Uint16(length)); len(b) == 0 {
+		var b []byte
+		if n := int(binary.BigEndian.Uint16(length)); n == 0 {
 			_, err = conn.Write(receipt)
-		} else if _, err = io.ReadFull(r, b); err == nil {
+		} else if b, err = readPacket(r, n); err == nil {
 			g.Deliver(b)
 		}
 		if err != nil {
@@ -121,6 +122,17 @@ func (g *Guest) Receive(conn net.Conn) {
 	if context.Cause(g.Context) == ErrCrowded {
 		g.Fail(ErrCrowded)
 	}
+}
+
+// readPacket reads n bytes. Its memory grows with the bytes that have arrived, because without TLS a stranger chooses n.
+func readPacket(r io.Reader, n int) (b []byte, err error) {
+	const first = 2 << 10 // holds an ordinary packet
+	for len(b) < n && err == nil {
+		have := len(b)
+		b = append(b, make([]byte, min(n-have, max(have, first)))...)
+		_, err = io.ReadFull(r, b[have:])
+	}
+	return b, err
 }
 
 // Deliver gives a packet of this guest to the library.
