@@ -92,6 +92,7 @@ func (r *packetReader) useIfFresh(body []byte) {
 	g.sessions.Max = sessionsPerMember*r.m.NumMembers() + spareSessions
 	switch verdict := g.sessions.Judge(now, &r.header); {
 	case verdict == seal.Replay:
+		r.useDoubtful(body) // a holder of the key may have forged the session, to make the sender look dead
 		r.drop(reason.Replay, errReplay)
 	case hasType(body, wire.TypeChallenge):
 		r.answerChallenge(body[1:])

@@ -2,6 +2,7 @@ package memberlist_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"log"
@@ -16,9 +17,13 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/meter/metertest"
+	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
+
+const recordedKey = "0123456789abcdef"
 
 // recordedCluster is a cluster with a key, and a recording of all that its nodes send.
 type recordedCluster struct {
@@ -53,7 +58,7 @@ func newRecordedCluster(t *testing.T, n int, edit func(*memberlist.Config), befo
 		conf.Name = fmt.Sprint("n", i)
 		node := &recordedNode{Transport: c.network.Transport(conf.Name), c: c}
 		conf.Transport, conf.Delegate, conf.Events, conf.Logger = node, node, &c.events, log.New(io.Discard, "", 0)
-		conf.SecretKey, conf.SealPolicy, conf.Wires = []byte("0123456789abcdef"), memberlist.SealRequired, 2
+		conf.SecretKey, conf.SealPolicy, conf.Wires = []byte(recordedKey), memberlist.SealRequired, 2
 		conf.EnableCompression = false // it takes most of the time of a test
 		edit(conf)
 		var err error
@@ -208,6 +213,44 @@ func TestReplay(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A holder of the key makes all nodes refuse all packets, again and again. Pings and acks still work.
+func TestForgedSessionsBuryNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newRecordedCluster(t, 4, func(conf *memberlist.Config) { conf.DisableTcpPings = true }, nil)
+		key, err := seal.NewKey([]byte(recordedKey))
+		c.must(err)
+		sessions := map[uint64]seal.Header{}
+		c.locked(func() {
+			for _, p := range c.packets {
+				h := seal.Header(p)
+				sessions[h.Session()] = h
+			}
+		})
+		forger := c.network.Transport("forger")
+		c.events.Reset()
+		for round := range uint32(6) {
+			for _, h := range sessions {
+				h[0] = seal.Unaddressed
+				binary.BigEndian.PutUint32(h[13:], uint32(time.Now().Unix()))
+				binary.BigEndian.PutUint32(h[17:], binary.BigEndian.Uint32(h[17:])+1<<30+round)
+				var cipher seal.Cipher
+				cipher.Reset(&key, &h, new(seal.Scope))
+				for _, n := range c.nodes {
+					forger.WriteTo(cipher.Seal(h[:], []byte{byte(wire.TypeUser)}), n.Addr())
+				}
+			}
+			time.Sleep(10 * time.Second)
+			c.must(c.nodes[0].list.SendBestEffort(c.nodes[1].list.LocalNode(), []byte("packet")))
+		}
+		if events := c.events.All(); len(events) > 0 {
+			t.Errorf("events: %v", events)
+		}
+		if c.timesTold(c.nodes[1], "packet") > 0 {
+			t.Error("the attack does not work")
+		}
+	})
 }
 
 // replay sends the recordings to all nodes. It returns how many it has sent.
