@@ -22,6 +22,7 @@ type Readiness struct {
 	Silent []string
 
 	// Lost members have failed, and may come back with the keys that they had. MayUse and MayRemove ignore them.
+	// They are listed for Config.HealTimeout. If healing is off, they are listed for about GossipToTheDeadTime.
 	Lost []string
 
 	// OldSealing members have SealCompatible, or do not know version 2 of the encryption.
@@ -104,7 +105,8 @@ const (
 //
 // Readiness sends 200 pings a second, and repeats a ping without an answer twice. With 1,000 members and two
 // keys it takes 10 s, or 20 s if the others lack one of the keys.
-// Lost packets can make a step look unsafe, but never safe. Errors match ErrShutdown or the cause of ctx.
+// Lost packets can make a step look unsafe. They make it look safe only if a member is declared dead because of
+// them, so check [Readiness.Lost] too. Errors match ErrShutdown or the cause of ctx.
 func (m *Memberlist) Readiness(ctx context.Context) (*Readiness, error) {
 	if m.closing.Load() {
 		return nil, ErrShutdown

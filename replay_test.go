@@ -352,3 +352,42 @@ func TestClocks(t *testing.T) {
 		t.Errorf("%d packets with wrong clocks, %d with right ones", packets[true], packets[false])
 	}
 }
+
+// A stranger cuts off the member that lacks the new key, and sends recorded acks in its place.
+func TestStrangerCannotHideWhoIsNotReady(t *testing.T) {
+	fresh := []byte("fedcba9876543210")
+	id, _ := memberlist.IDOfKey(fresh)
+	for _, policy := range []memberlist.SealPolicy{memberlist.SealCompatible, memberlist.SealRequired} {
+		synctest.Test(t, func(t *testing.T) {
+			var rings []*memberlist.Keyring
+			c := newRecordedCluster(t, 3, func(conf *memberlist.Config) {
+				ring, _ := memberlist.NewKeyring([][]byte{fresh}, conf.SecretKey)
+				rings, conf.Keyring, conf.SecretKey, conf.SealPolicy = append(rings, ring), ring, nil, policy
+			}, nil)
+			ask := func() *memberlist.Readiness {
+				r, err := c.nodes[0].list.Readiness(t.Context())
+				c.must(err)
+				return r
+			}
+			if r := ask(); !r.MayUse(id) {
+				t.Fatalf("%v: with the key everywhere: %+v", policy, r)
+			}
+			var recorded [][]byte
+			c.locked(func() { recorded = slices.Clone(c.packets[len(c.packets)-20:]) })
+			c.must(rings[2].RemoveKey(fresh))
+			c.network.Partition([]string{"n2"})
+			stranger := c.network.Transport("stranger")
+			for range 30 {
+				time.AfterFunc(100*time.Millisecond, func() {
+					for _, p := range recorded {
+						stranger.WriteTo(bytes.Clone(p), c.nodes[0].Addr())
+					}
+				})
+				if r := ask(); r.MayUse(id) && !slices.Contains(r.Lost, "n2") {
+					t.Fatalf("%v: %+v", policy, r)
+				}
+				time.Sleep(5 * time.Second)
+			}
+		})
+	}
+}
