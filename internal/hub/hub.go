@@ -88,7 +88,7 @@ func New(trust *Trust, dial Dialer) *Hub {
 		trust:   trust,
 		dial:    dial,
 		process: rand.Uint64(),
-		links:   links{byAddress: map[memberlist.Address]*link{}},
+		links:   links{byAddress: map[memberlist.Address]*link{}, retired: map[*link]bool{}},
 		guests:  newGuests(),
 		done:    make(chan struct{}),
 	}

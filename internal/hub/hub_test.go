@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -49,6 +51,36 @@ func TestQueuesAndLinksAreBounded(t *testing.T) {
 		time.Sleep(HandshakeTimeout + redialPause)
 		if synctest.Wait(); len(h.links.byAddress) > 0 || h.links.queued > 0 {
 			t.Errorf("%d links and %d bytes are left", len(h.links.byAddress), h.links.queued)
+		}
+	})
+}
+
+// A stranger answers each hello with no time at all, and sends no receipt. So each packet to it leaves a link that waits.
+func TestRetiredLinksAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var open atomic.Int32
+		h := New(nil, func(context.Context, string, *tls.Config) (net.Conn, error) {
+			near, far := net.Pipe()
+			open.Add(1)
+			go func() {
+				defer open.Add(-1)
+				readHello(far)
+				writeHeader(far, answer{}, "")
+				io.Copy(io.Discard, far)
+			}()
+			return near, nil
+		})
+		defer h.Shutdown(func() error { return nil })
+		for range maxLinks + 100 {
+			h.Write([]byte("x"), memberlist.Address{Addr: "stranger"})
+			synctest.Wait()
+		}
+		if n := open.Load(); n != maxLinks {
+			t.Errorf("%d connections are open, want %d", n, maxLinks)
+		}
+		time.Sleep(receiptTimeout)
+		if synctest.Wait(); open.Load() > 0 || len(h.links.retired) > 0 {
+			t.Errorf("%d connections and %d links are left", open.Load(), len(h.links.retired))
 		}
 	})
 }

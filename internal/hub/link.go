@@ -64,7 +64,7 @@ func (l *link) wake() {
 func (l *link) run() {
 	all := &l.hub.links
 	defer l.cancel()
-	defer all.take(l, true)
+	defer all.end(l)
 	ctx, cancel := context.WithTimeout(l.ctx, HandshakeTimeout)
 	conn, a, err := l.hub.connect(ctx, l.to, KindPackets)
 	cancel()

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// maxLinks bounds the links. Beyond it, each new link closes an old one: see leastNeeded.
+	// maxLinks bounds the links. Beyond it, each new link closes an old one: see leastNeeded. It bounds the retired links too.
 	maxLinks = 4096
 
 	// Bounds on the bytes that wait for one link and for all. A link with less than queueReserve
@@ -29,7 +29,8 @@ const (
 type links struct {
 	mu        sync.Mutex // guards the links' fields too
 	byAddress map[memberlist.Address]*link
-	queued    int // bytes
+	retired   map[*link]bool // that have not ended yet
+	queued    int            // bytes
 }
 
 // Write queues a packet, and never blocks. For redialPause after a failed dial it returns that error.
@@ -128,8 +129,25 @@ func (all *links) retire(l *link) {
 	if all.byAddress[l.to] == l {
 		delete(all.byAddress, l.to)
 	}
-	l.retired = true
-	l.wake()
+	if l.wake(); l.retired {
+		return
+	}
+	if len(all.retired) >= maxLinks { // the other end decides how soon a link retires, and how long it waits then
+		for other := range all.retired {
+			other.cancel()
+			delete(all.retired, other)
+			break
+		}
+	}
+	l.retired, all.retired[l] = true, true
+}
+
+// end forgets a link and its packets.
+func (all *links) end(l *link) {
+	all.take(l, true)
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	delete(all.retired, l)
 }
 
 // retireAll returns the links that may still send something.
