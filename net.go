@@ -292,6 +292,9 @@ func (r *packetReader) decompress(body []byte, depth int) {
 	}
 	r.m.meter.ReportCompression(meter.DecompressAttempts, algorithmName(c.Algo))
 	limit := min(r.room, r.free+r.budget.left(time.Now()))
+	if r.doubtful {
+		limit = min(r.room, r.free) // that holds a ping or an ack, and recordings must not use up the budget
+	}
 	b, err := wire.DecompressPart(nil, &c, limit)
 	exhausted := limit < r.room && errors.Is(err, wire.ErrTooLarge)
 	produced := len(b) // also with an error, because these bytes took time too
@@ -299,6 +302,9 @@ func (r *packetReader) decompress(body []byte, depth int) {
 	r.free -= free
 	r.budget.spend(produced - free)
 	r.room -= produced
+	if exhausted && r.doubtful {
+		return // the packet is held, or counted for another reason
+	}
 	if err != nil {
 		r.m.meter.ReportCompression(meter.DecompressErrors, algorithmName(c.Algo))
 		if exhausted {

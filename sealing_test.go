@@ -519,3 +519,23 @@ func TestForgedSessionHasNoLastingEffect(t *testing.T) {
 		})
 	}
 }
+
+// The recording of a large compressed message must not use up what the node may decompress in a second.
+func TestRecordingsKeepNoLargeMessageOut(t *testing.T) {
+	sink := metertest.NewSink(t)
+	large := wire.AppendCompressed(nil, append([]byte{byte(wire.TypeUser)}, make([]byte, packetExpansion-1)...))
+	for _, sealing := range []swim.Sealing{swim.SealOld, swim.SealNew} {
+		synctest.Test(t, func(t *testing.T) {
+			a := newWiretap(t, "a", sink, required)
+			recorded := sealAs(a.Memberlist, sealing, "b", large)
+			time.Sleep(time.Hour)
+			b := newWiretap(t, "b", sink, required)
+			for range decompressRate / packetExpansion {
+				b.receives(recorded)
+			}
+			if b.receives(sealAs(a.Memberlist, swim.SealNew, "b", large)); b.messages() != 1 || slices.Contains(sink.Reasons(), "malformed") {
+				t.Errorf("the new message was not used, or a recording counts as malformed: %q", sink.Reasons())
+			}
+		})
+	}
+}
