@@ -143,6 +143,11 @@ func TestWhatCountsAsFresh(t *testing.T) {
 	want("from before the restart, in a known session", at(10, 0), before, Replay)
 
 	reset()
+	before = send(at(-5000, 0))
+	want("from long before the restart", at(10, 0), before, Unproven)
+	want("from long before the restart, and the clock set back to then", at(11, -5011), before, Unproven)
+
+	reset()
 	late, overtaken, h := send(at(100, 0)), send(at(100, 0)), send(at(100, 0))
 	want("first", at(100, 0), h, Fresh)
 	want("again", at(100, 0), h, Replay)

@@ -1,5 +1,7 @@
 package seal
 
+import "cmp"
+
 // Verdict says whether a packet may be used.
 type Verdict uint8
 
@@ -28,6 +30,7 @@ type Sessions struct {
 
 	known map[uint64]*session
 	swept int64 // Uptime
+	began int64 // Time.start at the first packet; setting the clock back later must not make recordings fresh
 
 	// No forgotten session has had a packet after this time. Unix is by the senders' clocks.
 	forgotten Time
@@ -46,12 +49,13 @@ func (s *Sessions) Judge(now Time, h *Header) Verdict {
 	if now.Uptime-s.swept >= sweepInterval {
 		s.sweep(now)
 	}
-	sent, from := h.Time(), s.known[h.Session()]
+	s.began = cmp.Or(s.began, now.start())
+	sent, from, floor := h.Time(), s.known[h.Session()], max(s.forgotten.Unix, s.began-2) // -2 as in tooOld
 	switch {
-	case from == nil && (tooOld(now, now.start(), sent) || sent > now.Unix+MaxAge || sent <= s.forgotten.Unix):
+	case from == nil && (tooOld(now, now.start(), sent) || sent > now.Unix+MaxAge || sent <= floor):
 		return Unproven
 	case from == nil:
-		from = s.add(h, now.start(), s.forgotten.Unix)
+		from = s.add(h, now.start(), floor)
 	case tooOld(now, from.start, sent) || sent <= from.floor:
 		if from.isNewest(h.seq()) {
 			return Unproven // the sender's clock may have stood still
