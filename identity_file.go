@@ -1,6 +1,8 @@
 package memberlist
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/ed25519"
 	"crypto/x509"
 	"encoding/pem"
@@ -9,6 +11,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/swimguard/memberlist/internal/keyfile"
 )
 
 // IdentityFile returns an Identity with the key in a file. If there is no such file, it makes one with a new
@@ -16,21 +20,25 @@ import (
 // can hold the key of an authority too.
 func IdentityFile(path string) (*Identity, error) {
 	text, err := os.ReadFile(path)
+	if err != nil && keyfile.LooksLikeKey(path) {
+		return nil, errors.New("memberlist: the path of the identity file looks like a key; put the key into a file")
+	}
 	if errors.Is(err, fs.ErrNotExist) {
-		if err = createIdentityFile(path); err == nil {
-			text, err = os.ReadFile(path)
+		if err := createIdentityFile(path); err != nil {
+			return nil, fmt.Errorf("memberlist: identity file %s is missing, and cannot be made in %s: %w", path, filepath.Dir(path), cmp.Or(errors.Unwrap(err), err))
 		}
+		text, err = os.ReadFile(path)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("memberlist: identity file %s: %w", path, err)
 	}
-	if block, _ := pem.Decode(text); block != nil {
+	if block, _ := pem.Decode(bytes.TrimPrefix(text, []byte("\ufeff"))); block != nil {
 		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
 		if key, ok := key.(ed25519.PrivateKey); ok {
 			return &Identity{Key: key}, nil
 		}
 	}
-	return nil, fmt.Errorf("memberlist: identity file %s holds no Ed25519 private key in PEM form; a new key is made if there is no file", path)
+	return nil, fmt.Errorf("memberlist: identity file %s holds no Ed25519 private key in PEM form; check the path, or restore the file", path)
 }
 
 // createIdentityFile gives the file its name when it is complete. So a crash leaves no half file, and of two

@@ -251,3 +251,28 @@ func TestIdentityPrintsNoSecret(t *testing.T) {
 		}
 	}
 }
+
+func TestIdentityFileSaysWhatIsWrongAndPrintsNoKey(t *testing.T) {
+	t.Chdir(t.TempDir())
+	id, err := IdentityFile("good")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, _ := os.ReadFile("good")
+	body := strings.Split(string(text), "\n")[1]
+	for _, secret := range []string{string(text), body, base64.StdEncoding.EncodeToString(text), strings.Repeat("5a", 32)} {
+		if _, err := IdentityFile(secret); !strings.Contains(errorText(err), "looks like a key") || strings.Contains(errorText(err), secret[:20]) {
+			t.Errorf("a key in place of the path: %v", err)
+		}
+	}
+	if files, _ := os.ReadDir("."); len(files) != 1 {
+		t.Errorf("keys have become the names of files: %v", files)
+	}
+	if _, err := IdentityFile("missing/key"); !errors.Is(err, os.ErrNotExist) || !strings.Contains(errorText(err), "cannot be made in missing") {
+		t.Errorf("without the directory: %v", err)
+	}
+	os.WriteFile("edited", []byte("\ufeff"+strings.ReplaceAll(string(text), "\n", "\r\n")), 0o600)
+	if same, err := IdentityFile("edited"); err != nil || same.String() != id.String() {
+		t.Errorf("with a byte order mark and CRLF: %v, %v", same, err)
+	}
+}

@@ -34,12 +34,20 @@ func ParseKey(text string) ([]byte, error) {
 	return nil, errors.New("a key is 16, 24 or 32 bytes in hexadecimal or base64")
 }
 
+// LooksLikeKey reports whether a path is most likely a secret in the wrong place: a key of the cluster, or a
+// private key in PEM form, without its first line or in base64 once more.
+func LooksLikeKey(path string) bool {
+	_, err := ParseKey(path)
+	const ed25519, dashes = "MC4CAQAwBQYDK2Vw", "LS0tLS1CRUdJTi" // how PKCS #8 and "-----BEGIN " begin in base64
+	return err == nil || strings.Contains(path, "-----BEGIN ") || strings.HasPrefix(path, ed25519) || strings.HasPrefix(path, dashes)
+}
+
 // Read returns the keys of a file, at least one. The file has one key on each line, where # begins
 // a comment, or is the JSON list that Serf writes.
 func Read(path string) ([][]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		if _, notKey := ParseKey(path); notKey == nil {
+		if LooksLikeKey(path) {
 			return nil, fmt.Errorf("the path of the key file looks like a key: %w", errors.Unwrap(err))
 		}
 		return nil, err
