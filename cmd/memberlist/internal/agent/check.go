@@ -84,7 +84,7 @@ func (o *Options) config() (*memberlist.Config, error) {
 	if err := cmp.Or(o.timing.apply(c), o.addresses(c)); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(o.keys(c), o.identity.apply(c)); err != nil {
+	if err := cmp.Or(o.keys(c), o.identity.apply(c, o.PrintConfig)); err != nil {
 		return nil, err
 	}
 	if c.SealPolicy = o.seal; o.seal != memberlist.SealCompatible && !c.EncryptionEnabled() {

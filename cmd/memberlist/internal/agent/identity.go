@@ -6,10 +6,12 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/keyfile"
 )
 
 // identityOptions are the flags for memberlist.Identity.
@@ -26,7 +28,7 @@ func (o *identityOptions) addFlags(fs *flag.FlagSet) {
 	fs.BoolVar(&o.require, "require-identity", false, "refuse members without -identity, and with -authority those without -certificate")
 }
 
-func (o *identityOptions) apply(c *memberlist.Config) error {
+func (o *identityOptions) apply(c *memberlist.Config, checkOnly bool) error {
 	switch {
 	case o.file == "" && (o.certificate != "" || len(o.authorities) > 0 || o.require):
 		return errors.New("-certificate, -authority and -require-identity need -identity")
@@ -35,7 +37,7 @@ func (o *identityOptions) apply(c *memberlist.Config) error {
 	case o.require && len(o.authorities) > 0 && o.certificate == "":
 		return errors.New("-require-identity with -authority needs -certificate: see memberlist help authority")
 	}
-	id, err := memberlist.IdentityFile(o.file)
+	id, err := o.read(checkOnly)
 	if err != nil {
 		return fmt.Errorf("-identity: %w", err)
 	}
@@ -51,6 +53,20 @@ func (o *identityOptions) apply(c *memberlist.Config) error {
 	}
 	id.Require, c.Identity = o.require, id
 	return nil
+}
+
+// read makes a missing file only if the agent will use the new key. -print-config often runs as another user,
+// whose file the agent could not read.
+func (o *identityOptions) read(checkOnly bool) (*memberlist.Identity, error) {
+	switch _, err := os.Stat(o.file); {
+	case !errors.Is(err, os.ErrNotExist), keyfile.LooksLikeKey(o.file):
+	case o.certificate != "":
+		return nil, fmt.Errorf(`%s is missing, and -certificate fits no other key; restore the file, or make a new one with "memberlist identity" and have it signed`, o.file)
+	case checkOnly:
+		_, key, err := ed25519.GenerateKey(nil)
+		return &memberlist.Identity{Key: key}, err
+	}
+	return memberlist.IdentityFile(o.file)
 }
 
 // ParsePublicKey reads what the verb identity prints. Its error does not quote text, which may be a secret by mistake.
