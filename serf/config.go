@@ -138,7 +138,7 @@ type Config struct {
 
 	// KeyringFile is written whenever a KeyManager has changed this node's keys: a JSON list of them in
 	// base64, the primary one first. The program must read it at its start, with ReadKeyringFile. Its folder
-	// must exist. Empty means no file.
+	// must exist. A file that has one key on each line, as for memberlist.KeyFile, keeps that form. Empty means no file.
 	KeyringFile string
 
 	// Merge may refuse members. It may be nil.

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
@@ -73,6 +75,9 @@ func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
 	s.log.Write(logs.SerfKeysChanged, q.SourceNode(), q.Name)
 	if path := s.conf.KeyringFile; path != "" {
 		text, _ := json.MarshalIndent(encodeKeys(ring), "", "  ")
+		if keyfile.HasLines(path) { // its owner appends keys, which would break a JSON list
+			text = []byte(strings.Join(encodeKeys(ring), "\n") + "\n")
+		}
 		if err := snapshot.Replace(path, text, 0o600); err != nil {
 			return &message.KeyResponse{Message: "the keys have changed, but their file was not written: " + err.Error()}
 		}

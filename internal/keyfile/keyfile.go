@@ -73,7 +73,7 @@ func parse(data []byte) (keys [][]byte, err error) {
 	}
 	text := strings.TrimPrefix(string(data), "\ufeff")
 	lines, unit := strings.Split(text, "\n"), "line"
-	if strings.HasPrefix(strings.TrimSpace(text), "[") {
+	if isList(data) {
 		if lines, unit = nil, "entry"; json.Unmarshal([]byte(text), &lines) != nil {
 			return nil, errors.New("the file is not a JSON list of keys") // the error of package json quotes the text
 		}
@@ -92,6 +92,20 @@ func parse(data []byte) (keys [][]byte, err error) {
 		return nil, errors.New("no key in it")
 	}
 	return keys, nil
+}
+
+func isList(data []byte) bool {
+	return bytes.HasPrefix(bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\ufeff"))), []byte("["))
+}
+
+// HasLines reports whether the file is a valid key file with one key on each line, and not a JSON list.
+func HasLines(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > MaxSize { // a pipe would block
+		return false
+	}
+	data, _ := os.ReadFile(path)
+	_, err := parse(data)
+	return err == nil && !isList(data)
 }
 
 // OpenToAll reports whether every user may read or write the file. On Windows it reports false.

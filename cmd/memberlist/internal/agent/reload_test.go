@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/serf"
 )
 
 func TestUnchangedKeyFileUndoesNoRotation(t *testing.T) {
@@ -89,5 +91,27 @@ func TestReloadTakesOnlySafeStepsOfTheSealPolicy(t *testing.T) {
 		set("preferred", "preferred")
 		set("required", "preferred", "would cut off 1 of the members")
 		set("sealed", "preferred", "is no seal policy")
+	})
+}
+
+// The verb keys advises to append a key to the file, or to put it first. That must work after it has changed the file.
+func TestKeyFileKeepsItsForm(t *testing.T) {
+	old, next, third := strings.Repeat("0a", 16), strings.Repeat("0b", 16), strings.Repeat("0c", 16)
+	t.Chdir(t.TempDir())
+	writeIn(t, ".", "lines", old)
+	writeIn(t, ".", "list", `["`+old+`"]`)
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		a := open("a", "-key-file lines")
+		open("b", "-key-file list -join "+firstAgent).shows("joined    a")
+		a.answers(`POST /v1/agent/keys {"action":"install","key":"`+next+`"}`, 200, "")
+		if ring, err := serf.ReadKeyringFile("list"); err != nil || len(ring.GetKeys()) != 2 {
+			t.Errorf("the JSON list has become %v, %v", ring, err)
+		}
+		text, _ := os.ReadFile("lines")
+		writeIn(t, ".", "lines", string(text)+third+"\n")
+		a.hangUp <- syscall.SIGHUP
+		if log := a.text(); len(a.o.Config.Keyring.GetKeys()) != 3 {
+			t.Errorf("the appended key is missing:\n%s", log)
+		}
 	})
 }
