@@ -106,14 +106,14 @@ func (m *Memberlist) notFound(d swim.Dial, at any, err error) {
 		m.log.Write(logs.JoinFailed, at, err)
 	default:
 		m.noteJoin([]error{&JoinFailure{Address: d.To.Host, Unresolved: at == nil, Err: err}})
-		advice := dropReason(err).Advice()
+		text, advice := explain(err)
 		if e, ok := errors.AsType[*reason.Error](err); ok { // of tlstransport or quictransport
 			advice = e.Reason.Advice()
 		}
 		if at == nil {
 			advice = "Check the name and DNS."
 		}
-		m.log.Write(logs.NotJoined, d.To.Host, err, advice, at)
+		m.log.Write(logs.NotJoined, d.To.Host, text, advice, at)
 	}
 }
 

@@ -474,7 +474,11 @@ func (r *packetReader) drop(why reason.Reason, err error) { r.m.dropPacket(r.fro
 
 func (m *Memberlist) dropPacket(from swim.Endpoint, why reason.Reason, err error) {
 	m.meter.ReportDropped(why)
-	m.log.Write(logs.Dropped, from, why, err, why.Advice())
+	advice := why.Advice()
+	if err == errNotForUs {
+		advice = notForUsAdvice
+	}
+	m.log.Write(logs.Dropped, from, why, err, advice)
 }
 
 // sourceEndpoint converts the address of a sender. nil gives the zero endpoint.

@@ -134,3 +134,5 @@ func (e unknownKeyError) Error() string {
 func (e unknownKeyError) Unwrap() error { return ErrDecrypt }
 
 var errNotForUs = fmt.Errorf("%w: the key is right, but the message was changed, or is for another name or label", ErrDecrypt)
+
+const notForUsAdvice = "Look for a member that advertises this node's address, or had it until now, or has another label."

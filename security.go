@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/swimguard/memberlist/internal/reason"
@@ -201,6 +202,22 @@ func putScratch(b *[]byte) {
 	if len(*b) == scratchSize {
 		scratchPool.Put(b)
 	}
+}
+
+// explain returns the text of an error and what to do about it, for a log line that has both.
+func explain(err error) (text, advice string) {
+	text = err.Error()
+	if errors.Is(err, ErrIdentity) { // it ends with its advice, for the caller of Join and for the other node
+		for _, r := range reason.All() {
+			if before, ok := strings.CutSuffix(text, ". "+r.Advice()); ok {
+				return before, r.Advice()
+			}
+		}
+	}
+	if strings.HasSuffix(text, errNotForUs.Error()) { // also in a RemoteError
+		return text, notForUsAdvice
+	}
+	return text, dropReason(err).Advice()
 }
 
 // dropReason returns the reason to count for a packet or stream that was dropped with err.

@@ -214,7 +214,8 @@ func (m *Memberlist) streamFailed(conn net.Conn, err error) {
 		return
 	}
 	m.meter.ReportDropped(dropReason(err))
-	m.log.Write(logs.StreamFailed, conn.RemoteAddr(), err, dropReason(err).Advice())
+	text, advice := explain(err)
+	m.log.Write(logs.StreamFailed, conn.RemoteAddr(), text, advice)
 }
 
 func (m *Memberlist) startDial(d swim.Dial) {

@@ -247,9 +247,9 @@ var (
 		"Soon no push/pull with this member will work.",
 		"Let `Delegate.LocalState` return less.")
 	Dropped = lasting(warn, "packet dropped",
-		"Dropped a packet or a part of it from={addr} ({reason}): {err}",
+		"Dropped a packet or a part of it from={addr} ({reason}): {err}. {advice}",
 		"The packet could not be used.",
-		"See [why something was dropped](metrics.md#why-something-was-dropped).").with("advice")
+		"See [why something was dropped](metrics.md#why-something-was-dropped).")
 	ClocksDiffer = lasting(warn, "clocks differ",
 		"The clocks of this node and of {addr} differ by {duration}; set the wrong one",
 		"Encryption version 2 works all the same, but the first packet from each member waits for a round trip.",

@@ -1,0 +1,65 @@
+package memberlist
+
+import (
+	"bytes"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// These tests read what an operator reads after a mistake with keys, the seal policy or identities.
+
+// startLogged starts a node and records its log.
+func startLogged(t *testing.T, network *MockNetwork, name string, edit func(*Config)) (*Memberlist, *logLines) {
+	c := testConfig(network, name)
+	edit(c)
+	lines := recordLog(c)
+	return start(t, c), lines
+}
+
+func withIdentity(id *Identity) func(*Config) { return func(c *Config) { c.Identity = id } }
+
+// wantLines checks how often each text is in the log, without its DEBUG lines.
+func wantLines(t *testing.T, lines *logLines, counts map[string]int) {
+	t.Helper()
+	log := regexp.MustCompile(`(?m)^\[DEBUG\].*\n`).ReplaceAllString(lines.text(), "")
+	for text, want := range counts {
+		if got := strings.Count(log, text); got != want {
+			t.Errorf("%q is %d times in the log, want %d:\n%s", text, got, want, log)
+		}
+	}
+}
+
+func TestRefusedIdentityIsAdvisedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := new(MockNetwork)
+		a, refuser := startLogged(t, network, "a", withIdentity(certifiedIdentity(t, "a", ownKey(1))))
+		b, refused := startLogged(t, network, "b", withIdentity(nil))
+		if _, err := b.Join([]string{address(a)}); !strings.Contains(errorText(err), "Give that member an Identity") {
+			t.Errorf("Join: %v", err)
+		}
+		time.Sleep(time.Minute)
+		for _, lines := range []*logLines{refuser, refused} {
+			wantLines(t, lines, map[string]int{"a refuses b": 1, "Give ": 1, ".. ": 0})
+		}
+	})
+}
+
+func TestDroppedPacketsSayWhatToDo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := new(MockNetwork)
+		a, wrongKey := startLogged(t, network, "a", keyed(2))
+		b, rightKey := startLogged(t, network, "b", required)
+		c, tap := tapConfig("c")
+		required(c)
+		start(t, c).SendToAddress(Address{Addr: address(b), Name: "d"}, []byte("for a node that advertises the address of b"))
+		synctest.Wait()
+		packet := tap.take()[0].buf
+		a.receive(packetOf(bytes.Clone(packet)))
+		b.receive(packetOf(packet))
+		wantLines(t, wrongKey, map[string]int{"Give all members the same keys": 1})
+		wantLines(t, rightKey, map[string]int{"the same keys": 0, "advertises this node's address": 1})
+	})
+}
