@@ -46,7 +46,7 @@ func TestJoinErrorsSayWhatDiffers(t *testing.T) {
 		want             error
 		text             string
 	}{
-		{"labels differ", label("blue"), label("green"), ErrLabelMismatch, "EOF: the other end closed the stream without an answer; most likely its label is a different one"},
+		{"labels differ", label("blue"), label("green"), ErrLabelMismatch, "EOF: the other end closed the stream without an answer; most likely its label or its transport is a different one"},
 		{"only the listener has a label", label("blue"), nothing, ErrLabelMismatch, "EOF"},
 		{"only the dialer has a label", nothing, label("blue"), ErrLabelMismatch, "EOF"},
 		{"only the listener encrypts", key(1), nothing, ErrEncryptionNotConfigured, "remote state is encrypted and encryption is not configured"},

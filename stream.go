@@ -454,11 +454,11 @@ var (
 )
 
 // noAnswerError says that the other end closed the stream instead of answering. Members
-// do that when labels differ, and hardly ever otherwise.
+// do that when labels differ or only they use tlstransport, and hardly ever otherwise.
 type noAnswerError struct{ cause error }
 
 func (e *noAnswerError) Error() string {
-	return e.cause.Error() + ": the other end closed the stream without an answer; most likely its label is a different one"
+	return e.cause.Error() + ": the other end closed the stream without an answer; most likely its label or its transport is a different one"
 }
 
 func (e *noAnswerError) Unwrap() error { return e.cause }
