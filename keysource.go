@@ -162,6 +162,9 @@ func (s *keySource) load(ctx context.Context, workers *wait.Gate) (err error) {
 	}
 	if now := s.ring.ids(); !slices.Equal(before, now) {
 		s.log.Write(logs.KeysLoaded, now[0].String(), fmt.Sprint(now))
+		if keyfile.SkipsStep(before, now) {
+			s.log.Write(logs.KeyStepSkipped, before[0].String(), now[0].String())
+		}
 	}
 	return nil
 }

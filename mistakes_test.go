@@ -63,3 +63,24 @@ func TestDroppedPacketsSayWhatToDo(t *testing.T) {
 		wantLines(t, rightKey, map[string]int{"the same keys": 0, "advertises this node's address": 1})
 	})
 }
+
+func TestSkippedStepOfARotationIsLoggedWhereItWasSkipped(t *testing.T) {
+	for _, tc := range []struct {
+		steps [][][]byte
+		want  int
+	}{
+		{[][][]byte{{formerKey, freshKey}, {freshKey, formerKey}, {freshKey}}, 0},
+		{[][][]byte{{freshKey, formerKey}}, 1},
+		{[][][]byte{{formerKey, freshKey}, {freshKey}}, 1},
+		{[][][]byte{{freshKey}}, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m, store, lines := withStore(t, new(MockNetwork))
+			for _, keys := range tc.steps {
+				store.set(returning(keys...))
+				m.ReloadKeys(t.Context())
+			}
+			wantLines(t, lines, map[string]int{"from 8659c6c6 to 83eea98a skips a step": tc.want, "[WARN]": tc.want})
+		})
+	}
+}

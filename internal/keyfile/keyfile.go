@@ -12,6 +12,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -112,4 +113,10 @@ func HasLines(path string) bool {
 func OpenToAll(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode()&0o006 != 0 && runtime.GOOS != "windows"
+}
+
+// SkipsStep reports whether a change from one list of key ids to another, each with the primary key first, is more
+// than one step of a rotation: the new primary key was not accepted before, or the old one is accepted no longer.
+func SkipsStep[ID comparable](before, after []ID) bool {
+	return len(before) > 0 && len(after) > 0 && !(slices.Contains(before, after[0]) && slices.Contains(after, before[0]))
 }

@@ -166,6 +166,10 @@ var (
 		"Keys loaded: encrypting with {primary}, accepting {keys}",
 		"`KeySource` has returned other keys than the node had. The line has their ids.",
 		"Nothing.").aboutAny()
+	KeyStepSkipped = event(warn, "the change of keys skips a step",
+		"The change of keys from {old} to {new} skips a step, and may cut this node off. If members fail now, list both keys, with the one that the others use first",
+		"This node has begun to encrypt with a key that it did not accept before, or has dropped the key that it encrypted with. That is harmless if it only catches up with the others.",
+		"If members fail now, list both keys, with the one that the others use first.").aboutAny()
 	KeysNotLoaded = lasting(warn, "keys not loaded",
 		"Keeping the present keys: {err}",
 		"`KeySource` has failed, has not answered, or has returned no key or a wrong one. The node asks again each minute.",

@@ -4,6 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/logs"
 )
 
 // reload is what SIGHUP does. If the settings cannot be read or are wrong, nothing changes.
@@ -31,7 +35,7 @@ func (a *Agent) reload() error {
 	}
 	// The same -key as before, or a file that the agent could not write, must not undo a rotation.
 	if before := a.current.Swap(next); next.keyVersion != before.keyVersion {
-		if err := a.o.Config.Keyring.SetKeys(next.Config.Keyring.GetKeys()); err != nil {
+		if err := a.setKeys(next.Config.Keyring); err != nil {
 			return err
 		}
 	}
@@ -50,6 +54,28 @@ func (a *Agent) reload() error {
 	}
 	a.log.Info("reloaded")
 	return nil
+}
+
+// setKeys gives the agent the keys of next, and logs the change as a KeySource does.
+func (a *Agent) setKeys(next *memberlist.Keyring) error {
+	before, after := keyIDs(a.o.Config.Keyring), keyIDs(next)
+	if err := a.o.Config.Keyring.SetKeys(next.GetKeys()); err != nil {
+		return err
+	}
+	if !slices.Equal(before, after) {
+		a.log.Info(logs.KeysLoaded.Message, "primary", after[0], "keys", after)
+	}
+	if keyfile.SkipsStep(before, after) {
+		a.log.Warn(logs.KeyStepSkipped.Message, "old", before[0], "new", after[0], "advice", logs.KeyStepSkipped.Advice)
+	}
+	return nil
+}
+
+func keyIDs(ring *memberlist.Keyring) (ids []memberlist.KeyID) {
+	for _, u := range ring.Usage() {
+		ids = append(ids, u.ID)
+	}
+	return ids
 }
 
 // reloaded are the flags that reload puts into effect.

@@ -115,3 +115,19 @@ func TestKeyFileKeepsItsForm(t *testing.T) {
 		}
 	})
 }
+
+func TestReloadWarnsOfASkippedStepOfARotation(t *testing.T) {
+	old, next := strings.Repeat("0a", 16)+"\n", strings.Repeat("0b", 16)+"\n"
+	t.Chdir(t.TempDir())
+	writeIn(t, ".", "keys", old)
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		a := open("a", "-key-file keys")
+		for i, keys := range []string{old + next, next + old, next, old} {
+			writeIn(t, ".", "keys", keys)
+			a.hangUp <- syscall.SIGHUP
+			if warned := strings.Contains(a.text(), "skips a step"); warned != (i == 3) {
+				t.Errorf("after change %d:\n%s", i, a.text())
+			}
+		}
+	})
+}
