@@ -84,3 +84,18 @@ func TestSkippedStepOfARotationIsLoggedWhereItWasSkipped(t *testing.T) {
 		})
 	}
 }
+
+// A restart does not check the steps of the seal policy. The node joins, and then refuses all that the members send.
+func TestSkippedSealPolicyIsNotBlamedOnTheNetwork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := new(MockNetwork)
+		a, _ := startLogged(t, network, "a", keyed(1))
+		b, lines := startLogged(t, network, "b", required)
+		join(t, b, a)
+		time.Sleep(3 * time.Minute)
+		wantLines(t, lines, map[string]int{"refuses what a sends": 1, "AdvertiseAddr": 0, "network may be misconfigured": 0})
+		if b.Status().Unreachable {
+			t.Error(b.Status())
+		}
+	})
+}

@@ -89,6 +89,21 @@ func (m *Memberlist) SetSealPolicy(p SealPolicy) error {
 	return nil
 }
 
+// cutOffBySealing returns the other members whose messages this node refuses, because it has SealRequired.
+func (m *Memberlist) cutOffBySealing() (names []string) {
+	if m.config.sealPolicy() != SealRequired {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for member := range m.swim.Members {
+		if !member.Gone() && !member.Seal2() && member.Name != m.name {
+			names = append(names, member.Name)
+		}
+	}
+	return names
+}
+
 // load reads Config.SealPolicy in a running node, where SetSealPolicy may write it.
 func (p *SealPolicy) load() SealPolicy { return SealPolicy(atomic.LoadUint32((*uint32)(p))) }
 

@@ -3,6 +3,7 @@ package memberlist
 import (
 	"log/slog"
 	"net"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -121,9 +122,12 @@ func (s oldState) LogValue() slog.Value { return slog.StringValue(NodeStateType(
 
 // reportLostPackets logs that a member has answered over a stream, but not a packet. Either
 // UDP is blocked, or acks go to a wrong address: the one that this node advertises. In the
-// second case other members accuse this node, and it hears of that in push/pulls.
+// second case other members accuse this node, and it hears of that in push/pulls. A node with
+// SealRequired may also have refused the packet.
 func (m *Memberlist) reportLostPackets(member string, now time.Time) {
-	if m.recently(&m.accused, now) {
+	if slices.Contains(m.cutOffBySealing(), member) {
+		m.log.Write(logs.OldSealingMember, member)
+	} else if m.recently(&m.accused, now) {
 		m.unreachable.Store(now.UnixNano())
 		m.log.Write(logs.Unreachable, m.self.Load().Address())
 	} else if now.Sub(m.created) > 3*period(m.config.PushPullInterval)/2 { // before that it cannot have heard of them

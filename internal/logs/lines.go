@@ -178,6 +178,10 @@ var (
 		"The key file {path} is open to all users of this host; use chmod 600",
 		"Every user who can enter its directory can read or change the keys.",
 		"Restrict the file. Replace the keys if others may have read it.")
+	OldSealingMember = lasting(warn, "member lacks encryption version 2",
+		"This node has SealRequired and refuses what {member} sends, because that member has SealCompatible or runs v0.7.0. Use SealPreferred here until all members have it",
+		"A step of the seal policy was skipped. The two nodes still see each other, but lose gossip and user messages.",
+		"Use `SealPreferred` on this node until all members have it.")
 	KeyWorn = lasting(warn, "key wears out",
 		"The cluster has encrypted about {messages} messages with key {key}; it is safe up to 4294967296. Replace the key, or move to SealRequired",
 		"Version 1 of the encryption draws random nonces, and two equal ones allow forgeries. The number is this node's count since its start, times the members. The line comes once a day.",
