@@ -99,3 +99,24 @@ func TestSkippedSealPolicyIsNotBlamedOnTheNetwork(t *testing.T) {
 		}
 	})
 }
+
+func TestIdentityThatDoesNotProtectIsLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := new(MockNetwork)
+		a, original := startLogged(t, network, "a", withIdentity(&Identity{Key: ownKey(1)}))
+		b, copied := startLogged(t, network, "b", withIdentity(&Identity{Key: ownKey(1)}))
+		c, other := startLogged(t, network, "c", withIdentity(&Identity{Key: ownKey(2), Require: true}))
+		join(t, b, a)
+		join(t, c, a)
+		time.Sleep(time.Minute)
+		wantLines(t, original, map[string]int{"b has the same identity key": 1, "[WARN]": 1})
+		wantLines(t, copied, map[string]int{"a has the same identity key": 1, "[WARN]": 1})
+		wantLines(t, other, map[string]int{"[WARN]": 0})
+
+		id := certifiedIdentity(t, "d", ownKey(3))
+		_, lines := startLogged(t, network, "d", withIdentity(id))
+		wantLines(t, lines, map[string]int{"[WARN]": 0})
+		_, lines = startLogged(t, network, "e", withIdentity(&Identity{Key: id.Key, Certificate: id.Certificate, Require: true}))
+		wantLines(t, lines, map[string]int{"no Authorities": 1})
+	})
+}

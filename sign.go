@@ -30,6 +30,7 @@ const (
 // identity is Config.Identity as it was at Create, and what this node needs to use it.
 type identity struct {
 	Identity
+	public   []byte        // of Key
 	unsigned chan struct{} // wakes signLoop
 
 	mu             sync.Mutex   // leaf
@@ -53,7 +54,8 @@ func (m *Memberlist) introduce(self *Node) error {
 	}
 	id := &identity{Identity: *m.config.Identity, unsigned: make(chan struct{}, 1)}
 	id.Authorities = slices.Clone(id.Authorities)
-	own := wire.Credential{Key: bytes.Clone(id.publicKey())}
+	id.public = bytes.Clone(id.publicKey())
+	own := wire.Credential{Key: id.public}
 	if len(id.Certificate) > 0 {
 		id.Certificate = bytes.Clone(id.Certificate)
 		own.Certificate = id.Certificate
@@ -63,6 +65,9 @@ func (m *Memberlist) introduce(self *Node) error {
 		return fmt.Errorf("memberlist: Identity.Key cannot sign: %w", err)
 	}
 	m.warnIfCertificateEnds()
+	if id.Require && len(id.Certificate) > 0 && len(id.Authorities) == 0 {
+		m.log.Write(logs.NoAuthorities)
+	}
 	m.workers.Enter()
 	go m.signLoop()
 	return nil

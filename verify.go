@@ -1,11 +1,13 @@
 package memberlist
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"fmt"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/rate"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -86,6 +88,8 @@ func (m *Memberlist) check(a *wire.Alive) error {
 		return identityError(reason.Signature)
 	case c.Certificate != nil && len(authorities) > 0 && !certified(authorities, m.label, a.Node, c):
 		return identityError(reason.Authority)
+	case bytes.Equal(c.Key, m.identity.public) && string(a.Node) != m.name:
+		m.log.Write(logs.SameIdentity, string(a.Node))
 	}
 	return nil
 }

@@ -158,6 +158,14 @@ var (
 		"The certificate of this node ends at {until}; after that, members that do not know this node refuse it. Get a new one and restart",
 		"`Identity.Certificate` expires within seven days, or has expired.",
 		"Let the authority sign a new certificate, and restart the node with it.")
+	SameIdentity = lasting(warn, "member has this node's key",
+		"{member} has the same identity key as this node, so each can speak for the other. Give each member a key file of its own",
+		"The file of the `Identity` was copied, for example with the image of a machine. Or this node had that name before.",
+		"Give each member a key file of its own.")
+	NoAuthorities = lasting(warn, "certificates are not checked",
+		"This node has a certificate but no Authorities, so Require admits every node that has any key. Set Identity.Authorities",
+		"`Identity.Certificate` and `Require` are set, and `Authorities` is empty.",
+		"Give this node the authority's public key, as soon as all members have a certificate.")
 	Unencrypted = lasting(warn, "public address without encryption",
 		"Binding to public address without encryption!",
 		"Anybody who can reach the port can join.",
