@@ -78,6 +78,8 @@ func (id *Identity) until() time.Time {
 	return time.Unix(wire.Credential{Certificate: id.Certificate}.Until(), 0).UTC()
 }
 
+func (id *Identity) expired() bool { return len(id.Certificate) > 0 && !time.Now().Before(id.until()) }
+
 func (id *Identity) policy() swim.IdentityPolicy {
 	if id == nil {
 		return swim.IdentityPolicy{}

@@ -89,6 +89,8 @@ type keySource struct {
 	// used. So an old answer never replaces a new one, and a source that hangs holds one goroutine.
 	turn   chan struct{}
 	warned atomic.Bool // the log has named a key file that is open to all
+
+	failure atomic.Pointer[string] // why the source has failed when it was asked last; nil if it has not
 }
 
 // sourceInContext is the context key under which KeyFile finds the keySource in its context.
@@ -115,8 +117,14 @@ func openKeySource(conf *Config, log *logs.Logger) (*keySource, error) {
 
 // load asks the source once. It does not wait for a source that ignores its context.
 func (s *keySource) load(ctx context.Context, workers *wait.Gate) (err error) {
+	caller := ctx
 	defer func() {
-		if err != nil && err != ErrShutdown {
+		if err == nil {
+			s.failure.Store(nil)
+		} else if err != ErrShutdown {
+			if caller.Err() == nil { // otherwise the source is not to blame
+				s.failure.Store(new("KeySource: " + logs.Escape(err.Error())))
+			}
 			err = fmt.Errorf("memberlist: KeySource: %w", err)
 		}
 	}()

@@ -120,3 +120,48 @@ func TestIdentityThatDoesNotProtectIsLogged(t *testing.T) {
 		wantLines(t, lines, map[string]int{"no Authorities": 1})
 	})
 }
+
+func TestStatusNamesTroubleWithKeysAndIdentities(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		want := func(m *Memberlist, text string) {
+			t.Helper()
+			if s := m.Status(); s.SecurityWarning != text || !strings.HasSuffix(s.String(), text) {
+				t.Errorf("%v; want %q", s, text)
+			}
+		}
+		m, store, _ := withStore(t, new(MockNetwork))
+		store.set(returning())
+		time.Sleep(90 * time.Second)
+		want(m, "its keys were not reloaded: KeySource: it has returned no key")
+		store.set(returning(formerKey))
+		time.Sleep(time.Minute)
+		want(m, "")
+
+		network := new(MockNetwork)
+		old, _ := startLogged(t, network, "old", keyed(1))
+		m, _ = startLogged(t, network, "new", required)
+		join(t, m, old)
+		want(m, "it has SealRequired, and refuses what old sends")
+		old.SetSealPolicy(SealPreferred)
+		time.Sleep(time.Minute)
+		want(m, "")
+
+		network = new(MockNetwork)
+		id := &Identity{Key: ownKey(1)}
+		id.Certificate, _ = SignMember(ownKey(0), "", "a", id.publicKey(), time.Now().Add(time.Minute))
+		a, lines := startLogged(t, network, "a", withIdentity(id))
+		b, _ := startLogged(t, network, "b", withIdentity(nil))
+		m, _ = startLogged(t, network, "c", withIdentity(&Identity{Key: ownKey(2), Require: true}))
+		join(t, b, a)
+		join(t, m, a)
+		want(a, "")
+		time.Sleep(10 * time.Minute)
+		want(a, "its certificate has expired")
+		wantLines(t, lines, map[string]int{"ends at": 1, "has expired at": 1})
+		want(m, "it refuses the identity of b")
+		b.Leave(time.Second)
+		b.Shutdown()
+		time.Sleep(3 * time.Minute)
+		want(m, "")
+	})
+}

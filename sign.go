@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
@@ -32,6 +33,10 @@ type identity struct {
 	Identity
 	public   []byte        // of Key
 	unsigned chan struct{} // wakes signLoop
+
+	// For Status: the member that was refused last, and when, in Unix nanoseconds.
+	refused   atomic.Pointer[string]
+	refusedAt atomic.Int64
 
 	mu             sync.Mutex   // leaf
 	gossip, tables rate.Limiter // see checksPerSecond
@@ -90,10 +95,16 @@ func (m *Memberlist) signLoop() {
 	defer m.workers.Leave()
 	check := time.NewTicker(certificateCheck)
 	defer check.Stop()
+	var expiry <-chan time.Time
+	if id := m.identity; len(id.Certificate) > 0 && !id.expired() {
+		expiry = time.After(time.Until(id.until()))
+	}
 	for {
 		select {
 		case <-m.ctx.Done():
 			return
+		case <-expiry:
+			m.warnIfCertificateEnds()
 		case <-check.C:
 			m.warnIfCertificateEnds()
 		case <-m.identity.unsigned:
@@ -123,7 +134,10 @@ func (m *Memberlist) signNext() time.Duration {
 }
 
 func (m *Memberlist) warnIfCertificateEnds() {
-	if id := m.identity; len(id.Certificate) > 0 && time.Until(id.until()) < certificateWarning {
+	switch id := m.identity; {
+	case id.expired():
+		m.log.Write(logs.CertificateExpired, id.until().Format(time.RFC3339))
+	case len(id.Certificate) > 0 && time.Until(id.until()) < certificateWarning:
 		m.log.Write(logs.CertificateEnds, id.until().Format(time.RFC3339))
 	}
 }

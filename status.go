@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/human"
 )
 
 // Status is what a node knows about itself at one moment. It is for status pages and for
@@ -51,6 +53,11 @@ type Status struct {
 	// Join or one of the attempts that this node makes by itself. It is empty while this node
 	// has another member.
 	JoinError string
+
+	// SecurityWarning says what an operator should mend: KeySource fails, the certificate of the
+	// Identity has expired, SealRequired cuts members off, or the identity of a member is refused.
+	// Other members can cause it, so it is no reason to take this node out of service.
+	SecurityWarning string
 }
 
 // Status returns what this node knows about itself. It never waits for the network or for
@@ -61,7 +68,7 @@ func (m *Memberlist) Status() Status {
 		Name: m.name, Address: self.Address(),
 		Members: m.NumMembers(), Alone: m.alone(),
 		Health: m.GetHealthScore(), Doubtful: m.Doubtful(),
-		EventBacklog: m.EventBacklog(),
+		EventBacklog: m.EventBacklog(), SecurityWarning: m.securityWarning(),
 	}
 	if text := m.joinError.Load(); text != nil && s.Alone {
 		s.JoinError = *text
@@ -80,6 +87,29 @@ func (m *Memberlist) Status() Status {
 		s.Blocked, s.BlockedFor = call.String(), time.Since(call.began)
 	}
 	return s
+}
+
+// securityWarning returns Status.SecurityWarning.
+func (m *Memberlist) securityWarning() string {
+	var all []string
+	if m.keySource != nil {
+		if text := m.keySource.failure.Load(); text != nil {
+			all = append(all, "its keys were not reloaded: "+*text)
+		}
+	}
+	if names := m.cutOffBySealing(); len(names) > 0 {
+		all = append(all, "it has SealRequired, and refuses what "+human.Name(slices.Min(names))+" sends")
+	}
+	if id := m.identity; id != nil {
+		if id.expired() {
+			all = append(all, "its certificate has expired")
+		}
+		name := id.refused.Load()
+		if name != nil && m.recently(&id.refusedAt, time.Now()) && !slices.ContainsFunc(m.Members(), func(n *Node) bool { return n.Name == *name }) {
+			all = append(all, "it refuses the identity of "+human.Name(*name))
+		}
+	}
+	return strings.Join(all, "; ")
 }
 
 // alone reports whether Members has nobody but this node.
@@ -142,6 +172,9 @@ func (s Status) String() string {
 	}
 	if s.EventBacklog > 0 {
 		fmt.Fprintf(&b, "; %d events wait for callbacks", s.EventBacklog)
+	}
+	if s.SecurityWarning != "" {
+		b.WriteString("; " + s.SecurityWarning)
 	}
 	if s.JoinError != "" {
 		b.WriteString("; " + s.JoinError)

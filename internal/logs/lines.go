@@ -156,7 +156,11 @@ var (
 		"Repair the signer.")
 	CertificateEnds = lasting(warn, "member certificate expires",
 		"The certificate of this node ends at {until}; after that, members that do not know this node refuse it. Get a new one and restart",
-		"`Identity.Certificate` expires within seven days, or has expired.",
+		"`Identity.Certificate` expires within seven days.",
+		"Let the authority sign a new certificate, and restart the node with it.")
+	CertificateExpired = lasting(fault, "member certificate has expired",
+		"The certificate of this node has expired at {until}; members that do not know this node refuse it. Get a new one and restart",
+		"Members that start from now on do not list this node.",
 		"Let the authority sign a new certificate, and restart the node with it.")
 	SameIdentity = lasting(warn, "member has this node's key",
 		"{member} has the same identity key as this node, so each can speak for the other. Give each member a key file of its own",
