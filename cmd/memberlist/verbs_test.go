@@ -128,6 +128,22 @@ func TestKeysAreRotatedAndSurviveARestart(t *testing.T) {
 	})
 }
 
+// An agent that has missed a rotation must not advise from its own keys alone.
+func TestKeysAdvisesNoStepWithoutTheOthers(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.isolate("c1")
+		time.Sleep(time.Minute)
+		c.check("keys", exitOK, "first start or forget what has failed, because it would return with its old keys: c1.")
+		c.check("keys -agent http://c1", exitOK, "change no key yet: this agent has no other member")
+
+		c.check("leave -agent http://c2", exitOK)
+		os.WriteFile("c2.keys", []byte(testKeys[1]), 0o600)
+		c.start("c2", "-join=10.0.0.1")
+		time.Sleep(5 * time.Second)
+		c.check("keys -agent http://c2", exitOK, "change no key yet: this agent has no other member")
+	})
+}
+
 func TestKeysNamesTheNextStep(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		restart := func(name string, keys ...string) {

@@ -13,10 +13,12 @@ func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string)
 	switch newest, known := a.newestKey(r); {
 	case len(r.Silent) > 0:
 		return []string{fmt.Sprintf("change no key yet: no answer from %s. Such a member is down, or encrypts with a key that this agent lacks.", human.Names(r.Silent))}
+	case all.Members == 1 && (len(r.Lost) > 0 || a.joinFails()):
+		return []string{`change no key yet: this agent has no other member. If others run, compare with "keys" there, and give this agent their keys.`}
 	case len(r.Keys) == 1 && len(all.Keys) > 1:
 		return []string{fmt.Sprintf("other members have %s, and this agent does not. Install it here if it is new, or remove it there if it is old.", all.Keys[1].ID)}
 	case len(r.Keys) == 1:
-		return []string{"no rotation is under way. To begin one, install a new key on all members."}
+		lines = []string{"no rotation is under way. To begin one, install a new key on all members."}
 	case known:
 		lines = []string{a.stepTowards(newest, r)}
 	default:
@@ -29,6 +31,9 @@ func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string)
 	}
 	return lines
 }
+
+// joinFails reports whether this agent is alone although it has tried to join.
+func (a *Agent) joinFails() bool { return a.list.Status().JoinError != "" }
 
 // newestKey returns the key that was added last. known is false if the agent has had all its keys since its start.
 func (a *Agent) newestKey(r *memberlist.Readiness) (newest memberlist.KeyReadiness, known bool) {
