@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -36,15 +38,14 @@ func identityCommand(args []string, std streams) int {
 }
 
 type authorityOptions struct {
-	keyFile, label string
-	lasts          time.Duration
+	keyFile, label, lasts string
 }
 
 func (o *authorityOptions) flags() *flag.FlagSet {
 	fs := flag.NewFlagSet("authority", flag.ContinueOnError)
 	fs.StringVar(&o.keyFile, "key-file", "", "`file` with the authority's key, which the verb identity has made")
 	fs.StringVar(&o.label, "label", "", "the cluster's `label`")
-	fs.DurationVar(&o.lasts, "for", 365*24*time.Hour, "`time` until the certificate expires")
+	fs.StringVar(&o.lasts, "for", "365d", "`time` until the certificate expires, such as 90d or 12h")
 	return fs
 }
 
@@ -75,8 +76,14 @@ func (o *authorityOptions) sign(args []string) ([]byte, error) {
 	if o.keyFile == "" || len(args) < 2 {
 		return nil, usagef("give -key-file, the member's NAME and its PUBLIC_KEY")
 	}
-	if o.lasts <= 0 {
-		return nil, usagef("-for %v: must be positive", o.lasts)
+	lasts, err := time.ParseDuration(o.lasts)
+	if number, inDays := strings.CutSuffix(o.lasts, "d"); inDays {
+		var days int64
+		days, err = strconv.ParseInt(number, 10, 16)
+		lasts = time.Duration(days) * 24 * time.Hour
+	}
+	if err != nil || lasts <= 0 {
+		return nil, usagef("-for %s: must be positive, such as 90d or 12h", o.lasts)
 	}
 	member, err := agent.ParsePublicKey(args[1])
 	if err != nil {
@@ -89,5 +96,5 @@ func (o *authorityOptions) sign(args []string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return memberlist.SignMember(authority.Key, o.label, args[0], member, time.Now().Add(o.lasts))
+	return memberlist.SignMember(authority.Key, o.label, args[0], member, time.Now().Add(lasts))
 }
