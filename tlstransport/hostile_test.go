@@ -36,6 +36,7 @@ func TestNewRefusesWhatWouldAdmitStrangers(t *testing.T) {
 		{Config{TLS: &tls.Config{Certificates: certs, ClientAuth: tls.RequireAndVerifyClientCert}}, "admit strangers"},
 		{Config{TLS: &tls.Config{Certificates: certs, InsecureSkipVerify: true}, Verify: VerifyName}, "admit strangers"},
 		{Config{TLS: &tls.Config{Certificates: certs, VerifyConnection: func(tls.ConnectionState) error { return nil }}}, "admit strangers"},
+		{Config{TLS: &tls.Config{RootCAs: x509.NewCertPool(), Certificates: certs}}, "without an authority"},
 		{Config{TLS: &tls.Config{RootCAs: authority.Pool}}, "needs Certificates"},
 		{Config{TLS: &tls.Config{RootCAs: authority.Pool, Certificates: certs, MaxVersion: tls.VersionTLS12}}, "MaxVersion"},
 	} {

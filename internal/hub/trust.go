@@ -32,6 +32,8 @@ func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) 
 	switch {
 	case conf.RootCAs == nil && conf.ClientCAs == nil && !verifiesItself:
 		return nil, errors.New("Config.TLS would admit strangers: set RootCAs to the cluster's authority, or set InsecureSkipVerify and verify in VerifyConnection")
+	case x509.NewCertPool().Equal(conf.RootCAs), x509.NewCertPool().Equal(conf.ClientCAs):
+		return nil, errors.New("Config.TLS has a pool without an authority in it: check the result of AppendCertsFromPEM")
 	case len(conf.Certificates) == 0 && (conf.GetCertificate == nil || conf.GetClientCertificate == nil):
 		return nil, errors.New("Config.TLS needs Certificates, or both GetCertificate and GetClientCertificate, because a member is server and client")
 	case conf.GetConfigForClient != nil:
