@@ -85,6 +85,7 @@ func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (co
 	valid := maxAge
 	if h.trust != nil {
 		conf = h.trust.client(to.Name, &valid)
+		h.trust.warnIfEnding(h.Log())
 	}
 	if conn, err = h.dial(ctx, to.Addr, conf); err == nil {
 		a, err = h.sayHello(ctx, conn, kind)

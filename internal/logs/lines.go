@@ -254,6 +254,10 @@ var (
 		"No trust between this node and {addr}: {err}",
 		"One end of a TLS or QUIC connection does not accept the other's certificate.",
 		"As the line says, if the address is a member's.")
+	TLSCertificateEnds = lasting(warn, "TLS certificate expires",
+		"The TLS certificate of this node ends at {until}; after that, no member talks to it. Get a new one and restart",
+		"The certificate in `tls.Config.Certificates` expires within seven days and a third of its lifetime, or has expired.",
+		"Restart the node with a new certificate, or renew it through `GetCertificate` and `GetClientCertificate`.")
 	OldTransport = lasting(warn, "old transport is still open",
 		"Nodes without a certificate can still join, through the old transport",
 		"`Old` is set in the configuration of `tlstransport`.",

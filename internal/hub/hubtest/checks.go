@@ -126,6 +126,11 @@ func Expiry(c *Cluster) {
 	c.Talk(25)
 	time.Sleep(time.Until(expires))
 	c.NoneLeft()
+	for i, want := range []int{0, 0, 1} { // a certificate that the program renews needs no warning
+		if log := c.Members[i].Log(); strings.Count(log, "TLS certificate of this node ends at") != want {
+			c.Errorf("member %d should warn %d times:\n%s", i, want, log)
+		}
+	}
 	time.Sleep(40 * time.Second)
 	c.AllSee(c.Members[:2])
 	c.Reported(c.Members[0], "certificate", "renew it")
