@@ -165,3 +165,24 @@ func TestStatusNamesTroubleWithKeysAndIdentities(t *testing.T) {
 		want(m, "")
 	})
 }
+
+// A member has lost its key, and comes back at another address with a certificate that ends before the lost one.
+func TestShorterCertificateOfANewKeyIsLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := new(MockNetwork)
+		a, lines := startLogged(t, network, "a", withIdentity(certifiedIdentity(t, "a", ownKey(1))))
+		b, _ := startLogged(t, network, "b", withIdentity(certifiedIdentity(t, "b", ownKey(2))))
+		join(t, b, a)
+		b.Leave(time.Second)
+		b.Shutdown()
+		id := certifiedIdentity(t, "b", ownKey(3))
+		id.Certificate, _ = SignMember(ownKey(0), "", "b", id.publicKey(), time.Now().AddDate(0, 3, 0))
+		b, _ = startLogged(t, network, "b", withIdentity(id))
+		join(t, b, a)
+		time.Sleep(time.Second)
+		wantLines(t, lines, map[string]int{"'b': memberlist: identity refused (shorter certificate)": 1})
+		if s := a.Status(); s.Members != 1 || s.SecurityWarning != "it refuses the identity of b" {
+			t.Error(s)
+		}
+	})
+}

@@ -443,7 +443,7 @@ var (
 func (m *Memberlist) refused(why reason.Reason, name string, err error) {
 	m.meter.ReportDropped(why)
 	m.log.Write(logs.Refused, name, err)
-	if why == reason.NoIdentity || why == reason.Authority || why == reason.Expired { // a wrong signature says nothing about the member
+	if _, ok := err.(identityError); ok && why != reason.Signature { // a wrong signature says nothing about the member
 		m.identity.refused.Store(new(name))
 		m.identity.refusedAt.Store(time.Now().UnixNano())
 	}

@@ -55,6 +55,7 @@ const (
 	NoIdentity
 	Authority
 	Expired
+	ShorterCertificate
 	OwnIdentity
 
 	count
@@ -204,6 +205,9 @@ var list = [count]struct{ name, meaning, advice string }{
 	Expired: {"expired",
 		"The member's certificate has expired.",
 		"Give that member a new certificate and restart it, or set the clock of the node that refuses it."},
+	ShorterCertificate: {"shorter certificate",
+		"The member has a new key and address, and its certificate ends before that of its former key.",
+		"Sign the new key with a later end, or wait until the former member is forgotten. If no key was replaced, somebody uses an old one."},
 	OwnIdentity: {"own identity",
 		"The node that this one wants to join refuses its Identity.",
 		"Give this node an Identity, with a valid certificate if the cluster has an authority."},

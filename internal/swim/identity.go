@@ -121,6 +121,9 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 	case sameKey && got.signed && newer:
 		return true
 	case moved: // a claim: the name moves only when m is gone
+		if m.gone() && got.until > 0 && got.until < have.until && !sameKey {
+			c.trace(TraceEvent{Kind: TraceIdentity, Node: m.node.Name, Reason: reason.ShorterCertificate})
+		}
 		return got.until >= have.until && (newer || got.key != nil || !c.p.Identity.Require) && c.accepts(now, a)
 	case have.key == nil && m.gone():
 		return c.accepts(now, a)
