@@ -50,7 +50,7 @@ func certifiedIdentity(t *testing.T, name string, key ed25519.PrivateKey) *Ident
 func signedRecord(name string, incarnation uint32, id *Identity) wire.Alive {
 	a, shown := friend, wire.Credential{Key: id.publicKey(), Certificate: id.Certificate}
 	a.Node, a.Incarnation, a.Meta, a.Vsn = []byte(name), incarnation, fmt.Append(nil, incarnation), shown.Into(a.Vsn)
-	shown.Signature, _ = sign(id.Key, wire.AliveStatement(nil, &a, id.Certificate))
+	shown.Signature, _ = sign(id.Key, wire.AliveStatement(nil, &a, shown))
 	a.Vsn = shown.Into(a.Vsn)
 	return a
 }
@@ -69,7 +69,7 @@ func TestSignedRecordVector(t *testing.T) {
 	key := ed25519.NewKeyFromSeed(unhex(t, "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"))
 	self := &swim.Node{Name: "n1", Addr: []byte{127, 0, 0, 1}, Port: 7946, Meta: []byte("m"), PMin: 1, PMax: 5, PCur: 2}
 	statement := swim.New(swim.Params{Seal2: true}, unpredictable()).Introduce(time.Unix(1800000000, 0), self, wire.Credential{Key: publicKeyOf(key)})
-	want := unhex(t, "46da9eed9a31c045ee1034151ce6a179ccdfaa721e15ca3de233ae4acc15cb5353e6beb793cdc1382fcfc694bafd9cf36bb831798840051dba7b869f04b2d203")
+	want := unhex(t, "2fcfd650b4e7e7ea5e177be4af443ef7cb16607a344fd07893d19a1b840d5b0975982ecea38bb028a00a5b97ff7a17ffa7fd45dbf1353bf3e97f17bea398200a")
 	if got, err := sign(key, statement.Bytes([]byte("blue"))); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("signature %x, %v", got, err)
 	}

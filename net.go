@@ -368,7 +368,7 @@ func (r *packetReader) prepare(in *swim.Message) (keep bool, err error) {
 			return r.m.verifyAnswer(in)
 		}
 	case wire.TypeDead:
-		return r.m.verifyGoodbye(&in.Dead), nil
+		r.m.verifyGoodbye(&in.Dead)
 	}
 	return true, nil
 }

@@ -84,7 +84,7 @@ func (m *Memberlist) check(a *wire.Alive) error {
 	switch authorities := m.identity.Authorities; {
 	case ok && c.Signature == nil:
 	case !ok || a.Port == 0 || len(a.Node) > swim.MaxNameLen || len(a.Meta) > MetaMaxSize,
-		!ed25519.Verify(c.Key, wire.AliveStatement(m.label, a, c.Certificate), c.Signature):
+		!ed25519.Verify(c.Key, wire.AliveStatement(m.label, a, c), c.Signature):
 		return identityError(reason.Signature)
 	case c.Certificate != nil && len(authorities) > 0 && !certified(authorities, m.label, a.Node, c):
 		return identityError(reason.Authority)
@@ -116,23 +116,21 @@ func (m *Memberlist) verifyAnswer(in *swim.Message) (bool, error) {
 	return m.passes(&in.Alive, m.check(&in.Alive)) && m.admit(&in.Alive), nil
 }
 
-// verifyGoodbye reports whether a dead message may go to the protocol.
-func (m *Memberlist) verifyGoodbye(d *wire.Dead) bool {
+// verifyGoodbye removes the signature of a dead message, unless it is right.
+func (m *Memberlist) verifyGoodbye(d *wire.Dead) {
 	if len(d.Sig) == 0 || m.identity == nil {
-		return true
+		return
 	}
 	m.mu.Lock()
-	name := string(d.Node)
-	member, key := m.swim.Member(name), m.swim.KeyOf(name)
-	old := key == nil || member.State == swim.Left || d.Incarnation < member.Incarnation
+	member := m.swim.Member(string(d.Node))
+	old := member.Record == nil || member.State == swim.Left || d.Incarnation < member.Incarnation
 	m.mu.Unlock()
-	if old || !m.mayCheck(&m.identity.gossip) {
+	if c := d.Credential(); old || c.Key == nil || !m.mayCheck(&m.identity.gossip) {
 		d.Sig = nil
-	} else if !ed25519.Verify(key, wire.GoodbyeStatement(m.label, d.Node, d.Incarnation), d.Sig) {
+	} else if !ed25519.Verify(c.Key, wire.GoodbyeStatement(m.label, d.Node, d.Incarnation, c.Started), c.Signature) {
 		m.meter.ReportDropped(reason.Signature)
-		d.Sig = nil // the member may have left with a new key
+		d.Sig = nil
 	}
-	return true
 }
 
 // judgeIdentity returns an error if this node would refuse the other node of a join, which comes first in its table.

@@ -118,9 +118,9 @@ func recordOf(m *member, incarnation uint32, meta string) wire.Alive {
 
 // signedAs returns the record with the key and the certificate of id, and a signature by the given key.
 func signedAs(a wire.Alive, id *memberlist.Identity, by ed25519.PrivateKey) wire.Alive {
-	shown := wire.Credential{Key: public(id.Key.(ed25519.PrivateKey)), Certificate: id.Certificate}
+	shown := wire.Credential{Key: public(id.Key.(ed25519.PrivateKey)), Started: math.MaxUint32, Certificate: id.Certificate}
 	a.Vsn = shown.Into(a.Vsn)
-	shown.Signature = ed25519.Sign(by, wire.AliveStatement(nil, &a, id.Certificate))
+	shown.Signature = ed25519.Sign(by, wire.AliveStatement(nil, &a, shown))
 	a.Vsn = shown.Into(a.Vsn)
 	return a
 }
@@ -129,7 +129,7 @@ func signedAs(a wire.Alive, id *memberlist.Identity, by ed25519.PrivateKey) wire
 func forgeries(tr trust, a wire.Alive) (all []wire.Alive) {
 	real, own := tr.identity(string(a.Node), 0), keyOf("liar", 0)
 	short := a
-	short.Vsn = wire.Credential{Key: public(real.Key.(ed25519.PrivateKey))}.Into(a.Vsn)
+	short.Vsn = wire.Credential{Key: public(real.Key.(ed25519.PrivateKey)), Started: math.MaxUint32}.Into(a.Vsn)
 	return []wire.Alive{
 		a, short, signedAs(a, real, own), signedAs(a, &memberlist.Identity{Key: own}, own), signedAs(a, tr.identity("liar", 0), own),
 		signedAs(a, &memberlist.Identity{Key: own, Certificate: certify("liar", string(a.Node), own, 1e6*time.Hour/10)}, own),
@@ -154,8 +154,10 @@ func TestMemberCannotSpeakForAnother(t *testing.T) {
 			moved := recordOf(victim, incarnation, "forged")
 			moved.Addr = l.LocalNode().Addr
 			wrong := goodbyeOf(victim, incarnation)
-			wrong.Sig = ed25519.Sign(keyOf("liar", 0), wire.GoodbyeStatement(nil, wrong.Node, incarnation))
+			signature := ed25519.Sign(keyOf("liar", 0), wire.GoodbyeStatement(nil, wrong.Node, incarnation, math.MaxUint32))
 			for i, forged := range forgeries(tr, recordOf(victim, incarnation, "forged")) {
+				shown := public(keyOf([]string{"liar", victim.name}[i%2], 0))
+				wrong.Sig = wire.Credential{Key: shown, Started: math.MaxUint32, Signature: signature}.Goodbye()
 				l.say(forged, goodbyeOf(victim, incarnation), wrong, forgeries(tr, moved)[i])
 				l.say(wire.Dead{Incarnation: incarnation, Node: []byte(victim.name), From: []byte("liar")})
 				c.settle(2 * time.Second)

@@ -55,8 +55,8 @@ type claim struct {
 
 // claimedElsewhere handles an alive message for m from another address than the known one.
 func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port uint16) {
-	former := m.history().former
-	byFormer := former != nil && former.at.Addr == addrPort(a.Addr, port)
+	former := m.formerAt(addrPort(a.Addr, port))
+	byFormer := former != nil
 	switch {
 	case m == c.self:
 		c.ownNameClaimed(now, a, port)
@@ -250,6 +250,14 @@ const (
 	// formerAskers is how many members, on average, ask it each time.
 	formerAskers = 3
 )
+
+// formerAt returns the former owner of m's name if it had that address, or nil.
+func (m *member) formerAt(at netip.AddrPort) *former {
+	if f := m.history().former; f != nil && f.at.Addr == at {
+		return f
+	}
+	return nil
+}
 
 // formerDue asks the former owner again, or forgets it.
 func (c *Core) formerDue(now time.Time, f *former) {

@@ -24,9 +24,10 @@ type IdentityPolicy struct {
 
 // credential is a wire.Credential as this node rates it.
 type credential struct {
-	key    []byte // nil if there is none
-	signed bool
-	until  int64 // when the certificate expires, in Unix seconds; 0 without one
+	key     []byte // nil if there is none
+	started uint32
+	signed  bool
+	until   int64 // when the certificate expires, in Unix seconds; 0 without one
 }
 
 func (c *Core) credentialOf(vsn []byte) (k credential) {
@@ -37,7 +38,7 @@ func (c *Core) credentialOf(vsn []byte) (k credential) {
 	if c.p.Identity.Authority {
 		k.until = shown.Until()
 	}
-	k.key, k.signed = shown.Key, shown.Signature != nil
+	k.key, k.started, k.signed = shown.Key, shown.Started, shown.Signature != nil
 	return k
 }
 
@@ -109,6 +110,7 @@ func (c *Core) accepts(now time.Time, a *wire.Alive) bool {
 func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool {
 	have, got := c.credentialOf(m.foreignVersions()), c.credentialOf(a.Vsn)
 	sameKey, newer := have.sameKey(got), a.Incarnation > m.incarnation
+	former := m.formerAt(addrPort(a.Addr, a.Port))
 	switch {
 	case sameKey && have.signed && !newer:
 		return false // old news
@@ -116,6 +118,12 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 		// The certificate that lasts longer wins, even against a thief who answers with the former key.
 		if c.accepts(now, a) {
 			c.replace(now, m, a, a.Port)
+		}
+		return false
+	case sameKey && got.started < have.started && (former == nil || former.left):
+		// A liar may have driven the incarnation of a former process up, and recorded it. Or m's clock was set back.
+		if newer && !moved {
+			c.hearsay(now, m, a)
 		}
 		return false
 	case sameKey && got.signed && newer:
@@ -172,6 +180,12 @@ func (c *Core) accusedIncarnation(m *member, incarnation uint32) uint32 {
 		return min(incarnation, m.incarnation)
 	}
 	return incarnation
+}
+
+// hasSigned reports whether the signature of a goodbye is by m's key, and not from a former process.
+func (c *Core) hasSigned(m *member, d *wire.Dead) bool {
+	have, got := c.credentialOf(m.foreignVersions()), d.Credential()
+	return bytes.Equal(got.Key, have.key) && got.Started >= have.started
 }
 
 // signedGoodbye makes m left at once.

@@ -15,7 +15,7 @@ import (
 // signed holds the signed data of a member that its version bytes have no room for.
 type signed struct {
 	entry   Entry  // for this node only: the record that the version bytes sign
-	goodbye []byte // the signature of the goodbye, or nil
+	goodbye []byte // the Sig of the goodbye, or nil
 }
 
 // signed returns nil for most members.
@@ -50,22 +50,25 @@ type Statement struct {
 func (s *Statement) Bytes(label []byte) []byte {
 	n := s.entry.Node
 	if s.Goodbye {
-		return wire.GoodbyeStatement(label, wire.Bytes(n.Name), s.entry.Incarnation)
+		return wire.GoodbyeStatement(label, wire.Bytes(n.Name), s.entry.Incarnation, s.own.Started)
 	}
-	return wire.AliveStatement(label, new(n.alive(s.entry.Incarnation, s.versions())), s.own.Certificate)
+	return wire.AliveStatement(label, new(n.alive(s.entry.Incarnation, s.versions())), s.own)
 }
 
-func (s *Statement) versions() []byte {
+func (s *Statement) shown() wire.Credential {
 	shown := s.own
 	shown.Signature = s.Signature
-	return shown.Into(s.entry.Node.versions(new(Versions)))
+	return shown
 }
 
+func (s *Statement) versions() []byte { return s.shown().Into(s.entry.Node.versions(new(Versions))) }
+
 // Introduce gives this node its key and certificate, and returns its first record. The shell must sign that before
-// Start. The first incarnation is the Unix time, so that the records of a former process are older.
+// Start. The first incarnation is the Unix time, so that the records of a former process are usually older.
 func (c *Core) Introduce(now time.Time, self *Node, own wire.Credential) *Statement {
 	r := Record{Node: *self, flags: c.ownFlags()}
-	c.signing = signing{own: own, first: &Statement{entry: Entry{r.clone(), uint32(max(1, now.Unix()))}, own: own}}
+	own.Started = uint32(max(1, now.Unix()))
+	c.signing = signing{own: own, first: &Statement{entry: Entry{r.clone(), own.Started}, own: own}}
 	return c.signing.first
 }
 
@@ -95,7 +98,7 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 		return
 	}
 	if s.Goodbye {
-		c.self.signed().goodbye, c.signing.goodbye = s.Signature, false
+		c.self.signed().goodbye, c.signing.goodbye = s.shown().Goodbye(), false
 		c.queueDead(now, c.self, c.p.Name)
 	} else {
 		c.keepSigned(s)

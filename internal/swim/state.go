@@ -512,7 +512,7 @@ func (c *Core) handleDead(now time.Time, d *wire.Dead) {
 		return
 	}
 	switch goodbye := c.keyed(m) && slices.Equal(d.From, d.Node); {
-	case goodbye && len(d.Sig) > 0:
+	case goodbye && c.hasSigned(m, d):
 		c.signedGoodbye(now, m, d)
 	case goodbye && c.p.Identity.Require:
 		c.suspectByMerge(now, m, d.Incarnation) // m may have crashed, and a liar says that it has left

@@ -3,12 +3,14 @@ package wire
 import (
 	"encoding/binary"
 	"net/netip"
+	"slices"
 )
 
 // A member with a key of its own shows it behind its six version bytes, where v0.7.0 passes it on in gossip:
 //
-//	version bytes = six flags[1] [ key[32] [ signature[64] [ certificate[68] ] ] ]
+//	version bytes = six flags[1] [ key[32] started[4] [ signature[64] [ certificate[68] ] ] ]
 //	certificate   = until[4] signature[64]        until is in Unix seconds; an authority signs
+//	Dead.Sig      = key[32] started[4] signature[64]
 //
 // The flags say which parts follow. This file has the bytes that are signed, and no cryptography.
 const (
@@ -24,17 +26,19 @@ const (
 
 	flagsAt        = 6
 	KeyLen         = 32
+	holderLen      = KeyLen + 4 // the key and the start
 	SignatureLen   = 64
 	CertificateLen = 4 + SignatureLen
 
 	// MaxCredentialLen is how many bytes a Credential adds to the six version bytes.
-	MaxCredentialLen = 1 + KeyLen + SignatureLen + CertificateLen
+	MaxCredentialLen = 1 + holderLen + SignatureLen + CertificateLen
 )
 
 // Credential is what an alive record shows of its member's key. Each part may be nil if those after it are.
 type Credential struct {
 	Key         []byte
-	Signature   []byte // of AliveStatement
+	Started     uint32 // when the member's process began, in Unix seconds; it travels with Key
+	Signature   []byte // of AliveStatement or GoodbyeStatement
 	Certificate []byte
 }
 
@@ -50,25 +54,53 @@ func CredentialOf(vsn []byte) (c Credential, ok bool) {
 	parts, rest := vsn[flagsAt]&flagsOfParts, vsn[flagsAt+1:]
 	switch {
 	case !HasIdentity(vsn):
-	case parts == flagKey && len(rest) == KeyLen:
-		return Credential{Key: rest}, true
-	case parts == flagKey|flagSignature && len(rest) == KeyLen+SignatureLen:
-		return Credential{Key: rest[:KeyLen], Signature: rest[KeyLen:]}, true
-	case parts == flagsOfParts && len(rest) == KeyLen+SignatureLen+CertificateLen:
-		return Credential{rest[:KeyLen], rest[KeyLen:][:SignatureLen], rest[KeyLen+SignatureLen:]}, true
+	case parts == flagKey && len(rest) == holderLen,
+		parts == flagKey|flagSignature && len(rest) == holderLen+SignatureLen,
+		parts == flagsOfParts && len(rest) == holderLen+SignatureLen+CertificateLen:
+		return cutCredential(rest), true
 	}
 	return c, false
 }
 
+// cutCredential splits b, which must end with a whole part.
+func cutCredential(b []byte) Credential {
+	c := Credential{Key: b[:KeyLen], Started: binary.BigEndian.Uint32(b[KeyLen:])}
+	if b = b[holderLen:]; len(b) > 0 {
+		c.Signature = b[:SignatureLen]
+	}
+	if len(b) > SignatureLen {
+		c.Certificate = b[SignatureLen:]
+	}
+	return c
+}
+
+// Credential returns what d.Sig holds, and borrows from it. It is zero if Sig has a wrong length.
+func (d *Dead) Credential() Credential {
+	if len(d.Sig) != holderLen+SignatureLen {
+		return Credential{}
+	}
+	return cutCredential(d.Sig)
+}
+
+// Goodbye returns c as the Sig of a Dead, or nil if c has no signature.
+func (c Credential) Goodbye() []byte {
+	if c.Signature == nil {
+		return nil
+	}
+	return append(binary.BigEndian.AppendUint32(slices.Clone(c.Key), c.Started), c.Signature...)
+}
+
 // Into returns new version bytes: those of vsn, which must have six at least, with FlagIdentity and c.
 func (c Credential) Into(vsn []byte) []byte {
-	into := make([]byte, flagsAt+1, flagsAt+1+len(c.Key)+len(c.Signature)+len(c.Certificate))
+	into := make([]byte, flagsAt+1, flagsAt+1+holderLen+len(c.Signature)+len(c.Certificate))
 	copy(into, vsn)
 	into[flagsAt] = into[flagsAt]&^flagsOfParts | FlagIdentity
 	for i, part := range [][]byte{c.Key, c.Signature, c.Certificate} {
 		if part != nil {
 			into[flagsAt] |= flagKey << i
-			into = append(into, part...)
+			if into = append(into, part...); i == 0 {
+				into = binary.BigEndian.AppendUint32(into, c.Started)
+			}
 		}
 	}
 	return into
@@ -77,7 +109,7 @@ func (c Credential) Into(vsn []byte) []byte {
 // WithoutSignature returns the version bytes with no more of their Credential than the key. They may be vsn itself.
 func WithoutSignature(vsn []byte) []byte {
 	if c, ok := CredentialOf(vsn); !ok || c.Signature != nil {
-		return Credential{Key: c.Key}.Into(vsn)
+		return Credential{Key: c.Key, Started: c.Started}.Into(vsn)
 	}
 	return vsn
 }
@@ -100,19 +132,20 @@ func (c Credential) Until() int64 {
 }
 
 // AliveStatement returns what a member signs about itself. a.Vsn must have FlagIdentity. The statement
-// includes the certificate, so that nobody can put an older one in its place.
-func AliveStatement(label []byte, a *Alive, certificate []byte) []byte {
+// includes the certificate in c, so that nobody can put an older one in its place.
+func AliveStatement(label []byte, a *Alive, c Credential) []byte {
 	addr, _ := netip.AddrFromSlice(a.Addr)
 	ip := addr.As16()
 	b := binary.BigEndian.AppendUint32(statement("memberlist alive\x00", label, a.Node), a.Incarnation)
 	b = binary.BigEndian.AppendUint16(append(b, ip[:]...), a.Port)
 	b = append(appendCounted(b, a.Meta), a.Vsn[:flagsAt]...)
-	return append(append(b, a.Vsn[flagsAt]&signedFlags), certificate...)
+	return append(binary.BigEndian.AppendUint32(append(b, a.Vsn[flagsAt]&signedFlags), c.Started), c.Certificate...)
 }
 
 // GoodbyeStatement returns what a member signs when it leaves.
-func GoodbyeStatement(label, name []byte, incarnation uint32) []byte {
-	return binary.BigEndian.AppendUint32(statement("memberlist left\x00", label, name), incarnation)
+func GoodbyeStatement(label, name []byte, incarnation, started uint32) []byte {
+	b := binary.BigEndian.AppendUint32(statement("memberlist left\x00", label, name), incarnation)
+	return binary.BigEndian.AppendUint32(b, started)
 }
 
 // MemberStatement returns what an authority signs about a member.

@@ -108,7 +108,7 @@ type Suspect struct {
 type Dead struct {
 	Incarnation uint32
 	Node, From  []byte
-	Sig         []byte // of GoodbyeStatement; omitted when empty; v0.7.0 passes the message on without it
+	Sig         []byte // read with Credential; omitted when empty; v0.7.0 passes the message on without it
 }
 
 // Alive announces a member.

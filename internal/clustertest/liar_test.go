@@ -1,0 +1,166 @@
+package clustertest
+
+import (
+	"bytes"
+	"net/netip"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+	"github.com/swimguard/memberlist/memberlisttest"
+)
+
+// These liars also use the packets that reach them. For those that only send, see signed_test.go.
+
+// listener is a Transport that shows each message to hear, before its node gets the packet.
+type listener struct {
+	*memberlisttest.Transport
+	packets chan *memberlist.Packet
+	stop    chan struct{}
+	hear    func(l *listener, in *swim.Message)
+}
+
+func (l *listener) PacketCh() <-chan *memberlist.Packet { return l.packets }
+
+func (l *listener) run() {
+	for {
+		select {
+		case p := <-l.Transport.PacketCh():
+			body, _ := wire.CutChecksum(bytes.Clone(p.Buf))
+			l.split(body)
+			l.packets <- p
+		case <-l.stop:
+			return
+		}
+	}
+}
+
+func (l *listener) split(b []byte) {
+	switch kind, body := wire.Type(b[0]), b[1:]; kind {
+	case wire.TypeCompress:
+		var c wire.Compressed
+		c.Decode(body)
+		b, _ = wire.DecompressPart(nil, &c, 1<<16)
+		l.split(b)
+	case wire.TypeCompound:
+		parts, _ := wire.Parts(body)
+		for part, ok := parts.Next(); ok; part, ok = parts.Next() {
+			l.split(part)
+		}
+	default:
+		if in := new(swim.Message); in.Decode(kind, body) == nil {
+			l.hear(l, in)
+		}
+	}
+}
+
+func (c *cluster) startListeningLiar(hear func(l *listener, in *swim.Message)) *liar {
+	edit := c.edit
+	defer func() { c.edit = edit }()
+	c.edit = func(conf *memberlist.Config) {
+		edit(conf)
+		l := &listener{conf.Transport.(*memberlisttest.Transport), make(chan *memberlist.Packet, 1024), make(chan struct{}), hear}
+		conf.Transport = l
+		go l.run()
+		c.t.Cleanup(func() { close(l.stop) })
+	}
+	return c.startLiar()
+}
+
+// recording holds what one member has signed.
+type recording struct {
+	mu      sync.Mutex
+	records []wire.Alive // the oldest first
+	goodbye wire.Dead
+}
+
+// recordALife lets a liar drive the incarnation of m01 ahead of the clock, and record what m01 signs until it
+// leaves. It returns when all have forgotten m01.
+func (c *cluster) recordALife() (l *liar, old *member, records []wire.Alive, goodbye wire.Dead) {
+	var r recording
+	l = c.startListeningLiar(func(_ *listener, in *swim.Message) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if string(in.Alive.Node) == "m01" && string(in.Alive.Meta) == "former" {
+			r.records = append(r.records, in.Alive)
+		} else if len(in.Dead.Sig) > 0 {
+			r.goodbye = in.Dead
+		}
+	})
+	old = c.members[1]
+	old.user.setMeta("former")
+	old.UpdateNode(0)
+	for i, high := uint32(0), highIncarnations()[0]; i < 30; i++ {
+		l.say(wire.Suspect{Incarnation: high + 2*i, Node: []byte(old.name), From: []byte("liar")})
+		c.settle(time.Second)
+	}
+	c.remove(1).Leave(0)
+	c.settle(time.Second)
+	old.Shutdown()
+	c.settle(repairTime)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	records = slices.CompactFunc(slices.Clone(r.records), func(a, b wire.Alive) bool { return a.Incarnation == b.Incarnation })
+	if len(records) < 20 || r.goodbye.Sig == nil {
+		c.t.Fatalf("recorded %d records and the goodbye %v", len(records), r.goodbye)
+	}
+	return l, old, records, r.goodbye
+}
+
+func TestRecordingOfAFormerProcessCountsForNothing(t *testing.T) {
+	for _, where := range []string{"same address", "new address"} {
+		for _, attack := range []string{"record", "goodbye", "refutation"} {
+			t.Run(where+"/"+attack, func(t *testing.T) {
+				eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
+					l, old, records, goodbye := c.recordALife()
+					var at netip.AddrPort
+					if where == "same address" {
+						at = netip.MustParseAddrPort(old.LocalNode().Address())
+					}
+					transport, _ := c.network.TransportAt(old.name, at)
+					c.start(old.name, transport)
+					c.untilAllSee(gossipTime, 5)
+					before, want := len(c.members[0].events.About(old.name)), ""
+					switch attack {
+					case "record":
+						l.say(records[len(records)-1])
+					case "goodbye":
+						l.say(goodbye)
+					case "refutation":
+						want = "fail"
+						c.crash(4)
+						for _, record := range records {
+							l.say(record)
+							c.settle(time.Second)
+						}
+					}
+					c.settle(gossipTime)
+					got := c.members[0].events.About(old.name)[before:]
+					if want == "" && len(got) > 0 || want != "" && (len(got) != 1 || got[0].String() != "fail "+old.name) {
+						t.Errorf("events: %v, want %q", got, want)
+					}
+				})
+			})
+		}
+	}
+}
+
+// The second process has the same key and a later start, and the first one is no recording.
+func TestNameReturnsToAnOwnerWithTheSameKey(t *testing.T) {
+	eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
+		owner := c.remove(3)
+		c.network.Pause(owner.name)
+		c.untilGone(time.Minute, owner.name)
+		c.start(owner.name, c.network.Transport("second"))
+		c.untilAllSee(repairTime, 4)
+		c.remove(3)
+		c.network.Resume(owner.name)
+		c.until(repairTime, "the owner has its name", func() bool {
+			return c.everyone(func(m *member) bool { return m.lookup(owner.name).Address() == owner.LocalNode().Address() })
+		})
+	})
+}
