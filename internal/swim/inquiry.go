@@ -16,15 +16,17 @@ import (
 //	               └─ no ack ──────────────────► nothing changes
 //
 // Only a node that receives the ping knows its number. So a liar cannot answer, unless it reads the member's packets.
+// It could guess one number in minutes. So an answer that takes the member's key away counts only if the next one does too.
 
 // inquiry is the question to one member. It lasts one ProbeTimeout beyond its last ping, so a member gets one such
-// ping in that time at most.
+// ping in that time at most, and one more after an answer without its key.
 type inquiry struct {
 	member   *member
 	seq      uint32
 	pings    int         // that are still to be sent, unless an ack comes
 	hearsay  *wire.Alive // the last one without a key, or nil
 	answered bool        // see TakeAnswer
+	doubted  bool        // the last answer lacked the member's key
 	timer    deadline.Item[any]
 }
 
@@ -91,9 +93,13 @@ func (c *Core) TakeAnswer(seq uint32) bool {
 func (c *Core) inquiryAnswered(now time.Time, q *inquiry, in *Message) {
 	m, a, hearsay := q.member, &in.Alive, q.hearsay
 	c.stopAwaiting(q.seq, q)
-	q.pings, q.hearsay = 0, nil
+	doubted, have := q.doubted, c.credentialOf(m.foreignVersions())
+	q.pings, q.hearsay, q.doubted = 0, nil, false
 	switch {
 	case c.table.named(m.node.Name) != m || in.Ack.Left:
+	case !doubted && have.key != nil && (len(in.Ack.Alive) == 0 || !have.sameKey(c.credentialOf(a.Vsn))):
+		q.pings, q.hearsay, q.doubted = inquiryPings, hearsay, true
+		c.inquiryDue(now, q)
 	case len(in.Ack.Alive) > 0:
 		if string(a.Node) == m.node.Name && addrPort(a.Addr, a.Port) == m.endpoint().Addr && c.plausible(now, m, a) {
 			c.ownRecordShown(now, m, a)

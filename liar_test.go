@@ -1,0 +1,73 @@
+package memberlist
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// What one node with an Identity does with the messages of a malicious member. For whole clusters see internal/clustertest.
+
+// startFirstUse starts a quiet node that knows friend, which has the returned Identity.
+func startFirstUse(t *testing.T, edit func(*Config)) (*Memberlist, *tapTransport, *Identity) {
+	c, tap := tapConfig("self")
+	if c.Identity = (&Identity{Key: ownKey(1)}); edit != nil {
+		edit(c)
+	}
+	m, id := start(t, c), &Identity{Key: ownKey(2)}
+	m.tell(signedRecord("friend", 1, id))
+	return m, tap, id
+}
+
+func (m *Memberlist) tell(messages ...interface{ Append([]byte) []byte }) {
+	for _, msg := range messages {
+		m.receive(packetOf(msg.Append(nil)))
+	}
+	synctest.Wait()
+}
+
+// asked returns the number of the last ping that has asked a member for its record since the last call, or 0.
+func asked(tap *tapTransport, name string) (seq uint32) {
+	for _, p := range tap.take() {
+		var ping wire.Ping
+		body, _ := wire.CutChecksum(p.buf)
+		if _, err := ping.Decode(body[1:]); err == nil && ping.Ask && string(ping.Node) == name {
+			seq = ping.SeqNo
+		}
+	}
+	return seq
+}
+
+// A packet holds a thousand acks, and a liar can have all members asked at once. So it can guess one number of 32 bits.
+func TestOneGuessedAckChangesNoKey(t *testing.T) {
+	forged := signedRecord("friend", 2, &Identity{Key: ownKey(3)})
+	for name, answer := range map[string][]byte{"another key": forged.Append(nil)[1:], "no key": nil} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m, tap, id := startFirstUse(t, nil)
+				kept := func() bool {
+					key, _ := m.MemberKey("friend")
+					return key.Equal(id.publicKey())
+				}
+				for range 2 {
+					m.tell(forged)
+					guessed := wire.Ack{SeqNo: asked(tap, "friend"), Alive: answer}
+					if m.tell(guessed, guessed); !kept() {
+						t.Fatal("the key has changed")
+					}
+					m.tell(wire.Ack{SeqNo: asked(tap, "friend"), Alive: signedRecord("friend", 1, id).Append(nil)[1:]})
+					time.Sleep(time.Second)
+				}
+				m.tell(forged)
+				for range 2 {
+					m.tell(wire.Ack{SeqNo: asked(tap, "friend"), Alive: answer})
+				}
+				if kept() {
+					t.Error("two answers do not count")
+				}
+			})
+		})
+	}
+}
