@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,4 +71,22 @@ func TestOneGuessedAckChangesNoKey(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The liar uses up the checks of signatures, and the questions.
+func TestFloodOfQuestionsHidesNoRefutation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, tap, id := startFirstUse(t, nil)
+		invented := signedRecord("", 1, &Identity{Key: ownKey(3)})
+		for i := range 2 * checksPerSecond {
+			invented.Node = fmt.Append(nil, "invented", i)
+			flagged := invented
+			flagged.Vsn = wire.Credential{}.Into(invented.Vsn)
+			m.tell(invented, flagged)
+		}
+		m.tell(wire.Suspect{Incarnation: 1, Node: friend.Node, From: []byte("liar")}, signedRecord("friend", 2, id))
+		if m.incarnationOf("friend") != 1 || asked(tap, "friend") == 0 {
+			t.Errorf("friend has the incarnation %d, and was not asked", m.incarnationOf("friend"))
+		}
+	})
 }

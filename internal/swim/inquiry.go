@@ -67,7 +67,8 @@ func (c *Core) inquiryDue(now time.Time, q *inquiry) {
 	}
 	q.pings--
 	c.timers.Set(now, &q.timer, now.Add(c.p.ProbeTimeout))
-	if !c.mayAsk(now, m) {
+	// A suspect that is heard gets pings anyway. Without this one, a flood could hide its refutation.
+	if (m.node.State != Suspect || !c.heard(now, m)) && !c.mayAsk(now, m) {
 		return
 	}
 	if c.awaited[q.seq] != any(q) {
