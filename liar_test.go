@@ -2,6 +2,7 @@ package memberlist
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -87,6 +88,38 @@ func TestFloodOfQuestionsHidesNoRefutation(t *testing.T) {
 		m.tell(wire.Suspect{Incarnation: 1, Node: friend.Node, From: []byte("liar")}, signedRecord("friend", 2, id))
 		if m.incarnationOf("friend") != 1 || asked(tap, "friend") == 0 {
 			t.Errorf("friend has the incarnation %d, and was not asked", m.incarnationOf("friend"))
+		}
+	})
+}
+
+// An unsigned goodbye of a member with a key is not gossiped. So only the node's question lets the member answer.
+func TestNewcomerIsAskedAboutItsGoodbye(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, tap, id := startFirstUse(t, nil)
+		time.Sleep(time.Second)
+		var names []string // nobody has heard these members
+		for i := range 20 {
+			names = append(names, fmt.Sprint("new", i))
+			record := signedRecord(names[i], 1, id)
+			record.Addr, record.Vsn = []byte{10, 0, 0, 1}, wire.WithoutSignature(record.Vsn)
+			m.tell(record)
+		}
+		for _, name := range names {
+			m.tell(wire.Dead{Incarnation: 1, Node: []byte(name), From: []byte(name)})
+		}
+		time.Sleep(2 * time.Second)
+		synctest.Wait()
+		sent, left := tap.take(), 0
+		for _, name := range names {
+			if find(m, name) != nil {
+				continue
+			}
+			if left++; !slices.ContainsFunc(sent, func(p tapPacket) bool { return p.to.Name == name }) {
+				t.Errorf("%s has left, and was not asked", name)
+			}
+		}
+		if left == 0 || len(sent) > 8 {
+			t.Errorf("%d members have left, after %d pings", left, len(sent))
 		}
 	})
 }

@@ -127,6 +127,10 @@ const departureMost = time.Second
 
 // hearGoodbye handles the news that m, alive or suspect here, says that it leaves.
 func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
+	mustAsk := c.keyed(m) && !c.heard(now, m) // neither gossip nor departureDue would tell m
+	if mustAsk && !c.mayAsk(now, m) {
+		return
+	}
 	// A second node that claims the name may be the one that leaves.
 	if cl := c.claimOf(m); cl != nil && cl.alive.Incarnation <= incarnation {
 		c.forgetClaim(cl)
@@ -140,7 +144,7 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 	f := &departure{member: m, expires: now.Add(2 * half)}
 	f.timer.Value = f
 	m.editDetails(func(r *details) { r.departure = f })
-	if c.rng.IntN(c.table.live()) < departureAskers && c.mayAsk(now, m) {
+	if mustAsk || c.rng.IntN(c.table.live()) < departureAskers && c.mayAsk(now, m) {
 		c.askLeaver(f)
 	} else {
 		f.expires = f.expires.Add(c.p.GossipInterval)
