@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -120,6 +121,36 @@ func TestNewcomerIsAskedAboutItsGoodbye(t *testing.T) {
 		}
 		if left == 0 || len(sent) > 8 {
 			t.Errorf("%d members have left, after %d pings", left, len(sent))
+		}
+	})
+}
+
+// mergeRecords merges a table of these records, as the listener of a push/pull or as its dialer.
+func mergeRecords(t *testing.T, m *Memberlist, dialed, join bool, records ...wire.Alive) {
+	b := wire.PushPullHeader{Nodes: len(records), Join: join}.Append(nil)
+	for _, a := range records {
+		b = wire.NodeState{Name: a.Node, Addr: a.Addr, Port: a.Port, Meta: a.Meta, Incarnation: a.Incarnation, Vsn: a.Vsn}.Append(b)
+	}
+	r, remote := readPushPull(t, m, b)
+	defer r.close()
+	remote.asked = dialed
+	m.mergeNodes(remote)
+	synctest.Wait()
+}
+
+func TestFloodOfTablesKeepsNoNewcomerOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, _, sink, id := startCertified(t)
+		flood := slices.Repeat([]wire.Alive{signedRecord("invented", 1, id)}, checksPerSecond+10)
+		record := func(name string) wire.Alive { return signedRecord(name, 1, certifiedIdentity(t, name, ownKey(3))) }
+		if mergeRecords(t, m, false, true, flood...); !slices.Contains(sink.Reasons(), reason.TooManySignatures.String()) {
+			t.Fatal("all records were checked")
+		}
+		if mergeRecords(t, m, false, true, record("joins")); find(m, "joins") == nil {
+			t.Error("a node whose Join has succeeded is no member")
+		}
+		if mergeRecords(t, m, true, false, record("joins"), record("listed")); find(m, "listed") == nil {
+			t.Error("a table that the node has asked for brings no member")
 		}
 	})
 }

@@ -470,8 +470,10 @@ func (m *Memberlist) mergeNodes(remote *remoteState) {
 	m.view.reserve(members)
 	remote.sample = nil // or it would keep the frame in memory until the merge is over
 	asked := m.config.Alive != nil || m.config.IPMustBeChecked()
+	first := true
 	remote.batches(true, func(states []wire.NodeState) bool {
-		states = slices.DeleteFunc(m.verifyStates(states, remote.asked && remote.join), func(r wire.NodeState) bool {
+		states, first = m.verifyStates(remote, states, first), false
+		states = slices.DeleteFunc(states, func(r wire.NodeState) bool {
 			return asked && NodeStateType(r.State) == StateAlive && !m.admit(new(r.Alive()))
 		})
 		m.step(func(s *swim.Core, now time.Time) {

@@ -38,8 +38,8 @@ type identity struct {
 	refused   atomic.Pointer[string]
 	refusedAt atomic.Int64
 
-	mu             sync.Mutex   // leaf
-	gossip, tables rate.Limiter // see checksPerSecond
+	mu                     sync.Mutex   // leaf
+	gossip, pushed, pulled rate.Limiter // see checksPerSecond
 }
 
 func (id *identity) wake() {

@@ -18,9 +18,9 @@ import (
 // signature that it gets. So this file drops a record with a wrong signature, and removes a signature that it has
 // not checked. internal/swim/identity.go decides which member may hold which key.
 
-// checksPerSecond bounds the records that this node checks. Gossip and push/pulls have one such limit each. With
-// certificates, each takes a tenth of a processor at the limit. Answers to this node's inquiries and to its own
-// Join have no limit.
+// checksPerSecond bounds the records that this node checks. Gossip, the push/pulls of other nodes and this node's own
+// have one such limit each, so a liar cannot use up the third. With certificates, each takes a tenth of a processor at
+// the limit. Answers to this node's inquiries and to its own Join have no limit.
 const checksPerSecond = 1000
 
 // mayCheck reports whether l allows another check, and counts a drop if not. A nil l allows every check.
@@ -39,17 +39,20 @@ func (m *Memberlist) verifyGossip(a *wire.Alive) bool {
 	return m.identity == nil || m.verify(a, &m.identity.gossip)
 }
 
-// verifyStates returns the entries of a push/pull that may go to the protocol. joined says that this node has
-// asked for the table in order to join.
-func (m *Memberlist) verifyStates(states []wire.NodeState, joined bool) []wire.NodeState {
+// verifyStates returns those of the states from remote that may go to the protocol. first says that they begin the table.
+func (m *Memberlist) verifyStates(remote *remoteState, states []wire.NodeState, first bool) []wire.NodeState {
 	if m.identity == nil {
 		return states
 	}
-	limit, kept := &m.identity.tables, states[:0]
-	if joined {
-		limit = nil
-	}
-	for _, s := range states {
+	kept := states[:0]
+	for i, s := range states {
+		limit := &m.identity.pushed
+		switch {
+		case remote.join && (remote.asked || first && i == 0): // this node joins, or the one with this record
+			limit = nil
+		case remote.asked:
+			limit = &m.identity.pulled
+		}
 		if a := s.Alive(); NodeStateType(s.State) != StateAlive || m.verify(&a, limit) {
 			s.Vsn = a.Vsn
 			kept = append(kept, s)
