@@ -472,7 +472,7 @@ func (m *Memberlist) mergeNodes(remote *remoteState) {
 	asked := m.config.Alive != nil || m.config.IPMustBeChecked()
 	first := true
 	remote.batches(true, func(states []wire.NodeState) bool {
-		states, first = m.verifyStates(remote, states, first), false
+		states, first = m.verifyStates(remote, origin, states, first), false
 		states = slices.DeleteFunc(states, func(r wire.NodeState) bool {
 			return asked && NodeStateType(r.State) == StateAlive && !m.admit(new(r.Alive()))
 		})

@@ -40,7 +40,7 @@ func (m *Memberlist) verifyGossip(a *wire.Alive) bool {
 }
 
 // verifyStates returns those of the states from remote that may go to the protocol. first says that they begin the table.
-func (m *Memberlist) verifyStates(remote *remoteState, states []wire.NodeState, first bool) []wire.NodeState {
+func (m *Memberlist) verifyStates(remote *remoteState, o swim.Origin, states []wire.NodeState, first bool) []wire.NodeState {
 	if m.identity == nil {
 		return states
 	}
@@ -48,7 +48,7 @@ func (m *Memberlist) verifyStates(remote *remoteState, states []wire.NodeState, 
 	for i, s := range states {
 		limit := &m.identity.pushed
 		switch {
-		case remote.join && (remote.asked || first && i == 0): // this node joins, or the one with this record
+		case o.Trusted(), remote.join && first && i == 0: // this node joins, or the one with this record
 			limit = nil
 		case remote.asked:
 			limit = &m.identity.pulled

@@ -2,13 +2,17 @@ package clustertest
 
 import (
 	"bytes"
+	"io"
 	"net/netip"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-metrics"
+
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/meter/metertest"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 	"github.com/swimguard/memberlist/memberlisttest"
@@ -162,5 +166,53 @@ func TestNameReturnsToAnOwnerWithTheSameKey(t *testing.T) {
 		c.until(repairTime, "the owner has its name", func() bool {
 			return c.everyone(func(m *member) bool { return m.lookup(owner.name).Address() == owner.LocalNode().Address() })
 		})
+	})
+}
+
+// Any member can get lost on purpose. The search for it is a join, whose table must not be checked without a limit.
+func TestLostLiarGetsFewChecks(t *testing.T) {
+	sink := metertest.NewSink(t)
+	inCluster(t, 3, func(conf *memberlist.Config) {
+		authorityRequired.edit(conf)
+		conf.MetricLabels = []metrics.Label{sink.Label}
+	}, func(t *testing.T, c *cluster) {
+		lost := c.remove(2)
+		invented := recordOf(lost, 1, "")
+		invented.Node = []byte("invented")
+		invented = signedAs(invented, authorityRequired.identity(lost.name, 0), keyOf("liar", 0))
+		table := wire.PushPullHeader{Nodes: 1 + 1500}.Append(nil)
+		for _, a := range append([]wire.Alive{signedAs(recordOf(lost, 1, ""), authorityRequired.identity(lost.name, 0), keyOf(lost.name, 0))}, slices.Repeat([]wire.Alive{invented}, 1500)...) {
+			table = wire.NodeState{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn}.Append(table)
+		}
+		lost.Shutdown()
+		c.settle(time.Second)
+		c.untilGone(time.Minute, lost.name)
+		transport, _ := c.network.TransportAt(lost.name, netip.MustParseAddrPort(lost.LocalNode().Address()))
+		l := &listener{Transport: transport, hear: func(l *listener, in *swim.Message) {
+			if seeker := c.members[0].LocalNode(); string(in.Ping.SourceNode) == seeker.Name {
+				l.WriteTo(wire.Ack{SeqNo: in.Ping.SeqNo}.Append(nil), seeker.Address())
+			}
+		}}
+		// The first stream only reads the table, which must show a member that the node knows.
+		known := c.members[1].LocalNode()
+		answer := wire.NodeState{Name: []byte(known.Name), Addr: known.Addr, Port: known.Port}.Append(wire.PushPullHeader{Nodes: 1}.Append(nil))
+		for streams, end := 0, time.After(5*time.Minute); streams < 2; {
+			select {
+			case p := <-transport.PacketCh():
+				body, _ := wire.CutChecksum(p.Buf)
+				l.split(body)
+			case conn := <-transport.StreamCh():
+				conn.Write(answer)
+				io.Copy(io.Discard, conn)
+				conn.Close()
+				answer, streams = table, streams+1
+			case <-end:
+				t.Fatal("nobody looks for the liar")
+			}
+		}
+		c.settle(time.Second)
+		if checked := len(slices.DeleteFunc(sink.Reasons(), func(r string) bool { return r != "signature" })); checked < 1 || checked > 1001 {
+			t.Errorf("%d records were checked", checked)
+		}
 	})
 }

@@ -150,6 +150,9 @@ type Origin struct {
 	first bool       // this node knew only itself when the merge began
 }
 
+// Trusted reports whether the table may bring any number of members.
+func (o Origin) Trusted() bool { return o.asked }
+
 // BeginMerge prepares for the merge of a remote table with n entries, which the shell then
 // hands to Merge in one or more parts. from is the host that has sent the table, or invalid if
 // the transport does not know it. asked says that this node has asked for the table in order to
