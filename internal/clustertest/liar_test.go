@@ -2,7 +2,9 @@ package clustertest
 
 import (
 	"bytes"
+	"crypto/ed25519"
 	"io"
+	"math"
 	"net/netip"
 	"slices"
 	"sync"
@@ -213,6 +215,31 @@ func TestLostLiarGetsFewChecks(t *testing.T) {
 		c.settle(time.Second)
 		if checked := len(slices.DeleteFunc(sink.Reasons(), func(r string) bool { return r != "signature" })); checked < 1 || checked > 1001 {
 			t.Errorf("%d records were checked", checked)
+		}
+	})
+}
+
+// The liar fills the gossip with accusations, and leaves and returns all the time.
+func TestLiarCausesNoJoinStorm(t *testing.T) {
+	inCluster(t, 10, authorityRequired.edit, func(t *testing.T, c *cluster) {
+		l, key := c.startLiar(), keyOf("liar", 0)
+		c.settle(gossipTime)
+		before := c.network.Stats().StreamBytes
+		for i := range uint32(20) {
+			incarnation := highIncarnations()[0] + 10*i
+			for _, m := range c.members[:10] {
+				l.say(wire.Suspect{Incarnation: incarnation, Node: []byte(m.name), From: []byte("liar")})
+			}
+			goodbye := goodbyeOf(l.member, incarnation)
+			goodbye.Sig = wire.Credential{
+				Key: public(key), Started: math.MaxUint32, Signature: ed25519.Sign(key, wire.GoodbyeStatement(nil, goodbye.Node, incarnation, math.MaxUint32)),
+			}.Goodbye()
+			l.say(goodbye, signedAs(recordOf(l.member, incarnation+5, ""), authorityRequired.identity("liar", 0), key))
+			c.settle(100 * time.Millisecond)
+		}
+		// A push/pull has 5 kB at most, and each member begins one in 30 s.
+		if sent := c.network.Stats().StreamBytes - before; sent > 11*5000 || len(c.members[0].events.About("liar")) < 20 {
+			t.Errorf("%d bytes on streams; events: %v", sent, c.members[0].events.About("liar"))
 		}
 	})
 }

@@ -85,7 +85,7 @@ func (c *Core) queueAlive(now time.Time, m *member) {
 func (c *Core) queueNewcomer(now time.Time, m *member, unknown bool) {
 	n := news{kind: wire.TypeAlive, about: m, incarnation: m.incarnation, short: unknown && c.p.Identity.On}
 	headStart := min(2, c.transmitLimit()/newcomerSaving)
-	if c.keyed(m) && c.noteStorm(now) {
+	if unknown && c.keyed(m) && c.noteStorm(now) {
 		headStart = max(headStart, c.transmitLimit()-stormTransmits)
 	}
 	c.queue(now, n, headStart)
