@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"crypto/ed25519"
 	"fmt"
 	"slices"
 	"testing"
@@ -153,4 +154,35 @@ func TestFloodOfTablesKeepsNoNewcomerOut(t *testing.T) {
 			t.Error("a table that the node has asked for brings no member")
 		}
 	})
+}
+
+// A liar can take a member to the limit of the member's own clock. If that is ahead, its refutations are beyond the limit here.
+func TestSignedRecordsNeedNoRightClock(t *testing.T) {
+	for name, identity := range map[string]func(t *testing.T, name string, key ed25519.PrivateKey) *Identity{
+		"Require": func(_ *testing.T, _ string, key ed25519.PrivateKey) *Identity {
+			return &Identity{Key: key, Require: true}
+		},
+		"authority": func(t *testing.T, name string, key ed25519.PrivateKey) *Identity {
+			id := certifiedIdentity(t, name, key)
+			id.Require = false
+			return id
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, _ := tapConfig("self")
+				c.Identity = identity(t, "self", ownKey(1))
+				m, id, high := start(t, c), identity(t, "friend", ownKey(2)), uint32(time.Now().AddDate(0, 2, 0).Unix())
+				first := signedRecord("friend", high, id)
+				first.Vsn = wire.ForNewcomer(first.Vsn)
+				m.tell(first, wire.Suspect{Incarnation: high, Node: friend.Node, From: []byte("liar")}, signedRecord("friend", high+1, id))
+				if n := find(m, "friend"); n == nil || n.State != StateAlive || m.incarnationOf("friend") != high+1 {
+					t.Errorf("friend is %v", n)
+				}
+				if m.tell(signedRecord("self", high, id)); m.incarnationOf("self") >= high {
+					t.Error("the node has gone beyond its own limit")
+				}
+			})
+		})
+	}
 }

@@ -173,6 +173,14 @@ func (c *Core) supersedes(a *wire.Alive, m *member) bool {
 	return a.Incarnation > m.incarnation || c.keyed(m) && !c.credentialOf(m.foreignVersions()).sameKey(c.credentialOf(a.Vsn))
 }
 
+// needsNoClock reports whether a record may have an incarnation beyond the limit. A liar can take a member to the limit of
+// the member's own clock, and nodes whose clocks are behind must still believe its refutations. The limit stays where
+// the name can pass to a member without a key, because that member could not refute.
+func (c *Core) needsNoClock(vsn []byte) bool {
+	k := c.credentialOf(vsn)
+	return k.until > 0 || k.key != nil && c.p.Identity.Require
+}
+
 // accusedIncarnation returns the incarnation at which an accusation of m counts. Accusations are not signed, so
 // they cannot raise the incarnation of a member with a key.
 func (c *Core) accusedIncarnation(m *member, incarnation uint32) uint32 {

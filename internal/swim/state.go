@@ -68,7 +68,7 @@ func (c *Core) plausible(now time.Time, m *member, a *wire.Alive) bool {
 		c.dropped(reason.BadRecord)
 		return false
 	}
-	return c.reachable(now, a.Incarnation, c.roomFor(m, 0))
+	return m != c.self && c.needsNoClock(a.Vsn) || c.reachable(now, a.Incarnation, c.roomFor(m, 0))
 }
 
 // maxJump is how far an incarnation can be above the clock in seconds: 48 days. Members count
@@ -142,7 +142,7 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 	case a.Incarnation == 0 || !addrPort(a.Addr, 0).IsValid() || len(a.Meta) > MaxMeta || len(a.Node) == 0 || len(a.Node) > MaxNameLen:
 		c.dropped(reason.BadRecord)
 		return
-	case !c.reachable(now, a.Incarnation, 0):
+	case !c.needsNoClock(a.Vsn) && !c.reachable(now, a.Incarnation, 0):
 		return
 	case c.table.len() >= maxMembers:
 		c.dropped(reason.TableFull)
