@@ -166,10 +166,14 @@ func (m *Memberlist) judgeIdentity(remote *remoteState) (err error) {
 //   - The listener sends the credentials that the dialer lacks, or none if the dialer has no Identity.
 func (s *tableState) trimCredentials(request *remoteState) {
 	has := make(map[string]uint32) // the incarnations of the members whose keys the dialer has
+	dialer := ""
 	if request != nil {
 		request.batches(false, func(states []wire.NodeState) bool {
 			for _, r := range states {
 				if wire.HasIdentity(r.Vsn) {
+					if len(has) == 0 {
+						dialer = string(r.Name)
+					}
 					has[string(r.Name)] = r.Incarnation
 				}
 			}
@@ -180,6 +184,7 @@ func (s *tableState) trimCredentials(request *remoteState) {
 		e, vsn := s.records[i], s.versions[i]
 		switch {
 		case vsn == nil, e.Node.State == swim.Alive && request == nil && s.join:
+		case e.Node.State == swim.Alive && s.join && e.Node.Name == dialer: // another node may have its name
 		case e.Node.State != swim.Alive, len(has) == 0, has[e.Node.Name] == e.Incarnation:
 			s.versions[i] = wire.Credential{}.Into(vsn)
 		case has[e.Node.Name] == 0:

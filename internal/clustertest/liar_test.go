@@ -243,3 +243,37 @@ func TestLiarCausesNoJoinStorm(t *testing.T) {
 		}
 	})
 }
+
+// Programs end when they are told that their name is taken. The liar's process answers to that name.
+func TestConflictNeedsACertificate(t *testing.T) {
+	var told conflicts
+	inCluster(t, 3, func(conf *memberlist.Config) {
+		if authorityRequired.edit(conf); conf.Name == "m01" {
+			conf.Conflict = &told
+		}
+	}, func(t *testing.T, c *cluster) {
+		l := c.startLiar()
+		squatter := c.startWith("m01", nil, c.network.Transport("squatter"))
+		c.remove(4)
+		for _, forged := range forgeries(authorityRequired, recordOf(squatter, highIncarnations()[0], "")) {
+			l.say(forged)
+			c.settle(time.Second)
+		}
+		if told.has(conflictOf(c.members[1].LocalNode().Address(), squatter.LocalNode().Address())) {
+			t.Error("m01 was told of a conflict")
+		}
+	})
+}
+
+// Both processes start in the same second, and so have the same incarnation.
+func TestCopyOfAnIdentityLearnsThatItsNameIsTaken(t *testing.T) {
+	eachTrust(t, 3, func(t *testing.T, c *cluster, tr trust) {
+		first, second := c.create("twin", c.network.Transport("first")), c.create("twin", c.network.Transport("second"))
+		first.join(c.members[0])
+		c.settle(time.Second)
+		second.join(c.members[0])
+		if c.settle(100 * time.Millisecond); second.Status().NameTakenBy != first.LocalNode().Address() {
+			t.Errorf("status: %v", second.Status())
+		}
+	})
+}

@@ -77,6 +77,9 @@ func (c *Core) Compare(a *wire.Alive) (known, old bool) {
 		return false, false
 	}
 	have := c.credentialOf(m.foreignVersions())
+	if m == c.self && addrPort(a.Addr, a.Port) != m.endpoint().Addr {
+		return true, false // ownNameClaimed needs the certificate
+	}
 	return true, have.signed && have.sameKey(c.credentialOf(a.Vsn)) && a.Incarnation <= m.incarnation
 }
 

@@ -30,6 +30,9 @@ func (c *Core) ownNameClaimed(now time.Time, a *wire.Alive, port uint16) {
 		c.renew(a.Incarnation)
 		c.announce(now)
 	}
+	if id := c.p.Identity; id.Require && id.Authority && c.credentialOf(a.Vsn).until == 0 {
+		return // no member would list that node
+	}
 	pause := c.p.ProbeTimeout
 	if r.answered {
 		pause = conflictPause
