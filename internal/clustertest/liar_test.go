@@ -277,3 +277,22 @@ func TestCopyOfAnIdentityLearnsThatItsNameIsTaken(t *testing.T) {
 		}
 	})
 }
+
+// The member has crashed and come back at another address, and the liar has got the old one.
+func TestLiarAtAFormerAddressGetsNoName(t *testing.T) {
+	eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
+		l := c.startLiar()
+		old := c.crash(1)
+		c.untilGone(time.Minute, old.name)
+		c.start(old.name, c.network.Transport("moved"))
+		c.untilAllSee(gossipTime, 5)
+		transport, _ := c.network.TransportAt("squatter", netip.MustParseAddrPort(old.LocalNode().Address()))
+		squatter := c.startWith(old.name, nil, transport)
+		c.remove(5)
+		for _, forged := range forgeries(tr, recordOf(squatter, highIncarnations()[0], "forged")) {
+			l.say(forged)
+			c.settle(time.Second)
+		}
+		c.told(old.name, "join fail join")
+	})
+}

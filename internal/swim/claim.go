@@ -62,7 +62,7 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 		c.ownNameClaimed(now, a, port)
 	case byFormer && !c.supersedes(a, m):
 		// old news from the time before the name moved
-	case byFormer && !former.left:
+	case byFormer && !former.left && (former.key == nil || c.credentialOf(a.Vsn).signedBy(former.key)):
 		c.formerClaims(now, former, a, port)
 	case c.reclaimable(now, m):
 		c.moveName(now, m, a, port)
@@ -204,7 +204,7 @@ func (c *Core) nameIsFree(now time.Time, m *member) {
 
 // moveName gives the name of m, which is dead or has left, to the node at another address.
 func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
-	f := &former{member: m, at: m.endpoint(), checksum: m.node.PMax >= 5, left: m.node.State == Left}
+	f := &former{member: m, at: m.endpoint(), checksum: m.node.PMax >= 5, left: m.node.State == Left, key: c.KeyOf(m.node.Name)}
 	c.replace(now, m, a, port)
 	f.timer.Value = f
 	h := m.editHistory()
@@ -233,6 +233,7 @@ type former struct {
 	member   *member // the present owner
 	at       Endpoint
 	checksum bool
+	key      []byte      // its own, or nil; the address may belong to a liar by now
 	left     bool        // it gave the name up, so it is not asked, and has no better claim than others
 	asked    int         // how often it was due to be asked
 	seq      uint32      // of the last ping to it, or 0

@@ -46,6 +46,8 @@ func (k credential) sameKey(other credential) bool {
 	return k.key != nil && bytes.Equal(k.key, other.key)
 }
 
+func (k credential) signedBy(key []byte) bool { return k.signed && bytes.Equal(k.key, key) }
+
 // keyed reports whether m is another member whose key this node knows.
 func (c *Core) keyed(m *member) bool {
 	return m != c.self && c.credentialOf(m.foreignVersions()).key != nil
