@@ -6,13 +6,17 @@ package memberlist
 import (
 	"bytes"
 	"context"
+	"crypto/ed25519"
+	"fmt"
 	"io"
+	"math"
 	"net"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/rate"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -30,6 +34,7 @@ type fuzzWrap struct {
 	sealVersion uint8
 	compress    string // "lzw", "snappy" or none
 	checksum    bool
+	certified   bool // the node requires certificates
 }
 
 // fuzzWraps holds the ways to wrap a fuzzed message so that it reaches the node: plain,
@@ -44,6 +49,7 @@ var fuzzWraps = []fuzzWrap{
 	{name: "checksum", checksum: true},
 	{name: "everything", label: "blue", sealed: true, sealVersion: sealUnpadded, compress: "lzw", checksum: true},
 	{name: "raw bytes to a node with a key and a label", label: "blue", sealed: true, sealVersion: 255},
+	{name: "certified", certified: true},
 	{name: "version 2", sealed: true, sealVersion: seal.Addressed},
 	{name: "version 2 and everything", label: "blue", sealed: true, sealVersion: seal.Addressed, compress: "lzw", checksum: true},
 	{name: "version 2 with a wrong clock, or without a handshake", sealed: true, sealVersion: seal.Unaddressed},
@@ -51,17 +57,21 @@ var fuzzWraps = []fuzzWrap{
 
 // fuzzNode returns a node without sockets, whose only goroutine is a writeLoop. The fuzz targets call what
 // packetLoop and streamLoop would call.
-func fuzzNode(f *testing.F, label string, sealed bool) (*Memberlist, *tapTransport) {
+func fuzzNode(f *testing.F, w fuzzWrap) (*Memberlist, *tapTransport) {
 	conf, tap := tapConfig("a")
-	conf.Label = label
-	if sealed {
+	conf.Label = w.label
+	if w.sealed {
 		conf.Keyring, _ = NewKeyring(nil, fuzzKey)
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
 	m := &Memberlist{
-		config: conf, created: time.Now().Add(-time.Minute), name: conf.Name, label: []byte(label), transport: tap, aware: tap,
+		config: conf, created: time.Now().Add(-time.Minute), name: conf.Name, label: []byte(w.label), transport: tap, aware: tap,
 		log: newLogger(conf), meter: meter.New(nil), waits: make(map[swim.Ticket]chan<- swim.Completion),
 		wakeup: newWakeup(), ctx: ctx, cancel: cancel, stop: make(chan struct{}), done: make(chan struct{}),
+	}
+	if w.certified {
+		conf.Identity = fuzzIdentity("a")
+		m.identity = &identity{Identity: *conf.Identity}
 	}
 	m.streams.init()
 	m.renew()
@@ -77,14 +87,51 @@ func (m *Memberlist) renew() {
 	self := m.selfNode(net.IPv4(10, 0, 0, 1).To4(), 7946, nil)
 	m.self.Store(self)
 	member := *self
+	if id := m.identity; id != nil {
+		id.gossip, id.pushed = rate.Limiter{}, rate.Limiter{}
+		first := m.swim.Introduce(time.Now(), (*swim.Node)(self), wire.Credential{Key: id.publicKey(), Certificate: id.Certificate})
+		first.Signature, _ = sign(id.Key, first.Bytes(nil))
+	}
 	m.step(func(s *swim.Core, now time.Time) {
 		s.Start(now, (*swim.Node)(&member))
 		for _, name := range []string{"b", "c"} {
-			s.Handle(now, alive(*testkit.Alive(name, 5, name[0]-'a'+1)))
+			a := *testkit.Alive(name, 5, name[0]-'a'+1)
+			if m.identity != nil {
+				a = fuzzRecord(name, 5)
+			}
+			s.Handle(now, alive(a))
 		}
 		s.ForgetNews()
 	})
 }
+
+// fuzzIdentity is the same in each process, so that the signatures in the corpus stay right.
+func fuzzIdentity(name string) *Identity {
+	key := ownKey(name[0])
+	certificate, _ := SignMember(ownKey(0), "", name, publicKeyOf(key), time.Unix(math.MaxUint32, 0))
+	return &Identity{Key: key, Certificate: certificate, Authorities: []ed25519.PublicKey{publicKeyOf(ownKey(0))}, Require: true}
+}
+
+// fuzzRecord returns a record that its member has signed. The metadata is the name and the incarnation.
+func fuzzRecord(name string, incarnation uint32) wire.Alive {
+	a := *testkit.Alive(name, incarnation, name[0]-'a'+1)
+	a.Meta = fmt.Append(nil, name, incarnation)
+	return signedBy(a, fuzzIdentity(name))
+}
+
+// signedInputs returns messages for a certified node, as packets and as a push/pull: an update, a newcomer, its own record and a goodbye.
+func signedInputs() (packets [][]byte, pushPull []byte) {
+	pushPull = wire.PushPullHeader{Nodes: 3, Join: true}.Append(nil)
+	for _, name := range []string{"b", "d", "a"} {
+		a := fuzzRecord(name, 6)
+		packets = append(packets, a.Append(nil), wire.Ack{Alive: a.Append(nil)[1:]}.Append(nil))
+		pushPull = stateOf(a).Append(pushPull)
+	}
+	goodbye := wire.Credential{Key: publicKeyOf(ownKey('c')), Signature: ed25519.Sign(ownKey('c'), wire.GoodbyeStatement(nil, []byte("c"), 5, 0))}
+	return append(packets, wire.Dead{Incarnation: 5, Node: []byte("c"), From: []byte("c"), Sig: goodbye.Goodbye()}.Append(nil)), pushPull
+}
+
+var certifiedWay = byte(slices.IndexFunc(fuzzWraps, func(w fuzzWrap) bool { return w.certified }))
 
 // goldenInputs returns the messages of a file in testdata/wire up to 2048 bytes.
 func goldenInputs(f *testing.F, file string) (inputs [][]byte) {
@@ -149,6 +196,11 @@ func FuzzPacketPath(f *testing.F) {
 	for i, b := range append(goldenInputs(f, "packets.json"), goldenInputs(f, "malformed.json")...) {
 		f.Add(byte(i), b)
 		f.Add(byte(0), b)
+		f.Add(certifiedWay, b)
+	}
+	signed, _ := signedInputs()
+	for _, b := range signed {
+		f.Add(certifiedWay, b)
 	}
 	type node struct {
 		m   *Memberlist
@@ -156,7 +208,7 @@ func FuzzPacketPath(f *testing.F) {
 	}
 	nodes := make([]node, len(fuzzWraps))
 	for i, w := range fuzzWraps {
-		nodes[i].m, nodes[i].tap = fuzzNode(f, w.label, w.sealed)
+		nodes[i].m, nodes[i].tap = fuzzNode(f, w)
 	}
 	f.Fuzz(func(t *testing.T, way byte, in []byte) {
 		if len(in) > 64<<10 {
@@ -187,7 +239,7 @@ func FuzzPacketPath(f *testing.F) {
 }
 
 // checkFuzzed checks that the table is consistent, has at most most members, and that the
-// node is alive in it.
+// node is alive in it. A certified node must list only what members have signed.
 func checkFuzzed(t *testing.T, m *Memberlist, most int) {
 	t.Helper()
 	m.mu.Lock()
@@ -201,6 +253,15 @@ func checkFuzzed(t *testing.T, m *Memberlist, most int) {
 	if self := m.swim.Self(); self == nil || self.State != StateAlive {
 		t.Error("the node believes itself gone")
 	}
+	for n := range m.swim.Members {
+		if m.identity == nil || n.Name == "a" {
+			continue
+		}
+		if !slices.Contains([]string{"b5", "b6", "c5", "d6"}, string(n.Meta)) || n.Name != string(n.Meta[:1]) || n.Addr.To4()[3] != n.Name[0]-'a'+1 ||
+			n.State == swim.Left && n.Name != "c" || !bytes.Equal(m.swim.KeyOf(n.Name), publicKeyOf(ownKey(n.Name[0]))) {
+			t.Errorf("nobody has signed %+v", n.Node)
+		}
+	}
 }
 
 // FuzzStreamPath gives the input to a node as an incoming stream, in segments of any
@@ -211,6 +272,8 @@ func FuzzStreamPath(f *testing.F) {
 		f.Add(byte(i), byte(i), b)
 		f.Add(byte(0), byte(255), b)
 	}
+	_, signed := signedInputs()
+	f.Add(certifiedWay, byte(255), signed)
 	raw := slices.IndexFunc(fuzzWraps, func(w fuzzWrap) bool { return w.sealVersion == 255 })
 	f.Add(byte(raw), byte(0), append(append(labelHeader("blue"), byte(wire.TypeEncrypt), 0, 0, 0, seal.Overhead+1), wrapFuzzed(len(fuzzWraps)-1, challengeMessage)...))
 	type node struct {
@@ -219,7 +282,7 @@ func FuzzStreamPath(f *testing.F) {
 	}
 	nodes := make([]node, len(fuzzWraps))
 	for i, w := range fuzzWraps {
-		nodes[i].m, nodes[i].tap = fuzzNode(f, w.label, w.sealed)
+		nodes[i].m, nodes[i].tap = fuzzNode(f, w)
 	}
 	f.Fuzz(func(t *testing.T, way, step byte, in []byte) {
 		if len(in) > 256<<10 {

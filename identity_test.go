@@ -48,9 +48,19 @@ func certifiedIdentity(t *testing.T, name string, key ed25519.PrivateKey) *Ident
 
 // signedRecord returns the record of friend, with another name and incarnation, as id signs it.
 func signedRecord(name string, incarnation uint32, id *Identity) wire.Alive {
-	a, shown := friend, wire.Credential{Key: id.publicKey(), Certificate: id.Certificate}
-	a.Node, a.Incarnation, a.Meta, a.Vsn = []byte(name), incarnation, fmt.Append(nil, incarnation), shown.Into(a.Vsn)
-	shown.Signature, _ = sign(id.Key, wire.AliveStatement(nil, &a, shown))
+	a := friend
+	a.Node, a.Incarnation, a.Meta = []byte(name), incarnation, fmt.Append(nil, incarnation)
+	return signedBy(a, id)
+}
+
+func stateOf(a wire.Alive) wire.NodeState {
+	return wire.NodeState{Name: a.Node, Addr: a.Addr, Port: a.Port, Meta: a.Meta, Incarnation: a.Incarnation, Vsn: a.Vsn}
+}
+
+func signedBy(a wire.Alive, id *Identity) wire.Alive {
+	shown := wire.Credential{Key: id.publicKey(), Certificate: id.Certificate}
+	a.Vsn = shown.Into(a.Vsn)
+	shown.Signature = ed25519.Sign(id.Key.(ed25519.PrivateKey), wire.AliveStatement(nil, &a, shown))
 	a.Vsn = shown.Into(a.Vsn)
 	return a
 }

@@ -130,7 +130,7 @@ func TestNewcomerIsAskedAboutItsGoodbye(t *testing.T) {
 func mergeRecords(t *testing.T, m *Memberlist, dialed, join bool, records ...wire.Alive) {
 	b := wire.PushPullHeader{Nodes: len(records), Join: join}.Append(nil)
 	for _, a := range records {
-		b = wire.NodeState{Name: a.Node, Addr: a.Addr, Port: a.Port, Meta: a.Meta, Incarnation: a.Incarnation, Vsn: a.Vsn}.Append(b)
+		b = stateOf(a).Append(b)
 	}
 	r, remote := readPushPull(t, m, b)
 	defer r.close()
