@@ -296,3 +296,68 @@ func TestLiarAtAFormerAddressGetsNoName(t *testing.T) {
 		c.told(old.name, "join fail join")
 	})
 }
+
+// Acks are not signed. With five members the liar is one of the three helpers of every probe.
+func TestLyingHelperHidesACrashOnlyInASmallCluster(t *testing.T) {
+	edit := func(conf *memberlist.Config) {
+		if authorityRequired.edit(conf); conf.Name == "liar" {
+			conf.ProbeInterval = 0 // it accuses nobody
+		}
+	}
+	for n, hidden := range map[int]bool{5: true, 8: false} {
+		inCluster(t, n-1, edit, func(t *testing.T, c *cluster) {
+			c.startListeningLiar(func(l *listener, in *swim.Message) {
+				if req := in.IndirectPing; in.Type == wire.TypeIndirectPing {
+					from, _ := netip.AddrFromSlice(req.SourceAddr)
+					l.WriteTo(wire.Ack{SeqNo: req.SeqNo}.Append(nil), netip.AddrPortFrom(from, req.SourcePort).String())
+				}
+			})
+			c.remove(n - 1)
+			victim, began := c.crash(1), time.Now()
+			for time.Since(began) < 2*time.Minute && !c.everyone(func(m *member) bool { return m.lookup(victim.name) == nil }) {
+				c.settle(time.Second)
+			}
+			if took := time.Since(began); took >= 2*time.Minute != hidden {
+				t.Errorf("with %d members the crash was hidden for %v", n, took)
+			}
+		})
+	}
+}
+
+// Nodes keep nothing of a member that they have forgotten.
+func TestRecordingOfAForgottenMemberDelaysItsReturn(t *testing.T) {
+	inCluster(t, 5, authorityRequired.edit, func(t *testing.T, c *cluster) {
+		l, old, records, _ := c.recordALife()
+		for range 3 {
+			l.say(records[0])
+			c.untilAllSee(gossipTime, 6)
+			c.untilGone(time.Minute, old.name)
+			c.settle(35 * time.Second)
+		}
+		c.start(old.name, c.network.Transport(old.name))
+		if held := c.untilAllSee(time.Minute, 6); held < 25*time.Second {
+			t.Errorf("the member was held for %v only; correct docs/identity.md", held)
+		}
+	})
+}
+
+// A forged witness makes a forged verdict count after ProbeTimeout. Only a certificate keeps the name from the liar then.
+func TestLiarRemovesAMemberThatPauses(t *testing.T) {
+	eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
+		l, victim := c.startLiar(), c.remove(1)
+		id := &memberlist.Identity{Key: keyOf("liar", 0)}
+		squatter := c.startWith(victim.name, id, c.network.Transport("squatter"))
+		c.remove(4)
+		c.network.Pause(victim.name)
+		for range 20 {
+			l.say(wire.Suspect{Incarnation: math.MaxUint32 - 1, Node: []byte(victim.name), From: []byte("liar"), Ended: true})
+			l.say(wire.Dead{Incarnation: math.MaxUint32 - 1, Node: []byte(victim.name), From: []byte("liar")})
+			l.say(signedAs(recordOf(squatter, highIncarnations()[0], ""), id, keyOf("liar", 0)))
+			c.settle(50 * time.Millisecond)
+		}
+		c.network.Resume(victim.name)
+		if n := c.members[0].lookup(victim.name); (n == nil) != tr.certifies() || n != nil && n.Address() != squatter.LocalNode().Address() {
+			t.Errorf("after a pause of 1.6 s the name belongs to %v", n)
+		}
+	})
+}
