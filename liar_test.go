@@ -15,11 +15,9 @@ import (
 // What one node with an Identity does with the messages of a malicious member. For whole clusters see internal/clustertest.
 
 // startFirstUse starts a quiet node that knows friend, which has the returned Identity.
-func startFirstUse(t *testing.T, edit func(*Config)) (*Memberlist, *tapTransport, *Identity) {
+func startFirstUse(t *testing.T) (*Memberlist, *tapTransport, *Identity) {
 	c, tap := tapConfig("self")
-	if c.Identity = (&Identity{Key: ownKey(1)}); edit != nil {
-		edit(c)
-	}
+	c.Identity = &Identity{Key: ownKey(1)}
 	m, id := start(t, c), &Identity{Key: ownKey(2)}
 	m.tell(signedRecord("friend", 1, id))
 	return m, tap, id
@@ -50,7 +48,7 @@ func TestOneGuessedAckChangesNoKey(t *testing.T) {
 	for name, answer := range map[string][]byte{"another key": forged.Append(nil)[1:], "no key": nil} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				m, tap, id := startFirstUse(t, nil)
+				m, tap, id := startFirstUse(t)
 				kept := func() bool {
 					key, _ := m.MemberKey("friend")
 					return key.Equal(id.publicKey())
@@ -79,7 +77,7 @@ func TestOneGuessedAckChangesNoKey(t *testing.T) {
 // The liar uses up the checks of signatures, and the questions.
 func TestFloodOfQuestionsHidesNoRefutation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, tap, id := startFirstUse(t, nil)
+		m, tap, id := startFirstUse(t)
 		invented := signedRecord("", 1, &Identity{Key: ownKey(3)})
 		for i := range 2 * checksPerSecond {
 			invented.Node = fmt.Append(nil, "invented", i)
@@ -97,7 +95,7 @@ func TestFloodOfQuestionsHidesNoRefutation(t *testing.T) {
 // An unsigned goodbye of a member with a key is not gossiped. So only the node's question lets the member answer.
 func TestNewcomerIsAskedAboutItsGoodbye(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, tap, id := startFirstUse(t, nil)
+		m, tap, id := startFirstUse(t)
 		time.Sleep(time.Second)
 		var names []string // nobody has heard these members
 		for i := range 20 {
@@ -185,4 +183,17 @@ func TestSignedRecordsNeedNoRightClock(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The node has heard the liar first, which has named the true key with a late start.
+func TestUnsignedStartIsNotBelieved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, tap, id := startFirstUse(t)
+		forged, real := signedRecord("new", 1000, id), signedRecord("new", 1, id)
+		forged.Vsn = wire.Credential{Key: id.publicKey(), Started: 1000}.Into(forged.Vsn)
+		m.tell(forged, real)
+		if m.tell(wire.Ack{SeqNo: asked(tap, "new"), Alive: real.Append(nil)[1:]}); string(find(m, "new").Meta) != "1" {
+			t.Errorf("the metadata is %q", find(m, "new").Meta)
+		}
+	})
 }

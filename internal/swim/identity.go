@@ -127,7 +127,7 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 		return false
 	case sameKey && got.started < have.started && (former == nil || former.left):
 		// A liar may have driven the incarnation of a former process up, and recorded it. Or m's clock was set back.
-		if newer && !moved {
+		if !moved && (newer || !have.signed) {
 			c.hearsay(now, m, a)
 		}
 		return false
