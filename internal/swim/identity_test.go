@@ -224,7 +224,7 @@ func (k *keyedCore) pass(d time.Duration) {
 func (k *keyedCore) settle() {
 	c, fx := k.c, new(Effects)
 	c.Take(fx)
-	if err := c.Check(); err != nil {
+	if err := c.CheckAt(k.now); err != nil {
 		k.t.Fatal(err)
 	}
 	k.wake = k.wake || fx.Sign
