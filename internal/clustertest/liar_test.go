@@ -361,3 +361,20 @@ func TestLiarRemovesAMemberThatPauses(t *testing.T) {
 		}
 	})
 }
+
+// The liar brings the former process back, and refutes for it with one record after the other.
+func TestRecordingOfAForgottenMemberKeepsNoSuccessorOut(t *testing.T) {
+	inCluster(t, 5, authorityRequired.edit, func(t *testing.T, c *cluster) {
+		l, old, records, _ := c.recordALife()
+		l.say(records[0])
+		at := c.start(old.name, c.network.Transport("successor")).LocalNode().Address()
+		// A node that hears the claim late has nobody to confirm its suspicion, which then takes 24 s.
+		for _, record := range records[1:] {
+			l.say(record)
+			if c.settle(3 * time.Second); c.everyone(func(m *member) bool { n := m.lookup(old.name); return n != nil && n.Address() == at }) {
+				return
+			}
+		}
+		t.Error("the new process is still not listed everywhere")
+	})
+}

@@ -78,11 +78,11 @@ func (c *Core) Compare(a *wire.Alive) (known, old bool) {
 	if m == nil {
 		return false, false
 	}
-	have := c.credentialOf(m.foreignVersions())
+	have, got := c.credentialOf(m.foreignVersions()), c.credentialOf(a.Vsn)
 	if m == c.self && addrPort(a.Addr, a.Port) != m.endpoint().Addr {
 		return true, false // ownNameClaimed needs the certificate
 	}
-	return true, have.signed && have.sameKey(c.credentialOf(a.Vsn)) && a.Incarnation <= m.incarnation
+	return true, have.signed && have.sameKey(got) && a.Incarnation <= m.incarnation && got.started <= have.started
 }
 
 // Refusal returns why the credential in a record is not enough for a member. A key that this node knows
@@ -117,7 +117,7 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 	sameKey, newer := have.sameKey(got), a.Incarnation > m.incarnation
 	former := m.formerAt(addrPort(a.Addr, a.Port))
 	switch {
-	case sameKey && have.signed && !newer:
+	case sameKey && have.signed && !newer && !(moved && got.signed && got.started > have.started):
 		return false // old news
 	case got.until > have.until && !(sameKey && have.signed) && (newer || moved && have.key != nil):
 		// The certificate that lasts longer wins, even against a thief who answers with the former key.
@@ -125,7 +125,7 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 			c.replace(now, m, a, a.Port)
 		}
 		return false
-	case sameKey && got.started < have.started && (former == nil || former.left):
+	case sameKey && got.started < c.latestStart(m, have) && (former == nil || former.left):
 		// A liar may have driven the incarnation of a former process up, and recorded it. Or m's clock was set back.
 		if !moved && (newer || !have.signed) {
 			c.hearsay(now, m, a)
@@ -151,6 +151,17 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 		c.hearsay(now, m, a)
 	}
 	return false
+}
+
+// latestStart returns the start of m's process, or that of a later one with m's key which claims m's name. So recordings
+// cannot refute for m while its successor waits.
+func (c *Core) latestStart(m *member, have credential) uint32 {
+	if cl := c.claimOf(m); cl != nil {
+		if k := c.credentialOf(cl.alive.Vsn); k.signedBy(have.key) {
+			return max(have.started, k.started)
+		}
+	}
+	return have.started
 }
 
 // outlasts reports whether this node's certificate wins against the one in a record with its name.
