@@ -122,6 +122,9 @@ func (r *packetReader) dispatchDoubtful(kind wire.Type, body []byte) {
 	if kind == wire.TypeDead {
 		r.pings = packetPings // answer no further ping: its ack would say that this node has used the dead message
 	}
+	if r.isTimeless(kind, body) {
+		r.addToBatch(kind, body) // cannot fail: isTimeless has decoded it
+	}
 	if kind != wire.TypePing && kind != wire.TypeAck || r.pings >= packetPings {
 		return
 	}
@@ -132,6 +135,21 @@ func (r *packetReader) dispatchDoubtful(kind wire.Type, body []byte) {
 		return
 	}
 	r.m.step(func(s *swim.Core, now time.Time) { r.sender = s.HandleDoubtful(now, in) })
+}
+
+// isTimeless reports whether news in a doubtful packet may be used: see swim.Core.IsTimeless.
+func (r *packetReader) isTimeless(kind wire.Type, body []byte) bool {
+	news := kind == wire.TypeAlive || kind == wire.TypeSuspect || kind == wire.TypeDead
+	if !news || r.m.identity == nil || r.sealing != swim.SealNew {
+		return false
+	}
+	var in swim.Message
+	if in.Decode(kind, body) != nil {
+		return false
+	}
+	r.m.mu.Lock()
+	defer r.m.mu.Unlock()
+	return r.m.swim.IsTimeless(&in)
 }
 
 // hold keeps an unproven packet, and challenges its sender.

@@ -2,6 +2,7 @@ package memberlist_test
 
 import (
 	"bytes"
+	"crypto/ed25519"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -215,42 +216,67 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// A holder of the key makes all nodes refuse all packets, again and again. Pings and acks still work.
-func TestForgedSessionsBuryNobody(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newRecordedCluster(t, 4, func(conf *memberlist.Config) { conf.DisableTcpPings = true }, nil)
-		key, err := seal.NewKey([]byte(recordedKey))
-		c.must(err)
-		sessions := map[uint64]seal.Header{}
-		c.locked(func() {
-			for _, p := range c.packets {
-				h := seal.Header(p)
-				sessions[h.Session()] = h
-			}
-		})
-		forger := c.network.Transport("forger")
-		c.events.Reset()
-		for round := range uint32(6) {
-			for _, h := range sessions {
-				h[0] = seal.Unaddressed
-				binary.BigEndian.PutUint32(h[13:], uint32(time.Now().Unix()))
-				binary.BigEndian.PutUint32(h[17:], binary.BigEndian.Uint32(h[17:])+1<<30+round)
-				var cipher seal.Cipher
-				cipher.Reset(&key, &h, new(seal.Scope))
-				for _, n := range c.nodes {
-					forger.WriteTo(cipher.Seal(h[:], []byte{byte(wire.TypeUser)}), n.Addr())
-				}
-			}
-			time.Sleep(10 * time.Second)
-			c.must(c.nodes[0].list.SendBestEffort(c.nodes[1].list.LocalNode(), []byte("packet")))
-		}
-		if events := c.events.All(); len(events) > 0 {
-			t.Errorf("events: %v", events)
-		}
-		if c.timesTold(c.nodes[1], "packet") > 0 {
-			t.Error("the attack does not work")
+// forgeSessions makes all nodes refuse all packets, for three minutes. Every 10 s it also sends what lie returns, if not nil.
+func (c *recordedCluster) forgeSessions(lie func() []byte) {
+	key, err := seal.NewKey([]byte(recordedKey))
+	c.must(err)
+	sessions := map[uint64]seal.Header{}
+	c.locked(func() {
+		for _, p := range c.packets {
+			h := seal.Header(p)
+			sessions[h.Session()] = h
 		}
 	})
+	forger := c.network.Transport("forger")
+	send := func(h seal.Header, msg []byte) {
+		var cipher seal.Cipher
+		cipher.Reset(&key, &h, new(seal.Scope))
+		for _, n := range c.nodes {
+			forger.WriteTo(cipher.Seal(h[:], msg), n.Addr())
+		}
+	}
+	var own seal.Sender
+	c.events.Reset()
+	for round := range uint32(18) {
+		for _, h := range sessions {
+			h[0] = seal.Unaddressed
+			binary.BigEndian.PutUint32(h[13:], uint32(time.Now().Unix()))
+			binary.BigEndian.PutUint32(h[17:], binary.BigEndian.Uint32(h[17:])+1<<30+round)
+			send(h, []byte{byte(wire.TypeUser)})
+		}
+		if time.Sleep(time.Second); lie != nil {
+			send(own.Next(seal.Time{Unix: time.Now().Unix()}, &key, false), lie())
+		}
+		time.Sleep(9 * time.Second)
+		c.must(c.nodes[0].list.SendBestEffort(c.nodes[1].list.LocalNode(), []byte("packet")))
+	}
+}
+
+// Pings and acks still work. With identities refutations do too.
+func TestForgedSessionsBuryNobody(t *testing.T) {
+	for _, accuses := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newRecordedCluster(t, 4, func(conf *memberlist.Config) {
+				if conf.DisableTcpPings = true; accuses {
+					_, key, _ := ed25519.GenerateKey(nil)
+					conf.Identity, conf.PushPullInterval = &memberlist.Identity{Key: key}, 0 // a push/pull would bring the refutation
+				}
+			}, nil)
+			var lie func() []byte
+			if accuses {
+				lie = func() []byte {
+					return wire.Dead{Incarnation: uint32(time.Now().Unix()), Node: []byte(c.nodes[2].Name()), From: []byte("liar")}.Append(nil)
+				}
+			}
+			c.forgeSessions(lie)
+			if events := c.events.All(); len(events) > 0 {
+				t.Errorf("events: %v", events)
+			}
+			if c.timesTold(c.nodes[1], "packet") > 0 {
+				t.Error("the attack does not work")
+			}
+		})
+	}
 }
 
 // replay sends the recordings to all nodes. It returns how many it has sent.
@@ -286,7 +312,7 @@ func (c *recordedCluster) replay(packets, streams [][]byte) (sent int) {
 // one machine is suspended for ten minutes. The proofs cost two packets for each pair of nodes, once.
 func TestClocks(t *testing.T) {
 	testkit.Slow(t)
-	packets, minutes := map[bool]int{}, 22
+	packets, minutes := map[bool]int{}, 30
 	if testkit.RaceEnabled {
 		minutes = 14 // too slow to compare the numbers of packets
 	}

@@ -73,6 +73,22 @@ func (c *Core) HandleDoubtful(now time.Time, m *Message) (sender Endpoint) {
 	return sender
 }
 
+// IsTimeless reports whether a recording of the message could do no harm, because members have keys. That holds for a
+// member's newer record with its signature, and for a new accusation of this node. So members can still refute while a
+// holder of the cluster's key makes their packets look like recordings. The signature need not be checked yet.
+func (c *Core) IsTimeless(in *Message) bool {
+	switch in.Type {
+	case wire.TypeSuspect:
+		return string(in.Suspect.Node) == c.p.Name && in.Suspect.Incarnation >= c.incarnation
+	case wire.TypeDead:
+		return string(in.Dead.Node) == c.p.Name && in.Dead.Incarnation >= c.incarnation
+	}
+	a := &in.Alive
+	m := c.table.find(a.Node)
+	return m != nil && m != c.self && a.Incarnation > m.incarnation && addrPort(a.Addr, a.Port) == m.endpoint().Addr &&
+		c.credentialOf(a.Vsn).signedBy(c.KeyOf(m.node.Name))
+}
+
 // Challenge asks a node for a packet that is certainly new.
 func (c *Core) Challenge(to Endpoint) {
 	if to.Name == "" && c.p.RequiresNames {
