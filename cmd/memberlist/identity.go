@@ -18,7 +18,7 @@ func identityUsage(w io.Writer) {
 	fmt.Fprint(w, `Usage: memberlist identity FILE
 
 Prints the public key for the private key in FILE, and makes that file if it is missing.
-The file is for the -identity of an agent, or for the -key-file of the verb authority.
+The file is for the -identity of an agent, or for the -private-key of the verb authority.
 `)
 }
 
@@ -43,14 +43,14 @@ type authorityOptions struct {
 
 func (o *authorityOptions) flags() *flag.FlagSet {
 	fs := flag.NewFlagSet("authority", flag.ContinueOnError)
-	fs.StringVar(&o.keyFile, "key-file", "", "`file` with the authority's key, which the verb identity has made")
+	fs.StringVar(&o.keyFile, "private-key", "", "`file` with the authority's key, which the verb identity has made")
 	fs.StringVar(&o.label, "label", "", "the cluster's `label`")
 	fs.StringVar(&o.lasts, "for", "365d", "`time` until the certificate expires, such as 90d or 12h")
 	return fs
 }
 
 func authorityUsage(w io.Writer) {
-	fmt.Fprint(w, `Usage: memberlist authority -key-file FILE [flags] NAME PUBLIC_KEY
+	fmt.Fprint(w, `Usage: memberlist authority -private-key FILE [flags] NAME PUBLIC_KEY
 
 Prints the -certificate for the member NAME. PUBLIC_KEY is what the verb identity prints
 on that member. If two keys have a certificate for one name, the one that ends later wins.
@@ -74,7 +74,7 @@ func authorityCommand(args []string, std streams) int {
 
 func (o *authorityOptions) sign(args []string) ([]byte, error) {
 	if o.keyFile == "" || len(args) < 2 {
-		return nil, usagef("give -key-file, the member's NAME and its PUBLIC_KEY")
+		return nil, usagef("give -private-key, the member's NAME and its PUBLIC_KEY")
 	}
 	lasts, err := time.ParseDuration(o.lasts)
 	if number, inDays := strings.CutSuffix(o.lasts, "d"); inDays {

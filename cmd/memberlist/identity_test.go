@@ -16,7 +16,7 @@ func TestAgentsMoveToRequiredCertificates(t *testing.T) {
 		printed := func(line string) string { return strings.TrimSpace(c.check(line, exitOK)) }
 		authority := printed("identity authority.key")
 		start := func(name string, flags ...string) {
-			certificate := printed("authority -key-file authority.key " + name + " " + printed("identity "+name+".identity"))
+			certificate := printed("authority -private-key authority.key " + name + " " + printed("identity "+name+".identity"))
 			c.start(name, append(flags, "-join=10.0.0.1", "-identity", name+".identity", "-certificate", certificate, "-authority", authority)...)
 			time.Sleep(5 * time.Second)
 		}
@@ -32,21 +32,21 @@ func TestAgentsMoveToRequiredCertificates(t *testing.T) {
 		c.start("stranger", "-identity=stranger.identity")
 		c.check("join 10.0.0.2 -agent http://stranger", exitFailed, "b refuses stranger", "(no identity)")
 
-		c.check("authority -key-file mistyped.key a "+authority, exitFailed, "no such file")
-		c.check("authority -key-file a.keys a "+authority, exitFailed, "holds no Ed25519 private key")
-		c.check("authority -key-file authority.key a a.identity", exitUsage, "64 hexadecimal digits")
-		c.check("authority -key-file authority.key -for 0s a "+authority, exitUsage, "must be positive")
-		inDays := printed("authority -key-file authority.key -for 90d a " + authority)
-		if inHours := printed("authority -key-file authority.key -for 2160h a " + authority); inDays[:6] != inHours[:6] {
+		c.check("authority -private-key mistyped.key a "+authority, exitFailed, "no such file")
+		c.check("authority -private-key a.keys a "+authority, exitFailed, "holds no Ed25519 private key")
+		c.check("authority -private-key authority.key a a.identity", exitUsage, "64 hexadecimal digits")
+		c.check("authority -private-key authority.key -for 0s a "+authority, exitUsage, "must be positive")
+		inDays := printed("authority -private-key authority.key -for 90d a " + authority)
+		if inHours := printed("authority -private-key authority.key -for 2160h a " + authority); inDays[:6] != inHours[:6] {
 			t.Errorf("90 days end at %s, and 2160 hours at %s", inDays[:8], inHours[:8])
 		}
-		c.check("authority -key-file authority.key -for 1y a "+authority, exitUsage, "such as 90d")
+		c.check("authority -private-key authority.key -for 1y a "+authority, exitUsage, "such as 90d")
 		c.check("authority a", exitUsage)
 		c.check("identity", exitUsage)
 		if _, err := os.Stat("mistyped.key"); err == nil {
 			t.Error("a second authority was made")
 		}
-		forB := printed("authority -key-file authority.key b " + printed("identity a.identity"))
+		forB := printed("authority -private-key authority.key b " + printed("identity a.identity"))
 		for flags, want := range map[string]string{
 			"-require-identity":                                                      "need -identity",
 			"-identity=":                                                             "is empty",
