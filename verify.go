@@ -26,12 +26,12 @@ const checksPerSecond = 1000
 // mayCheck reports whether l allows another check, and counts a drop if not. A nil l allows every check.
 func (m *Memberlist) mayCheck(l *rate.Limiter) bool {
 	m.identity.mu.Lock()
-	defer m.identity.mu.Unlock()
-	if l == nil || l.Take(time.Now(), time.Second/checksPerSecond, time.Second) {
-		return true
+	ok := l == nil || l.Take(time.Now(), time.Second/checksPerSecond, time.Second)
+	m.identity.mu.Unlock()
+	if !ok {
+		m.meter.ReportDropped(reason.TooManySignatures)
 	}
-	m.meter.ReportDropped(reason.TooManySignatures)
-	return false
+	return ok
 }
 
 // verifyGossip reports whether an alive message may go to the protocol.

@@ -169,7 +169,7 @@ var list = [count]struct{ name, meaning, advice string }{
 	Signature: {"signature",
 		"The record or goodbye of a member has a wrong signature.",
 		"Look for a node with the cluster's key that changes what others say."},
-	TooManySignatures: {"signatures",
+	TooManySignatures: {"too many signatures",
 		"The record's signature was not checked, because this node has checked 1,000 in this second.",
 		"Nothing, if thousands of members are starting: the next push/pulls bring the rest. Otherwise look for a node that floods this one."},
 	Hearsay: {"hearsay",

@@ -23,8 +23,8 @@ import (
 type inquiry struct {
 	member   *member
 	seq      uint32
-	pings    int         // that are still to be sent, unless an ack comes
-	hearsay  *wire.Alive // the last one without a key, or nil
+	pings    int         // how many are still to be sent, unless an ack comes
+	hearsay  *wire.Alive // the last record which says that the member has no key, or nil
 	answered bool        // see TakeAnswer
 	doubted  bool        // the last answer lacked the member's key
 	timer    deadline.Item[any]
