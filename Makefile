@@ -1,6 +1,6 @@
 # Needs only Go and make. The names people use:
 #
-#   make test      all tests, with the race detector where it can run (five to eight minutes)
+#   make test      all tests, with the race detector where it can run (eight to eighteen minutes)
 #   make quick     after an edit: all tests but the slow ones (seconds)
 #   make check     before a commit: format, vet, staticcheck, all tests
 #   make demo      a real cluster on loopback: members join, talk and leave, and one is killed (15 s)
@@ -46,7 +46,7 @@ SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/in
 # The race detector needs cgo and a C compiler that works with its headers.
 # Building runtime/cgo is the question itself, not a guess at its answer.
 test:
-	@echo "All tests, with the race detector if a C compiler works: in five to eight minutes on two cores. (make quick takes seconds.)"
+	@echo "All tests, with the race detector if a C compiler works: in eight to eighteen minutes on two cores. (make quick takes seconds.)"
 	@race=-race; $(GO) build -race runtime/cgo 2>/dev/null || { \
 		race=; export CGO_ENABLED=0; echo "No C compiler works with cgo here: WITHOUT the race detector."; }; \
 	$(GO) run ./internal/testrun $$race -timeout 20m $(TESTFLAGS) $(PKGS)
