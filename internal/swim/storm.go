@@ -22,7 +22,8 @@ const (
 
 // noteStorm reports whether many members join at once. If so, it asks for push/pulls.
 func (c *Core) noteStorm(now time.Time) bool {
-	if c.gossip.len() < max(stormNews, c.table.len()/stormShare) || c.p.PushPullInterval <= 0 {
+	lasts := c.stormPulls == stormPulls // until the first push/pull, even if the queue is short for a moment
+	if c.p.PushPullInterval <= 0 || !lasts && c.gossip.len() < max(stormNews, c.table.len()/stormShare) {
 		return false
 	}
 	c.stormPulls = stormPulls
