@@ -40,6 +40,30 @@ func FuzzIdentities(f *testing.F) {
 	})
 }
 
+// A suspicion that runs out while a forged goodbye is being checked waits for the result. It must
+// go on when the member answers that it stays.
+func TestSuspicionGoesOnAfterAForgedGoodbye(t *testing.T) {
+	k := &keyedCore{t: t, now: time.Unix(1_800_000_000, 0)}
+	k.start()
+	b := []byte("b")
+	a := wire.Alive{Node: b, Incarnation: 1, Addr: []byte{10, 0, 0, 'b'}, Port: 1, Vsn: []byte{1, 5, 2, 0, 0, 0, 0}}
+	shown := wire.Credential{Key: keyNumber(1)}
+	a.Vsn = shown.Into(a.Vsn)
+	shown.Signature = digest(shown.Key, wire.AliveStatement(nil, &a, shown))
+	a.Vsn = shown.Into(a.Vsn)
+	k.handle(Message{Type: wire.TypeAlive, Alive: a})
+	k.handle(Message{Type: wire.TypeSuspect, Suspect: wire.Suspect{Node: b, Incarnation: 1, From: []byte("c")}})
+	m := k.c.table.find(b)
+	k.pass(m.details().suspicion.timer.At().Sub(k.now) - time.Millisecond)
+	k.handle(Message{Type: wire.TypeDead, Dead: wire.Dead{Node: b, Incarnation: 1, From: b}})
+	k.pass(2 * time.Millisecond)
+	k.handle(Message{Type: wire.TypeAck, Ack: wire.Ack{SeqNo: m.details().departure.seq}})
+	k.settle()
+	if m.details().departure != nil || m.node.State != Suspect {
+		t.Errorf("b is %v, departure %v", m.node.State, m.details().departure)
+	}
+}
+
 // keyedCore turns bytes into the inputs of a core.
 type keyedCore struct {
 	t       *testing.T

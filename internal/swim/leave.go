@@ -131,6 +131,7 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 	if mustAsk && !c.mayAsk(now, m) {
 		return
 	}
+	c.endDeparture(m)
 	// A second node that claims the name may be the one that leaves.
 	if cl := c.claimOf(m); cl != nil && cl.alive.Incarnation <= incarnation {
 		c.forgetClaim(cl)
@@ -171,6 +172,9 @@ func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
 	} else if c.keyed(m) {
 		c.endDeparture(m)
 		c.trace(TraceEvent{Kind: TraceStays, Node: m.node.Name})
+		if sp := m.details().suspicion; sp != nil && sp.look == nil {
+			c.awaitEnd(now, m) // the suspicion may have waited for the departure: see suspicionExpired
+		}
 	}
 }
 

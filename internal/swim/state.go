@@ -538,7 +538,6 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string) {
 	case m.details().departure != nil && incarnation <= m.incarnation:
 		// m is leaving, and this is no news.
 	case from == m.node.Name:
-		c.endDeparture(m)
 		c.hearGoodbye(now, m, incarnation)
 	case now.Sub(m.history().lookedAt) < c.p.shortestAckTimeout():
 		// Nobody finds a member dead twice in that time, and each verdict costs the member a ping.
