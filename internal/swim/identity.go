@@ -125,7 +125,7 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 			c.replace(now, m, a, a.Port)
 		}
 		return false
-	case sameKey && got.started < c.latestStart(m, have) && (former == nil || former.left):
+	case sameKey && got.started < c.latestStart(m, have) && (!moved || former == nil || former.left):
 		// A liar may have driven the incarnation of a former process up, and recorded it. Or m's clock was set back.
 		if !moved && (newer || !have.signed) {
 			c.hearsay(now, m, a)

@@ -131,7 +131,11 @@ func (c *Core) ownRecordShown(now time.Time, m *member, a *wire.Alive) {
 func (c *Core) setVersions(now time.Time, m *member, vsn []byte) {
 	m.keepForeignVersions(vsn)
 	if e := m.news; e != nil {
-		c.queue(now, e.Value, e.Transmits())
+		n := e.Value
+		if n.kind == wire.TypeAlive {
+			n.incarnation = m.incarnation // a signature is for this one, and a push/pull may have raised it
+		}
+		c.queue(now, n, e.Transmits())
 	}
 }
 
