@@ -17,7 +17,7 @@ const module = "github.com/swimguard/memberlist/"
 // start a goroutine or log. The seeds of maphash are chance, but without effect:
 // as in a map, they decide where a name lies and not what is found.
 var coreImports = []string{
-	"bytes", "cmp", "errors", "fmt", "hash/maphash", "maps", "math", "math/rand/v2", "net/netip", "slices", "sort", "strconv", "time",
+	"bytes", "cmp", "errors", "fmt", "hash/maphash", "iter", "maps", "math", "math/rand/v2", "net/netip", "slices", "sort", "strconv", "time",
 	"net", "unsafe", // with limits, see impurities
 	module + "internal/deadline", module + "internal/probelog", module + "internal/rate", module + "internal/reason", module + "internal/transmit", module + "internal/wire",
 	module + "internal/swim", module + "serf/internal/message", // for the core of serf
@@ -34,6 +34,7 @@ var impure = map[string]func(name string) bool{
 	// Package-level functions draw from the process-wide generator.
 	"rand": func(name string) bool { return name != "Rand" && name != "New" && name != "NewPCG" && name != "Source" },
 	"fmt":  func(name string) bool { return strings.HasPrefix(name, "Print") || strings.HasPrefix(name, "Scan") },
+	"iter": func(name string) bool { return strings.HasPrefix(name, "Pull") }, // starts a goroutine
 	// For the types and texts of addresses.
 	"net": func(name string) bool { return name != "IP" && name != "IPv4len" && name != "JoinHostPort" },
 }

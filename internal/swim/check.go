@@ -117,6 +117,14 @@ func (k *checker) members() {
 	if counts != c.table.counts {
 		k.broken("the table has %v members by state, and counts %v", counts, c.table.counts)
 	}
+	if gone := c.table.gone; len(gone) != c.table.len()-c.table.live() {
+		k.broken("%d members are listed as gone, of %v by state", len(gone), counts)
+	}
+	for i, place := range c.table.gone {
+		if m := c.table.all[place]; !m.gone() || i > 0 && compareRanks(c.table.all[c.table.gone[i-1]], m) >= 0 {
+			k.broken("%q is wrong in the list of members that are gone", m.node.Name)
+		}
+	}
 	names := 0
 	for _, slot := range c.table.names.slots {
 		if slot != 0 {

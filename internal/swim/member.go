@@ -12,7 +12,7 @@ import (
 type member struct {
 	node        *Record // replaced with every change, never modified
 	incarnation uint32
-	hash        uint32 // of the name; only nameIndex uses it
+	rank        uint32 // the upper half of rankOf its name
 	rtt         roundTrip
 	since       time.Duration         // from memberTable.epoch to the last change
 	news        *transmit.Entry[news] // waiting to be gossiped, or nil

@@ -8,7 +8,7 @@ import (
 
 // nameIndex finds members by name. It is a hash table with linear probing. A slot holds
 // only the member's place, which is its index in the list of all members. So a name takes
-// 5 to 6 bytes here, and 4 in the member for the hash. A map from strings to pointers
+// 5 to 6 bytes. A map from strings to pointers
 // takes about 41. The zero value is ready for use.
 //
 // The seed is random, so that an attacker cannot choose names that collide. It has no
@@ -49,9 +49,41 @@ func (x *nameIndex) add(all []*member) {
 	if len(all) > len(x.slots)/5*4 {
 		x.rebuild(len(all)+len(all)/4+8, all[:last])
 	}
-	m := all[last]
-	m.hash = x.hash(wire.Bytes(m.node.Name))
-	x.put(m.hash, last)
+	x.put(x.hashOf(all[last]), last)
+}
+
+// slotOf returns the index of the slot of m, which must be indexed.
+func (x *nameIndex) slotOf(m *member, all []*member) int {
+	at := x.home(x.hashOf(m))
+	for all[x.slots[at]&placeMask-1] != m {
+		at = x.next(at)
+	}
+	return at
+}
+
+// placeOf returns the index in all of m, which must be indexed.
+func (x *nameIndex) placeOf(m *member, all []*member) uint32 {
+	return x.slots[x.slotOf(m, all)]&placeMask - 1
+}
+
+// remove frees the slot of m. It indexes the members in the following slots anew, because a
+// search ends at a free slot.
+func (x *nameIndex) remove(m *member, all []*member) {
+	at := x.slotOf(m, all)
+	x.slots[at] = 0
+	for at = x.next(at); x.slots[at] != 0; at = x.next(at) {
+		place := int(x.slots[at]&placeMask - 1)
+		x.slots[at] = 0
+		x.put(x.hashOf(all[place]), place)
+	}
+}
+
+// renumber follows a change of places: numbers has the new place + 1 for each old place + 1, and 0
+// for 0.
+func (x *nameIndex) renumber(numbers []uint32) {
+	for at, slot := range x.slots {
+		x.slots[at] = slot&^placeMask | numbers[slot&placeMask]
+	}
 }
 
 // reserve makes room for n members if there is less.
@@ -61,15 +93,14 @@ func (x *nameIndex) reserve(n int, all []*member) {
 	}
 }
 
-// rebuild indexes all members anew, with room for n. It uses the hashes that the members
-// keep, because hashing the names again would take several times as long.
+// rebuild indexes all members anew, with room for n.
 func (x *nameIndex) rebuild(n int, all []*member) {
 	if x.slots == nil {
 		x.seed = maphash.MakeSeed()
 	}
 	x.slots = make([]uint32, (n+3)/4*5)
 	for place, m := range all {
-		x.put(m.hash, place)
+		x.put(x.hashOf(m), place)
 	}
 }
 
@@ -82,6 +113,8 @@ func (x *nameIndex) put(hash uint32, place int) {
 }
 
 func (x *nameIndex) hash(name []byte) uint32 { return uint32(maphash.Bytes(x.seed, name)) }
+
+func (x *nameIndex) hashOf(m *member) uint32 { return x.hash(wire.Bytes(m.node.Name)) }
 
 // home returns the slot where the search for a hash begins, for any number of slots.
 func (x *nameIndex) home(hash uint32) int {

@@ -28,8 +28,9 @@ func TestNamesAreFound(t *testing.T) {
 			want[name] = table.insert(&Record{Node: Node{Name: name}}, 1, time.Unix(0, 0), rng)
 		}
 		if rng.IntN(10) == 0 {
+			one := []int{5, 100}[rng.IntN(2)] // many make a new index, a few do not
 			table.removeIf(func(m *member) bool {
-				gone := rng.IntN(5) == 0
+				gone := rng.IntN(one) == 0
 				if gone {
 					delete(want, m.node.Name)
 				}

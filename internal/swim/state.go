@@ -629,11 +629,11 @@ func (c *Core) armReaper(now time.Time) {
 
 // reap removes the members that have been gone for longer than GossipToTheDeadTime. It
 // never removes this node. The next call is due when the next member is, but at least a
-// second later, so that many departures together cost few passes over the table.
+// second later, so that many departures together renumber the table only a few times.
 func (c *Core) reap(now time.Time) {
 	longest := time.Duration(-1) // how long a member that stays has been gone
-	c.table.removeIf(func(m *member) bool {
-		if !m.gone() || m == c.self {
+	c.table.removeGone(func(m *member) bool {
+		if m == c.self {
 			return false
 		}
 		age := c.table.stateAge(now, m)

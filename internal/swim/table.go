@@ -2,16 +2,17 @@ package swim
 
 import (
 	"cmp"
-	"math"
+	"iter"
 	"math/rand/v2"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // memberTable holds all known members, the dead and left ones until they are reaped. A
-// place is an index in all. The two orders, ring and ranked, are lists of places: they
+// place is an index in all. ring, ranked and gone are lists of places: they
 // take half the memory of pointers, and the garbage collector need not scan them.
 type memberTable struct {
 	names  nameIndex // places by name
@@ -20,12 +21,10 @@ type memberTable struct {
 	next   int       // index in ring of the next member to probe
 	ranked []uint32  // order of ranks, which is the same at every node: see byRank
 	sorted int       // how many of ranked are in order; newcomers follow, unsorted
-	// present is ranked without the members that are gone. It is empty if it must be made
-	// anew, or if nobody is gone.
-	present []uint32
-	counts  [4]int    // members by State
-	epoch   time.Time // when the first member was inserted; member.since counts from here
-	picked  []*member // memory of pick
+	gone   []uint32  // the members that are dead or left, in the order of ranks
+	counts [4]int    // members by State
+	epoch  time.Time // when the first member was inserted; member.since counts from here
+	picked []*member // memory of pick
 }
 
 func (t *memberTable) len() int { return len(t.all) }
@@ -45,7 +44,7 @@ func (t *memberTable) insert(n *Record, incarnation uint32, now time.Time, rng *
 	if t.epoch.IsZero() {
 		t.epoch = now
 	}
-	m := &member{node: n, incarnation: incarnation, since: now.Sub(t.epoch)}
+	m := &member{node: n, incarnation: incarnation, rank: uint32(rankOf(n.Name) >> 32), since: now.Sub(t.epoch)}
 	place := uint32(len(t.all))
 	t.all = append(t.all, m)
 	t.names.add(t.all)
@@ -53,7 +52,9 @@ func (t *memberTable) insert(n *Record, incarnation uint32, now time.Time, rng *
 	i, last := rng.IntN(len(t.ring)), len(t.ring)-1
 	t.ring[i], t.ring[last] = t.ring[last], t.ring[i]
 	t.ranked = append(t.ranked, place)
-	t.present = t.present[:0]
+	if m.gone() {
+		t.addGone(place)
+	}
 	t.counts[n.State]++
 	return m
 }
@@ -81,10 +82,19 @@ func (t *memberTable) set(m *member, n *Record, now time.Time) (was *Record) {
 		m.since = now.Sub(t.epoch)
 	}
 	was, m.node = m.node, n
-	if was.gone() != n.gone() {
-		t.present = t.present[:0]
+	switch {
+	case n.gone() && !was.gone():
+		t.addGone(t.names.placeOf(m, t.all))
+	case was.gone() && !n.gone():
+		i, _ := t.search(t.gone, m)
+		t.gone = slices.Delete(t.gone, i, i+1)
 	}
 	return was
+}
+
+func (t *memberTable) addGone(place uint32) {
+	i, _ := t.search(t.gone, t.all[place])
+	t.gone = slices.Insert(t.gone, i, place)
 }
 
 // stateAge returns how long m has been in its state.
@@ -92,35 +102,55 @@ func (t *memberTable) stateAge(now time.Time, m *member) time.Duration {
 	return now.Sub(t.epoch) - m.since
 }
 
-// removeIf removes the members for which drop returns true. The others stay in order.
-func (t *memberTable) removeIf(drop func(*member) bool) {
-	const gone = math.MaxUint32
-	// places[i] is the new place of the member at the old place i.
-	kept, places := t.all[:0], make([]uint32, len(t.all))
-	for i, m := range t.all {
-		if !drop(m) {
-			places[i] = uint32(len(kept))
-			kept = append(kept, m)
-			continue
+// removeGone removes those of the dead and left members for which drop returns true. The others
+// stay in order. It reads no member that is present, but it does renumber the lists of places. So
+// removing many members costs about as much as removing one.
+func (t *memberTable) removeGone(drop func(*member) bool) {
+	var removed []uint32
+	for _, place := range t.gone {
+		if m := t.all[place]; drop(m) {
+			removed = append(removed, place)
+			t.counts[m.node.State]--
 		}
-		places[i] = gone
-		t.counts[m.node.State]--
 	}
-	if len(kept) == len(t.all) {
+	if len(removed) == 0 {
 		return
 	}
+	slices.Sort(removed)
+	few := len(removed) <= len(t.all)/32 // otherwise a new index of names costs less
+	if few {
+		for _, place := range removed {
+			t.names.remove(t.all[place], t.all)
+		}
+	}
+	// numbers[p+1] is the new place + 1 of the member at the old place p, or 0 if it is removed.
+	numbers := make([]uint32, len(t.all)+1)
+	kept, from := t.all[:0], uint32(0)
+	for i, to := range append(removed, uint32(len(t.all))) {
+		kept = append(kept, t.all[from:to]...)
+		for ; from < to; from++ {
+			numbers[from+1] = from + 1 - uint32(i)
+		}
+		from++
+	}
 	clear(t.all[len(kept):])
-	t.all, t.present = kept, nil
-	t.names.rebuild(len(t.all), t.all)
+	t.all = kept
+	if few {
+		t.names.renumber(numbers)
+	} else {
+		t.names.rebuild(len(t.all), t.all)
+	}
 	keep := func(order []uint32) []uint32 {
-		left := order[:0]
+		left := 0
 		for _, place := range order {
-			if place = places[place]; place != gone {
-				left = append(left, place)
+			if number := numbers[place+1]; number != 0 {
+				order[left] = number - 1
+				left++
 			}
 		}
-		return left
+		return order[:left]
 	}
+	t.gone = slices.Clone(keep(t.gone)) // frees the memory that a mass failure took
 	done, todo := len(keep(t.ring[:t.next])), keep(t.ring[t.next:])
 	t.ring = append(t.ring[:done], todo...)
 	t.next = done
@@ -137,8 +167,8 @@ func (t *memberTable) shuffle(rng *rand.Rand) {
 
 // pick returns up to k different members for which eligible returns true, every such set
 // with the same probability. The slice is valid until the next call. In a large table
-// pick first tries random members. If these are not enough, it reads the whole table once
-// (reservoir sampling), so that it finds k members even if most are dead.
+// pick first tries random members, the more the larger the table is. If these are not enough, it
+// reads the whole table once (reservoir sampling), so that it finds k members even if most are dead.
 func (t *memberTable) pick(k int, rng *rand.Rand, eligible func(*member) bool) []*member {
 	t.picked = t.picked[:0]
 	n := len(t.ring)
@@ -146,7 +176,7 @@ func (t *memberTable) pick(k int, rng *rand.Rand, eligible func(*member) bool) [
 		return t.picked
 	}
 	if n > 4*k {
-		for range 3 * k {
+		for range max(3*k, n/32) {
 			m := t.all[t.ring[rng.IntN(n)]]
 			if eligible(m) && !slices.Contains(t.picked, m) {
 				if t.picked = append(t.picked, m); len(t.picked) == k {
@@ -181,90 +211,86 @@ func (t *memberTable) byRank() []uint32 {
 	if t.sorted == len(t.ranked) {
 		return t.ranked
 	}
-	fresh := make([]ranking, 0, len(t.ranked)-t.sorted)
+	// With the rank above the place, sorting reads no members, except those with equal ranks.
+	fresh := make([]uint64, 0, len(t.ranked)-t.sorted)
 	for _, place := range t.ranked[t.sorted:] {
-		fresh = append(fresh, rankingOf(t.all[place], place))
+		fresh = append(fresh, uint64(t.all[place].rank)<<32|uint64(place))
 	}
-	slices.SortFunc(fresh, ranking.compare)
+	slices.SortFunc(fresh, func(a, b uint64) int {
+		if a>>32 != b>>32 {
+			return cmp.Compare(a, b)
+		}
+		return compareRanks(t.all[uint32(a)], t.all[uint32(b)])
+	})
 	// Merge from the end, where the free space is. The step of each search doubles,
 	// because there may be a few newcomers or very many.
 	for old := t.sorted; len(fresh) > 0; {
 		last := len(fresh) - 1
-		from := old
+		place, from := uint32(fresh[last]), old
 		for step := 1; from > 0; step *= 2 {
 			from = max(0, from-step)
-			if t.compareRank(t.ranked[from], fresh[last]) < 0 {
+			if compareRanks(t.all[t.ranked[from]], t.all[place]) < 0 {
 				break
 			}
 		}
-		below, _ := slices.BinarySearchFunc(t.ranked[from:old], fresh[last], t.compareRank)
+		below, _ := t.search(t.ranked[from:old], t.all[place])
 		below += from
 		copy(t.ranked[below+last+1:], t.ranked[below:old])
-		t.ranked[below+last] = fresh[last].place
+		t.ranked[below+last] = place
 		old, fresh = below, fresh[:last]
 	}
 	t.sorted = len(t.ranked)
 	return t.ranked
 }
 
-// byRankPresent is byRank without the members that are gone. It reads the whole table
-// only after a member has come, died, left or returned, because each gossip packet needs
-// the result.
-func (t *memberTable) byRankPresent() []uint32 {
-	ranked := t.byRank()
-	if t.live() == len(t.all) {
-		t.present = nil
-		return ranked
-	}
-	if len(t.present) == 0 {
-		for _, place := range ranked {
-			if !t.all[place].gone() {
-				t.present = append(t.present, place)
-			}
-		}
-	}
-	return t.present
-}
-
 // after returns the member that is distance places behind m in the order of ranks. The
 // first member follows the last one. m must be in the table.
 func (t *memberTable) after(m *member, distance int) *member {
-	return t.behind(t.byRank(), m, distance)
+	order := t.byRank()
+	i, _ := t.search(order, m)
+	return t.all[order[(i+distance)%len(order)]]
 }
 
 // presentAfter is after, but does not count members that are gone. m may be gone. At least
 // one member must be alive or suspect.
 func (t *memberTable) presentAfter(m *member, distance int) *member {
-	return t.behind(t.byRankPresent(), m, distance)
-}
-
-// behind returns the member that is distance places behind m in order, a list in the
-// order of ranks. If m is not in it, the search begins at the next member's place.
-func (t *memberTable) behind(order []uint32, m *member, distance int) *member {
-	at, found := slices.BinarySearchFunc(order, rankingOf(m, 0), t.compareRank)
-	if !found {
+	order := t.byRank()
+	i, _ := t.search(order, m)
+	goneBefore, isGone := t.search(t.gone, m)
+	if isGone {
 		distance--
 	}
-	return t.all[order[(at+distance)%len(order)]]
+	// The wanted member has k present members before it, and j that are gone. gone[j] is the
+	// first one that comes after order[k+j].
+	k := (i - goneBefore + distance) % t.live()
+	j := sort.Search(len(t.gone), func(j int) bool { return compareRanks(t.all[t.gone[j]], t.all[order[k+j]]) > 0 })
+	return t.all[order[k+j]]
 }
 
-// ranking is what the order of ranks compares.
-type ranking struct {
-	rank  uint64
-	name  string // decides between equal ranks
-	place uint32
+// withRank iterates over the members, present or gone, for which the upper half of rankOf is prefix.
+// No member may be inserted or removed meanwhile.
+func (t *memberTable) withRank(prefix uint32) iter.Seq[*member] {
+	return func(yield func(*member) bool) {
+		order := t.byRank()
+		i := sort.Search(len(order), func(i int) bool { return t.all[order[i]].rank >= prefix })
+		for i < len(order) && t.all[order[i]].rank == prefix && yield(t.all[order[i]]) {
+			i++
+		}
+	}
 }
 
-func rankingOf(m *member, place uint32) ranking {
-	return ranking{rankOf(m.node.Name), m.node.Name, place}
+// search returns the index at which m is, or would be, in a list in the order of ranks.
+func (t *memberTable) search(order []uint32, m *member) (i int, found bool) {
+	return slices.BinarySearchFunc(order, m, func(place uint32, m *member) int { return compareRanks(t.all[place], m) })
 }
 
-func (r ranking) compare(other ranking) int {
-	return cmp.Or(cmp.Compare(r.rank, other.rank), cmp.Compare(r.name, other.name))
-}
-
-func (t *memberTable) compareRank(place uint32, r ranking) int {
-	return rankingOf(t.all[place], place).compare(r)
+// compareRanks orders members by rankOf, and by name if that is equal. It hashes names only if
+// the upper halves of the ranks are equal.
+func compareRanks(a, b *member) int {
+	if a.rank != b.rank || a == b {
+		return cmp.Compare(a.rank, b.rank)
+	}
+	return cmp.Or(cmp.Compare(rankOf(a.node.Name), rankOf(b.node.Name)), cmp.Compare(a.node.Name, b.node.Name))
 }
 
 // rankOf returns a hash of a name: FNV-1a, scrambled with an arbitrary odd number. With FNV-1a

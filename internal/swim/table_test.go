@@ -20,6 +20,23 @@ func tableOf(n int, rng *rand.Rand) *memberTable {
 	return t
 }
 
+// removeIf lets the members die for which drop returns true, and removes them.
+func (t *memberTable) removeIf(drop func(*member) bool) {
+	dropped := map[*member]bool{}
+	for _, m := range t.all {
+		if dropped[m] = drop(m); dropped[m] {
+			t.become(m, Dead)
+		}
+	}
+	t.removeGone(func(m *member) bool { return dropped[m] })
+}
+
+func (t *memberTable) become(m *member, s State) {
+	n := m.node.clone()
+	n.State = s
+	t.set(m, n, time.Unix(0, 0))
+}
+
 // TestPickNeverFindsTooFew is R21: small clusters found fewer helpers than
 // they had. Every size, every fan-out, every number of the excluded.
 func TestPickNeverFindsTooFew(t *testing.T) {
@@ -125,17 +142,16 @@ func TestByRankIsInOrder(t *testing.T) {
 			}
 		}
 		for _, m := range want {
-			n := m.node.clone()
-			n.State = []State{Alive, Alive, Suspect, Dead, Left}[rng.IntN(5)]
-			table.set(m, n, time.Unix(0, 0))
+			table.become(m, []State{Alive, Alive, Suspect, Dead, Left}[rng.IntN(5)])
 		}
 		if table.live() <= 3 {
 			continue
 		}
 		for i, m := range want {
 			others := slices.DeleteFunc(slices.Concat(want[i+1:], want[:i]), (*member).gone)
-			if got := table.presentAfter(m, 3); got != others[2] {
-				t.Fatalf("step %d: %s is not the third present behind %s", step, got.node.Name, m.node.Name)
+			distance := 1 + rng.IntN(len(others))
+			if got := table.presentAfter(m, distance); got != others[distance-1] {
+				t.Fatalf("step %d: %s is not %d present members behind %s", step, got.node.Name, distance, m.node.Name)
 			}
 		}
 	}
@@ -236,26 +252,59 @@ func TestReserve(t *testing.T) {
 	}
 }
 
-// X43: a packet of gossip does not read the whole table because a member is gone.
-func TestPresentMembersAreListedOncePerChange(t *testing.T) {
-	rng := rand.New(rand.NewPCG(5, 5))
-	table := tableOf(1000, rng)
-	state := func(m *member, s State) *Record {
-		n := m.node.clone()
-		n.State = s
-		return n
-	}
+// X43: neither a packet of gossip nor the reaper reads the whole table because a member is gone.
+func TestOneDeathReadsFewMembers(t *testing.T) {
+	table := tableOf(10_000, rand.New(rand.NewPCG(5, 5)))
 	first := table.all[0]
-	table.set(table.all[1], state(table.all[1], Dead), time.Unix(0, 0))
-	next := table.presentAfter(first, 1)
-	next.node = state(next, Dead) // not with set, so only a search of the table could notice
-	if table.presentAfter(first, 1) != next {
-		t.Error("the table was read again although nothing had changed")
+	dead, next := table.after(first, 1), table.after(first, 2)
+	table.become(dead, Dead)
+	records := map[*member]*Record{}
+	for _, m := range table.all {
+		records[m], m.node = m.node, nil // reading a name or a state panics
 	}
-	next.node = state(next, Alive)
-	table.set(next, state(next, Dead), time.Unix(0, 0))
-	if table.presentAfter(first, 1) == next {
-		t.Error("a member that is gone was chosen")
+	if table.presentAfter(first, 1) != next {
+		t.Error("the next present member was not chosen")
+	}
+	for at := table.names.home(table.names.hash([]byte(records[dead].Name))); table.names.slots[at] != 0; at = table.names.next(at) {
+		m := table.all[table.names.slots[at]&placeMask-1]
+		m.node = records[m]
+	}
+	table.removeGone(func(*member) bool { return true })
+	if table.after(first, 1) != next {
+		t.Error("the dead member is still there")
+	}
+}
+
+// Among 200,000 names some have ranks with the same upper half.
+func TestMembersWithEqualRanks(t *testing.T) {
+	rng := rand.New(rand.NewPCG(6, 6))
+	table, seen := tableOf(100, rng), map[uint64]string{}
+	for i := range 200_000 {
+		name := fmt.Sprint("twin", i)
+		if twin, ok := seen[rankOf(name)>>32]; ok {
+			table.insert(&Record{Node: Node{Name: twin}}, 1, time.Unix(0, 0), rng)
+			table.insert(&Record{Node: Node{Name: name, State: Dead}}, 1, time.Unix(0, 0), rng)
+		}
+		seen[rankOf(name)>>32] = name
+	}
+	if table.len() == 100 {
+		t.Fatal("no ranks are equal")
+	}
+	sorted := slices.SortedFunc(slices.Values(table.all), func(a, b *member) int {
+		return cmp.Compare(rankOf(a.node.Name), rankOf(b.node.Name))
+	})
+	for i, m := range sorted {
+		prefix := rankOf(m.node.Name) >> 32
+		want := slices.DeleteFunc(slices.Clone(sorted), func(o *member) bool { return rankOf(o.node.Name)>>32 != prefix })
+		if got := slices.Collect(table.withRank(uint32(prefix))); !slices.Equal(got, want) {
+			t.Errorf("%d members have the rank of %s, want %d", len(got), m.node.Name, len(want))
+		}
+		if got := slices.Collect(table.withRank(uint32(prefix + 1))); got != nil {
+			t.Errorf("%s was found by another rank", got[0].node.Name)
+		}
+		if table.after(m, 1) != sorted[(i+1)%len(sorted)] {
+			t.Errorf("the wrong member follows %s", m.node.Name)
+		}
 	}
 }
 

@@ -79,10 +79,10 @@ const (
 // neighbours appends the n members with wires that are next to this node in one direction, or
 // as many as there are.
 func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*member {
-	order := c.table.byRankPresent()
-	self, _ := slices.BinarySearchFunc(order, rankingOf(c.self, 0), c.table.compareRank)
+	order := c.table.byRank()
+	self, _ := c.table.search(order, c.self)
 	for i := 1; i < len(order) && n > 0; i++ {
-		if m := c.table.all[order[(self+len(order)+direction*i)%len(order)]]; m.node.wired() && c.heard(now, m) {
+		if m := c.table.all[order[(self+len(order)+direction*i)%len(order)]]; m.node.wired() && !m.gone() && c.heard(now, m) {
 			dst = append(dst, m)
 			n--
 		}
