@@ -6,7 +6,6 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
-	"github.com/swimguard/memberlist/internal/swim"
 )
 
 // The methods of Memberlist in this file call the program's code. They read the delegate
@@ -181,38 +180,4 @@ func (m *Memberlist) notifyMerge(nodes func() []*Node) error {
 		return mergeRejected(err)
 	}
 	return nil
-}
-
-// askSelection asks the NodeSelectionDelegate which members get gossip and push/pulls.
-func (m *Memberlist) askSelection() (sel swim.Selection) {
-	d := m.config.NodeSelection
-	if d == nil {
-		return swim.Selection{}
-	}
-	began := time.Now()
-	call, ok := m.enterCall("SelectNodes", "", began)
-	if !ok {
-		return swim.Selection{}
-	}
-	defer m.leaveCall(call)
-	defer m.reportSlow("SelectNodes", 1, began)
-	var states []*NodeState
-	m.mu.Lock()
-	m.swim.Survey(m.clock.now(), func(n *swim.Node, incarnation uint32, changed time.Time) {
-		s := &NodeState{Node: Node(*n), Incarnation: incarnation, State: n.State, StateChange: changed}
-		s.Node.State = 0 // as in the Grafana fork, which this interface comes from
-		states = append(states, s)
-	})
-	m.mu.Unlock()
-	selected, preferred := d.SelectNodes(states)
-	sel.Pool = make(map[string]bool, len(selected))
-	for _, n := range selected {
-		if n != nil {
-			sel.Pool[n.Name] = true
-		}
-	}
-	if preferred != nil {
-		sel.Preferred = preferred.Name
-	}
-	return sel
 }

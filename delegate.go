@@ -194,6 +194,10 @@ type NodeSelectionDelegate interface {
 	// chosen first. This node and nodes that have left are never targets. Dead nodes get
 	// gossip for Config.GossipToTheDeadTime, but no push/pulls.
 	//
+	// With up to 1,000 known nodes, SelectNodes is called before each round. With more, its
+	// answer is used for a millisecond per node, at most for ten seconds, and for a tenth
+	// of that time while nodes join, fail or leave.
+	//
 	// The argument must not be changed, but may be returned. SelectNodes runs on a goroutine
 	// that the protocol needs: it must not block, and may call only methods that do not
 	// wait. It may be called concurrently with itself.

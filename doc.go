@@ -283,6 +283,7 @@
 //	watch.go                    members that are pinged many times a second
 //	probes.go, between.go       the log of probes; the round trip between two other members
 //	callbacks.go, blocked.go    the calls of all other delegates; which calls do not return
+//	selection.go                how often the NodeSelectionDelegate is asked
 //	transport.go                what carries packets and streams; net_transport.go: UDP and TCP
 //	recent.go                   which user messages are new, and which are repeats
 //	outbox.go                   packets that wait for another transport

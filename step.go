@@ -155,6 +155,7 @@ func (m *Memberlist) timerLoop() {
 	defer m.wakeup.timer.Stop()
 	reported := time.Now()
 	var warnedOfWear time.Time
+	var sel selection
 	busy := map[swim.Endpoint]bool{} // for which gossip still waits in the outbox
 	for {
 		select {
@@ -165,8 +166,12 @@ func (m *Memberlist) timerLoop() {
 		m.mu.Lock()
 		m.clock.base = time.Now()
 		m.wakeup.due = time.Time{} // the timer has fired, so the next step must set it
+		woken, counts := m.clock.base, m.swim.Counts()
 		m.mu.Unlock()
-		p, sel := m.config.coreParams(), m.askSelection()
+		p := m.config.coreParams()
+		if sel.stale(woken, counts) {
+			sel = selection{m.askSelection(), woken, counts}
+		}
 		queued, unsent := 0, transmit.Bytes(0)
 		if d, ok := m.config.Delegate.(transmit.Backlog); ok {
 			unsent = d.Unsent()
@@ -175,7 +180,7 @@ func (m *Memberlist) timerLoop() {
 		m.outbox.gossiping(busy)
 		m.step(func(s *swim.Core, now time.Time) {
 			s.Configure(p)
-			s.Select(sel)
+			s.Select(sel.Selection)
 			s.SetBusy(busy)
 			s.SetUserUnsent(int(unsent))
 			s.Expire(now)

@@ -1,0 +1,75 @@
+package memberlist
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/testkit"
+)
+
+// selectOne selects the member "m7", and counts.
+type selectOne struct{ calls, nodes atomic.Int64 }
+
+func (s *selectOne) SelectNodes(nodes []*NodeState) (selected []*NodeState, preferred *NodeState) {
+	s.calls.Add(1)
+	s.nodes.Store(int64(len(nodes)))
+	for _, n := range nodes {
+		if n.Name == "m7" {
+			selected = append(selected, n)
+		}
+	}
+	return selected, nil
+}
+
+// talkative always has a broadcast.
+type talkative struct{ msgFunc }
+
+func (talkative) GetBroadcasts(int, int) [][]byte { return [][]byte{{1}} }
+
+func TestALargeTableIsSeldomCopiedForSelectNodes(t *testing.T) {
+	for _, tt := range []struct {
+		members     int
+		least, most int64 // calls in 20 s, with 100 rounds of gossip
+	}{{999, 100, 1000}, {2000, 9, 10}, {12_000, 2, 2}} {
+		synctest.Test(t, func(t *testing.T) {
+			c, tap := tapConfig("a")
+			d := new(selectOne)
+			c.NodeSelection, c.Delegate = d, talkative{func([]byte) {}}
+			c.ProbeInterval, c.PushPullInterval, c.GossipInterval = 0, 0, 200*time.Millisecond
+			m := start(t, c)
+			var others []*swim.Record
+			for i := range tt.members - 1 {
+				others = append(others, &swim.Record{Node: swim.Node{Name: fmt.Sprint("m", i), Addr: []byte{10, 0, 0, 1}, Port: 7946}})
+			}
+			m.step(func(s *swim.Core, now time.Time) {
+				s.Know(now, others)
+				s.Expire(now) // begins the rounds for the Delegate again
+			})
+			time.Sleep(2 * time.Second)
+			tap.take()
+			d.calls.Store(0)
+			time.Sleep(20 * time.Second)
+			if got := d.calls.Load(); got < tt.least || got > tt.most {
+				t.Errorf("%d members: %d calls, want %d to %d", tt.members, got, tt.least, tt.most)
+			}
+			packets := tap.take()
+			if len(packets) < 50 {
+				t.Errorf("%d members: only %d packets", tt.members, len(packets))
+			}
+			for _, p := range packets {
+				if p.to.Name != "m7" {
+					t.Fatalf("%d members: gossip to %s, which is not selected", tt.members, p.to.Name)
+				}
+			}
+			m.feed(alive(*testkit.Alive("newcomer", 1, 1)))
+			time.Sleep(1300 * time.Millisecond)
+			if got := d.nodes.Load(); got != int64(tt.members+1) {
+				t.Errorf("%d members: a second after a join the delegate has seen %d", tt.members, got)
+			}
+		})
+	}
+}
