@@ -1,0 +1,129 @@
+// Package sketch finds the difference between two large sets from a few bytes for each element in which
+// they differ. It is the rateless invertible Bloom lookup table of Yang, Gilad and Alizadeh (SIGCOMM 2024).
+//
+// A sketch is a row of symbols. Symbol i sums up each element with the probability 1/(1+i/2), and the
+// element alone decides which symbols these are. So symbol 0 holds the whole set, and the beginning of a sketch is
+// a sketch too:
+//
+//	symbol      0     1     2     3     4
+//	elements    abcd  abd   bc    d     a
+//
+// If one sketch is subtracted from another, the common elements cancel out. A symbol with a single element
+// then gives that element away. Taking it out of its other symbols leaves further ones with a single element, and so on.
+//
+// Members exchange symbols, so every number in this package is part of the protocol.
+package sketch
+
+import "math"
+
+// Symbol sums up some elements.
+type Symbol struct {
+	Sum   uint64 // XOR of the elements
+	Check uint32 // XOR of their checksums
+	Count int16  // how many there are, modulo 2^16; in a difference, those subtracted count negative
+}
+
+// Sketch is the first symbols of a set. All zeros are the empty set.
+type Sketch []Symbol
+
+// Add adds an element that is not in the set.
+func (s Sketch) Add(element uint64) { s.change(element, 1) }
+
+// Remove removes an element that is in the set.
+func (s Sketch) Remove(element uint64) { s.change(element, -1) }
+
+func (s Sketch) change(element uint64, count int16) {
+	check := checksum(element)
+	for w := (walk{state: element}); w.place < len(s); w.next() {
+		s[w.place].add(Symbol{element, check, count})
+	}
+}
+
+func (s *Symbol) add(other Symbol) {
+	s.Sum ^= other.Sum
+	s.Check ^= other.Check
+	s.Count += other.Count
+}
+
+// single reports whether the symbol holds exactly one element.
+func (s Symbol) single() bool { return (s.Count == 1 || s.Count == -1) && s.Check == checksum(s.Sum) }
+
+// Subtract turns s into the sketch of the difference. other must be at least as long.
+func (s Sketch) Subtract(other Sketch) {
+	for i := range s {
+		s[i].add(Symbol{other[i].Sum, other[i].Check, -other[i].Count})
+	}
+}
+
+// Decode takes the elements out of a difference and returns them. ok is false if the sketch is too short
+// for all of them, or is no sketch of a set. Decode returns at most one element for each symbol.
+func (s Sketch) Decode() (elements []uint64, ok bool) {
+	todo := make([]int, len(s)) // places of symbols that may be single
+	for i := range todo {
+		todo[i] = i
+	}
+	for len(todo) > 0 && len(elements) < len(s) {
+		found := s[todo[len(todo)-1]]
+		todo = todo[:len(todo)-1]
+		if !found.single() {
+			continue
+		}
+		elements = append(elements, found.Sum)
+		found.Count = -found.Count
+		for w := (walk{state: found.Sum}); w.place < len(s); w.next() {
+			s[w.place].add(found)
+			todo = append(todo, w.place)
+		}
+	}
+	for _, left := range s {
+		if left != (Symbol{}) {
+			return elements, false
+		}
+	}
+	return elements, len(s) > 0
+}
+
+// Estimate returns about how many elements a difference has. The more there are, the further the count of each
+// symbol strays from its share of symbol 0. With 32 symbols the result is off by a quarter on average.
+func (s Sketch) Estimate() int {
+	if len(s) < 2 {
+		return 0
+	}
+	net, sum := float64(s[0].Count), 0.0
+	for i := 1; i < len(s); i++ {
+		p := 1 / (1 + float64(i)/2)
+		off := float64(s[i].Count) - net*p
+		sum += off * off / (p * (1 - p))
+	}
+	return int(min(max(math.Abs(net), sum/float64(len(s)-1)), math.MaxInt16))
+}
+
+// Needed returns how many symbols nearly always suffice for a difference of that many elements.
+func Needed(elements int) int {
+	d := float64(elements)
+	return int(1.4*d+3*math.Sqrt(d)) + 16
+}
+
+// walk visits the symbols that hold one element, from symbol 0 on.
+type walk struct {
+	place int
+	state uint64 // of a SplitMix64 generator that begins at the element
+}
+
+// next jumps over the symbols without the element (section 4.2 of the paper). The arithmetic has no product
+// inside a sum, because some processors would round that once and others twice.
+func (w *walk) next() {
+	w.state += 0x9e3779b97f4a7c15
+	u := float64(Mix(w.state)>>11+1) / (1 << 53) // 0 < u ≤ 1
+	jump := math.Ceil((float64(w.place) + 1.5) * (1/math.Sqrt(u) - 1))
+	w.place += int(min(max(jump, 1), 1<<30))
+}
+
+func checksum(element uint64) uint32 { return uint32(Mix(element + 1)) }
+
+// Mix scrambles the bits of x. It is the finalizer of SplitMix64 (Steele, Lea and Flood 2014).
+func Mix(x uint64) uint64 {
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
