@@ -2,10 +2,12 @@ package memberlist
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // The methods of Memberlist in this file call the program's code. They read the delegate
@@ -126,6 +128,27 @@ func (m *Memberlist) localState(join bool) []byte {
 	}
 	defer m.leaveCall(call)
 	return bytes.Clone(d.LocalState(join))
+}
+
+// stateDigest returns the digest of the user state, or nil if the Delegate has none.
+func (m *Memberlist) stateDigest() []byte {
+	d, ok := m.config.Delegate.(StateDigester)
+	if !ok {
+		return nil
+	}
+	call, ok := m.enterCall("StateDigest", "", time.Now())
+	if !ok {
+		return nil
+	}
+	defer m.leaveCall(call)
+	switch digest := d.StateDigest(); {
+	case len(digest) == 0:
+		return nil
+	case len(digest) > wire.MaxDigest:
+		return new(sha256.Sum256(digest))[:]
+	default:
+		return bytes.Clone(digest)
+	}
 }
 
 func (m *Memberlist) mergeRemoteState(buf []byte, join bool) {

@@ -172,9 +172,11 @@ type Config struct {
 	//
 	//	interval = PushPullInterval × (1 + ⌈log2(n/32)⌉)    for n > 32
 	//
-	// A shorter interval repairs missed gossip sooner. The bandwidth grows with n and with
-	// the size of Delegate.LocalState. Create decides whether there are exchanges at all;
-	// the interval is read live.
+	// A shorter interval repairs missed gossip sooner. The bandwidth grows with the size of
+	// Delegate.LocalState. It grows with n only up to 32 nodes, or with members of v0.7.0, because
+	// larger tables are compared and not sent. With more than 1,000 nodes, and while members change
+	// quickly, tables are also compared three times in each PushPullInterval, without the user state.
+	// Create decides whether there are exchanges at all; the interval is read live.
 	PushPullInterval time.Duration
 
 	// ProbeInterval is the time between two probes, each of another member, and the time by

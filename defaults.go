@@ -420,6 +420,7 @@ func (c *Config) coreParams() swim.Params {
 		HealInterval: min(c.healInterval(), longestHeal),
 		HealFor:      positive(c.HealTimeout, defaultHealTimeout),
 	}
+	_, p.AlwaysCompare = c.Delegate.(StateDigester)
 	if p.GossipNodes == 0 {
 		p.GossipInterval = 0 // or the protocol would wake up for nothing
 	}

@@ -53,6 +53,17 @@ type Delegate interface {
 	MergeRemoteState(buf []byte, join bool)
 }
 
+// StateDigester is a Delegate that can tell cheaply whether two nodes have the same user state. When their
+// digests are equal, a periodic push/pull calls neither LocalState nor MergeRemoteState. Joins still do, and so do
+// exchanges of whole tables.
+type StateDigester interface {
+	Delegate
+
+	// StateDigest returns a hash or a version of what LocalState would return. Equal digests must mean that
+	// the nodes have nothing to tell each other. Nil and empty mean that the state is to be sent.
+	StateDigest() []byte
+}
+
 // NopDelegate is a Delegate, an EventDelegate and a PingDelegate that does nothing. Embed it
 // in a type that needs only some of their methods:
 //

@@ -140,6 +140,10 @@
 // data of its own (Delegate.LocalState and MergeRemoteState). A member that the other
 // side calls dead is only suspected here, so that it can refute if it lives.
 //
+// A table of more than 32 members is not sent whole. The two nodes compare [Memberlist.ViewHash], find the members
+// that differ from a few bytes for each, and send only these. Above 1,000 members they do that three times
+// in each PushPullInterval. The program's data travels as often as before.
+//
 // # Healing
 //
 // A node pings failed members now and then for days (HealInterval, HealTimeout). When one
@@ -201,13 +205,13 @@
 //	                                           Create, UpdateNode
 //	NotifyMerge                          veto  push/pull, or caller of Join    what does not wait
 //	NodeMeta                             ask   caller of Create, UpdateNode    what does not wait
-//	LocalState                           ask   push/pull                       what does not wait
+//	LocalState, StateDigest              ask   push/pull                       what does not wait
 //	GetBroadcasts, AckPayload            ask   packet path: must not block     what does not wait
 //	SelectNodes                          ask   timers: must not block          what does not wait
 //
 // These do not wait: Members, NumMembers, LocalNode, GetHealthScore, ProtocolVersion,
-// Status, Explain, Doubtful, RTT, EventBacklog, Forget, GossipSoon, Subscribe, Watch, Watches, Probes, and every method of
-// TransmitLimitedQueue. SendBestEffort and SendToAddress wait only for the transport; a
+// Status, Explain, Doubtful, RTT, EventBacklog, Forget, GossipSoon, Subscribe, Watch, Watches, Probes, ViewHash, and every
+// method of TransmitLimitedQueue. SendBestEffort and SendToAddress wait only for the transport; a
 // NetTransport waits for DNS if the address has a host name. These wait: Join, JoinIf, JoinUntil,
 // Leave, UpdateNode, Ping, Between, PeerProbes, SendReliable and Shutdown.
 //

@@ -131,6 +131,15 @@ func (r *frameReader) readType() (wire.Type, error) {
 	return kind, nil
 }
 
+// nextFrame drops the present frame, so that readType reads the next one. The two sides take turns. So only a frame
+// that follows the handshake can have arrived already.
+func (r *frameReader) nextFrame() {
+	if r.buf = nil; r.chain != nil {
+		r.buf = r.chain.behind
+	}
+	r.read, r.all = len(r.buf), false
+}
+
 // decrypt replaces an encrypted frame in r.buf by its plaintext, which is not empty.
 func (r *frameReader) decrypt() error {
 	if err := r.need(frameHeaderLen); err != nil {
@@ -434,7 +443,7 @@ func (r *frameReader) send(msg streamMessage) (err error) {
 	var frame []byte
 	if r.chain != nil {
 		frame, err = r.sealParts(msg)
-	} else if m.config.EnableCompression || m.seals() {
+	} else if m.compresses(msg) || m.seals() {
 		frame, err = m.encodeFrame(msg, r.label())
 	}
 	if err != nil {
@@ -462,8 +471,7 @@ func (m *Memberlist) encodeFrame(msg streamMessage, label []byte) ([]byte, error
 		body, room = frameHeaderLen+sealHeaderSize, frameHeaderLen+sealOverhead(version)
 	}
 	var frame []byte
-	if conf.EnableCompression {
-		// The protocol compresses every message on a stream, even if it gets longer.
+	if m.compresses(msg) {
 		frame = m.compressStream(make([]byte, body, room+msg.size/tableShrinks), msg)
 	} else {
 		frame = msg.appendTo(make([]byte, body, room+msg.size))
@@ -482,6 +490,11 @@ func (m *Memberlist) encodeFrame(msg streamMessage, label []byte) ([]byte, error
 	binary.BigEndian.PutUint32(frame[1:], uint32(n))
 	header := frame[:frameHeaderLen]
 	return conf.Keyring.primary().seal(header, version, frame[body:], slices.Concat(header, label))
+}
+
+// compresses reports whether msg is sent compressed. v0.7.0 compresses every message on a stream, even if it gets longer.
+func (m *Memberlist) compresses(msg streamMessage) bool {
+	return m.config.EnableCompression && !msg.plain
 }
 
 // seals reports whether this node encrypts the packets and frames that it sends.

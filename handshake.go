@@ -99,14 +99,11 @@ func (c *chain) next(label []byte, to string) *seal.Scope {
 	return &seal.Scope{Label: label, To: to, Frame: c.frames, Previous: c.last}
 }
 
-// nextFrame drops the present frame, so that readType reads the next one.
-func (r *frameReader) nextFrame() { r.buf, r.read, r.all = r.chain.behind, len(r.chain.behind), false }
-
 // sealParts is encodeFrame for version 2.
 func (r *frameReader) sealParts(msg streamMessage) ([]byte, error) {
 	m, c := r.m, r.chain
 	var plain []byte
-	if m.config.EnableCompression && msg.size > wire.TooShort {
+	if m.compresses(msg) && msg.size > wire.TooShort {
 		plain = m.compressStream(make([]byte, 0, msg.size/tableShrinks), msg)
 	} else {
 		plain = msg.appendTo(make([]byte, 0, msg.size))

@@ -79,7 +79,7 @@ func (m *Memberlist) readTable(ctx context.Context, at swim.Endpoint) (*remoteSt
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		return (&tableState{cluster: m.swim.ClusterIDs()}).message()
-	})
+	}, nil)
 }
 
 // recognize lets the protocol decide whether a node belongs to this cluster.

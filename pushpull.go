@@ -14,12 +14,13 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/places"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // Push/pull: two nodes exchange their tables and user states. The dialer sends first. The
-// listener answers with what it knew before, and then both merge.
+// listener answers with what it knew before, and then both merge. Large tables are compared instead: see compare.go.
 //
 //	dialer:     dialPushPull or Join → exchange → judge → mergeNodes → mergeRemoteState
 //	listener:   answerPushPull → judge → mergeNodes → mergeRemoteState
@@ -44,7 +45,7 @@ func (m *Memberlist) dialPushPull(to swim.Endpoint, join bool) (notifyUser func(
 // exchange sends the state of this node to another node and returns the state of that
 // node. It merges nothing.
 func (m *Memberlist) exchange(ctx context.Context, to swim.Endpoint, join bool) (*remoteState, error) {
-	remote, err := m.askState(ctx, to, func() streamMessage { return m.localMessage(join, nil) })
+	remote, err := m.askState(ctx, to, func() streamMessage { return m.localMessage(join, nil) }, nil)
 	if err != nil {
 		return nil, m.refusedJoin(err, join)
 	}
@@ -52,17 +53,20 @@ func (m *Memberlist) exchange(ctx context.Context, to swim.Endpoint, join bool) 
 	return remote, nil
 }
 
-// askState is exchange with another message in place of the state of this node.
-func (m *Memberlist) askState(ctx context.Context, to swim.Endpoint, message func() streamMessage) (*remoteState, error) {
-	remote, err := m.askStateIn(ctx, m.sealingFor(to), to, message)
+// askState is exchange with another message in place of the state of this node. converse, if not nil, goes on
+// with the stream after the answer.
+func (m *Memberlist) askState(ctx context.Context, to swim.Endpoint, message func() streamMessage, converse conversation) (*remoteState, error) {
+	remote, err := m.askStateIn(ctx, m.sealingFor(to), to, message, converse)
 	if errors.Is(err, ErrSealPolicy) && m.config.sealPolicy() == SealPreferred {
-		return m.askStateIn(ctx, swim.SealNew, to, message)
+		return m.askStateIn(ctx, swim.SealNew, to, message, converse)
 	}
 	return remote, err
 }
 
+type conversation func(r *frameReader, answer *remoteState) error
+
 // askStateIn is askState in one version of the encryption.
-func (m *Memberlist) askStateIn(ctx context.Context, sealing swim.Sealing, to swim.Endpoint, message func() streamMessage) (*remoteState, error) {
+func (m *Memberlist) askStateIn(ctx context.Context, sealing swim.Sealing, to swim.Endpoint, message func() streamMessage, converse conversation) (*remoteState, error) {
 	began := time.Now()
 	defer func() { m.meter.ReportTime(meter.PushPullNode, time.Since(began)) }()
 	timeout := m.config.tcpTimeout()
@@ -98,7 +102,11 @@ func (m *Memberlist) askStateIn(ctx context.Context, sealing swim.Sealing, to sw
 		return nil, err
 	}
 	remote.asked, remote.from, remote.host = true, to.Addr, to.Addr.Addr()
-	return remote, nil
+	if converse == nil {
+		remote.sync = nil
+		return remote, nil
+	}
+	return remote, converse(r, remote)
 }
 
 // refusedJoin returns the error of a push/pull for which request returned err. If the
@@ -126,11 +134,12 @@ func (m *Memberlist) answerPushPull(r *frameReader) (notifyUser func(), err erro
 		return nil, err
 	}
 	remote.host = sourceEndpoint(r.conn.RemoteAddr()).Addr.Addr()
-	// Not earlier, or streams on which nothing arrives would use up the places.
-	place := m.streams.pushPulls.TryTake(r.conn, sourceOf(r.conn))
-	if place == nil {
-		m.answerError(r, errTooManyPushPulls)
-		return nil, errTooManyPushPulls
+	if remote.sync != nil {
+		return m.answerComparison(r, remote)
+	}
+	place, err := m.takePushPullPlace(r)
+	if err != nil {
+		return nil, err
 	}
 	defer m.streams.pushPulls.Leave(place)
 	join := remote.join
@@ -156,6 +165,17 @@ func (m *Memberlist) answerPushPull(r *frameReader) (notifyUser func(), err erro
 	}
 	m.mergeNodes(remote)
 	return m.userState(remote.user, join), nil
+}
+
+// takePushPullPlace takes a place for a request that has arrived, or answers that there is none. Streams on
+// which nothing arrives must not use up the places.
+func (m *Memberlist) takePushPullPlace(r *frameReader) (*places.Place, error) {
+	place := m.streams.pushPulls.TryTake(r.conn, sourceOf(r.conn))
+	if place == nil {
+		m.answerError(r, errTooManyPushPulls)
+		return nil, errTooManyPushPulls
+	}
+	return place, nil
 }
 
 // localMessage returns the state of this node. request is the dialer's state, or nil if this node is the dialer.
@@ -186,7 +206,8 @@ type tableState struct {
 	user     []byte
 	join     bool
 	cluster  swim.ClusterIDs
-	size     int // of the message in bytes; set by message
+	sync     []byte // an encoded wire.Sync if the records are no whole table
+	size     int    // of the message in bytes; set by message
 }
 
 func (s *tableState) message() streamMessage {
@@ -194,7 +215,7 @@ func (s *tableState) message() streamMessage {
 	for i := range s.records {
 		s.size += s.state(i, new(swim.Versions)).Len()
 	}
-	return streamMessage{s.size, s.pieces}
+	return streamMessage{size: s.size, pieces: s.pieces}
 }
 
 // state returns record i as it is sent. For room see swim.Entry.Wire.
@@ -207,7 +228,7 @@ func (s *tableState) state(i int, room *swim.Versions) wire.NodeState {
 }
 
 func (s *tableState) header() wire.PushPullHeader {
-	return wire.PushPullHeader{Nodes: len(s.records), UserStateLen: len(s.user), Join: s.join, Cluster: s.cluster}
+	return wire.PushPullHeader{Nodes: len(s.records), UserStateLen: len(s.user), Join: s.join, Cluster: s.cluster, Sync: s.sync}
 }
 
 func (s *tableState) pieces(yield func([]byte) bool) {
@@ -237,10 +258,11 @@ const pieceSize = 16 << 10
 type streamMessage struct {
 	size   int              // bytes of all pieces together
 	pieces iter.Seq[[]byte] // each is valid until the next one; can be repeated
+	plain  bool             // it is not worth compressing
 }
 
 func whole(msg []byte) streamMessage {
-	return streamMessage{len(msg), func(yield func([]byte) bool) { yield(msg) }}
+	return streamMessage{size: len(msg), pieces: func(yield func([]byte) bool) { yield(msg) }}
 }
 
 func (o streamMessage) appendTo(dst []byte) []byte {
@@ -260,7 +282,8 @@ type remoteState struct {
 	from   netip.AddrPort // invalid if the address is no IP address
 	host   netip.Addr     // that sent the state; invalid if the transport does not know it
 
-	cluster []byte // for swim.Core.MergeClusterIDs
+	cluster []byte     // for swim.Core.MergeClusterIDs
+	sync    *wire.Sync // nil if the states are a whole table
 }
 
 // encodedStates holds n successive node states as they were received. Keeping a large
@@ -283,6 +306,14 @@ func (m *Memberlist) readState(r *frameReader) (_ *remoteState, err error) {
 		return nil, fmt.Errorf("%w: user state of %d bytes, at most %d", ErrMalformed, h.UserStateLen, wire.MaxUserState)
 	}
 	s := &remoteState{join: h.Join, cluster: bytes.Clone(h.Cluster)}
+	if len(h.Sync) > 0 && !h.Join {
+		s.sync = new(wire.Sync)
+		if err := s.sync.Decode(h.Sync); err == wire.ErrSyncVersion {
+			s.sync = nil // the other node then gets what v0.7.0 would answer
+		} else if err != nil {
+			return nil, err
+		}
+	}
 	if err = m.readStates(r, h.Nodes, s); err != nil {
 		return nil, err
 	}
@@ -464,6 +495,9 @@ func (m *Memberlist) mergeNodes(remote *remoteState) {
 		origin, members = s.BeginMerge(remote.host, remote.asked && remote.join, remote.sample, remote.count())
 		two = s.MergeClusterIDs(remote.cluster, remote.count())
 	})
+	if remote.sync != nil {
+		origin = origin.Partial()
+	}
 	if two {
 		m.reportMerger(remote)
 	}

@@ -17,6 +17,7 @@ import (
 	"sync"
 
 	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // A sealed message is
@@ -228,6 +229,8 @@ func dropReason(err error) reason.Reason {
 	switch {
 	case errors.Is(err, ErrIdentity):
 		return reason.OwnIdentity
+	case errors.Is(err, wire.ErrSync):
+		return reason.Comparison
 	case errors.Is(err, ErrLabelMismatch):
 		return reason.Label
 	case errors.Is(err, ErrNotEncrypted):

@@ -254,7 +254,12 @@ func (m *Memberlist) runPushPull(d swim.Dial) (notifyUser func(), ok bool) {
 	if d.Look && !m.recognize(d, d.To) {
 		return nil, false
 	}
-	notifyUser, err := m.dialPushPull(d.To, false)
+	var err error
+	if d.Compare {
+		notifyUser, err = m.dialComparison(d)
+	} else {
+		notifyUser, err = m.dialPushPull(d.To, false)
+	}
 	if err != nil && !m.closing.Load() {
 		m.log.Write(logs.PushPullFailed, d.To.Name, err, d.To)
 	}

@@ -191,6 +191,9 @@ type CompressionAlgorithm = real.CompressionAlgorithm
 // Delegate supplies the metadata and user data of this node, and receives those of others.
 type Delegate = real.Delegate
 
+// StateDigester is a Delegate that can tell cheaply whether two nodes have the same user state.
+type StateDigester = real.StateDigester
+
 // NopDelegate is a Delegate, an EventDelegate and a PingDelegate that does nothing.
 type NopDelegate = real.NopDelegate
 

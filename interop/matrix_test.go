@@ -113,7 +113,7 @@ func TestRolling(t *testing.T) {
 	for _, md := range modes {
 		for _, how := range []replacement{gracefully, abruptly} {
 			t.Run("memory/"+md.name+"/"+string(how), func(t *testing.T) {
-				bubble(t, func(t *testing.T) { roll(t, newMemory(), md, fakePace, how) })
+				bubble(t, func(t *testing.T) { roll(t, newMemory(), md, fakePace, how, replacedNodes) })
 			})
 			sampled := md.name == "plain" && how == gracefully || md.name == "AES-256, label" && how == abruptly
 			if !*full && !sampled {
@@ -122,7 +122,7 @@ func TestRolling(t *testing.T) {
 			t.Run("loopback/"+md.name+"/"+string(how), func(t *testing.T) {
 				needLoopback(t)
 				t.Parallel()
-				realTime(t, func(t tester) { roll(t, newLoopback(false), md, realPace, how) })
+				realTime(t, func(t tester) { roll(t, newLoopback(false), md, realPace, how, replacedNodes) })
 			})
 		}
 	}

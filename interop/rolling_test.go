@@ -8,7 +8,7 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// replacedNodes is the size of the cluster that is replaced.
+// replacedNodes is the usual size of the cluster that is replaced.
 const replacedNodes = 7
 
 // replacement is how a node makes room for its successor, which has its name
@@ -22,8 +22,8 @@ const (
 
 // roll replaces the nodes of an incumbent cluster one by one by ours under user
 // traffic, and then back.
-func roll(t tester, m medium, md mode, pc pace, how replacement) {
-	c := newCluster(t, m, md, pc, proportion{theirs: replacedNodes, first: theirs})
+func roll(t tester, m medium, md mode, pc pace, how replacement, size int) {
+	c := newCluster(t, m, md, pc, proportion{theirs: size, first: theirs})
 	defer c.close()
 	for i := range c.plan {
 		c.plan[i] = c.setup(fmt.Sprintf("node-%d", i), i%2 == 0)
@@ -56,7 +56,7 @@ func roll(t tester, m medium, md mode, pc pace, how replacement) {
 			}
 		}
 		before = st
-		if got := len(c.of(k)); got != replacedNodes {
+		if got := len(c.of(k)); got != size {
 			t.Fatalf("%d nodes are %s", got, k)
 		}
 	}

@@ -60,7 +60,11 @@ var (
 	PushPullNode = define(Sample, "pushPullNode", "ms",
 		"How long a push/pull that this node began took.")
 	SizeLocal = define(Gauge, "size.local", "bytes",
-		"The state that this node sends in a push/pull: all members and the Delegate's LocalState.")
+		"The state that this node sends in a push/pull: the Delegate's LocalState, and all members unless tables are compared.")
+	SyncDifferences = define(Sample, "sync.differences", "members",
+		"In how many members two tables differed, for each comparison that this node began. 0: they were equal.")
+	SyncWhole = define(Counter, "sync.whole", "comparisons",
+		"Comparisons that this node began and that ended in whole tables: these differed too much, or the other member cannot compare.")
 	SizeRemote = define(Sample, "size.remote", "bytes",
 		"Encrypted frames received on streams, most of them the other side's state in a push/pull.")
 	TCPAccept = define(Counter, "tcp.accept", "streams",

@@ -24,6 +24,7 @@ const (
 	Decompression
 	Stream
 	TooManyStreams
+	Comparison
 	Handshake
 	Certificate
 	OwnCertificate
@@ -135,6 +136,8 @@ var list = [count]struct{ name, meaning, advice string }{
 	TooManyStreams: {"too many streams",
 		"The stream was closed at once, because too many are in progress, in all or from its host.",
 		"Look for a host that opens streams and does not use them."},
+	Comparison: {"comparison",
+		"In a comparison of tables, the other side sent a message that is malformed or out of turn, or asked for more than a whole table would cost.", probably},
 	Handshake: {"handshake",
 		"A connection of tlstransport or quictransport ended in its handshake, or the other end speaks another protocol.",
 		"Give all members the same transport. If the address is not a member's, check who can reach the port."},

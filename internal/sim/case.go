@@ -60,6 +60,7 @@ var settings = map[string]func(p *swim.Params, v string) error{
 	"streampings":  func(p *swim.Params, v string) error { return parseInto(&p.StreamPings, v, strconv.ParseBool) },
 	"usermessages": func(p *swim.Params, v string) error { return parseInto(&p.UserGossip, v, strconv.ParseBool) },
 	"confirm":      func(p *swim.Params, v string) error { return parseInto(&p.ConfirmNewcomers, v, strconv.ParseBool) },
+	"compare":      func(p *swim.Params, v string) error { return parseInto(&p.AlwaysCompare, v, strconv.ParseBool) },
 	"off": func(p *swim.Params, v string) error { // mechanisms of the protocol: off=damping,last-look
 		off := strings.Split(v, ",")
 		for _, name := range swim.Mechanisms() {

@@ -185,7 +185,7 @@ func harmless(f *Fault) bool {
 }
 
 // With harmlessSettings the protocol is as good at telling failures as without them.
-var harmlessSettings = []string{"heal", "healfor", "pushpull", "reclaim", "usermessages", "streampings", "confirm", "wires", "restart"}
+var harmlessSettings = []string{"heal", "healfor", "pushpull", "reclaim", "usermessages", "streampings", "confirm", "wires", "restart", "compare"}
 
 // checkDeath checks that n has not reported a node as failed or left that is well, while n
 // is well itself. Faults of other nodes are no excuse. But a node that has not joined yet

@@ -23,6 +23,8 @@ type stream struct {
 	states, reply []wire.NodeState
 	answered      bool
 	refused       bool
+	deadline      time.Duration
+	comparison    *comparison // nil if whole tables are exchanged
 
 	// The ids of the clusters, of the opener and of the other node.
 	ids, replyIDs swim.ClusterIDs
@@ -59,6 +61,9 @@ func (c *Cluster) dial(n *Node, d swim.Dial) {
 			return
 		}
 	}
+	if d.Compare {
+		s.comparison = new(comparison)
+	}
 	if to == nil && c.OnStray != nil {
 		c.OnStray(d.To.Addr, 0)
 	}
@@ -85,16 +90,18 @@ func (c *Cluster) open(s *stream, to *Node, timeout time.Duration) {
 		})
 		return
 	}
-	s.to = to.addr()
+	s.to, s.deadline = to.addr(), c.Net.Now()+timeout
 	size := 50
-	if !s.ping {
+	if s.comparison != nil {
+		size = s.say(s.opener.Core.Hello(&s.comparison.dialer))
+	} else if !s.ping {
 		s.ids = s.opener.Core.ClusterIDs()
 		if !s.look {
 			s.states = c.statesOf(s.opener)
 		}
 		size = sizeOf(s.states)
 	}
-	c.Net.Open(s.opener.i, to.i, id, size, c.Net.Now()+timeout)
+	c.Net.Open(s.opener.i, to.i, id, size, s.deadline)
 }
 
 // streamArrived handles the request of a stream, or its response, which has reached n.
@@ -104,6 +111,8 @@ func (c *Cluster) streamArrived(n *Node, id uint64) {
 		return // the opener has given up
 	}
 	switch {
+	case s.comparison != nil:
+		c.turnArrived(n, id, s)
 	case s.ping && !s.answered:
 		s.answered = true
 		if s.name != "" && s.name != n.Name || s.wire != nil && !c.acceptWire(n, s.wire) {
@@ -198,7 +207,10 @@ func (c *Cluster) statesOf(n *Node) []wire.NodeState {
 	if last := len(c.states) - 1; last >= 0 {
 		states, c.states = c.states[last][:0], c.states[:last]
 	}
-	entries := n.Core.AppendEntries(nil)
+	return wireStates(states, n.Core.AppendEntries(nil))
+}
+
+func wireStates(states []wire.NodeState, entries []swim.Entry) []wire.NodeState {
 	versions := make([]swim.Versions, len(entries))
 	for i, r := range entries {
 		states = append(states, r.Wire(&versions[i]))

@@ -26,6 +26,7 @@ func (c *Core) CheckAt(now time.Time) error {
 	k := checker{c: c, now: now, waits: c.waits()}
 	k.self()
 	k.members()
+	k.view()
 	k.probes()
 	k.wires()
 	k.watches()
@@ -133,6 +134,16 @@ func (k *checker) members() {
 	}
 	if names != c.table.len() {
 		k.broken("%d names for %d members", names, c.table.len())
+	}
+}
+
+// view checks that the sketch has followed every change.
+func (k *checker) view() {
+	if t := &k.c.table; t.sketch != nil && t.sketch[0] != t.newSketch(1)[0] {
+		k.broken("the sketch is not that of the table")
+	}
+	if len(k.c.graves) > maxGraves {
+		k.broken("%d graves", len(k.c.graves))
 	}
 }
 

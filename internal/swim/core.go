@@ -30,6 +30,8 @@
 //	congestion.go               fewer packets for a transport that is slow or fails
 //	news.go, send.go            which news is sent; how a datagram is put together
 //	pushpull.go, clusterid.go   the exchange of whole tables; which cluster this is
+//	view.go, compare.go         the exchange of only those members in which two tables differ
+//	graves.go, rounds.go        members that were reaped; when which exchange takes place
 //	storm.go                    many members with keys join at once
 //	hosts.go                    whose news counts
 //	heal.go, seeds.go           the search for lost members, and for the addresses of Join
@@ -122,9 +124,11 @@ type Core struct {
 	// Push/pull and other streams.
 	dials       map[DialID]*pendingDial
 	lastDial    DialID
-	pushPulls   int  // periodic push/pulls in progress
-	stormPulls  int  // rounds that are to come soon: see noteStorm
-	syncedAgain bool // the exchange that follows a join has been scheduled
+	rounds      rounds
+	graves      map[uint32]grave // by graveKey
+	pushPulls   int              // periodic push/pulls in progress
+	stormPulls  int              // rounds that are to come soon: see noteStorm
+	syncedAgain bool             // the exchange that follows a join has been scheduled
 
 	// Members that failed, and how to tell them from those of other clusters.
 	heal    healer
@@ -201,7 +205,8 @@ func (c *Core) Start(now time.Time, self *Node) {
 		m := c.table.insert(r.clone(), c.incarnation, now, c.rng)
 		c.self = m
 		if first := c.signing.first; first != nil {
-			c.incarnation, m.incarnation, c.signing.first = first.entry.Incarnation, first.entry.Incarnation, nil
+			c.incarnation, c.signing.first = first.entry.Incarnation, nil
+			c.table.setIncarnation(m, c.incarnation)
 			c.keepSigned(first)
 		}
 		c.notify(NoticeJoin, m, nil)

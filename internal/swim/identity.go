@@ -223,7 +223,7 @@ func (c *Core) signedGoodbye(now time.Time, m *member, d *wire.Dead) {
 		return
 	}
 	c.endAlarm(m)
-	m.incarnation = d.Incarnation
+	c.table.setIncarnation(m, d.Incarnation)
 	c.believeGoodbye(now, m)
 	c.stopSeeking(m.node.Name)
 }
@@ -232,7 +232,11 @@ func (c *Core) signedGoodbye(now time.Time, m *member, d *wire.Dead) {
 // It replaces this node's entry by the one that was signed last.
 func (c *Core) Credentials(entries []Entry) (versions [][]byte) {
 	versions = make([][]byte, len(entries))
-	for i, m := range c.table.all {
+	for i, e := range entries {
+		m := c.table.named(e.Node.Name)
+		if m == nil {
+			continue // a grave
+		}
 		if c.credentialOf(m.foreignVersions()).key != nil {
 			versions[i] = m.foreignVersions()
 		}

@@ -105,6 +105,7 @@ func (k *keyedCore) start() {
 	first := k.c.Introduce(k.now, self, wire.Credential{Key: keyNumber(0), Certificate: k.certificate(1)})
 	first.Signature = digest(keyNumber(0), first.Bytes(nil))
 	k.c.Start(k.now, self)
+	k.c.table.sketch = k.c.table.newSketch(1) // as in a large table, so that Check sees whether it follows each change
 	k.settle()
 }
 

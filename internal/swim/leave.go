@@ -137,7 +137,7 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 		c.forgetClaim(cl)
 	}
 	c.endAlarm(m)
-	m.incarnation = incarnation
+	c.table.setIncarnation(m, incarnation)
 	if !c.keyed(m) {
 		c.queueDead(now, m, m.node.Name)
 	}

@@ -56,6 +56,7 @@ type Params struct {
 
 	PushPullInterval time.Duration // 0: no periodic push/pull
 	PushPullNodes    int           // members in each round; 0 means 1
+	AlwaysCompare    bool          // small tables are compared too
 
 	FlapHold time.Duration // how long a member that keeps failing is held after its return, the first time; 0: never
 

@@ -31,7 +31,7 @@ func (c *Core) checkPause(now time.Time) {
 	// dead. A push/pull shows it, and lets this node refute.
 	_, shortest, _ := c.p.SuspicionTimes(c.table.len())
 	if late > c.p.ProbeInterval+shortest && c.pushPullTimer.Scheduled() {
-		c.timers.Set(now, &c.pushPullTimer, now)
+		c.pushPullAt(now, now)
 	}
 }
 

@@ -2,7 +2,6 @@ package swim
 
 import (
 	"fmt"
-	"math"
 	"net/netip"
 	"slices"
 	"time"
@@ -11,46 +10,7 @@ import (
 )
 
 // In a push/pull two nodes exchange their whole tables over a stream. It repairs what
-// gossip missed, and it is how a node joins.
-
-// pushPullRound exchanges tables with a random member. A node that has left begins no
-// exchange, because it gets no gossip and its table is out of date.
-func (c *Core) pushPullRound(now time.Time) {
-	if c.p.PushPullInterval <= 0 || c.leaving {
-		return
-	}
-	c.stormPulls = max(0, c.stormPulls-1)
-	targets := c.pushPullTargets(now, max(1, c.p.PushPullNodes))
-	if len(targets) == 0 {
-		c.timers.Set(now, &c.pushPullTimer, now.Add(c.pushPullPause()))
-		return
-	}
-	// Dialed sets the timer again when all of these have ended. So rounds never overlap.
-	for _, m := range targets {
-		c.pushPulls++
-		c.dial(now, Dial{Kind: DialPushPull, To: m.endpoint()}, nil)
-	}
-}
-
-// pushPullTargets returns up to k random members to exchange tables with.
-func (c *Core) pushPullTargets(now time.Time, k int) []*member {
-	return c.choose(k, func(m *member) bool { return m != c.self && m.node.State == Alive && c.heard(now, m) })
-}
-
-// pushPullPause returns the time between two rounds.
-func (c *Core) pushPullPause() time.Duration {
-	n := c.table.len()
-	if n <= pushPullScale {
-		return c.p.PushPullInterval
-	}
-	times := math.Ceil(math.Log2(float64(n))-math.Log2(pushPullScale)) + 1
-	return time.Duration(times) * c.p.PushPullInterval
-}
-
-// pushPullScale is the cluster size up to which pushPullPause is PushPullInterval.
-// Each doubling beyond it adds one interval, because the bytes of one exchange grow
-// with the cluster too.
-const pushPullScale = 32
+// gossip missed, and it is how a node joins. For large tables see compare.go.
 
 // Entry is a member of the table at one moment.
 type Entry struct {
@@ -145,9 +105,10 @@ const SampleStep = 64
 // Origin says how a table has come to this node. Each part of the table brings it along, because the
 // parts of several tables may alternate.
 type Origin struct {
-	host  netip.Addr // that has sent the table; may be invalid
-	asked bool       // this node has asked for the table in order to join
-	first bool       // this node knew only itself when the merge began
+	host    netip.Addr // that has sent the table; may be invalid
+	asked   bool       // this node has asked for the table in order to join
+	first   bool       // this node knew only itself when the merge began
+	partial bool       // a Comparison has brought the states
 }
 
 // Trusted reports whether the table may bring any number of members.
@@ -194,7 +155,9 @@ func (c *Core) Merge(now time.Time, o Origin, remote []wire.NodeState) {
 				c.trace(TraceEvent{Kind: TraceVersion, Node: string(r.Name[:min(len(r.Name), 64)])})
 				continue
 			}
-			c.handleAlive(now, new(r.Alive()))
+			if !o.partial || c.settleDifference(now, r) {
+				c.handleAlive(now, new(r.Alive()))
+			}
 		case Suspect, Dead:
 			if m := c.table.find(r.Name); m != nil {
 				c.suspectByMerge(now, m, r.Incarnation)
@@ -227,20 +190,6 @@ func (c *Core) quietJoin(learned []*member) {
 // and by gossip. Then this saves a quarter of the bytes and delays nothing.
 const quietJoinShare = 3
 
-// syncAgain schedules a second exchange, with any member, soon after the first one that
-// brought members. News that was spreading during the join was not sent to this node, and
-// its gossip ends long before the next regular exchange.
-func (c *Core) syncAgain(now time.Time) {
-	if c.syncedAgain || !c.pushPullTimer.Scheduled() {
-		return
-	}
-	c.syncedAgain = true
-	c.timers.Set(now, &c.pushPullTimer, now.Add(newcomerSync+c.randomUpTo(newcomerSync)))
-}
-
-// newcomerSync is the shortest time between the two exchanges. The longest is twice that.
-const newcomerSync = time.Second
-
 // Dialed handles the end of the stream that the core has asked for under this ID. It
 // ignores unknown IDs.
 func (c *Core) Dialed(now time.Time, id DialID, ok bool) {
@@ -257,8 +206,7 @@ func (c *Core) Dialed(now time.Time, id DialID, ok bool) {
 			return // not part of a round, because rounds must not wait for a stranger: see strangersNews
 		}
 		if c.pushPulls--; c.pushPulls == 0 && c.p.PushPullInterval > 0 && !c.pushPullTimer.Scheduled() {
-			c.timers.Set(now, &c.pushPullTimer, now.Add(c.pushPullPause()))
-			c.hurryPushPull(now)
+			c.roundEnded(now)
 		}
 	case DialHeal:
 		if ok {

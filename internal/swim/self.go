@@ -50,7 +50,7 @@ func (c *Core) renew(above uint32) bool {
 	if c.incarnation < math.MaxUint32 {
 		c.incarnation++
 	}
-	c.self.incarnation = c.incarnation
+	c.table.setIncarnation(c.self, c.incarnation)
 	return true
 }
 

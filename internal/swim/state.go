@@ -202,7 +202,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		c.trace(TraceEvent{Kind: TraceStays, Node: m.node.Name})
 	}
 	returned := c.seeksAt(a.Node, addrPort(a.Addr, port)) // then it has answered before
-	m.incarnation = a.Incarnation
+	c.table.setIncarnation(m, a.Incarnation)
 	if m.node.State != Alive && m.history().evidence != nil {
 		c.note(now, m, Evidence{Kind: EvidenceRefuted, From: m.node.Name, N: int(a.Incarnation)})
 	}
@@ -317,7 +317,7 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 		return // m is leaving, so its silence proves nothing
 	}
 	if sp := m.details().suspicion; sp == nil {
-		m.incarnation = a.incarnation
+		c.table.setIncarnation(m, a.incarnation)
 		c.queueSuspect(now, m, a, 0)
 		c.beginSuspicion(now, m, a.from).ownProbe = a.ownProbe
 	} else if sp.confirm(a.from) {
@@ -354,7 +354,7 @@ func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
 		return // m gets no reminder and no last look, so it would never learn of the suspicion
 	}
 	c.endOldSuspicion(now, m, incarnation)
-	m.incarnation = incarnation
+	c.table.setIncarnation(m, incarnation)
 	c.beginSuspicion(now, m, "")
 	if ask {
 		c.sendTo(m, c.encoded(c.appendSuspect(c.fx.buf, m)))
@@ -557,7 +557,7 @@ func (c *Core) declaredDead(now time.Time, m *member, incarnation uint32, from s
 	if sp != nil && sp.declaredDead && incarnation <= m.incarnation {
 		return
 	}
-	m.incarnation = incarnation
+	c.table.setIncarnation(m, incarnation)
 	c.queueDead(now, m, from)
 	if sp == nil {
 		sp = c.beginSuspicion(now, m, from)
@@ -606,7 +606,7 @@ func (c *Core) deadAgain(now time.Time, m *member, incarnation uint32, from stri
 	if !upgraded && incarnation == m.incarnation {
 		return
 	}
-	m.incarnation = incarnation
+	c.table.setIncarnation(m, incarnation)
 	if upgraded {
 		since, n := m.since, m.node.clone()
 		n.State = Left
@@ -641,6 +641,7 @@ func (c *Core) reap(now time.Time) {
 			c.gossip.drop(m) // if the name returns, it is another member
 			c.hosts.lastSender = netip.AddrPort{}
 			c.forgetFormer(m)
+			c.digGrave(now, m)
 			c.setUnheard(m, false)
 			return true
 		}

@@ -34,6 +34,6 @@ func (c *Core) noteStorm(now time.Time) bool {
 // hurryPushPull brings the next round forward if a storm has asked for one.
 func (c *Core) hurryPushPull(now time.Time) {
 	if t := &c.pushPullTimer; c.stormPulls > 0 && t.Scheduled() && t.At().After(now.Add(2*stormPause)) {
-		c.timers.Set(now, t, now.Add(stormPause+c.randomUpTo(stormPause)))
+		c.pushPullAt(now, now.Add(stormPause+c.randomUpTo(stormPause)))
 	}
 }

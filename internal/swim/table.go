@@ -8,6 +8,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/sketch"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -25,6 +26,8 @@ type memberTable struct {
 	counts [4]int    // members by State
 	epoch  time.Time // when the first member was inserted; member.since counts from here
 	picked []*member // memory of pick
+
+	sketch sketch.Sketch // read with symbols
 }
 
 func (t *memberTable) len() int { return len(t.all) }
@@ -56,6 +59,7 @@ func (t *memberTable) insert(n *Record, incarnation uint32, now time.Time, rng *
 		t.addGone(place)
 	}
 	t.counts[n.State]++
+	t.enterView(m)
 	return m
 }
 
@@ -81,7 +85,9 @@ func (t *memberTable) set(m *member, n *Record, now time.Time) (was *Record) {
 		t.counts[n.State]++
 		m.since = now.Sub(t.epoch)
 	}
+	t.leaveView(m)
 	was, m.node = m.node, n
+	t.enterView(m)
 	switch {
 	case n.gone() && !was.gone():
 		t.addGone(t.names.placeOf(m, t.all))

@@ -11,7 +11,7 @@ var (
 	deadFields         = []string{"Incarnation", "Node", "From", "Sig"}
 	aliveFields        = []string{"Incarnation", "Node", "Addr", "Port", "Meta", "Vsn"}
 	nodeStateFields    = []string{"Name", "Addr", "Port", "Meta", "Incarnation", "State", "Vsn"}
-	pushPullFields     = []string{"Nodes", "UserStateLen", "Join", "Cluster"}
+	pushPullFields     = []string{"Nodes", "UserStateLen", "Join", "Cluster", "Sync"}
 	userFields         = []string{"UserMsgLen"}
 	errorFields        = []string{"Error"}
 	compressedFields   = []string{"Algo", "Buf"}
@@ -235,6 +235,8 @@ func (m *PushPullHeader) Decode(b []byte) (rest []byte, err error) {
 			m.Join = d.bool()
 		case "Cluster":
 			m.Cluster = d.bytes()
+		case "Sync":
+			m.Sync = d.bytes()
 		default:
 			d.skip()
 		}

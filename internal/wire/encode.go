@@ -111,14 +111,15 @@ func (m NodeState) Len() int {
 }
 
 func (m PushPullHeader) Append(dst []byte) []byte {
-	if len(m.Cluster) == 0 {
-		dst = append(dst, byte(TypePushPull), fixMap|3)
-	} else {
-		dst = append(dst, byte(TypePushPull), fixMap|4)
+	dst = append(dst, byte(TypePushPull), fixMap|byte(3+min(len(m.Cluster), 1)+min(len(m.Sync), 1)))
+	if len(m.Cluster) > 0 {
 		dst = appendBytes(append(dst, "\xa7Cluster"...), m.Cluster)
 	}
 	dst = appendBool(append(dst, "\xa4Join"...), m.Join)
 	dst = appendInt(append(dst, "\xa5Nodes"...), m.Nodes)
+	if len(m.Sync) > 0 {
+		dst = appendBytes(append(dst, "\xa4Sync"...), m.Sync)
+	}
 	return appendInt(append(dst, "\xacUserStateLen"...), m.UserStateLen)
 }
 

@@ -147,6 +147,9 @@ type PushPullHeader struct {
 	// Cluster says which cluster the sender belongs to: see swim.ClusterIDs. It is omitted
 	// when empty. The reference implementation does not know it, and ignores it.
 	Cluster []byte
+
+	// Sync is an encoded Sync, or empty if the message has a whole table. It is omitted and ignored like Cluster.
+	Sync []byte
 }
 
 // UserHeader precedes the payload of a user message on a stream. In a packet the

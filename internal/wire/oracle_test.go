@@ -81,6 +81,7 @@ type oraclePushPull struct {
 	UserStateLen int
 	Join         bool
 	Cluster      []byte `codec:",omitempty"`
+	Sync         []byte `codec:",omitempty"`
 }
 
 type oracleUser struct{ UserMsgLen int }

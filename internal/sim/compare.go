@@ -1,0 +1,67 @@
+package sim
+
+import (
+	"net/netip"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// comparison is a stream on which two cores compare their tables. The network knows only streams of one request
+// and one response. So each further turn costs a handshake here, which makes it slower than it is.
+type comparison struct {
+	dialer, listener swim.Comparison
+	listenerLife     int
+	turn             swim.Turn // on its way; its entries are in stream.states
+}
+
+const ruleComparison = "comparison"
+
+// say makes a turn the message on its way, and returns its length in bytes.
+func (s *stream) say(turn swim.Turn) int {
+	s.comparison.turn, s.states = turn, wireStates(s.states[:0], turn.Entries)
+	size := len(wire.PushPullHeader{Nodes: len(s.states), Cluster: turn.Cluster, Sync: turn.Sync.Append(nil)}.Append(nil))
+	for i := range s.states {
+		size += s.states[i].Len()
+	}
+	return size
+}
+
+// turnArrived handles a message of a comparison, which has reached n.
+func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
+	x, in := s.comparison, s.comparison.turn
+	side, from, at := &x.dialer, s.to.Addr(), s.to
+	if s.answered = !s.answered; s.answered {
+		side, from, at = &x.listener, s.opener.addr().Addr(), netip.AddrPort{}
+		if in.Sync.Kind == wire.SyncHello {
+			x.listenerLife = n.life
+		} else if x.listenerLife != n.life {
+			c.Net.Abort(n.i, id)
+			return
+		}
+	}
+	out, err := n.Core.Respond(side, &in.Sync, in.Cluster)
+	if err != nil {
+		c.fail(n, ruleComparison, err)
+	}
+	if in.Sync.Kind == wire.SyncGive || in.Sync.Kind == wire.SyncLast {
+		if at.IsValid() {
+			n.Core.ReadOwnName(c.now(n), at, s.states)
+		}
+		origin, _ := n.Core.BeginMerge(from, false, nil, len(s.states))
+		n.Core.Merge(c.now(n), origin.Partial(), s.states)
+	}
+	switch {
+	case s.answered:
+		c.Net.Respond(n.i, id, s.say(out))
+	case out.Sync.Kind != 0 && c.at(s.to) != nil:
+		c.Net.Open(n.i, c.at(s.to).i, id, s.say(out), s.deadline)
+	case side.Ended == swim.TooDifferent:
+		n.Core.Compared(side)
+		delete(c.streams, id)
+		c.open(&stream{opener: n, dial: s.dial, name: s.name}, c.at(s.to), streamTimeout)
+	default:
+		n.Core.Compared(side)
+		c.endStream(id, side.Ended == swim.Settled)
+	}
+}

@@ -1,0 +1,50 @@
+package swim
+
+import (
+	"maps"
+	"time"
+)
+
+// A node that has missed a death still lists the member when all others have reaped it. To them its record would
+// look like that of a newcomer, and bring the dead back. So a node remembers the names that it has reaped. In a
+// comparison it does not take such a record, and answers that the member is dead. The other node then suspects
+// the member. If the member lives, it refutes with a higher incarnation, which counts.
+
+// grave is what remains of a member that was reaped.
+type grave struct {
+	name        string
+	incarnation uint32
+	reaped      time.Duration // since memberTable.epoch
+}
+
+// A node keeps maxGraves, each for at least graveTime.
+const (
+	maxGraves = 4096
+	graveTime = 10 * time.Minute
+)
+
+func graveKey(name string) uint32 { return uint32(rankOf(name) >> 32) }
+
+// digGrave remembers m, unless m may have been invented.
+func (c *Core) digGrave(now time.Time, m *member) {
+	if !c.compares() || m.details().unheard || len(c.graves) == maxGraves {
+		return
+	}
+	if c.graves == nil {
+		c.graves = make(map[uint32]grave)
+	}
+	c.graves[graveKey(m.node.Name)] = grave{m.node.Name, m.incarnation, now.Sub(c.table.epoch)}
+}
+
+// isBuried reports whether a member of that name was reaped at that incarnation or a later one.
+func (c *Core) isBuried(name []byte, incarnation uint32) bool {
+	g, ok := c.graves[graveKey(string(name))]
+	return ok && g.name == string(name) && incarnation <= g.incarnation
+}
+
+func (c *Core) forgetGraves(now time.Time) {
+	maps.DeleteFunc(c.graves, func(_ uint32, g grave) bool { return now.Sub(c.table.epoch)-g.reaped > graveTime })
+	if len(c.graves) == 0 {
+		c.graves = nil
+	}
+}

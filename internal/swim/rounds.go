@@ -1,0 +1,173 @@
+package swim
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// This file decides when this node begins a push/pull, and of which kind.
+//
+// Regular rounds come as often as in v0.7.0, and carry the user state. A small table is sent whole in them, and a
+// larger one is compared. Extra rounds lie between them, and only compare. They take place in a large cluster, and
+// after gossip has left work to them:
+//
+//	regular   ●                                   ●
+//	extra           ○     ○     ○           ○           ○
+//	                            └ expensive ┘
+//
+// The more a round has cost, the longer the next extra one waits. So the rounds never cost more than whole tables
+// would, even if a difference stays, as it does when only some members refuse a node.
+
+// rounds is what the next push/pull depends on. Times count from memberTable.epoch.
+type rounds struct {
+	regular  time.Duration // when the next regular round is due
+	rested   time.Duration // no extra round begins earlier
+	cost     int32         // symbols and states of the round in progress
+	differed uint8         // elements in the last difference, firstSymbols at most
+	wholes   uint8         // regular rounds since a member last compared, if one has answered with its table since
+	owed     uint8         // extra rounds that gossip has asked for
+	extra    bool          // the round that is due or in progress is an extra one
+}
+
+const (
+	// pushPullScale is the cluster size up to which pushPullPause is PushPullInterval, and tables are sent
+	// whole. Each doubling beyond it adds one interval.
+	pushPullScale = 32
+
+	// A cluster of more than manyMembers members always has extra rounds: extraRounds in each PushPullInterval.
+	manyMembers = 1000
+	extraRounds = 3
+
+	// When members keep answering with their tables, only every helloEvery-th round tries to compare.
+	helloEvery = 4
+)
+
+// pushPullRound begins a push/pull with a random member. A node that has left begins none,
+// because it gets no gossip and its table is out of date.
+func (c *Core) pushPullRound(now time.Time) {
+	if c.p.PushPullInterval <= 0 || c.leaving {
+		return
+	}
+	r, nodes := &c.rounds, 1
+	d := Dial{Kind: DialPushPull, Compare: true, Extra: r.extra}
+	if r.owed > 0 {
+		r.owed--
+	}
+	if !r.extra {
+		d.Compare, nodes = c.comparesNow(), max(1, c.p.PushPullNodes)
+		c.stormPulls = max(0, c.stormPulls-1)
+		c.table.trimSketch()
+		c.forgetGraves(now)
+	}
+	targets := c.pushPullTargets(now, nodes)
+	if len(targets) == 0 {
+		c.pushPullAt(now, now.Add(c.pushPullPause()))
+		return
+	}
+	// Dialed sets the timer again when all of these have ended. So rounds never overlap.
+	for _, m := range targets {
+		c.pushPulls++
+		d.To = m.endpoint()
+		c.dial(now, d, nil)
+	}
+}
+
+// pushPullTargets returns up to k random members to exchange tables with.
+func (c *Core) pushPullTargets(now time.Time, k int) []*member {
+	return c.choose(k, func(m *member) bool { return m != c.self && m.node.State == Alive && c.heard(now, m) })
+}
+
+// compares reports whether the view is large enough to be compared.
+func (c *Core) compares() bool { return c.table.live() > pushPullScale || c.p.AlwaysCompare }
+
+// comparesNow reports whether the regular round that begins is a comparison. Keys are no part of a view,
+// so a node that lacks some needs a whole table.
+func (c *Core) comparesNow() bool {
+	r := &c.rounds
+	if r.wholes > 0 {
+		if r.wholes++; r.wholes > 2*helloEvery {
+			r.wholes -= helloEvery
+		}
+	}
+	lacksKey := func(m *member) bool { return m != c.self && !m.gone() && !c.keyed(m) }
+	return c.compares() && (r.wholes < helloEvery || r.wholes == 2*helloEvery-1) &&
+		!(c.p.Identity.On && (c.stormPulls > 0 || slices.ContainsFunc(c.table.all, lacksKey)))
+}
+
+// Compared handles the end of a Comparison that this node has begun. The shell calls it before Dialed.
+func (c *Core) Compared(x *Comparison) {
+	r := &c.rounds
+	switch x.Ended {
+	case Settled:
+		r.wholes, r.differed = 0, uint8(min(x.elements, firstSymbols))
+		r.cost += int32(x.symbols + 2*x.Differences)
+	case TooDifferent:
+		r.wholes, r.cost, r.extra = 0, int32(c.table.len()), false // whole tables follow, with the user state
+	case WholeTable:
+		r.wholes = max(r.wholes, 1)
+	}
+}
+
+// pushPullPause returns the time between two regular rounds.
+func (c *Core) pushPullPause() time.Duration {
+	n := c.table.len()
+	if n <= pushPullScale {
+		return c.p.PushPullInterval
+	}
+	times := math.Ceil(math.Log2(float64(n))-math.Log2(pushPullScale)) + 1
+	return time.Duration(times) * c.p.PushPullInterval
+}
+
+// roundEnded plans the next round.
+func (c *Core) roundEnded(now time.Time) {
+	r, pause := &c.rounds, c.pushPullPause()
+	share := min(1, float64(r.cost)/float64(max(1, c.table.len())))
+	r.cost, r.rested = 0, now.Sub(c.table.epoch)+time.Duration(share*float64(pause))
+	if r.extra {
+		c.pushPullAt(now, c.table.epoch.Add(r.regular))
+	} else {
+		c.pushPullAt(now, now.Add(pause))
+	}
+	c.planExtraRound(now)
+	c.hurryPushPull(now)
+}
+
+// pushPullAt makes the next round a regular one, at that time.
+func (c *Core) pushPullAt(now, due time.Time) {
+	c.rounds.regular, c.rounds.extra = due.Sub(c.table.epoch), false
+	c.timers.Set(now, &c.pushPullTimer, due)
+}
+
+// planExtraRound puts an extra round before the next regular one, if one is wanted and there is time for it.
+func (c *Core) planExtraRound(now time.Time) {
+	r, t := &c.rounds, &c.pushPullTimer
+	if r.extra || !t.Scheduled() || r.wholes > 0 || !c.compares() || r.owed == 0 && c.table.live() <= manyMembers {
+		return
+	}
+	if due := maxTime(now.Add(c.p.PushPullInterval/extraRounds), c.table.epoch.Add(r.rested)); due.Before(t.At()) {
+		// Members that ask for a round because of the same news must not all begin together.
+		r.regular, r.extra = t.At().Sub(c.table.epoch), true
+		c.timers.Set(now, t, due.Add(-c.randomUpTo(c.p.PushPullInterval/extraRounds/4)))
+	}
+}
+
+// expectMisses says that gossip has cut news short, so that some members may miss it.
+func (c *Core) expectMisses(now time.Time) {
+	c.rounds.owed = extraRounds
+	c.planExtraRound(now)
+}
+
+// syncAgain schedules a second exchange, with any member, soon after the first one that
+// brought members. News that was spreading during the join was not sent to this node, and
+// its gossip ends long before the next regular exchange.
+func (c *Core) syncAgain(now time.Time) {
+	if c.syncedAgain || !c.pushPullTimer.Scheduled() {
+		return
+	}
+	c.syncedAgain = true
+	c.pushPullAt(now, now.Add(newcomerSync+c.randomUpTo(newcomerSync)))
+}
+
+// newcomerSync is the shortest time between the two exchanges. The longest is twice that.
+const newcomerSync = time.Second
