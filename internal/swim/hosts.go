@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"bytes"
 	"net/netip"
 	"slices"
 	"time"
@@ -37,6 +38,7 @@ type hosts struct {
 	// Entries of the table that were read since the second began.
 	second time.Time
 	read   int
+	tags   []byte // hostTag of the members by their place, as it was at some time
 
 	// strangersNews reads no table before askAgain, which is askPause after the last one.
 	askAgain time.Time
@@ -103,14 +105,57 @@ func (c *Core) sentByMember(now time.Time) bool {
 	if now.Sub(h.second) >= time.Second {
 		h.second, h.read = now, 0
 	}
+	isSender := func(m *member) bool {
+		return (anyPort || m.node.Port == sender.Port()) && m.endpoint().Addr.Addr() == sender.Addr()
+	}
+	if h.read < maxHostReads && h.findByTag(c.table.all, hostTag(sender.Addr().AsSlice()), isSender) {
+		h.lastSender, h.isMember = sender, true
+		return true
+	}
 	if h.read += c.table.len(); h.read > maxHostReads {
 		return false
 	}
-	h.lastSender = sender
-	h.isMember = slices.ContainsFunc(c.table.all, func(m *member) bool {
-		return (anyPort || m.node.Port == sender.Port()) && m.endpoint().Addr.Addr() == sender.Addr()
-	})
+	h.lastSender, h.isMember = sender, slices.ContainsFunc(c.table.all, isSender)
+	if h.isMember {
+		h.tags = h.tags[:0] // a member has moved, or has another place
+	}
 	return h.isMember
+}
+
+// manyHosts is the size of a table from which on hosts.tags is worth its memory.
+const manyHosts = 256
+
+// findByTag reports whether a member with that tag matches. So it reads one in 256 members. It may miss a
+// member, because the tags can be out of date.
+func (h *hosts) findByTag(all []*member, tag byte, matches func(*member) bool) bool {
+	if len(all) < manyHosts {
+		h.tags = nil
+		return false
+	}
+	h.tags = h.tags[:min(len(h.tags), len(all))]
+	h.read += len(all) - len(h.tags)
+	h.tags = reserved(h.tags, len(all))
+	for _, m := range all[len(h.tags):] {
+		h.tags = append(h.tags, hostTag(m.node.Addr))
+	}
+	for place := 0; ; place++ {
+		i := bytes.IndexByte(h.tags[place:], tag)
+		if i < 0 {
+			return false
+		}
+		h.read++
+		if place += i; matches(all[place]) {
+			return true
+		}
+	}
+}
+
+// hostTag returns a hash of an IP address. It is the same for the 4 and the 16 bytes of an IPv4 address.
+func hostTag(ip []byte) (tag byte) {
+	for _, b := range ip {
+		tag ^= b
+	}
+	return tag
 }
 
 // strangersNews counts news that is not believed because of the host that it came from.
