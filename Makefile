@@ -8,6 +8,7 @@
 #   make sim       random faults, first in the simulated protocol and then in whole clusters, each for
 #                  MINUTES=5 from new seeds, or from SEED=n on; SEED=n without MINUTES repeats one run of each
 #   make lifeguard   the experiments of the Lifeguard paper, as tables (GRID=full, minutes; half: a tenth)
+#   make scale     the table of docs/scale.md for MEMBERS=1000, with SEED=1; only some rows: SCENARIOS=peace,join
 #   make netns     agents in Linux network namespaces: lossy links, firewalls, pauses, kills (three minutes; root)
 #   make fuzz      every fuzz target, one a processor          FUZZTIME=100000x each, FUZZ=regexp
 #   make bench     the benchmarks                              BENCH=regexp COUNT=10
@@ -33,6 +34,8 @@ BENCH_VS    ?=
 MINUTES     ?=
 SEED        ?=
 GRID        ?= full
+MEMBERS     ?= 1000
+SCENARIOS   ?=
 TESTFLAGS   ?=
 # go.mod stays free of tools; these run at exactly these versions.
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -40,7 +43,7 @@ STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # The packages whose tests have recorded outputs.
 SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/internal/script"}}{{$$.ImportPath}} {{end}}{{end}}{{range .XTestImports}}{{if eq . "github.com/swimguard/memberlist/internal/script"}}{{$$.ImportPath}} {{end}}{{end}}'
 
-.PHONY: quick lifeguard test check fmt vet staticcheck demo sim netns fuzz bench bench-vs golden
+.PHONY: quick lifeguard scale test check fmt vet staticcheck demo sim netns fuzz bench bench-vs golden
 .PHONY: page page-build page-test page-bench page-images
 
 # The race detector needs cgo and a C compiler that works with its headers.
@@ -97,6 +100,9 @@ sim:
 
 lifeguard:
 	$(GO) test -count=1 -timeout 0 -run '^TestLifeguardExperiments$$' -v ./internal/sim -sim.lifeguard=$(GRID)
+
+scale:
+	$(GO) test -C internal/sim -count=1 -timeout 0 -run '^TestScale$$' -v -sim.members=$(MEMBERS) -sim.seed=$(or $(SEED),1) -sim.scenarios=$(SCENARIOS)
 
 netns:
 	cd interop/netns && $(GO) test -count=1 -timeout 15m -parallel 6 -v . -netns=full

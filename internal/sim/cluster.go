@@ -35,9 +35,10 @@ type Cluster struct {
 	OnStray func(to netip.AddrPort, size int)
 
 	options  Options
-	hosts    []*Node    // by Node.host
-	rng      *rand.Rand // for the random choices of Cluster itself
-	places   *rand.Rand // for places in rosters, on which nothing else depends
+	crowd    *swim.Crowd // with Options.Shared
+	hosts    []*Node     // by Node.host
+	rng      *rand.Rand  // for the random choices of Cluster itself
+	places   *rand.Rand  // for places in rosters, on which nothing else depends
 	streams  map[uint64]*stream
 	marks    map[uint64]func()                // the functions given to After
 	lastID   uint64                           // of streams, marks and partitions
@@ -66,6 +67,16 @@ type Options struct {
 	Warm   bool                 // all nodes run and know each other; otherwise none runs
 	Check  bool                 // check the rules after each step: see Cluster.Err
 	Trace  *Trace               // nil: no trace is kept
+
+	// Shared lets the nodes of a Warm cluster share the memory of their members: see swim.Crowd. The
+	// run is the same. It does not work with Check or Clusters.
+	Shared bool
+
+	// Absent is how many nodes, the last ones, do not run and are not known in a Warm cluster.
+	Absent int
+
+	// NameLen is the least length of the members' names. With 4, the member of n7 is "n007".
+	NameLen int
 
 	// Clusters is how many clusters share the network; 0 means 1. Nodes belong to them in
 	// turn, and all clusters use the same names: of two, n2 and n3 both have a member "n1".
@@ -102,7 +113,7 @@ func New(o Options) *Cluster {
 		c.quiet = never
 	}
 	for i := range o.Nodes {
-		c.Nodes = append(c.Nodes, newNode(i, o.Clusters))
+		c.Nodes = append(c.Nodes, newNode(i, &o))
 		c.Net.Crash(i) // until start
 	}
 	c.hosts = slices.Clone(c.Nodes)
@@ -114,13 +125,24 @@ func New(o Options) *Cluster {
 
 // startWarm starts all nodes as members of one another, with nothing to gossip.
 func (c *Cluster) startWarm() {
-	records := make([]*swim.Record, len(c.Nodes))
-	for i, n := range c.Nodes {
+	nodes := c.Nodes[:len(c.Nodes)-c.options.Absent]
+	records := make([]*swim.Record, len(nodes))
+	for i, n := range nodes {
 		c.start(n)
 		n.Core.SetClusterID(c.options.Seed + uint64(n.cluster))
 		records[i] = n.Core.Member(n.Name).Record
 	}
-	for _, n := range c.Nodes {
+	if c.options.Shared {
+		c.crowd = swim.NewCrowd(epoch, records)
+		joined := slices.Repeat([]bool{true}, len(nodes))
+		for _, n := range nodes {
+			copy(n.joined, joined)
+			n.Core.KnowCrowd(epoch, c.crowd)
+			c.wake(n)
+		}
+		return
+	}
+	for _, n := range nodes {
 		var others []*swim.Record
 		for i, r := range records {
 			if i == n.i {
@@ -200,6 +222,9 @@ func (c *Cluster) step() bool {
 		f := c.marks[ev.ID]
 		delete(c.marks, ev.ID)
 		f()
+		if c.crowd != nil {
+			c.crowd.EndStep(false)
+		}
 		return c.err == nil
 	}
 	n := c.Nodes[ev.Node]
@@ -217,6 +242,9 @@ func (c *Cluster) step() bool {
 	}
 	if n.up {
 		c.perform(n)
+	}
+	if c.crowd != nil {
+		c.crowd.EndStep(ev.Kind == simnet.Stream)
 	}
 	return c.err == nil
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"net/netip"
 	"strconv"
 	"time"
@@ -17,18 +18,19 @@ type Node struct {
 	Core   *swim.Core  // of the present process, or of the last one
 	Params swim.Params // of Core
 
-	i       int // its place in Cluster.Nodes, and its number in simnet
-	cluster int // which of Options.Clusters it belongs to
-	host    int // the number in its IP address: i, until an address is recycled
-	up      bool
-	leaving bool
-	mute    bool // the host refuses to send
-	port    uint16
-	life    int           // processes so far
-	began   time.Duration // of the present one, or of the last one
-	meta    int           // updates of metadata so far
-	joined  []bool        // by number: the last notice said that the node is a member
-	wires   []*wireEnd
+	i         int // its place in Cluster.Nodes, and its number in simnet
+	cluster   int // which of Options.Clusters it belongs to
+	host      int // the number in its IP address: i, until an address is recycled
+	up        bool
+	leaving   bool
+	mute      bool // the host refuses to send
+	port      uint16
+	life      int           // processes so far
+	began     time.Duration // of the present one, or of the last one
+	meta      int           // updates of metadata so far
+	firstMeta []byte        // with which its next process starts
+	joined    []bool        // by number: the last notice said that the node is a member
+	wires     []*wireEnd
 
 	// With Options.Check:
 	views     []view              // of all nodes, by number
@@ -41,8 +43,9 @@ type Node struct {
 // firstPort is where all nodes listen until one moves.
 const firstPort = 7946
 
-func newNode(i, clusters int) *Node {
-	return &Node{i: i, host: i, cluster: i % clusters, Name: "n" + strconv.Itoa(i/clusters), port: firstPort}
+func newNode(i int, o *Options) *Node {
+	name := fmt.Sprintf("n%0*d", max(1, o.NameLen-1), i/o.Clusters)
+	return &Node{i: i, host: i, cluster: i % o.Clusters, Name: name, port: firstPort}
 }
 
 func (n *Node) String() string { return "n" + strconv.Itoa(n.i) }
@@ -70,7 +73,7 @@ func (c *Cluster) start(n *Node) {
 	n.Core.CountPings()
 	n.Core.SetClusterID(simnet.NewRand(c.options.Seed, 5<<60|uint64(n.i)<<20|uint64(n.life)).Uint64())
 	n.Core.Start(c.now(n), &swim.Node{
-		Name: n.Name, Addr: n.addr().Addr().AsSlice(), Port: n.port,
+		Name: n.Name, Addr: n.addr().Addr().AsSlice(), Port: n.port, Meta: n.firstMeta,
 		PMin: swim.OldestProtocol, PMax: swim.NewestProtocol, PCur: p.ProtocolVersion,
 		DMin: p.DelegateMin, DMax: p.DelegateMax, DCur: p.DelegateVersion,
 	})

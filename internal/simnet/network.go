@@ -47,7 +47,10 @@ type Stats struct {
 }
 
 // Load is what a node has sent.
-type Load struct{ Packets, Bytes uint64 }
+type Load struct {
+	Packets, Bytes uint64
+	StreamBytes    uint64 // the part of Bytes that went on streams
+}
 
 const never = math.MaxInt64
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // Violation is an invariant of the core that does not hold.
@@ -79,7 +80,7 @@ func (k *checker) members() {
 	for _, m := range c.table.all {
 		n, r := m.node, m.details()
 		counts[n.State]++
-		if c.table.named(n.Name) != m {
+		if c.table.names.find(wire.Bytes(n.Name), c.table.all) != m {
 			k.broken("%q is in the table and is not found by its name", n.Name)
 		}
 		if len(n.Name) > MaxNameLen || len(n.Meta) > MaxMeta {

@@ -112,6 +112,7 @@ func (c *Core) RefusedMerge(now time.Time, at netip.AddrPort) {
 		if m == c.self || m.endpoint().Addr != at {
 			continue
 		}
+		m = c.table.own(m)
 		c.suspect(now, m, accusation{incarnation: m.incarnation, from: c.p.Name})
 		if sp := m.details().suspicion; sp != nil && sp.look == nil {
 			sp.spared, sp.max = maxSpared, sp.min

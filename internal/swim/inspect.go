@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/transmit"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // This file is for simulations and tests: they see what a core believes, and can begin
@@ -52,7 +53,7 @@ func (m *member) inspect() Member {
 
 // Member returns what the core believes about the node of that name.
 func (c *Core) Member(name string) Member {
-	if m := c.table.named(name); m != nil {
+	if m := c.table.names.find(wire.Bytes(name), c.table.all); m != nil {
 		return m.inspect()
 	}
 	return Member{}
@@ -77,6 +78,19 @@ func (c *Core) Know(now time.Time, members []*Record) {
 	c.hasMerged = true
 	c.ForgetNews()
 	c.timers.Remove(&c.gossipTimer)
+}
+
+// SpreadPushPulls moves the next regular and the next extra round to random moments, as in a
+// cluster that has run for long.
+func (c *Core) SpreadPushPulls(now time.Time) {
+	t := &c.pushPullTimer
+	if !t.Scheduled() {
+		return
+	}
+	c.pushPullAt(now, now.Add(c.randomUpTo(c.pushPullPause())))
+	if c.planExtraRound(now); c.rounds.extra {
+		c.timers.Set(now, t, now.Add(c.randomUpTo(t.At().Sub(now))))
+	}
 }
 
 // ForgetNews drops all news that waits to be gossiped.

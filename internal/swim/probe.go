@@ -138,7 +138,7 @@ func (c *Core) ringTarget() *member {
 			m = t.all[t.ring[c.rng.IntN(len(t.ring))]]
 		}
 		if m != c.self && !m.gone() && m.details().probe == nil {
-			return m
+			return t.own(m)
 		}
 	}
 	return nil

@@ -28,6 +28,7 @@ type memberTable struct {
 	picked []*member // memory of pick
 
 	sketch sketch.Sketch // read with symbols
+	crowd  *Crowd        // nil except in simulations: see own
 }
 
 func (t *memberTable) len() int { return len(t.all) }
@@ -36,7 +37,16 @@ func (t *memberTable) len() int { return len(t.all) }
 func (t *memberTable) live() int { return t.counts[Alive] + t.counts[Suspect] }
 
 // find returns the member with that name, or nil.
-func (t *memberTable) find(name []byte) *member { return t.names.find(name, t.all) }
+func (t *memberTable) find(name []byte) *member { return t.own(t.names.find(name, t.all)) }
+
+// own returns m, which may be nil. In a simulation with a Crowd it returns the copy that this table may
+// change. Code that takes a member from all must call own before it changes or keeps the member.
+func (t *memberTable) own(m *member) *member {
+	if t.crowd != nil {
+		return t.crowd.copyFor(t, m)
+	}
+	return m
+}
 
 // named is find for a string.
 func (t *memberTable) named(name string) *member { return t.find(wire.Bytes(name)) }
@@ -51,9 +61,7 @@ func (t *memberTable) insert(n *Record, incarnation uint32, now time.Time, rng *
 	place := uint32(len(t.all))
 	t.all = append(t.all, m)
 	t.names.add(t.all)
-	t.ring = append(t.ring, place)
-	i, last := rng.IntN(len(t.ring)), len(t.ring)-1
-	t.ring[i], t.ring[last] = t.ring[last], t.ring[i]
+	t.addToRing(place, rng)
 	t.ranked = append(t.ranked, place)
 	if m.gone() {
 		t.addGone(place)
@@ -61,6 +69,12 @@ func (t *memberTable) insert(n *Record, incarnation uint32, now time.Time, rng *
 	t.counts[n.State]++
 	t.enterView(m)
 	return m
+}
+
+func (t *memberTable) addToRing(place uint32, rng *rand.Rand) {
+	t.ring = append(t.ring, place)
+	i, last := rng.IntN(len(t.ring)), len(t.ring)-1
+	t.ring[i], t.ring[last] = t.ring[last], t.ring[i]
 }
 
 // reserve makes room for n members if there is much less.
@@ -185,7 +199,7 @@ func (t *memberTable) pick(k int, rng *rand.Rand, eligible func(*member) bool) [
 		for range max(3*k, n/32) {
 			m := t.all[t.ring[rng.IntN(n)]]
 			if eligible(m) && !slices.Contains(t.picked, m) {
-				if t.picked = append(t.picked, m); len(t.picked) == k {
+				if t.picked = append(t.picked, t.own(m)); len(t.picked) == k {
 					return t.picked
 				}
 			}
@@ -204,6 +218,9 @@ func (t *memberTable) pick(k int, rng *rand.Rand, eligible func(*member) bool) [
 		} else if i := rng.IntN(seen); i < k {
 			t.picked[i] = m
 		}
+	}
+	for i, m := range t.picked {
+		t.picked[i] = t.own(m)
 	}
 	rng.Shuffle(len(t.picked), func(i, j int) { t.picked[i], t.picked[j] = t.picked[j], t.picked[i] })
 	return t.picked
@@ -254,7 +271,7 @@ func (t *memberTable) byRank() []uint32 {
 func (t *memberTable) after(m *member, distance int) *member {
 	order := t.byRank()
 	i, _ := t.search(order, m)
-	return t.all[order[(i+distance)%len(order)]]
+	return t.own(t.all[order[(i+distance)%len(order)]])
 }
 
 // presentAfter is after, but does not count members that are gone. m may be gone. At least
@@ -270,7 +287,7 @@ func (t *memberTable) presentAfter(m *member, distance int) *member {
 	// first one that comes after order[k+j].
 	k := (i - goneBefore + distance) % t.live()
 	j := sort.Search(len(t.gone), func(j int) bool { return compareRanks(t.all[t.gone[j]], t.all[order[k+j]]) > 0 })
-	return t.all[order[k+j]]
+	return t.own(t.all[order[k+j]])
 }
 
 // withRank iterates over the members, present or gone, for which the upper half of rankOf is prefix.
@@ -279,7 +296,7 @@ func (t *memberTable) withRank(prefix uint32) iter.Seq[*member] {
 	return func(yield func(*member) bool) {
 		order := t.byRank()
 		i := sort.Search(len(order), func(i int) bool { return t.all[order[i]].rank >= prefix })
-		for i < len(order) && t.all[order[i]].rank == prefix && yield(t.all[order[i]]) {
+		for i < len(order) && t.all[order[i]].rank == prefix && yield(t.own(t.all[order[i]])) {
 			i++
 		}
 	}

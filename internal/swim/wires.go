@@ -83,7 +83,7 @@ func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*mem
 	self, _ := c.table.search(order, c.self)
 	for i := 1; i < len(order) && n > 0; i++ {
 		if m := c.table.all[order[(self+len(order)+direction*i)%len(order)]]; m.node.wired() && !m.gone() && c.heard(now, m) {
-			dst = append(dst, m)
+			dst = append(dst, c.table.own(m))
 			n--
 		}
 	}
