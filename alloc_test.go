@@ -128,10 +128,10 @@ func TestUserBudget(t *testing.T) {
 // A push/pull that says nothing new allocates buffers, but nothing for each member.
 func TestPushPullBudget(t *testing.T) {
 	n := newIdle(t, 2000)
-	message := n.m.localMessage(false, nil).appendTo(nil)
+	message := n.m.localMessage(false, false, nil).appendTo(nil)
 	budget(t, "a push/pull of 2,000 known members", 150, func() {
 		r, remote := readPushPull(t, n.m, message)
-		n.m.localMessage(false, nil).appendTo(nil)
+		n.m.localMessage(false, false, nil).appendTo(nil)
 		n.m.mergeNodes(remote)
 		r.close()
 	})

@@ -228,7 +228,7 @@ func BenchmarkMerge(b *testing.B) {
 	for _, members := range []int{100, 1000} {
 		b.Run(fmt.Sprint(members), func(b *testing.B) {
 			m := newIdle(b, members, uncompressed).m
-			frame, err := m.encodeFrame(m.localMessage(false, nil), m.label)
+			frame, err := m.encodeFrame(m.localMessage(false, false, nil), m.label)
 			if err != nil {
 				b.Fatal(err)
 			}

@@ -376,7 +376,7 @@ func TestAnswersOfDelegatesAreCopied(t *testing.T) {
 			}
 		}
 		c.Delegate = stateFunc(answer)
-		first, second := m.localMessage(false, nil), m.localMessage(false, nil)
+		first, second := m.localMessage(false, false, nil), m.localMessage(false, false, nil)
 		if a, b := first.appendTo(nil), second.appendTo(nil); a[len(a)-1] != '3' || b[len(b)-1] != '4' {
 			t.Errorf("user states %q and %q", a[len(a)-1], b[len(b)-1])
 		}

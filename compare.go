@@ -183,7 +183,7 @@ func (m *Memberlist) readTurn(r *frameReader, kind wire.Type) (*remoteState, err
 		return nil, wire.ErrSync
 	}
 	in, err := m.readState(r)
-	if err == nil && in.sync == nil {
+	if err == nil && (in.sync == nil || in.join) {
 		err = wire.ErrSync
 	}
 	return in, err
@@ -194,7 +194,7 @@ func (m *Memberlist) respond(x *swim.Comparison, in *remoteState) (*tableState, 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	turn, err := m.swim.Respond(x, in.sync, in.cluster)
-	in.cluster = nil // Respond has decided about the ids
+	in.partial, in.cluster = true, nil // Respond has decided about the ids
 	out := &tableState{records: turn.Entries, cluster: turn.Cluster}
 	if m.identity != nil {
 		out.versions = m.swim.Credentials(out.records)
@@ -202,7 +202,7 @@ func (m *Memberlist) respond(x *swim.Comparison, in *remoteState) (*tableState, 
 	return out, &turn.Sync, err
 }
 
-// turnMessage returns a message of a comparison.
+// turnMessage returns a message of a comparison, or a referral.
 func (m *Memberlist) turnMessage(s *tableState, sync *wire.Sync) streamMessage {
 	s.sync = sync.Append(nil)
 	msg := s.message()

@@ -45,7 +45,15 @@ func (m *Memberlist) dialPushPull(to swim.Endpoint, join bool) (notifyUser func(
 // exchange sends the state of this node to another node and returns the state of that
 // node. It merges nothing.
 func (m *Memberlist) exchange(ctx context.Context, to swim.Endpoint, join bool) (*remoteState, error) {
-	remote, err := m.askState(ctx, to, func() streamMessage { return m.localMessage(join, nil) }, nil)
+	m.mu.Lock()
+	offer := join && m.swim.TakesReferral()
+	m.mu.Unlock()
+	remote, err := m.askState(ctx, to, func() streamMessage { return m.localMessage(join, offer, nil) }, nil)
+	if err == nil && offer && remote.sync != nil {
+		if remote = m.followReferral(ctx, remote); remote == nil {
+			remote, err = m.askState(ctx, to, func() streamMessage { return m.localMessage(join, false, nil) }, nil)
+		}
+	}
 	if err != nil {
 		return nil, m.refusedJoin(err, join)
 	}
@@ -103,7 +111,6 @@ func (m *Memberlist) askStateIn(ctx context.Context, sealing swim.Sealing, to sw
 	}
 	remote.asked, remote.from, remote.host = true, to.Addr, to.Addr.Addr()
 	if converse == nil {
-		remote.sync = nil
 		return remote, nil
 	}
 	return remote, converse(r, remote)
@@ -134,7 +141,7 @@ func (m *Memberlist) answerPushPull(r *frameReader) (notifyUser func(), err erro
 		return nil, err
 	}
 	remote.host = sourceEndpoint(r.conn.RemoteAddr()).Addr.Addr()
-	if remote.sync != nil {
+	if remote.sync != nil && !remote.join {
 		return m.answerComparison(r, remote)
 	}
 	place, err := m.takePushPullPlace(r)
@@ -143,7 +150,13 @@ func (m *Memberlist) answerPushPull(r *frameReader) (notifyUser func(), err erro
 	}
 	defer m.streams.pushPulls.Leave(place)
 	join := remote.join
-	local := m.localMessage(join, remote)
+	local, referred := streamMessage{}, false
+	if remote.sync != nil && remote.sync.Kind == wire.SyncOffer {
+		local, referred = m.referralMessage()
+	}
+	if !referred {
+		local = m.localMessage(join, false, remote)
+	}
 	if join {
 		// A join is refused before the answer, because the other node would merge the
 		// answer, whatever this node decides afterwards.
@@ -179,8 +192,12 @@ func (m *Memberlist) takePushPullPlace(r *frameReader) (*places.Place, error) {
 }
 
 // localMessage returns the state of this node. request is the dialer's state, or nil if this node is the dialer.
-func (m *Memberlist) localMessage(join bool, request *remoteState) streamMessage {
+// offer says that this node may be referred.
+func (m *Memberlist) localMessage(join, offer bool, request *remoteState) streamMessage {
 	local := tableState{join: join}
+	if offer {
+		local.sync = (&wire.Sync{Kind: wire.SyncOffer}).Append(nil)
+	}
 	m.mu.Lock()
 	local.records = m.swim.AppendEntries(nil)
 	local.cluster = m.swim.ClusterIDs()
@@ -206,7 +223,7 @@ type tableState struct {
 	user     []byte
 	join     bool
 	cluster  swim.ClusterIDs
-	sync     []byte // an encoded wire.Sync if the records are no whole table
+	sync     []byte // an encoded wire.Sync, or nil
 	size     int    // of the message in bytes; set by message
 }
 
@@ -283,7 +300,8 @@ type remoteState struct {
 	host   netip.Addr     // that sent the state; invalid if the transport does not know it
 
 	cluster []byte     // for swim.Core.MergeClusterIDs
-	sync    *wire.Sync // nil if the states are a whole table
+	sync    *wire.Sync // of a comparison or a referral, or nil
+	partial bool       // a comparison has brought the states
 }
 
 // encodedStates holds n successive node states as they were received. Keeping a large
@@ -306,7 +324,7 @@ func (m *Memberlist) readState(r *frameReader) (_ *remoteState, err error) {
 		return nil, fmt.Errorf("%w: user state of %d bytes, at most %d", ErrMalformed, h.UserStateLen, wire.MaxUserState)
 	}
 	s := &remoteState{join: h.Join, cluster: bytes.Clone(h.Cluster)}
-	if len(h.Sync) > 0 && !h.Join {
+	if len(h.Sync) > 0 {
 		s.sync = new(wire.Sync)
 		if err := s.sync.Decode(h.Sync); err == wire.ErrSyncVersion {
 			s.sync = nil // the other node then gets what v0.7.0 would answer
@@ -495,7 +513,7 @@ func (m *Memberlist) mergeNodes(remote *remoteState) {
 		origin, members = s.BeginMerge(remote.host, remote.asked && remote.join, remote.sample, remote.count())
 		two = s.MergeClusterIDs(remote.cluster, remote.count())
 	})
-	if remote.sync != nil {
+	if remote.partial {
 		origin = origin.Partial()
 	}
 	if two {

@@ -230,6 +230,10 @@ var (
 		"Push/Pull with {member} failed: {err}",
 		"The tables could not be compared over TCP.",
 		"Look at the error. If the connection was refused or timed out, open the TCP port.").with("addr")
+	ReferralFailed = event(info, "referral failed",
+		"The seed has referred this node to {member}, which has not sent a usable table: {err}",
+		"A busy seed of a large cluster lets another member send the table. This node now asks the seed for it.",
+		"Nothing, if it is rare. Otherwise open the TCP port between all members.").with("addr")
 	ResolveFailed = lasting(warn, "seed not resolved",
 		"failed to resolve {host}: {err}",
 		"No address was found for an argument of `Join`.",

@@ -26,6 +26,10 @@ type stream struct {
 	deadline      time.Duration
 	comparison    *comparison // nil if whole tables are exchanged
 
+	offer    bool           // the opener may be referred
+	sync     wire.Sync      // of the reply, if that is a referral
+	referral *swim.Referral // the opener follows one. If that fails, it joins anew a second later
+
 	// The ids of the clusters, of the opener and of the other node.
 	ids, replyIDs swim.ClusterIDs
 }
@@ -96,8 +100,8 @@ func (c *Cluster) open(s *stream, to *Node, timeout time.Duration) {
 		size = s.say(s.opener.Core.Hello(&s.comparison.dialer))
 	} else if !s.ping {
 		s.ids = s.opener.Core.ClusterIDs()
-		if !s.look {
-			s.states = c.statesOf(s.opener)
+		if !s.look && s.referral == nil {
+			s.states, s.offer = c.statesOf(s.opener), s.join && s.opener.Core.TakesReferral()
 		}
 		size = sizeOf(s.states)
 	}
@@ -127,7 +131,15 @@ func (c *Cluster) streamArrived(n *Node, id uint64) {
 		if s.opener.cluster != n.cluster && s.name == n.Name && !s.look && n.Core.Alone() {
 			c.fail(n, ruleNamesake, errors.New("cannot be told from a member of another cluster"))
 		}
-		s.reply, s.replyIDs = c.statesOf(n), n.Core.ClusterIDs()
+		var turn swim.Turn
+		if s.offer {
+			turn = n.Core.Refer(c.now(n))
+		}
+		if s.sync, s.replyIDs = turn.Sync, n.Core.ClusterIDs(); s.sync.Kind != 0 {
+			s.reply = wireStates(nil, turn.Entries)
+		} else {
+			s.reply = c.statesOf(n)
+		}
 		if !c.merge(n, s.opener.addr().Addr(), netip.AddrPort{}, s.states, s.ids, s.join) && s.join {
 			c.Net.Abort(n.i, id)
 			return
@@ -135,6 +147,12 @@ func (c *Cluster) streamArrived(n *Node, id uint64) {
 		c.Net.Respond(n.i, id, sizeOf(s.reply))
 	case s.look:
 		c.looked(id, s)
+	case s.sync.Kind != 0:
+		referral, _ := n.Core.ReadReferral(&s.sync, s.reply)
+		delete(c.streams, id)
+		c.open(&stream{opener: n, dial: s.dial, join: true, referral: &referral}, c.at(referral.Member.Addr), streamTimeout)
+	case s.referral != nil && !n.Core.Serves(*s.referral, len(s.reply), s.reply):
+		c.endStream(id, false)
 	default:
 		n.Core.ReadOwnName(c.now(n), s.to, s.reply)
 		c.endStream(id, c.merge(n, s.to.Addr(), s.to, s.reply, s.replyIDs, s.join))

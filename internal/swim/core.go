@@ -32,6 +32,7 @@
 //	pushpull.go, clusterid.go   the exchange of whole tables; which cluster this is
 //	view.go, compare.go         the exchange of only those members in which two tables differ
 //	graves.go, rounds.go        members that were reaped; when which exchange takes place
+//	referral.go                 a busy seed lets another member send the table
 //	storm.go                    many members with keys join at once
 //	hosts.go                    whose news counts
 //	heal.go, seeds.go           the search for lost members, and for the addresses of Join
@@ -54,6 +55,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/rate"
 )
 
 // Core is one node's view of the cluster. The same inputs in the same order, with
@@ -127,6 +129,7 @@ type Core struct {
 	lastDial    DialID
 	rounds      rounds
 	graves      map[uint32]grave // by graveKey
+	tablesSent  rate.Limiter     // to newcomers that could be referred
 	pushPulls   int              // periodic push/pulls in progress
 	stormPulls  int              // rounds that are to come soon: see noteStorm
 	syncedAgain bool             // the exchange that follows a join has been scheduled

@@ -148,7 +148,7 @@ type PushPullHeader struct {
 	// when empty. The reference implementation does not know it, and ignores it.
 	Cluster []byte
 
-	// Sync is an encoded Sync, or empty if the message has a whole table. It is omitted and ignored like Cluster.
+	// Sync is an encoded Sync, or empty. It is omitted and ignored like Cluster.
 	Sync []byte
 }
 

@@ -7,8 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/sketch"
 )
 
-// Sync is one message of the conversation in which two nodes compare their tables: see swim.Comparison.
-// It travels in PushPullHeader.Sync. Numbers are big endian:
+// Sync is one message of the conversation in which two nodes compare their tables: see swim.Comparison. Or it
+// belongs to a swim.Referral. It travels in PushPullHeader.Sync. Numbers are big endian:
 //
 //	version[1] kind[1]                           the highest bit of kind is User
 //	hello      members[4] view[8] ask[2] digest
@@ -17,6 +17,8 @@ import (
 //	more       ask[2]
 //	give       rank[4]...
 //	last
+//	offer                                        in a join: the sender may be referred
+//	referral   members[4]                        the answer to that
 type Sync struct {
 	Kind SyncKind
 
@@ -42,6 +44,8 @@ const (
 	SyncMore
 	SyncGive
 	SyncLast
+	SyncOffer
+	SyncReferral
 )
 
 const (
@@ -73,7 +77,7 @@ func (m *Sync) Append(dst []byte) []byte {
 	case SyncHello:
 		dst = be.AppendUint64(be.AppendUint32(dst, m.Members), m.View)
 		dst = append(be.AppendUint16(dst, m.Ask), m.Digest...)
-	case SyncSymbols:
+	case SyncSymbols, SyncReferral:
 		dst = be.AppendUint32(dst, m.Members)
 		for _, s := range m.Symbols {
 			dst = be.AppendUint16(be.AppendUint32(be.AppendUint64(dst, s.Sum), s.Check), uint16(s.Count))
@@ -112,7 +116,9 @@ func (m *Sync) Decode(b []byte) error {
 				return ErrSync
 			}
 		}
-	case (m.Kind == SyncEqual || m.Kind == SyncLast) && n == 0:
+	case m.Kind == SyncReferral && n == 4:
+		m.Members = be.Uint32(b)
+	case (m.Kind == SyncEqual || m.Kind == SyncLast || m.Kind == SyncOffer) && n == 0:
 	default:
 		return ErrSync
 	}

@@ -18,6 +18,8 @@ var syncVectors = map[string]Sync{
 	"01 04 1000":              {Kind: SyncMore, Ask: 4096},
 	"01 05 00000001 ffffffff": {Kind: SyncGive, Ranks: []uint32{1, 1<<32 - 1}},
 	"01 06":                   {Kind: SyncLast},
+	"01 07":                   {Kind: SyncOffer},
+	"01 08 00002710":          {Kind: SyncReferral, Members: 10000},
 }
 
 func spacedHex(s string) []byte {
@@ -41,7 +43,7 @@ func TestSyncIsRefused(t *testing.T) {
 		"01":                                    ErrSyncVersion,
 		"02 02":                                 ErrSyncVersion,
 		"01 00":                                 ErrSync,
-		"01 07":                                 ErrSync,
+		"01 09":                                 ErrSync,
 		"01 02 00":                              ErrSync,
 		hello[:len(hello)-2]:                    ErrSync,
 		hello + strings.Repeat("00", MaxDigest): nil,

@@ -1,0 +1,99 @@
+package memberlist
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// busySeed is a seed with more than 1,000 members, of which only one has been there for long enough to take referrals.
+type busySeed struct {
+	t            *testing.T
+	network      MockNetwork
+	seed, member *Memberlist
+	users        [2]userDelegate
+	newcomers    int
+}
+
+func newBusySeed(t *testing.T) *busySeed {
+	w := &busySeed{t: t}
+	nodes := group(t, &w.network, 2, func(i int, c *Config) {
+		quiet(c)
+		w.users[i].state = []byte{byte(i)}
+		c.ProbeInterval, c.Delegate, c.Merge = time.Minute, &w.users[i], &w.users[i]
+	})
+	w.seed, w.member = nodes[0], nodes[1]
+	time.Sleep(time.Minute)
+	for i := range 1000 {
+		w.seed.feed(crowdMember(i, 1))
+		w.member.feed(crowdMember(i, 1))
+	}
+	return w
+}
+
+// join starts a newcomer. It returns the calls of the newcomer's delegates and of the seed's, and the newcomer's log.
+func (w *busySeed) join() (own, seeds []string, log string) {
+	w.t.Helper()
+	w.newcomers++
+	c, user, lines := testConfig(&w.network, fmt.Sprint("new-", w.newcomers)), &userDelegate{state: []byte{9}}, new(logLines)
+	quiet(c)
+	c.Delegate, c.Merge, c.Logger, c.LogOutput = user, user, nil, lines
+	w.users[0].take()
+	m := start(w.t, c)
+	join(w.t, m, w.seed)
+	if m.NumMembers() < 1003 {
+		w.t.Errorf("%s has %d members", m.name, m.NumMembers())
+	}
+	if synctest.Wait(); find(w.seed, m.name) == nil || find(w.member, m.name) != nil {
+		w.t.Errorf("%s has not joined the seed, or has joined the member", m.name)
+	}
+	return user.take(), w.users[0].take(), lines.text()
+}
+
+func TestBusySeedRefersNewcomers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newBusySeed(t)
+		for i, want := range []int{1002, 1003, 1004, 1005, 1006, 1002, 1002, 1009, 1002} { // 1002 is the member's table too
+			if i == 7 {
+				time.Sleep(time.Second)
+			}
+			own, seeds, _ := w.join()
+			if !slices.Equal(own, []string{"LocalState true", fmt.Sprint("NotifyMerge ", want), "MergeRemoteState 00"}) ||
+				!slices.Equal(seeds, []string{"LocalState true", "NotifyMerge 1", "MergeRemoteState 09"}) {
+				t.Errorf("newcomer %d: %q, seed: %q", i, own, seeds)
+			}
+		}
+	})
+}
+
+func TestFailedReferralLeadsBackToTheSeed(t *testing.T) {
+	for name, spoil := range map[string]func(w *busySeed){
+		"the member has stopped": func(w *busySeed) { w.member.Shutdown() },
+		"its table lacks half of the members": func(w *busySeed) {
+			for i := range 1100 {
+				w.seed.feed(crowdMember(1000+i, 1))
+			}
+		},
+		"it belongs to another cluster": func(w *busySeed) {
+			w.member.step(func(s *swim.Core, _ time.Time) { s.Member("a").Port++ }) // with another a
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newBusySeed(t)
+				for range 5 {
+					w.join()
+				}
+				spoil(w)
+				if _, _, log := w.join(); !strings.Contains(log, "has referred this node to b, which has not sent a usable table") {
+					t.Error(log)
+				}
+			})
+		})
+	}
+}
