@@ -372,8 +372,9 @@ func period(d time.Duration) time.Duration { return min(max(0, d), longestPeriod
 // A node that announces flags, for example for wires, starts at flaggedIncarnation, because v0.7.0
 // starts at 1. If v0.7.0 takes the node's place, it must refute the old record. So all members learn
 // that the flags are gone. Otherwise they would go on to use wires or encryption version 2 with
-// v0.7.0, which logs both as errors.
-const flaggedIncarnation = 2
+// v0.7.0, which logs both as errors. Versions of this library that read no short records start at 2,
+// and must refute the old record too.
+const flaggedIncarnation = 3
 
 // coreParams returns the settings of the protocol. Defaults replace the zeros that cannot
 // work, zero stands for everything that is switched off, nothing is negative and nothing

@@ -189,6 +189,7 @@ func wrapFuzzed(way int, msg []byte) []byte {
 func FuzzPacketPath(f *testing.F) {
 	for way := range fuzzWraps {
 		f.Add(byte(way), []byte{})
+		f.Add(byte(way), []byte("\x0f\x00\x01\x01b\x0a\x00\x00\x02m")) // a short record
 		f.Add(byte(way), append([]byte{byte(wire.TypeChallenge)}, pingPacket("", 0).Buf[1:]...))
 		f.Add(byte(way), append([]byte{byte(wire.TypeProof)}, make([]byte, seal.HeaderLen)...))
 		f.Add(byte(way), append(labelHeader("blue"), wrapFuzzed(len(fuzzWraps)-1, []byte{byte(wire.TypeUser)})...))

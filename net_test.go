@@ -49,6 +49,17 @@ func TestEncryptionIsRolledOutStepByStep(t *testing.T) {
 }
 
 func TestAliveRecordsAreFilteredBeforeTheyAreUsed(t *testing.T) {
+	t.Run("long", func(t *testing.T) { testAliveRecordsAreFiltered(t, wire.Alive.Append) })
+	t.Run("short", func(t *testing.T) {
+		testAliveRecordsAreFiltered(t, func(a wire.Alive, dst []byte) []byte {
+			a.Vsn = append(a.Vsn, wire.FlagShort)
+			return a.AppendShort(dst)
+		})
+	})
+}
+
+func testAliveRecordsAreFiltered(t *testing.T, encode func(wire.Alive, []byte) []byte) {
+	aliveMessage := func(name string, x byte) []byte { return encode(*testkit.Alive(name, 1, x), nil) }
 	synctest.Test(t, func(t *testing.T) {
 		c, tap := tapConfig("a")
 		d := &userDelegate{refuse: func(call string) error {
@@ -71,7 +82,7 @@ func TestAliveRecordsAreFilteredBeforeTheyAreUsed(t *testing.T) {
 			{Buf: aliveMessage("bad", 3), From: near},
 			{Buf: aliveMessage("from afar", 4), From: far},
 			{Buf: aliveMessage("from nobody", 4)},
-			{Buf: livingAfar.Append(nil), From: near},
+			{Buf: encode(*livingAfar, nil), From: near},
 			{Buf: short.Append(nil), From: near},
 			{Buf: wire.AppendCompound(nil, [][]byte{aliveMessage("bad", 5), aliveMessage("also good", 6)}), From: near},
 		} {

@@ -110,6 +110,7 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 		return // a question
 	}
 	for i, msg := range msgs {
+		msg = longForm(msg)
 		about, err := subject(msg)
 		if err != nil {
 			c.broken(n, "sends an unreadable message: %v", err)
@@ -153,6 +154,15 @@ func (c *Cluster) forgetSent(n *Node) {
 			n.timesSent[msg] = sentNews{s.about, number, min(s.times, transmits)}
 		}
 	}
+}
+
+// longForm returns the alive message that a short record stands for, and any other message as it is.
+func longForm(msg []byte) []byte {
+	var m wire.Alive
+	if wire.Type(msg[0]) != wire.TypeShortAlive || m.DecodeShort(msg[1:]) != nil {
+		return msg
+	}
+	return m.Append(nil)
 }
 
 // subject returns the name of the member that a piece of news is about. It is empty for

@@ -122,6 +122,7 @@ func packetText(packet []byte) string {
 }
 
 func messageText(msg []byte) string {
+	msg = longForm(msg)
 	switch body := msg[1:]; wire.Type(msg[0]) {
 	case wire.TypePing:
 		var m wire.Ping

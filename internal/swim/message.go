@@ -27,7 +27,7 @@ type Message struct {
 	Dead         wire.Dead
 }
 
-// Decode reads the body of a message, which follows its type byte.
+// Decode reads the body of a message, which follows its type byte. A short record becomes an alive message.
 func (m *Message) Decode(t wire.Type, body []byte) (err error) {
 	m.Type = t
 	switch t {
@@ -41,6 +41,8 @@ func (m *Message) Decode(t wire.Type, body []byte) (err error) {
 		_, err = m.Nack.Decode(body)
 	case wire.TypeAlive:
 		_, err = m.Alive.Decode(body)
+	case wire.TypeShortAlive:
+		m.Type, err = wire.TypeAlive, m.Alive.DecodeShort(body)
 	case wire.TypeSuspect:
 		_, err = m.Suspect.Decode(body)
 	case wire.TypeDead:

@@ -3,6 +3,8 @@ package swim
 import (
 	"bytes"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // A member announces six version bytes, which users see. More may follow: the tail. Its first
@@ -15,10 +17,11 @@ const (
 	versionsLen = 6
 	maxTail     = 256
 
-	flagSeal2 = 1  // the member asks for encryption version 2
-	flagWires = 32 // the member accepts wires
+	flagSeal2 = 1              // the member asks for encryption version 2
+	flagWires = 32             // the member accepts wires
+	flagShort = wire.FlagShort // the member reads short records
 
-	knownFlags = flagSeal2 | flagWires
+	knownFlags = flagSeal2 | flagWires | flagShort
 )
 
 // tailOf returns the bytes behind the six versions.
@@ -109,6 +112,9 @@ func (c *Core) ownFlags() (flags uint8) {
 	}
 	if c.p.Wires > 0 && c.p.ProbeInterval > 0 && c.p.StreamPings && c.p.has(mechWires) {
 		flags |= flagWires
+	}
+	if flags != 0 || c.p.Identity.On { // otherwise the record has no tail, like that of v0.7.0
+		flags |= flagShort
 	}
 	return flags
 }

@@ -34,6 +34,8 @@ func TestTailOfVersions(t *testing.T) {
 		{4, "", "", ""},
 		{4, "\x01", "\x01", "\x01"},
 		{4, "\x20", "\x21", "\x21"},
+		{4, "\x60", "\x61", "\x61"},
+		{5, "\x20", "\x20", "\x20"}, // after a downgrade
 	} {
 		announce("b", tt.incarnation, tt.tail)
 		var news wire.Alive

@@ -20,9 +20,9 @@ const (
 	flagCertificate = 16
 	flagsOfParts    = flagKey | flagSignature | flagCertificate
 
-	// signedFlags are the flags that the signature covers: 1 for encryption version 2, 32 for wires, and 64,
-	// which is unused. The flags of the parts are left out, because other nodes remove parts.
-	signedFlags = 1 | FlagIdentity | 32 | 64
+	// signedFlags are the flags that the signature covers: 1 for encryption version 2, 32 for wires, and
+	// FlagShort. The flags of the parts are left out, because other nodes remove parts.
+	signedFlags = 1 | FlagIdentity | 32 | FlagShort
 
 	flagsAt        = 6
 	KeyLen         = 32

@@ -1,0 +1,96 @@
+package wire
+
+import (
+	"encoding/binary"
+	"math"
+	"net"
+)
+
+// A short record says the same as an Alive, without the names of the fields and without the usual values:
+//
+//	0f  form[1]  incarnation[varint]  length[1] name  address[4|16]  [port[2]]  [versions[6]  flags[1]]  metadata
+//
+// The metadata ends with the message, so a short record travels only in packets. The other bits of form are zero.
+const (
+	formIPv6     = 1 // the address has 16 bytes
+	formPort     = 2 // the port follows; otherwise it is usualPort
+	formVersions = 4 // the version bytes follow; otherwise they are usualVersions
+
+	usualPort     = 7946
+	usualVersions = "\x01\x05\x02\x00\x00\x00\x60" // the default protocol version, no Delegate versions, wires and FlagShort
+
+	// FlagShort in the seventh version byte says that the member reads short records.
+	FlagShort = 64
+)
+
+// AppendShort appends m as a short record. If m has not seven version bytes, for example because it has a
+// Credential, or if its name is longer than 255 bytes, AppendShort is Append.
+func (m Alive) AppendShort(dst []byte) []byte {
+	if len(m.Vsn) != len(usualVersions) || len(m.Node) > math.MaxUint8 || len(m.Addr) != net.IPv4len && len(m.Addr) != net.IPv6len {
+		return m.Append(dst)
+	}
+	form := len(dst) + 1
+	dst = binary.AppendUvarint(append(dst, byte(TypeShortAlive), 0), uint64(m.Incarnation))
+	dst = append(append(append(dst, byte(len(m.Node))), m.Node...), m.Addr...)
+	if len(m.Addr) == net.IPv6len {
+		dst[form] |= formIPv6
+	}
+	if m.Port != usualPort {
+		dst[form] |= formPort
+		dst = binary.BigEndian.AppendUint16(dst, m.Port)
+	}
+	if string(m.Vsn) != usualVersions {
+		dst[form] |= formVersions
+		dst = append(dst, m.Vsn...)
+	}
+	return append(dst, m.Meta...)
+}
+
+// DecodeShort is Decode for the body of a short record, which is all of b. Empty metadata is nil. The caller must not
+// modify m.Vsn.
+func (m *Alive) DecodeShort(b []byte) error {
+	if len(b) == 0 {
+		return ErrShort
+	}
+	form := b[0]
+	if form&^(formIPv6|formPort|formVersions) != 0 {
+		return &MalformedError{Message: "short record", Reason: "unknown form"}
+	}
+	incarnation, n := binary.Uvarint(b[1:])
+	if n < 0 || incarnation > math.MaxUint32 {
+		return &MalformedError{Message: "short record", Field: "Incarnation", Reason: "more than 32 bits"}
+	}
+	if b = b[1+n:]; n == 0 || len(b) == 0 {
+		return ErrShort
+	}
+	nameLen, addrLen, portLen, vsnLen := int(b[0]), net.IPv4len, 0, 0
+	if form&formIPv6 != 0 {
+		addrLen = net.IPv6len
+	}
+	if form&formPort != 0 {
+		portLen = 2
+	}
+	if form&formVersions != 0 {
+		vsnLen = len(usualVersions)
+	}
+	if b = b[1:]; len(b) < nameLen+addrLen+portLen+vsnLen {
+		return ErrShort
+	}
+	cut := func(size int) (field []byte) {
+		field, b = b[:size:size], b[size:]
+		return field
+	}
+	*m = Alive{Incarnation: uint32(incarnation), Port: usualPort, Vsn: Bytes(usualVersions)}
+	m.Node = cut(nameLen)
+	m.Addr = cut(addrLen)
+	if portLen > 0 {
+		m.Port = binary.BigEndian.Uint16(cut(portLen))
+	}
+	if vsnLen > 0 {
+		m.Vsn = cut(vsnLen)
+	}
+	if len(b) > 0 {
+		m.Meta = cut(len(b))
+	}
+	return nil
+}
