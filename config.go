@@ -225,7 +225,8 @@ type Config struct {
 	// GossipInterval is the shortest average time between two rounds of gossip, each to GossipNodes
 	// other members. 0 means that gossip only travels along with probes. A shorter interval
 	// spreads news faster. A busy node uses a bandwidth of GossipNodes × UDPBufferSize /
-	// GossipInterval, a quiet one uses none. Read live.
+	// GossipInterval, a quiet one uses none. While members keep changing, a node may spread
+	// that bandwidth over up to eight smaller rounds in each interval. Read live.
 	GossipInterval time.Duration
 
 	// GossipNodes is the number of members that get gossip in each GossipInterval. 0 means

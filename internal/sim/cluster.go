@@ -44,6 +44,7 @@ type Cluster struct {
 	lastID   uint64                           // of streams, marks and partitions
 	waits    map[ticket]func(swim.Completion) // what happens when a core completes a ticket
 	messages [wire.TypeLabel]int              // messages in packets, by type
+	framed   int                              // bytes of all packets
 	quiet    time.Duration                    // after this time, faults do not excuse a wrong belief
 	err      error                            // the first violation of a rule
 	rule     string                           // which rule

@@ -259,6 +259,10 @@ func (k *checker) deadlines() {
 			reasons++
 		}
 	}
+	loadRound := c.load != nil && c.load.timer.Scheduled()
+	if loadRound {
+		reasons++
+	}
 	reasons += len(c.alarms.active)
 	reasons += len(c.heartbeats) + len(c.inquiries)
 	held := 0
@@ -277,7 +281,7 @@ func (k *checker) deadlines() {
 	if reasons += held; reasons != c.timers.Len() {
 		k.broken("%d deadlines for %d reasons", c.timers.Len(), reasons)
 	}
-	if c.Queued() > 0 && c.p.GossipInterval > 0 && c.p.GossipNodes > 0 && !c.gossipTimer.Scheduled() {
+	if c.Queued() > 0 && c.p.GossipInterval > 0 && c.p.GossipNodes > 0 && !loadRound && (c.load != nil || !c.gossipTimer.Scheduled()) {
 		k.broken("%d messages queued and no gossip round to come", c.Queued())
 	}
 }

@@ -26,6 +26,7 @@
 //	awareness.go, doubt.go      how healthy this node is; whether it may accuse others
 //	pause.go, deaf.go           whether it was suspended; whether it receives anything
 //	gossip.go, pacer.go         to whom news is sent, and when
+//	load.go, class.go           the same while members keep changing; which news goes first then
 //	flood.go                    more broadcasts of the Delegate than gossip can carry
 //	congestion.go               fewer packets for a transport that is slow or fails
 //	news.go, send.go            which news is sent; how a datagram is put together
@@ -117,6 +118,8 @@ type Core struct {
 	// Gossip.
 	gossip     gossipQueue
 	pacer      pacer
+	load       *load         // nil without load
+	changes    time.Duration // since table.epoch; runs ahead of the time while members change: see noteChange
 	congestion congestion
 	userUnsent int               // see SetUserUnsent
 	userStep   int               // the last step of the pattern for user broadcasts
@@ -231,6 +234,7 @@ func (c *Core) Start(now time.Time, self *Node) {
 func (c *Core) Expire(now time.Time) {
 	c.checkPause(now)
 	c.announceSealing(now)
+	c.endLoadIfOver(now)
 	for it := c.timers.Pop(now); it != nil; it = c.timers.Pop(now) {
 		switch what := it.Value.(type) {
 		case round:
@@ -273,6 +277,7 @@ type round uint8
 const (
 	roundProbe round = iota
 	roundGossip
+	roundLoad
 	roundPushPull
 	roundReap
 	roundHeal
@@ -285,6 +290,8 @@ func (c *Core) runRound(now, due time.Time, r round) {
 		c.probeRound(now, due)
 	case roundGossip:
 		c.gossipRound(now)
+	case roundLoad:
+		c.loadRound(now)
 	case roundPushPull:
 		c.pushPullRound(now)
 	case roundReap:

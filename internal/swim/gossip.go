@@ -34,6 +34,9 @@ func (c *Core) wakeGossip(now time.Time) {
 	switch {
 	case c.p.GossipInterval <= 0:
 		return
+	case c.load != nil:
+		c.wakeLoad(now)
+		return
 	case !c.p.has(mechEagerGossip):
 		due = c.pacer.nextTick(now, c.p.GossipInterval)
 	case c.pacer.full, c.pacer.crashRounds > 0, c.self != nil && c.self.news != nil: // UpdateNode and Leave wait for this node's news
@@ -57,17 +60,15 @@ func (c *Core) gossipAt(now, due time.Time) {
 	}
 }
 
-// gossipRound sends news to GossipNodes members: to random ones and to those that
-// patternTarget names. Members dead for less than GossipToTheDeadTime get news too,
-// because they may still refute. The queue chooses the news for each datagram anew. Of the
-// members that have answered nobody yet, one gets a ping instead.
-func (c *Core) gossipRound(now time.Time) {
-	c.trace(TraceEvent{Kind: TraceGossip})
+// gossipTargets returns random members for a round. Members dead for less than GossipToTheDeadTime
+// get news too, because they may still refute. Of the members that have answered nobody yet, one gets
+// a ping instead. full says that the last packet had no room for all news.
+func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 	greeted, packets := false, c.p.GossipNodes
-	if c.pacer.full && c.manyHaveCrashed() {
+	if full && c.manyHaveCrashed() {
 		packets *= 2 // or the verdicts would replace the accusations before all members have heard these
 	}
-	targets := c.choose(packets, func(m *member) bool {
+	return c.choose(packets, func(m *member) bool {
 		if !c.listens(now, m) {
 			return false
 		}
@@ -77,6 +78,14 @@ func (c *Core) gossipRound(now time.Time) {
 		}
 		return heard
 	})
+}
+
+// gossipRound sends news to GossipNodes members: to random ones and to those that
+// patternTarget names. The queue chooses the news for each datagram anew. Under load the
+// round is only for the broadcasts of the Delegate.
+func (c *Core) gossipRound(now time.Time) {
+	c.trace(TraceEvent{Kind: TraceGossip})
+	targets := c.gossipTargets(now, c.pacer.full)
 	if len(targets) == 0 && len(c.busy) > 0 {
 		c.pacer.last = now // the next round for the Delegate is due an interval later
 		c.gossipAt(now, now.Add(c.p.GossipInterval/busyRetries))
@@ -84,7 +93,7 @@ func (c *Core) gossipRound(now time.Time) {
 	}
 	limit := c.transmitLimit()
 	share := c.p.UserGossip && (c.pacer.userFresh > 0 || now.Sub(c.pacer.last) >= c.p.GossipInterval/2)
-	news := c.pacer.takesNews(now, c.gossip.len())
+	news := c.load == nil && c.pacer.takesNews(now, c.gossip.len())
 	routine := !news && c.pacer.userFresh == 0
 	c.pacer.sent(now, c.p.GossipInterval, news, limit/max(1, c.p.GossipNodes))
 	needed := len(targets)
@@ -166,14 +175,15 @@ func (c *Core) SetBusy(endpoints map[Endpoint]bool) { c.busy = endpoints }
 // transmitLimit returns how often each piece of news is sent.
 func (c *Core) transmitLimit() int { return transmit.Limit(c.p.RetransmitMult, c.table.len()) }
 
-// gossipIsBehind reports whether more news waits than gossip sends in a ProbeInterval.
+// gossipIsBehind reports whether more news waits than gossip sends in a ProbeInterval. Under load
+// only accusations and refutations count, because they go first.
 func (c *Core) gossipIsBehind() bool {
 	const newsSize = 64 // bytes, roughly
 	if c.p.GossipInterval <= 0 {
 		return true
 	}
 	rounds := float64(c.p.ProbeInterval) / float64(c.p.GossipInterval)
-	return float64(c.Queued())*float64(c.transmitLimit())*newsSize > rounds*float64(c.p.GossipNodes)*float64(c.p.PacketRoom)
+	return float64(c.gossip.mayDelayRefutations())*float64(c.transmitLimit())*newsSize > rounds*float64(c.p.GossipNodes)*float64(c.p.PacketRoom)
 }
 
 // listens reports whether m should get gossip now.
@@ -214,7 +224,6 @@ func (c *Core) patternTarget(now time.Time, i, limit int, news, random bool) *me
 	if random || !c.followsPattern() {
 		return nil
 	}
-	steps := (limit + patternStep - 1) / patternStep
 	var step int
 	switch sent := c.gossip.leastSent(); {
 	case news && sent >= 0 && sent%patternStep == 0:
@@ -227,6 +236,13 @@ func (c *Core) patternTarget(now time.Time, i, limit int, news, random bool) *me
 	default:
 		return nil
 	}
+	return c.memberAtStep(now, step, limit)
+}
+
+// memberAtStep returns the target for one of the steps of the pattern, or nil if that member gets no gossip.
+// limit is the transmit limit.
+func (c *Core) memberAtStep(now time.Time, step, limit int) *member {
+	steps := (limit + patternStep - 1) / patternStep
 	m := c.table.presentAfter(c.self, c.patternDistance(now, step, steps))
 	if !c.listens(now, m) || !c.heard(now, m) {
 		return nil

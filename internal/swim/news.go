@@ -1,7 +1,6 @@
 package swim
 
 import (
-	"math"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/transmit"
@@ -18,6 +17,7 @@ type news struct {
 	kind        wire.Type // alive, suspect or dead
 	witness     bool      // for suspect: the accuser is a witness of a crash
 	short       bool      // for alive: see wire.ForNewcomer
+	class       class
 }
 
 // appendTo appends the message.
@@ -33,20 +33,40 @@ func (n *news) appendTo(dst []byte) []byte {
 		}
 		return dead.Append(dst)
 	}
-	incarnation, vsn := n.incarnation, n.about.versions(new(Versions))
+	return n.record(new(Versions)).Append(dst)
+}
+
+// record returns the message of news of the kind alive. Its version bytes may be in room.
+func (n *news) record(room *Versions) wire.Alive {
+	m, incarnation, vsn := n.about.node, n.incarnation, n.about.versions(room)
 	if s := n.about.signed(); s != nil && s.entry.Node != nil {
 		m, incarnation = s.entry.Node, s.entry.Incarnation
 	}
 	if n.short {
 		vsn = wire.ForNewcomer(vsn)
 	}
-	return m.alive(incarnation, vsn).Append(dst)
+	return m.alive(incarnation, vsn)
+}
+
+// add appends the message of n to fx.Msgs, and returns its length. short asks for a short record, and n must
+// then be of the kind alive.
+func (fx *Effects) add(n *news, short bool) int {
+	from := len(fx.buf)
+	if short {
+		fx.buf = n.record(new(Versions)).AppendShort(fx.buf)
+	} else {
+		fx.buf = n.appendTo(fx.buf)
+	}
+	fx.Msgs = append(fx.Msgs, fx.buf[from:len(fx.buf):len(fx.buf)])
+	return len(fx.buf) - from
 }
 
 // queueUrgent queues news that is not about a newcomer. Such news has a burst of rounds
-// of its own: see pacer.
+// of its own: see pacer. Under load an update has none.
 func (c *Core) queueUrgent(now time.Time, n news, headStart int) {
-	c.pacer.urge()
+	if c.load == nil || c.classOf(&n) != classUpdate && !(n.about == c.self && c.announcedUpdate()) {
+		c.pacer.urge()
+	}
 	c.queue(now, n, headStart)
 }
 
@@ -54,6 +74,11 @@ func (c *Core) queueUrgent(now time.Time, n news, headStart int) {
 // schedules a round. The news starts as if it had been sent headStart times; headStart
 // must be below the transmit limit.
 func (c *Core) queue(now time.Time, n news, headStart int) {
+	c.endLoadIfOver(now)
+	n.class = c.classOf(&n)
+	if c.load != nil {
+		headStart, c.load.fresh = max(headStart, c.cutShort(now, n.class)), true
+	}
 	// Encode the message to learn its length, which decides about its place in the queue.
 	from := len(c.fx.buf)
 	c.fx.buf = n.appendTo(c.fx.buf)
@@ -78,12 +103,18 @@ func (c *Core) queueAlive(now time.Time, m *member) {
 	c.queueUrgent(now, news{kind: wire.TypeAlive, about: m, incarnation: m.incarnation}, 0)
 }
 
+// queueUpdate queues the news that m, which was alive, has new metadata.
+func (c *Core) queueUpdate(now time.Time, m *member) {
+	c.noteChange(now)
+	c.queueUrgent(now, news{kind: wire.TypeAlive, class: classUpdate, about: m, incarnation: m.incarnation}, 0)
+}
+
 // queueNewcomer queues the news that m is new. When hundreds of members join, this is
 // most of what is sent, so it is sent a little less often than other news. A member that
 // misses it learns of m from a push/pull, and newcomers begin one soon. unknown says that m's name
-// was not in the table.
-func (c *Core) queueNewcomer(now time.Time, m *member, unknown bool) {
-	n := news{kind: wire.TypeAlive, about: m, incarnation: m.incarnation, short: unknown && c.p.Identity.On}
+// was not in the table. class is classJoin, or classAccusation if the news may refute a verdict.
+func (c *Core) queueNewcomer(now time.Time, m *member, class class, unknown bool) {
+	n := news{kind: wire.TypeAlive, class: class, about: m, incarnation: m.incarnation, short: unknown && c.p.Identity.On}
 	headStart := min(2, c.transmitLimit()/newcomerSaving)
 	if unknown && c.keyed(m) && c.noteStorm(now) {
 		headStart = max(headStart, c.transmitLimit()-stormTransmits)
@@ -127,12 +158,13 @@ func (c *Core) markWitness(now time.Time, m *member, from string) {
 }
 
 func (c *Core) queueDead(now time.Time, m *member, from string) {
-	c.queueUrgent(now, news{kind: wire.TypeDead, about: m, incarnation: m.incarnation, from: &from}, 0)
+	c.queueUrgent(now, news{kind: wire.TypeDead, class: classDeath, about: m, incarnation: m.incarnation, from: &from}, 0)
 }
 
 // gossipQueue holds the news that this node still has to send. The zero value is ready.
 type gossipQueue struct {
-	queue       transmit.Queue[news]
+	queue       transmit.Queue[news]  // all news; under load only classAccusation
+	later       *laterQueues          // nil without load
 	free        *transmit.Entry[news] // unused entries, chained by Next
 	made        int                   // number of entries, in queue and in free
 	ticketEntry *transmit.Entry[news] // the entry that ticket waits for, or nil
@@ -150,8 +182,11 @@ func (q *gossipQueue) push(n news, size, headStart int) (replaced Ticket) {
 	} else if e == q.ticketEntry {
 		replaced, q.ticketEntry, q.ticket = q.ticket, nil, 0
 	}
+	if old := q.of(e.Value.class); old != q.of(n.class) {
+		old.Remove(e)
+	}
 	e.Value = n
-	q.queue.Add(e, size, headStart)
+	q.of(n.class).Add(e, size, headStart)
 	return replaced
 }
 
@@ -170,22 +205,20 @@ func (q *gossipQueue) leastSent() int {
 func (q *gossipQueue) giveHeadStart(m *member, headStart int) {
 	e := m.news
 	if e != nil {
-		q.queue.Raise(e, headStart)
+		q.of(e.Value.class).Raise(e, headStart)
 	}
 }
 
 // fill appends to fx.Msgs the messages for one datagram, and returns how many of its room
 // bytes they take. Each message takes overhead bytes more than its length. News that has
 // now been sent limit times leaves the queue, and its ticket completes. For alone see
-// transmit.Queue.Next.
+// transmit.Queue.Next. Under load fill takes only classAccusation.
 func (q *gossipQueue) fill(fx *Effects, overhead, room, limit int, empty bool) (used int) {
 	chosen, used := q.queue.Next(overhead, room, empty)
 	for chosen != nil {
 		e := chosen
 		chosen = e.Next
-		from := len(fx.buf)
-		fx.buf = e.Value.appendTo(fx.buf)
-		fx.Msgs = append(fx.Msgs, fx.buf[from:len(fx.buf):len(fx.buf)])
+		fx.add(&e.Value, false)
 		if q.queue.Sent(e, limit) {
 			q.finish(fx, e)
 		}
@@ -195,19 +228,17 @@ func (q *gossipQueue) fill(fx *Effects, overhead, room, limit int, empty bool) (
 
 // clear empties the queue and completes the ticket.
 func (q *gossipQueue) clear(fx *Effects) {
-	chosen, _, _ := q.queue.Choose(0, math.MaxInt)
-	for chosen != nil {
-		e := chosen
-		chosen = e.Next
-		q.queue.Sent(e, 0) // with the limit 0, e leaves the queue
-		q.finish(fx, e)
+	for class := range classes {
+		for _, e := range q.of(class).RemoveSent(0) {
+			q.finish(fx, e)
+		}
 	}
 }
 
 // drop removes the news about m. No ticket may wait for it.
 func (q *gossipQueue) drop(m *member) {
 	if e := m.news; e != nil {
-		q.queue.Remove(e)
+		q.of(e.Value.class).Remove(e)
 		q.recycle(e)
 	}
 }
@@ -221,7 +252,15 @@ func (q *gossipQueue) finish(fx *Effects, e *transmit.Entry[news]) {
 	q.recycle(e)
 }
 
-func (q *gossipQueue) len() int { return q.queue.Len() }
+func (q *gossipQueue) len() int {
+	n := q.queue.Len()
+	if q.later != nil {
+		for i := range q.later {
+			n += q.later[i].Len()
+		}
+	}
+	return n
+}
 
 // newsBlock is the number of entries that are allocated together. With what the allocator
 // adds they fill 2,048 bytes.
@@ -247,7 +286,7 @@ func (q *gossipQueue) recycle(e *transmit.Entry[news]) {
 	e.Value.about.news = nil
 	*e = transmit.Entry[news]{Next: q.free}
 	q.free = e
-	if q.queue.Len() == 0 && q.made > newsBlock {
+	if q.made > newsBlock && q.len() == 0 {
 		q.free, q.made = nil, 0
 	}
 }

@@ -24,6 +24,8 @@ import (
 // fills every round for a minute, and other news must not wait for it. So urgent rounds,
 // those with other news, are counted a second time by themselves. Broadcasts of the Delegate
 // are counted apart too, because some programs always have some.
+//
+// While members keep changing, news about members follows other rules: see load.
 type pacer struct {
 	last         time.Time // when the last round was sent
 	paid         time.Time // moves on by one interval with each round that has news about members
@@ -154,13 +156,7 @@ func (p *pacer) sent(now time.Time, interval time.Duration, news bool, rounds in
 	}
 	p.last = now
 	if news {
-		p.paid = maxTime(p.paid, now).Add(interval)
-		if p.urgentRounds > 0 {
-			p.urgentPaid = maxTime(p.urgentPaid, now).Add(interval)
-			if most := now.Add((gossipBurst - 1 + gossipOverdraft) * interval); p.paid.After(most) {
-				p.paid = most
-			}
-		}
+		p.pay(now, interval, (gossipBurst-1+gossipOverdraft)*interval)
 	}
 	if p.userFresh > 0 {
 		p.userFresh--
@@ -168,6 +164,32 @@ func (p *pacer) sent(now time.Time, interval time.Duration, news bool, rounds in
 			p.userPaid = maxTime(p.userPaid, now).Add(2 * interval) // for the repeats too
 		}
 	}
+	p.countRound(rounds)
+}
+
+// pay uses up cost of the budget. After an urgent round, other news owes most at most.
+func (p *pacer) pay(now time.Time, cost, most time.Duration) {
+	p.paid = maxTime(p.paid, now).Add(cost)
+	if p.urgentRounds > 0 {
+		p.urgentPaid = maxTime(p.urgentPaid, now).Add(cost)
+		if p.paid.Sub(now) > most {
+			p.paid = now.Add(most)
+		}
+	}
+}
+
+// forgive makes sure that the budgets are used up until that time at most.
+func (p *pacer) forgive(until time.Time) {
+	if p.paid.After(until) {
+		p.paid = until
+	}
+	if p.urgentPaid.After(until) {
+		p.urgentPaid = until
+	}
+}
+
+// countRound takes one off the rounds that are still to come. For rounds see sent.
+func (p *pacer) countRound(rounds int) {
 	p.fresh, p.crashRounds = max(0, p.fresh-1), max(0, p.crashRounds-1)
 	p.urgentRounds = max(0, min(p.urgentRounds, rounds)-1)
 }

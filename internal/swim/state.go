@@ -248,9 +248,17 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		c.stopSeeking(n.Name)
 	}
 	c.table.set(m, n, now)
-	if kind == NoticeJoin {
-		c.queueNewcomer(now, m, old == &c.unknown)
-	} else {
+	switch {
+	case old == &c.unknown:
+		c.queueNewcomer(now, m, classJoin, true)
+	case kind == NoticeJoin && (old.State == Left || metaChanged):
+		c.noteChange(now)
+		c.queueNewcomer(now, m, classJoin, false)
+	case kind == NoticeJoin:
+		c.queueNewcomer(now, m, classAccusation, false)
+	case old.State == Alive && metaChanged:
+		c.queueUpdate(now, m)
+	default:
 		c.queueAlive(now, m)
 	}
 	c.notify(kind, m, was)

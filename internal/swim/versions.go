@@ -19,7 +19,7 @@ const (
 
 	flagSeal2 = 1              // the member asks for encryption version 2
 	flagWires = 32             // the member accepts wires
-	flagShort = wire.FlagShort // the member reads short records
+	flagShort = wire.FlagShort // the member reads short records, and hurries its push/pulls under load
 
 	knownFlags = flagSeal2 | flagWires | flagShort
 )
@@ -42,6 +42,8 @@ func hasForeignTail(vsn []byte) bool {
 }
 
 func (r *Record) wired() bool { return r.flags&flagWires != 0 }
+
+func (r *Record) readsShort() bool { return r.flags&flagShort != 0 }
 
 // Versions is room for the version bytes of one Record.
 type Versions [versionsLen + 1]byte
@@ -101,7 +103,7 @@ func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
 	n.flags |= flags
 	c.notify(NoticeChanged, m, c.table.set(m, n, now))
 	if !c.merging || m.news != nil { // the queue must know the new length of the news
-		c.queueNewcomer(now, m, false)
+		c.queueNewcomer(now, m, classAccusation, false)
 	}
 }
 

@@ -101,7 +101,7 @@ func (q *Queue[T]) Next(overhead, room int, empty bool) (first *Entry[T], used i
 // for room bytes, and each message costs overhead bytes more than its length.
 // Choose takes the first message in order that fits, then the next, until none fits.
 // It returns the entries chained by Next in that order, their number n, and the bytes
-// used. The caller must pass each entry to Sent before it uses the queue again.
+// used. The caller must pass each entry to Sent. Until then it may only choose more.
 func (q *Queue[T]) Choose(overhead, room int) (first *Entry[T], n, used int) {
 	last := &first
 	for i := 0; i < len(q.tiers) && room-used-overhead > 0; {
@@ -191,6 +191,29 @@ func (q *Queue[T]) RemoveLast(n int) []*Entry[T] {
 		}
 	}
 	return removed
+}
+
+// RemoveSent removes the entries that have been transmitted this often or more, and returns them.
+func (q *Queue[T]) RemoveSent(transmits int) (removed []*Entry[T]) {
+	for _, t := range q.tiers {
+		if int(t.transmits) >= transmits {
+			for _, b := range t.buckets {
+				removed = b.top.appendTo(removed)
+			}
+		}
+	}
+	for _, e := range removed {
+		q.Remove(e)
+	}
+	return removed
+}
+
+// Move makes e, which must be queued, the newest entry of another queue. It does nothing if that is q.
+func (q *Queue[T]) Move(e *Entry[T], to *Queue[T]) {
+	if to != q {
+		q.Remove(e)
+		to.Add(e, int(e.size), int(e.transmits))
+	}
 }
 
 // link puts e into the order.

@@ -1,0 +1,231 @@
+//go:build !race
+
+package sim
+
+import (
+	"flag"
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/simnet"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+var loadFlag = flag.String("sim.load", "", "`members,changes a second,bytes of metadata,percent lost,seconds` for TestLoadOnDemand")
+
+var restartFlag = flag.String("sim.restart", "", "`members,killed` for TestRestartOfManyOnDemand")
+
+// steadyLoad is a cluster in which random members change their metadata at a steady rate.
+type steadyLoad struct {
+	members, rate, meta int
+	loss                float64
+	lasts               time.Duration
+	params              func(*swim.Params)
+}
+
+// loadResult describes the changes after the first second.
+type loadResult struct {
+	half, most, all time.Duration // until half, 99 % and all of the members know a change; medians
+	changes, missed int           // missed changes have not reached all members a second after the load
+	bytes, packets  float64       // per node and second, without streams
+}
+
+func (r loadResult) String() string {
+	return fmt.Sprintf("half / 99 %% / all know after %.3f / %.3f / %.3f s; %d of %d changes missed somebody; %.1f KB and %.0f packets per node and second",
+		r.half.Seconds(), r.most.Seconds(), r.all.Seconds(), r.missed, r.changes, r.bytes/1000, r.packets)
+}
+
+// sent returns the packets of all nodes together.
+func (c *Cluster) sent() (sum simnet.Load) {
+	for i := range c.Nodes {
+		sum.Packets += c.Net.Load(i).Packets
+	}
+	sum.Bytes = uint64(c.framed)
+	return sum
+}
+
+// changeSteadily lets random ones of the nodes change their metadata until the time is over. It calls changed before each change.
+func (c *Cluster) changeSteadily(nodes []*Node, rate, meta int, lasts time.Duration, changed func(*Node)) {
+	for range int(lasts.Seconds() * float64(rate)) {
+		c.After(time.Duration(c.rng.Int64N(int64(lasts))), func() {
+			n := nodes[c.rng.IntN(len(nodes))]
+			changed(n)
+			c.updateMeta(n, meta)
+		})
+	}
+}
+
+func (l steadyLoad) run() (r loadResult) {
+	const never = time.Hour
+	type change struct {
+		began           time.Duration
+		incarnation     uint32
+		knows           []bool
+		known           int
+		half, most, all time.Duration
+	}
+	link := fixedLink
+	link.Loss = l.loss
+	c := warmCluster(l.members, 1, link, l.params)
+	var changes []*change
+	byName, from := map[string][]*change{}, c.Net.Now()+time.Second
+	c.OnNotice = func(n *Node, x swim.Notice) {
+		for _, ch := range byName[x.Node.Name] {
+			if ch.knows[n.i] || n.Core.Member(x.Node.Name).Incarnation < ch.incarnation {
+				continue
+			}
+			ch.knows[n.i] = true
+			switch ch.known++; ch.known {
+			case l.members:
+				ch.all = c.Net.Now() - ch.began
+			case l.members * 99 / 100:
+				ch.most = c.Net.Now() - ch.began
+			case l.members / 2:
+				ch.half = c.Net.Now() - ch.began
+			}
+		}
+	}
+	c.changeSteadily(c.Nodes, l.rate, l.meta, time.Second+l.lasts, func(n *Node) {
+		if c.Net.Now() >= from {
+			ch := &change{c.Net.Now(), n.Core.Incarnation() + 1, make([]bool, l.members), 0, never, never, never}
+			changes, byName[n.Name] = append(changes, ch), append(byName[n.Name], ch)
+		}
+	})
+	c.Run(time.Second)
+	before := c.sent()
+	c.Run(l.lasts)
+	after, nodeSeconds := c.sent(), float64(l.members)*l.lasts.Seconds()
+	r.bytes, r.packets = float64(after.Bytes-before.Bytes)/nodeSeconds, float64(after.Packets-before.Packets)/nodeSeconds
+	c.Run(time.Second)
+	var half, most, all []time.Duration
+	for _, ch := range changes {
+		half, most, all = append(half, ch.half), append(most, ch.most), append(all, ch.all)
+		if ch.all == never {
+			r.missed++
+		}
+	}
+	r.changes, r.half, r.most, r.all = len(changes), durationQuantile(half, 0.5), durationQuantile(most, 0.5), durationQuantile(all, 0.5)
+	return r
+}
+
+// With 20 bytes of metadata, a record is as long as one with a name of 16 bytes and 8 bytes of metadata.
+func TestHundredChangesASecond(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	for _, loss := range []float64{0, 0.05} {
+		r := steadyLoad{members: fewOrFull(500, 1000), rate: 100, meta: 20, loss: loss, lasts: time.Duration(fewOrFull(1, 20)) * time.Second}.run()
+		t.Logf("%.0f %% lost: %v", 100*loss, r)
+		slow := r.half > 100*time.Millisecond || r.most > 200*time.Millisecond || r.all > 300*time.Millisecond
+		if slow || float64(r.missed) > loss*float64(r.changes) || r.bytes > 24_000 || r.packets > 105 {
+			t.Error("that misses the target")
+		}
+	}
+}
+
+// Updates that take many packets miss nobody, although each is sent only six times.
+func TestBurstUnderLoad(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	c := warmCluster(500, 1, fixedLink, nil)
+	c.changeSteadily(c.Nodes, 10, 8, 2*time.Second, func(*Node) {})
+	c.Run(2 * time.Second)
+	for _, n := range c.Nodes[:100] {
+		c.updateMeta(n, 20)
+	}
+	c.Run(300 * time.Millisecond)
+	if missed := c.missedNews(); missed > 0 || c.messages[wire.TypeShortAlive] == 0 {
+		t.Errorf("%d updates were missed; %d short records", missed, c.messages[wire.TypeShortAlive])
+	}
+}
+
+// missedNews returns how often a live node does not know the present incarnation of another one.
+func (c *Cluster) missedNews() (missed int) {
+	live := c.live()
+	for _, n := range live {
+		for _, other := range live {
+			if m := n.Core.Member(other.Name); m.Gone() || m.Incarnation != other.Core.Incarnation() {
+				missed++
+			}
+		}
+	}
+	return missed
+}
+
+// All rules of the simulator hold while members crash and leave under more load than gossip can carry.
+func TestFaultsUnderLoad(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	c := New(Options{Nodes: 40, Seed: 1, Link: LocalLink, Warm: true, Check: true, Params: func(p *swim.Params) { p.UserGossip = true }})
+	// The first two do not change, because an update that is still on its way would refute the news of a crash.
+	c.changeSteadily(c.Nodes[2:], 100, 100, 6*time.Second, func(*Node) {})
+	c.Run(4 * time.Second)
+	c.kill(c.Nodes[0])
+	c.leave(c.Nodes[1])
+	c.Run(time.Second)
+	if know, of := c.knowGone(nil, c.Nodes[0]); know < of {
+		t.Errorf("%d of %d members know of the crash after a second", know, of)
+	}
+	c.restart(c.Nodes[0], false)
+	c.Run(time.Minute)
+	if c.Err() != nil || c.messages[wire.TypeShortAlive] == 0 {
+		t.Fatalf("%d short records, %v", c.messages[wire.TypeShortAlive], c.Err())
+	}
+	if missed := c.missedNews(); missed > 0 {
+		t.Errorf("%d pieces of news are missing after a minute", missed)
+	}
+}
+
+func TestLoadOnDemand(t *testing.T) {
+	if *loadFlag == "" {
+		t.Skip("needs -sim.load")
+	}
+	var l steadyLoad
+	var seconds int
+	if _, err := fmt.Sscanf(*loadFlag, "%d,%d,%d,%g,%d", &l.members, &l.rate, &l.meta, &l.loss, &seconds); err != nil {
+		t.Fatal(err)
+	}
+	l.loss, l.lasts = l.loss/100, time.Duration(seconds)*time.Second
+	t.Log(l.run())
+}
+
+// restartMany kills some members, and starts them five seconds later with new metadata. It returns how long it takes then
+// until all members know the new metadata, and the bytes per node and second from the kill until a second after the start.
+func restartMany(members, killed int, seed uint64) (took time.Duration, bytes float64) {
+	c := warmCluster(members, seed, fixedLink, nil)
+	before := c.sent()
+	for _, n := range c.Nodes[:killed] {
+		c.kill(n)
+	}
+	c.Run(5 * time.Second)
+	start, missing := c.Net.Now(), killed*(members-killed)
+	c.OnNotice = func(n *Node, x swim.Notice) {
+		if n.i >= killed && len(x.Node.Meta) > 0 && (x.Kind == swim.NoticeJoin || x.Kind == swim.NoticeUpdate) {
+			missing--
+		}
+	}
+	for i, n := range c.Nodes[:killed] {
+		c.start(n)
+		n.Core.UpdateMeta(c.now(n), []byte("version "+strconv.Itoa(n.life)))
+		c.join(n, c.Nodes[killed+i])
+	}
+	c.After(time.Second, func() { bytes = float64(c.sent().Bytes-before.Bytes) / float64(members) / 6 })
+	c.RunUntil(10*time.Second, 10*time.Millisecond, func() bool { return missing <= 0 })
+	took = c.Net.Now() - start
+	c.Run(max(0, time.Second-took))
+	return took, bytes
+}
+
+func TestRestartOfManyOnDemand(t *testing.T) {
+	var members, killed int
+	if _, err := fmt.Sscanf(*restartFlag, "%d,%d", &members, &killed); err != nil {
+		t.Skip("needs -sim.restart")
+	}
+	took, bytes := restartMany(members, killed, 1)
+	t.Logf("all know all after %v; %.1f KB per node and second", took, bytes/1000)
+}

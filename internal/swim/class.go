@@ -1,0 +1,127 @@
+package swim
+
+import (
+	"github.com/swimguard/memberlist/internal/transmit"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// class says which news goes first under load. Without load all news shares one queue.
+type class uint8
+
+const (
+	classAccusation class = iota // also refutations, and all news about this node
+	classDeath                   // also leaves
+	classJoin
+	classUpdate
+	classes
+)
+
+// laterQueues has a queue for each class after classAccusation.
+type laterQueues [classes - 1]transmit.Queue[news]
+
+// of returns the queue that holds the news of a class.
+func (q *gossipQueue) of(class class) *transmit.Queue[news] {
+	if q.later == nil || class == classAccusation {
+		return &q.queue
+	}
+	return &q.later[class-1]
+}
+
+// divide gives each class its own queue, and returns all entries. later must be empty.
+func (q *gossipQueue) divide(later *laterQueues) []*transmit.Entry[news] {
+	q.later = later
+	all := q.queue.All()
+	for _, e := range all {
+		q.queue.Move(e, q.of(e.Value.class))
+	}
+	return all
+}
+
+// unite undoes divide.
+func (q *gossipQueue) unite() {
+	if q.later == nil {
+		return
+	}
+	for i := range q.later {
+		for _, e := range q.later[i].All() {
+			q.later[i].Move(e, &q.queue)
+		}
+	}
+	q.later = nil
+}
+
+// mayDelayRefutations returns how many pieces of news wait in the same queue as refutations.
+func (q *gossipQueue) mayDelayRefutations() int { return q.queue.Len() }
+
+// inOrder returns the classes in their order, except that first comes first.
+func inOrder(first class) [classes]class {
+	order := [classes]class{classAccusation, classDeath, classJoin, classUpdate}
+	copy(order[1:], order[:first])
+	order[0] = first
+	return order
+}
+
+// leadingClass returns the class whose news decides about the target of a packet that begins with the class first.
+// An update of this node alone does not decide, because it takes little of the packet.
+func (c *Core) leadingClass(first class) class {
+	ownUpdate := c.self != nil && c.self.news != nil && c.announcedUpdate()
+	for _, class := range inOrder(first) {
+		if n := c.gossip.of(class).Len(); n > 1 || n == 1 && !(class == classAccusation && ownUpdate) {
+			return class
+		}
+	}
+	return classAccusation
+}
+
+// announcedUpdate reports whether the last news about this node is neither a goodbye nor follows an accusation.
+func (c *Core) announcedUpdate() bool {
+	return !c.leaving && c.announced.Sub(c.accusedAt) > c.p.ProbeInterval
+}
+
+// fillByClass is fill for an empty datagram under load. The class first takes what it needs, then the other
+// classes in their order. With short, joins and updates are short records.
+func (q *gossipQueue) fillByClass(fx *Effects, first class, overhead, room, limit int, short bool) (used int) {
+	for _, class := range inOrder(first) {
+		queue := q.of(class)
+		// The queue knows the length of the long form. So it chooses again for the room that short records leave.
+		var taken *transmit.Entry[news]
+		for used == 0 || used < room {
+			chosen, _ := queue.Next(overhead, room-used, used == 0)
+			if chosen == nil {
+				break
+			}
+			for chosen != nil {
+				e := chosen
+				chosen, e.Next, taken = e.Next, taken, e
+				used += overhead + fx.add(&e.Value, short && class >= classJoin)
+			}
+		}
+		for taken != nil {
+			e := taken
+			if taken = e.Next; queue.Sent(e, limit) {
+				q.finish(fx, e)
+			}
+		}
+	}
+	return used
+}
+
+// shed drops the joins and updates that have been sent this often, and reports whether there were any.
+func (q *gossipQueue) shed(fx *Effects, sent int) (some bool) {
+	for class := classJoin; class < classes; class++ {
+		for _, e := range q.of(class).RemoveSent(sent) {
+			q.finish(fx, e)
+			some = true
+		}
+	}
+	return some
+}
+
+// classOf returns the class in which n is queued. An update that replaces a refutation must reach all members in its place.
+func (c *Core) classOf(n *news) class {
+	e := n.about.news
+	if n.about == c.self || n.class == classUpdate && e != nil && e.Value.class == classAccusation && e.Value.kind == wire.TypeAlive {
+		return classAccusation
+	}
+	return n.class
+}

@@ -1,0 +1,242 @@
+package swim
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// The pacer counts rounds, and each piece of news takes two. That suits a quiet cluster, but a few changes a
+// second would use up the budget with packets that are nearly empty. So a node is under load while members
+// keep changing, and its rounds with news about members follow other rules:
+//
+//   - A round costs the bytes that it sends. The budget is still GossipNodes full packets per GossipInterval.
+//   - Rounds keep a distance, which bounds the packets.
+//   - Each class of news has a queue of its own: see gossipQueue.fillByClass.
+//   - Joins and updates are sent less often, and as short records, to members that have announced flagShort.
+//
+// The broadcasts of the Delegate keep their own rounds and their own pace: see gossipRound.
+
+// load is the state of gossip under load.
+type load struct {
+	queues      laterQueues
+	timer       deadline.Item[any] // of the next round
+	last        time.Time          // when the last round was sent
+	packetsPaid time.Time          // moves on by GossipInterval/loadRounds with each round
+	turn        int                // see loadTarget
+	fresh       bool               // news was queued after the last packet
+	full        bool               // the last packet had no room for all news
+
+	counted  time.Time // when repaired was set
+	repaired bool      // nearly all members have announced flagShort
+}
+
+const (
+	// Load begins when loadBegins intervals of the budget are used up, and as many of Core.changes. Fresh news
+	// waits an eighth of an interval by then: see freshPause.
+	loadBegins = freshBurst / 2
+
+	// In a cluster of fewer than largeCluster members news needs few steps, so fewer and later rounds do little harm.
+	// There load begins only when full packets have used up the whole budget.
+	largeCluster = 500
+
+	// Each change of a member adds changeWeight intervals to Core.changes, up to twice loadBegins. So load
+	// takes more than 2.5 changes a second by default, and lasts 6.4 s beyond the last one.
+	changeWeight = 2
+
+	// loadBurst is gossipBurst under load. It is larger, so that a load which begins with the budget used up
+	// can send what waits: 16 rounds hold six short records each of some 300 members.
+	loadBurst = gossipBurst + 16
+
+	// Rounds follow one another after loadPause percent of GossipInterval: 100 packets a second by default.
+	// Accusations and full packets do not wait for that. With them there are loadRounds per interval at most,
+	// after a burst of gossipBurst.
+	loadPause  = 15
+	loadRounds = 8
+
+	// cutTransmits is how often a join or an update is sent if push/pulls repair the rest. With 5 % of the
+	// packets lost, none of 2,000 updates missed one of 1,000 members.
+	cutTransmits = 6
+
+	// When more than manyWait pieces of news wait, joins and updates are dropped after half of their transmissions.
+	manyWait = 1000
+
+	// recountPause is the time between two counts of the members with flagShort, which read the whole table.
+	recountPause = 10 * time.Second
+)
+
+// noteChange counts an update or a return of a known member, and begins the load if it is time. Unknown members
+// do not count: while many join, the tables differ, and gossip needs all its transmissions.
+func (c *Core) noteChange(now time.Time) {
+	interval, at := c.p.GossipInterval, now.Sub(c.table.epoch)
+	c.endLoadIfOver(now)
+	c.changes = min(max(c.changes, at)+changeWeight*interval, at+2*loadBegins*interval)
+	used := loadBegins * interval
+	if c.table.len() < largeCluster {
+		used = (gossipBurst - 2) * interval
+	}
+	if c.load != nil || !c.mayBeLoaded() || c.changes-at < loadBegins*interval || c.pacer.paid.Sub(now) < used {
+		return
+	}
+	c.load = &load{last: c.pacer.last}
+	c.load.timer.Value = roundLoad
+	c.pacer.full = false
+	c.wakeLoad(now)
+	for _, e := range c.gossip.divide(&c.load.queues) {
+		c.gossip.giveHeadStart(e.Value.about, c.cutShort(now, e.Value.class))
+	}
+}
+
+// mayBeLoaded reports whether the settings and the size of the cluster allow the rules for load.
+func (c *Core) mayBeLoaded() bool {
+	return c.p.GossipInterval > 0 && c.p.GossipNodes > 0 && c.p.has(mechEagerGossip) && c.table.len() > pushPullScale
+}
+
+// endLoadIfOver ends the load if the changes have stopped and the budget has recovered, or if mayBeLoaded forbids it.
+func (c *Core) endLoadIfOver(now time.Time) {
+	if c.load == nil {
+		return
+	}
+	used := maxTime(c.pacer.paid, c.pacer.urgentPaid).Sub(now)
+	if c.mayBeLoaded() && (c.changes > now.Sub(c.table.epoch) || used >= loadBegins*c.p.GossipInterval) {
+		return
+	}
+	c.timers.Remove(&c.load.timer)
+	c.pacer.last = maxTime(c.pacer.last, c.load.last)
+	c.pacer.forgive(now.Add(gossipBurst * c.p.GossipInterval))
+	c.load = nil
+	if c.gossip.unite(); c.gossip.len() > 0 {
+		c.wakeGossip(now)
+	}
+}
+
+// cutHeadStart returns the head start that leaves news of a class cutLimit transmissions, or 0 if that news needs all.
+func (c *Core) cutHeadStart(now time.Time, class class) int {
+	if class < classJoin || !c.missesAreRepaired(now) {
+		return 0
+	}
+	return max(0, c.transmitLimit()-c.cutLimit())
+}
+
+// cutShort returns cutHeadStart for news that is being queued under load.
+func (c *Core) cutShort(now time.Time, class class) (headStart int) {
+	if headStart = c.cutHeadStart(now, class); headStart > 0 {
+		c.expectMisses(now)
+	}
+	return headStart
+}
+
+// cutLimit returns cutTransmits, or more if RetransmitMult is above its default of 4.
+func (c *Core) cutLimit() int { return max(cutTransmits, c.p.RetransmitMult+c.p.RetransmitMult/2) }
+
+// missesAreRepaired reports whether push/pulls are on, and 99 % of the members present have announced flagShort.
+// Only these members hurry their push/pulls under load.
+func (c *Core) missesAreRepaired(now time.Time) bool {
+	l := c.load
+	if now.Sub(l.counted) >= recountPause {
+		others := 0
+		for _, m := range c.table.all {
+			if !m.gone() && !m.node.readsShort() {
+				others++
+			}
+		}
+		l.counted, l.repaired = now, 100*others <= c.table.live()
+	}
+	return l.repaired && c.p.PushPullInterval > 0
+}
+
+// wakeLoad is wakeGossip under load.
+func (c *Core) wakeLoad(now time.Time) {
+	l, interval := c.load, c.p.GossipInterval
+	pause := interval // for repeats, which later news is likely to take along
+	switch {
+	case c.pacer.crashRounds > 0, c.gossip.of(classAccusation).LeastSent() == 0:
+		pause = 0
+	case c.congestion.slow(now), now.Before(c.congestion.failingUntil):
+		// More packets would make the transport worse.
+	case l.full:
+		pause = 0
+	case c.pacer.fresh > 0, c.self != nil && c.self.news != nil: // UpdateNode and Leave wait for this node's news
+		pause = interval * loadPause / 100
+	}
+	due := maxTime(l.last.Add(pause), now.Add(interval/gossipBatch))
+	due = maxTime(due, c.pacer.budget().Add(-(loadBurst-1)*interval))
+	due = maxTime(due, l.packetsPaid.Add(-gossipBurst*interval/loadRounds))
+	if !l.timer.Scheduled() || due.Before(l.timer.At()) {
+		c.timers.Set(now, &l.timer, due)
+	}
+}
+
+// loadRound sends a round of news about members under load.
+func (c *Core) loadRound(now time.Time) {
+	if c.gossip.len() == 0 {
+		return
+	}
+	c.trace(TraceEvent{Kind: TraceGossip})
+	l, interval, limit := c.load, c.p.GossipInterval, c.transmitLimit()
+	targets := c.gossipTargets(now, l.full)
+	if len(targets) == 0 {
+		if len(c.busy) == 0 && (c.unheard == 0 || c.leaving) {
+			c.dropGossip()
+		} else {
+			c.timers.Set(now, &l.timer, now.Add(interval/busyRetries))
+		}
+		return
+	}
+	if c.gossip.len() > manyWait && c.missesAreRepaired(now) && c.gossip.shed(c.fx, limit-min(limit, c.cutLimit())/2) {
+		c.expectMisses(now)
+	}
+	bytes := 0
+	for _, m := range targets {
+		waiting := c.gossip.len()
+		if waiting == 0 {
+			break
+		}
+		first := c.firstClass()
+		if p := c.loadTarget(now, first, limit); p != nil {
+			m = p
+		}
+		d := Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Checksum: m.node.PMax >= 5}
+		bytes += min(c.p.PacketRoom, c.gossip.fillByClass(c.fx, first, wire.CompoundPartLen, c.p.PacketRoom, limit, m.node.readsShort()))
+		d.Hi = len(c.fx.Msgs)
+		c.fx.Datagrams = append(c.fx.Datagrams, d)
+		l.full, l.fresh = d.Hi-d.Lo < waiting, false
+	}
+	l.last, l.packetsPaid = now, maxTime(l.packetsPaid, now).Add(interval/loadRounds)
+	share := min(1, float64(bytes)/float64(c.p.GossipNodes)/float64(max(1, c.p.PacketRoom)))
+	c.pacer.pay(now, time.Duration(share*float64(interval)), (loadBurst-1+gossipOverdraft)*interval)
+	c.pacer.countRound(limit / c.p.GossipNodes)
+	if c.gossip.len() > 0 {
+		c.wakeLoad(now)
+	}
+}
+
+// firstClass returns the class that fills the next packet first. That is classAccusation for half of the
+// packets, and each other class for a sixth. So no class starves, however long its messages are.
+func (c *Core) firstClass() class {
+	if first := class(c.rng.IntN(6)); first <= classUpdate {
+		return first
+	}
+	return classAccusation
+}
+
+// loadTarget is patternTarget under load, for a packet that begins with the class first. New news goes to the
+// member at the first distance, so a member misses it only if the member before it does. While each packet has
+// all the news, the next two distances take turns with random members. Otherwise the transmissions of the next news decide.
+func (c *Core) loadTarget(now time.Time, first class, limit int) *member {
+	l, sent := c.load, 0
+	switch {
+	case l.fresh:
+	case l.full:
+		class := c.leadingClass(first)
+		sent = max(0, c.gossip.of(class).LeastSent()-c.cutHeadStart(now, class))
+	default:
+		l.turn = (l.turn + 1) % (cutTransmits - patternStep)
+		sent = 1 + l.turn
+	}
+	if sent%patternStep != 0 || !c.followsPattern() {
+		return nil
+	}
+	return c.memberAtStep(now, sent/patternStep, limit)
+}
