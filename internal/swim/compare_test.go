@@ -422,3 +422,46 @@ func BenchmarkComparison(b *testing.B) {
 		}
 	}
 }
+
+func TestJoiningALargeClusterIsSilent(t *testing.T) {
+	for members, want := range map[int]int{manyMembers: manyMembers - 1, manyMembers + 1: 0} {
+		v := newViewer(0, 1)
+		var table []wire.NodeState
+		for _, e := range newViewer(1, members).AppendEntries(nil) {
+			table = append(table, e.Wire(new(Versions)))
+		}
+		origin, _ := v.BeginMerge(netip.Addr{}, true, nil, members)
+		if v.Merge(v.now, origin, table); v.Queued() != want || v.table.live() != members {
+			t.Errorf("%d of %d members, news about %d", v.table.live(), members, v.Queued())
+		}
+		// The second exchange of every newcomer, and two hasty ones among many members.
+		if got := v.roundsOf(5*time.Second, Comparison{Ended: Settled}); len(got) != 3-2*min(want, 1) {
+			t.Errorf("%d members: rounds %s", members, got)
+		}
+	}
+}
+
+func TestMassStartHastensComparisons(t *testing.T) {
+	v := newViewer(0, 1)
+	v.p.GossipInterval = LAN().GossipInterval
+	join := func(i int) {
+		a := memberNumber(i, 1, "")
+		a.Vsn = append(a.Vsn, flagShort)
+		v.hear(a)
+	}
+	for i := range manyMembers {
+		join(1 + i)
+	}
+	v.ForgetNews()
+	equal, during := Comparison{Ended: Settled}, ""
+	for i := range 500 { // for ten seconds
+		join(2000 + i)
+		until := v.now.Add(20 * time.Millisecond)
+		during += v.roundsOf(20*time.Millisecond, equal)
+		v.now = until
+	}
+	soon, later := v.roundsOf(3*time.Second, equal), v.roundsOf(5*time.Second, equal)
+	if len(during) < 8 || len(during) > 13 || soon != "xxx" || later != "" {
+		t.Errorf("rounds while members join: %q, just afterwards: %q, then: %q", during, soon, later)
+	}
+}

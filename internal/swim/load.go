@@ -66,8 +66,8 @@ const (
 	recountPause = 10 * time.Second
 )
 
-// noteChange counts an update or a return of a known member, and begins the load if it is time. Unknown members
-// do not count: while many join, the tables differ, and gossip needs all its transmissions.
+// noteChange counts an update or a return of a known member, and begins the load if it is time. For unknown members
+// see queueUnknown.
 func (c *Core) noteChange(now time.Time) {
 	interval, at := c.p.GossipInterval, now.Sub(c.table.epoch)
 	c.endLoadIfOver(now)

@@ -109,6 +109,21 @@ func (c *Core) queueUpdate(now time.Time, m *member) {
 	c.queueUrgent(now, news{kind: wire.TypeAlive, class: classUpdate, about: m, incarnation: m.incarnation}, 0)
 }
 
+// queueUnknown queues the news of m, whose name was not in the table. Among more than manyMembers, a mass start
+// is more than gossip can carry at full length. So there a newcomer counts as a change, and a node that joins
+// passes on nothing of the table, which would take it minutes. Comparisons bring what a member misses.
+func (c *Core) queueUnknown(now time.Time, m *member) {
+	if c.merging && c.origin.quiet {
+		return
+	}
+	if c.table.live() > manyMembers && m.node.readsShort() {
+		if c.noteChange(now); c.load != nil && c.missesAreRepaired(now) {
+			c.expectNewcomers(now)
+		}
+	}
+	c.queueNewcomer(now, m, classJoin, true)
+}
+
 // queueNewcomer queues the news that m is new. When hundreds of members join, this is
 // most of what is sent, so it is sent a little less often than other news. A member that
 // misses it learns of m from a push/pull, and newcomers begin one soon. unknown says that m's name

@@ -27,6 +27,7 @@ type rounds struct {
 	differed uint8         // elements in the last difference, firstSymbols at most
 	wholes   uint8         // regular rounds since a member last compared, if one has answered with its table since
 	owed     uint8         // extra rounds that gossip has asked for
+	hasty    uint8         // how many of these follow one another quickly
 	extra    bool          // the round that is due or in progress is an extra one
 }
 
@@ -38,6 +39,9 @@ const (
 	// A cluster of more than manyMembers members always has extra rounds: extraRounds in each PushPullInterval.
 	manyMembers = 1000
 	extraRounds = 3
+
+	// During a mass start, extra rounds come haste times as often, and may cost haste times as much.
+	haste = 10
 
 	// When members keep answering with their tables, only every helloEvery-th round tries to compare.
 	helloEvery = 4
@@ -51,9 +55,7 @@ func (c *Core) pushPullRound(now time.Time) {
 	}
 	r, nodes := &c.rounds, 1
 	d := Dial{Kind: DialPushPull, Compare: true, Extra: r.extra}
-	if r.owed > 0 {
-		r.owed--
-	}
+	r.owed, r.hasty = max(r.owed, 1)-1, max(r.hasty, 1)-1
 	if !r.extra {
 		d.Compare, nodes = c.comparesNow(), max(1, c.p.PushPullNodes)
 		c.stormPulls = max(0, c.stormPulls-1)
@@ -123,6 +125,9 @@ func (c *Core) pushPullPause() time.Duration {
 func (c *Core) roundEnded(now time.Time) {
 	r, pause := &c.rounds, c.pushPullPause()
 	share := min(1, float64(r.cost)/float64(max(1, c.table.len())))
+	if r.hasty > 0 {
+		share /= haste
+	}
 	r.cost, r.rested = 0, now.Sub(c.table.epoch)+time.Duration(share*float64(pause))
 	if r.extra {
 		c.pushPullAt(now, c.table.epoch.Add(r.regular))
@@ -139,17 +144,33 @@ func (c *Core) pushPullAt(now, due time.Time) {
 	c.timers.Set(now, &c.pushPullTimer, due)
 }
 
-// planExtraRound puts an extra round before the next regular one, if one is wanted and there is time for it.
+// planExtraRound puts an extra round before the next one, if one is wanted and there is time for it.
 func (c *Core) planExtraRound(now time.Time) {
 	r, t := &c.rounds, &c.pushPullTimer
-	if r.extra || !t.Scheduled() || r.wholes > 0 || !c.compares() || r.owed == 0 && c.table.live() <= manyMembers {
+	if !t.Scheduled() || r.wholes > 0 || !c.compares() || r.owed == 0 && c.table.live() <= manyMembers {
 		return
 	}
-	if due := maxTime(now.Add(c.p.PushPullInterval/extraRounds), c.table.epoch.Add(r.rested)); due.Before(t.At()) {
-		// Members that ask for a round because of the same news must not all begin together.
-		r.regular, r.extra = t.At().Sub(c.table.epoch), true
-		c.timers.Set(now, t, due.Add(-c.randomUpTo(c.p.PushPullInterval/extraRounds/4)))
+	pause := c.p.PushPullInterval / extraRounds
+	if r.hasty > 0 {
+		pause /= haste
 	}
+	if due := maxTime(now.Add(pause), c.table.epoch.Add(r.rested)); due.Before(t.At()) {
+		if !r.extra {
+			r.regular, r.extra = t.At().Sub(c.table.epoch), true
+		}
+		// Members that want a round because of the same news must not all begin together.
+		c.timers.Set(now, t, due.Add(-c.randomUpTo(pause/4)))
+	}
+}
+
+// expectNewcomers is expectMisses for a mass start. Programs wait for its end, and the misses would delay that.
+func (c *Core) expectNewcomers(now time.Time) {
+	r, at := &c.rounds, now.Sub(c.table.epoch)
+	if r.hasty == 0 && r.rested > at {
+		r.rested = at + (r.rested-at)/haste
+	}
+	r.hasty = extraRounds
+	c.expectMisses(now)
 }
 
 // expectMisses says that gossip has cut news short, so that some members may miss it.

@@ -250,7 +250,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	c.table.set(m, n, now)
 	switch {
 	case old == &c.unknown:
-		c.queueNewcomer(now, m, classJoin, true)
+		c.queueUnknown(now, m)
 	case kind == NoticeJoin && (old.State == Left || metaChanged):
 		c.noteChange(now)
 		c.queueNewcomer(now, m, classJoin, false)
