@@ -301,7 +301,14 @@ func (q *gossipQueue) recycle(e *transmit.Entry[news]) {
 	e.Value.about.news = nil
 	*e = transmit.Entry[news]{Next: q.free}
 	q.free = e
-	if q.made > newsBlock && q.len() == 0 {
+	if q.made > newsBlock {
+		q.trim()
+	}
+}
+
+// trim frees the unused entries if no news waits.
+func (q *gossipQueue) trim() {
+	if q.len() == 0 {
 		q.free, q.made = nil, 0
 	}
 }

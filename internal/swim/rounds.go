@@ -60,6 +60,7 @@ func (c *Core) pushPullRound(now time.Time) {
 		d.Compare, nodes = c.comparesNow(), max(1, c.p.PushPullNodes)
 		c.stormPulls = max(0, c.stormPulls-1)
 		c.table.trimSketch()
+		c.gossip.trim()
 		c.forgetGraves(now)
 	}
 	targets := c.pushPullTargets(now, nodes)

@@ -2,6 +2,7 @@ package swim
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/wire"
@@ -125,15 +126,17 @@ func (c *Core) reply(to Endpoint, gossip bool, msg []byte) {
 	}
 }
 
-// answered remembers which members got gossip with an answer, and when. A new entry
-// overwrites the oldest.
+// answered remembers which members got gossip with an answer, and when. A new entry overwrites the
+// oldest. The ring grows up to answeredLast entries only while that one still counts, so it is short in a quiet node.
 type answered struct {
-	last [answeredLast]struct {
-		member *member
-		at     time.Duration // since the first member was inserted
-		newest uint64        // the newest news at that time
-	}
+	last []answer
 	next int
+}
+
+type answer struct {
+	member *member
+	at     time.Duration // since the first member was inserted
+	newest uint64        // the newest news at that time
 }
 
 // answeredLast is above the transmit limit of any cluster with default settings. So whoever
@@ -153,18 +156,26 @@ func (c *Core) mayTell(now time.Time, m *member) bool {
 	newest := c.gossip.queue.Newest()
 	at := now.Sub(c.table.epoch)
 	lately := at - max(c.p.ProbeInterval, c.p.GossipInterval)/2
-	for i := 1; i <= answeredLast; i++ {
-		e := &a.last[(a.next+answeredLast-i)%answeredLast]
-		if e.at <= lately || e.member == nil {
+	for i, n := 1, len(a.last); i <= n; i++ {
+		k := a.next - i
+		if k < 0 {
+			k += n
+		}
+		e := &a.last[k]
+		if e.at <= lately {
 			break
 		}
 		if e.member == m && e.newest == newest {
 			return false
 		}
 	}
-	e := &a.last[a.next]
-	e.member, e.at, e.newest = m, at, newest
-	a.next = (a.next + 1) % answeredLast
+	if n := len(a.last); n == 0 || n < answeredLast && a.last[a.next].at > lately {
+		a.last = slices.Insert(a.last, a.next, answer{})
+	}
+	a.last[a.next] = answer{m, at, newest}
+	if a.next++; a.next == len(a.last) {
+		a.next = 0
+	}
 	return true
 }
 
