@@ -66,6 +66,9 @@ func TestScale(t *testing.T) {
 		if *membersFlag < 10 {
 			t.Fatal("-sim.members must be 10 or more")
 		}
+		if *membersFlag > 20_000 && *scenariosFlag != "heap" {
+			t.Fatalf("%d cores would take %.0f GB; above 20,000 members only the scenario heap runs", *membersFlag, 22e-9*math.Pow(float64(*membersFlag), 2))
+		}
 		measureScale(t, *membersFlag, *seedFlag, *scenariosFlag)
 		return
 	}
@@ -79,11 +82,11 @@ func TestScale(t *testing.T) {
 		limits    map[string]float64
 	}{
 		{1000, "", map[string]float64{
-			heapPerMember: 200, idlePackets: 130, idleStreams: 1200, oneUpdate: 0.1, oneJoin: 0.1, silentHost: 12, silentQuick: 4,
+			heapPerMember: 200, idlePackets: 130, idleStreams: 5, oneUpdate: 0.1, oneJoin: 0.1, silentHost: 12, silentQuick: 4,
 			changesHalf: 1.5, changesMost: 5, changesKB: 55, restartAll: 1, restartKB: 12, startAll: 10, startSeedMB: 25, falseDeaths: 0,
 		}},
 		{10_000, "heap,peace,update,join,silent", map[string]float64{
-			heapPerMember: 192, idlePackets: 130, idleStreams: 8000, oneUpdate: 0.1, oneJoin: 0.1, silentHost: 13, falseDeaths: 0,
+			heapPerMember: 192, idlePackets: 130, idleStreams: 20, oneUpdate: 0.1, oneJoin: 0.1, silentHost: 13, falseDeaths: 0,
 		}},
 	} {
 		t.Run(strconv.Itoa(tt.members), func(t *testing.T) {
@@ -235,11 +238,17 @@ func (s *scale) someMembers(c *Cluster, k int) (nodes []*Node) {
 	return nodes
 }
 
-// heap measures a core that has joined, with the list that users see, when its news has been sent.
+// heap measures cores that have joined, with the list that users see, when their news has been sent. They
+// have about 200,000 members together, so that the runtime's own allocations do not count.
 func (s *scale) heap() {
+	cores := max(1, 200_000/s.members)
 	c := New(s.options(s.members))
 	n := c.Nodes[0]
-	c.start(n)
+	joiners := make([]Node, cores)
+	for i := range joiners {
+		c.start(n)
+		joiners[i].Core = n.Core
+	}
 	var states []wire.NodeState
 	var sample [][]byte
 	state := n.Core.AppendEntries(nil)[0].Wire(new(swim.Versions))
@@ -257,15 +266,18 @@ func (s *scale) heap() {
 		return float64(mem.HeapAlloc)
 	}
 	before := inUse()
-	origin, room := n.Core.BeginMerge(netip.Addr{}, true, sample, len(states))
-	n.roster.Reserve(room)
-	n.Core.Merge(epoch, origin, states)
-	for _, x := range n.Core.Collect(new(swim.Effects)).Notices {
-		n.roster.Publish(x.Was, x.Node, c.places.IntN)
+	for i := range joiners {
+		n := &joiners[i]
+		origin, room := n.Core.BeginMerge(netip.Addr{}, true, sample, len(states))
+		n.roster.Reserve(room)
+		n.Core.Merge(epoch, origin, states)
+		for _, x := range n.Core.Collect(new(swim.Effects)).Notices {
+			n.roster.Publish(x.Was, x.Node, c.places.IntN)
+		}
+		n.Core.ForgetNews()
 	}
-	n.Core.ForgetNews()
-	s.report(heapPerMember, (inUse()-before)/float64(len(n.roster.Nodes)))
-	runtime.KeepAlive([]any{c, states, sample})
+	s.report(heapPerMember, (inUse()-before)/float64(cores*len(joiners[0].roster.Nodes)))
+	runtime.KeepAlive([]any{c, joiners, states, sample})
 }
 
 // peace lasts for about 50,000 probes, and at least for ten seconds.
