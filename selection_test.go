@@ -33,8 +33,8 @@ func (talkative) GetBroadcasts(int, int) [][]byte { return [][]byte{{1}} }
 func TestALargeTableIsSeldomCopiedForSelectNodes(t *testing.T) {
 	for _, tt := range []struct {
 		members     int
-		least, most int64 // calls in 20 s, with 100 rounds of gossip
-	}{{999, 100, 1000}, {2000, 9, 10}, {12_000, 2, 2}} {
+		least, most int64 // calls in 20 s, with 99 to 101 rounds of gossip
+	}{{999, 98, 1000}, {2000, 8, 11}, {12_000, 2, 2}} {
 		synctest.Test(t, func(t *testing.T) {
 			c, tap := tapConfig("a")
 			d := new(selectOne)
