@@ -1,3 +1,8 @@
+// The scenarios run in one goroutine, in which the race detector finds nothing. They
+// would take ten times the time and the memory with it.
+//
+//go:build !race
+
 package sim
 
 import (
@@ -73,9 +78,6 @@ func TestScale(t *testing.T) {
 		return
 	}
 	testkit.Slow(t)
-	if testkit.RaceEnabled {
-		t.Skip("too slow and too large with the race detector")
-	}
 	for _, tt := range []struct {
 		members   int
 		scenarios string
@@ -458,6 +460,7 @@ func (s *scale) massStart() {
 
 // Cores that share their members do exactly what cores with members of their own do.
 func TestSharedMembersChangeNothing(t *testing.T) {
+	testkit.Slow(t)
 	run := func(shared bool) uint64 {
 		trace := new(Trace)
 		c := New(Options{Nodes: 300, Seed: 3, Link: LocalLink, Warm: true, Shared: shared, Absent: 1, Trace: trace})
