@@ -73,7 +73,7 @@ func (c *Core) viewSize() uint32 { return uint32(c.table.live()) }
 func (c *Core) Hello(x *Comparison) Turn {
 	*x = Comparison{said: wire.SyncHello}
 	ask := min(max(2*c.rounds.differed, fewestSymbols), firstSymbols)
-	return Turn{Sync: wire.Sync{Kind: wire.SyncHello, Members: c.viewSize(), View: c.ViewHash(), Ask: uint16(ask)}, Cluster: c.cluster}
+	return Turn{Sync: wire.Sync{Kind: wire.SyncHello, Members: c.viewSize(), View: c.fingerprint(), Ask: uint16(ask)}, Cluster: c.cluster}
 }
 
 // AnsweredWithTable ends the dialer's side, because the listener has answered the hello with a table of that many
@@ -127,7 +127,7 @@ func (c *Core) answerHello(x *Comparison, in *wire.Sync, cluster []byte) (out Tu
 	ids, size := receivedIDs(cluster), c.viewSize()
 	x.share = symbolShare(size)
 	switch {
-	case in.Members == size && in.View == c.ViewHash():
+	case in.Members == size && in.View == c.fingerprint():
 		x.Ended, out.Sync.Kind = Settled, wire.SyncEqual
 	case len(ids) > 0 && len(c.cluster) > 0 && !c.cluster.intersects(ids),
 		max(in.Members, size)-min(in.Members, size) > uint32(x.share/2), in.Ask == 0:

@@ -176,9 +176,6 @@ func (c *Core) Merge(now time.Time, o Origin, remote []wire.NodeState) {
 		c.syncAgain(now)
 		c.hurryPushPull(now)
 	}
-	if o.quiet {
-		c.expectNewcomers(now)
-	}
 }
 
 // quietJoin lets this node send the news about members that it has just learned of by

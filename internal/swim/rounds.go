@@ -182,12 +182,13 @@ func (c *Core) expectMisses(now time.Time) {
 
 // syncAgain schedules a second exchange, with any member, soon after the first one that
 // brought members. News that was spreading during the join was not sent to this node, and
-// its gossip ends long before the next regular exchange.
+// its gossip ends long before the next regular exchange. If the table is compared, two hasty rounds follow,
+// because the first member may lack the same news.
 func (c *Core) syncAgain(now time.Time) {
 	if c.syncedAgain || !c.pushPullTimer.Scheduled() {
 		return
 	}
-	c.syncedAgain = true
+	c.syncedAgain, c.rounds.owed, c.rounds.hasty = true, extraRounds, extraRounds
 	c.pushPullAt(now, now.Add(newcomerSync+c.randomUpTo(newcomerSync)))
 }
 

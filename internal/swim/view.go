@@ -10,22 +10,23 @@ import (
 // The view of a node is the set of members that are alive or suspect there. A suspicion is no difference
 // between two views. For a sketch, each member is one element of 64 bits:
 //
-//	upper 32 bits of rankOf(name) | hash of name, incarnation, address, port, versions, flags and metadata
+//	upper 32 bits of rankOf(name) | 29 bits of a hash of the record | 3 flags
 //
 // The upper half lets a node find the member of an element without reading its table, also if it has
 // another record of that member, or knows that the member is gone.
 
-// viewFlags are the flags that belong to an element, because v0.7.0 loses them and push/pulls bring them
-// back. A later flag must stay out, or old and new members would never find their views equal.
-const viewFlags = 1 | 32 | 64
+// flagBits are the bits of an element that hold the flags 1, 32 and 64. v0.7.0 loses flags, and comparisons must
+// bring them back. A later flag must stay out, or old and new members would never find their views equal.
+const flagBits = 7
 
 func (m *member) element() uint64 {
 	n := m.node
 	rank := rankOf(n.Name)
 	ip := addrPort(n.Addr, n.Port).Addr().As16()
 	h := hashBytes(hashBytes(rank, ip[:]), n.vsn())
-	h = sketch.Mix(h) ^ uint64(m.incarnation)<<32 ^ uint64(n.Port)<<16 ^ uint64(n.flags&viewFlags)
-	return rank&^(1<<32-1) | sketch.Mix(hashBytes(sketch.Mix(h), n.Meta))>>32
+	h = sketch.Mix(h) ^ uint64(m.incarnation)<<32 ^ uint64(n.Port)<<16
+	h = sketch.Mix(hashBytes(sketch.Mix(h), n.Meta)) >> 32
+	return rank&^(1<<32-1) | h&^flagBits | uint64(n.flags&1|n.flags>>4&6)
 }
 
 // hashBytes continues an FNV-1a hash.
@@ -100,5 +101,12 @@ func (t *memberTable) setIncarnation(m *member, incarnation uint32) {
 	}
 }
 
-// ViewHash returns a hash of the view: the sum of its first symbol.
-func (c *Core) ViewHash() uint64 { return c.table.symbols(1)[0].Sum }
+// ViewHash returns a hash of the view for users. It leaves the flags out, because in a mixed cluster
+// these can differ for minutes between nodes that agree on all that users see.
+func (c *Core) ViewHash() uint64 { return sketch.Mix(c.table.symbols(1)[0].Sum &^ flagBits) }
+
+// fingerprint returns a hash of the view with the flags. It takes Check in, because two equal changes of flags cancel out in Sum.
+func (c *Core) fingerprint() uint64 {
+	all := c.table.symbols(1)[0]
+	return all.Sum ^ uint64(all.Check)<<32
+}

@@ -2,7 +2,6 @@ package wire
 
 import (
 	"bytes"
-	"encoding/hex"
 	"strings"
 	"testing"
 
@@ -22,15 +21,10 @@ var syncVectors = map[string]Sync{
 	"01 08 00002710":          {Kind: SyncReferral, Members: 10000},
 }
 
-func spacedHex(s string) []byte {
-	b, _ := hex.DecodeString(strings.ReplaceAll(s, " ", ""))
-	return b
-}
-
 func TestSyncVectors(t *testing.T) {
 	for text, m := range syncVectors {
 		var back Sync
-		want := spacedHex(text)
+		want := spacedHex(t, text)
 		if err := back.Decode(want); err != nil || !bytes.Equal(m.Append(nil), want) || !bytes.Equal(back.Append(nil), want) {
 			t.Errorf("%s: encoded as %x, decoded as %+v, %v", text, m.Append(nil), back, err)
 		}
@@ -53,7 +47,7 @@ func TestSyncIsRefused(t *testing.T) {
 		"01 03 00000021" + strings.Repeat("00", symbolLen*(MaxSymbols+1)): ErrSync,
 		"01 05 00000001 00000001":                                         ErrSync,
 	} {
-		if err := new(Sync).Decode(spacedHex(text)); err != want {
+		if err := new(Sync).Decode(spacedHex(t, text)); err != want {
 			t.Errorf("%.60s: %v, want %v", text, err, want)
 		}
 	}
