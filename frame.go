@@ -131,8 +131,8 @@ func (r *frameReader) readType() (wire.Type, error) {
 	return kind, nil
 }
 
-// nextFrame drops the present frame, so that readType reads the next one. The two sides take turns. So only a frame
-// that follows the handshake can have arrived already.
+// nextFrame drops the present frame, so that readType reads the next one. The two sides take turns, so no bytes of
+// the next frame are buffered. The exception is the handshake of version 2: see chain.behind.
 func (r *frameReader) nextFrame() {
 	if r.buf = nil; r.chain != nil {
 		r.buf = r.chain.behind

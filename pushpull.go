@@ -61,8 +61,7 @@ func (m *Memberlist) exchange(ctx context.Context, to swim.Endpoint, join bool) 
 	return remote, nil
 }
 
-// askState is exchange with another message in place of the state of this node. converse, if not nil, goes on
-// with the stream after the answer.
+// askState is exchange with another message in place of the state of this node. converse may be nil.
 func (m *Memberlist) askState(ctx context.Context, to swim.Endpoint, message func() streamMessage, converse conversation) (*remoteState, error) {
 	remote, err := m.askStateIn(ctx, m.sealingFor(to), to, message, converse)
 	if errors.Is(err, ErrSealPolicy) && m.config.sealPolicy() == SealPreferred {
@@ -71,6 +70,7 @@ func (m *Memberlist) askState(ctx context.Context, to swim.Endpoint, message fun
 	return remote, err
 }
 
+// conversation uses a stream after its first answer has been read.
 type conversation func(r *frameReader, answer *remoteState) error
 
 // askStateIn is askState in one version of the encryption.

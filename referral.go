@@ -22,8 +22,8 @@ func (m *Memberlist) referralMessage() (streamMessage, bool) {
 	return m.turnMessage(&tableState{join: true, records: turn.Entries, cluster: turn.Cluster, user: m.localState(true)}, &turn.Sync), true
 }
 
-// followReferral returns what the seed would have answered: the table of the member to which it refers, with its own
-// user state. It returns nil if that fails.
+// followReferral returns what the seed would have answered: the table of the member that the seed names, with the
+// seed's user state and cluster ids. It returns nil if that fails.
 func (m *Memberlist) followReferral(ctx context.Context, answer *remoteState) *remoteState {
 	referral, err := swim.Referral{}, wire.ErrSync
 	answer.batches(false, func(states []wire.NodeState) bool {

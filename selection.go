@@ -7,11 +7,11 @@ import (
 )
 
 // A NodeSelectionDelegate gets a copy of every member. So it is asked before each step of the timer only
-// in a table of up to smallTable members. In a larger one its answer lasts for selectionPerMember times
-// the number of members, and at most for selectionLasts. It lasts a tenth of that if the numbers of members by
-// state have changed, because a newcomer gets no gossip until it is selected, and the selected may be dead.
+// in a table of up to alwaysSelectUpTo members. In a larger one its answer lasts for selectionPerMember times
+// the number of members, and at most for selectionLasts. It lasts a tenth of that if the number of members in
+// any state has changed, because a newcomer gets no gossip until it is selected, and selected members may have died.
 const (
-	smallTable         = 1000
+	alwaysSelectUpTo   = 1000
 	selectionPerMember = time.Millisecond
 	selectionLasts     = 10 * time.Second
 )
@@ -30,7 +30,7 @@ func (s *selection) stale(now time.Time, counts [4]int) bool {
 	if counts != s.counts {
 		lasts /= 10
 	}
-	return n <= smallTable || now.Sub(s.at) >= lasts
+	return n <= alwaysSelectUpTo || now.Sub(s.at) >= lasts
 }
 
 // askSelection asks the NodeSelectionDelegate which members get gossip and push/pulls.

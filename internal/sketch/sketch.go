@@ -1,15 +1,15 @@
 // Package sketch finds the difference between two large sets from a few bytes for each element in which
 // they differ. It is the rateless invertible Bloom lookup table of Yang, Gilad and Alizadeh (SIGCOMM 2024).
 //
-// A sketch is a row of symbols. Symbol i sums up each element with the probability 1/(1+i/2), and the
-// element alone decides which symbols these are. So symbol 0 holds the whole set, and the beginning of a sketch is
+// A sketch is a row of symbols. Symbol i holds each element with the probability 1/(1+i/2). The value of an
+// element alone decides which symbols hold it. So symbol 0 holds the whole set, and the beginning of a sketch is
 // a sketch too:
 //
 //	symbol      0     1     2     3     4
 //	elements    abcd  abd   bc    d     a
 //
 // If one sketch is subtracted from another, the common elements cancel out. A symbol with a single element
-// then gives that element away. Taking it out of its other symbols leaves further ones with a single element, and so on.
+// then shows that element. Taking it out of its other symbols leaves more symbols with a single element, and so on.
 //
 // Members exchange symbols, so every number in this package is part of the protocol.
 package sketch

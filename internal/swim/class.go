@@ -50,10 +50,7 @@ func (q *gossipQueue) unite() {
 	q.later = nil
 }
 
-// mayDelayRefutations returns how many pieces of news wait in the same queue as refutations.
-func (q *gossipQueue) mayDelayRefutations() int { return q.queue.Len() }
-
-// inOrder returns the classes in their order, except that first comes first.
+// inOrder returns all classes, beginning with first. The others follow in their order.
 func inOrder(first class) [classes]class {
 	order := [classes]class{classAccusation, classDeath, classJoin, classUpdate}
 	copy(order[1:], order[:first])
@@ -61,8 +58,8 @@ func inOrder(first class) [classes]class {
 	return order
 }
 
-// leadingClass returns the class whose news decides about the target of a packet that begins with the class first.
-// An update of this node alone does not decide, because it takes little of the packet.
+// leadingClass returns the earliest class of inOrder(first) that has news. That news decides about the target of
+// the packet. A class that has only an update of this node is skipped, because the update takes little of the packet.
 func (c *Core) leadingClass(first class) class {
 	ownUpdate := c.self != nil && c.self.news != nil && c.announcedUpdate()
 	for _, class := range inOrder(first) {
@@ -73,13 +70,14 @@ func (c *Core) leadingClass(first class) class {
 	return classAccusation
 }
 
-// announcedUpdate reports whether the last news about this node is neither a goodbye nor follows an accusation.
+// announcedUpdate reports whether the last news about this node is an ordinary update. It is not
+// if the node is leaving, or was accused less than a ProbeInterval before.
 func (c *Core) announcedUpdate() bool {
 	return !c.leaving && c.announced.Sub(c.accusedAt) > c.p.ProbeInterval
 }
 
-// fillByClass is fill for an empty datagram under load. The class first takes what it needs, then the other
-// classes in their order. With short, joins and updates are short records.
+// fillByClass is fill for an empty datagram under load. It takes news from the classes of
+// inOrder(first), one after the other. If short is set, it writes joins and updates as short records.
 func (q *gossipQueue) fillByClass(fx *Effects, first class, overhead, room, limit int, short bool) (used int) {
 	for _, class := range inOrder(first) {
 		queue := q.of(class)
@@ -117,7 +115,8 @@ func (q *gossipQueue) shed(fx *Effects, sent int) (some bool) {
 	return some
 }
 
-// classOf returns the class in which n is queued. An update that replaces a refutation must reach all members in its place.
+// classOf returns the class in which n is queued. An update that replaces a queued refutation takes over
+// its class, because the update must now refute the accusation at all members.
 func (c *Core) classOf(n *news) class {
 	e := n.about.news
 	if n.about == c.self || n.class == classUpdate && e != nil && e.Value.class == classAccusation && e.Value.kind == wire.TypeAlive {

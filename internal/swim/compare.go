@@ -13,15 +13,16 @@ import (
 //
 //	dialer                                   listener
 //	hello: hash of my view ────────────────►
-//	                       ◄──────────────── equal                      over
+//	                       ◄──────────────── equal                      the end
 //	                       ◄──────────────── symbols of my view
 //	more, at most twice ───────────────────►
 //	                       ◄──────────────── symbols, again from the first
-//	give: my states of those who differ ───►
-//	                       ◄──────────────── last: my states of them    over
+//	give: my states of differing members ──►
+//	                       ◄──────────────── last: my states of them    the end
 //
 // Both sides merge these states as they would merge a whole table. If the symbols do not tell the
-// difference, the dialer closes the stream and exchanges whole tables on another one.
+// difference, the dialer closes the stream and exchanges whole tables on another one. If equal asks for the
+// dialer's user state, a give and a last without states follow it.
 //
 // To v0.7.0 a hello is a push/pull without states. It answers with its table.
 
@@ -34,8 +35,8 @@ type Comparison struct {
 	share    int           // how many symbols the listener sends at most: see symbolShare
 	symbols  int           // how many it has sent
 	latest   int           // how many in its last answer
-	mores    int
-	elements int // of the difference; a member with two different records has two
+	mores    int           // how many messages of the kind more there have been
+	elements int           // of the difference; a member with two different records has two
 }
 
 // Ending says how a Comparison has ended.
@@ -57,14 +58,15 @@ type Turn struct {
 
 const (
 	// The first answer has twice as many symbols as the last difference had elements, within these bounds.
-	fewestSymbols = 16
-	firstSymbols  = 100
+	fewestSymbols   = 16
+	maxFirstSymbols = 100
 
 	maxMores = 2
 )
 
-// symbolShare returns how many symbols a listener with so large a view sends on one stream. It sends
-// states for as many ranks at most. Both together are no longer than its table, compressed or not.
+// symbolShare returns how many symbols a listener sends on one stream at most, if its view has that many members.
+// The dialer may ask for one rank for each symbol. Symbols and states together are no longer than the listener's
+// table, compressed or not.
 func symbolShare(members uint32) int { return int(max(fewestSymbols, min(members, maxMembers)/2)) }
 
 func (c *Core) viewSize() uint32 { return uint32(c.table.live()) }
@@ -72,14 +74,15 @@ func (c *Core) viewSize() uint32 { return uint32(c.table.live()) }
 // Hello begins the dialer's side.
 func (c *Core) Hello(x *Comparison) Turn {
 	*x = Comparison{said: wire.SyncHello}
-	ask := min(max(2*c.rounds.differed, fewestSymbols), firstSymbols)
+	ask := min(max(2*c.rounds.differed, fewestSymbols), maxFirstSymbols)
 	return Turn{Sync: wire.Sync{Kind: wire.SyncHello, Members: c.viewSize(), View: c.fingerprint(), Ask: uint16(ask)}, Cluster: c.cluster}
 }
 
 // AnsweredWithTable ends the dialer's side, because the listener has answered the hello with a table of that many
 // entries. The listener has learned nothing then. If it lacks many members, it may have restarted, and needs this node's table now.
 func (c *Core) AnsweredWithTable(x *Comparison, entries int) {
-	if x.Ended = WholeTable; entries < c.table.live()-c.table.live()/8 {
+	x.Ended = WholeTable
+	if entries < c.table.live()-c.table.live()/8 {
 		x.Ended = TooDifferent
 	}
 }
@@ -95,8 +98,10 @@ func (c *Core) Respond(x *Comparison, in *wire.Sync, cluster []byte) (out Turn, 
 		out = c.answerHello(x, in, cluster)
 	case said == wire.SyncHello && in.Kind == wire.SyncEqual:
 		c.MergeClusterIDs(cluster, c.table.len())
-		if x.Ended = Settled; in.User {
-			x.Ended, out.Sync.Kind = Unfinished, wire.SyncGive
+		if in.User {
+			out.Sync.Kind = wire.SyncGive
+		} else {
+			x.Ended = Settled
 		}
 	case (said == wire.SyncHello || said == wire.SyncMore) && in.Kind == wire.SyncSymbols:
 		if c.cluster.intersects(receivedIDs(cluster)) {
@@ -121,8 +126,8 @@ func (c *Core) Respond(x *Comparison, in *wire.Sync, cluster []byte) (out Turn, 
 	return out, nil
 }
 
-// answerHello sends no symbols if the dialer may belong to another cluster, because only whole
-// tables can tell: see MayMerge.
+// answerHello returns equal or symbols. It sends no symbols if the sizes of the views differ too much. Nor does
+// it if the dialer may belong to another cluster, because only whole tables can tell: see MayMerge.
 func (c *Core) answerHello(x *Comparison, in *wire.Sync, cluster []byte) (out Turn) {
 	ids, size := receivedIDs(cluster), c.viewSize()
 	x.share = symbolShare(size)
@@ -134,7 +139,7 @@ func (c *Core) answerHello(x *Comparison, in *wire.Sync, cluster []byte) (out Tu
 		x.Ended = TooDifferent
 		return Turn{Sync: wire.Sync{Kind: wire.SyncSymbols, Members: size}}
 	default:
-		out = c.symbolsTurn(x, min(int(in.Ask), firstSymbols, x.share))
+		out = c.symbolsTurn(x, min(int(in.Ask), maxFirstSymbols, x.share))
 	}
 	if len(ids) > 0 && len(c.cluster) > 0 && !slices.Equal(ids.present(), c.cluster.present()) {
 		out.Cluster = c.cluster
@@ -176,7 +181,7 @@ func (c *Core) findDifference(x *Comparison, in *wire.Sync) (out Turn) {
 	return Turn{Sync: wire.Sync{Kind: wire.SyncMore, Ask: uint16(ask)}}
 }
 
-// entriesAt returns the members with these upper halves of their ranks, the forgotten ones too.
+// entriesAt returns the members whose member.rank is in ranks. It returns a grave as a dead member.
 func (c *Core) entriesAt(ranks []uint32) (entries []Entry) {
 	for _, rank := range ranks {
 		for m := range c.table.withRank(rank) {
@@ -202,8 +207,8 @@ func (c *Core) settleDifference(now time.Time, r *wire.NodeState) bool {
 	if m == nil {
 		return !c.isBuried(r.Name, r.Incarnation)
 	}
-	// After a restart, a member can have two records with the same incarnation. The other node sends
-	// the member this node's record. The member refutes the one that is wrong.
+	// After a restart, a member can have two records with the same incarnation. This node sends the member
+	// the other node's record, and the other node does the reverse. The member refutes the one that is wrong.
 	if n := m.node; m != c.self && n.State == Alive && r.Incarnation == m.incarnation && len(r.Meta) <= MaxMeta &&
 		addrPort(r.Addr, c.portOf(r.Port)) == m.endpoint().Addr &&
 		(!slices.Equal(r.Meta, n.Meta) || !slices.Equal(r.Vsn[:versionsLen], n.vsn())) && c.mayAsk(now, m) {

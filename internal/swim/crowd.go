@@ -97,8 +97,8 @@ func (cr *Crowd) EndStep(stream bool) {
 	cr.copies = cr.copies[:0]
 }
 
-// Intact reports whether no core has changed a shared member. A core that does has not called
-// memberTable.own.
+// Intact reports whether no core has changed a shared member. If it returns false, a call of
+// memberTable.own is missing.
 func (cr *Crowd) Intact() bool {
 	return slices.EqualFunc(cr.table.all, cr.intact, func(m *member, was member) bool { return *m == was })
 }

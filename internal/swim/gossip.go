@@ -183,7 +183,7 @@ func (c *Core) gossipIsBehind() bool {
 		return true
 	}
 	rounds := float64(c.p.ProbeInterval) / float64(c.p.GossipInterval)
-	return float64(c.gossip.mayDelayRefutations())*float64(c.transmitLimit())*newsSize > rounds*float64(c.p.GossipNodes)*float64(c.p.PacketRoom)
+	return float64(c.gossip.of(classAccusation).Len())*float64(c.transmitLimit())*newsSize > rounds*float64(c.p.GossipNodes)*float64(c.p.PacketRoom)
 }
 
 // listens reports whether m should get gossip now.

@@ -17,7 +17,7 @@ type grave struct {
 	reaped      time.Duration // since memberTable.epoch
 }
 
-// A node keeps maxGraves, each for at least graveTime.
+// A node keeps up to maxGraves graves. The first regular round after graveTime removes a grave.
 const (
 	maxGraves = 4096
 	graveTime = 10 * time.Minute
@@ -25,7 +25,7 @@ const (
 
 func graveKey(name string) uint32 { return uint32(rankOf(name) >> 32) }
 
-// digGrave remembers m, unless m may have been invented.
+// digGrave remembers m, unless m may have been invented, the table is not compared, or there is no room.
 func (c *Core) digGrave(now time.Time, m *member) {
 	if !c.compares() || m.details().unheard || len(c.graves) == maxGraves {
 		return

@@ -38,7 +38,7 @@ type hosts struct {
 	// Entries of the table that were read since the second began.
 	second time.Time
 	read   int
-	tags   []byte // hostTag of the members by their place, as it was at some time
+	tags   []byte // hostTag of the members by their place; may be out of date
 
 	// strangersNews reads no table before askAgain, which is askPause after the last one.
 	askAgain time.Time
@@ -117,18 +117,18 @@ func (c *Core) sentByMember(now time.Time) bool {
 	}
 	h.lastSender, h.isMember = sender, slices.ContainsFunc(c.table.all, isSender)
 	if h.isMember {
-		h.tags = h.tags[:0] // a member has moved, or has another place
+		h.tags = h.tags[:0] // findByTag has missed the member, so the tags are out of date
 	}
 	return h.isMember
 }
 
-// manyHosts is the size of a table from which on hosts.tags is worth its memory.
-const manyHosts = 256
+// keepTagsFrom is the smallest table for which hosts.tags is worth its memory.
+const keepTagsFrom = 256
 
-// findByTag reports whether a member with that tag matches. So it reads one in 256 members. It may miss a
-// member, because the tags can be out of date.
+// findByTag reports whether a member with that tag matches. It reads only those members, about one in 256. It may
+// miss a member, because the tags can be out of date.
 func (h *hosts) findByTag(all []*member, tag byte, matches func(*member) bool) bool {
-	if len(all) < manyHosts {
+	if len(all) < keepTagsFrom {
 		h.tags = nil
 		return false
 	}

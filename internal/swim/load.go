@@ -12,7 +12,7 @@ import (
 // keep changing, and its rounds with news about members follow other rules:
 //
 //   - A round costs the bytes that it sends. The budget is still GossipNodes full packets per GossipInterval.
-//   - Rounds keep a distance, which bounds the packets.
+//   - A pause between rounds bounds the number of packets.
 //   - Each class of news has a queue of its own: see gossipQueue.fillByClass.
 //   - Joins and updates are sent less often, and as short records, to members that have announced flagShort.
 //
@@ -33,13 +33,13 @@ type load struct {
 }
 
 const (
-	// Load begins when loadBegins intervals of the budget are used up, and as many of Core.changes. Fresh news
-	// waits an eighth of an interval by then: see freshPause.
+	// Load begins when loadBegins intervals of the budget are used up, and Core.changes is as far ahead of the
+	// time. Fresh news waits an eighth of an interval by then: see freshPause.
 	loadBegins = freshBurst / 2
 
-	// In a cluster of fewer than largeCluster members news needs few steps, so fewer and later rounds do little harm.
+	// In a cluster of fewer than earlyLoadFrom members news needs few steps, so fewer and later rounds do little harm.
 	// There load begins only when full packets have used up the whole budget.
-	largeCluster = 500
+	earlyLoadFrom = 500
 
 	// Each change of a member adds changeWeight intervals to Core.changes, up to twice loadBegins. So load
 	// takes more than 2.5 changes a second by default, and lasts 6.4 s beyond the last one.
@@ -49,18 +49,18 @@ const (
 	// can send what waits: 16 rounds hold six short records each of some 300 members.
 	loadBurst = gossipBurst + 16
 
-	// Rounds follow one another after loadPause percent of GossipInterval: 100 packets a second by default.
+	// Rounds follow one another after loadPausePercent percent of GossipInterval: 100 packets a second by default.
 	// Accusations and full packets do not wait for that. With them there are loadRounds per interval at most,
 	// after a burst of gossipBurst.
-	loadPause  = 15
-	loadRounds = 8
+	loadPausePercent = 15
+	loadRounds       = 8
 
-	// cutTransmits is how often a join or an update is sent if push/pulls repair the rest. With 5 % of the
+	// cutTransmits is how often a join or an update is sent if missesAreRepaired. With 5 % of the
 	// packets lost, none of 2,000 updates missed one of 1,000 members.
 	cutTransmits = 6
 
-	// When more than manyWait pieces of news wait, joins and updates are dropped after half of their transmissions.
-	manyWait = 1000
+	// When more than shedAbove pieces of news wait, joins and updates are dropped after half of their transmissions.
+	shedAbove = 1000
 
 	// recountPause is the time between two counts of the members with flagShort, which read the whole table.
 	recountPause = 10 * time.Second
@@ -73,7 +73,7 @@ func (c *Core) noteChange(now time.Time) {
 	c.endLoadIfOver(now)
 	c.changes = min(max(c.changes, at)+changeWeight*interval, at+2*loadBegins*interval)
 	used := loadBegins * interval
-	if c.table.len() < largeCluster {
+	if c.table.len() < earlyLoadFrom {
 		used = (gossipBurst - 2) * interval
 	}
 	if c.load != nil || !c.mayBeLoaded() || c.changes-at < loadBegins*interval || c.pacer.paid.Sub(now) < used {
@@ -119,7 +119,8 @@ func (c *Core) cutHeadStart(now time.Time, class class) int {
 	return max(0, c.transmitLimit()-c.cutLimit())
 }
 
-// cutShort returns cutHeadStart for news that is being queued under load.
+// cutShort returns cutHeadStart for news that is being queued under load. If that cuts the news short, it also
+// asks for extra rounds.
 func (c *Core) cutShort(now time.Time, class class) (headStart int) {
 	if headStart = c.cutHeadStart(now, class); headStart > 0 {
 		c.expectMisses(now)
@@ -131,7 +132,7 @@ func (c *Core) cutShort(now time.Time, class class) (headStart int) {
 func (c *Core) cutLimit() int { return max(cutTransmits, c.p.RetransmitMult+c.p.RetransmitMult/2) }
 
 // missesAreRepaired reports whether push/pulls are on, and 99 % of the members present have announced flagShort.
-// Only these members hurry their push/pulls under load.
+// Only these members have extra rounds of push/pull under load: see expectMisses.
 func (c *Core) missesAreRepaired(now time.Time) bool {
 	l := c.load
 	if now.Sub(l.counted) >= recountPause {
@@ -158,7 +159,7 @@ func (c *Core) wakeLoad(now time.Time) {
 	case l.full:
 		pause = 0
 	case c.pacer.fresh > 0, c.self != nil && c.self.news != nil: // UpdateNode and Leave wait for this node's news
-		pause = interval * loadPause / 100
+		pause = interval * loadPausePercent / 100
 	}
 	due := maxTime(l.last.Add(pause), now.Add(interval/gossipBatch))
 	due = maxTime(due, c.pacer.budget().Add(-(loadBurst-1)*interval))
@@ -184,7 +185,7 @@ func (c *Core) loadRound(now time.Time) {
 		}
 		return
 	}
-	if c.gossip.len() > manyWait && c.missesAreRepaired(now) && c.gossip.shed(c.fx, limit-min(limit, c.cutLimit())/2) {
+	if c.gossip.len() > shedAbove && c.missesAreRepaired(now) && c.gossip.shed(c.fx, limit-min(limit, c.cutLimit())/2) {
 		c.expectMisses(now)
 	}
 	bytes := 0
@@ -221,9 +222,12 @@ func (c *Core) firstClass() class {
 	return classAccusation
 }
 
-// loadTarget is patternTarget under load, for a packet that begins with the class first. New news goes to the
-// member at the first distance, so a member misses it only if the member before it does. While each packet has
-// all the news, the next two distances take turns with random members. Otherwise the transmissions of the next news decide.
+// loadTarget is patternTarget under load, for a packet that begins with the class first. It returns nil for a
+// random member. There are three cases:
+//
+//   - Fresh news goes to the pattern's first step. So a member misses it only if the member before it does.
+//   - If the last packet was full, the step depends on how often the next news of leadingClass has been sent.
+//   - Otherwise each packet has all the news, and the next two steps take turns with random members.
 func (c *Core) loadTarget(now time.Time, first class, limit int) *member {
 	l, sent := c.load, 0
 	switch {

@@ -277,7 +277,7 @@ func TestLongQueuesLoseWhatWasSentThreeTimes(t *testing.T) {
 	for _, n := range b.sent {
 		times[n]++
 	}
-	if len(b.sent) != 1500 || times[1]+times[2] > 0 || times[3] < 1500-manyWait || times[cutTransmits] < manyWait-200 {
+	if len(b.sent) != 1500 || times[1]+times[2] > 0 || times[3] < 1500-shedAbove || times[cutTransmits] < shedAbove-200 {
 		t.Errorf("pieces of news by their transmissions: %v", times)
 	}
 }

@@ -8,8 +8,7 @@ import (
 
 // nameIndex finds members by name. It is a hash table with linear probing. A slot holds
 // only the member's place, which is its index in the list of all members. So a name takes
-// 5 to 6 bytes. A map from strings to pointers
-// takes about 41. The zero value is ready for use.
+// 5 to 6 bytes. A map from strings to pointers takes about 41. The zero value is ready for use.
 //
 // The seed is random, so that an attacker cannot choose names that collide. It has no
 // influence on what is found.

@@ -16,8 +16,8 @@ type news struct {
 	incarnation uint32
 	kind        wire.Type // alive, suspect or dead
 	witness     bool      // for suspect: the accuser is a witness of a crash
-	short       bool      // for alive: see wire.ForNewcomer
-	class       class
+	forNewcomer bool      // for alive: see wire.ForNewcomer
+	class       class     // classAccusation unless it is set
 }
 
 // appendTo appends the message.
@@ -42,7 +42,7 @@ func (n *news) record(room *Versions) wire.Alive {
 	if s := n.about.signed(); s != nil && s.entry.Node != nil {
 		m, incarnation = s.entry.Node, s.entry.Incarnation
 	}
-	if n.short {
+	if n.forNewcomer {
 		vsn = wire.ForNewcomer(vsn)
 	}
 	return m.alive(incarnation, vsn)
@@ -109,11 +109,11 @@ func (c *Core) queueUpdate(now time.Time, m *member) {
 	c.queueUrgent(now, news{kind: wire.TypeAlive, class: classUpdate, about: m, incarnation: m.incarnation}, 0)
 }
 
-// queueUnknown queues the news of m, whose name was not in the table. Among more than manyMembers, a mass start
-// is more than gossip can carry at full length. So there a newcomer counts as a change, and a node that joins
-// passes on nothing of the table, which would take it minutes. Comparisons bring what a member misses.
+// queueUnknown queues the news of m, whose name was not in the table. Above manyMembers, gossip cannot
+// send each newcomer of a mass start as often as other news. So there a newcomer counts as a change: see noteChange.
+// And a node that joins gossips none of the table, because that would take minutes. Comparisons bring what a member misses.
 func (c *Core) queueUnknown(now time.Time, m *member) {
-	if c.merging && c.origin.quiet {
+	if c.merging && c.origin.silent {
 		return
 	}
 	if c.table.live() > manyMembers && m.node.readsShort() {
@@ -129,7 +129,7 @@ func (c *Core) queueUnknown(now time.Time, m *member) {
 // misses it learns of m from a push/pull, and newcomers begin one soon. unknown says that m's name
 // was not in the table. class is classJoin, or classAccusation if the news may refute a verdict.
 func (c *Core) queueNewcomer(now time.Time, m *member, class class, unknown bool) {
-	n := news{kind: wire.TypeAlive, class: class, about: m, incarnation: m.incarnation, short: unknown && c.p.Identity.On}
+	n := news{kind: wire.TypeAlive, class: class, about: m, incarnation: m.incarnation, forNewcomer: unknown && c.p.Identity.On}
 	headStart := min(2, c.transmitLimit()/newcomerSaving)
 	if unknown && c.keyed(m) && c.noteStorm(now) {
 		headStart = max(headStart, c.transmitLimit()-stormTransmits)
@@ -226,7 +226,7 @@ func (q *gossipQueue) giveHeadStart(m *member, headStart int) {
 
 // fill appends to fx.Msgs the messages for one datagram, and returns how many of its room
 // bytes they take. Each message takes overhead bytes more than its length. News that has
-// now been sent limit times leaves the queue, and its ticket completes. For alone see
+// now been sent limit times leaves the queue, and its ticket completes. For empty see
 // transmit.Queue.Next. Under load fill takes only classAccusation.
 func (q *gossipQueue) fill(fx *Effects, overhead, room, limit int, empty bool) (used int) {
 	chosen, used := q.queue.Next(overhead, room, empty)

@@ -167,18 +167,19 @@ func (p *pacer) sent(now time.Time, interval time.Duration, news bool, rounds in
 	p.countRound(rounds)
 }
 
-// pay uses up cost of the budget. After an urgent round, other news owes most at most.
-func (p *pacer) pay(now time.Time, cost, most time.Duration) {
+// pay takes cost from the budget. An urgent round is paid from both budgets, but it leaves p.paid at
+// most maxDebt ahead of now.
+func (p *pacer) pay(now time.Time, cost, maxDebt time.Duration) {
 	p.paid = maxTime(p.paid, now).Add(cost)
 	if p.urgentRounds > 0 {
 		p.urgentPaid = maxTime(p.urgentPaid, now).Add(cost)
-		if p.paid.Sub(now) > most {
-			p.paid = now.Add(most)
+		if p.paid.Sub(now) > maxDebt {
+			p.paid = now.Add(maxDebt)
 		}
 	}
 }
 
-// forgive makes sure that the budgets are used up until that time at most.
+// forgive drops the part of both debts that lies after until.
 func (p *pacer) forgive(until time.Time) {
 	if p.paid.After(until) {
 		p.paid = until

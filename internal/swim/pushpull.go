@@ -108,7 +108,7 @@ type Origin struct {
 	host    netip.Addr // that has sent the table; may be invalid
 	asked   bool       // this node has asked for the table in order to join
 	first   bool       // this node knew only itself when the merge began
-	quiet   bool       // first and asked, and the table is so large that this node gossips none of it
+	silent  bool       // first and asked, and the table is so large that this node gossips none of it
 	partial bool       // a Comparison has brought the states
 }
 
@@ -127,7 +127,7 @@ func (c *Core) BeginMerge(from netip.Addr, asked bool, sample [][]byte, n int) (
 	// only while it is alone.
 	o.host, o.asked = from, asked && (c.Alone() || !c.healsThrough(from))
 	o.first = c.table.len() == 1 && c.self != nil && n > 1
-	o.quiet = o.first && o.asked && n > manyMembers && c.p.has(mechQuietJoin)
+	o.silent = o.first && o.asked && n > manyMembers && c.p.has(mechQuietJoin)
 	c.merged.left = max(c.merged.left, 1) // for the other node, which comes first in its table
 	unknown := 0
 	for _, b := range sample {

@@ -24,8 +24,9 @@ const (
 	tableBurst = 5
 )
 
-// TakesReferral reports whether this node offers to be referred when it joins. A node with members must
-// tell the seed's cluster about them. And a member would send no keys for an empty table.
+// TakesReferral reports whether this node offers to be referred when it joins. A node that has members does not,
+// because it must tell the seed's cluster about them. Nor does a node with an Identity, because the answer to an
+// empty table has no keys.
 func (c *Core) TakesReferral() bool { return c.table.len() == 1 && !c.p.Identity.On }
 
 // Refer returns the answer to a newcomer that has offered to be referred. If Sync.Kind is zero, the
@@ -66,7 +67,7 @@ func (c *Core) ReadReferral(in *wire.Sync, states []wire.NodeState) (r Referral,
 	return r, nil
 }
 
-// Serves reports whether the member's table can stand for that of the seed. The member may have restarted, or
+// Serves reports whether the table of r.Member can replace that of the seed. The member may have restarted, or
 // its address may belong to another cluster by now. states may be a part of the table, and entries is the length of all of it.
 func (c *Core) Serves(r Referral, entries int, states []wire.NodeState) bool {
 	return entries >= r.members/2 && slices.ContainsFunc(states, func(s wire.NodeState) bool {

@@ -10,7 +10,7 @@ import (
 //
 // Regular rounds come as often as in v0.7.0, and carry the user state. A small table is sent whole in them, and a
 // larger one is compared. Extra rounds lie between them, and only compare. They take place in a large cluster, and
-// after gossip has left work to them:
+// after gossip has cut news short:
 //
 //	regular   ●                                   ●
 //	extra           ○     ○     ○           ○           ○
@@ -24,8 +24,8 @@ type rounds struct {
 	regular  time.Duration // when the next regular round is due
 	rested   time.Duration // no extra round begins earlier
 	cost     int32         // symbols and states of the round in progress
-	differed uint8         // elements in the last difference, firstSymbols at most
-	wholes   uint8         // regular rounds since a member last compared, if one has answered with its table since
+	differed uint8         // elements in the last difference, maxFirstSymbols at most
+	wholes   uint8         // 0 unless a member has answered a hello with its table: see comparesNow
 	owed     uint8         // extra rounds that gossip has asked for
 	hasty    uint8         // how many of these follow one another quickly
 	extra    bool          // the round that is due or in progress is an extra one
@@ -37,6 +37,7 @@ const (
 	pushPullScale = 32
 
 	// A cluster of more than manyMembers members always has extra rounds: extraRounds in each PushPullInterval.
+	// Referrals and the rules for a mass start begin at the same size: see Refer and queueUnknown.
 	manyMembers = 1000
 	extraRounds = 3
 
@@ -81,11 +82,14 @@ func (c *Core) pushPullTargets(now time.Time, k int) []*member {
 	return c.choose(k, func(m *member) bool { return m != c.self && m.node.State == Alive && c.heard(now, m) })
 }
 
-// compares reports whether the view is large enough to be compared.
+// compares reports whether this node compares its table at all.
 func (c *Core) compares() bool { return c.table.live() > pushPullScale || c.p.AlwaysCompare }
 
 // comparesNow reports whether the regular round that begins is a comparison. Keys are no part of a view,
 // so a node that lacks some needs a whole table.
+//
+// After a member has answered a hello with its table, rounds.wholes counts the regular rounds, until Compared
+// resets it. Two more rounds compare, and then every helloEvery-th. The count then cycles from 5 to 8.
 func (c *Core) comparesNow() bool {
 	r := &c.rounds
 	if r.wholes > 0 {
@@ -103,7 +107,7 @@ func (c *Core) Compared(x *Comparison) {
 	r := &c.rounds
 	switch x.Ended {
 	case Settled:
-		r.wholes, r.differed = 0, uint8(min(x.elements, firstSymbols))
+		r.wholes, r.differed = 0, uint8(min(x.elements, maxFirstSymbols))
 		r.cost += int32(x.symbols + 2*x.Differences)
 	case TooDifferent:
 		r.wholes, r.cost, r.extra = 0, int32(c.table.len()), false // whole tables follow, with the user state
@@ -164,7 +168,8 @@ func (c *Core) planExtraRound(now time.Time) {
 	}
 }
 
-// expectNewcomers is expectMisses for a mass start. Programs wait for its end, and the misses would delay that.
+// expectNewcomers is expectMisses for a mass start. Its extra rounds come haste times as often, because programs
+// wait until all members know each other.
 func (c *Core) expectNewcomers(now time.Time) {
 	r, at := &c.rounds, now.Sub(c.table.epoch)
 	if r.hasty == 0 && r.rested > at {
@@ -174,7 +179,7 @@ func (c *Core) expectNewcomers(now time.Time) {
 	c.expectMisses(now)
 }
 
-// expectMisses says that gossip has cut news short, so that some members may miss it.
+// expectMisses asks for extra rounds, because gossip has cut news short and some members may miss it.
 func (c *Core) expectMisses(now time.Time) {
 	c.rounds.owed = extraRounds
 	c.planExtraRound(now)

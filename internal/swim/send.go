@@ -127,7 +127,8 @@ func (c *Core) reply(to Endpoint, gossip bool, msg []byte) {
 }
 
 // answered remembers which members got gossip with an answer, and when. A new entry overwrites the
-// oldest. The ring grows up to answeredLast entries only while that one still counts, so it is short in a quiet node.
+// oldest. If the oldest is still recent, the ring grows instead, up to answeredLast entries. So it is
+// short in a quiet node.
 type answered struct {
 	last []answer
 	next int

@@ -19,7 +19,7 @@ const (
 
 	flagSeal2 = 1              // the member asks for encryption version 2
 	flagWires = 32             // the member accepts wires
-	flagShort = wire.FlagShort // the member reads short records, and hurries its push/pulls under load
+	flagShort = wire.FlagShort // the member reads short records, and has extra rounds of push/pull under load
 
 	knownFlags = flagSeal2 | flagWires | flagShort
 )

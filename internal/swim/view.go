@@ -12,8 +12,8 @@ import (
 //
 //	upper 32 bits of rankOf(name) | 29 bits of a hash of the record | 3 flags
 //
-// The upper half lets a node find the member of an element without reading its table, also if it has
-// another record of that member, or knows that the member is gone.
+// The upper half is member.rank. It lets a node find the member of an element without reading its table,
+// also if it has another record of that member, or knows that the member is gone.
 
 // flagBits are the bits of an element that hold the flags 1, 32 and 64. v0.7.0 loses flags, and comparisons must
 // bring them back. A later flag must stay out, or old and new members would never find their views equal.
@@ -38,8 +38,8 @@ func hashBytes(h uint64, b []byte) uint64 {
 }
 
 // A table of keepSketchFrom members or more keeps the symbols that were asked for, and updates them with each
-// change. It keeps one, usualSymbols or wire.MaxSymbols, so that it seldom reads all members. A smaller table makes
-// its symbols anew each time, in 50 µs at most.
+// change. It rounds their number up to 1, usualSymbols or wire.MaxSymbols, so that it seldom reads all members. A
+// smaller table makes its symbols anew each time, in 50 µs at most.
 const (
 	keepSketchFrom = 256
 	usualSymbols   = 256

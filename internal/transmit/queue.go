@@ -101,7 +101,7 @@ func (q *Queue[T]) Next(overhead, room int, empty bool) (first *Entry[T], used i
 // for room bytes, and each message costs overhead bytes more than its length.
 // Choose takes the first message in order that fits, then the next, until none fits.
 // It returns the entries chained by Next in that order, their number n, and the bytes
-// used. The caller must pass each entry to Sent. Until then it may only choose more.
+// used. The caller must pass each entry to Sent. Until then it may call only Choose and Next.
 func (q *Queue[T]) Choose(overhead, room int) (first *Entry[T], n, used int) {
 	last := &first
 	for i := 0; i < len(q.tiers) && room-used-overhead > 0; {

@@ -23,7 +23,7 @@ const (
 	FlagShort = 64
 )
 
-// AppendShort appends m as a short record. If m has not seven version bytes, for example because it has a
+// AppendShort appends m as a short record. If m does not have exactly seven version bytes, for example because it has a
 // Credential, or if its name is longer than 255 bytes, AppendShort is Append.
 func (m Alive) AppendShort(dst []byte) []byte {
 	if len(m.Vsn) != len(usualVersions) || len(m.Node) > math.MaxUint8 || len(m.Addr) != net.IPv4len && len(m.Addr) != net.IPv6len {

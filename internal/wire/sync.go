@@ -27,11 +27,11 @@ type Sync struct {
 	User bool
 
 	Members uint32        // how many members are alive or suspect at the sender
-	View    uint64        // the hash of these
+	View    uint64        // the hash of these members: see swim.Core.ViewHash
 	Ask     uint16        // how many symbols the dialer wants
 	Digest  []byte        // of the dialer's user state, or empty
 	Symbols sketch.Sketch // none: the tables are too different
-	Ranks   []uint32      // of the members whose states the dialer wants, in ascending order
+	Ranks   []uint32      // upper halves of the ranks of the members whose states the dialer wants, ascending
 }
 
 // SyncKind says which message a Sync is. Zero means none.
