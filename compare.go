@@ -26,8 +26,12 @@ import (
 // have the same members, with the same addresses, metadata and incarnations. So a cluster in which all
 // nodes report one hash agrees on its members. After a change the hashes differ for as long as the news travels.
 //
-// The hash is the same on every platform. It can be ahead of Members while events wait, and it is no
-// signature. ViewHash never waits for the network or for callbacks.
+// The hash also covers protocol versions. It does not cover suspicions, keys or the user state. It can differ from
+// what Members shows: it is ahead while events wait, and it includes members that Config.FlapHold or
+// Config.ConfirmNewcomers hides.
+//
+// The hash is the same on every platform. It is not cryptographic: a member can make two different views hash alike.
+// ViewHash never waits for the network or for callbacks.
 func (m *Memberlist) ViewHash() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -120,11 +124,11 @@ func (m *Memberlist) answerComparison(r *frameReader, hello *remoteState) (notif
 	user, in := hello.user, hello
 	for {
 		in.host = hello.host
-		waits, err := m.answerTurn(r, &x, in)
+		goesOn, err := m.answerTurn(r, &x, in)
 		if err != nil {
 			return nil, err
 		}
-		if !waits {
+		if !goesOn {
 			break
 		}
 		r.nextFrame()
@@ -149,8 +153,8 @@ func (m *Memberlist) answerComparison(r *frameReader, hello *remoteState) (notif
 }
 
 // answerTurn answers one message of the dialer, and reports whether another one may follow. It holds a place
-// for push/pulls meanwhile, and not longer, or silent dialers would use the places up.
-func (m *Memberlist) answerTurn(r *frameReader, x *swim.Comparison, in *remoteState) (waits bool, err error) {
+// for push/pulls only during this turn, because silent dialers would otherwise use the places up.
+func (m *Memberlist) answerTurn(r *frameReader, x *swim.Comparison, in *remoteState) (goesOn bool, err error) {
 	place, err := m.takePushPullPlace(r)
 	if err != nil {
 		return false, err
@@ -217,5 +221,6 @@ func (m *Memberlist) turnMessage(s *tableState, sync *wire.Sync) streamMessage {
 	return msg
 }
 
-// compressTurnsFrom is how many bytes of states a message needs to be compressed. Symbols would only get longer.
+// compressTurnsFrom is the size from which a message is compressed, not counting its wire.Sync.
+// Symbols would only get longer.
 const compressTurnsFrom = 1024

@@ -137,7 +137,9 @@ type Config struct {
 	//	transmissions = RetransmitMult × (1 + log10(n))
 	//
 	// rounded up. 0 means once. More transmissions make it more likely that all members hear
-	// the news before the next push/pull, and take more bandwidth. Read live.
+	// the news before the next push/pull, and take more bandwidth. While members keep changing,
+	// joins and updates may be sent only max(6, 1.5 × RetransmitMult) times, or half as often
+	// if more than 1,000 pieces of news wait. Read live.
 	RetransmitMult int
 
 	// SuspicionMult scales how long a member stays suspect, and so has time to
@@ -174,8 +176,8 @@ type Config struct {
 	//
 	// A shorter interval repairs missed gossip sooner. The bandwidth grows with the size of
 	// Delegate.LocalState. It grows with n only up to 32 nodes, or with members of v0.7.0, because
-	// larger tables are compared and not sent. With more than 1,000 nodes, and while members change
-	// quickly, tables are also compared three times in each PushPullInterval, without the user state.
+	// larger tables are compared and not sent. With more than 1,000 nodes, or while members keep
+	// changing, tables are also compared three times in each PushPullInterval, without the user state.
 	// Create decides whether there are exchanges at all; the interval is read live.
 	PushPullInterval time.Duration
 

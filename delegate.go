@@ -54,13 +54,14 @@ type Delegate interface {
 }
 
 // StateDigester is a Delegate that can tell cheaply whether two nodes have the same user state. When their
-// digests are equal, a periodic push/pull calls neither LocalState nor MergeRemoteState. Joins still do, and so do
-// exchanges of whole tables.
+// digests are equal, a periodic push/pull calls neither LocalState nor MergeRemoteState. That holds in clusters of any
+// size. The states are still sent in a join, when the tables of members differ widely, and when a member runs v0.7.0.
 type StateDigester interface {
 	Delegate
 
-	// StateDigest returns a hash or a version of what LocalState would return. Equal digests must mean that
-	// the nodes have nothing to tell each other. Nil and empty mean that the state is to be sent.
+	// StateDigest returns a hash of what LocalState would return, of any length. Equal digests must mean
+	// that the nodes have nothing to tell each other, so a counter that each node raises by itself is no digest.
+	// If the result is empty, the state is sent. Both sides of a push/pull call StateDigest, so it should be cheap.
 	StateDigest() []byte
 }
 
@@ -139,7 +140,8 @@ type EventDelegate interface {
 // use a MergeDelegate to judge a whole cluster.
 type AliveDelegate interface {
 	// NotifyAlive is called for every claim that a node is alive, whether it comes by packet
-	// or push/pull and whether it is news or not. Create and UpdateNode call it about this
+	// or push/pull and whether it is news or not. A push/pull that compares tables carries
+	// only the members that differ. Create and UpdateNode call it about this
 	// node itself. peer is private to the call, and its State is always StateAlive.
 	//
 	// An error drops the claim and is logged. If it is about this node, Create succeeds

@@ -13,8 +13,8 @@
 // The protocol is SWIM (Das, Gupta, Motivala 2002) with suspicion, and Lifeguard
 // (Dadgar, Phillips, Currey 2017), which keeps slow members from accusing healthy ones.
 // Probes and gossip cost a member about the same in a cluster of ten and of a thousand.
-// Only the exchange of whole tables grows with the cluster. With more than 32 members
-// it takes place less often.
+// What grows with the cluster is the table that each node keeps, and that a newcomer
+// fetches. docs/scale.md has figures for up to 10,000 members.
 //
 // This page explains the protocol, then the rules for delegates, then the order in
 // which to read the source.
@@ -126,6 +126,10 @@
 // it has sent least often, so that fresh news does not wait. News about a member
 // replaces older news about it.
 //
+// While members keep changing, a node sends more and smaller packets within the same bytes.
+// Accusations and refutations then go first. Joins and updates may be sent less often, and
+// push/pulls bring what a member has missed.
+//
 // The library asks Delegate.GetBroadcasts for user messages to put into the same
 // packets. A program can keep them in a [TransmitLimitedQueue], which works like the
 // queue for news. The library does not pass on the user messages that it receives. A
@@ -135,14 +139,16 @@
 // # Push/pull
 //
 // Every PushPullInterval (30 s; longer in clusters of more than 32 nodes) a node
-// exchanges its whole table with a random member over a stream. That repairs what
+// exchanges its table with a random member over a stream. That repairs what
 // gossip missed. [Memberlist.Join] does the same with an address. The program may add
 // data of its own (Delegate.LocalState and MergeRemoteState). A member that the other
 // side calls dead is only suspected here, so that it can refute if it lives.
 //
-// A table of more than 32 members is not sent whole. The two nodes compare [Memberlist.ViewHash], find the members
-// that differ from a few bytes for each, and send only these. Above 1,000 members they do that three times
-// in each PushPullInterval. The program's data travels as often as before.
+// Above 32 members, only a join sends the whole table as a rule. Otherwise the two nodes
+// compare [Memberlist.ViewHash]. If the hashes differ, they find out which members differ,
+// and send only these. Above 1,000 members a node also compares three times in each
+// PushPullInterval, without the program's data. A [StateDigester] keeps equal data from
+// being sent at all.
 //
 // # Healing
 //
@@ -281,6 +287,8 @@
 //	wires.go                    idle streams whose end tells of a crash
 //	pushpull.go                 the exchange of whole tables
 //	join.go, heal.go            who begins one: Join, and the search for lost members
+//	compare.go                  the exchange of only those members in which two tables differ
+//	referral.go                 a busy seed lets another member send the table
 //	events.go, messages.go      the order in which delegates are told of events and messages
 //	userdata.go                 user messages and user states that came over streams
 //	subscribe.go                events for a loop

@@ -35,8 +35,8 @@ const joinParallel = 8
 // exceptions, for example when an event callback calls Join. The others learn
 // of this node a little later.
 //
-// Contacting an address takes up to three times Config.TCPTimeout, and three times that
-// if a busy member of a large cluster refers this node to one that is silent. Joining
+// Contacting an address takes up to three times Config.TCPTimeout. That rises to nine times
+// if a busy seed of a large cluster refers this node to a member that is silent. Joining
 // again, and joining oneself, is harmless. After Leave the error is ErrLeft,
 // after Shutdown ErrShutdown, and nothing is done.
 func (m *Memberlist) Join(existing []string) (int, error) {
