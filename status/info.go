@@ -3,6 +3,7 @@ package status
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -25,7 +26,8 @@ type Info struct {
 	Health       int       `json:"health"`
 	Doubtful     bool      `json:"doubtful"`
 	EventBacklog int       `json:"event_backlog"`
-	Status       string    `json:"status"` // memberlist.Status in one line
+	Status       string    `json:"status"`    // memberlist.Status in one line
+	ViewHash     string    `json:"view_hash"` // Memberlist.ViewHash in hexadecimal: equal on members that agree
 	Map          MapMode   `json:"map"`
 	GroupBy      string    `json:"group_by,omitempty"` // empty with Options.Group
 	Writable     bool      `json:"writable,omitempty"` // the request had the token
@@ -38,6 +40,7 @@ func (s *Server) serveInfo(r *http.Request) (any, error) {
 	info := Info{
 		Name: own.Name, Addr: own.Address, Title: s.o.Title, Started: s.started, Now: time.Now(),
 		Health: own.Health, Doubtful: own.Doubtful, EventBacklog: own.EventBacklog, Status: own.String(), Map: s.o.Map,
+		ViewHash: fmt.Sprintf("%016x", s.list.ViewHash()),
 	}
 	if s.o.Group == nil {
 		info.GroupBy = s.o.GroupBy

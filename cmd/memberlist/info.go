@@ -28,6 +28,7 @@ var infoVerb = clientVerb{
 			}
 			human.Table(c.out, [][]string{
 				{"member", node.Status},
+				{"view", node.ViewHash + ", the same on all members that agree"},
 				{"agent", fmt.Sprintf("%s, up %s, map %s", own.Version, human.Duration(node.Now.Sub(node.Started)), node.Map)},
 				{"health", fmt.Sprintf("%d (0 is good), %s", node.Health, isOrNot(node.Doubtful, "in doubt"))},
 				{"packets", fmt.Sprintf("in %.2f KB/s, out %.2f KB/s, %s", own.In/1000, own.Out/1000, isOrNot(own.Encrypted, "encrypted"))},

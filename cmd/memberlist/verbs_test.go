@@ -38,9 +38,14 @@ func TestTranscriptsOfAHealthyCluster(t *testing.T) {
 		c.section("tags")
 		c.check("members -agent http://c2 -tag role=db -expect 1", exitOK, "  role=db,zone=a", "1 member:")
 
+		view := regexp.MustCompile(`view +[0-9a-f]{16}`).FindString(c.check("info", exitOK, "the same on all members"))
+		c.check("info -agent http://c2", exitOK, view)
+
 		c.start("d1", "-profile=local")
 		c.show("join 10.0.0.7", exitOK, "7 members")
-		c.check("info", exitOK, "configuration differs: ProbeTimeout is 200ms on d1, but 500ms on 6 others")
+		if strings.Contains(c.check("info", exitOK, "configuration differs: ProbeTimeout is 200ms on d1, but 500ms on 6 others"), view) {
+			t.Errorf("%q before and after a join", view)
+		}
 		time.Sleep(5 * time.Second)
 		c.show("leave", exitOK)
 		c.section("join and leave")
