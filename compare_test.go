@@ -361,3 +361,21 @@ func TestDialerSurvivesAnyAnswerToItsHello(t *testing.T) {
 		})
 	}
 }
+
+// Only the answer to a join may bring any number of members.
+func TestAnswerToAHelloCannotPassForAJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const invented = 5000
+		table := wire.PushPullHeader{Nodes: invented, Join: true}.Append(nil)
+		for i := range invented {
+			table = stateOf(crowdMember(i, 1).Alive).Append(table)
+		}
+		conf, tap := tapConfig("self")
+		tap.dialed = answerWith(table)
+		m := start(t, conf)
+		_, err := m.dialComparison(swim.Dial{To: swim.Endpoint{Host: "other"}, Compare: true})
+		if synctest.Wait(); err != nil || m.NumMembers() != 1+4096 {
+			t.Errorf("%v, %d members", err, m.NumMembers())
+		}
+	})
+}
