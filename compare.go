@@ -41,8 +41,9 @@ func (m *Memberlist) ViewHash() uint64 {
 // dialComparison is dialPushPull for a swim.Dial with Compare.
 func (m *Memberlist) dialComparison(d swim.Dial) (notifyUser func(), err error) {
 	var x swim.Comparison
+	var digest []byte
 	hello := func() streamMessage {
-		var user, digest []byte
+		var user []byte
 		if !d.Extra {
 			if digest = m.stateDigest(); digest == nil {
 				user = m.localState(false)
@@ -68,7 +69,7 @@ func (m *Memberlist) dialComparison(d swim.Dial) (notifyUser func(), err error) 
 		m.meter.Report(meter.SyncWhole, 1)
 	}
 	switch {
-	case x.Ended == swim.TooDifferent:
+	case x.Ended == swim.TooDifferent, x.Ended == swim.WholeTable && digest != nil: // v0.7.0 cannot ask for the state
 		return m.dialPushPull(d.To, false)
 	case x.Ended == swim.WholeTable:
 		remote.join = false // whatever the other node has written there

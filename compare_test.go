@@ -379,3 +379,36 @@ func TestAnswerToAHelloCannotPassForAJoin(t *testing.T) {
 		}
 	})
 }
+
+// v0.7.0 reads no digest, so it must get the state itself.
+func TestMemberThatDoesNotCompareGetsTheStateOfADigester(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		answer := append(stateOf(friend).Append(wire.PushPullHeader{Nodes: 1, UserStateLen: 1}.Append(nil)), 7)
+		user, received := &userDelegate{state: []byte("my state")}, make(chan []byte, 2)
+		conf, tap := tapConfig("self")
+		conf.Delegate = &digester{user, []byte{1}}
+		tap.dialed = func(Address, time.Duration) (net.Conn, error) {
+			near, far := net.Pipe()
+			go func() {
+				defer far.Close()
+				request := make([]byte, 1024)
+				n, _ := far.Read(request)
+				received <- request[:n]
+				far.Write(answer)
+			}()
+			return near, nil
+		}
+		notifyUser, err := start(t, conf).dialComparison(swim.Dial{To: swim.Endpoint{Host: "other"}, Compare: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		notifyUser()
+		states := 0
+		for len(received) > 0 {
+			states += bytes.Count(<-received, user.state)
+		}
+		if calls := strings.Join(user.take(), ", "); states != 1 || !strings.HasSuffix(calls, "LocalState false, MergeRemoteState 07") {
+			t.Errorf("the state was sent %d times: %s", states, calls)
+		}
+	})
+}
