@@ -56,4 +56,4 @@ func (m *Memberlist) followReferral(ctx context.Context, answer *remoteState) *r
 	return table
 }
 
-var errNotTheSeedsTable = errors.New("its table lacks the seed, or half of the members")
+var errNotTheSeedsTable = errors.New("its table lacks the present record of the seed, or half of the members")

@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // busySeed is a seed with more than 1,000 members, of which only one has been there for long enough to take referrals.
@@ -46,8 +48,8 @@ func (w *busySeed) join() (own, seeds []string, log string) {
 	w.users[0].take()
 	m := start(w.t, c)
 	join(w.t, m, w.seed)
-	if m.NumMembers() < 1003 {
-		w.t.Errorf("%s has %d members", m.name, m.NumMembers())
+	if seed := find(m, w.seed.name); m.NumMembers() < 1003 || seed == nil || !bytes.Equal(seed.Meta, w.seed.LocalNode().Meta) {
+		w.t.Errorf("%s has %d members, and the seed as %#v", m.name, m.NumMembers(), seed)
 	}
 	if synctest.Wait(); find(w.seed, m.name) == nil || find(w.member, m.name) != nil {
 		w.t.Errorf("%s has not joined the seed, or has joined the member", m.name)
@@ -78,6 +80,13 @@ func TestFailedReferralLeadsBackToTheSeed(t *testing.T) {
 			for i := range 1100 {
 				w.seed.feed(crowdMember(1000+i, 1))
 			}
+		},
+		"it suspects the seed": func(w *busySeed) {
+			w.member.feed(&swim.Message{Type: wire.TypeSuspect, Suspect: wire.Suspect{Node: []byte("a"), Incarnation: 9, From: []byte("member-1")}})
+		},
+		"it has missed an update of the seed": func(w *busySeed) {
+			w.users[0].meta = []byte("new")
+			w.seed.UpdateNode(time.Nanosecond) // without gossip it tells nobody
 		},
 		"it belongs to another cluster": func(w *busySeed) {
 			w.member.step(func(s *swim.Core, _ time.Time) { s.Member("a").Port++ }) // with another a

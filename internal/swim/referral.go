@@ -52,7 +52,8 @@ func (c *Core) Refer(now time.Time) (out Turn) {
 // Referral is what a seed has answered.
 type Referral struct {
 	Seed, Member Endpoint
-	members      int // how many the seed has
+	members      int    // how many the seed has
+	incarnation  uint32 // of the seed
 }
 
 // ReadReferral reads a seed's answer. The only error is wire.ErrSync.
@@ -60,7 +61,7 @@ func (c *Core) ReadReferral(in *wire.Sync, states []wire.NodeState) (r Referral,
 	if in.Kind != wire.SyncReferral || len(states) != 2 {
 		return r, wire.ErrSync
 	}
-	r = Referral{c.endpointOf(&states[0]), c.endpointOf(&states[1]), int(min(in.Members, maxMembers))}
+	r = Referral{c.endpointOf(&states[0]), c.endpointOf(&states[1]), int(min(in.Members, maxMembers)), states[0].Incarnation}
 	if !r.Seed.Addr.IsValid() || !r.Member.Addr.IsValid() {
 		return r, wire.ErrSync
 	}
@@ -68,10 +69,11 @@ func (c *Core) ReadReferral(in *wire.Sync, states []wire.NodeState) (r Referral,
 }
 
 // Serves reports whether the table of r.Member can replace that of the seed. The member may have restarted, or
-// its address may belong to another cluster by now. states may be a part of the table, and entries is the length of all of it.
+// its address may belong to another cluster by now. The seed must be alive there and up to date, because the newcomer
+// learns of it only from that table. states may be a part of the table, and entries is the length of all of it.
 func (c *Core) Serves(r Referral, entries int, states []wire.NodeState) bool {
 	return entries >= r.members/2 && slices.ContainsFunc(states, func(s wire.NodeState) bool {
-		return string(s.Name) == r.Seed.Name && c.endpointOf(&s) == r.Seed
+		return string(s.Name) == r.Seed.Name && c.endpointOf(&s) == r.Seed && State(s.State) == Alive && s.Incarnation >= r.incarnation
 	})
 }
 
