@@ -36,7 +36,10 @@ func (m *Memberlist) followReferral(ctx context.Context, answer *remoteState) *r
 		m.meter.ReportDropped(dropReason(err))
 		return nil
 	}
-	table, err := m.readTable(ctx, referral.Member)
+	var table *remoteState
+	if err = m.config.IPAllowed(referral.Member.Addr.Addr().AsSlice()); err == nil {
+		table, err = m.readTable(ctx, referral.Member)
+	}
 	if err == nil {
 		err = errNotTheSeedsTable
 		table.batches(false, func(states []wire.NodeState) bool {

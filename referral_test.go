@@ -3,6 +3,7 @@ package memberlist
 import (
 	"bytes"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -105,4 +106,25 @@ func TestFailedReferralLeadsBackToTheSeed(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReferralKeepsToCIDRsAllowed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		seed, outside := stateOf(crowdMember(1, 1).Alive), stateOf(crowdMember(256, 1).Alive)
+		sync := (&wire.Sync{Kind: wire.SyncReferral, Members: 2}).Append(nil)
+		referral := outside.Append(seed.Append(wire.PushPullHeader{Nodes: 2, Join: true, Sync: sync}.Append(nil)))
+		table := seed.Append(wire.PushPullHeader{Nodes: 1, Join: true}.Append(nil))
+		conf, tap := tapConfig("self")
+		conf.CIDRsAllowed = []net.IPNet{{IP: net.IP{10, 0, 0, 0}, Mask: net.CIDRMask(24, 32)}, {IP: tap.addr.IP, Mask: net.CIDRMask(32, 32)}}
+		var dialed []string
+		tap.dialed = func(to Address, timeout time.Duration) (net.Conn, error) {
+			if dialed = append(dialed, to.Addr); len(dialed) == 1 {
+				return answerWith(referral)(to, timeout)
+			}
+			return answerWith(table)(to, timeout)
+		}
+		if _, err := start(t, conf).Join([]string{"10.0.0.1:1"}); err != nil || !slices.Equal(dialed, []string{"10.0.0.1:1", "10.0.0.1:1"}) {
+			t.Errorf("%v, dialed %v", err, dialed)
+		}
+	})
 }
