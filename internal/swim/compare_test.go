@@ -239,6 +239,19 @@ func TestGravesAreBounded(t *testing.T) {
 	}
 }
 
+// Only the regular rounds forget graves.
+func TestNoGravesWithoutPushPulls(t *testing.T) {
+	a, b := newViewer(0, 300), newViewer(1, 300)
+	a.p.PushPullInterval = 0
+	a.lose("m5", Dead)
+	a.reap(a.now.Add(time.Minute))
+	a.now = a.now.Add(24 * time.Hour)
+	a.Expire(a.now)
+	if compare(t, b, a); a.Member("m5").Record == nil || b.Member("m5").State != Alive {
+		t.Errorf("a day later a has %+v, b has %+v", a.Member("m5"), b.Member("m5"))
+	}
+}
+
 func TestTwoRecordsWithOneIncarnationGoToTheMember(t *testing.T) {
 	bothWays(t, func(t *testing.T, a, b *viewer, talk func()) {
 		a.hear(memberNumber(5, 2, "before the restart"))

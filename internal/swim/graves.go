@@ -26,8 +26,9 @@ const (
 func graveKey(name string) uint32 { return uint32(rankOf(name) >> 32) }
 
 // digGrave remembers m, unless m may have been invented, the table is not compared, or there is no room.
+// Only regular rounds forget graves, so a node without push/pulls digs none.
 func (c *Core) digGrave(now time.Time, m *member) {
-	if !c.compares() || m.details().unheard || len(c.graves) == maxGraves {
+	if c.p.PushPullInterval <= 0 || !c.compares() || m.details().unheard || len(c.graves) == maxGraves {
 		return
 	}
 	if c.graves == nil {
