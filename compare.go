@@ -197,6 +197,9 @@ func (m *Memberlist) readTurn(r *frameReader, kind wire.Type) (*remoteState, err
 
 // respond gives a message to the protocol, and returns the next one of this side.
 func (m *Memberlist) respond(x *swim.Comparison, in *remoteState) (*tableState, *wire.Sync, error) {
+	if kind := in.sync.Kind; in.count() > 0 && kind != wire.SyncGive && kind != wire.SyncLast {
+		return nil, nil, wire.ErrSync
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	turn, err := m.swim.Respond(x, in.sync, in.cluster)

@@ -286,13 +286,14 @@ func TestListenerEndsABrokenComparison(t *testing.T) {
 		frames [][]byte
 		reason string
 	}{
-		"too many symbols": {[][]byte{hello, syncFrame(wire.Sync{Kind: wire.SyncMore, Ask: 4096})}, "comparison"},
-		"too many states":  {[][]byte{hello, syncFrame(wire.Sync{Kind: wire.SyncGive, Ranks: []uint32{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17}})}, "comparison"},
-		"no hello":         {[][]byte{syncFrame(wire.Sync{Kind: wire.SyncGive})}, "comparison"},
-		"a short hello":    {[][]byte{wire.PushPullHeader{Sync: []byte{1, 1, 0}}.Append(nil)}, "comparison"},
-		"a whole table":    {[][]byte{hello, wire.PushPullHeader{}.Append(nil)}, "comparison"},
-		"a ping":           {[][]byte{hello, wire.Ping{}.Append(nil)}, "comparison"},
-		"silence":          {[][]byte{hello}, "stream"},
+		"too many symbols":  {[][]byte{hello, syncFrame(wire.Sync{Kind: wire.SyncMore, Ask: 4096})}, "comparison"},
+		"too many states":   {[][]byte{hello, syncFrame(wire.Sync{Kind: wire.SyncGive, Ranks: []uint32{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17}})}, "comparison"},
+		"no hello":          {[][]byte{syncFrame(wire.Sync{Kind: wire.SyncGive})}, "comparison"},
+		"a short hello":     {[][]byte{wire.PushPullHeader{Sync: []byte{1, 1, 0}}.Append(nil)}, "comparison"},
+		"a whole table":     {[][]byte{hello, wire.PushPullHeader{}.Append(nil)}, "comparison"},
+		"states in a hello": {[][]byte{stateOf(friend).Append(wire.PushPullHeader{Nodes: 1, Sync: (&wire.Sync{Kind: wire.SyncHello}).Append(nil)}.Append(nil))}, "comparison"},
+		"a ping":            {[][]byte{hello, wire.Ping{}.Append(nil)}, "comparison"},
+		"silence":           {[][]byte{hello}, "stream"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -225,6 +225,20 @@ func TestComparisonDoesNotBringBackTheReaped(t *testing.T) {
 	})
 }
 
+func TestOneReturnOpensAllGraves(t *testing.T) {
+	bothWays(t, func(t *testing.T, a, b *viewer, talk func()) {
+		for i := range 10 {
+			a.lose(fmt.Sprint("m", 10+i), Dead)
+		}
+		a.now = a.now.Add(time.Minute)
+		a.reap(a.now)
+		a.hear(memberNumber(10, 1, "")) // the partition has healed
+		if talk(); a.Counts() != [4]int{Alive: 300} || b.Counts() != a.Counts() {
+			t.Errorf("a has %v, b has %v", a.Counts(), b.Counts())
+		}
+	})
+}
+
 func TestGravesAreBounded(t *testing.T) {
 	v := newViewer(0, maxGraves+200)
 	for i := range maxGraves + 100 {

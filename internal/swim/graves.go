@@ -3,6 +3,8 @@ package swim
 import (
 	"maps"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // A node that has missed a death still lists the member when all others have reaped it. To them its record would
@@ -41,6 +43,14 @@ func (c *Core) digGrave(now time.Time, m *member) {
 func (c *Core) isBuried(name []byte, incarnation uint32) bool {
 	g, ok := c.graves[graveKey(string(name))]
 	return ok && g.name == string(name) && incarnation <= g.incarnation
+}
+
+// noteReturn forgets all graves if a newcomer is a member that was buried. A partition may have healed, or many
+// members restart, and each of them would have to refute.
+func (c *Core) noteReturn(a *wire.Alive) {
+	if c.graves != nil && c.isBuried(a.Node, a.Incarnation) {
+		c.graves = nil
+	}
 }
 
 func (c *Core) forgetGraves(now time.Time) {

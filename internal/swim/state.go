@@ -157,6 +157,7 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 		return
 	}
 	c.keepAccusable(now, a)
+	c.noteReturn(a)
 	// c.unknown can serve every newcomer, because alive replaces it at once.
 	c.unknown = Record{Node: Node{Name: string(a.Node), State: Dead}}
 	m := c.table.insert(&c.unknown, 0, now, c.rng)
