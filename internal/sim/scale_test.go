@@ -85,7 +85,8 @@ func TestScale(t *testing.T) {
 	}{
 		{1000, "", map[string]float64{
 			heapPerMember: 200, idlePackets: 130, idleStreams: 5, oneUpdate: 0.1, oneJoin: 0.1, silentHost: 12, silentQuick: 4,
-			changesHalf: 1.5, changesMost: 5, changesKB: 55, restartAll: 1, restartKB: 12, startAll: 10, startSeedMB: 25, falseDeaths: 0,
+			changesHalf: 0.1, changesMost: 0.2, changesAll: 0.3, changesMissed: 0, changesKB: 24,
+			restartAll: 1, restartKB: 12, startAll: 5, startSeedMB: 25, falseDeaths: 0,
 		}},
 		{10_000, "heap,peace,update,join,silent", map[string]float64{
 			heapPerMember: 192, idlePackets: 130, idleStreams: 20, oneUpdate: 0.1, oneJoin: 0.1, silentHost: 13, falseDeaths: 0,

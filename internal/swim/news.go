@@ -248,6 +248,7 @@ func (q *gossipQueue) clear(fx *Effects) {
 			q.finish(fx, e)
 		}
 	}
+	q.trim() // the queue was empty before the last entries were recycled
 }
 
 // drop removes the news about m. No ticket may wait for it.
