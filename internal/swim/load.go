@@ -122,7 +122,11 @@ func (c *Core) cutHeadStart(now time.Time, class class) int {
 // cutShort returns cutHeadStart for news that is being queued under load. If that cuts the news short, it also
 // asks for extra rounds.
 func (c *Core) cutShort(now time.Time, class class) (headStart int) {
-	if headStart = c.cutHeadStart(now, class); headStart > 0 {
+	switch headStart = c.cutHeadStart(now, class); {
+	case headStart == 0:
+	case class == classJoin:
+		c.expectNewcomers(now)
+	default:
 		c.expectMisses(now)
 	}
 	return headStart

@@ -117,9 +117,7 @@ func (c *Core) queueUnknown(now time.Time, m *member) {
 		return
 	}
 	if c.table.live() > manyMembers && m.node.readsShort() {
-		if c.noteChange(now); c.load != nil && c.missesAreRepaired(now) {
-			c.expectNewcomers(now)
-		}
+		c.noteChange(now)
 	}
 	c.queueNewcomer(now, m, classJoin, true)
 }
