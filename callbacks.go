@@ -25,7 +25,7 @@ const (
 	// may hold up a loop for ever, for example if the caller of Shutdown has its lock.
 	loopsGrace = 100 * time.Millisecond
 
-	// slowQuery is how long AckPayload, GetBroadcasts and SelectNodes may take. Slower
+	// slowQuery is how long AckPayload, GetBroadcasts, SelectNodes and Zone may take. Slower
 	// calls are logged and counted, because packets or timers wait for them. On a busy host
 	// a call that does nothing may take tens of milliseconds.
 	slowQuery = 100 * time.Millisecond

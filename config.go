@@ -465,6 +465,17 @@ type ConfigAdditions struct {
 	// NodeSelection narrows down with which members this node gossips and exchanges state;
 	// nil means all. Read live.
 	NodeSelection NodeSelectionDelegate
+
+	// Zone returns the zone of a member, such as an availability zone, or "" if it has none. Two thirds of the gossip
+	// and of the push/pulls then stay in the zone of this node, if that has five members or more. Probes still go to all
+	// members. A probe of another zone asks a member of a third zone for help, so a cut between two of three similar
+	// zones causes no suspicions. Nodes with and without Zone work together. With a NodeSelection, only the helpers
+	// follow Zone. Nil means no zones.
+	//
+	// Zone is called once for each member, this node included, and again when its address or metadata has changed.
+	// The node must not be modified. Zone runs on a goroutine that the protocol needs: it must not block, and may call
+	// only methods that do not wait. Read live, but earlier answers stay.
+	Zone func(*Node) string
 }
 
 // Format prints the Config for every verb, with a 0 in place of each byte of SecretKey. A

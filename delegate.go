@@ -199,8 +199,8 @@ type PingDelegate interface {
 }
 
 // NodeSelectionDelegate chooses with whom this node gossips and exchanges state, for
-// example to keep traffic within a zone. Probes and indirect probes ignore it, because
-// they must reach all members.
+// example to send gossip between zones only through some members. Config.Zone is simpler, and cheaper in
+// a large cluster. Probes and indirect probes ignore the delegate, because they must reach all members.
 type NodeSelectionDelegate interface {
 	// SelectNodes receives every known node, including this one and dead and left ones.
 	// Targets are chosen at random from selected. Unless it is nil, preferred is always

@@ -213,7 +213,7 @@
 //	NodeMeta                             ask   caller of Create, UpdateNode    what does not wait
 //	LocalState, StateDigest              ask   push/pull                       what does not wait
 //	GetBroadcasts, AckPayload            ask   packet path: must not block     what does not wait
-//	SelectNodes                          ask   timers: must not block          what does not wait
+//	SelectNodes, Config.Zone             ask   timers: must not block          what does not wait
 //
 // These do not wait: Members, NumMembers, LocalNode, GetHealthScore, ProtocolVersion,
 // Status, Explain, Doubtful, RTT, EventBacklog, Forget, GossipSoon, Subscribe, Watch, Watches, Probes, ViewHash, and every
@@ -295,7 +295,7 @@
 //	watch.go                    members that are pinged many times a second
 //	probes.go, between.go       the log of probes; the round trip between two other members
 //	callbacks.go, blocked.go    the calls of all other delegates; which calls do not return
-//	selection.go                how often the NodeSelectionDelegate is asked
+//	selection.go, zones.go      when the NodeSelectionDelegate and Config.Zone are asked
 //	transport.go                what carries packets and streams; net_transport.go: UDP and TCP
 //	recent.go                   which user messages are new, and which are repeats
 //	outbox.go                   packets that wait for another transport

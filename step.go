@@ -172,6 +172,7 @@ func (m *Memberlist) timerLoop() {
 		if sel.stale(woken, counts) {
 			sel = selection{m.askSelection(), woken, counts}
 		}
+		m.askZones()
 		queued, unsent := 0, transmit.Bytes(0)
 		if d, ok := m.config.Delegate.(transmit.Backlog); ok {
 			unsent = d.Unsent()

@@ -90,7 +90,7 @@ var (
 	Dropped = define(Counter, "dropped", "events",
 		"Packets, messages, streams and members that were not used, for one of the reasons below.", "reason")
 	SlowCallback = define(Counter, "slow_callback", "calls",
-		"Calls of AckPayload, GetBroadcasts or SelectNodes that took more than 100 ms. Packets wait for them: they must not block.")
+		"Calls of AckPayload, GetBroadcasts, SelectNodes or Zone that took more than 100 ms. Packets wait for them: they must not block.")
 )
 
 func define(t Type, name, unit, help string, labels ...string) *Metric {

@@ -61,6 +61,7 @@ var settings = map[string]func(p *swim.Params, v string) error{
 	"usermessages": func(p *swim.Params, v string) error { return parseInto(&p.UserGossip, v, strconv.ParseBool) },
 	"confirm":      func(p *swim.Params, v string) error { return parseInto(&p.ConfirmNewcomers, v, strconv.ParseBool) },
 	"compare":      func(p *swim.Params, v string) error { return parseInto(&p.AlwaysCompare, v, strconv.ParseBool) },
+	"zones":        func(_ *swim.Params, v string) error { return parseInto(new(int), v, strconv.Atoi) }, // see Case.zone
 	"off": func(p *swim.Params, v string) error { // mechanisms of the protocol: off=damping,last-look
 		off := strings.Split(v, ",")
 		for _, name := range swim.Mechanisms() {

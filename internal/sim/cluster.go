@@ -76,6 +76,9 @@ type Options struct {
 	// Absent is how many nodes, the last ones, do not run and are not known in a Warm cluster.
 	Absent int
 
+	// Zone is Config.Zone of each node n. It may be nil. It does not change the network: see simnet.Network.SetZone.
+	Zone func(n *Node, member *swim.Node) string
+
 	// NameLen is the least length of the members' names. With 4, the member of n7 is "n007".
 	NameLen int
 
@@ -231,6 +234,7 @@ func (c *Cluster) step() bool {
 	n := c.Nodes[ev.Node]
 	switch ev.Kind {
 	case simnet.Wake:
+		c.tellZones(n)
 		n.Core.Expire(c.now(n))
 	case simnet.Packet:
 		c.receive(n, c.Nodes[ev.From], ev.Payload)

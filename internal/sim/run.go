@@ -32,7 +32,7 @@ func (c *Case) Run(trace *Trace) (r Result) {
 	}
 	link := LocalLink
 	link.Loss = c.Loss
-	cluster := New(Options{Nodes: c.Nodes, Clusters: c.Clusters, Seed: c.Seed, Link: link, Params: c.configure, Check: true, Trace: trace})
+	cluster := New(Options{Nodes: c.Nodes, Clusters: c.Clusters, Seed: c.Seed, Link: link, Params: c.configure, Zone: c.zone(), Check: true, Trace: trace})
 	cluster.OnNotice = func(n *Node, x swim.Notice) {
 		if other := cluster.named(n, x.Node.Name); x.Kind == swim.NoticeLeave && other.up && !other.leaving {
 			r.Deaths++

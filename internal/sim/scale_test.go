@@ -39,6 +39,7 @@ var scaleScenarios = []struct {
 	{"heap", (*scale).heap}, {"peace", (*scale).peace}, {"update", (*scale).update}, {"join", (*scale).join},
 	{"silent", (*scale).silent}, {"tolerance", (*scale).tolerance}, {"changes", (*scale).changes},
 	{"restart", (*scale).restart}, {"start", (*scale).massStart},
+	{"zones", (*scale).zones},
 }
 
 // The figures that the scenarios measure.

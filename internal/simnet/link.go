@@ -85,7 +85,26 @@ func (n *Network) linkOf(from, to int32) Link {
 			return l
 		}
 	}
-	return n.link
+	l := n.link
+	if n.far > 0 && n.nodes[from].zone != n.nodes[to].zone {
+		l.Latency.Min += n.far
+	}
+	return l
+}
+
+// SetZone moves a node to a zone. Every node starts in zone 0.
+func (n *Network) SetZone(node, zone int) { n.nodes[node].zone = int32(zone) }
+
+// SetZoneLatency says by how much the default link is slower between zones.
+func (n *Network) SetZoneLatency(more time.Duration) { n.far = more }
+
+// countBytes adds to the Load of a node what it sends to another.
+func (n *Network) countBytes(from, to, size int) {
+	nd := &n.nodes[from]
+	nd.load.Bytes += uint64(size)
+	if nd.zone != n.nodes[to].zone {
+		nd.load.FarBytes += uint64(size)
+	}
 }
 
 // Cut makes the network lose everything that one node sends to another. The other

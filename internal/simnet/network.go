@@ -50,6 +50,7 @@ type Stats struct {
 type Load struct {
 	Packets, Bytes uint64
 	StreamBytes    uint64 // the part of Bytes that went on streams
+	FarBytes       uint64 // the part of Bytes that went to another zone: see SetZone
 }
 
 const never = math.MaxInt64
@@ -65,6 +66,7 @@ type node struct {
 	address uint32 // increased by Restart with a new address
 	life    uint32 // increased by Crash
 	group   int32
+	zone    int32
 
 	wake       int64 // when to wake the node
 	wakeQueued int64 // the earliest wake-up in the heap; others are stale
@@ -91,6 +93,7 @@ type Network struct {
 	queue queue
 	nodes []node
 	link  Link
+	far   time.Duration // see SetZoneLatency
 	links map[pair]Link
 	cuts  map[pair]struct{}
 	open  map[uint64]streamEnd
@@ -157,7 +160,7 @@ func (n *Network) Send(from, to int, payload []byte) {
 	}
 	n.stats.Sent++
 	nd.load.Packets++
-	nd.load.Bytes += uint64(len(payload))
+	n.countBytes(from, to, len(payload))
 	if nd.paused && len(nd.outbox) >= n.holds[1] {
 		n.stats.Overflow++
 		return

@@ -82,7 +82,7 @@ func (n *Network) message(from, to int, id uint64, size int, opens bool, deadlin
 	nd, b := &n.nodes[from], &n.queue.bodies[slot]
 	b.kind, b.node, b.from, b.id = Stream, int32(to), int32(from), id
 	b.life, b.size, b.opens, b.deadline = n.nodes[to].life, int32(size), opens, deadline
-	nd.load.Bytes += uint64(size)
+	n.countBytes(from, to, size)
 	nd.load.StreamBytes += uint64(size)
 	if nd.paused {
 		if len(nd.outbox) >= n.holds[1] {

@@ -3,6 +3,7 @@ package swim
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
@@ -28,6 +29,7 @@ func (c *Core) CheckAt(now time.Time) error {
 	k.self()
 	k.members()
 	k.view()
+	k.zones()
 	k.probes()
 	k.wires()
 	k.watches()
@@ -135,6 +137,24 @@ func (k *checker) members() {
 	}
 	if names != c.table.len() {
 		k.broken("%d names for %d members", names, c.table.len())
+	}
+}
+
+// zones checks that the zones have followed every change.
+func (k *checker) zones() {
+	t, z := &k.c.table, k.c.table.zones
+	if z == nil {
+		return
+	}
+	stale := 0
+	for _, entry := range z.of {
+		stale += int(entry / staleZone)
+	}
+	if len(z.of) > t.len() || stale != z.stale {
+		k.broken("zones of %d members for %d, of which %d are stale and %d counted", len(z.of), t.len(), stale, z.stale)
+	}
+	if want := t.findNear(); !slices.Equal(z.near, want) {
+		k.broken("the own zone has the places %v, and lists %v", want, z.near)
 	}
 }
 

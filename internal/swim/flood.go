@@ -16,7 +16,7 @@ func (c *Core) floodTarget(now time.Time) (m *member, packets int) {
 	if packets == 0 || !c.followsPattern() || c.congestion.slow(now) {
 		return nil, 0
 	}
-	distance := c.patternDistance(now, 0, 1)
+	distance := patternDistance(now, 0, 1, c.table.live())
 	for gcd(distance, c.table.live()) > 1 { // or there would be several short rings
 		distance--
 	}

@@ -68,7 +68,7 @@ func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 	if full && c.manyHaveCrashed() {
 		packets *= 2 // or the verdicts would replace the accusations before all members have heard these
 	}
-	return c.choose(packets, func(m *member) bool {
+	eligible := func(m *member) bool {
 		if !c.listens(now, m) {
 			return false
 		}
@@ -77,7 +77,8 @@ func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 			greeted = c.greet(now, m)
 		}
 		return heard
-	})
+	}
+	return c.preferZone(c.choose(packets, eligible), 0, eligible)
 }
 
 // gossipRound sends news to GossipNodes members: to random ones and to those that
@@ -228,6 +229,8 @@ func (c *Core) patternTarget(now time.Time, i, limit int, news, random bool) *me
 	switch sent := c.gossip.leastSent(); {
 	case news && sent >= 0 && sent%patternStep == 0:
 		step = sent / patternStep
+	case news && sent == anywhereEvery && c.nearMembers() != nil:
+		step = anywhereEvery // a second step among all members: see zones.go
 	case (!news || sent < 0) && c.p.UserGossip && i%patternStep == 0:
 		// Only the Delegate knows how often a broadcast was sent. So the distances take turns,
 		// and are so few that a broadcast in a TransmitLimitedQueue meets each of them.
@@ -243,7 +246,7 @@ func (c *Core) patternTarget(now time.Time, i, limit int, news, random bool) *me
 // limit is the transmit limit.
 func (c *Core) memberAtStep(now time.Time, step, limit int) *member {
 	steps := (limit + patternStep - 1) / patternStep
-	m := c.table.presentAfter(c.self, c.patternDistance(now, step, steps))
+	m := c.patternMember(now, step, steps)
 	if !c.listens(now, m) || !c.heard(now, m) {
 		return nil
 	}
@@ -255,12 +258,12 @@ func (c *Core) followsPattern() bool {
 	return c.table.live() >= 2 && c.self != nil && c.p.has(mechPattern) && c.selection.Pool == nil && c.selection.Preferred == ""
 }
 
-// patternDistance returns the distance that all nodes use now for one of the steps.
-func (c *Core) patternDistance(now time.Time, step, steps int) int {
+// patternDistance returns the distance that all nodes use now for one of the steps, among that many members.
+func patternDistance(now time.Time, step, steps, members int) int {
 	pattern := uint64(now.UnixNano() / int64(patternLasts))
 	// Knuth's multiplicative hash.
 	h := (pattern*uint64(steps) + uint64(step)) * 0x9e3779b97f4a7c15
-	return 1 + int(h>>32%uint64(c.table.live()-1))
+	return 1 + int(h>>32%uint64(members-1))
 }
 
 // patternStep is how many transmissions there are for each one that follows the pattern.

@@ -329,9 +329,9 @@ func (c *Core) askHelpers(now time.Time, p *probe) {
 	if !c.hearing.deafSince.IsZero() || c.unanswered(now) {
 		checks = min(checks, 1) // one nack is enough to end deafness
 	}
-	helpers := c.table.pick(checks, c.rng, func(m *member) bool {
-		return m != c.self && m != p.member && m.node.State == Alive && c.heard(now, m)
-	})
+	mayHelp := func(m *member) bool { return m != p.member && c.isPartner(now, m) }
+	helpers := c.table.pick(checks, c.rng, mayHelp)
+	c.preferThirdZone(helpers, p.member, mayHelp)
 	for _, h := range helpers {
 		nack := h.node.PMax >= 4 && c.p.has(mechAwareness)
 		if nack {

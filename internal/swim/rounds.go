@@ -79,7 +79,17 @@ func (c *Core) pushPullRound(now time.Time) {
 
 // pushPullTargets returns up to k random members to exchange tables with.
 func (c *Core) pushPullTargets(now time.Time, k int) []*member {
-	return c.choose(k, func(m *member) bool { return m != c.self && m.node.State == Alive && c.heard(now, m) })
+	eligible := func(m *member) bool { return c.isPartner(now, m) }
+	targets := c.choose(k, eligible)
+	if c.nearMembers() != nil {
+		c.preferZone(targets, c.rng.IntN(anywhereEvery), eligible)
+	}
+	return targets
+}
+
+// isPartner reports whether m is another member that can be asked for its table or for help.
+func (c *Core) isPartner(now time.Time, m *member) bool {
+	return m != c.self && m.node.State == Alive && c.heard(now, m)
 }
 
 // compares reports whether this node compares its table at all.

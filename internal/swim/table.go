@@ -29,6 +29,7 @@ type memberTable struct {
 
 	sketch sketch.Sketch // read with symbols
 	crowd  *Crowd        // nil except in simulations: see own
+	zones  *zones        // nil unless the program names zones
 }
 
 func (t *memberTable) len() int { return len(t.all) }
@@ -109,6 +110,9 @@ func (t *memberTable) set(m *member, n *Record, now time.Time) (was *Record) {
 		i, _ := t.search(t.gone, m)
 		t.gone = slices.Delete(t.gone, i, i+1)
 	}
+	if t.zones != nil {
+		t.rezone(m, was)
+	}
 	return was
 }
 
@@ -159,6 +163,9 @@ func (t *memberTable) removeGone(drop func(*member) bool) {
 		t.names.renumber(numbers)
 	} else {
 		t.names.rebuild(len(t.all), t.all)
+	}
+	if t.zones != nil {
+		t.zones.renumber(numbers)
 	}
 	keep := func(order []uint32) []uint32 {
 		left := 0

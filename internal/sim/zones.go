@@ -1,0 +1,30 @@
+package sim
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// tellZones tells the core of n the zones of its members, as the shell does before each step of the timer.
+func (c *Cluster) tellZones(n *Node) {
+	if c.options.Zone == nil {
+		return
+	}
+	for _, m := range n.Core.TakeUnzoned(math.MaxInt) {
+		n.Core.SetZone(m.Name, c.options.Zone(n, m))
+	}
+}
+
+// zone returns Options.Zone for the setting zones=k. Hosts belong to the k zones in turn, and metadata moves a member
+// on by one zone for each of its bytes.
+func (c *Case) zone() func(*Node, *swim.Node) string {
+	zones, _ := strconv.Atoi(c.Settings["zones"])
+	if zones <= 0 {
+		return nil
+	}
+	return func(_ *Node, m *swim.Node) string {
+		return strconv.Itoa((int(m.Addr[len(m.Addr)-1]) + len(m.Meta)) % zones)
+	}
+}

@@ -1,0 +1,344 @@
+//go:build !race
+
+package sim
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/testkit"
+)
+
+// The scenario "zones" of docs/scale.md: 1 ms one way within a zone, and 5 ms between zones.
+
+// layout says where the members are, and which nodes have set Config.Zone.
+type layout struct {
+	name  string
+	zone  func(i int) int // of node i. A member in a negative zone does not name it.
+	knows func(i int) bool
+}
+
+func inThree(i int) int  { return i % 3 }
+func everyNode(int) bool { return true }
+
+var (
+	withoutZone = layout{"without Zone", inThree, func(int) bool { return false }}
+	withZone    = layout{"with Zone", inThree, everyNode}
+	halfKnow    = layout{"half of the nodes set Zone", inThree, func(i int) bool { return i%2 == 0 }}
+	smallZones  = layout{"zones of five", func(i int) int { return i / 5 }, everyNode}
+
+	// Zone 0 has two thirds of the members. n1 is alone in its zone, and a twentieth name no zone.
+	unevenZones = layout{"uneven zones", func(i int) int {
+		switch {
+		case i == 1:
+			return 3
+		case i%20 == 3:
+			return -1
+		}
+		return []int{0, 1, 0, 0, 2, 0}[i%6]
+	}, everyNode}
+)
+
+// The figures of the scenario.
+const (
+	zonesIdle      = "idle: bytes between zones, %"
+	zonesUpdate    = "one update known to all, s (mean of 10)"
+	zonesCrossing  = "100 changes/s: bytes between zones, %"
+	zonesKB        = "100 changes/s: KB per node and second"
+	zonesAll       = "100 changes/s: all know one after, s (median)"
+	zonesLossy     = "the same with 5 % loss: not known to all after 1 s, %"
+	zonesKilled    = "one killed process known to all, s"
+	zonesSilent    = "one silent host known to all, s (n1)"
+	zonesDead      = "a silent zone known to all, s"
+	zonesCutOff    = "a zone is cut off for 20 s: false deaths within the two sides"
+	zonesAccused   = "two zones are cut from each other for 20 s: failed probes"
+	zonesCutDeaths = "two zones are cut from each other for 20 s: false deaths"
+)
+
+var zoneFigures = []string{
+	zonesIdle, zonesUpdate, zonesCrossing, zonesKB, zonesAll, zonesLossy, zonesKilled, zonesSilent, zonesDead, zonesCutOff, zonesAccused, zonesCutDeaths,
+}
+
+// mostInZones is the size of the largest cluster that zones simulates.
+const mostInZones = 1000
+
+// zones prints a column for each layout. It takes minutes, so it runs only if -sim.scenarios names it.
+func (s *scale) zones() {
+	if !strings.Contains(*scenariosFlag, "zones") {
+		return
+	}
+	if s.members > mostInZones {
+		fmt.Fprintf(s.t.Output(), "| zones | not run above %d members |\n", mostInZones)
+		return
+	}
+	layouts := []layout{withoutZone, withZone, halfKnow, unevenZones, smallZones}
+	header, rows := "", map[string]string{}
+	for i, l := range layouts {
+		z := s.inZones(l)
+		z.news()
+		z.crashes()
+		if i < 4 {
+			z.cutLink()
+		}
+		if i < 2 && s.members <= 300 { // among 1,000 members these take four minutes
+			z.silentZone()
+			z.cutOff()
+		}
+		header += l.name + " / "
+		for _, what := range zoneFigures {
+			if v, ok := z.figures[what]; ok {
+				rows[what] += strconv.FormatFloat(v, 'g', 4, 64) + " / "
+			}
+		}
+	}
+	fmt.Fprintf(s.t.Output(), "| zones | %s |\n", header[:len(header)-3])
+	for _, what := range zoneFigures {
+		if rows[what] != "" {
+			fmt.Fprintf(s.t.Output(), "| zones, %s | %s |\n", what, strings.TrimSuffix(rows[what], " / "))
+		}
+	}
+}
+
+// zoned measures one layout.
+type zoned struct {
+	scale
+	layout
+}
+
+func (s *scale) inZones(l layout) *zoned {
+	return &zoned{scale{t: s.t, members: s.members, seed: s.seed, figures: map[string]float64{}}, l}
+}
+
+// cluster returns a cluster that has run for some seconds.
+func (z *zoned) cluster() (c *Cluster) {
+	o := z.options(z.members)
+	o.Warm, o.Shared = true, true
+	o.Zone = func(n *Node, m *swim.Node) string {
+		if zone := z.zone(c.named(n, m.Name).i); zone >= 0 && z.knows(n.i) {
+			return strconv.Itoa(zone)
+		}
+		return ""
+	}
+	c = New(o)
+	c.Net.SetZoneLatency(4 * time.Millisecond)
+	for _, n := range c.Nodes {
+		c.Net.SetZone(n.i, z.zone(n.i))
+		n.Core.SpreadPushPulls(epoch)
+		c.wake(n)
+	}
+	c.Run(4 * time.Second) // until all wires are open
+	return c
+}
+
+// inZone returns the numbers of the nodes in a zone.
+func (z *zoned) inZone(zone int) (nodes []int) {
+	for i := range z.members {
+		if z.zone(i) == zone {
+			nodes = append(nodes, i)
+		}
+	}
+	return nodes
+}
+
+// crossing returns the percentage of the bytes that go from one zone to another while f runs.
+func crossing(c *Cluster, f func()) float64 {
+	total := func() (far, all float64) {
+		for _, n := range c.Nodes {
+			far, all = far+float64(c.Net.Load(n.i).FarBytes), all+float64(c.Net.Load(n.i).Bytes)
+		}
+		return far, all
+	}
+	farBefore, allBefore := total()
+	f()
+	far, all := total()
+	return 100 * (far - farBefore) / (all - allBefore)
+}
+
+// news measures peace and updates.
+func (z *zoned) news() {
+	c := z.cluster()
+	z.figures[zonesIdle] = crossing(c, func() { c.Run(16 * time.Second) })
+	for _, n := range z.someMembers(c, 10) {
+		z.figures[zonesUpdate] += z.spread(c, swim.NoticeUpdate, n, func() { c.updateMeta(n, 4) }) / 10
+	}
+	z.changes(c, 100) // begins the load
+	sent := z.traffic(c)
+	var after []float64
+	z.figures[zonesCrossing] = crossing(c, func() { after = z.changes(c, 100) })
+	_, bytes, _ := sent()
+	z.figures[zonesKB] = bytes / 1000
+	c.Run(time.Second)
+	z.figures[zonesAll] = slices.Sorted(slices.Values(after))[len(after)/2]
+
+	lossy := fixedLink
+	lossy.Loss = 0.05
+	c.Net.SetDefault(lossy)
+	after = z.changes(c, 200)
+	c.Run(time.Second)
+	z.figures[zonesLossy] = 100 * float64(len(slices.DeleteFunc(slices.Clone(after), func(s float64) bool { return s <= 1 }))) / float64(len(after))
+	z.check(c)
+}
+
+// changes lets k members change their metadata, 100 in a second. The result says for each change after how many
+// seconds all have known it. An entry is infinite until then.
+func (z *zoned) changes(c *Cluster, k int) []float64 {
+	const pause = 10 * time.Millisecond
+	k = min(k, z.members)
+	nodes, began := z.someMembers(c, k), c.Net.Now()
+	order, known, after := map[*Node]int{}, make([]int, k), slices.Repeat([]float64{math.Inf(1)}, k)
+	z.listen(c, func(_, about *Node, x swim.Notice) {
+		if i, ok := order[about]; ok && x.Kind == swim.NoticeUpdate && string(x.Node.Meta) == string(about.Core.Self().Meta) {
+			if known[i]++; known[i] == z.members {
+				after[i] = (c.Net.Now() - began - time.Duration(i)*pause).Seconds()
+			}
+		}
+	})
+	for i, n := range nodes {
+		order[n] = i
+		c.updateMeta(n, 4)
+		c.Run(pause)
+	}
+	return after
+}
+
+func (z *zoned) crashes() {
+	c := z.cluster()
+	killed, silent := c.Nodes[2], c.Nodes[1]
+	z.figures[zonesKilled] = z.spread(c, swim.NoticeLeave, killed, func() { c.kill(killed) })
+	z.figures[zonesSilent] = z.spread(c, swim.NoticeLeave, silent, func() { c.crash(silent) })
+}
+
+func (z *zoned) silentZone() {
+	c := z.cluster()
+	for _, i := range z.inZone(2) {
+		c.crash(c.Nodes[i])
+	}
+	live := c.live()
+	z.figures[zonesDead] = z.until(c, 2*time.Minute, func() bool {
+		return !slices.ContainsFunc(live, func(n *Node) bool {
+			counts := n.Core.Counts()
+			return counts[swim.Alive]+counts[swim.Suspect] > len(live)
+		})
+	})
+}
+
+func (z *zoned) cutOff() {
+	c := z.cluster()
+	z.figures[zonesCutOff] = 0
+	z.listen(c, func(n, about *Node, x swim.Notice) {
+		if x.Kind == swim.NoticeLeave && (z.zone(n.i) == 2) == (z.zone(about.i) == 2) {
+			z.figures[zonesCutOff]++
+		}
+	})
+	c.Net.Partition(1, z.inZone(2)...)
+	c.Run(20 * time.Second)
+	z.check(c)
+}
+
+// cutLink cuts the zones 1 and 2 from each other. Both still reach zone 0.
+func (z *zoned) cutLink() {
+	c := z.cluster()
+	z.listen(c, nil)
+	z.deaths, z.figures[zonesAccused] = 0, 0
+	c.OnTrace = func(_ *Node, e swim.TraceEvent) {
+		if e.Kind == swim.TraceProbeFailed {
+			z.figures[zonesAccused]++
+		}
+	}
+	others := z.inZone(2)
+	for _, a := range z.inZone(1) {
+		for _, b := range others {
+			c.Net.Cut(a, b)
+			c.Net.Cut(b, a)
+		}
+	}
+	c.Run(20 * time.Second)
+	z.check(c)
+	z.figures[zonesCutDeaths] = float64(z.deaths)
+}
+
+func TestZones(t *testing.T) {
+	testkit.Slow(t)
+	s := &scale{t: t, members: 90, seed: 1}
+	measure := func(l layout) map[string]float64 {
+		z := s.inZones(l)
+		z.news()
+		z.crashes()
+		z.silentZone()
+		z.cutOff()
+		z.cutLink()
+		return z.figures
+	}
+	without := measure(withoutZone)
+	if without[zonesCrossing] < 60 || without[zonesAccused] < 50 {
+		t.Errorf("%s there is nothing to save: %v", withoutZone.name, without)
+	}
+	for _, tt := range []struct {
+		layout
+		crossing, accused, slower float64
+	}{
+		{withZone, 30, 0, 1.1},
+		{halfKnow, 50, without[zonesAccused], 1.1},
+		{unevenZones, 30, 0, 1.5}, // a member without a zone gets a third of the gossip, so it is the last to know
+	} {
+		got := measure(tt.layout)
+		for what, limit := range map[string]float64{
+			zonesCrossing: tt.crossing, zonesAccused: tt.accused, zonesCutOff: 0, zonesCutDeaths: 0,
+			zonesUpdate: tt.slower * without[zonesUpdate], zonesAll: tt.slower * without[zonesAll], zonesKB: 1.1 * without[zonesKB],
+			zonesKilled: 1.1 * without[zonesKilled], zonesSilent: 1.1 * without[zonesSilent], zonesDead: 1.2 * without[zonesDead],
+		} {
+			if got[what] > limit {
+				t.Errorf("%s, %s: %.3g, want %.3g at most", tt.name, what, got[what], limit)
+			}
+		}
+	}
+}
+
+// The worst that lies about zones can do: each node believes that only the liars share its zone, so they
+// get two thirds of all gossip. They answer pings, and have no gossip rounds.
+func TestNewsPassesLiarsAboutZones(t *testing.T) {
+	const members, liars = 200, 5
+	isLiar := func(name string) bool { i, _ := strconv.Atoi(name[1:]); return i < liars }
+	c := New(Options{
+		Nodes: members, Seed: 1, Link: fixedLink, Warm: true,
+		Params: func(p *swim.Params) {
+			if isLiar(p.Name) {
+				p.GossipNodes = 0
+			}
+		},
+		Zone: func(n *Node, m *swim.Node) string { return strconv.FormatBool(m.Name == n.Name || isLiar(m.Name)) },
+	})
+	c.Run(3 * time.Second)
+	s := &scale{t: t, members: members}
+	for _, n := range c.Nodes[liars : liars+10] {
+		if took := s.spread(c, swim.NoticeUpdate, n, func() { c.updateMeta(n, 4) }); took > 1.5 {
+			t.Errorf("the update of %s has taken %.2f s", n, took)
+		}
+	}
+	n := c.Nodes[members-1]
+	if took := s.spread(c, swim.NoticeLeave, n, func() { c.crash(n) }); took > 12 || s.deaths > 0 {
+		t.Errorf("a crash has taken %.2f s, with %d false deaths", took, s.deaths)
+	}
+}
+
+// The random cases that are large enough for zones also pass with them.
+func TestRandomFaultsWithZones(t *testing.T) {
+	testkit.Slow(t)
+	for seed, ran := uint64(1), 0; ran < 10; seed++ {
+		c := RandomCase(seed)
+		if c.Nodes/c.Clusters < 10 {
+			continue
+		}
+		ran++
+		c.Settings["zones"] = strconv.Itoa(2 + ran%2)
+		if r := c.Run(nil); r.Err != nil && r.Rule != ruleNamesake {
+			t.Errorf("%v\n%v", r.Err, c)
+		}
+	}
+}

@@ -1,0 +1,38 @@
+package memberlist
+
+import "time"
+
+// zoneBatch is how many members askZones asks about at a time, because timers wait for it. After a join
+// the other members follow with the next steps of the timer, and have no zone until then.
+const zoneBatch = 1024
+
+// askZones asks Config.Zone about members that are new or have changed, and tells the protocol. Only timerLoop
+// calls it, so the answers arrive in the order of the records.
+func (m *Memberlist) askZones() {
+	zoneOf := m.config.Zone
+	if zoneOf == nil {
+		return
+	}
+	m.mu.Lock()
+	nodes := m.swim.TakeUnzoned(zoneBatch)
+	m.mu.Unlock()
+	if len(nodes) == 0 {
+		return
+	}
+	began := time.Now()
+	call, ok := m.enterCall("Zone", "", began)
+	if !ok {
+		return
+	}
+	defer m.leaveCall(call)
+	defer m.reportSlow("Zone", len(nodes), began)
+	for _, n := range nodes {
+		if m.closing.Load() {
+			return
+		}
+		zone := zoneOf((*Node)(n))
+		m.mu.Lock()
+		m.swim.SetZone(n.Name, zone)
+		m.mu.Unlock()
+	}
+}
