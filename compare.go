@@ -72,7 +72,6 @@ func (m *Memberlist) dialComparison(d swim.Dial) (notifyUser func(), err error) 
 	case x.Ended == swim.TooDifferent, x.Ended == swim.WholeTable && digest != nil: // v0.7.0 cannot ask for the state
 		return m.dialPushPull(d.To, false)
 	case x.Ended == swim.WholeTable:
-		remote.join = false // whatever the other node has written there
 		if err := m.judge(remote, false); err != nil {
 			return nil, err
 		}

@@ -57,7 +57,6 @@ func (m *Memberlist) exchange(ctx context.Context, to swim.Endpoint, join bool) 
 	if err != nil {
 		return nil, m.refusedJoin(err, join)
 	}
-	remote.join = join // whatever the other node has written there
 	return remote, nil
 }
 
@@ -110,6 +109,7 @@ func (m *Memberlist) askStateIn(ctx context.Context, sealing swim.Sealing, to sw
 		return nil, err
 	}
 	remote.asked, remote.from, remote.host = true, to.Addr, to.Addr.Addr()
+	remote.join = local.join // whatever the other node has written there
 	if converse == nil {
 		return remote, nil
 	}
@@ -232,7 +232,7 @@ func (s *tableState) message() streamMessage {
 	for i := range s.records {
 		s.size += s.state(i, new(swim.Versions)).Len()
 	}
-	return streamMessage{size: s.size, pieces: s.pieces}
+	return streamMessage{size: s.size, pieces: s.pieces, join: s.join}
 }
 
 // state returns record i as it is sent. For room see swim.Entry.Wire.
@@ -276,6 +276,7 @@ type streamMessage struct {
 	size   int              // bytes of all pieces together
 	pieces iter.Seq[[]byte] // each is valid until the next one; can be repeated
 	plain  bool             // it is not worth compressing
+	join   bool             // it is the table of a join
 }
 
 func whole(msg []byte) streamMessage {

@@ -55,7 +55,7 @@ func (m *Memberlist) followReferral(ctx context.Context, answer *remoteState) *r
 		m.log.Write(logs.ReferralFailed, referral.Member.Name, err, referral.Member)
 		return nil
 	}
-	table.user, table.cluster = answer.user, answer.cluster
+	table.user, table.cluster, table.join = answer.user, answer.cluster, answer.join
 	return table
 }
 
