@@ -46,7 +46,8 @@ func (m *Memberlist) dialPushPull(to swim.Endpoint, join bool) (notifyUser func(
 // node. It merges nothing.
 func (m *Memberlist) exchange(ctx context.Context, to swim.Endpoint, join bool) (*remoteState, error) {
 	m.mu.Lock()
-	offer := join && m.swim.TakesReferral()
+	// A NodeSelectionDelegate may forbid the member that the seed names, and cannot be asked about it yet.
+	offer := join && m.swim.TakesReferral() && m.config.NodeSelection == nil
 	m.mu.Unlock()
 	remote, err := m.askState(ctx, to, func() streamMessage { return m.localMessage(join, offer, nil) }, nil)
 	if err == nil && offer && remote.sync != nil {

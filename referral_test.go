@@ -21,6 +21,7 @@ type busySeed struct {
 	seed, member *Memberlist
 	users        [2]userDelegate
 	newcomers    int
+	selection    NodeSelectionDelegate // of the next newcomers
 }
 
 func newBusySeed(t *testing.T) *busySeed {
@@ -46,6 +47,7 @@ func (w *busySeed) join() (own, seeds []string, log string) {
 	c, user, lines := testConfig(&w.network, fmt.Sprint("new-", w.newcomers)), &userDelegate{state: []byte{9}}, new(logLines)
 	quiet(c)
 	c.Delegate, c.Merge, c.Logger, c.LogOutput = user, user, nil, lines
+	c.NodeSelection = w.selection
 	w.users[0].take()
 	m := start(w.t, c)
 	join(w.t, m, w.seed)
@@ -104,6 +106,33 @@ func TestFailedReferralLeadsBackToTheSeed(t *testing.T) {
 					t.Error(log)
 				}
 			})
+		})
+	}
+}
+
+func TestReferralKeepsToNodeSelection(t *testing.T) {
+	only := func(name string) func(*busySeed) {
+		return func(w *busySeed) {
+			w.seed.step(func(s *swim.Core, _ time.Time) { s.Select(swim.Selection{Pool: map[string]bool{name: true}}) })
+		}
+	}
+	for name, tt := range map[string]struct {
+		choose func(*busySeed)
+		table  int // the seed's has 1007 members, and the member's 1002
+	}{
+		"the seed selects the member":  {only("b"), 1002},
+		"the seed selects another one": {only("member-1"), 1007},
+		"the newcomer selects":         {func(w *busySeed) { w.selection = new(selectOne) }, 1007},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newBusySeed(t)
+			for range 5 {
+				w.join()
+			}
+			tt.choose(w)
+			if own, _, _ := w.join(); !slices.Contains(own, fmt.Sprint("NotifyMerge ", tt.table)) {
+				t.Errorf("%s: %q, want a table of %d", name, own, tt.table)
+			}
 		})
 	}
 }

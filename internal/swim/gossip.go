@@ -316,6 +316,8 @@ type Selection struct {
 	Preferred string          // name of the member to contact first, or empty
 }
 
+func (s *Selection) allows(m *member) bool { return s.Pool == nil || s.Pool[m.node.Name] }
+
 // Select sets the selection for the next inputs.
 func (c *Core) Select(sel Selection) { c.selection = sel }
 
@@ -331,7 +333,7 @@ func (c *Core) choose(k int, eligible func(*member) bool) []*member {
 		k--
 	}
 	picked := c.table.pick(k, c.rng, func(m *member) bool {
-		return eligible(m) && (pool == nil || pool[m.node.Name]) && !(first && m == preferred)
+		return eligible(m) && c.selection.allows(m) && !(first && m == preferred)
 	})
 	if first {
 		c.table.picked = append(picked, preferred)

@@ -35,9 +35,10 @@ func (c *Core) Refer(now time.Time) (out Turn) {
 	if c.table.live() <= manyMembers || c.self == nil || c.tablesSent.Take(now, tablePause, (tableBurst-1)*tablePause) {
 		return out
 	}
-	// A member that has only just joined may not have its own table yet.
+	// A member that has only just joined may not have its own table yet. The preferred member of the
+	// Selection does not come first, because it would get all newcomers.
 	settled := c.table.pick(1, c.rng, func(m *member) bool {
-		return m != c.self && m.node.State == Alive && c.heard(now, m) && c.table.stateAge(now, m) >= c.p.ProbeInterval
+		return c.isPartner(now, m) && c.selection.allows(m) && c.table.stateAge(now, m) >= c.p.ProbeInterval
 	})
 	if len(settled) == 0 {
 		return out
