@@ -51,6 +51,7 @@ func (m *Memberlist) exchange(ctx context.Context, to swim.Endpoint, join bool) 
 	m.mu.Unlock()
 	remote, err := m.askState(ctx, to, func() streamMessage { return m.localMessage(join, offer, nil) }, nil)
 	if err == nil && offer && remote.sync != nil {
+		defer m.firstJoin.prolong()()
 		if remote = m.followReferral(ctx, remote); remote == nil {
 			remote, err = m.askState(ctx, to, func() streamMessage { return m.localMessage(join, false, nil) }, nil)
 		}

@@ -137,6 +137,46 @@ func TestReferralKeepsToNodeSelection(t *testing.T) {
 	}
 }
 
+// The seed gossips to a newcomer while that waits for the table. A slow delegate of the newcomer delays messages no
+// longer than without a referral.
+func TestUserDataWaitsForAReferral(t *testing.T) {
+	for merging, want := range map[time.Duration][]string{
+		50 * time.Millisecond: {"MergeRemoteState", "NotifyMsg"},
+		time.Second:           {"NotifyMsg", "MergeRemoteState"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newBusySeed(t)
+			for range 5 {
+				w.join()
+			}
+			c, user := testConfig(&w.network, "slow"), new(userDelegate)
+			quiet(c)
+			c.Delegate, c.Merge = user, user
+			m := start(t, c)
+			w.users[1].setOn(func(string) { // LocalState
+				w.seed.SendBestEffort(m.LocalNode(), []byte("old"))
+				time.Sleep(2 * time.Second)
+			})
+			user.setOn(func(call string) {
+				if call == "NotifyMerge 1002" {
+					time.Sleep(merging)
+				}
+			})
+			join(t, m, w.seed)
+			synctest.Wait()
+			var got []string
+			for _, call := range user.take() {
+				if method, _, _ := strings.Cut(call, " "); slices.Contains(want, method) {
+					got = append(got, method)
+				}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("NotifyMerge takes %v: %q, want %q", merging, got, want)
+			}
+		})
+	}
+}
+
 func TestReferralKeepsToCIDRsAllowed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		seed, outside := stateOf(crowdMember(1, 1).Alive), stateOf(crowdMember(256, 1).Alive)

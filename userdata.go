@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/swimguard/memberlist/internal/goroutine"
 	"github.com/swimguard/memberlist/internal/logs"
@@ -64,13 +65,28 @@ func (m *Memberlist) userState(state []byte, join bool) (notifyUser func()) {
 
 // firstJoin tracks a Join by a node that is still alone. The seed may gossip to this node before Join has merged the
 // seed's user state, which may say which messages are too old (Serf does this). So user messages from
-// packets and the user states of other push/pulls wait briefly for that Join.
+// packets and the user states of other push/pulls wait briefly for that Join, and longer if the seed has
+// referred this node to another member.
 type firstJoin struct {
 	running  atomic.Bool
 	progress wait.Progress
+	referral atomic.Pointer[context.Context] // ends soon after the last referral; nil if there was none
 }
 
-func (j *firstJoin) await() { j.progress.AwaitBriefly(j.progress.Last()) }
+func (j *firstJoin) await() {
+	last := j.progress.Last()
+	j.progress.AwaitBriefly(last)
+	if referral := j.referral.Load(); referral != nil && (*referral).Err() == nil {
+		j.progress.Await(*referral, last, 0)
+	}
+}
+
+// prolong lets user data wait while this node follows a referral. After end, Join has the usual time to merge the table.
+func (j *firstJoin) prolong() (end func()) {
+	referral, cancel := context.WithCancel(context.Background())
+	j.referral.Store(&referral)
+	return func() { time.AfterFunc(wait.MaxDelay, cancel) }
+}
 
 // holdUserData begins a firstJoin, unless one runs or this node is not alone. release ends it, and may be called again.
 func (m *Memberlist) holdUserData() (release func()) {

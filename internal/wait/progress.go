@@ -41,10 +41,10 @@ type waiter struct {
 	done   chan struct{}
 }
 
-// maxDelay is how long one callback may delay the other queue. It is many times
+// MaxDelay is how long one callback may delay the other queue. It is many times
 // what a callback takes that does not block, and far below the seconds in which
 // members are detected as failed.
-const maxDelay = 100 * time.Millisecond
+const MaxDelay = 100 * time.Millisecond
 
 // Push counts one more entry.
 func (p *Progress) Push() { p.pushed.Add(1) }
@@ -111,14 +111,14 @@ func (p *Progress) Await(ctx context.Context, number uint64, patience time.Durat
 	}
 }
 
-// AwaitBriefly waits until the entry with this number is done, but at most maxDelay. If it has
+// AwaitBriefly waits until the entry with this number is done, but at most MaxDelay. If it has
 // waited that long for a callback, later calls do not wait for the same callback.
 func (p *Progress) AwaitBriefly(number uint64) {
 	done := p.waiter(number, true)
 	if done == nil {
 		return
 	}
-	expired := time.NewTimer(maxDelay)
+	expired := time.NewTimer(MaxDelay)
 	defer expired.Stop()
 	select {
 	case <-done:

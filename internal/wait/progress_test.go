@@ -34,8 +34,8 @@ func TestProgressWakesEachWaiterInTime(t *testing.T) {
 		began := time.Now()
 		q.AwaitBriefly(6)
 		q.AwaitBriefly(6)
-		if took := time.Since(began); took != maxDelay {
-			t.Errorf("two waits for one callback took %v, want %v", took, maxDelay)
+		if took := time.Since(began); took != MaxDelay {
+			t.Errorf("two waits for one callback took %v, want %v", took, MaxDelay)
 		}
 		q.Stop()
 		q.Await(t.Context(), 6, 0)
