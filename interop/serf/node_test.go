@@ -48,6 +48,10 @@ func start(t *testing.T, name string, tags map[string]string, change func(*serf.
 	conf.MemberlistConfig.GossipInterval = 20 * time.Millisecond
 	conf.MemberlistConfig.ProbeInterval = 200 * time.Millisecond
 	conf.MemberlistConfig.ProbeTimeout = 150 * time.Millisecond
+	// Serf says goodbye in memberlist as soon as its own intent to leave has been sent often
+	// enough, and a member that gets the goodbye first reports a failure. The local profile
+	// sends twice, possibly to the same member. Six times take two rounds of gossip to all.
+	conf.MemberlistConfig.RetransmitMult = 6
 	conf.MemberlistConfig.Logger = conf.Logger
 	if change != nil {
 		change(conf)
