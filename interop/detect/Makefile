@@ -1,10 +1,11 @@
-# The nested module's gate in CI (a minute and a half of processor time), and the whole comparison.
+# The nested module's gate in CI (two minutes of processor time), and the whole comparison.
+# CI gives it only processors that are idle, hence the long timeout.
 GO ?= go
 
 .PHONY: test full transports
 test:
 	$(GO) vet ./...
-	$(GO) test -timeout 30m ./...
+	$(GO) test -timeout 1h ./...
 
 full:
 	$(GO) test -timeout 5h -full -v ./...

@@ -58,10 +58,31 @@ func (c *cluster) fail(why cause, victims []*node) (r crashed) {
 			c.network.Cut(memberlisttest.Any, n.name)
 		}
 	}
+	if c.sys == wired {
+		time.Sleep(time.Until(start.Add(why.target)))
+		c.logWhoIsLate(victims)
+	}
 	r.took, r.ok = c.untilAgreed(start, 3*time.Minute)
 	time.Sleep(time.Until(start.Add(crashWindow)))
 	r.load = load()
 	return r
+}
+
+// logWhoIsLate logs the evidence of one member that still lists a victim. Goroutines do not
+// run in the same order twice, so the seed does not repeat a missed target.
+func (c *cluster) logWhoIsLate(victims []*node) {
+	for _, n := range c.nodes {
+		for _, victim := range victims {
+			c.mu.Lock()
+			late := n.up && n.sees[victim]
+			c.mu.Unlock()
+			if late {
+				why, _ := n.m.(*ours.Memberlist).Explain(victim.name)
+				c.t.Logf("seed %d:%s\n%s says: %v", c.seed, c.disagreement(), n.name, why)
+				return
+			}
+		}
+	}
 }
 
 // suffer lets members of a new cluster fail, for one cause after the other.

@@ -3,6 +3,7 @@ package detect
 import (
 	"flag"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +22,15 @@ var (
 	seeds      = flag.Int("seeds", 0, "runs of each scenario, with the seeds from 0 up; 0 means as many as each table says")
 	parallel   = flag.Int("clusters", 1, "clusters that run at the same time")
 )
+
+// TestMain lets garbage lie for longer, because the incumbent makes a new compressor for each
+// packet. That saves a third of the time. The full run has clusters that need the memory.
+func TestMain(m *testing.M) {
+	if flag.Parse(); !*full {
+		debug.SetGCPercent(800)
+	}
+	m.Run()
+}
 
 // pick is few in the ordinary run, and many, or -seeds, in the full one.
 func pick(few, many int) int {
