@@ -1,6 +1,8 @@
 # Needs only Go and make. The names people use:
 #
-#   make test      all tests, with the race detector where it can run (eight to eighteen minutes)
+#   make test      all tests: make race where the race detector can run, and then make norace
+#   make race      with the race detector, but without simulations and the largest sizes (six minutes)
+#   make norace    every test at its full size, without the race detector (six minutes)
 #   make quick     after an edit: all tests but the slow ones (seconds)
 #   make check     before a commit: format, vet, staticcheck, all tests
 #   make demo      a real cluster on loopback: members join, talk and leave, and one is killed (15 s)
@@ -43,16 +45,25 @@ STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # The packages whose tests have recorded outputs.
 SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/internal/script"}}{{$$.ImportPath}} {{end}}{{end}}{{range .XTestImports}}{{if eq . "github.com/swimguard/memberlist/internal/script"}}{{$$.ImportPath}} {{end}}{{end}}'
 
-.PHONY: quick lifeguard scale test check fmt vet staticcheck demo sim netns fuzz bench bench-vs golden
+.PHONY: quick lifeguard scale test race norace check fmt vet staticcheck demo sim netns fuzz bench bench-vs golden
 .PHONY: page page-build page-test page-bench page-images
 
 # The race detector needs cgo and a C compiler that works with its headers.
 # Building runtime/cgo is the question itself, not a guess at its answer.
 test:
-	@echo "All tests, with the race detector if a C compiler works: in eight to eighteen minutes on two cores. (make quick takes seconds.)"
-	@race=-race; $(GO) build -race runtime/cgo 2>/dev/null || { \
-		race=; export CGO_ENABLED=0; echo "No C compiler works with cgo here: WITHOUT the race detector."; }; \
-	$(GO) run ./internal/testrun $$race -timeout 20m $(TESTFLAGS) $(PKGS)
+	@echo "All tests, with the race detector and without it: about twelve minutes on two cores. (make quick takes seconds.)"
+	@if $(GO) build -race runtime/cgo 2>/dev/null; then $(MAKE) --no-print-directory race; \
+	else echo "No C compiler works with cgo here: ONLY WITHOUT the race detector."; fi
+	@$(MAKE) --no-print-directory norace
+
+# The arithmetic of Ed25519 is not watched: that would double the time of tests with signatures.
+race:
+	@echo "With the race detector. Simulations, the largest sizes and budgets of time and memory are left to make norace."
+	@$(GO) run ./internal/testrun -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -timeout 20m $(TESTFLAGS) $(PKGS)
+
+norace:
+	@echo "Without the race detector: every test at its full size."
+	@CGO_ENABLED=0 $(GO) run ./internal/testrun -timeout 20m $(TESTFLAGS) $(PKGS)
 
 quick:
 	$(GO) test -short $(PKGS)

@@ -436,7 +436,7 @@ func TestCloneSharesNothingThatTheOriginalCanChange(t *testing.T) {
 // The protocol multiplies durations and numbers. A product that overflows is a deadline
 // in the past, which would keep the node in a loop that holds its lock.
 func TestNoNumberIsTooLarge(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Heavy(t)
 	fields := reflect.TypeFor[Config]()
 	for _, f := range reflect.VisibleFields(fields) {
 		largest := int64(math.MaxInt64)

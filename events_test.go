@@ -83,7 +83,7 @@ func (e *tally) check(m *Memberlist) {
 // X1: members come, change and go while callbacks take no time, take their time or block.
 func TestEventsAddUpToMembersWhateverTheSpeedOfCallbacks(t *testing.T) {
 	testkit.Slow(t)
-	for seed := range uint64(6) {
+	for seed := range testkit.Size[uint64](6, 2) {
 		synctest.Test(t, func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 1))
 			c, _ := tapConfig("self")

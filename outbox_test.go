@@ -87,6 +87,7 @@ func TestWaitingPacketsAreBounded(t *testing.T) {
 }
 
 func TestWritersAreBounded(t *testing.T) {
+	testkit.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		c, tap := tapConfig("a")
 		stop := make(chan struct{})

@@ -236,11 +236,7 @@ func TestAnHourOfLogs(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newHour(t)
 				s.run(h)
-				if testkit.RaceEnabled {
-					time.Sleep(10 * time.Minute) // an hour takes half a minute of processor time
-				} else {
-					time.Sleep(time.Hour)
-				}
+				time.Sleep(testkit.Size(time.Hour, 10*time.Minute))
 				h.end()
 				h.node.checkRate(t, 1)
 				h.others.checkRate(t, 3)

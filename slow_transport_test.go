@@ -33,7 +33,7 @@ func stopSlowly(nodes ...*Memberlist) {
 // X19: pings and acks do not wait behind gossip, so no healthy member is declared dead.
 func TestSlowTransportKillsNobody(t *testing.T) {
 	testkit.Slow(t)
-	for _, n := range []int{2, 3, 8} {
+	for _, n := range testkit.Size([]int{2, 3, 8}, []int{2, 3}) {
 		synctest.Test(t, func(t *testing.T) {
 			var network MockNetwork
 			var leaves atomic.Int32
@@ -176,7 +176,8 @@ func TestBroadcastsBeyondTheLimitAreSent(t *testing.T) {
 func TestRecommendedMultiplierReachesEverybody(t *testing.T) {
 	testkit.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
-		const members, messages = 9, 2000
+		const members = 9
+		messages := testkit.Size(2000, 200)
 		var network MockNetwork
 		var arrived atomic.Int32
 		var queues [members]TransmitLimitedQueue

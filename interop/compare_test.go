@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/testkit"
 )
 
 // crowd is the size of a cluster in which ours compare their tables.
@@ -82,8 +84,6 @@ func TestRestartedMemberIsTakenBackAmongComparisons(t *testing.T) {
 }
 
 func TestRollingReplacementOfACrowd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	testkit.Slow(t)
 	bubble(t, func(t *testing.T) { roll(t, newMemory(), modes[0], fakePace, abruptly, crowd) })
 }

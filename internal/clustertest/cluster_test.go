@@ -91,7 +91,7 @@ func inCluster(t *testing.T, n int, edit func(*memberlist.Config), f func(t *tes
 // confirm a suspicion, with 8 some can, beyond 10 the suspicion timeout grows, and with
 // 64 gossip needs several hops.
 func eachSize(t *testing.T, f func(t *testing.T, c *cluster)) {
-	for _, n := range []int{3, 8, 16, 64} {
+	for _, n := range testkit.Size([]int{3, 8, 16, 64}, []int{3, 8, 16}) {
 		t.Run(fmt.Sprintf("%d members", n), func(t *testing.T) { inCluster(t, n, nil, f) })
 	}
 }
@@ -158,8 +158,8 @@ func (c *cluster) settle(d time.Duration) {
 }
 
 // calm returns how long a test checks that nothing changes after news has spread. It is
-// shorter for 64 members, because a minute of them takes seconds of a processor under the
-// race detector, but longer than the dead and left are remembered (30 s).
+// shorter for 64 members, because a minute of them takes a second of processor time, but
+// longer than the dead and left are remembered (30 s).
 func (c *cluster) calm() time.Duration {
 	if len(c.members) > 32 {
 		return 40 * time.Second

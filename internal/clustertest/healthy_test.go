@@ -129,7 +129,7 @@ func (c *cluster) announce(m *member, meta string) {
 // does not know yet.
 func TestClusterOfOneInstant(t *testing.T) {
 	testkit.Slow(t)
-	const n = 200
+	n := testkit.Size(200, 64)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, nil)
 		c.network.SetFaults(faults{})

@@ -31,7 +31,7 @@ func TestClustersStayApartWhenAnAddressIsRecycled(t *testing.T) {
 		c.untilGone(time.Minute, lost.name)
 		c.network.Heal()
 		other.start(lost.name, c.network.Transport(lost.name))
-		c.settle(time.Hour)
+		c.settle(testkit.Size(time.Hour, 10*time.Minute))
 		c.all(2)
 		other.all(4)
 	})
@@ -75,7 +75,7 @@ func TestClustersStayApartWhenASeedIsRecycled(t *testing.T) {
 			t.Fatal(err)
 		}
 		other.start("x3", transport)
-		c.settle(time.Hour)
+		c.settle(testkit.Size(time.Hour, 10*time.Minute))
 		c.all(3)
 		other.all(4)
 	})

@@ -73,7 +73,7 @@ func TestPartitionHealsUnaided(t *testing.T) {
 		{[2]int{3, 3}, 10 * time.Second, 30 * time.Second},
 		{[2]int{3, 3}, 10 * time.Minute, 90 * time.Second},
 		{[2]int{1, 5}, 10 * time.Minute, 90 * time.Second},
-		{[2]int{1, 1}, 24 * time.Hour, 90 * time.Second},
+		{[2]int{1, 1}, testkit.Size(24*time.Hour, time.Hour), 90 * time.Second},
 	} {
 		t.Run(fmt.Sprintf("%d against %d for %v", tt.sizes[0], tt.sizes[1], tt.outage), func(t *testing.T) {
 			n := tt.sizes[0] + tt.sizes[1]

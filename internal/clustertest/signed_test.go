@@ -502,9 +502,7 @@ func joinStorm(t *testing.T, tr trust, seed uint64) (took time.Duration, bytes i
 }
 
 func TestJoinStormWithIdentities(t *testing.T) {
-	if testkit.Slow(t); testkit.RaceEnabled {
-		t.Skip("takes minutes with the race detector")
-	}
+	testkit.Heavy(t)
 	joinStorm(t, noKeys, 1)
 	for _, want := range []struct {
 		trust trust

@@ -11,6 +11,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -113,9 +114,7 @@ func (l steadyLoad) run() (r loadResult) {
 
 // With 20 bytes of metadata, a record is as long as one with a name of 16 bytes and 8 bytes of metadata.
 func TestHundredChangesASecond(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	testkit.Slow(t)
 	for _, loss := range []float64{0, 0.05} {
 		r := steadyLoad{members: fewOrFull(500, 1000), rate: 100, meta: 20, loss: loss, lasts: time.Duration(fewOrFull(1, 20)) * time.Second}.run()
 		t.Logf("%.0f %% lost: %v", 100*loss, r)
@@ -128,9 +127,7 @@ func TestHundredChangesASecond(t *testing.T) {
 
 // Updates that take many packets miss nobody, although each is sent only six times.
 func TestBurstUnderLoad(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	testkit.Slow(t)
 	c := warmCluster(500, 1, fixedLink, nil)
 	c.changeSteadily(c.Nodes, 10, 8, 2*time.Second, func(*Node) {})
 	c.Run(2 * time.Second)
@@ -158,9 +155,7 @@ func (c *Cluster) missedNews() (missed int) {
 
 // All rules of the simulator hold while members crash and leave under more load than gossip can carry.
 func TestFaultsUnderLoad(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	testkit.Slow(t)
 	c := New(Options{Nodes: 40, Seed: 1, Link: LocalLink, Warm: true, Check: true, Params: func(p *swim.Params) { p.UserGossip = true }})
 	// The first two do not change, because an update that is still on its way would refute the news of a crash.
 	c.changeSteadily(c.Nodes[2:], 100, 100, 6*time.Second, func(*Node) {})

@@ -41,7 +41,7 @@ type process struct {
 
 // SR1, SR2, SR5, SR12, SR30
 func TestSimulatedClusters(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Heavy(t) // one goroutine
 	for seed := *firstSeed; seed < *firstSeed+*runs; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &world{t: t, rng: rand.New(rand.NewPCG(seed, 0)), processes: map[string]*process{}, sent: map[string]*process{}}
