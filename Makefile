@@ -1,7 +1,7 @@
 # Needs only Go and make. The names people use:
 #
 #   make test      all tests: make race where the race detector can run, and then make norace
-#   make race      with the race detector, but without simulations and the largest sizes (six minutes)
+#   make race      with the race detector, but without simulations and the largest sizes (eight minutes)
 #   make norace    every test at its full size, without the race detector (six minutes)
 #   make quick     after an edit: all tests but the slow ones (seconds)
 #   make check     before a commit: format, vet, staticcheck, all tests
@@ -51,7 +51,7 @@ SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/in
 # The race detector needs cgo and a C compiler that works with its headers.
 # Building runtime/cgo is the question itself, not a guess at its answer.
 test:
-	@echo "All tests, with the race detector and without it: about twelve minutes on two cores. (make quick takes seconds.)"
+	@echo "All tests, with the race detector and without it: about a quarter of an hour on two cores. (make quick takes seconds.)"
 	@if $(GO) build -race runtime/cgo 2>/dev/null; then $(MAKE) --no-print-directory race; \
 	else echo "No C compiler works with cgo here: ONLY WITHOUT the race detector."; fi
 	@$(MAKE) --no-print-directory norace
