@@ -156,38 +156,14 @@ func (m *Memberlist) timerLoop() {
 	reported := time.Now()
 	var warnedOfWear time.Time
 	var sel selection
-	busy := map[swim.Endpoint]bool{} // for which gossip still waits in the outbox
+	busy := map[swim.Endpoint]bool{}
 	for {
 		select {
 		case <-m.stop:
 			return
 		case <-m.wakeup.timer.C:
 		}
-		m.mu.Lock()
-		m.clock.base = time.Now()
-		m.wakeup.due = time.Time{} // the timer has fired, so the next step must set it
-		woken, counts := m.clock.base, m.swim.Counts()
-		m.mu.Unlock()
-		p := m.config.coreParams()
-		if sel.stale(woken, counts) {
-			sel = selection{m.askSelection(), woken, counts}
-		}
-		m.askZones()
-		queued, unsent := 0, transmit.Bytes(0)
-		if d, ok := m.config.Delegate.(transmit.Backlog); ok {
-			unsent = d.Unsent()
-		}
-		clear(busy)
-		m.outbox.gossiping(busy)
-		m.step(func(s *swim.Core, now time.Time) {
-			s.Configure(p)
-			s.Select(sel.Selection)
-			s.SetBusy(busy)
-			s.SetUserUnsent(int(unsent))
-			s.Expire(now)
-			s.SetBusy(nil) // other steps may run while busy changes
-			queued = s.Queued()
-		})
+		queued := m.expire(&sel, busy)
 		if now := time.Now(); now.Sub(reported) >= m.config.queueCheckInterval() {
 			reported = now
 			m.meter.Report(meter.QueueBroadcasts, queued)
@@ -196,6 +172,37 @@ func (m *Memberlist) timerLoop() {
 			m.outbox.trim()
 		}
 	}
+}
+
+// expire runs the step of the timer, with fresh settings, and returns the length of the gossip queue.
+// It renews sel if that is stale, and fills busy with the members for which gossip still waits in the outbox.
+func (m *Memberlist) expire(sel *selection, busy map[swim.Endpoint]bool) (queued int) {
+	m.mu.Lock()
+	m.clock.base = time.Now()
+	m.wakeup.due = time.Time{} // the timer has fired, so the next step must set it
+	woken, counts := m.clock.base, m.swim.Counts()
+	m.mu.Unlock()
+	p := m.config.coreParams()
+	if sel.stale(woken, counts) {
+		*sel = selection{m.askSelection(), woken, counts}
+	}
+	m.askZones()
+	var unsent transmit.Bytes
+	if d, ok := m.config.Delegate.(transmit.Backlog); ok {
+		unsent = d.Unsent()
+	}
+	clear(busy)
+	m.outbox.gossiping(busy)
+	m.step(func(s *swim.Core, now time.Time) {
+		s.Configure(p)
+		s.Select(sel.Selection)
+		s.SetBusy(busy)
+		s.SetUserUnsent(int(unsent))
+		s.Expire(now)
+		s.SetBusy(nil) // other steps may run while busy changes
+		queued = s.Queued()
+	})
+	return queued
 }
 
 // clock tells the time of the steps. Reading the time of day can cost as much as the rest
