@@ -9,9 +9,13 @@ test:
 full:
 	$(GO) test -count=1 -timeout 24h -v $(TESTFLAGS) . -full
 
+# The tests in memory, with the commit REV of this library in the place of v0.7.0.
+previous:
+	GO='$(GO)' sh previous.sh '$(REV)' $(TESTFLAGS)
+
 # Real processes are killed: this library beside v0.7.0.
 RUNS ?= 5
 crash:
 	$(GO) test -count=1 -timeout 2h -v -run Table $(TESTFLAGS) ./crash -runs $(RUNS)
 
-.PHONY: test full crash
+.PHONY: test full previous crash

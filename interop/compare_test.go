@@ -14,6 +14,9 @@ const crowd = 40
 // startCrowd returns a cluster whose members know each other.
 func startCrowd(t *testing.T, m medium, md mode, p proportion) *cluster {
 	c := newCluster(t, m, md, fakePace, p)
+	for i := range c.plan {
+		c.plan[i].wires = 2
+	}
 	c.start()
 	for _, n := range c.nodes[1:] {
 		if err := n.join(c.nodes[0].addr()); err != nil {
@@ -58,11 +61,35 @@ func TestComparisonsGoUnnoticed(t *testing.T) {
 				}
 				return ""
 			})
-			for n, mark := range since {
-				if lines := append(n.book().logSince(mark, "[ERR"), n.book().logSince(mark, "[WARN")...); len(lines) > 0 {
-					t.Errorf("%v: %s logged %q", p, n.name(), lines)
-				}
+			c.nobodyComplained(since, p)
+		})
+	}
+}
+
+func (c *cluster) nobodyComplained(since map[node]mark, p proportion) {
+	c.t.Helper()
+	for n, mark := range since {
+		if lines := append(n.book().logSince(mark, "[ERR"), n.book().logSince(mark, "[WARN")...); len(lines) > 0 {
+			c.t.Errorf("%v: %s logged %q", p, n.name(), lines)
+		}
+	}
+}
+
+// Under load ours send short records, which v0.7.0 must never get.
+func TestMixedCrowdKeepsChanging(t *testing.T) {
+	for _, p := range []proportion{{crowd / 2, crowd / 2, ours}, {crowd - 1, 1, theirs}} {
+		bubble(t, func(t *testing.T) {
+			c := startCrowd(t, newMemory(), modes[0], p)
+			defer c.close()
+			c.wait(c.unit)
+			since := c.marks()
+			for i := range 1000 { // 100 changes a second
+				n := c.nodes[i%crowd]
+				n.book().setMeta(fmt.Sprint("change ", i))
+				n.updateNode(10 * time.Millisecond) // times out; the news goes on
 			}
+			c.eventually(3*c.unit, "metadata", agree(c.nodes))
+			c.nobodyComplained(since, p)
 		})
 	}
 }

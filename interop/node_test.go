@@ -58,6 +58,7 @@ type setup struct {
 	verifyIn  bool
 	verifyOut bool
 	policy    memberlist.SealPolicy // of ours
+	wires     int                   // of ours; in memory it has none otherwise, and reads no short records
 	pace      pace
 }
 

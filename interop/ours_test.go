@@ -27,7 +27,7 @@ func newOurs(s setup, transport memberlist.Transport) (node, error) {
 	c.GossipInterval, c.PushPullInterval = s.pace.gossip, s.pace.pushPull
 	c.GossipToTheDeadTime, c.TCPTimeout = s.pace.gossipToDead, s.pace.stream
 	c.SuspicionMult, c.IndirectChecks = s.pace.suspicionMult, allRelays
-	c.HealInterval, c.SealPolicy = s.pace.heal, s.policy
+	c.HealInterval, c.SealPolicy, c.Wires = s.pace.heal, s.policy, s.wires
 	if s.certified {
 		c.Identity = certified(s.name)
 	}
