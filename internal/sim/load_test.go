@@ -23,11 +23,11 @@ var restartFlag = flag.String("sim.restart", "", "`members,killed` for TestResta
 type steadyLoad struct {
 	members, rate, meta int
 	loss                float64
-	lasts               time.Duration
+	settle, lasts       time.Duration // before and during the measurement
 	params              func(*swim.Params)
 }
 
-// loadResult describes the changes after the first second.
+// loadResult describes the changes after steadyLoad.settle.
 type loadResult struct {
 	half, most, all time.Duration // until half, 99 % and all of the members know a change; medians
 	changes, missed int           // missed changes have not reached all members a second after the load
@@ -72,7 +72,7 @@ func (l steadyLoad) run() (r loadResult) {
 	link.Loss = l.loss
 	c := warmCluster(l.members, 1, link, l.params)
 	var changes []*change
-	byName, from := map[string][]*change{}, c.Net.Now()+time.Second
+	byName, from := map[string][]*change{}, c.Net.Now()+l.settle
 	c.OnNotice = func(n *Node, x swim.Notice) {
 		for _, ch := range byName[x.Node.Name] {
 			if ch.knows[n.i] || n.Core.Member(x.Node.Name).Incarnation < ch.incarnation {
@@ -89,13 +89,13 @@ func (l steadyLoad) run() (r loadResult) {
 			}
 		}
 	}
-	c.changeSteadily(c.Nodes, l.rate, l.meta, time.Second+l.lasts, func(n *Node) {
+	c.changeSteadily(c.Nodes, l.rate, l.meta, l.settle+l.lasts, func(n *Node) {
 		if c.Net.Now() >= from {
 			ch := &change{c.Net.Now(), n.Core.Incarnation() + 1, make([]bool, l.members), 0, never, never, never}
 			changes, byName[n.Name] = append(changes, ch), append(byName[n.Name], ch)
 		}
 	})
-	c.Run(time.Second)
+	c.Run(l.settle)
 	before := c.sent()
 	c.Run(l.lasts)
 	after, nodeSeconds := c.sent(), float64(l.members)*l.lasts.Seconds()
@@ -116,7 +116,7 @@ func (l steadyLoad) run() (r loadResult) {
 func TestHundredChangesASecond(t *testing.T) {
 	testkit.Slow(t)
 	for _, loss := range []float64{0, 0.05} {
-		r := steadyLoad{members: fewOrFull(500, 1000), rate: 100, meta: 20, loss: loss, lasts: time.Duration(fewOrFull(1, 20)) * time.Second}.run()
+		r := steadyLoad{members: fewOrFull(1001, 2000), rate: 100, meta: 20, loss: loss, settle: time.Second, lasts: time.Duration(fewOrFull(1, 20)) * time.Second}.run()
 		t.Logf("%.0f %% lost: %v", 100*loss, r)
 		slow := r.half > 100*time.Millisecond || r.most > 200*time.Millisecond || r.all > 300*time.Millisecond
 		if slow || float64(r.missed) > loss*float64(r.changes) || r.bytes > 24_000 || r.packets > 105 {
@@ -125,10 +125,25 @@ func TestHundredChangesASecond(t *testing.T) {
 	}
 }
 
+// Up to 1,000 members, the rules for load cost no packets and no time. The limits are what the pacer
+// alone achieves, with 23 KB a second.
+func TestLoadAddsNoPackets(t *testing.T) {
+	testkit.Slow(t)
+	for _, tt := range []struct {
+		members, rate int
+		all           time.Duration
+	}{{64, 100, 650 * time.Millisecond}, {200, 22, 610 * time.Millisecond}} {
+		r := steadyLoad{members: tt.members, rate: tt.rate, meta: 8, settle: 30 * time.Second, lasts: 10 * time.Second}.run()
+		if r.all > tt.all || r.missed > 0 || r.packets > 17.5 || r.bytes > 16_000 {
+			t.Errorf("%d members, %d changes a second: %v", tt.members, tt.rate, r)
+		}
+	}
+}
+
 // Updates that take many packets miss nobody, although each is sent only six times.
 func TestBurstUnderLoad(t *testing.T) {
 	testkit.Slow(t)
-	c := warmCluster(500, 1, fixedLink, nil)
+	c := warmCluster(1001, 1, fixedLink, nil)
 	c.changeSteadily(c.Nodes, 10, 8, 2*time.Second, func(*Node) {})
 	c.Run(2 * time.Second)
 	for _, n := range c.Nodes[:100] {
@@ -157,7 +172,6 @@ func (c *Cluster) missedNews() (missed int) {
 func TestFaultsUnderLoad(t *testing.T) {
 	testkit.Slow(t)
 	c := New(Options{Nodes: 40, Seed: 1, Link: LocalLink, Warm: true, Check: true, Params: func(p *swim.Params) { p.UserGossip = true }})
-	// The first two do not change, because an update that is still on its way would refute the news of a crash.
 	c.changeSteadily(c.Nodes[2:], 100, 100, 6*time.Second, func(*Node) {})
 	c.Run(4 * time.Second)
 	c.kill(c.Nodes[0])
@@ -185,7 +199,7 @@ func TestLoadOnDemand(t *testing.T) {
 	if _, err := fmt.Sscanf(*loadFlag, "%d,%d,%d,%g,%d", &l.members, &l.rate, &l.meta, &l.loss, &seconds); err != nil {
 		t.Fatal(err)
 	}
-	l.loss, l.lasts = l.loss/100, time.Duration(seconds)*time.Second
+	l.loss, l.settle, l.lasts = l.loss/100, time.Second, time.Duration(seconds)*time.Second
 	t.Log(l.run())
 }
 

@@ -39,15 +39,22 @@ func (c *Core) wakeGossip(now time.Time) {
 		return
 	case !c.p.has(mechEagerGossip):
 		due = c.pacer.nextTick(now, c.p.GossipInterval)
-	case c.pacer.full, c.pacer.crashRounds > 0, c.self != nil && c.self.news != nil: // UpdateNode and Leave wait for this node's news
-		due = c.pacer.nextFull(now, c.p.GossipInterval)
 	default:
-		due = c.pacer.next(now, c.p.GossipInterval)
+		due = c.nextRound(now, c.pacer.last, c.pacer.full)
 	}
 	if c.pacer.due.Before(now) || due.Before(c.pacer.due) {
 		c.pacer.due = due
 	}
 	c.gossipAt(now, c.pacer.due)
+}
+
+// nextRound returns when the pacer allows the next round with news about members. last is the time of the
+// round before, and full says that its last packet had no room for all news.
+func (c *Core) nextRound(now, last time.Time, full bool) time.Time {
+	if full || c.pacer.crashRounds > 0 || c.self != nil && c.self.news != nil { // UpdateNode and Leave wait for this node's news
+		return c.pacer.nextFull(now, c.p.GossipInterval)
+	}
+	return c.pacer.next(now, last, c.p.GossipInterval)
 }
 
 // gossipAt makes sure that the next round is due at that time or earlier.

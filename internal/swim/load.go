@@ -11,10 +11,10 @@ import (
 // second would use up the budget with packets that are nearly empty. So a node is under load while members
 // keep changing, and its rounds with news about members follow other rules:
 //
-//   - A round costs the bytes that it sends. The budget is still GossipNodes full packets per GossipInterval.
-//   - A pause between rounds bounds the number of packets.
 //   - Each class of news has a queue of its own: see gossipQueue.fillByClass.
 //   - Joins and updates are sent less often, and as short records, to members that have announced flagShort.
+//   - Above manyMembers, a round costs only the bytes that it sends, and a pause between rounds bounds the number
+//     of packets. The budget is still GossipNodes full packets per GossipInterval.
 //
 // The broadcasts of the Delegate keep their own rounds and their own pace: see gossipRound.
 
@@ -34,22 +34,19 @@ type load struct {
 
 const (
 	// Load begins when loadBegins intervals of the budget are used up, and Core.changes is as far ahead of the
-	// time. Fresh news waits an eighth of an interval by then: see freshPause.
+	// time. Fresh news waits an eighth of an interval by then: see freshPause. Without countsBytes, load
+	// begins only when full packets have used up the whole budget.
 	loadBegins = freshBurst / 2
-
-	// In a cluster of fewer than earlyLoadFrom members news needs few steps, so fewer and later rounds do little harm.
-	// There load begins only when full packets have used up the whole budget.
-	earlyLoadFrom = 500
 
 	// Each change of a member adds changeWeight intervals to Core.changes, up to twice loadBegins. So load
 	// takes more than 2.5 changes a second by default, and lasts 6.4 s beyond the last one.
 	changeWeight = 2
 
-	// loadBurst is gossipBurst under load. It is larger, so that a load which begins with the budget used up
+	// loadBurst is gossipBurst with countsBytes. It is larger, so that a load which begins with the budget used up
 	// can send what waits: 16 rounds hold six short records each of some 300 members.
 	loadBurst = gossipBurst + 16
 
-	// Rounds follow one another after loadPausePercent percent of GossipInterval: 100 packets a second by default.
+	// With countsBytes, rounds follow one another after loadPausePercent percent of GossipInterval: 100 packets a second by default.
 	// Accusations and full packets do not wait for that. With them there are loadRounds per interval at most,
 	// after a burst of gossipBurst.
 	loadPausePercent = 15
@@ -73,7 +70,7 @@ func (c *Core) noteChange(now time.Time) {
 	c.endLoadIfOver(now)
 	c.changes = min(max(c.changes, at)+changeWeight*interval, at+2*loadBegins*interval)
 	used := loadBegins * interval
-	if c.table.len() < earlyLoadFrom {
+	if !c.countsBytes() {
 		used = (gossipBurst - 2) * interval
 	}
 	if c.load != nil || !c.mayBeLoaded() || c.changes-at < loadBegins*interval || c.pacer.paid.Sub(now) < used {
@@ -132,8 +129,15 @@ func (c *Core) cutShort(now time.Time, class class) (headStart int) {
 	return headStart
 }
 
-// cutLimit returns cutTransmits, or more if RetransmitMult is above its default of 4.
-func (c *Core) cutLimit() int { return max(cutTransmits, c.p.RetransmitMult+c.p.RetransmitMult/2) }
+// cutLimit returns cutTransmits, or more if RetransmitMult is above its default of 4. Without countsBytes it is half
+// as much again: news is slower there, so it often meets a change of the pattern, and would then miss a member.
+func (c *Core) cutLimit() int {
+	limit := max(cutTransmits, c.p.RetransmitMult+c.p.RetransmitMult/2)
+	if !c.countsBytes() {
+		limit += limit / 2
+	}
+	return limit
+}
 
 // missesAreRepaired reports whether push/pulls are on, and 99 % of the members present have announced flagShort.
 // Only these members have extra rounds of push/pull under load: see expectMisses.
@@ -151,9 +155,23 @@ func (c *Core) missesAreRepaired(now time.Time) bool {
 	return l.repaired && c.p.PushPullInterval > 0
 }
 
+// countsBytes reports whether a round under load costs only its bytes. In a smaller cluster each round costs a whole
+// interval, as without load. So a node sends no more packets there, and news takes about half a second.
+func (c *Core) countsBytes() bool { return c.table.live() > manyMembers }
+
 // wakeLoad is wakeGossip under load.
 func (c *Core) wakeLoad(now time.Time) {
+	if t, due := &c.load.timer, c.nextLoadRound(now); !t.Scheduled() || due.Before(t.At()) {
+		c.timers.Set(now, t, due)
+	}
+}
+
+// nextLoadRound is nextRound under load.
+func (c *Core) nextLoadRound(now time.Time) time.Time {
 	l, interval := c.load, c.p.GossipInterval
+	if !c.countsBytes() {
+		return c.nextRound(now, l.last, l.full)
+	}
 	pause := interval // for repeats, which later news is likely to take along
 	switch {
 	case c.pacer.crashRounds > 0, c.gossip.of(classAccusation).LeastSent() == 0:
@@ -167,10 +185,7 @@ func (c *Core) wakeLoad(now time.Time) {
 	}
 	due := maxTime(l.last.Add(pause), now.Add(interval/gossipBatch))
 	due = maxTime(due, c.pacer.budget().Add(-(loadBurst-1)*interval))
-	due = maxTime(due, l.packetsPaid.Add(-gossipBurst*interval/loadRounds))
-	if !l.timer.Scheduled() || due.Before(l.timer.At()) {
-		c.timers.Set(now, &l.timer, due)
-	}
+	return maxTime(due, l.packetsPaid.Add(-gossipBurst*interval/loadRounds))
 }
 
 // loadRound sends a round of news about members under load.
@@ -209,8 +224,11 @@ func (c *Core) loadRound(now time.Time) {
 		l.full, l.fresh = d.Hi-d.Lo < waiting, false
 	}
 	l.last, l.packetsPaid = now, maxTime(l.packetsPaid, now).Add(interval/loadRounds)
-	share := min(1, float64(bytes)/float64(c.p.GossipNodes)/float64(max(1, c.p.PacketRoom)))
-	c.pacer.pay(now, time.Duration(share*float64(interval)), (loadBurst-1+gossipOverdraft)*interval)
+	share, burst := 1.0, time.Duration(gossipBurst)
+	if c.countsBytes() {
+		share, burst = min(1, float64(bytes)/float64(c.p.GossipNodes)/float64(max(1, c.p.PacketRoom))), loadBurst
+	}
+	c.pacer.pay(now, time.Duration(share*float64(interval)), (burst-1+gossipOverdraft)*interval)
 	c.pacer.countRound(limit / c.p.GossipNodes)
 	if c.gossip.len() > 0 {
 		c.wakeLoad(now)

@@ -123,15 +123,17 @@ func TestLoadKeepsToBytesAndPackets(t *testing.T) {
 	const budget = 5 * 3 * 1393 // bytes a second
 	for _, tt := range []struct {
 		name           string
-		rate           int
+		members, rate  int
 		accusations    bool
 		packets, bytes int // a second, at most
 	}{
-		{"a steady flow", 100, false, 100, budget},
-		{"too much", 300, false, 100, budget},
-		{"constant accusations", 100, true, 120, budget},
+		{"a steady flow", 1100, 100, false, 100, budget},
+		{"too much", 1100, 300, false, 100, budget},
+		{"constant accusations", 1100, 100, true, 120, budget},
+		{"1,000 members", 999, 100, false, 15, budget},
+		{"1,000 members and constant accusations", 999, 100, true, 15, budget},
 	} {
-		b := newLoadBench(t, 600, 0, nil)
+		b := newLoadBench(t, tt.members, 0, nil)
 		minute := func() {
 			for i := range 6000 {
 				if b.flow(tt.rate, 8, 10*time.Millisecond); tt.accusations && i%4 == 0 {
@@ -153,7 +155,7 @@ func TestLoadTakesSteadyChanges(t *testing.T) {
 	for _, tt := range []struct {
 		members, rate int
 		want          bool
-	}{{600, 2, false}, {600, 10, true}, {64, 10, false}, {64, 100, true}, {30, 100, false}} {
+	}{{1100, 2, false}, {1100, 10, true}, {999, 10, false}, {999, 30, true}, {64, 10, false}, {64, 100, true}, {30, 100, false}} {
 		b := newLoadBench(t, tt.members, 0, nil)
 		if b.flow(tt.rate, 8, 30*time.Second); b.load != nil != tt.want {
 			t.Errorf("%+v: the opposite", tt)
@@ -173,13 +175,13 @@ func TestOnlyRepairedJoinsAndUpdatesAreCutShort(t *testing.T) {
 		want   int
 	}{
 		{"all read short records", 0, nil, 6},
-		{"one in a hundred does not", 6, nil, 6},
-		{"more do not", 7, nil, 16},
-		{"no push/pulls", 0, func(p *Params) { p.PushPullInterval = 0 }, 16},
+		{"one in a hundred does not", 11, nil, 6},
+		{"more do not", 12, nil, 17},
+		{"no push/pulls", 0, func(p *Params) { p.PushPullInterval = 0 }, 17},
 		{"RetransmitMult 8", 0, func(p *Params) { p.RetransmitMult = 8 }, 12},
-		{"RetransmitMult 1", 0, func(p *Params) { p.RetransmitMult = 1 }, 4},
+		{"RetransmitMult 1", 0, func(p *Params) { p.RetransmitMult = 1 }, 5},
 	} {
-		b := newLoadBench(t, 600, tt.old, tt.change)
+		b := newLoadBench(t, 1100, tt.old, tt.change)
 		b.flow(10, 8, 5*time.Second)
 		for _, name := range []string{"m12", "m13", "m14"} {
 			b.table.named(name).incarnation = 5
@@ -213,7 +215,7 @@ func TestOnlyRepairedJoinsAndUpdatesAreCutShort(t *testing.T) {
 
 func TestNewsThatIsCutShortBringsAPushPull(t *testing.T) {
 	for old, want := range map[int]bool{0: true, 300: false} {
-		b := newLoadBench(t, 600, old, nil)
+		b := newLoadBench(t, 1100, old, nil)
 		b.timers.Set(b.now, &b.pushPullTimer, b.now.Add(time.Hour))
 		if b.flow(10, 8, 15*time.Second); b.LastDial() > 0 != want {
 			t.Errorf("%d old members: %d streams", old, b.LastDial())
@@ -222,7 +224,7 @@ func TestNewsThatIsCutShortBringsAPushPull(t *testing.T) {
 }
 
 func TestShortRecordsGoOnlyToMembersThatReadThem(t *testing.T) {
-	b := newLoadBench(t, 600, 300, nil)
+	b := newLoadBench(t, 1100, 300, nil)
 	if b.flow(1, 8, 10*time.Second); len(b.short) > 0 {
 		t.Errorf("short records without load: %v", b.short)
 	}
@@ -238,7 +240,7 @@ func TestShortRecordsGoOnlyToMembersThatReadThem(t *testing.T) {
 }
 
 func TestNoClassStarvesUnderLoad(t *testing.T) {
-	b := newLoadBench(t, 600, 0, nil)
+	b := newLoadBench(t, 1100, 0, nil)
 	b.flow(500, 100, 10*time.Second)
 	b.count()
 	b.accuse(1)
@@ -249,7 +251,7 @@ func TestNoClassStarvesUnderLoad(t *testing.T) {
 		b.accuse(i)
 	}
 	b.queueDead(b.now, b.table.named("m290"), "me")
-	b.handleAlive(b.now, b.record(600, 1, MaxMeta))
+	b.handleAlive(b.now, b.record(1100, 1, MaxMeta))
 	update := b.update(291, MaxMeta)
 	b.count()
 	for b.packets < 60 {
@@ -259,8 +261,8 @@ func TestNoClassStarvesUnderLoad(t *testing.T) {
 	for i := 2; i < 290; i++ {
 		accusations += b.sent[fmt.Sprint("suspect m", i)]
 	}
-	if b.sent["dead m290"] == 0 || b.sent["alive m600 1"] == 0 || b.sent[update] == 0 || 35*accusations < b.bytes/2 {
-		t.Errorf("%d accusations, %d deaths, %d joins and %d updates in %d bytes", accusations, b.sent["dead m290"], b.sent["alive m600 1"], b.sent[update], b.bytes)
+	if b.sent["dead m290"] == 0 || b.sent["alive m1100 1"] == 0 || b.sent[update] == 0 || 35*accusations < b.bytes/2 {
+		t.Errorf("%d accusations, %d deaths, %d joins and %d updates in %d bytes", accusations, b.sent["dead m290"], b.sent["alive m1100 1"], b.sent[update], b.bytes)
 	}
 }
 
@@ -283,7 +285,7 @@ func TestLongQueuesLoseWhatWasSentThreeTimes(t *testing.T) {
 }
 
 func TestLoadLeavesTheDelegateItsPace(t *testing.T) {
-	b := newLoadBench(t, 600, 0, func(p *Params) { p.UserGossip = true })
+	b := newLoadBench(t, 1100, 0, func(p *Params) { p.UserGossip = true })
 	b.flow(100, 8, time.Second)
 	b.count()
 	if b.flow(100, 8, 10*time.Second); b.userRounds < 49 || b.userRounds > 51 {
@@ -292,7 +294,7 @@ func TestLoadLeavesTheDelegateItsPace(t *testing.T) {
 }
 
 func TestPingsCarryAllNewsWhenGossipIsSwitchedOffUnderLoad(t *testing.T) {
-	b := newLoadBench(t, 600, 0, nil)
+	b := newLoadBench(t, 1100, 0, nil)
 	b.flow(100, 8, time.Second)
 	update, p := b.update(1, 8), b.p
 	p.GossipInterval = 0

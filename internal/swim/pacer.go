@@ -84,11 +84,11 @@ func (p *pacer) nextFull(now time.Time, interval time.Duration) time.Time {
 	return maxTime(p.budget().Add(-(gossipBurst-1)*interval), now.Add(interval/gossipBatch))
 }
 
-// next returns when the next round with news about members is due.
-func (p *pacer) next(now time.Time, interval time.Duration) time.Time {
-	due := p.last.Add(repeatPause * interval)
+// next returns when the next round with news about members is due, after the one at last.
+func (p *pacer) next(now, last time.Time, interval time.Duration) time.Time {
+	due := last.Add(repeatPause * interval)
 	if p.fresh > 0 {
-		due = p.last.Add(freshPause(p.budget().Sub(p.last), interval, freshBurst))
+		due = last.Add(freshPause(p.budget().Sub(last), interval, freshBurst))
 	}
 	return maxTime(due, p.nextFull(now, interval))
 }
