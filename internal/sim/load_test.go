@@ -140,6 +140,27 @@ func TestLoadAddsNoPackets(t *testing.T) {
 	}
 }
 
+// An update that is still on its way when its process dies is no sign of life.
+func TestCrashJustAfterAnUpdate(t *testing.T) {
+	testkit.Slow(t)
+	for _, rate := range []int{0, 10, 100} {
+		c, gone := warmCluster(64, 1, fixedLink, nil), map[*Node]bool{}
+		c.changeSteadily(c.Nodes[8:], rate, 100, 20*time.Second, func(*Node) {})
+		c.Run(8 * time.Second)
+		for i, n := range c.Nodes[:8] {
+			after := []time.Duration{8, 30, 100, 300}[i%4] * time.Millisecond
+			c.updateMeta(n, 100)
+			c.Run(after)
+			c.kill(n)
+			gone[n] = true
+			c.Run(time.Second)
+			if know, of := c.knowGone(gone, n); know < of {
+				t.Errorf("%d changes a second, killed %v after an update: %d of %d members know after a second", rate, after, know, of)
+			}
+		}
+	}
+}
+
 // Updates that take many packets miss nobody, although each is sent only six times.
 func TestBurstUnderLoad(t *testing.T) {
 	testkit.Slow(t)
@@ -174,6 +195,8 @@ func TestFaultsUnderLoad(t *testing.T) {
 	c := New(Options{Nodes: 40, Seed: 1, Link: LocalLink, Warm: true, Check: true, Params: func(p *swim.Params) { p.UserGossip = true }})
 	c.changeSteadily(c.Nodes[2:], 100, 100, 6*time.Second, func(*Node) {})
 	c.Run(4 * time.Second)
+	c.updateMeta(c.Nodes[0], 100)
+	c.Run(10 * time.Millisecond)
 	c.kill(c.Nodes[0])
 	c.leave(c.Nodes[1])
 	c.Run(time.Second)

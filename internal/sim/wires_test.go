@@ -406,6 +406,19 @@ func TestOneResetWireBuriesNobody(t *testing.T) {
 	}
 }
 
+// A member that a firewall cuts off calls out. That is a sign of life, even if it brings new metadata too.
+func TestCallOutWithAnUpdateBuriesNobody(t *testing.T) {
+	for after := time.Duration(0); after < 100*time.Millisecond; after += 4 * time.Millisecond {
+		c := warmCluster(8, uint64(after), fixedLink, nil)
+		left := c.countLeaves()
+		c.Schedule(Fault{At: c.Net.Now(), Verb: "reject", Nodes: []int{1}, Share: 1, Lasts: 3 * time.Second})
+		c.After(after, func() { c.updateMeta(c.Nodes[1], 8) })
+		if c.Run(5 * time.Second); len(left) > 0 {
+			t.Errorf("update after %v: reported as gone: %v", after, left)
+		}
+	}
+}
+
 // When half of the members seem to crash, a firewall may be the reason.
 func TestManyCrashesTakeTheOrdinaryTime(t *testing.T) {
 	c := warmCluster(32, 0, fixedLink, nil)

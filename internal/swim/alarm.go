@@ -21,7 +21,8 @@ import (
 // that a proxy accepts its streams. A process that is frozen or cut off breaks no wire.
 //
 // Only witnesses decide this early. The other members hear an ordinary accusation and an ordinary
-// verdict, and take their last look. Any sign of life ends an alarm.
+// verdict, and take their last look. Any sign of life ends an alarm. An update of metadata is
+// none, because gossip may bring it after the crash: see resumesAlarm.
 
 const (
 	// alarmIntervals is how many ProbeIntervals a member may be silent after its wires broke.
@@ -55,6 +56,7 @@ type alarm struct {
 	look
 	incarnation uint32    // the member's when the alarm began; the accusation names it
 	broken      bool      // a wire to the member broke; false if testify raised the alarm
+	resumed     bool      // see resumeAlarm
 	witness     bool      // this node has accused the member
 	refusals    int       // streams that were refused
 	tried       time.Time // when the last ping was sent
@@ -98,6 +100,38 @@ func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
 	c.alarms.active = append(c.alarms.active, a)
 	c.startLook(now, &a.look, m, a)
 	c.scheduleAlarm(now, a)
+}
+
+// resumesAlarm reports whether the broken wire to m still counts if m has reached a higher incarnation by
+// updates. It does during the alarm, and for alarmTime after the verdict. A member that has called out
+// is callOutStep or more ahead, and lives.
+func (c *Core) resumesAlarm(now time.Time, m *member, incarnation uint32) bool {
+	if incarnation <= m.incarnation || incarnation-m.incarnation >= callOutStep {
+		return false
+	}
+	a := c.alarmAbout(m)
+	return a != nil && a.broken || m.details().witnessed && c.table.stateAge(now, m) < c.p.alarmTime()
+}
+
+// resumeAlarm raises an alarm about the new incarnation of m. The evidence against the old one does not count,
+// because the news may come from a new process.
+func (c *Core) resumeAlarm(now time.Time, m *member) {
+	if !c.mayAsk(now, m) {
+		return
+	}
+	c.raiseAlarm(now, m, false)
+	if a := c.alarmAbout(m); a != nil {
+		a.broken, a.resumed = true, true
+	}
+}
+
+// hurryUpdate lets a queued update of m travel like the news of a crash, because a witness has accused an older
+// incarnation. The members that have the update ignore that witness until it has the update too.
+func (c *Core) hurryUpdate(now time.Time, m *member) {
+	if m.news != nil && m.news.Value.class == classUpdate {
+		c.pacer.crashRounds = max(c.pacer.crashRounds, c.freshRounds(now))
+		c.queueAlive(now, m)
+	}
 }
 
 // scheduleAlarm sets the time of the next ping. One is sent when a verdict becomes possible.
@@ -303,15 +337,15 @@ func (c *Core) signOfLife(now time.Time, m *member) {
 	}
 }
 
-// alarmAnswered ends an alarm because the member lives. After a refusal the alarm was no false
-// one: a new process has started.
+// alarmAnswered ends an alarm because the member lives. After a refusal, or if it was resumed, the alarm was
+// no false one: a new process has started.
 func (c *Core) alarmAnswered(now time.Time, a *alarm) {
 	c.endAlarm(a.member)
 	if !a.broken {
 		return
 	}
 	c.note(now, a.member, Evidence{Kind: EvidenceAck, D: now.Sub(a.began)})
-	if a.refusals > 0 {
+	if a.refusals > 0 || a.resumed {
 		return
 	}
 	at := c.alarms.falseAt[:]

@@ -47,6 +47,7 @@ type details struct {
 	hidden    bool       // users are not told about the member
 	unheard   bool       // read with Core.heard
 	shared    bool       // other members have these details too: see setUnheard
+	witnessed bool       // the member was declared dead during an alarm for a broken wire: see resumesAlarm
 	greeted   bool       // the member is unheard and has got a ping: see greet
 }
 

@@ -196,6 +196,12 @@ func (n *newcomers) admit(now time.Time, most int) bool {
 // alive makes m alive, or updates it, as the message says. The caller has checked that
 // the message is valid and new.
 func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
+	old, flags := m.node, flagsOf(a.Vsn)
+	metaChanged := !slices.Equal(a.Meta, old.Meta)
+	resume := metaChanged && c.resumesAlarm(now, m, a.Incarnation)
+	if m.details().witnessed {
+		m.editDetails(func(r *details) { r.witnessed = false })
+	}
 	c.endAlarm(m)
 	c.accusationEnded(now, m, false)
 	c.endSuspicion(m)
@@ -210,8 +216,6 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	c.trace(TraceEvent{Kind: TraceAlive})
 	c.noteKey(m, a.Vsn)
 	m.keepForeignVersions(a.Vsn)
-	old, flags := m.node, flagsOf(a.Vsn)
-	metaChanged := !slices.Equal(a.Meta, old.Meta)
 	if old.wired() && (old.State != Alive || !metaChanged) {
 		c.noteRefutation(now, m)
 	}
@@ -264,6 +268,9 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	}
 	c.notify(kind, m, was)
 	c.askNewcomer(now, m)
+	if resume && !moved {
+		c.resumeAlarm(now, m)
+	}
 }
 
 // handleSuspect handles another member's accusation.
@@ -282,6 +289,9 @@ func (c *Core) handleSuspect(now time.Time, s *wire.Suspect) {
 		return
 	}
 	if s.Incarnation < m.incarnation {
+		if s.Ended {
+			c.hurryUpdate(now, m)
+		}
 		c.oldAccusation(now, m, s.From)
 		return
 	}
@@ -321,6 +331,7 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 		c.refute(now, a.incarnation, "suspect", a.from)
 		return
 	}
+	resume := a.witness && c.resumesAlarm(now, m, a.incarnation) // that witness has got an update first
 	c.endOldSuspicion(now, m, a.incarnation)
 	if m.details().departure != nil {
 		return // m is leaving, so its silence proves nothing
@@ -340,6 +351,9 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 	}
 	if a.witness {
 		c.addWitness(now, m, a.from)
+	}
+	if resume {
+		c.resumeAlarm(now, m)
 	}
 }
 
@@ -486,6 +500,9 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 	}
 	if !sp.declaredDead {
 		c.queueDead(now, m, c.p.Name)
+	}
+	if a := c.alarmAbout(m); a != nil && a.broken {
+		m.editDetails(func(r *details) { r.witnessed = true })
 	}
 	c.endAlarm(m)
 	c.accusationEnded(now, m, true)

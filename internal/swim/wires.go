@@ -32,6 +32,10 @@ const (
 
 	// maxCallOuts is how often broken wires can make this node call out in one ProbeInterval.
 	maxCallOuts = 2
+
+	// A call-out raises the incarnation by callOutStep. So a witness can tell it from an update, even if it
+	// brings new metadata too: see resumesAlarm.
+	callOutStep = 16
 )
 
 // wireEnd is this node's end of a wire.
@@ -264,10 +268,10 @@ func (c *Core) callOutToNeighbours(now time.Time) {
 		crashed := a != nil && a.refusals > 0 && sp != nil && len(sp.witnesses) > 1
 		return crashed || b.member.gone() || now.Sub(b.at) > c.p.alarmTime()+c.p.ProbeTimeout
 	})
-	if roomAbove(now, c.incarnation) < ownRoom {
+	if roomAbove(now, c.incarnation) < ownRoom+callOutStep-1 {
 		return // wires can break faster than the limit of incarnations rises
 	}
-	if len(w.broken) < max(1, c.witnessesNeeded()) || w.callOuts == maxCallOuts || c.leaving || !c.renew(0) {
+	if len(w.broken) < max(1, c.witnessesNeeded()) || w.callOuts == maxCallOuts || c.leaving || !c.renew(c.incarnation+callOutStep-1) {
 		return
 	}
 	w.callOuts++
