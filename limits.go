@@ -30,7 +30,7 @@ const (
 	// ones included, because refusing a message takes time too. Members send up to 257.
 	packetMessages = 1024
 
-	// packetPings bounds the pings and indirect pings of one packet, because this node
+	// packetPings bounds the pings, indirect pings, offers and requests of one packet, because this node
 	// sends a packet for each, and the sender decides where to. Members send one.
 	packetPings = 4
 

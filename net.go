@@ -351,7 +351,7 @@ func (r *packetReader) addToBatch(kind wire.Type, body []byte) (err error) {
 // asks the PingDelegate what to add to the ack.
 func (r *packetReader) prepare(in *swim.Message) (keep bool, err error) {
 	switch in.Type {
-	case wire.TypePing, wire.TypeIndirectPing:
+	case wire.TypePing, wire.TypeIndirectPing, wire.TypeShortAlive: // the last is an offer or a request
 		if r.pings++; r.pings > packetPings {
 			return false, errTooManyPings
 		}

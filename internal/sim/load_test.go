@@ -15,7 +15,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-var loadFlag = flag.String("sim.load", "", "`members,changes a second,bytes of metadata,percent lost,seconds` for TestLoadOnDemand")
+var loadFlag = flag.String("sim.load", "", "`members,changes a second,bytes of metadata,percent lost,seconds before,seconds measured` for TestLoadOnDemand")
 
 var restartFlag = flag.String("sim.restart", "", "`members,killed` for TestRestartOfManyOnDemand")
 
@@ -140,6 +140,15 @@ func TestLoadAddsNoPackets(t *testing.T) {
 	}
 }
 
+// Each member receives large metadata about once, also if offers, requests and answers are lost.
+func TestLargeMetadataUnderLoad(t *testing.T) {
+	testkit.Slow(t)
+	r := steadyLoad{members: 200, rate: 10, meta: 500, loss: 0.05, settle: 10 * time.Second, lasts: 5 * time.Second}.run()
+	if r.all > time.Second || r.missed > r.changes/10 || r.bytes > 1.5*10*500 {
+		t.Error(r)
+	}
+}
+
 // An update that is still on its way when its process dies is no sign of life.
 func TestCrashJustAfterAnUpdate(t *testing.T) {
 	testkit.Slow(t)
@@ -192,8 +201,13 @@ func (c *Cluster) missedNews() (missed int) {
 // All rules of the simulator hold while members crash and leave under more load than gossip can carry.
 func TestFaultsUnderLoad(t *testing.T) {
 	testkit.Slow(t)
+	t.Run("sent", func(t *testing.T) { testFaultsUnderLoad(t, 100) })
+	t.Run("offered", func(t *testing.T) { testFaultsUnderLoad(t, 150) })
+}
+
+func testFaultsUnderLoad(t *testing.T, meta int) {
 	c := New(Options{Nodes: 40, Seed: 1, Link: LocalLink, Warm: true, Check: true, Params: func(p *swim.Params) { p.UserGossip = true }})
-	c.changeSteadily(c.Nodes[2:], 100, 100, 6*time.Second, func(*Node) {})
+	c.changeSteadily(c.Nodes[2:], 100, meta, 6*time.Second, func(*Node) {})
 	c.Run(4 * time.Second)
 	c.updateMeta(c.Nodes[0], 100)
 	c.Run(10 * time.Millisecond)
@@ -218,11 +232,11 @@ func TestLoadOnDemand(t *testing.T) {
 		t.Skip("needs -sim.load")
 	}
 	var l steadyLoad
-	var seconds int
-	if _, err := fmt.Sscanf(*loadFlag, "%d,%d,%d,%g,%d", &l.members, &l.rate, &l.meta, &l.loss, &seconds); err != nil {
+	var settle, seconds int
+	if _, err := fmt.Sscanf(*loadFlag, "%d,%d,%d,%g,%d,%d", &l.members, &l.rate, &l.meta, &l.loss, &settle, &seconds); err != nil {
 		t.Fatal(err)
 	}
-	l.loss, l.settle, l.lasts = l.loss/100, time.Second, time.Duration(seconds)*time.Second
+	l.loss, l.settle, l.lasts = l.loss/100, time.Duration(settle)*time.Second, time.Duration(seconds)*time.Second
 	t.Log(l.run())
 }
 

@@ -76,32 +76,45 @@ func (c *Core) announcedUpdate() bool {
 	return !c.leaving && c.announced.Sub(c.accusedAt) > c.p.ProbeInterval
 }
 
-// fillByClass is fill for an empty datagram under load. It takes news from the classes of
-// inOrder(first), one after the other. If short is set, it writes joins and updates as short records.
-func (q *gossipQueue) fillByClass(fx *Effects, first class, overhead, room, limit int, short bool) (used int) {
+// fillByClass is fill for the last datagram under load, which is empty and goes to m. It takes news from the classes of
+// inOrder(first), one after the other. If m reads short records, it gets joins and updates in that form, or an offer
+// of them. fillByClass returns the bytes that it has used, and whether some news had no room.
+func (c *Core) fillByClass(m *member, first class, limit int) (used int, full bool) {
+	q, room := &c.gossip, c.p.PacketRoom
+	waiting := q.len()
+	share := 0 // of the packet, for each piece of news
+	if !c.countsBytes() {
+		share = room / waiting // the packet is paid for in any case
+	}
 	for _, class := range inOrder(first) {
-		queue := q.of(class)
-		// The queue knows the length of the long form. So it chooses again for the room that short records leave.
+		queue, short := q.of(class), class >= classJoin && m.node.readsShort()
+		// The queue knows the length of the long form. So it chooses again for the room that shorter forms leave.
 		var taken *transmit.Entry[news]
 		for used == 0 || used < room {
-			chosen, _ := queue.Next(overhead, room-used, used == 0)
+			chosen, _ := queue.Next(wire.CompoundPartLen, room-used, used == 0)
 			if chosen == nil {
 				break
 			}
-			for chosen != nil {
+			for ; chosen != nil; waiting-- {
 				e := chosen
 				chosen, e.Next, taken = e.Next, taken, e
-				used += overhead + fx.add(&e.Value, short && class >= classJoin)
+				if short && c.mayOffer(&e.Value, share) {
+					used += c.addToOffer(&e.Value)
+				} else {
+					used += wire.CompoundPartLen + c.fx.add(&e.Value, short)
+				}
 			}
 		}
 		for taken != nil {
 			e := taken
 			if taken = e.Next; queue.Sent(e, limit) {
-				q.finish(fx, e)
+				q.finish(c.fx, e)
 			}
 		}
 	}
-	return used
+	c.fx.Datagrams[len(c.fx.Datagrams)-1].Hi = len(c.fx.Msgs)
+	c.attachOffer(m)
+	return min(room, used), waiting > 0
 }
 
 // shed drops the joins and updates that have been sent this often, and reports whether there were any.

@@ -4,15 +4,15 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
-	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // The pacer counts rounds, and each piece of news takes two. That suits a quiet cluster, but a few changes a
 // second would use up the budget with packets that are nearly empty. So a node is under load while members
 // keep changing, and its rounds with news about members follow other rules:
 //
-//   - Each class of news has a queue of its own: see gossipQueue.fillByClass.
+//   - Each class of news has a queue of its own: see fillByClass.
 //   - Joins and updates are sent less often, and as short records, to members that have announced flagShort.
+//     Large ones are only offered: see offer.go.
 //   - Above manyMembers, a round costs only the bytes that it sends, and a pause between rounds bounds the number
 //     of packets. The budget is still GossipNodes full packets per GossipInterval.
 //
@@ -21,6 +21,7 @@ import (
 // load is the state of gossip under load.
 type load struct {
 	queues      laterQueues
+	offers      offers
 	timer       deadline.Item[any] // of the next round
 	last        time.Time          // when the last round was sent
 	packetsPaid time.Time          // moves on by GossipInterval/loadRounds with each round
@@ -209,30 +210,32 @@ func (c *Core) loadRound(now time.Time) {
 	}
 	bytes := 0
 	for _, m := range targets {
-		waiting := c.gossip.len()
-		if waiting == 0 {
+		if c.gossip.len() == 0 {
 			break
 		}
 		first := c.firstClass()
 		if p := c.loadTarget(now, first, limit); p != nil {
 			m = p
 		}
-		d := Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Checksum: m.node.PMax >= 5}
-		bytes += min(c.p.PacketRoom, c.gossip.fillByClass(c.fx, first, wire.CompoundPartLen, c.p.PacketRoom, limit, m.node.readsShort()))
-		d.Hi = len(c.fx.Msgs)
-		c.fx.Datagrams = append(c.fx.Datagrams, d)
-		l.full, l.fresh = d.Hi-d.Lo < waiting, false
+		c.fx.Datagrams = append(c.fx.Datagrams, Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Checksum: m.node.PMax >= 5})
+		used, full := c.fillByClass(m, first, limit)
+		bytes, l.full, l.fresh = bytes+used, full, false
 	}
 	l.last, l.packetsPaid = now, maxTime(l.packetsPaid, now).Add(interval/loadRounds)
-	share, burst := 1.0, time.Duration(gossipBurst)
+	cost, burst := interval, time.Duration(gossipBurst)
 	if c.countsBytes() {
-		share, burst = min(1, float64(bytes)/float64(c.p.GossipNodes)/float64(max(1, c.p.PacketRoom))), loadBurst
+		cost, burst = min(interval, c.costOf(bytes)), loadBurst
 	}
-	c.pacer.pay(now, time.Duration(share*float64(interval)), (burst-1+gossipOverdraft)*interval)
+	c.pacer.pay(now, cost, (burst-1+gossipOverdraft)*interval)
 	c.pacer.countRound(limit / c.p.GossipNodes)
 	if c.gossip.len() > 0 {
 		c.wakeLoad(now)
 	}
+}
+
+// costOf returns how much of the budget some bytes use up.
+func (c *Core) costOf(bytes int) time.Duration {
+	return time.Duration(float64(c.p.GossipInterval) * float64(bytes) / float64(max(1, c.p.GossipNodes*c.p.PacketRoom)))
 }
 
 // firstClass returns the class that fills the next packet first. That is classAccusation for half of the

@@ -21,6 +21,12 @@ type loadBench struct {
 	packets, bytes, userRounds int
 	sent                       map[string]int // by what, such as "alive m1 2"
 	short                      map[string]int // short records, by receiver
+	offered                    []sentOffer
+}
+
+type sentOffer struct {
+	to     string
+	number uint32
 }
 
 func newLoadBench(t *testing.T, members, old int, change func(*Params)) *loadBench {
@@ -58,6 +64,7 @@ func (b *loadBench) update(i, meta int) string {
 
 func (b *loadBench) count() {
 	b.packets, b.bytes, b.userRounds, b.sent, b.short = 0, 0, 0, map[string]int{}, map[string]int{}
+	b.offered = nil
 }
 
 func (b *loadBench) pass(d time.Duration) {
@@ -84,6 +91,8 @@ func (b *loadBench) countPacket(to string, msgs [][]byte) {
 		switch m.Type {
 		case wire.TypeAlive:
 			b.sent[fmt.Sprintf("alive %s %d", m.Alive.Node, m.Alive.Incarnation)]++
+		case wire.TypeShortAlive:
+			b.offered = append(b.offered, sentOffer{to, m.Offer.Number})
 		case wire.TypeSuspect:
 			b.sent["suspect "+string(m.Suspect.Node)]++
 		case wire.TypeDead:

@@ -7,8 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Message is one decoded message. Of the seven fields at the end only the one for its
-// Type is set. An ack that answers an inquiry has Alive too. The bytes belong to the packet that
+// Message is one decoded message. Of the nine fields at the end only the one for its
+// Type is set; for TypeShortAlive that is Offer or Request. An ack that answers an inquiry has Alive too. The bytes belong to the packet that
 // contained the message.
 type Message struct {
 	Type       wire.Type
@@ -25,6 +25,8 @@ type Message struct {
 	Alive        wire.Alive
 	Suspect      wire.Suspect
 	Dead         wire.Dead
+	Offer        wire.Offer
+	Request      wire.Request
 }
 
 // Decode reads the body of a message, which follows its type byte. A short record becomes an alive message.
@@ -42,7 +44,14 @@ func (m *Message) Decode(t wire.Type, body []byte) (err error) {
 	case wire.TypeAlive:
 		_, err = m.Alive.Decode(body)
 	case wire.TypeShortAlive:
-		m.Type, err = wire.TypeAlive, m.Alive.DecodeShort(body)
+		switch {
+		case wire.IsOffer(body):
+			err = m.Offer.Decode(body)
+		case wire.IsRequest(body):
+			err = m.Request.Decode(body)
+		default:
+			m.Type, err = wire.TypeAlive, m.Alive.DecodeShort(body)
+		}
 	case wire.TypeSuspect:
 		_, err = m.Suspect.Decode(body)
 	case wire.TypeDead:
@@ -97,5 +106,11 @@ func (c *Core) Handle(now time.Time, m *Message) {
 		c.handleSuspect(now, &m.Suspect)
 	case wire.TypeDead:
 		c.handleDead(now, &m.Dead)
+	case wire.TypeShortAlive:
+		if m.Request.Wanted != 0 {
+			c.handleRequest(now, &m.Request)
+		} else {
+			c.handleOffer(now, &m.Offer)
+		}
 	}
 }

@@ -44,7 +44,7 @@ const (
 	TypeChecksum     Type = 12
 	TypeError        Type = 13
 	TypeWire         Type = 14 // on streams only, with the body of a Ping; v0.7.0 does not know it
-	TypeShortAlive   Type = 15 // in packets only, to members with FlagShort: see Alive.AppendShort
+	TypeShortAlive   Type = 15 // in packets only, to members with FlagShort: see Alive.AppendShort and Offer
 	TypeChallenge    Type = 16 // in encryption version 2 only; in a packet with the body of a Ping, on a stream without one
 	TypeProof        Type = 17 // answers a challenge in a packet; its body is the seal.Header of that packet
 	TypeLabel        Type = 244

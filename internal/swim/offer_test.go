@@ -1,0 +1,112 @@
+package swim
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// receive gives the core a message, and returns what it sends at once.
+func (b *loadBench) receive(msg []byte) (fx Effects) {
+	var m Message
+	if err := m.Decode(wire.Type(msg[0]), msg[1:]); err != nil {
+		b.t.Fatal(err)
+	}
+	b.Take(new(Effects))
+	b.Handle(b.now, &m)
+	b.Take(&fx)
+	return fx
+}
+
+func TestWhichRecordsAreOffered(t *testing.T) {
+	for _, tt := range []struct {
+		name                string
+		members, rate, meta int
+		tail                string
+		want                bool
+	}{
+		{"large", 1100, 20, offerAbove + 1, "", true},
+		{"small", 1100, 20, offerAbove, "", false},
+		{"without load", 1100, 1, MaxMeta, "", false},
+		{"with a key or an unknown tail", 1100, 20, MaxMeta, "x", false},
+		{"in a smaller cluster", 200, 20, MaxMeta, "", true},
+	} {
+		b := newLoadBench(t, tt.members, tt.members/4, nil)
+		for i := range 20 * tt.rate {
+			a := b.record(tt.members/2+i%100, uint32(2+i), tt.meta)
+			a.Vsn = append(a.Vsn, tt.tail...)
+			b.handleAlive(b.now, a)
+			b.pass(time.Second / time.Duration(tt.rate))
+		}
+		if len(b.offered) > 0 != tt.want || b.load != nil && len(b.load.offers.sent) > maxOffers {
+			t.Errorf("%s: %d offers", tt.name, len(b.offered))
+		}
+		for _, o := range b.offered {
+			if !b.table.named(o.to).node.readsShort() {
+				t.Fatalf("%s: %s got an offer", tt.name, o.to)
+			}
+		}
+	}
+}
+
+func TestOnlyAnOfferIsAnsweredAndOnlyOnce(t *testing.T) {
+	b := newLoadBench(t, 1100, 0, nil)
+	b.flow(20, MaxMeta, 5*time.Second)
+	b.pass(time.Second)
+	b.count()
+	for i := 1; i <= 5; i++ {
+		b.update(i, MaxMeta)
+	}
+	b.pass(10 * time.Millisecond)
+	o := b.offered[0] // of m5 to m1
+	b.accuse(1)
+	if fx := b.receive(wire.Request{Number: o.number + 1, Wanted: 1}.Append(nil)); len(fx.Datagrams) > 0 {
+		t.Error("a wrong number is answered")
+	}
+	request, paid := wire.Request{Number: o.number, Wanted: ^uint64(2)}.Append(nil), maxTime(b.pacer.paid, b.now)
+	fx := b.receive(request)
+	b.count()
+	for _, d := range fx.Datagrams {
+		if b.countPacket(d.To.Name, fx.Msgs[d.Lo:d.Hi]); d.To.Name != o.to {
+			t.Errorf("%s got the offer, and %s the answer", o.to, d.To.Name)
+		}
+	}
+	if got := fmt.Sprint(b.sent); got != "map[alive m2 2:1 alive m3 2:1 alive m5 2:1]" || b.packets != 2 {
+		t.Errorf("%s in %d packets", got, b.packets)
+	}
+	if cost := b.pacer.paid.Sub(paid); cost != b.costOf(b.bytes) || cost <= 0 {
+		t.Errorf("%d bytes have cost %v", b.bytes, cost)
+	}
+	if fx := b.receive(request); len(fx.Datagrams) > 0 {
+		t.Error("a request is answered twice")
+	}
+}
+
+func TestOffersCauseRequestsForNewsAtMembersOnly(t *testing.T) {
+	b := newLoadBench(t, 10, 1, func(p *Params) { p.off = 0 })
+	b.markGone(b.now, b.table.named("m3"), Dead)
+	b.now = b.now.Add(2 * heardAfter * b.p.ProbeInterval)
+	b.handleAlive(b.now, b.record(10, 1, 8))
+	records := wire.AppendOffered(wire.AppendOffered(nil, 1, "m1"), 2, "m2")
+	for _, name := range []string{"m3", "unknown", "me"} {
+		records = wire.AppendOffered(records, 1, name)
+	}
+	fx := b.receive(wire.Offer{Number: 7, From: []byte("m5"), Records: records}.Append(nil))
+	if want := (wire.Request{Number: 7, Wanted: 0b11110}).Append(nil); len(fx.Msgs) != 1 || string(fx.Msgs[0]) != string(want) || fx.Datagrams[0].To.Name != "m5" {
+		t.Errorf("sends %x", fx.Msgs)
+	}
+	for what, o := range map[string]wire.Offer{
+		"of known records":         {From: []byte("m5"), Records: wire.AppendOffered(nil, 1, "m1")},
+		"from a stranger":          {From: []byte("stranger"), Records: records},
+		"from v0.7.0":              {From: []byte("m0"), Records: records},
+		"from a dead member":       {From: []byte("m3"), Records: records},
+		"from an unheard member":   {From: []byte("m10"), Records: records},
+		"in the name of this node": {From: []byte("me"), Records: records},
+	} {
+		if fx := b.receive(o.Append(nil)); len(fx.Datagrams) > 0 {
+			t.Errorf("an offer %s is answered", what)
+		}
+	}
+}
