@@ -133,10 +133,9 @@ type Core struct {
 	dials       map[DialID]*pendingDial
 	lastDial    DialID
 	rounds      rounds
-	graves      map[uint32]grave // by graveKey
+	graves      map[uint32]grave // by member.rank
 	tablesSent  rate.Limiter     // to newcomers that could be referred
 	pushPulls   int              // periodic push/pulls in progress
-	stormPulls  int              // rounds that are to come soon: see noteStorm
 	syncedAgain bool             // the exchange that follows a join has been scheduled
 
 	// Members that failed, and how to tell them from those of other clusters.

@@ -25,8 +25,6 @@ const (
 	graveTime = 10 * time.Minute
 )
 
-func graveKey(name string) uint32 { return uint32(rankOf(name) >> 32) }
-
 // digGrave remembers m, unless m may have been invented, the table is not compared, or there is no room.
 // Only regular rounds forget graves, so a node without push/pulls digs none.
 func (c *Core) digGrave(now time.Time, m *member) {
@@ -36,12 +34,12 @@ func (c *Core) digGrave(now time.Time, m *member) {
 	if c.graves == nil {
 		c.graves = make(map[uint32]grave)
 	}
-	c.graves[graveKey(m.node.Name)] = grave{m.node.Name, m.incarnation, now.Sub(c.table.epoch)}
+	c.graves[m.rank] = grave{m.node.Name, m.incarnation, now.Sub(c.table.epoch)}
 }
 
 // isBuried reports whether a member of that name was reaped at that incarnation or a later one.
 func (c *Core) isBuried(name []byte, incarnation uint32) bool {
-	g, ok := c.graves[graveKey(string(name))]
+	g, ok := c.graves[shortRank(string(name))]
 	return ok && g.name == string(name) && incarnation <= g.incarnation
 }
 

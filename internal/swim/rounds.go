@@ -25,10 +25,15 @@ type rounds struct {
 	rested   time.Duration // no extra round begins earlier
 	cost     int32         // symbols and states of the round in progress
 	differed uint8         // elements in the last difference, maxFirstSymbols at most
-	wholes   uint8         // 0 unless a member has answered a hello with its table: see comparesNow
-	owed     uint8         // extra rounds that gossip has asked for
-	hasty    uint8         // how many of these follow one another quickly
-	extra    bool          // the round that is due or in progress is an extra one
+	wholes   uint8         // hellos in a row that were answered with a table, wholesEnough at most
+	unasked  uint8         // regular rounds in a row that have sent no hello because of that
+
+	// Gossip that cuts news short asks for rounds. Each field counts those that are still to come.
+	owed  uint8 // extra rounds: see expectMisses
+	hasty uint8 // extra rounds that follow one another quickly: see expectNewcomers
+	storm uint8 // regular rounds, which bring keys too: see noteStorm
+
+	extra bool // the round that is due or in progress is an extra one
 }
 
 const (
@@ -44,8 +49,9 @@ const (
 	// During a mass start, extra rounds come haste times as often, and may cost haste times as much.
 	haste = 10
 
-	// When members keep answering with their tables, only every helloEvery-th round tries to compare.
-	helloEvery = 4
+	// After wholesEnough members in a row have answered with their tables, only every helloEvery-th round tries to compare.
+	wholesEnough = 3
+	helloEvery   = 4
 )
 
 // pushPullRound begins a push/pull with a random member. A node that has left begins none,
@@ -59,7 +65,7 @@ func (c *Core) pushPullRound(now time.Time) {
 	r.owed, r.hasty = max(r.owed, 1)-1, max(r.hasty, 1)-1
 	if !r.extra {
 		d.Compare, nodes = c.comparesNow(), max(1, c.p.PushPullNodes)
-		c.stormPulls = max(0, c.stormPulls-1)
+		r.storm = max(r.storm, 1) - 1
 		c.table.trimSketch()
 		c.gossip.trim()
 		c.forgetGraves(now)
@@ -97,19 +103,15 @@ func (c *Core) compares() bool { return c.table.live() > pushPullScale || c.p.Al
 
 // comparesNow reports whether the regular round that begins is a comparison. Keys are no part of a view,
 // so a node that lacks some needs a whole table.
-//
-// After a member has answered a hello with its table, rounds.wholes counts the regular rounds, until Compared
-// resets it. Two more rounds compare, and then every helloEvery-th. The count then cycles from 5 to 8.
 func (c *Core) comparesNow() bool {
 	r := &c.rounds
-	if r.wholes > 0 {
-		if r.wholes++; r.wholes > 2*helloEvery {
-			r.wholes -= helloEvery
-		}
+	if r.wholes == wholesEnough && r.unasked < helloEvery-1 {
+		r.unasked++
+		return false
 	}
+	r.unasked = 0
 	lacksKey := func(m *member) bool { return m != c.self && !m.gone() && !c.keyed(m) }
-	return c.compares() && (r.wholes < helloEvery || r.wholes == 2*helloEvery-1) &&
-		!(c.p.Identity.On && (c.stormPulls > 0 || slices.ContainsFunc(c.table.all, lacksKey)))
+	return c.compares() && !(c.p.Identity.On && (r.storm > 0 || slices.ContainsFunc(c.table.all, lacksKey)))
 }
 
 // Compared handles the end of a Comparison that this node has begun. The shell calls it before Dialed.
@@ -122,7 +124,7 @@ func (c *Core) Compared(x *Comparison) {
 	case TooDifferent:
 		r.wholes, r.cost, r.extra = 0, int32(c.table.len()), false // whole tables follow, with the user state
 	case WholeTable:
-		r.wholes = max(r.wholes, 1)
+		r.wholes = min(r.wholes+1, wholesEnough)
 	}
 }
 

@@ -22,18 +22,18 @@ const (
 
 // noteStorm reports whether many members join at once. If so, it asks for push/pulls.
 func (c *Core) noteStorm(now time.Time) bool {
-	lasts := c.stormPulls == stormPulls // until the first push/pull, even if the queue is short for a moment
+	lasts := c.rounds.storm == stormPulls // until the first push/pull, even if the queue is short for a moment
 	if c.p.PushPullInterval <= 0 || !lasts && c.gossip.len() < max(stormNews, c.table.len()/stormShare) {
 		return false
 	}
-	c.stormPulls = stormPulls
+	c.rounds.storm = stormPulls
 	c.hurryPushPull(now)
 	return true
 }
 
 // hurryPushPull brings the next round forward if a storm has asked for one.
 func (c *Core) hurryPushPull(now time.Time) {
-	if t := &c.pushPullTimer; c.stormPulls > 0 && t.Scheduled() && t.At().After(now.Add(2*stormPause)) {
+	if t := &c.pushPullTimer; c.rounds.storm > 0 && t.Scheduled() && t.At().After(now.Add(2*stormPause)) {
 		c.pushPullAt(now, now.Add(stormPause+c.randomUpTo(stormPause)))
 	}
 }

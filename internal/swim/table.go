@@ -58,7 +58,7 @@ func (t *memberTable) insert(n *Record, incarnation uint32, now time.Time, rng *
 	if t.epoch.IsZero() {
 		t.epoch = now
 	}
-	m := &member{node: n, incarnation: incarnation, rank: uint32(rankOf(n.Name) >> 32), since: now.Sub(t.epoch)}
+	m := &member{node: n, incarnation: incarnation, rank: shortRank(n.Name), since: now.Sub(t.epoch)}
 	place := uint32(len(t.all))
 	t.all = append(t.all, m)
 	t.names.add(t.all)
@@ -326,15 +326,15 @@ func compareRanks(a, b *member) int {
 // rankOf returns a hash of a name: FNV-1a, scrambled with an arbitrary odd number. With FNV-1a
 // alone, web-10 to web-19 would follow one another, and such members often fail together.
 func rankOf(name string) uint64 {
-	h := uint64(14695981039346656037)
-	for i := range len(name) {
-		h = (h ^ uint64(name[i])) * 1099511628211
-	}
+	h := hashBytes(14695981039346656037, wire.Bytes(name))
 	for range 2 {
 		h = (h ^ h>>32) * 0x8a5b4c90cb5dd811
 	}
 	return h
 }
+
+// shortRank returns the upper half of rankOf, which is member.rank.
+func shortRank(name string) uint32 { return uint32(rankOf(name) >> 32) }
 
 // Survey calls f for every member in the table. changed is when its state last changed.
 func (c *Core) Survey(now time.Time, f func(n *Node, incarnation uint32, changed time.Time)) {
