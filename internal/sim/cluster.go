@@ -73,6 +73,11 @@ type Options struct {
 	// run is the same. It does not work with Check or Clusters.
 	Shared bool
 
+	// Borrowed lets the nodes of a Shared cluster share their lists too: see swim.Loan. The run is another
+	// one, and must end before a member is reaped. Of the faults, only changes of metadata, ends of processes and
+	// starts work.
+	Borrowed bool
+
 	// Absent is how many nodes, the last ones, do not run and are not known in a Warm cluster.
 	Absent int
 
@@ -140,8 +145,12 @@ func (c *Cluster) startWarm() {
 		c.crowd = swim.NewCrowd(epoch, records)
 		joined := slices.Repeat([]bool{true}, len(nodes))
 		for _, n := range nodes {
-			copy(n.joined, joined)
-			n.Core.KnowCrowd(epoch, c.crowd)
+			if c.options.Borrowed {
+				n.loan = c.crowd.Lend(epoch, n.Core)
+			} else {
+				copy(n.joined, joined)
+				n.Core.KnowCrowd(epoch, c.crowd)
+			}
 			c.wake(n)
 		}
 		return
@@ -232,6 +241,7 @@ func (c *Cluster) step() bool {
 		return c.err == nil
 	}
 	n := c.Nodes[ev.Node]
+	n.resume()
 	switch ev.Kind {
 	case simnet.Wake:
 		c.tellZones(n)
@@ -256,6 +266,9 @@ func (c *Cluster) step() bool {
 
 // perform does what the core of n asks for, and sets its alarm.
 func (c *Cluster) perform(n *Node) {
+	if n.loan != nil && !n.loan.Running() {
+		c.broken(n, "has run with the table of another node")
+	}
 	for again := true; again; {
 		again = false
 		n.Core.Take(&c.fx)
@@ -322,13 +335,14 @@ func (c *Cluster) noticed(n *Node, x swim.Notice) {
 	if about == nil || c.merged(n, x.Node) {
 		return
 	}
-	switch x.Kind {
-	case swim.NoticeJoin:
+	switch {
+	case c.options.Borrowed: // n.joined is nil
+	case x.Kind == swim.NoticeJoin:
 		if n.joined[about.i] {
 			c.broken(n, "joined twice without leaving: %s", x.Node.Name)
 		}
 		n.joined[about.i] = true
-	case swim.NoticeLeave:
+	case x.Kind == swim.NoticeLeave:
 		if !n.joined[about.i] {
 			c.broken(n, "left without having joined: %s", x.Node.Name)
 		}

@@ -31,6 +31,7 @@ type Node struct {
 	firstMeta []byte        // with which its next process starts
 	joined    []bool        // by number: the last notice said that the node is a member
 	wires     []*wireEnd
+	loan      *swim.Loan // of Core, with Options.Borrowed
 
 	// With Options.Check:
 	views     []view              // of all nodes, by number
@@ -50,6 +51,13 @@ func newNode(i int, o *Options) *Node {
 
 func (n *Node) String() string { return "n" + strconv.Itoa(n.i) }
 
+// resume must be called before the core of n runs in a cluster with Options.Borrowed.
+func (n *Node) resume() {
+	if n.loan != nil {
+		n.loan.Resume()
+	}
+}
+
 // start starts a new process at n, which knows no other node.
 func (c *Cluster) start(n *Node) {
 	p := swim.LAN()
@@ -64,7 +72,9 @@ func (c *Cluster) start(n *Node) {
 	n.life++
 	n.began = c.Net.Now()
 	n.up, n.leaving, n.mute = true, false, false
-	n.joined = make([]bool, len(c.Nodes))
+	if n.loan = nil; !c.options.Borrowed {
+		n.joined = make([]bool, len(c.Nodes))
+	}
 	if c.options.Check {
 		n.views, n.roster = make([]view, len(c.Nodes)), swim.Roster{}
 	}
@@ -160,6 +170,7 @@ func (c *Cluster) updateMeta(n *Node, size int) {
 	n.meta++
 	meta := make([]byte, size)
 	copy(meta, strconv.Itoa(n.meta))
+	n.resume()
 	n.Core.UpdateMeta(c.now(n), meta)
 	c.perform(n)
 }

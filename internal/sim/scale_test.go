@@ -30,6 +30,7 @@ import (
 var (
 	membersFlag   = flag.Int("sim.members", 0, "print the table of docs/scale.md for so many members, with -sim.seed")
 	scenariosFlag = flag.String("sim.scenarios", "", "with -sim.members: only these scenarios, separated by commas")
+	borrowedFlag  = flag.Bool("sim.borrowed", false, "with -sim.members: measure as above 20,000 members, at any size")
 )
 
 var scaleScenarios = []struct {
@@ -72,9 +73,6 @@ func TestScale(t *testing.T) {
 		if *membersFlag < 10 {
 			t.Fatal("-sim.members must be 10 or more")
 		}
-		if *membersFlag > 20_000 && *scenariosFlag != "heap" {
-			t.Fatalf("%d cores would take %.0f GB; above 20,000 members only the scenario heap runs", *membersFlag, 22e-9*math.Pow(float64(*membersFlag), 2))
-		}
 		measureScale(t, *membersFlag, *seedFlag, *scenariosFlag)
 		return
 	}
@@ -107,24 +105,40 @@ func TestScale(t *testing.T) {
 	}
 }
 
+// mostWithLists is the size of the largest cluster whose cores have lists of their own. These take 9 GB.
+const mostWithLists = 20_000
+
 // scale is one measurement of the scenarios at one size.
 type scale struct {
-	t       *testing.T
-	members int
-	seed    uint64
-	calm    *Cluster // the cluster that the scenarios with a single event use one after the other
-	deaths  int      // reports of the death of a node that has never stopped
-	figures map[string]float64
+	t        *testing.T
+	members  int
+	seed     uint64
+	borrowed bool     // see Options.Borrowed
+	brief    bool     // see briefChanges
+	calm     *Cluster // the cluster that the scenarios with a single event use one after the other
+	deaths   int      // reports of the death of a node that has never stopped
+	figures  map[string]float64
 }
 
 // measureScale runs the scenarios, or all if none is named, and prints and returns their figures.
 func measureScale(t *testing.T, members int, seed uint64, scenarios string) map[string]float64 {
-	if members > 3000 {
+	large := members > mostWithLists || *borrowedFlag
+	return (&scale{t: t, members: members, seed: seed, borrowed: large, brief: large}).measure(scenarios)
+}
+
+func (s *scale) measure(scenarios string) map[string]float64 {
+	t, members, seed := s.t, s.members, s.seed
+	switch {
+	case s.borrowed:
+		// A collection reads every copy of a member, and makes each swim.Loan slow meanwhile.
+		defer debug.SetGCPercent(debug.SetGCPercent(200))
+		defer debug.SetMemoryLimit(debug.SetMemoryLimit(10e9))
+	case members > 3000:
 		// The tables are most of the heap, and no garbage.
 		defer debug.FreeOSMemory()
 		defer debug.SetGCPercent(debug.SetGCPercent(30))
 	}
-	s := &scale{t: t, members: members, seed: seed, figures: map[string]float64{}}
+	s.figures = map[string]float64{}
 	wanted := strings.FieldsFunc(scenarios, func(r rune) bool { return r == ',' })
 	fmt.Fprintf(t.Output(), "| %d members, seed %d | |\n|---|--:|\n", members, seed)
 	var costs []string
@@ -161,7 +175,7 @@ func (s *scale) report(what string, v float64) {
 func (s *scale) options(nodes int) Options {
 	s.calm = nil // two large clusters do not fit into memory
 	runtime.GC()
-	return Options{Nodes: nodes, Seed: s.seed, Link: fixedLink, NameLen: 16}
+	return Options{Nodes: nodes, Seed: s.seed, Link: fixedLink, NameLen: 16, Borrowed: s.borrowed}
 }
 
 // cluster returns a cluster that has run for some seconds, and has one more node that is yet to start.
@@ -171,13 +185,18 @@ func (s *scale) cluster(change func(*swim.Params)) *Cluster {
 	percent := debug.SetGCPercent(-1) // New makes little garbage
 	c := New(o)
 	debug.SetGCPercent(percent)
-	for _, n := range c.live() {
-		n.Core.SpreadPushPulls(epoch)
-		c.wake(n)
-	}
+	spreadPushPulls(c)
 	s.listen(c, nil)
 	c.Run(3*time.Second + time.Duration(c.rng.Int64N(int64(time.Second)))) // until all wires are open
 	return c
+}
+
+func spreadPushPulls(c *Cluster) {
+	for _, n := range c.live() {
+		n.resume()
+		n.Core.SpreadPushPulls(epoch)
+		c.wake(n)
+	}
 }
 
 func (s *scale) calmCluster() *Cluster {
@@ -339,6 +358,10 @@ func (s *scale) silence(c *Cluster) float64 {
 	return s.spread(c, swim.NoticeLeave, n, func() { c.crash(n) })
 }
 
+// briefChanges is how many changes a brief run has, because each takes 20 MB among 100,000 members.
+// Only the traffic of the second half counts, because the burst before the load begins would weigh ten times too much.
+const briefChanges = 100
+
 // changes lets 100 members a second change four bytes of metadata, for ten seconds or until each has done so.
 func (s *scale) changes() {
 	const pause = 10 * time.Millisecond
@@ -350,6 +373,9 @@ func (s *scale) changes() {
 	c := s.cluster(nil)
 	changes, enough := map[*Node]*change{}, [3]int{s.members / 2, s.members * 99 / 100, s.members}
 	unfinished := min(1000, s.members)
+	if s.brief {
+		unfinished = min(unfinished, briefChanges)
+	}
 	s.listen(c, func(_, about *Node, x swim.Notice) {
 		if ch := changes[about]; ch != nil && x.Kind == swim.NoticeUpdate {
 			ch.known++
@@ -364,7 +390,10 @@ func (s *scale) changes() {
 		}
 	})
 	sent := s.traffic(c)
-	for _, n := range s.someMembers(c, unfinished) {
+	for i, n := range s.someMembers(c, unfinished) {
+		if s.brief && i == briefChanges/2 {
+			sent = s.traffic(c)
+		}
 		changes[n] = &change{at: c.Net.Now(), after: [3]float64{math.Inf(1), math.Inf(1), math.Inf(1)}}
 		c.updateMeta(n, 4)
 		c.Run(pause)
@@ -387,6 +416,10 @@ func (s *scale) changes() {
 // restart kills the processes of 1 % of the members at once. Five seconds later new ones start, with
 // other metadata, and each joins a random survivor.
 func (s *scale) restart() {
+	if s.members > mostWithLists {
+		fmt.Fprintf(s.t.Output(), "| 1 %% killed | not run above %d members: each core would hold its own copy of 1 %% of all members |\n", mostWithLists)
+		return
+	}
 	c := s.cluster(nil)
 	k := max(1, s.members/100)
 	chosen := s.someMembers(c, 2*k)
@@ -466,10 +499,7 @@ func TestSharedMembersChangeNothing(t *testing.T) {
 	run := func(shared bool) uint64 {
 		trace := new(Trace)
 		c := New(Options{Nodes: 300, Seed: 3, Link: LocalLink, Warm: true, Shared: shared, Absent: 1, Trace: trace})
-		for _, n := range c.live() {
-			n.Core.SpreadPushPulls(epoch)
-			c.wake(n)
-		}
+		spreadPushPulls(c)
 		c.After(12*time.Second, func() { c.restart(c.Nodes[299], false) })
 		for i, verb := range []string{"meta", "crash", "kill", "leave", "pause", "mute", "reject"} {
 			c.Schedule(Fault{At: time.Duration(5+3*i) * time.Second, Verb: verb, Nodes: []int{20 * i}, Share: 1, Lasts: time.Duration(60-9*i) * time.Second})

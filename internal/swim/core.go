@@ -41,7 +41,7 @@
 //	heal.go, seeds.go           the search for lost members, and for the addresses of Join
 //	evidence.go                 why a member is believed to be in its state
 //	check.go, inspect.go        for tests and simulations only
-//	crowd.go                    the same: members that many simulated cores share
+//	crowd.go, loan.go           the same: members and lists that many simulated cores share
 //
 // [Core] has three kinds of methods:
 //

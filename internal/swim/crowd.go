@@ -15,6 +15,11 @@ type Crowd struct {
 	intact  []member // what the shared members were at first
 	numbers []uint32 // memory of KnowCrowd
 	copies  []copied // since the last EndStep
+
+	// For Lend.
+	running *Loan               // whose differences are in the lists of table, or nil
+	orders  map[string][]uint32 // memberTable.ranked, by the names of the newcomers in it
+	tags    []byte              // hosts.tags
 }
 
 type copied struct {
@@ -77,7 +82,11 @@ func (cr *Crowd) copyFor(t *memberTable, m *member) *member {
 	}
 	own, slot := *m, &t.all[t.names.placeOf(m, t.all)]
 	own.extra, *slot = nil, &own
-	cr.copies = append(cr.copies, copied{slot, &own, m})
+	if l := cr.running; l != nil {
+		l.swaps = append(l.swaps, swap{slot, m})
+	} else {
+		cr.copies = append(cr.copies, copied{slot, &own, m})
+	}
 	return &own
 }
 
@@ -98,7 +107,8 @@ func (cr *Crowd) EndStep(stream bool) {
 }
 
 // Intact reports whether no core has changed a shared member. If it returns false, a call of
-// memberTable.own is missing.
+// memberTable.own is missing. A core with a Loan must be resumed afterwards.
 func (cr *Crowd) Intact() bool {
+	cr.suspend()
 	return slices.EqualFunc(cr.table.all, cr.intact, func(m *member, was member) bool { return *m == was })
 }

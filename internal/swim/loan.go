@@ -1,0 +1,128 @@
+package swim
+
+import (
+	"slices"
+	"time"
+)
+
+// Loan is for simulations that are too large for KnowCrowd: a core borrows the lists of a Crowd too, and
+// keeps only its differences from them. So 100,000 cores with tables of 100,000 fit into a few GB.
+//
+// Only one core runs at a time. Resume takes the differences of the last core out of the lists, and puts
+// those of the next one in. The core then runs the usual code on a complete table.
+//
+// All cores have the same order in their ring, and begin at different places of it. A core may take in
+// crowdRoom newcomers. It must not reap a member, or come to the end of its ring.
+type Loan struct {
+	crowd     *Crowd
+	table     *memberTable
+	swaps     []swap
+	newcomers []lateMember
+}
+
+// swap is a member that a core has a copy of. other is the shared member while the core runs, and the copy otherwise.
+type swap struct {
+	slot  **member // in the crowd's list
+	other *member
+}
+
+// lateMember is a member that is not in the crowd.
+type lateMember struct {
+	member *member
+	inRing int // the index that addToRing has chosen
+}
+
+// Lend is KnowCrowd with borrowed lists. The core may run until the next call of Lend or Resume.
+func (cr *Crowd) Lend(now time.Time, c *Core) *Loan {
+	cr.suspend()
+	t, from := &c.table, &cr.table
+	self := from.names.placeOf(from.named(c.p.Name), from.all)
+	t.all, t.names, t.ring, t.next = from.all, from.names, from.ring, int(self/2)
+	t.ranked, t.sorted, t.counts, t.crowd = from.ranked, from.sorted, from.counts, cr
+	t.sketch = slices.Clone(from.sketch)
+	if cr.tags == nil {
+		cr.tags, cr.orders = make([]byte, 0, cap(from.all)), map[string][]uint32{}
+		for _, m := range from.all {
+			cr.tags = append(cr.tags, hostTag(m.node.Addr))
+		}
+	}
+	c.hosts.tags = cr.tags
+	l := &Loan{crowd: cr, table: t, swaps: []swap{{&t.all[self], c.self}}}
+	l.Resume()
+	c.Know(now, nil)
+	return l
+}
+
+// Running reports whether the core may run.
+func (l *Loan) Running() bool { return l.crowd.running == l }
+
+// Resume lets the core run, and no other one that has borrowed from the same crowd.
+func (l *Loan) Resume() {
+	if l.Running() {
+		return
+	}
+	l.crowd.suspend()
+	l.crowd.running = l
+	l.swap()
+	t := l.table
+	for i, x := range l.newcomers {
+		place := l.crowd.table.len() + i
+		t.all[place], t.ring[place] = x.member, t.ring[x.inRing]
+		t.ring[x.inRing] = uint32(place)
+		t.names.put(t.names.hashOf(x.member), place)
+	}
+}
+
+func (l *Loan) swap() {
+	for i := range l.swaps {
+		s := &l.swaps[i]
+		*s.slot, s.other = s.other, *s.slot
+	}
+}
+
+// suspend takes the differences of the running core out of the lists.
+func (cr *Crowd) suspend() {
+	l := cr.running
+	if l == nil {
+		return
+	}
+	t, size := l.table, cr.table.len()
+	known := size + len(l.newcomers)
+	if t.len() < known || t.len() > size+crowdRoom {
+		panic("swim: a core with borrowed lists has reaped a member, or has too many newcomers")
+	}
+	for _, m := range t.all[known:] {
+		l.newcomers = append(l.newcomers, lateMember{member: m})
+	}
+	if t.len() > known {
+		l.changeOrder(known)
+	}
+	for i := len(l.newcomers) - 1; i >= 0; i-- {
+		x, place := &l.newcomers[i], size+i
+		if place >= known {
+			x.inRing = slices.Index(t.ring, uint32(place))
+		}
+		t.ring[x.inRing] = t.ring[place]
+		t.names.slots[t.names.slotOf(x.member, t.all)] = 0
+	}
+	l.swap()
+	cr.running = nil
+}
+
+// changeOrder moves the core to the list of ranks that all cores with the same newcomers share, because
+// a newcomer moves half of that list. It takes the members from the place known on out of the old list.
+func (l *Loan) changeOrder(known int) {
+	t, key := l.table, ""
+	for _, x := range l.newcomers {
+		key += x.member.node.Name + "\n"
+	}
+	old := t.byRank()
+	if l.crowd.orders[key] == nil {
+		l.crowd.orders[key] = append(make([]uint32, 0, cap(old)), old...)
+	}
+	t.ranked = l.crowd.orders[key]
+	for _, m := range t.all[known:] {
+		i, _ := t.search(old, m)
+		old = slices.Delete(old, i, i+1)
+	}
+}
