@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	sizes   = flag.String("members", "", "cluster sizes for TestByCause and TestUpdate, comma-separated")
+	sizes   = flag.String("members", "", "cluster sizes for TestByCause, TestScale and TestUpdate, comma-separated")
 	picture = flag.String("picture", "", "file to which TestByCause writes its result for 128 members, as SVG")
 )
 

@@ -76,6 +76,8 @@ func systems(choice ...*system) []*system {
 	for _, name := range strings.Split(*only, ",") {
 		if s := short[name]; slices.Contains(choice, s) {
 			picked = append(picked, s)
+		} else if s == current && slices.Contains(choice, wired) {
+			picked = append(picked, wired)
 		}
 	}
 	return picked

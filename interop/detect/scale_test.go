@@ -1,0 +1,253 @@
+package detect
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/memberlisttest"
+)
+
+// TestScale makes the table "Beside v0.7.0" of docs/scale.md: one cluster of each library goes through
+// the scenarios of internal/sim/scale_test.go, one after the other.
+func TestScale(t *testing.T) {
+	for _, n := range numbers(t, *sizes, sized(40, 500)) {
+		head, results := []string{fmt.Sprintf("%d members", n)}, map[*system]figures{}
+		all := systems(incumbent, wired)
+		for _, sys := range all {
+			head = append(head, sys.name)
+			run(t, options{sys: sys, nodes: n, seed: 1}, func(c *cluster) { results[sys] = scenarios(c) })
+		}
+		tb := newTable(t, head...)
+		for i, f := range results[all[0]] {
+			cells := []string{f.what}
+			for _, sys := range all {
+				cells = append(cells, results[sys][i].String())
+			}
+			tb.row(cells...)
+		}
+		tb.print()
+		for _, f := range results[wired] {
+			if f.unfinished || f.value > f.target {
+				t.Errorf("%d members, %s: %s, target %v", n, f.what, f, f.target)
+			}
+		}
+	}
+}
+
+// figure is one result of a scenario.
+type figure struct {
+	what       string
+	value      float64
+	unfinished bool    // the scenario has ended after value seconds
+	target     float64 // the most for this library
+}
+
+func (f figure) String() string {
+	text := fmt.Sprintf("%.3g", f.value)
+	if f.value >= 1000 {
+		text = fmt.Sprintf("%.0f", f.value)
+	}
+	if f.unfinished {
+		return "> " + text
+	}
+	return text
+}
+
+type figures []figure
+
+func (fs *figures) add(what string, value, target float64) {
+	*fs = append(*fs, figure{what: what, value: value, target: target})
+}
+
+func (fs *figures) addTime(what string, took time.Duration, ok bool, target float64) {
+	*fs = append(*fs, figure{what, took.Seconds(), !ok, target})
+}
+
+// scenarios begins with a cluster whose members do not run yet.
+func scenarios(c *cluster) (fs figures) {
+	const limit = 5 * time.Minute
+	startTime, rest := time.Duration(sized(2, 60))*time.Second, time.Duration(sized(8, 20))*time.Second
+	n, deaths := len(c.nodes), 0
+	c.watch(func(e event) {
+		if !e.join && e.about.up && e.about.life == 1 {
+			deaths++
+		}
+	})
+	order := c.rng.Perm(n)
+	next := func() *node {
+		x := c.nodes[order[0]]
+		order = order[1:]
+		return x
+	}
+
+	last := massStart(c, startTime)
+	took, ok := c.untilAgreed(last, limit)
+	fs.addTime(fmt.Sprintf("all start within %v s: all know all after the last start, s", startTime.Seconds()), took, ok, 5)
+	busiest := uint64(0)
+	for _, seed := range c.nodes[:massSeeds] {
+		s := c.network.StatsFrom(seed.name)
+		busiest = max(busiest, s.SentBytes+s.StreamBytes)
+	}
+	fs.add("the busiest of three seeds sends, MB", float64(busiest)/1e6, 5)
+	time.Sleep(rest)
+
+	sent := c.load(n)
+	time.Sleep(time.Duration(sized(10, 150)) * time.Second) // 500 members have one push/pull each in 150 s
+	idle := sent()
+	fs.add("idle: packets, bytes a second", idle.bytes, 130)
+	fs.add("idle: streams, bytes a second", idle.streamBytes, 10)
+
+	u := spread(c, []*node{next()}, limit)
+	fs.addTime("one update known to all, s", u.all, u.ok, 0.4)
+
+	c.mu.Lock()
+	newcomer := c.add()
+	c.mu.Unlock()
+	began := time.Now()
+	c.start(newcomer, false)
+	c.join(newcomer, next())
+	took, ok = c.untilAgreed(began, limit)
+	fs.addTime("one join known to all, s", took, ok, 0.4)
+	time.Sleep(rest)
+
+	began = time.Now()
+	c.crash(newcomer)
+	c.network.Cut(memberlisttest.Any, newcomer.name)
+	took, ok = c.untilAgreed(began, limit)
+	fs.addTime("one silent host known to all, s", took, ok, 15)
+	time.Sleep(2 * rest)
+
+	var victims []*node
+	for range max(1, n/100) {
+		victims = append(victims, next())
+	}
+	sent = c.load(n)
+	for _, x := range victims {
+		x.link.Shutdown()
+		c.crash(x)
+	}
+	time.Sleep(5 * time.Second)
+	news := follow(c, n)
+	var joins sync.WaitGroup
+	for _, x := range victims {
+		news.expect(x)
+		c.start(x, false)
+		via := next()
+		joins.Go(func() { c.join(x, via) })
+	}
+	c.until(limit, func() bool { return news.unfinished() == 0 })
+	took, ok = news.quantile(1)
+	fs.addTime("1 % are killed, and back after 5 s with new metadata: all know all after, s", took, ok, 1)
+	l := sent()
+	fs.add("from the kill until then, KB a second", (l.bytes+l.streamBytes)/1000, 12)
+	joins.Wait()
+	time.Sleep(rest)
+
+	news, sent = follow(c, n), c.load(n)
+	var updates sync.WaitGroup
+	for _, i := range c.rng.Perm(n) {
+		news.expect(c.nodes[i])
+		updates.Go(func() { c.nodes[i].m.UpdateNode(time.Minute) })
+		time.Sleep(10 * time.Millisecond)
+	}
+	l = sent()
+	c.until(10*time.Second, func() bool { return news.unfinished() == 0 })
+	took, ok = news.quantile(0.5)
+	fs.addTime("100 changes a second, one of each member: all know one after, s (median)", took, ok, 2)
+	fs.add("of these, not known to all 10 s after the last, %", 100*float64(news.unfinished())/float64(n), 0)
+	fs.add("meanwhile, KB a second", (l.bytes+l.streamBytes)/1000, 100)
+	fs.add("meanwhile, packets a second", l.packets, 400)
+	updates.Wait()
+
+	c.watch(nil)
+	fs.add("living members declared dead in all this", float64(deaths), 0)
+	return fs
+}
+
+const massSeeds = 3
+
+// massStart starts the seeds, and then the other members at random moments within d. Each joins a random
+// seed. It returns when all have joined, with the time of the last start.
+func massStart(c *cluster, d time.Duration) (last time.Time) {
+	for i, seed := range c.nodes[:massSeeds] {
+		if c.start(seed, false); i > 0 {
+			c.join(seed, c.nodes[0])
+		}
+	}
+	var all sync.WaitGroup
+	began, longest := time.Now(), time.Duration(0)
+	for _, n := range c.nodes[massSeeds:] {
+		wait, seed := time.Duration(c.rng.Int64N(int64(d))), c.nodes[c.rng.IntN(massSeeds)]
+		longest = max(longest, wait)
+		all.Go(func() {
+			time.Sleep(wait)
+			c.start(n, false)
+			c.join(n, seed)
+		})
+	}
+	all.Wait()
+	return began.Add(longest)
+}
+
+// changes follows new metadata of several members until all members know it. cluster.mu guards it.
+type changes struct {
+	c    *cluster
+	of   map[*node]*change
+	took []time.Duration // of those that all members know
+}
+
+type change struct {
+	meta  string
+	began time.Time
+	known map[*node]bool
+}
+
+// follow replaces the last changes of a cluster in which that number of members run.
+func follow(c *cluster, members int) *changes {
+	cs := &changes{c: c, of: map[*node]*change{}}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.onMeta = func(at, about *node, meta []byte) {
+		if ch := cs.of[about]; ch != nil && at != about && string(meta) == ch.meta && !ch.known[at] {
+			if ch.known[at] = true; len(ch.known) == members-1 {
+				cs.took = append(cs.took, time.Since(ch.began))
+			}
+		}
+	}
+	return cs
+}
+
+// expect gives n new metadata, which its next start or UpdateNode announces.
+func (cs *changes) expect(n *node) {
+	cs.c.mu.Lock()
+	defer cs.c.mu.Unlock()
+	n.meta++
+	cs.of[n] = &change{strconv.Itoa(n.meta), time.Now(), map[*node]bool{}}
+}
+
+func (cs *changes) unfinished() int {
+	cs.c.mu.Lock()
+	defer cs.c.mu.Unlock()
+	return len(cs.of) - len(cs.took)
+}
+
+// quantile returns in which time the share q of the changes was known to all. If too few are, it returns
+// false and the least that this time can be.
+func (cs *changes) quantile(q float64) (time.Duration, bool) {
+	cs.c.mu.Lock()
+	defer cs.c.mu.Unlock()
+	if i := min(len(cs.of)-1, int(q*float64(len(cs.of)))); i < len(cs.took) {
+		slices.Sort(cs.took)
+		return cs.took[i], true
+	}
+	youngest := time.Duration(math.MaxInt64)
+	for _, ch := range cs.of {
+		youngest = min(youngest, time.Since(ch.began))
+	}
+	return youngest, false
+}
