@@ -62,11 +62,12 @@ func TestBorrowedListsChangeNothing(t *testing.T) {
 
 // Cores with borrowed lists have the same order in their rings, and other random numbers than ordinary cores. That
 // changes no time and no traffic by more than a tenth. -sim.members and -sim.scenarios choose another comparison.
-// A single update or join is no part of the usual one, because its time depends on chance by more than that.
+// The usual one has more than 1,000 members, because other rules hold there. It has no single update or join,
+// because their times depend on chance by more than a tenth.
 func TestBorrowedListsMeasureTheSame(t *testing.T) {
 	testkit.Slow(t)
 	measure := func(borrowed bool) map[string]float64 {
-		s := &scale{t: t, members: cmp.Or(*membersFlag, 500), seed: 1, borrowed: borrowed, brief: true}
+		s := &scale{t: t, members: cmp.Or(*membersFlag, 1100), seed: 1, borrowed: borrowed, brief: true}
 		figures := s.measure(cmp.Or(*scenariosFlag, "peace,silent,changes"))
 		figures[idleStreams] += figures[idlePackets] // a small cluster has too few push/pulls to compare them alone
 		delete(figures, idleCPU)
