@@ -11,6 +11,7 @@
 #                  MINUTES=5 from new seeds, or from SEED=n on; SEED=n without MINUTES repeats one run of each
 #   make lifeguard   the experiments of the Lifeguard paper, as tables (GRID=full, minutes; half: a tenth)
 #   make scale     the table of docs/scale.md for MEMBERS=1000, with SEED=1; only some rows: SCENARIOS=peace,join
+#                  BORROWED=true measures as above 20,000 members, in less memory
 #   make netns     agents in Linux network namespaces: lossy links, firewalls, pauses, kills (three minutes; root)
 #   make fuzz      every fuzz target, one a processor          FUZZTIME=100000x each, FUZZ=regexp
 #   make bench     the benchmarks                              BENCH=regexp COUNT=10
@@ -38,6 +39,7 @@ SEED        ?=
 GRID        ?= full
 MEMBERS     ?= 1000
 SCENARIOS   ?=
+BORROWED    ?= false
 TESTFLAGS   ?=
 # go.mod stays free of tools; these run at exactly these versions.
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -113,7 +115,7 @@ lifeguard:
 	$(GO) test -count=1 -timeout 0 -run '^TestLifeguardExperiments$$' -v ./internal/sim -sim.lifeguard=$(GRID)
 
 scale:
-	$(GO) test -C internal/sim -count=1 -timeout 0 -run '^TestScale$$' -v -sim.members=$(MEMBERS) -sim.seed=$(or $(SEED),1) -sim.scenarios=$(SCENARIOS)
+	$(GO) test -C internal/sim -count=1 -timeout 0 -run '^TestScale$$' -v -sim.members=$(MEMBERS) -sim.seed=$(or $(SEED),1) -sim.scenarios=$(SCENARIOS) -sim.borrowed=$(BORROWED)
 
 netns:
 	cd interop/netns && $(GO) test -count=1 -timeout 15m -parallel 6 -v . -netns=full
