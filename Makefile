@@ -1,7 +1,7 @@
 # Needs only Go and make. The names people use:
 #
 #   make test      all tests: make race where the race detector can run, and then make norace
-#   make race      with the race detector, but without simulations and the largest sizes (eight minutes)
+#   make race      with the race detector, but without most simulations and the largest sizes (eight minutes)
 #   make norace    every test at its full size, without the race detector (six minutes)
 #   make quick     after an edit: all tests but the slow ones (seconds)
 #   make check     before a commit: format, vet, staticcheck, all tests
@@ -11,7 +11,7 @@
 #                  MINUTES=5 from new seeds, or from SEED=n on; SEED=n without MINUTES repeats one run of each
 #   make lifeguard   the experiments of the Lifeguard paper, as tables (GRID=full, minutes; half: a tenth)
 #   make scale     the table of docs/scale.md for MEMBERS=1000, with SEED=1; only some rows: SCENARIOS=peace,join
-#                  BORROWED=true measures as above 20,000 members, in less memory
+#                  BORROWED=true lets the cores take turns with one table, as they do above 20,000 members
 #   make netns     agents in Linux network namespaces: lossy links, firewalls, pauses, kills (three minutes; root)
 #   make fuzz      every fuzz target, one a processor          FUZZTIME=100000x each, FUZZ=regexp
 #   make bench     the benchmarks                              BENCH=regexp COUNT=10
@@ -58,7 +58,7 @@ test:
 	else echo "No C compiler works with cgo here: ONLY WITHOUT the race detector."; fi
 	@$(MAKE) --no-print-directory norace
 
-# The arithmetic of Ed25519 is not watched: that would double the time of tests with signatures.
+# The race detector leaves out the arithmetic of Ed25519, because it would double the time of tests with signatures.
 race:
 	@echo "With the race detector. Simulations, the largest sizes and budgets of time and memory are left to make norace."
 	@$(GO) run ./internal/testrun -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -timeout 20m $(TESTFLAGS) $(PKGS)

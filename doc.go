@@ -14,7 +14,7 @@
 // (Dadgar, Phillips, Currey 2017), which keeps slow members from accusing healthy ones.
 // Probes and gossip cost a member about the same in a cluster of ten and of a thousand.
 // What grows with the cluster is the table that each node keeps, and that a newcomer
-// fetches. docs/scale.md has figures for up to 10,000 members.
+// fetches. docs/scale.md has figures for up to 100,000 members.
 //
 // This page explains the protocol, then the rules for delegates, then the order in
 // which to read the source.
@@ -126,9 +126,10 @@
 // it has sent least often, so that fresh news does not wait. News about a member
 // replaces older news about it.
 //
-// While members keep changing, a node sends more and smaller packets within the same bytes.
-// Accusations and refutations then go first. Joins and updates may be sent less often, and
-// push/pulls bring what a member has missed.
+// While members keep changing, accusations and refutations go first. Joins and updates may be
+// sent less often, and push/pulls bring what a member has missed. Large metadata is sent only
+// to members that ask for it. Above 1,000 members, a node then sends more and smaller packets
+// within the same bytes.
 //
 // The library asks Delegate.GetBroadcasts for user messages to put into the same
 // packets. A program can keep them in a [TransmitLimitedQueue], which works like the

@@ -7,7 +7,7 @@
 //	make full   every proportion of 2 to 12 nodes in every mode: a quarter of
 //	            an hour in memory, hours on sockets
 //	make previous REV=v0.1.0
-//	            the sample in memory, with that commit of this library for v0.7.0
+//	            the sample in memory, with that commit of this library in the place of v0.7.0
 //
 // TestMemory runs whole clusters on a network in memory and a fake clock, one
 // after the other. TestSockets runs them on loopback and the real clock, all at
