@@ -46,11 +46,11 @@ func (m *Memberlist) dialPushPull(to swim.Endpoint, join bool) (notifyUser func(
 // node. It merges nothing.
 func (m *Memberlist) exchange(ctx context.Context, to swim.Endpoint, join bool) (*remoteState, error) {
 	m.mu.Lock()
-	// A NodeSelectionDelegate may forbid the member that the seed names, and cannot be asked about it yet.
-	offer := join && m.swim.TakesReferral() && m.config.NodeSelection == nil
+	// A NodeSelectionDelegate may forbid the member that the seed names, and this node does not know that member yet.
+	takesReferral := join && m.swim.TakesReferral() && m.config.NodeSelection == nil
 	m.mu.Unlock()
-	remote, err := m.askState(ctx, to, func() streamMessage { return m.localMessage(join, offer, nil) }, nil)
-	if err == nil && offer && remote.sync != nil {
+	remote, err := m.askState(ctx, to, func() streamMessage { return m.localMessage(join, takesReferral, nil) }, nil)
+	if err == nil && takesReferral && remote.sync != nil {
 		defer m.firstJoin.prolong()()
 		if remote = m.followReferral(ctx, remote); remote == nil {
 			remote, err = m.askState(ctx, to, func() streamMessage { return m.localMessage(join, false, nil) }, nil)
@@ -194,10 +194,10 @@ func (m *Memberlist) takePushPullPlace(r *frameReader) (*places.Place, error) {
 }
 
 // localMessage returns the state of this node. request is the dialer's state, or nil if this node is the dialer.
-// offer says that this node may be referred.
-func (m *Memberlist) localMessage(join, offer bool, request *remoteState) streamMessage {
+// takesReferral says that the seed may refer this node to another member.
+func (m *Memberlist) localMessage(join, takesReferral bool, request *remoteState) streamMessage {
 	local := tableState{join: join}
-	if offer {
+	if takesReferral {
 		local.sync = (&wire.Sync{Kind: wire.SyncOffer}).Append(nil)
 	}
 	m.mu.Lock()

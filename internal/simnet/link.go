@@ -86,8 +86,8 @@ func (n *Network) linkOf(from, to int32) Link {
 		}
 	}
 	l := n.link
-	if n.far > 0 && n.nodes[from].zone != n.nodes[to].zone {
-		l.Latency.Min += n.far
+	if n.zoneLatency > 0 && n.nodes[from].zone != n.nodes[to].zone {
+		l.Latency.Min += n.zoneLatency
 	}
 	return l
 }
@@ -96,7 +96,7 @@ func (n *Network) linkOf(from, to int32) Link {
 func (n *Network) SetZone(node, zone int) { n.nodes[node].zone = int32(zone) }
 
 // SetZoneLatency says by how much the default link is slower between zones.
-func (n *Network) SetZoneLatency(more time.Duration) { n.far = more }
+func (n *Network) SetZoneLatency(more time.Duration) { n.zoneLatency = more }
 
 // countBytes adds to the Load of a node what it sends to another.
 func (n *Network) countBytes(from, to, size int) {

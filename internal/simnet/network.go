@@ -93,13 +93,14 @@ type Network struct {
 	queue queue
 	nodes []node
 	link  Link
-	far   time.Duration // see SetZoneLatency
 	links map[pair]Link
 	cuts  map[pair]struct{}
 	open  map[uint64]streamEnd
 	holds [2]int // packets held at a paused node: inbox, outbox
 	last  int32  // slot whose payload the driver may still read; -1 none
 	stats Stats
+
+	zoneLatency time.Duration // see SetZoneLatency
 }
 
 // New returns a network with this number of running nodes. All pairs of nodes have the

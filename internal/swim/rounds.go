@@ -26,9 +26,9 @@ type rounds struct {
 	cost     int32         // symbols and states of the round in progress
 	differed uint8         // elements in the last difference, maxFirstSymbols at most
 	wholes   uint8         // hellos in a row that were answered with a table, wholesEnough at most
-	unasked  uint8         // regular rounds in a row that have sent no hello because of that
+	skipped  uint8         // regular rounds in a row that have sent no hello because wholes is at wholesEnough
 
-	// Gossip that cuts news short asks for rounds. Each field counts those that are still to come.
+	// Rounds that gossip has asked for because it cuts news short. Each field counts those that are still to come.
 	owed  uint8 // extra rounds: see expectMisses
 	hasty uint8 // extra rounds that follow one another quickly: see expectNewcomers
 	storm uint8 // regular rounds, which bring keys too: see noteStorm
@@ -105,11 +105,11 @@ func (c *Core) compares() bool { return c.table.live() > pushPullScale || c.p.Al
 // so a node that lacks some needs a whole table.
 func (c *Core) comparesNow() bool {
 	r := &c.rounds
-	if r.wholes == wholesEnough && r.unasked < helloEvery-1 {
-		r.unasked++
+	if r.wholes == wholesEnough && r.skipped < helloEvery-1 {
+		r.skipped++
 		return false
 	}
-	r.unasked = 0
+	r.skipped = 0
 	lacksKey := func(m *member) bool { return m != c.self && !m.gone() && !c.keyed(m) }
 	return c.compares() && !(c.p.Identity.On && (r.storm > 0 || slices.ContainsFunc(c.table.all, lacksKey)))
 }
