@@ -70,7 +70,7 @@ func (m *Memberlist) userState(state []byte, join bool) (notifyUser func()) {
 type firstJoin struct {
 	running  atomic.Bool
 	progress wait.Progress
-	referral atomic.Pointer[context.Context] // ends soon after the last referral; nil if there was none
+	referral atomic.Pointer[context.Context] // ends wait.MaxDelay after the last referral has been followed; nil if there was none
 }
 
 func (j *firstJoin) await() {
@@ -81,7 +81,8 @@ func (j *firstJoin) await() {
 	}
 }
 
-// prolong lets user data wait while this node follows a referral. After end, Join has the usual time to merge the table.
+// prolong lets user data wait while this node follows a referral. The wait ends wait.MaxDelay after the call of end,
+// so that Join has time to merge the table.
 func (j *firstJoin) prolong() (end func()) {
 	referral, cancel := context.WithCancel(context.Background())
 	j.referral.Store(&referral)

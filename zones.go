@@ -2,8 +2,8 @@ package memberlist
 
 import "time"
 
-// zoneBatch is how many members askZones asks about at a time, because timers wait for it. After a join
-// the other members follow with the next steps of the timer, and have no zone until then.
+// zoneBatch is how many members askZones asks about in one call, because timers wait for that call. After a join
+// to a larger cluster, the remaining members have no zone until later steps of the timer have asked about them.
 const zoneBatch = 1024
 
 // askZones asks Config.Zone about members that are new or have changed, and tells the protocol. Only timerLoop

@@ -73,9 +73,9 @@ type Options struct {
 	// run is the same. It does not work with Check or Clusters.
 	Shared bool
 
-	// Borrowed lets the nodes of a Shared cluster share their lists too: see swim.Loan. The run is another
-	// one, and must end before a member is reaped. Of the faults, only changes of metadata, ends of processes and
-	// starts work.
+	// Borrowed lets the nodes of a Shared cluster share their lists too: see swim.Loan. The run differs from
+	// one without Borrowed, and must end before a member is reaped. Only these faults work: changes of metadata,
+	// and ends and starts of processes.
 	Borrowed bool
 
 	// Absent is how many nodes, the last ones, do not run and are not known in a Warm cluster.

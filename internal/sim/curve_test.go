@@ -15,7 +15,7 @@ import (
 	"github.com/swimguard/memberlist/internal/script"
 )
 
-// The section "A million" of docs/scale.md and its picture are made from recorded runs. Each figure is fitted up to
+// The section "A million, on paper" of docs/scale.md and its picture are made from recorded runs. Each figure is fitted up to
 // fitUpTo members, and the fit is checked at checkAt. It is extended to a million only if it misses by mostMissed at most.
 const (
 	recordedRuns = "testdata/scale.log"
@@ -24,7 +24,7 @@ const (
 	mostMissed                = 0.15
 )
 
-// A trend is a figure with the form of its formula: a + b log n if it grows, and a constant otherwise.
+// A trend says how a figure depends on the number of members n: as a + b log n if it grows, and otherwise not at all.
 type trend struct {
 	name  string
 	sumOf []string // rows of the recorded runs

@@ -170,7 +170,7 @@ func TestCrashJustAfterAnUpdate(t *testing.T) {
 	}
 }
 
-// Updates that take many packets miss nobody, although each is sent only six times.
+// Updates that take many packets miss nobody, although each is sent only six times above 1,000 members.
 func TestBurstUnderLoad(t *testing.T) {
 	testkit.Slow(t)
 	c := warmCluster(1001, 1, fixedLink, nil)

@@ -12,9 +12,9 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// The figures for 100,000 members come from cores that borrow their lists. These tests hold them to ordinary cores.
+// The figures for 100,000 members come from cores that borrow their lists. These tests compare them with ordinary cores.
 
-// Cores that borrow the lists of one crowd do exactly what cores do that each have a crowd for themselves.
+// Cores that borrow the lists of one crowd behave exactly like cores that have one crowd each.
 func TestBorrowedListsChangeNothing(t *testing.T) {
 	testkit.Slow(t)
 	const members, newcomers = 300, 3
@@ -62,7 +62,7 @@ func TestBorrowedListsChangeNothing(t *testing.T) {
 
 // Cores with borrowed lists have the same order in their rings, and other random numbers than ordinary cores. That
 // changes no time and no traffic by more than a tenth. -sim.members and -sim.scenarios choose another comparison.
-// The usual one has more than 1,000 members, because other rules hold there. It has no single update or join,
+// The default has more than 1,000 members, because the rules for large clusters begin there. It has no single update or join,
 // because their times depend on chance by more than a tenth.
 func TestBorrowedListsMeasureTheSame(t *testing.T) {
 	testkit.Slow(t)

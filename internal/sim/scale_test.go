@@ -28,9 +28,9 @@ import (
 // not compressed, and have no IP headers.
 
 var (
-	membersFlag   = flag.Int("sim.members", 0, "print the table of docs/scale.md for so many members, with -sim.seed")
+	membersFlag   = flag.Int("sim.members", 0, "print the table of docs/scale.md for this number of members, with -sim.seed")
 	scenariosFlag = flag.String("sim.scenarios", "", "with -sim.members: only these scenarios, separated by commas")
-	borrowedFlag  = flag.Bool("sim.borrowed", false, "with -sim.members: measure as above 20,000 members, at any size")
+	borrowedFlag  = flag.Bool("sim.borrowed", false, "with -sim.members: let the cores take turns with one table, as they do above 20,000 members")
 )
 
 var scaleScenarios = []struct {
@@ -105,7 +105,7 @@ func TestScale(t *testing.T) {
 	}
 }
 
-// mostWithLists is the size of the largest cluster whose cores have lists of their own. These take 9 GB.
+// mostWithLists is the size of the largest cluster whose cores have lists of their own, which then take 9 GB.
 const mostWithLists = 20_000
 
 // scale is one measurement of the scenarios at one size.
@@ -359,7 +359,7 @@ func (s *scale) silence(c *Cluster) float64 {
 }
 
 // briefChanges is how many changes a brief run has, because each takes 20 MB among 100,000 members.
-// Only the traffic of the second half counts, because the burst before the load begins would weigh ten times too much.
+// Only the traffic of the second half counts, because the burst at the start is ten times as large a part of a brief run.
 const briefChanges = 100
 
 // changes lets 100 members a second change four bytes of metadata, for ten seconds or until each has done so.

@@ -17,8 +17,8 @@ func (c *Cluster) tellZones(n *Node) {
 	}
 }
 
-// zone returns Options.Zone for the setting zones=k. Hosts belong to the k zones in turn, and metadata moves a member
-// on by one zone for each of its bytes.
+// zone returns Options.Zone for the setting zones=k. The zone of a member is the last byte of its address plus the
+// length of its metadata, modulo k. So an update can move a member to another zone.
 func (c *Case) zone() func(*Node, *swim.Node) string {
 	zones, _ := strconv.Atoi(c.Settings["zones"])
 	if zones <= 0 {

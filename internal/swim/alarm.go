@@ -22,7 +22,7 @@ import (
 //
 // Only witnesses decide this early. The other members hear an ordinary accusation and an ordinary
 // verdict, and take their last look. Any sign of life ends an alarm. An update of metadata is
-// none, because gossip may bring it after the crash: see resumesAlarm.
+// no sign of life, because gossip may bring it after the crash: see resumesAlarm.
 
 const (
 	// alarmIntervals is how many ProbeIntervals a member may be silent after its wires broke.
@@ -56,7 +56,7 @@ type alarm struct {
 	look
 	incarnation uint32    // the member's when the alarm began; the accusation names it
 	broken      bool      // a wire to the member broke; false if testify raised the alarm
-	resumed     bool      // see resumeAlarm
+	resumed     bool      // resumeAlarm has raised this alarm
 	witness     bool      // this node has accused the member
 	refusals    int       // streams that were refused
 	tried       time.Time // when the last ping was sent
@@ -102,9 +102,9 @@ func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
 	c.scheduleAlarm(now, a)
 }
 
-// resumesAlarm reports whether the broken wire to m still counts if m has reached a higher incarnation by
-// updates. It does during the alarm, and for alarmTime after the verdict. A member that has called out
-// is callOutStep or more ahead, and lives.
+// resumesAlarm reports whether a broken wire to m still counts when news brings this incarnation of m. The wire
+// counts during the alarm and for alarmTime after the verdict, if updates can explain the higher incarnation.
+// An incarnation that is callOutStep or more ahead comes from a call-out, which shows that m lives.
 func (c *Core) resumesAlarm(now time.Time, m *member, incarnation uint32) bool {
 	if incarnation <= m.incarnation || incarnation-m.incarnation >= callOutStep {
 		return false
@@ -126,7 +126,7 @@ func (c *Core) resumeAlarm(now time.Time, m *member) {
 }
 
 // hurryUpdate lets a queued update of m travel like the news of a crash, because a witness has accused an older
-// incarnation. The members that have the update ignore that witness until it has the update too.
+// incarnation. Members that have the update ignore the accusation, so the witness needs the update quickly.
 func (c *Core) hurryUpdate(now time.Time, m *member) {
 	if m.news != nil && m.news.Value.class == classUpdate {
 		c.pacer.crashRounds = max(c.pacer.crashRounds, c.freshRounds(now))
@@ -337,8 +337,8 @@ func (c *Core) signOfLife(now time.Time, m *member) {
 	}
 }
 
-// alarmAnswered ends an alarm because the member lives. After a refusal, or if it was resumed, the alarm was
-// no false one: a new process has started.
+// alarmAnswered ends an alarm because the member lives. The alarm does not count as false after a refusal,
+// or if it was resumed, because then a new process has probably started.
 func (c *Core) alarmAnswered(now time.Time, a *alarm) {
 	c.endAlarm(a.member)
 	if !a.broken {

@@ -76,15 +76,15 @@ func (c *Core) announcedUpdate() bool {
 	return !c.leaving && c.announced.Sub(c.accusedAt) > c.p.ProbeInterval
 }
 
-// fillByClass is fill for the last datagram under load, which is empty and goes to m. It takes news from the classes of
-// inOrder(first), one after the other. If m reads short records, it gets joins and updates in that form, or an offer
-// of them. fillByClass returns the bytes that it has used, and whether some news had no room.
+// fillByClass takes the place of fill under load. It fills the last datagram, which is empty and goes to m, with news
+// from the classes of inOrder(first), one after the other. If m reads short records, m gets joins and updates in that
+// form, or an offer of them. fillByClass returns the bytes that it has used, and whether some news had no room.
 func (c *Core) fillByClass(m *member, first class, limit int) (used int, full bool) {
 	q, room := &c.gossip, c.p.PacketRoom
 	waiting := q.len()
-	share := 0 // of the packet, for each piece of news
+	share := 0 // metadata of up to this many bytes is sent, and not offered
 	if !c.countsBytes() {
-		share = room / waiting // the packet is paid for in any case
+		share = room / waiting // the round costs the same whether the packet is full or not
 	}
 	for _, class := range inOrder(first) {
 		queue, short := q.of(class), class >= classJoin && m.node.readsShort()

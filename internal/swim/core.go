@@ -27,7 +27,7 @@
 //	pause.go, deaf.go           whether it was suspended; whether it receives anything
 //	gossip.go, pacer.go         to whom news is sent, and when
 //	load.go, class.go           the same while members keep changing; which news goes first then
-//	offer.go                    large records are offered then, and sent on request
+//	offer.go                    under load, large records are offered, and sent on request
 //	zones.go                    most gossip stays in the zone of this node
 //	flood.go                    more broadcasts of the Delegate than gossip can carry
 //	congestion.go               fewer packets for a transport that is slow or fails

@@ -17,7 +17,7 @@ type Crowd struct {
 	copies  []copied // since the last EndStep
 
 	// For Lend.
-	running *Loan               // whose differences are in the lists of table, or nil
+	running *Loan               // the loan whose differences are in the lists of table, or nil
 	orders  map[string][]uint32 // memberTable.ranked, by the names of the newcomers in it
 	tags    []byte              // hosts.tags
 }

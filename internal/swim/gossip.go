@@ -237,7 +237,7 @@ func (c *Core) patternTarget(now time.Time, i, limit int, news, random bool) *me
 	case news && sent >= 0 && sent%patternStep == 0:
 		step = sent / patternStep
 	case news && sent == anywhereEvery && c.nearMembers() != nil:
-		step = anywhereEvery // a second step among all members: see zones.go
+		step = anywhereEvery // patternMember takes this step among all members, like step 0: see zones.go
 	case (!news || sent < 0) && c.p.UserGossip && i%patternStep == 0:
 		// Only the Delegate knows how often a broadcast was sent. So the distances take turns,
 		// and are so few that a broadcast in a TransmitLimitedQueue meets each of them.
@@ -265,7 +265,7 @@ func (c *Core) followsPattern() bool {
 	return c.table.live() >= 2 && c.self != nil && c.p.has(mechPattern) && c.selection.Pool == nil && c.selection.Preferred == ""
 }
 
-// patternDistance returns the distance that all nodes use now for one of the steps, among that many members.
+// patternDistance returns the distance that all nodes use now for one of the steps, if the pattern runs through that number of members.
 func patternDistance(now time.Time, step, steps, members int) int {
 	pattern := uint64(now.UnixNano() / int64(patternLasts))
 	// Knuth's multiplicative hash.

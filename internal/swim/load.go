@@ -35,7 +35,7 @@ type load struct {
 
 const (
 	// Load begins when loadBegins intervals of the budget are used up, and Core.changes is as far ahead of the
-	// time. Fresh news waits an eighth of an interval by then: see freshPause. Without countsBytes, load
+	// time. Fresh news waits an eighth of an interval by then: see freshPause. Up to manyMembers, load
 	// begins only when full packets have used up the whole budget.
 	loadBegins = freshBurst / 2
 
@@ -43,18 +43,18 @@ const (
 	// takes more than 2.5 changes a second by default, and lasts 6.4 s beyond the last one.
 	changeWeight = 2
 
-	// loadBurst is gossipBurst with countsBytes. It is larger, so that a load which begins with the budget used up
+	// loadBurst takes the place of gossipBurst above manyMembers. It is larger, so that a load which begins with the budget used up
 	// can send what waits: 16 rounds hold six short records each of some 300 members.
 	loadBurst = gossipBurst + 16
 
-	// With countsBytes, rounds follow one another after loadPausePercent percent of GossipInterval: 100 packets a second by default.
-	// Accusations and full packets do not wait for that. With them there are loadRounds per interval at most,
-	// after a burst of gossipBurst.
+	// Above manyMembers, rounds follow one another after loadPausePercent percent of GossipInterval: 100 packets
+	// a second by default. Accusations and full packets do not wait for that. With them there are loadRounds per
+	// interval at most, after a burst of gossipBurst.
 	loadPausePercent = 15
 	loadRounds       = 8
 
-	// cutTransmits is how often a join or an update is sent if missesAreRepaired. With 5 % of the
-	// packets lost, none of 2,000 updates missed one of 1,000 members.
+	// cutTransmits is how often a join or an update is sent above manyMembers, if missesAreRepaired: see cutLimit.
+	// With six transmissions and 5 % of the packets lost, none of 2,000 updates missed one of 1,000 members.
 	cutTransmits = 6
 
 	// When more than shedAbove pieces of news wait, joins and updates are dropped after half of their transmissions.
@@ -130,8 +130,8 @@ func (c *Core) cutShort(now time.Time, class class) (headStart int) {
 	return headStart
 }
 
-// cutLimit returns cutTransmits, or more if RetransmitMult is above its default of 4. Without countsBytes it is half
-// as much again: news is slower there, so it often meets a change of the pattern, and would then miss a member.
+// cutLimit returns cutTransmits, or more if RetransmitMult is above its default of 4. Up to manyMembers the limit
+// is 1.5 times as high. News is slower there, so the pattern often changes while news spreads, and may then leave out a member.
 func (c *Core) cutLimit() int {
 	limit := max(cutTransmits, c.p.RetransmitMult+c.p.RetransmitMult/2)
 	if !c.countsBytes() {
@@ -156,8 +156,8 @@ func (c *Core) missesAreRepaired(now time.Time) bool {
 	return l.repaired && c.p.PushPullInterval > 0
 }
 
-// countsBytes reports whether a round under load costs only its bytes. In a smaller cluster each round costs a whole
-// interval, as without load. So a node sends no more packets there, and news takes about half a second.
+// countsBytes reports whether a round under load costs only its bytes. Up to manyMembers each round costs a whole
+// interval. So a node sends no more packets there than without load, and news takes half a second to a second.
 func (c *Core) countsBytes() bool { return c.table.live() > manyMembers }
 
 // wakeLoad is wakeGossip under load.
@@ -233,7 +233,7 @@ func (c *Core) loadRound(now time.Time) {
 	}
 }
 
-// costOf returns how much of the budget some bytes use up.
+// costOf returns what some bytes take from the budget, in which GossipNodes full packets cost one GossipInterval.
 func (c *Core) costOf(bytes int) time.Duration {
 	return time.Duration(float64(c.p.GossipInterval) * float64(bytes) / float64(max(1, c.p.GossipNodes*c.p.PacketRoom)))
 }

@@ -20,7 +20,8 @@ type Loan struct {
 	newcomers []lateMember
 }
 
-// swap is a member that a core has a copy of. other is the shared member while the core runs, and the copy otherwise.
+// swap is a shared member together with the copy that one core has of it. While the core runs, the copy is
+// in the slot and other is the shared member. While the core does not run, it is the other way round.
 type swap struct {
 	slot  **member // in the crowd's list
 	other *member
@@ -56,7 +57,7 @@ func (cr *Crowd) Lend(now time.Time, c *Core) *Loan {
 // Running reports whether the core may run.
 func (l *Loan) Running() bool { return l.crowd.running == l }
 
-// Resume lets the core run, and no other one that has borrowed from the same crowd.
+// Resume lets the core run. All other cores that have borrowed from the crowd must not run until they are resumed.
 func (l *Loan) Resume() {
 	if l.Running() {
 		return
@@ -109,8 +110,9 @@ func (cr *Crowd) suspend() {
 	cr.running = nil
 }
 
-// changeOrder moves the core to the list of ranks that all cores with the same newcomers share, because
-// a newcomer moves half of that list. It takes the members from the place known on out of the old list.
+// changeOrder gives the core the memberTable.ranked that all cores with the same newcomers share. Taking a newcomer
+// in and out at each Resume would move half of that list. The core has added the members of all[known:] to its
+// old list, which other cores still use, so changeOrder removes them there.
 func (l *Loan) changeOrder(known int) {
 	t, key := l.table, ""
 	for _, x := range l.newcomers {

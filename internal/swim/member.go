@@ -47,7 +47,7 @@ type details struct {
 	hidden    bool       // users are not told about the member
 	unheard   bool       // read with Core.heard
 	shared    bool       // other members have these details too: see setUnheard
-	witnessed bool       // the member was declared dead during an alarm for a broken wire: see resumesAlarm
+	witnessed bool       // this node had an alarm for a broken wire when it declared the member dead: see resumesAlarm
 	greeted   bool       // the member is unheard and has got a ping: see greet
 }
 

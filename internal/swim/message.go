@@ -8,8 +8,8 @@ import (
 )
 
 // Message is one decoded message. Of the nine fields at the end only the one for its
-// Type is set; for TypeShortAlive that is Offer or Request. An ack that answers an inquiry has Alive too. The bytes belong to the packet that
-// contained the message.
+// Type is set. For TypeShortAlive that is Offer or Request. An ack that answers an inquiry has Alive
+// too. The bytes belong to the packet that contained the message.
 type Message struct {
 	Type       wire.Type
 	Sealing    Sealing   // the version for the ack of this ping

@@ -17,7 +17,7 @@ import (
 //
 // An offer counts as a transmission. The receiver remembers nothing: if its request or the answer is lost, it asks
 // again when the next offer comes. A request has to repeat the random number of an offer. The answer goes to the member
-// that got the offer, and only once. So a stranger can make a node send no record.
+// that got the offer, and only once. So a stranger cannot make a node send a record.
 
 const (
 	// Metadata of up to offerAbove bytes is never offered, because a request and its answer cost about as much in headers.
@@ -44,9 +44,10 @@ type offers struct {
 	records []byte
 }
 
-// mayOffer reports whether n is offered, and not sent, to a member that reads short records. It is sent if its metadata has
-// share bytes at most. Urgent rounds offer nothing, because they do not wait for the budget that pays for answers.
-// Records with keys are always sent. The name of this node must be short, so that an offer is shorter than its records.
+// mayOffer reports whether a member that reads short records gets an offer of n in place of the record. Metadata of up to
+// offerAbove or share bytes is sent. Urgent rounds offer nothing, because they do not wait for the budget that pays
+// for answers. Records with keys are always sent. The name of this node must be short, so that an offer is shorter
+// than its records.
 func (c *Core) mayOffer(n *news, share int) bool {
 	m := n.about
 	return len(m.node.Meta) > max(offerAbove, share) && c.pacer.urgentRounds == 0 && len(c.load.offers.about) < wire.MaxOffered &&
@@ -64,7 +65,7 @@ func (c *Core) addToOffer(n *news) (size int) {
 	return size + len(o.records) - before
 }
 
-// attachOffer adds the offer to the last datagram, which goes to that member, unless the offer is empty.
+// attachOffer adds the offer to the last datagram, unless the offer is empty. to is the receiver of that datagram.
 func (c *Core) attachOffer(to *member) {
 	o := &c.load.offers
 	if len(o.about) == 0 {
@@ -91,8 +92,8 @@ func (c *Core) handleOffer(now time.Time, o *wire.Offer) {
 	request := wire.Request{Number: o.Number}
 	for bit, rest := uint64(1), o.Records; len(rest) > 0; bit <<= 1 {
 		incarnation, name, after, _ := wire.CutOffered(rest)
-		// The name of a member that is gone may move with a lower incarnation. And this node
-		// refutes a record of itself with the same incarnation if that differs.
+		// A member that is gone may come back at another address with a lower incarnation. A record of this
+		// node with the same incarnation may differ from the true one, and then needs a refutation.
 		if m := c.table.find(name); m == nil || m.gone() || incarnation > m.incarnation || m == c.self && incarnation == m.incarnation {
 			request.Wanted |= bit
 		}

@@ -35,8 +35,8 @@ func (c *Core) Refer(now time.Time) (out Turn) {
 	if c.table.live() <= manyMembers || c.self == nil || c.tablesSent.Take(now, tablePause, (tableBurst-1)*tablePause) {
 		return out
 	}
-	// A member that has only just joined may not have its own table yet. The preferred member of the
-	// Selection does not come first, because it would get all newcomers.
+	// A member that has only just joined may not have its own table yet. Refer ignores Selection.Preferred,
+	// because that member would get all newcomers.
 	settled := c.table.pick(1, c.rng, func(m *member) bool {
 		return c.isPartner(now, m) && c.selection.allows(m) && c.table.stateAge(now, m) >= c.p.ProbeInterval
 	})

@@ -331,7 +331,7 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 		c.refute(now, a.incarnation, "suspect", a.from)
 		return
 	}
-	resume := a.witness && c.resumesAlarm(now, m, a.incarnation) // that witness has got an update first
+	resume := a.witness && c.resumesAlarm(now, m, a.incarnation) // the accuser has an update of m that this node lacks
 	c.endOldSuspicion(now, m, a.incarnation)
 	if m.details().departure != nil {
 		return // m is leaving, so its silence proves nothing

@@ -33,8 +33,8 @@ const (
 	// maxCallOuts is how often broken wires can make this node call out in one ProbeInterval.
 	maxCallOuts = 2
 
-	// A call-out raises the incarnation by callOutStep. So a witness can tell it from an update, even if it
-	// brings new metadata too: see resumesAlarm.
+	// A call-out raises the incarnation by callOutStep. So a witness can tell a call-out from an update, even if
+	// the call-out brings new metadata too: see resumesAlarm.
 	callOutStep = 16
 )
 

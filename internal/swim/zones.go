@@ -12,14 +12,14 @@ import (
 //	target         pattern   random   pattern   pattern  pattern   random   pattern
 //	among          all       zone     zone      all      zone      zone     all
 //
-// The first transmission follows the pattern through all members. So news reaches each member whatever the zones
-// are: also a member that is alone in its zone, or that the nodes assign to different zones. Transmission 3 does
-// the same, because a ping or an ack may carry the first one to another member.
+// The first transmission follows the pattern through all members. So news also reaches a member that is alone in
+// its zone, or about whose zone the nodes disagree. Transmission 3 follows a pattern through all members too,
+// because the first one may travel with a ping or an ack, and then misses its target in the pattern.
 //
 // Probes ignore zones, because a zone that fails as a whole must be found from outside. But one helper of a probe
 // is from a third zone, so that a cut between two zones does not look like a crash.
 
-// zone is a hash of the name of a zone, or 0 for none. A hash needs no list of names that members could fill.
+// zone is a hash of the name of a zone, or 0 for none. A list of names would grow with each zone that a member claims.
 // Two zones with the same hash count as one.
 type zone uint16
 
@@ -51,8 +51,8 @@ const (
 
 // zones holds the zones of the members of a table.
 type zones struct {
-	of    []zone   // by place; it ends before the newcomers that the shell has not seen
-	stale int      // entries of that list with staleZone
+	of    []zone   // by place; newcomers have no entry until TakeUnzoned returns them
+	stale int      // how many entries of the field above have staleZone
 	own   zone     // of this node
 	near  []uint32 // the members in that zone that are alive or suspect, in the order of ranks; empty if own is 0
 }
@@ -108,7 +108,7 @@ func (t *memberTable) rezone(m *member, was *Record) {
 	}
 }
 
-// renumber follows removeGone, which explains numbers.
+// renumber moves the entries to the places that removeGone has given the members. For numbers see there.
 func (z *zones) renumber(numbers []uint32) {
 	kept := z.of[:0]
 	for place, entry := range z.of {
@@ -176,8 +176,8 @@ func (c *Core) nearMembers() []uint32 {
 	return z.near
 }
 
-// preferZone replaces random targets by eligible members of this node's zone, and returns the targets. It leaves
-// the target at the index anywhere, and every anywhereEvery-th after it.
+// preferZone replaces random targets by eligible members of this node's zone, and returns the targets. It keeps
+// targets[anywhere], and every anywhereEvery-th target after that one.
 func (c *Core) preferZone(targets []*member, anywhere int, eligible func(*member) bool) []*member {
 	near := c.nearMembers()
 	for i := range targets {

@@ -80,7 +80,7 @@ func TestTwoOfThreeTargetsAreInTheZone(t *testing.T) {
 	}
 }
 
-// So nodes with any zones, and nodes without, together reach every member.
+// The first transmission ignores zones, so news reaches every member even if the nodes disagree about zones.
 func TestFirstTransmissionIgnoresZones(t *testing.T) {
 	quiet := func(p *Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 }
 	with, now := zonedCore([]string{"a", "b", "c"}, quiet)
@@ -102,7 +102,7 @@ func TestFirstTransmissionIgnoresZones(t *testing.T) {
 	}
 }
 
-// A member without a zone gets only the third that goes anywhere. So that third leaves nothing to chance.
+// A member without a zone gets only the third that goes anywhere. So that third must follow the pattern, and not chance.
 func TestSecondRoundHasATargetInThePatternOfAll(t *testing.T) {
 	s, now := zonedCore([]string{"a", "b", "c"}, func(p *Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
 	for i := range uint32(20) {

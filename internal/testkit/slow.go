@@ -10,7 +10,7 @@ func Slow(t *testing.T) {
 }
 
 // Heavy skips a test in make quick and in make race, so only make norace runs it. It is for
-// a slow test in which the race detector would see nothing that other tests do not show it.
+// a slow test whose concurrent code other tests already run under the race detector.
 func Heavy(t *testing.T) {
 	if Slow(t); RaceEnabled {
 		t.Skip("too slow with the race detector; make norace runs it")
@@ -18,7 +18,7 @@ func Heavy(t *testing.T) {
 }
 
 // Size returns full, or small under the race detector. The detector makes a test five to ten
-// times slower, and more members, seeds or minutes show it the same code again.
+// times slower, and more members, seeds or minutes would only run the same code again.
 func Size[T any](full, small T) T {
 	if RaceEnabled {
 		return small
