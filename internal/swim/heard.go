@@ -131,6 +131,7 @@ func (c *Core) answeredUs(m *member) {
 		return
 	}
 	c.setUnheard(m, false)
+	c.newcomers.earn()
 	if !m.gone() && c.gossip.len() > 0 {
 		at := len(c.fx.Msgs)
 		c.fx.Datagrams = append(c.fx.Datagrams, Datagram{To: m.endpoint(), Lo: at, Hi: at, Checksum: m.node.PMax >= 5})

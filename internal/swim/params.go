@@ -198,6 +198,11 @@ const (
 	// Members that arrive too fast are learned of with later push/pulls.
 	maxNewcomers = 4096
 	newcomerTime = time.Minute
+
+	// In a mass start gossip brings more newcomers than that, and they answer pings. So each answer makes room
+	// for earnedByAnswer more, up to maxEarned in newcomerTime. Six answers a second suffice for 10,000 in a minute.
+	earnedByAnswer = 32
+	maxEarned      = 3 * maxNewcomers
 )
 
 // nackShare is the part of ProbeTimeout after which a helper without an ack sends a nack,

@@ -286,6 +286,31 @@ func TestNewcomersByGossipAreBounded(t *testing.T) {
 	}
 }
 
+// In a mass start more newcomers come than a stranger may invent. Their answers show that they are real.
+func TestNewcomersThatAnswerMakeRoom(t *testing.T) {
+	for _, test := range []struct{ answerEvery, want int }{
+		{0, maxNewcomers},
+		{earnedByAnswer, maxNewcomers + maxEarned},
+		{1, maxNewcomers + maxEarned},
+	} {
+		s, now := loneCore(func(p *Params) { p.off = 0 })
+		now = now.Add(newcomerTime) // a node that has just started pings no newcomer first
+		var fx Effects
+		for i := range 2 * (maxNewcomers + maxEarned) {
+			name := fmt.Sprint("new", i)
+			s.handleAlive(now, testkit.Alive(name, 1, 2))
+			if m := s.table.named(name); m != nil && test.answerEvery > 0 && i%test.answerEvery == 0 {
+				s.answeredUs(m)
+			}
+			s.Take(&fx)
+			fx.Reset()
+		}
+		if got := s.table.len() - 1; got != test.want {
+			t.Errorf("one in %d answers: %d newcomers, want %d", test.answerEvery, got, test.want)
+		}
+	}
+}
+
 // One push/pull of a stranger must not fill the table for hours. Whoever joins this node is admitted
 // all the same, and a join of this node has no limit.
 func TestNewcomersByPushPullAreBounded(t *testing.T) {

@@ -180,17 +180,29 @@ func (c *Core) admits(now time.Time) bool {
 
 // newcomers counts how many more unknown members may come within newcomerTime.
 type newcomers struct {
-	since time.Time
-	left  int
+	since  time.Time
+	left   int32
+	earned int32 // see earn
 }
 
 // admit counts one more newcomer. It returns false if there were more than most lately.
 func (n *newcomers) admit(now time.Time, most int) bool {
 	if now.Sub(n.since) >= newcomerTime {
-		*n = newcomers{now, most}
+		*n = newcomers{since: now, left: int32(most)}
+	}
+	if n.left == 0 {
+		return false
 	}
 	n.left--
-	return n.left >= 0
+	return true
+}
+
+// earn makes room for more newcomers, because one of them has answered this node.
+func (n *newcomers) earn() {
+	if n.earned < maxEarned {
+		n.earned += earnedByAnswer
+		n.left += earnedByAnswer
+	}
 }
 
 // alive makes m alive, or updates it, as the message says. The caller has checked that
