@@ -470,7 +470,7 @@ type ConfigAdditions struct {
 	// and of the push/pulls then stay in the zone of this node, if that has five members or more. Probes still go to all
 	// members. A probe of another zone asks a member of a third zone for help, so a cut between two of three similar
 	// zones causes no suspicions. Nodes with and without Zone work together. With a NodeSelection, only the helpers
-	// follow Zone. Nil means no zones.
+	// follow Zone. Nil means no zones. Status.ZoneMembers and Status.ZoneWarning show whether Zone has an effect.
 	//
 	// Zone is called once for each member, this node included, and again when its address or metadata has changed.
 	// The node must not be modified. Zone runs on a goroutine that the protocol needs: it must not block, and may call

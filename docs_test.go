@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/script"
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
@@ -295,5 +296,22 @@ func launch(t *testing.T, binary string, args ...string) (program *exec.Cmd, say
 		}
 		t.Fatalf("it ended without saying %q", prefix)
 		return ""
+	}
+}
+
+// The snippets of docs/scale.md are parts of examples that run.
+func TestScalePageQuotesExamples(t *testing.T) {
+	source, err := os.ReadFile("example_zones_test.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, pattern := range map[string]string{
+		"zone":    `(?m)^\t+conf\.Delegate = .*\n\t+conf\.Zone = .*\n`,
+		"gateway": `(?ms)^func gatewayConfigs\(.*?^}\n`,
+	} {
+		code := regexp.MustCompile(pattern).FindString(string(source))
+		indent := code[:len(code)-len(strings.TrimLeft(code, "\t"))]
+		code = regexp.MustCompile("(?m)^"+indent).ReplaceAllString(code, "")
+		script.Section(t, "docs/scale.md", name, "```go\n"+code+"```\n")
 	}
 }

@@ -58,6 +58,15 @@ type Status struct {
 	// Identity has expired, SealRequired cuts members off, or the identity of a member is refused.
 	// Other members can cause it, so it is no reason to take this node out of service.
 	SecurityWarning string
+
+	// ZoneMembers is how many members are in the zone of this node, itself included, while most
+	// of its gossip stays among them. Otherwise it is 0. See Config.Zone.
+	ZoneMembers int
+
+	// ZoneWarning says why ZoneMembers is 0 although Config.Zone is set, or how many members
+	// have no zone. Both fields follow a change of the members with the next round of gossip or
+	// the next probe.
+	ZoneWarning string
 }
 
 // Status returns what this node knows about itself. It never waits for the network or for
@@ -78,8 +87,9 @@ func (m *Memberlist) Status() Status {
 	}
 	s.Unreachable = !s.Alone && m.recently(&m.unreachable, time.Now())
 	m.mu.Lock()
-	owner := m.swim.NameOwner()
+	owner, zoning := m.swim.NameOwner(), m.swim.Zoning()
 	m.mu.Unlock()
+	s.ZoneMembers, s.ZoneWarning = zoning.Preferred, zoning.Warning
 	if owner != nil {
 		s.NameTakenBy = owner.Address()
 	}
@@ -150,6 +160,9 @@ func (s Status) String() string {
 	} else {
 		fmt.Fprintf(&b, "%d members", s.Members)
 	}
+	if s.ZoneMembers > 0 {
+		fmt.Fprintf(&b, ", %d in its zone", s.ZoneMembers)
+	}
 	if s.Health == 0 {
 		b.WriteString(", healthy")
 	} else {
@@ -175,6 +188,9 @@ func (s Status) String() string {
 	}
 	if s.SecurityWarning != "" {
 		b.WriteString("; " + s.SecurityWarning)
+	}
+	if s.ZoneWarning != "" {
+		b.WriteString("; " + s.ZoneWarning)
 	}
 	if s.JoinError != "" {
 		b.WriteString("; " + s.JoinError)

@@ -148,7 +148,7 @@ func (o *outcome) release() {
 }
 
 // timerLoop runs a step whenever the protocol's next deadline has come. Now and then it
-// also reports the length of the gossip queue and the use of keys, and lets the outbox free memory.
+// also reports the length of the gossip queue, the use of keys and the zone, and lets the outbox free memory.
 // Create starts it. It ends when Shutdown closes m.stop; Shutdown waits for it in m.loops.
 func (m *Memberlist) timerLoop() {
 	defer m.loops.Leave()
@@ -168,6 +168,7 @@ func (m *Memberlist) timerLoop() {
 			reported = now
 			m.meter.Report(meter.QueueBroadcasts, queued)
 			m.reportKeys(now, &warnedOfWear)
+			m.reportZone()
 			m.log.FlushSuppressed(false)
 			m.outbox.trim()
 		}

@@ -1,6 +1,10 @@
 package memberlist
 
-import "time"
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/meter"
+)
 
 // zoneBatch is how many members askZones asks about in one call, because timers wait for that call. After a join
 // to a larger cluster, the remaining members have no zone until later steps of the timer have asked about them.
@@ -35,4 +39,15 @@ func (m *Memberlist) askZones() {
 		m.swim.SetZone(n.Name, zone)
 		m.mu.Unlock()
 	}
+}
+
+// reportZone reports how many members this node prefers, if Config.Zone is set.
+func (m *Memberlist) reportZone() {
+	if m.config.Zone == nil {
+		return
+	}
+	m.mu.Lock()
+	zoning := m.swim.Zoning()
+	m.mu.Unlock()
+	m.meter.Report(meter.ZoneMembers, zoning.Preferred)
 }

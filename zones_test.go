@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	metrics "github.com/hashicorp/go-metrics"
+	"github.com/swimguard/memberlist/internal/meter/metertest"
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
@@ -55,6 +57,51 @@ func TestGossipPrefersTheZone(t *testing.T) {
 		m.UpdateNode(time.Nanosecond)
 		check("b", 2+members)
 	})
+}
+
+func TestStatusAndMetricShowZones(t *testing.T) {
+	byMeta := func(n *Node) string { return strings.TrimSpace(string(n.Meta)) }
+	for name, tt := range map[string]struct {
+		zone   func(*Node) string
+		others string // the zone of each other member; this node is in zone a
+		status string
+		gauge  string
+	}{
+		"not set":        {nil, "aaaabb", "7 members, healthy", ""},
+		"in force":       {byMeta, "aaaabb", "7 members, 5 in its zone, healthy", "5"},
+		"small zone":     {byMeta, "aaabbb", "7 members, healthy; its zone is too small to be preferred: it has 4 of the 5 members needed", "0"},
+		"some have none": {byMeta, "aaaa  ", "7 members, 5 in its zone, healthy; Zone returns no zone for 2 of the members", "5"},
+		"none has one":   {func(*Node) string { return "" }, "aaaabb", "7 members, healthy; Zone has no effect: it returns no zone for this node", "0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sink := metertest.NewSink(t)
+			synctest.Test(t, func(t *testing.T) {
+				conf, _ := tapConfig("self")
+				conf.Delegate, conf.Zone = &userDelegate{meta: []byte("a")}, tt.zone
+				conf.MetricLabels = []metrics.Label{sink.Label}
+				conf.GossipInterval, conf.QueueCheckInterval = 200*time.Millisecond, time.Second
+				m := start(t, conf)
+				for i, zone := range []byte(tt.others) {
+					a := crowdMember(i, 1)
+					a.Alive.Meta = []byte{zone}
+					m.feed(a)
+				}
+				time.Sleep(5 * time.Second)
+				if _, got, _ := strings.Cut(m.Status().String(), ": "); got != tt.status {
+					t.Errorf("the status is %q, want %q", got, tt.status)
+				}
+			})
+			gauge := ""
+			for _, line := range sink.Lines() {
+				if value, ok := strings.CutPrefix(line, "gauge memberlist.zone.members "); ok {
+					gauge = strings.TrimSpace(value)
+				}
+			}
+			if gauge != tt.gauge {
+				t.Errorf("the gauge is %q, want %q", gauge, tt.gauge)
+			}
+		})
+	}
 }
 
 func TestSlowZoneIsLogged(t *testing.T) {

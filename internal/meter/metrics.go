@@ -57,6 +57,8 @@ var (
 		"How long a round of gossip took.")
 	QueueBroadcasts = define(Sample, "queue.broadcasts", "messages",
 		"News about members that waits to be gossiped. Reported every Config.QueueCheckInterval.")
+	ZoneMembers = define(Gauge, "zone.members", "members",
+		"Members in the zone of this node, while most of its gossip stays among them. At 0, Status.ZoneWarning says why it does not. Reported every Config.QueueCheckInterval, and only with Config.Zone.")
 	PushPullNode = define(Sample, "pushPullNode", "ms",
 		"How long a push/pull that this node began took.")
 	SizeLocal = define(Gauge, "size.local", "bytes",

@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"fmt"
 	"slices"
 	"time"
 )
@@ -164,6 +165,37 @@ func (c *Core) SetZone(member, zoneName string) {
 	} else {
 		t.updateNear(place)
 	}
+}
+
+// Zoning says what effect the zones have. It is zero until the shell has asked for zones.
+type Zoning struct {
+	Preferred int    // members of this node's zone, itself included, if it prefers them
+	Warning   string // why it does not, or how many members have no zone
+}
+
+// Zoning returns what effect the zones have now. A member that waits for SetZone has no zone.
+func (c *Core) Zoning() Zoning {
+	t, z := &c.table, c.table.zones
+	switch {
+	case z == nil:
+		return Zoning{}
+	case z.own == 0:
+		return Zoning{Warning: "Zone has no effect: it returns no zone for this node"}
+	case len(z.near) < smallestZone:
+		return Zoning{Warning: fmt.Sprintf("its zone is too small to be preferred: it has %d of the %d members needed", len(z.near), smallestZone)}
+	case c.nearMembers() == nil:
+		return Zoning{Warning: "its zone is not preferred: NodeSelection comes first"}
+	}
+	zoning, without := Zoning{Preferred: len(z.near)}, 0
+	for place := range uint32(len(z.of)) {
+		if z.at(place) == 0 && !t.all[place].gone() {
+			without++
+		}
+	}
+	if without > 0 {
+		zoning.Warning = fmt.Sprintf("Zone returns no zone for %d of the members", without)
+	}
+	return zoning
 }
 
 // nearMembers returns the places of the members that this node prefers, or nil if it prefers none. A

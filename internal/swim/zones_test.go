@@ -44,6 +44,21 @@ func zonedCore(zones []string, change func(*Params)) (*Core, time.Time) {
 
 func zoneOf(s *Core, name string) string { return string(s.table.named(name).node.Meta) }
 
+func TestZoningCountsLivingMembersAndNamesTheSelection(t *testing.T) {
+	s, now := zonedCore([]string{"a", "b", ""}, func(*Params) {})
+	for _, name := range []string{"m0", "m2"} {
+		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte(name), From: []byte(name)})
+		s.believeGoodbye(now, s.table.named(name))
+	}
+	if got, want := s.Zoning(), (Zoning{30, "Zone returns no zone for 29 of the members"}); got != want {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	s.Select(Selection{Preferred: "m1"})
+	if got, want := s.Zoning(), (Zoning{0, "its zone is not preferred: NodeSelection comes first"}); got != want {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 func TestTwoOfThreeTargetsAreInTheZone(t *testing.T) {
 	alone := slices.Repeat([]string{"b"}, 90)
 	copy(alone, slices.Repeat([]string{"a"}, smallestZone-2))
