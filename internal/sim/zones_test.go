@@ -65,8 +65,9 @@ var zoneFigures = []string{
 	zonesIdle, zonesUpdate, zonesCrossing, zonesKB, zonesAll, zonesLossy, zonesKilled, zonesSilent, zonesDead, zonesCutOff, zonesAccused, zonesCutDeaths,
 }
 
-// mostInZones is the size of the largest cluster that zones simulates.
-const mostInZones = 1000
+// mostInZones is the size of the largest cluster that zones simulates. It is above 1,000, because the pace of
+// gossip under load changes there.
+const mostInZones = 1100
 
 // zones prints a column for each layout. It takes minutes, so it runs only if -sim.scenarios names it.
 func (s *scale) zones() {
