@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"runtime"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -239,26 +240,40 @@ func TestPacketPathAllocatesLittle(t *testing.T) {
 	}
 }
 
-// X48: a node that has lived in a cluster for two minutes keeps little besides its members.
+// X48: a node that has lived in a cluster keeps little besides its members. After ten minutes its log of probes is full.
 func TestLivingNodeKeepsLittle(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const size = 64
-		var network MockNetwork
-		configs := make([]*Config, size)
-		for i := range configs {
-			configs[i] = testConfig(&network, fmt.Sprintf("node-%02d", i)) // the network does not count
-		}
-		before := heapInUse()
-		first := start(t, configs[0])
-		for _, c := range configs[1:] {
-			join(t, start(t, c), first)
-		}
-		time.Sleep(2 * time.Minute)
-		synctest.Wait()
-		if each := (heapInUse() - before) / size; each > 36<<10 && !testkit.RaceEnabled {
-			t.Errorf("a node keeps %d bytes", each)
-		}
-	})
+	if testkit.RaceEnabled {
+		t.Skip("the race detector changes what a node keeps")
+	}
+	const nodes = 64
+	for _, test := range []struct {
+		size int
+		age  time.Duration
+		most int64
+	}{
+		{64, 2 * time.Minute, 33 << 10},
+		{8, 12 * time.Minute, 26 << 10},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var network MockNetwork
+			configs := make([]*Config, nodes)
+			for i := range configs {
+				configs[i] = testConfig(&network, fmt.Sprintf("node-%02d", i)) // the network does not count
+			}
+			before := heapInUse()
+			for cluster := range slices.Chunk(configs, test.size) {
+				first := start(t, cluster[0])
+				for _, c := range cluster[1:] {
+					join(t, start(t, c), first)
+				}
+			}
+			time.Sleep(test.age)
+			synctest.Wait()
+			if each := (heapInUse() - before) / nodes; each > test.most {
+				t.Errorf("after %v among %d, a node keeps %d bytes", test.age, test.size, each)
+			}
+		})
+	}
 }
 
 // heapInUse returns the size of what is reachable.

@@ -11,42 +11,49 @@ import (
 	"time"
 )
 
-// BenchmarkLiving measures the memory of a node that has lived for two minutes in a cluster
-// with the default configuration. The time is that of testing/synctest, so all runs see the
-// same two minutes, however busy the machine is. The network is not counted.
+// BenchmarkLiving measures the memory of a node that has lived in a cluster with the default
+// configuration: for two minutes, and for twelve, when our log of probes is full. The time is that
+// of testing/synctest, so all runs see the same minutes, however busy the machine is. The network
+// is not counted. Run each row in a process of its own, as make bench-vs does.
 func BenchmarkLiving(b *testing.B) {
-	for _, size := range []int{64, 256} {
-		b.Run(fmt.Sprintf("nodes=%d", size), func(b *testing.B) {
-			var heap, stacks, runs uint64
-			run := func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					h, s := live(t, size)
-					heap, stacks, runs = heap+h, stacks+s, runs+1
-				})
-			}
-			everything := func(_, _ string) (bool, error) { return true, nil }
-			for range b.N {
-				// Only a test can have virtual time. It runs more than once if -count says so.
-				if !testing.RunTests(everything, []testing.InternalTest{{Name: b.Name(), F: run}}) {
-					b.Fatal("the cluster did not live")
-				}
-			}
-			b.ReportMetric(0, "ns/op") // means nothing here
-			b.ReportMetric(float64(heap)/float64(runs*uint64(size)), "heap-bytes/node")
-			b.ReportMetric(float64(stacks)/float64(runs*uint64(size)), "stack-bytes/node")
+	for _, c := range []struct{ size, minutes int }{{8, 2}, {64, 2}, {256, 2}, {2, 12}, {8, 12}, {32, 12}, {64, 12}} {
+		b.Run(fmt.Sprintf("nodes=%d/minutes=%d", c.size, c.minutes), func(b *testing.B) {
+			benchmarkLiving(b, c.size, time.Duration(c.minutes)*time.Minute)
 		})
 	}
 }
 
-// live returns the memory that the nodes of a new cluster take after two minutes. They join
+func benchmarkLiving(b *testing.B, size int, age time.Duration) {
+	total := max(size, 64) // with fewer nodes, the reserves of the runtime would hide the result
+	var heap, stacks, nodes uint64
+	run := func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			h, s := live(t, total, size, age)
+			heap, stacks, nodes = heap+h, stacks+s, nodes+uint64(total)
+		})
+	}
+	everything := func(_, _ string) (bool, error) { return true, nil }
+	for range b.N {
+		// Only a test can have virtual time. It runs more than once if -count says so.
+		if !testing.RunTests(everything, []testing.InternalTest{{Name: b.Name(), F: run}}) {
+			b.Fatal("the clusters did not live")
+		}
+	}
+	b.ReportMetric(0, "ns/op") // means nothing here
+	b.ReportMetric(float64(heap)/float64(nodes), "heap-bytes/node")
+	b.ReportMetric(float64(stacks)/float64(nodes), "stack-bytes/node")
+	b.ReportMetric(float64(heap+stacks)/float64(nodes), "bytes/node")
+}
+
+// live returns the memory that total nodes take at that age, in clusters of that size. They join
 // one after the other.
-func live(t *testing.T, size int) (heap, stacks uint64) {
-	transports := make([]*quietTransport, size)
-	network := make(map[string]*quietTransport, size)
+func live(t *testing.T, total, size int, age time.Duration) (heap, stacks uint64) {
+	transports := make([]*quietTransport, total)
+	network := make(map[string]*quietTransport, total)
 	for i := range transports {
 		transports[i] = newQuietTransport(network, i)
 	}
-	nodes := make([]*Memberlist, size)
+	nodes := make([]*Memberlist, total)
 	heap, stacks = heapInUse(), stacksInUse()
 	for i := range nodes {
 		c := defaultConfig()
@@ -58,22 +65,22 @@ func live(t *testing.T, size int) (heap, stacks uint64) {
 		}
 		defer m.Shutdown()
 		nodes[i] = m
-		if i > 0 {
-			if _, err := m.Join([]string{transports[0].addr.String()}); err != nil {
+		if seed := i - i%size; seed != i {
+			if _, err := m.Join([]string{transports[seed].addr.String()}); err != nil {
 				t.Fatal(err)
 			}
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	time.Sleep(2 * time.Minute)
+	time.Sleep(age)
 	synctest.Wait()
 	heap, stacks = heapInUse()-heap, stacksInUse()-stacks
 	missing := 0
 	for _, m := range nodes {
 		missing += size - m.NumMembers()
 	}
-	if missing > size*size/1000 { // v0.7.0 sometimes takes longer until the last one is known
-		t.Errorf("the nodes do not know one another: %d of %d views are missing", missing, size*size)
+	if views := total * size; missing > views/1000 { // v0.7.0 sometimes takes longer until the last one is known
+		t.Errorf("the nodes do not know one another: %d of %d views are missing", missing, views)
 	}
 	return heap, stacks
 }

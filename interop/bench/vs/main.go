@@ -130,7 +130,11 @@ func choose(s *side, pattern string) (chosen []string, err error) {
 		return nil, fmt.Errorf("listing benchmarks: %w", err)
 	}
 	for _, name := range strings.Fields(string(list)) {
-		if strings.HasPrefix(name, "Benchmark") && expr.MatchString(name) {
+		switch {
+		case !strings.HasPrefix(name, "Benchmark") || !expr.MatchString(name):
+		case name == "BenchmarkLiving" && rest == "":
+			chosen = append(chosen, livingRows()...)
+		default:
 			chosen = append(chosen, "^"+name+"$"+rest)
 		}
 	}

@@ -57,8 +57,13 @@ var targets = []target{
 	{"push/pull 10,000, encrypted and compressed", "PushPull/encrypted+compressed/members=10000/identical", "peak-heap-bytes", 2.5, 0, false},
 	{"heap per member, 10,000, no metadata", "Heap/members=10000/meta=0", "heap-bytes/member", 1 / 0.75, 0, false},
 	{"more heap per member while news about it is queued", "Heap/members=10000/meta=0", "queued-bytes/member", 2.5, 0, false},
-	{"heap of a node that has lived among 64 for two minutes", "Living/nodes=64", "heap-bytes/node", 1, 0, false},
-	{"heap of a node that has lived among 256 for two minutes", "Living/nodes=256", "heap-bytes/node", 1, 0, false},
+	{"heap of a node that has lived among 64 for two minutes", "Living/nodes=64/minutes=2", "heap-bytes/node", 1, 0, false},
+	{"heap of a node that has lived among 256 for two minutes", "Living/nodes=256/minutes=2", "heap-bytes/node", 1, 0, false},
+	{"heap and stacks of a node that has lived among 8 for two minutes", "Living/nodes=8/minutes=2", "bytes/node", 1, 0, false},
+	{"heap and stacks of a node that has lived among 2 for twelve minutes", "Living/nodes=2/minutes=12", "bytes/node", 1, 0, false},
+	{"heap and stacks of a node that has lived among 8 for twelve minutes", "Living/nodes=8/minutes=12", "bytes/node", 1, 0, false},
+	{"heap and stacks of a node that has lived among 32 for twelve minutes", "Living/nodes=32/minutes=12", "bytes/node", 1, 0, false},
+	{"heap and stacks of a node that has lived among 64 for twelve minutes", "Living/nodes=64/minutes=12", "bytes/node", 1, 0, false},
 	{"Members of 10,000", "Readers/members=10000/Members", cpu, 1.5, 0, false},
 	{"Members of 10,000 under updates, p99", "Readers/members=10000/MembersUnderUpdates", "p99-ns", 10, 0, false},
 	{"an update while Members is called", "Readers/members=10000/MembersUnderUpdates", "update-ns", 1, 0, false},
@@ -93,11 +98,26 @@ func withTargets() (patterns []string) {
 		}
 	}
 	for _, name := range names {
+		if name == "Living" {
+			patterns = append(patterns, livingRows()...)
+			continue
+		}
 		pattern := "^Benchmark" + name + "$"
 		for _, alternatives := range elements[name] {
 			pattern += "/^(" + strings.Join(alternatives, "|") + ")$"
 		}
 		patterns = append(patterns, pattern)
+	}
+	return patterns
+}
+
+// livingRows returns a pattern for each row of BenchmarkLiving, so that each has a process of its own. The runtime
+// never frees the record of a goroutine, and a later row would use those of an earlier one without paying for them.
+func livingRows() (patterns []string) {
+	for _, t := range targets {
+		if strings.HasPrefix(t.row, "Living/") {
+			patterns = append(patterns, "^Benchmark"+strings.ReplaceAll(t.row, "/", "$/^")+"$")
+		}
 	}
 	return patterns
 }
