@@ -245,7 +245,7 @@ func (c *Core) patternMember(now time.Time, step, steps int) *member {
 // this node nor in that of the target. It changes nothing if these two are in the same zone.
 func (c *Core) preferThirdZone(helpers []*member, target *member, eligible func(*member) bool) {
 	t, z := &c.table, c.table.zones
-	if z == nil || z.own == 0 || len(helpers) == 0 {
+	if z == nil || z.own == 0 || len(helpers) == 0 || target.gone() { // then it may have been reaped, and have no place
 		return
 	}
 	theirs := z.at(t.names.placeOf(target, t.all))

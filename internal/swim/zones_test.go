@@ -211,3 +211,15 @@ func TestZoneIsAskedOnceForEachRecord(t *testing.T) {
 		}
 	}
 }
+
+// With a short GossipToTheDeadTime, a member can be reaped while its probe waits for the ack.
+func TestTheTargetOfAProbeIsReaped(t *testing.T) {
+	s, now := zonedCore([]string{"a", "b", "c"}, func(p *Params) { p.GossipToDead = 0 })
+	m := s.table.named("m1")
+	s.startProbe(now, m)
+	s.markGone(now, m, Left)
+	now = watch(s, now, s.p.ProbeInterval, func(*Effects) {})
+	if err := s.CheckAt(now); err != nil || s.table.named("m1") != nil {
+		t.Errorf("m1 is %v: %v", s.table.named("m1"), err)
+	}
+}
