@@ -104,7 +104,7 @@ func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
 
 // resumesAlarm reports whether a broken wire to m still counts when news brings this incarnation of m. The wire
 // counts during the alarm and for alarmTime after the verdict, if updates can explain the higher incarnation.
-// An incarnation that is callOutStep or more ahead comes from a call-out, which shows that m lives.
+// An incarnation that is callOutStep or more ahead comes from a call-out or a new process, and shows that m lives.
 func (c *Core) resumesAlarm(now time.Time, m *member, incarnation uint32) bool {
 	if incarnation <= m.incarnation || incarnation-m.incarnation >= callOutStep {
 		return false
@@ -130,7 +130,8 @@ func (c *Core) resumeAlarm(now time.Time, m *member) {
 func (c *Core) hurryUpdate(now time.Time, m *member) {
 	if m.news != nil && m.news.Value.class == classUpdate {
 		c.pacer.crashRounds = max(c.pacer.crashRounds, c.freshRounds(now))
-		c.queueAlive(now, m)
+		// A push/pull may have raised m.incarnation without bringing the record.
+		c.queueUrgent(now, news{kind: wire.TypeAlive, about: m, incarnation: m.news.Value.incarnation}, 0)
 	}
 }
 
