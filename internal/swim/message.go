@@ -110,7 +110,7 @@ func (c *Core) Handle(now time.Time, m *Message) {
 		if m.Request.Wanted != 0 {
 			c.handleRequest(now, &m.Request)
 		} else {
-			c.handleOffer(now, &m.Offer)
+			c.handleOffer(now, m.From.Addr, &m.Offer)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package swim
 
 import (
 	"math"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 //	────────────── records ────────────►
 //
 // An offer counts as a transmission. The receiver remembers nothing: if its request or the answer is lost, it asks
-// again when the next offer comes. A request has to repeat the random number of an offer. The answer goes to the member
+// again when the next offer comes. A request has to repeat the random number of an offer. The answer goes to the address
 // that got the offer, and only once. So a stranger cannot make a node send a record.
 
 const (
@@ -25,12 +26,17 @@ const (
 
 	// maxOffers is how many offers a node remembers: those of two seconds or more, with default settings.
 	maxOffers = 256
+
+	// No request is answered while requestBurst intervals of the budget are used up. Otherwise members that collect offers,
+	// and then ask for everything, would stop all updates for minutes. The answers to one round cost up to 24 intervals by default.
+	requestBurst = loadBurst + 24
 )
 
 // offer is an offer that this node has sent.
 type offer struct {
 	number uint32
-	to     *member // nil after the answer
+	to     *member        // nil after the answer
+	at     netip.AddrPort // the address of that member at the time
 	about  []*member
 }
 
@@ -76,17 +82,21 @@ func (c *Core) attachOffer(to *member) {
 	}
 	sent := &o.sent[o.next]
 	o.next = (o.next + 1) % maxOffers
-	*sent = offer{number: c.rng.Uint32(), to: to, about: append(sent.about[:0], o.about...)}
+	*sent = offer{number: c.rng.Uint32(), to: to, at: to.endpoint().Addr, about: append(sent.about[:0], o.about...)}
 	c.attach(wire.Offer{Number: sent.number, From: wire.Bytes(c.p.Name), Records: o.records}.Append(c.fx.buf))
 	o.about, o.records = o.about[:0], o.records[:0]
 }
 
 // handleOffer asks for the offered records that may be news. The request goes to the known address of a member
-// that has been heard, and is no longer than the offer. So a forged offer reaches no third party.
-func (c *Core) handleOffer(now time.Time, o *wire.Offer) {
+// that has been heard, or that has sent the offer from there. It is no longer than the offer. So a forged offer reaches
+// no third party that the ack of a forged ping would not reach.
+func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) {
 	c.noteReception(now)
 	from := c.table.find(o.From)
-	if from == nil || from == c.self || from.gone() || !from.node.readsShort() || !c.heard(now, from) {
+	if from == nil || from == c.self || from.gone() {
+		return
+	}
+	if sender != from.endpoint().Addr && (!from.node.readsShort() || !c.heard(now, from)) {
 		return
 	}
 	request := wire.Request{Number: o.Number}
@@ -119,6 +129,9 @@ func (c *Core) handleRequest(now time.Time, r *wire.Request) {
 	o := &c.load.offers.sent[i]
 	to, bytes, first := o.to, 0, len(c.fx.Datagrams)
 	o.to = nil
+	if to.endpoint().Addr != o.at || c.pacer.paid.Sub(now) >= requestBurst*c.p.GossipInterval {
+		return
+	}
 	for bit, m := range o.about {
 		if r.Wanted>>bit&1 == 0 || m.node.State != Alive || m.details().departure != nil {
 			continue

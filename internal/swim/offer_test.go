@@ -110,3 +110,58 @@ func TestOffersCauseRequestsForNewsAtMembersOnly(t *testing.T) {
 		}
 	}
 }
+
+// offeringBench returns a core under load that has just sent offers.
+func offeringBench(t *testing.T) *loadBench {
+	b := newLoadBench(t, 200, 0, func(p *Params) { p.off = 0 })
+	b.flow(100, MaxMeta, 20*time.Second)
+	return b
+}
+
+// A member collects offers, moves to the address of a third party, and asks for everything.
+func TestAnAnswerDoesNotFollowAMemberThatMoves(t *testing.T) {
+	b := offeringBench(t)
+	o := b.offered[len(b.offered)-1]
+	m := b.table.named(o.to)
+	b.markGone(b.now, m, Left)
+	moved := m.node.alive(m.incarnation+1, b.record(0, 1, 0).Vsn)
+	moved.Addr = []byte{192, 0, 2, 1}
+	b.handleAlive(b.now, &moved)
+	if m.gone() || m.node.Addr[0] != 192 {
+		t.Fatal("the member has not moved")
+	}
+	if fx := b.receive(wire.Request{Number: o.number, Wanted: ^uint64(0)}.Append(nil)); len(fx.Datagrams) > 0 {
+		t.Errorf("%d packets go to %v", len(fx.Datagrams), fx.Datagrams[0].To)
+	}
+}
+
+// Members collect offers, and then ask for everything at once.
+func TestRequestsRunUpASmallDebt(t *testing.T) {
+	b := offeringBench(t)
+	for _, o := range b.offered {
+		b.receive(wire.Request{Number: o.number, Wanted: ^uint64(0)}.Append(nil))
+	}
+	b.pass(time.Second) // for the round that was due already
+	began := b.now
+	for b.update(1, 8); b.sent["alive m1 2"] == 0; {
+		b.pass(100 * time.Millisecond)
+	}
+	if took := b.now.Sub(began); took > 10*time.Second {
+		t.Errorf("the next update has waited %v", took)
+	}
+}
+
+// The request goes back to where the offer came from, like an ack.
+func TestAnUnheardMemberCanOfferFromItsOwnAddress(t *testing.T) {
+	b := newLoadBench(t, 10, 0, func(p *Params) { p.off = 0 })
+	b.now = b.now.Add(2 * heardAfter * b.p.ProbeInterval)
+	b.handleAlive(b.now, b.record(10, 1, 8))
+	m := Message{Type: wire.TypeShortAlive, From: b.table.named("m10").endpoint()}
+	m.Offer = wire.Offer{From: []byte("m10"), Records: wire.AppendOffered(nil, 2, "m1")}
+	var fx Effects
+	b.Take(new(Effects))
+	b.Handle(b.now, &m)
+	if b.Take(&fx); len(fx.Datagrams) != 1 || fx.Datagrams[0].To != m.From {
+		t.Errorf("sends %v", fx.Datagrams)
+	}
+}
