@@ -71,7 +71,7 @@ func TestAckBringsTheRefutation(t *testing.T) {
 		}
 		c.Run(2 * (LocalLink.Latency.Min + LocalLink.Latency.Spread))
 		c.must(t)
-		if m := accuser.Core.Member(accused.Name); m.State != swim.Alive || m.Incarnation != 2 {
+		if m := accuser.Core.Member(accused.Name); m.State != swim.Alive || m.Incarnation != 17 { // a new process skips 15
 			t.Errorf("seed %d: after a round trip the accused is %s at incarnation %d", seed, stateNames[m.State], m.Incarnation)
 		}
 	}

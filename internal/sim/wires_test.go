@@ -314,6 +314,33 @@ func TestSuccessorIsNotBuried(t *testing.T) {
 	}
 }
 
+// The new metadata of a successor is no late update of the process that has crashed. So a successor that stalls
+// just after its Join has the ordinary time.
+func TestSuccessorWithNewMetadataMayStall(t *testing.T) {
+	for _, fault := range []Fault{{Verb: "pause", Lasts: 3 * time.Second}, {Verb: "reject", Lasts: time.Second}} {
+		for _, after := range []time.Duration{20 * time.Millisecond, 300 * time.Millisecond} {
+			for runs := time.Duration(0); runs <= 20*time.Millisecond; runs += 4 * time.Millisecond {
+				c := warmCluster(16, uint64(runs), fixedLink, nil)
+				n, reported := c.Nodes[1], map[*Node]bool{}
+				c.kill(n)
+				c.Run(after)
+				n.firstMeta = []byte("new")
+				c.restart(n, false)
+				c.OnNotice = func(at *Node, x swim.Notice) {
+					if x.Node.Name == n.Name && string(x.Node.Meta) == "new" && x.Kind == swim.NoticeLeave {
+						reported[at] = true
+					}
+				}
+				fault.At, fault.Nodes = c.Net.Now()+runs, []int{1}
+				c.Schedule(fault)
+				if c.Run(5 * time.Second); len(reported) > 0 {
+					t.Errorf("back after %v, %s %v later: %d members report the new process", after, fault.Verb, runs, len(reported))
+				}
+			}
+		}
+	}
+}
+
 // A successor that calls no Join knows no member, so its refutations reach nobody.
 func TestSuccessorWithoutJoinIsNotBuried(t *testing.T) {
 	for _, tolerance := range []time.Duration{0, 3 * time.Second} {

@@ -18,3 +18,24 @@ func TestAHurriedUpdateKeepsItsIncarnation(t *testing.T) {
 		t.Errorf("sends %v", b.sent)
 	}
 }
+
+func TestWhichNewMetadataResumesAnAlarm(t *testing.T) {
+	for name, tt := range map[string]struct {
+		incarnation uint32
+		vsn         int
+		want        bool
+	}{
+		"an update":                   {callOutStep, versionsLen + 1, true},
+		"a call-out or a new process": {1 + callOutStep, versionsLen + 1, false},
+		"a new process of v0.7.0":     {2, versionsLen, false},
+	} {
+		b := newLoadBench(t, 8, 0, nil)
+		m := b.table.named("m1")
+		b.raiseAlarm(b.now, m, true)
+		a := b.record(1, tt.incarnation, 8)
+		a.Vsn = a.Vsn[:tt.vsn]
+		if b.handleAlive(b.now, a); b.alarmAbout(m) != nil != tt.want {
+			t.Errorf("%s: the alarm goes on: %v", name, !tt.want)
+		}
+	}
+}

@@ -96,7 +96,7 @@ func TestRestartBelowItsOldIncarnation(t *testing.T) {
 	old.handleAlive(now, testkit.Alive("b", 100, 2))
 	reborn, _ := loneCore(nil)
 	reborn.handleAlive(now, testkit.Alive("me", 100, 1))
-	if reborn.incarnation != 101 {
+	if reborn.incarnation != 100+callOutStep { // see mayBeSuccessor
 		t.Errorf("at incarnation %d after it heard of its old life", reborn.incarnation)
 	}
 	reborn.handleDead(now, &wire.Dead{Incarnation: 150, Node: []byte("me"), From: []byte("b")})

@@ -210,7 +210,7 @@ func (n *newcomers) earn() {
 func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	old, flags := m.node, flagsOf(a.Vsn)
 	metaChanged := !slices.Equal(a.Meta, old.Meta)
-	resume := metaChanged && c.resumesAlarm(now, m, a.Incarnation)
+	resume := metaChanged && flags&flagWires != 0 && c.resumesAlarm(now, m, a.Incarnation)
 	if m.details().witnessed {
 		m.editDetails(func(r *details) { r.witnessed = false })
 	}
