@@ -12,8 +12,8 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// Under load, large metadata is offered and requested. Sending it with each transmission would take the whole
-// budget of 21 KB a second.
+// Under load, large metadata is offered and requested. So gossip keeps up with changes that it could
+// not carry otherwise.
 func TestClusterAgreesOnLargeMetadataThatKeepsChanging(t *testing.T) {
 	const members, rate, size = 40, 20, 500
 	key := []byte("0123456789abcdef")
@@ -53,11 +53,12 @@ func TestClusterAgreesOnLargeMetadataThatKeepsChanging(t *testing.T) {
 					}
 				}
 				change(10)
-				before := c.network.Stats().SentBytes
+				before := c.network.Stats()
 				change(5)
-				sent := (c.network.Stats().SentBytes - before) / members / 5
-				if sent > 18_500 { // 15 to 16 KB are usual
-					t.Errorf("each member sends %d bytes a second", sent)
+				after := c.network.Stats()
+				packets, sent := (after.Sent-before.Sent)/members/5, (after.SentBytes-before.SentBytes)/members/5
+				if packets < 22 || sent > 18_500 { // gossip and probes alone are 17 packets; requests and answers are the rest
+					t.Errorf("each member sends %d packets and %d bytes a second", packets, sent)
 				}
 				stale := func() (n int) {
 					for _, m := range c.members {
