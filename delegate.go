@@ -198,8 +198,8 @@ type PingDelegate interface {
 	NotifyPingComplete(other *Node, rtt time.Duration, payload []byte)
 }
 
-// NodeSelectionDelegate chooses with whom this node gossips and exchanges state, for
-// example to send gossip between zones only through some members. Config.Zone is simpler, and cheaper in
+// NodeSelectionDelegate chooses the members that get gossip and push/pulls from this node. For example,
+// it can let only a few chosen members carry gossip between zones. Config.Zone is simpler, and cheaper in
 // a large cluster. Probes and indirect probes ignore the delegate, because they must reach all members.
 type NodeSelectionDelegate interface {
 	// SelectNodes receives every known node, including this one and dead and left ones.

@@ -212,7 +212,7 @@ type ConflictDelegate = real.ConflictDelegate
 // PingDelegate takes part in probes: it is told round trip times, and adds a few bytes to acks.
 type PingDelegate = real.PingDelegate
 
-// NodeSelectionDelegate chooses with whom this node gossips and exchanges state, for example to send gossip between zones only through some members.
+// NodeSelectionDelegate chooses the members that get gossip and push/pulls from this node.
 type NodeSelectionDelegate = real.NodeSelectionDelegate
 
 // NodeState is what a NodeSelectionDelegate learns about a node.
