@@ -5,12 +5,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // Path is what [Memberlist.Between] has found out about the way from one member to another and back.
@@ -112,31 +110,10 @@ func (m *Memberlist) whoReaches(ctx context.Context, target *swim.Node) (string,
 	return "", err
 }
 
-// pingFunc makes the core send a ping. It runs under the lock.
-type pingFunc func(*swim.Core, time.Time) swim.Ticket
-
 func pingDirectly(n *swim.Node) pingFunc {
 	return func(s *swim.Core, now time.Time) swim.Ticket { return s.PingFor(now, n, nil) }
 }
 
 func pingThrough(helper, target *swim.Node) pingFunc {
 	return func(s *swim.Core, now time.Time) swim.Ticket { return s.PingThrough(now, helper, target) }
-}
-
-// measureAll sends the pings with a pause between them, and waits until each is answered or has timed out.
-func (m *Memberlist) measureAll(ctx context.Context, pings []pingFunc, pause time.Duration) ([]swim.Completion, error) {
-	ctx, cancel := m.bind(ctx)
-	defer cancel()
-	ends, errs := make([]swim.Completion, len(pings)), make([]error, len(pings))
-	var waits sync.WaitGroup
-	began := time.Now()
-	for i, ping := range pings {
-		if !wait.Sleep(ctx, time.Until(began.Add(time.Duration(i)*pause))) {
-			errs[i] = context.Cause(ctx)
-			break
-		}
-		waits.Go(func() { ends[i], errs[i] = m.measure(ctx, ping) })
-	}
-	waits.Wait()
-	return ends, cmp.Or(errs...)
 }

@@ -277,31 +277,19 @@
 // The root package is the shell around it: goroutines, locks, timers and sockets. Read
 // in this order:
 //
-//	internal/swim               the protocol; core.go there lists its files in order
-//	memberlist.go, step.go      the API; how a step of the protocol is run and carried out
-//	net.go, send.go             packets in and out
-//	keyring.go, security.go     the keys; encryption versions 0 and 1
-//	keysource.go, readiness.go  where keys come from; whether they may be changed
-//	sign.go, verify.go          signatures of members that have an Identity
-//	stream.go, frame.go         streams: who opens and answers them; their bytes
-//	sealing.go, internal/seal   encryption version 2; replay.go: its packets; handshake.go: its streams
-//	wires.go                    idle streams whose end tells of a crash
-//	pushpull.go                 the exchange of whole tables
-//	join.go, heal.go            who begins one: Join, and the search for lost members
-//	compare.go                  the exchange of only those members in which two tables differ
-//	referral.go                 a busy seed lets another member send the table
-//	events.go, messages.go      the order in which delegates are told of events and messages
-//	userdata.go                 user messages and user states that came over streams
-//	subscribe.go                events for a loop
-//	watch.go                    members that are pinged many times a second
-//	probes.go, between.go       the log of probes; the round trip between two other members
-//	callbacks.go, blocked.go    the calls of all other delegates; which calls do not return
-//	selection.go, zones.go      when the NodeSelectionDelegate and Config.Zone are asked
-//	transport.go                what carries packets and streams; net_transport.go: UDP and TCP
-//	recent.go                   which user messages are new, and which are repeats
-//	outbox.go                   packets that wait for another transport
-//	internal/wire               messages as bytes
-//	internal/sim                clusters with a simulated network and clock
+//	internal/swim           the protocol; core.go there lists its files in order
+//	memberlist.go, step.go  the API; how a step of the protocol is run and carried out
+//	net.go, send.go         packets in and out; outbox.go: packets that wait for a custom transport
+//	stream.go, frame.go     streams and their bytes; wires.go: idle streams whose end tells of a crash
+//	pushpull*.go            the exchange of tables; compare.go, referral.go: its forms in large clusters
+//	join.go, heal.go        Join, and the search for lost members
+//	events.go, user_*.go    the order in which delegates get events and user data
+//	callbacks*.go           the calls of the other delegates
+//	security.go             encryption; it lists the files about keys and identities
+//	log.go, drop.go         log lines and metrics
+//	transport.go            what carries packets and streams; net_transport*.go: UDP and TCP
+//	internal/wire           messages as bytes
+//	internal/sim            clusters with a simulated network and clock
 //
 // Package memberlisttest has a network in memory for the tests of programs that use
 // this package. The command in cmd/memberlist shows all of it at work:

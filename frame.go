@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net"
 	"slices"
 	"time"
@@ -26,7 +27,7 @@ import (
 //	message   = type[1] body
 //
 // The dialer sends the label header before its frame, the listener sends none. Both
-// authenticate encrypted frames with the label. For version 2 of the encryption see handshake.go.
+// authenticate encrypted frames with the label. For version 2 of the encryption see seal_v2_stream.go.
 //
 //	reading:   readLabel → readType (decrypt, decompress) → take, decode
 //	writing:   send → encodeFrame (compress, encrypt)
@@ -497,11 +498,6 @@ func (m *Memberlist) compresses(msg streamMessage) bool {
 	return m.config.EnableCompression && !msg.plain
 }
 
-// seals reports whether this node encrypts the packets and frames that it sends.
-func (m *Memberlist) seals() bool {
-	return m.config.GossipVerifyOutgoing && m.config.Keyring.enabled()
-}
-
 var (
 	errFrameTooLarge = fmt.Errorf("%w: larger than allowed", ErrMalformed)
 	errFrameEmpty    = fmt.Errorf("%w: empty frame", ErrMalformed)
@@ -515,3 +511,23 @@ type malformedError struct{ error }
 func (e malformedError) Is(target error) bool { return target == ErrMalformed }
 
 func (e malformedError) Unwrap() error { return e.error }
+
+// streamMessage is a message for a stream, in pieces. In one piece, a large table would
+// take more memory than all the rest of an exchange.
+type streamMessage struct {
+	size   int              // bytes of all pieces together
+	pieces iter.Seq[[]byte] // each is valid until the next one; can be repeated
+	plain  bool             // it is not worth compressing
+	join   bool             // it is the table of a join
+}
+
+func whole(msg []byte) streamMessage {
+	return streamMessage{size: len(msg), pieces: func(yield func([]byte) bool) { yield(msg) }}
+}
+
+func (o streamMessage) appendTo(dst []byte) []byte {
+	for piece := range o.pieces {
+		dst = append(dst, piece...)
+	}
+	return dst
+}

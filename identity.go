@@ -150,25 +150,3 @@ func (m *Memberlist) MemberKey(name string) (key ed25519.PublicKey, ok bool) {
 	}
 	return key, key != nil
 }
-
-func (v *validator) identity() {
-	id := v.c.Identity
-	if id == nil {
-		return
-	}
-	own := wire.Credential{Key: id.publicKey(), Certificate: id.Certificate}
-	switch {
-	case own.Key == nil:
-		v.complain("Identity", nil, "Identity.Key is no Ed25519 key; IdentityFile makes one")
-	case slices.ContainsFunc(id.Authorities, func(key ed25519.PublicKey) bool { return len(key) != ed25519.PublicKeySize }):
-		v.complain("Identity", nil, "each of Identity.Authorities must be an Ed25519 public key of %d bytes", ed25519.PublicKeySize)
-	case len(id.Certificate) == 0:
-		if id.Require && len(id.Authorities) > 0 {
-			v.complain("Identity", nil, "Identity.Require with Authorities needs a Certificate: see SignMember")
-		}
-	case len(id.Certificate) != wire.CertificateLen:
-		v.complain("Identity", nil, "Identity.Certificate has %d bytes, and SignMember returns %d", len(id.Certificate), wire.CertificateLen)
-	case len(id.Authorities) > 0 && !certified(id.Authorities, []byte(v.c.Label), []byte(v.c.Name), own):
-		v.complain("Identity", nil, "Identity.Certificate is not from one of the Authorities, or not for the name %q, the label %q and this key", v.c.Name, v.c.Label)
-	}
-}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -239,51 +238,6 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 		m.outbox.flush(ctx)
 	}
 	return waitError(err, errLeaveTimeout)
-}
-
-// Ping sends one ping to addr and returns the round trip time. Only a node of the given
-// name answers; with an empty name any node does. Without an answer, Ping returns a
-// NoPingResponseError after Config.ProbeTimeout, or after Config.ProbeInterval if that is
-// shorter and not zero. Ping has no other effect: the node is not suspected, and the
-// PingDelegate is not told.
-func (m *Memberlist) Ping(node string, addr net.Addr) (time.Duration, error) {
-	return m.PingContext(context.Background(), node, addr)
-}
-
-// PingContext is Ping limited by ctx as well.
-func (m *Memberlist) PingContext(ctx context.Context, node string, addr net.Addr) (time.Duration, error) {
-	if addr == nil {
-		return 0, errors.New("memberlist: ping: no address")
-	}
-	if m.closing.Load() {
-		return 0, ErrShutdown
-	}
-	to := parseEndpoint(addr.String(), node)
-	if err := m.nameRequired(to); err != nil {
-		return 0, err
-	}
-	done := make(chan swim.Completion, 1)
-	var t swim.Ticket
-	err := m.stepDirect(func(s *swim.Core, now time.Time) {
-		if t = s.Ping(now, to); t != 0 {
-			m.waits[t] = done
-		}
-	})
-	if err != nil {
-		m.forget(t)
-		return 0, fmt.Errorf("memberlist: ping %s: %w", to.String(), err)
-	}
-	if t == 0 {
-		return 0, errPingsInProgress
-	}
-	how, err := m.await(ctx, t, done)
-	if err != nil {
-		return 0, err
-	}
-	if !how.OK {
-		return 0, NoPingResponseError{node}
-	}
-	return how.RTT, nil
 }
 
 // Shutdown stops this node and always returns nil. When it returns, the transport is

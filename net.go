@@ -440,15 +440,6 @@ var (
 	errVersions   = errors.New("its protocol versions contradict each other or are missing")
 )
 
-func (m *Memberlist) refused(why reason.Reason, name string, err error) {
-	m.meter.ReportDropped(why)
-	m.log.Write(logs.Refused, name, err)
-	if _, ok := err.(identityError); ok && why != reason.Signature { // a wrong signature says nothing about the member
-		m.identity.refused.Store(new(name))
-		m.identity.refusedAt.Store(time.Now().UnixNano())
-	}
-}
-
 func (r *packetReader) flush() {
 	if r.batch == nil {
 		return
@@ -475,15 +466,6 @@ func (r *packetReader) malformed(err error) { r.drop(reason.Malformed, err) }
 
 // drop counts and logs why a packet or message is not used.
 func (r *packetReader) drop(why reason.Reason, err error) { r.m.dropPacket(r.from, why, err) }
-
-func (m *Memberlist) dropPacket(from swim.Endpoint, why reason.Reason, err error) {
-	m.meter.ReportDropped(why)
-	advice := why.Advice()
-	if err == errNotForUs {
-		advice = notForUsAdvice
-	}
-	m.log.Write(logs.Dropped, from, why, err, advice)
-}
 
 // sourceEndpoint converts the address of a sender. nil gives the zero endpoint.
 func sourceEndpoint(addr net.Addr) swim.Endpoint {

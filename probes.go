@@ -2,8 +2,6 @@ package memberlist
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"math"
 	"time"
 
@@ -100,28 +98,4 @@ func (m *Memberlist) PeerProbes(ctx context.Context, peer string, want []byte) (
 		err = NoPingResponseError{peer}
 	}
 	return []byte(how.Got), err
-}
-
-// find returns a member to ping. It may be gone.
-func (m *Memberlist) find(name string) (*swim.Node, error) {
-	if m.closing.Load() {
-		return nil, ErrShutdown
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if n := m.swim.Find(name); n != nil {
-		return n, nil
-	}
-	return nil, fmt.Errorf("%w: %q", ErrUnknownMember, name)
-}
-
-var errPingsInProgress = errors.New("memberlist: ping: too many pings in progress")
-
-// measure sends a ping and waits until it is answered or has timed out.
-func (m *Memberlist) measure(ctx context.Context, ping pingFunc) (swim.Completion, error) {
-	t, done := m.begin(ping)
-	if t == 0 {
-		return swim.Completion{}, errPingsInProgress
-	}
-	return m.await(ctx, t, done)
 }

@@ -2,11 +2,8 @@ package memberlist
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
@@ -50,62 +47,6 @@ func (r *Readiness) MayRemove(id KeyID) bool {
 	used := slices.ContainsFunc(r.Keys, func(k KeyReadiness) bool { return k.ID == id && len(k.Using) > 0 })
 	return !used && slices.ContainsFunc(r.Keys, func(k KeyReadiness) bool { return k.ID != id && r.MayUse(k.ID) })
 }
-
-// SetSealPolicy changes Config.SealPolicy while the node runs. The other members learn of it by gossip.
-// Meanwhile the program must not read that field, nor copy or print the Config.
-//
-// It fails, without a change, if p skips SealPreferred, or if Config.Validate would refuse p. It refuses
-// the step to SealRequired while another member is in [Readiness.OldSealing], because that member
-// would be cut off. It cannot check the step back to SealCompatible: first take all members to SealPreferred.
-func (m *Memberlist) SetSealPolicy(p SealPolicy) error {
-	m.policyChange.Lock()
-	defer m.policyChange.Unlock()
-	if m.closing.Load() {
-		return ErrShutdown
-	}
-	next := *m.config
-	if next.SealPolicy == p {
-		return nil
-	}
-	before := next.SealPolicy
-	next.SealPolicy = p
-	v := validator{c: &next}
-	v.sealing()
-	v.numbers()
-	if err := errors.Join(v.errs...); err != nil {
-		return err
-	}
-	if before != SealPreferred && p != SealPreferred {
-		return fmt.Errorf("memberlist: the seal policy cannot go from %v to %v: first take all members to preferred", before, p)
-	}
-	r, _ := m.readinessByTable()
-	if old := slices.DeleteFunc(r.OldSealing, func(name string) bool { return name == m.name }); p == SealRequired && len(old) > 0 {
-		return fmt.Errorf("memberlist: the seal policy required would cut off %d of the members, such as %q: first take all members to preferred", len(old), old[0])
-	}
-	atomic.StoreUint32((*uint32)(&m.config.SealPolicy), uint32(p))
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.wakeup.timer.Reset(0) // timerLoop hands the policy to the protocol, now or at the next deadline
-	return nil
-}
-
-// cutOffBySealing returns the other members whose messages this node refuses, because it has SealRequired.
-func (m *Memberlist) cutOffBySealing() (names []string) {
-	if m.config.sealPolicy() != SealRequired {
-		return nil
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for member := range m.swim.Members {
-		if !member.Gone() && !member.Seal2() && member.Name != m.name {
-			names = append(names, member.Name)
-		}
-	}
-	return names
-}
-
-// load reads Config.SealPolicy in a running node, where SetSealPolicy may write it.
-func (p *SealPolicy) load() SealPolicy { return SealPolicy(atomic.LoadUint32((*uint32)(p))) }
 
 // Readiness pings each member up to readinessTries times under each key.
 const (

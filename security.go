@@ -1,260 +1,172 @@
 package memberlist
 
-// Versions 0 and 1 of the encryption, which v0.7.0 speaks too: AES-GCM with random nonces. For version 2
-// see sealing.go. ringKey.seal encrypts and Keyring.open decrypts. They are called
-//
-//	             to encrypt                            to decrypt
-//	packets      Memberlist.encodePacket in send.go    packetReader.decrypt in net.go
-//	streams      Memberlist.encodeFrame in frame.go    frameReader.decrypt in frame.go
-
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
-	"strings"
-	"sync"
+	"strconv"
+	"sync/atomic"
 
-	"github.com/swimguard/memberlist/internal/reason"
-	"github.com/swimguard/memberlist/internal/wire"
+	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// A sealed message is
+// This file chooses the version of the encryption. The other parts of security are in:
 //
-//	version[1]  nonce[12]  ciphertext || tag[16]
+//	key.go, keyring.go, keysource.go  the keys, and where they come from
+//	readiness.go                      whether all members are ready for a change of keys
+//	seal_v1.go                        versions 0 and 1, which v0.7.0 speaks too
+//	seal_v2*.go, internal/seal        version 2, which refuses recordings
+//	identity*.go                      the members' own keys and signatures
 //
-// encrypted by AES-GCM with the primary key. Version 0, which only nodes of protocol
-// version 1 send, pads the plaintext to whole AES blocks first (PKCS #7). Version 1 does
-// not. The version byte is not authenticated: anyone on the path can change it, so
-// nothing may be concluded from it after decryption.
+// These functions encrypt and decrypt:
+//
+//	packets   Memberlist.encodePacket in send.go   packetReader.decrypt in net.go
+//	streams   frameReader.send in frame.go         frameReader.decrypt in frame.go
+
+// SealPolicy says which versions of the encryption a node uses. Version 1 is that of v0.7.0. Version 2
+// refuses recorded packets and streams, and its keys do not wear out. Both use the same keys.
+//
+// A new cluster can begin with SealRequired. A running cluster takes one step at a time, on all members,
+// in either direction: SealPreferred works with each of the other two policies.
+type SealPolicy uint32
+
 const (
-	sealPadded   uint8 = 0
-	sealUnpadded uint8 = 1
+	// SealCompatible sends what v0.7.0 sends, and accepts all versions.
+	SealCompatible SealPolicy = iota
 
-	sealNonceSize  = 12
-	sealTagSize    = 16
-	sealBlockSize  = 16
-	sealHeaderSize = 1 + sealNonceSize
+	// SealPreferred sends version 2 to members with SealPreferred or SealRequired, and accepts all versions. It
+	// does not yet protect from recordings. Take the next step when [Readiness.OldSealing] is empty.
+	SealPreferred
 
-	// scratchSize is the length up to which open leaves its input intact when it fails.
-	// UDP datagrams are shorter.
-	scratchSize = 64 << 10
+	// SealRequired sends and accepts only version 2, except that it answers pings in older versions.
+	SealRequired
 )
 
-// seal encrypts plaintext, authenticates it together with aad, and
-// appends the sealed message to dst. It does not allocate if dst has room for
-// len(plaintext) + sealOverhead(version) more bytes.
-//
-// plaintext may lie in dst's spare capacity, and is overwritten then. If it lies at
-// dst[len(dst)+sealHeaderSize:] it is encrypted without being moved. aad must not lie in
-// dst's spare capacity.
-func (k *ringKey) seal(dst []byte, version uint8, plaintext, aad []byte) ([]byte, error) {
-	var nonce [sealNonceSize]byte
-	rand.Read(nonce[:]) // never returns an error: it ends the process instead
-	return k.sealWithNonce(dst, version, &nonce, plaintext, aad)
+var sealPolicies = []string{"compatible", "preferred", "required"}
+
+// String returns "compatible", "preferred" or "required".
+func (p SealPolicy) String() string {
+	if p > SealRequired {
+		return "SealPolicy(" + strconv.Itoa(int(p)) + ")"
+	}
+	return sealPolicies[p]
 }
 
-// sealWithNonce is seal with a given nonce. Only seal and tests may call it, because two
-// messages with the same key and nonce reveal both.
-func (k *ringKey) sealWithNonce(dst []byte, version uint8, nonce *[sealNonceSize]byte, plaintext, aad []byte) ([]byte, error) {
-	if version > sealUnpadded {
-		return dst, fmt.Errorf("%w %d", errSealUnknown, version)
-	}
-	if k == nil {
-		return dst, errNoKeys
-	}
-	k.sealedOld.Add(1)
-	padding := 0
-	if version == sealPadded {
-		padding = sealBlockSize - len(plaintext)%sealBlockSize
-	}
-	start, n := len(dst), len(plaintext)
-	total := start + sealHeaderSize + n + padding + sealTagSize
-	// If this allocates, plaintext stays as it is in the old array.
-	dst = slices.Grow(dst, total-start)[:total]
+// MarshalText returns String.
+func (p SealPolicy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-	// The plaintext is moved before the header is written, because it may lie where the
-	// header goes.
-	body := dst[start+sealHeaderSize : start+sealHeaderSize+n+padding]
-	if n > 0 && &body[0] != &plaintext[0] {
-		copy(body, plaintext)
+// UnmarshalText reads what String returns.
+func (p *SealPolicy) UnmarshalText(text []byte) error {
+	i := slices.Index(sealPolicies, string(text))
+	if i < 0 {
+		return fmt.Errorf("%q is no seal policy: use compatible, preferred or required", text)
 	}
-	for i := n; i < n+padding; i++ {
-		body[i] = byte(padding)
-	}
-	dst[start] = version
-	copy(dst[start+1:], nonce[:])
-	k.gcm.Seal(body[:0], dst[start+1:start+sealHeaderSize], body, aad)
-	return dst, nil
+	*p = SealPolicy(i)
+	return nil
 }
 
-// sealOverhead returns the largest number of bytes that sealing adds to a message. No
-// sealed message is shorter, because version 0 pads even an empty plaintext to a whole
-// block.
-func sealOverhead(version uint8) int {
-	if version == sealPadded {
-		return sealHeaderSize + sealBlockSize + sealTagSize
+// sealPolicy returns the policy that is in force. A node that sends plaintext has SealCompatible.
+func (c *Config) sealPolicy() SealPolicy {
+	p := c.SealPolicy.load()
+	if p == SealCompatible || !c.GossipVerifyOutgoing || !c.Keyring.enabled() {
+		return SealCompatible
 	}
-	return sealHeaderSize + sealTagSize
+	return min(p, SealRequired)
 }
 
-// open decrypts the sealed message b with the first key that fits, and returns that key and the
-// plaintext, which lies in b and is never empty. The error matches ErrDecrypt if no key
-// fits, and ErrMalformed otherwise.
-//
-// If open fails, b is unchanged up to a length of scratchSize, because b may be a
-// plaintext packet while a cluster is moved to encryption. A longer b may have been
-// overwritten. aad must not overlap with b.
-func (k *Keyring) open(b, aad []byte) (plaintext []byte, key *ringKey, err error) {
-	if len(b) == 0 {
-		return nil, nil, errSealedEmpty
+// sealingFor returns the version for a stream, or for a packet of the program.
+func (m *Memberlist) sealingFor(to swim.Endpoint) swim.Sealing {
+	switch m.config.sealPolicy() {
+	case SealCompatible:
+		return swim.SealOld
+	case SealRequired:
+		return swim.SealNew
 	}
-	version := b[0]
-	if version > sealUnpadded {
-		return nil, nil, fmt.Errorf("%w %d", errSealVersion, version)
-	}
-	if len(b) < sealOverhead(version) {
-		return nil, nil, fmt.Errorf("%w: %d bytes", errSealedShort, len(b))
-	}
-	ring := k.keys()
-	nonce, sealed := b[1:sealHeaderSize], b[sealHeaderSize:]
-
-	// AEAD.Open clears its output when it fails. In place, this would destroy the message
-	// for the next key and for the caller, so the output goes to a scratch buffer. Only the
-	// last attempt at a long message is made in place.
-	keep, dst := len(b) <= scratchSize, sealed
-	if keep || len(ring) > 1 {
-		scratch := getScratch(len(sealed))
-		defer putScratch(scratch)
-		dst = *scratch
-	}
-	for i := range ring {
-		if i == len(ring)-1 && !keep {
-			dst = sealed
-		}
-		opened, err := ring[i].gcm.Open(dst[:0], nonce, sealed, aad)
-		if err != nil {
-			continue
-		}
-		if opened, err = unpad(version, opened); err != nil {
-			return nil, nil, err
-		}
-		return sealed[:copy(sealed, opened)], ring[i], nil
-	}
-	return nil, nil, ErrDecrypt
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.swim.SealingFor(to)
 }
 
-// unpad removes the padding of version 0 from a decrypted message. It checks all of the
-// padding, because the version byte is not authenticated: if someone changes the version
-// of an unpadded message, unpad must refuse the message and not shorten it.
-func unpad(version uint8, b []byte) ([]byte, error) {
-	if version == sealPadded {
-		if len(b) == 0 || len(b)%sealBlockSize != 0 {
-			return nil, errSealPadding
-		}
-		padding := int(b[len(b)-1])
-		if padding < 1 || padding > sealBlockSize {
-			return nil, errSealPadding
-		}
-		for _, p := range b[len(b)-padding:] {
-			if int(p) != padding {
-				return nil, errSealPadding
-			}
-		}
-		b = b[:len(b)-padding]
-	}
-	if len(b) == 0 {
-		return nil, errSealedNoMessage
-	}
-	return b, nil
-}
-
-// Errors of seal. Both are bugs of its caller.
-var (
-	errNoKeys      = errors.New("no key installed to encrypt with")
-	errSealUnknown = errors.New("cannot seal with encryption version")
-)
-
-// Errors of open, in addition to ErrDecrypt.
-var (
-	errSealedEmpty     = fmt.Errorf("%w: sealed message is empty", ErrMalformed)
-	errSealVersion     = fmt.Errorf("%w: unsupported encryption version", ErrMalformed)
-	errSealedShort     = fmt.Errorf("%w: sealed message is too short", ErrMalformed)
-	errSealPadding     = fmt.Errorf("%w: padding of sealed message is wrong", ErrMalformed)
-	errSealedNoMessage = fmt.Errorf("%w: nothing was sealed", ErrMalformed)
-)
-
-// scratchPool holds buffers of scratchSize bytes.
-var scratchPool = sync.Pool{New: func() any {
-	b := make([]byte, scratchSize)
-	return &b
-}}
-
-func getScratch(n int) *[]byte {
-	if n > scratchSize {
-		b := make([]byte, n)
-		return &b
-	}
-	return scratchPool.Get().(*[]byte)
-}
-
-func putScratch(b *[]byte) {
-	if len(*b) == scratchSize {
-		scratchPool.Put(b)
-	}
-}
-
-// explain returns the text of an error and what to do about it, for a log line that has both.
-func explain(err error) (text, advice string) {
-	text = err.Error()
-	if errors.Is(err, ErrIdentity) { // it ends with its advice, for the caller of Join and for the other node
-		for _, r := range reason.All() {
-			if before, ok := strings.CutSuffix(text, ". "+r.Advice()); ok {
-				return before, r.Advice()
-			}
-		}
-	}
-	if strings.HasSuffix(text, errNotForUs.Error()) { // also in a RemoteError
-		return text, notForUsAdvice
-	}
-	return text, dropReason(err).Advice()
-}
-
-// dropReason returns the reason to count for a packet or stream that was dropped with err.
-func dropReason(err error) reason.Reason {
-	if refused, ok := errors.AsType[identityError](err); ok {
-		return reason.Reason(refused)
-	}
+// packetKey returns the key for a packet, or nil for plaintext, and whether to use version 2.
+func (m *Memberlist) packetKey(d *swim.Datagram) (key *ringKey, version2 bool, err error) {
+	conf := m.config
 	switch {
-	case errors.Is(err, ErrIdentity):
-		return reason.OwnIdentity
-	case errors.Is(err, wire.ErrSync):
-		return reason.Comparison
-	case errors.Is(err, ErrLabelMismatch):
-		return reason.Label
-	case errors.Is(err, ErrNotEncrypted):
-		return reason.NotEncrypted
-	case errors.Is(err, ErrEncryptionNotConfigured):
-		return reason.Encrypted
-	case errors.Is(err, errSealVersion): // a packet in plaintext usually looks like this
-		return reason.SealVersion
-	case errors.Is(err, ErrSealPolicy):
-		return reason.OldSealing
-	case errors.Is(err, errOtherStream):
-		return reason.Replay
-	case errors.As(err, new(unknownKeyError)):
-		return reason.UnknownKey
-	case errors.Is(err, ErrDecrypt):
-		return reason.Decrypt
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		return reason.Truncated
-	case errors.Is(err, ErrMalformed):
-		return reason.Malformed
-	case errors.Is(err, errOtherCluster):
-		return reason.OtherCluster
-	case errors.As(err, new(*VersionError)), errors.Is(err, errRemoteVersion):
-		return reason.Version
+	case d.Key != KeyID{}:
+		if key = keyWithID(conf.Keyring.keys(), d.Key); key == nil {
+			return nil, false, errKeyNotInRing
+		}
+	case conf.GossipVerifyOutgoing || d.Sealing == swim.SealNew:
+		key = conf.Keyring.primary()
 	}
-	return reason.Stream
+	return key, key != nil && (d.Sealing == swim.SealNew || d.Sealing != swim.SealOld && conf.SealPolicy.load() >= SealRequired), nil
+}
+
+// SetSealPolicy changes Config.SealPolicy while the node runs. The other members learn of it by gossip.
+// Meanwhile the program must not read that field, nor copy or print the Config.
+//
+// It fails, without a change, if p skips SealPreferred, or if Config.Validate would refuse p. It refuses
+// the step to SealRequired while another member is in [Readiness.OldSealing], because that member
+// would be cut off. It cannot check the step back to SealCompatible: first take all members to SealPreferred.
+func (m *Memberlist) SetSealPolicy(p SealPolicy) error {
+	m.policyChange.Lock()
+	defer m.policyChange.Unlock()
+	if m.closing.Load() {
+		return ErrShutdown
+	}
+	next := *m.config
+	if next.SealPolicy == p {
+		return nil
+	}
+	before := next.SealPolicy
+	next.SealPolicy = p
+	v := validator{c: &next}
+	v.sealing()
+	v.numbers()
+	if err := errors.Join(v.errs...); err != nil {
+		return err
+	}
+	if before != SealPreferred && p != SealPreferred {
+		return fmt.Errorf("memberlist: the seal policy cannot go from %v to %v: first take all members to preferred", before, p)
+	}
+	r, _ := m.readinessByTable()
+	if old := slices.DeleteFunc(r.OldSealing, func(name string) bool { return name == m.name }); p == SealRequired && len(old) > 0 {
+		return fmt.Errorf("memberlist: the seal policy required would cut off %d of the members, such as %q: first take all members to preferred", len(old), old[0])
+	}
+	atomic.StoreUint32((*uint32)(&m.config.SealPolicy), uint32(p))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.wakeup.timer.Reset(0) // timerLoop hands the policy to the protocol, now or at the next deadline
+	return nil
+}
+
+// cutOffBySealing returns the other members whose messages this node refuses, because it has SealRequired.
+func (m *Memberlist) cutOffBySealing() (names []string) {
+	if m.config.sealPolicy() != SealRequired {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for member := range m.swim.Members {
+		if !member.Gone() && !member.Seal2() && member.Name != m.name {
+			names = append(names, member.Name)
+		}
+	}
+	return names
+}
+
+// load reads Config.SealPolicy in a running node, where SetSealPolicy may write it.
+func (p *SealPolicy) load() SealPolicy { return SealPolicy(atomic.LoadUint32((*uint32)(p))) }
+
+// seals reports whether this node encrypts the packets and frames that it sends.
+func (m *Memberlist) seals() bool {
+	return m.config.GossipVerifyOutgoing && m.config.Keyring.enabled()
+}
+
+// sealVersion returns which of the encryption versions 0 and 1 this node sends. Receivers
+// understand both.
+func (c *Config) sealVersion() uint8 {
+	if c.ProtocolVersion == 1 {
+		return sealPadded
+	}
+	return sealUnpadded
 }

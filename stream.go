@@ -209,15 +209,6 @@ func drain(conn net.Conn, drained chan<- struct{}) {
 	io.Copy(io.Discard, io.LimitReader(conn, maxFrame))
 }
 
-func (m *Memberlist) streamFailed(conn net.Conn, err error) {
-	if m.closing.Load() {
-		return
-	}
-	m.meter.ReportDropped(dropReason(err))
-	text, advice := explain(err)
-	m.log.Write(logs.StreamFailed, conn.RemoteAddr(), text, advice)
-}
-
 func (m *Memberlist) startDial(d swim.Dial) {
 	if m.loops.Enter() {
 		go m.runDial(d)

@@ -1,4 +1,4 @@
-// Version 2 of the encryption between two nodes. replay_test.go has whole clusters.
+// Version 2 of the encryption between two nodes. seal_v2_cluster_test.go has whole clusters.
 
 package memberlist
 

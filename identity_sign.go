@@ -16,7 +16,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// This file signs this node's records, outside the lock. verify.go checks those of other members.
+// This file signs this node's records, outside the lock. identity_verify.go checks those of other members.
 
 const (
 	// signPause limits the rate of signatures, because each accusation causes one, and all members must check it.
