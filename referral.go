@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A busy seed answers a newcomer with a referral: see internal/swim/referral.go.
+// A busy seed answers a newcomer with a referral: see internal/swim/pushpull_referral.go.
 
 // referralMessage returns the seed's answer, or false if the newcomer gets the table.
 func (m *Memberlist) referralMessage() (streamMessage, bool) {

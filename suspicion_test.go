@@ -21,7 +21,7 @@ func TestEvidenceKindsAreThoseOfTheProtocol(t *testing.T) {
 		}
 		return names
 	}
-	users, protocol := kinds("suspicion.go"), kinds("internal/swim/evidence.go")
+	users, protocol := kinds("suspicion.go"), kinds("internal/swim/explain.go")
 	if len(users) != int(EvidenceVanished)+1 || !slices.Equal(users, protocol) {
 		t.Errorf("users have %d kinds\n%v\nthe protocol has\n%v", EvidenceVanished+1, users, protocol)
 	}

@@ -2,46 +2,30 @@
 // state machine, without goroutines, locks, clocks or sockets. Package memberlist, which
 // has all of these, is called the shell here.
 //
-// Read the files in this order:
+// Files that begin with the same word belong together, and the shortest name comes first. The protocol:
 //
-//	node.go, member.go          a member, as users see it and as this package keeps it
-//	versions.go                 what a member announces behind its six version bytes
-//	effects.go, trace.go        what one step asks the shell to do, and what it reports
-//	core.go, params.go          the state of the protocol, and its settings
-//	message.go, acks.go         the messages; which ping an ack belongs to
-//	state.go, self.go, leave.go which state a member is in; this node; goodbyes
-//	table.go, nameindex.go      all members; how they are found by name
-//	roster.go                   the list of members that users see
-//	heard.go                    who has answered somebody, and who may be invented
-//	probe.go, rtt.go, relay.go  the failure detector; late acks; pings for other members
-//	ping.go, probelog.go        pings for the program; the log of probes, and who may read it
-//	suspicion.go                how long a suspicion lasts
-//	look.go, lastlook.go        asking one member whether it lives; doing so before its death
-//	wires.go, alarm.go          idle streams to neighbours; the quick verdict when they break
-//	watch.go, phi.go            members that the program wants pinged many times a second
-//	claim.go, rival.go          a name, and this node's name, at a second address
-//	identity.go, inquiry.go     which records count if members have keys; asking a member for its own
-//	signing.go                  this node's record while it waits for its signature
-//	damping.go                  members that fail repeatedly
-//	awareness.go, doubt.go      how healthy this node is; whether it may accuse others
-//	pause.go, deaf.go           whether it was suspended; whether it receives anything
-//	gossip.go, pacer.go         to whom news is sent, and when
-//	load.go, class.go           the same while members keep changing; which news goes first then
-//	offer.go                    under load, large records are offered, and sent on request
-//	zones.go                    most gossip stays in the zone of this node
-//	flood.go                    more broadcasts of the Delegate than gossip can carry
-//	congestion.go               fewer packets for a transport that is slow or fails
-//	news.go, send.go            which news is sent; how a datagram is put together
-//	pushpull.go, clusterid.go   the exchange of whole tables; which cluster this is
-//	view.go, compare.go         the exchange of only those members in which two tables differ
-//	graves.go, rounds.go        members that were reaped; when which exchange takes place
-//	referral.go                 a busy seed lets another member send the table
-//	storm.go                    many members with keys join at once
-//	hosts.go                    whose news counts
-//	heal.go, seeds.go           the search for lost members, and for the addresses of Join
-//	evidence.go                 why a member is believed to be in its state
-//	check.go, inspect.go        for tests and simulations only
-//	crowd.go, loan.go           the same: members and lists that many simulated cores share
+//	node, member, versions   a member: as users see it, as the core keeps it, and what it announces
+//	core, params             the state of the protocol, and its settings
+//	message, acks, dial      what comes in: messages, acks, and the ends of streams
+//	effects, send, trace     what goes out: packets, streams, notices, and reports for the log
+//	table*                   all members
+//	state*, self, leave      which state a member is in; this node; goodbyes
+//	probe*                   the failure detector
+//	suspicion*, look         how long a suspicion lasts; the last ping before a death
+//	gossip*, zones           which news is sent, to which members, and when
+//	pushpull*, compare*      the exchange of whole tables, or only of their difference
+//
+// What this library adds to it, in any order:
+//
+//	wires, alarm             idle streams to neighbours; the quick verdict when they break
+//	health*                  whether this node can trust what it observes
+//	heal*                    the search for lost members, and for the addresses of Join
+//	name*                    two addresses claim one name
+//	stranger*                news from unknown hosts, and members that may be invented
+//	identity*, sealing       members with keys of their own; encryption version 2
+//	notice*, explain         what users see, and why a member is in its state
+//	userping, watch*         pings that the program asks for
+//	mechanism, sim*          for experiments, tests and simulations only
 //
 // [Core] has three kinds of methods:
 //
@@ -357,27 +341,6 @@ func (c *Core) notify(kind NoticeKind, m *member, was *Record) {
 func (c *Core) newTicket() Ticket {
 	c.lastTicket++
 	return c.lastTicket
-}
-
-// pendingDial is a stream that the shell has been asked for.
-type pendingDial struct {
-	kind  DialKind
-	to    Endpoint
-	look  bool
-	began time.Time
-	asker any // for DialPing: the *probe, *lastLook or *alarm that needs the answer
-}
-
-func (c *Core) dial(now time.Time, d Dial, asker any) DialID {
-	d.ID = c.newDialID()
-	c.dials[d.ID] = &pendingDial{kind: d.Kind, to: d.To, look: d.Look, began: now, asker: asker}
-	c.fx.Dials = append(c.fx.Dials, d)
-	return d.ID
-}
-
-func (c *Core) newDialID() DialID {
-	c.lastDial++
-	return c.lastDial
 }
 
 func (c *Core) randomUpTo(d time.Duration) time.Duration {

@@ -12,8 +12,8 @@ import (
 
 // Healing: this node remembers the members that failed, also after they have left the
 // table, and pings one of them now and then. So the two halves of a partition find each
-// other again, however long it lasted. seeds.go does the same with the addresses that
-// Join was given.
+// other again, however long it lasted. heal_seeds.go does the same with the addresses
+// that Join was given.
 //
 //	ping b ─► ack ─► read b's table ─┬─ our cluster ────► exchange tables (push/pull)
 //	                                 └─ another cluster ► forget the address, and say so

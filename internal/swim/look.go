@@ -55,24 +55,6 @@ func (c *Core) lookOverStream(now time.Time, l *look, deadline time.Time) {
 	}
 }
 
-// Refused takes the place of Dialed for a DialPing that the member's host has refused, because no process
-// listens at the port.
-func (c *Core) Refused(now time.Time, id DialID) {
-	d := c.dials[id]
-	if d == nil {
-		return
-	}
-	c.Dialed(now, id, false)
-	switch what := d.asker.(type) {
-	case *lastLook:
-		sp := what.member.details().suspicion
-		sp.refused = true
-		c.shortenLastLook(now, sp)
-	case *alarm:
-		c.alarmRefused(now, what)
-	}
-}
-
 func (c *Core) endLook(l *look) {
 	c.timers.Remove(&l.timer)
 	delete(c.awaited, l.seq)

@@ -71,65 +71,6 @@ func (c *Core) plausible(now time.Time, m *member, a *wire.Alive) bool {
 	return m != c.self && c.needsNoClock(a.Vsn) || c.reachable(now, a.Incarnation, c.roomFor(m, 0))
 }
 
-// maxJump is how far an incarnation can be above the clock in seconds: 48 days. Members count
-// from 1, but one that counts in seconds is welcome too, and its clock may be wrong.
-//
-// Without a limit, one forged packet could take a member to the highest incarnation, where it
-// can refute nothing for the rest of its life. The limit must not depend on the known
-// incarnation: a few forged accusations, each higher than the one before, could then take a
-// member to an incarnation that only the member itself believes. With the clock, all members
-// have the same limit, as far as their clocks agree, and it rises by itself.
-//
-// For accusations the limit is refuteRoom lower. Otherwise the others would believe the
-// refutation of an accusation at the limit a second late, and by then there may be a new one.
-//
-// For all news about this node the limit lies between the two. So this node refutes each accusation
-// that another member believes, and that member believes the refutation, even if their clocks
-// differ by almost ownRoom seconds.
-const (
-	maxJump    = 1 << 22
-	refuteRoom = 60
-	ownRoom    = refuteRoom / 2
-)
-
-// roomFor returns room, or ownRoom if m is this node.
-func (c *Core) roomFor(m *member, room int64) int64 {
-	if m == c.self {
-		return ownRoom
-	}
-	return room
-}
-
-// roomAbove returns how far an incarnation is below the limit.
-func roomAbove(now time.Time, incarnation uint32) int64 {
-	return now.Unix() + maxJump - int64(incarnation)
-}
-
-// reachable reports whether a member can have reached an incarnation, with room for further
-// ones. If not, it counts the message as dropped.
-func (c *Core) reachable(now time.Time, incarnation uint32, room int64) bool {
-	if roomAbove(now, incarnation) < room {
-		c.dropped(reason.Incarnation)
-		return false
-	}
-	return true
-}
-
-// accusable reports whether m could refute an accusation at that incarnation. A member with
-// a key can always be accused, because its incarnation is not lowered. At the limit, its acks keep it a member.
-func (c *Core) accusable(now time.Time, m *member, incarnation uint32) bool {
-	return c.keyed(m) || c.reachable(now, incarnation, c.roomFor(m, refuteRoom))
-}
-
-// keepAccusable lowers an incarnation near the limit to one above the limit for accusations. It still
-// refutes each of them. Otherwise one forged alive message would hide a crash for refuteRoom seconds.
-// A signed record must stay as it is.
-func (c *Core) keepAccusable(now time.Time, a *wire.Alive) {
-	if excess := refuteRoom - 1 - roomAbove(now, a.Incarnation); excess > 0 && !c.credentialOf(a.Vsn).signed {
-		a.Incarnation -= uint32(excess)
-	}
-}
-
 func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 	switch {
 	case string(a.Node) == c.p.Name:
@@ -165,43 +106,6 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 	c.applyEarlyGoodbye(now, m)
 	if c.p.Identity.On && wire.HasIdentity(a.Vsn) && !c.keyed(m) {
 		c.inquire(now, m)
-	}
-}
-
-// admits reports whether one more unknown member may come. Gossip and push/pulls are counted
-// apart, so forged packets do not keep out the members that push/pulls bring.
-func (c *Core) admits(now time.Time) bool {
-	most := max(maxNewcomers, c.table.len())
-	if !c.merging {
-		return c.newcomers.admit(now, most)
-	}
-	return c.origin.asked || c.merged.admit(now, most)
-}
-
-// newcomers counts how many more unknown members may come within newcomerTime.
-type newcomers struct {
-	since  time.Time
-	left   int32
-	earned int32 // see earn
-}
-
-// admit counts one more newcomer. It returns false if there were more than most lately.
-func (n *newcomers) admit(now time.Time, most int) bool {
-	if now.Sub(n.since) >= newcomerTime {
-		*n = newcomers{since: now, left: int32(most)}
-	}
-	if n.left == 0 {
-		return false
-	}
-	n.left--
-	return true
-}
-
-// earn makes room for more newcomers, because one of them has answered this node.
-func (n *newcomers) earn() {
-	if n.earned < maxEarned {
-		n.earned += earnedByAnswer
-		n.left += earnedByAnswer
 	}
 }
 
@@ -462,45 +366,6 @@ func (c *Core) endSuspicion(m *member) {
 	m.editDetails(func(r *details) { r.suspicion = nil })
 }
 
-// suspicionExpired reminds m, takes the last look at it or, after that, declares it dead.
-func (c *Core) suspicionExpired(now time.Time, m *member) {
-	sp := m.details().suspicion
-	if f := m.details().departure; f != nil {
-		// The departure decides, because m may not have been asked yet. Its end removes this timer.
-		c.timers.Set(now, &sp.timer, maxTime(now, f.expires).Add(departureMost))
-		return
-	}
-	if c.deaf(now) {
-		c.timers.Set(now, &sp.timer, now.Add(max(c.p.ProbeInterval, c.p.ProbeTimeout)))
-		return
-	}
-	if sp.look == nil {
-		if sp.capped > 0 && c.strained() {
-			sp.capped = 0
-		}
-		if now.Before(c.lookDue(m)) {
-			if !sp.askVerdictAt.IsZero() && !now.Before(sp.askVerdictAt) {
-				c.askForVerdict(now, m)
-			}
-			if c.mayRemind(sp) && !now.Before(sp.remindAt) {
-				c.remind(now, m)
-			}
-			c.awaitEnd(now, m)
-			return
-		}
-		if c.spareIfAnswered(now, m) || c.startLastLook(now, m) {
-			return
-		}
-		if m.details().unheard && c.mayAskUnheard(now, m) {
-			c.pingAccused(m, c.newSeq()) // only a refutation counts, not the ack
-			sp.notBefore = now.Add(c.p.ProbeTimeout)
-			c.awaitEnd(now, m)
-			return
-		}
-	}
-	c.bury(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
-}
-
 // bury declares m dead, which is suspect. crashed says that witnesses have seen its process end.
 func (c *Core) bury(now time.Time, m *member, crashed bool) {
 	sp := m.details().suspicion
@@ -702,12 +567,6 @@ func (c *Core) portOf(port uint16) uint16 {
 		return c.p.BindPort
 	}
 	return port
-}
-
-// badVersions reports whether the lowest protocol version is 0 or above the highest, or the
-// tail is too long.
-func badVersions(vsn []byte) bool {
-	return len(vsn) >= 3 && (vsn[0] == 0 || vsn[0] > vsn[1] || len(vsn) > versionsLen+maxTail)
 }
 
 func (c *Core) dropped(why reason.Reason) { c.trace(TraceEvent{Kind: TraceDropped, Reason: why}) }

@@ -174,3 +174,54 @@ func (p *Params) SuspicionTimes(n int) (k int, shortest, longest time.Duration) 
 	shortest = time.Duration(p.SuspicionMult) * time.Duration(scale*1000) * probeInterval / 1000
 	return k, shortest, time.Duration(p.SuspicionMaxMult) * shortest
 }
+
+// awaitEnd sets the timer of m's suspicion: to the next reminder, the last look or the end.
+func (c *Core) awaitEnd(now time.Time, m *member) {
+	sp, due := m.details().suspicion, c.lookDue(m)
+	if c.mayRemind(sp) && sp.remindAt.Before(due) {
+		due = sp.remindAt
+	}
+	if !sp.askVerdictAt.IsZero() && sp.askVerdictAt.Before(due) {
+		due = sp.askVerdictAt
+	}
+	c.timers.Set(now, &sp.timer, due)
+}
+
+// suspicionExpired reminds m, takes the last look at it or, after that, declares it dead.
+func (c *Core) suspicionExpired(now time.Time, m *member) {
+	sp := m.details().suspicion
+	if f := m.details().departure; f != nil {
+		// The departure decides, because m may not have been asked yet. Its end removes this timer.
+		c.timers.Set(now, &sp.timer, maxTime(now, f.expires).Add(departureMost))
+		return
+	}
+	if c.deaf(now) {
+		c.timers.Set(now, &sp.timer, now.Add(max(c.p.ProbeInterval, c.p.ProbeTimeout)))
+		return
+	}
+	if sp.look == nil {
+		if sp.capped > 0 && c.strained() {
+			sp.capped = 0
+		}
+		if now.Before(c.lookDue(m)) {
+			if !sp.askVerdictAt.IsZero() && !now.Before(sp.askVerdictAt) {
+				c.askForVerdict(now, m)
+			}
+			if c.mayRemind(sp) && !now.Before(sp.remindAt) {
+				c.remind(now, m)
+			}
+			c.awaitEnd(now, m)
+			return
+		}
+		if c.spareIfAnswered(now, m) || c.startLastLook(now, m) {
+			return
+		}
+		if m.details().unheard && c.mayAskUnheard(now, m) {
+			c.pingAccused(m, c.newSeq()) // only a refutation counts, not the ack
+			sp.notBefore = now.Add(c.p.ProbeTimeout)
+			c.awaitEnd(now, m)
+			return
+		}
+	}
+	c.bury(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
+}

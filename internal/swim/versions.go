@@ -134,3 +134,9 @@ func (c *Core) announceSealing(now time.Time) {
 
 // Seal2 reports whether the member has asked for encryption version 2.
 func (r *Record) Seal2() bool { return r.flags&flagSeal2 != 0 }
+
+// badVersions reports whether the lowest protocol version is 0 or above the highest, or the
+// tail is too long.
+func badVersions(vsn []byte) bool {
+	return len(vsn) >= 3 && (vsn[0] == 0 || vsn[0] > vsn[1] || len(vsn) > versionsLen+maxTail)
+}

@@ -12,7 +12,7 @@ import (
 //
 //   - Each class of news has a queue of its own: see fillByClass.
 //   - Joins and updates are sent less often, and as short records, to members that have announced flagShort.
-//     Large ones are only offered: see offer.go.
+//     Large ones are only offered: see gossip_offer.go.
 //   - Above manyMembers, a round costs only the bytes that it sends, and a pause between rounds bounds the number
 //     of packets. The budget is still GossipNodes full packets per GossipInterval.
 //

@@ -36,18 +36,6 @@ const maxSpared = 3
 // mayLook reports whether a last look can still spare the suspect.
 func (c *Core) mayLook(sp *suspicion) bool { return c.p.has(mechVerify) && sp.spared < maxSpared }
 
-// awaitEnd sets the timer of m's suspicion: to the next reminder, the last look or the end.
-func (c *Core) awaitEnd(now time.Time, m *member) {
-	sp, due := m.details().suspicion, c.lookDue(m)
-	if c.mayRemind(sp) && sp.remindAt.Before(due) {
-		due = sp.remindAt
-	}
-	if !sp.askVerdictAt.IsZero() && sp.askVerdictAt.Before(due) {
-		due = sp.askVerdictAt
-	}
-	c.timers.Set(now, &sp.timer, due)
-}
-
 // lookDue returns when the last look at m must begin, so that it ends together with the
 // suspicion. Without a look it returns the end.
 func (c *Core) lookDue(m *member) time.Time {

@@ -1,0 +1,100 @@
+package swim
+
+import "time"
+
+// pendingDial is a stream that the shell has been asked for.
+type pendingDial struct {
+	kind  DialKind
+	to    Endpoint
+	look  bool
+	began time.Time
+	asker any // for DialPing: the *probe, *lastLook or *alarm that needs the answer
+}
+
+func (c *Core) dial(now time.Time, d Dial, asker any) DialID {
+	d.ID = c.newDialID()
+	c.dials[d.ID] = &pendingDial{kind: d.Kind, to: d.To, look: d.Look, began: now, asker: asker}
+	c.fx.Dials = append(c.fx.Dials, d)
+	return d.ID
+}
+
+func (c *Core) newDialID() DialID {
+	c.lastDial++
+	return c.lastDial
+}
+
+// Dialed handles the end of the stream that the core has asked for under this ID. It
+// ignores unknown IDs.
+func (c *Core) Dialed(now time.Time, id DialID, ok bool) {
+	d, known := c.dials[id]
+	if !known {
+		return
+	}
+	delete(c.dials, id)
+	switch d.kind {
+	case DialPing:
+		c.streamPinged(now, d.asker, ok)
+	case DialPushPull:
+		if d.look {
+			return // not part of a round, because rounds must not wait for a stranger: see strangersNews
+		}
+		if c.pushPulls--; c.pushPulls == 0 && c.p.PushPullInterval > 0 && !c.pushPullTimer.Scheduled() {
+			c.roundEnded(now)
+		}
+	case DialHeal:
+		if ok {
+			c.sayFound(now, d.began, d.to)
+			c.lostMemberReached(now, d.to)
+		}
+	case DialSeed:
+		c.seedTried(d.to.Host, ok)
+		if ok {
+			c.sayFound(now, d.began, d.to)
+		}
+	}
+}
+
+// streamPinged handles the end of a ping over a stream. what is as in pendingDial.
+func (c *Core) streamPinged(now time.Time, what any, ok bool) {
+	if ok {
+		c.noteStream(now)
+	}
+	switch what := what.(type) {
+	case *probe:
+		what.streamAnswered = ok
+		if !ok {
+			c.note(now, what.member, Evidence{Kind: EvidenceStreamFailed})
+		}
+	case *lastLook:
+		if ok {
+			c.postpone(now, what)
+		}
+	case *alarm:
+		if ok {
+			c.alarmAnswered(now, what)
+		}
+		// The stream was answered and the packet was not, so a firewall may reject this node. The
+		// wire counts twice, because a member that looks around can be the second witness.
+		if ok && what.broken && what.refusals == 0 {
+			c.countBrokenWire(now, what.member)
+		}
+	}
+}
+
+// Refused takes the place of Dialed for a DialPing that the member's host has refused, because no process
+// listens at the port.
+func (c *Core) Refused(now time.Time, id DialID) {
+	d := c.dials[id]
+	if d == nil {
+		return
+	}
+	c.Dialed(now, id, false)
+	switch what := d.asker.(type) {
+	case *lastLook:
+		sp := what.member.details().suspicion
+		sp.refused = true
+		c.shortenLastLook(now, sp)
+	case *alarm:
+		c.alarmRefused(now, what)
+	}
+}
