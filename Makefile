@@ -10,7 +10,7 @@
 #   make sim       random faults, first in the simulated protocol and then in whole clusters, each for
 #                  MINUTES=5 from new seeds, or from SEED=n on; SEED=n without MINUTES repeats one run of each
 #   make lifeguard   the experiments of the Lifeguard paper, as tables (GRID=full, minutes; half: a tenth)
-#   make scale     the table of docs/scale.md for MEMBERS=1000, with SEED=1; only some rows: SCENARIOS=peace,join
+#   make scale     a simulated cluster as a table, for MEMBERS=1000, with SEED=1; only some rows: SCENARIOS=peace,join
 #                  BORROWED=true lets the cores take turns with one table, as they do above 20,000 members
 #   make netns     agents in Linux network namespaces: lossy links, firewalls, pauses, kills (three minutes; root)
 #   make fuzz      every fuzz target, one a processor          FUZZTIME=100000x each, FUZZ=regexp

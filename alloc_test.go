@@ -1,5 +1,4 @@
 // How often the packet path may allocate memory, and how much a node keeps.
-// docs/performance.md refers to these tests.
 
 package memberlist
 

@@ -14,7 +14,7 @@
 // (Dadgar, Phillips, Currey 2017), which keeps slow members from accusing healthy ones.
 // Probes and gossip cost a member about the same in a cluster of ten and of a thousand.
 // What grows with the cluster is the table that each node keeps, and that a newcomer
-// fetches. docs/scale.md has figures for up to 100,000 members.
+// fetches. docs/measurements.md has figures for up to 100,000 members.
 //
 // This page explains the protocol, then the rules for delegates, then the order in
 // which to read the source.

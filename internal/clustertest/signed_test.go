@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/ed25519"
 	"crypto/sha256"
@@ -497,7 +498,8 @@ func joinStorm(t *testing.T, tr trust, seed uint64) (took time.Duration, bytes i
 		c.settle(10*time.Second - took)
 		bytes = c.sent()
 	})
-	t.Logf("%q: all know all after %v; each member has sent %d kB", tr, took.Round(time.Millisecond), bytes/1000)
+	t.Logf("\n| %d members join within 0.1 s | all know all | a node sends in 10 s |\n|---|--:|--:|\n| %s | %.2f s | %d kB |",
+		n, cmp.Or(tr, "no identities"), took.Seconds(), bytes/1000)
 	return took, bytes
 }
 

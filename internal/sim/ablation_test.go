@@ -31,7 +31,7 @@ func TestEveryMechanismHasItsBounds(t *testing.T) {
 	}
 }
 
-// TestAblation prints the table in docs/detection.md. Each line has one mechanism off.
+// TestAblation prints what each mechanism is worth. Each line has one mechanism off.
 func TestAblation(t *testing.T) {
 	if !*ablationFlag {
 		t.Skip("needs -sim.ablation")

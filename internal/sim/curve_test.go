@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,10 +14,10 @@ import (
 	"github.com/swimguard/memberlist/internal/script"
 )
 
-// The section "A million, on paper" of docs/scale.md and its picture are made from recorded runs. Each figure is fitted up to
+// The section "A million, on paper" of docs/scale.md and its picture are made from the part "largest" of recordedRuns. Each figure is fitted up to
 // fitUpTo members, and the fit is checked at checkAt. It is extended to a million only if it misses by mostMissed at most.
 const (
-	recordedRuns = "testdata/scale.log"
+	recordedRuns = "../../docs/measurements.md"
 
 	fitUpTo, checkAt, million = 10_000, 100_000, 1_000_000
 	mostMissed                = 0.15
@@ -53,7 +52,7 @@ var trends = []trend{
 // fitted is a trend with its figures.
 type fitted struct {
 	trend
-	sizes, values []float64 // as measured; the last size is checkAt, and its value is NaN if that was not run
+	sizes, values []float64 // as measured; the last size is checkAt
 	a, b          float64
 }
 
@@ -87,7 +86,6 @@ func TestFitIsCheckedWithFiguresThatItHasNotSeen(t *testing.T) {
 		{true, []float64{3, 4, 6}, 6, false},
 		{false, []float64{3, 5, 3.5}, 4, true},
 		{false, []float64{3, 5, 3.4}, 4, false},
-		{false, []float64{3, 5, math.NaN()}, 4, false},
 	} {
 		f := fitted{trend: trend{grows: tt.grows}, sizes: []float64{1000, fitUpTo, checkAt}, values: tt.values}
 		if f.fit(); math.Abs(f.at(million)-tt.million) > 1e-9 || f.holds() != tt.holds {
@@ -110,9 +108,6 @@ func TestCurve(t *testing.T) {
 			extended = strconv.FormatFloat(twoDigits(f.at(million)), 'f', -1, 64)
 		}
 		check := fmt.Sprintf("%.3g | %.0f %%", f.checked(), 100*math.Abs(f.miss()))
-		if math.IsNaN(f.checked()) {
-			check = "not run | -"
-		}
 		fmt.Fprintf(&b, "| %s | %s | %.3g | %s | %s |\n", f.name, formula, f.at(checkAt), check, extended)
 	}
 	script.Section(t, "../../docs/scale.md", "million", b.String())
@@ -134,42 +129,36 @@ func twoDigits(v float64) float64 {
 	return v
 }
 
-// readTrends reads the tables that make scale has printed.
+// readTrends reads the table of the recorded runs, which has a column for each size.
 func readTrends(t *testing.T) (fits []fitted) {
 	text, err := os.ReadFile(recordedRuns)
 	if err != nil {
 		t.Fatal(err)
 	}
-	type key struct {
-		members float64
-		row     string
-	}
-	figures, members, sizes := map[key]float64{}, 0.0, []float64(nil)
-	for line := range strings.Lines(string(text)) {
-		row, value, _ := strings.Cut(strings.Trim(line, "| \r\n"), " | ")
-		if size, _, ok := strings.Cut(row, " members, seed "); ok {
-			if members, err = strconv.ParseFloat(size, 64); err != nil {
+	_, part, _ := strings.Cut(string(text), "<!-- largest:")
+	part, _, _ = strings.Cut(part, "<!-- end of")
+	figures := map[string][]float64{}
+	for line := range strings.Lines(part) {
+		cells := strings.Split(strings.Trim(line, "| \r\n"), " | ")
+		for _, cell := range cells[1:] {
+			v, err := strconv.ParseFloat(strings.TrimSuffix(cell, " members"), 64)
+			if err != nil {
 				t.Fatal(err)
 			}
-			sizes = append(sizes, members)
-		} else if v, err := strconv.ParseFloat(value, 64); err == nil {
-			figures[key{members, row}] = v
+			figures[cells[0]] = append(figures[cells[0]], v)
 		}
 	}
-	slices.Sort(sizes)
-	if sizes = slices.Compact(sizes); len(sizes) < 3 || sizes[len(sizes)-1] != checkAt {
+	sizes := figures["seed 1"]
+	if len(sizes) < 3 || sizes[len(sizes)-1] != checkAt {
 		t.Fatalf("%s has runs of %v members", recordedRuns, sizes)
 	}
 	for _, tr := range trends {
 		f := fitted{trend: tr, sizes: sizes, values: make([]float64, len(sizes))}
-		for i, n := range sizes {
-			for _, row := range tr.sumOf {
-				v, ok := figures[key{n, row}]
-				if !ok && n == checkAt {
-					v = math.NaN()
-				} else if !ok {
-					t.Fatalf("%s lacks %q for %v members", recordedRuns, row, n)
-				}
+		for _, row := range tr.sumOf {
+			if len(figures[row]) != len(sizes) {
+				t.Fatalf("%s lacks figures for %q", recordedRuns, row)
+			}
+			for i, v := range figures[row] {
 				f.values[i] += v
 			}
 		}
@@ -224,9 +213,7 @@ func drawTrends(fits []fitted) string {
 			}
 			put(`<polyline fill="none" stroke="%s" stroke-width="1.5" stroke-dasharray="5 4" points="%s"/>`, color, strings.Join(points, " "))
 			for k, n := range f.sizes {
-				if !math.IsNaN(f.values[k]) {
-					put(`<circle cx="%.1f" cy="%.1f" r="4" fill="%s"/>`, px(n), py(f.scale*f.values[k]), color)
-				}
+				put(`<circle cx="%.1f" cy="%.1f" r="4" fill="%s"/>`, px(n), py(f.scale*f.values[k]), color)
 			}
 			if f.holds() {
 				put(`<circle cx="%.1f" cy="%.1f" r="4" fill="white" stroke="%s" stroke-width="1.5"/>`, px(million), y(million), color)

@@ -16,13 +16,13 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// The scenarios of docs/detection.md, with their targets. An ordinary test run has few
+// Scenarios of detection, dissemination and healing, with their targets. An ordinary test run has few
 // seeds and small sizes. With -sim.detect they run in full and print the tables.
 var detectFlag = flag.Bool("sim.detect", false, "run the detection scenarios in full and print their tables")
 
 var seedsFlag = flag.Int("sim.seeds", 0, "runs of each detection scenario, with the seeds from 0 up; 0 means few, or with -sim.detect as many as each says")
 
-// fixedLink is the network of docs/detection.md: 1 ms one way, no loss.
+// fixedLink is the network of docs/measurements.md: 1 ms one way, no loss.
 var fixedLink = simnet.Link{Latency: simnet.Delay{Min: time.Millisecond}}
 
 // fewOrFull returns few in the ordinary run, and full with -sim.detect.

@@ -24,11 +24,11 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The scenarios of docs/scale.md: LAN defaults, 1 ms one way, no loss, names of 16 bytes. Bytes are
+// The scenarios of large clusters in docs/measurements.md: LAN defaults, 1 ms one way, no loss, names of 16 bytes. Bytes are
 // not compressed, and have no IP headers.
 
 var (
-	membersFlag   = flag.Int("sim.members", 0, "print the table of docs/scale.md for this number of members, with -sim.seed")
+	membersFlag   = flag.Int("sim.members", 0, "print the figures for this number of members, with -sim.seed")
 	scenariosFlag = flag.String("sim.scenarios", "", "with -sim.members: only these scenarios, separated by commas")
 	borrowedFlag  = flag.Bool("sim.borrowed", false, "with -sim.members: let the cores take turns with one table, as they do above 20,000 members")
 )
@@ -40,7 +40,6 @@ var scaleScenarios = []struct {
 	{"heap", (*scale).heap}, {"peace", (*scale).peace}, {"update", (*scale).update}, {"join", (*scale).join},
 	{"silent", (*scale).silent}, {"tolerance", (*scale).tolerance}, {"changes", (*scale).changes},
 	{"restart", (*scale).restart}, {"start", (*scale).massStart},
-	{"zones", (*scale).zones},
 }
 
 // The figures that the scenarios measure.
@@ -140,7 +139,7 @@ func (s *scale) measure(scenarios string) map[string]float64 {
 	}
 	s.figures = map[string]float64{}
 	wanted := strings.FieldsFunc(scenarios, func(r rune) bool { return r == ',' })
-	fmt.Fprintf(t.Output(), "| %d members, seed %d | |\n|---|--:|\n", members, seed)
+	fmt.Fprintf(t.Output(), "| seed %d | %d members |\n|---|--:|\n", seed, members)
 	var costs []string
 	for _, sc := range scaleScenarios {
 		if len(wanted) == 0 || slices.Contains(wanted, sc.name) {
@@ -417,7 +416,7 @@ func (s *scale) changes() {
 // other metadata, and each joins a random survivor.
 func (s *scale) restart() {
 	if s.members > mostWithLists {
-		fmt.Fprintf(s.t.Output(), "| 1 %% killed | not run above %d members: each core would hold its own copy of 1 %% of all members |\n", mostWithLists)
+		s.t.Logf("no restart above %d members: each core would hold its own copy of 1 %% of all members", mostWithLists)
 		return
 	}
 	c := s.cluster(nil)
@@ -456,7 +455,7 @@ const mostToStart = 3000
 // massStart starts three seeds, and then the other nodes at random moments of a minute. Each joins a random seed.
 func (s *scale) massStart() {
 	if s.members > mostToStart {
-		fmt.Fprintf(s.t.Output(), "| all start within a minute | not run above %d members |\n", mostToStart)
+		s.t.Logf("no mass start above %d members", mostToStart)
 		return
 	}
 	c := New(s.options(s.members))

@@ -59,7 +59,7 @@ func killBehindProxy(c *Cluster, n *Node) {
 	c.Net.SetPort(n.i, simnet.Proxied)
 }
 
-// TestDetectByCause measures the first table of docs/detection.md.
+// TestDetectByCause holds the times in the first table of docs/detection.md.
 func TestDetectByCause(t *testing.T) {
 	testkit.Slow(t)
 	const ms = time.Millisecond

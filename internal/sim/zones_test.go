@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -15,7 +14,7 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// The scenario "zones" of docs/scale.md: 1 ms one way within a zone, and 5 ms between zones.
+// The zones of docs/measurements.md: 1 ms one way within a zone, and 5 ms between zones.
 
 // layout says where the members are, and which nodes have set Config.Zone.
 type layout struct {
@@ -31,7 +30,6 @@ var (
 	withoutZone = layout{"without Zone", inThree, func(int) bool { return false }}
 	withZone    = layout{"with Zone", inThree, everyNode}
 	halfKnow    = layout{"half of the nodes set Zone", inThree, func(i int) bool { return i%2 == 0 }}
-	smallZones  = layout{"zones of five", func(i int) int { return i / 5 }, everyNode}
 
 	// Zone 0 has two thirds of the members. n1 is alone in its zone, and a twentieth name no zone.
 	unevenZones = layout{"uneven zones", func(i int) int {
@@ -61,47 +59,19 @@ const (
 	zonesCutDeaths = "two zones are cut from each other for 20 s: false deaths"
 )
 
-var zoneFigures = []string{
-	zonesIdle, zonesUpdate, zonesCrossing, zonesKB, zonesAll, zonesLossy, zonesKilled, zonesSilent, zonesDead, zonesCutOff, zonesAccused, zonesCutDeaths,
-}
-
-// mostInZones is the size of the largest cluster that zones simulates. It is above 1,000, because the pace of
-// gossip under load changes there.
-const mostInZones = 1100
-
-// zones prints a column for each layout. It takes minutes, so it runs only if -sim.scenarios names it.
-func (s *scale) zones() {
-	if !strings.Contains(*scenariosFlag, "zones") {
-		return
+// TestZoneFigures prints a table for each layout.
+func TestZoneFigures(t *testing.T) {
+	if *membersFlag == 0 {
+		t.Skip("needs -sim.members")
 	}
-	if s.members > mostInZones {
-		fmt.Fprintf(s.t.Output(), "| zones | not run above %d members |\n", mostInZones)
-		return
-	}
-	layouts := []layout{withoutZone, withZone, halfKnow, unevenZones, smallZones}
-	header, rows := "", map[string]string{}
-	for i, l := range layouts {
-		z := s.inZones(l)
+	for _, l := range []layout{withoutZone, withZone, unevenZones} {
+		z := (&scale{t: t, members: *membersFlag, seed: *seedFlag}).inZones(l)
 		z.news()
 		z.crashes()
-		if i < 4 {
-			z.cutLink()
-		}
-		if i < 2 && s.members <= 300 { // among 1,000 members these take four minutes
-			z.silentZone()
-			z.cutOff()
-		}
-		header += l.name + " / "
-		for _, what := range zoneFigures {
-			if v, ok := z.figures[what]; ok {
-				rows[what] += strconv.FormatFloat(v, 'g', 4, 64) + " / "
-			}
-		}
-	}
-	fmt.Fprintf(s.t.Output(), "| zones | %s |\n", header[:len(header)-3])
-	for _, what := range zoneFigures {
-		if rows[what] != "" {
-			fmt.Fprintf(s.t.Output(), "| zones, %s | %s |\n", what, strings.TrimSuffix(rows[what], " / "))
+		z.cutLink()
+		fmt.Fprintf(t.Output(), "| %d members | %s |\n|---|--:|\n", z.members, l.name)
+		for _, what := range []string{zonesIdle, zonesUpdate, zonesCrossing, zonesKB, zonesAll, zonesLossy, zonesKilled, zonesSilent, zonesAccused, zonesCutDeaths} {
+			z.report(what, z.figures[what])
 		}
 	}
 }
