@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/hooks"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 )

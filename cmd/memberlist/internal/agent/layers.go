@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/swimguard/memberlist/internal/hooks"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/internal/human"
 )
 

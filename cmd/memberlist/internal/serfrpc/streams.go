@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/hooks"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
