@@ -3,15 +3,15 @@ package main
 import (
 	"flag"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/whatif"
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-var adviseVerb = whatIfVerb{
+var adviseVerb = verb{
 	name: "advise", summary: "find the settings that report a failure in time",
 	help: `Says how soon a silent host is reported, in nine cases of ten, and how long a
 process may stand still without being reported. With -detect it finds the
@@ -19,21 +19,24 @@ agent's flags for that time. The exit status is 4 if there are none, or if
 -check disagrees.
 
   memberlist advise -n 1000 -loss 1% -detect 8s`,
-	define: func(fs *flag.FlagSet) whatIf {
-		detect := fs.Duration("detect", 0, "`time` within which all members must know of a silent host")
+	define: func(fs *flag.FlagSet) action {
+		var detect time.Duration
+		cluster := clusterFlags(fs, 100_000)
+		option.Time(fs, &detect, "detect", 0, 0, option.Ever, "`time` within which all members must know of a silent host")
 		check := fs.Bool("check", false, "try the advice in the simulator, and count false alarms")
-		return func(c whatif.Cluster, text io.Writer) (any, error) {
+		return func(c *client, _ []string) error {
+			given, err := cluster()
 			switch {
-			case *detect < 0:
-				return nil, usagef("-detect %v: must be positive", *detect)
-			case c.Loss > whatif.MaxLoss:
-				return nil, usagef("-loss: above %s, use memberlist simulate", human.Percent(whatif.MaxLoss))
-			case c.RTT > c.Config.ProbeTimeout/2:
-				return nil, usagef("-rtt %v: pings time out after %v; use -profile wan or a longer -probe-interval", c.RTT, c.Config.ProbeTimeout)
-			case *check && c.Members > whatif.MaxMembers:
-				return nil, errTooManyToSimulate
+			case err != nil:
+				return err
+			case given.Loss > whatif.MaxLoss:
+				return usagef("-loss: above %s, use memberlist simulate", human.Percent(whatif.MaxLoss))
+			case given.RTT > given.Config.ProbeTimeout/2:
+				return usagef("-rtt: pings time out after %s; use -profile wan or a longer -probe-interval", human.Duration(given.Config.ProbeTimeout))
+			case *check && given.Members > whatif.MaxMembers:
+				return usagef("-check simulates at most %d members", whatif.MaxMembers)
 			}
-			return advise(c, *detect, *check, text)
+			return c.advise(given, detect, *check)
 		}
 	},
 }
@@ -45,15 +48,33 @@ type advice struct {
 	Checked whatif.Checked    `json:"checked,omitzero"`
 }
 
-func advise(given whatif.Cluster, detect time.Duration, check bool, text io.Writer) (_ any, err error) {
-	c, ok := given, true
+func (c *client) advise(given whatif.Cluster, detect time.Duration, check bool) (err error) {
+	advised, ok := given, true
 	if detect > 0 {
-		c, ok = given.Advise(detect)
+		advised, ok = given.Advise(detect)
 	}
-	a := advice{Flags: changedFlags(given, c), Given: given.Predict(), Advised: c.Predict()}
+	a := advice{Flags: changedFlags(given, advised), Given: given.Predict(), Advised: advised.Predict()}
 	if !ok {
-		return nil, exitError{exitNo, fmt.Sprintf("no setting is that fast; the best takes up to %s. For a few members, use memberlist watch MEMBER", human.Duration(a.Advised.Latest))}
+		return exitError{exitNo, fmt.Sprintf("no setting is that fast; the best takes up to %s. For a few members, use memberlist watch MEMBER", human.Duration(a.Advised.Latest))}
 	}
+	if check {
+		if a.Checked, err = advised.Check(); err != nil {
+			return err
+		}
+	}
+	if !c.printedJSON(a) {
+		c.printAdvice(a)
+	}
+	switch runs, took := a.Checked.Runs, a.Checked.Reported; {
+	case len(took) < runs:
+		return exitError{exitNo, fmt.Sprintf("in %d of %d simulated runs the silent host was not known to all at the end", runs-len(took), runs)}
+	case check && (a.Checked.FalseAlarms > 0 || took[runs/2] > a.Advised.Latest):
+		return exitError{exitNo, "the simulator does not confirm these settings"}
+	}
+	return nil
+}
+
+func (c *client) printAdvice(a advice) {
 	row := func(settings string, p whatif.Prediction) []string {
 		return []string{settings, human.Duration(p.Earliest) + " to " + human.Duration(p.Latest), human.Duration(p.Pause)}
 	}
@@ -61,14 +82,13 @@ func advise(given whatif.Cluster, detect time.Duration, check bool, text io.Writ
 	if len(a.Flags) > 0 {
 		rows = append(rows, row(strings.Join(a.Flags, " "), a.Advised))
 	}
-	if human.Table(text, rows); !check {
-		fmt.Fprintln(text, "The times hold in nine cases of ten. -check simulates them, and the false alarms.")
-		return a, nil
+	human.Table(c.out, rows)
+	if runs, took := a.Checked.Runs, a.Checked.Reported; runs == 0 {
+		c.say("The times hold in nine cases of ten. -check simulates them, and the false alarms.")
+	} else if len(took) == runs {
+		c.say("Simulated %d times: reported after %s to %s, and %s in %s.",
+			runs, human.Duration(took[0]), human.Duration(took[runs-1]), human.Count(a.Checked.FalseAlarms, "false alarm"), human.Duration(a.Checked.Lasted))
 	}
-	if a.Checked, err = c.Check(); err != nil {
-		return nil, err
-	}
-	return a, a.printCheck(text)
 }
 
 func changedFlags(from, to whatif.Cluster) []string {
@@ -82,17 +102,4 @@ func changedFlags(from, to whatif.Cluster) []string {
 	add("-suspicion-mult", from.Config.SuspicionMult, to.Config.SuspicionMult)
 	add("-pause-tolerance", from.Config.PauseTolerance, to.Config.PauseTolerance)
 	return flags
-}
-
-func (a advice) printCheck(w io.Writer) error {
-	c, took := a.Checked, a.Checked.Reported
-	if len(took) < c.Runs {
-		return exitError{exitNo, fmt.Sprintf("in %d of %d simulated runs the silent host was not known to all at the end", c.Runs-len(took), c.Runs)}
-	}
-	fmt.Fprintf(w, "Simulated %d times: reported after %s to %s, and %s in %s.\n",
-		c.Runs, human.Duration(took[0]), human.Duration(took[c.Runs-1]), human.Count(c.FalseAlarms, "false alarm"), human.Duration(c.Lasted))
-	if c.FalseAlarms > 0 || took[c.Runs/2] > a.Advised.Latest {
-		return exitError{exitNo, "the simulator does not confirm these settings"}
-	}
-	return nil
 }

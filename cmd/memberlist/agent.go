@@ -2,16 +2,13 @@ package main
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
-	"io"
+	"flag"
 	"os"
 	"os/signal"
 	"syscall"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 	"github.com/swimguard/memberlist/internal/human"
-	"github.com/swimguard/memberlist/serf"
 )
 
 // Not every platform has names for these signals.
@@ -20,10 +17,9 @@ const (
 	brokenPipe = syscall.Signal(13) // would end the member together with the program that reads its output
 )
 
-func agentUsage(w io.Writer) {
-	fmt.Fprint(w, `Usage: memberlist agent [flags]
-
-Runs one member and prints what happens in the cluster. The other verbs talk to
+var agentVerb = verb{
+	name: "agent", summary: "run one member until it is told to stop", noJSON: true,
+	help: `Runs one member and prints what happens in the cluster. The other verbs talk to
 it through its socket. SIGINT or SIGTERM makes it leave and exit with status 0;
 a second signal ends it at once. SIGHUP reads keys, -seal, tags, handlers and
 the log level anew.
@@ -36,30 +32,26 @@ in the JSON of -config. Flags win over variables, and these over files.
 
 With -stdin, type:
 
-`+agent.StdinUsage+`
-
-`)
-	printFlags(w, new(agent.Options).Flags())
+` + agent.StdinUsage,
+	define: func(fs *flag.FlagSet) action {
+		new(agent.Options).AddFlags(fs) // for help and completion; agent.Load parses the words again, as it does on SIGHUP
+		return runAgent
+	},
 }
 
-func agentCommand(args []string, std streams) int {
-	if status, ok := parseFlags(new(agent.Options).Flags(), args, std); !ok {
-		return status
-	}
-	return report("agent", runAgent(args, std), std)
-}
-
-func runAgent(args []string, std streams) error {
-	o, err := agent.Load(args, os.LookupEnv)
+func runAgent(c *client, _ []string) error {
+	o, err := agent.Load(c.words, os.LookupEnv)
 	if err != nil {
 		return usagef("%v", err)
 	}
 	if o.PrintConfig {
 		rows := [][]string{{"SETTING", "VALUE", "FROM"}}
 		for _, s := range o.Settings {
-			rows = append(rows, []string{s.Name, cmp.Or(s.Value, `""`), s.Source})
+			rows = append(rows, []string{s.Name, cmp.Or(s.Value, noValue), s.Source})
 		}
-		human.Table(std.out, rows)
+		if c.json = o.JSON; !c.printedJSON(map[string]any{"config": o.Settings}) {
+			human.Table(c.out, rows)
+		}
 		return nil
 	}
 	// stop has room for two signals, because a second one ends the leaving.
@@ -69,10 +61,8 @@ func runAgent(args []string, std streams) error {
 	signal.Notify(reload, hangUp)
 	defer signal.Stop(reload)
 	signal.Notify(make(chan os.Signal, 1), brokenPipe) // handlers would inherit signal.Ignore
-	a, err := agent.Start(o, agent.Process{In: std.in, Out: std.out, Err: std.err, Stop: stop, Reload: reload, Version: buildVersion()})
-	if _, ok := errors.AsType[*serf.SizeError](err); ok {
-		return usagef("-tag: %v", err)
-	} else if err != nil {
+	a, err := agent.Start(o, agent.Process{In: c.in, Out: c.out, Err: c.err, Stop: stop, Reload: reload, Version: buildVersion()})
+	if err != nil {
 		return err
 	}
 	return a.Wait()

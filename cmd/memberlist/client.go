@@ -18,12 +18,12 @@ import (
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 	"github.com/swimguard/memberlist/internal/httpapi"
-	"github.com/swimguard/memberlist/internal/human"
 )
 
-// client sends requests to one agent. It also holds the flags that all clientVerbs have.
+// client is one run of a verb: its streams, the flags that verbs share, and its way to the agent.
 type client struct {
 	streams
+	words   []string // the command line after the verb
 	agent   string
 	json    bool
 	timeout time.Duration
@@ -171,21 +171,8 @@ func follow[T any](ctx context.Context, c *client, request string, body any, pau
 // order sends a request whose answer is an agent.Done, and prints that.
 func (c *client) order(request string, body any) error {
 	done, err := call[agent.Done](c, request, body)
-	if err == nil && !c.printedJSON(done) {
-		c.say("%s", done.Text)
+	if err == nil {
+		c.printValue("text", done.Text)
 	}
 	return err
-}
-
-// printedJSON prints value and reports true if -json is given.
-func (c *client) printedJSON(value any) bool {
-	if c.json {
-		human.JSON(c.out, value)
-	}
-	return c.json
-}
-
-// say prints a line. Its arguments may come from the network.
-func (c *client) say(format string, args ...any) {
-	fmt.Fprintln(c.out, human.Text(fmt.Sprintf(format, args...)))
 }

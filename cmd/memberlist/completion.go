@@ -3,12 +3,15 @@ package main
 import (
 	"flag"
 	"fmt"
-	"io"
 	"maps"
 	"math"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/status"
 )
 
 // completionScripts ask "memberlist completion -- WORDS" for candidates, and offer files if there are none.
@@ -36,39 +39,36 @@ complete -c memberlist -f -a '(__memberlist)'
 `,
 }
 
-func completionUsage(w io.Writer) {
-	fmt.Fprint(w, `Usage: memberlist completion bash|zsh|fish
-
-Prints a script that completes verbs, flags and the names of members.
+func completionVerb() verb {
+	return verb{
+		name: "completion", summary: "print the completion script for bash, zsh or fish", args: "bash|zsh|fish", least: 1, most: math.MaxInt, noJSON: true,
+		help: `Prints a script that completes verbs, flags and the names of members.
 
   eval "$(memberlist completion bash)"   in ~/.bashrc
   eval "$(memberlist completion zsh)"    in ~/.zshrc, after compinit
-  memberlist completion fish | source    in ~/.config/fish/config.fish
-`)
+  memberlist completion fish | source    in ~/.config/fish/config.fish`,
+		define: func(*flag.FlagSet) action { return complete },
+	}
 }
 
 // shellSafe matches the candidates that are offered. Names come from the network, and bash inserts them without quotes.
 var shellSafe = regexp.MustCompile(`^[\w.@+/-]+$`)
 
-func completionCommand(args []string, std streams) int {
-	if last := len(args) - 1; last > 0 && args[0] == "--" {
-		for _, word := range candidates(args[1:last], args[last], std) {
+func complete(c *client, args []string) error {
+	if last := len(args) - 1; c.words[0] == "--" {
+		for _, word := range candidates(args[:last], args[last], c.streams) {
 			if strings.HasPrefix(word, args[last]) && shellSafe.MatchString(word) {
-				fmt.Fprintln(std.out, word)
+				c.say("%s", word)
 			}
 		}
-		return exitOK
+		return nil
 	}
-	args, status, ok := parseArgs(flag.NewFlagSet("completion", flag.ContinueOnError), args, 1, std)
+	script, ok := completionScripts[strings.Join(args, " ")]
 	if !ok {
-		return status
+		return usagef("the shell must be bash, zsh or fish")
 	}
-	script, ok := completionScripts[strings.Join(args, "")]
-	if !ok {
-		return report("completion", usagef("name the shell: bash, zsh or fish"), std)
-	}
-	fmt.Fprint(std.out, script)
-	return exitOK
+	fmt.Fprint(c.out, script)
+	return nil
 }
 
 // candidates returns what may follow the words before the one that is being typed.
@@ -76,13 +76,14 @@ func candidates(before []string, typed string, std streams) (words []string) {
 	if len(before) == 0 || before[0] == "help" {
 		return verbNames()
 	}
-	v, _ := findVerb(before[0])
+	v, err := findVerb(before[0])
 	if v.name == "completion" {
 		return slices.Sorted(maps.Keys(completionScripts))
-	} else if v.flags == nil {
+	} else if err != nil {
 		return nil
 	}
-	fs, previous := v.flags(), before[len(before)-1]
+	c, previous := &client{streams: std}, before[len(before)-1]
+	fs, _ := v.flags(c)
 	if f := fs.Lookup(strings.TrimLeft(previous, "-")); f != nil && previous[0] == '-' && f.Name != "member" {
 		if value, _ := flag.UnquoteUsage(f); strings.Contains(value, "|") {
 			return strings.Split(value, "|")
@@ -95,12 +96,13 @@ func candidates(before []string, typed string, std streams) (words []string) {
 		fs.VisitAll(func(f *flag.Flag) { words = append(words, "-"+f.Name) })
 	case previous == "keys":
 		return []string{"list", "install", "use", "remove"}
-	case fs.Lookup("agent") != nil && (previous == "-member" || slices.Contains([]string{"rtt", "explain", "watch", "forget"}, v.name)):
-		parseArgs(fs, before[1:], math.MaxInt, streams{out: io.Discard, err: io.Discard}) // for -agent
-		var names strings.Builder
-		std.out = &names
-		membersVerb.run([]string{"-names", "-timeout=1s", "-agent=" + fs.Lookup("agent").Value.String()}, std)
-		return strings.Split(names.String(), "\n")
+	case previous == "-member" || slices.Contains([]string{"rtt", "explain", "watch", "forget"}, v.name):
+		option.Parse(fs, before[1:]) // for -agent
+		c.timeout = time.Second
+		members, _ := call[[]status.Member](c, "GET /v1/members", nil)
+		for _, m := range members {
+			words = append(words, asArgument(m.Name))
+		}
 	}
 	return words
 }

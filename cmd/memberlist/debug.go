@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/status"
 )
 
@@ -26,19 +28,17 @@ var debugParts = map[string]string{
 // maxExplained is how many members an archive explains. It takes those whose state has changed last.
 const maxExplained = 256
 
-var debugVerb = clientVerb{
-	name: "debug", summary: "write what the agent knows into an archive for a bug report",
+var debugVerb = verb{
+	name: "debug", summary: "write what the agent knows into an archive for a bug report", timeout: usualTimeout,
 	help: `Writes settings, members, explanations, the probe log, the map, metrics and Go
 profiles into an archive. It has the names, addresses and tags of all members,
 but no keys, tokens, handlers, webhook addresses or payloads.`,
 	define: func(fs *flag.FlagSet) action {
-		seconds := fs.Uint("seconds", 10, "profile the processor for this `number` of seconds, at most 60")
+		var profileFor time.Duration
+		option.Time(fs, &profileFor, "for", 10*time.Second, 0, time.Minute, "profile the processor for this `time`")
 		path := fs.String("o", "memberlist-debug.tar.gz", "the `file` to write")
 		return func(c *client, _ []string) error {
-			if *seconds > 60 {
-				return usagef("-seconds must be at most 60")
-			}
-			files, missing, err := c.gather(time.Duration(*seconds) * time.Second)
+			files, missing, err := c.gather(profileFor)
 			if err != nil {
 				return err
 			}
@@ -47,7 +47,7 @@ but no keys, tokens, handlers, webhook addresses or payloads.`,
 				return err
 			}
 			if !c.printedJSON(map[string]any{"path": *path, "bytes": len(archive), "files": names, "missing": missing}) {
-				c.say("wrote %s, %d KB: %s", *path, (len(archive)+999)/1000, strings.Join(names, " "))
+				c.say("wrote %s, %s: %s", *path, human.Size(float64(len(archive))), strings.Join(names, " "))
 				c.say("left out: keys, tokens, handlers, webhook addresses, payloads")
 				for _, why := range missing {
 					c.say("missing: %s", why)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 )
 
 // demoNames are the members in this process, in the order in which they start.
@@ -25,61 +26,42 @@ const (
 	demoPoll = 5 * time.Millisecond
 )
 
-// demoOptions are the flags of the demo, and the parts that tests replace.
+// demoOptions are the parts of the demo that tests replace.
 type demoOptions struct {
-	pause   time.Duration
-	verbose bool
-	child   string
-	page    bool
-	http    string
-
+	pause      time.Duration
 	config     func(name string, logs io.Writer) *memberlist.Config
 	startChild func(seed string, logs io.Writer) (kill func(), err error)
 }
 
-func (o *demoOptions) flags() *flag.FlagSet {
-	fs := flag.NewFlagSet("demo", flag.ContinueOnError)
-	fs.DurationVar(&o.pause, "pause", demoPause, "`time` to read after each step")
-	fs.BoolVar(&o.verbose, "v", false, "print the members' own logs too, on standard error")
-	fs.BoolVar(&o.page, "page", false, "run 24 members in four racks until Ctrl-C, and serve their status page,\nwith faults to switch on and off")
-	fs.StringVar(&o.http, "http", "127.0.0.1:0", "`address` of that page; port 0 is any free one")
-	fs.StringVar(&o.child, "child", "", "used by the demo itself: be its child process, and join this `address`")
-	return fs
-}
-
-func demoUsage(w io.Writer) {
-	fmt.Fprintf(w, `Usage: memberlist demo [flags]
-
-Runs %d members on loopback sockets in this process. They find each other
+var demoVerb = verb{
+	name: "demo", summary: "run a real cluster on loopback and watch it work", noJSON: true,
+	help: `Runs 8 members on loopback sockets in this process. They find each other
 through one seed, exchange an event, new tags and a query, and one leaves.
 Then a child process joins, is killed and found out. Each step is checked: the
 exit status is 0 only if all of it happened. Takes about 15 seconds and touches
-nothing outside 127.0.0.1.
-
-`, len(demoNames))
-	printFlags(w, new(demoOptions).flags())
-}
-
-func demoCommand(args []string, std streams) int {
-	o := demoOptions{config: demoConfig, startChild: startChild}
-	if status, ok := parseFlags(o.flags(), args, std); !ok {
-		return status
-	}
-	if o.child != "" {
-		return runChild(o.child, std)
-	}
-	logs := io.Discard
-	if o.verbose {
-		logs = std.err
-	}
-	if o.page {
-		return report("demo", runPageDemo(o.http, std.out, logs), std)
-	}
-	d := &demo{demoOptions: o, logs: logs, tell: narrator{w: std.out, start: time.Now()}}
-	if err := d.run(); err != nil {
-		return exitFailed
-	}
-	return exitOK
+nothing outside 127.0.0.1.`,
+	define: func(fs *flag.FlagSet) action {
+		o := demoOptions{config: demoConfig, startChild: startChild}
+		option.Time(fs, &o.pause, "every", demoPause, 0, time.Minute, "`time` between two steps")
+		verbose := fs.Bool("v", false, "print the members' own logs too, on standard error")
+		page := fs.Bool("page", false, "run 24 members in four racks until Ctrl-C, and serve their status page,\nwith faults to switch on and off")
+		address := fs.String("http", "127.0.0.1:0", "serve that page on this `ip:port`; port 0 takes any free one")
+		child := fs.String("child", "", "used by the demo itself: be its child process, and join this `address`")
+		return func(c *client, _ []string) error {
+			logs := io.Discard
+			if *verbose {
+				logs = c.err
+			}
+			switch {
+			case *child != "":
+				return runChild(*child, c.streams)
+			case *page:
+				return runPageDemo(*address, c.out, logs)
+			}
+			d := &demo{demoOptions: o, logs: logs, tell: narrator{w: c.out, start: time.Now()}}
+			return d.run()
+		}
+	},
 }
 
 // demo is one run of the demonstration.

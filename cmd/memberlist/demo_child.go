@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -33,15 +32,14 @@ func startChild(seed string, logs io.Writer) (kill func(), err error) {
 }
 
 // runChild is the child process. It is a member until its standard input ends.
-func runChild(seed string, std streams) int {
+func runChild(seed string, std streams) error {
 	node, err := joinAsVictim(demoConfig(demoVictim, std.err), seed)
 	if err != nil {
-		fmt.Fprintf(std.err, "memberlist demo: %v\n", err)
-		return exitFailed
+		return err
 	}
 	defer node.Shutdown()
 	io.Copy(io.Discard, std.in)
-	return exitOK
+	return nil
 }
 
 func joinAsVictim(c *memberlist.Config, seed string) (*serf.Serf, error) {

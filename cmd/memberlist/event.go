@@ -8,8 +8,8 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-var eventVerb = clientVerb{
-	name: "event", summary: "send an event to all members", args: "NAME [PAYLOAD|-]", least: 1, most: 2,
+var eventVerb = verb{
+	name: "event", summary: "send an event to all members", args: "NAME [PAYLOAD|-]", least: 1, most: 2, timeout: usualTimeout,
 	help: "Sends an event to all members, whose handlers then run. Name and payload have\nabout 480 bytes at most. With - the payload is read from standard input.",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, args []string) error {
@@ -24,7 +24,7 @@ var eventVerb = clientVerb{
 
 // readMessage takes the arguments NAME [PAYLOAD|-].
 func (c *client) readMessage(m *agent.Message, args []string) error {
-	payload, err := argOrInput(strings.Join(args[1:], ""), c.in)
+	payload, err := c.argOrInput(strings.Join(args[1:], ""))
 	m.Topic = args[0]
 	m.Payload, m.PayloadBase64 = human.TextOrBase64(payload)
 	return err

@@ -28,17 +28,18 @@ func usagef(format string, args ...any) error {
 	return exitError{exitUsage, fmt.Sprintf(format, args...)}
 }
 
-// report prints the error of a verb, which may be nil, and returns the exit status.
+// report prints err, unless it is nil, and returns the exit status. verb may be empty.
 func report(verb string, err error, std streams) int {
 	if err == nil {
 		return exitOK
 	}
-	if text := err.Error(); text != "" {
-		fmt.Fprintf(std.err, "memberlist %s: %s\n", verb, human.Text(strings.Join(strings.Fields(text), " ")))
+	verb = strings.TrimSuffix(" "+verb, " ")
+	if text := strings.TrimPrefix(err.Error(), "memberlist: "); text != "" {
+		fmt.Fprintf(std.err, "memberlist%s: %s\n", verb, human.Text(strings.Join(strings.Fields(text), " ")))
 	}
 	e := exitError{status: exitFailed}
 	if errors.As(err, &e); e.status == exitUsage {
-		fmt.Fprintf(std.err, "See: memberlist help %s\n", verb)
+		fmt.Fprintf(std.err, "See: memberlist help%s\n", verb)
 	}
 	return e.status
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-var explainVerb = clientVerb{
-	name: "explain", summary: "say why a member is alive, suspect or failed", args: "MEMBER", least: 1, most: 1,
+var explainVerb = verb{
+	name: "explain", summary: "say why a member is alive, suspect or failed", args: "MEMBER", least: 1, most: 1, timeout: usualTimeout,
 	help: "Shows the evidence that the agent has about a member, and the faults on the map\nthat concern it.",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, args []string) error {

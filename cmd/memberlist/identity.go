@@ -2,99 +2,60 @@ package main
 
 import (
 	"crypto/ed25519"
+	"encoding/hex"
 	"flag"
 	"fmt"
-	"io"
 	"os"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 )
 
-func identityUsage(w io.Writer) {
-	fmt.Fprint(w, `Usage: memberlist identity FILE
-
-Prints the public key for the private key in FILE, and makes that file if it is missing.
-The file is for the -identity of an agent, or for the -private-key of the verb authority.
-`)
+var identityVerb = verb{
+	name: "identity", summary: "print the public key of a member or an authority", args: "FILE", least: 1, most: 1,
+	help: `Prints the public key for the private key in FILE, and makes that file if it is missing.
+The file is for the -identity of an agent, or for the -private-key of the verb authority.`,
+	define: func(*flag.FlagSet) action {
+		return func(c *client, args []string) error {
+			id, err := memberlist.IdentityFile(args[0])
+			if err == nil {
+				c.printValue("public_key", hex.EncodeToString(id.Key.Public().(ed25519.PublicKey)))
+			}
+			return err
+		}
+	},
 }
 
-func identityCommand(args []string, std streams) int {
-	args, status, ok := parseArgs(flag.NewFlagSet("identity", flag.ContinueOnError), args, 1, std)
-	if !ok {
-		return status
-	}
-	if len(args) == 0 {
-		return report("identity", usagef("name the FILE"), std)
-	}
-	id, err := memberlist.IdentityFile(args[0])
-	if err == nil {
-		fmt.Fprintf(std.out, "%x\n", id.Key.Public().(ed25519.PublicKey))
-	}
-	return report("identity", err, std)
-}
-
-type authorityOptions struct {
-	keyFile, label, lasts string
-}
-
-func (o *authorityOptions) flags() *flag.FlagSet {
-	fs := flag.NewFlagSet("authority", flag.ContinueOnError)
-	fs.StringVar(&o.keyFile, "private-key", "", "`file` with the authority's key, which the verb identity has made")
-	fs.StringVar(&o.label, "label", "", "the cluster's `label`")
-	fs.StringVar(&o.lasts, "for", "365d", "`time` until the certificate expires, such as 90d or 12h")
-	return fs
-}
-
-func authorityUsage(w io.Writer) {
-	fmt.Fprint(w, `Usage: memberlist authority -private-key FILE [flags] NAME PUBLIC_KEY
-
-Prints the -certificate for the member NAME. PUBLIC_KEY is what the verb identity prints
-on that member. If two keys have a certificate for one name, the one that ends later wins.
-
-`)
-	printFlags(w, new(authorityOptions).flags())
-}
-
-func authorityCommand(args []string, std streams) int {
-	var o authorityOptions
-	args, status, ok := parseArgs(o.flags(), args, 2, std)
-	if !ok {
-		return status
-	}
-	certificate, err := o.sign(args)
-	if err == nil {
-		fmt.Fprintf(std.out, "%x\n", certificate)
-	}
-	return report("authority", err, std)
-}
-
-func (o *authorityOptions) sign(args []string) ([]byte, error) {
-	if o.keyFile == "" || len(args) < 2 {
-		return nil, usagef("give -private-key, the member's NAME and its PUBLIC_KEY")
-	}
-	lasts, err := time.ParseDuration(o.lasts)
-	if number, inDays := strings.CutSuffix(o.lasts, "d"); inDays {
-		var days int64
-		days, err = strconv.ParseInt(number, 10, 16)
-		lasts = time.Duration(days) * 24 * time.Hour
-	}
-	if err != nil || lasts <= 0 {
-		return nil, usagef("-for %s: must be positive, such as 90d or 12h", o.lasts)
-	}
-	member, err := agent.ParsePublicKey(args[1])
-	if err != nil {
-		return nil, usagef("%v", err)
-	}
-	if _, err := os.Stat(o.keyFile); err != nil { // a mistyped path must not make a second authority
-		return nil, fmt.Errorf(`%w; "memberlist identity FILE" makes the key of a new authority`, err)
-	}
-	authority, err := memberlist.IdentityFile(o.keyFile)
-	if err != nil {
-		return nil, err
-	}
-	return memberlist.SignMember(authority.Key, o.label, args[0], member, time.Now().Add(lasts))
+var authorityVerb = verb{
+	name: "authority", summary: "sign the certificate of a member", args: "-private-key FILE NAME PUBLIC_KEY", least: 2, most: 2,
+	help: `Prints the -certificate for the member NAME. PUBLIC_KEY is what the verb identity prints
+on that member. If two keys have a certificate for one name, the one that ends later wins.`,
+	define: func(fs *flag.FlagSet) action {
+		var lasts time.Duration
+		keyFile := fs.String("private-key", "", "`file` with the authority's key, which the verb identity has made")
+		label := fs.String("label", "", "the cluster's `label`")
+		option.Time(fs, &lasts, "for", 365*option.Day, time.Second, option.Ever, "`time` until the certificate expires")
+		return func(c *client, args []string) error {
+			member, err := agent.ParsePublicKey(args[1])
+			if err != nil {
+				return usagef("%v", err)
+			} else if *keyFile == "" {
+				return usagef("-private-key is missing")
+			}
+			if _, err := os.Stat(*keyFile); err != nil { // a mistyped path must not make a second authority
+				return fmt.Errorf(`%w; "memberlist identity FILE" makes the key of a new authority`, err)
+			}
+			authority, err := memberlist.IdentityFile(*keyFile)
+			if err != nil {
+				return err
+			}
+			certificate, err := memberlist.SignMember(authority.Key, *label, args[0], member, time.Now().Add(lasts))
+			if err == nil {
+				c.printValue("certificate", hex.EncodeToString(certificate))
+			}
+			return err
+		}
+	},
 }

@@ -35,12 +35,12 @@ func TestAgentsMoveToRequiredCertificates(t *testing.T) {
 		c.check("authority -private-key mistyped.key a "+authority, exitFailed, "no such file")
 		c.check("authority -private-key a.keys a "+authority, exitFailed, "holds no Ed25519 private key")
 		c.check("authority -private-key authority.key a a.identity", exitUsage, "64 hexadecimal digits")
-		c.check("authority -private-key authority.key -for 0s a "+authority, exitUsage, "must be positive")
+		c.check("authority -private-key authority.key -for 0s a "+authority, exitUsage, "must be at least 1s")
 		inDays := printed("authority -private-key authority.key -for 90d a " + authority)
 		if inHours := printed("authority -private-key authority.key -for 2160h a " + authority); inDays[:6] != inHours[:6] {
 			t.Errorf("90 days end at %s, and 2160 hours at %s", inDays[:8], inHours[:8])
 		}
-		c.check("authority -private-key authority.key -for 1y a "+authority, exitUsage, "such as 90d")
+		c.check("authority -private-key authority.key -for 1y a "+authority, exitUsage, "or 90d")
 		c.check("authority a", exitUsage)
 		c.check("identity", exitUsage)
 		if _, err := os.Stat("mistyped.key"); err == nil {

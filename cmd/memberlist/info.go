@@ -12,8 +12,8 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-var infoVerb = clientVerb{
-	name: "info", summary: "show the agent's health and load, and settings that differ",
+var infoVerb = verb{
+	name: "info", summary: "show the agent's health and load, and settings that differ", timeout: usualTimeout,
 	help: "Shows the agent's health and load. It also asks the members for the settings that\nshould be the same everywhere, and names those that differ.",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, _ []string) error {
@@ -31,7 +31,7 @@ var infoVerb = clientVerb{
 				{"view", node.ViewHash + ", the same on all members that agree"},
 				{"agent", fmt.Sprintf("%s, up %s, map %s", own.Version, human.Duration(node.Now.Sub(node.Started)), node.Map)},
 				{"health", fmt.Sprintf("%d (0 is good), %s", node.Health, isOrNot(node.Doubtful, "in doubt"))},
-				{"packets", fmt.Sprintf("in %.2f KB/s, out %.2f KB/s, %s", own.In/1000, own.Out/1000, isOrNot(own.Encrypted, "encrypted"))},
+				{"packets", fmt.Sprintf("in %s/s, out %s/s, %s", human.Size(own.In), human.Size(own.Out), isOrNot(own.Encrypted, "encrypted"))},
 				{"waiting", fmt.Sprintf("%s for gossip, %s", human.Count(own.Queue, "message"), human.Count(node.EventBacklog, "event"))},
 				{"settings", fmt.Sprintf("compared on %d of %s", settings.Answered, human.Count(settings.Members, "member"))},
 			})

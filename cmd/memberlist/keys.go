@@ -16,7 +16,7 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-var keysVerb = clientVerb{
+var keysVerb = verb{
 	name: "keys", summary: "list or change the encryption keys of all members", args: "[list | install KEY | use KEY | remove KEY]",
 	most: math.MaxInt, timeout: 2 * time.Minute, // the general error about too many arguments would print a key
 	help: `Pings all members under each key, and prints who has which and the next safe step.
@@ -24,13 +24,13 @@ It prints ids, never keys. To replace a key: install the new one, use it, and re
 the old one; an agent with -plain only lists.
 KEY is a key, the id of an installed one, or - for standard input,
 which keeps the key out of the process list. The exit status is 4 if use or remove
-might cut a member off, and 1 if a member was silent or has refused.`,
+might cut a member off, or if a member was silent or has refused.`,
 	define: func(fs *flag.FlagSet) action {
 		var r agent.KeysRequest
 		fs.BoolVar(&r.Force, "force", false, "use or remove the key even if that cuts members off")
 		return func(c *client, args []string) error {
 			if len(args) == 2 && args[0] != "list" {
-				key, err := argOrInput(args[1], c.in)
+				key, err := c.argOrInput(args[1])
 				if err != nil {
 					return err
 				}
@@ -43,7 +43,7 @@ might cut a member off, and 1 if a member was silent or has refused.`,
 				c.printKeys(all)
 			}
 			if len(all.Problems) > 0 {
-				return fmt.Errorf("it has not worked on %d of %d members; mend that and run it again", len(all.Problems), all.Members)
+				return exitError{exitNo, fmt.Sprintf("%d of %d members were silent or have refused; mend that and run this again", len(all.Problems), all.Members)}
 			}
 			return err
 		}
@@ -57,7 +57,7 @@ func (c *client) printKeys(all agent.Keys) {
 		if missing == "" && k.Installed < all.Members {
 			missing = "?"
 		}
-		rows = append(rows, []string{k.ID, count(k.Installed, all.Members), count(k.Primary, all.Members), cmp.Or(missing, "-")})
+		rows = append(rows, []string{k.ID, count(k.Installed, all.Members), count(k.Primary, all.Members), cmp.Or(missing, noValue)})
 	}
 	human.Table(c.out, rows)
 	for _, member := range slices.Sorted(maps.Keys(all.Problems)) {
@@ -75,21 +75,14 @@ func (c *client) printKeys(all agent.Keys) {
 	}
 }
 
-func keygenFlags() *flag.FlagSet {
-	fs := flag.NewFlagSet("keygen", flag.ContinueOnError)
-	fs.Bool("json", false, "print JSON")
-	return fs
-}
-
-func keygenCommand(args []string, std streams) int {
-	fs := keygenFlags()
-	if status, ok := parseFlags(fs, args, std); !ok {
-		return status
-	}
-	key, format := make([]byte, 32), "%s\n"
-	if rand.Read(key); fs.Lookup("json").Value.String() == "true" {
-		format = `{"key":%q}` + "\n"
-	}
-	_, err := fmt.Fprintf(std.out, format, base64.StdEncoding.EncodeToString(key))
-	return report("keygen", err, std)
+var keygenVerb = verb{
+	name: "keygen", summary: "print a new encryption key", help: "Prints a random key of 32 bytes in base64, for the -key-file of the agents.",
+	define: func(*flag.FlagSet) action {
+		return func(c *client, _ []string) error {
+			key := make([]byte, 32)
+			rand.Read(key)
+			c.printValue("key", base64.StdEncoding.EncodeToString(key))
+			return nil
+		}
+	},
 }

@@ -19,7 +19,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 	"github.com/swimguard/memberlist/internal/human"
 )
 
@@ -30,41 +29,14 @@ type streams struct {
 	transport http.RoundTripper // to the agent; nil: the network
 }
 
-// verb is a subcommand.
-type verb struct {
-	name, summary string
-	run           func(args []string, std streams) int // returns the exit status
-	usage         func(w io.Writer)                    // nil: help prints only the summary
-	flags         func() *flag.FlagSet                 // for completion; nil: it has none
-}
-
-// verbs is a function because the help verb lists itself.
+// verbs is a function because help and completion list the verbs.
 func verbs() []verb {
 	return []verb{
-		{"demo", "run a real cluster on loopback and watch it work", demoCommand, demoUsage, new(demoOptions).flags},
-		{"agent", "run one member until it is told to stop", agentCommand, agentUsage, new(agent.Options).Flags},
-		membersVerb.verb(),
-		rttVerb.verb(),
-		mapVerb.verb(),
-		explainVerb.verb(),
-		watchVerb.verb(),
-		infoVerb.verb(),
-		eventVerb.verb(),
-		queryVerb.verb(),
-		tagsVerb.verb(),
-		joinVerb.verb(),
-		leaveVerb.verb(),
-		forgetVerb.verb(),
-		keysVerb.verb(),
-		{"keygen", "print a new encryption key", keygenCommand, nil, keygenFlags},
-		{"identity", "print the public key of a member or an authority", identityCommand, identityUsage, nil},
-		{"authority", "sign the certificate of a member", authorityCommand, authorityUsage, new(authorityOptions).flags},
-		debugVerb.verb(),
-		adviseVerb.verb(),
-		simulateVerb.verb(),
-		{"completion", "print the completion script for bash, zsh or fish", completionCommand, completionUsage, nil},
-		{"version", "print version information", versionCommand, nil, nil},
-		{"help", "explain a verb: memberlist help VERB", helpCommand, nil, nil},
+		demoVerb, agentVerb, membersVerb, rttVerb, mapVerb, explainVerb, watchVerb, infoVerb,
+		eventVerb, queryVerb, tagsVerb, joinVerb, leaveVerb, forgetVerb, keysVerb, keygenVerb, identityVerb, authorityVerb,
+		debugVerb, adviseVerb, simulateVerb, completionVerb(), versionVerb,
+		{name: "help", summary: "explain a verb: memberlist help VERB", args: "[VERB]", help: "Lists the verbs, or explains one.", most: 1, noJSON: true,
+			define: func(*flag.FlagSet) action { return help }},
 	}
 }
 
@@ -78,30 +50,32 @@ func run(args []string, std streams) int {
 		usage(std.err)
 		return exitUsage
 	}
-	v, ok := findVerb(args[0])
-	if !ok {
-		return unknownVerb(args[0], std)
-	}
-	if v.name == "agent" { // a member does not depend on its output
-		return v.run(args[1:], std)
+	v, err := findVerb(args[0])
+	if err != nil {
+		return report("", err, std)
 	}
 	out := &checkedWriter{Writer: std.out}
-	std.out = out
-	if status := v.run(args[1:], std); status != exitOK {
-		return status
+	if v.name != "agent" { // a member does not depend on its output
+		std.out = out
 	}
-	return report(v.name, out.err, std)
+	err = v.run(args[1:], std)
+	return report(v.name, cmp.Or(err, out.err), std)
 }
 
 var verbAliases = map[string]string{
 	"-h": "help", "-help": "help", "--help": "help", "-version": "version", "--version": "version", "force-leave": "forget",
 }
 
-func findVerb(name string) (verb, bool) {
+// verbsMeant has words of other tools, for which the nearest spelling would be a wrong hint.
+var verbsMeant = map[string]string{"status": "info", "list": "members", "ping": "rtt", "monitor": "watch", "start": "agent", "stop": "leave"}
+
+func findVerb(name string) (verb, error) {
 	if i := slices.Index(verbNames(), cmp.Or(verbAliases[name], name)); i >= 0 {
-		return verbs()[i], true
+		return verbs()[i], nil
+	} else if strings.HasPrefix(name, "-") {
+		return verb{}, usagef("unknown verb %q; flags stand behind the verb", name)
 	}
-	return verb{}, false
+	return verb{}, usagef("unknown verb %q; the nearest is %q", name, cmp.Or(verbsMeant[name], human.Nearest(name, verbNames())))
 }
 
 func verbNames() (names []string) {
@@ -111,40 +85,22 @@ func verbNames() (names []string) {
 	return names
 }
 
-// verbsMeant has words of other tools, for which the nearest spelling would be a wrong hint.
-var verbsMeant = map[string]string{"status": "info", "list": "members", "ping": "rtt", "monitor": "watch", "start": "agent", "stop": "leave"}
-
-func unknownVerb(name string, std streams) int {
-	hint := fmt.Sprintf("the nearest is %q", cmp.Or(verbsMeant[name], human.Nearest(name, verbNames())))
-	if strings.HasPrefix(name, "-") {
-		hint = "flags stand behind the verb"
-	}
-	fmt.Fprintf(std.err, "memberlist: unknown verb %q; %s\nSee: memberlist help\n", name, hint)
-	return exitUsage
-}
-
 func usage(w io.Writer) {
-	fmt.Fprintln(w, "Usage: memberlist VERB [flags]")
-	fmt.Fprintln(w)
+	fmt.Fprint(w, "Usage: memberlist VERB [flags]\n\n")
 	for _, v := range verbs() {
 		fmt.Fprintf(w, "  %-11s %s\n", v.name, v.summary)
 	}
-	fmt.Fprintln(w)
-	fmt.Fprintln(w, "Start with: memberlist demo")
+	fmt.Fprint(w, "\nStart with: memberlist demo\n")
 }
 
-func helpCommand(args []string, std streams) int {
+func help(c *client, args []string) error {
 	if len(args) == 0 {
-		usage(std.out)
-		return exitOK
+		usage(c.out)
+		return nil
 	}
-	switch v, ok := findVerb(args[0]); {
-	case !ok:
-		return unknownVerb(args[0], std)
-	case v.usage == nil:
-		fmt.Fprintf(std.out, "memberlist %s: %s\n", v.name, v.summary)
-	default:
-		v.usage(std.out)
+	v, err := findVerb(args[0])
+	if err == nil {
+		v.usage(c.out)
 	}
-	return exitOK
+	return err
 }

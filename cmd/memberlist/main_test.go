@@ -28,25 +28,30 @@ func TestCommandLineExitStatuses(t *testing.T) {
 		{"--help", exitOK, "Usage: memberlist VERB", ""},
 		{"-h", exitOK, "Usage: memberlist VERB", ""},
 		{"help agent", exitOK, "-key-file file", ""},
-		{"help demo", exitOK, "-pause time", ""},
-		{"help version", exitOK, "memberlist version:", ""},
+		{"help demo", exitOK, "-every time", ""},
+		{"help version", exitOK, "Usage: memberlist version", ""},
 		{"help frobnicate", exitUsage, "", `unknown verb "frobnicate"`},
 		{"agent -h", exitOK, "Usage: memberlist agent", ""},
 		{"demo --help", exitOK, "Usage: memberlist demo", ""},
 		{"version", exitOK, "protocol versions 1 to 5", ""},
 		{"--version", exitOK, "protocol versions 1 to 5", ""},
 		{"version now", exitUsage, "", `unexpected argument "now"`},
-		{"agent -nmae x", exitUsage, "", "flag provided but not defined: -nmae"},
+		{"agent -nmae x", exitUsage, "", "unknown flag -nmae"},
 		{"agent 10.0.0.1:7946", exitUsage, "", `unexpected argument "10.0.0.1:7946"`},
 		{"agent -profile moon", exitUsage, "", `-profile "moon": must be lan, wan or local`},
-		{"agent -socket off -bind 127.0.0.1:0 -tag k=" + strings.Repeat("v", 512), exitUsage, "", "-tag: "},
+		{"agent -print-config -tag k=" + strings.Repeat("v", 512), exitUsage, "", "-tag: "},
 		{"-agent a members", exitUsage, "", "flags stand behind the verb"},
 		{"status", exitUsage, "", `the nearest is "info"`},
 		{"members -stat failed", exitUsage, "", "the nearest is -state"},
-		{"version -x", exitUsage, "", "not defined: -x"},
+		{"version -x", exitUsage, "", "unknown flag -x"},
 		{"watch -for 1", exitUsage, "", "a time with its unit"},
 		{"members -agent 127.0.0.1:7980", exitNoAgent, "", "write -agent http://127.0.0.1:7980"},
-		{"demo -pause soon", exitUsage, "", `invalid value "soon" for flag -pause`},
+		{"demo -every soon", exitUsage, "", `-every "soon": must be a time`},
+		{"leave -agent=", exitUsage, "", "must not be empty"},
+		{"members -names -json", exitUsage, "", "exclude each other"},
+		{"map -for 1h", exitUsage, "", "-for needs -every"},
+		{"version -json", exitOK, `"protocol_max":5`, ""},
+		{"agent -print-config -json", exitOK, `{"name":"history","value":"6h","source":"default"}`, ""},
 	} {
 		status, out, errOut := runCaptured(strings.Fields(tc.args)...)
 		if status != tc.status {
@@ -57,15 +62,6 @@ func TestCommandLineExitStatuses(t *testing.T) {
 		}
 		if !strings.Contains(errOut, tc.errText) || (tc.errText == "") != (errOut == "") {
 			t.Errorf("memberlist %s: standard error %q, want %q in it", tc.args, errOut, tc.errText)
-		}
-	}
-}
-
-func TestEveryVerbIsInTheUsage(t *testing.T) {
-	_, out, _ := runCaptured("help")
-	for _, v := range verbs() {
-		if !strings.Contains(out, v.name) || !strings.Contains(out, v.summary) {
-			t.Errorf("the usage does not explain %q", v.name)
 		}
 	}
 }

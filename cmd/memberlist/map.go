@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -16,29 +17,32 @@ import (
 // maxColumns is how many places a map can have as text.
 const maxColumns = 48
 
-var mapVerb = clientVerb{
+var mapVerb = verb{
 	name: "map", summary: "show latency or loss between all groups, and name what is broken", timeout: 10 * time.Second,
 	help: `Shows what the probes of all members have measured: a row for where they start,
 a column for where they go. The exit status is 4 if a fault is found. The agent
 collects the probes while somebody looks; with many members raise -timeout.`,
 	define: func(fs *flag.FlagSet) action {
-		var open []string
-		by := choiceFlag(fs, "by", "a row for each", "group", "member")
-		show := choiceFlag(fs, "show", "the value in the cells:", "p50", "p90", "p99", "loss")
-		repeatedFlag(fs, &open, "open", "give the members of this `group` their own rows")
-		depth := fs.Int("depth", 0, "use only this `number` of the tags that make a group: 1 shows zones")
-		since := fs.Duration("since", 10*time.Minute, "look back for this `time`")
-		every := fs.Duration("every", 0, "show the map again after each `time`, at least 1s")
+		var open option.Repeated
+		var by, show string
+		var depth int
+		var since, every time.Duration
+		option.Choice(fs, &by, "by", "what a row stands for", "group", "member")
+		option.Choice(fs, &show, "show", "the value in the cells", "p50", "p90", "p99", "loss")
+		fs.Var(&open, "open", "give the members of this `group` their own rows; may be repeated")
+		option.Number(fs, &depth, "depth", 0, 0, option.Any, "use only this `number` of the tags that make a group: 1 shows zones")
+		option.Time(fs, &since, "since", 10*time.Minute, time.Second, option.Day, "look back for this `time`")
+		option.Time(fs, &every, "every", 0, time.Second, option.Ever, "show the map again after each `time`")
 		picture := fs.String("png", "", "write the map as a picture to this `file`")
 		limited := forFlag(fs)
 		return func(c *client, _ []string) error {
-			if *every != 0 && *every < time.Second {
-				return usagef("-every must be at least 1s")
-			}
 			ctx, cancel := limited()
 			defer cancel()
+			if _, ends := ctx.Deadline(); ends && every == 0 {
+				return usagef("-for needs -every; to look further back, use -since")
+			}
 			request := "GET /v1/map?" + url.Values{
-				"by": {*by}, "show": {*show}, "open": open, "depth": {strconv.Itoa(*depth)}, "since": {since.String()},
+				"by": {by}, "show": {show}, "open": open, "depth": {strconv.Itoa(depth)}, "since": {since.String()},
 				"cells": {"yes"}, "wait": {min(c.timeout*2/3, time.Minute).String()},
 			}.Encode()
 			for {
@@ -46,16 +50,16 @@ collects the probes while somebody looks; with many members raise -timeout.`,
 				if err != nil {
 					return err
 				}
-				if err := m.checkOpen(open); err != nil && *every == 0 { // with -every, groups may come and go
+				if err := m.checkOpen(open); err != nil && every == 0 { // with -every, groups may come and go
 					return err
 				}
-				if *every > 0 && !c.json && isTerminal(c.out) {
+				if every > 0 && !c.json && isTerminal(c.out) {
 					fmt.Fprint(c.out, clearScreen)
 				}
-				if err := c.printMap(&m, *picture); err != nil || *every == 0 {
+				if err := c.printMap(&m, *picture); err != nil || every == 0 {
 					return cmp.Or(err, noIf(len(m.Findings) > 0))
 				}
-				if !wait.Sleep(ctx, *every) {
+				if !wait.Sleep(ctx, every) {
 					return noIf(len(m.Findings) > 0)
 				}
 			}

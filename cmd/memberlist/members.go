@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/status"
 )
@@ -23,23 +24,28 @@ var memberOrders = map[string]func(a, b status.Member) int{
 	"since": func(a, b status.Member) int { return b.Since.Compare(a.Since) },
 }
 
-var membersVerb = clientVerb{
-	name: "members", summary: "list the members with state, round trip, loss and tags",
+var membersVerb = verb{
+	name: "members", summary: "list the members with state, round trip, loss and tags", timeout: usualTimeout,
 	help: "Lists the members, also those that have failed or left in the last 24 hours.\nRTT and LOSS come from the agent's own last probes of each member.",
 	define: func(fs *flag.FlagSet) action {
 		var tags agent.Tags
 		fs.Var(&tags, "tag", "only members with this `key=value`; may be repeated")
-		state := choiceFlag(fs, "state", "only members in the state", append([]string{"any"}, memberStates...)...)
-		order := choiceFlag(fs, "sort", "sort, the worst or newest first, by", "name", "rtt", "loss", "since")
-		expect := fs.Int("expect", 0, "exit with status 4 unless this `number` of the listed members is alive")
+		var state, order string
+		var expect int
+		option.Choice(fs, &state, "state", "only members in this state", append([]string{"any"}, memberStates...)...)
+		option.Choice(fs, &order, "sort", "the order, with the worst or newest first", "name", "rtt", "loss", "since")
+		option.Number(fs, &expect, "expect", 0, 0, option.Any, "exit with status 4 unless this `number` of the listed members is alive")
 		onlyNames := fs.Bool("names", false, "print only the names")
 		return func(c *client, _ []string) error {
+			if c.json && *onlyNames {
+				return usagef("-names and -json exclude each other")
+			}
 			members, err := call[[]status.Member](c, "GET /v1/members", nil)
 			if err != nil {
 				return err
 			}
-			members = slices.DeleteFunc(members, func(m status.Member) bool { return *state != "any" && m.State != *state || !hasTags(m, tags) })
-			slices.SortStableFunc(members, memberOrders[*order])
+			members = slices.DeleteFunc(members, func(m status.Member) bool { return state != "any" && m.State != state || !hasTags(m, tags) })
+			slices.SortStableFunc(members, memberOrders[order])
 			states := map[string]int{}
 			for _, m := range members {
 				if states[m.State]++; !c.printedJSON(m) && *onlyNames {
@@ -49,8 +55,8 @@ var membersVerb = clientVerb{
 			if !c.json && !*onlyNames {
 				c.printMembers(members, states)
 			}
-			if states["alive"] < *expect {
-				return exitError{exitNo, fmt.Sprintf("%d of %d expected members are alive", states["alive"], *expect)}
+			if states["alive"] < expect {
+				return exitError{exitNo, fmt.Sprintf("%d of %d expected members are alive", states["alive"], expect)}
 			}
 			return nil
 		}

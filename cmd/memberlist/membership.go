@@ -8,7 +8,7 @@ import (
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 )
 
-var joinVerb = clientVerb{
+var joinVerb = verb{
 	name: "join", summary: "make the agent join a cluster", args: "ADDRESS...", least: 1, most: math.MaxInt, timeout: time.Minute,
 	help: "Makes the agent join the members at host[:port]. It fails if none answers; the\nagent then goes on trying in the background.",
 	define: func(*flag.FlagSet) action {
@@ -18,7 +18,7 @@ var joinVerb = clientVerb{
 	},
 }
 
-var leaveVerb = clientVerb{
+var leaveVerb = verb{
 	name: "leave", summary: "make the agent leave the cluster and exit", timeout: time.Minute,
 	help: "Makes the agent leave the cluster and exit, as SIGTERM does.",
 	define: func(*flag.FlagSet) action {
@@ -26,7 +26,7 @@ var leaveVerb = clientVerb{
 	},
 }
 
-var forgetVerb = clientVerb{
+var forgetVerb = verb{
 	name: "forget", summary: "give up a failed member (also: force-leave)", args: "MEMBER", least: 1, most: 1, timeout: time.Minute,
 	help: `Tells all members that a failed member has left. They stop looking for it, and it
 is no fault any more. It may join again. The exit status is 4 if it still runs.`,

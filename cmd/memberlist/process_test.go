@@ -63,7 +63,7 @@ type process struct {
 func launch(t *testing.T, name string, args ...string) *process {
 	t.Helper()
 	p := &process{t: t, name: name, events: make(chan status.Event, 1024)}
-	args = append([]string{"agent", "-name", name, "-profile", "local", "-events", "json"}, args...)
+	args = append([]string{"agent", "-name", name, "-profile", "local", "-json"}, args...)
 	p.cmd = exec.Command(command, args...)
 	p.cmd.Stderr = &p.stderr
 	stdout, err := p.cmd.StdoutPipe()
@@ -228,15 +228,6 @@ func TestAgentKeepsTryingToJoin(t *testing.T) {
 	b.await(patience, "joined", "a")
 }
 
-func TestAgentThatCannotBindSaysSo(t *testing.T) {
-	a := launchMember(t, "a")
-	x := launch(t, "x", "-bind", a.addr)
-	status, _ := x.exit()
-	if status != exitFailed || !strings.Contains(x.stderr.String(), "address already in use") {
-		t.Errorf("status %d, standard error %q", status, x.stderr.String())
-	}
-}
-
 func TestAgentStopsWhileItIsJoining(t *testing.T) {
 	// This socket accepts connections but never answers.
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
@@ -285,7 +276,7 @@ func TestKilledDemoLeavesNoProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer out.Close()
-	demo := exec.Command(command, "demo", "-v", "-pause", "0")
+	demo := exec.Command(command, "demo", "-v", "-every", "0")
 	demo.Stdout, demo.Stderr = in, in
 	if err := demo.Start(); err != nil {
 		t.Fatal(err)

@@ -8,18 +8,19 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-var queryVerb = clientVerb{
-	name: "query", summary: "ask all members, or some, and print their answers", args: "NAME [PAYLOAD|-]", least: 1, most: 2,
+var queryVerb = verb{
+	name: "query", summary: "ask all members, or some, and print their answers", args: "NAME [PAYLOAD|-]", least: 1, most: 2, timeout: usualTimeout,
 	help: `Asks the members, whose handlers answer on their standard output. Every agent
 answers the query uptime by itself. The query ends when all have answered, or
 after -timeout. The exit status is 4 if an answer is missing or nobody was asked.`,
 	define: func(fs *flag.FlagSet) action {
 		var m agent.Message
 		fs.Var(&m.Tags, "tag", "ask only members with this `key=value`; may be repeated")
-		repeatedFlag(fs, &m.Members, "member", "ask only the member with this `name`")
+		fs.Var((*option.Repeated)(&m.Members), "member", "ask only the member with this `name`; may be repeated")
 		return func(c *client, args []string) error {
 			if err := c.readMessage(&m, args); err != nil {
 				return err

@@ -47,9 +47,9 @@ func TestVerbsReachAProcess(t *testing.T) {
 	t.Setenv("MEMBERLIST_AGENT", "a1")
 	until(patience, func() bool { out, _ := c.exec("info"); return strings.Contains(out, "3 of 3") }) // members answer only those they have heard
 	c.show("info", exitOK, "is 5s on a3")
-	c.section("info", `\nmember .*`, `[0-9a-f]{16}`, `agent .*, up \S+`, `[\d.]+`, `(message|event)s?`)
-	c.show("debug -seconds 1 -o a1.tar.gz", exitOK)
-	c.section("debug", `\d+ KB`)
+	c.section("info", `\nmember .*`, `[0-9a-f]{16}`, `agent .*, up \S+`, `[\d.]+( K?B)?`, `(message|event)s?`)
+	c.show("debug -for 1s -o a1.tar.gz", exitOK)
+	c.section("debug", `[\d.]+ KB`)
 	unpacked, err := exec.Command("tar", "-xzOf", "a1.tar.gz").Output()
 	if err != nil || !bytes.Contains(unpacked, []byte("memberlist_members")) {
 		t.Errorf("the archive has no metrics: %v", err)

@@ -6,15 +6,16 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 )
 
-var tagsVerb = clientVerb{
+var tagsVerb = verb{
 	name: "tags", summary: "show or change the agent's tags", timeout: time.Minute,
 	help: "Changes the agent's tags and prints them. A restart or SIGHUP brings back the\ntags of its configuration.",
 	define: func(fs *flag.FlagSet) action {
 		var r agent.TagsRequest
 		fs.Var(&r.Set, "set", "add or change a tag: `key=value`; may be repeated")
-		repeatedFlag(fs, &r.Delete, "delete", "delete the tag with this `key`")
+		fs.Var((*option.Repeated)(&r.Delete), "delete", "delete the tag with this `key`; may be repeated")
 		return func(c *client, _ []string) error {
 			tags, err := call[agent.Tags](c, "POST /v1/agent/tags", r)
 			if err == nil && !c.printedJSON(tags) {

@@ -16,15 +16,15 @@ const anyDuration = `(\d[\d.]*(ms|s|m))+`
 
 func TestTranscriptsOfAHealthyCluster(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
-		c.show("rtt", exitOK, "a2  0.20ms")
+		c.show("rtt", exitOK, "a2    0.20ms")
 		c.show("rtt b1 c1", exitOK, "b1 reaches c1 in 2.00ms")
 		c.Cut("b1", "c1")
 		c.show("rtt b1 c1", exitNo, "b1 cannot reach c1")
 		c.Heal()
-		c.section("rtt", `\S+ ago`, `\d+ samples.*`, `loss \S+`)
+		c.section("rtt", `\S+ ago`, `[\d.]+%.*`)
 
 		begin := time.Now()
-		if c.check("rtt c2 -n 30 b2", exitOK, "in 2.00ms; 30 of 30"); time.Since(begin) > time.Second {
+		if c.check("rtt c2 -rounds 3 b2", exitOK, "in 2.00ms; 30 of 30"); time.Since(begin) > time.Second {
 			t.Errorf("rtt took %v", time.Since(begin))
 		}
 
@@ -123,7 +123,7 @@ func TestKeysAreRotatedAndSurviveARestart(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.check("keys -json", exitOK, `"keys":[{"id":"83eea98a","installed":6,"primary":6}]`)
 		c.isolate("c2")
-		c.check("keys", exitFailed, "c2: no answer")
+		c.check("keys", exitNo, "c2: no answer")
 
 		for _, line := range []string{"keys KEY", "keys KEY install", "keys use KEY KEY", "keys use KEY0"} {
 			if out := c.check(strings.ReplaceAll(line, "KEY", testKeys[1]), exitUsage); strings.Contains(out, testKeys[1]) {
@@ -165,7 +165,7 @@ func TestKeysNamesTheNextStep(t *testing.T) {
 		c.check("keys", exitOK, "next: use 83eea98a on a1, a2, b1, b2, c1:")
 
 		c.isolate("c1")
-		c.check("keys", exitFailed, "change no key yet: no answer from c1")
+		c.check("keys", exitNo, "change no key yet: no answer from c1")
 		time.Sleep(time.Minute)
 		c.check("keys", exitOK, "first start or forget what has failed, because it would return with its old keys: c1.")
 		c.check("forget c1", exitOK)
@@ -190,7 +190,7 @@ func TestVerbsOnTheirEdges(t *testing.T) {
 		c.check("event x -agent http://plain", exitFailed, "without -plain")
 		c.check("map -agent http://plain", exitFailed, "-map on-demand")
 		c.check("explain plain -agent http://plain", exitOK, "alive since")
-		c.check("debug -seconds 0 -agent http://plain", exitOK, "missing: map.json")
+		c.check("debug -for 0 -agent http://plain", exitOK, "missing: map.json")
 		c.check("rtt -agent http://plain", exitNo, "no other member")
 		c.check("join 10.0.0.1 -agent http://plain", exitFailed, "without -plain")
 		for _, line := range []string{"members", "watch", "query x", "debug", "explain a1"} {
@@ -200,9 +200,9 @@ func TestVerbsOnTheirEdges(t *testing.T) {
 			c.check(line+" nobody", exitFailed, "nobody")
 		}
 		for _, line := range []string{
-			"explain", "rtt a b c", "rtt a2 -n 0", "members -state dead", "members -timeout 0", "map -since 25h", "map -every 1ms",
+			"explain", "rtt a b c", "rtt a2 -rounds 0", "members -state dead", "members -timeout 0", "map -since 25h", "map -every 1ms",
 			"watch -phi 3", "watch a2 -past", "watch a2 -every 1ms", "query _serf_ping", "query x -timeout 1h", "forget a1", "join file:a1.keys",
-			"event x " + strings.Repeat("x", 600), "tags -set x=" + strings.Repeat("x", 600), "debug -seconds 61", "completion csh",
+			"event x " + strings.Repeat("x", 600), "tags -set x=" + strings.Repeat("x", 600), "debug -for 61s", "completion csh",
 		} {
 			c.check(line, exitUsage, "See: memberlist help")
 		}
@@ -231,7 +231,7 @@ func TestVerbsOnTheirEdges(t *testing.T) {
 			if out := c.check(line, exitOK, `e\x1b[2J`); strings.Contains(out, "\x1b") {
 				t.Errorf("%q lets a member steer the terminal: %q", line, out)
 			}
-			for object := range strings.Lines(c.check(line+" -json", exitOK, `1b[2J`)) {
+			for object := range strings.Lines(c.check(strings.TrimSuffix(line, " -names")+" -json", exitOK, `1b[2J`)) {
 				if !json.Valid([]byte(object)) {
 					t.Errorf("%q with -json prints %q", line, object)
 				}

@@ -2,20 +2,24 @@ package main
 
 import (
 	"flag"
-	"fmt"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/swimguard/memberlist"
 )
 
-func versionCommand(args []string, std streams) int {
-	if status, ok := parseFlags(flag.NewFlagSet("version", flag.ContinueOnError), args, std); !ok {
-		return status
-	}
-	fmt.Fprintf(std.out, "memberlist %s (%s, %s/%s)\n", buildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
-	fmt.Fprintf(std.out, "protocol versions %d to %d\n", memberlist.ProtocolVersionMin, memberlist.ProtocolVersionMax)
-	return exitOK
+var versionVerb = verb{
+	name: "version", summary: "print version information", help: "Prints the versions of this program, of Go and of the protocol.",
+	define: func(*flag.FlagSet) action {
+		return func(c *client, _ []string) error {
+			platform, oldest, newest := runtime.GOOS+"/"+runtime.GOARCH, memberlist.ProtocolVersionMin, memberlist.ProtocolVersionMax
+			if !c.printedJSON(map[string]any{"version": buildVersion(), "go": runtime.Version(), "platform": platform, "protocol_min": oldest, "protocol_max": newest}) {
+				c.say("memberlist %s (%s, %s)", buildVersion(), runtime.Version(), platform)
+				c.say("protocol versions %d to %d", oldest, newest)
+			}
+			return nil
+		}
+	},
 }
 
 // buildVersion returns the version of the module from which this binary was built. Builds

@@ -11,38 +11,53 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/status"
 )
 
-var watchVerb = clientVerb{
-	name: "watch", summary: "follow the events of the cluster, or ping one member closely", args: "[MEMBER]", most: 1,
+var watchVerb = verb{
+	name: "watch", summary: "follow the events of the cluster, or ping one member closely", args: "[MEMBER]", most: 1, timeout: usualTimeout,
 	help: `Without a member, prints the events of the cluster as they happen.
 
 With a member, the agent pings it and shows how long it has been silent, and phi:
 at phi 8 the chance that an answer still comes is 1 in 10^8. A watch declares no
 member dead. With -for, the exit status is 4 if the member is down at the end.`,
 	define: func(fs *flag.FlagSet) action {
-		every := fs.Duration("every", 0, "`time` between two pings of MEMBER (default 100ms, or 1ms for each member)")
+		var every time.Duration
+		var level string
+		option.Time(fs, &every, "every", 0, time.Millisecond, option.Ever, "`time` between two pings of MEMBER (default: 100ms, or 1ms for each member)")
 		phi := fs.Float64("phi", 8, "MEMBER is down at this `level`, or after ten unanswered pings")
-		level := choiceFlag(fs, "log", "with the events, print the agent's log from the level", "off", "debug", "info", "warn", "error")
+		option.Choice(fs, &level, "log", "with the events, print the agent's log from this level", "off", "debug", "info", "warn", "error")
 		past := fs.Bool("past", false, "begin with the last 4,096 events")
 		limited := forFlag(fs)
 		return func(c *client, args []string) error {
 			ctx, cancel := limited()
 			defer cancel()
 			switch {
-			case len(args) == 0 && (*every != 0 || *phi != 8):
+			case len(args) == 0 && (every != 0 || *phi != 8):
 				return usagef("-every and -phi need a MEMBER")
 			case len(args) == 0:
-				return c.watchEvents(ctx, *level, *past)
-			case *level != "off" || *past:
+				return c.watchEvents(ctx, level, *past)
+			case level != "off" || *past:
 				return usagef("-log and -past are for a watch without a MEMBER")
 			}
 			return c.watchMember(ctx, url.Values{"member": args, "every": {every.String()}, "phi": {fmt.Sprint(*phi)}})
 		}
 	},
+}
+
+// forFlag adds -for. The returned function makes a context that ends after that time.
+func forFlag(fs *flag.FlagSet) func() (context.Context, context.CancelFunc) {
+	var limit time.Duration
+	option.Time(fs, &limit, "for", 0, 0, option.Ever, "stop after this `time` (default: with Ctrl-C)")
+	return func() (context.Context, context.CancelFunc) {
+		if limit == 0 {
+			return context.WithCancel(context.Background())
+		}
+		return context.WithTimeout(context.Background(), limit)
+	}
 }
 
 func (c *client) watchEvents(ctx context.Context, level string, past bool) error {

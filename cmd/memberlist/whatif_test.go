@@ -17,7 +17,7 @@ func TestTranscriptsOfAdviseAndSimulate(t *testing.T) {
 	for section, commands := range map[string][]string{
 		"advise": {"advise -n 1000 -loss 1% -detect 8s"},
 		"check":  {"advise -n 50 -detect 2s -check"},
-		"kill":   {"simulate -n 200 -loss 5% -kill 10 -seed 7 -minutes 1"},
+		"kill":   {"simulate -n 200 -loss 5% -kill 10 -seed 7 -for 1m"},
 		"pause":  {pause, pause + " -pause-tolerance 2s"},
 	} {
 		transcript := "```console\n"
@@ -50,11 +50,11 @@ func TestAdviseAndSimulateStatuses(t *testing.T) {
 		{"simulate -n 5 -kill 1 -json", exitOK, `{"killed":{"members":1,"missed":0,`},
 		{"simulate -n 5 -kill 1 -wires -1 -probe-interval 1m", exitNo, "1 not known to all"},
 		{"simulate -n 5 -loss 60% -rtt 3s -suspicion-mult 1", exitNo, "5 healthy: 5 declared dead"},
-		{"simulate -n 2001", exitUsage, "at most 2000"},
+		{"simulate -n 2001", exitUsage, "from 2 to 2000"},
 		{"simulate -n 5 -kill 3 -pause 2", exitUsage, "must leave one"},
-		{"simulate -kill -1", exitUsage, "negative"},
-		{"simulate -minutes 1441", exitUsage, "from 1 to 1440"},
-		{"simulate -pause-for 1h", exitUsage, "within -minutes"},
+		{"simulate -kill -1", exitUsage, "from 0 to"},
+		{"simulate -for 25h", exitUsage, "from 1m to 1d"},
+		{"simulate -pause-for 1h", exitUsage, "within -for"},
 	} {
 		if status, out, errOut := runCaptured(strings.Fields(tc.args)...); status != tc.status || !strings.Contains(out+errOut, tc.want) {
 			t.Errorf("%s: status %d, %s%swant %d, %s", tc.args, status, out, errOut, tc.status, tc.want)

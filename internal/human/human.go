@@ -1,4 +1,4 @@
-// Package human writes durations, shares and names for people, in one way everywhere.
+// Package human writes durations, sizes, shares and names for people, in one way everywhere.
 package human
 
 import (
@@ -40,6 +40,18 @@ func twoUnits(large time.Duration, largeUnit string, small time.Duration, smallU
 		return fmt.Sprintf("%d%s", large, largeUnit)
 	}
 	return fmt.Sprintf("%d%s%d%s", large, largeUnit, small, smallUnit)
+}
+
+// Size returns a number of bytes as 353 B, 1.6 KB or 13 MB. A KB has 1,000 bytes.
+func Size(bytes float64) string {
+	units := []string{"B", "KB", "MB", "GB"}
+	for ; bytes >= 999.5 && len(units) > 1; units = units[1:] {
+		bytes /= 1000
+	}
+	if bytes < 9.95 && units[0] != "B" {
+		return fmt.Sprintf("%.1f %s", bytes, units[0])
+	}
+	return fmt.Sprintf("%.0f %s", bytes, units[0])
 }
 
 // Percent returns a share from 0 to 1 as 0%, 0.5% or 12%. Only 0 is written as 0%.

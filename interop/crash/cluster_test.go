@@ -89,7 +89,7 @@ func freeAddress(t *testing.T) string { return fmt.Sprint("127.0.0.1:", testkit.
 func (c *cluster) start(l library, name, addr string) *agent {
 	args := []string{"-name", name, "-bind", addr}
 	if l == ours {
-		args = append([]string{"agent", "-plain", "-events", "json"}, args...) // the incumbent is plain too
+		args = append([]string{"agent", "-plain", "-json"}, args...) // the incumbent is plain too
 	}
 	if len(c.agents) > 0 {
 		args = append(args, "-join", c.agents[0].addr)

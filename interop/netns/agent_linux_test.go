@@ -76,7 +76,7 @@ func (l *eventLog) since(mark int, kind string, names []string, but ...*host) (f
 // start runs an agent on the host.
 func (h *host) start(flags ...string) *agent {
 	h.net.t.Helper()
-	args := append([]string{"agent", "-name", h.name(), "-events", "json", "-log", "info"}, flags...)
+	args := append([]string{"agent", "-name", h.name(), "-json", "-log", "info"}, flags...)
 	a := &agent{host: h, ended: make(chan struct{}), knows: map[string]string{}, meta: map[string]string{}}
 	a.cmd = exec.Command(os.Getenv(agentVar), args...)
 	a.cmd.Stderr = &a.complain

@@ -41,8 +41,7 @@ spec:
             - -http=:7980
             - -key-file=/etc/memberlist/keys
             - -token-file=/etc/memberlist/token
-            - -events=json
-            - -log-format=json
+            - -json
           env:
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}

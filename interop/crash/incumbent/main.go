@@ -1,5 +1,5 @@
 // Command incumbent runs one member of hashicorp/memberlist v0.7.0 with the default
-// configuration until it is killed. It prints events as `memberlist agent -events json` does.
+// configuration until it is killed. It prints events as `memberlist agent -json` does.
 package main
 
 import (

@@ -171,7 +171,7 @@ func (a *Agent) Wait() error {
 			return fmt.Errorf("cannot join: %w", err)
 		case <-a.process.Reload:
 			if err := a.reload(); err != nil {
-				a.log.Error("reloading has failed", "error", err)
+				a.log.Error("reloading has failed", "err", err)
 			}
 		case <-a.process.Stop:
 			return a.leave()

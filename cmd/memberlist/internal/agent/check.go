@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // check checks the flags, and sets the fields that follow from them. Its errors begin with the flag.
@@ -21,43 +21,27 @@ func (o *Options) check() error {
 	o.gid, errGroup = groupID(o.socketGroup)
 	o.Config, errConfig = o.config()
 	_, _, errHTTP := net.SplitHostPort(o.http)
-	must := func(ok bool, flag string, value any, be string) error {
+	must := func(ok bool, flag, value, be string) error {
 		if ok {
 			return nil
 		}
-		return fmt.Errorf("-%s %q: must be %s", flag, fmt.Sprint(value), be)
+		return fmt.Errorf("-%s %q: must be %s", flag, value, be)
 	}
 	return cmp.Or(errLevel, errGroup, errConfig, o.on.check(), o.rpc.check(o.plain),
-		must(o.events == "text" || o.events == "json", "events", o.events, "text or json"),
-		must(o.logFormat == "text" || o.logFormat == "json", "log-format", o.logFormat, "text or json"),
 		must(o.http == "" || errHTTP == nil, "http", o.http, "ip:port, such as 127.0.0.1:7980"),
-		must(o.mapMode == "on-demand" || o.mapMode == "always" || o.mapMode == "off", "map", o.mapMode, "on-demand, always or off"),
-		must(o.mapRate >= 2000, "map-rate", o.mapRate, "at least 2000"),
 		must(!slices.Contains(strings.Split(o.group, "/"), ""), "group", o.group, "names of tags, such as zone/rack"),
-		must(0 <= o.history && o.history <= 24*time.Hour, "history", o.history, "from 0 to 24h"),
-		must(o.expect > 0, "expect", o.expect, "at least 1"),
 	)
 }
 
 // config returns the Config for the flags, without delegates. Its errors name the flag.
 func (o *Options) config() (*memberlist.Config, error) {
-	var c *memberlist.Config
-	switch o.profile {
-	case "lan":
-		c = memberlist.DefaultLANConfig()
-	case "wan":
-		c = memberlist.DefaultWANConfig()
-	case "local":
-		c = memberlist.DefaultLocalConfig()
-	default:
-		return nil, fmt.Errorf("-profile %q: must be lan, wan or local", o.profile)
-	}
+	c := o.timing.config()
 	o.plain = o.plain || o.meta != ""
 	if o.plain && (len(o.tags) > 0 || o.stdin) {
 		return nil, errors.New("-plain and -meta exclude -tag and -stdin: a plain member has no tags, events or queries")
 	}
-	if o.leaveTimeout <= 0 {
-		return nil, fmt.Errorf("-leave-timeout %v: must be positive", o.leaveTimeout)
+	if size := len(wire.WriteMap(wire.Writer{0}, o.tags, wire.Writer.Text)); size > memberlist.MetaMaxSize { // as package serf encodes them
+		return nil, fmt.Errorf("-tag: the tags take %d bytes, and may take %d", size, memberlist.MetaMaxSize)
 	}
 	for _, address := range o.join { // the library would not try such an address again
 		if _, err := resolve.IPAddress(address, 0); err != nil && !isList(address) {
@@ -69,19 +53,11 @@ func (o *Options) config() (*memberlist.Config, error) {
 	}
 	o.name = cmp.Or(o.name, c.Name)
 	c.Name, c.ProbeHistory = o.name, cmp.Or(o.history, -1)
-	c.Label = o.label
-	if o.reclaim < 0 {
-		return nil, fmt.Errorf("-reclaim %v: must not be negative", o.reclaim)
-	}
-	c.DeadNodeReclaimTime = o.reclaim
-	if o.restartTolerance < 0 {
-		return nil, fmt.Errorf("-restart-tolerance %v: must not be negative", o.restartTolerance)
-	}
-	c.Wires, c.RestartTolerance = o.wires, o.restartTolerance
+	c.Label, c.DeadNodeReclaimTime = o.label, o.reclaim
 	if len(o.meta) > memberlist.MetaMaxSize {
-		return nil, fmt.Errorf("-meta of %d bytes: at most %d", len(o.meta), memberlist.MetaMaxSize)
+		return nil, fmt.Errorf("-meta: the text takes %d bytes, and may take %d", len(o.meta), memberlist.MetaMaxSize)
 	}
-	if err := cmp.Or(o.timing.apply(c), o.addresses(c)); err != nil {
+	if err := o.addresses(c); err != nil {
 		return nil, err
 	}
 	if err := cmp.Or(o.keys(c), o.identity.apply(c, o.PrintConfig)); err != nil {
@@ -104,8 +80,8 @@ func (o *Options) addresses(c *memberlist.Config) (err error) {
 		if c.AdvertiseAddr, c.AdvertisePort, err = splitAddress(o.advertise, "", c.BindPort); err != nil {
 			return fmt.Errorf("-advertise %q: %w", o.advertise, err)
 		}
-		if c.AdvertiseAddr == "" {
-			return fmt.Errorf("-advertise %q: an IP address is missing", o.advertise)
+		if c.AdvertiseAddr == "" || net.ParseIP(c.AdvertiseAddr).IsUnspecified() {
+			return fmt.Errorf("-advertise %q: must have the IP address at which others reach this member", o.advertise)
 		}
 	}
 	return nil
@@ -121,7 +97,7 @@ func splitAddress(text, host string, port int) (string, int, error) {
 	if h != "" || err != nil {
 		ip, err := resolve.ParseIP(h)
 		if err != nil {
-			return "", 0, fmt.Errorf("%q is not an IP address", h)
+			return "", 0, fmt.Errorf("%q is not an IP address; write ip:port, such as 10.0.0.1:7946", h)
 		}
 		host = ip.String()
 	}

@@ -10,7 +10,7 @@ import (
 func printed(form string, l Line) string {
 	var out strings.Builder
 	l.ID, l.Time = 7, time.Date(2026, 1, 2, 3, 4, 5, 60e6, time.UTC)
-	(&Agent{o: &Options{events: form}, process: Process{Out: &out}}).print(l)
+	(&Agent{o: &Options{JSON: form == "json"}, process: Process{Out: &out}}).print(l)
 	return out.String()
 }
 

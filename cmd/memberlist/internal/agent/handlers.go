@@ -5,34 +5,24 @@ import (
 	"flag"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 )
 
 // handlerOptions are the flags for scripts and webhooks.
 type handlerOptions struct {
-	texts   repeatedFlag // check parses them, because package flag would print a wrong one with its secret
+	texts   option.Repeated // check parses them, because option.Set would print a wrong one with its secret
 	keyFile string
 	hooks.Settings
 }
 
-// repeatedFlag is a listFlag whose values may hold commas.
-type repeatedFlag []string
-
-func (r *repeatedFlag) String() string { return strings.Join(*r, " ") }
-
-func (r *repeatedFlag) Set(text string) error {
-	*r = append(*r, text)
-	return nil
-}
-
 func (o *handlerOptions) addFlags(fs *flag.FlagSet) {
 	fs.Var(&o.texts, "on", "call a program, sh:COMMAND or a URL: `[events=]target`, such as\nmember-failed,trouble=/etc/memberlist/page.sh; may be repeated")
-	fs.DurationVar(&o.Timeout, "on-timeout", 30*time.Second, "`time` after which a program of -on gets TERM, and KILL 5s later")
+	option.Time(fs, &o.Timeout, "on-timeout", 30*time.Second, time.Millisecond, option.Ever, "`time` after which a program of -on gets TERM, and KILL 5s later")
 	fs.StringVar(&o.keyFile, "webhook-key-file", "", "sign what is sent to the URLs of -on with the key in this `file`")
 }
 
@@ -43,9 +33,6 @@ func (o *handlerOptions) check() (err error) {
 			return fmt.Errorf("-on #%d: %w", i+1, err)
 		}
 		o.Handlers = append(o.Handlers, h)
-	}
-	if o.Timeout <= 0 {
-		return fmt.Errorf("-on-timeout %v: must be positive", o.Timeout)
 	}
 	o.WebhookKey, err = readSecret("webhook-key-file", o.keyFile)
 	return err

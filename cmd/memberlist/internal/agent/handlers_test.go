@@ -53,7 +53,7 @@ func TestFlagsOfHandlersAndRPCShowNoSecret(t *testing.T) {
 	for flags, want := range map[string]string{
 		"-on https://SECRET":                         "{on (hidden) flag}",
 		"-on true -on truble=https://SECRET":         `-on #2: unknown event "truble"`,
-		"-on-timeout 0":                              "must be positive",
+		"-on-timeout 0":                              "must be at least 1ms",
 		"-webhook-key-file " + os.DevNull:            "is empty",
 		"-serf-rpc :7373":                            "must be a loopback address",
 		"-serf-rpc 10.0.0.1:7373":                    "must be a loopback address",

@@ -56,7 +56,7 @@ func (a *Agent) notifySystemd(state string) {
 		_, err = io.WriteString(conn, state)
 	}
 	if err != nil {
-		a.log.Warn("cannot notify systemd", "error", err)
+		a.log.Warn("cannot notify systemd", "err", err)
 	}
 }
 

@@ -94,7 +94,7 @@ func (a *Agent) serve(l net.Listener, h http.Handler) {
 	}
 	a.loops.Go(func() {
 		if err := s.Serve(limitHosts(l, maxConnections/2)); a.ctx.Err() == nil {
-			a.log.Error("requests are no longer answered", "address", l.Addr(), "error", err)
+			a.log.Error("requests are no longer answered", "addr", l.Addr(), "err", err)
 		}
 	})
 	a.onClose(func() {

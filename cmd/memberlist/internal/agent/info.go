@@ -18,8 +18,8 @@ type Info struct {
 	Version   string            `json:"version"`
 	Socket    string            `json:"socket,omitempty"`
 	Encrypted bool              `json:"encrypted"`
-	In        float64           `json:"in"` // bytes a second in packets, over the last 30 to 60 s
-	Out       float64           `json:"out"`
+	In        float64           `json:"in_bytes_per_second"` // in packets, over the last 30 to 60 s
+	Out       float64           `json:"out_bytes_per_second"`
 	Queue     int               `json:"queue"`          // messages that wait for gossip; those about members are counted every 30 s
 	Serf      map[string]string `json:"serf,omitempty"` // serf.Serf.Stats
 	Config    []Setting         `json:"config"`

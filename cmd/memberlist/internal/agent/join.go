@@ -42,7 +42,7 @@ func (a *Agent) joinLoop() {
 			a.join(a.ctx, added) // the Memberlist logs an address that keeps failing
 		}
 		if err != nil {
-			a.log.Debug("cannot read the addresses to join", "error", err)
+			a.log.Debug("cannot read the addresses to join", "err", err)
 			known = append(known, added...)
 			continue
 		}
@@ -65,7 +65,7 @@ func (a *Agent) joinFirst() []string {
 	}
 	addrs, err := expand(a.ctx, a.o.join)
 	if err != nil {
-		a.log.Warn("cannot read the addresses to join", "error", err)
+		a.log.Warn("cannot read the addresses to join", "err", err)
 	}
 	if len(addrs) > 0 {
 		_, err = a.join(a.ctx, addrs)
@@ -75,7 +75,7 @@ func (a *Agent) joinFirst() []string {
 	case err != nil && a.o.joinOnce:
 		a.joinFailed <- err
 	case own.Alone && err != nil:
-		a.log.Warn("no other member yet; joining goes on", "error", err)
+		a.log.Warn("no other member yet; joining goes on", "err", err)
 	case own.Alone:
 		a.log.Warn("no other member yet; joining goes on", "status", own)
 	default:

@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
 )
 
@@ -46,21 +47,22 @@ type layers struct {
 // Load returns the checked settings: flags over the environment over the files of -config.
 func Load(args []string, lookupEnv func(string) (string, bool)) (*Options, error) {
 	o := &Options{args: args, lookupEnv: lookupEnv}
-	l := layers{o, o.Flags(), map[string][]string{}}
-	l.flags.SetOutput(io.Discard)
-	if err := l.flags.Parse(args); err != nil {
+	l := layers{o, new(flag.FlagSet), map[string][]string{}}
+	o.AddFlags(l.flags)
+	if _, err := option.Parse(l.flags, args); err != nil {
 		return nil, err
 	}
 	l.flags.Visit(func(f *flag.Flag) { l.sources[f.Name] = []string{"flag"} })
 	if err := cmp.Or(l.readEnvironment(), l.readFiles()); err != nil {
 		return nil, err
 	}
-	// A value that a script has failed to fetch must not switch a protection off.
+	// A value that a script has failed to fetch must not switch a protection off, or rename the member.
 	for _, s := range []struct{ name, variable, value, without string }{
 		{"key", "MEMBERLIST_KEY", o.key + o.keyFile, "encryption"},
 		{"key-file", "MEMBERLIST_KEY_FILE", o.key + o.keyFile, "encryption"},
 		{"identity", "MEMBERLIST_IDENTITY", o.identity.file, "an identity"},
 		{"authority", "MEMBERLIST_AUTHORITY", o.identity.authorities.String(), "an authority"},
+		{"name", "MEMBERLIST_NAME", o.name, "a name other than the host's"},
 	} {
 		if _, isSet := lookupEnv(s.variable); (isSet || slices.Contains(l.sources[s.name], "flag")) && s.value == "" {
 			return nil, fmt.Errorf("-%s or %s is empty; to run without %s, leave it out", s.name, s.variable, s.without)
@@ -101,15 +103,15 @@ func (l layers) set(name string, values []string, source string, overridden bool
 		if overridden {
 			continue
 		}
-		if err := l.flags.Set(name, value); err != nil {
-			return fmt.Errorf("%s: invalid value for %s: %w", source, name, err)
+		if err := option.Set(l.flags, name, value); err != nil {
+			return fmt.Errorf("%s: %w", source, err)
 		}
 		l.sources[name] = append(l.sources[name], source)
 	}
 	return nil
 }
 
-// isSingle reports whether f has a type of package flag, none of which is a list.
+// isSingle reports whether f takes one value. The lists are no flag.Getters.
 func isSingle(f *flag.Flag) bool {
 	_, ok := f.Value.(flag.Getter)
 	return ok
@@ -141,9 +143,8 @@ func (l layers) readFiles() error {
 			if name == "config" || name == "print-config" {
 				return fmt.Errorf("%s: %s cannot be set in a file", path, name)
 			} else if f == nil {
-				known := slices.Sorted(maps.Keys(serfKeys))
-				l.flags.VisitAll(func(f *flag.Flag) { known = append(known, f.Name) })
-				return fmt.Errorf("%s: unknown key %q; the nearest known one is %q", path, key, human.Nearest(key, known))
+				known := append(slices.Sorted(maps.Keys(serfKeys)), option.Names(l.flags)...)
+				return fmt.Errorf("%s: unknown key %q; the nearest is %q", path, key, human.Nearest(key, known))
 			}
 			single := isSingle(f)
 			values := flagValues(key, object[key])
@@ -226,5 +227,5 @@ func readFile(path string) ([]byte, error) {
 	if len(data) > maxFile {
 		return nil, fmt.Errorf("%s is larger than %d bytes", path, maxFile)
 	}
-	return data, err
+	return bytes.TrimPrefix(data, []byte("\ufeff")), err // editors on Windows write a byte order mark
 }

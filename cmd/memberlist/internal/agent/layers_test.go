@@ -23,7 +23,7 @@ func TestFlagsOverEnvironmentOverFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeIn(t, ".", "1.json", `{"node_name": "file", "label": "file", "log_level": "INFO", "role": "db", "start_join": ["a"], "retry_join": ["b"],
 		"tags": {"zone": "file", "rack": 1}, "map_rate": 1000000, "http-host": ["file"], "event_handlers": ["user:x=echo a=b", "echo c"]}`)
-	writeIn(t, ".", "2.json", `{"log": "ERR", "join": "c", "join-once": true, "tag": ["rack=2"], "encrypt_key": "`+strings.Repeat("0a", 16)+`"}`)
+	writeIn(t, ".", "2.json", "\ufeff"+`{"log": "ERR", "join": "c", "join-once": true, "tag": ["rack=2"], "encrypt_key": "`+strings.Repeat("0a", 16)+`"}`)
 	writeIn(t, ".", "3.json.old", "not read")
 	o, err := Load([]string{"-name=flag", "-tag=os=flag"}, environment{
 		"MEMBERLIST_CONFIG": ".", "MEMBERLIST_NAME": "env", "MEMBERLIST_LABEL": "env", "MEMBERLIST_TAG": "os=env,zone=env", "MEMBERLIST_HTTP_HOST": "x,y",
@@ -33,7 +33,7 @@ func TestFlagsOverEnvironmentOverFiles(t *testing.T) {
 	}
 	for _, want := range []Setting{
 		{"name", "flag", "flag"}, {"label", "env", "MEMBERLIST_LABEL"}, {"http-host", "x,y", "MEMBERLIST_HTTP_HOST"}, {"log", "ERR", "2.json"},
-		{"join", "c,b,a", "2.json, 1.json"}, {"join-once", "true", "2.json"}, {"map-rate", "1000000", "1.json"}, {"history", "6h0m0s", "default"},
+		{"join", "c,b,a", "2.json, 1.json"}, {"join-once", "true", "2.json"}, {"map-rate", "1000000", "1.json"}, {"history", "6h", "default"},
 		{"tag", "os=flag,rack=2,role=db,zone=env", "flag, MEMBERLIST_TAG, 2.json, 1.json"}, {"key", "(hidden)", "2.json"}, {"on", "(hidden)", "1.json"},
 	} {
 		if !slices.Contains(o.Settings, want) {
@@ -55,12 +55,12 @@ func TestEmptyKeyDoesNotSwitchEncryptionOff(t *testing.T) {
 
 func TestWrongFilesAreNamed(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"nmae": "a"}`:        `x.json: unknown key "nmae"; the nearest known one is "name"`,
+		`{"nmae": "a"}`:        `x.json: unknown key "nmae"; the nearest is "name"`,
 		"{\n\"name\": a}":      "x.json, line 2: invalid character",
 		``:                     "x.json, line 1: unexpected end",
 		`[]`:                   "must hold one JSON object",
 		`{"name": ["a", "b"]}`: "name takes one value",
-		`{"history": 5}`:       "x.json: invalid value for history",
+		`{"history": 5}`:       `x.json: -history "5": must be a time`,
 		`{"map": "on"}`:        `x.json: -map "on": must be`,
 		`{"config": "y"}`:      "cannot be set in a file",
 	} {
@@ -75,7 +75,7 @@ func TestHangUpReloads(t *testing.T) {
 	writeIn(t, ".", "a.json", `{"tag": "v=1"}`)
 	writeIn(t, ".", "keys", strings.Repeat("0a", 16))
 	withTerminals(t, func(t *testing.T, open openFunc) {
-		a := open("a", "-config a.json -key-file keys -log-format json")
+		a := open("a", "-config a.json -key-file keys -json")
 		writeIn(t, ".", "a.json", `{"tag": "v=2", "log": "info", "label": "blue"}`)
 		writeIn(t, ".", "keys", "half written")
 		a.hangUp <- os.Interrupt

@@ -35,7 +35,7 @@ func (a *Agent) openLog() {
 	a.process.Err = errs
 	a.level.Set(a.o.level)
 	var own slog.Handler = slog.NewTextHandler(errs, &slog.HandlerOptions{Level: &a.level})
-	if a.o.logFormat == "json" {
+	if a.o.JSON {
 		own = slog.NewJSONHandler(errs, &slog.HandlerOptions{Level: &a.level})
 	}
 	a.log = slog.New(slog.NewMultiHandler(own, slog.NewTextHandler(&a.taps, &slog.HandlerOptions{Level: &a.taps})))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 )
@@ -150,6 +151,6 @@ func (a *Agent) handleQuery(q *serf.Query) {
 	a.server.Publish(messageEvent("query", q.SourceNode(), q.Name, q.Payload))
 	if q.Name == uptimeQuery && !a.isHandled(q) {
 		// After an error, the member that asks reports this one as missing.
-		q.Respond([]byte(time.Since(a.started).Round(time.Second).String()))
+		q.Respond([]byte(human.Duration(time.Since(a.started))))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 )
 
 // Options are the settings of an agent. Load makes them.
@@ -15,6 +16,7 @@ type Options struct {
 	Config      *memberlist.Config // without delegates and log
 	Settings    []Setting          // sorted by name
 	PrintConfig bool
+	JSON        bool
 
 	args       []string // with lookupEnv, what SIGHUP loads again
 	lookupEnv  func(string) (string, bool)
@@ -32,22 +34,16 @@ type Options struct {
 	tags         Tags
 	plain        bool // config sets it for -meta too
 	meta         string
-	profile      string
-	events       string
 	log          string
 	stdin        bool
 	leaveTimeout time.Duration
 	reclaim      time.Duration
-
-	wires            int
-	restartTolerance time.Duration
 
 	timing   timingOptions
 	identity identityOptions
 	on       handlerOptions
 	rpc      rpcOptions
 
-	logFormat           string
 	level               slog.Level // of log
 	socket, socketGroup string
 	gid                 int // of socketGroup
@@ -58,8 +54,7 @@ type Options struct {
 	history             time.Duration
 }
 
-// listFlag is a flag that may be repeated and may have several values separated by
-// commas.
+// listFlag is an option.Repeated in which commas separate values too.
 type listFlag []string
 
 func (l *listFlag) String() string { return strings.Join(*l, ",") }
@@ -73,9 +68,8 @@ func (l *listFlag) Set(text string) error {
 	return nil
 }
 
-// Flags returns the flags that set o. Each is also a variable and a key of -config.
-func (o *Options) Flags() *flag.FlagSet {
-	fs := flag.NewFlagSet("agent", flag.ContinueOnError)
+// AddFlags adds the flags that set o. Each is also a variable and a key of -config.
+func (o *Options) AddFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.name, "name", "", "`name` of this member, unique in the cluster (default: the host's name)")
 	fs.StringVar(&o.bind, "bind", "0.0.0.0:7946", "listen on this `ip:port`, UDP and TCP; port 0 takes any free one")
 	fs.StringVar(&o.advertise, "advertise", "", "`ip[:port]` that others reach this member at, if it differs from -bind")
@@ -88,30 +82,25 @@ func (o *Options) Flags() *flag.FlagSet {
 	fs.Var(&o.tags, "tag", "describe this member with a `key=value`; repeat it for more tags")
 	fs.BoolVar(&o.plain, "plain", false, "membership only, without tags, events and queries:\nfor a cluster of programs that use memberlist without Serf")
 	fs.StringVar(&o.meta, "meta", "", fmt.Sprintf("metadata of this member, at most %d bytes of `text`; implies -plain", memberlist.MetaMaxSize))
-	fs.StringVar(&o.profile, "profile", "lan", "timing for members on one network, far apart or on one machine: `lan|wan|local`")
-	fs.StringVar(&o.events, "events", "text", "form of the events on standard output: `text|json`, json is one object a line")
-	fs.StringVar(&o.log, "log", "warn", "least important `level` to log on standard error: debug|info|warn|error|off")
+	fs.BoolVar(&o.JSON, "json", false, "print events and the log as JSON, one object a line")
+	fs.StringVar(&o.log, "log", "warn", "log on standard error from this level: `debug|info|warn|error|off`")
 	fs.BoolVar(&o.stdin, "stdin", false, "send the events, queries and answers that are typed on standard input")
-	fs.DurationVar(&o.leaveTimeout, "leave-timeout", 5*time.Second, "`time` to tell the others when told to stop")
-	fs.DurationVar(&o.reclaim, "reclaim", 0, "keep the name of a failed member for its address for this `time`\n(default: it may come back at any other at once)")
-	fs.IntVar(&o.wires, "wires", 0, "keep idle connections, whose end tells of a crash, to this `number` of members;\nat most 4, and -1 for none (default 2)")
-	fs.DurationVar(&o.restartTolerance, "restart-tolerance", 0, "`time` that a killed member has to come back before it is reported as failed;\ngive all members the same")
+	option.Time(fs, &o.leaveTimeout, "leave-timeout", 5*time.Second, time.Millisecond, option.Ever, "`time` to tell the others when told to stop")
+	option.Time(fs, &o.reclaim, "reclaim", 0, 0, option.Ever, "keep the name of a failed member for its address for this `time`\n(default: it may come back at any other at once)")
 	fs.StringVar(&o.configPath, "config", "", "read settings from the JSON file at this `path`, or from all *.json there")
 	fs.BoolVar(&o.PrintConfig, "print-config", false, "check the settings, print each with its source, and exit")
-	fs.StringVar(&o.logFormat, "log-format", "text", "form of the log: `text|json`")
 	fs.StringVar(&o.socket, "socket", "", "`path` of the socket for the other verbs, or off\n(default: NAME.sock in $XDG_RUNTIME_DIR/memberlist or /run/memberlist)")
 	fs.StringVar(&o.socketGroup, "socket-group", "", "let the users of this `group` use the socket too")
 	fs.StringVar(&o.http, "http", "", "serve the page, the API, /metrics, /readyz and /healthz on this `ip:port`")
 	fs.Var(&o.httpHosts, "http-host", "DNS `name` under which browsers may reach -http, or *; may be repeated")
 	fs.StringVar(&o.tokenFile, "token-file", "", "`file` with the token for -http, made if it is missing\n(default: a new token at each start, printed with the address of the page)")
-	fs.StringVar(&o.mapMode, "map", "on-demand", "when to collect the latency map: `on-demand|always|off`;\nalways, on two or three members, reports trouble and recovered")
-	fs.IntVar(&o.mapRate, "map-rate", 256_000, "`bytes` a second that collecting the map may take")
+	option.Choice(fs, &o.mapMode, "map", "when to collect the latency map, which reports trouble and recovered\nonly with always", "on-demand", "always", "off")
+	option.Number(fs, &o.mapRate, "map-rate", 256_000, 2000, option.Any, "`bytes` a second that collecting the map may take")
 	fs.StringVar(&o.group, "group", "zone/rack", "the `tags` that say where a member is, the largest place first")
-	fs.DurationVar(&o.history, "history", 6*time.Hour, "keep this member's probes for this `time`, at most 24h; 0 keeps none")
-	fs.IntVar(&o.expect, "expect", 2, "/readyz answers 200 once the cluster has had this `number` of members")
+	option.Time(fs, &o.history, "history", 6*time.Hour, 0, option.Day, "keep this member's probes for this `time`, at most 1d; 0 keeps none")
+	option.Number(fs, &o.expect, "expect", 2, 1, option.Any, "/readyz answers 200 once the cluster has had this `number` of members")
 	o.timing.addFlags(fs)
 	o.identity.addFlags(fs)
 	o.on.addFlags(fs)
 	o.rpc.addFlags(fs)
-	return fs
 }

@@ -118,9 +118,11 @@ func TestAgentRefusesBadFlags(t *testing.T) {
 		err  string
 	}{
 		{[]string{"-profile", "moon"}, "-profile"},
-		{[]string{"-events", "xml"}, "-events"},
 		{[]string{"-log", "loud"}, "-log"},
-		{[]string{"-log-format", "xml"}, "-log-format"},
+		{[]string{"-wires", "9"}, "-wires"},
+		{[]string{"-name", ""}, "is empty"},
+		{[]string{"-advertise", "0.0.0.0"}, "-advertise"},
+		{[]string{"-tag", "k=" + strings.Repeat("v", 506)}, "take 513 bytes"},
 		{[]string{"-http", "7980"}, "-http"},
 		{[]string{"-map", "on"}, "-map"},
 		{[]string{"-map-rate", "0"}, "-map-rate"},
@@ -138,12 +140,12 @@ func TestAgentRefusesBadFlags(t *testing.T) {
 		{[]string{"-join", ":7946"}, `-join ":7946": missing host`},
 		{[]string{"-join", "10.0.0.1:"}, `-join "10.0.0.1:": invalid port`},
 		{[]string{"-bind", "localhost:1"}, "-bind"},
-		{[]string{"-advertise", ":7946"}, "an IP address is missing"},
+		{[]string{"-advertise", ":7946"}, "must have the IP address"},
 		{[]string{"-advertise", "example.org"}, "-advertise"},
 		{[]string{"-key", "short"}, "-key"},
 		{[]string{"-key-file", filepath.Join(t.TempDir(), "none")}, "-key-file"},
 		{[]string{"-key", strings.Repeat("0f", 16), "-key-file", "x"}, "exclude each other"},
-		{[]string{"-meta", strings.Repeat("m", memberlist.MetaMaxSize+1)}, "-meta of 513 bytes"},
+		{[]string{"-meta", strings.Repeat("m", memberlist.MetaMaxSize+1)}, "takes 513 bytes"},
 		{[]string{"-label", strings.Repeat("l", memberlist.LabelMaxSize+1)}, "label"},
 	} {
 		_, _, err := parseAgent(t, tc.args...)

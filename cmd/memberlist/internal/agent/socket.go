@@ -103,7 +103,7 @@ func (a *Agent) listenSocket() (l net.Listener, err error) {
 		}
 	default:
 		if l, err = listenIn(dirs, a.o.Config.Name, noGroup); err != nil {
-			a.log.Warn("the agent has no socket, so other verbs reach it only through -http; give a path with -socket", "error", err)
+			a.log.Warn("the agent has no socket, so other verbs reach it only through -http; give a path with -socket", "err", err)
 		}
 	}
 	if l != nil {

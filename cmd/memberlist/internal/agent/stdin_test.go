@@ -106,7 +106,7 @@ func TestAgentsTellAskAndAnswer(t *testing.T) {
 
 		b.enter("query load -tag zone=a")
 		a.shows("query     b  load")
-		b.enter("query uptime").shows(`answer    a  uptime  "4s"`, `result    uptime  "2 of 2 answered in `)
+		b.enter("query uptime").shows(`answer    a  uptime  "4.0s"`, `result    uptime  "2 of 2 answered in `)
 		time.Sleep(20 * time.Second)
 		a.enter("answer 0.42")
 		b.shows(`answer    a  load  "0.42"`, `"1 of 1 answered in 22`)

@@ -3,47 +3,42 @@ package agent
 import (
 	"cmp"
 	"flag"
-	"fmt"
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 )
 
-// timingOptions change single values of -profile. Zero keeps the profile's.
+// timingOptions decide how soon a failure is reported. Zero keeps the value of the profile.
 type timingOptions struct {
-	probeInterval, pauseTolerance time.Duration
-	suspicionMult                 int
+	profile                                         string
+	probeInterval, pauseTolerance, restartTolerance time.Duration
+	suspicionMult, wires                            int
 }
 
 func (o *timingOptions) addFlags(fs *flag.FlagSet) {
-	fs.DurationVar(&o.probeInterval, "probe-interval", 0, "`time` between two probes, whose timeout changes in proportion; 0 keeps that of -profile")
-	fs.IntVar(&o.suspicionMult, "suspicion-mult", 0, "a suspect has this `number` of probe intervals to answer, and twice that among 100 members")
-	fs.DurationVar(&o.pauseTolerance, "pause-tolerance", 0, "a suspect has only this `time` to answer, if several members accuse it;\ngive all members the same, and see memberlist advise")
+	option.Choice(fs, &o.profile, "profile", "timing for members on one network, far apart or on one machine", "lan", "wan", "local")
+	option.Time(fs, &o.probeInterval, "probe-interval", 0, 50*time.Millisecond, time.Minute, "`time` between two probes, whose timeout changes in proportion (default: as in -profile)")
+	option.Number(fs, &o.suspicionMult, "suspicion-mult", 0, 1, 30, "a suspect has this `number` of probe intervals to answer, and twice that among\n100 members (default: as in -profile)")
+	option.Time(fs, &o.pauseTolerance, "pause-tolerance", 0, 0, option.Ever, "a suspect has only this `time` to answer, if several members accuse it;\ngive all members the same, and see memberlist advise")
+	option.Time(fs, &o.restartTolerance, "restart-tolerance", 0, 0, option.Ever, "`time` that a killed member has to come back before it is reported as failed;\ngive all members the same")
+	option.Number(fs, &o.wires, "wires", 0, -1, 4, "keep idle connections, whose end tells of a crash, to this `number` of members;\nat most 4, and -1 for none (default 2)")
 }
 
-func (o *timingOptions) apply(c *memberlist.Config) error {
+func (o *timingOptions) config() *memberlist.Config {
+	c := map[string]func() *memberlist.Config{
+		"lan": memberlist.DefaultLANConfig, "wan": memberlist.DefaultWANConfig, "local": memberlist.DefaultLocalConfig,
+	}[o.profile]()
 	interval := cmp.Or(o.probeInterval, c.ProbeInterval)
-	switch {
-	case interval < 50*time.Millisecond || interval > time.Minute:
-		return fmt.Errorf("-probe-interval %v: must be from 50ms to 1m", interval)
-	case o.suspicionMult < 0 || o.suspicionMult > 30:
-		return fmt.Errorf("-suspicion-mult %d: must be from 1 to 30", o.suspicionMult)
-	case o.pauseTolerance < 0:
-		return fmt.Errorf("-pause-tolerance %v: must not be negative", o.pauseTolerance)
-	}
 	c.ProbeInterval, c.ProbeTimeout = interval, interval*(100*c.ProbeTimeout/c.ProbeInterval)/100
 	c.SuspicionMult, c.PauseTolerance = cmp.Or(o.suspicionMult, c.SuspicionMult), o.pauseTolerance
-	return nil
+	c.Wires, c.RestartTolerance = o.wires, o.restartTolerance
+	return c
 }
 
-// TimingFlags adds the agent's flags that decide how soon a failure is reported to those of
-// another verb. After parsing, config returns what an agent would run with.
-func TimingFlags(fs *flag.FlagSet) (config func() (*memberlist.Config, error)) {
-	o := new(Options)
-	own := o.Flags()
-	for _, name := range []string{"profile", "probe-interval", "suspicion-mult", "pause-tolerance", "wires", "restart-tolerance"} {
-		f := own.Lookup(name)
-		fs.Var(f.Value, name, f.Usage)
-	}
+// TimingFlags adds the agent's timing flags to those of another verb. After parsing, config returns what an agent would run with.
+func TimingFlags(fs *flag.FlagSet) (config func() *memberlist.Config) {
+	o := new(timingOptions)
+	o.addFlags(fs)
 	return o.config
 }

@@ -169,7 +169,7 @@ func (r *Runner) callLoop(w *worker, queue chan *Event) {
 		}
 		if output, err := r.call(w.Handler, e); err != nil {
 			count("failed", 1)
-			r.log.Error("handler has failed", "handler", name, "event", e.Kind, "error", err, "output", string(output))
+			r.log.Error("handler has failed", "handler", name, "event", e.Kind, "err", err, "output", string(output))
 		} else {
 			count("ok", 1)
 		}

@@ -87,7 +87,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) {
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil:
-			s.Log.Warn("cannot accept an RPC client", "error", err)
+			s.Log.Warn("cannot accept an RPC client", "err", err)
 			time.Sleep(time.Second)
 		default:
 			clients.Go(func() { s.serveConn(ctx, conn) })
@@ -104,7 +104,7 @@ func (s *Server) serveConn(ctx context.Context, conn net.Conn) {
 		s.mu.Unlock()
 	}
 	if conn.Close(); err != io.EOF && ctx.Err() == nil {
-		s.Log.Debug("RPC client is disconnected", "client", conn.RemoteAddr(), "error", err)
+		s.Log.Debug("RPC client is disconnected", "client", conn.RemoteAddr(), "err", err)
 	}
 }
 

@@ -1,0 +1,169 @@
+// Package option reads the flags of all verbs, with one syntax for each kind of value and one form of error.
+package option
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/human"
+)
+
+// Parse sets the flags among words, and returns the other words. All words after -- are arguments.
+// The error for -h is flag.ErrHelp.
+func Parse(fs *flag.FlagSet, words []string) (args []string, err error) {
+	for i := 0; i < len(words); i++ {
+		if words[i] == "--" {
+			return append(args, words[i+1:]...), nil
+		} else if len(words[i]) < 2 || words[i][0] != '-' {
+			args = append(args, words[i])
+			continue
+		}
+		name, text, hasText := strings.Cut(strings.TrimPrefix(words[i][1:], "-"), "=")
+		switch f := fs.Lookup(name); {
+		case name == "h" || name == "help":
+			return nil, flag.ErrHelp
+		case f == nil && len(Names(fs)) == 0:
+			return nil, fmt.Errorf("unknown flag -%s", name)
+		case f == nil:
+			return nil, fmt.Errorf("unknown flag -%s; the nearest is -%s", name, human.Nearest(name, Names(fs)))
+		case hasText:
+		case isSwitch(f):
+			text = "true"
+		case i+1 == len(words):
+			return nil, fmt.Errorf("-%s needs a value", name)
+		default:
+			i++
+			text = words[i]
+		}
+		if err := Set(fs, name, text); err != nil {
+			return nil, err
+		}
+	}
+	return args, nil
+}
+
+// Set sets a flag of fs. Its error quotes text, so a flag for a secret must accept any text.
+func Set(fs *flag.FlagSet, name, text string) error {
+	err := fs.Set(name, text)
+	if err == nil {
+		return nil
+	} else if isSwitch(fs.Lookup(name)) {
+		err = errors.New("must be true or false")
+	}
+	return fmt.Errorf("-%s %.60q: %w", name, text, err)
+}
+
+func isSwitch(f *flag.Flag) bool {
+	b, ok := f.Value.(interface{ IsBoolFlag() bool })
+	return ok && b.IsBoolFlag()
+}
+
+// Names returns the sorted names of the flags.
+func Names(fs *flag.FlagSet) (names []string) {
+	fs.VisitAll(func(f *flag.Flag) { names = append(names, f.Name) })
+	return names
+}
+
+// single is a flag with one value. Like those of package flag, it is a flag.Getter.
+type single[T any] struct {
+	value  *T
+	parse  func(string) (T, error)
+	format func(T) string
+}
+
+func (s single[T]) Get() any       { return *s.value }
+func (s single[T]) String() string { return s.format(*s.value) }
+
+func (s single[T]) Set(text string) (err error) {
+	*s.value, err = s.parse(text)
+	return err
+}
+
+// Any is the upper limit of a Number that has none.
+const Any = math.MaxInt32
+
+// Number adds a flag for a whole number from least to most. It also takes its default, which may be outside of that range.
+func Number(fs *flag.FlagSet, value *int, name string, byDefault, least, most int, usage string) {
+	*value = byDefault
+	fs.Var(single[int]{value, func(text string) (int, error) {
+		n, err := strconv.Atoi(text)
+		switch {
+		case err == nil && (n == byDefault || least <= n && n <= most):
+			return n, nil
+		case most == Any:
+			return 0, fmt.Errorf("must be a whole number, at least %d", least)
+		}
+		return 0, fmt.Errorf("must be a whole number from %d to %d", least, most)
+	}, strconv.Itoa}, name, usage)
+}
+
+const (
+	// Day is the unit d.
+	Day = 24 * time.Hour
+
+	// Ever is the upper limit of a Time that has none.
+	Ever = 36500 * Day
+)
+
+// Time is Number for a duration. It takes all that human.Duration writes, such as 3d2h.
+func Time(fs *flag.FlagSet, value *time.Duration, name string, byDefault, least, most time.Duration, usage string) {
+	*value = byDefault
+	fs.Var(single[time.Duration]{value, func(text string) (time.Duration, error) {
+		d, err := parseTime(text)
+		switch {
+		case err != nil:
+			return 0, errors.New("must be a time with its unit, such as 500ms, 10s, 2h or 90d")
+		case d == byDefault || least <= d && d <= most:
+			return d, nil
+		case most == Ever && d < least:
+			return 0, fmt.Errorf("must be at least %s", formatTime(least))
+		}
+		return 0, fmt.Errorf("must be from %s to %s", formatTime(least), formatTime(most))
+	}, formatTime}, name, usage)
+}
+
+func parseTime(text string) (time.Duration, error) {
+	number, rest, hasDays := strings.Cut(text, "d")
+	if !hasDays {
+		return time.ParseDuration(text)
+	}
+	days, errDays := strconv.ParseUint(number, 10, 16)
+	d, err := time.ParseDuration("0s" + rest)
+	return time.Duration(days)*Day + min(d, Ever), errors.Join(errDays, err) // the sum cannot overflow
+}
+
+// formatTime is human.Duration, unless that would round d or add a fraction.
+func formatTime(d time.Duration) string {
+	if back, _ := parseTime(human.Duration(d)); back == d && d >= time.Minute {
+		return human.Duration(d)
+	}
+	return d.String()
+}
+
+// Choice adds a flag that takes one of some words. The first is the default. The words are added to usage.
+func Choice(fs *flag.FlagSet, value *string, name, usage string, words ...string) {
+	*value = words[0]
+	fs.Var(single[string]{value, func(text string) (string, error) {
+		if last := len(words) - 1; !slices.Contains(words, text) {
+			return "", fmt.Errorf("must be %s or %s", strings.Join(words[:last], ", "), words[last])
+		}
+		return text, nil
+	}, func(word string) string { return word }}, name, usage+": `"+strings.Join(words, "|")+"`")
+}
+
+// Repeated is a flag that collects its values.
+type Repeated []string
+
+func (r *Repeated) String() string { return strings.Join(*r, " ") }
+
+// Set adds a value.
+func (r *Repeated) Set(text string) error {
+	*r = append(*r, text)
+	return nil
+}

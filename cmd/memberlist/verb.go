@@ -1,0 +1,111 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/internal/human"
+)
+
+// verb is a subcommand.
+type verb struct {
+	name, summary string
+	args, help    string        // for "memberlist help"
+	least, most   int           // number of arguments
+	timeout       time.Duration // the default of -timeout; 0 if the verb asks no agent
+	noJSON        bool          // the verb has no -json, or adds its own
+
+	// define adds the verb's own flags, and returns the function that reads them.
+	define func(fs *flag.FlagSet) action
+}
+
+type action func(c *client, args []string) error
+
+// usualTimeout is for verbs that the agent answers without waiting for other members.
+const usualTimeout = 5 * time.Second
+
+func (v verb) flags(c *client) (*flag.FlagSet, action) {
+	fs := new(flag.FlagSet)
+	if v.timeout > 0 {
+		fs.Func("agent", "`name`, socket or URL of the agent (default: $MEMBERLIST_AGENT, or the only one here);\nthe token for a URL is $MEMBERLIST_TOKEN", func(text string) error {
+			if c.agent = text; text == "" { // a variable that a script has failed to set must not choose another agent
+				return errors.New("must not be empty")
+			}
+			return nil
+		})
+		option.Time(fs, &c.timeout, "timeout", v.timeout, time.Millisecond, option.Ever, "`time` to wait for an answer")
+	}
+	if !v.noJSON {
+		fs.BoolVar(&c.json, "json", false, "print JSON, one object a line")
+	}
+	return fs, v.define(fs)
+}
+
+func (v verb) run(words []string, std streams) error {
+	c := &client{streams: std, words: words}
+	fs, act := v.flags(c)
+	switch args, err := option.Parse(fs, words); {
+	case errors.Is(err, flag.ErrHelp):
+		v.usage(std.out)
+		return nil
+	case err != nil:
+		return usagef("%v", err)
+	case len(args) > v.most:
+		return usagef("unexpected argument %q", args[v.most])
+	case len(args) < v.least:
+		return usagef("an argument is missing: memberlist %s %s", v.name, v.args)
+	default:
+		return act(c, args)
+	}
+}
+
+func (v verb) usage(w io.Writer) {
+	fs, _ := v.flags(new(client))
+	line, flags := strings.TrimSpace(v.name+" "+v.args), ""
+	fs.VisitAll(func(f *flag.Flag) {
+		kind, text := flag.UnquoteUsage(f)
+		if !slices.Contains([]string{"", "false", "0", "0s"}, f.DefValue) {
+			text += " (default " + f.DefValue + ")"
+		}
+		flags += fmt.Sprintf("\n  -%s\n        %s", strings.TrimSpace(f.Name+" "+kind), strings.ReplaceAll(text, "\n", "\n        "))
+	})
+	if flags != "" {
+		line, flags = line+" [flags]", flags+"\n"
+	}
+	fmt.Fprintf(w, "Usage: memberlist %s\n\n%s\n%s", line, v.help, flags)
+}
+
+// printedJSON prints value and reports true if -json is given.
+func (c *client) printedJSON(value any) bool {
+	if c.json {
+		human.JSON(c.out, value)
+	}
+	return c.json
+}
+
+// say prints a line. Its arguments may come from the network.
+func (c *client) say(format string, args ...any) {
+	fmt.Fprintln(c.out, human.Text(fmt.Sprintf(format, args...)))
+}
+
+// printValue prints text alone, or with -json as the only field of an object.
+func (c *client) printValue(field, text string) {
+	if !c.printedJSON(map[string]string{field: text}) {
+		c.say("%s", text)
+	}
+}
+
+// argOrInput returns arg, or standard input if arg is "-". The limit is far above what the agent accepts, so a
+// text that was cut is always refused.
+func (c *client) argOrInput(arg string) ([]byte, error) {
+	if arg != "-" {
+		return []byte(arg), nil
+	}
+	return io.ReadAll(io.LimitReader(c.in, 10_000))
+}
