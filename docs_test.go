@@ -28,6 +28,7 @@ import (
 // found from outside (X), and for those of Serf (D, SR). A line names existing tests, or says why it does not apply or what
 // it waits for.
 func TestRegressionTable(t *testing.T) {
+	testkit.NeedsCheckout(t, ".")
 	raw, err := os.ReadFile("docs/regressions.md")
 	if err != nil {
 		t.Fatal(err)
@@ -72,6 +73,7 @@ func TestRegressionTable(t *testing.T) {
 }
 
 func TestClaimsNameTheirTests(t *testing.T) {
+	testkit.NeedsCheckout(t, ".")
 	exists := testNames(t)
 	name := regexp.MustCompile("`((Test|Fuzz)[A-Z][A-Za-z0-9]*(/[a-z_]+)?)`")
 	for doc, text := range docs(t) {
@@ -134,6 +136,7 @@ func docs(t *testing.T) map[string]string {
 // Every file, folder and heading that a page links to or names exists. Files may stand
 // without their folder if the page names that too.
 func TestDocsPointAtWhatExists(t *testing.T) {
+	testkit.NeedsCheckout(t, ".")
 	pages := docs(t)
 	link := regexp.MustCompile(`\]\(([^):\s]*)\)`)
 	folder := regexp.MustCompile("`((cmd|docs|dropin|internal|interop|memberlisttest|testdata)/[\\w/.]+)`")

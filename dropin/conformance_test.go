@@ -28,6 +28,9 @@ func TestProgramsOfTheOriginalCompile(t *testing.T) {
 		t.Fatal(err)
 	}
 	root := filepath.Dir(dropin)
+	if _, err := os.Stat(filepath.Join(root, "interop")); err != nil {
+		t.Skip("needs a checkout of the repository")
+	}
 	dir := t.TempDir()
 	run := func(args ...string) string {
 		t.Helper()

@@ -6,12 +6,15 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/swimguard/memberlist/internal/testkit"
 )
 
 var write = flag.Bool("write", false, "write the generated files")
 
 func TestDropinIsFresh(t *testing.T) {
 	const root = "../.."
+	testkit.NeedsCheckout(t, root)
 	for _, p := range Packages {
 		file := filepath.Join(root, p.File)
 		want, err := Generate(root, p)
