@@ -1,30 +1,31 @@
-# Needs only Go and make. The names people use:
+# make quick        after an edit: all tests but the slow ones (seconds)
+# make check        before a commit: gofmt, vet, staticcheck and make test
+# make test         all tests: make race, if there is a C compiler, and then make norace
+# make race         with the race detector, but without most simulations and the largest sizes (nine minutes)
+# make norace       every test at its full size, without the race detector (six minutes)
+# make golden       writes the generated files anew: outputs in testdata and docs, and dropin; review the diff
 #
-#   make test      all tests: make race where the race detector can run, and then make norace
-#   make race      with the race detector, but without most simulations and the largest sizes (eight minutes)
-#   make norace    every test at its full size, without the race detector (six minutes)
-#   make quick     after an edit: all tests but the slow ones (seconds)
-#   make check     before a commit: format, vet, staticcheck, all tests
-#   make demo      a real cluster on loopback: members join, talk and leave, and one is killed (15 s)
-#   make page      24 members in four racks and their status page, with faults to switch on (until Ctrl-C)
-#   make sim       random faults, first in the simulated protocol and then in whole clusters, each for
-#                  MINUTES=5 from new seeds, or from SEED=n on; SEED=n without MINUTES repeats one run of each
-#   make lifeguard   the experiments of the Lifeguard paper, as tables (GRID=full, minutes; half: a tenth)
-#   make scale     a simulated cluster as a table, for MEMBERS=1000, with SEED=1; only some rows: SCENARIOS=peace,join
-#                  BORROWED=true lets the cores take turns with one table, as they do above 20,000 members
-#   make netns     agents in Linux network namespaces: lossy links, firewalls, pauses, kills (three minutes; root)
-#   make fuzz      every fuzz target, one a processor          FUZZTIME=100000x each, FUZZ=regexp
-#   make bench     the benchmarks                              BENCH=regexp COUNT=10
-#   make bench-vs  the same work done by hashicorp/memberlist v0.7.0 and by this, alternately,
-#                  with ratios and targets (minutes)    ROUNDS=10 BENCH_VS='-bench regexp' or -all
-#   make golden    writes anew what is generated: outputs in testdata, docs/metrics.md, dropin; the diff is the review
+# make demo         a real cluster on loopback: members join, talk and leave, and one is killed (15 s)
+# make page         24 members in four racks and their status page, with faults to switch on (until Ctrl-C)
 #
-# These need Node 20 or later, and all but the first need Chromium:
+# make sim          random faults from new seeds, in the simulated protocol and then in whole clusters,
+#                   for MINUTES=5 each; SEED=n starts there, and without MINUTES repeats only that run
+# make fuzz         every fuzz target; FUZZTIME=100000x each, FUZZ=regexp
+# make netns        agents in Linux network namespaces: lossy links, firewalls, pauses, kills (three minutes; root)
 #
-#   make page-build   status/web/dist from status/web/src
-#   make page-test    the page in a browser (one to two minutes)
-#   make page-bench   how fast the page is with 100 and 1,000 members, and its memory after MINUTES=1
-#   make page-images  the screenshots in docs/images (three minutes; needs pngquant)
+# make bench        the benchmarks; BENCH=regexp, COUNT=10
+# make bench-vs     the same work done by hashicorp/memberlist v0.7.0 and by this library, with ratios (minutes);
+#                   ROUNDS=10, BENCH_VS='-bench regexp' or -all
+# make lifeguard    the experiments of the Lifeguard paper, as tables (minutes); GRID=half takes a tenth
+# make scale        a simulated cluster as a table, for MEMBERS=1000 and SEED=1; SCENARIOS=peace,join chooses rows;
+#                   BORROWED=true lets the cores take turns with one table, as they do above 20,000 members
+#
+# The targets above need only Go. These need Node 20 or later, and all but the first need Chromium:
+#
+# make page-build   builds status/web/dist from status/web/src
+# make page-test    tests the page in a browser (one to two minutes)
+# make page-bench   how fast the page is with 100 and 1,000 members, and its memory after MINUTES=1
+# make page-images  the screenshots in docs/images (three minutes; needs pngquant)
 
 GO          ?= go
 PKGS        ?= ./...
@@ -41,17 +42,20 @@ MEMBERS     ?= 1000
 SCENARIOS   ?=
 BORROWED    ?= false
 TESTFLAGS   ?=
-# go.mod stays free of tools; these run at exactly these versions.
+# The version stands here, because a tool in go.mod would become a requirement of users.
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 # The packages whose tests have recorded outputs.
 SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/internal/script"}}{{$$.ImportPath}} {{end}}{{end}}{{range .XTestImports}}{{if eq . "github.com/swimguard/memberlist/internal/script"}}{{$$.ImportPath}} {{end}}{{end}}'
 
-.PHONY: quick lifeguard scale test race norace check fmt vet staticcheck demo sim netns fuzz bench bench-vs golden
+.PHONY: help quick lifeguard scale test race norace check fmt vet staticcheck demo sim netns fuzz bench bench-vs golden
 .PHONY: page page-build page-test page-bench page-images
 
-# The race detector needs cgo and a C compiler that works with its headers.
-# Building runtime/cgo is the question itself, not a guess at its answer.
+# The default target prints the comment at the top of this file.
+help:
+	@sed -n '/^#/!q; s/^# \{0,1\}//p' Makefile
+
+# The race detector needs cgo and a C compiler. Building runtime/cgo shows whether both work.
 test:
 	@echo "All tests, with the race detector and without it: about a quarter of an hour on two cores. (make quick takes seconds.)"
 	@if $(GO) build -race runtime/cgo 2>/dev/null; then $(MAKE) --no-print-directory race; \
@@ -126,7 +130,7 @@ fuzz:
 bench:
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PKGS)
 
-# A module of its own, so that the other implementation is in nobody's build.
+# interop/bench is a module of its own, so that users do not depend on hashicorp/memberlist.
 bench-vs:
 	cd interop/bench && $(GO) run ./vs -rounds $(ROUNDS) $(BENCH_VS)
 

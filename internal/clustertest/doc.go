@@ -1,6 +1,6 @@
-// Package clustertest has no code of its own. Its tests run whole clusters of 2 to 64
-// members through the public API of memberlist, on the network of package memberlisttest
-// and in the virtual time of testing/synctest.
+// Package clustertest tests whole clusters of 2 to 64 members through the public API of
+// memberlist, on the network of package memberlisttest and in the virtual time of
+// testing/synctest.
 //
 // The tests check what a program sees at every member: the list of members, the events
 // and the messages. The decisions of the protocol are tested in internal/swim.

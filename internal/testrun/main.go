@@ -1,4 +1,4 @@
-// Testrun is go test with progress: every ten seconds it names up to three running tests.
+// Command testrun is go test with progress: every ten seconds it names up to three running tests.
 // go test itself prints nothing about a package until all of its tests are over. Like go
 // test, it shows the output of a test only if the test fails.
 //
