@@ -60,12 +60,15 @@ func Load(args []string, lookupEnv func(string) (string, bool)) (*Options, error
 	for _, s := range []struct{ name, variable, value, without string }{
 		{"key", "MEMBERLIST_KEY", o.key + o.keyFile, "encryption"},
 		{"key-file", "MEMBERLIST_KEY_FILE", o.key + o.keyFile, "encryption"},
+		{"serf-rpc-key", "MEMBERLIST_SERF_RPC_KEY", o.rpc.key + o.rpc.keyFile, "a key for -serf-rpc"},
+		{"serf-rpc-key-file", "MEMBERLIST_SERF_RPC_KEY_FILE", o.rpc.key + o.rpc.keyFile, "a key for -serf-rpc"},
+		{"webhook-key-file", "MEMBERLIST_WEBHOOK_KEY_FILE", o.on.keyFile, "signatures"},
 		{"identity", "MEMBERLIST_IDENTITY", o.identity.file, "an identity"},
 		{"authority", "MEMBERLIST_AUTHORITY", o.identity.authorities.String(), "an authority"},
 		{"name", "MEMBERLIST_NAME", o.name, "a name other than the host's"},
 	} {
-		if _, isSet := lookupEnv(s.variable); (isSet || slices.Contains(l.sources[s.name], "flag")) && s.value == "" {
-			return nil, fmt.Errorf("-%s or %s is empty; to run without %s, leave it out", s.name, s.variable, s.without)
+		if _, isSet := lookupEnv(s.variable); (isSet || l.sources[s.name] != nil) && s.value == "" {
+			return nil, fmt.Errorf("-%s is empty, as a flag, as %s or in -config; to run without %s, leave it out", s.name, s.variable, s.without)
 		}
 	}
 	if err := o.check(); err != nil {

@@ -46,7 +46,10 @@ func TestFlagsOverEnvironmentOverFiles(t *testing.T) {
 }
 
 func TestEmptyKeyDoesNotSwitchEncryptionOff(t *testing.T) {
-	for arg, env := range map[string]environment{"-key=": nil, "-key-file=": nil, "-name=a": {"MEMBERLIST_KEY": ""}} {
+	for arg, env := range map[string]environment{
+		"-key=": nil, "-key-file=": nil, "-name=a": {"MEMBERLIST_KEY": ""}, "-config=" + writeIn(t, t.TempDir(), "x.json", `{"encrypt_key": ""}`): nil,
+		"-serf-rpc-key=": nil, "-serf-rpc-key-file=": nil, "-name=b": {"MEMBERLIST_SERF_RPC_KEY": ""}, "-webhook-key-file=": nil,
+	} {
 		if _, err := Load([]string{arg}, env.lookup); err == nil || !strings.Contains(err.Error(), "is empty") {
 			t.Errorf("%s, %v: %v", arg, env, err)
 		}
