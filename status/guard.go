@@ -87,7 +87,8 @@ func foreignOrigin(r *http.Request) bool {
 // onLoopback reports whether the client is on this host, and the request has no header of a proxy.
 func onLoopback(r *http.Request) bool {
 	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	client, _ := netip.ParseAddrPort(r.RemoteAddr)
 	host := (&url.URL{Host: r.Host}).Hostname()
 	proxied := r.Header.Get("X-Forwarded-For")+r.Header.Get("X-Real-IP")+r.Header.Get("Forwarded") != ""
-	return ok && local.IP.IsLoopback() && (host == "localhost" || net.ParseIP(host).IsLoopback()) && !proxied
+	return ok && local.IP.IsLoopback() && client.Addr().IsLoopback() && (host == "localhost" || net.ParseIP(host).IsLoopback()) && !proxied
 }

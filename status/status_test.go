@@ -1,6 +1,7 @@
 package status_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -191,6 +192,7 @@ func TestWhoMayReadAndWrite(t *testing.T) {
 			{"GET", "127.0.0.1/m/v1/map", "Sec-Fetch-Site: cross-site", 403},
 			{"GET", "127.0.0.1/m/", "Sec-Fetch-Site: cross-site", 200}, // a link to the page
 			{"GET", "127.0.0.1/m/v1/info", "X-Forwarded-For: 10.9.9.9", 401},
+			{"GET", "127.0.0.1/m/v1/info", "From: 10.9.9.9:1", 401}, // a neighbour, if the host routes to 127.0.0.1 (route_localnet)
 			{"GET", "10.0.0.1/m/", "", 200},
 			{"GET", "10.0.0.1/m/v1/info", "", 401},
 			{"GET", "10.0.0.1/m/%2e/v1%2finfo", "", 401},
@@ -215,6 +217,7 @@ func TestWhoMayReadAndWrite(t *testing.T) {
 				r := httptest.NewRequestWithContext(context.WithValue(t.Context(), http.LocalAddrContextKey, local), tt.method, "http://"+tt.url, nil)
 				key, value, _ := strings.Cut(tt.header, ": ")
 				r.Header.Set(key, value)
+				r.RemoteAddr = cmp.Or(r.Header.Get("From"), "127.0.0.1:1")
 				w := httptest.NewRecorder()
 				if mux.ServeHTTP(w, r); w.Code != tt.want {
 					t.Errorf("%+v: %d %s", tt, w.Code, w.Body)
@@ -277,6 +280,7 @@ func TestPayloadsNeedTheTokenOnLoopbackToo(t *testing.T) {
 			ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv6loopback}), time.Second)
 			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "http://localhost/v1/events?after=0", nil)
 			r.Header.Set("Authorization", header)
+			r.RemoteAddr = "[::1]:1"
 			c.server.ServeHTTP(w, r)
 			cancel()
 			if got := w.Body.String(); !strings.Contains(got, "deploy") || strings.Count(got, "secret") != want {
