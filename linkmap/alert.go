@@ -67,6 +67,7 @@ func (m *Map) track(now time.Time, f *Finding) {
 	}
 	f.Text = m.sentence(f)
 	a.Finding, a.last, m.alerts[f.ID] = *f, now, a
+	f.failed = nil // only the alert needs this long list, and callers may keep thousands of findings
 }
 
 // due reports whether the alert must be raised now: for the first time, or because the fault has become worse.

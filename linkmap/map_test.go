@@ -3,6 +3,7 @@ package linkmap
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -116,6 +117,33 @@ func TestLiarWeighsLittle(t *testing.T) {
 	}
 	if n := len(m.byName["m0"].sent); n < 60 || n > 110 {
 		t.Errorf("%d probes of 9,000 in a minute are believed", n)
+	}
+}
+
+// A panic in the map would end the process of the collector.
+func TestHostileGroupsAndLogsCauseNoPanic(t *testing.T) {
+	groups := []string{"", "/", "//", "/a", "a/", "a", "a/-", "a//b", "a/b", "a/b/c/d/e", "a-b", "all", "left", "\xff\n"}
+	for seed := range uint64(20) {
+		rng, m, members := rand.New(rand.NewPCG(seed, 0)), mapOf(nil), inZones(8)
+		for now := start; now.Sub(start) < 5*time.Minute; now = now.Add(10 * time.Second) {
+			changed := &members[rng.IntN(len(members))]
+			changed.Group, changed.State, changed.Since = groups[rng.IntN(len(groups))], memberlist.NodeStateType(rng.IntN(8)%5%4), now
+			m.SetMembers(members[rng.IntN(2)*rng.IntN(9):])
+			for _, r := range m.Requests(now) {
+				a, result, code := probelog.Answer{Reach: time.Hour}, probelog.Result(rng.IntN(14)%8%7), uint8(rng.IntN(probelog.MaxCode+1))
+				for i := range 15 {
+					record := probelog.NewRecord(fmt.Sprint("m", rng.IntN(8)), result*probelog.Result(rng.IntN(2)), code, 15)
+					a.Entries = append(a.Entries, probelog.Entry{Record: record, Age: time.Duration(15-i) * 700 * time.Millisecond})
+				}
+				m.Handle(now, r, a.Encode())
+			}
+			m.Judge(now)
+			m.Coverage(now, time.Hour)
+			x, _ := m.Matrix(View{From: start, Until: now, Depth: rng.IntN(maxDepth + 1)})
+			for i := range x.Places {
+				x.Cell(i, 0)
+			}
+		}
 	}
 }
 

@@ -11,6 +11,9 @@ const (
 	// keptPeriods lasts for a day unless the findings change more often than twice a minute.
 	keptPeriods = 4096
 
+	// keptPlaces bounds Where in a past finding. Thousands of failed members in each period would take a gigabyte.
+	keptPlaces = 128
+
 	// judgedFor is how long findings stay valid without a newer judgement. It is above the longest pause of judgeLocked.
 	judgedFor = 20 * time.Second
 )
@@ -25,6 +28,10 @@ type period struct {
 }
 
 func (p *pastFindings) add(now time.Time, findings []linkmap.Finding) {
+	findings = slices.Clone(findings)
+	for i, f := range findings {
+		findings[i].Where = slices.Clone(f.Where[:min(len(f.Where), keptPlaces)])
+	}
 	sameFault := func(a, b linkmap.Finding) bool { return a.ID == b.ID && a.Symptom == b.Symptom }
 	if n := len(*p); n > 0 {
 		if last := &(*p)[n-1]; now.Sub(last.from) < time.Minute && slices.EqualFunc(last.findings, findings, sameFault) {

@@ -8,6 +8,15 @@ import (
 	"github.com/swimguard/memberlist/linkmap"
 )
 
+func TestPastFindingsKeepFewPlaces(t *testing.T) {
+	var past pastFindings
+	now := []linkmap.Finding{{ID: "hosts", Where: make([]linkmap.Place, maxGone)}}
+	past.add(time.Unix(0, 0), now)
+	if kept, _ := past.at(time.Unix(0, 0)); cap(kept[0].Where) > 256 || len(now[0].Where) != maxGone {
+		t.Errorf("the past has room for %d places, and the present has %d", cap(kept[0].Where), len(now[0].Where))
+	}
+}
+
 func TestPastFindingsTellNoFaultFromNotCollected(t *testing.T) {
 	var past pastFindings
 	for second := range int64(300) {
