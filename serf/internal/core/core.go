@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/rate"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
@@ -69,7 +70,7 @@ type Core struct {
 	history          history
 	open             map[QueryID]*openQuery
 	requests         []*Request // the last maxRequests
-	relays, reminded budget
+	relays, reminded rate.Limiter
 
 	gossip  gossip
 	search  search

@@ -110,7 +110,7 @@ func (c *Core) remind(now time.Time, a *openQuery) {
 		}
 	}
 	for _, n := range pick(c.rng, silent, maxReminded) {
-		if !c.reminded.take(now) {
+		if !allowsPacket(&c.reminded, now) {
 			return
 		}
 		c.fx.Packets = append(c.fx.Packets, Packet{n, message.EncodeReminder(a.id.LTime, a.id.ID|reminderBit, !a.acked[n.Name])})

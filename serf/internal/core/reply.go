@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/rate"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
@@ -172,18 +173,10 @@ func (c *Core) handleReminder(q *message.Query) {
 	}
 }
 
-// budget allows maxPackets packets in a second.
-type budget struct {
-	since time.Time
-	used  int
-}
-
-func (b *budget) take(now time.Time) bool {
-	if now.Sub(b.since) >= time.Second {
-		*b = budget{since: now}
-	}
-	b.used++
-	return b.used <= maxPackets
+// allowsPacket lets maxPackets packets pass at once, and as many in each second.
+func allowsPacket(l *rate.Limiter, now time.Time) bool {
+	const cost = time.Second / maxPackets
+	return l.Take(now, cost, (maxPackets-1)*cost)
 }
 
 func (c *Core) handleRelay(now time.Time, b []byte) error {
@@ -194,7 +187,7 @@ func (c *Core) handleRelay(now time.Time, b []byte) error {
 	if new(message.Response).Decode(r.Response) != nil || r.Response[0] != message.TypeResponse {
 		return errors.New("a relayed message that is no reply")
 	}
-	if !c.relays.take(now) {
+	if !allowsPacket(&c.relays, now) {
 		c.Drop(TooManyRelays, "a reply for "+r.DestName)
 	} else if to := c.memberAt(r.DestName, r.IP, r.Port); to == nil {
 		c.Drop(NotMember, "a reply for "+r.DestName)
