@@ -182,7 +182,8 @@ type ConfigAdditions struct {
 	OnConflict func(listed, other Member)
 
 	// KeyManagers names the members whose KeyManager this node obeys; nil means all. That prevents
-	// mistakes, but not attacks: anybody with a key can send in any name.
+	// mistakes, but not attacks: anybody with a key can send in any name. With an empty list that is not nil,
+	// no member can read or change this node's keys.
 	KeyManagers []string
 
 	// Slog receives structured records, also those of memberlist unless MemberlistConfig has a log of its own.

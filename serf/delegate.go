@@ -45,6 +45,10 @@ func (d delegate) NodeMeta(int) []byte {
 
 func (d delegate) NotifyMsg(b []byte) {
 	d.meter.Report(meter.SerfReceived, len(b))
+	if d.acceptsPlaintext() && isKeyQuery(b) { // it is not passed on either, because gossip would encrypt it
+		d.drop(core.Plaintext, "a key request")
+		return
+	}
 	d.step(func(c *core.Core, now time.Time) { c.HandleMessage(now, b) })
 }
 

@@ -19,6 +19,16 @@ import (
 // EncryptionEnabled reports whether memberlist has a keyring.
 func (s *Serf) EncryptionEnabled() bool { return s.conf.MemberlistConfig.Keyring != nil }
 
+// acceptsPlaintext reports whether this node has keys to protect, and handles the messages of strangers all the same.
+func (s *Serf) acceptsPlaintext() bool {
+	return s.EncryptionEnabled() && !s.conf.MemberlistConfig.GossipVerifyIncoming
+}
+
+func isKeyQuery(b []byte) bool {
+	var q message.Query
+	return len(b) > 0 && b[0] == message.TypeQuery && q.Decode(b) == nil && slices.Contains(keyQueries, q.Name)
+}
+
 // Format prints the name of this node for every verb, because package fmt would print the
 // SecretKey of memberlist for some of them.
 func (s *Serf) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "serf %q", s.conf.NodeName) }

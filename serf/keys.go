@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
@@ -19,7 +20,8 @@ import (
 // To replace one, call InstallKey, CheckUseKey and UseKey with the new key, then CheckRemoveKey and
 // RemoveKey with the old one. Repeat each step until it succeeds. A member that was down during
 // InstallKey cannot return after UseKey, unless you give it the new key by hand. A member with a
-// memberlist.Config.KeySource refuses every request that would change its keys.
+// memberlist.Config.KeySource refuses every request that would change its keys. A member without
+// GossipVerifyIncoming sends no request and ignores all, because a stranger could have sent them.
 //
 // Each method waits until all members have answered, or for Serf.DefaultQueryTimeout. It fails if a
 // member has refused or was silent. The KeyResponse is never nil, and names these members.
@@ -144,14 +146,14 @@ func (k *KeyManager) check(ctx context.Context, key string, objection func(key s
 	var reasons []string
 	for name, a := range answers {
 		if a == nil || !a.Result {
-			reasons = append(reasons, fmt.Sprintf("%s has not listed its keys (%s)", name, sum.Messages[name]))
+			reasons = append(reasons, fmt.Sprintf("%s has not listed its keys (%s)", human.Name(name), human.Text(sum.Messages[name])))
 		} else if why := objection(key, a, inUse); why != "" {
-			reasons = append(reasons, name+" "+why)
+			reasons = append(reasons, human.Name(name)+" "+why)
 		}
 	}
 	for _, m := range read(k.s, (*core.Core).Gone) {
 		if m.Status == core.Failed {
-			reasons = append(reasons, m.Name+" has failed")
+			reasons = append(reasons, human.Name(m.Name)+" has failed")
 		}
 	}
 	if slices.Sort(reasons); len(reasons) > 0 {
@@ -178,6 +180,9 @@ func (k *KeyManager) change(ctx context.Context, query, key string, opts *KeyReq
 func (k *KeyManager) ask(ctx context.Context, query string, key []byte, opts *KeyRequestOptions) (keyAnswers, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
+	}
+	if k.s.acceptsPlaintext() {
+		return nil, errors.New("serf: key requests need GossipVerifyIncoming")
 	}
 	params := &QueryParam{RelayFactor: cmp.Or(opts, new(KeyRequestOptions)).RelayFactor}
 	r, err := k.s.Query(query, (&message.KeyRequest{Key: key}).Encode(), params)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
 func withKeys(keys ...string) func(*Config) {
@@ -91,6 +92,49 @@ func TestOnlyKeyManagersAreObeyed(t *testing.T) {
 		c.equal("keys for another", r.Keys, "map[]")
 		r, _ = nodes[0].KeyManager().ListKeys()
 		c.equal("keys for the manager", r.Keys, map[string]int{oldKey: 2})
+	})
+}
+
+// A thief with the old key must not get a new key that has reached the members by another way.
+func TestEmptyKeyManagersKeepANewKeyFromAThief(t *testing.T) {
+	run(t, func(c cluster) {
+		thief := c.start("thief", withOldKey)
+		c.join(thief, c.start("open", withKeys("an old key of 16", "a new key of 16B")))
+		c.join(thief, c.start("closed", withKeys("an old key of 16", "a new key of 16B"), func(conf *Config) { conf.KeyManagers = []string{} }))
+		pass(time.Second)
+		r, _ := thief.KeyManager().ListKeys()
+		c.equal("members that answer, refuse, and tell the new key", fmt.Sprint(r.NumResp, r.NumErr, r.Keys[newKey]), "3 1 1")
+	})
+}
+
+func TestStrangerChangesNoKeyThroughAMemberThatAcceptsPlaintext(t *testing.T) {
+	run(t, func(c cluster) {
+		strict := c.start("strict", withOldKey)
+		lenient := c.start("lenient", withOldKey, func(conf *Config) { conf.MemberlistConfig.GossipVerifyIncoming = false })
+		c.join(lenient, strict)
+		stranger, to := c.start("stranger").Memberlist(), lenient.Memberlist().LocalNode()
+		for i, name := range []string{"harmless", queryInstallKey, queryUseKey} {
+			q := message.Query{LTime: uint64(1 + i), Timeout: time.Second, Name: name, Payload: (&message.KeyRequest{Key: []byte("a new key of 16B")}).Encode()}
+			c.must(stranger.SendBestEffort(to, q.Encode()))
+			pass(time.Second)
+		}
+		for _, n := range []*node{strict, lenient} {
+			c.equal("keys of "+n.name, encodeKeys(n.conf.MemberlistConfig.Keyring), []string{oldKey})
+			c.equal("queries at "+n.name, n.told("query"), "[query harmless]")
+		}
+		c.equal("dropped", lenient.Dropped(), "map[plaintext accepted:2]")
+		c.equal("its own request", errorOf(lenient.KeyManager().InstallKey(newKey)), "serf: key requests need GossipVerifyIncoming")
+	})
+}
+
+func TestNameCannotForgeALineInTheErrorOfACheck(t *testing.T) {
+	run(t, func(c cluster) {
+		n := c.start("a", withOldKey)
+		n.below().NotifyJoin(invented("silent\n", 8))
+		n.below().NotifyJoin(invented("failed\n", 9))
+		n.below().NotifyLeave(invented("failed\n", 9))
+		c.equal("error", n.KeyManager().CheckUseKey(c.Context(), oldKey),
+			ErrKeysNotReady.Error()+`: "failed\n" has failed, "silent\n" has not listed its keys (no answer)`)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -25,6 +26,8 @@ const (
 	queryRemoveKey  = InternalQueryPrefix + "remove-key"
 	queryListKeys   = InternalQueryPrefix + "list-keys"
 )
+
+var keyQueries = []string{queryInstallKey, queryUseKey, queryRemoveKey, queryListKeys}
 
 // Query is a question that has reached this node. The program may answer it with Respond, from any goroutine.
 type Query struct {
@@ -124,14 +127,14 @@ func (s *Serf) handleRequest(r *core.Request) {
 
 // answerBuiltin ignores the errors of respond, which logs those that an operator can mend.
 func (s *Serf) answerBuiltin(q *Query) {
-	switch q.Name {
-	case queryPing: // the ack is the answer
-	case queryConflict: // members of hashicorp/serf ask for the address of a name that two nodes claim
+	switch {
+	case q.Name == queryPing: // the ack is the answer
+	case q.Name == queryConflict: // members of hashicorp/serf ask for the address of a name that two nodes claim
 		if name := string(q.Payload); name != s.conf.NodeName {
 			m, _ := s.member(name)
 			q.respond(message.EncodeMember(m.Node, int(m.Status)))
 		}
-	case queryInstallKey, queryUseKey, queryRemoveKey, queryListKeys:
+	case slices.Contains(keyQueries, q.Name):
 		q.respond(s.answerAboutKeys(q).Encode())
 	default:
 		s.drop(core.Malformed, "the unknown query "+q.Name)

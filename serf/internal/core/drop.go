@@ -15,6 +15,7 @@ const (
 	SlowProgram   Reason = "slow program"
 	BadFilter     Reason = "bad filter"
 	BadCoordinate Reason = "bad coordinate"
+	Plaintext     Reason = "plaintext accepted"
 )
 
 // Advice says what an operator can do.
@@ -39,6 +40,8 @@ func (r Reason) Advice() string {
 		return "Correct FilterTags in the program that asks."
 	case BadCoordinate:
 		return "Restart that member if it goes on."
+	case Plaintext:
+		return "Set GossipVerifyIncoming on all members before you list or change keys."
 	}
 	return checkSenders
 }

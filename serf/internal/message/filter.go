@@ -62,7 +62,7 @@ func largeClasses(expr string) int {
 }
 
 // ErrComplex means that the filters have more than maxSteps.
-var ErrComplex = errors.New("the regular expressions of the query are too complex")
+var ErrComplex = errors.New("serf: the regular expressions of the query are too complex")
 
 // NewMatcher decodes filters. It can take milliseconds, so the caller must hold no lock.
 func NewMatcher(filters [][]byte) (*Matcher, error) {

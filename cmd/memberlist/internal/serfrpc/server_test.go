@@ -95,6 +95,18 @@ func TestNoCommandRunsWithoutTheKey(t *testing.T) {
 	})
 }
 
+// A page on another site can make a browser send any body to a port on loopback.
+func TestBrowserIsNoClient(t *testing.T) {
+	withServer(t, func(t *testing.T, s *Server) {
+		s.AuthKey = ""
+		p := dial(t.Context(), t, s)
+		p.conn.Write(fmt.Appendf(nil, "POST / HTTP/1.1\r\nHost: localhost\r\n\r\n%s%s", encode(fields{"Command": "handshake"}), encode(fields{"Version": 1})))
+		if reply := p.read(); reply["Error"] != io.EOF {
+			t.Errorf("the reply is %v", reply)
+		}
+	})
+}
+
 func TestNoKeyTravelsInTheClear(t *testing.T) {
 	withServer(t, func(t *testing.T, s *Server) {
 		p := login(t.Context(), t, s)
