@@ -54,15 +54,15 @@ func TestChangesBecomeVisibleWhenTheirEventHasBeenDelivered(t *testing.T) {
 		d.setOn(func(string) { <-release })
 		join(t, b, a)
 		synctest.Wait() // a is inside NotifyJoin
-		if a.NumMembers() != 1 || len(a.Members()) != 1 || a.EventBacklog() != 0 {
-			t.Errorf("before delivery: %d members, backlog %d", a.NumMembers(), a.EventBacklog())
+		if a.NumMembers() != 1 || len(a.Members()) != 1 || a.Status().EventBacklog != 0 {
+			t.Errorf("before delivery: %d members, backlog %d", a.NumMembers(), a.Status().EventBacklog)
 		}
 		b.UpdateNode(0)
 		synctest.Wait()
 		b.Leave(0)
 		time.Sleep(time.Second)
-		if a.NumMembers() != 1 || a.EventBacklog() == 0 {
-			t.Errorf("still before delivery: %d members, backlog %d", a.NumMembers(), a.EventBacklog())
+		if a.NumMembers() != 1 || a.Status().EventBacklog == 0 {
+			t.Errorf("still before delivery: %d members, backlog %d", a.NumMembers(), a.Status().EventBacklog)
 		}
 		release <- struct{}{} // NotifyJoin returns; a is now inside NotifyLeave
 		synctest.Wait()
@@ -71,8 +71,8 @@ func TestChangesBecomeVisibleWhenTheirEventHasBeenDelivered(t *testing.T) {
 		}
 		close(release)
 		synctest.Wait()
-		if a.NumMembers() != 1 || a.EventBacklog() != 0 {
-			t.Errorf("in the end: %d members, backlog %d", a.NumMembers(), a.EventBacklog())
+		if a.NumMembers() != 1 || a.Status().EventBacklog != 0 {
+			t.Errorf("in the end: %d members, backlog %d", a.NumMembers(), a.Status().EventBacklog)
 		}
 		if calls := d.take(); !slices.Equal(calls, []string{"NotifyJoin a", "NotifyJoin b", "NotifyLeave b"}) {
 			t.Errorf("calls %q", calls)

@@ -10,16 +10,6 @@ import "time"
 // lock.
 func (m *Memberlist) GetHealthScore() int { return int(m.health.Load()) }
 
-// Doubtful reports whether this node doubts its own judgement. It does so when its probes
-// fail one after the other, whichever member it probes, or when the members that it
-// suspects refute one after the other. For a minute at most it then keeps most suspicions
-// to itself. The cause may be its network or its host. Doubtful never waits.
-func (m *Memberlist) Doubtful() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.swim.Doubtful(time.Now())
-}
-
 // RTT returns the smoothed round trip time of pings to the named member, or false if the
 // member is unknown or was never measured. It never waits.
 func (m *Memberlist) RTT(name string) (rtt time.Duration, ok bool) {

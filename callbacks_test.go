@@ -23,7 +23,7 @@ var apiCalls = map[string]func(m, peer *Memberlist){
 		m.LocalNode()
 		m.GetHealthScore()
 		m.ProtocolVersion()
-		m.EventBacklog()
+		m.Status()
 		m.Subscribe(context.Background())
 	},
 	"Join":       func(m, peer *Memberlist) { m.Join([]string{address(peer)}) },

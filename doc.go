@@ -108,7 +108,7 @@
 // nothing at all, not even a nack, it is probably cut off: it accuses nobody for as
 // long as the shortest suspicion lasts.
 //
-// A node also doubts its own judgement ([Memberlist.Doubtful]) when its probes fail one
+// A node also doubts its own judgement ([Status.Doubtful]) when its probes fail one
 // after the other, or when the members that it accuses refute one after the other. For
 // a minute it then accuses at most one member in eight intervals.
 //
@@ -217,14 +217,14 @@
 //	SelectNodes, Config.Zone             ask   timers: must not block          what does not wait
 //
 // These do not wait: Members, NumMembers, LocalNode, GetHealthScore, ProtocolVersion,
-// Status, Explain, Doubtful, RTT, EventBacklog, Forget, GossipSoon, Subscribe, Watch, Watches, Probes, ViewHash, and every
+// Status, Explain, RTT, MemberKey, Forget, GossipSoon, Subscribe, Watch, Watches, Probes, ViewHash, and every
 // method of TransmitLimitedQueue. SendBestEffort and SendToAddress wait only for the transport; a
 // NetTransport waits for DNS if the address has a host name. These wait: Join, JoinIf, JoinUntil,
 // Leave, UpdateNode, Ping, Between, PeerProbes, SendReliable and Shutdown.
 //
 // A slow "tell" delays only the calls behind it: the node goes on answering pings,
 // probing and refuting. The log names a callback that runs for more than ten seconds.
-// When more than a thousand events wait ([Memberlist.EventBacklog]), the library merges
+// When more than a thousand events wait ([Status.EventBacklog]), the library merges
 // further ones. Of several updates of a member it reports the newest. It leaves out a
 // member that came and went in the meantime, and it leaves out conflicts and round trip
 // times. User messages from packets wait up to HandoffQueueDepth, and user data from

@@ -12,7 +12,7 @@ import (
 
 // eventQueue holds the notices that the Events, Conflict and Ping delegates have still to
 // be told. The protocol does not wait for a slow delegate, so the queue grows behind one;
-// swim.Backlog bounds it. Memberlist.EventBacklog shows its length.
+// swim.Backlog bounds it. Status.EventBacklog shows its length.
 type eventQueue struct {
 	mu       sync.Mutex // its holder locks nothing but view.mu and progress
 	backlog  swim.Backlog
@@ -265,11 +265,8 @@ func (m *Memberlist) awaitEvents(ctx context.Context, within goroutine.ID, patie
 	return !own && q.progress.Await(ctx, last, patience)
 }
 
-// EventBacklog returns how many notifications for the Events, Conflict and Ping delegates
-// have been decided and not yet delivered. It is zero most of the time. A delegate that
-// blocks makes it grow, to a thousand and then by one for each member that changes.
-// Members shows an older state of the cluster meanwhile. EventBacklog never blocks.
-func (m *Memberlist) EventBacklog() int {
+// eventBacklog returns how many events wait for their callbacks.
+func (m *Memberlist) eventBacklog() int {
 	m.events.mu.Lock()
 	defer m.events.mu.Unlock()
 	return m.events.backlog.Len()

@@ -115,11 +115,11 @@ func TestEventsAddUpToMembersWhateverTheSpeedOfCallbacks(t *testing.T) {
 				hover := pause.Load() > 0 && rnd.IntN(2) == 0 // around the number from which on notices are merged
 				for range rnd.IntN(3000) {
 					change(rnd.IntN(crowd))
-					for hover && m.EventBacklog() > swim.BacklogLong+rnd.IntN(10) {
+					for hover && m.eventBacklog() > swim.BacklogLong+rnd.IntN(10) {
 						time.Sleep(time.Duration(pause.Load()))
 					}
 				}
-				if n, most := m.EventBacklog(), swim.BacklogLong+len(incarnation); n > most {
+				if n, most := m.eventBacklog(), swim.BacklogLong+len(incarnation); n > most {
 					t.Errorf("%d events wait, at most %d", n, most)
 				}
 			}
@@ -133,7 +133,7 @@ func TestEventsAddUpToMembersWhateverTheSpeedOfCallbacks(t *testing.T) {
 					t.Errorf("Members has %+v, the newest record is %+v", n, r.Node)
 				}
 			}
-			if n := m.EventBacklog(); n != 0 {
+			if n := m.eventBacklog(); n != 0 {
 				t.Errorf("%d events wait in the end", n)
 			}
 		})
@@ -154,7 +154,7 @@ func TestNothingWaitsThatNobodyWants(t *testing.T) {
 			}
 		})
 		time.Sleep(time.Minute) // a probes b once a second
-		if n := a.EventBacklog(); n != 0 {
+		if n := a.eventBacklog(); n != 0 {
 			t.Errorf("%d notices wait, although Config.Ping is nil", n)
 		}
 		close(release)
@@ -173,8 +173,8 @@ func TestMembersChangeWhileAnotherDelegateBlocks(t *testing.T) {
 		time.Sleep(10 * time.Second) // a is inside NotifyPingComplete
 		join(t, start(t, testConfig(&network, "c")), a)
 		time.Sleep(time.Second)
-		if n := a.NumMembers(); n != 3 || a.EventBacklog() == 0 {
-			t.Errorf("%d members, %d notices wait", n, a.EventBacklog())
+		if n := a.NumMembers(); n != 3 || a.eventBacklog() == 0 {
+			t.Errorf("%d members, %d notices wait", n, a.eventBacklog())
 		}
 		close(release)
 	})

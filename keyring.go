@@ -166,9 +166,6 @@ func (k *Keyring) String() string {
 	return fmt.Sprintf("keyring of %d keys", len(k.keys()))
 }
 
-// GoString is String, so that %#v shows no key either.
-func (k *Keyring) GoString() string { return k.String() }
-
 // Format writes String for every verb, because others, such as %x, would print the keys.
 func (k *Keyring) Format(f fmt.State, _ rune) { io.WriteString(f, k.String()) }
 

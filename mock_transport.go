@@ -176,10 +176,6 @@ func (t *MockTransport) backlogLoop() {
 	}
 }
 
-// Dropped returns how many packets to t were dropped, because t was shut down or had left
-// too many unread.
-func (t *MockTransport) Dropped() uint64 { return t.dropped.Load() }
-
 // PacketCh returns the channel on which packets arrive. It is never closed.
 func (t *MockTransport) PacketCh() <-chan *Packet { return t.packets }
 

@@ -126,7 +126,7 @@ func TestMockTransportKeepsAllUnreadPackets(t *testing.T) {
 		for range mockBacklog/len(large) + 5 {
 			a.WriteTo(large, b.addr.String())
 		}
-		if got := b.Dropped(); got != 5 {
+		if got := b.dropped.Load(); got != 5 {
 			t.Errorf("%d packets dropped beyond the limit, want 5", got)
 		}
 		b.Shutdown() // ends the goroutine that holds the backlog
@@ -201,7 +201,7 @@ func TestMockTransportShutdown(t *testing.T) {
 				t.Fatalf("write to peer that was shut down: %v", err)
 			}
 		}
-		if got := b.Dropped(); got != 2*mockQueue+1 {
+		if got := b.dropped.Load(); got != 2*mockQueue+1 {
 			t.Errorf("%d packets dropped, want %d", got, 2*mockQueue+1)
 		}
 		if _, err := a.DialTimeout(toB, time.Second); !errors.Is(err, net.ErrClosed) {

@@ -188,9 +188,6 @@ func TestKeyringNeverPrintsKeys(t *testing.T) {
 			}
 		}
 	}
-	if got := k.GoString() + k.String(); got != "keyring of 2 keyskeyring of 2 keys" {
-		t.Error(got)
-	}
 	if got := fmt.Sprint((*Keyring)(nil)); got != "no keyring" {
 		t.Errorf("nil prints %q", got)
 	}

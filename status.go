@@ -23,10 +23,14 @@ type Status struct {
 	Name    string
 	Address string // at which others are to reach this node
 
-	Members  int  // as NumMembers
-	Alone    bool // Members has nobody but this node
-	Health   int  // as GetHealthScore: 0 is healthy
-	Doubtful bool // as Memberlist.Doubtful
+	Members int  // as NumMembers
+	Alone   bool // Members has nobody but this node
+	Health  int  // as GetHealthScore: 0 is healthy
+
+	// Doubtful says that the probes of this node fail one after the other, or that the members
+	// that it suspects refute one after the other. The cause may be its network or its host.
+	// For a minute at most, the node then keeps most suspicions to itself.
+	Doubtful bool
 
 	// NotMember is why this node is not a member: it has left, was shut down, or was refused
 	// (see Create). It is empty while this node is a member.
@@ -42,7 +46,8 @@ type Status struct {
 	Blocked    string
 	BlockedFor time.Duration
 
-	// EventBacklog is the number of events that wait for callbacks.
+	// EventBacklog is the number of events that wait for the Events, Conflict and Ping delegates.
+	// Members shows an older state of the cluster while they wait.
 	EventBacklog int
 
 	// Unreachable says that others may not reach this node at Address. They then do not list
@@ -76,8 +81,8 @@ func (m *Memberlist) Status() Status {
 	s := Status{
 		Name: m.name, Address: self.Address(),
 		Members: m.NumMembers(), Alone: m.alone(),
-		Health: m.GetHealthScore(), Doubtful: m.Doubtful(),
-		EventBacklog: m.EventBacklog(), SecurityWarning: m.securityWarning(),
+		Health:       m.GetHealthScore(),
+		EventBacklog: m.eventBacklog(), SecurityWarning: m.securityWarning(),
 	}
 	if text := m.joinError.Load(); text != nil && s.Alone {
 		s.JoinError = *text
@@ -88,6 +93,7 @@ func (m *Memberlist) Status() Status {
 	s.Unreachable = !s.Alone && m.recently(&m.unreachable, time.Now())
 	m.mu.Lock()
 	owner, zoning := m.swim.NameOwner(), m.swim.Zoning()
+	s.Doubtful = m.swim.Doubtful(time.Now())
 	m.mu.Unlock()
 	s.ZoneMembers, s.ZoneWarning = zoning.Preferred, zoning.Warning
 	if owner != nil {

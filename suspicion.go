@@ -98,7 +98,7 @@ const (
 	EvidenceLeft         // it said that it leaves
 	EvidenceRefuted      // it is alive, with incarnation N
 	EvidencePaused       // this node itself did not run, or received nothing, for D
-	EvidenceWithheld     // its probe failed, but this node is Doubtful and accused nobody
+	EvidenceWithheld     // its probe failed, but this node accused nobody: see Status.Doubtful
 	EvidenceHeld         // it returned after repeated failures; users do not see it for D
 	EvidenceShown        // users see it again
 	EvidenceWireBroken   // its idle stream to this node (Config.Wires) ended without a farewell

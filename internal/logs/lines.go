@@ -136,7 +136,7 @@ var (
 		"Look at the network of this host.")
 	Doubtful = event(warn, "this node doubts its judgement",
 		"Probes of this node fail one after the other, or those it suspects refute; it keeps most suspicions to itself. Check the load and the network of this host",
-		"`Memberlist.Doubtful` is true.",
+		"`Status.Doubtful` is true.",
 		"Look at this host first.")
 	NoPackets = lasting(warn, "packets are lost, streams work",
 		"Was able to connect to {member} over TCP but UDP probes failed, network may be misconfigured",

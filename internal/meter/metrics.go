@@ -46,7 +46,7 @@ var (
 	Held = define(Counter, "held", "returns",
 		"Returns of members that are not shown yet, because they failed again and again. See Config.FlapHold.")
 	Withheld = define(Counter, "withheld", "members",
-		"Members that this node did not accuse though their probes failed, because it doubts its own judgement. See Memberlist.Doubtful.")
+		"Members that this node did not accuse though their probes failed, because it doubts its own judgement. See Status.Doubtful.")
 	Wires = define(Gauge, "wires", "streams",
 		"Idle streams to neighbours, whose end tells of a crash: usually twice Config.Wires. With fewer than 2, a crash of this node may be noticed only after seconds.")
 	FalseAlarms = define(Counter, "false_alarms", "wires",
