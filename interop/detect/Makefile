@@ -1,15 +1,7 @@
-# The nested module's gate in CI (two minutes of processor time), and the whole comparison.
-# CI gives it only processors that are idle, hence the long timeout.
+# The module's gate in CI, which gives it only idle processors. That is why the timeout is long.
 GO ?= go
 
-.PHONY: test full transports
+.PHONY: test
 test:
 	$(GO) vet ./...
 	$(GO) test -timeout 1h ./...
-
-full:
-	$(GO) test -timeout 5h -full -v ./...
-
-# Clusters on custom transports that are slow, block, fail or reorder (some minutes).
-transports:
-	$(GO) test -timeout 1h -full -v -run '^TestTransports$$' .

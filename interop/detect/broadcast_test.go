@@ -13,43 +13,30 @@ import (
 // packets are lost (X47). Each member sends each broadcast 8 times.
 func TestBroadcastsUnderLoss(t *testing.T) {
 	const n = 32
-	messages := sized(100, 500)
-	tb := newTable(t, "a broadcast every", "system", "missed deliveries", "a broadcast takes, p50", costHead)
-	for _, every := range []time.Duration{200 * time.Millisecond, time.Second} {
-		if !*full && every != time.Second {
-			continue
+	messages := sized(100, 300)
+	us, them := both(t, options{nodes: n}, runs(1, 1), func(c *cluster, r *outcome) {
+		relays := relayBroadcasts(c, func() broadcasts { return newQueue(c.sys, n, 4) }, traffic{})
+		c.startAll()
+		c.network.SetFaults(memberlisttest.Faults{Latency: latency, Loss: 0.2})
+		wait := c.measure(&r.loads, time.Duration(messages+5)*time.Second)
+		for i := range messages {
+			relays.broadcast(c.nodes[c.rng.IntN(n)], i)
+			time.Sleep(time.Second)
 		}
-		missed, loads := map[*system]int{}, map[*system]load{}
-		for _, sys := range systems(incumbent, current) {
-			runs := pick(1, 2)
-			var took []time.Duration
-			for _, r := range each(t, runs, func(t *testing.T, seed uint64) (took []time.Duration) {
-				run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
-					r := relayBroadcasts(c, func() broadcasts { return newQueue(sys, n, 4) }, traffic{})
-					c.startAll()
-					c.network.SetFaults(memberlisttest.Faults{Latency: latency, Loss: 0.2})
-					wait := tb.measure(c, time.Duration(messages)*every+5*time.Second)
-					for i := range messages {
-						r.broadcast(c.nodes[c.rng.IntN(n)], i)
-						time.Sleep(every)
-					}
-					wait()
-					took = r.deliveries()
-				})
-				return took
-			}) {
-				took = append(took, r...)
-			}
-			want := runs * messages * (n - 1)
-			missed[sys], loads[sys] = want-len(took), tb.measured()
-			tb.row(every.String(), sys.name, fmt.Sprintf("%d of %d", missed[sys], want), secs(quantile(took, 0.5)), tb.cost(every.String(), sys, loads[sys]))
-		}
-		// A short run has so few misses that the incumbent may have none.
-		if *only == "" && (missed[current] > max(missed[incumbent], sized(2, 0)) || loads[current].bytes > loads[incumbent].bytes) {
-			t.Errorf("every %v: %d missed with %+v, the incumbent %d with %+v", every, missed[current], loads[current], missed[incumbent], loads[incumbent])
-		}
+		wait()
+		r.took = append(r.took, relays.deliveries()...)
+	})
+	const what = "a broadcast a second among 32, 20 % loss"
+	want := len(us.loads) * messages * (n - 1)
+	missed, theirs := want-len(us.took), want-len(them.took)
+	sideBySide(t)
+	row(t, fmt.Sprintf("%s: missed of %d deliveries", what, want), missed, theirs)
+	row(t, what+": a delivery takes", us.took, them.took)
+	compareTraffic(t, what, us.loads, them.loads)
+	// A short run has so few misses that v0.7.0 may have none.
+	if missed > max(theirs, sized(2, 0)) || us.loads.mean().bytes > them.loads.mean().bytes {
+		t.Error("more misses or more bytes than with v0.7.0")
 	}
-	tb.print()
 }
 
 // relays is a program on each member that queues a broadcast when it first receives it.
@@ -97,7 +84,7 @@ func (r *relays) receive(at *node, msg string) {
 }
 
 // deliveries returns how long each delivery has taken.
-func (r *relays) deliveries() []time.Duration {
+func (r *relays) deliveries() times {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return append([]time.Duration(nil), r.took...)

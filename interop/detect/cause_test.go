@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"slices"
 	"testing"
 	"time"
 
@@ -14,13 +13,7 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-var (
-	sizes   = flag.String("members", "", "cluster sizes for TestByCause, TestScale and TestUpdate, comma-separated")
-	picture = flag.String("picture", "", "file to which TestByCause writes its result for 128 members, as SVG")
-)
-
-// wired has the wires that are the default on sockets. On other transports they must be set.
-var wired = &system{"ours", createOurs(func(c *ours.Config) { c.Wires = 2 })}
+var picture = flag.String("picture", "", "file to which TestByCause writes its result for 128 members, as SVG")
 
 // cause is a way in which members fail.
 type cause struct {
@@ -28,7 +21,7 @@ type cause struct {
 	share    float64       // of the members; one at least
 	ends     bool          // the others see the streams of the process end
 	hostGone bool          // after that, nothing answers at its address
-	target   time.Duration // until all know, for ours
+	target   time.Duration // until all know, for this library
 }
 
 var causes = []cause{
@@ -38,13 +31,9 @@ var causes = []cause{
 	{name: "a fifth of all are killed", share: 0.2, ends: true, target: 300 * time.Millisecond},
 }
 
-// fail lets members fail, and waits until all others know.
-func (c *cluster) fail(why cause, victims []*node) (r crashed) {
-	c.watch(func(e event) {
-		if !e.join && e.about.up {
-			r.false++
-		}
-	})
+// fail lets members fail, waits until all others know, and adds the result to r.
+func (c *cluster) fail(why cause, victims []*node, r *outcome) {
+	c.countDeaths(r)
 	load, start := c.load(len(c.nodes)), time.Now()
 	for _, n := range victims {
 		if why.ends {
@@ -62,10 +51,9 @@ func (c *cluster) fail(why cause, victims []*node) (r crashed) {
 		time.Sleep(time.Until(start.Add(why.target)))
 		c.logWhoIsLate(victims)
 	}
-	r.took, r.ok = c.untilAgreed(start, 3*time.Minute)
+	r.took = append(r.took, c.untilAgreed(start, 3*time.Minute))
 	time.Sleep(time.Until(start.Add(crashWindow)))
-	r.load = load()
-	return r
+	r.loads = append(r.loads, load())
 }
 
 // logWhoIsLate logs the evidence of one member that still lists a victim. Goroutines do not
@@ -85,63 +73,41 @@ func (c *cluster) logWhoIsLate(victims []*node) {
 	}
 }
 
-// suffer lets members of a new cluster fail, for one cause after the other.
-func suffer(t *testing.T, sys *system, n int, seed uint64, inTurn []cause) (results []crashed) {
-	run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
-		c.startAll()
-		order := c.rng.Perm(n)
-		for _, why := range inTurn {
-			var victims []*node
-			for range max(1, int(math.Round(why.share*float64(n)))) {
-				victims, order = append(victims, c.nodes[order[0]]), order[1:]
-			}
-			results = append(results, c.fail(why, victims))
-		}
-	})
-	return results
-}
-
-// summary is how a system fares with one cause.
-type summary struct {
-	took  []time.Duration
-	false int
-	loads []load
-}
-
-// summaries returns a summary for each of the causes. A large cluster takes long to start and
+// byCause returns an outcome for each of the causes. A large cluster takes long to start and
 // hardly misses three members, so it suffers all causes in turn.
-func summaries(t *testing.T, sys *system, n int) []summary {
+func byCause(t *testing.T, sys *system, n int) []outcome {
 	perCluster := 1
 	if n >= 100 {
 		perCluster = len(causes)
 	}
-	all := make([]summary, len(causes))
-	for seed := range uint64(pick(2, 10)) {
-		var results []crashed
-		for inTurn := range slices.Chunk(causes, perCluster) {
-			results = append(results, suffer(t, sys, n, seed, inTurn)...)
-		}
-		for i, r := range results {
-			all[i] = summary{append(all[i].took, r.took), all[i].false + r.false, append(all[i].loads, r.load)}
+	all := make([]outcome, len(causes))
+	for seed := range uint64(runs(2, 5)) {
+		for first := 0; first < len(causes); first += perCluster {
+			run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
+				c.startAll()
+				order := c.rng.Perm(n)
+				for i := first; i < first+perCluster; i++ {
+					var victims []*node
+					for range max(1, int(math.Round(causes[i].share*float64(n)))) {
+						victims, order = append(victims, c.nodes[order[0]]), order[1:]
+					}
+					c.fail(causes[i], victims, &all[i])
+				}
+			})
 		}
 	}
 	return all
 }
 
-// TestByCause makes the first table of docs/detection.md, and its picture.
+// TestByCause measures how soon all members know of each kind of failure.
 func TestByCause(t *testing.T) {
-	tb := newTable(t, "cause", "members", "ours: median / most", "false deaths", "incumbent: median / most", "false deaths", "packets, to the incumbent's")
-	times := func(s summary) string { return secs(quantile(s.took, 0.5)) + " / " + secs(quantile(s.took, 1)) }
-	for _, n := range numbers(t, *sizes, 8, sized(16, 128)) {
-		us, them := summaries(t, wired, n), make([]summary, len(causes))
-		if *only != "ours" {
-			them = summaries(t, incumbent, n)
-		}
+	sideBySide(t)
+	for _, n := range []int{8, sized(16, 128)} {
+		us, them := byCause(t, wired, n), byCause(t, incumbent, n)
 		for i, why := range causes {
-			packets, theirs := meanLoad(us[i].loads).packets, meanLoad(them[i].loads).packets
-			tb.row(why.name, count(n), times(us[i]), count(us[i].false), times(them[i]), count(them[i].false), ratio(packets, theirs))
-			if quantile(us[i].took, 1) > why.target || us[i].false > 0 || theirs > 0 && packets > mostPackets*theirs {
-				t.Errorf("%s, %d members: the targets are %v, no false death, 1.5 times the packets", why.name, n, why.target)
+			row(t, fmt.Sprintf("%s: all of %d members know", why.name, n), us[i].took, them[i].took)
+			if us[i].took.most() > why.target || us[i].deaths > 0 || us[i].loads.mean().packets > mostPackets*them[i].loads.mean().packets {
+				t.Errorf("%s, %d members: %+v, v0.7.0 %+v; the targets are %v, no false death, %v times the packets", why.name, n, us[i], them[i], why.target, mostPackets)
 			}
 		}
 		if *picture != "" && n == 128 {
@@ -150,11 +116,10 @@ func TestByCause(t *testing.T) {
 			}
 		}
 	}
-	tb.print()
 }
 
 // bars draws the medians.
-func bars(us, them []summary) []byte {
+func bars(us, them []outcome) []byte {
 	const left, top, row, perSecond = 190, 76, 58, 28
 	var b bytes.Buffer
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 720 %d" font-family="sans-serif" font-size="14" fill="#1f2937">
@@ -170,8 +135,8 @@ func bars(us, them []summary) []byte {
 	for i, why := range causes {
 		y := top + i*row
 		fmt.Fprintf(&b, `<text x="%d" y="%d" text-anchor="end">%s</text>`+"\n", left-10, y+24, why.name)
-		for k, s := range []summary{us[i], them[i]} {
-			median := quantile(s.took, 0.5)
+		for k, s := range []outcome{us[i], them[i]} {
+			median := s.took.median()
 			bar(left, y+20*k, median.Seconds()*perSecond, colors[k], secs(median))
 		}
 	}

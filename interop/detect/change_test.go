@@ -7,119 +7,69 @@ import (
 	"time"
 )
 
-// TestJoinStorm lets everybody join through one member within 100 ms.
+// TestJoinStorm lets all members join through one within 100 ms.
 func TestJoinStorm(t *testing.T) {
-	tb := newTable(t, "members", "system", "runs", "all know all p50", "most", "packets, bytes/node (to the incumbent's)", "stream bytes/node")
-	sizes := []int{64}
-	if *full {
-		sizes = []int{128, 256, 512}
-	}
-	type result struct {
-		took time.Duration
-		load load
-	}
-	targets := map[int]time.Duration{64: 2 * time.Second, 128: 2 * time.Second, 256: 3 * time.Second, 512: 5 * time.Second}
-	for _, n := range sizes {
-		for _, sys := range systems(incumbent, current, mixed) {
-			if !*full && sys == mixed || n == 512 && sys == mixed {
-				continue
-			}
-			runs := pick(1, 1000/n)
-			var took []time.Duration
-			var sum load
-			for _, r := range each(t, runs, func(t *testing.T, seed uint64) (r result) {
-				run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
-					c.start(c.nodes[0], false)
-					time.Sleep(time.Second)
-					wait := make([]time.Duration, n)
-					for i := range wait {
-						wait[i] = time.Duration(c.rng.Int64N(int64(100 * time.Millisecond)))
-					}
-					start := time.Now()
-					var all sync.WaitGroup
-					for _, node := range c.nodes[1:] {
-						all.Go(func() {
-							time.Sleep(wait[node.i])
-							c.start(node, false)
-							c.join(node, c.nodes[0])
-						})
-					}
-					all.Wait()
-					r.took, _ = c.untilAgreed(start, 10*time.Minute)
-					time.Sleep(time.Until(start.Add(10 * time.Second)))
-					s := c.network.Stats()
-					r.load = load{float64(s.Sent) / float64(n), float64(s.SentBytes) / float64(n), float64(s.StreamBytes) / float64(n)}
-				})
-				return r
-			}) {
-				took = append(took, r.took)
-				sum.packets += r.load.packets / float64(runs)
-				sum.bytes += r.load.bytes / float64(runs)
-				sum.streamBytes += r.load.streamBytes / float64(runs)
-			}
-			tb.row(count(n), sys.name, count(runs), secs(quantile(took, 0.5)), secs(quantile(took, 1)),
-				tb.cost(count(n), sys, sum), fmt.Sprintf("%.0f", sum.streamBytes))
-			if sys == current && quantile(took, 0.5) > targets[n] {
-				t.Errorf("join storm of %d: %v, target %v", n, quantile(took, 0.5), targets[n])
-			}
+	n := sized(64, 128)
+	us, them := both(t, options{nodes: n}, runs(1, 3), func(c *cluster, r *outcome) {
+		c.start(c.nodes[0], false)
+		time.Sleep(time.Second)
+		wait := make([]time.Duration, n)
+		for i := range wait {
+			wait[i] = time.Duration(c.rng.Int64N(int64(100 * time.Millisecond)))
 		}
+		start := time.Now()
+		var all sync.WaitGroup
+		for _, node := range c.nodes[1:] {
+			all.Go(func() {
+				time.Sleep(wait[node.i])
+				c.start(node, false)
+				c.join(node, c.nodes[0])
+			})
+		}
+		all.Wait()
+		r.took = append(r.took, c.untilAgreed(start, 10*time.Minute))
+		time.Sleep(time.Until(start.Add(10 * time.Second)))
+		s := c.network.Stats()
+		r.loads = append(r.loads, load{packets: float64(s.Sent) / float64(n), bytes: float64(s.SentBytes+s.StreamBytes) / float64(n)})
+	})
+	what := fmt.Sprintf("%d join within 0.1 s", n)
+	sideBySide(t)
+	row(t, what+": all know all", us.took, them.took)
+	compareTraffic(t, what+", summed until then and for 10 s at least", us.loads, them.loads)
+	if us.took.median() > 2*time.Second {
+		t.Errorf("%s: the target is 2s", what)
 	}
-	tb.print()
 }
+
+// churned is the result of TestChurn.
+type churned struct {
+	wrong, views int // counted each second
+	took         times
+	loads        loads
+}
+
+func (r churned) percentWrong() float64 { return 100 * float64(r.wrong) / float64(r.views) }
 
 // TestChurn lets members come and go: every 2 s one leaves and one joins, every
 // 10 s one crashes and returns a second later under its name at a new address.
 func TestChurn(t *testing.T) {
-	n := sized(32, 64)
-	tb := newTable(t, "minutes", "system", "runs", "wrong views meanwhile", "all true after it stopped, at most", "never within 5 min", costHead)
-	type result struct {
-		wrong, views int
-		took         time.Duration
-		ok           bool
+	n, lasts := sized(32, 64), sized(time.Minute, 5*time.Minute)
+	us, them := both(t, options{nodes: n}, runs(1, 1), func(c *cluster, r *churned) {
+		c.startAll()
+		defer c.measure(&r.loads, lasts)()
+		churn(c, lasts, r)
+	})
+	what := fmt.Sprint("churn among ", n)
+	sideBySide(t)
+	row(t, what+": wrong entries meanwhile", fmt.Sprintf("%.2f %%", us.percentWrong()), fmt.Sprintf("%.2f %%", them.percentWrong()))
+	row(t, what+": all know all again", us.took, them.took)
+	compareTraffic(t, what, us.loads, them.loads)
+	if them.wrong > 0 && us.percentWrong() > them.percentWrong() || us.took.most() == never {
+		t.Errorf("%s: more wrong entries than with v0.7.0, or some stay wrong", what)
 	}
-	minutes, reference := 5, 0.0
-	if !*full {
-		minutes = 1
-	}
-	for _, sys := range systems(incumbent, current, mixed) {
-		if !*full && sys == mixed {
-			continue
-		}
-		runs := pick(1, 4)
-		var sum result
-		never := 0
-		for _, r := range each(t, runs, func(t *testing.T, seed uint64) (r result) {
-			run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
-				c.startAll()
-				defer tb.measure(c, time.Duration(minutes)*time.Minute)()
-				r = churn(c, time.Duration(minutes)*time.Minute)
-			})
-			return r
-		}) {
-			sum.wrong, sum.views = sum.wrong+r.wrong, sum.views+r.views
-			if r.ok {
-				sum.took = max(sum.took, r.took)
-			} else {
-				never++
-			}
-		}
-		share := float64(sum.wrong) / float64(sum.views)
-		tb.row(count(minutes), sys.name, count(runs), fmt.Sprintf("%.2f %%", 100*share), secs(sum.took), count(never), tb.cost("churn", sys, tb.measured()))
-		if sys == incumbent {
-			reference = share
-		}
-		if sys == current && (share > reference && reference > 0 || never > 0) {
-			t.Errorf("churn: %.2f %% wrong, true after %v, %d never", 100*share, sum.took, never)
-		}
-	}
-	tb.print()
 }
 
-func churn(c *cluster, lasts time.Duration) (r struct {
-	wrong, views int
-	took         time.Duration
-	ok           bool
-}) {
+func churn(c *cluster, lasts time.Duration, r *churned) {
 	pickUp := func(leaving map[*node]bool) *node {
 		for {
 			if x := c.nodes[c.rng.IntN(len(c.nodes))]; x.up && !leaving[x] {
@@ -128,8 +78,7 @@ func churn(c *cluster, lasts time.Duration) (r struct {
 		}
 	}
 	leaving := map[*node]bool{}
-	gone := map[*node]bool{} // by crash, to come back
-	pending := 0             // leaves and returns under way
+	pending := 0 // leaves and returns under way
 	left := make(chan *node, 1024)
 	back := make(chan *node, 1024)
 	drain := func() {
@@ -140,7 +89,6 @@ func churn(c *cluster, lasts time.Duration) (r struct {
 				x.m.Shutdown()
 			case x := <-back:
 				pending--
-				delete(gone, x)
 				via := pickUp(leaving) // before x runs: it must not join itself
 				c.start(x, true)
 				go c.join(x, via) // ends when it has joined, or with the cluster
@@ -155,7 +103,6 @@ func churn(c *cluster, lasts time.Duration) (r struct {
 		drain()
 		if tick%100 == 0 { // first, so that no newcomer joins through the member that crashes
 			x := pickUp(leaving)
-			gone[x] = true
 			c.crash(x)
 			pending++
 			time.AfterFunc(time.Second, func() { back <- x })
@@ -188,8 +135,8 @@ func churn(c *cluster, lasts time.Duration) (r struct {
 		time.Sleep(100 * time.Millisecond)
 		drain()
 	}
-	if r.took, r.ok = c.untilAgreed(stopped, 5*time.Minute); !r.ok {
+	took := c.untilAgreed(stopped, 5*time.Minute)
+	if r.took = append(r.took, took); took == never {
 		c.t.Logf("%s, seed %d: after churn,%s", c.sys.name, c.seed, c.disagreement())
 	}
-	return r
 }

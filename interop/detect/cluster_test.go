@@ -28,18 +28,16 @@ type cluster struct {
 	network *memberlisttest.Network
 	nodes   []*node
 	byName  map[string]*node
-	closed  bool
 
 	mu      sync.Mutex // held for moments; nothing waits while holding it
 	wrong   int        // views of running nodes that are not true, see node.sees
 	settled time.Time  // when wrong fell to zero last
 	onEvent func(e event)
 	onMeta  func(at, about *node, meta []byte)
-	started time.Time
 	traffic func(n *node) traffic
 }
 
-// node is a name and what runs under it.
+// node is a member's name, and the process that runs under it.
 type node struct {
 	i    int
 	name string
@@ -50,34 +48,32 @@ type node struct {
 	meta int
 	// cluster.mu guards what follows.
 	up   bool
-	sees map[*node]bool // those it lists as members, itself too
+	sees map[*node]bool // the members that it lists, with itself
 }
 
-// event is a join or a leave at a running node, of which another is the subject.
+// event is a join or a leave that the running node at reports about another node.
 type event struct {
 	at, about *node
 	join      bool
-	when      time.Time
 }
 
 type options struct {
 	sys   *system
 	nodes int
 	seed  uint64
-	loss  float64
 
 	noStreams bool // Config.DisableTcpPings
 }
 
-// run has f play a scenario on a cluster whose members do not run yet.
+// run calls f with a cluster whose members do not run yet.
 func run(t *testing.T, o options, f func(c *cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{
 			t: t, sys: o.sys, seed: o.seed, rng: rand.New(rand.NewPCG(o.seed, uint64(o.nodes))),
-			byName: map[string]*node{}, started: time.Now(),
+			byName: map[string]*node{},
 			network: memberlisttest.New(memberlisttest.Options{
-				Seed: o.seed, Faults: memberlisttest.Faults{Latency: latency, Loss: o.loss},
+				Seed: o.seed, Faults: memberlisttest.Faults{Latency: latency},
 			}),
 		}
 		c.traffic = func(*node) traffic { return traffic{noStreams: o.noStreams} }
@@ -120,7 +116,7 @@ func (c *cluster) start(n *node, moved bool) {
 		meta:    func() []byte { return fmt.Appendf(nil, "%d", n.meta) },
 	}
 	h.traffic = c.traffic(n)
-	m, err := c.sys.create(n.i, n.name, t, h)
+	m, err := c.sys.create(n.name, t, h)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -136,8 +132,7 @@ func (c *cluster) setUp(n *node, up bool) {
 		if !o.up || o == n {
 			continue
 		}
-		// What o thinks of n becomes right or wrong, and what n thinks of all
-		// others begins or ceases to count.
+		// The view that o has of n becomes right or wrong.
 		if o.sees[n] == up {
 			c.wrong--
 		} else {
@@ -188,7 +183,7 @@ func (c *cluster) heard(at *node, life int, name string, join bool) {
 		}
 	}
 	if c.onEvent != nil {
-		c.onEvent(event{at, about, join, time.Now()})
+		c.onEvent(event{at, about, join})
 	}
 }
 
@@ -200,15 +195,15 @@ func (c *cluster) heardMeta(at *node, life int, name string, meta []byte) {
 	}
 }
 
-// watch sets who is told of events from now on.
+// watch makes f receive all further events.
 func (c *cluster) watch(f func(event)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.onEvent = f
 }
 
-// startAll starts everybody at a random moment of a probe interval, lets them
-// join through the first, and returns when all know all, some seconds later.
+// startAll starts each member at a random moment of a probe interval, and lets it join the first one.
+// It returns some seconds after all know all.
 func (c *cluster) startAll() {
 	first := c.nodes[0]
 	c.start(first, false)
@@ -225,12 +220,6 @@ func (c *cluster) startAll() {
 		})
 	}
 	all.Wait()
-	if len(c.nodes) >= 1000 { // the incumbent's push/pulls would need many minutes
-		for _, n := range c.nodes[1:] {
-			c.join(n, first)
-		}
-		time.Sleep(time.Minute) // for the gossip about it
-	}
 	if !c.until(10*time.Minute, c.agreed) {
 		c.t.Fatalf("%s, seed %d: the cluster does not come together", c.sys.name, c.seed)
 	}
@@ -291,22 +280,22 @@ func (c *cluster) until(limit time.Duration, done func() bool) bool {
 	return done()
 }
 
-// untilAgreed is how long after start all views are true and stay so for a
-// second; false when the limit passes before.
-func (c *cluster) untilAgreed(start time.Time, limit time.Duration) (time.Duration, bool) {
+// untilAgreed returns how long after start all views have become true, if they stay so for a second.
+// It returns never when the limit has passed.
+func (c *cluster) untilAgreed(start time.Time, limit time.Duration) time.Duration {
 	for time.Since(start) < limit {
 		time.Sleep(100 * time.Millisecond)
 		c.mu.Lock()
 		wrong, settled := c.wrong, c.settled
 		c.mu.Unlock()
 		if wrong == 0 && time.Since(settled) >= time.Second {
-			return max(0, settled.Sub(start)), true
+			return max(0, settled.Sub(start))
 		}
 	}
-	return limit, false
+	return never
 }
 
-// crash ends a process without a word to anybody.
+// crash ends a process, and lets none of its last packets out.
 func (c *cluster) crash(n *node) {
 	c.mu.Lock()
 	c.setUp(n, false)
@@ -329,14 +318,14 @@ func (c *cluster) close() {
 			n.m.Shutdown()
 		}
 	}
-	// The incumbent has goroutines that outlive its Shutdown by some timeouts.
+	// v0.7.0 has goroutines that outlive its Shutdown by some timeouts.
 	time.Sleep(time.Hour)
 }
 
 // load is what all members sent.
 type load struct{ packets, bytes, streamBytes float64 }
 
-// load measures from one call of it to the call of the result, per node and second.
+// load returns a function that returns what a node has sent in a second, since this call.
 func (c *cluster) load(nodes int) func() load {
 	before, start := c.network.Stats(), time.Now()
 	return func() load {
@@ -348,4 +337,15 @@ func (c *cluster) load(nodes int) func() load {
 			streamBytes: per * float64(s.StreamBytes-before.StreamBytes),
 		}
 	}
+}
+
+// measure adds the load of the next window to ls. The window is fixed, because a library that takes longer
+// would otherwise add idle time to its average. The caller must call wait before the cluster ends.
+func (c *cluster) measure(ls *loads, window time.Duration) (wait func()) {
+	load, done := c.load(len(c.nodes)), make(chan struct{})
+	time.AfterFunc(window, func() {
+		*ls = append(*ls, load())
+		close(done)
+	})
+	return func() { <-done }
 }

@@ -1,15 +1,9 @@
-// Package detect compares this library with the one whose place it takes,
-// github.com/hashicorp/memberlist, in one process: whole clusters of both run
-// the same scenarios, with the same seeds and the library's own defaults, on
-// the same network in memory and a virtual clock. It has tests only.
+// Package detect compares this library with github.com/hashicorp/memberlist v0.7.0. Whole clusters of
+// both run the same scenarios with the same seeds and their default settings, on a network in memory and
+// a virtual clock. The package has only tests. Each test prints a table, and fails if a figure misses its target.
 //
-//	go test .                    the small scenarios, with their targets asserted
-//	go test . -full -timeout 5h  everything, and the tables of docs/detection.md
-//	go test . -full -run Crash   one table; -seeds 5 makes five runs of each row
-//	go test . -full -run Interval -c 16 -d 16384 -i 64,4096
-//	                             part of the grid of the Lifeguard experiments
-//	go test . -system ours       without the incumbent; also: incumbent, mixed, tolerance
+//	go test .                          small clusters and few seeds, as in CI
+//	go test . -full -v -run Partition  the sizes of docs/measurements.md; -seeds 50 makes more runs
 //
-// The scenarios are those of internal/sim/detect_test.go,
-// which runs the core alone and can therefore repeat them more often.
+// internal/sim runs most of these scenarios with the core alone, and can therefore repeat them more often.
 package detect

@@ -19,8 +19,8 @@ type member interface {
 	Shutdown() error
 }
 
-// hooks are what a member reports, on whatever goroutine its library uses. The
-// State of a node that fails or leaves is not told: the incumbent does not.
+// hooks are what a member reports, on any goroutine of its library. left does not say
+// whether the member has failed, because v0.7.0 does not tell.
 type hooks struct {
 	joined, left func(name string)
 	updated      func(name string, meta []byte)
@@ -28,8 +28,8 @@ type hooks struct {
 	traffic
 }
 
-// traffic is what a scenario does with messages of the program and with packets. What is
-// nil does nothing.
+// traffic is what a scenario does with messages of the program and with packets. Each
+// function may be nil.
 type traffic struct {
 	received   func(msg []byte)
 	broadcasts func(overhead, limit int) [][]byte
@@ -40,25 +40,22 @@ type traffic struct {
 // system is a way to configure the members of a cluster.
 type system struct {
 	name   string
-	create func(i int, name string, transport *memberlisttest.Transport, h hooks) (member, error)
+	create func(name string, transport *memberlisttest.Transport, h hooks) (member, error)
 }
 
 var (
-	incumbent = &system{"incumbent", createIncumbent}
-	current   = &system{"ours", createOurs(func(*ours.Config) {})}
-	tolerant  = &system{"ours, PauseTolerance 1.5 s", createOurs(func(c *ours.Config) { c.PauseTolerance = 1500 * time.Millisecond })}
-	mixed     = &system{"half and half", func(i int, name string, t *memberlisttest.Transport, h hooks) (member, error) {
-		if i%2 == 0 {
-			return createIncumbent(i, name, t, h)
-		}
-		return current.create(i, name, t, h)
-	}}
+	incumbent = &system{"v0.7.0", createIncumbent}
+	current   = &system{"this library", createOurs(func(*ours.Config) {})}
+	tolerant  = &system{"PauseTolerance 1.5 s", createOurs(func(c *ours.Config) { c.PauseTolerance = 1500 * time.Millisecond })}
+
+	// wired has the wires that are the default on sockets. On other transports they must be set.
+	wired = &system{"with wires", createOurs(func(c *ours.Config) { c.Wires = 2 })}
 )
 
 var quiet = log.New(io.Discard, "", 0)
 
-func createOurs(change func(*ours.Config)) func(int, string, *memberlisttest.Transport, hooks) (member, error) {
-	return func(_ int, name string, t *memberlisttest.Transport, h hooks) (member, error) {
+func createOurs(change func(*ours.Config)) func(string, *memberlisttest.Transport, hooks) (member, error) {
+	return func(name string, t *memberlisttest.Transport, h hooks) (member, error) {
 		c := ours.DefaultLANConfig()
 		c.Name, c.Transport, c.Logger = name, &hookedTransport{t, h.write}, quiet
 		c.Events, c.Delegate, c.DisableTcpPings = ourEvents{h}, delegate{h}, h.noStreams
@@ -71,7 +68,7 @@ func createOurs(change func(*ours.Config)) func(int, string, *memberlisttest.Tra
 	}
 }
 
-func createIncumbent(_ int, name string, t *memberlisttest.Transport, h hooks) (member, error) {
+func createIncumbent(name string, t *memberlisttest.Transport, h hooks) (member, error) {
 	c := theirs.DefaultLANConfig()
 	c.Name, c.Transport, c.Logger = name, theirnet.Adapt(&hookedTransport{t, h.write}), quiet
 	c.Events, c.Delegate, c.DisableTcpPings = theirEvents{h}, delegate{h}, h.noStreams

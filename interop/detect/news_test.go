@@ -7,16 +7,10 @@ import (
 	"time"
 )
 
-// update gives each of the chosen nodes new metadata at the same moment, and
-// follows who knows of it: the moments at which 99 % and all of the pairs knew.
-type update struct {
-	most, all time.Duration
-	ok        bool
-	unknown   int // pairs that did not know when the limit was over
-	load      load
-}
-
-func spread(c *cluster, chosen []*node, limit time.Duration) (u update) {
+// spread gives each of the chosen nodes new metadata at the same moment. It returns when all nodes
+// knew of all, how many pairs of nodes did not within the limit, and the load of the first ten seconds.
+func spread(c *cluster, chosen []*node, limit time.Duration) (took time.Duration, unknown int, l load) {
+	took = never
 	n := len(c.nodes)
 	want := len(chosen) * (n - 1)
 	fresh := map[*node]string{}
@@ -34,11 +28,8 @@ func spread(c *cluster, chosen []*node, limit time.Duration) (u update) {
 			return
 		}
 		known[pair] = true
-		if len(known) == (want*99+99)/100 {
-			u.most = time.Since(start)
-		}
 		if len(known) == want {
-			u.all, u.ok = time.Since(start), true
+			took = time.Since(start)
 			close(done)
 		}
 	}
@@ -54,109 +45,34 @@ func spread(c *cluster, chosen []*node, limit time.Duration) (u update) {
 	}
 	c.mu.Lock()
 	c.onMeta = nil
-	u.unknown = want - len(known)
+	unknown = want - len(known)
 	c.mu.Unlock()
 	updates.Wait()
-	if !u.ok {
-		u.all = limit
-	}
-	time.Sleep(time.Until(start.Add(10 * time.Second))) // until nobody passes it on any more
-	u.load = load()
-	return u
+	time.Sleep(time.Until(start.Add(10 * time.Second))) // until the gossip has ended
+	return took, unknown, load()
 }
 
-// TestUpdate has one member of a big cluster change its metadata. Each cluster
-// does so several times, between periodic push/pulls or not, as it comes.
-func TestUpdate(t *testing.T) {
-	n, times := 64, sized(3, 10)
-	if *full {
-		n = 256
-	}
-	tb := newTable(t, "members", "system", "updates", "99 % know p50", "p99", "all know p50", "p99", "not all within 20 s", costHead)
-	usual := []int{n}
-	if *full {
-		usual = append(usual, 1000)
-	}
-	for _, n := range numbers(t, *sizes, usual...) {
-		for _, sys := range systems(incumbent, current, mixed) {
-			if n == 1000 && sys == mixed || !*full && sys == mixed {
-				continue
-			}
-			runs := pick(1, 4)
-			if n == 1000 {
-				runs, times = 2, 20
-			}
-			var most, all []time.Duration
-			var loads []load
-			missed := 0
-			for _, us := range each(t, runs, func(t *testing.T, seed uint64) (us []update) {
-				run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
-					c.startAll()
-					for range times {
-						us = append(us, spread(c, []*node{c.nodes[c.rng.IntN(n)]}, 20*time.Second))
-						time.Sleep(time.Duration(c.rng.Int64N(int64(time.Second))))
-					}
-				})
-				return us
-			}) {
-				for _, u := range us {
-					loads = append(loads, u.load)
-					if u.unknown > (n-1)/100 {
-						u.most = 20 * time.Second
-					}
-					if !u.ok {
-						missed++
-					}
-					most, all = append(most, u.most), append(all, u.all)
-				}
-			}
-			l := meanLoad(loads)
-			tb.row(count(n), sys.name, count(len(all)), secs(quantile(most, 0.5)), secs(quantile(most, 0.99)), secs(quantile(all, 0.5)), secs(quantile(all, 0.99)),
-				count(missed), tb.cost(count(n), sys, l))
-			if sys == current && (quantile(most, 0.99) > 50*time.Millisecond || quantile(all, 0.99) > 400*time.Millisecond) {
-				t.Errorf("%d members: 99 %% after %v, all after %v", n, quantile(most, 0.99), quantile(all, 0.99))
-			}
-		}
-	}
-	tb.print()
-}
-
-// TestManyUpdates lets 100 of 128 members change their metadata at once, or in
-// the ordinary run 50 of 64.
+// TestManyUpdates lets most members change their metadata at once.
 func TestManyUpdates(t *testing.T) {
-	n := sized(64, 128)
-	chosen := n * 100 / 128
-	tb := newTable(t, "system", "runs", "all know all p50", "p99", "unknown after 10 s, of all pairs", costHead)
-	for _, sys := range systems(incumbent, current, mixed) {
-		if !*full && sys == mixed {
-			continue
-		}
-		runs := pick(1, 20)
-		var all []time.Duration
-		var loads []load
-		unknown := 0
-		for _, u := range each(t, runs, func(t *testing.T, seed uint64) (u update) {
-			run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
-				c.startAll()
-				u = spread(c, c.nodes[:chosen], 10*time.Second)
-			})
-			return u
-		}) {
-			all, loads, unknown = append(all, u.all), append(loads, u.load), unknown+u.unknown
-		}
-		l := meanLoad(loads)
-		share := float64(unknown) / float64(runs*chosen*(n-1))
-		p50, p99 := quantile(all, 0.5), quantile(all, 0.99)
-		took := func(d time.Duration) string {
-			if d >= 10*time.Second {
-				return "> 10 s"
-			}
-			return secs(d)
-		}
-		tb.row(sys.name, count(runs), took(p50), took(p99), fmt.Sprintf("%.2f %%", 100*share), tb.cost(count(n), sys, l))
-		if sys == current && (unknown > 0 || p50 > time.Second || p99 > 3*time.Second) {
-			t.Errorf("%d updates: p50 %v, p99 %v, %d unknown", chosen, p50, p99, unknown)
-		}
+	n, chosen := sized(64, 128), sized(50, 100)
+	type result struct {
+		outcome
+		unknown int
 	}
-	tb.print()
+	us, them := both(t, options{nodes: n}, runs(1, 3), func(c *cluster, r *result) {
+		c.startAll()
+		took, unknown, l := spread(c, c.nodes[:chosen], 10*time.Second)
+		r.took, r.unknown, r.loads = append(r.took, took), r.unknown+unknown, append(r.loads, l)
+	})
+	share := func(r result) string {
+		return fmt.Sprintf("%.2f %%", 100*float64(r.unknown)/float64(len(r.took)*chosen*(n-1)))
+	}
+	what := fmt.Sprintf("%d of %d update at once", chosen, n)
+	sideBySide(t)
+	row(t, what+": all know all within 10 s", us.took, them.took)
+	row(t, what+": unknown after 10 s", share(us), share(them))
+	compareTraffic(t, what, us.loads, them.loads)
+	if us.took.median() > time.Second || us.took.most() > 3*time.Second {
+		t.Errorf("%s: the target is 1s (3s)", what)
+	}
 }

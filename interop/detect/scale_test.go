@@ -2,7 +2,6 @@ package detect
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -12,60 +11,41 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// TestScale makes the table "Beside v0.7.0" of docs/scale.md: one cluster of each library goes through
-// the scenarios of internal/sim/scale_test.go, one after the other.
+// TestScale takes one cluster of each library through the scenarios of internal/sim/scale_test.go.
 func TestScale(t *testing.T) {
-	for _, n := range numbers(t, *sizes, sized(40, 500)) {
-		head, results := []string{fmt.Sprintf("%d members", n)}, map[*system]figures{}
-		all := systems(incumbent, wired)
-		for _, sys := range all {
-			head = append(head, sys.name)
-			run(t, options{sys: sys, nodes: n, seed: 1}, func(c *cluster) { results[sys] = scenarios(c) })
-		}
-		tb := newTable(t, head...)
-		for i, f := range results[all[0]] {
-			cells := []string{f.what}
-			for _, sys := range all {
-				cells = append(cells, results[sys][i].String())
-			}
-			tb.row(cells...)
-		}
-		tb.print()
-		for _, f := range results[wired] {
-			if f.unfinished || f.value > f.target {
-				t.Errorf("%d members, %s: %s, target %v", n, f.what, f, f.target)
-			}
+	n := sized(40, 500)
+	var us, them figures
+	run(t, options{sys: wired, nodes: n, seed: 1}, func(c *cluster) { us = scenarios(c) })
+	run(t, options{sys: incumbent, nodes: n, seed: 1}, func(c *cluster) { them = scenarios(c) })
+	head(t, fmt.Sprint(n, " members"), current.name, incumbent.name)
+	for i, f := range us {
+		if row(t, f.what, f, them[i]); f.value > f.target {
+			t.Errorf("%s: the target is %v", f.what, f.target)
 		}
 	}
 }
 
 // figure is one result of a scenario.
 type figure struct {
-	what       string
-	value      float64
-	unfinished bool    // the scenario has ended after value seconds
-	target     float64 // the most for this library
+	what   string
+	value  float64
+	target float64 // the most for this library
 }
 
 func (f figure) String() string {
-	text := fmt.Sprintf("%.3g", f.value)
-	if f.value >= 1000 {
-		text = fmt.Sprintf("%.0f", f.value)
+	switch {
+	case f.value == never.Seconds():
+		return "never"
+	case f.value >= 1000:
+		return fmt.Sprintf("%.0f", f.value)
 	}
-	if f.unfinished {
-		return "> " + text
-	}
-	return text
+	return fmt.Sprintf("%.3g", f.value)
 }
 
 type figures []figure
 
 func (fs *figures) add(what string, value, target float64) {
-	*fs = append(*fs, figure{what: what, value: value, target: target})
-}
-
-func (fs *figures) addTime(what string, took time.Duration, ok bool, target float64) {
-	*fs = append(*fs, figure{what, took.Seconds(), !ok, target})
+	*fs = append(*fs, figure{what, value, target})
 }
 
 // scenarios begins with a cluster whose members do not run yet.
@@ -86,8 +66,8 @@ func scenarios(c *cluster) (fs figures) {
 	}
 
 	last := massStart(c, startTime)
-	took, ok := c.untilAgreed(last, limit)
-	fs.addTime(fmt.Sprintf("all start within %v s: all know all after the last start, s", startTime.Seconds()), took, ok, 5)
+	took := c.untilAgreed(last, limit)
+	fs.add(fmt.Sprintf("all start within %v s: all know all after the last start, s", startTime.Seconds()), took.Seconds(), 5)
 	busiest := uint64(0)
 	for _, seed := range c.nodes[:massSeeds] {
 		s := c.network.StatsFrom(seed.name)
@@ -102,8 +82,8 @@ func scenarios(c *cluster) (fs figures) {
 	fs.add("idle: packets, bytes a second", idle.bytes, 130)
 	fs.add("idle: streams, bytes a second", idle.streamBytes, 10)
 
-	u := spread(c, []*node{next()}, limit)
-	fs.addTime("one update known to all, s", u.all, u.ok, 0.4)
+	took, _, _ = spread(c, []*node{next()}, limit)
+	fs.add("one update known to all, s", took.Seconds(), 0.4)
 
 	c.mu.Lock()
 	newcomer := c.add()
@@ -111,15 +91,15 @@ func scenarios(c *cluster) (fs figures) {
 	began := time.Now()
 	c.start(newcomer, false)
 	c.join(newcomer, next())
-	took, ok = c.untilAgreed(began, limit)
-	fs.addTime("one join known to all, s", took, ok, 0.4)
+	took = c.untilAgreed(began, limit)
+	fs.add("one join known to all, s", took.Seconds(), 0.4)
 	time.Sleep(rest)
 
 	began = time.Now()
 	c.crash(newcomer)
 	c.network.Cut(memberlisttest.Any, newcomer.name)
-	took, ok = c.untilAgreed(began, limit)
-	fs.addTime("one silent host known to all, s", took, ok, 15)
+	took = c.untilAgreed(began, limit)
+	fs.add("one silent host known to all, s", took.Seconds(), 15)
 	time.Sleep(2 * rest)
 
 	var victims []*node
@@ -141,8 +121,8 @@ func scenarios(c *cluster) (fs figures) {
 		joins.Go(func() { c.join(x, via) })
 	}
 	c.until(limit, func() bool { return news.unfinished() == 0 })
-	took, ok = news.quantile(1)
-	fs.addTime("1 % are killed, and back after 5 s with new metadata: all know all after, s", took, ok, 1)
+	took = news.quantile(1)
+	fs.add("1 % are killed, and back after 5 s with new metadata: all know all after, s", took.Seconds(), 1)
 	l := sent()
 	fs.add("from the kill until then, KB a second", (l.bytes+l.streamBytes)/1000, 12)
 	joins.Wait()
@@ -157,8 +137,8 @@ func scenarios(c *cluster) (fs figures) {
 	}
 	l = sent()
 	c.until(10*time.Second, func() bool { return news.unfinished() == 0 })
-	took, ok = news.quantile(0.5)
-	fs.addTime("100 changes a second, one of each member: all know one after, s (median)", took, ok, 2)
+	took = news.quantile(0.5)
+	fs.add("100 changes a second, one of each member: all know one after, s (median)", took.Seconds(), 2)
 	fs.add("of these, not known to all 10 s after the last, %", 100*float64(news.unfinished())/float64(n), 0)
 	fs.add("meanwhile, KB a second", (l.bytes+l.streamBytes)/1000, 100)
 	fs.add("meanwhile, packets a second", l.packets, 400)
@@ -207,7 +187,7 @@ type change struct {
 	known map[*node]bool
 }
 
-// follow replaces the last changes of a cluster in which that number of members run.
+// follow begins to follow changes, and ends the last call's. members is the number of running members.
 func follow(c *cluster, members int) *changes {
 	cs := &changes{c: c, of: map[*node]*change{}}
 	c.mu.Lock()
@@ -236,18 +216,13 @@ func (cs *changes) unfinished() int {
 	return len(cs.of) - len(cs.took)
 }
 
-// quantile returns in which time the share q of the changes was known to all. If too few are, it returns
-// false and the least that this time can be.
-func (cs *changes) quantile(q float64) (time.Duration, bool) {
+// quantile returns in which time the share q of the changes was known to all, or never.
+func (cs *changes) quantile(q float64) time.Duration {
 	cs.c.mu.Lock()
 	defer cs.c.mu.Unlock()
+	slices.Sort(cs.took)
 	if i := min(len(cs.of)-1, int(q*float64(len(cs.of)))); i < len(cs.took) {
-		slices.Sort(cs.took)
-		return cs.took[i], true
+		return cs.took[i]
 	}
-	youngest := time.Duration(math.MaxInt64)
-	for _, ch := range cs.of {
-		youngest = min(youngest, time.Since(ch.began))
-	}
-	return youngest, false
+	return never
 }

@@ -1,7 +1,6 @@
 package detect
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -9,45 +8,30 @@ import (
 )
 
 // TestSilence has nodes that hear little or nothing, and must tell whether the others are
-// gone or the fault is their own. No result may be much worse than the incumbent's.
+// gone or the fault is their own. No result may be much worse than that of v0.7.0.
 func TestSilence(t *testing.T) {
-	tb := newTable(t, "scenario", "members", "system", "runs", "result, median", "worst", costHead)
+	sideBySide(t)
 	for _, tt := range []struct {
 		what  string
-		sizes []int
-		slack time.Duration // by how much the result may exceed the incumbent's worst; single runs vary by seconds
+		slack time.Duration // by how much the result may exceed the worst of v0.7.0; single runs vary by seconds
 		run   func(c *cluster) time.Duration
 	}{
-		{"crash of one, all UDP dropped, until all know", []int{5, 10, 32}, 5 * time.Second, crashWithoutUDP},
-		{"all others crash, until the last one knows", []int{3, 10}, 2 * time.Second, func(c *cluster) time.Duration { return lastOne(c, 0) }},
-		{"the same with a stray packet every 9 s", []int{10}, 5 * time.Second, func(c *cluster) time.Duration { return lastOne(c, 9*time.Second) }},
-		{"one is blocked for three minutes, members that it declares dead", []int{10, 32}, 0, blocked},
+		{"crash of one, all UDP dropped, until all know", 5 * time.Second, crashWithoutUDP},
+		{"all others crash, until the last one knows", 2 * time.Second, func(c *cluster) time.Duration { return lastOne(c, 0) }},
+		{"the same with a stray packet every 9 s", 5 * time.Second, func(c *cluster) time.Duration { return lastOne(c, 9*time.Second) }},
+		{"one is blocked for three minutes, members that it declares dead", 0, blocked},
 	} {
-		for _, n := range tt.sizes {
-			if !*full && n != 10 {
-				continue
-			}
-			var reference time.Duration
-			for _, sys := range systems(incumbent, current) {
-				results := each(t, pick(3, 5), func(t *testing.T, seed uint64) (r time.Duration) {
-					run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
-						c.startAll()
-						defer tb.measure(c, time.Minute)()
-						r = tt.run(c)
-					})
-					return r
-				})
-				p50, most := quantile(results, 0.5), quantile(results, 1)
-				tb.row(tt.what, count(n), sys.name, count(len(results)), fmt.Sprint(p50), fmt.Sprint(most), tb.cost(tt.what+", "+count(n), sys, tb.measured()))
-				if sys == incumbent {
-					reference = most
-				} else if reference > 0 && most > reference+tt.slack {
-					t.Errorf("%s, %d members: %v, the incumbent %v", tt.what, n, most, reference)
-				}
-			}
+		us, them := both(t, options{nodes: 10}, runs(3, 5), func(c *cluster, r *outcome) {
+			c.startAll()
+			defer c.measure(&r.loads, time.Minute)()
+			r.took = append(r.took, tt.run(c))
+		})
+		row(t, tt.what, us.took, them.took)
+		compareTraffic(t, tt.what, us.loads, them.loads)
+		if theirs := them.took.most(); theirs > 0 && us.took.most() > theirs+tt.slack {
+			t.Errorf("%s: worse than v0.7.0", tt.what)
 		}
 	}
-	tb.print()
 }
 
 // crashWithoutUDP returns how long it takes until all know of a crash.
@@ -56,8 +40,7 @@ func crashWithoutUDP(c *cluster) time.Duration {
 	time.Sleep(30 * time.Second)
 	start := time.Now()
 	c.crash(c.nodes[1])
-	took, _ := c.untilAgreed(start, 10*time.Minute)
-	return took.Round(time.Second / 10)
+	return c.untilAgreed(start, 10*time.Minute)
 }
 
 // lastOne returns how long the last of all members takes to know that the others have
@@ -78,8 +61,7 @@ func lastOne(c *cluster, every time.Duration) time.Duration {
 			}
 		}()
 	}
-	took, _ := c.untilAgreed(start, 10*time.Minute)
-	return took.Round(time.Second / 10)
+	return c.untilAgreed(start, 10*time.Minute)
 }
 
 // blocked returns how many others a node declares dead whose packets wait for three

@@ -5,160 +5,131 @@ import (
 	"fmt"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 )
 
 var (
-	full       = flag.Bool("full", false, "run the scenarios in full and print their tables")
-	gridC      = flag.String("c", "", "numbers of anomalous members in the Lifeguard experiments, comma-separated; empty means as many as the tables say")
-	gridD      = flag.String("d", "", "lengths of their anomalies in milliseconds")
-	gridI      = flag.String("i", "", "pauses between these in milliseconds")
-	outageFlag = flag.Duration("outage", 0, "only partitions of this length: 10s, 1m, 10m or 24h")
-	only       = flag.String("system", "", "comma-separated systems to run: incumbent, ours, tolerance, mixed; empty means those of each table")
-	seeds      = flag.Int("seeds", 0, "runs of each scenario, with the seeds from 0 up; 0 means as many as each table says")
-	parallel   = flag.Int("clusters", 1, "clusters that run at the same time")
+	full  = flag.Bool("full", false, "run the scenarios at the sizes of docs/measurements.md")
+	seeds = flag.Int("seeds", 0, "runs of each scenario, with the seeds from 0 up; 0 lets each test choose")
 )
 
-// TestMain lets garbage lie for longer, because the incumbent makes a new compressor for each
-// packet. That saves a third of the time. The full run has clusters that need the memory.
+// TestMain makes garbage collections rare, because v0.7.0 makes a new compressor for each packet.
+// That saves a third of the time.
 func TestMain(m *testing.M) {
-	if flag.Parse(); !*full {
-		debug.SetGCPercent(800)
-	}
+	debug.SetGCPercent(800)
+	debug.SetMemoryLimit(4e9)
 	m.Run()
 }
 
-// pick is few in the ordinary run, and many, or -seeds, in the full one.
-func pick(few, many int) int {
-	switch {
-	case *seeds > 0:
-		return *seeds
-	case *full:
-		return many
-	}
-	return few
-}
-
-// sized is few members in the ordinary run, and many in the full one.
-func sized(few, many int) int {
+// sized returns small in the ordinary run, and large with -full.
+func sized[T any](small, large T) T {
 	if *full {
-		return many
+		return large
 	}
-	return few
+	return small
 }
 
-// numbers is what a flag says, or the default when it says nothing.
-func numbers(t *testing.T, list string, otherwise ...int) (ns []int) {
-	if list == "" {
-		return otherwise
+// runs is sized for a number of runs, which -seeds overrides.
+func runs(few, many int) int {
+	if *seeds > 0 {
+		return *seeds
 	}
-	for _, word := range strings.Split(list, ",") {
-		n, err := strconv.Atoi(word)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ns = append(ns, n)
-	}
-	return ns
+	return sized(few, many)
 }
 
-// systems narrows the choice of a table down to what -system says.
-func systems(choice ...*system) []*system {
-	if *only == "" {
-		return choice
+// repeat calls play with a new cluster for each seed from 0 up. All calls add to one result.
+func repeat[R any](t *testing.T, sys *system, o options, runs int, play func(*cluster, *R)) (result R) {
+	for seed := range uint64(runs) {
+		o.sys, o.seed = sys, seed
+		run(t, o, func(c *cluster) { play(c, &result) })
 	}
-	short := map[string]*system{"incumbent": incumbent, "ours": current, "tolerance": tolerant, "mixed": mixed}
-	var picked []*system
-	for _, name := range strings.Split(*only, ",") {
-		if s := short[name]; slices.Contains(choice, s) {
-			picked = append(picked, s)
-		} else if s == current && slices.Contains(choice, wired) {
-			picked = append(picked, wired)
-		}
-	}
-	return picked
+	return result
 }
 
-// each runs f for every seed, some at the same time, and returns the results in
-// the order of the seeds.
-func each[T any](t *testing.T, runs int, f func(t *testing.T, seed uint64) T) []T {
-	t.Helper()
-	results := make([]T, runs)
-	slots := make(chan struct{}, max(1, *parallel))
-	var all sync.WaitGroup
-	for i := range runs {
-		slots <- struct{}{}
-		all.Go(func() {
-			defer func() { <-slots }()
-			results[i] = f(t, uint64(i))
-		})
-	}
-	all.Wait()
-	return results
+// both calls repeat for this library and for v0.7.0.
+func both[R any](t *testing.T, o options, runs int, play func(*cluster, *R)) (us, them R) {
+	return repeat(t, current, o, runs, play), repeat(t, incumbent, o, runs, play)
 }
 
-// table prints rows of Markdown. Tests log them, so that -v shows them.
-type table struct {
-	t *testing.T
-	b strings.Builder
-
-	reference map[string]load // the incumbent's, by scenario
-	mu        sync.Mutex      // guards loads while clusters run
-	loads     []load          // see measure
+// head begins a table in Markdown, which -v shows.
+func head(t *testing.T, cells ...any) {
+	row(t, cells...)
+	fmt.Fprintf(t.Output(), "|---|%s\n", strings.Repeat("--:|", len(cells)-1))
 }
 
-func newTable(t *testing.T, head ...string) *table {
-	tb := &table{t: t, reference: map[string]load{}}
-	tb.row(head...)
-	tb.row(slices.Repeat([]string{"---"}, len(head))...)
-	return tb
+// sideBySide begins a table with a column for each library.
+func sideBySide(t *testing.T) { head(t, "", current.name, incumbent.name) }
+
+func row(t *testing.T, cells ...any) {
+	fmt.Fprintf(t.Output(), strings.Repeat("| %v ", len(cells))+"|\n", cells...)
 }
 
-func (tb *table) row(cells ...string) {
-	fmt.Fprintf(&tb.b, "| %s |\n", strings.Join(cells, " | "))
-	if *full && tb.t != nil {
-		// A table can take long: its rows show as they come.
-		fmt.Printf("| %s |\n", strings.Join(cells, " | "))
-	}
-}
+// pair puts two figures into one cell.
+func pair(a, b any) string { return fmt.Sprint(a, " / ", b) }
 
-func (tb *table) print() { tb.t.Logf("\n%s", tb.b.String()) }
+// never is the time of something that has not happened when the scenario ends.
+const never = 1000 * time.Hour
 
-// quantile sorts d.
-func quantile(d []time.Duration, q float64) time.Duration {
+// times are the results of several runs.
+type times []time.Duration
+
+func (d times) median() time.Duration {
 	if len(d) == 0 {
-		return 0
+		return never
 	}
-	slices.Sort(d)
-	return d[min(len(d)-1, int(q*float64(len(d))))]
+	return slices.Sorted(slices.Values(d))[len(d)/2]
+}
+
+func (d times) most() time.Duration { return slices.Max(d) }
+
+// String returns the median, and in brackets the longest time.
+func (d times) String() string {
+	if len(d) == 1 || d.median() == never {
+		return secs(d.median())
+	}
+	return fmt.Sprintf("%s (%s)", secs(d.median()), secs(d.most()))
 }
 
 func secs(d time.Duration) string {
-	if d < 100*time.Millisecond {
+	switch {
+	case d == never:
+		return "never"
+	case d < 100*time.Millisecond:
 		return fmt.Sprintf("%.3f s", d.Seconds())
+	case d < 10*time.Second:
+		return fmt.Sprintf("%.2f s", d.Seconds())
 	}
-	return fmt.Sprintf("%.2f s", d.Seconds())
+	return fmt.Sprintf("%.1f s", d.Seconds())
 }
 
-func count(n int) string { return fmt.Sprint(n) }
+// loads are the traffic of several runs.
+type loads []load
 
-// ratio is a in units of b.
-func ratio(a, b float64) string {
-	if b == 0 {
-		return "-"
-	}
-	return fmt.Sprintf("%.2f×", a/b)
-}
-
-func meanLoad(loads []load) (m load) {
-	for _, l := range loads {
-		m.packets += l.packets / float64(len(loads))
-		m.bytes += l.bytes / float64(len(loads))
-		m.streamBytes += l.streamBytes / float64(len(loads))
+func (ls loads) mean() (m load) {
+	for _, l := range ls {
+		m.packets += l.packets / float64(len(ls))
+		m.bytes += l.bytes / float64(len(ls))
+		m.streamBytes += l.streamBytes / float64(len(ls))
 	}
 	return m
+}
+
+func (ls loads) String() string {
+	return fmt.Sprintf("%.1f packets, %.0f bytes", ls.mean().packets, ls.mean().bytes)
+}
+
+const (
+	mostPackets = 1.5 // that this library may send for each packet of v0.7.0 (X49)
+	noise       = 0.1 // is added in the ordinary run, which compares single short runs
+)
+
+// compareTraffic prints a row, and fails the test if this library has sent too many packets.
+func compareTraffic(t *testing.T, what string, us, them loads) {
+	t.Helper()
+	row(t, what+": traffic", us, them)
+	if most := mostPackets + sized(noise, 0); us.mean().packets > most*them.mean().packets {
+		t.Errorf("%s: more than %.1f times the packets of v0.7.0", what, most)
+	}
 }

@@ -1,7 +1,6 @@
 package detect
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 	"github.com/swimguard/memberlist/tlstransport"
 )
 
-// over returns ours on a transport, for one run.
+// over returns this library on a transport, for one run.
 func over(transport string, wires int) *system {
 	var authority *hubtest.Authority
 	return &system{transport, createOurs(func(c *ours.Config) {
@@ -33,45 +32,46 @@ func over(transport string, wires int) *system {
 	})}
 }
 
-// TestDetectionOverTLSAndQUIC makes the table of docs/transports.md. One cluster loses a fifth
-// of its packets for a minute. In another, processes are killed and hosts lose power in turn.
+// TestDetectionOverTLSAndQUIC has two clusters for each transport. One loses a fifth of its packets
+// for a minute. In the other, processes are killed and hosts lose power in turn.
 func TestDetectionOverTLSAndQUIC(t *testing.T) {
 	const n, failures = 30, 6
-	tb := newTable(t, "transport", "wires", "killed", "power lost", "false deaths", "idle, bytes/node·s")
 	for _, wires := range []int{-1, 2}[:sized(1, 2)] {
 		var udp time.Duration
 		for _, transport := range []string{"UDP", "TLS", "plain TCP", "QUIC"} {
-			var took [2][]time.Duration // killed, power lost
+			var took [2]times // killed, power lost
 			var sum time.Duration
-			var idle []load
-			deaths := 0
-			for seed := range uint64(pick(1, 5)) {
+			var r outcome
+			for seed := range uint64(runs(1, 3)) {
 				run(t, options{sys: over(transport, wires), nodes: n, seed: seed}, func(c *cluster) {
 					c.startAll()
-					deaths += c.loseAFifth(transport == "TLS" || transport == "plain TCP")
-					load := c.load(n)
-					time.Sleep(30 * time.Second)
-					idle = append(idle, load())
+					r.deaths += c.loseAFifth(transport == "TLS" || transport == "plain TCP")
+					c.measure(&r.loads, 30*time.Second)()
 				})
 				run(t, options{sys: over(transport, wires), nodes: n, seed: seed}, func(c *cluster) {
 					c.startAll()
+					c.countDeaths(&r)
 					for i, victim := range c.rng.Perm(n)[:failures] {
-						r := c.stop(c.nodes[victim], i%2 == 1)
-						took[i%2], sum, deaths = append(took[i%2], r.took), sum+r.took, deaths+r.false
+						d := c.stop(c.nodes[victim], i%2 == 1)
+						took[i%2], sum = append(took[i%2], d), sum+d
 					}
 				})
 			}
-			l := meanLoad(idle)
-			tb.row(transport, count(wires), secs(quantile(took[0], 0.5)), secs(quantile(took[1], 0.5)), count(deaths), fmt.Sprintf("%.0f", l.bytes+l.streamBytes))
+			if l := r.loads.mean(); wires < 0 {
+				head(t, "", "process killed", "host loses power", "false deaths with 20 % loss", "idle, bytes a second")
+				row(t, transport, secs(took[0].median()), secs(took[1].median()), r.deaths, int(l.bytes+l.streamBytes))
+			} else {
+				head(t, "", "process killed, with wires")
+				row(t, transport, secs(took[0].median()))
+			}
 			if transport == "UDP" {
 				udp = sum
 			}
-			if deaths > 0 || wires < 0 && sum > udp*12/10 {
-				t.Errorf("%s: %d false deaths; all failures took %v, and %v with UDP", transport, deaths, sum, udp)
+			if r.deaths > 0 || wires < 0 && sum > udp*12/10 {
+				t.Errorf("%s: %d false deaths; all failures took %v, and %v with UDP", transport, r.deaths, sum, udp)
 			}
 		}
 	}
-	tb.print()
 }
 
 // loseAFifth loses packets for a minute, and counts the leave events. Streams lose nothing in this
@@ -101,15 +101,9 @@ func (c *cluster) loseAFifth(tcp bool) (deaths int) {
 	return deaths
 }
 
-// stop kills a process. If its host loses power, the ends of its connections never arrive.
-func (c *cluster) stop(n *node, powerLost bool) (r crashed) {
+// stop kills a process, and returns how soon all know. If its host loses power, the ends of its connections never arrive.
+func (c *cluster) stop(n *node, powerLost bool) time.Duration {
 	time.Sleep(time.Duration(c.rng.Int64N(int64(probeInterval))))
-	c.watch(func(e event) {
-		if !e.join && e.about.up {
-			r.false++
-		}
-	})
-	defer c.watch(nil)
 	if powerLost {
 		c.network.Cut(n.name, memberlisttest.Any)
 	}
@@ -119,6 +113,5 @@ func (c *cluster) stop(n *node, powerLost bool) (r crashed) {
 	start := time.Now()
 	n.link.Shutdown()
 	n.m.Shutdown()
-	r.took, r.ok = c.untilAgreed(start, 3*time.Minute)
-	return r
+	return c.untilAgreed(start, 3*time.Minute)
 }

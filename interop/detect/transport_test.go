@@ -27,7 +27,7 @@ var transportKinds = []transportKind{
 		time.Sleep(200 * time.Millisecond)
 		return nil
 	}},
-	{name: "blocks for 5 s, once in 100 packets and for who is gone", write: func(c *cluster, draw func(int) int, to string) error {
+	{name: "blocks for 5 s, for one packet in 100 and for members that are gone", write: func(c *cluster, draw func(int) int, to string) error {
 		if c.gone(to) || draw(100) == 0 {
 			time.Sleep(5 * time.Second)
 			return errWrite
@@ -40,10 +40,10 @@ var transportKinds = []transportKind{
 		}
 		return nil
 	}},
-	{name: "delays each packet by up to 200 ms, so that they overtake each other", faults: memberlisttest.Faults{Latency: latency, Jitter: 200 * time.Millisecond}},
+	{name: "delays each packet by up to 200 ms", faults: memberlisttest.Faults{Latency: latency, Jitter: 200 * time.Millisecond}},
 }
 
-// gone reports whether nobody runs at addr.
+// gone reports whether no member runs at addr.
 func (c *cluster) gone(addr string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -55,117 +55,92 @@ func (c *cluster) gone(addr string) bool {
 	return true
 }
 
-// carried is how a cluster fared on a transport.
+// carried is how a cluster has fared on a transport, in all runs.
 type carried struct {
-	deaths  int           // of running members
-	found   time.Duration // until all knew of a crash
+	outcome               // its loads are those before the crash
 	lost    int           // deliveries of broadcasts that are missing
-	spread  time.Duration // until a member has got a broadcast, p50
+	spread  times         // until a member has got a broadcast
 	blocked time.Duration // the longest UpdateNode
-	packets float64       // per node and second, before the crash
 }
 
 // TestTransports has clusters on transports that are not like UDP. Pings over streams are
 // switched off, as in Grafana's dskit. Each member queues a broadcast every second, and passes
 // on those of others once.
 func TestTransports(t *testing.T) {
-	const n = 8
-	const seconds = 120                                 // members send more in the first seconds, until they know how slow the transport is
-	slack := time.Duration(sized(5, 1)) * probeInterval // one run says little about how long a crash takes
-	var most float64                                    // packets
-	tb := newTable(t, "transport", "system", "runs", "false deaths", "crash known to all, p50", "lost broadcasts", "a broadcast takes, p50", "longest UpdateNode", "packets/node·s")
+	slack := sized(5*probeInterval, probeInterval) // one run says little about how long a crash takes
+	var most float64                               // packets
+	head(t, "a transport that", "false deaths", "crash known to all", "lost broadcasts", "a broadcast takes", "longest `UpdateNode`", "packets a second")
 	for _, kind := range transportKinds {
-		results := map[*system]carried{}
-		for _, sys := range systems(incumbent, current) {
-			var sum carried
-			var found []time.Duration
-			runs := pick(1, 10)
-			for _, r := range each(t, runs, func(t *testing.T, seed uint64) carried { return carry(t, sys, kind, n, seconds, seed) }) {
-				sum.deaths += r.deaths
-				sum.lost += r.lost
-				sum.blocked = max(sum.blocked, r.blocked)
-				found = append(found, r.found)
-				sum.spread += r.spread / time.Duration(runs)
-				sum.packets += r.packets / float64(runs)
-			}
-			sum.found = quantile(found, 0.5)
-			results[sys] = sum
-			tb.row(kind.name, sys.name, count(runs), count(sum.deaths), secs(sum.found), fmt.Sprintf("%d of %d", sum.lost, runs*n*n*seconds),
-				secs(sum.spread), secs(sum.blocked), fmt.Sprintf("%.1f", sum.packets))
-		}
-		us, them := results[current], results[incumbent]
-		// On a slow transport the incumbent's packets vary from 7 to 13 with its false suspicions. So a single
+		us, them := both(t, options{nodes: 8}, runs(1, 10), kind.carry)
+		packets, theirs := us.loads.mean().packets, them.loads.mean().packets
+		row(t, kind.name, pair(us.deaths, them.deaths), pair(secs(us.took.median()), secs(them.took.median())), pair(us.lost, them.lost),
+			pair(secs(us.spread.median()), secs(them.spread.median())), pair(secs(us.blocked), secs(them.blocked)), fmt.Sprintf("%.1f / %.1f", packets, theirs))
+		// On a slow transport the packets of v0.7.0 vary from 7 to 13 with its false suspicions. So a single
 		// run is compared with its packets on the first transport.
 		if *full {
-			most = them.packets
+			most = theirs
 		} else if most == 0 {
-			most = (1 + 2*noise) * them.packets
+			most = (1 + 2*noise) * theirs
 		}
-		if *only == "" && (us.deaths > them.deaths || us.found > them.found+slack || us.lost > them.lost ||
-			us.blocked > them.blocked+probeInterval/4 || us.packets > most || *full && us.spread > them.spread) {
-			t.Errorf("a transport that %s: ours %+v, the incumbent %+v", kind.name, us, them)
+		if us.deaths > them.deaths || us.took.median() > them.took.median()+slack || us.lost > them.lost ||
+			us.blocked > them.blocked+probeInterval/4 || packets > most || *full && us.spread.median() > them.spread.median() {
+			t.Errorf("a transport that %s: worse than v0.7.0", kind.name)
 		}
 	}
-	tb.print()
 }
 
-func carry(t *testing.T, sys *system, kind transportKind, n, seconds int, seed uint64) (r carried) {
-	run(t, options{sys: sys, nodes: n, seed: seed}, func(c *cluster) {
-		var mu sync.Mutex // of what follows, and of the random numbers
-		broken := false
-		draw := func(k int) int { mu.Lock(); defer mu.Unlock(); return c.rng.IntN(k) }
-		relays := relayBroadcasts(c, func() broadcasts { return newQueue(sys, n, retransmits) }, traffic{
-			noStreams: true,
-			write: func(to string) error {
-				mu.Lock()
-				on := broken && kind.write != nil
-				mu.Unlock()
-				if on {
-					return kind.write(c, draw, to)
-				}
-				return nil
-			},
-		})
-		c.startAll()
-		mu.Lock()
-		broken = true
-		mu.Unlock()
-		if kind.faults != (memberlisttest.Faults{}) {
-			c.network.SetFaults(kind.faults)
-		}
-		c.watch(func(e event) {
-			if !e.join && e.about.up {
-				r.deaths++
+func (kind transportKind) carry(c *cluster, r *carried) {
+	const seconds = 120 // members send more in the first seconds, until they know how slow the transport is
+	n := len(c.nodes)
+	var mu sync.Mutex // guards broken, r.blocked and the random numbers
+	broken := false
+	draw := func(k int) int { mu.Lock(); defer mu.Unlock(); return c.rng.IntN(k) }
+	relays := relayBroadcasts(c, func() broadcasts { return newQueue(c.sys, n, retransmits) }, traffic{
+		noStreams: true,
+		write: func(to string) error {
+			mu.Lock()
+			on := broken && kind.write != nil
+			mu.Unlock()
+			if on {
+				return kind.write(c, draw, to)
 			}
-		})
-		load := c.load(n)
-		var calls sync.WaitGroup
-		for s := range seconds {
-			for _, at := range c.nodes {
-				relays.broadcast(at, s)
-			}
-			if s%10 == 0 {
-				at := c.nodes[s/10%n]
-				at.meta++
-				calls.Go(func() {
-					began := time.Now()
-					at.m.UpdateNode(time.Minute)
-					mu.Lock()
-					defer mu.Unlock()
-					r.blocked = max(r.blocked, time.Since(began))
-				})
-			}
-			time.Sleep(time.Second)
-		}
-		r.packets = load().packets
-		calls.Wait()
-		time.Sleep(30 * time.Second)
-		took := relays.deliveries()
-		r.lost, r.spread = n*(n-1)*seconds-len(took), quantile(took, 0.5)
-		c.crash(c.nodes[n-1])
-		r.found, _ = c.untilAgreed(time.Now(), 5*time.Minute)
+			return nil
+		},
 	})
-	return r
+	c.startAll()
+	mu.Lock()
+	broken = true
+	mu.Unlock()
+	if kind.faults != (memberlisttest.Faults{}) {
+		c.network.SetFaults(kind.faults)
+	}
+	c.countDeaths(&r.outcome)
+	load := c.load(n)
+	var calls sync.WaitGroup
+	for s := range seconds {
+		for _, at := range c.nodes {
+			relays.broadcast(at, s)
+		}
+		if s%10 == 0 {
+			at := c.nodes[s/10%n]
+			at.meta++
+			calls.Go(func() {
+				began := time.Now()
+				at.m.UpdateNode(time.Minute)
+				mu.Lock()
+				defer mu.Unlock()
+				r.blocked = max(r.blocked, time.Since(began))
+			})
+		}
+		time.Sleep(time.Second)
+	}
+	r.loads = append(r.loads, load())
+	calls.Wait()
+	time.Sleep(30 * time.Second)
+	took := relays.deliveries()
+	r.lost, r.spread = r.lost+n*(n-1)*seconds-len(took), append(r.spread, took...)
+	c.crash(c.nodes[n-1])
+	r.took = append(r.took, c.untilAgreed(time.Now(), 5*time.Minute))
 }
 
 // broadcasts is the TransmitLimitedQueue of either library.
