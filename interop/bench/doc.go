@@ -1,8 +1,6 @@
-// Package bench measures this module against hashicorp/memberlist v0.7.0: one
-// set of benchmarks, written against the API that both export, compiled twice.
-// The build tag incumbent chooses the other one. The command vs runs both
-// alternately and prints the ratios.
+// Package bench measures this library and hashicorp/memberlist v0.7.0. Its benchmarks use the API that both
+// export, and are compiled twice: the build tag incumbent chooses v0.7.0. The command vs runs both
+// programs alternately, and prints a table.
 //
-// It is a module of its own so that the incumbent never enters the module
-// graph of a program that uses ours.
+// It is a module of its own, so that v0.7.0 never enters the module graph of a user's program.
 package bench

@@ -18,8 +18,8 @@ import (
 
 // TestMain makes the test binary answer pings when a benchmark asks for that.
 func TestMain(m *testing.M) {
-	if role := os.Getenv(floodRole); role != "" {
-		if err := serveFlood(role, os.Stdin, os.Stdout); err != nil {
+	if os.Getenv(answersPings) != "" {
+		if err := serveFlood(os.Stdin, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -28,12 +28,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// floodRole is the variable that says who answers: a node, or nothing but a loop.
-const (
-	floodRole = "MEMBERLIST_BENCH_FLOOD"
-	floodNode = "node"
-	floodLoop = "loop"
-)
+// answersPings is the environment variable that makes the test binary run serveFlood.
+const answersPings = "MEMBERLIST_BENCH_FLOOD"
 
 // loopback is a configuration for a node on a port of its own.
 func loopback(name string, logs io.Writer) *Config {
@@ -44,26 +40,16 @@ func loopback(name string, logs io.Writer) *Config {
 	return c
 }
 
-// serveFlood answers pings, as a node in the default configuration or in a loop.
+// serveFlood answers pings, as a node in the default configuration.
 // It prints its port, and for each line that it reads the processor time, the
 // bytes and the objects that it has used so far.
-func serveFlood(role string, in io.Reader, out io.Writer) error {
-	if role == floodLoop {
-		conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		go answerFlood(conn)
-		fmt.Fprintln(out, conn.LocalAddr().(*net.UDPAddr).Port)
-	} else {
-		m, err := create(loopback(nodeName, io.Discard))
-		if err != nil {
-			return err
-		}
-		defer m.Shutdown()
-		fmt.Fprintln(out, m.LocalNode().Port)
+func serveFlood(in io.Reader, out io.Writer) error {
+	m, err := create(loopback(nodeName, io.Discard))
+	if err != nil {
+		return err
 	}
+	defer m.Shutdown()
+	fmt.Fprintln(out, m.LocalNode().Port)
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		used := processorTime()
 		var mem runtime.MemStats
@@ -73,31 +59,12 @@ func serveFlood(role string, in io.Reader, out io.Writer) error {
 	return nil
 }
 
-// answerFlood does what no implementation can do without, until conn is closed: it
-// reads a ping and writes the ack.
-func answerFlood(conn *net.UDPConn) {
-	buf, ack := make([]byte, 2048), make([]byte, 0, ackSize)
-	for {
-		n, from, err := conn.ReadFromUDPAddrPort(buf)
-		if err != nil {
-			return
-		}
-		var ping wire.Ping
-		if _, err := ping.Decode(buf[1:n]); err != nil {
-			return
-		}
-		conn.WriteToUDPAddrPort(wire.Ack{SeqNo: ping.SeqNo}.Append(ack), from)
-	}
-}
-
 // BenchmarkFlood: another process in the default configuration answers pings
 // over UDP. One operation is a ping and its ack. What is measured is that
 // process, system calls included.
-func BenchmarkFlood(b *testing.B) { benchFlood(b, floodNode) }
-
-func benchFlood(b *testing.B, role string) {
+func BenchmarkFlood(b *testing.B) {
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), floodRole+"="+role)
+	cmd.Env = append(os.Environ(), answersPings+"=1")
 	cmd.Stderr = os.Stderr
 	orders, err := cmd.StdinPipe()
 	if err != nil {

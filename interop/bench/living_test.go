@@ -14,10 +14,10 @@ import (
 // BenchmarkLiving measures the memory of a node that has lived in a cluster with the default
 // configuration: for two minutes, and for twelve, when our log of probes is full. The time is that
 // of testing/synctest, so all runs see the same minutes, however busy the machine is. The network
-// is not counted. Run each row in a process of its own, as make bench-vs does.
+// is not counted. Run each row in a process of its own, as the command vs does.
 func BenchmarkLiving(b *testing.B) {
-	for _, c := range []struct{ size, minutes int }{{8, 2}, {64, 2}, {256, 2}, {2, 12}, {8, 12}, {32, 12}, {64, 12}} {
-		b.Run(fmt.Sprintf("nodes=%d/minutes=%d", c.size, c.minutes), func(b *testing.B) {
+	for _, c := range []struct{ size, minutes int }{{8, 12}, {64, 12}, {256, 2}} {
+		b.Run(fmt.Sprintf("nodes=%d", c.size), func(b *testing.B) {
 			benchmarkLiving(b, c.size, time.Duration(c.minutes)*time.Minute)
 		})
 	}

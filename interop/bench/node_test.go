@@ -236,7 +236,7 @@ func (n *testNode) fill(size int, meta []byte) {
 // join lets the node join a peer with this table. Ours takes any number of members only that way.
 func (n *testNode) join(table []wire.NodeState) {
 	n.b.Helper()
-	_, n.t.answer, _ = wire.CutLabel(n.streamFrame(pushPull(table))) // answers have no label
+	n.t.answer = n.streamFrame(pushPull(table))
 	if _, err := n.m.Join([]string{peerAddr.String()}); err != nil {
 		n.b.Fatal(err)
 	}
@@ -348,25 +348,17 @@ func (n *testNode) streamFrame(msg []byte) []byte {
 		header := make([]byte, 5)
 		header[0] = byte(wire.TypeEncrypt)
 		binary.BigEndian.PutUint32(header[1:], uint32(len(msg)+1+12+16))
-		aad := append(append([]byte(nil), header...), n.f.label...)
+		aad := append([]byte(nil), header...)
 		msg = sealGCM(header, n.f.key, msg, aad)
-	}
-	if n.f.label != "" {
-		out, err := wire.AppendLabel(nil, n.f.label)
-		if err != nil {
-			n.b.Fatal(err)
-		}
-		msg = append(out, msg...)
 	}
 	return msg
 }
 
-// openFrame removes what streamFrame adds, but for the label, which answers do
-// not have.
+// openFrame removes what streamFrame adds.
 func (n *testNode) openFrame(b []byte) []byte {
 	n.b.Helper()
 	if len(b) > 0 && wire.Type(b[0]) == wire.TypeEncrypt {
-		aad := append(append([]byte(nil), b[:5]...), n.f.label...)
+		aad := b[:5]
 		opened, err := aead(n.f.key).Open(nil, b[6:18], b[18:], aad)
 		if err != nil {
 			n.b.Fatal(err)

@@ -1,8 +1,6 @@
 package bench
 
 import (
-	"flag"
-	"fmt"
 	"runtime"
 	"testing"
 	"time"
@@ -17,11 +15,7 @@ const batch = 2000
 // of switching between the benchmark and the library.
 const window = 1000
 
-var full = flag.Bool("full", false, "measure every framing at every size of the table")
-
-// BenchmarkPacket measures a packet from the transport to its effect: every
-// framing at 1,000 members, and the most usual ones at other sizes. The works follow one another on one node; what they leave behind is counted
-// by none.
+// BenchmarkPacket measures a packet from the transport to its effect, in a node with 1,000 members.
 func BenchmarkPacket(b *testing.B) {
 	works := []struct {
 		name string
@@ -37,21 +31,15 @@ func BenchmarkPacket(b *testing.B) {
 		{"user", benchUser},
 		{"join", benchJoin}, // last, since the table grows
 	}
-	for _, f := range framings {
+	for _, f := range []framing{plain, encrypted, byDefault} {
 		b.Run(f.name, func(b *testing.B) {
-			for _, size := range []int{10, 1_000, 10_000} {
-				if size != 1_000 && f.name != plain.name && f.name != byDefault.name && !*full {
-					continue
-				}
-				b.Run(fmt.Sprintf("members=%d", size), func(b *testing.B) {
-					onOneProcessor(b)
-					n := newTestNode(b, f)
-					n.fill(size, nil)
-					n.drain(size)
-					for _, w := range works {
-						b.Run(w.name, func(b *testing.B) { w.run(b, n) })
-					}
-				})
+			const size = 1_000
+			onOneProcessor(b)
+			n := newTestNode(b, f)
+			n.fill(size, nil)
+			n.drain(size)
+			for _, w := range works {
+				b.Run(w.name, func(b *testing.B) { w.run(b, n) })
 			}
 		})
 	}

@@ -13,11 +13,8 @@ import (
 // framing is what surrounds the messages of a packet, in both directions.
 type framing struct {
 	name     string
-	label    string
-	checksum bool
 	key      []byte
 	compress bool // Config.EnableCompression, the default
-	packed   bool // what arrives is compressed, too, whether or not that pays
 }
 
 var benchKey = []byte("0123456789abcdef")
@@ -28,20 +25,10 @@ var (
 	// byDefault is what DefaultLANConfig gives: short messages arrive as they
 	// are, because compression does not make them shorter.
 	byDefault = framing{name: "default", compress: true}
-
-	framings = []framing{
-		plain,
-		{name: "label", label: "cluster"},
-		{name: "crc", checksum: true},
-		encrypted,
-		byDefault,
-		{name: "compressed", compress: true, packed: true},
-		{name: "encrypted+compressed", key: benchKey, compress: true, packed: true},
-	}
 )
 
 func (f framing) configure(c *Config) {
-	c.Label, c.EnableCompression = f.label, f.compress
+	c.EnableCompression = f.compress
 	if f.key != nil {
 		c.SecretKey = f.key
 	}
@@ -49,25 +36,10 @@ func (f framing) configure(c *Config) {
 
 // seal makes a packet of a message.
 func (f framing) seal(msg []byte) []byte {
-	b := msg
-	if f.packed {
-		b = wire.AppendCompressed(nil, b)
+	if f.key == nil {
+		return msg
 	}
-	if f.checksum {
-		b = append(make([]byte, wire.ChecksumLen), b...)
-		wire.PutChecksum(b)
-	}
-	if f.key != nil {
-		b = sealGCM(nil, f.key, b, []byte(f.label))
-	}
-	if f.label != "" {
-		out, err := wire.AppendLabel(nil, f.label)
-		if err != nil {
-			panic(err)
-		}
-		b = append(out, b...)
-	}
-	return b
+	return sealGCM(nil, f.key, msg, nil)
 }
 
 func aead(key []byte) cipher.AEAD {

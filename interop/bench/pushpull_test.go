@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"fmt"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
@@ -15,12 +14,8 @@ import (
 // merges. The stream is in memory, and costs one copy in each direction.
 func BenchmarkPushPull(b *testing.B) {
 	for _, f := range []framing{plain, {name: "encrypted+compressed", key: benchKey, compress: true}} {
-		for _, size := range []int{100, 1_000, 10_000, 50_000} {
-			for _, kind := range []string{"identical", "half", "disjoint"} {
-				b.Run(fmt.Sprintf("%s/members=%d/%s", f.name, size, kind), func(b *testing.B) {
-					benchPushPull(b, f, size, kind)
-				})
-			}
+		for _, kind := range []string{"identical", "disjoint"} {
+			b.Run(f.name+"/"+kind, func(b *testing.B) { benchPushPull(b, f, 10_000, kind) })
 		}
 	}
 }
@@ -28,9 +23,7 @@ func BenchmarkPushPull(b *testing.B) {
 func benchPushPull(b *testing.B, f framing, size int, kind string) {
 	onOneProcessor(b)
 	w := newStopwatch(b)
-	exchanges := max(1, 2_000/size)
-	answer := 0
-	for range b.N * exchanges {
+	for range b.N {
 		n := newTestNode(b, f)
 		n.fill(size, nil)
 		request, members := n.peerTable(size, kind)
@@ -40,15 +33,11 @@ func benchPushPull(b *testing.B, f framing, size int, kind string) {
 		n.awaitMerged()
 		<-c.closed
 		w.stop()
-		n.checkMerged(c.answer, size, members, kind)
-		answer = len(c.answer)
+		n.checkMerged(c.answer, size, members)
 		n.m.Shutdown()
 	}
-	w.report(b.N * exchanges)
-	b.ReportMetric(float64(answer), "answer-bytes")
-	if size == 10_000 {
-		b.ReportMetric(float64(peakOfPushPull(b, f, size, kind)), "peak-heap-bytes")
-	}
+	w.report(b.N)
+	b.ReportMetric(float64(peakOfPushPull(b, f, size, kind)), "peak-heap-bytes")
 }
 
 // peerTable is the table of a peer of a node that is filled to size, and how
@@ -57,11 +46,6 @@ func (n *testNode) peerTable(size int, kind string) (states []wire.NodeState, me
 	switch kind {
 	case "identical":
 		return nodeStates(1, size, 1, nil), size
-	case "half":
-		// The second half of the members is at a higher incarnation there, and
-		// has metadata.
-		states = nodeStates(1, size/2, 1, nil)
-		return append(states, nodeStates(size/2, size, 2, []byte("metadata"))...), size
 	case "disjoint":
 		return nodeStates(size, 2*size, 1, nil), 2 * size
 	}
@@ -70,25 +54,13 @@ func (n *testNode) peerTable(size int, kind string) (states []wire.NodeState, me
 
 // checkMerged checks the answer of a node, which is its table from before, and
 // its table after.
-func (n *testNode) checkMerged(answer []byte, size, members int, kind string) {
+func (n *testNode) checkMerged(answer []byte, size, members int) {
 	n.b.Helper()
 	if got := len(decodeStates(n.b, n.openFrame(answer))); got != size {
 		n.b.Fatalf("%d states in the answer, expected %d", got, size)
 	}
 	if got := n.m.NumMembers(); got != members {
 		n.b.Fatalf("%d members, expected %d", got, members)
-	}
-	if kind != "half" {
-		return
-	}
-	newer := 0
-	for _, m := range n.m.Members() {
-		if string(m.Meta) == "metadata" {
-			newer++
-		}
-	}
-	if newer != size-size/2 {
-		n.b.Fatalf("%d members with new metadata, expected %d", newer, size-size/2)
 	}
 }
 

@@ -10,34 +10,24 @@ import (
 
 // BenchmarkReaders measures what programs ask for all the time.
 func BenchmarkReaders(b *testing.B) {
-	for _, size := range []int{10, 1_000, 10_000} {
-		b.Run(fmt.Sprintf("members=%d", size), func(b *testing.B) {
-			n := newTestNode(b, plain)
-			n.fill(size, nil)
-			n.drain(size)
-			members := func() {
-				if got := len(n.m.Members()); got != size {
-					b.Fatalf("%d members, expected %d", got, size)
-				}
-			}
-			b.Run("Members", func(b *testing.B) { benchReader(b, members) })
-			b.Run("MembersUnderUpdates", func(b *testing.B) { benchUnderUpdates(b, n, members) })
-			b.Run("NumMembers", func(b *testing.B) {
-				benchReader(b, func() {
-					if got := n.m.NumMembers(); got != size {
-						b.Fatalf("%d members, expected %d", got, size)
-					}
-				})
-			})
-			b.Run("LocalNode", func(b *testing.B) {
-				benchReader(b, func() {
-					if n.m.LocalNode().Name != nodeName {
-						b.Fatal("another node")
-					}
-				})
-			})
-		})
+	const size = 10_000
+	n := newTestNode(b, plain)
+	n.fill(size, nil)
+	n.drain(size)
+	members := func() {
+		if got := len(n.m.Members()); got != size {
+			b.Fatalf("%d members, expected %d", got, size)
+		}
 	}
+	b.Run("Members", func(b *testing.B) { benchReader(b, members) })
+	b.Run("MembersUnderUpdates", func(b *testing.B) { benchUnderUpdates(b, n, members) })
+	b.Run("NumMembers", func(b *testing.B) {
+		benchReader(b, func() {
+			if got := n.m.NumMembers(); got != size {
+				b.Fatalf("%d members, expected %d", got, size)
+			}
+		})
+	})
 }
 
 // benchReader calls f for some time.

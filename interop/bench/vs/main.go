@@ -1,171 +1,127 @@
-// Command vs runs the benchmarks of interop/bench for both implementations,
-// alternately, and prints what benchstat makes of the results, and how they
-// compare with the targets. It is what make bench-vs runs.
+// Command vs runs the benchmarks of interop/bench with this library and with v0.7.0 alternately, and
+// prints the medians as a table in Markdown. In the folder interop/bench:
 //
-// Usage, in the folder interop/bench:
-//
-//	go run ./vs [-rounds 10] [-slow 3] [-all | -bench regexp] [-out folder]
-//
-// Without -all or -bench it runs what has a target.
+//	go run ./vs [-rounds 10] [-bench regexp]
 package main
 
 import (
-	"bytes"
-	"errors"
 	"flag"
 	"fmt"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
+	"strconv"
 	"strings"
-	"time"
 )
 
-// benchstat is pinned, as everything else that decides what is printed.
-const benchstat = "golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da"
-
-// slow are benchmarks of what hardly varies but takes long to set up. They
-// take part in the first rounds only.
-var slow = []string{"BenchmarkHeap", "BenchmarkIdle", "BenchmarkLiving"}
-
-// side is one of the implementations.
-type side struct {
-	name   string
-	tags   string
-	binary string
-	output string // all that it has printed
-}
-
 func main() {
-	rounds := flag.Int("rounds", 10, "how often each benchmark runs on each side")
-	slowRounds := flag.Int("slow", 3, "the same for "+strings.Join(slow, " and "))
-	pattern := flag.String("bench", "", "benchmarks to run, as for go test; empty: those with a target")
-	full := flag.Bool("all", false, "run all benchmarks, at every size of the table")
-	out := flag.String("out", "", "folder for the results; empty: one that is thrown away")
+	log.SetFlags(0)
+	log.SetPrefix("vs: ")
+	rounds := flag.Int("rounds", 10, "how often each benchmark runs with each library")
+	pattern := flag.String("bench", "", "run only the benchmarks that match this `regexp`, such as Packet/plain")
 	flag.Parse()
-	if err := run(*rounds, *slowRounds, *pattern, *full, *out); err != nil {
-		fmt.Fprintln(os.Stderr, "vs:", err)
-		os.Exit(1)
+	if err := run(max(1, *rounds), *pattern); err != nil {
+		log.Fatal(err)
 	}
 }
 
-func run(rounds, slowRounds int, pattern string, full bool, out string) error {
+// library is the program with the benchmarks of one library, and its results.
+type library struct {
+	tags    string
+	program string
+	figures map[[2]string][]float64 // by benchmark and unit, one for each round
+}
+
+func run(rounds int, pattern string) error {
+	wanted, err := regexp.Compile(pattern)
+	if err != nil {
+		return err
+	}
+	chosen := slices.DeleteFunc(rows, func(r row) bool { return !wanted.MatchString(r.benchmark) })
+	if len(chosen) == 0 {
+		return fmt.Errorf("no benchmark matches %q", pattern)
+	}
 	scratch, err := os.MkdirTemp("", "bench-vs")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(scratch)
-	if out == "" {
-		out = scratch
-	} else if err := os.MkdirAll(out, 0o777); err != nil {
-		return err
-	}
-	sides := []*side{
-		{name: "incumbent", tags: "incumbent,hashicorpmetrics"},
-		{name: "ours", tags: "hashicorpmetrics"},
-	}
-	for _, s := range sides {
-		s.binary = filepath.Join(scratch, s.name+".test")
-		s.output = filepath.Join(out, s.name)
-		if err := os.WriteFile(s.output, nil, 0o666); err != nil {
-			return err
-		}
-		if err := command("go", "test", "-c", "-tags", s.tags, "-o", s.binary, ".").Run(); err != nil {
-			return fmt.Errorf("building %s: %w", s.name, err)
+	both := []*library{{tags: "hashicorpmetrics"}, {tags: "incumbent,hashicorpmetrics"}}
+	for _, l := range both {
+		l.program, l.figures = filepath.Join(scratch, l.tags), map[[2]string][]float64{}
+		if out, err := exec.Command("go", "test", "-c", "-tags", l.tags, "-o", l.program, ".").CombinedOutput(); err != nil {
+			return fmt.Errorf("building with the tags %s: %w\n%s", l.tags, err, out)
 		}
 	}
-	var chosen []string // patterns, one for each benchmark function
-	if pattern == "" && !full {
-		chosen = withTargets()
-	} else if chosen, err = choose(sides[0], pattern); err != nil {
-		return err
-	}
-	var failed error
-	began := time.Now()
 	for round := range rounds {
-		for _, one := range chosen {
-			if slices.ContainsFunc(slow, func(name string) bool { return strings.HasPrefix(one, "^"+name+"$") }) && round >= slowRounds {
-				continue
-			}
-			// Who is first alternates, too.
-			for i := range sides {
-				if err := sides[(i+round)%2].bench(one, full); err != nil {
-					// The others are worth something without it.
-					fmt.Fprintln(os.Stderr, "vs:", err)
-					failed = errors.New("not all benchmarks have run")
+		log.Printf("round %d of %d", round+1, rounds)
+		for _, r := range chosen {
+			for i := range both {
+				l := both[(i+round)%2]
+				// Several rows share a benchmark. Memory hardly varies, and takes minutes to measure.
+				if done := len(l.of(r)); done > round || done > 0 && strings.HasPrefix(r.benchmark, "Living") {
+					continue
+				}
+				if err := l.measure(r); err != nil {
+					return err
 				}
 			}
 		}
-		fmt.Fprintf(os.Stderr, "round %d of %d done after %v\n", round+1, rounds, time.Since(began).Round(time.Second))
 	}
-	fmt.Printf("%d rounds on %s/%s, %d processors, %s\n\n", rounds, runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), runtime.Version())
-	stat := command("go", "run", benchstat, "incumbent="+sides[0].output, "ours="+sides[1].output)
-	stat.Stdout = os.Stdout
-	if err := stat.Run(); err != nil {
-		// What was measured is worth more than how it is set.
-		fmt.Fprintln(os.Stderr, "vs: benchstat:", err)
+	fmt.Println("| | this library | v0.7.0 | ratio |\n|---|--:|--:|--:|")
+	for _, r := range chosen {
+		ours, theirs := median(both[0].of(r)), median(both[1].of(r))
+		fmt.Printf("| %s | %s | %s | %s× |\n", r.what, withUnit(ours, r.unit), withUnit(theirs, r.unit), threeDigits(theirs/ours))
 	}
-	if err := summarize(os.Stdout, sides[0].output, sides[1].output); err != nil {
-		return err
-	}
-	return failed
+	return nil
 }
 
-// choose returns a pattern for each benchmark function that matches the first
-// element of a pattern, with its other elements.
-func choose(s *side, pattern string) (chosen []string, err error) {
-	first, rest := pattern, ""
-	if i := strings.IndexByte(pattern, '/'); i >= 0 {
-		first, rest = pattern[:i], pattern[i:]
-	}
-	expr, err := regexp.Compile(first)
+func (l *library) of(r row) []float64 { return l.figures[[2]string{r.benchmark, r.unit}] }
+
+// measure runs the benchmark of r once, and keeps all its figures. Each benchmark has a process of its
+// own, because the runtime keeps memory of earlier goroutines, which later ones would use for free.
+func (l *library) measure(r row) error {
+	pattern := "^Benchmark" + strings.ReplaceAll(regexp.QuoteMeta(r.benchmark), "/", "$/^") + "$"
+	out, err := exec.Command(l.program, "-test.run=^$", "-test.bench="+pattern, "-test.benchtime=1x", "-test.timeout=20m").CombinedOutput()
 	if err != nil {
-		return nil, err
+		return fmt.Errorf("%s with the tags %s: %w\n%s", r.benchmark, l.tags, err, out)
 	}
-	list, err := exec.Command(s.binary, "-test.list", "^Benchmark").Output()
-	if err != nil {
-		return nil, fmt.Errorf("listing benchmarks: %w", err)
-	}
-	for _, name := range strings.Fields(string(list)) {
-		switch {
-		case !strings.HasPrefix(name, "Benchmark") || !expr.MatchString(name):
-		case name == "BenchmarkLiving" && rest == "":
-			chosen = append(chosen, livingRows()...)
-		default:
-			chosen = append(chosen, "^"+name+"$"+rest)
+	for _, m := range regexp.MustCompile(`\t *([\d.]+) (\S+)`).FindAllStringSubmatch(string(out), -1) {
+		if v, err := strconv.ParseFloat(m[1], 64); err == nil {
+			key := [2]string{r.benchmark, m[2]}
+			l.figures[key] = append(l.figures[key], v)
 		}
 	}
-	if len(chosen) == 0 {
-		return nil, errors.New("no benchmark matches " + pattern)
+	if len(l.of(r)) == 0 {
+		return fmt.Errorf("%s has not reported %s:\n%s", r.benchmark, r.unit, out)
 	}
-	return chosen, nil
+	return nil
 }
 
-// bench runs one benchmark once.
-func (s *side) bench(pattern string, full bool) error {
-	var printed bytes.Buffer
-	cmd := exec.Command(s.binary, "-test.run=^$", "-test.bench="+pattern, "-test.benchtime=1x", "-test.timeout=20m", fmt.Sprintf("-full=%v", full))
-	cmd.Stdout, cmd.Stderr = &printed, &printed
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("%s, %s: %w\n%s", s.name, pattern, err, printed.String())
-	}
-	f, err := os.OpenFile(s.output, os.O_APPEND|os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	if _, err := f.Write(printed.Bytes()); err != nil {
-		f.Close()
-		return err
-	}
-	return f.Close()
+func median(v []float64) float64 {
+	slices.Sort(v)
+	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }
 
-// command is one whose complaints the caller sees.
-func command(name string, args ...string) *exec.Cmd {
-	cmd := exec.Command(name, args...)
-	cmd.Stderr = os.Stderr
-	return cmd
+func withUnit(v float64, unit string) string {
+	names := []string{""}
+	if strings.Contains(unit, "-ns") {
+		names = []string{" ns", " µs", " ms"}
+	} else if strings.Contains(unit, "bytes") {
+		names = []string{" B", " kB", " MB"}
+	}
+	for ; v >= 1000 && len(names) > 1; names = names[1:] {
+		v /= 1000
+	}
+	return threeDigits(v) + names[0]
+}
+
+func threeDigits(v float64) string {
+	if v >= 100 {
+		return fmt.Sprintf("%.0f", v)
+	}
+	return fmt.Sprintf("%.3g", v)
 }

@@ -1,0 +1,46 @@
+package main
+
+// row is one figure of one benchmark.
+type row struct {
+	what      string
+	benchmark string // without the prefix "Benchmark"
+	unit      string // as the benchmark reports it
+}
+
+// cpu is the processor time of all threads.
+const cpu = "cpu-ns/op"
+
+var rows = []row{
+	{"answer a ping, default", "Packet/default/ping", cpu},
+	{"answer a ping", "Packet/plain/ping", cpu},
+	{"answer a ping, encrypted", "Packet/encrypted/ping", cpu},
+	{"answer a ping, each from another member", "Packet/plain/ping-by-each", cpu},
+	{"answer a ping over loopback UDP, default", "Flood", cpu},
+	{"read old news", "Packet/plain/stale", cpu},
+	{"read an update", "Packet/plain/newer", cpu},
+	{"read a join", "Packet/plain/join", cpu},
+	{"read a suspicion and its refutation", "Packet/plain/suspect+refute", cpu},
+	{"read a packet of 20 messages", "Packet/plain/compound20", cpu},
+	{"read a user message", "Packet/plain/user", cpu},
+	{"send a user message", "Packet/plain/send-to-each", cpu},
+	{"send a gossip packet, default", "Gossip", cpu},
+	{"push/pull of 10,000 known members", "PushPull/plain/identical", cpu},
+	{"push/pull of 10,000 new members", "PushPull/plain/disjoint", cpu},
+	{"push/pull of 10,000 new members: peak heap", "PushPull/plain/disjoint", "peak-heap-bytes"},
+	{"push/pull of 10,000 known members, encrypted and compressed", "PushPull/encrypted+compressed/identical", cpu},
+	{"`Members` of 10,000", "Readers/Members", cpu},
+	{"`Members` of 10,000 during updates: 99th percentile of the wall time", "Readers/MembersUnderUpdates", "p99-ns"},
+	{"`NumMembers` of 10,000", "Readers/NumMembers", cpu},
+	{"one message through a `TransmitLimitedQueue` of 10,000", "Queue", cpu},
+	{"idle node of 100, default: processor time in a second", "Idle", "cpu-ns/node/s"},
+	{"idle node of 100, default: garbage in a second", "Idle", "bytes/node/s"},
+	{"idle node of 100, default: goroutines", "Idle", "goroutines/node"},
+	{"heap for each of 10,000 members", "Heap", "heap-bytes/member"},
+	{"more heap while news about a member is queued", "Heap", "queued-bytes/member"},
+	{"node of 8, after 12 minutes: heap", "Living/nodes=8", "heap-bytes/node"},
+	{"node of 8, after 12 minutes: heap and stacks", "Living/nodes=8", "bytes/node"},
+	{"node of 64, after 12 minutes: heap", "Living/nodes=64", "heap-bytes/node"},
+	{"node of 64, after 12 minutes: heap and stacks", "Living/nodes=64", "bytes/node"},
+	{"node of 256, after 2 minutes: heap", "Living/nodes=256", "heap-bytes/node"},
+	{"node of 256, after 2 minutes: heap and stacks", "Living/nodes=256", "bytes/node"},
+}
