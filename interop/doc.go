@@ -9,16 +9,13 @@
 //	make previous REV=v0.1.0
 //	            the sample in memory, with that commit of this library in the place of v0.7.0
 //
-// TestMemory runs whole clusters on a network in memory and a fake clock, one
-// after the other. TestSockets runs them on loopback and the real clock, all at
-// the same time: nearly all they do is wait. TestRolling replaces a cluster of
-// the incumbent node by node by ours, and back, in both ways.
+// TestMemory runs whole clusters on a network in memory and a virtual clock, one after the other.
+// TestSockets runs them on loopback, all at the same time, because they mostly wait. TestRolling
+// replaces the nodes of a v0.7.0 cluster one by one, and then replaces them back.
 //
-// What a mode is stands in mode_test.go, what is checked in check_test.go. On
-// the fake clock the checks are exact: a suspicion that nobody should have, a
-// nack that does not count, a leave that a probe finds out first are failures.
-// On the real clock what takes long is forgiven, since the machine may be busy,
-// and what never comes is not.
+// mode_test.go defines the modes, and check_test.go the checks. On the virtual clock the checks are
+// exact: a needless suspicion, an ignored nack, or a leave that a probe finds first is a failure.
+// On the real clock a check waits long, because the machine may be busy.
 //
-// What a full run found is in docs/interop.md of the root module.
+// docs/interop.md of the root module describes all tests of this folder.
 package interop

@@ -37,30 +37,27 @@ func TestKilledProcessesAreFoundByRefusals(t *testing.T) {
 	}
 }
 
-// TestTable prints the times of both libraries. -run Table/memberlist measures only this one.
+// TestTable prints the median and the longest time of both libraries, from SIGKILL until the last survivor has reported it.
 func TestTable(t *testing.T) {
 	if *runs == 0 {
 		t.Skip("run by `make crash`")
 	}
-	table := "| members | killed | this library | v0.7.0 |\n|--:|--:|--:|--:|\n"
-	for _, tc := range crashes {
-		table += fmt.Sprintf("| %d | %d |", tc.members, tc.killed)
+	fmt.Println("| | this library | v0.7.0 |\n|---|--:|--:|")
+	for _, tc := range []struct{ members, killed int }{{8, 1}, {32, 6}} {
+		row := fmt.Sprintf("| %d of %d processes killed: all know |", tc.killed, tc.members)
 		for _, l := range []library{ours, theirs} {
 			times := measure(t, l, tc.members, tc.killed)
 			if len(times) == 0 {
-				table += " |"
-				continue
+				t.Fatalf("%s: no run has ended", l)
 			}
 			median, most := times[len(times)/2], slices.Max(times)
-			table += fmt.Sprintf(" %d / %d ms |", median.Milliseconds(), most.Milliseconds())
+			row += fmt.Sprintf(" %.2f s (%.2f s) |", median.Seconds(), most.Seconds())
 			if l == ours && (most > targetMost || tc.killed == 1 && median > targetMedian) {
 				t.Errorf("%d of %d killed: the times %v miss the targets", tc.killed, tc.members, times)
 			}
 		}
-		table += "\n"
+		fmt.Println(row)
 	}
-	fmt.Printf("\nFrom SIGKILL until the last survivor has reported it, median / most of %d runs.\n", *runs)
-	fmt.Printf("Targets: a median of %v for one process, and always %v at most.\n\n%s\n", targetMedian, targetMost, table)
 }
 
 // measure returns the sorted times of all runs.

@@ -3,7 +3,7 @@
 // hashicorp/memberlist v0.7.0 (the folder incumbent), all with the default configuration. The
 // package has nothing but tests. In the folder interop:
 //
-//	make crash         both libraries side by side, judged by the targets; eight minutes
+//	make crash         both libraries side by side, judged by the targets; four minutes
 //	go test ./crash    causes and generous times, also in mixed clusters; for CI
 //
 // The targets need a machine that does nothing else.

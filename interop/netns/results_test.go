@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// outcome is a line of the table in docs/reliability.md.
+// outcome is a line of the table that the tests print.
 type outcome struct {
 	scenario, expected, seen string
 }

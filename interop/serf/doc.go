@@ -8,5 +8,5 @@
 //	go test github.com/hashicorp/serf/serf   Serf's own tests, on this library
 //
 // A few of Serf's own tests wait for fixed times and fail now and then under
-// load, with the original as well: docs/interop.md of the root module says which.
+// load, with the original as well.
 package serf

@@ -2,12 +2,12 @@
 // original memberlist. Both use a network in memory and a virtual clock. It has tests only.
 //
 //	go test .                          mixed clusters in every mode, and a small form of the figures
-//	go test -full -run Figures         the figures side by side, as tables in Markdown
+//	go test -full -v -run Figures      the figures of docs/measurements.md
 //	go test . -v -run Leave -log       with the log of every member
 //
 // The figures use the default settings of each library, except where a test says so. While events and queries
 // are measured there is no periodic push/pull, because it would hide what gossip has missed. Bytes
 // are all that the members write to packets and streams, probes included, without IP and UDP headers.
-// CPU time includes the network in memory, and is taken with GOGC=400. Bytes, packets and CPU are given
+// CPU time includes the network in memory, and is taken with GOGC=400. Bytes and CPU time are given
 // per member and event or query. The tests judge only the misses, and not those at 1,000 events a second.
 package serfvs

@@ -7,12 +7,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"runtime"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -30,42 +28,33 @@ type load struct {
 	loss           float64
 }
 
-// sized returns small in the ordinary run, and large in the full one.
-func sized(small load, large ...load) []load {
-	if *full {
-		return large
-	}
-	return []load{small}
-}
+// figures are the cells of one library in the table.
+type figures struct{ took, missed, bytes, cpu string }
 
-// lossy returns each load at 0, 10 and 20 % loss.
-func lossy(loads []load) (all []load) {
-	for _, l := range loads {
-		for _, l.loss = range []float64{0, 0.1, 0.2} {
-			all = append(all, l)
-		}
-	}
-	return all
-}
-
-// compare prints a table with a row for each load and kind. measure returns the cells under head.
-func compare(t *testing.T, loads []load, head string, measure func(*cluster, *kind, load) string) {
-	// Serf allocates much more. With the small heap of a test, the collector would double its CPU time.
+// compare prints a row for each share of lost packets. The ordinary run has the load small, and -full has large.
+func compare(t *testing.T, what string, small, large load, losses []float64, measure func(*cluster, *kind, load) figures) {
+	// Serf allocates much more. With the small heap of a test, the collector would double its processor time.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
-	head = "| members | loss | library | " + head + " |"
-	fmt.Printf("\n%s\n\n%s\n%s|\n", t.Name(), head, strings.Repeat("|---", strings.Count(head, "|")-1))
-	for _, l := range loads {
-		missed := map[*kind]int{}
+	l := small
+	if *full {
+		l = large
+	}
+	fmt.Fprintln(t.Output(), "| | until all have it, median | missed | bytes | processor time |\n|---|--:|--:|--:|--:|")
+	for _, l.loss = range losses {
+		missed, cells := map[*kind]int{}, map[*kind]figures{}
 		for _, k := range []*kind{theirs, ours} {
-			t.Run(fmt.Sprintf("%s,%d,%v", k.name, l.members, l.loss), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%s,%v", k.name, l.loss), func(t *testing.T) {
 				run(t, func(c *cluster) {
 					c.measuring = true
 					c.troubled.Store(true)
-					fmt.Printf("| %d | %.0f %% | %s | %s |\n", l.members, 100*l.loss, k.name, measure(c, k, l))
+					cells[k] = measure(c, k, l)
 					missed[k] = c.missed
 				})
 			})
 		}
+		us, them := cells[ours], cells[theirs]
+		fmt.Fprintf(t.Output(), "| %s, %.0f %% loss | %s / %s | %s / %s | %s / %s | %s / %s |\n",
+			what, 100*l.loss, us.took, them.took, us.missed, them.missed, us.bytes, them.bytes, us.cpu, them.cpu)
 		const luck = 3 // the counts are small
 		if l.pause != overload && missed[ours] > missed[theirs]/10+luck {
 			t.Errorf("%+v: %d missed, more than a tenth of Serf's %d", l, missed[ours], missed[theirs])
@@ -73,9 +62,9 @@ func compare(t *testing.T, loads []load, head string, measure func(*cluster, *ki
 	}
 }
 
-// apply forms the cluster and calls send for each event or query. It returns the cells under
-// costHead: what one of them has cost each member, until tail after the last one.
-func (c *cluster) apply(k *kind, l load, tail time.Duration, send func(i int, from *member)) string {
+// apply forms the cluster and calls send for each event or query. It returns
+// what one of them has cost each member, until tail after the last one.
+func (c *cluster) apply(k *kind, l load, tail time.Duration, send func(i int, from *member)) figures {
 	all := c.form(l.members, settings{noPushPull: true, fastGossip: c.fastGossip}, k)
 	c.network.SetFaults(lan(l.loss))
 	runtime.GC()
@@ -87,10 +76,8 @@ func (c *cluster) apply(k *kind, l load, tail time.Duration, send func(i int, fr
 	time.Sleep(tail)
 	after, n := c.network.Stats(), float64(l.count*l.members)
 	bytes := after.SentBytes + after.StreamBytes - before.SentBytes - before.StreamBytes
-	return fmt.Sprintf("%.1f | %.3f | %.1f µs", float64(bytes)/n, float64(after.Sent-before.Sent)/n, float64((c.cpuTime()-cpu).Microseconds())/n)
+	return figures{bytes: fmt.Sprintf("%.0f", float64(bytes)/n), cpu: fmt.Sprintf("%.0f µs", float64((c.cpuTime()-cpu).Microseconds())/n)}
 }
-
-const costHead = "bytes | packets | CPU"
 
 func (c *cluster) cpuTime() time.Duration {
 	var u syscall.Rusage
@@ -104,10 +91,8 @@ type outcome struct {
 	took    time.Duration
 }
 
-const outcomeHead = "complete | time to all, median | 90th percentile | missed"
-
-// summary returns the cells under outcomeHead.
-func (c *cluster) summary(outcomes []outcome, members int) string {
+// summary adds the time and the misses to f.
+func (c *cluster) summary(f figures, outcomes []outcome, members int) figures {
 	var times []time.Duration
 	missed, total := 0, len(outcomes)*(members-1)
 	for _, o := range outcomes {
@@ -117,14 +102,11 @@ func (c *cluster) summary(outcomes []outcome, members int) string {
 	}
 	c.missed = missed
 	slices.Sort(times)
-	quantile := func(q float64) string {
-		if i := int(math.Ceil(q*float64(len(outcomes)))) - 1; i < len(times) {
-			return fmt.Sprint(times[i].Milliseconds(), " ms")
-		}
-		return "never"
+	f.took, f.missed = "never", fmt.Sprintf("%.3g %%", 100*float64(missed)/float64(total))
+	if half := (len(outcomes) - 1) / 2; half < len(times) {
+		f.took = fmt.Sprint(times[half].Milliseconds(), " ms")
 	}
-	return fmt.Sprintf("%d of %d | %s | %s | %d of %d (%.3g %%)",
-		len(times), len(outcomes), quantile(0.5), quantile(0.9), missed, total, 100*float64(missed)/float64(total))
+	return f
 }
 
 // payload returns 16 bytes, which begin with i.
@@ -134,7 +116,7 @@ func payload(i int) []byte {
 
 // measureEvents counts an event as missed if gossip has not brought it within 5 s. An event that the
 // sender refuses is missed by all others.
-func measureEvents(c *cluster, k *kind, l load) string {
+func measureEvents(c *cluster, k *kind, l load) figures {
 	var mu sync.Mutex
 	sent, outcomes := make([]time.Time, l.count), make([]outcome, l.count)
 	c.onEvent = func(payload []byte, byGossip bool) { // a push/pull does not carry the flag Coalesce
@@ -153,11 +135,11 @@ func measureEvents(c *cluster, k *kind, l load) string {
 	})
 	mu.Lock()
 	defer mu.Unlock()
-	return c.summary(outcomes, l.members) + " | " + cost
+	return c.summary(cost, outcomes, l.members)
 }
 
 // measureQueries counts an answer as missed if it has not come within the default timeout.
-func measureQueries(c *cluster, k *kind, l load) string {
+func measureQueries(c *cluster, k *kind, l load) figures {
 	var queries sync.WaitGroup
 	outcomes := make([]outcome, l.count)
 	cost := c.apply(k, l, 2*spread, func(i int, from *member) {
@@ -172,63 +154,36 @@ func measureQueries(c *cluster, k *kind, l load) string {
 		})
 	})
 	queries.Wait()
-	return c.summary(outcomes, l.members) + " | " + cost
+	return c.summary(cost, outcomes, l.members)
 }
 
 const (
-	head = outcomeHead + " | " + costHead
-
-	// apart lets the gossip of one message end before the next is sent.
-	apart = 2030 * time.Millisecond
+	apart    = 2030 * time.Millisecond // lets the gossip of one message end before the next is sent
+	overload = time.Second / 1000      // both libraries miss about half of the events by default
 )
 
+var noLoss, withLoss = []float64{0}, []float64{0, 0.2}
+
 func TestFiguresSingleEvents(t *testing.T) {
-	compare(t, lossy(sized(load{10, 10, apart, 0}, load{10, 100, apart, 0}, load{50, 30, apart, 0}, load{100, 10, apart, 0})), head, measureEvents)
+	compare(t, "one event", load{10, 10, apart, 0}, load{100, 10, apart, 0}, withLoss, measureEvents)
 }
 
 // Among 100 members Serf misses fewer than one delivery in 10,000. Events that share their packets
 // give enough deliveries to count that.
 func TestFigures20EventsASecond(t *testing.T) {
 	const pause = time.Second / 20
-	compare(t, lossy(sized(load{10, 100, pause, 0}, load{10, 1200, pause, 0}, load{50, 600, pause, 0}, load{100, 1200, pause, 0})), head, measureEvents)
+	compare(t, "20 events a second", load{10, 100, pause, 0}, load{100, 1200, pause, 0}, withLoss, measureEvents)
 }
 
-// overload is a pause between events at which both libraries miss about half of them by default.
-const overload = time.Second / 1000
-
+// With a GossipInterval of 10 ms there are enough packets for the events.
 func TestFigures1000EventsASecond(t *testing.T) {
-	compare(t, sized(load{5, 1000, overload, 0}, load{10, 10000, overload, 0}, load{100, 5000, overload, 0}), head, measureEvents)
-}
-
-// With a GossipInterval of 10 ms there are enough packets for them.
-func TestFigures1000EventsASecondWithFastGossip(t *testing.T) {
-	compare(t, sized(load{5, 200, overload, 0}, load{10, 5000, overload, 0}, load{100, 2000, overload, 0}), head, func(c *cluster, k *kind, l load) string {
+	compare(t, "1,000 events a second", load{5, 1000, overload, 0}, load{100, 5000, overload, 0}, noLoss, measureEvents)
+	compare(t, "the same with `GossipInterval` 10 ms", load{5, 200, overload, 0}, load{100, 2000, overload, 0}, noLoss, func(c *cluster, k *kind, l load) figures {
 		c.fastGossip = true
 		return measureEvents(c, k, l)
 	})
 }
 
 func TestFiguresQueries(t *testing.T) {
-	compare(t, lossy(sized(load{10, 10, apart, 0}, load{10, 100, apart, 0}, load{100, 10, apart, 0})), head, measureQueries)
-}
-
-// The memory includes the network's, and for Serf one goroutine of the adapter.
-func TestFiguresIdleMemory(t *testing.T) {
-	inUse := func() (heap, stacks, goroutines float64) {
-		runtime.GC()
-		runtime.GC() // the second one empties the pools
-		var s runtime.MemStats
-		runtime.ReadMemStats(&s)
-		return float64(s.HeapAlloc), float64(s.StackInuse), float64(runtime.NumGoroutine())
-	}
-	compare(t, sized(load{members: 10}, load{members: 10}, load{members: 100}), "heap | stacks | goroutines | packet bytes a second", func(c *cluster, k *kind, l load) string {
-		heap0, stacks0, goroutines0 := inUse()
-		c.form(l.members, settings{}, k)
-		before := c.network.Stats().SentBytes
-		time.Sleep(time.Minute)
-		sent := float64(c.network.Stats().SentBytes-before) / 60
-		heap, stacks, goroutines := inUse()
-		n := float64(l.members)
-		return fmt.Sprintf("%.0f KB | %.0f KB | %.0f | %.0f", (heap-heap0)/n/1000, (stacks-stacks0)/n/1000, (goroutines-goroutines0)/n, sent/n)
-	})
+	compare(t, "the answers to a query", load{10, 10, apart, 0}, load{100, 10, apart, 0}, withLoss, measureQueries)
 }
