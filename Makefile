@@ -13,9 +13,11 @@
 # make fuzz         every fuzz target; FUZZTIME=100000x each, FUZZ=regexp
 # make netns        agents in Linux network namespaces: lossy links, firewalls, pauses, kills (three minutes; root)
 #
+# make measure      all tables of docs/measurements.md and of the README (half an hour, on a quiet machine);
+#                   PARTS='healing news' chooses some
 # make bench        the benchmarks; BENCH=regexp, COUNT=10
 # make bench-vs     the same work done by hashicorp/memberlist v0.7.0 and by this library, with ratios (minutes);
-#                   ROUNDS=10, BENCH_VS='-bench regexp' or -all
+#                   ROUNDS=10, BENCH_VS='-bench regexp'
 # make lifeguard    the experiments of the Lifeguard paper, as tables (minutes); GRID=half takes a tenth
 # make scale        a simulated cluster as a table, for MEMBERS=1000 and SEED=1; SCENARIOS=peace,join chooses rows;
 #                   BORROWED=true lets the cores take turns with one table, as they do above 20,000 members
@@ -48,7 +50,7 @@ STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # The packages whose tests have recorded outputs.
 SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/internal/script"}}{{$$.ImportPath}} {{end}}{{end}}{{range .XTestImports}}{{if eq . "github.com/swimguard/memberlist/internal/script"}}{{$$.ImportPath}} {{end}}{{end}}'
 
-.PHONY: help quick lifeguard scale test race norace check fmt vet staticcheck demo sim netns fuzz bench bench-vs golden
+.PHONY: help quick lifeguard scale test race norace check fmt vet staticcheck demo sim netns fuzz bench bench-vs measure golden
 .PHONY: page page-build page-test page-bench page-images
 
 # The default target prints the comment at the top of this file.
@@ -133,6 +135,11 @@ bench:
 # interop/bench is a module of its own, so that users do not depend on hashicorp/memberlist.
 bench-vs:
 	cd interop/bench && $(GO) run ./vs -rounds $(ROUNDS) $(BENCH_VS)
+
+# The README and the fit for a million members are made from the tables, also if one part has failed.
+measure:
+	$(GO) run ./internal/measure $(PARTS); status=$$?; \
+	$(GO) test . ./internal/sim -run '^(TestReadmeFigures|TestCurve)$$' -rewrite && exit $$status
 
 golden:
 	$(GO) test -count=1 $$($(GO) list -f $(SCRIPTED) ./...) -rewrite

@@ -191,10 +191,6 @@ func (d *demo) spawn() (err error) {
 	return nil
 }
 
-// incumbentCrashTime is the median that `make -C interop crash` has measured for v0.7.0, with
-// one of eight processes killed.
-const incumbentCrashTime = 5415 * time.Millisecond
-
 func (d *demo) kill() error {
 	time.Sleep(time.Until(d.wired))
 	survivors := d.running()
@@ -210,8 +206,7 @@ func (d *demo) kill() error {
 		return err
 	}
 	d.tell.say("all %d survivors know, after %d~ms", len(survivors), last.Milliseconds())
-	d.tell.note("hashicorp/memberlist v0.7.0 took %d~ms, the median in a cluster of this size. To measure both: make~-C~interop~crash",
-		incumbentCrashTime.Milliseconds())
+	d.tell.note("hashicorp/memberlist v0.7.0 takes 5~s or more. To measure both: make~-C~interop~crash")
 	for _, m := range survivors {
 		why, _ := m.list.Explain(demoVictim)
 		if slices.ContainsFunc(why.Evidence, func(e memberlist.Evidence) bool { return e.Kind == memberlist.EvidenceWireBroken }) {

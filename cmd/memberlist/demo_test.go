@@ -85,7 +85,7 @@ func TestDemoTellsTheWholeStory(t *testing.T) {
 		`hazel, a child process on 10\.0\.0\.9:7946, is known to all`,
 		`hazel is killed`,
 		`all 7 survivors know, after \d+ ms`,
-		`v0\.7\.0 took \d+ ms.* make -C interop crash`,
+		`v0\.7\.0 takes 5 s or more.* make -C interop crash`,
 		`What Explain\("hazel"\) says on \w+`,
 		`\d ms its connection to this node ended without a farewell`,
 		`\d ms dead`,

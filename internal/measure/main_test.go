@@ -1,0 +1,37 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestTablesAreMerged(t *testing.T) {
+	for _, tt := range []struct{ output, want string }{
+		{"ok\n", ""},
+		{
+			"=== RUN\n    | | a |\n    |---|--:|\n    | x | 1 |\n    a log line\n    | y | 2 |\n| | b | a |\n|---|--:|--:|\n| x | 3 | 1 |\n| z | | 4 |",
+			"| | a | b |\n|---|--:|--:|\n| x | 1 | 3 |\n| y | 2 | |\n| z | 4 | |\n",
+		},
+		{
+			"BenchmarkSealing/100_bytes/version_1-2   \t 1000\t  950.5 ns/op\t  0 B/op\n",
+			"| | ns/op | B/op |\n|---|--:|--:|\n| 100 bytes/version 1 | 950.5 | 0 |\n",
+		},
+	} {
+		if got := table(tt.output); got != tt.want {
+			t.Errorf("%q gives\n%s\nwant\n%s", tt.output, got, tt.want)
+		}
+	}
+}
+
+// An edit of the page can hide a part, whose figures would then grow old unnoticed.
+func TestEachPartOfThePageIsFound(t *testing.T) {
+	text, err := os.ReadFile("../../" + page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	parts, err := choose(string(text), nil)
+	if want := strings.Count(string(text), "<!-- end of ") - strings.Count(string(text), "(on request,"); len(parts) != want || err != nil {
+		t.Errorf("%d parts, want %d (%v)", len(parts), want, err)
+	}
+}

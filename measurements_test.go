@@ -1,0 +1,50 @@
+package memberlist
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"testing"
+
+	"github.com/swimguard/memberlist/internal/script"
+)
+
+// The README's table quotes rows of docs/measurements.md, and its first sentences agree with them.
+func TestReadmeFigures(t *testing.T) {
+	page := docs(t)["docs/measurements.md"]
+	// medians leaves out the longest times, which stand in brackets.
+	medians := func(row string) (ours, theirs string) {
+		const cell = ` ([^|(]+?)(?: \([^|]*\))? \|`
+		m := regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(row) + ` \|` + cell + cell).FindStringSubmatch(page)
+		if m == nil {
+			t.Fatalf("docs/measurements.md has no row %q", row)
+		}
+		return m[1], m[2]
+	}
+	table := "| | this library | `hashicorp/memberlist` v0.7.0 |\n|---|--:|--:|\n"
+	for _, r := range []struct{ inReadme, row string }{
+		{"a killed process is known to all of 128 members", "a process is killed: all of 128 members know"},
+		{"the same for a host that loses power", "a host loses power: all of 128 members know"},
+		{"reports that a healthy member is dead, while 16 of 128 are overloaded for two minutes", "16 of 128 overloaded: false deaths"},
+		{"after a partition of ten minutes, all know all again", "16 of 32 parted for 600 s: all know all again"},
+		{"processor time to answer a ping", "answer a ping, default"},
+		{"garbage of an idle node in a second", "idle node of 100, default: garbage in a second"},
+	} {
+		ours, theirs := medians(r.row)
+		table += fmt.Sprintf("| %s | %s | %s |\n", r.inReadme, ours, theirs)
+	}
+	script.Section(t, "README.md", "figures", table)
+
+	seconds := func(cell string) float64 {
+		v, err := strconv.ParseFloat(cell[:len(cell)-len(" s")], 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	}
+	for _, row := range []string{"1 of 8 processes killed: all know", "a process is killed: all of 128 members know"} {
+		if ours, theirs := medians(row); seconds(ours) > 0.2 || seconds(theirs) < 5 {
+			t.Errorf("%s: %s and %s; the README and the demo say within 0.2 s, and 5 s or more", row, ours, theirs)
+		}
+	}
+}
