@@ -55,7 +55,7 @@ func (m *Memberlist) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 			ok = true
 			continue
 		}
-		if tries++; tries > seedTries || d.Look && !m.recognize(d, to) {
+		if tries++; tries > seedTries || d.Peek && !m.recognize(d, to) {
 			continue
 		}
 		notifyUser, err := m.dialPushPull(to, true)
@@ -102,7 +102,7 @@ func (m *Memberlist) recognize(d swim.Dial, at swim.Endpoint) (ours bool) {
 func (m *Memberlist) notFound(d swim.Dial, at any, err error) {
 	switch {
 	case m.closing.Load():
-	case d.Kind != swim.DialSeed, d.Look && !m.alone(): // a node that has members does not need an old seed
+	case d.Kind != swim.DialSeed, d.Peek && !m.alone(): // a node that has members does not need an old seed
 		m.log.Write(logs.JoinFailed, at, err)
 	default:
 		m.noteJoin([]error{&JoinFailure{Address: d.To.Host, Unresolved: at == nil, Err: err}})

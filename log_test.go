@@ -126,7 +126,7 @@ func TestNodeThatHasMembersDoesNotComplainAboutOldSeeds(t *testing.T) {
 	c.Logger = log.New(w, "", 0)
 	m := start(t, c)
 	befriend(m)
-	m.notFound(swim.Dial{Kind: swim.DialSeed, Look: true, To: swim.Endpoint{Host: "web.example"}}, nil, errors.New("no such host"))
+	m.notFound(swim.Dial{Kind: swim.DialSeed, Peek: true, To: swim.Endpoint{Host: "web.example"}}, nil, errors.New("no such host"))
 	if strings.Contains(w.text(), "Still cannot join") {
 		t.Error(w.text())
 	}

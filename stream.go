@@ -242,7 +242,7 @@ func (m *Memberlist) runPushPull(d swim.Dial) (notifyUser func(), ok bool) {
 	case swim.DialHeal:
 		return m.dialLost(d)
 	}
-	if d.Look && !m.recognize(d, d.To) {
+	if d.Peek && !m.recognize(d, d.To) {
 		return nil, false
 	}
 	var err error

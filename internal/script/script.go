@@ -71,7 +71,7 @@ func runFile(t *testing.T, file string, run func(Command) string) {
 		}
 		got := strings.TrimRight(run(s.cmd), "\n")
 		if got != s.want && !*rewrite {
-			t.Errorf("%s: %s\ngot:\n%s\nwant:\n%s", s.cmd.Pos, s.cmd.Name, got, s.want)
+			t.Errorf("%s: %s\ngot:\n%s\nwant (go test -rewrite replaces it):\n%s", s.cmd.Pos, s.cmd.Name, got, s.want)
 		}
 		out.WriteString("----\n")
 		if got != "" {

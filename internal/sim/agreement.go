@@ -41,7 +41,7 @@ func (c *Cluster) disagreement(nodes []*Node) string {
 			other := c.ownerOf(m)
 			switch {
 			case other == nil || !in[other]:
-				return fmt.Sprintf("%s sees %s %s at %v", n.Name, m.Name, stateNames[m.State], m.Address())
+				return fmt.Sprintf("%s sees %s %s at %v", n.Name, m.Name, m.State, m.Address())
 			case m.State != swim.Alive:
 				return fmt.Sprintf("%s suspects %s", n.Name, other.Name)
 			case m.Incarnation != other.Core.Incarnation() || !bytes.Equal(m.Meta, other.Core.Self().Meta):

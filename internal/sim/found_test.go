@@ -39,7 +39,7 @@ func TestMissedRefutationIsRepeated(t *testing.T) {
 			c.Run(250 * time.Millisecond) // too short for the others to suspect the accuser
 			c.Net.Heal()
 			if got := accuser.Core.Member(accused.Name).State; got != swim.Suspect {
-				t.Fatalf("seed %d: the accuser has not missed the refutation: %s", seed, stateNames[got])
+				t.Fatalf("seed %d: the accuser has not missed the refutation: %s", seed, got)
 			}
 			c.Run(5 * time.Minute)
 			c.must(t)
@@ -67,12 +67,12 @@ func TestAckBringsTheRefutation(t *testing.T) {
 		accuser, accused := c.Nodes[0], c.Nodes[1]
 		c.accuse(accuser, accused, 1, "n2", false)
 		if got := accuser.Core.Member(accused.Name).State; got != swim.Suspect {
-			t.Fatalf("seed %d: the accused is %s", seed, stateNames[got])
+			t.Fatalf("seed %d: the accused is %s", seed, got)
 		}
 		c.Run(2 * (LocalLink.Latency.Min + LocalLink.Latency.Spread))
 		c.must(t)
 		if m := accuser.Core.Member(accused.Name); m.State != swim.Alive || m.Incarnation != 17 { // a new process skips 15
-			t.Errorf("seed %d: after a round trip the accused is %s at incarnation %d", seed, stateNames[m.State], m.Incarnation)
+			t.Errorf("seed %d: after a round trip the accused is %s at incarnation %d", seed, m.State, m.Incarnation)
 		}
 	}
 }

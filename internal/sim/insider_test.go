@@ -65,7 +65,7 @@ func TestLostMemberCannotFillTheTable(t *testing.T) {
 	var search *stream
 	for search == nil && c.Net.Now() < time.Hour && c.step() {
 		for _, s := range c.streams {
-			if s.join && !s.look {
+			if s.join && !s.peek {
 				search = s
 			}
 		}

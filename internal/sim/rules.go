@@ -47,7 +47,7 @@ func (c *Cluster) checkNode(n *Node) {
 		}
 		v.step, v.incarnation, v.addr, v.gone = n.steps, m.Incarnation, addr, m.Gone()
 		if n.joined[other.i] != m.Shown {
-			c.broken(n, "%s is %s but the last event said joined=%v", m.Name, stateNames[m.State], n.joined[other.i])
+			c.broken(n, "%s is %s but the last event said joined=%v", m.Name, m.State, n.joined[other.i])
 		}
 		place := m.Place()
 		if place > len(n.roster.Nodes) || place > 0 && n.roster.Nodes[place-1] != &m.Node {

@@ -18,7 +18,7 @@ type stream struct {
 	wire          *wireEnd    // the opener's, if the ping asks for a wire
 	name          string      // the node that the opener wants to reach; empty: any
 	to            netip.AddrPort
-	look          bool // the opener only wants to see the other table
+	peek          bool // the opener only wants to see the other table
 	join          bool // the opener merges the table of any cluster
 	states, reply []wire.NodeState
 	answered      bool
@@ -45,7 +45,7 @@ const streamTimeout = 10 * time.Second
 
 // dial opens the stream that the core of n asks for.
 func (c *Cluster) dial(n *Node, d swim.Dial) {
-	s := &stream{opener: n, dial: d.ID, ping: d.Kind == swim.DialPing, name: d.To.Name, look: d.Look}
+	s := &stream{opener: n, dial: d.ID, ping: d.Kind == swim.DialPing, name: d.To.Name, peek: d.Peek}
 	to, timeout := c.at(d.To.Addr), streamTimeout
 	switch d.Kind {
 	case swim.DialPing:
@@ -100,7 +100,7 @@ func (c *Cluster) open(s *stream, to *Node, timeout time.Duration) {
 		size = s.say(s.opener.Core.Hello(&s.comparison.dialer))
 	} else if !s.ping {
 		s.ids = s.opener.Core.ClusterIDs()
-		if !s.look && s.referral == nil {
+		if !s.peek && s.referral == nil {
 			s.states, s.offer = c.statesOf(s.opener), s.join && s.opener.Core.TakesReferral()
 		}
 		size = sizeOf(s.states)
@@ -128,7 +128,7 @@ func (c *Cluster) streamArrived(n *Node, id uint64) {
 		c.endStream(id, true)
 	case !s.answered:
 		s.answered = true
-		if s.opener.cluster != n.cluster && s.name == n.Name && !s.look && n.Core.Alone() {
+		if s.opener.cluster != n.cluster && s.name == n.Name && !s.peek && n.Core.Alone() {
 			c.fail(n, ruleNamesake, errors.New("cannot be told from a member of another cluster"))
 		}
 		var turn swim.Turn
@@ -145,8 +145,8 @@ func (c *Cluster) streamArrived(n *Node, id uint64) {
 			return
 		}
 		c.Net.Respond(n.i, id, sizeOf(s.reply))
-	case s.look:
-		c.looked(id, s)
+	case s.peek:
+		c.peeked(id, s)
 	case s.sync.Kind != 0:
 		referral, _ := n.Core.ReadReferral(&s.sync, s.reply)
 		delete(c.streams, id)
@@ -159,9 +159,9 @@ func (c *Cluster) streamArrived(n *Node, id uint64) {
 	}
 }
 
-// looked ends a stream on which a node has only seen the table of another one. If its core
+// peeked ends a stream on which a node has only seen the table of another one. If its core
 // recognizes its own cluster, the node exchanges tables on a second stream.
-func (c *Cluster) looked(id uint64, s *stream) {
+func (c *Cluster) peeked(id uint64, s *stream) {
 	delete(c.streams, id)
 	seen := swim.Sighting{At: swim.Endpoint{Addr: s.to}, Cluster: s.replyIDs, Members: len(s.reply), States: s.reply}
 	ours := s.opener.Core.Recognize(c.now(s.opener), s.dial, &seen)

@@ -71,17 +71,14 @@ func (t *Trace) notice(c *Cluster, n *Node, x swim.Notice) {
 	t.mix(uint64(n.i)<<32 | uint64(x.Kind)<<8 | uint64(x.Node.State))
 	t.mixBytes([]byte(x.Node.Name))
 	if x.Kind != swim.NoticePong {
-		t.add(c, n.String(), "%s %s (%s)", noticeNames[x.Kind], x.Node.Name, stateNames[x.Node.State])
+		t.add(c, n.String(), "%s %s (%s)", noticeNames[x.Kind], x.Node.Name, x.Node.State)
 	}
 }
 
-var (
-	noticeNames = [...]string{
-		swim.NoticeChanged: "changed", swim.NoticeJoin: "join", swim.NoticeLeave: "leave",
-		swim.NoticeUpdate: "update", swim.NoticeConflict: "conflict", swim.NoticePong: "pong",
-	}
-	stateNames = [...]string{swim.Alive: "alive", swim.Suspect: "suspect", swim.Dead: "dead", swim.Left: "left"}
-)
+var noticeNames = [...]string{
+	swim.NoticeChanged: "changed", swim.NoticeJoin: "join", swim.NoticeLeave: "leave",
+	swim.NoticeUpdate: "update", swim.NoticeConflict: "conflict", swim.NoticePong: "pong",
+}
 
 func (c *Cluster) streamText(id uint64) string {
 	s := c.streams[id]
@@ -100,7 +97,7 @@ func (c *Cluster) streamText(id uint64) string {
 	var b strings.Builder
 	b.WriteString("push/pull")
 	for _, r := range states {
-		fmt.Fprintf(&b, " %s:%d:%s", r.Name, r.Incarnation, stateNames[swim.State(r.State)])
+		fmt.Fprintf(&b, " %s:%d:%s", r.Name, r.Incarnation, swim.State(r.State))
 	}
 	return b.String()
 }
@@ -122,36 +119,24 @@ func packetText(packet []byte) string {
 }
 
 func messageText(msg []byte) string {
-	msg = longForm(msg)
-	switch body := msg[1:]; wire.Type(msg[0]) {
-	case wire.TypePing:
-		var m wire.Ping
-		m.Decode(body)
-		return fmt.Sprintf("ping %d", m.SeqNo)
-	case wire.TypeIndirectPing:
-		var m wire.IndirectPing
-		m.Decode(body)
-		return fmt.Sprintf("indirect %d %s", m.SeqNo, m.Node)
-	case wire.TypeAck:
-		var m wire.Ack
-		m.Decode(body)
-		return fmt.Sprintf("ack %d", m.SeqNo)
-	case wire.TypeNack:
-		var m wire.Nack
-		m.Decode(body)
-		return fmt.Sprintf("nack %d", m.SeqNo)
-	case wire.TypeSuspect:
-		var m wire.Suspect
-		m.Decode(body)
-		return fmt.Sprintf("suspect %s %d by %s", m.Node, m.Incarnation, m.From)
-	case wire.TypeAlive:
-		var m wire.Alive
-		m.Decode(body)
-		return fmt.Sprintf("alive %s %d port %d", m.Node, m.Incarnation, m.Port)
-	case wire.TypeDead:
-		var m wire.Dead
-		m.Decode(body)
-		return fmt.Sprintf("dead %s %d by %s", m.Node, m.Incarnation, m.From)
+	var m swim.Message
+	if m.Decode(wire.Type(msg[0]), msg[1:]) == nil {
+		switch m.Type {
+		case wire.TypePing:
+			return fmt.Sprintf("ping %d", m.Ping.SeqNo)
+		case wire.TypeIndirectPing:
+			return fmt.Sprintf("indirect %d %s", m.IndirectPing.SeqNo, m.IndirectPing.Node)
+		case wire.TypeAck:
+			return fmt.Sprintf("ack %d", m.Ack.SeqNo)
+		case wire.TypeNack:
+			return fmt.Sprintf("nack %d", m.Nack.SeqNo)
+		case wire.TypeSuspect:
+			return fmt.Sprintf("suspect %s %d by %s", m.Suspect.Node, m.Suspect.Incarnation, m.Suspect.From)
+		case wire.TypeAlive:
+			return fmt.Sprintf("alive %s %d port %d", m.Alive.Node, m.Alive.Incarnation, m.Alive.Port)
+		case wire.TypeDead:
+			return fmt.Sprintf("dead %s %d by %s", m.Dead.Node, m.Dead.Incarnation, m.Dead.From)
+		}
 	}
 	return fmt.Sprintf("type %d, %d bytes", msg[0], len(msg))
 }

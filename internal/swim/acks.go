@@ -47,7 +47,6 @@ func (c *Core) stopAwaiting(seq uint32, what any) {
 
 func (c *Core) handleAck(now time.Time, in *Message) {
 	m, received := &in.Ack, in.Received
-	c.noteReception(now)
 	switch what := c.awaited[m.SeqNo].(type) {
 	case *probe:
 		c.probeAcked(now, received, what, &in.From, m)
@@ -67,7 +66,7 @@ func (c *Core) handleAck(now time.Time, in *Message) {
 		c.rivalAnswered()
 	case *relay:
 		c.endRelay(what)
-		c.reply(what.to, what.gossip, c.encoded(wire.Ack{SeqNo: what.seq}.Append(c.fx.buf)))
+		c.reply(what.to, what.gossip, wire.Ack{SeqNo: what.seq}.Append(c.fx.buf))
 	case *userPing:
 		c.endPing(what, Completion{OK: true, RTT: received.Sub(what.sent), Key: in.Key, Got: string(m.Got)})
 	case *heartbeat:

@@ -22,7 +22,7 @@ import (
 //
 // Only witnesses decide this early. The other members hear an ordinary accusation and an ordinary
 // verdict, and take their last look. Any sign of life ends an alarm. An update of metadata is
-// no sign of life, because gossip may bring it after the crash: see resumesAlarm.
+// no sign of life, because gossip may bring it after the crash: see brokenWireCounts.
 
 const (
 	// alarmIntervals is how many ProbeIntervals a member may be silent after its wires broke.
@@ -102,15 +102,15 @@ func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
 	c.scheduleAlarm(now, a)
 }
 
-// resumesAlarm reports whether a broken wire to m still counts when news brings this incarnation of m. The wire
+// brokenWireCounts reports whether a broken wire to m still counts when news brings this incarnation of m. The wire
 // counts during the alarm and for alarmTime after the verdict, if updates can explain the higher incarnation.
 // An incarnation that is callOutStep or more ahead comes from a call-out or a new process, and shows that m lives.
-func (c *Core) resumesAlarm(now time.Time, m *member, incarnation uint32) bool {
+func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bool {
 	if incarnation <= m.incarnation || incarnation-m.incarnation >= callOutStep {
 		return false
 	}
 	a := c.alarmAbout(m)
-	return a != nil && a.broken || m.details().witnessed && c.table.stateAge(now, m) < c.p.alarmTime()
+	return a != nil && a.broken || m.details().wireBroke && c.table.stateAge(now, m) < c.p.alarmTime()
 }
 
 // resumeAlarm raises an alarm about the new incarnation of m. The evidence against the old one does not count,
@@ -155,17 +155,17 @@ func (c *Core) witnessesNeeded() int { return min(2, c.table.live()-1) }
 // can call out: see countBrokenWire.
 func (c *Core) verdictDue(a *alarm) (due time.Time, ok bool) {
 	sp := a.member.details().suspicion
-	if !a.witness || sp == nil || sp.witnessed.IsZero() {
+	if !a.witness || sp == nil || sp.witnessedAt.IsZero() {
 		return time.Time{}, false
 	}
-	return maxTime(a.began.Add(max(a.timeout, c.p.RestartTolerance)), sp.witnessed.Add(a.timeout*3/4)), true
+	return maxTime(a.began.Add(max(a.timeout, c.p.RestartTolerance)), sp.witnessedAt.Add(a.timeout*3/4)), true
 }
 
 // alarmDue draws the conclusions from the member's silence, and pings it again.
 func (c *Core) alarmDue(now time.Time, a *alarm) {
 	silent := now.Sub(a.began)
 	silenceCounts := a.refusals > 0 || !c.wiresAreReset(now)
-	if silent >= max(c.p.alarmTime(), 4*a.timeout) || c.deaf(now) {
+	if silent >= max(c.p.alarmTime(), 4*a.timeout) || c.waitsToHear(now) {
 		if !silenceCounts || !c.declareCrashed(now, a) {
 			c.endAlarm(a.member)
 		}
@@ -200,7 +200,7 @@ func (c *Core) testify(now time.Time, a *alarm) {
 	near, beyond := c.survivingNeighbours(now)
 	report := wire.Suspect{Incarnation: a.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(c.p.Name), Ended: true}
 	for _, to := range append(near, beyond...) {
-		c.sendTo(to, c.encoded(report.Append(c.fx.buf)))
+		c.sendTo(to, report.Append(c.fx.buf))
 	}
 	if c.p.has(mechLookAround) {
 		for _, next := range beyond {
@@ -239,8 +239,8 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 	sp.witnesses = append(sp.witnesses, from)
 	c.markWitness(now, m, from)
 	c.shortenLastLook(now, sp)
-	if sp.witnessed.IsZero() && len(sp.witnesses) >= c.witnessesNeeded() {
-		sp.witnessed = now
+	if sp.witnessedAt.IsZero() && len(sp.witnesses) >= c.witnessesNeeded() {
+		sp.witnessedAt = now
 	}
 	if a := c.alarmAbout(m); a != nil {
 		c.scheduleAlarm(now, a)
@@ -257,11 +257,8 @@ func (c *Core) askForVerdict(now time.Time, m *member) {
 	sp := m.details().suspicion
 	sp.askVerdictAt = time.Time{}
 	question := wire.Suspect{Incarnation: m.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(sp.witnesses[0]), Ended: true}
-	for _, to := range c.table.pick(verdictAsked, c.rng, func(o *member) bool {
-		return o != c.self && o.node.State == Alive && o.node.wired() && c.heard(now, o)
-	}) {
-		c.sendTo(to, c.encoded(question.Append(c.fx.buf)))
-		c.attach(c.appendPing(c.fx.buf, c.newSeq(), wire.Bytes(to.node.Name)))
+	for _, to := range c.table.pick(verdictAsked, c.rng, func(o *member) bool { return o.node.wired() && c.isPartner(now, o) }) {
+		c.sendWithPing(to, question.Append(c.fx.buf), c.newSeq())
 	}
 }
 
@@ -272,13 +269,13 @@ const verdictAsked = 2
 func (c *Core) tellVerdict(now time.Time, to *member) {
 	m := c.alarms.askedAbout
 	if c.alarms.askedAbout = nil; m != nil && c.alarms.askedAt.Equal(now) && m.node.State == Dead {
-		c.attachOrSend(to, c.appendDead(c.fx.buf, m))
+		c.attachOrSend(to, m.appendDead(c.fx.buf, c.p.Name))
 	}
 }
 
 // declareCrashed declares the member dead if the alarm may, and reports whether it did.
 func (c *Core) declareCrashed(now time.Time, a *alarm) bool {
-	if due, ok := c.verdictDue(a); !ok || now.Before(due) || c.deaf(now) || c.tooManyCrashes(now, a.member) {
+	if due, ok := c.verdictDue(a); !ok || now.Before(due) || c.waitsToHear(now) || c.tooManyCrashes(now, a.member) {
 		return false
 	}
 	if !a.broken && c.hasLivingNeighbour(now, a.member) {

@@ -146,7 +146,7 @@ func TestStrangersNewsCausesADialWithAName(t *testing.T) {
 		s, now := loneCore(func(p *Params) { p.RequiresNames = true })
 		s.handleAlive(now, testkit.Alive("b", 1, 2))
 		s.Handle(now, &Message{Type: wire.TypeAlive, Alive: *testkit.Alive("c", 1, 3), From: Endpoint{Addr: netip.MustParseAddrPort(from)}})
-		if dials := s.fx.Dials; len(dials) != 1 || dials[0].To.Name != want || !dials[0].Look {
+		if dials := s.fx.Dials; len(dials) != 1 || dials[0].To.Name != want || !dials[0].Peek {
 			t.Fatalf("news of c from %s: %+v, want a look at %s", from, dials, want)
 		}
 		if s.Dialed(now, s.fx.Dials[0].ID, true); s.pushPulls != 0 {
@@ -182,7 +182,7 @@ func TestForgedNewsHasNoLastingEffect(t *testing.T) {
 	hear := func() (looks int) {
 		s.Handle(now, &Message{Type: wire.TypeAlive, Alive: *testkit.Alive("x", 1, 9), From: Endpoint{Addr: at}})
 		for _, d := range s.fx.Dials {
-			if !d.Look {
+			if !d.Peek {
 				t.Errorf("%+v tells the host about the members", d)
 			}
 			looks++

@@ -210,11 +210,11 @@ func (c *Core) settleDifference(now time.Time, r *wire.NodeState) bool {
 	// After a restart, a member can have two records with the same incarnation. This node sends the member
 	// the other node's record, and the other node does the reverse. The member refutes the one that is wrong.
 	if n := m.node; m != c.self && n.State == Alive && r.Incarnation == m.incarnation && len(r.Meta) <= MaxMeta &&
-		addrPort(r.Addr, c.portOf(r.Port)) == m.endpoint().Addr &&
+		addrPort(r.Addr, c.portOf(r.Port)) == m.node.addr() &&
 		(!slices.Equal(r.Meta, n.Meta) || !slices.Equal(r.Vsn[:versionsLen], n.vsn())) && c.mayAsk(now, m) {
 		a := r.Alive()
 		a.Vsn = a.Vsn[:versionsLen]
-		c.sendTo(m, c.encoded(a.Append(c.fx.buf)))
+		c.sendTo(m, a.Append(c.fx.buf))
 	}
 	return true
 }

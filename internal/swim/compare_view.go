@@ -22,7 +22,7 @@ const flagBits = 7
 func (m *member) element() uint64 {
 	n := m.node
 	rank := rankOf(n.Name)
-	ip := addrPort(n.Addr, n.Port).Addr().As16()
+	ip := n.addr().Addr().As16()
 	h := hashBytes(hashBytes(rank, ip[:]), n.vsn())
 	h = sketch.Mix(h) ^ uint64(m.incarnation)<<32 ^ uint64(n.Port)<<16
 	h = sketch.Mix(hashBytes(sketch.Mix(h), n.Meta)) >> 32

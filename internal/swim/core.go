@@ -104,11 +104,10 @@ type Core struct {
 	// Gossip.
 	gossip     gossipQueue
 	pacer      pacer
+	user       userPacer
 	load       *load         // nil without load
 	changes    time.Duration // since table.epoch; runs ahead of the time while members change: see noteChange
 	congestion congestion
-	userUnsent int               // see SetUserUnsent
-	userStep   int               // the last step of the pattern for user broadcasts
 	selection  Selection         // which members get gossip and push/pulls
 	busy       map[Endpoint]bool // to which gossip is still under way: see SetBusy
 	answered   answered          // the members that have got gossip with an answer lately

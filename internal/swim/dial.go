@@ -6,14 +6,14 @@ import "time"
 type pendingDial struct {
 	kind  DialKind
 	to    Endpoint
-	look  bool
+	peek  bool
 	began time.Time
 	asker any // for DialPing: the *probe, *lastLook or *alarm that needs the answer
 }
 
 func (c *Core) dial(now time.Time, d Dial, asker any) DialID {
 	d.ID = c.newDialID()
-	c.dials[d.ID] = &pendingDial{kind: d.Kind, to: d.To, look: d.Look, began: now, asker: asker}
+	c.dials[d.ID] = &pendingDial{kind: d.Kind, to: d.To, peek: d.Peek, began: now, asker: asker}
 	c.fx.Dials = append(c.fx.Dials, d)
 	return d.ID
 }
@@ -35,7 +35,7 @@ func (c *Core) Dialed(now time.Time, id DialID, ok bool) {
 	case DialPing:
 		c.streamPinged(now, d.asker, ok)
 	case DialPushPull:
-		if d.look {
+		if d.peek {
 			return // not part of a round, because rounds must not wait for a stranger: see strangersNews
 		}
 		if c.pushPulls--; c.pushPulls == 0 && c.p.PushPullInterval > 0 && !c.pushPullTimer.Scheduled() {

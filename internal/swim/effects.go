@@ -68,7 +68,7 @@ type Dial struct {
 	To       Endpoint
 	Seq      uint32    // DialPing, DialWire: sequence number of the ping
 	Deadline time.Time // DialPing: after this the answer is useless
-	Look     bool      // read the other table first, and merge only if Core.Recognize allows it
+	Peek     bool      // read the other table first, and merge only if Core.Recognize allows it
 	Compare  bool      // DialPushPull: begin with Core.Hello, and report to Core.Compared
 	Extra    bool      // the comparison carries no user state
 }

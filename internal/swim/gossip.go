@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/transmit"
-	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // freshRounds returns how many rounds follow quickly on fresh news. While news keeps coming
@@ -88,9 +87,8 @@ func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 	return c.preferZone(c.choose(packets, eligible), 0, eligible)
 }
 
-// gossipRound sends news to GossipNodes members: to random ones and to those that
-// patternTarget names. The queue chooses the news for each datagram anew. Under load the
-// round is only for the broadcasts of the Delegate.
+// gossipRound sends a packet to each of GossipNodes members. The queue chooses the news for each packet anew,
+// and the shell adds the broadcasts of the Delegate. Under load the round is only for these: see loadRound.
 func (c *Core) gossipRound(now time.Time) {
 	c.trace(TraceEvent{Kind: TraceGossip})
 	targets := c.gossipTargets(now, c.pacer.full)
@@ -99,67 +97,16 @@ func (c *Core) gossipRound(now time.Time) {
 		c.gossipAt(now, now.Add(c.p.GossipInterval/busyRetries))
 		return
 	}
-	limit := c.transmitLimit()
-	share := c.p.UserGossip && (c.pacer.userFresh > 0 || now.Sub(c.pacer.last) >= c.p.GossipInterval/2)
-	news := c.load == nil && c.pacer.takesNews(now, c.gossip.len())
-	routine := !news && c.pacer.userFresh == 0
-	c.pacer.sent(now, c.p.GossipInterval, news, limit/max(1, c.p.GossipNodes))
-	needed := len(targets)
-	if !news {
-		needed = c.congestion.packets(now, needed)
-	}
-	next, ringPackets := c.floodTarget(now)
-	c.pacer.flooded = ringPackets > 1
-	if news {
-		ringPackets = 0 // news about members needs different targets
-	}
-	for i, m := range targets {
-		optional := routine && i > 0
-		// A shortened round has random targets, because a part of the pattern may not reach all members.
-		random := optional || needed < len(targets)
-		if i < ringPackets {
-			m = next
-		} else if p := c.patternTarget(now, i, limit, news, random); p != nil {
-			at := slices.Index(targets, p)
-			if at > i {
-				targets[at] = m
-			}
-			// A member gets a second packet in one round only if the new news did not
-			// fit into the first.
-			if at < 0 || at > i || c.gossip.leastSent() == 0 {
-				m, targets[i] = p, p
-			}
-		}
-		room := c.p.PacketRoom
-		if share && i == 0 {
-			// Half of one packet is kept for user broadcasts, except within a burst of news.
-			room /= 2
-		}
-		d := Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Optional: optional, OnlyIfHalfFull: i >= needed, Checksum: m.node.PMax >= 5}
-		d.Room, d.Follows = c.p.PacketRoom, 0 < i && i < ringPackets
-		if news {
-			waiting := c.gossip.len()
-			d.Room = max(0, d.Room-c.gossip.fill(c.fx, wire.CompoundPartLen, room, limit, true))
-			c.pacer.full = len(c.fx.Msgs)-d.Lo < waiting
-		}
-		if m.rtt.mean == 0 && c.table.stateAge(now, m) < c.p.GossipInterval {
-			// m has not answered yet, so it may have just joined. Then it is still processing
-			// the user state of its join, which may say which messages are too old for it
-			// (Serf does this).
-			d.Room = 0
-			if c.p.UserGossip && len(targets) == 1 { // no other member passes the messages on
-				c.gossipAt(now, now.Add(c.p.GossipInterval-c.table.stateAge(now, m)))
-			}
-		}
-		d.Hi = len(c.fx.Msgs)
-		if d.Lo == d.Hi && !c.p.UserGossip {
+	r := c.planRound(now, targets)
+	for i := range targets {
+		m := c.roundTarget(now, &r, i)
+		if !c.sendGossip(now, &r, i, m) {
 			break
 		}
-		c.fx.Datagrams = append(c.fx.Datagrams, d)
 	}
 	if c.pacer.full {
 		c.pacer.fresh = c.freshRounds(now) // for the news that had no room
-	} else if news && c.expectsNews(now) {
+	} else if r.news && c.expectsNews(now) {
 		c.pacer.save(c.p.GossipInterval)
 	}
 	if len(targets) == 0 && (c.unheard == 0 || c.leaving) {
@@ -169,6 +116,88 @@ func (c *Core) gossipRound(now time.Time) {
 		c.wakeGossip(now)
 	}
 	c.wakeForUser(now)
+}
+
+// roundPlan is what all packets of a gossipRound have in common.
+type roundPlan struct {
+	targets []*member // random ones; roundTarget replaces some
+	limit   int       // the transmit limit
+	news    bool      // the round carries news about members
+	routine bool      // the round has neither news nor new broadcasts, and only asks the Delegate
+	share   bool      // half of the first packet is kept for broadcasts; not so within a burst of news
+	needed  int       // packets that are sent even if they are not full: see congestion
+
+	// The first ringPackets packets go to one member: see floodTarget.
+	ring        *member
+	ringPackets int
+}
+
+// planRound decides what a round carries, and takes its cost from the budgets.
+func (c *Core) planRound(now time.Time, targets []*member) roundPlan {
+	interval, userFresh := c.p.GossipInterval, c.user.fresh > 0
+	r := roundPlan{targets: targets, limit: c.transmitLimit(), needed: len(targets)}
+	r.news = c.load == nil && c.pacer.takesNews(now, c.gossip.len(), userFresh)
+	r.routine = !r.news && !userFresh
+	r.share = c.p.UserGossip && (userFresh || now.Sub(c.pacer.last) >= interval/2)
+	r.ring, r.ringPackets = c.floodTarget(now)
+	c.user.flooded = r.ringPackets > 1
+	if r.news {
+		r.ringPackets = 0 // news about members needs different targets
+	} else {
+		r.needed = c.congestion.packets(now, r.needed)
+	}
+	c.user.sent(now, c.pacer.last, interval)
+	c.pacer.sent(now, interval, r.news, r.limit/max(1, c.p.GossipNodes))
+	return r
+}
+
+// roundTarget returns the member that gets packet i: the next one of the ring, one of the pattern, or a random one.
+func (c *Core) roundTarget(now time.Time, r *roundPlan, i int) *member {
+	if i < r.ringPackets {
+		return r.ring
+	}
+	// A round that may be shortened has random targets, because a part of the pattern may not reach all members.
+	if r.routine && i > 0 || r.needed < len(r.targets) {
+		return r.targets[i]
+	}
+	if m := c.patternTarget(now, i, r.limit, r.news); m != nil {
+		switch at := slices.Index(r.targets, m); {
+		case at > i:
+			r.targets[at], r.targets[i] = r.targets[i], m
+		case at < 0, c.gossip.leastSent() == 0: // m gets a second packet only for new news that did not fit into the first
+			r.targets[i] = m
+		}
+	}
+	return r.targets[i]
+}
+
+// sendGossip sends packet i of a round to m. It returns false if there is nothing left to send.
+func (c *Core) sendGossip(now time.Time, r *roundPlan, i int, m *member) bool {
+	d := c.begin(m)
+	d.Gossip, d.Room = true, c.p.PacketRoom
+	d.Optional, d.OnlyIfHalfFull, d.Follows = r.routine && i > 0, i >= r.needed, 0 < i && i < r.ringPackets
+	if r.news {
+		room, waiting := d.Room, c.gossip.len()
+		if r.share && i == 0 {
+			room /= 2
+		}
+		d.Room = max(0, d.Room-c.gossip.fill(c.fx, room, r.limit, true))
+		d.Hi = len(c.fx.Msgs)
+		c.pacer.full = d.Hi-d.Lo < waiting
+	}
+	if d.Lo == d.Hi && !c.p.UserGossip {
+		c.fx.Datagrams = slices.Delete(c.fx.Datagrams, len(c.fx.Datagrams)-1, len(c.fx.Datagrams))
+		return false
+	}
+	if wait := c.p.GossipInterval - c.table.stateAge(now, m); m.rtt.mean == 0 && wait > 0 {
+		// m may have just joined, so it gets no broadcasts yet. It may still be processing the user state of
+		// its join, which can say which messages are too old for it (Serf does this).
+		d.Room = 0
+		if c.p.UserGossip && len(r.targets) == 1 { // no other member passes the messages on
+			c.gossipAt(now, now.Add(wait))
+		}
+	}
+	return true
 }
 
 // busyRetries is how often in each GossipInterval a node looks for a member that can take
@@ -227,26 +256,6 @@ func (c *Core) dropGossip() {
 		c.announceAgain = true
 	}
 	c.gossip.clear(c.fx)
-}
-
-// wakeForUser schedules one round per GossipInterval as long as a Delegate may have
-// broadcasts, because the only way to know is to ask.
-func (c *Core) wakeForUser(now time.Time) {
-	if c.p.UserGossip && c.p.GossipInterval > 0 {
-		c.gossipAt(now, c.pacer.nextUser(now, c.p.GossipInterval))
-	}
-}
-
-// UserNews lets the broadcasts of the Delegate travel as fast as other news. The shell
-// calls it after new user messages have arrived, because the Delegate may pass them on. The
-// shell need not call it again before the returned time.
-func (c *Core) UserNews(now time.Time) (until time.Time) {
-	if !c.p.UserGossip || c.p.GossipInterval <= 0 {
-		return now.Add(time.Second) // gossip may be switched on
-	}
-	c.pacer.urgeUser(now)
-	c.wakeForUser(now)
-	return c.gossipTimer.At()
 }
 
 // Selection is what a NodeSelectionDelegate has chosen for gossip and push/pull. The zero

@@ -217,7 +217,7 @@ func (c *Core) loadRound(now time.Time) {
 		if p := c.loadTarget(now, first, limit); p != nil {
 			m = p
 		}
-		c.fx.Datagrams = append(c.fx.Datagrams, Datagram{To: m.endpoint(), Lo: len(c.fx.Msgs), Gossip: true, Checksum: m.node.PMax >= 5})
+		c.begin(m).Gossip = true
 		used, full := c.fillByClass(m, first, limit)
 		bytes, l.full, l.fresh = bytes+used, full, false
 	}

@@ -51,14 +51,10 @@ func (n *news) record(room *Versions) wire.Alive {
 // add appends the message of n to fx.Msgs, and returns its length. short asks for a short record, and n must
 // then be of the kind alive.
 func (fx *Effects) add(n *news, short bool) int {
-	from := len(fx.buf)
 	if short {
-		fx.buf = n.record(new(Versions)).AppendShort(fx.buf)
-	} else {
-		fx.buf = n.appendTo(fx.buf)
+		return fx.keep(n.record(new(Versions)).AppendShort(fx.buf))
 	}
-	fx.Msgs = append(fx.Msgs, fx.buf[from:len(fx.buf):len(fx.buf)])
-	return len(fx.buf) - from
+	return fx.keep(n.appendTo(fx.buf))
 }
 
 // queueUrgent queues news that is not about a newcomer. Such news has a burst of rounds
@@ -223,11 +219,10 @@ func (q *gossipQueue) giveHeadStart(m *member, headStart int) {
 }
 
 // fill appends to fx.Msgs the messages for one datagram, and returns how many of its room
-// bytes they take. Each message takes overhead bytes more than its length. News that has
-// now been sent limit times leaves the queue, and its ticket completes. For empty see
-// transmit.Queue.Next. Under load fill takes only classAccusation.
-func (q *gossipQueue) fill(fx *Effects, overhead, room, limit int, empty bool) (used int) {
-	chosen, used := q.queue.Next(overhead, room, empty)
+// bytes they take. News that has now been sent limit times leaves the queue, and its ticket
+// completes. For empty see transmit.Queue.Next. Under load fill takes only classAccusation.
+func (q *gossipQueue) fill(fx *Effects, room, limit int, empty bool) (used int) {
+	chosen, used := q.queue.Next(wire.CompoundPartLen, room, empty)
 	for chosen != nil {
 		e := chosen
 		chosen = e.Next

@@ -32,7 +32,7 @@ func TestGossipQueueCompletesTickets(t *testing.T) {
 	var completed []Completion
 	for range 3 {
 		var fx Effects
-		q.fill(&fx, 2, 100, 2, false)
+		q.fill(&fx, 100, 2, false)
 		completed = append(completed, fx.Completed...)
 	}
 	if want := []Completion{{Ticket: 2, OK: true}}; !slices.Equal(completed, want) {
@@ -60,7 +60,7 @@ func TestNewsIsOfItsTime(t *testing.T) {
 	m.node = m.node.clone()
 	m.node.State = Suspect
 	var fx Effects
-	q.fill(&fx, 2, 100, 1, false)
+	q.fill(&fx, 100, 1, false)
 	want := wire.Alive{Incarnation: 7, Node: []byte("a"), Addr: []byte{1, 2, 3, 4}, Port: 5, Meta: []byte("meta"), Vsn: []byte{1, 5, 2, 0, 0, 0}}.Append(nil)
 	if len(fx.Msgs) != 1 || !slices.Equal(fx.Msgs[0], want) {
 		t.Errorf("sends %q, want %q", fx.Msgs, want)
@@ -110,7 +110,7 @@ func TestFillDoesNotAllocate(t *testing.T) {
 			i++
 		}
 		fx.Reset()
-		q.fill(&fx, 2, 1300, 8, true)
+		q.fill(&fx, 1300, 8, true)
 	}
 	for range 200 {
 		step() // until there have been all tiers
@@ -118,7 +118,7 @@ func TestFillDoesNotAllocate(t *testing.T) {
 	if got := testing.AllocsPerRun(200, step); got > 0.5 {
 		t.Errorf("%v allocations for 20 replacements and a fill", got)
 	}
-	if got := testing.AllocsPerRun(100, func() { fx.Reset(); q.fill(&fx, 2, 1300, 8, true) }); got > 0 {
+	if got := testing.AllocsPerRun(100, func() { fx.Reset(); q.fill(&fx, 1300, 8, true) }); got > 0 {
 		t.Errorf("%v allocations for a fill", got)
 	}
 }
@@ -145,7 +145,7 @@ func BenchmarkGossipQueueFill(b *testing.B) {
 			i := 0
 			for b.Loop() {
 				fx.Reset()
-				q.fill(&fx, 2, 1398, 8, true)
+				q.fill(&fx, 1398, 8, true)
 				for q.len() < n {
 					q.push(all[i%n], sizes[i%n], 0)
 					i++

@@ -82,7 +82,7 @@ func (c *Core) attachOffer(to *member) {
 	}
 	sent := &o.sent[o.next]
 	o.next = (o.next + 1) % maxOffers
-	*sent = offer{number: c.rng.Uint32(), to: to, at: to.endpoint().Addr, about: append(sent.about[:0], o.about...)}
+	*sent = offer{number: c.rng.Uint32(), to: to, at: to.node.addr(), about: append(sent.about[:0], o.about...)}
 	c.attach(wire.Offer{Number: sent.number, From: wire.Bytes(c.p.Name), Records: o.records}.Append(c.fx.buf))
 	o.about, o.records = o.about[:0], o.records[:0]
 }
@@ -91,12 +91,11 @@ func (c *Core) attachOffer(to *member) {
 // that has been heard, or that has sent the offer from there. It is no longer than the offer. So a forged offer reaches
 // no third party that the ack of a forged ping would not reach.
 func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) {
-	c.noteReception(now)
 	from := c.table.find(o.From)
 	if from == nil || from == c.self || from.gone() {
 		return
 	}
-	if sender != from.endpoint().Addr && (!from.node.readsShort() || !c.heard(now, from)) {
+	if sender != from.node.addr() && (!from.node.readsShort() || !c.heard(now, from)) {
 		return
 	}
 	request := wire.Request{Number: o.Number}
@@ -110,7 +109,7 @@ func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) 
 		rest = after
 	}
 	if request.Wanted != 0 {
-		c.sendTo(from, c.encoded(request.Append(c.fx.buf)))
+		c.sendTo(from, request.Append(c.fx.buf))
 	}
 }
 
@@ -118,7 +117,6 @@ func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) 
 // budget. It leaves out a member that has been accused since the offer, because the accusation may have raised
 // the incarnation without bringing the record.
 func (c *Core) handleRequest(now time.Time, r *wire.Request) {
-	c.noteReception(now)
 	if c.load == nil {
 		return
 	}
@@ -129,7 +127,7 @@ func (c *Core) handleRequest(now time.Time, r *wire.Request) {
 	o := &c.load.offers.sent[i]
 	to, bytes, first := o.to, 0, len(c.fx.Datagrams)
 	o.to = nil
-	if to.endpoint().Addr != o.at || c.pacer.paid.Sub(now) >= requestBurst*c.p.GossipInterval {
+	if to.node.addr() != o.at || c.pacer.paid.Sub(now) >= requestBurst*c.p.GossipInterval {
 		return
 	}
 	for bit, m := range o.about {
@@ -140,7 +138,7 @@ func (c *Core) handleRequest(now time.Time, r *wire.Request) {
 		buf := n.record(new(Versions)).AppendShort(c.fx.buf)
 		size := len(buf) - len(c.fx.buf) + wire.CompoundPartLen
 		if bytes == 0 {
-			c.sendTo(to, c.encoded(buf))
+			c.sendTo(to, buf)
 		} else {
 			c.attachOrSend(to, buf)
 		}

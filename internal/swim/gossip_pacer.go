@@ -22,24 +22,18 @@ import (
 //
 // News about newcomers has a budget of its own. When hundreds of members join, that news
 // fills every round for a minute, and other news must not wait for it. So urgent rounds,
-// those with other news, are counted a second time by themselves. Broadcasts of the Delegate
-// are counted apart too, because some programs always have some.
+// those with other news, are counted a second time by themselves.
 //
-// While members keep changing, news about members follows other rules: see load.
+// While members keep changing, other rules apply: see load. For the broadcasts of the Delegate see userPacer.
 type pacer struct {
 	last         time.Time // when the last round was sent
 	paid         time.Time // moves on by one interval with each round that has news about members
 	urgentPaid   time.Time // the same for urgent rounds alone
-	userPaid     time.Time // the same for rounds with broadcasts of the Delegate
 	urgentRounds int       // rounds still to come that are urgent
 	due          time.Time // when the news about members needs its next round, or zero
 	full         bool      // the last packet had no room for all news
 	fresh        int       // rounds still to come for fresh news about members
 	crashRounds  int       // rounds still to come for news about a crash, which never waits
-	userFresh    int       // the same for new broadcasts of the Delegate
-
-	userAhead time.Duration // how far the rounds for the Delegate are ahead of one round per interval
-	flooded   bool          // new broadcasts filled several packets of the last round
 }
 
 const (
@@ -54,9 +48,7 @@ const (
 	repeatPause = 10
 
 	// Fresh news waits a whole interval when freshBurst rounds of the budget are used up.
-	// userBurst is the same for broadcasts of the Delegate.
 	freshBurst = 32
-	userBurst  = 12
 
 	// gossipBurst is how many rounds of full packets may follow one another after a quiet time.
 	gossipBurst = 64
@@ -70,15 +62,6 @@ const (
 // how many rounds that news is sent.
 func (p *pacer) urge() { p.urgentRounds = math.MaxInt }
 
-// urgeUser says that the Delegate may have new broadcasts. If they follow closely on others,
-// they get one quick round and not two, because further rounds are likely to carry them too.
-func (p *pacer) urgeUser(now time.Time) {
-	p.userFresh = 2
-	if p.userPaid.After(now) {
-		p.userFresh = 1
-	}
-}
-
 // nextFull returns when the next round is due if waiting would save no packets.
 func (p *pacer) nextFull(now time.Time, interval time.Duration) time.Time {
 	return maxTime(p.budget().Add(-(gossipBurst-1)*interval), now.Add(interval/gossipBatch))
@@ -91,18 +74,6 @@ func (p *pacer) next(now, last time.Time, interval time.Duration) time.Time {
 		due = last.Add(freshPause(p.budget().Sub(last), interval, freshBurst))
 	}
 	return maxTime(due, p.nextFull(now, interval))
-}
-
-// nextUser returns when the Delegate is asked for broadcasts next.
-func (p *pacer) nextUser(now time.Time, interval time.Duration) time.Time {
-	if p.flooded && p.userPaid.Sub(p.last) >= userBurst*interval {
-		// Longer pauses make up for the quick rounds at the beginning of the flood.
-		return p.last.Add(interval + min(p.userAhead, interval/6))
-	}
-	if p.userFresh == 0 {
-		return p.last.Add(interval)
-	}
-	return maxTime(p.last.Add(freshPause(p.userPaid.Sub(p.last), interval, userBurst)), now.Add(interval/gossipBatch))
 }
 
 // budget returns until when the budget for the waiting news is used up.
@@ -137,8 +108,8 @@ func (p *pacer) save(interval time.Duration) { p.urgentPaid = p.urgentPaid.Add(i
 
 // takesNews reports whether the round that begins now carries the waiting news. A round that
 // only asks a silent Delegate does not, because repeats would then cost packets of their own.
-func (p *pacer) takesNews(now time.Time, waiting int) bool {
-	if waiting > 0 && now.Before(p.due) && p.fresh == 0 && p.userFresh == 0 {
+func (p *pacer) takesNews(now time.Time, waiting int, userFresh bool) bool {
+	if waiting > 0 && now.Before(p.due) && p.fresh == 0 && !userFresh {
 		return false
 	}
 	p.due, p.full = time.Time{}, false
@@ -148,21 +119,9 @@ func (p *pacer) takesNews(now time.Time, waiting int) bool {
 // sent records that a round is being sent. news says whether there was any about members, and
 // rounds is how many rounds it takes to send each piece of news often enough.
 func (p *pacer) sent(now time.Time, interval time.Duration, news bool, rounds int) {
-	if !p.userPaid.After(now) {
-		p.userAhead = 0
-	}
-	if early := interval - now.Sub(p.last); p.userFresh > 0 || early < 0 {
-		p.userAhead = min(max(0, p.userAhead+early), userBurst*interval)
-	}
 	p.last = now
 	if news {
 		p.pay(now, interval, (gossipBurst-1+gossipOverdraft)*interval)
-	}
-	if p.userFresh > 0 {
-		p.userFresh--
-		if p.userPaid.Sub(now) < userBurst*interval { // rounds for other news must not run up a debt
-			p.userPaid = maxTime(p.userPaid, now).Add(2 * interval) // for the repeats too
-		}
 	}
 	p.countRound(rounds)
 }

@@ -41,13 +41,6 @@ func TestPacer(t *testing.T) {
 				p.sent(start, interval, false, 4)
 			}
 		}, batch},
-		{"broadcasts of the Delegate leave news about members its burst", func(p *pacer) {
-			for range 2 * gossipBurst {
-				p.urgeUser(start)
-				p.sent(start, interval, false, 4)
-			}
-			p.urge()
-		}, batch},
 		{"newcomers leave other news its burst", func(p *pacer) {
 			for range gossipBurst {
 				p.sent(start, interval, true, 4)

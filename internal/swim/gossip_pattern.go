@@ -16,9 +16,9 @@ import (
 // the same transmission, and change it every patternLasts. So each member is the target
 // of equally many nodes, and misses the news only if all of them miss it. If the new news
 // does not fit into one packet, the rest goes to the same member.
-func (c *Core) patternTarget(now time.Time, i, limit int, news, random bool) *member {
+func (c *Core) patternTarget(now time.Time, i, limit int, news bool) *member {
 	n := c.table.live()
-	if random || !c.followsPattern() {
+	if !c.followsPattern() {
 		return nil
 	}
 	var step int
@@ -30,8 +30,8 @@ func (c *Core) patternTarget(now time.Time, i, limit int, news, random bool) *me
 	case (!news || sent < 0) && c.p.UserGossip && i%patternStep == 0:
 		// Only the Delegate knows how often a broadcast was sent. So the distances take turns,
 		// and are so few that a broadcast in a TransmitLimitedQueue meets each of them.
-		c.userStep = (c.userStep + 1) % max(minUserSteps, transmit.SteppedLimit(c.p.RetransmitMult, n)/patternStep)
-		step = c.userStep
+		c.user.step = (c.user.step + 1) % max(minUserSteps, transmit.SteppedLimit(c.p.RetransmitMult, n)/patternStep)
+		step = c.user.step
 	default:
 		return nil
 	}
@@ -72,35 +72,3 @@ const minUserSteps = 4
 // patternLasts is how long all nodes use the same distances. News spreads in much less
 // time, and a bad pattern does not last long enough to do harm.
 const patternLasts = 10 * time.Second
-
-// When broadcasts of the Delegate come faster than gossip carries them, each node sends most of them only once.
-// A broadcast then walks from member to member, and stops at the first one that has it already. A random walk
-// soon meets such a member. So packets with only first transmissions follow one ring through all members.
-
-// SetUserUnsent says how many bytes of the Delegate's broadcasts have never been sent. It is 0 if that is unknown.
-func (c *Core) SetUserUnsent(bytes int) { c.userUnsent = bytes }
-
-// floodTarget returns the next member of the ring, and how many packets of this round it gets.
-// The ring changes every patternLasts, because the next member may be unreachable from this node.
-func (c *Core) floodTarget(now time.Time) (m *member, packets int) {
-	packets = c.userUnsent / max(1, c.p.PacketRoom)
-	if packets == 0 || !c.followsPattern() || c.congestion.slow(now) {
-		return nil, 0
-	}
-	distance := patternDistance(now, 0, 1, c.table.live())
-	for gcd(distance, c.table.live()) > 1 { // or there would be several short rings
-		distance--
-	}
-	m = c.table.presentAfter(c.self, distance)
-	if m.node.State != Alive || !c.listens(now, m) || !c.heard(now, m) {
-		return nil, 0
-	}
-	return m, packets
-}
-
-func gcd(a, b int) int {
-	for b != 0 {
-		a, b = b, a%b
-	}
-	return a
-}

@@ -51,8 +51,6 @@ type lost struct {
 	alone   bool       // soon after that, a node with its name and address was found alone
 }
 
-func (l *lost) addr() netip.AddrPort { return addrPort(l.node.Addr, l.node.Port) }
-
 // LostNames returns the names of the members that this node looks for.
 func (c *Core) LostNames() (names []string) {
 	for _, l := range c.heal.lost {
@@ -114,7 +112,7 @@ func (c *Core) Forget(name string) bool {
 	h := &c.heal
 	before := len(h.seeds)
 	h.seeds = slices.DeleteFunc(h.seeds, func(s seed) bool {
-		return s.Arg == name || slices.ContainsFunc(h.lost, func(l lost) bool { return l.node.Name == name && l.addr() == s.Addr })
+		return s.Arg == name || slices.ContainsFunc(h.lost, func(l lost) bool { return l.node.Name == name && l.node.addr() == s.Addr })
 	})
 	return c.stopSeeking(name) || len(h.seeds) < before
 }
@@ -122,7 +120,7 @@ func (c *Core) Forget(name string) bool {
 // forgetAddress ends the search at an address where this node has found another cluster.
 func (c *Core) forgetAddress(at netip.AddrPort) {
 	if at.IsValid() {
-		c.heal.lost = slices.DeleteFunc(c.heal.lost, func(l lost) bool { return l.addr() == at })
+		c.heal.lost = slices.DeleteFunc(c.heal.lost, func(l lost) bool { return l.node.addr() == at })
 		c.heal.seeds = slices.DeleteFunc(c.heal.seeds, func(s seed) bool { return s.Addr == at })
 	}
 }
@@ -184,9 +182,8 @@ func (c *Core) healRound(now time.Time) {
 	}
 	if i := c.rng.IntN(choices); i < len(h.lost) {
 		n := h.lost[i].node
-		to := Endpoint{Addr: addrPort(n.Addr, n.Port), Name: n.Name}
-		h.seq = c.awaitAck(&lostPing{to})
-		c.send(to, c.encoded(c.appendPing(c.fx.buf, h.seq, wire.Bytes(n.Name)))).Checksum = n.PMax >= 5
+		h.seq = c.awaitAck(&lostPing{n.endpoint()})
+		c.sendPing(n, h.seq)
 	} else {
 		c.trySeed(now)
 	}
@@ -195,7 +192,7 @@ func (c *Core) healRound(now time.Time) {
 
 // lostMemberAnswered handles the answer of a lost member to a ping.
 func (c *Core) lostMemberAnswered(now time.Time, to Endpoint) {
-	c.dial(now, Dial{Kind: DialHeal, To: to, Look: true}, nil)
+	c.dial(now, Dial{Kind: DialHeal, To: to, Peek: true}, nil)
 }
 
 // healsThrough reports whether this node is joining again through a lost member on that host.
@@ -216,7 +213,7 @@ type Sighting struct {
 	States  []wire.NodeState
 }
 
-// Recognize decides whether the node that a dial with Look has found belongs to this
+// Recognize decides whether the node that a dial with Peek has found belongs to this
 // node's cluster. If it does, the shell must exchange tables with it. Otherwise the dial
 // is over, and this node forgets the address.
 //
@@ -270,7 +267,7 @@ func (c *Core) Recognize(now time.Time, id DialID, s *Sighting) bool {
 // knewAt reports whether this node knows, or has lost, a member of that name at that
 // address.
 func (c *Core) knewAt(name []byte, at netip.AddrPort) bool {
-	if m := c.table.find(name); m != nil && m.endpoint().Addr == at {
+	if m := c.table.find(name); m != nil && m.node.addr() == at {
 		return true
 	}
 	return c.seeksAt(name, at)
@@ -278,7 +275,7 @@ func (c *Core) knewAt(name []byte, at netip.AddrPort) bool {
 
 // seeksAt reports whether this node looks for a lost member of that name at that address.
 func (c *Core) seeksAt(name []byte, at netip.AddrPort) bool {
-	return slices.ContainsFunc(c.heal.lost, func(l lost) bool { return l.node.Name == string(name) && l.addr() == at })
+	return slices.ContainsFunc(c.heal.lost, func(l lost) bool { return l.node.Name == string(name) && l.node.addr() == at })
 }
 
 // lostMemberReached follows a push/pull with a lost member. Both sides have by now refuted
@@ -298,7 +295,7 @@ func (c *Core) lostMemberReached(now time.Time, to Endpoint) {
 		l.reached = true
 	}
 	if !c.tellLater(to) {
-		c.send(to, c.encoded(c.appendSelf(c.fx.buf)))
+		c.send(to, c.appendSelf(c.fx.buf))
 	}
 }
 

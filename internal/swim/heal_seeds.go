@@ -68,7 +68,7 @@ func (c *Core) seedAnswered(s *seed) {
 		return // this node has reached itself
 	}
 	s.Answered = true
-	if !slices.ContainsFunc(c.table.all, func(m *member) bool { return m.endpoint().Addr == s.Addr }) {
+	if !slices.ContainsFunc(c.table.all, func(m *member) bool { return m.node.addr() == s.Addr }) {
 		s.Addr = netip.AddrPort{}
 	}
 }
@@ -91,8 +91,8 @@ func (c *Core) Alone() bool {
 	return others == 0
 }
 
-// howToTry says whether a seed is worth an attempt now. look says that it is only a hint.
-func (c *Core) howToTry(now time.Time, s *seed) (try, look bool) {
+// howToTry says whether a seed is worth an attempt now. peek says that it is only a hint.
+func (c *Core) howToTry(now time.Time, s *seed) (try, peek bool) {
 	switch alone := c.Alone(); {
 	case s.Answered && s.Addr.IsValid():
 		return alone, true
@@ -119,9 +119,9 @@ func (c *Core) trySeed(now time.Time) {
 		}
 	}
 	s := worth[c.rng.IntN(len(worth))]
-	_, look := c.howToTry(now, s)
+	_, peek := c.howToTry(now, s)
 	c.heal.dialing = true
-	c.dial(now, Dial{Kind: DialSeed, To: Endpoint{Host: s.Arg}, Look: look}, nil)
+	c.dial(now, Dial{Kind: DialSeed, To: Endpoint{Host: s.Arg}, Peek: peek}, nil)
 }
 
 // seedTried handles the end of an attempt. ok says that another node has answered, or that
@@ -130,7 +130,7 @@ func (c *Core) seedTried(arg string, ok bool) {
 	c.heal.dialing = false
 	for i := range c.heal.seeds {
 		s := &c.heal.seeds[i]
-		silent := func(m *member) bool { return m.rtt.mean == 0 && m.endpoint().Addr == s.Addr }
+		silent := func(m *member) bool { return m.rtt.mean == 0 && m.node.addr() == s.Addr }
 		if s.Arg == arg && ok && !slices.ContainsFunc(c.table.all, silent) {
 			c.seedAnswered(s)
 		}
@@ -144,7 +144,7 @@ func (c *Core) memberGone(now time.Time, m *member) {
 	if len(c.heal.seeds) == 0 {
 		return
 	}
-	at := m.endpoint().Addr
+	at := m.node.addr()
 	for i := range c.heal.seeds {
 		if s := &c.heal.seeds[i]; s.Addr == at && m.rtt.mean > 0 {
 			s.Answered = true

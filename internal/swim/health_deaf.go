@@ -31,16 +31,19 @@ type hearing struct {
 	deafSince    time.Time // start of the first probe that found this node deaf, or zero
 }
 
-// noPackets reports whether this node is deaf, or its last message was an ack over a stream.
-func (h *hearing) noPackets() bool {
-	return !h.deafSince.IsZero() || !h.lastStream.IsZero() && h.lastStream.Equal(h.lastReceived)
+// deaf reports whether a probe has found this node deaf, and no message has arrived since.
+func (h *hearing) deaf() bool { return !h.deafSince.IsZero() }
+
+// streamsOnly reports whether the last message was an ack over a stream.
+func (h *hearing) streamsOnly() bool {
+	return !h.lastStream.IsZero() && h.lastStream.Equal(h.lastReceived)
 }
 
 // noteReception notes that a message has arrived. If this node was deaf, it gives the
 // other members the lost time back.
 func (c *Core) noteReception(now time.Time) {
 	c.hearing.lastReceived = now
-	if c.hearing.deafSince.IsZero() {
+	if !c.hearing.deaf() {
 		return
 	}
 	lost := now.Sub(c.hearing.deafSince)
@@ -63,38 +66,37 @@ func (c *Core) deafTo(now time.Time, p *probe) bool {
 	if !c.p.has(mechDeafness) || len(p.helpers) == 0 || h.lastReceived.After(p.sent) {
 		return false
 	}
-	_, shortest, _ := c.p.SuspicionTimes(c.table.len())
-	if now.Sub(h.lastStream) <= shortest {
+	if now.Sub(h.lastStream) <= c.shortestSuspicion() {
 		return false // packets do not get through, but the others answer over streams
 	}
-	if h.deafSince.IsZero() {
+	if !h.deaf() {
 		h.deafSince = p.sent
 		c.trace(TraceEvent{Kind: TraceDeaf})
 	}
 	c.callOut(now)
-	return c.deaf(now)
+	return c.waitsToHear(now)
 }
 
-// deaf reports whether this node receives nothing, and so must not accuse others or
+// waitsToHear reports whether this node is deaf and still waits. Meanwhile it must not accuse others or
 // declare them dead.
-func (c *Core) deaf(now time.Time) bool {
-	return !c.hearing.deafSince.IsZero() && now.Sub(c.hearing.lastAnswer) <= c.deafFor()
+func (c *Core) waitsToHear(now time.Time) bool {
+	return c.hearing.deaf() && now.Sub(c.hearing.lastAnswer) <= c.deafFor()
 }
 
 // believesAllGone reports whether this node has received nothing for so long that it believes all others gone.
 func (c *Core) believesAllGone(now time.Time) bool {
-	return !c.hearing.deafSince.IsZero() && !c.deaf(now)
+	return c.hearing.deaf() && !c.waitsToHear(now)
 }
 
-// unanswered reports whether no probe has been answered for so long that more pings would not help,
-// and this node does not believe yet that the others are gone. Meanwhile it probes a third as often.
-func (c *Core) unanswered(now time.Time) bool {
+// probesInVain reports whether no probe has been answered for so long that more pings would not help, and
+// this node does not believe yet that the others are gone. Meanwhile it probes a third as often. Other messages
+// may still arrive, so the node need not be deaf.
+func (c *Core) probesInVain(now time.Time) bool {
 	if c.doubt.failed == 0 || !c.p.has(mechDeafness) {
 		return false
 	}
-	_, shortest, _ := c.p.SuspicionTimes(c.table.len())
 	silent := now.Sub(c.hearing.lastAnswer)
-	return callOutFor*shortest < silent && silent <= c.deafFor()
+	return callOutFor*c.shortestSuspicion() < silent && silent <= c.deafFor()
 }
 
 // deafFor returns how long a deaf node waits, from the last answer on, before it believes
@@ -116,7 +118,7 @@ func (c *Core) callOut(now time.Time) {
 	if !c.p.has(mechCallOut) || c.self == nil || c.leaving || now.Sub(c.announced) < c.p.ProbeInterval {
 		return
 	}
-	_, shortest, _ := c.p.SuspicionTimes(c.table.len())
+	shortest := c.shortestSuspicion()
 	left := callOutFor*shortest - now.Sub(c.hearing.deafSince)
 	if now.Sub(c.hearing.lastAnswer) > (callOutFor+1)*shortest {
 		return // a stray packet has made the deafness begin anew

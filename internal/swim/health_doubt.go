@@ -48,7 +48,7 @@ func (d *doubt) doubtful(now time.Time) bool {
 // if this node is in doubt and must not accuse m.
 func (c *Core) withhold(now time.Time, m *member) bool {
 	d := &c.doubt
-	if !c.p.has(mechDoubt) || !c.hearing.deafSince.IsZero() {
+	if !c.p.has(mechDoubt) || c.hearing.deaf() {
 		return false // a node that was deaf for deafFor has waited long enough
 	}
 	if !d.doubtful(now) {

@@ -29,8 +29,7 @@ func (c *Core) checkPause(now time.Time) {
 	c.giveBack(now, late)
 	// In the time of one probe and one suspicion, the others may have declared this node
 	// dead. A push/pull shows it, and lets this node refute.
-	_, shortest, _ := c.p.SuspicionTimes(c.table.len())
-	if late > c.p.ProbeInterval+shortest && c.pushPullTimer.Scheduled() {
+	if late > c.p.ProbeInterval+c.shortestSuspicion() && c.pushPullTimer.Scheduled() {
 		c.pushPullAt(now, now)
 	}
 }

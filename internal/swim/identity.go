@@ -79,7 +79,7 @@ func (c *Core) Compare(a *wire.Alive) (known, old bool) {
 		return false, false
 	}
 	have, got := c.credentialOf(m.foreignVersions()), c.credentialOf(a.Vsn)
-	if m == c.self && addrPort(a.Addr, a.Port) != m.endpoint().Addr {
+	if m == c.self && addrPort(a.Addr, a.Port) != m.node.addr() {
 		return true, false // ownNameClaimed needs the certificate
 	}
 	return true, have.signed && have.sameKey(got) && a.Incarnation <= m.incarnation && got.started <= have.started

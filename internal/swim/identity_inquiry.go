@@ -75,9 +75,7 @@ func (c *Core) inquiryDue(now time.Time, q *inquiry) {
 		q.seq = c.awaitAck(q)
 	}
 	q.answered = false
-	ping := wire.Ping{SeqNo: q.seq, Node: wire.Bytes(m.node.Name), Ask: true}
-	ping.SourceAddr, ping.SourcePort, ping.SourceNode = c.source()
-	c.sendTo(m, c.encoded(ping.Append(c.fx.buf)))
+	c.sendTo(m, c.appendSourced(c.fx.buf, &wire.Ping{SeqNo: q.seq, Node: wire.Bytes(m.node.Name), Ask: true}))
 }
 
 // TakeAnswer reports whether an ack with that number is the first answer to the last ping of an inquiry. So the
@@ -102,7 +100,7 @@ func (c *Core) inquiryAnswered(now time.Time, q *inquiry, in *Message) {
 		q.pings, q.hearsay, q.doubted = inquiryPings, hearsay, true
 		c.inquiryDue(now, q)
 	case len(in.Ack.Alive) > 0:
-		if string(a.Node) == m.node.Name && addrPort(a.Addr, a.Port) == m.endpoint().Addr && c.plausible(now, m, a) {
+		if string(a.Node) == m.node.Name && addrPort(a.Addr, a.Port) == m.node.addr() && c.plausible(now, m, a) {
 			c.ownRecordShown(now, m, a)
 		}
 	case !c.p.Identity.Require:
@@ -144,6 +142,6 @@ func (c *Core) setVersions(now time.Time, m *member, vsn []byte) {
 func (c *Core) answerInquiry(from *Endpoint, ping *wire.Ping) {
 	var to Endpoint
 	if m := c.replyTo(&to, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode); m != nil && c.self != nil {
-		c.sendTo(m, c.encoded(wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving, Alive: c.appendSelf(nil)[1:]}.Append(c.fx.buf)))
+		c.sendTo(m, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving, Alive: c.appendSelf(nil)[1:]}.Append(c.fx.buf))
 	}
 }

@@ -105,7 +105,7 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 		c.queueAlive(now, c.self)
 	}
 	for _, to := range c.signing.waiting {
-		c.send(to, c.encoded(c.appendSelf(c.fx.buf)))
+		c.send(to, c.appendSelf(c.fx.buf))
 	}
 	c.signing.waiting = nil
 	if c.fx.Sign = c.awaitsSignature(); c.signing.ticket == 0 || c.fx.Sign && c.self.node != s.entry.Node {
@@ -147,6 +147,6 @@ func (c *Core) tellLater(to Endpoint) bool {
 // tellSelf sends this node's record to m.
 func (c *Core) tellSelf(m *member) {
 	if !c.tellLater(m.endpoint()) {
-		c.sendTo(m, c.encoded(c.appendSelf(c.fx.buf)))
+		c.sendTo(m, c.appendSelf(c.fx.buf))
 	}
 }

@@ -67,10 +67,8 @@ func (c *Core) sayGoodbye(wait Ticket) {
 	alive := c.appendSelf(nil)
 	dead := (&news{kind: wire.TypeDead, about: c.self, incarnation: c.incarnation, from: &c.p.Name}).appendTo(nil)
 	for _, m := range told {
-		seq := c.awaitAck(c.goodbye)
-		msg := c.encoded(c.appendPing(c.fx.buf, seq, wire.Bytes(m.node.Name)))
-		c.sendTo(m, msg)
-		if len(msg)+len(alive)+len(dead)+3*wire.CompoundPartLen <= c.p.PacketRoom {
+		c.sendPing(&m.node.Node, c.awaitAck(c.goodbye))
+		if len(alive)+len(dead)+2*wire.CompoundPartLen <= c.room() {
 			c.attach(append(c.fx.buf, alive...))
 		}
 		c.attach(append(c.fx.buf, dead...))
@@ -157,11 +155,9 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 // refutation.
 func (c *Core) askLeaver(f *departure) {
 	m := f.member
-	name := wire.Bytes(m.node.Name)
 	c.stopAwaiting(f.seq, f)
 	f.seq = c.awaitAck(f)
-	c.sendTo(m, c.encoded(wire.Dead{Incarnation: m.incarnation, Node: name, From: name}.Append(c.fx.buf)))
-	c.attach(c.appendPing(c.fx.buf, f.seq, name))
+	c.sendWithPing(m, m.appendDead(c.fx.buf, m.node.Name), f.seq)
 }
 
 // leaverAnswered handles the ack of a member that is said to leave. left is what the ack says.

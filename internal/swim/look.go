@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
-	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // look asks one member directly whether it lives, with pings in packets and over streams. An
@@ -26,20 +25,16 @@ func (c *Core) startLook(now time.Time, l *look, m *member, owner any) {
 	c.pingAccused(m, l.seq)
 }
 
-// pingAccused pings m. If m is suspect, the accusation or the verdict stands before the ping in
-// the same packet, so that the ack can carry the refutation.
+// pingAccused pings m. If m is suspect, the ping carries the accusation or the verdict.
 func (c *Core) pingAccused(m *member, seq uint32) {
-	name := wire.Bytes(m.node.Name)
 	switch sp := m.details().suspicion; {
 	case sp == nil:
-		c.sendTo(m, c.encoded(c.appendPing(c.fx.buf, seq, name)))
-		return
+		c.sendPing(&m.node.Node, seq)
 	case sp.declaredDead:
-		c.sendTo(m, c.encoded(wire.Dead{Incarnation: m.incarnation, Node: name, From: wire.Bytes(sp.declaredBy)}.Append(c.fx.buf)))
+		c.sendWithPing(m, m.appendDead(c.fx.buf, sp.declaredBy), seq)
 	default:
-		c.sendTo(m, c.encoded(c.appendSuspect(c.fx.buf, m)))
+		c.sendWithPing(m, c.appendSuspect(c.fx.buf, m), seq)
 	}
-	c.attach(c.appendPing(c.fx.buf, seq, name))
 }
 
 // earlyStream returns how long a look that expects a crash waits for an ack before it tries a

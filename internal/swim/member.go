@@ -22,10 +22,7 @@ type member struct {
 // gone reports whether the member is dead or has left.
 func (m *member) gone() bool { return m.node.gone() }
 
-// endpoint returns where the member listens.
-func (m *member) endpoint() Endpoint {
-	return Endpoint{Addr: addrPort(m.node.Addr, m.node.Port), Name: m.node.Name}
-}
+func (m *member) endpoint() Endpoint { return m.node.endpoint() }
 
 // addrPort returns an address in canonical form: the 4 and the 16 bytes of an IPv4
 // address give the same result. It is invalid if ip has any other length.
@@ -47,7 +44,7 @@ type details struct {
 	hidden    bool       // users are not told about the member
 	unheard   bool       // read with Core.heard
 	shared    bool       // other members have these details too: see setUnheard
-	witnessed bool       // this node had an alarm for a broken wire when it declared the member dead: see resumesAlarm
+	wireBroke bool       // this node had an alarm for a broken wire when it declared the member dead: see brokenWireCounts
 	greeted   bool       // the member is unheard and has got a ping: see greet
 }
 

@@ -4,10 +4,18 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Message is one decoded message. Of the nine fields at the end only the one for its
+// A new type of message needs:
+//
+//   - its type byte, struct and codec in package wire;
+//   - a field in Message, a case in Decode and one in Handle;
+//   - a flag in versions.go, because it may go only to members that have announced that they read it;
+//   - if it causes an answer, a case in the shell's packetReader.prepare, which bounds the answers to one packet.
+
+// Message is one decoded message. Of the fields at the end only the one for its
 // Type is set. For TypeShortAlive that is Offer or Request. An ack that answers an inquiry has Alive
 // too. The bytes belong to the packet that contained the message.
 type Message struct {
@@ -87,6 +95,7 @@ func (t UnknownType) Error() string { return fmt.Sprintf("msg type (%d) not supp
 
 // Handle handles a message from another node.
 func (c *Core) Handle(now time.Time, m *Message) {
+	c.noteReception(now)
 	switch m.Type {
 	case wire.TypePing:
 		ack := len(c.fx.Datagrams)
@@ -112,5 +121,7 @@ func (c *Core) Handle(now time.Time, m *Message) {
 		} else {
 			c.handleOffer(now, m.From.Addr, &m.Offer)
 		}
+	default:
+		c.dropped(reason.Malformed)
 	}
 }

@@ -166,7 +166,7 @@ func (c *Core) claimDue(now time.Time, cl *claim) {
 
 // tellClaimant tells the node at that address that m is dead. If it lives, it announces itself.
 func (c *Core) tellClaimant(m *member, at netip.AddrPort) {
-	c.send(Endpoint{Addr: at, Name: m.node.Name}, c.encoded(c.appendDead(c.fx.buf, m)))
+	c.send(Endpoint{Addr: at, Name: m.node.Name}, m.appendDead(c.fx.buf, c.p.Name))
 }
 
 // ownerAnswered ends a claim to m's name because m has answered: two nodes have the name.
@@ -180,7 +180,7 @@ func (c *Core) ownerAnswered(now time.Time, m *member) {
 	h := m.editHistory()
 	h.answered, h.claimant = now, addrPort(cl.alive.Addr, cl.alive.Port)
 	c.conflict(m, &cl.alive, cl.alive.Port)
-	c.sendTo(m, c.encoded(cl.alive.Append(c.fx.buf)))
+	c.sendTo(m, cl.alive.Append(c.fx.buf))
 }
 
 // nameIsFree gives the name of m, which has just died or left, to the node that claims it. If
@@ -204,7 +204,7 @@ func (c *Core) nameIsFree(now time.Time, m *member) {
 
 // moveName gives the name of m, which is dead or has left, to the node at another address.
 func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
-	f := &former{member: m, at: m.endpoint(), checksum: m.node.PMax >= 5, left: m.node.State == Left, key: c.KeyOf(m.node.Name)}
+	f := &former{member: m, node: &m.node.Node, left: m.node.State == Left, key: c.KeyOf(m.node.Name)}
 	c.replace(now, m, a, port)
 	f.timer.Value = f
 	h := m.editHistory()
@@ -214,8 +214,8 @@ func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
 
 // replace makes a record m's, whatever incarnation and address m has had, and ends all claims to the name.
 func (c *Core) replace(now time.Time, m *member, a *wire.Alive, port uint16) {
-	if to := addrPort(a.Addr, port); to != m.endpoint().Addr {
-		c.traceMove(m, m.endpoint().Addr, to)
+	if to := addrPort(a.Addr, port); to != m.node.addr() {
+		c.traceMove(m, m.node.addr(), to)
 	}
 	c.forgetFormer(m)
 	if cl := c.claimOf(m); cl != nil {
@@ -230,16 +230,15 @@ func (c *Core) traceMove(m *member, from, to netip.AddrPort) {
 
 // former is the node that had a name before the name moved.
 type former struct {
-	member   *member // the present owner
-	at       Endpoint
-	checksum bool
-	key      []byte      // its own, or nil; the address may belong to a liar by now
-	left     bool        // it gave the name up, so it is not asked, and has no better claim than others
-	asked    int         // how often it was due to be asked
-	seq      uint32      // of the last ping to it, or 0
-	pinged   time.Time   // when that was sent
-	claim    *wire.Alive // its claim to the name, or nil
-	timer    deadline.Item[any]
+	member *member // the present owner
+	node   *Node
+	key    []byte      // its own, or nil; the address may belong to a liar by now
+	left   bool        // it gave the name up, so it is not asked, and has no better claim than others
+	asked  int         // how often it was due to be asked
+	seq    uint32      // of the last ping to it, or 0
+	pinged time.Time   // when that was sent
+	claim  *wire.Alive // its claim to the name, or nil
+	timer  deadline.Item[any]
 }
 
 const (
@@ -254,7 +253,7 @@ const (
 
 // formerAt returns the former owner of m's name if it had that address, or nil.
 func (m *member) formerAt(at netip.AddrPort) *former {
-	if f := m.history().former; f != nil && f.at.Addr == at {
+	if f := m.history().former; f != nil && f.node.addr() == at {
 		return f
 	}
 	return nil
@@ -278,7 +277,7 @@ func (c *Core) formerDue(now time.Time, f *former) {
 func (c *Core) pingFormer(now time.Time, f *former) {
 	c.stopAwaiting(f.seq, f)
 	f.seq, f.pinged = c.awaitAck(f), now
-	c.send(f.at, c.encoded(c.appendPing(c.fx.buf, f.seq, wire.Bytes(f.at.Name)))).Checksum = f.checksum
+	c.sendPing(f.node, f.seq)
 }
 
 // formerClaims handles the former owner's claim to the name. A forged claim must not take
@@ -298,10 +297,10 @@ func (c *Core) formerClaims(now time.Time, f *former, a *wire.Alive, port uint16
 func (c *Core) formerAnswered(now time.Time, f *former) {
 	m, a := f.member, f.claim
 	if a == nil || !c.supersedes(a, m) {
-		c.send(f.at, c.encoded(c.appendDead(c.fx.buf, m))).Checksum = f.checksum
+		c.sendToNode(f.node, m.appendDead(c.fx.buf, c.p.Name))
 		return
 	}
-	c.traceMove(m, m.endpoint().Addr, f.at.Addr)
+	c.traceMove(m, m.node.addr(), f.node.addr())
 	c.forgetFormer(m)
 	c.alive(now, m, a, a.Port)
 }

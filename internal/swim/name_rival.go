@@ -42,14 +42,14 @@ func (c *Core) ownNameClaimed(now time.Time, a *wire.Alive, port uint16) {
 	}
 	claimed, at := cloneAlive(a, port), addrPort(a.Addr, port)
 	c.stopAwaiting(r.seq, r)
-	r.answered = r.answered && addrPort(r.node.Addr, r.node.Port) == at
+	r.answered = r.answered && r.node.addr() == at
 	r.node = &Node{Name: c.p.Name, Addr: claimed.Addr, Port: port, Meta: claimed.Meta}
 	r.node.SetVersions(a.Vsn)
 	r.seq, r.pinged = c.awaitAck(r), now
 	// The ping has no source address, so the answer goes to where the ping comes from. It has a source
 	// name, because a node with RequireNodeNames cannot answer otherwise.
 	ping := wire.Ping{SeqNo: r.seq, Node: wire.Bytes(c.p.Name), SourceNode: wire.Bytes(c.p.Name)}
-	c.send(Endpoint{Addr: at, Name: c.p.Name}, c.encoded(ping.Append(c.fx.buf)))
+	c.send(Endpoint{Addr: at, Name: c.p.Name}, ping.Append(c.fx.buf))
 }
 
 // rivalAnswered handles the proof that another node has this node's name. Users are told
@@ -95,7 +95,7 @@ func (c *Core) ReadOwnName(now time.Time, from netip.AddrPort, table []wire.Node
 			continue
 		}
 		at := addrPort(r.Addr, c.portOf(r.Port))
-		if at != c.self.endpoint().Addr && (at != from || c.table.live() == 1) {
+		if at != c.self.node.addr() && (at != from || c.table.live() == 1) {
 			c.rival.listed = true
 		}
 	}

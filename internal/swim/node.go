@@ -57,6 +57,14 @@ type Node struct {
 
 func (n *Node) gone() bool { return n.State >= Dead }
 
+// addr returns where the node listens, in canonical form.
+func (n *Node) addr() netip.AddrPort { return addrPort(n.Addr, n.Port) }
+
+func (n *Node) endpoint() Endpoint { return Endpoint{Addr: n.addr(), Name: n.Name} }
+
+// readsChecksum reports whether packets for the node may have a checksum. These came with protocol version 5.
+func (n *Node) readsChecksum() bool { return n.PMax >= 5 }
+
 // Address returns Addr and Port in the form of net.JoinHostPort.
 func (n *Node) Address() string {
 	addr, ok := netip.AddrFromSlice(n.Addr)

@@ -76,7 +76,7 @@ func (f *flap) penaltyAt(now time.Time) float64 {
 // flap. In a cluster of two it is always so.
 func (c *Core) lostHalf() bool {
 	dead := c.table.counts[Dead]
-	return 2*dead >= c.table.live()+dead || !c.hearing.deafSince.IsZero()
+	return 2*dead >= c.table.live()+dead || c.hearing.deaf()
 }
 
 // excuse takes back the last death of every member that is dead now.

@@ -58,7 +58,7 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.timers.Set(now, &c.probeTimer, next)
 	c.tendWires(now)
 	c.extraStarted = 0
-	if c.unanswered(now) && now.UnixNano()/int64(c.p.ProbeInterval)%3 != 0 {
+	if c.probesInVain(now) && now.UnixNano()/int64(c.p.ProbeInterval)%3 != 0 {
 		return
 	}
 	if m := c.nextTarget(now); m != nil {
@@ -162,7 +162,7 @@ const calmAfter = 30
 func (c *Core) mayProbeMore(now time.Time) bool {
 	n := c.table.len()
 	partition := c.table.counts[Suspect] > max(manySuspects, n/4) && 2*c.table.counts[Alive] >= n
-	return c.extraStarted < extraProbes && !partition && !c.unsettled(now) && !c.unanswered(now)
+	return c.extraStarted < extraProbes && !partition && !c.unsettled(now) && !c.probesInVain(now)
 }
 
 // standIn takes over the probes of the next members in the order of ranks that are
@@ -224,7 +224,7 @@ func (c *Core) startProbe(now time.Time, m *member) {
 // not outlast the time after which it believes that the others are gone.
 func (c *Core) probeTime(now time.Time) time.Duration {
 	d := c.health.scale(c.p.ProbeInterval)
-	if h := &c.hearing; !h.deafSince.IsZero() {
+	if h := &c.hearing; h.deaf() {
 		return min(d, max(0, c.deafFor()-now.Sub(h.lastAnswer))+c.p.ProbeInterval)
 	}
 	return d
@@ -235,7 +235,8 @@ func (c *Core) probeTime(now time.Time) time.Duration {
 // answer, it returns the whole timeout, and there is no second ping. Nor does a suspect get one
 // that has never answered anybody. A node that receives no packets sends no second ping either.
 func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) time.Duration {
-	if m.node.State == Suspect && m.details().unheard || c.hearing.noPackets() || c.unanswered(now) || c.congestion.slow(now) {
+	noPackets := c.hearing.deaf() || c.hearing.streamsOnly() || c.probesInVain(now)
+	if m.node.State == Suspect && m.details().unheard || noPackets || c.congestion.slow(now) {
 		return timeout
 	}
 	if again := timeout / 2; c.p.has(mechPingAgain) && c.health.scale(c.roundTripOf(m).timeout()) <= again {
@@ -272,21 +273,18 @@ func (c *Core) pingAgain(now time.Time, p *probe) {
 // they are there: when many join at once, they would use up the news of each other.
 func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
 	m := p.member
-	name := wire.Bytes(m.node.Name)
 	switch {
 	case m.node.State != Alive && c.p.has(mechBuddy):
 		// The suspect learns of the accusation and can refute at once (Lifeguard, section
-		// IV-C: the buddy system). The accusation stands before the ping, so that the ack
-		// can carry the refutation.
-		c.sendTo(m, c.encoded(c.appendSuspect(c.fx.buf, m))).Seq = seq
-		c.attach(c.appendPing(c.fx.buf, seq, name))
+		// IV-C: the buddy system).
+		c.sendWithPing(m, c.appendSuspect(c.fx.buf, m), seq).Seq = seq
 	case seq != p.seq || c.awaitsAnswer(m) || !c.heard(now, m):
-		d := c.send(m.endpoint(), c.encoded(c.appendPing(c.fx.buf, seq, name)))
+		d := c.send(m.endpoint(), c.appendPing(c.fx.buf, seq, m.node.Name))
 		if d.Seq = seq; seq != p.seq {
 			d.Sealing = SealFallback // v0.7.0 may have taken the member's place
 		}
 	default:
-		c.sendPiggyback(m.endpoint(), c.encoded(c.appendPing(c.fx.buf, seq, name)), seq)
+		c.sendPiggyback(m.endpoint(), c.appendPing(c.fx.buf, seq, m.node.Name), seq)
 	}
 }
 
@@ -326,7 +324,7 @@ func (c *Core) askHelpers(now time.Time, p *probe) {
 		return
 	}
 	checks := c.p.IndirectChecks
-	if !c.hearing.deafSince.IsZero() || c.unanswered(now) {
+	if c.hearing.deaf() || c.probesInVain(now) {
 		checks = min(checks, 1) // one nack is enough to end deafness
 	}
 	mayHelp := func(m *member) bool { return m != p.member && c.isPartner(now, m) }
@@ -337,7 +335,7 @@ func (c *Core) askHelpers(now time.Time, p *probe) {
 		if nack {
 			p.helpers = append(p.helpers, helper{member: h})
 		}
-		c.sendPiggyback(h.endpoint(), c.encoded(c.appendIndirectPing(c.fx.buf, p.seq, target, nack)), 0)
+		c.sendPiggyback(h.endpoint(), c.appendIndirectPing(c.fx.buf, p.seq, target, nack), 0)
 	}
 	c.timers.Set(now, &p.timer, c.helpersLate(now, p))
 	if len(helpers) > 0 {
@@ -377,7 +375,6 @@ func (c *Core) helpersLate(now time.Time, p *probe) time.Time {
 
 // handleNack handles a helper's message that it received no ack from the target.
 func (c *Core) handleNack(now time.Time, from Endpoint, m *wire.Nack) {
-	c.noteReception(now)
 	if u, ok := c.awaited[m.SeqNo].(*userPing); ok {
 		u.nacked = true // a late ack still counts
 	}
@@ -401,7 +398,7 @@ func (c *Core) handleNack(now time.Time, from Endpoint, m *wire.Nack) {
 func (p *probe) countNack(now time.Time, from Endpoint) bool {
 	for i := range p.helpers {
 		h := &p.helpers[i]
-		if h.member.endpoint().Addr != from.Addr {
+		if h.member.node.addr() != from.Addr {
 			continue
 		}
 		if h.nacked {
@@ -422,7 +419,7 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *Endpoint, m *
 		sent = p.sentAgain
 	}
 	result := probelog.Helper
-	if !p.indirect || from.Addr == p.member.endpoint().Addr {
+	if !p.indirect || from.Addr == p.member.node.addr() {
 		// Late acks count too. Otherwise, when the path becomes slower than ackTimeout, each
 		// probe would ask the helpers from then on.
 		p.member.rtt.observe(received.Sub(sent))
@@ -479,7 +476,7 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 	if len(p.helpers) > 0 {
 		delta = max(0, len(p.helpers)-p.nacks)
 	}
-	if !c.hearing.deafSince.IsZero() && len(p.helpers) > 0 {
+	if c.hearing.deaf() && len(p.helpers) > 0 {
 		delta = c.p.IndirectChecks // the one helper of a deaf node stands for all
 	}
 	if p.member.details().unheard {
@@ -511,7 +508,6 @@ func (c *Core) endProbe(now time.Time, p *probe, healthDelta int) {
 
 // handlePing answers a ping. from is where the packet came from.
 func (c *Core) handlePing(now time.Time, from *Endpoint, m *wire.Ping, ackPayload []byte) {
-	c.noteReception(now)
 	if len(m.Node) > 0 && string(m.Node) != c.p.Name {
 		c.trace(TraceEvent{Kind: TraceOtherNode, Node: string(m.Node[:min(len(m.Node), MaxNameLen)]), From: from.String()})
 		return
@@ -524,11 +520,11 @@ func (c *Core) handlePing(now time.Time, from *Endpoint, m *wire.Ping, ackPayloa
 		c.answerInquiry(from, m)
 		return
 	}
-	d := c.emit(c.encoded(wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving}.Append(c.fx.buf)))
+	d := c.emit(wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving}.Append(c.fx.buf))
 	c.heardFrom(now, *from, m.SourceNode)
 	member := c.replyTo(&d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
 	if member != nil {
-		d.Checksum = member.node.PMax >= 5
+		d.Checksum = member.node.readsChecksum()
 		c.noteHost(now, from, member)
 		c.pingedByMember(now)
 		c.logPing(now, member, m.SeqNo)
@@ -551,10 +547,10 @@ func (c *Core) accuse(m *member) {
 	}
 	switch m.node.State {
 	case Left: // m receives no gossip, so a forged goodbye would stand
-		c.attach(wire.Dead{Incarnation: m.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(m.node.Name)}.Append(c.fx.buf))
+		c.attach(m.appendDead(c.fx.buf, m.node.Name))
 	case Suspect:
 		c.attach(c.appendSuspect(c.fx.buf, m))
 	case Dead:
-		c.attach(c.appendDead(c.fx.buf, m))
+		c.attach(m.appendDead(c.fx.buf, c.p.Name))
 	}
 }

@@ -85,7 +85,7 @@ func (c *Core) handleLogRequest(now time.Time, from *Endpoint, ping *wire.Ping) 
 	if ack.Got == nil {
 		c.dropped(reason.LogRequest)
 	}
-	c.send(to, c.encoded(ack.Append(c.fx.buf))).Checksum = m != nil && m.node.PMax >= 5
+	c.send(to, ack.Append(c.fx.buf)).Checksum = m != nil && m.node.readsChecksum()
 }
 
 // mayCollect reports whether m may have an answer now, and counts it. A new collector can replace one that has been

@@ -22,12 +22,11 @@ type relay struct {
 // handleIndirectPing pings a target on behalf of another node. One of the two must be in
 // the table, so that strangers cannot use this node to reach strangers.
 func (c *Core) handleIndirectPing(now time.Time, from *Endpoint, m *wire.IndirectPing) {
-	c.noteReception(now)
 	var to Endpoint
 	member := c.replyTo(&to, from, m.SourceAddr, m.SourcePort, m.SourceNode)
 	target := Endpoint{Addr: addrPort(m.Target, c.portOf(m.Port))}
 	known := c.table.find(m.Node)
-	there := known != nil && known.endpoint().Addr == target.Addr
+	there := known != nil && known.node.addr() == target.Addr
 	switch {
 	case there:
 		target.Name = known.node.Name
@@ -56,7 +55,7 @@ func (c *Core) handleIndirectPing(now time.Time, from *Endpoint, m *wire.Indirec
 	c.timers.Set(now, &r.timer, due)
 	// Only a present member at its known address gets gossip with the ping. A request can
 	// be forged, and must not make this node send more than a ping to any address.
-	c.reply(target, there && c.mayTell(now, known), c.encoded(c.appendPing(c.fx.buf, r.ownSeq, m.Node)))
+	c.reply(target, there && c.mayTell(now, known), c.appendPing(c.fx.buf, r.ownSeq, target.Name))
 }
 
 // relayLate sends the nack, if the requester wants one. The relay goes on until it
@@ -68,7 +67,7 @@ func (c *Core) relayLate(now time.Time, r *relay) {
 	}
 	r.nack = false
 	c.timers.Set(now, &r.timer, r.expiry)
-	c.reply(r.to, r.gossip, c.encoded(wire.Nack{SeqNo: r.seq}.Append(c.fx.buf)))
+	c.reply(r.to, r.gossip, wire.Nack{SeqNo: r.seq}.Append(c.fx.buf))
 }
 
 func (c *Core) endRelay(r *relay) {

@@ -48,33 +48,30 @@ func (r *protocolRunner) run(c script.Command) string {
 			lines = append([]string{c.Line}, lines...)
 		}
 		for _, line := range lines {
-			a := r.aliveOf(c, strings.Fields(line))
-			r.s.handleAlive(r.now, &a)
+			r.s.Handle(r.now, &Message{Type: wire.TypeAlive, Alive: r.aliveOf(c, strings.Fields(line))})
 		}
 	case "suspect":
-		r.s.handleSuspect(r.now, &wire.Suspect{Incarnation: r.num(c, "inc", "1"), Node: []byte(c.Args[0]), From: []byte(c.Arg("from", "")), Ended: c.Arg("ended", "") == "yes"})
+		r.s.Handle(r.now, &Message{Type: wire.TypeSuspect, Suspect: wire.Suspect{Incarnation: r.num(c, "inc", "1"), Node: []byte(c.Args[0]), From: []byte(c.Arg("from", "")), Ended: c.Arg("ended", "") == "yes"}})
 	case "dead":
-		r.s.handleDead(r.now, &wire.Dead{Incarnation: r.num(c, "inc", "1"), Node: []byte(c.Args[0]), From: []byte(c.Arg("from", ""))})
+		r.s.Handle(r.now, &Message{Type: wire.TypeDead, Dead: wire.Dead{Incarnation: r.num(c, "inc", "1"), Node: []byte(c.Args[0]), From: []byte(c.Arg("from", ""))}})
 	case "ping":
 		from := c.Arg("from", "b")
 		m := wire.Ping{SeqNo: r.num(c, "seq", "1"), Node: []byte(c.Arg("node", "me"))}
 		m.SourceAddr, m.SourcePort, m.SourceNode = addrOf(c.Arg("claim", from)), 7946, []byte(c.Arg("name", from))
-		source := endpointOf(from)
-		r.s.handlePing(r.now, &source, &m, []byte(c.Arg("payload", "")))
+		r.s.Handle(r.now, &Message{Type: wire.TypePing, From: endpointOf(from), Ping: m, AckPayload: []byte(c.Arg("payload", ""))})
 	case "indirect":
 		from, target := c.Arg("from", "b"), c.Arg("target", "c")
 		m := wire.IndirectPing{SeqNo: r.num(c, "seq", "1"), Target: addrOf(target), Port: 7946, Node: []byte(target), Nack: c.Arg("nack", "yes") == "yes"}
 		m.SourceAddr, m.SourcePort, m.SourceNode = addrOf(from), 7946, []byte(from)
-		source := endpointOf(from)
-		r.s.handleIndirectPing(r.now, &source, &m)
+		r.s.Handle(r.now, &Message{Type: wire.TypeIndirectPing, From: endpointOf(from), IndirectPing: m})
 	case "ack":
-		r.s.handleAck(r.now, &Message{Received: r.now, Ack: wire.Ack{SeqNo: r.num(c, "seq", "1"), Payload: []byte(c.Arg("payload", "")), Left: c.Arg("left", "") == "yes"}})
+		r.s.Handle(r.now, &Message{Type: wire.TypeAck, Received: r.now, Ack: wire.Ack{SeqNo: r.num(c, "seq", "1"), Payload: []byte(c.Arg("payload", "")), Left: c.Arg("left", "") == "yes"}})
 	case "nack":
 		var from Endpoint
 		if name := c.Arg("from", ""); name != "" {
 			from = endpointOf(name)
 		}
-		r.s.handleNack(r.now, from, &wire.Nack{SeqNo: r.num(c, "seq", "1")})
+		r.s.Handle(r.now, &Message{Type: wire.TypeNack, From: from, Nack: wire.Nack{SeqNo: r.num(c, "seq", "1")}})
 	case "merge", "joined": // joined: this node has asked b for its table
 		r.merge(c)
 	case "dialed":
@@ -324,7 +321,7 @@ func (r *protocolRunner) effects(prefix string) {
 			line("stream %d to %s: ping seq=%d by %.3fs", d.ID, d.To.Name, d.Seq, d.Deadline.Sub(protocolStart).Seconds())
 		} else {
 			kind := map[DialKind]string{DialPushPull: "push/pull", DialHeal: "join again", DialSeed: "join a seed", DialWire: "wire"}[d.Kind]
-			if d.Look {
+			if d.Peek {
 				kind += ", if it is ours"
 			}
 			line("stream %d to %s: %s", d.ID, d.To.Name+d.To.Host, kind)
@@ -385,53 +382,34 @@ func traceText(e TraceEvent) string {
 	return ""
 }
 
-func (r *protocolRunner) message(msg []byte) string {
-	body := msg[1:]
-	var err error
-	var text string
-	switch wire.Type(msg[0]) {
+func (r *protocolRunner) message(msg []byte) (text string) {
+	var m Message
+	if err := m.Decode(wire.Type(msg[0]), msg[1:]); err != nil {
+		r.t.Fatalf("the core sent %x: %v", msg, err)
+	}
+	switch m.Type {
 	case wire.TypePing:
-		var m wire.Ping
-		_, err = m.Decode(body)
-		text = fmt.Sprintf("ping seq=%d node=%s", m.SeqNo, m.Node)
+		return fmt.Sprintf("ping seq=%d node=%s", m.Ping.SeqNo, m.Ping.Node)
 	case wire.TypeIndirectPing:
-		var m wire.IndirectPing
-		_, err = m.Decode(body)
-		text = fmt.Sprintf("indirect seq=%d node=%s nack=%v", m.SeqNo, m.Node, m.Nack)
+		return fmt.Sprintf("indirect seq=%d node=%s nack=%v", m.IndirectPing.SeqNo, m.IndirectPing.Node, m.IndirectPing.Nack)
 	case wire.TypeAck:
-		var m wire.Ack
-		_, err = m.Decode(body)
-		text = fmt.Sprintf("ack seq=%d", m.SeqNo)
-		if len(m.Payload) > 0 {
-			text += fmt.Sprintf(" payload=%s", m.Payload)
+		if text = fmt.Sprintf("ack seq=%d", m.Ack.SeqNo); len(m.Ack.Payload) > 0 {
+			text += fmt.Sprintf(" payload=%s", m.Ack.Payload)
 		}
 	case wire.TypeNack:
-		var m wire.Nack
-		_, err = m.Decode(body)
-		text = fmt.Sprintf("nack seq=%d", m.SeqNo)
+		return fmt.Sprintf("nack seq=%d", m.Nack.SeqNo)
 	case wire.TypeAlive:
-		var m wire.Alive
-		_, err = m.Decode(body)
-		text = fmt.Sprintf("alive %s inc=%d", m.Node, m.Incarnation)
-		if len(m.Meta) > 0 {
-			text += fmt.Sprintf(" meta=%s", m.Meta)
+		if text = fmt.Sprintf("alive %s inc=%d", m.Alive.Node, m.Alive.Incarnation); len(m.Alive.Meta) > 0 {
+			text += fmt.Sprintf(" meta=%s", m.Alive.Meta)
 		}
 	case wire.TypeSuspect:
-		var m wire.Suspect
-		_, err = m.Decode(body)
-		text = fmt.Sprintf("suspect %s inc=%d from %s", m.Node, m.Incarnation, m.From)
-		if m.Ended {
+		if text = fmt.Sprintf("suspect %s inc=%d from %s", m.Suspect.Node, m.Suspect.Incarnation, m.Suspect.From); m.Suspect.Ended {
 			text += ", a witness"
 		}
 	case wire.TypeDead:
-		var m wire.Dead
-		_, err = m.Decode(body)
-		text = fmt.Sprintf("dead %s inc=%d from %s", m.Node, m.Incarnation, m.From)
+		return fmt.Sprintf("dead %s inc=%d from %s", m.Dead.Node, m.Dead.Incarnation, m.Dead.From)
 	default:
-		text = fmt.Sprintf("type %d", msg[0])
-	}
-	if err != nil {
-		r.t.Fatalf("the core sent %x: %v", msg, err)
+		return fmt.Sprintf("type %d", msg[0])
 	}
 	return text
 }

@@ -174,7 +174,7 @@ func (c *Core) Merge(now time.Time, o Origin, remote []wire.NodeState) {
 	}
 	if c.table.len() > before {
 		c.syncAgain(now)
-		c.hurryPushPull(now)
+		c.hurryForStorm(now)
 	}
 }
 

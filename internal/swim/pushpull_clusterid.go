@@ -109,7 +109,7 @@ func (c *Core) MayMerge(received []byte, from netip.Addr, entries int, states []
 // the member's name it answers pings, so it gets no last look, and no probe will confirm the suspicion.
 func (c *Core) RefusedMerge(now time.Time, at netip.AddrPort) {
 	for _, m := range c.table.all {
-		if m == c.self || m.endpoint().Addr != at {
+		if m == c.self || m.node.addr() != at {
 			continue
 		}
 		m = c.table.own(m)

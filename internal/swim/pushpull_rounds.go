@@ -152,7 +152,7 @@ func (c *Core) roundEnded(now time.Time) {
 		c.pushPullAt(now, now.Add(pause))
 	}
 	c.planExtraRound(now)
-	c.hurryPushPull(now)
+	c.hurryForStorm(now)
 }
 
 // pushPullAt makes the next round a regular one, at that time.
@@ -237,12 +237,12 @@ func (c *Core) noteStorm(now time.Time) bool {
 		return false
 	}
 	c.rounds.storm = stormPulls
-	c.hurryPushPull(now)
+	c.hurryForStorm(now)
 	return true
 }
 
-// hurryPushPull brings the next round forward if a storm has asked for one.
-func (c *Core) hurryPushPull(now time.Time) {
+// hurryForStorm brings the next round forward if a storm has asked for one.
+func (c *Core) hurryForStorm(now time.Time) {
 	if t := &c.pushPullTimer; c.rounds.storm > 0 && t.Scheduled() && t.At().After(now.Add(2*stormPause)) {
 		c.pushPullAt(now, now.Add(stormPause+c.randomUpTo(stormPause)))
 	}

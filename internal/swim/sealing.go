@@ -65,7 +65,7 @@ func (c *Core) HandleDoubtful(now time.Time, m *Message) (sender Endpoint) {
 	if len(ping.Want) > 0 || ping.Ask {
 		return sender // a bare ack would say that this node keeps no log, or has no key
 	}
-	c.send(sender, c.encoded(wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving}.Append(c.fx.buf))).Sealing = m.Sealing
+	c.send(sender, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving}.Append(c.fx.buf)).Sealing = m.Sealing
 	if m.Sealing == SealOld && member != nil && c.self != nil && !c.leaving && now.Sub(c.toldSealing) >= tellSealingPause {
 		c.toldSealing = now
 		c.attachOrSend(member, c.appendSelf(c.fx.buf)) // the member may have missed flagSeal2
@@ -85,7 +85,7 @@ func (c *Core) IsTimeless(in *Message) bool {
 	}
 	a := &in.Alive
 	m := c.table.find(a.Node)
-	return m != nil && m != c.self && a.Incarnation > m.incarnation && addrPort(a.Addr, a.Port) == m.endpoint().Addr &&
+	return m != nil && m != c.self && a.Incarnation > m.incarnation && addrPort(a.Addr, a.Port) == m.node.addr() &&
 		c.credentialOf(a.Vsn).signedBy(c.KeyOf(m.node.Name))
 }
 
@@ -93,7 +93,7 @@ func (c *Core) IsTimeless(in *Message) bool {
 func (c *Core) Challenge(to Endpoint) {
 	if to.Name == "" && c.p.RequiresNames {
 		for _, m := range c.table.all {
-			if !m.gone() && m.endpoint().Addr == to.Addr {
+			if !m.gone() && m.node.addr() == to.Addr {
 				to.Name = m.node.Name
 			}
 		}
@@ -101,14 +101,14 @@ func (c *Core) Challenge(to Endpoint) {
 	if to.Name == "" && (c.p.RequiresNames || to == Endpoint{}) {
 		return // there is no address or name to send to; the sender's next ping has both
 	}
-	msg := c.encoded(c.appendPing(c.fx.buf, 0, nil))
-	msg[0] = byte(wire.TypeChallenge)
-	c.send(to, msg).Sealing = SealNew
+	buf := c.appendPing(c.fx.buf, 0, "")
+	buf[len(c.fx.buf)] = byte(wire.TypeChallenge)
+	c.send(to, buf).Sealing = SealNew
 }
 
 // AnswerChallenge sends the proof for a challenge that came with that header.
 func (c *Core) AnswerChallenge(from *Endpoint, m *wire.Ping, header []byte) {
-	d := c.emit(c.encoded(append(append(c.fx.buf, byte(wire.TypeProof)), header...)))
+	d := c.emit(append(append(c.fx.buf, byte(wire.TypeProof)), header...))
 	d.Sealing = SealNew
 	c.replyTo(&d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
 }

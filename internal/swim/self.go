@@ -43,7 +43,7 @@ func (c *Core) refute(now time.Time, incarnation uint32, kind, from string) {
 }
 
 // mayBeSuccessor reports whether this node may be about to refute the crash of an earlier process. Then it skips
-// incarnations like a call-out, because the witnesses must not take its metadata for a late update: see resumesAlarm.
+// incarnations like a call-out, because the witnesses must not take its metadata for a late update: see brokenWireCounts.
 func (c *Core) mayBeSuccessor(now time.Time) bool {
 	return c.accusedAt.IsZero() && c.justStarted(now) && c.keepsWires()
 }

@@ -8,61 +8,88 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// encoded returns the message that the caller has appended to c.fx.buf, and keeps the
-// buffer. The message lives as long as the effects. (To pass the message itself, behind
-// an interface, would cost an allocation each time.)
-func (c *Core) encoded(buf []byte) []byte {
-	from := len(c.fx.buf)
-	c.fx.buf = buf
-	return buf[from:len(buf):len(buf)]
+// A caller appends its message to c.fx.buf, and passes the result to a function of this file as buf:
+//
+//	c.sendTo(m, c.appendSelf(c.fx.buf))
+//
+// To pass the message itself, behind an interface, would cost an allocation each time.
+
+// keep adds the message at the end of buf to Msgs, and returns its length. The message lives as long as the effects.
+func (fx *Effects) keep(buf []byte) int {
+	from := len(fx.buf)
+	fx.buf, fx.Msgs = buf, append(fx.Msgs, buf[from:len(buf):len(buf)])
+	return len(buf) - from
 }
 
-// emit appends a datagram that contains only msg. The caller sets the other fields in
+// emit appends a datagram with one message. The caller sets the other fields in
 // place, which makes a ping an eighth cheaper.
-func (c *Core) emit(msg []byte) *Datagram {
+func (c *Core) emit(buf []byte) *Datagram {
 	fx := c.fx
 	at := len(fx.Msgs)
-	fx.Msgs = append(fx.Msgs, msg)
+	fx.keep(buf)
 	fx.Datagrams = append(fx.Datagrams, Datagram{Lo: at, Hi: at + 1})
 	return &fx.Datagrams[len(fx.Datagrams)-1]
 }
 
-func (c *Core) send(to Endpoint, msg []byte) *Datagram {
-	d := c.emit(msg)
+func (c *Core) send(to Endpoint, buf []byte) *Datagram {
+	d := c.emit(buf)
 	d.To = to
 	return d
 }
 
-// sendTo sends msg alone to m, with a checksum if m understands one.
-func (c *Core) sendTo(m *member, msg []byte) *Datagram {
-	d := c.send(m.endpoint(), msg)
-	d.Checksum = m.node.PMax >= 5
+// sendTo sends one message to m, with a checksum if m reads one.
+func (c *Core) sendTo(m *member, buf []byte) *Datagram { return c.sendToNode(&m.node.Node, buf) }
+
+// sendToNode is sendTo for a node that need not be in the table.
+func (c *Core) sendToNode(n *Node, buf []byte) *Datagram {
+	d := c.send(n.endpoint(), buf)
+	d.Checksum = n.readsChecksum()
 	return d
 }
 
-// attach adds a message to the last datagram. For buf see encoded.
+// sendPing sends n a ping without gossip.
+func (c *Core) sendPing(n *Node, seq uint32) *Datagram {
+	return c.sendToNode(n, c.appendPing(c.fx.buf, seq, n.Name))
+}
+
+// sendWithPing sends m an accusation, a verdict or a goodbye, and a ping behind it in the same packet. So
+// the ack can carry m's answer to that message.
+func (c *Core) sendWithPing(m *member, buf []byte, seq uint32) *Datagram {
+	d := c.sendTo(m, buf)
+	c.attach(c.appendPing(c.fx.buf, seq, m.node.Name))
+	return d
+}
+
+// begin appends a datagram for m that has no message yet.
+func (c *Core) begin(m *member) *Datagram {
+	fx, at := c.fx, len(c.fx.Msgs)
+	fx.Datagrams = append(fx.Datagrams, Datagram{To: m.endpoint(), Lo: at, Hi: at, Checksum: m.node.readsChecksum()})
+	return &fx.Datagrams[len(fx.Datagrams)-1]
+}
+
+// attach adds a message to the last datagram.
 func (c *Core) attach(buf []byte) {
-	c.fx.Msgs = append(c.fx.Msgs, c.encoded(buf))
+	c.fx.keep(buf)
 	c.fx.Datagrams[len(c.fx.Datagrams)-1].Hi++
 }
 
 // attachOrSend adds a message to the last datagram, which goes to m. If that has no room, the message
-// follows in a datagram of its own. For buf see encoded.
+// follows in a datagram of its own.
 func (c *Core) attachOrSend(m *member, buf []byte) {
 	if len(buf)-len(c.fx.buf)+wire.CompoundPartLen <= c.room() {
 		c.attach(buf)
 	} else {
-		c.sendTo(m, c.encoded(buf))
+		c.sendTo(m, buf)
 	}
 }
 
-// sendPiggyback sends msg with as much gossip as fits behind it. seq is the number of the
-// ping in msg whose failure the shell must report, or 0.
-func (c *Core) sendPiggyback(to Endpoint, msg []byte, seq uint32) {
-	d := c.send(to, msg)
+// sendPiggyback sends a message with as much gossip as fits behind it. If the message is a ping whose
+// failure the shell must report, seq is its number. Otherwise seq is 0.
+func (c *Core) sendPiggyback(to Endpoint, buf []byte, seq uint32) {
+	d := c.send(to, buf)
 	d.Seq = seq
 	if m := c.table.named(to.Name); m != nil && m.endpoint() == to {
-		d.Checksum = m.node.PMax >= 5
+		d.Checksum = m.node.readsChecksum()
 	}
 	c.fill()
 }
@@ -82,7 +109,7 @@ func (c *Core) fill() {
 	d := &c.fx.Datagrams[len(c.fx.Datagrams)-1]
 	d.Room = c.room()
 	if c.gossip.len() > 0 { // because transmitLimit takes a logarithm
-		d.Room -= c.gossip.fill(c.fx, wire.CompoundPartLen, d.Room, c.transmitLimit(), false)
+		d.Room -= c.gossip.fill(c.fx, d.Room, c.transmitLimit(), false)
 	}
 	d.Hi = len(c.fx.Msgs)
 }
@@ -101,7 +128,7 @@ func (c *Core) replyTo(dst, from *Endpoint, addr []byte, port uint16, name []byt
 	m := c.table.find(name)
 	if m != nil {
 		dst.Name = m.node.Name
-		if known := m.endpoint().Addr; claimed == known || !claimed.IsValid() && from.Addr == known {
+		if known := m.node.addr(); claimed == known || !claimed.IsValid() && from.Addr == known {
 			dst.Addr = known
 			return m
 		}
@@ -118,11 +145,11 @@ func (c *Core) replyTo(dst, from *Endpoint, addr []byte, port uint16, name []byt
 }
 
 // reply sends the answer to a message, with gossip if mayTell allowed it.
-func (c *Core) reply(to Endpoint, gossip bool, msg []byte) {
+func (c *Core) reply(to Endpoint, gossip bool, buf []byte) {
 	if gossip {
-		c.sendPiggyback(to, msg, 0)
+		c.sendPiggyback(to, buf, 0)
 	} else {
-		c.send(to, msg)
+		c.send(to, buf)
 	}
 }
 
@@ -181,8 +208,12 @@ func (c *Core) mayTell(now time.Time, m *member) bool {
 }
 
 // appendPing appends a ping for the node with that name.
-func (c *Core) appendPing(dst []byte, seq uint32, name []byte) []byte {
-	ping := wire.Ping{SeqNo: seq, Node: name}
+func (c *Core) appendPing(dst []byte, seq uint32, name string) []byte {
+	return c.appendSourced(dst, &wire.Ping{SeqNo: seq, Node: wire.Bytes(name)})
+}
+
+// appendSourced appends a ping with this node as its source.
+func (c *Core) appendSourced(dst []byte, ping *wire.Ping) []byte {
 	ping.SourceAddr, ping.SourcePort, ping.SourceNode = c.source()
 	return ping.Append(dst)
 }
@@ -208,7 +239,8 @@ func (c *Core) appendSuspect(dst []byte, m *member) []byte {
 	return wire.Suspect{Incarnation: m.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(c.p.Name)}.Append(dst)
 }
 
-// appendDead appends the message that m is dead, at its present incarnation, from this node.
-func (c *Core) appendDead(dst []byte, m *member) []byte {
-	return wire.Dead{Incarnation: m.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(c.p.Name)}.Append(dst)
+// appendDead appends the message from a member that m is dead, at its present incarnation. If from is m's name, the
+// message is m's goodbye.
+func (m *member) appendDead(dst []byte, from string) []byte {
+	return wire.Dead{Incarnation: m.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(from)}.Append(dst)
 }

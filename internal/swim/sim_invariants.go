@@ -88,7 +88,7 @@ func (k *checker) members() {
 		if len(n.Name) > MaxNameLen || len(n.Meta) > MaxMeta {
 			k.broken("a name of %d bytes, metadata of %d", len(n.Name), len(n.Meta))
 		}
-		if !addrPort(n.Addr, n.Port).IsValid() {
+		if !n.addr().IsValid() {
 			k.broken("%q has no valid address", n.Name)
 		}
 		if (r.suspicion != nil) != (n.State == Suspect) {
@@ -199,7 +199,7 @@ func (k *checker) endsInTime(sp *suspicion) bool {
 	// A late accuser may move the deadline into the past: then the suspicion ends now. A
 	// deaf node puts the end off by an interval, again and again.
 	latest := k.now
-	if !c.hearing.deafSince.IsZero() {
+	if c.hearing.deaf() {
 		latest = latest.Add(max(c.p.ProbeInterval, c.p.ProbeTimeout))
 	}
 	return ends.Equal(due) || k.now.IsZero() || !ends.After(latest)
@@ -337,7 +337,7 @@ func (k *checker) bounds() {
 		k.broken("%d bytes of cluster ids", len(c.cluster))
 	}
 	for _, l := range c.heal.lost {
-		if m := c.table.named(l.node.Name); m != nil && !m.gone() && m.endpoint().Addr == l.addr() {
+		if m := c.table.named(l.node.Name); m != nil && !m.gone() && m.node.addr() == l.node.addr() {
 			k.broken("still looks for %q, which is here", l.node.Name)
 		}
 	}

@@ -24,7 +24,6 @@ import (
 
 // handleAlive handles the news that a member is alive at an incarnation.
 func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
-	c.noteReception(now)
 	m := c.table.find(a.Node)
 	if m == nil {
 		c.addNewcomer(now, a)
@@ -40,7 +39,7 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 		c.keepAccusable(now, a)
 	}
 	port := c.portOf(a.Port)
-	switch moved := addrPort(a.Addr, port) != addrPort(m.node.Addr, m.node.Port); {
+	switch moved := addrPort(a.Addr, port) != m.node.addr(); {
 	case moved && !c.sentByMember(now):
 		c.strangersNews(now, a)
 	case c.p.Identity.On && m != c.self && !c.screen(now, m, a, moved):
@@ -114,9 +113,9 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	old, flags := m.node, flagsOf(a.Vsn)
 	metaChanged := !slices.Equal(a.Meta, old.Meta)
-	resume := metaChanged && flags&flagWires != 0 && c.resumesAlarm(now, m, a.Incarnation)
-	if m.details().witnessed {
-		m.editDetails(func(r *details) { r.witnessed = false })
+	resume := metaChanged && flags&flagWires != 0 && c.brokenWireCounts(now, m, a.Incarnation)
+	if m.details().wireBroke {
+		m.editDetails(func(r *details) { r.wireBroke = false })
 	}
 	c.endAlarm(m)
 	c.accusationEnded(now, m, false)
@@ -146,7 +145,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		n.Meta = slices.Clone(a.Meta)
 	}
 	n.SetVersions(a.Vsn)
-	moved := addrPort(n.Addr, n.Port) != addrPort(old.Addr, old.Port)
+	moved := n.addr() != old.addr()
 	if moved && !c.hosts.isMember {
 		c.hosts.lastSender = netip.AddrPort{} // this host may have a member now
 	}
@@ -191,7 +190,6 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 
 // handleSuspect handles another member's accusation.
 func (c *Core) handleSuspect(now time.Time, s *wire.Suspect) {
-	c.noteReception(now)
 	if s.Incarnation == math.MaxUint32 {
 		// The accused could not refute this, because there is no higher incarnation.
 		c.dropped(reason.Incarnation)
@@ -247,7 +245,7 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 		c.refute(now, a.incarnation, "suspect", a.from)
 		return
 	}
-	resume := a.witness && c.resumesAlarm(now, m, a.incarnation) // the accuser has an update of m that this node lacks
+	resume := a.witness && c.brokenWireCounts(now, m, a.incarnation) // the accuser has an update of m that this node lacks
 	c.endOldSuspicion(now, m, a.incarnation)
 	if m.details().departure != nil {
 		return // m is leaving, so its silence proves nothing
@@ -296,7 +294,7 @@ func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
 	c.table.setIncarnation(m, incarnation)
 	c.beginSuspicion(now, m, "")
 	if ask {
-		c.sendTo(m, c.encoded(c.appendSuspect(c.fx.buf, m)))
+		c.sendTo(m, c.appendSuspect(c.fx.buf, m))
 	}
 }
 
@@ -379,7 +377,7 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 		c.queueDead(now, m, c.p.Name)
 	}
 	if a := c.alarmAbout(m); a != nil && a.broken {
-		m.editDetails(func(r *details) { r.witnessed = true })
+		m.editDetails(func(r *details) { r.wireBroke = true })
 	}
 	c.endAlarm(m)
 	c.accusationEnded(now, m, true)
@@ -394,7 +392,6 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 
 // handleDead handles the news that a member is dead, or has left if it says so itself.
 func (c *Core) handleDead(now time.Time, d *wire.Dead) {
-	c.noteReception(now)
 	m := c.accused(d.Node)
 	if m == nil {
 		if slices.Equal(d.From, d.Node) && !c.merging {

@@ -55,7 +55,7 @@ const maxHostReads = 1 << 23
 // such a ping. So one other host is only accepted as a member's. After a second one, this node
 // accepts news from all hosts.
 func (c *Core) noteHost(now time.Time, from *Endpoint, m *member) {
-	h, known := &c.hosts, m.endpoint().Addr
+	h, known := &c.hosts, m.node.addr()
 	switch host := from.Addr.Addr(); {
 	case !host.IsValid():
 	case from.Addr == known:
@@ -80,7 +80,7 @@ func (c *Core) pingIsRecent(now, pinged time.Time) bool {
 const translatedFor = 3
 
 func (c *Core) isOwnHost(host netip.Addr) bool {
-	return c.self != nil && c.self.endpoint().Addr.Addr() == host
+	return c.self != nil && c.self.node.addr().Addr() == host
 }
 
 // portCounts reports whether a member on that host would send from the port that it announces. Between
@@ -106,7 +106,7 @@ func (c *Core) sentByMember(now time.Time) bool {
 		h.second, h.read = now, 0
 	}
 	isSender := func(m *member) bool {
-		return (anyPort || m.node.Port == sender.Port()) && m.endpoint().Addr.Addr() == sender.Addr()
+		return (anyPort || m.node.Port == sender.Port()) && m.node.addr().Addr() == sender.Addr()
 	}
 	if h.read < maxHostReads && h.findByTag(c.table.all, hostTag(sender.Addr().AsSlice()), isSender) {
 		h.lastSender, h.isMember = sender, true
@@ -187,7 +187,7 @@ func (c *Core) strangersNews(now time.Time, a *wire.Alive) {
 	}
 	h.askPause = min(max(2*h.askPause, firstAskPause), c.p.PushPullInterval)
 	h.askAgain = now.Add(h.askPause)
-	c.dial(now, Dial{Kind: DialPushPull, To: to, Look: true}, nil)
+	c.dial(now, Dial{Kind: DialPushPull, To: to, Peek: true}, nil)
 }
 
 // firstAskPause is the time between the first two tables that strangersNews reads. Each further

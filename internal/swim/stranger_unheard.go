@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
-	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // Anybody who can send one packet can announce members at the address of a third party. So
@@ -80,7 +79,7 @@ func (c *Core) justStarted(now time.Time) bool {
 // end of the stream. Some transports do not know that host. Then every member counts.
 func (c *Core) vouchedFor(now time.Time, n *Record) bool {
 	o := &c.origin
-	return c.merging && (o.asked || !o.host.IsValid() || o.host == addrPort(n.Addr, n.Port).Addr() && c.takesOnTrust(now, n.Name))
+	return c.merging && (o.asked || !o.host.IsValid() || o.host == n.addr().Addr() && c.takesOnTrust(now, n.Name))
 }
 
 // maxTrusted is how many members count as heard in newcomerTime only because their own host has
@@ -119,7 +118,7 @@ func (c *Core) heardFrom(now time.Time, from Endpoint, name []byte) {
 	if c.unheard == 0 {
 		return
 	}
-	if m := c.table.find(name); m != nil && m.details().unheard && m.endpoint().Addr == from.Addr && c.takesOnTrust(now, m.node.Name) {
+	if m := c.table.find(name); m != nil && m.details().unheard && m.node.addr() == from.Addr && c.takesOnTrust(now, m.node.Name) {
 		c.setUnheard(m, false)
 	}
 }
@@ -133,8 +132,7 @@ func (c *Core) answeredUs(m *member) {
 	c.setUnheard(m, false)
 	c.newcomers.earn()
 	if !m.gone() && c.gossip.len() > 0 {
-		at := len(c.fx.Msgs)
-		c.fx.Datagrams = append(c.fx.Datagrams, Datagram{To: m.endpoint(), Lo: at, Hi: at, Checksum: m.node.PMax >= 5})
+		c.begin(m)
 		c.fill()
 	}
 }
@@ -157,7 +155,7 @@ func (c *Core) greet(now time.Time, m *member) bool {
 	g.seq = c.awaitAck(g)
 	g.timer.Value = g
 	c.timers.Set(now, &g.timer, now.Add(c.p.ProbeTimeout))
-	c.sendTo(m, c.encoded(c.appendPing(c.fx.buf, g.seq, wire.Bytes(m.node.Name))))
+	c.sendPing(&m.node.Node, g.seq)
 	return true
 }
 
@@ -194,7 +192,7 @@ const maxAskedHosts = 64
 // tells it of the accusation and brings its refutation, but not while gossip is behind. Invented members
 // can cause that. So each host gets one such ping in newcomerTime, however many members it has.
 func (c *Core) mayAskUnheard(now time.Time, m *member) bool {
-	a, host := &c.askedHosts, m.endpoint().Addr.Addr()
+	a, host := &c.askedHosts, m.node.addr().Addr()
 	if now.Sub(a.since) >= newcomerTime {
 		*a = askedHosts{since: now}
 	}

@@ -21,27 +21,62 @@ import (
 // min grows with the cluster. In a large one, further confirmations bring the timeout down to
 // that of cappedSize members.
 type suspicion struct {
-	start        time.Time     // when the timeout began
-	notBefore    time.Time     // the suspicion does not end before this time; zero: see putOff
-	putOffLeft   time.Duration // by how much it may still be put off
-	min, max     time.Duration
-	k            int           // confirmations that shorten the timeout to min
-	capped       time.Duration // the timeout with k+extra confirmations; 0: min is the shortest
-	extra        int
-	remindAt     time.Time // see remind
-	accuser      string    // the first accuser; empty if a push/pull brought the accusation
-	confirmers   []string  // the members that confirmed, at most k+extra
-	look         *lastLook // in progress, or nil
-	answered     time.Time // when the accused last answered a probe of this node
-	ownProbe     bool      // the suspicion began with a failed probe of this node
-	spared       int       // how often an answer has put off the end
-	declaredDead bool      // another member declared the accused dead
-	declaredBy   string    // the name of that member; may be empty
-	witnesses    []string  // the accusers that are witnesses of a crash: see alarm
-	witnessed    time.Time // since when there are enough of them, or zero
+	timer deadline.Item[any] // see awaitEnd and suspicionExpired
+
+	// The accusers.
+	accuser      string   // the first one; empty if a push/pull brought the accusation
+	ownProbe     bool     // the suspicion began with a failed probe of this node
+	confirmers   []string // the members that confirmed, at most k+extra
+	declaredDead bool     // another member declared the accused dead
+	declaredBy   string   // the name of that member; may be empty
+
+	// The timeout.
+	start      time.Time // when the timeout began
+	min, max   time.Duration
+	k          int           // confirmations that shorten the timeout to min
+	extra      int           // further confirmations that shorten it to capped
+	capped     time.Duration // 0: min is the shortest
+	notBefore  time.Time     // the suspicion does not end before this time: see putOff
+	putOffLeft time.Duration // by how much it may still be put off
+
+	// Pings to the accused: see remind and lastLook.
+	remindAt time.Time
+	look     *lastLook // in progress, or nil
+	answered time.Time // when the accused last answered a probe of this node
+	spared   int       // how often an answer has put off the end
+
+	// Signs of a crash: see alarm.
+	witnesses    []string  // the accusers that are witnesses
+	witnessedAt  time.Time // when there were witnessesNeeded of them, or zero
 	askVerdictAt time.Time // when to ask for their verdict, or zero
 	refused      bool      // the port of the accused has refused a stream of this node
-	timer        deadline.Item[any]
+}
+
+// SuspicionTimes returns, for a table of n members, the number of confirmations wanted
+// and the shortest and the longest timeout. The shortest grows with log10(n), as does the
+// time that gossip needs to reach all members, so that a refutation can arrive (SWIM,
+// section 4.2). A node that does not probe still hears accusations, and uses the default
+// ProbeInterval for them.
+//
+// The shell repeats the formula in the comments of its package and of Config.SuspicionMult. Its suspicionRoom
+// keeps the product from overflowing.
+func (p *Params) SuspicionTimes(n int) (k int, shortest, longest time.Duration) {
+	if k = p.SuspicionMult - 2; n-2 < k || k < 0 {
+		k = 0
+	}
+	probeInterval := p.ProbeInterval
+	if probeInterval <= 0 {
+		probeInterval = time.Second
+	}
+	scale := math.Max(1, math.Log10(math.Max(1, float64(n))))
+	shortest = time.Duration(p.SuspicionMult) * time.Duration(scale*1000) * probeInterval / 1000
+	return k, shortest, time.Duration(p.SuspicionMaxMult) * shortest
+}
+
+// shortestSuspicion returns the shortest timeout of SuspicionTimes. It is also the measure for deafness and for pauses.
+func (c *Core) shortestSuspicion() time.Duration {
+	_, shortest, _ := c.p.SuspicionTimes(c.table.len())
+	return shortest
 }
 
 // newSuspicion returns a suspicion in a table of n members. With a PauseTolerance its
@@ -157,24 +192,6 @@ func (s *suspicion) timeout() time.Duration {
 	return max(timeout, s.min)
 }
 
-// SuspicionTimes returns, for a table of n members, the number of confirmations wanted
-// and the shortest and the longest timeout. The shortest grows with log10(n), as does the
-// time that gossip needs to reach all members, so that a refutation can arrive (SWIM,
-// section 4.2). A node that does not probe still hears accusations, and uses the default
-// ProbeInterval for them.
-func (p *Params) SuspicionTimes(n int) (k int, shortest, longest time.Duration) {
-	if k = p.SuspicionMult - 2; n-2 < k || k < 0 {
-		k = 0
-	}
-	probeInterval := p.ProbeInterval
-	if probeInterval <= 0 {
-		probeInterval = time.Second
-	}
-	scale := math.Max(1, math.Log10(math.Max(1, float64(n))))
-	shortest = time.Duration(p.SuspicionMult) * time.Duration(scale*1000) * probeInterval / 1000
-	return k, shortest, time.Duration(p.SuspicionMaxMult) * shortest
-}
-
 // awaitEnd sets the timer of m's suspicion: to the next reminder, the last look or the end.
 func (c *Core) awaitEnd(now time.Time, m *member) {
 	sp, due := m.details().suspicion, c.lookDue(m)
@@ -195,7 +212,7 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 		c.timers.Set(now, &sp.timer, maxTime(now, f.expires).Add(departureMost))
 		return
 	}
-	if c.deaf(now) {
+	if c.waitsToHear(now) {
 		c.timers.Set(now, &sp.timer, now.Add(max(c.p.ProbeInterval, c.p.ProbeTimeout)))
 		return
 	}

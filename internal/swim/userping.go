@@ -27,38 +27,30 @@ func (c *Core) Ping(now time.Time, to Endpoint) Ticket {
 		wait = min(wait, c.p.ProbeInterval)
 	}
 	return c.startPing(now, wait, func(seq uint32) {
-		c.sendPiggyback(to, c.encoded(c.appendPing(c.fx.buf, seq, wire.Bytes(to.Name))), seq)
+		c.sendPiggyback(to, c.appendPing(c.fx.buf, seq, to.Name), seq)
 	})
 }
 
 // PingFor sends a ping without gossip, which asks for a part of n's probe log unless want is empty.
 func (c *Core) PingFor(now time.Time, n *Node, want []byte) Ticket {
 	return c.startPing(now, c.p.ProbeTimeout, func(seq uint32) {
-		ping := wire.Ping{SeqNo: seq, Node: wire.Bytes(n.Name), Want: want}
-		ping.SourceAddr, ping.SourcePort, ping.SourceNode = c.source()
-		c.sendMeasuring(n, ping.Append(c.fx.buf), seq)
+		c.sendToNode(n, c.appendSourced(c.fx.buf, &wire.Ping{SeqNo: seq, Node: wire.Bytes(n.Name), Want: want})).Seq = seq
 	})
 }
 
 // PingUnder sends a ping without gossip, encrypted with the key that has that id.
 func (c *Core) PingUnder(now time.Time, n *Node, key [4]byte) Ticket {
 	return c.startPing(now, c.p.ProbeTimeout, func(seq uint32) {
-		c.sendMeasuring(n, c.appendPing(c.fx.buf, seq, wire.Bytes(n.Name)), seq).Key = key
+		d := c.sendPing(n, seq)
+		d.Seq, d.Key = seq, key
 	})
 }
 
 // PingThrough asks helper to ping target. It waits one ProbeTimeout for each of the two round trips.
 func (c *Core) PingThrough(now time.Time, helper, target *Node) Ticket {
 	return c.startPing(now, 2*c.p.ProbeTimeout, func(seq uint32) {
-		c.sendMeasuring(helper, c.appendIndirectPing(c.fx.buf, seq, target, true), seq)
+		c.sendToNode(helper, c.appendIndirectPing(c.fx.buf, seq, target, true)).Seq = seq
 	})
-}
-
-// sendMeasuring sends a ping or a request for one. For buf see encoded.
-func (c *Core) sendMeasuring(to *Node, buf []byte, seq uint32) *Datagram {
-	d := c.send(Endpoint{Addr: addrPort(to.Addr, to.Port), Name: to.Name}, c.encoded(buf))
-	d.Checksum, d.Seq = to.PMax >= 5, seq
-	return d
 }
 
 func (c *Core) startPing(now time.Time, wait time.Duration, send func(seq uint32)) Ticket {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
-	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // A watch pings one member many times a second, and reports when the answers stop and when
@@ -184,7 +183,7 @@ func (c *Core) pingWatched(now time.Time, h *heartbeat) {
 	}
 	seq := c.awaitAck(h)
 	h.pings = append(h.pings, watchPing{seq, now})
-	c.sendTo(m, c.encoded(c.appendPing(c.fx.buf, seq, wire.Bytes(h.to.Name))))
+	c.sendPing(&m.node.Node, seq)
 }
 
 // forgetPings forgets the n oldest pings.

@@ -34,7 +34,7 @@ const (
 	maxCallOuts = 2
 
 	// A call-out raises the incarnation by callOutStep. So a witness can tell a call-out from an update, even if
-	// the call-out brings new metadata too: see resumesAlarm.
+	// the call-out brings new metadata too: see brokenWireCounts.
 	callOutStep = 16
 )
 
@@ -57,7 +57,7 @@ type wireEnd struct {
 }
 
 // current reports whether the member is still where the wire leads.
-func (w *wireEnd) current() bool { return !w.member.gone() && w.member.endpoint().Addr == w.at }
+func (w *wireEnd) current() bool { return !w.member.gone() && w.member.node.addr() == w.at }
 
 // wiring holds the wires of a node.
 type wiring struct {
@@ -125,7 +125,7 @@ func (c *Core) tendWires(now time.Time) {
 	for _, m := range wanted {
 		w := c.findWire(func(w *wireEnd) bool { return w.member == m && !w.accepted })
 		if w == nil {
-			w = &wireEnd{member: m, at: m.endpoint().Addr}
+			w = &wireEnd{member: m, at: m.node.addr()}
 			c.wires.ends = append(c.wires.ends, w)
 		}
 		if w.pauseLeft = max(0, w.pauseLeft-1); w.id == 0 && w.pauseLeft == 0 && missing == nil {

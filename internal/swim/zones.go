@@ -31,7 +31,7 @@ func zoneNamed(name string) zone {
 	if name == "" {
 		return 0
 	}
-	return 1 + zone(rankOf(name)>>32%uint64(staleZone-1))
+	return 1 + zone(shortRank(name)%uint32(staleZone-1))
 }
 
 const (
