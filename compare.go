@@ -216,11 +216,7 @@ func (m *Memberlist) turnMessage(s *tableState, sync *wire.Sync) streamMessage {
 	msg := s.message()
 	msg.plain = msg.size-len(s.sync) < compressTurnsFrom
 	if sync.Kind == wire.SyncHello && sync.User {
-		m.mu.Lock()
-		counts := m.swim.Counts()
-		m.mu.Unlock()
-		m.meter.ReportStates(counts)
-		m.meter.Report(meter.SizeLocal, msg.size)
+		m.reportLocalState(msg.size)
 	}
 	return msg
 }

@@ -202,16 +202,23 @@ func (m *Memberlist) localMessage(join, takesReferral bool, request *remoteState
 	if m.identity != nil {
 		local.versions = m.swim.Credentials(local.records)
 	}
-	counts := m.swim.Counts()
 	m.mu.Unlock()
 	if m.identity != nil {
 		local.trimCredentials(request)
 	}
-	m.meter.ReportStates(counts)
 	local.user = m.localState(join)
 	msg := local.message()
-	m.meter.Report(meter.SizeLocal, msg.size)
+	m.reportLocalState(msg.size)
 	return msg
+}
+
+// reportLocalState sets the gauges that each push/pull renews, whether it sends the table or compares it.
+func (m *Memberlist) reportLocalState(size int) {
+	m.mu.Lock()
+	counts := m.swim.Counts()
+	m.mu.Unlock()
+	m.meter.ReportStates(counts)
+	m.meter.Report(meter.SizeLocal, size)
 }
 
 // judge returns an error if the other node's state must not be merged: this node is
