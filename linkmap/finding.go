@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-// Finding is something that is broken.
+// Finding is a fault of a host, a group, a link or the network.
 type Finding struct {
 	ID      string  `json:"id"` // the same for as long as the fault lasts
 	Kind    Kind    `json:"kind"`

@@ -66,7 +66,7 @@ func (s *Serf) mayJoin(to core.Contact, members []*memberlist.Node) bool {
 	if found := read(s, func(c *core.Core) core.Recognition { return c.Recognize(to, table) }); found != core.Estranged {
 		return found == core.Recognized
 	}
-	// A seed that has restarted may have been joined by new nodes first.
+	// New nodes may have joined a restarted seed first. Memberlist's own search takes them for another cluster.
 	if m, _ := s.member(to.Name); m.Status == core.Failed && s.isSeed(to.Addr) {
 		return true
 	}

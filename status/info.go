@@ -16,7 +16,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// Info is what this node knows about itself.
+// Info describes this node.
 type Info struct {
 	Name         string    `json:"name"`
 	Addr         string    `json:"addr"`

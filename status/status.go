@@ -5,7 +5,7 @@
 //	mux.Handle("/memberlist/", page)
 //
 // The page names what is broken, and shows the latency and the loss between all members. The numbers come from the
-// probes that the members make anyway. This node fetches them only while somebody looks: see [MapMode].
+// probes that the members make anyway. This node fetches them only while a client reads the map: see [MapMode].
 //
 // Without an [Options.Token] the handler is read-only, and anybody who reaches it can read the names, addresses
 // and metadata of all members. A slow client never delays the member.
@@ -63,7 +63,7 @@ type Options struct {
 	Metrics *MetricSink
 
 	// Token must be sent as "Authorization: Bearer TOKEN" to write, to see payloads, and to read on another address than loopback. The
-	// page takes it from the end of its address: #token=TOKEN. Without a Token nobody can write, and everybody can read.
+	// page takes it from the end of its address: #token=TOKEN. Without a Token no client can write, and all can read.
 	Token string
 
 	// Hosts are the DNS names under which browsers reach the handler, or "*". IP addresses and localhost are always
@@ -75,7 +75,7 @@ type Options struct {
 type MapMode string
 
 const (
-	// MapOnDemand collects while somebody looks at the map, and for a minute longer. It is the default.
+	// MapOnDemand collects while a client reads the map, and for a minute longer. It is the default.
 	MapOnDemand MapMode = "on-demand"
 
 	// MapAlways also reports the events trouble and recovered. Use it on two or three members, because a

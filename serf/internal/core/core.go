@@ -49,7 +49,7 @@ type Params struct {
 // Node is a member as memberlist reports it. It never changes.
 type Node = swim.Node
 
-// Core is all that this node knows and intends. It is not safe for concurrent use.
+// Core is the state of the protocol at this node. It is not safe for concurrent use.
 type Core struct {
 	p       Params
 	rng     *rand.Rand

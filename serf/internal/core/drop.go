@@ -25,7 +25,7 @@ func (r Reason) Advice() string {
 	case TooLarge:
 		return "Send less, or raise QueryResponseSizeLimit or QuerySizeLimit on all members."
 	case TimeTooHigh:
-		return "No cluster counts so far, so a message was forged. " + checkSenders
+		return "No cluster reaches such a Lamport time, so the message was forged. " + checkSenders
 	case TooOld:
 		return "It may have been delivered before. Send fewer, or raise EventBuffer and QueryBuffer."
 	case NotMember:
@@ -33,13 +33,13 @@ func (r Reason) Advice() string {
 	case TooManyRelays:
 		return "Send fewer queries, or lower their RelayFactor."
 	case QueueFull:
-		return "The network cannot carry so many. Send fewer, or raise MaxQueueDepth."
+		return "Gossip cannot carry all messages. Send fewer, or raise MaxQueueDepth."
 	case SlowProgram:
-		return "Look why the program does not read its channel, or why a handler does not return."
+		return "Find out why the program does not read its channel, or why a handler does not return."
 	case BadFilter:
 		return "Correct FilterTags in the program that asks."
 	case BadCoordinate:
-		return "Restart that member if it goes on."
+		return "Restart that member if this line repeats."
 	case Plaintext:
 		return "Set GossipVerifyIncoming on all members before you list or change keys."
 	}

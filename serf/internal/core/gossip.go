@@ -40,7 +40,7 @@ type payload struct {
 	about   string // the member, if msg is an intent
 	ticket  Ticket
 	own     bool      // a user event of this node
-	alone   bool      // there was nobody to tell when it was queued
+	alone   bool      // no other member was live when it was queued
 	expires time.Time // then it is no longer sent; zero for user events
 }
 

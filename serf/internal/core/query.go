@@ -15,7 +15,7 @@ import (
 //	query      reminders                              deadline
 //	├────────┼────────┼────────┼────────┼────────────────┤
 //
-// A reminder is a query with another ID that matches nobody and is not passed on. So members that
+// A reminder is a query with another ID that matches no member and is not passed on. So members that
 // do not know FlagReminder ignore it, and a member that has restarted does not run the query twice.
 const (
 	reminders   = 4

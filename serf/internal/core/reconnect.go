@@ -9,9 +9,9 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Memberlist heals partitions by itself for some days. This file adds what it cannot do: it brings
-// back a member that has restarted alone, and this node after its own restart, and it never gives up.
-// The address may belong to another cluster by now, so the shell reads the table there first: see Recognize.
+// Memberlist heals partitions by itself for some days. This file adds Serf's search, which has no end:
+// for failed members, also those that have restarted alone, and for the members of the snapshot.
+// An address may belong to another cluster by now, so the shell reads the table there first: see Recognize.
 
 // Contact is where a member was.
 type Contact struct {
@@ -51,6 +51,7 @@ const (
 	// A table with enoughKnown known members belongs to this cluster, even if most of its members are unknown.
 	enoughKnown = 8
 
+	// newcomerTime is how long after its first join this node gives way to a member that has its name.
 	newcomerTime = time.Minute
 )
 
@@ -174,8 +175,8 @@ const (
 	Recognized                    // a node with the name, alone or among members of this cluster
 )
 
-// Recognize judges the table of the node that was dialed. A node that has restarted and found nobody
-// yet trusts the name alone.
+// Recognize judges the table of the node that was dialed. A node that has restarted and found no
+// member yet trusts the name alone.
 func (c *Core) Recognize(dialed Contact, table []*Node) Recognition {
 	s := &c.search
 	there, known, strangers := false, 0, 0

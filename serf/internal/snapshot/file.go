@@ -13,7 +13,7 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
-// File is a snapshot. Its methods only note facts in memory, so that a slow disk delays nobody.
+// File is a snapshot. Its methods only note facts in memory, so that a slow disk does not delay the node.
 // Flush writes them. It writes the whole file again if that is missing or its size has changed.
 type File struct {
 	path             string
