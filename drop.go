@@ -45,18 +45,15 @@ func (m *Memberlist) streamFailed(conn net.Conn, err error) {
 
 // explain returns the text of an error and what to do about it, for a log line that has both.
 func explain(err error) (text, advice string) {
-	text = err.Error()
-	if errors.Is(err, ErrIdentity) { // it ends with its advice, for the caller of Join and for the other node
-		for _, r := range reason.All() {
-			if before, ok := strings.CutSuffix(text, ". "+r.Advice()); ok {
-				return before, r.Advice()
-			}
+	for _, r := range reason.All() {
+		if errors.Is(err, identityError(r)) { // it ends with its advice, for the caller of Join and for the other node
+			return strings.TrimSuffix(err.Error(), ". "+r.Advice()), r.Advice()
 		}
 	}
-	if strings.HasSuffix(text, errNotForUs.Error()) { // also in a RemoteError
-		return text, notForUsAdvice
+	if errors.Is(err, errNotForUs) {
+		return err.Error(), notForUsAdvice
 	}
-	return text, dropReason(err).Advice()
+	return err.Error(), dropReason(err).Advice()
 }
 
 // dropReason returns the reason to count for a packet or stream that was dropped with err.

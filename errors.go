@@ -165,6 +165,9 @@ func (e *RemoteError) Error() string { return "remote error: " + e.Text }
 
 // Is reports whether Text gives target as the reason.
 func (e *RemoteError) Is(target error) bool {
+	if _, ok := target.(identityError); ok || target == errNotForUs {
+		return strings.HasSuffix(e.Text, target.Error())
+	}
 	for _, r := range remoteReasons {
 		if target == r.err && strings.Contains(e.Text, r.text) {
 			return true

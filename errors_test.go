@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/swimguard/memberlist/internal/reason"
 )
 
 func TestErrorTextsThatProgramsKnow(t *testing.T) {
@@ -108,5 +110,16 @@ func TestSizeErrorsMatchAndCount(t *testing.T) {
 	if err := messageTooLarge(7, 5); !errors.Is(err, ErrMessageTooLarge) ||
 		err.Error() != "memberlist: message too large: 7 bytes, at most 5" {
 		t.Error(err)
+	}
+}
+
+func TestAdviceIsTheSameForAnErrorOfTheOtherEnd(t *testing.T) {
+	for err, want := range map[error]string{errNotForUs: notForUsAdvice, identityError(reason.Authority): reason.Authority.Advice()} {
+		own := fmt.Errorf("a refuses b: %w", err)
+		for _, err := range []error{own, &JoinFailure{Address: "a", Err: &RemoteError{own.Error()}}} {
+			if text, advice := explain(err); advice != want || strings.Contains(text, want) {
+				t.Errorf("%q gives %q and %q", err, text, advice)
+			}
+		}
 	}
 }
