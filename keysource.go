@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 	"unicode/utf8"
@@ -168,12 +167,7 @@ func (s *keySource) load(ctx context.Context, workers *wait.Gate) (err error) {
 	if err := s.ring.SetKeys(keys); err != nil {
 		return err
 	}
-	if now := s.ring.ids(); !slices.Equal(before, now) {
-		s.log.Write(logs.KeysLoaded, now[0].String(), fmt.Sprint(now))
-		if keyfile.SkipsStep(before, now) {
-			s.log.Write(logs.KeyStepSkipped, before[0].String(), now[0].String())
-		}
-	}
+	keyfile.LogChange(s.log, before, s.ring.ids())
 	return nil
 }
 

@@ -18,6 +18,10 @@ type Readiness struct {
 	// Silent members are alive or suspect, but have answered under no key. They may use a key that this node lacks.
 	Silent []string
 
+	// Plaintext members have a key, but GossipVerifyOutgoing is cleared on them. They are in no KeyReadiness.Using.
+	// If this node has GossipVerifyIncoming, it refuses their answers, and they are Silent.
+	Plaintext []string
+
 	// Lost members have failed, and may come back with the keys that they had. MayUse and MayRemove ignore them.
 	// They are listed for Config.HealTimeout. If healing is off, they are listed for about GossipToTheDeadTime.
 	Lost []string
@@ -122,7 +126,9 @@ func (m *Memberlist) pingUnderKeys(ctx context.Context, members []*swim.Node, ke
 		for i := range answers {
 			n, key := members[i/len(keys)], keys[i%len(keys)].ID
 			if n.Name == m.name {
-				answers[i] = swim.Completion{OK: true, Key: keys[0].ID}
+				if answers[i].OK = true; m.seals() {
+					answers[i].Key = keys[0].ID
+				}
 			}
 			if !answers[i].OK {
 				pings = append(pings, func(s *swim.Core, now time.Time) swim.Ticket { return s.PingUnder(now, n, key) })
@@ -145,6 +151,9 @@ func (r *Readiness) add(name string, answers []swim.Completion) {
 	if !slices.ContainsFunc(answers, func(a swim.Completion) bool { return a.OK }) {
 		r.Silent = append(r.Silent, name)
 		return
+	}
+	if slices.ContainsFunc(answers, func(a swim.Completion) bool { return a.OK && a.Key == KeyID{} }) {
+		r.Plaintext = append(r.Plaintext, name)
 	}
 	for i := range r.Keys {
 		k := &r.Keys[i]

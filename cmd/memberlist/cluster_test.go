@@ -66,10 +66,14 @@ func withCluster(t *testing.T, test func(t *testing.T, c *cluster)) {
 // start keeps the key file of an earlier agent of that name.
 func (c *cluster) start(name string, flags ...string) {
 	keys := name + ".keys"
-	if c.listeners[name] == nil {
+	if _, err := os.Stat(keys); err != nil {
 		os.WriteFile(keys, []byte(testKeys[0]), 0o600)
 	}
-	o, err := agent.Load(append([]string{"-name", name, "-socket=off", "-key-file", keys}, flags...), func(string) (string, bool) { return "", false })
+	c.startWithoutKeys(name, append([]string{"-key-file", keys}, flags...)...)
+}
+
+func (c *cluster) startWithoutKeys(name string, flags ...string) {
+	o, err := agent.Load(append([]string{"-name", name, "-socket=off"}, flags...), func(string) (string, bool) { return "", false })
 	if err != nil {
 		c.t.Fatal(err)
 	}

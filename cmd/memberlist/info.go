@@ -35,6 +35,9 @@ var infoVerb = verb{
 				{"waiting", fmt.Sprintf("%s for gossip, %s", human.Count(own.Queue, "message"), human.Count(node.EventBacklog, "event"))},
 				{"settings", fmt.Sprintf("compared on %d of %s", settings.Answered, human.Count(settings.Members, "member"))},
 			})
+			if own.ReloadError != "" {
+				c.say("warning: the last SIGHUP has failed, and so may a restart: %s", own.ReloadError)
+			}
 			for _, name := range slices.Sorted(maps.Keys(settings.Values)) {
 				c.printDifferences(name, settings.Values[name])
 			}

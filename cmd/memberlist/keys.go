@@ -66,7 +66,11 @@ func (c *client) printKeys(all agent.Keys) {
 	for _, step := range all.Next {
 		c.say("next: %s", step)
 	}
-	c.say("seal: %v here. %s", all.Seal.Policy, all.Seal.Next)
+	if all.Plaintext != "" {
+		c.say("plaintext: %s", all.Plaintext)
+	} else {
+		c.say("seal: %v here. %s", all.Seal.Policy, all.Seal.Next)
+	}
 	if all.Identity != "" {
 		c.say("identity: %s", all.Identity)
 	}

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -130,6 +131,41 @@ func TestKeysAreRotatedAndSurviveARestart(t *testing.T) {
 				t.Errorf("an error shows the key: %s", out)
 			}
 		}
+	})
+}
+
+func TestAgentsMoveFromPlaintextToEncryption(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("MEMBERLIST_AGENT", "http://a")
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, time.Millisecond)
+		restart := func(name, plaintext string) {
+			if c.listeners[name] != nil {
+				c.check("leave -agent http://"+name, exitOK)
+			}
+			if flags := []string{"-join=10.0.0.1,10.0.0.2", "-plaintext=" + plaintext}; plaintext == "" {
+				c.startWithoutKeys(name, flags[0])
+			} else {
+				c.start(name, flags...)
+			}
+			time.Sleep(time.Minute)
+			c.check("members -expect "+fmt.Sprint(len(c.listeners)), exitOK)
+		}
+		restart("a", "")
+		restart("b", "")
+		restart("a", "send")
+		c.check("keys", exitNo, "b: no answer", "plaintext: Before -plaintext accept, restart b with")
+		restart("b", "send")
+		c.check("keys", exitOK, "8659c6c6  2 of 2     0 of 2", "All members have the key. Restart a, b with -plaintext accept.")
+		c.check("keys install "+testKeys[1], exitFailed, "only with -plaintext refuse")
+		restart("a", "accept")
+		c.check("keys", exitOK, "8659c6c6  2 of 2     1 of 2", "Restart b with -plaintext accept.")
+		restart("b", "accept")
+		c.check("keys", exitOK, "All members are ready for -plaintext refuse.")
+		restart("a", "refuse")
+		c.check("keys", exitNo, "b: the member that asks is not among the KeyManagers") // a stranger could ask too
+		restart("b", "refuse")
+		c.check("keys", exitOK, "8659c6c6  2 of 2     2 of 2")
 	})
 }
 

@@ -14,6 +14,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+
+	"github.com/swimguard/memberlist/internal/logs"
 )
 
 // MaxSize is the size in bytes of the largest key file.
@@ -99,14 +101,13 @@ func isList(data []byte) bool {
 	return bytes.HasPrefix(bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\ufeff"))), []byte("["))
 }
 
-// HasLines reports whether the file is a valid key file with one key on each line, and not a JSON list.
+// HasLines reports whether the file has text other than a JSON list. A mistyped key does not change the form of the file.
 func HasLines(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > MaxSize { // a pipe would block
 		return false
 	}
 	data, _ := os.ReadFile(path)
-	_, err := parse(data)
-	return err == nil && !isList(data)
+	return len(bytes.TrimSpace(data)) > 0 && !isList(data)
 }
 
 // OpenToAll reports whether every user may read or write the file. On Windows it reports false.
@@ -115,8 +116,14 @@ func OpenToAll(path string) bool {
 	return err == nil && info.Mode()&0o006 != 0 && runtime.GOOS != "windows"
 }
 
-// SkipsStep reports whether a change from one list of key ids to another, each with the primary key first, is more
+// LogChange logs a change from one list of key ids to another, each with the primary key first. It warns if that is more
 // than one step of a rotation: the new primary key was not accepted before, or the old one is accepted no longer.
-func SkipsStep[ID comparable](before, after []ID) bool {
-	return len(before) > 0 && len(after) > 0 && !(slices.Contains(before, after[0]) && slices.Contains(after, before[0]))
+func LogChange[ID comparable](log *logs.Logger, before, after []ID) {
+	if slices.Equal(before, after) {
+		return
+	}
+	log.Write(logs.KeysLoaded, fmt.Sprint(after[0]), fmt.Sprint(after))
+	if len(before) > 0 && !(slices.Contains(before, after[0]) && slices.Contains(after, before[0])) {
+		log.Write(logs.KeyStepSkipped, fmt.Sprint(before[0]), fmt.Sprint(after[0]))
+	}
 }

@@ -14,7 +14,7 @@
 //	nextstep.go             what the verb keys advises
 //	health.go, consul.go    systemd and Kubernetes; the members in Consul's shape
 //	handlers.go, rpc.go     scripts and webhooks; Serf's RPC
-//	timing.go               the flags that advise and simulate have too
+//	timing.go, identity.go  the flags that advise and simulate have too; -identity
 package agent
 
 import (
@@ -65,6 +65,7 @@ type Agent struct {
 	rpc      *serfrpc.Server
 
 	current        atomic.Pointer[Options]    // as at the last SIGHUP
+	reloadError    atomic.Pointer[string]     // nil unless the last SIGHUP has failed
 	lastQuery      atomic.Pointer[serf.Query] // the one that a typed answer is for
 	earlierTraffic atomic.Pointer[traffic]    // see trafficLoop
 	seal           atomic.Uint32              // the memberlist.SealPolicy in force
@@ -172,6 +173,10 @@ func (a *Agent) Wait() error {
 		case <-a.process.Reload:
 			if err := a.reload(); err != nil {
 				a.log.Error("reloading has failed", "err", err)
+				a.reloadError.Store(new(err.Error()))
+			} else {
+				a.reloadError.Store(nil)
+				a.server.Publish(status.Event{Event: "reloaded"})
 			}
 		case <-a.process.Stop:
 			return a.leave()

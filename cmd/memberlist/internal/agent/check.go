@@ -63,6 +63,10 @@ func (o *Options) config() (*memberlist.Config, error) {
 	if err := cmp.Or(o.keys(c), o.identity.apply(c, o.PrintConfig)); err != nil {
 		return nil, err
 	}
+	c.GossipVerifyIncoming, c.GossipVerifyOutgoing = o.plaintext == "refuse", o.plaintext != "send"
+	if !c.GossipVerifyIncoming && (!c.EncryptionEnabled() || o.seal != memberlist.SealCompatible) {
+		return nil, fmt.Errorf("-plaintext %s needs -key-file or -key, and -seal compatible", o.plaintext)
+	}
 	if c.SealPolicy = o.seal; o.seal != memberlist.SealCompatible && !c.EncryptionEnabled() {
 		return nil, fmt.Errorf("-seal %v needs -key-file or -key", o.seal)
 	}

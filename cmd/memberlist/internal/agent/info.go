@@ -15,14 +15,15 @@ import (
 
 // Info is what the agent knows beyond status.Info.
 type Info struct {
-	Version   string            `json:"version"`
-	Socket    string            `json:"socket,omitempty"`
-	Encrypted bool              `json:"encrypted"`
-	In        float64           `json:"in_bytes_per_second"` // in packets, over the last 30 to 60 s
-	Out       float64           `json:"out_bytes_per_second"`
-	Queue     int               `json:"queue"`          // messages that wait for gossip; those about members are counted every 30 s
-	Serf      map[string]string `json:"serf,omitempty"` // serf.Serf.Stats
-	Config    []Setting         `json:"config"`
+	Version     string            `json:"version"`
+	Socket      string            `json:"socket,omitempty"`
+	Encrypted   bool              `json:"encrypted"`
+	In          float64           `json:"in_bytes_per_second"` // in packets, over the last 30 to 60 s
+	Out         float64           `json:"out_bytes_per_second"`
+	Queue       int               `json:"queue"`          // messages that wait for gossip; those about members are counted every 30 s
+	Serf        map[string]string `json:"serf,omitempty"` // serf.Serf.Stats
+	Config      []Setting         `json:"config"`
+	ReloadError string            `json:"reload_error,omitempty"` // why the last SIGHUP has failed
 }
 
 // serveInfo is GET /v1/agent/info.
@@ -32,6 +33,9 @@ func (a *Agent) serveInfo(*http.Request) (any, error) {
 		if slices.Contains(reloaded, s.Name) {
 			info.Config[i] = s
 		}
+	}
+	if text := a.reloadError.Load(); text != nil {
+		info.ReloadError = *text
 	}
 	before, now := a.earlierTraffic.Load(), trafficNow()
 	seconds := max(1, now.at.Sub(before.at).Seconds())

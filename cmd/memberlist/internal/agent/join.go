@@ -93,9 +93,8 @@ func (a *Agent) join(ctx context.Context, addrs []string) (answered int, err err
 	} else {
 		answered, err = a.node.JoinContext(ctx, addrs, true)
 	}
-	var each interface{ Unwrap() []error }
-	if errors.As(err, &each) && strings.Contains(err.Error(), " occurred:\n") { // drops the heading and the bullets
-		err = errors.Join(each.Unwrap()...)
+	if failed, ok := errors.AsType[*memberlist.JoinError](err); ok { // drops the heading and the bullets
+		err = errors.Join(failed.Unwrap()...)
 	}
 	if errors.Is(err, memberlist.ErrDecrypt) || errors.Is(err, memberlist.ErrNotEncrypted) || errors.Is(err, memberlist.ErrEncryptionNotConfigured) {
 		err = fmt.Errorf("%w; check that both have the same keys in -key-file, and that this is the port of -bind, not of -http", err)

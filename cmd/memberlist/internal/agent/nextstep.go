@@ -47,7 +47,7 @@ func (a *Agent) newestKey(r *memberlist.Readiness) (newest memberlist.KeyReadine
 	return newest, known
 }
 
-// stepTowards returns the next safe step that makes key the only one. r has at least two keys, and nobody is silent.
+// stepTowards returns the next safe step that makes key the only one. r has at least two keys, and no silent member.
 func (a *Agent) stepTowards(key memberlist.KeyReadiness, r *memberlist.Readiness) string {
 	how := func(verb, inFiles string) string {
 		if a.o.plain {
@@ -68,6 +68,17 @@ func (a *Agent) stepTowards(key memberlist.KeyReadiness, r *memberlist.Readiness
 		return fmt.Sprintf("use %v on %s: %s", key.ID, human.Names(slices.Compact(behind)), how("use "+key.ID.String(), "put it first in the key files"))
 	}
 	return fmt.Sprintf("remove %s everywhere: %s", others[0], how("remove "+others[0], "delete it from the key files"))
+}
+
+// nextPlaintextStep says how the move from plaintext to encryption goes on.
+func nextPlaintextStep(r *memberlist.Readiness) string {
+	switch lacking := slices.Concat(r.Silent, r.Keys[0].Missing); {
+	case len(lacking) > 0:
+		return fmt.Sprintf("Before -plaintext accept, restart %s with this key and -plaintext send.", human.Names(lacking))
+	case len(r.Plaintext) > 0:
+		return fmt.Sprintf("All members have the key. Restart %s with -plaintext accept.", human.Names(r.Plaintext))
+	}
+	return "All members are ready for -plaintext refuse."
 }
 
 // nextSealStep says how the move to SealRequired goes on. Members announce SealPreferred and SealRequired alike.

@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 )
 
-// reload is what SIGHUP does. If the settings cannot be read or are wrong, nothing changes.
+// reload is what SIGHUP does. Wrong settings change nothing: Load checks all that the steps after -seal need.
 func (a *Agent) reload() error {
 	next, err := Load(a.o.args, a.o.lookupEnv)
 	if err != nil {
@@ -23,19 +23,16 @@ func (a *Agent) reload() error {
 		return fmt.Errorf("-seal: %w", err)
 	}
 	a.seal.Store(uint32(next.seal))
-	if !a.o.plain {
-		if _, err := a.changeTags(a.ctx, func(Tags) Tags { return next.tags }); err != nil {
-			return err
-		}
-	}
-	if next.keyFile != "" { // changing tags can take seconds, in which a member may have changed the keys
-		if err := next.keys(next.Config); err != nil {
-			return err
-		}
-	}
 	// The same -key as before, or a file that the agent could not write, must not undo a rotation.
 	if before := a.current.Swap(next); next.keyVersion != before.keyVersion {
-		if err := a.setKeys(next.Config.Keyring); err != nil {
+		old := keyIDs(a.o.Config.Keyring)
+		if err := a.o.Config.Keyring.SetKeys(next.Config.Keyring.GetKeys()); err != nil {
+			return err
+		}
+		keyfile.LogChange(logs.New(a.log, nil, nil), old, keyIDs(next.Config.Keyring))
+	}
+	if !a.o.plain { // after the keys, because this can take seconds, in which a member may change the keys
+		if _, err := a.changeTags(a.ctx, func(Tags) Tags { return next.tags }); err != nil {
 			return err
 		}
 	}
@@ -51,22 +48,6 @@ func (a *Agent) reload() error {
 		if (s.Value != a.o.Settings[i].Value || secretChanged[s.Name]) && !slices.Contains(reloaded, s.Name) {
 			a.log.Warn("a changed setting takes a restart", "setting", s.Name)
 		}
-	}
-	a.log.Info("reloaded")
-	return nil
-}
-
-// setKeys gives the agent the keys of next, and logs the change as a KeySource does.
-func (a *Agent) setKeys(next *memberlist.Keyring) error {
-	before, after := keyIDs(a.o.Config.Keyring), keyIDs(next)
-	if err := a.o.Config.Keyring.SetKeys(next.GetKeys()); err != nil {
-		return err
-	}
-	if !slices.Equal(before, after) {
-		a.log.Info(logs.KeysLoaded.Message, "primary", after[0], "keys", after)
-	}
-	if keyfile.SkipsStep(before, after) {
-		a.log.Warn(logs.KeyStepSkipped.Message, "old", before[0], "new", after[0], "advice", logs.KeyStepSkipped.Advice)
 	}
 	return nil
 }

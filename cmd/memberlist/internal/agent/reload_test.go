@@ -91,6 +91,12 @@ func TestReloadTakesOnlySafeStepsOfTheSealPolicy(t *testing.T) {
 		set("preferred", "preferred")
 		set("required", "preferred", "would cut off 1 of the members")
 		set("sealed", "preferred", "is no seal policy")
+		set(`compatible", "tag": "k=`+strings.Repeat("v", 512), "preferred", "the tags take")
+		a.answers("GET /v1/agent/info", 200, `"reload_error":"a.json: -tag: `)
+		set("compatible", "compatible", "reloaded")
+		if a.reloadError.Load() != nil {
+			t.Error("the agent still reports the failed reload")
+		}
 	})
 }
 
@@ -103,6 +109,7 @@ func TestKeyFileKeepsItsForm(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		a := open("a", "-key-file lines")
 		open("b", "-key-file list -join "+firstAgent).shows("joined    a")
+		writeIn(t, ".", "lines", "mistyped")
 		a.answers(`POST /v1/agent/keys {"action":"install","key":"`+next+`"}`, 200, "")
 		if ring, err := serf.ReadKeyringFile("list"); err != nil || len(ring.GetKeys()) != 2 {
 			t.Errorf("the JSON list has become %v, %v", ring, err)

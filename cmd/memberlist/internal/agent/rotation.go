@@ -26,14 +26,15 @@ type KeysRequest struct {
 
 // Keys says which keys the members have after a KeysRequest.
 type Keys struct {
-	Members  int               `json:"members"`
-	Keys     []KeyCount        `json:"keys"`           // those of this agent first, beginning with its primary key
-	Lost     []string          `json:"lost,omitempty"` // failed members, which may return with old keys
-	Next     []string          `json:"next"`           // the next safe step of a rotation, in sentences
-	Seal     Seal              `json:"seal"`
-	Identity string            `json:"identity,omitempty"` // the next step of the move to -require-identity
-	Problems map[string]string `json:"problems,omitempty"` // by member
-	Warning  string            `json:"warning,omitempty"`
+	Members   int               `json:"members"`
+	Keys      []KeyCount        `json:"keys"`           // those of this agent first, beginning with its primary key
+	Lost      []string          `json:"lost,omitempty"` // failed members, which may return with old keys
+	Next      []string          `json:"next"`           // the next safe step of a rotation, in sentences
+	Seal      Seal              `json:"seal"`
+	Plaintext string            `json:"plaintext,omitempty"` // the next step of the move to -plaintext refuse
+	Identity  string            `json:"identity,omitempty"`  // the next step of the move to -require-identity
+	Problems  map[string]string `json:"problems,omitempty"`  // by member
+	Warning   string            `json:"warning,omitempty"`
 }
 
 // KeyCount says how many members accept a key, and how many encrypt with it.
@@ -70,6 +71,9 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 		if a.o.plain {
 			return nil, httpapi.Errorf(http.StatusConflict, "an agent with -plain or -meta only lists keys; to change them, edit each -key-file and send SIGHUP")
 		}
+		if !a.o.Config.GossipVerifyIncoming {
+			return nil, httpapi.Errorf(http.StatusConflict, "an agent changes keys only with -plaintext refuse, because others may read them until then")
+		}
 		changed, err := a.changeKey(ctx, r)
 		if changed == nil || changed.NumNodes == 0 {
 			return nil, err
@@ -83,7 +87,7 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 		return nil, err
 	}
 	all.count(ready)
-	if !a.o.plain {
+	if !a.o.plain && a.o.Config.GossipVerifyIncoming {
 		listed, err := a.node.KeyManager().ListKeysContext(ctx, nil)
 		if listed.NumNodes == 0 {
 			return nil, err
@@ -92,13 +96,16 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 	}
 	policy := memberlist.SealPolicy(a.seal.Load())
 	all.Next, all.Seal = a.nextKeyStep(ready, &all), Seal{policy, ready.OldSealing, nextSealStep(policy, ready, all.Members)}
+	if !a.o.Config.GossipVerifyIncoming {
+		all.Next, all.Plaintext = []string{}, nextPlaintextStep(ready)
+	}
 	all.Identity = a.o.identity.nextStep(ready)
 	return all, nil
 }
 
 // count adds the keys of this agent.
 func (all *Keys) count(r *memberlist.Readiness) {
-	var answered []string
+	answered := slices.Clone(r.Plaintext)
 	for _, k := range r.Keys {
 		answered = append(answered, k.Using...)
 	}
