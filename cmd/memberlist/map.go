@@ -21,7 +21,7 @@ var mapVerb = verb{
 	name: "map", summary: "show latency or loss between all groups, and name what is broken", timeout: 10 * time.Second,
 	help: `Shows what the probes of all members have measured: a row for where they start,
 a column for where they go. The exit status is 4 if a fault is found. The agent
-collects the probes while somebody looks; with many members raise -timeout.`,
+collects the probes while a client looks; with many members raise -timeout.`,
 	define: func(fs *flag.FlagSet) action {
 		var open option.Repeated
 		var by, show string

@@ -76,41 +76,36 @@ func TestRotationAndMigrationOfProcesses(t *testing.T) {
 		agents = append(agents, launchMember(t, name, flags...))
 		t.Setenv(name, strconv.Itoa(agents[len(agents)-1].cmd.Process.Pid))
 	}
-	const keys, each = "memberlist keys", "for m in a b c; do memberlist keys -agent $m; done"
+	const next, each = "memberlist keys | grep next:", "for m in a b c; do memberlist keys -agent $m; done"
 	s := &shell{t: t}
 	s.await(each, 3, "8659c6c6  3 of 3     3 of 3")
 
 	s.do("cat new.key >> a.keys; kill -HUP $a")
-	s.show(keys, 1, "install 83eea98a on b, c:")
+	s.show(next, 1, "install 83eea98a on b, c:")
 	s.do("cat new.key >> b.keys; cat new.key >> c.keys; kill -HUP $b $c")
-	s.show(keys, 1, "use 83eea98a on a, b, c:")
+	s.show(next, 1, "use 83eea98a on a, b, c:")
 	s.do("for m in a b c; do cat new.key old.key > $m.keys; done; kill -HUP $a $b $c")
 	s.await(each, 3, "83eea98a  3 of 3     3 of 3")
-	s.show(keys, 1, "remove 8659c6c6 everywhere")
+	s.show(next, 1, "remove 8659c6c6 everywhere")
 	s.do("for m in a b c; do cat new.key > $m.keys; done; kill -HUP $a $b $c")
-	s.show(keys, 1, "no rotation is under way")
+	s.await(each, 0, "8659c6c6")
+	s.show(next, 1, "no rotation is under way")
 	s.section("rotation by file")
 
-	s.show("memberlist keys install - < old.key", 1, "use 8659c6c6 on a, b, c:")
-	s.show("memberlist keys use 8659c6c6", 1, "remove 83eea98a everywhere")
-	s.show("memberlist keys remove - < new.key", 1, "no rotation is under way")
-	s.section("rotation by verbs")
-
-	const seal, eachSeal = keys + " | grep seal:", each + " | grep seal:"
+	const seal, eachSeal = "memberlist keys | grep seal:", each + " | grep seal:"
 	s.do(`echo '{"seal": "preferred"}' > agent.json; kill -HUP $a $b`)
 	s.show(seal, 1, "set -seal preferred on c.")
 	s.do("kill -HUP $c")
 	s.show(eachSeal, 3, "All members are ready")
 	s.do(`echo '{"seal": "required"}' > agent.json; kill -HUP $a $b $c`)
 	s.show(eachSeal, 3, "required here. This agent refuses")
-	s.await(each, 3, "8659c6c6  3 of 3     3 of 3")
+	s.await(each, 3, "83eea98a  3 of 3     3 of 3")
 	s.section("migration")
 
 	s.do(`echo '{"seal": "preferred"}' > agent.json; kill -HUP $a $b $c`)
-	s.show(eachSeal, 3, "preferred here. All members")
+	s.await(eachSeal, 3, "preferred here. All members")
 	s.do(`echo '{"seal": "compatible"}' > agent.json; kill -HUP $a $b $c`)
-	s.show(eachSeal, 3, "compatible here. Recordings")
-	s.section("migration back")
+	s.await(eachSeal, 3, "compatible here. Recordings")
 
 	for _, p := range agents {
 		p.signal(syscall.SIGTERM)

@@ -32,9 +32,9 @@ func TestTwoHundredServers(t *testing.T) {
 			all = append(all, name)
 		}
 		time.Sleep(2 * time.Minute)
-		c.show("members -expect 200", exitOK)
-		c.show("map", exitOK)
-		c.show("rtt a3-07 b2-19", exitOK)
+		c.check("members -expect 200", exitOK)
+		c.check("map", exitOK)
+		c.check("rtt a3-07 b2-19", exitOK)
 		c.Partition(all[:175], all[175:])
 		time.Sleep(40 * time.Second)
 		c.show("map", exitNo, "b/r4 ")
