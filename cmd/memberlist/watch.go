@@ -28,7 +28,8 @@ member dead. With -for, the exit status is 4 if the member is down at the end.`,
 		var every time.Duration
 		var level string
 		option.Time(fs, &every, "every", 0, time.Millisecond, option.Ever, "`time` between two pings of MEMBER (default: 100ms, or 1ms for each member)")
-		phi := fs.Float64("phi", 8, "MEMBER is down at this `level`, or after ten unanswered pings")
+		var phi int
+		option.Number(fs, &phi, "phi", 8, 1, option.Any, "MEMBER is down at this `level`, or after ten unanswered pings")
 		option.Choice(fs, &level, "log", "with the events, print the agent's log from this level", "off", "debug", "info", "warn", "error")
 		past := fs.Bool("past", false, "begin with the last 4,096 events")
 		limited := forFlag(fs)
@@ -36,14 +37,14 @@ member dead. With -for, the exit status is 4 if the member is down at the end.`,
 			ctx, cancel := limited()
 			defer cancel()
 			switch {
-			case len(args) == 0 && (every != 0 || *phi != 8):
+			case len(args) == 0 && (every != 0 || phi != 8):
 				return usagef("-every and -phi need a MEMBER")
 			case len(args) == 0:
 				return c.watchEvents(ctx, level, *past)
 			case level != "off" || *past:
 				return usagef("-log and -past are for a watch without a MEMBER")
 			}
-			return c.watchMember(ctx, url.Values{"member": args, "every": {every.String()}, "phi": {fmt.Sprint(*phi)}})
+			return c.watchMember(ctx, url.Values{"member": args, "every": {every.String()}, "phi": {fmt.Sprint(phi)}})
 		}
 	},
 }
