@@ -89,7 +89,10 @@ func TestHangUpReloads(t *testing.T) {
 
 		writeIn(t, ".", "keys", strings.Repeat("0b", 16))
 		a.hangUp <- os.Interrupt
-		a.shows(`takes a restart","setting":"label"`, `"event":"reloaded"`)
+		if !strings.Contains(a.text(), `"event":"reloaded"`) { // on the other output, so in any order
+			t.Error("the agent has not printed the reload")
+		}
+		a.shows(`takes a restart","setting":"label"`)
 		open("b", "-key-file keys -join "+firstAgent).shows("joined    a  10.0.0.1:7946  v=2")
 		if n := len(a.o.Config.Keyring.GetKeys()); n != 1 {
 			t.Errorf("%d keys are left", n)

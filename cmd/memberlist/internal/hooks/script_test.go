@@ -69,7 +69,7 @@ func TestHugeFindingStillStartsTheScript(t *testing.T) {
 func TestFailureIsLoggedWithTheEndOfTheOutput(t *testing.T) {
 	r := scriptRig(t, "sh:printf %0100000d 0; printf end >&2; exit 3 # secret")
 	r.send(serf.UserEvent{})
-	r.finish(0, 1, 0, `error="exit status 3" output=`+strings.Repeat("0", 8192-3)+"end\n")
+	r.finish(0, 1, 0, `err="exit status 3" output=`+strings.Repeat("0", 8192-3)+"end\n")
 }
 
 func TestTimeoutEndsAScript(t *testing.T) {
