@@ -126,7 +126,7 @@ func (v *validator) identity() {
 	own := wire.Credential{Key: id.publicKey(), Certificate: id.Certificate}
 	switch {
 	case own.Key == nil:
-		v.complain("Identity", nil, "Identity.Key is no Ed25519 key; IdentityFile makes one")
+		v.complain("Identity", nil, "Identity.Key is not an Ed25519 key; IdentityFile makes one")
 	case slices.ContainsFunc(id.Authorities, func(key ed25519.PublicKey) bool { return len(key) != ed25519.PublicKeySize }):
 		v.complain("Identity", nil, "each of Identity.Authorities must be an Ed25519 public key of %d bytes", ed25519.PublicKeySize)
 	case len(id.Certificate) == 0:

@@ -12,6 +12,10 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// The text of an error begins with "memberlist: " and goes on in lower case. There are two exceptions.
+// A cause, which stands inside another error or a log line, has no prefix. And a text that v0.7.0 has
+// too stays as it is there, because programs look for it.
+
 // Errors to test for with errors.Is. They are usually wrapped in an error that names the
 // operation and the member or address.
 var (
@@ -45,7 +49,7 @@ var (
 
 	// ErrLabelMismatch is returned when the other end uses another label than
 	// Config.Label. Nothing was merged.
-	ErrLabelMismatch = errors.New("memberlist: label does not match the one configured")
+	ErrLabelMismatch = errors.New("label does not match the one configured")
 
 	// ErrNotEncrypted is returned when keys are configured,
 	// Config.GossipVerifyIncoming is set and the other end answers in
@@ -58,16 +62,18 @@ var (
 
 	// ErrDecrypt is returned when no key in the Keyring opens what was received. The
 	// reason is a wrong key, a wrong label or a modified message. Nothing was merged.
-	ErrDecrypt = errors.New("memberlist: No installed keys could decrypt the message")
+	//
+	//lint:ignore ST1005 programs look for this text of v0.7.0
+	ErrDecrypt = errors.New("No installed keys could decrypt the message")
 
 	// ErrSealPolicy is returned when one end of a stream has SealRequired, and the other has
 	// SealCompatible or does not know version 2 of the encryption. Nothing was merged.
-	ErrSealPolicy = errors.New("memberlist: one node has SealRequired, and the other has sent the encryption of v0.7.0; it needs SealPreferred at least")
+	ErrSealPolicy = errors.New("one node has SealRequired, and the other has sent the encryption of v0.7.0; it needs SealPreferred at least")
 
 	// ErrIdentity is matched by the error of Join when either side refuses the other's [Identity]: it is
 	// missing, or its certificate is from another authority or has expired. The error says which. This node
 	// has merged nothing.
-	ErrIdentity = errors.New("memberlist: identity refused")
+	ErrIdentity = errors.New("identity refused")
 
 	// ErrMergeRejected is matched by the error of Join when the MergeDelegate of either side
 	// refused the members of the other. The error contains the text of the delegate. An
@@ -88,7 +94,7 @@ var (
 
 	// ErrMalformed is matched by errors about received bytes that the protocol does
 	// not allow. Nothing of such a message was used.
-	ErrMalformed = errors.New("memberlist: malformed message")
+	ErrMalformed = errors.New("malformed message")
 )
 
 // JoinError is returned, as a pointer, by Join when no address could be

@@ -103,7 +103,7 @@ func (id *Identity) overhead() int {
 func SignMember(authority crypto.Signer, label, name string, member ed25519.PublicKey, until time.Time) ([]byte, error) {
 	switch {
 	case publicKeyOf(authority) == nil:
-		return nil, errors.New("memberlist: the authority's key is no Ed25519 key")
+		return nil, errors.New("memberlist: the authority's key is not an Ed25519 key")
 	case len(member) != ed25519.PublicKeySize:
 		return nil, fmt.Errorf("memberlist: the member's public key has %d bytes, not %d", len(member), ed25519.PublicKeySize)
 	case name == "" || len(name) > swim.MaxNameLen || len(label) > LabelMaxSize:

@@ -180,9 +180,9 @@ func (s brokenSigner) Sign(io.Reader, []byte, crypto.SignerOpts) ([]byte, error)
 func TestCreateRefusesABadIdentity(t *testing.T) {
 	other, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	for want, edit := range map[string]func(id *Identity){
-		"Identity.Key is no Ed25519 key":          func(id *Identity) { id.Key = nil },
-		"Identity.Key is no Ed25519 key;":         func(id *Identity) { id.Key = other },
-		"Identity.Key is no Ed25519 key; ":        func(id *Identity) { id.Key = ed25519.PrivateKey{1} },
+		"Identity.Key is not an Ed25519 key":      func(id *Identity) { id.Key = nil },
+		"Identity.Key is not an Ed25519 key;":     func(id *Identity) { id.Key = other },
+		"Identity.Key is not an Ed25519 key; ":    func(id *Identity) { id.Key = ed25519.PrivateKey{1} },
 		"must be an Ed25519 public key":           func(id *Identity) { id.Authorities = append(id.Authorities, nil) },
 		"needs a Certificate":                     func(id *Identity) { id.Certificate = nil },
 		"Certificate has 67 bytes":                func(id *Identity) { id.Certificate = id.Certificate[1:] },

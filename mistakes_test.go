@@ -180,7 +180,7 @@ func TestShorterCertificateOfANewKeyIsLogged(t *testing.T) {
 		b, _ = startLogged(t, network, "b", withIdentity(id))
 		join(t, b, a)
 		time.Sleep(time.Second)
-		wantLines(t, lines, map[string]int{"'b': memberlist: identity refused (shorter certificate)": 1})
+		wantLines(t, lines, map[string]int{"'b': identity refused (shorter certificate)": 1})
 		if s := a.Status(); s.Members != 1 || s.SecurityWarning != "it refuses the identity of b" {
 			t.Error(s)
 		}

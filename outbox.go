@@ -91,7 +91,7 @@ type writer struct {
 	left      outQueue // packets to the same destination that other writers found in the line
 }
 
-var errOutboxFull = errors.New("memberlist: too many packets wait for the transport")
+var errOutboxFull = errors.New("too many packets wait for the transport")
 
 // pushPacket queues a packet.
 func (m *Memberlist) pushPacket(p *outPacket) error {

@@ -28,7 +28,7 @@ func (m *Memberlist) Ping(node string, addr net.Addr) (time.Duration, error) {
 // PingContext is Ping limited by ctx as well.
 func (m *Memberlist) PingContext(ctx context.Context, node string, addr net.Addr) (time.Duration, error) {
 	if addr == nil {
-		return 0, errors.New("memberlist: ping: no address")
+		return 0, errors.New("memberlist: no address to ping")
 	}
 	if m.closing.Load() {
 		return 0, ErrShutdown
@@ -46,7 +46,7 @@ func (m *Memberlist) PingContext(ctx context.Context, node string, addr net.Addr
 	})
 	if err != nil {
 		m.forget(t)
-		return 0, fmt.Errorf("memberlist: ping %s: %w", to.String(), err)
+		return 0, fmt.Errorf("memberlist: failed to ping %s: %w", to.String(), err)
 	}
 	if t == 0 {
 		return 0, errPingsInProgress
@@ -77,7 +77,7 @@ func (m *Memberlist) find(name string) (*swim.Node, error) {
 // pingFunc makes the core send a ping. It runs under the lock.
 type pingFunc func(*swim.Core, time.Time) swim.Ticket
 
-var errPingsInProgress = errors.New("memberlist: ping: too many pings in progress")
+var errPingsInProgress = errors.New("memberlist: too many pings in progress")
 
 // measure sends a ping and waits until it is answered or has timed out.
 func (m *Memberlist) measure(ctx context.Context, ping pingFunc) (swim.Completion, error) {

@@ -467,12 +467,12 @@ func TestOpenErrorTexts(t *testing.T) {
 		in   []byte
 		want string
 	}{
-		{nil, "memberlist: malformed message: sealed message is empty"},
-		{[]byte{2}, "memberlist: malformed message: unsupported encryption version 2"},
-		{[]byte{255}, "memberlist: malformed message: unsupported encryption version 255"},
-		{[]byte{1}, "memberlist: malformed message: sealed message is too short: 1 bytes"},
-		{make([]byte, 44), "memberlist: malformed message: sealed message is too short: 44 bytes"},
-		{make([]byte, 45), "memberlist: No installed keys could decrypt the message"},
+		{nil, "malformed message: sealed message is empty"},
+		{[]byte{2}, "malformed message: unsupported encryption version 2"},
+		{[]byte{255}, "malformed message: unsupported encryption version 255"},
+		{[]byte{1}, "malformed message: sealed message is too short: 1 bytes"},
+		{make([]byte, 44), "malformed message: sealed message is too short: 44 bytes"},
+		{make([]byte, 45), "No installed keys could decrypt the message"},
 	} {
 		_, _, err := k.open(tc.in, nil)
 		if err == nil || err.Error() != tc.want {

@@ -59,7 +59,7 @@ func (p SealPolicy) MarshalText() ([]byte, error) { return []byte(p.String()), n
 func (p *SealPolicy) UnmarshalText(text []byte) error {
 	i := slices.Index(sealPolicies, string(text))
 	if i < 0 {
-		return fmt.Errorf("%q is no seal policy: use compatible, preferred or required", text)
+		return fmt.Errorf("%q is not a seal policy: use compatible, preferred or required", text)
 	}
 	*p = SealPolicy(i)
 	return nil

@@ -121,7 +121,7 @@ func (m *Memberlist) Watch(name string, c WatchConfig) (*Watch, error) {
 	})
 	if err != nil {
 		cancel()
-		return nil, fmt.Errorf("watch %q: %w", name, err)
+		return nil, fmt.Errorf("%w: %q", err, name)
 	}
 	if c.Notify != nil && m.workers.Enter() {
 		go w.notifyLoop(ctx, c.Notify)

@@ -90,7 +90,7 @@ func TestReloadTakesOnlySafeStepsOfTheSealPolicy(t *testing.T) {
 		set("required", "compatible", "cannot go from compatible to required")
 		set("preferred", "preferred")
 		set("required", "preferred", "would cut off 1 of the members")
-		set("sealed", "preferred", "is no seal policy")
+		set("sealed", "preferred", "is not a seal policy")
 		set(`compatible", "tag": "k=`+strings.Repeat("v", 512), "preferred", "the tags take")
 		a.answers("GET /v1/agent/info", 200, `"reload_error":"a.json: -tag: `)
 		set("compatible", "compatible", "reloaded")
