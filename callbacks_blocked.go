@@ -80,7 +80,7 @@ func (m *Memberlist) leaveCall(place int) {
 	c.free = append(c.free, place)
 	c.mu.Unlock()
 	if ended.named && !m.closing.Load() {
-		m.log.Write(logs.Returned, ended, time.Since(ended.began).Round(time.Millisecond))
+		m.log.Write(logs.Returned, ended, time.Since(ended.began))
 	}
 	c.Leave()
 }
@@ -106,7 +106,7 @@ func (m *Memberlist) reportBlocked() {
 	}
 	defer m.loops.Leave()
 	for _, c := range m.callbacks.blocked(time.Now()) {
-		m.log.Write(logs.Blocked, c, time.Since(c.began).Round(time.Second), m.consequence(c.method))
+		m.log.Write(logs.Blocked, c, time.Since(c.began), m.consequence(c.method))
 	}
 }
 

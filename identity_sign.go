@@ -22,10 +22,6 @@ const (
 	// signPause limits the rate of signatures, because each accusation causes one, and all members must check it.
 	signPause = 50 * time.Millisecond
 	signRetry = time.Second
-
-	// When the certificate has less than certificateWarning left, the log warns every certificateCheck.
-	certificateWarning = 7 * 24 * time.Hour
-	certificateCheck   = 6 * time.Hour
 )
 
 // identity is Config.Identity as it was at Create, and what this node needs to use it.
@@ -93,20 +89,10 @@ func (m *Memberlist) signStatement(s *swim.Statement) (err error) {
 // that; Shutdown waits for it in m.workers.
 func (m *Memberlist) signLoop() {
 	defer m.workers.Leave()
-	check := time.NewTicker(certificateCheck)
-	defer check.Stop()
-	var expiry <-chan time.Time
-	if id := m.identity; len(id.Certificate) > 0 && !id.expired() {
-		expiry = time.After(time.Until(id.until()))
-	}
 	for {
 		select {
 		case <-m.ctx.Done():
 			return
-		case <-expiry:
-			m.warnIfCertificateEnds()
-		case <-check.C:
-			m.warnIfCertificateEnds()
 		case <-m.identity.unsigned:
 			wait.Sleep(m.ctx, m.signNext())
 		}
@@ -135,9 +121,10 @@ func (m *Memberlist) signNext() time.Duration {
 
 func (m *Memberlist) warnIfCertificateEnds() {
 	switch id := m.identity; {
+	case id == nil:
 	case id.expired():
 		m.log.Write(logs.CertificateExpired, id.until().Format(time.RFC3339))
-	case len(id.Certificate) > 0 && time.Until(id.until()) < certificateWarning:
+	case len(id.Certificate) > 0 && time.Until(id.until()) < logs.CertificateWarning:
 		m.log.Write(logs.CertificateEnds, id.until().Format(time.RFC3339))
 	}
 }

@@ -111,9 +111,8 @@ func (k *ringKey) countOpened(now time.Time) {
 // nonces (NIST SP 800-38D, section 8.3).
 const wornAfter = 1 << 31
 
-// reportKeys reports what each key has encrypted since the last call. Once a day it warns if the
-// primary key wears out; warned is when it last did.
-func (m *Memberlist) reportKeys(now time.Time, warned *time.Time) {
+// reportKeys reports what each key has encrypted since the last call. It warns if the primary key wears out.
+func (m *Memberlist) reportKeys() {
 	for i, key := range m.config.Keyring.keys() {
 		// Nodes may share a Keyring. Only the node that advances reported counts the difference.
 		before := key.reported.Load()
@@ -122,9 +121,7 @@ func (m *Memberlist) reportKeys(now time.Time, warned *time.Time) {
 			m.meter.ReportSealed(key.ID, int(all-before))
 		}
 		// The total is an estimate: each member uses the key about as much as this node.
-		if total := old * uint64(m.NumMembers()); i == 0 && total > wornAfter &&
-			m.config.sealPolicy() != SealRequired && now.Sub(*warned) >= 24*time.Hour {
-			*warned = now
+		if total := old * uint64(m.NumMembers()); i == 0 && total > wornAfter && m.config.sealPolicy() != SealRequired {
 			m.log.Write(logs.KeyWorn, total, KeyID(key.ID))
 		}
 	}

@@ -69,7 +69,7 @@ func (m *Memberlist) report(e *swim.TraceEvent, began time.Time) {
 	case swim.TraceNewKey:
 		m.log.Write(logs.NewKey, e.Node)
 	case swim.TracePaused:
-		m.log.Write(logs.Paused, e.D.Round(time.Millisecond))
+		m.log.Write(logs.Paused, e.D)
 	case swim.TraceDeaf:
 		m.log.Write(logs.Deaf)
 	case swim.TraceDoubtful:

@@ -174,7 +174,7 @@ func (m *Memberlist) writeTimed(w *writer) error {
 	case m.closing.Load():
 	case took >= swim.SlowWrite:
 		m.step(func(s *swim.Core, now time.Time) { s.WriteWasSlow(now, took) })
-		m.log.Write(logs.TransportSlow, took.Round(time.Millisecond), w.to.Name)
+		m.log.Write(logs.TransportSlow, took, w.to.Name)
 	case err != nil:
 		m.step((*swim.Core).WriteFailed)
 	}

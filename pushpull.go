@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/places"
@@ -91,7 +92,7 @@ func (m *Memberlist) askStateIn(ctx context.Context, sealing swim.Sealing, to sw
 	conn.SetDeadline(time.Now().Add(timeout))
 	kind, err := m.request(ctx, r, local, timeout)
 	if err != nil && waited >= timeout && ctx.Err() == nil {
-		return nil, fmt.Errorf("%w: the other end has closed the stream, because LocalState took %v", ErrTimeout, waited.Round(time.Millisecond))
+		return nil, fmt.Errorf("%w: the other end has closed the stream, because LocalState took %s", ErrTimeout, human.Duration(waited))
 	}
 	if err != nil {
 		return nil, err

@@ -187,7 +187,7 @@ func (s Status) String() string {
 		b.WriteString("; others may not reach it at this address")
 	}
 	if s.Blocked != "" {
-		fmt.Fprintf(&b, "; %s has been running for %v", s.Blocked, s.BlockedFor.Round(time.Second))
+		fmt.Fprintf(&b, "; %s has been running for %s", s.Blocked, human.Duration(s.BlockedFor))
 	}
 	if s.EventBacklog > 0 {
 		fmt.Fprintf(&b, "; %d events wait for callbacks", s.EventBacklog)

@@ -147,14 +147,13 @@ func (o *outcome) release() {
 	outcomes.Put(o)
 }
 
-// timerLoop runs a step whenever the protocol's next deadline has come. Now and then it
-// also reports the length of the gossip queue, the use of keys and the zone, and lets the outbox free memory.
+// timerLoop runs a step whenever the protocol's next deadline has come. Once in each
+// QueueCheckInterval it also reports the gauges and the states that last, and lets the outbox free memory.
 // Create starts it. It ends when Shutdown closes m.stop; Shutdown waits for it in m.loops.
 func (m *Memberlist) timerLoop() {
 	defer m.loops.Leave()
 	defer m.wakeup.timer.Stop()
 	reported := time.Now()
-	var warnedOfWear time.Time
 	var sel selection
 	busy := map[swim.Endpoint]bool{}
 	for {
@@ -167,7 +166,8 @@ func (m *Memberlist) timerLoop() {
 		if now := time.Now(); now.Sub(reported) >= m.config.queueCheckInterval() {
 			reported = now
 			m.meter.Report(meter.QueueBroadcasts, queued)
-			m.reportKeys(now, &warnedOfWear)
+			m.reportKeys()
+			m.warnIfCertificateEnds()
 			m.reportZone()
 			m.log.FlushSuppressed(false)
 			m.outbox.trim()

@@ -64,6 +64,6 @@ func (s *Serf) reportStall() {
 	busy, took := s.delivering, time.Since(s.takenAt)
 	s.mu.Unlock()
 	if busy && took >= stalledAfter {
-		s.log.Write(logs.SerfStalled, took.Round(time.Second))
+		s.log.Write(logs.SerfStalled, took)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
@@ -24,8 +23,6 @@ const maxChain = 8
 type Trust struct {
 	conf   *tls.Config
 	verify func(node string, peer tls.ConnectionState) error // may be nil
-
-	warned atomic.Int64 // when warnIfEnding has logged last, in Unix seconds
 }
 
 // NewTrust refuses a conf that would admit strangers, or that works in one role only.
@@ -53,21 +50,14 @@ func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) 
 	return t, nil
 }
 
-// The log warns from endWarning before the end of this node's certificate on, once in endRepeat.
-const (
-	endWarning = 7 * 24 * time.Hour
-	endRepeat  = 6 * time.Hour
-)
-
 // warnIfEnding logs that this node's certificate ends soon, unless the program can renew it. A short-lived
 // certificate ends soon in the last third of its life.
 func (t *Trust) warnIfEnding(log *logs.Logger) {
 	if t.conf.GetClientCertificate != nil || t.conf.Certificates[0].Leaf == nil {
 		return
 	}
-	leaf, now, last := t.conf.Certificates[0].Leaf, t.conf.Time(), t.warned.Load()
-	soon := leaf.NotAfter.Sub(now) < min(endWarning, leaf.NotAfter.Sub(leaf.NotBefore)/3)
-	if soon && now.Sub(time.Unix(last, 0)) >= endRepeat && t.warned.CompareAndSwap(last, now.Unix()) {
+	leaf := t.conf.Certificates[0].Leaf
+	if leaf.NotAfter.Sub(t.conf.Time()) < min(logs.CertificateWarning, leaf.NotAfter.Sub(leaf.NotBefore)/3) {
 		log.Write(logs.TLSCertificateEnds, leaf.NotAfter.UTC().Format(time.RFC3339))
 	}
 }

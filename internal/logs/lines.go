@@ -3,6 +3,7 @@ package logs
 import (
 	"log/slog"
 	"strings"
+	"time"
 )
 
 // Line is one kind of log line: everything that a Logger writes is in the list below.
@@ -20,10 +21,11 @@ type Line struct {
 	Meaning string // for operators; may be empty if Level is DEBUG
 	Advice  string // what they can do about it
 
-	atOnce int      // how many lines about the same member or host come at once; 0 if DEBUG
-	attrs  []string // names of the values
-	parts  []string // what stands in Text before, between and after the values
-	index  int      // in All
+	atOnce int           // how many lines about the same member or host come at once; 0 if DEBUG
+	repeat time.Duration // the pause between further such lines
+	attrs  []string      // names of the values
+	parts  []string      // what stands in Text before, between and after the values
+	index  int           // in All
 }
 
 // All lists every line, in the order of docs/operations.md.
@@ -34,6 +36,12 @@ const (
 	info  = slog.LevelInfo
 	warn  = slog.LevelWarn
 	fault = slog.LevelError // this node cannot do its work
+)
+
+// The log warns from CertificateWarning before the end of a certificate on, once in each certificateRepeat.
+const (
+	CertificateWarning = 7 * 24 * time.Hour
+	certificateRepeat  = 6 * time.Hour
 )
 
 // Members and their addresses.
@@ -157,11 +165,11 @@ var (
 	CertificateEnds = lasting(warn, "member certificate expires",
 		"The certificate of this node ends at {until}; after that, members that do not know this node refuse it. Get a new one and restart",
 		"`Identity.Certificate` expires within seven days.",
-		"Let the authority sign a new certificate, and restart the node with it.")
+		"Let the authority sign a new certificate, and restart the node with it.").every(certificateRepeat)
 	CertificateExpired = lasting(fault, "member certificate has expired",
 		"The certificate of this node has expired at {until}; members that do not know this node refuse it. Get a new one and restart",
 		"Members that start from now on do not list this node.",
-		"Let the authority sign a new certificate, and restart the node with it.")
+		"Let the authority sign a new certificate, and restart the node with it.").every(certificateRepeat)
 	SameIdentity = lasting(warn, "member has this node's key",
 		"{member} has the same identity key as this node, so each can speak for the other. Give each member a key file of its own",
 		"The file of the `Identity` was copied, for example with the image of a machine. Or this node had that name before.",
@@ -197,7 +205,7 @@ var (
 	KeyWorn = lasting(warn, "key wears out",
 		"The cluster has encrypted about {messages} messages with key {key}; it is safe up to 4294967296. Replace the key, or move to SealRequired",
 		"Version 1 of the encryption draws random nonces, and two equal ones allow forgeries. The number is this node's count since its start, times the members. The line comes once a day.",
-		"Replace the key, or move to `SealRequired`.")
+		"Replace the key, or move to `SealRequired`.").every(24 * time.Hour)
 	ToleranceCut = lasting(warn, "restart tolerance is longer than a suspicion",
 		"RestartTolerance is {tolerance}, but a member that restarts may be declared dead after {limit}. Raise SuspicionMult, and PauseTolerance if it is set",
 		"A suspicion ends the wait for a restart. The limit in the line is for up to ten members; with 100 it is up to twice as long.",
@@ -261,7 +269,7 @@ var (
 	TLSCertificateEnds = lasting(warn, "TLS certificate expires",
 		"The TLS certificate of this node ends at {until}; after that, no member talks to it. Get a new one and restart",
 		"The certificate in `tls.Config.Certificates` expires within seven days and a third of its lifetime, or has expired.",
-		"Restart the node with a new certificate, or renew it through `GetCertificate` and `GetClientCertificate`.")
+		"Restart the node with a new certificate, or renew it through `GetCertificate` and `GetClientCertificate`.").every(certificateRepeat)
 	OldTransport = lasting(warn, "old transport is still open",
 		"Nodes without a certificate can still join, through the old transport",
 		"`Old` is set in the configuration of `tlstransport`.",
@@ -326,11 +334,13 @@ var (
 		"configured Transport is not a NodeAwareTransport and some features may not work as desired")
 )
 
+const eventsAtOnce = 3
+
 // event defines a line that tells of something new each time.
 func event(level slog.Level, message, text string, help ...string) *Line {
-	l := &Line{Level: level, Message: message, Text: text, index: len(All)}
+	l := &Line{Level: level, Message: message, Text: text, repeat: Repeat, index: len(All)}
 	if level > debug {
-		l.atOnce = 3
+		l.atOnce = eventsAtOnce
 	}
 	if len(help) > 0 {
 		l.Meaning, l.Advice = help[0], help[1]
@@ -354,6 +364,12 @@ func event(level slog.Level, message, text string, help ...string) *Line {
 func lasting(level slog.Level, message, text string, help ...string) *Line {
 	l := event(level, message, text, help...)
 	l.atOnce = 1
+	return l
+}
+
+// every replaces Repeat for a state that lasts for days. Its caller may write the line as often as it likes.
+func (l *Line) every(repeat time.Duration) *Line {
+	l.repeat = repeat
 	return l
 }
 

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/human"
 )
 
 // valueMax bounds a value of a line in bytes, because names and errors may come from the
@@ -152,10 +154,13 @@ func (l *Line) text(attrs []slog.Attr) string {
 		if i == len(l.parts)-1 {
 			break
 		}
-		if v := attrs[i].Value.String(); v != "" || attrs[i].Key != "addr" {
-			b.WriteString(v)
-		} else {
+		switch v := attrs[i].Value; {
+		case v.Kind() == slog.KindDuration:
+			b.WriteString(human.Duration(v.Duration()))
+		case attrs[i].Key == "addr" && v.String() == "":
 			b.WriteString("<unknown address>")
+		default:
+			b.WriteString(v.String())
 		}
 	}
 	return b.String()
@@ -187,7 +192,7 @@ func printable(v any) slog.Value {
 	case error:
 		text = v.Error()
 	case time.Duration:
-		return slog.DurationValue(v)
+		return slog.DurationValue(v.Round(time.Millisecond))
 	case slog.LogValuer:
 		return slog.AnyValue(v)
 	case fmt.Stringer:

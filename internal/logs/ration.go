@@ -6,17 +6,17 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/rate"
 )
 
 const (
-	// Of each kind of line Burst are written at once. When these are used up, one is
-	// written in each Pause: three a minute.
+	// The log writes Burst lines of one kind at once, and then one in each Pause: three a minute.
 	Burst = 20
 	Pause = 20 * time.Second
 
-	// Of the lines of one kind about the same member or host, Line.atOnce are written at
-	// once. When these are used up, one is written in each Repeat. A summary of the lines
-	// that were left out comes as often.
+	// It writes Line.atOnce lines of one kind about the same member or host at once, and then one in
+	// each Repeat, unless the line says otherwise. A summary of the suppressed lines comes as often.
 	Repeat = 5 * time.Minute
 
 	// maxSubjects bounds how many members and hosts are remembered.
@@ -26,20 +26,20 @@ const (
 // ration decides which lines are written, because other nodes can cause most of them as
 // often as they like.
 type ration struct {
-	mu       sync.Mutex           // leaf
-	quotas   map[int]*quota       // by Line.index, of the lines written so far
-	subjects map[uint64]time.Time // by Line.about: Repeat later for each line, and so ahead of now
+	mu       sync.Mutex              // leaf
+	quotas   map[int]*quota          // by Line.index, of the lines written so far
+	subjects map[uint64]rate.Limiter // by Line.about
 }
 
 // quota counts the lines of one kind.
 type quota struct {
-	owed       time.Time // Pause later for each line, and so ahead of now
+	rate.Limiter
 	suppressed int
 	summarised time.Time // when suppressed was last reported
 }
 
 func newRation() ration {
-	return ration{quotas: make(map[int]*quota), subjects: make(map[uint64]time.Time)}
+	return ration{quotas: make(map[int]*quota), subjects: make(map[uint64]rate.Limiter)}
 }
 
 var seed = maphash.MakeSeed()
@@ -57,20 +57,19 @@ func (r *ration) allow(now time.Time, line *Line, values []any) bool {
 		q = new(quota)
 		r.quotas[line.index] = q
 	}
-	owed, told := later(q.owed, now), later(r.subjects[about], now)
-	if line.atOnce > 0 && told.Sub(now) > time.Duration(line.atOnce-1)*Repeat {
+	subject := r.subjects[about]
+	if line.atOnce > 0 && !subject.Take(now, line.repeat, time.Duration(line.atOnce-1)*line.repeat) {
 		if line.atOnce > 1 { // otherwise the line would say the same again
 			q.suppressed++
 		}
 		return false
 	}
-	if owed.Sub(now) > (Burst-1)*Pause {
+	if !q.Take(now, Pause, (Burst-1)*Pause) {
 		q.suppressed++
 		return false
 	}
-	q.owed = owed.Add(Pause)
 	if line.atOnce > 0 {
-		r.remember(now, about, told.Add(Repeat))
+		r.remember(now, about, subject)
 	}
 	return true
 }
@@ -84,19 +83,12 @@ func (r *ration) suppress(line *Line) {
 	}
 }
 
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
-
 // remember notes that a line about a subject was written. If there are too many subjects it
 // forgets one, whose line may then come again too early.
-func (r *ration) remember(now time.Time, about uint64, told time.Time) {
+func (r *ration) remember(now time.Time, about uint64, subject rate.Limiter) {
 	if len(r.subjects) >= maxSubjects {
-		for key, told := range r.subjects {
-			if !now.Before(told) {
+		for key, old := range r.subjects {
+			if now.Sub(old.Next()) >= (eventsAtOnce-1)*Repeat { // old has saved a whole burst again
 				delete(r.subjects, key)
 			}
 		}
@@ -107,7 +99,7 @@ func (r *ration) remember(now time.Time, about uint64, told time.Time) {
 			delete(r.subjects, key)
 		}
 	}
-	r.subjects[about] = told
+	r.subjects[about] = subject
 }
 
 // about returns a hash of the line's kind and of its subject. That is its first value, if
