@@ -72,10 +72,9 @@ func (m *Memberlist) dialComparison(d swim.Dial) (notifyUser func(), err error) 
 	case x.Ended == swim.TooDifferent, x.Ended == swim.WholeTable && digest != nil: // v0.7.0 cannot ask for the state
 		return m.dialPushPull(d.To, false)
 	case x.Ended == swim.WholeTable:
-		if err := m.judge(remote, false); err != nil {
+		if err := m.judgeAndMerge(remote); err != nil {
 			return nil, err
 		}
-		m.mergeNodes(remote)
 	}
 	if d.Extra {
 		return nil, nil

@@ -360,8 +360,8 @@ type Config struct {
 // exported fields of Config by reflection and fail when they meet an unknown one.
 type extraConfig = ConfigAdditions
 
-// ConfigAdditions has the fields of Config that hashicorp/memberlist does not have. All zero
-// values mean the default.
+// ConfigAdditions has the fields of Config that hashicorp/memberlist does not have. Zero or nil
+// always means the default. A negative value switches HealInterval, Wires, FlapHold and ProbeHistory off.
 type ConfigAdditions struct {
 	// Slog receives structured records instead of lines for Logger or LogOutput. Each has its
 	// level, and from WARN on the attribute advice. Nil means lines. Read at Create.
@@ -371,7 +371,7 @@ type ConfigAdditions struct {
 	// CompressionAlgorithmLZW, which all members understand. Read live.
 	CompressionAlgorithm CompressionAlgorithm
 
-	// PushPullNodes is the number of members in each periodic push/pull; 0 or less means 1.
+	// PushPullNodes is the number of members in each periodic push/pull. Zero or less means 1.
 	// More members repair missed gossip sooner, and take bandwidth in proportion. Read live.
 	PushPullNodes int
 
@@ -391,7 +391,7 @@ type ConfigAdditions struct {
 
 	// HealTimeout is how long a node looks for a failed member, and how long it tries the
 	// arguments of Join; Forget ends it sooner. Members that left are not
-	// looked for, unless half of the members are gone. Zero or less means 72 h. Read live.
+	// looked for, unless half of the members are gone. Zero means 72 h. Read live.
 	HealTimeout time.Duration
 
 	// PauseTolerance shortens the minimum time for which a member stays suspect (see
@@ -434,7 +434,7 @@ type ConfigAdditions struct {
 
 	// ProbeHistory is how far back this node's log of its probes goes: see Memberlist.Probes. The
 	// log takes 16 bytes for each ProbeInterval in a cluster of any size, and 2 MiB at most. Zero
-	// means 10 minutes. A negative value switches the log off. Read by Create.
+	// means 10 minutes. A negative value switches the log off. Read at Create.
 	ProbeHistory time.Duration
 
 	// ConfirmNewcomers hides a node that joins, or returns after a failure, from Members and

@@ -141,6 +141,8 @@ func TestValidateNamesFieldValueAndRange(t *testing.T) {
 		{func(c *Config) { c.PauseTolerance = 2 }, "PauseTolerance", "PauseTolerance 2ns is too short; is the unit missing, such as time.Second?"},
 		{func(c *Config) { c.FlapHold = 2 }, "FlapHold", "FlapHold 2ns is too short; is the unit missing, such as time.Second?"},
 		{func(c *Config) { c.HealInterval = 2 }, "HealInterval", "HealInterval 2ns is too short; is the unit missing, such as time.Second?"},
+		{func(c *Config) { c.PauseTolerance = -1 }, "PauseTolerance", "PauseTolerance -1ns is negative: must be 0 or more"},
+		{func(c *Config) { c.HealTimeout = -1 }, "HealTimeout", "HealTimeout -1ns is negative: must be 0 or more"},
 		{func(c *Config) { c.HealTimeout = 2 }, "HealTimeout", "HealTimeout 2ns is too short; is the unit missing, such as time.Second?"},
 		{func(c *Config) { c.PushPullInterval = -time.Second }, "PushPullInterval", "PushPullInterval -1s is negative: must be 0 or more"},
 		{func(c *Config) { c.ProbeInterval = -time.Second }, "ProbeInterval", "ProbeInterval -1s is negative: must be 0 or more"},
@@ -262,7 +264,7 @@ func TestZeroThatCannotWorkMeansTheLANDefault(t *testing.T) {
 	zero := new(Config)
 	if zero.bindAddr() != "0.0.0.0" || zero.tcpTimeout() != 10*time.Second || zero.handoffQueueDepth() != 1024 ||
 		zero.dnsConfigPath() != "/etc/resolv.conf" || zero.queueCheckInterval() != 30*time.Second ||
-		zero.pushPullNodes() != 1 || zero.compressionAlgorithm() != CompressionAlgorithmLZW {
+		zero.coreParams().PushPullNodes != 1 || zero.compressionAlgorithm() != CompressionAlgorithmLZW {
 		t.Error("a zero field of the shell does not mean its default")
 	}
 }

@@ -190,12 +190,12 @@ func (v *validator) timing() {
 		{"DeadNodeReclaimTime", c.DeadNodeReclaimTime},
 		{"RestartTolerance", c.RestartTolerance},
 		{"QueueCheckInterval", c.QueueCheckInterval},
-		// These may be negative.
-		{"PauseTolerance", max(0, c.PauseTolerance)},
+		{"PauseTolerance", c.PauseTolerance},
+		{"HealTimeout", c.HealTimeout},
+		// A negative value switches these off.
 		{"ProbeHistory", max(0, c.ProbeHistory)},
 		{"FlapHold", max(0, c.FlapHold)},
 		{"HealInterval", max(0, c.HealInterval)},
-		{"HealTimeout", max(0, c.HealTimeout)},
 	} {
 		if f.value < 0 {
 			v.complain(f.field, f.value, "%s %v is negative: must be 0 or more", f.field, f.value)

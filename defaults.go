@@ -108,7 +108,6 @@ func (c *Config) handoffQueueDepth() int {
 }
 func (c *Config) udpBufferSize() int    { return positive(c.UDPBufferSize, defaultUDPBufferSize) }
 func (c *Config) dnsConfigPath() string { return cmp.Or(c.DNSConfigPath, defaultDNSConfigPath) }
-func (c *Config) pushPullNodes() int    { return positive(c.PushPullNodes, defaultPushPullNodes) }
 func (c *Config) queueCheckInterval() time.Duration {
 	return positive(c.QueueCheckInterval, defaultQueueCheckInterval)
 }
@@ -116,14 +115,6 @@ func (c *Config) queueCheckInterval() time.Duration {
 func (c *Config) compressionAlgorithm() CompressionAlgorithm {
 	return cmp.Or(c.CompressionAlgorithm, CompressionAlgorithmLZW)
 }
-
-// healInterval returns zero when healing is switched off, by a negative value.
-func (c *Config) healInterval() time.Duration {
-	return max(0, cmp.Or(c.HealInterval, defaultHealInterval))
-}
-
-// flapHold returns zero when damping is switched off, by a negative value.
-func (c *Config) flapHold() time.Duration { return max(0, cmp.Or(c.FlapHold, defaultFlapHold)) }
 
 func (c *Config) usesNetTransport() bool {
 	_, ok := c.Transport.(*NetTransport)
@@ -138,6 +129,10 @@ func (c *Config) wires() int {
 	return min(max(0, c.Wires), swim.MaxWires)
 }
 
+// unlessOff returns def for zero, and zero for a negative value, which switches the setting off.
+func unlessOff(v, def time.Duration) time.Duration { return max(0, cmp.Or(v, def)) }
+
+// positive returns def unless v is positive.
 func positive[T ~int | ~int64](v, def T) T {
 	if v <= 0 {
 		return def
@@ -187,14 +182,18 @@ func (c *Config) coreParams() swim.Params {
 
 		ProbeInterval:  min(period(c.ProbeInterval), longestProbe),
 		ProbeTimeout:   period(c.probeTimeout()),
-		ProbeHistory:   max(0, cmp.Or(c.ProbeHistory, defaultProbeHistory)),
+		ProbeHistory:   unlessOff(c.ProbeHistory, defaultProbeHistory),
 		IndirectChecks: max(0, c.IndirectChecks),
 		StreamPings:    !c.DisableTcpPings,
 		AwarenessMax:   positive(c.AwarenessMaxMultiplier, defaultAwarenessMaxMultiplier),
 
-		PauseTolerance: period(c.PauseTolerance), FlapHold: period(c.flapHold()), ConfirmNewcomers: c.ConfirmNewcomers,
+		PauseTolerance:   period(c.PauseTolerance),
+		FlapHold:         period(unlessOff(c.FlapHold, defaultFlapHold)),
+		ConfirmNewcomers: c.ConfirmNewcomers,
 
-		Wires: c.wires(), RestartTolerance: period(c.RestartTolerance), FlaggedIncarnation: flaggedIncarnation,
+		Wires:              c.wires(),
+		RestartTolerance:   period(c.RestartTolerance),
+		FlaggedIncarnation: flaggedIncarnation,
 
 		SuspicionMult:    positive(c.SuspicionMult, defaultSuspicionMult),
 		SuspicionMaxMult: positive(c.SuspicionMaxTimeoutMult, defaultSuspicionMaxTimeoutMult),
@@ -208,9 +207,9 @@ func (c *Config) coreParams() swim.Params {
 		Reclaim:        period(c.DeadNodeReclaimTime),
 
 		PushPullInterval: period(c.PushPullInterval),
-		PushPullNodes:    c.pushPullNodes(),
+		PushPullNodes:    positive(c.PushPullNodes, defaultPushPullNodes),
 
-		HealInterval: min(c.healInterval(), longestHeal),
+		HealInterval: min(unlessOff(c.HealInterval, defaultHealInterval), longestHeal),
 		HealFor:      positive(c.HealTimeout, defaultHealTimeout),
 	}
 	_, p.AlwaysCompare = c.Delegate.(StateDigester)

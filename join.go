@@ -64,8 +64,7 @@ func (m *Memberlist) JoinContext(ctx context.Context, existing []string) (int, e
 		j.running--
 		err := r.err
 		if err == nil && r.task.resolved {
-			if err = m.judge(r.remote, true); err == nil {
-				m.mergeNodes(r.remote)
+			if err = m.judgeAndMerge(r.remote); err == nil {
 				within = m.tellJoined(ctx, within, r.remote)
 				joined++
 				// Programs rely on it that Join counts this node too, but it is nobody to join.
@@ -116,10 +115,9 @@ func (m *Memberlist) JoinIf(ctx context.Context, at Address, ours func(members [
 	if remote, err = m.exchange(ctx, to, true); err != nil {
 		return err
 	}
-	if err := m.judge(remote, true); err != nil {
+	if err := m.judgeAndMerge(remote); err != nil {
 		return err
 	}
-	m.mergeNodes(remote)
 	m.tellJoined(ctx, within, remote)
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/places"
+	"github.com/swimguard/memberlist/internal/rate"
 )
 
 // These limits bound what other nodes can cost this node. Packets, messages and streams
@@ -58,26 +59,21 @@ const (
 
 var errBudget = errors.New("too much to decompress at the moment")
 
-// decompressionBudget counts the bytes that were decompressed, and forgets them at
-// decompressRate. At most the bytes of one second can be used at once. The zero value is
-// a full budget.
-type decompressionBudget struct {
-	used int // bytes of decompressRate, as of at
-	at   time.Time
-}
+// decompressionBudget allows decompressRate bytes a second, and the bytes of one second at once.
+// The zero value is a full budget.
+type decompressionBudget struct{ limiter rate.Limiter }
 
 // left returns how many bytes may be decompressed now.
 func (b *decompressionBudget) left(now time.Time) int {
-	if passed := now.Sub(b.at); passed >= time.Second {
-		b.used, b.at = 0, now
-	} else if regained := int(passed * decompressRate / time.Second); regained > 0 {
-		b.used, b.at = max(0, b.used-regained), now
+	if !b.limiter.Allows(now, time.Second) {
+		return 0
 	}
-	return max(0, decompressRate-b.used)
+	return int(now.Sub(b.limiter.Next()) * decompressRate / time.Second)
 }
 
-// spend takes bytes out of the budget.
-func (b *decompressionBudget) spend(bytes int) { b.used += bytes }
+func (b *decompressionBudget) spend(bytes int) {
+	b.limiter.Spend(time.Duration(bytes) * time.Second / decompressRate)
+}
 
 // freeDecompression is how many bytes each packet may decompress to.
 func (c *Config) freeDecompression() int {

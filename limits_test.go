@@ -200,7 +200,7 @@ func TestDecompressionInVainCounts(t *testing.T) {
 				packet := wire.AppendCompound(nil, [][]byte{broken, broken, broken, broken, broken, broken})
 				room := max(packetExpansion, packetExpansionFactor*len(packet))
 				m.receive(packetOf(packet))
-				if used := m.reader.budget.used; used > room || used < 3*size {
+				if used := decompressRate - m.reader.budget.left(time.Now()); used > room || used < 3*size {
 					t.Errorf("%d bytes used up, room for %d", used, room)
 				}
 				for range decompressRate/size + 1 {

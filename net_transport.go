@@ -18,20 +18,13 @@ import (
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/sockets"
+	"github.com/swimguard/memberlist/internal/wait"
 )
 
-const (
-	// packetQueue is how many received packets wait in PacketCh, so that the goroutines
-	// need not switch for each packet. Further packets wait in the socket's receive buffer,
-	// and the system drops packets for which that has no room.
-	packetQueue = 64
-
-	// A failed accept or read is tried again after backoffMin. The pause doubles with each
-	// failure, up to backoffMax. So a lasting error, such as too many open files, neither
-	// keeps a processor busy nor fills the disk with log lines.
-	backoffMin = 5 * time.Millisecond
-	backoffMax = time.Second
-)
+// packetQueue is how many received packets wait in PacketCh, so that the goroutines
+// need not switch for each packet. Further packets wait in the socket's receive buffer,
+// and the system drops packets for which that has no room.
+const packetQueue = 64
 
 // NetTransportConfig says where a NetTransport listens.
 type NetTransportConfig struct {
@@ -255,7 +248,7 @@ func (t *NetTransport) StreamCh() <-chan net.Conn { return t.streams }
 
 // acceptLoop delivers the streams that others open.
 func (t *NetTransport) acceptLoop(listener *net.TCPListener) {
-	var pause backoff
+	var pause wait.Backoff
 	for {
 		conn, err := listener.AcceptTCP()
 		if err != nil {
@@ -263,12 +256,12 @@ func (t *NetTransport) acceptLoop(listener *net.TCPListener) {
 				return
 			}
 			t.log.Write(logs.AcceptFailed, err)
-			if !pause.wait(t.running) {
+			if !pause.Wait(t.running) {
 				return
 			}
 			continue
 		}
-		pause.reset()
+		pause.Reset()
 		if !t.deliverStream(conn) {
 			return
 		}
@@ -320,23 +313,6 @@ func (t *NetTransport) deliverStream(conn net.Conn) bool {
 	}
 	conn.Close()
 	return false
-}
-
-type backoff struct{ delay time.Duration }
-
-func (b *backoff) reset() { b.delay = 0 }
-
-// wait pauses, twice as long after each failure. It returns false as soon as ctx ends.
-func (b *backoff) wait(ctx context.Context) bool {
-	b.delay = min(max(2*b.delay, backoffMin), backoffMax)
-	timer := time.NewTimer(b.delay)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // DialTimeout opens a TCP connection to addr, which is "host:port". It blocks until the

@@ -1,7 +1,6 @@
 package memberlist
 
 import (
-	"context"
 	"errors"
 	"io"
 	"log"
@@ -11,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	metrics "github.com/hashicorp/go-metrics"
@@ -234,33 +232,6 @@ func TestNetTransportAfterShutdown(t *testing.T) {
 	if _, err := far.Read(make([]byte, 1)); err != io.EOF || !conn.closed {
 		t.Error("not closed: what was ingested")
 	}
-}
-
-func TestBackoffDoublesUpToItsMaximum(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithCancel(t.Context())
-		var b backoff
-		wait := func() time.Duration {
-			start := time.Now()
-			if !b.wait(ctx) {
-				t.Error("gave up")
-			}
-			return time.Since(start)
-		}
-		for _, ms := range []time.Duration{5, 10, 20, 40, 80, 160, 320, 640, 1000, 1000} {
-			if got := wait(); got != ms*time.Millisecond {
-				t.Errorf("waited %v, want %d ms", got, ms)
-			}
-		}
-		b.reset()
-		if got := wait(); got != backoffMin {
-			t.Errorf("waited %v after a success, want %v", got, backoffMin)
-		}
-		cancel()
-		if start := time.Now(); b.wait(ctx) || time.Since(start) != 0 {
-			t.Error("waited although it is over")
-		}
-	})
 }
 
 func TestNetTransportLeavesMetricLabelsAlone(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/wait"
 )
 
 const (
@@ -27,7 +28,7 @@ const (
 func (t *NetTransport) receiveLoop(conn *net.UDPConn) {
 	buf := make([]byte, datagramMax)
 	var own udpPacket // used again for each packet, because the handler does not keep it
-	var pause backoff
+	var pause wait.Backoff
 	for {
 		n, from, err := conn.ReadFromUDPAddrPort(buf)
 		received := time.Now()
@@ -38,12 +39,12 @@ func (t *NetTransport) receiveLoop(conn *net.UDPConn) {
 			// The socket still works: some systems report here that a packet sent earlier
 			// could not be delivered.
 			t.log.Write(logs.ReceiveFailed, err)
-			if !pause.wait(t.running) {
+			if !pause.Wait(t.running) {
 				return
 			}
 			continue
 		}
-		pause.reset()
+		pause.Reset()
 		if n == 0 {
 			t.log.Write(logs.EmptyPacket, from)
 			continue

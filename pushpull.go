@@ -32,11 +32,19 @@ func (m *Memberlist) dialPushPull(to swim.Endpoint, join bool) (notifyUser func(
 	if err != nil {
 		return nil, err
 	}
-	if err := m.judge(remote, join); err != nil {
+	if err := m.judgeAndMerge(remote); err != nil {
 		return nil, err
 	}
-	m.mergeNodes(remote)
 	return m.userState(remote.user, join), nil
+}
+
+// judgeAndMerge merges the table that this node has asked for, unless judge refuses it.
+func (m *Memberlist) judgeAndMerge(remote *remoteState) error {
+	err := m.judge(remote)
+	if err == nil {
+		m.mergeNodes(remote)
+	}
+	return err
 }
 
 // exchange sends the state of this node to another node and returns the state of that
@@ -159,7 +167,7 @@ func (m *Memberlist) answerPushPull(r *frameReader) (notifyUser func(), err erro
 	if join {
 		// A join is refused before the answer, because the other node would merge the
 		// answer, whatever this node decides afterwards.
-		if err := m.judge(remote, join); err != nil {
+		if err := m.judge(remote); err != nil {
 			m.answerError(r, err)
 			return nil, fmt.Errorf("failed push/pull merge: %w", err)
 		}
@@ -171,7 +179,7 @@ func (m *Memberlist) answerPushPull(r *frameReader) (notifyUser func(), err erro
 	r.conn.Close()
 	if !join {
 		// Here judge only compares versions, and the other node does the same with the answer.
-		if err := m.judge(remote, join); err != nil {
+		if err := m.judge(remote); err != nil {
 			return nil, fmt.Errorf("failed push/pull merge: %w", err)
 		}
 	}
@@ -226,7 +234,7 @@ func (m *Memberlist) reportLocalState(size int) {
 // compatible with no living member in it, or the MergeDelegate refuses it, or it belongs to
 // another cluster. The delegate is asked in joins only, and only joins make one cluster of
 // two.
-func (m *Memberlist) judge(remote *remoteState, join bool) (err error) {
+func (m *Memberlist) judge(remote *remoteState) (err error) {
 	remote.batches(false, func(states []wire.NodeState) bool {
 		m.mu.Lock()
 		ok, why := m.swim.Compatible(states)
@@ -241,7 +249,7 @@ func (m *Memberlist) judge(remote *remoteState, join bool) (err error) {
 	if err != nil {
 		return err
 	}
-	if !join {
+	if !remote.join {
 		return m.checkCluster(remote)
 	}
 	if err := m.judgeIdentity(remote); err != nil {

@@ -46,9 +46,6 @@ func (k *ringKey) seal(dst []byte, version uint8, plaintext, aad []byte) ([]byte
 // sealWithNonce is seal with a given nonce. Only seal and tests may call it, because two
 // messages with the same key and nonce reveal both.
 func (k *ringKey) sealWithNonce(dst []byte, version uint8, nonce *[sealNonceSize]byte, plaintext, aad []byte) ([]byte, error) {
-	if version > sealUnpadded {
-		return dst, fmt.Errorf("%w %d", errSealUnknown, version)
-	}
 	if k == nil {
 		return dst, errNoKeys
 	}
@@ -158,11 +155,7 @@ func unpad(version uint8, b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// Errors of seal. Both are bugs of its caller.
-var (
-	errNoKeys      = errors.New("no key installed to encrypt with")
-	errSealUnknown = errors.New("cannot seal with encryption version")
-)
+var errNoKeys = errors.New("no key installed to encrypt with")
 
 // Errors of open, in addition to ErrDecrypt.
 var (

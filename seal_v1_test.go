@@ -551,9 +551,6 @@ func TestSealRefuses(t *testing.T) {
 	if b, err := new(Keyring).primary().seal(dst, sealUnpadded, []byte{1}, nil); !errors.Is(err, errNoKeys) || string(b) != "dst" {
 		t.Errorf("empty ring: seal = %q, %v", b, err)
 	}
-	if b, err := testRing(t, testKey('k', 16)).primary().seal(dst, 2, []byte{1}, nil); !errors.Is(err, errSealUnknown) || string(b) != "dst" {
-		t.Errorf("version 2: seal = %q, %v", b, err)
-	}
 }
 
 func TestSealNeverRepeatsANonce(t *testing.T) {

@@ -30,14 +30,17 @@ func (m *Memberlist) askZones() {
 	}
 	defer m.leaveCall(call)
 	defer m.reportSlow("Zone", len(nodes), began)
-	for _, n := range nodes {
+	zones := make([]string, len(nodes))
+	for i, n := range nodes {
 		if m.closing.Load() {
 			return
 		}
-		zone := zoneOf((*Node)(n))
-		m.mu.Lock()
-		m.swim.SetZone(n.Name, zone)
-		m.mu.Unlock()
+		zones[i] = zoneOf((*Node)(n))
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i, n := range nodes {
+		m.swim.SetZone(n.Name, zones[i])
 	}
 }
 

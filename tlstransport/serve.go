@@ -13,14 +13,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-const (
-	// firstOfTLS is the first byte of a TLS handshake. No stream of the library begins with it, or
-	// with the first byte of hub.Magic.
-	firstOfTLS = 0x16
-
-	// acceptPause is the time after a failed accept, for example with too many open files.
-	acceptPause = 100 * time.Millisecond
-)
+// firstOfTLS is the first byte of a TLS handshake. No stream of the library begins with it, or
+// with the first byte of hub.Magic.
+const firstOfTLS = 0x16
 
 var (
 	errNoTLS = errors.New("the other end does not use TLS")
@@ -29,16 +24,18 @@ var (
 
 // acceptLoop ends when Shutdown closes the Listener.
 func (t *Transport) acceptLoop() {
+	var pause wait.Backoff
 	for {
 		nc, err := t.conf.Listener.Accept()
 		switch {
 		case err == nil:
+			pause.Reset()
 			t.start(nc)
 		case t.hub.Running.Err() != nil || errors.Is(err, net.ErrClosed):
 			return
 		default:
 			t.hub.Log().Write(logs.AcceptFailed, err)
-			wait.Sleep(t.hub.Running, acceptPause)
+			pause.Wait(t.hub.Running)
 		}
 	}
 }

@@ -1,6 +1,5 @@
-// Package wait has the two ways in which goroutines of this module wait for one
-// another: a Gate that can be closed and then waited for until it is empty, and a
-// Progress that tells when one entry of a queue is done. It also has a Sleep that a context can end.
+// Package wait has the ways in which goroutines of this module wait: for other goroutines (Gate, Pool),
+// for an entry of a queue (Progress), and for time (Sleep, Backoff).
 package wait
 
 import (
