@@ -176,7 +176,7 @@ func TestCreateWarnsOfARestartToleranceThatIsCutShort(t *testing.T) {
 		c.Logger.SetOutput(w)
 		c.Wires, c.RestartTolerance = 2, tolerance
 		start(t, c)
-		if strings.Contains(w.text(), "may be declared dead after 4s") != want {
+		if strings.Contains(w.text(), "may be declared dead after 4.0s") != want {
 			t.Errorf("with %v: %q", tolerance, w.text())
 		}
 	}

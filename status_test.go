@@ -25,7 +25,7 @@ func TestStatusNamesWhatIsWrong(t *testing.T) {
 		"The node has another label":          "web-4 at 10.0.0.4:7946: alone, healthy; failed to join 10.0.0.N: EOF: the other end closed",
 		"The node advertises a wrong address": "web-4 at 192.0.2.1:7946: 4 members, healthy; others may not reach it at this address",
 		"The name is taken":                   "web-3 at 10.0.0.4:7946: 3 members, healthy; its name belongs to the node at 10.0.0.3:7946",
-		"A callback blocks":                   "web-4 at 10.0.0.4:7946: 4 members, healthy; NotifyJoin about web-5 has been running for 2m0s",
+		"A callback blocks":                   "web-4 at 10.0.0.4:7946: 4 members, healthy; NotifyJoin about web-5 has been running for 2m",
 	} {
 		i := slices.IndexFunc(situations, func(s situation) bool { return s.title == title })
 		synctest.Test(t, func(t *testing.T) {

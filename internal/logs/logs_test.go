@@ -39,7 +39,7 @@ func TestLogLinesAreOneCallInTheKnownForm(t *testing.T) {
 	l.Write(DeclaredDead, "a") // a value too few is a mistake, but must not panic
 	want := "[DEBUG] memberlist: Stream connection from=<unknown address>\n" +
 		"[INFO] memberlist: Suspect 100%s has failed, no acks received\n" +
-		"[WARN] memberlist: This process did not run for 2s; what it missed is not held against others. Check the load of this host, and whether it was suspended\n" +
+		"[WARN] memberlist: This process did not run for 2.0s; what it missed is not held against others. Check the load of this host, and whether it was suspended\n" +
 		"[ERR] memberlist: Failed to shutdown transport: stuck\n" +
 		"[DEBUG] memberlist: Failed fallback TCP ping: late\n" +
 		"[WARN] memberlist: Marking a as failed, suspect timeout reached ( peer confirmations)\n"
