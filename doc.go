@@ -1,6 +1,6 @@
-// Package memberlist tells a program which other instances of it are alive, and tells
-// them about it. There is no server and no leader: every node gossips with a few
-// others, and together they notice within seconds who joined, who left and who crashed.
+// Package memberlist tells a program which other instances of it are alive, and tells them that it
+// is alive. There is no server and no leader: every node gossips with a few others, and together
+// they notice within seconds which nodes have joined, left or crashed.
 //
 //	list, err := memberlist.Create(memberlist.DefaultLANConfig())
 //	...
@@ -16,44 +16,29 @@
 // What grows with the cluster is the table that each node keeps, and that a newcomer
 // fetches. docs/measurements.md has figures for up to 100,000 members.
 //
-// This page explains the protocol, then the rules for delegates, then the order in
-// which to read the source.
+// This page has the protocol in short, the rules for delegates, and the order in which to
+// read the source. docs/guide.md shows how to use the package, and docs/automatic.md
+// lists everything that a node does by itself. Numbers are those of [DefaultLANConfig].
 //
-// # One probe interval
+// # Probes
 //
-// In every ProbeInterval (1 s in [DefaultLANConfig]) each node probes one other member.
-// Which node probes which member follows from the clock and the members' names, so all
-// nodes agree on it. Each member is probed once per interval, each time by another node.
-// Clocks that differ do no harm: the targets are then as good as random.
+// In every ProbeInterval (1 s) each node probes one other member, and each member is
+// probed once.
 //
 //	0             ack late                           ProbeInterval
 //	├─ ping, ping ───┼─ ask 3 others to ping, try a stream ───┤ verdict
 //	        ack ◄────┘       ack or nack ◄────────────────────┘
 //
-// A probe has up to three steps.
-//
-//   - The node sends a ping and waits for the ack: ProbeTimeout (500 ms) at most, and
-//     less if the member usually answers much faster. Halfway it sends the ping again,
-//     because the first may have been lost. If any suspect has refuted lately, up to three
-//     more pings follow.
-//   - If no ack comes, it asks IndirectChecks (3) other members to ping the target.
-//     That tells a crashed target from a bad path to it. At the same time it tries a
-//     ping over a stream, because something on the path may drop packets but let
-//     streams through. A helper that gets no ack sends a nack.
-//   - If no ack has come by any path when the interval ends, or when all helpers have
-//     answered, the target becomes a suspect.
-//
-// So a silent member is a suspect after about one interval, however large the cluster
-// is.
+// The node sends a ping, repeats it, and waits ProbeTimeout (500 ms) at most for the ack.
+// Then it asks IndirectChecks (3) other members to ping the target, and tries a ping over
+// a stream. That tells a crashed target from a bad path. If no ack comes by any path, the
+// target is a suspect.
 //
 // # Suspicion
 //
-// A suspect is still a member: [Memberlist.Members] lists it, with [StateSuspect]. The
-// accusation travels by gossip, and every ping to the suspect carries it too. A living
-// suspect refutes the accusation: it raises its incarnation, a number that only the node
-// itself may raise, and gossips that it is alive with the new number. That overrules
-// everything said about the old number. Just before the suspicion ends, the suspect is
-// pinged a last time. If it is silent, it is declared dead, and NotifyLeave is called.
+// A suspect is still a member: [Memberlist.Members] lists it, with [StateSuspect]. A living
+// suspect refutes the accusation: it raises its incarnation, a number that no other node
+// may raise, and gossips that it is alive with the new number.
 //
 //	         join, or alive with a higher incarnation
 //	  ┌────────────────────────────────────────────────┐
@@ -64,131 +49,47 @@
 //	alive ── it said goodbye ───────────────────────────► left
 //	                                                    (NotifyLeave, StateLeft)
 //
-// Among n members a suspicion lasts at least
+// A confirmed suspicion lasts 4 s among up to ten members, and 8 s among a hundred, because
+// gossip takes longer there. See SuspicionMult and PauseTolerance in [Config].
+// [Memberlist.Explain] says why a member is suspect or dead.
 //
-//	min = SuspicionMult · max(1, log10(n)) · ProbeInterval
-//
-// because gossip takes longer to reach everybody in a larger cluster. With the LAN
-// settings that is 4 s up to ten members and 8 s at a hundred. Above a hundred it stays at
-// 8 s if enough members confirm the suspicion and few others are suspect. PauseTolerance can
-// make it shorter.
-//
-// # When a process dies
-//
-// Most failures need no such wait. When a process is killed or panics, its host ends its
-// connections and refuses new ones. So each node keeps an idle stream, a wire, to two other
-// members, and two keep one to it. When a wire ends, the node pings the member. If two such
-// witnesses are refused and get no answer for 0.1 s, the member is dead, and all know it
-// 0.15 s after the crash. If its host shuts down too, and so refuses nothing, they wait 2 s.
-//
-// Leave and Shutdown send a farewell on the wires, so a restart after Shutdown has the time of
-// a suspicion. A process that is frozen or cut off has that time too, because its wires do not
-// end. See Wires and RestartTolerance in [ConfigAdditions].
+// A killed process needs no such wait, because its host ends its connections and refuses new
+// ones. Each node keeps an idle stream, a wire, to two other members, so all members know
+// of the crash after 0.15 s. See Wires and RestartTolerance in [ConfigAdditions].
 //
 // # Lifeguard
 //
 // The fault may be in the node that accuses: a process that gets too little processor
-// time sees its acks too late, and would accuse all others. Lifeguard changes three
-// things.
+// time sees its acks too late, and would accuse all others. Therefore:
 //
-//   - Confirmations make a suspicion shorter. While only one node accuses, it lasts
-//     SuspicionMaxTimeoutMult times the minimum (24 s). A node whose own probe fails
-//     too confirms the suspicion. With SuspicionMult-2 (2) confirmations it lasts only
-//     the minimum. When a member has really crashed, these arrive within a few
-//     intervals. In a cluster that is too small for so many confirmations, it always
-//     lasts the minimum.
-//   - A node rates its own health ([Memberlist.GetHealthScore]; 0 is good). Two
-//     things make the score worse: a failed probe, unless every helper sent a nack, and
-//     an accusation that the node had to refute. A successful probe makes it better. Each
-//     point makes the node's probes one interval longer.
+//   - A suspicion lasts six times as long until other members confirm it.
+//   - A node rates its own health ([Memberlist.GetHealthScore]), and gives its probes more
+//     time while the score is bad.
 //   - A suspect learns of the accusation with the next ping, before other gossip.
+//   - A node that was paused, receives nothing, or fails probe after probe holds its
+//     accusations back ([Status.Doubtful]).
 //
-// This library detects two more faults of the node itself. If the process did not run
-// for a while, the node extends its suspicions by that time. If the node receives
-// nothing at all, not even a nack, it is probably cut off: it accuses nobody for as
-// long as the shortest suspicion lasts.
+// # Gossip and push/pull
 //
-// A node also doubts its own judgement ([Status.Doubtful]) when its probes fail one
-// after the other, or when the members that it accuses refute one after the other. For
-// a minute it then accuses at most one member in eight intervals.
+// News (alive, suspect, dead) travels in pings and acks, and in packets to GossipNodes (3)
+// members in each GossipInterval (200 ms). Among n members a node sends each piece of news
+// about RetransmitMult · (1 + log10(n)) times, because by then nearly all members have it.
 //
-// # Gossip
+// Delegate.GetBroadcasts puts user messages into the same packets; a [TransmitLimitedQueue]
+// can hold them. The library does not pass on the user messages that it receives. If a
+// message must reach all members, queue it again when it arrives for the first time.
 //
-// News (alive, suspect, dead) waits in a queue. Every ping and ack carries some of it.
-// The node also sends it to GossipNodes (3) members at a time, on average at most once
-// per GossipInterval (200 ms). The first six transmissions leave at once. Later ones
-// wait for pings, acks and later news, unless the packets are full. Half of the receiving
-// members are random. The others follow from a pattern that all nodes share, so that
-// bad luck leaves nobody out.
-//
-// A node sends each piece of news RetransmitMult · (1 + log10(n)) times and then drops
-// it, because by then nearly all of the n members have it. It sends first the news that
-// it has sent least often, so that fresh news does not wait. News about a member
-// replaces older news about it.
-//
-// While members keep changing, accusations and refutations go first. Joins and updates may be
-// sent less often, and push/pulls bring what a member has missed. Large metadata is sent only
-// to members that ask for it. Above 1,000 members, a node then sends more and smaller packets
-// within the same bytes.
-//
-// The library asks Delegate.GetBroadcasts for user messages to put into the same
-// packets. A program can keep them in a [TransmitLimitedQueue], which works like the
-// queue for news. The library does not pass on the user messages that it receives. A
-// program whose message must reach everybody queues it again when it receives it for
-// the first time. Package [github.com/swimguard/memberlist/serf] does that, and has queries and tags too.
-//
-// # Push/pull
-//
-// Every PushPullInterval (30 s; longer in clusters of more than 32 nodes) a node
-// exchanges its table with a random member over a stream. That repairs what
-// gossip missed. [Memberlist.Join] does the same with an address. The program may add
-// data of its own (Delegate.LocalState and MergeRemoteState). A member that the other
-// side calls dead is only suspected here, so that it can refute if it lives.
-//
-// Above 32 members, only a join sends the whole table as a rule. Otherwise the two nodes
-// compare [Memberlist.ViewHash]. If the hashes differ, they find out which members differ,
-// and send only these. Above 1,000 members a node also compares three times in each
-// PushPullInterval, without the program's data. A [StateDigester] keeps equal data from
-// being sent at all.
+// Every PushPullInterval (30 s) a node exchanges its table with a random member over a
+// stream, together with the program's state (Delegate.LocalState). This push/pull repairs
+// what gossip has missed. Above 32 members the two nodes send only the members in which
+// their tables differ. [Memberlist.Join] is a push/pull with an address.
 //
 // # Healing
 //
-// A node pings failed members now and then for days (HealInterval, HealTimeout). When one
-// answers, the node reads its table. If it belongs to the same cluster, a push/pull
-// follows. So the two halves of a partition find each other again. Members that left are
-// not looked for, unless half of the members are gone. [Memberlist.Forget] ends the search.
-//
-// The address of a failed member may belong to another cluster by now. Therefore each
-// cluster has a random id, which a node learns when it joins. Only Join makes one cluster
-// of two.
-//
-// A node that is alone goes on with Join: it tries the addresses again, and looks up host
-// names again. So a node may start before its seeds, and before DNS knows the others. When
-// it has found a member, it goes on for ten more minutes, because nodes that start together
-// may first find each other in pairs. [Memberlist.JoinUntil] waits until there is another
-// member, and can ask for new addresses.
-//
-// # Members that come and go
-//
-// The first two failures of a member within minutes, and its returns, are reported as
-// they happen. After the third failure the member is held: the protocol treats it as a
-// member, but Members and the events leave it out until it has stayed for half a minute
-// (FlapHold). Each further failure doubles that time, up to ten minutes.
-// [Explanation.HeldUntil] says when that time ends. A failure that is five minutes old
-// counts half. A killed process counts as a third of a failure, and never lengthens that time.
-//
-// # Why a member failed
-//
-// [Memberlist.Explain] says what a node found out about a member that was in doubt:
-// which probes failed, which members accused it, how long it had to refute. An
-// EventDelegate that is also a [VerdictDelegate] gets this with each leave. Explain
-// forgets a dead member after GossipToTheDeadTime (30 s).
-//
-// # Latency and loss
-//
-// [Memberlist.Between] measures the round trip between any two members. Each node also keeps a log of its
-// own probes ([Memberlist.Probes]). Package [github.com/swimguard/memberlist/status] puts the logs of all members
-// together, and serves a page that says which host, rack or link is broken.
+// A node pings failed members for days, so the two halves of a partition find each other
+// again. It also tries the addresses of a failed Join again, so a node may start before its
+// seeds. Only Join makes one cluster of two that were never one. A member that fails again
+// and again is hidden until it stays. See HealInterval and FlapHold in [ConfigAdditions].
 //
 // # Delegates
 //
@@ -216,19 +117,17 @@
 //	GetBroadcasts, AckPayload            ask   packet path: must not block     what does not wait
 //	SelectNodes, Config.Zone             ask   timers: must not block          what does not wait
 //
-// These do not wait: Members, NumMembers, LocalNode, GetHealthScore, ProtocolVersion,
-// Status, Explain, RTT, MemberKey, Forget, GossipSoon, Subscribe, Watch, Watches, Probes, ViewHash, and every
-// method of TransmitLimitedQueue. SendBestEffort and SendToAddress wait only for the transport; a
-// NetTransport waits for DNS if the address has a host name. These wait: Join, JoinIf, JoinUntil,
-// Leave, UpdateNode, Ping, Between, PeerProbes, SendReliable and Shutdown.
+// These methods wait: Join, JoinIf, JoinUntil, Leave, UpdateNode, Ping, Between, PeerProbes,
+// Readiness, ReloadKeys, SendReliable, Shutdown, and their forms with a context. SendBestEffort
+// and SendToAddress wait only for the transport; a NetTransport waits for DNS if the address has a
+// host name. The other methods, and those of TransmitLimitedQueue, do not wait.
 //
 // A slow "tell" delays only the calls behind it: the node goes on answering pings,
 // probing and refuting. The log names a callback that runs for more than ten seconds.
-// When more than a thousand events wait ([Status.EventBacklog]), the library merges
-// further ones. Of several updates of a member it reports the newest. It leaves out a
-// member that came and went in the meantime, and it leaves out conflicts and round trip
-// times. User messages from packets wait up to HandoffQueueDepth, and user data from
-// streams up to 64 MiB. What comes then is dropped and counted.
+// When more than a thousand events wait ([Status.EventBacklog]), the library merges further ones
+// (see [EventDelegate]), and leaves out conflicts and round trip times. User messages from packets
+// wait up to HandoffQueueDepth, and user data from streams up to 64 MiB. Further user data is
+// dropped and counted.
 //
 // Members, NumMembers and LocalNode show a change as soon as its event has been
 // delivered. So a program that finds a new member there knows that NotifyJoin has
@@ -238,7 +137,7 @@
 // that receives the event finds the change in the list.
 //
 // [Create], Join, Leave and UpdateNode return after the events that they caused. There are
-// two exceptions, because a callback cannot be waited for by itself:
+// two exceptions, because a callback cannot wait for itself:
 //
 //   - When an event callback calls the method, or a goroutine that the callback has
 //     started, the method does not wait for events while that callback runs.
@@ -291,8 +190,12 @@
 //	internal/wire           messages as bytes
 //	internal/sim            clusters with a simulated network and clock
 //
-// Package memberlisttest has a network in memory for the tests of programs that use
-// this package. The command in cmd/memberlist shows all of it at work:
+// # Other packages
+//
+// Package [github.com/swimguard/memberlist/serf] adds events, queries and tags. Package
+// [github.com/swimguard/memberlist/status] serves a page that says which host, rack or link
+// is broken. Package [github.com/swimguard/memberlist/memberlisttest] has a network in memory
+// for tests. The command shows all of it at work:
 //
 //	go run github.com/swimguard/memberlist/cmd/memberlist@latest demo
 package memberlist
