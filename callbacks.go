@@ -22,7 +22,7 @@ const (
 	shutdownGrace = 10 * time.Millisecond
 
 	// loopsGrace is how long Shutdown waits for the loops while a callback runs. A callback
-	// may hold up a loop for ever, for example if the caller of Shutdown has its lock.
+	// may hold up a loop for ever, for example if it needs a lock that the caller of Shutdown holds.
 	loopsGrace = 100 * time.Millisecond
 
 	// slowQuery is how long AckPayload, GetBroadcasts, SelectNodes and Zone may take. Slower

@@ -11,10 +11,10 @@ import (
 
 const (
 	// blockedAfter is how long a call of the program's code may take before it counts as
-	// blocked. It is far more than a callback needs that does not wait for somebody.
+	// blocked. A callback that waits for nothing needs far less.
 	blockedAfter = 10 * time.Second
 
-	// blockedCheck is how often the calls in progress are looked at.
+	// blockedCheck is how often reportBlocked checks the calls in progress.
 	blockedCheck = blockedAfter / 2
 
 	// blockedAgain is how long the log stays silent about a method that it has named.
@@ -31,7 +31,7 @@ type callGate struct {
 	mu      sync.Mutex           // leaf
 	running []call               // by place; free places have no method
 	free    []int                // the free places
-	watched bool                 // timer is set
+	watched bool                 // timer is running
 	named   map[string]time.Time // when the log has last named a method
 }
 
@@ -98,8 +98,8 @@ func (m *Memberlist) longestCall() (longest call, ok bool) {
 	return longest, ok
 }
 
-// reportBlocked names the calls that block in the log. The timer of callGate runs it now
-// and then while there are calls.
+// reportBlocked names the calls that block in the log. The timer of callGate runs it every
+// blockedCheck while there are calls.
 func (m *Memberlist) reportBlocked() {
 	if !m.loops.Enter() {
 		return

@@ -12,15 +12,16 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A comparison is a push/pull that carries only the members in which two tables differ. The protocol decides
-// what is said (internal/swim/compare.go). This file carries the messages, and adds the user states:
+// A comparison is a push/pull that carries only the members in which two tables differ. The
+// protocol decides what the messages contain (internal/swim/compare.go). This file carries the
+// messages, and adds the user states:
 //
 //	dialer:     dialComparison → askState → converse
 //	listener:   answerPushPull → answerComparison → answerTurn
 //
 // The user states travel with the hello and its answer. If the hello has only a digest of the dialer's state, they
 // travel with the answer and the give, and only if the digests differ. The Delegate gets a state when the
-// comparison is settled. If it is not, whole tables follow, and bring the states again.
+// comparison is settled. Otherwise whole tables follow, and bring the states again.
 
 // ViewHash returns a hash of the members that are alive or suspect for this node. Nodes with the same hash
 // have the same members, with the same addresses, metadata and incarnations. So a cluster in which all
@@ -82,7 +83,7 @@ func (m *Memberlist) dialComparison(d swim.Dial) (notifyUser func(), err error) 
 	return m.userState(remote.user, false), nil
 }
 
-// converse is the dialer's side after the hello. first is the answer to that.
+// converse is the dialer's side after the hello. first is the answer to the hello.
 func (m *Memberlist) converse(r *frameReader, x *swim.Comparison, first *remoteState) error {
 	if first.sync == nil {
 		m.mu.Lock()
@@ -118,7 +119,7 @@ func (m *Memberlist) converse(r *frameReader, x *swim.Comparison, first *remoteS
 	}
 }
 
-// answerComparison is the listener's side. For notifyUser see dialPushPull.
+// answerComparison is the listener's side. For notifyUser see userState.
 func (m *Memberlist) answerComparison(r *frameReader, hello *remoteState) (notifyUser func(), err error) {
 	var x swim.Comparison
 	user, in := hello.user, hello

@@ -337,7 +337,7 @@ type Config struct {
 	RequireNodeNames bool
 
 	// CIDRsAllowed lists the networks in which members may have their addresses. This node
-	// ignores records with other addresses, whoever sends them, and alive messages that come
+	// ignores records with other addresses from any sender, and alive messages that come
 	// from other addresses. It does not refuse connections. List IPv4 and IPv6 networks
 	// separately. Nil and empty both allow everything. See ParseCIDRs. Read live.
 	CIDRsAllowed []net.IPNet

@@ -171,7 +171,7 @@ func (v *validator) port(field string, port int) {
 	}
 }
 
-// shortestTime is below every duration that somebody would choose, and above most numbers that
+// shortestTime is below every useful duration, and above most numbers that
 // have lost their unit.
 const shortestTime = 10 * time.Microsecond
 

@@ -131,7 +131,7 @@ type attachable interface {
 	Attach(name string, log *logs.Logger, meter *meter.Meter) (keepsStrangersOut bool)
 }
 
-// unpredictable returns a source of random numbers that nobody can predict from the
+// unpredictable returns a source of random numbers that an attacker cannot predict from the
 // numbers that this node sends.
 func unpredictable() *rand.Rand {
 	var seed [32]byte

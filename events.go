@@ -10,19 +10,19 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// eventQueue holds the notices that the Events, Conflict and Ping delegates have still to
-// be told. The protocol does not wait for a slow delegate, so the queue grows behind one;
-// swim.Backlog bounds it. Status.EventBacklog shows its length.
+// eventQueue holds the notices that wait for the Events, Conflict and Ping delegates. The protocol
+// does not wait for a slow delegate, so the queue grows behind one; swim.Backlog bounds it.
+// Status.EventBacklog shows its length.
 type eventQueue struct {
 	mu       sync.Mutex // its holder locks nothing but view.mu and progress
 	backlog  swim.Backlog
 	active   bool          // deliverNext runs or is about to start
 	stopped  bool          // nothing is delivered any more
-	unseen   bool          // the notice in progress changes the list of members, and has not yet
+	unseen   bool          // the notice in progress changes the list of members, and is not published yet
 	callback goroutine.ID  // the goroutine of the callback in progress, 0 if there is none
-	progress wait.Progress // of the notices
+	progress wait.Progress // counts the notices that were queued and delivered
 
-	subscriptions []*subscription // those that get events; see Subscribe
+	subscriptions []*subscription // see Subscribe
 }
 
 // pushNotices queues the notices of one step. The caller must hold Memberlist.mu, so that
@@ -64,7 +64,7 @@ func (m *Memberlist) pushNotices(notices []swim.Notice) (start bool) {
 	return start
 }
 
-// wanted reports whether a delegate is set that is told of such notices.
+// wanted reports whether the delegate for this kind of notice is set.
 func (m *Memberlist) wanted(kind swim.NoticeKind) bool {
 	switch kind {
 	case swim.NoticeJoin, swim.NoticeLeave, swim.NoticeUpdate:
@@ -92,8 +92,8 @@ func (m *Memberlist) publish(n *swim.Notice) {
 
 // deliverNext tells the delegate of the oldest notice and then, if another one waits, starts
 // itself again. So callbacks run one at a time, and each has a goroutine of its own, by which
-// currentCallback knows it. pushNotices has the first one started. Shutdown waits for the
-// callback in progress, but only shutdownGrace, because it may be the caller of Shutdown.
+// currentCallback knows it. The caller of pushNotices starts the first deliverNext. Shutdown waits
+// for the callback in progress, but only shutdownGrace, because it may be the caller of Shutdown.
 func (m *Memberlist) deliverNext() {
 	defer m.workers.Leave()
 	m.messages.progress.AwaitBriefly(m.events.nextAfter())
@@ -125,7 +125,7 @@ func (q *eventQueue) nextAfter() uint64 {
 }
 
 // next takes the oldest notice out of the queue, for a callback on the given goroutine. ok is
-// false if there is none: the next one pushed starts deliverNext again.
+// false if there is none: the next notice starts deliverNext again.
 func (q *eventQueue) next(callback goroutine.ID) (n swim.Notice, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -225,17 +225,17 @@ var noticeMethods = [...]string{
 	swim.NoticePong:     "NotifyPingComplete",
 }
 
-// callersPatience is how long Join, Leave and UpdateNode wait for one callback. After that
-// it counts as blocked, perhaps because it waits for the very goroutine that called them.
+// callersPatience is how long Join, Leave and UpdateNode wait for one callback. After that the
+// callback counts as blocked: it may be waiting for their caller.
 const callersPatience = blockedAfter
 
-// currentCallback returns the event callback from within which it is called: by the callback
-// itself, or by a goroutine that the callback has started. Otherwise it returns 0. Methods
-// that end with awaitEvents call it first.
+// currentCallback returns the event callback in progress, if the caller is that callback or a
+// goroutine that the callback has started. Otherwise it returns 0. Methods that end with
+// awaitEvents call it first.
 //
-// Only the number of the goroutine tells such a call from one by another part of the
-// program, because these methods have no argument that could. Without the numbers, a call
-// from within a callback would wait for callersPatience.
+// Only the number of the goroutine tells such a call from other calls, because these methods have
+// no argument for it. Without the numbers, a call from within a callback would wait for
+// callersPatience.
 func (m *Memberlist) currentCallback() goroutine.ID {
 	m.events.mu.Lock()
 	callback := m.events.callback
@@ -249,10 +249,10 @@ func (m *Memberlist) currentCallback() goroutine.ID {
 	return callback
 }
 
-// awaitEvents waits until everything decided so far has been delivered and published, so
-// that what a method did is visible when it returns. It returns false if it has given up:
-// because ctx has ended, or because one callback took longer than patience, where 0 means
-// no limit.
+// awaitEvents waits until everything decided so far has been delivered and published, so that the
+// changes of a method are visible when the method returns. It returns false if it has given up:
+// because ctx has ended, or because one callback took longer than patience, where 0 means no
+// limit.
 //
 // within is what currentCallback returned when the method began. While that callback runs,
 // awaitEvents does not wait, because the callback waits for the method.

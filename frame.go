@@ -20,7 +20,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A frame is what one side sends on a stream:
+// A frame is one message on a stream:
 //
 //	frame     = 0a length[4] sealed(inner) | inner
 //	inner     = compressed(message) | message

@@ -14,9 +14,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The search for lost members and for the addresses given to Join. The protocol decides
-// when to try which of them (internal/swim/heal.go and seeds.go); this file opens the
-// streams.
+// A node searches for lost members, and for the addresses given to Join. The protocol decides when
+// to try each (internal/swim/heal.go and seeds.go); this file opens the streams.
 
 // dialLost exchanges tables with a lost member that has answered a ping, if it still
 // belongs to this cluster.
@@ -131,9 +130,9 @@ func (m *Memberlist) rememberSeeds(args []string, answered []bool) {
 }
 
 // Forget ends the search for a member that failed, or for an address that was given to
-// Join. This node no longer tries to find it (see HealInterval), though it is welcome when
-// it joins by itself. Forget reports whether this node was looking for it. Other members
-// go on looking. It never waits.
+// Join. This node no longer tries to find it (see HealInterval), but accepts it when it joins by
+// itself. Forget reports whether this node was looking for it. Other members go on looking. It
+// never waits.
 func (m *Memberlist) Forget(name string) (found bool) {
 	m.step(func(s *swim.Core, now time.Time) { found = s.Forget(name) })
 	return found

@@ -18,8 +18,9 @@ import (
 )
 
 // Identity is a member's own key, and its rules for the keys of other members. A member signs its address,
-// its metadata and its goodbye. Members with an Identity let nobody else change these, not even a node with
-// the cluster's key. Members without one, and those of v0.7.0, can stay in the cluster until Require is set.
+// its metadata and its goodbye. Members with an Identity let no other node change these, even if
+// that node has the cluster's key. Members without one, and those of v0.7.0, can stay in the
+// cluster until Require is set.
 //
 // Without Authorities, a node trusts the first key that it sees for a name, until that member has failed or left.
 // That protects living members, but any holder of the cluster's key can take a free name. With Authorities and
@@ -31,7 +32,7 @@ type Identity struct {
 	// refutation, 20 times a second at most. A slow signer delays only these and Leave.
 	Key crypto.Signer
 
-	// Certificate is what [SignMember] has returned for this node's label, name and key, or nil.
+	// Certificate is the result of [SignMember] for this node's label, name and key, or nil.
 	Certificate []byte
 
 	// Authorities are public keys. One of them must have signed each member's certificate. Nil means that
@@ -98,8 +99,9 @@ func (id *Identity) overhead() int {
 // SignMember returns a certificate. It says that name belongs to the key member, in the cluster with that
 // label, until that time. It has 68 bytes and is no secret. authority must be an Ed25519 key.
 //
-// An expired certificate throws no member out, but nodes that do not know the member refuse it. When two keys
-// have a certificate for one name, the certificate that lasts longer wins. So give a new key a later time.
+// An expired certificate removes no member, but nodes that do not know the member refuse it. When
+// two keys have a certificate for one name, the certificate that lasts longer wins. So give a new
+// key a later time.
 func SignMember(authority crypto.Signer, label, name string, member ed25519.PublicKey, until time.Time) ([]byte, error) {
 	switch {
 	case publicKeyOf(authority) == nil:

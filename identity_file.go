@@ -41,8 +41,8 @@ func IdentityFile(path string) (*Identity, error) {
 	return nil, fmt.Errorf("memberlist: identity file %s holds no Ed25519 private key in PEM form; check the path, or restore the file", path)
 }
 
-// createIdentityFile gives the file its name when it is complete. So a crash leaves no half file, and of two
-// processes that start together, both read the same key.
+// createIdentityFile writes a temporary file, and then links it to path. So a crash leaves no
+// incomplete file, and two processes that start together read the same key.
 func createIdentityFile(path string) error {
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {

@@ -85,8 +85,8 @@ func (m *Memberlist) signStatement(s *swim.Statement) (err error) {
 	return err
 }
 
-// signLoop signs what the protocol asks for. Create starts it. It ends with m.ctx, or when the signer returns after
-// that; Shutdown waits for it in m.workers.
+// signLoop signs the statements of the protocol. Create starts it. It ends with m.ctx, or when the
+// signer returns after that; Shutdown waits for it in m.workers.
 func (m *Memberlist) signLoop() {
 	defer m.workers.Leave()
 	for {
@@ -99,7 +99,7 @@ func (m *Memberlist) signLoop() {
 	}
 }
 
-// signNext signs what waits for a signature, and returns the pause that must follow.
+// signNext signs the statement that waits, and returns the pause that must follow.
 func (m *Memberlist) signNext() time.Duration {
 	m.mu.Lock()
 	statement := m.swim.Unsigned()

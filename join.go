@@ -15,22 +15,21 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// joinParallel is how many addresses Join contacts at a time: enough that a
-// list of seeds most of which are down does not take minutes, few enough that
-// a node with a large state does not send it hundreds of times at once.
+// joinParallel is how many addresses Join contacts at a time. With fewer, a list of seeds that are
+// mostly down would take minutes. With many more, a node would send a large state hundreds of
+// times at once.
 const joinParallel = 8
 
-// Join connects this node to a cluster through members that it already has. It
+// Join connects this node to a cluster through some of its members. It
 // contacts every address of the list, up to eight at a time, exchanges states
-// with each, and returns how many that worked with. The error is nil if there
-// was one, or if the list is empty; otherwise it is a *JoinError with all the
-// reasons.
+// with each, and returns how many exchanges succeeded. The error is nil if at least one did, or if
+// the list is empty; otherwise it is a *JoinError with all the reasons.
 //
 // An address is `[name/]host[:port]`, with IPv6 addresses in brackets if a
 // port follows. A host name stands for all its addresses, each of which counts.
 // Without a port Config.BindPort is used. The name goes to the transport only.
 //
-// When Join returns, the members learned of are in Members, their NotifyJoin
+// When Join returns, the new members are in Members, their NotifyJoin
 // has returned and so has MergeRemoteState. The package documentation has the
 // exceptions, for example when an event callback calls Join. The others learn
 // of this node a little later.
@@ -67,7 +66,7 @@ func (m *Memberlist) JoinContext(ctx context.Context, existing []string) (int, e
 			if err = m.judgeAndMerge(r.remote); err == nil {
 				within = m.tellJoined(ctx, within, r.remote)
 				joined++
-				// Programs rely on it that Join counts this node too, but it is nobody to join.
+				// Programs expect that Join counts this node's own address. But that address has brought no member.
 				if r.task.to.Addr != nodeEndpoint(m.LocalNode()).Addr {
 					reached[r.task.position[0]] = true
 					release()
@@ -123,7 +122,7 @@ func (m *Memberlist) JoinIf(ctx context.Context, at Address, ours func(members [
 }
 
 // JoinUntil calls Join again and again until this node has another member. Before each
-// attempt it asks addresses what to join, because a file or a cloud API may know more by
+// attempt it calls addresses for the list to join, because a file or a cloud API may know more by
 // then. A DNS name can be returned as it is, because Join looks it up each time. An error of
 // addresses or of Join does not end JoinUntil. The pause between two attempts grows from
 // about one second to about half a minute.
@@ -171,14 +170,14 @@ func (m *Memberlist) joinFrom(ctx context.Context, addresses func(context.Contex
 	return err
 }
 
-// joining is one call of Join. It belongs to the goroutine of the caller, which
-// merges, while others resolve and exchange.
+// joining is one call of Join. It belongs to the goroutine of the caller, which merges the tables.
+// Other goroutines resolve names and exchange states.
 type joining struct {
 	m        *Memberlist
 	ctx      context.Context
 	todo     []joinTask
 	running  int
-	results  chan joinResult // has room for all that run
+	results  chan joinResult // has room for the results of all running tasks
 	failures []joinFailure
 }
 
@@ -198,7 +197,7 @@ type joinResult struct {
 	err    error
 }
 
-// joinFailure is a failure that knows its place.
+// joinFailure is a failure with the position of its task.
 type joinFailure struct {
 	order []int
 	JoinFailure
@@ -221,9 +220,8 @@ func (j *joining) start() {
 	}
 }
 
-// run performs one task. It is started by Join, which waits for its result, and
-// ends when the task does, at the latest when ctx ends, with Shutdown among
-// others; Shutdown waits for it in loops.
+// run performs one task. Join starts it and waits for its result. It ends with ctx at the latest;
+// Shutdown ends ctx, and waits for run in m.loops.
 func (j *joining) run(task joinTask) {
 	defer j.m.loops.Leave()
 	r := joinResult{task: task}
@@ -251,7 +249,7 @@ func (m *Memberlist) resolve(ctx context.Context, arg string) ([]swim.Endpoint, 
 	return found, err
 }
 
-// fail records why a task came to nothing.
+// fail records why a task has failed.
 func (j *joining) fail(task joinTask, err error) {
 	f := joinFailure{task.position, JoinFailure{Address: task.arg, Unresolved: true, Err: err}}
 	if task.resolved {

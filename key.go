@@ -42,7 +42,7 @@ func (id *KeyID) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// KeyUsage says what the users of a Keyring have done with one key since it was added.
+// KeyUsage says how the nodes with this Keyring have used one key since it was added.
 type KeyUsage struct {
 	ID         KeyID
 	Primary    bool

@@ -208,7 +208,7 @@ func (k *Keyring) keys() []*ringKey {
 	return nil
 }
 
-// change replaces the keys by what f makes of a copy of them, unless f fails. It calls f
+// change gives f a copy of the keys, and stores its result unless f fails. It calls f
 // again if another goroutine has changed the ring in the meantime.
 func (k *Keyring) change(f func(ring []*ringKey) ([]*ringKey, error)) error {
 	for {

@@ -89,7 +89,7 @@ type keySource struct {
 	turn   chan struct{}
 	warned atomic.Bool // the log has named a key file that is open to all
 
-	failure atomic.Pointer[string] // why the source has failed when it was asked last; nil if it has not
+	failure atomic.Pointer[string] // the error of the last call of ask, or nil
 }
 
 // sourceInContext is the context key under which KeyFile finds the keySource in its context.

@@ -12,13 +12,13 @@ import (
 	"github.com/swimguard/memberlist/internal/rate"
 )
 
-// These limits bound what other nodes can cost this node. Packets, messages and streams
-// beyond a limit are dropped and counted.
+// These limits bound the memory and time that other nodes can make this node spend. Packets,
+// messages and streams beyond a limit are dropped and counted.
 
 // Limits on one packet.
 const (
 	// packetNesting is how deep compound and compressed messages may lie in one
-	// another. Members send a compound in a compressed message: two.
+	// another. Members nest two deep: a compound in a compressed message.
 	packetNesting = 4
 
 	// packetExpansion bounds the bytes that come out of all compressed messages of one
@@ -105,10 +105,10 @@ const (
 
 	// A frame of more than largeFrame bytes, or with more than largeStates node states,
 	// takes one of largePlaces places, because one such frame can need 200 MB of memory. An
-	// encrypted frame needs the place from largeSealed bytes on, because whoever sends it may
-	// not have the key. On a stream that others opened the frame keeps its place until it has
-	// been merged, and one host has largePlacesPerSource. The streams that this node opened have
-	// as many places of their own, and keep them only until the frame has been read.
+	// encrypted frame needs the place from largeSealed bytes on, because its sender may not have the
+	// key. On a stream that others opened the frame keeps its place until it has been merged, and one
+	// host has largePlacesPerSource. The streams that this node opened have as many places of their
+	// own, and keep them only until the frame has been read.
 	largeFrame           = 256 << 10
 	largeSealed          = 64 << 10
 	largeStates          = 2048
@@ -121,7 +121,7 @@ type streamLimits struct {
 	inbound   atomic.Int32 // at most maxStreams
 	bySource  sourceLimit
 	pings     atomic.Int32  // at most maxStreamPings
-	pushPulls places.Places // those that others began
+	pushPulls places.Places // push/pulls that others began
 	large     places.Places // large frames on streams that others opened
 	ownLarge  places.Places // large frames on streams that this node opened
 }
@@ -152,7 +152,7 @@ func (s *sourceLimit) enter(source netip.Addr) bool {
 	return true
 }
 
-// leave ends what a successful enter began.
+// leave undoes a successful enter.
 func (s *sourceLimit) leave(source netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

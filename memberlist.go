@@ -82,7 +82,7 @@ type Memberlist struct {
 	//	writeLoop                          workers: while packets wait for a custom transport
 	//	keySource.load                     workers: while the KeySource runs
 	//	signLoop                           workers: from Create to Shutdown, with an Identity
-	//	reportBlocked                      loops: now and then while callbacks run
+	//	reportBlocked                      loops: every blockedCheck while callbacks run
 	callbacks callGate    // calls of user code in progress
 	loops     wait.Gate   // goroutines that end soon after stop is closed
 	wireLoops wait.Gate   // goroutines that end when their wires have said farewell
@@ -308,7 +308,7 @@ func (m *Memberlist) awaitLoops() {
 	}
 }
 
-// usable returns ErrShutdown or ErrLeft if this node can no longer begin anything.
+// usable returns ErrShutdown or ErrLeft if this node can no longer join, update or watch.
 func (m *Memberlist) usable() error {
 	if m.closing.Load() {
 		return ErrShutdown
@@ -321,7 +321,7 @@ func (m *Memberlist) usable() error {
 	return nil
 }
 
-// usableAsMember returns what usable does, or ErrNotMember if this node is not a member.
+// usableAsMember returns the error of usable, or ErrNotMember if this node is not a member.
 func (m *Memberlist) usableAsMember() error {
 	if err := m.usable(); err != nil {
 		return err
@@ -334,7 +334,7 @@ func (m *Memberlist) usableAsMember() error {
 	return nil
 }
 
-// begin runs a step in which f begins something that await can wait for. The ticket is
+// begin runs a step in which f begins an operation, such as a ping or a leave, for await. The ticket is
 // zero when there is nothing to wait for.
 func (m *Memberlist) begin(f func(s *swim.Core, now time.Time) swim.Ticket) (t swim.Ticket, done <-chan swim.Completion) {
 	ch := make(chan swim.Completion, 1)
@@ -346,7 +346,7 @@ func (m *Memberlist) begin(f func(s *swim.Core, now time.Time) swim.Ticket) (t s
 	return t, ch
 }
 
-// await waits for the end of what begin began. It prefers a completion that has arrived
+// await waits for the end of the operation with the ticket t. It prefers a completion that has arrived
 // to a ctx that has ended.
 func (m *Memberlist) await(ctx context.Context, t swim.Ticket, done <-chan swim.Completion) (swim.Completion, error) {
 	if t == 0 {

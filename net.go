@@ -95,13 +95,13 @@ type packetReader struct {
 	turn     sync.Mutex // held while a packet is handled, also during calls of delegates
 	m        *Memberlist
 	source   net.Addr      // sender of the packet; may be nil
-	from     swim.Endpoint // the same
+	from     swim.Endpoint // source as an endpoint
 	sender   swim.Endpoint // where to send the challenge for a doubtful packet
 	received time.Time
 	opened
 	guard        *replayGuard
 	room         int    // bytes to which the rest of the packet may decompress
-	free         int    // how many of them do not count towards budget
+	free         int    // bytes of room that do not count towards budget
 	messages     int    // of this packet
 	pings        int    // of this packet
 	batch        *batch // decoded, for the next step; nil if there are none
@@ -157,8 +157,8 @@ func (r *packetReader) use(body []byte) {
 		}
 	}
 	// A member that leaves may say so in a user message, which must come before its
-	// dead message: see wait.Progress. A ping behind a dead message asks whether that is
-	// true, so the ack must come after it.
+	// dead message: see wait.Progress. A ping behind a dead message asks whether the dead message is
+	// true, so the ack must come after that message.
 	for _, b := range r.lastMsgs {
 		if err := r.addToBatch(wire.Type(b[0]), b[1:]); err != nil {
 			r.malformed(err)
@@ -293,7 +293,7 @@ func (r *packetReader) decompress(body []byte, depth int) {
 	r.m.meter.ReportCompression(meter.DecompressAttempts, algorithmName(c.Algo))
 	limit := min(r.room, r.free+r.budget.left(time.Now()))
 	if r.doubtful {
-		limit = min(r.room, r.free) // that holds a ping or an ack, and recordings must not use up the budget
+		limit = min(r.room, r.free) // enough for a ping or an ack, and recordings must not use up the budget
 	}
 	b, err := wire.DecompressPart(nil, &c, limit)
 	exhausted := limit < r.room && errors.Is(err, wire.ErrTooLarge)

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// Bounds on the bytes that wait, because a peer that does not read must not fill the
-	// memory: in writer.left, in that of all writers together, and in the line. The line is
-	// counted apart, so that peers that do not read cannot keep packets from others.
+	// A peer that does not read must not fill the memory. outboxWriterBytes bounds one writer.left,
+	// and outboxBytes all of them together. outboxBytes also bounds the line, which is counted
+	// separately, so that such peers do not block the packets to others.
 	outboxWriterBytes = 16 << 20
 	outboxBytes       = 64 << 20
 
@@ -49,11 +49,11 @@ const (
 // writers doubles every outboxPatience. So one destination that blocks the transport delays
 // the others by about a millisecond.
 //
-// Two writers never write to one destination. A writer that finds a packet for another one's
-// destination in the line leaves it to that one. So packets to one destination keep their
-// order.
+// Two writers never write to one destination. A writer that finds a packet for another writer's
+// destination in the line hands the packet to that writer. So packets to one destination keep
+// their order.
 //
-// Gossip counts as another destination than everything else to the same member. So pings
+// Gossip to a member and the other packets to that member count as two destinations. So pings
 // and acks do not wait behind gossip when the transport is slow.
 type outbox struct {
 	mu        sync.Mutex // leaf
@@ -68,7 +68,7 @@ type outbox struct {
 	asked int                       // calls of text since the last trim
 }
 
-// route is what counts as one destination.
+// route is one destination.
 type route struct {
 	to     swim.Endpoint
 	gossip bool

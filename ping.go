@@ -61,7 +61,7 @@ func (m *Memberlist) PingContext(ctx context.Context, node string, addr net.Addr
 	return how.RTT, nil
 }
 
-// find returns a member to ping. It may be gone.
+// find returns a member to ping, which may be dead or have left.
 func (m *Memberlist) find(name string) (*swim.Node, error) {
 	if m.closing.Load() {
 		return nil, ErrShutdown

@@ -16,14 +16,15 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Push/pull: two nodes exchange their tables and user states. The dialer sends first. The
-// listener answers with what it knew before, and then both merge. Large tables are compared instead: see compare.go.
+// Push/pull: two nodes exchange their tables and user states. The dialer sends first. The listener
+// answers with its table as it was before, and then both merge. Large tables are compared instead:
+// see compare.go.
 //
 //	dialer:     dialPushPull or Join → exchange → judge → mergeNodes → mergeRemoteState
 //	listener:   answerPushPull → judge → mergeNodes → mergeRemoteState
 //
-// Users may take any time to hear of the new members, and MergeRemoteState comes after
-// that. So a push/pull is over before it, and only the user state waits: see userData.
+// The EventDelegate may take any time for the new members, and MergeRemoteState comes after these
+// events. So a push/pull does not wait for MergeRemoteState: see user_streams.go.
 
 // dialPushPull performs a push/pull for the protocol; Join performs its own. For
 // notifyUser see userState.
@@ -116,7 +117,7 @@ func (m *Memberlist) askStateIn(ctx context.Context, sealing swim.Sealing, to sw
 		return nil, err
 	}
 	remote.asked, remote.from, remote.host = true, to.Addr, to.Addr.Addr()
-	remote.join = local.join // whatever the other node has written there
+	remote.join = local.join // the header of the answer does not count
 	if converse == nil {
 		return remote, nil
 	}
@@ -125,7 +126,7 @@ func (m *Memberlist) askStateIn(ctx context.Context, sealing swim.Sealing, to sw
 
 // refusedJoin returns the error of a push/pull for which request returned err. If the
 // other node has refused a join, refusedJoin also asks the MergeDelegate of this node,
-// because that is asked in every join that reaches another node. The delegate gets no
+// because the delegate is asked in every join that reaches another node. The delegate gets no
 // nodes, because a node that refuses sends none.
 func (m *Memberlist) refusedJoin(err error, join bool) error {
 	var remote *RemoteError
@@ -139,7 +140,7 @@ func (m *Memberlist) refusedJoin(err error, join bool) error {
 	return errors.Join(err, own)
 }
 
-// answerPushPull is the listener's side. For notifyUser see dialPushPull.
+// answerPushPull is the listener's side. For notifyUser see userState.
 func (m *Memberlist) answerPushPull(r *frameReader) (notifyUser func(), err error) {
 	remote, err := m.readState(r)
 	if err != nil {
@@ -276,9 +277,9 @@ func (m *Memberlist) checkCluster(remote *remoteState) error {
 	return errOtherCluster
 }
 
-// reportMerger logs whose cluster becomes one with that of this node. It logs nothing if the two
-// tables have a member in common: this node has heard of the others by gossip, or both nodes have joined
-// through v0.7.0, which passes on no cluster id.
+// reportMerger logs some members of a cluster that becomes one with this node's cluster. It logs
+// nothing if the two tables have a member in common: this node has heard of the others by gossip,
+// or both nodes have joined through v0.7.0, which passes on no cluster id.
 func (m *Memberlist) reportMerger(remote *remoteState) {
 	members := make(map[string]*Node)
 	for _, n := range m.Members() {
@@ -301,8 +302,7 @@ func (m *Memberlist) reportMerger(remote *remoteState) {
 	}
 }
 
-// mergeNodes merges the other node's table. When it returns, the events that this causes
-// are in the queue.
+// mergeNodes merges the other node's table. When it returns, the events of the merge are in the queue.
 func (m *Memberlist) mergeNodes(remote *remoteState) {
 	origin, members, two := swim.Origin{}, 0, false
 	m.step(func(s *swim.Core, _ time.Time) {

@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/internal/seal"
 )
 
-// What packets (seal_v2_packet.go) and streams (seal_v2_stream.go) share in version 2 of the encryption.
+// Packets (seal_v2_packet.go) and streams (seal_v2_stream.go) of version 2 share the code in this file.
 // internal/seal has the format.
 
 // sealer makes the headers of everything that this node sends in version 2.
@@ -25,7 +25,7 @@ func (m *Memberlist) sealTime() seal.Time {
 	return seal.Time{Unix: now.Unix() + m.sealer.skew.Load(), Uptime: int64(now.Sub(m.created) / time.Second)}
 }
 
-// beginSeal returns a new header, and prepares c for what follows it.
+// beginSeal returns a new header, and prepares c for the packet or frame with that header.
 func (m *Memberlist) beginSeal(c *seal.Cipher, key *ringKey, scope *seal.Scope) seal.Header {
 	now := m.sealTime()
 	m.sealer.mu.Lock()

@@ -46,7 +46,7 @@ type opened struct {
 	doubtful bool        // the packet may be a recording: it is unproven, or SealRequired refuses its version
 }
 
-// replayGuard is what a packetReader needs for version 2. It is made for the first such packet.
+// replayGuard is the state of a packetReader for version 2. It is made for the first such packet.
 type replayGuard struct {
 	cipher    seal.Cipher
 	sessions  seal.Sessions
@@ -108,8 +108,8 @@ func (r *packetReader) useIfFresh(body []byte) {
 
 func hasType(msg []byte, t wire.Type) bool { return len(msg) > 0 && wire.Type(msg[0]) == t }
 
-// useDoubtful handles what is harmless in a packet that may be a recording: see swim.Core.HandleDoubtful.
-// It returns where the sender can be reached.
+// useDoubtful handles the harmless messages of a packet that may be a recording: see
+// swim.Core.HandleDoubtful. It returns where the sender can be reached.
 func (r *packetReader) useDoubtful(body []byte) (sender swim.Endpoint) {
 	r.doubtful, r.sender = true, r.from
 	r.use(body)

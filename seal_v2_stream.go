@@ -87,7 +87,7 @@ func (r *frameReader) readRequest() (wire.Type, error) {
 // chain links the frames of a stream in version 2.
 type chain struct {
 	to     string      // the name of the other node, or empty
-	frames uint8       // how many were sent and received
+	frames uint8       // sent and received so far
 	last   seal.Header // of the last frame
 	behind []byte      // the bytes that were read beyond the last frame
 	cipher seal.Cipher

@@ -31,11 +31,12 @@ import (
 type SealPolicy uint32
 
 const (
-	// SealCompatible sends what v0.7.0 sends, and accepts all versions.
+	// SealCompatible sends version 1, as v0.7.0 does, and accepts all versions.
 	SealCompatible SealPolicy = iota
 
-	// SealPreferred sends version 2 to members with SealPreferred or SealRequired, and accepts all versions. It
-	// does not yet protect from recordings. Take the next step when [Readiness.OldSealing] is empty.
+	// SealPreferred sends version 2 to members with SealPreferred or SealRequired, and accepts all
+	// versions. It does not protect from recordings. Take the next step when [Readiness.OldSealing] is
+	// empty.
 	SealPreferred
 
 	// SealRequired sends and accepts only version 2, except that it answers pings in older versions.

@@ -221,11 +221,11 @@ func (m *Memberlist) sendParts(p *packetBuffers, d *swim.Datagram, parts [][]byt
 
 // sendPacket puts messages into one packet and sends it.
 //
-// If the transport is a NetTransport, like the one that Create makes, m.udp is set and
-// sendPacket calls it directly: m.udp does not block, and does not keep the packet, so
-// the buffer is used again. A custom transport is one of any other type, from
-// Config.Transport. It may block and may keep the packet. So it gets a new buffer for
-// each packet and, unless direct is set, pushPacket lets another goroutine call it.
+// If the transport is a NetTransport, like the one that Create makes, sendPacket calls it
+// directly: a NetTransport does not block, and does not keep the packet, so the buffer is used
+// again. A custom transport is one of any other type, from Config.Transport. It may block and may
+// keep the packet. So it gets a new buffer for each packet and, unless direct is set, pushPacket
+// lets another goroutine call it.
 func (m *Memberlist) sendPacket(p *packetBuffers, d *swim.Datagram, parts [][]byte, direct bool) error {
 	var buf []byte
 	if m.netTransport != nil {

@@ -12,9 +12,9 @@ import (
 
 // Status is what a node knows about itself at one moment. It is for status pages and for
 // readiness probes: a node that is NotMember, or whose name is taken, should perhaps get no
-// work. A node that is Alone may be the first one. If others find it, or start, only when it
-// is ready, as in Kubernetes by default, it must be ready nevertheless: otherwise each waits
-// for another.
+// work. A node that is Alone may be the first one. In Kubernetes, by default, other nodes start
+// and find it only when it is ready. So it must count as ready although it is Alone, or all nodes
+// wait for each other.
 //
 // A liveness probe must not use it, because the other members, the network and the load
 // change every field. Restarting a node for such a reason takes a healthy member out of the
@@ -24,7 +24,7 @@ type Status struct {
 	Address string // at which others are to reach this node
 
 	Members int  // as NumMembers
-	Alone   bool // Members has nobody but this node
+	Alone   bool // Members has only this node
 	Health  int  // as GetHealthScore: 0 is healthy
 
 	// Doubtful says that the probes of this node fail one after the other, or that the members
@@ -36,8 +36,8 @@ type Status struct {
 	// (see Create). It is empty while this node is a member.
 	NotMember string
 
-	// NameTakenBy is the address of another node that has the name of this one and is the
-	// one that the members list. Otherwise it is empty.
+	// NameTakenBy is the address of another node that the members list under this node's name.
+	// Otherwise it is empty.
 	NameTakenBy string
 
 	// Blocked is the method of the program that has been running for longest, such as
@@ -54,12 +54,11 @@ type Status struct {
 	// it, or not for long, although it sees them.
 	Unreachable bool
 
-	// JoinError is why this node is still alone after an attempt to join, be it a call of
-	// Join or one of the attempts that this node makes by itself. It is empty while this node
-	// has another member.
+	// JoinError is why this node is still alone after an attempt to join, by Join or by this node
+	// itself. It is empty while this node has another member.
 	JoinError string
 
-	// SecurityWarning says what an operator should mend: KeySource fails, the certificate of the
+	// SecurityWarning says what an operator should repair: KeySource fails, the certificate of the
 	// Identity has expired, SealRequired cuts members off, or the identity of a member is refused.
 	// Other members can cause it, so it is no reason to take this node out of service.
 	SecurityWarning string
@@ -128,7 +127,7 @@ func (m *Memberlist) securityWarning() string {
 	return strings.Join(all, "; ")
 }
 
-// alone reports whether Members has nobody but this node.
+// alone reports whether Members has only this node.
 func (m *Memberlist) alone() bool {
 	return !slices.ContainsFunc(m.Members(), func(n *Node) bool { return n.Name != m.name })
 }

@@ -18,7 +18,7 @@ import (
 // under the lock, because delegates must hear of changes in the order in which the
 // protocol decided them.
 
-// step runs f on the protocol and then does what the protocol asks for. It reads the
+// step runs f on the protocol and then carries out the effects. It reads the
 // clock under the lock, so the protocol's time never goes backwards. f must not block and
 // must not call any method of m.
 func (m *Memberlist) step(f func(s *swim.Core, now time.Time)) { m.run(f, false) }
@@ -76,7 +76,7 @@ func (m *Memberlist) settle(o *outcome) (start bool) {
 	return m.pushNotices(o.fx.Notices)
 }
 
-// perform does what a step asked for, and releases o. The caller must not hold m.mu.
+// perform carries out the effects of a step, and releases o. The caller must not hold m.mu.
 func (m *Memberlist) perform(o *outcome, began time.Time, direct bool) (sendErr error) {
 	watch := stopwatch{began: began, together: m.netTransport == nil && !direct}
 	for i := range o.fx.Datagrams {
@@ -131,7 +131,7 @@ type outcome struct {
 }
 
 type ended struct {
-	done       chan<- swim.Completion // gets how
+	done       chan<- swim.Completion // gets completion
 	completion swim.Completion
 }
 

@@ -89,7 +89,7 @@ func (m *Memberlist) leaveLoops(notifyUser func()) {
 	}
 }
 
-// serveRequest does what the other end asks for, and closes the stream unless it is a wire.
+// serveRequest answers the request of the other end, and closes the stream unless it is a wire.
 // notifyUser gives the received message or user state to the Delegate. It is nil if there is none.
 func (m *Memberlist) serveRequest(conn net.Conn) (notifyUser func()) {
 	kept := false

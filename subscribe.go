@@ -57,12 +57,12 @@ type subscription struct {
 
 	// Guarded by events.mu.
 	queue   []NodeEvent
-	members int   // how many there were when the first event in queue came
+	members int   // the number of members when the first event in queue came
 	err     error // why no more events come; nil while they do
 }
 
-// subscriptionBacklog is how many events may wait for a loop, besides one for each member
-// that there was when the first of them came, and one for each that there is now.
+// subscriptionBacklog is how many events may wait for a loop, in addition to the number of members
+// when the oldest of them came and the number of members now.
 const subscriptionBacklog = 1024
 
 var errLoopedBefore = errors.New("memberlist: the events of this subscription have been looped over before")
@@ -109,7 +109,7 @@ func (s *subscription) take() (event NodeEvent, err error) {
 	return event, nil
 }
 
-// push adds an event. members is how many there are now. The caller must hold events.mu.
+// push adds an event. members is the number of members now. The caller must hold events.mu.
 func (s *subscription) push(event NodeEvent, members int) {
 	if len(s.queue) == 0 {
 		s.members = members
@@ -122,7 +122,7 @@ func (s *subscription) push(event NodeEvent, members int) {
 	s.signal()
 }
 
-// end drops the events that wait, and lets no more come.
+// end drops the events that wait, and removes the subscription.
 func (s *subscription) end(err error) {
 	q := &s.m.events
 	q.mu.Lock()
@@ -140,8 +140,8 @@ func (s *subscription) signal() {
 	}
 }
 
-// tellSubscriptions gives them the event for a notice that has changed the list. The caller
-// must hold events.mu.
+// tellSubscriptions gives each subscription the event for a notice that has changed the list. The
+// caller must hold events.mu.
 func (m *Memberlist) tellSubscriptions(n *swim.Notice) {
 	if len(m.events.subscriptions) == 0 {
 		return

@@ -33,8 +33,8 @@ type Packet struct {
 // What an implementation may rely on:
 //
 //   - FinalAdvertiseAddr is called before anything is sent, and only by Create.
-//   - A buffer passed to WriteTo or WriteToAddress is given away for good. It
-//     may be kept, modified and sent later; nobody else touches it again.
+//   - A buffer passed to WriteTo or WriteToAddress belongs to the transport. It may be
+//     kept, modified and sent later.
 //   - A packet is at most Config.UDPBufferSize bytes long, unless the program
 //     itself sends a longer message.
 //   - The library reads both channels until Shutdown returns. While Shutdown runs, it
@@ -43,8 +43,7 @@ type Packet struct {
 //   - Of a stream, the library only uses SetDeadline, Read, Write, Close and RemoteAddr,
 //     and CloseWrite if the stream has it.
 //     An exchange takes at most Config.TCPTimeout for each direction.
-//
-// A wire (Config.Wires) stays open, without a deadline.
+//     A wire (Config.Wires) stays open, without a deadline.
 //   - Shutdown is called once by the library.
 //
 // What is expected of it:

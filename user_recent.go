@@ -12,7 +12,7 @@ import (
 type recentMessages struct {
 	mu         sync.Mutex // leaf
 	hashes     [recentLen]uint16
-	passed     [recentLen]uint8 // how often rounds have carried each message, up to passedMost
+	passed     [recentLen]uint8 // how often rounds of gossip have carried each message, up to passedMost
 	fromOthers [recentLen]bool  // another member has sent the message
 	next       uint8
 }

@@ -18,11 +18,11 @@ import (
 // meanwhile.
 
 const (
-	// userDataMax bounds the bytes that wait. Further user data is dropped and counted. An
-	// item that finds nothing else waiting may be longer.
+	// userDataMax bounds the bytes that wait. Further user data is dropped and counted. A single item
+	// may be longer if no other waits.
 	userDataMax = 64 << 20
 
-	// userDataCost is what an item counts in addition to its length, because its goroutine
+	// userDataCost is added to the length of each item, because its goroutine
 	// needs memory too.
 	userDataCost = 8 << 10
 )
@@ -48,7 +48,8 @@ func (m *Memberlist) keepForUser(size int, tell func()) (notifyUser func()) {
 
 // userState returns a function that gives the user state of another node to the Delegate,
 // after the events about the members that came with it, because programs rely on knowing a
-// member before its state. The result is nil if there is nothing to give.
+// member before its state. The result is nil without a state or a Delegate, and if too much user
+// data waits.
 func (m *Memberlist) userState(state []byte, join bool) (notifyUser func()) {
 	if len(state) == 0 || m.config.Delegate == nil {
 		return nil

@@ -20,7 +20,7 @@ const (
 	badCertificate = 0x100 + 42
 )
 
-// arrival is what arrive leaves for serve, in the context of a connection.
+// arrival goes from arrive to serve, in the context of a connection.
 type arrival struct {
 	guest    *hub.Guest
 	remote   net.Addr    // proven by the handshake; a connection may move to another address later

@@ -27,7 +27,7 @@ var (
 	errNoHello   = errors.New("the other end speaks another protocol")
 )
 
-// verdict is what a node thinks of a certificate. The numbers are on the wire.
+// verdict says whether a node accepts a certificate, or why not. The numbers are on the wire.
 type verdict uint8
 
 const (

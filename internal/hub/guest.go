@@ -98,7 +98,7 @@ func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bo
 	return hello.Kind, writeHeader(conn, answer{accepted, h.process, seconds(valid)}, "") == nil
 }
 
-// Receive delivers what link.send writes, until the connection ends or is idle.
+// Receive delivers the packets that link.send writes, until the connection ends or is idle.
 func (g *Guest) Receive(conn net.Conn) {
 	r, length, receipt := bufio.NewReaderSize(conn, 512), make([]byte, 2), []byte{0}
 	for {

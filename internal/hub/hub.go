@@ -1,5 +1,5 @@
-// Package hub has what tlstransport and quictransport share: it carries packets over connections
-// whose two ends have checked each other's certificates.
+// Package hub carries the packets of tlstransport and quictransport over connections whose two
+// ends have checked each other's certificates.
 //
 //	Write → link (link.go) → Connect ── hello.go ──► Arrive (guest.go) → Greet → Receive → Packets
 //

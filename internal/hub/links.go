@@ -29,7 +29,7 @@ const (
 type links struct {
 	mu        sync.Mutex // guards the links' fields too
 	byAddress map[memberlist.Address]*link
-	retired   map[*link]bool // that have not ended yet
+	retired   map[*link]bool // retired links that have not ended yet
 	queued    int            // bytes
 }
 
@@ -124,7 +124,8 @@ func (all *links) leastNeeded() (least *link) {
 	return least
 }
 
-// retire lets a new link take the further packets. l sends those that it has, and ends. mu must be held.
+// retire lets a new link take the further packets. l sends the packets in its queue, and ends. mu
+// must be held.
 func (all *links) retire(l *link) {
 	if all.byAddress[l.to] == l {
 		delete(all.byAddress, l.to)

@@ -18,7 +18,7 @@ const Protocol = "memberlist/1"
 // maxChain bounds the certificates that the other end may show.
 const maxChain = 8
 
-// Trust decides which certificates are members'. It verifies them itself, because crypto/tls by
+// Trust decides which certificates belong to members. It verifies them itself, because crypto/tls by
 // default accepts every client, and every server that a public authority has signed.
 type Trust struct {
 	conf   *tls.Config

@@ -92,7 +92,7 @@ var (
 		"Call `Join` if the two should be one cluster.")
 	Refuted = event(info, "refuted an accusation",
 		"Refuting a {accusation} message (from: {accuser})",
-		"The accuser, or somebody who told it, took this node for failed. `push/pull` stands for a table that said so. This node lives, and refutes.",
+		"The accuser, or a member that told it, took this node for failed. `push/pull` stands for a table that said so. This node lives, and refutes.",
 		"Nothing after a restart. If it repeats, look for lost packets or an overloaded host, here or there.")
 	RefutedAlive = event(info, "corrected old news about this node",
 		"Refuting an alive message for '{member}'",
@@ -108,7 +108,7 @@ var (
 		"Give this node another name.")
 	Stays = event(info, "member stays",
 		"{member} was said to leave, but it answers that it stays",
-		"A second node of that name has left, or somebody has forged a goodbye.",
+		"A second node of that name has left, or an attacker has forged a goodbye.",
 		"Nothing. If it repeats, look for a second node of that name.")
 	Moved = event(info, "member has a new address",
 		"Updating address for left or failed node {member} from {old} to {new}",
@@ -116,7 +116,7 @@ var (
 		"Nothing.")
 	OtherNode = lasting(warn, "ping for another node",
 		"Got ping for unexpected node '{member}' from={addr}",
-		"Somebody looks for this member at the address of this node.",
+		"The sender looks for the named member at the address of this node.",
 		"Check `AdvertiseAddr` of that member, unless it has moved.")
 	Refused = lasting(warn, "member refused",
 		"ignoring alive message for '{member}': {err}",
@@ -248,7 +248,7 @@ var (
 		"Check the name and DNS.")
 	NoAddresses = lasting(warn, "no addresses to join",
 		"The function given to JoinUntil failed: {err}",
-		"This node does not know whom to join. It asks the function again.",
+		"This node has no address to join. It asks the function again.",
 		"Look at the error.")
 	NotJoined = lasting(warn, "still not joined",
 		"Still cannot join {host}: {err}. {advice}",
@@ -300,7 +300,7 @@ var (
 		"Look at the error: a firewall, a missing route or too large a message.").with("member")
 	EmptyPacket = lasting(info, "empty packet",
 		"UDP packet too short (0 bytes) from={addr}",
-		"Somebody tries whether the port is open.",
+		"The sender tests whether the port is open.",
 		"Nothing.")
 	AcceptFailed = lasting(fault, "streams cannot be accepted",
 		"failed to accept TCP connection: {err}",
@@ -320,7 +320,7 @@ var (
 		"Nothing.")
 )
 
-// For those who look for a fault in this library or its use.
+// Lines for debugging.
 var (
 	AckLate          = event(debug, "no ack yet", "Failed UDP ping: {member} (timeout reached)")
 	StreamPingFailed = event(debug, "ping over a stream failed", "Failed fallback TCP ping: {err}").with("member", "addr")

@@ -124,7 +124,7 @@ func (l *Logger) write(level slog.Level, line *Line, values []any) {
 }
 
 // hand calls write, which passes a line to the program's log. It does not wait for longer
-// than patience, because a log may block: a terminal in which somebody has pressed Ctrl-S, or
+// than patience, because a log may block: a terminal after Ctrl-S, or
 // a full pipe. A node that waits for it stops probing, and fails.
 func (l *Logger) hand(line *Line, write func()) {
 	if l.waiting.Add(1) > maxWaiting {

@@ -23,8 +23,7 @@ const (
 	maxSubjects = 1024
 )
 
-// ration decides which lines are written, because other nodes can cause most of them as
-// often as they like.
+// ration limits the rate of lines, because other nodes can cause most lines at any rate.
 type ration struct {
 	mu       sync.Mutex              // leaf
 	quotas   map[int]*quota          // by Line.index, of the lines written so far

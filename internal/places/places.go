@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// Places are taken by streams. When another stream waits, a slow one loses its place.
+// Places is a fixed number of places, each for one stream. A slow stream loses its place when
+// another stream waits.
 type Places struct {
 	Most      int // in all
 	PerSource int // for the streams from one host; unknown hosts have no limit

@@ -6,9 +6,9 @@ import "cmp"
 type Verdict uint8
 
 const (
-	Fresh    Verdict = iota // it is new
-	Replay                  // it has arrived before, or comes too late to tell
-	Unproven                // it is a recording, or one of the two clocks is wrong: see Sessions.Prove
+	Fresh    Verdict = iota // the packet is new
+	Replay                  // the packet has arrived before, or comes too late to tell
+	Unproven                // the packet is a recording, or one of the two clocks is wrong: see Sessions.Prove
 )
 
 // Times in seconds.
@@ -87,8 +87,8 @@ func tooOld(now Time, start, sent int64) bool {
 	return sent < start+now.Uptime-MaxAge || sent < start-1
 }
 
-// Prove says that h was made after this node's challenge, because its packet answers that. So the sender's
-// clock is known, however wrong it is.
+// Prove notes that the packet with the header h answers this node's challenge, and so was made
+// after it. So the sender's clock is known, however wrong it is.
 func (s *Sessions) Prove(now Time, h, challenge *Header) {
 	// An attacker may have held the answer back, to make the sender's older packets look newer. One
 	// second of difference may come from rounding.
@@ -100,7 +100,7 @@ func (s *Sessions) Prove(now Time, h, challenge *Header) {
 			from.floor = start + s.forgotten.Uptime + 1
 		}
 	} else if from.silent(now) && !from.isNewest(h.seq()) {
-		from.restart(h.seq()) // h is newer than all that the sender has had admitted, so the top was forged
+		from.restart(h.seq()) // h is newer than all admitted packets of the sender, so the top of the window was forged
 	}
 	from.admit(h.seq())
 	from.start, from.heard, from.newest = start, now.Uptime, max(from.newest, h.Time())

@@ -6,7 +6,7 @@ const windowLen = 1024
 
 // window remembers which of the last windowLen sequence numbers have arrived.
 type window struct {
-	top  uint32                 // the highest one
+	top  uint32                 // the highest number that has arrived
 	seen [windowLen / 64]uint64 // a bit for each, at seq % windowLen
 }
 

@@ -28,7 +28,7 @@ func (g *Gate) Enter() bool {
 	return false
 }
 
-// Leave ends what a successful Enter began.
+// Leave undoes a successful Enter.
 func (g *Gate) Leave() {
 	if g.state.Add(-1) != -gateClosed {
 		return

@@ -41,9 +41,8 @@ type waiter struct {
 	done   chan struct{}
 }
 
-// MaxDelay is how long one callback may delay the other queue. It is many times
-// what a callback takes that does not block, and far below the seconds in which
-// members are detected as failed.
+// MaxDelay is how long one callback may delay the other queue. It is far above the time of a
+// callback that does not block, and far below the seconds in which members are detected as failed.
 const MaxDelay = 100 * time.Millisecond
 
 // Push counts one more entry.
