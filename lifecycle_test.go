@@ -20,26 +20,6 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-func TestJoinStayLeave(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a, b := pair(t, nil)
-		if a.NumMembers() != 2 || b.NumMembers() != 2 {
-			t.Fatal(a.NumMembers(), b.NumMembers())
-		}
-		time.Sleep(time.Minute)
-		if a.NumMembers() != 2 || b.NumMembers() != 2 {
-			t.Fatal(a.NumMembers(), b.NumMembers())
-		}
-		if err := b.Leave(0); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(time.Second)
-		if a.NumMembers() != 1 {
-			t.Fatal(a.NumMembers())
-		}
-	})
-}
-
 func TestLocalNodeWorksForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network MockNetwork

@@ -75,14 +75,6 @@ func TestNodeJSONIsItsElevenFields(t *testing.T) {
 	}
 }
 
-func TestNodeJSONHasElevenFields(t *testing.T) {
-	b, err := json.Marshal(&Node{Name: "a"})
-	var fields map[string]any
-	if err != nil || json.Unmarshal(b, &fields) != nil || len(fields) != 11 {
-		t.Errorf("%s, %v", b, err)
-	}
-}
-
 func TestNodeStateDeadOrLeft(t *testing.T) {
 	for state, want := range map[NodeStateType]bool{StateAlive: false, StateSuspect: false, StateDead: true, StateLeft: true} {
 		if got := (&NodeState{State: state}).DeadOrLeft(); got != want {

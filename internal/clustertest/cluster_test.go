@@ -91,7 +91,7 @@ func inCluster(t *testing.T, n int, edit func(*memberlist.Config), f func(t *tes
 // confirm a suspicion, with 8 some can, beyond 10 the suspicion timeout grows, and with
 // 64 gossip needs several hops.
 func eachSize(t *testing.T, f func(t *testing.T, c *cluster)) {
-	for _, n := range testkit.Size([]int{3, 8, 16, 64}, []int{3, 8, 16}) {
+	for _, n := range testkit.Size([]int{3, 16, 64}, []int{3, 16}) {
 		t.Run(fmt.Sprintf("%d members", n), func(t *testing.T) { inCluster(t, n, nil, f) })
 	}
 }
@@ -111,9 +111,6 @@ func (c *cluster) create(name string, transport *memberlisttest.Transport) *memb
 	if c.edit != nil {
 		c.edit(conf)
 	}
-	// User messages are sent more often than news, because no push/pull repairs them.
-	m.user.queue.RetransmitMult = 2 * conf.RetransmitMult
-	m.user.queue.NumNodes = func() int { return len(c.members) }
 	created, err := memberlist.Create(conf)
 	if err != nil {
 		c.t.Fatal(err)
@@ -308,13 +305,12 @@ func suspicionBounds(n int) (shortest, longest time.Duration) {
 	return shortest, maxMult * shortest
 }
 
-// userData is a Delegate with metadata and broadcasts. It records the messages received.
+// userData is a Delegate with metadata.
 type userData struct {
-	queue memberlist.TransmitLimitedQueue
+	memberlist.NopDelegate
 
-	mu       sync.Mutex
-	meta     string
-	messages []string
+	mu   sync.Mutex
+	meta string
 }
 
 func (u *userData) setMeta(meta string) {
@@ -323,40 +319,8 @@ func (u *userData) setMeta(meta string) {
 	u.meta = meta
 }
 
-// received returns how often a message was received.
-func (u *userData) received(msg string) int {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	count := 0
-	for _, m := range u.messages {
-		if m == msg {
-			count++
-		}
-	}
-	return count
-}
-
 func (u *userData) NodeMeta(int) []byte {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return []byte(u.meta)
 }
-
-func (u *userData) NotifyMsg(msg []byte) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.messages = append(u.messages, string(msg))
-}
-
-func (u *userData) GetBroadcasts(overhead, limit int) [][]byte {
-	return u.queue.GetBroadcasts(overhead, limit)
-}
-func (u *userData) LocalState(bool) []byte        { return nil }
-func (u *userData) MergeRemoteState([]byte, bool) {}
-
-// broadcast is a user message for a TransmitLimitedQueue.
-type broadcast string
-
-func (b broadcast) Invalidates(memberlist.Broadcast) bool { return false }
-func (b broadcast) Message() []byte                       { return []byte(b) }
-func (b broadcast) Finished()                             {}

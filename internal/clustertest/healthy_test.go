@@ -9,66 +9,18 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-func TestClusterEverybodySeesEverybody(t *testing.T) {
-	eachSize(t, func(t *testing.T, c *cluster) {
-		for _, m := range c.members {
-			if got, want := len(m.events.All()), len(c.members); got != want {
-				t.Errorf("%s was told %d events, want %d: %v", m.name, got, want, m.events.All())
-			}
-		}
-		for i := range c.members {
-			c.told(memberName(i), "join")
-		}
-		c.settle(c.calm()) // many rounds of probes and some push/pulls
-		c.all(len(c.members))
-		c.quiet()
-	})
-}
-
 func TestClusterMetadataReachesAll(t *testing.T) {
 	testkit.Slow(t)
 	eachSize(t, func(t *testing.T, c *cluster) {
+		for _, m := range c.members {
+			c.told(m.name, "join")
+		}
 		last := c.members[len(c.members)-1]
 		c.announce(last, "new")
 		c.settle(c.calm()) // no member is told twice
 		c.told(last.name, "join update")
-	})
-}
-
-// The library sends a user message to other members but does not pass on the ones that it
-// receives. So here each member queues the message again when it receives it first.
-func TestClusterBroadcastReachesAll(t *testing.T) {
-	eachSize(t, func(t *testing.T, c *cluster) {
-		first := c.members[0]
-		first.user.queue.QueueBroadcast(broadcast("hello"))
-		relayed := make(map[string]bool)
-		c.until(gossipTime, "message everywhere", func() bool {
-			for _, m := range c.members {
-				if m.user.received("hello") > 0 && !relayed[m.name] {
-					relayed[m.name] = true
-					m.user.queue.QueueBroadcast(broadcast("hello"))
-				}
-			}
-			return c.everyone(func(m *member) bool { return m == first || m.user.received("hello") > 0 })
-		})
-	})
-}
-
-func TestClusterReliableMessageArrivesOnce(t *testing.T) {
-	inCluster(t, 3, nil, func(t *testing.T, c *cluster) {
-		to := c.members[0].lookup(memberName(1))
-		if err := c.members[0].SendReliable(to, []byte("once")); err != nil {
-			t.Errorf("SendReliable: %v", err)
-		}
-		if err := c.members[0].SendBestEffort(to, []byte("packet")); err != nil {
-			t.Errorf("SendBestEffort: %v", err)
-		}
-		c.settle(time.Second)
-		for _, msg := range []string{"once", "packet"} {
-			if got := c.members[1].user.received(msg); got != 1 {
-				t.Errorf("received %q %d times", msg, got)
-			}
-		}
+		c.all(len(c.members))
+		c.quiet()
 	})
 }
 

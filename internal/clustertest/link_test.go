@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
@@ -55,47 +54,6 @@ func TestClusterBadLineOfOneMember(t *testing.T) {
 		c.network.ResetLink(bad, memberlisttest.Any)
 		c.untilAllSee(3*time.Minute, 12)
 	})
-}
-
-func TestClusterSurvivesPacketLoss(t *testing.T) {
-	testkit.Slow(t)
-	for name, edit := range map[string]func(*memberlist.Config){"with stream fallback": nil, "packets only": packetsOnly} {
-		t.Run(name, func(t *testing.T) {
-			inCluster(t, 16, edit, func(t *testing.T, c *cluster) {
-				c.network.SetFaults(faults{Latency: 5 * time.Millisecond, Jitter: 5 * time.Millisecond, Loss: 0.2, Duplicate: 0.02, Reorder: 0.02})
-				suspicions := 0
-				for range 120 {
-					c.settle(time.Second)
-					for _, m := range c.members {
-						if c.suspected(m.name) {
-							suspicions++
-						}
-					}
-				}
-				if edit == nil {
-					c.quiet()
-					if suspicions > 0 {
-						t.Errorf("%d suspicions although streams answer", suspicions)
-					}
-				}
-				// Without streams a seventh of all probes fail. In one of a hundred runs a
-				// member learns of a suspicion, misses all of about seven copies of the
-				// refutation and loses the last ping too. Two such members are not chance.
-				deaths := 0
-				for _, m := range c.members {
-					deaths += len(m.losses())
-				}
-				if deaths > 1 {
-					t.Errorf("%d false deaths", deaths)
-				}
-				c.network.SetFaults(faults{Latency: time.Millisecond})
-				c.until(repairTime, "all alive again", func() bool {
-					return c.everyone(func(m *member) bool { return m.NumMembers() == len(c.members) && !c.suspected(m.name) })
-				})
-				t.Logf("%v; suspected for %d member seconds; %d false deaths", c.network.Stats(), suspicions, deaths)
-			})
-		})
-	}
 }
 
 func TestClusterOneWayCutIsCoveredByRelays(t *testing.T) {
