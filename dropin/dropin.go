@@ -71,7 +71,7 @@ const ProbeNotSent = real.ProbeNotSent
 // The results of a Probe.
 const ProbeReceived = real.ProbeReceived
 
-// SealCompatible sends what v0.7.0 sends, and accepts all versions.
+// SealCompatible sends version 1, as v0.7.0 does, and accepts all versions.
 const SealCompatible = real.SealCompatible
 
 // SealPreferred sends version 2 to members with SealPreferred or SealRequired, and accepts all versions.
@@ -251,7 +251,7 @@ type Identity = real.Identity
 // KeyID names a key in logs, metrics and packets.
 type KeyID = real.KeyID
 
-// KeyUsage says what the users of a Keyring have done with one key since it was added.
+// KeyUsage says how the nodes with this Keyring have used one key since it was added.
 type KeyUsage = real.KeyUsage
 
 // Keyring is an ordered set of encryption keys.
