@@ -19,7 +19,7 @@ import (
 // without sockets, goroutines and locks: it decodes packets, wakes the cores and performs
 // their effects. The same Options and the same calls give the same run, event by event.
 type Cluster struct {
-	Net   *simnet.Network // the time, and what becomes of packets: cuts, partitions, pauses
+	Net   *simnet.Network // the time, and the faults of the network: cuts, partitions, pauses
 	Nodes []*Node
 
 	// OnNotice and OnTrace are called with what a node tells its user and its log. They
@@ -264,7 +264,7 @@ func (c *Cluster) step() bool {
 	return c.err == nil
 }
 
-// perform does what the core of n asks for, and sets its alarm.
+// perform does what the core of n asks for, and sets its timer.
 func (c *Cluster) perform(n *Node) {
 	if n.loan != nil && !n.loan.Running() {
 		c.broken(n, "has run with the table of another node")
@@ -320,7 +320,7 @@ func (c *Cluster) perform(n *Node) {
 	c.wake(n)
 }
 
-// wake sets the alarm of n.
+// wake sets the timer of n.
 func (c *Cluster) wake(n *Node) {
 	if next := n.Core.NextDeadline(); next.IsZero() {
 		c.Net.NoWake(n.i)

@@ -60,7 +60,7 @@ func TestAckBringsTheRefutation(t *testing.T) {
 	for seed := range uint64(5) {
 		c := New(Options{Nodes: 8, Seed: seed, Link: LocalLink, Warm: true, Check: true, Params: func(p *swim.Params) {
 			p.GossipNodes, p.PushPullInterval = 0, 0
-			// With these a node pings at once any member that others accuse.
+			// With these settings a node pings at once any member that others accuse.
 			p.PauseTolerance, p.SuspicionMult = time.Minute, 8
 		}})
 		c.Run(time.Second)

@@ -39,8 +39,8 @@ func (c *Cluster) rival(n, of *Node, goodbye bool) (over func()) {
 	}
 }
 
-// forge lets somebody send forged messages to n, until the returned function is called.
-// If a member does it, it also lies in push/pulls.
+// forge lets an attacker send forged messages to n, until the returned function is called.
+// An attacker that is a member also lies in push/pulls.
 func (c *Cluster) forge(n *Node, from netip.AddrPort, name string, perSecond float64) (stop func()) {
 	stopped := false
 	var next func()

@@ -27,7 +27,7 @@ func TestForgedGoodbyeIsRefuted(t *testing.T) {
 	}
 }
 
-// X28: nobody can keep a healthy member out with forged goodbyes, however often they come.
+// X28: forged goodbyes keep no healthy member out, however often they come.
 func TestForgedGoodbyesKeepNobodyOut(t *testing.T) {
 	testkit.Slow(t)
 	for _, loss := range []float64{0, 0.05} {
@@ -55,8 +55,8 @@ func TestForgedGoodbyesKeepNobodyOut(t *testing.T) {
 	}
 }
 
-// A malicious member says in its push/pulls, again and again, that all others have left. Those
-// have refuted that before, and have to tell everybody who asks.
+// A malicious member says in its push/pulls, again and again, that all others have left. The others have
+// refuted that before, and must repeat the refutation to each member that asks.
 func TestRepeatedGoodbyesRemoveNobody(t *testing.T) {
 	testkit.Slow(t)
 	c := New(Options{Nodes: 30, Seed: 1, Link: LocalLink, Warm: true, Check: true})

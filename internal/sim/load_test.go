@@ -5,7 +5,6 @@ package sim
 import (
 	"flag"
 	"fmt"
-	"strconv"
 	"testing"
 	"time"
 
@@ -16,8 +15,6 @@ import (
 )
 
 var loadFlag = flag.String("sim.load", "", "`members,changes a second,bytes of metadata,percent lost,seconds before,seconds measured` for TestLoadOnDemand")
-
-var restartFlag = flag.String("sim.restart", "", "`members,killed` for TestRestartOfManyOnDemand")
 
 // steadyLoad is a cluster in which random members change their metadata at a steady rate.
 type steadyLoad struct {
@@ -238,40 +235,4 @@ func TestLoadOnDemand(t *testing.T) {
 	}
 	l.loss, l.settle, l.lasts = l.loss/100, time.Duration(settle)*time.Second, time.Duration(seconds)*time.Second
 	t.Log(l.run())
-}
-
-// restartMany kills some members, and starts them five seconds later with new metadata. It returns how long it takes then
-// until all members know the new metadata, and the bytes per node and second from the kill until a second after the start.
-func restartMany(members, killed int, seed uint64) (took time.Duration, bytes float64) {
-	c := warmCluster(members, seed, fixedLink, nil)
-	before := c.sent()
-	for _, n := range c.Nodes[:killed] {
-		c.kill(n)
-	}
-	c.Run(5 * time.Second)
-	start, missing := c.Net.Now(), killed*(members-killed)
-	c.OnNotice = func(n *Node, x swim.Notice) {
-		if n.i >= killed && len(x.Node.Meta) > 0 && (x.Kind == swim.NoticeJoin || x.Kind == swim.NoticeUpdate) {
-			missing--
-		}
-	}
-	for i, n := range c.Nodes[:killed] {
-		c.start(n)
-		n.Core.UpdateMeta(c.now(n), []byte("version "+strconv.Itoa(n.life)))
-		c.join(n, c.Nodes[killed+i])
-	}
-	c.After(time.Second, func() { bytes = float64(c.sent().Bytes-before.Bytes) / float64(members) / 6 })
-	c.RunUntil(10*time.Second, 10*time.Millisecond, func() bool { return missing <= 0 })
-	took = c.Net.Now() - start
-	c.Run(max(0, time.Second-took))
-	return took, bytes
-}
-
-func TestRestartOfManyOnDemand(t *testing.T) {
-	var members, killed int
-	if _, err := fmt.Sscanf(*restartFlag, "%d,%d", &members, &killed); err != nil {
-		t.Skip("needs -sim.restart")
-	}
-	took, bytes := restartMany(members, killed, 1)
-	t.Logf("all know all after %v; %.1f KB per node and second", took, bytes/1000)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// pending are faults, and words of faults, that random cases leave out because the protocol
-// does not bear them yet.
+// pending are faults, and words of faults, that random cases leave out because the protocol fails under them.
+// -sim.without sets the list.
 var pending []string
 
 func leftOut(name string) bool { return slices.Contains(pending, name) }

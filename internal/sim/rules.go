@@ -197,10 +197,9 @@ func harmless(f *Fault) bool {
 // With harmlessSettings the protocol is as good at telling failures as without them.
 var harmlessSettings = []string{"heal", "healfor", "pushpull", "reclaim", "usermessages", "streampings", "confirm", "wires", "restart", "compare"}
 
-// checkDeath checks that n has not reported a node as failed or left that is well, while n
-// is well itself. Faults of other nodes are no excuse. But a node that has not joined yet
-// and does not know n is no member, although n may have heard of it. Nor is n one if its name
-// belongs to another node.
+// checkDeath checks that n, if no fault concerns it, reports no node as gone that no fault concerns either.
+// Faults of third nodes do not count. But a node that has not joined yet and does not know n is no member,
+// although n may have heard of it. Nor is n one if its name belongs to another node.
 func (c *Cluster) checkDeath(run *Case, n, other *Node, reported *swim.Record) {
 	for name := range run.Settings {
 		if !slices.Contains(harmlessSettings, name) {

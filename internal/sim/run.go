@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Result is what came of running a Case.
+// Result is the outcome of a Case.
 type Result struct {
 	Err  error  // the first violation of a rule; nil if all rules held
 	Rule string // the name of that rule; has no meaning if Err is nil
@@ -56,16 +56,15 @@ func (c *Case) Run(trace *Trace) (r Result) {
 }
 
 const (
-	// agreeLimit is how many push/pull intervals a component may take to agree when it is
-	// left in peace.
+	// agreeLimit is how many push/pull intervals a component may take to agree after the faults have ended.
 	agreeLimit = 20
 
 	// healLimit is how many heal intervals components may take to find each other.
 	healLimit = 10
 )
 
-// settle checks the rules about a cluster whose faults have ended. It returns the one
-// that is violated, and how.
+// settle checks the rules about a cluster whose faults have ended. It returns the name of a violated rule, and
+// the violation.
 func (c *Case) settle(cluster *Cluster, p *swim.Params, r *Result) (rule string, err error) {
 	agree := func(limit time.Duration) bool {
 		return cluster.RunUntil(limit, p.ProbeInterval, func() bool { return cluster.Disagreement() == "" })
@@ -82,7 +81,7 @@ func (c *Case) settle(cluster *Cluster, p *swim.Params, r *Result) (rule string,
 		}
 	}
 
-	// Each component but the first of its cluster joins that one below.
+	// Below, each component joins the first one of its cluster.
 	components, first := cluster.components(), map[int]*Node{}
 	var apart []*Node
 	for _, nodes := range components {

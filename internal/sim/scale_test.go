@@ -361,53 +361,83 @@ func (s *scale) silence(c *Cluster) float64 {
 // Only the traffic of the second half counts, because the burst at the start is ten times as large a part of a brief run.
 const briefChanges = 100
 
-// changes lets 100 members a second change four bytes of metadata, for ten seconds or until each has done so.
-func (s *scale) changes() {
-	const pause = 10 * time.Millisecond
-	type change struct {
-		at    time.Duration
-		known int
-		after [3]float64 // seconds until half, 99 % and all know it
-	}
-	c := s.cluster(nil)
-	changes, enough := map[*Node]*change{}, [3]int{s.members / 2, s.members * 99 / 100, s.members}
-	unfinished := min(1000, s.members)
-	if s.brief {
-		unfinished = min(unfinished, briefChanges)
-	}
+// change says after how many seconds half, 99 % and all of the members knew an update. An entry is infinite until then.
+type change struct {
+	began           time.Duration
+	known           int
+	half, most, all float64
+}
+
+// changeInTurn lets the nodes change four bytes of metadata one after the other, 100 in a second. The changes that
+// it returns are brought up to date while the cluster runs on. before is called before each change, and may be nil.
+func (s *scale) changeInTurn(c *Cluster, nodes []*Node, before func(i int)) (changes []*change) {
+	of := map[*Node]*change{}
 	s.listen(c, func(_, about *Node, x swim.Notice) {
-		if ch := changes[about]; ch != nil && x.Kind == swim.NoticeUpdate {
-			ch.known++
-			for i := range enough {
-				if ch.known == enough[i] {
-					ch.after[i] = (c.Net.Now() - ch.at).Seconds()
-				}
-			}
-			if ch.known == s.members {
-				unfinished--
-			}
+		ch := of[about]
+		if ch == nil || x.Kind != swim.NoticeUpdate || string(x.Node.Meta) != string(about.Core.Self().Meta) {
+			return
+		}
+		switch ch.known++; ch.known {
+		case s.members / 2:
+			ch.half = (c.Net.Now() - ch.began).Seconds()
+		case s.members * 99 / 100:
+			ch.most = (c.Net.Now() - ch.began).Seconds()
+		case s.members:
+			ch.all = (c.Net.Now() - ch.began).Seconds()
 		}
 	})
+	for i, n := range nodes {
+		if before != nil {
+			before(i)
+		}
+		of[n] = &change{began: c.Net.Now(), half: math.Inf(1), most: math.Inf(1), all: math.Inf(1)}
+		changes = append(changes, of[n])
+		c.updateMeta(n, 4)
+		c.Run(10 * time.Millisecond)
+	}
+	return changes
+}
+
+// medianChange returns the median of each time.
+func medianChange(changes []*change) change {
+	var half, most, all []float64
+	for _, ch := range changes {
+		half, most, all = append(half, ch.half), append(most, ch.most), append(all, ch.all)
+	}
+	median := func(v []float64) float64 { slices.Sort(v); return v[len(v)/2] }
+	return change{half: median(half), most: median(most), all: median(all)}
+}
+
+// percentLate returns how many percent of the changes have not reached all members within that many seconds.
+func percentLate(changes []*change, seconds float64) float64 {
+	late := 0
+	for _, ch := range changes {
+		if ch.all > seconds {
+			late++
+		}
+	}
+	return 100 * float64(late) / float64(len(changes))
+}
+
+// changes lasts for ten seconds, or until each member has changed.
+func (s *scale) changes() {
+	c, k := s.cluster(nil), min(1000, s.members)
+	if s.brief {
+		k = min(k, briefChanges)
+	}
 	sent := s.traffic(c)
-	for i, n := range s.someMembers(c, unfinished) {
+	changes := s.changeInTurn(c, s.someMembers(c, k), func(i int) {
 		if s.brief && i == briefChanges/2 {
 			sent = s.traffic(c)
 		}
-		changes[n] = &change{at: c.Net.Now(), after: [3]float64{math.Inf(1), math.Inf(1), math.Inf(1)}}
-		c.updateMeta(n, 4)
-		c.Run(pause)
-	}
+	})
 	packets, bytes, _ := sent()
-	s.until(c, 10*time.Second, func() bool { return unfinished == 0 })
-	for i, what := range []string{changesHalf, changesMost, changesAll} {
-		var after []float64
-		for _, ch := range changes {
-			after = append(after, ch.after[i])
-		}
-		slices.Sort(after)
-		s.report(what, after[len(after)/2])
-	}
-	s.report(changesMissed, 100*float64(unfinished)/float64(len(changes)))
+	s.until(c, 10*time.Second, func() bool { return percentLate(changes, math.MaxFloat64) == 0 })
+	median := medianChange(changes)
+	s.report(changesHalf, median.half)
+	s.report(changesMost, median.most)
+	s.report(changesAll, median.all)
+	s.report(changesMissed, percentLate(changes, math.MaxFloat64))
 	s.report(changesKB, bytes/1000)
 	s.report(changesCount, packets)
 }

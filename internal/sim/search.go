@@ -95,7 +95,7 @@ func (s *Search) String() string {
 // same rule, and the end of its trace. It runs c many times.
 func (c *Case) Explain(r Result) string {
 	small := c
-	if r.Rule != "twice" { // which has nothing to do with single faults
+	if r.Rule != "twice" { // no single fault causes that failure
 		small = c.Minimise(func(c *Case) bool {
 			again := c.Run(nil)
 			return again.Err != nil && again.Rule == r.Rule

@@ -35,9 +35,9 @@ type stream struct {
 }
 
 // ruleNamesake ends a run in which a node that is still alone has got the name and the address of
-// a member of another cluster, and that cluster sends it a push/pull. No evidence tells this from a
-// member that has restarted and must be taken back: see docs/automatic.md. A Search counts such
-// runs apart from failures.
+// a member of another cluster, and that cluster sends it a push/pull. The cluster cannot tell that node from a
+// member that has restarted and must be taken back: see docs/automatic.md. A Search counts such runs apart
+// from failures.
 const ruleNamesake = "namesake"
 
 // streamTimeout is how long a push/pull may take: Config.TCPTimeout.

@@ -4,7 +4,6 @@ package sim
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"testing"
@@ -138,44 +137,23 @@ func (z *zoned) news() {
 	for _, n := range z.someMembers(c, 10) {
 		z.figures[zonesUpdate] += z.spread(c, swim.NoticeUpdate, n, func() { c.updateMeta(n, 4) }) / 10
 	}
-	z.changes(c, 100) // begins the load
+	flow := func(k int) []*change { return z.changeInTurn(c, z.someMembers(c, min(k, z.members)), nil) }
+	flow(100) // begins the load
 	sent := z.traffic(c)
-	var after []float64
-	z.figures[zonesCrossing] = crossing(c, func() { after = z.changes(c, 100) })
+	var changes []*change
+	z.figures[zonesCrossing] = crossing(c, func() { changes = flow(100) })
 	_, bytes, _ := sent()
 	z.figures[zonesKB] = bytes / 1000
 	c.Run(time.Second)
-	z.figures[zonesAll] = slices.Sorted(slices.Values(after))[len(after)/2]
+	z.figures[zonesAll] = medianChange(changes).all
 
 	lossy := fixedLink
 	lossy.Loss = 0.05
 	c.Net.SetDefault(lossy)
-	after = z.changes(c, 200)
+	changes = flow(200)
 	c.Run(time.Second)
-	z.figures[zonesLossy] = 100 * float64(len(slices.DeleteFunc(slices.Clone(after), func(s float64) bool { return s <= 1 }))) / float64(len(after))
+	z.figures[zonesLossy] = percentLate(changes, 1)
 	z.check(c)
-}
-
-// changes lets k members change their metadata, 100 in a second. The result says for each change after how many
-// seconds all have known it. An entry is infinite until then.
-func (z *zoned) changes(c *Cluster, k int) []float64 {
-	const pause = 10 * time.Millisecond
-	k = min(k, z.members)
-	nodes, began := z.someMembers(c, k), c.Net.Now()
-	order, known, after := map[*Node]int{}, make([]int, k), slices.Repeat([]float64{math.Inf(1)}, k)
-	z.listen(c, func(_, about *Node, x swim.Notice) {
-		if i, ok := order[about]; ok && x.Kind == swim.NoticeUpdate && string(x.Node.Meta) == string(about.Core.Self().Meta) {
-			if known[i]++; known[i] == z.members {
-				after[i] = (c.Net.Now() - began - time.Duration(i)*pause).Seconds()
-			}
-		}
-	})
-	for i, n := range nodes {
-		order[n] = i
-		c.updateMeta(n, 4)
-		c.Run(pause)
-	}
-	return after
 }
 
 func (z *zoned) crashes() {

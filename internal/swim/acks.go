@@ -22,7 +22,7 @@ import (
 //	*greeting  a ping to a newcomer before it gets gossip
 //	*goodbye   a ping which says that this node leaves
 //
-// The number is random, because whoever can guess it can answer for a member that has
+// The number is random, because an attacker who guessed it could answer for a member that has
 // crashed. No other ping in flight has it, and it is not 0, which stands for no ping. The
 // loop ends soon because far fewer pings are in flight than there are numbers.
 //
@@ -38,7 +38,7 @@ func (c *Core) awaitAck(what any) (seq uint32) {
 	}
 }
 
-// stopAwaiting forgets the ping with that number if it is for what.
+// stopAwaiting forgets the ping with that number, unless another ping has the number by now.
 func (c *Core) stopAwaiting(seq uint32, what any) {
 	if c.awaited[seq] == what {
 		delete(c.awaited, seq)

@@ -161,7 +161,8 @@ func (c *Core) verdictDue(a *alarm) (due time.Time, ok bool) {
 	return maxTime(a.began.Add(max(a.timeout, c.p.RestartTolerance)), sp.witnessedAt.Add(a.timeout*3/4)), true
 }
 
-// alarmDue draws the conclusions from the member's silence, and pings it again.
+// alarmDue makes this node a witness or ends the alarm if the member has been silent for long enough. While
+// the alarm lasts, it pings the member again.
 func (c *Core) alarmDue(now time.Time, a *alarm) {
 	silent := now.Sub(a.began)
 	silenceCounts := a.refusals > 0 || !c.wiresAreReset(now)
@@ -187,9 +188,8 @@ func (c *Core) alarmRefused(now time.Time, a *alarm) {
 	}
 }
 
-// testify makes this node a witness, unless it is one. The member's wires have gone with it. So
-// this node also looks at the member that is its neighbour now, because all neighbours of that
-// one may have crashed together.
+// testify makes this node a witness, unless it is one. The member's wires have gone with it. So this node also
+// looks at its new neighbour, because all other neighbours of that member may have crashed together.
 func (c *Core) testify(now time.Time, a *alarm) {
 	if a.witness {
 		return

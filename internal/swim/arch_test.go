@@ -14,8 +14,7 @@ import (
 const module = "github.com/swimguard/memberlist/"
 
 // What the core may import. Nothing here can read a clock, open a socket,
-// start a goroutine or log. The seeds of maphash are chance, but without effect:
-// as in a map, they decide where a name lies and not what is found.
+// start a goroutine or log. The seeds of maphash are random, but they only decide in which slot a name lies.
 var coreImports = []string{
 	"bytes", "cmp", "errors", "fmt", "hash/maphash", "iter", "maps", "math", "math/rand/v2", "net/netip", "slices", "sort", "strconv", "time",
 	"net", "unsafe", // with limits, see impurities
@@ -100,7 +99,7 @@ func impurities(name string, file *ast.File) (found []impurity) {
 	return found
 }
 
-// TestImpuritiesAreFound shows that the fence can fail.
+// TestImpuritiesAreFound shows that TestCoreIsPure can fail.
 func TestImpuritiesAreFound(t *testing.T) {
 	const src = `package p
 import ("os"; "time"; "math/rand/v2"; "unsafe")

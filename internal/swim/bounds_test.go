@@ -79,7 +79,7 @@ func TestSeedsRememberedAreBounded(t *testing.T) {
 	}
 }
 
-// A seed can have hundreds of addresses, and each take TCPTimeout.
+// A seed can have hundreds of addresses, and each can take TCPTimeout.
 func TestSeedsAreTriedOneAtATime(t *testing.T) {
 	s, now := loneCore(nil)
 	s.RememberSeeds(now, []Seed{{Arg: "seed"}})

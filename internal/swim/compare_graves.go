@@ -7,10 +7,11 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A node that has missed a death still lists the member when all others have reaped it. To them its record would
-// look like that of a newcomer, and bring the dead back. So a node remembers the names that it has reaped. In a
-// comparison it does not take such a record, and answers that the member is dead. The other node then suspects
-// the member. If the member lives, it refutes with a higher incarnation, which counts.
+// A node that has missed a death still lists the member when all others have reaped it. To the others, the
+// member's record would look like that of a newcomer, and the member would come back. So a node remembers the
+// names that it has reaped. In a comparison it does not take such a record, and answers that the member is
+// dead. The other node then suspects the member. If the member lives, it refutes with a higher incarnation,
+// which counts.
 
 // grave is what remains of a member that was reaped.
 type grave struct {

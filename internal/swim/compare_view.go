@@ -105,7 +105,8 @@ func (t *memberTable) setIncarnation(m *member, incarnation uint32) {
 // these can differ for minutes between nodes that agree on all that users see.
 func (c *Core) ViewHash() uint64 { return sketch.Mix(c.table.symbols(1)[0].Sum &^ flagBits) }
 
-// fingerprint returns a hash of the view with the flags. It takes Check in, because two equal changes of flags cancel out in Sum.
+// fingerprint returns a hash of the view with the flags. It includes the symbol's Check, because two equal
+// changes of flags cancel out in Sum.
 func (c *Core) fingerprint() uint64 {
 	all := c.table.symbols(1)[0]
 	return all.Sum ^ uint64(all.Check)<<32

@@ -62,7 +62,7 @@ type Core struct {
 	hasMerged bool      // Merge has been given a member
 	merging   bool      // Merge is running
 	origin    Origin    // of the table that it merges
-	newcomer  *details  // of the members about which only this is known: they are unheard
+	newcomer  *details  // shared by the unheard members that have no other details
 	unheard   int       // members that have not answered anybody: see heard
 	census    census
 	unknown   Record // the record of a newcomer until alive makes a real one
@@ -146,7 +146,7 @@ type Core struct {
 }
 
 // New returns a core that knows no member. rng makes all its random choices, the sequence
-// numbers of pings among them. So nobody outside may be able to predict it.
+// numbers of pings among them. So rng must be unpredictable from outside.
 func New(p Params, rng *rand.Rand) *Core {
 	c := &Core{
 		p:       p,
@@ -185,7 +185,7 @@ func (c *Core) Configure(p Params) {
 // nil: the node then follows the cluster without being a member.
 func (c *Core) Start(now time.Time, self *Node) {
 	c.pacer.last = now.Add(-c.randomUpTo(c.p.GossipInterval))
-	c.hearing.lastAnswer = now // nobody can have answered before
+	c.hearing.lastAnswer = now // silence counts from the start
 	c.startLog(now)
 	if self != nil {
 		c.incarnation = 1

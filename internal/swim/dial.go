@@ -54,7 +54,7 @@ func (c *Core) Dialed(now time.Time, id DialID, ok bool) {
 	}
 }
 
-// streamPinged handles the end of a ping over a stream. what is as in pendingDial.
+// streamPinged handles the end of a ping over a stream. what is pendingDial.asker.
 func (c *Core) streamPinged(now time.Time, what any, ok bool) {
 	if ok {
 		c.noteStream(now)

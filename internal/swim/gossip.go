@@ -67,8 +67,8 @@ func (c *Core) gossipAt(now, due time.Time) {
 }
 
 // gossipTargets returns random members for a round. Members dead for less than GossipToTheDeadTime
-// get news too, because they may still refute. Of the members that have answered nobody yet, one gets
-// a ping instead. full says that the last packet had no room for all news.
+// get news too, because they may still refute. Unheard members get no gossip, and one of them gets a greeting.
+// full says that the last packet had no room for all news.
 func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 	greeted, packets := false, c.p.GossipNodes
 	if full && c.manyHaveCrashed() {
@@ -124,7 +124,7 @@ type roundPlan struct {
 	limit   int       // the transmit limit
 	news    bool      // the round carries news about members
 	routine bool      // the round has neither news nor new broadcasts, and only asks the Delegate
-	share   bool      // half of the first packet is kept for broadcasts; not so within a burst of news
+	share   bool      // half of the first packet is kept for broadcasts, except within a burst of news
 	needed  int       // packets that are sent even if they are not full: see congestion
 
 	// The first ringPackets packets go to one member: see floodTarget.

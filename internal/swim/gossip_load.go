@@ -109,7 +109,8 @@ func (c *Core) endLoadIfOver(now time.Time) {
 	}
 }
 
-// cutHeadStart returns the head start that leaves news of a class cutLimit transmissions, or 0 if that news needs all.
+// cutHeadStart returns the head start with which news of a class is sent cutLimit times, or 0 if that news
+// needs the whole transmit limit.
 func (c *Core) cutHeadStart(now time.Time, class class) int {
 	if class < classJoin || !c.missesAreRepaired(now) {
 		return 0
@@ -248,7 +249,8 @@ func (c *Core) firstClass() class {
 }
 
 // loadTarget is patternTarget under load, for a packet that begins with the class first. It returns nil for a
-// random member. There are three cases:
+// random member. Joins and updates never travel with a ping here, so zones need no second step among all
+// members, as they do in patternTarget. There are three cases:
 //
 //   - Fresh news goes to the pattern's first step. So a member misses it only if the member before it does.
 //   - If the last packet was full, the step depends on how often the next news of leadingClass has been sent.

@@ -181,8 +181,8 @@ type gossipQueue struct {
 }
 
 // push queues news about a member in place of older news about it. size is the length of
-// the message. For headStart see Core.queue. If a ticket waited for the older news, push
-// returns it, because nothing is left to wait for.
+// the message. For headStart see Core.queue. If a ticket waited for the older news, push returns that ticket,
+// which is then complete.
 func (q *gossipQueue) push(n news, size, headStart int) (replaced Ticket) {
 	e := n.about.news
 	if e == nil {
@@ -252,7 +252,7 @@ func (q *gossipQueue) drop(m *member) {
 	}
 }
 
-// finish ends the life of news that was sent often enough, or that cannot be sent.
+// finish removes news that was sent often enough, or that cannot be sent.
 func (q *gossipQueue) finish(fx *Effects, e *transmit.Entry[news]) {
 	if e == q.ticketEntry {
 		fx.Completed = append(fx.Completed, Completion{Ticket: q.ticket, OK: true})

@@ -50,8 +50,7 @@ func TestGossipQueueCompletesTickets(t *testing.T) {
 	}
 }
 
-// TestNewsIsOfItsTime: what is said of a member later does not change what has
-// been queued about it.
+// A later change of a member does not change the news that is queued about it.
 func TestNewsIsOfItsTime(t *testing.T) {
 	m := &member{node: &Record{Node: Node{Name: "a", Addr: []byte{1, 2, 3, 4}, Port: 5, Meta: []byte("meta"), PMin: 1, PMax: 5, PCur: 2}}, incarnation: 7}
 	var q gossipQueue
@@ -70,8 +69,7 @@ func TestNewsIsOfItsTime(t *testing.T) {
 	}
 }
 
-// With nobody to send to, news piles up; but only the latest of each member,
-// however often it changes. Afterwards it takes no memory.
+// A node without members to send to keeps only the latest news about each member. The empty queue takes no memory.
 func TestGossipQueueWithoutPeersIsBounded(t *testing.T) {
 	var q gossipQueue
 	members := make([]member, newsBlock+1)

@@ -148,7 +148,7 @@ func (p *pacer) forgive(until time.Time) {
 	}
 }
 
-// countRound takes one off the rounds that are still to come. For rounds see sent.
+// countRound takes one off the rounds that are still to come. rounds is as in sent.
 func (p *pacer) countRound(rounds int) {
 	p.fresh, p.crashRounds = max(0, p.fresh-1), max(0, p.crashRounds-1)
 	p.urgentRounds = max(0, min(p.urgentRounds, rounds)-1)

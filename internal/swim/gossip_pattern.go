@@ -28,8 +28,8 @@ func (c *Core) patternTarget(now time.Time, i, limit int, news bool) *member {
 	case news && sent == anywhereEvery && c.nearMembers() != nil:
 		step = anywhereEvery // patternMember takes this step among all members, like step 0: see zones.go
 	case (!news || sent < 0) && c.p.UserGossip && i%patternStep == 0:
-		// Only the Delegate knows how often a broadcast was sent. So the distances take turns,
-		// and are so few that a broadcast in a TransmitLimitedQueue meets each of them.
+		// Only the Delegate knows how often a broadcast was sent. So the distances take turns. There are few of them,
+		// so that a broadcast in a TransmitLimitedQueue meets each of them.
 		c.user.step = (c.user.step + 1) % max(minUserSteps, transmit.SteppedLimit(c.p.RetransmitMult, n)/patternStep)
 		step = c.user.step
 	default:

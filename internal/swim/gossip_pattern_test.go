@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// As long as all that is new fits into a packet, nobody gets two of a round.
+// While all fresh news fits into one packet, no member gets two packets of a round.
 func TestRoundTellsEachOnce(t *testing.T) {
 	s, now := crowdedCore(3, func(p *Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
 	for i := range 100 {
@@ -29,9 +29,8 @@ func TestRoundTellsEachOnce(t *testing.T) {
 	}
 }
 
-// However much is new at once, the first transmission of each piece goes to the
-// same relative place: so everybody hears of all of it from one and the same member,
-// and none of it depends on chance.
+// The first transmission of each piece of news goes to the same member of the pattern, even if the news takes
+// several packets.
 func TestFirstTransmissionsFollowThePattern(t *testing.T) {
 	s, now := crowdedCore(100, func(p *Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
 	now = pass(s, now, time.Minute)

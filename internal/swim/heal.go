@@ -222,7 +222,7 @@ type Sighting struct {
 // has one more member, besides itself, by the name and at the address that this node knows:
 // its own name is no evidence, because many clusters have a "web-1".
 //
-// A node that is alone has nobody to show. Its own name and address are enough if it has no
+// A node that is alone has no other member in its table. Its own name and address are enough if it has no
 // id, or if the program has given its address to Join: it may have restarted, and then it
 // has a new id. They are also enough soon after a crash, because the quick verdict has left the
 // member no time to restart. But then the node must still be alone at the next attempt, because a
@@ -246,7 +246,7 @@ func (c *Core) Recognize(now time.Time, id DialID, s *Sighting) bool {
 		return true
 	}
 	if d.kind == DialPushPull {
-		return false // this node was not looking for anybody there: see strangersNews
+		return false // this node was not looking for a lost member there: see strangersNews
 	}
 	delete(c.dials, id)
 	if alone && l != nil && l.crashed && now.Sub(l.since) <= restartIntervals*c.p.ProbeInterval {

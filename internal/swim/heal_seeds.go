@@ -27,7 +27,7 @@ const (
 	// after which Kubernetes calls a deployment failed.
 	joinTime = 10 * time.Minute
 
-	// maxSeeds is how many seeds are remembered. The oldest give way.
+	// maxSeeds is how many seeds are remembered. A new one replaces the oldest.
 	maxSeeds = 256
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A node that doubts its own judgement keeps most accusations to itself. It doubts when
+// A node that doubts its own judgement withholds most accusations. It doubts when
 // its probes fail one after the other, whichever member it probes. An answered probe ends
 // this doubt. It also doubts when the members that it accuses refute one after the other.
 // The death of one of them ends this doubt. Other members' accusations count as always.
@@ -28,7 +28,7 @@ const (
 	doubtFor  = time.Minute
 )
 
-// doubt is what a node knows about its own judgement.
+// doubt counts the failed probes and the refuted accusations of this node.
 type doubt struct {
 	failed      int // probes that failed since the last one that was answered
 	refutations int // accusations refuted since one of them ended with a death

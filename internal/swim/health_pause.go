@@ -13,7 +13,7 @@ import "time"
 const pauseFloor = 50 * time.Millisecond
 
 // checkPause notices that this process was not running when its earliest deadline came,
-// and gives back what the other members lost by it.
+// and gives the other members that time back.
 func (c *Core) checkPause(now time.Time) {
 	due := c.timers.Next()
 	if due.IsZero() || !c.p.has(mechPauseCheck) {
@@ -25,7 +25,7 @@ func (c *Core) checkPause(now time.Time) {
 	}
 	c.trace(TraceEvent{Kind: TracePaused, D: late})
 	c.adjustHealth(1)
-	c.hearing.lastAnswer = c.hearing.lastAnswer.Add(late) // nobody was silent meanwhile
+	c.hearing.lastAnswer = c.hearing.lastAnswer.Add(late) // the pause is no silence of the others
 	c.giveBack(now, late)
 	// In the time of one probe and one suspicion, the others may have declared this node
 	// dead. A push/pull shows it, and lets this node refute.
@@ -34,9 +34,9 @@ func (c *Core) checkPause(now time.Time) {
 	}
 }
 
-// giveBack makes up for the time lost, in which this node did not run or received nothing. No
-// other member must suffer from it. So probes in flight begin anew, and suspicions are put
-// off, because refutations may still arrive. Alarms end.
+// giveBack makes up for the time lost, in which this node did not run or received nothing. That time must not
+// count against other members. So probes in flight begin anew, and suspicions are put off, because refutations
+// may still arrive. Alarms end.
 func (c *Core) giveBack(now time.Time, lost time.Duration) {
 	c.endAlarms()
 	for _, m := range c.table.all {

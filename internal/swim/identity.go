@@ -86,7 +86,7 @@ func (c *Core) Compare(a *wire.Alive) (known, old bool) {
 }
 
 // Refusal returns why the credential in a record is not enough for a member. A key that this node knows
-// already is always enough, so an expired certificate throws nobody out.
+// already is always enough, so a member stays when its certificate expires.
 func (c *Core) Refusal(now time.Time, a *wire.Alive) (why reason.Reason, refused bool) {
 	got := c.credentialOf(a.Vsn)
 	switch {

@@ -15,7 +15,7 @@ import (
 // as often as the retransmit limit says, or when all members that sayGoodbye has told
 // have answered.
 //
-// A node whose name belongs to another one says nothing: the others would take its goodbye
+// A node whose name belongs to another node sends no goodbye: the others would take its goodbye
 // for that of the owner.
 func (c *Core) Leave(now time.Time) Ticket {
 	if c.leaving {
@@ -53,8 +53,8 @@ type goodbye struct {
 const goodbyeTold = 3
 
 // sayGoodbye pings a few members with the news that this node leaves, because their acks
-// show that it has arrived. A program often ends as soon as Leave returns, and then
-// nobody would repeat news that the network has lost.
+// show that it has arrived. A program often ends as soon as Leave returns, and then no member would repeat
+// news that the network has lost.
 //
 // If this node has only just joined, these members may not know it yet, and would ignore
 // its goodbye. So the packet first says that this node is alive, if there is room.
@@ -186,9 +186,9 @@ func (c *Core) departureDue(now time.Time, f *departure) {
 	c.believeGoodbye(now, f.member)
 }
 
-// believeGoodbye makes m left. If half of the members are gone, this may be a partition in which
-// somebody forges goodbyes. So this node looks for m, unless m has answered that it has left. At
-// least one side of each partition loses half of the members.
+// believeGoodbye makes m left. If half of the members are gone, this may be a partition in which an attacker
+// forges goodbyes. So this node looks for m, unless m has answered that it has left. At least one side of each
+// partition loses half of the members.
 func (c *Core) believeGoodbye(now time.Time, m *member) {
 	c.endDeparture(m)
 	c.endSuspicion(m)

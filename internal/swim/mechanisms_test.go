@@ -14,7 +14,7 @@ import (
 // The bounds of docs/detection.md, "Bounds", that no story in testdata/protocol
 // and no scenario shows.
 
-// crowdedCore is a core that knows n others, none of whom is there.
+// crowdedCore returns a core with n other members, which never answer.
 func crowdedCore(n int, change func(*Params)) (*Core, time.Time) {
 	s, now := loneCore(change)
 	for i := range n {
@@ -23,7 +23,7 @@ func crowdedCore(n int, change func(*Params)) (*Core, time.Time) {
 	return s, pass(s, now, time.Second)
 }
 
-// accuseAll has another member suspect them all.
+// accuseAll gives the core an accusation of each other member.
 func accuseAll(s *Core, now time.Time, incarnation uint32) {
 	for _, m := range s.table.all {
 		if m != s.self {
@@ -32,7 +32,7 @@ func accuseAll(s *Core, now time.Time, incarnation uint32) {
 	}
 }
 
-// watch is pass, and has f see the effects of each step.
+// watch lets time pass, and calls f with the effects of each step.
 func watch(s *Core, now time.Time, d time.Duration, f func(*Effects)) time.Time {
 	var fx Effects
 	look := func() { s.Take(&fx); f(&fx); fx.Reset() }
@@ -57,9 +57,8 @@ func countTraces(fx *Effects, kind TraceKind) (n int) {
 	return n
 }
 
-// Rounds come in bursts, never in more than GossipInterval allows on average and
-// gossipBurst beyond it, however fast members join, and as many for other news;
-// together they keep to the average. And each is of GossipNodes packets.
+// A node sends one round per GossipInterval on average, however fast members join. Newcomers and other news
+// each get a burst of gossipBurst rounds beyond that. A round has GossipNodes packets.
 func TestGossipBurstsAreBounded(t *testing.T) {
 	s, now := crowdedCore(40, func(p *Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
 	now = pass(s, now, gossipBurst*s.p.GossipInterval)
@@ -97,8 +96,8 @@ func TestGossipBurstsAreBounded(t *testing.T) {
 	}
 }
 
-// After a burst about newcomers and one about others, the rest of the news does not
-// wait until both are paid for.
+// After a burst for newcomers and a burst for other news, the remaining news does not wait until both budgets
+// have recovered.
 func TestBurstsDoNotHoldUpTheRest(t *testing.T) {
 	s, now := crowdedCore(300, func(p *Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
 	now = pass(s, now, 2*gossipBurst*s.p.GossipInterval)
@@ -144,15 +143,13 @@ func TestProbesOfAnIntervalAreBounded(t *testing.T) {
 			}
 		}
 	}
-	// Intervals begin with a round, which lies somewhere in these seconds: what is
-	// left of one and all of the next may fall into one of them.
+	// One of these seconds may hold the end of one interval and the probes of the next.
 	if limit := 1 + 2*extraProbes; most > limit || most < 1+extraProbes {
 		t.Errorf("%d probes in an interval, want %d to %d", most, 1+extraProbes, limit)
 	}
 }
 
-// Who pings is told what is believed about it: in the one packet that answers
-// anyway, in one message, whatever the state.
+// The ack tells an accused member its state in one message, whether it is suspect, dead or left.
 func TestTellingTheAccusedIsOneMessage(t *testing.T) {
 	for _, state := range []State{Alive, Suspect, Dead, Left} {
 		s, now := crowdedCore(2, func(p *Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
@@ -174,8 +171,8 @@ func TestTellingTheAccusedIsOneMessage(t *testing.T) {
 	}
 }
 
-// With a PauseTolerance some look for themselves: 2(k+1) in all, however many
-// there are, so a fraction of the accusations make this node do so.
+// With a PauseTolerance, about 2(k+1) members probe a suspect at once. So this node probes only a fraction of
+// the suspects.
 func TestFewLookForThemselves(t *testing.T) {
 	s, now := crowdedCore(200, func(p *Params) {
 		p.PauseTolerance, p.PushPullInterval = 1500*time.Millisecond, 0
@@ -241,7 +238,7 @@ func TestEvidenceIsBounded(t *testing.T) {
 	if size := unsafe.Sizeof(Evidence{}); size > 72 {
 		t.Errorf("a piece takes %d bytes, more than docs/detection.md says", size)
 	}
-	// Nothing is kept of those who are forgotten.
+	// A reaped member keeps no evidence.
 	for _, m := range s.table.all {
 		if m != s.self {
 			n := m.node.clone()
@@ -254,8 +251,7 @@ func TestEvidenceIsBounded(t *testing.T) {
 	}
 }
 
-// A member that was lost gets a ping from each of the others now and then, from
-// all of them together no more in a large cluster than in a small one.
+// A lost member gets no more pings from a large cluster than from a small one.
 func TestHealingIsBounded(t *testing.T) {
 	const hours = 10
 	for _, others := range []int{1, 4 * healTogether} {
@@ -272,7 +268,7 @@ func TestHealingIsBounded(t *testing.T) {
 			t.Errorf("%d others: %d pings in %d hours, want about %d", others, pings, hours, usual)
 		}
 	}
-	// Losses without end bring the next attempt close, not closer than half of the first pause.
+	// Repeated losses bring the next attempt forward, but it waits for half of the first pause.
 	s, now := loneCore(func(p *Params) { p.ProbeInterval, p.PushPullInterval, p.GossipInterval = 0, 0, 0 })
 	pings, soonest := 0, max(healFirst*s.p.ProbeInterval, time.Second)/2
 	const lasts = 10 * time.Minute
@@ -285,15 +281,15 @@ func TestHealingIsBounded(t *testing.T) {
 	}
 }
 
-// One number for all and two for each member.
+// The round trip of a member takes two numbers.
 func TestRoundTripsAreSmall(t *testing.T) {
 	if size := unsafe.Sizeof(roundTrip{}); size != 8 {
 		t.Errorf("a round trip takes %d bytes, docs/detection.md says 8", size)
 	}
 }
 
-// A further accusation is passed on half as often as the first, and no more often
-// than what is left of that one.
+// A confirmation is sent half as often as the first accusation, unless more transmissions of that accusation
+// are left.
 func TestConfirmationsAreQuiet(t *testing.T) {
 	s, now := loneCore(func(p *Params) { p.ProbeInterval, p.off = time.Hour, mechFollowUp|mechHeard })
 	for i := range 40 {
@@ -356,7 +352,7 @@ func TestTheGoneHaveAStandIn(t *testing.T) {
 	}
 }
 
-// X44: without a ProbeInterval a node probes nobody, whoever is accused.
+// X44: without a ProbeInterval a node sends no probe, not even after an accusation.
 func TestNobodyIsProbedWithoutAnInterval(t *testing.T) {
 	s, now := crowdedCore(10, func(p *Params) { p.ProbeInterval, p.PauseTolerance = 0, time.Second })
 	accuseAll(s, now, 1)

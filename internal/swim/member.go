@@ -34,7 +34,7 @@ func addrPort(ip []byte, port uint16) netip.AddrPort {
 	return netip.AddrPortFrom(addr.Unmap(), port)
 }
 
-// details is what only a few members have at any time.
+// details holds the fields that are zero for most members, so that a member stays small.
 type details struct {
 	probe     *probe     // in flight
 	suspicion *suspicion // not nil exactly while the state is Suspect
@@ -44,7 +44,7 @@ type details struct {
 	hidden    bool       // users are not told about the member
 	unheard   bool       // read with Core.heard
 	shared    bool       // other members have these details too: see setUnheard
-	wireBroke bool       // this node had an alarm for a broken wire when it declared the member dead: see brokenWireCounts
+	wireBroke bool       // a wire had broken when this node declared the member dead: see brokenWireCounts
 	greeted   bool       // the member is unheard and has got a ping: see greet
 }
 

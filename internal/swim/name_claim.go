@@ -9,16 +9,16 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A name belongs to the living. When a second address claims the name of a member, either
+// When a second address claims the name of a member, either
 // two nodes have been given the same name, or the member has crashed and come back at
 // another address. This node remembers the claim and probes the member at the address that
-// it knows. The failure detector decides, as about any other member:
+// it knows. The failure detector then decides as usual:
 //
 //	alive b at 10.0.0.20 ─► probe b at 10.0.0.2 ─┬─ ack, or refutation ► conflict: b stays
 //	                                             └─ suspect ─► dead ───► b is at 10.0.0.20
 //
-// So a claim takes no name from a member that pauses, and it needs the time of a death. Then
-// two steps follow, each one GossipInterval long:
+// So a member that only pauses keeps its name, and a claimant waits as long as a death takes. Then two steps
+// follow, each one GossipInterval long:
 //
 //   - The news of the death spreads. Otherwise the news that the name has moved would replace
 //     it in the gossip, and would not convince members that still believe the owner alive.
@@ -109,8 +109,7 @@ func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint1
 	return cl
 }
 
-// checkOwner probes m, whose name is claimed, unless something is under way already that
-// will decide.
+// checkOwner probes m, whose name is claimed, unless a probe, this node's accusation or a goodbye will decide anyway.
 func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16) {
 	switch r := m.details(); {
 	case r.probe != nil || r.suspicion != nil && r.suspicion.accusedBy(c.p.Name) || r.departure != nil:
@@ -232,7 +231,7 @@ func (c *Core) traceMove(m *member, from, to netip.AddrPort) {
 type former struct {
 	member *member // the present owner
 	node   *Node
-	key    []byte      // its own, or nil; the address may belong to a liar by now
+	key    []byte      // its public key, or nil; the address may belong to a liar by now
 	left   bool        // it gave the name up, so it is not asked, and has no better claim than others
 	asked  int         // how often it was due to be asked
 	seq    uint32      // of the last ping to it, or 0

@@ -27,7 +27,7 @@ const BacklogLong = 1024
 // Place is where a notice stands among others.
 type Place struct {
 	Number uint64 // grows from notice to notice
-	After  uint64 // what must happen before users are told; the Backlog only keeps it
+	After  uint64 // the shell waits for this mark before it tells users; the Backlog only keeps it
 }
 
 type queued struct {
@@ -36,7 +36,7 @@ type queued struct {
 }
 
 // change is what has happened to a member since the queue was full. seen and now are never
-// both nil, because then there would be nothing to tell.
+// both nil, because then users would need no notice.
 type change struct {
 	Place
 	name       string

@@ -108,7 +108,7 @@ func TestNoticesAddUpToTheMembers(t *testing.T) {
 	}
 }
 
-// A user who keeps up hears of everything that happened, in order.
+// A program that keeps up gets every notice, in order.
 func TestNoticesAreToldOneByOneWhileFewWait(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 14))
 	var member life

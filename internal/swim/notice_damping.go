@@ -38,7 +38,7 @@ const (
 	flapHoldMax = 20
 
 	// If many members die together, the reason is the network or this node, and their
-	// deaths are not counted. Many means: more than two, and more than one in flapShare
+	// deaths are not counted. That applies to more than two, and more than one in flapShare
 	// members, within flapTogether. If this node loses half of the members or more, even
 	// the first of these deaths does not count: see lostHalf.
 	flapTogether = 30 * time.Second
@@ -79,7 +79,7 @@ func (c *Core) lostHalf() bool {
 	return 2*dead >= c.table.live()+dead || c.hearing.deaf()
 }
 
-// excuse takes back the last death of every member that is dead now.
+// excuse takes back the penalty for the last death of every member that is dead now.
 func (c *Core) excuse() {
 	for _, f := range c.flaps {
 		if m := c.table.named(f.name); m != nil && m.node.State == Dead {

@@ -32,7 +32,7 @@ func TestPenaltyDecays(t *testing.T) {
 	}
 }
 
-// A node that is cut off sees everybody die. That is not held against them.
+// A node that is cut off sees all members die. They get no penalty.
 func TestMassDeathsAreNoFlapping(t *testing.T) {
 	s, now := loneCore(nil)
 	for i := range 40 {
@@ -49,8 +49,7 @@ func TestMassDeathsAreNoFlapping(t *testing.T) {
 	}
 }
 
-// One that dies again and again is not many that die together, however quickly
-// it does.
+// Repeated deaths of one member are no mass death, however quickly they follow.
 func TestOneThatFlapsQuicklyIsNoMassDeath(t *testing.T) {
 	s, now := loneCore(nil)
 	for range 5 {
@@ -62,7 +61,7 @@ func TestOneThatFlapsQuicklyIsNoMassDeath(t *testing.T) {
 	}
 }
 
-// Who dies among many is not charged with it, but is nobody to be shown either.
+// A held member that dies in a mass death gets no penalty, and its hold ends.
 func TestDeathAmongManyEndsAHold(t *testing.T) {
 	s, now := loneCore(nil)
 	b := s.table.insert(&Record{Node: Node{Name: "b"}}, 1, now, s.rng)
@@ -84,8 +83,7 @@ func TestDeathAmongManyEndsAHold(t *testing.T) {
 	}
 }
 
-// Names cost memory only up to a limit; who flaps least is forgotten first, and
-// who is held down never.
+// The number of penalties is bounded. The smallest is dropped first, and that of a held member never.
 func TestFlapsAreBounded(t *testing.T) {
 	s, now := loneCore(nil)
 	for range 3 {
@@ -103,7 +101,7 @@ func TestFlapsAreBounded(t *testing.T) {
 	}
 }
 
-// Without probing nobody would ask a second time.
+// Without probes, one lost ping would hide a newcomer for ever.
 func TestNewcomersAreNotConfirmedWithoutProbing(t *testing.T) {
 	for interval, hidden := range map[time.Duration]bool{0: false, time.Second: true} {
 		s, now := loneCore(func(p *Params) { p.ConfirmNewcomers, p.ProbeInterval = true, interval })
@@ -118,8 +116,8 @@ func TestNewcomersAreNotConfirmedWithoutProbing(t *testing.T) {
 	}
 }
 
-// With a FlapHold of zero in params, a negative one in Config, nothing is held against anybody, and whoever is held
-// down when it becomes so is shown, or forgiven when it dies.
+// With Params.FlapHold 0, which is a negative one in Config, no member gets a penalty. A member that is held
+// already is shown, or loses its penalty when it dies.
 func TestDampingCanBeSwitchedOff(t *testing.T) {
 	s, now := loneCore(nil)
 	for _, name := range []string{"back", "doubted", "dies"} {

@@ -47,11 +47,11 @@ type Params struct {
 
 	GossipInterval time.Duration // 0: gossip travels only with pings and acks
 	GossipNodes    int           // members in each round; 0: as with GossipInterval 0
-	GossipToDead   time.Duration // Config.GossipToTheDeadTime // how long dead members get gossip
+	GossipToDead   time.Duration // Config.GossipToTheDeadTime: how long dead members get gossip
 	RetransmitMult int
 	UserGossip     bool          // a Delegate may have broadcasts, so rounds are sent without news too
 	PacketRoom     int           // bytes of messages, each with its length prefix, that fit into one datagram
-	Reclaim        time.Duration // Config.DeadNodeReclaimTime // how long a dead member keeps its name for its old address
+	Reclaim        time.Duration // Config.DeadNodeReclaimTime: how long a dead member keeps its name for its old address
 
 	PushPullInterval time.Duration // 0: no periodic push/pull
 	PushPullNodes    int           // members in each round; 0 means 1

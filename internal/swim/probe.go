@@ -72,9 +72,8 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.standIn(now)
 }
 
-// probeHeard probes a random member that has answered somebody. It makes up for a probe of
-// one that has not, because invented members could otherwise keep this node so busy that
-// crashes are noticed minutes late.
+// probeHeard probes a random member that is heard. It follows each probe of an unheard member, because
+// invented members could otherwise use up the probes, and crashes would be noticed minutes late.
 func (c *Core) probeHeard(now time.Time) {
 	for _, m := range c.table.pick(1, c.rng, func(m *member) bool {
 		return m != c.self && !m.gone() && m.details().probe == nil && c.heard(now, m)
@@ -232,8 +231,8 @@ func (c *Core) probeTime(now time.Time) time.Duration {
 
 // pingAgainAfter returns how long after the first ping the second one is sent, in case
 // the first or its ack is lost: half of the ack timeout. If m may need that long to
-// answer, it returns the whole timeout, and there is no second ping. Nor does a suspect get one
-// that has never answered anybody. A node that receives no packets sends no second ping either.
+// answer, it returns the whole timeout, and there is no second ping. Nor does an unheard suspect get one. A
+// node that receives no packets sends no second ping either.
 func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) time.Duration {
 	noPackets := c.hearing.deaf() || c.hearing.streamsOnly() || c.probesInVain(now)
 	if m.node.State == Suspect && m.details().unheard || noPackets || c.congestion.slow(now) {
@@ -269,8 +268,8 @@ func (c *Core) pingAgain(now time.Time, p *probe) {
 
 // pingTarget sends one of the pings. To a suspect it carries the accusation.
 // Otherwise the first one carries gossip. The second one does not, because a member that
-// answers makes better use of that transmission. Nor do pings that ask newcomers whether
-// they are there: when many join at once, they would use up the news of each other.
+// answers makes better use of that transmission. Nor do pings to hidden or unheard newcomers: when many join
+// at once, these pings would use up the news about them.
 func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
 	m := p.member
 	switch {

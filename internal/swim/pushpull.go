@@ -123,8 +123,8 @@ func (o Origin) Trusted() bool { return o.asked }
 // can then hold. Otherwise growing the lists step by step would take a sixth of the time of
 // a merge, and leave as much garbage as the lists hold.
 func (c *Core) BeginMerge(from netip.Addr, asked bool, sample [][]byte, n int) (o Origin, members int) {
-	// Any member can get lost on purpose. So this node trusts a lost member's table like one from Join
-	// only while it is alone.
+	// A malicious member can go silent on purpose, so that this node looks for it. So this node trusts a lost
+	// member's table like one from Join only while it is alone.
 	o.host, o.asked = from, asked && (c.Alone() || !c.healsThrough(from))
 	o.first = c.table.len() == 1 && c.self != nil && n > 1
 	o.silent = o.first && o.asked && n > manyMembers && c.p.has(mechQuietJoin)

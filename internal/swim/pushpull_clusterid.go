@@ -147,8 +147,8 @@ func (ids ClusterIDs) extend(former ClusterIDs) ClusterIDs {
 // decide in the same way, so they agree after a few push/pulls, even when several nodes
 // join each other at the same moment.
 //
-// two says that two clusters of several members become one. Only nodes that exchange
-// the first tables see that.
+// The result says that two clusters of several members become one. Only the nodes that exchange the first
+// tables get true.
 func (c *Core) MergeClusterIDs(received []byte, entries int) (two bool) {
 	mine, theirs := c.cluster, receivedIDs(received)
 	if len(mine) == 0 || len(theirs) == 0 || entries == 0 {

@@ -44,7 +44,7 @@ func TestJoiningIsQuiet(t *testing.T) {
 	}
 }
 
-// Who is alone with the one whom it joins has nobody to leave the news to.
+// A node that joins a lone node gossips in full, because no third member spreads the news.
 func TestJoiningAnotherThatIsAloneIsNotQuiet(t *testing.T) {
 	s, now := loneCore(nil)
 	origin, _ := s.BeginMerge(netip.Addr{}, true, nil, 1)

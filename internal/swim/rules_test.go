@@ -47,13 +47,12 @@ func TestForgedPingsDoNotUseUpNews(t *testing.T) {
 	}
 }
 
-// pass lets so much time pass, in which nothing is heard, sent or connected.
+// pass lets time pass. The core receives nothing, and its effects are dropped.
 func pass(s *Core, now time.Time, d time.Duration) time.Time {
 	return watch(s, now, d, func(*Effects) {})
 }
 
-// H47: whoever pings in the name of a member that is gone, or has it pinged, does
-// not use up the gossip on an address where nobody listens.
+// H47: a ping in the name of a member that is gone, or a request to ping that member, uses up no gossip.
 func TestGossipIsNotWastedOnTheGone(t *testing.T) {
 	for _, gone := range []bool{false, true} {
 		s, now := loneCore(nil)
@@ -103,7 +102,7 @@ func TestRestartBelowItsOldIncarnation(t *testing.T) {
 	if reborn.incarnation != 151 || reborn.self.gone() {
 		t.Errorf("at incarnation %d after its old death, state %d", reborn.incarnation, reborn.self.node.State)
 	}
-	// R71: so does a goodbye from the life before.
+	// R71: the node also refutes the goodbye of its former process.
 	reborn.handleDead(now, &wire.Dead{Incarnation: 200, Node: []byte("me"), From: []byte("me")})
 	if reborn.incarnation != 201 || reborn.self.gone() {
 		t.Errorf("at incarnation %d after its old goodbye, state %d", reborn.incarnation, reborn.self.node.State)
@@ -142,8 +141,7 @@ func TestMembersThatCameAndWentLeaveNothingBehind(t *testing.T) {
 	}
 }
 
-// H23: nobody remembers a reaped name, so an old claim of life brings it back.
-// It is found out within one suspicion, like everyone who does not answer.
+// H23: an old alive message brings a reaped member back. The member is dead again after one suspicion.
 func TestStaleClaimOfLifeDoesNotLast(t *testing.T) {
 	s, now := loneCore(func(p *Params) { p.HealInterval, p.off = 0, mechDeafness })
 	s.handleAlive(now, testkit.Alive("ghost", 1, 2))
@@ -255,7 +253,7 @@ func TestPortsOfOldSpeakersAreTheirOwn(t *testing.T) {
 }
 
 // R68 (actor-ts#138), H49: forged names make the table grow slowly; members
-// learned of by push/pull are counted apart, so nobody real is kept out for long.
+// learned of by push/pull are counted apart, so no real member is kept out for long.
 func TestNewcomersByGossipAreBounded(t *testing.T) {
 	s, now := loneCore(nil)
 	var fx Effects
@@ -311,8 +309,8 @@ func TestNewcomersThatAnswerMakeRoom(t *testing.T) {
 	}
 }
 
-// One push/pull of a stranger must not fill the table for hours. Whoever joins this node is admitted
-// all the same, and a join of this node has no limit.
+// One push/pull of a stranger must not fill the table for hours. A node that joins this one is admitted all
+// the same, and a join of this node has no limit.
 func TestNewcomersByPushPullAreBounded(t *testing.T) {
 	s, now := loneCore(nil)
 	merge := func(asked bool, names string, n int) (came int) {
@@ -337,8 +335,7 @@ func TestNewcomersByPushPullAreBounded(t *testing.T) {
 	}
 }
 
-// R50 (ml#299): users get their share of packets however much there is to say
-// about members.
+// R50 (ml#299): user broadcasts get their share of packets, however much news about members waits.
 func TestUsersGetTheirShareOfGossip(t *testing.T) {
 	s, now := loneCore(func(p *Params) { p.UserGossip = true })
 	var fx Effects

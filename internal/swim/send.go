@@ -167,8 +167,8 @@ type answer struct {
 	newest uint64        // the newest news at that time
 }
 
-// answeredLast is above the transmit limit of any cluster with default settings. So whoever
-// pings in the names of many members in turn spreads the news among them.
+// answeredLast is above the transmit limit of any cluster with default settings. So forged pings in the names
+// of many members still spread the news among these members.
 const answeredLast = 32
 
 // mayTell reports whether an answer to m may carry gossip, and notes that it does. m may be

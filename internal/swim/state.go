@@ -440,7 +440,7 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string) {
 	case from == m.node.Name:
 		c.hearGoodbye(now, m, incarnation)
 	case now.Sub(m.history().lookedAt) < c.p.shortestAckTimeout():
-		// Nobody finds a member dead twice in that time, and each verdict costs the member a ping.
+		// No honest member declares m dead twice in that time, and each verdict costs the member a ping.
 	default:
 		c.endOldSuspicion(now, m, incarnation)
 		c.declaredDead(now, m, incarnation, from)

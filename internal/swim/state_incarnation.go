@@ -7,8 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// maxJump is how far an incarnation can be above the clock in seconds: 48 days. Members count
-// from 1, but one that counts in seconds is welcome too, and its clock may be wrong.
+// maxJump is how far an incarnation can be above the clock in seconds: 48 days. Most members count from 1, but
+// some count in seconds, and their clocks may be wrong.
 //
 // Without a limit, one forged packet could take a member to the highest incarnation, where it
 // can refute nothing for the rest of its life. The limit must not depend on the known
@@ -57,9 +57,9 @@ func (c *Core) accusable(now time.Time, m *member, incarnation uint32) bool {
 	return c.keyed(m) || c.reachable(now, incarnation, c.roomFor(m, refuteRoom))
 }
 
-// keepAccusable lowers an incarnation near the limit to one above the limit for accusations. It still
-// refutes each of them. Otherwise one forged alive message would hide a crash for refuteRoom seconds.
-// A signed record must stay as it is.
+// keepAccusable lowers an incarnation near the limit to one above the limit for accusations. That incarnation
+// still refutes every accusation. Otherwise one forged alive message would hide a crash for refuteRoom
+// seconds. A signed record must stay as it is.
 func (c *Core) keepAccusable(now time.Time, a *wire.Alive) {
 	if excess := refuteRoom - 1 - roomAbove(now, a.Incarnation); excess > 0 && !c.credentialOf(a.Vsn).signed {
 		a.Incarnation -= uint32(excess)

@@ -8,13 +8,12 @@ import (
 	"github.com/swimguard/memberlist/internal/deadline"
 )
 
-// Anybody who can send one packet can announce members at the address of a third party. So
-// a member of which others have told this node, or that has moved to another address, is unheard
-// at first: this node does not know whether anybody has ever had an answer from there. An
-// unheard member gets pings, because these are short, and nothing else: no gossip, no
-// helpers, no push/pull and no last look, and nobody looks for it when it is dead. A probe
-// still tries a stream before the first accusation, because a firewall may drop UDP. Three
-// things end this:
+// One forged packet can announce members at the address of a third party. So a member that this node knows
+// only from other members, or that has moved to another address, is unheard at first: as far as this node
+// knows, no member has had an answer from that address. An unheard member gets pings, because these are short,
+// and nothing else: no gossip, no helpers, no push/pull and no last look, and no search when it is dead. A
+// probe still tries a stream before the first accusation, because a firewall may drop UDP. A member becomes
+// heard in three ways:
 //
 //   - The member answers this node. When this node would send it gossip for the first time,
 //     it sends a ping instead, and the gossip as soon as the ack arrives. So a newcomer gets
@@ -25,14 +24,14 @@ import (
 //     have accused it if it did not answer them.
 //
 // A node that has just started counts all members as heard, because in a cluster that starts
-// all at once everybody is a newcomer. Some members from push/pulls count as heard too: see
+// all at once every member is a newcomer. Some members from push/pulls count as heard too: see
 // vouchedFor.
 
 // heardAfter is the number of rounds of probes after which a member counts as heard, and of
 // probe intervals after which a node has no longer just started.
 const heardAfter = 10
 
-// heard reports whether m has answered somebody, as far as this node can tell.
+// heard reports whether m has answered a member, as far as this node can tell.
 func (c *Core) heard(now time.Time, m *member) bool {
 	if m.extra == nil || !m.extra.unheard {
 		return true
@@ -86,13 +85,13 @@ func (c *Core) vouchedFor(now time.Time, n *Record) bool {
 // announced them. A stranger can invent any number on its own host. Further ones have to answer.
 const maxTrusted = 16
 
-// takesOnTrust reports whether the word of its own host is enough for a member, and counts it. It
-// is never enough for the name of a lost member, because the search for that one would end.
+// takesOnTrust reports whether a member counts as heard because its own host has announced it, and counts that
+// member. It returns false for the name of a lost member, because the search for that member would end.
 func (c *Core) takesOnTrust(now time.Time, name string) bool {
 	return c.lostNamed(name) == nil && c.trusted.admit(now, maxTrusted)
 }
 
-// setUnheard notes whether m still has to answer somebody.
+// setUnheard marks m as unheard or as heard.
 func (c *Core) setUnheard(m *member, unheard bool) {
 	if m.details().unheard == unheard {
 		return

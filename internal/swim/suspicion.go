@@ -73,7 +73,7 @@ func (p *Params) SuspicionTimes(n int) (k int, shortest, longest time.Duration) 
 	return k, shortest, time.Duration(p.SuspicionMaxMult) * shortest
 }
 
-// shortestSuspicion returns the shortest timeout of SuspicionTimes. It is also the measure for deafness and for pauses.
+// shortestSuspicion returns the shortest timeout of SuspicionTimes. The rules for deafness and for pauses use it too.
 func (c *Core) shortestSuspicion() time.Duration {
 	_, shortest, _ := c.p.SuspicionTimes(c.table.len())
 	return shortest
@@ -109,8 +109,8 @@ func (p *Params) ConfirmedSuspicion(n int) time.Duration {
 
 // cappedSize is the number of members above which a confirmed suspicion stops growing. SWIM
 // lets it grow because news needs more intervals in a larger cluster, but here a refutation is
-// everywhere within a fraction of one. What does grow is the number of members that could be
-// accused wrongly. So each factor of ten takes one more confirmation.
+// everywhere within a fraction of an interval. But a larger cluster has more members that could be accused
+// wrongly. So each factor of ten takes one more confirmation.
 const cappedSize = 100
 
 // strained reports whether refutations may be late: more than one member in a hundred is

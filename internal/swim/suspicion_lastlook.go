@@ -29,8 +29,8 @@ type lastLook struct {
 	look
 }
 
-// maxSpared is how often an answer can put off the end of one suspicion. A member that
-// answers this often and still does not refute receives too little, as its accusers say.
+// maxSpared is how often an answer can put off the end of one suspicion. A member that answers maxSpared times
+// without a refutation loses too many packets to stay a member.
 const maxSpared = 3
 
 // mayLook reports whether a last look can still spare the suspect.

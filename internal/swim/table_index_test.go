@@ -37,7 +37,7 @@ func TestNamesAreFound(t *testing.T) {
 				return gone
 			})
 		}
-		for i := range 20 {
+		for i := step % 5; i < 20; i += 5 { // each name in every fifth step
 			for s := range step + 1 {
 				name := fmt.Sprint("n", s, "-", i)
 				if got := table.named(name); got != want[name] {

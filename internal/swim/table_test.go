@@ -38,7 +38,7 @@ func (t *memberTable) become(m *member, s State) {
 }
 
 // TestPickNeverFindsTooFew is R21: small clusters found fewer helpers than
-// they had. Every size, every fan-out, every number of the excluded.
+// they had. The test tries every size, fan-out and number of ineligible members.
 func TestPickNeverFindsTooFew(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for n := 1; n <= 40; n++ {
@@ -66,7 +66,7 @@ func TestPickNeverFindsTooFew(t *testing.T) {
 }
 
 // TestPickIsFair draws 3 of 12 (by one pass) and 3 of 60 (by random draws)
-// often, and wants everybody about equally often: four standard deviations.
+// often, and expects each member equally often, within four standard deviations.
 func TestPickIsFair(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 2))
 	for _, n := range []int{12, 60} {
@@ -115,8 +115,8 @@ func TestRemoveKeepsTheRound(t *testing.T) {
 	}
 }
 
-// TestByRankIsInOrder compares the order of ranks, which is kept up lazily, with
-// one made from nothing, while members come and go.
+// TestByRankIsInOrder compares the order of ranks, which is kept up lazily, with a freshly sorted one, while
+// members come and go.
 func TestByRankIsInOrder(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 5))
 	table := tableOf(0, rng)
@@ -190,8 +190,7 @@ func TestVsnIsTheVersionFields(t *testing.T) {
 	}
 }
 
-// TestMemberIsSmall: one field more, and every member of every table takes 16
-// bytes more.
+// With one more field, each member of each table would take 16 bytes more.
 func TestMemberIsSmall(t *testing.T) {
 	if got := unsafe.Sizeof(member{}); got > 48 {
 		t.Errorf("a member takes %d bytes", got)
@@ -204,8 +203,7 @@ func TestMemberIsSmall(t *testing.T) {
 	}
 }
 
-// TestRareIsNotKept: what few members have must not stay when they have it no
-// longer, since in time each member is probed.
+// A member frees its details when they are empty, because in time each member is probed.
 func TestRareIsNotKept(t *testing.T) {
 	m := new(member)
 	m.editDetails(func(r *details) { r.probe = new(probe) })

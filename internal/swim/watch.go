@@ -57,7 +57,7 @@ type WatchChange struct {
 	Event WatchEvent
 }
 
-// Watch judges the answers of one heartbeat.
+// Watch decides from the answers to one heartbeat whether the member is up.
 type Watch struct {
 	p          WatchParams
 	deviations float64 // at which p.Phi is reached
@@ -217,8 +217,8 @@ func (c *Core) watchedGone(now time.Time, m *member) {
 	}
 }
 
-// maybeProbeWatched probes a silent member, at most once in a ProbeInterval. In a large
-// cluster chance decides, because all members may be watching.
+// maybeProbeWatched probes a silent member, at most once in a ProbeInterval. In a large cluster only some
+// watchers probe, chosen at random, because all members may be watching.
 func (c *Core) maybeProbeWatched(now time.Time, h *heartbeat) {
 	if c.p.ProbeInterval <= 0 || c.leaving || now.Sub(h.probed) < c.p.ProbeInterval {
 		return
