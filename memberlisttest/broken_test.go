@@ -136,6 +136,11 @@ func TestTransportFindsFaults(t *testing.T) {
 		{"does not name the sender", fault{
 			receive: func(_ *brokenTransport, p *memberlist.Packet) { p.From = nil },
 		}, "Source", "Packet.From is nil"},
+		{"names the sender by the path of a socket", fault{
+			receive: func(_ *brokenTransport, p *memberlist.Packet) {
+				p.From = &net.UnixAddr{Name: "/run/10.0.0.1:7946.sock"}
+			},
+		}, "Source", "not host:port"},
 		{"sets no time", fault{
 			receive: func(_ *brokenTransport, p *memberlist.Packet) { p.Timestamp = time.Time{} },
 		}, "Source", "Packet.Timestamp"},
@@ -162,6 +167,12 @@ func TestTransportFindsFaults(t *testing.T) {
 				return t.MockTransport.WriteToAddress(b, a)
 			},
 		}, "OtherPeers", "while one peer is gone and another does not read"},
+		{"never returns from a write", fault{
+			write: func(t *brokenTransport, _ []byte, _ memberlist.Address) (time.Time, error) {
+				<-t.stop
+				return time.Now(), nil
+			},
+		}, "Packets", "no write has returned"},
 		{"loses the end of streams", fault{
 			stream: func(c net.Conn) net.Conn { return shortStream{c} },
 		}, "Streams", "wrote 300000 bytes and closed the stream, and 299999 arrived"},

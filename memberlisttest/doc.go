@@ -49,6 +49,9 @@
 //   - [Network.Cut] and [Network.Partition] stop the traffic between nodes, and
 //     [Network.Heal] lets it pass again.
 //   - [Network.Pause] and [Network.Resume] suspend a node.
+//   - [Transport.Shutdown] is a killed process, and Network.Partition a host that loses
+//     power. Set Config.Wires to 2 on all members, the default with real sockets: otherwise
+//     the others need seconds to notice a killed process.
 //   - [Events] records who joined, left and failed. [Network.Stats] counts packets.
 //
 // [TestTransport] is for programs with a memberlist.Transport of their own. It checks that

@@ -5,83 +5,11 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
-
-// startNode runs a member on the network until the end of the test.
-func startNode(t *testing.T, network *memberlisttest.Network, name string) (*memberlist.Memberlist, *memberlisttest.Events) {
-	t.Helper()
-	events := new(memberlisttest.Events)
-	conf := memberlist.DefaultLANConfig()
-	conf.Name = name
-	conf.Transport = network.Transport(name)
-	conf.Events = events
-	conf.Logger = log.New(t.Output(), name+" ", 0)
-	m, err := memberlist.Create(conf)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { m.Shutdown() })
-	return m, events
-}
-
-func TestPartitionAndHealInACluster(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := memberlisttest.New(memberlisttest.Options{
-			Seed:   1,
-			Faults: memberlisttest.Faults{Latency: time.Millisecond, Jitter: time.Millisecond},
-		})
-		t.Cleanup(network.Close)
-
-		start := time.Now()
-		names := []string{"a", "b", "c", "d", "e"}
-		members := make(map[string]*memberlist.Memberlist)
-		events := make(map[string]*memberlisttest.Events)
-		for _, name := range names {
-			members[name], events[name] = startNode(t, network, name)
-			if _, err := members[name].Join([]string{members["a"].LocalNode().Address()}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		sees := func(name string, want int) {
-			t.Helper()
-			if got := members[name].NumMembers(); got != want {
-				t.Errorf("after %v, %s sees %d members, want %d", time.Since(start), name, got, want)
-			}
-		}
-
-		time.Sleep(5 * time.Second)
-		synctest.Wait()
-		for _, name := range names {
-			sees(name, 5)
-		}
-
-		// A minute is longer than any suspicion in a cluster of this size.
-		network.Partition([]string{"a", "b", "c"}, []string{"d", "e"})
-		time.Sleep(time.Minute)
-		synctest.Wait()
-		sees("a", 3)
-		sees("d", 2)
-
-		// Each side looks for its lost members, at the latest after one and a half
-		// HealIntervals, which is 45 seconds.
-		network.Heal()
-		time.Sleep(3 * time.Minute)
-		synctest.Wait()
-		for _, name := range names {
-			sees(name, 5)
-		}
-		want := "[join d fail d join d]"
-		if got := fmt.Sprint(events["a"].About("d")); got != want {
-			t.Errorf("a was told %v about d, want %v", got, want)
-		}
-	})
-}
 
 // Without testing/synctest the network runs in real time.
 func Example() {

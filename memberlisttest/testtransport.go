@@ -60,7 +60,7 @@ type transportCheck struct {
 
 var transportChecks = []transportCheck{
 	{"Address", `FinalAdvertiseAddr must return an IP address and a port at which other members reach this transport, and the
-same ones if it is asked for them. All members send their packets there. Without it nobody can join.`, (*transportRun).address},
+same ones if it gets them as arguments. All members send their packets there. Without this address no node can join.`, (*transportRun).address},
 
 	{"Packets", `Each packet of up to 1400 bytes must arrive as it was written, or not at all, and most must arrive. A member whose
 packets are cut, joined, changed or lost does not answer pings, and is declared dead.`, (*transportRun).wholePackets},
@@ -83,13 +83,13 @@ acks of all others, and they suspect it.`, (*transportRun).otherPeers},
 their tables over streams when they join. Without them Join and SendReliable fail.`, (*transportRun).streams},
 
 	{"Deadlines", `SetDeadline of a stream must end reads and writes that wait. A peer that stops in the middle of a stream would
-otherwise keep a goroutine and a place for it for ever, until no other member can join.`, (*transportRun).deadlines},
+otherwise hold a goroutine and one of the limited places for streams for ever. When all places are held, no node can join.`, (*transportRun).deadlines},
 
 	{"Close", `Close of a stream must end a Read that waits, at both ends. The library closes a stream to give up, for example when
 the context of JoinContext ends. Otherwise the caller waits on.`, (*transportRun).closing},
 
-	{"DialTimeout", `Dialing must end when its timeout is over, or soon after, also if the peer is gone or does not accept. Join tries
-one address after the other, and would hang at the first that does not answer.`, (*transportRun).dialTimeout},
+	{"DialTimeout", `Dialing must end when its timeout is over, or soon after, also if the peer is gone or does not accept. Join waits
+for all its addresses, and would hang at one that does not answer.`, (*transportRun).dialTimeout},
 
 	{"Shutdown", `Shutdown must return while packets arrive and are written, and nothing may arrive afterwards. Writing during and
 after Shutdown may fail, but must return and not panic. Otherwise Memberlist.Shutdown hangs, or the program crashes.`, (*transportRun).shutdown},
@@ -120,7 +120,7 @@ type peer struct {
 	port int
 	addr memberlist.Address
 	down bool
-	sent map[string]bool // packets to it
+	sent map[string]bool // the packets that were written to this peer
 }
 
 const (
@@ -155,7 +155,7 @@ func (r *transportRun) pair() (a, b *peer, err error) {
 	return a, b, err
 }
 
-// stop shuts down what still runs, and does not wait for ever.
+// stop shuts down the transports that still run. It gives up on each after r.patience.
 func (r *transportRun) stop() {
 	for _, p := range r.peers {
 		if !p.down {
@@ -241,7 +241,7 @@ func payload(size int) []byte {
 func (r *transportRun) deliver(from, to *peer, b []byte) (*memberlist.Packet, error) {
 	const tries = 50
 	to.sent[string(b)] = true
-	var written error
+	written := errors.New("no write has returned")
 	for range tries {
 		writing := r.async(func() error { return from.write(to, bytes.Clone(b)) })
 		for again := time.After(r.patience / tries); again != nil; {
@@ -263,7 +263,7 @@ func (r *transportRun) deliver(from, to *peer, b []byte) (*memberlist.Packet, er
 			}
 		}
 	}
-	return nil, fmt.Errorf("%d packets of %d bytes were written, and none arrived within %v (last error of the write: %v)", tries, len(b), r.patience, written)
+	return nil, fmt.Errorf("%d packets of %d bytes were written, and none arrived within %v (result of the last write: %v)", tries, len(b), r.patience, written)
 }
 
 func (r *transportRun) address() error {
@@ -307,8 +307,9 @@ func (r *transportRun) source() error {
 	if p.From == nil {
 		return errors.New("Packet.From is nil")
 	}
-	if _, _, err := net.SplitHostPort(p.From.String()); err != nil && p.From.String() != "pipe" {
-		return fmt.Errorf("Packet.From: %w", err)
+	_, port, _ := net.SplitHostPort(p.From.String())
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil && p.From.String() != "pipe" {
+		return fmt.Errorf("Packet.From is %q, which is not host:port", p.From)
 	}
 	if now := time.Now(); p.Timestamp.Before(began) || p.Timestamp.After(now) {
 		return fmt.Errorf("Packet.Timestamp is %v, and the packet was sent after %v and received before %v", p.Timestamp, began, now)
@@ -420,7 +421,7 @@ func (r *transportRun) otherPeers() error {
 	var enough atomic.Bool
 	defer enough.Store(true)
 	for _, to := range []*peer{gone, stuck} {
-		r.async(func() error { // as long as the transport takes it
+		r.async(func() error { // writes until the check ends
 			for range 2000 {
 				if a.write(to, make([]byte, packetSize)); enough.Load() {
 					break
@@ -691,7 +692,7 @@ func (r *transportRun) cluster() error {
 			}
 		}
 	}
-	// all waits until the first members see as many as they are.
+	// all waits until each of the first n members sees n members.
 	all := func(n int) error {
 		for end := time.Now().Add(3 * r.patience); ; time.Sleep(10 * time.Millisecond) {
 			agree := true

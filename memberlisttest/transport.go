@@ -135,10 +135,11 @@ func (t *Transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 // the same channel, holds 128 streams and is never closed.
 func (t *Transport) StreamCh() <-chan net.Conn { return t.streams }
 
-// Shutdown disconnects the node. Its open streams are closed. Packets to it are dropped,
-// even those that are under way, and dialing it is refused. To test a crash in which the
-// node just falls silent, call [Network.Partition] first. Shutdown never blocks, may be
-// called more than once and always returns nil. The Shutdown of a Memberlist calls it.
+// Shutdown disconnects the node, as if its process were killed. Its open streams are closed.
+// Packets to it are dropped, even those that are under way, and dialing it is refused. To
+// test a crash in which the node just falls silent, call [Network.Partition] first. Shutdown
+// never blocks, may be called more than once and always returns nil. The Shutdown of a
+// Memberlist calls it.
 func (t *Transport) Shutdown() error {
 	t.network.mu.Lock()
 	defer t.network.mu.Unlock()

@@ -70,3 +70,35 @@ func TestPartitionAndHealWithinMilliseconds(t *testing.T) {
 		}
 	})
 }
+
+// The package documentation says how to test a killed process.
+func TestKilledProcessIsNoticedAtOnceWithWires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memberlisttest.New(memberlisttest.Options{})
+		t.Cleanup(network.Close)
+		var list *memberlist.Memberlist
+		transports := map[string]*memberlisttest.Transport{}
+		for _, name := range []string{"a", "b", "c", "d"} {
+			transports[name] = network.Transport(name)
+			conf := memberlist.DefaultLANConfig()
+			conf.Name, conf.Transport, conf.Wires = name, transports[name], 2
+			conf.Logger = log.New(t.Output(), name+" ", 0)
+			m, err := memberlist.Create(conf)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { m.Shutdown() })
+			if _, err := m.Join([]string{transports["a"].Addr()}); err != nil {
+				t.Fatal(err)
+			}
+			list = m
+		}
+		time.Sleep(time.Minute)
+		before := list.NumMembers()
+		transports["b"].Shutdown()
+		time.Sleep(time.Second)
+		if after := list.NumMembers(); before != 4 || after != 3 {
+			t.Errorf("d sees %d members before the kill and %d a second later, want 4 and 3", before, after)
+		}
+	})
+}
