@@ -259,14 +259,14 @@ func TestReadmeProgram(t *testing.T) {
 	address := firstSays("to add a member, run this again with ")
 	second, secondSays := launch(t, binary, address)
 	name := fmt.Sprint("member-", second.Process.Pid)
-	firstSays("joined:  " + name)
-	secondSays("joined:  member-" + fmt.Sprint(first.Process.Pid))
+	firstSays("join " + name)
+	secondSays("join member-" + fmt.Sprint(first.Process.Pid))
 	for _, p := range []*exec.Cmd{second, first} {
 		if err := p.Process.Signal(os.Interrupt); err != nil {
 			t.Fatal(err)
 		}
 		if p == second {
-			firstSays("left:    " + name)
+			firstSays("leave " + name)
 		}
 		if err := p.Wait(); err != nil {
 			t.Errorf("after Ctrl-C: %v", err)
