@@ -414,6 +414,9 @@ type ConfigAdditions struct {
 	// Transport only if a fault of its streams does not stop its packets too. A negative
 	// value means none, as do DisableTcpPings and ProbeInterval 0. Values above 4 count as 4. Read
 	// at Create.
+	//
+	// A node with no wires, no Identity and SealCompatible announces itself as v0.7.0 does. The
+	// other members then also send it the longer gossip of v0.7.0.
 	Wires int
 
 	// RestartTolerance is how long a process that ended without Leave or Shutdown has to come back,

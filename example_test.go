@@ -27,7 +27,6 @@ func exampleConfig(name string) *memberlist.Config {
 	conf.Name = name
 	conf.BindAddr = "127.0.0.1"
 	conf.BindPort = 0
-	conf.AdvertisePort = 0
 	conf.LogOutput = io.Discard
 	return conf
 }
@@ -280,11 +279,11 @@ type mailbox struct {
 	memberlist.NopDelegate
 	list     atomic.Pointer[memberlist.Memberlist]
 	queue    memberlist.TransmitLimitedQueue
-	seen     sync.Map // the messages that were here before
+	seen     sync.Map // the messages that were here before; a real program forgets old ones
 	received chan string
 }
 
-// members is NumNodes of the queue. Create calls GetBroadcasts before it returns the list.
+// members is NumNodes of the queue. GetBroadcasts may be called before Create returns the list.
 func (m *mailbox) members() int {
 	if list := m.list.Load(); list != nil {
 		return list.NumMembers()
@@ -296,6 +295,9 @@ func (m *mailbox) members() int {
 func (m *mailbox) say(text string) {
 	if _, again := m.seen.LoadOrStore(text, true); !again {
 		m.queue.QueueBroadcast(note(text))
+		if list := m.list.Load(); list != nil {
+			list.GossipSoon() // otherwise the message waits for the next GossipInterval
+		}
 		m.received <- text
 	}
 }
@@ -430,7 +432,7 @@ func ExampleKeyFile() {
 			if err != nil {
 				log.Fatal(err)
 			}
-			if safe(r) {
+			if safe(r) && len(r.Lost) == 0 { // a failed member may come back with its old keys
 				fmt.Println(what)
 				return
 			}
@@ -471,6 +473,7 @@ func ExampleTransport() {
 	transport := &countingTransport{NetTransport: sockets}
 	conf := exampleConfig("counted")
 	conf.Transport = transport
+	conf.Wires = 2 // to notice killed processes at once; the default only for a bare NetTransport
 	counted := start(conf)
 	defer counted.Shutdown()
 

@@ -25,6 +25,9 @@ const joinParallel = 8
 // with each, and returns how many exchanges succeeded. The error is nil if at least one did, or if
 // the list is empty; otherwise it is a *JoinError with all the reasons.
 //
+// After a *JoinError the node goes on trying the addresses in the background (see
+// Config.HealInterval). So a program need not end because its seeds have not started yet.
+//
 // An address is `[name/]host[:port]`, with IPv6 addresses in brackets if a
 // port follows. A host name stands for all its addresses, each of which counts.
 // Without a port Config.BindPort is used. The name goes to the transport only.

@@ -28,7 +28,12 @@ type Packet struct {
 // Transport carries packets and streams between members. Packets may be lost,
 // duplicated and reordered, but must arrive whole; streams are reliable, like
 // TCP. Set Config.Transport to replace the NetTransport that Create otherwise
-// makes. Addresses are "host:port", as in Node.Address.
+// makes. Set Config.Wires too, if its comment allows that: without wires a killed
+// process is noticed only after seconds. That holds for a type that wraps a NetTransport too.
+//
+// Members announce an IP address and a port, and the library passes them as "host:port". A
+// transport with other addresses, such as paths of Unix sockets, makes up an IP address and
+// a port for each node, and translates in both directions, also in Packet.From.
 //
 // What an implementation may rely on:
 //
@@ -52,7 +57,8 @@ type Packet struct {
 //   - Writing may block, for example to set up a connection: no destination waits for
 //     another, and pings and acks do not wait for gossip. But it should take less than half of
 //     Config.ProbeTimeout, because a late ack makes others suspect this node. Drop a packet
-//     that cannot leave by then, and return an error.
+//     that cannot leave by then, and return an error. A write that waits for one destination
+//     must not hold up writes to others, for example by a shared lock or socket buffer.
 //   - If a ping cannot be written, this node does not wait for the ack, but asks other
 //     members at once to ping the recipient. Return nil if the packet has left this host
 //     and is only likely to be lost.
