@@ -62,6 +62,9 @@ const (
 	maxFirstSymbols = 100
 
 	maxMores = 2
+
+	// maxShownRecords is how many records settleDifference sends in a second. The other node chooses their bytes.
+	maxShownRecords = 4
 )
 
 // symbolShare returns how many symbols a listener sends on one stream at most, if its view has that many members.
@@ -211,7 +214,8 @@ func (c *Core) settleDifference(now time.Time, r *wire.NodeState) bool {
 	// the other node's record, and the other node does the reverse. The member refutes the one that is wrong.
 	if n := m.node; m != c.self && n.State == Alive && r.Incarnation == m.incarnation && len(r.Meta) <= MaxMeta &&
 		addrPort(r.Addr, c.portOf(r.Port)) == m.node.addr() &&
-		(!slices.Equal(r.Meta, n.Meta) || !slices.Equal(r.Vsn[:versionsLen], n.vsn())) && c.mayAsk(now, m) {
+		(!slices.Equal(r.Meta, n.Meta) || !slices.Equal(r.Vsn[:versionsLen], n.vsn())) &&
+		c.heard(now, m) && c.recordsShown.Take(now, time.Second/maxShownRecords, time.Second-1) {
 		a := r.Alive()
 		a.Vsn = a.Vsn[:versionsLen]
 		c.sendTo(m, a.Append(c.fx.buf))

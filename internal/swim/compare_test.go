@@ -280,6 +280,22 @@ func TestTwoRecordsWithOneIncarnationGoToTheMember(t *testing.T) {
 	})
 }
 
+// A compressed stream holds thousands of such records, and the forger chooses their bytes.
+func TestComparisonReflectsFewRecords(t *testing.T) {
+	for name, want := range map[string]int{"m5": maxShownRecords, "m300": 0} { // m300 is unheard, so it may be a third party
+		v := newViewer(0, 300)
+		v.now = v.now.Add(time.Minute)
+		v.hear(memberNumber(300, 1, ""))
+		v.effects()
+		forged := Entry{v.table.named(name).node, 1}.Wire(new(Versions))
+		forged.Meta = make([]byte, MaxMeta)
+		v.Merge(v.now, Origin{}.Partial(), slices.Repeat([]wire.NodeState{forged}, 2*maxQuestions))
+		if sent := len(v.effects().Datagrams); sent != want {
+			t.Errorf("%s gets %d packets, want %d", name, sent, want)
+		}
+	}
+}
+
 func TestComparisonBringsBackLostFlags(t *testing.T) {
 	bothWays(t, func(t *testing.T, a, b *viewer, talk func()) {
 		for i, flag := range []byte{flagSeal2, flagWires, flagShort} {

@@ -113,13 +113,14 @@ type Core struct {
 	answered   answered          // the members that have got gossip with an answer lately
 
 	// Push/pull and other streams.
-	dials       map[DialID]*pendingDial
-	lastDial    DialID
-	rounds      rounds
-	graves      map[uint32]grave // by member.rank
-	tablesSent  rate.Limiter     // to newcomers that could be referred
-	pushPulls   int              // periodic push/pulls in progress
-	syncedAgain bool             // the exchange that follows a join has been scheduled
+	dials        map[DialID]*pendingDial
+	lastDial     DialID
+	rounds       rounds
+	graves       map[uint32]grave // by member.rank
+	tablesSent   rate.Limiter     // to newcomers that could be referred
+	recordsShown rate.Limiter     // see settleDifference
+	pushPulls    int              // periodic push/pulls in progress
+	syncedAgain  bool             // the exchange that follows a join has been scheduled
 
 	// Members that failed, and how to tell them from those of other clusters.
 	heal    healer
