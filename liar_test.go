@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -196,4 +198,47 @@ func TestUnsignedStartIsNotBelieved(t *testing.T) {
 			t.Errorf("the metadata is %q", find(m, "new").Meta)
 		}
 	})
+}
+
+// shutOut forges a packet in the session of from, so that at refuses its packets for 30 s.
+func shutOut(from, at *Memberlist) {
+	var cipher seal.Cipher
+	key := from.config.Keyring.primary()
+	h := from.beginSeal(&cipher, key, new(seal.Scope))
+	h[seal.HeaderLen-4] += 0x40 // the sequence number
+	cipher.Reset(&key.Key, &h, new(seal.Scope))
+	at.receive(packetOf(cipher.Seal(h[:], []byte{byte(wire.TypeUser)})))
+}
+
+// After a flood of signatures only an inquiry brings a refutation, and forged sessions stop inquiries.
+func TestForgedSessionsAndAFloodOfSignaturesBuryNobody(t *testing.T) {
+	for name, lie := range map[string]swim.Message{
+		"accusation": {Type: wire.TypeSuspect, Suspect: wire.Suspect{Node: []byte("b"), From: []byte("liar")}},
+		"verdict":    {Type: wire.TypeDead, Dead: wire.Dead{Node: []byte("b"), From: []byte("liar")}},
+		"goodbye":    {Type: wire.TypeDead, Dead: wire.Dead{Node: []byte("b"), From: []byte("b")}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var user userDelegate
+				a, b := pair(t, func(i int, c *Config) {
+					required(c)
+					c.Identity, c.Events = &Identity{Key: ownKey(byte(1 + i))}, &user
+					c.DisableTcpPings, c.PushPullInterval = true, 1000*time.Hour
+				})
+				time.Sleep(time.Minute)
+				user.take()
+				shutOut(a, b)
+				shutOut(b, a)
+				a.identity.mu.Lock()
+				a.identity.gossip.Take(time.Now(), time.Hour, 0) // as a flood does
+				a.identity.mu.Unlock()
+				lie.Suspect.Incarnation, lie.Dead.Incarnation = a.incarnationOf("b"), a.incarnationOf("b")
+				a.feed(&lie)
+				time.Sleep(25 * time.Second)
+				if events := user.take(); len(events) > 0 {
+					t.Errorf("events: %v", events)
+				}
+			})
+		})
+	}
 }

@@ -119,9 +119,6 @@ func (r *packetReader) useDoubtful(body []byte) (sender swim.Endpoint) {
 
 // dispatchDoubtful is dispatch for one message of a packet that may be a recording.
 func (r *packetReader) dispatchDoubtful(kind wire.Type, body []byte) {
-	if kind == wire.TypeDead {
-		r.pings = packetPings // answer no further ping: its ack would say that this node has used the dead message
-	}
 	if r.isTimeless(kind, body) {
 		r.addToBatch(kind, body) // cannot fail: isTimeless has decoded it
 	}

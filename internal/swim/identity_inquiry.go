@@ -67,8 +67,9 @@ func (c *Core) inquiryDue(now time.Time, q *inquiry) {
 	}
 	q.pings--
 	c.timers.Set(now, &q.timer, now.Add(c.p.ProbeTimeout))
-	// A suspect that is heard gets pings anyway. Without this one, a flood could hide its refutation.
-	if (m.node.State != Suspect || !c.heard(now, m)) && !c.mayAsk(now, m) {
+	// A suspect that is not invented is always asked, because a flood could hide its refutation otherwise.
+	exists := c.heard(now, m) || c.credentialOf(m.foreignVersions()).until > 0
+	if (m.node.State != Suspect || !exists) && !c.mayAsk(now, m) {
 		return
 	}
 	if c.awaited[q.seq] != any(q) {

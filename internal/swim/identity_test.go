@@ -293,3 +293,24 @@ func (k *keyedCore) checkSignature(a *wire.Alive) {
 		k.t.Fatalf("sends %+v with a wrong signature", a)
 	}
 }
+
+// A liar has used up the checks of signatures, and the questions to unheard members. Without a certificate the
+// suspect may be invented, at the address of a third party.
+func TestCertifiedNewcomerIsAskedForItsRefutation(t *testing.T) {
+	for _, certified := range []bool{true, false} {
+		v, a := newViewer(0, 10), memberNumber(10, 1, "")
+		v.now, v.p.Identity = v.now.Add(time.Minute), IdentityPolicy{On: true, Authority: certified, Require: true}
+		part := func(n int) []byte { return slices.Repeat([]byte{0xff}, n) }
+		a.Vsn = wire.Credential{Key: part(wire.KeyLen), Signature: part(wire.SignatureLen), Certificate: part(wire.CertificateLen)}.Into(a.Vsn)
+		v.hear(a)
+		for range maxUnheardQuestions {
+			v.mayAsk(v.now, v.table.named("m1"))
+		}
+		v.handleSuspect(v.now, &wire.Suspect{Incarnation: 1, Node: a.Node, From: []byte("liar")})
+		v.effects()
+		a.Incarnation, a.Vsn = 2, wire.WithoutSignature(a.Vsn)
+		if v.hear(a); len(v.effects().Datagrams) == 1 != certified {
+			t.Errorf("certified %v: asked %v", certified, !certified)
+		}
+	}
+}
