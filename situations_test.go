@@ -190,7 +190,7 @@ func (l *hourLog) Write(b []byte) (int, error) {
 }
 
 // passing matches what differs from run to run: times, ports and numbers of members.
-var passing = regexp.MustCompile(`\d+(m\d+)?(\.\d+)?m?s\b|:\d{5}\b|\(\d peer`)
+var passing = regexp.MustCompile(`\b\d+(\.\d+)?(ms|[smh])(\d+[sm])?\b|:\d{5}\b|\(\d peer`)
 
 func kind(line string) string { return passing.ReplaceAllString(line[len("15:04:05 "):], "#") }
 
