@@ -189,6 +189,7 @@ func TestLostLiarGetsFewChecks(t *testing.T) {
 		lost.Shutdown()
 		c.settle(time.Second)
 		c.untilGone(time.Minute, lost.name)
+		c.settle(5 * time.Second) // or the stream of a last probe would take the first answer
 		transport, _ := c.network.TransportAt(lost.name, netip.MustParseAddrPort(lost.LocalNode().Address()))
 		l := &listener{Transport: transport, hear: func(l *listener, in *swim.Message) {
 			if seeker := c.members[0].LocalNode(); string(in.Ping.SourceNode) == seeker.Name {
