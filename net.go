@@ -231,7 +231,7 @@ var (
 	errNoType       = errors.New("missing type byte")
 	errTooDeep      = errors.New("messages are nested too deep")
 	errTooMany      = errors.New("too many messages in one packet")
-	errTooManyPings = errors.New("too many pings in one packet")
+	errTooManyPings = errors.New("too many pings, offers and requests in one packet")
 )
 
 // dispatch handles one message and the messages in it.
