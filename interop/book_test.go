@@ -46,7 +46,7 @@ func (b *book) NotifyMsg(msg []byte) {
 	defer b.mu.Unlock()
 	text := string(msg)
 	b.msgs[text]++
-	// What is gossiped spreads like gossip.
+	// A node passes each new broadcast on.
 	if strings.HasPrefix(text, "gossip") && b.msgs[text] == 1 && !slices.Contains(b.gossip, text) {
 		b.gossip = append(b.gossip, text)
 	}

@@ -167,7 +167,7 @@ func checkPushPull(c *cluster) {
 	}
 }
 
-// relayed chooses who probes, whom it cannot reach, and what to cut so that
+// relayed chooses a prober, its target, and the links to cut so that
 // only nodes of the other kind can relay.
 func relayed(c *cluster, prober kind) (p, target node, relays []node) {
 	mine, others := c.of(prober), c.of(prober.other())
@@ -235,8 +235,8 @@ func checkRefute(c *cluster) {
 			return accused.name() + " is not suspected"
 		})
 		c.medium.heal()
-		// Whoever is not refuted is declared dead by then. (There may be no word
-		// about it: ours refute in advance when they hear nobody.)
+		// A suspect that has not refuted is declared dead by then. (There may be no word
+		// about it: our nodes refute in advance when they receive nothing.)
 		c.wait(c.pace.lasts(len(c.nodes)))
 		// The incumbent, cut off, buries others, and says so afterwards.
 		meant := func(name string) bool { return accused.kind() == ours || name == accused.name() }

@@ -138,7 +138,7 @@ func (c *cluster) unharmed(n node, since mark, replaced string, how replacement)
 		c.t.Errorf("%s was told %d times that %s is gone, not %d times", n.name(), leaves, replaced, want)
 	}
 	accusations := []string{" as failed, "}
-	if c.pace.exact() && how == gracefully { // who restarts may owe somebody an ack
+	if c.pace.exact() && how == gracefully { // a node that restarts may still owe an ack
 		accusations = append(accusations, "no acks received")
 	}
 	for _, a := range accusations {

@@ -7,7 +7,7 @@ import (
 )
 
 // traffic is users at work: reliable messages between all nodes, one after the
-// other, from each to everybody whom it sees as a member.
+// other, from each node to each member that it lists.
 type traffic struct {
 	c     *cluster
 	stop  chan struct{}
@@ -45,7 +45,7 @@ func (tr *traffic) loop() {
 }
 
 // while does something when no message is on its way out. Not a mutex, because
-// a bubble's clock stands still while somebody waits for one.
+// a bubble's clock stands still while a goroutine waits for one.
 func (tr *traffic) while(f func()) {
 	<-tr.gate
 	defer func() { tr.gate <- struct{}{} }()

@@ -2,27 +2,22 @@ package bench
 
 import "testing"
 
-// BenchmarkHeap measures what a member costs in memory, and what it costs more
-// while news about it is queued.
+// BenchmarkHeap measures what a member costs in memory.
 func BenchmarkHeap(b *testing.B) {
 	const size = 10_000
-	var members, queued uint64
+	var members uint64
 	for range b.N {
 		n := newTestNode(b, plain)
 		before := heapInUse()
 		n.fill(size+1, []byte{})
 		n.incarnations = nil
-		full := heapInUse()
 		n.drain(size)
 		n.t.last.Store(nil)
-		drained := heapInUse()
-		members += drained - before
-		queued += full - drained
+		members += heapInUse() - before
 		n.m.Shutdown()
 	}
 	b.ReportMetric(0, "ns/op") // means nothing here
 	b.ReportMetric(float64(members)/float64(b.N*size), "heap-bytes/member")
-	b.ReportMetric(float64(queued)/float64(b.N*size), "queued-bytes/member")
 }
 
 // CI runs no benchmarks. This test fails if a limit of the library keeps them from filling a table.

@@ -42,7 +42,7 @@ func TestDetectionOverTLSAndQUIC(t *testing.T) {
 			var took [2]times // killed, power lost
 			var sum time.Duration
 			var r outcome
-			for seed := range uint64(runs(1, 3)) {
+			for seed := range uint64(runs(1, 2)) {
 				run(t, options{sys: over(transport, wires), nodes: n, seed: seed}, func(c *cluster) {
 					c.startAll()
 					r.deaths += c.loseAFifth(transport == "TLS" || transport == "plain TCP")

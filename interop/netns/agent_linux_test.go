@@ -22,7 +22,7 @@ type agent struct {
 	err   error         // of the process, once ended is closed
 
 	// Guarded by the event log.
-	knows    map[string]string // name to address of who is a member, as its events have it
+	knows    map[string]string // the members' addresses by name, from the agent's events
 	meta     map[string]string
 	complain tail
 }

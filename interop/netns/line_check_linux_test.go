@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Lines are as bad as they claim to be, and fences hold, whoever makes them.
+// Lines are as bad as they claim to be, and fences hold, with netem and without it.
 func TestLines(t *testing.T) {
 	if skip != "" {
 		t.Skip(skip)

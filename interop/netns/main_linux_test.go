@@ -69,7 +69,7 @@ func inNamespaces() (status int, err error) {
 		return 1, nil
 	}
 
-	// Whoever is not root may be root in a user namespace.
+	// An ordinary user may be root in a user namespace.
 	flags := uintptr(syscall.CLONE_NEWNET | syscall.CLONE_NEWPID)
 	child, rootErr := runAgain(agent, flags)
 	if rootErr != nil {

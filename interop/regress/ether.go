@@ -256,7 +256,7 @@ func config(name string, p *port, u *user) *memberlist.Config {
 	return c
 }
 
-// probing makes the node find out quickly who is gone.
+// probing makes the node find out quickly which members are gone.
 func probing(c *memberlist.Config) *memberlist.Config {
 	c.ProbeInterval, c.ProbeTimeout = 100*time.Millisecond, 50*time.Millisecond
 	return c

@@ -33,7 +33,7 @@ func millionNodes() string {
 	return ""
 }
 
-// compressedZeros is a packet that decompresses to a user message of so many
+// compressedZeros is a packet that decompresses to a user message of that many
 // megabytes.
 func compressedZeros(megabytes int) []byte {
 	plain := make([]byte, megabytes<<20)

@@ -67,7 +67,7 @@ func refusedMerge() string {
 	return ""
 }
 
-// poisoned is whether a newcomer can join somebody who has heard of a member
+// poisoned is whether a newcomer can join a node that has heard of a member
 // with these versions.
 func poisoned(vsn []byte) string {
 	e := new(ether)

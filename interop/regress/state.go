@@ -12,7 +12,7 @@ import (
 // versions are those of a node of today.
 var versions = []byte{1, 5, 2, 0, 0, 0}
 
-// alive, suspect and dead are messages about x, or about whoever is named.
+// alive, suspect and dead are messages about x, or about the named member.
 func alive(name string, incarnation uint32, meta string) wire.Alive {
 	return wire.Alive{Incarnation: incarnation, Node: []byte(name), Addr: []byte{198, 18, 9, 9}, Port: portNumber, Meta: []byte(meta), Vsn: versions}
 }

@@ -78,7 +78,7 @@ func TestCluster(t *testing.T) {
 				}
 			}
 
-			// Whom nobody let crash, nobody may have called failed.
+			// Only a member that the test has crashed may be reported as failed.
 			for _, n := range all {
 				for _, name := range []string{"a", "b", "c"} {
 					if wrong, _ := n.count(members(serf.EventMemberFailed, name)); wrong > 0 {

@@ -36,7 +36,6 @@ var rows = []row{
 	{"idle node of 100, default: garbage in a second", "Idle", "bytes/node/s"},
 	{"idle node of 100, default: goroutines", "Idle", "goroutines/node"},
 	{"heap for each of 10,000 members", "Heap", "heap-bytes/member"},
-	{"more heap while news about a member is queued", "Heap", "queued-bytes/member"},
 	{"node of 8, after 12 minutes: heap", "Living/nodes=8", "heap-bytes/node"},
 	{"node of 8, after 12 minutes: heap and stacks", "Living/nodes=8", "bytes/node"},
 	{"node of 64, after 12 minutes: heap", "Living/nodes=64", "heap-bytes/node"},
