@@ -27,7 +27,7 @@ func TestTranscriptsOfAdviseAndSimulate(t *testing.T) {
 				t.Errorf("%s: status %d, %s", command, status, errOut)
 			}
 		}
-		script.Section(t, "../../docs/advise.md", section, transcript+"```\n")
+		script.Section(t, commandPage, section, transcript+"```\n")
 	}
 }
 
