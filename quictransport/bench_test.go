@@ -49,7 +49,7 @@ func BenchmarkTransports(b *testing.B) {
 			}
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(float64((testkit.CPUTime()-began).Microseconds())/(n*n), "cpu-µs/op")
-			b.ReportMetric((memory()-before)/(n*n*1000), "kB/op")
+			b.ReportMetric((memory()-before)/(n*n*1000), "KB/op")
 		})
 	}
 }

@@ -238,7 +238,7 @@ func TestLiarCausesNoJoinStorm(t *testing.T) {
 			l.say(goodbye, signedAs(recordOf(l.member, incarnation+5, ""), authorityRequired.identity("liar", 0), key))
 			c.settle(100 * time.Millisecond)
 		}
-		// A push/pull has 5 kB at most, and each member begins one in 30 s.
+		// A push/pull has 5 KB at most, and each member begins one in 30 s.
 		if sent := c.network.Stats().StreamBytes - before; sent > 11*5000 || len(c.members[0].events.About("liar")) < 20 {
 			t.Errorf("%d bytes on streams; events: %v", sent, c.members[0].events.About("liar"))
 		}

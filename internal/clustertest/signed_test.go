@@ -498,7 +498,7 @@ func joinStorm(t *testing.T, tr trust, seed uint64) (took time.Duration, bytes i
 		c.settle(10*time.Second - took)
 		bytes = c.sent()
 	})
-	t.Logf("\n| %d members join within 0.1 s | all know all | a node sends in 10 s |\n|---|--:|--:|\n| %s | %.2f s | %d kB |",
+	t.Logf("\n| %d members join within 0.1 s | all know all | a node sends in 10 s |\n|---|--:|--:|\n| %s | %.2f s | %d KB |",
 		n, cmp.Or(tr, "no identities"), took.Seconds(), bytes/1000)
 	return took, bytes
 }
@@ -516,7 +516,7 @@ func TestJoinStormWithIdentities(t *testing.T) {
 			took, bytes = joinStorm(t, want.trust, 2)
 		}
 		if bytes > 1000*want.kB || took > want.time {
-			t.Errorf("%q: want %d kB and %v at most", want.trust, want.kB, want.time)
+			t.Errorf("%q: want %d KB and %v at most", want.trust, want.kB, want.time)
 		}
 	}
 }

@@ -111,7 +111,7 @@ func withUnit(v float64, unit string) string {
 	if strings.Contains(unit, "-ns") {
 		names = []string{" ns", " µs", " ms"}
 	} else if strings.Contains(unit, "bytes") {
-		names = []string{" B", " kB", " MB"}
+		names = []string{" B", " KB", " MB"}
 	}
 	for ; v >= 1000 && len(names) > 1; names = names[1:] {
 		v /= 1000
