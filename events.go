@@ -85,6 +85,8 @@ func (m *Memberlist) publish(n *swim.Notice) {
 	}
 	if n.Node.Name == m.name {
 		m.self.Store(published(n.Node))
+	} else if n.Kind == swim.NoticeJoin {
+		m.joinError.Store(nil)
 	}
 	m.view.publish(n)
 	m.tellSubscriptions(n)

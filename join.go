@@ -86,7 +86,9 @@ func (m *Memberlist) JoinContext(ctx context.Context, existing []string) (int, e
 	}
 	m.rememberSeeds(existing, reached)
 	err := j.joinError()
-	m.noteJoin(err.Unwrap())
+	if len(existing) > 0 { // the first node of a cluster has no address to join
+		m.noteJoin(err.Unwrap())
+	}
 	if joined > 0 || len(err.Failures) == 0 {
 		return joined, nil
 	}
@@ -164,9 +166,12 @@ func (m *Memberlist) joinFrom(ctx context.Context, addresses func(context.Contex
 	ctx, cancel := m.bind(ctx)
 	defer cancel()
 	found, err := addresses(ctx)
-	if err == nil {
+	switch {
+	case err == nil && len(found) == 0:
+		m.noteJoin(nil)
+	case err == nil:
 		_, err = m.JoinContext(ctx, found)
-	} else if ctx.Err() == nil {
+	case ctx.Err() == nil:
 		m.noteJoin([]error{err})
 		m.log.Write(logs.NoAddresses, err)
 	}

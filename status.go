@@ -55,7 +55,7 @@ type Status struct {
 	Unreachable bool
 
 	// JoinError is why this node is still alone after an attempt to join, by Join or by this node
-	// itself. It is empty while this node has another member.
+	// itself. It becomes empty when another member appears. Join without an address is no attempt.
 	JoinError string
 
 	// SecurityWarning says what an operator should repair: KeySource fails, the certificate of the
@@ -133,24 +133,24 @@ func (m *Memberlist) alone() bool {
 }
 
 // errNobodyElse is why a node is alone although no address has failed: only the node
-// itself has answered, or there was no address. Join succeeds then, because programs rely
+// itself has answered, or JoinUntil got no address. Join succeeds then, because programs rely
 // on that.
 var errNobodyElse = errors.New("joining has found no other member")
 
-// noteJoin keeps for Status why this node is still alone after an attempt to join.
+// noteJoin keeps for Status why this node is still alone after an attempt to join. publish clears
+// the text when another member appears.
 func (m *Memberlist) noteJoin(failures []error) {
-	m.mu.Lock()
-	alone := m.swim.Alone()
-	m.mu.Unlock()
-	if !alone {
-		m.joinError.Store(nil)
-		return
-	}
 	if len(failures) == 0 {
 		failures = []error{errNobodyElse}
 	}
 	text := strings.ReplaceAll(errors.Join(failures...).Error(), "\n", "; ")
-	m.joinError.Store(&text)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.swim.Alone() {
+		m.joinError.Store(&text)
+	} else {
+		m.joinError.Store(nil)
+	}
 }
 
 // String returns the status in one line, such as

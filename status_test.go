@@ -86,6 +86,43 @@ func TestStatusOfNodeThatJoinedItselfAtAnotherAddress(t *testing.T) {
 	}
 }
 
+// The first node of a cluster has no address to join, and an old failure is not why a node is alone again.
+func TestStatusHasNoJoinErrorWithoutAPresentFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memberlisttest.New(memberlisttest.Options{})
+		defer network.Close()
+		start := func(name string) *memberlist.Memberlist {
+			conf := memberlist.DefaultLANConfig()
+			conf.Name, conf.Transport, conf.LogOutput = name, network.Transport(name), io.Discard
+			m, err := memberlist.Create(conf)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { m.Shutdown() })
+			return m
+		}
+		first, second := start("first"), start("second")
+		if n, err := first.Join(nil); n != 0 || err != nil || first.Status().JoinError != "" {
+			t.Errorf("Join without an address returned %d, %v: %v", n, err, first.Status())
+		}
+		addr := []string{first.LocalNode().Address()}
+		if first.Join(addr); first.Status().JoinError == "" {
+			t.Fatalf("after it has joined only itself: %v", first.Status())
+		}
+		if _, err := second.Join(addr); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		if err := second.Leave(time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		if got := first.Status(); !got.Alone || got.JoinError != "" {
+			t.Errorf("after another member has come and gone: %v", got)
+		}
+	})
+}
+
 func TestStatusSaysWhyJoinUntilGoesOn(t *testing.T) {
 	for _, test := range []struct {
 		err  error
