@@ -44,6 +44,11 @@ type validator struct {
 // complain adds a complaint about a field. A value that must stay secret is passed as
 // nil.
 func (v *validator) complain(field string, value any, format string, args ...any) {
+	v.complainVerbatim(field, value, "memberlist: "+format, args...)
+}
+
+// complainVerbatim is complain without the prefix, for the texts of v0.7.0.
+func (v *validator) complainVerbatim(field string, value any, format string, args ...any) {
 	v.errs = append(v.errs, &ConfigError{Field: field, Value: value, Err: fmt.Errorf(format, args...)})
 }
 
@@ -51,9 +56,9 @@ func (v *validator) versions() {
 	c := v.c
 	const must = "Must be in range: [%d, %d]"
 	if p := c.ProtocolVersion; p < ProtocolVersionMin {
-		v.complain("ProtocolVersion", p, "protocol version '%d' too low. "+must, p, ProtocolVersionMin, ProtocolVersionMax)
+		v.complainVerbatim("ProtocolVersion", p, "protocol version '%d' too low. "+must, p, ProtocolVersionMin, ProtocolVersionMax)
 	} else if p > ProtocolVersionMax {
-		v.complain("ProtocolVersion", p, "protocol version '%d' too high. "+must, p, ProtocolVersionMin, ProtocolVersionMax)
+		v.complainVerbatim("ProtocolVersion", p, "protocol version '%d' too high. "+must, p, ProtocolVersionMin, ProtocolVersionMax)
 	}
 	if d := c.DelegateProtocolVersion; d < c.DelegateProtocolMin || d > c.DelegateProtocolMax {
 		v.complain("DelegateProtocolVersion", d, "DelegateProtocolVersion %d is outside the range of DelegateProtocolMin to DelegateProtocolMax: [%d, %d]",
@@ -96,7 +101,7 @@ func (v *validator) logs() {
 	c := v.c
 	const choose = "; please choose a single log configuration setting"
 	if c.LogOutput != nil && c.Logger != nil {
-		v.complain("Logger", nil, "cannot specify both LogOutput and Logger"+choose)
+		v.complainVerbatim("Logger", nil, "cannot specify both LogOutput and Logger"+choose)
 	}
 	if c.Slog != nil && c.Logger != nil {
 		v.complain("Slog", nil, "cannot specify both Slog and Logger"+choose)
@@ -114,7 +119,7 @@ func (v *validator) names() {
 		v.complain("Name", c.Name, "Name of %d bytes is too long: at most %d", len(c.Name), swim.MaxNameLen)
 	}
 	if len(c.Label) > LabelMaxSize {
-		v.complain("Label", c.Label, "could not use %q as a label: too long: %d bytes, at most %d", c.Label, len(c.Label), LabelMaxSize)
+		v.complainVerbatim("Label", c.Label, "could not use %q as a label: too long: %d bytes, at most %d", c.Label, len(c.Label), LabelMaxSize)
 	}
 }
 
@@ -235,6 +240,6 @@ func (v *validator) compression() {
 	switch algo := v.c.CompressionAlgorithm; algo {
 	case "", CompressionAlgorithmLZW, CompressionAlgorithmSnappy:
 	default:
-		v.complain("CompressionAlgorithm", algo, `memberlist: unknown CompressionAlgorithm "%s"`, algo)
+		v.complain("CompressionAlgorithm", algo, `unknown CompressionAlgorithm "%s"`, algo)
 	}
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The text of an error begins with "memberlist: " and goes on in lower case. There are two exceptions.
-// A cause, which stands inside another error or a log line, has no prefix. And a text that v0.7.0 has
-// too stays as it is there, because programs look for it.
+// The text of an error begins with "memberlist: ", and goes on in lower case or with a field's name.
+// There are two exceptions. A cause, which stands inside another error or a log line, has no prefix.
+// And a text that v0.7.0 has too stays as it is there, because programs look for it.
 
 // Errors to test for with errors.Is. They are usually wrapped in an error that names the
 // operation and the member or address.
