@@ -300,7 +300,8 @@ func (e NodeEvent) String() string {
 	return "fail " + e.Node.Name
 }
 
-// NodeEventType says what happened to a node.
+// NodeEventType says what happened to a node. It prints as a number, as in hashicorp/memberlist. For
+// words, print the NodeEvent, which also tells a node that left from one that failed.
 type NodeEventType int
 
 const (
