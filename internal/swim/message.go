@@ -13,6 +13,7 @@ import (
 //   - its type byte, struct and codec in package wire;
 //   - a field in Message, a case in Decode and one in Handle;
 //   - a flag in versions.go, because only members that have announced it may get the message;
+//   - a sender that checks this flag and calls Core.sendTo;
 //   - if it causes an answer, a case in the shell's packetReader.prepare, which bounds the answers to one packet.
 
 // Message is one decoded message. Of the fields at the end only the one for its

@@ -13,6 +13,9 @@ import (
 // v0.7.0 passes a tail on in gossip, and loses it in push/pulls. This library does the same with
 // a tail that it does not understand, except that its push/pulls keep the knownFlags. A tail
 // with a wire.Credential is stored like a foreign tail; credentialOf reads it.
+//
+// Package wire has the flags 2 to 16, for credentials, so only 128 is free. A new flag goes into knownFlags and
+// ownFlags. It must stay out of signedFlags and usualVersions in package wire, because older members use their own values.
 const (
 	versionsLen = 6
 	maxTail     = 256
