@@ -7,7 +7,6 @@ import (
 	"os"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -71,7 +70,6 @@ type MockTransport struct {
 	addr    MockAddress
 	packets chan *Packet
 	streams chan net.Conn // unbuffered: a dial ends when its stream is taken
-	dropped atomic.Uint64
 
 	mu      sync.Mutex // leaf
 	backlog []*Packet  // packets for which the channel has no room, oldest first
@@ -129,7 +127,6 @@ func (t *MockTransport) deliver(p *Packet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.stopped() {
-		t.dropped.Add(1)
 		return
 	}
 	if len(t.backlog) == 0 {
@@ -140,7 +137,6 @@ func (t *MockTransport) deliver(p *Packet) {
 			t.senders.Go(t.backlogLoop)
 		}
 	} else if t.bytes+len(p.Buf) > mockBacklog {
-		t.dropped.Add(1)
 		return
 	}
 	t.backlog = append(t.backlog, p)
@@ -281,12 +277,10 @@ func (t *MockTransport) Shutdown() error {
 	// The network keeps t for ever, but need not keep packets that will not be read.
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.dropped.Add(uint64(len(t.backlog)))
 	t.backlog, t.bytes = nil, 0
 	for {
 		select {
 		case <-t.packets:
-			t.dropped.Add(1)
 		default:
 			return nil
 		}

@@ -126,8 +126,9 @@ func TestMockTransportKeepsAllUnreadPackets(t *testing.T) {
 		for range mockBacklog/len(large) + 5 {
 			a.WriteTo(large, b.addr.String())
 		}
-		if got := b.dropped.Load(); got != 5 {
-			t.Errorf("%d packets dropped beyond the limit, want 5", got)
+		synctest.Wait()
+		if got, want := len(b.backlog), mockBacklog/len(large); got != want {
+			t.Errorf("%d packets in the backlog, want %d", got, want)
 		}
 		b.Shutdown() // ends the goroutine that holds the backlog
 	})
@@ -201,8 +202,8 @@ func TestMockTransportShutdown(t *testing.T) {
 				t.Fatalf("write to peer that was shut down: %v", err)
 			}
 		}
-		if got := b.dropped.Load(); got != 2*mockQueue+1 {
-			t.Errorf("%d packets dropped, want %d", got, 2*mockQueue+1)
+		if kept := len(b.packets) + len(b.backlog); kept != 0 {
+			t.Errorf("%d late packets kept", kept)
 		}
 		if _, err := a.DialTimeout(toB, time.Second); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("dial to peer that was shut down: %v", err)
