@@ -23,6 +23,7 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
+	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 )
@@ -81,6 +82,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) {
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	defer context.AfterFunc(ctx, func() { l.Close() })()
+	var pause wait.Backoff
 	for {
 		conn, err := l.Accept()
 		switch {
@@ -88,8 +90,9 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) {
 			return
 		case err != nil:
 			s.Log.Warn("cannot accept an RPC client", "err", err)
-			time.Sleep(time.Second)
+			pause.Wait(ctx)
 		default:
+			pause.Reset()
 			clients.Go(func() { s.serveConn(ctx, conn) })
 		}
 	}
