@@ -345,8 +345,9 @@ type Config struct {
 	// MetricLabels are added to every metric. Read at Create.
 	MetricLabels []metrics.Label
 
-	// QueueCheckInterval is the time between reports of the metrics
-	// memberlist.queue.broadcasts and memberlist.key.sealed. Zero means 30 s. Read live.
+	// QueueCheckInterval is the time between reports of the metrics memberlist.queue.broadcasts,
+	// memberlist.key.sealed and memberlist.zone.members, and between checks for a worn key or an
+	// expiring certificate. Zero means 30 s. Read live.
 	QueueCheckInterval time.Duration
 
 	// MsgpackUseNewTimeFormat has no effect, because no message contains a time. It

@@ -120,7 +120,8 @@
 // These methods wait: Join, JoinIf, JoinUntil, Leave, UpdateNode, Ping, Between, PeerProbes,
 // Readiness, ReloadKeys, SendReliable, Shutdown, and their forms with a context. SendBestEffort
 // and SendToAddress wait only for the transport; a NetTransport waits for DNS if the address has a
-// host name. The other methods, and those of TransmitLimitedQueue, do not wait.
+// host name. Deprecated methods wait like their successors. The other methods, and those of
+// TransmitLimitedQueue, do not wait.
 //
 // A slow "tell" delays only the calls behind it: the node goes on answering pings,
 // probing and refuting. The log names a callback that runs for more than ten seconds.

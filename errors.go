@@ -14,7 +14,7 @@ import (
 
 // The text of an error begins with "memberlist: ", and goes on in lower case or with a field's name.
 // There are two exceptions. A cause, which stands inside another error or a log line, has no prefix.
-// And a text that v0.7.0 has too stays as it is there, because programs look for it.
+// And a text that programs for hashicorp/memberlist look for stays as they expect it.
 
 // Errors to test for with errors.Is. They are usually wrapped in an error that names the
 // operation and the member or address.
@@ -63,7 +63,7 @@ var (
 	// ErrDecrypt is returned when no key in the Keyring opens what was received. The
 	// reason is a wrong key, a wrong label or a modified message. Nothing was merged.
 	//
-	//lint:ignore ST1005 programs look for this text of v0.7.0
+	//lint:ignore ST1005 programs look for this text with its capital letter (X56 in docs/regressions.md)
 	ErrDecrypt = errors.New("No installed keys could decrypt the message")
 
 	// ErrSealPolicy is returned when one end of a stream has SealRequired, and the other has

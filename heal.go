@@ -15,7 +15,7 @@ import (
 )
 
 // A node searches for lost members, and for the addresses given to Join. The protocol decides when
-// to try each (internal/swim/heal.go and seeds.go); this file opens the streams.
+// to try each (internal/swim/heal.go and heal_seeds.go); this file opens the streams.
 
 // dialLost exchanges tables with a lost member that has answered a ping, if it still
 // belongs to this cluster.

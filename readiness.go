@@ -126,7 +126,8 @@ func (m *Memberlist) pingUnderKeys(ctx context.Context, members []*swim.Node, ke
 		for i := range answers {
 			n, key := members[i/len(keys)], keys[i%len(keys)].ID
 			if n.Name == m.name {
-				if answers[i].OK = true; m.seals() {
+				answers[i].OK = true
+				if m.seals() { // without a Key the answer counts as plaintext
 					answers[i].Key = keys[0].ID
 				}
 			}

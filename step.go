@@ -148,8 +148,8 @@ func (o *outcome) release() {
 }
 
 // timerLoop runs a step whenever the protocol's next deadline has come. Once in each
-// QueueCheckInterval it also reports the gauges and the states that last, and lets the outbox free memory.
-// Create starts it. It ends when Shutdown closes m.stop; Shutdown waits for it in m.loops.
+// QueueCheckInterval it also reports metrics, warns of a worn key or an expiring certificate, and lets the
+// outbox free memory. Create starts it. It ends when Shutdown closes m.stop; Shutdown waits for it in m.loops.
 func (m *Memberlist) timerLoop() {
 	defer m.loops.Leave()
 	defer m.wakeup.timer.Stop()

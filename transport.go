@@ -28,8 +28,8 @@ type Packet struct {
 // Transport carries packets and streams between members. Packets may be lost,
 // duplicated and reordered, but must arrive whole; streams are reliable, like
 // TCP. Set Config.Transport to replace the NetTransport that Create otherwise
-// makes. Set Config.Wires too, if its comment allows that: without wires a killed
-// process is noticed only after seconds. That holds for a type that wraps a NetTransport too.
+// makes. Any other type, even one that wraps a NetTransport, has no wires by default, so a killed
+// process is noticed only after seconds. The comment of Config.Wires says when to set them.
 //
 // Members announce an IP address and a port, and the library passes them as "host:port". A
 // transport with other addresses, such as paths of Unix sockets, makes up an IP address and

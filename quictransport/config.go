@@ -35,7 +35,7 @@ var (
 	ErrHandshake      = hub.ErrHandshake      // the other end did not answer as a member does
 )
 
-// Config says where a Transport listens and whom it admits.
+// Config says where a Transport listens and which nodes it admits.
 type Config struct {
 	// Conn is the UDP socket, for sending too. Shutdown closes it.
 	Conn net.PacketConn

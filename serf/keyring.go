@@ -19,7 +19,8 @@ import (
 // EncryptionEnabled reports whether memberlist has a keyring.
 func (s *Serf) EncryptionEnabled() bool { return s.conf.MemberlistConfig.Keyring != nil }
 
-// acceptsPlaintext reports whether this node has keys to protect, and handles the messages of strangers all the same.
+// acceptsPlaintext reports whether this node has a keyring but also accepts unencrypted messages, which any
+// stranger can send.
 func (s *Serf) acceptsPlaintext() bool {
 	return s.EncryptionEnabled() && !s.conf.MemberlistConfig.GossipVerifyIncoming
 }

@@ -43,7 +43,7 @@ var (
 	ErrHandshake = hub.ErrHandshake
 )
 
-// Config says where a Transport listens and whom it admits. Set either TLS or Plain.
+// Config says where a Transport listens and which nodes it admits. Set either TLS or Plain.
 type Config struct {
 	// Listener accepts TCP connections. Shutdown closes it. If it is nil, connections come from Old
 	// or through Serve.

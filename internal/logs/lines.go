@@ -367,7 +367,7 @@ func lasting(level slog.Level, message, text string, help ...string) *Line {
 	return l
 }
 
-// every replaces Repeat for a state that lasts for days. Its caller may write the line as often as it likes.
+// every sets a longer pause than Repeat, for a state that lasts for days. The log drops the writes in between.
 func (l *Line) every(repeat time.Duration) *Line {
 	l.repeat = repeat
 	return l

@@ -87,7 +87,7 @@ func (r *ration) suppress(line *Line) {
 func (r *ration) remember(now time.Time, about uint64, subject rate.Limiter) {
 	if len(r.subjects) >= maxSubjects {
 		for key, old := range r.subjects {
-			if now.Sub(old.Next()) >= (eventsAtOnce-1)*Repeat { // old has saved a whole burst again
+			if now.Sub(old.Next()) >= (eventsAtOnce-1)*Repeat { // forgetting old allows no extra line
 				delete(r.subjects, key)
 			}
 		}

@@ -65,6 +65,7 @@ const (
 
 	// maxShownRecords is how many records settleDifference sends in a second. The other node chooses their bytes.
 	maxShownRecords = 4
+	shownPause      = time.Second / maxShownRecords
 )
 
 // symbolShare returns how many symbols a listener sends on one stream at most, if its view has that many members.
@@ -215,7 +216,7 @@ func (c *Core) settleDifference(now time.Time, r *wire.NodeState) bool {
 	if n := m.node; m != c.self && n.State == Alive && r.Incarnation == m.incarnation && len(r.Meta) <= MaxMeta &&
 		addrPort(r.Addr, c.portOf(r.Port)) == m.node.addr() &&
 		(!slices.Equal(r.Meta, n.Meta) || !slices.Equal(r.Vsn[:versionsLen], n.vsn())) &&
-		c.heard(now, m) && c.recordsShown.Take(now, time.Second/maxShownRecords, time.Second-1) {
+		c.heard(now, m) && c.recordsShown.Take(now, shownPause, (maxShownRecords-1)*shownPause) {
 		a := r.Alive()
 		a.Vsn = a.Vsn[:versionsLen]
 		c.sendTo(m, a.Append(c.fx.buf))

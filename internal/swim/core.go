@@ -2,7 +2,7 @@
 // state machine, without goroutines, locks, clocks or sockets. Package memberlist, which
 // has all of these, is called the shell here.
 //
-// Files that begin with the same word belong together, and the shortest name comes first. The protocol:
+// Files that begin with the same word belong together; read the one with the shortest name first. The protocol:
 //
 //	node, member, versions   a member: as users see it, as the core keeps it, and what it announces
 //	core, params             the state of the protocol, and its settings

@@ -54,12 +54,12 @@ func (c *Core) Dialed(now time.Time, id DialID, ok bool) {
 	}
 }
 
-// streamPinged handles the end of a ping over a stream. what is pendingDial.asker.
-func (c *Core) streamPinged(now time.Time, what any, ok bool) {
+// streamPinged handles the end of a ping over a stream. For asker see pendingDial.
+func (c *Core) streamPinged(now time.Time, asker any, ok bool) {
 	if ok {
 		c.noteStream(now)
 	}
-	switch what := what.(type) {
+	switch what := asker.(type) {
 	case *probe:
 		what.streamAnswered = ok
 		if !ok {

@@ -88,7 +88,8 @@ func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 }
 
 // gossipRound sends a packet to each of GossipNodes members. The queue chooses the news for each packet anew,
-// and the shell adds the broadcasts of the Delegate. Under load the round is only for these: see loadRound.
+// and the shell adds the broadcasts of the Delegate. Under load the round carries only those
+// broadcasts: see loadRound.
 func (c *Core) gossipRound(now time.Time) {
 	c.trace(TraceEvent{Kind: TraceGossip})
 	targets := c.gossipTargets(now, c.pacer.full)
@@ -173,7 +174,7 @@ func (c *Core) roundTarget(now time.Time, r *roundPlan, i int) *member {
 
 // sendGossip sends packet i of a round to m. It returns false if there is nothing left to send.
 func (c *Core) sendGossip(now time.Time, r *roundPlan, i int, m *member) bool {
-	d := c.begin(m)
+	d := c.beginDatagram(m)
 	d.Gossip, d.Room = true, c.p.PacketRoom
 	d.Optional, d.OnlyIfHalfFull, d.Follows = r.routine && i > 0, i >= r.needed, 0 < i && i < r.ringPackets
 	if r.news {

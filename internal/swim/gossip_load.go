@@ -218,7 +218,7 @@ func (c *Core) loadRound(now time.Time) {
 		if p := c.loadTarget(now, first, limit); p != nil {
 			m = p
 		}
-		c.begin(m).Gossip = true
+		c.beginDatagram(m).Gossip = true
 		used, full := c.fillByClass(m, first, limit)
 		bytes, l.full, l.fresh = bytes+used, full, false
 	}

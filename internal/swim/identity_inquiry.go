@@ -67,7 +67,8 @@ func (c *Core) inquiryDue(now time.Time, q *inquiry) {
 	}
 	q.pings--
 	c.timers.Set(now, &q.timer, now.Add(c.p.ProbeTimeout))
-	// A suspect that is not invented is always asked, because a flood could hide its refutation otherwise.
+	// A suspect that is heard or has a certificate is always asked, because a flood could hide its refutation
+	// otherwise. Any other suspect may be invented.
 	exists := c.heard(now, m) || c.credentialOf(m.foreignVersions()).until > 0
 	if (m.node.State != Suspect || !exists) && !c.mayAsk(now, m) {
 		return

@@ -231,8 +231,8 @@ func (c *Core) probeTime(now time.Time) time.Duration {
 
 // pingAgainAfter returns how long after the first ping the second one is sent, in case
 // the first or its ack is lost: half of the ack timeout. If m may need that long to
-// answer, it returns the whole timeout, and there is no second ping. Nor does an unheard suspect get one. A
-// node that receives no packets sends no second ping either.
+// answer, it returns the whole timeout, and there is no second ping. The same holds if m is an unheard
+// suspect, if this node receives no packets, or if its transport is slow.
 func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) time.Duration {
 	noPackets := c.hearing.deaf() || c.hearing.streamsOnly() || c.probesInVain(now)
 	if m.node.State == Suspect && m.details().unheard || noPackets || c.congestion.slow(now) {

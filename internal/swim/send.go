@@ -60,8 +60,8 @@ func (c *Core) sendWithPing(m *member, buf []byte, seq uint32) *Datagram {
 	return d
 }
 
-// begin appends a datagram for m that has no message yet.
-func (c *Core) begin(m *member) *Datagram {
+// beginDatagram appends a datagram for m that has no message yet.
+func (c *Core) beginDatagram(m *member) *Datagram {
 	fx, at := c.fx, len(c.fx.Msgs)
 	fx.Datagrams = append(fx.Datagrams, Datagram{To: m.endpoint(), Lo: at, Hi: at, Checksum: m.node.readsChecksum()})
 	return &fx.Datagrams[len(fx.Datagrams)-1]
@@ -239,8 +239,8 @@ func (c *Core) appendSuspect(dst []byte, m *member) []byte {
 	return wire.Suspect{Incarnation: m.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(c.p.Name)}.Append(dst)
 }
 
-// appendDead appends the message from a member that m is dead, at its present incarnation. If from is m's name, the
-// message is m's goodbye.
+// appendDead appends the message in which from says that m is dead, at its present incarnation. If from is m's
+// name, the message is m's goodbye.
 func (m *member) appendDead(dst []byte, from string) []byte {
 	return wire.Dead{Incarnation: m.incarnation, Node: wire.Bytes(m.node.Name), From: wire.Bytes(from)}.Append(dst)
 }

@@ -131,7 +131,7 @@ func (c *Core) answeredUs(m *member) {
 	c.setUnheard(m, false)
 	c.newcomers.earn()
 	if !m.gone() && c.gossip.len() > 0 {
-		c.begin(m)
+		c.beginDatagram(m)
 		c.fill()
 	}
 }

@@ -58,8 +58,8 @@ type suspicion struct {
 // section 4.2). A node that does not probe still hears accusations, and uses the default
 // ProbeInterval for them.
 //
-// The shell repeats the formula in the comments of its package and of Config.SuspicionMult. Its suspicionRoom
-// keeps the product from overflowing.
+// The comment of Config.SuspicionMult repeats the formula. The shell's suspicionRoom keeps the product from
+// overflowing.
 func (p *Params) SuspicionTimes(n int) (k int, shortest, longest time.Duration) {
 	if k = p.SuspicionMult - 2; n-2 < k || k < 0 {
 		k = 0

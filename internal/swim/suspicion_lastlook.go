@@ -157,8 +157,8 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 	// m was seen to crash or was declared dead, and now it answers again and again without a refutation.
 	// So m is a new process that has not joined, or has joined another cluster. Its table tells which, but
 	// regular push/pulls leave suspects out. The first answer does not count, because a node of another
-	// cluster needs time to join its own. The refutation of a member with a key may also be held up by a
-	// liar, who can stop packets and use up the checks for gossip, but not those for this node's push/pulls.
+	// cluster needs time to join its own. A member with a key gets the push/pull too, because a liar can
+	// stop its packets and use up the signature checks for gossip. This node's push/pulls have their own checks.
 	if sp.spared > 1 && (sp.declaredDead || slices.Contains(sp.witnesses, c.p.Name) || c.keyed(m)) && c.p.PushPullInterval > 0 && !c.leaving {
 		c.pushPulls++
 		c.dial(now, Dial{Kind: DialPushPull, To: m.endpoint()}, nil)

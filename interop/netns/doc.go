@@ -9,7 +9,7 @@
 // It needs Linux with namespaces (root, or user namespaces for everybody), ip,
 // ss and nft, and says so and skips when they are missing. Loss, delay, reordering
 // and duplication are the kernel's (tc netem) where it has that, and otherwise
-// those of a simulated link in this package, see line_test.go; the output says which.
+// those of a simulated link in this package, see line_linux_test.go; the output says which.
 //
 // Nothing here touches the network of the host. The test program starts itself
 // again in new namespaces for the network and for processes, and all bridges,

@@ -10,7 +10,8 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 )
 
-// reload is what SIGHUP does. Wrong settings change nothing: Load checks all that the steps after -seal need.
+// reload is what SIGHUP does. Wrong settings change nothing, because Load and SetSealPolicy refuse them before
+// the first change.
 func (a *Agent) reload() error {
 	next, err := Load(a.o.args, a.o.lookupEnv)
 	if err != nil {
