@@ -41,7 +41,7 @@ With -stdin, type:
 
 func runAgent(c *client, _ []string) error {
 	o, err := agent.Load(c.words, os.LookupEnv)
-	if err != nil {
+	if err = cmp.Or(agent.CheckVariables(os.Environ()), err); err != nil {
 		return usagef("%v", err)
 	}
 	if o.PrintConfig {

@@ -66,6 +66,29 @@ func TestCommandLineExitStatuses(t *testing.T) {
 	}
 }
 
+func TestAgentRefusesAMisspelledVariable(t *testing.T) {
+	for _, entry := range []string{
+		"AGENT=a", "TOKEN=x", "EVENT={}", "HTTP_HOST=x", "SERVICE_HOST=10.0.0.1", "SERVICE_PORT=7946", "SERVICE_PORT_GOSSIP=7946",
+		"PORT=tcp://10.0.0.1:7946", "PORT_7946_UDP_ADDR=10.0.0.1", "HTTP_SERVICE_HOST=10.0.0.2", "HTTP_PORT=tcp://10.0.0.2:7980",
+	} {
+		name, value, _ := strings.Cut(entry, "=")
+		t.Setenv("MEMBERLIST_"+name, value)
+	}
+	if status, _, errOut := runCaptured("agent", "-print-config"); status != exitOK {
+		t.Fatal(errOut)
+	}
+	for name, want := range map[string]string{
+		"KEYFILE": "unknown variable MEMBERLIST_KEYFILE; the nearest is MEMBERLIST_KEY_FILE", "PORT": "unknown variable MEMBERLIST_PORT;",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("MEMBERLIST_"+name, "7946")
+			if status, _, errOut := runCaptured("agent", "-print-config"); status != exitUsage || !strings.Contains(errOut, want) {
+				t.Errorf("status %d, %q, want %q", status, errOut, want)
+			}
+		})
+	}
+}
+
 func TestATakenPortNamesTheFlag(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 
 // agentVar is the environment variable that has the agent's binary. That it is
 // set says that this process is in namespaces of its own.
-const agentVar = "MEMBERLIST_NETNS_AGENT"
+const agentVar = "NETNS_AGENT" // the agent refuses an unknown MEMBERLIST_ variable
 
 // skip is why nothing can run here, or empty.
 var skip string

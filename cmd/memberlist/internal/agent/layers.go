@@ -11,6 +11,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,18 +58,18 @@ func Load(args []string, lookupEnv func(string) (string, bool)) (*Options, error
 		return nil, err
 	}
 	// A value that a script has failed to fetch must not switch a protection off, or rename the member.
-	for _, s := range []struct{ name, variable, value, without string }{
-		{"key", "MEMBERLIST_KEY", o.key + o.keyFile, "encryption"},
-		{"key-file", "MEMBERLIST_KEY_FILE", o.key + o.keyFile, "encryption"},
-		{"serf-rpc-key", "MEMBERLIST_SERF_RPC_KEY", o.rpc.key + o.rpc.keyFile, "a key for -serf-rpc"},
-		{"serf-rpc-key-file", "MEMBERLIST_SERF_RPC_KEY_FILE", o.rpc.key + o.rpc.keyFile, "a key for -serf-rpc"},
-		{"webhook-key-file", "MEMBERLIST_WEBHOOK_KEY_FILE", o.on.keyFile, "signatures"},
-		{"identity", "MEMBERLIST_IDENTITY", o.identity.file, "an identity"},
-		{"authority", "MEMBERLIST_AUTHORITY", o.identity.authorities.String(), "an authority"},
-		{"name", "MEMBERLIST_NAME", o.name, "a name other than the host's"},
+	for _, s := range []struct{ name, value, without string }{
+		{"key", o.key + o.keyFile, "encryption"},
+		{"key-file", o.key + o.keyFile, "encryption"},
+		{"serf-rpc-key", o.rpc.key + o.rpc.keyFile, "a key for -serf-rpc"},
+		{"serf-rpc-key-file", o.rpc.key + o.rpc.keyFile, "a key for -serf-rpc"},
+		{"webhook-key-file", o.on.keyFile, "signatures"},
+		{"identity", o.identity.file, "an identity"},
+		{"authority", o.identity.authorities.String(), "an authority"},
+		{"name", o.name, "a name other than the host's"},
 	} {
-		if _, isSet := lookupEnv(s.variable); (isSet || l.sources[s.name] != nil) && s.value == "" {
-			return nil, fmt.Errorf("-%s is empty, as a flag, as %s or in -config; to run without %s, leave it out", s.name, s.variable, s.without)
+		if _, isSet := lookupEnv(variableOf(s.name)); (isSet || l.sources[s.name] != nil) && s.value == "" {
+			return nil, fmt.Errorf("-%s is empty, as a flag, as %s or in -config; to run without %s, leave it out", s.name, variableOf(s.name), s.without)
 		}
 	}
 	if err := o.check(); err != nil {
@@ -120,9 +121,34 @@ func isSingle(f *flag.Flag) bool {
 	return ok
 }
 
+const variablePrefix = "MEMBERLIST_"
+
+func variableOf(flag string) string {
+	return variablePrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// notASetting matches the NAME=VALUE of the variables for the other verbs and for handlers, and
+// of those that Kubernetes sets for each Service whose name begins with memberlist.
+var notASetting = regexp.MustCompile(`^MEMBERLIST_((AGENT|TOKEN|EVENT)=|(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d|PORT=\w+://))`)
+
+// CheckVariables refuses a misspelled variable in environ, because MEMBERLIST_KEYFILE would leave the agent without encryption.
+func CheckVariables(environ []string) error {
+	fs := new(flag.FlagSet)
+	new(Options).AddFlags(fs)
+	var known []string
+	fs.VisitAll(func(f *flag.Flag) { known = append(known, variableOf(f.Name)) })
+	for _, entry := range environ {
+		name, _, _ := strings.Cut(entry, "=")
+		if strings.HasPrefix(name, variablePrefix) && !slices.Contains(known, name) && !notASetting.MatchString(entry) {
+			return fmt.Errorf("unknown variable %s; the nearest is %s", name, human.Nearest(name, known))
+		}
+	}
+	return nil
+}
+
 func (l layers) readEnvironment() (err error) {
 	l.flags.VisitAll(func(f *flag.Flag) {
-		variable := "MEMBERLIST_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
+		variable := variableOf(f.Name)
 		values := strings.FieldsFunc(l.o.getenv(variable), func(r rune) bool { return r == '\n' || r == ',' && f.Name == "tag" })
 		if isSingle(f) && len(values) > 1 {
 			err = fmt.Errorf("%s takes one line", variable)
