@@ -27,7 +27,7 @@ func (o *Options) check() error {
 		}
 		return fmt.Errorf("-%s %q: must be %s", flag, value, be)
 	}
-	return cmp.Or(errLevel, errGroup, errConfig, o.on.check(), o.rpc.check(o.plain),
+	return cmp.Or(errLevel, errGroup, errConfig, o.checkToken(), o.on.check(), o.rpc.check(o.plain),
 		must(o.http == "" || errHTTP == nil, "http", o.http, "ip:port, such as 127.0.0.1:7980"),
 		must(!slices.Contains(strings.Split(o.group, "/"), ""), "group", o.group, "names of tags, such as zone/rack"),
 	)

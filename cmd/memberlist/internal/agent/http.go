@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"time"
 )
 
@@ -48,23 +49,43 @@ func (a *Agent) listenHTTP() (w website, err error) {
 	return w, nil
 }
 
-// loadToken makes the file if there is none.
-func loadToken(path string) (string, error) {
+// readToken returns "" if the file is missing and its directory exists.
+func readToken(path string) (string, error) {
 	data, err := readFile(path)
 	if errors.Is(err, os.ErrNotExist) {
-		f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-		if err != nil {
-			return "", err
-		}
-		token := rand.Text()
-		_, err = fmt.Fprintln(f, token)
-		return token, errors.Join(err, f.Close())
+		_, err := os.Stat(filepath.Dir(path))
+		return "", err
 	}
 	token, rest := cutWord(string(data))
 	if err == nil && (len(token) < minToken || rest != "") {
 		err = fmt.Errorf("%s must hold one word of at least %d characters; delete it to get a new token", path, minToken)
 	}
 	return token, err
+}
+
+// loadToken is readToken, and makes the file if it is missing.
+func loadToken(path string) (string, error) {
+	if token, err := readToken(path); token != "" || err != nil {
+		return token, err
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return "", err
+	}
+	token := rand.Text()
+	_, err = fmt.Fprintln(f, token)
+	return token, errors.Join(err, f.Close())
+}
+
+// checkToken does not make a missing file, because -print-config often runs as another user than the agent.
+func (o *Options) checkToken() error {
+	if o.http == "" || o.tokenFile == "" {
+		return nil
+	}
+	if _, err := readToken(o.tokenFile); err != nil {
+		return fmt.Errorf("-token-file: %w", err)
+	}
+	return nil
 }
 
 // serve answers requests on l, which may be nil, until the agent stops.

@@ -100,6 +100,20 @@ func TestSocketAvoidsUnsafeAndUnwritablePlaces(t *testing.T) {
 	hasMode(t, "fresh", 0o700) // before any chmod
 }
 
+func TestPrintConfigChecksTheTokenFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeIn(t, ".", "short", "secret")
+	for path, wrong := range map[string]bool{"short": true, ".": true, "nowhere/token": true, "missing": false} {
+		_, err := Load([]string{"-print-config", "-http=:0", "-token-file", path}, environment{}.lookup)
+		if (err != nil) != wrong || wrong && !strings.HasPrefix(err.Error(), "-token-file: ") {
+			t.Errorf("%s: %v", path, err)
+		}
+	}
+	if _, err := os.Stat("missing"); err == nil {
+		t.Error("-print-config has made the file")
+	}
+}
+
 func TestTokenFileIsMadeOnce(t *testing.T) {
 	t.Chdir(t.TempDir())
 	first, _ := loadToken("token")
