@@ -35,6 +35,9 @@ var infoVerb = verb{
 				{"waiting", fmt.Sprintf("%s for gossip, %s", human.Count(own.Queue, "message"), human.Count(node.EventBacklog, "event"))},
 				{"settings", fmt.Sprintf("compared on %d of %s", settings.Answered, human.Count(settings.Members, "member"))},
 			})
+			if slices.ContainsFunc(own.Config, func(s agent.Setting) bool { return s.Name == "plaintext" && s.Value != "refuse" }) {
+				c.say(`warning: a stranger can join, because this agent accepts plaintext; "memberlist keys" names the next step`)
+			}
 			if own.ReloadError != "" {
 				c.say("warning: the last SIGHUP has failed, and so may a restart: %s", own.ReloadError)
 			}

@@ -17,7 +17,7 @@ import (
 type Info struct {
 	Version     string            `json:"version"`
 	Socket      string            `json:"socket,omitempty"`
-	Encrypted   bool              `json:"encrypted"`
+	Encrypted   bool              `json:"encrypted"`           // of what this agent sends
 	In          float64           `json:"in_bytes_per_second"` // in packets, over the last 30 to 60 s
 	Out         float64           `json:"out_bytes_per_second"`
 	Queue       int               `json:"queue"`          // messages that wait for gossip; those about members are counted every 30 s
@@ -28,7 +28,8 @@ type Info struct {
 
 // serveInfo is GET /v1/agent/info.
 func (a *Agent) serveInfo(*http.Request) (any, error) {
-	info := Info{Version: a.process.Version, Socket: a.socket, Encrypted: a.o.Config.EncryptionEnabled(), Config: slices.Clone(a.o.Settings)}
+	info := Info{Version: a.process.Version, Socket: a.socket, Config: slices.Clone(a.o.Settings)}
+	info.Encrypted = a.o.Config.EncryptionEnabled() && a.o.Config.GossipVerifyOutgoing
 	for i, s := range a.current.Load().Settings {
 		if slices.Contains(reloaded, s.Name) {
 			info.Config[i] = s

@@ -79,7 +79,7 @@ func (o *Options) AddFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.key, "key", "", "encrypt with this `key`: 16, 24 or 32 bytes in hexadecimal or base64;\nother users of this machine can read it in the process list, so prefer -key-file")
 	fs.StringVar(&o.keyFile, "key-file", "", "`file` with a key on each line: encrypt with the first, accept all;\nthe verb keys rewrites it")
 	fs.TextVar(&o.seal, "seal", memberlist.SealCompatible, "version of the encryption: `compatible|preferred|required`; required refuses recorded\npackets, and a running cluster gets there through preferred")
-	option.Choice(fs, &o.plaintext, "plaintext", "what an agent with a key does with plaintext; a running cluster gets its\nfirst key by the steps from right to left", "refuse", "accept", "send")
+	option.Choice(fs, &o.plaintext, "plaintext", "what an agent with a key does with plaintext; to encrypt a running cluster, restart\nall agents with send, then with accept, then with refuse", "refuse", "accept", "send")
 	fs.StringVar(&o.label, "label", "", "only talk to members with the same `label`")
 	fs.Var(&o.tags, "tag", "describe this member with a `key=value`; repeat it for more tags")
 	fs.BoolVar(&o.plain, "plain", false, "membership only, without tags, events and queries:\nfor a cluster of programs that use memberlist without Serf")

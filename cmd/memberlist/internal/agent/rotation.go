@@ -64,7 +64,7 @@ func keyID(key string) string {
 
 func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 	if !a.o.Config.EncryptionEnabled() { // the key would travel in the clear
-		return nil, httpapi.Errorf(http.StatusConflict, "this agent does not encrypt; make a key with keygen, and start all agents with -key-file")
+		return nil, httpapi.Errorf(http.StatusConflict, "this agent does not encrypt; make a key with keygen, and restart the agents one by one with -key-file and -plaintext send")
 	}
 	all := Keys{Problems: map[string]string{}}
 	if r.Action != "" && r.Action != "list" {
@@ -72,7 +72,7 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 			return nil, httpapi.Errorf(http.StatusConflict, "an agent with -plain or -meta only lists keys; to change them, edit each -key-file and send SIGHUP")
 		}
 		if !a.o.Config.GossipVerifyIncoming {
-			return nil, httpapi.Errorf(http.StatusConflict, "an agent changes keys only with -plaintext refuse, because others may read them until then")
+			return nil, httpapi.Errorf(http.StatusConflict, "an agent changes keys only with -plaintext refuse, because a stranger can send or read key requests until then")
 		}
 		changed, err := a.changeKey(ctx, r)
 		if changed == nil || changed.NumNodes == 0 {
