@@ -33,7 +33,7 @@ func TestExplanationIsReadable(t *testing.T) {
 		{At: at, Kind: EvidenceAckLate, D: 51 * time.Millisecond},
 		{At: at.Add(2 * time.Second), Kind: EvidenceDead},
 	}}
-	if got, want := why.String(), "a: dead since 12:00:02.000\n12:00:00.000 no ack within 51ms\n12:00:02.000 dead"; got != want {
+	if got, want := why.String(), "a: dead since 12:00:02.000\n12:00:00.000 no ack within 51ms\n12:00:02.000 failed"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

@@ -196,7 +196,7 @@ func TestSlogGetsBothLayers(t *testing.T) {
 		})
 		nodes[1].Shutdown()
 		pass(time.Minute)
-		c.equal("records", fmt.Sprint(nodes[0].logged("event=EventMemberFailed member=n1"), nodes[0].logged(`msg="member is dead"`)), "1 1")
+		c.equal("records", fmt.Sprint(nodes[0].logged("event=EventMemberFailed member=n1"), nodes[0].logged(`msg="member has failed"`)), "1 1")
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/internal/human"
 )
 
 // demoNames are the members in this process, in the order in which they start.
@@ -102,8 +103,8 @@ func (d *demo) run() error {
 	d.conf = demoConfig("", d.logs)
 	d.tell.line("A cluster of %d members in this process, each with its own UDP and TCP socket", len(demoNames))
 	d.tell.line("on 127.0.0.1. Timing: the defaults of the LAN profile, that is a probe every")
-	d.tell.line("%.1f s and gossip every %.1f s. Times are seconds since the start.",
-		d.conf.ProbeInterval.Seconds(), d.conf.GossipInterval.Seconds())
+	d.tell.line("%s and gossip every %s. Times are seconds since the start.",
+		human.Duration(d.conf.ProbeInterval), human.Duration(d.conf.GossipInterval))
 	defer d.stop()
 	for i, step := range demoSteps {
 		d.tell.line("\nStep %d of %d: %s", i+1, len(demoSteps), step.title)
@@ -116,7 +117,7 @@ func (d *demo) run() error {
 			time.Sleep(d.pause)
 		}
 	}
-	d.tell.line("\nAll %d steps happened as they should, in %.1f s.", len(demoSteps), time.Since(d.tell.start).Seconds())
+	d.tell.line("\nAll %d steps happened as they should, in %s.", len(demoSteps), human.Duration(time.Since(d.tell.start)))
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/serf"
 )
 
@@ -72,7 +73,7 @@ func (d *demo) join() error {
 	if err != nil {
 		return err
 	}
-	d.tell.say("all %d know all %d, %s after the first began to join", want, want, seconds(last))
+	d.tell.say("all %d know all %d, %s after the first began to join", want, want, human.Duration(last))
 	d.tell.note("They only spoke to %s; who joined after them they know from gossip.", seed.name)
 	return nil
 }
@@ -91,7 +92,7 @@ func (d *demo) talk() error {
 	if err != nil {
 		return err
 	}
-	d.tell.say("all %d others have heard it: the first after %s, the last after %s", len(others), seconds(first), seconds(last))
+	d.tell.say("all %d others have heard it: the first after %s, the last after %s", len(others), human.Duration(first), human.Duration(last))
 	d.tell.note("An event rides on gossip: a member that hears it for the first time passes it on to %d others, a few times over.",
 		d.conf.GossipNodes)
 	return nil
@@ -112,7 +113,7 @@ func (d *demo) update() error {
 	if err != nil {
 		return err
 	}
-	d.tell.say("all %d others have them: the first after %s, the last after %s", len(others), seconds(first), seconds(last))
+	d.tell.say("all %d others have them: the first after %s, the last after %s", len(others), human.Duration(first), human.Duration(last))
 	return nil
 }
 
@@ -139,7 +140,7 @@ func (d *demo) ask() error {
 	if !slices.Equal(got, want) {
 		return fmt.Errorf("the answers are %s, not %s", listing(got), listing(want))
 	}
-	d.tell.say("%s answered in %s: %s", count(len(got), len(want)), seconds(last), listing(got))
+	d.tell.say("%s answered in %s: %s", count(len(got), len(want)), human.Duration(last), listing(got))
 	d.tell.note("The loads are invented. %s knows who has the tag, so it waits no longer than for the last answer.", leader.name)
 	return nil
 }
@@ -169,7 +170,7 @@ func (d *demo) leave() error {
 			return fmt.Errorf("%s was told that %s %s, not that it left", m.name, leaver.name, c.Status)
 		}
 	}
-	d.tell.say("all %d others know that it left, the last of them after %s", len(others), seconds(last))
+	d.tell.say("all %d others know that it left, the last of them after %s", len(others), human.Duration(last))
 	d.tell.note("Nobody suspects %s of a crash: a member that leaves is not missed.", leaver.name)
 	return nil
 }
@@ -205,8 +206,8 @@ func (d *demo) kill() error {
 	if err != nil {
 		return err
 	}
-	d.tell.say("all %d survivors know, after %d~ms", len(survivors), last.Milliseconds())
-	d.tell.note("hashicorp/memberlist v0.7.0 takes 5~s or more. To measure both: make~-C~interop~crash")
+	d.tell.say("all %d survivors know, after %s", len(survivors), human.Duration(last))
+	d.tell.note("hashicorp/memberlist v0.7.0 takes 5s or more. To measure both: make~-C~interop~crash")
 	for _, m := range survivors {
 		why, _ := m.list.Explain(demoVictim)
 		if slices.ContainsFunc(why.Evidence, func(e memberlist.Evidence) bool { return e.Kind == memberlist.EvidenceWireBroken }) {
@@ -222,7 +223,7 @@ func (d *demo) explain(witness string, why memberlist.Explanation, begin time.Ti
 	d.tell.note("")
 	d.tell.note("What Explain(%q) says on %s, with the time since the kill:", why.Node, witness)
 	for _, e := range why.Evidence {
-		d.tell.item(fmt.Sprintf("%3d ms", e.At.Sub(begin).Milliseconds()), e.String())
+		d.tell.item(fmt.Sprintf("%6s", human.Duration(e.At.Sub(begin))), e.String())
 	}
 }
 

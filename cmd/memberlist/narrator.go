@@ -25,7 +25,7 @@ func (n *narrator) line(format string, args ...any) { fmt.Fprintf(n.w, format+"\
 
 // say writes a paragraph with the time since the start in front.
 func (n *narrator) say(format string, args ...any) {
-	n.paragraph(fmt.Sprintf("%7.2f s", time.Since(n.start).Seconds()), fmt.Sprintf(format, args...))
+	n.paragraph(fmt.Sprintf("%8.2fs", time.Since(n.start).Seconds()), fmt.Sprintf(format, args...))
 }
 
 // note writes a paragraph without a time, below the text of the last say.
@@ -59,14 +59,6 @@ func (n *narrator) wrap(label, text string) {
 		}
 	}
 	n.line("%s", strings.TrimRight(strings.ReplaceAll(line, tie, " "), " "))
-}
-
-// seconds returns a duration in seconds with two decimals.
-func seconds(d time.Duration) string {
-	if d < 10*time.Millisecond {
-		return "less than" + tie + "0.01" + tie + "s"
-	}
-	return fmt.Sprintf("%.2f"+tie+"s", d.Seconds())
 }
 
 // listing returns "a", "a and b", "a, b and c" and so on.

@@ -13,7 +13,7 @@ var simulateVerb = verb{
 	name: "simulate", summary: "try settings and faults on a cluster in virtual time",
 	help: `Runs the real protocol on a virtual network. All faults begin together. The same
 flags give the same result. The exit status is 4 if a healthy member was
-declared dead, or a failure was not known to all at the end.
+reported as failed, or a failure was not known to all at the end.
 
   memberlist simulate -n 200 -loss 5% -kill 10 -seed 7 -for 10m
   memberlist simulate -pause 5 -pause-for 3s -pause-tolerance 2s`,
@@ -51,12 +51,12 @@ func (c *client) simulate(given whatif.Cluster, r whatif.Run) error {
 		c.printDetection("killed", result.Killed)
 		c.printDetection("silenced", result.Silenced)
 		if r.Pause > 0 {
-			c.say("%d paused for %s: %d declared dead.", r.Pause, human.Duration(r.PauseFor), result.PausedDead)
+			c.say("%d paused for %s: %d reported as failed.", r.Pause, human.Duration(r.PauseFor), result.PausedFailed)
 		}
-		c.say("%d healthy: %d declared dead in %s.", given.Members-r.Kill-r.Silence-r.Pause, result.HealthyDead, human.Duration(r.Lasts))
+		c.say("%d healthy: %d reported as failed in %s.", given.Members-r.Kill-r.Silence-r.Pause, result.HealthyFailed, human.Duration(r.Lasts))
 		c.say("A member sends %.1f packets and %s a second. Repeat with -seed %d.", result.Packets, human.Size(result.Bytes), r.Seed)
 	}
-	return noIf(result.HealthyDead+result.Killed.Missed+result.Silenced.Missed > 0)
+	return noIf(result.HealthyFailed+result.Killed.Missed+result.Silenced.Missed > 0)
 }
 
 func (c *client) printDetection(fault string, d whatif.Detection) {

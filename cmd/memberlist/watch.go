@@ -22,8 +22,8 @@ var watchVerb = verb{
 	help: `Without a member, prints the events of the cluster as they happen.
 
 With a member, the agent pings it and shows how long it has been silent, and phi:
-at phi 8 the chance that an answer still comes is 1 in 10^8. A watch declares no
-member dead. With -for, the exit status is 4 if the member is down at the end.`,
+at phi 8 the chance that an answer still comes is 1 in 10^8. A watch alone makes
+no member fail. With -for, the exit status is 4 if the member is down at the end.`,
 	define: func(fs *flag.FlagSet) action {
 		var every time.Duration
 		var level string

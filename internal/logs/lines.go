@@ -46,10 +46,10 @@ const (
 
 // Members and their addresses.
 var (
-	DeclaredDead = event(warn, "member is dead",
+	DeclaredDead = event(warn, "member has failed",
 		"Marking {member} as failed, suspect timeout reached ({confirmations} peer confirmations)",
 		"The member did not answer, and did not refute in time. It is no longer a member.",
-		"Look at its host. `Memberlist.Explain` says what was tried.")
+		"Look at its host. `Memberlist.Explain` or `memberlist explain` says what was tried.")
 	Crashed = event(warn, "member has crashed",
 		"Marking {member} as failed, its process has ended: its port refuses connections (witnesses: {witnesses})",
 		"The process ended without `Leave` or `Shutdown`. Its host still answers.",

@@ -140,7 +140,7 @@ func TestSlogGetsAConstantMessageAndAttributes(t *testing.T) {
 		}
 	}
 	want := []string{
-		"WARN member is dead|member=b String|confirmations=2 Int64|advice=" + DeclaredDead.Advice + " String",
+		"WARN member has failed|member=b String|confirmations=2 Int64|advice=" + DeclaredDead.Advice + " String",
 		`WARN packet not sent|addr=1.2.3.4:5 String|err=no\nroute String|member=c String|advice=` + SendFailed.Advice + " String",
 		"INFO suspect has answered|member=b String",
 	}
@@ -208,7 +208,7 @@ func TestLinesAboutOneMemberAreRationed(t *testing.T) {
 		if !strings.Contains(w.String(), "Marking c") {
 			t.Error("no line about another member")
 		}
-		want := fmt.Sprintf("suppressed %d log lines: member is dead\n", 61-w.calls)
+		want := fmt.Sprintf("suppressed %d log lines: member has failed\n", 61-w.calls)
 		l.FlushSuppressed(true)
 		if !strings.HasSuffix(w.String(), want) {
 			t.Errorf("%q is missing: %q", want, w.String())

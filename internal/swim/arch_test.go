@@ -18,7 +18,7 @@ const module = "github.com/swimguard/memberlist/"
 var coreImports = []string{
 	"bytes", "cmp", "errors", "fmt", "hash/maphash", "iter", "maps", "math", "math/rand/v2", "net/netip", "slices", "sort", "strconv", "time",
 	"net", "unsafe", // with limits, see impurities
-	module + "internal/deadline", module + "internal/probelog", module + "internal/rate", module + "internal/reason", module + "internal/sketch", module + "internal/transmit", module + "internal/wire",
+	module + "internal/deadline", module + "internal/human", module + "internal/probelog", module + "internal/rate", module + "internal/reason", module + "internal/sketch", module + "internal/transmit", module + "internal/wire",
 	module + "internal/swim", module + "serf/internal/message", // for the core of serf
 }
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/human"
 )
 
 // Evidence is one thing that this node learned about a member.
@@ -72,13 +74,13 @@ const (
 
 // String returns the evidence as a sentence without the time. Durations are rounded.
 func (e Evidence) String() string {
-	e.D, e.RTT = e.D.Round(time.Millisecond), e.RTT.Round(10*time.Microsecond)
+	d := human.Duration(e.D)
 	switch e.Kind {
 	case EvidenceAckLate:
 		if e.RTT > 0 {
-			return fmt.Sprintf("no ack within %v; it usually takes %v", e.D, e.RTT)
+			return fmt.Sprintf("no ack within %s; it usually takes %s", d, human.Duration(e.RTT))
 		}
-		return fmt.Sprintf("no ack within %v", e.D)
+		return "no ack within " + d
 	case EvidenceHelpers:
 		return fmt.Sprintf("asked %d other members to ping it", e.N)
 	case EvidenceNack:
@@ -88,35 +90,35 @@ func (e Evidence) String() string {
 	case EvidenceStreamOK:
 		return "answered over a stream"
 	case EvidenceProbeFailed:
-		return fmt.Sprintf("probe failed after %v; own health score %d", e.D, e.N)
+		return fmt.Sprintf("probe failed after %s; own health score %d", d, e.N)
 	case EvidenceAck:
-		return fmt.Sprintf("answered after %v", e.D)
+		return "answered after " + d
 	case EvidenceAccused:
-		return fmt.Sprintf("suspected by %s; has %v to refute", e.From, e.D)
+		return fmt.Sprintf("suspected by %s; has %s to refute", e.From, d)
 	case EvidenceConfirmed:
-		return fmt.Sprintf("suspected by %s as well, confirmation %d; has %v left", e.From, e.N, e.D)
+		return fmt.Sprintf("suspected by %s as well, confirmation %d; has %s left", e.From, e.N, d)
 	case EvidenceHearsay:
-		return fmt.Sprintf("called suspect or dead in a push/pull; has %v to refute", e.D)
+		return fmt.Sprintf("called suspect or failed in a push/pull; has %s to refute", d)
 	case EvidenceDeclared:
-		return fmt.Sprintf("declared dead by %s", e.From)
+		return "reported as failed by " + e.From
 	case EvidenceExpired:
 		return fmt.Sprintf("did not refute in time, with %d confirmations", e.N)
 	case EvidenceLastLook:
-		return fmt.Sprintf("pinged a last time, for %v", e.D)
+		return "pinged a last time, for " + d
 	case EvidenceSpared:
 		return "answered a ping meanwhile"
 	case EvidenceDead:
-		return "dead"
+		return "failed"
 	case EvidenceLeft:
 		return "left"
 	case EvidenceRefuted:
 		return fmt.Sprintf("alive at incarnation %d", e.N)
 	case EvidencePaused:
-		return fmt.Sprintf("this node itself did not run, or received nothing, for %v", e.D)
+		return "this node itself did not run, or received nothing, for " + d
 	case EvidenceWithheld:
 		return "not accused: most probes of this node fail, or are proved wrong"
 	case EvidenceHeld:
-		return fmt.Sprintf("came back after failing again and again; not reported for %v", e.D)
+		return "came back after failing again and again; not reported for " + d
 	case EvidenceShown:
 		return "reported as a member"
 	case EvidenceWireBroken:

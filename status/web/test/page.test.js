@@ -89,7 +89,7 @@ suite('the demo', demo, () => {
     await press('Enter');
     await see(page, '.details:focus', 'a/a1 → b/b2');
     await choose('Why');
-    await see(page, '.timeline li', 'dead');
+    await see(page, '.timeline li span', /^failed$/);
     t.diagnostic(`${keys} keys`);
     await accessible(page);
     await page.keyboard.press('Escape');

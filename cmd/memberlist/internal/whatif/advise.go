@@ -62,7 +62,7 @@ func (c Cluster) Advise(detect time.Duration) (advised Cluster, ok bool) {
 type Checked struct {
 	Reported    []time.Duration `json:"reported_ns"` // sorted; of each run in which all members reported the silent one
 	Runs        int             `json:"runs"`
-	FalseAlarms int             `json:"false_alarms"` // running members that were declared dead
+	FalseAlarms int             `json:"false_alarms"` // running members that were reported as failed
 	Lasted      time.Duration   `json:"lasted_ns"`    // all runs together
 }
 
@@ -78,7 +78,7 @@ func (c Cluster) Check() (Checked, error) {
 		if r.Silenced.Missed == 0 {
 			all.Reported = append(all.Reported, r.Silenced.Longest)
 		}
-		all.FalseAlarms += r.HealthyDead
+		all.FalseAlarms += r.HealthyFailed
 		all.Lasted += lasts
 	}
 	slices.Sort(all.Reported)

@@ -49,7 +49,7 @@ func TestAdviceAgreesWithTheSimulator(t *testing.T) {
 			if silent.Silenced.Longest >= p.Earliest {
 				within++
 			}
-			if paused, _ := c.Simulate(Run{Pause: 1, PauseFor: p.Pause, Lasts: p.Latest, Seed: seed}); paused.PausedDead > 0 {
+			if paused, _ := c.Simulate(Run{Pause: 1, PauseFor: p.Pause, Lasts: p.Latest, Seed: seed}); paused.PausedFailed > 0 {
 				t.Errorf("%s: a pause of %v was taken for a failure with the seed %d", name, p.Pause, seed)
 			}
 		}

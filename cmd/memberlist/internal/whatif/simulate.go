@@ -51,10 +51,10 @@ type Run struct {
 
 // Result is what came of a Run.
 type Result struct {
-	Killed      Detection `json:"killed,omitzero"`
-	Silenced    Detection `json:"silenced,omitzero"`
-	PausedDead  int       `json:"paused_declared_dead"` // members
-	HealthyDead int       `json:"healthy_declared_dead"`
+	Killed        Detection `json:"killed,omitzero"`
+	Silenced      Detection `json:"silenced,omitzero"`
+	PausedFailed  int       `json:"paused_failed"` // members
+	HealthyFailed int       `json:"healthy_failed"`
 
 	// These are what a member sends in a second, without UDP and TCP headers.
 	Packets float64 `json:"packets_per_second"`
@@ -104,14 +104,14 @@ func (c Cluster) Simulate(r Run) (Result, error) {
 			healthy = append(healthy, s.Nodes[i])
 		}
 	}
-	declaredDead := map[string]bool{}
+	reported := map[string]bool{}
 	s.OnNotice = func(_ *sim.Node, n swim.Notice) {
 		if n.Kind == swim.NoticeLeave {
-			declaredDead[n.Node.Name] = true
+			reported[n.Node.Name] = true
 		}
 	}
-	dead := func(nodes []*sim.Node) int {
-		return len(slices.DeleteFunc(nodes, func(n *sim.Node) bool { return !declaredDead[n.Name] }))
+	failed := func(nodes []*sim.Node) int {
+		return len(slices.DeleteFunc(nodes, func(n *sim.Node) bool { return !reported[n.Name] }))
 	}
 	before := load(s)
 	if err := follow(s, r.Lasts, failures, healthy); err != nil {
@@ -119,7 +119,7 @@ func (c Cluster) Simulate(r Run) (Result, error) {
 	}
 	after, memberSeconds := load(s), float64(c.Members-len(failures))*r.Lasts.Seconds()
 	return Result{
-		Killed: detection(failures[:r.Kill]), Silenced: detection(failures[r.Kill:]), PausedDead: dead(paused), HealthyDead: dead(healthy),
+		Killed: detection(failures[:r.Kill]), Silenced: detection(failures[r.Kill:]), PausedFailed: failed(paused), HealthyFailed: failed(healthy),
 		Packets: float64(after.Packets-before.Packets) / memberSeconds, Bytes: float64(after.Bytes-before.Bytes) / memberSeconds, Seed: r.Seed,
 	}, nil
 }
