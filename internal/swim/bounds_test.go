@@ -290,6 +290,34 @@ func TestSlowStrangerStopsNoPushPull(t *testing.T) {
 	}
 }
 
+// The liars answer pings, never refute, and leave the push/pulls with them open.
+func TestSlowSuspectsStopNoPushPull(t *testing.T) {
+	s, now := loneCore(func(p *Params) { p.ProbeInterval = 0 })
+	s.handleAlive(now, testkit.Alive("b", 1, 2))
+	for i := range 2 * maxSuspectPulls {
+		liar := testkit.Alive(fmt.Sprint("liar", i), 1, 9)
+		s.handleAlive(now, liar)
+		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: liar.Node, From: []byte("x")})
+		m := s.table.find(liar.Node)
+		s.postpone(now, m.details().suspicion.look)
+		s.startAnew(now, m, now)
+	}
+	if len(s.dials) != maxSuspectPulls {
+		t.Errorf("%d streams, want %d", len(s.dials), maxSuspectPulls)
+	}
+	s.timers.Remove(&s.pushPullTimer)
+	s.pushPullRound(now)
+	if s.Dialed(now, s.LastDial(), true); !s.pushPullTimer.Scheduled() {
+		t.Error("no further round is planned")
+	}
+	for id := range s.dials {
+		s.Dialed(now, id, false)
+	}
+	if s.suspectPulls != 0 || s.pushPulls != 0 {
+		t.Errorf("%d and %d push/pulls count as in progress", s.suspectPulls, s.pushPulls)
+	}
+}
+
 // Otherwise invented members could keep the sides of a partition apart for ever.
 func TestInventedMembersEndNoSearchForALostOne(t *testing.T) {
 	s, now := loneCore(nil)

@@ -120,6 +120,7 @@ type Core struct {
 	tablesSent   rate.Limiter     // to newcomers that could be referred
 	recordsShown rate.Limiter     // see settleDifference
 	pushPulls    int              // periodic push/pulls in progress
+	suspectPulls int              // push/pulls with suspects in progress: see startAnew
 	syncedAgain  bool             // the exchange that follows a join has been scheduled
 
 	// Members that failed, and how to tell them from those of other clusters.

@@ -8,7 +8,7 @@ type pendingDial struct {
 	to    Endpoint
 	peek  bool
 	began time.Time
-	asker any // for DialPing: the *probe, *lastLook or *alarm that needs the answer
+	asker any // for DialPing: the *probe, *lastLook or *alarm that needs the answer; for DialPushPull: a *suspicion or nil
 }
 
 func (c *Core) dial(now time.Time, d Dial, asker any) DialID {
@@ -37,6 +37,10 @@ func (c *Core) Dialed(now time.Time, id DialID, ok bool) {
 	case DialPushPull:
 		if d.peek {
 			return // not part of a round, because rounds must not wait for a stranger: see strangersNews
+		}
+		if d.asker != nil {
+			c.suspectPulls--
+			return // nor must they wait for a suspect, which may be a liar
 		}
 		if c.pushPulls--; c.pushPulls == 0 && c.p.PushPullInterval > 0 && !c.pushPullTimer.Scheduled() {
 			c.roundEnded(now)

@@ -143,6 +143,9 @@ func (c *Core) postpone(now time.Time, l *lastLook) {
 	c.startAnew(now, l.member, now)
 }
 
+// maxSuspectPulls bounds the push/pulls with suspects that are in progress, because invented members can leave them open.
+const maxSuspectPulls = 128
+
 // startAnew lets m's suspicion begin again at the time of m's answer. So m gets the whole
 // timeout to refute.
 func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
@@ -158,10 +161,11 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 	// So m is a new process that has not joined, or has joined another cluster. Its table tells which, but
 	// regular push/pulls leave suspects out. The first answer does not count, because a node of another
 	// cluster needs time to join its own. A member with a key gets the push/pull too, because a liar can
-	// stop its packets and use up the signature checks for gossip. This node's push/pulls have their own checks.
-	if sp.spared > 1 && (sp.declaredDead || slices.Contains(sp.witnesses, c.p.Name) || c.keyed(m)) && c.p.PushPullInterval > 0 && !c.leaving {
-		c.pushPulls++
-		c.dial(now, Dial{Kind: DialPushPull, To: m.endpoint()}, nil)
+	// stop its packets and use up the signature checks for gossip. The record of m in the answer is always checked.
+	if sp.spared > 1 && (sp.declaredDead || slices.Contains(sp.witnesses, c.p.Name) || c.keyed(m)) && c.p.PushPullInterval > 0 && !c.leaving &&
+		c.suspectPulls < maxSuspectPulls {
+		c.suspectPulls++
+		c.dial(now, Dial{Kind: DialPushPull, To: m.endpoint()}, sp)
 	}
 }
 
