@@ -19,9 +19,9 @@ import (
 // not checked. internal/swim/identity.go decides which member may hold which key.
 
 // checksPerSecond bounds the records that this node checks. Gossip, the push/pulls of other nodes and this node's own
-// have one such limit each, so a malicious member cannot use up the limit of this node's own
-// push/pulls. With certificates, each takes a tenth of a processor at the limit. Answers to this
-// node's inquiries and to its own Join have no limit.
+// have one such limit each. With certificates, each takes a tenth of a processor at the limit. Answers to this
+// node's inquiries and to its own Join have no limit. Nor has the first record in the answer to a push/pull, because
+// that may be a suspect's refutation, and a liar's long answer can use up the limit.
 const checksPerSecond = 1000
 
 // mayCheck reports whether l allows another check, and counts a drop if not. A nil l allows every check.
@@ -49,7 +49,7 @@ func (m *Memberlist) verifyStates(remote *remoteState, o swim.Origin, states []w
 	for i, s := range states {
 		limit := &m.identity.pushed
 		switch {
-		case o.Trusted(), remote.join && first && i == 0: // this node joins, or this is the record of a node that joins
+		case o.Trusted(), (remote.join || remote.asked) && first && i == 0: // this node joins, or this is the other node's own record
 			limit = nil
 		case remote.asked:
 			limit = &m.identity.pulled

@@ -231,6 +231,7 @@ func TestForgedSessionsAndAFloodOfSignaturesBuryNobody(t *testing.T) {
 				shutOut(b, a)
 				a.identity.mu.Lock()
 				a.identity.gossip.Take(time.Now(), time.Hour, 0) // as a flood does
+				a.identity.pulled.Take(time.Now(), time.Hour, 0) // as the liar's long answer to a push/pull does
 				a.identity.mu.Unlock()
 				lie.Suspect.Incarnation, lie.Dead.Incarnation = a.incarnationOf("b"), a.incarnationOf("b")
 				a.feed(&lie)
