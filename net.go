@@ -96,7 +96,6 @@ type packetReader struct {
 	m        *Memberlist
 	source   net.Addr      // sender of the packet; may be nil
 	from     swim.Endpoint // source as an endpoint
-	sender   swim.Endpoint // where to send the challenge for a doubtful packet
 	received time.Time
 	opened
 	guard        *replayGuard
@@ -107,8 +106,9 @@ type packetReader struct {
 	batch        *batch // decoded, for the next step; nil if there are none
 	payloads     []byte // memory of the AckPayload of the messages in batch
 	userMsgs     [][]byte
-	lastMsgs     [][]byte  // dead messages, and the pings behind them
-	nextUserNews time.Time // until then UserNews need not be called again
+	lastMsgs     [][]byte        // dead messages, and the pings behind them
+	doubted      []*swim.Message // the pings and acks of a doubtful packet
+	nextUserNews time.Time       // until then UserNews need not be called again
 	budget       decompressionBudget
 }
 

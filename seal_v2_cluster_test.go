@@ -379,6 +379,22 @@ func TestClocks(t *testing.T) {
 	}
 }
 
+// The packet with the goodbye is unproven. An ack would let the process end before it has sent the proof.
+func TestLeaverWithAWrongClockDoesNotFail(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newRecordedCluster(t, 2, func(*memberlist.Config) {}, nil)
+		leaver := c.nodes[1].list
+		c.events.Reset()
+		memberlist.SetClock(leaver, time.Hour)
+		c.must(leaver.Leave(time.Minute))
+		leaver.Shutdown()
+		time.Sleep(time.Minute)
+		if events := fmt.Sprint(c.events.All()); events != "[leave n1 leave n1]" { // at both nodes
+			t.Errorf("events: %s", events)
+		}
+	})
+}
+
 // A stranger cuts off the member that lacks the new key, and sends recorded acks in its place.
 func TestStrangerCannotHideWhoIsNotReady(t *testing.T) {
 	fresh := []byte("fedcba9876543210")

@@ -111,16 +111,22 @@ func hasType(msg []byte, t wire.Type) bool { return len(msg) > 0 && wire.Type(ms
 // useDoubtful handles the harmless messages of a packet that may be a recording: see
 // swim.Core.HandleDoubtful. It returns where the sender can be reached.
 func (r *packetReader) useDoubtful(body []byte) (sender swim.Endpoint) {
-	r.doubtful, r.sender = true, r.from
+	r.doubtful, sender = true, r.from
 	r.use(body)
-	r.doubtful = false
-	return r.sender
+	for _, in := range r.doubted {
+		r.m.step(func(s *swim.Core, now time.Time) { sender = s.HandleDoubtful(now, in) })
+	}
+	r.doubtful, r.doubted = false, nil
+	return sender
 }
 
 // dispatchDoubtful is dispatch for one message of a packet that may be a recording.
 func (r *packetReader) dispatchDoubtful(kind wire.Type, body []byte) {
 	if r.isTimeless(kind, body) {
 		r.addToBatch(kind, body) // cannot fail: isTimeless has decoded it
+	}
+	if kind == wire.TypeDead {
+		r.noteGoodbye(body)
 	}
 	if kind != wire.TypePing && kind != wire.TypeAck || r.pings >= packetPings {
 		return
@@ -131,7 +137,20 @@ func (r *packetReader) dispatchDoubtful(kind wire.Type, body []byte) {
 		r.malformed(err)
 		return
 	}
-	r.m.step(func(s *swim.Core, now time.Time) { r.sender = s.HandleDoubtful(now, in) })
+	r.doubted = append(r.doubted, in)
+}
+
+// noteGoodbye adds a dead message to the pings before it, if it is the goodbye of their sender.
+func (r *packetReader) noteGoodbye(body []byte) {
+	var d wire.Dead
+	if _, err := d.Decode(body); err != nil || !bytes.Equal(d.Node, d.From) {
+		return
+	}
+	for _, in := range r.doubted {
+		if bytes.Equal(in.Ping.SourceNode, d.Node) {
+			in.Dead = d
+		}
+	}
 }
 
 // isTimeless reports whether news in a doubtful packet may be used: see swim.Core.IsTimeless.

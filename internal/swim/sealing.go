@@ -52,7 +52,7 @@ const tellSealingPause = 100 * time.Millisecond
 
 // HandleDoubtful handles a ping or an ack that may be a recording, and returns where its sender can be
 // reached. A ping gets an ack, and changes nothing. An ack in version 2 counts if this node waits for
-// its number, which is random.
+// its number, which is random. m.Dead is set if the sender's goodbye follows the ping.
 func (c *Core) HandleDoubtful(now time.Time, m *Message) (sender Endpoint) {
 	if m.Type == wire.TypeAck && m.Sealing == SealNew && m.Ack.Alive == nil && c.awaited[m.Ack.SeqNo] != nil {
 		c.Handle(now, m)
@@ -64,6 +64,9 @@ func (c *Core) HandleDoubtful(now time.Time, m *Message) (sender Endpoint) {
 	member := c.replyTo(&sender, &m.From, ping.SourceAddr, ping.SourcePort, ping.SourceNode)
 	if len(ping.Want) > 0 || ping.Ask {
 		return sender // a bare ack would say that this node keeps no log, or has no key
+	}
+	if len(m.Dead.Node) > 0 {
+		return sender // an ack would say that this node has used the goodbye, and the sender would end before its proof
 	}
 	c.send(sender, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving}.Append(c.fx.buf)).Sealing = m.Sealing
 	if m.Sealing == SealOld && member != nil && c.self != nil && !c.leaving && now.Sub(c.toldSealing) >= tellSealingPause {
