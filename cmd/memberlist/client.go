@@ -139,8 +139,8 @@ func call[T any](c *client, request string, body any) (answer T, err error) {
 	return answer, err
 }
 
-// follow calls each for the values of a stream, until that returns false or ctx ends. The timeout is for the beginning
-// of the stream, and for a silence beyond pause, which is the longest time between two lines of a working agent.
+// follow passes the values of a stream to the callback each, until it returns false or ctx ends. pause is the longest
+// time between two lines of a working agent. -timeout limits the wait for the stream, and any silence beyond pause.
 func follow[T any](ctx context.Context, c *client, request string, body any, pause time.Duration, each func(T) bool) error {
 	stream, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -153,7 +153,7 @@ func follow[T any](ctx context.Context, c *client, request string, body any, pau
 	lines := bufio.NewScanner(answer)
 	scan := func() bool {
 		timer.Reset(pause + c.timeout)
-		defer timer.Stop() // each may wait for the reader of the output
+		defer timer.Stop() // the timer must not run during the callback, which may wait for the reader of the output
 		return lines.Scan()
 	}
 	for lines.Buffer(nil, maxAnswer); scan() && ctx.Err() == nil; {

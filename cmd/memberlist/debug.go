@@ -76,7 +76,7 @@ func (c *client) gather(profileFor time.Duration) (files map[string][]byte, miss
 		}
 	}
 	var members []status.Member
-	json.Unmarshal(files["members.json"], &members) // without them there is nothing to explain
+	json.Unmarshal(files["members.json"], &members) // after an error no member is explained
 	slices.SortStableFunc(members, memberOrders["since"])
 	for _, m := range members[:min(len(members), maxExplained)] {
 		data, err := c.read("GET /v1/explain?member="+url.QueryEscape(m.Name), nil)

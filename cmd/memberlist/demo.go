@@ -65,7 +65,6 @@ nothing outside 127.0.0.1.`,
 	},
 }
 
-// demo is one run of the demonstration.
 type demo struct {
 	demoOptions
 	logs    io.Writer

@@ -40,7 +40,7 @@ func demoFaults() []demoFault {
 	}
 }
 
-// demoNetwork knows what happens to a packet between two racks.
+// demoNetwork has the faults that drop or delay packets between racks.
 type demoNetwork struct {
 	mu     sync.Mutex
 	rackAt map[string]string // by address

@@ -100,7 +100,7 @@ func (m *mapView) title() string {
 	return fmt.Sprintf("%s in the %s until %s, %s", strings.Replace(m.Show, "p", "P", 1), human.Duration(m.Until.Sub(m.From)), m.Until.Format(time.TimeOnly), probes)
 }
 
-// verdict says what is broken, and whose logs that rests on.
+// verdict returns the findings, and how many probe logs were read.
 func (m *mapView) verdict() (lines []string) {
 	for _, f := range m.Findings {
 		lines = append(lines, findingLine(f))

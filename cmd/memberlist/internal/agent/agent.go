@@ -105,7 +105,7 @@ func Start(o *Options, p Process) (*Agent, error) {
 }
 
 func (a *Agent) start() error {
-	// The port comes before the member, so that the cluster sees no failure if the port is taken.
+	// The listeners are opened before the member starts, so that the cluster sees no failure if a port is taken.
 	web, err := a.listenHTTP()
 	if err != nil {
 		return err
@@ -120,7 +120,7 @@ func (a *Agent) start() error {
 	if err != nil {
 		return err
 	}
-	metrics := status.GlobalMetrics() // before anything reports to it
+	metrics := status.GlobalMetrics() // the sink must exist before the member reports a metric
 	a.warnOfMistakes(a.o)
 	a.startHandlers()
 	in := inbox{events: make(chan serf.Event), conflicts: make(chan status.Event, 16)}
@@ -207,7 +207,7 @@ const signalEcho = time.Second
 func (a *Agent) leave() error {
 	a.leaving.Store(true)
 	a.notifySystemd("STOPPING=1")
-	// A seed may list this member already. Without the seed's answer, Leave has nobody to tell.
+	// A seed may list this member already, but Leave can tell the seed only after the join has returned.
 	select {
 	case <-a.joined:
 	case <-time.After(a.o.Config.ProbeTimeout):

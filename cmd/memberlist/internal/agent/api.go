@@ -77,7 +77,7 @@ func (a *Agent) needsSerf(h http.Handler) http.Handler {
 	})
 }
 
-// JoinRequest is the body of POST /v1/agent/join. It takes no file:, because errors would show the lines of any file.
+// JoinRequest is the body of POST /v1/agent/join. An address cannot be file:PATH, because errors would show the lines of any file.
 type JoinRequest struct {
 	Addresses []string `json:"addresses"`
 }
@@ -90,7 +90,6 @@ func (a *Agent) serveJoin(ctx context.Context, r JoinRequest) (any, error) {
 	return Done{fmt.Sprintf("joined through %s; the cluster has %s", human.Count(answered, "member"), human.Count(a.list.NumMembers(), "member"))}, err
 }
 
-// serveLeave is POST /v1/agent/leave.
 func (a *Agent) serveLeave(r *http.Request) (any, error) {
 	return Done{human.Name(a.o.Config.Name) + " has left, and its agent stops"}, a.askToLeave(r.Context())
 }

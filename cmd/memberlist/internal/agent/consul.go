@@ -8,10 +8,9 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// consulMember has the fields that Consul's HTTP API documents for /v1/agent/members. Those of a serf.Member are the same.
+// consulMember has the fields that Consul's HTTP API documents for /v1/agent/members. A serf.Member has the same fields.
 type consulMember = serf.Member
 
-// serveConsulMembers is GET /v1/agent/members.
 func (a *Agent) serveConsulMembers(*http.Request) (any, error) {
 	var all []consulMember
 	if a.o.plain {

@@ -19,7 +19,6 @@ func (a *Agent) checkAlive() {
 	a.server.Members()
 }
 
-// serveHealthz is GET /healthz.
 func (a *Agent) serveHealthz(*http.Request) (any, error) {
 	a.checkAlive()
 	return Done{"alive"}, nil
@@ -32,7 +31,6 @@ func (a *Agent) noteReady() {
 	}
 }
 
-// serveReadyz is GET /readyz.
 func (a *Agent) serveReadyz(*http.Request) (any, error) {
 	switch {
 	case a.leaving.Load():

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// hostLimit is a listener that closes the connections of another host beyond some number. Otherwise one stranger
-// could take all places, and Kubernetes would kill an agent whose /healthz does not answer.
+// hostLimit is a listener that limits the open connections of each remote host. Otherwise one stranger
+// could take all connections, and Kubernetes would kill an agent whose /healthz does not answer.
 type hostLimit struct {
 	net.Listener
 	most int

@@ -26,7 +26,6 @@ type Info struct {
 	ReloadError string            `json:"reload_error,omitempty"` // why the last SIGHUP has failed
 }
 
-// serveInfo is GET /v1/agent/info.
 func (a *Agent) serveInfo(*http.Request) (any, error) {
 	info := Info{Version: a.process.Version, Socket: a.socket, Config: slices.Clone(a.o.Settings)}
 	info.Encrypted = a.o.Config.EncryptionEnabled() && a.o.Config.GossipVerifyOutgoing

@@ -115,7 +115,7 @@ func (l layers) set(name string, values []string, source string, overridden bool
 	return nil
 }
 
-// isSingle reports whether f takes one value. The lists are no flag.Getters.
+// isSingle reports whether f takes one value. A flag for a list is not a flag.Getter.
 func isSingle(f *flag.Flag) bool {
 	_, ok := f.Value.(flag.Getter)
 	return ok

@@ -30,7 +30,7 @@ type Message struct {
 
 const maxQueryTimeout = 10 * time.Minute
 
-// check returns the payload.
+// check validates m, and returns its payload.
 func (m Message) check() ([]byte, error) {
 	decoded, err := base64.StdEncoding.DecodeString(m.PayloadBase64)
 	switch {

@@ -18,7 +18,7 @@ type Options struct {
 	PrintConfig bool
 	JSON        bool
 
-	args       []string // with lookupEnv, what SIGHUP loads again
+	args       []string // on SIGHUP, args and lookupEnv go to Load again
 	lookupEnv  func(string) (string, bool)
 	configPath string
 

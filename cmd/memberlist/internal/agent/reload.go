@@ -41,7 +41,7 @@ func (a *Agent) reload() error {
 	a.warnOfMistakes(next)
 	a.setHandlers(next)
 	token, _ := readSecret("token-file", a.o.tokenFile)
-	secretChanged := map[string]bool{ // the Settings do not show that
+	secretChanged := map[string]bool{ // a Setting hides a secret, and has only the path of a file
 		"serf-rpc-key": next.rpc.authKey != a.o.rpc.authKey,
 		"token-file":   a.o.tokenFile != "" && a.token != "" && string(token) != a.token,
 	}

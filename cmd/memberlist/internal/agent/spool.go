@@ -9,7 +9,7 @@ import (
 
 const (
 	spoolMax   = 4 << 20     // bytes that may wait; further lines are dropped and counted
-	spoolGrace = time.Second // how long they may delay the end of the process
+	spoolGrace = time.Second // how long waiting lines may delay the end of the process
 )
 
 // spool is a writer that never waits. It ignores errors, because a member must go on when its output is closed.

@@ -75,7 +75,7 @@ func cutWord(text string) (word, rest string) {
 
 // stdinLoop carries out each line of standard input, until that ends.
 func (a *Agent) stdinLoop() {
-	<-a.joined // or a query from a pipe would ask only this member
+	<-a.joined // otherwise a query from a pipe would ask only this member
 	lines := bufio.NewScanner(a.process.In)
 	lines.Buffer(nil, stdinLineMax)
 	for lines.Scan() {

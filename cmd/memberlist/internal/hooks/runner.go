@@ -59,7 +59,7 @@ type worker struct {
 	events, queries chan *Event
 	number          atomic.Int64 // its place in Settings.Handlers, from 1; 0 when it was removed
 	dropped         atomic.Int64 // since the last line in the log
-	alerts          atomic.Int64 // waiting events that are no messages
+	alerts          atomic.Int64 // waiting events other than user events and queries
 }
 
 // New returns a Runner without handlers.

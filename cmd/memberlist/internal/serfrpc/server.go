@@ -45,7 +45,7 @@ type Server struct {
 	AuthKey string // empty: clients need none
 	Log     *slog.Logger
 
-	Leave      func(context.Context) error // and stop the agent
+	Leave      func(context.Context) error // leaves the cluster, and stops the agent
 	ChangeTags func(ctx context.Context, set map[string]string, remove []string) error
 	OpenLog    func(ctx context.Context, level string) (<-chan status.Event, error) // Topic is the level
 

@@ -10,7 +10,7 @@ import (
 // MaxLoss is the loss up to which a Prediction agrees with the simulator.
 const MaxLoss = 0.1
 
-// Prediction says what becomes of one member that stops answering.
+// Prediction says when one member that stops answering is reported as failed.
 type Prediction struct {
 	// In nine cases of ten, all members report it within these times.
 	Earliest time.Duration `json:"earliest_ns"`

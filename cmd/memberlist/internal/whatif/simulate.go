@@ -74,7 +74,7 @@ type Detection struct {
 // failure follows the news about one member.
 type failure struct {
 	name    string
-	unaware []*sim.Node // the first one does not know yet
+	unaware []*sim.Node // the healthy members, from the first that does not know of the failure yet
 	took    time.Duration
 }
 
@@ -84,7 +84,7 @@ const resolution = 10 * time.Millisecond
 // Simulate gives the same Result for the same Cluster and Run.
 func (c Cluster) Simulate(r Run) (Result, error) {
 	s, rng := c.start(r.Seed), simnet.NewRand(r.Seed, 0)
-	s.Run(5*c.Config.ProbeInterval + time.Duration(rng.Int64N(int64(c.Config.ProbeInterval)))) // for wires and round trips
+	s.Run(5*c.Config.ProbeInterval + time.Duration(rng.Int64N(int64(c.Config.ProbeInterval)))) // the members open wires and measure round trips
 
 	var failures []failure
 	var paused, healthy []*sim.Node
