@@ -45,7 +45,7 @@ func (d delegate) NodeMeta(int) []byte {
 
 func (d delegate) NotifyMsg(b []byte) {
 	d.meter.Report(meter.SerfReceived, len(b))
-	if d.acceptsPlaintext() && isKeyQuery(b) { // it is not passed on either, because gossip would encrypt it
+	if d.usesPlaintext() && isAboutKeys(b) { // gossip would encrypt the request of a stranger, or show the keys of a member
 		d.drop(core.Plaintext, "a key request")
 		return
 	}

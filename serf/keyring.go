@@ -19,15 +19,25 @@ import (
 // EncryptionEnabled reports whether memberlist has a keyring.
 func (s *Serf) EncryptionEnabled() bool { return s.conf.MemberlistConfig.Keyring != nil }
 
-// acceptsPlaintext reports whether this node has a keyring but also accepts unencrypted messages, which any
-// stranger can send.
-func (s *Serf) acceptsPlaintext() bool {
-	return s.EncryptionEnabled() && !s.conf.MemberlistConfig.GossipVerifyIncoming
+// usesPlaintext reports whether this node has a keyring but also accepts or sends unencrypted messages.
+func (s *Serf) usesPlaintext() bool {
+	c := s.conf.MemberlistConfig
+	return s.EncryptionEnabled() && (!c.GossipVerifyIncoming || !c.GossipVerifyOutgoing)
 }
 
-func isKeyQuery(b []byte) bool {
-	var q message.Query
-	return len(b) > 0 && b[0] == message.TypeQuery && q.Decode(b) == nil && slices.Contains(keyQueries, q.Name)
+// isAboutKeys reports whether b is a key request, or asks this node to relay a list of keys.
+func isAboutKeys(b []byte) bool {
+	switch {
+	case len(b) == 0:
+	case b[0] == message.TypeQuery:
+		var q message.Query
+		return q.Decode(b) == nil && slices.Contains(keyQueries, q.Name)
+	case b[0] == message.TypeRelay:
+		relay, reply, list := new(message.Relay), new(message.Response), new(message.KeyResponse)
+		return relay.Decode(b) == nil && reply.Decode(relay.Response) == nil && len(reply.Payload) > 0 &&
+			reply.Payload[0] == message.TypeKeyResponse && list.Decode(reply.Payload) == nil && len(list.Keys) > 0
+	}
+	return false
 }
 
 // Format prints the name of this node for every verb, because package fmt would print the

@@ -20,8 +20,8 @@ import (
 // To replace one, call InstallKey, CheckUseKey and UseKey with the new key, then CheckRemoveKey and
 // RemoveKey with the old one. Repeat each step until it succeeds. A member that was down during
 // InstallKey cannot return after UseKey, unless you give it the new key by hand. A member with a
-// memberlist.Config.KeySource refuses every request that would change its keys. A member without
-// GossipVerifyIncoming sends no request and ignores all, because a stranger could have sent them.
+// memberlist.Config.KeySource refuses every request that would change its keys. A member that accepts or
+// sends plaintext sends no request and ignores all, because a stranger could have sent them, or could read them.
 //
 // Each method waits until all members have answered, or for Serf.DefaultQueryTimeout. It fails if a
 // member has refused or was silent. The KeyResponse is never nil, and names these members.
@@ -181,8 +181,8 @@ func (k *KeyManager) ask(ctx context.Context, query string, key []byte, opts *Ke
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	if k.s.acceptsPlaintext() {
-		return nil, errors.New("serf: key requests need GossipVerifyIncoming")
+	if k.s.usesPlaintext() {
+		return nil, errors.New("serf: key requests need GossipVerifyIncoming and GossipVerifyOutgoing")
 	}
 	params := &QueryParam{RelayFactor: cmp.Or(opts, new(KeyRequestOptions)).RelayFactor}
 	r, err := k.s.Query(query, (&message.KeyRequest{Key: key}).Encode(), params)

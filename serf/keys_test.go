@@ -123,7 +123,23 @@ func TestStrangerChangesNoKeyThroughAMemberThatAcceptsPlaintext(t *testing.T) {
 			c.equal("queries at "+n.name, n.told("query"), "[query harmless]")
 		}
 		c.equal("dropped", lenient.Dropped(), "map[plaintext accepted:2]")
-		c.equal("its own request", errorOf(lenient.KeyManager().InstallKey(newKey)), "serf: key requests need GossipVerifyIncoming")
+		c.equal("its own request", errorOf(lenient.KeyManager().InstallKey(newKey)), "serf: key requests need GossipVerifyIncoming and GossipVerifyOutgoing")
+	})
+}
+
+// A member that sends plaintext would show the keys to an eavesdropper: its own, or those that it relays.
+func TestNoListOfKeysTravelsInPlaintext(t *testing.T) {
+	run(t, func(c cluster) {
+		o := c.observe(withOldKey, func(conf *Config) { conf.MemberlistConfig.GossipVerifyOutgoing = false })
+		asker := invented("asker", 2)
+		o.below().NotifyJoin(asker)
+		o.below().NotifyMsg((&message.Query{SourceNode: asker.Name, Addr: asker.Addr, Port: asker.Port, Timeout: time.Second, Name: queryListKeys}).Encode())
+		c.equal("its own lists", len(drain(o.packets)), 0)
+		for packets, answer := range [][]byte{(&message.KeyResponse{Keys: []string{oldKey}}).Encode(), nil} {
+			reply := (&message.Response{Payload: answer}).Encode()
+			o.below().NotifyMsg((&message.Relay{IP: asker.Addr, Port: asker.Port, DestName: asker.Name, Response: reply}).Encode())
+			c.equal("relayed answers", len(drain(o.packets)), packets)
+		}
 	})
 }
 

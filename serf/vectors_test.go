@@ -1,6 +1,8 @@
 package serf
 
 import (
+	"crypto/aes"
+	"crypto/cipher"
 	"fmt"
 	"net"
 	"os"
@@ -30,10 +32,16 @@ type sentPacket struct {
 
 type tappedTransport struct {
 	memberlist.NodeAwareTransport
+	conf    *memberlist.Config
 	packets chan<- sentPacket
 }
 
 func (t tappedTransport) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error) {
+	if t.conf.EncryptionEnabled() && t.conf.GossipVerifyOutgoing { // a byte for the version, the nonce, the ciphertext
+		block, _ := aes.NewCipher(t.conf.Keyring.GetPrimaryKey())
+		gcm, _ := cipher.NewGCM(block)
+		b, _ = gcm.Open(nil, b[1:13], b[13:], nil)
+	}
 	t.packets <- sentPacket{to.Addr, to.Name, b[1:]}
 	return time.Now(), nil
 }
@@ -45,7 +53,7 @@ func (c cluster) observe(changes ...func(*Config)) *observed {
 		conf.EventBuffer, conf.QueryBuffer = 8, 8
 		conf.BroadcastTimeout, conf.LeavePropagateDelay = 60*time.Millisecond, 20*time.Millisecond
 		below := conf.MemberlistConfig
-		below.Transport, below.GossipVerifyOutgoing = tappedTransport{below.Transport.(memberlist.NodeAwareTransport), o.packets}, false
+		below.Transport = tappedTransport{below.Transport.(memberlist.NodeAwareTransport), below, o.packets}
 	})...)
 	return o
 }

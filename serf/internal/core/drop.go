@@ -41,7 +41,7 @@ func (r Reason) Advice() string {
 	case BadCoordinate:
 		return "Restart that member if this line repeats."
 	case Plaintext:
-		return "Set GossipVerifyIncoming on all members before you list or change keys."
+		return "Set GossipVerifyIncoming and GossipVerifyOutgoing on all members before you list or change keys."
 	}
 	return checkSenders
 }
