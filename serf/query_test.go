@@ -185,6 +185,20 @@ func TestRelaysAreFewAndCanRelay(t *testing.T) {
 	})
 }
 
+// The address of a former member may belong to a third party by now.
+func TestFormerMemberGetsNoRelayedCopies(t *testing.T) {
+	run(t, func(c cluster) {
+		o := c.observe()
+		for i := range 10 {
+			o.below().NotifyJoin(invented(fmt.Sprint("relay", i), 3))
+		}
+		o.below().NotifyJoin(invented("former", 2))
+		o.below().NotifyLeave(invented("former", 2))
+		o.below().NotifyMsg(queryOf(invented("former", 2), 1, 255))
+		c.equal("packets", len(drain(o.packets)), 1)
+	})
+}
+
 // D7, SR63
 func TestOnlyRepliesToMembersAreRelayed(t *testing.T) {
 	run(t, func(c cluster) {

@@ -106,7 +106,8 @@ func (c *Core) Respond(now time.Time, r *Request, answer []byte) error {
 }
 
 // sendReply sends a reply to the member that asks, and copies through other members. Replies go to
-// members only. Otherwise one forged query would make all members send packets to any address.
+// members only. Otherwise one forged query would make all members send packets to any address. A former
+// member gets no copies, because its address may belong to a third party by now.
 func (c *Core) sendReply(r *Request, reply []byte) {
 	if reply == nil {
 		return
@@ -116,7 +117,7 @@ func (c *Core) sendReply(r *Request, reply []byte) {
 		return
 	}
 	c.sendResponse(asker, reply)
-	if r.RelayFactor == 0 || asker.Name == c.p.Name {
+	if r.RelayFactor == 0 || asker.Name == c.p.Name || !asker.Live() {
 		return
 	}
 	relay := (&message.Relay{IP: r.Addr, Port: r.Port, DestName: r.SourceNode, Response: reply}).Encode()
