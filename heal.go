@@ -137,3 +137,10 @@ func (m *Memberlist) Forget(name string) (found bool) {
 	m.step(func(s *swim.Core, now time.Time) { found = s.Forget(name) })
 	return found
 }
+
+// ForgetMember is Forget for a name that comes from the network. It never takes name for an
+// argument of Join, because an attacker can invent a member with such a name.
+func (m *Memberlist) ForgetMember(name string) (found bool) {
+	m.step(func(s *swim.Core, now time.Time) { found = s.ForgetMember(name) })
+	return found
+}

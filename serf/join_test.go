@@ -360,3 +360,18 @@ func TestSharedSnapshotIsLogged(t *testing.T) {
 		c.equal("warnings", fmt.Sprint(a.logged(warning), b.logged(warning)), "1 1")
 	})
 }
+
+func TestLeaveOfANamesakeEndsNoSearchForASeed(t *testing.T) {
+	run(t, func(c cluster) {
+		const seed = "10.0.0.2" // the address of the next node
+		n, fake := c.start("n"), invented(seed, 66)
+		n.Join([]string{seed}, false)
+		n.below().NotifyJoin(fake)
+		n.below().NotifyLeave(fake)
+		n.below().NotifyMsg((&message.Intent{Leave: true, LTime: 9, Node: fake.Name}).Encode())
+		pass(time.Second)
+		c.start("seed")
+		pass(time.Minute)
+		c.equal("the seed", n.status("seed"), StatusAlive)
+	})
+}

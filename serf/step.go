@@ -86,7 +86,7 @@ func (s *Serf) carryOut(fx *core.Effects) {
 		s.spawn(&s.dials, func() { s.dial(to) }) // if there are too many, the protocol asks again later
 	}
 	for _, name := range fx.Abandoned {
-		s.spawn(&s.sends, func() { s.list.Forget(name) })
+		s.spawn(&s.sends, func() { s.list.ForgetMember(name) })
 	}
 	for _, change := range fx.Changes {
 		if change.Kind == core.KindReap && s.coordinates != nil {

@@ -221,6 +221,22 @@ func TestInventedMembersEndNoSearchForASeed(t *testing.T) {
 	}
 }
 
+// A member is invented at the address of a seed that has not started yet, or that is a member. Then package serf is told that it has left.
+func TestForgettingAnInventedMemberKeepsTheSeed(t *testing.T) {
+	for _, started := range []bool{false, true} {
+		s, now := loneCore(func(p *Params) { p.HealInterval = time.Minute })
+		if started {
+			s.handleAlive(now, testkit.Alive("seed", 1, 9))
+		}
+		s.RememberSeeds(now, []Seed{{Arg: "10.0.0.9", Addr: netip.MustParseAddrPort("10.0.0.9:7946"), Answered: started}})
+		s.handleAlive(now, testkit.Alive("invented", 1, 9))
+		s.markGone(now, s.table.named("invented"), Dead)
+		if found := s.ForgetMember("invented"); !found || len(s.heal.seeds) != 1 {
+			t.Errorf("started %v: found %v, and %d seeds are left", started, found, len(s.heal.seeds))
+		}
+	}
+}
+
 // countSent takes the effects, and counts the messages of a type that contain a name.
 func countSent(s *Core, kind wire.Type, name string) (n int) {
 	var fx Effects

@@ -106,15 +106,23 @@ func (c *Core) stopSeeking(name string) bool {
 	return len(c.heal.lost) < before
 }
 
-// Forget ends the search for the lost member of that name, at its address too if Join was
-// given that, or for a seed. It reports whether there was one.
+// Forget is ForgetMember, and also ends the search for the seed that Join was given as name.
 func (c *Core) Forget(name string) bool {
-	h := &c.heal
-	before := len(h.seeds)
-	h.seeds = slices.DeleteFunc(h.seeds, func(s seed) bool {
-		return s.Arg == name || slices.ContainsFunc(h.lost, func(l lost) bool { return l.node.Name == name && l.node.addr() == s.Addr })
-	})
-	return c.stopSeeking(name) || len(h.seeds) < before
+	before := len(c.heal.seeds)
+	c.dropSeed(name)
+	return c.ForgetMember(name) || len(c.heal.seeds) < before
+}
+
+// ForgetMember ends the search for the lost member of that name, and reports whether there was one. The member
+// may be invented. So a seed at its address ends only if a node has answered there, and no member lives there.
+func (c *Core) ForgetMember(name string) bool {
+	if l := c.lostNamed(name); l != nil {
+		at := l.node.addr()
+		if !slices.ContainsFunc(c.table.all, func(m *member) bool { return !m.gone() && m.node.addr() == at }) {
+			c.heal.seeds = slices.DeleteFunc(c.heal.seeds, func(s seed) bool { return s.Answered && s.Addr == at })
+		}
+	}
+	return c.stopSeeking(name)
 }
 
 // forgetAddress ends the search at an address where this node has found another cluster.
