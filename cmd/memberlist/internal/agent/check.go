@@ -114,6 +114,9 @@ func splitAddress(text, host string, port int) (string, int, error) {
 
 // warnOfMistakes logs settings that are valid, but most likely not meant. o is a.o, or what SIGHUP has read.
 func (a *Agent) warnOfMistakes(o *Options) {
+	if !o.Config.GossipVerifyIncoming {
+		a.log.Warn("through this agent a stranger can join, and send events and queries to all members", "plaintext", o.plaintext, "advice", "Finish the move to -plaintext refuse; the verb keys names the next step.")
+	}
 	for _, h := range o.on.Handlers {
 		if h.NeedsMap() && a.o.mapMode != "always" {
 			a.log.Warn("a handler waits for trouble or recovered, which this agent does not report", "handler", h.String(), "advice", "Start the agent with -map always.")

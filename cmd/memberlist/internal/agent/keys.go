@@ -40,6 +40,8 @@ func (o *Options) keys(c *memberlist.Config) error {
 	return nil
 }
 
+func (o *Options) takesKeyRequests() bool { return !o.plain && !o.lockKeys }
+
 // warnOfOpenSecrets warns of secret files that all users may read. That is no error, because the directory may keep other users out.
 func (a *Agent) warnOfOpenSecrets() {
 	for _, path := range []string{a.o.keyFile, a.o.identity.file, a.o.tokenFile, a.o.rpc.keyFile, a.o.on.keyFile} {

@@ -34,6 +34,9 @@ func (a *Agent) createMember(in inbox) (err error) {
 	} else {
 		c := SerfConfig(conf, a.o.tags)
 		c.EventCh, c.BroadcastTimeout, c.KeyringFile = in.events, a.o.leaveTimeout, a.o.keyFile
+		if a.o.lockKeys {
+			c.KeyManagers = []string{}
+		}
 		c.OnConflict = func(listed, other serf.Member) { in.conflict(listed.Name, listed.Address(), other.Address()) }
 		if a.node, err = serf.Create(c); err == nil {
 			a.list = a.node.Memberlist()

@@ -50,7 +50,7 @@ func (a *Agent) newestKey(r *memberlist.Readiness) (newest memberlist.KeyReadine
 // stepTowards returns the next safe step that makes key the only one. r has at least two keys, and no silent member.
 func (a *Agent) stepTowards(key memberlist.KeyReadiness, r *memberlist.Readiness) string {
 	how := func(verb, inFiles string) string {
-		if a.o.plain {
+		if !a.o.takesKeyRequests() {
 			return inFiles + "."
 		}
 		return fmt.Sprintf("run \"keys %s\", or %s.", verb, inFiles)

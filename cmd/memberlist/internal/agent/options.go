@@ -31,6 +31,7 @@ type Options struct {
 	keyVersion   string // changes with -key, and whenever -key-file is written; it holds the keys
 	seal         memberlist.SealPolicy
 	plaintext    string
+	lockKeys     bool
 	label        string
 	tags         Tags
 	plain        bool // config sets it for -meta too
@@ -78,6 +79,7 @@ func (o *Options) AddFlags(fs *flag.FlagSet) {
 	fs.BoolVar(&o.joinOnce, "join-once", false, "exit with status 1 when none of the -join addresses answers,\ninstead of going on to try them in the background")
 	fs.StringVar(&o.key, "key", "", "encrypt with this `key`: 16, 24 or 32 bytes in hexadecimal or base64;\nother users of this machine can read it in the process list, so prefer -key-file")
 	fs.StringVar(&o.keyFile, "key-file", "", "`file` with a key on each line: encrypt with the first, accept all;\nthe verb keys rewrites it")
+	fs.BoolVar(&o.lockKeys, "lock-keys", false, "let no member read or change the keys of this agent;\nthey then change only by -key-file and SIGHUP")
 	fs.TextVar(&o.seal, "seal", memberlist.SealCompatible, "version of the encryption: `compatible|preferred|required`; required refuses recorded\npackets, and a running cluster gets there through preferred")
 	option.Choice(fs, &o.plaintext, "plaintext", "what an agent with a key does with plaintext; to encrypt a running cluster, restart\nall agents with send, then with accept, then with refuse", "refuse", "accept", "send")
 	fs.StringVar(&o.label, "label", "", "only talk to members with the same `label`")

@@ -20,6 +20,9 @@ func (a *Agent) reload() error {
 	if next.plain != a.o.plain || next.keyFile != a.o.keyFile || (next.key == "") != (a.o.key == "") {
 		return errors.New("switching -plain or encryption on or off, or to another -key-file, takes a restart")
 	}
+	if next.plaintext != a.o.plaintext || next.lockKeys != a.o.lockKeys { // after "reloaded" the operator would rely on them
+		return errors.New("a change of -plaintext or -lock-keys takes a restart")
+	}
 	if err := a.list.SetSealPolicy(next.seal); err != nil {
 		return fmt.Errorf("-seal: %w", err)
 	}

@@ -138,3 +138,46 @@ func TestReloadWarnsOfASkippedStepOfARotation(t *testing.T) {
 		}
 	})
 }
+
+func TestAgentDoesNotPretendToRefusePlaintext(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeIn(t, ".", "keys", strings.Repeat("0a", 16))
+	writeIn(t, ".", "a.json", `{"plaintext": "send"}`)
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		a := open("a", "-key-file keys -config a.json")
+		a.hangUp <- syscall.SIGHUP
+		a.shows("a stranger can join")
+		a.answers("GET /v1/agent/info", 200, `"encrypted":false`)
+		writeIn(t, ".", "a.json", `{"plaintext": "refuse"}`)
+		a.hangUp <- syscall.SIGHUP
+		a.shows("reloading has failed", "-plaintext")
+	})
+}
+
+func TestLockedAgentKeepsANewKeyFromAThief(t *testing.T) {
+	old, next, thiefs := strings.Repeat("0a", 16)+"\n", strings.Repeat("0b", 16), strings.Repeat("0c", 16)
+	t.Chdir(t.TempDir())
+	for _, name := range []string{"thief", "locked", "late"} {
+		writeIn(t, ".", name, old)
+	}
+	writeIn(t, ".", "late.json", `{}`)
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		thief := open("thief", "-key-file thief")
+		locked, late := open("locked", "-key-file locked -lock-keys -join "+firstAgent), open("late", "-key-file late -config late.json -join "+firstAgent)
+		time.Sleep(5 * time.Second)
+		writeIn(t, ".", "locked", old+next)
+		locked.hangUp <- syscall.SIGHUP
+		locked.shows("reloaded")
+		writeIn(t, ".", "late", old+next)
+		writeIn(t, ".", "late.json", `{"lock-keys": true}`)
+		late.hangUp <- syscall.SIGHUP
+		late.shows("reloading has failed", "-lock-keys")
+
+		if listed, _ := thief.node.KeyManager().ListKeys(); len(listed.Keys) != 1 || listed.NumErr != 1 {
+			t.Errorf("the thief gets %+v", listed)
+		}
+		thief.answers(`POST /v1/agent/keys {"action":"install","key":"`+thiefs+`"}`, 200, `"locked":"the member that asks is not among`)
+		locked.answers(`POST /v1/agent/keys {"action":"install","key":"`+next+`"}`, 409, "-lock-keys")
+		locked.answers("POST /v1/agent/keys", 200, ": append it to the key files")
+	})
+}

@@ -68,8 +68,8 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 	}
 	all := Keys{Problems: map[string]string{}}
 	if r.Action != "" && r.Action != "list" {
-		if a.o.plain {
-			return nil, httpapi.Errorf(http.StatusConflict, "an agent with -plain or -meta only lists keys; to change them, edit each -key-file and send SIGHUP")
+		if !a.o.takesKeyRequests() {
+			return nil, httpapi.Errorf(http.StatusConflict, "an agent with -lock-keys, -plain or -meta only lists keys; to change them, edit each -key-file and send SIGHUP")
 		}
 		if !a.o.Config.GossipVerifyIncoming {
 			return nil, httpapi.Errorf(http.StatusConflict, "an agent changes keys only with -plaintext refuse, because a stranger can send or read key requests until then")
@@ -87,7 +87,7 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 		return nil, err
 	}
 	all.count(ready)
-	if !a.o.plain && a.o.Config.GossipVerifyIncoming {
+	if a.o.takesKeyRequests() && a.o.Config.GossipVerifyIncoming {
 		listed, err := a.node.KeyManager().ListKeysContext(ctx, nil)
 		if listed.NumNodes == 0 {
 			return nil, err
