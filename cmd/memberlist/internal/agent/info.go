@@ -17,7 +17,7 @@ import (
 type Info struct {
 	Version     string            `json:"version"`
 	Socket      string            `json:"socket,omitempty"`
-	Encrypted   bool              `json:"encrypted"`           // of what this agent sends
+	Encrypted   bool              `json:"encrypted"`           // whether this agent encrypts what it sends
 	In          float64           `json:"in_bytes_per_second"` // in packets, over the last 30 to 60 s
 	Out         float64           `json:"out_bytes_per_second"`
 	Queue       int               `json:"queue"`          // messages that wait for gossip; those about members are counted every 30 s
