@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/swimguard/memberlist/internal/testkit"
+
 	// With these imports a change of the API also ends the caching of the result.
 	_ "github.com/swimguard/memberlist"
 	_ "github.com/swimguard/memberlist/serf"
@@ -28,9 +30,7 @@ func TestProgramsOfTheOriginalCompile(t *testing.T) {
 		t.Fatal(err)
 	}
 	root := filepath.Dir(dropin)
-	if _, err := os.Stat(filepath.Join(root, "interop")); err != nil {
-		t.Skip("needs a checkout of the repository")
-	}
+	testkit.NeedsCheckout(t, root)
 	dir := t.TempDir()
 	run := func(args ...string) string {
 		t.Helper()
