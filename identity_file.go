@@ -1,7 +1,6 @@
 package memberlist
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/ed25519"
 	"crypto/x509"
@@ -19,7 +18,7 @@ import (
 // key, which only the owner may read. The file is in the PEM form of "openssl genpkey -algorithm ed25519". It
 // can hold the key of an authority too.
 func IdentityFile(path string) (*Identity, error) {
-	text, err := os.ReadFile(path)
+	text, err := keyfile.ReadText(path)
 	if err != nil && keyfile.LooksLikeKey(path) {
 		return nil, errors.New("memberlist: the path of the identity file looks like a key; put the key into a file")
 	}
@@ -27,12 +26,12 @@ func IdentityFile(path string) (*Identity, error) {
 		if err := createIdentityFile(path); err != nil {
 			return nil, fmt.Errorf("memberlist: identity file %s is missing, and cannot be made in %s: %w", path, filepath.Dir(path), cmp.Or(errors.Unwrap(err), err))
 		}
-		text, err = os.ReadFile(path)
+		text, err = keyfile.ReadText(path)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("memberlist: identity file %s: %w", path, err)
 	}
-	if block, _ := pem.Decode(bytes.TrimPrefix(text, []byte("\ufeff"))); block != nil {
+	if block, _ := pem.Decode(text); block != nil {
 		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
 		if key, ok := key.(ed25519.PrivateKey); ok {
 			return &Identity{Key: key}, nil

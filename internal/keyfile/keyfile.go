@@ -1,5 +1,5 @@
-// Package keyfile reads encryption keys from text and from files. No error contains a key, or
-// text that may be a mistyped key.
+// Package keyfile reads encryption keys from text and from files, and other small text files.
+// No error of ParseKey or Read contains a key, or text that may be a mistyped key.
 package keyfile
 
 import (
@@ -18,8 +18,23 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 )
 
-// MaxSize is the size in bytes of the largest key file.
+// MaxSize is the size in bytes of the largest file with keys, settings, addresses or a token.
 const MaxSize = 1 << 20
+
+// ReadText returns the content of a file without the byte order mark that editors on Windows write.
+// Its errors contain path, which may be a key in the wrong place; see [LooksLikeKey].
+func ReadText(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
+	if len(data) > MaxSize {
+		return nil, fmt.Errorf("%s is larger than %d bytes", path, MaxSize)
+	}
+	return bytes.TrimPrefix(data, []byte("\ufeff")), err
+}
 
 // ParseKey decodes a key of 16, 24 or 32 bytes in hexadecimal or base64. Text that is
 // valid in both forms counts as hexadecimal: 32 hexadecimal digits are also the base64
@@ -48,16 +63,10 @@ func LooksLikeKey(path string) bool {
 // Read returns the keys of a file, at least one. The file has one key on each line, where # begins
 // a comment, or is the JSON list that Serf writes.
 func Read(path string) ([][]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		if LooksLikeKey(path) {
-			return nil, fmt.Errorf("the path of the key file looks like a key: %w", errors.Unwrap(err))
-		}
-		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
-	if err != nil {
+	data, err := ReadText(path)
+	if cause := errors.Unwrap(err); cause != nil && LooksLikeKey(path) {
+		return nil, fmt.Errorf("the path of the key file looks like a key: %w", cause)
+	} else if err != nil {
 		return nil, err
 	}
 	keys, err := parse(data)
@@ -68,16 +77,12 @@ func Read(path string) ([][]byte, error) {
 }
 
 func parse(data []byte) (keys [][]byte, err error) {
-	switch {
-	case len(data) > MaxSize:
-		return nil, fmt.Errorf("the file is larger than %d bytes", MaxSize)
-	case bytes.HasPrefix(data, []byte("\xff\xfe")), bytes.HasPrefix(data, []byte("\xfe\xff")):
+	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
 		return nil, errors.New("the file is in UTF-16; save it as UTF-8")
 	}
-	text := strings.TrimPrefix(string(data), "\ufeff")
-	lines, unit := strings.Split(text, "\n"), "line"
+	lines, unit := strings.Split(string(data), "\n"), "line"
 	if isList(data) {
-		if lines, unit = nil, "entry"; json.Unmarshal([]byte(text), &lines) != nil {
+		if lines, unit = nil, "entry"; json.Unmarshal(data, &lines) != nil {
 			return nil, errors.New("the file is not a JSON list of keys") // the error of package json quotes the text
 		}
 	}
@@ -98,15 +103,15 @@ func parse(data []byte) (keys [][]byte, err error) {
 }
 
 func isList(data []byte) bool {
-	return bytes.HasPrefix(bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\ufeff"))), []byte("["))
+	return bytes.HasPrefix(bytes.TrimSpace(data), []byte("["))
 }
 
 // HasLines reports whether the file has text other than a JSON list. A mistyped key does not change the form of the file.
 func HasLines(path string) bool {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > MaxSize { // a pipe would block
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a pipe would block
 		return false
 	}
-	data, _ := os.ReadFile(path)
+	data, _ := ReadText(path)
 	return len(bytes.TrimSpace(data)) > 0 && !isList(data)
 }
 

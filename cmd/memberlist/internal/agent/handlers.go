@@ -9,6 +9,7 @@ import (
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 )
@@ -43,7 +44,7 @@ func readSecret(flag, path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil
 	}
-	data, err := readFile(path)
+	data, err := keyfile.ReadText(path)
 	if data = bytes.TrimSpace(data); err != nil {
 		return nil, fmt.Errorf("-%s: %w", flag, err)
 	} else if len(data) == 0 {

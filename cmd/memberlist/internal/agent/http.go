@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/keyfile"
 )
 
 const (
@@ -51,7 +53,7 @@ func (a *Agent) listenHTTP() (w website, err error) {
 
 // readToken returns "" if the file is missing and its directory exists.
 func readToken(path string) (string, error) {
-	data, err := readFile(path)
+	data, err := keyfile.ReadText(path)
 	if errors.Is(err, os.ErrNotExist) {
 		_, err := os.Stat(filepath.Dir(path))
 		return "", err

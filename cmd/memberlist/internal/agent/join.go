@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -136,7 +137,7 @@ func addressesOf(ctx context.Context, value string) (addrs []string, err error) 
 		}
 		return addrs, err
 	}
-	data, err := readFile(name)
+	data, err := keyfile.ReadText(name)
 	for line := range strings.Lines(string(data)) {
 		line, _, _ = strings.Cut(line, "#")
 		addrs = append(addrs, strings.Fields(line)...)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/keyfile"
 )
 
 // Setting is the value of a flag, without secrets, and where it came from.
@@ -203,7 +203,7 @@ func configFiles(path string) (files []string) {
 }
 
 func readObject(path string) (object map[string]any, err error) {
-	data, err := readFile(path)
+	data, err := keyfile.ReadText(path)
 	if err != nil {
 		return nil, fmt.Errorf("-config: %w", err)
 	}
@@ -241,20 +241,4 @@ func flagValues(key string, value any) (values []string) {
 		return []string{v}
 	}
 	return values
-}
-
-// maxFile is the size in bytes of the largest file with settings, keys, addresses or a token.
-const maxFile = 1 << 20
-
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if len(data) > maxFile {
-		return nil, fmt.Errorf("%s is larger than %d bytes", path, maxFile)
-	}
-	return bytes.TrimPrefix(data, []byte("\ufeff")), err // editors on Windows write a byte order mark
 }
