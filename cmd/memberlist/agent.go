@@ -34,14 +34,14 @@ With -stdin, type:
 
 ` + agent.StdinUsage,
 	define: func(fs *flag.FlagSet) action {
-		new(agent.Options).AddFlags(fs) // for help and completion; agent.Load parses the words again, as it does on SIGHUP
-		return runAgent
+		new(agent.Options).AddFlags(fs) // for help, completion and CheckVariables; agent.Load parses the words again, as it does on SIGHUP
+		return func(c *client, _ []string) error { return runAgent(c, fs) }
 	},
 }
 
-func runAgent(c *client, _ []string) error {
+func runAgent(c *client, fs *flag.FlagSet) error {
 	o, err := agent.Load(c.words, os.LookupEnv)
-	if err = cmp.Or(agent.CheckVariables(os.Environ()), err); err != nil {
+	if err = cmp.Or(agent.CheckVariables(fs, os.Environ()), err); err != nil {
 		return usagef("%v", err)
 	}
 	if o.PrintConfig {

@@ -132,9 +132,8 @@ func variableOf(flag string) string {
 var notASetting = regexp.MustCompile(`^MEMBERLIST_((AGENT|TOKEN|EVENT)=|(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d|PORT=\w+://))`)
 
 // CheckVariables refuses a misspelled variable in environ, because MEMBERLIST_KEYFILE would leave the agent without encryption.
-func CheckVariables(environ []string) error {
-	fs := new(flag.FlagSet)
-	new(Options).AddFlags(fs)
+// fs has the flags of AddFlags.
+func CheckVariables(fs *flag.FlagSet, environ []string) error {
 	var known []string
 	fs.VisitAll(func(f *flag.Flag) { known = append(known, variableOf(f.Name)) })
 	for _, entry := range environ {
