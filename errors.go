@@ -169,7 +169,8 @@ type RemoteError struct{ Text string }
 // Error returns Text after "remote error: ".
 func (e *RemoteError) Error() string { return "remote error: " + e.Text }
 
-// Is reports whether Text gives target as the reason.
+// Is reports whether Text gives target as the reason. It compares text, because the error
+// message of the wire protocol has no code: hashicorp/memberlist v0.7.0 sends only text.
 func (e *RemoteError) Is(target error) bool {
 	if _, ok := target.(identityError); ok || target == errNotForUs {
 		return strings.HasSuffix(e.Text, target.Error())
