@@ -75,7 +75,7 @@ func TestChangeBudget(t *testing.T) {
 }
 
 // A new member costs three allocations: its name, its record and its entry in the table.
-// The growth of tables and the blocks of news are fractions of an allocation.
+// Growing the tables and the blocks of news adds only a fraction of an allocation.
 func TestJoinBudget(t *testing.T) {
 	n := newIdle(t, 100)
 	next, runs := 1000, 500
@@ -257,7 +257,7 @@ func TestLivingNodeKeepsLittle(t *testing.T) {
 			var network MockNetwork
 			configs := make([]*Config, nodes)
 			for i := range configs {
-				configs[i] = testConfig(&network, fmt.Sprintf("node-%02d", i)) // the network does not count
+				configs[i] = testConfig(&network, fmt.Sprintf("node-%02d", i)) // the network's memory is not measured
 			}
 			before := heapInUse()
 			for cluster := range slices.Chunk(configs, test.size) {

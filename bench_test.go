@@ -61,8 +61,8 @@ func withKey(c *Config)      { c.SecretKey = []byte("0123456789abcdef") }
 func withLabel(c *Config)    { c.Label = "cluster" }
 func uncompressed(c *Config) { c.EnableCompression = false }
 
-// meet lets the node learn of members from to to-1 by a push/pull. By gossip it accepts
-// only 4096 newcomers a minute.
+// meet adds the members with numbers in [from, to). It uses a push/pull, because by gossip the
+// node accepts only 4096 newcomers a minute.
 func (n *idle) meet(tb testing.TB, from, to int) {
 	tb.Helper()
 	message := wire.PushPullHeader{Nodes: to - from}.Append(nil)
@@ -126,7 +126,7 @@ func (n *idle) ping() []byte {
 	}.Append(nil)
 }
 
-// known returns k alive messages in one, of which none says anything new.
+// known returns a compound of k alive messages that say nothing new.
 func (n *idle) known(k int) []byte {
 	msgs := make([][]byte, k)
 	for i := range msgs {
@@ -135,7 +135,7 @@ func (n *idle) known(k int) []byte {
 	return wire.AppendCompound(nil, msgs)
 }
 
-// compound returns 20 messages in one, of which none says anything new.
+// compound returns a compound of 20 messages that say nothing new.
 func (n *idle) compound() []byte {
 	var msgs [][]byte
 	for i := 1; i <= 20; i++ {

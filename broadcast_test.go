@@ -588,7 +588,7 @@ func TestQueueConcurrentUse(t *testing.T) {
 	}
 }
 
-// Of broadcasts that invalidate each other and are queued at the same time one stays.
+// Several broadcasts that invalidate each other are queued at the same time. Exactly one stays.
 func TestQueueConcurrentInvalidation(t *testing.T) {
 	for range 200 {
 		var q TransmitLimitedQueue
@@ -740,7 +740,7 @@ func TestQueueingAPlainBroadcastDoesNotCopyTheOthers(t *testing.T) {
 	q.check()
 }
 
-// The broadcasts that another one is compared with may leave the queue meanwhile.
+// Old broadcasts may leave the queue while QueueBroadcast compares a new broadcast with them.
 func TestQueueChangesWhileBroadcastsAreCompared(t *testing.T) {
 	var q TransmitLimitedQueue
 	var old [10]plainBroadcast

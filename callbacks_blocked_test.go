@@ -17,7 +17,7 @@ func warnings(w *logLines) (lines []string) {
 	return lines
 }
 
-// X11: whatever callback blocks, one line says which and for how long.
+// X11: when a callback blocks, one log line names it and says how long it has run.
 func TestBlockedCallbackIsNamedOnce(t *testing.T) {
 	for callback, want := range map[string]string{
 		"NotifyJoin b":         "NotifyJoin about b",
@@ -72,7 +72,7 @@ func TestBlockedCallbackIsNamedOnce(t *testing.T) {
 	}
 }
 
-// X18: Create waits until somebody receives its own join from the channel, and says so.
+// X18: Create waits until the program receives the node's own join from the channel. The log says so.
 func TestCreateSaysThatNobodyReadsTheChannel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := tapConfig("a")
@@ -98,7 +98,7 @@ func TestCreateSaysThatNobodyReadsTheChannel(t *testing.T) {
 	})
 }
 
-// A callback that outlives Shutdown is not written about.
+// The log says nothing about a callback that still runs after Shutdown.
 func TestNothingIsLoggedAfterShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := tapConfig("a")
@@ -152,7 +152,7 @@ func TestShutdownLeavesABlockedCallbackBehind(t *testing.T) {
 	run(t, loopback("a"), func(m *Memberlist, b []byte) { m.transport.WriteTo(b, m.LocalNode().Address()) })
 }
 
-// Messages that have waited together are timed together, but slow calls must not add up to a blocked one.
+// The node times a batch of NotifyMsg calls as one call. Several slow calls must not look like a blocked call.
 func TestSlowMessagesAreNoBlockedCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network MockNetwork

@@ -15,7 +15,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// apiCalls holds every method of a Memberlist. peer is node b.
+// apiCalls holds calls of the main methods of a Memberlist. peer is node b.
 var apiCalls = map[string]func(m, peer *Memberlist){
 	"getters": func(m, _ *Memberlist) {
 		m.Members()
@@ -109,8 +109,8 @@ func callInside(t *testing.T, callback string, call func(m, peer *Memberlist)) {
 	}
 }
 
-// X14: a method that begins while a callback about somebody else runs still returns after
-// its own events.
+// X14: a method returns after its own events, even if it begins while a callback about another
+// member runs.
 func TestMethodsReturnAfterTheirEvents(t *testing.T) {
 	for _, test := range []struct {
 		name string
@@ -193,7 +193,8 @@ func TestCallbackMayWaitForAnotherGoroutine(t *testing.T) {
 	}
 }
 
-// X14: a goroutine that a callback has started is not within the callbacks that come later.
+// X14: a callback starts a goroutine and returns. The goroutine does not count as a part of later
+// callbacks, so its UpdateNode waits for events.
 func TestGoroutineOfAnEarlierCallbackWaitsForEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network MockNetwork
@@ -225,7 +226,7 @@ func TestGoroutineOfAnEarlierCallbackWaitsForEvents(t *testing.T) {
 	})
 }
 
-// Assertions in callbacks of tests do this when they fail.
+// A failed assertion in a callback of a program's test calls runtime.Goexit.
 func TestCallbackMayEndItsGoroutine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := tapConfig("a")

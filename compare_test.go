@@ -132,7 +132,7 @@ func TestComparisonInEveryFraming(t *testing.T) {
 				}
 				w.wantAgreement("sync.differences 0")
 
-				for i := range 12 { // more than the first symbols can tell
+				for i := range 12 { // more differences than the first symbols can reveal
 					[]*Memberlist{w.a, w.b}[i%2].feed(crowdMember(194+i, 2))
 				}
 				if w.a.ViewHash() == w.b.ViewHash() {
@@ -268,7 +268,7 @@ func TestComparisonCarriesSignedRecords(t *testing.T) {
 		}
 		forged := signedRecord("forged", 1, certifiedIdentity(t, "forged", ownKey(5)))
 		forged.Meta = nil
-		b.feed(alive(forged)) // past the checks of b
+		b.feed(alive(forged)) // feed skips the checks of b
 		if _, err := a.dialComparison(swim.Dial{To: nodeEndpoint(b.LocalNode()), Compare: true}); err != nil {
 			t.Fatal(err)
 		}
@@ -317,7 +317,7 @@ func TestListenerEndsABrokenComparison(t *testing.T) {
 	}
 }
 
-// Dialers that say hello and then nothing must not keep others from joining.
+// Dialers that send a hello and then nothing must not keep other nodes from joining.
 func TestSilentComparisonsHoldNoPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newCrowded(t, nil)

@@ -252,7 +252,7 @@ func TestZeroThatCannotWorkMeansTheLANDefault(t *testing.T) {
 	want := lan.coreParams()
 	got := (&Config{
 		Name: lan.Name, BindPort: lan.BindPort, ProtocolVersion: lan.ProtocolVersion,
-		// For these fields zero is a setting of its own.
+		// For these fields zero is a valid setting and does not mean the default.
 		IndirectChecks: lan.IndirectChecks, RetransmitMult: lan.RetransmitMult, PushPullInterval: lan.PushPullInterval,
 		ProbeInterval: lan.ProbeInterval, GossipInterval: lan.GossipInterval, GossipNodes: lan.GossipNodes,
 		GossipToTheDeadTime: lan.GossipToTheDeadTime,
@@ -286,12 +286,11 @@ func TestZeroThatCanWorkIsKept(t *testing.T) {
 	c := DefaultLANConfig()
 	c.GossipNodes = 0
 	if p := c.coreParams(); p.GossipInterval != 0 {
-		t.Error("gossip to nobody still ticks")
+		t.Error("GossipNodes is 0, but gossip is still on")
 	}
 }
 
-// H25: with a multiplier of zero suspicions would end at once, and probes before they
-// begin.
+// H25: with a multiplier of zero, suspicions and probes would time out at once.
 func TestZeroMultipliersGiveRealTimeouts(t *testing.T) {
 	c := DefaultLANConfig()
 	c.SuspicionMult, c.SuspicionMaxTimeoutMult, c.AwarenessMaxMultiplier, c.ProbeTimeout = 0, 0, 0, 0
@@ -431,7 +430,7 @@ func TestCloneSharesNothingThatTheOriginalCanChange(t *testing.T) {
 		t.Errorf("%+v", clone)
 	}
 	if (*Config)(nil).Clone() != nil {
-		t.Error("the clone of nil is something")
+		t.Error("the clone of nil is not nil")
 	}
 }
 
@@ -475,7 +474,7 @@ func TestNoNumberIsTooLarge(t *testing.T) {
 					t.Errorf("%d members, want %d", n, want)
 				}
 				if strings.Contains(w.text(), "did not run") {
-					t.Error("it takes a deadline that has overflowed for lost time")
+					t.Error("the node logs that it did not run: a deadline has overflowed")
 				}
 			})
 		})

@@ -72,7 +72,7 @@ func TestRefusedNodeWorksWithoutBeingAMember(t *testing.T) {
 				if b.NumMembers() != 1 {
 					t.Errorf("b has %d members", b.NumMembers())
 				}
-				// X17: what others say under its name does not change LocalNode.
+				// X17: an alive message with the name of the refused node does not change LocalNode.
 				self := a.LocalNode()
 				a.feed(alive(*testkit.Alive("a", 7, 66)))
 				if got := a.LocalNode(); got != self {
@@ -165,7 +165,7 @@ func TestFailedCreateLeavesTheCallersTransportAlone(t *testing.T) {
 		t.Error(err)
 	}
 	if tap.down {
-		t.Error("it was shut down")
+		t.Error("the transport was shut down")
 	}
 }
 

@@ -25,8 +25,8 @@ import (
 )
 
 // docs/regressions.md has one line for each hazard (H), regression (R) and defect that was
-// found from outside (X), and for those of Serf (D, SR). A line names existing tests, or says why it does not apply or what
-// it waits for.
+// found from outside (X), and for those of Serf (D, SR). A line names existing tests, or says
+// why the case does not apply, or what it waits for.
 func TestRegressionTable(t *testing.T) {
 	testkit.NeedsCheckout(t, ".")
 	raw, err := os.ReadFile("docs/regressions.md")
@@ -114,7 +114,7 @@ func testNames(t *testing.T) map[string]bool {
 	return names
 }
 
-// docs are the pages that people read, by path.
+// docs returns the Markdown pages of the root folder and of docs/, by path.
 func docs(t *testing.T) map[string]string {
 	pages := map[string]string{}
 	for _, pattern := range []string{"*.md", "docs/*.md"} {
@@ -133,8 +133,8 @@ func docs(t *testing.T) map[string]string {
 	return pages
 }
 
-// Every file, folder and heading that a page links to or names exists. Files may stand
-// without their folder if the page names that too.
+// Every file, folder and heading that a page links to or names exists. A page may name a
+// file without its folder if it names the folder elsewhere.
 func TestDocsPointAtWhatExists(t *testing.T) {
 	testkit.NeedsCheckout(t, ".")
 	pages := docs(t)
@@ -237,8 +237,8 @@ func printedDefault(name string, v reflect.Value) string {
 	return fmt.Sprint(v.Interface())
 }
 
-// The program in the README does what the README says: started twice, the two
-// meet, and when one gets Ctrl-C the other says that it left.
+// The program in the README does what the README says. Two of its processes find each other.
+// When one process gets Ctrl-C, the other prints that the member has left.
 func TestReadmeProgram(t *testing.T) {
 	testkit.Slow(t)
 	if runtime.GOOS == "windows" {

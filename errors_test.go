@@ -65,7 +65,7 @@ func TestNoPingResponseErrorIsAComparableValue(t *testing.T) {
 		t.Errorf("got %+v", np)
 	}
 	if !errors.Is(err, ErrTimeout) || errors.Is(err, context.DeadlineExceeded) {
-		t.Error("it is a timeout, but not of a context")
+		t.Error("the error must match ErrTimeout and not context.DeadlineExceeded")
 	}
 }
 
@@ -95,7 +95,7 @@ func TestJoinErrorUnwrapsToEveryCause(t *testing.T) {
 		t.Errorf("first failure: %+v", failure)
 	}
 	if errors.Is(err, ErrShutdown) {
-		t.Error("matches what is not there")
+		t.Error("the error matches ErrShutdown, which is none of its causes")
 	}
 	if !strings.Contains(err.Error(), "not you") {
 		t.Error("the text of the MergeDelegate is missing")

@@ -80,7 +80,7 @@ func (e *tally) check(m *Memberlist) {
 	}
 }
 
-// X1: members come, change and go while callbacks take no time, take their time or block.
+// X1: members join, change and leave while callbacks are fast, slow or blocked.
 func TestEventsAddUpToMembersWhateverTheSpeedOfCallbacks(t *testing.T) {
 	testkit.Slow(t)
 	for seed := range testkit.Size[uint64](6, 2) {
@@ -112,7 +112,7 @@ func TestEventsAddUpToMembersWhateverTheSpeedOfCallbacks(t *testing.T) {
 			for range 12 {
 				pause.Store(int64([]time.Duration{0, time.Millisecond, 20 * time.Millisecond, time.Minute}[rnd.IntN(4)]))
 				crowd := 1 + rnd.IntN(len(incarnation))
-				hover := pause.Load() > 0 && rnd.IntN(2) == 0 // around the number from which on notices are merged
+				hover := pause.Load() > 0 && rnd.IntN(2) == 0 // keep the backlog near the length at which merging begins
 				for range rnd.IntN(3000) {
 					change(rnd.IntN(crowd))
 					for hover && m.eventBacklog() > swim.BacklogLong+rnd.IntN(10) {
@@ -140,7 +140,7 @@ func TestEventsAddUpToMembersWhateverTheSpeedOfCallbacks(t *testing.T) {
 	}
 }
 
-// X12.
+// X12: round trip times do not wait in the queue of events if no PingDelegate is set.
 func TestNothingWaitsThatNobodyWants(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
@@ -185,7 +185,8 @@ type pongFunc func()
 func (f pongFunc) AckPayload() []byte                              { return nil }
 func (f pongFunc) NotifyPingComplete(*Node, time.Duration, []byte) { f() }
 
-// X13: a hash ring that is built anew at each event from a channel is never wrong for long.
+// X13: Members shows a change before its event is in the channel. Programs rely on this when they
+// rebuild a hash ring from Members at each event.
 func TestMembersAreNeverBehindAChannel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		events := make(chan NodeEvent)
@@ -210,7 +211,7 @@ func TestMembersAreNeverBehindAChannel(t *testing.T) {
 		ready <- a
 		b := start(t, testConfig(&network, "b"))
 		join(t, b, a)
-		time.Sleep(time.Second) // or Members may be ahead of the event
+		time.Sleep(time.Second) // otherwise b may have left Members before its join is read
 		b.Leave(0)
 		time.Sleep(time.Second)
 		if len(seen) != 3 {

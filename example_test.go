@@ -188,7 +188,7 @@ func owner(list *memberlist.Memberlist, key string) *memberlist.Node {
 
 // Members that have the same list agree on the owner of each key, without asking one another.
 // When a member goes, only its own keys move, and they spread over all others. Lists can
-// differ for seconds, so two members may take a key for their own meanwhile.
+// differ for seconds, and during that time two members may both think that they own a key.
 func ExampleNode_owner() {
 	var lists []*memberlist.Memberlist
 	for _, name := range []string{"red", "green", "blue"} {
@@ -274,12 +274,12 @@ func ExampleMemberlist_UpdateNode() {
 	// worker is active
 }
 
-// mailbox is a Delegate that sends messages to all members and receives theirs.
+// mailbox is a Delegate that sends messages to all members and receives their messages.
 type mailbox struct {
 	memberlist.NopDelegate
 	list     atomic.Pointer[memberlist.Memberlist]
 	queue    memberlist.TransmitLimitedQueue
-	seen     sync.Map // the messages that were here before; a real program forgets old ones
+	seen     sync.Map // the messages seen so far; a real program forgets old ones
 	received chan string
 }
 

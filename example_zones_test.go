@@ -34,7 +34,7 @@ func describe(n *memberlist.Node) (d description) {
 	return d
 }
 
-// Most gossip stays within a zone. Each member has its own zone in its metadata, and Zone reads that of any member.
+// Most gossip stays within a zone. Each member has its own zone in its metadata, and Config.Zone reads it from there.
 func ExampleConfig_zone() {
 	var all []*memberlist.Memberlist
 	for i, zone := range []string{"east", "east", "east", "east", "east", "west"} {
@@ -85,7 +85,7 @@ func Example_gateways() {
 		for _, conf := range []*memberlist.Config{localConf, wideConf} { // only because all run in one process here
 			conf.BindAddr, conf.BindPort, conf.AdvertisePort, conf.LogOutput = "127.0.0.1", 0, 0, io.Discard
 		}
-		local := start(localConf) // the other members of the pool join this one
+		local := start(localConf) // the other members of the pool join this node
 		defer local.Shutdown()
 		wide := start(wideConf, gateways...)
 		defer wide.Shutdown()

@@ -7,7 +7,7 @@ import "time"
 func StopProcess(m *Memberlist) (resume func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.wakeup.timer.Stop() // alarm.due stays, so that no step sets the timer again
+	m.wakeup.timer.Stop() // wakeup.due stays, so that no step sets the timer again
 	return func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -15,5 +15,5 @@ func StopProcess(m *Memberlist) (resume func()) {
 	}
 }
 
-// SetClock makes the wall clock that version 2 of the encryption reads wrong by d.
+// SetClock shifts the wall clock of m by d. Only version 2 of the encryption sees the shift.
 func SetClock(m *Memberlist, d time.Duration) { m.sealer.skew.Store(int64(d / time.Second)) }

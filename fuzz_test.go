@@ -119,7 +119,8 @@ func fuzzRecord(name string, incarnation uint32) wire.Alive {
 	return signedBy(a, fuzzIdentity(name))
 }
 
-// signedInputs returns messages for a certified node, as packets and as a push/pull: an update, a newcomer, its own record and a goodbye.
+// signedInputs returns messages for a certified node, as packets and as a push/pull: an update,
+// a newcomer, the node's own record and a goodbye.
 func signedInputs() (packets [][]byte, pushPull []byte) {
 	pushPull = wire.PushPullHeader{Nodes: 3, Join: true}.Append(nil)
 	for _, name := range []string{"b", "d", "a"} {

@@ -251,8 +251,8 @@ func (w *logLines) text() string {
 	return strings.Join(w.lines, "")
 }
 
-// userDelegate implements every delegate. It records the calls, and calls on from inside
-// each of them.
+// userDelegate implements the six delegates that listenTo sets. It records the callbacks, and runs
+// the function in its field on inside each recorded callback.
 type userDelegate struct {
 	mu    sync.Mutex
 	calls []string
@@ -442,8 +442,8 @@ func (t *hookTransport) WriteToAddress(b []byte, a Address) (time.Time, error) {
 	return t.MockTransport.WriteToAddress(b, a)
 }
 
-// inputConn is a stream whose other end has sent in and nothing more. Each Read returns
-// up to step bytes of it, or as many as fit if step is 0.
+// inputConn is a stream that delivers the bytes of its field in, and then ends. Each Read returns
+// up to step bytes, or as many as fit if step is 0.
 type inputConn struct {
 	net.Conn // for all other methods; may be nil
 	in       []byte
@@ -469,7 +469,7 @@ func (c *inputConn) RemoteAddr() net.Addr {
 	return c.Conn.RemoteAddr()
 }
 
-// reader returns a frameReader of bytes that arrive step at a time, at a node that has no
+// reader returns a frameReader that gets its input in segments of step bytes. Its node has no
 // goroutines.
 func reader(c *Config, in []byte, step int) *frameReader {
 	m := &Memberlist{config: c, label: []byte(c.Label), log: newLogger(c), meter: meter.New(nil), ctx: context.Background()}

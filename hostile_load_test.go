@@ -25,7 +25,7 @@ import (
 const (
 	hostilePeers    = 5
 	hostileLasts    = time.Second // the least duration of an attack
-	hostileSamples  = 20          // an attack also lasts for so many pings and accusations
+	hostileSamples  = 20          // the least number of pings, and of accusations, during an attack
 	hostileRecovery = 2 * time.Second
 
 	// hostileMemory is how many bytes an attack may add to the heap of the test process,
@@ -63,7 +63,7 @@ func TestFloodsChangeNoVerdict(t *testing.T) {
 	} {
 		t.Run(flood.name, func(t *testing.T) {
 			if testkit.RaceEnabled && strings.Contains(flood.name, "bombs") {
-				t.Skip("the race detector slows decompression far below inflationRate")
+				t.Skip("the race detector slows decompression far below decompressRate")
 			}
 			m, peers := hostileCluster(t)
 			var before, after runtime.MemStats
@@ -92,8 +92,8 @@ func TestFloodsChangeNoVerdict(t *testing.T) {
 				float64(sent.Load())/1e6/lasted.Seconds(), lasted.Seconds(), used.Seconds(), waited.Seconds(), answered, asked, refuted, accused, (int64(after.HeapAlloc)-int64(before.HeapAlloc))>>20)
 			// Under the race detector the node is ten times slower, but the kernel is
 			// not, so packets are lost before the node reads them. The same happens when
-			// other processes use the processors. Then the shares say nothing about the
-			// node.
+			// other processes use the processors. Then the shares of answers say
+			// nothing about the node.
 			if judged := !testkit.RaceEnabled && waited < 2*used; judged {
 				if refuted < accused/4 {
 					t.Errorf("%d of %d accusations were refuted", refuted, accused)
@@ -232,8 +232,8 @@ func pacedFlood(bytesPerSecond float64, packet []byte) func(context.Context, *ne
 	}
 }
 
-// streamFlood opens more streams than the node serves for one host and writes begin to
-// each. It closes them at once with hangUp, and at the end otherwise.
+// streamFlood opens more streams than the node serves for one host, and writes begin to
+// each. It closes each stream at once if hangUp is set, and otherwise when the flood ends.
 func streamFlood(begin []byte, hangUp bool) func(context.Context, *net.TCPAddr) {
 	return func(ctx context.Context, to *net.TCPAddr) {
 		var conns []net.Conn
@@ -281,7 +281,7 @@ func tricklingFlood(ctx context.Context, to *net.TCPAddr) {
 	}
 }
 
-// 500 joins at once end, and the node keeps its peers.
+// The node gets 500 joins at once. All of them end, and the node keeps its peers.
 func TestManyConcurrentJoins(t *testing.T) {
 	m, peers := hostileCluster(t)
 	addr := m.LocalNode().Address()

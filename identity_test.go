@@ -89,7 +89,7 @@ func TestEveryFlippedBitOfASignedRecordIsHarmless(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, _, sink, id := startCertified(t)
 		record := signedRecord("friend", 2, id).Append(nil)
-		unsigned := len(record) - wire.MaxCredentialLen // the flags: their highest bit is left for the future
+		unsigned := len(record) - wire.MaxCredentialLen // the flags; their highest bit is reserved and not signed
 		for bit := range 8 * len(record) {
 			if flipped := bytes.Clone(record); bit != 8*unsigned+7 {
 				flipped[bit/8] ^= 1 << (bit % 8)

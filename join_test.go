@@ -153,7 +153,7 @@ func TestConflictingNameDoesNotFailJoin(t *testing.T) {
 		seed := start(t, c)
 		one, two := start(t, testConfig(&network, "twin")), start(t, testConfig(&network, "twin"))
 		join(t, one, seed)
-		synctest.Wait() // the seed answers first and merges then
+		synctest.Wait() // because the seed answers before it merges
 		join(t, two, seed)
 		join(t, seed, seed)
 		synctest.Wait()
@@ -265,7 +265,7 @@ func TestJoinUntil(t *testing.T) {
 }
 
 // While nothing answers, JoinUntil asks less and less often. It ends when another node has
-// joined this one, and when it cannot succeed any more.
+// joined this node, or when it cannot succeed any more.
 func TestJoinUntilEnds(t *testing.T) {
 	cause := errors.New("changed my mind")
 	for _, test := range []struct {
@@ -380,7 +380,8 @@ func TestMergerIsLoggedOnlyWithoutACommonMember(t *testing.T) {
 	}
 }
 
-// The seed knows the newcomer before the newcomer has merged the seed's state. Serf's ignoreOld needs that state first.
+// The seed may send user data to the newcomer before the newcomer has merged the seed's state. The data
+// waits briefly, because Serf's ignoreOld needs that state first.
 func TestUserDataWaitsBrieflyForTheFirstJoin(t *testing.T) {
 	for delay, want := range map[time.Duration]int{50 * time.Millisecond: 0, time.Second: 2} {
 		synctest.Test(t, func(t *testing.T) {

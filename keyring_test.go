@@ -207,7 +207,7 @@ func TestKeyringLosesNoConcurrentChange(t *testing.T) {
 	}
 }
 
-// X34: no verb prints a key, and JSON holds none.
+// X34: no verb of fmt prints a key, and JSON holds no key.
 func TestKeysAreNeverPrinted(t *testing.T) {
 	const key = "0123456789abcdef"
 	conf := DefaultLANConfig()

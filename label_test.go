@@ -100,7 +100,7 @@ func TestRemoveLabelHeaderFromStream(t *testing.T) {
 					continue
 				}
 				if tc.in == "" && got != conn {
-					t.Error("a stream without a byte is not returned itself")
+					t.Error("an empty stream was wrapped")
 				}
 				if rest, err := io.ReadAll(got); err != nil || string(rest) != tc.rest {
 					t.Errorf("the rest is %q, %v; want %q", rest, err, tc.rest)

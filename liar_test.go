@@ -32,7 +32,8 @@ func (m *Memberlist) tell(messages ...interface{ Append([]byte) []byte }) {
 	synctest.Wait()
 }
 
-// asked returns the number of the last ping that has asked a member for its record since the last call, or 0.
+// asked takes the packets from tap. It returns the sequence number of the last ping that asks the named
+// member for its record, or 0.
 func asked(tap *tapTransport, name string) (seq uint32) {
 	for _, p := range tap.take() {
 		var ping wire.Ping
@@ -44,7 +45,8 @@ func asked(tap *tapTransport, name string) (seq uint32) {
 	return seq
 }
 
-// A packet holds a thousand acks, and a liar can have all members asked at once. So it can guess one number of 32 bits.
+// A liar can guess one sequence number of 32 bits, because a packet holds a thousand acks, and the liar can
+// make the node ask all members at once. So only two answers in a row change a key.
 func TestOneGuessedAckChangesNoKey(t *testing.T) {
 	forged := signedRecord("friend", 2, &Identity{Key: ownKey(3)})
 	for name, answer := range map[string][]byte{"another key": forged.Append(nil)[1:], "no key": nil} {
@@ -76,7 +78,7 @@ func TestOneGuessedAckChangesNoKey(t *testing.T) {
 	}
 }
 
-// The liar uses up the checks of signatures, and the questions.
+// The liar uses up the node's limits for checks of signatures and for inquiries. The node still asks the suspect.
 func TestFloodOfQuestionsHidesNoRefutation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, tap, id := startFirstUse(t)
@@ -94,12 +96,13 @@ func TestFloodOfQuestionsHidesNoRefutation(t *testing.T) {
 	})
 }
 
-// An unsigned goodbye of a member with a key is not gossiped. So only the node's question lets the member answer.
+// The node does not gossip an unsigned goodbye of a member with a key. So the member can refute the
+// goodbye only if the node asks it.
 func TestNewcomerIsAskedAboutItsGoodbye(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, tap, id := startFirstUse(t)
 		time.Sleep(time.Second)
-		var names []string // nobody has heard these members
+		var names []string // the node has had no packet from these members
 		for i := range 20 {
 			names = append(names, fmt.Sprint("new", i))
 			record := signedRecord(names[i], 1, id)
@@ -156,7 +159,8 @@ func TestFloodOfTablesKeepsNoNewcomerOut(t *testing.T) {
 	})
 }
 
-// A liar can take a member to the limit of the member's own clock. If that is ahead, its refutations are beyond the limit here.
+// A liar can drive a member's incarnation up to the limit that the member's own clock sets. If that clock is
+// ahead, the member's refutations are above this node's limit. They count anyway, because they are signed.
 func TestSignedRecordsNeedNoRightClock(t *testing.T) {
 	for name, identity := range map[string]func(t *testing.T, name string, key ed25519.PrivateKey) *Identity{
 		"Require": func(_ *testing.T, _ string, key ed25519.PrivateKey) *Identity {
@@ -187,7 +191,7 @@ func TestSignedRecordsNeedNoRightClock(t *testing.T) {
 	}
 }
 
-// The node has heard the liar first, which has named the true key with a late start.
+// The liar's record arrives first. It has the member's true key and a late start, but no signature.
 func TestUnsignedStartIsNotBelieved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, tap, id := startFirstUse(t)
@@ -200,7 +204,7 @@ func TestUnsignedStartIsNotBelieved(t *testing.T) {
 	})
 }
 
-// shutOut forges a packet in the session of from, so that at refuses its packets for 30 s.
+// shutOut forges a packet in the session of the node from. The node at then refuses that session for 30 s.
 func shutOut(from, at *Memberlist) {
 	var cipher seal.Cipher
 	key := from.config.Keyring.primary()

@@ -134,7 +134,7 @@ func TestLeaveAndUpdateWaitWithoutLimitUnlessAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network MockNetwork
 		c := testConfig(&network, "a")
-		c.GossipInterval = time.Minute // the first rounds follow each other after a fortieth of it
+		c.GossipInterval = time.Minute // the first rounds are a fortieth of this interval apart
 		cb := testConfig(&network, "b")
 		quiet(cb)
 		c.ProbeInterval = 0 // because acks carry news too
@@ -243,7 +243,7 @@ type metaFunc struct {
 
 func (d metaFunc) NodeMeta(int) []byte { return d.meta() }
 
-// R35 (ml#140, ml#217): the node is no longer a member, but answers.
+// R35 (ml#140, ml#217): after Leave the node is no longer a member, but it still answers.
 func TestAfterLeave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network MockNetwork

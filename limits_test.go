@@ -79,7 +79,7 @@ func TestMessagesOfAPacketAreBounded(t *testing.T) {
 			full[i] = one
 		}
 		inner := wire.AppendCompound(nil, full)
-		const compounds = 1 + 4 // they count too; the limit is reached within the fourth inner one
+		const compounds = 1 + 4 // compounds count too; the limit is reached within the fourth inner compound
 		if n := deliver(inner, inner, inner, inner, inner, inner); n != packetMessages-compounds {
 			t.Errorf("%d messages, want %d", n, packetMessages-compounds)
 		}
@@ -94,7 +94,7 @@ func TestMessagesOfAPacketAreBounded(t *testing.T) {
 	})
 }
 
-// R66 (ml#371): the sender decides where the answers go.
+// R66 (ml#371): a packet of pings could flood a third party, because its sender decides where the acks go.
 func TestPingsOfAPacketAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, tap := tapConfig("a")
@@ -163,7 +163,7 @@ func TestDecompressionOfALongPacketIsBounded(t *testing.T) {
 		}{{packetExpansion + 1<<20, true}, {2 * packetExpansion, false}} {
 			packet := long(test.n)
 			if inside := test.n <= packetExpansionFactor*len(packet); inside != test.want || len(packet) <= packetExpansion/packetExpansionFactor {
-				t.Fatalf("a packet of %d bytes for %d shows nothing", len(packet), test.n)
+				t.Fatalf("a packet of %d bytes for %d does not test the limit", len(packet), test.n)
 			}
 			heard = 0
 			tap.packets <- packetOf(packet)
@@ -176,8 +176,8 @@ func TestDecompressionOfALongPacketIsBounded(t *testing.T) {
 	})
 }
 
-// H3: a message that turns out to be broken at its end costs as much of the limits as one
-// that is not.
+// H3: a compressed message that is broken at its end counts against the limits like an intact
+// message.
 func TestDecompressionInVainCounts(t *testing.T) {
 	for name, compress := range map[string]func(dst, src []byte) []byte{"lzw": wire.AppendCompressed, "snappy": wire.AppendSnappy} {
 		t.Run(name, func(t *testing.T) {
@@ -215,7 +215,7 @@ func TestDecompressionInVainCounts(t *testing.T) {
 }
 
 // R72, H3: packets that ask for much decompression share a rate. Packets of an ordinary
-// size do not need it.
+// size do not count against that rate.
 func TestDecompressionInASecondIsBounded(t *testing.T) {
 	message := func(n int) []byte {
 		return wire.AppendCompressed(nil, append([]byte{byte(wire.TypeUser)}, make([]byte, n-1)...))
@@ -301,7 +301,7 @@ type addrConn struct {
 
 func (c *addrConn) RemoteAddr() net.Addr { return c.addr }
 
-// A forger can invent members and declare them dead. The node asks each of them over a
+// A forger can invent members and declare them dead. The node pings each of them over a
 // stream.
 func TestStreamPingsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -376,8 +376,8 @@ type sourceConn struct {
 
 func (c sourceConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(c.host), Port: 1} }
 
-// X25: whoever has no key and sends half of a large frame gets two places, and loses them to
-// a member that sends.
+// X25: a host without the key sends halves of large frames. It gets two places at most, and loses
+// them to a member that keeps sending.
 func TestHalfFramesHoldUpNobody(t *testing.T) {
 	for _, hosts := range []int{1, 10} {
 		synctest.Test(t, func(t *testing.T) {
@@ -410,8 +410,8 @@ func TestHalfFramesHoldUpNobody(t *testing.T) {
 	}
 }
 
-// X26: streams that send only the header of a push/pull keep nobody out, and neither do those
-// that never read the answer.
+// X26: one host sends only the headers of push/pulls, or never reads the answers. The node still
+// answers the push/pull of a member.
 func TestHalfPushPullsKeepNobodyOut(t *testing.T) {
 	for _, msg := range [][]byte{wire.PushPullHeader{Nodes: 1}.Append(nil), wire.PushPullHeader{}.Append(nil)} {
 		synctest.Test(t, func(t *testing.T) {

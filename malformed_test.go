@@ -74,12 +74,12 @@ var differs = map[string]struct {
 // alsoSends lists the inputs after which this node sends one packet more than the
 // incumbent.
 var alsoSends = map[string]string{
-	// The news of its death to the member, so that it can refute.
+	// The node tells the member of the accusation, so that the member can refute it.
 	"s_pp_dead_known": "packet sent to node-b@192.0.2.7:7946: 0c7031d5d60383a446726f6da66e6f64652d61ab496e6361726e6174696f6e05a44e6f6465a66e6f64652d62",
 }
 
 // asksFirst lists the inputs that say goodbye in the name of a member. This node sends the
-// member its goodbye, and believes it a moment later.
+// goodbye to that member, and believes the goodbye a moment later.
 var asksFirst = []string{"dead_leave", "s_pp_left_known"}
 
 func TestForeignBytesHaveTheEffectOfTheReference(t *testing.T) {

@@ -166,7 +166,8 @@ func TestStatusNamesTroubleWithKeysAndIdentities(t *testing.T) {
 	})
 }
 
-// A member has lost its key, and comes back at another address with a certificate that ends before the lost one.
+// A member has lost its key, and comes back at another address with a new key.
+// The new certificate ends before the certificate of the lost key.
 func TestShorterCertificateOfANewKeyIsLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := new(MockNetwork)

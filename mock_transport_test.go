@@ -101,7 +101,7 @@ func TestMockTransportDeliversACopy(t *testing.T) {
 	}
 }
 
-// X22: tests rely on each packet to arrive, however late it is read.
+// X22: tests of programs expect each packet to arrive, even if they read it late.
 func TestMockTransportKeepsAllUnreadPackets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n MockNetwork

@@ -103,8 +103,8 @@ func testAliveRecordsAreFiltered(t *testing.T, encode func(wire.Alive, []byte) [
 	})
 }
 
-// held starts a node whose packetLoop is stopped in a callback, while the waiting packets
-// arrive. release lets the loop go on.
+// held starts a node, blocks its packetLoop in a callback, and queues the waiting packets.
+// release lets the loop go on.
 func held(t *testing.T, c *Config, tap *tapTransport, waiting ...*Packet) (m *Memberlist, release func()) {
 	t.Helper()
 	tap.packets = make(chan *Packet, len(waiting))
@@ -161,8 +161,8 @@ func TestPacketsThatWaitKeepTheirOrder(t *testing.T) {
 	})
 }
 
-// The members ask a node whether it leaves in the packet that says so. Each gets the refutation at
-// once, however many ask.
+// A member checks a goodbye by sending it to the node together with a ping. A node that is not leaving
+// answers each such packet at once with its refutation, even if many members ask.
 func TestQuestionsAboutALeaveGetTheRefutation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, tap := tapConfig("a")

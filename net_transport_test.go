@@ -87,7 +87,7 @@ func TestNewNetTransportRefusesBadConfig(t *testing.T) {
 	}
 }
 
-// X55: programs cut the brackets from "[::1]:7946", or do not.
+// X55: some programs keep the brackets when they cut the port from "[::1]:7946".
 func TestBindAddrMayHaveBrackets(t *testing.T) {
 	if !hasIPv6() {
 		t.Skip("no IPv6")
@@ -230,7 +230,7 @@ func TestNetTransportAfterShutdown(t *testing.T) {
 		}
 	}
 	if _, err := far.Read(make([]byte, 1)); err != io.EOF || !conn.closed {
-		t.Error("not closed: what was ingested")
+		t.Error("an ingested connection was not closed")
 	}
 }
 
@@ -402,7 +402,7 @@ func TestFinalAdvertiseAddrIsNeverUnspecified(t *testing.T) {
 		tr := newTestTransport(t, bind)
 		ip, port, err := tr.FinalAdvertiseAddr("", 0)
 		if err != nil {
-			// This machine may have public addresses only, or none but loopback.
+			// This machine may have only public addresses, or only loopback.
 			if !errors.Is(err, errNoPrivateIP) {
 				t.Errorf("bound to %s: %v", bind, err)
 			}
@@ -453,8 +453,8 @@ func TestChooseAdvertised(t *testing.T) {
 	}
 }
 
-// Two clusters share a host, and a node of one gets the port of a member of the other. That cluster
-// still gossips to the port.
+// Two clusters share a host. A member of the first cluster stops, and a node of the second gets its
+// port. The first cluster still gossips to that port.
 func TestClustersOnOneHostStayApartWhenAPortIsReused(t *testing.T) {
 	a, b, other := start(t, loopback("a")), start(t, loopback("b")), start(t, loopback("x"))
 	join(t, b, a)

@@ -66,7 +66,7 @@ func TestWaitingPacketsAreBounded(t *testing.T) {
 			}
 			return n
 		}
-		const each = outboxWriterBytes / size // and one that the transport has
+		const each = outboxWriterBytes / size // including the packet that the transport is writing
 		if n := fill("x"); n != each {
 			t.Errorf("%d packets for one destination, want %d", n, each)
 		}
@@ -118,7 +118,7 @@ func writersOf(m *Memberlist) int {
 }
 
 // One writer is enough for any number of destinations, until the transport blocks. Then
-// their number doubles every outboxPatience.
+// the number of writers doubles every outboxPatience.
 func TestWritersGrowOnlyWhileTheTransportBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, tap := tapConfig("a")
@@ -237,7 +237,7 @@ type sinkTransport struct{ *tapTransport }
 
 func (sinkTransport) WriteToAddress([]byte, Address) (time.Time, error) { return time.Time{}, nil }
 
-// X52: with many peers, as in a real cluster, a packet costs no more than with one.
+// X52: a packet allocates no more with many destinations, as in a real cluster, than with one destination.
 func TestPacketsToManyDestinationsAllocateNothing(t *testing.T) {
 	c, tap := tapConfig("a")
 	c.Transport = sinkTransport{tap}

@@ -17,7 +17,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The pieces of a message together are the message, for small and large tables and user
+// The pieces of a message add up to the whole message, for small and large tables and user
 // states.
 func TestTableStateInPieces(t *testing.T) {
 	for _, c := range []struct{ members, meta, user int }{
@@ -148,8 +148,8 @@ func exchangeWith(tap *tapTransport, member string) net.Conn {
 	return near
 }
 
-// A member that is refused because too many others exchange state learns that, and does not
-// suspect its label.
+// A node with too many push/pulls in progress refuses a Join. The error gives that reason, and
+// does not blame the label.
 func TestConcurrentPushPullsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, tap := tapConfig("a")
@@ -176,7 +176,7 @@ func TestConcurrentPushPullsAreBounded(t *testing.T) {
 	})
 }
 
-// X11: what a program does with an event is no reason to refuse a newcomer.
+// X11: a slow event callback does not make the node refuse newcomers.
 func TestSlowCallbacksKeepNobodyOut(t *testing.T) {
 	for _, slow := range []time.Duration{100 * time.Millisecond, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
@@ -246,7 +246,7 @@ func TestUserDataFromStreamsIsBoundedInBytes(t *testing.T) {
 			t.Errorf("%d bytes wait in the end", n)
 		}
 		if m.keepForUser(2*userDataMax, func() {}) == nil {
-			t.Error("what finds nothing else waiting is dropped")
+			t.Error("large user data was dropped although no other data waited")
 		}
 	})
 }
@@ -275,7 +275,7 @@ func TestFailingStreamsAreNoticed(t *testing.T) {
 	})
 }
 
-// A node whose LocalState takes longer than TCPTimeout is told that, not that its label is wrong.
+// If LocalState takes longer than TCPTimeout, the error of Join says so, and does not blame the label.
 func TestJoinBlamesSlowLocalState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := &userDelegate{}

@@ -85,7 +85,7 @@ func TestSealPolicyChangesWhileNodesRun(t *testing.T) {
 				t.Errorf("SetSealPolicy(%v) = %v, want %q", p, err, want)
 			}
 		}
-		// step returns in which versions the nodes have encrypted afterwards.
+		// step sets the policy of these nodes. It reports in which versions the first node encrypts afterwards.
 		step := func(p SealPolicy, which ...*Memberlist) (version1, version2 bool) {
 			t.Helper()
 			for _, m := range which {
@@ -121,7 +121,7 @@ func TestSealPolicyChangesWhileNodesRun(t *testing.T) {
 	})
 }
 
-// The race detector judges this test.
+// This test needs the race detector to find a fault.
 func TestSetSealPolicyIsNoDataRace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := pair(t, func(_ int, c *Config) { c.SecretKey, c.SealPolicy = formerKey, SealPreferred })

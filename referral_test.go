@@ -14,7 +14,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// busySeed is a seed with more than 1,000 members, of which only one has been there for long enough to take referrals.
+// busySeed is a seed with more than 1,000 members. Only one has been a member long enough to take referrals.
 type busySeed struct {
 	t            *testing.T
 	network      MockNetwork
@@ -137,8 +137,8 @@ func TestReferralKeepsToNodeSelection(t *testing.T) {
 	}
 }
 
-// The seed gossips to a newcomer while that waits for the table. A slow delegate of the newcomer delays messages no
-// longer than without a referral.
+// The seed sends a message to a newcomer while the newcomer waits for the table. A slow delegate of the
+// newcomer delays the message no longer than it does without a referral.
 func TestUserDataWaitsForAReferral(t *testing.T) {
 	for merging, want := range map[time.Duration][]string{
 		50 * time.Millisecond: {"MergeRemoteState", "NotifyMsg"},

@@ -219,8 +219,8 @@ func TestPacketsAndStreamsCannotStandInForEachOther(t *testing.T) {
 	})
 }
 
-// With SkipInboundLabelCheck the sender chooses the label. The header of a frame, as the label of a
-// packet, would authenticate that frame.
+// With SkipInboundLabelCheck the sender chooses the label. An attacker could use the header of a
+// recorded frame as the label, and the frame would then pass as an authentic packet.
 func TestHeaderOfAFrameIsNoLabel(t *testing.T) {
 	sink := metertest.NewSink(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -272,7 +272,7 @@ func TestRefusedStreamsEndWithTheAnswer(t *testing.T) {
 	}
 }
 
-// A refused packet has no effect but the count.
+// A refused packet is counted, and has no other effect.
 func TestRefusedPacketsAreCountedByReason(t *testing.T) {
 	sink := metertest.NewSink(t)
 	for _, tc := range []struct {

@@ -176,8 +176,8 @@ func TestOpenRefuses(t *testing.T) {
 
 func TestOpenRefusesEveryFlippedVersion(t *testing.T) {
 	// H1: the version byte is not authenticated. An unpadded message whose version was
-	// changed to 0 passes only if its last bytes happen to be valid padding, which is
-	// never so here.
+	// changed to 0 passes only if its last bytes happen to be valid padding, which the
+	// messages of this test never are.
 	k := testRing(t, testKey('k', 16))
 	for n := 1; n <= 100; n++ {
 		b, err := k.primary().seal(nil, sealUnpadded, bytes.Repeat([]byte{200}, n), nil)

@@ -60,7 +60,7 @@ func newRecordedCluster(t *testing.T, n int, edit func(*memberlist.Config), befo
 		node := &recordedNode{Transport: c.network.Transport(conf.Name), c: c}
 		conf.Transport, conf.Delegate, conf.Events, conf.Logger = node, node, &c.events, log.New(io.Discard, "", 0)
 		conf.SecretKey, conf.SealPolicy, conf.Wires = []byte(recordedKey), memberlist.SealRequired, 2
-		conf.EnableCompression = false // it takes most of the time of a test
+		conf.EnableCompression = false // compression would take most of the test's time
 		edit(conf)
 		var err error
 		node.list, err = memberlist.Create(conf)
@@ -252,7 +252,7 @@ func (c *recordedCluster) forgeSessions(lie func() []byte) {
 	}
 }
 
-// Pings and acks still work. With identities refutations do too.
+// Pings and acks still work while sessions are forged. With identities, refutations work too.
 func TestForgedSessionsBuryNobody(t *testing.T) {
 	for _, accuses := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -289,7 +289,7 @@ func (c *recordedCluster) replay(packets, streams [][]byte) (sent int) {
 			sent++
 		}
 		if i%100 == 0 {
-			time.Sleep(5 * time.Millisecond) // or the inboxes overflow
+			time.Sleep(5 * time.Millisecond) // otherwise the inboxes overflow
 		}
 	}
 	for _, data := range streams {
@@ -379,7 +379,8 @@ func TestClocks(t *testing.T) {
 	}
 }
 
-// The packet with the goodbye is unproven. An ack would let the process end before it has sent the proof.
+// The packet with the goodbye is unproven. An ack to it would let the leaving process end
+// before that process has sent the proof.
 func TestLeaverWithAWrongClockDoesNotFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newRecordedCluster(t, 2, func(*memberlist.Config) {}, nil)

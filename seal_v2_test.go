@@ -179,8 +179,8 @@ func TestWhoUnderstandsVersion2(t *testing.T) {
 	}
 }
 
-// through returns a dial function that leads to the node. change, unless it is nil, gets each frame of a stream without
-// a label. It counts them from 1, in both directions, and returns what arrives instead.
+// through returns a dial function that leads to the node. If change is not nil, it gets each frame and returns
+// the bytes to deliver instead. n counts the frames of both directions from 1. The stream must have no label.
 func (w *wiretap) through(change func(n int, frame []byte) []byte) func(Address, time.Duration) (net.Conn, error) {
 	return func(Address, time.Duration) (net.Conn, error) {
 		dialer, from := net.Pipe()
@@ -349,7 +349,7 @@ func TestFramesInParts(t *testing.T) {
 	}
 }
 
-// X25 and X26 with SealRequired: a stranger at many hosts, even with a recording, gets no place at all.
+// X25 and X26 with SealRequired: a stranger gets no place at all, even with many hosts and a recording.
 func TestStrangersGetNoPlace(t *testing.T) {
 	sink := metertest.NewSink(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -438,7 +438,7 @@ func TestOnlyANewProofCounts(t *testing.T) {
 	})
 }
 
-// A flood of one recording makes the node keep little, and send little more than it gets.
+// A node that is flooded with one recording keeps little memory, and sends fewer bytes than it receives.
 func TestRecordingsCostLittle(t *testing.T) {
 	sink := metertest.NewSink(t)
 	ping := pingPacket("b", 1<<30).Buf
@@ -475,7 +475,8 @@ func TestRecordingsCostLittle(t *testing.T) {
 	}
 }
 
-// A holder of the key can seal packets in the session of a member. That must not outlast its key.
+// A holder of the key can seal packets in the session of a member. The effect must not last
+// after that key has been removed.
 func TestForgedSessionHasNoLastingEffect(t *testing.T) {
 	const year = 365 * 24 * 3600
 	sink := metertest.NewSink(t)

@@ -195,7 +195,7 @@ var passing = regexp.MustCompile(`\b\d+(\.\d+)?(ms|[smh])(\d+[sm])?\b|:\d{5}\b|\
 func kind(line string) string { return passing.ReplaceAllString(line[len("15:04:05 "):], "#") }
 
 // transcript returns the first line of each kind from WARN on. It leaves out push/pulls that
-// failed, because members choose at random with whom they have one.
+// failed, because a member chooses the partner of a push/pull at random.
 func (l *hourLog) transcript() (lines []string) {
 	seen := map[string]bool{}
 	for _, line := range l.lines {
@@ -207,8 +207,8 @@ func (l *hourLog) transcript() (lines []string) {
 	return lines
 }
 
-// checkRate complains about a kind of line that comes more than a few times a minute, or all
-// the time.
+// checkRate fails the test if a node logs one kind of line more than 3 times in a minute, or more
+// than 20 times in all. writers is the number of nodes that share the log.
 func (l *hourLog) checkRate(t *testing.T, writers int) {
 	minute, all := map[string]int{}, map[string]int{}
 	for _, line := range l.lines {

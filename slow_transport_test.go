@@ -14,7 +14,7 @@ import (
 )
 
 // slowConfig returns the Config of a node whose transport takes 200 ms for each packet,
-// like one that dials for each.
+// like a transport that dials for each packet.
 func slowConfig(network *MockNetwork, name string) *Config {
 	c := testConfig(network, name)
 	c.Transport = &hookTransport{c.Transport.(*MockTransport), func([]byte, Address) { time.Sleep(200 * time.Millisecond) }}
@@ -22,7 +22,7 @@ func slowConfig(network *MockNetwork, name string) *Config {
 	return c
 }
 
-// stopSlowly shuts nodes down and lets the packets that their transports have taken leave.
+// stopSlowly shuts nodes down, and waits until their transports have finished sending.
 func stopSlowly(nodes ...*Memberlist) {
 	for _, m := range nodes {
 		m.Shutdown()
@@ -99,8 +99,8 @@ func TestManyPingsAtOnceAreAllAnswered(t *testing.T) {
 	})
 }
 
-// X21: the queue is asked for broadcasts only when the transport can take them, because it
-// counts those that it hands out.
+// X21: the node asks for broadcasts only when the transport can take them, because the queue
+// counts each broadcast that it returns as sent.
 func TestBroadcastsWaitForASlowTransport(t *testing.T) {
 	testkit.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -203,7 +203,7 @@ func TestRecommendedMultiplierReachesEverybody(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		time.Sleep(time.Minute)
-		// The first member gets its own message back from others.
+		// The sender of a message counts too, because other members send the message back to it.
 		if n := int(arrived.Load()); n != members*messages {
 			t.Errorf("%d of %d deliveries are missing", members*messages-n, members*messages)
 		}

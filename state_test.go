@@ -36,7 +36,7 @@ func TestNodeAddressForms(t *testing.T) {
 	}
 }
 
-// X39: logs are for people. JSON stays a number, because programs read it.
+// X39: a state prints as its name, because people read logs. In JSON it stays a number, because programs read it.
 func TestStatesHaveNames(t *testing.T) {
 	n := Node{Name: "a", State: StateSuspect}
 	if got := fmt.Sprintf("%v %v %v %v %v", StateAlive, n.State, StateDead, StateLeft, StateLeft+1); got != "alive suspect dead left State(4)" {

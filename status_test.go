@@ -18,7 +18,7 @@ import (
 // seed matches which seed was tried last, which differs from run to run.
 var seed = regexp.MustCompile(`join 10\.0\.0\.[12]:`)
 
-// A status says at once what is wrong in each situation that the log tells of.
+// Status names the fault in these situations of situations_test.go.
 func TestStatusNamesWhatIsWrong(t *testing.T) {
 	for title, want := range map[string]string{
 		"The node has another key":            "web-4 at 10.0.0.4:7946: alone, healthy; failed to join 10.0.0.N: No installed keys could decrypt the message",
@@ -44,7 +44,7 @@ func TestStatusNamesWhatIsWrong(t *testing.T) {
 	}
 }
 
-// Join with the node's own address succeeds, as in the incumbent, but the status says that nobody else is there.
+// Join with the node's own address succeeds, as in the incumbent, but the status says that the node is alone.
 func TestStatusOfNodeThatJoinedItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHour(t)
@@ -57,7 +57,7 @@ func TestStatusOfNodeThatJoinedItself(t *testing.T) {
 		if got, want := m.Status().String(), "web-4 at 10.0.0.4:7946: alone, healthy; joining has found no other member"; got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
-		// Others find it: what had failed before is of no interest any more.
+		// Once another member has joined the node, the status no longer shows the earlier failure.
 		h.network.Heal()
 		if _, err := h.members[0].Join([]string{m.LocalNode().Address()}); err != nil {
 			t.Fatal(err)
@@ -86,7 +86,8 @@ func TestStatusOfNodeThatJoinedItselfAtAnotherAddress(t *testing.T) {
 	}
 }
 
-// The first node of a cluster has no address to join, and an old failure is not why a node is alone again.
+// JoinError is empty for the first node of a cluster, which has no address to join. It is also empty for a node
+// that is alone again, because its old failure is not the cause.
 func TestStatusHasNoJoinErrorWithoutAPresentFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memberlisttest.New(memberlisttest.Options{})

@@ -132,8 +132,8 @@ func TestOpenedStreamsDoNotFloodTheLog(t *testing.T) {
 	})
 }
 
-// A struct that arrives byte by byte is decoded again for each byte, so it may not be
-// long.
+// A struct that arrives byte by byte must be short, because the node decodes it again for each
+// byte.
 func TestStructsThatTrickleInAreBounded(t *testing.T) {
 	for _, test := range []struct {
 		name, segment int
@@ -220,7 +220,7 @@ func TestHTTPOnTheGossipPort(t *testing.T) {
 	})
 }
 
-// A process that is being killed closes its streams too.
+// A closed stream does not prove a wrong label, because a killed process closes its streams too.
 func TestUnansweredPingBlamesNoLabel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, tap := tapConfig("a")

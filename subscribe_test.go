@@ -47,7 +47,7 @@ func TestSubscriptionBeginsWithTheMembersAndMissesNothing(t *testing.T) {
 		d.setMeta("new")
 		b.UpdateNode(time.Minute)
 		b.Leave(time.Minute)
-		time.Sleep(time.Minute) // until a believes it
+		time.Sleep(time.Minute) // until a believes the goodbye
 		a.Leave(time.Minute)
 		a.Shutdown()
 		synctest.Wait()
@@ -68,7 +68,7 @@ func TestSubscriptionBeginsWithTheMembersAndMissesNothing(t *testing.T) {
 	})
 }
 
-// A callback finds the list without the member that it is told of. So that is the first event.
+// Inside NotifyJoin the list does not hold the new member yet. So its join is the subscription's first event.
 func TestSubscribeInsideACallback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := tapConfig("a")
@@ -85,7 +85,7 @@ func TestSubscribeInsideACallback(t *testing.T) {
 		})
 		m = start(t, c)
 		m.feed(alive(friend))
-		time.Sleep(time.Second) // the callback waits first
+		time.Sleep(time.Second) // lets the callback call synctest.Wait first
 		synctest.Wait()
 		if want := []string{"a", "+friend"}; !slices.Equal(*got, want) {
 			t.Errorf("got %q, expected %q", *got, want)
@@ -138,7 +138,7 @@ func TestSlowSubscriptionEnds(t *testing.T) {
 			m.feed(alive(*testkit.Alive(fmt.Sprint("m", i), 1, 9)))
 		}
 		if n := len(m.events.subscriptions); n != 1 {
-			t.Fatal("a large cluster is no reason to end")
+			t.Fatal("the subscription has ended only because many members joined")
 		}
 		for i := range uint32(2 * subscriptionBacklog) { // one member changes again and again
 			a := testkit.Alive("m0", i+2, 9)

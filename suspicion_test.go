@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// The kinds of evidence are written down twice: here for users, and in internal/swim. They
-// must have the same names in the same order, because they are numbers.
+// The kinds of evidence are written down twice: in suspicion.go for users, and in internal/swim.
+// Both lists must have the same names in the same order, because a kind is converted by its number.
 func TestEvidenceKindsAreThoseOfTheProtocol(t *testing.T) {
 	kinds := func(file string) (names []string) {
 		source, err := os.ReadFile(file)

@@ -49,8 +49,8 @@ func TestPacketsAreGivenAwayForGood(t *testing.T) {
 	})
 }
 
-// namesTransport counts packets and streams without a name. It refuses the methods that
-// have no parameter for one.
+// namesTransport counts packets and streams without a name. Its methods that take
+// no name fail.
 type namesTransport struct {
 	*MockTransport
 	unnamed atomic.Int32
@@ -152,7 +152,7 @@ func TestTransportsThatMisbehaveAreBorneWith(t *testing.T) {
 		tap.packets <- &Packet{}
 		tap.packets <- &Packet{Buf: []byte{}}
 		ping := []byte("\x00\x82\xa4Node\xa1a\xa5SeqNo\x01")
-		tap.packets <- &Packet{Buf: append([]byte(nil), ping...)} // without From, for another node
+		tap.packets <- &Packet{Buf: append([]byte(nil), ping...)} // without From
 		tap.packets <- &Packet{Buf: aliveMessage("b", 2)}
 		tap.streams <- nil
 		tap.packets <- &Packet{Buf: []byte("\x08x"), From: (*net.UDPAddr)(nil)}

@@ -7,7 +7,7 @@ func TestOnlyBroadcastsThatOthersSendTooAreRepeats(t *testing.T) {
 	r.received([][]byte{[]byte("any")})
 	msgs := [][]byte{[]byte("m")}
 	for _, fresh := r.indexOf(msgs[0]); !fresh; _, fresh = r.indexOf(msgs[0]) {
-		msgs[0] = append(msgs[0], 'm') // its hash was taken
+		msgs[0] = append(msgs[0], 'm') // because its hash equals a stored hash
 	}
 	for range 2 * passedLeast {
 		if r.sent(msgs) {

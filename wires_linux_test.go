@@ -56,7 +56,7 @@ func TestWiresOnSockets(t *testing.T) {
 				got := keepAlives(t, nodes)
 				return got, maps.Equal(got, map[int]int{60: 2 * len(nodes), 120: 2 * len(nodes)})
 			})
-			time.Sleep(100 * time.Millisecond) // the end of a younger wire never counts
+			time.Sleep(100 * time.Millisecond) // because the node ignores the end of a younger wire
 
 			if err := stop(nodes[0]); err != nil {
 				t.Fatal(err)

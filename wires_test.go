@@ -17,8 +17,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// wiredCluster is five nodes in memory, so each pair has one wire. It does the work of a kernel:
-// it ends the streams of a killed node, and refuses new ones.
+// wiredCluster is five nodes in memory. With five nodes, each pair has one wire. Like a kernel,
+// wiredCluster ends the streams of a killed node, and refuses new streams to it.
 type wiredCluster struct {
 	nodes   []*Memberlist
 	traffic atomic.Int64 // bytes on all streams
