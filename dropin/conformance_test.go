@@ -20,10 +20,10 @@ var toOriginal = strings.NewReplacer(
 	`"github.com/swimguard/memberlist/serf/coordinate"`, `"github.com/hashicorp/serf/coordinate"`,
 )
 
-// TestProgramsOfTheOriginalCompile builds and runs the programs that know every
-// identifier of the originals, under the originals' import paths and with the
-// directives that a user writes. It covers the module in the folder serf too,
-// because that module works only together with this one.
+// TestProgramsOfTheOriginalCompile builds and runs the programs in internal/apicheck,
+// which use every identifier of hashicorp's memberlist and serf. It gives them hashicorp's
+// import paths, and the replace directives that a user writes. It covers the module in the
+// folder serf too, because that module works only together with this module.
 func TestProgramsOfTheOriginalCompile(t *testing.T) {
 	dropin, err := filepath.Abs(".")
 	if err != nil {
@@ -36,7 +36,7 @@ func TestProgramsOfTheOriginalCompile(t *testing.T) {
 		t.Helper()
 		cmd := exec.Command("go", args...)
 		cmd.Dir = dir
-		// A workspace around this checkout is none of the user's.
+		// GOWORK is off, because a user does not have the go.work that may lie around this checkout.
 		cmd.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-mod=mod")
 		out, err := cmd.CombinedOutput()
 		if err != nil {
@@ -45,7 +45,7 @@ func TestProgramsOfTheOriginalCompile(t *testing.T) {
 		return string(out)
 	}
 
-	// The requirements of this module are those that a user gets from it.
+	// The program starts from this module's go.mod, because a user gets the same requirements.
 	for _, name := range []string{"go.mod", "go.sum"} {
 		b, err := os.ReadFile(name)
 		if err != nil {

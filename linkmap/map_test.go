@@ -41,7 +41,7 @@ func TestFailedMembersAreNamedByTheirLargestPlace(t *testing.T) {
 		"the cluster is split: z1/r3, z2 are down, or cut off from z0, z1/r2": {6, 7, 8, 9, 10, 11},
 	} {
 		members := inZones(12)
-		for i := range maxGroups { // these must change nothing
+		for i := range maxGroups { // members that have left must change nothing
 			members = append(members, Member{Name: fmt.Sprint("old", i), Group: fmt.Sprint("z1/old", i), State: memberlist.StateLeft})
 		}
 		for _, i := range failed {
@@ -89,7 +89,7 @@ func TestPercentilesNeedEnoughSamples(t *testing.T) {
 	}
 }
 
-// endless is a full packet that promises more.
+// endless returns a full answer that says that more entries follow.
 func endless(result probelog.Result) []byte {
 	a := probelog.Answer{More: true, Reach: keptThin, Entries: slices.Repeat([]probelog.Entry{{Record: probelog.NewRecord("m1", result, 9, 0)}}, 150)}
 	return a.Encode()

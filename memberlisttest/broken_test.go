@@ -12,13 +12,13 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// fault is what a brokenTransport does wrong. Where a function is nil, it does the right thing.
+// fault is what a brokenTransport does wrong. A nil function means no fault in that place.
 type fault struct {
 	advertise func() (net.IP, int, error)
 	write     func(t *brokenTransport, b []byte, a memberlist.Address) (time.Time, error)
 	receive   func(t *brokenTransport, p *memberlist.Packet)
 	dial      func(t *brokenTransport) (net.Conn, error)
-	stream    func(c net.Conn) net.Conn // of both ends
+	stream    func(c net.Conn) net.Conn // wraps both ends
 	shutdown  func(t *brokenTransport) error
 }
 
@@ -28,7 +28,7 @@ type brokenTransport struct {
 	fault
 	t       *testing.T
 	mu      sync.Mutex
-	buf     []byte // for the fault
+	buf     []byte // for use by the fault's functions
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 	stop    chan struct{} // closed when the test ends

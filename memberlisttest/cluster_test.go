@@ -11,8 +11,8 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// With short intervals a cluster is divided and whole again within half a second of its
-// own time. A program reacts to the events, so the test checks the events.
+// With short intervals, a cluster splits and heals within half a second of
+// virtual time. A program reacts to the events, so the test checks the events.
 func TestPartitionAndHealWithinMilliseconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: 100 * time.Microsecond}})
@@ -45,7 +45,7 @@ func TestPartitionAndHealWithinMilliseconds(t *testing.T) {
 			}
 		}
 
-		// told waits until the events of member at about another member are as wanted.
+		// told("a", "d", want) waits until the events that a has received about d are equal to want.
 		told := func(at, about, want string) {
 			t.Helper()
 			for range 200 {
@@ -71,7 +71,7 @@ func TestPartitionAndHealWithinMilliseconds(t *testing.T) {
 	})
 }
 
-// The package documentation says how to test a killed process.
+// This test follows the advice of the package documentation on how to test a killed process.
 func TestKilledProcessIsNoticedAtOnceWithWires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memberlisttest.New(memberlisttest.Options{})

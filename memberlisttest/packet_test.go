@@ -192,7 +192,7 @@ func TestSameSeedSameFate(t *testing.T) {
 		t.Error("the seed makes no difference")
 	}
 	if other, _ := fate(t, 7, "b", "a"); slices.Equal(first, other) {
-		t.Error("the two directions of a link have the same luck")
+		t.Error("the two directions of a link get the same random faults")
 	}
 }
 

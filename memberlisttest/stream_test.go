@@ -119,7 +119,7 @@ func TestWriteWaitsForTheReader(t *testing.T) {
 		data := bytes.Repeat([]byte("0123456789abcdef"), 1<<16)
 		wrote, err := near.Write(data)
 		if wrote != 256<<10 || !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Fatalf("Write to one who does not read = %d, %v", wrote, err)
+			t.Fatalf("Write to an end that does not read = %d, %v", wrote, err)
 		}
 		within(t, start, time.Second)
 		near.SetWriteDeadline(time.Time{})

@@ -15,7 +15,7 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// cluster is a network in memory and in virtual time. The end of a test proves that no goroutine is left.
+// cluster is a network in memory and in virtual time. synctest fails a test that leaves a goroutine.
 type cluster struct {
 	*testing.T
 	*memberlisttest.Network

@@ -106,7 +106,7 @@ func TestSlowReaderCostsNoMemberAndItsLossesAreCounted(t *testing.T) {
 func TestBurstBeyondTheBufferReachesEverybody(t *testing.T) {
 	testkit.Slow(t)
 	run(t, func(c cluster) {
-		nodes := c.form(4, noPushPull, func(conf *Config) { conf.MemberlistConfig.RetransmitMult = 12 }) // leaves nothing to chance
+		nodes := c.form(4, noPushPull, func(conf *Config) { conf.MemberlistConfig.RetransmitMult = 12 }) // so that no member misses an event by chance
 		for i := range 2000 {
 			c.must(nodes[0].UserEvent(fmt.Sprint(i), nil, false))
 		}
@@ -224,7 +224,8 @@ func TestEveryMissedEventOfABurstIsCounted(t *testing.T) {
 	}
 	run(t, func(c cluster) {
 		nodes := c.form(size, noPushPull)
-		// A node counts only the gaps between two events that it has got. So each gets one before and after.
+		// A node counts only the gaps between two events that it has got. So each node gets
+		// an event before the burst and an event after it.
 		mark := func(ltime uint64) {
 			for _, n := range nodes {
 				n.below().NotifyMsg((&message.Event{LTime: ltime, Name: []byte("mark")}).Encode())

@@ -213,7 +213,7 @@ func TestReplacementThatStartsFirstGetsTheName(t *testing.T) {
 	})
 }
 
-// A failed member and one that has left go to another cluster, with their names and addresses.
+// One member fails and another leaves. Both then join another cluster, with their old names and addresses.
 func TestFormerMembersVouchForNoCluster(t *testing.T) {
 	run(t, func(c cluster) {
 		files := withSnapshots(t)

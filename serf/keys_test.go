@@ -127,7 +127,8 @@ func TestStrangerChangesNoKeyThroughAMemberThatAcceptsPlaintext(t *testing.T) {
 	})
 }
 
-// A member that sends plaintext would show the keys to an eavesdropper: its own, or those that it relays.
+// A member that sends plaintext would show the keys to an eavesdropper. This holds for its own list of
+// keys, and for the lists that it relays.
 func TestNoListOfKeysTravelsInPlaintext(t *testing.T) {
 	run(t, func(c cluster) {
 		o := c.observe(withOldKey, func(conf *Config) { conf.MemberlistConfig.GossipVerifyOutgoing = false })

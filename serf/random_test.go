@@ -35,7 +35,7 @@ func TestRandomFaults(t *testing.T) {
 				}
 				c.Heal()
 				c.SetFaults(localLink)
-				pass(12 * time.Minute) // longer than memberlist holds a member that comes and goes
+				pass(12 * time.Minute) // longer than memberlist hides a member that fails again and again
 				r.check()
 			})
 		})
@@ -108,8 +108,8 @@ func (r *randomRun) act(id string) {
 	}
 }
 
-// check holds the rules of this layer: all nodes have got the same events, each of them once; they
-// agree on each member; the living are alive; and each node's events add up to its members.
+// check verifies the rules of this layer. All nodes have got the same events, and each event once. They agree
+// on each member. Exactly the running members have StatusAlive. Each node's events add up to its members.
 func (r *randomRun) check() {
 	live := slices.DeleteFunc(slices.Clone(r.nodes), func(n *node) bool { return n.State() != SerfAlive })
 	for _, n := range live {

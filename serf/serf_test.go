@@ -140,7 +140,7 @@ func TestHandlersMayCallEveryMethod(t *testing.T) {
 	}
 }
 
-// D39, SR23, SR66: for the race detector.
+// D39, SR23, SR66: this test gives the race detector something to check.
 func TestAllMethodsAtOnce(t *testing.T) {
 	run(t, func(c cluster) {
 		nodes := c.form(3, withOldKey, withSnapshots(t))

@@ -18,7 +18,7 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/vectors"
 )
 
-// observed is the node of the vectors: it has no peers, and its packets go to a channel.
+// observed is the node on which the tests replay the vectors. It has no peers, and its packets go to a channel.
 type observed struct {
 	*node
 	events  chan Event
@@ -66,7 +66,7 @@ func drain[T any](ch <-chan T) (all []T) {
 	return all
 }
 
-// sight is what a step of a trace shows.
+// sight is the state and the output of the node after a step of a trace.
 type sight struct {
 	Members map[string]string
 	Left    []string `json:"left_list"`
@@ -182,7 +182,7 @@ func TestTracesOfDefectsEndWell(t *testing.T) {
 	}
 }
 
-// checkAnswer asks the query to which a vector is the answer.
+// checkAnswer gives o a query, and checks that the answer has the bytes of the vector.
 func (c cluster) checkAnswer(o *observed, vector, query string, payload []byte) {
 	c.Helper()
 	var want message.Response

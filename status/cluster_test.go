@@ -19,7 +19,7 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// racks is the members a1 to c3 in the racks a, b and c, with round trips of 2 ms. a1 has the Server.
+// racks is a cluster of the members a1 to c3 in the racks a, b and c. A round trip takes 2 ms. a1 has the Server.
 type racks struct {
 	*memberlisttest.Network
 	t      *testing.T
@@ -79,7 +79,7 @@ func read[T any](c *racks, path string) (value T) {
 	return value
 }
 
-// events returns the texts of the events of those kinds so far.
+// events returns the texts of all past events of these kinds.
 func (c *racks) events(kinds ...string) (texts []string) {
 	mark := time.Now().String()
 	c.server.Publish(status.Event{Event: mark})

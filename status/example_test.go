@@ -12,7 +12,7 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// The page and its JSON, below a path of the program's own server.
+// A program serves the page and its JSON below a path of its own server.
 func Example() {
 	conf := memberlist.DefaultLANConfig()
 	conf.Name, conf.BindAddr, conf.BindPort, conf.LogOutput = "web-1", "127.0.0.1", 0, io.Discard
@@ -29,7 +29,7 @@ func Example() {
 	server := httptest.NewServer(mux) // in a program: http.ListenAndServe("127.0.0.1:8080", mux)
 	defer server.Close()
 
-	// A browser opens /memberlist/. A program reads what the page reads.
+	// A browser opens /memberlist/. A program can read the same JSON as the page.
 	answer, err := http.Get(server.URL + "/memberlist/v1/members")
 	if err != nil {
 		log.Fatal(err)

@@ -120,7 +120,7 @@ func TestOtherTransportIsNamed(t *testing.T) {
 			}
 		}
 		c.Reported(plain, "handshake", "uses TLS, and this node does not")
-		time.Sleep(5 * time.Second) // Join goes on
+		time.Sleep(5 * time.Second) // the failed Join is tried again in the background
 		c.Reported(secure, "handshake", "Give all members the same transport")
 	})
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// Seven members take each step one after the other, at the same address, and talk after each
-// change. Certificates last 10 s, and the move takes about a minute.
+// Seven members take each step of the move, one member after the other, and keep their addresses. They
+// exchange messages after each change. Certificates last 10 s, and the move takes about a minute.
 func TestMoveFromUDPToTLSAndBack(t *testing.T) {
 	testkit.Slow(t)
 	udp := func(s *hubtest.Socket, _ *tls.Config) memberlist.NodeAwareTransport { return s.Node }

@@ -26,7 +26,7 @@ import (
 // testKeys have the ids that docs/command.md shows.
 var testKeys = []string{strings.Repeat("0a", 32), strings.Repeat("0b", 32)}
 
-// cluster is agents on an in-memory network in virtual time. The verbs reach the agent NAME at http://NAME.
+// A cluster runs agents on an in-memory network in virtual time. The verbs reach the agent NAME at http://NAME.
 type cluster struct {
 	*memberlisttest.Network
 	t          *testing.T
@@ -63,7 +63,7 @@ func withCluster(t *testing.T, test func(t *testing.T, c *cluster)) {
 	})
 }
 
-// start keeps the key file of an earlier agent of that name.
+// start starts an agent with the key file NAME.keys. It writes that file only if the file is missing.
 func (c *cluster) start(name string, flags ...string) {
 	keys := name + ".keys"
 	if _, err := os.Stat(keys); err != nil {
@@ -122,7 +122,7 @@ func (c *cluster) check(line string, want int, parts ...string) string {
 	return out
 }
 
-// show is check for the transcript.
+// show calls check, and adds the command line and its output to the transcript.
 func (c *cluster) show(line string, want int, parts ...string) {
 	c.t.Helper()
 	fmt.Fprintf(&c.transcript, "$ memberlist %s\n%s", line, c.check(line, want, parts...))
@@ -133,8 +133,9 @@ func (c *cluster) show(line string, want int, parts ...string) {
 
 var commandPage, _ = filepath.Abs("../../docs/command.md")
 
-// section compares the transcript with a section of docs/command.md, and begins a new one. It ignores the time of
-// day, the width of columns, and what the patterns match: that depends on the random order of probes.
+// section compares the transcript with a section of docs/command.md, and then empties the transcript. It
+// ignores the time of day and the width of columns. It also ignores the text that the patterns in random match,
+// because that text depends on the random order of probes.
 func (c *cluster) section(name string, random ...string) {
 	c.t.Helper()
 	ignored := regexp.MustCompile(strings.Join(append(random, `(\d+-\d+-\d+T)?\d\d:\d\d:[\d.:+Z-]+`), "|"))

@@ -59,7 +59,7 @@ func TestPageDemoFaultsComeAndGo(t *testing.T) {
 		}
 		post("id=flood", http.StatusNotFound)
 		post("id=rack&on=perhaps", http.StatusBadRequest)
-		// A young map finds a slow link, and later finds it again.
+		// The map finds a slow link with only 8 s of history. The loop below makes the link slow a second time.
 		time.Sleep(8 * time.Second)
 		flip("on=yes&id=slow", findings["slow"])
 		time.Sleep(45 * time.Second)

@@ -68,7 +68,7 @@ func TestDemoTellsTheWholeStory(t *testing.T) {
 		t.Fatalf("%v\n%s", err, story)
 	}
 	story = strings.Join(strings.Fields(story), " ") // line breaks do not matter
-	// The story must contain these in this order.
+	// The story must match these patterns in this order.
 	for _, want := range []string{
 		`alder listens on 10\.0\.0\.1:7946; it will be the seed`,
 		`Each of them knows only itself`,
@@ -146,7 +146,7 @@ func TestDemoFailsWhenAStepDoesNotHappen(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			story, err := runDemo(t, tc.title, tc.meddle)
 			if err == nil {
-				t.Fatalf("the demo was content:\n%s", story)
+				t.Fatalf("the demo did not fail:\n%s", story)
 			}
 			if !regexp.MustCompile(`FAILED: .*(` + tc.want + `)`).MatchString(strings.Join(strings.Fields(story), " ")) {
 				t.Errorf("want %q after FAILED in\n%s", tc.want, story)

@@ -176,7 +176,7 @@ func TestAgentsTellACrashFromAGoodbye(t *testing.T) {
 		t.Errorf("b exited with status %d after %q", status, kinds)
 	}
 
-	// a is the last member: there is no other that it must tell.
+	// a is the last member, so its Leave has no member to tell.
 	a.signal(syscall.SIGINT)
 	if status, kinds := a.exit(); status != exitOK || strings.Join(kinds, " ") != "leaving left stopped" {
 		t.Errorf("a exited with status %d after %q", status, kinds)

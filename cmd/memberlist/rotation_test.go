@@ -35,7 +35,7 @@ func (s *shell) do(line string) {
 	fmt.Fprintf(&s.transcript, "$ %s\n%s", line, out)
 }
 
-// await repeats line until its output has want n times, because signals and gossip take time.
+// await repeats line until its output contains want exactly n times, because signals and gossip take time.
 func (s *shell) await(line string, n int, want string) (out []byte) {
 	s.t.Helper()
 	testkit.Await(s.t, line, 50*time.Millisecond, 2*patience, func() (any, bool) {
@@ -46,7 +46,7 @@ func (s *shell) await(line string, n int, want string) (out []byte) {
 	return out
 }
 
-// show is await for the transcript.
+// show calls await, and adds the line and its last output to the transcript.
 func (s *shell) show(line string, n int, want string) {
 	s.t.Helper()
 	fmt.Fprintf(&s.transcript, "$ %s\n%s", line, s.await(line, n, want))

@@ -282,7 +282,7 @@ func TestVerbsOnTheirEdges(t *testing.T) {
 
 		c.start("-force", "-join=10.0.0.1")
 		time.Sleep(time.Second)
-		c.check("members -names", exitOK, `"-force"`) // so completion does not offer it, and $(...) makes no flag of it
+		c.check("members -names", exitOK, `"-force"`) // quoted, so that completion skips the name and $(...) gives no flag
 
 		time.AfterFunc(time.Second, func() { c.exec("leave") })
 		c.check("watch -log info", exitNoAgent, "the connection has ended")

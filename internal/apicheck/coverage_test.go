@@ -14,7 +14,7 @@ import (
 )
 
 // The files in testdata list every addition to the APIs of memberlist v0.7.0 and serf v0.11.0
-// with the reason for it, so that nothing is exported by accident: it could not be removed later.
+// with its reason. Nothing may be exported by accident, because it could not be removed later.
 func TestAdditionsToTheAPIAreReviewed(t *testing.T) {
 	const module = "github.com/swimguard/memberlist"
 	checkReviewed(t, module, "testdata/additions.txt", "conformance/main.go", "grafana/main.go")

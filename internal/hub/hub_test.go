@@ -55,7 +55,8 @@ func TestQueuesAndLinksAreBounded(t *testing.T) {
 	})
 }
 
-// A stranger answers each hello with no time at all, and sends no receipt. So each packet to it leaves a link that waits.
+// A stranger answers each hello with a lifetime of zero, and sends no receipt. So each packet to the stranger leaves
+// a retired link that waits for the receipt.
 func TestRetiredLinksAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var open atomic.Int32

@@ -19,7 +19,7 @@ func TestWarningsAreWhatOperatorsActOn(t *testing.T) {
 		if l.Level > slog.LevelDebug && (l.Meaning == "" || l.Advice == "") {
 			t.Errorf("%q has no meaning or advice", l.Text)
 		}
-		// X37: an operator who reads only warnings misses nothing, and reads nothing in vain.
+		// X37: an operator who reads only warnings sees every line that needs an action, and no other line.
 		if urgent, idle := l.Level >= slog.LevelWarn, strings.HasPrefix(l.Advice, "Nothing"); urgent == idle && l.Advice != "" {
 			t.Errorf("%v %q: what to do is %q", l.Level, l.Text, l.Advice)
 		}

@@ -36,7 +36,7 @@ func TestLogLinesAreOneCallInTheKnownForm(t *testing.T) {
 	l.Write(Paused, 2*time.Second)
 	l.Write(ShutdownFailed, errors.New("stuck"))
 	l.Write(StreamPingFailed, errors.New("late"), "b", "1.2.3.4:5")
-	l.Write(DeclaredDead, "a") // a value too few is a mistake, but must not panic
+	l.Write(DeclaredDead, "a") // a missing value is a mistake, but must not cause a panic
 	want := "[DEBUG] memberlist: Stream connection from=<unknown address>\n" +
 		"[INFO] memberlist: Suspect 100%s has failed, no acks received\n" +
 		"[WARN] memberlist: This process did not run for 2.0s; what it missed is not held against others. Check the load of this host, and whether it was suspended\n" +
@@ -52,7 +52,7 @@ func TestLoggerKeepsPrefixAndFlags(t *testing.T) {
 	var w bytes.Buffer
 	l := New(nil, log.New(&w, "mine ", log.Lshortfile|log.Lmsgprefix), nil)
 	l.Write(Deaf)
-	// The line is that of the code that logs, not of the logger.
+	// The file name is that of Write's caller, not that of the Logger.
 	if got := w.String(); !strings.HasPrefix(got, "logs_test.go:") || !strings.Contains(got, ": mine [WARN] memberlist: No member") {
 		t.Errorf("%q", got)
 	}
@@ -119,7 +119,7 @@ func (h *recordHandler) Handle(_ context.Context, r slog.Record) error {
 }
 
 // X38: a program that filters or groups records needs the same message each time, and
-// the values apart from it.
+// the values as separate attributes.
 func TestSlogGetsAConstantMessageAndAttributes(t *testing.T) {
 	h := &recordHandler{level: slog.LevelInfo}
 	l := New(slog.New(h), nil, nil)
@@ -193,7 +193,7 @@ func TestEachKindOfLineIsRationed(t *testing.T) {
 	})
 }
 
-// A member that fails again and again does not hide what happens to others.
+// A member that fails again and again does not hide the lines about other members.
 func TestLinesAboutOneMemberAreRationed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, w := newTestLogger()

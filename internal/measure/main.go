@@ -57,7 +57,7 @@ func run(names []string) error {
 	if err != nil {
 		return err
 	}
-	// The documents may differ from the commit, because each part changes them.
+	// Only changed Go files and go.mod count as changes, because each part changes the documents.
 	commit, err := exec.Command("git", "rev-parse", "--short", "HEAD").Output()
 	if err != nil {
 		return fmt.Errorf("git rev-parse: %w", err)
@@ -86,7 +86,7 @@ func run(names []string) error {
 	return errors.Join(failures...)
 }
 
-// choose returns the named parts, or the default ones, in the order in which they begin.
+// choose returns the named parts, or the default ones, in the order in which run starts them.
 func choose(text string, names []string) ([]part, error) {
 	var quiet, others []part
 	var all []string
@@ -110,7 +110,7 @@ func choose(text string, names []string) ([]part, error) {
 	return append(quiet, others...), nil
 }
 
-// processor returns the model of the processor, where Linux tells it.
+// processor returns the model of the processor. Only Linux tells the model.
 func processor() string {
 	info, _ := os.ReadFile("/proc/cpuinfo")
 	if m := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(info); m != nil {
@@ -121,7 +121,8 @@ func processor() string {
 
 var writing sync.Mutex // guards the page
 
-// measure runs the command. If a figure misses its target, the command fails; the page then gets the table, and says so.
+// measure runs the command and writes its table into the page. The command fails if a figure misses
+// its target. The page then still gets the table, with a note about the failure.
 func (p part) measure(origin string) error {
 	log.Printf("%s begins, and takes about %d min", p.name, p.minutes)
 	var out bytes.Buffer
@@ -160,8 +161,8 @@ var (
 	benchmarkFigure = regexp.MustCompile(`\t *([\d.]+) (\S+)`)
 )
 
-// table makes one table in Markdown of all tables and results of benchmarks in a command's output.
-// Rows with the same first cell become one row, and columns with the same head one column.
+// table merges all tables and benchmark results in a command's output into one Markdown table.
+// Rows with the same first cell become one row. Columns with the same head become one column.
 func table(output string) string {
 	var rows, columns, head []string
 	corner, cells := "", map[[2]string]string{}

@@ -24,7 +24,7 @@ func TestTablesAreMerged(t *testing.T) {
 	}
 }
 
-// An edit of the page can hide a part, whose figures would then grow old unnoticed.
+// After an edit of the page, partPattern may miss a part. make measure would then skip that part silently.
 func TestEachPartOfThePageIsFound(t *testing.T) {
 	text, err := os.ReadFile("../../" + page)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 
 func TestMetricsHaveTheDocumentedNamesAndKinds(t *testing.T) {
 	m := meter.New([]metrics.Label{{Name: "test", Value: t.Name()}})
-	m.Report(meter.HealthScore, 1) // nobody listens yet: the sink is looked up at each event
+	m.Report(meter.HealthScore, 1) // no sink yet: Report must look the sink up at each event
 	s := metertest.NewSink(t)
 	m.Report(meter.HealthScore, 3)
 	m.Report(meter.QueueBroadcasts, 4)
@@ -87,7 +87,7 @@ func TestTimersReportMilliseconds(t *testing.T) {
 	}
 }
 
-// go-metrics appends to the slices that it is given: with spare capacity two
+// go-metrics appends to the slices that it is given. With spare capacity, two
 // goroutines would write to the same array (run with -race).
 func TestLabelsAreCopiedWithoutSpareCapacity(t *testing.T) {
 	labels := make([]metrics.Label, 1, 8)

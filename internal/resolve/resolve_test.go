@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// neverAsked is a resolver for addresses that need none.
+// neverAsked returns a Lookup that fails the test when it is called.
 func neverAsked(t *testing.T) Lookup {
 	return func(_ context.Context, _, host string) ([]netip.Addr, error) {
 		t.Errorf("the system was asked for %q", host)
@@ -105,7 +105,7 @@ func TestResolveLeavesOtherNamesToTheSystem(t *testing.T) {
 	failure := errors.New("no such host")
 	answers := map[string][]netip.Addr{
 		"seed": {netip.MustParseAddr("::ffff:10.0.0.1"), netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("fd00::1")},
-		// Its name server cannot be asked: there is no configuration.
+		// The resolver cannot ask a name server for this name, because resolv.conf is missing.
 		"seed.example.org": {netip.MustParseAddr("10.0.0.2")},
 		"empty":            {},
 	}

@@ -1,6 +1,6 @@
-// Package scenario writes down what happens to a cluster in a test: how large it is, and
-// what goes wrong at which time. Packages sim and clustertest run such cases, find new
-// ones at random, and make those that fail smaller.
+// Package scenario describes what happens to a cluster in a test: how large it is, and
+// what goes wrong at which time. Packages sim and clustertest run such cases, make random
+// cases, and make failing cases smaller.
 package scenario
 
 import (
@@ -22,19 +22,19 @@ type Case struct {
 	Clusters int // how many clusters share the network: nodes belong to them in turn
 	Seed     uint64
 	Ends     time.Duration     // when all faults end
-	Loss     float64           // share of all packets that is lost until then
-	Settings map[string]string // whatever else the first line says, by name
+	Loss     float64           // share of all packets that is lost until Ends
+	Settings map[string]string // the other settings of the first line, by name
 	Faults   []Fault
 }
 
-// Fault is one thing that goes wrong, or that a user does. A fault that lasts ends by
-// itself, so that any fault of a case can be left out.
+// Fault is one thing that goes wrong, or that a user does. A fault has its own duration and
+// needs no second fault to end it. So Minimise can leave out any fault of a case.
 type Fault struct {
 	At    time.Duration // since the start of the cluster
 	Verb  string
 	Nodes []int
 	By    time.Duration // a delay, or the jump of a clock
-	Share float64       // of packets; or a number of something else
+	Share float64       // a share of packets; some verbs use it for a count or a rate
 	Lasts time.Duration // 0: for ever
 	Word  string        // one of Language.Words, or empty
 }
@@ -181,8 +181,8 @@ func (l *Language) ParseFault(line string) (f Fault, err error) {
 	return f, nil
 }
 
-// Minimise returns the smallest case that it finds for which fails returns true, as it
-// does for c. It leaves out faults, and then settings, clusters, loss and nodes.
+// Minimise returns the smallest failing case that it can find; fails(c) must be true. It
+// leaves out faults, and then settings, clusters, loss and nodes.
 func (c *Case) Minimise(fails func(*Case) bool) *Case {
 	best := *c
 	try := func(change func(c *Case)) bool {
@@ -225,9 +225,9 @@ func (c *Case) Minimise(fails func(*Case) bool) *Case {
 	return &best
 }
 
-// CalmSince returns when the last fault ended that concerned one of these nodes: 0 if there
-// has been none, and now if one lasts. A fault that names no node concerns all nodes.
-// Harmless faults do not count.
+// CalmSince returns the end of the last fault that concerned one of these nodes. It returns 0
+// if there was no such fault, and now if a fault still lasts. A fault that names no node
+// concerns all nodes. Harmless faults do not count.
 func (c *Case) CalmSince(now time.Duration, harmless func(*Fault) bool, nodes ...int) (since time.Duration) {
 	if c.Loss > 0 {
 		since = min(now, c.Ends)

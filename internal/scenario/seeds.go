@@ -6,10 +6,10 @@ import (
 )
 
 // Seeds hands the seeds of random cases to a test, one after the other, until maxFailures
-// have failed.
+// cases have failed.
 type Seeds struct {
 	First uint64    // the first seed
-	Most  uint64    // how many at most; 0: no limit
+	Most  uint64    // the most seeds to hand out; 0: no limit
 	Until time.Time // when to stop; zero: never
 
 	mu       sync.Mutex
@@ -19,9 +19,9 @@ type Seeds struct {
 
 const maxFailures = 3
 
-// SeedsFor returns the seeds that the flags of a test ask for. With minutes it is all from
-// seed on for so long, otherwise seed alone, or some usual ones if seed is 0. runs limits
-// their number, or sets it.
+// SeedsFor returns the seeds that the flags of a test ask for. If minutes is positive, the
+// seeds count up from seed until that time has passed. Otherwise there is only seed, or the
+// seeds 1 to usual if seed is 0. If runs is positive, it replaces the limit on the number of seeds.
 func SeedsFor(seed uint64, minutes float64, runs, usual uint64) *Seeds {
 	s := &Seeds{First: max(seed, 1), Most: usual}
 	switch {
@@ -36,7 +36,7 @@ func SeedsFor(seed uint64, minutes float64, runs, usual uint64) *Seeds {
 	return s
 }
 
-// Run calls try with each seed, for as many at a time as there are workers.
+// Run calls try with each seed. Up to workers calls run at the same time.
 func (s *Seeds) Run(workers int, try func(seed uint64)) {
 	var all sync.WaitGroup
 	for range workers {

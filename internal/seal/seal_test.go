@@ -283,13 +283,13 @@ func TestNoPacketIsFreshTwice(t *testing.T) {
 				passed := []int64{1, 1, 1, 1, 2, 4, 10, 31, 4000}[rng.IntN(9)]
 				for i := range nodes {
 					nodes[i].now.Unix += passed
-					if &nodes[i] != n || rng.IntN(20) > 0 { // or it is suspended
+					if &nodes[i] != n || rng.IntN(20) > 0 { // otherwise n is suspended
 						nodes[i].now.Uptime += passed
 					}
 				}
 			case roll < 22:
 				n.now.Unix += []int64{-40, 40}[rng.IntN(2)]
-			case roll < 23: // a sender's clock that loses an hour is a limit: see keepTime
+			case roll < 23: // only the receiver, because a sender that loses an hour is a known limit: see keepTime
 				self.now.Unix += []int64{-4000, 4000}[rng.IntN(2)]
 			case roll < 50:
 				p := packet{header: n.Next(n.now, new(Key), false)}

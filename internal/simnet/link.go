@@ -71,10 +71,10 @@ func (n *Network) SetLink(from, to int, l *Link) {
 	n.links[pair{int32(from), int32(to)}] = *l
 }
 
-// SetDefault replaces the link of all pairs that have none of their own.
+// SetDefault replaces the link of all pairs for which SetLink has set no link.
 func (n *Network) SetDefault(l Link) { n.link = l }
 
-// Default returns the link of all pairs that have none of their own.
+// Default returns the link of all pairs for which SetLink has set no link.
 func (n *Network) Default() Link { return n.link }
 
 type pair struct{ from, to int32 }
@@ -98,7 +98,7 @@ func (n *Network) SetZone(node, zone int) { n.nodes[node].zone = int32(zone) }
 // SetZoneLatency says by how much the default link is slower between zones.
 func (n *Network) SetZoneLatency(more time.Duration) { n.zoneLatency = more }
 
-// countBytes adds to the Load of a node what it sends to another.
+// countBytes adds size bytes to the Load of the node from.
 func (n *Network) countBytes(from, to, size int) {
 	nd := &n.nodes[from]
 	nd.load.Bytes += uint64(size)

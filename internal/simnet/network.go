@@ -232,7 +232,7 @@ func (n *Network) WakeAt(node int, local time.Duration) {
 func (n *Network) NoWake(node int) { n.nodes[node].wake = never }
 
 // queueWake makes sure that the heap has a wake-up for the node that is early enough. If
-// it is too early, arriveWake queues another one. So it costs nothing to postpone a
+// that wake-up is too early, arriveWake queues another. So it costs nothing to postpone a
 // wake-up, which nodes do with almost every packet.
 func (n *Network) queueWake(node int32) {
 	nd := &n.nodes[node]

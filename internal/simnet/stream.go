@@ -56,7 +56,7 @@ func (n *Network) Abort(node int, id uint64) {
 }
 
 // Close tells a node that the other end of an idle stream was closed or reset. The node gets a
-// Closed event with this id. Close returns false if the news cannot get there.
+// Closed event with this id. Close returns false if that event cannot reach the node.
 func (n *Network) Close(from, to int, id uint64) bool {
 	link := n.linkOf(int32(from), int32(to))
 	lost := n.retransmits(1, retransmitTimeout, link.Loss)
@@ -176,7 +176,7 @@ func (n *Network) listening(b *body) bool {
 	return true
 }
 
-// fail schedules a StreamFailed event. It does not happen if the response arrives first.
+// fail schedules a StreamFailed event. The event does not happen if the response arrives first.
 func (n *Network) fail(id uint64, at int64, refused bool) {
 	if slot, ok := n.queue.take(); ok {
 		end, b := n.open[id], &n.queue.bodies[slot]
@@ -185,7 +185,7 @@ func (n *Network) fail(id uint64, at int64, refused bool) {
 	}
 }
 
-// arriveFailure is arrive for StreamFailed. A stopped process gets it when it runs again.
+// arriveFailure is arrive for StreamFailed. A stopped process gets the event when it runs again.
 func (n *Network) arriveFailure(slot int32) (happens, keep bool) {
 	b := &n.queue.bodies[slot]
 	end, ok := n.open[b.id]

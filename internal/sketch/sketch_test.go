@@ -34,7 +34,7 @@ func difference(rng *rand.Rand, symbols, d int) (s Sketch, want []uint64) {
 }
 
 // Members with other builds and processors must make the same symbols. A second program, in another
-// language, has computed these.
+// language, has computed these vectors.
 func TestGoldenVectors(t *testing.T) {
 	for element, want := range map[uint64][]int{
 		0x0:                {0, 1, 3, 27, 28, 89, 157, 379, 432, 874, 896, 1424, 1633, 2257, 3030, 3601},

@@ -54,7 +54,7 @@ func TestGivenPortAndUnusableAddressAreTriedOnce(t *testing.T) {
 	if _, err := Open([]netip.Addr{netip.MustParseAddr("127.0.0.1")}, port, fail); err == nil || attempts != 1 {
 		t.Errorf("given port: %v after %d attempts", err, attempts)
 	}
-	// An address of documentation, which no machine should have.
+	// This address is reserved for documentation, so no machine should have it.
 	attempts = 0
 	if _, err := Open([]netip.Addr{netip.MustParseAddr("203.0.113.1")}, 0, fail); err == nil || attempts != 0 {
 		t.Errorf("foreign address: %v after %d attempts", err, attempts)

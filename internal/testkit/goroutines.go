@@ -38,8 +38,8 @@ func waitForGoroutines(timeout time.Duration) string {
 // Goroutines returns the stacks of all goroutines that run code of package memberlist,
 // without the caller and those that run a test. It is empty if there are none.
 //
-// A goroutine that has reported its end may still have to return. Goroutines gives it the
-// processor up to a thousand times for that.
+// A goroutine that has reported its end may still have to return. So Goroutines yields
+// the processor and looks again, up to a thousand times.
 func Goroutines() (stacks string) {
 	for range 1000 {
 		if stacks = memberlistStacks(); stacks == "" {

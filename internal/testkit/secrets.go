@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// verbs lacks %p and %w: package fmt asks no method about a value that does not fit them, and go vet
-// reports such calls.
+// verbs lacks %p and %w, because package fmt calls no method of a value that does not fit these verbs.
+// go vet reports such calls.
 var verbs = strings.Fields("%v %+v %#v %s %q %+q %x %X %#x %d %o %O %b %c %U %t %e %f %g")
 
 // Printed returns v as each verb of package fmt, package json and both handlers of package slog print it.

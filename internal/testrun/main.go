@@ -60,7 +60,7 @@ func decode(stream io.Reader) <-chan event {
 }
 
 // show prints the results of tests that fail and of packages, and at each tick
-// how far the tests are.
+// a line with the progress.
 func show(w io.Writer, events <-chan event, tick <-chan time.Time) {
 	began := time.Now()
 	running := map[string]bool{}

@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// Of what go test says, everything that explains a failure is shown, and
-// nothing of tests that passed.
+// show prints all output that explains a failure, and no output of tests that passed.
 func TestShow(t *testing.T) {
 	for name, test := range map[string]struct{ events, want string }{
 		"a package that passes": {`

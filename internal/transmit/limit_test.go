@@ -55,8 +55,8 @@ func TestTransmitLimitIsSmoothAndNeverBelowTheSteps(t *testing.T) {
 	}
 }
 
-// SWIM, section 4.1: λ log n transmissions reach everybody with high
-// probability; here with at least 99 % for each piece of news, at any size.
+// SWIM, section 4.1: λ log n transmissions reach all members with high
+// probability. The test wants 99 % for each piece of news, at any cluster size.
 func TestTransmitLimitReachesEverybody(t *testing.T) {
 	reached := func(n, limit int) float64 { return math.Exp(-float64(n) * math.Exp(-float64(limit))) }
 	for n := 2; n <= 100_000; n++ {
@@ -65,6 +65,6 @@ func TestTransmitLimitReachesEverybody(t *testing.T) {
 		}
 	}
 	if p := reached(99, SteppedLimit(4, 99)); p > 0.97 {
-		t.Fatalf("the steps reach 99 members with probability %.4f: what is the curve for?", p)
+		t.Fatalf("SteppedLimit reaches 99 members with probability %.4f, so Limit is not needed", p)
 	}
 }

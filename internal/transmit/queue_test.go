@@ -10,8 +10,8 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit/model"
 )
 
-// testQueue queues messages in place of older ones with the same name. A message
-// may have a ticket, as news has that somebody waits for.
+// In a testQueue, a message replaces an older message with the same name. A message
+// may have a ticket, like news for which a caller waits.
 type testQueue struct {
 	queue Queue[testNews]
 	names map[string]*Entry[testNews]
@@ -145,7 +145,7 @@ func TestQueueNext(t *testing.T) {
 		{
 			what: "the longest that fits first, then the newest, as often as the limit says",
 			push: []push{{"m0", 4}, {"m1", 4}, {"m2", 4}, {"m3", 4}, {"m4", 4}, {"long", 10}},
-			// 13 of 20 used by the long one; 7 are left for one of 4.
+			// The long message takes 13 of 20 bytes. The other 7 hold one message of 4 bytes.
 			overhead: 3, room: 20, limit: 2,
 			fills: [][]int{{5, 4}, {3, 2}, {1, 0}, {5, 4}, {3, 2}, {1, 0}, {}},
 		},

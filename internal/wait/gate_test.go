@@ -10,29 +10,29 @@ func TestGate(t *testing.T) {
 	var g Gate
 	for range 2 {
 		if !g.Enter() {
-			t.Fatal("an open gate turns somebody away")
+			t.Fatal("Enter fails at an open gate")
 		}
 	}
 	g.Leave()
 	g.Close()
 	if g.Enter() {
-		t.Error("a closed gate lets somebody in")
+		t.Error("Enter succeeds at a closed gate")
 	}
 	left := g.Empty()
 	select {
 	case <-left:
-		t.Error("somebody is inside, and left is closed")
+		t.Error("Empty reports an empty gate before the last Leave")
 	default:
 	}
 	if g.Enter() {
-		t.Error("a closed gate lets somebody in")
+		t.Error("Enter succeeds at a closed gate")
 	}
 	g.Leave()
 	<-left
-	<-g.Empty() // also when nobody is inside any more
+	<-g.Empty() // Empty also works when the gate is empty already
 }
 
-// Whoever gets in is waited for, and nobody gets in afterwards.
+// Empty waits for every goroutine that has entered, and no goroutine enters after that.
 func TestGateClosesBehindTheLast(t *testing.T) {
 	for range 200 {
 		var g Gate

@@ -56,8 +56,8 @@ func TestCompress(t *testing.T) {
 	}
 }
 
-// checkCompressed checks that the TypeCompress message b decompresses to want, whatever
-// dst holds and has room for, and that the limit is exact.
+// checkCompressed checks that the TypeCompress message b decompresses to want, with any
+// length and capacity of dst. It also checks that the limit is exact.
 func checkCompressed(t testing.TB, b, want []byte) {
 	t.Helper()
 	var m Compressed
@@ -133,7 +133,7 @@ func TestDecompressBomb(t *testing.T) {
 	}
 }
 
-// A caller's limit above MaxDecompressed does not raise it.
+// Decompress stops at MaxDecompressed, even if the caller's limit is higher.
 func TestMaxDecompressed(t *testing.T) {
 	for _, n := range []int{MaxDecompressed, MaxDecompressed + 1} {
 		b := AppendSnappy(nil, make([]byte, n))

@@ -33,7 +33,7 @@ const (
 	malformed = "malformed"
 )
 
-// The table has every form that a decoder must accept or refuse (protocol section 3.3).
+// The table has every form that a decoder must accept or refuse.
 // checkDecode compares each verdict with the reference codec.
 func TestDecodeForms(t *testing.T) {
 	ping := func() message { return new(Ping) }

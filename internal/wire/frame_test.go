@@ -131,8 +131,7 @@ func TestCompound(t *testing.T) {
 	}
 }
 
-// Neither a 256th message nor a message of 64 KiB may garble the others (regressions 45
-// to 47).
+// Neither a 256th message nor a message of 64 KiB may damage the other messages (R45, R46, R47).
 func TestCompoundLeavesOutWhatDoesNotFit(t *testing.T) {
 	msgs := make([][]byte, MaxCompoundParts+3)
 	for i := range msgs {

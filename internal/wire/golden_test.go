@@ -135,7 +135,7 @@ func reencodeCompressed(t *testing.T, b []byte, want meaning) []byte {
 	return m.Append(nil)
 }
 
-// TestGoldenStreams does the same with all streams that are not encrypted.
+// TestGoldenStreams is like TestGoldenPackets, for all streams that are not encrypted.
 func TestGoldenStreams(t *testing.T) {
 	plain := 0
 	for _, v := range vectors(t, "streams.json") {

@@ -64,7 +64,7 @@ func checkUnLZW(t testing.TB, src []byte, limit int) {
 	}
 }
 
-// The numbers of codes in this test are around those at which codes get wider or run out.
+// The inputs end near the points where the codes get wider or run out.
 func TestLZWIsThePeers(t *testing.T) {
 	for _, src := range samples(t) {
 		checkLZW(t, src)
@@ -92,7 +92,7 @@ func TestLZWWithoutClearCodes(t *testing.T) {
 		w := lzwWriter{width: lzwMinWidth}
 		codes := 0
 		for range 6000 {
-			// Any code that the decoder knows, or the one that it learns next.
+			// Pick any code that the decoder knows, or the code that it learns next.
 			code := uint32(rng.IntN(min(lzwEnd+codes, lzwMaxCode) + 1))
 			if code == lzwClear || code == lzwEnd {
 				code = 'x'

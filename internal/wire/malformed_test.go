@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// decidedAbove has the vectors that this package accepts and that a higher layer refuses,
-// and what in that layer refuses them.
+// decidedAbove has the vectors that this package accepts and that a higher layer refuses.
+// Each value names the check that refuses the vector.
 var decidedAbove = map[string]string{
 	"label_missing":               "label policy",
 	"label_wrong":                 "label policy",

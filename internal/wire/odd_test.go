@@ -68,7 +68,7 @@ func (g generator) body(b []byte, v any) []byte {
 			}
 			f := typ.Field(perm[i])
 			if g.oneIn(25) {
-				f = typ.Field(0) // probably a second time
+				f = typ.Field(0) // probably a duplicate key
 			}
 			b = g.field(g.key(b, f.Name), f.Type)
 		}

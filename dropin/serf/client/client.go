@@ -114,9 +114,9 @@ func (c *RPCClient) call(command string, body fields, result any) error {
 		return err
 	}
 	if err != nil {
-		// A body follows some errors (a key that a member refused) and not others (no auth key),
-		// and the header does not tell. After one more round trip, a body has arrived if there is
-		// one. Stopping a stream that does not exist changes nothing.
+		// A body follows some errors (a member refused a key) and not others (no auth key). The
+		// header does not say whether a body follows. So make one more round trip: any body
+		// arrives before that reply. Stopping a stream that does not exist changes nothing.
 		c.Stop(0)
 		c.forget(seq)
 	}
@@ -148,7 +148,7 @@ func (c *RPCClient) start(command string, body fields, r *request) (seq uint64, 
 	case !ok:
 		return seq, errClosed
 	case text != "":
-		return seq, errors.New(text) // as it is, because programs compare the text
+		return seq, errors.New(text) // not wrapped, because programs compare the text
 	}
 	return seq, nil
 }
@@ -173,8 +173,8 @@ func (c *RPCClient) decode(raw []byte, into any) error {
 	return codec.NewDecoderBytes(raw, &c.format).Decode(into)
 }
 
-// readLoop hands replies to their requests. It knows a header by the field Seq, which no body
-// has. So it can skip the replies to a stream that was stopped.
+// readLoop hands replies to their requests. It recognizes a header by the field Seq, which no
+// body has. So it can skip the replies to a stream that was stopped.
 func (c *RPCClient) readLoop() {
 	defer c.finish()
 	decoder := codec.NewDecoder(bufio.NewReader(c.conn), &c.format)

@@ -531,7 +531,7 @@ var (
 	_ func(*ml.Keyring) (key []byte)  = (*ml.Keyring).GetPrimaryKey
 )
 
-// Types used as zero values by programs in the wild.
+// Other programs use the zero values of these types.
 var (
 	_ ml.Memberlist  // json.Marshal of it must stay "{}"
 	_ ml.Keyring     // usable empty ring

@@ -101,7 +101,7 @@ const (
 	_ = s.MemberStatus(-1)
 )
 
-// These are typed; a pointer to a variable of the inferred type proves it.
+// typedConstants compiles only if these constants have types.
 func typedConstants() {
 	protoMin, nameMax := s.ProtocolVersionMin, s.MaxNodeNameLength
 	var _ *uint8 = &protoMin
@@ -171,7 +171,7 @@ var (
 	_ func(*s.Serf, string) (*co.Coordinate, bool)                           = (*s.Serf).GetCachedCoordinate
 )
 
-// What other programs declare for themselves and fill with a *Serf.
+// Other programs declare this interface, and assign a *Serf to it.
 var _ interface {
 	NumNodes() int
 	Members() []s.Member
@@ -439,7 +439,7 @@ var (
 	_ s.ReconnectTimeoutOverrider = myTimeout{}
 )
 
-// Used as zero values, embedded or by value, by programs in the wild.
+// Other programs use the zero values of these types, also as fields of their structs.
 var (
 	_ struct{ networkClock, tableClock s.LamportClock }
 	_ s.KeyManager
@@ -519,7 +519,7 @@ var (
 )
 
 // ---------------------------------------------------------------------------
-// Facts that need to run.
+// What only a running program can check.
 
 var bad []string // what check has found
 
@@ -721,8 +721,8 @@ func coordinates() {
 	check(err != nil, "Update must refuse other dimensions with an error, not a panic")
 	check(c.SetCoordinate(y) != nil, "SetCoordinate must refuse NaN")
 
-	// After 1,000 rounds the estimates fit the truth. The limits are twice and
-	// more what the reference needs in the worst of 60 runs.
+	// After 1,000 rounds the estimates fit the truth. Each limit is at least
+	// twice the error of the reference in the worst of 60 runs.
 	for _, sim := range []struct {
 		name  string
 		truth [][]time.Duration
@@ -780,7 +780,7 @@ func failures() []string {
 	snapshot()
 	coordinates()
 
-	// JSON views of the agent, of Consul and of others.
+	// Serf's agent, Consul and other programs show a Member in JSON.
 	b, err := json.Marshal(s.Member{Name: "a", Addr: net.IPv4(127, 0, 0, 1), Port: 7, Status: s.StatusAlive})
 	check(err == nil && string(b) == `{"Name":"a","Addr":"127.0.0.1","Port":7,"Tags":null,"Status":1,"ProtocolMin":0,"ProtocolMax":0,"ProtocolCur":0,"DelegateMin":0,"DelegateMax":0,"DelegateCur":0}`,
 		"JSON of a Member: %s", b)

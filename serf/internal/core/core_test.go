@@ -112,7 +112,7 @@ func TestStories(t *testing.T) {
 	})
 }
 
-// FuzzSerfCore checks the invariants after each of any inputs, and that nobody stays leaving.
+// FuzzSerfCore checks the invariants after each input. At the end, no member may still be leaving.
 func FuzzSerfCore(f *testing.F) {
 	for seed := range byte(100) {
 		inputs := make([]byte, 600)

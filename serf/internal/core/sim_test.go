@@ -26,7 +26,7 @@ type world struct {
 	*sim.Cluster
 	t         *testing.T
 	rng       *rand.Rand
-	processes map[string]*process // the newest of each name
+	processes map[string]*process // the newest process of each name
 	loss      float64
 	sent      map[string]*process // the sender of each event
 }
@@ -41,7 +41,7 @@ type process struct {
 
 // SR1, SR2, SR5, SR12, SR30
 func TestSimulatedClusters(t *testing.T) {
-	testkit.Heavy(t) // one goroutine
+	testkit.Heavy(t) // the simulator has one goroutine
 	for seed := *firstSeed; seed < *firstSeed+*runs; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &world{t: t, rng: rand.New(rand.NewPCG(seed, 0)), processes: map[string]*process{}, sent: map[string]*process{}}
@@ -145,8 +145,8 @@ func (w *world) pushPull(a, b *process) {
 	}
 }
 
-// checkRules checks in each round that no event comes twice, that the living members are those of
-// memberlist, and that nobody is stuck in leaving.
+// checkRules checks in each round that no event comes twice, that this layer and memberlist have the
+// same live members, and that no member is stuck in leaving.
 func (w *world) checkRules(p *process) {
 	for p.Take(); p.HasEvent(); {
 		if e := p.NextEvent(); e.Kind == KindUser {
@@ -169,7 +169,8 @@ func (w *world) checkRules(p *process) {
 	}
 }
 
-// checkEnd checks that all have all events, agree on each member that they know, and are at rest.
+// checkEnd checks that the running processes have all events, agree on each member that they know,
+// and have nothing left to gossip.
 func (w *world) checkEnd() {
 	agreed := map[string]Status{}
 	for _, p := range w.running() {

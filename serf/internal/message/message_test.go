@@ -43,7 +43,7 @@ func checkMessage(t *testing.T, b []byte, fields map[string]any) {
 		t.Errorf("decoded %+v\nwant %v", m, fields)
 	}
 	got := m.Encode()
-	if s, ok := m.(*State); ok && len(s.StatusLTimes) > 1 { // the order of a map is free
+	if s, ok := m.(*State); ok && len(s.StatusLTimes) > 1 { // a map may be encoded in any order
 		if again.Decode(got); len(got) != len(b) || !reflect.DeepEqual(m, again) {
 			t.Errorf("encoded %x\nwant %x", got, b)
 		}
@@ -55,7 +55,7 @@ func checkMessage(t *testing.T, b []byte, fields map[string]any) {
 	}
 }
 
-// says reports whether got is what the vectors write as want.
+// says reports whether got has the value that want describes in the JSON of a vector.
 func says(got reflect.Value, want any) bool {
 	switch want := want.(type) {
 	case nil:

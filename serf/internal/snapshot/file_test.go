@@ -21,7 +21,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// open returns a snapshot with that text, which is compacted as early as possible.
+// open writes text to a file and opens it as a snapshot that is compacted as early as possible.
 func open(t *testing.T, text string, rejoinAfterLeave bool) *File {
 	path := filepath.Join(t.TempDir(), "snapshot")
 	must(t, os.WriteFile(path, []byte(text), fileMode))
@@ -112,7 +112,7 @@ func TestFileStaysShortAndKeepsItsMode(t *testing.T) {
 	}
 }
 
-// D27, D29, SR51: here a folder is in the way. Flush treats a refused rename like any other failure.
+// D27, D29, SR51: a folder has the name of the temporary file. Flush treats a refused rename like any other failure.
 func TestFailedCompactionLosesNothing(t *testing.T) {
 	f := open(t, strings.Repeat("clock: 1\n", 100), false)
 	must(t, os.MkdirAll(filepath.Join(f.path+".compact", "in the way"), 0o700))

@@ -23,7 +23,7 @@ async function open(cluster) {
   return page;
 }
 
-// firstMap is the time from navigation to the first painted map. Each member is new, so it has collected nothing yet.
+// firstMap is the time from navigation to the first painted map. Each call starts a new cluster, so no map is collected yet.
 async function firstMap() {
   const cluster = await fixture(100, 10);
   const page = await open(cluster);

@@ -20,7 +20,8 @@ function suite(title, start, tests) {
   });
 }
 
-// visit is a test in a tab of its own. It fails on a dialog, a request elsewhere, and a console error that is not expected.
+// visit is a test in a tab of its own. It fails if the page opens a dialog, requests an address outside of
+// path, or logs an unexpected error.
 function visit(title, path, steps, { expected, prepare, ...options } = {}) {
   test(title, async (t) => {
     const page = await newTab(browser, options);

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { chromium } from 'playwright-core';
 
 export const TOKEN = 'se+cret='; // of the fixture
-export const PATIENCE = 90_000; // ms; only a test that fails waits so long
+export const PATIENCE = 90_000; // ms; only a test that fails waits this long
 
 const scratch = mkdtempSync(join(tmpdir(), 'page-'));
 process.on('exit', () => rmSync(scratch, { recursive: true, maxRetries: 5 }));
@@ -44,7 +44,7 @@ function executable() {
 
 export const launch = () => chromium.launch({ executablePath: executable(), args: FLAGS });
 
-// launchAlone starts a browser that runs on between two connections.
+// launchAlone starts a browser that keeps running while Playwright is disconnected.
 export async function launchAlone() {
   const flags = ['--headless', '--remote-debugging-port=0', '--window-size=1280,1000', '--no-first-run', '--disable-background-networking', '--disable-dev-shm-usage'];
   if (process.getuid() === 0) flags.push('--no-sandbox');
@@ -63,5 +63,5 @@ export const button = (within, name) => within.getByRole('button', { name, exact
 // see waits for an element that has this text.
 export const see = (page, selector, hasText) => page.locator(selector, { hasText }).first().waitFor({ state: 'attached' });
 
-// mapHas waits for a map with so many rows.
+// mapHas waits for a map with this number of rows.
 export const mapHas = (page, rows) => see(page, `[aria-busy=false] #twin[aria-rowcount="${rows + 1}"]`);

@@ -89,7 +89,7 @@ func TestHangUpReloads(t *testing.T) {
 
 		writeIn(t, ".", "keys", strings.Repeat("0b", 16))
 		a.hangUp <- os.Interrupt
-		if !strings.Contains(a.text(), `"event":"reloaded"`) { // on the other output, so in any order
+		if !strings.Contains(a.text(), `"event":"reloaded"`) { // not with a.shows, because the two outputs mix in any order
 			t.Error("the agent has not printed the reload")
 		}
 		a.shows(`takes a restart","setting":"label"`)

@@ -126,7 +126,7 @@ func TestSpoolDropsAndCounts(t *testing.T) {
 		defer w.Close()
 		lost := 0
 		s := newSpool(w, func(n int) { lost += n })
-		for range 1 + 4 + 3 { // one is being written, and four wait
+		for range 1 + 4 + 3 { // one line is being written, four wait, and three are dropped
 			s.Write(make([]byte, spoolMax/4))
 			synctest.Wait()
 		}

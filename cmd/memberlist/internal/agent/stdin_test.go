@@ -22,7 +22,7 @@ type terminal struct {
 	stop, hangUp chan os.Signal
 
 	mu     sync.Mutex
-	screen string // what shows has not looked at
+	screen string // the output since the last call of shows
 }
 
 // firstAgent is the address of the agent that a test opens first.

@@ -21,7 +21,7 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// rig is a Runner with its log and its counters, and the other end of its webhooks.
+// rig is a Runner with its log and its counters. It also receives the Runner's webhooks.
 type rig struct {
 	*Runner
 	metrics.BlackholeSink

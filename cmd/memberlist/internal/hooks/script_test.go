@@ -134,7 +134,7 @@ func TestScriptAnswersQueriesWithItsOutput(t *testing.T) {
 	})
 }
 
-// The way between two of three zones is 50 % slower for 20 minutes.
+// The link between two of three zones is 50 % slower for 20 minutes.
 func TestSlowLinkCallsScriptAndWebhookOnce(t *testing.T) {
 	if testkit.Slow(t); testkit.RaceEnabled {
 		t.Skip("a virtual hour takes too long with the race detector")

@@ -18,7 +18,7 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// These tests are about bad clients. interop/serfagent tries each command with Serf's own.
+// These tests are about bad clients. interop/serfagent tries each command with Serf's own client.
 
 func withServer(t *testing.T, test func(*testing.T, *Server)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -59,7 +59,7 @@ func encode(value any) (b []byte) {
 	return b
 }
 
-// call checks the error of the reply. It is EOF if the server has closed the connection.
+// call checks the error of the reply. The error is EOF if the server has closed the connection.
 func (p *peer) call(command string, body fields, want refusal) {
 	p.t.Helper()
 	p.seq++

@@ -42,7 +42,7 @@ func TestAdviceAgreesWithTheSimulator(t *testing.T) {
 		if *full {
 			runs = min(100, 10_000/c.Members)
 		} else if testkit.RaceEnabled {
-			continue // the simulator has one goroutine
+			continue // the race detector finds nothing, because the simulator has one goroutine
 		}
 		for seed := range uint64(runs) {
 			silent, _ := c.Simulate(Run{Silence: 1, Lasts: p.Latest, Seed: seed})
