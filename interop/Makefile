@@ -1,4 +1,4 @@
-# What .ci/run does here, and what takes too long for it.
+# .ci/run runs the target test. The other targets take too long for CI.
 GO ?= go
 TESTFLAGS ?=
 
@@ -9,11 +9,11 @@ test:
 full:
 	$(GO) test -count=1 -timeout 24h -v $(TESTFLAGS) . -full
 
-# The tests in memory, with the commit REV of this library in the place of v0.7.0.
+# Runs the tests in memory, with the commit REV of this library in the place of v0.7.0.
 previous:
 	GO='$(GO)' sh previous.sh '$(REV)' $(TESTFLAGS)
 
-# Real processes are killed: this library beside v0.7.0.
+# Kills real processes, and compares this library with v0.7.0.
 RUNS ?= 5
 crash:
 	$(GO) test -count=1 -timeout 2h -v -run Table $(TESTFLAGS) ./crash -runs $(RUNS)

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// tester is what a cluster needs of a *testing.T. On the real clock it is an
-// attempt.
+// tester has the methods of *testing.T that a cluster needs. Tests on the real clock use an attempt.
 type tester interface {
 	Helper()
 	Failed() bool
@@ -20,8 +19,8 @@ type tester interface {
 	Logf(format string, args ...any)
 }
 
-// attempt is a test on the real clock that says nothing when the machine did
-// not let this process run: then it is made again.
+// attempt is one run of a test on the real clock. It records failures and does not report them, so
+// that realTime can repeat the test.
 type attempt struct {
 	failed bool
 	log    strings.Builder
@@ -49,14 +48,12 @@ func (a *attempt) Logf(format string, args ...any) {
 const (
 	attempts = 5
 
-	// starved is for how long a process may not run without that being an
-	// excuse. Suspicions last longer than four seconds on sockets, and what
-	// happens meanwhile takes several turns of several goroutines.
+	// starved is the shortest pause of this process that excuses a failure. On sockets a suspicion
+	// lasts more than four seconds, but a refutation needs several goroutines to run several times.
 	starved = time.Second
 )
 
-// realTime runs f on the real clock, again if it failed on a machine that stood
-// still meanwhile.
+// realTime runs f on the real clock. It runs f again if f failed and this process was paused meanwhile.
 func realTime(t *testing.T, f func(t tester)) {
 	for i := 1; ; i++ {
 		a := new(attempt)
@@ -75,7 +72,7 @@ func realTime(t *testing.T, f func(t tester)) {
 		case paused < starved:
 			t.Fatal(a.log.String())
 		case i == attempts:
-			t.Skipf("nothing was found out: in each of %d attempts this process did not run for a second or more, lately for %v, and then\n%s", attempts, paused, a.log.String())
+			t.Skipf("no result: in each of %d attempts this process was paused for a second or more. The last attempt was paused for %v, and logged:\n%s", attempts, paused, a.log.String())
 		}
 		t.Logf("attempt %d failed while this process did not run for %v; again", i, paused)
 	}
@@ -93,7 +90,7 @@ func watchClock() *clockWatch {
 	return w
 }
 
-// loop ends with end.
+// loop runs until end is called.
 func (w *clockWatch) loop() {
 	const tick = 50 * time.Millisecond
 	var worst time.Duration

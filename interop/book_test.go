@@ -8,13 +8,13 @@ import (
 	"sync"
 )
 
-// book is what a node's program knows: the Delegate of either library (its
-// methods use no types of theirs), and the record of what it was told.
+// book is the program on a node. It records the node's events, user messages and log. It is a
+// Delegate for both libraries, because that interface uses no types of a library.
 type book struct {
 	mu     sync.Mutex
 	meta   string
 	msgs   map[string]int  // user message → how often it came
-	state  map[string]bool // a set that push/pull unites
+	state  map[string]bool // a set; a push/pull merges the sets of both nodes
 	gossip []string        // user broadcasts to send along
 	sent   map[string]int  // how often each was sent
 	events []event
@@ -25,7 +25,7 @@ type book struct {
 type event struct {
 	kind string // join, leave or update
 	name string
-	left bool // leave: the library says that the node left by itself (ours only)
+	left bool // leave: the member has left and not failed (only this library tells)
 }
 
 func newBook(meta string) *book {
@@ -110,7 +110,7 @@ func (b *book) addGossip(s string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.gossip = append(b.gossip, s)
-	b.msgs[s]++ // so as not to take it up again
+	b.msgs[s]++ // so that NotifyMsg does not queue it again
 }
 
 // mark is a place in the record.

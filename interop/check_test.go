@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// check is one promise, tried on a living cluster, which it leaves whole.
+// check tests one promise on a running cluster. The next check can use the same cluster.
 type check struct {
 	name   string
 	faults bool // needs links to be cut
-	// possible says whether the cluster is such that there is something to see.
+	// possible reports whether the check applies to the cluster.
 	possible func(c *cluster) bool
 	run      func(c *cluster)
 }
 
 func always(*cluster) bool { return true }
 
-// told waits until every node has been told what it should be.
+// told waits until every node has got the event that want returns for it.
 func (c *cluster) told(since map[node]mark, want func(node) event) {
 	c.t.Helper()
 	c.eventually(c.unit, "news", func() string {
@@ -49,8 +49,8 @@ var checks = []check{
 	{"truth", false, always, checkTruth},
 }
 
-// checkJoin: every node joins through one of the other kind, if there is one,
-// and afterwards a node of each kind joins one of the other again.
+// checkJoin: every node joins through an earlier node of the other kind, if there is such a node.
+// Then a node of each kind joins a node of the other kind again.
 func checkJoin(c *cluster) {
 	c.t.Helper()
 	for i, n := range c.nodes[1:] {
@@ -76,7 +76,7 @@ func checkJoin(c *cluster) {
 	}
 }
 
-// checkMeta: every node changes its metadata, and all see it and are told.
+// checkMeta: every node changes its metadata. All nodes list the new metadata and get an event.
 func checkMeta(c *cluster) {
 	c.t.Helper()
 	since := c.marks()
@@ -102,7 +102,7 @@ func checkMeta(c *cluster) {
 func checkPackets(c *cluster) { sendAll(c, c.speakers(), "packet", node.sendPacket) }
 func checkStreams(c *cluster) { sendAll(c, c.speakers(), "stream", node.sendStream) }
 
-// sendAll: each of the senders sends to all others, which get it once.
+// sendAll: each sender sends a message to every other node. Each message must arrive once.
 func sendAll(c *cluster, senders []node, how string, send func(from, to node, msg string) error) {
 	c.t.Helper()
 	c.words++
@@ -131,7 +131,7 @@ func sendAll(c *cluster, senders []node, how string, send func(from, to node, ms
 	})
 }
 
-// checkGossip: a user broadcast of each kind reaches everybody.
+// checkGossip: a user broadcast from a node of each kind reaches all nodes.
 func checkGossip(c *cluster) {
 	c.t.Helper()
 	for _, from := range c.speakers() {
@@ -149,8 +149,7 @@ func checkGossip(c *cluster) {
 	}
 }
 
-// checkPushPull: the user state of each kind reaches everybody by periodic
-// push/pull alone.
+// checkPushPull: the user state of a node of each kind reaches all nodes by periodic push/pull alone.
 func checkPushPull(c *cluster) {
 	c.t.Helper()
 	for _, from := range c.speakers() {
@@ -167,8 +166,7 @@ func checkPushPull(c *cluster) {
 	}
 }
 
-// relayed chooses a prober, its target, and the links to cut so that
-// only nodes of the other kind can relay.
+// relayed chooses a prober of the given kind, its target, and relays of the other kind.
 func relayed(c *cluster, prober kind) (p, target node, relays []node) {
 	mine, others := c.of(prober), c.of(prober.other())
 	switch {
@@ -182,8 +180,8 @@ func relayed(c *cluster, prober kind) (p, target node, relays []node) {
 
 func canRelay(c *cluster) bool { return c.mixed() && len(c.nodes) >= 3 }
 
-// checkRelay: nodes that cannot reach one another directly, in neither packets
-// nor streams, keep each other alive through relays of the other kind.
+// checkRelay: neither packets nor streams pass between a prober and its target. Both stay alive
+// through relays of the other kind.
 func checkRelay(c *cluster) {
 	c.t.Helper()
 	for _, k := range []kind{ours, theirs} {
@@ -214,8 +212,8 @@ func checkRelay(c *cluster) {
 	c.eventually(6*c.unit, "relay: afterwards", agree(c.nodes))
 }
 
-// checkRefute: a node of each kind is cut off until it is suspected, then
-// reached again, and refutes.
+// checkRefute: a node of each kind is cut off until it is suspected. Then the links heal, and the
+// node refutes.
 func checkRefute(c *cluster) {
 	c.t.Helper()
 	for _, accused := range c.speakers() {
@@ -235,10 +233,10 @@ func checkRefute(c *cluster) {
 			return accused.name() + " is not suspected"
 		})
 		c.medium.heal()
-		// A suspect that has not refuted is declared dead by then. (There may be no word
-		// about it: our nodes refute in advance when they receive nothing.)
+		// A suspect that has not refuted is declared dead within this time. The log may show no
+		// refutation, because this library refutes in advance when a node receives nothing.
 		c.wait(c.pace.lasts(len(c.nodes)))
-		// The incumbent, cut off, buries others, and says so afterwards.
+		// While a node of the incumbent is cut off, it declares others dead, and spreads that afterwards.
 		meant := func(name string) bool { return accused.kind() == ours || name == accused.name() }
 		if why := c.left(since, meant); why != "" {
 			c.t.Errorf("refutation by %s: %s", accused.name(), why)
@@ -247,9 +245,9 @@ func checkRefute(c *cluster) {
 	}
 }
 
-// checkPartition: the cluster is cut in two for longer than the dead are
-// remembered, along the kinds and across them, and becomes one again: by
-// itself if a node of ours is there.
+// checkPartition: the cluster is cut in two for longer than GossipToTheDeadTime, and must heal
+// without a Join. The first cut separates the kinds; the second cut goes through the middle of
+// c.nodes.
 func checkPartition(c *cluster) {
 	c.t.Helper()
 	half := func(side func(i int, n node) bool) (a, b []node) {
@@ -282,23 +280,23 @@ func checkPartition(c *cluster) {
 		c.wait(2 * c.pace.gossipToDead)
 		c.medium.heal()
 		c.eventually(time.Duration(60+10*len(c.nodes))*c.unit, "healed partition", agree(c.nodes))
-		// Suspicions that the merge spread have to be refuted and be over.
+		// Wait until the suspicions that the merge has spread are over.
 		c.wait(c.pace.lasts(len(c.nodes)))
 		c.eventually(6*c.unit, "after the healed partition", agree(c.nodes))
 	}
 }
 
-// checkCrash: a node of each kind crashes. All others find out, those that
-// asked relays without blaming themselves, since every relay sends a nack.
+// checkCrash: a node of each kind crashes, and all others detect it. No prober's health score may
+// rise, because every relay sends a nack.
 func checkCrash(c *cluster) {
 	c.t.Helper()
 	for i, victim := range c.speakers() {
 		if len(c.nodes) < 2 {
 			return
 		}
-		// A probe of the last victim may still wait for a nack of the next.
+		// A probe of the previous victim may still wait for a nack from this victim.
 		c.wait(3 * c.pace.probe)
-		// What came before may have hurt: health returns with each good probe.
+		// Earlier checks may have raised health scores. Each good probe lowers the score.
 		c.eventually(100*c.pace.probe, "health before the crash", func() string {
 			for _, n := range c.nodes {
 				if h := n.health(); h > 0 {
@@ -325,7 +323,7 @@ func checkCrash(c *cluster) {
 			}
 			return agreed()
 		})
-		// Without relays a prober has nobody to ask and doubts itself.
+		// A prober without relays gets no nacks, so its health score rises.
 		if len(c.nodes) >= 2 && worst > 0 && c.pace.exact() {
 			c.t.Errorf("crash of %s: the health score of %s rose to %d although relays nacked\n%v", victim.name(), who.name(), worst, who.book().logSince(since[who], ""))
 		}
@@ -357,7 +355,7 @@ func checkLeave(c *cluster) {
 			c.t.Fatalf("%s leaves: %v", leaver.name(), err)
 		}
 		c.remove(leaver)
-		// Gossip reaches nearly always everybody, and push/pull the rest.
+		// Gossip nearly always reaches all nodes, and push/pull reaches the rest.
 		c.eventually(3*c.unit, "leave of "+leaver.name(), agree(c.nodes))
 		leaver.shutdown()
 		c.told(since, func(n node) event { return event{"leave", leaver.name(), n.kind() == ours} })
@@ -366,13 +364,13 @@ func checkLeave(c *cluster) {
 				break
 			}
 			if lines := n.book().logSince(since[n], "Suspect "+leaver.name()); len(lines) > 0 {
-				c.t.Errorf("%s suspected one that left: %q", n.name(), lines)
+				c.t.Errorf("%s suspected a node that has left: %q", n.name(), lines)
 			}
 		}
 	}
 }
 
-// checkTruth: in the end every view is the truth, and stays it.
+// checkTruth: in the end every node lists exactly the running nodes, and that does not change.
 func checkTruth(c *cluster) {
 	c.t.Helper()
 	c.eventually(3*c.unit, "truth", agree(c.nodes))

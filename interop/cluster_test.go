@@ -14,15 +14,14 @@ type cluster struct {
 	medium medium
 	mode   mode
 	pace   pace
-	nodes  []node // the living
+	nodes  []node // that are running
 	plan   []setup
 	kinds  []kind
-	unit   time.Duration // of waiting: about a round of everything
-	words  int           // said so far, see say
+	unit   time.Duration // timeouts are multiples of this; it is the PushPullInterval
+	words  int           // a counter that makes the texts of user messages unique
 }
 
 // proportion is how many nodes of each kind there are, and which kind starts.
-// Neither number is zero: such a cluster is not mixed.
 type proportion struct {
 	ours, theirs int
 	first        kind
@@ -35,7 +34,7 @@ func (p proportion) String() string {
 	return fmt.Sprintf("%d theirs + %d ours", p.theirs, p.ours)
 }
 
-// kinds mixes the two as evenly as they go.
+// kinds returns the kind of each node. The kinds alternate as long as possible.
 func (p proportion) kinds() (kinds []kind) {
 	left := [2]int{p.ours, p.theirs}
 	next := p.first
@@ -54,21 +53,21 @@ func newCluster(t tester, m medium, md mode, pc pace, p proportion) *cluster {
 	c := &cluster{t: t, medium: m, mode: md, pace: pc, kinds: p.kinds(), unit: pc.pushPull}
 	counts := [2]int{}
 	for i, k := range c.kinds {
-		// Of each kind, every second node has already migrated.
+		// While the kinds alternate, every second node of each kind has already migrated.
 		c.plan = append(c.plan, c.setup(fmt.Sprintf("%s-%d", k, counts[k]), counts[k]%2 == 0 != (i%2 == 0)))
 		counts[k]++
 	}
 	return c
 }
 
-// setup is that of a node in this mode.
+// setup returns the setup of a node in the cluster's mode.
 func (c *cluster) setup(name string, migrated bool) setup {
 	s := setup{name: name, meta: "meta of " + name, compress: true, protocol: 2, verifyIn: true, verifyOut: true, pace: c.pace}
 	c.mode.configure(&s, migrated)
 	return s
 }
 
-// start runs all nodes, each a cluster of its own still.
+// start starts all nodes. They do not join yet.
 func (c *cluster) start() {
 	c.t.Helper()
 	for i, s := range c.plan {
@@ -94,7 +93,7 @@ func (c *cluster) close() {
 	c.medium.close()
 }
 
-// remove takes a node out of the truth.
+// remove takes a node out of c.nodes. The others must then stop listing it.
 func (c *cluster) remove(n node) {
 	c.nodes = slices.DeleteFunc(c.nodes, func(m node) bool { return m == n })
 }
@@ -112,7 +111,7 @@ func (c *cluster) of(k kind) (found []node) {
 // mixed reports whether there are nodes of both kinds.
 func (c *cluster) mixed() bool { return len(c.of(ours)) > 0 && len(c.of(theirs)) > 0 }
 
-// speakers is one node of each kind there is.
+// speakers returns one running node of each kind.
 func (c *cluster) speakers() (found []node) {
 	for _, k := range []kind{ours, theirs} {
 		if of := c.of(k); len(of) > 0 {
@@ -125,8 +124,8 @@ func (c *cluster) speakers() (found []node) {
 // wait lets time pass.
 func (c *cluster) wait(d time.Duration) { <-time.After(d) }
 
-// eventually waits for something to become true, which why explains otherwise.
-// A real clock gets patience, but a minute more at most: the machine may be busy.
+// eventually waits until why returns "". Otherwise it fails the test with the text of why. On the
+// real clock it waits up to a minute longer, because the machine may be busy.
 func (c *cluster) eventually(within time.Duration, what string, why func() string) {
 	c.t.Helper()
 	within = min(within*c.pace.patience, within+time.Minute)
@@ -145,7 +144,7 @@ func (c *cluster) eventually(within time.Duration, what string, why func() strin
 	}
 }
 
-// dump shows what the nodes have to say.
+// dump logs each node's members and the end of its log.
 func (c *cluster) dump() {
 	for _, n := range c.nodes {
 		log := n.book().logSince(mark{}, "")
@@ -154,8 +153,8 @@ func (c *cluster) dump() {
 	}
 }
 
-// truth is what every node should see. No book is open while a library is asked:
-// the incumbent holds its lock when it writes its log there.
+// truth is what every node should list. It does not hold a book's lock while it calls a library,
+// because the incumbent holds its own lock while it logs to the book.
 func truth(nodes []node) map[string]string {
 	want := map[string]string{}
 	for _, n := range nodes {
@@ -164,7 +163,8 @@ func truth(nodes []node) map[string]string {
 	return want
 }
 
-// agree explains where a node's view differs from the truth about these nodes.
+// agree returns a function for eventually. That function says which node's view differs from the
+// truth about these nodes.
 func agree(nodes []node) func() string {
 	want := truth(nodes)
 	return func() string {
@@ -177,7 +177,7 @@ func agree(nodes []node) func() string {
 	}
 }
 
-// marks notes how far the record of every node has got.
+// marks returns the current end of each node's record.
 func (c *cluster) marks() map[node]mark {
 	m := map[node]mark{}
 	for _, n := range c.nodes {
@@ -191,7 +191,7 @@ func (c *cluster) nobodyLeft(since map[node]mark) string {
 	return c.left(since, func(string) bool { return true })
 }
 
-// left explains which of the nodes meant was reported as gone.
+// left explains which node was reported as gone. It looks only at names for which meant is true.
 func (c *cluster) left(since map[node]mark, meant func(name string) bool) string {
 	for n, m := range since {
 		for _, e := range n.book().eventsSince(m) {

@@ -8,7 +8,7 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// crowd is the size of a cluster in which ours compare their tables.
+// crowd is a cluster size at which nodes of this library compare their tables in a push/pull.
 const crowd = 40
 
 // startCrowd returns a cluster whose members know each other.
@@ -75,7 +75,7 @@ func (c *cluster) nobodyComplained(since map[node]mark, p proportion) {
 	}
 }
 
-// Under load ours send short records, which v0.7.0 must never get.
+// Under load this library sends short records, which v0.7.0 must never get.
 func TestMixedCrowdKeepsChanging(t *testing.T) {
 	for _, p := range []proportion{{crowd / 2, crowd / 2, ours}, {crowd - 1, 1, theirs}} {
 		bubble(t, func(t *testing.T) {
@@ -86,7 +86,7 @@ func TestMixedCrowdKeepsChanging(t *testing.T) {
 			for i := range 1000 { // 100 changes a second
 				n := c.nodes[i%crowd]
 				n.book().setMeta(fmt.Sprint("change ", i))
-				n.updateNode(10 * time.Millisecond) // times out; the news goes on
+				n.updateNode(10 * time.Millisecond) // times out, but the news still spreads
 			}
 			c.eventually(3*c.unit, "metadata", agree(c.nodes))
 			c.nobodyComplained(since, p)

@@ -23,7 +23,7 @@ func certified(name string) *memberlist.Identity {
 	return &memberlist.Identity{Key: key, Certificate: certificate, Authorities: []ed25519.PublicKey{authority.Public().(ed25519.PublicKey)}}
 }
 
-// All join through v0.7.0, whose tables have no keys.
+// All nodes join through v0.7.0, whose tables have no keys.
 func TestIdentitiesAmongUnmodifiedMembers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		c := newCluster(t, newMemory(), certifiedMode, fakePace, proportion{5, 5, theirs})

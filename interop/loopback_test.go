@@ -15,13 +15,12 @@ import (
 	memberlist "github.com/swimguard/memberlist"
 )
 
-// loopbackPort is every node's port: nodes of the incumbent that speak version
-// 1 take their own for everybody's. It lies below the ports that the system
-// gives to dialers.
+// loopbackPort is every node's port, because with protocol version 1 the incumbent assumes that all
+// members have the same port. It lies below the ports that the system gives to dialers.
 const loopbackPort = 22946
 
-// loopbackHosts are addresses in 127.0.0.0/8, in a corner that belongs to this
-// process, with luck: each node has one of its own.
+// Each node has an address of its own in 127.0.0.0/8. The addresses start at a random place, so
+// that other processes are unlikely to use them.
 var (
 	loopbackCorner = 1<<8 + rand.Uint32N(1<<14)
 	loopbackHosts  atomic.Uint32
@@ -33,8 +32,8 @@ func nextLoopback() netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, byte(host >> 16), byte(host >> 8), byte(host)}), loopbackPort)
 }
 
-// loopback is real sockets on 127.0.0.0/8. The nodes make their own
-// transports, unless these are gated, so that links can be cut.
+// loopback is real sockets on 127.0.0.0/8. The nodes make their own transports. If gated is set,
+// they get transports with a gate instead, so that links can be cut.
 type loopback struct {
 	gated bool
 	mu    sync.Mutex
@@ -94,7 +93,7 @@ func (l *loopback) heal() {
 func (l *loopback) faults() bool { return l.gated }
 func (l *loopback) close()       {}
 
-// gate lets nothing out to where the link is cut.
+// gate stops a node's packets and dials on links that are cut.
 type gate struct {
 	l    *loopback
 	from netip.AddrPort
@@ -157,8 +156,8 @@ type strippedGate struct {
 func (g strippedGate) PacketCh() <-chan *incumbent.Packet { return g.in.packets }
 func (g strippedGate) StreamCh() <-chan net.Conn          { return g.in.streams }
 
-// Shutdown goes on taking what arrives until the transport has shut down: it
-// waits for the goroutines that hand it over.
+// Shutdown closes the stripper last, because the transport waits for its goroutines, and those may
+// wait for the stripper to read.
 func (g strippedGate) Shutdown() error {
 	err := g.theirGate.Shutdown()
 	g.in.close()

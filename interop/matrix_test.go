@@ -16,9 +16,8 @@ var full = flag.Bool("full", false, "every proportion of 2 to 12 nodes in every 
 // maxNodes is the size of the largest cluster.
 const maxNodes = 12
 
-// TestMain lets many clusters on sockets wait at the same time, since they do
-// little else, and lets garbage lie for longer: the incumbent makes a new
-// compressor for each packet.
+// TestMain runs many clusters on sockets at the same time, because they mostly wait. It makes
+// garbage collections rare, because the incumbent makes a new compressor for each packet.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if flag.Lookup("test.parallel").Value.String() == fmt.Sprint(runtime.GOMAXPROCS(0)) {
@@ -30,9 +29,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// TestMemory lets nodes of both kinds live together in every mode, on a network
-// in memory and a fake clock. One cluster at a time: each keeps several
-// processors busy anyway.
+// TestMemory runs mixed clusters in every mode, on a network in memory and a fake clock. It runs
+// one cluster at a time, because each cluster keeps several processors busy.
 func TestMemory(t *testing.T) {
 	for i, md := range modes {
 		row := results.row("memory, " + md.name)
@@ -55,7 +53,7 @@ func memorySizes(i int) (sizes []proportion) {
 	return append(sizes, proportion{1, 1, kind(i % 2)}, proportion{1, 2, ours}, proportion{2, 1, theirs}, proportion{2 + i%3, 4 - i%3, kind(i % 2)})
 }
 
-// everyProportion of 2 to maxNodes nodes; which kind is first, changes.
+// everyProportion returns all proportions of 2 to maxNodes nodes. The kind that starts alternates.
 func everyProportion(i int) (all []proportion) {
 	for n := 2; n <= maxNodes; n++ {
 		for a := 1; a < n; a++ {
@@ -100,15 +98,14 @@ func socketSizes(i int, gated bool) []proportion {
 	return nil
 }
 
-// needLoopback skips a test where the system gives no more of 127.0.0.0/8 than
-// one address.
+// needLoopback skips a test on systems that have only one address in 127.0.0.0/8.
 func needLoopback(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs all of 127.0.0.0/8, which Linux alone gives")
 	}
 }
 
-// TestRolling replaces an incumbent cluster node by node by ours, and back.
+// TestRolling moves a cluster node by node from the incumbent to this library, and back.
 func TestRolling(t *testing.T) {
 	for _, md := range modes {
 		for _, how := range []replacement{gracefully, abruptly} {
@@ -128,7 +125,7 @@ func TestRolling(t *testing.T) {
 	}
 }
 
-// live takes one cluster through all that can be checked on it.
+// live runs all checks that are possible on one cluster.
 func live(t tester, row *tallyRow, m medium, md mode, pc pace, p proportion) {
 	c := newCluster(t, m, md, pc, p)
 	defer c.close()
@@ -146,8 +143,8 @@ func live(t tester, row *tallyRow, m medium, md mode, pc pace, p proportion) {
 	results.done(row, p)
 }
 
-// bubble runs f on a fake clock. It forgives goroutines that are left behind for
-// ever: a probe of the incumbent that Shutdown interrupts is one, sometimes.
+// bubble runs f on a fake clock. It allows goroutines that never end, because the incumbent
+// sometimes leaves one behind when Shutdown interrupts a probe.
 func bubble(t *testing.T, f func(t *testing.T)) {
 	defer func() {
 		if r := recover(); r != nil {

@@ -9,14 +9,13 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// allRelays makes every member a relay of indirect probes, so that which kind
-// relays is up to the links that a check cuts.
+// allRelays makes every member a relay of indirect probes, so that a check can choose the relays by
+// cutting links.
 const allRelays = 12
 
 // medium is what carries a cluster's packets and streams.
 type medium interface {
-	// start runs a node. One with the name of another that has been shut down
-	// gets its address.
+	// start runs a node. A node with the name of an earlier node gets the same address.
 	start(k kind, s setup) (node, error)
 	// cut stops everything between two nodes, in both directions.
 	cut(a, b node)
@@ -52,7 +51,7 @@ func (m *memory) heal()        { m.network.Heal() }
 func (m *memory) faults() bool { return true }
 func (m *memory) close()       { m.network.Close() }
 
-// theirTransport is our network in memory for the incumbent.
+// theirTransport lets the incumbent use the network of memberlisttest.
 type theirTransport struct {
 	t       *memberlisttest.Transport
 	strip   bool // remove labels, as SkipInboundLabelCheck of the incumbent expects
@@ -70,7 +69,7 @@ func newTheirTransport(t *memberlisttest.Transport, strip bool) *theirTransport 
 	return a
 }
 
-// loop hands over what arrives, until Shutdown.
+// loop passes packets and streams on, until Shutdown.
 func (a *theirTransport) loop() {
 	for {
 		select {

@@ -8,14 +8,14 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// mode is a way of speaking on the wire. In a migration half of the nodes have
-// migrated already when the checks run, and the others follow afterwards.
+// mode is a set of wire settings: version, label, compression and encryption. In a migration, some
+// nodes have already migrated when the checks run, and the others follow afterwards.
 type mode struct {
 	name      string
 	configure func(s *setup, migrated bool)
 	// migrate, if set, completes the migration of the running cluster.
 	migrate func(c *cluster)
-	// stages, if set, are what roll replaces all nodes by, in place of ours and then theirs.
+	// stages, if set, are the steps of roll. The default is this library, and then the incumbent.
 	stages []stage
 }
 
@@ -91,8 +91,8 @@ var modes = []mode{
 	}},
 }
 
-// migrateKeys completes the rotation that was under way, and does a whole one,
-// while users go on sending: add the key everywhere, use it, remove the old one.
+// migrateKeys completes the rotation that was under way. Then it does a whole rotation: add a key
+// everywhere, use it, remove the old key. User messages flow meanwhile.
 func migrateKeys(c *cluster) {
 	c.t.Helper()
 	users := c.talk()
@@ -104,8 +104,8 @@ func migrateKeys(c *cluster) {
 	c.each(func(n node) error { return n.removeKey(key24) })
 }
 
-// migrateEncryption gives the key to all, makes all encrypt, then all insist, while
-// users go on sending.
+// migrateEncryption gives the key to all nodes, makes them encrypt, and then makes them refuse
+// plaintext. User messages flow meanwhile.
 func migrateEncryption(c *cluster) {
 	c.t.Helper()
 	users := c.talk()
@@ -115,8 +115,8 @@ func migrateEncryption(c *cluster) {
 	c.each(func(n node) error { n.verify(true, true); return nil })
 }
 
-// migrateLabel restarts the nodes one by one, while users go on sending: first
-// those without a label, with it; then all, to insist on it.
+// migrateLabel restarts the nodes that have no label with the label. Then it restarts all nodes, so
+// that they check the label. User messages flow meanwhile.
 func migrateLabel(c *cluster) {
 	c.t.Helper()
 	users := c.talk()
@@ -137,8 +137,7 @@ func migrateLabel(c *cluster) {
 	checkStreams(c)
 }
 
-// each changes one node after the other; after each change they still
-// understand each other, in packets and in streams.
+// each changes one node after the other. After each change it checks that packets and streams still arrive.
 func (c *cluster) each(change func(node) error) {
 	c.t.Helper()
 	for _, n := range c.nodes {
@@ -150,7 +149,7 @@ func (c *cluster) each(change func(node) error) {
 	}
 }
 
-// speak has a node of each kind announce something and sees it arrive.
+// speak changes the metadata of a node of each kind, and waits until all nodes list the changes.
 func speak(c *cluster) {
 	c.t.Helper()
 	for _, n := range c.speakers() {

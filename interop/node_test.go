@@ -42,51 +42,49 @@ type node interface {
 	verify(incoming, outgoing bool)
 }
 
-// setup is what distinguishes the nodes of one mode from those of another.
+// setup is the configuration of a node, for either library.
 type setup struct {
 	name      string
 	meta      string
-	certified bool // each process of ours has a new key and a certificate
+	certified bool // this library: each process has a new key and a certificate
 	label     string
 	skipLabel bool
 	compress  bool
 	protocol  uint8
 	addr      netip.AddrPort // where it listens; zero: the medium chooses
 	keys      [][]byte       // the first is primary
-	keyFile   string         // of ours, in place of keys
-	keyring   bool           // have a ring, if only an empty one
+	keyFile   string         // this library: in place of keys
+	keyring   bool           // the node has a Keyring, even without keys
 	verifyIn  bool
 	verifyOut bool
-	policy    memberlist.SealPolicy // of ours
-	wires     int                   // of ours; in memory it has none otherwise, and reads no short records
+	policy    memberlist.SealPolicy // this library
+	wires     int                   // this library; in memory, 0 means no wires and no short records
 	pace      pace
 }
 
-// pace is how fast a cluster lives.
+// pace holds the intervals and timeouts of a cluster.
 type pace struct {
 	probe, probeTimeout, gossip, pushPull, gossipToDead, stream time.Duration
-	heal                                                        time.Duration // of ours; 0: the default
+	heal                                                        time.Duration // this library; 0: the default
 	suspicionMult                                               int
 	patience                                                    time.Duration // how many times longer than expected something may take
 }
 
-// exact reports whether the clock is fake: then what takes long is wrong, and
-// not just slow.
+// exact reports whether the clock is fake. Then a late result is a bug, and cannot come from a busy machine.
 func (p pace) exact() bool { return p.patience == 1 }
 
-// fakePace is for a fake clock: the defaults for a LAN, but for a probe timeout
-// that lets even the incumbent's nacks arrive in time, a suspicion that lasts
-// until a node that was cut off has been found out and reached again, and a
-// push/pull that makes less waiting.
+// fakePace is for a fake clock. It has the defaults for a LAN, with three changes. The probe
+// timeout lets even the incumbent's nacks arrive in time. A suspicion lasts long enough for
+// checkRefute to heal the links. Push/pulls are more frequent, so that the checks wait less.
 var fakePace = pace{
 	probe: time.Second, probeTimeout: 250 * time.Millisecond, gossip: 200 * time.Millisecond,
 	pushPull: 10 * time.Second, gossipToDead: 30 * time.Second, stream: 10 * time.Second,
 	suspicionMult: 8, patience: 1,
 }
 
-// realPace is for real sockets on a machine that may be busy: a process that
-// gets nothing done for suspicionMult·probe has a false failure, and otherwise
-// only needs patience, which costs nothing where it is not needed.
+// realPace is for real sockets on a machine that may be busy. A false failure needs a pause of
+// suspicionMult·probe. Shorter pauses only need patience, which costs no time in a run without
+// pauses.
 var realPace = pace{
 	probe: 400 * time.Millisecond, probeTimeout: 200 * time.Millisecond, gossip: 100 * time.Millisecond,
 	pushPull: 2 * time.Second, gossipToDead: 3 * time.Second, stream: time.Minute,

@@ -95,8 +95,8 @@ func (n *ourNode) verify(incoming, outgoing bool) {
 	n.conf.GossipVerifyIncoming, n.conf.GossipVerifyOutgoing = incoming, outgoing
 }
 
-// describe is a member as views compare it. Addresses of four and sixteen bytes
-// are the same.
+// describe returns the text by which views compare a member. An IPv4 address gives the same text in
+// 4 and in 16 bytes.
 func describe(ip net.IP, port uint16, meta []byte) string {
 	return addrPort(ip, port).String() + " " + string(meta)
 }

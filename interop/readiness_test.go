@@ -12,7 +12,8 @@ import (
 	memberlist "github.com/swimguard/memberlist"
 )
 
-// Ours read their keys from files, by their timers. The program of the incumbent calls its Keyring.
+// Nodes of this library read their keys from files at intervals. On nodes of the incumbent, the
+// test calls the Keyring.
 func TestReadiness(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		dir, former, fresh := t.TempDir(), key16, key32
@@ -63,7 +64,7 @@ func TestReadiness(t *testing.T) {
 			}
 		}
 
-		c.wait(6 * time.Minute) // ours leave out a line that repeats sooner
+		c.wait(6 * time.Minute) // this library does not repeat a log line sooner
 		rotation, users := c.marks(), c.talk()
 		deploy := func(k kind, change func(node) error) {
 			for _, n := range c.of(k) {

@@ -7,8 +7,8 @@ import (
 	memberlist "github.com/swimguard/memberlist"
 )
 
-// TestRefusedJoins: nodes that are configured differently stay apart, whichever
-// kind dials, and a dialer of ours can match why.
+// TestRefusedJoins: nodes with different labels or keys stay apart, whichever kind dials. If this
+// library dials, errors.Is finds the reason.
 func TestRefusedJoins(t *testing.T) {
 	plain := func(*setup) {}
 	label := func(l string) func(*setup) { return func(s *setup) { s.label = l } }

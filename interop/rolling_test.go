@@ -20,8 +20,8 @@ const (
 	abruptly   replacement = "restarted" // Shutdown alone: back before anybody suspects
 )
 
-// roll replaces the nodes of an incumbent cluster one by one by ours under user
-// traffic, and then back.
+// roll moves a cluster node by node from the incumbent to this library, and then back. User
+// messages flow meanwhile.
 func roll(t tester, m medium, md mode, pc pace, how replacement, size int) {
 	c := newCluster(t, m, md, pc, proportion{theirs: size, first: theirs})
 	defer c.close()
@@ -64,7 +64,8 @@ func roll(t tester, m medium, md mode, pc pace, how replacement, size int) {
 	t.Logf("%d reliable messages, none lost", users.end())
 }
 
-// liveOn checks that packets arrive between all nodes, and that nobody fails in some probe intervals.
+// liveOn checks that no node fails in three probe intervals. If packets is set, it also checks that
+// packets arrive between all nodes.
 func (c *cluster) liveOn(packets bool) {
 	c.t.Helper()
 	since := c.marks()
@@ -87,7 +88,7 @@ func (c *cluster) oldSealing() string {
 	return ""
 }
 
-// replace puts a node of a kind in the place of another of that name.
+// replace stops old, and starts a node of the kind k with the same name and address.
 func (c *cluster) replace(users *traffic, old node, k kind, s setup, how replacement) {
 	c.t.Helper()
 	since := c.marks()
@@ -98,7 +99,7 @@ func (c *cluster) replace(users *traffic, old node, k kind, s setup, how replace
 			c.t.Fatalf("%s leaves: %v", old.name(), err)
 		}
 		c.remove(old)
-		// The incumbent's gossip misses somebody now and then; push/pull reaches the rest.
+		// The incumbent's gossip sometimes misses a node; push/pull reaches the rest.
 		c.eventually(3*c.unit, "leave", agree(c.nodes))
 	}
 	c.remove(old)
@@ -118,8 +119,8 @@ func (c *cluster) replace(users *traffic, old node, k kind, s setup, how replace
 	}
 }
 
-// unharmed checks what a node was told while another was replaced: nothing but
-// that this one left, if it did, and came back.
+// unharmed checks the events and the log of n while another node was replaced. n may report only
+// the leave of the replaced node, and only if that node has called Leave.
 func (c *cluster) unharmed(n node, since mark, replaced string, how replacement) {
 	c.t.Helper()
 	leaves := 0

@@ -7,8 +7,8 @@ import (
 	incumbent "github.com/hashicorp/memberlist"
 )
 
-// A node of the incumbent with SkipInboundLabelCheck expects that its transport
-// has removed the labels already; one of ours removes them itself.
+// With SkipInboundLabelCheck, the incumbent expects that its transport has removed the labels
+// already. This library removes them itself.
 
 // stripPacket is a packet without the label header that it may begin with.
 func stripPacket(b []byte) []byte {
@@ -48,7 +48,7 @@ func newStripper(t *incumbent.NetTransport) *stripper {
 	return s
 }
 
-// loop hands over what arrives, until close.
+// loop passes packets and streams on, until close.
 func (s *stripper) loop(t *incumbent.NetTransport) {
 	for {
 		select {

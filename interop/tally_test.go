@@ -32,8 +32,8 @@ func (r *tally) row(name string) *tallyRow {
 	return row
 }
 
-// try notes that a check begins; the function it returns that it held. An
-// attempt that is made again counts once.
+// try notes that a check begins. The returned function notes that the check held. A repeated
+// attempt counts once.
 func (r *tally) try(row *tallyRow, check string, p proportion) (held func()) {
 	note := func(in map[string]map[proportion]bool) {
 		r.mu.Lock()
@@ -47,15 +47,16 @@ func (r *tally) try(row *tallyRow, check string, p proportion) (held func()) {
 	return func() { note(row.held) }
 }
 
-// done notes that a whole cluster held.
+// done notes that all checks held in a cluster.
 func (r *tally) done(row *tallyRow, p proportion) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	row.sizes = append(row.sizes, p)
 }
 
-// String is the matrix of mode × check in Markdown: in how many clusters each
-// check held, of how many if not in all in which it was tried; and the sizes.
+// String returns a table in Markdown, with a row for each mode and a column for each check. A cell
+// says in how many clusters the check held. If it failed in some, the cell also says in how many it
+// ran. The last column has the sizes of the clusters.
 func (r *tally) String() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

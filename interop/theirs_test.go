@@ -43,7 +43,7 @@ func newTheirs(s setup, transport memberlist.Transport) (node, error) {
 func (n *theirNode) NotifyJoin(m *memberlist.Node)   { n.b.told(event{"join", m.Name, false}) }
 func (n *theirNode) NotifyUpdate(m *memberlist.Node) { n.b.told(event{"update", m.Name, false}) }
 func (n *theirNode) NotifyLeave(m *memberlist.Node) {
-	n.b.told(event{"leave", m.Name, false}) // it does not say which
+	n.b.told(event{"leave", m.Name, false}) // the incumbent does not tell a leave from a failure
 }
 
 func (n *theirNode) kind() kind    { return theirs }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// traffic is users at work: reliable messages between all nodes, one after the
-// other, from each node to each member that it lists.
+// traffic sends reliable user messages, one after the other, from each node to each member that the
+// node lists.
 type traffic struct {
 	c     *cluster
 	stop  chan struct{}
@@ -24,7 +24,7 @@ type sentMessage struct {
 	text string
 }
 
-// talk starts traffic between the nodes. The loop ends with end.
+// talk starts traffic between the nodes. The traffic runs until end is called.
 func (c *cluster) talk() *traffic {
 	tr := &traffic{c: c, stop: make(chan struct{}), done: make(chan struct{}), gate: make(chan struct{}, 1), nodes: slices.Clone(c.nodes)}
 	tr.gate <- struct{}{}
@@ -44,15 +44,14 @@ func (tr *traffic) loop() {
 	}
 }
 
-// while does something when no message is on its way out. Not a mutex, because
-// a bubble's clock stands still while a goroutine waits for one.
+// while calls f when no message is being sent. It uses a channel, because a bubble's clock stands
+// still while a goroutine waits for a mutex.
 func (tr *traffic) while(f func()) {
 	<-tr.gate
 	defer func() { tr.gate <- struct{}{} }()
 	f()
 }
 
-// send sends the next message.
 func (tr *traffic) send(i int) {
 	n := len(tr.nodes)
 	if n == 0 {
@@ -79,8 +78,7 @@ func (tr *traffic) without(n node) {
 
 func (tr *traffic) with(n node) { tr.while(func() { tr.nodes = append(tr.nodes, n) }) }
 
-// arrived waits until everything sent to n, or to anybody when it is nil, has
-// come once.
+// arrived waits until each message to n has arrived once. If n is nil, it waits for all messages.
 func (tr *traffic) arrived(n node) {
 	tr.c.t.Helper()
 	tr.c.eventually(tr.c.unit, "reliable messages", func() (why string) {

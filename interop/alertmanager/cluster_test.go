@@ -19,7 +19,7 @@ func TestSilencesAreReplicated(t *testing.T) {
 			t.Parallel()
 			tls := mode.tls(t)
 			a := start(t, "a", tls)
-			early := a.silence("Early", 10) // before anybody could hear of it
+			early := a.silence("Early", 10) // no other peer runs yet
 			b := start(t, "b", tls, a.Self().Address())
 			c := start(t, "c", tls, a.Self().Address())
 			all := []*peer{a, b, c}
@@ -28,7 +28,7 @@ func TestSilencesAreReplicated(t *testing.T) {
 				p.awaitSilence(early, silence.SilenceStateActive)
 			}
 
-			// Small ones are gossiped in packets, large ones are sent by stream.
+			// Small silences travel in gossip packets, large silences in streams.
 			for _, comment := range []int{10, 2 * cluster.MaxGossipPacketSize} {
 				for _, from := range all {
 					s := from.silence("Disk", comment)

@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// That these compile is the proof: what Alertmanager calls
+// These lines compile only if the package that Alertmanager imports as
 // github.com/hashicorp/memberlist has the types of this library.
 var (
 	_ func(*cluster.Peer) *memberlist.Node                    = (*cluster.Peer).Self

@@ -17,18 +17,16 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-// patience is how long a test waits for what must come. It only ever runs out
-// in a test that fails.
+// patience is how long a test waits for an expected result. Only a failing test waits that long.
 const patience = 60 * time.Second
 
-// peer is what of an Alertmanager takes part in gossip: a member of the cluster
-// and the silences it shares.
+// peer is the part of an Alertmanager that gossips: a member of the cluster and its silences.
 type peer struct {
 	*cluster.Peer
 	*silence.Silences
 	t     *testing.T
 	name  string
-	leave func() // once: Alertmanager panics when told to leave a second time
+	leave func() // runs once, because Alertmanager panics on a second Leave
 }
 
 func start(t *testing.T, name string, tls *cluster.TLSTransportConfig, known ...string) *peer {
@@ -105,7 +103,7 @@ func (p *peer) awaitSize(want int) {
 	})
 }
 
-// await asks again and again until the answer is yes.
+// await calls ask until it returns true.
 func (p *peer) await(what string, ask func() (got any, ok bool)) {
 	p.t.Helper()
 	testkit.Await(p.t, p.name+": "+what, 5*time.Millisecond, patience, ask)

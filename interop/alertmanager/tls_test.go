@@ -16,8 +16,8 @@ import (
 	"github.com/prometheus/alertmanager/cluster"
 )
 
-// tlsConfig makes a certificate for 127.0.0.1 that is its own authority, and
-// the file with which Alertmanager is told to use it in both directions.
+// tlsConfig makes a self-signed certificate for 127.0.0.1, and a configuration in which
+// Alertmanager uses it as server and as client.
 func tlsConfig(t *testing.T) *cluster.TLSTransportConfig {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

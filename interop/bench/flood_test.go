@@ -40,9 +40,8 @@ func loopback(name string, logs io.Writer) *Config {
 	return c
 }
 
-// serveFlood answers pings, as a node in the default configuration.
-// It prints its port, and for each line that it reads the processor time, the
-// bytes and the objects that it has used so far.
+// serveFlood answers pings, as a node in the default configuration. It prints its port. For each
+// line that it reads, it prints the processor time, bytes and objects that it has used so far.
 func serveFlood(in io.Reader, out io.Writer) error {
 	m, err := create(loopback(nodeName, io.Discard))
 	if err != nil {
@@ -59,9 +58,8 @@ func serveFlood(in io.Reader, out io.Writer) error {
 	return nil
 }
 
-// BenchmarkFlood: another process in the default configuration answers pings
-// over UDP. One operation is a ping and its ack. What is measured is that
-// process, system calls included.
+// BenchmarkFlood: another process in the default configuration answers pings over UDP. One
+// operation is a ping and its ack. The figures are for that process, and include its system calls.
 func BenchmarkFlood(b *testing.B) {
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), answersPings+"=1")
@@ -96,7 +94,7 @@ func BenchmarkFlood(b *testing.B) {
 		return u
 	}
 	const pings = 5_000
-	flood(b, conn, 200) // gossip about itself, and what is made only once
+	flood(b, conn, 200) // ends the node's gossip about itself and its first allocations
 	before := usage()
 	began := time.Now()
 	flood(b, conn, b.N*pings)
@@ -109,8 +107,7 @@ func BenchmarkFlood(b *testing.B) {
 	}
 }
 
-// flood sends pings and takes the acks, a burst at a time that fits into the
-// socket's buffer.
+// flood sends pings in bursts and reads the acks. A burst fits into the socket's buffer.
 func flood(b *testing.B, conn *net.UDPConn, pings int) {
 	const burst = 50
 	buf := make([]byte, 2048)

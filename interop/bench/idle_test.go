@@ -27,7 +27,7 @@ func BenchmarkIdle(b *testing.B) {
 			}
 		}
 	}
-	// Again, so that all know all: gossip may have missed somebody.
+	// Join again, because gossip may have missed a node.
 	for _, m := range nodes {
 		if _, err := m.Join([]string{nodes[0].LocalNode().Address()}); err != nil {
 			b.Fatal(err)
@@ -39,7 +39,7 @@ func BenchmarkIdle(b *testing.B) {
 		for _, m := range nodes {
 			known += m.NumMembers()
 		}
-		// On a busy machine a node may just be taken for dead.
+		// On a busy machine a few nodes may be declared dead.
 		if known < size*size*95/100 {
 			b.Fatalf("the nodes know %d members on average, expected %d", known/size, size)
 		}

@@ -4,7 +4,7 @@ package bench
 
 import impl "github.com/swimguard/memberlist"
 
-// The benchmarks measure our package.
+// Without the build tag incumbent the benchmarks measure this library.
 
 const implementation = "ours"
 

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// BenchmarkLiving measures the memory of a node that has lived in a cluster with the default
-// configuration: for two minutes, and for twelve, when our log of probes is full. The time is that
-// of testing/synctest, so all runs see the same minutes, however busy the machine is. The network
-// is not counted. Run each row in a process of its own, as the command vs does.
+// BenchmarkLiving measures the memory of a node that has run in a cluster with the default
+// configuration for two or twelve minutes. After twelve minutes the probe log of this library is
+// full. The time is that of testing/synctest, so a busy machine does not change the result. The
+// network is not counted. Run each row in a process of its own, as the command vs does.
 func BenchmarkLiving(b *testing.B) {
 	for _, c := range []struct{ size, minutes int }{{8, 12}, {64, 12}, {256, 2}} {
 		b.Run(fmt.Sprintf("nodes=%d", c.size), func(b *testing.B) {
@@ -34,7 +34,7 @@ func benchmarkLiving(b *testing.B, size int, age time.Duration) {
 	}
 	everything := func(_, _ string) (bool, error) { return true, nil }
 	for range b.N {
-		// Only a test can have virtual time. It runs more than once if -count says so.
+		// Only a test can have virtual time. RunTests runs the test more than once if -count says so.
 		if !testing.RunTests(everything, []testing.InternalTest{{Name: b.Name(), F: run}}) {
 			b.Fatal("the clusters did not live")
 		}
@@ -45,8 +45,8 @@ func benchmarkLiving(b *testing.B, size int, age time.Duration) {
 	b.ReportMetric(float64(heap+stacks)/float64(nodes), "bytes/node")
 }
 
-// live returns the memory that total nodes take at that age, in clusters of that size. They join
-// one after the other.
+// live returns the memory that total nodes use at the given age, in clusters of the given size. The
+// nodes join one after the other.
 func live(t *testing.T, total, size int, age time.Duration) (heap, stacks uint64) {
 	transports := make([]*quietTransport, total)
 	network := make(map[string]*quietTransport, total)
@@ -79,7 +79,7 @@ func live(t *testing.T, total, size int, age time.Duration) (heap, stacks uint64
 	for _, m := range nodes {
 		missing += size - m.NumMembers()
 	}
-	if views := total * size; missing > views/1000 { // v0.7.0 sometimes takes longer until the last one is known
+	if views := total * size; missing > views/1000 { // v0.7.0 sometimes needs more time to spread the last joins
 		t.Errorf("the nodes do not know one another: %d of %d views are missing", missing, views)
 	}
 	return heap, stacks
@@ -92,8 +92,8 @@ func stacksInUse() uint64 {
 	return m.StackInuse
 }
 
-// quietTransport connects the nodes of one process. It keeps nothing but packets that wait
-// to be read, and drops those for which there is no room, as a socket does.
+// quietTransport connects the nodes of one process. It keeps only the packets that wait to be read.
+// Like a socket, it drops packets when its buffer is full.
 type quietTransport struct {
 	addr    *net.UDPAddr
 	network map[string]*quietTransport // by address; never modified while nodes live

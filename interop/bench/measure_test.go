@@ -7,12 +7,11 @@ import (
 	"time"
 )
 
-// Every benchmark reports cpu-ns/op besides ns/op: the processor time of all
-// threads of the process, which says what the work costs also on a machine
-// that is busy with other things.
+// A stopwatch reports cpu-ns/op besides ns/op. That is the processor time of all threads of the
+// process, so it shows the cost of the work even on a busy machine.
 
-// stopwatch measures stretches of a benchmark. It replaces the benchmark's
-// own timer, which does not know processor time and costs some to start.
+// stopwatch measures parts of a benchmark. It replaces the benchmark's own timer, which does not
+// measure processor time and is slow to start.
 type stopwatch struct {
 	b       *testing.B
 	cpu     time.Duration
@@ -25,7 +24,7 @@ type stopwatch struct {
 	wall0 time.Time
 }
 
-// newStopwatch returns one that stands still.
+// newStopwatch returns a stopwatch that does not run yet.
 func newStopwatch(b *testing.B) *stopwatch { return &stopwatch{b: b} }
 
 func (s *stopwatch) start() {
@@ -45,22 +44,21 @@ func (s *stopwatch) stop() {
 // report divides by the number of operations.
 func (s *stopwatch) report(operations int) {
 	n := float64(operations)
-	s.b.ReportAllocs() // or the testing package would not print ours
+	s.b.ReportAllocs() // otherwise package testing does not print B/op and allocs/op
 	s.b.ReportMetric(float64(s.wall.Nanoseconds())/n, "ns/op")
 	s.b.ReportMetric(float64(s.cpu.Nanoseconds())/n, "cpu-ns/op")
 	s.b.ReportMetric(float64(s.bytes)/n, "B/op")
 	s.b.ReportMetric(float64(s.mallocs)/n, "allocs/op")
 }
 
-// onOneProcessor runs the rest of a benchmark on one processor, so that the
-// price of waking another one, which depends on how busy the machine is, is
-// counted for neither side.
+// onOneProcessor runs the rest of a benchmark on one processor, because the cost of waking a second
+// processor depends on how busy the machine is.
 func onOneProcessor(b *testing.B) {
 	old := runtime.GOMAXPROCS(1)
 	b.Cleanup(func() { runtime.GOMAXPROCS(old) })
 }
 
-// processorTime is what this process has used so far, in and for user code.
+// processorTime is the user and system time that this process has used so far.
 func processorTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -69,9 +67,9 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// heapInUse is the size of what is reachable.
+// heapInUse is the size of all reachable objects.
 func heapInUse() uint64 {
-	// The first collection may only begin what finalizers and pools let go.
+	// Objects in pools or with finalizers need more than one collection.
 	for range 3 {
 		runtime.GC()
 	}

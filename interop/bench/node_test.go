@@ -19,8 +19,8 @@ import (
 
 const nodeName = "node-under-test"
 
-// memTransport hands packets in and counts those that come out. It does as
-// little as possible, so that what is measured is the library.
+// memTransport delivers packets to the node and counts the packets that the node sends. It does as
+// little as possible, so that a benchmark measures the library.
 type memTransport struct {
 	packets chan *Packet
 	streams chan net.Conn
@@ -74,8 +74,8 @@ func (t *memTransport) StreamCh() <-chan net.Conn { return t.streams }
 
 func (t *memTransport) Shutdown() error { return nil }
 
-// complaints fails the benchmark when the library logs that something went
-// wrong, because then it did not do the work.
+// complaints fails the benchmark when the library logs a warning or an error, because then the
+// library has not done the work.
 type complaints struct {
 	b       testing.TB
 	allowed []string
@@ -118,8 +118,7 @@ func (*delegate) LocalState(bool) []byte          { return nil }
 
 func (d *delegate) MergeRemoteState([]byte, bool) { d.merged <- struct{}{} }
 
-// testNode is a node on a memTransport that acts only when it is told to:
-// without probes, gossip and push/pulls of its own.
+// testNode is a node on a memTransport. It only reacts: it starts no probes, gossip or push/pulls.
 type testNode struct {
 	b        testing.TB
 	m        *Memberlist
@@ -129,7 +128,7 @@ type testNode struct {
 	seq      uint32
 	barrier  []byte
 
-	incarnations []uint32 // that members have been announced with, by number; [0] is this node's
+	incarnations []uint32 // last announced, by member number; [0] is this node's
 	next         int      // for nextMember
 }
 
@@ -158,29 +157,28 @@ func newTestNode(b testing.TB, f framing, more ...func(*Config)) *testNode {
 	return n
 }
 
-// inject hands in a copy of a packet, since the library modifies it.
+// inject delivers a copy of a packet, because the library modifies the bytes.
 func (n *testNode) inject(packet []byte) {
 	n.t.packets <- &Packet{Buf: append([]byte(nil), packet...), From: peerAddr, Timestamp: time.Now()}
 }
 
-// give hands in a packet that the caller made for this purpose.
+// give delivers a packet without a copy.
 func (n *testNode) give(p *Packet) { n.t.packets <- p }
 
-// packet makes something for give.
+// packet wraps a message for give.
 func (n *testNode) packet(msg []byte) *Packet {
 	return &Packet{Buf: n.f.seal(msg), From: peerAddr, Timestamp: time.Now()}
 }
 
-// settle waits until everything handed in has been dealt with. Membership
-// messages come before user messages with both implementations, so it is when a
-// user message that was sent behind them arrives.
+// settle waits until the node has handled all packets. It sends a user message and waits for it,
+// because both libraries handle membership messages before user messages.
 func (n *testNode) settle() {
 	n.expectUsers(1)
 	n.inject(n.barrier)
 	n.awaitUsers()
 }
 
-// expectUsers arms reached for when k more user messages have arrived.
+// expectUsers makes awaitUsers wait for k more user messages.
 func (n *testNode) expectUsers(k int) {
 	n.delegate.target.Store(n.delegate.messages.Load() + int64(k))
 }
@@ -193,7 +191,7 @@ func (n *testNode) awaitUsers() {
 	}
 }
 
-// expectSent arms reached for when k more packets have been sent.
+// expectSent makes awaitSent wait until the node has sent k more packets.
 func (n *testNode) expectSent(k int) {
 	n.t.target.Store(n.t.sent.Load() + int64(k))
 }
@@ -209,8 +207,8 @@ func (n *testNode) awaitSent() {
 // fill makes the table hold this node and members 1 to size-1.
 func (n *testNode) fill(size int, meta []byte) {
 	n.b.Helper()
-	// Neither a message nor the answer to it may be too long, and ours lets
-	// gossip bring no more newcomers at once than there are members.
+	// A push/pull and its answer have a limit on their length. And this library accepts from gossip
+	// at most as many newcomers at once as it has members.
 	const most = 25_000
 	from := 1
 	for ; from < min(size, 2*most); from += most {
@@ -233,7 +231,7 @@ func (n *testNode) fill(size int, meta []byte) {
 	n.incarnations = slices.Repeat([]uint32{1}, size)
 }
 
-// join lets the node join a peer with this table. Ours takes any number of members only that way.
+// join lets the node join a peer with this table. Only a join lets this library accept any number of members.
 func (n *testNode) join(table []wire.NodeState) {
 	n.b.Helper()
 	n.t.answer = n.streamFrame(pushPull(table))
@@ -244,13 +242,13 @@ func (n *testNode) join(table []wire.NodeState) {
 	n.awaitMerged()
 }
 
-// nextMember goes through the members.
+// nextMember returns the numbers of the other members in turn.
 func (n *testNode) nextMember() int {
 	n.next = n.next%(len(n.incarnations)-1) + 1
 	return n.next
 }
 
-// pull asks for the node's table by a push/pull that says nothing.
+// pull fetches the node's table with an empty push/pull.
 func (n *testNode) pull() map[string]wire.NodeState {
 	n.b.Helper()
 	states := map[string]wire.NodeState{}
@@ -261,8 +259,8 @@ func (n *testNode) pull() map[string]wire.NodeState {
 	return states
 }
 
-// check verifies that each member has the incarnation announced last, and that
-// the first suspects, and only these, are suspect.
+// check verifies that each member has the incarnation that was announced last, and that exactly the
+// members 1 to suspects are suspect.
 func (n *testNode) check(suspects int) {
 	n.b.Helper()
 	states := n.pull()
@@ -300,17 +298,17 @@ func (n *testNode) awaitMerged() {
 	}
 }
 
-// recordedConn is the node's end of a stream whose other end has said all it
-// has to say. Reading and writing cost one copy and never wait.
+// recordedConn is the node's end of a stream. The node reads prepared bytes. Read and Write cost
+// one copy and never wait.
 type recordedConn struct {
-	net.Conn // nil: what is not below is not used
+	net.Conn // nil, because the node calls only the methods below
 	request  []byte
 	answer   []byte
 	once     sync.Once
 	closed   chan struct{}
 }
 
-// newRecordedConn returns one that appends the answer to buf.
+// newRecordedConn returns a stream that appends the node's answer to buf.
 func newRecordedConn(request, buf []byte) *recordedConn {
 	return &recordedConn{request: request, answer: buf, closed: make(chan struct{})}
 }

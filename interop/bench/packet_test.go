@@ -6,13 +6,12 @@ import (
 	"time"
 )
 
-// batch is how many messages stand for one iteration of a benchmark. The
-// command vs runs one iteration, so that each side does the same work after
-// one preparation, whatever that takes.
+// batch is the number of messages in one iteration of a benchmark. The command vs runs one
+// iteration, so that both libraries prepare once and do the same work.
 const batch = 2000
 
-// window is how many packets are handed in before waiting. It hides the cost
-// of switching between the benchmark and the library.
+// window is how many packets a benchmark delivers before it waits. A large window hides the cost of
+// switching between the benchmark and the library.
 const window = 1000
 
 // BenchmarkPacket measures a packet from the transport to its effect, in a node with 1,000 members.
@@ -21,7 +20,7 @@ func BenchmarkPacket(b *testing.B) {
 		name string
 		run  func(*testing.B, *testNode)
 	}{
-		{"ping", benchPing}, // first, while there is nothing to take along
+		{"ping", benchPing}, // first, while the acks carry no gossip
 		{"ping-by-each", benchPingByEach},
 		{"send-to-each", benchSendToEach},
 		{"stale", benchStale},
@@ -29,7 +28,7 @@ func BenchmarkPacket(b *testing.B) {
 		{"suspect+refute", benchSuspectRefute},
 		{"compound20", benchCompound},
 		{"user", benchUser},
-		{"join", benchJoin}, // last, since the table grows
+		{"join", benchJoin}, // last, because the table grows
 	}
 	for _, f := range []framing{plain, encrypted, byDefault} {
 		b.Run(f.name, func(b *testing.B) {
@@ -45,8 +44,8 @@ func BenchmarkPacket(b *testing.B) {
 	}
 }
 
-// drain empties the gossip queue, by acks that take it along. The pings come from all members
-// in turn, because each one gets gossip with an ack only once in a while.
+// drain empties the gossip queue with pings, whose acks carry the gossip. The pings come from all
+// members in turn, because the node limits how often one member gets gossip with an ack.
 func (n *testNode) drain(size int) {
 	n.b.Helper()
 	n.t.keep.Store(true)
@@ -112,7 +111,7 @@ func benchSendToEach(b *testing.B, n *testNode) {
 	})
 }
 
-// packets measures handing in messages, each made by msg.
+// packets measures how the node handles the messages that msg makes.
 func packets(b *testing.B, n *testNode, msg func() []byte) {
 	ps := make([]*Packet, window)
 	windows(b, batch, window, func(w *stopwatch) {
@@ -144,7 +143,7 @@ func benchNewer(b *testing.B, n *testNode) {
 	n.check(0)
 }
 
-// benchJoin: an alive of a member not heard of before.
+// benchJoin: an alive of an unknown member.
 func benchJoin(b *testing.B, n *testNode) {
 	size := n.m.NumMembers()
 	w := newStopwatch(b)
@@ -174,8 +173,8 @@ func benchJoin(b *testing.B, n *testNode) {
 	w.report(b.N * joins)
 }
 
-// joins is the batch of benchJoin. Ours lets in 4,096 newcomers a minute, or
-// as many as there are members.
+// joins is the batch of benchJoin. This library accepts 4,096 newcomers a minute, or as many as
+// there are members.
 const joins = 3000
 
 // benchSuspectRefute: an accusation and the refutation.
@@ -224,9 +223,8 @@ func benchSuspectRefute(b *testing.B, n *testNode) {
 	}
 }
 
-// benchCompound: a gossip packet with 20 messages, of which two are news.
-// Those that are not urgent come in reverse order with the incumbent, so the
-// user message in front is the last to be dealt with.
+// benchCompound: a gossip packet with 20 messages, of which two are news. The incumbent handles
+// messages that are not urgent in reverse order. So it handles the user message at the front last.
 func benchCompound(b *testing.B, n *testNode) {
 	ps := make([]*Packet, window/4)
 	windows(b, batch/4, len(ps), func(w *stopwatch) {

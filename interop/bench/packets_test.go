@@ -22,8 +22,8 @@ var benchKey = []byte("0123456789abcdef")
 var (
 	plain     = framing{name: "plain"}
 	encrypted = framing{name: "encrypted", key: benchKey}
-	// byDefault is what DefaultLANConfig gives: short messages arrive as they
-	// are, because compression does not make them shorter.
+	// byDefault is the framing of DefaultLANConfig. Short messages arrive uncompressed, because
+	// compression does not make them shorter.
 	byDefault = framing{name: "default", compress: true}
 )
 
@@ -54,7 +54,7 @@ func aead(key []byte) cipher.AEAD {
 	return g
 }
 
-// sealGCM appends what encryption version 1 makes of b.
+// sealGCM encrypts b with encryption version 1, and appends the result to dst.
 func sealGCM(dst, key, b, aad []byte) []byte {
 	start := len(dst)
 	dst = append(append(dst, 1), make([]byte, 12)...)
@@ -81,7 +81,7 @@ func suspect(i int, incarnation uint32, from string) []byte {
 	return wire.Suspect{Incarnation: incarnation, Node: []byte(memberName(i)), From: []byte(from)}.Append(nil)
 }
 
-// ping is from member i, which asks the node for an ack.
+// ping returns a ping from member i to the node.
 func ping(seq uint32, i int) []byte {
 	return wire.Ping{
 		SeqNo: seq, Node: []byte(nodeName), SourceAddr: memberIP(i), SourcePort: 7946, SourceNode: []byte(memberName(i)),
@@ -98,8 +98,8 @@ func nodeState(i int, incarnation uint32, meta []byte) wire.NodeState {
 	}
 }
 
-// pushPull is one side's message, with a user state so that the Delegate is
-// told when it has been merged.
+// pushPull returns the message of one side of a push/pull. It has a user state, so that
+// MergeRemoteState signals the end of the merge.
 func pushPull(states []wire.NodeState) []byte {
 	b := wire.PushPullHeader{Nodes: len(states), UserStateLen: 1}.Append(nil)
 	for i := range states {

@@ -40,8 +40,7 @@ func benchPushPull(b *testing.B, f framing, size int, kind string) {
 	b.ReportMetric(float64(peakOfPushPull(b, f, size, kind)), "peak-heap-bytes")
 }
 
-// peerTable is the table of a peer of a node that is filled to size, and how
-// many members there are when the node has merged it.
+// peerTable returns a peer's table for a node with size members, and the number of members after the merge.
 func (n *testNode) peerTable(size int, kind string) (states []wire.NodeState, members int) {
 	switch kind {
 	case "identical":
@@ -52,8 +51,8 @@ func (n *testNode) peerTable(size int, kind string) (states []wire.NodeState, me
 	panic(kind)
 }
 
-// checkMerged checks the answer of a node, which is its table from before, and
-// its table after.
+// checkMerged checks that the answer has the node's table from before the merge, and that the node
+// has all members now.
 func (n *testNode) checkMerged(answer []byte, size, members int) {
 	n.b.Helper()
 	if got := len(decodeStates(n.b, n.openFrame(answer))); got != size {
@@ -64,8 +63,8 @@ func (n *testNode) checkMerged(answer []byte, size, members int) {
 	}
 }
 
-// peakOfPushPull is by how much the heap grows during one exchange, with a
-// collector that lets no garbage lie about. What stays in the table is part of it.
+// peakOfPushPull returns by how much the heap grows during one exchange, while the garbage
+// collector runs very often. The growth of the table is included.
 func peakOfPushPull(b *testing.B, f framing, size int, kind string) uint64 {
 	n := newTestNode(b, f)
 	defer n.m.Shutdown()

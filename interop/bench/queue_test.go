@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// named is a broadcast that replaces older ones of its name.
+// named is a broadcast that replaces older broadcasts with the same name.
 type named struct {
 	name string
 	msg  []byte
@@ -19,7 +19,7 @@ func (n *named) Name() string    { return n.name }
 func (n *named) Message() []byte { return n.msg }
 func (n *named) Finished()       {}
 
-// namedBroadcasts are n broadcasts of 20 to 119 bytes, as membership news has.
+// namedBroadcasts returns n broadcasts of 20 to 119 bytes, the sizes of membership news.
 func namedBroadcasts(n int) []*named {
 	bs := make([]*named, n)
 	for i := range bs {
@@ -28,8 +28,8 @@ func namedBroadcasts(n int) []*named {
 	return bs
 }
 
-// BenchmarkQueue: messages are queued, replaced by newer ones of their
-// names, and sent until they leave the queue. One operation is one message.
+// BenchmarkQueue: messages are queued, replaced by newer messages with the same names, and sent
+// until they leave the queue. One operation is one message.
 func BenchmarkQueue(b *testing.B) {
 	const size = 10_000
 	onOneProcessor(b)

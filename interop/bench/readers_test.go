@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// BenchmarkReaders measures what programs ask for all the time.
+// BenchmarkReaders measures Members and NumMembers, which programs call very often.
 func BenchmarkReaders(b *testing.B) {
 	const size = 10_000
 	n := newTestNode(b, plain)
@@ -46,9 +46,8 @@ func benchReader(b *testing.B, f func()) {
 	w.report(calls)
 }
 
-// benchUnderUpdates calls f while the node takes in updates as fast as it can.
-// It reports how long the slowest hundredth of the calls takes, and how long an
-// update does compared with one while nobody reads.
+// benchUnderUpdates calls f while the node handles updates as fast as it can. It reports the median
+// and the 99th percentile of the calls, and by how much the calls slow the updates down.
 func benchUnderUpdates(b *testing.B, n *testNode, f func()) {
 	const updates = 3_000
 	update := func() time.Duration {

@@ -9,11 +9,11 @@ import (
 	"github.com/hashicorp/go-metrics"
 )
 
-// counter waits for what both implementations count in the same metric. It
-// shows that work was done of which no delegate is told.
+// counter counts a metric that both libraries report. A benchmark uses it to wait for work that
+// calls no delegate.
 type counter struct {
 	n, target atomic.Int64
-	reached   chan struct{} // the target-th was counted
+	reached   chan struct{} // n has reached target
 }
 
 func (c *counter) expect(k int) { c.target.Store(c.n.Load() + int64(k)) }
@@ -26,7 +26,7 @@ func (c *counter) await(b testing.TB) {
 	}
 }
 
-// counters is a sink for metrics that counts those named.
+// counters is a sink that counts the metrics in byName.
 type counters struct {
 	metrics.BlackholeSink
 	byName map[string]*counter

@@ -28,10 +28,10 @@ const (
 	// patience allows for a member that misses gossip and waits for push/pulls.
 	patience = 2 * time.Minute
 
-	// wireTime lets wires stand: a member opens one of its two in each second.
+	// wireTime lets a member open its two wires, one in each second.
 	wireTime = 4 * time.Second
 
-	// early is generous for wires, and less than the shortest suspicion of 4 s.
+	// early is ample time for wires to find a crash. It is less than the shortest suspicion of 4 s.
 	early = 3 * time.Second
 
 	// poll is how often the output of agents is read. The agents write the times themselves.
@@ -54,7 +54,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// agent is a process. It writes to files, so that the test takes no processor from it.
+// agent is a process. It writes to files, so that the test does not compete with it for a processor.
 type agent struct {
 	library     library
 	name, addr  string

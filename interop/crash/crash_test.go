@@ -37,7 +37,8 @@ func TestKilledProcessesAreFoundByRefusals(t *testing.T) {
 	}
 }
 
-// TestTable prints the median and the longest time of both libraries, from SIGKILL until the last survivor has reported it.
+// TestTable prints the median and the longest time of both libraries, from SIGKILL until the last
+// survivor has reported the crash.
 func TestTable(t *testing.T) {
 	if *runs == 0 {
 		t.Skip("run by `make crash`")

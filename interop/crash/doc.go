@@ -1,5 +1,5 @@
 // Package crash kills real processes on 127.0.0.1, and measures the time until the last survivor
-// has reported it. The processes are agents of this library (cmd/memberlist) and of
+// has reported the crash. The processes are agents of this library (cmd/memberlist) and of
 // hashicorp/memberlist v0.7.0 (the folder incumbent), all with the default configuration. The
 // package has nothing but tests. In the folder interop:
 //

@@ -18,8 +18,9 @@ import (
 var usualLine = regexp.MustCompile(`Stream connection from|Initiating push/pull|Failed UDP ping|Suspect \w+ has failed|` +
 	`Marking \w+ as failed|Refuting an? \w+ message|Push/Pull with \w+ failed: .*connection refused`)
 
-// checkTheirLogs checks that v0.7.0 has logged nothing new. A successor has taken the place of one
-// of our members. Two neighbours may each ask it for a wire before its refutation reaches them.
+// checkTheirLogs checks that v0.7.0 has logged only usual lines. A successor is an agent in the
+// place of a member of this library. Two neighbours may each ask a successor for a wire before its
+// refutation reaches them.
 func (c *cluster) checkTheirLogs(successors ...*agent) {
 	c.t.Helper()
 	for _, a := range c.agents {
@@ -34,7 +35,7 @@ func (c *cluster) checkTheirLogs(successors ...*agent) {
 	}
 }
 
-// half returns eight libraries. The odd ones alternate with the seed's.
+// half returns eight libraries: seed and odd in turn.
 func half(seed, odd library) []library { return slices.Repeat([]library{seed, odd}, 4) }
 
 // last returns the youngest agent of a library.
@@ -54,7 +55,7 @@ func TestMixedCluster(t *testing.T) {
 		t.Run("seed "+string(libraries[0]), func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, libraries...)
-			c.crashEarly(c.last(ours)) // only our verdict can tell v0.7.0 this early
+			c.crashEarly(c.last(ours)) // only a verdict of this library can tell v0.7.0 this early
 			c.checkTheirLogs()
 			if took, reports := c.crash(c.last(theirs)); took < early {
 				t.Errorf("a member without wires had no whole suspicion: %v", reports)
@@ -64,8 +65,8 @@ func TestMixedCluster(t *testing.T) {
 	}
 }
 
-// The gossip about each of our members is over when the next one joins. So the next one knows it
-// only from the push/pull of v0.7.0, as in a rolling upgrade.
+// The gossip about each member of this library is over when the next member joins. So the newcomer
+// learns of the earlier members only from a push/pull with v0.7.0, as in a rolling upgrade.
 func TestLateJoinsThroughTheIncumbent(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, theirs, theirs, theirs, theirs)

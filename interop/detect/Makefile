@@ -1,4 +1,4 @@
-# The module's gate in CI, which gives it only idle processors. That is why the timeout is long.
+# CI runs this with idle processors only, so the timeout is long.
 GO ?= go
 
 .PHONY: test

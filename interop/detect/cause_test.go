@@ -20,7 +20,7 @@ type cause struct {
 	name     string
 	share    float64       // of the members; one at least
 	ends     bool          // the others see the streams of the process end
-	hostGone bool          // after that, nothing answers at its address
+	hostGone bool          // after the failure nothing answers at its address
 	target   time.Duration // until all know, for this library
 }
 
@@ -73,8 +73,8 @@ func (c *cluster) logWhoIsLate(victims []*node) {
 	}
 }
 
-// byCause returns an outcome for each of the causes. A large cluster takes long to start and
-// hardly misses three members, so it suffers all causes in turn.
+// byCause returns an outcome for each of the causes. A large cluster suffers all causes in turn,
+// because it takes long to start, and the loss of three members hardly changes it.
 func byCause(t *testing.T, sys *system, n int) []outcome {
 	perCluster := 1
 	if n >= 100 {

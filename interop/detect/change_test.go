@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// TestJoinStorm lets all members join through one within 100 ms.
+// TestJoinStorm lets all members join through one seed within 100 ms.
 func TestJoinStorm(t *testing.T) {
 	n := sized(64, 128)
 	us, them := both(t, options{nodes: n}, runs(1, 3), func(c *cluster, r *outcome) {
@@ -50,8 +50,8 @@ type churned struct {
 
 func (r churned) percentWrong() float64 { return 100 * float64(r.wrong) / float64(r.views) }
 
-// TestChurn lets members come and go: every 2 s one leaves and one joins, every
-// 10 s one crashes and returns a second later under its name at a new address.
+// TestChurn lets members come and go. Every 2 s one member leaves and another joins. Every 10 s a
+// member crashes, and returns a second later under its name at a new address.
 func TestChurn(t *testing.T) {
 	n, lasts := sized(32, 64), sized(time.Minute, 5*time.Minute)
 	us, them := both(t, options{nodes: n}, runs(1, 1), func(c *cluster, r *churned) {
@@ -89,7 +89,7 @@ func churn(c *cluster, lasts time.Duration, r *churned) {
 				x.m.Shutdown()
 			case x := <-back:
 				pending--
-				via := pickUp(leaving) // before x runs: it must not join itself
+				via := pickUp(leaving) // before x runs, because x must not join itself
 				c.start(x, true)
 				go c.join(x, via) // ends when it has joined, or with the cluster
 			default:

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	probeInterval = time.Second // of DefaultLANConfig, on both sides
+	probeInterval = time.Second // of DefaultLANConfig, in both libraries
 	latency       = time.Millisecond
 )
 
@@ -123,7 +123,7 @@ func (c *cluster) start(n *node, moved bool) {
 	n.m = m
 }
 
-// setUp keeps the count of wrong views. c.mu is held.
+// setUp records whether n runs, and corrects the count of wrong views. c.mu is held.
 func (c *cluster) setUp(n *node, up bool) {
 	if n.up == up {
 		return
@@ -165,7 +165,7 @@ func (c *cluster) check() {
 	}
 }
 
-// heard takes in a join or leave event.
+// heard records a join or leave event.
 func (c *cluster) heard(at *node, life int, name string, join bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -202,8 +202,8 @@ func (c *cluster) watch(f func(event)) {
 	c.onEvent = f
 }
 
-// startAll starts each member at a random moment of a probe interval, and lets it join the first one.
-// It returns some seconds after all know all.
+// startAll starts each member at a random moment of a probe interval, and lets it join the first
+// member. It returns some seconds after all members know each other.
 func (c *cluster) startAll() {
 	first := c.nodes[0]
 	c.start(first, false)
@@ -252,7 +252,7 @@ func (c *cluster) wrongViews() (wrong, of int) {
 	return c.wrong, up * (up - 1)
 }
 
-// disagreement names views that are wrong, the first few of them.
+// disagreement names the first few views that are wrong.
 func (c *cluster) disagreement() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -270,7 +270,7 @@ func (c *cluster) disagreement() string {
 	return b.String()
 }
 
-// until lets time pass until done holds, and reports whether it did in time.
+// until waits until done is true, and reports whether that happened within limit.
 func (c *cluster) until(limit time.Duration, done func() bool) bool {
 	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		if done() {
@@ -325,7 +325,7 @@ func (c *cluster) close() {
 // load is what all members sent.
 type load struct{ packets, bytes, streamBytes float64 }
 
-// load returns a function that returns what a node has sent in a second, since this call.
+// load returns a function that reports the mean traffic of one node in one second, from this call on.
 func (c *cluster) load(nodes int) func() load {
 	before, start := c.network.Stats(), time.Now()
 	return func() load {

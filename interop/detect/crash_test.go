@@ -22,7 +22,7 @@ func (c *cluster) countDeaths(r *outcome) {
 	})
 }
 
-// crashWindow is long enough for either library to find a crash, and to stop passing it on.
+// crashWindow is long enough for either library to find a crash, and for the gossip about it to end.
 const crashWindow = 30 * time.Second
 
 // TestCrash lets hosts fall silent at one moment, so that no wire ends.

@@ -91,7 +91,7 @@ func TestHalfDeaf(t *testing.T) {
 		row(t, what+": events about healthy members / about the sick one", pair(us.healthy, us.sick), pair(them.healthy, them.sick))
 		compareTraffic(t, what, us.loads, them.loads)
 		if tt.flips && !*full {
-			us.sick = 0 // among 50 members, a suspicion ends too soon for the 20 s
+			us.sick = 0 // among 50 members, a suspicion lasts less than the 20 s
 		}
 		if us.healthy > 0 || 20*us.sick > them.sick && them.sick > 0 {
 			t.Errorf("%s: too many events", what)
@@ -99,11 +99,12 @@ func TestHalfDeaf(t *testing.T) {
 	}
 }
 
-// aftermath is for how long after the end of a fault packets are still counted.
+// aftermath is how long packets are still counted after a fault has ended.
 const aftermath = 10 * time.Second
 
-// TestCutOff takes one member off the network for a while, and its clock runs on. A process that does
-// not run at all is in internal/sim, because all goroutines of a synctest bubble share one clock.
+// TestCutOff takes one member off the network for a while. The member's clock runs on. internal/sim
+// tests a process that does not run at all, because all goroutines of a synctest bubble share one
+// clock.
 func TestCutOff(t *testing.T) {
 	const n = 32
 	type result struct {
@@ -149,7 +150,7 @@ func TestCutOff(t *testing.T) {
 	}
 }
 
-// TestPartition parts a cluster and heals the network. Nobody calls Join.
+// TestPartition splits a cluster and heals the network. No node calls Join afterwards.
 func TestPartition(t *testing.T) {
 	const n = 32
 	sideBySide(t)

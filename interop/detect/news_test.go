@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// spread gives each of the chosen nodes new metadata at the same moment. It returns when all nodes
-// knew of all, how many pairs of nodes did not within the limit, and the load of the first ten seconds.
+// spread gives each of the chosen nodes new metadata at the same moment. It returns the time until
+// all nodes knew all changes, the number of deliveries that were missing at the limit, and the load
+// of at least the first ten seconds.
 func spread(c *cluster, chosen []*node, limit time.Duration) (took time.Duration, unknown int, l load) {
 	took = never
 	n := len(c.nodes)

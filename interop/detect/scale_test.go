@@ -178,7 +178,7 @@ func massStart(c *cluster, d time.Duration) (last time.Time) {
 type changes struct {
 	c    *cluster
 	of   map[*node]*change
-	took []time.Duration // of those that all members know
+	took []time.Duration // of the changes that all members know
 }
 
 type change struct {
@@ -187,7 +187,8 @@ type change struct {
 	known map[*node]bool
 }
 
-// follow begins to follow changes, and ends the last call's. members is the number of running members.
+// follow begins to follow changes, and stops following those of the previous call. members is the
+// number of running members.
 func follow(c *cluster, members int) *changes {
 	cs := &changes{c: c, of: map[*node]*change{}}
 	c.mu.Lock()
@@ -216,7 +217,7 @@ func (cs *changes) unfinished() int {
 	return len(cs.of) - len(cs.took)
 }
 
-// quantile returns in which time the share q of the changes was known to all, or never.
+// quantile returns the time within which all members knew the share q of the changes, or never.
 func (cs *changes) quantile(q float64) time.Duration {
 	cs.c.mu.Lock()
 	defer cs.c.mu.Unlock()

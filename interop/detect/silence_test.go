@@ -64,8 +64,8 @@ func lastOne(c *cluster, every time.Duration) time.Duration {
 	return c.untilAgreed(start, 10*time.Minute)
 }
 
-// blocked returns how many others a node declares dead whose packets wait for three
-// minutes, as a number of seconds.
+// blocked holds a node's packets back for three minutes. It returns how many members the node
+// declares dead, as a number of seconds.
 func blocked(c *cluster) time.Duration {
 	dead := 0
 	c.watch(func(e event) {

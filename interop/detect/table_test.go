@@ -31,7 +31,7 @@ func sized[T any](small, large T) T {
 	return small
 }
 
-// runs is sized for a number of runs, which -seeds overrides.
+// runs returns few in the ordinary run and many with -full, unless -seeds is set.
 func runs(few, many int) int {
 	if *seeds > 0 {
 		return *seeds
@@ -69,7 +69,7 @@ func row(t *testing.T, cells ...any) {
 // pair puts two figures into one cell.
 func pair(a, b any) string { return fmt.Sprint(a, " / ", b) }
 
-// never is the time of something that has not happened when the scenario ends.
+// never stands for an event that has not happened when the scenario ends.
 const never = 1000 * time.Hour
 
 // times are the results of several runs.
@@ -121,8 +121,8 @@ func (ls loads) String() string {
 }
 
 const (
-	mostPackets = 1.5 // that this library may send for each packet of v0.7.0 (X49)
-	noise       = 0.1 // is added in the ordinary run, which compares single short runs
+	mostPackets = 1.5 // the packets that this library may send for each packet of v0.7.0 (X49)
+	noise       = 0.1 // added to mostPackets in the ordinary run, which compares single short runs
 )
 
 // compareTraffic prints a row, and fails the test if this library has sent too many packets.

@@ -11,11 +11,11 @@ import (
 	"github.com/swimguard/memberlist/tlstransport"
 )
 
-// over returns this library on a transport, for one run.
+// over returns a system that runs this library on the named transport. Use it for one run only.
 func over(transport string, wires int) *system {
 	var authority *hubtest.Authority
 	return &system{transport, createOurs(func(c *ours.Config) {
-		if authority == nil { // the first member starts alone, and has the virtual clock
+		if authority == nil { // the first member starts alone, and on the virtual clock
 			authority = hubtest.NewAuthority()
 		}
 		s := hubtest.NewSocket(c.Transport.(*hookedTransport).Transport)

@@ -55,7 +55,7 @@ func (c *cluster) gone(addr string) bool {
 	return true
 }
 
-// carried is how a cluster has fared on a transport, in all runs.
+// carried is the result of all runs on one transport.
 type carried struct {
 	outcome               // its loads are those before the crash
 	lost    int           // deliveries of broadcasts that are missing
@@ -75,8 +75,9 @@ func TestTransports(t *testing.T) {
 		packets, theirs := us.loads.mean().packets, them.loads.mean().packets
 		row(t, kind.name, pair(us.deaths, them.deaths), pair(secs(us.took.median()), secs(them.took.median())), pair(us.lost, them.lost),
 			pair(secs(us.spread.median()), secs(them.spread.median())), pair(secs(us.blocked), secs(them.blocked)), fmt.Sprintf("%.1f / %.1f", packets, theirs))
-		// On a slow transport the packets of v0.7.0 vary from 7 to 13 with its false suspicions. So a single
-		// run is compared with its packets on the first transport.
+		// On a slow transport v0.7.0 sends 7 to 13 packets a second, depending on its false
+		// suspicions. So a single run is compared with the packets of v0.7.0 on the first
+		// transport.
 		if *full {
 			most = theirs
 		} else if most == 0 {

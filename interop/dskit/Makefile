@@ -1,4 +1,4 @@
-# What .ci/run does here: our tests, and dskit's own on this library (a minute).
+# .ci/run runs this: the tests of this folder, and dskit's own tests on this library (a minute).
 GO ?= go
 
 test:

@@ -1,8 +1,7 @@
 // Package dskit runs the key-value store of Grafana's dskit
-// (github.com/grafana/dskit/kv/memberlist, under Loki, Mimir and Tempo),
-// unmodified, on this library: its go.mod replaces
-// github.com/hashicorp/memberlist by the module dropin, where dskit's own names
-// Grafana's fork. It has tests only: three stores replicate a ring.
+// (github.com/grafana/dskit/kv/memberlist, used by Loki, Mimir and Tempo), unmodified, on this
+// library. Its go.mod replaces github.com/hashicorp/memberlist by the module dropin; dskit's own
+// go.mod names Grafana's fork there. The package has tests only: three stores replicate a ring.
 //
-//	make test   that, and the tests of dskit's own package on this library; a minute
+//	make test   these tests, and the tests of dskit's own package on this library; a minute
 package dskit

@@ -10,8 +10,8 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// That these compile is the proof: what dskit calls
-// github.com/hashicorp/memberlist has the types of this library.
+// These lines compile only if the package that dskit imports as github.com/hashicorp/memberlist has
+// the types of this library.
 var (
 	_ ours.Delegate                                     = (*memberlist.KV)(nil)
 	_ ours.Transport                                    = (*memberlist.TCPTransport)(nil)

@@ -28,7 +28,7 @@ func TestRingIsReplicated(t *testing.T) {
 		t.Run(mode.name, func(t *testing.T) {
 			t.Parallel()
 			a := start(t, "a", mode.change)
-			a.register() // before anybody could hear of it
+			a.register() // no other store runs yet
 			b := start(t, "b", mode.change, a)
 			b.awaitRing("a")
 			b.register()

@@ -19,8 +19,7 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// patience is how long a test waits for what must come. It only ever runs out
-// in a test that fails.
+// patience is how long a test waits for an expected result. Only a failing test waits that long.
 const patience = 60 * time.Second
 
 const (
@@ -92,7 +91,7 @@ func (s *store) register() {
 // run starts a service of dskit, and stops it when the test ends.
 func (s *store) run(service services.Service) {
 	s.t.Helper()
-	// The context of the start ends the service, so it has no timeout.
+	// The context has no timeout, because the service ends when the context does.
 	if err := service.StartAsync(context.Background()); err != nil {
 		s.t.Fatalf("%s starts %T: %v", s.name, service, err)
 	}
@@ -120,7 +119,7 @@ func (s *store) awaitRing(want ...string) *ring.Desc {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	var last *ring.Desc
-	// WatchKey tells the value at hand first, and then each change.
+	// WatchKey reports the current value first, and then each change.
 	found := false
 	s.client.WatchKey(ctx, ringKey, func(value any) bool {
 		last = ring.GetOrCreateRingDesc(value)

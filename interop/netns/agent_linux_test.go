@@ -18,7 +18,7 @@ import (
 type agent struct {
 	host  *host
 	cmd   *exec.Cmd
-	ended chan struct{} // closed when it has been waited for
+	ended chan struct{} // closed when cmd.Wait has returned
 	err   error         // of the process, once ended is closed
 
 	// Guarded by the event log.
@@ -44,8 +44,7 @@ type eventLog struct {
 	changed chan struct{} // closed and made anew with every event
 }
 
-// ask evaluates why while no event can come, and returns what to wait for if
-// the answer is not good enough.
+// ask calls why with the lock held. It returns the result, and a channel that the next event closes.
 func (l *eventLog) ask(why func() string) (missing string, changed <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,8 +58,8 @@ func (l *eventLog) mark() int {
 	return len(l.events)
 }
 
-// since is the events after mark of this kind about a member in names, or
-// about anybody without names, on agents other than those of the hosts in but.
+// since returns the events of this kind after mark that are about a member in names. nil stands for
+// all names. It leaves out the events that the hosts in but have printed.
 func (l *eventLog) since(mark int, kind string, names []string, but ...*host) (found []event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -96,7 +95,7 @@ func (h *host) start(flags ...string) *agent {
 	return a
 }
 
-// read takes in events until the agent's end.
+// read records events until the agent ends.
 func (a *agent) read(out io.Reader) {
 	log := &a.host.net.log
 	for lines := bufio.NewScanner(out); lines.Scan(); {
@@ -126,7 +125,7 @@ func (h *host) signal(s syscall.Signal) {
 	}
 }
 
-// leave has the agent say goodbye and waits for its end in good order.
+// leave makes the agent leave the cluster, and waits until it has ended without an error.
 func (h *host) leave() {
 	h.net.t.Helper()
 	h.signal(syscall.SIGTERM)
@@ -141,8 +140,8 @@ func (h *host) leave() {
 	h.agent = nil
 }
 
-// kill ends the agent without a goodbye, if there is one. When the test has
-// failed, what it complained about is of interest.
+// kill kills the host's agent, if one runs. If the test has failed, kill logs the end of the
+// agent's standard error.
 func (h *host) kill() {
 	if h.agent == nil {
 		return
@@ -180,8 +179,8 @@ func (nw *network) know(timeout time.Duration, hosts []*host, names []string) ti
 	})
 }
 
-// watch is for what must not happen: it lets the cluster live for a time and
-// returns the verdicts of failure since mark by anybody but these hosts.
+// watch lets the cluster run for a time. It returns the "failed" events since mark, except those
+// that the hosts in but have printed.
 func (nw *network) watch(mark int, lasts time.Duration, but ...*host) []event {
 	nw.t.Helper()
 	over := time.NewTimer(lasts)

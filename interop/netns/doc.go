@@ -6,15 +6,14 @@
 //	go test -v . -netns=quick    a few, in less than a minute, for CI
 //	go test -v . -netns=full -run /kill
 //
-// It needs Linux with namespaces (root, or user namespaces for everybody), ip,
-// ss and nft, and says so and skips when they are missing. Loss, delay, reordering
-// and duplication are the kernel's (tc netem) where it has that, and otherwise
-// those of a simulated link in this package, see line_linux_test.go; the output says which.
+// It needs Linux with namespaces (root, or user namespaces for everybody), ip, ss and nft. If one
+// of these is missing, the tests say so and skip. The kernel makes loss, delay, reordering and
+// duplication (tc netem). Without netem, a simulated link makes them, see line_linux_test.go. The
+// output says so.
 //
-// Nothing here touches the network of the host. The test program starts itself
-// again in new namespaces for the network and for processes, and all bridges,
-// cables, rules and agents are made inside. It is the first process of that
-// process namespace, so that the kernel ends every agent when it ends, however
-// that comes about, and with the last process the networks are gone as well.
-// Addresses are from the ranges for benchmarks and for documentation.
+// Nothing here touches the network of the host. The test program starts itself again in new
+// namespaces for the network and for processes, and makes all bridges, cables, rules and agents
+// inside. It is the first process of that process namespace. So the kernel ends every agent when
+// the test program ends, for whatever reason, and the networks end with the last process. Addresses
+// are from the ranges for benchmarks and for documentation.
 package netns

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Lines are as bad as they claim to be, and fences hold, with netem and without it.
+// impair and the nft rules must have the effects that the scenarios count on, with netem and without it.
 func TestLines(t *testing.T) {
 	if skip != "" {
 		t.Skip(skip)
@@ -38,7 +38,7 @@ func TestLines(t *testing.T) {
 			t.Parallel()
 			nw := newNetwork(t, 2, onlyIPv4)
 			from, to := nw.hosts[0], nw.hosts[1]
-			probe(t, from, to, 1) // addresses are resolved before a packet can be lost for it
+			probe(t, from, to, 1) // resolves the addresses (ARP) before the line loses packets
 			tc.make(from, to)
 			got := probe(t, from, to, 500)
 			t.Logf("%+v", got)
@@ -58,7 +58,7 @@ func TestLines(t *testing.T) {
 	}
 }
 
-// journey is what became of packets.
+// journey counts what has happened to the packets of a probe.
 type journey struct {
 	arrived, twice, late int
 	median               time.Duration
@@ -79,10 +79,10 @@ func probe(t *testing.T, from, to *host, packets int) (j journey) {
 			binary.BigEndian.PutUint32(packet, uint32(i))
 			binary.BigEndian.PutUint64(packet[4:], uint64(time.Now().UnixNano()))
 			out.WriteTo(packet, target)
-			time.Sleep(time.Millisecond) // several during a delay, and none lost to a full buffer
+			time.Sleep(time.Millisecond) // several packets fit into a delay, and no buffer overflows
 		}
 	}()
-	// All is over when nothing has come for a while after the last was sent.
+	// The probe ends when the sender is done and no packet has come for a while.
 	seen := make([]bool, packets)
 	var took []time.Duration
 	last, over := -1, false
@@ -100,7 +100,7 @@ func probe(t *testing.T, from, to *host, packets int) (j journey) {
 		default:
 			select {
 			case <-sender:
-				over = true // once more, for what came in between
+				over = true // read once more, for packets that came meanwhile
 			default:
 			}
 			continue

@@ -10,17 +10,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// netem is whether the kernel can make lines bad.
+// netem is true if the kernel has tc netem.
 var netem bool
 
 // quality is how bad a line is, the same in both directions. Each packet of a
 // conversation crosses two lines.
 type quality struct {
 	loss, reorder, duplicate int           // percent of frames
-	delay, jitter            time.Duration // delay ± up to jitter; what is reordered does not wait at all
+	delay, jitter            time.Duration // delay ± up to jitter; a reordered frame has no delay
 }
 
-// netem is the same in the words of tc.
+// netem returns q as arguments for tc.
 func (q quality) netem() string {
 	s := "netem"
 	if q.delay > 0 {
@@ -46,7 +46,7 @@ func (h *host) impair(q quality) {
 		h.net.must(h.net.hub, "tc qdisc replace dev "+h.port+" root "+q.netem())
 		return
 	}
-	// Cut the cable before the bridge and sit in between:
+	// Take the cable off the bridge, and put this process in between:
 	// eth0 - port - this process - cutN - endN - bridge.
 	cut, end := fmt.Sprint("cut", h.number), fmt.Sprint("end", h.number)
 	h.net.must(h.net.hub, "ip link set "+h.port+" nomaster")
@@ -71,15 +71,15 @@ func (nw *network) tap(name string) (f *os.File) {
 		if err != nil {
 			return os.NewSyscallError("socket", err)
 		}
-		// With frames comes what the kernel has put off doing to them,
-		// checksums and cutting into segments, and goes on with them.
+		// The kernel leaves checksums and segmentation for later. PACKET_VNET_HDR puts a header
+		// about that work before each frame, and carry passes the header on.
 		for _, option := range []int{unix.PACKET_VNET_HDR, unix.PACKET_IGNORE_OUTGOING} {
 			if err := unix.SetsockoptInt(fd, unix.SOL_PACKET, option, 1); err != nil {
 				unix.Close(fd)
 				return os.NewSyscallError("setsockopt", err)
 			}
 		}
-		unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, 4<<20) // or the default size
+		unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, 4<<20) // if this fails, the default size stays
 		all := uint16(unix.ETH_P_ALL)<<8 | uint16(unix.ETH_P_ALL)>>8        // in network order
 		if err := unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: all, Ifindex: index}); err != nil {
 			unix.Close(fd)
@@ -95,7 +95,7 @@ func (nw *network) tap(name string) (f *os.File) {
 	return f
 }
 
-// interfaceIndex is that of an interface in the namespace of this thread.
+// interfaceIndex returns the index of an interface in the namespace of this thread.
 func interfaceIndex(name string) (int, error) {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -114,7 +114,7 @@ func interfaceIndex(name string) (int, error) {
 
 // carry moves frames from one end to the other until an end is closed.
 func (q quality) carry(from, to *os.File) {
-	buf := make([]byte, 10+65536+64) // virtio_net_hdr, the longest frame that waits to be cut up, its header
+	buf := make([]byte, 10+65536+64) // virtio_net_hdr, the longest frame before segmentation, its header
 	for {
 		n, err := from.Read(buf)
 		switch {
@@ -138,7 +138,7 @@ func (q quality) carry(from, to *os.File) {
 				delay += rand.N(2*q.jitter) - q.jitter
 			}
 			if delay <= 0 || chance(q.reorder) {
-				to.Write(frame) // what cannot be sent is lost
+				to.Write(frame) // after an error the frame is lost
 				continue
 			}
 			time.AfterFunc(delay, func() { to.Write(frame) })

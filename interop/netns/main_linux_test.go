@@ -15,8 +15,8 @@ import (
 	"testing"
 )
 
-// agentVar is the environment variable that has the agent's binary. That it is
-// set says that this process is in namespaces of its own.
+// agentVar is the environment variable with the path of the agent's binary. If it is set, this
+// process is in namespaces of its own.
 const agentVar = "NETNS_AGENT" // the agent refuses an unknown MEMBERLIST_ variable
 
 // skip is why nothing can run here, or empty.
@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 	os.Exit(status)
 }
 
-// run runs the tests and says loudly when they can only be skipped.
+// run runs the tests. If they can only be skipped, it prints why.
 func run(m *testing.M) int {
 	if skip != "" && *mode != modeOff {
 		fmt.Println("netns: SKIPPED:", skip)
@@ -53,8 +53,8 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// inNamespaces builds the agent and runs this program again, in new network
-// and process namespaces. An error says that this is not permitted.
+// inNamespaces builds the agent and runs this program again, in new network and process namespaces.
+// It returns an error if namespaces are not permitted.
 func inNamespaces() (status int, err error) {
 	dir, err := os.MkdirTemp("", "netns")
 	if err != nil {
@@ -94,8 +94,8 @@ func inNamespaces() (status int, err error) {
 	return child.ProcessState.ExitCode(), nil
 }
 
-// runAgain starts this program in new namespaces. It dies with this process,
-// even when that is killed: for this the thread must last.
+// runAgain starts this program in new namespaces. The child dies with this process, even after
+// SIGKILL. The calling thread must not end earlier, because Pdeathsig follows the thread.
 func runAgain(agent string, namespaces uintptr) (*exec.Cmd, error) {
 	runtime.LockOSThread() // TestMain is on the main thread or stays on this one
 	self, err := os.Executable()
@@ -141,7 +141,7 @@ func missing() string {
 			return err.Error()
 		}
 	}
-	// IPv6 and netem are asked for where they are needed.
+	// netem is optional, and IPv6 is not checked here.
 	if _, err = ns.run("tc qdisc add dev left root netem delay 1ms"); err != nil {
 		fmt.Println("netns: loss, delay, reordering and duplication are made by the tests' own wire, as there is no netem here:", err)
 	}

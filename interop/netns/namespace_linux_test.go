@@ -15,7 +15,7 @@ type namespace struct {
 	file *os.File
 }
 
-// newNamespace makes an empty one.
+// newNamespace makes an empty namespace.
 func newNamespace() (*namespace, error) {
 	type result struct {
 		file *os.File
@@ -40,8 +40,7 @@ func newNamespace() (*namespace, error) {
 
 func (ns *namespace) close() { ns.file.Close() }
 
-// do calls f on a thread in the namespace: sockets that it opens and processes
-// that it starts are in there.
+// do calls f on a thread in the namespace. Sockets and processes that f makes belong to the namespace.
 func (ns *namespace) do(f func() error) error {
 	done := make(chan error)
 	go func() {
@@ -55,8 +54,8 @@ func (ns *namespace) do(f func() error) error {
 	return <-done
 }
 
-// run runs a command in the namespace to its end. In the command, the file
-// names in more are at /proc/self/fd/3 and onwards.
+// run runs a command in the namespace to its end. The command finds the files in more at
+// /proc/self/fd/3 and onwards.
 func (ns *namespace) run(line string, more ...*os.File) (out string, err error) {
 	cmd := command(line)
 	cmd.ExtraFiles = more

@@ -38,7 +38,7 @@ const (
 	dualStack = onlyIPv4 | onlyIPv6
 )
 
-// newNetwork makes n hosts. It all ends with the test.
+// newNetwork makes n hosts. The network ends with the test.
 func newNetwork(t *testing.T, n int, have families) *network {
 	if skip != "" {
 		t.Skip(skip)
@@ -65,7 +65,7 @@ func newNetwork(t *testing.T, n int, have families) *network {
 			nw.must(h.ns, "ip addr add "+ip6(number)+"/64 dev eth0 nodad")
 		}
 	}
-	// Agents first, then what they stand on.
+	// The agents end before their namespaces.
 	t.Cleanup(func() {
 		for _, h := range nw.hosts {
 			h.kill()
@@ -84,7 +84,7 @@ func mustNamespace(t *testing.T) *namespace {
 	return ns
 }
 
-// must runs a command that cannot fail on a network in order.
+// must runs a command, and fails the test if the command fails.
 func (nw *network) must(ns *namespace, line string) {
 	nw.t.Helper()
 	if _, err := ns.run(line); err != nil {
@@ -98,17 +98,16 @@ func (h *host) run(line string) {
 	h.net.must(h.ns, line)
 }
 
-// mtu is that of the host's cable, at both ends. The bridge drops what is too
-// long for a port without a word to the sender.
+// mtu sets the MTU at both ends of the host's cable. The bridge drops a frame that is too long for
+// a port, and does not tell the sender.
 func (h *host) mtu(bytes int) {
 	h.net.t.Helper()
 	h.run(fmt.Sprintf("ip link set eth0 mtu %d", bytes))
 	h.net.must(h.net.hub, fmt.Sprintf("ip link set %s mtu %d", h.port, bytes))
 }
 
-// dropIn throws away what matches, an expression of nft, before it gets into
-// the host, and dropOut what has left it: past the cable, so that a sender sees
-// no error, as on a network.
+// dropIn drops the incoming packets that match an expression of nft. dropOut drops outgoing packets
+// at the far end of the cable, so that the sender sees no error, as on a real network.
 func (h *host) dropIn(match string) {
 	h.net.t.Helper()
 	h.filterIn(match + " drop")
@@ -139,12 +138,11 @@ func (h *host) drop(protocol string) {
 // pass removes the rules of filterIn, dropIn and dropOut.
 func (h *host) pass() {
 	h.net.t.Helper()
-	h.ns.run("nft delete table inet fence") // an error says that there are none
+	h.ns.run("nft delete table inet fence") // fails if there are no rules
 	h.net.hub.run("nft delete table netdev " + h.port)
 }
 
-// split puts the hosts into two networks that do not hear each other, the
-// first size of them and the rest.
+// split separates the first size hosts from the rest.
 func (nw *network) split(size int) {
 	nw.t.Helper()
 	nw.must(nw.hub, "ip link add br1 type bridge stp_state 0 mcast_snooping 0")
@@ -162,8 +160,7 @@ func (nw *network) heal() {
 	}
 }
 
-// everybody is the names of all hosts' agents, and others those of all but
-// these.
+// everybody returns the names of all agents. others leaves out the hosts in but.
 func (nw *network) everybody() []string { return nw.others() }
 
 func (nw *network) others(but ...*host) (names []string) {
@@ -188,8 +185,8 @@ hosts:
 
 func (h *host) name() string { return fmt.Sprintf("n%02d", h.number) }
 
-// within waits until why returns nothing, which is asked anew after every
-// event of an agent; after timeout the test fails with what it says.
+// within waits until why returns "". It calls why after every event of an agent. After timeout the
+// test fails with the text of why.
 func (nw *network) within(timeout time.Duration, what string, why func() string) time.Duration {
 	nw.t.Helper()
 	began := time.Now()

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// scenario is something that befalls a cluster. run fails the test when it
-// does not turn out as expected, and returns what was seen.
+// scenario is a fault or a change in a cluster. run fails the test if the result is not as
+// expected, and returns what it has seen.
 type scenario struct {
 	name     string // of the subtest
 	what     string
@@ -21,18 +21,18 @@ type scenario struct {
 	run      func(t *testing.T, nw *network) (seen string)
 }
 
-// What all scenarios count on, with the agents' LAN profile.
+// The timeouts of all scenarios. The agents have the LAN profile.
 const (
-	// joinTime is for all to hear of all: joins and a few rounds of gossip.
+	// joinTime is the limit until all agents know each other: the joins and a few rounds of gossip.
 	joinTime = 20 * time.Second
 
-	// failTime is the longest for a verdict on a silent member: its turn
-	// in the rounds of twenty probers, a suspicion that nobody confirms, and
-	// dissemination on a busy machine. Mostly it is 5 to 8 s.
+	// failTime is the limit for a verdict on a silent member. It covers the wait for a probe among
+	// twenty members, a suspicion that nobody confirms, and gossip on a busy machine. A verdict
+	// usually takes 5 to 8 s.
 	failTime = 60 * time.Second
 
-	// backTime is for members that lost each other to be together again:
-	// they look for the lost every 30 s.
+	// backTime is the limit until members that have lost each other meet again. They look for lost
+	// members every 30 s.
 	backTime = 90 * time.Second
 )
 
@@ -328,7 +328,7 @@ var scenarios = []scenario{
 	},
 }
 
-// addresses are the flags of an agent on the host's address that joins another.
+// addresses returns the flags that bind an agent to the host's address and let it join the agent on join.
 func (h *host) addresses(join *host) []string {
 	flags := []string{"-bind", ip4(h.number) + ":7946"}
 	if join != h {
@@ -345,8 +345,8 @@ func (h *host) addresses6(join *host) []string {
 	return flags
 }
 
-// gather starts an agent on every host but those in but, and waits until all
-// know each other and have their wires. It returns the time without the wires.
+// gather starts an agent on every host except those in but. It waits until all agents know each
+// other and have their wires. It returns the time until they knew each other.
 func (nw *network) gather(but ...*host) time.Duration {
 	nw.t.Helper()
 	return nw.gatherWith(func(h *host) []string { return h.addresses(nw.hosts[0]) }, but...)
@@ -357,7 +357,7 @@ func (nw *network) gatherWith(flags func(*host) []string, but ...*host) time.Dur
 	began := time.Now()
 	for _, h := range nw.except(but...) {
 		h.start(flags(h)...)
-		if h.number == 1 { // somebody to join
+		if h.number == 1 { // the seed must run before the others join
 			nw.know(joinTime, nw.hosts[:1], nw.others(nw.hosts[1:]...))
 		}
 	}
@@ -375,8 +375,8 @@ func (nw *network) impair(q quality) {
 	}
 }
 
-// renumber gives the host another address and starts its agent there, until
-// all know it.
+// renumber gives the host another address and starts its agent there. It returns the time until all
+// agents know the new address.
 func (h *host) renumber(timeout time.Duration, flags ...string) string {
 	h.net.t.Helper()
 	const number = 100
@@ -390,9 +390,9 @@ func (h *host) renumber(timeout time.Duration, flags ...string) string {
 	return round(time.Since(began)).String()
 }
 
-// oneWay cuts one host off in one direction until all others have given it up
-// and for 20 s more, in which nobody else may be, and opens the way again. It
-// returns how long the others took, and how long all took to agree afterwards.
+// oneWay cuts one host off in one direction. The cut ends 20 s after all others have declared the
+// host dead. The others must declare no further member dead. oneWay returns how long the verdict
+// took, and how long all agents took to agree after the cut.
 func (nw *network) oneWay(cut func(*host)) (took, back time.Duration) {
 	nw.t.Helper()
 	nw.gather()
@@ -406,7 +406,7 @@ func (nw *network) oneWay(cut func(*host)) (took, back time.Duration) {
 	return took, nw.know(backTime, nw.hosts, nw.everybody())
 }
 
-// lose waits until all other hosts' agents have given these up.
+// lose waits until no other agent lists the hosts in gone.
 func (nw *network) lose(gone ...*host) time.Duration {
 	nw.t.Helper()
 	return nw.within(failTime, "all find that it failed", func() string {
@@ -421,7 +421,7 @@ func (nw *network) lose(gone ...*host) time.Duration {
 	})
 }
 
-// goodbye has an agent leave until all others' agents have noticed.
+// goodbye makes an agent leave, and waits until all others have noticed.
 func (nw *network) goodbye(gone *host) time.Duration {
 	nw.t.Helper()
 	began := time.Now()
@@ -432,7 +432,7 @@ func (nw *network) goodbye(gone *host) time.Duration {
 	return time.Since(began)
 }
 
-// none fails the test unless there are no such events.
+// none fails the test for each event in failed. It returns a text for the table.
 func (nw *network) none(failed []event) string {
 	nw.t.Helper()
 	if len(failed) == 0 {
@@ -444,7 +444,7 @@ func (nw *network) none(failed []event) string {
 	return fmt.Sprintf("%d verdicts", len(failed))
 }
 
-// full is how long to watch in the mode full, and otherwise the shorter time.
+// full returns long with -netns=full, and short otherwise.
 func (nw *network) full(long, short time.Duration) time.Duration {
 	if *mode == modeFull {
 		return long

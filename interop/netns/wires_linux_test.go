@@ -16,7 +16,8 @@ const (
 	// wireTime lets an agent open its two wires, one in each second.
 	wireTime = 2500 * time.Millisecond
 
-	// shortestSuspicion is that of up to ten members. Only wires give a verdict sooner.
+	// shortestSuspicion is the length of a suspicion among up to ten members. Only wires give a
+	// verdict sooner.
 	shortestSuspicion = 4 * time.Second
 
 	// newStreams matches the first packet of a stream, for nft.
@@ -27,7 +28,7 @@ const (
 	vanished = "silent since its connections ended"
 )
 
-// wireScenarios are crashes that hide from wires, and faults that look like crashes.
+// wireScenarios are crashes that wires cannot easily see, and faults that look like crashes.
 var wireScenarios = []scenario{
 	{
 		name: "idle", what: "no fault for 70 s", expected: "each of the four wires of an agent carries one keepalive and its answer",
@@ -110,7 +111,8 @@ var wireScenarios = []scenario{
 	rolling("tolerant", "3s", 0, "nobody fails"),
 }
 
-// rejecting is a firewall that refuses everything new to a living agent, which can still send.
+// rejecting is a scenario in which a firewall rejects all packets and new streams to a running
+// agent. The agent can still send.
 func rejecting(name, what string, reset func(*host)) scenario {
 	return scenario{
 		name: name, what: "a host rejects packets and new streams for 3 s; " + what, expected: "nobody fails",
@@ -158,7 +160,7 @@ func rolling(name, tolerance string, reports int, expected string) scenario {
 	}
 }
 
-// crash kills agents. Wires must find them, for this cause, and nobody else may fail.
+// crash kills agents. Wires must find them and report this cause. No other member may fail.
 func (nw *network) crash(cause string, gone ...*host) string {
 	nw.t.Helper()
 	mark, began := nw.log.mark(), time.Now()

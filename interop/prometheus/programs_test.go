@@ -101,7 +101,7 @@ func dashboardQueries(t *testing.T) (queries []string) {
 	return queries
 }
 
-// awaitData does not take NaN for data.
+// awaitData waits until the query returns a value of 0 or more. NaN does not count.
 func awaitData(t *testing.T, web, query string) {
 	var answer struct {
 		Error string

@@ -1,4 +1,4 @@
-# What .ci/run does here. Everything is vetted with both libraries.
+# .ci/run runs this. It vets the code with both libraries.
 GO ?= go
 
 test:

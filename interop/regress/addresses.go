@@ -30,7 +30,7 @@ func zeroMultiplier() string {
 	m := create(c)
 	p.introduce(alive("x", 1, "").Append(nil))
 	if !soon(func() bool { return has(m, "x") }) {
-		fail("x is not believed in")
+		fail("x is not listed as a member")
 	}
 	p.inject(stranger, suspect("x", 1))
 	if within(500*time.Millisecond, func() bool { return !has(m, "x") }) {

@@ -19,9 +19,9 @@ import (
 type ether struct {
 	mu    sync.Mutex
 	ports map[string]*port                     // by address
-	cut   func(from, to string) bool           // by address; nil: nothing is
+	cut   func(from, to string) bool           // by address; nil: no link is cut
 	wrote func(from, to string, packet []byte) // is told of every packet that is sent; may be nil
-	dial  func(to string) (net.Conn, error)    // answers dials to addresses that are nobody's; nil: refuse
+	dial  func(to string) (net.Conn, error)    // answers dials to addresses without a port; nil: refuse
 }
 
 // port is a transport on the ether.
@@ -54,7 +54,7 @@ func (e *ether) set(change func()) {
 	change()
 }
 
-// reach returns the port at an address, or nil if nobody can be heard there.
+// reach returns the port at the address to. It returns nil if there is no such port, or if the link is cut.
 func (e *ether) reach(from, to string) *port {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -73,14 +73,15 @@ func (p *port) inject(from string, packet []byte) {
 	p.packets <- &memberlist.Packet{Buf: packet, From: addr, Timestamp: time.Now()}
 }
 
-// introduce delivers news of an unknown member. It must come from the host of a member, for
-// which the port's own will do, and then from the new member itself, which is at stranger.
+// introduce delivers news of an unknown member twice. The news must come first from the host of a
+// member, here the port's own host. Then it must come from the new member, whose address is
+// stranger.
 func (p *port) introduce(news []byte) {
 	p.inject(p.addr, news)
 	p.inject(stranger, news)
 }
 
-// stranger is an address that is nobody's.
+// stranger is an address that no port has.
 const stranger = "198.18.9.9:7946"
 
 func (p *port) FinalAdvertiseAddr(string, int) (net.IP, int, error) { return p.ip, portNumber, nil }
@@ -170,7 +171,7 @@ func (p *port) answer() {
 	}
 }
 
-// pushPull gives the states to the node at the port, and takes its own.
+// pushPull sends the states to the node at the port, and discards the node's answer.
 func pushPull(to *port, states []wire.NodeState) {
 	conn, err := to.DialTimeout(to.addr, time.Second)
 	if err != nil {
@@ -183,7 +184,7 @@ func pushPull(to *port, states []wire.NodeState) {
 		msg = s.Append(msg)
 	}
 	go conn.Write(msg)
-	io.Copy(io.Discard, conn) // to its end, or until it has said all
+	io.Copy(io.Discard, conn) // until the node closes the stream, or until the deadline
 }
 
 // user is a Delegate and an EventDelegate made of functions, any of which may
@@ -301,8 +302,7 @@ func join(m *memberlist.Memberlist, to *port) {
 	}
 }
 
-// fail ends the scenario: it could not be set up, which says nothing about
-// the defect.
+// fail ends a scenario that could not be set up. Such a failure says nothing about the defect.
 func fail(format string, args ...any) {
 	panic("scenario: " + fmt.Sprintf(format, args...))
 }

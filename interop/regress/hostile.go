@@ -50,7 +50,7 @@ func bomb() string {
 		p.inject(stranger, packet)
 		p.introduce(alive("marker", 1, "").Append(nil))
 		if !soon(func() bool { return has(m, "marker") }) {
-			fail("the marker is not believed in")
+			fail("the marker is not listed as a member")
 		}
 	})
 	if took > 20<<20 {
@@ -61,7 +61,7 @@ func bomb() string {
 
 var key = make([]byte, 16)
 
-// sealed is plain as an encrypted message of a version that says it is another.
+// sealed encrypts plain without padding, and puts the given version byte in front.
 func sealed(version byte, plain, authenticated []byte) []byte {
 	block, err := aes.NewCipher(key)
 	if err != nil {
@@ -105,7 +105,7 @@ func longPadding() string {
 	p.inject(stranger, sealed(0, plain, nil))
 	p.introduce(sealed(1, alive("marker", 1, "").Append(nil), nil))
 	if !soon(func() bool { return has(m, "marker") }) {
-		fail("the marker is not believed in")
+		fail("the marker is not listed as a member")
 	}
 	return ""
 }
@@ -130,7 +130,7 @@ func reflection() string {
 	p.inject(stranger, wire.AppendCompound(nil, pings))
 	p.introduce(alive("marker", 1, "").Append(nil))
 	if !soon(func() bool { return has(m, "marker") }) {
-		fail("the marker is not believed in")
+		fail("the marker is not listed as a member")
 	}
 	if n := reflected.Load(); n > 4 {
 		return fmt.Sprintf("%d packets to a third party for one", n)
@@ -155,7 +155,7 @@ func forgedNames() string {
 	return ""
 }
 
-// junk is compressed nothing, ten packets of 31 KB a second.
+// junk sends compressed zeros, ten packets of 31 KB a second.
 func junk() string {
 	e := new(ether)
 	asks := func(c *memberlist.Config) { c.ProbeInterval, c.ProbeTimeout = time.Hour, 500*time.Millisecond }
@@ -196,7 +196,7 @@ func packetFromNobody() string {
 	p.packets <- &memberlist.Packet{Buf: wire.Ping{SeqNo: 1, Node: []byte("a")}.Append(nil), Timestamp: time.Now()}
 	p.introduce(alive("marker", 1, "").Append(nil))
 	if !soon(func() bool { return has(m, "marker") }) {
-		fail("the marker is not believed in")
+		fail("the marker is not listed as a member")
 	}
 	return ""
 }

@@ -67,8 +67,7 @@ func refusedMerge() string {
 	return ""
 }
 
-// poisoned is whether a newcomer can join a node that has heard of a member
-// with these versions.
+// poisoned checks that a newcomer can join a node that has heard of a member with these versions.
 func poisoned(vsn []byte) string {
 	e := new(ether)
 	portA, portB := e.newPort(), e.newPort()
@@ -78,7 +77,7 @@ func poisoned(vsn []byte) string {
 	portA.inject(stranger, x.Append(nil))
 	portA.introduce(alive("marker", 1, "").Append(nil))
 	if !soon(func() bool { return has(a, "marker") }) {
-		fail("the marker is not believed in")
+		fail("the marker is not listed as a member")
 	}
 	if _, err := b.Join([]string{portA.addr}); err != nil {
 		return fmt.Sprintf("b cannot join: %v", err)

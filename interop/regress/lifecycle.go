@@ -59,7 +59,7 @@ func publishedNode() string {
 	m := create(config("a", p, nil))
 	p.introduce(alive("x", 1, "old").Append(nil))
 	if !soon(func() bool { return has(m, "x") }) {
-		fail("x is not believed in")
+		fail("x is not listed as a member")
 	}
 	published := find(m, "x")
 	p.introduce(alive("x", 2, "new").Append(nil))
@@ -86,12 +86,12 @@ func lateCallback() string {
 	m := create(c)
 	p.introduce(alive("x", 1, "").Append(nil))
 	if !soon(func() bool { return has(m, "x") }) {
-		fail("x is not believed in")
+		fail("x is not listed as a member")
 	}
 	p.inject(stranger, suspect("x", 1))
 	p.introduce(alive("marker", 1, "").Append(nil))
 	if !soon(func() bool { return has(m, "marker") }) {
-		fail("the marker is not believed in")
+		fail("the marker is not listed as a member")
 	}
 	if !has(m, "x") {
 		fail("x was given up at once")
@@ -108,7 +108,7 @@ func lateCallback() string {
 	}
 }
 
-// settled is the number of goroutines once those that are ending have ended.
+// settled returns the number of goroutines, after a pause in which goroutines can end.
 func settled() int {
 	time.Sleep(50 * time.Millisecond)
 	return runtime.NumGoroutine()
@@ -120,7 +120,7 @@ func goroutinesLeft() string {
 	asked := make(chan struct{}, 100)
 	p := e.newPort()
 	c := config("a", p, nil)
-	c.GossipInterval = 0 // so that what is sent is a probe
+	c.GossipInterval = 0 // so that every packet is a probe
 	c.ProbeInterval, c.ProbeTimeout = time.Second, time.Second
 	m := create(c)
 	p.introduce(alive("x", 1, "").Append(nil))
@@ -240,7 +240,7 @@ func earlyCallback() string {
 	e := new(ether)
 	p := e.newPort()
 	p.inject(stranger, []byte{byte(wire.TypeUser), '.'})
-	creating := new(atomic.Bool) // it has not had the answer of NodeMeta yet
+	creating := new(atomic.Bool) // true until NodeMeta returns
 	creating.Store(true)
 	early := make(chan struct{}, 1)
 	create(config("a", p, &user{

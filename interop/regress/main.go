@@ -1,13 +1,12 @@
-// Command regress runs one scenario of a bug that github.com/hashicorp/memberlist
-// v0.7.0 has, and says whether the library that it is linked with has it. The
-// scenarios use the exported API and a network in memory only.
+// Command regress runs one scenario for a bug of github.com/hashicorp/memberlist v0.7.0. It says
+// whether the library that it is linked with has the bug. The scenarios use only the exported API,
+// and most use a network in memory.
 //
-// The test of this package builds the command twice from the same source: with
-// go.mod, which has v0.7.0, and with ours.mod, which puts this library in its
-// place by way of dropin. Every scenario must show its defect there and not
-// here: so the tests of the root module for the same lines of
-// docs/regressions.md are known to be about something. Each scenario is a
-// process of its own, because some of the defects are panics and deadlocks.
+// The test of this package builds the command twice from the same source: with go.mod, which has
+// v0.7.0, and with ours.mod, which puts this library in its place by way of dropin. Every scenario
+// must show its defect with v0.7.0, and not with this library. That proves that the lines of
+// docs/regressions.md, which the root module tests, describe real bugs. Each scenario is a process
+// of its own, because some of the defects are panics and deadlocks.
 //
 //	go run . NAME                    on v0.7.0
 //	go run -modfile=ours.mod . NAME  on this library

@@ -11,7 +11,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// ping asks b through a's Ping.
+// ping lets a ping the node at the port b.
 func ping(a *memberlist.Memberlist, b *port, name string) error {
 	_, err := a.Ping(name, &net.UDPAddr{IP: b.ip, Port: portNumber})
 	return err
@@ -119,8 +119,7 @@ func starvedUsers() string {
 	}, func(c *memberlist.Config) {
 		c.Delegate = &user{heard: func([]byte) { heard.Add(1) }}
 	})
-	// So much news that every packet could be filled with it; wherever it
-	// sends them, they come to b.
+	// The news could fill every packet. All these members have the address of b, so all gossip goes to b.
 	flood := func(round uint32) {
 		for i := range 40 {
 			m := alive(fmt.Sprint("x", i), round, string(make([]byte, 400)))
@@ -184,7 +183,7 @@ func newsSpentOnStrangers() string {
 	a, b, portA, _ := pair(e, func(c *memberlist.Config) { c.GossipInterval = time.Second }, nil)
 	portA.introduce(alive("x", 1, "").Append(nil))
 	if !soon(func() bool { return has(a, "x") }) {
-		fail("x is not believed in")
+		fail("x is not listed as a member")
 	}
 	for i := range uint32(200) {
 		portA.inject(stranger, wire.Ping{SeqNo: i, Node: []byte("a")}.Append(nil))
@@ -211,14 +210,14 @@ func pinnedBuffers() string {
 	inUse := func() int {
 		var s runtime.MemStats
 		runtime.GC()
-		runtime.GC() // what pools hold goes with the second
+		runtime.GC() // the second collection empties the pools
 		runtime.ReadMemStats(&s)
 		return int(s.HeapAlloc)
 	}
 	before := inUse()
 	for range messages {
 		conn.Write([]byte{byte(wire.TypeUser), '.'})
-		time.Sleep(100 * time.Microsecond) // the socket holds some hundred
+		time.Sleep(100 * time.Microsecond) // the socket holds only a few hundred packets
 	}
 	time.Sleep(200 * time.Millisecond)
 	if grown := inUse() - before; grown > 16<<20 {

@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// patience is how long a scenario may take; what still runs then hangs.
+// patience is how long a scenario may take. After that time it counts as hanging.
 const patience = 30 * time.Second
 
-// TestRegressions runs every scenario on both libraries: v0.7.0 must show the
-// defect, and ours must not.
+// TestRegressions runs every scenario on both libraries: v0.7.0 must show the defect, and this
+// library must not.
 func TestRegressions(t *testing.T) {
 	dir := t.TempDir()
 	incumbent, ours := filepath.Join(dir, "incumbent"), filepath.Join(dir, "ours")

@@ -6,8 +6,7 @@ type scenario struct {
 	refs string // lines of docs/regressions.md, with commas between them
 	what string
 
-	// shows is part of what v0.7.0 prints, so that it does not count when it
-	// fails for another reason.
+	// shows is a part of the output with v0.7.0. A failure with another output does not count.
 	shows string
 
 	// run returns what is wrong, or nothing.

@@ -9,10 +9,10 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// versions are those of a node of today.
+// versions are the protocol versions that a node announces by default.
 var versions = []byte{1, 5, 2, 0, 0, 0}
 
-// alive, suspect and dead are messages about x, or about the named member.
+// alive, suspect and dead make messages about the named member.
 func alive(name string, incarnation uint32, meta string) wire.Alive {
 	return wire.Alive{Incarnation: incarnation, Node: []byte(name), Addr: []byte{198, 18, 9, 9}, Port: portNumber, Meta: []byte(meta), Vsn: versions}
 }
@@ -73,7 +73,7 @@ func staleAlive() string {
 	}
 	in(alive("x", 1, "").Append(nil), func() bool { return has(m, "x") })
 	in(dead("x", 1, "y"), func() bool { return !has(m, "x") })
-	// What is queued behind the others comes after them.
+	// Wait until the node has handled this message, so that the alive comes after it.
 	p.inject(stranger, dead("x", 10, "y"))
 	in(suspect("marker", 1), func() bool { time.Sleep(200 * time.Millisecond); return true })
 	p.introduce(alive("x", 2, "").Append(nil))
@@ -90,7 +90,7 @@ func twoFormsOfAnAddress() string {
 	m := create(config("a", p, nil))
 	p.introduce(alive("x", 1, "old").Append(nil))
 	if !soon(func() bool { return has(m, "x") }) {
-		fail("x is not believed in")
+		fail("x is not listed as a member")
 	}
 	long := alive("x", 2, "new")
 	long.Addr = []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 198, 18, 9, 9}
@@ -116,7 +116,7 @@ func takeover() string {
 	}
 	portA.inject(stranger, dead("b", 5, "b"))
 	if !soon(func() bool { return !has(a, "b") }) {
-		return "" // the goodbye was not believed
+		return "" // a has ignored the forged leave
 	}
 	portA.introduce(alive("b", 0, "").Append(nil))
 	if !within(8*time.Second, all) {

@@ -52,7 +52,7 @@ func TestCluster(t *testing.T) {
 
 			d := start(t, "d", nil, mode.change)
 			d.meet(a, a, b, d)
-			d.Shutdown() // without a word
+			d.Shutdown() // without Leave
 			for _, n := range []*node{a, b} {
 				n.await("d fail", 1, members(serf.EventMemberFailed, "d"))
 				if got := n.member("d").Status; got != serf.StatusFailed {
@@ -100,7 +100,7 @@ func TestFailedMemberReturns(t *testing.T) {
 	b.Shutdown()
 	a.await("b fail", 1, members(serf.EventMemberFailed, "b"))
 
-	// Nobody joins anybody: Serf itself looks for failed members.
+	// The test does not call Join, because Serf itself looks for failed members.
 	again := start(t, "b", map[string]string{"life": "second"}, func(c *serf.Config) { c.MemberlistConfig.BindPort = port })
 	a.await("b come back", 2, members(serf.EventMemberJoin, "b"))
 	again.await("a", 1, members(serf.EventMemberJoin, "a"))

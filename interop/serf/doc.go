@@ -1,8 +1,7 @@
-// Package serf runs github.com/hashicorp/serf, unmodified, on this library: its
-// go.mod replaces github.com/hashicorp/memberlist by the module dropin, which is
-// all that a program which uses Serf has to do. It has tests only. A nested
-// module with that directive is a copy of nothing: Serf comes from the module
-// cache as it was published.
+// Package serf runs github.com/hashicorp/serf, unmodified, on this library. Its go.mod replaces
+// github.com/hashicorp/memberlist by the module dropin. A program that uses Serf needs no other
+// change. The package has tests only. It holds no copy of Serf: Serf comes from the module cache as
+// it was published.
 //
 //	go test .                                the life of a cluster of three
 //	go test github.com/hashicorp/serf/serf   Serf's own tests, on this library

@@ -10,8 +10,8 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// That these compile is the proof: what Serf calls
-// github.com/hashicorp/memberlist has the types of this library.
+// These lines compile only if the package that Serf imports as github.com/hashicorp/memberlist has
+// the types of this library.
 var (
 	_ func(*serf.Serf) *memberlist.Memberlist                      = (*serf.Serf).Memberlist
 	_ func(*incumbent.Config) (*memberlist.Memberlist, error)      = incumbent.Create

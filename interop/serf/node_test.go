@@ -11,8 +11,7 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// patience is how long a test waits for an event that must come. It only ever
-// runs out in a test that fails.
+// patience is how long a test waits for an expected event. Only a failing test waits that long.
 const patience = 60 * time.Second
 
 // node is one Serf instance and every event it has delivered.
@@ -48,9 +47,9 @@ func start(t *testing.T, name string, tags map[string]string, change func(*serf.
 	conf.MemberlistConfig.GossipInterval = 20 * time.Millisecond
 	conf.MemberlistConfig.ProbeInterval = 200 * time.Millisecond
 	conf.MemberlistConfig.ProbeTimeout = 150 * time.Millisecond
-	// Serf says goodbye in memberlist as soon as its own intent to leave has been sent often
-	// enough, and a member that gets the goodbye first reports a failure. The local profile
-	// sends twice, possibly to the same member. Six times take two rounds of gossip to all.
+	// Serf calls memberlist's Leave as soon as its own intent to leave has been sent often enough.
+	// A member that gets memberlist's message first reports a failure. The local profile sends the
+	// intent twice, possibly to the same member. Six times make two rounds of gossip to all.
 	conf.MemberlistConfig.RetransmitMult = 6
 	conf.MemberlistConfig.Logger = conf.Logger
 	if change != nil {
@@ -82,8 +81,7 @@ func start(t *testing.T, name string, tags map[string]string, change func(*serf.
 	return n
 }
 
-// record keeps an event, and answers a query as every node here does: with its
-// own name and what it was asked.
+// record keeps an event. It answers a query with the node's name and the query's payload.
 func (n *node) record(e serf.Event) {
 	if q, ok := e.(*serf.Query); ok {
 		if err := q.Respond([]byte(n.name + " heard " + string(q.Payload))); err != nil {
@@ -146,8 +144,7 @@ func (n *node) events() []string {
 
 func (n *node) address() string { return n.Memberlist().LocalNode().Address() }
 
-// meet makes n know to, and waits until each of everybody, n and to included,
-// knows n and is known to it.
+// meet lets n join the node to. It waits until n and each node in everybody know each other.
 func (n *node) meet(to *node, everybody ...*node) {
 	n.t.Helper()
 	if got, err := n.Join([]string{to.address()}, false); err != nil || got != 1 {

@@ -21,11 +21,10 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// patience is how long a test waits for what must come. It only ever runs out
-// in a test that fails.
+// patience is how long a test waits for an expected result. Only a failing test waits that long.
 const patience = 90 * time.Second
 
-// serfCommand builds Serf's command and ourCommand ours, once for all tests.
+// serfCommand builds Serf's command, and ourCommand builds cmd/memberlist, once for all tests.
 var (
 	serfCommand = sync.OnceValues(func() (string, error) { return build("github.com/hashicorp/serf/cmd/serf") })
 	ourCommand  = sync.OnceValues(func() (string, error) { return build("github.com/swimguard/memberlist/cmd/memberlist") })
@@ -43,7 +42,7 @@ func build(pkg string) (string, error) {
 	return path, nil
 }
 
-// binaries is a folder for what is built.
+// binaries is the folder for the two commands.
 var binaries string
 
 func TestMain(m *testing.M) {
@@ -57,7 +56,7 @@ func TestMain(m *testing.M) {
 	}())
 }
 
-// agent is Serf's agent or ours, a process of its own.
+// agent is a process: Serf's agent, or the agent of cmd/memberlist.
 type agent struct {
 	*client.RPCClient
 	t       *testing.T
@@ -66,7 +65,7 @@ type agent struct {
 	rpc     string
 	command string
 	process *exec.Cmd
-	ended   chan struct{} // closed when the process has
+	ended   chan struct{} // closed when the process has ended
 }
 
 // rpcKey is the key for the RPC port of each agent.
@@ -121,19 +120,19 @@ func startEither(t *testing.T, ours bool, name string, settings map[string]any) 
 	return a
 }
 
-// wait ends with the process; kill waits for it.
+// wait runs until the process ends. kill waits for this goroutine.
 func (a *agent) wait() {
 	a.process.Wait()
 	close(a.ended)
 }
 
-// kill ends the process without giving it a chance to say anything.
+// kill ends the process at once, so that it cannot leave.
 func (a *agent) kill() {
 	a.process.Process.Kill()
 	<-a.ended
 }
 
-// serf runs a command of Serf's against the agent.
+// serf runs a subcommand of serf against the agent.
 func (a *agent) serf(verb string, args ...string) []byte {
 	a.t.Helper()
 	out, err := a.serfProcess(verb, args...).CombinedOutput()
@@ -173,7 +172,7 @@ func (a *agent) awaitShown(want ...shown) {
 	})
 }
 
-// await asks again and again until the answer is yes.
+// await calls ask until it returns true.
 func (a *agent) await(what string, ask func() (got any, ok bool)) {
 	a.t.Helper()
 	testkit.Await(a.t, a.name+": "+what, 100*time.Millisecond, patience, ask)

@@ -8,8 +8,8 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// TestPlainNodeAmongAgents: everybody sees everybody with tags, also when they
-// change; the plain node hears events, and sees one agent crash and one leave.
+// TestPlainNodeAmongAgents: all members see each other's tags, also after a change. The plain node
+// hears events, and sees one agent crash and another leave.
 func TestPlainNodeAmongAgents(t *testing.T) {
 	t.Parallel()
 	a := startAgent(t, "a", map[string]string{"role": "web"})
@@ -48,8 +48,8 @@ func TestPlainNodeAmongAgents(t *testing.T) {
 	<-a.ended
 }
 
-// TestAgentsSeePlainNodesGo: one leaves with the word that Serf needs for it,
-// one without, and one crashes.
+// TestAgentsSeePlainNodesGo: one node leaves with Serf's leave intent, one leaves without it, and
+// one crashes.
 func TestAgentsSeePlainNodesGo(t *testing.T) {
 	t.Parallel()
 	a := startAgent(t, "a", nil)

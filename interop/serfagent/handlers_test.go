@@ -53,7 +53,8 @@ func TestScriptSeesTheSameUnderOurAgent(t *testing.T) {
 	})
 }
 
-// The script ignores TERM, so it lives for 1 s and 5 s. The log of the test has the round trips of that time.
+// The script ignores TERM, so it lives for the timeout of 1 s and 5 s more. The test logs the round
+// trips of that time.
 func TestPingsAreAnsweredUntilAHangingScriptIsKilled(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "pid")
 	a := startEither(t, true, "a", map[string]any{"on": "user=sh:trap '' TERM; echo $$ >" + file + "; sleep 600", "on-timeout": "1s"})

@@ -13,8 +13,7 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// plain is a node of this library with nothing of Serf but what doc.go says a
-// plain node needs.
+// plain is a node of this library. Of Serf's protocol it has only the parts that doc.go lists.
 type plain struct {
 	*memberlist.Memberlist
 	t *testing.T
@@ -58,7 +57,7 @@ func (p *plain) setTags(tags map[string]string) {
 	}
 }
 
-// shown is how Serf is to show p.
+// shown returns what Serf should show of p.
 func (p *plain) shown(status string) shown {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -66,7 +65,7 @@ func (p *plain) shown(status string) shown {
 	return shown{Name: n.Name, Addr: n.Address(), Status: status, Tags: p.tags}
 }
 
-// await waits for an event about a member, and returns the member as it was then.
+// await waits for an event of this kind about a member, for which ok is true.
 func (p *plain) await(kind memberlist.NodeEventType, name string, ok func(*memberlist.Node) bool) {
 	p.t.Helper()
 	deadline := time.After(patience)
@@ -121,7 +120,7 @@ func (p *plain) event(kind memberlist.NodeEventType, n *memberlist.Node) {
 	p.news()
 }
 
-// news wakes the goroutines that wait for more. It expects the lock.
+// news wakes the goroutines that wait on p.more. It expects the lock.
 func (p *plain) news() {
 	close(p.more)
 	p.more = make(chan struct{})

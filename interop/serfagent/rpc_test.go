@@ -13,7 +13,8 @@ import (
 	"github.com/hashicorp/serf/client"
 )
 
-// compare runs a session with Serf's agent and with ours, and wants the same notes of both.
+// compare runs a session with Serf's agent and with the agent of cmd/memberlist. Both must return
+// the same notes.
 func compare(t *testing.T, session func(t *testing.T, ours bool) []string) {
 	t.Parallel()
 	var got, want []string

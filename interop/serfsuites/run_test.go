@@ -25,7 +25,7 @@ type suite struct {
 	module   string            // path@version
 	sum      string            // as in go.sum
 	folder   string            // if set, only this folder is the program, and the rest of the module is replaced
-	packages []string          // patterns; one is tested after the other, because they may use the same ports
+	packages []string          // patterns; tested one after the other, because they may use the same ports
 	excluded map[string]string // test → reason
 
 	isSerf  bool     // the program is Serf's own library, so only memberlist is replaced
@@ -137,8 +137,8 @@ func (s suite) checkBuiltOn(t *testing.T, dir, root string) {
 	}
 }
 
-// report reads the output of go test -json. It logs the counts, and the output of all that has
-// not passed.
+// report reads the output of go test -json. It logs the counts, and the output of each test that
+// has not passed.
 func report(t *testing.T, events []byte) (passed int, failed []string) {
 	output := map[string]string{}
 	tests, subtests := map[string]int{}, map[string]int{} // by action

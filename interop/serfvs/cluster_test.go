@@ -97,7 +97,8 @@ func (c *cluster) join(m, seed *member, ignoreOld bool) {
 	c.must(err)
 }
 
-// form starts n members, whose kinds take turns. It returns when all know each other and gossip rests.
+// form starts n members, whose kinds take turns. It returns when all know each other and the gossip
+// has ended.
 func (c *cluster) form(n int, s settings, kinds ...*kind) []*member {
 	c.t.Helper()
 	for i := range n {
@@ -160,7 +161,7 @@ func (c *cluster) expect(what string, want int, members ...*member) {
 	}
 }
 
-// expectReplies sends a query, which exactly the members in want must get, ack and answer once.
+// expectReplies sends a query. Exactly the members in want must get it, ack it and answer it, each once.
 func (c *cluster) expectReplies(asker *member, name string, p params, want ...*member) {
 	c.t.Helper()
 	p.RequestAck = true

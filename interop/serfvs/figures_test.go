@@ -31,7 +31,8 @@ type load struct {
 // figures are the cells of one library in the table.
 type figures struct{ took, missed, bytes, cpu string }
 
-// compare prints a row for each share of lost packets. The ordinary run has the load small, and -full has large.
+// compare prints a row for each share of lost packets. The ordinary run uses the load small, and
+// -full uses the load large.
 func compare(t *testing.T, what string, small, large load, losses []float64, measure func(*cluster, *kind, load) figures) {
 	// Serf allocates much more. With the small heap of a test, the collector would double its processor time.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
@@ -62,8 +63,8 @@ func compare(t *testing.T, what string, small, large load, losses []float64, mea
 	}
 }
 
-// apply forms the cluster and calls send for each event or query. It returns
-// what one of them has cost each member, until tail after the last one.
+// apply forms the cluster and calls send for each event or query. It returns the mean cost of one
+// event or query for one member. The measurement ends when tail has passed after the last send.
 func (c *cluster) apply(k *kind, l load, tail time.Duration, send func(i int, from *member)) figures {
 	all := c.form(l.members, settings{noPushPull: true, fastGossip: c.fastGossip}, k)
 	c.network.SetFaults(lan(l.loss))
@@ -85,7 +86,7 @@ func (c *cluster) cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// outcome says how many members an event has reached or a query has heard, and when the last one.
+// outcome says how many members have got an event or answered a query, and how long the last member took.
 type outcome struct {
 	members int
 	took    time.Duration

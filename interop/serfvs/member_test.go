@@ -84,7 +84,7 @@ type member struct {
 	c         *cluster
 	name      string
 	transport *memberlisttest.Transport
-	closing   atomic.Bool // the incumbent logs an error if a probe meets its own Shutdown
+	closing   atomic.Bool // the incumbent logs an error if it shuts down during a probe
 
 	mu    sync.Mutex
 	notes map[string]int

@@ -34,7 +34,8 @@ func TestLeaveIsNoFailure(t *testing.T) {
 	for _, n := range []int{2, few, 30} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			bothWays(t, func(c *cluster, actor, other *kind) {
-				// The seed stays, because a node of ours that is alone warns that its seed does not answer.
+				// The seed stays, because a node of this library that is alone warns that its seed
+				// does not answer.
 				m := c.form(n, settings{}, other, actor)[1]
 				c.leave(m)
 				time.Sleep(time.Minute)
@@ -127,7 +128,7 @@ func TestOtherKindRejoinsFromSnapshot(t *testing.T) {
 }
 
 func TestOwnerOfNameSurvivesConflict(t *testing.T) {
-	// The namesake joins the owner, a member of its own kind, or one of the owner's kind.
+	// The namesake joins the owner, a member of the namesake's kind, or another member of the owner's kind.
 	for seed := range 3 {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			bothWays(t, func(c *cluster, actor, other *kind) {

@@ -81,8 +81,9 @@ func run(rounds int, pattern string) error {
 
 func (l *library) of(r row) []float64 { return l.figures[[2]string{r.benchmark, r.unit}] }
 
-// measure runs the benchmark of r once, and keeps all its figures. Each benchmark has a process of its
-// own, because the runtime keeps memory of earlier goroutines, which later ones would use for free.
+// measure runs the benchmark of r once, and keeps all its figures. Each benchmark has a process of
+// its own, because the runtime keeps the memory of ended goroutines, and a later benchmark would
+// use it for free.
 func (l *library) measure(r row) error {
 	pattern := "^Benchmark" + strings.ReplaceAll(regexp.QuoteMeta(r.benchmark), "/", "$/^") + "$"
 	out, err := exec.Command(l.program, "-test.run=^$", "-test.bench="+pattern, "-test.benchtime=1x", "-test.timeout=20m").CombinedOutput()
