@@ -34,7 +34,7 @@ func TestTableIsBounded(t *testing.T) {
 	}
 }
 
-// News replaces older news about the same member, also when it has no name.
+// Repeated news about a member without a name must not pile up in the queue.
 func TestNewsOfANamelessMemberIsOne(t *testing.T) {
 	s, now := loneCore(nil)
 	for i := range 10 {
@@ -101,8 +101,8 @@ func TestSeedsAreTriedOneAtATime(t *testing.T) {
 	}
 }
 
-// Members of another cluster may gossip to this node, because it has the address of one that
-// has crashed.
+// Members of another cluster may gossip to this node, because it has the address of a crashed member of their
+// cluster.
 func TestNewsFromStrangersIsIgnored(t *testing.T) {
 	const b, otherPort, stranger, second, third = "10.0.0.2:7946", "10.0.0.2:1", "10.0.0.7:1", "10.0.0.8:1", "10.0.0.9:1"
 	for _, tt := range []struct {
@@ -155,7 +155,7 @@ func TestStrangersNewsCausesADialWithAName(t *testing.T) {
 	}
 }
 
-// A host that was a stranger counts as soon as a member has told of a newcomer there.
+// News from an unknown host is believed as soon as a member has reported a newcomer on that host.
 func TestNewsFromANewcomerIsBelieved(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
@@ -334,7 +334,8 @@ func TestSlowSuspectsStopNoPushPull(t *testing.T) {
 	}
 }
 
-// Otherwise invented members could keep the sides of a partition apart for ever.
+// If invented members could push a lost member out of the search, the sides of a partition would stay apart for
+// ever.
 func TestInventedMembersEndNoSearchForALostOne(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
@@ -366,7 +367,7 @@ func TestMemberThatHasStayedIsAskedAboutItsGoodbye(t *testing.T) {
 	}
 }
 
-// Each verdict of a higher incarnation would begin another last look.
+// Without a limit, each verdict of a higher incarnation would begin another last look.
 func TestVerdictsCauseFewPings(t *testing.T) {
 	c, now := crowdedCore(8, nil)
 	c.Take(new(Effects))

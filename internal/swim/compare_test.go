@@ -83,7 +83,7 @@ func compare(t testing.TB, dialer, listener *viewer) (x *Comparison, kinds []wir
 	return &sides[0], kinds, size
 }
 
-// The hash is part of the protocol. A second program, in another language, has computed this one.
+// The hash is part of the protocol. A second program, in another language, has computed the expected value.
 func TestViewHashVector(t *testing.T) {
 	n := Node{Name: "web-1", Addr: []byte{10, 0, 0, 1}, Port: 7946, Meta: []byte("zone=a"), State: Suspect, PMin: 1, PMax: 5, PCur: 2}
 	if got := (&member{node: &Record{Node: n, flags: flagWires}, incarnation: 3}).element(); got != 0x5fdd2b07c5e8dcaa {
@@ -280,7 +280,7 @@ func TestTwoRecordsWithOneIncarnationGoToTheMember(t *testing.T) {
 	})
 }
 
-// A compressed stream holds thousands of such records, and the forger chooses their bytes.
+// A compressed stream can hold thousands of forged records with the known incarnation, and the forger chooses their bytes.
 func TestComparisonReflectsFewRecords(t *testing.T) {
 	for name, want := range map[string]int{"m5": maxShownRecords, "m300": 0} { // m300 is unheard, so it may be a third party
 		v := newViewer(0, 300)

@@ -167,7 +167,7 @@ func TestLoadTakesSteadyChanges(t *testing.T) {
 	}{{1100, 2, false}, {1100, 10, true}, {999, 10, false}, {999, 30, true}, {64, 10, false}, {64, 100, true}, {30, 100, false}} {
 		b := newLoadBench(t, tt.members, 0, nil)
 		if b.flow(tt.rate, 8, 30*time.Second); b.load != nil != tt.want {
-			t.Errorf("%+v: the opposite", tt)
+			t.Errorf("%+v: the core is under load when it should not be, or the reverse", tt)
 		}
 		b.pass(time.Minute)
 		if b.accuse(1); b.load != nil || b.Queued() != 1 {

@@ -10,7 +10,6 @@ import (
 
 var theAccuser = "accuser"
 
-// newsOf is news about a member of that name.
 func newsOf(m *member) news {
 	return news{kind: wire.TypeDead, about: m, incarnation: 1, from: &theAccuser}
 }
@@ -84,7 +83,7 @@ func TestGossipQueueWithoutPeersIsBounded(t *testing.T) {
 	q.queue.Check()
 	for i := range members {
 		q.drop(&members[i])
-		q.drop(&members[i]) // which has none any more
+		q.drop(&members[i]) // the member has no news any more
 	}
 	if q.len() != 0 || q.made != 0 || q.free != nil {
 		t.Errorf("%d messages queued, %d entries kept", q.len(), q.made)
@@ -111,7 +110,7 @@ func TestFillDoesNotAllocate(t *testing.T) {
 		q.fill(&fx, 1300, 8, true)
 	}
 	for range 200 {
-		step() // until there have been all tiers
+		step() // until the queue has used all its tiers
 	}
 	if got := testing.AllocsPerRun(200, step); got > 0.5 {
 		t.Errorf("%v allocations for 20 replacements and a fill", got)
@@ -121,7 +120,7 @@ func TestFillDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// One operation fills a datagram of the core and queues what left the queue.
+// One operation fills a datagram, and then queues as many pieces of news as have left the queue.
 func BenchmarkGossipQueueFill(b *testing.B) {
 	for _, n := range []int{100, 1_000, 10_000, 100_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// pacerRun sends rounds as they become due and counts them in the time given.
+// pacerRun sends each round when it is due, until lasts has passed, and counts the rounds.
 func pacerRun(p *pacer, now time.Time, lasts, interval time.Duration, urgent bool) (rounds int, end time.Time) {
 	for end = now.Add(lasts); ; rounds++ {
 		if urgent {

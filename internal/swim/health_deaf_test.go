@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// X7: a node that hears something now and then puts the end of a suspicion off, each time
-// by as long as it was deaf, but not for ever.
+// X7: a node that receives a message only now and then delays the end of a suspicion. Each delay is as long as the
+// node was deaf, and their sum has a limit.
 func TestASuspicionIsPutOffWithinBounds(t *testing.T) {
 	s, now := crowdedCore(2, nil)
 	accused := s.table.named("m1")

@@ -24,8 +24,8 @@ func TestADelegateSetLaterIsNoPause(t *testing.T) {
 	watch(s, now, time.Second, paused)
 }
 
-// X54: the timers of every process are some milliseconds late now and then. With intervals
-// as short as that, which tests set, a crash is still noticed.
+// X54: the timers of every process are some milliseconds late now and then. Tests set intervals that are as short
+// as this delay. A crash must still be noticed.
 func TestCrashIsNoticedWithIntervalsOfAMillisecond(t *testing.T) {
 	s, now := loneCore(func(p *Params) {
 		p.ProbeInterval, p.ProbeTimeout, p.GossipInterval = time.Millisecond, time.Millisecond, time.Millisecond

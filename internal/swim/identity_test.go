@@ -70,9 +70,9 @@ type keyedCore struct {
 	c       *Core
 	in      []byte
 	now     time.Time
-	tickets map[Ticket]bool // that have not completed
+	tickets map[Ticket]bool // the tickets that have not completed
 	wake    bool            // the core has asked for a signature
-	signing *Statement      // that the signer works on
+	signing *Statement      // the statement that the signer works on
 }
 
 // next returns a number below n.
@@ -111,7 +111,7 @@ func (k *keyedCore) start() {
 
 func (k *keyedCore) name() []byte { return []byte{"abcbcd"[k.next(6)]} }
 
-// incarnation returns one near that of the member, or near a limit.
+// incarnation returns a number near the incarnation of the member, or near a limit.
 func (k *keyedCore) incarnation(name []byte) uint32 {
 	switch n := k.next(32); n {
 	case 0:

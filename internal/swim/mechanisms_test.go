@@ -11,8 +11,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The bounds of docs/detection.md, "Bounds", that no story in testdata/protocol
-// and no scenario shows.
+// These tests check the limits in docs/detection.md, "Bounds", that no script in testdata/protocol and no scenario
+// checks.
 
 // crowdedCore returns a core with n other members, which never answer.
 func crowdedCore(n int, change func(*Params)) (*Core, time.Time) {
@@ -263,7 +263,7 @@ func TestHealingIsBounded(t *testing.T) {
 		pings := 0
 		watch(s, now, hours*time.Hour, func(fx *Effects) { pings += len(fx.Datagrams) })
 		longest := s.p.HealInterval * time.Duration(1+s.table.live()/healTogether)
-		// Doubling from healFirst intervals on adds a few; the jitter averages out.
+		// The first pauses are shorter, from healFirst intervals on, and add a few pings; the jitter averages out.
 		if usual := int(hours * time.Hour / longest); pings > usual+usual/5+10 || pings < usual-usual/5 {
 			t.Errorf("%d others: %d pings in %d hours, want about %d", others, pings, hours, usual)
 		}
@@ -281,7 +281,6 @@ func TestHealingIsBounded(t *testing.T) {
 	}
 }
 
-// The round trip of a member takes two numbers.
 func TestRoundTripsAreSmall(t *testing.T) {
 	if size := unsafe.Sizeof(roundTrip{}); size != 8 {
 		t.Errorf("a round trip takes %d bytes, docs/detection.md says 8", size)
@@ -311,8 +310,8 @@ func TestConfirmationsAreQuiet(t *testing.T) {
 	}
 }
 
-// The node before a suspect sends that member's probe too, but not to another suspect
-// (X44).
+// X44: the node before a suspect in the order of ranks sends the probe of that suspect too, unless the target of
+// that probe is also suspect.
 func TestTheGoneHaveAStandIn(t *testing.T) {
 	for _, tt := range []struct{ gone, suspect, stoodIn bool }{{}, {gone: true, stoodIn: true}, {gone: true, suspect: true}} {
 		s, now := loneCore(func(p *Params) { p.off = mechFollowUp })

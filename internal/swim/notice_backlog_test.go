@@ -12,7 +12,7 @@ type life struct {
 	listed bool    // now is alive or suspect
 }
 
-// change makes something happen to the member that can happen next.
+// change applies a random change that is possible in the present state of the member.
 func (l *life) change(rng *rand.Rand, name string) Notice {
 	was := l.now
 	l.now = &Record{Node: Node{Name: name, Meta: []byte{byte(rng.Uint32())}}}
@@ -33,9 +33,9 @@ func (l *life) change(rng *rand.Rand, name string) Notice {
 	return Notice{Kind: NoticeUpdate, Node: l.now, Was: was}
 }
 
-// However slowly notices are told, they add up to the members: no join of a member that is
-// there, no leave of one that is not, and at the end the newest record of everybody. The
-// slow model is a map of what users have been told.
+// However slowly the program takes the notices, they add up to the members. No listed member joins, no unlisted
+// member leaves, and at the end the program has the newest record of each member. The slow model is a map of what
+// the program has been told.
 func TestNoticesAddUpToTheMembers(t *testing.T) {
 	for seed := range uint64(12) {
 		rng := rand.New(rand.NewPCG(seed, 14))

@@ -116,7 +116,7 @@ func TestNewcomersAreNotConfirmedWithoutProbing(t *testing.T) {
 	}
 }
 
-// With Params.FlapHold 0, which is a negative one in Config, no member gets a penalty. A member that is held
+// With Params.FlapHold 0, which a negative Config.FlapHold gives, no member gets a penalty. A member that is held
 // already is shown, or loses its penalty when it dies.
 func TestDampingCanBeSwitchedOff(t *testing.T) {
 	s, now := loneCore(nil)

@@ -14,10 +14,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// TestProtocol runs the stories in testdata/protocol against one core called
-// "me" at 10.0.0.1:7946. Other names are at 10.0.0.<letter>: b is 10.0.0.2.
-// Gossip and push/pull are off unless a story turns them on, so that it shows
-// what it is about.
+// TestProtocol runs the scripts in testdata/protocol against one core called "me" at 10.0.0.1:7946. Other names
+// are at 10.0.0.<letter>: b is 10.0.0.2. Gossip and push/pull are off unless a script turns them on, so that its
+// output shows only the rule that it tests.
 func TestProtocol(t *testing.T) {
 	script.Walk(t, "testdata/protocol/*.txt", func(t *testing.T) func(script.Command) string {
 		r := &protocolRunner{t: t, now: protocolStart}
@@ -78,7 +77,7 @@ func (r *protocolRunner) run(c script.Command) string {
 		r.s.Dialed(r.now, DialID(r.num(c, "id", "1")), c.Arg("ok", "yes") == "yes")
 	case "refused":
 		r.s.Refused(r.now, DialID(r.num(c, "id", "1")))
-	case "wire": // a member asks for one
+	case "wire": // a member asks for a wire
 		req := wire.Ping{Node: []byte("me"), SourceNode: []byte(c.Args[0]), SourceAddr: addrOf(c.Args[0]), SourcePort: 7946}
 		fmt.Fprintf(&r.out, "wire %d\n", r.s.AcceptWire(r.now, endpointOf(c.Arg("host", c.Args[0])).Addr.Addr(), &req))
 	case "ended":
@@ -243,7 +242,7 @@ func (r *protocolRunner) states(c script.Command) (states []wire.NodeState) {
 	return states
 }
 
-// advance lets time pass, and prints what happens at which time of the story.
+// advance lets time pass, and prints each effect with its time since the start of the script.
 func (r *protocolRunner) advance(c script.Command) {
 	d, err := time.ParseDuration(c.Args[0])
 	if err != nil {
@@ -423,7 +422,7 @@ func sortedNames(s *Core) []string {
 	return names
 }
 
-// addrOf is where a name of a story lives; four numbers with dots are an address as it is.
+// addrOf returns the IP address of a name in a script. A name that is an IP address stands for itself.
 func addrOf(name string) []byte {
 	if a, err := netip.ParseAddr(name); err == nil {
 		return a.AsSlice()

@@ -9,8 +9,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A node passes on what it has learned by joining a third as often as other
-// news, and newcomers that it hears of later six sevenths as often; itself in full.
+// A node gossips about the members that it has learned by joining a third as often as about other news. It gossips
+// about later newcomers six sevenths as often, and about itself in full.
 func TestJoiningIsQuiet(t *testing.T) {
 	s, now := loneCore(nil)
 	states := func(from, to int) (remote []wire.NodeState) {
@@ -36,7 +36,7 @@ func TestJoiningIsQuiet(t *testing.T) {
 			want = limit * 2 / 3
 		}
 		if got := s.table.named(fmt.Sprint("n", i)).news.Transmits(); got != want {
-			t.Errorf("n%d: %d of %d transmissions are taken for made, want %d", i, got, limit, want)
+			t.Errorf("n%d: %d of %d transmissions count as made, want %d", i, got, limit, want)
 		}
 	}
 	if got := s.self.news.Transmits(); got != 0 {
@@ -50,6 +50,6 @@ func TestJoiningAnotherThatIsAloneIsNotQuiet(t *testing.T) {
 	origin, _ := s.BeginMerge(netip.Addr{}, true, nil, 1)
 	s.Merge(now, origin, []wire.NodeState{{Name: []byte("b"), Addr: []byte{10, 0, 0, 2}, Port: 7946, Incarnation: 1, Vsn: []byte{1, 5, 2, 0, 0, 0}}})
 	if got := s.table.named("b").news.Transmits(); got != 0 {
-		t.Errorf("%d transmissions are taken for made", got)
+		t.Errorf("%d transmissions count as made", got)
 	}
 }

@@ -116,7 +116,7 @@ func TestRestartBelowItsOldIncarnation(t *testing.T) {
 }
 
 // R6 (ml#253, consul#11970): ten thousand members come and go, and nothing of
-// them stays. R41 (am#5186) and R7 are the same story with failures.
+// them stays. R41 (am#5186) and R7 are the same case with members that fail.
 func TestMembersThatCameAndWentLeaveNothingBehind(t *testing.T) {
 	for _, how := range []string{"left", "failed"} {
 		s, now := loneCore(nil)
@@ -151,7 +151,7 @@ func TestStaleClaimOfLifeDoesNotLast(t *testing.T) {
 	}
 }
 
-// R12 (atomix#962): accusations and deaths make nobody known.
+// R12 (atomix#962): accusations and deaths add no member to the table.
 func TestAccusationsMakeNobodyKnown(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("x"), From: []byte("y")})
@@ -241,7 +241,7 @@ func TestBlindAcksHideNoCrash(t *testing.T) {
 	}
 }
 
-// H32: ports are those announced, whatever version is spoken.
+// H32: a member has the port that it announces, whatever protocol version it speaks.
 func TestPortsOfOldSpeakersAreTheirOwn(t *testing.T) {
 	s, now := loneCore(func(p *Params) { p.ProtocolVersion, p.BindPort = 1, 1234 })
 	a := testkit.Alive("b", 1, 2)
@@ -275,7 +275,7 @@ func TestNewcomersByGossipAreBounded(t *testing.T) {
 	}
 	s.handleAlive(now, testkit.Alive("late", 1, 4))
 	if s.table.named("late") != nil {
-		t.Error("one too many")
+		t.Error("a newcomer beyond the limit was admitted")
 	}
 	now = now.Add(newcomerTime)
 	s.handleAlive(now, testkit.Alive("late", 1, 4))
@@ -357,7 +357,7 @@ func TestUsersGetTheirShareOfGossip(t *testing.T) {
 	}
 }
 
-// A goodbye is no longer than packets may be.
+// A goodbye leaves out the alive message if both would not fit into one packet.
 func TestGoodbyesFitIntoAPacket(t *testing.T) {
 	for length, told := range map[int]bool{100: true, 800: false} {
 		s, now := loneCore(nil)
@@ -377,8 +377,8 @@ func TestGoodbyesFitIntoAPacket(t *testing.T) {
 	}
 }
 
-// Serf tells a newcomer, in the user state of its join, which events are too
-// old for it. Those that overtook that state were taken for new ones.
+// Serf tells a newcomer, in the user state of its join, which events are too old for it. The newcomer would take
+// an old event for a new one if the event arrived before that state.
 func TestNewcomersGetUserMessagesAfterTheirJoin(t *testing.T) {
 	s, now := loneCore(func(p *Params) { p.UserGossip = true })
 	var fx Effects
@@ -403,8 +403,8 @@ func TestNewcomersGetUserMessagesAfterTheirJoin(t *testing.T) {
 	}
 }
 
-// X19: while the transport is still sending gossip to a member, no more is made for it, and
-// the news waits for a member that is free.
+// X19: while the transport is still sending gossip to a member, the core makes no more gossip for that member. The
+// news waits for a member that is not busy.
 func TestGossipLeavesOutBusyMembers(t *testing.T) {
 	for _, busy := range [][]string{nil, {"b"}, {"b", "c"}} {
 		s, now := loneCore(func(p *Params) { p.UserGossip = true })
@@ -463,7 +463,7 @@ func TestSuspectsGetUserMessages(t *testing.T) {
 	}
 }
 
-// A Join that begins while a stranger's table is being merged does not vouch for that table.
+// A Join that begins while a stranger's table is being merged does not make that table trusted.
 func TestOverlappingMergesKeepTheirOrigins(t *testing.T) {
 	s, now := loneCore(func(p *Params) { p.off = 0 })
 	now = now.Add(time.Minute)

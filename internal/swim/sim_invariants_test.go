@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// TestCheckNotices shows that each invariant of the core can be broken.
+// TestCheckNotices shows that CheckAt finds each broken invariant of the core.
 func TestCheckNotices(t *testing.T) {
 	for _, tt := range []struct {
 		name string
@@ -87,11 +87,11 @@ func TestCheckNotices(t *testing.T) {
 	}
 }
 
-// TestCheckRestNotices shows what a core must end in a cluster left in peace.
+// TestCheckRestNotices shows that CheckRest finds work that a core must have finished in an idle cluster.
 func TestCheckRestNotices(t *testing.T) {
 	s, now := loneCore(nil)
 	if err := s.CheckRest(); err == nil {
-		t.Error("news waits to be gossiped, and that is rest")
+		t.Error("CheckRest passes although news waits to be gossiped")
 	}
 	s.ForgetNews()
 	if err := s.CheckRest(); err != nil {
@@ -99,6 +99,6 @@ func TestCheckRestNotices(t *testing.T) {
 	}
 	s.Ping(now, Endpoint{Name: "b"})
 	if err := s.CheckRest(); err == nil {
-		t.Error("a ping is in flight, and that is rest")
+		t.Error("CheckRest passes although a ping is in flight")
 	}
 }

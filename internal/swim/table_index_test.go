@@ -28,7 +28,7 @@ func TestNamesAreFound(t *testing.T) {
 			want[name] = table.insert(&Record{Node: Node{Name: name}}, 1, time.Unix(0, 0), rng)
 		}
 		if rng.IntN(10) == 0 {
-			one := []int{5, 100}[rng.IntN(2)] // many make a new index, a few do not
+			one := []int{5, 100}[rng.IntN(2)] // removing many members rebuilds the index, removing a few does not
 			table.removeIf(func(m *member) bool {
 				gone := rng.IntN(one) == 0
 				if gone {
@@ -54,8 +54,7 @@ func TestNamesAreFound(t *testing.T) {
 	}
 }
 
-// TestNamesThatLieTogether: the last slot is followed by the first, and a name
-// whose tag is that of another is told from it.
+// A search continues from the last slot to the first, and it tells names with the same tag apart.
 func TestNamesThatLieTogether(t *testing.T) {
 	var table memberTable
 	rng := rand.New(rand.NewPCG(8, 8))
@@ -66,7 +65,7 @@ func TestNamesThatLieTogether(t *testing.T) {
 	hash := x.hash([]byte("absent"))
 	at, tag := x.home(hash), tagOf(hash)
 	clear(x.slots)
-	for i := range table.all { // all in one cluster of slots, with the tag of one that is absent
+	for i := range table.all { // all in neighbouring slots, with the tag of an absent name
 		x.slots[(at+i)%len(x.slots)] = tag | uint32(i+1)
 	}
 	if m := table.named("absent"); m != nil {

@@ -20,7 +20,7 @@ func tableOf(n int, rng *rand.Rand) *memberTable {
 	return t
 }
 
-// removeIf lets the members die for which drop returns true, and removes them.
+// removeIf marks each member as dead for which drop returns true, and removes it.
 func (t *memberTable) removeIf(drop func(*member) bool) {
 	dropped := map[*member]bool{}
 	for _, m := range t.all {
@@ -128,7 +128,7 @@ func TestByRankIsInOrder(t *testing.T) {
 			table.removeIf(func(*member) bool { return rng.IntN(10) == 0 })
 		}
 		if rng.IntN(3) == 0 {
-			continue // several at once have to be sorted in
+			continue // so that byRank must later sort in several steps at once
 		}
 		want := slices.SortedFunc(slices.Values(table.all), func(a, b *member) int {
 			return cmp.Compare(rankOf(a.node.Name), rankOf(b.node.Name))
@@ -213,7 +213,7 @@ func TestRareIsNotKept(t *testing.T) {
 	}
 	m.editDetails(func(r *details) { r.hidden = false })
 	if m.details().probe == nil {
-		t.Error("the probe went with something else")
+		t.Error("clearing another detail has removed the probe")
 	}
 	m.editDetails(func(r *details) { r.probe = nil })
 	if m.extra != nil {
@@ -221,8 +221,8 @@ func TestRareIsNotKept(t *testing.T) {
 	}
 }
 
-// TestReserve: a table that is to become many times larger gets its size at
-// once, and one that grows a little is left to append.
+// A table that will become many times larger gets its full size at once. A table that grows only a little grows by
+// append.
 func TestReserve(t *testing.T) {
 	rng := rand.New(rand.NewPCG(10, 10))
 	table := tableOf(100, rng)

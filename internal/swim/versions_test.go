@@ -8,7 +8,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// What follows the six version bytes is passed on, and is lost only with a new incarnation.
+// The bytes after the six version bytes are passed on, and are lost only with a new incarnation.
 func TestTailOfVersions(t *testing.T) {
 	const six = "\x01\x05\x02\x00\x00\x00"
 	p := LAN()

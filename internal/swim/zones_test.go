@@ -11,8 +11,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// tellZones does what the shell does, and returns about how many members it was asked. This node is in
-// zone "a", and the metadata of other members is their zone.
+// tellZones does what the shell does, and returns the number of members whose zone the core asked for. This node
+// is in zone "a", and the metadata of other members is their zone.
 func tellZones(s *Core) int {
 	nodes := s.TakeUnzoned(math.MaxInt)
 	for _, n := range nodes {
@@ -117,7 +117,8 @@ func TestFirstTransmissionIgnoresZones(t *testing.T) {
 	}
 }
 
-// A member without a zone gets only the third that goes anywhere. So that third must follow the pattern, and not chance.
+// A third of the packets ignore zones, and a member without a zone gets only these. So their targets must follow
+// the pattern, and must not be random.
 func TestSecondRoundHasATargetInThePatternOfAll(t *testing.T) {
 	s, now := zonedCore([]string{"a", "b", "c"}, func(p *Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
 	for i := range uint32(20) {
