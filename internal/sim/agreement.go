@@ -26,7 +26,7 @@ func (c *Cluster) firstDisagreement(groups [][]*Node) string {
 	return ""
 }
 
-// disagreement is Disagreement for a group of nodes: each must see exactly these.
+// disagreement is Disagreement for a group of nodes: each node must list exactly the group.
 func (c *Cluster) disagreement(nodes []*Node) string {
 	in := map[*Node]bool{}
 	for _, n := range nodes {
@@ -65,8 +65,8 @@ func (c *Cluster) ownerOf(m swim.Member) *Node {
 	return nil
 }
 
-// components returns the live nodes in groups between which no news can travel: no node
-// sees one of another group at its true address.
+// components returns the live nodes in groups between which no news can travel: no node lists a node of another
+// group at its true address.
 func (c *Cluster) components() [][]*Node {
 	nodes := c.live()
 	group := map[*Node]int{}

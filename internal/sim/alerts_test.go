@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// Each case has raised wrong alerts once. Its steps are five minutes apart. In want, + is a trouble and - a recovery.
+// Each case has raised wrong alerts in the past. Its steps are five minutes apart. In want, + is a trouble and - a recovery.
 func TestMapAlerts(t *testing.T) {
 	testkit.Slow(t)
 	type steps = []func(m *mapped)

@@ -32,8 +32,7 @@ func ParseCase(text string) (*Case, error) {
 	return &Case{*c}, nil
 }
 
-// Minimise returns the smallest case that it finds for which fails returns true, as it
-// does for c.
+// Minimise searches for a smaller case for which fails returns true. fails must return true for c.
 func (c *Case) Minimise(fails func(*Case) bool) *Case {
 	return &Case{*c.Case.Minimise(func(small *scenario.Case) bool { return fails(&Case{*small}) })}
 }
@@ -80,7 +79,6 @@ var settings = map[string]func(p *swim.Params, v string) error{
 // hyphened returns the name of a mechanism as one word.
 func hyphened(mechanism string) string { return strings.ReplaceAll(mechanism, " ", "-") }
 
-// parseInto parses v and stores the result.
 func parseInto[T any](to *T, v string, parse func(string) (T, error)) (err error) {
 	*to, err = parse(v)
 	return err

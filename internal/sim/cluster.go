@@ -78,7 +78,7 @@ type Options struct {
 	// and ends and starts of processes.
 	Borrowed bool
 
-	// Absent is how many nodes, the last ones, do not run and are not known in a Warm cluster.
+	// Absent is a number of nodes at the end of Nodes. In a Warm cluster they do not run, and no node knows them.
 	Absent int
 
 	// Zone is Config.Zone of each node n. It may be nil. It does not change the network: see simnet.Network.SetZone.
@@ -88,7 +88,7 @@ type Options struct {
 	NameLen int
 
 	// Clusters is how many clusters share the network; 0 means 1. Nodes belong to them in
-	// turn, and all clusters use the same names: of two, n2 and n3 both have a member "n1".
+	// turn, and all clusters use the same names: with two clusters, n2 and n3 both have a member "n1".
 	Clusters int
 }
 
@@ -186,7 +186,7 @@ func (c *Cluster) StartAll() {
 	}
 }
 
-// Err returns the first violation of a rule. A violation ends the run: time stands still.
+// Err returns the first violation of a rule. A violation ends the run: no more virtual time passes.
 func (c *Cluster) Err() error { return c.err }
 
 // now returns what the clock of n shows.

@@ -56,8 +56,8 @@ func TestSimSpeed(t *testing.T) {
 	}
 	sizes := []size{{128, 2 * time.Minute, time.Second}}
 	if *speedFlag {
-		// A million table entries are no garbage. With fewer collections the test needs
-		// a gigabyte more, and a sixth of the time less.
+		// The heap is mostly a million table entries, which a collection cannot free. With fewer collections the test
+		// needs a gigabyte more, and is faster by a sixth.
 		defer debug.SetGCPercent(debug.SetGCPercent(400))
 		sizes = append(sizes, size{1000, 10 * time.Minute, time.Minute})
 	}
@@ -138,7 +138,7 @@ func TestSimCheckerNotices(t *testing.T) {
 	}
 }
 
-// TestSimCheckerNoticesWrongViews shows that Disagreement finds each kind.
+// TestSimCheckerNoticesWrongViews shows that Disagreement finds each kind of wrong view.
 func TestSimCheckerNoticesWrongViews(t *testing.T) {
 	for _, tt := range []struct {
 		name string

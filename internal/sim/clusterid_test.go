@@ -10,7 +10,7 @@ import (
 )
 
 // During a partition, a liar gives its own side one cluster id after the other, until that
-// side has forgotten the id that the other one knows.
+// side has forgotten the id that the other side knows.
 func TestPartitionHealsInSpiteOfForgedClusterIDs(t *testing.T) {
 	testkit.Slow(t)
 	for seed := range uint64(20) {

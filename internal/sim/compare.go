@@ -8,16 +8,16 @@ import (
 )
 
 // comparison is a stream on which two cores compare their tables. The network knows only streams of one request
-// and one response. So each further turn costs a handshake here, which makes it slower than it is.
+// and one response. So each further turn costs a handshake here, and a comparison is slower than a real one.
 type comparison struct {
 	dialer, listener swim.Comparison
 	listenerLife     int
-	turn             swim.Turn // on its way; its entries are in stream.states
+	turn             swim.Turn // the message in flight; its entries are in stream.states
 }
 
 const ruleComparison = "comparison"
 
-// say makes a turn the message on its way, and returns its length in bytes.
+// say stores a turn as the message in flight, and returns its length in bytes.
 func (s *stream) say(turn swim.Turn) int {
 	s.comparison.turn, s.states = turn, wireStates(s.states[:0], turn.Entries)
 	size := len(wire.PushPullHeader{Nodes: len(s.states), Cluster: turn.Cluster, Sync: turn.Sync.Append(nil)}.Append(nil))

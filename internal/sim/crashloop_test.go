@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// crashLoop kills a node every three seconds. Each time it is back after one.
+// crashLoop kills a node every three seconds. Each time the node is back after one second.
 func (c *Cluster) crashLoop(n *Node, times int) {
 	for range times {
 		c.kill(n)
@@ -33,7 +33,7 @@ func TestCrashLoopCountsAsOneMember(t *testing.T) {
 	}
 }
 
-// Each new process refutes, but the witnesses were right about the old one.
+// Each new process refutes the accusation. The witnesses must not doubt themselves, because the old process did crash.
 func TestCrashLoopMakesNobodyDoubtful(t *testing.T) {
 	c := warmCluster(5, 0, LocalLink, func(p *swim.Params) { p.RestartTolerance = 3 * time.Second })
 	c.OnTrace = func(n *Node, e swim.TraceEvent) {

@@ -15,7 +15,7 @@ import (
 )
 
 // The section "A million, on paper" of docs/scale.md and its picture are made from the part "largest" of recordedRuns. Each figure is fitted up to
-// fitUpTo members, and the fit is checked at checkAt. It is extended to a million only if it misses by mostMissed at most.
+// fitUpTo members, and the fit is checked at checkAt. A fit is extended to a million only if its error there is mostMissed at most.
 const (
 	recordedRuns = "../../docs/measurements.md"
 
@@ -23,7 +23,7 @@ const (
 	mostMissed                = 0.15
 )
 
-// A trend says how a figure depends on the number of members n: as a + b log n if it grows, and otherwise not at all.
+// A trend says how a figure depends on the number of members n: it is a + b log n if it grows, and otherwise constant.
 type trend struct {
 	name  string
 	sumOf []string // rows of the recorded runs

@@ -222,7 +222,7 @@ func TestDetectManyUpdates(t *testing.T) {
 	}
 }
 
-// joinStorm lets all nodes join through one within 100 ms. It returns how long it takes
+// joinStorm lets all nodes join through the first node within 100 ms. It returns how long it takes
 // until the users of each node see all of them.
 func joinStorm(o Options) time.Duration {
 	c := New(o)
@@ -251,7 +251,7 @@ func joinStorm(o Options) time.Duration {
 	return c.Net.Now() - start
 }
 
-// TestConfirmedNewcomersAreSeenWithinSeconds: X46.
+// X46: with ConfirmNewcomers, members that join at the same time must not stay hidden for long.
 func TestConfirmedNewcomersAreSeenWithinSeconds(t *testing.T) {
 	testkit.Slow(t)
 	for _, loss := range []float64{0, 0.02} {
@@ -268,7 +268,6 @@ func TestConfirmedNewcomersAreSeenWithinSeconds(t *testing.T) {
 	}
 }
 
-// TestDetectJoinStorm lets all nodes join through one within 100 ms.
 func TestDetectJoinStorm(t *testing.T) {
 	testkit.Slow(t)
 	for n, target := range map[int]time.Duration{128: 2 * time.Second, 256: 3 * time.Second, 512: 5 * time.Second} {
@@ -286,7 +285,6 @@ func TestDetectJoinStorm(t *testing.T) {
 	}
 }
 
-// TestDetectFrozen freezes one process.
 func TestDetectFrozen(t *testing.T) {
 	for _, frozen := range []time.Duration{5 * time.Second, 60 * time.Second} {
 		deaths, buried, back := 0, 0, time.Duration(0)
@@ -420,15 +418,15 @@ func TestDetectHalfDeaf(t *testing.T) {
 		if healthy > 0 {
 			t.Errorf("%s: %d transitions about healthy members at healthy ones", what, healthy)
 		}
-		// The incumbent declares it dead and alive again in each period of 40 s.
+		// hashicorp/memberlist declares the member dead and alive again in each period of 40 s.
 		if periods := runsOf(1, 5) * fewOrFull(3, 7); what == "one-way flip-flop" && 20*sick > 2*periods*(n-1) {
 			t.Errorf("%s: %d transitions about the sick one, more than a twentieth of %d", what, sick, 2*periods*(n-1))
 		}
 	}
 }
 
-// TestDetectFlapping cuts a member off for 20 s of every 40 s. Each of the others reports
-// three failures. Then it holds the member down.
+// TestDetectFlapping cuts a member off for 20 s of every 40 s. Each other node reports three failures, and then
+// holds the member down.
 func TestDetectFlapping(t *testing.T) {
 	const n, periods = 32, 12
 	transitions := 0
@@ -460,8 +458,8 @@ func TestDetectFlapping(t *testing.T) {
 	}
 }
 
-// TestDetectCutOff cuts one member off for a minute. A member of the incumbent declares
-// nine others dead in that time.
+// TestDetectCutOff cuts one member off for a minute. With hashicorp/memberlist, that member declares nine others
+// dead in that time.
 func TestDetectCutOff(t *testing.T) {
 	for seed := range runsOf(2, 20) {
 		c := warmCluster(32, uint64(seed), fixedLink, nil)
@@ -486,8 +484,8 @@ func TestDetectCutOff(t *testing.T) {
 	}
 }
 
-// TestDetectDeafForEver has a member that can send and receives nothing any more. It
-// refutes in advance, but only for some time: the others declare it dead.
+// TestDetectDeafForEver has a member that can send but receives nothing any more. The member refutes accusations
+// that it cannot hear, but only for some time. Then the others declare it dead.
 func TestDetectDeafForEver(t *testing.T) {
 	const n = 32
 	for seed := range runsOf(2, 20) {
@@ -545,7 +543,6 @@ func TestDetectMissed(t *testing.T) {
 	}
 }
 
-// TestDetectChurn lets members come and go.
 func TestDetectChurn(t *testing.T) {
 	testkit.Slow(t)
 	wrong, views := 0, 0

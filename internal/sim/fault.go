@@ -63,8 +63,8 @@ func (c *Cluster) Schedule(f Fault) {
 	})
 }
 
-// apply makes a fault happen and returns what ends it. It does nothing if the fault needs
-// a process that does not run.
+// apply makes a fault happen and returns the function that ends it. It does nothing if the fault needs a process
+// that does not run.
 func (c *Cluster) apply(f Fault) (undo func()) {
 	var n, to *Node
 	if len(f.Nodes) > 0 {

@@ -9,8 +9,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Mistakes that the random search has found, where a small test shows more than the whole
-// case. The cases are in testdata.
+// The random search has found these bugs. A small test shows each of them better than the whole case, which is in
+// testdata.
 
 // One accuser misses every copy of the refutation, and no stream can bring it later. If
 // the accused did not repeat its refutation, the accuser would declare it dead, although
@@ -54,8 +54,7 @@ func TestMissedRefutationIsRepeated(t *testing.T) {
 	}
 }
 
-// The ping of a suspect has the accusation in front of it, so the ack brings the
-// refutation without any gossip.
+// A ping to a suspect carries the accusation, so the ack brings the refutation without any gossip.
 func TestAckBringsTheRefutation(t *testing.T) {
 	for seed := range uint64(5) {
 		c := New(Options{Nodes: 8, Seed: seed, Link: LocalLink, Warm: true, Check: true, Params: func(p *swim.Params) {

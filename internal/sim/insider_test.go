@@ -96,8 +96,8 @@ func TestMemberAtTheLimitSurvivesAPause(t *testing.T) {
 	c.Run(2 * time.Minute)
 }
 
-// A push/pull uses up the questions of a node, so the member does not learn that it is suspect
-// there. The goodbye comes just before the reminder.
+// A push/pull uses up the questions that a node may ask. So the members that it accuses do not learn that they are
+// suspect at this node. A forged goodbye for each of them comes just before the node would remind them.
 func TestGoodbyeBeforeAReminderRemovesNobody(t *testing.T) {
 	c := New(Options{Nodes: 32, Seed: 1, Link: LocalLink, Warm: true})
 	c.failOnLeave(t)

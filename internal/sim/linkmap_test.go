@@ -51,7 +51,7 @@ func newMapped(nodes, racks int, seed uint64, loss float64) *mapped {
 
 func (m *mapped) time() time.Time { return m.now(m.Nodes[0]) }
 
-// collect begins to draw the map, and to judge it with that pause.
+// collect begins to draw the map, and calls Judge once in each pause.
 func (m *mapped) collect(pause time.Duration) {
 	n := m.Nodes[0]
 	m.links = linkmap.New(m.time(), linkmap.Options{Self: n.Name})
@@ -117,7 +117,7 @@ func (m *mapped) bothWays(a, b []int, f func(a, b int)) {
 	m.oneWay(b, a, f)
 }
 
-// lose loses that share of the round trips if it is applied both ways.
+// lose returns a function that makes a link lossy. If it is applied both ways, that share of the round trips is lost.
 func (m *mapped) lose(share float64) func(a, b int) {
 	link := LocalLink
 	link.Loss = 1 - math.Sqrt(1-share)
@@ -147,7 +147,8 @@ func (m *mapped) matrix(t *testing.T, age time.Duration, members bool) *linkmap.
 }
 
 func TestMapShowsKnownDelays(t *testing.T) {
-	// The second map is opened late, and has too many members for one sample each. It needs the rows.
+	// The second map is opened late, and one sample cannot hold a probe of each member. So the map must ask for
+	// probelog.Row.
 	for _, tt := range []struct{ nodes, before, after int }{{100, 0, 200}, {200, 300, 6}} {
 		m := newMapped(tt.nodes, 10, 1, 0)
 		oneWay := func(a, b int) time.Duration { return time.Duration(50+7*a+90*b) * time.Microsecond }

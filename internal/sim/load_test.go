@@ -45,7 +45,7 @@ func (c *Cluster) sent() (sum simnet.Load) {
 	return sum
 }
 
-// changeSteadily lets random ones of the nodes change their metadata until the time is over. It calls changed before each change.
+// changeSteadily lets nodes, chosen at random, change their metadata until the time is over. It calls changed before each change.
 func (c *Cluster) changeSteadily(nodes []*Node, rate, meta int, lasts time.Duration, changed func(*Node)) {
 	for range int(lasts.Seconds() * float64(rate)) {
 		c.After(time.Duration(c.rng.Int64N(int64(lasts))), func() {
@@ -182,7 +182,7 @@ func TestBurstUnderLoad(t *testing.T) {
 	}
 }
 
-// missedNews returns how often a live node does not know the present incarnation of another one.
+// missedNews returns how often a live node does not know the present incarnation of another live node.
 func (c *Cluster) missedNews() (missed int) {
 	live := c.live()
 	for _, n := range live {

@@ -25,17 +25,17 @@ type Node struct {
 	leaving   bool
 	mute      bool // the host refuses to send
 	port      uint16
-	life      int           // processes so far
-	began     time.Duration // of the present one, or of the last one
+	life      int           // how many processes have started
+	began     time.Duration // when the latest process started
 	meta      int           // updates of metadata so far
-	firstMeta []byte        // with which its next process starts
+	firstMeta []byte        // the metadata with which its next process starts
 	joined    []bool        // by number: the last notice said that the node is a member
 	wires     []*wireEnd
 	loan      *swim.Loan // of Core, with Options.Borrowed
 
 	// With Options.Check:
 	views     []view              // of all nodes, by number
-	steps     uint32              // how many have been checked
+	steps     uint32              // how many steps have been checked
 	roster    swim.Roster         // the members that users see
 	timesSent map[string]sentNews // by message
 	largest   int                 // the most members that it has known
@@ -134,8 +134,7 @@ func (c *Cluster) restart(n *Node, moved bool) {
 	}
 }
 
-// recycle gives n the address of another node, if there is one that does not run. That one
-// gets the address of n.
+// recycle swaps the address of n with the address of a node that does not run, if there is such a node.
 func (c *Cluster) recycle(n *Node) {
 	for _, other := range c.Nodes {
 		if !other.up && other != n {
@@ -175,7 +174,7 @@ func (c *Cluster) updateMeta(n *Node, size int) {
 	c.perform(n)
 }
 
-// watch lets n watch another node, and returns what ends the watch, or nil if n cannot.
+// watch lets n watch another node, and returns the function that ends the watch, or nil if n cannot watch.
 func (c *Cluster) watch(n, other *Node) (stop func()) {
 	if !n.up {
 		return nil

@@ -16,8 +16,8 @@ import (
 // All seeds are fixed, so the results never vary. The bounds leave room for changes of
 // the core.
 
-// plainSWIM returns the mechanisms that the SWIM paper does not have, without those
-// given.
+// plainSWIM returns the mechanisms to switch off for the protocol of the SWIM paper. The mechanisms in with stay
+// on.
 func plainSWIM(with ...string) (off []string) {
 	for _, name := range swim.Mechanisms() {
 		if name != "round robin" && !slices.Contains(with, name) {
@@ -177,8 +177,7 @@ func TestCoordinatedProbesAreOneForEach(t *testing.T) {
 	}
 }
 
-// infection returns after how many gossip intervals each member has heard an update of
-// one of them.
+// infection updates one member, and returns for each member how many gossip intervals the news took to reach it.
 func infection(t *testing.T, seed uint64, nodes int, off ...string) []float64 {
 	c := New(Options{
 		Nodes: nodes, Seed: seed, Link: simnet.Link{Latency: simnet.Delay{Min: time.Millisecond}}, Warm: true,
@@ -327,7 +326,7 @@ func TestPaperLocalHealth(t *testing.T) {
 }
 
 // TestPaperConfirmations: Lifeguard, section IV-B. An accusation that no other member
-// confirms takes β times as long. A real death is found as soon as with the shortest
+// confirms takes β times as long. A real death is found as early as with the shortest
 // timeout, because others confirm it.
 func TestPaperConfirmations(t *testing.T) {
 	death := func(off []string) float64 {

@@ -13,8 +13,8 @@ import (
 
 var plotsFlag = flag.String("sim.plots", "", "write the plots of docs/simulation.md into this directory")
 
-// TestSimPlots draws the plots in docs/simulation.md, and without -sim.plots small ones
-// that are thrown away.
+// With -sim.plots, TestSimPlots draws the plots of docs/simulation.md. Otherwise it draws small plots and throws
+// them away.
 func TestSimPlots(t *testing.T) {
 	nodes, crashes, seeds := 16, 10, uint64(1)
 	dir := t.TempDir()
@@ -107,7 +107,7 @@ type plot struct {
 	title, x, y string
 	right, top  float64 // where the axes end
 	curves      []curve
-	legendLeft  bool // and not at the lower right
+	legendLeft  bool // the legend is at the upper left instead of the lower right
 }
 
 type curve struct {
@@ -159,7 +159,7 @@ func (p plot) svg() string {
 			if pt[0] > p.right {
 				break
 			}
-			// Points less than a pixel apart cannot be seen, but for the last.
+			// Points less than a pixel apart are left out, except the last point.
 			if math.Abs(x-lastX)+math.Abs(y-lastY) >= 1 || pt == c.points[len(c.points)-1] {
 				points = append(points, fmt.Sprintf("%.1f,%.1f", x, y))
 				lastX, lastY = x, y

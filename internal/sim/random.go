@@ -64,7 +64,7 @@ func RandomCase(seed uint64) *Case {
 	for range 1 + rng.IntN(12) {
 		c.Faults = append(c.Faults, randomFault(rng, c))
 	}
-	pick("compare", "", "", "true") // these clusters are too small to do it by themselves
+	pick("compare", "", "", "true") // without this setting, such small clusters exchange whole tables
 	slices.SortStableFunc(c.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return c
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // The rules that hold after every step of every node, whatever the network does.
-// swim.Core.CheckAt has those about the inside of one core.
+// swim.Core.CheckAt checks the rules about the inside of one core.
 
 // view is what a node believed about another node after a step.
 type view struct {
@@ -101,10 +101,10 @@ type sentNews struct {
 	times  int
 }
 
-// checkDatagram checks that no news is sent more often than the limit. What a node tells
-// a member directly does not count: news about that member, with a ping or an answer (the
-// buddy system), and news about itself, when it has found a lost member, refutes or leaves. Nor do
-// questions count, and the verdicts at the beginning of acks that answer them.
+// checkDatagram checks that no news is sent more often than the limit. News that a node tells a member directly
+// does not count. That is news about the receiver in a ping or an answer (the buddy system), and news about the
+// sender when it has found a lost member, refutes or leaves. Questions do not count either, nor do the verdicts at
+// the beginning of the acks that answer them.
 func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 	if len(msgs) == 2 && wire.Type(msgs[1][0]) == wire.TypePing {
 		return // a question
@@ -188,18 +188,18 @@ func subject(msg []byte) (string, error) {
 // joinTime is how long others may be mistaken about a node that has just started.
 const joinTime = 15 * time.Second
 
-// harmless reports whether a fault must not hurt the nodes that it names. A rival restarts,
-// which Node.began shows.
+// harmless reports whether a fault must not hurt the nodes that it names. A rival restarts its node, but
+// checkDeath sees that in Node.began.
 func harmless(f *Fault) bool {
 	return slices.Contains([]string{"meta", "ping", "join", "accuse", "forge", "lie", "rival", "reset"}, f.Verb)
 }
 
-// With harmlessSettings the protocol is as good at telling failures as without them.
+// harmlessSettings are the settings that do not make the detection of failures less accurate.
 var harmlessSettings = []string{"heal", "healfor", "pushpull", "reclaim", "usermessages", "streampings", "confirm", "wires", "restart", "compare"}
 
-// checkDeath checks that n, if no fault concerns it, reports no node as gone that no fault concerns either.
-// Faults of third nodes do not count. But a node that has not joined yet and does not know n is no member,
-// although n may have heard of it. Nor is n one if its name belongs to another node.
+// checkDeath is called when n reports other as gone. That breaks a rule if no fault concerns n or other; faults of
+// third nodes do not count. The rule does not apply while other does not list n at its address, because then other
+// has not joined yet, or the name of n belongs to another node.
 func (c *Cluster) checkDeath(run *Case, n, other *Node, reported *swim.Record) {
 	for name := range run.Settings {
 		if !slices.Contains(harmlessSettings, name) {

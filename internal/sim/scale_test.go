@@ -66,7 +66,7 @@ const (
 	falseDeaths   = "false deaths in all scenarios"
 )
 
-// TestScale holds the figures below limits. With -sim.members it prints them for any size.
+// TestScale checks that the figures stay within limits. With -sim.members it prints them for any size.
 func TestScale(t *testing.T) {
 	if *membersFlag > 0 {
 		if *membersFlag < 10 {
@@ -129,11 +129,11 @@ func (s *scale) measure(scenarios string) map[string]float64 {
 	t, members, seed := s.t, s.members, s.seed
 	switch {
 	case s.borrowed:
-		// A collection reads every copy of a member, and makes each swim.Loan slow meanwhile.
+		// A garbage collection reads every copy of a member, and makes each swim.Loan slow meanwhile.
 		defer debug.SetGCPercent(debug.SetGCPercent(200))
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(10e9))
 	case members > 3000:
-		// The tables are most of the heap, and no garbage.
+		// The tables are most of the heap, and a collection cannot free them.
 		defer debug.FreeOSMemory()
 		defer debug.SetGCPercent(debug.SetGCPercent(30))
 	}
@@ -159,7 +159,7 @@ func (s *scale) measure(scenarios string) map[string]float64 {
 	return s.figures
 }
 
-// report prints a figure. An infinite one is something that did not happen while the scenario lasted.
+// report prints a figure. An infinite figure means that the event did not happen while the scenario lasted.
 func (s *scale) report(what string, v float64) {
 	s.figures[what] = v
 	text := fmt.Sprintf("%.3g", v)
@@ -302,7 +302,7 @@ func (s *scale) heap() {
 	runtime.KeepAlive([]any{c, joiners, states, sample})
 }
 
-// peace lasts for about 50,000 probes, and at least for ten seconds.
+// peace measures an idle cluster for about 50,000 probes, and at least for ten seconds.
 func (s *scale) peace() {
 	c := s.calmCluster()
 	lasts := max(10*time.Second, 50_000*time.Second/time.Duration(s.members))
@@ -419,7 +419,7 @@ func percentLate(changes []*change, seconds float64) float64 {
 	return 100 * float64(late) / float64(len(changes))
 }
 
-// changes lasts for ten seconds, or until each member has changed.
+// changes measures 100 changes a second for ten seconds, or until each member has changed.
 func (s *scale) changes() {
 	c, k := s.cluster(nil), min(1000, s.members)
 	if s.brief {
@@ -452,7 +452,7 @@ func (s *scale) restart() {
 	c := s.cluster(nil)
 	k := max(1, s.members/100)
 	chosen := s.someMembers(c, 2*k)
-	known := map[[2]*Node]bool{} // who knows whose new metadata
+	known := map[[2]*Node]bool{} // the first node knows the new metadata of the second
 	s.listen(c, func(n, about *Node, x swim.Notice) {
 		if len(x.Node.Meta) > 0 {
 			known[[2]*Node{n, about}] = true
@@ -479,7 +479,7 @@ func allKnow(nodes []*Node) bool {
 }
 
 // mostToStart is the size of the largest cluster that massStart simulates. Its nodes share no members,
-// so it takes 2 GB, and 10,000 would take 20.
+// so the cluster takes 2 GB. One of 10,000 members would take 20 GB.
 const mostToStart = 3000
 
 // massStart starts three seeds, and then the other nodes at random moments of a minute. Each joins a random seed.

@@ -43,7 +43,7 @@ func TestCrashIsNoticedWithoutUDP(t *testing.T) {
 	}
 }
 
-// TestLastMemberNoticesInSpiteOfStrayPackets: X7.
+// X7: nine of ten members crash. The last member must notice that, although it receives a packet now and then.
 func TestLastMemberNoticesInSpiteOfStrayPackets(t *testing.T) {
 	const limit = 2 * time.Minute
 	for _, every := range []time.Duration{limit, time.Second, 3 * time.Second, 5 * time.Second, 9 * time.Second, 20 * time.Second} {
@@ -133,7 +133,7 @@ func TestLastOfThreeKnowsSoon(t *testing.T) {
 	}
 }
 
-// One of three members receives nothing for 10 s. It gives the others up, but still refutes.
+// One of three members receives nothing for 10 s. It believes that the others are gone, but still refutes.
 func TestDeafOneOfThreeStaysAMember(t *testing.T) {
 	for seed := range uint64(20) {
 		c := warmCluster(3, seed, fixedLink, nil)

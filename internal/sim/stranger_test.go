@@ -12,7 +12,7 @@ import (
 )
 
 // X32: a stranger who invents members at somebody else's address cannot make a cluster flood
-// that address. Headers of UDP and IP, 28 bytes, count on both sides. Compression does not.
+// that address. The 28 bytes of UDP and IP headers count for both sides. Nothing is compressed.
 func TestInventedMembersFloodNobody(t *testing.T) {
 	testkit.Slow(t)
 	const headers = 28
@@ -259,7 +259,7 @@ func (c *Cluster) failOnLeave(t *testing.T) {
 // incarnationLimit returns the highest incarnation that n believes now.
 func (c *Cluster) incarnationLimit(n *Node) uint32 { return uint32(c.now(n).Unix()) + 1<<22 }
 
-// A member refutes each goodbye that another one believes, and the refutation is believed. This holds
+// A member refutes each goodbye that another member believes, and the refutation is believed. This holds
 // after forged news that the member is alive at the limit, and if clocks differ.
 func TestRefutationsAtTheLimitAreBelieved(t *testing.T) {
 	for _, skew := range []time.Duration{0, -25 * time.Second, 25 * time.Second} {

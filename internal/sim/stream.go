@@ -15,7 +15,7 @@ type stream struct {
 	opener        *Node
 	dial          swim.DialID // 0: a join, which no core asked for
 	ping          bool        // otherwise a push/pull
-	wire          *wireEnd    // the opener's, if the ping asks for a wire
+	wire          *wireEnd    // the opener's end, if the ping asks for a wire
 	name          string      // the node that the opener wants to reach; empty: any
 	to            netip.AddrPort
 	peek          bool // the opener only wants to see the other table
@@ -28,7 +28,7 @@ type stream struct {
 
 	offer    bool           // the opener may be referred
 	sync     wire.Sync      // of the reply, if that is a referral
-	referral *swim.Referral // the opener follows one. If that fails, it joins anew a second later
+	referral *swim.Referral // the opener follows this referral. If that fails, it joins again a second later
 
 	// The ids of the clusters, of the opener and of the other node.
 	ids, replyIDs swim.ClusterIDs
@@ -57,7 +57,7 @@ func (c *Cluster) dial(n *Node, d swim.Dial) {
 	case swim.DialSeed:
 		s.join = true
 		to = c.named(n, d.To.Host)          // seeds are names here
-		if !n.Core.Member(to.Name).Gone() { // so the shell would not open a stream
+		if !n.Core.Member(to.Name).Gone() { // the shell opens no stream to a seed that is a member
 			c.After(0, func() {
 				n.Core.Dialed(c.now(n), d.ID, true)
 				c.perform(n)

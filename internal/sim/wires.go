@@ -78,7 +78,7 @@ func (c *Cluster) tellEnd(w *wireEnd, broken bool) {
 	}
 }
 
-// keepAliveFails ends a wire with its next keepalive, because the other end has gone unnoticed.
+// keepAliveFails ends a wire with its next keepalive, because its node has not noticed that the other end is gone.
 // If the other host runs again by then, it resets the wire. w may be nil.
 func (c *Cluster) keepAliveFails(w *wireEnd) {
 	if w == nil {

@@ -59,7 +59,7 @@ func killBehindProxy(c *Cluster, n *Node) {
 	c.Net.SetPort(n.i, simnet.Proxied)
 }
 
-// TestDetectByCause holds the times in the first table of docs/detection.md.
+// TestDetectByCause checks the times in the first table of docs/detection.md.
 func TestDetectByCause(t *testing.T) {
 	testkit.Slow(t)
 	const ms = time.Millisecond
@@ -149,7 +149,7 @@ func TestForgedVerdictAfterManyCrashesBuriesNobody(t *testing.T) {
 	}
 }
 
-// Gossip saves packets for a while after a false accusation, but not on a crash.
+// After a false accusation gossip sends fewer packets for a while. That must not delay the news of a crash.
 func TestCrashAfterARefutationIsKnownAsSoon(t *testing.T) {
 	for seed := range uint64(10) {
 		c := warmCluster(64, seed, fixedLink, nil)
@@ -314,8 +314,8 @@ func TestSuccessorIsNotBuried(t *testing.T) {
 	}
 }
 
-// The new metadata of a successor is no late update of the process that has crashed. So a successor that stalls
-// just after its Join has the ordinary time.
+// The new metadata of a successor must not count as a late update of the crashed process. So a successor that
+// stalls just after its Join gets the time of an ordinary suspicion.
 func TestSuccessorWithNewMetadataMayStall(t *testing.T) {
 	for _, fault := range []Fault{{Verb: "pause", Lasts: 3 * time.Second}, {Verb: "reject", Lasts: time.Second}} {
 		for _, after := range []time.Duration{20 * time.Millisecond, 300 * time.Millisecond} {
@@ -370,8 +370,8 @@ func TestRestartToleranceHoldsToItsEnd(t *testing.T) {
 	}
 }
 
-// The first member of a cluster often calls no Join. Without wires it would still be a member when
-// its supervisor has started it again.
+// The first member of a cluster often calls no Join. Without wires, the others would still list it when its
+// supervisor has started it again. So they must take it back if it restarts soon.
 func TestSuccessorWithoutJoinIsTakenBack(t *testing.T) {
 	for down, taken := range map[time.Duration]bool{time.Second: true, 4 * time.Second: true, 20 * time.Second: false} {
 		for _, n := range []int{2, 3, 16} {
@@ -386,7 +386,7 @@ func TestSuccessorWithoutJoinIsTakenBack(t *testing.T) {
 	}
 }
 
-// A member that has said farewell keeps its time, also when its neighbour crashes meanwhile.
+// A member that has said farewell on its wires gets the time of an ordinary suspicion, also when its neighbour crashes meanwhile.
 func TestCrashDoesNotBuryANeighbourThatRestarts(t *testing.T) {
 	for _, n := range []int{4, 5, 6, 7, 16} {
 		for killed := 1; killed < n; killed++ {
@@ -418,8 +418,8 @@ func TestTwoCrashesBuryNoBystander(t *testing.T) {
 	}
 }
 
-// A firewall rejects three members, and resets half of their wires. A member may lose only one wire,
-// while a witness that looks around is the second one.
+// A firewall rejects three members, and resets half of their wires. So a member may lose only one wire. A node
+// that finds this member by looking around must not count as the second witness.
 func TestOneResetWireBuriesNobody(t *testing.T) {
 	for seed := range uint64(runsOf(20, 300)) {
 		c := warmCluster(8, seed, LocalLink, nil)
@@ -461,7 +461,7 @@ func TestManyCrashesTakeTheOrdinaryTime(t *testing.T) {
 	}
 }
 
-// An idle cluster has four wires at each member, keeps them, and sends the same packets as without.
+// An idle cluster has four wires at each member, keeps them, and sends the same packets as without wires.
 func TestIdleWiresCostNoPacket(t *testing.T) {
 	with, without := warmCluster(16, 0, fixedLink, nil), warmCluster(16, 0, fixedLink, switchOff("wires"))
 	before := slices.Clone(with.Nodes[0].wires)

@@ -130,7 +130,7 @@ func crossing(c *Cluster, f func()) float64 {
 	return 100 * (far - farBefore) / (all - allBefore)
 }
 
-// news measures peace and updates.
+// news measures an idle cluster, and then updates.
 func (z *zoned) news() {
 	c := z.cluster()
 	z.figures[zonesIdle] = crossing(c, func() { c.Run(16 * time.Second) })
@@ -249,8 +249,8 @@ func TestZones(t *testing.T) {
 	}
 }
 
-// The worst that lies about zones can do: each node believes that only the liars share its zone, so they
-// get two thirds of all gossip. They answer pings, and have no gossip rounds.
+// This is the worst effect of lies about zones: each node believes that only the liars share its zone. So the
+// liars get two thirds of all gossip. They answer pings, and have no gossip rounds.
 func TestNewsPassesLiarsAboutZones(t *testing.T) {
 	const members, liars = 200, 5
 	isLiar := func(name string) bool { i, _ := strconv.Atoi(name[1:]); return i < liars }
