@@ -25,7 +25,7 @@ type cluster struct {
 	t       *testing.T
 	network *memberlisttest.Network
 	edit    func(*memberlist.Config) // changes each member's configuration; may be nil
-	members []*member                // those that run, in the order of their start
+	members []*member                // the running members, in the order of their start
 }
 
 // member is one node of a cluster with everything that it was told.
@@ -154,9 +154,9 @@ func (c *cluster) settle(d time.Duration) {
 	synctest.Wait()
 }
 
-// calm returns how long a test checks that nothing changes after news has spread. It is
-// shorter for 64 members, because a minute of them takes a second of processor time, but
-// longer than the dead and left are remembered (30 s).
+// calm returns how long a test checks that nothing changes after news has spread. The time is shorter for 64
+// members, because a minute of them takes a second of processor time. It is always longer than the 30 s for which
+// nodes remember dead and left members.
 func (c *cluster) calm() time.Duration {
 	if len(c.members) > 32 {
 		return 40 * time.Second
@@ -240,7 +240,7 @@ func (c *cluster) all(n int) {
 	}
 }
 
-// told requires what every other member was told about a name, such as "join fail join".
+// told checks the events about a name at every other member against want, such as "join fail join".
 func (c *cluster) told(about, want string) {
 	c.t.Helper()
 	for _, m := range c.members {
@@ -260,7 +260,7 @@ func (c *cluster) quiet() {
 	}
 }
 
-// told requires what m was told about a name.
+// told checks the events of m about a name against want.
 func (m *member) told(t *testing.T, about, want string) {
 	t.Helper()
 	var kinds []string

@@ -1,17 +1,22 @@
-// Package clustertest tests whole clusters of 2 to 64 members through the public API of
+// Package clustertest tests whole clusters of up to 200 members through the public API of
 // memberlist, on the network of package memberlisttest and in the virtual time of
 // testing/synctest.
 //
-// The tests check what a program sees at every member: the list of members, the events
-// and the messages. The decisions of the protocol are tested in internal/swim.
+// The tests check what a program sees at every member: the list of members and the events. The decisions of the
+// protocol are tested in internal/swim.
 //
 //	cluster_test.go    the cluster that all tests use
-//	healthy_test.go    nothing fails; news, messages and goodbyes reach every member
+//	healthy_test.go    nothing fails; joins, metadata and goodbyes reach every member
 //	failure_test.go    members crash, or are suspected and refute
 //	restart_test.go    a member comes back under its old name
 //	link_test.go       links lose packets, or carry them in one direction only
-//	partition_test.go  the network parts and heals, and lost members are looked for
+//	partition_test.go  the network splits and heals, and nodes search for lost members
 //	identity_test.go   which members belong to one cluster, and which stay apart
+//	names_test.go      two nodes have the same name
+//	signed_test.go     members with keys of their own; a member that forges messages
+//	liar_test.go       a member that also uses the messages that it receives
+//	load_test.go       large metadata that keeps changing
+//	between_test.go    Between, and the log of probes
 //
 // TestRandomClusters runs random cases, with several clusters in one network:
 //

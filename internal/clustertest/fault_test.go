@@ -39,7 +39,7 @@ var verbs = map[string]int{
 	"lie": 2, "cut": 2, "partition": -1, "loss": 0, "latency": 0,
 }
 
-// apply makes a fault happen and returns what ends it.
+// apply makes a fault happen and returns the function that ends it.
 func (w *world) apply(f scenario.Fault) (undo func()) {
 	if len(f.Nodes) == 0 {
 		return w.worsen(f)
@@ -219,8 +219,8 @@ func (w *world) listens(addr string) bool {
 	return err == nil && p != nil && w.calmSince(p.node).Before(time.Now())
 }
 
-// forge sends n forged messages about the members of its cluster, and about one that does not
-// exist, until stop is called. They come from t.
+// forge sends forged messages from t to the node n, until stop is called. They are about the members of its
+// cluster, and about a member that does not exist.
 func (w *world) forge(n *node, t *memberlisttest.Transport, perSecond float64) (stop func()) {
 	rng := simnet.NewRand(w.run.Seed, 6<<60+uint64(n.i))
 	over := make(chan struct{})

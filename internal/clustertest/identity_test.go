@@ -37,8 +37,8 @@ func TestClustersStayApartWhenAnAddressIsRecycled(t *testing.T) {
 	})
 }
 
-// The same within the seconds before the crash is noticed, while there is news. The members
-// then gossip to the other cluster, and both begin push/pulls with each other.
+// The address goes to another cluster before the crash is noticed, and while there is news. So the members gossip
+// to the other cluster, and the two clusters begin push/pulls with each other.
 func TestClustersStayApartWhenAnAddressIsRecycledAtOnce(t *testing.T) {
 	for _, name := range []string{"x3", memberName(1)} {
 		inTwoClusters(t, func(t *testing.T, c, other *cluster) {
@@ -61,7 +61,7 @@ func TestClustersStayApartWhenAnAddressIsRecycledAtOnce(t *testing.T) {
 	}
 }
 
-// X3: the same with an address that Join could not reach.
+// X3: an address that Join could not reach goes to a member of another cluster.
 func TestClustersStayApartWhenASeedIsRecycled(t *testing.T) {
 	testkit.Slow(t)
 	inTwoClusters(t, func(t *testing.T, c, other *cluster) {
@@ -123,7 +123,7 @@ func TestPartitionHealsAfterRestartsOnBothSides(t *testing.T) {
 	})
 }
 
-// allAddresses is for JoinUntil.
+// allAddresses returns the addresses of all members, in the form that JoinUntil takes.
 func (c *cluster) allAddresses(context.Context) (found []string, _ error) {
 	for _, m := range c.members {
 		found = append(found, m.LocalNode().Address())

@@ -20,9 +20,9 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// These liars also use the packets that reach them. For those that only send, see signed_test.go.
+// The liars in this file also use the packets that reach them. The liars in signed_test.go only send.
 
-// listener is a Transport that shows each message to hear, before its node gets the packet.
+// listener is a Transport that calls hear with each message, before its node gets the packet.
 type listener struct {
 	*memberlisttest.Transport
 	packets chan *memberlist.Packet
@@ -155,7 +155,8 @@ func TestRecordingOfAFormerProcessCountsForNothing(t *testing.T) {
 	}
 }
 
-// The second process has the same key and a later start, and the first one is no recording.
+// The second process has the same key and a later start. The first process still runs, so the members must not
+// take its records for a recording.
 func TestNameReturnsToAnOwnerWithTheSameKey(t *testing.T) {
 	eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
 		owner := c.remove(3)
@@ -171,7 +172,8 @@ func TestNameReturnsToAnOwnerWithTheSameKey(t *testing.T) {
 	})
 }
 
-// Any member can get lost on purpose. The search for it is a join, whose table must not be checked without a limit.
+// Any member can go silent on purpose, so that the others search for it. That search ends with a join. The number
+// of signature checks for the table of that join must have a limit too.
 func TestLostLiarGetsFewChecks(t *testing.T) {
 	sink := metertest.NewSink(t)
 	inCluster(t, 3, func(conf *memberlist.Config) {
@@ -245,7 +247,8 @@ func TestLiarCausesNoJoinStorm(t *testing.T) {
 	})
 }
 
-// Programs end when they are told that their name is taken. The liar's process answers to that name.
+// Programs end when they are told that their name is taken. So a liar must not cause a conflict, even if it runs a
+// process that answers pings under the name of a member.
 func TestConflictNeedsACertificate(t *testing.T) {
 	var told conflicts
 	inCluster(t, 3, func(conf *memberlist.Config) {
@@ -325,7 +328,8 @@ func TestLyingHelperHidesACrashOnlyInASmallCluster(t *testing.T) {
 	}
 }
 
-// Nodes keep nothing of a member that they have forgotten.
+// Nodes keep nothing of a member that they have forgotten, so a recording brings it back. It then fails again and
+// again, and the nodes hold its next process down.
 func TestRecordingOfAForgottenMemberDelaysItsReturn(t *testing.T) {
 	inCluster(t, 5, authorityRequired.edit, func(t *testing.T, c *cluster) {
 		l, old, records, _ := c.recordALife()
@@ -342,7 +346,8 @@ func TestRecordingOfAForgottenMemberDelaysItsReturn(t *testing.T) {
 	})
 }
 
-// A forged witness makes a forged verdict count after ProbeTimeout. Only a certificate keeps the name from the liar then.
+// With a forged witness, a forged verdict takes effect after ProbeTimeout. The liar then gets the name, unless
+// names need a certificate.
 func TestLiarRemovesAMemberThatPauses(t *testing.T) {
 	eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
 		l, victim := c.startLiar(), c.remove(1)
@@ -363,7 +368,7 @@ func TestLiarRemovesAMemberThatPauses(t *testing.T) {
 	})
 }
 
-// The liar brings the former process back, and refutes for it with one record after the other.
+// The liar replays the records of the former process one after the other, so that this process seems to refute.
 func TestRecordingOfAForgottenMemberKeepsNoSuccessorOut(t *testing.T) {
 	inCluster(t, 5, authorityRequired.edit, func(t *testing.T, c *cluster) {
 		l, old, records, _ := c.recordALife()

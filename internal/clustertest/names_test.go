@@ -32,7 +32,7 @@ func conflictOf(existing, other string) string {
 	return fmt.Sprintf("%s stays, not %s", existing, other)
 }
 
-// twin starts a second node with the name of a member. Its faults are its own.
+// twin starts a second node with the name of a member. Faults of the member do not affect it.
 func (c *cluster) twin(of *member) *member {
 	c.t.Helper()
 	twin := c.start(of.name, c.network.Transport("twin"))
@@ -84,7 +84,7 @@ func TestFormerOwnerGetsItsNameBack(t *testing.T) {
 				return n != nil && n.Address() == twin.LocalNode().Address()
 			})
 		})
-		// A member that joins now will go on with the twin, because that lives.
+		// A member that joins now keeps the twin in its list, because the twin is alive.
 		c.start("late", c.network.Transport("late"))
 		c.remove(len(c.members) - 1)
 		c.network.Heal()
@@ -133,8 +133,8 @@ func TestSecondNodeOfANameIsToldAndLeavesNoTrace(t *testing.T) {
 	}
 }
 
-// Two clusters with a member of the same name become one. Both members live, and each half
-// goes on with the one that it knows. The two do not outbid each other without end.
+// Two clusters become one, and each has a member with the same name. Both members live, and each half keeps the
+// member that it knows. The two members must not raise their incarnations against each other without end.
 func TestNamesakesOfMergedClustersStayCalm(t *testing.T) {
 	inCluster(t, 4, nil, func(t *testing.T, c *cluster) {
 		c.start("web", c.network.Transport("web"))

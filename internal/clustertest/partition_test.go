@@ -81,7 +81,7 @@ func TestPartitionHealsUnaided(t *testing.T) {
 				c.network.Partition(c.names(0, tt.sizes[0]), c.names(tt.sizes[0], n))
 				c.settle(tt.outage)
 				if got := c.members[0].NumMembers(); tt.outage > time.Minute && got != tt.sizes[0] {
-					t.Fatalf("%d members in the first half, want %d: the partition is not one", got, tt.sizes[0])
+					t.Fatalf("%d members in the first half, want %d: the partition has had no effect", got, tt.sizes[0])
 				}
 				c.network.Heal()
 				c.settle(tt.healing)
@@ -117,7 +117,7 @@ func TestHealingCanBeSwitchedOff(t *testing.T) {
 	})
 }
 
-// R27: a node finds an address that it gave to Join in vain, once a member runs there.
+// R27: Join fails because no member runs at the address. The node finds the member that starts there later.
 func TestSeedThatStartsLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, nil)
@@ -137,7 +137,6 @@ func TestSeedThatStartsLater(t *testing.T) {
 	})
 }
 
-// After Forget this node no longer sends pings to the lost member.
 func TestForgetEndsTheSearch(t *testing.T) {
 	inCluster(t, 2, nil, func(t *testing.T, c *cluster) {
 		a, b := c.members[0], c.remove(1)

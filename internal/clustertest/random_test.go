@@ -30,7 +30,7 @@ var (
 	withoutFlag = flag.String("cluster.without", pending, "leave out these faults, settings and words, separated by commas")
 )
 
-// pending is what random cases leave out because the library does not bear it yet.
+// pending lists the faults, settings and words that random cases leave out because the library still fails with them.
 const pending = ""
 
 // settings are the parts of a case's first line that are not faults.
@@ -136,8 +136,8 @@ func parse(text string) (*scenario.Case, error) {
 // leftOut reports whether random cases do without a fault, a setting or a word.
 func leftOut(name string) bool { return slices.Contains(strings.Split(*withoutFlag, ","), name) }
 
-// randomCase returns the case of a seed. Each case has only a few kinds of faults, so that
-// one that hides all others does not occur in all of them.
+// randomCase returns the case of a seed. Each case has only a few kinds of faults. Otherwise a kind that hides the
+// effects of all others would occur in every case.
 func randomCase(seed uint64, allowed []string) *scenario.Case {
 	rng := simnet.NewRand(seed, 7<<60)
 	c := &scenario.Case{Seed: seed, Clusters: 1, Nodes: 2 + rng.IntN(5), Ends: time.Minute + time.Duration(rng.IntN(120))*time.Second, Settings: map[string]string{}}
@@ -251,10 +251,9 @@ func TestRandomClusters(t *testing.T) {
 		seeds.Begun(), seeds.First, seeds.First+seeds.Begun()-1, time.Since(began).Seconds(), total.agreed, total.longest)
 }
 
-// explain returns the smallest case that still violates the rule, and whether there is one. A
-// case is tried several times, because goroutines do not run in the same order twice. If it
-// never fails again, nobody could tell from a later run whether it is mended. So then it is
-// only logged.
+// explain returns the smallest case that still violates the rule, and whether the case failed again. A case is
+// tried several times, because goroutines do not run in the same order twice. A case that never fails again is
+// only logged, because no later run could show that the bug is fixed.
 func explain(t *testing.T, c *scenario.Case, r result) (report string, again bool) {
 	end := time.Now().Add(time.Minute)
 	small := c.Minimise(func(c *scenario.Case) bool {

@@ -14,14 +14,15 @@ import (
 //	events   no event twice, none missing, join before leave
 //	sum      Members is what the events add up to
 //	merged   no member is from a cluster that nobody has joined
-//	healthy  no member is reported as failed or left that is well, by one that is well;
-//	         nor does its name go to another process
+//	healthy  a member that is well does not report another such member as failed or left;
+//	         and the name of such a member does not go to another process
 //	missing  no member that is well is missing from the list of another for longer than reunion
 //	agree    after all faults, each list shows exactly the members of the cluster that run
+//	lasting  that is still true a minute later
 //
 // A process is well if no fault troubles it. Faults of others are no excuse.
 
-// joinTime is how long after its start a member may be unknown to others, or mistaken by
+// joinTime is how long after its start a member may be unknown to others, or misjudged by
 // them, without any fault.
 const joinTime = 15 * time.Second
 
@@ -59,8 +60,8 @@ func (w *world) wellTogether(p, q *process, now time.Time) (lasts time.Duration,
 	return lasts, lasts > joinTime
 }
 
-// overtaken reports whether a rival of p may have had its name lately, so that p is no member:
-// the rival was there first, or was there when p was in trouble. w.mu is held.
+// overtaken reports whether a rival may have had the name of p lately, so that p is no member. That is possible if
+// the rival started first, or ran while a fault troubled p. w.mu is held.
 func (w *world) overtaken(p *process) bool {
 	r := p.node.rival
 	return r != nil && (r.ended.IsZero() || time.Since(r.ended) < w.oldNews()) &&
@@ -152,7 +153,7 @@ func (w *world) noteAbsence(now time.Time, p, q *process, listed bool) {
 	}
 }
 
-// result is what came of a case.
+// result is the outcome of a case.
 type result struct {
 	rule, err string        // the first violation of a rule, or empty
 	agreed    time.Duration // from the end of the faults

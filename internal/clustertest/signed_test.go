@@ -76,7 +76,7 @@ func certify(by, name string, key ed25519.PrivateKey, lasts time.Duration) []byt
 	return certificate
 }
 
-// startWith starts a member that has another Identity than the cluster would give it, and does not join.
+// startWith starts a member with the given Identity instead of the one from c.edit. The member does not join.
 func (c *cluster) startWith(name string, id *memberlist.Identity, transport *memberlisttest.Transport) *member {
 	edit := c.edit
 	defer func() { c.edit = edit }()
@@ -89,7 +89,7 @@ func (m *member) join(other *member) error {
 	return err
 }
 
-// liar is a member that also sends whatever it likes, to all.
+// liar is a member that also sends forged messages to all members.
 type liar struct {
 	c *cluster
 	*member
@@ -126,7 +126,7 @@ func signedAs(a wire.Alive, id *memberlist.Identity, by ed25519.PrivateKey) wire
 	return a
 }
 
-// forgeries returns the ways in which a node without the member's key can dress up a record of it.
+// forgeries returns the forms of a member's record that a node can make without the member's key.
 func forgeries(tr trust, a wire.Alive) (all []wire.Alive) {
 	real, own := tr.identity(string(a.Node), 0), keyOf("liar", 0)
 	short := a
@@ -141,13 +141,14 @@ func goodbyeOf(m *member, incarnation uint32) wire.Dead {
 	return wire.Dead{Incarnation: incarnation, Node: []byte(m.name), From: []byte(m.name)}
 }
 
-// highIncarnations are above that of any member: just so, just below and at the limit, and beyond it.
+// highIncarnations returns incarnations above that of any member: a little above, just below the limit, at the
+// limit, and beyond it.
 func highIncarnations() []uint32 {
 	now := uint32(time.Now().Unix())
 	return []uint32{now + 1000, now + 1<<22 - 61, now + 1<<22 - 31, now + 1<<22, math.MaxUint32 - 1, math.MaxUint32}
 }
 
-// X28 to X30, tried by a member.
+// X28 to X30: the attacks come from a member.
 func TestMemberCannotSpeakForAnother(t *testing.T) {
 	attack := func(c *cluster, tr trust) (victim *member) {
 		victim, l := c.members[1], c.startLiar()
@@ -212,7 +213,7 @@ func TestLiarCannotHideACrash(t *testing.T) {
 	})
 }
 
-// The liar has the cluster's key and answers for its inventions, but has only one certificate.
+// The liar is a member, and invents members at its own address. It has a certificate only for its own name.
 func TestAuthorityKeepsInventedMembersOut(t *testing.T) {
 	inCluster(t, 5, authorityRequired.edit, func(t *testing.T, c *cluster) {
 		l := c.startLiar()
@@ -374,7 +375,7 @@ func TestLongerCertificateTakesTheNameFromAThief(t *testing.T) {
 	})
 }
 
-// remoteSigner takes its time, or fails.
+// remoteSigner is a signer that can be slow or fail.
 type remoteSigner struct {
 	ed25519.PrivateKey
 	delay  time.Duration
@@ -475,7 +476,8 @@ func TestIdleMembersDoNotRepeatTheirKeys(t *testing.T) {
 	}
 }
 
-// joinStorm lets 128 members join within 0.1 s. It returns when all know all, and what each has sent in 10 s.
+// joinStorm lets 128 members join within 0.1 s. It returns the time until all know each other, and the bytes that
+// an average member has sent in 10 s.
 func joinStorm(t *testing.T, tr trust, seed uint64) (took time.Duration, bytes int) {
 	const n = 128
 	synctest.Test(t, func(t *testing.T) {

@@ -23,7 +23,7 @@ type witness struct {
 
 	mu      sync.Mutex
 	sum     map[string]*memberlist.Node // by name
-	read    map[string]*memberlist.Node // the same by a subscription
+	read    map[string]*memberlist.Node // the sum of the events of a subscription
 	told    []string                    // the last events, for the report of a failure
 	delay   time.Duration               // how long each callback takes
 	blocked chan struct{}               // callbacks wait until it is closed; nil: they do not
@@ -108,8 +108,8 @@ func (w *witness) reads(kind memberlist.NodeEventType, nodes ...*memberlist.Node
 	}
 }
 
-// texts returns what events tell about each node, sorted: neither its state nor its
-// versions.
+// texts returns a sorted list with the name, address and metadata of each node. It leaves out the state and the
+// versions, because events do not report their changes.
 func texts(nodes iter.Seq[*memberlist.Node]) (found []string) {
 	for n := range nodes {
 		found = append(found, fmt.Sprintf("%s %s %q", n.Name, n.Address(), n.Meta))

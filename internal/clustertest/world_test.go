@@ -29,7 +29,7 @@ type world struct {
 	run     *scenario.Case
 	rng     *rand.Rand // used by the goroutine of the faults only
 	network *memberlisttest.Network
-	host    string // node n3 finds its cluster in DNS under host and "n3"
+	host    string // node n3 finds its cluster in DNS under the name host+"n3"
 	nodes   []*node
 	agenda  []entry // what will happen, in no order
 	calls   sync.WaitGroup
@@ -196,7 +196,7 @@ func (w *world) start(n *node, at netip.AddrPort, rival bool) *process {
 	}
 	w.processes[p.id] = p
 	if at.IsValid() && w.running[at] != nil {
-		at = netip.AddrPort{} // somebody else has got the address meanwhile
+		at = netip.AddrPort{} // another process has got the address meanwhile
 	}
 	w.mu.Unlock()
 	t, err := w.network.TransportAt(name, at)
@@ -324,8 +324,8 @@ func (w *world) bury(p *process) {
 	}
 }
 
-// seedsOf returns what a process gives to Join: the addresses of members that run or, if there
-// are none, the addresses where those of its cluster began or were last.
+// seedsOf returns what a process gives to Join: the addresses of running members. If no member runs, it returns
+// the first or the latest address of each node of the cluster.
 func (w *world) seedsOf(p *process) (seeds []string) {
 	if w.seeds == "dns" {
 		return []string{w.host + "n" + strconv.Itoa(p.node.i)}
@@ -352,8 +352,8 @@ func (w *world) seedsOf(p *process) (seeds []string) {
 	return seeds
 }
 
-// listed returns the addresses that DNS gives to a node: those of its cluster's processes
-// that run and have been created. Others appear there only after world.lag.
+// listed returns the addresses that DNS gives to a node: those of the running processes of its cluster, once
+// Create has returned. The processes of other nodes appear only after world.lag.
 func (w *world) listed(asker *node) (found []netip.Addr) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -383,7 +383,7 @@ func (w *world) close() {
 	}
 	w.calls.Wait()
 	w.network.Close()
-	time.Sleep(time.Minute) // for callbacks and transports that still take their time
+	time.Sleep(time.Minute) // until slow callbacks and transports have returned
 }
 
 // inWorld runs a case in a bubble.
