@@ -418,8 +418,8 @@ func TestTwoCrashesBuryNoBystander(t *testing.T) {
 	}
 }
 
-// A firewall rejects three members, and resets half of their wires. So a member may lose only one wire. A node
-// that finds this member by looking around must not count as the second witness.
+// A firewall rejects three members, and resets half of their wires. A member that has lost only one wire can still
+// get two witnesses, because a node that looks around may become the second witness.
 func TestOneResetWireBuriesNobody(t *testing.T) {
 	for seed := range uint64(runsOf(20, 300)) {
 		c := warmCluster(8, seed, LocalLink, nil)
