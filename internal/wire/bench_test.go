@@ -6,6 +6,17 @@ import (
 	"testing"
 )
 
+// fullMessage returns the first message of type M in fullMessages.
+func fullMessage[M message](b *testing.B) (none M) {
+	for _, m := range fullMessages() {
+		if m, ok := m.(M); ok {
+			return m
+		}
+	}
+	b.Fatalf("fullMessages has no %T", none)
+	return none
+}
+
 func BenchmarkAppend(b *testing.B) {
 	buf := make([]byte, 0, 8192)
 	for _, m := range fullMessages() {
@@ -39,7 +50,7 @@ func BenchmarkDecode(b *testing.B) {
 
 // BenchmarkDecodeReference decodes the same Alive with the reference codec.
 func BenchmarkDecodeReference(b *testing.B) {
-	body := fullMessages()[6].Append(nil)[1:]
+	body := fullMessage[*Alive](b).Append(nil)[1:]
 	b.ReportAllocs()
 	for b.Loop() {
 		var m oracleAlive
@@ -53,12 +64,12 @@ func BenchmarkDecodeReference(b *testing.B) {
 func packets(b *testing.B) map[string][]byte {
 	var alive [][]byte
 	for i := range 20 {
-		m := *fullMessages()[6].(*Alive)
+		m := *fullMessage[*Alive](b)
 		m.Node = []byte("node-" + string(rune('a'+i)))
 		alive = append(alive, m.Append(nil))
 	}
 	return map[string][]byte{
-		"ack":    fullMessages()[2].Append(nil),
+		"ack":    fullMessage[*Ack](b).Append(nil),
 		"gossip": AppendCompound(nil, alive),
 		"random": samples(b)["random 1400"],
 	}
