@@ -670,7 +670,8 @@ func BenchmarkQueueDistinctLengths(b *testing.B) {
 			buf := make([]byte, n)
 			q := TransmitLimitedQueue{NumNodes: nodes(1), RetransmitMult: math.MaxInt32}
 			for i := range n {
-				q.QueueBroadcast(unique(string(buf[:i])))
+				// The messages share buf, because 100,000 copies would take 5 GB.
+				q.QueueBroadcast(&uniqueBroadcast{plainBroadcast{msg: buf[:i]}})
 			}
 			b.ReportAllocs()
 			for b.Loop() {
