@@ -370,7 +370,11 @@ func TestAnswersOfDelegatesAreCopied(t *testing.T) {
 		ping := func(seq uint32) []byte { return pingPacket("a", seq).Buf }
 		tap.packets <- packetOf(wire.AppendCompound(nil, [][]byte{ping(1), ping(2)}))
 		synctest.Wait()
-		for i, p := range tap.take() {
+		acks := tap.take()
+		if len(acks) != 2 {
+			t.Errorf("%d packets sent, want 2 acks", len(acks))
+		}
+		for i, p := range acks {
 			var ack wire.Ack
 			if _, err := ack.Decode(p.buf[1:]); err != nil || string(ack.Payload) != string(rune('1'+i)) {
 				t.Errorf("ack %d has payload %q, %v", i, ack.Payload, err)

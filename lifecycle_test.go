@@ -489,6 +489,17 @@ func TestEverythingFailsCleanlyAfterShutdown(t *testing.T) {
 	})
 }
 
+// dialCounter counts dials, also those that fail.
+type dialCounter struct {
+	*MockTransport
+	dials atomic.Int64
+}
+
+func (t *dialCounter) DialAddressTimeout(a Address, timeout time.Duration) (net.Conn, error) {
+	t.dials.Add(1)
+	return t.MockTransport.DialAddressTimeout(a, timeout)
+}
+
 // R84, H26.
 func TestPushPullAloneStopsWithShutdown(t *testing.T) {
 	testkit.Slow(t)
@@ -497,10 +508,20 @@ func TestPushPullAloneStopsWithShutdown(t *testing.T) {
 		c := testConfig(&network, "a")
 		c.ProbeInterval, c.GossipInterval = 0, 0
 		c.PushPullInterval = time.Second
+		counter := &dialCounter{MockTransport: c.Transport.(*MockTransport)}
+		c.Transport = counter
 		a, b := start(t, c), start(t, testConfig(&network, "b"))
 		join(t, a, b)
+		counter.dials.Store(0)
 		time.Sleep(10 * time.Second)
 		a.Shutdown()
+		if n := counter.dials.Swap(0); n < 5 {
+			t.Errorf("%d dials in the ten seconds before Shutdown, want about 10", n)
+		}
+		time.Sleep(10 * time.Second)
+		if n := counter.dials.Load(); n != 0 {
+			t.Errorf("%d dials after Shutdown", n)
+		}
 		if left := testkit.Goroutines(); strings.Count(left, "timerLoop") > 1 {
 			t.Errorf("left:\n%s", left)
 		}

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -141,6 +142,7 @@ func TestMockTransportAcksBothWaysDoNotDeadlock(t *testing.T) {
 		var n MockNetwork
 		nodes := []*MockTransport{n.NewTransport("a"), n.NewTransport("b")}
 		var readers sync.WaitGroup
+		var finished atomic.Int32
 		for i, node := range nodes {
 			peer := nodes[1-i].addr.String()
 			readers.Go(func() {
@@ -155,9 +157,14 @@ func TestMockTransportAcksBothWaysDoNotDeadlock(t *testing.T) {
 						return
 					}
 				}
+				finished.Add(1)
 			})
 		}
-		synctest.Wait() // until both have ended or wait for a packet
+		synctest.Wait()
+		// The check comes before Shutdown, because Shutdown would end a deadlock.
+		if n := finished.Load(); n != 2 {
+			t.Errorf("%d of 2 readers have finished; the rest are blocked", n)
+		}
 		for _, node := range nodes {
 			node.Shutdown()
 		}
