@@ -298,7 +298,7 @@ func TestSocketsShareOnePort(t *testing.T) {
 
 func TestSocketsOfBothUnspecifiedAddresses(t *testing.T) {
 	if !hasIPv6() {
-		return
+		t.Skip("this machine has no IPv6")
 	}
 	for _, addrs := range [][]string{{"0.0.0.0", "::"}, {"::", "0.0.0.0"}, {"0.0.0.0", "::1"}} {
 		tr := newTestTransport(t, addrs...)

@@ -48,7 +48,7 @@ func TestNetTransportSendsInTheFamilyOfTheDestination(t *testing.T) {
 	// The first socket is for IPv4, the second for IPv6. A packet to each arrives from
 	// the socket of the same family.
 	if !hasIPv6() {
-		return
+		t.Skip("this machine has no IPv6")
 	}
 	tr := newTestTransport(t, "127.0.0.1", "::1")
 	for i := range tr.sockets {
