@@ -32,10 +32,10 @@ func TestTransmitLimit(t *testing.T) {
 		{math.MinInt, math.MaxInt, 1, 1},
 	} {
 		if got := Limit(tt.mult, tt.n); got != tt.smooth {
-			t.Errorf("transmitLimit(%d, %d) = %d, want %d", tt.mult, tt.n, got, tt.smooth)
+			t.Errorf("Limit(%d, %d) = %d, want %d", tt.mult, tt.n, got, tt.smooth)
 		}
 		if got := SteppedLimit(tt.mult, tt.n); got != tt.stepped {
-			t.Errorf("steppedTransmitLimit(%d, %d) = %d, want %d", tt.mult, tt.n, got, tt.stepped)
+			t.Errorf("SteppedLimit(%d, %d) = %d, want %d", tt.mult, tt.n, got, tt.stepped)
 		}
 	}
 }
@@ -45,11 +45,11 @@ func TestTransmitLimitIsSmoothAndNeverBelowTheSteps(t *testing.T) {
 		for n := 1; n <= 20_000; n++ {
 			limit := Limit(mult, n)
 			if step := SteppedLimit(mult, n); limit < step {
-				t.Fatalf("transmitLimit(%d, %d) = %d, less than %d", mult, n, limit, step)
+				t.Fatalf("Limit(%d, %d) = %d, less than %d", mult, n, limit, step)
 			}
 			next := Limit(mult, n+1)
 			if next < limit || n >= mult && next > limit+1 {
-				t.Fatalf("transmitLimit(%d, %d) = %d, but %d for one member more", mult, n, limit, next)
+				t.Fatalf("Limit(%d, %d) = %d, but %d for one member more", mult, n, limit, next)
 			}
 		}
 	}
