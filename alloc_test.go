@@ -5,7 +5,6 @@ package memberlist
 import (
 	"bytes"
 	"fmt"
-	"net"
 	"runtime"
 	"slices"
 	"testing"
@@ -206,35 +205,6 @@ func TestFrameTakesNoMoreThanItNeeds(t *testing.T) {
 					t.Errorf("%s, %d parts, checksum %v: %d bytes for %d", config.name, len(parts), checksum, cap(b), len(b))
 				}
 			}
-		}
-	}
-}
-
-func TestPacketPathAllocatesLittle(t *testing.T) {
-	if testkit.RaceEnabled {
-		return // it allocates
-	}
-	c := loopback("a")
-	quiet(c)
-	m := start(t, c)
-	befriend(m)
-	silence(m)
-	r := packetReader{m: m}
-	from := &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1).To4(), Port: int(m.LocalNode().Port)}
-	known := aliveMessage("b", 2)
-	for name, test := range map[string]struct {
-		buf  []byte
-		most float64
-	}{
-		"a known alive":              {known, 0},
-		"a ping and its ack":         {pingPacket("a", 1).Buf, 1},
-		"five known alives together": {wire.AppendCompound(nil, [][]byte{known, known, known, known, known}), 0},
-	} {
-		p := &Packet{Buf: test.buf, From: from, Timestamp: time.Now()}
-		r.handle(p)
-		silence(m)
-		if n := testing.AllocsPerRun(200, func() { r.handle(p) }); n > test.most {
-			t.Errorf("%s: %v allocations, at most %v", name, n, test.most)
 		}
 	}
 }

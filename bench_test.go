@@ -126,15 +126,6 @@ func (n *idle) ping() []byte {
 	}.Append(nil)
 }
 
-// known returns a compound of k alive messages that say nothing new.
-func (n *idle) known(k int) []byte {
-	msgs := make([][]byte, k)
-	for i := range msgs {
-		msgs[i] = n.alive(1+i, 1)
-	}
-	return wire.AppendCompound(nil, msgs)
-}
-
 // compound returns a compound of 20 messages that say nothing new.
 func (n *idle) compound() []byte {
 	var msgs [][]byte
@@ -170,29 +161,6 @@ func BenchmarkPacketIn(b *testing.B) {
 				}
 			})
 		}
-	}
-}
-
-func BenchmarkReceive(b *testing.B) {
-	fiveAlives := func(n *idle) []byte { return n.known(5) }
-	for _, bench := range []struct {
-		name string
-		msg  func(*idle) []byte
-		set  []func(*Config)
-	}{
-		{"five known alives", fiveAlives, []func(*Config){uncompressed}},
-		{"five known alives sealed", fiveAlives, []func(*Config){uncompressed, withKey}},
-		{"ping and ack", (*idle).ping, []func(*Config){uncompressed}},
-		{"ping and ack sealed", (*idle).ping, []func(*Config){uncompressed, withKey}},
-	} {
-		b.Run(bench.name, func(b *testing.B) {
-			n := newIdle(b, 100, bench.set...)
-			packet := bytes.Clone(n.sealed(bench.msg(n)))
-			b.ReportAllocs()
-			for b.Loop() {
-				n.handle(packet)
-			}
-		})
 	}
 }
 

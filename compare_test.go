@@ -35,6 +35,7 @@ type countingTransport struct {
 	bytes *atomic.Int64
 }
 
+// countingConn counts the bytes in both directions.
 type countingConn struct {
 	net.Conn
 	bytes *atomic.Int64

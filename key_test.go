@@ -25,11 +25,6 @@ import (
 // The ids of these keys are 8659c6c6 and 83eea98a.
 var formerKey, freshKey = bytes.Repeat([]byte{0x0a}, 32), bytes.Repeat([]byte{0x0b}, 32)
 
-func ringWith(keys ...[]byte) *Keyring {
-	ring, _ := NewKeyring(keys, keys[0])
-	return ring
-}
-
 func recordLog(c *Config) *logLines {
 	lines := new(logLines)
 	c.Logger = log.New(lines, "", 0)
@@ -51,7 +46,7 @@ func TestKeyIDs(t *testing.T) {
 }
 
 func TestSetKeysIsAllOrNothing(t *testing.T) {
-	ring := ringWith(formerKey)
+	ring := testRing(t, formerKey)
 	for _, bad := range [][][]byte{nil, {}, {nil}, {freshKey, []byte("short")}} {
 		if err := ring.SetKeys(bad); err == nil || fmt.Sprint(ring.ids()) != "[8659c6c6]" {
 			t.Errorf("SetKeys(%x) = %v, leaving %v", bad, err, ring.ids())
@@ -71,7 +66,7 @@ func TestUsageAndMetricCountByKey(t *testing.T) {
 			sink := metertest.NewSink(t)
 			began := time.Now()
 			a, b := pair(t, func(i int, c *Config) {
-				c.Keyring, c.SealPolicy = ringWith(formerKey), policy
+				c.Keyring, c.SealPolicy = testRing(t, formerKey), policy
 				if i == 0 {
 					c.MetricLabels = []metrics.Label{sink.Label}
 				}
@@ -113,7 +108,7 @@ func TestWornKeyIsNamedOnceADay(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var lines *logLines
 			_, b := pair(t, func(_ int, c *Config) {
-				c.Keyring, c.SealPolicy, lines = ringWith(formerKey), test.policy, recordLog(c)
+				c.Keyring, c.SealPolicy, lines = testRing(t, formerKey), test.policy, recordLog(c)
 				c.ProbeInterval, c.PushPullInterval = 10*time.Minute, 0
 			})
 			b.config.Keyring.primary().sealedOld.Add(test.sealed + 1)
@@ -125,6 +120,7 @@ func TestWornKeyIsNamedOnceADay(t *testing.T) {
 	}
 }
 
+// X34: no verb of fmt, no JSON, no log line and no error shows a key.
 func TestNoKeyIsPrinted(t *testing.T) {
 	key, other := unhex(t, "c3a1f07e5b92d4681a2b3c4d5e6f7081"), []byte("Zq9#kL2m-another")
 	var seen strings.Builder
@@ -149,7 +145,7 @@ func TestNoKeyIsPrinted(t *testing.T) {
 		a.SecretKey, a.Delegate, a.Logger = key, &userDelegate{}, log.New(lines, "", 0)
 		b.KeySource, b.SealPolicy = KeyFile(path), SealRequired
 		b.Logger, b.Slog = nil, slog.New(slog.NewJSONHandler(lines, &slog.HandlerOptions{Level: slog.LevelDebug}))
-		c.Keyring, c.Logger = ringWith(key, other), a.Logger
+		c.Keyring, c.Logger = testRing(t, key, other), a.Logger
 		printable := DefaultLANConfig()
 		printable.SecretKey, printable.Keyring = key, c.Keyring
 		show(printable, *printable, struct{ C Config }{*printable}, []*Config{printable}, c.Keyring, struct{ k *Keyring }{c.Keyring})
@@ -181,7 +177,8 @@ func TestNoKeyIsPrinted(t *testing.T) {
 	})
 	testkit.HidesKeys(t, seen.String(), key, other)
 	id, _ := IDOfKey(key)
-	wanted := []string{`"SecretKey":"` + id.String(), `"Keyring":["` + id.String(), `"BindPort":7946`, "keys not loaded", "could decrypt"}
+	wanted := []string{`"SecretKey":"` + id.String(), `"Keyring":["` + id.String(), `"BindPort":7946`,
+		"BindPort:7946", "SecretKey:[0 0", "keys not loaded", "could decrypt"}
 	if i := slices.IndexFunc(wanted, func(s string) bool { return !strings.Contains(seen.String(), s) }); i >= 0 {
 		t.Errorf("nothing has printed %s", wanted[i])
 	}

@@ -2,10 +2,7 @@ package memberlist
 
 import (
 	"bytes"
-	"encoding/json"
-	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -204,44 +201,5 @@ func TestKeyringLosesNoConcurrentChange(t *testing.T) {
 	adders.Wait()
 	if n := len(k.GetKeys()); n != 21 {
 		t.Errorf("%d keys, want 21", n)
-	}
-}
-
-// X34: no verb of fmt prints a key, and JSON holds no key.
-func TestKeysAreNeverPrinted(t *testing.T) {
-	const key = "0123456789abcdef"
-	conf := DefaultLANConfig()
-	conf.SecretKey = []byte(key)
-	ring, err := NewKeyring(nil, []byte(key))
-	if err != nil {
-		t.Fatal(err)
-	}
-	withRing := DefaultLANConfig()
-	withRing.Keyring = ring
-	shown := func(v any) (all []string) {
-		for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q", "%x", "%X", "% x", "%d", "%o", "%b", "%c", "%U"} {
-			all = append(all, fmt.Sprintf(verb, v))
-		}
-		text, err := json.Marshal(v)
-		return append(all, string(text), fmt.Sprint(err))
-	}
-	keys := shown([]byte(key))
-	for i := range keys {
-		keys[i] = strings.Trim(keys[i], "[]\"")
-	}
-	for what, v := range map[string]any{
-		"*Config": conf, "Config": *conf, "struct of Config": struct{ C Config }{*conf}, "Config with Keyring": withRing,
-		"*Keyring": ring, "struct of *Keyring": struct{ K *Keyring }{ring},
-	} {
-		for _, text := range shown(v) {
-			for _, k := range append(keys[:len(keys)-1:len(keys)-1], "0x30, 0x31, 0x32") {
-				if strings.Contains(text, k) {
-					t.Errorf("%s shows its key as %s", what, k)
-				}
-			}
-		}
-	}
-	if text := fmt.Sprintf("%+v", conf); !strings.Contains(text, "BindPort:7946") || !strings.Contains(text, "SecretKey:[0 0") {
-		t.Errorf("a Config is printed as %s", text)
 	}
 }

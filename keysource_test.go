@@ -102,7 +102,7 @@ func TestBadKeySourceChangesNothing(t *testing.T) {
 			if _, err := Create(c); !strings.Contains(errorText(err), text) || c.Keyring != nil {
 				t.Errorf("%s: Create without other keys: %v", text, err)
 			}
-			c.Keyring, lines = ringWith(formerKey), recordLog(c)
+			c.Keyring, lines = testRing(t, formerKey), recordLog(c)
 			if wantKeys(t, start(t, c), "[8659c6c6]"); !strings.Contains(lines.text(), text) {
 				t.Errorf("%s: Create with other keys has logged:\n%s", text, lines.text())
 			}

@@ -13,7 +13,7 @@ import (
 func TestReadinessFollowsARotation(t *testing.T) {
 	for _, policy := range []SealPolicy{SealCompatible, SealPreferred, SealRequired} {
 		synctest.Test(t, func(t *testing.T) {
-			nodes := group(t, new(MockNetwork), 3, func(_ int, c *Config) { c.Keyring, c.SealPolicy = ringWith(formerKey), policy })
+			nodes := group(t, new(MockNetwork), 3, func(_ int, c *Config) { c.Keyring, c.SealPolicy = testRing(t, formerKey), policy })
 			time.Sleep(10 * time.Second)
 			former, _ := IDOfKey(formerKey)
 			fresh, _ := IDOfKey(freshKey)

@@ -79,20 +79,7 @@ func (t wiredTransport) DialAddressTimeout(a Address, timeout time.Duration) (ne
 	for _, name := range []string{t.name, a.Name} {
 		t.w.streams[name] = append(t.w.streams[name], conn)
 	}
-	return trafficConn{conn, &t.w.traffic}, nil
-}
-
-// trafficConn counts the bytes in both directions.
-type trafficConn struct {
-	net.Conn
-	bytes *atomic.Int64
-}
-
-func (c trafficConn) Read(b []byte) (int, error)  { return c.count(c.Conn.Read(b)) }
-func (c trafficConn) Write(b []byte) (int, error) { return c.count(c.Conn.Write(b)) }
-func (c trafficConn) count(n int, err error) (int, error) {
-	c.bytes.Add(int64(n))
-	return n, err
+	return countingConn{conn, &t.w.traffic}, nil
 }
 
 // awaitWires waits until each of the nodes has this number of wires.

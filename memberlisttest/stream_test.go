@@ -77,6 +77,7 @@ func TestStreamTakesLatency(t *testing.T) {
 	})
 }
 
+// Loss, Duplicate and Reorder apply to packets only, not to dials or streams.
 func TestStreamKeepsOrderDespiteJitter(t *testing.T) {
 	f := faults{Jitter: time.Second, Loss: 1, Duplicate: 1, Reorder: 1}
 	bubble(t, memberlisttest.Options{Faults: f}, func(t *testing.T, n *network) {
@@ -285,14 +286,6 @@ func TestBlockStreamsPassesPackets(t *testing.T) {
 		}
 		send(t, a, b, "x")
 		expect(t, b, "x")
-	})
-}
-
-func TestLossPassesStreams(t *testing.T) {
-	bubble(t, memberlisttest.Options{Faults: faults{Loss: 1}}, func(t *testing.T, n *network) {
-		near, far := streamPair(t, n)
-		write(t, near, "x")
-		read(t, far, "x")
 	})
 }
 
