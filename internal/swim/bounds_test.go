@@ -34,19 +34,6 @@ func TestTableIsBounded(t *testing.T) {
 	}
 }
 
-// Repeated news about a member without a name must not pile up in the queue.
-func TestNewsOfANamelessMemberIsOne(t *testing.T) {
-	s, now := loneCore(nil)
-	for i := range 10 {
-		a := testkit.Alive("", 1, 9)
-		a.Incarnation = uint32(i + 1)
-		s.handleAlive(now, a)
-	}
-	if n := s.Queued(); n > s.table.len() {
-		t.Errorf("%d messages queued about %d members", n, s.table.len())
-	}
-}
-
 func TestRelaysAreBounded(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 9))

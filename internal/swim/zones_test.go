@@ -155,7 +155,7 @@ func TestOneHelperIsFromAThirdZone(t *testing.T) {
 			if slices.ContainsFunc(p.helpers, func(h helper) bool { return zoneOf(s, h.member.node.Name) == "c" }) {
 				third++
 			}
-			if h := p.helpers; len(h) != 3 || h[0] == h[1] || h[0] == h[2] {
+			if h := p.helpers; len(h) != 3 || h[0] == h[1] || h[0] == h[2] || h[1] == h[2] {
 				t.Fatalf("%s: helpers %v", name, h)
 			}
 		}
