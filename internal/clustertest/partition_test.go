@@ -20,74 +20,52 @@ func (c *cluster) names(from, to int) []string {
 	return names
 }
 
-// The two sides of a partition that outlasts every timer forget each other. They must
-// find each other without help from the program when the network heals.
-func TestClusterPartitionHealsUnaided(t *testing.T) {
-	testkit.Slow(t)
-	for _, split := range []struct{ n, left int }{{2, 1}, {6, 3}, {8, 1}, {16, 5}} {
-		t.Run(fmt.Sprintf("%d and %d", split.left, split.n-split.left), func(t *testing.T) {
-			inCluster(t, split.n, nil, func(t *testing.T, c *cluster) {
-				left, right := c.names(0, split.left), c.names(split.left, split.n)
-				c.network.Partition(left, right)
-				c.settle(2 * time.Minute)
-				for i, m := range c.members {
-					want := len(left)
-					if i >= split.left {
-						want = len(right)
-					}
-					if got := m.NumMembers(); got != want {
-						t.Errorf("after 2 minutes, %s sees %d members, want %d", m.name, got, want)
-					}
-				}
-				c.network.Heal()
-				// Both sides try about every HealInterval of 30 s, and each try reaches a
-				// member of the other side.
-				took := c.untilAllSee(3*time.Minute, split.n)
-				t.Logf("one cluster again after %v", took)
-				c.settle(2 * time.Minute)
-				c.all(split.n)
-				for i, m := range c.members {
-					for j, other := range c.members {
-						want := "join"
-						if (i < split.left) != (j < split.left) {
-							want = "join fail join"
-						}
-						m.told(t, other.name, want)
-					}
-				}
-			})
-		})
-	}
-}
-
-// R25: partitions of seconds and of a day heal within a minute and a half.
+// R25: partitions of seconds and of a day heal without help from the program. The two sides of a
+// partition that outlasts every timer have forgotten each other by then.
 func TestPartitionHealsUnaided(t *testing.T) {
 	testkit.Slow(t)
 	// A day takes long if each member asks a Delegate for broadcasts five times a second.
 	noDelegate := func(conf *memberlist.Config) { conf.Delegate = nil }
 	for _, tt := range []struct {
-		sizes   [2]int
-		outage  time.Duration
-		healing time.Duration
+		left, right     int
+		outage, healing time.Duration
 	}{
-		{[2]int{3, 3}, 10 * time.Second, 30 * time.Second},
-		{[2]int{3, 3}, 10 * time.Minute, 90 * time.Second},
-		{[2]int{1, 5}, 10 * time.Minute, 90 * time.Second},
-		{[2]int{1, 1}, testkit.Size(24*time.Hour, time.Hour), 90 * time.Second},
+		{3, 3, 10 * time.Second, 30 * time.Second},
+		// Both sides try about every HealInterval of 30 s, and each try reaches a member of the other side.
+		{3, 3, 10 * time.Minute, 90 * time.Second},
+		{1, 7, 10 * time.Minute, 90 * time.Second},
+		{5, 11, 2 * time.Minute, 3 * time.Minute},
+		{1, 1, testkit.Size(24*time.Hour, time.Hour), 90 * time.Second},
 	} {
-		t.Run(fmt.Sprintf("%d against %d for %v", tt.sizes[0], tt.sizes[1], tt.outage), func(t *testing.T) {
-			n := tt.sizes[0] + tt.sizes[1]
+		t.Run(fmt.Sprintf("%d against %d for %v", tt.left, tt.right, tt.outage), func(t *testing.T) {
+			n := tt.left + tt.right
+			long := tt.outage > time.Minute // each side declares all members of the other side dead
 			inCluster(t, n, noDelegate, func(t *testing.T, c *cluster) {
-				c.network.Partition(c.names(0, tt.sizes[0]), c.names(tt.sizes[0], n))
+				c.network.Partition(c.names(0, tt.left), c.names(tt.left, n))
 				c.settle(tt.outage)
-				if got := c.members[0].NumMembers(); tt.outage > time.Minute && got != tt.sizes[0] {
-					t.Fatalf("%d members in the first half, want %d: the partition has had no effect", got, tt.sizes[0])
+				for i, m := range c.members {
+					want := tt.left
+					if i >= tt.left {
+						want = tt.right
+					}
+					if got := m.NumMembers(); long && got != want {
+						t.Errorf("%s sees %d members during the partition, want %d", m.name, got, want)
+					}
 				}
 				c.network.Heal()
-				c.settle(tt.healing)
-				for _, m := range c.members {
-					if got := m.NumMembers(); got != n {
-						t.Errorf("%s sees %d members %v after the network healed, want %d", m.name, got, tt.healing, n)
+				t.Logf("one cluster again after %v", c.untilAllSee(tt.healing, n))
+				c.settle(2 * time.Minute)
+				c.all(n)
+				if !long {
+					return
+				}
+				for i, m := range c.members {
+					for j, other := range c.members {
+						want := "join"
+						if (i < tt.left) != (j < tt.left) {
+							want = "join fail join"
+						}
+						m.told(t, other.name, want)
 					}
 				}
 			})
