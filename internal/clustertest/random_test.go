@@ -23,15 +23,12 @@ import (
 
 var (
 	seedFlag    = flag.Uint64("cluster.seed", 0, "run the random case of this seed; with -cluster.minutes, begin with it")
-	minutesFlag = flag.Float64("cluster.minutes", 0, "run random cases for so long")
-	runsFlag    = flag.Uint64("cluster.runs", 0, "run so many random cases at most")
+	minutesFlag = flag.Float64("cluster.minutes", 0, "how many minutes to run random cases")
+	runsFlag    = flag.Uint64("cluster.runs", 0, "the largest number of random cases to run")
 	caseFlag    = flag.String("cluster.case", "", "run the case with this text, and print all logs")
 	verbsFlag   = flag.String("cluster.verbs", "", "only these faults, separated by commas")
-	withoutFlag = flag.String("cluster.without", pending, "leave out these faults, settings and words, separated by commas")
+	withoutFlag = flag.String("cluster.without", "", "leave out these faults, settings and words, separated by commas")
 )
-
-// pending lists the faults, settings and words that random cases leave out because the library still fails with them.
-const pending = ""
 
 // settings are the parts of a case's first line that are not faults.
 type settings struct {

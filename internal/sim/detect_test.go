@@ -20,7 +20,7 @@ import (
 // seeds and small sizes. With -sim.detect they run in full and print the tables.
 var detectFlag = flag.Bool("sim.detect", false, "run the detection scenarios in full and print their tables")
 
-var seedsFlag = flag.Int("sim.seeds", 0, "runs of each detection scenario, with the seeds from 0 up; 0 means few, or with -sim.detect as many as each says")
+var seedsFlag = flag.Int("sim.seeds", 0, "runs of each detection scenario, with the seeds from 0 up; 0 means a few, or each scenario's full number with -sim.detect")
 
 // fixedLink is the network of docs/measurements.md: 1 ms one way, no loss.
 var fixedLink = simnet.Link{Latency: simnet.Delay{Min: time.Millisecond}}

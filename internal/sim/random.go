@@ -12,11 +12,10 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// pending are faults, and words of faults, that random cases leave out because the protocol fails under them.
-// -sim.without sets the list.
-var pending []string
+// omitted lists the faults, and words of faults, that random cases leave out. -sim.without sets it.
+var omitted []string
 
-func leftOut(name string) bool { return slices.Contains(pending, name) }
+func leftOut(name string) bool { return slices.Contains(omitted, name) }
 
 // RandomCase returns the cluster, the settings and the faults that belong to a seed.
 func RandomCase(seed uint64) *Case {

@@ -15,16 +15,17 @@ import (
 
 var (
 	seedFlag    = flag.Uint64("sim.seed", 0, "run the random faults of this seed; with -sim.minutes, begin with it")
-	minutesFlag = flag.Float64("sim.minutes", 0, "search random faults for so long")
-	runsFlag    = flag.Uint64("sim.runs", 0, "try so many seeds at most; 0: all that -sim.minutes has time for, without it one from -sim.seed or a few")
-	withoutFlag = flag.String("sim.without", strings.Join(pending, ","), "leave out these faults and words, separated by commas")
+	minutesFlag = flag.Float64("sim.minutes", 0, "how many minutes to search random faults")
+	runsFlag    = flag.Uint64("sim.runs", 0, "the largest number of seeds to try; 0 means no limit with -sim.minutes, else one seed with -sim.seed, else a few")
+	withoutFlag = flag.String("sim.without", "", "leave out these faults and words, separated by commas")
 	verboseFlag = flag.Bool("sim.v", false, "print every event of the run of -sim.seed")
 )
 
 // TestSimRandom runs random cases, as many at a time as there are processors. "make sim"
 // runs it for longer. A failure prints how to repeat it.
 func TestSimRandom(t *testing.T) {
-	if pending = strings.Split(*withoutFlag, ","); *withoutFlag != "" {
+	if *withoutFlag != "" {
+		omitted = strings.Split(*withoutFlag, ",")
 		t.Log("left out:", *withoutFlag)
 	}
 	usual := uint64(25)
