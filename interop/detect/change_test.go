@@ -64,7 +64,7 @@ func TestChurn(t *testing.T) {
 	row(t, what+": wrong entries meanwhile", fmt.Sprintf("%.2f %%", us.percentWrong()), fmt.Sprintf("%.2f %%", them.percentWrong()))
 	row(t, what+": all know all again", us.took, them.took)
 	compareTraffic(t, what, us.loads, them.loads)
-	if them.wrong > 0 && us.percentWrong() > them.percentWrong() || us.took.most() == never {
+	if us.percentWrong() > them.percentWrong() || us.took.most() == never {
 		t.Errorf("%s: more wrong entries than with v0.7.0, or some stay wrong", what)
 	}
 }

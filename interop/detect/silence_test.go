@@ -28,7 +28,7 @@ func TestSilence(t *testing.T) {
 		})
 		row(t, tt.what, us.took, them.took)
 		compareTraffic(t, tt.what, us.loads, them.loads)
-		if theirs := them.took.most(); theirs > 0 && us.took.most() > theirs+tt.slack {
+		if us.took.most() > them.took.most()+tt.slack {
 			t.Errorf("%s: worse than v0.7.0", tt.what)
 		}
 	}

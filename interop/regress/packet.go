@@ -58,6 +58,9 @@ func longPart() string {
 		large(c)
 		c.Delegate = &user{heard: func(msg []byte) { heard <- len(msg) }}
 	})
+	if !soon(func() bool { return len(heard) > 0 }) {
+		fail("no message has arrived")
+	}
 	for over := time.After(2 * time.Second); ; {
 		select {
 		case n := <-heard:
