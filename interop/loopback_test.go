@@ -74,7 +74,7 @@ func (l *loopback) start(k kind, s setup) (node, error) {
 	}
 	g := theirGate{t, gate{l, s.addr}}
 	if strip {
-		return newTheirs(s, strippedGate{g, newStripper(t)})
+		return newTheirs(s, newStripper(g))
 	}
 	return newTheirs(s, g)
 }
@@ -145,21 +145,4 @@ func (g theirGate) DialAddressTimeout(a incumbent.Address, d time.Duration) (net
 		return nil, errCut
 	}
 	return g.NetTransport.DialAddressTimeout(a, d)
-}
-
-// strippedGate is theirGate for a node that accepts any label.
-type strippedGate struct {
-	theirGate
-	in *stripper
-}
-
-func (g strippedGate) PacketCh() <-chan *incumbent.Packet { return g.in.packets }
-func (g strippedGate) StreamCh() <-chan net.Conn          { return g.in.streams }
-
-// Shutdown closes the stripper last, because the transport waits for its goroutines, and those may
-// wait for the stripper to read.
-func (g strippedGate) Shutdown() error {
-	err := g.theirGate.Shutdown()
-	g.in.close()
-	return err
 }

@@ -36,20 +36,21 @@ func (c *strippedConn) Read(b []byte) (int, error) {
 
 // stripper removes the labels of what arrives at a transport of the incumbent.
 type stripper struct {
+	incumbent.NodeAwareTransport
 	packets chan *incumbent.Packet
 	streams chan net.Conn
 	stop    chan struct{}
 	loops   sync.WaitGroup
 }
 
-func newStripper(t *incumbent.NetTransport) *stripper {
-	s := &stripper{packets: make(chan *incumbent.Packet), streams: make(chan net.Conn), stop: make(chan struct{})}
+func newStripper(t incumbent.NodeAwareTransport) *stripper {
+	s := &stripper{NodeAwareTransport: t, packets: make(chan *incumbent.Packet), streams: make(chan net.Conn), stop: make(chan struct{})}
 	s.loops.Go(func() { s.loop(t) })
 	return s
 }
 
-// loop passes packets and streams on, until close.
-func (s *stripper) loop(t *incumbent.NetTransport) {
+// loop passes packets and streams on, until Shutdown.
+func (s *stripper) loop(t incumbent.Transport) {
 	for {
 		select {
 		case p := <-t.PacketCh():
@@ -72,7 +73,14 @@ func (s *stripper) loop(t *incumbent.NetTransport) {
 	}
 }
 
-func (s *stripper) close() {
+func (s *stripper) PacketCh() <-chan *incumbent.Packet { return s.packets }
+func (s *stripper) StreamCh() <-chan net.Conn          { return s.streams }
+
+// Shutdown ends the loop last, because the transport waits for its goroutines, and those may
+// wait for the loop to read.
+func (s *stripper) Shutdown() error {
+	err := s.NodeAwareTransport.Shutdown()
 	close(s.stop)
 	s.loops.Wait()
+	return err
 }

@@ -6,8 +6,6 @@ import impl "github.com/hashicorp/memberlist"
 
 // With the build tag incumbent the same benchmarks measure the incumbent.
 
-const implementation = "incumbent"
-
 type (
 	Address              = impl.Address
 	Broadcast            = impl.Broadcast

@@ -6,8 +6,6 @@ import impl "github.com/swimguard/memberlist"
 
 // Without the build tag incumbent the benchmarks measure this library.
 
-const implementation = "ours"
-
 type (
 	Address              = impl.Address
 	Broadcast            = impl.Broadcast

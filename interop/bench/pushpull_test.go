@@ -79,10 +79,10 @@ func peakOfPushPull(b *testing.B, f framing, size int, kind string) uint64 {
 	stop := make(chan struct{})
 	go func() {
 		defer close(done)
-		sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}}
+		sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 		for {
 			metrics.Read(sample)
-			peak = max(peak, sample[1].Value.Uint64())
+			peak = max(peak, sample[0].Value.Uint64())
 			select {
 			case <-stop:
 				return

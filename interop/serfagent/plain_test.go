@@ -22,7 +22,6 @@ type plain struct {
 	tags     map[string]string
 	events   []memberlist.NodeEvent
 	messages [][]byte
-	queue    memberlist.TransmitLimitedQueue
 	more     chan struct{} // closed and replaced when there is something new
 }
 
@@ -43,7 +42,6 @@ func startPlain(t *testing.T, name string, tags map[string]string) *plain {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.Memberlist = m
-	p.queue.NumNodes, p.queue.RetransmitMult = m.NumMembers, 4
 	return p
 }
 
@@ -143,11 +141,9 @@ func (p *plain) NodeMeta(int) []byte {
 	return encodeTags(p.tags)
 }
 
-func (p *plain) GetBroadcasts(overhead, limit int) [][]byte {
-	return p.queue.GetBroadcasts(overhead, limit)
-}
-func (p *plain) LocalState(bool) []byte        { return nil }
-func (p *plain) MergeRemoteState([]byte, bool) {}
+func (p *plain) GetBroadcasts(int, int) [][]byte { return nil }
+func (p *plain) LocalState(bool) []byte          { return nil }
+func (p *plain) MergeRemoteState([]byte, bool)   {}
 
 // hasTags matches nodes with these tags of Serf's.
 func hasTags(t *testing.T, want map[string]string) func(*memberlist.Node) bool {
