@@ -30,11 +30,11 @@ func TestMissedRefutationIsRepeated(t *testing.T) {
 			}
 			c.Run(time.Second)
 			accuser, accused := c.Nodes[0], c.Nodes[1]
-			c.accuse(accuser, accused, 1, accuser.Name, false)
-			c.Run(3 * time.Millisecond)
 			for i := range c.Nodes {
 				c.Net.Cut(i, accuser.i)
 			}
+			c.accuse(accuser, accused, 1, accuser.Name, false)
+			c.Run(3 * time.Millisecond)
 			c.accuse(accused, accused, 1, accuser.Name, false)
 			c.Run(250 * time.Millisecond) // too short for the others to suspect the accuser
 			c.Net.Heal()

@@ -19,12 +19,7 @@ import (
 // plainSWIM returns the mechanisms to switch off for the protocol of the SWIM paper. The mechanisms in with stay
 // on.
 func plainSWIM(with ...string) (off []string) {
-	for _, name := range swim.Mechanisms() {
-		if name != "round robin" && !slices.Contains(with, name) {
-			off = append(off, name)
-		}
-	}
-	return off
+	return slices.DeleteFunc(swim.Mechanisms(), func(name string) bool { return slices.Contains(with, name) })
 }
 
 // switchOff returns a function that switches mechanisms off, for Options.Params.
@@ -81,8 +76,8 @@ func TestPaperLoadIsConstantPerMember(t *testing.T) {
 
 // firstProbe returns how many periods after the crash of a member the first node pings
 // it.
-func firstProbe(t *testing.T, seed uint64, nodes int, off []string) float64 {
-	c := New(Options{Nodes: nodes, Seed: seed, Link: LocalLink, Warm: true, Params: paperParams(off)})
+func firstProbe(t *testing.T, seed uint64, nodes int) float64 {
+	c := New(Options{Nodes: nodes, Seed: seed, Link: LocalLink, Warm: true, Params: paperParams(plainSWIM())})
 	c.Run(time.Duration(c.rng.Int64N(int64(time.Second))))
 	victim := c.Nodes[0]
 	c.crash(victim)
@@ -104,28 +99,22 @@ func firstProbe(t *testing.T, seed uint64, nodes int, off []string) float64 {
 // period.
 func TestPaperDetectionTime(t *testing.T) {
 	testkit.Slow(t)
-	for _, tt := range []struct {
-		nodes, runs int
-		off         []string
-	}{{16, 400, swim.Mechanisms()}, {16, 400, plainSWIM()}, {48, 150, plainSWIM()}} {
+	for _, tt := range []struct{ nodes, runs int }{{16, 400}, {48, 150}} {
 		var waits, periods []float64
 		for seed := range uint64(tt.runs) {
-			w := firstProbe(t, seed, tt.nodes, tt.off)
+			w := firstProbe(t, seed, tt.nodes)
 			waits, periods = append(waits, w), append(periods, math.Ceil(w))
 		}
-		// Three standard deviations of the mean. Round robin is a little faster than
-		// random targets.
-		tolerance := 0.05 + 3/math.Sqrt(float64(tt.runs))
-		t.Logf("%d members, round robin %v: first ping after %.2f periods, in period %.2f (theory 1.00 and 1.58)",
-			tt.nodes, !slices.Contains(tt.off, "round robin"), mean(waits), mean(periods))
+		tolerance := 0.05 + 3/math.Sqrt(float64(tt.runs)) // three standard deviations of the mean
+		t.Logf("%d members: first ping after %.2f periods, in period %.2f (theory 1.00 and 1.58)", tt.nodes, mean(waits), mean(periods))
 		within(t, "mean wait in periods", mean(waits), 1, tolerance)
 		within(t, "mean period of the first ping", mean(periods), math.E/(math.E-1), tolerance)
 	}
 }
 
-// TestPaperRoundRobinBoundsDetection: SWIM, section 4.3. With round robin a node pings
-// each member within 2n-1 of its periods. With random targets there is no such bound.
-func TestPaperRoundRobinBoundsDetection(t *testing.T) {
+// TestPaperDetectionIsBounded: SWIM, section 4.3. With coordinated probes a node pings each
+// member within n-1 of its periods. The paper's round robin takes up to 2n-1, and random targets have no bound.
+func TestPaperDetectionIsBounded(t *testing.T) {
 	const n, periods = 10, 400
 	longest := func(off []string) (worst int) {
 		c := New(Options{Nodes: n, Seed: 5, Link: LocalLink, Warm: true, Params: paperParams(off)})
@@ -144,10 +133,10 @@ func TestPaperRoundRobinBoundsDetection(t *testing.T) {
 		c.must(t)
 		return worst
 	}
-	if got := longest(plainSWIM()); got > 2*(n-1)-1 {
-		t.Errorf("round robin: a member was not pinged for %d periods, the bound is %d", got, 2*(n-1)-1)
+	if got := longest(plainSWIM("coordinated probes")); got > n-1 {
+		t.Errorf("a member was not pinged for %d periods, the bound is %d", got, n-1)
 	}
-	if got := longest(swim.Mechanisms()); got <= 2*n {
+	if got := longest(plainSWIM()); got <= 2*n {
 		t.Errorf("drawing at random: every member was pinged within %d periods, so this test shows nothing", got)
 	}
 }

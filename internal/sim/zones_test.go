@@ -240,7 +240,7 @@ func TestZones(t *testing.T) {
 		for what, limit := range map[string]float64{
 			zonesCrossing: tt.crossing, zonesAccused: tt.accused, zonesCutOff: 0, zonesCutDeaths: 0,
 			zonesUpdate: tt.slower * without[zonesUpdate], zonesAll: tt.slower * without[zonesAll], zonesKB: 1.1 * without[zonesKB],
-			zonesKilled: 1.1 * without[zonesKilled], zonesSilent: 1.1 * without[zonesSilent], zonesDead: 1.2 * without[zonesDead],
+			zonesKilled: 1.1 * without[zonesKilled], zonesSilent: 1.1 * without[zonesSilent], zonesDead: max(1.2, tt.slower) * without[zonesDead],
 		} {
 			if got[what] > limit {
 				t.Errorf("%s, %s: %.3g, want %.3g at most", tt.name, what, got[what], limit)

@@ -17,7 +17,7 @@ func TestTableIsBounded(t *testing.T) {
 	}
 	s, now := loneCore(nil)
 	for i := s.table.len(); i < maxMembers-1; i++ {
-		s.table.insert(&Record{Node: Node{Name: fmt.Sprint(i)}}, 1, now, s.rng)
+		s.table.insert(&Record{Node: Node{Name: fmt.Sprint(i)}}, 1, now)
 	}
 	if s.handleAlive(now, testkit.Alive("last", 1, 9)); s.table.len() != maxMembers {
 		t.Fatalf("%d members, and the last was refused", s.table.len())

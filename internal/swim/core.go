@@ -195,7 +195,7 @@ func (c *Core) Start(now time.Time, self *Node) {
 		if r.flags != 0 {
 			c.incarnation = max(1, c.p.FlaggedIncarnation)
 		}
-		m := c.table.insert(r.clone(), c.incarnation, now, c.rng)
+		m := c.table.insert(r.clone(), c.incarnation, now)
 		c.self = m
 		if first := c.signing.first; first != nil {
 			c.incarnation, c.signing.first = first.entry.Incarnation, nil

@@ -73,7 +73,7 @@ func BenchmarkGossipRound(b *testing.B) {
 				if i < absent {
 					n.State = Left
 				}
-				s.table.insert(n, 1, now, s.rng)
+				s.table.insert(n, 1, now)
 			}
 			var fx Effects
 			b.ReportAllocs()

@@ -19,7 +19,6 @@ const (
 	mechFollowUp                              // after a failure, the nodes that noticed it probe more members
 	mechPattern                               // half of the gossip follows a pattern that leaves no member out
 	mechTellAccused                           // a suspect or dead member that sends a ping is told what is said about it
-	mechRoundRobin                            // SWIM, section 4.3: probe targets take turns; off: they are random
 	mechRefuteAgain                           // an accusation that has been refuted is answered with the same refutation
 	mechDamping                               // a member that keeps failing is held after its return
 	mechCallOut                               // a node that receives nothing refutes in advance what others will say
@@ -59,7 +58,6 @@ func mechanisms() []namedMechanism {
 		{mechFollowUp, "follow-up probes"},
 		{mechPattern, "gossip pattern"},
 		{mechTellAccused, "telling the accused"},
-		{mechRoundRobin, "round robin"},
 		{mechRefuteAgain, "repeated refutation"},
 		{mechDamping, "damping"},
 		{mechCallOut, "calling out"},

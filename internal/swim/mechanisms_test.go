@@ -207,7 +207,7 @@ func TestFewLookForThemselves(t *testing.T) {
 func TestEvidenceIsBounded(t *testing.T) {
 	s, now := loneCore(nil)
 	insert := func(name string) *member {
-		return s.table.insert(&Record{Node: Node{Name: name, Addr: []byte{10, 0, 0, 2}, Port: 1}}, 1, now, s.rng)
+		return s.table.insert(&Record{Node: Node{Name: name, Addr: []byte{10, 0, 0, 2}, Port: 1}}, 1, now)
 	}
 	first := insert("first")
 	for i := range maxEvidence + 5 {

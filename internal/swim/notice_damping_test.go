@@ -36,7 +36,7 @@ func TestPenaltyDecays(t *testing.T) {
 func TestMassDeathsAreNoFlapping(t *testing.T) {
 	s, now := loneCore(nil)
 	for i := range 40 {
-		s.table.insert(&Record{Node: Node{Name: fmt.Sprint(i)}}, 1, now, s.rng)
+		s.table.insert(&Record{Node: Node{Name: fmt.Sprint(i)}}, 1, now)
 	}
 	for range 3 {
 		for i := range 40 {
@@ -64,7 +64,7 @@ func TestOneThatFlapsQuicklyIsNoMassDeath(t *testing.T) {
 // A held member that dies in a mass death gets no penalty, and its hold ends.
 func TestDeathAmongManyEndsAHold(t *testing.T) {
 	s, now := loneCore(nil)
-	b := s.table.insert(&Record{Node: Node{Name: "b"}}, 1, now, s.rng)
+	b := s.table.insert(&Record{Node: Node{Name: "b"}}, 1, now)
 	for range 3 {
 		s.countDeath(now, "b", false)
 	}
@@ -92,7 +92,7 @@ func TestFlapsAreBounded(t *testing.T) {
 	for i := range maxFlaps - 1 {
 		s.countDeath(now.Add(time.Duration(i+1)*flapTogether), fmt.Sprint(i), false)
 	}
-	m := s.table.insert(&Record{Node: Node{Name: "held"}}, 1, now, s.rng)
+	m := s.table.insert(&Record{Node: Node{Name: "held"}}, 1, now)
 	s.hideIfUnproven(now, m)
 	later := now.Add((maxFlaps + 1) * flapTogether)
 	s.countDeath(later, "new", false)
@@ -125,7 +125,7 @@ func TestDampingCanBeSwitchedOff(t *testing.T) {
 			s.burst = deathBurst{}
 			s.countDeath(now, name, false)
 		}
-		s.hideIfUnproven(now, s.table.insert(&Record{Node: Node{Name: name}}, 1, now, s.rng))
+		s.hideIfUnproven(now, s.table.insert(&Record{Node: Node{Name: name}}, 1, now))
 		if s.heldUntil(name).IsZero() {
 			t.Fatalf("%s is not held down", name)
 		}

@@ -75,9 +75,7 @@ func (c *Core) probeRound(now, due time.Time) {
 // probeHeard probes a random member that is heard. It follows each probe of an unheard member, because
 // invented members could otherwise use up the probes, and crashes would be noticed minutes late.
 func (c *Core) probeHeard(now time.Time) {
-	for _, m := range c.table.pick(1, c.rng, func(m *member) bool {
-		return m != c.self && !m.gone() && m.details().probe == nil && c.heard(now, m)
-	}) {
+	for _, m := range c.table.pick(1, c.rng, func(m *member) bool { return c.mayProbe(m) && c.heard(now, m) }) {
 		c.startProbe(now, m)
 	}
 }
@@ -89,7 +87,7 @@ func (c *Core) nextTarget(now time.Time) *member {
 			return m
 		}
 	}
-	return c.ringTarget()
+	return c.randomTarget()
 }
 
 // coordinatedTarget returns the member that prober has to probe in this interval, or nil
@@ -102,8 +100,8 @@ func (c *Core) nextTarget(now time.Time) *member {
 //	interval 8       └───────────────┴─► distance 4
 //
 // The distance takes all n-1 values, in an order that depends only on n. So each member
-// probes every other one within n-1 intervals (SWIM, section 4.3). With random targets a
-// member would have no prober in an interval with probability 1/e, and in five intervals
+// probes every other one within n-1 intervals, which replaces the round robin of SWIM, section 4.3.
+// With random targets a member would have no prober in an interval with probability 1/e, and in five intervals
 // with 0.7 %: these would be the slowest detections. Nodes whose clocks or tables differ
 // choose targets that are as good as random.
 func (c *Core) coordinatedTarget(now time.Time, prober *member) *member {
@@ -115,33 +113,21 @@ func (c *Core) coordinatedTarget(now time.Time, prober *member) *member {
 	// 2654435761 is prime and larger than any table. So every distance occurs once in n-1
 	// rounds, in an irregular order.
 	distance := 1 + int(round*2654435761%uint64(n-1))
-	m := c.table.after(prober, distance)
-	if m == c.self || m.gone() || m.details().probe != nil {
-		return nil
-	}
-	return m
-}
-
-// ringTarget returns the next member of the ring that can be probed, or nil. Each member
-// is probed within 2n-1 rounds, because the ring is shuffled when all have had their turn
-// (SWIM, section 4.3).
-func (c *Core) ringTarget() *member {
-	t := &c.table
-	for range 2 * len(t.ring) {
-		if t.next >= len(t.ring) {
-			t.shuffle(c.rng)
-		}
-		m := t.all[t.ring[t.next]]
-		t.next++
-		if !c.p.has(mechRoundRobin) {
-			m = t.all[t.ring[c.rng.IntN(len(t.ring))]]
-		}
-		if m != c.self && !m.gone() && m.details().probe == nil {
-			return t.own(m)
-		}
+	if m := c.table.after(prober, distance); c.mayProbe(m) {
+		return m
 	}
 	return nil
 }
+
+// randomTarget returns a random member that can be probed, or nil.
+func (c *Core) randomTarget() *member {
+	for _, m := range c.table.pick(1, c.rng, c.mayProbe) {
+		return m
+	}
+	return nil
+}
+
+func (c *Core) mayProbe(m *member) bool { return m != c.self && !m.gone() && m.details().probe == nil }
 
 // extraProbes is how many probes standIn, followUp and watches may start in one interval.
 const extraProbes = 2
@@ -192,7 +178,7 @@ func (c *Core) followUp(now time.Time) {
 	if !c.p.has(mechFollowUp) || c.p.ProbeInterval <= 0 || !c.mayProbeMore(now) {
 		return
 	}
-	if m := c.ringTarget(); m != nil {
+	if m := c.randomTarget(); m != nil {
 		c.extraStarted++
 		c.startProbe(now, m)
 	}

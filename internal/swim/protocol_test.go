@@ -333,7 +333,7 @@ func (r *protocolRunner) effects(prefix string) {
 		line("done %d ok=%v", done.Ticket, done.OK)
 	}
 	if got := r.s.table.names.len(); got != len(r.s.table.all) {
-		r.t.Fatalf("%d names, %d ring places", got, len(r.s.table.all))
+		r.t.Fatalf("%d names, %d places", got, len(r.s.table.all))
 	}
 }
 

@@ -1,7 +1,6 @@
 package swim
 
 import (
-	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -32,10 +31,10 @@ const crowdRoom = 64
 
 // NewCrowd returns a crowd of members that are alive at incarnation 1.
 func NewCrowd(now time.Time, members []*Record) *Crowd {
-	cr, rng := &Crowd{mark: details{shared: true}}, rand.New(rand.NewPCG(0, 0))
+	cr := &Crowd{mark: details{shared: true}}
 	cr.table.reserve(len(members) + crowdRoom)
 	for _, r := range members {
-		m := cr.table.insert(r, 1, now, rng)
+		m := cr.table.insert(r, 1, now)
 		m.extra = &cr.mark
 		cr.intact = append(cr.intact, *m)
 	}
@@ -58,9 +57,6 @@ func (c *Core) KnowCrowd(now time.Time, cr *Crowd) {
 		numbers[place+1] = place + 1
 		if int(place) < self {
 			numbers[place+1]++
-		}
-		if place > 0 {
-			t.addToRing(place, c.rng)
 		}
 	}
 	numbers[self+1] = 1

@@ -73,7 +73,7 @@ func (c *Core) Members(yield func(Member) bool) {
 func (c *Core) Know(now time.Time, members []*Record) {
 	c.table.reserve(1 + len(members))
 	for _, r := range members {
-		c.table.insert(r, 1, now, c.rng)
+		c.table.insert(r, 1, now)
 	}
 	c.hasMerged = true
 	c.ForgetNews()

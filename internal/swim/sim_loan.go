@@ -11,13 +11,12 @@ import (
 // Only one core runs at a time. Resume takes the differences of the last core out of the lists, and puts
 // those of the next one in. The core then runs the usual code on a complete table.
 //
-// All cores have the same order in their ring, and begin at different places of it. A core may take in
-// crowdRoom newcomers. It must not reap a member, or come to the end of its ring.
+// A core may take in crowdRoom newcomers. It must not reap a member.
 type Loan struct {
 	crowd     *Crowd
 	table     *memberTable
 	swaps     []swap
-	newcomers []lateMember
+	newcomers []*member // the members that are not in the crowd
 }
 
 // swap is a shared member together with the copy that one core has of it. While the core runs, the copy is
@@ -27,18 +26,12 @@ type swap struct {
 	other *member
 }
 
-// lateMember is a member that is not in the crowd.
-type lateMember struct {
-	member *member
-	inRing int // the index that addToRing has chosen
-}
-
 // Lend is KnowCrowd with borrowed lists. The core may run until the next call of Lend or Resume.
 func (cr *Crowd) Lend(now time.Time, c *Core) *Loan {
 	cr.suspend()
 	t, from := &c.table, &cr.table
 	self := from.names.placeOf(from.named(c.p.Name), from.all)
-	t.all, t.names, t.ring, t.next = from.all, from.names, from.ring, int(self/2)
+	t.all, t.names = from.all, from.names
 	t.ranked, t.sorted, t.counts, t.crowd = from.ranked, from.sorted, from.counts, cr
 	t.sketch = slices.Clone(from.sketch)
 	if cr.tags == nil {
@@ -66,11 +59,10 @@ func (l *Loan) Resume() {
 	l.crowd.running = l
 	l.swap()
 	t := l.table
-	for i, x := range l.newcomers {
+	for i, m := range l.newcomers {
 		place := l.crowd.table.len() + i
-		t.all[place], t.ring[place] = x.member, t.ring[x.inRing]
-		t.ring[x.inRing] = uint32(place)
-		t.names.put(t.names.hashOf(x.member), place)
+		t.all[place] = m
+		t.names.put(t.names.hashOf(m), place)
 	}
 }
 
@@ -92,19 +84,12 @@ func (cr *Crowd) suspend() {
 	if t.len() < known || t.len() > size+crowdRoom {
 		panic("swim: a core with borrowed lists has reaped a member, or has too many newcomers")
 	}
-	for _, m := range t.all[known:] {
-		l.newcomers = append(l.newcomers, lateMember{member: m})
-	}
+	l.newcomers = append(l.newcomers, t.all[known:]...)
 	if t.len() > known {
 		l.changeOrder(known)
 	}
-	for i := len(l.newcomers) - 1; i >= 0; i-- {
-		x, place := &l.newcomers[i], size+i
-		if place >= known {
-			x.inRing = slices.Index(t.ring, uint32(place))
-		}
-		t.ring[x.inRing] = t.ring[place]
-		t.names.slots[t.names.slotOf(x.member, t.all)] = 0
+	for _, m := range slices.Backward(l.newcomers) {
+		t.names.slots[t.names.slotOf(m, t.all)] = 0
 	}
 	l.swap()
 	cr.running = nil
@@ -115,8 +100,8 @@ func (cr *Crowd) suspend() {
 // old list, which other cores still use, so changeOrder removes them there.
 func (l *Loan) changeOrder(known int) {
 	t, key := l.table, ""
-	for _, x := range l.newcomers {
-		key += x.member.node.Name + "\n"
+	for _, m := range l.newcomers {
+		key += m.node.Name + "\n"
 	}
 	old := t.byRank()
 	if l.crowd.orders[key] == nil {

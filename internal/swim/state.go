@@ -100,7 +100,7 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 	c.noteReturn(a)
 	// c.unknown can serve every newcomer, because alive replaces it at once.
 	c.unknown = Record{Node: Node{Name: string(a.Node), State: Dead}}
-	m := c.table.insert(&c.unknown, 0, now, c.rng)
+	m := c.table.insert(&c.unknown, 0, now)
 	c.alive(now, m, a, c.portOf(a.Port))
 	c.applyEarlyGoodbye(now, m)
 	if c.p.Identity.On && wire.HasIdentity(a.Vsn) && !c.keyed(m) {

@@ -16,7 +16,7 @@ func hostNumber(i int) netip.Addr {
 func coreWithHosts(n int, now time.Time) *Core {
 	c := New(LAN(), rand.New(rand.NewPCG(1, 1)))
 	for i := range n {
-		c.table.insert(&Record{Node: Node{Name: fmt.Sprint("n", i), Addr: hostNumber(i).AsSlice(), Port: 7946}}, 1, now, c.rng)
+		c.table.insert(&Record{Node: Node{Name: fmt.Sprint("n", i), Addr: hostNumber(i).AsSlice(), Port: 7946}}, 1, now)
 	}
 	return c
 }

@@ -13,13 +13,11 @@ import (
 )
 
 // memberTable holds all known members, the dead and left ones until they are reaped. A
-// place is an index in all. ring, ranked and gone are lists of places: they
+// place is an index in all. ranked and gone are lists of places: they
 // take half the memory of pointers, and the garbage collector need not scan them.
 type memberTable struct {
 	names  nameIndex // places by name
 	all    []*member // in the order in which they were inserted
-	ring   []uint32  // random order, in which ringTarget probes them
-	next   int       // index in ring of the next member to probe
 	ranked []uint32  // order of ranks, which is the same at every node: see byRank
 	sorted int       // how many of ranked are in order; newcomers follow, unsorted
 	gone   []uint32  // the members that are dead or left, in the order of ranks
@@ -52,9 +50,7 @@ func (t *memberTable) own(m *member) *member {
 // named is find for a string.
 func (t *memberTable) named(name string) *member { return t.find(wire.Bytes(name)) }
 
-// insert adds a member. It gets a random position in the ring, so that no node can
-// predict the order of probes (SWIM, section 4.3).
-func (t *memberTable) insert(n *Record, incarnation uint32, now time.Time, rng *rand.Rand) *member {
+func (t *memberTable) insert(n *Record, incarnation uint32, now time.Time) *member {
 	if t.epoch.IsZero() {
 		t.epoch = now
 	}
@@ -62,7 +58,6 @@ func (t *memberTable) insert(n *Record, incarnation uint32, now time.Time, rng *
 	place := uint32(len(t.all))
 	t.all = append(t.all, m)
 	t.names.add(t.all)
-	t.addToRing(place, rng)
 	t.ranked = append(t.ranked, place)
 	if m.gone() {
 		t.addGone(place)
@@ -72,15 +67,9 @@ func (t *memberTable) insert(n *Record, incarnation uint32, now time.Time, rng *
 	return m
 }
 
-func (t *memberTable) addToRing(place uint32, rng *rand.Rand) {
-	t.ring = append(t.ring, place)
-	i, last := rng.IntN(len(t.ring)), len(t.ring)-1
-	t.ring[i], t.ring[last] = t.ring[last], t.ring[i]
-}
-
 // reserve makes room for n members if there is much less.
 func (t *memberTable) reserve(n int) {
-	t.all, t.ring, t.ranked = reserved(t.all, n), reserved(t.ring, n), reserved(t.ranked, n)
+	t.all, t.ranked = reserved(t.all, n), reserved(t.ranked, n)
 	t.names.reserve(n, t.all)
 }
 
@@ -178,18 +167,9 @@ func (t *memberTable) removeGone(drop func(*member) bool) {
 		return order[:left]
 	}
 	t.gone = slices.Clone(keep(t.gone)) // frees the memory that a mass failure took
-	done, todo := len(keep(t.ring[:t.next])), keep(t.ring[t.next:])
-	t.ring = append(t.ring[:done], todo...)
-	t.next = done
 	sorted, fresh := len(keep(t.ranked[:t.sorted])), keep(t.ranked[t.sorted:])
 	t.ranked = append(t.ranked[:sorted], fresh...)
 	t.sorted = sorted
-}
-
-// shuffle begins a new round of probes in a new order (SWIM, section 4.3).
-func (t *memberTable) shuffle(rng *rand.Rand) {
-	rng.Shuffle(len(t.ring), func(i, j int) { t.ring[i], t.ring[j] = t.ring[j], t.ring[i] })
-	t.next = 0
 }
 
 // pick returns up to k different members for which eligible returns true, every such set
@@ -198,13 +178,13 @@ func (t *memberTable) shuffle(rng *rand.Rand) {
 // reads the whole table once (reservoir sampling), so that it finds k members even if most are dead.
 func (t *memberTable) pick(k int, rng *rand.Rand, eligible func(*member) bool) []*member {
 	t.picked = t.picked[:0]
-	n := len(t.ring)
+	n := len(t.all)
 	if k = min(k, n); k <= 0 {
 		return t.picked
 	}
 	if n > 4*k {
 		for range max(3*k, n/32) {
-			m := t.all[t.ring[rng.IntN(n)]]
+			m := t.all[rng.IntN(n)]
 			if eligible(m) && !slices.Contains(t.picked, m) {
 				if t.picked = append(t.picked, t.own(m)); len(t.picked) == k {
 					return t.picked
@@ -214,8 +194,7 @@ func (t *memberTable) pick(k int, rng *rand.Rand, eligible func(*member) bool) [
 		t.picked = t.picked[:0]
 	}
 	seen := 0
-	for _, place := range t.ring {
-		m := t.all[place]
+	for _, m := range t.all {
 		if !eligible(m) {
 			continue
 		}

@@ -14,7 +14,7 @@ func BenchmarkTable(b *testing.B) {
 		c := New(LAN(), rng)
 		t := &c.table
 		for i := range n {
-			t.insert(&Record{Node: Node{Name: fmt.Sprintf("member-%09d", i)}}, 1, now, rng)
+			t.insert(&Record{Node: Node{Name: fmt.Sprintf("member-%09d", i)}}, 1, now)
 		}
 		t.byRank()
 		become := func(m *member, s State) {
@@ -43,7 +43,7 @@ func BenchmarkTable(b *testing.B) {
 			become(m, Left)
 			now = now.Add(time.Hour)
 			c.reap(now)
-			t.insert(r, 1, now, rng)
+			t.insert(r, 1, now)
 			t.byRank()
 		})
 	}

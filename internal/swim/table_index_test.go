@@ -25,7 +25,7 @@ func TestNamesAreFound(t *testing.T) {
 	for step := range 300 {
 		for i := range rng.IntN(20) {
 			name := fmt.Sprint("n", step, "-", i)
-			want[name] = table.insert(&Record{Node: Node{Name: name}}, 1, time.Unix(0, 0), rng)
+			want[name] = table.insert(&Record{Node: Node{Name: name}}, 1, time.Unix(0, 0))
 		}
 		if rng.IntN(10) == 0 {
 			one := []int{5, 100}[rng.IntN(2)] // removing many members rebuilds the index, removing a few does not
@@ -57,9 +57,8 @@ func TestNamesAreFound(t *testing.T) {
 // A search continues from the last slot to the first, and it tells names with the same tag apart.
 func TestNamesThatLieTogether(t *testing.T) {
 	var table memberTable
-	rng := rand.New(rand.NewPCG(8, 8))
 	for i := range 7 {
-		table.insert(&Record{Node: Node{Name: fmt.Sprint("n", i)}}, 1, time.Unix(0, 0), rng)
+		table.insert(&Record{Node: Node{Name: fmt.Sprint("n", i)}}, 1, time.Unix(0, 0))
 	}
 	x := &table.names
 	hash := x.hash([]byte("absent"))
@@ -85,7 +84,7 @@ func BenchmarkNames(b *testing.B) {
 		names := make([][]byte, n)
 		for i := range names {
 			names[i] = fmt.Appendf(nil, "member-%06d", i)
-			table.insert(&Record{Node: Node{Name: string(names[i])}}, 1, time.Unix(0, 0), rng)
+			table.insert(&Record{Node: Node{Name: string(names[i])}}, 1, time.Unix(0, 0))
 		}
 		rng.Shuffle(n, func(i, j int) { names[i], names[j] = names[j], names[i] })
 		b.Run(fmt.Sprintf("found/%d", n), func(b *testing.B) {

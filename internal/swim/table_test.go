@@ -12,10 +12,10 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-func tableOf(n int, rng *rand.Rand) *memberTable {
+func tableOf(n int) *memberTable {
 	t := new(memberTable)
 	for i := range n {
-		t.insert(&Record{Node: Node{Name: fmt.Sprint("n", i), Addr: []byte{10, 0, 0, byte(i)}}}, 1, time.Unix(0, 0), rng)
+		t.insert(&Record{Node: Node{Name: fmt.Sprint("n", i), Addr: []byte{10, 0, 0, byte(i)}}}, 1, time.Unix(0, 0))
 	}
 	return t
 }
@@ -42,7 +42,7 @@ func (t *memberTable) become(m *member, s State) {
 func TestPickNeverFindsTooFew(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for n := 1; n <= 40; n++ {
-		table := tableOf(n, rng)
+		table := tableOf(n)
 		for eligible := 0; eligible <= n; eligible++ {
 			fits := map[*member]bool{}
 			for _, m := range table.all[:eligible] {
@@ -70,7 +70,7 @@ func TestPickNeverFindsTooFew(t *testing.T) {
 func TestPickIsFair(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 2))
 	for _, n := range []int{12, 60} {
-		table := tableOf(n, rng)
+		table := tableOf(n)
 		const draws = 20000
 		count := map[string]int{}
 		for range draws {
@@ -91,38 +91,14 @@ func TestPickIsFair(t *testing.T) {
 	}
 }
 
-// TestRemoveKeepsTheRound: forgetting members neither skips nor repeats a
-// probe target of the current round.
-func TestRemoveKeepsTheRound(t *testing.T) {
-	rng := rand.New(rand.NewPCG(3, 3))
-	table := tableOf(10, rng)
-	table.next = 6
-	inOrder := func(places []uint32) (members []*member) {
-		for _, place := range places {
-			members = append(members, table.all[place])
-		}
-		return members
-	}
-	want := inOrder(table.ring)
-	gone := map[*member]bool{want[1]: true, want[5]: true, want[8]: true}
-	table.removeIf(func(m *member) bool { return gone[m] })
-	got := inOrder(table.ring[table.next:])
-	if !slices.Equal(got, []*member{want[6], want[7], want[9]}) {
-		t.Errorf("the rest of the round changed")
-	}
-	if table.names.len() != 7 || len(table.all) != 7 || len(table.ring) != 7 || table.counts[Alive] != 7 {
-		t.Errorf("%d names, %d places, %d alive, want 7 of each", table.names.len(), len(table.all), table.counts[Alive])
-	}
-}
-
 // TestByRankIsInOrder compares the order of ranks, which is kept up lazily, with a freshly sorted one, while
 // members come and go.
 func TestByRankIsInOrder(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 5))
-	table := tableOf(0, rng)
+	table := tableOf(0)
 	for step := range 200 {
 		for i := range rng.IntN(5) {
-			table.insert(&Record{Node: Node{Name: fmt.Sprint("n", step, "-", i)}}, 1, time.Unix(0, 0), rng)
+			table.insert(&Record{Node: Node{Name: fmt.Sprint("n", step, "-", i)}}, 1, time.Unix(0, 0))
 		}
 		if rng.IntN(4) == 0 {
 			table.removeIf(func(*member) bool { return rng.IntN(10) == 0 })
@@ -174,7 +150,7 @@ func TestPushPullPause(t *testing.T) {
 		rng := rand.New(rand.NewPCG(4, 4))
 		s := New(Params{Name: "me", PushPullInterval: 30 * time.Second}, rng)
 		for i := range n {
-			s.table.insert(&Record{Node: Node{Name: fmt.Sprint("n", i)}}, 1, time.Unix(0, 0), rng)
+			s.table.insert(&Record{Node: Node{Name: fmt.Sprint("n", i)}}, 1, time.Unix(0, 0))
 		}
 		if got := s.pushPullPause(); got != times*30*time.Second {
 			t.Errorf("%d members: %v, want %d intervals", n, got, times)
@@ -224,19 +200,18 @@ func TestRareIsNotKept(t *testing.T) {
 // A table that will become many times larger gets its full size at once. A table that grows only a little grows by
 // append.
 func TestReserve(t *testing.T) {
-	rng := rand.New(rand.NewPCG(10, 10))
-	table := tableOf(100, rng)
+	table := tableOf(100)
 	table.reserve(1000)
-	sizes := func() [4]int {
-		return [4]int{cap(table.all), cap(table.ring), cap(table.ranked), len(table.names.slots)}
+	sizes := func() [3]int {
+		return [3]int{cap(table.all), cap(table.ranked), len(table.names.slots)}
 	}
-	want := [4]int{1000, 1000, 1000, 1250}
+	want := [3]int{1000, 1000, 1250}
 	if sizes() != want {
 		t.Errorf("room for %v, want %v", sizes(), want)
 	}
 	table.reserve(1250)
 	for i := range 900 {
-		table.insert(&Record{Node: Node{Name: fmt.Sprint("new", i)}}, 1, time.Unix(0, 0), rng)
+		table.insert(&Record{Node: Node{Name: fmt.Sprint("new", i)}}, 1, time.Unix(0, 0))
 	}
 	if sizes() != want {
 		t.Errorf("%v after it has filled up, want %v", sizes(), want)
@@ -252,7 +227,7 @@ func TestReserve(t *testing.T) {
 
 // X43: neither a packet of gossip nor the reaper reads the whole table because a member is gone.
 func TestOneDeathReadsFewMembers(t *testing.T) {
-	table := tableOf(10_000, rand.New(rand.NewPCG(5, 5)))
+	table := tableOf(10_000)
 	first := table.all[0]
 	dead, next := table.after(first, 1), table.after(first, 2)
 	table.become(dead, Dead)
@@ -275,13 +250,12 @@ func TestOneDeathReadsFewMembers(t *testing.T) {
 
 // Among 200,000 names some have ranks with the same upper half.
 func TestMembersWithEqualRanks(t *testing.T) {
-	rng := rand.New(rand.NewPCG(6, 6))
-	table, seen := tableOf(100, rng), map[uint64]string{}
+	table, seen := tableOf(100), map[uint64]string{}
 	for i := range 200_000 {
 		name := fmt.Sprint("twin", i)
 		if twin, ok := seen[rankOf(name)>>32]; ok {
-			table.insert(&Record{Node: Node{Name: twin}}, 1, time.Unix(0, 0), rng)
-			table.insert(&Record{Node: Node{Name: name, State: Dead}}, 1, time.Unix(0, 0), rng)
+			table.insert(&Record{Node: Node{Name: twin}}, 1, time.Unix(0, 0))
+			table.insert(&Record{Node: Node{Name: name, State: Dead}}, 1, time.Unix(0, 0))
 		}
 		seen[rankOf(name)>>32] = name
 	}
