@@ -3,14 +3,16 @@
 package sim
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
+	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
@@ -31,140 +33,293 @@ func TestEveryMechanismHasItsBounds(t *testing.T) {
 	}
 }
 
-// TestAblation prints what each mechanism is worth. Each line has one mechanism off.
+func TestEveryMechanismHasAnExperiment(t *testing.T) {
+	for _, name := range swim.Mechanisms() {
+		if !slices.ContainsFunc(experiments, func(e experiment) bool { return e.mechanism == name }) {
+			t.Errorf("no experiment shows what the mechanism %q is worth", name)
+		}
+	}
+}
+
+// TestAblation runs each mechanism's experiment twice: with all mechanisms, and without that one. It fails if
+// the figure is not at least 5 % worse without the mechanism. Then the mechanism should be deleted.
 func TestAblation(t *testing.T) {
 	if !*ablationFlag {
 		t.Skip("needs -sim.ablation")
 	}
-	fmt.Println("| off | killed | crash of one | of a fifth | messages | news | flip-flop | cut off | on waking | churn | suspected |")
-	fmt.Println("|---|---|---|---|---|---|---|---|---|---|---|")
-	lines := [][]string{nil}
-	for _, name := range swim.Mechanisms() {
-		lines = append(lines, []string{name})
-	}
-	for _, off := range lines {
-		name, change := strings.Join(off, ""), switchOff(off...)
-		var one []time.Duration
-		sent := 0
-		for seed := range uint64(5) {
-			took, messages := crashKnownToAll(64, 1, seed, change)
-			one, sent = append(one, took), sent+messages
-		}
-		var killed time.Duration
-		for seed := range uint64(5) {
-			c := warmCluster(64, seed, fixedLink, change)
-			killed = max(killed, c.untilAllKnow(t, (*Cluster).kill, c.randomNodes(13)))
-		}
-		fifth, _ := crashKnownToAll(64, 13, 1, change)
-		fmt.Printf("| %s | %.2f s | %.1f s | %.1f s | %d | %d ms | %d | %d | %d | %.1f %% | %d |\n", cmp.Or(name, "all on"), killed.Seconds(),
-			durationQuantile(one, 0.5).Seconds(), fifth.Seconds(), sent/5, ablationNews(change).Milliseconds(),
-			ablationFlipFlop(change), ablationCutOff(change), ablationFrozen(change), ablationChurn(change), ablationLoss(change))
+	fmt.Println("| mechanism, and its experiment | with | without |\n|---|--:|--:|")
+	for _, e := range experiments {
+		t.Run(e.mechanism, func(t *testing.T) {
+			with, without := e.mean(), e.mean(e.mechanism)
+			fmt.Printf("| **%s**: %s | %.3g | %.3g |\n", e.mechanism, e.figure, with, without)
+			if without <= 1.05*with {
+				t.Errorf("%.4g with the mechanism, %.4g without", with, without)
+			}
+		})
 	}
 }
 
-// ablationNews returns how long one update takes to reach all of 64 members.
-func ablationNews(change func(*swim.Params)) time.Duration {
-	c := warmCluster(64, 1, fixedLink, change)
-	from := c.Nodes[5]
-	c.updateMeta(from, 20)
-	start := c.Net.Now()
-	c.RunUntil(time.Minute, time.Millisecond, func() bool {
-		for _, n := range c.Nodes {
-			if n.Core.Member(from.Name).Incarnation < from.Core.Incarnation() {
-				return false
+// experiment is a scenario that a mechanism was made for. A lower figure is better.
+type experiment struct {
+	mechanism, figure string
+	nodes, seeds      int
+	params            func(*swim.Params) // may be nil
+	run               func(*Cluster) float64
+}
+
+// mean returns the mean figure of all seeds, with some mechanisms off.
+func (e experiment) mean(off ...string) float64 {
+	var figures []float64
+	for seed := range uint64(e.seeds) {
+		figures = append(figures, e.run(warmCluster(e.nodes, seed, fixedLink, func(p *swim.Params) {
+			if *p = p.Without(off...); e.params != nil {
+				e.params(p)
+			}
+		})))
+	}
+	return mean(figures)
+}
+
+var experiments = []experiment{
+	{"awareness", "60 % loss among 16: false accusations", 16, 20, noStreamPings, falseAccusations(heavyLoss)},
+	{"confirmations", "60 % loss among 16: false deaths", 16, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
+	{"buddy", "all of 32 suspect one, without gossip: it refutes after, s", 32, 400, noGossip, untilRefuted},
+	{"eager gossip", "an update among 64: all know after, s", 64, 4, nil, untilUpdated},
+	{"pause check", "8 of 32 are stopped for 5 s again and again: false accusations", 32, 4, nil, falseAccusations(stoppedAgainAndAgain)},
+	{"last look", "one of 32 cannot send for 40 s: false deaths", 32, 4, nil, deathsOfTheHealthy(mute)},
+	{"adaptive timeout", "13 of 64 are killed: all know after, s", 64, 4, nil, untilGone((*Cluster).kill, 13)},
+	{"deafness", "one of 32 is cut off for a minute: false deaths", 32, 4, nil, deathsOfTheHealthy(cutOff(1, time.Minute))},
+	{"coordinated probes", "one of 16 falls silent: runs in which all know later than after 7 s, %", 16, 400, nil, slowerThan(7, untilGone((*Cluster).crash, 1))},
+	{"follow-up probes", "13 of 64 fall silent: all know after, s", 64, 10, nil, untilGone((*Cluster).crash, 13)},
+	{"gossip pattern", "1,000 updates among 30, by gossip alone: updates that miss a member", 30, 10, onlyGossip, missedUpdates},
+	{"telling the accused", "one of 32 is cut off for 4 s: nobody suspects it after, s", 32, 100, nil, untilCleared},
+	{"repeated refutation", "60 % loss among 16: false deaths", 16, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
+	{"damping", "one of 32 is cut off for 20 s of every 40 s, 12 times: reports of its death", 32, 1, nil, deathsOfTheSick(cutOff(12, 20*time.Second))},
+	{"calling out", "one of 32 receives nothing for 10 s: reports of its death", 32, 4, nil, deathsOfTheSick(deaf)},
+	{"doubt", "one of 32 cannot send for 40 s: false accusations", 32, 4, nil, falseAccusations(mute)},
+	{"moving names", "every 5 s one of 32 restarts at a new address: wrong entries, %", 32, 1, nil, wrongEntries},
+	{"quiet joins", "one of 128 restarts: KB that it sends in a minute", 128, 2, nil, sentAfterJoin},
+	{"second ping", "30 % loss among 32: false accusations", 32, 2, nil, falseAccusations(loss(0.3, time.Minute))},
+	{"quiet confirmations", "one of 64 falls silent: messages that a node sends in 15 s", 64, 10, nil, messagesAfterCrash},
+	{"stand-ins", "13 of 64 fall silent: runs in which all know later than after 9.5 s, %", 64, 200, nil, slowerThan(9.5, untilGone((*Cluster).crash, 13))},
+	{"unheard members", "15 members are invented among 30: KB sent to their address", 30, 1, nil, sentToInvented},
+	{"wires", "13 of 64 are killed: all know after, s", 64, 4, nil, untilGone((*Cluster).kill, 13)},
+	{"looking around", "one of 32 is killed with all its neighbours: all know after, s", 32, 4, nil, untilNeighboursGone},
+	{"capped suspicion", "one of 500 falls silent: all know after, s", 500, 2, nil, untilGone((*Cluster).crash, 1)},
+	{"reminders", "60 % loss among 64: false deaths", 64, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
+}
+
+func noStreamPings(p *swim.Params) { p.StreamPings = false }
+func noGossip(p *swim.Params)      { p.GossipNodes, p.PushPullInterval = 0, 0 }
+func onlyGossip(p *swim.Params)    { p.ProbeInterval, p.PushPullInterval = 0, 0 }
+
+// A trouble lets a cluster run with a fault. The nodes up to the index sick may have the fault; the others are healthy.
+type trouble func(*Cluster)
+
+const sick = 7
+
+var heavyLoss = loss(0.6, 2*time.Minute)
+
+func loss(share float64, lasts time.Duration) trouble {
+	return func(c *Cluster) {
+		c.Net.SetDefault(simnet.Link{Latency: fixedLink.Latency, Loss: share})
+		c.Run(lasts)
+	}
+}
+
+func cutOff(times int, lasts time.Duration) trouble {
+	return func(c *Cluster) {
+		for range times {
+			c.Net.Partition(1, sick)
+			c.Run(lasts)
+			c.Net.Heal()
+			c.Run(lasts)
+		}
+	}
+}
+
+func mute(c *Cluster) {
+	for i := range c.Nodes {
+		c.Net.Cut(sick, i)
+	}
+	c.Run(40 * time.Second)
+	c.Net.Heal()
+	c.Run(10 * time.Second)
+}
+
+func deaf(c *Cluster) {
+	for i := range c.Nodes {
+		c.Net.Cut(i, sick)
+	}
+	c.Run(10 * time.Second)
+	c.Net.Heal()
+	c.Run(10 * time.Second)
+}
+
+func stoppedAgainAndAgain(c *Cluster) {
+	for range 12 {
+		for i := range sick + 1 {
+			c.Net.Pause(i, true)
+		}
+		c.Run(5 * time.Second)
+		for i := range sick + 1 {
+			c.Net.Resume(i)
+		}
+		c.Run(2 * time.Millisecond)
+	}
+}
+
+// falseAccusations counts how often healthy nodes have to refute.
+func falseAccusations(run trouble) func(*Cluster) float64 {
+	return func(c *Cluster) (count float64) {
+		c.OnTrace = func(n *Node, e swim.TraceEvent) {
+			if e.Kind == swim.TraceRefuted && n.i > sick {
+				count++
 			}
 		}
-		return true
+		run(c)
+		return count
+	}
+}
+
+// deathsOfTheHealthy counts the reports that a healthy member is gone.
+func deathsOfTheHealthy(run trouble) func(*Cluster) float64 {
+	return func(c *Cluster) (count float64) {
+		left := c.countLeaves()
+		run(c)
+		for _, n := range c.Nodes[sick+1:] {
+			count += float64(left[n.Name])
+		}
+		return count
+	}
+}
+
+func deathsOfTheSick(run trouble) func(*Cluster) float64 {
+	return func(c *Cluster) float64 {
+		left := c.countLeaves()
+		run(c)
+		return float64(left[c.Nodes[sick].Name])
+	}
+}
+
+// secondsUntilAll runs until knows is true for every live node, and returns how long that took: a minute at most.
+func (c *Cluster) secondsUntilAll(knows func(*Node) bool) float64 {
+	start := c.Net.Now()
+	c.RunUntil(time.Minute, 10*time.Millisecond, func() bool {
+		return !slices.ContainsFunc(c.live(), func(n *Node) bool { return !knows(n) })
 	})
-	return c.Net.Now() - start
+	return (c.Net.Now() - start).Seconds()
 }
 
-// ablationCount counts joins and leaves: those of n7 at the others, or with at7 leaves of
-// the others at n7.
-func ablationCount(c *Cluster, at7 bool) *int {
-	count := new(int)
-	c.OnNotice = func(n *Node, x swim.Notice) {
-		if (x.Kind == swim.NoticeLeave || x.Kind == swim.NoticeJoin && !at7) && (n.Name == "n7") == at7 && (x.Node.Name == "n7") != at7 {
-			*count++
+func (c *Cluster) secondsUntilGone(end func(*Cluster, *Node), victims []*Node) float64 {
+	for _, n := range victims {
+		end(c, n)
+	}
+	return c.secondsUntilAll(func(n *Node) bool {
+		return !slices.ContainsFunc(victims, func(v *Node) bool { return !n.Core.Member(v.Name).Gone() })
+	})
+}
+
+func untilGone(end func(*Cluster, *Node), victims int) func(*Cluster) float64 {
+	return func(c *Cluster) float64 { return c.secondsUntilGone(end, c.randomNodes(victims)) }
+}
+
+func untilNeighboursGone(c *Cluster) float64 {
+	victims := []*Node{c.Nodes[sick]}
+	for _, w := range c.Nodes[sick].wires {
+		victims = append(victims, w.other.node)
+	}
+	return c.secondsUntilGone((*Cluster).kill, victims)
+}
+
+// slowerThan turns a time into 100 or 0, so that the mean is a share in percent.
+func slowerThan(seconds float64, run func(*Cluster) float64) func(*Cluster) float64 {
+	return func(c *Cluster) float64 {
+		if run(c) > seconds {
+			return 100
+		}
+		return 0
+	}
+}
+
+func untilUpdated(c *Cluster) float64 {
+	from := c.Nodes[0]
+	c.updateMeta(from, 20)
+	return c.secondsUntilAll(func(n *Node) bool { return n.Core.Member(from.Name).Incarnation == from.Core.Incarnation() })
+}
+
+func untilRefuted(c *Cluster) float64 {
+	accused := c.Nodes[sick]
+	for _, n := range c.Nodes {
+		if n != accused {
+			c.accuse(n, accused, 1, "n0", false)
+			n.Core.ForgetNews()
 		}
 	}
-	return count
+	return c.secondsUntilAll(func(*Node) bool { return accused.Core.Incarnation() > 1 })
 }
 
-// ablationFlipFlop cuts the way to one of 32 members for 20 s of every 40 s, for six
-// minutes, and counts its joins and leaves.
-func ablationFlipFlop(change func(*swim.Params)) int {
-	c := warmCluster(32, 1, fixedLink, change)
-	count := ablationCount(c, false)
-	for range 9 {
-		for i := range c.Nodes {
-			c.Net.Cut(i, 7)
-		}
-		c.Run(20 * time.Second)
-		c.Net.Heal()
-		c.Run(20 * time.Second)
-	}
-	return *count
-}
-
-// ablationCutOff returns how many others one of 32 members declares dead when it is cut
-// off for a minute.
-func ablationCutOff(change func(*swim.Params)) int {
-	c := warmCluster(32, 1, fixedLink, change)
-	count := ablationCount(c, true)
-	c.Net.Partition(1, 7)
-	c.Run(time.Minute)
+func untilCleared(c *Cluster) float64 {
+	c.Net.Partition(1, sick)
+	c.Run(4 * time.Second)
 	c.Net.Heal()
-	c.Run(30 * time.Second)
-	return *count
+	return c.secondsUntilAll(func(n *Node) bool { return n.Core.Member(c.Nodes[sick].Name).State == swim.Alive })
 }
 
-// ablationFrozen returns how many others a member declares dead whose process did not run
-// for a minute.
-func ablationFrozen(change func(*swim.Params)) int {
-	c := warmCluster(32, 1, fixedLink, change)
-	count := ablationCount(c, true)
-	c.Net.Pause(7, true)
-	c.Run(time.Minute)
-	c.Net.Resume(7)
-	c.Run(30 * time.Second)
-	return *count
+func missedUpdates(c *Cluster) (missed float64) {
+	for range 1000 {
+		from := c.randomNodes(1)[0]
+		c.updateMeta(from, 20)
+		c.Run(6 * time.Second)
+		if slices.ContainsFunc(c.Nodes, func(n *Node) bool { return n.Core.Member(from.Name).Incarnation < from.Core.Incarnation() }) {
+			missed++
+		}
+	}
+	return missed
 }
 
-// ablationChurn returns the share of wrong views in percent. Every five seconds, for two
-// minutes, one of 32 members crashes and comes back at another address.
-func ablationChurn(change func(*swim.Params)) float64 {
-	c := warmCluster(32, 1, fixedLink, change)
-	wrong, views := 0, 0
+func wrongEntries(c *Cluster) float64 {
+	wrong, entries := 0, 0
 	for range 24 {
-		n := c.Nodes[c.rng.IntN(len(c.Nodes))]
+		n := c.randomNodes(1)[0]
 		c.crash(n)
 		c.Run(time.Second)
 		c.restart(n, true)
 		c.Run(4 * time.Second)
 		for _, at := range c.Nodes {
 			for _, other := range c.Nodes {
-				views++
+				entries++
 				if m := at.Core.Member(other.Name); m.Gone() || m.Port != other.port {
 					wrong++
 				}
 			}
 		}
 	}
-	return 100 * float64(wrong) / float64(views)
+	return 100 * float64(wrong) / float64(entries)
 }
 
-// ablationLoss returns how many suspicions begin among 32 members in a minute in which
-// 30 % of the packets are lost.
-func ablationLoss(change func(*swim.Params)) (suspected int) {
-	link := fixedLink
-	link.Loss = 0.3
-	c := warmCluster(32, 1, link, change)
-	c.OnTrace = func(_ *Node, e swim.TraceEvent) {
-		if e.Kind == swim.TraceSuspect {
-			suspected++
-		}
-	}
+func sentAfterJoin(c *Cluster) float64 {
+	c.crash(c.Nodes[sick])
+	before := c.Net.Load(sick).Bytes
+	c.restart(c.Nodes[sick], false)
 	c.Run(time.Minute)
-	return suspected
+	return float64(c.Net.Load(sick).Bytes-before) / 1000
+}
+
+func messagesAfterCrash(c *Cluster) (count float64) {
+	clear(c.messages[:])
+	c.crash(c.Nodes[sick])
+	c.Run(15 * time.Second)
+	for _, n := range c.messages {
+		count += float64(n)
+	}
+	return count / float64(len(c.Nodes))
+}
+
+func sentToInvented(c *Cluster) (kilobytes float64) {
+	c.OnStray = func(_ netip.AddrPort, size int) { kilobytes += float64(size) / 1000 }
+	c.Run(time.Minute) // a node that has just started counts all members as heard
+	c.invent(c.Nodes[sick], 15)
+	c.Run(2 * time.Minute)
+	return kilobytes
 }
