@@ -42,7 +42,7 @@ func TestEveryMechanismHasAnExperiment(t *testing.T) {
 }
 
 // TestAblation runs each mechanism's experiment twice: with all mechanisms, and without that one. It fails if
-// the figure is not at least 5 % worse without the mechanism. Then the mechanism should be deleted.
+// the figure is not more than 5 % worse without the mechanism. Then the mechanism should be deleted.
 func TestAblation(t *testing.T) {
 	if !*ablationFlag {
 		t.Skip("needs -sim.ablation")
@@ -59,7 +59,8 @@ func TestAblation(t *testing.T) {
 	}
 }
 
-// experiment is a scenario that a mechanism was made for. A lower figure is better.
+// experiment is a scenario that a mechanism was made for. run returns a figure, and a lower figure is better.
+// The field figure is the label of that figure in the table.
 type experiment struct {
 	mechanism, figure string
 	nodes, seeds      int
@@ -67,7 +68,7 @@ type experiment struct {
 	run               func(*Cluster) float64
 }
 
-// mean returns the mean figure of all seeds, with some mechanisms off.
+// mean returns the mean figure of all seeds. The mechanisms named in off are switched off.
 func (e experiment) mean(off ...string) float64 {
 	var figures []float64
 	for seed := range uint64(e.seeds) {
@@ -82,40 +83,42 @@ func (e experiment) mean(off ...string) float64 {
 
 var experiments = []experiment{
 	{"awareness", "60 % loss among 16: false accusations", 16, 20, noStreamPings, falseAccusations(heavyLoss)},
-	{"confirmations", "60 % loss among 16: false deaths", 16, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
-	{"buddy", "all of 32 suspect one, without gossip: it refutes after, s", 32, 400, noGossip, untilRefuted},
+	{"confirmations", "60 % loss among 16: false reports of a death", 16, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
+	{"buddy", "31 of 32 suspect the other one, without gossip: it refutes after, s", 32, 400, noGossip, untilRefuted},
 	{"eager gossip", "an update among 64: all know after, s", 64, 4, nil, untilUpdated},
-	{"pause check", "8 of 32 are stopped for 5 s again and again: false accusations", 32, 4, nil, falseAccusations(stoppedAgainAndAgain)},
-	{"last look", "one of 32 cannot send for 40 s: false deaths", 32, 4, nil, deathsOfTheHealthy(mute)},
+	{"pause check", "8 of 32 are stopped for 5 s, 12 times in a row: false accusations", 32, 4, nil, falseAccusations(stoppedAgainAndAgain)},
+	{"last look", "one of 32 cannot send for 40 s: false reports of a death", 32, 4, nil, deathsOfTheHealthy(mute)},
 	{"adaptive timeout", "13 of 64 are killed: all know after, s", 64, 4, nil, untilGone((*Cluster).kill, 13)},
-	{"deafness", "one of 32 is cut off for a minute: false deaths", 32, 4, nil, deathsOfTheHealthy(cutOff(1, time.Minute))},
-	{"coordinated probes", "one of 16 falls silent: runs in which all know later than after 7 s, %", 16, 400, nil, slowerThan(7, untilGone((*Cluster).crash, 1))},
+	{"deafness", "one of 32 is cut off for a minute: false reports of a death", 32, 4, nil, deathsOfTheHealthy(cutOff(1, time.Minute))},
+	{"coordinated probes", "one of 16 falls silent: runs that need more than 7 s until all know, %", 16, 400, nil, slowerThan(7, untilGone((*Cluster).crash, 1))},
 	{"follow-up probes", "13 of 64 fall silent: all know after, s", 64, 10, nil, untilGone((*Cluster).crash, 13)},
-	{"gossip pattern", "1,000 updates among 30, by gossip alone: updates that miss a member", 30, 10, onlyGossip, missedUpdates},
-	{"telling the accused", "one of 32 is cut off for 4 s: nobody suspects it after, s", 32, 100, nil, untilCleared},
-	{"repeated refutation", "60 % loss among 16: false deaths", 16, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
+	{"gossip pattern", "1,000 updates among 30, by gossip alone: updates that some member lacks after 6 s", 30, 10, onlyGossip, missedUpdates},
+	{"telling the accused", "one of 32 is cut off for 4 s: from the end of the cut until all list it as alive, s", 32, 100, nil, untilCleared},
+	{"repeated refutation", "60 % loss among 16: false reports of a death", 16, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
 	{"damping", "one of 32 is cut off for 20 s of every 40 s, 12 times: reports of its death", 32, 1, nil, deathsOfTheSick(cutOff(12, 20*time.Second))},
 	{"calling out", "one of 32 receives nothing for 10 s: reports of its death", 32, 4, nil, deathsOfTheSick(deaf)},
 	{"doubt", "one of 32 cannot send for 40 s: false accusations", 32, 4, nil, falseAccusations(mute)},
-	{"moving names", "every 5 s one of 32 restarts at a new address: wrong entries, %", 32, 1, nil, wrongEntries},
+	{"moving names", "every 5 s one of 32 restarts at a new address: wrong entries 4 s later, %", 32, 1, nil, wrongEntries},
 	{"quiet joins", "one of 128 restarts: KB that it sends in a minute", 128, 2, nil, sentAfterJoin},
 	{"second ping", "30 % loss among 32: false accusations", 32, 2, nil, falseAccusations(loss(0.3, time.Minute))},
 	{"quiet confirmations", "one of 64 falls silent: messages that a node sends in 15 s", 64, 10, nil, messagesAfterCrash},
-	{"stand-ins", "13 of 64 fall silent: runs in which all know later than after 9.5 s, %", 64, 200, nil, slowerThan(9.5, untilGone((*Cluster).crash, 13))},
-	{"unheard members", "15 members are invented among 30: KB sent to their address", 30, 1, nil, sentToInvented},
+	{"stand-ins", "13 of 64 fall silent: runs that need more than 9.5 s until all know, %", 64, 200, nil, slowerThan(9.5, untilGone((*Cluster).crash, 13))},
+	{"unheard members", "15 members are invented among 30: KB of packets to their address in 2 min", 30, 1, nil, sentToInvented},
 	{"wires", "13 of 64 are killed: all know after, s", 64, 4, nil, untilGone((*Cluster).kill, 13)},
-	{"looking around", "one of 32 is killed with all its neighbours: all know after, s", 32, 4, nil, untilNeighboursGone},
+	{"looking around", "one of 32 and all its neighbours on wires are killed: all know after, s", 32, 4, nil, untilNeighboursGone},
 	{"capped suspicion", "one of 500 falls silent: all know after, s", 500, 2, nil, untilGone((*Cluster).crash, 1)},
-	{"reminders", "60 % loss among 64: false deaths", 64, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
+	{"reminders", "60 % loss among 64: false reports of a death", 64, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
 }
 
 func noStreamPings(p *swim.Params) { p.StreamPings = false }
 func noGossip(p *swim.Params)      { p.GossipNodes, p.PushPullInterval = 0, 0 }
 func onlyGossip(p *swim.Params)    { p.ProbeInterval, p.PushPullInterval = 0, 0 }
 
-// A trouble lets a cluster run with a fault. The nodes up to the index sick may have the fault; the others are healthy.
+// A trouble lets a cluster run with a fault.
 type trouble func(*Cluster)
 
+// sick is the index of the node that has the fault; stoppedAgainAndAgain stops the nodes 0 to sick. Only the nodes
+// with a higher index count as healthy, even under loss, which hits all nodes.
 const sick = 7
 
 var heavyLoss = loss(0.6, 2*time.Minute)
@@ -182,7 +185,7 @@ func falseAccusations(run trouble) func(*Cluster) float64 {
 	}
 }
 
-// deathsOfTheHealthy counts the reports that a healthy member is gone.
+// deathsOfTheHealthy counts the reports that a healthy member is gone. Each node that reports a death counts.
 func deathsOfTheHealthy(run trouble) func(*Cluster) float64 {
 	return func(c *Cluster) (count float64) {
 		left := c.countLeaves()
@@ -232,7 +235,8 @@ func untilNeighboursGone(c *Cluster) float64 {
 	return c.secondsUntilGone((*Cluster).kill, victims)
 }
 
-// slowerThan turns a time into 100 or 0, so that the mean is a share in percent.
+// slowerThan gives 100 for a run that takes longer than seconds, and otherwise 0.
+// So the mean is a share in percent.
 func slowerThan(seconds float64, run func(*Cluster) float64) func(*Cluster) float64 {
 	return func(c *Cluster) float64 {
 		if run(c) > seconds {
