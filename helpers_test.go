@@ -251,8 +251,8 @@ func (w *logLines) text() string {
 	return strings.Join(w.lines, "")
 }
 
-// userDelegate implements the six delegates that listenTo sets. It records the callbacks, and runs
-// the function in its field on inside each recorded callback.
+// userDelegate implements the six delegates that listenTo sets. It records the callbacks.
+// Each recorded callback also calls the field "on".
 type userDelegate struct {
 	mu    sync.Mutex
 	calls []string
@@ -442,7 +442,7 @@ func (t *hookTransport) WriteToAddress(b []byte, a Address) (time.Time, error) {
 	return t.MockTransport.WriteToAddress(b, a)
 }
 
-// inputConn is a stream that delivers the bytes of its field in, and then ends. Each Read returns
+// inputConn is a stream that delivers the bytes of its field "in", and then ends. Each Read returns
 // up to step bytes, or as many as fit if step is 0.
 type inputConn struct {
 	net.Conn // for all other methods; may be nil

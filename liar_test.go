@@ -204,7 +204,7 @@ func TestUnsignedStartIsNotBelieved(t *testing.T) {
 	})
 }
 
-// shutOut forges a packet in the session of the node from. The node at then refuses that session for 30 s.
+// shutOut forges a packet in the session of the node "from". The node "at" then refuses that session for 30 s.
 func shutOut(from, at *Memberlist) {
 	var cipher seal.Cipher
 	key := from.config.Keyring.primary()

@@ -1,4 +1,4 @@
-# .ci/run runs the target test. The other targets take too long for CI.
+# .ci/run runs "make test". The other targets take too long for CI.
 GO ?= go
 TESTFLAGS ?=
 

@@ -14,7 +14,7 @@ type cluster struct {
 	medium medium
 	mode   mode
 	pace   pace
-	nodes  []node // that are running
+	nodes  []node // the running nodes
 	plan   []setup
 	kinds  []kind
 	unit   time.Duration // timeouts are multiples of this; it is the PushPullInterval
@@ -124,8 +124,8 @@ func (c *cluster) speakers() (found []node) {
 // wait lets time pass.
 func (c *cluster) wait(d time.Duration) { <-time.After(d) }
 
-// eventually waits until why returns "". Otherwise it fails the test with the text of why. On the
-// real clock it waits up to a minute longer, because the machine may be busy.
+// eventually waits until why returns "". Otherwise it fails the test with the text that why returns.
+// On the real clock it waits up to a minute longer, because the machine may be busy.
 func (c *cluster) eventually(within time.Duration, what string, why func() string) {
 	c.t.Helper()
 	within = min(within*c.pace.patience, within+time.Minute)

@@ -57,15 +57,15 @@ type setup struct {
 	keyring   bool           // the node has a Keyring, even without keys
 	verifyIn  bool
 	verifyOut bool
-	policy    memberlist.SealPolicy // this library
-	wires     int                   // this library; in memory, 0 means no wires and no short records
+	policy    memberlist.SealPolicy // only this library
+	wires     int                   // only this library; in memory, 0 means no wires and no short records
 	pace      pace
 }
 
 // pace holds the intervals and timeouts of a cluster.
 type pace struct {
 	probe, probeTimeout, gossip, pushPull, gossipToDead, stream time.Duration
-	heal                                                        time.Duration // this library; 0: the default
+	heal                                                        time.Duration // only this library; 0: the default
 	suspicionMult                                               int
 	patience                                                    time.Duration // how many times longer than expected something may take
 }

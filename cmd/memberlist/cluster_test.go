@@ -134,7 +134,7 @@ func (c *cluster) show(line string, want int, parts ...string) {
 var commandPage, _ = filepath.Abs("../../docs/command.md")
 
 // section compares the transcript with a section of docs/command.md, and then empties the transcript. It
-// ignores the time of day and the width of columns. It also ignores the text that the patterns in random match,
+// ignores the time of day and the width of columns. It also ignores the text that matches a pattern in "random",
 // because that text depends on the random order of probes.
 func (c *cluster) section(name string, random ...string) {
 	c.t.Helper()

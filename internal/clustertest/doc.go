@@ -14,7 +14,7 @@
 //	identity_test.go   which members belong to one cluster, and which stay apart
 //	names_test.go      two nodes have the same name
 //	signed_test.go     members with keys of their own; a member that forges messages
-//	liar_test.go       a member that also uses the messages that it receives
+//	liar_test.go       a member that lies with the help of the messages that it receives
 //	load_test.go       large metadata that keeps changing
 //	between_test.go    Between, and the log of probes
 //

@@ -18,7 +18,7 @@ import (
 //	         and the name of such a member does not go to another process
 //	missing  no member that is well is missing from the list of another for longer than reunion
 //	agree    after all faults, each list shows exactly the members of the cluster that run
-//	lasting  that is still true a minute later
+//	lasting  the lists still agree a minute later
 //
 // A process is well if no fault troubles it. Faults of others are no excuse.
 

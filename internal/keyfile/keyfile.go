@@ -1,4 +1,4 @@
-// Package keyfile reads encryption keys from text and from files, and other small text files.
+// Package keyfile reads encryption keys from text and from files. It also reads other small text files.
 // No error of ParseKey or Read contains a key, or text that may be a mistyped key.
 package keyfile
 

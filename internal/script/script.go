@@ -32,7 +32,7 @@ type Command struct {
 	Input []string          // the lines between the command and its output
 }
 
-// Arg returns the value of the argument name=value, or the parameter otherwise if there is no such argument.
+// Arg returns the value of the argument name=value. If there is no such argument, it returns "otherwise".
 func (c Command) Arg(name, otherwise string) string {
 	if v, ok := c.Named[name]; ok {
 		return v

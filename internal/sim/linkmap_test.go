@@ -51,7 +51,7 @@ func newMapped(nodes, racks int, seed uint64, loss float64) *mapped {
 
 func (m *mapped) time() time.Time { return m.now(m.Nodes[0]) }
 
-// collect begins to draw the map, and calls Judge once in each pause.
+// collect begins to draw the map, and calls Judge regularly. pause is the time between two calls.
 func (m *mapped) collect(pause time.Duration) {
 	n := m.Nodes[0]
 	m.links = linkmap.New(m.time(), linkmap.Options{Self: n.Name})

@@ -16,8 +16,8 @@ import (
 // All seeds are fixed, so the results never vary. The bounds leave room for changes of
 // the core.
 
-// plainSWIM returns the mechanisms to switch off for the protocol of the SWIM paper. The mechanisms in with stay
-// on.
+// plainSWIM returns the mechanisms to switch off for the protocol of the SWIM paper. The mechanisms
+// that the caller names stay on.
 func plainSWIM(with ...string) (off []string) {
 	return slices.DeleteFunc(swim.Mechanisms(), func(name string) bool { return slices.Contains(with, name) })
 }

@@ -130,7 +130,7 @@ func crossing(c *Cluster, f func()) float64 {
 	return 100 * (far - farBefore) / (all - allBefore)
 }
 
-// news measures an idle cluster, and then updates.
+// news measures an idle cluster. Then it measures how updates spread.
 func (z *zoned) news() {
 	c := z.cluster()
 	z.figures[zonesIdle] = crossing(c, func() { c.Run(16 * time.Second) })

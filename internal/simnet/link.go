@@ -98,7 +98,7 @@ func (n *Network) SetZone(node, zone int) { n.nodes[node].zone = int32(zone) }
 // SetZoneLatency says by how much the default link is slower between zones.
 func (n *Network) SetZoneLatency(more time.Duration) { n.zoneLatency = more }
 
-// countBytes adds size bytes to the Load of the node from.
+// countBytes adds size bytes to the Load of the sender.
 func (n *Network) countBytes(from, to, size int) {
 	nd := &n.nodes[from]
 	nd.load.Bytes += uint64(size)

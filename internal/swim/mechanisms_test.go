@@ -263,7 +263,7 @@ func TestHealingIsBounded(t *testing.T) {
 		pings := 0
 		watch(s, now, hours*time.Hour, func(fx *Effects) { pings += len(fx.Datagrams) })
 		longest := s.p.HealInterval * time.Duration(1+s.table.live()/healTogether)
-		// The first pauses are shorter, from healFirst intervals on, and add a few pings; the jitter averages out.
+		// The pauses begin at healFirst intervals and double, which adds a few pings. The jitter averages out.
 		if usual := int(hours * time.Hour / longest); pings > usual+usual/5+10 || pings < usual-usual/5 {
 			t.Errorf("%d others: %d pings in %d hours, want about %d", others, pings, hours, usual)
 		}

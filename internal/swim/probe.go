@@ -100,10 +100,10 @@ func (c *Core) nextTarget(now time.Time) *member {
 //	interval 8       └───────────────┴─► distance 4
 //
 // The distance takes all n-1 values, in an order that depends only on n. So each member
-// probes every other one within n-1 intervals, which replaces the round robin of SWIM, section 4.3.
-// With random targets a member would have no prober in an interval with probability 1/e, and in five intervals
-// with 0.7 %: these would be the slowest detections. Nodes whose clocks or tables differ
-// choose targets that are as good as random.
+// probes every other one within n-1 intervals. This bound makes the round robin of SWIM,
+// section 4.3, unnecessary. With random targets a member would have no prober in an interval
+// with probability 1/e, and in five intervals with 0.7 %: these would be the slowest
+// detections. Nodes whose clocks or tables differ choose targets that are as good as random.
 func (c *Core) coordinatedTarget(now time.Time, prober *member) *member {
 	n := c.table.len()
 	if n < 2 {

@@ -9,8 +9,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A node gossips about the members that it has learned by joining a third as often as about other news. It gossips
-// about later newcomers six sevenths as often, and about itself in full.
+// News about members that a node has learned from its join gets a third of the usual transmissions. News about
+// later newcomers gets six sevenths, and news about the node itself gets all.
 func TestJoiningIsQuiet(t *testing.T) {
 	s, now := loneCore(nil)
 	states := func(from, to int) (remote []wire.NodeState) {

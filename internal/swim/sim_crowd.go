@@ -6,8 +6,8 @@ import (
 )
 
 // Crowd is for simulations: it holds the members of a cluster once for all its cores. Each table points
-// to the shared members, and copies one when it hands it out: see memberTable.own. So a member takes 21
-// bytes in each table instead of 69, and 10,000 cores fit into 2.2 GB. All cores must run in one goroutine.
+// to the shared members, and copies one when it hands it out: see memberTable.own. So a member takes 17
+// bytes in each table instead of 65, and 10,000 cores fit into 2 GB. All cores must run in one goroutine.
 type Crowd struct {
 	table   memberTable
 	mark    details  // the extra of each shared member

@@ -11,7 +11,7 @@ import (
 // Only one core runs at a time. Resume takes the differences of the last core out of the lists, and puts
 // those of the next one in. The core then runs the usual code on a complete table.
 //
-// A core may take in crowdRoom newcomers. It must not reap a member.
+// A core may add up to crowdRoom newcomers. It must not reap a member.
 type Loan struct {
 	crowd     *Crowd
 	table     *memberTable

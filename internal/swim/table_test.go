@@ -20,7 +20,7 @@ func tableOf(n int) *memberTable {
 	return t
 }
 
-// removeIf marks each member as dead for which drop returns true, and removes it.
+// removeIf removes each member for which drop returns true. It marks the member as dead first.
 func (t *memberTable) removeIf(drop func(*member) bool) {
 	dropped := map[*member]bool{}
 	for _, m := range t.all {
@@ -104,7 +104,7 @@ func TestByRankIsInOrder(t *testing.T) {
 			table.removeIf(func(*member) bool { return rng.IntN(10) == 0 })
 		}
 		if rng.IntN(3) == 0 {
-			continue // so that byRank must later sort in several steps at once
+			continue // so that byRank later gets the newcomers of several steps at once
 		}
 		want := slices.SortedFunc(slices.Values(table.all), func(a, b *member) int {
 			return cmp.Compare(rankOf(a.node.Name), rankOf(b.node.Name))

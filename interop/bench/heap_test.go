@@ -20,6 +20,6 @@ func BenchmarkHeap(b *testing.B) {
 	b.ReportMetric(float64(members)/float64(b.N*size), "heap-bytes/member")
 }
 
-// CI runs no benchmarks. This test fails if a limit of the library would keep the benchmarks from
-// filling a table.
+// CI does not run the benchmarks of this module. This test fails if a limit of the library would
+// keep them from filling a table.
 func TestLargeTablesCanBeFilled(t *testing.T) { newTestNode(t, plain).fill(10_000, nil) }

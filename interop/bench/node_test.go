@@ -231,7 +231,8 @@ func (n *testNode) fill(size int, meta []byte) {
 	n.incarnations = slices.Repeat([]uint32{1}, size)
 }
 
-// join lets the node join a peer with this table. Only a join lets this library accept any number of members.
+// join lets the node join a peer with this table. This library accepts an unlimited number of
+// new members only from a join.
 func (n *testNode) join(table []wire.NodeState) {
 	n.b.Helper()
 	n.t.answer = n.streamFrame(pushPull(table))
@@ -259,8 +260,8 @@ func (n *testNode) pull() map[string]wire.NodeState {
 	return states
 }
 
-// check verifies that each member has the incarnation that was announced last, and that exactly the
-// members 1 to suspects are suspect.
+// check verifies that each member has the incarnation that was announced last, and that the first
+// members are suspect, and no others. suspects is their number.
 func (n *testNode) check(suspects int) {
 	n.b.Helper()
 	states := n.pull()

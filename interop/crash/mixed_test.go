@@ -18,8 +18,8 @@ import (
 var usualLine = regexp.MustCompile(`Stream connection from|Initiating push/pull|Failed UDP ping|Suspect \w+ has failed|` +
 	`Marking \w+ as failed|Refuting an? \w+ message|Push/Pull with \w+ failed: .*connection refused`)
 
-// checkTheirLogs checks that v0.7.0 has logged only usual lines. A successor is an agent in the
-// place of a member of this library. Two neighbours may each ask a successor for a wire before its
+// checkTheirLogs checks that v0.7.0 has logged only usual lines. A successor is an agent that has
+// replaced a member of this library. Two neighbours may each ask a successor for a wire before its
 // refutation reaches them.
 func (c *cluster) checkTheirLogs(successors ...*agent) {
 	c.t.Helper()
@@ -35,7 +35,7 @@ func (c *cluster) checkTheirLogs(successors ...*agent) {
 	}
 }
 
-// half returns eight libraries: seed and odd in turn.
+// half returns eight libraries: seed at the even indexes, and odd at the odd indexes.
 func half(seed, odd library) []library { return slices.Repeat([]library{seed, odd}, 4) }
 
 // last returns the youngest agent of a library.

@@ -49,7 +49,7 @@ type relays struct {
 	took   []time.Duration      // of each delivery
 }
 
-// relayBroadcasts gives the members that start from now on the traffic base and a relays program.
+// relayBroadcasts makes the members that start from now on run a relays program, in addition to base.
 func relayBroadcasts(c *cluster, queue func() broadcasts, base traffic) *relays {
 	r := &relays{queues: make([]broadcasts, len(c.nodes)), seen: map[string]bool{}, queued: map[string]time.Time{}}
 	c.traffic = func(at *node) traffic {

@@ -16,7 +16,7 @@ func TestLifeguardInterval(t *testing.T) {
 	type result struct {
 		deaths    []int // of healthy members, in each run
 		all       int   // their sum
-		atHealthy int   // those of all that healthy members have reported
+		atHealthy int   // how many of these deaths healthy members have reported
 		loads     loads
 	}
 	play := func(c *cluster, r *result) {

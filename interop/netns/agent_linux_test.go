@@ -59,7 +59,7 @@ func (l *eventLog) mark() int {
 }
 
 // since returns the events of this kind after mark that are about a member in names. nil stands for
-// all names. It leaves out the events that the hosts in but have printed.
+// all names. It leaves out the events that the hosts in "but" have printed.
 func (l *eventLog) since(mark int, kind string, names []string, but ...*host) (found []event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -180,7 +180,7 @@ func (nw *network) know(timeout time.Duration, hosts []*host, names []string) ti
 }
 
 // watch lets the cluster run for a time. It returns the "failed" events since mark, except those
-// that the hosts in but have printed.
+// that the hosts in "but" have printed.
 func (nw *network) watch(mark int, lasts time.Duration, but ...*host) []event {
 	nw.t.Helper()
 	over := time.NewTimer(lasts)

@@ -160,7 +160,7 @@ func (nw *network) heal() {
 	}
 }
 
-// everybody returns the names of all agents. others leaves out the hosts in but.
+// everybody returns the names of all agents. The method others leaves out the hosts in "but".
 func (nw *network) everybody() []string { return nw.others() }
 
 func (nw *network) others(but ...*host) (names []string) {
@@ -186,7 +186,7 @@ hosts:
 func (h *host) name() string { return fmt.Sprintf("n%02d", h.number) }
 
 // within waits until why returns "". It calls why after every event of an agent. After timeout the
-// test fails with the text of why.
+// test fails with the text that why returns.
 func (nw *network) within(timeout time.Duration, what string, why func() string) time.Duration {
 	nw.t.Helper()
 	began := time.Now()

@@ -328,7 +328,7 @@ var scenarios = []scenario{
 	},
 }
 
-// addresses returns the flags that bind an agent to the host's address and let it join the agent on join.
+// addresses returns the flags that bind an agent to the host's address and give it the host "join" as its seed.
 func (h *host) addresses(join *host) []string {
 	flags := []string{"-bind", ip4(h.number) + ":7946"}
 	if join != h {
@@ -345,7 +345,7 @@ func (h *host) addresses6(join *host) []string {
 	return flags
 }
 
-// gather starts an agent on every host except those in but. It waits until all agents know each
+// gather starts an agent on every host except those in "but". It waits until all agents know each
 // other and have their wires. It returns the time until they knew each other.
 func (nw *network) gather(but ...*host) time.Duration {
 	nw.t.Helper()
@@ -406,7 +406,7 @@ func (nw *network) oneWay(cut func(*host)) (took, back time.Duration) {
 	return took, nw.know(backTime, nw.hosts, nw.everybody())
 }
 
-// lose waits until no other agent lists the hosts in gone.
+// lose waits until no other agent lists the hosts in "gone".
 func (nw *network) lose(gone ...*host) time.Duration {
 	nw.t.Helper()
 	return nw.within(failTime, "all find that it failed", func() string {

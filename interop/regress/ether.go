@@ -21,7 +21,7 @@ type ether struct {
 	ports map[string]*port                     // by address
 	cut   func(from, to string) bool           // by address; nil: no link is cut
 	wrote func(from, to string, packet []byte) // is told of every packet that is sent; may be nil
-	dial  func(to string) (net.Conn, error)    // answers dials to addresses without a port; nil: refuse
+	dial  func(to string) (net.Conn, error)    // answers dials to addresses where no node listens; nil: refuse
 }
 
 // port is a transport on the ether.
@@ -54,7 +54,8 @@ func (e *ether) set(change func()) {
 	change()
 }
 
-// reach returns the port at the address to. It returns nil if there is no such port, or if the link is cut.
+// reach returns the port that has the address "to". It returns nil if there is no such port,
+// or if the link is cut.
 func (e *ether) reach(from, to string) *port {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -81,7 +82,7 @@ func (p *port) introduce(news []byte) {
 	p.inject(stranger, news)
 }
 
-// stranger is an address that no port has.
+// stranger is an address where no node listens.
 const stranger = "198.18.9.9:7946"
 
 func (p *port) FinalAdvertiseAddr(string, int) (net.IP, int, error) { return p.ip, portNumber, nil }

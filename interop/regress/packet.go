@@ -11,7 +11,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// ping lets a ping the node at the port b.
+// ping calls a.Ping for the node at the port b.
 func ping(a *memberlist.Memberlist, b *port, name string) error {
 	_, err := a.Ping(name, &net.UDPAddr{IP: b.ip, Port: portNumber})
 	return err

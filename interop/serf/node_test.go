@@ -49,7 +49,7 @@ func start(t *testing.T, name string, tags map[string]string, change func(*serf.
 	conf.MemberlistConfig.ProbeTimeout = 150 * time.Millisecond
 	// Serf calls memberlist's Leave as soon as its own intent to leave has been sent often enough.
 	// A member that gets memberlist's message first reports a failure. The local profile sends the
-	// intent twice, possibly to the same member. Six times make two rounds of gossip to all.
+	// intent twice, possibly to the same member. Six transmissions are two rounds of gossip to all.
 	conf.MemberlistConfig.RetransmitMult = 6
 	conf.MemberlistConfig.Logger = conf.Logger
 	if change != nil {
@@ -144,7 +144,7 @@ func (n *node) events() []string {
 
 func (n *node) address() string { return n.Memberlist().LocalNode().Address() }
 
-// meet lets n join the node to. It waits until n and each node in everybody know each other.
+// meet lets n join the node "to". It waits until n and each node in "everybody" know each other.
 func (n *node) meet(to *node, everybody ...*node) {
 	n.t.Helper()
 	if got, err := n.Join([]string{to.address()}, false); err != nil || got != 1 {

@@ -31,8 +31,8 @@ type load struct {
 // figures are the cells of one library in the table.
 type figures struct{ took, missed, bytes, cpu string }
 
-// compare prints a row for each share of lost packets. The ordinary run uses the load small, and
-// -full uses the load large.
+// compare prints a row for each share of lost packets. The ordinary run uses the small load, and
+// -full uses the large load.
 func compare(t *testing.T, what string, small, large load, losses []float64, measure func(*cluster, *kind, load) figures) {
 	// Serf allocates much more. With the small heap of a test, the collector would double its processor time.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
