@@ -50,7 +50,7 @@ func TestAblation(t *testing.T) {
 	fmt.Println("| mechanism, and its experiment | with | without |\n|---|--:|--:|")
 	for _, e := range experiments {
 		t.Run(e.mechanism, func(t *testing.T) {
-			with, without := e.mean(), e.mean(e.mechanism)
+			with, without := e.mean(t), e.mean(t, e.mechanism)
 			fmt.Printf("| **%s**: %s | %.3g | %.3g |\n", e.mechanism, e.figure, with, without)
 			if without <= 1.05*with {
 				t.Errorf("%.4g with the mechanism, %.4g without", with, without)
@@ -69,14 +69,16 @@ type experiment struct {
 }
 
 // mean returns the mean figure of all seeds. The mechanisms named in off are switched off.
-func (e experiment) mean(off ...string) float64 {
+func (e experiment) mean(t *testing.T, off ...string) float64 {
 	var figures []float64
 	for seed := range uint64(e.seeds) {
-		figures = append(figures, e.run(warmCluster(e.nodes, seed, fixedLink, func(p *swim.Params) {
+		c := warmCluster(e.nodes, seed, fixedLink, func(p *swim.Params) {
 			if *p = p.Without(off...); e.params != nil {
 				e.params(p)
 			}
-		})))
+		})
+		figures = append(figures, e.run(c))
+		c.must(t)
 	}
 	return mean(figures)
 }
@@ -317,7 +319,7 @@ func messagesAfterCrash(c *Cluster) (count float64) {
 	for _, n := range c.messages {
 		count += float64(n)
 	}
-	return count / float64(len(c.Nodes))
+	return count / float64(len(c.live()))
 }
 
 func sentToInvented(c *Cluster) (kilobytes float64) {

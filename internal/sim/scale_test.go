@@ -104,7 +104,7 @@ func TestScale(t *testing.T) {
 	}
 }
 
-// mostWithLists is the size of the largest cluster whose cores have lists of their own, which then take 9 GB.
+// mostWithLists is the size of the largest cluster whose cores have lists of their own, which then take about 8 GB.
 const mostWithLists = 20_000
 
 // scale is one measurement of the scenarios at one size.
