@@ -29,7 +29,7 @@ func IdentityFile(path string) (*Identity, error) {
 		text, err = keyfile.ReadText(path)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("memberlist: identity file %s: %w", path, err)
+		return nil, fmt.Errorf("memberlist: identity file: %w", err)
 	}
 	if block, _ := pem.Decode(text); block != nil {
 		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes)

@@ -22,10 +22,12 @@ import (
 const MaxSize = 1 << 20
 
 // ReadText returns the content of a file without the byte order mark that editors on Windows write.
-// Its errors contain path, which may be a key in the wrong place; see [LooksLikeKey].
+// If the file cannot be opened and path [LooksLikeKey], the error does not contain path.
 func ReadText(path string) ([]byte, error) {
 	f, err := os.Open(path)
-	if err != nil {
+	if err != nil && LooksLikeKey(path) {
+		return nil, fmt.Errorf("the path looks like a key, and is not shown: %w", errors.Unwrap(err))
+	} else if err != nil {
 		return nil, err
 	}
 	defer f.Close()
@@ -64,9 +66,7 @@ func LooksLikeKey(path string) bool {
 // a comment, or is the JSON list that Serf writes.
 func Read(path string) ([][]byte, error) {
 	data, err := ReadText(path)
-	if cause := errors.Unwrap(err); cause != nil && LooksLikeKey(path) {
-		return nil, fmt.Errorf("the path of the key file looks like a key: %w", cause)
-	} else if err != nil {
+	if err != nil {
 		return nil, err
 	}
 	keys, err := parse(data)
