@@ -80,7 +80,8 @@ func (c *client) printKeys(all agent.Keys) {
 }
 
 var keygenVerb = verb{
-	name: "keygen", summary: "print a new encryption key", help: "Prints a random key of 32 bytes in base64, for the -key-file of the agents.",
+	name: "keygen", summary: "print a new encryption key",
+	help: "Prints a random key of 32 bytes in base64, for the -key-file of the agents.\nKeep the file private: (umask 077; memberlist keygen > keys)",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, _ []string) error {
 			key := make([]byte, 32)
