@@ -97,6 +97,24 @@ func crashKnownToAll(n, crashes int, seed uint64, change func(*swim.Params)) (al
 	return c.Net.Now() - start, messages
 }
 
+// Twelve of 16 members leave, so most entries of the tables are gone. Then one of the other four falls silent. If
+// nodes probed a random member in place of a gone one, the slowest runs would take 14 s.
+func TestDetectCrashAfterMostHaveLeft(t *testing.T) {
+	testkit.Slow(t)
+	for seed := range runsOf(300, 2000) {
+		c := warmCluster(16, uint64(seed), fixedLink, nil)
+		nodes := c.randomNodes(13)
+		for _, n := range nodes[1:] {
+			c.leave(n)
+			c.Run(50 * time.Millisecond)
+		}
+		c.Run(5 * time.Second)
+		if took := c.secondsUntilGone((*Cluster).crash, nodes[:1]); took > 10.5 {
+			t.Errorf("seed %d: known to all after %.1f s", seed, took)
+		}
+	}
+}
+
 func TestDetectCrash(t *testing.T) {
 	testkit.Slow(t)
 	type target struct {

@@ -104,19 +104,25 @@ func (c *Core) nextTarget(now time.Time) *member {
 // section 4.3, unnecessary. With random targets a member would have no prober in an interval
 // with probability 1/e, and in five intervals with 0.7 %: these would be the slowest
 // detections. Nodes whose clocks or tables differ choose targets that are as good as random.
+//
+// Members that are gone count at first, so that the distances stay the same while members
+// leave. If the target is gone, the same rule chooses among the present members.
 func (c *Core) coordinatedTarget(now time.Time, prober *member) *member {
-	n := c.table.len()
-	if n < 2 {
+	t := &c.table
+	if t.live() < 2 {
 		return nil
 	}
-	round := uint64(now.UnixNano() / int64(c.p.ProbeInterval))
 	// 2654435761 is prime and larger than any table. So every distance occurs once in n-1
 	// rounds, in an irregular order.
-	distance := 1 + int(round*2654435761%uint64(n-1))
-	if m := c.table.after(prober, distance); c.mayProbe(m) {
-		return m
+	step := uint64(now.UnixNano()/int64(c.p.ProbeInterval)) * 2654435761
+	m := t.after(prober, 1+int(step%uint64(t.len()-1)))
+	if m.gone() {
+		m = t.presentAfter(prober, 1+int(step%uint64(t.live()-1)))
 	}
-	return nil
+	if !c.mayProbe(m) {
+		return nil
+	}
+	return m
 }
 
 // randomTarget returns a random member that can be probed, or nil.
