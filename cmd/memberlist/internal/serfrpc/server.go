@@ -37,6 +37,10 @@ const (
 
 	// patience is the time that a client has for its handshake and key, and to read one reply.
 	patience = 10 * time.Second
+
+	// linger is how long a refused client has to close its connection. If the server closed it at once,
+	// Serf's client would often report "client closed" and not the reason.
+	linger = time.Second
 )
 
 // Server serves one agent. Set its exported fields before Serve.
@@ -163,6 +167,13 @@ func (c *client) serve(ctx context.Context) (err error) {
 		case r := <-c.records:
 			err = c.sendRecord(r)
 		case err = <-readErr:
+		case <-ctx.Done():
+		}
+	}
+	if _, refused := err.(refusal); refused {
+		select {
+		case <-readErr:
+		case <-time.After(linger):
 		case <-ctx.Done():
 		}
 	}

@@ -91,7 +91,11 @@ func TestNoCommandRunsWithoutTheKey(t *testing.T) {
 			}
 		}
 		p.call("auth", nil, errWrongKey)
+		refused := time.Now()
 		p.call("auth", fields{"AuthKey": "key"}, "EOF")
+		if took := time.Since(refused); took != linger {
+			t.Errorf("the connection was closed %v after the refusal, want %v", took, linger)
+		}
 	})
 }
 
