@@ -45,6 +45,9 @@ func TestSerfsCommandPrintsTheSameWithOurAgent(t *testing.T) {
 				words := strings.Fields(command)
 				out, err := a.serfProcess(words[0], words[1:]...).CombinedOutput()
 				lines := slices.DeleteFunc(slices.Sorted(strings.Lines(string(out))), regexp.MustCompile("event_gaps|event_backlog").MatchString) // our additions
+				for i, line := range lines {
+					lines[i] = strings.TrimRight(line, " \n") // the command pads every row but the last, and the order of members varies
+				}
 				notes = append(notes, varying.ReplaceAllString(fmt.Sprintf("%s: %q %v", command, lines, err), "#"))
 			}
 		}
