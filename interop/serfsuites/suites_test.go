@@ -12,7 +12,7 @@ var (
 )
 
 // Many tests of Serf wait for a few milliseconds. On a busy machine they fail now and then, on the
-// originals too.
+// originals too. Two tests of leaving fail more often on this library: see "A known defect" in docs/compatibility.md.
 var serfModule = suite{
 	module:  "github.com/hashicorp/serf@v0.11.0",
 	sum:     "h1:8PbIr0pQOHs5hpBAkbX0teVLckuLvG3qIZm7hZJO0gc=",
