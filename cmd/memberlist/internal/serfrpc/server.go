@@ -38,8 +38,8 @@ const (
 	// patience is the time that a client has for its handshake and key, and to read one reply.
 	patience = 10 * time.Second
 
-	// linger is how long a refused client has to close its connection. If the server closed it at once,
-	// Serf's client would often report "client closed" and not the reason.
+	// linger is how long a client has to close its connection after a refusal, or after the reply to "leave".
+	// If the server closed it at once, Serf's client would often report "client closed" and not the reply.
 	linger = time.Second
 )
 
@@ -158,10 +158,11 @@ func (c *client) serve(ctx context.Context) (err error) {
 	c.conn.SetReadDeadline(time.Now().Add(patience))
 	requests, readErr := make(chan request), make(chan error, 1)
 	c.loops.Go(func() { readErr <- c.readLoop(requests) })
+	var lastCommand string
 	for err == nil && ctx.Err() == nil {
 		select {
 		case r := <-requests:
-			err = c.handle(r)
+			lastCommand, err = r.command, c.handle(r)
 		case e := <-c.events:
 			err = c.sendEvent(e)
 		case r := <-c.records:
@@ -170,11 +171,10 @@ func (c *client) serve(ctx context.Context) (err error) {
 		case <-ctx.Done():
 		}
 	}
-	if _, refused := err.(refusal); refused {
+	if _, refused := err.(refusal); refused || err == nil && lastCommand == "leave" {
 		select {
 		case <-readErr:
 		case <-time.After(linger):
-		case <-ctx.Done():
 		}
 	}
 	return err

@@ -99,6 +99,19 @@ func TestNoCommandRunsWithoutTheKey(t *testing.T) {
 	})
 }
 
+func TestConnectionLingersAfterLeave(t *testing.T) {
+	withServer(t, func(t *testing.T, s *Server) {
+		ctx, stopAgent := context.WithCancel(t.Context())
+		defer stopAgent()
+		s.Leave = func(context.Context) error { stopAgent(); return nil }
+		p, began := login(ctx, t, s), time.Now()
+		p.call("leave", nil, "")
+		if reply := p.read(); reply["Error"] != io.EOF || time.Since(began) != linger {
+			t.Errorf("got %v after %v, want EOF after %v", reply, time.Since(began), linger)
+		}
+	})
+}
+
 // A page on another site can make a browser send any body to a port on loopback.
 func TestBrowserIsNoClient(t *testing.T) {
 	withServer(t, func(t *testing.T, s *Server) {
