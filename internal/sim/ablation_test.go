@@ -143,22 +143,21 @@ func cutOff(times int, lasts time.Duration) trouble {
 	}
 }
 
-func mute(c *Cluster) {
-	for i := range c.Nodes {
-		c.Net.Cut(sick, i)
-	}
-	c.Run(40 * time.Second)
-	c.Net.Heal()
-	c.Run(10 * time.Second)
-}
+var (
+	mute = oneWayCut(40*time.Second, func(net *simnet.Network, other int) { net.Cut(sick, other) })
+	deaf = oneWayCut(10*time.Second, func(net *simnet.Network, other int) { net.Cut(other, sick) })
+)
 
-func deaf(c *Cluster) {
-	for i := range c.Nodes {
-		c.Net.Cut(i, sick)
+// oneWayCut calls cut for each node. After the cut has ended, the cluster runs for ten more seconds.
+func oneWayCut(lasts time.Duration, cut func(net *simnet.Network, other int)) trouble {
+	return func(c *Cluster) {
+		for i := range c.Nodes {
+			cut(c.Net, i)
+		}
+		c.Run(lasts)
+		c.Net.Heal()
+		c.Run(10 * time.Second)
 	}
-	c.Run(10 * time.Second)
-	c.Net.Heal()
-	c.Run(10 * time.Second)
 }
 
 func stoppedAgainAndAgain(c *Cluster) {
@@ -230,11 +229,7 @@ func untilGone(end func(*Cluster, *Node), victims int) func(*Cluster) float64 {
 }
 
 func untilNeighboursGone(c *Cluster) float64 {
-	victims := []*Node{c.Nodes[sick]}
-	for _, w := range c.Nodes[sick].wires {
-		victims = append(victims, w.other.node)
-	}
-	return c.secondsUntilGone((*Cluster).kill, victims)
+	return c.secondsUntilGone((*Cluster).kill, withNeighbours(c.Nodes[sick]))
 }
 
 // slowerThan gives 100 for a run that takes longer than seconds, and otherwise 0.
@@ -274,10 +269,7 @@ func untilCleared(c *Cluster) float64 {
 
 func missedUpdates(c *Cluster) (missed float64) {
 	for range 1000 {
-		from := c.randomNodes(1)[0]
-		c.updateMeta(from, 20)
-		c.Run(6 * time.Second)
-		if slices.ContainsFunc(c.Nodes, func(n *Node) bool { return n.Core.Member(from.Name).Incarnation < from.Core.Incarnation() }) {
+		if c.updateIsMissed(c.randomNodes(1)[0]) {
 			missed++
 		}
 	}

@@ -525,6 +525,14 @@ func TestDetectDeafForEver(t *testing.T) {
 	}
 }
 
+// updateIsMissed changes the metadata of from, and reports whether some node lacks the change six seconds later.
+func (c *Cluster) updateIsMissed(from *Node) bool {
+	c.updateMeta(from, 20)
+	want := from.Core.Incarnation()
+	c.Run(6 * time.Second)
+	return slices.ContainsFunc(c.Nodes, func(n *Node) bool { return n.Core.Member(from.Name).Incarnation < want })
+}
+
 // TestDetectMissed counts updates that gossip alone does not bring to every member.
 func TestDetectMissed(t *testing.T) {
 	sizes := []int{3, 9, 10, 30, 64, 99, 100, 200}
@@ -541,16 +549,9 @@ func TestDetectMissed(t *testing.T) {
 			link.Loss = tt.loss
 			c := warmCluster(n, uint64(n), link, func(p *swim.Params) { p.PushPullInterval, p.ProbeInterval = 0, 0 })
 			for range fewOrFull(10, 100) {
-				from := c.Nodes[c.rng.IntN(n)]
-				c.updateMeta(from, 20)
-				want := from.Core.Incarnation()
-				c.Run(6 * time.Second)
 				sent++
-				for _, other := range c.Nodes {
-					if other.Core.Member(from.Name).Incarnation < want {
-						missed++
-						break
-					}
+				if c.updateIsMissed(c.Nodes[c.rng.IntN(n)]) {
+					missed++
 				}
 			}
 		}

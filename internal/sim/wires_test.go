@@ -98,15 +98,20 @@ func TestDetectByCause(t *testing.T) {
 	}
 }
 
+// withNeighbours returns n and the nodes at the other ends of its wires.
+func withNeighbours(n *Node) []*Node {
+	nodes := []*Node{n}
+	for _, w := range n.wires {
+		nodes = append(nodes, w.other.node)
+	}
+	return nodes
+}
+
 // A member is killed together with all its neighbours, so no survivor had a wire to it.
 func TestLookingAroundFindsAMemberWithoutNeighbours(t *testing.T) {
 	took := func(off ...string) time.Duration {
 		c := warmCluster(32, 0, fixedLink, switchOff(off...))
-		victims := []*Node{c.Nodes[0]}
-		for _, w := range c.Nodes[0].wires {
-			victims = append(victims, w.other.node)
-		}
-		return c.untilAllKnow(t, (*Cluster).kill, victims)
+		return c.untilAllKnow(t, (*Cluster).kill, withNeighbours(c.Nodes[0]))
 	}
 	with, without := took(), took("looking around")
 	t.Logf("known to all after %v, and after %v without looking around", with, without)
