@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	metrics "github.com/hashicorp/go-metrics"
@@ -15,15 +16,17 @@ import (
 
 // silent is the instance that go-metrics starts with. It never gets a sink:
 // programs that listen to metrics install another instance.
-var silent = metrics.Default()
+var silent atomic.Pointer[metrics.Metrics]
+
+func init() { Reset() }
 
 // listening reports whether the program listens to metrics. Without this check each
 // report would copy its labels before go-metrics drops it.
-func listening() bool { return metrics.Default() != silent }
+func listening() bool { return metrics.Default() != silent.Load() }
 
 // Reset takes the present instance of go-metrics for the silent one. Tests that have
 // installed another instance call it when they are done.
-func Reset() { silent = metrics.Default() }
+func Reset() { silent.Store(metrics.Default()) }
 
 // Meter reports the metrics of one Memberlist to the global instance of go-metrics.
 // Programs may replace that instance at any time, so it is looked up for each
