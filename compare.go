@@ -39,13 +39,13 @@ func (m *Memberlist) ViewHash() uint64 {
 	return m.swim.ViewHash()
 }
 
-// dialComparison is dialPushPull for a swim.Dial with Compare.
+// dialComparison is dialTables for a swim.Dial with Compare.
 func (m *Memberlist) dialComparison(d swim.Dial) (notifyUser func(), err error) {
 	var x swim.Comparison
 	var digest []byte
 	hello := func() streamMessage {
 		var user []byte
-		if !d.Extra {
+		if d.User {
 			if digest = m.stateDigest(); digest == nil {
 				user = m.localState(false)
 			}
@@ -53,7 +53,7 @@ func (m *Memberlist) dialComparison(d swim.Dial) (notifyUser func(), err error) 
 		m.mu.Lock()
 		turn := m.swim.Hello(&x)
 		m.mu.Unlock()
-		turn.Sync.User, turn.Sync.Digest = !d.Extra, digest
+		turn.Sync.User, turn.Sync.Digest = d.User, digest
 		return m.turnMessage(&tableState{cluster: turn.Cluster, user: user}, &turn.Sync)
 	}
 	remote, err := m.askState(m.ctx, d.To, hello, func(r *frameReader, answer *remoteState) error { return m.converse(r, &x, answer) })
@@ -71,13 +71,13 @@ func (m *Memberlist) dialComparison(d swim.Dial) (notifyUser func(), err error) 
 	}
 	switch {
 	case x.Ended == swim.TooDifferent, x.Ended == swim.WholeTable && digest != nil: // v0.7.0 cannot ask for the state
-		return m.dialPushPull(d.To, false)
+		return m.dialTables(d)
 	case x.Ended == swim.WholeTable:
 		if err := m.judgeAndMerge(remote); err != nil {
 			return nil, err
 		}
 	}
-	if d.Extra {
+	if !d.User {
 		return nil, nil
 	}
 	return m.userState(remote.user, false), nil
