@@ -3,9 +3,11 @@
 // Serf's own library, with dropin alone.
 //
 // Each program is copied from the module cache to a temporary folder. Only its go.mod and go.sum
-// change. See the Makefile for the commands. If a test fails, try it on the originals too:
+// change. See the Makefile for the commands. If a test fails, measure how often it does, with both libraries:
 //
-//	go test -v -run Serf . -original -only TestRPCClientJoin
+//	go test -v -run Serf . -only TestRPCClientJoin -runs 50
+//	go test -v -run Serf . -only TestRPCClientJoin -runs 50 -original
 //
-// The tests use fixed ports on 127.0.0.x. They need Linux, and only one run at a time.
+// The tests use fixed ports on 127.0.0.x, and need Linux. Serf's run in network namespaces of their own where
+// those are permitted. Otherwise only one run at a time is possible.
 package serfsuites

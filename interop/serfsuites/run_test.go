@@ -27,11 +27,17 @@ type suite struct {
 	folder   string            // if set, only this folder is the program, and the rest of the module is replaced
 	packages []string          // patterns; tested one after the other, because they may use the same ports
 	excluded map[string]string // test → reason
+	unsteady map[string]rates  // the tests that fail now and then on the originals too
 
-	isSerf  bool     // the program is Serf's own library, so only memberlist is replaced
-	retries int      // how often a test that has failed is run again
-	flags   []string // for go test
+	isSerf bool     // the program is Serf's own library, so only memberlist is replaced
+	flags  []string // for go test
 }
+
+// rates says how many of so many runs of a test have failed. The flag -runs measures them.
+type rates struct{ original, ours, runs int }
+
+// tries is how often an unsteady test may run. Every other test runs once.
+const tries = 4
 
 func (s suite) run(t *testing.T) {
 	if runtime.GOOS != "linux" {
@@ -56,14 +62,18 @@ func (s suite) run(t *testing.T) {
 	}
 	args = append(args, "-skip="+exactly(names))
 	for _, pattern := range s.packages {
-		s.test(t, dir, append(args, pattern))
+		if *runs > 0 {
+			measure(t, dir, append(args, pattern))
+		} else {
+			s.test(t, dir, append(args, pattern))
+		}
 	}
 }
 
-// test runs go test, and then again the tests that have failed.
+// test runs go test, and then again the unsteady tests that have failed.
 func (s suite) test(t *testing.T, dir string, args []string) {
 	selected := *only
-	for try := 0; ; try++ {
+	for try := 1; ; try++ {
 		events, err := goCommand(t, dir, append(args, "-run="+selected)...).Output()
 		passed, failed := report(t, events)
 		if err == nil {
@@ -72,12 +82,34 @@ func (s suite) test(t *testing.T, dir string, args []string) {
 			}
 			return
 		}
-		if try == s.retries || len(failed) == 0 || aborted.Match(events) {
-			t.Errorf("go %q: %v", args, err)
+		steady := func(name string) bool { return s.unsteady[name].original == 0 }
+		if try == tries || len(failed) == 0 || slices.ContainsFunc(failed, steady) || aborted.Match(events) {
+			t.Errorf("go %q: %v; failed: %v", args, err, failed)
 			return
 		}
-		t.Logf("NOTICE: once more: %v", failed)
+		for _, name := range failed {
+			r := s.unsteady[name]
+			t.Logf("NOTICE: %s runs again. Of %d runs, %d fail on the originals and %d on this library.", name, r.runs, r.original, r.ours)
+		}
 		selected = exactly(failed)
+	}
+}
+
+// measure runs go test *runs times, and logs how often each test has failed.
+func measure(t *testing.T, dir string, args []string) {
+	failures := map[string]int{}
+	for range *runs {
+		events, err := goCommand(t, dir, append(args, "-run="+*only)...).Output()
+		_, failed := report(t, events)
+		if err != nil && len(failed) == 0 {
+			t.Fatalf("go %q: %v", args, err)
+		}
+		for _, name := range failed {
+			failures[name]++
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(failures)) {
+		t.Errorf("%s has failed in %d of %d runs", name, failures[name], *runs)
 	}
 }
 

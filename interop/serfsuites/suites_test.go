@@ -9,23 +9,30 @@ var (
 	full     = flag.Bool("full", false, "also run what is too slow for CI")
 	original = flag.Bool("original", false, "run the suites on HashiCorp's libraries")
 	only     = flag.String("only", "", "run only the programs' tests that match this `pattern`")
+	runs     = flag.Int("runs", 0, "run each test so many times, and count its failures")
 )
 
-// Many tests of Serf wait for a few milliseconds. On a busy machine they fail now and then, on the
-// originals too. Two tests of leaving fail more often on this library: see "A known defect" in docs/compatibility.md.
 var serfModule = suite{
-	module:  "github.com/hashicorp/serf@v0.11.0",
-	sum:     "h1:8PbIr0pQOHs5hpBAkbX0teVLckuLvG3qIZm7hZJO0gc=",
-	retries: 2,
+	module: "github.com/hashicorp/serf@v0.11.0",
+	sum:    "h1:8PbIr0pQOHs5hpBAkbX0teVLckuLvG3qIZm7hZJO0gc=",
+	// These tests wait for a few milliseconds. The rates are from a busy machine, with both libraries at the same time.
+	unsteady: map[string]rates{
+		"TestCommandRun_join":                                {original: 2, ours: 0, runs: 12},
+		"TestCommandRun_retry_join":                          {original: 2, ours: 0, runs: 12},
+		"TestForceLeaveCommandRun_prune":                     {original: 1, ours: 0, runs: 12},
+		"TestSerf_eventsLeave_avoidInfiniteLeaveRebroadcast": {original: 2, ours: 0, runs: 12},
+		"TestSerf_update":                                    {original: 1, ours: 0, runs: 12},
+	},
 }
 
 func TestSerfAgentAndCommands(t *testing.T) {
 	s := serfModule
 	s.folder, s.packages = "cmd/serf", []string{"./..."}
-	if wrapper, err := withSyslog(t); err == nil {
-		s.flags = []string{"-exec=" + wrapper}
-	} else {
-		s.excluded = map[string]string{"TestSyslogFilter": "it needs a syslog socket: " + err.Error()}
+	if err := s.isolate(t); err != nil {
+		s.excluded = map[string]string{
+			"TestSyslogFilter":    "it needs a syslog socket: " + err.Error(),
+			"TestCommandRun_mDNS": "it would send multicast to the network: " + err.Error(),
+		}
 	}
 	s.run(t)
 }
@@ -33,6 +40,9 @@ func TestSerfAgentAndCommands(t *testing.T) {
 func TestSerfLibrary(t *testing.T) {
 	s := serfModule
 	s.isSerf, s.packages = true, []string{"./serf"}
+	if err := s.isolate(t); err != nil {
+		t.Log("on the network of this machine:", err)
+	}
 	s.run(t)
 }
 
