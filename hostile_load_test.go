@@ -91,10 +91,8 @@ func TestFloodsChangeNoVerdict(t *testing.T) {
 			t.Logf("%.1f MB/s in packets for %.1f s; %.1f s on processors and %.1f s waiting for them; %d of %d pings answered and %d of %d accusations refuted meanwhile; heap %+d MB",
 				float64(sent.Load())/1e6/lasted.Seconds(), lasted.Seconds(), used.Seconds(), waited.Seconds(), answered, asked, refuted, accused, (int64(after.HeapAlloc)-int64(before.HeapAlloc))>>20)
 			// Under the race detector the node is ten times slower, but the kernel is
-			// not, so packets are lost before the node reads them. The same happens when
-			// other processes use the processors. Then the shares of answers say
-			// nothing about the node.
-			if judged := !testkit.RaceEnabled && waited < 2*used; judged {
+			// not, so packets are lost before the node reads them.
+			if !testkit.RaceEnabled {
 				if refuted < accused/4 {
 					t.Errorf("%d of %d accusations were refuted", refuted, accused)
 				}

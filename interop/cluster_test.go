@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"testing"
 	"time"
 )
 
 // cluster is nodes of both kinds on one medium.
 type cluster struct {
-	t      tester
+	t      *testing.T
 	medium medium
 	mode   mode
 	pace   pace
@@ -49,7 +50,7 @@ func (p proportion) kinds() (kinds []kind) {
 	return kinds
 }
 
-func newCluster(t tester, m medium, md mode, pc pace, p proportion) *cluster {
+func newCluster(t *testing.T, m medium, md mode, pc pace, p proportion) *cluster {
 	c := &cluster{t: t, medium: m, mode: md, pace: pc, kinds: p.kinds(), unit: pc.pushPull}
 	counts := [2]int{}
 	for i, k := range c.kinds {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/swimguard/memberlist/internal/testkit"
 )
 
 var full = flag.Bool("full", false, "every proportion of 2 to 12 nodes in every mode")
@@ -77,7 +79,7 @@ func TestSockets(t *testing.T) {
 			for _, p := range socketSizes(i, gated) {
 				t.Run(name+"/"+p.String(), func(t *testing.T) {
 					t.Parallel()
-					realTime(t, func(t tester) { live(t, row, newLoopback(gated), md, realPace, p) })
+					live(t, row, newLoopback(gated), md, realPace, p)
 				})
 			}
 		}
@@ -119,14 +121,14 @@ func TestRolling(t *testing.T) {
 			t.Run("loopback/"+md.name+"/"+string(how), func(t *testing.T) {
 				needLoopback(t)
 				t.Parallel()
-				realTime(t, func(t tester) { roll(t, newLoopback(false), md, realPace, how, replacedNodes) })
+				roll(t, newLoopback(false), md, realPace, how, replacedNodes)
 			})
 		}
 	}
 }
 
 // live runs all checks that are possible on one cluster.
-func live(t tester, row *tallyRow, m medium, md mode, pc pace, p proportion) {
+func live(t *testing.T, row *tallyRow, m medium, md mode, pc pace, p proportion) {
 	c := newCluster(t, m, md, pc, p)
 	defer c.close()
 	c.start()
@@ -143,7 +145,7 @@ func live(t tester, row *tallyRow, m medium, md mode, pc pace, p proportion) {
 	results.done(row, p)
 }
 
-// bubble runs f on a fake clock. It allows goroutines that never end, because the incumbent
+// bubble runs f on a fake clock. It allows goroutines of the incumbent that never end, because it
 // sometimes leaves one behind when Shutdown interrupts a probe.
 func bubble(t *testing.T, f func(t *testing.T)) {
 	defer func() {
@@ -151,7 +153,9 @@ func bubble(t *testing.T, f func(t *testing.T)) {
 			if !strings.Contains(fmt.Sprint(r), "blocked goroutines remain") {
 				panic(r)
 			}
-			t.Log("the incumbent left a goroutine behind")
+			if ours := testkit.Goroutines(); ours != "" {
+				t.Errorf("goroutines of this library outlive the cluster:\n%s", ours)
+			}
 		}
 	}()
 	synctest.Test(t, f)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"testing"
 
 	"github.com/swimguard/memberlist"
 )
@@ -22,7 +23,7 @@ const (
 
 // roll moves a cluster node by node from the incumbent to this library, and then back. User
 // messages flow meanwhile.
-func roll(t tester, m medium, md mode, pc pace, how replacement, size int) {
+func roll(t *testing.T, m medium, md mode, pc pace, how replacement, size int) {
 	c := newCluster(t, m, md, pc, proportion{theirs: size, first: theirs})
 	defer c.close()
 	for i := range c.plan {

@@ -32,8 +32,7 @@ func (r *tally) row(name string) *tallyRow {
 	return row
 }
 
-// try notes that a check begins. The returned function notes that the check held. A repeated
-// attempt counts once.
+// try notes that a check begins. The returned function notes that the check held.
 func (r *tally) try(row *tallyRow, check string, p proportion) (held func()) {
 	note := func(in map[string]map[proportion]bool) {
 		r.mu.Lock()

@@ -236,22 +236,15 @@ func TestRandomClusters(t *testing.T) {
 			return
 		}
 		seeds.Failed()
-		report, again := explain(t, c, r)
-		report = fmt.Sprintf("seed %d: rule %q: %s\n\n%s", seed, r.rule, r.err, report)
-		if again {
-			t.Error(report)
-		} else {
-			t.Log("NOTICE: " + report)
-		}
+		t.Errorf("seed %d: rule %q: %s\n\n%s", seed, r.rule, r.err, explain(t, c, r))
 	})
 	t.Logf("%d cases, seeds %d to %d, in %.1f s: agreement within %v of the last fault; a member that was well was missing for %v at most",
 		seeds.Begun(), seeds.First, seeds.First+seeds.Begun()-1, time.Since(began).Seconds(), total.agreed, total.longest)
 }
 
-// explain returns the smallest case that still violates the rule, and whether the case failed again. A case is
-// tried several times, because goroutines do not run in the same order twice. A case that never fails again is
-// only logged, because no later run could show that the bug is fixed.
-func explain(t *testing.T, c *scenario.Case, r result) (report string, again bool) {
+// explain returns the smallest case that still violates the rule. A case is tried several times, because
+// goroutines do not run in the same order twice.
+func explain(t *testing.T, c *scenario.Case, r result) string {
 	end := time.Now().Add(time.Minute)
 	small := c.Minimise(func(c *scenario.Case) bool {
 		for range 3 {
@@ -265,8 +258,8 @@ func explain(t *testing.T, c *scenario.Case, r result) (report string, again boo
 		var log lines
 		if again := inWorld(t, small, &log); again.rule == r.rule {
 			last := log.text[max(0, len(log.text)-30):]
-			return fmt.Sprintf("after minimising: %s\n\nthe last lines of all logs:\n%s\nThis is the case:\n\n%v", again.err, strings.Join(last, ""), small), true
+			return fmt.Sprintf("after minimising: %s\n\nthe last lines of all logs:\n%s\nThis is the case:\n\n%v", again.err, strings.Join(last, ""), small)
 		}
 	}
-	return fmt.Sprintf("It did not fail again. This is the case:\n\n%v", small), false
+	return fmt.Sprintf("It did not fail again. This is the case:\n\n%v", small)
 }

@@ -221,7 +221,11 @@ var (
 func TestKeysRotate(t *testing.T) {
 	t.Parallel()
 	withKey := func(key []byte) func(*serf.Config) {
-		return func(c *serf.Config) { c.MemberlistConfig.SecretKey = key }
+		return func(c *serf.Config) {
+			c.MemberlistConfig.SecretKey = key
+			// A query about keys ends when all have answered, or after so many rounds of gossip.
+			c.QueryTimeoutMult = int(patience / c.MemberlistConfig.GossipInterval)
+		}
 	}
 	a := start(t, "a", nil, withKey(firstKey))
 	b := start(t, "b", nil, withKey(firstKey))
@@ -237,16 +241,7 @@ func TestKeysRotate(t *testing.T) {
 		do   func(string) (*serf.KeyResponse, error)
 		key  string
 	}{{"install", keys.InstallKey, second}, {"use", keys.UseKey, second}, {"remove", keys.RemoveKey, first}} {
-		// A query has a time limit of its own, so on a busy machine an answer
-		// can be late. Each step may be repeated.
-		var r *serf.KeyResponse
-		var err error
-		for range 10 {
-			if r, err = step.do(step.key); err == nil {
-				break
-			}
-			t.Logf("%s: %v, %+v", step.what, err, r)
-		}
+		r, err := step.do(step.key)
 		if err != nil || r.NumResp != len(all) || r.NumErr != 0 {
 			t.Fatalf("%s the key: %v, %+v", step.what, err, r)
 		}

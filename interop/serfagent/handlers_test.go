@@ -64,7 +64,7 @@ func TestPingsAreAnsweredUntilAHangingScriptIsKilled(t *testing.T) {
 	var rtts []time.Duration
 	for tick := time.Tick(10 * time.Millisecond); pid == 0 || syscall.Kill(pid, 0) == nil; <-tick {
 		if rtt, err := s.Memberlist().Ping("a", net.UDPAddrFromAddrPort(netip.MustParseAddrPort(a.address))); err != nil {
-			t.Log(err)
+			t.Errorf("%v after the event: %v", time.Since(began), err)
 		} else if pid != 0 {
 			rtts = append(rtts, rtt)
 		}
