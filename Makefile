@@ -1,8 +1,8 @@
-# make quick        after an edit: all tests but the slow ones (seconds)
+# make quick        after an edit: the library's tests, without the slow ones (half a minute)
+# make test         the tests of the four released modules, each once (two minutes; three with an empty build cache)
+# make long         the largest sizes and the long simulations, which make test leaves out (three minutes)
+# make race         the tests with goroutines, under the race detector and at smaller sizes (five minutes; needs a C compiler)
 # make check        before a commit: gofmt, vet, staticcheck and make test
-# make test         all tests: make race, if there is a C compiler, and then make norace
-# make race         with the race detector, but without most simulations and the largest sizes (nine minutes)
-# make norace       every test at its full size, without the race detector (six minutes)
 # make golden       writes the generated files anew: outputs in testdata and docs, and dropin; review the diff
 #
 # make demo         a real cluster on loopback: members join, talk and leave, and one is killed (15 s)
@@ -31,6 +31,7 @@
 
 GO          ?= go
 PKGS        ?= ./...
+NESTED      ?= dropin dropin/serf quictransport
 FUZZTIME    ?= 100000x
 FUZZ        ?= .
 BENCH       ?= .
@@ -50,31 +51,33 @@ STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # The packages whose tests have recorded outputs.
 SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/internal/script"}}{{$$.ImportPath}} {{end}}{{end}}{{range .XTestImports}}{{if eq . "github.com/swimguard/memberlist/internal/script"}}{{$$.ImportPath}} {{end}}{{end}}'
 
-.PHONY: help quick lifeguard scale test race norace check fmt vet staticcheck demo sim netns fuzz bench bench-vs measure golden
+.PHONY: help quick lifeguard scale test long race norace check fmt vet staticcheck demo sim netns fuzz bench bench-vs measure golden
 .PHONY: page page-build page-test page-bench page-images
 
 # The default target prints the comment at the top of this file.
 help:
 	@sed -n '/^#/!q; s/^# \{0,1\}//p' Makefile
 
-# The race detector needs cgo and a C compiler. Building runtime/cgo shows whether both work.
+# Without cgo the tests need no C compiler, and link sooner.
 test:
-	@echo "All tests, with the race detector and without it: about a quarter of an hour on two cores. (make quick takes seconds.)"
-	@if $(GO) build -race runtime/cgo 2>/dev/null; then $(MAKE) --no-print-directory race; \
-	else echo "No C compiler works with cgo here: ONLY WITHOUT the race detector."; fi
-	@$(MAKE) --no-print-directory norace
+	@CGO_ENABLED=0 $(GO) run ./internal/testrun -count=1 $(TESTFLAGS) $(PKGS)
+	@for module in $(NESTED); do CGO_ENABLED=0 $(GO) test -C $$module -count=1 $(TESTFLAGS) ./... || exit; done
+
+# The long tests are those that call testkit.Long.
+long:
+	@files=$$(grep -rl --include='*_test.go' 'testkit[.]Long(t)' .); \
+	names=$$(awk -F '[ (]' '/^func /{ name = $$2 } /testkit[.]Long[(]t[)]/{ printf "%s%s", bar, name; bar = "|" }' $$files); \
+	CGO_ENABLED=0 $(GO) run ./internal/testrun -count=1 -timeout 1h -run "^($$names)$$" $(TESTFLAGS) $$(for f in $$files; do dirname $$f; done | sort -u)
 
 # The race detector leaves out the arithmetic of Ed25519, because it would double the time of tests with signatures.
 race:
-	@echo "With the race detector. Simulations, the largest sizes and budgets of time and memory are left to make norace."
-	@$(GO) run ./internal/testrun -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -timeout 20m $(TESTFLAGS) $(PKGS)
+	@$(GO) run ./internal/testrun -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 -timeout 20m $(TESTFLAGS) $(PKGS)
 
-norace:
-	@echo "Without the race detector: every test at its full size."
-	@CGO_ENABLED=0 $(GO) run ./internal/testrun -timeout 20m $(TESTFLAGS) $(PKGS)
+# Every test of the library at its full size, without the race detector.
+norace: test long
 
 quick:
-	$(GO) test -short $(PKGS)
+	CGO_ENABLED=0 $(GO) test -short $(PKGS)
 
 check: fmt vet staticcheck test
 
@@ -142,6 +145,6 @@ measure:
 	$(GO) test . ./internal/sim -run '^(TestReadmeFigures|TestCurve)$$' -rewrite && exit $$status
 
 golden:
-	$(GO) test -count=1 $$($(GO) list -f $(SCRIPTED) ./...) -rewrite
+	$(GO) test -count=1 $$($(GO) list -f $(SCRIPTED) ./...) -run . -rewrite
 	$(GO) generate ./...
 	git diff --stat

@@ -86,7 +86,7 @@ func TestIntentsStopCirculating(t *testing.T) {
 
 // SR2
 func TestMembersThatRestartTogetherAreAlive(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	run(t, func(c cluster) {
 		size := 150
 		if testkit.RaceEnabled && !*large {

@@ -563,7 +563,7 @@ func TestDetectMissed(t *testing.T) {
 }
 
 func TestDetectChurn(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	wrong, views := 0, 0
 	worst := time.Duration(0)
 	for seed := range runsOf(2, 10) {

@@ -248,7 +248,7 @@ func (g grid) table(rows []outcome) string {
 // TestLifeguardExperiments: Lifeguard, section V, tables IV and following. An ordinary
 // test run has the small grid.
 func TestLifeguardExperiments(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	grid := smallGrid
 	switch *lifeguardFlag {
 	case "half":

@@ -171,7 +171,7 @@ func TestMapShowsKnownDelays(t *testing.T) {
 }
 
 func TestMapNamesTheFault(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, tt := range []struct {
 		name, want string
 		fault      func(m *mapped)
@@ -265,7 +265,7 @@ func TestMapNamesTheDirection(t *testing.T) {
 }
 
 func TestMapOfAThousandMembers(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	// The collector's traffic is the difference between two runs.
 	var extra [1000]float64 // bytes a second that each node sends for the map
 	for run, sign := range []float64{-1, 1} {

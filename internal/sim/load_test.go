@@ -111,7 +111,7 @@ func (l steadyLoad) run() (r loadResult) {
 
 // With 20 bytes of metadata, a record is as long as one with a name of 16 bytes and 8 bytes of metadata.
 func TestHundredChangesASecond(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, loss := range []float64{0, 0.05} {
 		r := steadyLoad{members: fewOrFull(1001, 2000), rate: 100, meta: 20, loss: loss, settle: time.Second, lasts: time.Duration(fewOrFull(1, 20)) * time.Second}.run()
 		t.Logf("%.0f %% lost: %v", 100*loss, r)
@@ -125,7 +125,7 @@ func TestHundredChangesASecond(t *testing.T) {
 // Up to 1,000 members, the rules for load cost no packets and no time. The limits are what the pacer
 // alone achieves, with 23 KB a second.
 func TestLoadAddsNoPackets(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, tt := range []struct {
 		members, rate int
 		all           time.Duration

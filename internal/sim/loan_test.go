@@ -65,7 +65,7 @@ func TestBorrowedListsChangeNothing(t *testing.T) {
 // The default has more than 1,000 members, because the rules for large clusters begin there. It has no single update or join,
 // because their times depend on chance by more than a tenth.
 func TestBorrowedListsMeasureTheSame(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	measure := func(borrowed bool) map[string]float64 {
 		s := &scale{t: t, members: cmp.Or(*membersFlag, 1100), seed: 1, borrowed: borrowed, brief: true}
 		figures := s.measure(cmp.Or(*scenariosFlag, "peace,silent,changes"))

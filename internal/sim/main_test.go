@@ -7,9 +7,9 @@ import (
 	"github.com/swimguard/memberlist/internal/testkit"
 )
 
-// Under the race detector TestMain runs only TestSimRandom, unless -run is given; "make norace" runs the other
-// tests. A simulation runs in one goroutine, so the detector can find something only in Search, which runs several
-// at a time.
+// Under the race detector TestMain runs only TestSimRandom, unless -run is given; "make test" and "make long"
+// run the other tests. A simulation runs in one goroutine, so the detector can find something only in Search,
+// which runs several at a time.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if testkit.RaceEnabled && flag.Lookup("test.run").Value.String() == "" {

@@ -75,7 +75,7 @@ func TestScale(t *testing.T) {
 		measureScale(t, *membersFlag, *seedFlag, *scenariosFlag)
 		return
 	}
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, tt := range []struct {
 		members   int
 		scenarios string

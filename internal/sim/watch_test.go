@@ -62,7 +62,7 @@ func TestWatchFollowsTheMember(t *testing.T) {
 
 // A false alarm is an answer and then k rounds in a row that lose the ping or the ack.
 func TestWatchFalseAlarmsAreAsCalculated(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	if testkit.RaceEnabled {
 		t.Skip("four virtual days in one goroutine")
 	}

@@ -61,7 +61,7 @@ func killBehindProxy(c *Cluster, n *Node) {
 
 // TestDetectByCause checks the times in the first table of docs/detection.md.
 func TestDetectByCause(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	const ms = time.Millisecond
 	for _, tt := range []struct {
 		cause string

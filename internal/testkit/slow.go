@@ -1,6 +1,11 @@
 package testkit
 
-import "testing"
+import (
+	"flag"
+	"runtime"
+	"strings"
+	"testing"
+)
 
 // Slow skips a test in make quick. Tests of more than half a second call it.
 func Slow(t *testing.T) {
@@ -9,11 +14,26 @@ func Slow(t *testing.T) {
 	}
 }
 
-// Heavy skips a test in make quick and in make race, so only make norace runs it. It is for
-// a slow test whose concurrent code other tests already run under the race detector.
+// Long moves a test from make test to make long. Tests of more than five seconds call it. Such a test runs only if
+// the flag -run selects it, or under the race detector, where it can use Size or Heavy.
+//
+// make long finds these tests in the source, so the test function itself must call Long.
+func Long(t *testing.T) {
+	t.Helper()
+	caller, _, _, _ := runtime.Caller(1)
+	if !strings.HasSuffix(runtime.FuncForPC(caller).Name(), "."+t.Name()) {
+		t.Fatal("testkit.Long is called by a helper or a subtest, where make long does not find it")
+	}
+	if Slow(t); !RaceEnabled && flag.Lookup("test.run").Value.String() == "" {
+		t.Skip("make long runs it")
+	}
+}
+
+// Heavy skips a test in make quick and in make race. It is for a slow test whose concurrent code other
+// tests already run under the race detector.
 func Heavy(t *testing.T) {
 	if Slow(t); RaceEnabled {
-		t.Skip("too slow with the race detector; make norace runs it")
+		t.Skip("too slow with the race detector")
 	}
 }
 
