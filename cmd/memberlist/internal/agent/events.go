@@ -62,7 +62,7 @@ func (a *Agent) openOutput() {
 
 // print writes a line to standard output. It never waits.
 func (a *Agent) print(l Line) {
-	if l.ID, l.Time = 0, cmp.Or(l.Time, time.Now()); a.o.JSON {
+	if l.ID, l.Time = 0, cmp.Or(l.Time, time.Now()); a.o.JSON || a.o.events == "json" {
 		human.JSON(a.process.Out, l)
 	} else {
 		fmt.Fprintln(a.process.Out, l.Format(timeLayout))

@@ -16,13 +16,13 @@ import (
 
 const levelOff = slog.LevelError + 1
 
-// parseLevel also takes Serf's words trace and err.
+// parseLevel also takes Serf's words trace and err, and a level with an offset, such as info+2.
 func parseLevel(text string) (slog.Level, error) {
 	level, ok := map[string]slog.Level{
 		"trace": slog.LevelDebug, "debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn,
 		"err": slog.LevelError, "error": slog.LevelError, "off": levelOff,
 	}[strings.ToLower(text)]
-	if !ok {
+	if !ok && level.UnmarshalText([]byte(text)) != nil {
 		return 0, fmt.Errorf("-log %.40q: must be debug, info, warn, error or off", text)
 	}
 	return level, nil

@@ -36,6 +36,7 @@ type Options struct {
 	tags         Tags
 	plain        bool // config sets it for -meta too
 	meta         string
+	events       string // empty unless it is given
 	log          string
 	stdin        bool
 	leaveTimeout time.Duration
@@ -87,10 +88,12 @@ func (o *Options) AddFlags(fs *flag.FlagSet) {
 	fs.BoolVar(&o.plain, "plain", false, "membership only, without tags, events and queries:\nfor a cluster of programs that use memberlist without Serf")
 	fs.StringVar(&o.meta, "meta", "", fmt.Sprintf("metadata of this member, at most %d bytes of `text`; implies -plain", memberlist.MetaMaxSize))
 	fs.BoolVar(&o.JSON, "json", false, "print events and the log as JSON, one object a line")
+	option.Choice(fs, &o.events, "events", "deprecated: use -json; the form of the events, but not of the log", "text", "json")
+	o.events = ""
 	fs.StringVar(&o.log, "log", "warn", "log on standard error from this level: `debug|info|warn|error|off`")
 	fs.BoolVar(&o.stdin, "stdin", false, "send the events, queries and answers that are typed on standard input")
-	option.Time(fs, &o.leaveTimeout, "leave-timeout", 5*time.Second, time.Millisecond, option.Ever, "`time` to tell the others when told to stop")
-	option.Time(fs, &o.reclaim, "reclaim", 0, 0, option.Ever, "keep the name of a failed member for its address for this `time`\n(default: it may come back at any other at once)")
+	option.Time(fs, &o.leaveTimeout, "leave-timeout", 5*time.Second, time.Nanosecond, option.Longest, "`time` to tell the others when told to stop")
+	option.Time(fs, &o.reclaim, "reclaim", 0, 0, option.Longest, "keep the name of a failed member for its address for this `time`\n(default: it may come back at any other at once)")
 	fs.StringVar(&o.configPath, "config", "", "read settings from the JSON file at this `path`, or from all *.json there")
 	fs.BoolVar(&o.PrintConfig, "print-config", false, "check the settings, print each with its source, and exit")
 	fs.StringVar(&o.socket, "socket", "", "`path` of the socket for the other verbs, or off\n(default: NAME.sock in $XDG_RUNTIME_DIR/memberlist or /run/memberlist)")

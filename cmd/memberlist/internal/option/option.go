@@ -109,6 +109,9 @@ const (
 
 	// Ever is the upper limit of a Time that has none.
 	Ever = 36500 * Day
+
+	// Longest is the upper limit of a Time that takes all that time.ParseDuration takes.
+	Longest = time.Duration(math.MaxInt64)
 )
 
 // Time is Number for a duration. It takes all that human.Duration writes, such as 3d2h.
@@ -121,7 +124,7 @@ func Time(fs *flag.FlagSet, value *time.Duration, name string, byDefault, least,
 			return 0, errors.New("must be a time with its unit, such as 500ms, 10s, 2h or 90d")
 		case d == byDefault || least <= d && d <= most:
 			return d, nil
-		case most == Ever && d < least:
+		case most >= Ever && d < least:
 			return 0, fmt.Errorf("must be at least %s", formatTime(least))
 		}
 		return 0, fmt.Errorf("must be from %s to %s", formatTime(least), formatTime(most))
