@@ -6,7 +6,7 @@ require (
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/prometheus/alertmanager v0.34.2
 	github.com/prometheus/client_golang v1.24.1
-	github.com/swimguard/memberlist v0.1.0
+	github.com/swimguard/memberlist v0.0.0
 	google.golang.org/protobuf v1.36.11
 )
 

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/memberlist v0.7.0
-	github.com/swimguard/memberlist v0.1.0
+	github.com/swimguard/memberlist v0.0.0
 )
 
 require (

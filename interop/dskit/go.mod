@@ -7,7 +7,7 @@ require (
 	github.com/grafana/dskit v0.0.0-20260703122047-de1ec7541c44
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/prometheus/client_golang v1.23.2
-	github.com/swimguard/memberlist v0.1.0
+	github.com/swimguard/memberlist v0.0.0
 )
 
 require (
