@@ -14,3 +14,5 @@ require (
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
 	golang.org/x/sys v0.46.0 // indirect
 )
+
+ignore ./status/web/node_modules
