@@ -153,7 +153,7 @@ func TestFailedCreateLeavesNothingBound(t *testing.T) {
 
 	taken := loopback("b")
 	taken.BindPort = port
-	if m, err := Create(taken); m != nil || err == nil || !strings.Contains(err.Error(), "address already in use") {
+	if m, err := Create(taken); m != nil || err == nil || !saysAddressInUse(err) {
 		t.Errorf("got %v, %v", m, err)
 	}
 }

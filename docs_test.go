@@ -127,7 +127,7 @@ func docs(t *testing.T) map[string]string {
 			if err != nil {
 				t.Fatal(err)
 			}
-			pages[path] = string(text)
+			pages[filepath.ToSlash(path)] = string(text)
 		}
 	}
 	return pages
@@ -147,7 +147,7 @@ func TestDocsPointAtWhatExists(t *testing.T) {
 			if target == "" {
 				target = page
 			} else {
-				target = filepath.Join(filepath.Dir(page), target)
+				target = filepath.ToSlash(filepath.Join(filepath.Dir(page), target))
 			}
 			if !exists(target) {
 				t.Errorf("%s links to %s, which does not exist", page, m[1])

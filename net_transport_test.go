@@ -6,9 +6,11 @@ import (
 	"log"
 	"net"
 	"net/netip"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -52,6 +54,23 @@ func (w lineWriter) Write(b []byte) (int, error) {
 	default:
 	}
 	return len(b), nil
+}
+
+// saysAddressInUse reports whether the text of err has the system's words for a port that is taken.
+func saysAddressInUse(err error) bool {
+	inUse := syscall.EADDRINUSE
+	if runtime.GOOS == "windows" {
+		inUse = 10048 // WSAEADDRINUSE
+	}
+	return strings.Contains(err.Error(), inUse.Error())
+}
+
+// largeDatagram returns a size near the largest that a socket of this system sends by default.
+func largeDatagram() int {
+	if runtime.GOOS == "darwin" || runtime.GOOS == "freebsd" {
+		return 9000 // net.inet.udp.maxdgram is 9,216
+	}
+	return 60_000
 }
 
 func hasIPv6() bool {
@@ -321,7 +340,7 @@ func TestBindErrorClosesEverythingAndNamesTheCause(t *testing.T) {
 	port, _ := strconv.Atoi(portText)
 	_, err = NewNetTransport(&NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, BindPort: port})
 	if err == nil || !strings.HasPrefix(err.Error(), `failed to start TCP listener on "127.0.0.1" port `+portText+": ") ||
-		!strings.Contains(err.Error(), "address already in use") {
+		!saysAddressInUse(err) {
 		t.Errorf("TCP: %v", err)
 	}
 
@@ -334,7 +353,7 @@ func TestBindErrorClosesEverythingAndNamesTheCause(t *testing.T) {
 	defer packets.Close()
 	_, err = NewNetTransport(&NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, BindPort: port})
 	if err == nil || !strings.HasPrefix(err.Error(), `failed to start UDP listener on "127.0.0.1" port `+portText+": ") ||
-		!strings.Contains(err.Error(), "address already in use") {
+		!saysAddressInUse(err) {
 		t.Errorf("UDP: %v", err)
 	}
 	free, err := net.Listen("tcp", "127.0.0.1:"+portText)

@@ -18,7 +18,7 @@ func udpAddr(tr *NetTransport, i int) netip.AddrPort {
 
 func TestNetTransportCarriesPackets(t *testing.T) {
 	a, b := newTestTransport(t, "127.0.0.1"), newTestTransport(t, "127.0.0.1")
-	for _, size := range []int{1, 1400, 60_000} {
+	for _, size := range []int{1, 1400, largeDatagram()} {
 		before := time.Now()
 		buf := bytes.Repeat([]byte{byte(size)}, size)
 		sent, err := a.WriteToAddress(buf, Address{Addr: udpAddr(b, 0).String(), Name: "b"})

@@ -315,7 +315,7 @@ func TestSendBestEffortAboveTheLimitIsAnError(t *testing.T) {
 	if err := m.SendBestEffort(b.LocalNode(), make([]byte, 100<<20)); !errors.Is(err, ErrMessageTooLarge) {
 		t.Errorf("far too long: %v", err)
 	}
-	for _, size := range []int{0, 60000} {
+	for _, size := range []int{0, largeDatagram()} {
 		if err := m.SendBestEffort(b.LocalNode(), make([]byte, size)); err != nil {
 			t.Errorf("%d bytes: %v", size, err)
 		}

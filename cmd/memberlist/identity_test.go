@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,7 +33,7 @@ func TestAgentsMoveToRequiredCertificates(t *testing.T) {
 		c.start("stranger", "-identity=stranger.identity")
 		c.check("join 10.0.0.2 -agent http://stranger", exitFailed, "b refuses stranger", "(no identity)")
 
-		c.check("authority -private-key mistyped.key a "+authority, exitFailed, "no such file")
+		c.check("authority -private-key mistyped.key a "+authority, exitFailed, syscall.ENOENT.Error())
 		c.check("authority -private-key a.keys a "+authority, exitFailed, "holds no Ed25519 private key")
 		c.check("authority -private-key authority.key a a.identity", exitUsage, "64 hexadecimal digits")
 		c.check("authority -private-key authority.key -for 0s a "+authority, exitUsage, "must be at least 1s")

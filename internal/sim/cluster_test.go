@@ -79,6 +79,9 @@ func TestSimSpeed(t *testing.T) {
 		if d := c.Disagreement(); d != "" {
 			t.Error(d)
 		}
+		if runtime.GOOS == "windows" {
+			continue // CPUTime is the wall time there, which other tests lengthen
+		}
 		if limit := tt.must; cpu > limit && !testkit.RaceEnabled || cpu > 10*limit {
 			t.Errorf("%d nodes for %v took %v of processor time, want %v at most", tt.nodes, tt.lasts, cpu, limit)
 		}
