@@ -97,3 +97,127 @@ func TestRefutationsAreRepeatedSparingly(t *testing.T) {
 		t.Errorf("2,000 old accusations make the accused send its refutation %d times, limit %d", sent, most)
 	}
 }
+
+// The tests below stand for faults of testdata/found.txt that no case reaches reliably.
+
+// settledCluster returns four nodes that know each other and have no news to send.
+func settledCluster() *Cluster {
+	c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true, Check: true})
+	c.Run(10 * time.Second)
+	return c
+}
+
+// claimName lets n hear from a member that the name of owner belongs to a node at another port.
+func (c *Cluster) claimName(n, from, owner *Node, incarnation uint32) {
+	c.handle(n, from.addr(), wire.Alive{
+		Incarnation: incarnation, Node: []byte(owner.Name), Addr: owner.addr().Addr().AsSlice(), Port: owner.port + 1,
+		Vsn: []byte{swim.OldestProtocol, swim.NewestProtocol, owner.Params.ProtocolVersion, 0, 0, 0},
+	}.Append(nil))
+	c.perform(n)
+}
+
+// A node passes a verdict on once, even if more copies arrive after the accused has answered the last look.
+func TestVerdictIsPassedOnOnce(t *testing.T) {
+	c := settledCluster()
+	n, accused := c.Nodes[0], c.Nodes[1]
+	accused.mute = true      // its refutation would end the suspicion
+	c.Net.Partition(1, 2, 3) // only this test sends copies
+	incarnation := accused.Core.Incarnation()
+	c.accuse(n, accused, incarnation, "n2", true)
+	first, _ := n.Core.Member(accused.Name).News()
+
+	spared := false
+	c.OnTrace = func(at *Node, e swim.TraceEvent) { spared = spared || at == n && e.Kind == swim.TraceSpared }
+	if !c.RunUntil(n.Params.ProbeTimeout, time.Millisecond, func() bool { return spared }) {
+		t.Fatal("the accused has not answered the last look over a stream")
+	}
+	c.Run(n.Params.ProbeTimeout) // a node ignores all verdicts for an ack timeout after a look
+	if got := n.Core.Member(accused.Name).State; got != swim.Suspect {
+		t.Fatalf("the accused is %s", got)
+	}
+	c.accuse(n, accused, incarnation, "n2", true)
+	c.must(t)
+	if again, _ := n.Core.Member(accused.Name).News(); again > first {
+		t.Error("a copy of the verdict is queued as new")
+	}
+}
+
+// No node has incarnation 0, so a claim with it does not get the name of a member that leaves.
+func TestIncarnationZeroClaimsNoName(t *testing.T) {
+	c := settledCluster()
+	n, owner := c.Nodes[0], c.Nodes[1]
+	c.shutDown(owner)
+	c.accuse(n, owner, owner.Core.Incarnation(), owner.Name, true) // its goodbye
+	c.claimName(n, c.Nodes[2], owner, 0)
+	c.Run(2 * time.Second)
+	c.must(t)
+	if m := n.Core.Member(owner.Name); m.State != swim.Left || addrPort(&m.Node) != owner.addr() {
+		t.Errorf("the member that has left is %s at %v", m.State, addrPort(&m.Node))
+	}
+}
+
+// While a fault hides a member, its name may move away from its true address. The checker allows that.
+func TestNameMayMoveDuringAFault(t *testing.T) {
+	c := settledCluster()
+	n, owner := c.Nodes[0], c.Nodes[1]
+	c.Schedule(Fault{At: c.Net.Now(), Verb: "partition", Nodes: []int{owner.i}})
+	c.Run(time.Millisecond)
+	c.accuse(n, owner, owner.Core.Incarnation(), owner.Name, true) // a forged goodbye
+	c.claimName(n, c.Nodes[2], owner, owner.Core.Incarnation()+1)
+	c.Run(2 * time.Second)
+	c.must(t)
+	if addrPort(&n.Core.Member(owner.Name).Node) == owner.addr() {
+		t.Error("the name has not moved: this test shows nothing")
+	}
+}
+
+// repeatWithLastCopy lets n send a refutation in acks. The packet that draws the last copy also has the old
+// accusation, so n queues the same refutation again. The caller ends that step with perform. With mute, the
+// copies before the last one do not leave the host.
+func (c *Cluster) repeatWithLastCopy(t *testing.T, n *Node, mute bool) {
+	t.Helper()
+	from, old := c.Nodes[n.i+1], n.Core.Incarnation()
+	ping := func() {
+		c.Net.JumpClock(n.i, n.Params.ProbeInterval) // so that the ack may carry gossip, and no timer runs
+		c.handle(n, from.addr(), wire.Ping{SeqNo: 1, Node: []byte(n.Name), SourceNode: []byte(from.Name)}.Append(nil))
+	}
+	c.accuse(n, n, old, from.Name, false)
+	n.mute = mute
+	for range n.transmitLimit() - 1 {
+		ping()
+		c.perform(n)
+	}
+	n.mute = false
+	ping()
+	left := n.Core.Queued()
+	c.handle(n, from.addr(), wire.Suspect{Incarnation: old, Node: []byte(n.Name), From: []byte(from.Name)}.Append(nil))
+	if left != 0 || n.Core.Queued() != 1 {
+		t.Fatalf("%d messages are queued after the last copy and %d after the accusation, want 0 and 1", left, n.Core.Queued())
+	}
+}
+
+// The checker allows the last copy of a refutation and the first copies of its repetition in one step.
+func TestRepetitionHasItsOwnLimit(t *testing.T) {
+	c := settledCluster()
+	n := c.Nodes[0]
+	c.repeatWithLastCopy(t, n, false)
+	n.Core.Expire(c.now(n))
+	if _, transmits := n.Core.Member(n.Name).News(); transmits == 0 {
+		t.Fatal("the repetition is not sent in the same step: this test shows nothing")
+	}
+	c.perform(n)
+	c.must(t)
+}
+
+// The checker does not count the last copy of a refutation for its repetition, even if it has seen no earlier copy.
+func TestLastCopyIsNoRepetition(t *testing.T) {
+	c := settledCluster()
+	n := c.Nodes[0]
+	c.repeatWithLastCopy(t, n, true)
+	c.perform(n)
+	c.Run(10 * time.Second)
+	c.must(t)
+	if n.Core.Queued() > 0 {
+		t.Error("the repetition is not over: this test shows nothing")
+	}
+}

@@ -1,0 +1,205 @@
+package sim
+
+import (
+	"cmp"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+var unmendFlag = flag.Bool("sim.unmend", false, "check that each case of found.txt fails without its mend; with -sim.runs, count how many seeds do")
+
+const (
+	foundFile = "testdata/found.txt"
+
+	// unmendVariable is the environment variable that names the fault whose mend is switched off.
+	unmendVariable = "SIM_UNMEND"
+)
+
+// foundFault is a fault of foundFile. The head of that file describes the format.
+type foundFault struct {
+	name  string
+	rule  string // without the mend: the Result.Rule of each case, or a part of the failure of test
+	test  string // stands in for cases; may be empty
+	edits []edit
+	cases []*Case
+}
+
+// edit replaces a text in a Go file. In the new text, the word "unmended" is true while the mend is switched off.
+type edit struct{ file, old, new string }
+
+// TestFoundCasesFailUnmended checks that the cases of foundFile still reach their faults. Each change of the
+// protocol shifts the random choices of a run, and a case that misses its fault passes for no reason.
+//
+// The test builds this package once, with the edits of all faults, and runs that program for each fault:
+// there it calls provoke, or runs the test that stands in for cases.
+func TestFoundCasesFailUnmended(t *testing.T) {
+	if !*unmendFlag {
+		t.Skip("needs -sim.unmend")
+	}
+	faults := readFound(t)
+	if name := os.Getenv(unmendVariable); name != "" {
+		for _, f := range faults {
+			if f.name == name {
+				f.provoke(t)
+				return
+			}
+		}
+		t.Fatalf("%s has no fault %q", foundFile, name)
+	}
+	program, self := buildUnmended(t, faults), t.Name()
+	for _, f := range faults {
+		t.Run(f.name, func(t *testing.T) {
+			cmd := exec.CommandContext(t.Context(), program, "-test.run=^"+cmp.Or(f.test, self)+"$", "-sim.unmend", fmt.Sprint("-sim.runs=", *runsFlag))
+			cmd.Env = append(os.Environ(), unmendVariable+"="+f.name)
+			out, err := cmd.CombinedOutput()
+			t.Logf("%s", out)
+			if f.test == "" && err != nil {
+				t.Error(err)
+			}
+			if f.test != "" && (err == nil || !strings.Contains(string(out), f.rule)) {
+				t.Errorf("without its mend %s must fail with %q. Change the test so that it reaches the fault again.", f.test, f.rule)
+			}
+		})
+	}
+}
+
+// provoke runs the cases of f in a program whose mend of f is switched off. It prints for the test that has
+// started the program.
+func (f *foundFault) provoke(t *testing.T) {
+	breaksRule := func(r Result) bool { return r.Err != nil && r.Rule == f.rule }
+	for _, c := range f.cases {
+		if r := runRecovering(c); breaksRule(r) {
+			fmt.Println(r.Err)
+		} else {
+			t.Errorf("without its mend this case must break the rule %q, but its error is: %v\n%v\n"+
+				"Renew the case: -sim.runs=100 lists the seeds that break the rule. If they are few, change the faults.", f.rule, r.Err, c)
+		}
+		if *runsFlag == 0 {
+			continue
+		}
+		var seeds []uint64
+		for other := *c; other.Seed < c.Seed+*runsFlag; other.Seed++ {
+			if breaksRule(runRecovering(&other)) {
+				seeds = append(seeds, other.Seed)
+			}
+		}
+		fmt.Printf("%d of %d seeds break the rule: %v\n", len(seeds), *runsFlag, seeds)
+	}
+}
+
+// runRecovering runs c. A panic counts as a violation of the rule "panic".
+func runRecovering(c *Case) (r Result) {
+	defer func() {
+		if p := recover(); p != nil {
+			r = Result{Rule: "panic", Err: fmt.Errorf("panic: %v", p)}
+		}
+	}()
+	return c.Run(nil)
+}
+
+// buildUnmended builds the tests of this package with the edits of all faults, and returns the path of the
+// program. An overlay holds the edited files, so the source stays as it is.
+func buildUnmended(t *testing.T, faults []*foundFault) string {
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sources := map[string]string{} // by path
+	for _, f := range faults {
+		for _, e := range f.edits {
+			path := filepath.Join(root, e.file)
+			if sources[path] == "" {
+				data, err := os.ReadFile(path)
+				if err != nil {
+					t.Fatalf("fault %s: %v\nFind the mend, and correct \"file:\" in %s.", f.name, err, foundFile)
+				}
+				sources[path] = string(data)
+			}
+			if n := strings.Count(sources[path], e.old); n != 1 {
+				t.Fatalf("fault %s: %s has %q %d times, want once.\nFind the mend, and correct \"old:\" and \"new:\" in %s. "+
+					"If the fault cannot arise any more, remove it there.", f.name, e.file, e.old, n, foundFile)
+			}
+			switched := strings.ReplaceAll(e.new, "unmended", fmt.Sprintf("(unmendedFault == %q)", f.name))
+			sources[path] = strings.Replace(sources[path], e.old, switched, 1)
+			dir := filepath.Dir(path)
+			sources[filepath.Join(dir, "unmended.go")] = fmt.Sprintf("package %s\nimport \"os\"\nvar unmendedFault = os.Getenv(%q)\n", filepath.Base(dir), unmendVariable)
+		}
+	}
+
+	dir := t.TempDir()
+	write := func(name string, data []byte) string {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, data, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	replace := map[string]string{}
+	for path, source := range sources {
+		replace[path] = write(fmt.Sprint(len(replace), "_", filepath.Base(path)), []byte(source))
+	}
+	overlay, err := json.Marshal(map[string]any{"Replace": replace})
+	if err != nil {
+		t.Fatal(err)
+	}
+	program := filepath.Join(dir, "unmended.exe") // Windows needs the suffix
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-overlay", write("overlay.json", overlay), "-o", program)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("building with the edits: %v\n%sCorrect \"new:\" in %s.", err, out, foundFile)
+	}
+	return program
+}
+
+// readFound returns the faults of foundFile.
+func readFound(t *testing.T) (faults []*foundFault) {
+	data, err := os.ReadFile(foundFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := new(foundFault) // takes what precedes the first fault
+	var e edit
+	var script string
+	for line := range strings.Lines(string(data)) {
+		line = strings.TrimSpace(line)
+		switch key, value, _ := strings.Cut(line, ": "); {
+		case key == "# fault":
+			f = &foundFault{name: value}
+			faults = append(faults, f)
+		case key == "# rule":
+			f.rule = value
+		case key == "# test":
+			f.test = value
+		case key == "# file":
+			e.file = value
+		case key == "# old":
+			e.old = value
+		case key == "# new":
+			e.new = value
+			f.edits = append(f.edits, e)
+		case strings.HasPrefix(line, "#"):
+		case line == "----":
+			c, err := ParseCase(script)
+			if err != nil || f.name == "" {
+				t.Fatalf("%s: a case must be valid and follow a line \"# fault:\" (error: %v):\n%s", foundFile, err, script)
+			}
+			f.cases, script = append(f.cases, c), ""
+		case script != "" || strings.HasPrefix(line, "cluster "):
+			script += line + "\n"
+		}
+	}
+	if len(faults) == 0 {
+		t.Fatalf("%s has no faults", foundFile)
+	}
+	for _, f := range faults {
+		if f.rule == "" || len(f.edits) == 0 || (len(f.cases) == 0) == (f.test == "") {
+			t.Fatalf("%s: fault %s needs a rule, an edit, and either cases or a test", foundFile, f.name)
+		}
+	}
+	return faults
+}
