@@ -7,6 +7,7 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -38,6 +39,8 @@ func (n *MockNetwork) NewTransport(name string) *MockTransport {
 		packets: make(chan *Packet, mockQueue),
 		streams: make(chan net.Conn),
 		stop:    make(chan struct{}),
+
+		mockOverflow: new(mockOverflow),
 	}
 	if n.byAddr == nil {
 		n.byAddr = make(map[string]*MockTransport)
@@ -71,13 +74,19 @@ type MockTransport struct {
 	packets chan *Packet
 	streams chan net.Conn // unbuffered: a dial ends when its stream is taken
 
-	mu      sync.Mutex // leaf
-	backlog []*Packet  // packets for which the channel has no room, oldest first
-	bytes   int        // in backlog
+	mu            sync.Mutex // leaf; guards mockOverflow
+	*mockOverflow            // a pointer, so that MockTransport is comparable
+	dropped       atomic.Uint64
 
 	senders  sync.WaitGroup // backlogLoop and IngestPacket; Shutdown waits for them
 	stopOnce sync.Once
 	stop     chan struct{} // closed by Shutdown
+}
+
+// mockOverflow has the packets for which the channel of a MockTransport has no room.
+type mockOverflow struct {
+	backlog []*Packet // oldest first
+	bytes   int       // in backlog
 }
 
 var (
@@ -127,6 +136,7 @@ func (t *MockTransport) deliver(p *Packet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.stopped() {
+		t.dropped.Add(1)
 		return
 	}
 	if len(t.backlog) == 0 {
@@ -137,6 +147,7 @@ func (t *MockTransport) deliver(p *Packet) {
 			t.senders.Go(t.backlogLoop)
 		}
 	} else if t.bytes+len(p.Buf) > mockBacklog {
+		t.dropped.Add(1)
 		return
 	}
 	t.backlog = append(t.backlog, p)
@@ -277,10 +288,12 @@ func (t *MockTransport) Shutdown() error {
 	// The network keeps t for ever, but need not keep packets that will not be read.
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.dropped.Add(uint64(len(t.backlog)))
 	t.backlog, t.bytes = nil, 0
 	for {
 		select {
 		case <-t.packets:
+			t.dropped.Add(1)
 		default:
 			return nil
 		}
