@@ -14,6 +14,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"os"
 	"slices"
@@ -35,7 +36,7 @@ func verbs() []verb {
 		demoVerb, agentVerb, membersVerb, rttVerb, mapVerb, explainVerb, watchVerb, infoVerb,
 		eventVerb, queryVerb, tagsVerb, joinVerb, leaveVerb, forgetVerb, keysVerb, keygenVerb, identityVerb, authorityVerb,
 		debugVerb, adviseVerb, simulateVerb, completionVerb(), versionVerb,
-		{name: "help", summary: "explain a verb: memberlist help VERB", args: "[VERB]", help: "Lists the verbs, or explains one.", most: 1, noJSON: true,
+		{name: "help", summary: "explain a verb: memberlist help VERB", args: "[VERB]", help: "Lists the verbs, or explains one.", most: math.MaxInt, noJSON: true,
 			define: func(*flag.FlagSet) action { return help }},
 	}
 }
