@@ -4,6 +4,7 @@
 //	layers.go               flags over environment over files
 //	agent.go, reload.go     start, signals and the end; SIGHUP
 //	member.go, join.go      the member, and where each serf.Event passes; -join
+//	follow.go, chat.go      becoming plain in order to join; typed messages
 //	events.go, log.go       standard output; standard error
 //	spool.go, stdin.go      neither output can delay the member; -stdin
 //	socket.go, http.go      where the agent listens
@@ -61,6 +62,14 @@ type Agent struct {
 	socket string // its path; empty if there is none
 	token  string // empty without -http
 
+	delegate *plainDelegate // nil without -plain
+	input    *input         // nil without -stdin
+
+	// These are for startPlain.
+	plainCluster chan struct{}      // closed when the agent is to become plain
+	rawProcess   Process            // as Start got it
+	unusedConfig *memberlist.Config // as before package serf has written into it
+
 	handlers *hooks.Runner
 	rpc      *serfrpc.Server
 
@@ -85,8 +94,12 @@ type Agent struct {
 }
 
 // Start starts the member and its listeners. Unless it fails, Wait must follow.
-func Start(o *Options, p Process) (*Agent, error) {
+func Start(o *Options, p Process) (*Agent, error) { return startAgent(o, p, nil) }
+
+// startAgent is Start. in is not nil if standard input is being read already.
+func startAgent(o *Options, p Process, in *input) (*Agent, error) {
 	a := &Agent{
+		rawProcess: p, input: in, plainCluster: make(chan struct{}),
 		o: o, process: p, started: time.Now(), tagsTurn: make(chan struct{}, 1),
 		joined: make(chan struct{}), joinFailed: make(chan error, 1), leaveAsked: make(chan chan<- error), left: make(chan struct{}),
 	}
@@ -144,7 +157,13 @@ func (a *Agent) start() error {
 	a.loops.Go(a.watchdogLoop)
 	a.loops.Go(a.trafficLoop)
 	if a.o.stdin {
-		go a.stdinLoop() // nothing waits for it, because a read from a terminal cannot be interrupted
+		if a.input == nil {
+			a.input = readInput(a.process.In)
+		}
+		a.loops.Go(a.stdinLoop)
+	}
+	if a.o.followed {
+		a.log.Warn("the cluster of -join is plain memberlist; this agent goes on without tags, events and queries", "advice", "Start the agent with -plain.")
 	}
 	a.notifySystemd("READY=1")
 	return nil
@@ -165,9 +184,26 @@ func (a *Agent) close() {
 
 // Wait runs the agent until a signal or a client makes it leave.
 func (a *Agent) Wait() error {
+	if a.input != nil {
+		defer close(a.input.stop)
+	}
+	err := a.run()
+	if !errors.Is(err, errPlainCluster) {
+		return err
+	}
+	plain, err := a.startPlain()
+	if err != nil {
+		return err
+	}
+	return plain.run()
+}
+
+func (a *Agent) run() error {
 	defer a.close()
 	for {
 		select {
+		case <-a.plainCluster:
+			return errPlainCluster
 		case err := <-a.joinFailed:
 			return fmt.Errorf("cannot join: %w", err)
 		case <-a.process.Reload:

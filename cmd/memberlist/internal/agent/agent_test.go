@@ -110,7 +110,7 @@ func TestAgentWarnsWhenOnlyItselfAnswers(t *testing.T) {
 func TestAgentSaysWhenToUsePlain(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		open("a", "-meta role=db")
-		open("b", "-join "+firstAgent).shows("start this agent with -plain")
+		open("b", "-plain=false -join "+firstAgent).shows("start this agent with -plain")
 		open("c", "-plain -join "+firstAgent).shows(`joined    a  10.0.0.1:7946  meta "role=db"`)
 	})
 	withTerminals(t, func(t *testing.T, open openFunc) {

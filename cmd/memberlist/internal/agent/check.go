@@ -37,8 +37,8 @@ func (o *Options) check() error {
 func (o *Options) config() (*memberlist.Config, error) {
 	c := o.timing.config()
 	o.plain = o.plain || o.meta != ""
-	if o.plain && (len(o.tags) > 0 || o.stdin) {
-		return nil, errors.New("-plain and -meta exclude -tag and -stdin: a plain member has no tags, events or queries")
+	if o.plain && len(o.tags) > 0 {
+		return nil, errors.New("-plain and -meta exclude -tag: a plain member has no tags, events or queries")
 	}
 	if size := len(wire.WriteMap(wire.Writer{0}, o.tags, wire.Writer.Text)); size > memberlist.MetaMaxSize { // as package serf encodes them
 		return nil, fmt.Errorf("-tag: the tags take %d bytes, and may take %d", size, memberlist.MetaMaxSize)

@@ -12,7 +12,7 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// Line is an event as it is printed. Besides the events of the status.Server there are started, answer, result, leaving and stopped.
+// Line is an event as it is printed. Besides the events of the status.Server there are started, message, answer, result, leaving and stopped.
 type Line struct {
 	status.Event
 	Missing []string `json:"missing,omitempty"` // the members that have not answered a query
@@ -78,7 +78,9 @@ func (a *Agent) printStart(page string) (printed map[string]bool) {
 		e := status.Event{Event: "joined", Name: m.Name, Addr: m.Addr, Tags: m.Tags, Meta: m.Meta, MetaBase64: m.MetaBase64}
 		if printed[m.Name] = true; m.Self {
 			e.Event = "started"
-			a.print(Line{Event: e, Page: page})
+			if !a.o.followed { // the agent has printed that line before it became plain
+				a.print(Line{Event: e, Page: page})
+			}
 		} else {
 			lines = append(lines, Line{Event: e})
 		}

@@ -28,7 +28,11 @@ var lookupSRV = net.DefaultResolver.LookupSRV
 // Memberlist itself tries again (see HealInterval): addresses that have never answered, and all of them when this
 // member is alone. So an agent may be started before the others.
 func (a *Agent) joinLoop() {
-	known := a.joinFirst()
+	known, plain := a.joinFirst()
+	if plain {
+		return
+	}
+	a.awaitPlainCluster()
 	for slices.ContainsFunc(a.o.join, isList) {
 		pause := rereadJoined
 		if a.list.Status().Alone {
@@ -58,11 +62,11 @@ func without(list, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(item string) bool { return slices.Contains(others, item) })
 }
 
-// joinFirst returns the addresses that it has tried.
-func (a *Agent) joinFirst() []string {
+// joinFirst returns the addresses that it has tried, and the result of noticePlainCluster.
+func (a *Agent) joinFirst() (addrs []string, plain bool) {
 	defer close(a.joined)
 	if len(a.o.join) == 0 {
-		return nil
+		return nil, false
 	}
 	addrs, err := expand(a.ctx, a.o.join)
 	if err != nil {
@@ -73,6 +77,8 @@ func (a *Agent) joinFirst() []string {
 	}
 	switch own := a.list.Status(); {
 	case a.ctx.Err() != nil:
+	case a.noticePlainCluster():
+		plain = true
 	case err != nil && a.o.joinOnce:
 		a.joinFailed <- err
 	case own.Alone && err != nil:
@@ -82,7 +88,7 @@ func (a *Agent) joinFirst() []string {
 	default:
 		a.log.Info("joined", "status", own)
 	}
-	return addrs
+	return addrs, plain
 }
 
 // join ignores earlier user events, because they would be printed with the present time.

@@ -38,7 +38,8 @@ func (a *Agent) openLog() {
 	if a.o.JSON {
 		own = slog.NewJSONHandler(errs, &slog.HandlerOptions{Level: &a.level})
 	}
-	a.log = slog.New(slog.NewMultiHandler(own, slog.NewTextHandler(&a.taps, &slog.HandlerOptions{Level: &a.taps})))
+	both := slog.NewMultiHandler(own, slog.NewTextHandler(&a.taps, &slog.HandlerOptions{Level: &a.taps}))
+	a.log = slog.New(kindAdviser{both, a.o.plain})
 }
 
 const (

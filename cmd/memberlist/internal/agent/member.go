@@ -29,9 +29,12 @@ func (a *Agent) createMember(in inbox) (err error) {
 	conf := a.o.Config
 	conf.Slog = a.log
 	if a.o.plain {
-		conf.Delegate, conf.Conflict = metaDelegate{meta: a.o.meta}, in
+		a.delegate = newPlainDelegate(a.o.meta, a.printMessage)
+		conf.Delegate, conf.Conflict = a.delegate, in
 		a.list, err = memberlist.Create(conf)
+		a.delegate.list.Store(a.list)
 	} else {
+		a.unusedConfig = conf.Clone()
 		c := SerfConfig(conf, a.o.tags)
 		c.EventCh, c.BroadcastTimeout, c.KeyringFile = in.events, a.o.leaveTimeout, a.o.keyFile
 		if a.o.lockKeys {
@@ -75,14 +78,6 @@ func (a *Agent) leaveCluster() error {
 	}
 	return a.member().Shutdown()
 }
-
-// metaDelegate has the metadata of a plain member.
-type metaDelegate struct {
-	memberlist.NopDelegate
-	meta string
-}
-
-func (d metaDelegate) NodeMeta(int) []byte { return []byte(d.meta) }
 
 // inbox has channels in place of callbacks, because a callback may come before the status.Server exists.
 type inbox struct {
@@ -138,7 +133,7 @@ func (a *Agent) handleSerfEvent(e serf.Event) {
 			}
 		}
 	case serf.UserEvent:
-		a.server.Publish(messageEvent("event", "", e.Name, e.Payload))
+		a.handleUserEvent(e)
 	case *serf.Query:
 		a.handleQuery(e)
 	}

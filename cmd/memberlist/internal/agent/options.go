@@ -35,6 +35,7 @@ type Options struct {
 	label        string
 	tags         Tags
 	plain        bool // config sets it for -meta too
+	followed     bool // plain is set because the cluster is plain; see follow.go
 	meta         string
 	events       string // empty unless it is given
 	log          string
@@ -85,13 +86,13 @@ func (o *Options) AddFlags(fs *flag.FlagSet) {
 	option.Choice(fs, &o.plaintext, "plaintext", "what an agent with a key does with plaintext; to encrypt a running cluster, restart\nall agents with send, then with accept, then with refuse", "refuse", "accept", "send")
 	fs.StringVar(&o.label, "label", "", "only talk to members with the same `label`")
 	fs.Var(&o.tags, "tag", "describe this member with a `key=value`; repeat it for more tags")
-	fs.BoolVar(&o.plain, "plain", false, "membership only, without tags, events and queries:\nfor a cluster of programs that use memberlist without Serf")
+	fs.BoolVar(&o.plain, "plain", false, "membership only, without tags, events and queries:\nfor a cluster of programs that use memberlist without Serf;\nwith -plain=false the agent never becomes plain in order to join")
 	fs.StringVar(&o.meta, "meta", "", fmt.Sprintf("metadata of this member, at most %d bytes of `text`; implies -plain", memberlist.MetaMaxSize))
 	fs.BoolVar(&o.JSON, "json", false, "print events and the log as JSON, one object a line")
 	option.Choice(fs, &o.events, "events", "deprecated: use -json; the form of the events, but not of the log", "text", "json")
 	o.events = ""
 	fs.StringVar(&o.log, "log", "warn", "log on standard error from this level: `debug|info|warn|error|off`")
-	fs.BoolVar(&o.stdin, "stdin", false, "send the events, queries and answers that are typed on standard input")
+	fs.BoolVar(&o.stdin, "stdin", false, "send the events, queries, answers and messages that are typed on standard input")
 	option.Time(fs, &o.leaveTimeout, "leave-timeout", 5*time.Second, time.Nanosecond, option.Longest, "`time` to tell the others when told to stop")
 	option.Time(fs, &o.reclaim, "reclaim", 0, 0, option.Longest, "keep the name of a failed member for its address for this `time`\n(default: it may come back at any other at once)")
 	fs.StringVar(&o.configPath, "config", "", "read settings from the JSON file at this `path`, or from all *.json there")

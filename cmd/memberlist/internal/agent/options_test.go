@@ -135,7 +135,6 @@ func TestAgentRefusesBadFlags(t *testing.T) {
 		{[]string{"-restart-tolerance", "-1s"}, "-restart-tolerance"},
 		{[]string{"-plain", "-tag", "a=b"}, "exclude -tag"},
 		{[]string{"-meta", "m", "-tag", "a=b"}, "exclude -tag"},
-		{[]string{"-plain", "-stdin"}, "-stdin"},
 		{[]string{"-join-once"}, "-join"},
 		{[]string{"-join", ":7946"}, `-join ":7946": missing host`},
 		{[]string{"-join", "10.0.0.1:"}, `-join "10.0.0.1:": invalid port`},

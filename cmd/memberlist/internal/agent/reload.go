@@ -17,6 +17,7 @@ func (a *Agent) reload() error {
 	if err != nil {
 		return err
 	}
+	next.plain = next.plain || a.o.followed
 	if next.plain != a.o.plain || next.keyFile != a.o.keyFile || (next.key == "") != (a.o.key == "") {
 		return errors.New("switching -plain or encryption on or off, or to another -key-file, takes a restart")
 	}

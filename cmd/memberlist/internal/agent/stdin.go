@@ -4,8 +4,10 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -26,7 +28,8 @@ const (
 const StdinUsage = `  event NAME [TEXT]                      tell all members: event deploy v42
   query NAME [TEXT] [-tag KEY=VALUE]...  ask all, or those with these tags;
                                          each agent answers: query uptime
-  answer TEXT                            answer the last other query, in 30 s`
+  answer TEXT                            answer the last other query, in 30 s
+  any other line, and each with -plain   all other agents print it as a message`
 
 // order is a line of standard input.
 type order struct {
@@ -36,6 +39,8 @@ type order struct {
 
 // tagOption finds each -tag of a query, also one without a value.
 var tagOption = regexp.MustCompile(`\s+--?tag(?:(?:=|\s+)(\S*)|$)`)
+
+var errUnknownWord = errors.New("unknown word")
 
 func parseOrder(line string) (o order, err error) {
 	if verb, _ := cutWord(line); verb == "query" {
@@ -59,7 +64,7 @@ func parseOrder(line string) (o order, err error) {
 			return o, errors.New("answer needs a text")
 		}
 	default:
-		return o, fmt.Errorf("unknown word %.40q", o.verb)
+		return o, errUnknownWord
 	}
 	return o, nil
 }
@@ -73,23 +78,77 @@ func cutWord(text string) (word, rest string) {
 	return text, ""
 }
 
-// stdinLoop carries out each line of standard input, until that ends.
+// input is standard input. An Agent that becomes plain hands it to its successor.
+type input struct {
+	lines chan string   // closed at the end of the input
+	err   error         // why the input has ended; read it after lines is closed
+	stop  chan struct{} // closed when Wait returns
+}
+
+// readInput starts the goroutine that reads r. Nothing waits for it, because a read from a terminal cannot be interrupted.
+func readInput(r io.Reader) *input {
+	in := &input{lines: make(chan string), stop: make(chan struct{})}
+	go func() {
+		defer close(in.lines)
+		lines := bufio.NewScanner(r)
+		lines.Buffer(nil, stdinLineMax)
+		for lines.Scan() {
+			select {
+			case in.lines <- lines.Text():
+			case <-in.stop:
+				return
+			}
+		}
+		in.err = lines.Err()
+	}()
+	return in
+}
+
+// stdinLoop carries out each line of standard input, until that ends or the agent stops.
 func (a *Agent) stdinLoop() {
 	<-a.joined // otherwise a query from a pipe would ask only this member
-	lines := bufio.NewScanner(a.process.In)
-	lines.Buffer(nil, stdinLineMax)
-	for lines.Scan() {
-		if strings.TrimSpace(lines.Text()) == "" {
-			continue
-		}
-		if o, err := parseOrder(lines.Text()); err != nil {
-			fmt.Fprintf(a.process.Err, "memberlist agent: %v. Type one of:\n%s\n", err, StdinUsage)
-		} else if err := a.carryOut(o); err != nil {
-			fmt.Fprintf(a.process.Err, "memberlist agent: %s not sent: %v\n", o.verb, err)
-		}
+	select {
+	case <-a.plainCluster: // the lines are for the plain agent
+		return
+	default:
 	}
-	if err := lines.Err(); err != nil {
-		fmt.Fprintf(a.process.Err, "memberlist agent: standard input is no longer read: %v\n", err)
+	explain := sync.OnceFunc(func() {
+		fmt.Fprintf(a.process.Err, "memberlist agent: a line that begins with an unknown word goes to all members as a message. Type one of:\n%s\n", StdinUsage)
+	})
+	for {
+		select {
+		case line, ok := <-a.input.lines:
+			if ok {
+				a.handleLine(line, explain)
+				continue
+			} else if a.input.err != nil {
+				fmt.Fprintf(a.process.Err, "memberlist agent: standard input is no longer read: %v\n", a.input.err)
+			}
+		case <-a.ctx.Done():
+		}
+		return
+	}
+}
+
+// handleLine carries out a line. It calls explain for a message that may be a mistyped order.
+func (a *Agent) handleLine(line string, explain func()) {
+	o, err := parseOrder(line)
+	switch {
+	case line == "", !a.o.plain && strings.TrimSpace(line) == "":
+		return
+	case a.o.plain:
+		o, err = order{verb: "message"}, a.say(line)
+	case errors.Is(err, errUnknownWord):
+		explain()
+		o, err = order{verb: "message"}, a.say(line)
+	case err != nil:
+		fmt.Fprintf(a.process.Err, "memberlist agent: %v. Type one of:\n%s\n", err, StdinUsage)
+		return
+	default:
+		err = a.carryOut(o)
+	}
+	if err != nil {
+		fmt.Fprintf(a.process.Err, "memberlist agent: %s not sent: %v\n", o.verb, err)
 	}
 }
 
@@ -113,7 +172,7 @@ func (a *Agent) askAndPrint(o order) error {
 	if err != nil {
 		return err
 	}
-	go func() { // ends with the query or with the agent; as with stdinLoop, nothing waits for it
+	go func() { // ends with the query or with the agent; nothing waits for it
 		for line := range lines {
 			a.print(line)
 		}

@@ -122,7 +122,7 @@ func TestAgentsTellAskAndAnswer(t *testing.T) {
 func TestAgentSaysWhatIsWrongWithALine(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		a, long := open("a", "-stdin"), strings.Repeat("x", 2000)
-		a.enter("hello").shows(`unknown word "hello"`, StdinUsage)
+		a.enter("hello").shows("unknown word", StdinUsage)
 		a.enter("answer 1").shows("no query waits")
 		a.enter("event big "+long).shows("event not sent", "512")
 		a.enter("query big "+long).shows("query not sent", "1024")

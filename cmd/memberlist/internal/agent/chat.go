@@ -1,0 +1,167 @@
+package agent
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/serf"
+	"github.com/swimguard/memberlist/status"
+)
+
+// A chat message is a line of -stdin that all other agents print. Between plain agents it is a user message:
+//
+//	"ch" | 8 bytes id | uvarint length of the sender's name | that name | text
+//
+// Between agents that use package serf it is a user event, whose name is chatTopic and the sender's name.
+const (
+	chatMagic = "ch"
+	chatTopic = "_message:"
+
+	// With these limits a message fits into one packet: 2 + 8 + 2 + 128 + 800 = 940 bytes, and up to 307 for label,
+	// encryption and checksum.
+	chatTextMax = 800
+	chatNameMax = 128
+
+	chatMemory  = 4096 // ids that are remembered; a message circulates for a second or two
+	chatBacklog = 1024 // messages that may wait for gossip; those that were sent most often are dropped first
+
+	// chatRetransmitMult is high because no push/pull brings a message to a member that gossip has missed.
+	chatRetransmitMult = 12
+)
+
+type chatID [8]byte
+
+type chatMessage struct {
+	id         chatID
+	from, text string
+}
+
+func (m chatMessage) encode() []byte {
+	b := append([]byte(chatMagic), m.id[:]...)
+	b = binary.AppendUvarint(b, uint64(len(m.from)))
+	return append(b, m.from+m.text...)
+}
+
+// parseChat reports false unless b is a chat message within the limits.
+func parseChat(b []byte) (m chatMessage, ok bool) {
+	if b, ok = bytes.CutPrefix(b, []byte(chatMagic)); !ok || len(b) < len(m.id) {
+		return m, false
+	}
+	b = b[copy(m.id[:], b):]
+	n, used := binary.Uvarint(b)
+	if used <= 0 {
+		return m, false
+	}
+	if b = b[used:]; n > uint64(min(len(b), chatNameMax)) || len(b[n:]) > chatTextMax {
+		return m, false
+	}
+	m.from, m.text = string(b[:n]), string(b[n:])
+	return m, true
+}
+
+// plainDelegate is the Delegate of a plain member. It has the metadata, and passes each chat message on once.
+type plainDelegate struct {
+	memberlist.NopDelegate
+	meta  string
+	heard func(from, text string) // from is empty for the user message of another program
+	queue memberlist.TransmitLimitedQueue
+	list  atomic.Pointer[memberlist.Memberlist] // nil until Create has returned
+
+	mu     sync.Mutex
+	seen   map[chatID]bool
+	recent []chatID // the keys of seen, oldest first
+}
+
+func newPlainDelegate(meta string, heard func(from, text string)) *plainDelegate {
+	d := &plainDelegate{meta: meta, heard: heard, seen: map[chatID]bool{}}
+	d.queue.RetransmitMult = chatRetransmitMult
+	d.queue.NumNodes = func() int {
+		if list := d.list.Load(); list != nil {
+			return list.NumMembers()
+		}
+		return 1
+	}
+	return d
+}
+
+func (d *plainDelegate) NodeMeta(int) []byte { return []byte(d.meta) }
+
+func (d *plainDelegate) GetBroadcasts(overhead, limit int) [][]byte {
+	return d.queue.GetBroadcasts(overhead, limit)
+}
+
+func (d *plainDelegate) NotifyMsg(b []byte) {
+	if m, ok := parseChat(b); !ok {
+		d.heard("", string(b))
+	} else if d.passOn(m) {
+		d.heard(m.from, m.text)
+	}
+}
+
+// passOn queues m for gossip and reports true, unless it has seen m before.
+func (d *plainDelegate) passOn(m chatMessage) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.seen[m.id] {
+		return false
+	}
+	d.seen[m.id] = true
+	if d.recent = append(d.recent, m.id); len(d.recent) > chatMemory {
+		delete(d.seen, d.recent[0])
+		d.recent = d.recent[1:]
+	}
+	d.queue.QueueBroadcast(chatBroadcast(m.encode()))
+	d.queue.Prune(chatBacklog)
+	return true
+}
+
+// chatBroadcast is a memberlist.UniqueBroadcast: no message replaces another.
+type chatBroadcast []byte
+
+func (b chatBroadcast) Invalidates(memberlist.Broadcast) bool { return false }
+func (b chatBroadcast) Message() []byte                       { return b }
+func (b chatBroadcast) Finished()                             {}
+func (b chatBroadcast) UniqueBroadcast()                      {}
+
+// chatName returns the sender's name in the messages of this agent.
+func (a *Agent) chatName() string { return a.o.name[:min(len(a.o.name), chatNameMax)] }
+
+// say sends a chat message to all other members.
+func (a *Agent) say(text string) error {
+	if !a.o.plain {
+		if err := a.node.UserEvent(chatTopic+a.chatName(), []byte(text), false); err != nil {
+			return fmt.Errorf("%w; between agents with -plain a message may have %d bytes", err, chatTextMax)
+		}
+		return nil
+	}
+	if len(text) > chatTextMax {
+		return fmt.Errorf("a message has at most %d bytes", chatTextMax)
+	}
+	m := chatMessage{from: a.chatName(), text: text}
+	rand.Read(m.id[:])
+	a.delegate.passOn(m)
+	return nil
+}
+
+// printMessage prints what a plain member has heard. The gossip of another program can be a flood, so the agent
+// prints that only with -stdin or -events, or if it has followed its cluster.
+func (a *Agent) printMessage(from, text string) {
+	if from != "" || a.o.stdin || a.o.events != "" || a.o.followed {
+		a.print(Line{Event: status.Event{Event: "message", Name: from, Text: text}})
+	}
+}
+
+// handleUserEvent publishes a user event, or prints it if it is the chat message of another member.
+func (a *Agent) handleUserEvent(e serf.UserEvent) {
+	if from, ok := strings.CutPrefix(e.Name, chatTopic); !ok || from == "" {
+		a.server.Publish(messageEvent("event", "", e.Name, e.Payload))
+	} else if from != a.chatName() {
+		a.printMessage(from, string(e.Payload))
+	}
+}

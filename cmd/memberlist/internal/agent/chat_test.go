@@ -1,0 +1,80 @@
+package agent
+
+import (
+	"encoding/binary"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestTypedLineReachesEachOtherAgentOnce(t *testing.T) {
+	for _, kind := range []string{"", "-plain", "-meta m"} {
+		withTerminals(t, func(t *testing.T, open openFunc) {
+			a := open("a", kind+" -stdin")
+			b, c := open("b", kind+" -join "+firstAgent), open("c", kind+" -events json -join "+firstAgent)
+			a.enter("").enter(" hello, all").enter(strings.Repeat("x", chatTextMax+1))
+			time.Sleep(10 * time.Second)
+			for term, want := range map[*terminal]int{a: 0, b: 1, c: 1} {
+				if screen := term.text(); strings.Count(screen, "  message  ")+strings.Count(screen, `"message"`) != want {
+					t.Errorf("%q: want %d messages:\n%s", kind, want, screen)
+				}
+			}
+			a.shows("message not sent", "800 bytes")
+			b.shows(`message   a  " hello, all"`)
+			c.shows(`"event":"message","name":"a","text":" hello, all"}`)
+		})
+	}
+}
+
+func TestPlainAgentPrintsForeignMessagesOnlyIfAsked(t *testing.T) {
+	for flags, want := range map[string]bool{"-plain": false, "-plain -events text": true, "-meta m -stdin": true} {
+		withTerminals(t, func(t *testing.T, open openFunc) {
+			a, b := open("a", flags), open("b", "-plain -join "+firstAgent)
+			if err := b.list.SendReliable(a.list.LocalNode(), []byte("foreign")); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+			if screen := a.text(); strings.Contains(screen, `message   "foreign"`) != want {
+				t.Errorf("%s:\n%s", flags, screen)
+			}
+		})
+	}
+}
+
+func TestChatMessageOnTheWire(t *testing.T) {
+	const head = "ch12345678"
+	longest := head + "\x80\x01" + strings.Repeat("x", chatNameMax+chatTextMax)
+	if m, _ := parseChat([]byte(head + "\x01ahello")); m != (chatMessage{chatID([]byte("12345678")), "a", "hello"}) {
+		t.Errorf("parsed as %+v", m)
+	}
+	if m, ok := parseChat([]byte(longest)); !ok || string(m.encode()) != longest {
+		t.Errorf("the longest message is parsed as %+v, %v", m, ok)
+	}
+	for _, b := range []string{
+		"", "hello, world", "ch1234567", head, head + "\x80", head + strings.Repeat("\xff", 11), head + "\x05abcd",
+		head + "\x81\x01" + strings.Repeat("x", chatNameMax+1), longest + "x",
+	} {
+		if m, ok := parseChat([]byte(b)); ok {
+			t.Errorf("%q is parsed as %+v", b, m)
+		}
+	}
+}
+
+func TestChatMemoryIsBounded(t *testing.T) {
+	d := newPlainDelegate("", nil)
+	for i := range uint64(chatMemory + 1) {
+		d.passOn(chatMessage{id: chatID(binary.BigEndian.AppendUint64(nil, i))})
+	}
+	if len(d.seen) != chatMemory || d.seen[chatID{}] || d.queue.NumQueued() != chatBacklog {
+		t.Errorf("%d ids, the oldest among them: %v; %d messages wait", len(d.seen), d.seen[chatID{}], d.queue.NumQueued())
+	}
+}
+
+func TestMessageOf300BytesFitsWithTheLongestName(t *testing.T) {
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		name, text := strings.Repeat("n", chatNameMax), strings.Repeat("x", 300)
+		a, b := open("a", "-stdin -name "+name), open("b", "-join "+firstAgent)
+		a.enter(text)
+		b.shows("message   "+name, text)
+	})
+}

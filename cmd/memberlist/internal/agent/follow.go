@@ -1,0 +1,94 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+// A member is plain or uses package serf from its start to its end, and the two kinds refuse each other. The agents of
+// commit 1c384ea are plain, and their command lines do not say so. So an agent with such a command line follows its
+// cluster: if it has never had another member, and an address of -join turns out to be plain, it starts again as a
+// plain member. A member that calls this agent has no such effect, because any stranger could do that.
+
+// plainFlags are the flags with which an agent may follow its cluster. Any other flag, also -plain=false, fixes its kind.
+var plainFlags = []string{
+	"advertise", "bind", "events", "join", "join-once", "key", "key-file", "label", "leave-timeout", "log", "meta", "name",
+	"profile", "reclaim", "socket", "stdin",
+}
+
+// otherKind matches the text of a memberlist.VersionError between a plain member, whose delegate has the version 0,
+// and one that is not plain. A seed sends only that text.
+var otherKind = regexp.MustCompile(`delegate protocol version \((0\)|\d+\) is incompatible: \[0, 0\])`)
+
+var errPlainCluster = errors.New("the cluster is plain")
+
+// mayFollow reports whether an agent with these options may become plain.
+func (o *Options) mayFollow() bool {
+	return !o.plain && !slices.ContainsFunc(o.join, isList) &&
+		!slices.ContainsFunc(o.Settings, func(s Setting) bool { return s.Source != "default" && !slices.Contains(plainFlags, s.Name) })
+}
+
+// noticePlainCluster closes a.plainCluster and reports true if the agent is to start again as a plain member.
+func (a *Agent) noticePlainCluster() bool {
+	if !a.o.mayFollow() || a.ready.Load() || !otherKind.MatchString(a.list.Status().JoinError) {
+		return false
+	}
+	close(a.plainCluster)
+	return true
+}
+
+// awaitPlainCluster is for seeds that start after this agent. It returns when the agent has had another member.
+func (a *Agent) awaitPlainCluster() {
+	for len(a.o.join) > 0 && a.o.mayFollow() && !a.ready.Load() && wait.Sleep(a.ctx, rereadAlone) {
+		if a.noticePlainCluster() {
+			return
+		}
+	}
+}
+
+// startPlain starts the plain agent that takes the place of a, which is closed. It has the same address and keys.
+func (a *Agent) startPlain() (*Agent, error) {
+	o := *a.o
+	o.plain, o.followed, o.keyVersion = true, true, a.current.Load().keyVersion
+	o.Config = a.unusedConfig
+	o.Config.BindPort, o.Config.AdvertisePort = a.o.Config.BindPort, a.o.Config.AdvertisePort
+	return startAgent(&o, a.rawProcess, a.input)
+}
+
+// kindAdviser is a slog.Handler that adds the cause and the remedy to a line about a member of the other kind.
+type kindAdviser struct {
+	slog.Handler
+	plain bool // the kind of this agent
+}
+
+func (h kindAdviser) Handle(ctx context.Context, r slog.Record) error {
+	found := false
+	r.Attrs(func(attr slog.Attr) bool {
+		text := attr.Value.String()
+		found = otherKind.MatchString(text) && !strings.Contains(text, "start this agent") // join has added that
+		return !found
+	})
+	if found {
+		remedy := "The other node is plain memberlist, and this agent speaks Serf's protocol. To form one cluster, start this agent with -plain."
+		if h.plain {
+			remedy = "This agent is plain memberlist, and the other node is not. To form one cluster, start all agents with -plain, or all without -plain and -meta."
+		}
+		r = r.Clone()
+		r.AddAttrs(slog.String("remedy", remedy))
+	}
+	return h.Handler.Handle(ctx, r)
+}
+
+func (h kindAdviser) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return kindAdviser{h.Handler.WithAttrs(attrs), h.plain}
+}
+
+func (h kindAdviser) WithGroup(name string) slog.Handler {
+	return kindAdviser{h.Handler.WithGroup(name), h.plain}
+}
