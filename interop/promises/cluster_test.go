@@ -1,0 +1,125 @@
+package promises
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// clusterSize is so small that each round of gossip goes to all members.
+const clusterSize = 3
+
+// cluster has agents of a release and of today's code.
+type cluster struct {
+	dir    string
+	plain  bool                       // the release has no tags, events or queries
+	flags  func(name string) []string // for the agents of both trees
+	agents []*agent
+	starts int
+}
+
+// The agents of a release are replaced one by one with today's, and then back.
+func TestRollingReplacementConverges(t *testing.T) {
+	t.Parallel()
+	eachRelease(t, func(t *testing.T, release *tree) {
+		t.Parallel()
+		modes := map[string]func(t *testing.T, dir, name string) []string{
+			"open": func(*testing.T, string, string) []string { return nil },
+			"encrypted": func(*testing.T, string, string) []string {
+				return []string{"-label", testLabel, "-key", testKeys[0]}
+			},
+		}
+		if release.agentHas(t, "identity") {
+			modes["sealed and signed"] = func(t *testing.T, dir, name string) []string {
+				return append(certified(t, release, dir, name), "-key", testKeys[0], "-seal", "required")
+			}
+		}
+		for mode, flags := range modes {
+			t.Run(mode, func(t *testing.T) {
+				t.Parallel()
+				c := &cluster{dir: t.TempDir(), plain: !release.agentHas(t, "tag")}
+				c.flags = func(name string) []string { return flags(t, c.dir, name) }
+				c.roll(t, release)
+			})
+		}
+	})
+}
+
+func (c *cluster) roll(t *testing.T, release *tree) {
+	for i := range clusterSize {
+		c.add(t, release, fmt.Sprint("m", i))
+	}
+	for _, next := range []*tree{today, release} {
+		for range clusterSize {
+			old := c.agents[0]
+			c.agents = c.agents[1:]
+			old.leave(t)
+			for _, a := range c.agents {
+				a.await(t, fmt.Sprint("the leave of ", old), func() bool { return a.lastEvent(old.name)[0] == "left" })
+			}
+			c.add(t, next, old.name)
+			c.checkPackets(t)
+		}
+	}
+}
+
+// add starts an agent, and waits until all agents list each other, and have the metadata of the new one.
+func (c *cluster) add(t *testing.T, tr *tree, name string) {
+	c.starts++
+	flags, mark := c.flags(name), fmt.Sprint("start=", c.starts)
+	switch {
+	case !c.plain:
+		flags = append(flags, "-tag", mark)
+	case tr == today:
+		flags = append(flags, "-meta", mark, "-plain")
+	default:
+		flags = append(flags, "-meta", mark)
+	}
+	if len(c.agents) > 0 {
+		flags = append(flags, "-join", c.agents[0].addr, "-join-once")
+	}
+	added := tr.start(t, c.dir, name, flags...)
+	c.agents = append(c.agents, added)
+	for _, a := range slices.Backward(c.agents) { // the new agent ends at once if its join fails
+		for _, b := range c.agents {
+			a.await(t, fmt.Sprint("the join of ", b), func() bool { return a.lists(b) })
+		}
+		a.await(t, fmt.Sprint("the metadata of ", added), func() bool {
+			return strings.Contains(strings.Join(a.lastEvent(name), " "), mark)
+		})
+	}
+}
+
+// checkPackets checks what streams cannot do: the exchange of tables alone would let the members converge.
+// The newest agent that serves HTTP pings all others, and sends them an event and a query.
+func (c *cluster) checkPackets(t *testing.T) {
+	for _, a := range slices.Backward(c.agents) {
+		if a.url == "" {
+			continue
+		}
+		for _, b := range c.agents {
+			a.await(t, fmt.Sprint("an ack of ", b), func() bool {
+				var path struct{ Answered int }
+				return a == b || json.Unmarshal([]byte(a.call(t, "GET /v1/between?to="+b.name, "")), &path) == nil && path.Answered > 0
+			})
+		}
+		if !c.plain {
+			c.checkMessages(t, a)
+		}
+		return
+	}
+}
+
+func (c *cluster) checkMessages(t *testing.T, from *agent) {
+	payload := fmt.Sprint("payload-", c.starts)
+	from.call(t, "POST /v1/agent/event", fmt.Sprintf(`{"topic": "deploy", "payload": %q}`, payload))
+	answers := from.call(t, "POST /v1/agent/query", fmt.Sprintf(`{"topic": "uptime", "timeout_ns": %d}`, patience/2))
+	for _, a := range c.agents {
+		if !strings.Contains(answers, fmt.Sprintf(`"name":%q`, a.name)) {
+			t.Fatalf("%v has not answered the query of %v:\n%s", a, from, answers)
+		}
+		a.await(t, fmt.Sprint("the event of ", from), func() bool { return strings.Contains(a.out.String(), payload) })
+	}
+}

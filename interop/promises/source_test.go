@@ -1,0 +1,138 @@
+package promises
+
+import (
+	"context"
+	"encoding/json"
+	"go/ast"
+	"go/constant"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// source is a package whose types have been checked. Only the project's packages have info.
+type source struct {
+	dir  string
+	pkg  *types.Package
+	info *types.Info
+}
+
+// checked has all packages by their folder, so that the trees share the standard library.
+var checked = struct {
+	sync.Mutex
+	byDir map[string]*source
+	files *token.FileSet
+}{byDir: map[string]*source{}, files: token.NewFileSet()}
+
+// unreleased are the folders whose modules no user imports.
+var unreleased = []string{"interop", "netns", "testdata", "node_modules", ".git"}
+
+func inProject(path string) bool { return path == project || strings.HasPrefix(path, project+"/") }
+
+// packages returns the packages of all released modules of the tree, without their tests.
+func (tr *tree) packages(t *testing.T) []*source {
+	t.Helper()
+	all, err := tr.source()
+	must(t, err)
+	if len(all) == 0 {
+		t.Fatalf("found no package in %s", tr.name)
+	}
+	return all
+}
+
+// load checks the types from source. Export data would cost a compilation of each module of each release.
+func load(root string) (all []*source, err error) {
+	checked.Lock()
+	defer checked.Unlock()
+	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && path != root && slices.Contains(unreleased, d.Name()):
+			return fs.SkipDir
+		case d.Name() != "go.mod":
+			return nil
+		}
+		own, err := loadModule(filepath.Dir(path))
+		all = append(all, own...)
+		return err
+	})
+	return all, err
+}
+
+// listed is what go list says about a package.
+type listed struct {
+	ImportPath, Dir string
+	GoFiles         []string
+	ImportMap       map[string]string
+	DepOnly         bool
+}
+
+type importer func(path string) (*types.Package, error)
+
+func (f importer) Import(path string) (*types.Package, error) { return f(path) }
+
+func loadModule(dir string) (own []*source, err error) {
+	out, err := output(command(context.Background(), dir, "go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly", "./..."))
+	if err != nil {
+		return nil, err
+	}
+	byPath := map[string]*types.Package{"unsafe": types.Unsafe}
+	for list := json.NewDecoder(strings.NewReader(out)); list.More(); { // a package follows its imports
+		var p listed
+		if err := list.Decode(&p); err != nil {
+			return nil, err
+		}
+		if p.ImportPath == "unsafe" || len(p.GoFiles) == 0 {
+			continue
+		}
+		s := checked.byDir[p.Dir]
+		if s == nil {
+			if s, err = check(p, byPath); err != nil {
+				return nil, err
+			}
+			checked.byDir[p.Dir] = s
+		}
+		if byPath[p.ImportPath] = s.pkg; !p.DepOnly && inProject(p.ImportPath) {
+			own = append(own, s)
+		}
+	}
+	return own, nil
+}
+
+func check(p listed, byPath map[string]*types.Package) (s *source, err error) {
+	s = &source{dir: p.Dir}
+	if inProject(p.ImportPath) {
+		s.info = &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}}
+	}
+	var files []*ast.File
+	for _, name := range p.GoFiles {
+		f, err := parser.ParseFile(checked.files, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, f)
+	}
+	config := types.Config{IgnoreFuncBodies: s.info == nil, Importer: importer(func(path string) (*types.Package, error) {
+		if vendored, ok := p.ImportMap[path]; ok {
+			path = vendored
+		}
+		return byPath[path], nil
+	})}
+	s.pkg, err = config.Check(p.ImportPath, checked.files, files, s.info)
+	return s, err
+}
+
+// text returns the value of e, or "" if e is no constant string.
+func (s *source) text(e ast.Expr) string {
+	if v := s.info.Types[e].Value; v != nil && v.Kind() == constant.String {
+		return constant.StringVal(v)
+	}
+	return ""
+}
