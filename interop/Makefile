@@ -1,21 +1,21 @@
-# .ci/run runs "make test". The other targets take too long for CI.
+# .ci/run runs "make test" and "make promises". The other targets take too long for CI.
 GO ?= go
 TESTFLAGS ?=
 
 test:
 	$(GO) vet ./...
-	$(GO) test -count=1 -timeout 30m $(TESTFLAGS) ./...
+	$(GO) test -count=1 -timeout 30m $(TESTFLAGS) $$($(GO) list ./... | grep -v '/promises$$')
 
 full:
 	$(GO) test -count=1 -timeout 24h -v $(TESTFLAGS) . -full
 
-# Runs the tests in memory, with the commit REV of this library in the place of v0.7.0.
-previous:
-	GO='$(GO)' sh previous.sh '$(REV)' $(TESTFLAGS)
+# Checks that all that the commits in promises/releases.txt have offered still works.
+promises:
+	CGO_ENABLED=0 $(GO) test -count=1 -timeout 30m $(TESTFLAGS) ./promises
 
 # Kills real processes, and compares this library with v0.7.0.
 RUNS ?= 5
 crash:
 	$(GO) test -count=1 -timeout 2h -v -run Table $(TESTFLAGS) ./crash -runs $(RUNS)
 
-.PHONY: test full previous crash
+.PHONY: test full promises crash
