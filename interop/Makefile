@@ -13,9 +13,13 @@ full:
 promises:
 	CGO_ENABLED=0 $(GO) test -count=1 -timeout 30m $(TESTFLAGS) ./promises
 
+# Runs the tests in memory, with the commit REV of this library in the place of v0.7.0.
+previous:
+	GO='$(GO)' sh previous.sh '$(REV)' $(TESTFLAGS)
+
 # Kills real processes, and compares this library with v0.7.0.
 RUNS ?= 5
 crash:
 	$(GO) test -count=1 -timeout 2h -v -run Table $(TESTFLAGS) ./crash -runs $(RUNS)
 
-.PHONY: test full promises crash
+.PHONY: test full promises previous crash
