@@ -240,7 +240,7 @@ func printedDefault(name string, v reflect.Value) string {
 // The program in the README does what the README says. Two of its processes find each other.
 // When one process gets Ctrl-C, the other prints that the member has left.
 func TestReadmeProgram(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Heavy(t) // the program is built without the race detector
 	if runtime.GOOS == "windows" {
 		t.Skip("a test cannot press Ctrl-C for another process on Windows")
 	}

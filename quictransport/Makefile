@@ -6,4 +6,4 @@ test:
 	$(GO) mod tidy -diff
 	$(MAKE) -f ../Makefile vet staticcheck
 	GOOS=windows $(GO) build .
-	$(GO) test -race -count=1 .
+	CGO_ENABLED=1 $(GO) test -race -count=1 .
