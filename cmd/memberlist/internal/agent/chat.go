@@ -65,10 +65,11 @@ func parseChat(b []byte) (m chatMessage, ok bool) {
 	return m, true
 }
 
-// plainDelegate is the Delegate of a plain member. It has the metadata, and passes each chat message on once.
+// plainDelegate is the Delegate of a plain member. It has the metadata, and hears each chat message once.
 type plainDelegate struct {
 	memberlist.NopDelegate
 	meta  string
+	chats bool                    // whether it passes chat messages on
 	heard func(from, text string) // from is empty for the user message of another program
 	queue memberlist.TransmitLimitedQueue
 	list  atomic.Pointer[memberlist.Memberlist] // nil until Create has returned
@@ -78,8 +79,8 @@ type plainDelegate struct {
 	recent []chatID // the keys of seen, oldest first
 }
 
-func newPlainDelegate(meta string, heard func(from, text string)) *plainDelegate {
-	d := &plainDelegate{meta: meta, heard: heard, seen: map[chatID]bool{}}
+func newPlainDelegate(meta string, chats bool, heard func(from, text string)) *plainDelegate {
+	d := &plainDelegate{meta: meta, chats: chats, heard: heard, seen: map[chatID]bool{}}
 	d.queue.RetransmitMult = chatRetransmitMult
 	d.queue.NumNodes = func() int {
 		if list := d.list.Load(); list != nil {
@@ -104,7 +105,7 @@ func (d *plainDelegate) NotifyMsg(b []byte) {
 	}
 }
 
-// passOn queues m for gossip and reports true, unless it has seen m before.
+// passOn reports whether m is new. If so, and the agent chats, it queues m for gossip.
 func (d *plainDelegate) passOn(m chatMessage) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -116,8 +117,10 @@ func (d *plainDelegate) passOn(m chatMessage) bool {
 		delete(d.seen, d.recent[0])
 		d.recent = d.recent[1:]
 	}
-	d.queue.QueueBroadcast(chatBroadcast(m.encode()))
-	d.queue.Prune(chatBacklog)
+	if d.chats {
+		d.queue.QueueBroadcast(chatBroadcast(m.encode()))
+		d.queue.Prune(chatBacklog)
+	}
 	return true
 }
 
@@ -149,10 +152,13 @@ func (a *Agent) say(text string) error {
 	return nil
 }
 
-// printMessage prints what a plain member has heard. The gossip of another program can be a flood, so the agent
-// prints that only with -stdin or -events, or if it has followed its cluster.
+// chats reports whether the options show that a plain agent is among agents. Among other programs it must stay
+// passive: their gossip can be a flood, and a message of theirs can look like a chat message.
+func (o *Options) chats() bool { return o.stdin || o.events != "" || o.followed }
+
+// printMessage prints what a member has heard. from is empty for the user message of another program.
 func (a *Agent) printMessage(from, text string) {
-	if from != "" || a.o.stdin || a.o.events != "" || a.o.followed {
+	if from != "" || a.o.chats() {
 		a.print(Line{Event: status.Event{Event: "message", Name: from, Text: text}})
 	}
 }

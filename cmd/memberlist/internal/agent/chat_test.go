@@ -61,7 +61,7 @@ func TestChatMessageOnTheWire(t *testing.T) {
 }
 
 func TestChatMemoryIsBounded(t *testing.T) {
-	d := newPlainDelegate("", nil)
+	d := newPlainDelegate("", true, nil)
 	for i := range uint64(chatMemory + 1) {
 		d.passOn(chatMessage{id: chatID(binary.BigEndian.AppendUint64(nil, i))})
 	}
@@ -77,4 +77,15 @@ func TestMessageOf300BytesFitsWithTheLongestName(t *testing.T) {
 		a.enter(text)
 		b.shows("message   "+name, text)
 	})
+}
+
+func TestPlainAgentAmongOtherProgramsRepeatsNothing(t *testing.T) {
+	lookalike := []byte("checkpoint of the journal, which another program sends to its members")
+	if _, ok := parseChat(lookalike); !ok {
+		t.Fatal("the message does not look like a chat message")
+	}
+	d := newPlainDelegate("", new(Options).chats(), func(string, string) {})
+	if d.NotifyMsg(lookalike); d.queue.NumQueued() > 0 {
+		t.Error("the message is queued for gossip")
+	}
 }

@@ -29,7 +29,7 @@ func (a *Agent) createMember(in inbox) (err error) {
 	conf := a.o.Config
 	conf.Slog = a.log
 	if a.o.plain {
-		a.delegate = newPlainDelegate(a.o.meta, a.printMessage)
+		a.delegate = newPlainDelegate(a.o.meta, a.o.chats(), a.printMessage)
 		conf.Delegate, conf.Conflict = a.delegate, in
 		a.list, err = memberlist.Create(conf)
 		a.delegate.list.Store(a.list)
