@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"os/exec"
 	"slices"
@@ -20,6 +21,7 @@ type agent struct {
 	name, addr string
 	url, token string // empty if the release serves no HTTP
 	cmd        *exec.Cmd
+	in         io.Writer
 	out, log   syncBuffer
 	ended      chan struct{}
 }
@@ -46,12 +48,22 @@ func (a *agent) String() string { return a.name + " (" + a.tree.name + ")" }
 // start runs an agent in dir until the test ends, and returns when the agent has started.
 func (tr *tree) start(t *testing.T, dir, name string, flags ...string) *agent {
 	t.Helper()
-	args := []string{"agent", "-name", name, "-bind", "127.0.0.1:0", "-leave-timeout", "1m"}
 	if tr.agentHas(t, "http") {
-		args = append(args, "-http", "127.0.0.1:0", "-socket", "off")
+		flags = append([]string{"-http", "127.0.0.1:0", "-socket", "off"}, flags...)
 	}
+	return tr.startBare(t, dir, name, flags...)
+}
+
+// startBare is start without the flags for HTTP, which the first release lacks.
+func (tr *tree) startBare(t *testing.T, dir, name string, flags ...string) *agent {
+	t.Helper()
+	args := []string{"agent", "-name", name, "-bind", "127.0.0.1:0", "-leave-timeout", "1m"}
 	a := &agent{tree: tr, name: name, cmd: tr.command(t.Context(), t, dir, append(args, flags...)...), ended: make(chan struct{})}
+	a.cmd.Env = append(a.cmd.Env, "XDG_RUNTIME_DIR="+dir) // for its socket
 	a.cmd.Stdout, a.cmd.Stderr = &a.out, &a.log
+	var err error
+	a.in, err = a.cmd.StdinPipe()
+	must(t, err)
 	must(t, a.cmd.Start())
 	go func() { // ends with the process, which the test's context kills
 		a.cmd.Wait()

@@ -47,6 +47,26 @@ func TestRollingReplacementConverges(t *testing.T) {
 	})
 }
 
+// With the command line of a release, today's agent joins that release's, and each gets what is typed into the other.
+func TestUnchangedCommandLineJoins(t *testing.T) {
+	t.Parallel()
+	eachRelease(t, func(t *testing.T, release *tree) {
+		t.Parallel()
+		dir, typed := t.TempDir(), "hello from %s\n"
+		if release.agentHas(t, "tag") {
+			typed = "event hello from %s\n"
+		}
+		old := release.startBare(t, dir, "old", "-stdin")
+		ours := today.startBare(t, dir, "new", "-stdin", "-join", old.addr)
+		for from, to := range map[*agent]*agent{old: ours, ours: old} {
+			from.await(t, fmt.Sprint("the join of ", to), func() bool { return from.lists(to) })
+			to.await(t, fmt.Sprint("the join of ", from), func() bool { return to.lists(from) })
+			fmt.Fprintf(from.in, typed, from.name)
+			to.await(t, fmt.Sprint("the line of ", from), func() bool { return strings.Contains(to.out.String(), "from "+from.name) })
+		}
+	})
+}
+
 func (c *cluster) roll(t *testing.T, release *tree) {
 	for i := range clusterSize {
 		c.add(t, release, fmt.Sprint("m", i))
