@@ -60,7 +60,7 @@ func TestAgentFollowsAPlainCluster(t *testing.T) {
 			}
 			b.enter("event deploy").shows(`joined    a  10.0.0.1:7946  meta "role=db"`)
 			a.shows("joined    b  10.0.0.2:7946", `message   b  "event deploy"`)
-			b.hangUp <- syscall.SIGHUP
+			b.hangUp <- nil // js has no SIGHUP
 			b.shows("reloaded")
 			b.stop <- syscall.SIGTERM
 			time.Sleep(time.Second)
