@@ -58,20 +58,21 @@ SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/in
 help:
 	@sed -n '/^#/!q; s/^# \{0,1\}//p' Makefile
 
-# Without cgo the tests need no C compiler, and link sooner.
+# Without cgo the tests need no C compiler. make vet does more than the vet of go test, which would add half a minute.
 test:
-	@CGO_ENABLED=0 $(GO) run ./internal/testrun -count=1 $(TESTFLAGS) $(PKGS)
-	@for module in $(NESTED); do CGO_ENABLED=0 $(GO) test -C $$module -count=1 $(TESTFLAGS) ./... || exit; done
+	@CGO_ENABLED=0 $(GO) run ./internal/testrun -vet=off -count=1 $(TESTFLAGS) $(PKGS)
+	@for module in $(NESTED); do CGO_ENABLED=0 $(GO) test -C $$module -vet=off -count=1 $(TESTFLAGS) ./... || exit; done
 
 # The long tests are those that call testkit.Long.
 long:
 	@files=$$(grep -rl --include='*_test.go' 'testkit[.]Long(t)' .); \
 	names=$$(awk -F '[ (]' '/^func /{ name = $$2 } /testkit[.]Long[(]t[)]/{ printf "%s%s", bar, name; bar = "|" }' $$files); \
-	CGO_ENABLED=0 $(GO) run ./internal/testrun -count=1 -timeout 1h -run "^($$names)$$" $(TESTFLAGS) $$(for f in $$files; do dirname $$f; done | sort -u)
+	CGO_ENABLED=0 $(GO) run ./internal/testrun -vet=off -count=1 -timeout 1h -run "^($$names)$$" $(TESTFLAGS) $$(for f in $$files; do dirname $$f; done | sort -u)
 
 # The race detector leaves out the arithmetic of Ed25519, because it would double the time of tests with signatures.
+# By default, each program with the detector sleeps for a second before it ends.
 race:
-	@$(GO) run ./internal/testrun -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 -timeout 20m $(TESTFLAGS) $(PKGS)
+	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) run ./internal/testrun -vet=off -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 -timeout 20m $(TESTFLAGS) $(PKGS)
 
 # Every test of the library at its full size, without the race detector.
 norace: test long

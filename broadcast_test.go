@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/testkit"
 	"github.com/swimguard/memberlist/internal/transmit/model"
 )
 
@@ -723,6 +724,7 @@ func BenchmarkQueuePlain(b *testing.B) {
 
 // X53.
 func TestQueueingAPlainBroadcastDoesNotCopyTheOthers(t *testing.T) {
+	testkit.Heavy(t)
 	var q TransmitLimitedQueue
 	for range 10_000 {
 		q.QueueBroadcast(&plainBroadcast{msg: []byte("m")})

@@ -307,7 +307,7 @@ func TestJoinUntilEnds(t *testing.T) {
 
 // R89 (am#5182, weave#1329).
 func TestJoiningDeadPeersForDaysLeavesNothingBehind(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		var network MockNetwork
 		c := testConfig(&network, "a")

@@ -99,7 +99,7 @@ func TestUsageAndMetricCountByKey(t *testing.T) {
 }
 
 func TestWornKeyIsNamedOnceADay(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Heavy(t)
 	for _, test := range []struct {
 		policy SealPolicy
 		sealed uint64

@@ -101,7 +101,7 @@ func TestJoinMakesOneClusterOfTwo(t *testing.T) {
 // Both halves of a partition go on as the same cluster, though all their members restart
 // one after the other.
 func TestPartitionHealsAfterRestartsOnBothSides(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Heavy(t)
 	inCluster(t, 6, nil, func(t *testing.T, c *cluster) {
 		c.network.Partition(c.names(0, 3), c.names(3, 6))
 		c.settle(10 * time.Minute)

@@ -16,6 +16,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/meter/metertest"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
@@ -118,6 +119,7 @@ func (c *cluster) recordALife() (l *liar, old *member, records []wire.Alive, goo
 }
 
 func TestRecordingOfAFormerProcessCountsForNothing(t *testing.T) {
+	testkit.Heavy(t)
 	for _, where := range []string{"same address", "new address"} {
 		for _, attack := range []string{"record", "goodbye", "refutation"} {
 			t.Run(where+"/"+attack, func(t *testing.T) {

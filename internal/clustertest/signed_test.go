@@ -459,6 +459,7 @@ func (c *cluster) sent() int {
 }
 
 func TestIdleMembersDoNotRepeatTheirKeys(t *testing.T) {
+	testkit.Heavy(t)
 	const n, rounds = 16, 10
 	idle := func(tr trust) (bytes int) {
 		inCluster(t, n, tr.edit, func(t *testing.T, c *cluster) {
@@ -506,6 +507,7 @@ func joinStorm(t *testing.T, tr trust, seed uint64) (took time.Duration, bytes i
 }
 
 func TestJoinStormWithIdentities(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	joinStorm(t, noKeys, 1)
 	for _, want := range []struct {

@@ -147,6 +147,7 @@ func (m *mapped) matrix(t *testing.T, age time.Duration, members bool) *linkmap.
 }
 
 func TestMapShowsKnownDelays(t *testing.T) {
+	testkit.Long(t)
 	// The second map is opened late, and one sample cannot hold a probe of each member. So the map must ask for
 	// probelog.Row.
 	for _, tt := range []struct{ nodes, before, after int }{{100, 0, 200}, {200, 300, 6}} {
@@ -219,7 +220,7 @@ func TestMapNamesTheFault(t *testing.T) {
 }
 
 func TestMapOfAHealthyClusterHasNoFinding(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, size := range [][2]int{{100, 10}, {24, 4}, {5, 1}} {
 		m := newMapped(size[0], size[1], 1, 0.01)
 		m.collect(5 * time.Second)
@@ -310,7 +311,7 @@ func TestMapOfAThousandMembers(t *testing.T) {
 }
 
 func TestSlowZonePairRaisesOneAlert(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for seed := range mapSize[uint64](1, 10) {
 		m := newMapped(60, 6, seed, 0.001)
 		m.group = func(rack int) string { return fmt.Sprintf("%c/r%d", 'a'+rack/2, rack) }

@@ -169,7 +169,7 @@ func TestCrashJustAfterAnUpdate(t *testing.T) {
 
 // Updates that take many packets miss nobody, although each is sent only six times above 1,000 members.
 func TestBurstUnderLoad(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	c := warmCluster(1001, 1, fixedLink, nil)
 	c.changeSteadily(c.Nodes, 10, 8, 2*time.Second, func(*Node) {})
 	c.Run(2 * time.Second)

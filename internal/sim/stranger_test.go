@@ -14,7 +14,7 @@ import (
 // X32: a stranger who invents members at somebody else's address cannot make a cluster flood
 // that address. The 28 bytes of UDP and IP headers count for both sides. Nothing is compressed.
 func TestInventedMembersFloodNobody(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	const headers = 28
 	victim := netip.MustParseAddrPort("203.0.113.7:53")
 	for _, tt := range []struct {
@@ -161,7 +161,7 @@ func TestForgedDeathsKeepNoNewcomerOut(t *testing.T) {
 // Thousands of invented members, from packets or from a push/pull, must not keep the others so
 // busy that nobody notices a crash.
 func TestInventedMembersHideNoCrash(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	member, theirOwn := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("203.0.113.7")
 	for _, from := range []netip.Addr{{}, member, theirOwn} { // the host that sends a push/pull
 		pushPull := from.IsValid()

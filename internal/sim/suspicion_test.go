@@ -15,7 +15,7 @@ import (
 // suspicions shorter: see docs/detection.md.
 
 func TestDetectLifeguardGrid(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	g, sizes := halfGrid, []int{128, 1000}
 	if !*detectFlag {
 		g.c, g.lasts, sizes = []int{16}, time.Minute, sizes[:1]

@@ -213,7 +213,7 @@ func (z *zoned) cutLink() {
 }
 
 func TestZones(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	s := &scale{t: t, members: 90, seed: 1}
 	measure := func(l layout) map[string]float64 {
 		z := s.inZones(l)
