@@ -5,5 +5,4 @@ GO ?= go
 test:
 	$(GO) mod tidy -diff
 	$(MAKE) -f ../Makefile vet staticcheck
-	GOOS=windows $(GO) build .
 	CGO_ENABLED=1 $(GO) test -race -count=1 .

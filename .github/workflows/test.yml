@@ -1,4 +1,4 @@
-# The short tests on three systems. All other checks are in .ci/run.
+# The short tests on three systems, and the builds for all platforms. All other checks are in .ci/run.
 name: test
 
 on:
@@ -25,3 +25,15 @@ jobs:
         with:
           go-version-file: go.mod
       - run: go test -short ./...
+
+  build:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: GATES=build .ci/run
