@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/quic-go/quic-go v0.67.0
-	github.com/swimguard/memberlist v0.0.0-20261226114701-7efac4d9ad26
+	github.com/swimguard/memberlist v0.0.0-20261226160506-1f1279c0c5aa
 )
 
 require (

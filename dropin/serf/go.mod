@@ -5,7 +5,7 @@ go 1.26
 require (
 	github.com/hashicorp/go-msgpack/v2 v2.1.5
 	github.com/hashicorp/logutils v1.0.0
-	github.com/swimguard/memberlist v0.0.0-20261226114701-7efac4d9ad26
+	github.com/swimguard/memberlist v0.0.0-20261226160506-1f1279c0c5aa
 )
 
 require (
