@@ -146,6 +146,9 @@ func (a *Agent) say(text string) error {
 	if len(text) > chatTextMax {
 		return fmt.Errorf("a message has at most %d bytes", chatTextMax)
 	}
+	if a.delegate.queue.NumQueued() >= chatBacklog {
+		return fmt.Errorf("%d messages still wait for gossip", chatBacklog)
+	}
 	m := chatMessage{from: a.chatName(), text: text}
 	rand.Read(m.id[:])
 	a.delegate.passOn(m)

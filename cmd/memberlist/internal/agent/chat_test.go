@@ -89,3 +89,12 @@ func TestPlainAgentAmongOtherProgramsRepeatsNothing(t *testing.T) {
 		t.Error("the message is queued for gossip")
 	}
 }
+
+func TestLineIsRefusedWhileTheBacklogIsFull(t *testing.T) {
+	a := &Agent{o: &Options{plain: true}, delegate: newPlainDelegate("", true, nil)}
+	for i := range chatBacklog + 1 {
+		if err := a.say("hello"); (err != nil) != (i == chatBacklog) {
+			t.Fatalf("line %d: %v", i+1, err)
+		}
+	}
+}
