@@ -21,8 +21,7 @@ PATH=$PATH:/usr/sbin:/sbin exec unshare --map-root-user --mount --net sh -ec '
 	exec "$@"' "${0%/*}" "$@"
 `
 
-// isolate gives the suite a network and a syslog socket of its own, and lets it run beside other suites. It fails
-// where namespaces are not permitted.
+// isolate gives the suite a network and a syslog socket of its own. It fails where namespaces are not permitted.
 func (s *suite) isolate(t *testing.T) error {
 	dir := t.TempDir()
 	socket, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(dir, "syslog")})
@@ -37,6 +36,5 @@ func (s *suite) isolate(t *testing.T) error {
 		return fmt.Errorf("%w: %s", err, out)
 	}
 	s.flags = []string{"-exec=" + script}
-	t.Parallel()
 	return nil
 }

@@ -3,6 +3,7 @@ package serfsuites
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"os"
 	"os/exec"
@@ -95,18 +96,16 @@ func (s suite) test(t *testing.T, dir string, args []string) {
 	}
 }
 
-// measure runs go test *runs times, and logs how often each test has failed.
+// measure runs each test *runs times, and reports how often it has failed.
 func measure(t *testing.T, dir string, args []string) {
+	events, err := goCommand(t, dir, append(args, "-run="+*only, fmt.Sprint("-count=", *runs), "-timeout=0")...).Output()
+	_, failed := report(t, events)
+	if err != nil && (len(failed) == 0 || aborted.Match(events)) {
+		t.Fatalf("go %q: %v", args, err)
+	}
 	failures := map[string]int{}
-	for range *runs {
-		events, err := goCommand(t, dir, append(args, "-run="+*only)...).Output()
-		_, failed := report(t, events)
-		if err != nil && len(failed) == 0 {
-			t.Fatalf("go %q: %v", args, err)
-		}
-		for _, name := range failed {
-			failures[name]++
-		}
+	for _, name := range failed {
+		failures[name]++
 	}
 	for _, name := range slices.Sorted(maps.Keys(failures)) {
 		t.Errorf("%s has failed in %d of %d runs", name, failures[name], *runs)
