@@ -18,7 +18,7 @@ import (
 var (
 	firstSeed = flag.Uint64("serf.seed", 0, "the first seed of TestRandomFaults")
 	large     = flag.Bool("serf.large", false, "give the slowest regression tests their full size")
-	runs      = flag.Uint64("serf.runs", 5, "how many seeds TestRandomFaults tries")
+	runs      = flag.Uint64("serf.runs", testkit.Size[uint64](5, 2), "how many seeds TestRandomFaults tries")
 )
 
 // SR30: a seed decides the faults, but not the order of goroutines and packets.

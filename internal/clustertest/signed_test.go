@@ -37,7 +37,8 @@ const (
 )
 
 func eachTrust(t *testing.T, n int, f func(t *testing.T, c *cluster, tr trust)) {
-	for _, tr := range []trust{firstUse, firstUseRequired, authority, authorityRequired} {
+	all := []trust{firstUse, firstUseRequired, authority, authorityRequired}
+	for _, tr := range testkit.Size(all, []trust{firstUse, authorityRequired}) {
 		t.Run(string(tr), func(t *testing.T) { inCluster(t, n, tr.edit, func(t *testing.T, c *cluster) { f(t, c, tr) }) })
 	}
 }
