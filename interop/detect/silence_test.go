@@ -14,14 +14,17 @@ func TestSilence(t *testing.T) {
 	for _, tt := range []struct {
 		what  string
 		slack time.Duration // by how much the result may exceed the worst of v0.7.0; single runs vary by seconds
+		runs  int
 		run   func(c *cluster) time.Duration
 	}{
-		{"crash of one, all UDP dropped, until all know", 5 * time.Second, crashWithoutUDP},
-		{"all others crash, until the last one knows", 2 * time.Second, func(c *cluster) time.Duration { return lastOne(c, 0) }},
-		{"the same with a stray packet every 9 s", 5 * time.Second, func(c *cluster) time.Duration { return lastOne(c, 9*time.Second) }},
-		{"one is blocked for three minutes, members that it declares dead", 0, blocked},
+		{"crash of one, all UDP dropped, until all know", 5 * time.Second, runs(3, 5), crashWithoutUDP},
+		{"all others crash, until the last one knows", 2 * time.Second, runs(3, 5), func(c *cluster) time.Duration { return lastOne(c, 0) }},
+		// In both libraries the order of probes decides between times that are 8 s apart, and the long ones are rare.
+		// Only many runs compare the worst with the worst.
+		{"the same with a stray packet every 9 s", 5 * time.Second, runs(60, 60), func(c *cluster) time.Duration { return lastOne(c, 9*time.Second) }},
+		{"one is blocked for three minutes, members that it declares dead", 0, runs(3, 5), blocked},
 	} {
-		us, them := both(t, options{nodes: 10}, runs(3, 5), func(c *cluster, r *outcome) {
+		us, them := both(t, options{nodes: 10}, tt.runs, func(c *cluster, r *outcome) {
 			c.startAll()
 			defer c.measure(&r.loads, time.Minute)()
 			r.took = append(r.took, tt.run(c))
