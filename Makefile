@@ -1,5 +1,5 @@
 # make quick        after an edit: the library's tests, without the slow ones (half a minute)
-# make test         the tests of the four released modules, each once (two minutes; three with an empty build cache)
+# make test         the tests of the four released modules, each once (two minutes; four with an empty build cache)
 # make long         the largest sizes and the long simulations, which make test leaves out (three minutes)
 # make race         the tests with goroutines, under the race detector and at smaller sizes (five minutes; needs a C compiler)
 # make check        before a commit: gofmt, vet, staticcheck and make test
@@ -13,7 +13,7 @@
 # make fuzz         every fuzz target; FUZZTIME=100000x each, FUZZ=regexp
 # make netns        agents in Linux network namespaces: lossy links, firewalls, pauses, kills (three minutes; root)
 #
-# make measure      all tables of docs/measurements.md and of the README (half an hour, on a quiet machine);
+# make measure      the tables of docs/measurements.md and of the README (45 minutes, on a quiet machine);
 #                   PARTS='healing news' chooses some
 # make bench        the benchmarks; BENCH=regexp, COUNT=10
 # make bench-vs     the same work done by hashicorp/memberlist v0.7.0 and by this library, with ratios (minutes);
@@ -22,7 +22,7 @@
 # make scale        a simulated cluster as a table, for MEMBERS=1000 and SEED=1; SCENARIOS=peace,join chooses rows;
 #                   BORROWED=true lets the cores take turns with one table, as they do above 20,000 members
 #
-# The targets above need only Go. These need Node 20 or later, and all but the first need Chromium:
+# The targets above need only Go, unless they say more. These need Node 20 or later, and all but the first need Chromium:
 #
 # make page-build   builds status/web/dist from status/web/src
 # make page-test    tests the page in a browser (one to two minutes)

@@ -6,7 +6,7 @@
 //	make test   a sample: every mode, in memory and on sockets; two minutes
 //	make full   every proportion of 2 to 12 nodes in every mode: a quarter of
 //	            an hour in memory, hours on sockets
-//	make previous REV=v0.1.0
+//	make previous REV=7efac4d
 //	            the sample in memory, with that commit of this library in the place of v0.7.0
 //
 // TestMemory runs whole clusters on a network in memory and a virtual clock, one after the other.
