@@ -409,7 +409,8 @@ type ConfigAdditions struct {
 	// Wires is the number of members to which this node keeps an idle stream; about as many keep
 	// one to this node. When a process dies, its host ends these streams and refuses new ones. So
 	// all members know of the crash after about 0.15 s with the LAN defaults, instead of 5 to 10 s.
-	// A host that loses power or its network ends no stream, and takes the longer time.
+	// A host that loses power or its network ends no stream, and takes the longer time. So does a
+	// member in a service mesh or on Windows: see Status.NoQuickDetection.
 	//
 	// Zero means 2 with the NetTransport, and none with any other Transport. Set it for another
 	// Transport only if a fault of its streams does not stop its packets too. A negative

@@ -3,6 +3,7 @@ package memberlist
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -71,6 +72,11 @@ type Status struct {
 	// have no zone. Both fields follow a change of the members with the next round of gossip or
 	// the next probe.
 	ZoneWarning string
+
+	// NoQuickDetection is why the members would need a whole suspicion to notice that this process
+	// has died: a proxy, Windows, or too few open wires (see Config.Wires). It is empty if they
+	// would notice at once. The cluster is as safe either way.
+	NoQuickDetection string
 }
 
 // Status returns what this node knows about itself. It never waits for the network or for
@@ -93,6 +99,7 @@ func (m *Memberlist) Status() Status {
 	m.mu.Lock()
 	owner, zoning := m.swim.NameOwner(), m.swim.Zoning()
 	s.Doubtful = m.swim.Doubtful(time.Now())
+	s.NoQuickDetection = noQuickDetection(m.swim.Witnessing(time.Now()), runtime.GOOS)
 	m.mu.Unlock()
 	s.ZoneMembers, s.ZoneWarning = zoning.Preferred, zoning.Warning
 	if owner != nil {
@@ -184,6 +191,9 @@ func (s Status) String() string {
 	}
 	if s.Unreachable {
 		b.WriteString("; others may not reach it at this address")
+	}
+	if why := s.NoQuickDetection; why != "" && why != wiresOff && why != wiresNotOpen {
+		b.WriteString("; no quick detection of its crash: " + why)
 	}
 	if s.Blocked != "" {
 		fmt.Fprintf(&b, "; %s has been running for %s", s.Blocked, human.Duration(s.BlockedFor))

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
-	"runtime"
-	"syscall"
+	"net/netip"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/meter"
@@ -19,7 +19,7 @@ import (
 // this node has. This file holds their streams:
 //
 //	openWire ── ping, as wire.TypeWire ──► acceptWire
-//	         ◄──────────── ack ───────────
+//	         ◄───── ack, with the path ───
 //	wireLoop ◄──── farewell, or nothing ─► wireLoop
 
 const (
@@ -37,14 +37,14 @@ var errWireRefused = errors.New("the wire is not from a member, or this node tak
 // openWire opens the wire that the protocol asks for.
 func (m *Memberlist) openWire(d swim.Dial) {
 	d.Deadline = time.Now().Add(m.config.tcpTimeout())
-	conn, err := m.dialForAck(d)
+	conn, got, err := m.dialForAck(d)
 	if err != nil {
-		m.step(func(s *swim.Core, now time.Time) { s.WireEnded(now, d.ID, false) })
+		m.step(func(s *swim.Core, now time.Time) { s.WireEnded(now, d.ID, swim.WireLapsed) })
 		return
 	}
 	ctx, cancel := context.WithCancel(m.ctx)
 	m.step(func(s *swim.Core, now time.Time) {
-		if m.wires[d.ID] = cancel; !s.WireOpened(now, d.ID) {
+		if m.wires[d.ID] = cancel; !s.WireOpened(now, d.ID, swim.PathOfAnswer(got)) {
 			cancel()
 		}
 	})
@@ -57,25 +57,42 @@ func (m *Memberlist) acceptWire(r *frameReader) (kept bool, err error) {
 	if err := r.decode(req.Decode); err != nil {
 		return false, fmt.Errorf("failed to decode the request for a wire: %w", err)
 	}
-	host := sourceEndpoint(r.conn.RemoteAddr()).Addr.Addr().WithZone("")
+	remote := r.conn.RemoteAddr()
+	from := netip.AddrPortFrom(sourceEndpoint(remote).Addr.Addr().WithZone(""), m.wirePort(remote))
 	var id swim.DialID
+	var path swim.WirePath
 	var ctx context.Context
 	m.step(func(s *swim.Core, now time.Time) {
-		if id = s.AcceptWire(now, host, &req); id != 0 {
+		if id, path = s.AcceptWire(now, from, &req); id != 0 {
 			ctx, m.wires[id] = context.WithCancel(m.ctx)
 		}
 	})
+	ack := whole(wire.Ack{SeqNo: req.SeqNo, Got: path.Answer()}.Append(nil))
+	if path == swim.PathProxied {
+		r.send(ack)
+		sayFarewell(r.conn) // for an opener that does not read the path
+		return false, nil
+	}
 	if id == 0 {
 		m.meter.ReportDropped(reason.Wire)
 		m.answerError(r, errWireRefused)
 		return false, nil
 	}
-	if r.send(whole(wire.Ack{SeqNo: req.SeqNo}.Append(nil))) != nil {
-		m.wireEnded(id, false)
+	if r.send(ack) != nil {
+		m.wireEnded(id, swim.WireLapsed)
 		return false, nil
 	}
 	m.keepWire(ctx, id, r.conn, 2*wireKeepAlive)
 	return true, nil
+}
+
+// wirePort returns the port of one end of a wire. It returns 0 for a custom Transport, because the two
+// ends of its streams need not agree on their addresses.
+func (m *Memberlist) wirePort(end net.Addr) uint16 {
+	if tcp, ok := end.(*net.TCPAddr); ok && m.netTransport != nil {
+		return uint16(tcp.Port)
+	}
+	return 0
 }
 
 // keepWire hands the stream of an open wire to wireLoop.
@@ -97,22 +114,25 @@ func (m *Memberlist) keepWire(ctx context.Context, id swim.DialID, conn net.Conn
 func (m *Memberlist) wireLoop(ctx context.Context, id swim.DialID, conn net.Conn) {
 	stop := context.AfterFunc(ctx, func() { sayFarewell(conn) })
 	n, err := conn.Read(make([]byte, 1))
-	stop()
+	how := endingOf(err)
+	if stop(); n > 0 || ctx.Err() != nil {
+		how = swim.WireLapsed
+	}
 	conn.Close()
 	// The step may call the Delegate, which may call Shutdown.
 	entered := m.workers.Enter()
 	m.wireLoops.Leave()
 	if entered {
 		defer m.workers.Leave()
-		m.wireEnded(id, n == 0 && ctx.Err() == nil && closedOrReset(err))
+		m.wireEnded(id, how)
 	}
 }
 
-func (m *Memberlist) wireEnded(id swim.DialID, broken bool) {
+func (m *Memberlist) wireEnded(id swim.DialID, how swim.WireEnding) {
 	m.step(func(s *swim.Core, now time.Time) {
 		m.wires[id]()
 		delete(m.wires, id)
-		s.WireEnded(now, id, broken)
+		s.WireEnded(now, id, how)
 	})
 	m.reportWires()
 }
@@ -131,18 +151,13 @@ func sayFarewell(conn net.Conn) {
 	conn.Close()
 }
 
-// Package syscall has other numbers for these errors than Windows uses.
-const (
-	windowsReset   = syscall.Errno(10054)
-	windowsRefused = syscall.Errno(10061)
-)
-
-// closedOrReset reports whether a stream was ended by the other end, or by a firewall.
-func closedOrReset(err error) bool {
-	return closedByPeer(err) || errors.Is(err, syscall.ECONNABORTED) || runtime.GOOS == "windows" && errors.Is(err, windowsReset)
-}
-
-// connectionRefused reports whether a stream could not be opened because nothing listens.
-func connectionRefused(err error) bool {
-	return errors.Is(err, syscall.ECONNREFUSED) || runtime.GOOS == "windows" && errors.Is(err, windowsRefused)
+// endingOf says what the error of a read means for a wire.
+func endingOf(err error) swim.WireEnding {
+	switch {
+	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe):
+		return swim.WireClosed
+	case connectionReset(err):
+		return swim.WireReset
+	}
+	return swim.WireLapsed
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -116,6 +118,9 @@ func TestWiresFindACrash(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWiredCluster(t, change)
+				if why := w.nodes[0].Status().NoQuickDetection; why != "" && runtime.GOOS != "windows" {
+					t.Errorf("no quick detection: %s", why)
+				}
 				w.kill(w.nodes[0])
 				time.Sleep(max(100*time.Millisecond, w.nodes[1].config.RestartTolerance) - time.Millisecond)
 				wantEvidence(t, w.nodes[1:], "a", EvidenceDead, false)
@@ -223,13 +228,15 @@ func TestNumberOfWires(t *testing.T) {
 }
 
 // A host that is only cut off causes timeouts and "no route".
-func TestOnlyAnEndOrAResetBreaksAWire(t *testing.T) {
-	for err, want := range map[error]bool{
-		io.EOF: true, syscall.ECONNRESET: true, syscall.ECONNABORTED: true,
-		syscall.ETIMEDOUT: false, syscall.EHOSTUNREACH: false, os.ErrDeadlineExceeded: false, net.ErrClosed: false,
+func TestOnlyTheEndOfTheStreamBreaksAWire(t *testing.T) {
+	for err, want := range map[error]swim.WireEnding{
+		io.EOF:             swim.WireClosed,
+		syscall.ECONNRESET: swim.WireReset, syscall.ECONNABORTED: swim.WireReset, windowsReset: swim.WireReset, windowsAborted: swim.WireReset,
+		syscall.ETIMEDOUT: swim.WireLapsed, syscall.EHOSTUNREACH: swim.WireLapsed, os.ErrDeadlineExceeded: swim.WireLapsed, net.ErrClosed: swim.WireLapsed,
 	} {
-		if got := closedOrReset(&net.OpError{Op: "read", Err: err}); got != want {
-			t.Errorf("%v: %v, want %v", err, got, want)
+		err := &net.OpError{Op: "read", Err: err}
+		if got := endingOf(err); got != want || closedByPeer(err) != (want != swim.WireLapsed) {
+			t.Errorf("%v: ending %v, want %v; closed by the peer: %v", err, got, want, closedByPeer(err))
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 	"github.com/swimguard/memberlist/internal/human"
@@ -37,6 +38,9 @@ var infoVerb = verb{
 			})
 			if slices.ContainsFunc(own.Config, func(s agent.Setting) bool { return s.Name == "plaintext" && s.Value != "refuse" }) {
 				c.say(`warning: a stranger can join, because this agent accepts plaintext; "memberlist keys" names the next step`)
+			}
+			if why := node.NoQuickDetection; !strings.Contains(node.Status, why) {
+				c.say("no quick detection of this agent's crash: %s", why)
 			}
 			if own.ReloadError != "" {
 				c.say("warning: the last SIGHUP has failed, and so may a restart: %s", own.ReloadError)

@@ -21,7 +21,7 @@ type Case struct{ scenario.Case }
 
 // ParseCase reads a case as text.
 func ParseCase(text string) (*Case, error) {
-	language := scenario.Language{Verbs: faultVerbs, Words: []string{"moved", "recycled", "stopped", "dead", "goodbye"}, Settings: map[string]func(string) error{}}
+	language := scenario.Language{Verbs: faultVerbs, Words: []string{"moved", "recycled", "stopped", "dead", "goodbye", "unseen"}, Settings: map[string]func(string) error{}}
 	for name, set := range settings {
 		language.Settings[name] = func(v string) error { return set(new(swim.Params), v) }
 	}

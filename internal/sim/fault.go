@@ -25,8 +25,10 @@ type Fault = scenario.Fault
 //	12s slow n3 by=500ms for=9s      it reads packets late, by up to 500 ms
 //	12s clock n3 by=-3s              its clock jumps
 //	12s mute n3 for=5s               its host refuses to send
-//	12s reset n3 share=0.5           a share of its wires is reset
+//	12s reset n3 share=0.5           a share of its wires is closed, by a proxy that keeps ports
 //	12s reject n3 share=0.5 for=5s   the same, and a firewall rejects new streams and all packets to it
+//	12s firewall n3 share=1 for=1s   the same, but the wires are reset; unseen: only at their other ends
+//	12s proxy n3 for=9s              a proxy takes its incoming streams, and then dies
 //	12s backlog n3 for=5s            its accept queue is full
 //	12s starve n3 share=2000 for=5s  its host sends at most 2,000 bytes per second
 //	12s cut n3 n4 for=5s             nothing passes from n3 to n4
@@ -44,7 +46,7 @@ type Fault = scenario.Fault
 //	12s join n3 n4                   a user joins
 var faultVerbs = map[string]int{
 	"crash": 1, "leave": 1, "pause": 1, "slow": 1, "clock": 1, "mute": 1, "starve": 1, "meta": 1, "forge": 1,
-	"kill": 1, "halt": 1, "shutdown": 1, "reset": 1, "reject": 1, "backlog": 1,
+	"kill": 1, "halt": 1, "shutdown": 1, "reset": 1, "reject": 1, "backlog": 1, "firewall": 1, "proxy": 1,
 	"rival": 2, "lie": 2, "cut": 2, "accuse": 2, "ping": 2, "watch": 2, "join": 2, "partition": -1, "loss": 0, "duplicate": 0, "reorder": 0, "latency": 0,
 }
 
@@ -106,6 +108,12 @@ func (c *Cluster) apply(f Fault) (undo func()) {
 		c.resetWires(n, f.Share)
 		c.Net.SetPort(n.i, simnet.Rejects)
 		return plainPort
+	case "firewall":
+		c.firewallResets(n, f.Share, f.Word == "unseen")
+		c.Net.SetPort(n.i, simnet.Rejects)
+		return plainPort
+	case "proxy":
+		return c.startProxy(n)
 	case "backlog":
 		c.Net.SetPort(n.i, simnet.Silent)
 		return plainPort

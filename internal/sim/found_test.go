@@ -70,7 +70,7 @@ func TestAckBringsTheRefutation(t *testing.T) {
 		}
 		c.Run(2 * (LocalLink.Latency.Min + LocalLink.Latency.Spread))
 		c.must(t)
-		if m := accuser.Core.Member(accused.Name); m.State != swim.Alive || m.Incarnation != 17 { // a new process skips 15
+		if m := accuser.Core.Member(accused.Name); m.State != swim.Alive || m.Incarnation != 257 { // a new process skips 255
 			t.Errorf("seed %d: after a round trip the accused is %s at incarnation %d", seed, m.State, m.Incarnation)
 		}
 	}

@@ -24,6 +24,7 @@ type Node struct {
 	up        bool
 	leaving   bool
 	mute      bool // the host refuses to send
+	proxied   bool // a proxy takes its incoming streams
 	port      uint16
 	life      int           // how many processes have started
 	began     time.Duration // when the latest process started

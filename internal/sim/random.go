@@ -120,7 +120,9 @@ func randomFault(rng *rand.Rand, c *Case) Fault {
 		f.Share = float64(1+rng.IntN(2)) / 2
 	case "reject":
 		f.Share, f.Lasts = float64(rng.IntN(3))/2, until(20*time.Second)
-	case "mute", "backlog":
+	case "firewall":
+		f.Share, f.Lasts, f.Word = float64(1+rng.IntN(2))/2, until(5*time.Second), []string{"", "unseen"}[rng.IntN(2)]
+	case "mute", "backlog", "proxy":
 		f.Lasts = until(20 * time.Second)
 	case "starve":
 		f.Share, f.Lasts = float64(200+rng.IntN(5000)), until(time.Minute)

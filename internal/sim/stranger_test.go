@@ -282,12 +282,12 @@ func TestRefutationsAtTheLimitAreBelieved(t *testing.T) {
 
 // forgeWires lets a host open two wires to n in the name of a member, and break them.
 func (c *Cluster) forgeWires(n *Node, host netip.Addr, as *Node) {
-	req := wire.Ping{Node: []byte(n.Name), SourceNode: []byte(as.Name), SourceAddr: as.addr().Addr().AsSlice(), SourcePort: as.port}
+	req := wireRequest(as, n)
 	for range 2 {
-		id := n.Core.AcceptWire(c.now(n), host, &req)
+		id, _ := n.Core.AcceptWire(c.now(n), netip.AddrPortFrom(host, as.port), &req)
 		c.perform(n)
 		c.Run(200 * time.Millisecond)
-		n.Core.WireEnded(c.now(n), id, true)
+		n.Core.WireEnded(c.now(n), id, swim.WireClosed)
 		c.perform(n)
 	}
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -12,10 +13,12 @@ import (
 // has ended.
 type wireEnd struct {
 	node   *Node
-	id     swim.DialID // in the core of node
-	key    uint64      // in simnet
-	other  *wireEnd    // nil until the wire is accepted
-	broken bool        // what node will learn: the wire has ended without a farewell
+	id     swim.DialID     // in the core of node
+	key    uint64          // in simnet
+	other  *wireEnd        // nil until the wire is accepted
+	ending swim.WireEnding // what node will learn
+	path   swim.WirePath
+	proxy  bool // at the acceptor's end: the wire leads through the proxy of node
 }
 
 func everyWire(*wireEnd) bool { return true }
@@ -27,53 +30,99 @@ func (c *Cluster) newWire(n *Node, id swim.DialID) *wireEnd {
 	return w
 }
 
-// acceptWire asks the core of n whether it takes the wire of another node.
+// acceptWire asks the core of n about the wire of another node, and reports whether n answers with an ack.
 func (c *Cluster) acceptWire(n *Node, opener *wireEnd) bool {
 	from := opener.node
 	if !slices.Contains(from.wires, opener) {
 		return false // its process has ended
 	}
-	req := wire.Ping{Node: []byte(n.Name), SourceNode: []byte(from.Name), SourceAddr: from.addr().Addr().AsSlice(), SourcePort: from.port}
-	id := n.Core.AcceptWire(c.now(n), from.addr().Addr(), &req)
-	if id != 0 {
-		opener.other = c.newWire(n, id)
-		opener.other.other = opener
+	req, source := wireRequest(from, n), from.addr()
+	if n.proxied {
+		source = netip.AddrPortFrom(source.Addr(), source.Port()+1)
 	}
-	return id != 0
+	id, path := n.Core.AcceptWire(c.now(n), source, &req)
+	if opener.path = path; id != 0 {
+		opener.other = c.newWire(n, id)
+		opener.other.other, opener.other.proxy = opener, n.proxied
+	}
+	return id != 0 || path == swim.PathProxied
 }
 
-// wireAnswered tells the opener of a wire whether it was accepted in time.
-func (c *Cluster) wireAnswered(w *wireEnd, accepted bool) {
+// wireRequest returns the request for a wire whose stream leaves from the opener's own port.
+func wireRequest(from, to *Node) wire.Ping {
+	return wire.Ping{
+		Node: []byte(to.Name), Want: swim.WireRequest(from.port),
+		SourceNode: []byte(from.Name), SourceAddr: from.addr().Addr().AsSlice(), SourcePort: from.port,
+	}
+}
+
+// wireAnswered tells the opener of a wire whether it was answered in time.
+func (c *Cluster) wireAnswered(w *wireEnd, answered bool) {
 	n := w.node
-	if !accepted || !n.Core.WireOpened(c.now(n), w.id) {
-		n.Core.WireEnded(c.now(n), w.id, false)
-		c.closeWires(n, !accepted, func(other *wireEnd) bool { return other == w })
+	if !answered || !n.Core.WireOpened(c.now(n), w.id, w.path) {
+		n.Core.WireEnded(c.now(n), w.id, swim.WireLapsed)
+		c.closeWires(n, !answered, func(other *wireEnd) bool { return other == w })
 	}
 }
 
 // closeWires closes the wires of n that match. broken says that n sends no farewell.
 func (c *Cluster) closeWires(n *Node, broken bool, matches func(*wireEnd) bool) {
+	how := swim.WireLapsed
+	if broken {
+		how = swim.WireClosed
+	}
 	for _, w := range n.wires {
 		if matches(w) && w.other != nil {
-			c.tellEnd(w.other, broken)
+			c.tellEnd(w.other, how)
 		}
 	}
 	n.wires = slices.DeleteFunc(n.wires, matches)
 }
 
-// resetWires breaks each wire of n with a probability, as a firewall does: both ends are told.
+// resetWires breaks each wire of n with a probability, in the way that looks most like a crash: a proxy
+// that keeps ports closes both ends.
 func (c *Cluster) resetWires(n *Node, share float64) {
 	for _, w := range n.wires {
 		if w.other != nil && c.rng.Float64() < share {
-			c.tellEnd(w, true)
-			c.tellEnd(w.other, true)
+			c.tellEnd(w, swim.WireClosed)
+			c.tellEnd(w.other, swim.WireClosed)
+		}
+	}
+}
+
+// firewallResets resets each wire of n with a probability. If unseen is true, only the other ends get the resets.
+func (c *Cluster) firewallResets(n *Node, share float64, unseen bool) {
+	for _, w := range n.wires {
+		if w.other == nil || c.rng.Float64() >= share {
+			continue
+		}
+		if c.tellEnd(w.other, swim.WireReset); unseen {
+			c.keepAliveFails(w)
+		} else {
+			c.tellEnd(w, swim.WireReset)
+		}
+	}
+}
+
+// startProxy puts a proxy in front of n. The wires of n are reset, so that they are opened anew. When the
+// proxy dies, the wires that lead through it are closed.
+func (c *Cluster) startProxy(n *Node) (die func()) {
+	n.proxied = true
+	c.firewallResets(n, 1, false)
+	return func() {
+		n.proxied = false
+		for _, w := range n.wires {
+			if w.proxy {
+				c.tellEnd(w, swim.WireClosed)
+				c.tellEnd(w.other, swim.WireClosed)
+			}
 		}
 	}
 }
 
 // tellEnd sends the node of w the news that its wire has ended.
-func (c *Cluster) tellEnd(w *wireEnd, broken bool) {
-	if w.broken = broken; !c.Net.Close(w.other.node.i, w.node.i, w.key) {
+func (c *Cluster) tellEnd(w *wireEnd, how swim.WireEnding) {
+	if w.ending = how; !c.Net.Close(w.other.node.i, w.node.i, w.key) {
 		c.keepAliveFails(w)
 	}
 }
@@ -85,7 +134,10 @@ func (c *Cluster) keepAliveFails(w *wireEnd) {
 		return
 	}
 	c.After(time.Duration(c.rng.Int64N(int64(time.Minute))), func() {
-		if w.broken = w.other.node.up; !c.Net.Close(w.other.node.i, w.node.i, w.key) {
+		if w.ending = swim.WireLapsed; w.other.node.up {
+			w.ending = swim.WireReset
+		}
+		if !c.Net.Close(w.other.node.i, w.node.i, w.key) {
 			c.keepAliveFails(w)
 		}
 	})
@@ -94,7 +146,7 @@ func (c *Cluster) keepAliveFails(w *wireEnd) {
 // wireClosed tells the core of n that a wire has ended, unless n has closed it meanwhile.
 func (c *Cluster) wireClosed(n *Node, key uint64) {
 	if i := slices.IndexFunc(n.wires, func(w *wireEnd) bool { return w.key == key }); i >= 0 {
-		n.Core.WireEnded(c.now(n), n.wires[i].id, n.wires[i].broken)
+		n.Core.WireEnded(c.now(n), n.wires[i].id, n.wires[i].ending)
 		n.wires = slices.Delete(n.wires, i, i+1)
 	}
 }

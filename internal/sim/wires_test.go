@@ -59,6 +59,14 @@ func killBehindProxy(c *Cluster, n *Node) {
 	c.Net.SetPort(n.i, simnet.Proxied)
 }
 
+// killContainer kills a process whose network interface goes a little later.
+func killContainer(later time.Duration) func(*Cluster, *Node) {
+	return func(c *Cluster, n *Node) {
+		c.kill(n)
+		c.After(later, func() { c.Net.SetPort(n.i, simnet.Silent) })
+	}
+}
+
 // TestDetectByCause checks the times in the first table of docs/detection.md.
 func TestDetectByCause(t *testing.T) {
 	testkit.Long(t)
@@ -74,6 +82,8 @@ func TestDetectByCause(t *testing.T) {
 		{"kill-twentieth", (*Cluster).kill, 0.05, 300 * ms, 100},
 		{"kill-fifth", (*Cluster).kill, 0.2, 300 * ms, 100},
 		{"halt", (*Cluster).halt, 0, 2200 * ms, 20},
+		{"container", killContainer(50 * ms), 0, 600 * ms, 20},
+		{"container-sooner", killContainer(10 * ms), 0, 600 * ms, 20},
 		{"proxy", killBehindProxy, 0, 2200 * ms, 20},
 		{"power", (*Cluster).crash, 0, 10500 * ms, 20},
 	} {
@@ -480,7 +490,7 @@ func TestIdleWiresCostNoPacket(t *testing.T) {
 	}
 }
 
-// A device on the path resets only the neighbours' ends of the wires, and rejects everything for 0.3 s.
+// A device on the path closes only the neighbours' ends of the wires, and rejects everything for 0.3 s.
 // The member notices nothing, and the neighbours see exactly what a crash looks like.
 func TestImitatedCrashIsShortAndRestartToleranceHidesIt(t *testing.T) {
 	for _, tolerance := range []time.Duration{0, time.Second} {
@@ -488,7 +498,7 @@ func TestImitatedCrashIsShortAndRestartToleranceHidesIt(t *testing.T) {
 			c := warmCluster(16, seed, LocalLink, func(p *swim.Params) { p.RestartTolerance = tolerance })
 			left := c.countLeaves()
 			for _, w := range c.Nodes[1].wires {
-				c.tellEnd(w.other, true)
+				c.tellEnd(w.other, swim.WireClosed)
 			}
 			c.Schedule(Fault{At: c.Net.Now(), Verb: "reject", Nodes: []int{1}, Lasts: 300 * time.Millisecond})
 			if c.Run(1500 * time.Millisecond); tolerance > 0 && len(left) > 0 || c.Disagreement() != "" {

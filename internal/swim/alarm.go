@@ -15,10 +15,11 @@ import (
 //	wire breaks    6 ms                      100 ms                    2 s
 //	├── ping ──────┼── pings and streams ────┼── pings and streams ────┤
 //	               refused: witness          refused again: dead
+//	                                         silent since: dead at 200 ms
 //	                                         silent: witness           still silent: dead
 //
-// Refusals mean that the process has died. Silence means that its host is shutting down too, or
-// that a proxy accepts its streams. A process that is frozen or cut off breaks no wire.
+// Refusals mean that the process has died. Silence means that its host or its container's network is going
+// down too, or that a proxy accepts its streams. A process that is frozen or cut off breaks no wire.
 //
 // Only witnesses decide this early. The other members hear an ordinary accusation and an ordinary
 // verdict, and take their last look. Any sign of life ends an alarm. An update of metadata is
@@ -39,7 +40,7 @@ const (
 	crashShare     = 4
 	crashIntervals = 10
 
-	// After maxFalseAlarms within falseAlarmTime, something in the network resets streams. Then
+	// After maxFalseAlarms within falseAlarmTime, something in the network closes streams. Then
 	// silence after a broken wire proves nothing, and only refusals count.
 	maxFalseAlarms = 3
 	falseAlarmTime = 10 * time.Minute
@@ -139,7 +140,7 @@ func (c *Core) hurryUpdate(now time.Time, m *member) {
 func (c *Core) scheduleAlarm(now time.Time, a *alarm) {
 	next := a.tried.Add(min(max(a.tried.Sub(a.began), c.earlyStream(&a.look), time.Microsecond), 2*a.timeout))
 	due, _ := c.verdictDue(a)
-	for _, at := range []time.Time{due, a.began.Add(c.p.alarmTime())} {
+	for _, at := range []time.Time{due, due.Add(a.timeout), a.began.Add(c.p.alarmTime())} {
 		if at.After(a.tried) && at.Before(next) {
 			next = at
 		}
@@ -170,6 +171,10 @@ func (c *Core) alarmDue(now time.Time, a *alarm) {
 		if !silenceCounts || !c.declareCrashed(now, a) {
 			c.endAlarm(a.member)
 		}
+		return
+	}
+	// The ping at the time of the verdict has had its timeout, and no stream was refused since.
+	if due, _ := c.verdictDue(a); a.refusals > 0 && now.Sub(due) >= a.timeout && c.declareCrashed(now, a) {
 		return
 	}
 	if silenceCounts && silent >= a.timeout {

@@ -281,7 +281,7 @@ func (k *keyedCore) settle() {
 	}
 	for _, d := range fx.Dials {
 		if d.Kind == DialWire {
-			c.WireEnded(k.now, d.ID, false)
+			c.WireEnded(k.now, d.ID, WireLapsed)
 		} else {
 			c.Dialed(k.now, d.ID, false)
 		}

@@ -55,6 +55,7 @@ type flap struct {
 	penalty float64            // at the time of the last death that counts
 	before  float64            // what penalty was just before that death
 	at      time.Time          // of that death
+	quick   uint32             // the incarnation of that death if only wires have caused the verdict; otherwise 0
 	timer   deadline.Item[any] // scheduled while the member is held
 }
 
@@ -129,6 +130,21 @@ func (c *Core) countDeath(now time.Time, name string, crashed bool) {
 	}
 }
 
+// noteQuickVerdict remembers that the death of m, which countDeath has just seen, came from signs of a crash,
+// and sooner than any suspicion would have ended.
+func (c *Core) noteQuickVerdict(now time.Time, m *member, sp *suspicion) {
+	f := c.flaps[m.node.Name]
+	if f != nil && f.at.Equal(now) && (len(sp.witnesses) > 0 || sp.refused) && now.Sub(sp.start) < sp.min {
+		f.quick = m.incarnation
+	}
+}
+
+// sameProcessReturned reports whether the process that wires have declared dead has announced this incarnation. A new
+// process begins anew, or refutes with successorStep.
+func (f *flap) sameProcessReturned(incarnation uint32) bool {
+	return f.quick != 0 && incarnation > f.quick && incarnation-f.quick < successorStep
+}
+
 // forgive drops the penalty of a name. A member that leaves in good order does not flap.
 func (c *Core) forgive(name string) {
 	if f := c.flaps[name]; f != nil {
@@ -172,6 +188,10 @@ func (c *Core) hideIfUnproven(now time.Time, m *member) {
 		return
 	}
 	if f := c.flaps[m.node.Name]; f != nil {
+		if f.sameProcessReturned(m.incarnation) {
+			f.penalty = f.before // the mistake was this library's, and the member has never failed
+		}
+		f.quick = 0
 		if hold := c.flapHoldFor(f.penaltyAt(now)); hold > 0 {
 			m.editDetails(func(r *details) { r.hidden = true })
 			c.timers.Set(now, &f.timer, now.Add(hold))

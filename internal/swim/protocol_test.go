@@ -79,9 +79,13 @@ func (r *protocolRunner) run(c script.Command) string {
 		r.s.Refused(r.now, DialID(r.num(c, "id", "1")))
 	case "wire": // a member asks for a wire
 		req := wire.Ping{Node: []byte("me"), SourceNode: []byte(c.Args[0]), SourceAddr: addrOf(c.Args[0]), SourcePort: 7946}
-		fmt.Fprintf(&r.out, "wire %d\n", r.s.AcceptWire(r.now, endpointOf(c.Arg("host", c.Args[0])).Addr.Addr(), &req))
+		if port := c.Arg("port", "7946"); port != "none" { // that it names; the stream comes from 7946
+			req.Want = WireRequest(uint16(r.num(c, "port", port)))
+		}
+		id, path := r.s.AcceptWire(r.now, endpointOf(c.Arg("host", c.Args[0])).Addr, &req)
+		fmt.Fprintf(&r.out, "wire %d%s\n", id, map[WirePath]string{PathProxied: ", proxied"}[path])
 	case "ended":
-		r.s.WireEnded(r.now, DialID(r.num(c, "id", "1")), c.Arg("farewell", "no") == "no")
+		r.s.WireEnded(r.now, DialID(r.num(c, "id", "1")), map[string]WireEnding{"farewell": WireLapsed, "reset": WireReset, "closed": WireClosed}[c.Arg("by", "closed")])
 	case "sendfailed":
 		r.s.SendFailed(r.now, r.num(c, "seq", "1"))
 	case "update":

@@ -95,16 +95,16 @@ func TestRestartBelowItsOldIncarnation(t *testing.T) {
 	old.handleAlive(now, testkit.Alive("b", 100, 2))
 	reborn, _ := loneCore(nil)
 	reborn.handleAlive(now, testkit.Alive("me", 100, 1))
-	if reborn.incarnation != 100+callOutStep { // see mayBeSuccessor
+	if reborn.incarnation != 100+successorStep { // see mayBeSuccessor
 		t.Errorf("at incarnation %d after it heard of its old life", reborn.incarnation)
 	}
-	reborn.handleDead(now, &wire.Dead{Incarnation: 150, Node: []byte("me"), From: []byte("b")})
-	if reborn.incarnation != 151 || reborn.self.gone() {
+	reborn.handleDead(now, &wire.Dead{Incarnation: 450, Node: []byte("me"), From: []byte("b")})
+	if reborn.incarnation != 451 || reborn.self.gone() {
 		t.Errorf("at incarnation %d after its old death, state %d", reborn.incarnation, reborn.self.node.State)
 	}
 	// R71: the node also refutes the goodbye of its former process.
-	reborn.handleDead(now, &wire.Dead{Incarnation: 200, Node: []byte("me"), From: []byte("me")})
-	if reborn.incarnation != 201 || reborn.self.gone() {
+	reborn.handleDead(now, &wire.Dead{Incarnation: 500, Node: []byte("me"), From: []byte("me")})
+	if reborn.incarnation != 501 || reborn.self.gone() {
 		t.Errorf("at incarnation %d after its old goodbye, state %d", reborn.incarnation, reborn.self.node.State)
 	}
 	// R18 (scylladb#5164): a node may count in seconds since 1970, and its clock may be wrong.

@@ -28,8 +28,8 @@ func (c *Core) appendSelf(dst []byte) []byte {
 // ProbeInterval about one member probes this node, so more accusations than that say something
 // about the accuser.
 func (c *Core) refute(now time.Time, incarnation uint32, kind, from string) {
-	if c.mayBeSuccessor(now) && roomAbove(now, incarnation) >= refuteRoom+callOutStep {
-		incarnation += callOutStep - 1
+	if c.mayBeSuccessor(now) && roomAbove(now, incarnation) >= refuteRoom+successorStep {
+		incarnation += successorStep - 1
 	}
 	if !c.renew(incarnation) {
 		return // there is no higher incarnation
@@ -43,7 +43,7 @@ func (c *Core) refute(now time.Time, incarnation uint32, kind, from string) {
 }
 
 // mayBeSuccessor reports whether this node may be about to refute the crash of an earlier process. Then it skips
-// incarnations like a call-out, because the witnesses must not take its metadata for a late update: see brokenWireCounts.
+// incarnations, because the witnesses must not take its metadata for a late update: see brokenWireCounts and successorStep.
 func (c *Core) mayBeSuccessor(now time.Time) bool {
 	return c.accusedAt.IsZero() && c.justStarted(now) && c.keepsWires()
 }

@@ -384,6 +384,7 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 	c.endSuspicion(m)
 	c.markGone(now, m, Dead)
 	c.countDeath(now, m.node.Name, crashed && sp.refused)
+	c.noteQuickVerdict(now, m, sp)
 	if l := c.lostNamed(m.node.Name); l != nil {
 		l.crashed = crashed
 	}

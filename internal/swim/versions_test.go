@@ -51,7 +51,7 @@ func TestTailOfVersions(t *testing.T) {
 	if c.Incarnation() != 1 {
 		t.Error("this node has refuted an echo of itself")
 	}
-	if announce("me", 1, "\x01"); c.Incarnation() != 1+callOutStep {
+	if announce("me", 1, "\x01"); c.Incarnation() != 1+successorStep {
 		t.Error("this node has let a wrong tail stand")
 	}
 }

@@ -15,8 +15,9 @@ import (
 //	   ┌───────────┐ ┌───────────┐
 //	   a     b ───► c ───► d     e
 //
-// A member that closes a wire on purpose sends a farewell first. A wire that ends without a
-// farewell is broken, and raises an alarm: see alarm.go.
+// A member that closes a wire on purpose sends a farewell first. A wire that is closed without a
+// farewell is broken, and raises an alarm: see alarm.go. A reset raises none, because firewalls send
+// resets, and neither does a wire through a proxy: see wires_path.go.
 
 const (
 	// MaxWires is the highest value of Params.Wires.
@@ -36,6 +37,10 @@ const (
 	// A call-out raises the incarnation by callOutStep. So a witness can tell a call-out from an update, even if
 	// the call-out brings new metadata too: see brokenWireCounts.
 	callOutStep = 16
+
+	// The first refutation of a new process raises the incarnation by successorStep. That is more than all
+	// call-outs during one outage, so the members can tell a new process from the old one: see sameProcessReturned.
+	successorStep = 16 * callOutStep
 )
 
 // wireEnd is this node's end of a wire.
@@ -44,12 +49,10 @@ type wireEnd struct {
 	at     netip.AddrPort // the address of member when the wire was made
 	id     DialID         // 0 during a pause
 	since  time.Time      // when the wire was opened; zero while it is not open
+	path   WirePath       // during a pause, that of the last attempt
 
-	refuted time.Time // when this node last read a refutation of the member
-
-	// Of a wire that the member has opened:
-	accepted bool
-	unproven bool // it came from another host than the member's, so anybody may have opened it
+	refuted  time.Time // when this node last read a refutation of the member
+	accepted bool      // the member has opened the wire
 
 	// Of a wire that this node opens, in ProbeIntervals:
 	pause     int // after the last failure
@@ -58,6 +61,9 @@ type wireEnd struct {
 
 // current reports whether the member is still where the wire leads.
 func (w *wireEnd) current() bool { return !w.member.gone() && w.member.node.addr() == w.at }
+
+// unproven reports whether anybody may have opened the wire in the name of the member.
+func (w *wireEnd) unproven() bool { return w.accepted && w.path == PathOtherHost }
 
 // wiring holds the wires of a node.
 type wiring struct {
@@ -156,40 +162,46 @@ func (c *Core) closeWires(matches func(*wireEnd) bool) {
 	})
 }
 
-// WireOpened says that the member has accepted the wire of a DialWire. If it returns false, the
-// wire is no longer needed, and the shell must say farewell.
-func (c *Core) WireOpened(now time.Time, id DialID) (keep bool) {
+// WireOpened says that the member has answered the request of a DialWire. If it returns false, the
+// wire is of no use, and the shell must say farewell.
+func (c *Core) WireOpened(now time.Time, id DialID, path WirePath) (keep bool) {
 	w := c.findWire(func(w *wireEnd) bool { return w.id == id })
-	if w != nil {
+	if w == nil {
+		return false
+	}
+	if w.path = path; path != PathProxied {
 		w.since = now
 	}
-	return w != nil
+	return path != PathProxied
 }
 
-// AcceptWire handles the request for a wire. host is where the stream comes from, or invalid if
-// the transport does not know it. AcceptWire returns the ID of the wire, or 0 to refuse it.
+// AcceptWire handles the request for a wire. from is where the stream comes from: see pathOf.
+// AcceptWire returns the ID of the wire, or 0 to refuse it. The opener must learn the path if the wire is
+// accepted or proxied.
 //
-// A member behind a proxy, or with several interfaces, connects from another host than it
+// A member behind a NAT, or with several interfaces, connects from another host than it
 // announces. Its wire is accepted, because the member learns from it when this node crashes.
 // But that wire raises no alarm here, and never takes the place of another one.
-func (c *Core) AcceptWire(now time.Time, host netip.Addr, req *wire.Ping) DialID {
+func (c *Core) AcceptWire(now time.Time, from netip.AddrPort, req *wire.Ping) (DialID, WirePath) {
 	m := c.table.find(req.SourceNode)
 	w := &wireEnd{member: m, at: addrPort(req.SourceAddr, req.SourcePort), since: now, accepted: true}
 	if !c.keepsWires() || string(req.Node) != c.p.Name || m == nil || m == c.self || !w.current() {
-		return 0
+		return 0, PathUnchecked
 	}
-	w.unproven = host.IsValid() && host != w.at.Addr()
-	if !w.unproven {
+	switch w.path = pathOf(from, req); w.path {
+	case PathProxied:
+		return 0, w.path
+	case PathDirect:
 		full := c.acceptedWires() == maxAccepted
-		c.closeWires(func(old *wireEnd) bool { return old.accepted && old.member == m || full && old.unproven })
+		c.closeWires(func(old *wireEnd) bool { return old.accepted && old.member == m || full && old.unproven() })
 		c.heardFrom(now, m.endpoint(), req.SourceNode)
 	}
 	if c.acceptedWires() == maxAccepted {
-		return 0
+		return 0, w.path
 	}
 	w.id = c.newDialID()
 	c.wires.ends = append(c.wires.ends, w)
-	return w.id
+	return w.id, w.path
 }
 
 func (c *Core) acceptedWires() (n int) {
@@ -201,10 +213,17 @@ func (c *Core) acceptedWires() (n int) {
 	return n
 }
 
-// WireEnded says that a wire has ended, or could not be opened. broken says that it was closed or
-// reset without a farewell. A timeout does not break a wire, because a host that is only cut off
-// causes one too.
-func (c *Core) WireEnded(now time.Time, id DialID, broken bool) {
+// WireEnding is how a wire has ended.
+type WireEnding uint8
+
+const (
+	WireLapsed WireEnding = iota // after a farewell, or by a timeout, which a host that is only cut off causes too
+	WireReset                    // by a reset: the work of a firewall, of Windows, or of a host that has forgotten the wire
+	WireClosed                   // closed without a farewell, as the kernel does for a process that has died
+)
+
+// WireEnded says that a wire has ended, or could not be opened.
+func (c *Core) WireEnded(now time.Time, id DialID, how WireEnding) {
 	w := c.findWire(func(w *wireEnd) bool { return w.id == id })
 	if w == nil {
 		return
@@ -218,14 +237,14 @@ func (c *Core) WireEnded(now time.Time, id DialID, broken bool) {
 	w.pause = min(max(1, 2*w.pause), maxWirePause)
 	w.id, w.since, w.pauseLeft = 0, time.Time{}, w.pause
 	c.closeWires(func(other *wireEnd) bool { return other == w && w.accepted })
-	if !broken || !established || !w.current() || w.unproven && !c.missesWireOf(now, w.member) {
+	if how == WireLapsed || !established || !w.current() || w.unproven() && !c.missesWireOf(now, w.member) {
 		return
 	}
 	c.countBrokenWire(now, w.member)
 	// After a pause, this node may read a new process's refutation just before it sees the old
 	// process's wire end. That end must raise no alarm.
 	justRefuted := now.Sub(w.refuted) < c.p.shortestAckTimeout()/10
-	if !w.unproven && !justRefuted {
+	if how == WireClosed && w.path != PathUnchecked && !w.unproven() && !justRefuted {
 		c.raiseAlarm(now, w.member, true)
 	}
 }
@@ -258,7 +277,8 @@ func (c *Core) countBrokenWire(now time.Time, m *member) {
 }
 
 // callOutToNeighbours refutes in advance if this node has lost enough wires for its neighbours to
-// declare it dead. A firewall may have reset them, and may now reject everything, so that this
+// declare it dead. A proxy that keeps ports may have closed the wires, and members of 0.1.0 take even a
+// reset for a crash. A firewall may now reject everything, so that this
 // node would not hear the accusation. The neighbours get the refutation directly, because they
 // decide. A wire does not count if another witness confirms that its member has crashed.
 func (c *Core) callOutToNeighbours(now time.Time) {
