@@ -4,6 +4,7 @@ package meter
 
 import (
 	"encoding/hex"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,19 +15,31 @@ import (
 	"github.com/swimguard/memberlist/internal/reason"
 )
 
-// silent is the instance that go-metrics starts with. It never gets a sink:
-// programs that listen to metrics install another instance.
-var silent atomic.Pointer[metrics.Metrics]
+// An instance is a global instance of go-metrics. Its sink never changes.
+type instance struct {
+	*metrics.Metrics
+	silent bool // its sink drops everything
+}
 
-func init() { Reset() }
+var lastSeen atomic.Pointer[instance]
 
 // listening reports whether the program listens to metrics. Without this check each
 // report would copy its labels before go-metrics drops it.
-func listening() bool { return metrics.Default() != silent.Load() }
+func listening() bool {
+	now, seen := metrics.Default(), lastSeen.Load()
+	if seen == nil || seen.Metrics != now {
+		seen = &instance{now, isSilent(now)}
+		lastSeen.Store(seen)
+	}
+	return !seen.silent
+}
 
-// Reset takes the present instance of go-metrics for the silent one. Tests that have
-// installed another instance call it when they are done.
-func Reset() { silent.Store(metrics.Default()) }
+// isSilent uses reflection, because go-metrics has no method that returns the sink. If a later
+// version has no such field, all metrics are reported.
+func isSilent(m *metrics.Metrics) bool {
+	sink := reflect.ValueOf(m).Elem().FieldByName("sink")
+	return sink.Kind() == reflect.Interface && !sink.IsNil() && sink.Elem().Type() == reflect.TypeFor[*metrics.BlackholeSink]()
+}
 
 // Meter reports the metrics of one Memberlist to the global instance of go-metrics.
 // Programs may replace that instance at any time, so it is looked up for each

@@ -9,8 +9,6 @@ import (
 	"testing"
 
 	metrics "github.com/hashicorp/go-metrics"
-
-	"github.com/swimguard/memberlist/internal/meter"
 )
 
 // Sink records the metrics that have its Label, so that other Memberlists in the
@@ -50,10 +48,7 @@ func Listen(t *testing.T, conf *metrics.Config, sink metrics.MetricSink) {
 }
 
 // Silence ends listening.
-func Silence() {
-	metrics.Shutdown()
-	meter.Reset()
-}
+func Silence() { metrics.Shutdown() }
 
 // Lines returns what has been reported, one line each: type, name, number, and the
 // labels besides Label.
