@@ -4,6 +4,8 @@ import (
 	"hash/maphash"
 	"log/slog"
 	"net"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -11,7 +13,7 @@ import (
 )
 
 const (
-	// The log writes Burst lines of one kind at once, and then one in each Pause: three a minute.
+	// The log writes Burst lines of one kind and topic at once, and then one in each Pause: three a minute.
 	Burst = 20
 	Pause = 20 * time.Second
 
@@ -21,7 +23,15 @@ const (
 
 	// maxSubjects bounds how many members and hosts are remembered.
 	maxSubjects = 1024
+
+	// maxTopics bounds the topics of one line. Further ones share a ration.
+	maxTopics = 64
 )
+
+// topicAttrs name the values that say what has happened, if one Line reports several things: a join or a
+// failure, a wrong key or a wrong label. Each topic has a ration of its own, so that a frequent one hides no
+// rare one. These values are words of this library, and never come from the network.
+var topicAttrs = []string{"event", "reason", "advice", "query", "callback"}
 
 // ration limits the rate of lines, because other nodes can cause most lines at any rate.
 type ration struct {
@@ -32,9 +42,19 @@ type ration struct {
 
 // quota counts the lines of one kind.
 type quota struct {
-	rate.Limiter
+	topics     map[string]*rate.Limiter
 	suppressed int
 	summarised time.Time // when suppressed was last reported
+}
+
+func (q *quota) limiter(topic string) *rate.Limiter {
+	if q.topics[topic] == nil && len(q.topics) >= maxTopics {
+		topic = ""
+	}
+	if q.topics[topic] == nil {
+		q.topics[topic] = new(rate.Limiter)
+	}
+	return q.topics[topic]
 }
 
 func newRation() ration {
@@ -45,15 +65,15 @@ var seed = maphash.MakeSeed()
 
 // allow reports whether a line may be written now.
 func (r *ration) allow(now time.Time, line *Line, values []any) bool {
-	var about uint64
+	topic, about := line.topic(values), uint64(0)
 	if line.atOnce > 0 {
-		about = line.about(values) // may call code of the program, so not under the lock
+		about = line.about(topic, values) // may call code of the program, so not under the lock
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	q := r.quotas[line.index]
 	if q == nil {
-		q = new(quota)
+		q = &quota{topics: map[string]*rate.Limiter{}}
 		r.quotas[line.index] = q
 	}
 	subject := r.subjects[about]
@@ -63,7 +83,7 @@ func (r *ration) allow(now time.Time, line *Line, values []any) bool {
 		}
 		return false
 	}
-	if !q.Take(now, Pause, (Burst-1)*Pause) {
+	if !q.limiter(topic).Take(now, Pause, (Burst-1)*Pause) {
 		q.suppressed++
 		return false
 	}
@@ -101,9 +121,20 @@ func (r *ration) remember(now time.Time, about uint64, subject rate.Limiter) {
 	r.subjects[about] = subject
 }
 
-// about returns a hash of the line's kind and of its subject. That is its first value, if
+// topic returns the first value that topicAttrs names, or "". Of "NotifyJoin about web-1" it returns the callback.
+func (l *Line) topic(values []any) string {
+	for i, v := range values[:min(len(values), len(l.attrs))] {
+		if slices.Contains(topicAttrs, l.attrs[i]) {
+			topic, _, _ := strings.Cut(printable(v).String(), " about ")
+			return topic
+		}
+	}
+	return ""
+}
+
+// about returns a hash of the line's kind, its topic and its subject. That is its first value, if
 // it is a text: the name of a member, a host, a callback or an error.
-func (l *Line) about(values []any) uint64 {
+func (l *Line) about(topic string, values []any) uint64 {
 	subject := ""
 	if len(values) > 0 {
 		if v := printable(values[0]); v.Kind() == slog.KindString {
@@ -114,9 +145,9 @@ func (l *Line) about(values []any) uint64 {
 		}
 	}
 	return maphash.Comparable(seed, struct {
-		kind    int
-		subject string
-	}{l.index, subject})
+		kind           int
+		topic, subject string
+	}{l.index, topic, subject})
 }
 
 // takeSuppressed returns, by Line.index, how many lines were left out since the last
