@@ -355,6 +355,7 @@ type Config struct {
 	MsgpackUseNewTimeFormat bool
 
 	extraConfig
+	hiding restartHiding
 }
 
 // extraConfig gives the embedded field an unexported name, because some programs walk the
@@ -425,7 +426,7 @@ type ConfigAdditions struct {
 	// with the same name and address, before it is reported as failed. Zero reports it at once. It
 	// only delays what Wires find: the member is dead when an ordinary suspicion ends (see
 	// SuspicionMult), even if that is sooner. Give all members the same value, because the
-	// neighbours of the crashed member decide for all. Read live.
+	// neighbours of the crashed member decide for all. See also Config.HideRestarts. Read live.
 	RestartTolerance time.Duration
 
 	// FlapHold is how long a member is hidden when it returns after a third failure within

@@ -192,7 +192,7 @@ func (c *Config) coreParams() swim.Params {
 		ConfirmNewcomers: c.ConfirmNewcomers,
 
 		Wires:              c.wires(),
-		RestartTolerance:   period(c.RestartTolerance),
+		RestartTolerance:   c.restartTolerance(),
 		FlaggedIncarnation: flaggedIncarnation,
 
 		SuspicionMult:    positive(c.SuspicionMult, defaultSuspicionMult),
