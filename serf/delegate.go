@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -62,7 +63,23 @@ func (d delegate) GetBroadcasts(overhead, limit int) (msgs [][]byte) {
 
 func (d delegate) Unsent() transmit.Bytes { return read(d.Serf, (*core.Core).UnsentBytes) }
 
-func (d delegate) LocalState(bool) []byte { return read(d.Serf, (*core.Core).State).Encode() }
+func (d delegate) LocalState(bool) []byte {
+	state := read(d.Serf, (*core.Core).State)
+	state.LeftMembers = slices.DeleteFunc(state.LeftMembers, d.runsAgain)
+	return state.Encode()
+}
+
+// runsAgain reports whether a member that is gone has returned, although memberlist has not said so yet: see FlapHold
+// and ConfirmNewcomers. If it were sent as left, hashicorp/serf would take it for leaving, for good.
+func (s *Serf) runsAgain(name string) bool {
+	select {
+	case <-s.created:
+		why, known := s.list.Explain(name)
+		return known && (why.State == memberlist.StateAlive || why.State == memberlist.StateSuspect)
+	default:
+		return false
+	}
+}
 
 func (d delegate) MergeRemoteState(b []byte, join bool) {
 	var state message.State

@@ -263,3 +263,27 @@ func TestSetTagsLeavesAMapInTheConfig(t *testing.T) {
 		c.equal("Tags is nil", conf.Tags == nil, false)
 	})
 }
+
+func TestRunningMemberIsNeverSentAsLeft(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(2, func(conf *Config) { conf.MemberlistConfig.FlapHold = time.Hour })
+		left := func() []string {
+			var state message.State
+			c.must(state.Decode(nodes[0].below().LocalState(false)))
+			return state.LeftMembers
+		}
+		for range 3 {
+			x := c.start("x")
+			c.join(x, nodes[0])
+			pass(2 * time.Second)
+			x.Shutdown()
+			pass(30 * time.Second)
+		}
+		c.must(nodes[0].ForceLeave(c.Context(), "x", false))
+		c.equal("while it is down", left(), "[x]")
+		c.join(c.start("x"), nodes[0])
+		pass(time.Second)
+		c.equal("the status while it is hidden", nodes[0].status("x"), StatusLeft)
+		c.equal("while it is hidden", left(), "[]")
+	})
+}
