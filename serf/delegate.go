@@ -46,9 +46,12 @@ func (d delegate) NodeMeta(int) []byte {
 
 func (d delegate) NotifyMsg(b []byte) {
 	d.meter.Report(meter.SerfReceived, len(b))
-	if d.usesPlaintext() && isAboutKeys(b) { // gossip would encrypt the request of a stranger, or show the keys of a member
-		d.drop(core.Plaintext, "a key request")
-		return
+	if d.usesPlaintext() {
+		if relaysKeys(b) { // this node might show the keys of a member
+			d.drop(core.Plaintext, "a list of keys")
+			return
+		}
+		b = keptFromGossip(b)
 	}
 	d.step(func(c *core.Core, now time.Time) { c.HandleMessage(now, b) })
 }

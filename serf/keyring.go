@@ -25,19 +25,22 @@ func (s *Serf) usesPlaintext() bool {
 	return s.EncryptionEnabled() && (!c.GossipVerifyIncoming || !c.GossipVerifyOutgoing)
 }
 
-// isAboutKeys reports whether b is a key request, or asks this node to relay a list of keys.
-func isAboutKeys(b []byte) bool {
-	switch {
-	case len(b) == 0:
-	case b[0] == message.TypeQuery:
-		var q message.Query
-		return q.Decode(b) == nil && slices.Contains(keyQueries, q.Name)
-	case b[0] == message.TypeRelay:
-		relay, reply, list := new(message.Relay), new(message.Response), new(message.KeyResponse)
-		return relay.Decode(b) == nil && reply.Decode(relay.Response) == nil && len(reply.Payload) > 0 &&
-			reply.Payload[0] == message.TypeKeyResponse && list.Decode(reply.Payload) == nil && len(list.Keys) > 0
+// keptFromGossip returns b. If b is a key request, the result is marked so that this node does not pass it on,
+// because gossip would encrypt the request of a stranger.
+func keptFromGossip(b []byte) []byte {
+	var q message.Query
+	if len(b) == 0 || b[0] != message.TypeQuery || q.Decode(b) != nil || !slices.Contains(keyQueries, q.Name) {
+		return b
 	}
-	return false
+	q.Flags |= message.FlagNoBroadcast
+	return q.Encode()
+}
+
+// relaysKeys reports whether b asks this node to relay a list of keys.
+func relaysKeys(b []byte) bool {
+	relay, reply, list := new(message.Relay), new(message.Response), new(message.KeyResponse)
+	return len(b) > 0 && b[0] == message.TypeRelay && relay.Decode(b) == nil && reply.Decode(relay.Response) == nil &&
+		len(reply.Payload) > 0 && reply.Payload[0] == message.TypeKeyResponse && list.Decode(reply.Payload) == nil && len(list.Keys) > 0
 }
 
 // Format prints the name of this node for every verb, because package fmt would print the
@@ -63,6 +66,9 @@ func ReadKeyringFile(path string) (*memberlist.Keyring, error) {
 func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
 	ring := s.conf.MemberlistConfig.Keyring
 	switch {
+	case s.usesPlaintext():
+		s.drop(core.Plaintext, "a key request")
+		return &message.KeyResponse{Message: "this member accepts or sends plaintext; set GossipVerifyIncoming and GossipVerifyOutgoing there"}
 	case s.conf.KeyManagers != nil && !slices.Contains(s.conf.KeyManagers, q.SourceNode()):
 		return &message.KeyResponse{Message: "the member that asks is not among the KeyManagers"}
 	case ring == nil && q.Name == queryListKeys:

@@ -1,6 +1,7 @@
 package serf
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -135,7 +136,9 @@ func TestNoListOfKeysTravelsInPlaintext(t *testing.T) {
 		asker := invented("asker", 2)
 		o.below().NotifyJoin(asker)
 		o.below().NotifyMsg((&message.Query{SourceNode: asker.Name, Addr: asker.Addr, Port: asker.Port, Timeout: time.Second, Name: queryListKeys}).Encode())
-		c.equal("its own lists", len(drain(o.packets)), 0)
+		if own := drain(o.packets); len(own) != 1 || !bytes.Contains(own[0].Hex, []byte("plaintext")) || bytes.Contains(own[0].Hex, []byte(oldKey)) {
+			t.Errorf("its own answers: %q, want a refusal without a key", own)
+		}
 		for packets, answer := range [][]byte{(&message.KeyResponse{Keys: []string{oldKey}}).Encode(), nil} {
 			reply := (&message.Response{Payload: answer}).Encode()
 			o.below().NotifyMsg((&message.Relay{IP: asker.Addr, Port: asker.Port, DestName: asker.Name, Response: reply}).Encode())
@@ -182,5 +185,21 @@ func TestNoKeyIsPrinted(t *testing.T) {
 	run(t, func(c cluster) {
 		n := c.start("a", func(conf *Config) { conf.MemberlistConfig.SecretKey = key })
 		testkit.HidesKeys(t, testkit.Printed(n.Serf), key)
+	})
+}
+
+func TestMemberThatAcceptsPlaintextSaysWhyItRefuses(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(3, withOldKey, func(conf *Config) { conf.MemberlistConfig.GossipVerifyIncoming = conf.NodeName != "n2" })
+		keys := nodes[0].KeyManager()
+		refused := func(r *KeyResponse, err error) {
+			c.equal("answers", fmt.Sprint(r.NumResp, r.Messages, err),
+				"3 map[n2:this member accepts or sends plaintext; set GossipVerifyIncoming and GossipVerifyOutgoing there] 1/3 nodes reported failure")
+		}
+		refused(keys.ListKeys())
+		refused(keys.InstallKey(newKey))
+		refused(keys.UseKey(oldKey))
+		refused(keys.RemoveKey(newKey))
+		c.equal("keys of n2", encodeKeys(nodes[2].conf.MemberlistConfig.Keyring), []string{oldKey})
 	})
 }
