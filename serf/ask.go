@@ -40,7 +40,8 @@ type QueryParam struct {
 // DefaultQueryTimeout returns GossipInterval × QueryTimeoutMult × the number of digits of the number
 // of living members. By default that is 3.2 s up to 9 members, and 6.4 s up to 99.
 func (s *Serf) DefaultQueryTimeout() time.Duration {
-	return s.gossipInterval * time.Duration(transmit.SteppedLimit(s.conf.QueryTimeoutMult, max(1, s.list.NumMembers())))
+	mult := setting(s.live().QueryTimeoutMult, defaults.QueryTimeoutMult)
+	return s.gossipInterval() * time.Duration(transmit.SteppedLimit(mult, max(1, s.list.NumMembers())))
 }
 
 // DefaultQueryParams returns parameters that ask all members for DefaultQueryTimeout.
@@ -55,13 +56,13 @@ const queryVersion = 4
 // The errors are *SizeError, ErrBacklog, FeatureNotSupported and memberlist.ErrShutdown. Query also
 // fails if FilterTags would take the members too long.
 func (s *Serf) Query(name string, payload []byte, params *QueryParam) (r *QueryResponse, err error) {
-	if s.conf.ProtocolVersion < queryVersion {
+	if s.ProtocolVersion() < queryVersion {
 		return nil, FeatureNotSupported
 	}
 	params = cmp.Or(params, new(QueryParam))
 	q := s.queryMessage(name, payload, params)
-	if size := len(q.Encode()); size > s.conf.QuerySizeLimit {
-		return nil, &SizeError{size, s.conf.QuerySizeLimit, "query exceeds limit of %d bytes"}
+	if size, limit := len(q.Encode()), setting(s.live().QuerySizeLimit, defaults.QuerySizeLimit); size > limit {
+		return nil, &SizeError{size, limit, "query exceeds limit of %d bytes"}
 	}
 	matcher, badFilter := message.NewMatcher(q.Filters)
 	if errors.Is(badFilter, message.ErrComplex) { // other bad filters are only logged, as in hashicorp/serf
@@ -96,7 +97,9 @@ func (s *Serf) queryMessage(name string, payload []byte, params *QueryParam) mes
 		ID: math.MaxInt32, Addr: self.Addr, Port: self.Port, SourceNode: self.Name,
 		RelayFactor: params.RelayFactor, Timeout: params.Timeout, Name: name, Payload: payload,
 	}
-	orDefault(&q.Timeout, s.DefaultQueryTimeout())
+	if q.Timeout <= 0 {
+		q.Timeout = s.DefaultQueryTimeout()
+	}
 	if params.RequestAck {
 		q.Flags = message.FlagAck
 	}

@@ -34,8 +34,17 @@ const (
 var ProtocolVersionMap = map[uint8]uint8{2: 2, 3: 2, 4: 2, 5: 2}
 
 // Config has the settings of a node. Begin with DefaultConfig. A number that is zero or less means
-// its default, unless its comment says otherwise. Changes after Create have no effect, except within
-// MemberlistConfig.
+// its default, unless its comment says otherwise.
+//
+// Create keeps the pointer, and the node reads most fields at each use, as hashicorp/serf does:
+//
+//   - Only methods read Tags, ProtocolVersion, BroadcastTimeout, LeavePropagateDelay, QueryTimeoutMult,
+//     DisableCoordinates and the three size limits. So the program may change them between its calls. Answers
+//     about keys and names read QueryResponseSizeLimit too.
+//   - The node's goroutines read the other intervals and timeouts, the queue depths, KeyringFile, Merge,
+//     ReconnectTimeoutOverride, ValidateNodeNames and EnableNameConflictResolution. A change takes effect, within
+//     a ReapInterval or a QueueCheckInterval, but is a data race.
+//   - Only Create reads the rest, and decides whether there are coordinates and a Merge at all.
 //
 // A Config also has the fields of [ConfigAdditions]. Set them by assignment, not in a composite literal.
 type Config struct {
@@ -162,6 +171,7 @@ type Config struct {
 	MsgpackUseNewTimeFormat bool
 
 	extraConfig
+	reader *Serf // see follow
 }
 
 // extraConfig gives the embedded field an unexported name, as in package memberlist.
@@ -261,7 +271,7 @@ func (c *Config) validate() error {
 	case c.UserEventSizeLimit > UserEventSizeLimit:
 		return fmt.Errorf("user event size limit exceeds limit of %d bytes", UserEventSizeLimit)
 	}
-	_, err := c.encodeTags(c.Tags)
+	_, err := encodeTags(c.Tags, c.ProtocolVersion)
 	return cmp.Or(err, c.validateName(c.NodeName))
 }
 
@@ -277,22 +287,27 @@ func (c *Config) validateName(name string) error {
 	return nil
 }
 
-// envelopeRoom is more than the envelope of any message takes, with the longest name in it.
-const envelopeRoom = 2048
+const (
+	// envelopeRoom is more than the envelope of any message takes, with the longest name in it.
+	envelopeRoom = 2048
+
+	largestPacket = 1 << 16
+)
 
 func (c *Config) coreParams() core.Params {
 	listConf := c.MemberlistConfig
 	p := core.Params{
 		Name: c.NodeName, RetransmitMult: listConf.RetransmitMult, GossipInterval: listConf.GossipInterval, PacketSize: listConf.UDPBufferSize,
-		MaxMessage:  max(UserEventSizeLimit, min(max(c.QuerySizeLimit, c.QueryResponseSizeLimit), 1<<16)) + envelopeRoom,
+		MaxMessage:  max(UserEventSizeLimit, min(max(c.QuerySizeLimit, listConf.UDPBufferSize), largestPacket)) + envelopeRoom,
+		MaxReply:    largestPacket + envelopeRoom,
 		EventBuffer: c.EventBuffer, QueryBuffer: c.QueryBuffer,
 		MaxQueueDepth: c.MaxQueueDepth, MinQueueDepth: c.MinQueueDepth,
 		LeaveTime: min(c.BroadcastTimeout, time.Hour) + min(c.LeavePropagateDelay, time.Hour), IntentTimeout: c.RecentIntentTimeout,
-		ReconnectInterval: c.ReconnectInterval, FlapTimeout: c.FlapTimeout,
-		MemberCoalescing: core.Coalescing{Longest: c.CoalescePeriod, Quiet: c.QuiescentPeriod},
-		UserCoalescing:   core.Coalescing{Longest: c.UserCoalescePeriod, Quiet: c.UserQuiescentPeriod},
+		ReconnectInterval: c.ReconnectInterval,
+		MemberCoalescing:  core.Coalescing{Longest: c.CoalescePeriod, Quiet: c.QuiescentPeriod},
+		UserCoalescing:    core.Coalescing{Longest: c.UserCoalescePeriod, Quiet: c.UserQuiescentPeriod},
 	}
-	lan := memberlist.DefaultLANConfig()
+	lan := lanDefaults()
 	orDefault(&p.RetransmitMult, lan.RetransmitMult)
 	orDefault(&p.GossipInterval, lan.GossipInterval)
 	orDefault(&p.PacketSize, lan.UDPBufferSize)

@@ -61,9 +61,11 @@ func (c *coordinates) forget(name string) {
 	delete(c.others, name)
 }
 
+func (s *Serf) hasCoordinates() bool { return s.coordinates != nil && !s.live().DisableCoordinates }
+
 // GetCoordinate returns the position of this node. It fails with Config.DisableCoordinates.
 func (s *Serf) GetCoordinate() (*coordinate.Coordinate, error) {
-	if s.coordinates == nil {
+	if !s.hasCoordinates() {
 		return nil, errors.New("Coordinates are disabled")
 	}
 	return s.coordinates.client.GetCoordinate(), nil
@@ -74,7 +76,7 @@ func (s *Serf) GetCoordinate() (*coordinate.Coordinate, error) {
 // round trip between their members.
 func (s *Serf) GetCachedCoordinate(name string) (coord *coordinate.Coordinate, ok bool) {
 	c := s.coordinates
-	if c == nil {
+	if !s.hasCoordinates() {
 		return nil, false
 	}
 	if name == s.conf.NodeName {

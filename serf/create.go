@@ -18,7 +18,8 @@ import (
 // looks for them in the background. When Create fails, it leaves nothing running or bound.
 //
 // Create writes into conf.MemberlistConfig, where the program finds the port if it has asked for
-// any free one. The same conf may be used again, but not by two nodes that call SetTags.
+// any free one. The same conf may be used again, but not by two nodes that call SetTags. The
+// earlier node then keeps the settings that it had at its Create.
 func Create(conf *Config) (*Serf, error) {
 	if conf == nil {
 		return nil, errors.New("serf: no configuration")
@@ -63,17 +64,17 @@ func unshared(conf *memberlist.Config) *memberlist.Config {
 }
 
 func newSerf(original *Config, conf Config) *Serf {
-	params := conf.coreParams()
 	s := &Serf{
-		conf: conf, callersConf: original, gossipInterval: params.GossipInterval,
+		conf: conf, callersConf: original,
 		log: logs.New(conf.Slog, conf.Logger, conf.LogOutput), meter: meter.New(conf.MetricLabels),
 		waits: map[core.Ticket]chan<- bool{}, asked: map[core.QueryID]*QueryResponse{}, dropped: map[string]uint64{},
 		created: make(chan struct{}), closed: make(chan struct{}), joinTurn: make(turn, 1),
 	}
+	s.follow(original)
 	s.log.Layer = "serf"
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.core = core.New(time.Now(), params, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
-	s.meta, _ = conf.encodeTags(conf.Tags) // validate has tried it
+	s.core = core.New(time.Now(), conf.coreParams(), rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
+	s.meta, _ = encodeTags(conf.Tags, conf.ProtocolVersion) // validate has tried it
 	s.timer = time.AfterFunc(time.Hour, s.expire)
 	s.keys = &KeyManager{s: s, turn: make(turn, 1)}
 	if !conf.DisableCoordinates {
@@ -91,15 +92,19 @@ func newSerf(original *Config, conf Config) *Serf {
 // maintenanceLoop reaps members and measures the queues, from Create to Shutdown.
 func (s *Serf) maintenanceLoop() {
 	defer s.callbacks.Leave()
-	reap, measure := time.Tick(s.conf.ReapInterval), time.Tick(s.conf.QueueCheckInterval)
+	reap, measure := time.After(s.conf.ReapInterval), time.After(s.conf.QueueCheckInterval)
 	for {
 		select {
 		case <-reap:
+			s.renewParams()
 			s.reap()
+			reap = time.After(setting(s.live().ReapInterval, defaults.ReapInterval))
 		case <-measure:
+			s.renewParams()
 			s.measureQueues()
 			s.reportStall()
 			s.log.FlushSuppressed(false)
+			measure = time.After(setting(s.live().QueueCheckInterval, defaults.QueueCheckInterval))
 		case <-s.ctx.Done():
 			return
 		}

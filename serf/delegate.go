@@ -38,10 +38,23 @@ func (s *Serf) installDelegates() {
 	}
 }
 
+// NodeMeta runs in Create, SetTags and the program's own UpdateNode. It ignores tags that are too long.
 func (d delegate) NodeMeta(int) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if conf := d.live(); conf == d.callersConf {
+		if meta, err := encodeTags(conf.Tags, d.ProtocolVersion()); err == nil {
+			d.meta = meta
+		}
+	}
 	return d.meta
+}
+
+// tags returns the encoded tags of this node.
+func (s *Serf) tags() []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.meta
 }
 
 func (d delegate) NotifyMsg(b []byte) {
@@ -113,7 +126,7 @@ func (d delegate) NotifyConflict(listed, other *memberlist.Node) {
 	if tell := d.conf.OnConflict; tell != nil && !d.spawn(&d.conflicts, func() { tell(candidate(listed), candidate(other)) }) {
 		d.drop(core.SlowProgram, "a conflict")
 	}
-	if other.Name == d.conf.NodeName && d.conf.EnableNameConflictResolution {
+	if other.Name == d.conf.NodeName && d.live().EnableNameConflictResolution {
 		d.spawn(&d.nameCheck, d.yieldName) // unless it runs already
 	}
 }
@@ -126,10 +139,13 @@ func (d delegate) NotifyMerge(nodes []*memberlist.Node) error {
 		if len(n.Addr) != net.IPv4len && len(n.Addr) != net.IPv6len || len(n.Meta) > memberlist.MetaMaxSize {
 			return fmt.Errorf("serf: %q has an address of %d bytes and tags of %d bytes", n.Name, len(n.Addr), len(n.Meta))
 		}
-		if err := d.conf.validateName(n.Name); err != nil {
+		if err := d.live().validateName(n.Name); err != nil {
 			return err
 		}
 		members[i] = new(candidate(n))
 	}
-	return d.conf.Merge.NotifyMerge(members)
+	if merge := d.live().Merge; merge != nil {
+		return merge.NotifyMerge(members)
+	}
+	return nil
 }

@@ -70,11 +70,16 @@ func (u UserEvent) String() string { return "user-event: " + u.Name }
 func (s *Serf) UserEvent(name string, payload []byte, coalesce bool) (err error) {
 	e := message.Event{Name: []byte(name), Payload: payload, Coalesce: coalesce}
 	// The size is that at time 0. Otherwise an event that fits today would not fit next year.
-	switch size, limit := message.EventSize(len(name), len(payload)), s.conf.UserEventSizeLimit; {
-	case len(name)+len(payload) > limit:
+	raw, size := len(name)+len(payload), message.EventSize(len(name), len(payload))
+	switch limit := setting(s.live().UserEventSizeLimit, defaults.UserEventSizeLimit); {
+	case raw > limit:
 		return &SizeError{size, limit, "user event exceeds configured limit of %d bytes before encoding"}
+	case raw > UserEventSizeLimit: // the program has raised the setting after Create
+		return &SizeError{size, UserEventSizeLimit, "user event exceeds sane limit of %d bytes before encoding"}
 	case size > limit:
 		return &SizeError{size, limit, "encoded user event exceeds configured limit of %d bytes after encoding"}
+	case size > UserEventSizeLimit:
+		return &SizeError{size, UserEventSizeLimit, "encoded user event exceeds reasonable limit of %d bytes after encoding"}
 	}
 	s.step(func(c *core.Core, now time.Time) {
 		if !c.SendEvent(now, e) {

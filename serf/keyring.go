@@ -100,7 +100,7 @@ func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
 		return &message.KeyResponse{Message: err.Error()}
 	}
 	s.log.Write(logs.SerfKeysChanged, q.SourceNode(), q.Name)
-	if path := s.conf.KeyringFile; path != "" {
+	if path := s.live().KeyringFile; path != "" {
 		text, _ := json.MarshalIndent(encodeKeys(ring), "", "  ")
 		if keyfile.HasLines(path) { // its owner appends keys, which would break a JSON list
 			text = []byte(strings.Join(encodeKeys(ring), "\n") + "\n")
@@ -130,7 +130,7 @@ func (s *Serf) listKeys(q *Query, keys []string) *message.KeyResponse {
 	if len(keys) > 0 {
 		r.PrimaryKey = keys[0]
 	}
-	for len(r.Keys) > 0 && len(q.encodeAnswer(r.Encode())) > s.conf.QueryResponseSizeLimit {
+	for len(r.Keys) > 0 && len(q.encodeAnswer(r.Encode())) > s.responseSizeLimit() {
 		r.Keys = r.Keys[:len(r.Keys)-1]
 		r.Message = fmt.Sprintf("truncated key list response, showing first %d of %d keys", len(r.Keys), len(keys))
 	}

@@ -106,14 +106,14 @@ func (s *Serf) member(name string) (core.Member, bool) {
 // *SizeError nothing has changed. After BroadcastTimeout the error is memberlist.ErrTimeout, and the
 // members are still being told.
 func (s *Serf) SetTags(tags map[string]string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), s.conf.BroadcastTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), s.broadcastTimeout())
 	defer cancel()
 	return s.SetTagsContext(ctx, tags)
 }
 
 // SetTagsContext is SetTags limited by ctx instead of BroadcastTimeout.
 func (s *Serf) SetTagsContext(ctx context.Context, tags map[string]string) error {
-	meta, err := s.conf.encodeTags(tags)
+	meta, err := encodeTags(tags, s.ProtocolVersion())
 	if err != nil {
 		return err
 	}
@@ -124,8 +124,8 @@ func (s *Serf) SetTagsContext(ctx context.Context, tags map[string]string) error
 	return s.Memberlist().UpdateNodeContext(ctx)
 }
 
-func (c *Config) encodeTags(tags map[string]string) ([]byte, error) {
-	meta := message.EncodeTags(tags, c.ProtocolVersion)
+func encodeTags(tags map[string]string, version uint8) ([]byte, error) {
+	meta := message.EncodeTags(tags, version)
 	if len(meta) > memberlist.MetaMaxSize {
 		return nil, &SizeError{len(meta), memberlist.MetaMaxSize, "Encoded length of tags exceeds limit of %d bytes"}
 	}
@@ -154,7 +154,7 @@ func (s *Serf) RemoveFailedNode(node string) error { return s.removeNode(node, f
 func (s *Serf) RemoveFailedNodePrune(node string) error { return s.removeNode(node, true) }
 
 func (s *Serf) removeNode(name string, prune bool) error {
-	ctx, cancel := context.WithTimeoutCause(context.Background(), s.conf.BroadcastTimeout, errRemovalTimeout)
+	ctx, cancel := context.WithTimeoutCause(context.Background(), s.broadcastTimeout(), errRemovalTimeout)
 	defer cancel()
 	return s.forceLeave(ctx, name, prune)
 }
@@ -166,11 +166,12 @@ func (s *Serf) forceLeave(ctx context.Context, name string, prune bool) error {
 // reap erases the members that have been gone for long enough.
 func (s *Serf) reap() {
 	for _, m := range read(s, (*core.Core).Gone) {
-		timeout := s.conf.TombstoneTimeout
+		conf := s.live()
+		timeout := setting(conf.TombstoneTimeout, defaults.TombstoneTimeout)
 		if m.Status == core.Failed {
-			timeout = s.conf.ReconnectTimeout
+			timeout = setting(conf.ReconnectTimeout, defaults.ReconnectTimeout)
 		}
-		if override := s.conf.ReconnectTimeoutOverride; override != nil {
+		if override := conf.ReconnectTimeoutOverride; override != nil {
 			timeout = override.ReconnectTimeout(new(newMember(m)), timeout)
 		}
 		if time.Since(m.GoneAt) > timeout {

@@ -137,7 +137,7 @@ func TestForceLeaveSparesTheLiving(t *testing.T) {
 			c.must(nodes[0].RemoveFailedNodePrune(name))
 		}
 		c.allSee(nodes[:1], "n1", StatusLeaving) // the last call has not waited, because no other member was alive
-		pass(nodes[0].gossipInterval)
+		pass(nodes[0].gossipInterval())
 		c.allSee(nodes, "n1", StatusAlive)
 		nodes[1].Shutdown()
 		pass(time.Minute)

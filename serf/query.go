@@ -80,7 +80,7 @@ func (q *Query) respond(payload []byte) error {
 		return errors.New("no member has sent this query")
 	}
 	s, answer := q.s, q.encodeAnswer(payload)
-	if limit := s.conf.QueryResponseSizeLimit; len(answer) > limit {
+	if limit := s.responseSizeLimit(); len(answer) > limit {
 		s.drop(core.TooLarge, fmt.Sprintf("an answer of %d bytes to the query %s", len(answer), q.Name))
 		return &SizeError{len(answer), limit, "response exceeds limit of %d bytes"}
 	}
@@ -111,7 +111,7 @@ func (s *Serf) handleRequest(r *core.Request) {
 		s.drop(core.BadFilter, fmt.Sprintf("the query %s of %s: %v", r.Name, r.SourceNode, err))
 		return
 	}
-	if !r.Matcher.Matches(s.conf.NodeName, delegate{s}.NodeMeta(0)) {
+	if !r.Matcher.Matches(s.conf.NodeName, s.tags()) {
 		return
 	}
 	builtin := strings.HasPrefix(r.Name, InternalQueryPrefix)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
@@ -31,7 +32,7 @@ func (s *Serf) Stats() map[string]string {
 	} {
 		stats[key] = fmt.Sprint(value)
 	}
-	if s.coordinates != nil {
+	if s.hasCoordinates() {
 		stats["coordinate_resets"] = fmt.Sprint(s.coordinates.client.Stats().Resets)
 	}
 	return stats
@@ -95,7 +96,7 @@ func (s *Serf) logChange(change core.Change) {
 	if r.counter != nil {
 		s.meter.Report(r.counter, 1)
 	}
-	if change.Flap {
+	if !change.FailedAt.IsZero() && time.Since(change.FailedAt) < setting(s.live().FlapTimeout, defaults.FlapTimeout) {
 		s.meter.Report(meter.SerfFlap, 1)
 	}
 	if _, err := message.DecodeTags(m.Meta); err != nil && m.Live() {
@@ -134,7 +135,7 @@ func (s *Serf) countNamed(counter *meter.Metric, name string) {
 func (s *Serf) measureQueues() {
 	measure := func(name string, sample *meter.Metric, depth int) {
 		s.meter.Report(sample, depth)
-		if depth >= s.conf.QueueDepthWarning {
+		if depth >= setting(s.live().QueueDepthWarning, defaults.QueueDepthWarning) {
 			s.log.Write(logs.SerfQueueDeep, name, depth)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -17,14 +18,14 @@ import (
 
 // Serf is one node of a cluster. Create makes one. All methods may be called from any goroutine at any time.
 type Serf struct {
-	conf           Config        // a copy, with defaults
-	gossipInterval time.Duration // as at Create; the program may change conf.MemberlistConfig
-	log            *logs.Logger
-	meter          *meter.Meter
-	metricNames    metricNames
-	keys           *KeyManager
-	snapshot       *snapshot.File // nil without a SnapshotPath
-	coordinates    *coordinates   // nil with DisableCoordinates
+	conf        Config                 // as at Create, with defaults
+	liveConf    atomic.Pointer[Config] // see live
+	log         *logs.Logger
+	meter       *meter.Meter
+	metricNames metricNames
+	keys        *KeyManager
+	snapshot    *snapshot.File // nil without a SnapshotPath
+	coordinates *coordinates   // nil with DisableCoordinates
 
 	// Memberlist calls the delegate before Create has stored list. So the delegate's work must wait for created.
 	list    *memberlist.Memberlist
@@ -100,10 +101,12 @@ func (s *Serf) advance(to SerfState) (was SerfState) {
 func (s *Serf) Memberlist() *memberlist.Memberlist { return s.list }
 
 // ProtocolVersion returns Config.ProtocolVersion.
-func (s *Serf) ProtocolVersion() uint8 { return s.conf.ProtocolVersion }
+func (s *Serf) ProtocolVersion() uint8 {
+	return setting(s.live().ProtocolVersion, defaults.ProtocolVersion)
+}
 
 // ValidateNodeNames checks this node's name, if Config.ValidateNodeNames is set.
-func (s *Serf) ValidateNodeNames() error { return s.conf.validateName(s.conf.NodeName) }
+func (s *Serf) ValidateNodeNames() error { return s.live().validateName(s.conf.NodeName) }
 
 // Leave tells all members that this node goes on purpose, and sends the user events that still wait.
 // Call Shutdown afterwards. It usually takes LeavePropagateDelay plus about a second, and at most
@@ -139,7 +142,7 @@ func (s *Serf) LeaveContext(ctx context.Context) error {
 		s.snapshot.Leave()
 	}
 	// The intent goes first, because members of hashicorp/serf take a goodbye without it for a failure.
-	timeout := s.conf.BroadcastTimeout
+	timeout := s.broadcastTimeout()
 	if end, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(end)/2) // leaves time for the goodbye
 	}
@@ -147,10 +150,10 @@ func (s *Serf) LeaveContext(ctx context.Context) error {
 	defer cancel()
 	s.broadcast(intent, (*core.Core).Leave) // a timeout cuts off only repeats; the goodbye shows whether members hear this node
 	err := s.awaitOwnEvents(intent)
-	goodbye, cancel := context.WithTimeout(ctx, s.conf.BroadcastTimeout)
+	goodbye, cancel := context.WithTimeout(ctx, s.broadcastTimeout())
 	defer cancel()
 	err = errors.Join(err, s.list.LeaveContext(goodbye))
-	s.sleep(ctx, s.conf.LeavePropagateDelay)
+	s.sleep(ctx, s.live().LeavePropagateDelay)
 	if err != nil {
 		return unheardError{err}
 	}
@@ -167,7 +170,7 @@ func (s *Serf) awaitOwnEvents(ctx context.Context) error {
 		if ctx.Err() != nil || s.ctx.Err() != nil {
 			return fmt.Errorf("%w: %d user events have not been sent", ErrBacklog, unsent)
 		}
-		s.sleep(ctx, s.gossipInterval)
+		s.sleep(ctx, s.gossipInterval())
 	}
 }
 

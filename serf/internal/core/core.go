@@ -34,6 +34,7 @@ type Params struct {
 	GossipInterval time.Duration
 	PacketSize     int
 	MaxMessage     int // longer messages from the network are dropped
+	MaxReply       int // the same for replies, which wait in no queue, and whose limit is the sender's
 
 	EventBuffer, QueryBuffer     int
 	MaxQueueDepth, MinQueueDepth int
@@ -41,7 +42,6 @@ type Params struct {
 	LeaveTime         time.Duration // BroadcastTimeout + LeavePropagateDelay
 	IntentTimeout     time.Duration
 	ReconnectInterval time.Duration
-	FlapTimeout       time.Duration
 
 	MemberCoalescing, UserCoalescing Coalescing
 }
@@ -91,6 +91,12 @@ func New(now time.Time, p Params, rng *rand.Rand) *Core {
 	return c
 }
 
+// Params returns the present settings.
+func (c *Core) Params() Params { return c.p }
+
+// Configure replaces the settings. Name, EventBuffer and QueryBuffer must stay as they are.
+func (c *Core) Configure(p Params) { c.p = p }
+
 // Effects is what the shell has to do after an input. Events for the program wait in the Core: see NextEvent.
 type Effects struct {
 	Packets    []Packet
@@ -123,7 +129,7 @@ func (c *Core) HandleMessage(now time.Time, b []byte) {
 	var err error
 	switch {
 	case len(b) == 0:
-	case len(b) > c.p.MaxMessage:
+	case len(b) > c.sizeLimit(b[0]):
 		c.Drop(TooLarge, fmt.Sprint("a message of ", len(b), " bytes"))
 	case b[0] == message.TypeLeave, b[0] == message.TypeJoin:
 		err = c.handleIntent(now, b)
@@ -141,6 +147,13 @@ func (c *Core) HandleMessage(now time.Time, b []byte) {
 	if err != nil {
 		c.Drop(Malformed, err.Error())
 	}
+}
+
+func (c *Core) sizeLimit(messageType byte) int {
+	if messageType == message.TypeResponse || messageType == message.TypeRelay {
+		return max(c.p.MaxMessage, c.p.MaxReply)
+	}
+	return c.p.MaxMessage
 }
 
 // Deadline returns when Expire must be called next. An early call is harmless.

@@ -66,10 +66,10 @@ const (
 
 // Change is an event about one member.
 type Change struct {
-	Kind   Kind
-	Member Member
-	New    bool // it joins, and was unknown
-	Flap   bool // it joins within FlapTimeout after a failure
+	Kind     Kind
+	Member   Member
+	New      bool      // it joins, and was unknown
+	FailedAt time.Time // if it joins after a failure
 }
 
 // maxGone bounds the failed and left members, unless the cluster has had more live ones.
@@ -84,13 +84,16 @@ func (c *Core) HandleJoin(now time.Time, n *Node) {
 	} else {
 		c.gone = without(c.gone, m)
 	}
-	flap := m.Status == Failed && now.Sub(m.GoneAt) < c.p.FlapTimeout
+	var failedAt time.Time
+	if m.Status == Failed {
+		failedAt = m.GoneAt
+	}
 	m.Member = Member{Node: n, Status: Alive}
 	c.endDeparture(m)
 	c.applyEarlyIntent(now, m)
 	c.mostLive = max(c.mostLive, c.NumLive())
 	c.found(now, n.Name)
-	c.report(now, Change{Kind: KindJoin, Member: m.Member, New: !known, Flap: flap})
+	c.report(now, Change{Kind: KindJoin, Member: m.Member, New: !known, FailedAt: failedAt})
 	c.sendHeldReplies(now, n.Name)
 }
 

@@ -1,0 +1,60 @@
+package serf
+
+import (
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/serf/internal/core"
+)
+
+// Programs change their Config after Create, because hashicorp/serf reads most fields at each use. These reads
+// are not synchronised. So each field is read only where hashicorp/serf reads it too: a field that only methods
+// read there is never read by a goroutine of the node, and the Config is never copied as a whole.
+
+var (
+	defaults    = Config{}.withDefaults()
+	lanDefaults = sync.OnceValue(memberlist.DefaultLANConfig)
+)
+
+// live returns the Config for the settings that are read at each use. Its numbers may be zero: see setting.
+func (s *Serf) live() *Config { return s.liveConf.Load() }
+
+// follow makes s read conf from now on. A node that has read conf so far returns to the settings of its
+// own Create, because the program has changed conf for s.
+func (s *Serf) follow(conf *Config) {
+	if earlier := conf.reader; earlier != nil {
+		earlier.liveConf.CompareAndSwap(conf, &earlier.conf) // unless conf is a copy
+	}
+	conf.reader, s.conf.reader = s, nil
+	s.liveConf.Store(conf)
+}
+
+// setting returns value, or def if value is zero or less.
+func setting[T ~int | ~int64 | ~uint8](value, def T) T {
+	orDefault(&value, def)
+	return value
+}
+
+func (s *Serf) broadcastTimeout() time.Duration {
+	return setting(s.live().BroadcastTimeout, defaults.BroadcastTimeout)
+}
+
+func (s *Serf) responseSizeLimit() int {
+	return setting(s.live().QueryResponseSizeLimit, defaults.QueryResponseSizeLimit)
+}
+
+func (s *Serf) gossipInterval() time.Duration {
+	return setting(s.conf.MemberlistConfig.GossipInterval, lanDefaults().GossipInterval)
+}
+
+// renewParams gives the protocol the settings that the timers of hashicorp/serf read.
+func (s *Serf) renewParams() {
+	s.step(func(c *core.Core, _ time.Time) {
+		conf, p := s.live(), c.Params()
+		p.MaxQueueDepth, p.MinQueueDepth = setting(conf.MaxQueueDepth, defaults.MaxQueueDepth), conf.MinQueueDepth
+		p.IntentTimeout = setting(conf.RecentIntentTimeout, defaults.RecentIntentTimeout)
+		p.ReconnectInterval = setting(conf.ReconnectInterval, defaults.ReconnectInterval)
+		c.Configure(p)
+	})
+}
