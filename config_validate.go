@@ -15,7 +15,7 @@ import (
 
 // Validate returns everything about the Config that Create would refuse: one *ConfigError
 // for each complaint, joined by errors.Join. Each names the field, its value and what is
-// allowed. Validate changes nothing and opens nothing, so Create may still fail with a
+// allowed, or has the text of hashicorp/memberlist. Validate changes nothing and opens nothing, so Create may still fail with a
 // valid Config, for example because a port is taken.
 func (c *Config) Validate() error {
 	if c == nil {
@@ -76,7 +76,7 @@ func (v *validator) secrets() {
 	}
 	if err := ValidateKey(key); err != nil {
 		// No value: a key with a mistake in it is a secret, too.
-		v.complain("SecretKey", nil, "SecretKey of %d bytes: %w", len(key), err)
+		v.complainVerbatim("SecretKey", nil, "%w", err)
 	}
 }
 
@@ -119,7 +119,7 @@ func (v *validator) names() {
 		v.complain("Name", c.Name, "Name of %d bytes is too long: at most %d", len(c.Name), swim.MaxNameLen)
 	}
 	if len(c.Label) > LabelMaxSize {
-		v.complainVerbatim("Label", c.Label, "could not use %q as a label: too long: %d bytes, at most %d", c.Label, len(c.Label), LabelMaxSize)
+		v.complainVerbatim("Label", c.Label, "could not use %q as a label: too long", c.Label)
 	}
 }
 
@@ -157,7 +157,7 @@ func (v *validator) addresses() {
 		if a := c.AdvertiseAddr; a != "" {
 			ip, err := netip.ParseAddr(a)
 			if err != nil {
-				v.complain("AdvertiseAddr", a, "AdvertiseAddr %q is not an IP address", a)
+				v.complainVerbatim("AdvertiseAddr", a, "failed to get final advertise address: failed to parse advertise address %q", a)
 			} else if ip.IsUnspecified() || ip.Zone() != "" {
 				v.complain("AdvertiseAddr", a, "AdvertiseAddr %q is not an address at which others can reach this node", a)
 			}

@@ -3,8 +3,10 @@ package memberlist
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/meter"
@@ -113,6 +115,11 @@ func (m *Memberlist) GossipSoon() {
 
 var errNoNode = errors.New("memberlist: no node to send to")
 
+// packetTooLarge includes the error that the system would return, because programs for hashicorp/memberlist look for that.
+func packetTooLarge(n int) error {
+	return fmt.Errorf("%w: %w", messageTooLarge(n, udpPayloadMax), syscall.EMSGSIZE)
+}
+
 func (m *Memberlist) sendUser(to swim.Endpoint, checksum bool, msg []byte) error {
 	if m.closing.Load() {
 		return ErrShutdown
@@ -122,7 +129,7 @@ func (m *Memberlist) sendUser(to swim.Endpoint, checksum bool, msg []byte) error
 	}
 	// Compressed, such a message might fit into a packet, but receivers would refuse it.
 	if m.netTransport != nil && len(msg) > wire.MaxDecompressed {
-		return messageTooLarge(len(msg), udpPayloadMax)
+		return packetTooLarge(len(msg))
 	}
 	p := packetPool.Get().(*packetBuffers)
 	defer p.release()
@@ -239,7 +246,7 @@ func (m *Memberlist) sendPacket(p *packetBuffers, d *swim.Datagram, parts [][]by
 	if m.netTransport != nil {
 		p.buf = buf
 		if len(buf) > udpPayloadMax {
-			return messageTooLarge(len(buf), udpPayloadMax)
+			return packetTooLarge(len(buf))
 		}
 		if d.To.Addr.IsValid() {
 			return m.netTransport.writeAddrPort(buf, d.To.Addr)

@@ -280,9 +280,9 @@ func (c *Config) validateName(name string) error {
 	switch {
 	case !c.ValidateNodeNames:
 	case strings.Trim(name, allowed) != "":
-		return fmt.Errorf("Node name contains invalid characters %s , only letters, digits, '-' and '.' are allowed", name)
+		return fmt.Errorf("Node name contains invalid characters %s , Valid characters include all alpha-numerics and dashes and '.' ", name)
 	case len(name) > MaxNodeNameLength:
-		return fmt.Errorf("Node name is %d characters. At most %d are allowed", len(name), MaxNodeNameLength)
+		return fmt.Errorf("Node name is %d characters. Valid length is between 1 and %d characters", len(name), MaxNodeNameLength)
 	}
 	return nil
 }

@@ -30,6 +30,9 @@ const (
 
 // String returns a word such as "member-join". It panics for other values than the constants.
 func (t EventType) String() string {
+	if t < EventMemberJoin || t > EventQuery {
+		panic(fmt.Sprintf("unknown event type: %d", t))
+	}
 	return [...]string{"member-join", "member-leave", "member-failed", "member-update", "member-reap", "user", "query"}[t]
 }
 
@@ -45,7 +48,7 @@ func (m MemberEvent) EventType() EventType { return m.Type }
 // String returns the word for m.Type. It panics if that is not about members.
 func (m MemberEvent) String() string {
 	if m.Type > EventMemberReap {
-		panic(fmt.Sprintf("serf: a MemberEvent of type %d", m.Type))
+		panic(fmt.Sprintf("unknown event type: %d", m.Type))
 	}
 	return m.Type.String()
 }

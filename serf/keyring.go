@@ -106,7 +106,7 @@ func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
 			text = []byte(strings.Join(encodeKeys(ring), "\n") + "\n")
 		}
 		if err := snapshot.Replace(path, text, 0o600); err != nil {
-			return &message.KeyResponse{Message: "the keys have changed, but their file was not written: " + err.Error()}
+			return &message.KeyResponse{Message: "Failed to write keyring file: " + err.Error()}
 		}
 	}
 	return &message.KeyResponse{Result: true}

@@ -51,6 +51,9 @@ const (
 
 // String returns a word such as "alive". It panics for other values than the constants.
 func (s MemberStatus) String() string {
+	if s < StatusNone || s > StatusFailed {
+		panic(fmt.Sprintf("unknown MemberStatus: %d", s))
+	}
 	return [...]string{"none", "alive", "leaving", "left", "failed"}[s]
 }
 
