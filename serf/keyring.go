@@ -97,6 +97,8 @@ func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
 		return &message.KeyResponse{Message: "this member takes its keys from a KeySource; change them there"}
 	}
 	if err := change(request.Key); err != nil {
+		words := map[string]string{queryInstallKey: "install key", queryUseKey: "change primary key", queryRemoveKey: "remove key"}
+		s.log.Write(logs.SerfKeysNotChanged, words[q.Name], err, q.SourceNode())
 		return &message.KeyResponse{Message: err.Error()}
 	}
 	s.log.Write(logs.SerfKeysChanged, q.SourceNode(), q.Name)

@@ -92,6 +92,9 @@ var changeReports = [...]struct {
 
 func (s *Serf) logChange(change core.Change) {
 	m, r := change.Member, changeReports[change.Kind]
+	if change.Forced {
+		r.word += " (forced)"
+	}
 	s.log.Write(logs.SerfMember, r.word, m.Name, m.Addr)
 	if r.counter != nil {
 		s.meter.Report(r.counter, 1)

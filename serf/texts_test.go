@@ -34,3 +34,25 @@ func TestTextsThatProgramsCompare(t *testing.T) {
 		}
 	})
 }
+
+// Operators search for these lines of hashicorp/serf.
+func TestLinesAboutForcedLeavesAndRefusedKeys(t *testing.T) {
+	run(t, func(c cluster) {
+		n := c.start("a", withOldKey)
+		n.below().NotifyJoin(invented("b", 9))
+		n.below().NotifyLeave(invented("b", 9))
+		c.must(n.RemoveFailedNodePrune("b"))
+		n.KeyManager().InstallKey("YQ==")
+		n.KeyManager().UseKey(newKey)
+		n.KeyManager().RemoveKey(oldKey)
+		for _, line := range []string{
+			"EventMemberLeave (forced): b 10.0.0.9",
+			"EventMemberReap (forced): b 10.0.0.9",
+			"Failed to install key: key size must be 16, 24 or 32 bytes",
+			"Failed to change primary key: requested key is not in the keyring",
+			"Failed to remove key: removing the primary key is not allowed",
+		} {
+			c.equal(line, n.logged("serf: "+line+"\n"), 1)
+		}
+	})
+}

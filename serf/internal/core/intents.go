@@ -87,10 +87,10 @@ func (c *Core) applyLeave(now time.Time, m *member, prune bool) {
 	case Failed:
 		m.Status = Left
 		c.fx.Abandoned = append(c.fx.Abandoned, m.Name)
-		c.report(now, Change{Kind: KindLeave, Member: m.Member})
+		c.report(now, Change{Kind: KindLeave, Member: m.Member, Forced: true})
 	}
 	if prune && m.Status == Left {
-		c.erase(now, m)
+		c.erase(now, m, true)
 	} else if prune {
 		m.departure.pruneAt = now.Add(c.p.LeaveTime)
 	}
@@ -109,7 +109,7 @@ func (c *Core) departureDue(now time.Time, m *member) {
 	case now.Before(d.pruneAt):
 		c.timers.Set(now, &d.timer, d.pruneAt)
 	default:
-		c.erase(now, m)
+		c.erase(now, m, true)
 	}
 }
 

@@ -69,6 +69,7 @@ type Change struct {
 	Kind     Kind
 	Member   Member
 	New      bool      // it joins, and was unknown
+	Forced   bool      // an intent has made a failed member leave, or has pruned a member
 	FailedAt time.Time // if it joins after a failure
 }
 
@@ -128,7 +129,7 @@ func (c *Core) HandleLeave(now time.Time, n *Node) {
 		c.departureDue(now, m)
 	}
 	if len(c.gone) > max(maxGone, c.mostLive) {
-		c.erase(now, c.gone[0])
+		c.erase(now, c.gone[0], false)
 	}
 	if c.alone() {
 		c.endAllWaits()
@@ -138,13 +139,13 @@ func (c *Core) HandleLeave(now time.Time, n *Node) {
 // Reap erases a member that Gone has returned, unless it has changed since.
 func (c *Core) Reap(now time.Time, was Member) {
 	if m := c.members[was.Name]; m != nil && m.Member == was {
-		c.erase(now, m)
+		c.erase(now, m, false)
 	}
 }
 
 // erase forgets a member that is gone. Its status time stays for a while, so that copies of its
 // last intent are not passed on again.
-func (c *Core) erase(now time.Time, m *member) {
+func (c *Core) erase(now time.Time, m *member, pruned bool) {
 	delete(c.members, m.Name)
 	c.order, c.gone = without(c.order, m), without(c.gone, m)
 	c.endDeparture(m)
@@ -154,7 +155,7 @@ func (c *Core) erase(now time.Time, m *member) {
 	if m.Status == Failed {
 		c.search.rememberReaped(m.Node)
 	}
-	c.report(now, Change{Kind: KindReap, Member: m.Member})
+	c.report(now, Change{Kind: KindReap, Member: m.Member, Forced: pruned})
 }
 
 func without(list []*member, m *member) []*member {
