@@ -88,7 +88,7 @@ func TestGoroutinesReadTheirSettingsAtEachUse(t *testing.T) {
 		"ReconnectTimeout":         func(conf *Config) { conf.ReconnectTimeout = time.Second },
 		"TombstoneTimeout":         func(conf *Config) { conf.TombstoneTimeout = time.Second },
 		"ReconnectTimeoutOverride": func(conf *Config) { conf.ReconnectTimeoutOverride = reapAtOnce{} },
-		"ReapInterval":             func(conf *Config) { conf.ReconnectTimeout, conf.ReapInterval = time.Second, time.Hour },
+		"ReapInterval":             func(conf *Config) { conf.ReconnectTimeout, conf.ReapInterval = time.Second, 2*time.Minute },
 	} {
 		run(t, func(c cluster) {
 			a, b, conf := c.pair()
@@ -100,8 +100,8 @@ func TestGoroutinesReadTheirSettingsAtEachUse(t *testing.T) {
 			b.Shutdown()
 			pass(time.Minute)
 			c.equal(name+": reaped", a.NumNodes() == 1, name != "ReapInterval")
-			pass(time.Hour)
-			c.equal(name+": members after an hour", a.NumNodes(), 1)
+			pass(time.Minute)
+			c.equal(name+": members a minute later", a.NumNodes(), 1)
 		})
 	}
 	run(t, func(c cluster) {
