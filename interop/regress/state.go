@@ -203,6 +203,7 @@ func flapping() string {
 		p := e.newPort()
 		c := probing(config(name, p, nil))
 		c.PushPullInterval = 500 * time.Millisecond
+		try(c, "FlapHold", time.Duration(0)) // the default of the library, which dropin switches off
 		return c, p
 	}
 	events := new(atomic.Int32)
