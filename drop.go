@@ -27,7 +27,7 @@ func (m *Memberlist) dropPacket(from swim.Endpoint, why reason.Reason, err error
 
 func (m *Memberlist) refused(why reason.Reason, name string, err error) {
 	m.meter.ReportDropped(why)
-	m.log.Write(logs.Refused, name, err)
+	m.log.Write(logs.Refused, name, err, why)
 	if _, ok := err.(identityError); ok && why != reason.Signature { // a wrong signature says nothing about the member
 		m.identity.refused.Store(new(name))
 		m.identity.refusedAt.Store(time.Now().UnixNano())

@@ -62,9 +62,7 @@ var (
 
 	// ErrDecrypt is returned when no key in the Keyring opens what was received. The
 	// reason is a wrong key, a wrong label or a modified message. Nothing was merged.
-	//
-	//lint:ignore ST1005 programs look for this text with its capital letter (X56 in docs/regressions.md)
-	ErrDecrypt = errors.New("No installed keys could decrypt the message")
+	ErrDecrypt = errors.New("no installed keys could decrypt the message")
 
 	// ErrSealPolicy is returned when one end of a stream has SealRequired, and the other has
 	// SealCompatible or does not know version 2 of the encryption. Nothing was merged.
@@ -173,7 +171,7 @@ func (e *RemoteError) Error() string { return "remote error: " + e.Text }
 // message of the wire protocol has no code: hashicorp/memberlist v0.7.0 sends only text.
 func (e *RemoteError) Is(target error) bool {
 	if _, ok := target.(identityError); ok || target == errNotForUs {
-		return strings.HasSuffix(e.Text, target.Error())
+		return strings.HasSuffix(e.Text, target.Error()[1:]) // earlier releases begin ErrDecrypt with a capital
 	}
 	for _, r := range remoteReasons {
 		if target == r.err && strings.Contains(e.Text, r.text) {

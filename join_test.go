@@ -28,7 +28,7 @@ func TestJoinCountsAddressesAndReportsTheRest(t *testing.T) {
 		}
 		n, err := a.Join([]string{"127.0.0.1:999", "", "/x"})
 		want := "3 errors occurred:\n\t* failed to join 127.0.0.1:999: no route to {127.0.0.1:999 }\n\t* failed to resolve : missing host in address\n" +
-			"\t* failed to resolve /x: empty node name before the slash\n\n"
+			"\t* failed to resolve /x: empty node name provided\n\n"
 		if n != 0 || fmt.Sprint(err) != want {
 			t.Errorf("Join = %d, %v, want %s", n, err, want)
 		}
@@ -51,7 +51,7 @@ func TestJoinErrorsSayWhatDiffers(t *testing.T) {
 		{"only the dialer has a label", nothing, label("blue"), ErrLabelMismatch, "EOF"},
 		{"only the listener encrypts", key(1), nothing, ErrEncryptionNotConfigured, "remote state is encrypted and encryption is not configured"},
 		{"only the dialer encrypts", nothing, key(1), ErrNotEncrypted, "encryption is configured but remote state is not encrypted"},
-		{"keys differ", key(1), key(2), ErrDecrypt, "No installed keys could decrypt the message"},
+		{"keys differ", key(1), key(2), ErrDecrypt, "no installed keys could decrypt the message"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -248,7 +248,7 @@ func TestOpenErrorTexts(t *testing.T) {
 		{[]byte{255}, "malformed message: unsupported encryption version 255"},
 		{[]byte{1}, "malformed message: sealed message is too short: 1 bytes"},
 		{make([]byte, 44), "malformed message: sealed message is too short: 44 bytes"},
-		{make([]byte, 45), "No installed keys could decrypt the message"},
+		{make([]byte, 45), "no installed keys could decrypt the message"},
 	} {
 		_, _, err := k.open(tc.in, nil)
 		if err == nil || err.Error() != tc.want {

@@ -21,7 +21,7 @@ var seed = regexp.MustCompile(`join 10\.0\.0\.[12]:`)
 // Status names the fault in these situations of situations_test.go.
 func TestStatusNamesWhatIsWrong(t *testing.T) {
 	for title, want := range map[string]string{
-		"The node has another key":            "web-4 at 10.0.0.4:7946: alone, healthy; failed to join 10.0.0.N: No installed keys could decrypt the message",
+		"The node has another key":            "web-4 at 10.0.0.4:7946: alone, healthy; failed to join 10.0.0.N: no installed keys could decrypt the message",
 		"The node has another label":          "web-4 at 10.0.0.4:7946: alone, healthy; failed to join 10.0.0.N: EOF: the other end closed",
 		"The node advertises a wrong address": "web-4 at 192.0.2.1:7946: 4 members, healthy; others may not reach it at this address",
 		"The name is taken":                   "web-3 at 10.0.0.4:7946: 3 members, healthy; its name belongs to the node at 10.0.0.3:7946",

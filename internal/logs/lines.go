@@ -121,7 +121,7 @@ var (
 	Refused = lasting(warn, "member refused",
 		"ignoring alive message for '{member}': {err}",
 		"`CIDRsAllowed`, the program's `AliveDelegate`, the protocol versions or the `Identity` do not permit this member.",
-		"Change what refuses it, if the member is welcome.")
+		"Change what refuses it, if the member is welcome.").with("reason")
 	NewKey = event(warn, "member has another key",
 		"{member} has come back with another key of its own, or without one. If nobody has replaced it, another node has taken its name",
 		"The member's `Identity` has changed, and it had not left before.",

@@ -103,7 +103,7 @@ func split(arg string, defaultPort uint16) (name, host string, port uint16, err 
 	host, port = arg, defaultPort
 	if before, after, ok := strings.Cut(arg, "/"); ok {
 		if name, host = before, after; name == "" {
-			return "", "", 0, errors.New("empty node name before the slash")
+			return "", "", 0, errors.New("empty node name provided")
 		}
 		if strings.Contains(host, "/") {
 			return "", "", 0, errors.New("a second slash: an address is [name/]host[:port], not a URL")

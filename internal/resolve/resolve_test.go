@@ -47,7 +47,7 @@ func TestJoinAddressSyntax(t *testing.T) {
 		{in: "seed.example.org:1", host: "seed.example.org", port: 1},
 		{in: "1.2.3.4:0", host: "1.2.3.4", port: 0},
 		{in: "1.2.3.4:65535", host: "1.2.3.4", port: 65535},
-		{in: "/1.2.3.4", err: "empty node name before the slash"},
+		{in: "/1.2.3.4", err: "empty node name provided"},
 		{in: "http://1.2.3.4:80", err: "a second slash: an address is [name/]host[:port], not a URL"},
 		{in: "1.2.3.4:http", err: `invalid port "http": must be 0 to 65535`},
 		{in: "1.2.3.4:65536", err: `invalid port "65536": must be 0 to 65535`},
