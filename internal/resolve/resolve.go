@@ -16,6 +16,9 @@ import (
 )
 
 const (
+	// systemConfig is the file of the system's resolver.
+	systemConfig = "/etc/resolv.conf"
+
 	// tcpTimeout limits the question over TCP. System resolvers, too, give up on a
 	// server after this time.
 	tcpTimeout = 5 * time.Second
@@ -31,7 +34,7 @@ const (
 // Resolver finds the addresses that an argument of Join stands for.
 type Resolver struct {
 	Port       uint16 // for arguments without a port
-	ConfigPath string // a file in the form of resolv.conf
+	ConfigPath string // a file in the form of resolv.conf; empty means that of the system
 	System     Lookup
 
 	// FellBack is told that DNS over TCP failed and that System is asked instead.
@@ -135,12 +138,10 @@ func split(arg string, defaultPort uint16) (name, host string, port uint16, err 
 	return name, host, port, nil
 }
 
-// lookup asks DNS for a host name. It tries TCP first, because an answer over UDP has
-// room for few addresses, and not every resolver asks again after a truncated answer.
-// It leaves names without a dot to the system, which knows search domains and the
-// hosts file.
+// lookup asks DNS for a host name. The system knows its search domains and servers, and asks again over TCP
+// after a truncated answer. Only a program that names another file has its server asked first, for names with a dot.
 func (r *Resolver) lookup(ctx context.Context, host string) ([]netip.Addr, error) {
-	if strings.Contains(host, ".") {
+	if r.ConfigPath != "" && r.ConfigPath != systemConfig && strings.Contains(host, ".") {
 		ips, err := lookupOverTCP(ctx, r.ConfigPath, host)
 		if err == nil && len(ips) > 0 {
 			return ips, nil

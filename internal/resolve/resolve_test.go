@@ -295,3 +295,19 @@ func TestFirstNameServer(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// Only the system knows its search domains and the order of its sources.
+func TestWithTheSystemsFileOnlyTheSystemIsAsked(t *testing.T) {
+	for _, path := range []string{"/etc/resolv.conf", ""} {
+		r := newTestResolver(7946, path, func(_ context.Context, _, host string) ([]netip.Addr, error) {
+			if host != "members.test" {
+				t.Errorf("the system was asked for %q", host)
+			}
+			return []netip.Addr{netip.MustParseAddr("10.0.0.9")}, nil
+		})
+		r.FellBack = func(_ string, err error) { t.Errorf("%q: TCP was tried first: %v", path, err) }
+		if _, got, err := r.Resolve(t.Context(), "members.test"); fmt.Sprint(got) != "[10.0.0.9:7946]" {
+			t.Errorf("%q: got %v, %v", path, got, err)
+		}
+	}
+}
