@@ -65,6 +65,10 @@ func TestSourceIsTheHostOfTheConnection(t *testing.T) { hubtest.Run(t, open, hub
 
 func TestConnectionsEndWithTheirCertificates(t *testing.T) { hubtest.Run(t, open, hubtest.Expiry) }
 
+func TestCallbacksRenewBesideCertificates(t *testing.T) {
+	hubtest.Run(t, open, hubtest.RenewalBesideCertificates)
+}
+
 func TestRenewalLosesNoPacket(t *testing.T) { hubtest.Run(t, open, hubtest.Handover) }
 
 func TestBusyConnectionsAreVerifiedAgain(t *testing.T) { hubtest.Run(t, open, hubtest.Revocation) }

@@ -38,6 +38,8 @@ func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) 
 		return nil, errors.New("Config.TLS has a pool without an authority in it: check the result of AppendCertsFromPEM")
 	case len(conf.Certificates) == 0 && (conf.GetCertificate == nil || conf.GetClientCertificate == nil):
 		return nil, errors.New("Config.TLS needs Certificates, or both GetCertificate and GetClientCertificate, because a member is server and client")
+	case (conf.GetCertificate == nil) != (conf.GetClientCertificate == nil):
+		return nil, errors.New("Config.TLS has only one of GetCertificate and GetClientCertificate, so the certificate would expire in the other role: set both or neither")
 	case conf.GetConfigForClient != nil:
 		return nil, errors.New("Config.TLS has GetConfigForClient, which does not apply when this node dials: use GetCertificate, GetClientCertificate and VerifyConnection")
 	case conf.MaxVersion != 0 && conf.MaxVersion < tls.VersionTLS13:
@@ -47,7 +49,21 @@ func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) 
 	if t.conf.Time == nil {
 		t.conf.Time = time.Now
 	}
+	if t.conf.GetCertificate != nil && len(t.conf.Certificates) > 0 {
+		askCallbackFirst(t.conf)
+	}
 	return t, nil
+}
+
+// askCallbackFirst lets GetCertificate come before Certificates. Package tls does that only if the dialer sends a
+// server name, and members need not send one.
+func askCallbackFirst(conf *tls.Config) {
+	get, first := conf.GetCertificate, &conf.Certificates[0]
+	conf.Certificates = nil
+	conf.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		cert, err := get(hello)
+		return cmp.Or(cert, first), err
+	}
 }
 
 // warnIfEnding logs that this node's certificate ends soon, unless the program can renew it. A short-lived

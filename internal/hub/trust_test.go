@@ -102,3 +102,37 @@ func TestKeysOfAStrangersChainAreNotUsed(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestRenewalInOneRoleIsRefused(t *testing.T) {
+	for _, conf := range []*tls.Config{
+		{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, nil }},
+		{GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return nil, nil }},
+	} {
+		conf.RootCAs, conf.Certificates = x509.NewCertPool(), make([]tls.Certificate, 1)
+		conf.RootCAs.AddCert(issuer{}.issue(t, "root", nil, time.Hour).cert)
+		if _, err := NewTrust(conf, nil); !strings.Contains(fmt.Sprint(err), "only one of GetCertificate and GetClientCertificate") {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
+func TestCertificatesServeWhenTheCallbackHasNone(t *testing.T) {
+	var renewed *tls.Certificate
+	conf := &tls.Config{
+		RootCAs:              x509.NewCertPool(),
+		Certificates:         []tls.Certificate{{OCSPStaple: []byte("first")}},
+		GetCertificate:       func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return renewed, nil },
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return renewed, nil },
+	}
+	conf.RootCAs.AddCert(issuer{}.issue(t, "root", nil, time.Hour).cert)
+	trust, err := NewTrust(conf, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"first", "second"} {
+		if got, err := trust.Server().GetCertificate(new(tls.ClientHelloInfo)); got == nil || string(got.OCSPStaple) != want {
+			t.Errorf("got %v, %v, want the %s certificate", got, err, want)
+		}
+		renewed = &tls.Certificate{OCSPStaple: []byte("second")}
+	}
+}
