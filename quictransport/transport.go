@@ -36,6 +36,7 @@ func quicConfig() *quic.Config {
 		HandshakeIdleTimeout:  hub.HandshakeTimeout,
 		MaxIdleTimeout:        hub.IdleTimeout + hub.Grace, // the hub finds dead connections itself
 		MaxIncomingUniStreams: -1,
+		InitialPacketSize:     firstDatagram,
 
 		// A stranger can fill these before it is refused. They grow when a stream is read.
 		InitialStreamReceiveWindow:     32 << 10,

@@ -2,6 +2,7 @@ package quictransport
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"net"
 	"testing"
@@ -39,6 +40,10 @@ func TestVersion2AndIdentitiesStillApply(t *testing.T) { hubtest.Run(t, open, hu
 func TestSourceIsTheHostOfTheConnection(t *testing.T) { hubtest.Run(t, open, hubtest.Source) }
 
 func TestConnectionsEndWithTheirCertificates(t *testing.T) { hubtest.Run(t, open, hubtest.Expiry) }
+
+func TestCallbacksRenewBesideCertificates(t *testing.T) {
+	hubtest.Run(t, open, hubtest.RenewalBesideCertificates)
+}
 
 func TestRenewalLosesNoPacket(t *testing.T) { hubtest.Run(t, open, hubtest.Handover) }
 
@@ -119,6 +124,33 @@ func TestOnlyLongPacketsTravelOnAStream(t *testing.T) {
 		c.Network.Heal()
 		if p := <-b.PacketCh(); len(p.Buf) != 1400 {
 			c.Errorf("the packet of %d bytes was sent again", len(p.Buf))
+		}
+	})
+}
+
+// narrowSocket loses the datagrams that need more than an MTU of 1,280 with IPv6.
+type narrowSocket struct{ *hubtest.Socket }
+
+func (s narrowSocket) WriteTo(b []byte, to net.Addr) (int, error) {
+	if len(b) > 1280-48 {
+		return len(b), nil
+	}
+	return s.Socket.WriteTo(b, to)
+}
+
+func TestMembersJoinOverTheSmallestMTU(t *testing.T) {
+	hubtest.Run(t, func(s *hubtest.Socket, conf *tls.Config) memberlist.NodeAwareTransport {
+		return hubtest.Must(New(Config{Conn: narrowSocket{s}, TLS: conf, Verify: hub.VerifyName}))
+	}, func(c *hubtest.Cluster) {
+		c.Grow(2, c.Authority.Config)
+		for _, size := range []int{PacketSize - 10, 1400} {
+			payload := make([]byte, size)
+			rand.Read(payload)
+			c.Members[0].SendBestEffort(c.Members[1].LocalNode(), payload)
+		}
+		time.Sleep(time.Second)
+		if n := c.Members[1].TakeMessages(); n != 2 {
+			c.Errorf("%d of 2 messages arrived", n)
 		}
 	})
 }
