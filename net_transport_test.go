@@ -65,13 +65,8 @@ func saysAddressInUse(err error) bool {
 	return strings.Contains(err.Error(), inUse.Error())
 }
 
-// largeDatagram returns a size near the largest that a socket of this system sends by default.
-func largeDatagram() int {
-	if runtime.GOOS == "darwin" || runtime.GOOS == "freebsd" {
-		return 9000 // net.inet.udp.maxdgram is 9,216
-	}
-	return 60_000
-}
+// largeDatagram returns a size near the largest that UDP carries.
+func largeDatagram() int { return 60_000 }
 
 func hasIPv6() bool {
 	l, err := net.Listen("tcp", "[::1]:0")

@@ -1,11 +1,12 @@
 // Package sockets opens the UDP and TCP sockets of a NetTransport: for each bind
-// address both, all on one port.
+// address both, all on one port. It also chooses where the streams of all transports come from.
 package sockets
 
 import (
 	"fmt"
 	"net"
 	"net/netip"
+	"runtime"
 )
 
 const (
@@ -17,6 +18,10 @@ const (
 	// so that a burst of packets is not lost before it is read. Some systems grant
 	// less, others refuse: then half of it is tried, and so on.
 	receiveBuffer = 2 << 20
+
+	// sendBuffer holds several of the longest datagrams. macOS and FreeBSD refuse a datagram that is longer than
+	// the send buffer, which has 9,216 bytes by default.
+	sendBuffer = 256 << 10
 )
 
 // Pair holds the two sockets of one bind address, which share a port.
@@ -93,7 +98,7 @@ func openOnce(addrs []netip.Addr, port uint16, listenUDP ListenUDP) ([]Pair, err
 		if s.UDP, err = listenUDP("udp"+family, net.UDPAddrFromAddrPort(netip.AddrPortFrom(addr, port))); err != nil {
 			return sockets, fmt.Errorf("failed to start UDP listener on %q port %d: %w", addr, port, err)
 		}
-		if err = growReceiveBuffer(s.UDP); err != nil {
+		if err = growBuffers(s.UDP, runtime.GOOS); err != nil {
 			return sockets, fmt.Errorf("failed to resize UDP buffer: %w", err)
 		}
 		local := s.UDP.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
@@ -103,12 +108,24 @@ func openOnce(addrs []netip.Addr, port uint16, listenUDP ListenUDP) ([]Pair, err
 	return sockets, nil
 }
 
-// growReceiveBuffer asks for receiveBuffer bytes, and for half as much each time
-// the system refuses.
-func growReceiveBuffer(conn interface{ SetReadBuffer(bytes int) error }) error {
-	var err error
-	for size := receiveBuffer; size > 0; size /= 2 {
-		if err = conn.SetReadBuffer(size); err == nil {
+// buffered is a *net.UDPConn.
+type buffered interface {
+	SetReadBuffer(bytes int) error
+	SetWriteBuffer(bytes int) error
+}
+
+// growBuffers leaves the send buffer of Linux alone, which limits no datagram and may have been tuned.
+func growBuffers(conn buffered, system string) error {
+	if system != "linux" {
+		grow(conn.SetWriteBuffer, sendBuffer) // gossip fits into the default buffer too
+	}
+	return grow(conn.SetReadBuffer, receiveBuffer)
+}
+
+// grow asks for a buffer of size bytes, and for half as much each time the system refuses.
+func grow(set func(bytes int) error, size int) (err error) {
+	for ; size > 0; size /= 2 {
+		if err = set(size); err == nil {
 			return nil
 		}
 	}

@@ -65,6 +65,12 @@ func TestGivenPortAndUnusableAddressAreTriedOnce(t *testing.T) {
 type bufferConn struct {
 	max   int
 	tried []int
+	send  int
+}
+
+func (c *bufferConn) SetWriteBuffer(bytes int) error {
+	c.send = bytes
+	return nil
 }
 
 func (c *bufferConn) SetReadBuffer(bytes int) error {
@@ -85,12 +91,21 @@ func TestReceiveBufferIsHalvedUntilAccepted(t *testing.T) {
 		{300_000, []int{2 << 20, 1 << 20, 512 << 10, 256 << 10}},
 	} {
 		c := &bufferConn{max: tc.max}
-		if err := growReceiveBuffer(c); err != nil || !slices.Equal(c.tried, tc.tried) {
+		if err := growBuffers(c, "linux"); err != nil || !slices.Equal(c.tried, tc.tried) {
 			t.Errorf("at most %d: tried %d, %v", tc.max, c.tried, err)
 		}
 	}
 	c := &bufferConn{max: -1}
-	if err := growReceiveBuffer(c); err == nil || c.tried[len(c.tried)-1] != 1 {
+	if err := growBuffers(c, "linux"); err == nil || c.tried[len(c.tried)-1] != 1 {
 		t.Errorf("nothing accepted: tried %d, %v", c.tried, err)
+	}
+}
+
+func TestSendBufferHoldsTheLongestDatagram(t *testing.T) {
+	for system, grows := range map[string]bool{"darwin": true, "freebsd": true, "linux": false} {
+		c := &bufferConn{max: receiveBuffer}
+		if err := growBuffers(c, system); err != nil || (c.send > 65535) != grows {
+			t.Errorf("%s: a send buffer of %d bytes, %v", system, c.send, err)
+		}
 	}
 }
