@@ -134,6 +134,9 @@ func (r *packetReader) take(p *Packet) {
 // begin makes p the present packet.
 func (r *packetReader) begin(p *Packet) {
 	r.source, r.from, r.received = p.From, sourceEndpoint(p.From), p.Timestamp
+	if from := r.from.Addr; from.Addr().Zone() != "" && r.m.self.Load().Addr.IsLinkLocalUnicast() {
+		r.from.Addr = withoutZone(from) // the transport adds the zone of its own address to an answer
+	}
 	if r.received.IsZero() {
 		r.received = time.Now()
 	}
@@ -389,7 +392,7 @@ func (m *Memberlist) sourceAllowed(addr net.Addr) bool {
 		if text == "pipe" {
 			return true // a net.Pipe, which has no IP address
 		}
-		if ap, err := netip.ParseAddrPort(text); err == nil && ap.Addr().Zone() == "" {
+		if ap, err := netip.ParseAddrPort(text); err == nil {
 			ip = ap.Addr().Unmap().AsSlice()
 		}
 	}
@@ -478,7 +481,16 @@ func sourceEndpoint(addr net.Addr) swim.Endpoint {
 		}
 		ap := a.AddrPort()
 		return swim.Endpoint{Addr: netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port())}
+	case *net.TCPAddr:
+		e := parseEndpoint(a.String(), "")
+		e.Addr = withoutZone(e.Addr)
+		return e
 	default:
 		return parseEndpoint(addr.String(), "")
 	}
+}
+
+// withoutZone returns an address as members announce it.
+func withoutZone(a netip.AddrPort) netip.AddrPort {
+	return netip.AddrPortFrom(a.Addr().WithZone(""), a.Port())
 }

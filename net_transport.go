@@ -58,7 +58,8 @@ type NetTransport struct {
 
 	// Packets to IPv4 and to IPv6 addresses are sent from these sockets. One is nil if no
 	// bind address serves its family.
-	udp4, udp6 *net.UDPConn
+	udp4, udp6   *net.UDPConn
+	addr4, addr6 netip.Addr // their bind addresses, from which streams come too
 
 	running context.Context // ends when Shutdown begins
 	stop    context.CancelFunc
@@ -102,10 +103,10 @@ func newNetTransport(config *NetTransportConfig, log *logs.Logger) (*NetTranspor
 	t.running, t.stop = context.WithCancel(context.Background())
 	for _, s := range pairs {
 		if t.udp4 == nil && s.Sends4 {
-			t.udp4 = s.UDP
+			t.udp4, t.addr4 = s.UDP, s.Addr
 		}
 		if t.udp6 == nil && s.Sends6 {
-			t.udp6 = s.UDP
+			t.udp6, t.addr6 = s.UDP, s.Addr
 		}
 	}
 	// These goroutines end when Shutdown closes their sockets. Shutdown waits for them.
@@ -318,12 +319,26 @@ func (t *NetTransport) deliverStream(conn net.Conn) bool {
 // DialTimeout opens a TCP connection to addr, which is "host:port". It blocks until the
 // connection is established or has failed, or timeout has passed. With a timeout of zero
 // only the system limits the time. Shutdown ends the attempt.
+//
+// The connection comes from the first bind address of its family, as packets do. If that fails or takes more than
+// 250 ms, the address that the system chooses is tried too. A link-local addr gets the zone of the bind address.
 func (t *NetTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	if t.stopped() {
 		return nil, t.closedError("dial", "tcp")
 	}
-	dialer := net.Dialer{Timeout: timeout}
-	return dialer.DialContext(t.running, "tcp", addr)
+	ctx := t.running
+	if timeout != 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
+	bound := t.sockets[0].Addr // for a host name
+	if to, err := netip.ParseAddrPort(addr); err == nil {
+		if bound = t.addr6; to.Addr().Unmap().Is4() {
+			bound = t.addr4
+		}
+	}
+	return sockets.Dial(ctx, bound, addr)
 }
 
 // DialAddressTimeout is DialTimeout; the name in a is ignored.

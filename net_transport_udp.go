@@ -12,6 +12,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -139,7 +140,7 @@ func (t *NetTransport) writeAddrPort(b []byte, to netip.AddrPort) error {
 		conn = t.udp4
 	}
 	if addr.IsValid() && conn != nil {
-		_, err := conn.WriteToUDPAddrPort(b, netip.AddrPortFrom(addr, to.Port()))
+		_, err := conn.WriteToUDPAddrPort(b, sockets.InZoneOf(t.addr6, netip.AddrPortFrom(addr, to.Port())))
 		return err
 	}
 	err := errNoSocket

@@ -16,6 +16,7 @@ import (
 	"github.com/swimguard/memberlist/internal/hub"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/sockets"
 )
 
 // Transport is a memberlist.NodeAwareTransport. It dials one connection to each member, for its
@@ -135,6 +136,7 @@ func (t *Transport) dial(ctx context.Context, addr string, conf *tls.Config) (ne
 	if err != nil {
 		return nil, err
 	}
+	to = net.UDPAddrFromAddrPort(sockets.InZoneOf(hub.AddrPort(t.listener.Addr()).Addr(), hub.AddrPort(to)))
 	qc, err := t.socket.Dial(ctx, to, conf, quicConfig())
 	if errors.As(err, new(*quic.TransportError)) {
 		err = hub.HandshakeError(err)

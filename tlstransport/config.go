@@ -52,7 +52,8 @@ type Config struct {
 	// TLS has the certificate of this node and the authority of the cluster. New copies it.
 	//
 	// The certificate is in Certificates, or comes from GetCertificate and GetClientCertificate,
-	// which can renew it. It must be good for both server and client authentication.
+	// which can renew it. Set both callbacks or neither; they come before Certificates. The certificate
+	// must be good for both server and client authentication.
 	//
 	// Both ends always verify each other, whatever ClientAuth says: every holder of a certificate
 	// from RootCAs or ClientCAs can join. If one of the two is nil, the other takes its place. The
@@ -70,7 +71,7 @@ type Config struct {
 	Verify func(node string, peer tls.ConnectionState) error
 
 	// Dial opens a TCP connection, for example through a proxy. Nil dials from the IP address of
-	// Listener.
+	// Listener, wherever that reaches the other end.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	// Old is the other transport while a cluster moves to this one or back. Its packets and streams

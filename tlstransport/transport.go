@@ -13,6 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/hub"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/sockets"
 )
 
 // Transport is a memberlist.NodeAwareTransport. It has one connection for the packets to each
@@ -52,7 +53,7 @@ func New(conf Config) (*Transport, error) {
 	}
 	t.hub = hub.New(trust, t.dial)
 	if conf.Listener != nil {
-		t.bound = hub.AddrPort(conf.Listener.Addr())
+		t.bound = sockets.Zoned(hub.AddrPort(conf.Listener.Addr()))
 		t.hub.Go(t.acceptLoop)
 	}
 	if conf.Old != nil {
@@ -129,11 +130,13 @@ func (t *Transport) sendsOld() bool { return t.conf.SendOld != nil && t.conf.Sen
 // dial is the hub.Dialer. It returns the errors of TCP as they are, because a refused connection
 // tells the library of a crash.
 func (t *Transport) dial(ctx context.Context, addr string, conf *tls.Config) (net.Conn, error) {
-	dial := t.conf.Dial
-	if dial == nil {
-		dial = (&net.Dialer{LocalAddr: t.sourceFor(addr)}).DialContext
+	var raw net.Conn
+	var err error
+	if t.conf.Dial != nil {
+		raw, err = t.conf.Dial(ctx, "tcp", addr)
+	} else {
+		raw, err = sockets.Dial(ctx, t.bound.Addr(), addr)
 	}
-	raw, err := dial(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
@@ -147,17 +150,6 @@ func (t *Transport) dial(ctx context.Context, addr string, conf *tls.Config) (ne
 		c.Conn = client
 	}
 	return c, nil
-}
-
-// sourceFor returns the IP address of the Listener if addr can be reached from it, or nil. Members
-// believe news only from the hosts of members, and a host may have several addresses.
-func (t *Transport) sourceFor(addr string) net.Addr {
-	own := t.bound.Addr()
-	to, err := netip.ParseAddrPort(addr)
-	if err != nil || own.IsUnspecified() || own.BitLen() != to.Addr().BitLen() || own.IsLoopback() != to.Addr().IsLoopback() {
-		return nil
-	}
-	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(own, 0))
 }
 
 // Shutdown closes the Listener, Old and all connections. Before that it waits up to half a second

@@ -1,0 +1,81 @@
+package sockets
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"syscall"
+	"time"
+)
+
+// headStart is how long a dial from the bound address runs alone. RFC 8305 gives IPv6 as long.
+const headStart = 250 * time.Millisecond
+
+// Dial opens a TCP connection to addr for a node that listens at bound, which may be invalid or unspecified.
+//
+// The connection comes from bound, because firewalls and members know the node by that address. But bound may not
+// reach addr, for example if it is on loopback or in another network. So if that dial fails or is slow, Dial also
+// tries the address that the system chooses.
+func Dial(ctx context.Context, bound netip.Addr, addr string) (net.Conn, error) {
+	to, _ := netip.ParseAddrPort(addr) // invalid for a host name
+	if to = InZoneOf(bound, to); to.IsValid() {
+		addr = to.String()
+	}
+	plain := func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", addr) }
+	if !bound.IsValid() || bound.IsUnspecified() {
+		return plain(ctx)
+	}
+	source := sourceFor(to)
+	if source == bound {
+		return plain(ctx)
+	}
+	d := net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(bound, 0)), Control: sharePorts}
+	fromBound := func(ctx context.Context) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
+	if bound.IsLoopback() && source.IsLoopback() && bound.Is4() == source.Is4() {
+		return fromBound(ctx) // one loopback address reaches as far as another
+	}
+	return prefer(ctx, fromBound, plain)
+}
+
+type dialFunc func(context.Context) (net.Conn, error)
+
+var errNotTried = errors.New("not tried")
+
+// prefer returns the connection that is established first. The second dial begins after headStart, or when the first
+// has failed. A refusal of the first dial may tell of a crash. So the second then has only headStart, and the
+// refusal is the error. Both dials have ended when prefer returns.
+func prefer(ctx context.Context, first, second dialFunc) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var other net.Conn
+	otherErr := errNotTried
+	failed, done := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(done)
+		select {
+		case <-time.After(headStart):
+		case <-failed:
+		case <-ctx.Done():
+			return
+		}
+		if other, otherErr = second(ctx); otherErr == nil {
+			cancel()
+		}
+	}()
+	conn, err := first(ctx)
+	refused := errors.Is(err, syscall.ECONNREFUSED)
+	if err == nil {
+		cancel()
+	} else if close(failed); refused {
+		defer time.AfterFunc(headStart, cancel).Stop()
+	}
+	<-done
+	switch {
+	case err == nil && otherErr == nil:
+		other.Close()
+	case err != nil && (otherErr == nil || otherErr != errNotTried && !refused):
+		return other, otherErr
+	}
+	return conn, err
+}
