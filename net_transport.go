@@ -61,6 +61,8 @@ type NetTransport struct {
 	udp4, udp6   *net.UDPConn
 	addr4, addr6 netip.Addr // their bind addresses, from which streams come too
 
+	bridge sockets.Bridge
+
 	running context.Context // ends when Shutdown begins
 	stop    context.CancelFunc
 
@@ -153,10 +155,12 @@ func (t *NetTransport) GetAutoBindPort() int { return int(t.sockets[0].Port()) }
 //   - for "::", private IPv6, or else public IPv6, or else private IPv4
 //
 // It leaves out families that the sockets do not serve, and fails when no address
-// remains.
+// remains. If the address is on a container bridge, such as docker0, it logs a warning, and dials to other
+// hosts fail from then on.
 func (t *NetTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	bound := int(t.sockets[0].Port())
 	if ip != "" {
+		t.bridge.Chose(netip.Addr{})
 		addr := net.ParseIP(ip)
 		if addr == nil {
 			return nil, 0, fmt.Errorf("failed to parse advertise address %q", ip)
@@ -188,6 +192,8 @@ func (t *NetTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, err
 		if err != nil {
 			return nil, 0, err
 		}
+		t.bridge.Chose(addr)
+		t.bridge.Warn(t.log)
 		// hashicorp/memberlist announces 16 bytes here, and members that know this node
 		// already compare its address byte by byte.
 		ip16 := addr.As16()
@@ -325,6 +331,9 @@ func (t *NetTransport) deliverStream(conn net.Conn) bool {
 func (t *NetTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	if t.stopped() {
 		return nil, t.closedError("dial", "tcp")
+	}
+	if err := t.bridge.Check(addr); err != nil {
+		return nil, err
 	}
 	ctx := t.running
 	if timeout != 0 {

@@ -81,6 +81,9 @@ func (h *Hub) Connect(ctx context.Context, to memberlist.Address) (net.Conn, err
 // connect dials and says hello. It logs and counts a refusal, but not silence or a closed port, because
 // probes report those.
 func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (conn net.Conn, a answer, err error) {
+	if err := h.bridge.Check(to.Addr); err != nil {
+		return nil, answer{}, err
+	}
 	var conf *tls.Config
 	valid := maxAge
 	if h.trust != nil {

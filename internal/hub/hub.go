@@ -25,6 +25,7 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -64,6 +65,7 @@ type Hub struct {
 	process uint64 // random; tells other nodes that this one has restarted
 	port    atomic.Uint32
 	owner   atomic.Pointer[owner]
+	bridge  sockets.Bridge
 	links   links
 	guests  guests
 
@@ -100,6 +102,7 @@ func New(trust *Trust, dial Dialer) *Hub {
 // Attach sets the name of this node, and where failures are reported.
 func (h *Hub) Attach(name string, log *logs.Logger, meter *meter.Meter) {
 	h.owner.Store(&owner{name, log, meter})
+	h.bridge.Warn(log)
 }
 
 // Log returns the log of the Memberlist, or standard error before Attach.
@@ -125,12 +128,15 @@ func (h *Hub) SetPort(port int) { h.port.Store(uint32(port)) }
 
 // Advertise is FinalAdvertiseAddr for a transport that listens at bound, which may be invalid.
 func (h *Hub) Advertise(bound netip.AddrPort, ip string, port int) (net.IP, int, error) {
+	var chosen netip.Addr
 	if ip == "" && bound.IsValid() {
 		ip, port = bound.Addr().WithZone("").String(), 0
 		if bound.Addr().IsUnspecified() {
 			ip, _ = sockaddr.GetPrivateIP() // empty after an error
+			chosen, _ = netip.ParseAddr(ip)
 		}
 	}
+	h.bridge.Chose(chosen)
 	addr, err := netip.ParseAddr(ip)
 	port = cmp.Or(port, int(bound.Port()))
 	if err != nil || addr.IsUnspecified() || port <= 0 || port > 65535 {

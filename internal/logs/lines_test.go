@@ -64,7 +64,7 @@ func TestEveryLineIsWritten(t *testing.T) {
 	}
 	written := map[string]bool{"suppressed": true}
 	var files []string
-	for _, folder := range []string{"../..", "../../serf", "../../tlstransport", "../hub", "../keyfile"} {
+	for _, folder := range []string{"../..", "../../serf", "../../tlstransport", "../hub", "../keyfile", "../sockets"} {
 		found, _ := filepath.Glob(folder + "/*.go")
 		files = append(files, found...)
 	}
@@ -110,7 +110,7 @@ func TestEveryLineIsWritten(t *testing.T) {
 // the same order.
 func variables(t *testing.T) (names []string) {
 	var decls []ast.Decl
-	for _, file := range []string{"lines.go", "serf.go"} {
+	for _, file := range []string{"lines.go", "own_address.go", "serf.go"} {
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
 		if err != nil {
 			t.Fatal(err)
