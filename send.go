@@ -242,6 +242,10 @@ func (m *Memberlist) sendPacket(p *packetBuffers, d *swim.Datagram, parts [][]by
 	if err != nil {
 		return err
 	}
+	if m.config.mustSplit(len(buf), len(parts)) {
+		p.buf = buf // to be used again
+		return m.sendHalves(p, d, parts, direct)
+	}
 	m.meter.Report(meter.UDPSent, len(buf)-labelled)
 	if m.netTransport != nil {
 		p.buf = buf

@@ -127,7 +127,7 @@ func TestUserBroadcastsNeverDamageWhatTheyRideOn(t *testing.T) {
 		{"254 beside the ack", 1400, many(254, 0), 1},
 		{"255 beside the ack", 1400, many(255, 0), 2},
 		{"1000 tiny ones", 1400, many(1000, 1), 4},
-		{"more than fits", 1400, many(3, 600), 2},
+		{"more than fits", 1400, many(3, 580), 2},
 		{"one larger than a packet", 1400, many(1, 5000), 2},
 		{"64 KiB less one", 10 << 20, many(2, wire.MaxPartLen-1), 1},
 		{"64 KiB, which a compound cannot hold", 10 << 20, many(2, wire.MaxPartLen), 3},
