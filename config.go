@@ -296,10 +296,9 @@ type Config struct {
 	// Read live.
 	Alive AliveDelegate
 
-	// DNSConfigPath is a file in the form of resolv.conf. For a name that contains a dot,
-	// Join asks the first name server in this file over TCP, because an answer over TCP has
-	// room for many addresses. For other names, and when that fails, Join asks the resolver
-	// of the system. Empty means "/etc/resolv.conf". Read live.
+	// DNSConfigPath is a file in the form of resolv.conf. Empty means "/etc/resolv.conf", and
+	// with that Join asks only the resolver of the system. With another file, Join first asks the
+	// first name server in it over TCP, if the name contains a dot. Read live.
 	DNSConfigPath string
 
 	// LogOutput receives log lines with date and time; nil means standard error.
@@ -320,7 +319,8 @@ type Config struct {
 	// node fills with gossip. It should be below the MTU of the path, because a fragmented
 	// packet is lost when one fragment is. Zero means 1400. Larger packets spread more news.
 	// On the Transport that Create opens, values above 65507 count as 65507, the most that
-	// UDP carries. The size of single user messages is not limited by it. Read live.
+	// UDP carries. The size of single user messages is not limited by it. With 1400 or less, the
+	// messages of a packet above 1232 bytes leave in two packets, which pass tunnels. Read live.
 	UDPBufferSize int
 
 	// DeadNodeReclaimTime is how long the name of a dead member is reserved for its address.

@@ -16,7 +16,7 @@ import (
 
 // IdentityFile returns an Identity with the key in a file. If there is no such file, it makes one with a new
 // key, which only the owner may read. The file is in the PEM form of "openssl genpkey -algorithm ed25519". It
-// can hold the key of an authority too.
+// can hold the key of an authority too. On Windows a new file has the access list of its folder.
 func IdentityFile(path string) (*Identity, error) {
 	text, err := keyfile.ReadText(path)
 	if err != nil && keyfile.LooksLikeKey(path) {

@@ -93,8 +93,8 @@ var situations = []situation{
 	},
 	{
 		title: "The process was stopped, or its clock has jumped",
-		explained: "The machine of `web-4` was suspended for five minutes. Setting the time of day has no effect: only the monotonic clock of the " +
-			"system counts.",
+		explained: "The process of `web-4` was stopped for five minutes. Only the monotonic clock of the system counts, so setting the time of day has no effect. " +
+			"On Linux that clock stands still while the machine is suspended, so a suspended node does not log this line.",
 		run: func(h *hour) {
 			m := h.start("web-4", nil)
 			time.Sleep(time.Minute)
