@@ -25,11 +25,7 @@ import (
 
 // PacketSize is the memberlist.Config.UDPBufferSize with which a packet fits into a datagram of
 // QUIC. Longer packets travel on a stream, where a loss delays the packets behind it.
-const PacketSize = 1195
-
-// firstDatagram is the size of datagrams until QUIC has found that the path carries more. It fits IPv6's smallest
-// MTU, which is that of many tunnels. quic-go keeps 37 bytes of it for itself, which leaves PacketSize.
-const firstDatagram = 1280 - 40 - 8
+const PacketSize = 1200
 
 // Errors of Join, SendReliable and other methods that dial, for errors.Is. They are the same values
 // as in package tlstransport.

@@ -31,13 +31,23 @@ type Transport struct {
 
 var _ memberlist.NodeAwareTransport = (*Transport)(nil)
 
-func quicConfig() *quic.Config {
+// firstDatagram returns the size of datagrams until QUIC has found that the path carries more. It fits an MTU of 1,280, which many
+// tunnels have. quic-go keeps 37 bytes for itself, so with IPv6 packets above 1,195 bytes take a stream until then.
+func firstDatagram(peer net.Addr) uint16 {
+	if hub.AddrPort(peer).Addr().Unmap().Is4() {
+		return 1280 - 20 - 8
+	}
+	return 1280 - 40 - 8
+}
+
+// quicConfig returns the settings for a connection with peer.
+func quicConfig(peer net.Addr) *quic.Config {
 	return &quic.Config{
 		EnableDatagrams:       true,
 		HandshakeIdleTimeout:  hub.HandshakeTimeout,
 		MaxIdleTimeout:        hub.IdleTimeout + hub.Grace, // the hub finds dead connections itself
 		MaxIncomingUniStreams: -1,
-		InitialPacketSize:     firstDatagram,
+		InitialPacketSize:     firstDatagram(peer),
 
 		// A stranger can fill these before it is refused. They grow when a stream is read.
 		InitialStreamReceiveWindow:     32 << 10,
@@ -65,7 +75,9 @@ func New(conf Config) (*Transport, error) {
 	}
 	t.close = sync.OnceValue(func() error { return errors.Join(t.socket.Close(), conf.Conn.Close()) })
 	// An early listener returns connections during their handshake, so they can be closed then. 0-RTT stays off.
-	if t.listener, err = t.socket.ListenEarly(trust.Server(), quicConfig()); err != nil {
+	listening := quicConfig(t.socket.Conn.LocalAddr())
+	listening.GetConfigForClient = func(c *quic.ClientInfo) (*quic.Config, error) { return quicConfig(c.RemoteAddr), nil }
+	if t.listener, err = t.socket.ListenEarly(trust.Server(), listening); err != nil {
 		return nil, fmt.Errorf("quictransport: %w", err)
 	}
 	t.hub.Go(t.acceptLoop)
@@ -137,7 +149,7 @@ func (t *Transport) dial(ctx context.Context, addr string, conf *tls.Config) (ne
 		return nil, err
 	}
 	to = net.UDPAddrFromAddrPort(sockets.InZoneOf(hub.AddrPort(t.listener.Addr()).Addr(), hub.AddrPort(to)))
-	qc, err := t.socket.Dial(ctx, to, conf, quicConfig())
+	qc, err := t.socket.Dial(ctx, to, conf, quicConfig(to))
 	if errors.As(err, new(*quic.TransportError)) {
 		err = hub.HandshakeError(err)
 	}

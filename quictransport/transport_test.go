@@ -77,7 +77,7 @@ func TestDatagramsOfStrangersAreNotRead(t *testing.T) {
 		defer stranger.Close()
 		conf := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{hub.Protocol}}
 		for _, hello := range []string{"", hub.Magic + "P12345678\x00\x01\x00\x00"} {
-			qc := hubtest.Must(stranger.Dial(c.Context(), m.Socket.LocalAddr(), conf, quicConfig()))
+			qc := hubtest.Must(stranger.Dial(c.Context(), m.Socket.LocalAddr(), conf, quicConfig(m.Socket.LocalAddr())))
 			hubtest.Must(qc.OpenStream()).Write([]byte(hello))
 			qc.SendDatagram([]byte{byte(wire.TypeUser), 'x'})
 			time.Sleep(hub.HandshakeTimeout + time.Second)
@@ -128,17 +128,20 @@ func TestOnlyLongPacketsTravelOnAStream(t *testing.T) {
 	})
 }
 
-// narrowSocket loses the datagrams that need more than an MTU of 1,280 with IPv6.
+// narrowSocket loses the datagrams that need more than an MTU of 1,280 with IPv4.
 type narrowSocket struct{ *hubtest.Socket }
 
 func (s narrowSocket) WriteTo(b []byte, to net.Addr) (int, error) {
-	if len(b) > 1280-48 {
+	if len(b) > 1280-28 {
 		return len(b), nil
 	}
 	return s.Socket.WriteTo(b, to)
 }
 
 func TestMembersJoinOverTheSmallestMTU(t *testing.T) {
+	if size := firstDatagram(&net.UDPAddr{IP: net.IPv6loopback}); size != 1280-48 {
+		t.Errorf("with IPv6 the first datagrams have %d bytes", size)
+	}
 	hubtest.Run(t, func(s *hubtest.Socket, conf *tls.Config) memberlist.NodeAwareTransport {
 		return hubtest.Must(New(Config{Conn: narrowSocket{s}, TLS: conf, Verify: hub.VerifyName}))
 	}, func(c *hubtest.Cluster) {

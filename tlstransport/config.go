@@ -52,7 +52,7 @@ type Config struct {
 	// TLS has the certificate of this node and the authority of the cluster. New copies it.
 	//
 	// The certificate is in Certificates, or comes from GetCertificate and GetClientCertificate,
-	// which can renew it. Set both callbacks or neither; they come before Certificates. The certificate
+	// which can renew it. Only both together do that; they come before Certificates. The certificate
 	// must be good for both server and client authentication.
 	//
 	// Both ends always verify each other, whatever ClientAuth says: every holder of a certificate

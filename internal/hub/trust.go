@@ -38,8 +38,6 @@ func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) 
 		return nil, errors.New("Config.TLS has a pool without an authority in it: check the result of AppendCertsFromPEM")
 	case len(conf.Certificates) == 0 && (conf.GetCertificate == nil || conf.GetClientCertificate == nil):
 		return nil, errors.New("Config.TLS needs Certificates, or both GetCertificate and GetClientCertificate, because a member is server and client")
-	case (conf.GetCertificate == nil) != (conf.GetClientCertificate == nil):
-		return nil, errors.New("Config.TLS has only one of GetCertificate and GetClientCertificate, so the certificate would expire in the other role: set both or neither")
 	case conf.GetConfigForClient != nil:
 		return nil, errors.New("Config.TLS has GetConfigForClient, which does not apply when this node dials: use GetCertificate, GetClientCertificate and VerifyConnection")
 	case conf.MaxVersion != 0 && conf.MaxVersion < tls.VersionTLS13:
@@ -49,10 +47,15 @@ func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) 
 	if t.conf.Time == nil {
 		t.conf.Time = time.Now
 	}
-	if t.conf.GetCertificate != nil && len(t.conf.Certificates) > 0 {
+	if t.renews() && len(t.conf.Certificates) > 0 {
 		askCallbackFirst(t.conf)
 	}
 	return t, nil
+}
+
+// renews reports whether the program can renew the certificate in both roles.
+func (t *Trust) renews() bool {
+	return t.conf.GetCertificate != nil && t.conf.GetClientCertificate != nil
 }
 
 // askCallbackFirst lets GetCertificate come before Certificates. Package tls does that only if the dialer sends a
@@ -69,7 +72,7 @@ func askCallbackFirst(conf *tls.Config) {
 // warnIfEnding logs that this node's certificate ends soon, unless the program can renew it. A short-lived
 // certificate ends soon in the last third of its life.
 func (t *Trust) warnIfEnding(log *logs.Logger) {
-	if t.conf.GetClientCertificate != nil || t.conf.Certificates[0].Leaf == nil {
+	if t.renews() || t.conf.Certificates[0].Leaf == nil {
 		return
 	}
 	leaf := t.conf.Certificates[0].Leaf

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
 )
 
 // issuer is a certificate that may sign others.
@@ -103,15 +105,23 @@ func TestKeysOfAStrangersChainAreNotUsed(t *testing.T) {
 	}
 }
 
-func TestRenewalInOneRoleIsRefused(t *testing.T) {
+// With one callback, the other role keeps the certificate in Certificates.
+func TestRenewalInOneRoleIsWarnedOf(t *testing.T) {
 	for _, conf := range []*tls.Config{
 		{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, nil }},
 		{GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return nil, nil }},
 	} {
 		conf.RootCAs, conf.Certificates = x509.NewCertPool(), make([]tls.Certificate, 1)
-		conf.RootCAs.AddCert(issuer{}.issue(t, "root", nil, time.Hour).cert)
-		if _, err := NewTrust(conf, nil); !strings.Contains(fmt.Sprint(err), "only one of GetCertificate and GetClientCertificate") {
-			t.Errorf("got %v", err)
+		cert := issuer{}.issue(t, "root", nil, time.Hour).cert
+		conf.RootCAs.AddCert(cert)
+		conf.Certificates[0].Leaf, conf.Time = cert, func() time.Time { return cert.NotAfter.Add(-time.Minute) }
+		trust, err := NewTrust(conf, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var log strings.Builder
+		if trust.warnIfEnding(logs.New(nil, nil, &log)); !strings.Contains(log.String(), cert.NotAfter.UTC().Format(time.RFC3339)) {
+			t.Errorf("the log has %q", &log)
 		}
 	}
 }
