@@ -3,8 +3,11 @@ package memberlist
 import (
 	"context"
 	"errors"
+	"iter"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
@@ -30,46 +33,123 @@ func (m *Memberlist) dialLost(d swim.Dial) (notifyUser func(), ok bool) {
 	return notifyUser, err == nil
 }
 
-// dialSeed tries to join one address that Join was given. ok says whether another node there
-// is a member now.
+// dialSeed tries to join one address that Join was given. ok says that it has joined a node there, or that
+// the address stands for members only.
 func (m *Memberlist) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 	found, err := m.resolve(m.ctx, d.To.Host)
 	if err != nil {
 		m.notFound(d, nil, err)
 		return nil, false
 	}
-	known := map[netip.AddrPort]bool{}
-	for _, n := range m.Members() {
-		known[nodeEndpoint(n).Addr] = true
+	others, members := m.withoutMembers(d.To.Host, found)
+	if members {
+		m.noteJoin(nil)
 	}
-	self := nodeEndpoint(m.LocalNode()).Addr
-	tries := 0
-	for _, i := range rand.Perm(len(found)) {
-		to := found[i]
-		if to.Addr == self {
-			continue
-		}
-		if known[to.Addr] {
-			m.noteJoin(nil)
-			ok = true
-			continue
-		}
-		if tries++; tries > seedTries || d.Peek && !m.recognize(d, to) {
-			continue
-		}
-		notifyUser, err := m.dialPushPull(to, true)
+	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	others = others[:min(len(others), seedTries)]
+	refusals := 0
+	for to := range m.worthJoining(d, others) {
+		remote, err := m.exchange(m.ctx, to, true)
 		if err == nil {
-			m.noteJoin(nil)
-			return notifyUser, true
+			resident := remote.residentAt(to)
+			if err = m.judgeAndMerge(remote); err == nil {
+				m.step(func(s *swim.Core, _ time.Time) { resident.tell(s, d.To.Host) })
+				m.noteJoin(nil)
+				return m.userState(remote.user, true), true
+			}
 		}
 		m.notFound(d, to, err)
+		if errors.Is(err, ErrMergeRejected) {
+			refusals++
+		}
 	}
-	return nil, ok
+	if refusals > 0 && refusals == len(others) && !members {
+		m.step(func(s *swim.Core, _ time.Time) { s.SeedRefused(d.To.Host) })
+	}
+	return nil, members && len(others) == 0
 }
 
-// seedTries is how many addresses of one host name are tried in one attempt, because each
-// can take three times TCPTimeout.
+// seedTries is how many addresses of one host name are tried in one attempt.
 const seedTries = 8
+
+// withoutMembers returns the addresses of a seed that no member has, and tells the protocol of the rest.
+// members says that one of the rest is that of another member than this node.
+func (m *Memberlist) withoutMembers(seed string, found []swim.Endpoint) (others []swim.Endpoint, members bool) {
+	names := map[netip.AddrPort]string{}
+	for _, n := range m.Members() {
+		names[nodeEndpoint(n).Addr] = n.Name
+	}
+	names[nodeEndpoint(m.LocalNode()).Addr] = m.name
+	m.step(func(s *swim.Core, _ time.Time) {
+		for _, to := range found {
+			if name, ok := names[to.Addr]; ok {
+				s.SeedIsMember(seed, to.Addr, name)
+				members = members || name != m.name
+			} else {
+				others = append(others, to)
+			}
+		}
+	})
+	return others, members
+}
+
+// worthJoining yields the addresses that answer and, if d is a hint, belong to this cluster. It asks all of them
+// at once, because each silent one takes TCPTimeout. Its goroutines end with the loop, which waits for them.
+func (m *Memberlist) worthJoining(d swim.Dial, all []swim.Endpoint) iter.Seq[swim.Endpoint] {
+	if len(all) == 1 && !d.Peek {
+		return slices.Values(all)
+	}
+	type answer struct {
+		at    swim.Endpoint
+		table *remoteState
+		err   error
+	}
+	return func(yield func(swim.Endpoint) bool) {
+		var asks sync.WaitGroup
+		defer asks.Wait()
+		ctx, cancel := context.WithCancel(m.ctx)
+		defer cancel()
+		answers := make(chan answer, len(all))
+		for _, at := range all {
+			asks.Go(func() {
+				table, err := m.readTable(ctx, at)
+				answers <- answer{at, table, err}
+			})
+		}
+		for range all {
+			if a := <-answers; a.err != nil {
+				m.notFound(d, a.at, a.err)
+			} else if (!d.Peek || m.isOurs(d, a.at, a.table)) && !yield(a.at) {
+				return
+			}
+		}
+	}
+}
+
+// resident is the node that has answered a join at an address. Its name is empty if the answer does not show it.
+type resident struct {
+	at   netip.AddrPort
+	name string
+}
+
+// residentAt returns the node that has sent s from that address. It must be called before s is merged.
+func (s *remoteState) residentAt(at swim.Endpoint) resident {
+	r := resident{at: at.Addr, name: s.referrer}
+	s.batches(false, func(states []wire.NodeState) bool {
+		seen := swim.Sighting{At: at, Cluster: s.cluster, Members: s.count(), States: states}
+		if itself := seen.Itself(); itself != nil && r.name == "" {
+			r.name = string(itself.Name)
+		}
+		return r.name == ""
+	})
+	return r
+}
+
+func (r resident) tell(s *swim.Core, seed string) {
+	if r.name != "" && len(r.name) <= swim.MaxNameLen {
+		s.SeedReached(seed, r.at, r.name)
+	}
+}
 
 // readTable asks a node for its table, without telling it of any member. The other node merges
 // nothing: it gets an empty table in a push/pull that is not a join.
@@ -88,6 +168,11 @@ func (m *Memberlist) recognize(d swim.Dial, at swim.Endpoint) (ours bool) {
 		m.notFound(d, at, err)
 		return false
 	}
+	return m.isOurs(d, at, remote)
+}
+
+// isOurs is recognize for a table that has been read.
+func (m *Memberlist) isOurs(d swim.Dial, at swim.Endpoint, remote *remoteState) (ours bool) {
 	seen := swim.Sighting{At: at, Cluster: remote.cluster, Members: remote.count()}
 	remote.batches(false, func(states []wire.NodeState) bool {
 		seen.States = states
@@ -116,20 +201,36 @@ func (m *Memberlist) notFound(d swim.Dial, at any, err error) {
 	}
 }
 
+// seedOutcome is what Join has found at the addresses of one argument.
+type seedOutcome struct {
+	residents []resident
+	answered  bool // another node has answered
+	refused   bool // a MergeDelegate has refused a join
+	failed    bool // a join has failed for another reason
+}
+
 // rememberSeeds keeps the arguments of a Join for later attempts.
-func (m *Memberlist) rememberSeeds(args []string, answered []bool) {
+func (m *Memberlist) rememberSeeds(args []string, outcomes []seedOutcome) {
 	var seeds []swim.Seed
 	for i, arg := range args {
 		if addr, err := resolve.IPAddress(arg, uint16(m.config.BindPort)); err == nil {
-			seeds = append(seeds, swim.Seed{Arg: arg, Addr: addr, Answered: answered[i]})
+			seeds = append(seeds, swim.Seed{Arg: arg, Addr: addr, Answered: outcomes[i].answered})
 		}
 	}
-	if len(seeds) > 0 {
-		m.step(func(s *swim.Core, now time.Time) { s.RememberSeeds(now, seeds) })
-	}
+	m.step(func(s *swim.Core, now time.Time) {
+		s.RememberSeeds(now, seeds)
+		for i, o := range outcomes {
+			for _, r := range o.residents {
+				r.tell(s, args[i])
+			}
+			if o.refused && !o.answered && !o.failed {
+				s.SeedRefused(args[i])
+			}
+		}
+	})
 }
 
-// Forget ends the search for a member that failed, or for an address that was given to
+// Forget ends the search for a member that failed, for a seed that has left, or for an address that was given to
 // Join. This node no longer tries to find it (see HealInterval), but accepts it when it joins by
 // itself. Forget reports whether this node was looking for it. Other members go on looking. It
 // never waits.
@@ -138,8 +239,8 @@ func (m *Memberlist) Forget(name string) (found bool) {
 	return found
 }
 
-// ForgetMember is Forget for a name that comes from the network. It never takes name for an
-// argument of Join, because an attacker can invent a member with such a name.
+// ForgetMember is Forget for a name that comes from the network. It never ends the search at an
+// argument of Join, because an attacker can invent a member with such a name, or at such an address.
 func (m *Memberlist) ForgetMember(name string) (found bool) {
 	m.step(func(s *swim.Core, now time.Time) { found = s.ForgetMember(name) })
 	return found

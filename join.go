@@ -27,6 +27,8 @@ const joinParallel = 8
 //
 // After a *JoinError the node goes on trying the addresses in the background (see
 // Config.HealInterval). So a program need not end because its seeds have not started yet.
+// It also tries an address again while the member that was there is gone, and joins the node there if that has
+// the same name. So seeds may restart. An address at which a MergeDelegate has refused the join is not tried again.
 //
 // An address is `[name/]host[:port]`, with IPv6 addresses in brackets if a
 // port follows. A host name stands for all its addresses, each of which counts.
@@ -60,31 +62,37 @@ func (m *Memberlist) JoinContext(ctx context.Context, existing []string) (int, e
 	for i, arg := range existing {
 		j.todo = append(j.todo, joinTask{position: []int{i}, arg: arg})
 	}
-	joined, reached := 0, make([]bool, len(existing))
+	joined, outcomes := 0, make([]seedOutcome, len(existing))
 	for j.start(); j.running > 0; j.start() {
 		r := <-j.results
 		j.running--
-		err := r.err
+		err, outcome := r.err, &outcomes[r.task.position[0]]
 		if err == nil && r.task.resolved {
+			resident := r.remote.residentAt(r.task.to)
 			if err = m.judgeAndMerge(r.remote); err == nil {
 				within = m.tellJoined(ctx, within, r.remote)
 				joined++
+				outcome.residents = append(outcome.residents, resident)
 				// Programs expect that Join counts this node's own address. But that address has brought no member.
 				if r.task.to.Addr != nodeEndpoint(m.LocalNode()).Addr {
-					reached[r.task.position[0]] = true
+					outcome.answered = true
 					release()
 				}
 			}
 		}
 		if err != nil {
-			j.fail(r.task, err)
+			if j.fail(r.task, err); errors.Is(err, ErrMergeRejected) {
+				outcome.refused = true
+			} else {
+				outcome.failed = true
+			}
 			continue
 		}
 		for i, to := range r.found {
 			j.todo = append(j.todo, joinTask{position: append(slices.Clone(r.task.position), i), resolved: true, to: to})
 		}
 	}
-	m.rememberSeeds(existing, reached)
+	m.rememberSeeds(existing, outcomes)
 	err := j.joinError()
 	if len(existing) > 0 { // the first node of a cluster has no address to join
 		m.noteJoin(err.Unwrap())

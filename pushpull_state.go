@@ -80,6 +80,8 @@ type remoteState struct {
 	cluster []byte     // for swim.Core.MergeClusterIDs
 	sync    *wire.Sync // of a comparison or a referral, or nil
 	partial bool       // a comparison has brought the states
+
+	referrer string // the seed that was dialed, if it has referred this node to the sender
 }
 
 // encodedStates holds n successive node states as they were received. Keeping a large

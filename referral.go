@@ -56,6 +56,7 @@ func (m *Memberlist) followReferral(ctx context.Context, answer *remoteState) *r
 		return nil
 	}
 	table.user, table.cluster, table.join = answer.user, answer.cluster, answer.join
+	table.referrer = referral.Seed.Name
 	return table
 }
 

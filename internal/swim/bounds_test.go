@@ -201,9 +201,9 @@ func TestInventedMembersEndNoSearchForASeed(t *testing.T) {
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
 	s.RememberSeeds(now, []Seed{{Arg: "10.0.0.9", Addr: netip.MustParseAddrPort("10.0.0.9:7946")}})
 	s.handleAlive(now, testkit.Alive("invented", 1, 9))
-	s.seedTried("10.0.0.9", true) // because it is the address of a member
+	s.seedTried(now, "10.0.0.9", true) // because it is the address of a member
 	s.markGone(now, s.table.named("invented"), Dead)
-	if !s.wantsSeed(now) {
+	if try, _ := s.howToTry(now, &s.heal.seeds[0]); !try {
 		t.Error("the seed is no longer tried")
 	}
 }

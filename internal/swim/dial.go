@@ -51,7 +51,7 @@ func (c *Core) Dialed(now time.Time, id DialID, ok bool) {
 			c.lostMemberReached(now, d.to)
 		}
 	case DialSeed:
-		c.seedTried(d.to.Host, ok)
+		c.seedTried(now, d.to.Host, ok)
 		if ok {
 			c.sayFound(now, d.began, d.to)
 		}

@@ -68,7 +68,7 @@ type lostPing struct{ to Endpoint }
 type healer struct {
 	lost     []lost
 	seeds    []seed
-	dialing  bool          // a seed is being tried
+	due      time.Time     // of the next ping to a lost member, or zero
 	interval time.Duration // the last pause, before the random part; 0 after a loss
 	seq      uint32        // of the last ping to a lost member
 	timer    deadline.Item[any]
@@ -106,65 +106,72 @@ func (c *Core) stopSeeking(name string) bool {
 	return len(c.heal.lost) < before
 }
 
-// Forget is ForgetMember, and also ends the search for the seed that Join was given as name.
+// Forget is ForgetMember, and also ends the search for the seed that Join was given as name, and for the member
+// of that name at the seeds where it was.
 func (c *Core) Forget(name string) bool {
-	before := len(c.heal.seeds)
+	seed, resident := c.seedOf(name) != nil, c.forgetResident(name)
 	c.dropSeed(name)
-	return c.ForgetMember(name) || len(c.heal.seeds) < before
+	return c.ForgetMember(name) || seed || resident
 }
 
-// ForgetMember ends the search for the lost member of that name, and reports whether there was one. The member
-// may be invented. So a seed at its address ends only if a node has answered there, and no member lives there.
-func (c *Core) ForgetMember(name string) bool {
-	if l := c.lostNamed(name); l != nil {
-		at := l.node.addr()
-		if !slices.ContainsFunc(c.table.all, func(m *member) bool { return !m.gone() && m.node.addr() == at }) {
-			c.heal.seeds = slices.DeleteFunc(c.heal.seeds, func(s seed) bool { return s.Answered && s.Addr == at })
-		}
-	}
-	return c.stopSeeking(name)
-}
+// ForgetMember ends the search for the lost member of that name, and reports whether there was one. It leaves
+// the seeds alone, because they are tried also when their members have left.
+func (c *Core) ForgetMember(name string) bool { return c.stopSeeking(name) }
 
-// forgetAddress ends the search at an address where this node has found another cluster.
-func (c *Core) forgetAddress(at netip.AddrPort) {
-	if at.IsValid() {
-		c.heal.lost = slices.DeleteFunc(c.heal.lost, func(l lost) bool { return l.node.addr() == at })
-		c.heal.seeds = slices.DeleteFunc(c.heal.seeds, func(s seed) bool { return s.Addr == at })
-	}
-}
-
-// hurryHeal makes the pauses between attempts short again.
+// hurryHeal makes the pauses between pings to lost members short again.
 func (c *Core) hurryHeal(now time.Time) {
 	c.heal.interval = 0
 	c.scheduleHeal(now)
 }
 
-// scheduleHeal sets the time of the next attempt. The pause grows with the number of
-// members, because each of them looks. So a lost member gets about as many pings from a
-// large cluster as from a small one.
+func (c *Core) firstHealPause() time.Duration { return max(healFirst*c.p.ProbeInterval, time.Second) }
+
+// longestHealPause grows with the number of members, because each of them looks. So a lost member gets about
+// as many pings from a large cluster as from a small one.
+func (c *Core) longestHealPause() time.Duration {
+	return c.p.HealInterval * time.Duration(1+c.table.live()/healTogether)
+}
+
+// scheduleHeal sets the time of the next ping to a lost member.
 func (c *Core) scheduleHeal(now time.Time) {
 	h := &c.heal
-	if c.leaving || c.p.HealInterval <= 0 || len(h.lost) == 0 && !c.wantsSeed(now) {
-		c.timers.Remove(&h.timer)
-		return
-	}
-	longest := c.p.HealInterval * time.Duration(1+c.table.live()/healTogether)
-	if h.interval == 0 {
-		h.interval = max(healFirst*c.p.ProbeInterval, time.Second)
+	if c.leaving || c.p.HealInterval <= 0 || len(h.lost) == 0 {
+		h.due = time.Time{}
 	} else {
-		h.interval *= 2
+		h.interval = min(max(2*h.interval, c.firstHealPause()), c.longestHealPause())
+		// A new loss may only bring the next attempt forward. Otherwise members that fail one
+		// after the other would put it off for ever.
+		if due := now.Add(h.interval/2 + c.randomUpTo(h.interval)); h.due.IsZero() || due.Before(h.due) {
+			h.due = due
+		}
 	}
-	h.interval = min(h.interval, longest)
-	due := now.Add(h.interval/2 + c.randomUpTo(h.interval))
-	// A new loss may only bring the next attempt forward. Otherwise members that fail one
-	// after the other would put it off for ever.
-	if !h.timer.Scheduled() || due.Before(h.timer.At()) {
+	c.setHealTimer(now)
+}
+
+// setHealTimer sets the timer for the next ping to a lost member, or the next attempt at a seed.
+func (c *Core) setHealTimer(now time.Time) {
+	h := &c.heal
+	due := h.due
+	if s := c.nextSeed(); s != nil && (due.IsZero() || s.due.Before(due)) {
+		due = s.due
+	}
+	if due.IsZero() {
+		c.timers.Remove(&h.timer)
+	} else if !h.timer.Scheduled() || !due.Equal(h.timer.At()) {
 		c.timers.Set(now, &h.timer, due)
 	}
 }
 
-// healRound pings one lost member, or tries a seed.
+// healRound does what is due of the search.
 func (c *Core) healRound(now time.Time) {
+	if due := c.heal.due; !due.IsZero() && !due.After(now) {
+		c.pingLost(now)
+	}
+	c.trySeeds(now)
+}
+
+// pingLost pings one lost member.
+func (c *Core) pingLost(now time.Time) {
 	h := &c.heal
 	if _, waiting := c.awaited[h.seq].(*lostPing); waiting {
 		delete(c.awaited, h.seq) // the last ping got no answer
@@ -173,28 +180,12 @@ func (c *Core) healRound(now time.Time) {
 		m := c.table.named(l.node.Name) // at another address, where it may be invented: see alive
 		return now.Sub(l.since) > c.p.HealFor || m != nil && m.node.State == Alive && c.heard(now, m)
 	})
-	h.seeds = slices.DeleteFunc(h.seeds, func(s seed) bool { return now.Sub(s.since) > c.p.HealFor })
-	if c.Alone() {
-		for i := range h.seeds {
-			h.seeds[i].active = now
-		}
-	}
-	choices := len(h.lost)
-	// One attempt at a seed can take TCPTimeout for each of its addresses.
-	if !h.dialing && c.wantsSeed(now) {
-		choices++
-	}
-	if choices == 0 {
-		c.scheduleHeal(now)
-		return
-	}
-	if i := c.rng.IntN(choices); i < len(h.lost) {
-		n := h.lost[i].node
+	if len(h.lost) > 0 {
+		n := h.lost[c.rng.IntN(len(h.lost))].node
 		h.seq = c.awaitAck(&lostPing{n.endpoint()})
 		c.sendPing(n, h.seq)
-	} else {
-		c.trySeed(now)
 	}
+	h.due = time.Time{}
 	c.scheduleHeal(now)
 }
 
@@ -221,9 +212,26 @@ type Sighting struct {
 	States  []wire.NodeState
 }
 
+// Itself returns the entry of the node that has answered, or nil if that is not known. Nodes of this library,
+// which have an id, send their own entry first.
+func (s *Sighting) Itself() *wire.NodeState {
+	if len(s.States) > 0 && (len(s.Cluster) > 0 || s.Members == 1) {
+		return &s.States[0]
+	}
+	for i := range s.States {
+		if r := &s.States[i]; addrPort(r.Addr, r.Port) == s.At.Addr && State(r.State) < Dead {
+			return r
+		}
+	}
+	return nil
+}
+
 // Recognize decides whether the node that a dial with Peek has found belongs to this
-// node's cluster. If it does, the shell must exchange tables with it. Otherwise the dial
-// is over, and this node forgets the address.
+// node's cluster. If it does, the shell must exchange tables with it. Otherwise this node
+// forgets the address, unless it is a seed where a member has been.
+//
+// At a seed, the name that was there before is enough. A seed that restarts has a new id, and may have found
+// other nodes that have restarted, or that are new.
 //
 // The id of the cluster decides: the present one, or that from the time when the lost member
 // was still here. A node of another implementation has none. It counts as ours if its table
@@ -241,9 +249,15 @@ func (c *Core) Recognize(now time.Time, id DialID, s *Sighting) bool {
 		return false
 	}
 	ids, alone := receivedIDs(s.Cluster), s.Members == 1
-	l := c.lostNamed(d.to.Name)
+	l, seeds := c.lostNamed(d.to.Name), c.seedsAt(d, s.At.Addr)
 	ours := c.cluster.intersects(ids) || l != nil && l.cluster.intersects(ids)
-	if !ours && (len(ids) == 0 || alone && (c.isSeed(d, s.At.Addr) || l != nil && l.alone && now.Sub(l.since) <= 3*restartIntervals*c.p.ProbeInterval)) {
+	if itself := s.Itself(); itself != nil && d.kind != DialPushPull {
+		if d.kind == DialSeed && State(itself.State) == Left {
+			return false // its process has not ended yet
+		}
+		ours = ours || slices.ContainsFunc(seeds, func(s *seed) bool { return s.had(string(itself.Name)) })
+	}
+	if !ours && (len(ids) == 0 || alone && (len(seeds) > 0 || l != nil && l.alone && now.Sub(l.since) <= 3*restartIntervals*c.p.ProbeInterval)) {
 		ours = slices.ContainsFunc(s.States, func(r wire.NodeState) bool {
 			at := addrPort(r.Addr, c.portOf(r.Port))
 			itself := at == s.At.Addr || string(r.Name) == d.to.Name
@@ -256,20 +270,27 @@ func (c *Core) Recognize(now time.Time, id DialID, s *Sighting) bool {
 	if d.kind == DialPushPull {
 		return false // this node was not looking for a lost member there: see strangersNews
 	}
-	delete(c.dials, id)
 	if alone && l != nil && l.crashed && now.Sub(l.since) <= restartIntervals*c.p.ProbeInterval {
 		l.alone = true
-		return false
-	}
-	c.forgetAddress(s.At.Addr)
-	if d.kind == DialSeed {
-		c.heal.dialing = false
-		c.dropSeed(d.to.Host)
 	} else {
-		c.stopSeeking(d.to.Name)
+		c.foundStranger(d, s, seeds)
 	}
-	c.trace(TraceEvent{Kind: TraceOtherCluster, Node: s.Names(), From: s.At.String()})
 	return false
+}
+
+// foundStranger ends the search at an address where d has found another cluster. A seed that has answered is
+// tried on, because its member may get the address back.
+func (c *Core) foundStranger(d *pendingDial, seen *Sighting, seeds []*seed) {
+	c.heal.lost = slices.DeleteFunc(c.heal.lost, func(l lost) bool { return l.node.addr() == seen.At.Addr || l.node.Name == d.to.Name })
+	reported := false
+	for _, s := range seeds {
+		if reported, s.stranger = reported || s.stranger, true; !s.Answered {
+			s.since = time.Time{}
+		}
+	}
+	if !reported {
+		c.trace(TraceEvent{Kind: TraceOtherCluster, Node: seen.Names(), From: seen.At.String()})
+	}
 }
 
 // knewAt reports whether this node knows, or has lost, a member of that name at that

@@ -8,18 +8,18 @@ import (
 
 // Seeds are the addresses that the program gave to Join. This node tries them again, so
 // that nodes that start with the same seeds end in one cluster, whatever the order in
-// which they start, and whatever DNS says at first.
+// which they start and restart, and whatever DNS says at first.
 //
-//	this node is alone                            Join continues
-//	it has had other members for joinTime at most Join continues
-//	later                                         a seed that never answered is a hint
+//	this node is alone, or has had other members for joinTime at most   Join continues
+//	a member that was at the seed is gone, or none ever was there       the seed is a hint
 //
 // "Join continues" means that this node merges the table that it finds, because the
-// program has asked for that. A hint is treated like a lost member: this node looks at
-// the other table first, because by now the address may belong to another cluster. For the
-// same reason an IP address that has answered once is only a hint, and only for a node
-// that is alone. A host name is looked up each time, so it stands for the right nodes. So does
-// the address of a balancer.
+// program has asked for that. With a hint this node looks at the other table first, because by now the
+// address may belong to another cluster. It merges the table if the node there has the name that was there
+// before, or if the table is that of its own cluster: see Recognize.
+//
+// An IP address that has answered once is never more than a hint. A host name is looked up each time, so it
+// stands for the right nodes. So does the address of a balancer.
 const (
 	// joinTime is how long Join continues in a node that has found other members. Nodes
 	// that start together may first find each other in pairs, and the pairs have to find each
@@ -29,6 +29,16 @@ const (
 
 	// maxSeeds is how many seeds are remembered. A new one replaces the oldest.
 	maxSeeds = 256
+
+	// maxResidents is how many members are remembered for one host name.
+	maxResidents = 32
+
+	// A seed at which no node answers is tried seedHaste times in a HealInterval. With the defaults the
+	// longest pause is 15 s, and an attempt takes up to 10 s. So a seed is found within 30 s of its start.
+	seedHaste = 3
+
+	// seedsTogether is how many seeds are tried at a time. With more seeds to try, the pauses grow.
+	seedsTogether = 8
 )
 
 // Seed is an address that the program gave to Join.
@@ -40,24 +50,93 @@ type Seed struct {
 
 type seed struct {
 	Seed
-	active time.Time // joinTime begins here: when Join ended, or this node was alone last
-	since  time.Time // HealFor begins here: when Join ended, or this node lost its last member
+	residents []resident
+	active    time.Time // joinTime begins here: when Join ended, or this node was alone last
+	since     time.Time // HealFor begins here: when Join ended, or a resident went. Zero: the search has ended
+
+	due      time.Time     // of the next attempt; zero if none is planned
+	pause    time.Duration // before that attempt, without the random part
+	dialing  bool
+	occupied bool // the last attempt has found a member
+	stranger bool // a stranger has been reported since a resident went
+}
+
+// resident is the node that was last found at one address of a seed. It may be this node. It
+// advertises another address if the seed is a balancer, or is translated.
+type resident struct {
+	at   netip.AddrPort
+	name string
 }
 
 // RememberSeeds takes the addresses that a call of Join was given.
 func (c *Core) RememberSeeds(now time.Time, seeds []Seed) {
 	for _, s := range seeds {
-		c.dropSeed(s.Arg)
+		var next seed
+		if old := c.seedOf(s.Arg); old != nil {
+			if next = *old; old.occupied {
+				next.due, next.pause = time.Time{}, 0
+			}
+			c.dropSeed(s.Arg)
+		}
 		if len(c.heal.seeds) == maxSeeds {
 			c.heal.seeds = slices.Delete(c.heal.seeds, 0, 1)
 		}
-		next := seed{Seed: Seed{Arg: s.Arg, Addr: s.Addr}, active: now, since: now}
+		next.Seed, next.active, next.since, next.occupied = Seed{Arg: s.Arg, Addr: s.Addr}, now, now, s.Answered
 		if s.Answered {
 			c.seedAnswered(&next)
 		}
 		c.heal.seeds = append(c.heal.seeds, next)
 	}
-	c.hurryHeal(now)
+	c.planSeeds(now)
+}
+
+// SeedReached says that the node of that name has answered at an address of the seed arg.
+func (c *Core) SeedReached(arg string, at netip.AddrPort, name string) {
+	if s := c.seedOf(arg); s != nil {
+		c.settleAt(s, resident{at, name})
+	}
+}
+
+// SeedIsMember says that an address of the seed arg is that of the member with that name. The member replaces
+// a resident only if it has answered this node, because anybody can invent a member there.
+func (c *Core) SeedIsMember(arg string, at netip.AddrPort, name string) {
+	s, m := c.seedOf(arg), c.table.named(name)
+	if s != nil && m != nil && (m.rtt.mean > 0 || s.residentAt(at) == nil) {
+		c.settleAt(s, resident{at, name})
+	}
+}
+
+// SeedRefused ends the search at a seed, because a MergeDelegate has refused the join.
+func (c *Core) SeedRefused(arg string) {
+	if s := c.seedOf(arg); s != nil {
+		s.since = time.Time{}
+	}
+}
+
+// settleAt makes r a resident of s. If there is no room, r takes the place of one that is gone.
+func (c *Core) settleAt(s *seed, r resident) {
+	s.residents = slices.DeleteFunc(s.residents, func(old resident) bool { return old.at == r.at })
+	if len(s.residents) < maxResidents {
+		s.residents = append(s.residents, r)
+	} else if i := slices.IndexFunc(s.residents, c.isAway); i >= 0 {
+		s.residents[i] = r
+	}
+}
+
+func (s *seed) residentAt(at netip.AddrPort) *resident {
+	if i := slices.IndexFunc(s.residents, func(r resident) bool { return r.at == at }); i >= 0 {
+		return &s.residents[i]
+	}
+	return nil
+}
+
+func (s *seed) had(name string) bool {
+	return slices.ContainsFunc(s.residents, func(r resident) bool { return r.name == name })
+}
+
+func (c *Core) isAway(r resident) bool {
+	m := c.table.named(r.name)
+	return m == nil || m.gone()
 }
 
 // seedAnswered notes that a node has answered at the address of a seed. If no member has this
@@ -73,13 +152,41 @@ func (c *Core) seedAnswered(s *seed) {
 	}
 }
 
+func (c *Core) seedOf(arg string) *seed {
+	if i := slices.IndexFunc(c.heal.seeds, func(s seed) bool { return s.Arg == arg }); i >= 0 {
+		return &c.heal.seeds[i]
+	}
+	return nil
+}
+
 func (c *Core) dropSeed(arg string) {
 	c.heal.seeds = slices.DeleteFunc(c.heal.seeds, func(s seed) bool { return s.Arg == arg })
 }
 
-// isSeed reports whether the program gave the address that d has reached to Join.
-func (c *Core) isSeed(d *pendingDial, at netip.AddrPort) bool {
-	return d.kind == DialSeed || slices.ContainsFunc(c.heal.seeds, func(s seed) bool { return s.Addr == at })
+// forgetResident ends the search for a member that is gone at the seeds where it was, and reports whether there were any.
+func (c *Core) forgetResident(name string) (found bool) {
+	if !c.isAway(resident{name: name}) {
+		return false
+	}
+	for i := range c.heal.seeds {
+		if s := &c.heal.seeds[i]; s.Answered && s.had(name) {
+			found = true
+			if s.residents = slices.DeleteFunc(s.residents, func(r resident) bool { return r.name == name }); s.Addr.IsValid() {
+				s.since = time.Time{}
+			}
+		}
+	}
+	return found
+}
+
+// seedsAt returns the seeds through which d has reached that address, or that are that address.
+func (c *Core) seedsAt(d *pendingDial, at netip.AddrPort) (found []*seed) {
+	for i := range c.heal.seeds {
+		if s := &c.heal.seeds[i]; d.kind == DialSeed && s.Arg == d.to.Host || at.IsValid() && s.Addr == at {
+			found = append(found, s)
+		}
+	}
+	return found
 }
 
 // Alone reports whether no other member is alive or suspect.
@@ -94,69 +201,105 @@ func (c *Core) Alone() bool {
 // howToTry says whether a seed is worth an attempt now. peek says that it is only a hint.
 func (c *Core) howToTry(now time.Time, s *seed) (try, peek bool) {
 	switch alone := c.Alone(); {
-	case s.Answered && s.Addr.IsValid():
-		return alone, true
-	case alone || now.Sub(s.active) < joinTime:
+	case c.leaving || c.p.HealInterval <= 0 || s.since.IsZero() || now.Sub(s.since) > c.p.HealFor:
+		return false, false
+	case c.self != nil && s.Addr == c.self.node.addr():
+		return false, false
+	case (alone || now.Sub(s.active) < joinTime) && !(s.Answered && s.Addr.IsValid()):
 		return true, false
 	default:
-		return !s.Answered, true
+		return alone || !s.Answered || slices.ContainsFunc(s.residents, c.isAway), true
 	}
 }
 
-func (c *Core) wantsSeed(now time.Time) bool {
-	return slices.ContainsFunc(c.heal.seeds, func(s seed) bool {
-		try, _ := c.howToTry(now, &s)
-		return try
-	})
-}
-
-// trySeed tries a random seed among those that are worth it. There must be one.
-func (c *Core) trySeed(now time.Time) {
+// planSeeds gives each seed that is worth an attempt a time for it. As with lost members, the pauses double, and
+// the longest one grows with the cluster, whose members usually have the same seeds.
+func (c *Core) planSeeds(now time.Time) {
 	var worth []*seed
 	for i := range c.heal.seeds {
-		if try, _ := c.howToTry(now, &c.heal.seeds[i]); try {
-			worth = append(worth, &c.heal.seeds[i])
+		s := &c.heal.seeds[i]
+		if try, _ := c.howToTry(now, s); try {
+			worth = append(worth, s)
+		} else {
+			s.due, s.pause = time.Time{}, 0
 		}
 	}
-	s := worth[c.rng.IntN(len(worth))]
-	_, peek := c.howToTry(now, s)
-	c.heal.dialing = true
-	c.dial(now, Dial{Kind: DialSeed, To: Endpoint{Host: s.Arg}, Peek: peek}, nil)
+	for _, s := range worth {
+		if s.dialing || !s.due.IsZero() {
+			continue
+		}
+		longest := c.longestHealPause() * time.Duration(1+(len(worth)-1)/seedsTogether)
+		if !s.occupied {
+			longest /= seedHaste
+		}
+		s.pause = min(max(2*s.pause, c.firstHealPause()), longest)
+		s.due = now.Add(s.pause/2 + c.randomUpTo(s.pause))
+	}
+	c.setHealTimer(now)
+}
+
+// nextSeed returns the seed whose attempt is due first. It returns nil if there is none, or if seedsTogether
+// attempts are in progress.
+func (c *Core) nextSeed() (next *seed) {
+	dialing := 0
+	for i := range c.heal.seeds {
+		if s := &c.heal.seeds[i]; s.dialing {
+			dialing++
+		} else if !s.due.IsZero() && (next == nil || s.due.Before(next.due)) {
+			next = s
+		}
+	}
+	if dialing >= seedsTogether {
+		return nil
+	}
+	return next
+}
+
+// trySeeds begins the attempts that are due.
+func (c *Core) trySeeds(now time.Time) {
+	for s := c.nextSeed(); s != nil && !s.due.After(now); s = c.nextSeed() {
+		if s.due = (time.Time{}); c.Alone() {
+			s.active = now
+		}
+		if try, peek := c.howToTry(now, s); try {
+			s.dialing = true
+			c.dial(now, Dial{Kind: DialSeed, To: Endpoint{Host: s.Arg}, Peek: peek}, nil)
+		}
+	}
+	c.planSeeds(now)
 }
 
 // seedTried handles the end of an attempt. ok says that another node has answered, or that
-// the seed stands for a member. That member may be invented, so it must have answered too.
-func (c *Core) seedTried(arg string, ok bool) {
-	c.heal.dialing = false
-	for i := range c.heal.seeds {
-		s := &c.heal.seeds[i]
+// the seed stands for members only. Such a member may be invented, so it must have answered too.
+func (c *Core) seedTried(now time.Time, arg string, ok bool) {
+	if s := c.seedOf(arg); s != nil {
+		s.dialing, s.occupied = false, ok
 		silent := func(m *member) bool { return m.rtt.mean == 0 && m.node.addr() == s.Addr }
-		if s.Arg == arg && ok && !slices.ContainsFunc(c.table.all, silent) {
+		if ok && !slices.ContainsFunc(c.table.all, silent) {
 			c.seedAnswered(s)
 		}
 	}
+	c.planSeeds(now)
 }
 
-// memberGone notes that a member lived at the address of a seed, if m has ever answered this
-// node, because anybody can invent a member there. It looks for seeds again if m was the last
-// other member.
+// memberGone begins the search at the seeds where m was. m counts as the resident of its address if it has
+// ever answered this node. If m was the last other member, this node tries all seeds soon.
 func (c *Core) memberGone(now time.Time, m *member) {
-	if len(c.heal.seeds) == 0 {
-		return
-	}
-	at := m.node.addr()
+	at, alone := m.node.addr(), c.Alone()
 	for i := range c.heal.seeds {
-		if s := &c.heal.seeds[i]; s.Addr == at && m.rtt.mean > 0 {
+		s := &c.heal.seeds[i]
+		if m.rtt.mean > 0 && (s.Addr == at || s.residentAt(at) != nil) {
 			s.Answered = true
+			c.settleAt(s, resident{at, m.node.Name})
+		}
+		went := s.had(m.node.Name)
+		if s.Answered && (went || alone && !s.Addr.IsValid()) {
+			s.since, s.stranger = now, false
+		}
+		// An attempt is only brought forward, or members that go one after the other would put it off.
+		if (went || alone) && s.pause > c.firstHealPause() {
+			s.due, s.pause, s.occupied = time.Time{}, 0, false
 		}
 	}
-	if !c.Alone() {
-		return
-	}
-	for i := range c.heal.seeds {
-		if s := &c.heal.seeds[i]; s.Answered {
-			s.since = now
-		}
-	}
-	c.hurryHeal(now)
+	c.planSeeds(now)
 }

@@ -23,6 +23,7 @@ func (c *Core) Leave(now time.Time) Ticket {
 	}
 	c.leaving = true
 	c.scheduleHeal(now) // stops the search for lost members, because c.leaving is set
+	c.planSeeds(now)
 	c.endAlarms()
 	c.closeWires(func(*wireEnd) bool { return true })
 	if c.self == nil {

@@ -106,6 +106,8 @@ func (r *protocolRunner) run(c script.Command) string {
 			seeds = append(seeds, s)
 		}
 		r.s.RememberSeeds(r.now, seeds)
+	case "reached": // which node has answered at a seed
+		r.s.SeedReached(c.Args[0], endpointOf(c.Args[0]).Addr, c.Arg("name", ""))
 	case "look": // what the stream of a dial has found
 		r.look(c)
 	case "explain":
