@@ -161,7 +161,7 @@ func (e *VersionError) Error() string { return (*swim.Mismatch)(e).String() }
 //
 // When Text gives a reason in the words of this library or of hashicorp/memberlist, the
 // error matches ErrDecrypt, ErrNotEncrypted, ErrEncryptionNotConfigured, ErrSealPolicy,
-// ErrIdentity or ErrMalformed.
+// ErrIdentity, ErrMergeRejected or ErrMalformed.
 type RemoteError struct{ Text string }
 
 // Error returns Text after "remote error: ".
@@ -172,6 +172,9 @@ func (e *RemoteError) Error() string { return "remote error: " + e.Text }
 func (e *RemoteError) Is(target error) bool {
 	if _, ok := target.(identityError); ok || target == errNotForUs {
 		return strings.HasSuffix(e.Text, target.Error()[1:]) // earlier releases begin ErrDecrypt with a capital
+	}
+	if refused := strings.HasPrefix(e.Text, ErrMergeRejected.Error()); refused || target == ErrMergeRejected {
+		return refused && target == ErrMergeRejected // the rest is the text of a delegate
 	}
 	for _, r := range remoteReasons {
 		if target == r.err && strings.Contains(e.Text, r.text) {

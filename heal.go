@@ -196,6 +196,8 @@ func (m *Memberlist) notFound(d swim.Dial, at any, err error) {
 		}
 		if at == nil {
 			advice = "Check the name and DNS."
+		} else if errors.Is(err, ErrMergeRejected) {
+			advice = "A MergeDelegate has decided that. Call Join again when it would accept."
 		}
 		m.log.Write(logs.NotJoined, d.To.Host, text, advice, at)
 	}
