@@ -59,6 +59,11 @@ type Status struct {
 	// itself. It becomes empty when another member appears. Join without an address is no attempt.
 	JoinError string
 
+	// NoSeed says that this node was given seeds, by Join or LookupSeeds, and that none of them is a member now. This
+	// node may be in one part of a cluster that has split, and new nodes will not find that part. A node that is among
+	// its own seeds never has NoSeed. It is no reason to take this node out of service.
+	NoSeed bool
+
 	// SecurityWarning says what an operator should repair: KeySource fails, the certificate of the
 	// Identity has expired, SealRequired cuts members off, or the identity of a member is refused.
 	// Other members can cause it, so it is no reason to take this node out of service.
@@ -100,6 +105,7 @@ func (m *Memberlist) Status() Status {
 	owner, zoning := m.swim.NameOwner(), m.swim.Zoning()
 	s.Doubtful = m.swim.Doubtful(time.Now())
 	s.NoQuickDetection = noQuickDetection(m.swim.Witnessing(time.Now()), runtime.GOOS)
+	s.NoSeed = m.swim.NoSeed()
 	m.mu.Unlock()
 	s.ZoneMembers, s.ZoneWarning = zoning.Preferred, zoning.Warning
 	if owner != nil {
@@ -209,6 +215,8 @@ func (s Status) String() string {
 	}
 	if s.JoinError != "" {
 		b.WriteString("; " + s.JoinError)
+	} else if s.NoSeed {
+		b.WriteString("; no seed is a member")
 	}
 	return b.String()
 }

@@ -26,8 +26,9 @@ type Info struct {
 	Health       int       `json:"health"`
 	Doubtful     bool      `json:"doubtful"`
 	EventBacklog int       `json:"event_backlog"`
-	Status       string    `json:"status"`    // memberlist.Status in one line
-	ViewHash     string    `json:"view_hash"` // Memberlist.ViewHash in hexadecimal: equal on members that agree
+	NoSeed       bool      `json:"no_seed,omitempty"` // memberlist.Status.NoSeed
+	Status       string    `json:"status"`            // memberlist.Status in one line
+	ViewHash     string    `json:"view_hash"`         // Memberlist.ViewHash in hexadecimal: equal on members that agree
 	Map          MapMode   `json:"map"`
 	GroupBy      string    `json:"group_by,omitempty"` // empty with Options.Group
 	Writable     bool      `json:"writable,omitempty"` // the request had the token
@@ -42,7 +43,7 @@ func (s *Server) serveInfo(r *http.Request) (any, error) {
 	info := Info{
 		Name: own.Name, Addr: own.Address, Title: s.o.Title, Started: s.started, Now: time.Now(),
 		Health: own.Health, Doubtful: own.Doubtful, EventBacklog: own.EventBacklog, Status: own.String(), Map: s.o.Map,
-		ViewHash: fmt.Sprintf("%016x", s.list.ViewHash()), NoQuickDetection: own.NoQuickDetection,
+		ViewHash: fmt.Sprintf("%016x", s.list.ViewHash()), NoSeed: own.NoSeed, NoQuickDetection: own.NoQuickDetection,
 	}
 	if s.o.Group == nil {
 		info.GroupBy = s.o.GroupBy

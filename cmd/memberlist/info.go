@@ -42,6 +42,9 @@ var infoVerb = verb{
 			if why := node.NoQuickDetection; !strings.Contains(node.Status, why) {
 				c.say("no quick detection of this agent's crash: %s", why)
 			}
+			if node.NoSeed {
+				c.say("warning: no seed is a member, so the cluster may have split; check the addresses of -join, and the agents there")
+			}
 			if own.ReloadError != "" {
 				c.say("warning: the last SIGHUP has failed, and so may a restart: %s", own.ReloadError)
 			}

@@ -68,9 +68,10 @@ type lostPing struct{ to Endpoint }
 type healer struct {
 	lost     []lost
 	seeds    []seed
-	due      time.Time     // of the next ping to a lost member, or zero
-	interval time.Duration // the last pause, before the random part; 0 after a loss
-	seq      uint32        // of the last ping to a lost member
+	listed   []netip.AddrPort // see ListSeeds
+	due      time.Time        // of the next ping to a lost member, or zero
+	interval time.Duration    // the last pause, before the random part; 0 after a loss
+	seq      uint32           // of the last ping to a lost member
 	timer    deadline.Item[any]
 }
 

@@ -64,8 +64,9 @@ type seed struct {
 // resident is the node that was last found at one address of a seed. It may be this node. It
 // advertises another address if the seed is a balancer, or is translated.
 type resident struct {
-	at   netip.AddrPort
-	name string
+	at         netip.AddrPort
+	name       string
+	advertised bool // at was its own address then
 }
 
 // RememberSeeds takes the addresses that a call of Join was given.
@@ -93,7 +94,7 @@ func (c *Core) RememberSeeds(now time.Time, seeds []Seed) {
 // SeedReached says that the node of that name has answered at an address of the seed arg.
 func (c *Core) SeedReached(arg string, at netip.AddrPort, name string) {
 	if s := c.seedOf(arg); s != nil {
-		c.settleAt(s, resident{at, name})
+		c.settleAt(s, at, name)
 	}
 }
 
@@ -102,7 +103,7 @@ func (c *Core) SeedReached(arg string, at netip.AddrPort, name string) {
 func (c *Core) SeedIsMember(arg string, at netip.AddrPort, name string) {
 	s, m := c.seedOf(arg), c.table.named(name)
 	if s != nil && m != nil && (m.rtt.mean > 0 || s.residentAt(at) == nil) {
-		c.settleAt(s, resident{at, name})
+		c.settleAt(s, at, name)
 	}
 }
 
@@ -113,8 +114,10 @@ func (c *Core) SeedRefused(arg string) {
 	}
 }
 
-// settleAt makes r a resident of s. If there is no room, r takes the place of one that is gone.
-func (c *Core) settleAt(s *seed, r resident) {
+// settleAt makes a node the resident at an address of s. If there is no room, it takes the place of one that is gone.
+func (c *Core) settleAt(s *seed, at netip.AddrPort, name string) {
+	m := c.table.named(name)
+	r := resident{at, name, m != nil && m.node.addr() == at}
 	s.residents = slices.DeleteFunc(s.residents, func(old resident) bool { return old.at == r.at })
 	if len(s.residents) < maxResidents {
 		s.residents = append(s.residents, r)
@@ -290,7 +293,7 @@ func (c *Core) memberGone(now time.Time, m *member) {
 		s := &c.heal.seeds[i]
 		if m.rtt.mean > 0 && (s.Addr == at || s.residentAt(at) != nil) {
 			s.Answered = true
-			c.settleAt(s, resident{at, m.node.Name})
+			c.settleAt(s, at, m.node.Name)
 		}
 		went := s.had(m.node.Name)
 		if s.Answered && (went || alone && !s.Addr.IsValid()) {
