@@ -12,6 +12,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/wire"
+	"github.com/swimguard/memberlist/seeds"
 )
 
 // check checks the flags, and sets the fields that follow from them. Its errors begin with the flag.
@@ -43,10 +44,9 @@ func (o *Options) config() (*memberlist.Config, error) {
 	if size := len(wire.WriteMap(wire.Writer{0}, o.tags, wire.Writer.Text)); size > memberlist.MetaMaxSize { // as package serf encodes them
 		return nil, fmt.Errorf("-tag: the tags take %d bytes, and may take %d", size, memberlist.MetaMaxSize)
 	}
-	for _, address := range o.join { // the library would not try such an address again
-		if _, err := resolve.IPAddress(address, 0); err != nil && !isList(address) {
-			return nil, fmt.Errorf("-join %q: %w", address, err)
-		}
+	var err error
+	if o.seeds, err = seeds.Parse(o.join...); err != nil {
+		return nil, fmt.Errorf("-join %w", err)
 	}
 	if o.joinOnce && len(o.join) == 0 {
 		return nil, errors.New("-join-once needs an address to -join")

@@ -43,13 +43,15 @@ func (a *Agent) noticePlainCluster() bool {
 	return true
 }
 
-// awaitPlainCluster is for seeds that start after this agent. It returns when the agent has had another member.
-func (a *Agent) awaitPlainCluster() {
+// awaitPlainCluster is for seeds that start after this agent. It returns when the agent has had another member,
+// or with the result of noticePlainCluster.
+func (a *Agent) awaitPlainCluster() (plain bool) {
 	for len(a.o.join) > 0 && a.o.mayFollow() && !a.ready.Load() && wait.Sleep(a.ctx, rereadAlone) {
 		if a.noticePlainCluster() {
-			return
+			return true
 		}
 	}
+	return false
 }
 
 // startPlain starts the plain agent that takes the place of a, which is closed. It has the same address and keys.

@@ -4,71 +4,48 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/internal/wait"
+	"github.com/swimguard/memberlist/seeds"
 )
 
-// The lists behind srv: and file: are read again after these times.
-const (
-	rereadAlone  = 2 * time.Second
-	rereadJoined = 30 * time.Second
-)
+// rereadAlone is how often an agent that is alone looks whether its seeds have turned out to be plain.
+const rereadAlone = 2 * time.Second
 
-// lookupSRV is replaced by tests.
-var lookupSRV = net.DefaultResolver.LookupSRV
-
-// joinLoop contacts each address of -join once, also those that appear later in a srv: or file: list. The
-// Memberlist itself tries again (see HealInterval): addresses that have never answered, and all of them when this
-// member is alone. So an agent may be started before the others.
+// joinLoop joins all addresses of -join, and then keeps joining those at which no member is. So an agent may be
+// started before the others, and seeds may be replaced.
 func (a *Agent) joinLoop() {
-	known, plain := a.joinFirst()
-	if plain {
+	if plain := a.joinFirst(); plain || len(a.o.join) == 0 {
 		return
 	}
-	a.awaitPlainCluster()
-	for slices.ContainsFunc(a.o.join, isList) {
-		pause := rereadJoined
-		if a.list.Status().Alone {
-			pause = rereadAlone
-		}
-		if !wait.Sleep(a.ctx, pause) {
-			return
-		}
-		listed, err := expand(a.ctx, a.o.join)
-		added := without(listed, known)
-		if len(added) > 0 {
-			a.join(a.ctx, added) // the Memberlist logs an address that keeps failing
-		}
-		if err != nil {
-			a.log.Debug("cannot read the addresses to join", "err", err)
-			known = append(known, added...)
-			continue
-		}
-		for _, removed := range without(known, listed) {
-			a.list.Forget(removed)
-		}
-		known = listed
+	if a.awaitPlainCluster() || !wait.Sleep(a.ctx, rereadAlone) {
+		return
 	}
+	// Only the first cluster has earlier events to ignore. Package serf goes on ignoring them after a join that has failed.
+	// Its joins take turns, so further ones would make the verb join wait for seeds that are silent.
+	ignoring := false
+	join := func(ctx context.Context, addrs []string) (int, error) {
+		if ignoring || a.list.NumMembers() > 1 {
+			return a.list.JoinContext(ctx, addrs)
+		}
+		answered, err := a.join(ctx, addrs)
+		ignoring = answered < len(addrs)
+		return answered, err
+	}
+	report := func(err error) { a.log.Debug("cannot join all seeds", "err", err) } // the Memberlist logs an address that keeps failing
+	seeds.Follow(a.ctx, a.list, a.o.seeds, seeds.JoinWith(join), seeds.OnError(report))
 }
 
-func without(list, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(list), func(item string) bool { return slices.Contains(others, item) })
-}
-
-// joinFirst returns the addresses that it has tried, and the result of noticePlainCluster.
-func (a *Agent) joinFirst() (addrs []string, plain bool) {
+// joinFirst returns the result of noticePlainCluster.
+func (a *Agent) joinFirst() (plain bool) {
 	defer close(a.joined)
 	if len(a.o.join) == 0 {
-		return nil, false
+		return false
 	}
-	addrs, err := expand(a.ctx, a.o.join)
+	addrs, err := a.o.seeds(a.ctx)
 	if err != nil {
 		a.log.Warn("cannot read the addresses to join", "err", err)
 	}
@@ -88,7 +65,7 @@ func (a *Agent) joinFirst() (addrs []string, plain bool) {
 	default:
 		a.log.Info("joined", "status", own)
 	}
-	return addrs, plain
+	return plain
 }
 
 // join ignores earlier user events, because they would be printed with the present time.
@@ -117,36 +94,4 @@ func (a *Agent) join(ctx context.Context, addrs []string) (answered int, err err
 func isList(value string) bool {
 	kind, rest, _ := strings.Cut(value, ":")
 	return (kind == "srv" || kind == "file") && strings.Trim(rest, "0123456789") != ""
-}
-
-// expand replaces srv:NAME and file:PATH by their addresses. After an error it returns the other addresses.
-func expand(ctx context.Context, values []string) (addrs []string, errs error) {
-	for _, value := range values {
-		found, err := addressesOf(ctx, value)
-		if err == nil && len(found) == 0 {
-			err = fmt.Errorf("%s has no address", value)
-		}
-		addrs, errs = append(addrs, found...), errors.Join(errs, err)
-	}
-	return addrs, errs
-}
-
-func addressesOf(ctx context.Context, value string) (addrs []string, err error) {
-	if !isList(value) {
-		return []string{value}, nil
-	}
-	kind, name, _ := strings.Cut(value, ":")
-	if kind == "srv" {
-		_, records, err := lookupSRV(ctx, "", "", name)
-		for _, r := range records {
-			addrs = append(addrs, net.JoinHostPort(r.Target, strconv.Itoa(int(r.Port))))
-		}
-		return addrs, err
-	}
-	data, err := keyfile.ReadText(name)
-	for line := range strings.Lines(string(data)) {
-		line, _, _ = strings.Cut(line, "#")
-		addrs = append(addrs, strings.Fields(line)...)
-	}
-	return addrs, err
 }

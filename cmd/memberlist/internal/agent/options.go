@@ -9,6 +9,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/seeds"
 )
 
 // Options are the settings of an agent. Load makes them.
@@ -26,6 +27,7 @@ type Options struct {
 	bind         string
 	advertise    string
 	join         listFlag
+	seeds        seeds.Source // of join
 	joinOnce     bool
 	key, keyFile string
 	keyVersion   string // changes with -key, and whenever -key-file is written; it holds the keys

@@ -3,7 +3,6 @@ package agent
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -63,16 +62,8 @@ func TestOwnPaths(t *testing.T) {
 
 func TestListsToJoinAreReadAgain(t *testing.T) {
 	t.Chdir(t.TempDir())
-	defer func() { lookupSRV = net.DefaultResolver.LookupSRV }()
 	withTerminals(t, func(t *testing.T, open openFunc) {
-		published := time.Now().Add(time.Minute)
-		lookupSRV = func(_ context.Context, _, _, name string) (string, []*net.SRV, error) {
-			if name != "_gossip._tcp.example" || time.Now().Before(published) {
-				return "", nil, errors.New("no such host")
-			}
-			return "", []*net.SRV{{Target: "10.0.0.3", Port: 7946}}, nil
-		}
-		a := open("a", "-join file:seeds,srv:_gossip._tcp.example")
+		a := open("a", "-join file:seeds,file:more")
 		a.shows("cannot read the addresses to join")
 		open("b", "")
 		open("c", "")
@@ -80,8 +71,29 @@ func TestListsToJoinAreReadAgain(t *testing.T) {
 		writeIn(t, ".", "seeds", "# 10.0.0.3\n10.0.0.2 # b\n")
 		time.Sleep(rereadAlone)
 		a.shows("joined    b")
-		time.Sleep(time.Minute + rereadJoined)
+		writeIn(t, ".", "more", "10.0.0.3:7946\n")
+		time.Sleep(20 * time.Second)
 		a.shows("joined    c")
+	})
+}
+
+// The seeds are replaced by agents with other names, which know only each other.
+func TestAgentsKeepJoiningTheirSeeds(t *testing.T) {
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		first := open("a", "-join "+firstAgent)
+		b := open("b", "-join 10.0.0.1,10.0.0.4")
+		open("c", "-join 10.0.0.1")
+		time.Sleep(time.Second)
+		first.answers("GET /v1/info", 200, `3 members, healthy"`)
+		first.node.Leave()
+		first.node.Shutdown()
+		time.Sleep(11 * time.Minute)
+		b.answers("GET /v1/info", 200, `"no_seed"`)
+		b.answers("GET /v1/info", 200, "2 members, healthy; no seed is a member")
+		b.answers("GET /readyz", 200, "ready")
+		open("d", "")
+		time.Sleep(30 * time.Second)
+		b.answers("GET /v1/info", 200, `3 members, healthy"`)
 	})
 }
 

@@ -1,0 +1,143 @@
+package seeds
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+const (
+	// Follow asks its source after shortPause while the node is alone or addresses wait for their first attempt.
+	// Otherwise it waits for usualPause and up to half of that again: with an attempt that is 30 s at most.
+	shortPause = 2 * time.Second
+	usualPause = 13 * time.Second
+
+	// The pauses grow by their length with each crowd of host names, because each needs a look-up. The pause between two
+	// attempts at one address grows with each crowd of members, because all of them try.
+	crowd = 32
+
+	// atOnce is how many addresses are joined together. One of them usually brings the members at all others.
+	atOnce = 8
+)
+
+// An Option changes what [Follow] does.
+type Option func(*follower)
+
+// JoinWith makes Follow call join in place of [memberlist.Memberlist.JoinContext], for example that of package serf.
+func JoinWith(join func(ctx context.Context, addresses []string) (int, error)) Option {
+	return func(f *follower) { f.join = join }
+}
+
+// OnError makes Follow call report with each error of the source and of a join, on the goroutine of Follow.
+func OnError(report func(error)) Option { return func(f *follower) { f.report = report } }
+
+// Follow keeps joining the addresses that source names and that no member of list has. It asks source at once, then
+// every 2 s while the node is alone, and otherwise every 13 to 20 s. It asks less often if source names more than
+// 31 host names, and tries an address less often in a cluster of more than 31 members.
+//
+// Follow merges whatever cluster it finds at these addresses. Only a label, keys and a MergeDelegate keep strangers out.
+// When source no longer names an address, the node stops trying it. A source that fails removes nothing,
+// and Follow never removes a member.
+//
+// Follow returns the cause of ctx when that ends, and otherwise ErrLeft or ErrShutdown within one pause. Run one
+// Follow for a node, with [All] for several sources.
+func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, options ...Option) error {
+	f := &follower{list: list, source: source, join: list.JoinContext, report: func(error) {}, known: map[string]time.Time{}}
+	for _, option := range options {
+		option(f)
+	}
+	for {
+		began := time.Now()
+		pause, err := f.round(ctx)
+		if err != nil {
+			return err
+		}
+		if !wait.Sleep(ctx, max(shortPause, pause-time.Since(began))) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// follower is one call of Follow.
+type follower struct {
+	list   *memberlist.Memberlist
+	source Source
+	join   func(context.Context, []string) (int, error)
+	report func(error)
+
+	listed []string             // the last answer of source that had addresses, or no error
+	known  map[string]time.Time // what source has named, and its addresses; when each was last tried since a member had it
+}
+
+// round asks the source, joins some addresses, and returns the time from its beginning to the next round.
+func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
+	listed, failure := f.source(ctx)
+	if failure != nil && ctx.Err() == nil {
+		f.report(failure)
+	}
+	if failure == nil || len(listed) > 0 {
+		f.listed = listed
+	}
+	isMember, err := f.list.LookupSeeds(ctx, f.listed)
+	if err != nil {
+		return 0, err
+	}
+	f.remember(isMember, failure == nil)
+	due := f.due(isMember)
+	batch := due[:min(len(due), atOnce)]
+	if len(batch) > 0 {
+		for _, address := range batch {
+			f.known[address] = time.Now()
+		}
+		if _, err := f.join(ctx, batch); err != nil && ctx.Err() == nil {
+			f.report(err)
+		}
+	}
+	pause = usualPause + rand.N(usualPause/2)
+	if len(due) > atOnce && f.known[due[atOnce]].IsZero() || f.list.NumMembers() <= 1 {
+		pause = shortPause
+	}
+	names := slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool {
+		ip, _ := resolve.IPAddress(arg, 0)
+		return ip.IsValid()
+	})
+	return pause * time.Duration(1+len(names)/crowd), nil
+}
+
+// remember brings f.known up to date. If the answer of the source is complete, the node forgets what is not in it.
+func (f *follower) remember(isMember map[string]bool, complete bool) {
+	now := map[string]time.Time{}
+	for _, arg := range f.listed {
+		now[arg] = time.Time{}
+	}
+	for address, member := range isMember {
+		if now[address] = f.known[address]; member {
+			now[address] = time.Time{}
+		}
+	}
+	for address, tried := range f.known {
+		if _, named := now[address]; !named && complete {
+			f.list.Forget(address)
+		} else if !named {
+			now[address] = tried
+		}
+	}
+	f.known = now
+}
+
+// due returns the addresses that are worth an attempt, those first that have waited longest.
+func (f *follower) due(isMember map[string]bool) []string {
+	rest := usualPause*time.Duration(1+f.list.NumMembers()/crowd) - shortPause // a round may be quicker than the last
+	due := slices.DeleteFunc(slices.Collect(maps.Keys(isMember)), func(address string) bool {
+		return isMember[address] || time.Since(f.known[address]) < rest
+	})
+	rand.Shuffle(len(due), func(i, j int) { due[i], due[j] = due[j], due[i] })
+	slices.SortStableFunc(due, func(a, b string) int { return f.known[a].Compare(f.known[b]) })
+	return due
+}

@@ -1,0 +1,122 @@
+// Package seeds finds the addresses through which a node joins its cluster, and keeps the node joined.
+//
+// A [Source] says which addresses there are now: [DNS], [SRV], [File], several of them with [All], or what a user
+// has typed with [Parse]. Any function of that type will do, for example one that asks a cloud API.
+// [memberlist.Memberlist.JoinUntil] asks a source until the node has another member. [Follow] asks it for as long
+// as the node runs, so that the cluster also becomes one again after all its seeds have been replaced.
+package seeds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/swimguard/memberlist/internal/resolve"
+)
+
+// Source returns addresses as [memberlist.Memberlist.Join] takes them. With an error it may return those that it
+// has found. The sources of this package look anew at each call, and return an error if they find no address.
+type Source = func(context.Context) ([]string, error)
+
+// Tests replace the look-ups.
+var (
+	lookupHost = func(ctx context.Context, host string) ([]string, error) {
+		return net.DefaultResolver.LookupHost(ctx, host)
+	}
+	lookupSRV = func(ctx context.Context, name string) ([]*net.SRV, error) {
+		_, records, err := net.DefaultResolver.LookupSRV(ctx, "", "", name)
+		return records, err
+	}
+)
+
+// DNS returns the addresses in the A and AAAA records of name, which is host[:port]. Without a port, Join uses
+// the port of its own node.
+func DNS(name string) Source {
+	host, port, err := net.SplitHostPort(name)
+	if err != nil {
+		host = name
+	}
+	return func(ctx context.Context) ([]string, error) {
+		ips, err := lookupHost(ctx, host)
+		var found []string
+		for _, ip := range ips {
+			if port != "" {
+				ip = net.JoinHostPort(ip, port)
+			}
+			found = append(found, ip)
+		}
+		return atLeastOne(name, found, err)
+	}
+}
+
+// SRV returns the hosts and ports in the SRV records of name, such as "_gossip._tcp.example.org".
+func SRV(name string) Source {
+	return func(ctx context.Context) ([]string, error) {
+		records, err := lookupSRV(ctx, name)
+		var found []string
+		for _, r := range records {
+			if r.Target != "." { // RFC 2782: the service is not offered
+				found = append(found, net.JoinHostPort(r.Target, strconv.Itoa(int(r.Port))))
+			}
+		}
+		return atLeastOne("srv:"+name, found, err)
+	}
+}
+
+func atLeastOne(what string, found []string, err error) ([]string, error) {
+	if err == nil && len(found) == 0 {
+		err = fmt.Errorf("%s has no address", what)
+	}
+	return found, err
+}
+
+// All returns the addresses of all sources, each once. If some fail, it returns their errors together with the
+// addresses of the others.
+func All(sources ...Source) Source {
+	return func(ctx context.Context) (all []string, errs error) {
+		seen := map[string]bool{}
+		for _, source := range sources {
+			found, err := source(ctx)
+			errs = errors.Join(errs, err)
+			for _, address := range found {
+				if !seen[address] {
+					seen[address], all = true, append(all, address)
+				}
+			}
+		}
+		return all, errs
+	}
+}
+
+// Parse reads the syntax of the agent's flag -join. Each value is a list with commas, of:
+//
+//	[name/]host[:port]   this address; spaces separate addresses too
+//	srv:NAME             see [SRV]
+//	file:PATH            see [File]
+//
+// "srv:7946" and "file:7946" are hosts with a port. Parse looks nothing up. Its error names a malformed address.
+func Parse(values ...string) (Source, error) {
+	var sources []Source
+	for item := range strings.SplitSeq(strings.Join(values, ","), ",") {
+		item = strings.TrimSpace(item)
+		kind, name, _ := strings.Cut(item, ":")
+		switch isList := strings.Trim(name, "0123456789") != ""; {
+		case isList && kind == "srv":
+			sources = append(sources, SRV(name))
+		case isList && kind == "file":
+			sources = append(sources, File(name))
+		default:
+			addresses := strings.Fields(item)
+			for _, address := range addresses {
+				if _, err := resolve.IPAddress(address, 0); err != nil {
+					return nil, fmt.Errorf("%q: %w", address, err)
+				}
+			}
+			sources = append(sources, func(context.Context) ([]string, error) { return addresses, nil })
+		}
+	}
+	return All(sources...), nil
+}
