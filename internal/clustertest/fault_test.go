@@ -22,6 +22,8 @@ import (
 //	                                   address; recycled: at one that another process has given back
 //	12s kill n3 for=10s                the same, but the others see its streams end
 //	12s leave n3 for=10s               it leaves, its process ends, and another one starts
+//	12s seeds n0 n1 for=10s goodbye    they are killed, or leave. Those through which a running process has
+//	                                   joined come back with only each other to join
 //	12s pause n3 for=5s                it sends and receives nothing
 //	12s cut n3 n4 for=5s               nothing passes from n3 to n4
 //	12s partition n3 n4 for=5s         nothing passes between these nodes and the others
@@ -36,7 +38,7 @@ import (
 //	12s meta n3                        new metadata
 var verbs = map[string]int{
 	"crash": 1, "kill": 1, "leave": 1, "pause": 1, "callbacks": 1, "writes": 1, "rival": 1, "forge": 1, "meta": 1,
-	"lie": 2, "cut": 2, "partition": -1, "loss": 0, "latency": 0,
+	"lie": 2, "cut": 2, "partition": -1, "seeds": -1, "loss": 0, "latency": 0,
 }
 
 // apply makes a fault happen and returns the function that ends it.
@@ -60,6 +62,8 @@ func (w *world) apply(f scenario.Fault) (undo func()) {
 				w.start(n, w.addressAfter(n, f.Word), false)
 			}
 		}
+	case "seeds":
+		return w.restartSeeds(f)
 	case "meta":
 		if p != nil && !p.leaving {
 			p.meta.Store(p.id + " " + time.Now().Format("04:05.000"))
@@ -121,6 +125,30 @@ func (w *world) apply(f scenario.Fault) (undo func()) {
 		return func() { w.network.Partition() }
 	}
 	panic(f.Verb)
+}
+
+// restartSeeds ends the processes of the nodes of a fault, and returns the function that starts them again.
+func (w *world) restartSeeds(f scenario.Fault) (undo func()) {
+	var ended []*node
+	for _, i := range f.Nodes {
+		if p := w.processOf(w.nodes[i]); p != nil && !p.leaving {
+			if f.Word != "goodbye" {
+				p.link.Shutdown()
+			}
+			w.end(p, f.Word == "goodbye")
+			ended = append(ended, p.node)
+		}
+	}
+	return func() {
+		for _, n := range ended {
+			if w.processOf(n) == nil {
+				w.mu.Lock()
+				n.fellows = ended
+				w.mu.Unlock()
+				w.start(n, w.addressAfter(n, ""), false)
+			}
+		}
+	}
 }
 
 // worsen makes a fault of the whole network happen.

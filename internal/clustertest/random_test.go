@@ -187,7 +187,7 @@ func randomFault(rng *rand.Rand, c *scenario.Case, verb string) scenario.Fault {
 		f.By, f.Word = time.Duration(1+rng.IntN(3000))*time.Millisecond, one("", "", "blocked")
 	case "writes":
 		f.By, f.Share = time.Duration(rng.IntN(300))*time.Millisecond, float64(rng.IntN(10))/100
-	case "rival":
+	case "rival", "seeds":
 		f.Word = one("", "goodbye")
 	case "forge", "lie":
 		f.Share = float64(1 + rng.IntN(20))

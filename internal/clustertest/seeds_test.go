@@ -17,6 +17,7 @@ import (
 	"github.com/swimguard/memberlist/internal/scenario"
 	"github.com/swimguard/memberlist/internal/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/seeds"
 	"github.com/swimguard/memberlist/serf"
 )
 
@@ -30,7 +31,7 @@ type routine struct {
 	absent       time.Duration // from an end to the start
 	apart        time.Duration // between two ends, and between two starts
 	uptime       time.Duration // before the first end
-	finds        string        // the seeds by: address or name
+	finds        string        // the seeds by: address, name, or source, which seeds.Follow asks
 	firstIsMute  bool          // the first seed has nobody to join
 	silent       bool          // the host of a process that has ended drops streams; otherwise it refuses them
 	wires, serf  bool
@@ -45,7 +46,7 @@ func randomRoutine(seed uint64) routine {
 		absent: one(0, time.Second, 8*time.Second, 40*time.Second, 3*time.Minute),
 		apart:  one(0, 0, time.Second, 20*time.Second),
 		uptime: 10 * time.Second,
-		finds:  []string{"address", "name"}[rng.IntN(2)],
+		finds:  []string{"address", "name", "source"}[rng.IntN(3)],
 	}
 	if rng.IntN(8) == 0 {
 		r.uptime = 11 * time.Minute // Join no longer continues
@@ -131,7 +132,14 @@ func (f *fleet) start(i int) {
 	}
 	ctx, abort := context.WithCancel(context.Background())
 	if s.abort = abort; i > 0 || !f.firstIsMute {
-		f.joins.Go(func() { join(ctx, f.seedList()) })
+		list, source := s.list, func(context.Context) ([]string, error) { return f.seedList(), nil }
+		f.joins.Go(func() {
+			if f.finds == "source" {
+				seeds.Follow(ctx, list, source, seeds.JoinWith(join))
+			} else {
+				join(ctx, f.seedList())
+			}
+		})
 	}
 }
 
@@ -245,12 +253,12 @@ func (r routine) play(t *testing.T, seed uint64) (took time.Duration) {
 // Any members restart, seeds included. 30 s after the last one is back, all know all.
 func TestRoutineRestartsSplitNoCluster(t *testing.T) {
 	testkit.Slow(t)
-	seeds := scenario.SeedsFor(*seedFlag, *minutesFlag, *runsFlag, 12)
+	cases := scenario.SeedsFor(*seedFlag, *minutesFlag, *runsFlag, 12)
 	var longest time.Duration
-	seeds.Run(1, func(seed uint64) {
+	cases.Run(1, func(seed uint64) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { longest = max(longest, randomRoutine(seed).play(t, seed)) })
 	})
-	t.Logf("%d cases: all knew all within %v", seeds.Begun(), longest)
+	t.Logf("%d cases: all knew all within %v", cases.Begun(), longest)
 }
 
 // All seeds leave and start again. They find each other, or have nobody to join.
@@ -259,9 +267,10 @@ func TestSeedsThatLeaveAndReturnAreFound(t *testing.T) {
 		"two seeds":          {nodes: 5, seeds: 2, restarts: []int{0, 1}, finds: "address"},
 		"two seeds and serf": {nodes: 5, seeds: 2, restarts: []int{0, 1}, finds: "address", serf: true},
 		"one seed":           {nodes: 4, seeds: 1, restarts: []int{0}, finds: "address", firstIsMute: true},
+		"new addresses":      {nodes: 5, seeds: 2, restarts: []int{0, 1}, finds: "source"},
 		"a host name":        {nodes: 3, seeds: 1, restarts: []int{0}, finds: "name", firstIsMute: true, uptime: 11 * time.Minute},
 	} {
-		r.leave, r.moves = slices.Repeat([]bool{true}, r.nodes), slices.Repeat([]bool{r.finds == "name"}, r.nodes)
+		r.leave, r.moves = slices.Repeat([]bool{true}, r.nodes), slices.Repeat([]bool{r.finds != "address"}, r.nodes)
 		r.absent, r.uptime = 40*time.Second, r.uptime+10*time.Second
 		t.Run(name, func(t *testing.T) { r.play(t, 1) })
 	}

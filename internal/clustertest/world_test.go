@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -79,6 +80,7 @@ type node struct {
 	lives   int
 	process *process // nil while none runs
 	rival   *process // the last process of another node with the same name in this cluster, or nil
+	fellows []*node  // the seeds that restart together with the next process
 }
 
 // process is one Memberlist. Its metadata begins with its id, so that a test can tell which
@@ -93,7 +95,9 @@ type process struct {
 	meta    atomic.Value // string
 	began   time.Time
 	leaving bool
-	ended   time.Time // zero while it runs
+	fellows []*node                     // of node when this process began
+	through map[netip.AddrPort]*process // the seeds that have answered its Join
+	ended   time.Time                   // zero while it runs
 }
 
 // newWorld makes the network of a case, and puts the starts of all nodes on the agenda.
@@ -192,7 +196,7 @@ func (w *world) start(n *node, at netip.AddrPort, rival bool) *process {
 		name += "x"
 		n.rival = p
 	} else {
-		n.process = p
+		n.process, p.fellows, n.fellows = p, n.fellows, nil
 	}
 	w.processes[p.id] = p
 	if at.IsValid() && w.running[at] != nil {
@@ -247,11 +251,42 @@ func (w *world) live(p *process) {
 	p.witness.mu.Unlock()
 	w.calls.Go(func() { p.witness.follow(list) })
 	if seeds := w.seedsOf(p); len(seeds) > 0 {
-		_, err = list.Join(seeds)
+		before := w.processesAt(seeds)
+		answered, err := list.Join(seeds)
 		if err != nil {
 			fmt.Fprintf(w.log, "%s Join: %v\n", p.id, err)
 		}
+		if answered == len(seeds) && maps.Equal(before, w.processesAt(seeds)) {
+			w.mu.Lock()
+			p.through = before
+			w.mu.Unlock()
+		}
 	}
+}
+
+// processesAt returns the processes that run at those seeds which are IP addresses.
+func (w *world) processesAt(seeds []string) map[netip.AddrPort]*process {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	found := map[netip.AddrPort]*process{}
+	for _, seed := range seeds {
+		if at, err := netip.ParseAddrPort(seed); err == nil && w.running[at] != nil {
+			found[at] = w.running[at]
+		}
+	}
+	return found
+}
+
+// isSought reports whether a process that has not just restarted with p has joined through the node and the address
+// of p. w.mu is held.
+func (w *world) isSought(p *process) bool {
+	return slices.ContainsFunc(w.nodes, func(n *node) bool {
+		if n.process == nil || n.process.leaving || slices.Contains(p.fellows, n) {
+			return false
+		}
+		was := n.process.through[p.link.AddrPort()]
+		return was != nil && was.node == p.node
+	})
 }
 
 // identityOf gives a process the key of its node or, in half of the cases, a new one. A rival's certificate
@@ -325,13 +360,22 @@ func (w *world) bury(p *process) {
 }
 
 // seedsOf returns what a process gives to Join: the addresses of running members. If no member runs, it returns
-// the first or the latest address of each node of the cluster.
+// the first or the latest address of each node of the cluster. A seed that restarts may get only its fellows.
 func (w *world) seedsOf(p *process) (seeds []string) {
 	if w.seeds == "dns" {
 		return []string{w.host + "n" + strconv.Itoa(p.node.i)}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if p.fellows != nil && w.isSought(p) {
+		for _, n := range p.fellows {
+			if at := w.addresses[n]; n.letter == p.node.letter && (w.running[at] == nil || w.running[at].node == n) {
+				seeds = append(seeds, at.String())
+				w.asked[at] += n.letter
+			}
+		}
+		return seeds
+	}
 	for _, mustRun := range []bool{p.node.lives > 1, false} {
 		for _, n := range w.nodes {
 			at := w.addresses[n]
