@@ -252,7 +252,7 @@ var (
 		"Look at the error.")
 	NotJoined = lasting(warn, "still not joined",
 		"Still cannot join {host}: {err}. {advice}",
-		"An address that was given to `Join` has never answered. This node goes on trying.",
+		"An address that was given to `Join` cannot be joined. This node goes on trying, unless a `MergeDelegate` has refused.",
 		"As the line says.").with("addr")
 	StreamFailed = lasting(warn, "stream failed",
 		"stream from={addr} failed: {err}. {advice}",
