@@ -254,6 +254,10 @@ var (
 		"Still cannot join {host}: {err}. {advice}",
 		"An address that was given to `Join` cannot be joined. This node goes on trying, unless a `MergeDelegate` has refused.",
 		"As the line says.").with("addr")
+	JoinRefused = lasting(warn, "join refused",
+		"Refused the join from {addr}: {err}",
+		"The program's `MergeDelegate` has refused the members of the other node.",
+		"Look at the error, which is the delegate's. If the two should stay apart, take this node out of the seeds of the other.")
 	StreamFailed = lasting(warn, "stream failed",
 		"stream from={addr} failed: {err}. {advice}",
 		"A stream that another host opened could not be answered.",
