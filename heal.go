@@ -41,7 +41,7 @@ func (m *Memberlist) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 		m.notFound(d, nil, err)
 		return nil, false
 	}
-	others, members := m.withoutMembers(d.To.Host, found)
+	others, members := m.withoutMembers(d.To, found)
 	if members {
 		m.noteJoin(nil)
 	}
@@ -73,8 +73,9 @@ func (m *Memberlist) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 const seedTries = 8
 
 // withoutMembers returns the addresses of a seed that no member has, and tells the protocol of the rest.
-// members says that one of the rest is that of another member than this node.
-func (m *Memberlist) withoutMembers(seed string, found []swim.Endpoint) (others []swim.Endpoint, members bool) {
+// members says that one of the rest is that of another member than this node. The member seed.Name
+// does not count, because it has forgotten this node.
+func (m *Memberlist) withoutMembers(seed swim.Endpoint, found []swim.Endpoint) (others []swim.Endpoint, members bool) {
 	names := map[netip.AddrPort]string{}
 	for _, n := range m.Members() {
 		names[nodeEndpoint(n).Addr] = n.Name
@@ -82,8 +83,8 @@ func (m *Memberlist) withoutMembers(seed string, found []swim.Endpoint) (others 
 	names[nodeEndpoint(m.LocalNode()).Addr] = m.name
 	m.step(func(s *swim.Core, _ time.Time) {
 		for _, to := range found {
-			if name, ok := names[to.Addr]; ok {
-				s.SeedIsMember(seed, to.Addr, name)
+			if name, ok := names[to.Addr]; ok && name != seed.Name {
+				s.SeedIsMember(seed.Host, to.Addr, name)
 				members = members || name != m.name
 			} else {
 				others = append(others, to)

@@ -61,9 +61,6 @@ func randomRoutine(seed uint64) routine {
 		r.leave = append(r.leave, flip())
 		// Nobody can find a seed at an address that nobody was given.
 		r.moves = append(r.moves, flip() && (i >= r.seeds || r.finds != "address"))
-		if i < r.seeds && !r.leave[i] {
-			r.absent = max(r.absent, 40*time.Second) // until the kill has been noticed
-		}
 	}
 	return r
 }
@@ -195,7 +192,7 @@ func (f *fleet) disagreement() string {
 		var got []string
 		if f.serf {
 			for _, m := range s.serf.Members() {
-				if m.Status == serf.StatusAlive || m.Status == serf.StatusLeaving {
+				if m.Status == serf.StatusAlive {
 					got = append(got, m.Name+"@"+m.Address())
 				}
 			}
@@ -317,4 +314,20 @@ func TestStrangerAtTheAddressOfASeedIsNotJoined(t *testing.T) {
 		c.untilAllSee(30*time.Second, 3)
 		other.all(3)
 	})
+}
+
+// The seed is killed and is back at once, and a new process joins it before the others exchange tables with it.
+func TestSeedThatRestartsUnnoticedIsFound(t *testing.T) {
+	for i, finds := range []string{"address", "name", "source"} {
+		r := routine{nodes: 5, seeds: 1, restarts: []int{0, 4}, finds: finds, firstIsMute: true, uptime: 10 * time.Second}
+		r.leave, r.moves = make([]bool, r.nodes), []bool{false, false, false, false, true}
+		t.Run(finds, func(t *testing.T) { r.play(t, uint64(i)) })
+	}
+}
+
+// A member has seen two others leave. They return and find each other first, and then the member finds them.
+func TestSerfMembersThatReturnTogetherAreNotLeaving(t *testing.T) {
+	r := routine{nodes: 3, seeds: 1, restarts: []int{0, 1}, finds: "address", serf: true, uptime: 10 * time.Second, absent: time.Minute}
+	r.leave, r.moves = []bool{true, true, true}, make([]bool, r.nodes)
+	r.play(t, 1)
 }

@@ -56,6 +56,7 @@ type seed struct {
 
 	due      time.Time     // of the next attempt; zero if none is planned
 	pause    time.Duration // before that attempt, without the random part
+	forgot   string        // a resident that is alive here and does not know this node: see noteForgotten
 	dialing  bool
 	occupied bool // the last attempt has found a member
 	stranger bool // a stranger has been reported since a resident went
@@ -211,7 +212,7 @@ func (c *Core) howToTry(now time.Time, s *seed) (try, peek bool) {
 	case (alone || now.Sub(s.active) < joinTime) && !(s.Answered && s.Addr.IsValid()):
 		return true, false
 	default:
-		return alone || !s.Answered || slices.ContainsFunc(s.residents, c.isAway), true
+		return alone || !s.Answered || s.forgot != "" || slices.ContainsFunc(s.residents, c.isAway), true
 	}
 }
 
@@ -266,7 +267,7 @@ func (c *Core) trySeeds(now time.Time) {
 		}
 		if try, peek := c.howToTry(now, s); try {
 			s.dialing = true
-			c.dial(now, Dial{Kind: DialSeed, To: Endpoint{Host: s.Arg}, Peek: peek}, nil)
+			c.dial(now, Dial{Kind: DialSeed, To: Endpoint{Host: s.Arg, Name: s.forgot}, Peek: peek}, nil)
 		}
 	}
 	c.planSeeds(now)
@@ -276,7 +277,7 @@ func (c *Core) trySeeds(now time.Time) {
 // the seed stands for members only. Such a member may be invented, so it must have answered too.
 func (c *Core) seedTried(now time.Time, arg string, ok bool) {
 	if s := c.seedOf(arg); s != nil {
-		s.dialing, s.occupied = false, ok
+		s.dialing, s.occupied, s.forgot = false, ok, ""
 		silent := func(m *member) bool { return m.rtt.mean == 0 && m.node.addr() == s.Addr }
 		if ok && !slices.ContainsFunc(c.table.all, silent) {
 			c.seedAnswered(s)
@@ -299,10 +300,16 @@ func (c *Core) memberGone(now time.Time, m *member) {
 		if s.Answered && (went || alone && !s.Addr.IsValid()) {
 			s.since, s.stranger = now, false
 		}
-		// An attempt is only brought forward, or members that go one after the other would put it off.
-		if (went || alone) && s.pause > c.firstHealPause() {
-			s.due, s.pause, s.occupied = time.Time{}, 0, false
+		if went || alone {
+			c.hurrySeed(s)
 		}
 	}
 	c.planSeeds(now)
+}
+
+// hurrySeed makes the pauses of s short again. It leaves a first pause alone, or frequent calls would put the attempt off.
+func (c *Core) hurrySeed(s *seed) {
+	if s.pause > c.firstHealPause() {
+		s.due, s.pause, s.occupied = time.Time{}, 0, false
+	}
 }

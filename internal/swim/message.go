@@ -106,6 +106,7 @@ func (c *Core) Handle(now time.Time, m *Message) {
 	case wire.TypeIndirectPing:
 		c.handleIndirectPing(now, &m.From, &m.IndirectPing)
 	case wire.TypeAck:
+		c.noteForgotten(now, &m.Ack)
 		c.handleAck(now, m)
 	case wire.TypeNack:
 		c.handleNack(now, m.From, &m.Nack)

@@ -511,7 +511,7 @@ func (c *Core) handlePing(now time.Time, from *Endpoint, m *wire.Ping, ackPayloa
 		c.answerInquiry(from, m)
 		return
 	}
-	d := c.emit(wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving}.Append(c.fx.buf))
+	d := c.emit(wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: c.mayHaveForgotten(m)}.Append(c.fx.buf))
 	c.heardFrom(now, *from, m.SourceNode)
 	member := c.replyTo(&d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
 	if member != nil {

@@ -15,7 +15,7 @@ func fullMessages() []message {
 		&Ping{70000, name, addr, 7946, name, nil, true},
 		&IndirectPing{70000, addr, 7946, name, true, addr, 7946, name},
 		&Ack{SeqNo: 70000, Payload: []byte("payload")},
-		&Ack{SeqNo: 70000, Left: true, Alive: name},
+		&Ack{SeqNo: 70000, Left: true, Unknown: true, Alive: name},
 		&Nack{70000},
 		&Suspect{300, name, name, false},
 		&Suspect{300, name, name, true},

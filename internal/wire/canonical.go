@@ -79,7 +79,7 @@ func (m *Ping) decodeCanonical(b []byte) (rest []byte, ok bool) {
 
 func (m *Ack) decodeCanonical(b []byte) (rest []byte, ok bool) {
 	c := cursor{b: b}
-	m.Left, m.Got, m.Alive = false, nil, nil
+	m.Left, m.Unknown, m.Got, m.Alive = false, false, nil, nil
 	m.Payload, c = c.key("\x82\xa7Payload").bytes()
 	m.SeqNo, c = c.key("\xa5SeqNo").uint32()
 	return c.b, !c.lost

@@ -5,7 +5,7 @@ package wire
 var (
 	pingFields         = []string{"SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode", "Want", "Ask"}
 	indirectPingFields = []string{"SeqNo", "Target", "Port", "Node", "Nack", "SourceAddr", "SourcePort", "SourceNode"}
-	ackFields          = []string{"SeqNo", "Payload", "Left", "Got", "Alive"}
+	ackFields          = []string{"SeqNo", "Payload", "Left", "Got", "Alive", "Unknown"}
 	nackFields         = []string{"SeqNo"}
 	suspectFields      = []string{"Incarnation", "Node", "From", "Ended"}
 	deadFields         = []string{"Incarnation", "Node", "From", "Sig"}
@@ -88,6 +88,8 @@ func (m *Ack) Decode(b []byte) (rest []byte, err error) {
 			m.Payload = d.bytes()
 		case "Left":
 			m.Left = d.bool()
+		case "Unknown":
+			m.Unknown = !d.skipExtension() && d.bool()
 		case "Got":
 			m.Got = d.extension()
 		case "Alive":

@@ -48,7 +48,12 @@ func (m Ack) Append(dst []byte) []byte {
 		dst = appendBool(append(dst, "\xa4Left"...), true)
 	}
 	dst = appendBytes(append(dst, "\xa7Payload"...), m.Payload)
-	return appendUint(append(dst, "\xa5SeqNo"...), m.SeqNo)
+	dst = appendUint(append(dst, "\xa5SeqNo"...), m.SeqNo)
+	if m.Unknown {
+		dst[fields]++
+		dst = appendBool(append(dst, "\xa7Unknown"...), true)
+	}
+	return dst
 }
 
 func (m Nack) Append(dst []byte) []byte {

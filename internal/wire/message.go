@@ -88,6 +88,7 @@ type Ack struct {
 	SeqNo   uint32
 	Payload []byte // may be nil
 	Left    bool   // the sender has left the cluster; omitted when false; v0.7.0 does not know it
+	Unknown bool   // the sender has no member with the name in Ping.SourceNode; omitted and ignored like Left
 	Got     []byte // the answer to Ping.Want; omitted when empty
 	Alive   []byte // the answer to Ping.Ask: the body of the sender's Alive; omitted when empty
 }

@@ -37,6 +37,7 @@ type oracleAck struct {
 	SeqNo   uint32
 	Payload []byte
 	Left    bool   `codec:",omitempty"`
+	Unknown bool   `codec:",omitempty"`
 	Got     []byte `codec:",omitempty"`
 	Alive   []byte `codec:",omitempty"`
 }
@@ -133,6 +134,7 @@ func oracleDecode(v any, b []byte) (rest []byte, err error) {
 			SeqNo   uint32
 			Payload []byte
 			Left    bool
+			Unknown bool   `codec:"-"`
 			Got     []byte `codec:"-"`
 			Alive   []byte `codec:"-"`
 		})(a)
