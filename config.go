@@ -386,14 +386,15 @@ type ConfigAdditions struct {
 	//
 	//	HealInterval × (1 + ⌊n/32⌋)    for n members that are alive or suspect
 	//
-	// because all members search. Each pause also varies by up to a half at random. Zero
+	// because all members search. Each argument of Join has pauses of its own, up to a third of
+	// that while no node answers there. Each pause also varies by up to a half at random. Zero
 	// means 30 s. A negative value switches the search off; then only Join brings back
 	// members that have been lost for longer than GossipToTheDeadTime. Read live.
 	HealInterval time.Duration
 
 	// HealTimeout is how long a node looks for a failed member, and how long it tries the
 	// arguments of Join; Forget ends it sooner. Members that left are not
-	// looked for, unless half of the members are gone. Zero means 72 h. Read live.
+	// looked for, unless they are seeds or half of the members are gone. Zero means 72 h. Read live.
 	HealTimeout time.Duration
 
 	// PauseTolerance shortens the minimum time for which a member stays suspect (see

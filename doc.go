@@ -117,7 +117,7 @@
 //	GetBroadcasts, AckPayload            ask   packet path: must not block     what does not wait
 //	SelectNodes, Config.Zone             ask   timers: must not block          what does not wait
 //
-// These methods wait: Join, JoinIf, JoinUntil, Leave, UpdateNode, Ping, Between, PeerProbes,
+// These methods wait: Join, JoinIf, JoinUntil, LookupSeeds, Leave, UpdateNode, Ping, Between, PeerProbes,
 // Readiness, ReloadKeys, SendReliable, Shutdown, and their forms with a context. SendBestEffort
 // and SendToAddress wait only for the transport; a NetTransport waits for DNS if the address has a
 // host name. Deprecated methods wait like their successors. The other methods, and those of

@@ -64,7 +64,7 @@ var (
 		"Check for a new firewall rule or a bad release.")
 	WiresReset = lasting(warn, "connections to living members are reset",
 		"Idle connections to living members are reset again and again, so hosts that shut down are noticed later. Check firewalls and proxies",
-		"Three wires (`Wires`) have ended within ten minutes although their members live. Killed processes are still noticed at once.",
+		"Three wires (`Wires`) were closed within ten minutes although their members live. Killed processes are still noticed at once.",
 		"Let firewalls and proxies between the members keep idle connections.")
 	ProbeFailed = event(info, "member does not answer",
 		"Suspect {member} has failed, no acks received",

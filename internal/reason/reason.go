@@ -193,7 +193,7 @@ var list = [count]struct{ name, meaning, advice string }{
 		"The member's address, or that of the sender, is outside Config.CIDRsAllowed.",
 		"Add the network to CIDRsAllowed if the member is welcome."},
 	Delegate: {"delegate",
-		"The program's AliveDelegate refused the member.",
+		"The program's AliveDelegate refused the member, or its MergeDelegate a join.",
 		"Read the log line: it has the error that the delegate returned."},
 	TableFull: {"table full",
 		"The member would be one more than this node can remember.", probably},
