@@ -29,7 +29,8 @@ type agent struct {
 
 // event is a line of an agent's standard output.
 type event struct {
-	on    string // the name of the agent that printed it
+	on    string    // the name of the agent that printed it
+	read  time.Time // when the test read it
 	Event string
 	Name  string
 	Addr  string
@@ -76,14 +77,20 @@ func (l *eventLog) since(mark int, kind string, names []string, but ...*host) (f
 func (h *host) start(flags ...string) *agent {
 	h.net.t.Helper()
 	args := append([]string{"agent", "-name", h.name(), "-json", "-log", "info"}, flags...)
+	return h.launch(h.ns, os.Getenv(agentVar), args)
+}
+
+// launch runs a program that prints events as the host's agent.
+func (h *host) launch(ns *namespace, program string, args []string) *agent {
+	h.net.t.Helper()
 	a := &agent{host: h, ended: make(chan struct{}), knows: map[string]string{}, meta: map[string]string{}}
-	a.cmd = exec.Command(os.Getenv(agentVar), args...)
+	a.cmd = exec.Command(program, args...)
 	a.cmd.Stderr = &a.complain
 	out, err := a.cmd.StdoutPipe()
 	if err != nil {
 		h.net.t.Fatal(err)
 	}
-	if err := h.ns.start(a.cmd); err != nil {
+	if err := ns.start(a.cmd); err != nil {
 		h.net.t.Fatal(err)
 	}
 	h.agent = a
@@ -99,7 +106,7 @@ func (h *host) start(flags ...string) *agent {
 func (a *agent) read(out io.Reader) {
 	log := &a.host.net.log
 	for lines := bufio.NewScanner(out); lines.Scan(); {
-		e := event{on: a.host.name()}
+		e := event{on: a.host.name(), read: time.Now()}
 		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
 			e.Event, e.Text = "garbled", lines.Text()
 		}

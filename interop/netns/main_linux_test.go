@@ -53,7 +53,7 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// inNamespaces builds the agent and runs this program again, in new network and process namespaces.
+// inNamespaces builds the programs and runs this program again, in new network and process namespaces.
 // It returns an error if namespaces are not permitted.
 func inNamespaces() (status int, err error) {
 	dir, err := os.MkdirTemp("", "netns")
@@ -66,6 +66,10 @@ func inNamespaces() (status int, err error) {
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "building the agent: %v\n%s", err, out)
+		return 1, nil
+	}
+	if err := buildMembers(dir); err != nil {
+		fmt.Fprintln(os.Stderr, "building the members:", err)
 		return 1, nil
 	}
 

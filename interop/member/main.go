@@ -1,0 +1,56 @@
+// Command member runs one member with DefaultLANConfig until it is killed. It prints events as
+// `memberlist agent -json` does. The tests in ../netns build it on hashicorp/memberlist v0.7.0 and,
+// with another import path, on this library. So it uses only what both have.
+package main
+
+import (
+	"encoding/json"
+	"flag"
+	"log"
+	"os"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+)
+
+type events struct{}
+
+func (events) NotifyJoin(n *memberlist.Node)  { report("joined", n) }
+func (events) NotifyLeave(n *memberlist.Node) { report("failed", n) }
+func (events) NotifyUpdate(*memberlist.Node)  {}
+
+func report(event string, n *memberlist.Node) {
+	json.NewEncoder(os.Stdout).Encode(map[string]string{"event": event, "name": n.Name, "addr": n.Address()})
+}
+
+// ballast is memory that the kernel must free when the process ends.
+var ballast []byte
+
+func main() {
+	c := memberlist.DefaultLANConfig()
+	c.Events = events{}
+	flag.StringVar(&c.Name, "name", c.Name, "`name` of this member")
+	flag.StringVar(&c.BindAddr, "bind", "127.0.0.1", "listen on this `ip`")
+	flag.StringVar(&c.AdvertiseAddr, "advertise", "", "`ip` at which the others reach this member")
+	mebibytes := flag.Int("memory", 0, "fill this many `MiB` of memory")
+	flag.Parse()
+
+	ballast = make([]byte, *mebibytes<<20)
+	for i := 0; i < len(ballast); i += os.Getpagesize() {
+		ballast[i] = 1
+	}
+	list, err := memberlist.Create(c)
+	if err != nil {
+		log.Fatal(err)
+	}
+	// The member joins every argument, so that the start of a cluster does not depend on gossip.
+	for _, address := range flag.Args() {
+		for {
+			if _, err := list.Join([]string{address}); err == nil {
+				break
+			}
+			time.Sleep(200 * time.Millisecond)
+		}
+	}
+	select {}
+}

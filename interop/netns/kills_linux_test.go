@@ -1,0 +1,139 @@
+package netns
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+var killRuns = flag.Int("kills", 0, "measure the time until all know of a kill, with this many `runs` for each deployment")
+
+// killing is a way in which a member is deployed and ends.
+type killing struct {
+	what   string
+	deploy deployment
+	kill   func(*site) (at time.Time)
+}
+
+var killings = []killing{
+	{"on a host", onHost, killMember},
+	{"behind DNAT", behindDNAT, killMember},
+	{"behind DNAT, and SNAT that changes ports", behindSNAT, killMember},
+	{"its interface goes 50 ms after the exit", onHost, killAndUnplug(50 * time.Millisecond)},
+	{"its interface goes 10 ms after the exit", onHost, killAndUnplug(10 * time.Millisecond)},
+	{"its interface goes at once", onHost, killAndUnplug(0)},
+	{"closed ports drop instead of refusing", stealthy, killMember},
+	{"ports published by a proxy in user space", published, killMember},
+	{"a sidecar for incoming streams", sidecar(inbound), killMember},
+	{"a sidecar for both directions", meshed, killMember},
+	{"behind DNAT, after a conntrack flush", behindDNAT, func(s *site) time.Time {
+		forgetStreams(s, 0)
+		return killMember(s)
+	}},
+	{"with 1 GiB of memory to free", func(s *site) { s.mebibytes = 1024 }, killMember},
+}
+
+func killMember(s *site) time.Time {
+	at := time.Now()
+	s.kill()
+	return at
+}
+
+// killAndUnplug takes the interface down some time after the process has ended. It uses a system
+// call, because ip needs several milliseconds to start.
+func killAndUnplug(after time.Duration) func(*site) time.Time {
+	return func(s *site) (at time.Time) {
+		s.do(func() error {
+			fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+			if err != nil {
+				return err
+			}
+			defer unix.Close(fd)
+			down, err := unix.NewIfreq("eth0") // without the flag IFF_UP
+			if err != nil {
+				return err
+			}
+			at = killMember(s)
+			time.Sleep(after)
+			return unix.IoctlIfreq(fd, unix.SIOCSIFFLAGS, down)
+		})
+		return at
+	}
+}
+
+// knownAfter waits until all other members have removed the site's member. It returns the time from
+// killed until the last one did.
+func (s *site) knownAfter(killed time.Time) time.Duration {
+	nw := s.net
+	nw.t.Helper()
+	nw.lose(s.host)
+	reports := nw.log.since(0, "failed", []string{s.name()})
+	return reports[len(reports)-1].read.Sub(killed)
+}
+
+// TestKillTimes is a measurement. Each run starts all its clusters first and then kills in one after
+// the other, so that the processors are idle at each kill.
+func TestKillTimes(t *testing.T) {
+	if *killRuns == 0 {
+		t.Skip("needs -kills")
+	}
+	both := []lineup{only(ours), only(original)}
+	rows := newComparison(t, fmt.Sprintf("one of 8 members is killed: until all know, median (range) of %d runs", *killRuns), both)
+	type trial struct {
+		killing
+		lineup lineup
+		cell   *string
+		site   *site
+		killed time.Time
+		took   []time.Duration
+	}
+	var trials []*trial
+	for _, k := range killings {
+		cells := rows.row(k.what)
+		for i, l := range both {
+			trials = append(trials, &trial{killing: k, lineup: l, cell: &cells[i]})
+		}
+	}
+	for run := range *killRuns {
+		t.Run(fmt.Sprint(run+1), func(t *testing.T) {
+			for _, tr := range trials {
+				tr.site = newNetwork(t, 8, onlyIPv4).populate(tr.lineup, 1, tr.deploy)[0]
+			}
+			time.Sleep(settleTime)
+			for _, tr := range trials {
+				tr.killed = tr.kill(tr.site)
+				time.Sleep(300 * time.Millisecond)
+			}
+			for _, tr := range trials {
+				tr.took = append(tr.took, tr.site.knownAfter(tr.killed))
+				slices.Sort(tr.took)
+				n := len(tr.took)
+				median := (tr.took[(n-1)/2] + tr.took[n/2]) / 2
+				*tr.cell = fmt.Sprintf("%.2f s (%.2f to %.2f)", median.Seconds(), tr.took[0].Seconds(), tr.took[n-1].Seconds())
+			}
+		})
+	}
+}
+
+// Wires between this library and the release tell of a kill, whichever of the two is killed.
+func TestKillInMixedCluster(t *testing.T) {
+	if *mode != modeFull {
+		t.Skip("not one of the quick ones")
+	}
+	all := append([]lineup{{"ours-among-7efac4d", ours, release, release}}, mixedLineups...)
+	newComparison(t, "mixed cluster", all).compare("kill", "until all know of a kill", func(t *testing.T, l lineup) string {
+		nw := newNetwork(t, 8, onlyIPv4)
+		s := nw.populate(l, 1, onHost)[0]
+		nw.awaitWires(nw.hosts)
+		took := s.knownAfter(killMember(s))
+		if took >= shortestSuspicion {
+			t.Errorf("all know after %v, which is no sooner than without wires", took)
+		}
+		nw.none(nw.log.since(0, "failed", nw.others(s.host)))
+		return round(took).String()
+	})
+}

@@ -1,0 +1,91 @@
+package netns
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"time"
+)
+
+// library names a build of ../member. The builds lie beside the agent.
+type library string
+
+const (
+	ours     library = "ours"
+	original library = "v0.7.0"
+	release  library = "7efac4d" // a released commit, which takes the end of any wire for evidence
+)
+
+// buildMembers builds ../member into dir. Only the full form builds the release.
+func buildMembers(dir string) error {
+	source, err := os.ReadFile("../member/main.go")
+	if err != nil {
+		return err
+	}
+	moved := filepath.Join(dir, "member.go")
+	source = bytes.ReplaceAll(source, []byte(`"github.com/hashicorp/memberlist"`), []byte(`"github.com/swimguard/memberlist"`))
+	if err := os.WriteFile(moved, source, 0o600); err != nil {
+		return err
+	}
+	build := func(l library, module, what string) *exec.Cmd {
+		return exec.Command("go", "build", "-C", module, "-buildvcs=false", "-ldflags=-s -w", "-o", filepath.Join(dir, string(l)), what)
+	}
+	steps := []*exec.Cmd{build(ours, "../..", moved), build(original, "..", "./member")}
+	if *mode == modeFull {
+		archive := filepath.Join(dir, "release.tar")
+		steps = append(steps,
+			exec.Command("git", "-C", "../..", "archive", "--prefix=release/", "-o", archive, string(release)),
+			exec.Command("tar", "-C", dir, "-xf", archive),
+			build(release, filepath.Join(dir, "release"), moved))
+	}
+	for _, step := range steps {
+		if _, err := output(step); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lineup says which libraries the members of a cluster use.
+type lineup struct {
+	name      string
+	victims   library // the members that a scenario hits
+	even, odd library // the other members, by the number of their host
+}
+
+func only(l library) lineup { return lineup{string(l), l, l, l} }
+
+var mixedLineups = []lineup{
+	{"ours-in-mixed", ours, ours, release},
+	{"7efac4d-among-ours", release, ours, ours},
+}
+
+// settleTime lets members that know each other open their wires: one in each second, and one more
+// attempt. Tests cannot count the wires instead, because the number depends on the deployment.
+const settleTime = 4 * time.Second
+
+// populate starts a member on every host, and waits until all know each other. The last hosts are
+// the victims: they get the deployment, and populate returns their sites.
+func (nw *network) populate(l lineup, victims int, deploy deployment) []*site {
+	nw.t.Helper()
+	var sites []*site
+	var earlier []string
+	first := len(nw.hosts) - victims
+	for i, h := range nw.hosts {
+		s := &site{host: h, inner: h.ns, bind: ip4(h.number), advertise: ip4(h.number)}
+		lib := []library{l.even, l.odd}[h.number%2]
+		if i >= first {
+			lib = l.victims
+			deploy(s)
+			sites = append(sites, s)
+		}
+		args := []string{"-name", h.name(), "-bind", s.bind, "-advertise", s.advertise, "-memory", strconv.Itoa(s.mebibytes)}
+		h.launch(s.inner, filepath.Join(filepath.Dir(os.Getenv(agentVar)), string(lib)), append(args, earlier...))
+		earlier = append(earlier, fmt.Sprint(s.advertise, ":7946"))
+	}
+	nw.know(failTime, nw.hosts, nw.everybody())
+	return sites
+}
