@@ -49,7 +49,7 @@ func main() {
 			if _, err := list.Join([]string{address}); err == nil {
 				break
 			}
-			time.Sleep(200 * time.Millisecond)
+			time.Sleep(50 * time.Millisecond)
 		}
 	}
 	select {}

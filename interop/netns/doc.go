@@ -2,12 +2,20 @@
 // network namespace of its own, joined by a bridge that is in a namespace too.
 // It has nothing but tests; `make netns` in the root runs them:
 //
-//	go test -v . -netns=full     every scenario, three minutes
-//	go test -v . -netns=quick    a few, in less than a minute, for CI
-//	go test -v . -netns=full -run /kill
+//	go test -v . -netns=full     every scenario, about six minutes
+//	go test -v . -netns=quick    a few, in about a minute, for CI
+//	go test -v . -netns=full -run Scenarios/kill
+//	go test -v . -netns=full -run Outages/docker/ours
+//	go test -v . -netns=quick -run KillTimes -kills 5    a measurement, for a quiet machine
 //
-// It needs Linux with namespaces (root, or user namespaces for everybody), ip, ss and nft. If one
-// of these is missing, the tests say so and skip. The kernel makes loss, delay, reordering and
+// TestOutages, TestProxyReload and TestKillTimes compare libraries. In place of the agent they run
+// ../member, built on this library, on hashicorp/memberlist v0.7.0 and, in the full form, on the
+// release 7efac4d, which they take from the history of the repository. Their deployments are in
+// sites_linux_test.go, and their faults in faults_linux_test.go.
+//
+// It needs Linux with namespaces (root, or user namespaces for everybody), ip, ss and nft; some
+// scenarios need haproxy or conntrack. If one of these is missing, the tests say so and skip.
+// The kernel makes loss, delay, reordering and
 // duplication (tc netem). Without netem, a simulated link makes them, see line_linux_test.go. The
 // output says so.
 //

@@ -101,7 +101,8 @@ func TestKillTimes(t *testing.T) {
 	for run := range *killRuns {
 		t.Run(fmt.Sprint(run+1), func(t *testing.T) {
 			for _, tr := range trials {
-				tr.site = newNetwork(t, 8, onlyIPv4).populate(tr.lineup, 1, tr.deploy)[0]
+				_, sites := newSites(t, tr.lineup, 8, 1, tr.deploy)
+				tr.site = sites[0]
 			}
 			time.Sleep(settleTime)
 			for _, tr := range trials {
@@ -126,8 +127,8 @@ func TestKillInMixedCluster(t *testing.T) {
 	}
 	all := append([]lineup{{"ours-among-7efac4d", ours, release, release}}, mixedLineups...)
 	newComparison(t, "mixed cluster", all).compare("kill", "until all know of a kill", func(t *testing.T, l lineup) string {
-		nw := newNetwork(t, 8, onlyIPv4)
-		s := nw.populate(l, 1, onHost)[0]
+		nw, sites := newSites(t, l, 8, 1, onHost)
+		s := sites[0]
 		nw.awaitWires(nw.hosts)
 		took := s.knownAfter(killMember(s))
 		if took >= shortestSuspicion {

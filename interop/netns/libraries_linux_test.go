@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"testing"
 	"time"
 )
 
@@ -67,15 +68,22 @@ var mixedLineups = []lineup{
 // attempt. Tests cannot count the wires instead, because the number depends on the deployment.
 const settleTime = 4 * time.Second
 
-// populate starts a member on every host, and waits until all know each other. The last hosts are
-// the victims: they get the deployment, and populate returns their sites.
-func (nw *network) populate(l lineup, victims int, deploy deployment) []*site {
-	nw.t.Helper()
+// clustersStarting limits how many clusters start at the same time, because many starts would stall
+// the members that already run.
+var clustersStarting = make(chan struct{}, 2)
+
+// newSites makes a network with a member on every host, and waits until all know each other. The last
+// hosts are the victims: they get the deployment, and newSites returns their sites.
+func newSites(t *testing.T, l lineup, members, victims int, deploy deployment) (*network, []*site) {
+	t.Helper()
+	clustersStarting <- struct{}{}
+	defer func() { <-clustersStarting }()
+	nw := newNetwork(t, members, onlyIPv4)
 	var sites []*site
 	var earlier []string
 	first := len(nw.hosts) - victims
 	for i, h := range nw.hosts {
-		s := &site{host: h, inner: h.ns, bind: ip4(h.number), advertise: ip4(h.number)}
+		s := newSite(h)
 		lib := []library{l.even, l.odd}[h.number%2]
 		if i >= first {
 			lib = l.victims
@@ -87,5 +95,5 @@ func (nw *network) populate(l lineup, victims int, deploy deployment) []*site {
 		earlier = append(earlier, fmt.Sprint(s.advertise, ":7946"))
 	}
 	nw.know(failTime, nw.hosts, nw.everybody())
-	return sites
+	return nw, sites
 }

@@ -26,6 +26,7 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 	switch {
 	case os.Getenv(agentVar) != "":
+		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), maxForks+2))
 		skip = missing()
 		status := run(m)
 		results.print(os.Stdout)

@@ -1,10 +1,12 @@
 package netns
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -59,15 +61,41 @@ func (ns *namespace) do(f func() error) error {
 func (ns *namespace) run(line string, more ...*os.File) (out string, err error) {
 	cmd := command(line)
 	cmd.ExtraFiles = more
-	err = ns.do(func() (err error) {
-		out, err = output(cmd)
-		return err
-	})
-	return out, err
+	return ns.finish(cmd)
 }
+
+// ip runs several commands of ip in one process. more is as for run.
+func (ns *namespace) ip(lines []string, more ...*os.File) error {
+	cmd := command("ip -batch -")
+	cmd.Stdin, cmd.ExtraFiles = strings.NewReader(strings.Join(lines, "\n")+"\n"), more
+	_, err := ns.finish(cmd)
+	return err
+}
+
+// finish runs cmd in the namespace; its error includes what the command said.
+func (ns *namespace) finish(cmd *exec.Cmd) (string, error) {
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := ns.start(cmd); err != nil {
+		return "", err
+	}
+	if err := cmd.Wait(); err != nil {
+		return "", fmt.Errorf("%s: %w: %s", strings.Join(cmd.Args, " "), err, bytes.TrimSpace(out.Bytes()))
+	}
+	return out.String(), nil
+}
+
+// maxForks is how many processes start at the same time. A fork holds one of GOMAXPROCS until the
+// child has run, which takes long on a busy machine. TestMain sets GOMAXPROCS higher, so that
+// the timers and the proxies of the tests do not wait for forks.
+const maxForks = 3
+
+var forks = make(chan struct{}, maxForks)
 
 // start starts a process in the namespace.
 func (ns *namespace) start(cmd *exec.Cmd) error {
+	forks <- struct{}{}
+	defer func() { <-forks }()
 	if err := ns.do(cmd.Start); err != nil {
 		return fmt.Errorf("%s: %w", cmd.Path, err)
 	}

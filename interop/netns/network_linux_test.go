@@ -2,6 +2,7 @@ package netns
 
 import (
 	"fmt"
+	"os"
 	"testing"
 	"time"
 )
@@ -46,23 +47,29 @@ func newNetwork(t *testing.T, n int, have families) *network {
 	t.Helper()
 	nw := &network{t: t, hub: mustNamespace(t)}
 	nw.log.changed = make(chan struct{})
-	nw.must(nw.hub, "ip link set lo up")
-	nw.must(nw.hub, "ip link add br0 type bridge stp_state 0 mcast_snooping 0")
-	nw.must(nw.hub, "ip link set br0 up")
+	cables := []string{"link set lo up", "link add br0 type bridge stp_state 0 mcast_snooping 0", "link set br0 up"}
+	var ends []*os.File
 	for number := 1; number <= n; number++ {
 		h := &host{net: nw, number: number, ns: mustNamespace(t), port: fmt.Sprint("port", number)}
 		nw.hosts = append(nw.hosts, h)
-		nw.must(h.ns, "ip link set lo up")
-		if _, err := h.ns.run("ip link add eth0 type veth peer name "+h.port+" netns /proc/self/fd/3", nw.hub.file); err != nil {
-			t.Fatal(err)
-		}
-		nw.must(nw.hub, "ip link set "+h.port+" master br0 up")
-		nw.must(h.ns, "ip link set eth0 up")
+		cables = append(cables,
+			fmt.Sprintf("link add %s type veth peer name eth0 netns /proc/self/fd/%d", h.port, 3+len(ends)),
+			"link set "+h.port+" master br0 up")
+		ends = append(ends, h.ns.file)
+	}
+	if err := nw.hub.ip(cables, ends...); err != nil {
+		t.Fatal(err)
+	}
+	for _, h := range nw.hosts {
+		lines := []string{"link set lo up", "link set eth0 up"}
 		if have&onlyIPv4 != 0 {
-			nw.must(h.ns, "ip addr add "+ip4(number)+"/16 dev eth0")
+			lines = append(lines, "addr add "+ip4(h.number)+"/16 dev eth0")
 		}
 		if have&onlyIPv6 != 0 {
-			nw.must(h.ns, "ip addr add "+ip6(number)+"/64 dev eth0 nodad")
+			lines = append(lines, "addr add "+ip6(h.number)+"/64 dev eth0 nodad")
+		}
+		if err := h.ns.ip(lines); err != nil {
+			t.Fatal(err)
 		}
 	}
 	// The agents end before their namespaces.

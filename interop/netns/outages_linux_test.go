@@ -20,6 +20,9 @@ type outage struct {
 	deploy  deployment
 	fault   fault
 	lasts   time.Duration
+
+	// likeACrash marks an outage that wires cannot tell from a crash. The member may be removed, but must come back.
+	likeACrash bool
 }
 
 const (
@@ -78,12 +81,12 @@ var outages = []outage{
 
 	{name: "tproxy", what: "a proxy that keeps source addresses is killed, and its router forwards nothing", deploy: transparent(keepsAddress), fault: meshRestart, lasts: time.Second},
 	{name: "invisible", what: "a proxy that keeps source addresses and ports is killed", deploy: transparent(keepsAddressAndPort), fault: restartProxy, lasts: time.Second},
-	{name: "invisible-stall", what: "the same while the member stalls", deploy: transparent(keepsAddressAndPort), fault: stalledProxy, lasts: brief},
-	{name: "invisible-cut", what: "the same, and its router forwards nothing", deploy: transparent(keepsAddressAndPort), fault: meshRestart, lasts: time.Second},
+	{name: "invisible-stall", what: "the same while the member stalls", likeACrash: true, deploy: transparent(keepsAddressAndPort), fault: stalledProxy, lasts: brief},
+	{name: "invisible-cut", what: "the same, and its router forwards nothing", likeACrash: true, deploy: transparent(keepsAddressAndPort), fault: meshRestart, lasts: time.Second},
 }
 
-// No outage makes a member of this library remove a healthy member. The table also has the counts
-// of the other lineups.
+// No outage makes a cluster of this library remove a healthy member. Members of the release do remove
+// it, but their clusters become whole again. The table has the counts of all lineups.
 func TestOutages(t *testing.T) {
 	rows := newComparison(t, "outage: how often a healthy member was removed", lineups())
 	for _, o := range outages {
@@ -97,8 +100,7 @@ func TestOutages(t *testing.T) {
 }
 
 func (o outage) run(t *testing.T, l lineup) (seen string) {
-	nw := newNetwork(t, o.members, onlyIPv4)
-	sites := nw.populate(l, o.victims, o.deploy)
+	nw, sites := newSites(t, l, o.members, o.victims, o.deploy)
 	for range o.times {
 		time.Sleep(settleTime)
 		over := time.After(o.lasts)
@@ -111,12 +113,15 @@ func (o outage) run(t *testing.T, l lineup) (seen string) {
 		<-over
 	}
 	removed := nw.watch(0, aftermath)
-	if l == only(ours) {
-		nw.none(removed)
-	}
 	seen = fmt.Sprint(len(removed))
 	if missing := len(removed) + o.members*o.members - len(nw.log.since(0, "joined", nil)); missing > 0 {
 		seen += fmt.Sprintf(", %d not back", missing)
+	}
+	switch {
+	case l == only(ours) && !o.likeACrash:
+		nw.none(removed)
+	case l != only(original) && o.times == 1: // after several removals the release hides the member
+		nw.know(backTime, nw.hosts, nw.everybody())
 	}
 	return seen
 }
@@ -126,8 +131,8 @@ func TestProxyReload(t *testing.T) {
 	rows := newComparison(t, "reload of haproxy: its old process", lineups())
 	reload := func(name string, deploy deployment) {
 		rows.compare(name, name, func(t *testing.T, l lineup) string {
-			nw := newNetwork(t, 6, onlyIPv4)
-			s := nw.populate(l, 1, deploy)[0]
+			nw, sites := newSites(t, l, 6, 1, deploy)
+			s := sites[0]
 			time.Sleep(settleTime)
 			seen := "ends"
 			select {

@@ -354,6 +354,14 @@ func (nw *network) gather(but ...*host) time.Duration {
 
 func (nw *network) gatherWith(flags func(*host) []string, but ...*host) time.Duration {
 	nw.t.Helper()
+	took := nw.meet(flags, but...)
+	nw.awaitWires(nw.except(but...))
+	return took
+}
+
+// meet is gatherWith, but does not wait for wires.
+func (nw *network) meet(flags func(*host) []string, but ...*host) time.Duration {
+	nw.t.Helper()
 	began := time.Now()
 	for _, h := range nw.except(but...) {
 		h.start(flags(h)...)
@@ -362,9 +370,7 @@ func (nw *network) gatherWith(flags func(*host) []string, but ...*host) time.Dur
 		}
 	}
 	nw.know(joinTime, nw.except(but...), nw.others(but...))
-	took := time.Since(began)
-	nw.awaitWires(nw.except(but...))
-	return took
+	return time.Since(began)
 }
 
 // impair makes the lines of all hosts bad.

@@ -17,6 +17,10 @@ type site struct {
 	ruleSets        int        // how many tables the method during has made
 }
 
+func newSite(h *host) *site {
+	return &site{host: h, inner: h.ns, bind: ip4(h.number), advertise: ip4(h.number)}
+}
+
 // relay is a proxy that can end and start again.
 type relay interface {
 	start()
