@@ -15,9 +15,8 @@
 //
 // It needs Linux with namespaces (root, or user namespaces for everybody), ip, ss and nft; some
 // scenarios need haproxy or conntrack. If one of these is missing, the tests say so and skip.
-// The kernel makes loss, delay, reordering and
-// duplication (tc netem). Without netem, a simulated link makes them, see line_linux_test.go. The
-// output says so.
+// The kernel makes loss, delay, reordering and duplication (tc netem). Without netem, a simulated
+// link makes them, see line_linux_test.go. The output says so.
 //
 // Nothing here touches the network of the host. The test program starts itself again in new
 // namespaces for the network and for processes, and makes all bridges, cables, rules and agents

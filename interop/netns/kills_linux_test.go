@@ -34,8 +34,10 @@ var killings = []killing{
 		forgetStreams(s, 0)
 		return killMember(s)
 	}},
-	{"with 1 GiB of memory to free", func(s *site) { s.mebibytes = 1024 }, killMember},
 }
+
+// largeKilling runs by itself, because filling and freeing its memory would delay other clusters.
+var largeKilling = killing{"with 1 GiB of memory to free", func(s *site) { s.mebibytes = 1024 }, killMember}
 
 func killMember(s *site) time.Time {
 	at := time.Now()
@@ -75,48 +77,61 @@ func (s *site) knownAfter(killed time.Time) time.Duration {
 	return reports[len(reports)-1].read.Sub(killed)
 }
 
-// TestKillTimes is a measurement. Each run starts all its clusters first and then kills in one after
+// killSeries is a cell of the table of TestKillTimes.
+type killSeries struct {
+	killing
+	lineup lineup
+	cell   *string
+	took   []time.Duration // sorted
+}
+
+func (k *killSeries) add(took time.Duration) {
+	k.took = append(k.took, took)
+	slices.Sort(k.took)
+	n := len(k.took)
+	median := (k.took[(n-1)/2] + k.took[n/2]) / 2
+	*k.cell = fmt.Sprintf("%.2f s (%.2f to %.2f)", median.Seconds(), k.took[0].Seconds(), k.took[n-1].Seconds())
+}
+
+// measureKills adds a time to each series. It starts all clusters first and then kills in one after
 // the other, so that the processors are idle at each kill.
+func measureKills(t *testing.T, series []*killSeries) {
+	var victims []*site
+	for _, k := range series {
+		_, sites := newSites(t, k.lineup, 8, 1, k.deploy)
+		victims = append(victims, sites[0])
+	}
+	time.Sleep(settleTime)
+	var killed []time.Time
+	for i, k := range series {
+		killed = append(killed, k.kill(victims[i]))
+		time.Sleep(300 * time.Millisecond)
+	}
+	for i, k := range series {
+		k.add(victims[i].knownAfter(killed[i]))
+	}
+}
+
+// TestKillTimes is a measurement, and asserts no time.
 func TestKillTimes(t *testing.T) {
 	if *killRuns == 0 {
 		t.Skip("needs -kills")
 	}
 	both := []lineup{only(ours), only(original)}
 	rows := newComparison(t, fmt.Sprintf("one of 8 members is killed: until all know, median (range) of %d runs", *killRuns), both)
-	type trial struct {
-		killing
-		lineup lineup
-		cell   *string
-		site   *site
-		killed time.Time
-		took   []time.Duration
-	}
-	var trials []*trial
-	for _, k := range killings {
-		cells := rows.row(k.what)
-		for i, l := range both {
-			trials = append(trials, &trial{killing: k, lineup: l, cell: &cells[i]})
+	seriesOf := func(killings ...killing) (series []*killSeries) {
+		for _, k := range killings {
+			cells := rows.row(k.what)
+			for i, l := range both {
+				series = append(series, &killSeries{killing: k, lineup: l, cell: &cells[i]})
+			}
 		}
+		return series
 	}
-	for run := range *killRuns {
-		t.Run(fmt.Sprint(run+1), func(t *testing.T) {
-			for _, tr := range trials {
-				_, sites := newSites(t, tr.lineup, 8, 1, tr.deploy)
-				tr.site = sites[0]
-			}
-			time.Sleep(settleTime)
-			for _, tr := range trials {
-				tr.killed = tr.kill(tr.site)
-				time.Sleep(300 * time.Millisecond)
-			}
-			for _, tr := range trials {
-				tr.took = append(tr.took, tr.site.knownAfter(tr.killed))
-				slices.Sort(tr.took)
-				n := len(tr.took)
-				median := (tr.took[(n-1)/2] + tr.took[n/2]) / 2
-				*tr.cell = fmt.Sprintf("%.2f s (%.2f to %.2f)", median.Seconds(), tr.took[0].Seconds(), tr.took[n-1].Seconds())
-			}
-		})
+	small, large := seriesOf(killings...), seriesOf(largeKilling)
+	for range *killRuns {
+		t.Run("small", func(t *testing.T) { measureKills(t, small) })
+		t.Run("large", func(t *testing.T) { measureKills(t, large) })
 	}
 }
 
