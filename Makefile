@@ -11,7 +11,7 @@
 # make sim          random faults from new seeds, in the simulated protocol and then in whole clusters,
 #                   for MINUTES=5 each; SEED=n starts there, and without MINUTES repeats only that run
 # make fuzz         every fuzz target; FUZZTIME=100000x each, FUZZ=regexp
-# make netns        agents in Linux network namespaces: lossy links, firewalls, pauses, kills (three minutes; root)
+# make netns        agents in Linux network namespaces: lossy links, firewalls, proxies, pauses, kills (six minutes; root)
 #
 # make measure      the tables of docs/measurements.md and of the README (45 minutes, on a quiet machine);
 #                   PARTS='healing news' chooses some

@@ -329,6 +329,10 @@ func (t *NetTransport) deliverStream(conn net.Conn) bool {
 // The connection comes from the first bind address of its family, as packets do. If that fails or takes more than
 // 250 ms, the address that the system chooses is tried too. A link-local addr gets the zone of the bind address.
 func (t *NetTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	return t.dialWith(sockets.Dial, addr, timeout)
+}
+
+func (t *NetTransport) dialWith(dial func(context.Context, netip.Addr, string) (net.Conn, error), addr string, timeout time.Duration) (net.Conn, error) {
 	if t.stopped() {
 		return nil, t.closedError("dial", "tcp")
 	}
@@ -347,7 +351,7 @@ func (t *NetTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn
 			bound = t.addr4
 		}
 	}
-	return sockets.Dial(ctx, bound, addr)
+	return dial(ctx, bound, addr)
 }
 
 // DialAddressTimeout is DialTimeout; the name in a is ignored.

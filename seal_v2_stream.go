@@ -31,7 +31,7 @@ var challengeMessage = []byte{byte(wire.TypeChallenge)}
 
 // connect opens a stream for a request of that type. The caller must close the reader and its stream.
 func (m *Memberlist) connect(ctx context.Context, to swim.Endpoint, sealing swim.Sealing, request wire.Type, timeout time.Duration) (*frameReader, error) {
-	conn, err := m.dial(ctx, to, timeout)
+	conn, err := m.dial(ctx, to, request, timeout)
 	if err != nil {
 		return nil, err
 	}

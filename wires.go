@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/netip"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -57,8 +57,7 @@ func (m *Memberlist) acceptWire(r *frameReader) (kept bool, err error) {
 	if err := r.decode(req.Decode); err != nil {
 		return false, fmt.Errorf("failed to decode the request for a wire: %w", err)
 	}
-	remote := r.conn.RemoteAddr()
-	from := netip.AddrPortFrom(sourceEndpoint(remote).Addr.Addr().WithZone(""), m.wirePort(remote))
+	from := m.openerOf(r.conn, r.conn.RemoteAddr())
 	var id swim.DialID
 	var path swim.WirePath
 	var ctx context.Context
@@ -86,13 +85,16 @@ func (m *Memberlist) acceptWire(r *frameReader) (kept bool, err error) {
 	return true, nil
 }
 
-// wirePort returns the port of one end of a wire. It returns 0 for a custom Transport, because the two
-// ends of its streams need not agree on their addresses.
-func (m *Memberlist) wirePort(end net.Addr) uint16 {
-	if tcp, ok := end.(*net.TCPAddr); ok && m.netTransport != nil {
-		return uint16(tcp.Port)
+// openerOf returns what this node sees of the end that has opened conn, and has the address end. With a custom
+// Transport that is only the host, because the two ends of its streams need not agree on anything else.
+func (m *Memberlist) openerOf(conn net.Conn, end net.Addr) swim.Opener {
+	at := sourceEndpoint(end).Addr
+	o := swim.Opener{Host: at.Addr().WithZone("")}
+	if tcp, ok := conn.(*net.TCPConn); ok && m.netTransport != nil {
+		o.Port = at.Port()
+		o.Marked, o.SeesMarks = sockets.Marked(tcp)
 	}
-	return 0
+	return o
 }
 
 // keepWire hands the stream of an open wire to wireLoop.

@@ -16,7 +16,7 @@ func noQuickDetection(w swim.Witnessing, goos string) string {
 	case goos == "windows":
 		return "Windows resets the connections of a killed process, as a firewall does"
 	case w == swim.WiresProxied:
-		return "a proxy, or a NAT that changes ports, lies between it and its neighbours"
+		return "a proxy lies between it and its neighbours"
 	case w == swim.WiresFromElsewhere:
 		return "its connections leave from another address than it advertises"
 	case w == swim.TooFewWithWires:

@@ -25,7 +25,7 @@ type Fault = scenario.Fault
 //	12s slow n3 by=500ms for=9s      it reads packets late, by up to 500 ms
 //	12s clock n3 by=-3s              its clock jumps
 //	12s mute n3 for=5s               its host refuses to send
-//	12s reset n3 share=0.5           a share of its wires is closed, by a proxy that keeps ports
+//	12s reset n3 share=0.5           a share of its wires is closed, by a proxy that was not found
 //	12s reject n3 share=0.5 for=5s   the same, and a firewall rejects new streams and all packets to it
 //	12s firewall n3 share=1 for=1s   the same, but the wires are reset; unseen: only at their other ends
 //	12s proxy n3 for=9s              a proxy takes its incoming streams, and then dies

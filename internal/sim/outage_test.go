@@ -114,7 +114,7 @@ func TestNodeKnowsWhyItsCrashWouldHaveNoWitness(t *testing.T) {
 	}
 }
 
-// A proxy that keeps ports can imitate a crash. Its member must not be held for that, however often it happens.
+// A proxy that is not found can imitate a crash. Its member must not be held for that, however often it happens.
 func TestRefutedCrashesHoldNobody(t *testing.T) {
 	for _, tt := range []struct {
 		lasts  time.Duration

@@ -284,7 +284,7 @@ func TestRefutationsAtTheLimitAreBelieved(t *testing.T) {
 func (c *Cluster) forgeWires(n *Node, host netip.Addr, as *Node) {
 	req := wireRequest(as, n)
 	for range 2 {
-		id, _ := n.Core.AcceptWire(c.now(n), netip.AddrPortFrom(host, as.port), &req)
+		id, _ := n.Core.AcceptWire(c.now(n), swim.Opener{Host: host}, &req)
 		c.perform(n)
 		c.Run(200 * time.Millisecond)
 		n.Core.WireEnded(c.now(n), id, swim.WireClosed)

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"net/netip"
 	"slices"
 	"time"
 
@@ -36,11 +35,8 @@ func (c *Cluster) acceptWire(n *Node, opener *wireEnd) bool {
 	if !slices.Contains(from.wires, opener) {
 		return false // its process has ended
 	}
-	req, source := wireRequest(from, n), from.addr()
-	if n.proxied {
-		source = netip.AddrPortFrom(source.Addr(), source.Port()+1)
-	}
-	id, path := n.Core.AcceptWire(c.now(n), source, &req)
+	req := wireRequest(from, n)
+	id, path := n.Core.AcceptWire(c.now(n), swim.Opener{Host: from.addr().Addr(), Marked: !n.proxied, SeesMarks: true}, &req)
 	if opener.path = path; id != 0 {
 		opener.other = c.newWire(n, id)
 		opener.other.other, opener.other.proxy = opener, n.proxied
@@ -48,10 +44,9 @@ func (c *Cluster) acceptWire(n *Node, opener *wireEnd) bool {
 	return id != 0 || path == swim.PathProxied
 }
 
-// wireRequest returns the request for a wire whose stream leaves from the opener's own port.
 func wireRequest(from, to *Node) wire.Ping {
 	return wire.Ping{
-		Node: []byte(to.Name), Want: swim.WireRequest(from.port),
+		Node: []byte(to.Name), Want: swim.Opener{Marked: true}.Request(),
 		SourceNode: []byte(from.Name), SourceAddr: from.addr().Addr().AsSlice(), SourcePort: from.port,
 	}
 }
@@ -80,7 +75,7 @@ func (c *Cluster) closeWires(n *Node, broken bool, matches func(*wireEnd) bool) 
 }
 
 // resetWires breaks each wire of n with a probability, in the way that looks most like a crash: a proxy
-// that keeps ports closes both ends.
+// that was not found closes both ends.
 func (c *Cluster) resetWires(n *Node, share float64) {
 	for _, w := range n.wires {
 		if w.other != nil && c.rng.Float64() < share {

@@ -18,11 +18,21 @@ const headStart = 250 * time.Millisecond
 // reach addr, for example if it is on loopback or in another network. So if that dial fails or is slow, Dial also
 // tries the address that the system chooses.
 func Dial(ctx context.Context, bound netip.Addr, addr string) (net.Conn, error) {
+	return dial(ctx, bound, addr, func(syscall.RawConn) error { return nil })
+}
+
+// DialMarked is Dial for a connection that carries few bytes, and whose other end wants to know whether it has passed a proxy: see Marked.
+func DialMarked(ctx context.Context, bound netip.Addr, addr string) (net.Conn, error) {
+	return dial(ctx, bound, addr, mark)
+}
+
+func dial(ctx context.Context, bound netip.Addr, addr string, prepare func(syscall.RawConn) error) (net.Conn, error) {
 	to, _ := netip.ParseAddrPort(addr) // invalid for a host name
 	if to = InZoneOf(bound, to); to.IsValid() {
 		addr = to.String()
 	}
-	plain := func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", addr) }
+	system := net.Dialer{Control: func(_, _ string, c syscall.RawConn) error { return prepare(c) }}
+	plain := func(ctx context.Context) (net.Conn, error) { return system.DialContext(ctx, "tcp", addr) }
 	if !bound.IsValid() || bound.IsUnspecified() {
 		return plain(ctx)
 	}
@@ -30,7 +40,10 @@ func Dial(ctx context.Context, bound netip.Addr, addr string) (net.Conn, error) 
 	if source == bound {
 		return plain(ctx)
 	}
-	d := net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(bound, 0)), Control: sharePorts}
+	d := net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(bound, 0))}
+	d.Control = func(network, addr string, c syscall.RawConn) error {
+		return errors.Join(prepare(c), sharePorts(network, addr, c))
+	}
 	fromBound := func(ctx context.Context) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
 	if bound.IsLoopback() && source.IsLoopback() && bound.Is4() == source.Is4() {
 		return fromBound(ctx) // one loopback address reaches as far as another

@@ -1,6 +1,7 @@
 package sockets
 
 import (
+	"context"
 	"net"
 	"net/netip"
 	"syscall"
@@ -24,4 +25,30 @@ func TestDialFromTheBoundAddressReservesNoPort(t *testing.T) {
 			t.Errorf("the connection from %v has a port for itself", conn.LocalAddr())
 		}
 	})
+}
+
+func TestBothEndsSeeTheMark(t *testing.T) {
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	for _, bound := range []netip.Addr{{}, netip.MustParseAddr("127.0.0.2")} {
+		for want, dial := range map[bool]func(context.Context, netip.Addr, string) (net.Conn, error){false: Dial, true: DialMarked} {
+			near, err := dial(t.Context(), bound, l.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			far, err := l.AcceptTCP()
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, end := range []*net.TCPConn{near.(*net.TCPConn), far} {
+				if marked, known := Marked(end); marked != want || !known {
+					t.Errorf("bound to %v, at %v: marked %v, known %v", bound, end.LocalAddr(), marked, known)
+				}
+				end.Close()
+			}
+		}
+	}
 }

@@ -79,10 +79,13 @@ func (r *protocolRunner) run(c script.Command) string {
 		r.s.Refused(r.now, DialID(r.num(c, "id", "1")))
 	case "wire": // a member asks for a wire
 		req := wire.Ping{Node: []byte("me"), SourceNode: []byte(c.Args[0]), SourceAddr: addrOf(c.Args[0]), SourcePort: 7946}
-		if port := c.Arg("port", "7946"); port != "none" { // that it names; the stream comes from 7946
-			req.Want = WireRequest(uint16(r.num(c, "port", port)))
+		// port is the one that the member names; the stream comes from 7946. mark is "seen", "lost" or "unknown".
+		mark := c.Arg("mark", "none")
+		if port := c.Arg("port", "7946"); port != "none" {
+			req.Want = Opener{Port: uint16(r.num(c, "port", port)), Marked: mark != "none"}.Request()
 		}
-		id, path := r.s.AcceptWire(r.now, endpointOf(c.Arg("host", c.Args[0])).Addr, &req)
+		seen := Opener{Host: endpointOf(c.Arg("host", c.Args[0])).Addr.Addr(), Port: 7946, Marked: mark == "seen", SeesMarks: mark != "unknown"}
+		id, path := r.s.AcceptWire(r.now, seen, &req)
 		fmt.Fprintf(&r.out, "wire %d%s\n", id, map[WirePath]string{PathProxied: ", proxied"}[path])
 	case "ended":
 		r.s.WireEnded(r.now, DialID(r.num(c, "id", "1")), map[string]WireEnding{"farewell": WireLapsed, "reset": WireReset, "closed": WireClosed}[c.Arg("by", "closed")])

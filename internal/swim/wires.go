@@ -175,14 +175,14 @@ func (c *Core) WireOpened(now time.Time, id DialID, path WirePath) (keep bool) {
 	return path != PathProxied
 }
 
-// AcceptWire handles the request for a wire. from is where the stream comes from: see pathOf.
+// AcceptWire handles the request for a wire. from is what this node sees of the other end.
 // AcceptWire returns the ID of the wire, or 0 to refuse it. The opener must learn the path if the wire is
 // accepted or proxied.
 //
 // A member behind a NAT, or with several interfaces, connects from another host than it
 // announces. Its wire is accepted, because the member learns from it when this node crashes.
 // But that wire raises no alarm here, and never takes the place of another one.
-func (c *Core) AcceptWire(now time.Time, from netip.AddrPort, req *wire.Ping) (DialID, WirePath) {
+func (c *Core) AcceptWire(now time.Time, from Opener, req *wire.Ping) (DialID, WirePath) {
 	m := c.table.find(req.SourceNode)
 	w := &wireEnd{member: m, at: addrPort(req.SourceAddr, req.SourcePort), since: now, accepted: true}
 	if !c.keepsWires() || string(req.Node) != c.p.Name || m == nil || m == c.self || !w.current() {
@@ -277,7 +277,7 @@ func (c *Core) countBrokenWire(now time.Time, m *member) {
 }
 
 // callOutToNeighbours refutes in advance if this node has lost enough wires for its neighbours to
-// declare it dead. A proxy that keeps ports may have closed the wires, and members of 0.1.0 take even a
+// declare it dead. A proxy that was not found may have closed the wires, and members of 0.1.0 take even a
 // reset for a crash. A firewall may now reject everything, so that this
 // node would not hear the accusation. The neighbours get the refutation directly, because they
 // decide. A wire does not count if another witness confirms that its member has crashed.

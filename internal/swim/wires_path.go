@@ -9,19 +9,38 @@ import (
 )
 
 // The end of a wire tells of a process only if the wire leads to that process. A proxy ends its streams
-// when it dies itself. So the opener names the port of its end, and the acceptor compares:
+// when it dies itself. So the request says what the opener sees of its end, and the acceptor compares:
 //
-//	opener ── request: "my port is 40001" ──────────────────► acceptor sees 40001: direct
-//	opener ── request: "my port is 40001" ──► proxy ────────► acceptor sees 52310: proxied
+//	opener ── "marked, port 40001" ──────────────────► acceptor sees the mark: direct
+//	opener ── "marked, port 40001" ──► proxy ────────► acceptor sees none: proxied
+//
+// The mark is a small segment size, which passes NATs and no proxy. Unless both ends run on Linux, the port decides. Then
+// a NAT that changes ports looks like a proxy, and a proxy that keeps them is not found: see callOutToNeighbours.
 //
 // The ack names the path. Neither member keeps a proxied wire, so it holds no old process of a reloaded proxy either.
-// A NAT that changes ports looks like a proxy. A proxy that keeps them is not found: see callOutToNeighbours.
+
+// Opener is what a member sees of the end that has opened a wire. What the transport does not know is zero.
+type Opener struct {
+	Host      netip.Addr
+	Port      uint16
+	Marked    bool
+	SeesMarks bool // Marked is known
+}
+
+// Request returns Ping.Want for the request of a wire: the port, and one byte for the mark.
+func (o Opener) Request() []byte {
+	want := []byte{byte(o.Port >> 8), byte(o.Port), 0}
+	if o.Marked {
+		want[2] = 1
+	}
+	return want
+}
 
 // WirePath is what lies between the two ends of a wire. Its value is sent in Ack.Got.
 type WirePath uint8
 
 const (
-	// PathUnchecked: the acceptor has a release that compares no ports, so a proxy may stand in front of it.
+	// PathUnchecked: the acceptor has a release that compares nothing, so a proxy may stand in front of it.
 	PathUnchecked WirePath = iota
 	// PathDirect: the wire leads from process to process.
 	PathDirect
@@ -30,9 +49,6 @@ const (
 	// PathProxied: the wire leads through a proxy.
 	PathProxied
 )
-
-// WireRequest returns Ping.Want for the request of a wire. port is that of the opener's end, or 0 if the transport has none.
-func WireRequest(port uint16) []byte { return []byte{byte(port >> 8), byte(port)} }
 
 // Answer returns Ack.Got for the ack of a wire.
 func (p WirePath) Answer() []byte { return []byte{byte(p)} }
@@ -45,18 +61,21 @@ func PathOfAnswer(got []byte) WirePath {
 	return WirePath(got[0])
 }
 
-// pathOf returns the path of a request that comes from this address. Its host is invalid, or its port
-// is 0, if the transport does not know it.
-func pathOf(from netip.AddrPort, req *wire.Ping) WirePath {
-	otherHost := from.Addr().IsValid() && from.Addr() != addrPort(req.SourceAddr, 0).Addr()
-	if len(req.Want) < 2 {
-		if otherHost {
-			return PathProxied // probably; and an opener that names no port would take the end of a proxy for a crash
-		}
-		return PathDirect
+// pathOf compares a request with what the acceptor sees.
+func pathOf(seen Opener, req *wire.Ping) WirePath {
+	otherHost := seen.Host.IsValid() && seen.Host != addrPort(req.SourceAddr, 0).Addr()
+	var proxied bool
+	switch want := req.Want; {
+	case len(want) < 3:
+		proxied = otherHost // a guess, because a member of 0.1.0 says nothing, and would take the end of a proxy for a crash
+	case want[2]&1 != 0 && seen.SeesMarks:
+		proxied = !seen.Marked
+	default:
+		port := uint16(want[0])<<8 | uint16(want[1])
+		proxied = port != 0 && seen.Port != 0 && port != seen.Port
 	}
-	switch port := uint16(req.Want[0])<<8 | uint16(req.Want[1]); {
-	case port != 0 && from.Port() != 0 && port != from.Port():
+	switch {
+	case proxied:
 		return PathProxied
 	case otherHost:
 		return PathOtherHost

@@ -67,7 +67,7 @@ type Ping struct {
 	SourceAddr []byte // 4 or 16 bytes; omitted when empty
 	SourcePort uint16 // omitted when zero
 	SourceNode []byte // omitted when empty
-	Want       []byte // a probelog.Request, or for a wire the port of its opener; omitted when empty; v0.7.0 does not know it
+	Want       []byte // a probelog.Request, or for a wire what its opener sees of its end; omitted when empty; v0.7.0 does not know it
 	Ask        bool   // the sender wants Ack.Alive; omitted when false; v0.7.0 does not know it
 }
 

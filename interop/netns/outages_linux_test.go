@@ -20,9 +20,6 @@ type outage struct {
 	deploy  deployment
 	fault   fault
 	lasts   time.Duration
-
-	// likeACrash marks an outage that wires cannot tell from a crash. The member may be removed, but must come back.
-	likeACrash bool
 }
 
 const (
@@ -81,8 +78,8 @@ var outages = []outage{
 
 	{name: "tproxy", what: "a proxy that keeps source addresses is killed, and its router forwards nothing", deploy: transparent(keepsAddress), fault: meshRestart, lasts: time.Second},
 	{name: "invisible", what: "a proxy that keeps source addresses and ports is killed", deploy: transparent(keepsAddressAndPort), fault: restartProxy, lasts: time.Second},
-	{name: "invisible-stall", what: "the same while the member stalls", likeACrash: true, deploy: transparent(keepsAddressAndPort), fault: stalledProxy, lasts: brief},
-	{name: "invisible-cut", what: "the same, and its router forwards nothing", likeACrash: true, deploy: transparent(keepsAddressAndPort), fault: meshRestart, lasts: time.Second},
+	{name: "invisible-stall", what: "the same while the member stalls", quick: true, deploy: transparent(keepsAddressAndPort), fault: stalledProxy, lasts: brief},
+	{name: "invisible-cut", what: "the same, and its router forwards nothing", deploy: transparent(keepsAddressAndPort), fault: meshRestart, lasts: time.Second},
 }
 
 // No outage makes a cluster of this library remove a healthy member. Members of the release do remove
@@ -118,7 +115,7 @@ func (o outage) run(t *testing.T, l lineup) (seen string) {
 		seen += fmt.Sprintf(", %d not back", missing)
 	}
 	switch {
-	case l == only(ours) && !o.likeACrash:
+	case l == only(ours):
 		nw.none(removed)
 	case l != only(original) && o.times == 1: // after several removals the release hides the member
 		nw.know(backTime, nw.hosts, nw.everybody())

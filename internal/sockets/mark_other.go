@@ -1,0 +1,13 @@
+//go:build !linux
+
+package sockets
+
+import (
+	"net"
+	"syscall"
+)
+
+func mark(syscall.RawConn) error { return nil }
+
+// Marked knows nothing, because only Linux is known to announce the segment size that a program sets.
+func Marked(*net.TCPConn) (marked, known bool) { return false, false }
