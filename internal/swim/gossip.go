@@ -152,16 +152,22 @@ func (c *Core) planRound(now time.Time, targets []*member) roundPlan {
 	return r
 }
 
-// roundTarget returns the member that gets packet i: the next one of the ring, one of the pattern, or a random one.
+// roundTarget returns the member that gets packet i: the next one of the ring, one of the pattern, the one
+// whose turn it is, or a random one.
 func (c *Core) roundTarget(now time.Time, r *roundPlan, i int) *member {
 	if i < r.ringPackets {
 		return r.ring
 	}
-	// A round that may be shortened has random targets, because a part of the pattern may not reach all members.
-	if r.routine && i > 0 || r.needed < len(r.targets) {
-		return r.targets[i]
+	var m *member
+	switch {
+	case r.needed < len(r.targets): // the round may be shortened, and a part of the pattern may not reach all members
+		if i < r.needed && !r.targets[i].gone() { // the dead have no turn, so they keep their chance
+			m = c.turnTarget(now, i)
+		}
+	case !r.routine || i == 0:
+		m = c.patternTarget(now, i, r.limit, r.news)
 	}
-	if m := c.patternTarget(now, i, r.limit, r.news); m != nil {
+	if m != nil {
 		switch at := slices.Index(r.targets, m); {
 		case at > i:
 			r.targets[at], r.targets[i] = r.targets[i], m

@@ -11,6 +11,7 @@ type userPacer struct {
 	flooded bool          // new broadcasts filled several packets of the last round
 	unsent  int           // see SetUserUnsent
 	step    int           // the last step of the pattern: see patternTarget
+	turn    int           // the distance of the last turnTarget, or 0
 }
 
 // New broadcasts wait a whole interval when userBurst intervals of their budget are used up.
@@ -96,6 +97,27 @@ func (c *Core) floodTarget(now time.Time) (m *member, packets int) {
 		return nil, 0
 	}
 	return m, packets
+}
+
+// turnTarget returns the member that gets packet i of a shortened round, or nil if a random one gets it.
+//
+// The targets of one round differ, but those of several short rounds would not if they were random. In a small cluster
+// a broadcast would then go to some members twice and to others never. So the members take turns, in the order
+// of ranks. Each node begins at a random distance, or news would only creep from neighbour to neighbour.
+func (c *Core) turnTarget(now time.Time, i int) *member {
+	if !c.followsPattern() || i%anywhereEvery != 0 && c.nearMembers() != nil {
+		return nil
+	}
+	others := c.table.live() - 1
+	if c.user.turn == 0 {
+		c.user.turn = c.rng.Int()
+	}
+	c.user.turn = 1 + c.user.turn%others
+	m := c.table.presentAfter(c.self, c.user.turn)
+	if !c.listens(now, m) || !c.heard(now, m) {
+		return nil
+	}
+	return m
 }
 
 func gcd(a, b int) int {
