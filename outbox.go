@@ -63,6 +63,7 @@ type outbox struct {
 	idle      chan struct{} // closed when the last writer ends; made by flush
 	ticking   bool          // addWriters will be called
 	tick      uint          // counts the calls of addWriters
+	missed    missedBroadcasts
 
 	texts map[netip.AddrPort]string // addresses in the form that transports take
 	asked int                       // calls of text since the last trim
@@ -86,9 +87,16 @@ func (p *outPacket) cost() int { return len(p.buf) + outboxPacketCost }
 
 // writer is the state of a writeLoop. Only outbox.take changes it.
 type writer struct {
-	outPacket          // the packet that it is writing
-	addr      Address  // where to
-	left      outQueue // packets to the same destination that other writers found in the line
+	outPacket           // the packet that it is writing
+	addr      Address   // where to
+	began     time.Time // when it took the packet, if that is gossip
+	left      outQueue  // packets to the same destination that other writers found in the line
+}
+
+func (w *writer) begin() {
+	if w.gossip {
+		w.began = time.Now()
+	}
 }
 
 var errOutboxFull = errors.New("too many packets wait for the transport")
@@ -168,13 +176,15 @@ func (m *Memberlist) writeTimed(w *writer) error {
 	if !w.gossip {
 		return m.writeCustom(w.buf, w.addr)
 	}
-	began := time.Now()
 	err := m.writeCustom(w.buf, w.addr)
-	switch took := time.Since(began); {
+	switch took := time.Since(w.began); {
 	case m.closing.Load():
 	case took >= swim.SlowWrite:
 		m.step(func(s *swim.Core, now time.Time) { s.WriteWasSlow(now, took) })
 		m.log.Write(logs.TransportSlow, took, w.to.Name)
+		if took >= blockedWrite {
+			m.sendMissed(w)
+		}
 	case err != nil:
 		m.step((*swim.Core).WriteFailed)
 	}
@@ -188,6 +198,7 @@ func (o *outbox) take(w *writer) bool {
 	if w.left.len() > 0 {
 		w.left.pop(&w.outPacket)
 		o.leftBytes -= w.cost()
+		w.begin()
 		return true
 	}
 	for o.line.len() > 0 {
@@ -197,6 +208,7 @@ func (o *outbox) take(w *writer) bool {
 			if other == nil {
 				w.addr = Address{Addr: o.text(&w.to), Name: w.to.Name}
 			}
+			w.begin()
 			return true
 		}
 		var p outPacket
@@ -275,7 +287,7 @@ func (o *outbox) text(to *swim.Endpoint) string {
 	return text
 }
 
-// trim forgets the texts if few packets were sent since the last call.
+// trim forgets the texts if few packets were sent since the last call, and the missed broadcasts if no write is under way.
 func (o *outbox) trim() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -283,6 +295,9 @@ func (o *outbox) trim() {
 		o.texts = nil
 	}
 	o.asked = 0
+	if len(o.writers) == 0 {
+		o.missed = missedBroadcasts{}
+	}
 }
 
 // writing reports whether a packet to r would have to wait for a writer to the same

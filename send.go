@@ -186,6 +186,9 @@ func (m *Memberlist) goesOutNow(d *swim.Datagram) bool {
 func (m *Memberlist) fill(p *packetBuffers, d *swim.Datagram, watch *stopwatch) {
 	room := d.Room
 	msgs := m.userBroadcasts(room, watch)
+	if m.netTransport == nil && len(msgs) > 0 {
+		m.outbox.keepIfMissed(msgs)
+	}
 	size := 0
 	for _, msg := range msgs {
 		size += wire.UserHeaderLen + len(msg)
