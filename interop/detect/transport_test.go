@@ -3,6 +3,7 @@ package detect
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 // transportKind is a way in which custom transports differ from UDP.
 type transportKind struct {
 	name   string
+	drops  bool // so many packets that chance takes a delivery from either library
 	faults memberlisttest.Faults
 	write  func(c *cluster, draw func(n int) int, to string) error
 }
@@ -34,7 +36,7 @@ var transportKinds = []transportKind{
 		}
 		return nil
 	}},
-	{name: "fails for one packet in 5", write: func(_ *cluster, draw func(int) int, _ string) error {
+	{name: "fails for one packet in 5", drops: true, write: func(_ *cluster, draw func(int) int, _ string) error {
 		if draw(5) == 0 {
 			return errWrite
 		}
@@ -67,7 +69,7 @@ type carried struct {
 // switched off, as in Grafana's dskit. Each member queues a broadcast every second, and passes
 // on those of others once.
 func TestTransports(t *testing.T) {
-	slack := sized(5*probeInterval, probeInterval) // one run says little about how long a crash takes
+	slack := sized(5*probeInterval, probeInterval) // one cluster says little about how long a crash takes
 	var most float64                               // packets
 	head(t, "a transport that", "false deaths", "crash known to all", "lost broadcasts", "a broadcast takes", "longest `UpdateNode`", "packets a second")
 	for _, kind := range transportKinds {
@@ -83,8 +85,8 @@ func TestTransports(t *testing.T) {
 		} else if most == 0 {
 			most = (1 + 2*noise) * theirs
 		}
-		if us.deaths > them.deaths || us.took.median() > them.took.median()+slack || us.lost > them.lost ||
-			us.blocked > them.blocked+probeInterval/4 || packets > most || *full && us.spread.median() > them.spread.median() {
+		if us.deaths > them.deaths || us.took.median() > them.took.median()+slack || us.took.most() == never ||
+			us.lost > them.lost || us.blocked > them.blocked+probeInterval/4 || packets > most || *full && us.spread.median() > them.spread.median() {
 			t.Errorf("a transport that %s: worse than v0.7.0", kind.name)
 		}
 	}
@@ -96,7 +98,7 @@ func (kind transportKind) carry(c *cluster, r *carried) {
 	var mu sync.Mutex // guards broken, r.blocked and the random numbers
 	broken := false
 	draw := func(k int) int { mu.Lock(); defer mu.Unlock(); return c.rng.IntN(k) }
-	relays := relayBroadcasts(c, func() broadcasts { return newQueue(c.sys, n, retransmits) }, traffic{
+	relays := relayBroadcasts(c, func() broadcasts { return newQueue(c.sys, n, kind.retransmits()) }, traffic{
 		noStreams: true,
 		write: func(to string) error {
 			mu.Lock()
@@ -140,8 +142,17 @@ func (kind transportKind) carry(c *cluster, r *carried) {
 	time.Sleep(30 * time.Second)
 	took := relays.deliveries()
 	r.lost, r.spread = r.lost+n*(n-1)*seconds-len(took), append(r.spread, took...)
-	c.crash(c.nodes[n-1])
-	r.took = append(r.took, c.untilAgreed(time.Now(), 5*time.Minute))
+	// One crash says little, because lost pings delay a verdict by seconds, and a false suspicion hastens it.
+	// So the ordinary run, which has a single cluster, takes the median of several crashes.
+	for i, victim := range slices.Backward(c.nodes[n-sized(5, 1):]) {
+		c.crash(victim)
+		took := c.untilAgreed(time.Now(), 5*time.Minute)
+		if r.took = append(r.took, took); took == never {
+			r.took = append(r.took, slices.Repeat(times{never}, i)...) // the views stay wrong
+			break
+		}
+		c.watch(nil) // false deaths count only in the whole cluster
+	}
 }
 
 // broadcasts is the TransmitLimitedQueue of either library.
@@ -157,8 +168,15 @@ func newQueue(sys *system, n, mult int) broadcasts {
 	return &ourQueue{ours.TransmitLimitedQueue{NumNodes: func() int { return n }, RetransmitMult: mult}}
 }
 
-// retransmits is what the documentation of TransmitLimitedQueue recommends.
-const retransmits = 12
+// retransmits returns 12, which the documentation of TransmitLimitedQueue recommends. If a fifth of the packets are
+// dropped, either library then loses a delivery in some runs of a hundred, and a single run cannot compare
+// them. With 20 transmissions chance loses one in a million runs, so a loss shows a defect.
+func (kind transportKind) retransmits() int {
+	if kind.drops && !*full {
+		return 20
+	}
+	return 12
+}
 
 type (
 	ourQueue     struct{ ours.TransmitLimitedQueue }
