@@ -171,9 +171,14 @@ func TestFiguresSingleEvents(t *testing.T) {
 
 // Among 100 members Serf misses fewer than one delivery in 10,000. Events that share their packets
 // give enough deliveries to count that.
+//
+// They also get lost together: a member misses several at once, and if all packets of a sender are
+// lost, all members do. A tenth of Serf's count must be larger than such a clump. So the ordinary run has nine
+// members, among which Serf misses 175 ± 20 deliveries with loss, and this library 0.4. Among ten, Serf
+// sends twice as often, and would need a minute to miss that many. This library sends as often with nine as with ten.
 func TestFigures20EventsASecond(t *testing.T) {
 	const pause = time.Second / 20
-	compare(t, "20 events a second", load{10, 100, pause, 0}, load{100, 1200, pause, 0}, withLoss, measureEvents)
+	compare(t, "20 events a second", load{9, 600, pause, 0}, load{100, 1200, pause, 0}, withLoss, measureEvents)
 }
 
 // With a GossipInterval of 10 ms there are enough packets for the events.
@@ -185,6 +190,7 @@ func TestFigures1000EventsASecond(t *testing.T) {
 	})
 }
 
+// With loss, Serf misses 54 ± 7 answers in the ordinary run, and this library one.
 func TestFiguresQueries(t *testing.T) {
-	compare(t, "the answers to a query", load{10, 10, apart, 0}, load{100, 10, apart, 0}, withLoss, measureQueries)
+	compare(t, "the answers to a query", load{10, 30, apart, 0}, load{100, 10, apart, 0}, withLoss, measureQueries)
 }
