@@ -27,6 +27,7 @@ type settings struct {
 	version    uint8
 	noPushPull bool
 	fastGossip bool
+	thorough   bool // each message is sent twice as often
 }
 
 // library is a running Serf of either kind.

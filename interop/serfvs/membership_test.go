@@ -36,7 +36,11 @@ func TestLeaveIsNoFailure(t *testing.T) {
 			bothWays(t, func(c *cluster, actor, other *kind) {
 				// The seed stays, because a node of this library that is alone warns that its seed
 				// does not answer.
-				m := c.form(n, settings{}, other, actor)[1]
+				//
+				// A member of Serf reports a failure if the intent comes late or never. Among 30 that happens after
+				// about one leave in 1,000, so they send more often. A push/pull during the leave can have the
+				// same effect, but the first one is not due yet.
+				m := c.form(n, settings{thorough: n > few}, other, actor)[1]
 				c.leave(m)
 				time.Sleep(time.Minute)
 				c.awaitStatus(m, "left")

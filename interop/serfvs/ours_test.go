@@ -21,6 +21,9 @@ func startOurs(m *member, s settings) (library, error) {
 	if s.fastGossip {
 		list.GossipInterval /= 20
 	}
+	if s.thorough {
+		list.RetransmitMult *= 2
+	}
 	if s.noPushPull {
 		list.PushPullInterval = 0
 	}

@@ -23,6 +23,9 @@ func startTheirs(m *member, s settings) (library, error) {
 	if s.fastGossip {
 		list.GossipInterval /= 20
 	}
+	if s.thorough {
+		list.RetransmitMult *= 2
+	}
 	if s.noPushPull {
 		list.PushPullInterval = 0
 	}
