@@ -36,6 +36,8 @@ type Fault = scenario.Fault
 //	12s loss share=0.2 for=5s        a share of all packets is lost; also: duplicate, reorder
 //	12s latency by=50ms for=5s       all packets take longer, by 50 ms on average; the end
 //	                                 of one of these four faults ends the others too
+//	12s limit share=0.2 for=9s       all nodes share one processor, with 0.2 thousandths of a core for
+//	                                 each; an idle node uses 0.34
 //	12s meta n3 share=100            new metadata of 100 bytes
 //	12s accuse n3 n4 share=5 dead    n3 hears that n4 is suspect, or dead, at an incarnation
 //	                                 that is 5 above the true one; no member has said so
@@ -46,7 +48,7 @@ type Fault = scenario.Fault
 //	12s join n3 n4                   a user joins
 var faultVerbs = map[string]int{
 	"crash": 1, "leave": 1, "pause": 1, "slow": 1, "clock": 1, "mute": 1, "starve": 1, "meta": 1, "forge": 1,
-	"kill": 1, "halt": 1, "shutdown": 1, "reset": 1, "reject": 1, "backlog": 1, "firewall": 1, "proxy": 1,
+	"kill": 1, "halt": 1, "shutdown": 1, "reset": 1, "reject": 1, "backlog": 1, "firewall": 1, "proxy": 1, "limit": 0,
 	"rival": 2, "lie": 2, "cut": 2, "accuse": 2, "ping": 2, "watch": 2, "join": 2, "partition": -1, "loss": 0, "duplicate": 0, "reorder": 0, "latency": 0,
 }
 
@@ -135,6 +137,9 @@ func (c *Cluster) apply(f Fault) (undo func()) {
 	case "starve":
 		c.Net.SetBandwidth(n.i, f.Share, time.Second)
 		return func() { c.Net.SetBandwidth(n.i, 0, 0) }
+	case "limit":
+		c.limitProcessor(f.Share / 1000 * float64(len(c.Nodes)))
+		return func() { c.limitProcessor(0) }
 	case "cut":
 		c.Net.Cut(n.i, to.i)
 		return func() { c.Net.Mend(n.i, to.i) }
@@ -184,10 +189,20 @@ func (c *Cluster) apply(f Fault) (undo func()) {
 	return nil
 }
 
+// limitProcessor lets all nodes share a number of cores. 0 ends the limit.
+func (c *Cluster) limitProcessor(cores float64) {
+	all := make([]int, len(c.Nodes))
+	for i := range all {
+		all[i] = i
+	}
+	c.Net.LimitProcessor(cores, all...)
+}
+
 // calm ends all faults at once. Nodes that do not run stay down.
 func (c *Cluster) calm() {
 	c.quiet = c.Net.Now() + 10*time.Second // a wrong belief may outlive its cause by some seconds
 	c.Net.Heal()
+	c.limitProcessor(0)
 	c.options.Link = LocalLink // faults that end later restore this link
 	c.Net.SetDefault(LocalLink)
 	for _, n := range c.Nodes {

@@ -64,6 +64,9 @@ func RandomCase(seed uint64) *Case {
 		c.Faults = append(c.Faults, randomFault(rng, c))
 	}
 	pick("compare", "", "", "true") // without this setting, such small clusters exchange whole tables
+	if rng.IntN(8) == 0 && !leftOut("limit") {
+		c.Faults = append(c.Faults, randomLimit(rng, c))
+	}
 	slices.SortStableFunc(c.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return c
 }
@@ -80,9 +83,17 @@ func randomMechanisms(rng *rand.Rand) string {
 	return strings.Join(names, ",")
 }
 
-// randomFault returns a fault that c may have.
+// randomLimit returns a limit on processor time, between a twentieth and one and a half times what idle nodes
+// use. A case has one at most, because the end of one limit would end the others.
+func randomLimit(rng *rand.Rand, c *Case) Fault {
+	at := time.Duration(rng.Int64N(int64(c.Ends / 2))).Truncate(time.Millisecond)
+	lasts := time.Duration(1+rng.IntN(int((c.Ends-at)/time.Second))) * time.Second
+	return Fault{At: at, Verb: "limit", Share: float64(2+rng.IntN(50)) / 100, Lasts: lasts}
+}
+
+// randomFault returns a fault that c may have, except a limit.
 func randomFault(rng *rand.Rand, c *Case) Fault {
-	verbs := slices.DeleteFunc(sortedKeys(faultVerbs), leftOut)
+	verbs := slices.DeleteFunc(sortedKeys(faultVerbs), func(verb string) bool { return verb == "limit" || leftOut(verb) })
 	f := Fault{At: time.Duration(rng.Int64N(int64(c.Ends))).Truncate(time.Millisecond), Verb: verbs[rng.IntN(len(verbs))]}
 	until := func(longest time.Duration) time.Duration {
 		return time.Duration(1+rng.Int64N(int64(min(longest, c.Ends-f.At)))).Truncate(time.Millisecond) + time.Millisecond

@@ -61,6 +61,7 @@ const maxHeld = 4096
 
 type node struct {
 	down, paused, timersStop bool
+	limited                  bool // see LimitProcessor
 
 	port    Port
 	address uint32 // increased by Restart with a new address
@@ -101,6 +102,7 @@ type Network struct {
 	stats Stats
 
 	zoneLatency time.Duration // see SetZoneLatency
+	processor   processor
 }
 
 // New returns a network with this number of running nodes. All pairs of nodes have the
@@ -162,6 +164,7 @@ func (n *Network) Send(from, to int, payload []byte) {
 	n.stats.Sent++
 	nd.load.Packets++
 	n.countBytes(from, to, len(payload))
+	n.charge(from, Packet, len(payload))
 	if nd.paused && len(nd.outbox) >= n.holds[1] {
 		n.stats.Overflow++
 		return
@@ -244,7 +247,7 @@ func (n *Network) queueWake(node int32) {
 		return
 	}
 	b := &n.queue.bodies[slot]
-	b.kind, b.node = Wake, node
+	b.kind, b.node, b.deadline = Wake, node, nd.wake
 	nd.wakeQueued = nd.wake
 	n.queue.push(nd.wake, slot)
 }
@@ -265,15 +268,13 @@ func (n *Network) Next() (Event, bool) {
 		n.queue.release(n.last)
 		n.last = -1
 	}
-	for len(n.queue.heap) > 0 {
-		k := n.queue.pop()
-		n.now = k.at
-		slot := k.slot()
+	for slot, ok := n.nextSlot(); ok; slot, ok = n.nextSlot() {
 		happens, keep := n.arrive(slot)
 		if happens {
 			n.last = slot
 			n.stats.Events++
 			b := &n.queue.bodies[slot]
+			n.charge(int(b.node), b.kind, len(b.payload)+int(b.size))
 			return Event{Kind: b.kind, Node: int(b.node), From: int(b.from), ID: b.id, Refused: b.refused, Payload: b.payload}, true
 		}
 		if !keep {
@@ -291,7 +292,7 @@ func (n *Network) arrive(slot int32) (happens, keep bool) {
 	case Mark:
 		return true, false
 	case Wake:
-		return n.arriveWake(b.node), false
+		return n.arriveWake(b.node, b.deadline), false
 	case StreamFailed:
 		return n.arriveFailure(slot)
 	}
@@ -323,9 +324,9 @@ func (n *Network) arrive(slot int32) (happens, keep bool) {
 	return true, false
 }
 
-func (n *Network) arriveWake(i int32) bool {
+func (n *Network) arriveWake(i int32, due int64) bool {
 	nd := &n.nodes[i]
-	if n.now != nd.wakeQueued {
+	if due != nd.wakeQueued {
 		return false // an earlier wake-up has replaced this one
 	}
 	nd.wakeQueued = never

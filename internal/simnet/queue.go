@@ -10,7 +10,7 @@ type body struct {
 	address  uint32 // packets: node's address when the packet was sent
 	life     uint32 // streams: node's life when the message was sent
 	size     int32  // streams: bytes of the message
-	deadline int64  // streams
+	deadline int64  // streams; of a Wake: when it was due
 	kind     Kind
 	late     bool // the delay of Slow has been added already
 	opens    bool // streams: this message opens the stream
