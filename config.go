@@ -202,6 +202,8 @@ type Config struct {
 	// wait the ping is sent once more, unless this member may need longer to answer. A node
 	// that probes for another one reports after 80 % of its own wait that it got no ack.
 	// On a custom transport that is slow, a probe sends one ping and may wait twice as long.
+	// While acks come late or this process is starved, the wait follows the round trips, and
+	// probes become rarer.
 	// Ping waits for ProbeTimeout too. Read live.
 	ProbeTimeout time.Duration
 

@@ -48,6 +48,8 @@ func (c *Core) stopAwaiting(seq uint32, what any) {
 func (c *Core) handleAck(now time.Time, in *Message) {
 	m, received := &in.Ack, in.Received
 	switch what := c.awaited[m.SeqNo].(type) {
+	case nil:
+		c.strayAck(received, m.SeqNo)
 	case *probe:
 		c.probeAcked(now, received, what, &in.From, m)
 	case *lastLook:

@@ -29,6 +29,7 @@ type hearing struct {
 	lastAnswer   time.Time // when a member last answered a ping of this node; pauses not counted
 	lastStream   time.Time // when it last did so over a stream
 	deafSince    time.Time // start of the first probe that found this node deaf, or zero
+	pace         pace      // how soon acks arrive
 }
 
 // deaf reports whether a probe has found this node deaf, and no message has arrived since.

@@ -26,7 +26,9 @@ func (c *Core) checkPause(now time.Time) {
 	c.trace(TraceEvent{Kind: TracePaused, D: late})
 	c.adjustHealth(1)
 	c.hearing.lastAnswer = c.hearing.lastAnswer.Add(late) // the pause is no silence of the others
+	c.noteLag(late)
 	c.giveBack(now, late)
+	c.hearing.pace.resume()
 	// In the time of one probe and one suspicion, the others may have declared this node
 	// dead. A push/pull shows it, and lets this node refute.
 	if late > c.p.ProbeInterval+c.shortestSuspicion() && c.pushPullTimer.Scheduled() {
@@ -45,6 +47,7 @@ func (c *Core) giveBack(now time.Time, lost time.Duration) {
 			c.note(now, m, Evidence{Kind: EvidencePaused, D: lost})
 		}
 		if p := r.probe; p != nil {
+			c.hearing.pace.giveUp(p)
 			c.endProbe(now, p, 0)
 			if !m.gone() {
 				c.startProbe(now, m)

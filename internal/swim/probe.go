@@ -17,7 +17,8 @@ import (
 //
 // The verdict comes sooner if all helpers have sent a nack or are known to answer sooner,
 // because then nothing is left to wait for. A new probe starts every ProbeInterval, even
-// if earlier ones have not ended. So a dead target does not delay the next probe.
+// if earlier ones have not ended. So a dead target does not delay the next probe. Slow answers
+// do: see pace.
 
 // probe is a probe in flight.
 type probe struct {
@@ -58,11 +59,12 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.timers.Set(now, &c.probeTimer, next)
 	c.tendWires(now)
 	c.extraStarted = 0
-	if c.probesInVain(now) && now.UnixNano()/int64(c.p.ProbeInterval)%3 != 0 {
+	if c.awaitsLastRound(now) || c.probesInVain(now) && now.UnixNano()/int64(c.p.ProbeInterval)%3 != 0 {
 		return
 	}
 	if m := c.nextTarget(now); m != nil {
 		c.startProbe(now, m)
+		c.hearing.pace.round = m.details().probe
 		if !c.heard(now, m) {
 			c.probeHeard(now)
 		}
@@ -206,7 +208,11 @@ func (c *Core) startProbe(now time.Time, m *member) {
 		timeout = min(max(c.p.ProbeTimeout, 2*c.roundTripOf(m).average()), 2*c.p.ProbeTimeout)
 		p.deadline = maxTime(p.deadline, now.Add(2*timeout))
 	}
+	timeout = max(timeout, c.patience())
 	p.late = now.Add(timeout)
+	if timeout > c.p.ProbeTimeout { // the path may be quick again, so helpers and the stream get some time
+		p.deadline = maxTime(p.deadline, p.late.Add(max(2*c.p.shortestAckTimeout(), c.backOff()/2)))
+	}
 	c.timers.Set(now, &p.timer, now.Add(c.pingAgainAfter(now, m, timeout)))
 	c.pingTarget(now, p, p.seq)
 }
@@ -230,7 +236,7 @@ func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) t
 	if m.node.State == Suspect && m.details().unheard || noPackets || c.congestion.slow(now) {
 		return timeout
 	}
-	if again := timeout / 2; c.p.has(mechPingAgain) && c.health.scale(c.roundTripOf(m).timeout()) <= again {
+	if again := timeout / 2; c.p.has(mechPingAgain) && max(c.health.scale(c.roundTripOf(m).timeout()), c.patience()) <= again {
 		return again
 	}
 	return timeout
@@ -415,6 +421,7 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *Endpoint, m *
 		// probe would ask the helpers from then on.
 		p.member.rtt.observe(received.Sub(sent))
 		c.rtt.observe(received.Sub(sent))
+		c.noteLag(received.Sub(sent))
 		if result = probelog.Again; m.SeqNo == p.seq {
 			result = probelog.First
 		}
@@ -461,6 +468,8 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 		return
 	}
 	c.logProbe(now, p, probelog.None, 0)
+	c.hearing.pace.giveUp(p)
+	c.noteLag(0) // or slow acks would delay all probes of a node that gets no further one
 	// Each missing nack means that this node and a helper do not reach each other. So the
 	// fault may be this node's.
 	delta := 1

@@ -48,7 +48,7 @@ func (c *Core) handleIndirectPing(now time.Time, from *Endpoint, m *wire.Indirec
 	if r.nack {
 		timeout := c.p.ProbeTimeout
 		if known != nil {
-			timeout = c.ackTimeout(known)
+			timeout = min(timeout, c.ackTimeout(known))
 		}
 		due = now.Add(time.Duration(nackShare * float64(timeout)))
 	}

@@ -42,13 +42,13 @@ func (c *Core) roundTripOf(m *member) roundTrip {
 // ackTimeout returns how long to wait for m's ack before this node does more:
 // ProbeTimeout, or less if m is known to answer faster. While m has not been measured,
 // the round trips of all members count. The time grows with this node's health score
-// (Lifeguard, LHA-Probe).
+// (Lifeguard, LHA-Probe). Only in an overload is it longer than ProbeTimeout: see pace.
 func (c *Core) ackTimeout(m *member) time.Duration {
 	longest, rtt := c.p.ProbeTimeout, c.roundTripOf(m)
 	if !c.p.has(mechAdaptiveTimeout) || rtt.mean == 0 {
-		return longest
+		return max(longest, c.backOff())
 	}
-	return min(longest, max(c.p.shortestAckTimeout(), c.health.scale(rtt.timeout())))
+	return max(min(longest, max(c.p.shortestAckTimeout(), c.health.scale(rtt.timeout()))), c.backOff())
 }
 
 // ackTimeoutDivisor keeps ackTimeout from falling below ProbeTimeout/ackTimeoutDivisor,

@@ -194,7 +194,7 @@ func (k *checker) endsInTime(sp *suspicion) bool {
 	if ends.Before(due) {
 		// The last look begins an ack timeout earlier. That timeout may have been longer
 		// when the deadline was set.
-		return ends.Equal(sp.start) || !sp.askVerdictAt.IsZero() || c.mayRemind(sp) && !ends.Before(sp.remindAt) || c.mayLook(sp) && due.Sub(ends) <= c.p.ProbeTimeout
+		return ends.Equal(sp.start) || !sp.askVerdictAt.IsZero() || c.mayRemind(sp) && !ends.Before(sp.remindAt) || c.mayLook(sp) && due.Sub(ends) <= max(c.p.ProbeTimeout, c.hearing.pace.most)
 	}
 	// A late accuser may move the deadline into the past: then the suspicion ends now. A
 	// deaf node puts the end off by an interval, again and again.

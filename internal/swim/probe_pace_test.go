@@ -1,0 +1,103 @@
+package swim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// untilProbe lets time pass until a round starts a probe, and returns that probe.
+func untilProbe(s *Core, now time.Time) *probe {
+	for {
+		now = pass(s, now, s.probeTimer.At().Sub(now))
+		if p := s.hearing.pace.round; p.sent.Equal(now) {
+			return p
+		}
+	}
+}
+
+// ackAfter answers the first ping of p after rtt, and returns that time.
+func ackAfter(s *Core, p *probe, rtt time.Duration) time.Time {
+	now := pass(s, p.sent, rtt)
+	s.handleAck(now, &Message{Received: now, From: p.member.endpoint(), Ack: wire.Ack{SeqNo: p.seq}})
+	return now
+}
+
+func TestProbesFollowTheRoundTrips(t *testing.T) {
+	const ms = time.Millisecond
+	s, now := crowdedCore(20, func(p *Params) { p.AwarenessMax = 1 })
+	now = ackAfter(s, s.hearing.pace.round, now.Sub(s.hearing.pace.round.sent))
+	s.hearing.pace.lag = 0
+	p := untilProbe(s, now)
+	for _, tt := range []struct{ rtt, next, late, lasts time.Duration }{
+		{600 * ms, 1000 * ms, 900 * ms, 1100 * ms},
+		{880 * ms, 1000 * ms, 1320 * ms, 1640 * ms},
+		{1200 * ms, 2000 * ms, 1800 * ms, 2600 * ms}, // one round is left out
+		{2000 * ms, 4000 * ms, 4000 * ms, 6000 * ms}, // the node backs off
+		{ms, 3000 * ms, 2500 * ms, 3750 * ms},        // one quick ack does not end that
+	} {
+		last := p
+		p = untilProbe(s, ackAfter(s, last, tt.rtt))
+		next, late, lasts := p.sent.Sub(last.sent), p.late.Sub(p.sent), p.deadline.Sub(p.sent)
+		if next != tt.next || late != tt.late || lasts != tt.lasts {
+			t.Errorf("a round trip of %v: the next probe begins after %v, is late after %v and lasts %v; want %v, %v and %v",
+				tt.rtt, next, late, lasts, tt.next, tt.late, tt.lasts)
+		}
+	}
+	if got := s.ackTimeout(p.member); got != 2500*ms {
+		t.Errorf("a last look would wait for %v", got)
+	}
+}
+
+// An ack that comes after its probe has failed shows that all is slow, unless a helper has answered in time.
+func TestAckAfterAFailedProbeCounts(t *testing.T) {
+	for nacks, want := range []time.Duration{time.Second, 0} {
+		s, now := crowdedCore(20, func(p *Params) { p.AwarenessMax = 1 })
+		p := untilProbe(s, now)
+		p.nacks = nacks
+		ackAfter(s, p, 3*time.Second)
+		if s.hearing.pace.lag != want {
+			t.Errorf("%d nacks: the lag is %v, want %v", nacks, s.hearing.pace.lag, want)
+		}
+	}
+}
+
+func TestLagIsBoundedAndFadesWithoutAcks(t *testing.T) {
+	s, now := crowdedCore(20, nil)
+	pause := func() {
+		now = now.Add(time.Minute)
+		s.Expire(now)
+	}
+	if pause(); s.backOff() > s.p.ProbeInterval {
+		t.Errorf("the node backs off by %v after one pause", s.backOff())
+	}
+	for range 5 {
+		pause()
+	}
+	if s.hearing.pace.lag != maxLag*s.p.ProbeInterval {
+		t.Errorf("the lag is %v after many pauses", s.hearing.pace.lag)
+	}
+	if pass(s, now, 2*time.Minute); s.backOff() != 0 {
+		t.Errorf("the node still backs off by %v, although no ack is slow", s.backOff())
+	}
+}
+
+// Each pause lets the probes in flight begin anew. If each round added one, a process that is always late
+// would soon ping all members whenever it runs.
+func TestProbesDoNotPileUpInALateProcess(t *testing.T) {
+	s, now := crowdedCore(20, nil)
+	for range 30 {
+		now = s.NextDeadline().Add(time.Second)
+		s.Expire(now)
+	}
+	probes := 0
+	for _, m := range s.table.all {
+		if m.details().probe != nil {
+			probes++
+		}
+	}
+	if probes != 1 {
+		t.Errorf("%d probes are in flight", probes)
+	}
+}
