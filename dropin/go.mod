@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.26
 
-require github.com/swimguard/memberlist v0.0.0-20261226160506-1f1279c0c5aa
+require github.com/swimguard/memberlist v0.0.0-20261226185835-af2831dc2744
 
 require (
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
