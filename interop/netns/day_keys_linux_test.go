@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -59,7 +60,7 @@ func (d *day) changeKeyOnFullDisk(action, key string) dayKeys {
 		if err == nil || !strings.Contains(all.Problems[s.name()], syscall.ENOSPC.Error()) {
 			d.t.Fatalf("keys %s does not say that the disk of %s is full: %v: %v", action, s.name(), err, all.Problems)
 		}
-		if d.oneIn(2) {
+		if d.oneIn(2) && slices.Contains(d.free, s) {
 			d.restartAndWait(dayRestart{servers: []*dayServer{s}})
 		}
 	})

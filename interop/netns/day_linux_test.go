@@ -51,7 +51,8 @@ type day struct {
 	ended      time.Time     // of the last operation
 	slowest    time.Duration // from the end of an operation until all knew all
 	kills      map[*dayServer]dayKills
-	version    int // of the last deployment
+	version    int          // of the last deployment
+	free       []*dayServer // the servers whose agents may be restarted now
 }
 
 // dayOperation is a kind of operation, and how often it is drawn in relation to the others.
@@ -79,10 +80,18 @@ var dayOperations = []dayOperation{
 	{"key rotation with restarts", 1, func(d *day) { d.rotateKey(d.changeKeyAndRestart) }},
 	{"key rotation with full disks", 1, func(d *day) { d.rotateKey(d.changeKeyOnFullDisk) }},
 	{"restart with a full disk", 1, func(d *day) {
-		s := d.one()
+		s := dayPick(d, d.free...)
 		d.withFullDisk(s, func() { d.restart(d.drawRestart([]*dayServer{s}), func() {}) })
 	}},
 }
+
+// An agent tries its seeds more eagerly in its first ten minutes, which hides faults. So each cycle
+// begins with a freeze, in which only seeds are restarted. These times are on the clock day.slept.
+const (
+	dayYouth  = 10 * time.Minute
+	dayFreeze = 12 * time.Minute
+	dayCycle  = 26 * time.Minute
+)
 
 // TestDay draws operations from -day.seed until -day.for has passed.
 func TestDay(t *testing.T) {
@@ -96,9 +105,19 @@ func TestDay(t *testing.T) {
 		}
 	}
 	d := newDay(newNetwork(t, dayHosts, onlyIPv4), *daySeed, dayPromised)
+	d.startAll((*dayServer).dnsName)
 	defer func() { t.Log(d.summary()) }()
-	for time.Since(d.record.began) < *dayFor {
+	for phase := time.Duration(0); time.Since(d.record.began) < *dayFor; {
 		o := dayPick(d, urn...)
+		// Even seeds begin after a freeze.
+		before := phase
+		phase = (d.slept + dayFreeze*time.Duration(1-d.seed%2)) % dayCycle
+		if d.free = d.servers; phase < dayFreeze {
+			d.free = d.seeds()
+		}
+		if before < dayYouth && dayYouth <= phase && phase < dayFreeze {
+			o = dayOperation{name: "restart of the seeds after a freeze", run: (*day).restartSeeds}
+		}
 		d.operate(o.name, o.run, d.upTo(dayPick(d, 3*time.Second, 10*time.Second, 40*time.Second)))
 	}
 	d.rest(d.limits.whole)
@@ -118,11 +137,12 @@ func init() {
 func (d *day) short() string {
 	const pause = 3 * time.Second // for new wires, and for a verdict that they cause
 	plain, nothing := d.servers[3], func() {}
+	d.startAll((*dayServer).addr) // an address that has answered is not tried eagerly, as a name after dayYouth
 	d.rest(pause)
 	d.operate("firewall reload", func(d *day) { d.reloadFirewall(plain, dayPolicyAgent) }, pause)
 	d.operate("proxy reload", (*day).reloadProxy, time.Second)
 	d.operate("proxy restart", (*day).restartProxy, pause)
-	d.operate("restart of the seeds", func(d *day) { d.restart(dayRestart{servers: d.seeds(), down: 2 * time.Second}, nothing) }, pause)
+	d.operate("restart of the seeds", (*day).restartSeeds, pause)
 	d.operate("key rotation with full disks", func(d *day) { d.rotateKey(d.changeKeyOnFullDisk) }, 0)
 	d.operate("restart without DNS", func(d *day) {
 		d.withoutDNS(time.Second, func() { d.restart(dayRestart{servers: []*dayServer{plain}, kill: true}, nothing) })
@@ -132,7 +152,7 @@ func (d *day) short() string {
 	return d.summary()
 }
 
-// newDay starts all programs, and waits until all agents know each other.
+// newDay starts all programs but the agents.
 func newDay(nw *network, seed uint64, limits dayLimits) *day {
 	d := &day{
 		daySite: newDaySite(nw, newDayRecord(limits)),
@@ -144,12 +164,17 @@ func newDay(nw *network, seed uint64, limits dayLimits) *day {
 				seed, strings.Join(d.operations, "\n"), d.record.takePages())
 		}
 	})
+	d.free = d.servers
+	return d
+}
+
+// startAll starts the first agents. seed says how their settings name a seed.
+func (d *day) startAll(seed func(*dayServer) string) {
 	d.operate("first start", func(d *day) {
 		for _, s := range d.servers {
-			d.startAgent(s, d.version)
+			d.startAgent(s, d.version, seed)
 		}
 	}, 0)
-	return d
 }
 
 // operate runs an operation, waits until all know all, and rests.
@@ -223,8 +248,8 @@ func (d *day) upTo(most time.Duration) time.Duration {
 
 func (d *day) one() *dayServer { return dayPick(d, d.servers...) }
 
-// some draws a subset of the servers. All sizes are equally likely.
-func (d *day) some() []*dayServer { return d.shuffled(d.servers)[:1+d.rand.IntN(len(d.servers))] }
+// some draws a subset of the servers that may be restarted. All sizes are equally likely.
+func (d *day) some() []*dayServer { return d.shuffled(d.free)[:1+d.rand.IntN(len(d.free))] }
 
 func (d *day) shuffled(servers []*dayServer) (mixed []*dayServer) {
 	for _, i := range d.rand.Perm(len(servers)) {

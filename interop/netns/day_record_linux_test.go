@@ -166,7 +166,7 @@ func (r *dayRecord) subject(on *dayAgent, e dayEvent) *dayAgent {
 	if e.Addr != running.addr {
 		limit = r.limits.whole // the former address is silent, which takes a suspicion to find
 	}
-	for i, gone := range all[:newest] {
+	for i, gone := range slices.Backward(all[:newest]) {
 		if gone.addr == e.Addr && !gone.reportedBy[on] && e.Time.Sub(all[i+1].started) <= limit {
 			return gone
 		}

@@ -59,17 +59,22 @@ func (d *day) restart(r dayRestart, meanwhile func()) {
 		meanwhile()
 		for _, s := range turn {
 			d.say("start %s at %s", s.name(), s.ip)
-			d.startAgent(s, d.version)
+			d.startAgent(s, d.version, (*dayServer).dnsName)
 		}
 		d.sleep(r.gap)
 	}
 }
 
-// deploy restarts each agent with a new tag, and goes on when that agent has found another member.
+// restartSeeds makes both seeds leave together. Their new processes find only each other.
+func (d *day) restartSeeds() {
+	d.restart(dayRestart{servers: d.seeds(), down: 2 * time.Second}, func() {})
+}
+
+// deploy restarts agents in turn with a new tag, and goes on when that agent has found another member.
 func (d *day) deploy(meanwhile func()) {
 	d.version++
 	move := d.oneIn(3)
-	for _, s := range d.shuffled(d.servers) {
+	for _, s := range d.shuffled(d.free) {
 		d.restart(dayRestart{servers: []*dayServer{s}, move: move}, meanwhile)
 		if !d.record.await(d.limits.whole, func() bool { return len(s.agent.knows) > 1 }) {
 			d.t.Fatalf("%s is still alone %v after its start", s.name(), d.limits.whole)

@@ -239,9 +239,9 @@ func (d *daySite) move(s *dayServer) {
 }
 
 // startAgent returns when the agent listens. Its settings are those of docs/servers.md.
-func (d *daySite) startAgent(s *dayServer, version int) {
+func (d *daySite) startAgent(s *dayServer, version int, seed func(*dayServer) string) {
 	config, err := json.Marshal(map[string]any{
-		"label": "prod", "join": []string{d.seeds()[0].dnsName(), d.seeds()[1].dnsName()},
+		"label": "prod", "join": []string{seed(d.seeds()[0]), seed(d.seeds()[1])},
 		"key-file": s.path("keys"), "token-file": s.path("token"), "http": "127.0.0.1:7980",
 		"tags": map[string]string{"zone": "a", "rack": fmt.Sprint("r", s.number%2), "version": fmt.Sprint(version)},
 		"name": s.name(), "socket": s.path("socket"), "json": true, "log": "info",
