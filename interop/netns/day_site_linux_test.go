@@ -231,6 +231,8 @@ func (d *daySite) move(s *dayServer) {
 	s.ip = ip4(dayHosts + 1 + d.moves%240)
 	d.moves++
 	s.run("ip -4 addr flush dev eth0")
+	// With the old hardware address, the proxy would go on to get the streams for the old IP address.
+	s.run(fmt.Sprintf("ip link set eth0 address 02:00:00:00:%02x:%02x", byte(d.moves>>8), byte(d.moves)))
 	s.run("ip addr add " + s.ip + "/16 dev eth0")
 	if d.dns != nil && slices.Contains(d.seeds(), s) {
 		d.writeHosts()
