@@ -86,6 +86,7 @@ func (d *day) shortOutage() {
 func (d *day) reloadProxy() {
 	d.say("reload haproxy")
 	d.awaitLine(d.proxy, func() { d.proxy.signal(syscall.SIGUSR2) })
+	d.awaitMaster()
 }
 
 // restartProxy ends all streams through the proxy, and refuses new ones for up to a second.
@@ -93,7 +94,7 @@ func (d *day) restartProxy() {
 	signal, down := dayPick(d, syscall.SIGTERM, syscall.SIGKILL), d.upTo(time.Second)
 	d.say("haproxy is %v, and starts after %v", signal, down)
 	d.proxy.signal(signal)
-	<-d.proxy.ended
+	d.awaitEnd(d.proxy)
 	d.sleep(down)
 	d.startProxy()
 }
@@ -102,7 +103,7 @@ func (d *day) restartProxy() {
 func (d *day) withoutDNS(after time.Duration, f func()) {
 	d.say("stop dnsmasq")
 	d.dns.signal(syscall.SIGKILL)
-	<-d.dns.ended
+	d.awaitEnd(d.dns)
 	d.dns = nil
 	f()
 	d.sleep(after)

@@ -49,7 +49,7 @@ func (d *day) restart(r dayRestart, meanwhile func()) {
 			d.stopAgent(s, signal)
 		}
 		for _, s := range turn {
-			d.awaitEnd(s.agent)
+			d.awaitEnd(&s.agent.dayProcess)
 			if r.move {
 				d.move(s)
 				d.record.count("new address")

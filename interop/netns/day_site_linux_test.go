@@ -208,7 +208,26 @@ func (d *daySite) awaitLine(p *dayProcess, cause func()) {
 }
 
 func (d *daySite) startProxy() {
-	d.proxy = d.startDaemon(d.proxied(), "Loading success", "haproxy", "-W", "-db", "-f", d.path("haproxy.cfg"))
+	d.proxy = d.startDaemon(d.proxied(), "Loading success", "haproxy", "-W", "-db", "-f", d.path("haproxy.cfg"), "-S", d.path("master"))
+	d.awaitMaster()
+}
+
+// awaitMaster waits for an answer of haproxy's master. After "Loading success" that process executes
+// itself again, and meanwhile it loses signals and resets streams.
+func (d *daySite) awaitMaster() {
+	for deadline := time.Now().Add(dayStuck); ; time.Sleep(20 * time.Millisecond) {
+		conn, err := net.Dial("unix", d.path("master"))
+		if err == nil {
+			conn.SetDeadline(deadline)
+			fmt.Fprintln(conn, "show proc")
+			_, err = bufio.NewReader(conn).ReadString('\n')
+			conn.Close()
+		}
+		if err == nil || time.Now().After(deadline) {
+			d.check(err)
+			return
+		}
+	}
 }
 
 // startDNS starts a server that knows the seeds and asks no other server.
@@ -267,11 +286,11 @@ func (d *daySite) stopAgent(s *dayServer, signal syscall.Signal) {
 	s.agent.signal(signal)
 }
 
-func (d *daySite) awaitEnd(a *dayAgent) {
+func (d *daySite) awaitEnd(p *dayProcess) {
 	select {
-	case <-a.ended:
+	case <-p.ended:
 	case <-time.After(dayStuck):
-		d.t.Fatalf("%s does not end", a.name)
+		d.t.Fatalf("%v does not end", p.cmd.Args)
 	}
 }
 
