@@ -76,7 +76,10 @@ func loadToken(path string) (string, error) {
 	}
 	token := rand.Text()
 	_, err = fmt.Fprintln(f, token)
-	return token, errors.Join(err, f.Close())
+	if err = errors.Join(err, f.Close()); err != nil {
+		os.Remove(path) // an empty file would stop each later start, also when the disk has room again
+	}
+	return token, err
 }
 
 // checkToken does not make a missing file, because -print-config often runs as another user than the agent.

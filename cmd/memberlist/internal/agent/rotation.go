@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -132,6 +133,8 @@ func (all *Keys) addOthers(listed *serf.KeyResponse) {
 	slices.SortFunc(all.Keys[own:], func(a, b KeyCount) int { return cmp.Compare(a.ID, b.ID) })
 }
 
+var keyIDForm = regexp.MustCompile(`^[0-9a-f]{8}$`)
+
 var stepBefore = map[string]string{"use": `"keys install" with this key`, "remove": `"keys use" with another key`}
 
 func (a *Agent) changeKey(ctx context.Context, r KeysRequest) (*serf.KeyResponse, error) {
@@ -148,7 +151,11 @@ func (a *Agent) changeKey(ctx context.Context, r KeysRequest) (*serf.KeyResponse
 		return nil, badRequest(errors.New("the action must be list, install, use or remove"))
 	}
 	key, err := a.findKey(ctx, r.Key)
-	if err != nil {
+	if err != nil && r.Action == "remove" && keyIDForm.MatchString(r.Key) {
+		// No member has the key any more, but a file that could not be written may. Installing
+		// the key in use changes no keyring, and makes each member write its file.
+		return manager.InstallKeyContext(ctx, base64.StdEncoding.EncodeToString(a.o.Config.Keyring.GetPrimaryKey()), nil)
+	} else if err != nil {
 		return nil, err
 	}
 	if check != nil && !r.Force {
