@@ -105,6 +105,10 @@ func (c *Core) LeaveConfirmed() bool { return c.goodbye != nil && c.goodbye.unan
 // through v0.7.0. This node then asks the member as above, with two differences. An ack without Left shows that
 // the member stays. And this node gossips the goodbye only when it believes it.
 //
+// A goodbye in another node's table may be that of a former process, and minutes old. This node gossips
+// it only when it believes it, and gives the member the longest time. Otherwise a member that has restarted
+// would have to refute at all nodes within two ack timeouts.
+//
 // A member that says goodbye never counts as failed, even if its process ends at once:
 // accusations of the same incarnation are ignored from now on.
 
@@ -112,6 +116,7 @@ func (c *Core) LeaveConfirmed() bool { return c.goodbye != nil && c.goodbye.unan
 type departure struct {
 	member  *member
 	expires time.Time
+	listed  bool   // it comes from another node's table
 	seq     uint32 // of the last ping to the member, or 0
 	timer   deadline.Item[any]
 }
@@ -137,11 +142,13 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 	}
 	c.endAlarm(m)
 	c.table.setIncarnation(m, incarnation)
-	if !c.keyed(m) {
+	half := min(c.ackTimeout(m), c.p.ProbeTimeout/2, departureMost/2)
+	if c.merging {
+		half = departureMost / 2
+	} else if !c.keyed(m) {
 		c.queueDead(now, m, m.node.Name)
 	}
-	half := min(c.ackTimeout(m), c.p.ProbeTimeout/2, departureMost/2)
-	f := &departure{member: m, expires: now.Add(2 * half)}
+	f := &departure{member: m, expires: now.Add(2 * half), listed: c.merging}
 	f.timer.Value = f
 	m.editDetails(func(r *details) { r.departure = f })
 	if mustAsk || c.rng.IntN(c.table.live()) < departureAskers && c.mayAsk(now, m) {
@@ -191,9 +198,10 @@ func (c *Core) departureDue(now time.Time, f *departure) {
 // forges goodbyes. So this node looks for m, unless m has answered that it has left. At least one side of each
 // partition loses half of the members.
 func (c *Core) believeGoodbye(now time.Time, m *member) {
+	f := m.details().departure
 	c.endDeparture(m)
 	c.endSuspicion(m)
-	if c.keyed(m) {
+	if c.keyed(m) || f != nil && f.listed {
 		c.queueDead(now, m, m.node.Name)
 	}
 	c.markGone(now, m, Left)
