@@ -112,7 +112,11 @@ func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint1
 // checkOwner probes m, whose name is claimed, unless a probe, this node's accusation or a goodbye will decide anyway.
 func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16) {
 	switch r := m.details(); {
-	case r.probe != nil || r.suspicion != nil && r.suspicion.accusedBy(c.p.Name) || r.departure != nil:
+	case r.suspicion != nil && r.suspicion.accusedBy(c.p.Name):
+		if r.suspicion.look == nil {
+			c.awaitEnd(now, m) // the claim shortens the suspicion
+		}
+	case r.probe != nil || r.departure != nil:
 	case c.p.ProbeInterval > 0:
 		c.startProbe(now, m)
 	default:

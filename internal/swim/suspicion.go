@@ -194,7 +194,12 @@ func (s *suspicion) timeout() time.Duration {
 
 // awaitEnd sets the timer of m's suspicion: to the next reminder, the last look or the end.
 func (c *Core) awaitEnd(now time.Time, m *member) {
-	sp, due := m.details().suspicion, c.lookDue(m)
+	sp := m.details().suspicion
+	if sp.accusedBy(c.p.Name) && c.claimOf(m) != nil {
+		// The others may know the member at its new address already, and then none of them confirms.
+		sp.max = min(sp.max, c.shortestSuspicion())
+	}
+	due := c.lookDue(m)
 	if c.mayRemind(sp) && sp.remindAt.Before(due) {
 		due = sp.remindAt
 	}
