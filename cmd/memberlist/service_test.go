@@ -45,7 +45,10 @@ func TestVerbsReachAProcess(t *testing.T) {
 	}
 
 	t.Setenv("MEMBERLIST_AGENT", "a1")
-	until(patience, func() bool { out, _ := c.exec("info"); return strings.Contains(out, "3 of 3") }) // a member answers a1 only after it has heard from a1
+	until(patience, func() bool { // a member answers a1 only after it has heard from a1, and wires open within seconds
+		out, _ := c.exec("info")
+		return strings.Contains(out, "3 of 3") && !strings.Contains(out, "no quick detection")
+	})
 	c.show("info", exitOK, "is 5s on a3")
 	c.section("info", `\nmember .*`, `[0-9a-f]{16}`, `agent .*, up \S+`, `[\d.]+( K?B)?`, `(message|event)s?`)
 	c.show("debug -for 1s -o a1.tar.gz", exitOK)

@@ -65,17 +65,8 @@ func randomRoutine(seed uint64) routine {
 	return r
 }
 
-// limit returns how soon after the last start all must know all. A member that is killed and is back at a new address
-// before its death is known gets its name only then. One node may have to find that out alone: it probes the old address
-// within two rounds, and nobody confirms its suspicion.
-func (r routine) limit() time.Duration {
-	const usual = 30 * time.Second
-	if !slices.ContainsFunc(r.restarts, func(i int) bool { return r.moves[i] && !r.leave[i] }) {
-		return usual
-	}
-	_, suspicion := suspicionBounds(r.nodes)
-	return max(usual, 2*time.Duration(r.nodes)*time.Second+suspicion+gossipTime-r.absent)
-}
+// wholeWithin is how soon after the last start all members must know all.
+const wholeWithin = 30 * time.Second
 
 // fleet runs a routine.
 type fleet struct {
@@ -238,7 +229,7 @@ func (r routine) play(t *testing.T, seed uint64) (took time.Duration) {
 				f.start(i)
 			}
 		}
-		for passed := time.Second; passed <= r.limit(); passed += time.Second {
+		for passed := time.Second; passed <= wholeWithin; passed += time.Second {
 			if f.disagreement() != "" {
 				took = passed
 			}
@@ -247,7 +238,7 @@ func (r routine) play(t *testing.T, seed uint64) (took time.Duration) {
 		}
 		if wrong := f.disagreement(); wrong != "" {
 			log.mu.Lock()
-			t.Errorf("seed %d: %+v\n%v after the last start %s\n%s", seed, r, r.limit(), wrong, strings.Join(log.text[max(0, len(log.text)-40):], ""))
+			t.Errorf("seed %d: %+v\n%v after the last start %s\n%s", seed, r, wholeWithin, wrong, strings.Join(log.text[max(0, len(log.text)-40):], ""))
 			log.mu.Unlock()
 		}
 		for i := range r.nodes {

@@ -19,8 +19,8 @@ func TestUnchangedKeyFileUndoesNoRotation(t *testing.T) {
 	os.MkdirAll("keys.compact/x", 0o700) // so not even root can replace the file
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		a := open("a", "-key-file keys")
-		a.answers(`POST /v1/agent/keys {"action":"install","key":"`+next+`"}`, 200, "not written")
-		a.answers(`POST /v1/agent/keys {"action":"use","key":"`+next+`"}`, 200, "not written")
+		a.answers(`POST /v1/agent/keys {"action":"install","key":"`+next+`"}`, 200, "Failed to write keyring file")
+		a.answers(`POST /v1/agent/keys {"action":"use","key":"`+next+`"}`, 200, "Failed to write keyring file")
 		reload := func(want byte) {
 			a.hangUp <- syscall.SIGHUP
 			if a.text(); a.o.Config.Keyring.GetPrimaryKey()[0] != want {

@@ -18,7 +18,7 @@ func TestRemovalOfAKeyCanBeRepeatedForAFileThatWasNotWritten(t *testing.T) {
 	os.MkdirAll("keys.compact/x", 0o700) // so not even root can replace the file
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		a, remove := open("a", "-key-file keys"), `POST /v1/agent/keys {"action":"remove","key":"`+keyID(old)+`"}`
-		a.answers(remove, 200, "not written")
+		a.answers(remove, 200, "Failed to write keyring file")
 		os.RemoveAll("keys.compact")
 		a.answers(remove, 200, "")
 		if text, _ := os.ReadFile("keys"); strings.TrimSpace(string(text)) != next {
