@@ -136,7 +136,8 @@ func runVector(t *testing.T, v vector) {
 	}
 	synctest.Wait()
 	if slices.Contains(asksFirst, v.Name) {
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // the longest wait for a goodbye
+		synctest.Wait()
 		if asked := tap.take(); len(asked) == 0 || asked[0].to.Name != "node-b" {
 			t.Errorf("the member was not asked: %v", asked)
 		}
