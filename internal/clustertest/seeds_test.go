@@ -303,6 +303,8 @@ func TestStrangerAtTheAddressOfASeedIsNotJoined(t *testing.T) {
 		other.remove(3).Shutdown()
 		c.create(seed.name, transportFor(seed.name))
 		c.untilAllSee(30*time.Second, 3)
+		c.settle(10 * time.Second) // the seed may be found before the stranger's goodbye is believed
+		c.all(3)
 		other.all(3)
 	})
 }
