@@ -458,6 +458,7 @@ func (c *Core) endAnswered(now time.Time, p *probe) {
 // endUnacked ends a probe without an ack.
 func (c *Core) endUnacked(now time.Time, p *probe) {
 	name := p.member.node.Name
+	c.noteLag(0) // or slow acks would delay all probes of a node that gets no further one
 	if p.streamAnswered {
 		if p.incarnation == p.member.incarnation { // otherwise it may have restarted after the packets
 			c.trace(TraceEvent{Kind: TraceStreamSaved, Node: name})
@@ -469,7 +470,6 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 	}
 	c.logProbe(now, p, probelog.None, 0)
 	c.hearing.pace.giveUp(p)
-	c.noteLag(0) // or slow acks would delay all probes of a node that gets no further one
 	// Each missing nack means that this node and a helper do not reach each other. So the
 	// fault may be this node's.
 	delta := 1

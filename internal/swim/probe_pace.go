@@ -36,7 +36,7 @@ type sentPing struct {
 // maxLag bounds pace.lag, in ProbeIntervals.
 const maxLag = 6
 
-// noteLag notes how long an ack has taken, or this process has not run; d is 0 for a failed probe. The lag falls by
+// noteLag notes how long an ack has taken, or this process has not run; d is 0 for a probe without an ack. The lag falls by
 // a quarter at most, because a starved process serves some packets at once. It rises in bounded steps, so that
 // one long pause delays few probes.
 func (c *Core) noteLag(d time.Duration) {

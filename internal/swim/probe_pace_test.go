@@ -1,6 +1,8 @@
 package swim
 
 import (
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -99,5 +101,21 @@ func TestProbesDoNotPileUpInALateProcess(t *testing.T) {
 	}
 	if probes != 1 {
 		t.Errorf("%d probes are in flight", probes)
+	}
+}
+
+// Where UDP is blocked, only streams answer. The node must not back off for good after a pause.
+func TestLagFadesWhenOnlyStreamsAnswer(t *testing.T) {
+	s, now := crowdedCore(20, nil)
+	s.hearing.pace.lag = maxLag * s.p.ProbeInterval
+	for end := now.Add(3 * time.Minute); now.Before(end); {
+		now = s.NextDeadline()
+		s.Expire(now)
+		for _, id := range slices.Sorted(maps.Keys(s.dials)) {
+			s.Dialed(now, id, s.dials[id].kind == DialPing)
+		}
+	}
+	if s.backOff() != 0 {
+		t.Errorf("the node still backs off by %v", s.backOff())
 	}
 }
