@@ -84,6 +84,7 @@ func (m *Memberlist) sendMissed(w *writer) {
 			}
 			p.parts = append(p.parts, part)
 		}
+		slices.Reverse(p.parts) // receivers deliver the last part first, and a newer broadcast may replace an older one
 		began := time.Now()
 		err := m.sendPacket(p, &swim.Datagram{To: w.to, Sealing: m.sealingFor(w.to)}, p.parts, true)
 		if err != nil || time.Since(began) >= blockedWrite {

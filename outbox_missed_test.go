@@ -23,6 +23,7 @@ func TestMemberBehindBlockedWriteGetsBroadcasts(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var armed atomic.Bool
 			var arrived sync.Map
+			var last atomic.Value
 			blocked := make(chan struct{})
 			queue := TransmitLimitedQueue{NumNodes: nodes(3), RetransmitMult: 2}
 			var behind string
@@ -39,7 +40,7 @@ func TestMemberBehindBlockedWriteGetsBroadcasts(t *testing.T) {
 					}}
 				case 1:
 					behind = c.Name
-					c.Delegate = msgFunc(func(b []byte) { arrived.Store(string(b), true) })
+					c.Delegate = msgFunc(func(b []byte) { arrived.Store(string(b), true); last.Store(string(b)) })
 				}
 			})
 			time.Sleep(time.Minute)
@@ -49,9 +50,12 @@ func TestMemberBehindBlockedWriteGetsBroadcasts(t *testing.T) {
 			time.Sleep(time.Second / 2)
 			message := func(i int) string { return fmt.Sprintf("%0*d", tt.size, i) }
 			for i := range messages {
+				if i == messages-1 {
+					time.Sleep(2 * time.Second) // until the others have been sent
+				}
 				queue.QueueBroadcast(unique(message(i)))
 			}
-			time.Sleep(4 * time.Second)
+			time.Sleep(2 * time.Second)
 			if n := queue.NumQueued(); n > 0 {
 				t.Errorf("%+v: %d broadcasts wait for the blocked write", tt, n)
 			}
@@ -61,6 +65,9 @@ func TestMemberBehindBlockedWriteGetsBroadcasts(t *testing.T) {
 				if _, ok := arrived.Load(message(i)); ok {
 					got++
 				}
+			}
+			if got > 0 && tt.size < 100 && last.Load() != message(messages-1) {
+				t.Errorf("%+v: %s arrived after the newest broadcast", tt, last.Load())
 			}
 			if got != tt.want {
 				t.Errorf("%+v: %d broadcasts arrived", tt, got)
