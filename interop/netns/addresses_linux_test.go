@@ -14,7 +14,7 @@ import (
 )
 
 // addressTime is the limit of each wait in this file. A wait usually takes less than a second.
-const addressTime = 10 * time.Second
+const addressTime = joinTime
 
 // TestAddresses runs in the quick form too.
 func TestAddresses(t *testing.T) {

@@ -109,7 +109,8 @@ func keepalivesDue(s *site, _ time.Duration) {
 				t.Skip("pidfd_getfd: ", err)
 			}
 			peer, _ := unix.Getpeername(fd)
-			if peer, ok := peer.(*unix.SockaddrInet4); ok && peer.Addr == to {
+			kind, _ := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TYPE) // a dial connects a UDP socket first
+			if peer, ok := peer.(*unix.SockaddrInet4); ok && peer.Addr == to && kind == unix.SOCK_STREAM {
 				if err := unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, 1); err != nil {
 					t.Error("TCP_KEEPIDLE: ", err)
 				}
