@@ -140,6 +140,13 @@ func (c *Core) claimOf(m *member) *claim {
 	return nil
 }
 
+// sentByClaimant reports whether a claim to m's name for that address is known already, and the message that is
+// being handled comes from there.
+func (c *Core) sentByClaimant(m *member, at netip.AddrPort) bool {
+	cl := c.claimOf(m)
+	return cl != nil && c.hosts.sender == at && addrPort(cl.alive.Addr, cl.alive.Port) == at
+}
+
 func (c *Core) forgetClaim(cl *claim) {
 	c.timers.Remove(&cl.timer)
 	c.claims = slices.DeleteFunc(c.claims, func(other *claim) bool { return other == cl })

@@ -490,10 +490,12 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 	c.note(now, p.member, Evidence{Kind: EvidenceProbeFailed, D: now.Sub(p.sent), N: c.health.score})
 	deaf := c.deafTo(now, p)
 	c.endProbe(now, p, delta)
-	if !deaf && !c.withhold(now, p.member) {
+	// A claim to the name explains the silence, so this node need not look for the fault in itself.
+	if c.claimOf(p.member) != nil || !deaf && !c.withhold(now, p.member) {
 		c.suspect(now, p.member, accusation{incarnation: p.incarnation, from: c.p.Name, ownProbe: true})
 	}
 	c.askNewcomer(now, p.member)
+	c.renewTable(now)
 }
 
 func (c *Core) endProbe(now time.Time, p *probe, healthDelta int) {
@@ -536,6 +538,8 @@ func (c *Core) handlePing(now time.Time, from *Endpoint, m *wire.Ping, ackPayloa
 		} else if c.mayTell(now, member) {
 			c.fill()
 		}
+	} else {
+		c.pingedFromElsewhere(now, from, m.SourceNode)
 	}
 }
 

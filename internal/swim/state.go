@@ -40,7 +40,7 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	}
 	port := c.portOf(a.Port)
 	switch moved := addrPort(a.Addr, port) != m.node.addr(); {
-	case moved && !c.sentByMember(now):
+	case moved && !c.sentByMember(now) && !c.sentByClaimant(m, addrPort(a.Addr, port)):
 		c.strangersNews(now, a)
 	case c.p.Identity.On && m != c.self && !c.screen(now, m, a, moved):
 	case moved:
@@ -428,6 +428,10 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string) {
 	if m == c.self {
 		if !c.leaving {
 			c.refute(now, incarnation, "dead", from)
+			// Gossip may reach nobody, and the accuser may hold this node's claim to its name: see tellClaimant.
+			if by := c.table.named(from); by != nil && by != m && c.doubt.failed > 0 {
+				c.tellSelf(by)
+			}
 		}
 		return
 	}

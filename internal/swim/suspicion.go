@@ -217,7 +217,7 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 		c.timers.Set(now, &sp.timer, maxTime(now, f.expires).Add(departureMost))
 		return
 	}
-	if c.waitsToHear(now) {
+	if c.waitsToHear(now) && c.claimOf(m) == nil {
 		c.timers.Set(now, &sp.timer, now.Add(max(c.p.ProbeInterval, c.p.ProbeTimeout)))
 		return
 	}
