@@ -61,7 +61,7 @@ type Status struct {
 
 	// NoSeed says that this node was given seeds, by Join or LookupSeeds, and that none of them is a member now. This
 	// node may be in one part of a cluster that has split, and new nodes will not find that part. A node that is among
-	// its own seeds never has NoSeed. It is no reason to take this node out of service.
+	// its own seeds never has NoSeed. After the seeds have moved, it can be true until the next look-up. It is no reason to take this node out of service.
 	NoSeed bool
 
 	// SecurityWarning says what an operator should repair: KeySource fails, the certificate of the

@@ -24,6 +24,12 @@ const (
 
 	// atOnce is how many addresses are joined together. One of them usually brings the members at all others.
 	atOnce = 8
+
+	// maxKept is how many addresses are kept, although nothing names them, while a host name cannot be looked up.
+	maxKept = 256
+
+	// sourceTime limits one call of the source, because an API may never answer.
+	sourceTime = time.Minute
 )
 
 // An Option changes what [Follow] does.
@@ -43,9 +49,9 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 //
 // Follow merges whatever cluster it finds at these addresses. Only a label, keys and a MergeDelegate keep strangers out.
 // When source no longer names an address, the node stops trying it. A source that fails removes nothing,
-// and Follow never removes a member.
+// and Follow never removes a member. The context of each call of source ends after a minute.
 //
-// Follow returns the cause of ctx when that ends, and otherwise ErrLeft or ErrShutdown within one pause. Run one
+// Follow returns the cause of ctx when that ends, and otherwise ErrLeft or ErrShutdown within one round. Run one
 // Follow for a node, with [All] for several sources.
 func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, options ...Option) error {
 	f := &follower{list: list, source: source, join: list.JoinContext, report: func(error) {}, known: map[string]time.Time{}}
@@ -71,24 +77,29 @@ type follower struct {
 	join   func(context.Context, []string) (int, error)
 	report func(error)
 
-	listed []string             // the last answer of source that had addresses, or no error
+	whole  []string             // the last answer of source that had no error
+	listed []string             // that, and the addresses of the last answer since then that had any
 	known  map[string]time.Time // what source has named, and its addresses; when each was last tried since a member had it
 }
 
 // round asks the source, joins some addresses, and returns the time from its beginning to the next round.
 func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
-	listed, failure := f.source(ctx)
+	limited, cancel := context.WithTimeout(ctx, sourceTime)
+	listed, failure := f.source(limited)
+	cancel()
 	if failure != nil && ctx.Err() == nil {
 		f.report(failure)
 	}
-	if failure == nil || len(listed) > 0 {
-		f.listed = listed
+	if failure == nil {
+		f.whole, f.listed = listed, listed
+	} else if len(listed) > 0 {
+		f.listed = slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.whole, listed))))
 	}
 	isMember, err := f.list.LookupSeeds(ctx, f.listed)
 	if err != nil {
 		return 0, err
 	}
-	f.remember(isMember, failure == nil)
+	f.remember(isMember)
 	due := f.due(isMember)
 	batch := due[:min(len(due), atOnce)]
 	if len(batch) > 0 {
@@ -103,15 +114,13 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 	if len(due) > atOnce && f.known[due[atOnce]].IsZero() || f.list.NumMembers() <= 1 {
 		pause = shortPause
 	}
-	names := slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool {
-		ip, _ := resolve.IPAddress(arg, 0)
-		return ip.IsValid()
-	})
+	names := slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool { return !isHostName(arg) })
 	return pause * time.Duration(1+len(names)/crowd), nil
 }
 
-// remember brings f.known up to date. If the answer of the source is complete, the node forgets what is not in it.
-func (f *follower) remember(isMember map[string]bool, complete bool) {
+// remember brings f.known up to date, and makes the node forget what is no longer listed. A host name that
+// cannot be looked up keeps its addresses.
+func (f *follower) remember(isMember map[string]bool) {
 	now := map[string]time.Time{}
 	for _, arg := range f.listed {
 		now[arg] = time.Time{}
@@ -121,14 +130,20 @@ func (f *follower) remember(isMember map[string]bool, complete bool) {
 			now[address] = time.Time{}
 		}
 	}
+	keep := slices.ContainsFunc(slices.Collect(maps.Keys(isMember)), isHostName) && len(f.known) < len(now)+maxKept
 	for address, tried := range f.known {
-		if _, named := now[address]; !named && complete {
+		if _, named := now[address]; !named && !keep {
 			f.list.Forget(address)
 		} else if !named {
 			now[address] = tried
 		}
 	}
 	f.known = now
+}
+
+func isHostName(address string) bool {
+	ip, _ := resolve.IPAddress(address, 0)
+	return !ip.IsValid()
 }
 
 // due returns the addresses that are worth an attempt, those first that have waited longest.

@@ -252,3 +252,52 @@ func TestFollowEnds(t *testing.T) {
 		})
 	}
 }
+
+func TestASourceThatHangsIsAskedAgain(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start(1)
+		list, calls := w.start(0), 0
+		w.follow(list, func(ctx context.Context) ([]string, error) {
+			if calls++; calls == 1 {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return addresses(1, 2), nil
+		})
+		w.expect(70*time.Second, 2, list)
+	})
+}
+
+// The seed has joined this node, so only Follow knows its address.
+func TestOneFailingSourceOfSeveralRemovesNothing(t *testing.T) {
+	inWorld(t, func(w *world) {
+		seed, list := w.start(0), w.start(1)
+		seed.Join(addresses(1, 2))
+		w.start(2).Join(addresses(1, 2))
+		api := new(changing).set(addresses(0, 1), nil)
+		w.follow(list, All(api.source, new(changing).set(addresses(2, 3), nil).source))
+		w.expect(time.Second, 3, list)
+		api.set(nil, errors.New("the API is down"))
+		time.Sleep(30 * time.Second)
+		seed.Leave(time.Second)
+		seed.Shutdown()
+		w.expect(time.Minute, 2, list)
+		w.start(0)
+		w.expect(30*time.Second, 3, list)
+	})
+}
+
+func TestAddressesOfAHostNameOutlastAFailedLookUp(t *testing.T) {
+	inWorld(t, func(w *world) {
+		f := &follower{list: w.start(0), listed: []string{"seed.example"}}
+		for _, tt := range []struct {
+			found string
+			kept  bool
+		}{{addressOf(1), true}, {"seed.example", true}, {addressOf(2), false}} {
+			f.remember(map[string]bool{tt.found: false})
+			if _, kept := f.known[addressOf(1)]; kept != tt.kept {
+				t.Errorf("the look-up gives %s: kept %v", tt.found, kept)
+			}
+		}
+	})
+}

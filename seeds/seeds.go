@@ -18,7 +18,7 @@ import (
 )
 
 // Source returns addresses as [memberlist.Memberlist.Join] takes them. With an error it may return those that it
-// has found. The sources of this package look anew at each call, and return an error if they find no address.
+// has found. DNS, SRV and File look anew at each call, and return an error if they find no address.
 type Source = func(context.Context) ([]string, error)
 
 // Tests replace the look-ups.
@@ -91,31 +91,37 @@ func All(sources ...Source) Source {
 	}
 }
 
-// Parse reads the syntax of the agent's flag -join. Each value is a list with commas, of:
+// Parse reads the syntax of the agent's flag -join. Each value is a list with commas or spaces, of:
 //
-//	[name/]host[:port]   this address; spaces separate addresses too
+//	[name/]host[:port]   this address
 //	srv:NAME             see [SRV]
-//	file:PATH            see [File]
+//	file:PATH            see [File]; PATH ends only at a comma
 //
-// "srv:7946" and "file:7946" are hosts with a port. Parse looks nothing up. Its error names a malformed address.
+// "srv:7946" and "file:7946" are hosts with a port. Empty values name nothing, as the first node of a cluster needs it.
+// Parse looks nothing up. Its error names a malformed address.
 func Parse(values ...string) (Source, error) {
 	var sources []Source
 	for item := range strings.SplitSeq(strings.Join(values, ","), ",") {
-		item = strings.TrimSpace(item)
-		kind, name, _ := strings.Cut(item, ":")
-		switch isList := strings.Trim(name, "0123456789") != ""; {
-		case isList && kind == "srv":
-			sources = append(sources, SRV(name))
-		case isList && kind == "file":
-			sources = append(sources, File(name))
-		default:
-			addresses := strings.Fields(item)
-			for _, address := range addresses {
-				if _, err := resolve.IPAddress(address, 0); err != nil {
-					return nil, fmt.Errorf("%q: %w", address, err)
+		for item = strings.TrimSpace(item); item != ""; {
+			word := strings.Fields(item)[0]
+			kind, name, _ := strings.Cut(word, ":")
+			switch isList := strings.Trim(name, "0123456789") != ""; {
+			case isList && kind == "srv":
+				sources = append(sources, SRV(name))
+			case isList && kind == "file":
+				word = item // a path may have spaces
+				sources = append(sources, File(strings.TrimPrefix(word, "file:")))
+			case word == "srv:" || word == "file:":
+				return nil, fmt.Errorf("%q needs a name or a path behind it", word)
+			case strings.HasPrefix(word, "/"):
+				return nil, fmt.Errorf("%q is no address; for a file of addresses write file:%s", word, word)
+			default:
+				if _, err := resolve.IPAddress(word, 0); err != nil {
+					return nil, fmt.Errorf("%q: %w", word, err)
 				}
+				sources = append(sources, func(context.Context) ([]string, error) { return []string{word}, nil })
 			}
-			sources = append(sources, func(context.Context) ([]string, error) { return addresses, nil })
+			item = strings.TrimSpace(item[len(word):])
 		}
 	}
 	return All(sources...), nil

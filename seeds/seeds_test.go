@@ -60,6 +60,10 @@ func TestSources(t *testing.T) {
 		{All(DNS("web"), DNS("db"), DNS("web")), "[10.0.0.1 fd00::1] no such host"},
 		{parse(), "[]"},
 		{parse("a:1, srv:_on,,", "file:my seeds", "n/[::1]:2 a:1"), "[a:1 a.example.:1 b.example.:2 c:3 n/[::1]:2]"},
+		{parse("a:1 srv:_on b:2 file:my seeds"), "[a:1 a.example.:1 b.example.:2 b:2 c:3]"},
+		{parse("srv:_on a:1"), "[a.example.:1 b.example.:2 a:1]"},
+		{parse("file:"), `[] "file:" needs a name or a path behind it`},
+		{parse("/etc/seeds"), `[] "/etc/seeds" is no address; for a file of addresses write file:/etc/seeds`},
 		{parse("srv:7946,file:1"), "[srv:7946 file:1]"},
 		{parse("a,b:x"), `[] "b:x": invalid port "x": must be 0 to 65535`},
 	} {

@@ -9,9 +9,17 @@ import (
 // are members, of that list and of the arguments of Join.
 
 // ListSeeds takes the program's list of seeds, and returns for each address whether a member is there. An invalid
-// address stands for a seed that was not found.
+// address stands for a seed that was not found. It may be one of the members that were listed before, so these stay listed.
 func (c *Core) ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool {
-	c.heal.listed = addrs
+	listed := slices.Clone(addrs)
+	if slices.Contains(addrs, netip.AddrPort{}) {
+		for at, isMember := range c.occupied(c.heal.listed) {
+			if isMember && !slices.Contains(addrs, at) {
+				listed = append(listed, at)
+			}
+		}
+	}
+	c.heal.listed = listed
 	return c.occupied(addrs)
 }
 
