@@ -76,10 +76,16 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 			return nil, httpapi.Errorf(http.StatusConflict, "an agent changes keys only with -plaintext refuse, because a stranger can send or read key requests until then")
 		}
 		changed, err := a.changeKey(ctx, r)
+		if errors.Is(err, errKeyIsGone) {
+			// A file that could not be written may still have the key. Installing the key in use changes no
+			// keyring, and makes each member write its file.
+			all.Warning = "no member has a key with this id, so nothing was removed; the members have only written their key files anew"
+			changed, err = a.node.KeyManager().InstallKeyContext(ctx, base64.StdEncoding.EncodeToString(a.o.Config.Keyring.GetPrimaryKey()), nil)
+		}
 		if changed == nil || changed.NumNodes == 0 {
 			return nil, err
 		}
-		if all.Problems = changed.Messages; a.o.keyFile == "" {
+		if all.Problems = changed.Messages; a.o.keyFile == "" && all.Warning == "" {
 			all.Warning = "this agent has -key, so a restart undoes the change; use -key-file"
 		}
 	}
@@ -133,7 +139,10 @@ func (all *Keys) addOthers(listed *serf.KeyResponse) {
 	slices.SortFunc(all.Keys[own:], func(a, b KeyCount) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-var keyIDForm = regexp.MustCompile(`^[0-9a-f]{8}$`)
+var (
+	keyIDForm    = regexp.MustCompile(`^[0-9a-f]{8}$`)
+	errKeyIsGone = errors.New("all members have listed their keys, and none has the one that is to be removed")
+)
 
 var stepBefore = map[string]string{"use": `"keys install" with this key`, "remove": `"keys use" with another key`}
 
@@ -150,12 +159,8 @@ func (a *Agent) changeKey(ctx context.Context, r KeysRequest) (*serf.KeyResponse
 	default: // the error does not quote the action, because it may be a key in the wrong place
 		return nil, badRequest(errors.New("the action must be list, install, use or remove"))
 	}
-	key, err := a.findKey(ctx, r.Key)
-	if err != nil && r.Action == "remove" && keyIDForm.MatchString(r.Key) {
-		// No member has the key any more, but a file that could not be written may. Installing
-		// the key in use changes no keyring, and makes each member write its file.
-		return manager.InstallKeyContext(ctx, base64.StdEncoding.EncodeToString(a.o.Config.Keyring.GetPrimaryKey()), nil)
-	} else if err != nil {
+	key, err := a.findKey(ctx, r)
+	if err != nil {
 		return nil, err
 	}
 	if check != nil && !r.Force {
@@ -169,16 +174,19 @@ func (a *Agent) changeKey(ctx context.Context, r KeysRequest) (*serf.KeyResponse
 }
 
 // findKey takes a key or the id of an installed key, and returns the key in base64.
-func (a *Agent) findKey(ctx context.Context, text string) (string, error) {
-	secret, err := keyfile.ParseKey(text)
+func (a *Agent) findKey(ctx context.Context, r KeysRequest) (string, error) {
+	secret, err := keyfile.ParseKey(r.Key)
 	if err == nil {
 		return base64.StdEncoding.EncodeToString(secret), nil
 	}
-	listed, _ := a.node.KeyManager().ListKeysContext(ctx, nil)
+	listed, incomplete := a.node.KeyManager().ListKeysContext(ctx, nil)
 	for key := range listed.Keys {
-		if keyID(key) == text {
+		if keyID(key) == r.Key {
 			return key, nil
 		}
+	}
+	if r.Action == "remove" && incomplete == nil && keyIDForm.MatchString(r.Key) {
+		return "", errKeyIsGone
 	}
 	return "", badRequest(fmt.Errorf("that is not the id of an installed key, and %w", err))
 }

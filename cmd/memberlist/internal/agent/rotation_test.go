@@ -20,7 +20,7 @@ func TestRemovalOfAKeyCanBeRepeatedForAFileThatWasNotWritten(t *testing.T) {
 		a, remove := open("a", "-key-file keys"), `POST /v1/agent/keys {"action":"remove","key":"`+keyID(old)+`"}`
 		a.answers(remove, 200, "Failed to write keyring file")
 		os.RemoveAll("keys.compact")
-		a.answers(remove, 200, "")
+		a.answers(remove, 200, "nothing was removed")
 		if text, _ := os.ReadFile("keys"); strings.TrimSpace(string(text)) != next {
 			t.Errorf("the file has %q", text)
 		}
