@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/swimguard/memberlist/internal/logs"
@@ -26,7 +27,14 @@ var dockerDefault = netip.MustParseAddr("172.17.0.1")
 // value knows of none. All methods may be called from any goroutine.
 type Bridge struct{ chosen atomic.Pointer[hostAddr] }
 
-func (a hostAddr) onBridge() bool { return a.addr == dockerDefault || bridgeName.MatchString(a.link) }
+// onBridge reports whether a is on a bridge behind NAT. Docker's own choice for docker0 ends in .0.1. Networks such as flannel give
+// each host another subnet there, and route it.
+func (a hostAddr) onBridge() bool {
+	if a.link == "docker0" {
+		return strings.HasSuffix(a.addr.String(), ".0.1")
+	}
+	return a.addr == dockerDefault || bridgeName.MatchString(a.link)
+}
 
 // Chose notes the address that the transport has chosen. An invalid one says that the program has chosen.
 func (b *Bridge) Chose(addr netip.Addr) {

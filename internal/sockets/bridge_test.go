@@ -15,6 +15,9 @@ func TestWhichAddressesAreOnAContainerBridge(t *testing.T) {
 			t.Errorf("%s: %v", link, got)
 		}
 	}
+	if (hostAddr{netip.MustParseAddr("10.1.15.1"), "docker0"}).onBridge() {
+		t.Error("a subnet of flannel counts as hidden")
+	}
 	if !(hostAddr{dockerDefault, "renamed"}).onBridge() {
 		t.Error("Docker's address needs Docker's name")
 	}
