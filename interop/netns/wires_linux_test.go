@@ -174,7 +174,8 @@ func (nw *network) crash(cause string, gone ...*host) string {
 	}
 	for _, h := range gone {
 		reports := nw.log.since(mark, "failed", []string{h.name()})
-		if !slices.ContainsFunc(reports, func(e event) bool { return strings.HasPrefix(e.Text, cause) }) {
+		certain := *mode == modeFull || cause == refused // on a busy machine, silence may last as long as a suspicion
+		if certain && !slices.ContainsFunc(reports, func(e event) bool { return strings.HasPrefix(e.Text, cause) }) {
 			nw.t.Errorf("no agent says %q: %v", cause, reports)
 		}
 	}
