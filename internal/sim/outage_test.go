@@ -139,3 +139,17 @@ func TestRefutedCrashesHoldNobody(t *testing.T) {
 		}
 	}
 }
+
+// After a stall of the whole host, all nodes wait longer for acks. That must not delay what wires find.
+func TestKillAfterAStallIsKnownAsSoon(t *testing.T) {
+	for seed := range uint64(10) {
+		c := warmCluster(8, seed, fixedLink, nil)
+		for _, n := range c.Nodes {
+			c.Schedule(Fault{At: c.Net.Now(), Verb: "pause", Word: "stopped", Nodes: []int{n.i}, Lasts: 3 * time.Second})
+		}
+		c.Run(3500 * time.Millisecond)
+		if took := c.untilAllKnow(t, (*Cluster).kill, c.randomNodes(1)); took > 200*time.Millisecond {
+			t.Errorf("seed %d: known to all after %v", seed, took)
+		}
+	}
+}

@@ -99,7 +99,7 @@ func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
 	}
 	a := &alarm{incarnation: m.incarnation, broken: broken, tried: now}
 	c.alarms.active = append(c.alarms.active, a)
-	c.startLook(now, &a.look, m, a)
+	c.startLook(now, &a.look, m, a, broken)
 	c.scheduleAlarm(now, a)
 }
 

@@ -19,8 +19,12 @@ type look struct {
 }
 
 // startLook sends the first ping. owner contains l, and gets its acks, streams and timer.
-func (c *Core) startLook(now time.Time, l *look, m *member, owner any) {
+// crashed says that a wire to m has broken, here or at a witness.
+func (c *Core) startLook(now time.Time, l *look, m *member, owner any, crashed bool) {
 	*l = look{member: m, seq: c.awaitAck(owner), began: now, timeout: c.ackTimeout(m)}
+	if crashed {
+		l.timeout = c.usualAckTimeout(m)
+	}
 	l.timer.Value = owner
 	c.pingAccused(m, l.seq)
 }

@@ -43,12 +43,15 @@ func (c *Core) roundTripOf(m *member) roundTrip {
 // ProbeTimeout, or less if m is known to answer faster. While m has not been measured,
 // the round trips of all members count. The time grows with this node's health score
 // (Lifeguard, LHA-Probe). Only in an overload is it longer than ProbeTimeout: see pace.
-func (c *Core) ackTimeout(m *member) time.Duration {
+func (c *Core) ackTimeout(m *member) time.Duration { return max(c.usualAckTimeout(m), c.backOff()) }
+
+// usualAckTimeout is ackTimeout without the time for an overload. It applies after a wire has broken, which no overload explains.
+func (c *Core) usualAckTimeout(m *member) time.Duration {
 	longest, rtt := c.p.ProbeTimeout, c.roundTripOf(m)
 	if !c.p.has(mechAdaptiveTimeout) || rtt.mean == 0 {
-		return max(longest, c.backOff())
+		return longest
 	}
-	return max(min(longest, max(c.p.shortestAckTimeout(), c.health.scale(rtt.timeout()))), c.backOff())
+	return min(longest, max(c.p.shortestAckTimeout(), c.health.scale(rtt.timeout())))
 }
 
 // ackTimeoutDivisor keeps ackTimeout from falling below ProbeTimeout/ackTimeoutDivisor,

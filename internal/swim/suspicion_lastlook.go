@@ -70,7 +70,7 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	}
 	l := new(lastLook)
 	sp.look = l
-	c.startLook(now, &l.look, m, l)
+	c.startLook(now, &l.look, m, l, sp.declaredDead && len(sp.witnesses) > 0)
 	end := now.Add(l.timeout)
 	if sp.declaredDead {
 		m.editHistory().lookedAt = now
