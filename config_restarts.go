@@ -19,7 +19,8 @@ type restartHiding struct {
 // and a member that returns is shown at once. A crash is then known after four ProbeIntervals.
 //
 // HideRestarts sets RestartTolerance and FlapHold if they are zero. This tolerance follows later changes of
-// ProbeInterval, unless the program sets another RestartTolerance. Call it before Create. A second call does
+// ProbeInterval, unless the program sets another RestartTolerance. Call it before Create, and on all
+// members, because the neighbours of a killed process decide for all. A second call does
 // nothing, and neither does a call on a nil Config. The modules in dropin call it for every Config.
 func (c *Config) HideRestarts() {
 	if c == nil || c.hiding.on {

@@ -79,8 +79,8 @@ type Status struct {
 	ZoneWarning string
 
 	// NoQuickDetection is why the members would need a whole suspicion to notice that this process
-	// has died: a proxy, Windows, or too few open wires (see Config.Wires). It is empty if they
-	// would notice at once. The cluster is as safe either way.
+	// has died: a proxy, Windows, or too few open wires (see Config.Wires). It is empty if its wires
+	// would tell them. That takes 0.2 s, or about 2 s if a proxy or a firewall keeps its port from refusing.
 	NoQuickDetection string
 }
 

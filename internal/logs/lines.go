@@ -63,7 +63,7 @@ var (
 		"Many members fail together, so the network may be the cause. They are declared dead some seconds later.",
 		"Check for a new firewall rule or a bad release.")
 	WiresReset = lasting(warn, "connections to living members are reset",
-		"Idle connections to living members are reset again and again, so hosts that shut down are noticed later. Check firewalls and proxies",
+		"Idle connections to living members are closed again and again, so hosts that shut down are noticed later. Check firewalls and proxies",
 		"Three wires (`Wires`) were closed within ten minutes although their members live. Killed processes are still noticed at once.",
 		"Let firewalls and proxies between the members keep idle connections.")
 	ProbeFailed = event(info, "member does not answer",

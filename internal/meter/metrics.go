@@ -50,7 +50,7 @@ var (
 	Wires = define(Gauge, "wires", "streams",
 		"Idle streams to neighbours, whose end tells of a crash: usually twice Config.Wires. With fewer than 2, a crash of this node may be noticed only after seconds.")
 	FalseAlarms = define(Counter, "false_alarms", "wires",
-		"Wires that ended without a farewell although the member lives. Something in the network resets connections.")
+		"Wires that ended without a farewell although the member lives. Something in the network closes connections.")
 	Crashes = define(Counter, "crashes", "members",
 		"Members declared dead at once, because their wires ended and their ports refuse connections.")
 	Gossip = define(Sample, "gossip", "ms",
