@@ -88,10 +88,9 @@ func TestLagIsBoundedAndFadesWithoutAcks(t *testing.T) {
 // Each pause lets the probes in flight begin anew. If each round added one, a process that is always late
 // would soon ping all members whenever it runs.
 func TestProbesDoNotPileUpInALateProcess(t *testing.T) {
-	s, now := crowdedCore(20, nil)
+	s, _ := crowdedCore(20, nil)
 	for range 30 {
-		now = s.NextDeadline().Add(time.Second)
-		s.Expire(now)
+		s.Expire(s.NextDeadline().Add(time.Second))
 	}
 	probes := 0
 	for _, m := range s.table.all {
