@@ -9,7 +9,7 @@ import (
 
 // Most members are killed, and are back at once at new addresses. The seed gives them the old ones.
 func TestMostMembersMoveAtOnce(t *testing.T) {
-	for _, tt := range []struct{ nodes, stay int }{{5, 1}, {10, 1}} {
+	for _, tt := range []struct{ nodes, stay int }{{5, 1}, {10, 1}, {20, 5}, {20, 1}} {
 		for seed := range uint64(4) {
 			c := warmCluster(tt.nodes, seed, LocalLink, nil)
 			c.Run(15 * time.Second)

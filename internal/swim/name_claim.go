@@ -174,9 +174,11 @@ func (c *Core) claimDue(now time.Time, cl *claim) {
 	}
 }
 
-// tellClaimant tells the node at that address that m is dead. If it lives, it announces itself.
+// tellClaimant tells the node at that address that m is dead. If it lives, it announces itself in the ack
+// of the ping behind that. Its gossip may reach nobody, because its table may be full of old addresses.
 func (c *Core) tellClaimant(m *member, at netip.AddrPort) {
 	c.send(Endpoint{Addr: at, Name: m.node.Name}, m.appendDead(c.fx.buf, c.p.Name))
+	c.attach(c.appendPing(c.fx.buf, c.newSeq(), m.node.Name))
 }
 
 // ownerAnswered ends a claim to m's name because m has answered: two nodes have the name.

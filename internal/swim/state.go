@@ -428,10 +428,6 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string) {
 	if m == c.self {
 		if !c.leaving {
 			c.refute(now, incarnation, "dead", from)
-			// Gossip may reach nobody, and the accuser may hold this node's claim to its name: see tellClaimant.
-			if by := c.table.named(from); by != nil && by != m && c.doubt.failed > 0 {
-				c.tellSelf(by)
-			}
 		}
 		return
 	}

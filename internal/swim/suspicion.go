@@ -195,9 +195,12 @@ func (s *suspicion) timeout() time.Duration {
 // awaitEnd sets the timer of m's suspicion: to the next reminder, the last look or the end.
 func (c *Core) awaitEnd(now time.Time, m *member) {
 	sp := m.details().suspicion
-	if sp.accusedBy(c.p.Name) && c.claimOf(m) != nil {
+	if sp.accusedBy(c.p.Name) && c.claimOf(m) != nil && sp.max > c.shortestSuspicion() {
 		// The others may know the member at its new address already, and then none of them confirms.
-		sp.max = min(sp.max, c.shortestSuspicion())
+		sp.max = c.shortestSuspicion()
+		if end := now.Add(sp.max); sp.notBefore.After(end) { // giveBack has noted the former deadline there
+			sp.notBefore = end
+		}
 	}
 	due := c.lookDue(m)
 	if c.mayRemind(sp) && sp.remindAt.Before(due) {
