@@ -24,6 +24,12 @@ var serfModule = suite{
 		"TestMemberEventCoalesce_TagUpdate":                  {original: 3, ours: 2, runs: 300},
 		"TestUserEventCoalesce_Basic":                        {original: 6, ours: 5, runs: 300},
 		"TestSerf_eventsLeave_avoidInfiniteLeaveRebroadcast": {original: 2, ours: 0, runs: 12},
+		"TestSerf_eventsUser":                                {original: 88, ours: 142, runs: 500},
+		"TestSerf_forceLeaveLeaving":                         {original: 24, ours: 0, runs: 120},
+		"TestSerf_NameResolution":                            {original: 22, ours: 11, runs: 500},
+		"TestSerf_Query_Filter":                              {original: 3, ours: 1, runs: 40},
+		"TestSerf_SnapshotRecovery":                          {original: 2, ours: 1, runs: 40},
+		"TestSnapshotter_forceCompact":                       {original: 8, ours: 7, runs: 40},
 		"TestSerf_update":                                    {original: 1, ours: 0, runs: 12},
 	},
 }
