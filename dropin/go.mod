@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.26
 
-require github.com/swimguard/memberlist v0.0.0-20261226185835-af2831dc2744
+require github.com/swimguard/memberlist v0.0.0-20261226193943-b1c773ad2421
 
 require (
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
