@@ -15,7 +15,7 @@ const (
 
 // renewTable follows a failed probe. It tries the seeds as if they had forgotten this node.
 func (c *Core) renewTable(now time.Time) {
-	if c.doubt.failed < staleFailures {
+	if c.doubt.failed < staleFailures || c.overloaded() {
 		return
 	}
 	for i := range c.heal.seeds {

@@ -53,6 +53,9 @@ func (c *Core) patience() time.Duration {
 	return c.hearing.pace.lag * 3 / 2
 }
 
+// overloaded reports whether acks come late at present. Then a node begins no push/pull that only saves time.
+func (c *Core) overloaded() bool { return c.patience() > c.p.ProbeTimeout }
+
 // backOff returns twice the time by which the patience exceeds ProbeInterval. It is the least time between two probes,
 // and the least ack timeout.
 func (c *Core) backOff() time.Duration { return 2 * max(0, c.patience()-c.p.ProbeInterval) }

@@ -118,3 +118,19 @@ func TestLagFadesWhenOnlyStreamsAnswer(t *testing.T) {
 		t.Errorf("the node still backs off by %v", s.backOff())
 	}
 }
+
+// A table costs as much as many probes, so these push/pulls would feed the overload.
+func TestOverloadedNodeAsksForNoExtraTables(t *testing.T) {
+	for lag, wanted := range map[time.Duration]bool{0: true, time.Second: false} {
+		s, now := crowdedCore(20, nil)
+		s.p.PushPullInterval = time.Minute
+		seed := s.table.all[1].node
+		s.RememberSeeds(now, []Seed{{Arg: "seed", Addr: seed.addr(), Answered: true}})
+		s.SeedReached("seed", seed.addr(), seed.Name)
+		s.hearing.pace.lag, s.doubt.failed = lag, staleFailures
+		s.renewTable(now)
+		if renews, tells := s.seedOf("seed").forgot != "", len(s.OwnPart(now)) > 0; renews != wanted || tells != wanted {
+			t.Errorf("lag %v: asks its seed again: %v; tells its part of a merger: %v", lag, renews, tells)
+		}
+	}
+}

@@ -11,7 +11,7 @@ const mergerPartners = 4
 
 // OwnPart returns the members for TellOfMerger. It must be called before the other cluster's table is merged.
 func (c *Core) OwnPart(now time.Time) (some []Endpoint) {
-	if c.p.PushPullInterval <= 0 || c.leaving {
+	if c.p.PushPullInterval <= 0 || c.leaving || c.overloaded() {
 		return nil
 	}
 	for _, m := range c.pushPullTargets(now, mergerPartners) {
