@@ -5,7 +5,7 @@ go 1.26
 require (
 	github.com/hashicorp/go-msgpack/v2 v2.1.5
 	github.com/hashicorp/logutils v1.0.0
-	github.com/swimguard/memberlist v0.0.0-20261226193943-b1c773ad2421
+	github.com/swimguard/memberlist v0.0.0-20261226203705-d5c88a3c4536
 )
 
 require (
