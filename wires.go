@@ -158,7 +158,7 @@ func endingOf(err error) swim.WireEnding {
 	switch {
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe):
 		return swim.WireClosed
-	case connectionReset(err):
+	case sockets.Reset(err):
 		return swim.WireReset
 	}
 	return swim.WireLapsed

@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net"
@@ -14,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
@@ -231,12 +233,54 @@ func TestNumberOfWires(t *testing.T) {
 func TestOnlyTheEndOfTheStreamBreaksAWire(t *testing.T) {
 	for err, want := range map[error]swim.WireEnding{
 		io.EOF:             swim.WireClosed,
-		syscall.ECONNRESET: swim.WireReset, syscall.ECONNABORTED: swim.WireReset, windowsReset: swim.WireReset, windowsAborted: swim.WireReset,
+		syscall.ECONNRESET: swim.WireReset, syscall.ECONNABORTED: swim.WireReset, syscall.Errno(10054): swim.WireReset, syscall.Errno(10053): swim.WireReset,
 		syscall.ETIMEDOUT: swim.WireLapsed, syscall.EHOSTUNREACH: swim.WireLapsed, os.ErrDeadlineExceeded: swim.WireLapsed, net.ErrClosed: swim.WireLapsed,
 	} {
 		err := &net.OpError{Op: "read", Err: err}
-		if got := endingOf(err); got != want || closedByPeer(err) != (want != swim.WireLapsed) {
-			t.Errorf("%v: ending %v, want %v; closed by the peer: %v", err, got, want, closedByPeer(err))
+		if got := endingOf(err); got != want || sockets.ClosedByPeer(err) != (want != swim.WireLapsed) {
+			t.Errorf("%v: ending %v, want %v; closed by the peer: %v", err, got, want, sockets.ClosedByPeer(err))
 		}
 	}
+}
+
+// The member may accept the wire after the opener has given up, and must not take its end for a crash.
+func TestOpenerThatGivesUpSaysFarewell(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var slow atomic.Bool
+		w := newWiredCluster(t, func(c *Config) { c.Transport = slowAnswers{c.Transport.(wiredTransport), &slow} })
+		slow.Store(true)
+		w.nodes[0].step(func(s *swim.Core, now time.Time) {
+			for _, cancel := range w.nodes[0].wires {
+				cancel()
+			}
+		})
+		time.Sleep(time.Minute)
+		for _, m := range w.nodes {
+			wantEvidence(t, w.nodes, m.name, EvidenceWireBroken, false)
+		}
+		slow.Store(false)
+		time.Sleep(time.Minute)
+		awaitWires(t, 4, w.nodes...)
+	})
+}
+
+// slowAnswers dials streams whose answers never reach the reader while slow is set.
+type slowAnswers struct {
+	wiredTransport
+	slow *atomic.Bool
+}
+
+func (t slowAnswers) DialAddressTimeout(a Address, timeout time.Duration) (net.Conn, error) {
+	conn, err := t.wiredTransport.DialAddressTimeout(a, timeout)
+	if err == nil && t.slow.Load() {
+		conn = unansweredConn{conn}
+	}
+	return conn, err
+}
+
+type unansweredConn struct{ net.Conn }
+
+func (c unansweredConn) Read([]byte) (int, error) {
+	_, err := io.Copy(io.Discard, c.Conn)
+	return 0, cmp.Or(err, io.EOF)
 }

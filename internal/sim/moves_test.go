@@ -11,8 +11,8 @@ import (
 
 // Most members are killed, and are back at once at new addresses. The seed gives them the old ones.
 func TestMostMembersMoveAtOnce(t *testing.T) {
-	for _, tt := range []struct{ nodes, stay int }{{5, 1}, {10, 1}, {20, 5}, {20, 1}} {
-		for seed := range uint64(4) {
+	for _, tt := range []struct{ nodes, stay, seeds int }{{5, 1, 4}, {7, 1, 64}, {10, 1, 20}, {20, 5, 4}, {20, 1, 4}, {40, 1, 2}} {
+		for seed := range uint64(tt.seeds) {
 			c := warmCluster(tt.nodes, seed, LocalLink, nil)
 			c.Run(15 * time.Second)
 			first, movers := c.Nodes[0], c.Nodes[tt.stay:]

@@ -77,7 +77,7 @@ func prefer(ctx context.Context, first, second dialFunc) (net.Conn, error) {
 		}
 	}()
 	conn, err := first(ctx)
-	refused := errors.Is(err, syscall.ECONNREFUSED)
+	refused := Refused(err)
 	if err == nil {
 		cancel()
 	} else if close(failed); refused {

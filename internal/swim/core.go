@@ -327,6 +327,9 @@ func (c *Core) adjustHealth(delta int) {
 	if c.p.has(mechAwareness) && c.health.apply(delta) {
 		c.trace(TraceEvent{Kind: TraceHealth, N: c.health.score})
 	}
+	if delta < 0 && c.health.score == 0 {
+		c.hearing.pace.paused = false
+	}
 }
 
 func (c *Core) trace(e TraceEvent) { c.fx.Trace = append(c.fx.Trace, e) }

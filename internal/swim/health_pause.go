@@ -27,6 +27,7 @@ func (c *Core) checkPause(now time.Time) {
 	c.adjustHealth(1)
 	c.hearing.lastAnswer = c.hearing.lastAnswer.Add(late) // the pause is no silence of the others
 	c.noteLag(late)
+	c.hearing.pace.paused = true
 	c.giveBack(now, late)
 	c.hearing.pace.resume()
 	// In the time of one probe and one suspicion, the others may have declared this node
@@ -62,7 +63,12 @@ func (c *Core) giveBack(now time.Time, lost time.Duration) {
 		case sp.look != nil:
 			c.timers.Set(now, &sp.timer, sp.putOff(now, sp.timer.At(), lost))
 		default:
-			sp.notBefore = sp.putOff(now, sp.deadline(), lost)
+			// Confirmations can still shorten the suspicion, but not below the time that is given back.
+			listens := now.Add(min(lost, sp.min))
+			if end := sp.putOff(now, sp.deadline(), lost); end.Before(listens) {
+				listens = end
+			}
+			sp.notBefore = maxTime(sp.notBefore, listens)
 			c.awaitEnd(now, m)
 		}
 	}

@@ -196,7 +196,7 @@ func (c *Core) startProbe(now time.Time, m *member) {
 	c.trace(TraceEvent{Kind: TraceProbeStart, Node: m.node.Name, N: c.health.score})
 	p := &probe{
 		member: m, incarnation: m.incarnation,
-		sent: now, deadline: now.Add(c.probeTime(now)),
+		sent: now, deadline: now.Add(c.probeTime(now, m)),
 	}
 	p.seq = c.awaitAck(p)
 	p.again, p.sentAgain = p.seq, now
@@ -218,8 +218,12 @@ func (c *Core) startProbe(now time.Time, m *member) {
 }
 
 // probeTime returns how long a probe may take. A deaf node has the worst health, but its probes must
-// not outlast the time after which it believes that the others are gone.
-func (c *Core) probeTime(now time.Time) time.Duration {
+// not outlast the time after which it believes that the others are gone. If another address claims the name
+// of m, that explains a silence better than this node's health does.
+func (c *Core) probeTime(now time.Time, m *member) time.Duration {
+	if c.claimOf(m) != nil {
+		return c.p.ProbeInterval
+	}
 	d := c.health.scale(c.p.ProbeInterval)
 	if h := &c.hearing; h.deaf() {
 		return min(d, max(0, c.deafFor()-now.Sub(h.lastAnswer))+c.p.ProbeInterval)

@@ -23,6 +23,8 @@ type pace struct {
 	most  time.Duration // the highest backOff so far; for the checks of simulations
 	round *probe        // the last one that a round has started, or nil; it may have ended
 
+	paused bool // this process has paused since its health score last fell to 0
+
 	// The last probes that have ended without any answer, the oldest first. If their acks still come, round
 	// trips take longer than probes last, and nothing else would show that.
 	unanswered [maxLag]sentPing
@@ -55,6 +57,14 @@ func (c *Core) patience() time.Duration {
 
 // overloaded reports whether acks come late at present. Then a node begins no push/pull that only saves time.
 func (c *Core) overloaded() bool { return c.patience() > c.p.ProbeTimeout }
+
+// starved reports whether this node lacks processor time: its health has not recovered from a pause, or acks come
+// late. Late acks count only if they take two intervals, or if health is worse than one failed probe can make it, because
+// a link may simply be slow.
+func (c *Core) starved() bool {
+	pc := &c.hearing.pace
+	return c.health.score > 0 && pc.paused || c.overloaded() && (c.health.score > c.p.IndirectChecks || pc.lag > 2*c.p.ProbeInterval)
+}
 
 // backOff returns twice the time by which the patience exceeds ProbeInterval. It is the least time between two probes,
 // and the least ack timeout.

@@ -134,3 +134,61 @@ func TestOverloadedNodeAsksForNoExtraTables(t *testing.T) {
 		}
 	}
 }
+
+// untilDead returns how long a suspicion lasts that is confirmed just after each is first called. each runs once a second.
+func untilDead(each func(s *Core, now time.Time) time.Time) time.Duration {
+	s, began := crowdedCore(20, nil)
+	m, now := s.table.named("m0"), began
+	accuse := func(from string) {
+		s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte(from)})
+	}
+	accuse("m1")
+	now = each(s, now)
+	accuse("m2")
+	accuse("m3")
+	for m.node.State != Dead && now.Sub(began) < time.Hour {
+		now = each(s, now)
+	}
+	return now.Sub(began)
+}
+
+// answerOthers lets d pass, in which all members but m0 answer at once.
+func answerOthers(s *Core, now time.Time, d time.Duration) time.Time {
+	for end := now.Add(d); now.Before(end); {
+		for _, m := range s.table.all {
+			if p := m.details().probe; p != nil && m.node.Name != "m0" {
+				s.noteReception(now)
+				s.handleAck(now, &Message{Received: now, From: m.endpoint(), Ack: wire.Ack{SeqNo: p.seq}})
+			}
+		}
+		now = pass(s, now, 10*time.Millisecond)
+	}
+	return now
+}
+
+func TestStarvedNodeWaitsForTheLongestSuspicion(t *testing.T) {
+	lan := LAN()
+	_, shortest, longest := lan.SuspicionTimes(21)
+	pause := func(s *Core, now time.Time) time.Time {
+		now = now.Add(2 * time.Second)
+		s.Expire(now)
+		return now
+	}
+	paused := false
+	once := untilDead(func(s *Core, now time.Time) time.Time {
+		if !paused {
+			now, paused = pause(s, now), true
+		}
+		return answerOthers(s, now, time.Second)
+	})
+	if once < shortest || once > shortest+3*time.Second {
+		t.Errorf("after one pause, a confirmed suspicion lasts %v; the shortest timeout is %v", once, shortest)
+	}
+	always := untilDead(func(s *Core, now time.Time) time.Time {
+		s.adjustHealth(2)
+		return answerOthers(s, pause(s, now), time.Second)
+	})
+	if always < longest || always > longest+3*shortest {
+		t.Errorf("with a pause every three seconds it lasts %v; the longest timeout is %v", always, longest)
+	}
+}

@@ -198,9 +198,6 @@ func (c *Core) awaitEnd(now time.Time, m *member) {
 	if sp.accusedBy(c.p.Name) && c.claimOf(m) != nil && sp.max > c.shortestSuspicion() {
 		// The others may know the member at its new address already, and then none of them confirms.
 		sp.max = c.shortestSuspicion()
-		if end := now.Add(sp.max); sp.notBefore.After(end) { // giveBack has noted the former deadline there
-			sp.notBefore = end
-		}
 	}
 	due := c.lookDue(m)
 	if c.mayRemind(sp) && sp.remindAt.Before(due) {
@@ -247,6 +244,15 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 			c.awaitEnd(now, m)
 			return
 		}
+	}
+	if left := sp.start.Add(sp.max).Sub(now); left > 0 && c.starved() && !sp.refused {
+		// The refutation may wait in a queue. Those who confirmed may be starved too, so only the longest timeout binds.
+		if sp.look != nil {
+			c.endLastLook(sp.look)
+		}
+		sp.notBefore = now.Add(min(left, sp.min))
+		c.awaitEnd(now, m)
+		return
 	}
 	c.bury(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -90,8 +91,10 @@ func (a *Agent) join(ctx context.Context, addrs []string) (answered int, err err
 	return answered, err
 }
 
-// isList reports whether a value of -join is srv:NAME or file:PATH. With a port behind the colon it is a host.
+// isList reports whether a value of -join has a srv:NAME or a file:PATH. With a port behind the colon it is a host.
 func isList(value string) bool {
-	kind, rest, _ := strings.Cut(value, ":")
-	return (kind == "srv" || kind == "file") && strings.Trim(rest, "0123456789") != ""
+	return slices.ContainsFunc(strings.Fields(strings.ReplaceAll(value, ",", " ")), func(word string) bool {
+		kind, rest, _ := strings.Cut(word, ":")
+		return (kind == "srv" || kind == "file") && strings.Trim(rest, "0123456789") != ""
+	})
 }
