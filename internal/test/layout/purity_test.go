@@ -1,25 +1,22 @@
-package swim
+package layout
 
 import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 )
 
-const module = "github.com/swimguard/memberlist/"
-
 // What the core may import. Nothing here can read a clock, open a socket,
 // start a goroutine or log. The seeds of maphash are random, but they only decide in which slot a name lies.
 var coreImports = []string{
 	"bytes", "cmp", "errors", "fmt", "hash/maphash", "iter", "maps", "math", "math/rand/v2", "net/netip", "slices", "sort", "strconv", "time",
 	"net", "unsafe", // with limits, see impurities
-	module + "internal/deadline", module + "internal/human", module + "internal/probelog", module + "internal/rate", module + "internal/reason", module + "internal/sketch", module + "internal/transmit", module + "internal/wire",
-	module + "internal/swim", module + "serf/internal/message", // for the core of serf
+	module + "/internal/deadline", module + "/internal/human", module + "/internal/probelog", module + "/internal/rate", module + "/internal/reason", module + "/internal/sketch", module + "/internal/transmit", module + "/internal/wire",
+	module + "/serf/internal/message", // for the core of serf
 }
 
 // unsafeFiles convert between types whose fields are equal.
@@ -38,24 +35,24 @@ var impure = map[string]func(name string) bool{
 	"net": func(name string) bool { return name != "IP" && name != "IPv4len" && name != "JoinHostPort" },
 }
 
-// The functional core: what this package holds is a pure function of inputs, time and
+// The functional core: what internal/swim and the packages below it hold is a pure function of inputs, time and
 // a seed. The simulator, the scripts and every claim about detection depend on it. The core of package
 // serf keeps the same rule.
 func TestCoreIsPure(t *testing.T) {
-	files, _ := filepath.Glob("*.go")
-	serf, _ := filepath.Glob("../../serf/internal/core/*.go")
-	for _, name := range append(files, serf...) {
-		if strings.HasSuffix(name, "_test.go") {
+	checked := 0
+	for dir, p := range checkout(t).packages {
+		if !within(dir, "internal/swim") && dir != "serf/internal/core" {
 			continue
 		}
-		fset := token.NewFileSet()
-		file, err := parser.ParseFile(fset, name, nil, parser.SkipObjectResolution)
-		if err != nil {
-			t.Fatal(err)
+		checked++
+		for _, file := range p.source {
+			for _, found := range impurities(fileName(file), file) {
+				t.Errorf("%v: %s", positions.Position(found.pos), found.what)
+			}
 		}
-		for _, found := range impurities(name, file) {
-			t.Errorf("%v: %s", fset.Position(found.pos), found.what)
-		}
+	}
+	if checked < 2 {
+		t.Errorf("found %d pure packages", checked)
 	}
 }
 
@@ -68,7 +65,7 @@ func impurities(name string, file *ast.File) (found []impurity) {
 	report := func(n ast.Node, what string) { found = append(found, impurity{n.Pos(), what}) }
 	for _, spec := range file.Imports {
 		path, _ := strconv.Unquote(spec.Path.Value)
-		if !slices.Contains(coreImports, path) || path == "unsafe" && !slices.Contains(unsafeFiles, name) {
+		if !slices.Contains(coreImports, path) && !within(path, module+"/internal/swim") || path == "unsafe" && !slices.Contains(unsafeFiles, name) {
 			report(spec, "the core may not import "+path)
 		}
 	}
