@@ -49,7 +49,7 @@ TESTFLAGS   ?=
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 # The packages whose tests have recorded outputs.
-SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/internal/script"}}{{$$.ImportPath}} {{end}}{{end}}{{range .XTestImports}}{{if eq . "github.com/swimguard/memberlist/internal/script"}}{{$$.ImportPath}} {{end}}{{end}}'
+SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/internal/test/script"}}{{$$.ImportPath}} {{end}}{{end}}{{range .XTestImports}}{{if eq . "github.com/swimguard/memberlist/internal/test/script"}}{{$$.ImportPath}} {{end}}{{end}}'
 
 .PHONY: help quick lifeguard scale test long race norace check fmt vet staticcheck demo sim netns fuzz bench bench-vs measure golden
 .PHONY: page page-build page-test page-bench page-images
@@ -60,19 +60,19 @@ help:
 
 # Without cgo the tests need no C compiler. make vet does more than the vet of go test, which would add half a minute.
 test:
-	@CGO_ENABLED=0 $(GO) run ./internal/testrun -vet=off -count=1 $(TESTFLAGS) $(PKGS)
+	@CGO_ENABLED=0 $(GO) run ./internal/tools/testrun -vet=off -count=1 $(TESTFLAGS) $(PKGS)
 	@for module in $(NESTED); do CGO_ENABLED=0 $(GO) test -C $$module -vet=off -count=1 $(TESTFLAGS) ./... || exit; done
 
 # The long tests are those that call testkit.Long.
 long:
 	@files=$$(grep -rl --include='*_test.go' 'testkit[.]Long(t)' .); \
 	names=$$(awk -F '[ (]' '/^func /{ name = $$2 } /testkit[.]Long[(]t[)]/{ printf "%s%s", bar, name; bar = "|" }' $$files); \
-	CGO_ENABLED=0 $(GO) run ./internal/testrun -vet=off -count=1 -timeout 1h -run "^($$names)$$" $(TESTFLAGS) $$(for f in $$files; do dirname $$f; done | sort -u)
+	CGO_ENABLED=0 $(GO) run ./internal/tools/testrun -vet=off -count=1 -timeout 1h -run "^($$names)$$" $(TESTFLAGS) $$(for f in $$files; do dirname $$f; done | sort -u)
 
 # The race detector leaves out the arithmetic of Ed25519, because it would double the time of tests with signatures.
 # By default, each program with the detector sleeps for a second before it ends.
 race:
-	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) run ./internal/testrun -vet=off -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 -timeout 20m $(TESTFLAGS) $(PKGS)
+	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) run ./internal/tools/testrun -vet=off -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 -timeout 20m $(TESTFLAGS) $(PKGS)
 
 # Every test of the library at its full size, without the race detector.
 norace: test long
@@ -118,7 +118,7 @@ page-images: page-build
 sim:
 	$(GO) test -count=1 -timeout 24h -run '^TestSimRandom$$' -v ./internal/sim -sim.seed=$(or $(SEED),$$(date +%s)00000) \
 		$(if $(MINUTES),-sim.minutes=$(MINUTES),$(if $(SEED),-sim.v,-sim.minutes=5))
-	$(GO) test -count=1 -timeout 24h -run '^TestRandomClusters$$' -v ./internal/clustertest -cluster.seed=$(or $(SEED),$$(date +%s)00000) \
+	$(GO) test -count=1 -timeout 24h -run '^TestRandomClusters$$' -v ./internal/test/clustertest -cluster.seed=$(or $(SEED),$$(date +%s)00000) \
 		$(if $(MINUTES),-cluster.minutes=$(MINUTES),$(if $(SEED),,-cluster.minutes=5))
 
 lifeguard:
@@ -142,7 +142,7 @@ bench-vs:
 
 # The README and the fit for a million members are made from the tables, also if one part has failed.
 measure:
-	$(GO) run ./internal/measure $(PARTS); status=$$?; \
+	$(GO) run ./internal/tools/measure $(PARTS); status=$$?; \
 	$(GO) test . ./internal/sim -run '^(TestReadmeFigures|TestCurve)$$' -rewrite && exit $$status
 
 golden:

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/testkit"
-	"github.com/swimguard/memberlist/internal/transmit/model"
+	"github.com/swimguard/memberlist/internal/test/model"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // plainBroadcast is a Broadcast whose answers the test sets.

@@ -19,7 +19,7 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // defaults holds the fields of a Config that are not zero, by name.

@@ -20,8 +20,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/script"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/script"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // docs/regressions.md has one line for each hazard (H), regression (R) and defect that was

@@ -18,9 +18,9 @@ import (
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/rate"
 	"github.com/swimguard/memberlist/internal/seal"
-	"github.com/swimguard/memberlist/internal/simnet"
+	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 

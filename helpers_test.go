@@ -21,7 +21,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 

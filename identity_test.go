@@ -25,12 +25,12 @@ import (
 
 	"github.com/hashicorp/go-metrics"
 
-	"github.com/swimguard/memberlist/internal/meter/metertest"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Clusters with identities, and liars among them, are tested in internal/clustertest.
+// Clusters with identities, and liars among them, are tested in internal/test/clustertest.
 
 func ownKey(seed byte) ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(bytes.Repeat([]byte{seed}, ed25519.SeedSize))

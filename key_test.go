@@ -18,8 +18,8 @@ import (
 
 	metrics "github.com/hashicorp/go-metrics"
 
-	"github.com/swimguard/memberlist/internal/meter/metertest"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/metertest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // The ids of these keys are 8659c6c6 and 83eea98a.

@@ -14,7 +14,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// What one node with an Identity does with the messages of a malicious member. For whole clusters see internal/clustertest.
+// What one node with an Identity does with the messages of a malicious member. For whole clusters see internal/test/clustertest.
 
 // startFirstUse starts a quiet node that knows friend, which has the returned Identity.
 func startFirstUse(t *testing.T) (*Memberlist, *tapTransport, *Identity) {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/script"
+	"github.com/swimguard/memberlist/internal/test/script"
 )
 
 // The README's table quotes rows of docs/measurements.md, and its first sentences agree with them.

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 

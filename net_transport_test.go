@@ -16,9 +16,9 @@ import (
 
 	metrics "github.com/hashicorp/go-metrics"
 
-	"github.com/swimguard/memberlist/internal/meter/metertest"
 	"github.com/swimguard/memberlist/internal/sockets"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/metertest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // newTestTransport opens a transport on these addresses, with one port for all.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 func TestPeerThatBlocksTheTransportHoldsUpNobodyElse(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 
 	metrics "github.com/hashicorp/go-metrics"
 
-	"github.com/swimguard/memberlist/internal/meter/metertest"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 

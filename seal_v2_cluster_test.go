@@ -17,9 +17,9 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/meter/metertest"
 	"github.com/swimguard/memberlist/internal/seal"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/metertest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 	"github.com/swimguard/memberlist/memberlisttest"
 )

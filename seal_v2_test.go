@@ -16,9 +16,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/meter/metertest"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/script"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/script"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 

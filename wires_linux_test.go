@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // keepAlives counts this process's descriptors of streams to and from the ports of the nodes, by

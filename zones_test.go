@@ -10,8 +10,8 @@ import (
 	"time"
 
 	metrics "github.com/hashicorp/go-metrics"
-	"github.com/swimguard/memberlist/internal/meter/metertest"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/test/metertest"
 )
 
 // The first letter of a member's metadata is its zone.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 
 	// With these imports a change of the API also ends the caching of the result.
 	_ "github.com/swimguard/memberlist"
@@ -20,7 +20,7 @@ var toOriginal = strings.NewReplacer(
 	`"github.com/swimguard/memberlist/serf/coordinate"`, `"github.com/hashicorp/serf/coordinate"`,
 )
 
-// TestProgramsOfTheOriginalCompile builds and runs the programs in internal/apicheck,
+// TestProgramsOfTheOriginalCompile builds and runs the programs in internal/test/apicheck,
 // which use every identifier of hashicorp's memberlist and serf. It gives them hashicorp's
 // import paths, and the replace directives that a user writes. It covers the module in the
 // folder serf too, because that module works only together with this module.
@@ -60,7 +60,7 @@ func TestProgramsOfTheOriginalCompile(t *testing.T) {
 
 	check := func(program string) {
 		t.Helper()
-		source, err := os.ReadFile(filepath.Join(root, "internal", "apicheck", program, "main.go"))
+		source, err := os.ReadFile(filepath.Join(root, "internal", "test", "apicheck", program, "main.go"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // crowd is a cluster size at which nodes of this library compare their tables in a push/pull.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // fault is what a brokenTransport does wrong. A nil function means no fault in that place.

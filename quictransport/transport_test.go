@@ -12,7 +12,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/hub"
-	"github.com/swimguard/memberlist/internal/hub/hubtest"
+	"github.com/swimguard/memberlist/internal/test/hubtest"
 	"github.com/swimguard/memberlist/internal/wire"
 	"github.com/swimguard/memberlist/memberlisttest"
 )

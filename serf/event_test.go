@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/meter/metertest"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/metertest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 

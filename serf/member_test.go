@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	metrics "github.com/hashicorp/go-metrics"
 
-	"github.com/swimguard/memberlist/internal/meter/metertest"
+	"github.com/swimguard/memberlist/internal/test/metertest"
 )
 
 // pair returns two members, and the Config of the first one.

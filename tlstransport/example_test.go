@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/hub/hubtest"
+	"github.com/swimguard/memberlist/internal/test/hubtest"
 	"github.com/swimguard/memberlist/tlstransport"
 )
 

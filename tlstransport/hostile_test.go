@@ -14,7 +14,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/hub"
-	"github.com/swimguard/memberlist/internal/hub/hubtest"
+	"github.com/swimguard/memberlist/internal/test/hubtest"
 )
 
 const (

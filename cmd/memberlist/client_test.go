@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/swimguard/memberlist/internal/httpapi"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/status"
 )
 

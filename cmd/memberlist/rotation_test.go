@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/script"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/script"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 var operationsPage, _ = filepath.Abs("../../docs/operations.md")

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 func TestVerbsReachAProcess(t *testing.T) {

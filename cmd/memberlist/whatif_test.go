@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/script"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/script"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // A change of the protocol changes these figures. Then run make golden.

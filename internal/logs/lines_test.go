@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/script"
+	"github.com/swimguard/memberlist/internal/test/script"
 )
 
 func TestWarningsAreWhatOperatorsActOn(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/swimguard/memberlist/internal/meter"
-	"github.com/swimguard/memberlist/internal/script"
+	"github.com/swimguard/memberlist/internal/test/script"
 )
 
 func TestDocumentedMetrics(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist/internal/meter"
-	"github.com/swimguard/memberlist/internal/meter/metertest"
 	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/test/metertest"
 )
 
 func TestMetricsHaveTheDocumentedNamesAndKinds(t *testing.T) {

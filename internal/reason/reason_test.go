@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/swimguard/memberlist/internal/reason"
-	"github.com/swimguard/memberlist/internal/script"
+	"github.com/swimguard/memberlist/internal/test/script"
 )
 
 func TestEveryReasonIsExplained(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/simnet"
+	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // Each case has raised wrong alerts in the past. Its steps are five minutes apart. In want, + is a trouble and - a recovery.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/scenario"
+	"github.com/swimguard/memberlist/internal/sim/scenario"
 	"github.com/swimguard/memberlist/internal/swim"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/simnet"
+	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // During a partition, a liar gives its own side one cluster id after the other, until that

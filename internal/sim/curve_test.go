@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/script"
+	"github.com/swimguard/memberlist/internal/test/script"
 )
 
 // The section "A million, on paper" of docs/scale.md and its picture are made from the part "largest" of recordedRuns. Each figure is fitted up to

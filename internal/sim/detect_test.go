@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/simnet"
+	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // Scenarios of detection, dissemination and healing, with their targets. An ordinary test run has few

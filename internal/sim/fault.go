@@ -4,8 +4,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/scenario"
-	"github.com/swimguard/memberlist/internal/simnet"
+	"github.com/swimguard/memberlist/internal/sim/scenario"
+	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
 )
 

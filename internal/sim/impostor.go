@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/scenario"
+	"github.com/swimguard/memberlist/internal/sim/scenario"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )

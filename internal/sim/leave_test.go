@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // R67 (ml#370, al8n#200): a forged goodbye does not last. The member pings others, learns

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // The experiments of the Lifeguard paper (section V): 128 members, of which C at a time

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // The figures for 100,000 members come from cores that borrow their lists. These tests compare them with ordinary cores.

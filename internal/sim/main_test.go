@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // Under the race detector TestMain runs only TestSimRandom, unless -run is given; "make test" and "make long"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // TestCrashedMemberIsSoonFoundElsewhere lets a member crash and come back at another address.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // outage takes a node's network away for a while. Each kind is a list of faults that begin together.

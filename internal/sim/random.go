@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/scenario"
-	"github.com/swimguard/memberlist/internal/simnet"
+	"github.com/swimguard/memberlist/internal/sim/scenario"
+	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/scenario"
+	"github.com/swimguard/memberlist/internal/sim/scenario"
 )
 
 // Search runs the random cases of Seeds. Set its exported fields before Run.

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/scenario"
-	"github.com/swimguard/memberlist/internal/script"
-	"github.com/swimguard/memberlist/internal/simnet"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/sim/scenario"
+	"github.com/swimguard/memberlist/internal/sim/simnet"
+	"github.com/swimguard/memberlist/internal/test/script"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 var (

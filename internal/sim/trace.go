@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/swimguard/memberlist/internal/simnet"
+	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // The zones of docs/measurements.md: 1 ms one way within a zone, and 5 ms between zones.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 func TestChosenPortThatIsTakenIsReplaced(t *testing.T) {

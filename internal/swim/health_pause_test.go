@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // X16: a Delegate that is set later makes the core gossip from then on. The round that is

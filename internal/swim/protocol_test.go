@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/script"
+	"github.com/swimguard/memberlist/internal/test/script"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 

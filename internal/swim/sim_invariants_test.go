@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // TestCheckNotices shows that CheckAt finds each broken invariant of the core.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/testkit"
-	"github.com/swimguard/memberlist/internal/transmit/model"
+	"github.com/swimguard/memberlist/internal/test/model"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // In a testQueue, a message replaces an older message with the same name. A message

@@ -7,7 +7,7 @@ import (
 	incumbent "github.com/hashicorp/memberlist"
 	"github.com/prometheus/alertmanager/cluster"
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // These lines compile only if the package that Alertmanager imports as

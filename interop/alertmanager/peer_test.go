@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/alertmanager/silence"
 	"github.com/prometheus/alertmanager/silence/silencepb"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	ours "github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/hub/hubtest"
+	"github.com/swimguard/memberlist/internal/test/hubtest"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/quictransport"
 	"github.com/swimguard/memberlist/tlstransport"

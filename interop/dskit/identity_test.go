@@ -7,7 +7,7 @@ import (
 	"github.com/grafana/dskit/kv/memberlist"
 	incumbent "github.com/hashicorp/memberlist"
 	ours "github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // These lines compile only if the package that dskit imports as github.com/hashicorp/memberlist has

@@ -15,7 +15,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	incumbent "github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // These lines compile only if the package that Serf imports as github.com/hashicorp/memberlist has

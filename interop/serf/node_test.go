@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/serf/serf"
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // patience is how long a test waits for an expected event. Only a failing test waits that long.

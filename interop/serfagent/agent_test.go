@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/serf/client"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // patience is how long a test waits for an expected result. Only a failing test waits that long.

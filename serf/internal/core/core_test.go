@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/script"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/test/script"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/sim"
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 

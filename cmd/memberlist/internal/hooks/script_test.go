@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/linkmap"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/serf"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 var full = flag.Bool("full", false, "compare the advice with the simulator in up to 100 runs each, and for 1,000 members too")

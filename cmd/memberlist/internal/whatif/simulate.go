@@ -11,7 +11,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/sim"
-	"github.com/swimguard/memberlist/internal/simnet"
+	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
 )
 

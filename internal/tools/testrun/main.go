@@ -2,7 +2,7 @@
 // go test itself prints nothing about a package until all of its tests are over. Like go
 // test, it shows the output of a test only if the test fails.
 //
-//	go run ./internal/testrun -race ./...
+//	go run ./internal/tools/testrun -race ./...
 package main
 
 import (

@@ -7,13 +7,13 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 var write = flag.Bool("write", false, "write the generated files")
 
 func TestDropinIsFresh(t *testing.T) {
-	const root = "../.."
+	const root = "../../.."
 	testkit.NeedsCheckout(t, root)
 	for _, p := range Packages {
 		file := filepath.Join(root, p.File)

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // A crashed member is declared dead after the shortest suspicion at the earliest, and

@@ -26,7 +26,7 @@ func TestTablesAreMerged(t *testing.T) {
 
 // After an edit of the page, partPattern may miss a part. make measure would then skip that part silently.
 func TestEachPartOfThePageIsFound(t *testing.T) {
-	text, err := os.ReadFile("../../" + page)
+	text, err := os.ReadFile("../../../" + page)
 	if err != nil {
 		t.Fatal(err)
 	}

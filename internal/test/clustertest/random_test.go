@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/scenario"
-	"github.com/swimguard/memberlist/internal/simnet"
+	"github.com/swimguard/memberlist/internal/sim/scenario"
+	"github.com/swimguard/memberlist/internal/sim/simnet"
 )
 
 var (

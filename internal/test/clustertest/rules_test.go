@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/scenario"
+	"github.com/swimguard/memberlist/internal/sim/scenario"
 )
 
 // The rules that hold in every run, whatever goes wrong:

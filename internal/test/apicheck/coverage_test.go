@@ -58,7 +58,7 @@ func checkReviewed(t *testing.T, pkg, list string, programs ...string) {
 }
 
 func TestAdditionsOfEveryKindAreFound(t *testing.T) {
-	got, err := Additions("github.com/swimguard/memberlist/internal/apicheck/testdata/sample", "testdata/sample/program/main.go")
+	got, err := Additions("github.com/swimguard/memberlist/internal/test/apicheck/testdata/sample", "testdata/sample/program/main.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,7 @@
 // Command program uses a part of what package sample exports.
 package main
 
-import "github.com/swimguard/memberlist/internal/apicheck/testdata/sample"
+import "github.com/swimguard/memberlist/internal/test/apicheck/testdata/sample"
 
 func main() {
 	s := sample.Struct{Used: 1}

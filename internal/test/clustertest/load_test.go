@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // Under load, large metadata is offered and requested. So gossip keeps up with changes that it could

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/scenario"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/sim/scenario"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/seeds"
 	"github.com/swimguard/memberlist/serf"

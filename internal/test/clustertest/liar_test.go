@@ -14,9 +14,9 @@ import (
 	"github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/meter/metertest"
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/testkit"
+	"github.com/swimguard/memberlist/internal/test/metertest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
