@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.26
 
-require github.com/swimguard/memberlist v0.0.0-20261226203705-d5c88a3c4536
+require github.com/swimguard/memberlist v0.0.0-20261226214544-1e5769148156
 
 require (
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
