@@ -143,7 +143,7 @@ bench-vs:
 # The README and the fit for a million members are made from the tables, also if one part has failed.
 measure:
 	$(GO) run ./internal/tools/measure $(PARTS); status=$$?; \
-	$(GO) test . ./internal/sim -run '^(TestReadmeFigures|TestCurve)$$' -rewrite && exit $$status
+	$(GO) test ./internal/test/manual ./internal/sim -run '^(TestReadmeFigures|TestCurve)$$' -rewrite && exit $$status
 
 golden:
 	$(GO) test -count=1 $$($(GO) list -f $(SCRIPTED) ./...) -run . -rewrite

@@ -17,7 +17,7 @@
 // fetches. docs/measurements.md has figures for up to 100,000 members.
 //
 // This page has the protocol in short, the rules for delegates, and the order in which to
-// read the source. docs/guide.md shows how to use the package, and docs/automatic.md
+// read the source. docs/guide.md shows how to use the package, and docs/protocol.md
 // lists everything that a node does by itself. Numbers are those of [DefaultLANConfig].
 //
 // # Probes

@@ -1,5 +1,5 @@
 // Helpers of the tests in several files. Numbers such as H3 and R72 in the comments of
-// tests refer to docs/regressions.md.
+// tests refer to testdata/regressions.txt.
 
 package memberlist
 

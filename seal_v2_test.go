@@ -59,7 +59,7 @@ func wantReasons(t *testing.T, sink *metertest.Sink, want ...string) {
 	sink.Forget()
 }
 
-// The vectors of docs/encryption.md. internal/seal shows that a sender makes these bytes.
+// The vectors of docs/formats.md. internal/seal shows that a sender makes these bytes.
 func TestSealVersion2(t *testing.T) {
 	for _, vector := range []string{
 		"02adc3383f11223344556677886b49d2000000000143af1fb6233161cbf682a9d3a988454cb159c3a6932f",

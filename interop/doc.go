@@ -17,5 +17,5 @@
 // exact: a needless suspicion, an ignored nack, or a leave that a probe finds first is a failure.
 // On the real clock a check waits long, because the machine may be busy.
 //
-// docs/interop.md of the root module describes all tests of this folder.
+// testdata/regressions.txt of the root module says, under "Interoperation", what the tests of this folder cover.
 package interop

@@ -13,7 +13,7 @@
 //	})
 //
 // The package is a module of its own, so that other programs do not depend on quic-go. Use it with
-// the same version of the library. docs/transports.md has the costs and the limits.
+// the same version of the library. docs/encryption.md has the costs and the limits.
 package quictransport
 
 import (

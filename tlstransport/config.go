@@ -12,7 +12,7 @@
 //
 // The transport can share a port with HTTPS ([Transport.ConfigureServer]), and a running cluster
 // can move to it and back ([Config.Old]). Refused connections appear in the log and the metrics of
-// the Memberlist. docs/transports.md has the costs and the limits, and says when to set
+// the Memberlist. docs/encryption.md has the costs and the limits, and says when to set
 // memberlist.Config.Wires.
 package tlstransport
 

@@ -18,9 +18,9 @@ import (
 
 var ablationFlag = flag.Bool("sim.ablation", false, "print what each mechanism is worth")
 
-// TestEveryMechanismHasItsBounds checks the table of bounds in docs/detection.md.
+// TestEveryMechanismHasItsBounds checks the table of bounds in testdata/regressions.txt.
 func TestEveryMechanismHasItsBounds(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/detection.md")
+	doc, err := os.ReadFile("../../testdata/regressions.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // TestDetectLifeguardGrid and TestDetectFrozenHundredth must pass in full before a change makes
-// suspicions shorter: see docs/detection.md.
+// suspicions shorter: see testdata/regressions.txt.
 
 func TestDetectLifeguardGrid(t *testing.T) {
 	testkit.Long(t)

@@ -3,7 +3,7 @@ package swim
 import "slices"
 
 // mechanism is one of the things that this library adds to basic SWIM. Experiments switch
-// them off to measure what each is worth (docs/detection.md). Users cannot.
+// them off to measure what each is worth (docs/protocol.md). Users cannot.
 type mechanism uint32
 
 const (
@@ -37,7 +37,7 @@ const (
 	mechAll = 1<<iota - 1
 )
 
-// namedMechanism is a mechanism with its name in docs/detection.md.
+// namedMechanism is a mechanism with its name in docs/protocol.md.
 type namedMechanism struct {
 	mechanism
 	name string

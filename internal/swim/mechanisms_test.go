@@ -11,7 +11,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// These tests check the limits in docs/detection.md, "Bounds", that no script in testdata/protocol and no scenario
+// These tests check the limits in testdata/regressions.txt, "Bounds", that no script in testdata/protocol and no scenario
 // checks.
 
 // crowdedCore returns a core with n other members, which never answer.
@@ -236,7 +236,7 @@ func TestEvidenceIsBounded(t *testing.T) {
 		t.Errorf("%d members with evidence, %d in the list, want %d", with, len(s.explained), maxExplained)
 	}
 	if size := unsafe.Sizeof(Evidence{}); size > 72 {
-		t.Errorf("a piece takes %d bytes, more than docs/detection.md says", size)
+		t.Errorf("a piece takes %d bytes, more than testdata/regressions.txt says", size)
 	}
 	// A reaped member keeps no evidence.
 	for _, m := range s.table.all {
@@ -283,7 +283,7 @@ func TestHealingIsBounded(t *testing.T) {
 
 func TestRoundTripsAreSmall(t *testing.T) {
 	if size := unsafe.Sizeof(roundTrip{}); size != 8 {
-		t.Errorf("a round trip takes %d bytes, docs/detection.md says 8", size)
+		t.Errorf("a round trip takes %d bytes, testdata/regressions.txt says 8", size)
 	}
 }
 

@@ -5,7 +5,7 @@
 // The test of this package builds the command twice from the same source: with go.mod, which has
 // v0.7.0, and with ours.mod, which puts this library in its place by way of dropin. Every scenario
 // must show its defect with v0.7.0, and not with this library. That proves that the lines of
-// docs/regressions.md, which the root module tests, describe real bugs. Each scenario is a process
+// testdata/regressions.txt, which the root module tests, describe real bugs. Each scenario is a process
 // of its own, because some of the defects are panics and deadlocks.
 //
 //	go run . NAME                    on v0.7.0

@@ -72,10 +72,10 @@ func symptom(out string) string {
 	return strings.TrimSpace(out)
 }
 
-// TestReferences checks the last column of docs/regressions.md: it names the
+// TestReferences checks the last column of testdata/regressions.txt: it names the
 // scenarios about each line.
 func TestReferences(t *testing.T) {
-	raw, err := os.ReadFile("../../docs/regressions.md")
+	raw, err := os.ReadFile("../../testdata/regressions.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

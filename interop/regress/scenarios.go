@@ -3,7 +3,7 @@ package main
 // scenario is one defect of v0.7.0.
 type scenario struct {
 	name string
-	refs string // lines of docs/regressions.md, with commas between them
+	refs string // lines of testdata/regressions.txt, with commas between them
 	what string
 
 	// shows is a part of the output with v0.7.0. A failure with another output does not count.

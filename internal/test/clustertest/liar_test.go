@@ -343,7 +343,7 @@ func TestRecordingOfAForgottenMemberDelaysItsReturn(t *testing.T) {
 		}
 		c.start(old.name, c.network.Transport(old.name))
 		if held := c.untilAllSee(time.Minute, 6); held < 25*time.Second {
-			t.Errorf("the member was held for %v only; correct docs/identity.md", held)
+			t.Errorf("the member was held for %v only; correct docs/encryption.md", held)
 		}
 	})
 }

@@ -1,6 +1,4 @@
-// These tests keep the documents true.
-
-package memberlist
+package manual
 
 import (
 	"bufio"
@@ -20,16 +18,26 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/test/script"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
-// docs/regressions.md has one line for each hazard (H), regression (R) and defect that was
+const register = "testdata/regressions.txt"
+
+func TestMain(m *testing.M) {
+	if err := os.Chdir("../../.."); err != nil {
+		panic(err)
+	}
+	testkit.RunWithoutLeaks(m)
+}
+
+// The register has one line for each hazard (H), regression (R) and defect that was
 // found from outside (X), and for those of Serf (D, SR). A line names existing tests, or says
 // why the case does not apply, or what it waits for.
 func TestRegressionTable(t *testing.T) {
 	testkit.NeedsCheckout(t, ".")
-	raw, err := os.ReadFile("docs/regressions.md")
+	raw, err := os.ReadFile(register)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +84,7 @@ func TestClaimsNameTheirTests(t *testing.T) {
 	testkit.NeedsCheckout(t, ".")
 	exists := testNames(t)
 	name := regexp.MustCompile("`((Test|Fuzz)[A-Z][A-Za-z0-9]*(/[a-z_]+)?)`")
-	for doc, text := range docs(t) {
+	for doc, text := range docsAndRegister(t) {
 		for _, m := range name.FindAllStringSubmatch(text, -1) {
 			if !exists[m[1]] {
 				t.Errorf("%s: there is no test %s", doc, m[1])
@@ -85,15 +93,15 @@ func TestClaimsNameTheirTests(t *testing.T) {
 	}
 }
 
-// testNames returns the names of all functions in test files of this module and of all
+// testNames returns the names of all functions in test files of this repository and of all
 // scripts of TestProtocol.
 func testNames(t *testing.T) map[string]bool {
 	names := map[string]bool{}
-	scripts, _ := filepath.Glob("internal/swim/testdata/protocol/*.txt")
-	for _, script := range scripts {
-		names["TestProtocol/"+strings.TrimSuffix(filepath.Base(script), ".txt")] = true
-	}
+	protocolScript := regexp.MustCompile(`^internal/swim/(?:.+/)?testdata/protocol/([^/]+)\.txt$`)
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+		if m := protocolScript.FindStringSubmatch(filepath.ToSlash(path)); m != nil {
+			names["TestProtocol/"+m[1]] = true
+		}
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -133,11 +141,22 @@ func docs(t *testing.T) map[string]string {
 	return pages
 }
 
+// docsAndRegister returns docs and the register, by path.
+func docsAndRegister(t *testing.T) map[string]string {
+	text, err := os.ReadFile(register)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pages := docs(t)
+	pages[register] = string(text)
+	return pages
+}
+
 // Every file, folder and heading that a page links to or names exists. A page may name a
 // file without its folder if it names the folder elsewhere.
 func TestDocsPointAtWhatExists(t *testing.T) {
 	testkit.NeedsCheckout(t, ".")
-	pages := docs(t)
+	pages := docsAndRegister(t)
 	link := regexp.MustCompile(`\]\(([^):\s]*)\)`)
 	folder := regexp.MustCompile("`((cmd|docs|dropin|internal|interop|memberlisttest|testdata)/[\\w/.]+)`")
 	file := regexp.MustCompile("`(\\w+\\.go)`")
@@ -195,13 +214,13 @@ func TestConfigurationPageIsComplete(t *testing.T) {
 	for _, m := range regexp.MustCompile("(?m)^\\| `(\\w+)` (\\|.*\\|.*\\|.*\\|) .*\\|$").FindAllStringSubmatch(string(page), -1) {
 		rows[m[1]] = m[2]
 	}
-	lan, wan, local := DefaultLANConfig(), DefaultWANConfig(), DefaultLocalConfig()
-	for _, field := range reflect.VisibleFields(reflect.TypeFor[Config]()) {
+	lan, wan, local := memberlist.DefaultLANConfig(), memberlist.DefaultWANConfig(), memberlist.DefaultLocalConfig()
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[memberlist.Config]()) {
 		if field.Anonymous || !field.IsExported() {
 			continue
 		}
 		want := "|"
-		for _, conf := range []*Config{lan, wan, local} {
+		for _, conf := range []*memberlist.Config{lan, wan, local} {
 			want += " " + printedDefault(field.Name, reflect.ValueOf(conf).Elem().FieldByIndex(field.Index)) + " |"
 		}
 		if rows[field.Name] != want {
@@ -216,7 +235,7 @@ func TestConfigurationPageIsComplete(t *testing.T) {
 
 // X41: documentation tools leave out the fields of an embedded struct, unless its type is exported.
 func TestConfigDocumentationListsAllAdditions(t *testing.T) {
-	for _, f := range reflect.VisibleFields(reflect.TypeFor[Config]()) {
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[memberlist.Config]()) {
 		if f.Anonymous && !token.IsExported(f.Type.Name()) {
 			t.Errorf("the fields of %v are not in the documentation", f.Type)
 		}

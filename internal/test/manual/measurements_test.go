@@ -1,4 +1,4 @@
-package memberlist
+package manual
 
 import (
 	"fmt"
