@@ -136,7 +136,7 @@ fuzz:
 bench:
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PKGS)
 
-# interop/bench is a module of its own, so that users do not depend on hashicorp/memberlist.
+# interop/bench is in a nested module, so that users do not depend on hashicorp/memberlist.
 bench-vs:
 	cd interop/bench && $(GO) run ./vs -rounds $(ROUNDS) $(BENCH_VS)
 

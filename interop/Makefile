@@ -2,9 +2,14 @@
 GO ?= go
 TESTFLAGS ?=
 
+# "make test" leaves out these folders, and .ci/run tests each of them with a call of its own. One call of go test
+# would run them at the same time, which disturbs those that wait for sockets and the wall clock.
+APART = bench detect netns prometheus regress serfagent serfsuites serfvs
+LIST = $(GO) list ./... | grep -vE "/interop/($$(echo $(APART) | tr ' ' '|'))(/|$$)"
+
 test:
-	$(GO) vet ./...
-	$(GO) test -count=1 -timeout 30m $(TESTFLAGS) $$($(GO) list ./... | grep -v '/promises$$')
+	$(GO) vet $$($(LIST))
+	$(GO) test -count=1 -timeout 30m $(TESTFLAGS) $$($(LIST) | grep -v '/promises$$')
 
 full:
 	$(GO) test -count=1 -timeout 24h -v $(TESTFLAGS) . -full

@@ -17,5 +17,8 @@
 // exact: a needless suspicion, an ignored nack, or a leave that a probe finds first is a failure.
 // On the real clock a check waits long, because the machine may be busy.
 //
+// The folders below belong to this module, which has the original libraries. Only consumers is a module
+// of its own, because its programs run with this library in the place of the original.
+//
 // testdata/regressions.txt of the root module says, under "Interoperation", what the tests of this folder cover.
 package interop

@@ -2,5 +2,5 @@
 // export, and are compiled twice: the build tag incumbent chooses v0.7.0. The command vs runs both
 // programs alternately, and prints a table.
 //
-// It is a module of its own, so that v0.7.0 never enters the module graph of a user's program.
+// It is in the module interop, so that v0.7.0 never enters the module graph of a user's program.
 package bench

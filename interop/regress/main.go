@@ -2,7 +2,7 @@
 // whether the library that it is linked with has the bug. The scenarios use only the exported API,
 // and most use a network in memory.
 //
-// The test of this package builds the command twice from the same source: with go.mod, which has
+// The test of this package builds the command twice from the same source: with ../go.mod, which has
 // v0.7.0, and with ours.mod, which puts this library in its place by way of dropin. Every scenario
 // must show its defect with v0.7.0, and not with this library. That proves that the lines of
 // testdata/regressions.txt, which the root module tests, describe real bugs. Each scenario is a process

@@ -1,6 +1,8 @@
-module github.com/swimguard/memberlist/interop/regress
+// With -modfile=ours.mod this file takes the place of ../go.mod, so its paths count from the folder interop.
+// It has only what the command in this folder needs.
+module github.com/swimguard/memberlist/interop
 
-go 1.26
+go 1.26.0
 
 require (
 	github.com/hashicorp/memberlist v0.7.0
@@ -12,10 +14,10 @@ require (
 	github.com/hashicorp/go-metrics v0.7.0 // indirect
 	github.com/hashicorp/go-sockaddr v1.0.7 // indirect
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
-	golang.org/x/crypto v0.53.0 // indirect
-	golang.org/x/sys v0.47.0 // indirect
+	golang.org/x/crypto v0.60.0 // indirect
+	golang.org/x/sys v0.50.0 // indirect
 )
 
-replace github.com/swimguard/memberlist => ../..
+replace github.com/swimguard/memberlist => ../
 
-replace github.com/hashicorp/memberlist => ../../dropin
+replace github.com/hashicorp/memberlist => ../dropin

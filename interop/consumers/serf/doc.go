@@ -1,4 +1,4 @@
-// Package serf runs github.com/hashicorp/serf, unmodified, on this library. Its go.mod replaces
+// Package serf runs github.com/hashicorp/serf, unmodified, on this library. ../go.mod replaces
 // github.com/hashicorp/memberlist by the module dropin. A program that uses Serf needs no other
 // change. The package has tests only. It holds no copy of Serf: Serf comes from the module cache as
 // it was published.

@@ -1,5 +1,5 @@
 // Package alertmanager runs the gossip cluster of Prometheus Alertmanager,
-// unmodified, on this library: its go.mod replaces
+// unmodified, on this library: ../go.mod replaces
 // github.com/hashicorp/memberlist by the module dropin. It has tests only:
 // silences spread among three peers, over UDP and TCP and over Alertmanager's own
 // TLS transport.

@@ -1,3 +1,0 @@
-module github.com/swimguard/memberlist/interop/serfsuites
-
-go 1.26
