@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.26
 
-require github.com/swimguard/memberlist v0.0.0-20261226214544-1e5769148156
+require github.com/swimguard/memberlist v0.0.0-20261226231733-060a435956bd
 
 require (
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect

@@ -5,7 +5,7 @@ go 1.26
 require (
 	github.com/hashicorp/go-msgpack/v2 v2.1.5
 	github.com/hashicorp/logutils v1.0.0
-	github.com/swimguard/memberlist v0.0.0-20261226214544-1e5769148156
+	github.com/swimguard/memberlist v0.0.0-20261226231733-060a435956bd
 )
 
 require (
