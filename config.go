@@ -164,8 +164,8 @@ type Config struct {
 	//	timeout = maximum - (maximum-minimum) × log(c+1)/log(k+1)
 	//
 	// With 1, maximum and minimum are the same. Zero means 6. A larger value protects others
-	// from a node that is slow or receives badly itself. It prolongs only suspicions with
-	// fewer than k confirmations. Read live.
+	// from a node that is slow or receives badly itself. It prolongs suspicions with
+	// fewer than k confirmations, and all those of a node that lacks processor time. Read live.
 	SuspicionMaxTimeoutMult int
 
 	// PushPullInterval is the time between complete exchanges of state with a random member,
@@ -407,7 +407,8 @@ type ConfigAdditions struct {
 	// soon as SuspicionMult-2 of them have confirmed the suspicion and PauseTolerance has
 	// passed. A shorter time notices silent members sooner, but also takes a process for dead that
 	// only paused. Use at least three times the longest pause of a healthy process. Set it
-	// on all members, because a node without it delays such early verdicts. Read live.
+	// on all members, because a node without it delays such early verdicts, as does one that lacks
+	// processor time. Read live.
 	PauseTolerance time.Duration
 
 	// Wires is the number of members to which this node keeps an idle stream; about as many keep

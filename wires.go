@@ -153,6 +153,15 @@ func sayFarewell(conn net.Conn) {
 	conn.Close()
 }
 
+// abandonWire closes a wire that a slow member may still accept. That member may read the farewell together with
+// the request, and overlook it. So a TCP stream ends with a reset, which is no sign of a crash.
+func abandonWire(conn net.Conn) {
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		tcp.SetLinger(0)
+	}
+	sayFarewell(conn)
+}
+
 // endingOf says what the error of a read means for a wire.
 func endingOf(err error) swim.WireEnding {
 	switch {

@@ -1,7 +1,9 @@
 package memberlist
 
 import (
+	"io"
 	"maps"
+	"net"
 	"os"
 	"slices"
 	"strconv"
@@ -9,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
@@ -73,5 +76,27 @@ func TestWiresOnSockets(t *testing.T) {
 				return []any{streams, stacks}, len(streams) == 0 && stacks == ""
 			})
 		})
+	}
+}
+
+// A member that accepts late has read all that the opener sent. Then it must not see the plain end of the stream.
+func TestAbandonedWireIsReset(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	opener, err := net.Dial("tcp", listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	member, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer member.Close()
+	abandonWire(opener)
+	if _, err := io.ReadAll(member); endingOf(err) != swim.WireReset {
+		t.Errorf("the stream has ended with the error %v", err)
 	}
 }

@@ -219,9 +219,9 @@ func (c *Core) startProbe(now time.Time, m *member) {
 
 // probeTime returns how long a probe may take. A deaf node has the worst health, but its probes must
 // not outlast the time after which it believes that the others are gone. If another address claims the name
-// of m, that explains a silence better than this node's health does.
+// of m, that explains a silence better than this node's health does, unless the node is starved.
 func (c *Core) probeTime(now time.Time, m *member) time.Duration {
-	if c.claimOf(m) != nil {
+	if c.claimOf(m) != nil && !c.starved() {
 		return c.p.ProbeInterval
 	}
 	d := c.health.scale(c.p.ProbeInterval)

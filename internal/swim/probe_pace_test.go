@@ -192,3 +192,32 @@ func TestStarvedNodeWaitsForTheLongestSuspicion(t *testing.T) {
 		t.Errorf("with a pause every three seconds it lasts %v; the longest timeout is %v", always, longest)
 	}
 }
+
+// No second copy of a verdict comes, and nobody confirms it. So the first one must count when the node has recovered.
+func TestVerdictCountsWhenStarvationEnds(t *testing.T) {
+	s, now := crowdedCore(20, nil)
+	m := s.table.named("m0")
+	s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
+	for range 8 {
+		s.adjustHealth(3)
+		s.hearing.pace.paused = true
+		now = answerOthers(s, now, time.Second)
+	}
+	if m.node.State != Suspect {
+		t.Fatalf("a starved node takes the member for %v", m.node.State)
+	}
+	s.adjustHealth(-8)
+	if answerOthers(s, now, 2*time.Second); m.node.State != Dead {
+		t.Errorf("two seconds after the starvation the member is %v", m.node.State)
+	}
+}
+
+// A node without members has no probe that could restore its health.
+func TestLoneNodeAsksStrangersAfterAPause(t *testing.T) {
+	s, now := loneCore(nil)
+	s.adjustHealth(1)
+	s.hearing.pace.paused = true
+	if !s.starved() || !s.mayAskStranger(now) {
+		t.Errorf("starved: %v; may ask a stranger: %v", s.starved(), s.mayAskStranger(now))
+	}
+}

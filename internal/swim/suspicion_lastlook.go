@@ -18,7 +18,7 @@ import (
 //
 // The look ends together with the suspicion, so it takes no extra time. Another member's
 // verdict takes effect one ack timeout later, and not before earliestVerdict. It can do so
-// sooner if the member's port refuses the stream.
+// sooner if the member's port refuses the stream. A starved node waits longer: see suspicionExpired.
 //
 // A dead member costs each node two pings and a stream, rarely a third ping. A healthy member
 // that a sick node has accused is spared if it answers. An answer to any probe since the
