@@ -221,13 +221,13 @@ func pacedFlood(bytesPerSecond float64, packet []byte) func(context.Context, *ne
 		defer conn.Close()
 		tick := time.NewTicker(time.Millisecond)
 		defer tick.Stop()
-		// The rate is that for a node which gets the processor time that it asks for. On a busy machine the process
-		// gets only a share, and so the flood is only that share. Otherwise the test would measure the machine.
+		// If the process waits longer for a processor than it runs, the flood shrinks in that ratio.
+		// Otherwise the test would measure the machine.
 		began, used, waited := time.Now(), testkit.CPUTime(), testkit.WaitedForCPU()
 		for share, measured := 1.0, began; ctx.Err() == nil; <-tick.C {
 			if time.Since(measured) >= 50*time.Millisecond {
 				ran, stood := testkit.CPUTime()-used, max(0, testkit.WaitedForCPU()-waited)
-				share, measured = float64(ran+1)/float64(ran+stood+1), time.Now()
+				share, measured = min(1, float64(ran+1)/float64(stood+1)), time.Now()
 			}
 			for due := share * bytesPerSecond * time.Since(began).Seconds(); float64(sent.Load()) < due && ctx.Err() == nil; {
 				n, _ := conn.Write(packet)
