@@ -1,7 +1,7 @@
 // Rules that existing programs rely on although the API does not promise them.
 // docs/compatibility.md lists them.
 
-package memberlist
+package memberlist_test
 
 import (
 	"encoding/json"
@@ -13,46 +13,42 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
 func TestCreateHasDeliveredNotifyJoinForItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var network MockNetwork
-		d := &userDelegate{meta: []byte("role=db")}
-		c := testConfig(&network, "a")
-		d.listenTo(c)
-		var seen *Node
-		c.Events = joinFunc(func(n *Node) { seen = n })
-		m := start(t, c)
-		if seen == nil || string(seen.Meta) != "role=db" || seen.Addr == nil || seen.Port == 0 || seen.PMax != ProtocolVersionMax {
+		var network memberlist.MockNetwork
+		d := &nodetest.UserDelegate{Meta: []byte("role=db")}
+		c := nodetest.MockConfig(&network, "a")
+		d.ListenTo(c)
+		var seen *memberlist.Node
+		c.Events = nodetest.JoinFunc(func(n *memberlist.Node) { seen = n })
+		m := nodetest.Start(t, c)
+		if seen == nil || string(seen.Meta) != "role=db" || seen.Addr == nil || seen.Port == 0 || seen.PMax != memberlist.ProtocolVersionMax {
 			t.Errorf("NotifyJoin got %+v", seen)
 		}
 		if m.NumMembers() != 1 || len(m.Members()) != 1 || m.LocalNode().Name != "a" {
 			t.Errorf("%d members: %v", m.NumMembers(), m.Members())
 		}
-		if calls := d.take(); !slices.Equal(calls, []string{"NotifyAlive a"}) {
+		if calls := d.Take(); !slices.Equal(calls, []string{"NotifyAlive a"}) {
 			t.Errorf("calls before Create returned: %q", calls)
 		}
 	})
 }
 
-type joinFunc func(n *Node)
-
-func (f joinFunc) NotifyJoin(n *Node) { f(n) }
-func (f joinFunc) NotifyLeave(*Node)  {}
-func (f joinFunc) NotifyUpdate(*Node) {}
-
 func TestChangesBecomeVisibleWhenTheirEventHasBeenDelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var network MockNetwork
-		d := &userDelegate{}
-		c := testConfig(&network, "a")
+		var network memberlist.MockNetwork
+		d := &nodetest.UserDelegate{}
+		c := nodetest.MockConfig(&network, "a")
 		c.Events = d
-		a, b := start(t, c), start(t, testConfig(&network, "b"))
+		a, b := nodetest.Start(t, c), nodetest.Start(t, nodetest.MockConfig(&network, "b"))
 		release := make(chan struct{})
-		d.setOn(func(string) { <-release })
-		join(t, b, a)
+		d.SetOn(func(string) { <-release })
+		nodetest.Join(t, b, a)
 		synctest.Wait() // a is inside NotifyJoin
 		if a.NumMembers() != 1 || len(a.Members()) != 1 || a.Status().EventBacklog != 0 {
 			t.Errorf("before delivery: %d members, backlog %d", a.NumMembers(), a.Status().EventBacklog)
@@ -74,7 +70,7 @@ func TestChangesBecomeVisibleWhenTheirEventHasBeenDelivered(t *testing.T) {
 		if a.NumMembers() != 1 || a.Status().EventBacklog != 0 {
 			t.Errorf("in the end: %d members, backlog %d", a.NumMembers(), a.Status().EventBacklog)
 		}
-		if calls := d.take(); !slices.Equal(calls, []string{"NotifyJoin a", "NotifyJoin b", "NotifyLeave b"}) {
+		if calls := d.Take(); !slices.Equal(calls, []string{"NotifyJoin a", "NotifyJoin b", "NotifyLeave b"}) {
 			t.Errorf("calls %q", calls)
 		}
 	})
@@ -82,26 +78,26 @@ func TestChangesBecomeVisibleWhenTheirEventHasBeenDelivered(t *testing.T) {
 
 func TestJoinReturnsWhenEverythingIsMergedAndDelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var network MockNetwork
-		da := &userDelegate{state: []byte("of a")}
-		ca := testConfig(&network, "a")
-		quiet(ca)
-		da.listenTo(ca)
-		a := start(t, ca)
-		db := &userDelegate{state: []byte("of b")}
-		cb := testConfig(&network, "b")
-		quiet(cb)
-		db.listenTo(cb)
-		b := start(t, cb)
-		da.take()
-		db.take()
-		db.setOn(func(string) { time.Sleep(time.Second) }) // Join waits for the callbacks
-		n, err := b.Join([]string{address(a)})
+		var network memberlist.MockNetwork
+		da := &nodetest.UserDelegate{State: []byte("of a")}
+		ca := nodetest.MockConfig(&network, "a")
+		nodetest.Quiet(ca)
+		da.ListenTo(ca)
+		a := nodetest.Start(t, ca)
+		db := &nodetest.UserDelegate{State: []byte("of b")}
+		cb := nodetest.MockConfig(&network, "b")
+		nodetest.Quiet(cb)
+		db.ListenTo(cb)
+		b := nodetest.Start(t, cb)
+		da.Take()
+		db.Take()
+		db.SetOn(func(string) { time.Sleep(time.Second) }) // Join waits for the callbacks
+		n, err := b.Join([]string{nodetest.Address(a)})
 		if n != 1 || err != nil {
 			t.Fatal(n, err)
 		}
 		want := []string{"LocalState true", "NotifyMerge 1", "NotifyAlive a", "NotifyJoin a", fmt.Sprintf("MergeRemoteState %x", "of a")}
-		if calls := db.take(); !slices.Equal(calls, want) {
+		if calls := db.Take(); !slices.Equal(calls, want) {
 			t.Errorf("on the joining side\n%q, want\n%q", calls, want)
 		}
 		if b.NumMembers() != 2 {
@@ -109,7 +105,7 @@ func TestJoinReturnsWhenEverythingIsMergedAndDelivered(t *testing.T) {
 		}
 		synctest.Wait()
 		want = []string{"LocalState true", "NotifyMerge 1", "NotifyAlive b", "NotifyJoin b", fmt.Sprintf("MergeRemoteState %x", "of b")}
-		if calls := da.take(); !slices.Equal(calls, want) {
+		if calls := da.Take(); !slices.Equal(calls, want) {
 			t.Errorf("on the other side\n%q, want\n%q", calls, want)
 		}
 	})
@@ -117,11 +113,11 @@ func TestJoinReturnsWhenEverythingIsMergedAndDelivered(t *testing.T) {
 
 func TestGettersDoNotWaitForCallbacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var network MockNetwork
+		var network memberlist.MockNetwork
 		var users sync.Mutex // a lock of the program, which NotifyJoin takes too
-		c := testConfig(&network, "a")
+		c := nodetest.MockConfig(&network, "a")
 		blocked, release := make(chan struct{}), make(chan struct{})
-		c.Events = joinFunc(func(n *Node) {
+		c.Events = nodetest.JoinFunc(func(n *memberlist.Node) {
 			if n.Name == "b" {
 				close(blocked)
 				<-release
@@ -129,8 +125,8 @@ func TestGettersDoNotWaitForCallbacks(t *testing.T) {
 				defer users.Unlock()
 			}
 		})
-		a, b := start(t, c), start(t, testConfig(&network, "b"))
-		join(t, b, a)
+		a, b := nodetest.Start(t, c), nodetest.Start(t, nodetest.MockConfig(&network, "b"))
+		nodetest.Join(t, b, a)
 		<-blocked
 		users.Lock()
 		a.GetHealthScore()
@@ -144,28 +140,28 @@ func TestGettersDoNotWaitForCallbacks(t *testing.T) {
 
 func TestUserMessagesArriveOneAtATimeAndTheLastOfAPacketFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, tap := tapConfig("a")
-		d := &userDelegate{}
+		c, tap := nodetest.TapConfig("a")
+		d := &nodetest.UserDelegate{}
 		c.Delegate = d
 		var inside atomic.Int32
-		d.on = func(string) {
+		d.On = func(string) {
 			if inside.Add(1) != 1 {
 				t.Error("NotifyMsg runs concurrently with itself")
 			}
 			time.Sleep(time.Millisecond)
 			inside.Add(-1)
 		}
-		start(t, c)
+		nodetest.Start(t, c)
 		var want []string
 		for p := range byte(3) {
 			msgs := [][]byte{{8, p, 0}, {8, p, 1}, {8, p, 2}}
-			tap.packets <- packetOf(wire.AppendCompound(nil, msgs))
+			tap.Packets <- nodetest.PacketOf(wire.AppendCompound(nil, msgs))
 			for i := byte(3); i > 0; i-- {
 				want = append(want, fmt.Sprintf("NotifyMsg %02x%02x", p, i-1))
 			}
 		}
 		time.Sleep(time.Second)
-		if calls := d.take(); !slices.Equal(calls, want) {
+		if calls := d.Take(); !slices.Equal(calls, want) {
 			t.Errorf("got %q, want %q", calls, want)
 		}
 	})
@@ -173,10 +169,10 @@ func TestUserMessagesArriveOneAtATimeAndTheLastOfAPacketFirst(t *testing.T) {
 
 func TestCrashIsReportedAndGossipArrivesAsFastAsBefore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var network MockNetwork
-		config := func(name string) (*Config, *userDelegate) {
-			d := &userDelegate{}
-			c := testConfig(&network, name)
+		var network memberlist.MockNetwork
+		config := func(name string) (*memberlist.Config, *nodetest.UserDelegate) {
+			d := &nodetest.UserDelegate{}
+			c := nodetest.MockConfig(&network, name)
 			c.GossipInterval, c.ProbeInterval, c.ProbeTimeout = 5*time.Millisecond, 50*time.Millisecond, 25*time.Millisecond
 			c.TCPTimeout, c.SuspicionMult, c.RequireNodeNames = 100*time.Millisecond, 1, true
 			c.PushPullInterval = 0 // a push/pull would add a call of LocalState
@@ -186,25 +182,25 @@ func TestCrashIsReportedAndGossipArrivesAsFastAsBefore(t *testing.T) {
 		ca, da := config("a")
 		cb, db := config("b")
 		queued := atomic.Bool{}
-		db.broadcasts = func(int, int) [][]byte {
+		db.Broadcasts = func(int, int) [][]byte {
 			if queued.CompareAndSwap(true, false) {
 				return [][]byte{[]byte("event")}
 			}
 			return nil
 		}
-		a, b := start(t, ca), start(t, cb)
-		join(t, a, b)
+		a, b := nodetest.Start(t, ca), nodetest.Start(t, cb)
+		nodetest.Join(t, a, b)
 		time.Sleep(time.Second)
-		da.take()
+		da.Take()
 
 		queued.Store(true)
 		time.Sleep(10 * time.Millisecond)
-		if calls := da.take(); !slices.Equal(calls, []string{fmt.Sprintf("NotifyMsg %x", "event")}) {
+		if calls := da.Take(); !slices.Equal(calls, []string{fmt.Sprintf("NotifyMsg %x", "event")}) {
 			t.Errorf("within 10 ms: %q", calls)
 		}
 		b.Shutdown()
 		time.Sleep(250 * time.Millisecond)
-		if calls := da.take(); !slices.Equal(calls, []string{"NotifyLeave b"}) {
+		if calls := da.Take(); !slices.Equal(calls, []string{"NotifyLeave b"}) {
 			t.Errorf("within 250 ms of the crash: %q", calls)
 		}
 	})
@@ -224,10 +220,10 @@ func TestCreateWritesWhatItChoseIntoTheConfig(t *testing.T) {
 		{name: "advertise port of the default Config", advertise: "127.0.0.2", advertisePort: 7946}, // X10
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c := loopback("a")
+			c := nodetest.Loopback("a")
 			c.AdvertiseAddr, c.AdvertisePort = test.advertise, test.advertisePort
 			c.SecretKey = make([]byte, 32)
-			m := start(t, c)
+			m := nodetest.Start(t, c)
 			if c.BindPort == 0 || c.Transport != nil {
 				t.Errorf("BindPort %d, Transport %v", c.BindPort, c.Transport)
 			}
@@ -248,10 +244,10 @@ func TestCreateWritesWhatItChoseIntoTheConfig(t *testing.T) {
 // Programs sort the slice and delete themselves from it.
 func TestMembersReturnsAFreshSlice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, _ := pair(t, nil)
+		a, _ := nodetest.Pair(t, nil)
 		members := a.Members()
 		members[0], members[1] = nil, nil
-		members = append(members[:1], &Node{Name: "mine"})
+		members = append(members[:1], &memberlist.Node{Name: "mine"})
 		for _, n := range a.Members() {
 			if n == nil || n.Name == "mine" {
 				t.Errorf("a caller's change is visible to others: %v", n)
@@ -266,7 +262,7 @@ func TestMembersReturnsAFreshSlice(t *testing.T) {
 // Status pages encode a Memberlist as JSON.
 func TestMemberlistJSONIsEmpty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, _ := pair(t, nil)
+		a, _ := nodetest.Pair(t, nil)
 		//lint:ignore SA9005 the test is about a struct without fields to encode
 		if got, err := json.Marshal(a); err != nil || string(got) != "{}" {
 			t.Errorf("got %s, %v", got, err)
@@ -277,15 +273,15 @@ func TestMemberlistJSONIsEmpty(t *testing.T) {
 // The library reads the delegates from the Config of the program at each use.
 func TestDelegatesCanBeReplacedAfterCreate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var network MockNetwork
-		first, second := &userDelegate{}, &userDelegate{}
-		c := testConfig(&network, "a")
+		var network memberlist.MockNetwork
+		first, second := &nodetest.UserDelegate{}, &nodetest.UserDelegate{}
+		c := nodetest.MockConfig(&network, "a")
 		c.Events = first
-		a, b := start(t, c), start(t, testConfig(&network, "b"))
+		a, b := nodetest.Start(t, c), nodetest.Start(t, nodetest.MockConfig(&network, "b"))
 		synctest.Wait() // so that no goroutine reads c.Events
 		c.Events = second
-		join(t, a, b)
-		before, after := first.take(), second.take()
+		nodetest.Join(t, a, b)
+		before, after := first.Take(), second.Take()
 		if !slices.Equal(before, []string{"NotifyJoin a"}) || !slices.Equal(after, []string{"NotifyJoin b"}) {
 			t.Errorf("first %q, second %q", before, after)
 		}

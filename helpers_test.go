@@ -7,7 +7,6 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -105,8 +104,6 @@ func pair(t *testing.T, change func(i int, c *Config)) (a, b *Memberlist) {
 // address returns the argument of Join that leads to m.
 func address(m *Memberlist) string { return m.LocalNode().Name + "/" + m.LocalNode().Address() }
 
-func mockAddrOf(m *Memberlist) *MockAddress { return &MockAddress{port: int(m.LocalNode().Port)} }
-
 // find returns what m lists under a name, or nil.
 func find(m *Memberlist, name string) *Node {
 	for _, n := range m.Members() {
@@ -153,17 +150,6 @@ func (m *Memberlist) feed(messages ...*swim.Message) {
 
 func alive(a wire.Alive) *swim.Message { return &swim.Message{Type: wire.TypeAlive, Alive: a} }
 
-func dead(name string, incarnation uint32) *swim.Message {
-	return &swim.Message{Type: wire.TypeDead, Dead: wire.Dead{Incarnation: incarnation, Node: []byte(name), From: []byte("accuser")}}
-}
-
-// accuse makes m suspect another node, and gossip that.
-func accuse(m, suspect *Memberlist, incarnation uint32) {
-	m.feed(&swim.Message{Type: wire.TypeSuspect, Suspect: wire.Suspect{
-		Incarnation: max(incarnation, m.incarnationOf(suspect.name)), Node: []byte(suspect.name), From: []byte(m.name),
-	}})
-}
-
 // friend is the node from which packetOf and pingPacket come.
 var friend = wire.Alive{Incarnation: 1, Node: []byte("friend"), Addr: []byte{127, 0, 0, 1}, Port: 1, Vsn: []byte{1, 5, 2, 0, 0, 0}}
 
@@ -178,9 +164,6 @@ func packetOf(buf []byte) *Packet {
 func pingPacket(name string, seq uint32) *Packet {
 	return packetOf(wire.Ping{SeqNo: seq, Node: []byte(name), SourceAddr: friend.Addr, SourcePort: friend.Port, SourceNode: friend.Node}.Append(nil))
 }
-
-// aliveMessage returns the news that a member lives at 10.0.0.x.
-func aliveMessage(name string, x byte) []byte { return testkit.Alive(name, 1, x).Append(nil) }
 
 // handle does everything that a packet asks for, in a step of its own.
 func (r *packetReader) handle(p *Packet) {
@@ -209,26 +192,6 @@ func unhex(tb testing.TB, s string) []byte {
 		tb.Fatal(err)
 	}
 	return b
-}
-
-// errOf returns the error of a call with two results.
-func errOf[T any](_ T, err error) error { return err }
-
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
-}
-
-// isAll reports whether err matches every target.
-func isAll(err error, targets ...error) bool {
-	for _, target := range targets {
-		if !errors.Is(err, target) {
-			return false
-		}
-	}
-	return true
 }
 
 // logLines records log lines, one for each Write.
@@ -264,11 +227,6 @@ type userDelegate struct {
 	refuse     func(call string) error // the answer of NotifyAlive and NotifyMerge
 }
 
-// listenTo makes d every delegate of c.
-func (d *userDelegate) listenTo(c *Config) {
-	c.Delegate, c.Events, c.Conflict, c.Ping, c.Merge, c.Alive = d, d, d, d, d, d
-}
-
 // take returns the calls so far and forgets them.
 func (d *userDelegate) take() []string {
 	d.mu.Lock()
@@ -282,12 +240,6 @@ func (d *userDelegate) setOn(on func(call string)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.on = on
-}
-
-func (d *userDelegate) setMeta(meta string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.meta = []byte(meta)
 }
 
 func (d *userDelegate) record(format string, args ...any) string {
@@ -314,33 +266,45 @@ func (d *userDelegate) NodeMeta(int) []byte {
 	defer d.mu.Unlock()
 	return d.meta
 }
+
 func (d *userDelegate) NotifyMsg(msg []byte) { d.record("NotifyMsg %x", msg) }
+
 func (d *userDelegate) GetBroadcasts(overhead, limit int) [][]byte {
 	if d.broadcasts == nil {
 		return nil
 	}
 	return d.broadcasts(overhead, limit)
 }
+
 func (d *userDelegate) LocalState(join bool) []byte {
 	d.record("LocalState %v", join)
 	return d.state
 }
+
 func (d *userDelegate) MergeRemoteState(buf []byte, join bool) {
 	d.record("MergeRemoteState %x", buf)
 }
-func (d *userDelegate) NotifyJoin(n *Node)   { d.record("NotifyJoin %s", n.Name) }
-func (d *userDelegate) NotifyLeave(n *Node)  { d.record("NotifyLeave %s", n.Name) }
+
+func (d *userDelegate) NotifyJoin(n *Node) { d.record("NotifyJoin %s", n.Name) }
+
+func (d *userDelegate) NotifyLeave(n *Node) { d.record("NotifyLeave %s", n.Name) }
+
 func (d *userDelegate) NotifyUpdate(n *Node) { d.record("NotifyUpdate %s", n.Name) }
+
 func (d *userDelegate) NotifyConflict(existing, other *Node) {
 	d.record("NotifyConflict %s %s", existing.Address(), other.Address())
 }
+
 func (d *userDelegate) NotifyAlive(n *Node) error {
 	return d.verdict(d.record("NotifyAlive %s", n.Name))
 }
+
 func (d *userDelegate) NotifyMerge(nodes []*Node) error {
 	return d.verdict(d.record("NotifyMerge %d", len(nodes)))
 }
+
 func (d *userDelegate) AckPayload() []byte { return nil }
+
 func (d *userDelegate) NotifyPingComplete(n *Node, _ time.Duration, _ []byte) {
 	d.record("NotifyPingComplete %s", n.Name)
 }
@@ -349,11 +313,15 @@ func (d *userDelegate) NotifyPingComplete(n *Node, _ time.Duration, _ []byte) {
 // nothing.
 type msgFunc func(b []byte)
 
-func (f msgFunc) NotifyMsg(b []byte)              { f(b) }
-func (f msgFunc) NodeMeta(int) []byte             { return nil }
+func (f msgFunc) NotifyMsg(b []byte) { f(b) }
+
+func (f msgFunc) NodeMeta(int) []byte { return nil }
+
 func (f msgFunc) GetBroadcasts(int, int) [][]byte { return nil }
-func (f msgFunc) LocalState(bool) []byte          { return nil }
-func (f msgFunc) MergeRemoteState([]byte, bool)   {}
+
+func (f msgFunc) LocalState(bool) []byte { return nil }
+
+func (f msgFunc) MergeRemoteState([]byte, bool) {}
 
 // tapTransport is a transport whose other side is the test.
 type tapTransport struct {
@@ -396,14 +364,19 @@ func (t *tapTransport) take() []tapPacket {
 func (t *tapTransport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	return t.addr.IP, t.addr.Port, nil
 }
-func (t *tapTransport) PacketCh() <-chan *Packet  { return t.packets }
+
+func (t *tapTransport) PacketCh() <-chan *Packet { return t.packets }
+
 func (t *tapTransport) StreamCh() <-chan net.Conn { return t.streams }
+
 func (t *tapTransport) WriteTo([]byte, string) (time.Time, error) {
 	panic("WriteTo of a NodeAwareTransport")
 }
+
 func (t *tapTransport) DialTimeout(string, time.Duration) (net.Conn, error) {
 	panic("DialTimeout of a NodeAwareTransport")
 }
+
 func (t *tapTransport) WriteToAddress(b []byte, a Address) (time.Time, error) {
 	if t.write != nil {
 		if err := t.write(b, a); err != nil {
@@ -415,12 +388,14 @@ func (t *tapTransport) WriteToAddress(b []byte, a Address) (time.Time, error) {
 	t.sent = append(t.sent, tapPacket{a, b})
 	return time.Now(), nil
 }
+
 func (t *tapTransport) DialAddressTimeout(a Address, timeout time.Duration) (net.Conn, error) {
 	if t.dialed == nil {
 		return nil, fmt.Errorf("dial %s: nobody there", a.Addr)
 	}
 	return t.dialed(a, timeout)
 }
+
 func (t *tapTransport) Shutdown() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

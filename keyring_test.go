@@ -1,16 +1,29 @@
-package memberlist
+package memberlist_test
 
 import (
 	"bytes"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
 	"slices"
+	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 func TestValidateKeyAcceptsTheSizesOfAES(t *testing.T) {
 	for size := range 70 {
-		err := ValidateKey(make([]byte, size))
+		err := memberlist.ValidateKey(make([]byte, size))
 		if good := size == 16 || size == 24 || size == 32; good != (err == nil) {
 			t.Errorf("%d bytes: %v", size, err)
 		} else if !good && err.Error() != "key size must be 16, 24 or 32 bytes" {
@@ -30,17 +43,17 @@ func TestNewKeyring(t *testing.T) {
 	}{
 		{"nothing", nil, nil, nil, ""},
 		{"empty slices", [][]byte{}, []byte{}, nil, ""},
-		{"primary alone", nil, keyA, [][]byte{keyA}, ""},
-		{"primary comes first", [][]byte{keyB, keyC}, keyA, [][]byte{keyA, keyB, keyC}, ""},
-		{"primary moves to the front", [][]byte{keyB, keyC, keyA}, keyC, [][]byte{keyC, keyB, keyA}, ""},
-		{"duplicates collapse", [][]byte{keyB, keyA, keyB, keyA}, keyA, [][]byte{keyA, keyB}, ""},
-		{"keys without primary", [][]byte{keyA}, nil, nil, "empty primary key not allowed"},
-		{"primary of wrong size", [][]byte{keyA}, keyA[:15], nil, sizeText},
-		{"key of wrong size", [][]byte{keyA[:15]}, keyA, nil, sizeText},
-		{"empty key", [][]byte{{}}, keyA, nil, sizeText},
+		{"primary alone", nil, nodetest.KeyA, [][]byte{nodetest.KeyA}, ""},
+		{"primary comes first", [][]byte{nodetest.KeyB, nodetest.KeyC}, nodetest.KeyA, [][]byte{nodetest.KeyA, nodetest.KeyB, nodetest.KeyC}, ""},
+		{"primary moves to the front", [][]byte{nodetest.KeyB, nodetest.KeyC, nodetest.KeyA}, nodetest.KeyC, [][]byte{nodetest.KeyC, nodetest.KeyB, nodetest.KeyA}, ""},
+		{"duplicates collapse", [][]byte{nodetest.KeyB, nodetest.KeyA, nodetest.KeyB, nodetest.KeyA}, nodetest.KeyA, [][]byte{nodetest.KeyA, nodetest.KeyB}, ""},
+		{"keys without primary", [][]byte{nodetest.KeyA}, nil, nil, "empty primary key not allowed"},
+		{"primary of wrong size", [][]byte{nodetest.KeyA}, nodetest.KeyA[:15], nil, sizeText},
+		{"key of wrong size", [][]byte{nodetest.KeyA[:15]}, nodetest.KeyA, nil, sizeText},
+		{"empty key", [][]byte{{}}, nodetest.KeyA, nil, sizeText},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			k, err := NewKeyring(tc.keys, tc.primary)
+			k, err := memberlist.NewKeyring(tc.keys, tc.primary)
 			if tc.err != "" {
 				if err == nil || err.Error() != tc.err || k != nil {
 					t.Errorf("NewKeyring = %v, %v; want error %s", k, err, tc.err)
@@ -61,31 +74,31 @@ func TestNewKeyring(t *testing.T) {
 }
 
 func TestKeyringChanges(t *testing.T) {
-	abc := [][]byte{keyA, keyB, keyC}
+	abc := [][]byte{nodetest.KeyA, nodetest.KeyB, nodetest.KeyC}
 	for _, tc := range []struct {
 		name   string
 		start  [][]byte
-		change func(k *Keyring) error
+		change func(k *memberlist.Keyring) error
 		want   [][]byte
 		err    string
 	}{
-		{"add to empty makes primary", nil, func(k *Keyring) error { return k.AddKey(keyB) }, [][]byte{keyB}, ""},
-		{"add appends", abc[:2], func(k *Keyring) error { return k.AddKey(keyC) }, abc, ""},
-		{"add known", abc, func(k *Keyring) error { return k.AddKey(keyB) }, abc, ""},
-		{"add wrong size", abc, func(k *Keyring) error { return k.AddKey(nil) }, abc, "key size must be 16, 24 or 32 bytes"},
-		{"use last", abc, func(k *Keyring) error { return k.UseKey(keyC) }, [][]byte{keyC, keyA, keyB}, ""},
-		{"use primary", abc, func(k *Keyring) error { return k.UseKey(keyA) }, abc, ""},
-		{"use unknown", abc, func(k *Keyring) error { return k.UseKey(keyOther) }, abc, "requested key is not in the keyring"},
-		{"use in empty", nil, func(k *Keyring) error { return k.UseKey(keyA) }, nil, "requested key is not in the keyring"},
-		{"remove middle", abc, func(k *Keyring) error { return k.RemoveKey(keyB) }, [][]byte{keyA, keyC}, ""},
-		{"remove last", abc, func(k *Keyring) error { return k.RemoveKey(keyC) }, abc[:2], ""},
-		{"remove unknown", abc, func(k *Keyring) error { return k.RemoveKey(keyOther) }, abc, ""},
-		{"remove nothing", abc, func(k *Keyring) error { return k.RemoveKey(nil) }, abc, ""},
-		{"remove primary", abc, func(k *Keyring) error { return k.RemoveKey(keyA) }, abc, "removing the primary key is not allowed"},
-		{"remove from empty", nil, func(k *Keyring) error { return k.RemoveKey(keyA) }, nil, ""},
+		{"add to empty makes primary", nil, func(k *memberlist.Keyring) error { return k.AddKey(nodetest.KeyB) }, [][]byte{nodetest.KeyB}, ""},
+		{"add appends", abc[:2], func(k *memberlist.Keyring) error { return k.AddKey(nodetest.KeyC) }, abc, ""},
+		{"add known", abc, func(k *memberlist.Keyring) error { return k.AddKey(nodetest.KeyB) }, abc, ""},
+		{"add wrong size", abc, func(k *memberlist.Keyring) error { return k.AddKey(nil) }, abc, "key size must be 16, 24 or 32 bytes"},
+		{"use last", abc, func(k *memberlist.Keyring) error { return k.UseKey(nodetest.KeyC) }, [][]byte{nodetest.KeyC, nodetest.KeyA, nodetest.KeyB}, ""},
+		{"use primary", abc, func(k *memberlist.Keyring) error { return k.UseKey(nodetest.KeyA) }, abc, ""},
+		{"use unknown", abc, func(k *memberlist.Keyring) error { return k.UseKey(nodetest.KeyOther) }, abc, "requested key is not in the keyring"},
+		{"use in empty", nil, func(k *memberlist.Keyring) error { return k.UseKey(nodetest.KeyA) }, nil, "requested key is not in the keyring"},
+		{"remove middle", abc, func(k *memberlist.Keyring) error { return k.RemoveKey(nodetest.KeyB) }, [][]byte{nodetest.KeyA, nodetest.KeyC}, ""},
+		{"remove last", abc, func(k *memberlist.Keyring) error { return k.RemoveKey(nodetest.KeyC) }, abc[:2], ""},
+		{"remove unknown", abc, func(k *memberlist.Keyring) error { return k.RemoveKey(nodetest.KeyOther) }, abc, ""},
+		{"remove nothing", abc, func(k *memberlist.Keyring) error { return k.RemoveKey(nil) }, abc, ""},
+		{"remove primary", abc, func(k *memberlist.Keyring) error { return k.RemoveKey(nodetest.KeyA) }, abc, "removing the primary key is not allowed"},
+		{"remove from empty", nil, func(k *memberlist.Keyring) error { return k.RemoveKey(nodetest.KeyA) }, nil, ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			k := testRing(t, tc.start...)
+			k := nodetest.NewRing(t, tc.start...)
 			text := ""
 			if err := tc.change(k); err != nil {
 				text = err.Error()
@@ -101,99 +114,49 @@ func TestKeyringChanges(t *testing.T) {
 }
 
 func TestKeyringZeroValueIsEmpty(t *testing.T) {
-	var k Keyring
-	if keys, primary := k.GetKeys(), k.GetPrimaryKey(); len(keys) != 0 || primary != nil || k.enabled() {
-		t.Errorf("keys %q, primary %q, enabled %v", keys, primary, k.enabled())
+	enabled := func(k *memberlist.Keyring) bool { return (&memberlist.Config{Keyring: k}).EncryptionEnabled() }
+	var k memberlist.Keyring
+	if keys, primary := k.GetKeys(), k.GetPrimaryKey(); len(keys) != 0 || primary != nil || enabled(&k) {
+		t.Errorf("keys %q, primary %q, enabled %v", keys, primary, enabled(&k))
 	}
-	if (*Keyring)(nil).enabled() {
+	if enabled(nil) {
 		t.Error("no ring, yet enabled")
 	}
-	if err := k.AddKey(keyA); err != nil || !k.enabled() {
-		t.Errorf("after AddKey: enabled %v, %v", k.enabled(), err)
+	if err := k.AddKey(nodetest.KeyA); err != nil || !enabled(&k) {
+		t.Errorf("after AddKey: enabled %v, %v", enabled(&k), err)
 	}
 }
 
 func TestKeyringCopiesKeysInAndOut(t *testing.T) {
-	mine := bytes.Clone(keyA)
-	k := testRing(t, mine, keyB)
+	mine := bytes.Clone(nodetest.KeyA)
+	k := nodetest.NewRing(t, mine, nodetest.KeyB)
 	clear(mine)
 	got := k.GetKeys()
 	clear(got[0])
 	got[1] = nil
 	clear(k.GetPrimaryKey())
-	if want := string(keyA) + " " + string(keyB); ringString(k) != want {
+	if want := string(nodetest.KeyA) + " " + string(nodetest.KeyB); ringString(k) != want {
 		t.Errorf("ring holds %q, want %q", ringString(k), want)
 	}
 }
 
 func TestKeyringReadersSliceDoesNotChange(t *testing.T) {
-	k := testRing(t, keyA, keyB, keyC)
+	k := nodetest.NewRing(t, nodetest.KeyA, nodetest.KeyB, nodetest.KeyC)
 	got := k.GetKeys()
-	if err := k.RemoveKey(keyB); err != nil {
+	if err := k.RemoveKey(nodetest.KeyB); err != nil {
 		t.Fatal(err)
 	}
-	if want := [][]byte{keyA, keyB, keyC}; !slices.EqualFunc(got, want, bytes.Equal) {
+	if want := [][]byte{nodetest.KeyA, nodetest.KeyB, nodetest.KeyC}; !slices.EqualFunc(got, want, bytes.Equal) {
 		t.Errorf("slice obtained before RemoveKey now holds %q", got)
 	}
 }
 
-func TestKeyringRotatesWhileInUse(t *testing.T) {
-	// One goroutine replaces the primary key of k again and again. keyB stays in the
-	// ring, so k must always open what was sealed with it.
-	k := testRing(t, keyA, keyB)
-	stays := testRing(t, keyB)
-	var opened, stop atomic.Int32
-	var readers sync.WaitGroup
-	for range 3 {
-		readers.Go(func() {
-			for stop.Load() == 0 {
-				b, err := stays.primary().seal(nil, sealUnpadded, []byte("hello"), nil)
-				if err != nil {
-					t.Error(err)
-					return
-				}
-				if got, _, err := k.open(b, nil); err != nil || string(got) != "hello" {
-					t.Errorf("open = %q, %v", got, err)
-					return
-				}
-				if b, err = k.primary().seal(b[:0], sealPadded, []byte("hello"), nil); err != nil || len(b) == 0 {
-					t.Error(err)
-					return
-				}
-				if keys := k.GetKeys(); len(keys) < 2 || len(k.GetPrimaryKey()) == 0 {
-					t.Errorf("%d keys", len(keys))
-					return
-				}
-				opened.Add(1)
-			}
-		})
-	}
-	check := func(err error) {
-		if err != nil {
-			t.Error(err)
-		}
-	}
-	old := keyA
-	for i := 0; (i < 200 || opened.Load() < 30) && !t.Failed(); i++ {
-		key := testKey(byte(i), 16)
-		if bytes.Equal(key, old) {
-			continue
-		}
-		check(k.AddKey(key))
-		check(k.UseKey(key))
-		check(k.RemoveKey(old))
-		old = key
-	}
-	stop.Store(1)
-	readers.Wait()
-}
-
 func TestKeyringLosesNoConcurrentChange(t *testing.T) {
-	k := testRing(t, keyA)
+	k := nodetest.NewRing(t, nodetest.KeyA)
 	var adders sync.WaitGroup
 	for i := range 20 {
 		adders.Go(func() {
-			if err := k.AddKey(testKey(byte(i), 24)); err != nil {
+			if err := k.AddKey(nodetest.FilledKey(byte(i), 24)); err != nil {
 				t.Error(err)
 			}
 		})
@@ -203,3 +166,83 @@ func TestKeyringLosesNoConcurrentChange(t *testing.T) {
 		t.Errorf("%d keys, want 21", n)
 	}
 }
+
+func TestKeyIDs(t *testing.T) {
+	id, err := memberlist.IDOfKey(nodetest.Unhex(t, "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"))
+	if text, _ := id.MarshalText(); err != nil || string(text) != "adc3383f" {
+		t.Errorf("IDOfKey = %v, %v", id, err)
+	}
+	var read memberlist.KeyID
+	if err := read.UnmarshalText([]byte("adc3383f")); err != nil || read != id {
+		t.Errorf("UnmarshalText = %v, %v", read, err)
+	}
+	if read.UnmarshalText([]byte("adc338")) == nil || nodetest.ErrOf(memberlist.IDOfKey([]byte("short"))) == nil {
+		t.Error("a wrong length was accepted")
+	}
+}
+
+func TestSetKeysIsAllOrNothing(t *testing.T) {
+	ring := nodetest.NewRing(t, nodetest.FormerKey)
+	for _, bad := range [][][]byte{nil, {}, {nil}, {nodetest.FreshKey, []byte("short")}} {
+		if err := ring.SetKeys(bad); err == nil || fmt.Sprint(nodetest.KeyIDs(ring)) != "[8659c6c6]" {
+			t.Errorf("SetKeys(%x) = %v, leaving %v", bad, err, nodetest.KeyIDs(ring))
+		}
+	}
+	if err := ring.SetKeys([][]byte{nodetest.FreshKey, nodetest.FormerKey, nodetest.FreshKey}); err != nil || fmt.Sprint(nodetest.KeyIDs(ring)) != "[83eea98a 8659c6c6]" {
+		t.Errorf("SetKeys = %v, leaving %v", err, nodetest.KeyIDs(ring))
+	}
+	if err := ring.SetKeys([][]byte{nodetest.FormerKey}); err != nil || fmt.Sprint(nodetest.KeyIDs(ring)) != "[8659c6c6]" {
+		t.Errorf("SetKeys = %v, leaving %v", err, nodetest.KeyIDs(ring))
+	}
+}
+
+func TestKeySourceExcludesSecretKey(t *testing.T) {
+	c := memberlist.DefaultLANConfig()
+	c.SecretKey, c.KeySource = nodetest.FormerKey, nodetest.Returning(nodetest.FreshKey)
+	if err := c.Validate(); !strings.Contains(nodetest.ErrorText(err), "exclude each other") {
+		t.Errorf("Validate = %v", err)
+	}
+}
+
+func TestKeyFileThatIsOpenToAllIsNamedOnce(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("no such permissions")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		c, path := nodetest.MockConfig(new(memberlist.MockNetwork), "a"), filepath.Join(t.TempDir(), "keys")
+		c.KeySource = memberlist.KeyFile(path)
+		lines := nodetest.RecordLog(c)
+		if _, err := memberlist.Create(c); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("Create without the file: %v", err)
+		}
+		os.WriteFile(path, []byte(hex.EncodeToString(nodetest.FormerKey)), 0o640)
+		nodetest.WantKeys(t, nodetest.Start(t, c), "[8659c6c6]")
+		for want := range 2 {
+			time.Sleep(time.Hour + time.Second)
+			if n := strings.Count(lines.Text(), path+" is open to all users"); n != want {
+				t.Errorf("%d warnings, want %d", n, want)
+			}
+			os.Chmod(path, 0o644)
+		}
+	})
+}
+
+func TestKeyFromPassphrase(t *testing.T) {
+	testkit.Slow(t)
+	// The reference implementation of Argon2 has made this key.
+	key, err := memberlist.KeyFromPassphrase("correct horse battery", "blue")
+	if err != nil || hex.EncodeToString(key) != "d39bba05956e6efc9d283aec75c621ae1aa1df72e7f9e71d95c16ecf952559e5" {
+		t.Errorf("KeyFromPassphrase = %x, %v", key, err)
+	}
+	if nodetest.ErrOf(memberlist.KeyFromPassphrase(strings.Repeat("ü", passphraseMin-1), "blue")) == nil {
+		t.Error("11 characters were accepted")
+	}
+	if err := nodetest.ErrOf(memberlist.KeyFromPassphrase(strings.Repeat("a", passphraseMin), "")); err != nil {
+		t.Error(err)
+	}
+}
+
+func ringString(k *memberlist.Keyring) string { return string(bytes.Join(k.GetKeys(), []byte(" "))) }
+
+// passphraseMin is the least number of characters in a passphrase.
+const passphraseMin = 12

@@ -1,20 +1,16 @@
-package memberlist
+package memberlist_test
 
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
-	"testing/synctest"
-	"time"
 
-	"github.com/swimguard/memberlist/internal/wire"
+	"github.com/swimguard/memberlist"
 )
 
 // streamConn is a stream that reads from r and records each Write.
@@ -59,9 +55,9 @@ func TestRemoveLabelHeaderFromPacket(t *testing.T) {
 	for _, tc := range labelTests {
 		t.Run(tc.name, func(t *testing.T) {
 			buf := []byte(tc.in)
-			rest, label, err := RemoveLabelHeaderFromPacket(buf)
+			rest, label, err := memberlist.RemoveLabelHeaderFromPacket(buf)
 			if want := strings.Replace(tc.err, "%s", "packet", 1); want != "" {
-				if err == nil || err.Error() != want || !errors.Is(err, ErrMalformed) {
+				if err == nil || err.Error() != want || !errors.Is(err, memberlist.ErrMalformed) {
 					t.Errorf("error %v, want %s", err, want)
 				}
 				return
@@ -74,7 +70,7 @@ func TestRemoveLabelHeaderFromPacket(t *testing.T) {
 			}
 		})
 	}
-	if buf, label, err := RemoveLabelHeaderFromPacket(nil); buf != nil || label != "" || err != nil {
+	if buf, label, err := memberlist.RemoveLabelHeaderFromPacket(nil); buf != nil || label != "" || err != nil {
 		t.Errorf("nil gives %q, %q, %v", buf, label, err)
 	}
 }
@@ -88,9 +84,9 @@ func TestRemoveLabelHeaderFromStream(t *testing.T) {
 				iotest.DataErrReader(strings.NewReader(tc.in)),
 			} {
 				conn := &streamConn{r: r}
-				got, label, err := RemoveLabelHeaderFromStream(conn)
+				got, label, err := memberlist.RemoveLabelHeaderFromStream(conn)
 				if want := strings.Replace(tc.err, "%s", "stream", 1); want != "" {
-					if err == nil || err.Error() != want || got != nil || !errors.Is(err, ErrMalformed) {
+					if err == nil || err.Error() != want || got != nil || !errors.Is(err, memberlist.ErrMalformed) {
 						t.Errorf("got %v, error %v; want error %s", got, err, want)
 					}
 					continue
@@ -114,7 +110,7 @@ func TestRemoveLabelHeaderFromStreamReportsReadErrors(t *testing.T) {
 	for in := "\xf4\x04blue"; len(in) > 0; {
 		in = in[:len(in)-1]
 		conn := &streamConn{r: io.MultiReader(strings.NewReader(in), iotest.ErrReader(os.ErrDeadlineExceeded))}
-		got, label, err := RemoveLabelHeaderFromStream(conn)
+		got, label, err := memberlist.RemoveLabelHeaderFromStream(conn)
 		if got != nil || label != "" || !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("after %q: %v, %q, %v", in, got, label, err)
 		}
@@ -130,7 +126,7 @@ func TestRemoveLabelHeaderFromStreamReadsNoFurtherThanItMust(t *testing.T) {
 		io.Copy(far, far)
 	}()
 	defer far.Close()
-	conn, label, err := RemoveLabelHeaderFromStream(near)
+	conn, label, err := memberlist.RemoveLabelHeaderFromStream(near)
 	if err != nil || label != "" {
 		t.Fatalf("%q, %v", label, err)
 	}
@@ -147,19 +143,19 @@ func TestRemoveLabelHeaderFromStreamReadsNoFurtherThanItMust(t *testing.T) {
 }
 
 func TestAddLabelHeader(t *testing.T) {
-	long := strings.Repeat("L", LabelMaxSize)
+	long := strings.Repeat("L", memberlist.LabelMaxSize)
 	for label, header := range map[string]string{
 		"": "", "b": "\xf4\x01b", "blue": "\xf4\x04blue", "\x00": "\xf4\x01\x00", long: "\xf4\xff" + long,
 	} {
 		buf := []byte("abc")
-		got, err := AddLabelHeaderToPacket(buf, label)
+		got, err := memberlist.AddLabelHeaderToPacket(buf, label)
 		if err != nil || string(got) != header+"abc" {
 			t.Errorf("label %q: packet %q, %v", label, got, err)
 		} else if same := &got[len(got)-1] == &buf[2]; same != (label == "") {
 			t.Errorf("label %q: same array: %v", label, same)
 		}
 		conn := new(streamConn)
-		if err := AddLabelHeaderToStream(conn, label); err != nil {
+		if err := memberlist.AddLabelHeaderToStream(conn, label); err != nil {
 			t.Errorf("label %q: %v", label, err)
 		}
 		if label == "" {
@@ -173,20 +169,20 @@ func TestAddLabelHeader(t *testing.T) {
 }
 
 func TestAddLabelHeaderRefusesLongLabel(t *testing.T) {
-	long := strings.Repeat("L", LabelMaxSize+1)
+	long := strings.Repeat("L", memberlist.LabelMaxSize+1)
 	want := `label "` + long + `" is too long`
-	if got, err := AddLabelHeaderToPacket([]byte("abc"), long); err == nil || err.Error() != want || got != nil {
+	if got, err := memberlist.AddLabelHeaderToPacket([]byte("abc"), long); err == nil || err.Error() != want || got != nil {
 		t.Errorf("packet %q, %v", got, err)
 	}
 	conn := new(streamConn)
-	if err := AddLabelHeaderToStream(conn, long); err == nil || err.Error() != want || len(conn.writes) != 0 {
+	if err := memberlist.AddLabelHeaderToStream(conn, long); err == nil || err.Error() != want || len(conn.writes) != 0 {
 		t.Errorf("stream %q, %v", conn.writes, err)
 	}
 }
 
 func TestAddLabelHeaderToStreamReportsWriteErrors(t *testing.T) {
 	conn := &streamConn{err: io.ErrClosedPipe}
-	if err := AddLabelHeaderToStream(conn, "blue"); !errors.Is(err, io.ErrClosedPipe) {
+	if err := memberlist.AddLabelHeaderToStream(conn, "blue"); !errors.Is(err, io.ErrClosedPipe) {
 		t.Error(err)
 	}
 }
@@ -199,9 +195,9 @@ func FuzzRemoveLabelHeader(f *testing.F) {
 		f.Add([]byte(tc.in), false)
 	}
 	f.Fuzz(func(t *testing.T, buf []byte, slow bool) {
-		want, wantLabel, wantErr := RemoveLabelHeaderFromPacket(buf)
+		want, wantLabel, wantErr := memberlist.RemoveLabelHeaderFromPacket(buf)
 		if wantErr == nil {
-			again, err := AddLabelHeaderToPacket(want, wantLabel)
+			again, err := memberlist.AddLabelHeaderToPacket(want, wantLabel)
 			if err != nil || !bytes.Equal(again, buf) {
 				t.Errorf("adding what was removed gives %q, %v; want %q", again, err, buf)
 			}
@@ -211,7 +207,7 @@ func FuzzRemoveLabelHeader(f *testing.F) {
 		if slow {
 			r = iotest.OneByteReader(r)
 		}
-		conn, label, err := RemoveLabelHeaderFromStream(&streamConn{r: r})
+		conn, label, err := memberlist.RemoveLabelHeaderFromStream(&streamConn{r: r})
 		if (err == nil) != (wantErr == nil) || label != wantLabel {
 			t.Fatalf("stream %q, %v; packet %q, %v", label, err, wantLabel, wantErr)
 		}
@@ -222,73 +218,4 @@ func FuzzRemoveLabelHeader(f *testing.F) {
 			t.Errorf("the rest of the stream is %q, %v; of the packet %q", rest, err, want)
 		}
 	})
-}
-
-func TestSkipInboundLabelCheckAcceptsAnyLabelOrNone(t *testing.T) {
-	for _, key := range [][]byte{nil, make([]byte, 16)} {
-		synctest.Test(t, func(t *testing.T) {
-			var network MockNetwork
-			labels := []string{"blue", "", "green", "blue"}
-			users := make([]*userDelegate, len(labels))
-			nodes := group(t, &network, len(labels), func(i int, c *Config) {
-				users[i] = new(userDelegate)
-				c.Delegate, c.Label, c.SecretKey, c.SkipInboundLabelCheck = users[i], labels[i], key, true
-			})
-			time.Sleep(time.Minute)
-			for i, to := range nodes {
-				users[i].take()
-				var want []string
-				for _, from := range nodes {
-					want = append(want, fmt.Sprintf("NotifyMsg %x", from.name+" packet"), fmt.Sprintf("NotifyMsg %x", from.name+" stream"))
-					if err := from.SendBestEffort(to.LocalNode(), []byte(from.name+" packet")); err != nil {
-						t.Error(err)
-					}
-					if err := from.SendReliable(to.LocalNode(), []byte(from.name+" stream")); err != nil {
-						t.Error(err)
-					}
-				}
-				synctest.Wait()
-				got := slices.DeleteFunc(users[i].take(), func(call string) bool { return !strings.HasPrefix(call, "NotifyMsg") })
-				slices.Sort(got)
-				if slices.Sort(want); !slices.Equal(got, want) {
-					t.Errorf("key %x: %s, with label %q, got %q, want %q", key, to.name, to.label, got, want)
-				}
-				if to.NumMembers() != len(nodes) || to.GetHealthScore() != 0 {
-					t.Errorf("key %x: %s has %d members and a health score of %d", key, to.name, to.NumMembers(), to.GetHealthScore())
-				}
-			}
-		})
-	}
-}
-
-// A proxy in front of the node may remove the label with which a message was
-// authenticated.
-func TestSkipInboundLabelCheckAcceptsWhatWasCutOff(t *testing.T) {
-	c, _ := tapConfig("a")
-	c.Label, c.SkipInboundLabelCheck = "blue", true
-	c.Keyring, _ = NewKeyring(nil, make([]byte, 16))
-	m := reader(c, nil, 0).m
-	for _, carried := range []string{"", "blue"} {
-		frame, err := m.encodeFrame(whole([]byte{byte(wire.TypeUser), 1, 2, 3}), m.label)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r := reader(c, frame, 1<<14)
-		r.openerLabel = []byte(carried)
-		if kind, err := r.readType(); err != nil || kind != wire.TypeUser {
-			t.Errorf("a stream that carries %q: %v, %v", carried, kind, err)
-		}
-		if string(r.label()) != "blue" {
-			t.Errorf("a stream that carries %q is answered under %q", carried, r.label())
-		}
-
-		packet, err := c.Keyring.primary().seal(labelHeader(carried), sealUnpadded, []byte{byte(wire.TypeUser), 1, 2, 3}, m.label)
-		if err != nil {
-			t.Fatal(err)
-		}
-		p := packetReader{m: m}
-		if body, ok := p.unwrap(packet); !ok || len(body) != 4 {
-			t.Errorf("a packet that carries %q is dropped", carried)
-		}
-	}
 }

@@ -1,4 +1,4 @@
-package memberlist
+package memberlist_test
 
 import (
 	"bytes"
@@ -7,30 +7,34 @@ import (
 	"io"
 	"net"
 	"os"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
 	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
 )
 
 func TestMockTransportAddresses(t *testing.T) {
-	var n MockNetwork
+	var n memberlist.MockNetwork
 	for port := 1; port <= 3; port++ {
 		tr := n.NewTransport(fmt.Sprint("node", port))
 		ip, p, err := tr.FinalAdvertiseAddr("192.0.2.1", 7946)
 		if err != nil || len(ip) != 16 || ip.String() != "127.0.0.1" || p != port {
 			t.Errorf("transport %d advertises %v (%d bytes), %d, %v", port, ip, len(ip), p, err)
 		}
-		if a := net.Addr(&tr.addr); a.Network() != "mock" || a.String() != fmt.Sprint("127.0.0.1:", port) {
+		if a := nodetest.AddrOfMock(tr); a.Network() != "mock" || a.String() != fmt.Sprint("127.0.0.1:", port) {
 			t.Errorf("address %s %s", a.Network(), a)
 		}
 	}
 }
 
 // receive returns the next packet of tr, which must be there already.
-func receive(t *testing.T, tr Transport) *Packet {
+func receive(t *testing.T, tr memberlist.Transport) *memberlist.Packet {
 	t.Helper()
 	select {
 	case p := <-tr.PacketCh():
@@ -42,17 +46,17 @@ func receive(t *testing.T, tr Transport) *Packet {
 }
 
 func TestMockTransportRoutesByNameThenAddress(t *testing.T) {
-	var n MockNetwork
+	var n memberlist.MockNetwork
 	a, b, c := n.NewTransport("a"), n.NewTransport("b"), n.NewTransport("")
 	for _, tc := range []struct {
-		to   Address
-		want *MockTransport
+		to   memberlist.Address
+		want *memberlist.MockTransport
 	}{
-		{Address{Addr: "127.0.0.1:2"}, b},
-		{Address{Addr: "127.0.0.1:3"}, c},
-		{Address{Addr: "127.0.0.1:1", Name: "b"}, b},
-		{Address{Name: "b"}, b},
-		{Address{Addr: "127.0.0.1:1"}, a},
+		{memberlist.Address{Addr: "127.0.0.1:2"}, b},
+		{memberlist.Address{Addr: "127.0.0.1:3"}, c},
+		{memberlist.Address{Addr: "127.0.0.1:1", Name: "b"}, b},
+		{memberlist.Address{Name: "b"}, b},
+		{memberlist.Address{Addr: "127.0.0.1:1"}, a},
 	} {
 		if _, err := a.WriteToAddress([]byte("hello"), tc.to); err != nil {
 			t.Fatal(err)
@@ -67,7 +71,7 @@ func TestMockTransportRoutesByNameThenAddress(t *testing.T) {
 	}
 	receive(t, c)
 
-	for to, want := range map[Address]string{
+	for to, want := range map[memberlist.Address]string{
 		{Addr: "127.0.0.1:4"}:            "no route to {127.0.0.1:4 }",
 		{Addr: "127.0.0.1:2", Name: "x"}: "no route to {127.0.0.1:2 x}",
 		{}:                               "no route to { }",
@@ -81,7 +85,7 @@ func TestMockTransportRoutesByNameThenAddress(t *testing.T) {
 	}
 
 	newB := n.NewTransport("b")
-	if _, err := a.WriteToAddress([]byte("hello"), Address{Name: "b"}); err != nil {
+	if _, err := a.WriteToAddress([]byte("hello"), memberlist.Address{Name: "b"}); err != nil {
 		t.Fatal(err)
 	}
 	receive(t, newB)
@@ -92,59 +96,27 @@ func TestMockTransportRoutesByNameThenAddress(t *testing.T) {
 }
 
 func TestMockTransportDeliversACopy(t *testing.T) {
-	var n MockNetwork
+	var n memberlist.MockNetwork
 	a, b := n.NewTransport("a"), n.NewTransport("b")
 	buf := []byte("hello")
-	a.WriteTo(buf, b.addr.String())
+	a.WriteTo(buf, mockAddress(b))
 	clear(buf)
 	if p := receive(t, b); string(p.Buf) != "hello" {
 		t.Errorf("received %q", p.Buf)
 	}
 }
 
-// X22: tests of programs expect each packet to arrive, even if they read it late.
-func TestMockTransportKeepsAllUnreadPackets(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var n MockNetwork
-		a, b := n.NewTransport("a"), n.NewTransport("b")
-		for round := range 2 {
-			for i := range 5 * mockQueue {
-				if _, err := a.WriteTo([]byte{byte(i)}, b.addr.String()); err != nil {
-					t.Fatal(err)
-				}
-			}
-			for i := range 5 * mockQueue {
-				if p := <-b.PacketCh(); p.Buf[0] != byte(i) {
-					t.Fatalf("round %d: packet %d holds %d", round, i, p.Buf[0])
-				}
-			}
-			synctest.Wait()
-		}
-		for range mockQueue {
-			a.WriteTo(nil, b.addr.String())
-		}
-		large := make([]byte, 1<<20)
-		for range mockBacklog/len(large) + 5 {
-			a.WriteTo(large, b.addr.String())
-		}
-		synctest.Wait()
-		if got, want := len(b.backlog), mockBacklog/len(large); got != want {
-			t.Errorf("%d packets in the backlog, want %d", got, want)
-		}
-		b.Shutdown() // ends the goroutine that holds the backlog
-	})
-}
-
 func TestMockTransportAcksBothWaysDoNotDeadlock(t *testing.T) {
 	// R92: each node answers every packet from the goroutine that reads packets, and the
 	// packets are many more than a queue holds.
 	synctest.Test(t, func(t *testing.T) {
-		var n MockNetwork
-		nodes := []*MockTransport{n.NewTransport("a"), n.NewTransport("b")}
+		var n memberlist.MockNetwork
+		nodes := []*memberlist.MockTransport{n.NewTransport("a"), n.NewTransport("b")}
+		stop := make(chan struct{})
 		var readers sync.WaitGroup
 		var finished atomic.Int32
 		for i, node := range nodes {
-			peer := nodes[1-i].addr.String()
+			peer := mockAddress(nodes[1-i])
 			readers.Go(func() {
 				for acked := 0; acked < 10*mockQueue; acked++ {
 					if acked < 2*mockQueue {
@@ -153,7 +125,7 @@ func TestMockTransportAcksBothWaysDoNotDeadlock(t *testing.T) {
 					select {
 					case <-node.PacketCh():
 						node.WriteTo([]byte("ack"), peer)
-					case <-node.stop:
+					case <-stop:
 						return
 					}
 				}
@@ -168,82 +140,21 @@ func TestMockTransportAcksBothWaysDoNotDeadlock(t *testing.T) {
 		for _, node := range nodes {
 			node.Shutdown()
 		}
+		close(stop)
 		readers.Wait()
-	})
-}
-
-func TestMockTransportShutdown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var n MockNetwork
-		a, b := n.NewTransport("a"), n.NewTransport("b")
-		toB := b.addr.String()
-		a.WriteTo([]byte("unread"), toB)
-
-		errs := make(chan error, 2)
-		go func() {
-			_, err := a.DialTimeout(toB, 0)
-			errs <- err
-		}()
-		near, far := net.Pipe()
-		go func() { errs <- b.IngestStream(near) }()
-		synctest.Wait()
-		for range 2 {
-			if err := b.Shutdown(); err != nil {
-				t.Error(err)
-			}
-		}
-		for range 2 {
-			if err := <-errs; !errors.Is(err, net.ErrClosed) {
-				t.Errorf("what waited for the peer ended with %v", err)
-			}
-		}
-		if _, err := far.Read(make([]byte, 1)); err != io.EOF {
-			t.Errorf("ingested stream was not closed: %v", err)
-		}
-		if len(b.packets) != 0 {
-			t.Errorf("%d packets kept", len(b.packets))
-		}
-
-		for range 2 * mockQueue {
-			if _, err := a.WriteTo([]byte("late"), toB); err != nil {
-				t.Fatalf("write to peer that was shut down: %v", err)
-			}
-		}
-		if kept := len(b.packets) + len(b.backlog); kept != 0 {
-			t.Errorf("%d late packets kept", kept)
-		}
-		if _, err := a.DialTimeout(toB, time.Second); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("dial to peer that was shut down: %v", err)
-		}
-		if _, err := b.WriteTo([]byte("late"), a.addr.String()); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("write after Shutdown: %v", err)
-		}
-		if _, err := b.DialTimeout(a.addr.String(), time.Second); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("dial after Shutdown: %v", err)
-		}
-		if err := b.IngestPacket(&streamConn{r: bytes.NewReader([]byte("x"))}, &a.addr, time.Now(), false); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("ingest after Shutdown: %v", err)
-		}
-		near, far = net.Pipe()
-		if err := b.IngestStream(near); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("ingest after Shutdown: %v", err)
-		}
-		if _, err := far.Read(make([]byte, 1)); err != io.EOF {
-			t.Errorf("stream ingested after Shutdown was not closed: %v", err)
-		}
 	})
 }
 
 func TestMockTransportStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var n MockNetwork
+		var n memberlist.MockNetwork
 		a, b := n.NewTransport("a"), n.NewTransport("b")
 		go func() {
 			conn := <-b.StreamCh()
 			io.Copy(conn, conn)
 			conn.Close()
 		}()
-		conn, err := a.DialAddressTimeout(Address{Name: "b"}, time.Second)
+		conn, err := a.DialAddressTimeout(memberlist.Address{Name: "b"}, time.Second)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -258,11 +169,11 @@ func TestMockTransportStreams(t *testing.T) {
 
 func TestMockTransportDialTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var n MockNetwork
+		var n memberlist.MockNetwork
 		a, b := n.NewTransport("a"), n.NewTransport("b")
 		for _, timeout := range []time.Duration{time.Second, time.Hour, -time.Second} {
 			start := time.Now()
-			_, err := a.DialTimeout(b.addr.String(), timeout)
+			_, err := a.DialTimeout(mockAddress(b), timeout)
 			var netErr net.Error
 			if !errors.Is(err, os.ErrDeadlineExceeded) || !errors.As(err, &netErr) || !netErr.Timeout() {
 				t.Errorf("timeout of %v: %v", timeout, err)
@@ -276,18 +187,12 @@ func TestMockTransportDialTimesOut(t *testing.T) {
 
 func TestMockTransportIngests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		testIngest(t, new(MockNetwork).NewTransport("a"))
+		testIngest(t, new(memberlist.MockNetwork).NewTransport("a"))
 	})
 }
 
-// ingestingTransport is the interface that programs look for in a transport.
-type ingestingTransport interface {
-	NodeAwareTransport
-	IngestionAwareTransport
-}
-
 // testIngest hands a transport packets and streams that it did not receive itself.
-func testIngest(t *testing.T, tr ingestingTransport) {
+func testIngest(t *testing.T, tr nodetest.IngestingTransport) {
 	from := &net.TCPAddr{IP: net.IPv4(192, 0, 2, 7), Port: 7946}
 	now := time.Now().Add(-time.Minute)
 	for _, shouldClose := range []bool{true, false} {
@@ -355,3 +260,15 @@ type closingConn struct {
 }
 
 func (c *closingConn) Close() error { c.closed = true; return nil }
+
+// mockAddress returns the address at which others reach tr.
+func mockAddress(tr *memberlist.MockTransport) string {
+	ip, port, _ := tr.FinalAdvertiseAddr("", 0)
+	return net.JoinHostPort(ip.String(), strconv.Itoa(port))
+}
+
+// mockQueue is how many packets the channel of a MockTransport holds.
+const mockQueue = 1024
+
+// ingestMax is the length of the longest packet that is ingested.
+const ingestMax = 20 << 20

@@ -1,59 +1,38 @@
-package memberlist
+package memberlist_test
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"log"
 	"net"
 	"net/netip"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	metrics "github.com/hashicorp/go-metrics"
 
-	"github.com/swimguard/memberlist/internal/sockets"
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/test/metertest"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // newTestTransport opens a transport on these addresses, with one port for all.
-func newTestTransport(t testing.TB, addrs ...string) *NetTransport {
+func newTestTransport(t testing.TB, addrs ...string) *memberlist.NetTransport {
 	t.Helper()
-	tr, err := NewNetTransport(&NetTransportConfig{BindAddrs: addrs, Logger: log.New(io.Discard, "", 0)})
+	tr, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: addrs, Logger: log.New(io.Discard, "", 0)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { tr.Shutdown() })
 	return tr
-}
-
-// newLoggedTransport opens a transport and returns its log lines. Lines are dropped while
-// the test does not read.
-func newLoggedTransport(t testing.TB) (*NetTransport, <-chan string) {
-	t.Helper()
-	lines := make(chan string, 1)
-	tr, err := NewNetTransport(&NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, Logger: log.New(lineWriter(lines), "", 0)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { tr.Shutdown() })
-	return tr, lines
-}
-
-// lineWriter sends each Write to the channel, or drops it if that would block.
-type lineWriter chan string
-
-func (w lineWriter) Write(b []byte) (int, error) {
-	select {
-	case w <- string(b):
-	default:
-	}
-	return len(b), nil
 }
 
 // saysAddressInUse reports whether the text of err has the system's words for a port that is taken.
@@ -64,9 +43,6 @@ func saysAddressInUse(err error) bool {
 	}
 	return strings.Contains(err.Error(), inUse.Error())
 }
-
-// largeDatagram returns a size near the largest that UDP carries.
-func largeDatagram() int { return 60_000 }
 
 func hasIPv6() bool {
 	l, err := net.Listen("tcp", "[::1]:0")
@@ -91,7 +67,7 @@ func TestNewNetTransportRefusesBadConfig(t *testing.T) {
 		{[]string{"127.0.0.1"}, -1, "bind port -1 is not between 0 and 65535"},
 		{[]string{"127.0.0.1"}, 65536, "bind port 65536 is not between 0 and 65535"},
 	} {
-		tr, err := NewNetTransport(&NetTransportConfig{BindAddrs: tc.addrs, BindPort: tc.port})
+		tr, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: tc.addrs, BindPort: tc.port})
 		if err == nil || err.Error() != tc.want {
 			t.Errorf("%q port %d: %v, want %s", tc.addrs, tc.port, err, tc.want)
 		}
@@ -106,28 +82,17 @@ func TestBindAddrMayHaveBrackets(t *testing.T) {
 	if !hasIPv6() {
 		t.Skip("no IPv6")
 	}
-	c := loopback("a")
+	c := nodetest.Loopback("a")
 	c.BindAddr = "[::1]"
-	m := start(t, c)
-	if got := m.netTransport.sockets[0].TCP.Addr().(*net.TCPAddr); !got.IP.Equal(net.IPv6loopback) {
+	m := nodetest.Start(t, c)
+	if got := m.LocalNode().Addr; !got.Equal(net.IPv6loopback) {
 		t.Errorf("bound to %v", got)
-	}
-}
-
-func TestNetTransportWorksWithoutLogger(t *testing.T) {
-	tr, err := NewNetTransport(&NetTransportConfig{BindAddrs: []string{"127.0.0.1"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer tr.Shutdown()
-	if tr.log == nil {
-		t.Error("no logger")
 	}
 }
 
 func TestNetTransportCarriesStreams(t *testing.T) {
 	a, b := newTestTransport(t, "127.0.0.1"), newTestTransport(t, "127.0.0.1")
-	near, err := a.DialAddressTimeout(Address{Addr: b.sockets[0].TCP.Addr().String(), Name: "b"}, 10*time.Second)
+	near, err := a.DialAddressTimeout(memberlist.Address{Addr: boundAt(b, "127.0.0.1"), Name: "b"}, 10*time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,89 +110,9 @@ func TestNetTransportIngests(t *testing.T) {
 	testIngest(t, newTestTransport(t, "127.0.0.1"))
 }
 
-func TestNetTransportRecoversFromAcceptErrors(t *testing.T) {
-	tr, lines := newLoggedTransport(t)
-	listener := tr.sockets[0].TCP
-	listener.SetDeadline(time.Unix(1, 0)) // makes Accept fail
-	if line := <-lines; !strings.HasPrefix(line, "[ERR] memberlist: failed to accept TCP connection: ") {
-		t.Errorf("logged %q", line)
-	}
-	listener.SetDeadline(time.Time{})
-	conn, err := tr.DialTimeout(listener.Addr().String(), 10*time.Second)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	(<-tr.StreamCh()).Close()
-}
-
-func TestNetTransportShutdownNeedsNoReader(t *testing.T) {
-	tr := newTestTransport(t, "127.0.0.1")
-	to := tr.sockets[0].TCP.Addr().String()
-	// R86: the channel is full of packets, and no one takes the streams.
-	for range 3 * packetQueue {
-		if _, err := tr.WriteTo([]byte("hello"), to); err != nil {
-			t.Fatal(err)
-		}
-	}
-	var conns []net.Conn
-	for range 3 {
-		conn, err := tr.DialTimeout(to, 10*time.Second)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		conns = append(conns, conn)
-	}
-	for full := false; !full; {
-		select {
-		case tr.packets <- &Packet{Buf: []byte("more")}:
-		default:
-			full = true
-		}
-	}
-	errs := make(chan error, 2)
-	ingested, far := net.Pipe()
-	defer far.Close()
-	go func() { errs <- tr.IngestStream(ingested) }()
-	go func() { errs <- tr.IngestPacket(&streamConn{r: strings.NewReader("x")}, nil, time.Now(), false) }()
-
-	// Several goroutines may call Shutdown. Each call returns when all loops have ended.
-	var shutdowns sync.WaitGroup
-	port := tr.GetAutoBindPort()
-	for range 3 {
-		shutdowns.Go(func() {
-			if err := tr.Shutdown(); err != nil {
-				t.Error(err)
-			}
-			tr.loops.Wait()
-		})
-	}
-	shutdowns.Wait()
-	again, err := NewNetTransport(&NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, BindPort: port})
-	if err != nil {
-		t.Errorf("port is not free: %v", err)
-	} else {
-		again.Shutdown()
-	}
-	for range 2 {
-		if err := <-errs; !errors.Is(err, net.ErrClosed) {
-			t.Errorf("ingestion ended with %v", err)
-		}
-	}
-	for _, conn := range append(conns, far) {
-		if _, err := conn.Read(make([]byte, 1)); err == nil {
-			t.Error("a stream that nobody took is still open")
-		}
-	}
-	if err := tr.Shutdown(); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestNetTransportAfterShutdown(t *testing.T) {
 	tr := newTestTransport(t, "127.0.0.1")
-	to := tr.sockets[0].TCP.Addr().String()
+	to := boundAt(tr, "127.0.0.1")
 	tr.Shutdown()
 	near, far := net.Pipe()
 	conn := &closingConn{streamConn: streamConn{r: strings.NewReader("x")}}
@@ -258,13 +143,13 @@ func TestNetTransportLeavesMetricLabelsAlone(t *testing.T) {
 
 	labels := make([]metrics.Label, 1, 8)
 	labels[0] = metrics.Label{Name: "dc", Value: "one"}
-	tr, err := NewNetTransport(&NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, MetricLabels: labels})
+	tr, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, MetricLabels: labels})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer tr.Shutdown()
 	for range 2 {
-		tr.WriteTo([]byte("hello"), tr.sockets[0].UDP.LocalAddr().String())
+		tr.WriteTo([]byte("hello"), boundAt(tr, "127.0.0.1"))
 		<-tr.PacketCh()
 	}
 	if extra := labels[:2][1]; extra != (metrics.Label{}) {
@@ -283,48 +168,6 @@ func TestNetTransportLeavesMetricLabelsAlone(t *testing.T) {
 	}
 }
 
-func TestSocketsShareOnePort(t *testing.T) {
-	addrs := []string{"127.0.0.1"}
-	if hasIPv6() {
-		addrs = append(addrs, "::1")
-	}
-	tr := newTestTransport(t, addrs...)
-	port := tr.GetAutoBindPort()
-	if port == 0 {
-		t.Fatal("no port")
-	}
-	for i, s := range tr.sockets {
-		want := net.JoinHostPort(addrs[i], strconv.Itoa(port))
-		if tcp, udp := s.TCP.Addr().String(), s.UDP.LocalAddr().String(); tcp != want || udp != want {
-			t.Errorf("listening on %s and %s, want %s", tcp, udp, want)
-		}
-	}
-	tr.Shutdown()
-	again, err := NewNetTransport(&NetTransportConfig{BindAddrs: addrs, BindPort: port})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if again.GetAutoBindPort() != port {
-		t.Errorf("port %d, want %d", again.GetAutoBindPort(), port)
-	}
-	again.Shutdown()
-}
-
-func TestSocketsOfBothUnspecifiedAddresses(t *testing.T) {
-	if !hasIPv6() {
-		t.Skip("this machine has no IPv6")
-	}
-	for _, addrs := range [][]string{{"0.0.0.0", "::"}, {"::", "0.0.0.0"}, {"0.0.0.0", "::1"}} {
-		tr := newTestTransport(t, addrs...)
-		for i, s := range tr.sockets {
-			if is4 := s.Addr.Is4(); s.Sends4 != is4 || s.Sends6 == is4 {
-				t.Errorf("%s sends to IPv4: %v, to IPv6: %v", addrs[i], s.Sends4, s.Sends6)
-			}
-		}
-		tr.Shutdown()
-	}
-}
-
 func TestBindErrorClosesEverythingAndNamesTheCause(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -333,7 +176,7 @@ func TestBindErrorClosesEverythingAndNamesTheCause(t *testing.T) {
 	defer taken.Close()
 	_, portText, _ := net.SplitHostPort(taken.Addr().String())
 	port, _ := strconv.Atoi(portText)
-	_, err = NewNetTransport(&NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, BindPort: port})
+	_, err = memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, BindPort: port})
 	if err == nil || !strings.HasPrefix(err.Error(), `failed to start TCP listener on "127.0.0.1" port `+portText+": ") ||
 		!saysAddressInUse(err) {
 		t.Errorf("TCP: %v", err)
@@ -346,7 +189,7 @@ func TestBindErrorClosesEverythingAndNamesTheCause(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer packets.Close()
-	_, err = NewNetTransport(&NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, BindPort: port})
+	_, err = memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, BindPort: port})
 	if err == nil || !strings.HasPrefix(err.Error(), `failed to start UDP listener on "127.0.0.1" port `+portText+": ") ||
 		!saysAddressInUse(err) {
 		t.Errorf("UDP: %v", err)
@@ -417,7 +260,7 @@ func TestFinalAdvertiseAddrIsNeverUnspecified(t *testing.T) {
 		ip, port, err := tr.FinalAdvertiseAddr("", 0)
 		if err != nil {
 			// This machine may have only public addresses, or only loopback.
-			if !errors.Is(err, errNoPrivateIP) {
+			if !strings.HasSuffix(err.Error(), "no private IP address found, and explicit IP not provided") {
 				t.Errorf("bound to %s: %v", bind, err)
 			}
 		} else if ip.IsUnspecified() || ip.IsLoopback() || len(ip) != 16 || port != tr.GetAutoBindPort() {
@@ -426,67 +269,81 @@ func TestFinalAdvertiseAddrIsNeverUnspecified(t *testing.T) {
 	}
 }
 
-func TestChooseAdvertised(t *testing.T) {
-	any4 := sockets.Pair{Addr: netip.MustParseAddr("0.0.0.0"), Sends4: true, Sends6: true}
-	only4 := sockets.Pair{Addr: netip.MustParseAddr("0.0.0.0"), Sends4: true}
-	any6 := sockets.Pair{Addr: netip.MustParseAddr("::"), Sends4: true, Sends6: true}
-	only6 := sockets.Pair{Addr: netip.MustParseAddr("::"), Sends6: true}
-	const none = "no private IP address found, and explicit IP not provided"
+func TestStreamsLeaveFromTheBoundAddress(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs 127.0.0.2")
+	}
 	for _, tc := range []struct {
-		name            string
-		sockets         sockets.Pair
-		private, public string // separated by spaces
-		want            string
+		bound    []string
+		to, want string
 	}{
-		{"first private IPv4", any4, "fd00::1 10.0.0.1 10.0.0.2", "192.88.99.1", "10.0.0.1"},
-		{"loopback is not reachable", any4, "127.0.0.1 10.0.0.1", "", "10.0.0.1"},
-		{"link-local is not reachable", any4, "169.254.0.1 fe80::1", "", none},
-		{"private IPv6 rather than nothing", any4, "fe80::1 fd00::1", "", "fd00::1"},
-		{"IPv6 is not served", only4, "fd00::1", "", none},
-		{"public IPv4 is for the user to choose", any4, "", "198.18.0.1 2001:db8::1", none},
-		{"nothing", any4, "", "", none},
-		{"IPv6 bind means IPv6", any6, "10.0.0.1 fd00::1", "2001:db8::1", "fd00::1"},
-		{"public IPv6 is normal", any6, "10.0.0.1 fe80::1 ::1", "2001:db8::1", "2001:db8::1"},
-		{"private IPv4 rather than nothing", any6, "fe80::1 10.0.0.1", "198.18.0.1", "10.0.0.1"},
-		{"IPv4 is not served", only6, "10.0.0.1", "198.18.0.1", none},
+		{[]string{"127.0.0.2"}, "127.0.0.3", "127.0.0.2"},
+		{[]string{"127.0.0.2", "127.0.0.4"}, "127.0.0.3", "127.0.0.2"},
+		{[]string{"0.0.0.0"}, "127.0.0.3", "127.0.0.1"},
+		{[]string{"::1", "127.0.0.2"}, "127.0.0.3", "127.0.0.2"},
+		{[]string{"127.0.0.2"}, "::1", "::1"},
+		{[]string{"::1"}, "127.0.0.3", "127.0.0.1"},
 	} {
-		parse := func(text string) (addrs []netip.Addr) {
-			for field := range strings.FieldsSeq(text) {
-				addrs = append(addrs, netip.MustParseAddr(field))
-			}
-			return addrs
+		if (tc.bound[0] == "::1" || tc.to == "::1") && !hasIPv6() {
+			continue
 		}
-		addr, err := chooseAdvertised(tc.sockets, parse(tc.private), parse(tc.public))
-		got := addr.String()
+		a, b := newTestTransport(t, tc.bound...), newTestTransport(t, tc.to)
+		conn, err := a.DialTimeout(boundAt(b, tc.to), time.Minute)
 		if err != nil {
-			got = err.Error()
+			t.Fatalf("from %s to %s: %v", tc.bound, tc.to, err)
 		}
-		if got != tc.want {
-			t.Errorf("%s: %s, want %s", tc.name, got, tc.want)
+		if got := conn.LocalAddr().(*net.TCPAddr).IP.String(); got != tc.want {
+			t.Errorf("bound to %s: the stream to %s comes from %s, want %s", tc.bound, tc.to, got, tc.want)
+		}
+		conn.Close()
+	}
+}
+
+func TestCIDRsAllowLinkLocalSenders(t *testing.T) {
+	for ip, want := range map[string]bool{"fe80::2": true, "fe80::1:2": false} {
+		sink := metertest.NewSink(t)
+		synctest.Test(t, func(t *testing.T) {
+			c, _ := nodetest.TapConfig("a")
+			c.CIDRsAllowed, _ = memberlist.ParseCIDRs([]string{"127.0.0.0/8", "fe80::/120"})
+			c.MetricLabels = []metrics.Label{sink.Label}
+			m := nodetest.Start(t, c)
+			nodetest.Deliver(m, &memberlist.Packet{Buf: nodetest.Friend.Append(nil), From: &net.UDPAddr{IP: net.ParseIP(ip), Port: 7946, Zone: "eth0"}, Timestamp: time.Now()})
+			if got := !slices.Contains(sink.Reasons(), "address"); got != want {
+				t.Errorf("%s is allowed: %v", ip, got)
+			}
+		})
+	}
+}
+
+func TestNetTransportCarriesPackets(t *testing.T) {
+	a, b := newTestTransport(t, "127.0.0.1"), newTestTransport(t, "127.0.0.1")
+	for _, size := range []int{1, 1400, nodetest.LargeDatagram()} {
+		before := time.Now()
+		buf := bytes.Repeat([]byte{byte(size)}, size)
+		sent, err := a.WriteToAddress(buf, memberlist.Address{Addr: netip.MustParseAddrPort(boundAt(b, "127.0.0.1")).String(), Name: "b"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := <-b.PacketCh()
+		if !bytes.Equal(p.Buf, buf) {
+			t.Errorf("%d bytes sent, %d received", size, len(p.Buf))
+		}
+		if cap(p.Buf) > max(64, size+size/8) {
+			t.Errorf("packet of %d bytes pins %d", size, cap(p.Buf))
+		}
+		from, ok := p.From.(*net.UDPAddr)
+		if !ok || from.AddrPort() != netip.MustParseAddrPort(boundAt(a, "127.0.0.1")) || len(from.IP) != 4 {
+			t.Errorf("from %#v, want %v", p.From, netip.MustParseAddrPort(boundAt(a, "127.0.0.1")))
+		}
+		for _, at := range []time.Time{sent, p.Timestamp} {
+			if at.Before(before) || time.Since(at) < 0 {
+				t.Errorf("sent or received at %v, which is not between %v and now", at, before)
+			}
 		}
 	}
 }
 
-// Two clusters share a host. A member of the first cluster stops, and a node of the second gets its
-// port. The first cluster still gossips to that port.
-func TestClustersOnOneHostStayApartWhenAPortIsReused(t *testing.T) {
-	a, b, other := start(t, loopback("a")), start(t, loopback("b")), start(t, loopback("x"))
-	join(t, b, a)
-	testkit.Await(t, "b to join", time.Millisecond, time.Minute, func() (any, bool) { return a.Members(), a.NumMembers() == 2 })
-	c := loopback("y")
-	c.BindPort = int(b.LocalNode().Port)
-	b.Shutdown()
-	successor := start(t, c)
-	join(t, successor, other)
-	if err := a.UpdateNode(time.Minute); err != nil {
-		t.Fatal(err)
-	}
-	// The ack shows that the successor has read the gossip.
-	testkit.Await(t, "an ack", time.Millisecond, time.Minute, func() (any, bool) {
-		_, err := a.Ping("y", &net.UDPAddr{IP: successor.LocalNode().Addr, Port: c.BindPort})
-		return err, err == nil
-	})
-	if find(successor, "a") != nil {
-		t.Errorf("the members of the second cluster are %v", successor.Members())
-	}
+// boundAt returns the address of the sockets that tr has bound to an IP address.
+func boundAt(tr *memberlist.NetTransport, ip string) string {
+	return net.JoinHostPort(ip, strconv.Itoa(tr.GetAutoBindPort()))
 }

@@ -1,13 +1,16 @@
-package memberlist
+package memberlist_test
 
 import (
 	"encoding/json"
 	"fmt"
 	"net"
-	"sync"
+	"os"
+	"regexp"
+	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/swimguard/memberlist"
 )
 
 func TestNodeAddressForms(t *testing.T) {
@@ -22,14 +25,14 @@ func TestNodeAddressForms(t *testing.T) {
 		{nil, "<nil>:7946"},
 		{net.IP{1, 2, 3}, "?010203:7946"},
 	} {
-		n := &Node{Name: "a", Addr: test.ip, Port: 7946}
+		n := &memberlist.Node{Name: "a", Addr: test.ip, Port: 7946}
 		if got := n.Address(); got != test.want {
 			t.Errorf("%v: got %q, want %q", []byte(test.ip), got, test.want)
 		}
-		if got, want := n.FullAddress(), (Address{Addr: test.want, Name: "a"}); got != want {
+		if got, want := n.FullAddress(), (memberlist.Address{Addr: test.want, Name: "a"}); got != want {
 			t.Errorf("got %v, want %v", got, want)
 		}
-		state := &NodeState{Node: *n}
+		state := &memberlist.NodeState{Node: *n}
 		if state.Address() != test.want || state.FullAddress() != n.FullAddress() {
 			t.Errorf("NodeState: %q", state.Address())
 		}
@@ -38,8 +41,8 @@ func TestNodeAddressForms(t *testing.T) {
 
 // X39: a state prints as its name, because people read logs. In JSON it stays a number, because programs read it.
 func TestStatesHaveNames(t *testing.T) {
-	n := Node{Name: "a", State: StateSuspect}
-	if got := fmt.Sprintf("%v %v %v %v %v", StateAlive, n.State, StateDead, StateLeft, StateLeft+1); got != "alive suspect dead left State(4)" {
+	n := memberlist.Node{Name: "a", State: memberlist.StateSuspect}
+	if got := fmt.Sprintf("%v %v %v %v %v", memberlist.StateAlive, n.State, memberlist.StateDead, memberlist.StateLeft, memberlist.StateLeft+1); got != "alive suspect dead left State(4)" {
 		t.Error(got)
 	}
 	if got, err := json.Marshal(n.State); err != nil || string(got) != "1" {
@@ -48,24 +51,24 @@ func TestStatesHaveNames(t *testing.T) {
 }
 
 func TestNodeAddressAllocatesOnlyItsResult(t *testing.T) {
-	n := &Node{Name: "a", Addr: net.ParseIP("fd00::1"), Port: 7946}
+	n := &memberlist.Node{Name: "a", Addr: net.ParseIP("fd00::1"), Port: 7946}
 	if got := testing.AllocsPerRun(100, func() { _ = n.FullAddress() }); got > 1 {
 		t.Errorf("%v allocations", got)
 	}
 }
 
 func TestNodeStringIsItsName(t *testing.T) {
-	if got := fmt.Sprint(&Node{Name: "a", Port: 1}); got != "a" {
+	if got := fmt.Sprint(&memberlist.Node{Name: "a", Port: 1}); got != "a" {
 		t.Error(got)
 	}
-	if got := fmt.Sprint(&Address{Addr: "1.2.3.4:5", Name: "a"}, &Address{Addr: "1.2.3.4:5"}); got != "a (1.2.3.4:5) 1.2.3.4:5" {
+	if got := fmt.Sprint(&memberlist.Address{Addr: "1.2.3.4:5", Name: "a"}, &memberlist.Address{Addr: "1.2.3.4:5"}); got != "a (1.2.3.4:5) 1.2.3.4:5" {
 		t.Error(got)
 	}
 }
 
 func TestNodeJSONIsItsElevenFields(t *testing.T) {
-	n := &Node{
-		Name: "a", Addr: net.IPv4(127, 0, 0, 1), Port: 7, Meta: []byte{1}, State: StateSuspect,
+	n := &memberlist.Node{
+		Name: "a", Addr: net.IPv4(127, 0, 0, 1), Port: 7, Meta: []byte{1}, State: memberlist.StateSuspect,
 		PMin: 1, PMax: 5, PCur: 2, DMin: 3, DMax: 6, DCur: 4,
 	}
 	got, err := json.Marshal(n)
@@ -76,52 +79,47 @@ func TestNodeJSONIsItsElevenFields(t *testing.T) {
 }
 
 func TestNodeStateDeadOrLeft(t *testing.T) {
-	for state, want := range map[NodeStateType]bool{StateAlive: false, StateSuspect: false, StateDead: true, StateLeft: true} {
-		if got := (&NodeState{State: state}).DeadOrLeft(); got != want {
+	for state, want := range map[memberlist.NodeStateType]bool{memberlist.StateAlive: false, memberlist.StateSuspect: false, memberlist.StateDead: true, memberlist.StateLeft: true} {
+		if got := (&memberlist.NodeState{State: state}).DeadOrLeft(); got != want {
 			t.Errorf("state %d: %v", state, got)
 		}
 	}
 }
 
-// R79 (ml#306): the race detector checks that programs and the protocol share no memory.
-func TestMembersCanBeReadWhileTheyChange(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var network MockNetwork
-		delegates := make([]*userDelegate, 4)
-		nodes := group(t, &network, len(delegates), func(i int, c *Config) {
-			delegates[i] = &userDelegate{meta: []byte{0}}
-			c.Delegate, c.Events = delegates[i], delegates[i]
-		})
-		stop := make(chan struct{})
-		read := func(n *Node) string { return fmt.Sprint(n.Name, n.Address(), n.State, n.Meta, n.PMax) }
-		var readers sync.WaitGroup
-		for range 2 {
-			readers.Go(func() {
-				for {
-					select {
-					case <-stop:
-						return
-					default:
-					}
-					for _, n := range nodes[0].Members() {
-						read(n)
-					}
-					read(nodes[0].LocalNode())
-					nodes[0].NumMembers()
-					time.Sleep(time.Millisecond)
-				}
-			})
+// The kinds of evidence are written down twice: in suspicion.go for users, and in internal/swim.
+// Both lists must have the same names in the same order, because a kind is converted by its number.
+func TestEvidenceKindsAreThoseOfTheProtocol(t *testing.T) {
+	kinds := func(file string) (names []string) {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
 		}
-		for i := range 50 {
-			delegates[i%3].setMeta(string(rune(i)))
-			nodes[i%3].UpdateNode(time.Second)
-			accuse(nodes[1], nodes[0], 1)
-			if i == 25 {
-				nodes[3].Shutdown()
-			}
-			time.Sleep(100 * time.Millisecond)
+		for _, m := range regexp.MustCompile(`(?m)^\t(Evidence[A-Z]\w+)( EvidenceKind = iota)?( +//.*)?$`).FindAllStringSubmatch(string(source), -1) {
+			names = append(names, m[1])
 		}
-		close(stop)
-		readers.Wait()
-	})
+		return names
+	}
+	users, protocol := kinds("suspicion.go"), kinds("internal/swim/explain.go")
+	if len(users) != int(memberlist.EvidenceVanished)+1 || !slices.Equal(users, protocol) {
+		t.Errorf("users have %d kinds\n%v\nthe protocol has\n%v", memberlist.EvidenceVanished+1, users, protocol)
+	}
+}
+
+func TestExplanationIsReadable(t *testing.T) {
+	at := time.Date(2000, 1, 1, 12, 0, 0, 0, time.UTC)
+	why := memberlist.Explanation{Node: "a", State: memberlist.StateDead, Since: at.Add(2 * time.Second), Evidence: []memberlist.Evidence{
+		{At: at, Kind: memberlist.EvidenceAckLate, D: 51 * time.Millisecond},
+		{At: at.Add(2 * time.Second), Kind: memberlist.EvidenceDead},
+	}}
+	if got, want := why.String(), "a: dead since 12:00:02.000\n12:00:00.000 no ack within 51ms\n12:00:02.000 failed"; got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestExplanationSaysThatAMemberIsHidden(t *testing.T) {
+	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	why := memberlist.Explanation{Node: "a", State: memberlist.StateAlive, Since: noon, HeldUntil: noon.Add(time.Minute)}
+	if got, want := why.String(), "a: alive since 12:00:00.000, but hidden until 12:01:00.000 (FlapHold)"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

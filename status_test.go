@@ -1,17 +1,28 @@
 package memberlist_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"log"
+	"net"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	metrics "github.com/hashicorp/go-metrics"
+
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/metertest"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/internal/test/script"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
@@ -177,3 +188,313 @@ func TestStatusOfNodeThatIsNotMember(t *testing.T) {
 		}
 	})
 }
+
+// situation is a mistake or a fault that an operator has to understand from the log.
+type situation struct {
+	title, explained string
+	run              func(h *hour)
+}
+
+var seeds = []string{"10.0.0.1", "10.0.0.2"}
+
+// The members web-1, web-2 and web-3 have been running for a minute, and web-4 is the node in
+// question.
+var situations = []situation{
+	{
+		title:     "The node has another key",
+		explained: "`web-4` was started with another `SecretKey` than the members. Its own log and theirs name the other side.",
+		run: func(h *hour) {
+			h.start("web-4", func(c *memberlist.Config) { c.SecretKey = []byte("another key with") })
+		},
+	},
+	{
+		title:     "The node has another label",
+		explained: "`web-4` was started with the `Label` `green`, and the members have none.",
+		run:       func(h *hour) { h.start("web-4", func(c *memberlist.Config) { c.Label = "green" }) },
+	},
+	{
+		title: "The node advertises a wrong address",
+		explained: "The `AdvertiseAddr` of `web-4` is not its own. It reaches the others, but they do not reach it. So it joins and fails again and " +
+			"again, until they hide it (`FlapHold`).",
+		run: func(h *hour) {
+			h.start("web-4", func(c *memberlist.Config) { c.Transport = misadvertised{c.Transport.(*memberlisttest.Transport)} })
+		},
+	},
+	{
+		title:     "The name is taken",
+		explained: "A second `web-3` was started, at 10.0.0.4.",
+		run:       func(h *hour) { h.start("web-3", nil) },
+	},
+	{
+		title:     "Two clusters become one by mistake",
+		explained: "`db-1` and `db-2` were a cluster of their own. Then `db-1` was told to join 10.0.0.1. Only the two nodes that exchange the first tables log this.",
+		run: func(h *hour) {
+			h.network.Partition([]string{"db-1", "db-2"})
+			for _, name := range []string{"db-1", "db-2"} {
+				m := h.start(name, nil)
+				for _, seed := range seeds {
+					m.Forget(seed)
+				}
+			}
+			h.members[4].Join([]string{h.members[3].LocalNode().Address()})
+			h.network.Heal()
+			time.Sleep(time.Minute)
+			h.members[3].Join(seeds[:1])
+		},
+	},
+	{
+		title:     "A callback blocks",
+		explained: "`NotifyJoin` of `web-4` does not return when `web-5` joins.",
+		run: func(h *hour) {
+			blocks := &blockingEvents{release: make(chan struct{})}
+			h.cleanup = func() { close(blocks.release) }
+			h.start("web-4", func(c *memberlist.Config) { c.Events = blocks })
+			h.start("web-5", nil)
+		},
+	},
+	{
+		title:     "A firewall drops UDP",
+		explained: "Only TCP passes between `web-4` and the others. It stays a member, but its crash would be noticed late.",
+		run: func(h *hour) {
+			h.network.SetLink("web-4", memberlisttest.Any, memberlisttest.Faults{Loss: 1})
+			h.network.SetLink(memberlisttest.Any, "web-4", memberlisttest.Faults{Loss: 1})
+			h.start("web-4", nil)
+		},
+	},
+	{
+		title: "The process was stopped, or its clock has jumped",
+		explained: "The process of `web-4` was stopped for five minutes. Only the monotonic clock of the system counts, so setting the time of day has no effect. " +
+			"On Linux that clock stands still while the machine is suspended, so a suspended node does not log this line.",
+		run: func(h *hour) {
+			m := h.start("web-4", nil)
+			time.Sleep(time.Minute)
+			h.network.Pause("web-4")
+			resume := memberlist.StopProcess(m)
+			time.Sleep(5 * time.Minute)
+			h.network.DropBacklog("web-4")
+			h.network.Resume("web-4")
+			resume()
+		},
+	},
+}
+
+// misadvertised is the transport of a node whose AdvertiseAddr is wrong.
+type misadvertised struct{ *memberlisttest.Transport }
+
+func (misadvertised) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
+	return net.IPv4(192, 0, 2, 1), 7946, nil
+}
+
+type blockingEvents struct{ release chan struct{} }
+
+func (*blockingEvents) NotifyLeave(*memberlist.Node)  {}
+func (*blockingEvents) NotifyUpdate(*memberlist.Node) {}
+func (b *blockingEvents) NotifyJoin(n *memberlist.Node) {
+	if n.Name == "web-5" {
+		<-b.release
+	}
+}
+
+// hour is a cluster in a situation that lasts for an hour.
+type hour struct {
+	t       *testing.T
+	network *memberlisttest.Network
+	members []*memberlist.Memberlist
+	cleanup func()
+	node    hourLog // of the node in question
+	others  hourLog // of the members
+}
+
+func newHour(t *testing.T) *hour {
+	h := &hour{t: t, network: memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: time.Millisecond}})}
+	for i := range 3 {
+		h.start(fmt.Sprint("web-", i+1), nil)
+	}
+	time.Sleep(time.Minute)
+	return h
+}
+
+func (h *hour) end() {
+	if h.cleanup != nil {
+		h.cleanup()
+	}
+	for _, m := range h.members {
+		m.Shutdown()
+	}
+	h.network.Close()
+}
+
+func (h *hour) start(name string, change func(c *memberlist.Config)) *memberlist.Memberlist {
+	c := memberlist.DefaultLANConfig()
+	c.Name, c.Transport, c.SecretKey = name, h.network.Transport(name), []byte("0123456789abcdef")
+	out := &h.others
+	if len(h.members) == 3 {
+		out = &h.node
+	}
+	c.Logger = log.New(out, "", 0)
+	if change != nil {
+		change(c)
+	}
+	m, err := memberlist.Create(c)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	h.members = append(h.members, m)
+	m.Join(seeds) // some situations make it fail
+	return m
+}
+
+// hourLog keeps the lines from INFO on, each with the time.
+type hourLog struct {
+	mu    sync.Mutex
+	lines []string
+}
+
+func (l *hourLog) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !bytes.HasPrefix(b, []byte("[DEBUG]")) {
+		l.lines = append(l.lines, time.Now().Format("15:04:05 ")+strings.TrimSpace(string(b)))
+	}
+	return len(b), nil
+}
+
+// passing matches what differs from run to run: times, ports and numbers of members.
+var passing = regexp.MustCompile(`\b\d+(\.\d+)?(ms|[smh])(\d+[sm])?\b|:\d{5}\b|\(\d peer`)
+
+func kind(line string) string { return passing.ReplaceAllString(line[len("15:04:05 "):], "#") }
+
+// transcript returns the first line of each kind from WARN on. It leaves out push/pulls that
+// failed, because a member chooses the partner of a push/pull at random.
+func (l *hourLog) transcript() (lines []string) {
+	seen := map[string]bool{}
+	for _, line := range l.lines {
+		if k := kind(line); !seen[k] && !strings.Contains(k, "[INFO]") && !strings.Contains(k, "Push/Pull with") {
+			seen[k] = true
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+// checkRate fails the test if a node logs one kind of line more than 3 times in a minute, or more
+// than 20 times in all. writers is the number of nodes that share the log.
+func (l *hourLog) checkRate(t *testing.T, writers int) {
+	minute, all := map[string]int{}, map[string]int{}
+	for _, line := range l.lines {
+		minute[line[:len("15:04")]+kind(line)]++
+		all[kind(line)]++
+	}
+	for k, n := range minute {
+		if n > 3*writers {
+			t.Errorf("%d times in a minute: %s", n, k)
+		}
+	}
+	for k, n := range all {
+		if n > 20*writers {
+			t.Errorf("%d times in an hour: %s", n, k)
+		}
+	}
+}
+
+// docs/operations.md shows what is logged. Times and the order of lines may differ.
+func TestAnHourOfLogs(t *testing.T) {
+	testkit.Slow(t)
+	var page strings.Builder
+	for _, s := range situations {
+		t.Run(s.title, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := newHour(t)
+				s.run(h)
+				time.Sleep(testkit.Size(time.Hour, 10*time.Minute))
+				h.end()
+				h.node.checkRate(t, 1)
+				h.others.checkRate(t, 3)
+				fmt.Fprintf(&page, "\n### %s\n\n%s\n", s.title, s.explained)
+				for _, side := range []struct {
+					name string
+					log  *hourLog
+				}{{"The node", &h.node}, {"The others", &h.others}} {
+					if lines := side.log.transcript(); len(lines) > 0 {
+						fmt.Fprintf(&page, "\n%s:\n\n    %s\n", side.name, strings.Join(lines, "\n    "))
+					}
+				}
+			})
+		})
+	}
+	page.WriteString("\n")
+	script.SectionLike(t, "docs/operations.md", "hour", page.String(), func(text string) string {
+		lines := strings.Split(text, "\n")
+		for i, line := range lines {
+			if rest, ok := strings.CutPrefix(line, "    "); ok {
+				lines[i] = kind(rest)
+			}
+		}
+		slices.Sort(lines)
+		return strings.Join(lines, "\n")
+	})
+}
+
+func TestStatusAndMetricShowZones(t *testing.T) {
+	byMeta := func(n *memberlist.Node) string { return strings.TrimSpace(string(n.Meta)) }
+	for name, tt := range map[string]struct {
+		zone   func(*memberlist.Node) string
+		others string // the zone of each other member; this node is in zone a
+		status string
+		gauge  string
+	}{
+		"not set":        {nil, "aaaabb", "7 members, healthy", ""},
+		"in force":       {byMeta, "aaaabb", "7 members, 5 in its zone, healthy", "5"},
+		"small zone":     {byMeta, "aaabbb", "7 members, healthy; its zone is too small to be preferred: it has 4 of the 5 members needed", "0"},
+		"some have none": {byMeta, "aaaa  ", "7 members, 5 in its zone, healthy; Zone returns no zone for 2 of the members", "5"},
+		"none has one":   {func(*memberlist.Node) string { return "" }, "aaaabb", "7 members, healthy; Zone has no effect: it returns no zone for this node", "0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sink := metertest.NewSink(t)
+			synctest.Test(t, func(t *testing.T) {
+				conf, _ := nodetest.TapConfig("self")
+				conf.Delegate, conf.Zone = &nodetest.UserDelegate{Meta: []byte("a")}, tt.zone
+				conf.MetricLabels = []metrics.Label{sink.Label}
+				conf.GossipInterval, conf.QueueCheckInterval = 200*time.Millisecond, time.Second
+				m := nodetest.Start(t, conf)
+				for i, zone := range []byte(tt.others) {
+					a := nodetest.CrowdMember(i, 1)
+					a.Meta = []byte{zone}
+					nodetest.Tell(m, a)
+				}
+				time.Sleep(5 * time.Second)
+				if _, got, _ := strings.Cut(m.Status().String(), ": "); got != tt.status {
+					t.Errorf("the status is %q, want %q", got, tt.status)
+				}
+			})
+			gauge := ""
+			for _, line := range sink.Lines() {
+				if value, ok := strings.CutPrefix(line, "gauge memberlist.zone.members "); ok {
+					gauge = strings.TrimSpace(value)
+				}
+			}
+			if gauge != tt.gauge {
+				t.Errorf("the gauge is %q, want %q", gauge, tt.gauge)
+			}
+		})
+	}
+}
+
+func TestSlowZoneIsLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conf, _ := nodetest.TapConfig("self")
+		lines := new(nodetest.LogLines)
+		conf.Logger, conf.LogOutput, conf.ProbeInterval = nil, lines, time.Second
+		conf.Zone = func(*memberlist.Node) string { time.Sleep(2 * blockedAfter); return "" }
+		nodetest.Start(t, conf)
+		time.Sleep(time.Minute)
+		for _, want := range []string{"Zone has been running for", fmt.Sprint("Zone took ", 2*blockedAfter)} {
+			if !strings.Contains(lines.Text(), want) {
+				t.Errorf("no %q in\n%s", want, lines.Text())
+			}
+		}
+	})
+}
+
+// blockedAfter is from when a callback counts as blocked.
+const blockedAfter = 10 * time.Second

@@ -35,8 +35,8 @@ func waitForGoroutines(timeout time.Duration) string {
 	}
 }
 
-// Goroutines returns the stacks of all goroutines that run code of package memberlist,
-// without the caller and those that run a test. It is empty if there are none.
+// Goroutines returns the stacks of all goroutines that run code of package memberlist or of
+// its parts in internal/shell, without the caller and those that run a test. It is empty if there are none.
 //
 // A goroutine that has reported its end may still have to return. So Goroutines yields
 // the processor and looks again, up to a thousand times.
@@ -55,7 +55,8 @@ func memberlistStacks() string {
 	buf = buf[:runtime.Stack(buf, true)]
 	var found []string
 	for i, g := range strings.Split(string(buf), "\n\n") {
-		if i > 0 && strings.Contains(g, "swimguard/memberlist.") && !strings.Contains(g, "testing.tRunner(") {
+		ours := strings.Contains(g, "swimguard/memberlist.") || strings.Contains(g, "swimguard/memberlist/internal/shell/")
+		if i > 0 && ours && !strings.Contains(g, "testing.tRunner(") {
 			found = append(found, g)
 		}
 	}

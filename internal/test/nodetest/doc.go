@@ -1,0 +1,15 @@
+// Package nodetest drives one or a few nodes through the public API of memberlist, their
+// transports, their bytes and their delegates. Package clustertest has whole clusters.
+//
+// The source files are helpers, which the tests of the root package use too:
+//
+//	node.go       Configs, and nodes that end with their test
+//	transport.go  a transport whose other side is the test
+//	packet.go     messages that a node is told, and what it then knows
+//	delegate.go   delegates and logs that record their calls
+//	broadcast.go  broadcasts for a TransmitLimitedQueue
+//	keys.go       keys and identities
+//
+// The tests state the limits of the library as constants of their own, so that no limit
+// changes unnoticed.
+package nodetest
