@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -173,7 +174,7 @@ func TestGossipBudget(t *testing.T) {
 				n.handle(n.sealed(n.alive(i, 2)))
 			}
 			budget(t, "a round", 0, func() {
-				n.m.step(func(s *swim.Core, _ time.Time) { s.Expire(s.NextDeadline()) })
+				n.m.step(func(s *core.Core, _ time.Time) { s.Expire(s.NextDeadline()) })
 			})
 			if !n.answered() {
 				t.Error("no gossip was sent")

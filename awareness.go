@@ -2,7 +2,7 @@ package memberlist
 
 import "time"
 
-// internal/swim/health.go, health_doubt.go and probe_rtt.go compute these values.
+// internal/swim/health and internal/swim/core/probe_timeout.go compute these values.
 
 // GetHealthScore returns how unhealthy this node believes itself to be: 0 is healthy,
 // Config.AwarenessMaxMultiplier-1 is worst. Its probes wait longer by this many

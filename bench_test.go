@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -168,7 +168,7 @@ func BenchmarkEmptyStep(b *testing.B) {
 	n := newIdle(b, 1)
 	b.ReportAllocs()
 	for b.Loop() {
-		n.m.step(func(*swim.Core, time.Time) {})
+		n.m.step(func(*core.Core, time.Time) {})
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 // Path is what [Memberlist.Between] has found out about the way from one member to another and back.
@@ -111,9 +112,9 @@ func (m *Memberlist) whoReaches(ctx context.Context, target *swim.Node) (string,
 }
 
 func pingDirectly(n *swim.Node) pingFunc {
-	return func(s *swim.Core, now time.Time) swim.Ticket { return s.PingFor(now, n, nil) }
+	return func(s *core.Core, now time.Time) swim.Ticket { return s.PingFor(now, n, nil) }
 }
 
 func pingThrough(helper, target *swim.Node) pingFunc {
-	return func(s *swim.Core, now time.Time) swim.Ticket { return s.PingThrough(now, helper, target) }
+	return func(s *core.Core, now time.Time) swim.Ticket { return s.PingThrough(now, helper, target) }
 }

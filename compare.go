@@ -9,11 +9,12 @@ import (
 
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // A comparison is a push/pull that carries only the members in which two tables differ. The
-// protocol decides what the messages contain (internal/swim/compare.go). This file carries the
+// protocol decides what the messages contain (internal/swim/reconcile/compare.go). This file carries the
 // messages, and adds the user states:
 //
 //	dialer:     dialComparison → askState → converse
@@ -41,7 +42,7 @@ func (m *Memberlist) ViewHash() uint64 {
 
 // dialComparison is dialTables for a swim.Dial with Compare.
 func (m *Memberlist) dialComparison(d swim.Dial) (notifyUser func(), err error) {
-	var x swim.Comparison
+	var x core.Comparison
 	var digest []byte
 	hello := func() streamMessage {
 		var user []byte
@@ -63,7 +64,7 @@ func (m *Memberlist) dialComparison(d swim.Dial) (notifyUser func(), err error) 
 		}
 		return nil, err
 	}
-	m.step(func(s *swim.Core, _ time.Time) { s.Compared(&x) })
+	m.step(func(s *core.Core, _ time.Time) { s.Compared(&x) })
 	if x.Ended == swim.Settled {
 		m.meter.Report(meter.SyncDifferences, x.Differences)
 	} else {
@@ -84,7 +85,7 @@ func (m *Memberlist) dialComparison(d swim.Dial) (notifyUser func(), err error) 
 }
 
 // converse is the dialer's side after the hello. first is the answer to the hello.
-func (m *Memberlist) converse(r *frameReader, x *swim.Comparison, first *remoteState) error {
+func (m *Memberlist) converse(r *frameReader, x *core.Comparison, first *remoteState) error {
 	if first.sync == nil {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -121,7 +122,7 @@ func (m *Memberlist) converse(r *frameReader, x *swim.Comparison, first *remoteS
 
 // answerComparison is the listener's side. For notifyUser see userState.
 func (m *Memberlist) answerComparison(r *frameReader, hello *remoteState) (notifyUser func(), err error) {
-	var x swim.Comparison
+	var x core.Comparison
 	user, in := hello.user, hello
 	for {
 		in.host = hello.host
@@ -155,7 +156,7 @@ func (m *Memberlist) answerComparison(r *frameReader, hello *remoteState) (notif
 
 // answerTurn answers one message of the dialer, and reports whether another one may follow. It holds a place
 // for push/pulls only during this turn, because silent dialers would otherwise use the places up.
-func (m *Memberlist) answerTurn(r *frameReader, x *swim.Comparison, in *remoteState) (goesOn bool, err error) {
+func (m *Memberlist) answerTurn(r *frameReader, x *core.Comparison, in *remoteState) (goesOn bool, err error) {
 	place, err := m.takePushPullPlace(r)
 	if err != nil {
 		return false, err
@@ -195,7 +196,7 @@ func (m *Memberlist) readTurn(r *frameReader, kind wire.Type) (*remoteState, err
 }
 
 // respond gives a message to the protocol, and returns the next one of this side.
-func (m *Memberlist) respond(x *swim.Comparison, in *remoteState) (*tableState, *wire.Sync, error) {
+func (m *Memberlist) respond(x *core.Comparison, in *remoteState) (*tableState, *wire.Sync, error) {
 	if kind := in.sync.Kind; in.count() > 0 && kind != wire.SyncGive && kind != wire.SyncLast {
 		return nil, nil, wire.ErrSync
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 // The smallest UDPBufferSize that Validate accepts holds the alive message of this node,
@@ -166,7 +167,7 @@ func TestGossipMayBeSwitchedOffWhileRunning(t *testing.T) {
 				join(t, a, b)
 				time.Sleep(time.Second)
 				synctest.Wait()                                // timerLoop may have woken at the same instant
-				a.step(func(*swim.Core, time.Time) { off(c) }) // between two reads by timerLoop
+				a.step(func(*core.Core, time.Time) { off(c) }) // between two reads by timerLoop
 				time.Sleep(10 * time.Second)
 				if n := a.NumMembers(); n != 2 {
 					t.Errorf("%d members", n)

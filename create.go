@@ -14,6 +14,7 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 // Create starts a node. Its cluster has no other member until Join connects it with
@@ -72,7 +73,7 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *keySource
 		created:     time.Now(),
 		log:         log,
 		meter:       meter.New(conf.MetricLabels),
-		swim:        swim.New(conf.coreParams(), unpredictable()),
+		swim:        core.New(conf.coreParams(), unpredictable()),
 		waits:       make(map[swim.Ticket]chan<- swim.Completion),
 		wires:       make(map[swim.DialID]context.CancelFunc),
 		view:        new(view),
@@ -109,7 +110,7 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *keySource
 	if err := m.introduce(self); err != nil {
 		return nil, err
 	}
-	m.step(func(s *swim.Core, now time.Time) { s.Start(now, (*swim.Node)(member)) })
+	m.step(func(s *core.Core, now time.Time) { s.Start(now, (*swim.Node)(member)) })
 	m.awaitEvents(context.Background(), 0, 0) // for as long as NotifyJoin takes
 	// The loops begin after Start, because before it this node could not answer.
 	for _, loop := range []func(){m.packetLoop, m.streamLoop, m.timerLoop} {

@@ -172,12 +172,12 @@
 //
 // # Reading the source
 //
-// The protocol is one struct, Core, in internal/swim, without goroutines, locks, clocks
+// The protocol is one struct, Core, in internal/swim/core, without goroutines, locks, clocks
 // or sockets. Its methods take a message or the time, and return what is to be done.
 // The root package is the shell around it: goroutines, locks, timers and sockets. Read
 // in this order:
 //
-//	internal/swim           the protocol; core.go there lists its files in order
+//	internal/swim/core      the protocol; core.go there lists its files in order
 //	memberlist.go, step.go  the API; how a step of the protocol is run and carried out
 //	net.go, send.go         packets in and out; outbox.go: packets that wait for a custom transport
 //	stream.go, frame.go     streams and their bytes; wires.go: idle streams whose end tells of a crash

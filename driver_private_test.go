@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -29,7 +30,7 @@ func TestSlowStepLeavesNoOldHealthScore(t *testing.T) {
 		})
 		time.Sleep(5 * time.Second)
 		accusation := wire.Suspect{Incarnation: a.incarnationOf("a"), Node: []byte("a"), From: []byte("b")}
-		a.stepDirect(func(s *swim.Core, now time.Time) {
+		a.stepDirect(func(s *core.Core, now time.Time) {
 			s.Handle(now, &swim.Message{Type: wire.TypePing, From: swim.Endpoint{Host: "slow:1"}})
 			s.Handle(now, &swim.Message{Type: wire.TypeSuspect, Suspect: accusation})
 		})
@@ -104,7 +105,7 @@ func TestALargeTableIsSeldomCopiedForSelectNodes(t *testing.T) {
 			for i := range tt.members - 1 {
 				others = append(others, &swim.Record{Node: swim.Node{Name: fmt.Sprint("m", i), Addr: []byte{10, 0, 0, 1}, Port: 7946}})
 			}
-			m.step(func(s *swim.Core, now time.Time) {
+			m.step(func(s *core.Core, now time.Time) {
 				s.Know(now, others)
 				s.Expire(now) // begins the rounds for the Delegate again
 			})
@@ -161,7 +162,7 @@ func TestGossipPrefersTheZone(t *testing.T) {
 		check := func(zone string, calls int64) {
 			t.Helper()
 			time.Sleep(time.Second)
-			m.step(func(s *swim.Core, _ time.Time) { s.ForgetNews() }) // only the Delegate's broadcasts remain
+			m.step(func(s *core.Core, _ time.Time) { s.ForgetNews() }) // only the Delegate's broadcasts remain
 			tap.take()
 			time.Sleep(30 * time.Second)
 			packets := tap.take()

@@ -20,6 +20,7 @@ import (
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -83,7 +84,7 @@ func fuzzNode(f *testing.F, w fuzzWrap) (*Memberlist, *tapTransport) {
 // members b and c.
 func (m *Memberlist) renew() {
 	m.view = new(view)
-	m.swim = swim.New(m.config.coreParams(), simnet.NewRand(1, 1))
+	m.swim = core.New(m.config.coreParams(), simnet.NewRand(1, 1))
 	self := m.selfNode(net.IPv4(10, 0, 0, 1).To4(), 7946, nil)
 	m.self.Store(self)
 	member := *self
@@ -92,7 +93,7 @@ func (m *Memberlist) renew() {
 		first := m.swim.Introduce(time.Now(), (*swim.Node)(self), wire.Credential{Key: id.publicKey(), Certificate: id.Certificate})
 		first.Signature, _ = sign(id.Key, first.Bytes(nil))
 	}
-	m.step(func(s *swim.Core, now time.Time) {
+	m.step(func(s *core.Core, now time.Time) {
 		s.Start(now, (*swim.Node)(&member))
 		for _, name := range []string{"b", "c"} {
 			a := *testkit.Alive(name, 5, name[0]-'a'+1)

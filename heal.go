@@ -14,11 +14,12 @@ import (
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // A node searches for lost members, and for the addresses given to Join. The protocol decides when
-// to try each (internal/swim/heal.go and heal_seeds.go); this file opens the streams.
+// to try each (internal/swim/heal); this file opens the streams.
 
 // dialLost exchanges tables with a lost member that has answered a ping, if it still
 // belongs to this cluster.
@@ -53,7 +54,7 @@ func (m *Memberlist) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 		if err == nil {
 			resident := remote.residentAt(to)
 			if err = m.judgeAndMerge(remote); err == nil {
-				m.step(func(s *swim.Core, _ time.Time) { resident.tell(s, d.To.Host) })
+				m.step(func(s *core.Core, _ time.Time) { resident.tell(s, d.To.Host) })
 				m.noteJoin(nil)
 				return m.userState(remote.user, true), true
 			}
@@ -64,7 +65,7 @@ func (m *Memberlist) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 		}
 	}
 	if refusals > 0 && refusals == len(others) && !members {
-		m.step(func(s *swim.Core, _ time.Time) { s.SeedRefused(d.To.Host) })
+		m.step(func(s *core.Core, _ time.Time) { s.SeedRefused(d.To.Host) })
 	}
 	return nil, members && len(others) == 0
 }
@@ -81,7 +82,7 @@ func (m *Memberlist) withoutMembers(seed swim.Endpoint, found []swim.Endpoint) (
 		names[nodeEndpoint(n).Addr] = n.Name
 	}
 	names[nodeEndpoint(m.LocalNode()).Addr] = m.name
-	m.step(func(s *swim.Core, _ time.Time) {
+	m.step(func(s *core.Core, _ time.Time) {
 		for _, to := range found {
 			if name, ok := names[to.Addr]; ok && name != seed.Name {
 				s.SeedIsMember(seed.Host, to.Addr, name)
@@ -146,7 +147,7 @@ func (s *remoteState) residentAt(at swim.Endpoint) resident {
 	return r
 }
 
-func (r resident) tell(s *swim.Core, seed string) {
+func (r resident) tell(s *core.Core, seed string) {
 	if r.name != "" && len(r.name) <= swim.MaxNameLen {
 		s.SeedReached(seed, r.at, r.name)
 	}
@@ -179,7 +180,7 @@ func (m *Memberlist) isOurs(d swim.Dial, at swim.Endpoint, remote *remoteState) 
 		seen.States = states
 		return false // the first ones are enough to recognize a cluster
 	})
-	m.step(func(s *swim.Core, now time.Time) { ours = s.Recognize(now, d.ID, &seen) })
+	m.step(func(s *core.Core, now time.Time) { ours = s.Recognize(now, d.ID, &seen) })
 	return ours
 }
 
@@ -220,7 +221,7 @@ func (m *Memberlist) rememberSeeds(args []string, outcomes []seedOutcome) {
 			seeds = append(seeds, swim.Seed{Arg: arg, Addr: addr, Answered: outcomes[i].answered})
 		}
 	}
-	m.step(func(s *swim.Core, now time.Time) {
+	m.step(func(s *core.Core, now time.Time) {
 		s.RememberSeeds(now, seeds)
 		for i, o := range outcomes {
 			for _, r := range o.residents {
@@ -238,13 +239,13 @@ func (m *Memberlist) rememberSeeds(args []string, outcomes []seedOutcome) {
 // itself. Forget reports whether this node was looking for it. Other members go on looking. It
 // never waits.
 func (m *Memberlist) Forget(name string) (found bool) {
-	m.step(func(s *swim.Core, now time.Time) { found = s.Forget(name) })
+	m.step(func(s *core.Core, now time.Time) { found = s.Forget(name) })
 	return found
 }
 
 // ForgetMember is Forget for a name that comes from the network. It never ends the search at an
 // argument of Join, because an attacker can invent a member with such a name, or at such an address.
 func (m *Memberlist) ForgetMember(name string) (found bool) {
-	m.step(func(s *swim.Core, now time.Time) { found = s.ForgetMember(name) })
+	m.step(func(s *core.Core, now time.Time) { found = s.ForgetMember(name) })
 	return found
 }

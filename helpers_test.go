@@ -20,6 +20,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -141,7 +142,7 @@ func silence(m *Memberlist) {
 
 // feed gives messages to the protocol in one step, without a packet and its checks.
 func (m *Memberlist) feed(messages ...*swim.Message) {
-	m.step(func(s *swim.Core, now time.Time) {
+	m.step(func(s *core.Core, now time.Time) {
 		for _, in := range messages {
 			s.Handle(now, in)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/rate"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -75,7 +76,7 @@ func (m *Memberlist) introduce(self *Node) error {
 }
 
 // signStatement calls the program's signer, and sets s.Signature.
-func (m *Memberlist) signStatement(s *swim.Statement) (err error) {
+func (m *Memberlist) signStatement(s *core.Statement) (err error) {
 	call, ok := m.enterCall("Identity.Key", "", time.Now())
 	if !ok {
 		return ErrShutdown
@@ -115,7 +116,7 @@ func (m *Memberlist) signNext() time.Duration {
 		m.identity.wake()
 		return signRetry
 	}
-	m.step(func(s *swim.Core, now time.Time) { s.Signed(now, statement) })
+	m.step(func(s *core.Core, now time.Time) { s.Signed(now, statement) })
 	return signPause
 }
 

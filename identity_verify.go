@@ -11,12 +11,13 @@ import (
 	"github.com/swimguard/memberlist/internal/rate"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // A node with an Identity checks signatures and certificates before the step. The protocol believes every
 // signature that it gets. So this file drops a record with a wrong signature, and removes a signature that it has
-// not checked. internal/swim/identity.go decides which member may hold which key.
+// not checked. internal/swim/core/identity.go decides which member may hold which key.
 
 // checksPerSecond bounds the records that this node checks. Gossip, the push/pulls of other nodes and this node's own
 // have one such limit each. With certificates, each takes a tenth of a processor at the limit. Answers to this
@@ -41,7 +42,7 @@ func (m *Memberlist) verifyGossip(a *wire.Alive) bool {
 }
 
 // verifyStates returns those of the states from remote that may go to the protocol. first says that they begin the table.
-func (m *Memberlist) verifyStates(remote *remoteState, o swim.Origin, states []wire.NodeState, first bool) []wire.NodeState {
+func (m *Memberlist) verifyStates(remote *remoteState, o core.Origin, states []wire.NodeState, first bool) []wire.NodeState {
 	if m.identity == nil {
 		return states
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 // LookupSeeds looks up arguments for Join, as Join does, and contacts no node. The result has each address that they
@@ -44,7 +45,7 @@ func (m *Memberlist) LookupSeeds(ctx context.Context, existing []string) (isMemb
 		return nil, context.Cause(ctx)
 	}
 	var occupied map[netip.AddrPort]bool
-	m.step(func(s *swim.Core, _ time.Time) { occupied = s.ListSeeds(addrs) })
+	m.step(func(s *core.Core, _ time.Time) { occupied = s.ListSeeds(addrs) })
 	isMember = make(map[string]bool, len(args))
 	for i, arg := range args {
 		isMember[arg] = occupied[addrs[i]]

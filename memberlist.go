@@ -12,6 +12,7 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -34,12 +35,12 @@ type Memberlist struct {
 	// mu guards this group of fields. A goroutine that holds mu does no I/O, calls no
 	// callback, does not wait, and takes no other lock than events.mu and view.mu.
 	mu          sync.Mutex
-	swim        *swim.Core
+	swim        *core.Core
 	clock       clock
 	wakeup      wakeup
 	waits       map[swim.Ticket]chan<- swim.Completion
 	wires       map[swim.DialID]context.CancelFunc // each makes an open wire say farewell
-	watches     map[*swim.Watch]*Watch
+	watches     map[swim.Watch]*Watch
 	left        chan struct{} // not nil once Leave was called; closed when that call is over
 	metaUpdates uint64        // how often UpdateNode has announced metadata
 
@@ -155,7 +156,7 @@ func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
 			return fmt.Errorf("memberlist: update refused: %w", err)
 		}
 		current := false
-		t, done := m.begin(func(s *swim.Core, now time.Time) swim.Ticket {
+		t, done := m.begin(func(s *core.Core, now time.Time) swim.Ticket {
 			// If another call has announced metadata meanwhile, meta may be out of date.
 			if current = m.metaUpdates == asked; !current {
 				return 0
@@ -200,7 +201,7 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 	}
 	member, over := false, make(chan struct{})
 	var earlier chan struct{}
-	t, done := m.begin(func(s *swim.Core, now time.Time) swim.Ticket {
+	t, done := m.begin(func(s *core.Core, now time.Time) swim.Ticket {
 		if member = s.Self() != nil; !member {
 			return 0
 		}
@@ -336,9 +337,9 @@ func (m *Memberlist) usableAsMember() error {
 
 // begin runs a step in which f begins an operation, such as a ping or a leave, for await. The ticket is
 // zero when there is nothing to wait for.
-func (m *Memberlist) begin(f func(s *swim.Core, now time.Time) swim.Ticket) (t swim.Ticket, done <-chan swim.Completion) {
+func (m *Memberlist) begin(f func(s *core.Core, now time.Time) swim.Ticket) (t swim.Ticket, done <-chan swim.Completion) {
 	ch := make(chan swim.Completion, 1)
-	m.step(func(s *swim.Core, now time.Time) {
+	m.step(func(s *core.Core, now time.Time) {
 		if t = f(s, now); t != 0 {
 			m.waits[t] = ch
 		}

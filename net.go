@@ -15,6 +15,7 @@ import (
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -156,7 +157,7 @@ func (r *packetReader) use(body []byte) {
 		flood := r.m.pushMessages(r.userMsgs, r.from) > 4*recentLen // too many to tell new ones from copies
 		// The Delegate may pass new ones on, so it should be asked for broadcasts soon.
 		if (flood || r.m.recent.received(r.userMsgs)) && !r.received.Before(r.nextUserNews) {
-			r.m.step(func(s *swim.Core, now time.Time) { r.nextUserNews = s.UserNews(now) })
+			r.m.step(func(s *core.Core, now time.Time) { r.nextUserNews = s.UserNews(now) })
 		}
 	}
 	// A member that leaves may say so in a user message, which must come before its
@@ -448,7 +449,7 @@ func (r *packetReader) flush() {
 		return
 	}
 	if msgs := *r.batch; len(msgs) > 0 {
-		r.m.step(func(s *swim.Core, now time.Time) {
+		r.m.step(func(s *core.Core, now time.Time) {
 			for i := range msgs {
 				s.Handle(now, &msgs[i])
 				msgs[i].Release()

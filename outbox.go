@@ -10,6 +10,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 const (
@@ -165,7 +166,7 @@ func (m *Memberlist) writeLoop(w *writer) {
 		if err := m.writeTimed(w); err != nil && !m.closing.Load() {
 			m.reportSendError(w.to, err)
 			if w.seq != 0 {
-				m.step(func(s *swim.Core, now time.Time) { s.SendFailed(now, w.seq) })
+				m.step(func(s *core.Core, now time.Time) { s.SendFailed(now, w.seq) })
 			}
 		}
 	}
@@ -180,13 +181,13 @@ func (m *Memberlist) writeTimed(w *writer) error {
 	switch took := time.Since(w.began); {
 	case m.closing.Load():
 	case took >= swim.SlowWrite:
-		m.step(func(s *swim.Core, now time.Time) { s.WriteWasSlow(now, took) })
+		m.step(func(s *core.Core, now time.Time) { s.WriteWasSlow(now, took) })
 		m.log.Write(logs.TransportSlow, took, w.to.Name)
 		if took >= blockedWrite {
 			m.sendMissed(w)
 		}
 	case err != nil:
-		m.step((*swim.Core).WriteFailed)
+		m.step((*core.Core).WriteFailed)
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -39,7 +40,7 @@ func (m *Memberlist) PingContext(ctx context.Context, node string, addr net.Addr
 	}
 	done := make(chan swim.Completion, 1)
 	var t swim.Ticket
-	err := m.stepDirect(func(s *swim.Core, now time.Time) {
+	err := m.stepDirect(func(s *core.Core, now time.Time) {
 		if t = s.Ping(now, to); t != 0 {
 			m.waits[t] = done
 		}
@@ -75,7 +76,7 @@ func (m *Memberlist) find(name string) (*swim.Node, error) {
 }
 
 // pingFunc makes the core send a ping. It runs under the lock.
-type pingFunc func(*swim.Core, time.Time) swim.Ticket
+type pingFunc func(*core.Core, time.Time) swim.Ticket
 
 var errPingsInProgress = errors.New("memberlist: too many pings in progress")
 

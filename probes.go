@@ -7,6 +7,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 // Probe is a probe that this node has made, or a ping that it has received.
@@ -90,10 +91,10 @@ func (m *Memberlist) PeerProbes(ctx context.Context, peer string, want []byte) (
 	}
 	if peer == m.name {
 		room := m.config.packetRoom()
-		m.step(func(s *swim.Core, now time.Time) { got = s.ReadLog(now, want, room) })
+		m.step(func(s *core.Core, now time.Time) { got = s.ReadLog(now, want, room) })
 		return got, nil
 	}
-	how, err := m.measure(ctx, func(s *swim.Core, now time.Time) swim.Ticket { return s.PingFor(now, n, want) })
+	how, err := m.measure(ctx, func(s *core.Core, now time.Time) swim.Ticket { return s.PingFor(now, n, want) })
 	if err == nil && !how.OK {
 		err = NoPingResponseError{peer}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -75,7 +76,7 @@ func TestFailedReferralLeadsBackToTheSeed(t *testing.T) {
 			w.seed.UpdateNode(time.Nanosecond) // without gossip it tells nobody
 		},
 		"it belongs to another cluster": func(w *busySeed) {
-			w.member.step(func(s *swim.Core, _ time.Time) { s.Member("a").Port++ }) // with another a
+			w.member.step(func(s *core.Core, _ time.Time) { s.Member("a").Port++ }) // with another a
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -96,7 +97,7 @@ func TestFailedReferralLeadsBackToTheSeed(t *testing.T) {
 func TestReferralKeepsToNodeSelection(t *testing.T) {
 	only := func(name string) func(*busySeed) {
 		return func(w *busySeed) {
-			w.seed.step(func(s *swim.Core, _ time.Time) { s.Select(swim.Selection{Pool: map[string]bool{name: true}}) })
+			w.seed.step(func(s *core.Core, _ time.Time) { s.Select(swim.Selection{Pool: map[string]bool{name: true}}) })
 		}
 	}
 	for name, tt := range map[string]struct {

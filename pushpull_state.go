@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -70,14 +71,14 @@ const pieceSize = 16 << 10
 // remoteState is what another node has sent: its table and its user state.
 type remoteState struct {
 	nodes  []encodedStates
-	sample [][]byte // every swim.SampleStep-th node state, encoded
+	sample [][]byte // every core.SampleStep-th node state, encoded
 	user   []byte
 	join   bool
 	asked  bool           // this node has asked for the state, at the address from
 	from   netip.AddrPort // invalid if the address is no IP address
 	host   netip.Addr     // that sent the state; invalid if the transport does not know it
 
-	cluster []byte     // for swim.Core.MergeClusterIDs
+	cluster []byte     // for core.Core.MergeClusterIDs
 	sync    *wire.Sync // of a comparison or a referral, or nil
 	partial bool       // a comparison has brought the states
 
@@ -136,7 +137,7 @@ func (m *Memberlist) readStates(r *frameReader, n int, s *remoteState) error {
 		if err != nil {
 			return err
 		}
-		if i%swim.SampleStep == 0 {
+		if i%core.SampleStep == 0 {
 			s.sample = append(s.sample, b)
 		}
 		// b lies behind the last state, unless r has begun a new buffer.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 // Readiness says whether the cluster is ready for the next step of a change of keys, or of [SealPolicy].
@@ -132,7 +133,7 @@ func (m *Memberlist) pingUnderKeys(ctx context.Context, members []*swim.Node, ke
 				}
 			}
 			if !answers[i].OK {
-				pings = append(pings, func(s *swim.Core, now time.Time) swim.Ticket { return s.PingUnder(now, n, key) })
+				pings = append(pings, func(s *core.Core, now time.Time) swim.Ticket { return s.PingUnder(now, n, key) })
 				indexes = append(indexes, i)
 			}
 		}

@@ -5,11 +5,11 @@ import (
 	"errors"
 
 	"github.com/swimguard/memberlist/internal/logs"
-	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A busy seed answers a newcomer with a referral: see internal/swim/pushpull_referral.go.
+// A busy seed answers a newcomer with a referral: see internal/swim/core/pushpull.go.
 
 // referralMessage returns the seed's answer, or false if the newcomer gets the table.
 func (m *Memberlist) referralMessage() (streamMessage, bool) {
@@ -25,7 +25,7 @@ func (m *Memberlist) referralMessage() (streamMessage, bool) {
 // followReferral returns what the seed would have answered: the table of the member that the seed names, with the
 // seed's user state and cluster ids. It returns nil if that fails.
 func (m *Memberlist) followReferral(ctx context.Context, answer *remoteState) *remoteState {
-	referral, err := swim.Referral{}, wire.ErrSync
+	referral, err := core.Referral{}, wire.ErrSync
 	answer.batches(false, func(states []wire.NodeState) bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()

@@ -12,6 +12,7 @@ import (
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -109,12 +110,12 @@ func (r *packetReader) useIfFresh(body []byte) {
 func hasType(msg []byte, t wire.Type) bool { return len(msg) > 0 && wire.Type(msg[0]) == t }
 
 // useDoubtful handles the harmless messages of a packet that may be a recording: see
-// swim.Core.HandleDoubtful. It returns where the sender can be reached.
+// core.Core.HandleDoubtful. It returns where the sender can be reached.
 func (r *packetReader) useDoubtful(body []byte) (sender swim.Endpoint) {
 	r.doubtful, sender = true, r.from
 	r.use(body)
 	for _, in := range r.doubted {
-		r.m.step(func(s *swim.Core, now time.Time) { sender = s.HandleDoubtful(now, in) })
+		r.m.step(func(s *core.Core, now time.Time) { sender = s.HandleDoubtful(now, in) })
 	}
 	r.doubtful, r.doubted = false, nil
 	return sender
@@ -153,7 +154,7 @@ func (r *packetReader) noteGoodbye(body []byte) {
 	}
 }
 
-// isTimeless reports whether news in a doubtful packet may be used: see swim.Core.IsTimeless.
+// isTimeless reports whether news in a doubtful packet may be used: see core.Core.IsTimeless.
 func (r *packetReader) isTimeless(kind wire.Type, body []byte) bool {
 	news := kind == wire.TypeAlive || kind == wire.TypeSuspect || kind == wire.TypeDead
 	if !news || r.m.identity == nil || r.sealing != swim.SealNew {
@@ -179,7 +180,7 @@ func (r *packetReader) hold(body []byte, sender swim.Endpoint) {
 		return h.challenged == sender && h.header.Session() == p.header.Session() && p.since.Sub(h.since) < challengePause
 	}) {
 		p.challenged = sender
-		r.m.step(func(s *swim.Core, _ time.Time) { s.Challenge(sender) })
+		r.m.step(func(s *core.Core, _ time.Time) { s.Challenge(sender) })
 	}
 	g.held, g.heldBytes = append(g.held, p), g.heldBytes+len(body)
 }
@@ -203,7 +204,7 @@ func (r *packetReader) answerChallenge(body []byte) {
 		r.malformed(err)
 		return
 	}
-	r.m.step(func(s *swim.Core, _ time.Time) { s.AnswerChallenge(&r.from, &challenge, r.header[:]) })
+	r.m.step(func(s *core.Core, _ time.Time) { s.AnswerChallenge(&r.from, &challenge, r.header[:]) })
 }
 
 // takeProof learns the sender's clock from the answer to a challenge, and judges its held packets again.

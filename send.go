@@ -12,6 +12,7 @@ import (
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -110,7 +111,7 @@ func (m *Memberlist) SendToTCP(to *Node, msg []byte) error { return m.SendReliab
 // leaves within milliseconds, and not with the next GossipInterval. Frequent calls do not make
 // gossip more frequent on average. GossipSoon never waits.
 func (m *Memberlist) GossipSoon() {
-	m.step(func(s *swim.Core, now time.Time) { s.UserNews(now) })
+	m.step(func(s *core.Core, now time.Time) { s.UserNews(now) })
 }
 
 var errNoNode = errors.New("memberlist: no node to send to")

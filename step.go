@@ -6,6 +6,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
@@ -21,12 +22,12 @@ import (
 // step runs f on the protocol and then carries out the effects. It reads the
 // clock under the lock, so the protocol's time never goes backwards. f must not block and
 // must not call any method of m.
-func (m *Memberlist) step(f func(s *swim.Core, now time.Time)) { m.run(f, false) }
+func (m *Memberlist) step(f func(s *core.Core, now time.Time)) { m.run(f, false) }
 
 // stepDirect is step, but waits for the transport and returns the first error of sending.
-func (m *Memberlist) stepDirect(f func(s *swim.Core, now time.Time)) error { return m.run(f, true) }
+func (m *Memberlist) stepDirect(f func(s *core.Core, now time.Time)) error { return m.run(f, true) }
 
-func (m *Memberlist) run(f func(s *swim.Core, now time.Time), direct bool) error {
+func (m *Memberlist) run(f func(s *core.Core, now time.Time), direct bool) error {
 	o := outcomes.Get().(*outcome)
 	start := false
 	m.mu.Lock()
@@ -111,7 +112,7 @@ func (m *Memberlist) perform(o *outcome, began time.Time, direct bool) (sendErr 
 		m.identity.wake()
 	}
 	if len(o.failed) > 0 {
-		m.step(func(s *swim.Core, now time.Time) {
+		m.step(func(s *core.Core, now time.Time) {
 			for _, seq := range o.failed {
 				s.SendFailed(now, seq)
 			}
@@ -194,7 +195,7 @@ func (m *Memberlist) expire(sel *selection, busy map[swim.Endpoint]bool) (queued
 	}
 	clear(busy)
 	m.outbox.gossiping(busy)
-	m.step(func(s *swim.Core, now time.Time) {
+	m.step(func(s *core.Core, now time.Time) {
 		s.Configure(p)
 		s.Select(sel.Selection)
 		s.SetBusy(busy)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
@@ -262,7 +263,7 @@ func TestOpenerThatGivesUpSaysFarewell(t *testing.T) {
 		var slow atomic.Bool
 		w := newWiredCluster(t, func(c *Config) { c.Transport = slowAnswers{c.Transport.(wiredTransport), &slow} })
 		slow.Store(true)
-		w.nodes[0].step(func(s *swim.Core, now time.Time) {
+		w.nodes[0].step(func(s *core.Core, now time.Time) {
 			for _, cancel := range w.nodes[0].wires {
 				cancel()
 			}

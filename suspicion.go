@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// How long a suspicion lasts is in internal/swim/suspicion.go. This file explains to the
+// How long a suspicion lasts is in internal/swim/core/suspicion.go. This file explains to the
 // user why a member is suspect or dead.
 
 // Explanation tells why this node believes a member to be in its present state.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -85,7 +86,7 @@ type WatchEvent struct {
 // from any goroutine.
 type Watch struct {
 	m      *Memberlist
-	core   *swim.Watch   // guarded by m.mu
+	core   swim.Watch    // guarded by m.mu
 	events []WatchEvent  // for Notify; guarded by m.mu
 	wake   chan struct{} // has a value when there are new events
 	calls  wait.Gate     // the call of Notify
@@ -109,13 +110,13 @@ func (m *Memberlist) Watch(name string, c WatchConfig) (*Watch, error) {
 	}
 	ctx, cancel := context.WithCancel(m.ctx)
 	w := &Watch{m: m, wake: make(chan struct{}, 1), cancel: cancel}
-	m.step(func(s *swim.Core, now time.Time) {
+	m.step(func(s *core.Core, now time.Time) {
 		w.core, err = s.Watch(now, name, swim.WatchParams{Interval: c.Interval, Timeout: c.Timeout, Pause: c.Pause, Phi: c.Phi})
 		if err != nil {
 			return
 		}
 		if m.watches == nil {
-			m.watches = map[*swim.Watch]*Watch{}
+			m.watches = map[swim.Watch]*Watch{}
 		}
 		m.watches[w.core] = w
 	})

@@ -12,10 +12,11 @@ import (
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A wire is an idle stream whose end tells of a crash. internal/swim/wires.go decides which wires
+// A wire is an idle stream whose end tells of a crash. internal/swim/core/wires.go decides which wires
 // this node has. This file holds their streams:
 //
 //	openWire ── ping, as wire.TypeWire ──► acceptWire
@@ -39,11 +40,11 @@ func (m *Memberlist) openWire(d swim.Dial) {
 	d.Deadline = time.Now().Add(m.config.tcpTimeout())
 	conn, got, err := m.dialForAck(d)
 	if err != nil {
-		m.step(func(s *swim.Core, now time.Time) { s.WireEnded(now, d.ID, swim.WireLapsed) })
+		m.step(func(s *core.Core, now time.Time) { s.WireEnded(now, d.ID, swim.WireLapsed) })
 		return
 	}
 	ctx, cancel := context.WithCancel(m.ctx)
-	m.step(func(s *swim.Core, now time.Time) {
+	m.step(func(s *core.Core, now time.Time) {
 		if m.wires[d.ID] = cancel; !s.WireOpened(now, d.ID, swim.PathOfAnswer(got)) {
 			cancel()
 		}
@@ -61,7 +62,7 @@ func (m *Memberlist) acceptWire(r *frameReader) (kept bool, err error) {
 	var id swim.DialID
 	var path swim.WirePath
 	var ctx context.Context
-	m.step(func(s *swim.Core, now time.Time) {
+	m.step(func(s *core.Core, now time.Time) {
 		if id, path = s.AcceptWire(now, from, &req); id != 0 {
 			ctx, m.wires[id] = context.WithCancel(m.ctx)
 		}
@@ -131,7 +132,7 @@ func (m *Memberlist) wireLoop(ctx context.Context, id swim.DialID, conn net.Conn
 }
 
 func (m *Memberlist) wireEnded(id swim.DialID, how swim.WireEnding) {
-	m.step(func(s *swim.Core, now time.Time) {
+	m.step(func(s *core.Core, now time.Time) {
 		m.wires[id]()
 		delete(m.wires, id)
 		s.WireEnded(now, id, how)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 // Disagreement describes a live node whose members are not exactly the live nodes of its
@@ -58,7 +59,7 @@ func (c *Cluster) disagreement(nodes []*Node) string {
 
 // ownerOf returns the node that has the name and the address of m, or nil if none has
 // both.
-func (c *Cluster) ownerOf(m swim.Member) *Node {
+func (c *Cluster) ownerOf(m core.Member) *Node {
 	if n := c.at(addrPort(&m.Node)); n != nil && n.Name == m.Name && n.cluster == int(m.DCur) {
 		return n
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -35,7 +36,7 @@ type Cluster struct {
 	OnStray func(to netip.AddrPort, size int)
 
 	options  Options
-	crowd    *swim.Crowd // with Options.Shared
+	crowd    *core.Crowd // with Options.Shared
 	hosts    []*Node     // by Node.host
 	rng      *rand.Rand  // for the random choices of Cluster itself
 	places   *rand.Rand  // for places in rosters, on which nothing else depends
@@ -50,7 +51,7 @@ type Cluster struct {
 	rule     string                           // which rule
 
 	// Scratch.
-	fx     swim.Effects
+	fx     *swim.Effects
 	frame  []byte
 	text   []byte
 	states [][]wire.NodeState
@@ -69,11 +70,11 @@ type Options struct {
 	Check  bool                 // check the rules after each step: see Cluster.Err
 	Trace  *Trace               // nil: no trace is kept
 
-	// Shared lets the nodes of a Warm cluster share the memory of their members: see swim.Crowd. The
+	// Shared lets the nodes of a Warm cluster share the memory of their members: see core.Crowd. The
 	// run is the same. It does not work with Check or Clusters.
 	Shared bool
 
-	// Borrowed lets the nodes of a Shared cluster share their lists too: see swim.Loan. The run differs from
+	// Borrowed lets the nodes of a Shared cluster share their lists too: see core.Loan. The run differs from
 	// one without Borrowed, and must end before a member is reaped. Only these faults work: changes of metadata,
 	// and ends and starts of processes.
 	Borrowed bool
@@ -110,6 +111,7 @@ type ticket struct {
 func New(o Options) *Cluster {
 	o.Clusters = max(1, o.Clusters)
 	c := &Cluster{
+		fx:      new(swim.Effects),
 		Net:     simnet.New(o.Seed, o.Nodes, o.Link),
 		options: o,
 		rng:     simnet.NewRand(o.Seed, 1<<60),
@@ -142,11 +144,11 @@ func (c *Cluster) startWarm() {
 		records[i] = n.Core.Member(n.Name).Record
 	}
 	if c.options.Shared {
-		c.crowd = swim.NewCrowd(epoch, records)
+		c.crowd = core.NewCrowd(epoch, records)
 		joined := slices.Repeat([]bool{true}, len(nodes))
 		for _, n := range nodes {
 			if c.options.Borrowed {
-				n.loan = c.crowd.Lend(epoch, n.Core)
+				n.loan = n.Core.Borrow(epoch, c.crowd)
 			} else {
 				copy(n.joined, joined)
 				n.Core.KnowCrowd(epoch, c.crowd)
@@ -271,8 +273,8 @@ func (c *Cluster) perform(n *Node) {
 	}
 	for again := true; again; {
 		again = false
-		n.Core.Take(&c.fx)
-		fx := &c.fx
+		c.fx = n.Core.Collect(c.fx)
+		fx := c.fx
 		var failed []uint32
 		for i := range fx.Datagrams {
 			if d := &fx.Datagrams[i]; !c.sendDatagram(n, d, fx.Msgs[d.Lo:d.Hi]) && d.Seq != 0 {

@@ -4,13 +4,14 @@ import (
 	"net/netip"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // comparison is a stream on which two cores compare their tables. The network knows only streams of one request
 // and one response. So each further turn costs a handshake here, and a comparison is slower than a real one.
 type comparison struct {
-	dialer, listener swim.Comparison
+	dialer, listener core.Comparison
 	listenerLife     int
 	turn             swim.Turn // the message in flight; its entries are in stream.states
 }

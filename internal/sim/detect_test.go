@@ -13,6 +13,9 @@ import (
 
 	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/damping"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/swim/health"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
@@ -468,10 +471,10 @@ func TestDetectFlapping(t *testing.T) {
 	if most := 5 * (n - 1); transitions > most {
 		t.Errorf("%d transitions, want at most %d", transitions, most)
 	}
-	c.Run(swim.FlapHoldMax * swim.LAN().FlapHold)
+	c.Run(damping.MaxHold * swim.LAN().FlapHold)
 	for _, other := range c.Nodes {
 		if !other.joined[7] {
-			t.Errorf("%s never shows a member that has been well for %v", other.Name, swim.FlapHoldMax*swim.LAN().FlapHold)
+			t.Errorf("%s never shows a member that has been well for %v", other.Name, damping.MaxHold*swim.LAN().FlapHold)
 		}
 	}
 }
@@ -514,7 +517,7 @@ func TestDetectDeafForEver(t *testing.T) {
 		p := swim.LAN()
 		_, shortest, _ := p.SuspicionTimes(n)
 		start := c.Net.Now()
-		known := c.RunUntil((swim.CallOutFor+1)*shortest+5*time.Second, 100*time.Millisecond, func() bool {
+		known := c.RunUntil((health.CallOutFor+1)*shortest+5*time.Second, 100*time.Millisecond, func() bool {
 			know, of := c.knowGone(map[*Node]bool{c.Nodes[7]: true}, c.Nodes[7])
 			return know == of
 		})
@@ -635,7 +638,7 @@ func TestGossipCreditReturnsWithADelegate(t *testing.T) {
 			c.updateMeta(c.Nodes[1], 20)
 			c.Run(20 * time.Millisecond)
 		}
-		c.Run(swim.GossipBurst * 200 * time.Millisecond)
+		c.Run(gossip.Burst * 200 * time.Millisecond)
 		from := c.Nodes[0]
 		c.updateMeta(from, 20)
 		start := c.Net.Now()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -109,7 +110,7 @@ func TestGoodbyeBeforeAReminderRemovesNobody(t *testing.T) {
 	for _, victim := range victims {
 		table = append(table, wire.NodeState{Name: []byte(victim.Name), Incarnation: 1, State: int(swim.Suspect)})
 	}
-	n.Core.Merge(c.now(n), swim.Origin{}, table)
+	n.Core.Merge(c.now(n), core.Origin{}, table)
 	c.perform(n)
 	_, reminder, _ := n.Params.SuspicionTimes(len(c.Nodes))
 	c.Run(reminder - time.Millisecond)
@@ -135,7 +136,7 @@ func TestHearsayBuriesNoNewcomerUntold(t *testing.T) {
 	c.forgeAlive(n, newcomer, 1)
 	c.failOnLeave(t)
 	for i, name := range []string{"n0", "n0", "n0", "n0", newcomer.Name} {
-		n.Core.Merge(c.now(n), swim.Origin{}, []wire.NodeState{{Name: []byte(name), Incarnation: uint32(1 + i), State: int(swim.Suspect)}})
+		n.Core.Merge(c.now(n), core.Origin{}, []wire.NodeState{{Name: []byte(name), Incarnation: uint32(1 + i), State: int(swim.Suspect)}})
 	}
 	c.perform(n)
 	c.Run(time.Minute)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
@@ -28,7 +29,7 @@ func TestBorrowedListsChangeNothing(t *testing.T) {
 				records = append(records, n.Core.Member(n.Name).Record)
 			}
 			for _, n := range c.live() {
-				swim.NewCrowd(epoch, records).Lend(epoch, n.Core)
+				n.Core.Borrow(epoch, core.NewCrowd(epoch, records))
 				c.wake(n)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -15,7 +16,7 @@ import (
 // name of the member is the same, except with several clusters: see Options.Clusters.
 type Node struct {
 	Name   string      // of the member
-	Core   *swim.Core  // of the present process, or of the last one
+	Core   *core.Core  // of the present process, or of the last one
 	Params swim.Params // of Core
 
 	i         int // its place in Cluster.Nodes, and its number in simnet
@@ -32,7 +33,7 @@ type Node struct {
 	firstMeta []byte        // the metadata with which its next process starts
 	joined    []bool        // by number: the last notice said that the node is a member
 	wires     []*wireEnd
-	loan      *swim.Loan // of Core, with Options.Borrowed
+	loan      *core.Loan // of Core, with Options.Borrowed
 
 	// With Options.Check:
 	views     []view              // of all nodes, by number
@@ -80,7 +81,7 @@ func (c *Cluster) start(n *Node) {
 		n.views, n.roster = make([]view, len(c.Nodes)), swim.Roster{}
 	}
 	n.timesSent, n.largest = map[string]sentNews{}, 1
-	n.Params, n.Core = p, swim.New(p, simnet.NewRand(c.options.Seed, uint64(n.i)<<20|uint64(n.life)))
+	n.Params, n.Core = p, core.New(p, simnet.NewRand(c.options.Seed, uint64(n.i)<<20|uint64(n.life)))
 	n.Core.CountPings()
 	n.Core.SetClusterID(simnet.NewRand(c.options.Seed, 5<<60|uint64(n.i)<<20|uint64(n.life)).Uint64())
 	n.Core.Start(c.now(n), &swim.Node{
@@ -180,13 +181,13 @@ func (c *Cluster) watch(n, other *Node) (stop func()) {
 	if !n.up {
 		return nil
 	}
-	core := n.Core
-	w, err := core.Watch(c.now(n), other.Name, swim.WatchParams{Phi: 8})
+	process := n.Core
+	w, err := process.Watch(c.now(n), other.Name, swim.WatchParams{Phi: 8})
 	if err != nil {
 		return nil
 	}
 	c.perform(n)
-	return func() { core.Unwatch(w) }
+	return func() { process.Unwatch(w) }
 }
 
 // accuse tells n that from suspects another node, or declares it dead, at an incarnation.

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/transmit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // The rules that hold after every step of every node, whatever the network does.
-// swim.Core.CheckAt checks the rules about the inside of one core.
+// core.Core.CheckAt checks the rules about the inside of one core.
 
 // view is what a node believed about another node after a step.
 type view struct {
@@ -135,7 +136,7 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 }
 
 // isNews reports whether msg is the queued news about m.
-func (c *Cluster) isNews(m swim.Member, msg string) bool {
+func (c *Cluster) isNews(m core.Member, msg string) bool {
 	c.text = m.AppendNews(c.text[:0])
 	return string(c.text) == msg
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 // Result is the outcome of a Case.
@@ -119,7 +120,7 @@ func (c *Case) settle(cluster *Cluster, p *swim.Params, r *Result) (rule string,
 // end of the faults can still matter.
 func oldNewsTime(p *swim.Params, nodes int) time.Duration {
 	_, _, longest := p.SuspicionTimes(nodes)
-	return longest*(1+swim.MaxSpared) + time.Duration(p.AwarenessMax)*p.ProbeInterval + p.GossipToDead + 10*time.Second
+	return longest*(1+core.MaxSpared) + time.Duration(p.AwarenessMax)*p.ProbeInterval + p.GossipToDead + 10*time.Second
 }
 
 // heals reports whether components must find each other without a join: nodes look for lost

@@ -20,6 +20,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -129,7 +130,7 @@ func (s *scale) measure(scenarios string) map[string]float64 {
 	t, members, seed := s.t, s.members, s.seed
 	switch {
 	case s.borrowed:
-		// A garbage collection reads every copy of a member, and makes each swim.Loan slow meanwhile.
+		// A garbage collection reads every copy of a member, and makes each core.Loan slow meanwhile.
 		defer debug.SetGCPercent(debug.SetGCPercent(200))
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(10e9))
 	case members > 3000:
@@ -276,7 +277,7 @@ func (s *scale) heap() {
 	state := n.Core.AppendEntries(nil)[0].Wire(new(swim.Versions))
 	for i, other := range c.Nodes[1:] {
 		state.Name, state.Addr = []byte(other.Name), other.addr().Addr().AsSlice()
-		if states = append(states, state); i%swim.SampleStep == 0 {
+		if states = append(states, state); i%core.SampleStep == 0 {
 			sample = append(sample, state.Append(nil))
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-func mustWatch(t *testing.T, c *Cluster, n *Node, p swim.WatchParams) *swim.Watch {
+func mustWatch(t *testing.T, c *Cluster, n *Node, p swim.WatchParams) swim.Watch {
 	t.Helper()
 	w, err := n.Core.Watch(c.now(n), "n0", p)
 	if err != nil {

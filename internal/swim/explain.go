@@ -2,7 +2,6 @@ package swim
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/human"
@@ -138,34 +137,6 @@ func seenBy(members int) string {
 	return fmt.Sprintf("seen by %d members", members)
 }
 
-// note adds a piece of evidence about m.
-func (c *Core) note(now time.Time, m *member, e Evidence) {
-	e.At = now
-	h := m.editHistory()
-	if len(h.evidence) == 0 {
-		if len(c.explained) == maxExplained {
-			c.explained[0].editHistory().evidence = nil
-			c.explained = slices.Delete(c.explained, 0, 1)
-		}
-		c.explained = append(c.explained, m)
-	}
-	if len(h.evidence) == maxEvidence {
-		copy(h.evidence, h.evidence[1:])
-		h.evidence = h.evidence[:maxEvidence-1]
-	}
-	h.evidence = append(h.evidence, e)
-}
-
-const (
-	// maxEvidence is how many pieces are kept about one member. The oldest goes first,
-	// because the last minutes explain a verdict.
-	maxEvidence = 32
-
-	// maxExplained is how many members may have evidence. Beyond that, the member whose
-	// first piece is the oldest loses its evidence.
-	maxExplained = 4096
-)
-
 // Explanation says why a member is believed to be in its state.
 type Explanation struct {
 	Node  string
@@ -181,25 +152,4 @@ type Explanation struct {
 	// Evidence is the last maxEvidence pieces, the oldest first. It is empty if the
 	// member was never in doubt, or if more than maxExplained others have been since.
 	Evidence []Evidence
-}
-
-// Explain returns what is known about a member, or false if it is not in the table.
-func (c *Core) Explain(now time.Time, name string) (Explanation, bool) {
-	m := c.table.named(name)
-	if m == nil {
-		return Explanation{}, false
-	}
-	why := c.explanation(now, m)
-	if f := c.flaps[name]; f != nil {
-		why.HeldUntil, why.Penalty = c.heldUntil(name), f.penaltyAt(now)
-	}
-	return why, true
-}
-
-// explanation returns what Explain does, without HeldUntil and Penalty.
-func (c *Core) explanation(now time.Time, m *member) Explanation {
-	return Explanation{
-		Node: m.node.Name, State: m.node.State, Since: now.Add(-c.table.stateAge(now, m)),
-		RTT: m.rtt.average(), Evidence: append([]Evidence(nil), m.history().evidence...),
-	}
 }

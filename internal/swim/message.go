@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // A new type of message needs:
 //
 //   - its type byte, struct and codec in package wire;
-//   - a field in Message, a case in Decode and one in Handle;
+//   - a field in Message, a case in Decode and one in Core.Handle;
 //   - a flag in versions.go, because only members that have announced it may get the message;
 //   - a sender that checks this flag and calls Core.sendTo;
 //   - if it causes an answer, a case in the shell's packetReader.prepare, which bounds the answers to one packet.
@@ -93,37 +92,3 @@ func (m *Message) Release() {
 type UnknownType wire.Type
 
 func (t UnknownType) Error() string { return fmt.Sprintf("msg type (%d) not supported", uint8(t)) }
-
-// Handle handles a message from another node.
-func (c *Core) Handle(now time.Time, m *Message) {
-	c.noteReception(now)
-	switch m.Type {
-	case wire.TypePing:
-		ack := len(c.fx.Datagrams)
-		if c.handlePing(now, &m.From, &m.Ping, m.AckPayload); m.Sealing != SealAny && ack < len(c.fx.Datagrams) {
-			c.fx.Datagrams[ack].Sealing = m.Sealing
-		}
-	case wire.TypeIndirectPing:
-		c.handleIndirectPing(now, &m.From, &m.IndirectPing)
-	case wire.TypeAck:
-		c.noteForgotten(now, &m.Ack)
-		c.handleAck(now, m)
-	case wire.TypeNack:
-		c.handleNack(now, m.From, &m.Nack)
-	case wire.TypeAlive:
-		c.handleGossip(now, &m.From, &m.Alive)
-		c.heardFrom(now, m.From, m.Alive.Node)
-	case wire.TypeSuspect:
-		c.handleSuspect(now, &m.Suspect)
-	case wire.TypeDead:
-		c.handleDead(now, &m.Dead)
-	case wire.TypeShortAlive:
-		if m.Request.Wanted != 0 {
-			c.handleRequest(now, &m.Request)
-		} else {
-			c.handleOffer(now, m.From.Addr, &m.Offer)
-		}
-	default:
-		c.dropped(reason.Malformed)
-	}
-}

@@ -55,15 +55,15 @@ type Node struct {
 	DCur uint8
 }
 
-func (n *Node) gone() bool { return n.State >= Dead }
+func (n *Node) Gone() bool { return n.State >= Dead }
 
-// addr returns where the node listens, in canonical form.
-func (n *Node) addr() netip.AddrPort { return addrPort(n.Addr, n.Port) }
+// AddrPort returns where the node listens, in canonical form.
+func (n *Node) AddrPort() netip.AddrPort { return AddrPort(n.Addr, n.Port) }
 
-func (n *Node) endpoint() Endpoint { return Endpoint{Addr: n.addr(), Name: n.Name} }
+func (n *Node) Endpoint() Endpoint { return Endpoint{Addr: n.AddrPort(), Name: n.Name} }
 
-// readsChecksum reports whether packets for the node may have a checksum. These came with protocol version 5.
-func (n *Node) readsChecksum() bool { return n.PMax >= 5 }
+// ReadsChecksum reports whether packets for the node may have a checksum. These came with protocol version 5.
+func (n *Node) ReadsChecksum() bool { return n.PMax >= 5 }
 
 // Address returns Addr and Port in the form of net.JoinHostPort.
 func (n *Node) Address() string {
@@ -75,19 +75,19 @@ func (n *Node) Address() string {
 	return string(netip.AddrPortFrom(addr.Unmap(), n.Port).AppendTo(buf[:0]))
 }
 
-// vsn returns the six version bytes as they are sent. They are the fields PMin to DCur,
+// Vsn returns the six version bytes as they are sent. They are the fields PMin to DCur,
 // which lie next to each other in this order.
-func (n *Node) vsn() []byte { return (*[6]byte)(unsafe.Pointer(&n.PMin))[:] }
+func (n *Node) Vsn() []byte { return (*[6]byte)(unsafe.Pointer(&n.PMin))[:] }
 
-// alive returns the message that announces n. It borrows from n.
-func (n *Node) alive(incarnation uint32, vsn []byte) wire.Alive {
+// AliveMessage returns the message that announces n. It borrows from n.
+func (n *Node) AliveMessage(incarnation uint32, vsn []byte) wire.Alive {
 	return wire.Alive{Incarnation: incarnation, Node: wire.Bytes(n.Name), Addr: n.Addr, Port: n.Port, Meta: n.Meta, Vsn: vsn}
 }
 
 // SetVersions sets the six version fields. It does nothing if vsn is shorter.
 func (n *Node) SetVersions(vsn []byte) {
 	if len(vsn) >= 6 {
-		copy(n.vsn(), vsn)
+		copy(n.Vsn(), vsn)
 	}
 }
 
@@ -97,16 +97,16 @@ func (n *Node) SetVersions(vsn []byte) {
 type Record struct {
 	Node
 	ip    [net.IPv4len]byte // where Addr points for IPv4; this saves an allocation
-	flags uint8             // the knownFlags that the member has announced
+	Flags uint8             // the KnownFlags that the member has announced
 	place [3]byte           // read with Place; only the Roster uses it
 }
 
-// clone returns a copy, which may be changed until it is published.
-func (r *Record) clone() *Record { return r.withAddr(r.Addr) }
+// Copy returns a copy that is in no Roster, and may be changed until it is published.
+func (r *Record) Copy() *Record { return r.WithAddr(r.Addr) }
 
-// withAddr returns a copy with another address.
-func (r *Record) withAddr(addr []byte) *Record {
-	c := &Record{Node: r.Node, flags: r.flags}
+// WithAddr returns a copy with another address.
+func (r *Record) WithAddr(addr []byte) *Record {
+	c := &Record{Node: r.Node, Flags: r.Flags}
 	if len(addr) == net.IPv4len {
 		c.ip = [net.IPv4len]byte(addr)
 		c.Addr = c.ip[:]
@@ -114,4 +114,14 @@ func (r *Record) withAddr(addr []byte) *Record {
 		c.Addr = bytes.Clone(addr)
 	}
 	return c
+}
+
+// AddrPort returns an address in canonical form: the 4 and the 16 bytes of an IPv4
+// address give the same result. It is invalid if ip has any other length.
+func AddrPort(ip []byte, port uint16) netip.AddrPort {
+	addr, ok := netip.AddrFromSlice(ip)
+	if !ok {
+		return netip.AddrPort{}
+	}
+	return netip.AddrPortFrom(addr.Unmap(), port)
 }

@@ -64,7 +64,7 @@ type Params struct {
 	HealInterval time.Duration // longest pause between attempts to reach lost members; 0: no attempts
 	HealFor      time.Duration // how long a lost member is looked for
 
-	off mechanism // what an experiment has switched off
+	Off Mechanism // what an experiment has switched off
 }
 
 // LAN returns the values of DefaultLANConfig. Scripts and simulations begin with them. A
@@ -87,23 +87,51 @@ func LAN() Params {
 const (
 	MaxNameLen = 1024    // bytes; a name shares a datagram with its metadata
 	MaxMeta    = 512     // bytes of metadata
-	maxMembers = 1 << 18 // table entries, dead members included: about 50 MB
-	maxRelays  = 1024    // indirect pings in progress for others, each for one ProbeTimeout
-	maxPings   = 4096    // Ping calls in progress
-
-	// maxNewcomers is how many unknown members gossip may bring in newcomerTime, and how many
-	// push/pulls may bring, or as many as there are members if that is more. So an attacker who
-	// invents members makes the table grow slowly. When this node joins, there is no limit.
-	// Members that arrive too fast are learned of with later push/pulls.
-	maxNewcomers = 4096
-	newcomerTime = time.Minute
-
-	// In a mass start gossip brings more newcomers than that, and they answer pings. So each answer makes room
-	// for earnedByAnswer more, up to maxEarned in newcomerTime. Six answers a second suffice for 10,000 in a minute.
-	earnedByAnswer = 32
-	maxEarned      = 3 * maxNewcomers
+	MaxMembers = 1 << 18 // table entries, dead members included: about 50 MB
 )
 
-// nackShare is the part of ProbeTimeout after which a helper without an ack sends a nack,
-// so that the nack arrives in time (Lifeguard, section IV-A, also uses 80 %).
-const nackShare = 0.8
+// Sizes of a cluster at which the rules change.
+const (
+	// Up to FewMembers, tables are sent whole in each PushPullInterval, and gossip has no rules for load.
+	FewMembers = 32
+
+	// Above ManyMembers there are extra push/pulls, referrals, and the rules for a mass start.
+	ManyMembers = 1000
+)
+
+// MaxWires is the highest value of Params.Wires.
+const MaxWires = 4
+
+// A write that takes SlowWrite or longer is slow.
+const SlowWrite = 100 * time.Millisecond
+
+// IdentityPolicy says how this node treats the keys of members. The zero value ignores them.
+type IdentityPolicy struct {
+	On        bool
+	Authority bool // the shell checks certificates; otherwise they mean nothing here
+	Require   bool // a member needs a key, and with Authority a certificate
+}
+
+// Selection is what a NodeSelectionDelegate has chosen for gossip and push/pull. The zero
+// value allows every member.
+type Selection struct {
+	Pool      map[string]bool // names of the members allowed; nil allows all
+	Preferred string          // name of the member to contact first, or empty
+}
+
+// Allows reports whether the member of that name is in the pool.
+func (s *Selection) Allows(name string) bool { return s.Pool == nil || s.Pool[name] }
+
+// PortOf returns the port in a message, or BindPort if that port is 0.
+func (p *Params) PortOf(port uint16) uint16 {
+	if port == 0 {
+		return p.BindPort
+	}
+	return port
+}
+
+// Zoning says what effect the zones have. It is zero until the shell has asked for zones.
+type Zoning struct {
+	Preferred int    // members of this node's zone, itself included, if it prefers them
+	Warning   string // why it does not, or how many members have no zone
+}

@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/reason"
@@ -97,3 +98,19 @@ const (
 	// A message was not used, for Reason.
 	TraceDropped
 )
+
+// Violation is an invariant of the core that does not hold.
+type Violation struct {
+	Rule string // the same for all violations of one invariant
+	Text string
+}
+
+func (v *Violation) Error() string { return v.Text }
+
+// Violations collects what the checks of the core and of its parts find.
+type Violations []error
+
+// Add notes that a rule is broken. The rule is a format for args.
+func (v *Violations) Add(rule string, args ...any) {
+	*v = append(*v, &Violation{rule, fmt.Sprintf(rule, args...)})
+}

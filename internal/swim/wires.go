@@ -2,216 +2,9 @@ package swim
 
 import (
 	"net/netip"
-	"slices"
-	"time"
 
 	"github.com/swimguard/memberlist/internal/wire"
 )
-
-// A wire is an idle stream between two members. When a process dies, its kernel ends its
-// streams, so the other ends learn of the crash at once. Each member opens a wire to the next
-// Params.Wires members in the order of ranks. With two, each member has four neighbours:
-//
-//	   ┌───────────┐ ┌───────────┐
-//	   a     b ───► c ───► d     e
-//
-// A member that closes a wire on purpose sends a farewell first. A wire that is closed without a
-// farewell is broken, and raises an alarm: see alarm.go. A reset raises none, because firewalls send
-// resets, and neither does a wire through a proxy: see wires_path.go.
-
-const (
-	// MaxWires is the highest value of Params.Wires.
-	MaxWires = 4
-
-	// maxAccepted is how many wires of other members this node keeps. It leaves room for members
-	// whose tables differ from that of this node.
-	maxAccepted = 2 * MaxWires
-
-	// After a wire has ended or could not be opened, the next attempt comes one ProbeInterval
-	// later. The pause doubles with each failure, up to maxWirePause intervals.
-	maxWirePause = 60
-
-	// maxCallOuts is how often broken wires can make this node call out in one ProbeInterval.
-	maxCallOuts = 2
-
-	// A call-out raises the incarnation by callOutStep. So a witness can tell a call-out from an update, even if
-	// the call-out brings new metadata too: see brokenWireCounts.
-	callOutStep = 16
-
-	// The first refutation of a new process raises the incarnation by successorStep. That is more than all
-	// call-outs during one outage, so the members can tell a new process from the old one: see sameProcessReturned.
-	successorStep = 16 * callOutStep
-)
-
-// wireEnd is this node's end of a wire.
-type wireEnd struct {
-	member *member
-	at     netip.AddrPort // the address of member when the wire was made
-	id     DialID         // 0 during a pause
-	since  time.Time      // when the wire was opened; zero while it is not open
-	path   WirePath       // during a pause, that of the last attempt
-
-	refuted  time.Time // when this node last read a refutation of the member
-	accepted bool      // the member has opened the wire
-
-	// Of a wire that this node opens, in ProbeIntervals:
-	pause     int // after the last failure
-	pauseLeft int
-}
-
-// current reports whether the member is still where the wire leads.
-func (w *wireEnd) current() bool { return !w.member.gone() && w.member.node.addr() == w.at }
-
-// unproven reports whether anybody may have opened the wire in the name of the member.
-func (w *wireEnd) unproven() bool { return w.accepted && w.path == PathOtherHost }
-
-// wiring holds the wires of a node.
-type wiring struct {
-	ends     []*wireEnd
-	broken   []brokenWire // the last maxAccepted
-	callOuts int          // in this ProbeInterval
-}
-
-type brokenWire struct {
-	member *member
-	at     time.Time
-}
-
-// keepsWires reports whether this node opens and accepts wires.
-func (c *Core) keepsWires() bool { return c.self != nil && c.self.node.wired() && !c.leaving }
-
-// The two directions in the order of ranks.
-const (
-	following = 1
-	preceding = -1
-)
-
-// neighbours appends the n members with wires that are next to this node in one direction, or
-// as many as there are.
-func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*member {
-	order := c.table.byRank()
-	self, _ := c.table.search(order, c.self)
-	for i := 1; i < len(order) && n > 0; i++ {
-		if m := c.table.all[order[(self+len(order)+direction*i)%len(order)]]; m.node.wired() && !m.gone() && c.heard(now, m) {
-			dst = append(dst, c.table.own(m))
-			n--
-		}
-	}
-	return dst
-}
-
-// hasLivingNeighbour reports whether one of the members that should have a wire with m is alive.
-func (c *Core) hasLivingNeighbour(now time.Time, m *member) bool {
-	size := c.table.len()
-	for _, direction := range []int{following, preceding} {
-		for i, n := 1, c.p.Wires; i < size && n > 0; i++ {
-			next := c.table.after(m, size+direction*i)
-			replaced := next.gone() && c.table.stateAge(now, next) > c.p.ProbeInterval
-			if next.node.wired() && !replaced {
-				if next.node.State == Alive {
-					return true
-				}
-				n--
-			}
-		}
-	}
-	return false
-}
-
-// tendWires closes the wires that are no longer needed, and opens one that is missing. It runs
-// once in each ProbeInterval, so members that come and go cause few streams.
-func (c *Core) tendWires(now time.Time) {
-	if !c.keepsWires() {
-		return
-	}
-	c.wires.callOuts = 0
-	wanted := c.neighbours(make([]*member, 0, MaxWires), now, following, c.p.Wires)
-	c.closeWires(func(w *wireEnd) bool { return !w.current() || !w.accepted && !slices.Contains(wanted, w.member) })
-	var missing *wireEnd
-	for _, m := range wanted {
-		w := c.findWire(func(w *wireEnd) bool { return w.member == m && !w.accepted })
-		if w == nil {
-			w = &wireEnd{member: m, at: m.node.addr()}
-			c.wires.ends = append(c.wires.ends, w)
-		}
-		if w.pauseLeft = max(0, w.pauseLeft-1); w.id == 0 && w.pauseLeft == 0 && missing == nil {
-			missing = w
-		}
-	}
-	if missing != nil {
-		missing.id = c.newDialID()
-		c.fx.Dials = append(c.fx.Dials, Dial{ID: missing.id, Kind: DialWire, To: missing.member.endpoint(), Seq: c.newSeq()})
-	}
-}
-
-func (c *Core) findWire(matches func(*wireEnd) bool) *wireEnd {
-	if i := slices.IndexFunc(c.wires.ends, matches); i >= 0 {
-		return c.wires.ends[i]
-	}
-	return nil
-}
-
-// closeWires forgets the wires that match, and asks the shell to say farewell on the open ones.
-func (c *Core) closeWires(matches func(*wireEnd) bool) {
-	c.wires.ends = slices.DeleteFunc(c.wires.ends, func(w *wireEnd) bool {
-		unwanted := matches(w)
-		if unwanted && !w.since.IsZero() {
-			c.fx.Farewells = append(c.fx.Farewells, w.id)
-		}
-		return unwanted
-	})
-}
-
-// WireOpened says that the member has answered the request of a DialWire. If it returns false, the
-// wire is of no use, and the shell must say farewell.
-func (c *Core) WireOpened(now time.Time, id DialID, path WirePath) (keep bool) {
-	w := c.findWire(func(w *wireEnd) bool { return w.id == id })
-	if w == nil {
-		return false
-	}
-	if w.path = path; path != PathProxied {
-		w.since = now
-	}
-	return path != PathProxied
-}
-
-// AcceptWire handles the request for a wire. from is what this node sees of the other end.
-// AcceptWire returns the ID of the wire, or 0 to refuse it. The opener must learn the path if the wire is
-// accepted or proxied.
-//
-// A member behind a NAT, or with several interfaces, connects from another host than it
-// announces. Its wire is accepted, because the member learns from it when this node crashes.
-// But that wire raises no alarm here, and never takes the place of another one.
-func (c *Core) AcceptWire(now time.Time, from Opener, req *wire.Ping) (DialID, WirePath) {
-	m := c.table.find(req.SourceNode)
-	w := &wireEnd{member: m, at: addrPort(req.SourceAddr, req.SourcePort), since: now, accepted: true}
-	if !c.keepsWires() || string(req.Node) != c.p.Name || m == nil || m == c.self || !w.current() {
-		return 0, PathUnchecked
-	}
-	switch w.path = pathOf(from, req); w.path {
-	case PathProxied:
-		return 0, w.path
-	case PathDirect:
-		full := c.acceptedWires() == maxAccepted
-		c.closeWires(func(old *wireEnd) bool { return old.accepted && old.member == m || full && old.unproven() })
-		c.heardFrom(now, m.endpoint(), req.SourceNode)
-	}
-	if c.acceptedWires() == maxAccepted {
-		return 0, w.path
-	}
-	w.id = c.newDialID()
-	c.wires.ends = append(c.wires.ends, w)
-	return w.id, w.path
-}
-
-func (c *Core) acceptedWires() (n int) {
-	for _, w := range c.wires.ends {
-		if w.accepted {
-			n++
-		}
-	}
-	return n
-}
 
 // WireEnding is how a wire has ended.
 type WireEnding uint8
@@ -222,82 +15,99 @@ const (
 	WireClosed                   // closed without a farewell, as the kernel does for a process that has died
 )
 
-// WireEnded says that a wire has ended, or could not be opened.
-func (c *Core) WireEnded(now time.Time, id DialID, how WireEnding) {
-	w := c.findWire(func(w *wireEnd) bool { return w.id == id })
-	if w == nil {
-		return
-	}
-	// If a wire ends at once, the other member may have given up before it knew that the wire
-	// was open.
-	established := !w.since.IsZero() && now.Sub(w.since) >= c.p.shortestAckTimeout()
-	if established {
-		w.pause = 0
-	}
-	w.pause = min(max(1, 2*w.pause), maxWirePause)
-	w.id, w.since, w.pauseLeft = 0, time.Time{}, w.pause
-	c.closeWires(func(other *wireEnd) bool { return other == w && w.accepted })
-	if how == WireLapsed || !established || !w.current() || w.unproven() && !c.missesWireOf(now, w.member) {
-		return
-	}
-	c.countBrokenWire(now, w.member)
-	// After a pause, this node may read a new process's refutation just before it sees the old
-	// process's wire end. That end must raise no alarm.
-	justRefuted := now.Sub(w.refuted) < c.p.shortestAckTimeout()/10
-	if how == WireClosed && w.path != PathUnchecked && !w.unproven() && !justRefuted {
-		c.raiseAlarm(now, w.member, true)
-	}
+// The end of a wire tells of a process only if the wire leads to that process. A proxy ends its streams
+// when it dies itself. So the request says what the opener sees of its end, and the acceptor compares:
+//
+//	opener ── "marked, port 40001" ──────────────────► acceptor sees the mark: direct
+//	opener ── "marked, port 40001" ──► proxy ────────► acceptor sees none: proxied
+//
+// The mark is a small segment size, which passes NATs and no proxy. Unless both ends run on Linux, the port decides. Then
+// a NAT that changes ports looks like a proxy, and a proxy that keeps them is not found: see callOutToNeighbours.
+//
+// The ack names the path. Neither member keeps a proxied wire, so it holds no old process of a reloaded proxy either.
+
+// Opener is what a member sees of the end that has opened a wire. What the transport does not know is zero.
+type Opener struct {
+	Host      netip.Addr
+	Port      uint16
+	Marked    bool
+	SeesMarks bool // Marked is known
 }
 
-// noteRefutation records on the wires to m that m has refuted: see WireEnded.
-func (c *Core) noteRefutation(now time.Time, m *member) {
-	for _, w := range c.wires.ends {
-		if w.member == m {
-			w.refuted = now
-		}
+// Request returns Ping.Want for the request of a wire: the port, and one byte for the mark.
+func (o Opener) Request() []byte {
+	want := []byte{byte(o.Port >> 8), byte(o.Port), 0}
+	if o.Marked {
+		want[2] = 1
 	}
+	return want
 }
 
-// missesWireOf reports whether m should have opened a wire to this node, and none is open. Otherwise
-// an unproven wire that has ended was probably a stranger's, and is no reason to call out.
-func (c *Core) missesWireOf(now time.Time, m *member) bool {
-	return c.findWire(func(w *wireEnd) bool { return w.accepted && w.member == m }) == nil &&
-		slices.Contains(c.neighbours(nil, now, preceding, c.p.Wires), m)
+// WirePath is what lies between the two ends of a wire. Its value is sent in Ack.Got.
+type WirePath uint8
+
+const (
+	// PathUnchecked: the acceptor has a release that compares nothing, so a proxy may stand in front of it.
+	PathUnchecked WirePath = iota
+	// PathDirect: the wire leads from process to process.
+	PathDirect
+	// PathOtherHost: the same, but the wire comes from another host than the opener announces. Anybody may have opened it.
+	PathOtherHost
+	// PathProxied: the wire leads through a proxy.
+	PathProxied
+)
+
+// Answer returns Ack.Got for the ack of a wire.
+func (p WirePath) Answer() []byte { return []byte{byte(p)} }
+
+// PathOfAnswer reads what Answer has returned.
+func PathOfAnswer(got []byte) WirePath {
+	if len(got) == 0 || WirePath(got[0]) > PathProxied {
+		return PathUnchecked
+	}
+	return WirePath(got[0])
 }
 
-// countBrokenWire notes that the wire to m has broken, and schedules callOutToNeighbours. The
-// delay lets the neighbours notice their broken wires first. Otherwise they would accuse the new
-// incarnation. Their verdict waits longer: see verdictDue.
-func (c *Core) countBrokenWire(now time.Time, m *member) {
-	w := &c.wires
-	w.broken = append(w.broken[max(0, len(w.broken)+1-maxAccepted):], brokenWire{m, now})
-	if !c.callOutTimer.Scheduled() && c.p.has(mechCallOut) {
-		c.timers.Set(now, &c.callOutTimer, now.Add(c.p.shortestAckTimeout()/2))
+// PathOf compares a request with what the acceptor sees.
+func PathOf(seen Opener, req *wire.Ping) WirePath {
+	otherHost := seen.Host.IsValid() && seen.Host != AddrPort(req.SourceAddr, 0).Addr()
+	var proxied bool
+	switch want := req.Want; {
+	case len(want) < 3:
+		proxied = otherHost // a guess, because a member of 0.1.0 says nothing, and would take the end of a proxy for a crash
+	case want[2]&1 != 0 && seen.SeesMarks:
+		proxied = !seen.Marked
+	default:
+		port := uint16(want[0])<<8 | uint16(want[1])
+		proxied = port != 0 && seen.Port != 0 && port != seen.Port
 	}
+	switch {
+	case proxied:
+		return PathProxied
+	case otherHost:
+		return PathOtherHost
+	}
+	return PathDirect
 }
 
-// callOutToNeighbours refutes in advance if this node has lost enough wires for its neighbours to
-// declare it dead. A proxy that was not found may have closed the wires, and members of 0.1.0 take even a
-// reset for a crash. A firewall may now reject everything, so that this
-// node would not hear the accusation. The neighbours get the refutation directly, because they
-// decide. A wire does not count if another witness confirms that its member has crashed.
-func (c *Core) callOutToNeighbours(now time.Time) {
-	w := &c.wires
-	w.broken = slices.DeleteFunc(w.broken, func(b brokenWire) bool {
-		a, sp := c.alarmAbout(b.member), b.member.details().suspicion
-		crashed := a != nil && a.refusals > 0 && sp != nil && len(sp.witnesses) > 1
-		return crashed || b.member.gone() || now.Sub(b.at) > c.p.alarmTime()+c.p.ProbeTimeout
-	})
-	if roomAbove(now, c.incarnation) < ownRoom+callOutStep-1 {
-		return // wires can break faster than the limit of incarnations rises
-	}
-	if len(w.broken) < max(1, c.witnessesNeeded()) || w.callOuts == maxCallOuts || c.leaving || !c.renew(c.incarnation+callOutStep-1) {
-		return
-	}
-	w.callOuts++
-	c.announce(now)
-	near, beyond := c.survivingNeighbours(now)
-	for _, m := range append(near, beyond...) {
-		c.tellSelf(m)
-	}
-}
+// Witnessing says whether neighbours would see the end of this process, and if not, why.
+type Witnessing uint8
+
+const (
+	Witnessed          Witnessing = iota // enough neighbours would, or there is no other member
+	WiresOff                             // this node keeps no wires
+	WiresNotOpen                         // too few wires are open at the moment
+	WiresProxied                         // proxies lie between this node and its neighbours
+	WiresFromElsewhere                   // the wires of this node come from another host than it announces
+	TooFewWithWires                      // too few other members keep wires
+)
+
+const (
+	// A call-out raises the incarnation by CallOutStep. So a witness can tell a call-out from an update, even if
+	// the call-out brings new metadata too.
+	CallOutStep = 16
+
+	// The first refutation of a new process raises the incarnation by SuccessorStep. That is more than all
+	// call-outs during one outage, so the members can tell a new process from the old one: see package damping.
+	SuccessorStep = 16 * CallOutStep
+)

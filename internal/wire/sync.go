@@ -7,8 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/sketch"
 )
 
-// Sync is one message of the conversation in which two nodes compare their tables: see swim.Comparison. Or it
-// belongs to a swim.Referral. It travels in PushPullHeader.Sync. Numbers are big endian:
+// Sync is one message of the conversation in which two nodes compare their tables: see core.Comparison. Or it
+// belongs to a core.Referral. It travels in PushPullHeader.Sync. Numbers are big endian:
 //
 //	version[1] kind[1]                           the highest bit of kind is User
 //	hello      members[4] view[8] ask[2] digest
@@ -27,7 +27,7 @@ type Sync struct {
 	User bool
 
 	Members uint32        // how many members are alive or suspect at the sender
-	View    uint64        // the hash of these members: see swim.Core.ViewHash
+	View    uint64        // the hash of these members: see core.Core.ViewHash
 	Ask     uint16        // how many symbols the dialer wants
 	Digest  []byte        // of the dialer's user state, or empty
 	Symbols sketch.Sketch // none: the tables are too different

@@ -20,7 +20,7 @@ var coreImports = []string{
 }
 
 // unsafeFiles convert between types whose fields are equal.
-var unsafeFiles = []string{"node.go", "notice_roster.go"}
+var unsafeFiles = []string{"node.go", "roster.go"}
 
 // Functions of permitted packages that are not pure.
 var impure = map[string]func(name string) bool{

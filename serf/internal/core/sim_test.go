@@ -11,6 +11,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/sim"
 	"github.com/swimguard/memberlist/internal/swim"
+	swimcore "github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
@@ -34,7 +35,7 @@ type world struct {
 type process struct {
 	*Core
 	node         int
-	list         *swim.Core
+	list         *swimcore.Core
 	got          map[string]bool
 	leavingSince map[string]time.Time
 }

@@ -1,0 +1,91 @@
+// Package admit bounds how much a stranger may make a node believe and send. A stranger is a host at which the
+// node knows no member. A newcomer is a member whose name is not in the table. A member is unheard while no member
+// is known to have had an answer from it, so it may be invented. A question is a packet that the node sends at once
+// because of what another node has said about a member.
+package admit
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
+)
+
+// Gate holds what one node has allowed lately.
+type Gate[X comparable] struct {
+	p     *swim.Params
+	table *table.Table[X] // its members are only read
+
+	hosts      hosts
+	gossiped   newcomers // how many more unknown members gossip may bring
+	merged     newcomers // the same for push/pulls
+	trusted    newcomers // the same for Trusts
+	questions  questions
+	askedHosts askedHosts
+}
+
+// New returns a gate that has allowed nothing yet.
+func New[X comparable](p *swim.Params, members *table.Table[X]) Gate[X] {
+	return Gate[X]{p: p, table: members}
+}
+
+// Newcomer reports whether one more unknown member may come, and counts it. Gossip and push/pulls are counted
+// apart, so forged packets do not keep out the members that push/pulls bring.
+func (g *Gate[X]) Newcomer(now time.Time, byPushPull bool) bool {
+	most := max(MaxNewcomers, g.table.Len())
+	if byPushPull {
+		return g.merged.admit(now, most)
+	}
+	return g.gossiped.admit(now, most)
+}
+
+// PushPullBegins makes room for the other node, which comes first in its table.
+func (g *Gate[X]) PushPullBegins() { g.merged.left = max(g.merged.left, 1) }
+
+// maxTrusted is how many members count as heard in NewcomerTime only because their own host has
+// announced them. A stranger can invent any number on its own host. Further ones have to answer.
+const maxTrusted = 16
+
+// Trusts reports whether one more member may count as heard because its own host has announced it, and counts it.
+func (g *Gate[X]) Trusts(now time.Time) bool { return g.trusted.admit(now, maxTrusted) }
+
+// newcomers counts how many more unknown members may come within NewcomerTime.
+type newcomers struct {
+	since  time.Time
+	left   int32
+	earned int32 // see NewcomerAnswered
+}
+
+// admit counts one more newcomer. It returns false if there were more than most lately.
+func (n *newcomers) admit(now time.Time, most int) bool {
+	if now.Sub(n.since) >= NewcomerTime {
+		*n = newcomers{since: now, left: int32(most)}
+	}
+	if n.left == 0 {
+		return false
+	}
+	n.left--
+	return true
+}
+
+// NewcomerAnswered makes room for more newcomers, because one of them has answered this node.
+func (g *Gate[X]) NewcomerAnswered() {
+	if n := &g.gossiped; n.earned < MaxEarned {
+		n.earned += EarnedByAnswer
+		n.left += EarnedByAnswer
+	}
+}
+
+const (
+	// MaxNewcomers is how many unknown members gossip may bring in NewcomerTime, and how many
+	// push/pulls may bring, or as many as there are members if that is more. So an attacker who
+	// invents members makes the table grow slowly. When this node joins, there is no limit.
+	// Members that arrive too fast are learned of with later push/pulls.
+	MaxNewcomers = 4096
+	NewcomerTime = time.Minute
+
+	// In a mass start gossip brings more newcomers than that, and they answer pings. So each answer makes room
+	// for EarnedByAnswer more, up to MaxEarned in NewcomerTime. Six answers a second suffice for 10,000 in a minute.
+	EarnedByAnswer = 32
+	MaxEarned      = 3 * MaxNewcomers
+)

@@ -1,0 +1,58 @@
+package admit
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// A goodbye, or an accusation in a push/pull, makes this node send the member a packet at once: a
+// question. One compressed message can hold thousands of them. So this node sends MaxQuestions in
+// a second, and only the first MaxUnheardQuestions may go to unheard members. A member that is heard
+// is asked later in any case.
+const (
+	MaxQuestions        = 1024
+	MaxUnheardQuestions = 4
+)
+
+// questions counts the questions since a second began.
+type questions struct {
+	second time.Time
+	sent   int
+}
+
+// askedHosts holds the hosts that MayAskHost has allowed in this period of NewcomerTime.
+type askedHosts struct {
+	since time.Time
+	hosts []netip.Addr
+}
+
+// maxAskedHosts keeps these pings to about one a second.
+const maxAskedHosts = 64
+
+// MayAskHost reports whether an unheard member on that host may get a last ping, and counts it. Each host gets one in
+// NewcomerTime, however many members it has. If the ping is not needed, the answer is no.
+func (g *Gate[X]) MayAskHost(now time.Time, host netip.Addr, needed bool) bool {
+	a := &g.askedHosts
+	if now.Sub(a.since) >= NewcomerTime {
+		*a = askedHosts{since: now}
+	}
+	if !needed || len(a.hosts) == maxAskedHosts || slices.Contains(a.hosts, host) {
+		return false
+	}
+	a.hosts = append(a.hosts, host)
+	return true
+}
+
+// MayAsk reports whether a member may get a question now, and counts it.
+func (g *Gate[X]) MayAsk(now time.Time, heard bool) bool {
+	q := &g.questions
+	if now.Sub(q.second) >= time.Second {
+		*q = questions{second: now}
+	}
+	if q.sent >= MaxQuestions || q.sent >= MaxUnheardQuestions && !heard {
+		return false
+	}
+	q.sent++
+	return true
+}

@@ -1,0 +1,372 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A broken wire raises an alarm: this node looks at the member again and again, with pauses that
+// double. If the member's port refuses a stream, or an ack timeout passes in silence, this node is
+// a witness. It accuses the member, and tells its own neighbours directly, because they had wires
+// to the member too. A witness that knows of a second one declares the member dead:
+//
+//	wire breaks    6 ms                      100 ms                    2 s
+//	├── ping ──────┼── pings and streams ────┼── pings and streams ────┤
+//	               refused: witness          refused again: dead
+//	                                         silent since: dead at 200 ms
+//	                                         silent: witness           still silent: dead
+//
+// Refusals mean that the process has died. Silence means that its host or its container's network is going
+// down too, or that a proxy accepts its streams. A process that is frozen or cut off breaks no wire.
+//
+// Only witnesses decide this early. The other members hear an ordinary accusation and an ordinary
+// verdict, and take their last look. Any sign of life ends an alarm. An update of metadata is
+// no sign of life, because gossip may bring it after the crash: see brokenWireCounts.
+
+const (
+	// maxAlarms is how many alarms a node has at the same time. A node that finds this many
+	// neighbours gone is probably cut off itself. When a fifth of 1,000 members crash, some
+	// survivor needs more than 8 alarms once in 100 times.
+	maxAlarms = 16
+
+	// Alarms declare at most one in crashShare members dead within crashIntervals ProbeIntervals, or two
+	// members in a small cluster. If more fail together, a firewall may reject a whole zone. Then
+	// suspicions take their ordinary time.
+	crashShare     = 4
+	crashIntervals = 10
+
+	// After maxFalseAlarms within falseAlarmTime, something in the network closes streams. Then
+	// silence after a broken wire proves nothing, and only refusals count.
+	maxFalseAlarms = 3
+	falseAlarmTime = 10 * time.Minute
+)
+
+// alarm is a look at a member that may have crashed.
+type alarm struct {
+	look
+	incarnation uint32    // the member's when the alarm began; the accusation names it
+	broken      bool      // a wire to the member broke; false if testify raised the alarm
+	resumed     bool      // resumeAlarm has raised this alarm
+	witness     bool      // this node has accused the member
+	refusals    int       // streams that were refused
+	tried       time.Time // when the last ping was sent
+}
+
+// alarms holds the alarms of a node, and what bounds them.
+type alarms struct {
+	active          []*alarm
+	falseAt         [maxFalseAlarms]time.Time // the last false alarms, the oldest first
+	crashed         map[string]bool           // members that have crashed since crashesFrom
+	crashesFrom     time.Time
+	noVerdictsUntil time.Time // until then alarms declare nobody dead
+
+	// The last accusation by a witness: see tellVerdict.
+	askedAbout *member
+	askedAt    time.Time
+}
+
+func (c *Core) alarmAbout(m *member) *alarm {
+	for _, a := range c.alarms.active {
+		if a.member == m {
+			return a
+		}
+	}
+	return nil
+}
+
+// raiseAlarm begins to look at m, which is alive or suspect.
+func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
+	if a := c.alarmAbout(m); a != nil {
+		a.broken = a.broken || broken
+		return
+	}
+	if m.Local.details().departure != nil || len(c.alarms.active) == maxAlarms {
+		return
+	}
+	if broken {
+		c.note(now, m, swim.Evidence{Kind: swim.EvidenceWireBroken})
+	}
+	a := &alarm{incarnation: m.Incarnation(), broken: broken, tried: now}
+	c.alarms.active = append(c.alarms.active, a)
+	c.startLook(now, &a.look, m, a, broken)
+	c.scheduleAlarm(now, a)
+}
+
+// brokenWireCounts reports whether a broken wire to m still counts when news brings this incarnation of m. The wire
+// counts during the alarm and for AlarmTime after the verdict, if updates can explain the higher incarnation.
+// An incarnation that is CallOutStep or more ahead comes from a call-out or a new process, and shows that m lives.
+func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bool {
+	if incarnation <= m.Incarnation() || incarnation-m.Incarnation() >= swim.CallOutStep {
+		return false
+	}
+	a := c.alarmAbout(m)
+	return a != nil && a.broken || m.Local.details().wireBroke && c.table.StateAge(now, m) < c.p.AlarmTime()
+}
+
+// resumeAlarm raises an alarm about the new incarnation of m. The evidence against the old one does not count,
+// because the news may come from a new process.
+func (c *Core) resumeAlarm(now time.Time, m *member) {
+	if !c.mayAsk(now, m) {
+		return
+	}
+	c.raiseAlarm(now, m, false)
+	if a := c.alarmAbout(m); a != nil {
+		a.broken, a.resumed = true, true
+	}
+}
+
+// hurryUpdate lets a queued update of m travel like the news of a crash, because a witness has accused an older
+// incarnation. Members that have the update ignore the accusation, so the witness needs the update quickly.
+func (c *Core) hurryUpdate(now time.Time, m *member) {
+	if m.Local.news != nil && m.Local.news.Value.Class == gossip.Update {
+		c.pacer.Hurry(c.health.Unsettled(now))
+		// A push/pull may have raised m.incarnation without bringing the record.
+		c.queueUrgent(now, news{Kind: wire.TypeAlive, About: m, Incarnation: m.Local.news.Value.Incarnation}, 0)
+	}
+}
+
+// scheduleAlarm sets the time of the next ping. One is sent when a verdict becomes possible.
+func (c *Core) scheduleAlarm(now time.Time, a *alarm) {
+	next := a.tried.Add(min(max(a.tried.Sub(a.began), c.earlyStream(&a.look), time.Microsecond), 2*a.timeout))
+	due, _ := c.verdictDue(a)
+	for _, at := range []time.Time{due, due.Add(a.timeout), a.began.Add(c.p.AlarmTime())} {
+		if at.After(a.tried) && at.Before(next) {
+			next = at
+		}
+	}
+	c.timers.Set(now, &a.timer, next)
+}
+
+// witnessesNeeded returns how many witnesses a verdict takes: two, or one in a cluster of two.
+func (c *Core) witnessesNeeded() int { return min(2, c.table.Live()-1) }
+
+// verdictDue returns from when on the alarm may declare the member dead. ok is false while
+// witnesses are missing. The last of them must have been known for long enough that the member
+// can call out: see countBrokenWire.
+func (c *Core) verdictDue(a *alarm) (due time.Time, ok bool) {
+	sp := a.member.Local.details().suspicion
+	if !a.witness || sp == nil || sp.witnessedAt.IsZero() {
+		return time.Time{}, false
+	}
+	return swim.MaxTime(a.began.Add(max(a.timeout, c.p.RestartTolerance)), sp.witnessedAt.Add(a.timeout*3/4)), true
+}
+
+// alarmDue makes this node a witness or ends the alarm if the member has been silent for long enough. While
+// the alarm lasts, it pings the member again.
+func (c *Core) alarmDue(now time.Time, a *alarm) {
+	silent := now.Sub(a.began)
+	silenceCounts := a.refusals > 0 || !c.wiresAreReset(now)
+	if silent >= max(c.p.AlarmTime(), 4*a.timeout) || c.health.WaitsToHear(now) {
+		if !silenceCounts || !c.declareCrashed(now, a) {
+			c.endAlarm(a.member)
+		}
+		return
+	}
+	// The ping at the time of the verdict has had its timeout, and no stream was refused since.
+	if due, _ := c.verdictDue(a); a.refusals > 0 && now.Sub(due) >= a.timeout && c.declareCrashed(now, a) {
+		return
+	}
+	if silenceCounts && silent >= a.timeout {
+		c.testify(now, a)
+	}
+	a.tried = now
+	c.pingAccused(a.member, a.seq)
+	c.lookOverStream(now, &a.look, now.Add(2*a.timeout))
+	c.scheduleAlarm(now, a)
+}
+
+func (c *Core) alarmRefused(now time.Time, a *alarm) {
+	c.testify(now, a)
+	if a.refusals++; a.refusals > 1 {
+		c.declareCrashed(now, a)
+	}
+}
+
+// testify makes this node a witness, unless it is one. The member's wires have gone with it. So this node also
+// looks at its new neighbour, because all other neighbours of that member may have crashed together.
+func (c *Core) testify(now time.Time, a *alarm) {
+	if a.witness {
+		return
+	}
+	a.witness = true
+	m := a.member
+	c.suspect(now, m, accusation{incarnation: a.incarnation, from: c.p.Name, witness: true})
+	near, beyond := c.survivingNeighbours(now)
+	report := wire.Suspect{Incarnation: a.incarnation, Node: wire.Bytes(m.Name()), From: wire.Bytes(c.p.Name), Ended: true}
+	for _, to := range append(near, beyond...) {
+		c.sendTo(to, report.Append(c.fx.Buf))
+	}
+	if c.p.Has(swim.MechLookAround) {
+		for _, next := range beyond {
+			c.raiseAlarm(now, next, false)
+		}
+	}
+}
+
+// survivingNeighbours returns the neighbours that this node would have without the members that
+// its alarms have accused. near are its neighbours already; beyond would take the empty places.
+func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
+	for _, direction := range []int{following, preceding} {
+		found := 0
+		for i, m := range c.neighbours(nil, now, direction, c.p.Wires+maxAlarms) {
+			if a := c.alarmAbout(m); a != nil && a.witness || found == c.p.Wires {
+				continue
+			}
+			found++
+			if i >= c.p.Wires {
+				beyond = append(beyond, m)
+			} else if !slices.Contains(near, m) {
+				near = append(near, m)
+			}
+		}
+	}
+	// In a small cluster the two directions meet.
+	return near, slices.DeleteFunc(beyond, func(m *member) bool { return slices.Contains(near, m) })
+}
+
+// addWitness records that an accuser of the suspect m is a witness.
+func (c *Core) addWitness(now time.Time, m *member, from string) {
+	sp := m.Local.details().suspicion
+	if len(sp.witnesses) == 2*swim.MaxWires || slices.Contains(sp.witnesses, from) {
+		return
+	}
+	sp.witnesses = append(sp.witnesses, from)
+	c.markWitness(now, m, from)
+	c.shortenLastLook(now, sp)
+	if sp.witnessedAt.IsZero() && len(sp.witnesses) >= c.witnessesNeeded() {
+		sp.witnessedAt = now
+	}
+	if a := c.alarmAbout(m); a != nil {
+		c.scheduleAlarm(now, a)
+	} else if len(sp.witnesses) == 1 && sp.look == nil && c.mayLook(sp) {
+		sp.askVerdictAt = now.Add(max(c.ackTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
+		c.awaitEnd(now, m)
+	}
+}
+
+// askForVerdict asks some members whether m is dead, because a witness has accused m and the
+// verdict is overdue. When many members crash together, gossip misses a node now and then. The
+// question is the witness's accusation with a ping behind it, and the ack brings the verdict.
+func (c *Core) askForVerdict(now time.Time, m *member) {
+	sp := m.Local.details().suspicion
+	sp.askVerdictAt = time.Time{}
+	question := wire.Suspect{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(sp.witnesses[0]), Ended: true}
+	for _, to := range c.table.Pick(verdictAsked, c.rng, func(o *member) bool { return o.Record().Wired() && c.isPartner(now, o) }) {
+		c.sendWithPing(to, question.Append(c.fx.Buf), c.pings.newSeq())
+	}
+}
+
+// verdictAsked is how many members askForVerdict asks. One of them may have missed the verdict too.
+const verdictAsked = 2
+
+// tellVerdict adds a verdict to an ack if the packet of the ping has asked for one.
+func (c *Core) tellVerdict(now time.Time, to *member) {
+	m := c.alarms.askedAbout
+	if c.alarms.askedAbout = nil; m != nil && c.alarms.askedAt.Equal(now) && m.State() == swim.Dead {
+		c.attachOrSend(to, appendDead(c.fx.Buf, m, c.p.Name))
+	}
+}
+
+// declareCrashed declares the member dead if the alarm may, and reports whether it did.
+func (c *Core) declareCrashed(now time.Time, a *alarm) bool {
+	if due, ok := c.verdictDue(a); !ok || now.Before(due) || c.health.WaitsToHear(now) || c.tooManyCrashes(now, a.member) {
+		return false
+	}
+	if !a.broken && c.hasLivingNeighbour(now, a.member) {
+		return false // only the neighbour can tell a crash from a pause or a farewell
+	}
+	a.member.Local.details().suspicion.refused = a.refusals > 0
+	c.bury(now, a.member, true)
+	return true
+}
+
+// tooManyCrashes reports whether more members seem to crash together than alarms may declare dead.
+// The suspect m counts once, however often it has crashed.
+func (c *Core) tooManyCrashes(now time.Time, m *member) bool {
+	all, recent := &c.alarms, c.recentCrashes(now)
+	failing := c.table.Count(swim.Suspect) + len(recent)
+	if recent[m.Name()] {
+		failing--
+	}
+	if now.After(all.noVerdictsUntil) && (len(all.active) == maxAlarms || failing > max(2, c.table.Len()/crashShare)) {
+		all.noVerdictsUntil = now.Add(crashIntervals * c.p.ProbeInterval)
+		c.trace(swim.TraceEvent{Kind: swim.TraceManyCrashes, N: failing})
+	}
+	return !now.After(all.noVerdictsUntil)
+}
+
+func (c *Core) recentCrashes(now time.Time) map[string]bool {
+	if now.Sub(c.alarms.crashesFrom) > crashIntervals*c.p.ProbeInterval {
+		return nil
+	}
+	return c.alarms.crashed
+}
+
+// reportCrash counts and explains the crash of m, which is about to be declared dead.
+func (c *Core) reportCrash(now time.Time, m *member) {
+	if c.recentCrashes(now) == nil {
+		c.alarms.crashed, c.alarms.crashesFrom = map[string]bool{}, now
+	}
+	c.alarms.crashed[m.Name()] = true
+	sp := m.Local.details().suspicion
+	seen := len(sp.witnesses)
+	if !slices.Contains(sp.witnesses, c.p.Name) {
+		seen++ // in its last look
+	}
+	evidence, trace := swim.EvidenceVanished, swim.TraceVanished
+	if sp.refused {
+		evidence, trace = swim.EvidenceRefused, swim.TraceRefused
+	}
+	c.note(now, m, swim.Evidence{Kind: evidence, N: seen})
+	c.trace(swim.TraceEvent{Kind: trace, Node: m.Name(), N: seen})
+}
+
+// signOfLife ends the alarm about m, because m has sent a ping or answered a probe. At the
+// beginning of the alarm that does not count: the packet may be older than the crash.
+func (c *Core) signOfLife(now time.Time, m *member) {
+	if a := c.alarmAbout(m); a != nil && now.Sub(a.began) > a.timeout/2 {
+		c.alarmAnswered(now, a)
+	}
+}
+
+// alarmAnswered ends an alarm because the member lives. The alarm does not count as false after a refusal,
+// or if it was resumed, because then a new process has probably started.
+func (c *Core) alarmAnswered(now time.Time, a *alarm) {
+	c.endAlarm(a.member)
+	if !a.broken {
+		return
+	}
+	c.note(now, a.member, swim.Evidence{Kind: swim.EvidenceAck, D: now.Sub(a.began)})
+	if a.refusals > 0 || a.resumed {
+		return
+	}
+	at := c.alarms.falseAt[:]
+	at[copy(at, at[1:])] = now
+	c.trace(swim.TraceEvent{Kind: swim.TraceFalseAlarm, Node: a.member.Name()})
+	if c.wiresAreReset(now) {
+		c.trace(swim.TraceEvent{Kind: swim.TraceWiresReset})
+	}
+}
+
+// wiresAreReset reports whether there have been too many false alarms lately.
+func (c *Core) wiresAreReset(now time.Time) bool {
+	return now.Sub(c.alarms.falseAt[0]) < falseAlarmTime
+}
+
+// endAlarm ends the alarm about m, if there is one. A suspicion that it has caused goes on.
+func (c *Core) endAlarm(m *member) {
+	if a := c.alarmAbout(m); a != nil {
+		c.endLook(&a.look)
+		c.alarms.active = slices.DeleteFunc(c.alarms.active, func(other *alarm) bool { return other == a })
+	}
+}
+
+func (c *Core) endAlarms() {
+	for len(c.alarms.active) > 0 {
+		c.endAlarm(c.alarms.active[0].member)
+	}
+}

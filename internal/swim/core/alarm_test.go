@@ -1,0 +1,42 @@
+package core
+
+import (
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A push/pull can raise the incarnation without bringing the record. The old metadata must not travel
+// with that incarnation, because the members would then ignore the true record.
+func TestAHurriedUpdateKeepsItsIncarnation(t *testing.T) {
+	b := newLoadBench(t, 40, 0, nil)
+	update := b.update(1, 8)
+	b.suspectByMerge(b.now, b.table.Named("m1"), 3)
+	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
+	if b.pass(time.Second); b.sent["alive m1 3"] > 0 || b.sent[update] == 0 {
+		t.Errorf("sends %v", b.sent)
+	}
+}
+
+func TestWhichNewMetadataResumesAnAlarm(t *testing.T) {
+	for name, tt := range map[string]struct {
+		incarnation uint32
+		vsn         int
+		want        bool
+	}{
+		"an update":                   {swim.CallOutStep, swim.VersionsLen + 1, true},
+		"a call-out or a new process": {1 + swim.CallOutStep, swim.VersionsLen + 1, false},
+		"a new process of v0.7.0":     {2, swim.VersionsLen, false},
+	} {
+		b := newLoadBench(t, 8, 0, nil)
+		m := b.table.Named("m1")
+		b.raiseAlarm(b.now, m, true)
+		a := b.record(1, tt.incarnation, 8)
+		a.Vsn = a.Vsn[:tt.vsn]
+		if b.handleAlive(b.now, a); b.alarmAbout(m) != nil != tt.want {
+			t.Errorf("%s: the alarm goes on: %v", name, !tt.want)
+		}
+	}
+}

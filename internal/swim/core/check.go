@@ -1,0 +1,294 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/watch"
+)
+
+// Check returns a Violation for each invariant that does not hold after a step. It is
+// for tests.
+func (c *Core) Check() error { return c.CheckAt(time.Time{}) }
+
+// CheckAt is Check, and also checks that no suspicion lasts too long. now is the time of
+// the step.
+func (c *Core) CheckAt(now time.Time) error {
+	k := checker{c: c, now: now, waits: c.waits()}
+	k.self()
+	k.members()
+	c.table.Check(&k.broken)
+	c.health.Check(&k.broken)
+	c.damping.Check(&k.broken)
+	c.reconcile.Check(&k.broken)
+	c.heal.Check(&k.broken)
+	k.probes()
+	k.wires()
+	k.watches()
+	k.deadlines()
+	k.bounds()
+	return errors.Join(k.broken...)
+}
+
+// checker collects the violations of one call of CheckAt.
+type checker struct {
+	c      *Core
+	now    time.Time // zero: not known
+	waits  waits
+	broken swim.Violations
+
+	// Numbers of members: suspect, being probed, with a last look, and hidden from users.
+	suspicions, probed, looks, hidden int
+	departures, formers               int // members that leave, and names that have moved
+}
+
+// self checks what the core believes about its own node.
+func (k *checker) self() {
+	c := k.c
+	if c.self == nil {
+		return // an AliveDelegate refused it
+	}
+	if c.table.Named(c.p.Name) != c.self {
+		k.broken.Add("has lost itself")
+	}
+	if !c.leaving && c.self.State() != swim.Alive {
+		k.broken.Add("believes itself in state %d", c.self.State())
+	}
+	if c.self.Incarnation() != c.incarnation {
+		k.broken.Add("own incarnation %d, in the table %d", c.incarnation, c.self.Incarnation())
+	}
+}
+
+// members checks what the core keeps in the members.
+func (k *checker) members() {
+	c := k.c
+	unheard := 0
+	for _, m := range c.table.All() {
+		n, r := m.Record(), m.Local.details()
+		if (r.suspicion != nil) != (n.State == swim.Suspect) {
+			k.broken.Add("%q is in state %d with suspicion %v", n.Name, n.State, r.suspicion != nil)
+		} else if r.suspicion != nil {
+			k.suspicion(m, r.suspicion)
+		}
+		if r.probe != nil {
+			k.probed++
+		}
+		if r.hidden {
+			k.hidden++
+		}
+		if r.departure != nil {
+			k.departures++
+			if m.Gone() {
+				k.broken.Add("%q is gone and about to leave", n.Name)
+			}
+		}
+		if m.Local.history().former != nil {
+			k.formers++
+		}
+		if r.unheard {
+			unheard++
+		}
+	}
+	if unheard != c.unheard {
+		k.broken.Add("%d members are unheard, and %d are counted", unheard, c.unheard)
+	}
+}
+
+// suspicion checks that a suspect has one deadline, at the right time.
+func (k *checker) suspicion(m *member, sp *suspicion) {
+	c := k.c
+	k.suspicions++
+	if !sp.timer.Scheduled() || sp.timer.Value != any(m) {
+		k.broken.Add("the suspicion of %q has no deadline of its own", m.Name())
+	}
+	if len(sp.confirmers) > sp.k+sp.extra {
+		k.broken.Add("the suspicion of %q counts %d of %d accusers", m.Name(), len(sp.confirmers), sp.k+sp.extra)
+	}
+	if look := sp.look; look != nil {
+		k.looks++
+		if look.member != m || c.awaited[look.seq] != any(look) {
+			k.broken.Add("the last look at %q is lost", m.Name())
+		}
+	} else if m.Local.details().departure == nil && !k.endsInTime(sp) {
+		k.broken.Add("the suspicion of %q ends at %v, not at its deadline %v", m.Name(), sp.timer.At(), sp.deadline())
+	}
+}
+
+// endsInTime reports whether a suspicion without a last look has the right deadline.
+func (k *checker) endsInTime(sp *suspicion) bool {
+	c, ends, due := k.c, sp.timer.At(), sp.deadline()
+	if ends.Before(due) {
+		// The last look begins an ack timeout earlier. That timeout may have been longer
+		// when the deadline was set.
+		return ends.Equal(sp.start) || !sp.askVerdictAt.IsZero() || c.mayRemind(sp) && !ends.Before(sp.remindAt) || c.mayLook(sp) && due.Sub(ends) <= max(c.p.ProbeTimeout, c.health.MostBackOff())
+	}
+	// A late accuser may move the deadline into the past: then the suspicion ends now. A
+	// deaf node puts the end off by an interval, again and again.
+	latest := k.now
+	if c.health.Deaf() {
+		latest = latest.Add(max(c.p.ProbeInterval, c.p.ProbeTimeout))
+	}
+	return ends.Equal(due) || k.now.IsZero() || !ends.After(latest)
+}
+
+// probes checks that each probe belongs to one member.
+func (k *checker) probes() {
+	c := k.c
+	for seq, what := range c.awaited {
+		p, ok := what.(*probe)
+		if !ok {
+			continue
+		}
+		if seq != p.seq && seq != p.again || c.awaited[p.seq] != any(p) {
+			k.broken.Add("a probe of %q has lost its number", p.member.Name())
+		}
+		if seq != p.seq {
+			continue // the second ping of a probe
+		}
+		if p.member.Local.details().probe != p || !p.timer.Scheduled() {
+			k.broken.Add("a probe of %q has lost its member or its deadline", p.member.Name())
+		}
+		if c.table.Named(p.member.Name()) != p.member {
+			k.probed++ // the member was forgotten meanwhile
+		}
+	}
+	if k.probed != k.waits.probes {
+		k.broken.Add("%d members are being probed by %d probes", k.probed, k.waits.probes)
+	}
+	if k.looks != k.waits.looks {
+		k.broken.Add("%d suspects have a last look, of which %d are out", k.looks, k.waits.looks)
+	}
+}
+
+// wires checks the wires and their alarms.
+func (k *checker) wires() {
+	c := k.c
+	accepted := c.acceptedWires()
+	if opened := len(c.wires.ends) - accepted; opened > c.p.Wires || accepted > maxAccepted || len(c.alarms.active) > maxAlarms {
+		k.broken.Add("%d wires opened, %d accepted, %d alarms", opened, accepted, len(c.alarms.active))
+	}
+	for _, a := range c.alarms.active {
+		m := a.member
+		if m.Gone() || m.Incarnation() != a.incarnation || m.Local.details().departure != nil || c.awaited[a.seq] != any(a) {
+			k.broken.Add("the alarm about %q has outlived its reason", m.Name())
+		}
+	}
+}
+
+// watches checks the heartbeats, and that no watch of a member that is gone is up.
+func (k *checker) watches() {
+	c := k.c
+	pings := 0
+	for name, h := range c.heartbeats {
+		pings += len(h.Pings())
+		h.Check(c.Member(name).Gone(), &k.broken)
+	}
+	if pings != k.waits.heartbeats {
+		k.broken.Add("heartbeats know of %d pings, and %d are awaited", pings, k.waits.heartbeats)
+	}
+}
+
+// deadlines checks that every deadline has a reason, and that there is one for the news.
+func (k *checker) deadlines() {
+	c, w := k.c, k.waits
+	reasons := k.suspicions + w.probes + w.relays + w.pings + w.greetings + k.departures + k.formers + len(c.claims) + w.lateLooks
+	for i := range c.rounds {
+		if c.rounds[i].Scheduled() {
+			reasons++
+		}
+	}
+	reasons += len(c.alarms.active)
+	reasons += len(c.heartbeats) + len(c.inquiries)
+	held := 0
+	for _, name := range c.damping.Held() {
+		held++
+		if m := c.table.Named(name); m == nil || !m.Local.details().hidden || m.Gone() {
+			k.broken.Add("%q is held down though it is not here", name)
+		}
+	}
+	if held != k.hidden && !c.p.ConfirmNewcomers {
+		k.broken.Add("%d members are held down, %d are hidden", held, k.hidden)
+	}
+	if reasons += held; reasons != c.timers.Len() {
+		k.broken.Add("%d deadlines for %d reasons", c.timers.Len(), reasons)
+	}
+	if c.Queued() > 0 && c.p.GossipInterval > 0 && c.p.GossipNodes > 0 && !c.rounds[roundLoad].Scheduled() && (c.pacer.Loaded() || !c.rounds[roundGossip].Scheduled()) {
+		k.broken.Add("%d messages queued and no gossip round to come", c.Queued())
+	}
+}
+
+// maxStreams is how many streams there may be besides those of probes and looks:
+// push/pulls, and those of healing, of which one begins every second at most.
+const maxStreams = 16
+
+// bounds checks that nothing grows without limit.
+func (k *checker) bounds() {
+	c, w := k.c, k.waits
+	if c.Queued() > c.table.Len() {
+		k.broken.Add("%d messages queued about %d members", c.Queued(), c.table.Len())
+	}
+	if len(c.dials) > w.probes+w.looks+len(c.alarms.active)+maxStreams {
+		k.broken.Add("%d streams for %d probes and %d last looks", len(c.dials), w.probes, w.looks)
+	}
+	if len(c.claims) > maxClaims {
+		k.broken.Add("%d claims", len(c.claims))
+	}
+	for _, cl := range c.claims {
+		if cl.member.State() == swim.Left || c.table.Named(cl.member.Name()) != cl.member {
+			k.broken.Add("the name of %q is free, and a claim to it waits", cl.member.Name())
+		}
+	}
+	if w.reunions > 1 {
+		k.broken.Add("%d attempts to reach lost members", w.reunions)
+	}
+}
+
+// waits counts what waits for acks.
+type waits struct {
+	probes, looks, departures, relays, pings, reunions, greetings int
+	heartbeats                                                    int // their pings
+	lateLooks                                                     int // looks that have yet to try a stream
+}
+
+func (c *Core) waits() (w waits) {
+	for seq, what := range c.awaited {
+		switch what := what.(type) {
+		case *probe:
+			if seq == what.seq { // and not its second ping
+				w.probes++
+			}
+		case *lastLook:
+			w.looks++
+			if what.timer.Scheduled() {
+				w.lateLooks++
+			}
+		case *departure:
+			w.departures++
+		case *relay:
+			w.relays++
+		case *userPing:
+			w.pings++
+		case *watch.Heartbeat:
+			w.heartbeats++
+		case *greeting:
+			w.greetings++
+		case *lostPing:
+			w.reunions++
+		}
+	}
+	return w
+}
+
+// CheckRest returns an error while the core does more than probing and regular push/pulls.
+// In a healthy cluster without news it must stop that. CheckRest is for tests.
+func (c *Core) CheckRest() error {
+	// Only answers of others can improve a health score.
+	unwell := c.health.Score() > 0 && c.table.Live() > 1
+	if w := c.waits(); c.Queued() > 0 || w.relays+w.pings+w.looks+w.departures > 0 || unwell {
+		return fmt.Errorf("still has %d messages queued, %d relays, %d pings, %d last looks, %d departures, health score %d",
+			c.Queued(), w.relays, w.pings, w.looks, w.departures, c.health.Score())
+	}
+	return nil
+}

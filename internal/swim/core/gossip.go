@@ -1,0 +1,182 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
+)
+
+// wakeGossip schedules a round because there is news. So news does not wait for a fixed
+// tick, and a node without news does not wake up.
+func (c *Core) wakeGossip(now time.Time) {
+	own := c.self != nil && c.self.Local.news != nil
+	switch t := &c.rounds[roundLoad]; {
+	case c.p.GossipInterval <= 0:
+	case !c.pacer.Loaded():
+		c.gossipAt(now, c.pacer.Next(now, own))
+	default:
+		if due := c.pacer.NextUnderLoad(now, own, c.gossip.LeastSent() == 0); !t.Scheduled() || due.Before(t.At()) {
+			c.timers.Set(now, t, due)
+		}
+	}
+}
+
+// gossipAt makes sure that the next round is due at that time or earlier.
+func (c *Core) gossipAt(now, due time.Time) {
+	if c.p.GossipInterval <= 0 || c.p.GossipNodes <= 0 {
+		return
+	}
+	if !c.rounds[roundGossip].Scheduled() || due.Before(c.rounds[roundGossip].At()) {
+		c.timers.Set(now, &c.rounds[roundGossip], due)
+	}
+}
+
+// gossipRound sends a packet to each of GossipNodes members. The queue chooses the news for each packet anew,
+// and the shell adds the broadcasts of the Delegate. Under load the round carries only those
+// broadcasts: see loadRound.
+func (c *Core) gossipRound(now time.Time) {
+	c.trace(swim.TraceEvent{Kind: swim.TraceGossip})
+	targets := c.gossipTargets(now, c.pacer.Full())
+	if len(targets) == 0 && len(c.busy) > 0 {
+		c.pacer.SetLast(now) // the next round for the Delegate is due an interval later
+		c.gossipAt(now, now.Add(c.p.GossipInterval/busyRetries))
+		return
+	}
+	r := roundPlan{targets: targets}
+	r.ring, r.ringPackets = c.floodTarget(now)
+	if r.Round = c.pacer.Begin(now, len(targets), c.gossip.Len(), r.ringPackets > 1); r.News {
+		r.ringPackets = 0 // news about members needs different targets
+	}
+	for i := range targets {
+		m := c.roundTarget(now, &r, i)
+		if !c.sendGossip(now, &r, i, m) {
+			break
+		}
+	}
+	c.pacer.End(r.Round, c.health.Unsettled(now))
+	if len(targets) == 0 && (c.unheard == 0 || c.leaving) {
+		c.dropGossip()
+	}
+	if c.gossip.Len() > 0 {
+		c.wakeGossip(now)
+	}
+	c.wakeForUser(now)
+}
+
+// roundPlan is what all packets of a gossipRound have in common.
+type roundPlan struct {
+	gossip.Round
+	targets []*member // random ones; roundTarget replaces some
+
+	// The first ringPackets packets go to one member: see floodTarget.
+	ring        *member
+	ringPackets int
+}
+
+// roundTarget returns the member that gets packet i: the next one of the ring, one of the pattern, the one
+// whose turn it is, or a random one.
+func (c *Core) roundTarget(now time.Time, r *roundPlan, i int) *member {
+	if i < r.ringPackets {
+		return r.ring
+	}
+	var m *member
+	switch {
+	case r.Needed < len(r.targets): // the round may be shortened, and a part of the pattern may not reach all members
+		if i < r.Needed && !r.targets[i].Gone() { // the dead have no turn, so they keep their chance
+			m = c.turnTarget(now, i)
+		}
+	case !r.Routine || i == 0:
+		m = c.patternTarget(now, i, r.Limit, r.News)
+	}
+	if m != nil {
+		switch at := slices.Index(r.targets, m); {
+		case at > i:
+			r.targets[at], r.targets[i] = r.targets[i], m
+		case at < 0, c.gossip.LeastSent() == 0: // m gets a second packet only for new news that did not fit into the first
+			r.targets[i] = m
+		}
+	}
+	return r.targets[i]
+}
+
+// sendGossip sends packet i of a round to m. It returns false if there is nothing left to send.
+func (c *Core) sendGossip(now time.Time, r *roundPlan, i int, m *member) bool {
+	d := c.beginDatagram(m)
+	d.Gossip, d.Room = true, c.p.PacketRoom
+	d.Optional, d.OnlyIfHalfFull, d.Follows = r.Routine && i > 0, i >= r.Needed, 0 < i && i < r.ringPackets
+	if r.News {
+		room, waiting := d.Room, c.gossip.Len()
+		if r.Share && i == 0 {
+			room /= 2
+		}
+		d.Room = max(0, d.Room-c.takeNews(room, r.Limit, true))
+		d.Hi = len(c.fx.Msgs)
+		c.pacer.Filled(d.Hi-d.Lo < waiting)
+	}
+	if d.Lo == d.Hi && !c.p.UserGossip {
+		c.fx.Datagrams = slices.Delete(c.fx.Datagrams, len(c.fx.Datagrams)-1, len(c.fx.Datagrams))
+		return false
+	}
+	if wait := c.p.GossipInterval - c.table.StateAge(now, m); m.RTT.Mean == 0 && wait > 0 {
+		// m may have just joined, so it gets no broadcasts yet. It may still be processing the user state of
+		// its join, which can say which messages are too old for it (Serf does this).
+		d.Room = 0
+		if c.p.UserGossip && len(r.targets) == 1 { // no other member passes the messages on
+			c.gossipAt(now, now.Add(wait))
+		}
+	}
+	return true
+}
+
+// busyRetries is how often in each GossipInterval a node looks for a member that can take
+// gossip while the transport is busy with all of them.
+const busyRetries = 4
+
+// SetBusy names the endpoints to which the transport is still sending gossip. Rounds leave
+// them out until the next call, because news that waits behind other news is late, and counts
+// as sent. Pings and acks carry gossip to them all the same. The core keeps the map.
+func (c *Core) SetBusy(endpoints map[swim.Endpoint]bool) { c.busy = endpoints }
+
+// gossipIsBehind reports whether more news waits than gossip sends in a ProbeInterval. Under load
+// only accusations and refutations count, because they go first.
+func (c *Core) gossipIsBehind() bool { return c.pacer.IsBehind(c.gossip.Of(gossip.Accusation).Len()) }
+
+// dropGossip empties the queue, because there is no member to send to. A node that
+// joins later gets the whole table by push/pull. An announcement of this node that
+// was never sent is repeated with the next news. Otherwise only the member that this
+// node joins would know about it, and a NodeSelectionDelegate may keep that member
+// from telling others.
+func (c *Core) dropGossip() {
+	if c.self != nil && c.self.Local.news != nil && c.self.Local.news.Transmits() == 0 {
+		c.own.announceAgain = true
+	}
+	c.ForgetNews()
+}
+
+// WriteFailed says that the transport has failed to write gossip.
+func (c *Core) WriteFailed(now time.Time) { c.pacer.WriteFailed(now) }
+
+// WriteWasSlow says that the transport has taken SlowWrite or longer to write gossip.
+func (c *Core) WriteWasSlow(now time.Time, took time.Duration) { c.pacer.WriteWasSlow(now, took) }
+
+// wakeForUser schedules one round per GossipInterval as long as a Delegate may have
+// broadcasts, because the only way to know is to ask.
+func (c *Core) wakeForUser(now time.Time) {
+	if c.p.UserGossip && c.p.GossipInterval > 0 {
+		c.gossipAt(now, c.pacer.NextForUser(now))
+	}
+}
+
+// UserNews lets the broadcasts of the Delegate travel as fast as other news. The shell
+// calls it after new user messages have arrived, because the Delegate may pass them on. The
+// shell need not call it again before the returned time.
+func (c *Core) UserNews(now time.Time) (until time.Time) {
+	if !c.p.UserGossip || c.p.GossipInterval <= 0 {
+		return now.Add(time.Second) // gossip may be switched on
+	}
+	c.pacer.UserNews(now)
+	c.wakeForUser(now)
+	return c.rounds[roundGossip].At()
+}

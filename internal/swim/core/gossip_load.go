@@ -1,0 +1,261 @@
+package core
+
+import (
+	"math"
+	"net/netip"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/transmit"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// noteChange counts an update or a return of a known member, and begins the load if it is time. For unknown members
+// see queueUnknown.
+func (c *Core) noteChange(now time.Time) {
+	c.endLoadIfOver(now)
+	if !c.pacer.Changed(now) {
+		return
+	}
+	c.wakeGossip(now)
+	for _, e := range c.gossip.Divide() {
+		c.gossip.GiveHeadStart(e, c.cutShort(now, e.Value.Class))
+	}
+}
+
+// endLoadIfOver returns to the rules for a quiet cluster if the pacer says so.
+func (c *Core) endLoadIfOver(now time.Time) {
+	if !c.pacer.LoadEnds(now) {
+		return
+	}
+	c.timers.Remove(&c.rounds[roundLoad])
+	if c.gossip.Unite(); c.gossip.Len() > 0 {
+		c.wakeGossip(now)
+	}
+}
+
+// cutHeadStart returns the head start with which news of a class is sent CutLimit times, or 0 if that news
+// needs the whole transmit limit.
+func (c *Core) cutHeadStart(now time.Time, class gossip.Class) int {
+	if class < gossip.Join || !c.missesAreRepaired(now) {
+		return 0
+	}
+	return max(0, c.pacer.TransmitLimit()-c.pacer.CutLimit())
+}
+
+// cutShort returns cutHeadStart for news that is being queued under load. If that cuts the news short, it also
+// asks for extra rounds.
+func (c *Core) cutShort(now time.Time, class gossip.Class) (headStart int) {
+	switch headStart = c.cutHeadStart(now, class); {
+	case headStart == 0:
+	case class == gossip.Join:
+		c.reconcile.ExpectNewcomers(now)
+		c.planExtraRound(now)
+	default:
+		c.expectMisses(now)
+	}
+	return headStart
+}
+
+// missesAreRepaired reports whether push/pulls are on, and 99 % of the members present have announced FlagShort.
+// Only these members have extra rounds of push/pull under load: see expectMisses.
+func (c *Core) missesAreRepaired(now time.Time) bool {
+	if c.pacer.RecountIsDue(now) {
+		others := 0
+		for _, m := range c.table.All() {
+			if !m.Gone() && !m.Record().ReadsShort() {
+				others++
+			}
+		}
+		c.pacer.Recounted(now, others)
+	}
+	return c.pacer.Repaired()
+}
+
+// loadRound sends a round of news about members under load.
+func (c *Core) loadRound(now time.Time) {
+	if c.gossip.Len() == 0 {
+		return
+	}
+	c.trace(swim.TraceEvent{Kind: swim.TraceGossip})
+	limit := c.pacer.TransmitLimit()
+	targets := c.gossipTargets(now, c.pacer.LoadFull())
+	if len(targets) == 0 {
+		if len(c.busy) == 0 && (c.unheard == 0 || c.leaving) {
+			c.dropGossip()
+		} else {
+			c.timers.Set(now, &c.rounds[roundLoad], now.Add(c.p.GossipInterval/busyRetries))
+		}
+		return
+	}
+	if c.gossip.Len() > gossip.ShedAbove && c.missesAreRepaired(now) && c.removeNews(gossip.Join, limit-min(limit, c.pacer.CutLimit())/2) {
+		c.expectMisses(now)
+	}
+	bytes := 0
+	for _, m := range targets {
+		if c.gossip.Len() == 0 {
+			break
+		}
+		first := gossip.FirstClass(c.rng)
+		if p := c.loadTarget(now, first, limit); p != nil {
+			m = p
+		}
+		c.beginDatagram(m).Gossip = true
+		used, full := c.fillByClass(m, first, limit)
+		bytes += used
+		c.pacer.Filled(full)
+	}
+	c.pacer.SentUnderLoad(now, bytes)
+	if c.gossip.Len() > 0 {
+		c.wakeGossip(now)
+	}
+}
+
+// loadTarget is patternTarget under load, for a packet that begins with the class first. It returns nil for a
+// random member. Joins and updates never travel with a ping here, so zones need no second step among all
+// members, as they do in patternTarget.
+func (c *Core) loadTarget(now time.Time, first gossip.Class, limit int) *member {
+	sent, ok := c.pacer.LoadStep()
+	if !ok {
+		class := c.leadingClass(first)
+		sent = max(0, c.gossip.Of(class).LeastSent()-c.cutHeadStart(now, class))
+	}
+	if sent%gossip.PatternStep != 0 || !c.followsPattern() {
+		return nil
+	}
+	return c.memberAtStep(now, sent/gossip.PatternStep, limit)
+}
+
+// leadingClass returns the earliest class of InOrder(first) that has news. That news decides about the target of
+// the packet. A class that has only an update of this node is skipped, because the update takes little of the packet.
+func (c *Core) leadingClass(first gossip.Class) gossip.Class {
+	ownUpdate := c.self != nil && c.self.Local.news != nil && c.announcedUpdate()
+	for _, class := range gossip.InOrder(first) {
+		if n := c.gossip.Of(class).Len(); n > 1 || n == 1 && !(class == gossip.Accusation && ownUpdate) {
+			return class
+		}
+	}
+	return gossip.Accusation
+}
+
+// announcedUpdate reports whether the last news about this node is an ordinary update. It is not
+// if the node is leaving, or was accused less than a ProbeInterval before.
+func (c *Core) announcedUpdate() bool {
+	return !c.leaving && c.own.announced.Sub(c.own.accusedAt) > c.p.ProbeInterval
+}
+
+// fillByClass takes the place of takeNews under load. It fills the last datagram, which is empty and goes to m, with news
+// from the classes of InOrder(first), one after the other. If m reads short records, m gets joins and updates in that
+// form, or an offer of them. fillByClass returns the bytes that it has used, and whether some news had no room.
+func (c *Core) fillByClass(m *member, first gossip.Class, limit int) (used int, full bool) {
+	room, offers := c.p.PacketRoom, c.gossip.Offers()
+	queued := c.gossip.Len()
+	waiting := queued
+	for _, class := range gossip.InOrder(first) {
+		queue, short := c.gossip.Of(class), class >= gossip.Join && m.Record().ReadsShort()
+		// The queue knows the length of the long form. So it chooses again for the room that shorter forms leave.
+		var taken *transmit.Entry[news]
+		for used == 0 || used < room {
+			chosen, _ := queue.Next(wire.CompoundPartLen, room-used, used == 0)
+			if chosen == nil {
+				break
+			}
+			for ; chosen != nil; waiting-- {
+				e := chosen
+				chosen, e.Next, taken = e.Next, taken, e
+				if short && c.mayOffer(e.Value.About, queued) {
+					used += offers.Add(&e.Value, e.Value.About.Name(), c.p.Name)
+				} else {
+					used += wire.CompoundPartLen + addNews(c.fx, &e.Value, short)
+				}
+			}
+		}
+		for taken != nil {
+			e := taken
+			if taken = e.Next; queue.Sent(e, limit) {
+				c.freeNews(e)
+			}
+		}
+	}
+	c.fx.Datagrams[len(c.fx.Datagrams)-1].Hi = len(c.fx.Msgs)
+	if offers.Len() > 0 {
+		c.attach(offers.Append(c.fx.Buf, c.rng.Uint32(), c.p.Name, m, m.Addr()))
+	}
+	return min(room, used), waiting > 0
+}
+
+// classOf returns the class in which n is queued. An update that replaces a queued refutation takes over
+// its class, because the update must now refute the accusation at all members.
+func (c *Core) classOf(n *news) gossip.Class {
+	e := n.About.Local.news
+	if n.About == c.self || n.Class == gossip.Update && e != nil && e.Value.Class == gossip.Accusation && e.Value.Kind == wire.TypeAlive {
+		return gossip.Accusation
+	}
+	return n.Class
+}
+
+// mayOffer reports whether a member that reads short records gets an offer of m's record in its place. Records
+// with keys are always sent. The name of this node must be short, so that an offer is shorter than its records.
+func (c *Core) mayOffer(m *member, waiting int) bool {
+	return c.pacer.MayOffer(len(m.Record().Meta), waiting) && c.gossip.Offers().Len() < wire.MaxOffered && c.self != nil &&
+		len(c.p.Name) <= gossip.OfferAbove && len(m.Name()) <= math.MaxUint8 && !c.p.Identity.On && m.Local.foreignVersions() == nil
+}
+
+// handleOffer asks for the offered records that may be news. The request goes to the known address of a member
+// that has been heard, or that has sent the offer from there. It is no longer than the offer. So a forged offer reaches
+// no third party that the ack of a forged ping would not reach.
+func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) {
+	from := c.table.Find(o.From)
+	if from == nil || from == c.self || from.Gone() {
+		return
+	}
+	if sender != from.Addr() && (!from.Record().ReadsShort() || !c.heard(now, from)) {
+		return
+	}
+	request := wire.Request{Number: o.Number}
+	for bit, rest := uint64(1), o.Records; len(rest) > 0; bit <<= 1 {
+		incarnation, name, after, _ := wire.CutOffered(rest)
+		// A member that is gone may come back at another address with a lower incarnation. A record of this
+		// node with the same incarnation may differ from the true one, and then needs a refutation.
+		if m := c.table.Find(name); m == nil || m.Gone() || incarnation > m.Incarnation() || m == c.self && incarnation == m.Incarnation() {
+			request.Wanted |= bit
+		}
+		rest = after
+	}
+	if request.Wanted != 0 {
+		c.sendTo(from, request.Append(c.fx.Buf))
+	}
+}
+
+// handleRequest sends the present records of the members that a request asks for, and takes their bytes from the
+// budget. It leaves out a member that has been accused since the offer, because the accusation may have raised
+// the incarnation without bringing the record.
+func (c *Core) handleRequest(now time.Time, r *wire.Request) {
+	if !c.pacer.Loaded() {
+		return
+	}
+	to, at, about := c.gossip.Offers().Take(r.Number)
+	if to == nil || to.Addr() != at || !c.pacer.MayAnswerRequest(now) {
+		return
+	}
+	bytes, first := 0, len(c.fx.Datagrams)
+	for bit, m := range about {
+		if r.Wanted>>bit&1 == 0 || m.State() != swim.Alive || m.Local.details().departure != nil {
+			continue
+		}
+		n := news{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()}
+		buf := recordOf(&n, new(swim.Versions)).AppendShort(c.fx.Buf)
+		size := len(buf) - len(c.fx.Buf) + wire.CompoundPartLen
+		if bytes == 0 {
+			c.sendTo(to, buf)
+		} else {
+			c.attachOrSend(to, buf)
+		}
+		bytes += size
+	}
+	for i := first; i < len(c.fx.Datagrams); i++ {
+		c.fx.Datagrams[i].Gossip = true // pings and acks must not wait behind them
+	}
+	c.pacer.AnsweredRequest(now, bytes)
+}

@@ -1,0 +1,204 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/swim/reconcile"
+	"github.com/swimguard/memberlist/internal/swim/table"
+	"github.com/swimguard/memberlist/internal/transmit"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// appendNews appends the message of n.
+func appendNews(dst []byte, n *news) []byte {
+	m := n.About.Record()
+	switch n.Kind {
+	case wire.TypeSuspect:
+		return wire.Suspect{Incarnation: n.Incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.From), Ended: n.Witness}.Append(dst)
+	case wire.TypeDead:
+		dead := wire.Dead{Incarnation: n.Incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.From)}
+		if s := n.About.Local.signed(); s != nil && *n.From == m.Name {
+			dead.Sig = s.goodbye
+		}
+		return dead.Append(dst)
+	}
+	return recordOf(n, new(swim.Versions)).Append(dst)
+}
+
+// recordOf returns the message of news of the kind alive. Its version bytes may be in room.
+func recordOf(n *news, room *swim.Versions) wire.Alive {
+	m, incarnation, vsn := n.About.Record(), n.Incarnation, versionsOf(n.About, room)
+	if s := n.About.Local.signed(); s != nil && s.entry.Node != nil {
+		m, incarnation = s.entry.Node, s.entry.Incarnation
+	}
+	if n.ForNewcomer {
+		vsn = wire.ForNewcomer(vsn)
+	}
+	return m.AliveMessage(incarnation, vsn)
+}
+
+// addNews appends the message of n to fx.Msgs, and returns its length. short asks for a short record, and n must
+// then be of the kind alive.
+func addNews(fx *swim.Effects, n *news, short bool) int {
+	if short {
+		return fx.Keep(recordOf(n, new(swim.Versions)).AppendShort(fx.Buf))
+	}
+	return fx.Keep(appendNews(fx.Buf, n))
+}
+
+// queueUrgent queues news that is not about a newcomer. Such news has a burst of rounds
+// of its own: see package healthr. Under load an update has none.
+func (c *Core) queueUrgent(now time.Time, n news, headStart int) {
+	if !c.pacer.Loaded() || c.classOf(&n) != gossip.Update && !(n.About == c.self && c.announcedUpdate()) {
+		c.pacer.Urge()
+	}
+	c.queue(now, n, headStart)
+}
+
+// queue adds news to the gossip, in place of older news about the same member, and
+// schedules a round. The news starts as if it had been sent headStart times; headStart
+// must be below the transmit limit.
+func (c *Core) queue(now time.Time, n news, headStart int) {
+	c.endLoadIfOver(now)
+	n.Class = c.classOf(&n)
+	if c.pacer.Loaded() {
+		headStart = max(headStart, c.cutShort(now, n.Class))
+	}
+	// Encode the message to learn its length, which decides about its place in the queue.
+	from := len(c.fx.Buf)
+	c.fx.Buf = appendNews(c.fx.Buf, &n)
+	size := len(c.fx.Buf) - from
+	c.fx.Buf = c.fx.Buf[:from]
+	n.About.Local.news = c.gossip.Push(c.fx, n.About.Local.news, n, size, headStart)
+	sp := n.About.Local.details().suspicion
+	c.pacer.Queued(c.health.Unsettled(now), sp != nil && len(sp.witnesses) > 0)
+	c.wakeGossip(now)
+	if n.About == c.self {
+		c.own.announceAgain = false
+	} else if c.own.announceAgain && !c.leaving {
+		c.announce(now)
+	}
+}
+
+func (c *Core) queueAlive(now time.Time, m *member) {
+	c.queueUrgent(now, news{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()}, 0)
+}
+
+// queueUpdate queues the news that m, which was alive, has new metadata.
+func (c *Core) queueUpdate(now time.Time, m *member) {
+	c.noteChange(now)
+	c.queueUrgent(now, news{Kind: wire.TypeAlive, Class: gossip.Update, About: m, Incarnation: m.Incarnation()}, 0)
+}
+
+// queueUnknown queues the news of m, whose name was not in the table. Above ManyMembers, gossip cannot
+// send each newcomer of a mass start as often as other news. So there a newcomer counts as a change: see noteChange.
+// And a node that joins gossips none of the table, because that would take minutes. Comparisons bring what a member misses.
+func (c *Core) queueUnknown(now time.Time, m *member) {
+	if c.merge.running && c.merge.origin.silent {
+		return
+	}
+	if c.table.Live() > swim.ManyMembers && m.Record().ReadsShort() {
+		c.noteChange(now)
+	}
+	c.queueNewcomer(now, m, gossip.Join, true)
+}
+
+// queueNewcomer queues the news that m is new. When hundreds of members join, this is
+// most of what is sent, so it is sent a little less often than other news. A member that
+// misses it learns of m from a push/pull, and newcomers begin one soon. unknown says that m's name
+// was not in the table. class is Join, or Accusation if the news may refute a verdict.
+func (c *Core) queueNewcomer(now time.Time, m *member, class gossip.Class, unknown bool) {
+	n := news{Kind: wire.TypeAlive, Class: class, About: m, Incarnation: m.Incarnation(), ForNewcomer: unknown && c.p.Identity.On}
+	headStart := min(2, c.pacer.TransmitLimit()/newcomerSaving)
+	if unknown && c.keyed(m) && c.reconcile.Storm(c.gossip.Len()) {
+		c.hurryForStorm(now)
+		headStart = max(headStart, c.pacer.TransmitLimit()-reconcile.StormTransmits)
+	}
+	c.queue(now, n, headStart)
+}
+
+// News about a newcomer starts as if it had been sent limit/newcomerSaving times, 2 at
+// most, where limit is the transmit limit. After a join storm all members know each other
+// as soon as without this saving. With limit/3 it takes a second longer.
+const newcomerSaving = 7
+
+func (c *Core) queueSuspect(now time.Time, m *member, a accusation, headStart int) {
+	c.queueUrgent(now, news{Kind: wire.TypeSuspect, About: m, Incarnation: a.incarnation, From: new(a.from), Witness: a.witness}, headStart)
+}
+
+// queueConfirmation queues another member's confirmation of m's suspicion. It is sent
+// half as often as the first accusation. That one reaches all members, and makes m send a
+// refutation to all. A member that misses the confirmation still hears from others that m
+// is dead. If the previous accusation is still queued, the confirmation takes its place,
+// and starts with its number of transmissions if that is lower.
+func (c *Core) queueConfirmation(now time.Time, m *member, a accusation) {
+	headStart := 0
+	if c.p.Has(swim.MechQuietConfirm) {
+		headStart = c.pacer.TransmitLimit() / 2
+		if m.Local.news != nil {
+			headStart = min(headStart, m.Local.news.Transmits())
+		}
+	}
+	c.queueSuspect(now, m, a, headStart)
+}
+
+// markWitness queues the accusation of m again as news of a crash, if from is its accuser. The first
+// copy may have come through v0.7.0, which drops the witness flag.
+func (c *Core) markWitness(now time.Time, m *member, from string) {
+	if e := m.Local.news; e != nil && e.Value.Kind == wire.TypeSuspect && *e.Value.From == from {
+		n := e.Value
+		n.Witness = true
+		c.queue(now, n, e.Transmits())
+	}
+}
+
+func (c *Core) queueDead(now time.Time, m *member, from string) {
+	c.queueUrgent(now, news{Kind: wire.TypeDead, Class: gossip.Death, About: m, Incarnation: m.Incarnation(), From: &from}, 0)
+}
+
+// takeNews appends to fx.Msgs the messages for one datagram, and returns how many of its room
+// bytes they take. News that has now been sent limit times leaves the queue, and its ticket
+// completes. For empty see transmit.Queue.Next. Under load takeNews takes only accusations.
+func (c *Core) takeNews(room, limit int, empty bool) (used int) {
+	queue := c.gossip.Of(gossip.Accusation)
+	chosen, used := queue.Next(wire.CompoundPartLen, room, empty)
+	for chosen != nil {
+		e := chosen
+		chosen = e.Next
+		addNews(c.fx, &e.Value, false)
+		if queue.Sent(e, limit) {
+			c.freeNews(e)
+		}
+	}
+	return used
+}
+
+// removeNews removes the news from the class first on that has been sent this often, and reports whether there was any.
+func (c *Core) removeNews(first gossip.Class, sent int) (some bool) {
+	for class := first; class <= gossip.Update; class++ {
+		for _, e := range c.gossip.Of(class).RemoveSent(sent) {
+			c.freeNews(e)
+			some = true
+		}
+	}
+	return some
+}
+
+// dropNews removes the news about m.
+func (c *Core) dropNews(m *member) {
+	if e := m.Local.news; e != nil {
+		c.gossip.Of(e.Value.Class).Remove(e)
+		c.freeNews(e)
+	}
+}
+
+// freeNews follows the removal of e from the queue.
+func (c *Core) freeNews(e *transmit.Entry[news]) {
+	e.Value.About.Local.news = nil
+	c.gossip.Free(c.fx, e)
+}
+
+// news is a statement about a member that waits to be gossiped.
+type news = gossip.News[table.Member[local]]

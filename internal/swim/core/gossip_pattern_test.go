@@ -1,0 +1,161 @@
+package core
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// While all fresh news fits into one packet, no member gets two packets of a round.
+func TestRoundTellsEachOnce(t *testing.T) {
+	s, now := crowdedCore(3, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
+	for i := range 100 {
+		now = pass(s, now, time.Minute) // another pattern
+		s.handleAlive(now, testkit.Alive("m0", uint32(i+2), 0))
+		told := map[swim.Endpoint]bool{}
+		for len(told) == 0 {
+			now = observe(s, now, time.Millisecond, func(fx *swim.Effects) {
+				for _, d := range fx.Datagrams {
+					told[d.To] = true
+				}
+			})
+		}
+		if len(told) != 3 {
+			t.Fatalf("pattern %d: a round of three packets told %d of three others", i, len(told))
+		}
+	}
+}
+
+// The first transmission of each piece of news goes to the same member of the pattern, even if the news takes
+// several packets.
+func TestFirstTransmissionsFollowThePattern(t *testing.T) {
+	s, now := crowdedCore(100, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
+	now = pass(s, now, time.Minute)
+	for i := range 100 {
+		a := testkit.Alive(fmt.Sprint("m", i), 2, byte(i))
+		a.Meta = make([]byte, 100)
+		s.handleAlive(now, a)
+	}
+	first, packets := map[string]swim.Endpoint{}, 0
+	observe(s, now, time.Second, func(fx *swim.Effects) {
+		for _, d := range fx.Datagrams {
+			packets++
+			for _, msg := range fx.Msgs[d.Lo:d.Hi] {
+				var a wire.Alive
+				if _, err := a.Decode(msg[1:]); err != nil {
+					t.Fatal(err)
+				}
+				if _, sent := first[string(a.Node)]; !sent {
+					first[string(a.Node)] = d.To
+				}
+			}
+		}
+	})
+	places := map[swim.Endpoint]int{}
+	for _, to := range first {
+		places[to]++
+	}
+	if len(first) != 100 || len(places) != 1 || packets < 100 {
+		t.Errorf("%d of 100 pieces sent, first to %v, in %d packets", len(first), places, packets)
+	}
+}
+
+// X43: one member that is gone does not make each packet of gossip read the whole table.
+func BenchmarkGossipRound(b *testing.B) {
+	for _, absent := range []int{0, 1} {
+		b.Run(fmt.Sprint("absent=", absent), func(b *testing.B) {
+			s, now := loneCore(func(p *swim.Params) { p.UserGossip = true })
+			for i := range 100_000 {
+				n := &swim.Record{Node: swim.Node{Name: fmt.Sprint("m", i), Addr: []byte{10, 0, 0, 2}, Port: 7946}}
+				if i < absent {
+					n.State = swim.Left
+				}
+				s.table.Insert(n, 1, now)
+			}
+			var fx swim.Effects
+			b.ReportAllocs()
+			for b.Loop() {
+				now = now.Add(s.p.GossipInterval)
+				s.gossipRound(now)
+				take(s, &fx)
+				fx.Reset()
+			}
+		})
+	}
+}
+
+// X47: any two rounds in a row bring user broadcasts to the same members of the pattern. So each
+// member gets a broadcast from several others, whenever they began to pass it on.
+func TestUserBroadcastsMeetTheWholePattern(t *testing.T) {
+	s, now := crowdedCore(31, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = 0, 0, true })
+	now = pass(s, now, now.Truncate(gossip.PatternLasts).Add(6*gossip.PatternLasts).Sub(now))
+	const pairs = 5
+	told := map[swim.Endpoint]int{}
+	for range pairs {
+		s.UserNews(now)
+		now = observe(s, now, s.p.GossipInterval/10, func(fx *swim.Effects) {
+			for _, d := range fx.Datagrams {
+				told[d.To]++
+			}
+		})
+		now = pass(s, now, time.Second)
+	}
+	always := 0
+	for _, n := range told {
+		always += n / pairs
+	}
+	if always < gossip.MinUserSteps {
+		t.Errorf("%d members got every broadcast, want %d: %v", always, gossip.MinUserSteps, told)
+	}
+}
+
+func TestFloodFollowsTheRingAtOneRoundPerInterval(t *testing.T) {
+	s, now := crowdedCore(31, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = 0, 0, true })
+	now = pass(s, now, now.Truncate(gossip.PatternLasts).Add(6*gossip.PatternLasts).Sub(now))
+	s.SetUserUnsent(s.p.GossipNodes * s.p.PacketRoom)
+	packets, told := 0, map[swim.Endpoint]int{}
+	const lasts = 2*gossip.PatternLasts - time.Second
+	for range lasts / time.Millisecond {
+		s.UserNews(now)
+		now = observe(s, now, time.Millisecond, func(fx *swim.Effects) {
+			for _, d := range fx.Datagrams {
+				packets++
+				told[d.To]++
+			}
+		})
+	}
+	if len(told) != 2 {
+		t.Errorf("want one target for each of two patterns: %v", told)
+	}
+	if rounds, want := packets/s.p.GossipNodes, int(lasts/s.p.GossipInterval); rounds < want-1 || rounds > want+1 {
+		t.Errorf("%d rounds in %d intervals", rounds, want)
+	}
+}
+
+// X49: only the first transmissions of news get packets of their own at once, and fewer of them
+// after a refutation. Rounds that ask the Delegate do not hurry the rest.
+func TestRepeatsOfNewsWait(t *testing.T) {
+	for unsettled, want := range map[bool]int{false: gossip.FreshPackets, true: gossip.FreshPackets / 2} {
+		s, now := crowdedCore(40, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = time.Hour, 0, true })
+		now = pass(s, now, time.Minute)
+		if unsettled {
+			s.health.Refuted(now)
+		}
+		s.queueAlive(now, s.table.Named("m1"))
+		sent := 0
+		for _, step := range []struct {
+			lasts time.Duration
+			sent  int
+		}{{10 * time.Millisecond, want}, {time.Second, want}, {10 * time.Second, s.pacer.TransmitLimit()}} {
+			now = observe(s, now, step.lasts, func(fx *swim.Effects) { sent += len(fx.Msgs) })
+			if sent != step.sent {
+				t.Errorf("unsettled %v: %d transmissions after %v more, want %d", unsettled, sent, step.lasts, step.sent)
+			}
+		}
+	}
+}

@@ -1,0 +1,148 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
+)
+
+// gossipTargets returns random members for a round. Members dead for less than GossipToTheDeadTime
+// get news too, because they may still refute. Unheard members get no gossip, and one of them gets a greeting.
+// full says that the last packet had no room for all news.
+func (c *Core) gossipTargets(now time.Time, full bool) []*member {
+	greeted, packets := false, c.p.GossipNodes
+	if full && c.pacer.ManyHaveCrashed() {
+		packets *= 2 // or the verdicts would replace the accusations before all members have heard these
+	}
+	eligible := func(m *member) bool {
+		if !c.listens(now, m) {
+			return false
+		}
+		heard := c.heard(now, m)
+		if !heard && !greeted {
+			greeted = c.greet(now, m)
+		}
+		return heard
+	}
+	return c.preferZone(c.choose(packets, eligible), 0, eligible)
+}
+
+// listens reports whether m should get gossip now.
+func (c *Core) listens(now time.Time, m *member) bool {
+	switch {
+	case m == c.self || m.State() == swim.Left || len(c.busy) > 0 && c.busy[m.Endpoint()]:
+		return false
+	case c.health.BelievesAllGone(now) && !c.leaving:
+		return false // if this node can still send, it would accuse every healthy member
+	case m.State() != swim.Alive && c.pacer.ManyHaveCrashed():
+		return false
+	case m.State() == swim.Dead:
+		return c.table.StateAge(now, m) <= c.p.GossipToDead
+	}
+	return true
+}
+
+// Select sets the selection for the next inputs.
+func (c *Core) Select(sel swim.Selection) { c.selection = sel }
+
+// choose returns up to k random members that are eligible and selected. The preferred
+// member comes first if it is eligible.
+func (c *Core) choose(k int, eligible func(*member) bool) []*member {
+	pool, preferred := c.selection.Pool, c.table.Named(c.selection.Preferred)
+	if pool == nil && preferred == nil {
+		return c.table.Pick(k, c.rng, eligible)
+	}
+	first := preferred != nil && k > 0 && eligible(preferred)
+	if first {
+		k--
+	}
+	picked := c.table.Pick(k, c.rng, func(m *member) bool {
+		return eligible(m) && c.selection.Allows(m.Name()) && !(first && m == preferred)
+	})
+	if first {
+		return c.table.Lead(preferred)
+	}
+	return picked
+}
+
+// patternTarget returns the member that gets packet i of a round, or nil if a
+// random one gets it.
+//
+// If all targets were random, and each node sent a piece of news λ times, the news would
+// miss a member with probability e^-λ. So every second transmission, from the first on,
+// follows a pattern: its target is the member at a fixed distance behind this node in the
+// order of ranks. Members that are gone do not count. All nodes use the same distance for
+// the same transmission, and change it every PatternLasts. So each member is the target
+// of equally many nodes, and misses the news only if all of them miss it. If the new news
+// does not fit into one packet, the rest goes to the same member.
+func (c *Core) patternTarget(now time.Time, i, limit int, news bool) *member {
+	if !c.followsPattern() {
+		return nil
+	}
+	var step int
+	switch sent := c.gossip.LeastSent(); {
+	case news && sent >= 0 && sent%gossip.PatternStep == 0:
+		step = sent / gossip.PatternStep
+	case news && sent == anywhereEvery && c.prefersZone():
+		step = anywhereEvery // patternMember takes this step among all members, like step 0: see zones.go
+	case (!news || sent < 0) && c.p.UserGossip && i%gossip.PatternStep == 0:
+		step = c.pacer.UserStep()
+	default:
+		return nil
+	}
+	return c.memberAtStep(now, step, limit)
+}
+
+// memberAtStep returns the target for one of the steps of the pattern, or nil if that member gets no gossip.
+// limit is the transmit limit.
+func (c *Core) memberAtStep(now time.Time, step, limit int) *member {
+	steps := (limit + gossip.PatternStep - 1) / gossip.PatternStep
+	m := c.patternMember(now, step, steps)
+	if !c.listens(now, m) || !c.heard(now, m) {
+		return nil
+	}
+	return m
+}
+
+// followsPattern reports whether targets may be chosen by their rank.
+func (c *Core) followsPattern() bool {
+	return c.table.Live() >= 2 && c.self != nil && c.p.Has(swim.MechPattern) && c.selection.Pool == nil && c.selection.Preferred == ""
+}
+
+// When broadcasts of the Delegate come faster than gossip carries them, each node sends most of them only once.
+// A broadcast then walks from member to member, and stops at the first one that has it already. A random walk
+// soon meets such a member. So packets with only first transmissions follow one ring through all members.
+
+// SetUserUnsent says how many bytes of the Delegate's broadcasts have never been sent. It is 0 if that is unknown.
+func (c *Core) SetUserUnsent(bytes int) { c.pacer.SetUserUnsent(bytes) }
+
+// floodTarget returns the next member of the ring, and how many packets of this round it gets.
+// The ring changes every PatternLasts, because the next member may be unreachable from this node.
+func (c *Core) floodTarget(now time.Time) (m *member, packets int) {
+	packets = c.pacer.FloodPackets(now)
+	if packets == 0 || !c.followsPattern() {
+		return nil, 0
+	}
+	m = c.table.PresentAfter(c.self, gossip.RingDistance(now, c.table.Live()))
+	if m.State() != swim.Alive || !c.listens(now, m) || !c.heard(now, m) {
+		return nil, 0
+	}
+	return m, packets
+}
+
+// turnTarget returns the member that gets packet i of a shortened round, or nil if a random one gets it.
+//
+// The targets of one round differ, but those of several short rounds would not if they were random. In a small cluster
+// a broadcast would then go to some members twice and to others never. So the members take turns, in the order
+// of ranks.
+func (c *Core) turnTarget(now time.Time, i int) *member {
+	if !c.followsPattern() || i%anywhereEvery != 0 && c.prefersZone() {
+		return nil
+	}
+	m := c.table.PresentAfter(c.self, c.pacer.Turn(c.rng))
+	if !c.listens(now, m) || !c.heard(now, m) {
+		return nil
+	}
+	return m
+}

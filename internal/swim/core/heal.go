@@ -1,0 +1,182 @@
+package core
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// This file sends the pings and opens the streams that package heal asks for.
+
+// LostNames returns the names of the members that this node looks for.
+func (c *Core) LostNames() (names []string) {
+	for _, n := range c.heal.Members() {
+		if n.State != swim.Left && c.Member(n.Name).Gone() {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// lostPing is a ping to a lost member.
+type lostPing struct{ to swim.Endpoint }
+
+// Forget is ForgetMember, and also ends the search for the seed that Join was given as name, and for the member
+// of that name at the seeds where it was.
+func (c *Core) Forget(name string) bool { return c.heal.Forget(name) }
+
+// ForgetMember ends the search for the lost member of that name, and reports whether there was one. It leaves
+// the seeds alone, because they are tried also when their members have left.
+func (c *Core) ForgetMember(name string) bool { return c.heal.Found(name) }
+
+// setHealTimer sets the timer for the next ping to a lost member, or the next attempt at a seed.
+func (c *Core) setHealTimer(now time.Time) {
+	if t, due := &c.rounds[roundHeal], c.heal.Next(); due.IsZero() {
+		c.timers.Remove(t)
+	} else if !t.Scheduled() || !due.Equal(t.At()) {
+		c.timers.Set(now, t, due)
+	}
+}
+
+// seek begins to look for a member that was declared dead.
+func (c *Core) seek(now time.Time, m *member) {
+	if c.p.HealInterval > 0 {
+		c.heal.Lost(now, m, c.ClusterIDs())
+		c.setHealTimer(now)
+	}
+}
+
+// healRound does what is due of the search.
+func (c *Core) healRound(now time.Time) {
+	if c.heal.PingIsDue(now) {
+		c.pingLost(now)
+	}
+	for _, d := range c.heal.TrySeeds(now) {
+		c.dial(now, d, nil)
+	}
+	c.setHealTimer(now)
+}
+
+// pingLost pings one lost member.
+func (c *Core) pingLost(now time.Time) {
+	if _, waiting := c.awaited[c.pings.lostSeq].(*lostPing); waiting {
+		delete(c.awaited, c.pings.lostSeq) // the last ping got no answer
+	}
+	for _, n := range c.heal.Members() {
+		// At another address, where it may be invented: see alive.
+		if m := c.table.Named(n.Name); m != nil && m.State() == swim.Alive && c.heard(now, m) {
+			c.heal.Found(n.Name)
+		}
+	}
+	if n := c.heal.NextLost(now); n != nil {
+		c.pings.lostSeq = c.awaitAck(&lostPing{n.Endpoint()})
+		c.sendPing(n, c.pings.lostSeq)
+	}
+	c.heal.Pinged(now)
+	c.setHealTimer(now)
+}
+
+// healsThrough reports whether this node is joining again through a lost member on that host.
+func (c *Core) healsThrough(host netip.Addr) bool {
+	for _, d := range c.dials {
+		if d.kind == swim.DialHeal && d.to.Addr.Addr() == host {
+			return true
+		}
+	}
+	return false
+}
+
+// Recognize decides whether the node that a dial with Peek has found belongs to this node's cluster. If it
+// does, the shell must exchange tables with it.
+func (c *Core) Recognize(now time.Time, id swim.DialID, s *swim.Sighting) bool {
+	d, known := c.dials[id]
+	if !known || c.leaving {
+		return false
+	}
+	ours, report := c.heal.Recognize(now, d.kind, d.to, s, c.ClusterIDs())
+	if report {
+		c.trace(swim.TraceEvent{Kind: swim.TraceOtherCluster, Node: s.Names(), From: s.At.String()})
+	}
+	return ours
+}
+
+// lostMemberReached follows a push/pull with a lost member. Both sides have by now refuted
+// what the other one said about them. This node also tells the member directly that it is
+// alive, because the member may not be in the table yet, and then gets no gossip.
+func (c *Core) lostMemberReached(now time.Time, to swim.Endpoint) {
+	if c.self == nil || c.leaving {
+		return
+	}
+	if c.heal.Reached(now, to.Name) {
+		c.setHealTimer(now)
+	}
+	if !c.tellLater(to) {
+		c.send(to, c.appendSelf(c.fx.Buf))
+	}
+}
+
+// sayFound reports the members that were found by a push/pull with a lost member or a seed.
+// They have become alive since it began. The lost member itself may still have to refute.
+func (c *Core) sayFound(now, began time.Time, through swim.Endpoint) {
+	var found swim.NameList
+	if c.heal.Unreached(through.Name) {
+		found.Add(through.Name)
+	}
+	for _, m := range c.table.All() {
+		if m != c.self && !m.Gone() && c.table.StateAge(now, m) <= now.Sub(began) {
+			found.Add(m.Name())
+		}
+	}
+	if found.Len() > 0 {
+		c.trace(swim.TraceEvent{Kind: swim.TraceFound, Node: found.String(), From: through.String()})
+	}
+}
+
+// Alone reports whether no other member is alive or suspect.
+func (c *Core) Alone() bool { return c.table.Alone(c.self) }
+
+// mayHaveForgotten reports whether a ping is for this node by name, and comes from a node that is not in the table.
+func (c *Core) mayHaveForgotten(p *wire.Ping) bool {
+	return len(p.Node) > 0 && len(p.SourceNode) > 0 && c.table.Find(p.SourceNode) == nil
+}
+
+// noteForgotten tries the seeds where a member was, if that member says in the ack of a probe that it does not
+// know this node. It must be called before handleAck ends the probe.
+func (c *Core) noteForgotten(now time.Time, a *wire.Ack) {
+	if !a.Unknown {
+		return
+	}
+	if p, ok := c.awaited[a.SeqNo].(*probe); ok {
+		c.heal.Forgotten(now, p.member.Name())
+		c.setHealTimer(now)
+	}
+}
+
+// renewTable follows a failed probe: the table that a seed has sent may have been out of date.
+func (c *Core) renewTable(now time.Time) {
+	for !c.health.Overloaded() && c.heal.RenewTable(now, c.health.Failures()) {
+		c.setHealTimer(now)
+	}
+}
+
+// RememberSeeds takes the addresses that a call of Join was given.
+func (c *Core) RememberSeeds(now time.Time, seeds []swim.Seed) {
+	c.heal.RememberSeeds(now, seeds)
+	c.setHealTimer(now)
+}
+
+// The other inputs and queries about seeds are those of heal.Search.
+
+func (c *Core) SeedReached(arg string, at netip.AddrPort, name string) {
+	c.heal.SeedReached(arg, at, name)
+}
+func (c *Core) SeedIsMember(arg string, at netip.AddrPort, name string) {
+	c.heal.SeedIsMember(arg, at, name)
+}
+func (c *Core) SeedRefused(arg string) { c.heal.SeedRefused(arg) }
+func (c *Core) ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool {
+	return c.heal.ListSeeds(addrs)
+}
+func (c *Core) NoSeed() bool { return c.heal.NoSeed() }

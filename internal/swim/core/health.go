@@ -1,0 +1,150 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// This file acts on what package health decides.
+
+// noteReception notes that a message has arrived. If this node was deaf, it gives the
+// other members the lost time back.
+func (c *Core) noteReception(now time.Time) {
+	if lost, wasDeaf := c.health.Received(now); wasDeaf {
+		c.giveBack(now, lost)
+	}
+}
+
+// deafTo handles the failure of p. It returns true if this node must not accuse the
+// target, because it is deaf itself: helpers were asked, but since p began no node has
+// sent anything, not even a nack. (Lifeguard, section IV-A, only makes the next probe
+// longer.) A deaf node also refutes: see callOut.
+func (c *Core) deafTo(now time.Time, p *probe) bool {
+	if len(p.helpers) == 0 {
+		return false
+	}
+	deaf, begins := c.health.FindsDeaf(now, p.sent)
+	if begins {
+		c.trace(swim.TraceEvent{Kind: swim.TraceDeaf})
+	}
+	if deaf {
+		c.callOut(now)
+	}
+	return deaf && c.health.WaitsToHear(now)
+}
+
+// callOut refutes accusations that this node cannot hear. A deaf node does not learn that
+// it is suspected, but its own packets may still arrive. So a short fault in one
+// direction does not make it dead.
+func (c *Core) callOut(now time.Time) {
+	if c.self == nil || c.leaving || !c.health.CallOutIsDue(now, c.own.announced) || !c.renew(0) {
+		return
+	}
+	c.announce(now)
+	if c.health.BelievesAllGone(now) { // so it no longer gossips
+		for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return m != c.self && !m.Local.details().unheard }) {
+			c.tellSelf(m)
+		}
+	}
+}
+
+// withhold decides whether this node accuses m, which has failed a probe. It returns true
+// if this node is in doubt and must not accuse m.
+func (c *Core) withhold(now time.Time, m *member) bool {
+	doubts, begins := c.health.Doubts(now)
+	if begins {
+		c.trace(swim.TraceEvent{Kind: swim.TraceDoubtful})
+	}
+	// If m is accused already, this must not use up the next accusation.
+	if sp := m.Local.details().suspicion; !doubts || sp != nil && sp.accusedBy(c.p.Name) || c.health.MayAccuse(now) {
+		return false
+	}
+	c.trace(swim.TraceEvent{Kind: swim.TraceWithheld, Node: m.Name()})
+	c.note(now, m, swim.Evidence{Kind: swim.EvidenceWithheld})
+	return true
+}
+
+// accusationEnded notes how the suspicion of m has ended, if there is one.
+func (c *Core) accusationEnded(now time.Time, m *member, died bool) {
+	sp := m.Local.details().suspicion
+	if sp != nil && !died && len(sp.witnesses) == 0 { // with witnesses it is a restart
+		c.health.Refuted(now)
+	}
+	switch {
+	case sp == nil || sp.accuser != c.p.Name:
+	case died:
+		c.health.ProvedRight()
+	case slices.Contains(sp.witnesses, c.p.Name):
+		// This node saw the process end, so the refutation is probably that of a new one.
+	case !sp.ownProbe:
+		// The accusation may have been forged in the name of this node.
+	default:
+		c.health.ProvedWrong(now, m)
+	}
+}
+
+// Doubtful reports whether this node keeps accusations to itself.
+func (c *Core) Doubtful(now time.Time) bool { return c.health.Doubtful(now) }
+
+// checkPause notices that this process was not running when its earliest deadline came,
+// and gives the other members that time back.
+func (c *Core) checkPause(now time.Time) {
+	due := c.timers.Next()
+	late := now.Sub(due)
+	if due.IsZero() || !c.health.IsPause(late) {
+		return
+	}
+	c.trace(swim.TraceEvent{Kind: swim.TracePaused, D: late})
+	c.adjustHealth(1)
+	c.health.Paused(late)
+	c.giveBack(now, late)
+	// The next round waits for the probe that has begun anew. Otherwise each round would add one to
+	// the probes that a starved process begins again and again.
+	if p := c.roundsProbe; p != nil && p.member.Local.details().probe != nil {
+		c.roundsProbe = p.member.Local.details().probe
+	}
+	// In the time of one probe and one suspicion, the others may have declared this node
+	// dead. A push/pull shows it, and lets this node refute.
+	if late > c.p.ProbeInterval+c.p.ShortestSuspicion(c.table.Len()) && c.rounds[roundPushPull].Scheduled() {
+		c.pushPullAt(now, now)
+	}
+}
+
+// giveBack makes up for the time lost, in which this node did not run or received nothing. That time must not
+// count against other members. So probes in flight begin anew, and suspicions are put off, because refutations
+// may still arrive. Alarms end.
+func (c *Core) giveBack(now time.Time, lost time.Duration) {
+	c.endAlarms()
+	for _, m := range c.table.All() {
+		r := m.Local.details()
+		if r.probe != nil || r.suspicion != nil {
+			c.note(now, m, swim.Evidence{Kind: swim.EvidencePaused, D: lost})
+		}
+		if p := r.probe; p != nil {
+			c.giveUp(p)
+			c.endProbe(now, p, 0)
+			if !m.Gone() {
+				c.startProbe(now, m)
+			}
+		}
+		if f := r.departure; f != nil {
+			f.expires = now.Add(c.p.ProbeTimeout)
+			c.timers.Set(now, &f.timer, f.expires)
+		}
+		switch sp := r.suspicion; {
+		case sp == nil:
+		case sp.look != nil:
+			c.timers.Set(now, &sp.timer, sp.putOff(now, sp.timer.At(), lost))
+		default:
+			// Confirmations can still shorten the suspicion, but not below the time that is given back.
+			listens := now.Add(min(lost, sp.min))
+			if end := sp.putOff(now, sp.deadline(), lost); end.Before(listens) {
+				listens = end
+			}
+			sp.notBefore = swim.MaxTime(sp.notBefore, listens)
+			c.awaitEnd(now, m)
+		}
+	}
+}

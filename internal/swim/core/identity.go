@@ -1,0 +1,242 @@
+package core
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// With Params.Identity, members have keys of their own, and only the holder of a member's key can change
+// its record. This file decides which records count. identity_inquiry.go asks a member when a record
+// is in doubt, and identity_signing.go has this node's own record.
+//
+// The core has no cryptography. The shell checks each signature and certificate before a step, and passes
+// on only those that are right. So each signature that the core sees fits the key in the same message.
+
+// credential is a wire.Credential as this node rates it.
+type credential struct {
+	key     []byte // nil if there is none
+	started uint32
+	signed  bool
+	until   int64 // when the certificate expires, in Unix seconds; 0 without one
+}
+
+func (c *Core) credentialOf(vsn []byte) (k credential) {
+	if !c.p.Identity.On {
+		return k
+	}
+	shown, _ := wire.CredentialOf(vsn)
+	if c.p.Identity.Authority {
+		k.until = shown.Until()
+	}
+	k.key, k.started, k.signed = shown.Key, shown.Started, shown.Signature != nil
+	return k
+}
+
+func (k credential) sameKey(other credential) bool {
+	return k.key != nil && bytes.Equal(k.key, other.key)
+}
+
+func (k credential) signedBy(key []byte) bool { return k.signed && bytes.Equal(k.key, key) }
+
+// keyed reports whether m is another member whose key this node knows.
+func (c *Core) keyed(m *member) bool {
+	return m != c.self && c.credentialOf(m.Local.foreignVersions()).key != nil
+}
+
+// KeyOf returns the key of a member, which may be gone, or nil. The caller must not modify it.
+func (c *Core) KeyOf(name string) []byte {
+	if m := c.table.Named(name); m != nil {
+		return c.credentialOf(m.Local.foreignVersions()).key
+	}
+	return nil
+}
+
+// FallsShort reports whether a member of the table lacks the key or the certificate that Require asks for.
+func (c *Core) FallsShort(name string) bool {
+	return c.p.Identity.On && c.fallsShort(c.credentialOf(c.table.Named(name).Local.foreignVersions()))
+}
+
+func (c *Core) fallsShort(k credential) bool {
+	return k.key == nil || c.p.Identity.Authority && k.until == 0
+}
+
+// Compare tells the shell whether a signature is worth checking. known says that the record is about a member
+// in the table. old says that the signature would change nothing: the table has a signed record with the
+// same key and this incarnation or a higher one.
+func (c *Core) Compare(a *wire.Alive) (known, old bool) {
+	m := c.table.Find(a.Node)
+	if m == nil {
+		return false, false
+	}
+	have, got := c.credentialOf(m.Local.foreignVersions()), c.credentialOf(a.Vsn)
+	if m == c.self && swim.AddrPort(a.Addr, a.Port) != m.Addr() {
+		return true, false // ownNameClaimed needs the certificate
+	}
+	return true, have.signed && have.sameKey(got) && a.Incarnation <= m.Incarnation() && got.started <= have.started
+}
+
+// Refusal returns why the credential in a record is not enough for a member. A key that this node knows
+// already is always enough, so a member stays when its certificate expires.
+func (c *Core) Refusal(now time.Time, a *wire.Alive) (why reason.Reason, refused bool) {
+	got := c.credentialOf(a.Vsn)
+	switch {
+	case got.key != nil && bytes.Equal(got.key, c.KeyOf(string(a.Node))):
+	case got.until > 0 && got.until < now.Unix():
+		return reason.Expired, true
+	case c.p.Identity.Require && c.fallsShort(got):
+		return reason.NoIdentity, true
+	}
+	return 0, false
+}
+
+// accepts reports whether Refusal has no objection to a record, and traces a refusal. It traces nothing if the
+// record only says that its member has a key. A dialer sends such records in a push/pull, and this node gets the
+// key in a push/pull that it begins itself.
+func (c *Core) accepts(now time.Time, a *wire.Alive) bool {
+	why, refused := c.Refusal(now, a)
+	if refused && (!wire.HasIdentity(a.Vsn) || c.credentialOf(a.Vsn).key != nil) {
+		c.trace(swim.TraceEvent{Kind: swim.TraceIdentity, Node: string(a.Node), Reason: why})
+	}
+	return !refused
+}
+
+// screen applies the rules for keys to a record of m, which is another member. moved says that the record has
+// another address than m. screen returns true if the caller must go on with the usual rules for an alive message.
+func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool {
+	have, got := c.credentialOf(m.Local.foreignVersions()), c.credentialOf(a.Vsn)
+	sameKey, newer := have.sameKey(got), a.Incarnation > m.Incarnation()
+	former := m.Local.formerAt(swim.AddrPort(a.Addr, a.Port))
+	switch {
+	case sameKey && have.signed && !newer && !(moved && got.signed && got.started > have.started):
+		return false // old news
+	case got.until > have.until && !(sameKey && have.signed) && (newer || moved && have.key != nil):
+		// The certificate that lasts longer wins, even against a thief who answers with the former key.
+		if c.accepts(now, a) {
+			c.replace(now, m, a, a.Port)
+		}
+		return false
+	case sameKey && got.started < c.latestStart(m, have) && (!moved || former == nil || former.left):
+		// A liar may have driven the incarnation of a former process up, and recorded it. Or m's clock was set back.
+		if !moved && (newer || !have.signed) {
+			c.hearsay(now, m, a)
+		}
+		return false
+	case sameKey && got.signed && newer:
+		return true
+	case moved: // a claim: the name moves only when m is gone
+		if m.Gone() && got.until > 0 && got.until < have.until && !sameKey {
+			c.trace(swim.TraceEvent{Kind: swim.TraceIdentity, Node: m.Name(), Reason: reason.ShorterCertificate})
+		}
+		return got.until >= have.until && (newer || got.key != nil || !c.p.Identity.Require) && c.accepts(now, a)
+	case have.key == nil && m.Gone():
+		return c.accepts(now, a)
+	case have.key == nil:
+		// Only m itself can show its first key. Otherwise a liar could lock m out with a key of its own.
+		if wire.HasIdentity(a.Vsn) {
+			a.Vsn = wire.Credential{}.Into(a.Vsn)
+			c.inquire(now, m)
+		}
+		return true
+	case newer || got.key != nil && !sameKey || !have.signed && !isAsIn(m, a):
+		c.hearsay(now, m, a)
+	}
+	return false
+}
+
+// latestStart returns the start of m's process, or that of a later one with m's key which claims m's name. So recordings
+// cannot refute for m while its successor waits.
+func (c *Core) latestStart(m *member, have credential) uint32 {
+	if cl := c.claimOf(m); cl != nil {
+		if k := c.credentialOf(cl.alive.Vsn); k.signedBy(have.key) {
+			return max(have.started, k.started)
+		}
+	}
+	return have.started
+}
+
+// outlasts reports whether this node's certificate wins against the one in a record with its name.
+func (c *Core) outlasts(vsn []byte) bool {
+	return c.p.Identity.Authority && c.signing.own.Until() > c.credentialOf(vsn).until
+}
+
+// isAsIn reports whether a record has the incarnation, metadata and versions that this node knows of m.
+func isAsIn(m *member, a *wire.Alive) bool {
+	return a.Incarnation == m.Incarnation() && bytes.Equal(a.Meta, m.Record().Meta) && bytes.HasPrefix(a.Vsn, m.Record().Vsn())
+}
+
+// noteKey is called before a record of m is stored. It reports a change of m's key, and forgets m's goodbye.
+func (c *Core) noteKey(m *member, vsn []byte) {
+	if have := c.credentialOf(m.Local.foreignVersions()); have.key != nil && !have.sameKey(c.credentialOf(vsn)) && m.State() != swim.Left {
+		c.trace(swim.TraceEvent{Kind: swim.TraceNewKey, Node: m.Name()})
+	}
+	if m.Local.signed() != nil {
+		m.Local.editHistory().signed = nil
+	}
+}
+
+// supersedes reports whether a record is newer than m's. Incarnations under different keys cannot be compared.
+func (c *Core) supersedes(a *wire.Alive, m *member) bool {
+	return a.Incarnation > m.Incarnation() || c.keyed(m) && !c.credentialOf(m.Local.foreignVersions()).sameKey(c.credentialOf(a.Vsn))
+}
+
+// needsNoClock reports whether a record may have an incarnation beyond the limit. A liar can take a member to the limit of
+// the member's own clock, and nodes whose clocks are behind must still believe its refutations. The limit stays where
+// the name can pass to a member without a key, because that member could not refute.
+func (c *Core) needsNoClock(vsn []byte) bool {
+	k := c.credentialOf(vsn)
+	return k.until > 0 || k.key != nil && c.p.Identity.Require
+}
+
+// accusedIncarnation returns the incarnation at which an accusation of m counts. Accusations are not signed, so
+// they cannot raise the incarnation of a member with a key.
+func (c *Core) accusedIncarnation(m *member, incarnation uint32) uint32 {
+	if c.keyed(m) {
+		return min(incarnation, m.Incarnation())
+	}
+	return incarnation
+}
+
+// hasSigned reports whether the signature of a goodbye is by m's key, and not from a former process.
+func (c *Core) hasSigned(m *member, d *wire.Dead) bool {
+	have, got := c.credentialOf(m.Local.foreignVersions()), d.Credential()
+	return bytes.Equal(got.Key, have.key) && got.Started >= have.started
+}
+
+// signedGoodbye makes m left at once.
+func (c *Core) signedGoodbye(now time.Time, m *member, d *wire.Dead) {
+	if m.State() == swim.Left {
+		return
+	}
+	m.Local.editHistory().signed = &signed{goodbye: bytes.Clone(d.Sig)}
+	if m.Gone() {
+		c.deadAgain(now, m, d.Incarnation, m.Name())
+		return
+	}
+	c.endAlarm(m)
+	c.table.SetIncarnation(m, d.Incarnation)
+	c.believeGoodbye(now, m)
+	c.heal.Found(m.Name())
+}
+
+// Credentials returns the version bytes for each of the entries from AppendEntries, or nil for a member without a key.
+// It replaces this node's entry by the one that was signed last.
+func (c *Core) Credentials(entries []swim.Entry) (versions [][]byte) {
+	versions = make([][]byte, len(entries))
+	for i, e := range entries {
+		m := c.table.Named(e.Node.Name)
+		if m == nil {
+			continue // a tombstone
+		}
+		if c.credentialOf(m.Local.foreignVersions()).key != nil {
+			versions[i] = m.Local.foreignVersions()
+		}
+		if m == c.self && !c.leaving {
+			entries[i] = m.Local.signed().entry
+		}
+	}
+	return versions
+}

@@ -1,0 +1,150 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A record of a member with a key is hearsay if it would change something and that key has not signed it. It
+// may be forged, or v0.7.0 has cut the signature off, or the member has restarted with another key or with none.
+// This node neither stores it nor passes it on. It asks the member at the known address:
+//
+//	ping with Ask ─┬─ ack with a signed record ► that record counts, also with another key
+//	               ├─ ack without one ─────────► the member has no key any more, and the hearsay counts
+//	               └─ no ack ──────────────────► nothing changes
+//
+// Only a node that receives the ping knows its number. So a liar cannot answer, unless it reads the member's packets.
+// It could guess one number in minutes. So an answer that takes the member's key away counts only if the next one does too.
+
+// inquiry is the question to one member. It lasts one ProbeTimeout beyond its last ping, so a member gets one such
+// ping in that time at most, and one more after an answer without its key.
+type inquiry struct {
+	member   *member
+	seq      uint32
+	pings    int         // how many are still to be sent, unless an ack comes
+	hearsay  *wire.Alive // the last record which says that the member has no key, or nil
+	answered bool        // see TakeAnswer
+	doubted  bool        // the last answer lacked the member's key
+	timer    deadline.Item[any]
+}
+
+const inquiryPings = 3
+
+// hearsay handles a record of m that m's key has not signed.
+func (c *Core) hearsay(now time.Time, m *member, a *wire.Alive) {
+	c.trace(swim.TraceEvent{Kind: swim.TraceHearsay})
+	q := c.inquire(now, m)
+	if !wire.HasIdentity(a.Vsn) {
+		q.hearsay = new(cloneAlive(a, c.p.PortOf(a.Port)))
+	}
+}
+
+// inquire asks m for its record, now or when the last ping to it has timed out.
+func (c *Core) inquire(now time.Time, m *member) *inquiry {
+	q := c.inquiries[m]
+	if q != nil {
+		q.pings = inquiryPings
+		return q
+	}
+	if c.inquiries == nil {
+		c.inquiries = make(map[*member]*inquiry)
+	}
+	q = &inquiry{member: m, pings: inquiryPings}
+	q.timer.Value, c.inquiries[m] = q, q
+	c.inquiryDue(now, q)
+	return q
+}
+
+// inquiryDue sends the next ping, or ends the inquiry.
+func (c *Core) inquiryDue(now time.Time, q *inquiry) {
+	m := q.member
+	if q.pings == 0 || c.table.Named(m.Name()) != m {
+		c.stopAwaiting(q.seq, q)
+		delete(c.inquiries, m)
+		return
+	}
+	q.pings--
+	c.timers.Set(now, &q.timer, now.Add(c.p.ProbeTimeout))
+	// A suspect that is heard or has a certificate is always asked, because a flood could hide its refutation
+	// otherwise. Any other suspect may be invented.
+	exists := c.heard(now, m) || c.credentialOf(m.Local.foreignVersions()).until > 0
+	if (m.State() != swim.Suspect || !exists) && !c.mayAsk(now, m) {
+		return
+	}
+	if c.awaited[q.seq] != any(q) {
+		q.seq = c.awaitAck(q)
+	}
+	q.answered = false
+	c.sendTo(m, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: q.seq, Node: wire.Bytes(m.Name()), Ask: true}))
+}
+
+// TakeAnswer reports whether an ack with that number is the first answer to the last ping of an inquiry. So the
+// shell checks one signature for each ping at most.
+func (c *Core) TakeAnswer(seq uint32) bool {
+	q, ok := c.awaited[seq].(*inquiry)
+	if ok = ok && !q.answered; ok {
+		q.answered = true
+	}
+	return ok
+}
+
+// inquiryAnswered handles the ack. The shell has decoded Ack.Alive into in.Alive.
+func (c *Core) inquiryAnswered(now time.Time, q *inquiry, in *swim.Message) {
+	m, a, hearsay := q.member, &in.Alive, q.hearsay
+	c.stopAwaiting(q.seq, q)
+	doubted, have := q.doubted, c.credentialOf(m.Local.foreignVersions())
+	q.pings, q.hearsay, q.doubted = 0, nil, false
+	switch {
+	case c.table.Named(m.Name()) != m || in.Ack.Left:
+	case !doubted && have.key != nil && (len(in.Ack.Alive) == 0 || !have.sameKey(c.credentialOf(a.Vsn))):
+		q.pings, q.hearsay, q.doubted = inquiryPings, hearsay, true
+		c.inquiryDue(now, q)
+	case len(in.Ack.Alive) > 0:
+		if string(a.Node) == m.Name() && swim.AddrPort(a.Addr, a.Port) == m.Addr() && c.plausible(now, m, a) {
+			c.ownRecordShown(now, m, a)
+		}
+	case !c.p.Identity.Require:
+		c.noteKey(m, nil)
+		c.setVersions(now, m, nil)
+		if hearsay != nil {
+			c.handleAlive(now, hearsay)
+		}
+	}
+}
+
+// ownRecordShown handles the record with which m has answered an inquiry.
+func (c *Core) ownRecordShown(now time.Time, m *member, a *wire.Alive) {
+	have, got := c.credentialOf(m.Local.foreignVersions()), c.credentialOf(a.Vsn)
+	switch {
+	case !got.signed || have.signed && have.sameKey(got) && a.Incarnation <= m.Incarnation() || !c.accepts(now, a):
+	case isAsIn(m, a) && (have.key == nil || have.sameKey(got)):
+		c.addFlags(now, m, swim.FlagsOf(a.Vsn))
+		c.setVersions(now, m, a.Vsn) // no news for others
+	default:
+		c.alive(now, m, a, a.Port)
+	}
+}
+
+// setVersions replaces m's foreign version bytes. The queue must know the new length of news about m.
+func (c *Core) setVersions(now time.Time, m *member, vsn []byte) {
+	m.Local.keepForeignVersions(vsn)
+	if e := m.Local.news; e != nil {
+		n := e.Value
+		if n.Kind == wire.TypeAlive {
+			n.Incarnation = m.Incarnation() // a signature is for this one, and a push/pull may have raised it
+		}
+		c.queue(now, n, e.Transmits())
+	}
+}
+
+// answerInquiry answers a ping with Ask. Only members get an answer, because it is many times as long as the
+// ping. An ack without the record would say that this node has no key.
+func (c *Core) answerInquiry(from *swim.Endpoint, ping *wire.Ping) {
+	var to swim.Endpoint
+	if m := c.replyTo(&to, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode); m != nil && c.self != nil {
+		c.sendTo(m, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving, Alive: c.appendSelf(nil)[1:]}.Append(c.fx.Buf))
+	}
+}

@@ -1,0 +1,155 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A node with a key signs each of its records, and its goodbye. The signer is the program's code, and may be slow.
+// So the core changes its record at once, but goes on sending the last signed one until the signature is there:
+//
+//	refute, UpdateMeta, Leave ► Effects.Sign ► the shell: Unsigned, sign, Signed ► gossip
+
+// signed holds the signed data of a member that its version bytes have no room for.
+type signed struct {
+	entry   swim.Entry // for this node only: the record that the version bytes sign
+	goodbye []byte     // the Sig of the goodbye, or nil
+}
+
+// signed returns nil for most members.
+func (m *local) signed() *signed {
+	if m.extra == nil || m.extra.history == nil {
+		return nil
+	}
+	return m.extra.history.signed
+}
+
+// signing is what waits for this node's next signature.
+type signing struct {
+	own     wire.Credential // without a signature
+	first   *Statement      // from Introduce until Start
+	goodbye bool            // Leave has queued a goodbye
+	ticket  swim.Ticket     // of UpdateMeta or Leave
+	waiting []swim.Endpoint // these nodes get the signed record directly
+}
+
+// maxWaiting is above the number of members that watch one suspect.
+const maxWaiting = 16
+
+// Statement is something that this node has to sign.
+type Statement struct {
+	entry     swim.Entry
+	own       wire.Credential
+	Goodbye   bool
+	Signature []byte // the shell sets it; it may stay nil for a goodbye
+}
+
+// Bytes returns what is to be signed.
+func (s *Statement) Bytes(label []byte) []byte {
+	n := s.entry.Node
+	if s.Goodbye {
+		return wire.GoodbyeStatement(label, wire.Bytes(n.Name), s.entry.Incarnation, s.own.Started)
+	}
+	return wire.AliveStatement(label, new(n.AliveMessage(s.entry.Incarnation, s.versions())), s.own)
+}
+
+func (s *Statement) shown() wire.Credential {
+	shown := s.own
+	shown.Signature = s.Signature
+	return shown
+}
+
+func (s *Statement) versions() []byte {
+	return s.shown().Into(s.entry.Node.Versions(new(swim.Versions)))
+}
+
+// Introduce gives this node its key and certificate, and returns its first record. The shell must sign that before
+// Start. The first incarnation is the Unix time, so that the records of a former process are usually older.
+func (c *Core) Introduce(now time.Time, self *swim.Node, own wire.Credential) *Statement {
+	r := swim.Record{Node: *self, Flags: c.ownFlags()}
+	own.Started = uint32(max(1, now.Unix()))
+	c.signing = signing{own: own, first: &Statement{entry: swim.Entry{Node: r.Copy(), Incarnation: own.Started}, own: own}}
+	return c.signing.first
+}
+
+// Unsigned returns what waits for a signature, or nil.
+func (c *Core) Unsigned() *Statement {
+	if !c.awaitsSignature() {
+		return nil
+	}
+	return &Statement{entry: swim.Entry{Node: c.self.Record(), Incarnation: c.incarnation}, own: c.signing.own, Goodbye: c.leaving}
+}
+
+func (c *Core) awaitsSignature() bool {
+	if c.self == nil || c.self.Local.signed() == nil {
+		return false
+	}
+	if c.leaving {
+		return c.signing.goodbye
+	}
+	return c.self.Local.signed().entry.Incarnation != c.incarnation
+}
+
+// Signed sends what Unsigned has returned. The node may have changed again meanwhile. The record is sent all the
+// same, because otherwise an accuser could keep every signature out of date.
+func (c *Core) Signed(now time.Time, s *Statement) {
+	if s.Goodbye != c.leaving {
+		c.fx.Sign = true
+		return
+	}
+	if s.Goodbye {
+		c.self.Local.signed().goodbye, c.signing.goodbye = s.shown().Goodbye(), false
+		c.queueDead(now, c.self, c.p.Name)
+	} else {
+		c.keepSigned(s)
+		c.queueAlive(now, c.self)
+	}
+	for _, to := range c.signing.waiting {
+		c.send(to, c.appendSelf(c.fx.Buf))
+	}
+	c.signing.waiting = nil
+	if c.fx.Sign = c.awaitsSignature(); c.signing.ticket == 0 || c.fx.Sign && c.self.Record() != s.entry.Node {
+		return // the ticket waits for newer metadata
+	}
+	c.gossip.Await(c.self.Local.news, c.signing.ticket)
+	if s.Goodbye {
+		c.sayGoodbye(c.signing.ticket)
+	}
+	c.signing.ticket = 0
+}
+
+func (c *Core) keepSigned(s *Statement) {
+	h := c.self.Local.editHistory()
+	h.versions, h.signed = s.versions(), &signed{entry: s.entry}
+}
+
+// afterSignature makes ticket wait for the signature, and then for the gossip. An older ticket that waits for a
+// signature completes, as it does in the gossip queue when newer news replaces its news.
+func (c *Core) afterSignature(ticket swim.Ticket) {
+	if older := c.signing.ticket; older != 0 {
+		c.fx.Completed = append(c.fx.Completed, swim.Completion{Ticket: older, OK: true})
+	}
+	c.signing.ticket = ticket
+}
+
+// tellLater reports whether this node's record waits for its signature. If so, Signed sends it to that node.
+func (c *Core) tellLater(to swim.Endpoint) bool {
+	s := &c.signing
+	if !c.awaitsSignature() {
+		return false
+	}
+	if len(s.waiting) < maxWaiting && !slices.Contains(s.waiting, to) {
+		s.waiting = append(s.waiting, to)
+	}
+	return true
+}
+
+// tellSelf sends this node's record to m.
+func (c *Core) tellSelf(m *member) {
+	if !c.tellLater(m.Endpoint()) {
+		c.sendTo(m, c.appendSelf(c.fx.Buf))
+	}
+}

@@ -1,0 +1,148 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/swim/table"
+	"github.com/swimguard/memberlist/internal/transmit"
+)
+
+// This file shows what a core believes. Simulations and tests can also begin
+// with members that it knows already.
+
+// Member is what a core believes about one node. It is valid until the next step of the
+// core. The zero value stands for a node that the core does not know.
+type Member struct {
+	*swim.Record
+	Incarnation uint32
+	Shown       bool // users see the member
+	news        *transmit.Entry[news]
+}
+
+// Gone reports whether the node is dead, has left or is not known.
+func (m Member) Gone() bool { return m.Record == nil || m.State >= swim.Dead }
+
+// News returns the number of the news about the member that waits to be gossiped, and how
+// often that news has been sent. Later news has a higher number. No news has the number 0.
+func (m Member) News() (number uint64, transmits int) {
+	if m.news == nil {
+		return 0, 0
+	}
+	return m.news.ID(), m.news.Transmits()
+}
+
+// AppendNews appends the message with that news. It appends nothing if there is no news.
+func (m Member) AppendNews(dst []byte) []byte {
+	if m.news == nil {
+		return dst
+	}
+	return appendNews(dst, &m.news.Value)
+}
+
+func inspect(m *member) Member {
+	return Member{Record: m.Record(), Incarnation: m.Incarnation(), Shown: !m.Gone() && !m.Local.details().hidden, news: m.Local.news}
+}
+
+// Member returns what the core believes about the node of that name.
+func (c *Core) Member(name string) Member {
+	if m := c.table.Peek(name); m != nil {
+		return inspect(m)
+	}
+	return Member{}
+}
+
+// Members iterates over the whole table: this node and members that are gone are in it.
+func (c *Core) Members(yield func(Member) bool) {
+	for _, m := range c.table.All() {
+		if !yield(inspect(m)) {
+			return
+		}
+	}
+}
+
+// Know adds members that are alive at incarnation 1, as if the core had known them for a
+// long time: it tells neither users nor other members. It drops all other news, too.
+func (c *Core) Know(now time.Time, members []*swim.Record) {
+	c.table.Reserve(1 + len(members))
+	for _, r := range members {
+		c.table.Insert(r, 1, now)
+	}
+	c.merge.ever = true
+	c.ForgetNews()
+	c.timers.Remove(&c.rounds[roundGossip])
+}
+
+// SpreadPushPulls moves the next regular and the next extra round to random moments, as in a
+// cluster that has run for long.
+func (c *Core) SpreadPushPulls(now time.Time) {
+	t := &c.rounds[roundPushPull]
+	if !t.Scheduled() {
+		return
+	}
+	c.pushPullAt(now, now.Add(swim.RandomUpTo(c.rng, c.reconcile.Pause())))
+	if c.planExtraRound(now); c.reconcile.Extra() {
+		c.timers.Set(now, t, now.Add(swim.RandomUpTo(c.rng, t.At().Sub(now))))
+	}
+}
+
+// ForgetNews drops all news that waits to be gossiped.
+func (c *Core) ForgetNews() {
+	c.removeNews(gossip.Accusation, 0)
+	c.gossip.Trim() // the queue was empty before the last entries were freed
+}
+
+// Incarnation returns the incarnation of this node.
+func (c *Core) Incarnation() uint32 { return c.incarnation }
+
+// CountPings lets the sequence numbers of pings count from 1, so that scripts and traces
+// are readable.
+func (c *Core) CountPings() {
+	last := uint32(0)
+	c.pings.newSeq = func() uint32 {
+		last++
+		return last
+	}
+}
+
+// LastPing returns the sequence number of the last ping.
+func (c *Core) LastPing() uint32 { return c.pings.seq }
+
+// LastDial returns the ID of the last stream that the core has asked for.
+func (c *Core) LastDial() swim.DialID { return c.lastDial }
+
+// Survey calls f for every member in the table. changed is when its state last changed.
+func (c *Core) Survey(now time.Time, f func(n *swim.Node, incarnation uint32, changed time.Time)) {
+	for _, m := range c.table.All() {
+		f(&m.Record().Node, m.Incarnation(), now.Add(-c.table.StateAge(now, m)))
+	}
+}
+
+// ViewHash returns a hash of the members that are alive or suspect, for users.
+func (c *Core) ViewHash() uint64 { return c.table.ViewHash() }
+
+// Crowd and Loan let the cores of a large simulation share their members.
+type (
+	Crowd = table.Crowd[local]
+	Loan  = table.Loan[local]
+)
+
+// NewCrowd returns a crowd of members that are alive at incarnation 1.
+func NewCrowd(now time.Time, members []*swim.Record) *Crowd {
+	return table.NewCrowd(now, members, local{extra: &details{shared: true}})
+}
+
+// KnowCrowd has the same effects as Know with the other members of the crowd. The core must be one of
+// the crowd, must have started when the crowd was made, and must know only itself.
+func (c *Core) KnowCrowd(now time.Time, cr *Crowd) {
+	cr.Share(&c.table)
+	c.Know(now, nil)
+}
+
+// Borrow is KnowCrowd with borrowed lists. The core may run until the next call of Borrow or Resume.
+func (c *Core) Borrow(now time.Time, cr *Crowd) *Loan {
+	l := cr.Lend(&c.table)
+	c.Know(now, nil)
+	return l
+}

@@ -1,0 +1,256 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A goodbye is a dead message that a member sends about itself. This file has both sides
+// of it: how this node leaves, and when this node believes that another member leaves.
+
+// Leave announces that this node leaves. The ticket completes when the news has been sent
+// as often as the retransmit limit says, or when all members that sayGoodbye has told
+// have answered.
+//
+// A node whose name belongs to another node sends no goodbye: the others would take its goodbye
+// for that of the owner.
+func (c *Core) Leave(now time.Time) swim.Ticket {
+	if c.leaving {
+		return 0
+	}
+	c.leaving = true
+	c.heal.Stop()
+	c.setHealTimer(now)
+	c.heal.PlanSeeds(now)
+	c.setHealTimer(now)
+	c.endAlarms()
+	c.closeWires(func(*wireEnd) bool { return true })
+	if c.self == nil {
+		return 0
+	}
+	c.markGone(now, c.self, swim.Left)
+	c.afterSignature(0) // new metadata will not be signed any more
+	if c.NameOwner() != nil {
+		return 0
+	}
+	c.queueDead(now, c.self, c.p.Name)
+	c.signing.goodbye, c.fx.Sign = c.p.Identity.On, c.p.Identity.On
+	wait := c.awaitNews()
+	if wait != 0 && !c.signing.goodbye {
+		c.sayGoodbye(wait)
+	}
+	return wait
+}
+
+// goodbye is the wait for the members that were told directly that this node leaves.
+type goodbye struct {
+	wait       swim.Ticket
+	unanswered int // pings
+}
+
+// goodbyeTold is how many members are told directly that this node leaves. If all of them
+// confirm it, the news reaches every member without further help from this node.
+const goodbyeTold = 3
+
+// sayGoodbye pings a few members with the news that this node leaves, because their acks
+// show that it has arrived. A program often ends as soon as Leave returns, and then no member would repeat
+// news that the network has lost.
+//
+// If this node has only just joined, these members may not know it yet, and would ignore
+// its goodbye. So the packet first says that this node is alive, if there is room.
+func (c *Core) sayGoodbye(wait swim.Ticket) {
+	told := c.choose(goodbyeTold, func(m *member) bool { return m != c.self && m.State() == swim.Alive })
+	if len(told) == 0 {
+		return
+	}
+	c.goodbye = &goodbye{wait, len(told)}
+	alive := c.appendSelf(nil)
+	dead := appendNews(nil, &news{Kind: wire.TypeDead, About: c.self, Incarnation: c.incarnation, From: &c.p.Name})
+	for _, m := range told {
+		c.sendPing(&m.Record().Node, c.awaitAck(c.goodbye))
+		if len(alive)+len(dead)+2*wire.CompoundPartLen <= c.room() {
+			c.attach(append(c.fx.Buf, alive...))
+		}
+		c.attach(append(c.fx.Buf, dead...))
+	}
+}
+
+// goodbyeAnswered handles the answer of a member that sayGoodbye has told.
+func (c *Core) goodbyeAnswered(f *goodbye) {
+	if f.unanswered--; f.unanswered == 0 {
+		c.fx.Completed = append(c.fx.Completed, swim.Completion{Ticket: f.wait, OK: true})
+	}
+}
+
+// LeaveConfirmed reports whether all members that sayGoodbye has told have answered.
+func (c *Core) LeaveConfirmed() bool { return c.goodbye != nil && c.goodbye.unanswered == 0 }
+
+// Anybody can send a goodbye in the name of a member. So this node passes a goodbye on at
+// once, but believes it a little later, and only after it has asked the member:
+//
+//	dead b, from b                            b has left
+//	├──── ping b ─────────── ping b ──────────┤ two ack timeouts, a second at most
+//	            alive b, newer ──► b stays
+//
+// Only a few nodes send the first ping. The others wait one GossipInterval longer, and
+// usually hear the refutation before they would ask. They do not ask an unheard member at all,
+// because a stranger could invent members that say goodbye, and make all nodes ping one address.
+// For an exception see mayAskUnheard.
+//
+// An ack is no refutation, because a node that has left answers until its process ends. It
+// says in the ack that it has left, and then the asker waits no longer.
+//
+// A member with a key signs its goodbye: see signedGoodbye. A goodbye without the signature may have come
+// through v0.7.0. This node then asks the member as above, with two differences. An ack without Left shows that
+// the member stays. And this node gossips the goodbye only when it believes it.
+//
+// A goodbye in another node's table may be that of a former process, and minutes old. This node gossips
+// it only when it believes it, and gives the member the longest time. Otherwise a member that has restarted
+// would have to refute at all nodes within two ack timeouts.
+//
+// A member that says goodbye never counts as failed, even if its process ends at once:
+// accusations of the same incarnation are ignored from now on.
+
+// departure is another member's goodbye that this node does not believe yet.
+type departure struct {
+	member  *member
+	expires time.Time
+	listed  bool   // it comes from another node's table
+	seq     uint32 // of the last ping to the member, or 0
+	timer   deadline.Item[any]
+}
+
+// departureAskers is how many members, on average, ask at once. So the answers to a forged
+// goodbye cost the same in a cluster of any size.
+const departureAskers = 4
+
+// departureMost is how long a member can have to refute, besides the GossipInterval. A process
+// often ends at once, and the program should not see it for long after that.
+const departureMost = time.Second
+
+// hearGoodbye handles the news that m, alive or suspect here, says that it leaves.
+func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
+	mustAsk := c.keyed(m) && !c.heard(now, m) // neither gossip nor departureDue would tell m
+	if mustAsk && !c.mayAsk(now, m) {
+		return
+	}
+	c.endDeparture(m)
+	// A second node that claims the name may be the one that leaves.
+	if cl := c.claimOf(m); cl != nil && cl.alive.Incarnation <= incarnation {
+		c.forgetClaim(cl)
+	}
+	c.endAlarm(m)
+	c.table.SetIncarnation(m, incarnation)
+	half := min(c.ackTimeout(m), c.p.ProbeTimeout/2, departureMost/2)
+	if c.merge.running {
+		half = departureMost / 2
+	} else if !c.keyed(m) {
+		c.queueDead(now, m, m.Name())
+	}
+	f := &departure{member: m, expires: now.Add(2 * half), listed: c.merge.running}
+	f.timer.Value = f
+	m.Local.editDetails(func(r *details) { r.departure = f })
+	if mustAsk || c.rng.IntN(c.table.Live()) < departureAskers && c.mayAsk(now, m) {
+		c.askLeaver(f)
+	} else {
+		f.expires = f.expires.Add(c.p.GossipInterval)
+	}
+	c.timers.Set(now, &f.timer, f.expires.Add(-half))
+}
+
+// askLeaver sends the member its goodbye with a ping, so that the ack can carry the
+// refutation.
+func (c *Core) askLeaver(f *departure) {
+	m := f.member
+	c.stopAwaiting(f.seq, f)
+	f.seq = c.awaitAck(f)
+	c.sendWithPing(m, appendDead(c.fx.Buf, m, m.Name()), f.seq)
+}
+
+// leaverAnswered handles the ack of a member that is said to leave. left is what the ack says.
+func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
+	if left {
+		c.believeGoodbye(now, m)
+		c.heal.Found(m.Name())
+	} else if c.keyed(m) {
+		c.endDeparture(m)
+		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})
+		if sp := m.Local.details().suspicion; sp != nil && sp.look == nil {
+			c.awaitEnd(now, m) // the suspicion may have waited for the departure: see suspicionExpired
+		}
+	}
+}
+
+// departureDue asks the member for the last time, or believes its goodbye.
+func (c *Core) departureDue(now time.Time, f *departure) {
+	if now.Before(f.expires) {
+		c.timers.Set(now, &f.timer, f.expires)
+		if f.seq != 0 || c.heard(now, f.member) || c.mayAskUnheard(now, f.member) {
+			c.askLeaver(f)
+		}
+		return
+	}
+	c.believeGoodbye(now, f.member)
+}
+
+// believeGoodbye makes m left. If half of the members are gone, this may be a partition in which an attacker
+// forges goodbyes. So this node looks for m, unless m has answered that it has left. At least one side of each
+// partition loses half of the members.
+func (c *Core) believeGoodbye(now time.Time, m *member) {
+	f := m.Local.details().departure
+	c.endDeparture(m)
+	c.endSuspicion(m)
+	if c.keyed(m) || f != nil && f.listed {
+		c.queueDead(now, m, m.Name())
+	}
+	c.markGone(now, m, swim.Left)
+	if 2*c.table.Live() <= c.table.Len() && !m.Local.details().unheard {
+		c.seek(now, m)
+	}
+	c.nameIsFree(now, m)
+}
+
+// endDeparture forgets m's goodbye, and reports whether there was one.
+func (c *Core) endDeparture(m *member) bool {
+	f := m.Local.details().departure
+	if f == nil {
+		return false
+	}
+	c.timers.Remove(&f.timer)
+	c.stopAwaiting(f.seq, f)
+	m.Local.editDetails(func(r *details) { r.departure = nil })
+	return true
+}
+
+// earlyGoodbye is the goodbye of an unknown node. A node that leaves right after Join is often
+// faster than the news that it has joined, and would be reported as failed.
+type earlyGoodbye struct {
+	rank        uint64 // stands for the name, which may be long
+	incarnation uint32
+	at          time.Time
+}
+
+// This node keeps the last maxEarlyGoodbyes, each for departureMost.
+const maxEarlyGoodbyes = 16
+
+func (c *Core) keepEarlyGoodbye(now time.Time, d *wire.Dead) {
+	g := earlyGoodbye{table.RankOf(string(d.Node)), d.Incarnation, now}
+	kept := slices.DeleteFunc(c.earlyGoodbyes, func(old earlyGoodbye) bool { return old.rank == g.rank })
+	c.earlyGoodbyes = append(kept[max(0, len(kept)+1-maxEarlyGoodbyes):], g)
+}
+
+// applyEarlyGoodbye handles the goodbye of the newcomer m, if that has come first.
+func (c *Core) applyEarlyGoodbye(now time.Time, m *member) {
+	c.earlyGoodbyes = slices.DeleteFunc(c.earlyGoodbyes, func(g earlyGoodbye) bool { return now.Sub(g.at) > departureMost })
+	for _, g := range c.earlyGoodbyes {
+		if g.rank == table.RankOf(m.Name()) {
+			name := wire.Bytes(m.Name())
+			c.handleDead(now, &wire.Dead{Incarnation: g.incarnation, Node: name, From: name})
+		}
+	}
+}

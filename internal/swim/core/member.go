@@ -1,0 +1,163 @@
+package core
+
+import (
+	"bytes"
+	"net/netip"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/swim/table"
+	"github.com/swimguard/memberlist/internal/transmit"
+)
+
+// member is what this node knows about one member, or about itself. A table may hold very
+// many of them, so a member takes 48 bytes: the next larger size that Go allocates is 64.
+type member = table.Member[local]
+
+// local is what the core keeps in a member.
+type local struct {
+	// The news that waits to be gossiped, or nil. The compiler fails on a cycle through the aliases news and member.
+	news *transmit.Entry[gossip.News[table.Member[local]]]
+
+	extra *details // read with details, write with editDetails
+}
+
+// details holds the fields that are zero for most members, so that a member stays small.
+type details struct {
+	probe     *probe          // in flight
+	suspicion *suspicion      // not nil exactly while the state is Suspect
+	departure *departure      // the member's goodbye, which this node does not believe yet
+	history   *history        // read with history, write with editHistory
+	nackTime  table.RoundTrip // how long the member, as a helper, takes to send a nack
+	hidden    bool            // users are not told about the member
+	unheard   bool            // read with Core.heard
+	shared    bool            // other members have these details too: see setUnheard
+	wireBroke bool            // a wire had broken when this node declared the member dead: see brokenWireCounts
+	greeted   bool            // the member is unheard and has got a ping: see greet
+}
+
+// details returns a copy of the details of m.
+func (m *local) details() details {
+	if m.extra == nil {
+		return details{}
+	}
+	return *m.extra
+}
+
+// editDetails lets f change the details of m. If all are zero then, their memory is freed.
+func (m *local) editDetails(f func(r *details)) {
+	r := m.details()
+	r.shared = false
+	f(&r)
+	if r == (details{}) {
+		m.extra = nil
+		return
+	}
+	if m.extra == nil || m.extra.shared {
+		m.extra = new(details)
+	}
+	*m.extra = r
+}
+
+// history is what this node remembers about a member that was in doubt, has moved, has a key, or
+// announces more than this node understands.
+type history struct {
+	answered time.Time       // when the member last answered while another node claimed its name
+	claimant netip.AddrPort  // that node
+	lookedAt time.Time       // when a verdict last made this node look at the member
+	former   *former         // the owner of the name before it moved, or nil
+	evidence []swim.Evidence // the last maxEvidence pieces
+	versions []byte          // read with foreignVersions
+	signed   *signed         // read with local.signed
+}
+
+// history returns a copy of m's history.
+func (m *local) history() history {
+	if kept := m.details().history; kept != nil {
+		return *kept
+	}
+	return history{}
+}
+
+// editHistory returns m's history for writing.
+func (m *local) editHistory() *history {
+	if m.details().history == nil {
+		m.editDetails(func(r *details) { r.history = new(history) })
+	}
+	return m.extra.history
+}
+
+// versionsOf returns the version bytes for gossip about m, which may be in room.
+func versionsOf(m *member, room *swim.Versions) []byte {
+	if foreign := m.Local.foreignVersions(); foreign != nil {
+		return foreign
+	}
+	return m.Record().Versions(room)
+}
+
+// foreignVersions returns m's version bytes if they have a foreign tail, or nil.
+func (m *local) foreignVersions() []byte {
+	if m.extra == nil || m.extra.history == nil {
+		return nil
+	}
+	return m.extra.history.versions
+}
+
+// keepForeignVersions remembers version bytes that m's Record has no room for.
+func (m *local) keepForeignVersions(vsn []byte) {
+	if swim.HasForeignTail(vsn) {
+		m.editHistory().versions = bytes.Clone(vsn)
+	} else if m.foreignVersions() != nil {
+		m.editHistory().versions = nil
+	}
+}
+
+// areOwnVersions reports whether vsn are the version bytes of this node. They may have lost flags on their way.
+func (c *Core) areOwnVersions(vsn []byte) bool {
+	r, foreign := c.self.Record(), swim.HasForeignTail(vsn)
+	if c.p.Identity.On {
+		key := c.credentialOf(vsn).key
+		foreign = key != nil && !bytes.Equal(key, c.signing.own.Key)
+	}
+	return bytes.HasPrefix(vsn, r.Vsn()) && !foreign && swim.FlagsOf(vsn)&^r.Flags == 0
+}
+
+// addFlags notes that m has these flags, although its incarnation is the known one: the first
+// copy of the news had lost its tail, or m has restarted with this library in place of v0.7.0.
+func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
+	if flags&^m.Record().Flags == 0 || m.State() != swim.Alive || m.Local.details().departure != nil {
+		return
+	}
+	n := m.Record().Copy()
+	n.Flags |= flags
+	c.notify(swim.NoticeChanged, m, c.table.Set(m, n, now))
+	if !c.merge.running || m.Local.news != nil { // the queue must know the new length of the news
+		c.queueNewcomer(now, m, gossip.Accusation, false)
+	}
+}
+
+// ownFlags returns the flags that the settings ask for.
+func (c *Core) ownFlags() (flags uint8) {
+	if c.p.Seal2 {
+		flags |= swim.FlagSeal2
+	}
+	if c.p.Wires > 0 && c.p.ProbeInterval > 0 && c.p.StreamPings && c.p.Has(swim.MechWires) {
+		flags |= swim.FlagWires
+	}
+	if flags != 0 || c.p.Identity.On { // otherwise the record has no tail, like that of v0.7.0
+		flags |= swim.FlagShort
+	}
+	return flags
+}
+
+// announceSealing tells the cluster if Params.Seal2 has changed.
+func (c *Core) announceSealing(now time.Time) {
+	if c.self == nil || c.self.Record().Seal2() == c.p.Seal2 || c.leaving || !c.renew(0) {
+		return
+	}
+	n := c.self.Record().Copy()
+	n.Flags ^= swim.FlagSeal2
+	c.notify(swim.NoticeChanged, c.self, c.table.Set(c.self, n, now))
+	c.announce(now)
+}

@@ -1,0 +1,147 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/watch"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// Handle handles a message from another node.
+func (c *Core) Handle(now time.Time, m *swim.Message) {
+	c.noteReception(now)
+	switch m.Type {
+	case wire.TypePing:
+		ack := len(c.fx.Datagrams)
+		if c.handlePing(now, &m.From, &m.Ping, m.AckPayload); m.Sealing != swim.SealAny && ack < len(c.fx.Datagrams) {
+			c.fx.Datagrams[ack].Sealing = m.Sealing
+		}
+	case wire.TypeIndirectPing:
+		c.handleIndirectPing(now, &m.From, &m.IndirectPing)
+	case wire.TypeAck:
+		c.noteForgotten(now, &m.Ack)
+		c.handleAck(now, m)
+	case wire.TypeNack:
+		c.handleNack(now, m.From, &m.Nack)
+	case wire.TypeAlive:
+		c.handleGossip(now, &m.From, &m.Alive)
+		c.heardFrom(now, m.From, m.Alive.Node)
+	case wire.TypeSuspect:
+		c.handleSuspect(now, &m.Suspect)
+	case wire.TypeDead:
+		c.handleDead(now, &m.Dead)
+	case wire.TypeShortAlive:
+		if m.Request.Wanted != 0 {
+			c.handleRequest(now, &m.Request)
+		} else {
+			c.handleOffer(now, m.From.Addr, &m.Offer)
+		}
+	default:
+		c.dropped(reason.Malformed)
+	}
+}
+
+// pings numbers the pings of this node, and counts those that have a limit.
+type pings struct {
+	newSeq   func() uint32 // returns a random sequence number
+	seq      uint32        // of the last ping
+	lostSeq  uint32        // of the last ping to a lost member
+	relaying int           // in flight for other members
+	pinging  int           // in flight for calls of Memberlist.Ping
+}
+
+// awaitAck returns a sequence number for a ping and remembers what the ping is for:
+//
+//	*probe     a probe, which may send several pings
+//	*lastLook  the last ping before a member is declared dead
+//	*alarm     pings to a member that may have crashed
+//	*departure a ping to a member that is said to leave
+//	*inquiry   a ping that asks a member for its signed record
+//	*former    a ping to the former owner of a name
+//	*rival     a ping to another node with this node's name
+//	*relay     a ping on behalf of another member
+//	*userPing  a ping that the program waits for
+//	*watch.Heartbeat a ping to a watched member
+//	*lostPing  a ping to a lost member
+//	*greeting  a ping to a newcomer before it gets gossip
+//	*goodbye   a ping which says that this node leaves
+//
+// The number is random, because an attacker who guessed it could answer for a member that has
+// crashed. No other ping in flight has it, and it is not 0, which stands for no ping. The
+// loop ends soon because far fewer pings are in flight than there are numbers.
+//
+// An ack counts whatever host it comes from: a member with several interfaces, or behind
+// address translation, may answer from another address than the one that it announces.
+func (c *Core) awaitAck(what any) (seq uint32) {
+	for {
+		c.pings.seq = c.pings.newSeq()
+		if c.pings.seq != 0 && c.awaited[c.pings.seq] == nil {
+			c.awaited[c.pings.seq] = what
+			return c.pings.seq
+		}
+	}
+}
+
+// stopAwaiting forgets the ping with that number, unless another ping has the number by now.
+func (c *Core) stopAwaiting(seq uint32, what any) {
+	if c.awaited[seq] == what {
+		delete(c.awaited, seq)
+	}
+}
+
+func (c *Core) handleAck(now time.Time, in *swim.Message) {
+	m, received := &in.Ack, in.Received
+	switch what := c.awaited[m.SeqNo].(type) {
+	case nil:
+		c.health.StrayAck(received, m.SeqNo)
+	case *probe:
+		c.probeAcked(now, received, what, &in.From, m)
+	case *lastLook:
+		c.postpone(now, what)
+	case *alarm:
+		c.alarmAnswered(now, what)
+	case *departure:
+		c.leaverAnswered(now, what.member, m.Left)
+	case *inquiry:
+		c.inquiryAnswered(now, what, in)
+	case *former:
+		c.stopAwaiting(m.SeqNo, what)
+		c.formerAnswered(now, what)
+	case *rival:
+		c.stopAwaiting(m.SeqNo, what)
+		c.rivalAnswered()
+	case *relay:
+		c.endRelay(what)
+		c.reply(what.to, what.gossip, wire.Ack{SeqNo: what.seq}.Append(c.fx.Buf))
+	case *userPing:
+		c.endPing(what, swim.Completion{OK: true, RTT: received.Sub(what.sent), Key: in.Key, Got: string(m.Got)})
+	case *watch.Heartbeat:
+		c.forgetPings(what, what.Acked(now, received, m.SeqNo, &c.fx.Watches))
+	case *lostPing:
+		delete(c.awaited, m.SeqNo)
+		c.dial(now, swim.Dial{Kind: swim.DialHeal, To: what.to, Peek: true}, nil)
+	case *greeting:
+		c.endGreeting(what)
+		c.answeredUs(what.member)
+	case *goodbye:
+		delete(c.awaited, m.SeqNo)
+		c.goodbyeAnswered(what)
+	}
+}
+
+// SendFailed says that the ping with this sequence number never left this host, so that
+// no ack will come. A probe goes on with its helpers: their answers show whether the
+// target or this node's network is at fault.
+func (c *Core) SendFailed(now time.Time, seq uint32) {
+	switch what := c.awaited[seq].(type) {
+	case *probe:
+		what.notSent = what.notSent || seq == what.seq
+		if !what.indirect {
+			c.askHelpers(now, what)
+		}
+	case *userPing:
+		c.endPing(what, swim.Completion{})
+	}
+}

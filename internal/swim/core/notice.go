@@ -1,0 +1,144 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/damping"
+)
+
+// Some members are hidden from users: events and the list of members leave them out. The
+// protocol treats a hidden member like any other: it is probed and gets gossip. There are
+// two reasons to hide a member:
+//
+//	held         the member failed several times within minutes. After its return it is
+//	             hidden until it has stayed for some time: see package damping.
+//	newcomer     Config.ConfirmNewcomers is set, and the member has not answered a ping
+//	             of this node yet.
+
+// forgive drops the penalty of a name. A member that leaves in good order does not flap.
+func (c *Core) forgive(name string) {
+	c.endHold(name)
+	c.damping.Forgive(name)
+}
+
+func (c *Core) endHold(name string) {
+	if f := c.damping.Of(name); f != nil {
+		c.timers.Remove(&f.Timer)
+	}
+}
+
+// countDeath raises the penalty of a member that has just died.
+func (c *Core) countDeath(now time.Time, name string, crashed bool) {
+	c.endHold(name) // a dead member is not shown
+	c.damping.Died(now, name, crashed, c.health.Deaf())
+}
+
+// hideIfUnproven hides a member that has just joined or returned, if there is a reason to.
+// The caller has not told users about m yet.
+func (c *Core) hideIfUnproven(now time.Time, m *member) {
+	if m == c.self {
+		return
+	}
+	if f := c.damping.Of(m.Name()); f != nil {
+		if hold := c.damping.Returned(now, f, m.Incarnation()); hold > 0 {
+			m.Local.editDetails(func(r *details) { r.hidden = true })
+			c.timers.Set(now, &f.Timer, now.Add(hold))
+			c.trace(swim.TraceEvent{Kind: swim.TraceHeld, Node: m.Name(), D: hold})
+			c.note(now, m, swim.Evidence{Kind: swim.EvidenceHeld, D: hold})
+			return
+		}
+	}
+	if c.p.ConfirmNewcomers && c.p.ProbeInterval > 0 { // without probes, one lost ping would hide m for ever
+		m.Local.editDetails(func(r *details) { r.hidden = true })
+	}
+}
+
+// holdEnded shows a member at the end of its hold. If the member is suspect at that
+// moment, it is held for as long again.
+func (c *Core) holdEnded(now time.Time, f *damping.Flap) {
+	m := c.table.Named(f.Name)
+	if m == nil || !m.Local.details().hidden {
+		return
+	}
+	if m.State() != swim.Alive && c.p.FlapHold > 0 {
+		c.timers.Set(now, &f.Timer, now.Add(c.damping.HoldAgain(now, f)))
+		return
+	}
+	c.note(now, m, swim.Evidence{Kind: swim.EvidenceShown})
+	c.show(m)
+}
+
+// awaitsAnswer reports whether users will see m as soon as m answers a ping of this node.
+func (c *Core) awaitsAnswer(m *member) bool {
+	return m.Local.details().hidden && !m.Gone() && c.damping.HeldUntil(m.Name()).IsZero()
+}
+
+// askNewcomer probes m if m is hidden until it answers. Otherwise m would wait for its
+// turn in the round of probes, which takes minutes in a large cluster.
+func (c *Core) askNewcomer(now time.Time, m *member) {
+	if c.awaitsAnswer(m) && m.Local.details().probe == nil {
+		c.startProbe(now, m)
+	}
+}
+
+// showIfNotHeld shows a newcomer, because it has answered a ping.
+func (c *Core) showIfNotHeld(m *member) {
+	if m.Local.details().hidden && c.damping.HeldUntil(m.Name()).IsZero() {
+		c.show(m)
+	}
+}
+
+// show tells users about a member that was hidden.
+func (c *Core) show(m *member) {
+	m.Local.editDetails(func(r *details) { r.hidden = false })
+	c.notify(swim.NoticeJoin, m, nil)
+}
+
+// note adds a piece of evidence about m.
+func (c *Core) note(now time.Time, m *member, e swim.Evidence) {
+	e.At = now
+	h := m.Local.editHistory()
+	if len(h.evidence) == 0 {
+		if len(c.explained) == maxExplained {
+			c.explained[0].Local.editHistory().evidence = nil
+			c.explained = slices.Delete(c.explained, 0, 1)
+		}
+		c.explained = append(c.explained, m)
+	}
+	if len(h.evidence) == maxEvidence {
+		copy(h.evidence, h.evidence[1:])
+		h.evidence = h.evidence[:maxEvidence-1]
+	}
+	h.evidence = append(h.evidence, e)
+}
+
+const (
+	// maxEvidence is how many pieces are kept about one member. The oldest goes first,
+	// because the last minutes explain a verdict.
+	maxEvidence = 32
+
+	// maxExplained is how many members may have evidence. Beyond that, the member whose
+	// first piece is the oldest loses its evidence.
+	maxExplained = 4096
+)
+
+// Explain returns what is known about a member, or false if it is not in the table.
+func (c *Core) Explain(now time.Time, name string) (swim.Explanation, bool) {
+	m := c.table.Named(name)
+	if m == nil {
+		return swim.Explanation{}, false
+	}
+	why := c.explanation(now, m)
+	why.HeldUntil, why.Penalty = c.damping.HeldUntil(name), c.damping.Penalty(now, name)
+	return why, true
+}
+
+// explanation returns what Explain does, without HeldUntil and Penalty.
+func (c *Core) explanation(now time.Time, m *member) swim.Explanation {
+	return swim.Explanation{
+		Node: m.Name(), State: m.State(), Since: now.Add(-c.table.StateAge(now, m)),
+		RTT: m.RTT.Average(), Evidence: append([]swim.Evidence(nil), m.Local.history().evidence...),
+	}
+}

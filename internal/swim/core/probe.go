@@ -1,0 +1,554 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/probelog"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// The failure detector (SWIM, section 3.1, with Lifeguard's changes):
+//
+//	0             ack late                         ProbeInterval·(health+1)
+//	├─ ping, ping ───┼─ indirect pings and a stream ping ──────┤ verdict
+//	        ack ◄────┘       ack ◄── relay     nack at 80 % of the relay's timeout
+//
+// The verdict comes sooner if all helpers have sent a nack or are known to answer sooner,
+// because then nothing is left to wait for. A new probe starts every ProbeInterval, even
+// if earlier ones have not ended. So a dead target does not delay the next probe. Slow answers
+// do: see package health.
+
+// probe is a probe in flight.
+type probe struct {
+	seq            uint32 // sequence number of the first ping
+	member         *member
+	incarnation    uint32 // the target's when the probe began; an accusation names it
+	sent, deadline time.Time
+	late           time.Time // when the direct ack is late
+	again          uint32    // sequence number of the latest ping
+	sentAgain      time.Time
+	indirect       bool      // the direct ack is late, and helpers have been asked
+	asked          time.Time // when the helpers were asked
+	helpers        []helper  // those asked for a nack
+	nacks          int
+	stream         swim.DialID
+	streamAnswered bool
+	notSent        bool // the first ping never left this host
+	timer          deadline.Item[any]
+}
+
+// helper is a member that was asked to ping a target, and to send a nack if the target
+// does not answer.
+type helper struct {
+	member *member
+	nacked bool
+}
+
+// probeRound probes the next member. Rounds keep to a grid of one ProbeInterval. Those
+// missed while this process did not run are left out.
+func (c *Core) probeRound(now, due time.Time) {
+	if c.p.ProbeInterval <= 0 {
+		return
+	}
+	next := due.Add(c.p.ProbeInterval)
+	if missed := now.Sub(next); missed > 0 {
+		next = next.Add(missed.Truncate(c.p.ProbeInterval) + c.p.ProbeInterval)
+	}
+	c.timers.Set(now, &c.rounds[roundProbe], next)
+	c.tendWires(now)
+	c.extraStarted = 0
+	if c.awaitsLastRound(now) || c.health.ProbesInVain(now) && now.UnixNano()/int64(c.p.ProbeInterval)%3 != 0 {
+		return
+	}
+	if m := c.nextTarget(now); m != nil {
+		c.startProbe(now, m)
+		c.roundsProbe = m.Local.details().probe
+		if !c.heard(now, m) {
+			c.probeHeard(now)
+		}
+	} else if c.health.BelievesAllGone(now) {
+		c.callOut(now) // no failed probe will do it
+	}
+	c.standIn(now)
+}
+
+// probeHeard probes a random member that is heard. It follows each probe of an unheard member, because
+// invented members could otherwise use up the probes, and crashes would be noticed minutes late.
+func (c *Core) probeHeard(now time.Time) {
+	for _, m := range c.table.Pick(1, c.rng, func(m *member) bool { return c.mayProbe(m) && c.heard(now, m) }) {
+		c.startProbe(now, m)
+	}
+}
+
+// nextTarget returns the next member to probe, or nil if all are gone or being probed.
+func (c *Core) nextTarget(now time.Time) *member {
+	if c.p.Has(swim.MechCoordinated) && c.self != nil {
+		if m := c.coordinatedTarget(now, c.self); m != nil {
+			return m
+		}
+	}
+	return c.randomTarget()
+}
+
+// coordinatedTarget returns the member that prober has to probe in this interval, or nil
+// if it cannot be probed now. In one interval all probers use the same distance: each
+// probes the member that far behind it in the order of ranks. So together they probe each
+// member once. The distance follows from the wall clock.
+//
+//	           rank  0   1   2   3   4   5
+//	interval 7       └───────┴─► distance 2: 0 probes 2, 1 probes 3, ...
+//	interval 8       └───────────────┴─► distance 4
+//
+// The distance takes all n-1 values, in an order that depends only on n. So each member
+// probes every other one within n-1 intervals. This bound makes the round robin of SWIM,
+// section 4.3, unnecessary. With random targets a member would have no prober in an interval
+// with probability 1/e, and in five intervals with 0.7 %: these would be the slowest
+// detections. Nodes whose clocks or tables differ choose targets that are as good as random.
+//
+// Members that are gone count at first, so that the distances stay the same while members
+// leave. If the target is gone, the same rule chooses among the present members.
+func (c *Core) coordinatedTarget(now time.Time, prober *member) *member {
+	t := &c.table
+	if t.Live() < 2 {
+		return nil
+	}
+	// 2654435761 is prime and larger than any table. So every distance occurs once in n-1
+	// rounds, in an irregular order.
+	step := uint64(now.UnixNano()/int64(c.p.ProbeInterval)) * 2654435761
+	m := t.After(prober, 1+int(step%uint64(t.Len()-1)))
+	if m.Gone() {
+		m = t.PresentAfter(prober, 1+int(step%uint64(t.Live()-1)))
+	}
+	if !c.mayProbe(m) {
+		return nil
+	}
+	return m
+}
+
+// randomTarget returns a random member that can be probed, or nil.
+func (c *Core) randomTarget() *member {
+	for _, m := range c.table.Pick(1, c.rng, c.mayProbe) {
+		return m
+	}
+	return nil
+}
+
+func (c *Core) mayProbe(m *member) bool {
+	return m != c.self && !m.Gone() && m.Local.details().probe == nil
+}
+
+// extraProbes is how many probes standIn, followUp and watches may start in one interval.
+const extraProbes = 2
+
+// mayProbeMore reports whether an extra probe is worth its packets. It is not if packets are being
+// lost. Nor is it if many members are suspect and half of all are still alive, as in a partition:
+// then enough members are left to find the others.
+func (c *Core) mayProbeMore(now time.Time) bool {
+	n := c.table.Len()
+	partition := c.table.Count(swim.Suspect) > max(gossip.ManySuspects, n/4) && 2*c.table.Count(swim.Alive) >= n
+	return c.extraStarted < extraProbes && !partition && !c.health.Unsettled(now) && !c.health.ProbesInVain(now)
+}
+
+// standIn takes over the probes of the next members in the order of ranks that are
+// suspect, because they may have stopped probing. Without it, after a fifth of
+// the members have failed at once, one in a hundred of them would have only failed
+// probers for three intervals.
+func (c *Core) standIn(now time.Time) {
+	if !c.p.Has(swim.MechStandIn) || !c.p.Has(swim.MechCoordinated) || c.self == nil {
+		return
+	}
+	for i := 1; i <= extraProbes && c.mayProbeMore(now); i++ {
+		next := c.table.After(c.self, i)
+		if next == c.self || next.State() != swim.Suspect {
+			return
+		}
+		// A suspect has been probed, and its own turn comes soon enough.
+		if m := c.coordinatedTarget(now, next); m != nil && m.State() == swim.Alive {
+			c.extraStarted++
+			c.startProbe(now, m)
+		}
+	}
+}
+
+// followUp probes one more member because another has just become suspect. What takes
+// one member down (a rack, a switch, a bad release) often takes others too, and this
+// finds them sooner.
+func (c *Core) followUp(now time.Time) {
+	if !c.p.Has(swim.MechFollowUp) || c.p.ProbeInterval <= 0 || !c.mayProbeMore(now) {
+		return
+	}
+	if m := c.randomTarget(); m != nil {
+		c.extraStarted++
+		c.startProbe(now, m)
+	}
+}
+
+func (c *Core) startProbe(now time.Time, m *member) {
+	c.trace(swim.TraceEvent{Kind: swim.TraceProbeStart, Node: m.Name(), N: c.health.Score()})
+	p := &probe{
+		member: m, incarnation: m.Incarnation(),
+		sent: now, deadline: now.Add(c.probeTime(now, m)),
+	}
+	p.seq = c.awaitAck(p)
+	p.again, p.sentAgain = p.seq, now
+	m.Local.editDetails(func(r *details) { r.probe = p })
+	p.timer.Value = p
+	timeout := c.ackTimeout(m)
+	if c.pacer.Slow(now) {
+		// The ping and the ack may each wait behind another packet, and helpers would make the queues longer.
+		timeout = min(max(c.p.ProbeTimeout, 2*c.roundTripOf(m).Average()), 2*c.p.ProbeTimeout)
+		p.deadline = swim.MaxTime(p.deadline, now.Add(2*timeout))
+	}
+	timeout = max(timeout, c.health.Patience())
+	p.late = now.Add(timeout)
+	if timeout > c.p.ProbeTimeout { // the path may be quick again, so helpers and the stream get some time
+		p.deadline = swim.MaxTime(p.deadline, p.late.Add(max(2*c.p.ShortestAckTimeout(), c.health.BackOff()/2)))
+	}
+	c.timers.Set(now, &p.timer, now.Add(c.pingAgainAfter(now, m, timeout)))
+	c.pingTarget(now, p, p.seq)
+}
+
+// probeTime returns how long a probe may take. If another address claims the name of m, that explains a silence
+// better than this node's health does, unless the node is starved.
+func (c *Core) probeTime(now time.Time, m *member) time.Duration {
+	if c.claimOf(m) != nil && !c.health.Starved() {
+		return c.p.ProbeInterval
+	}
+	return c.health.ProbeTime(now)
+}
+
+// pingAgainAfter returns how long after the first ping the second one is sent, in case
+// the first or its ack is lost: half of the ack timeout. If m may need that long to
+// answer, it returns the whole timeout, and there is no second ping. The same holds if m is an unheard
+// suspect, if this node receives no packets, or if its transport is slow.
+func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) time.Duration {
+	noPackets := c.health.Deaf() || c.health.StreamsOnly() || c.health.ProbesInVain(now)
+	if m.State() == swim.Suspect && m.Local.details().unheard || noPackets || c.pacer.Slow(now) {
+		return timeout
+	}
+	if again := timeout / 2; c.p.Has(swim.MechPingAgain) && max(c.health.Scale(c.roundTripOf(m).Timeout()), c.health.Patience()) <= again {
+		return again
+	}
+	return timeout
+}
+
+// nextPing returns when the ping after this one is due, or p.late if there is none. In an unsettled
+// cluster up to three pings follow the second one, because a ping costs much less than an
+// accusation and its refutation, which all members pass on.
+func (c *Core) nextPing(now time.Time, p *probe) time.Time {
+	m := p.member
+	pause := max(p.late.Sub(p.sent)/8, c.roundTripOf(m).Timeout())
+	if !c.health.Unsettled(now) || m.State() != swim.Alive || !c.heard(now, m) || pause <= 0 || p.late.Sub(now) < 2*pause {
+		return p.late
+	}
+	return now.Add(pause)
+}
+
+// pingAgain repeats the ping. The new one has its own sequence number, so that the round trip
+// is measured from the ping that was answered.
+func (c *Core) pingAgain(now time.Time, p *probe) {
+	if p.again != p.seq {
+		delete(c.awaited, p.again)
+	}
+	p.again, p.sentAgain = c.awaitAck(p), now
+	c.pingTarget(now, p, p.again)
+}
+
+// pingTarget sends one of the pings. To a suspect it carries the accusation.
+// Otherwise the first one carries gossip. The second one does not, because a member that
+// answers makes better use of that transmission. Nor do pings to hidden or unheard newcomers: when many join
+// at once, these pings would use up the news about them.
+func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
+	m := p.member
+	switch {
+	case m.State() != swim.Alive && c.p.Has(swim.MechBuddy):
+		// The suspect learns of the accusation and can refute at once (Lifeguard, section
+		// IV-C: the buddy system).
+		c.sendWithPing(m, c.appendSuspect(c.fx.Buf, m), seq).Seq = seq
+	case seq != p.seq || c.awaitsAnswer(m) || !c.heard(now, m):
+		d := c.send(m.Endpoint(), c.appendPing(c.fx.Buf, seq, m.Name()))
+		if d.Seq = seq; seq != p.seq {
+			d.Sealing = swim.SealFallback // v0.7.0 may have taken the member's place
+		}
+	default:
+		c.sendPiggyback(m.Endpoint(), c.appendPing(c.fx.Buf, seq, m.Name()), seq)
+	}
+}
+
+// streamPings reports whether this node may ping n over a stream. Nodes answer such pings
+// since protocol version 3.
+func (c *Core) streamPings(n *swim.Node) bool { return c.p.StreamPings && n.PMax >= 3 }
+
+// continueProbe repeats the ping, asks the helpers or ends the probe, whichever is due.
+func (c *Core) continueProbe(now time.Time, p *probe) {
+	if !p.indirect && now.Before(p.late) {
+		c.timers.Set(now, &p.timer, c.nextPing(now, p))
+		c.pingAgain(now, p)
+		return
+	}
+	if !p.indirect {
+		c.trace(swim.TraceEvent{Kind: swim.TraceProbeTimeout, Node: p.member.Name()})
+		c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceAckLate, D: now.Sub(p.sent), RTT: p.member.RTT.Average()})
+		c.askHelpers(now, p)
+		return
+	}
+	c.endUnacked(now, p)
+}
+
+// askHelpers asks other members to ping the target, and pings it over a stream.
+func (c *Core) askHelpers(now time.Time, p *probe) {
+	p.indirect = true
+	p.asked = now
+	target := &p.member.Record().Node
+	if !c.heard(now, p.member) {
+		c.timers.Set(now, &p.timer, p.deadline)
+		if p.member.State() != swim.Alive {
+			return
+		}
+		// No helpers, but a third ping, and a stream, because a firewall may drop UDP.
+		c.pingTarget(now, p, p.again)
+		c.pingOverStream(now, p)
+		return
+	}
+	checks := c.p.IndirectChecks
+	if c.health.Deaf() || c.health.ProbesInVain(now) {
+		checks = min(checks, 1) // one nack is enough to end deafness
+	}
+	mayHelp := func(m *member) bool { return m != p.member && c.isPartner(now, m) }
+	helpers := c.table.Pick(checks, c.rng, mayHelp)
+	c.preferThirdZone(helpers, p.member, mayHelp)
+	for _, h := range helpers {
+		nack := h.Record().PMax >= 4 && c.p.Has(swim.MechAwareness)
+		if nack {
+			p.helpers = append(p.helpers, helper{member: h})
+		}
+		c.sendPiggyback(h.Endpoint(), c.appendIndirectPing(c.fx.Buf, p.seq, target, nack), 0)
+	}
+	c.timers.Set(now, &p.timer, c.helpersLate(now, p))
+	if len(helpers) > 0 {
+		c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceHelpers, N: len(helpers)})
+	}
+	c.pingOverStream(now, p)
+}
+
+func (c *Core) pingOverStream(now time.Time, p *probe) {
+	if c.streamPings(&p.member.Record().Node) {
+		p.stream = c.dial(now, swim.Dial{Kind: swim.DialPing, To: p.member.Endpoint(), Seq: p.seq, Deadline: p.deadline}, p)
+	}
+}
+
+// helpersLate returns when to stop waiting for the helpers. By then all nacks should have
+// arrived, and also an ack through a helper, which takes two round trips. If one helper
+// has never sent a nack, helpersLate returns the deadline of the probe. Helpers differ
+// much, because other implementations wait for their whole ProbeTimeout before they send
+// a nack.
+func (c *Core) helpersLate(now time.Time, p *probe) time.Time {
+	if !c.p.Has(swim.MechAdaptiveTimeout) || len(p.helpers) == 0 {
+		return p.deadline
+	}
+	wait := 2 * c.ackTimeout(p.member)
+	for _, h := range p.helpers {
+		nackTime := h.member.Local.details().nackTime
+		if nackTime.Mean == 0 {
+			return p.deadline
+		}
+		wait = max(wait, c.health.Scale(nackTime.Timeout()))
+	}
+	if due := now.Add(wait); due.Before(p.deadline) {
+		return due
+	}
+	return p.deadline
+}
+
+// handleNack handles a helper's message that it received no ack from the target.
+func (c *Core) handleNack(now time.Time, from swim.Endpoint, m *wire.Nack) {
+	if u, ok := c.awaited[m.SeqNo].(*userPing); ok {
+		u.nacked = true // a late ack still counts
+	}
+	p, _ := c.awaited[m.SeqNo].(*probe)
+	if p == nil || p.nacks == len(p.helpers) || !p.countNack(now, from) {
+		return
+	}
+	p.nacks++
+	c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceNack})
+	if p.nacks == len(p.helpers) && c.p.Has(swim.MechAdaptiveTimeout) {
+		// No more nacks will come. Wait only for an ack and for the stream.
+		if due := p.asked.Add(2 * c.ackTimeout(p.member)); due.Before(p.timer.At()) {
+			c.timers.Set(now, &p.timer, due)
+		}
+	}
+}
+
+// countNack notes how long a helper took to send its nack. It returns false if the helper
+// has sent one before. A nack from an unknown address counts too, because transports and
+// address translation may hide the sender.
+func (p *probe) countNack(now time.Time, from swim.Endpoint) bool {
+	for i := range p.helpers {
+		h := &p.helpers[i]
+		if h.member.Addr() != from.Addr {
+			continue
+		}
+		if h.nacked {
+			return false
+		}
+		h.nacked = true
+		h.member.Local.editDetails(func(r *details) { r.nackTime.Observe(now.Sub(p.asked)) })
+		break
+	}
+	return true
+}
+
+// probeAcked ends a probe whose target has answered, directly or through a helper.
+func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint, m *wire.Ack) {
+	c.health.Answered(now)
+	sent := p.sent
+	if m.SeqNo == p.again {
+		sent = p.sentAgain
+	}
+	result := probelog.Helper
+	if !p.indirect || from.Addr == p.member.Addr() {
+		// Late acks count too. Otherwise, when the path becomes slower than ackTimeout, each
+		// probe would ask the helpers from then on.
+		p.member.RTT.Observe(received.Sub(sent))
+		c.rtt.Observe(received.Sub(sent))
+		c.health.NoteLag(received.Sub(sent))
+		if result = probelog.Again; m.SeqNo == p.seq {
+			result = probelog.First
+		}
+	}
+	c.logProbe(now, p, result, received.Sub(sent))
+	if !p.indirect {
+		if !p.member.Local.details().hidden {
+			c.fx.Notices = append(c.fx.Notices, swim.Notice{
+				Kind: swim.NoticePong, Node: p.member.Record(), RTT: received.Sub(sent), Payload: slices.Clone(m.Payload),
+			})
+		}
+	} else {
+		c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceAck, D: received.Sub(p.sent)})
+	}
+	if sp := p.member.Local.details().suspicion; sp != nil {
+		sp.answered = now
+		if sp.look != nil {
+			c.postpone(now, sp.look)
+		}
+	}
+	c.endAnswered(now, p)
+}
+
+// endAnswered ends a probe whose target has answered, by packet or over a stream.
+func (c *Core) endAnswered(now time.Time, p *probe) {
+	c.showIfNotHeld(p.member)
+	c.signOfLife(now, p.member)
+	c.ownerAnswered(now, p.member)
+	c.health.ProbeAnswered()
+	c.endProbe(now, p, -1)
+	c.answeredUs(p.member)
+}
+
+// endUnacked ends a probe without an ack.
+func (c *Core) endUnacked(now time.Time, p *probe) {
+	name := p.member.Name()
+	c.health.NoteLag(0) // or slow acks would delay all probes of a node that gets no further one
+	if p.streamAnswered {
+		if p.incarnation == p.member.Incarnation() { // otherwise it may have restarted after the packets
+			c.trace(swim.TraceEvent{Kind: swim.TraceStreamSaved, Node: name})
+		}
+		c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceStreamOK})
+		c.logProbe(now, p, probelog.Stream, 0)
+		c.endAnswered(now, p)
+		return
+	}
+	c.logProbe(now, p, probelog.None, 0)
+	c.giveUp(p)
+	// Each missing nack means that this node and a helper do not reach each other. So the
+	// fault may be this node's.
+	delta := 1
+	if len(p.helpers) > 0 {
+		delta = max(0, len(p.helpers)-p.nacks)
+	}
+	if c.health.Deaf() && len(p.helpers) > 0 {
+		delta = c.p.IndirectChecks // the one helper of a deaf node stands for all
+	}
+	if p.member.Local.details().unheard {
+		delta = 0 // the member may never have existed
+	} else {
+		c.health.ProbeFailed()
+	}
+	if !p.member.Gone() { // the news of its death may have come first
+		c.trace(swim.TraceEvent{Kind: swim.TraceProbeFailed, Node: name})
+	}
+	c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceProbeFailed, D: now.Sub(p.sent), N: c.health.Score()})
+	deaf := c.deafTo(now, p)
+	c.endProbe(now, p, delta)
+	// A claim to the name explains the silence, so this node need not look for the fault in itself.
+	if c.claimOf(p.member) != nil || !deaf && !c.withhold(now, p.member) {
+		c.suspect(now, p.member, accusation{incarnation: p.incarnation, from: c.p.Name, ownProbe: true})
+	}
+	c.askNewcomer(now, p.member)
+	c.renewTable(now)
+}
+
+func (c *Core) endProbe(now time.Time, p *probe, healthDelta int) {
+	c.timers.Remove(&p.timer)
+	delete(c.awaited, p.seq)
+	delete(c.awaited, p.again)
+	delete(c.dials, p.stream)
+	p.member.Local.editDetails(func(r *details) { r.probe = nil })
+	c.trace(swim.TraceEvent{Kind: swim.TraceProbeEnd, Node: p.member.Name(), D: now.Sub(p.sent)})
+	c.adjustHealth(healthDelta)
+}
+
+// handlePing answers a ping. from is where the packet came from.
+func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackPayload []byte) {
+	if len(m.Node) > 0 && string(m.Node) != c.p.Name {
+		c.trace(swim.TraceEvent{Kind: swim.TraceOtherNode, Node: string(m.Node[:min(len(m.Node), swim.MaxNameLen)]), From: from.String()})
+		return
+	}
+	if len(m.Want) > 0 {
+		c.handleLogRequest(now, from, m)
+		return
+	}
+	if m.Ask && c.p.Identity.On {
+		c.answerInquiry(from, m)
+		return
+	}
+	d := c.emit(wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: c.mayHaveForgotten(m)}.Append(c.fx.Buf))
+	c.heardFrom(now, *from, m.SourceNode)
+	member := c.replyTo(&d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
+	if member != nil {
+		d.Checksum = member.Record().ReadsChecksum()
+		c.gate.NoteHost(now, from, member.Addr())
+		c.pingedByMember(now)
+		c.logPing(now, member, m.SeqNo)
+		c.signOfLife(now, member)
+		c.accuse(member)
+		c.tellVerdict(now, member)
+		if c.own.accusedAt.Equal(now) && !c.leaving && !c.tellLater(member.Endpoint()) { // the same packet brought an accusation
+			c.attachOrSend(member, c.appendSelf(c.fx.Buf))
+		} else if c.mayTell(now, member) {
+			c.fill()
+		}
+	} else {
+		c.pingedFromElsewhere(now, from, m.SourceNode)
+	}
+}
+
+// accuse adds to the ack for m what this node believes about m, unless m is alive here.
+// So m can refute at once, even when the news of its death is no longer gossiped.
+func (c *Core) accuse(m *member) {
+	if !c.p.Has(swim.MechTellAccused) {
+		return
+	}
+	switch m.State() {
+	case swim.Left: // m receives no gossip, so a forged goodbye would stand
+		c.attach(appendDead(c.fx.Buf, m, m.Name()))
+	case swim.Suspect:
+		c.attach(c.appendSuspect(c.fx.Buf, m))
+	case swim.Dead:
+		c.attach(appendDead(c.fx.Buf, m, c.p.Name))
+	}
+}

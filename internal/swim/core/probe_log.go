@@ -1,0 +1,143 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/probelog"
+	"github.com/swimguard/memberlist/internal/rate"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A node logs its probes and the pings that it receives: one of each in a ProbeInterval, in a cluster of any
+// size. A member that draws the latency map, a collector, reads the log with pings that have the key Want.
+
+// probeLog is the log, with the limits on received pings and on collectors.
+type probeLog struct {
+	probelog.Log
+	received   rate.Limiter
+	lastPinger *member
+	repeatEnds time.Time // until then a ping of lastPinger is a repeat
+	collectors [maxCollectors]collector
+}
+
+type collector struct {
+	member  *member
+	answers rate.Limiter
+}
+
+const (
+	// receivedBurst is how many received pings are logged at once. Then two are logged in a ProbeInterval, so
+	// that a flood of pings shortens the history by a third at most.
+	receivedBurst = 16
+
+	// An answer is up to 14 times as long as its request. So only maxCollectors members get answers at a
+	// time. Each gets answerBurst answers at once, and then one a second.
+	maxCollectors = 4
+	answerBurst   = 4
+
+	// ackOverhead is the length of an ack in a packet, without the bytes of Got.
+	ackOverhead = 32
+)
+
+func (c *Core) startLog(now time.Time) {
+	records := 0
+	if c.p.ProbeInterval > 0 {
+		records = 2 * int(min(c.p.ProbeHistory/c.p.ProbeInterval, probelog.MaxRecords))
+	}
+	c.log.Log = probelog.New(now, records)
+}
+
+// logProbe logs the end of a probe. rtt counts only for probelog.First.
+func (c *Core) logProbe(now time.Time, p *probe, result probelog.Result, rtt time.Duration) {
+	value := uint8(p.seq)
+	if result == probelog.First {
+		value = probelog.Code(rtt)
+	} else if p.notSent {
+		result = probelog.NotSent
+	}
+	c.log.Add(now, probelog.NewRecord(p.member.Name(), result, value, c.health.Score()))
+}
+
+// logPing logs a ping from m, unless it follows the last one so closely that it is a repeat.
+func (c *Core) logPing(now time.Time, m *member, seq uint32) {
+	l, half := &c.log, c.p.ProbeInterval/2
+	if m == l.lastPinger && now.Before(l.repeatEnds) || !l.received.Take(now, half, (receivedBurst-1)*half) {
+		return
+	}
+	l.lastPinger, l.repeatEnds = m, now.Add(half)
+	l.Add(now, probelog.NewRecord(m.Name(), probelog.Received, uint8(seq), c.health.Score()))
+}
+
+// handleLogRequest answers a ping with a Want. Only a member gets the log, at its known address, and only if the
+// ping came from its host. Any other sender gets a bare ack.
+func (c *Core) handleLogRequest(now time.Time, from *swim.Endpoint, ping *wire.Ping) {
+	var to swim.Endpoint
+	c.heardFrom(now, *from, ping.SourceNode)
+	m := c.replyTo(&to, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode)
+	ack := wire.Ack{SeqNo: ping.SeqNo}
+	fromItsHost := !from.Addr.IsValid() || from.Addr.Addr() == to.Addr.Addr()
+	if m != nil && !m.Gone() && c.heard(now, m) && fromItsHost && c.mayCollect(now, m) {
+		ack.Got = c.ReadLog(now, ping.Want, c.p.PacketRoom-ackOverhead)
+	}
+	if ack.Got == nil {
+		c.dropped(reason.LogRequest)
+	}
+	c.send(to, ack.Append(c.fx.Buf)).Checksum = m != nil && m.Record().ReadsChecksum()
+}
+
+// mayCollect reports whether m may have an answer now, and counts it. A new collector can replace one that has been
+// idle for long enough to save a whole burst.
+func (c *Core) mayCollect(now time.Time, m *member) bool {
+	const maxSaved = (answerBurst - 1) * time.Second
+	all := c.log.collectors[:]
+	i := slices.IndexFunc(all, func(k collector) bool { return k.member == m })
+	if i < 0 {
+		i = slices.IndexFunc(all, func(k collector) bool { return now.Sub(k.answers.Next()) >= maxSaved })
+	}
+	if i < 0 {
+		return false
+	}
+	all[i].member = m
+	return all[i].answers.Take(now, time.Second, maxSaved)
+}
+
+// ReadLog returns the answer to an encoded probelog.Request. It returns nil if the request is malformed, or
+// the answer longer than room.
+func (c *Core) ReadLog(now time.Time, want []byte, room int) []byte {
+	r, err := probelog.DecodeRequest(want)
+	if err != nil {
+		return nil
+	}
+	a := c.log.Answer(now, r, room)
+	a.Health = c.health.Score()
+	switch p := &c.p; {
+	case r.Kind == probelog.Row && c.table.Live() < room:
+		a.Data = c.log.Row(now, r, c.hashes())
+	case r.Kind == probelog.Settings:
+		a.Data = fmt.Appendf(nil, "ProbeInterval %v\nProbeTimeout %v\nSuspicionMult %d\nPauseTolerance %v\nRestartTolerance %v\nGossipInterval %v\nRetransmitMult %d\nPushPullInterval %v\n",
+			p.ProbeInterval, p.ProbeTimeout, p.SuspicionMult, p.PauseTolerance, p.RestartTolerance, p.GossipInterval, p.RetransmitMult, p.PushPullInterval)
+	}
+	if got := a.Encode(); len(got) <= room {
+		return got
+	}
+	return nil
+}
+
+// hashes returns the sorted hashes of the members that are alive or suspect.
+func (c *Core) hashes() []uint32 {
+	roster := make([]uint32, 0, c.table.Live())
+	for _, m := range c.table.All() {
+		if !m.Gone() {
+			roster = append(roster, probelog.Hash(m.Name()))
+		}
+	}
+	slices.Sort(roster)
+	return roster
+}
+
+// ProbeLog returns the log. The caller must only read it.
+func (c *Core) ProbeLog() *probelog.Log { return &c.log.Log }

@@ -1,0 +1,240 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// untilProbe lets time pass until a round starts a probe, and returns that probe.
+func untilProbe(s *Core, now time.Time) *probe {
+	for {
+		now = pass(s, now, s.rounds[roundProbe].At().Sub(now))
+		if p := s.roundsProbe; p.sent.Equal(now) {
+			return p
+		}
+	}
+}
+
+// maxLag is the longest lag, in ProbeIntervals.
+const maxLag = 6
+
+func lagOf(s *Core) time.Duration { return s.health.Patience() * 2 / 3 }
+
+// setLag lets so many acks take d that the lag is d.
+func setLag(s *Core, d time.Duration) {
+	for range 100 {
+		s.health.NoteLag(d)
+	}
+}
+
+// ackAfter answers the first ping of p after rtt, and returns that time.
+func ackAfter(s *Core, p *probe, rtt time.Duration) time.Time {
+	now := pass(s, p.sent, rtt)
+	s.handleAck(now, &swim.Message{Received: now, From: p.member.Endpoint(), Ack: wire.Ack{SeqNo: p.seq}})
+	return now
+}
+
+func TestProbesFollowTheRoundTrips(t *testing.T) {
+	const ms = time.Millisecond
+	s, now := crowdedCore(20, func(p *swim.Params) { p.AwarenessMax = 1 })
+	now = ackAfter(s, s.roundsProbe, now.Sub(s.roundsProbe.sent))
+	setLag(s, 0)
+	p := untilProbe(s, now)
+	for _, tt := range []struct{ rtt, next, late, lasts time.Duration }{
+		{600 * ms, 1000 * ms, 900 * ms, 1100 * ms},
+		{880 * ms, 1000 * ms, 1320 * ms, 1640 * ms},
+		{1200 * ms, 2000 * ms, 1800 * ms, 2600 * ms}, // one round is left out
+		{2000 * ms, 4000 * ms, 4000 * ms, 6000 * ms}, // the node backs off
+		{ms, 3000 * ms, 2500 * ms, 3750 * ms},        // one quick ack does not end that
+	} {
+		last := p
+		p = untilProbe(s, ackAfter(s, last, tt.rtt))
+		next, late, lasts := p.sent.Sub(last.sent), p.late.Sub(p.sent), p.deadline.Sub(p.sent)
+		if next != tt.next || late != tt.late || lasts != tt.lasts {
+			t.Errorf("a round trip of %v: the next probe begins after %v, is late after %v and lasts %v; want %v, %v and %v",
+				tt.rtt, next, late, lasts, tt.next, tt.late, tt.lasts)
+		}
+	}
+	if got := s.ackTimeout(p.member); got != 2500*ms {
+		t.Errorf("a last look would wait for %v", got)
+	}
+}
+
+// An ack that comes after its probe has failed shows that all is slow, unless a helper has answered in time.
+func TestAckAfterAFailedProbeCounts(t *testing.T) {
+	for nacks, want := range []time.Duration{time.Second, 0} {
+		s, now := crowdedCore(20, func(p *swim.Params) { p.AwarenessMax = 1 })
+		p := untilProbe(s, now)
+		p.nacks = nacks
+		ackAfter(s, p, 3*time.Second)
+		if lagOf(s) != want {
+			t.Errorf("%d nacks: the lag is %v, want %v", nacks, lagOf(s), want)
+		}
+	}
+}
+
+func TestLagIsBoundedAndFadesWithoutAcks(t *testing.T) {
+	s, now := crowdedCore(20, nil)
+	pause := func() {
+		now = now.Add(time.Minute)
+		s.Expire(now)
+	}
+	if pause(); s.health.BackOff() > s.p.ProbeInterval {
+		t.Errorf("the node backs off by %v after one pause", s.health.BackOff())
+	}
+	for range 5 {
+		pause()
+	}
+	if lagOf(s) != maxLag*s.p.ProbeInterval {
+		t.Errorf("the lag is %v after many pauses", lagOf(s))
+	}
+	if pass(s, now, 2*time.Minute); s.health.BackOff() != 0 {
+		t.Errorf("the node still backs off by %v, although no ack is slow", s.health.BackOff())
+	}
+}
+
+// Each pause lets the probes in flight begin anew. If each round added one, a process that is always late
+// would soon ping all members whenever it runs.
+func TestProbesDoNotPileUpInALateProcess(t *testing.T) {
+	s, _ := crowdedCore(20, nil)
+	for range 30 {
+		s.Expire(s.NextDeadline().Add(time.Second))
+	}
+	probes := 0
+	for _, m := range s.table.All() {
+		if m.Local.details().probe != nil {
+			probes++
+		}
+	}
+	if probes != 1 {
+		t.Errorf("%d probes are in flight", probes)
+	}
+}
+
+// Where UDP is blocked, only streams answer. The node must not back off for good after a pause.
+func TestLagFadesWhenOnlyStreamsAnswer(t *testing.T) {
+	s, now := crowdedCore(20, nil)
+	setLag(s, maxLag*s.p.ProbeInterval)
+	for end := now.Add(3 * time.Minute); now.Before(end); {
+		now = s.NextDeadline()
+		s.Expire(now)
+		for _, id := range slices.Sorted(maps.Keys(s.dials)) {
+			s.Dialed(now, id, s.dials[id].kind == swim.DialPing)
+		}
+	}
+	if s.health.BackOff() != 0 {
+		t.Errorf("the node still backs off by %v", s.health.BackOff())
+	}
+}
+
+// A table costs as much as many probes, so these push/pulls would feed the overload.
+func TestOverloadedNodeAsksForNoExtraTables(t *testing.T) {
+	for lag, wanted := range map[time.Duration]bool{0: true, time.Second: false} {
+		s, now := crowdedCore(20, nil)
+		s.p.PushPullInterval = time.Minute
+		seed := s.table.All()[1].Record()
+		s.RememberSeeds(now, []swim.Seed{{Arg: "seed", Addr: seed.AddrPort(), Answered: true}})
+		s.SeedReached("seed", seed.AddrPort(), seed.Name)
+		setLag(s, lag)
+		for range 3 { // enough to renew the table
+			s.health.ProbeFailed()
+		}
+		s.renewTable(now)
+		renews := slices.ContainsFunc(s.heal.TrySeeds(now.Add(time.Minute)), func(d swim.Dial) bool { return d.To.Name == seed.Name })
+		if tells := len(s.OwnPart(now)) > 0; renews != wanted || tells != wanted {
+			t.Errorf("lag %v: asks its seed again: %v; tells its part of a merger: %v", lag, renews, tells)
+		}
+	}
+}
+
+// untilDead returns how long a suspicion lasts that is confirmed just after each is first called. each runs once a second.
+func untilDead(each func(s *Core, now time.Time) time.Time) time.Duration {
+	s, began := crowdedCore(20, nil)
+	m, now := s.table.Named("m0"), began
+	accuse := func(from string) {
+		s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte(from)})
+	}
+	accuse("m1")
+	now = each(s, now)
+	accuse("m2")
+	accuse("m3")
+	for m.State() != swim.Dead && now.Sub(began) < time.Hour {
+		now = each(s, now)
+	}
+	return now.Sub(began)
+}
+
+// answerOthers lets d pass, in which all members but m0 answer at once.
+func answerOthers(s *Core, now time.Time, d time.Duration) time.Time {
+	for end := now.Add(d); now.Before(end); {
+		for _, m := range s.table.All() {
+			if p := m.Local.details().probe; p != nil && m.Name() != "m0" {
+				s.noteReception(now)
+				s.handleAck(now, &swim.Message{Received: now, From: m.Endpoint(), Ack: wire.Ack{SeqNo: p.seq}})
+			}
+		}
+		now = pass(s, now, 10*time.Millisecond)
+	}
+	return now
+}
+
+func TestStarvedNodeWaitsForTheLongestSuspicion(t *testing.T) {
+	lan := swim.LAN()
+	_, shortest, longest := lan.SuspicionTimes(21)
+	pause := func(s *Core, now time.Time) time.Time {
+		now = now.Add(2 * time.Second)
+		s.Expire(now)
+		return now
+	}
+	paused := false
+	once := untilDead(func(s *Core, now time.Time) time.Time {
+		if !paused {
+			now, paused = pause(s, now), true
+		}
+		return answerOthers(s, now, time.Second)
+	})
+	if once < shortest || once > shortest+3*time.Second {
+		t.Errorf("after one pause, a confirmed suspicion lasts %v; the shortest timeout is %v", once, shortest)
+	}
+	always := untilDead(func(s *Core, now time.Time) time.Time {
+		s.adjustHealth(2)
+		return answerOthers(s, pause(s, now), time.Second)
+	})
+	if always < longest || always > longest+3*shortest {
+		t.Errorf("with a pause every three seconds it lasts %v; the longest timeout is %v", always, longest)
+	}
+}
+
+// No second copy of a verdict comes, and nobody confirms it. So the first one must count when the node has recovered.
+func TestVerdictCountsWhenStarvationEnds(t *testing.T) {
+	s, now := crowdedCore(20, nil)
+	m := s.table.Named("m0")
+	s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
+	for range 8 {
+		s.adjustHealth(3)
+		s.health.Paused(0)
+		now = answerOthers(s, now, time.Second)
+	}
+	if m.State() != swim.Suspect {
+		t.Fatalf("a starved node takes the member for %v", m.State())
+	}
+	s.adjustHealth(-8)
+	if answerOthers(s, now, 2*time.Second); m.State() != swim.Dead {
+		t.Errorf("two seconds after the starvation the member is %v", m.State())
+	}
+}
+
+// A node without members has no probe that could restore its health.
+func TestLoneNodeAsksStrangersAfterAPause(t *testing.T) {
+	s, now := loneCore(nil)
+	s.adjustHealth(1)
+	s.health.Paused(0)
+	if !s.health.Starved() || !s.mayAskStranger(now) {
+		t.Errorf("starved: %v; may ask a stranger: %v", s.health.Starved(), s.mayAskStranger(now))
+	}
+}

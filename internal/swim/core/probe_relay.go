@@ -1,0 +1,85 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// relay is a ping that this node sends on behalf of another member, the requester.
+type relay struct {
+	seq    uint32        // the requester's sequence number
+	ownSeq uint32        // this node's
+	to     swim.Endpoint // the requester
+	gossip bool          // the answer may carry gossip: see mayTell
+	nack   bool          // the requester wants a nack, which has not been sent
+	expiry time.Time
+	timer  deadline.Item[any]
+}
+
+// handleIndirectPing pings a target on behalf of another node. One of the two must be in
+// the table, so that strangers cannot use this node to reach strangers.
+func (c *Core) handleIndirectPing(now time.Time, from *swim.Endpoint, m *wire.IndirectPing) {
+	var to swim.Endpoint
+	member := c.replyTo(&to, from, m.SourceAddr, m.SourcePort, m.SourceNode)
+	target := swim.Endpoint{Addr: swim.AddrPort(m.Target, c.p.PortOf(m.Port))}
+	known := c.table.Find(m.Node)
+	there := known != nil && known.Addr() == target.Addr
+	switch {
+	case there:
+		target.Name = known.Name()
+	case member == nil || !target.Addr.IsValid() || len(m.Node) > swim.MaxNameLen:
+		c.dropped(reason.UnknownParties)
+		return
+	default:
+		target.Name = string(m.Node)
+	}
+	if c.pings.relaying >= maxRelays {
+		c.dropped(reason.TooManyRelays)
+		return
+	}
+	r := &relay{seq: m.SeqNo, to: to, gossip: c.mayTell(now, member), nack: m.Nack, expiry: now.Add(c.p.ProbeTimeout)}
+	c.pings.relaying++
+	r.ownSeq = c.awaitAck(r)
+	r.timer.Value = r
+	due := r.expiry
+	if r.nack {
+		timeout := c.p.ProbeTimeout
+		if known != nil {
+			timeout = min(timeout, c.ackTimeout(known))
+		}
+		due = now.Add(time.Duration(nackShare * float64(timeout)))
+	}
+	c.timers.Set(now, &r.timer, due)
+	// Only a present member at its known address gets gossip with the ping. A request can
+	// be forged, and must not make this node send more than a ping to any address.
+	c.reply(target, there && c.mayTell(now, known), c.appendPing(c.fx.Buf, r.ownSeq, target.Name))
+}
+
+// relayLate sends the nack, if the requester wants one. The relay goes on until it
+// expires, because an ack is still worth forwarding.
+func (c *Core) relayLate(now time.Time, r *relay) {
+	if !r.nack {
+		c.endRelay(r)
+		return
+	}
+	r.nack = false
+	c.timers.Set(now, &r.timer, r.expiry)
+	c.reply(r.to, r.gossip, wire.Nack{SeqNo: r.seq}.Append(c.fx.Buf))
+}
+
+func (c *Core) endRelay(r *relay) {
+	c.timers.Remove(&r.timer)
+	c.pings.relaying--
+	delete(c.awaited, r.ownSeq)
+}
+
+// nackShare is the part of ProbeTimeout after which a helper without an ack sends a nack,
+// so that the nack arrives in time (Lifeguard, section IV-A, also uses 80 %).
+const nackShare = 0.8
+
+// maxRelays bounds the indirect pings in progress for others. Each lasts one ProbeTimeout.
+const maxRelays = 1024

@@ -1,0 +1,122 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// pushPullRound begins a push/pull with a random member. A node that has left begins none,
+// because it gets no gossip and its table is out of date.
+func (c *Core) pushPullRound(now time.Time) {
+	if c.p.PushPullInterval <= 0 || c.leaving {
+		return
+	}
+	lacksKeys := false
+	if !c.reconcile.Extra() {
+		c.gossip.Trim()
+		lacksKeys = c.p.Identity.On && slices.ContainsFunc(c.table.All(), func(m *member) bool { return m != c.self && !m.Gone() && !c.keyed(m) })
+	}
+	d, nodes := c.reconcile.Begin(now, lacksKeys)
+	targets := c.pushPullTargets(now, nodes)
+	if len(targets) == 0 {
+		c.pushPullAt(now, now.Add(c.reconcile.Pause()))
+		return
+	}
+	// Dialed sets the timer again when all of these have ended. So rounds never overlap.
+	for _, m := range targets {
+		c.reconcile.Opened()
+		d.To = m.Endpoint()
+		c.dial(now, d, nil)
+	}
+}
+
+// pushPullTargets returns up to k random members to exchange tables with.
+func (c *Core) pushPullTargets(now time.Time, k int) []*member {
+	eligible := func(m *member) bool { return c.isPartner(now, m) }
+	targets := c.choose(k, eligible)
+	if c.prefersZone() {
+		c.preferZone(targets, c.rng.IntN(anywhereEvery), eligible)
+	}
+	return targets
+}
+
+// isPartner reports whether m is another member that can be asked for its table or for help.
+func (c *Core) isPartner(now time.Time, m *member) bool {
+	return m != c.self && m.State() == swim.Alive && c.heard(now, m)
+}
+
+// Compared handles the end of a Comparison that this node has begun. The shell calls it before Dialed.
+func (c *Core) Compared(x *Comparison) { c.reconcile.Compared(x) }
+
+// roundEnded plans the next round.
+func (c *Core) roundEnded(now time.Time) {
+	c.pushPullAt(now, c.reconcile.Ended(now))
+	c.planExtraRound(now)
+	c.hurryForStorm(now)
+}
+
+// pushPullAt makes the next round a regular one, at that time.
+func (c *Core) pushPullAt(now, due time.Time) {
+	c.reconcile.Regular(due)
+	c.timers.Set(now, &c.rounds[roundPushPull], due)
+}
+
+// planExtraRound puts an extra round before the next one, if one is wanted and there is time for it.
+func (c *Core) planExtraRound(now time.Time) {
+	if t := &c.rounds[roundPushPull]; t.Scheduled() {
+		if due, ok := c.reconcile.PlanExtra(now, t.At()); ok {
+			c.timers.Set(now, t, due)
+		}
+	}
+}
+
+// expectMisses asks for extra rounds, because gossip has cut news short and some members may miss it.
+func (c *Core) expectMisses(now time.Time) {
+	c.reconcile.ExpectMisses()
+	c.planExtraRound(now)
+}
+
+// syncAgain schedules a second exchange soon after the first one that brought members.
+func (c *Core) syncAgain(now time.Time) {
+	if c.rounds[roundPushPull].Scheduled() {
+		if due, ok := c.reconcile.AfterJoin(now); ok {
+			c.pushPullAt(now, due)
+		}
+	}
+}
+
+// hurryForStorm brings the next round forward if a storm has asked for one.
+func (c *Core) hurryForStorm(now time.Time) {
+	if t := &c.rounds[roundPushPull]; t.Scheduled() {
+		if due, ok := c.reconcile.AfterStorm(now, t.At()); ok {
+			c.pushPullAt(now, due)
+		}
+	}
+}
+
+// When two clusters become one, the members of a small part hear of the other part from one node only. Most of
+// that node's gossip goes to the other part, which needs none of it, and a member that it misses would wait for its
+// next push/pull. So that node exchanges tables with some members of its own part at once.
+
+// mergerPartners is how many members get such a push/pull. In a larger part, their gossip reaches the rest.
+const mergerPartners = 4
+
+// OwnPart returns the members for TellOfMerger. It must be called before the other cluster's table is merged.
+func (c *Core) OwnPart(now time.Time) (some []swim.Endpoint) {
+	if c.p.PushPullInterval <= 0 || c.leaving || c.health.Overloaded() {
+		return nil
+	}
+	for _, m := range c.pushPullTargets(now, mergerPartners) {
+		some = append(some, m.Endpoint())
+	}
+	return some
+}
+
+// TellOfMerger begins a push/pull with each of these members. These belong to no round, and carry no user state.
+func (c *Core) TellOfMerger(now time.Time, members []swim.Endpoint) {
+	for _, to := range members {
+		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to, Peek: true}, nil)
+	}
+}

@@ -1,0 +1,132 @@
+package core
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// ownNews is what was said about this node lately.
+type ownNews struct {
+	announced     time.Time // when this node last gossiped about itself
+	accusedAt     time.Time // when this node last heard an accusation of itself
+	toldSealing   time.Time // when an ack in version 1 last carried the record of this node
+	announceAgain bool      // the last announcement reached no member
+}
+
+// announce gossips that this node is alive, or asks for the signature that it needs for that.
+func (c *Core) announce(now time.Time) {
+	if c.own.announced = now; c.awaitsSignature() {
+		c.fx.Sign = true
+		return
+	}
+	c.queueAlive(now, c.self)
+}
+
+// appendSelf appends the message that this node is alive.
+func (c *Core) appendSelf(dst []byte) []byte {
+	self := news{Kind: wire.TypeAlive, About: c.self, Incarnation: c.incarnation}
+	return appendNews(dst, &self)
+}
+
+// refute answers a claim about this node with a higher incarnation than the accused one
+// (SWIM, section 4.2). It worsens the health score, because the accuser had a reason. In each
+// ProbeInterval about one member probes this node, so more accusations than that say something
+// about the accuser.
+func (c *Core) refute(now time.Time, incarnation uint32, kind, from string) {
+	if c.mayBeSuccessor(now) && roomAbove(now, incarnation) >= refuteRoom+swim.SuccessorStep {
+		incarnation += swim.SuccessorStep - 1
+	}
+	if !c.renew(incarnation) {
+		return // there is no higher incarnation
+	}
+	if now.Sub(c.own.announced) >= c.p.ProbeInterval {
+		c.adjustHealth(1)
+	}
+	c.trace(swim.TraceEvent{Kind: swim.TraceRefuted, Node: from, From: kind})
+	c.own.accusedAt = now
+	c.announce(now)
+}
+
+// mayBeSuccessor reports whether this node may be about to refute the crash of an earlier process. Then it skips
+// incarnations, because the witnesses must not take its metadata for a late update: see brokenWireCounts and SuccessorStep.
+func (c *Core) mayBeSuccessor(now time.Time) bool {
+	return c.own.accusedAt.IsZero() && c.justStarted(now) && c.keepsWires()
+}
+
+// renew raises this node's incarnation above its present value and above the given one,
+// which another node has used for this node, but not beyond the highest number. It
+// returns false if this node has the highest incarnation already.
+func (c *Core) renew(above uint32) bool {
+	if c.incarnation == math.MaxUint32 {
+		return false
+	}
+	c.incarnation = max(c.incarnation, above)
+	if c.incarnation < math.MaxUint32 {
+		c.incarnation++
+	}
+	c.table.SetIncarnation(c.self, c.incarnation)
+	return true
+}
+
+// oldAccusation handles an accusation that m has refuted already. If m is this node, the
+// accuser has missed every copy of the refutation, and will declare this node dead. The
+// other members have heard the refutation and do not pass it on again. So this node
+// gossips it again, with the same incarnation, and sends it to the accuser directly.
+//
+// While the refutation is still being gossiped, and for one ProbeInterval after it
+// began, the accusation is ignored, because it may have been sent before the accuser
+// knew. This also limits what replayed accusations cost: one broadcast and one packet
+// per ProbeInterval.
+//
+// But a member that sends the accusation and a ping in one packet is waiting for the refutation.
+// It gets that with the ack.
+func (c *Core) oldAccusation(now time.Time, m *member, accuser []byte) {
+	if m != c.self || c.leaving || !c.p.Has(swim.MechRefuteAgain) {
+		return
+	}
+	c.own.accusedAt = now
+	if m.Local.news != nil || now.Sub(c.own.announced) < c.p.ProbeInterval {
+		return
+	}
+	c.announce(now)
+	if a := c.table.Find(accuser); a != nil && a != c.self && !a.Gone() {
+		c.tellSelf(a)
+	}
+}
+
+// UpdateMeta announces new metadata. The caller must not modify meta afterwards. The
+// ticket completes when the news has been sent as often as the retransmit limit says. It
+// is zero if no other member lives, or if this node was refused or is leaving.
+func (c *Core) UpdateMeta(now time.Time, meta []byte) swim.Ticket {
+	if c.self == nil || c.leaving {
+		return 0
+	}
+	c.renew(0)
+	c.trace(swim.TraceEvent{Kind: swim.TraceAlive})
+	if old := c.self.Record(); !slices.Equal(old.Meta, meta) {
+		n := old.Copy()
+		n.Meta = meta
+		c.notify(swim.NoticeUpdate, c.self, c.table.Set(c.self, n, now))
+	}
+	c.announce(now)
+	return c.awaitNews()
+}
+
+// awaitNews returns a ticket that completes when the news about this node has been sent
+// often enough, or zero if no other member is alive or suspect.
+func (c *Core) awaitNews() swim.Ticket {
+	if c.Alone() {
+		return 0
+	}
+	wait := c.newTicket()
+	if c.awaitsSignature() {
+		c.afterSignature(wait)
+	} else {
+		c.gossip.Await(c.self.Local.news, wait)
+	}
+	return wait
+}

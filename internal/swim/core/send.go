@@ -1,0 +1,199 @@
+package core
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A caller appends its message to c.fx.buf, and passes the result to a function of this file as buf:
+//
+//	c.sendTo(m, c.appendSelf(c.fx.buf))
+//
+// To pass the message itself, behind an interface, would cost an allocation each time.
+
+// emit appends a datagram with one message. The caller sets the other fields in
+// place, which makes a ping an eighth cheaper.
+func (c *Core) emit(buf []byte) *swim.Datagram {
+	fx := c.fx
+	at := len(fx.Msgs)
+	fx.Keep(buf)
+	fx.Datagrams = append(fx.Datagrams, swim.Datagram{Lo: at, Hi: at + 1})
+	return &fx.Datagrams[len(fx.Datagrams)-1]
+}
+
+func (c *Core) send(to swim.Endpoint, buf []byte) *swim.Datagram {
+	d := c.emit(buf)
+	d.To = to
+	return d
+}
+
+// sendTo sends one message to m, with a checksum if m reads one.
+func (c *Core) sendTo(m *member, buf []byte) *swim.Datagram {
+	return c.sendToNode(&m.Record().Node, buf)
+}
+
+// sendToNode is sendTo for a node that need not be in the table.
+func (c *Core) sendToNode(n *swim.Node, buf []byte) *swim.Datagram {
+	d := c.send(n.Endpoint(), buf)
+	d.Checksum = n.ReadsChecksum()
+	return d
+}
+
+// sendPing sends n a ping without gossip.
+func (c *Core) sendPing(n *swim.Node, seq uint32) *swim.Datagram {
+	return c.sendToNode(n, c.appendPing(c.fx.Buf, seq, n.Name))
+}
+
+// sendWithPing sends m an accusation, a verdict or a goodbye, and a ping behind it in the same packet. So
+// the ack can carry m's answer to that message.
+func (c *Core) sendWithPing(m *member, buf []byte, seq uint32) *swim.Datagram {
+	d := c.sendTo(m, buf)
+	c.attach(c.appendPing(c.fx.Buf, seq, m.Name()))
+	return d
+}
+
+// beginDatagram appends a datagram for m that has no message yet.
+func (c *Core) beginDatagram(m *member) *swim.Datagram {
+	fx, at := c.fx, len(c.fx.Msgs)
+	fx.Datagrams = append(fx.Datagrams, swim.Datagram{To: m.Endpoint(), Lo: at, Hi: at, Checksum: m.Record().ReadsChecksum()})
+	return &fx.Datagrams[len(fx.Datagrams)-1]
+}
+
+// attach adds a message to the last datagram.
+func (c *Core) attach(buf []byte) {
+	c.fx.Keep(buf)
+	c.fx.Datagrams[len(c.fx.Datagrams)-1].Hi++
+}
+
+// attachOrSend adds a message to the last datagram, which goes to m. If that has no room, the message
+// follows in a datagram of its own.
+func (c *Core) attachOrSend(m *member, buf []byte) {
+	if len(buf)-len(c.fx.Buf)+wire.CompoundPartLen <= c.room() {
+		c.attach(buf)
+	} else {
+		c.sendTo(m, buf)
+	}
+}
+
+// sendPiggyback sends a message with as much gossip as fits behind it. If the message is a ping whose
+// failure the shell must report, seq is its number. Otherwise seq is 0.
+func (c *Core) sendPiggyback(to swim.Endpoint, buf []byte, seq uint32) {
+	d := c.send(to, buf)
+	d.Seq = seq
+	if m := c.table.Named(to.Name); m != nil && m.Endpoint() == to {
+		d.Checksum = m.Record().ReadsChecksum()
+	}
+	c.fill()
+}
+
+// room returns how many bytes are left in the last datagram.
+func (c *Core) room() int {
+	room := c.p.PacketRoom
+	for _, msg := range c.fx.Msgs[c.fx.Datagrams[len(c.fx.Datagrams)-1].Lo:] {
+		room -= len(msg) + wire.CompoundPartLen
+	}
+	return max(0, room)
+}
+
+// fill adds as much gossip as fits to the last datagram. The caller must not attach more
+// messages afterwards, because Room would not count them.
+func (c *Core) fill() {
+	d := &c.fx.Datagrams[len(c.fx.Datagrams)-1]
+	d.Room = c.room()
+	if c.gossip.Len() > 0 { // because TransmitLimit takes a logarithm
+		d.Room -= c.takeNews(d.Room, c.pacer.TransmitLimit(), false)
+	}
+	d.Hi = len(c.fx.Msgs)
+}
+
+// replyTo writes the address for an answer into dst. It returns the member with that name
+// if the answer goes to the member's known address, otherwise nil. from is where the
+// packet came from. addr, port and name are what the sender says about itself. replyTo
+// uses addr and port only if they are the known address of the member, or are on the host
+// that sent the packet. Otherwise the answer goes back to from, so that a forged packet
+// cannot direct it at a third party.
+func (c *Core) replyTo(dst, from *swim.Endpoint, addr []byte, port uint16, name []byte) *member {
+	var claimed netip.AddrPort
+	if port != 0 {
+		claimed = swim.AddrPort(addr, port)
+	}
+	m := c.table.Find(name)
+	if m != nil {
+		dst.Name = m.Name()
+		if known := m.Addr(); claimed == known || !claimed.IsValid() && from.Addr == known {
+			dst.Addr = known
+			return m
+		}
+	} else if len(name) <= swim.MaxNameLen {
+		dst.Name = string(name)
+	}
+	// A custom transport may have no IP address for from.
+	if claimed.IsValid() && (!from.Addr.IsValid() || claimed.Addr() == from.Addr.Addr()) {
+		dst.Addr = claimed
+	} else {
+		dst.Addr, dst.Host = from.Addr, from.Host
+	}
+	return nil
+}
+
+// reply sends the answer to a message, with gossip if mayTell allowed it.
+func (c *Core) reply(to swim.Endpoint, gossip bool, buf []byte) {
+	if gossip {
+		c.sendPiggyback(to, buf, 0)
+	} else {
+		c.send(to, buf)
+	}
+}
+
+// mayTell reports whether an answer to m may carry gossip, and notes that it does. m may be
+// nil. Each piece of news is sent a limited number of times, and a forged ping could waste a
+// transmission on this node itself, on a member that is gone, or on a member that has just
+// got the news. So in half a ProbeInterval a member gets gossip with one answer, unless there
+// is newer news.
+func (c *Core) mayTell(now time.Time, m *member) bool {
+	if m == nil || m == c.self || m.Gone() || !c.heard(now, m) {
+		return false
+	}
+	return c.gossip.MayAnswer(m, now.Sub(c.table.Epoch()), max(c.p.ProbeInterval, c.p.GossipInterval)/2)
+}
+
+// appendPing appends a ping for the node with that name.
+func (c *Core) appendPing(dst []byte, seq uint32, name string) []byte {
+	return c.appendSourced(dst, &wire.Ping{SeqNo: seq, Node: wire.Bytes(name)})
+}
+
+// appendSourced appends a ping with this node as its source.
+func (c *Core) appendSourced(dst []byte, ping *wire.Ping) []byte {
+	ping.SourceAddr, ping.SourcePort, ping.SourceNode = c.source()
+	return ping.Append(dst)
+}
+
+// appendIndirectPing appends the request to ping target.
+func (c *Core) appendIndirectPing(dst []byte, seq uint32, target *swim.Node, nack bool) []byte {
+	req := wire.IndirectPing{SeqNo: seq, Target: target.Addr, Port: target.Port, Node: wire.Bytes(target.Name), Nack: nack}
+	req.SourceAddr, req.SourcePort, req.SourceNode = c.source()
+	return req.Append(dst)
+}
+
+// source returns what this node says about itself in pings, so that acks can reach it.
+func (c *Core) source() (addr []byte, port uint16, name []byte) {
+	if c.self == nil {
+		return nil, 0, nil
+	}
+	n := c.self.Record()
+	return n.Addr, n.Port, wire.Bytes(n.Name)
+}
+
+// appendSuspect appends an accusation of m, at its present incarnation, by this node.
+func (c *Core) appendSuspect(dst []byte, m *member) []byte {
+	return wire.Suspect{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(c.p.Name)}.Append(dst)
+}
+
+// appendDead appends the message in which from says that m is dead, at its present incarnation. If from is m's
+// name, the message is m's goodbye.
+func appendDead(dst []byte, m *member, from string) []byte {
+	return wire.Dead{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(from)}.Append(dst)
+}

@@ -1,0 +1,224 @@
+package core
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// One forged packet can announce members at the address of a third party. So a member that this node knows
+// only from other members, or that has moved to another address, is unheard at first: as far as this node
+// knows, no member has had an answer from that address. An unheard member gets pings, because these are short,
+// and nothing else: no gossip, no helpers, no push/pull and no last look, and no search when it is dead. A
+// probe still tries a stream before the first accusation, because a firewall may drop UDP. A member becomes
+// heard in three ways:
+//
+//   - The member answers this node. When this node would send it gossip for the first time,
+//     it sends a ping instead, and the gossip as soon as the ack arrives. So a newcomer gets
+//     its news one round trip later.
+//   - A packet about the member comes from the member's own address. To forge that, a
+//     stranger has to send a packet to each node that is to believe it. See takesOnTrust.
+//   - The member stays alive for heardAfter rounds of probes, because other members would
+//     have accused it if it did not answer them.
+//
+// A node that has just started counts all members as heard, because in a cluster that starts
+// all at once every member is a newcomer. Some members from push/pulls count as heard too: see
+// vouchedFor.
+
+// heardAfter is the number of rounds of probes after which a member counts as heard, and of
+// probe intervals after which a node has no longer just started.
+const heardAfter = 10
+
+// heard reports whether m has answered a member, as far as this node can tell.
+func (c *Core) heard(now time.Time, m *member) bool {
+	if m.Local.extra == nil || !m.Local.extra.unheard {
+		return true
+	}
+	if m.State() != swim.Alive || c.p.ProbeInterval <= 0 {
+		return false
+	}
+	// In each ProbeInterval every member probes another one. Invented members probe nobody, so
+	// a round takes longer if there are many.
+	rounds := heardAfter * c.table.Len() / max(1, c.table.Len()-c.unheard)
+	return c.table.StateAge(now, m) > time.Duration(rounds)*c.p.ProbeInterval
+}
+
+// census is the last count of heardMembers.
+type census struct {
+	at    time.Time
+	heard int
+}
+
+// heardMembers returns how many members are alive or suspect, and heard. The number may be a
+// second old, because counting reads the whole table.
+func (c *Core) heardMembers(now time.Time) int {
+	if c.unheard == 0 {
+		return c.table.Live()
+	}
+	if now.Sub(c.census.at) >= time.Second {
+		c.census = census{at: now}
+		for _, m := range c.table.All() {
+			if !m.Gone() && c.heard(now, m) {
+				c.census.heard++
+			}
+		}
+	}
+	return c.census.heard
+}
+
+// justStarted reports whether this node has not run for long.
+func (c *Core) justStarted(now time.Time) bool {
+	return now.Sub(c.table.Epoch()) <= heardAfter*c.p.ProbeInterval
+}
+
+// vouchedFor reports whether a push/pull shows that a new member is not invented: this node
+// has asked for the table in order to join, or the member is on the host at the other
+// end of the stream. Some transports do not know that host. Then every member counts.
+func (c *Core) vouchedFor(now time.Time, n *swim.Record) bool {
+	o := &c.merge.origin
+	return c.merge.running && (o.asked || !o.host.IsValid() || o.host == n.AddrPort().Addr() && c.takesOnTrust(now, n.Name))
+}
+
+// takesOnTrust reports whether a member counts as heard because its own host has announced it, and counts that
+// member. It returns false for the name of a lost member, because the search for that member would end.
+func (c *Core) takesOnTrust(now time.Time, name string) bool {
+	return !c.heal.Seeks(name) && c.gate.Trusts(now)
+}
+
+// setUnheard marks m as unheard or as heard.
+func (c *Core) setUnheard(m *member, unheard bool) {
+	if m.Local.details().unheard == unheard {
+		return
+	}
+	if unheard && m.Local.extra == nil {
+		m.Local.extra = c.newcomer // saves an allocation for each newcomer
+	} else {
+		m.Local.editDetails(func(r *details) { r.unheard, r.greeted = unheard, false })
+	}
+	if unheard {
+		c.unheard++
+		return
+	}
+	c.unheard--
+	if sp := m.Local.details().suspicion; sp != nil {
+		sp.spared = 0 // see beginSuspicion
+	}
+}
+
+// heardFrom notes that a packet came from an address, and was about the member with that name
+// or sent in its name.
+func (c *Core) heardFrom(now time.Time, from swim.Endpoint, name []byte) {
+	if c.unheard == 0 {
+		return
+	}
+	if m := c.table.Find(name); m != nil && m.Local.details().unheard && m.Addr() == from.Addr && c.takesOnTrust(now, m.Name()) {
+		c.setUnheard(m, false)
+	}
+}
+
+// answeredUs notes that m has answered this node. If m was unheard, it gets the gossip that
+// waited for the answer.
+func (c *Core) answeredUs(m *member) {
+	if !m.Local.details().unheard {
+		return
+	}
+	c.setUnheard(m, false)
+	c.gate.NewcomerAnswered()
+	if !m.Gone() && c.gossip.Len() > 0 {
+		c.beginDatagram(m)
+		c.fill()
+	}
+}
+
+// greeting is a ping to an unheard member that would get gossip otherwise.
+type greeting struct {
+	seq    uint32
+	member *member
+	timer  deadline.Item[any]
+}
+
+// greet sends an unheard member a ping. It returns false if the member has got one, or is
+// suspect and gets pings anyway.
+func (c *Core) greet(now time.Time, m *member) bool {
+	if m.State() != swim.Alive || m.Local.extra.greeted {
+		return false
+	}
+	m.Local.editDetails(func(r *details) { r.greeted = true })
+	g := &greeting{member: m}
+	g.seq = c.awaitAck(g)
+	g.timer.Value = g
+	c.timers.Set(now, &g.timer, now.Add(c.p.ProbeTimeout))
+	c.sendPing(&m.Record().Node, g.seq)
+	return true
+}
+
+func (c *Core) endGreeting(g *greeting) {
+	c.timers.Remove(&g.timer)
+	delete(c.awaited, g.seq)
+}
+
+// mayAskUnheard reports whether an unheard member gets one ping before it is removed. Usually gossip
+// tells it of the accusation and brings its refutation, but not while gossip is behind. Invented members
+// can cause that. So each host gets few such pings.
+func (c *Core) mayAskUnheard(now time.Time, m *member) bool {
+	return c.gate.MayAskHost(now, m.Addr().Addr(), c.gossipIsBehind())
+}
+
+// mayAsk reports whether m may get a question now, and counts it.
+func (c *Core) mayAsk(now time.Time, m *member) bool { return c.gate.MayAsk(now, c.heard(now, m)) }
+
+// strangersNews counts news that is not believed because of the host that it came from.
+// That host may be a member too, which this node does not know yet: when many nodes join at
+// the same moment, or when this node has lost all others. So this node reads the other table,
+// and exchanges tables if it is that of its own cluster. It tells the host nothing before that,
+// because the sender of a packet can be forged.
+//
+// A packet does not name its sender. So with RequiresNames this node can dial the sender only if the news
+// is about the sender itself. Otherwise it reads the table of a member, which may know the sender.
+func (c *Core) strangersNews(now time.Time, a *wire.Alive) {
+	c.dropped(reason.NotMember)
+	if !c.mayAskStranger(now) {
+		return
+	}
+	to := swim.Endpoint{Addr: c.gate.Sender()}
+	if c.p.RequiresNames && swim.AddrPort(a.Addr, c.p.PortOf(a.Port)) == c.gate.Sender() {
+		to.Name = string(a.Node)
+	} else if c.p.RequiresNames {
+		members := c.pushPullTargets(now, 1)
+		if len(members) == 0 {
+			return
+		}
+		to = members[0].Endpoint()
+	}
+	c.askStranger(now, to)
+}
+
+// pingedFromElsewhere handles a ping in the name of a member that is not at the known address. If that member is
+// suspect or dead, it has probably moved, and this node has missed the news.
+func (c *Core) pingedFromElsewhere(now time.Time, from *swim.Endpoint, name []byte) {
+	m := c.table.Find(name)
+	if m != nil && (m.State() == swim.Suspect || m.State() == swim.Dead) && from.Addr.IsValid() && c.claimOf(m) == nil && c.mayAskStranger(now) {
+		c.askStranger(now, swim.Endpoint{Addr: from.Addr, Name: m.Name()})
+	}
+}
+
+func (c *Core) mayAskStranger(now time.Time) bool {
+	return c.gate.MayReadStranger(now) && !c.leaving && (!c.health.Starved() || c.table.Live() == 1)
+}
+
+// askStranger reads the table of a node, and exchanges tables if it is that of this node's cluster.
+func (c *Core) askStranger(now time.Time, to swim.Endpoint) {
+	c.gate.ReadsStranger(now)
+	c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to, Peek: true}, nil)
+}
+
+// handleGossip handles an alive message that came in a packet.
+func (c *Core) handleGossip(now time.Time, from *swim.Endpoint, a *wire.Alive) {
+	c.gate.SetSender(from.Addr)
+	c.handleAlive(now, a)
+	c.gate.SetSender(netip.AddrPort{})
+}

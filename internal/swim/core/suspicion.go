@@ -1,0 +1,211 @@
+package core
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// suspicion is an accusation that a member has to refute in time. The timeout depends on
+// how many other members confirm the accusation (Lifeguard, section IV-B: LHA-Suspicion):
+//
+//	max ┤●
+//	    │  ╲           each further confirmation counts for less:
+//	    │    ●         timeout = max - (max-min) · log(c+1)/log(k+1)
+//	min ┤       ╲●────
+//	    └─┬───┬───┬──► c confirmations
+//	      0   1   k
+//
+// min grows with the cluster. In a large one, further confirmations bring the timeout down to
+// that of cappedSize members.
+type suspicion struct {
+	timer deadline.Item[any] // see awaitEnd and suspicionExpired
+
+	// The accusers.
+	accuser      string   // the first one; empty if a push/pull brought the accusation
+	ownProbe     bool     // the suspicion began with a failed probe of this node
+	confirmers   []string // the members that confirmed, at most k+extra
+	declaredDead bool     // another member declared the accused dead
+	declaredBy   string   // the name of that member; may be empty
+
+	// The timeout.
+	start      time.Time // when the timeout began
+	min, max   time.Duration
+	k          int           // confirmations that shorten the timeout to min
+	extra      int           // further confirmations that shorten it to capped
+	capped     time.Duration // 0: min is the shortest
+	notBefore  time.Time     // the suspicion does not end before this time: see putOff
+	putOffLeft time.Duration // by how much it may still be put off
+
+	// Pings to the accused: see remind and lastLook.
+	remindAt time.Time
+	look     *lastLook // in progress, or nil
+	answered time.Time // when the accused last answered a probe of this node
+	spared   int       // how often an answer has put off the end
+
+	// Signs of a crash: see alarm.
+	witnesses    []string  // the accusers that are witnesses
+	witnessedAt  time.Time // when there were witnessesNeeded of them, or zero
+	askVerdictAt time.Time // when to ask for their verdict, or zero
+	refused      bool      // the port of the accused has refused a stream of this node
+}
+
+// newSuspicion returns a suspicion in a table of n members.
+func newSuspicion(p *swim.Params, now time.Time, accuser string, n int) *suspicion {
+	_, usual, longest := p.SuspicionTimes(n)
+	sp := &suspicion{start: now, accuser: accuser, max: longest, remindAt: now.Add(usual)}
+	sp.k, sp.min, sp.extra, sp.capped = p.Confirmations(n)
+	sp.putOffLeft = maxPutOff * sp.min
+	return sp
+}
+
+// strained reports whether refutations may be late: more than one member in a hundred is
+// suspect, or gossip is behind. Then no suspicion is capped.
+func (c *Core) strained() bool {
+	return 100*c.table.Count(swim.Suspect) > c.table.Len() || c.gossipIsBehind()
+}
+
+// mayRemind reports whether the accused gets reminders: only if it also gets a last look.
+func (c *Core) mayRemind(sp *suspicion) bool {
+	return c.p.Has(swim.MechRemind) && c.p.ProbeInterval > 0 && c.mayLook(sp)
+}
+
+// remind sends m the accusation with a ping, because its suspicion has outlasted the shortest
+// timeout without enough confirmations. Probably m has refuted, and this node has missed every
+// copy. The ack brings the refutation. This node reminds one member in each ProbeInterval.
+func (c *Core) remind(now time.Time, m *member) {
+	m.Local.details().suspicion.remindAt = now.Add(remindIntervals * c.p.ProbeInterval)
+	if now.Sub(c.reminded) >= c.p.ProbeInterval && m.Local.details().probe == nil {
+		c.reminded = now
+		c.pingAccused(m, c.pings.newSeq())
+	}
+}
+
+// remindIntervals is the number of ProbeIntervals between two reminders of one member. At 30 %
+// loss half of them fail, and a suspicion among 64 members has time for 18.
+const remindIntervals = 2
+
+// maxPutOff limits by how much a suspicion can be put off in all, in shortest timeouts.
+// Without it, a node that hears one stray packet now and then would never notice that all
+// others have crashed.
+const maxPutOff = 2
+
+// putOff returns the new end of a suspicion that was to end at the time end. This node
+// could not hear a refutation for the time lost, so it keeps listening for as long, but
+// no longer than the shortest timeout.
+func (s *suspicion) putOff(now, end time.Time, lost time.Duration) time.Time {
+	end = swim.MaxTime(now, end)
+	more := min(now.Add(min(lost, s.min)).Sub(end), s.putOffLeft)
+	if more <= 0 {
+		return end
+	}
+	s.putOffLeft -= more
+	return end.Add(more)
+}
+
+// confirm counts an accusation by another member. It returns false if that changes
+// nothing: the member was counted before, or there are enough confirmations.
+func (s *suspicion) confirm(from string) bool {
+	if len(s.confirmers) >= s.k+s.extra || s.accusedBy(from) {
+		return false
+	}
+	s.confirmers = append(s.confirmers, from)
+	return true
+}
+
+// accusedBy reports whether a member is the accuser or one of those that confirmed.
+func (s *suspicion) accusedBy(from string) bool {
+	return from == s.accuser || slices.Contains(s.confirmers, from)
+}
+
+// deadline returns when the accused is declared dead unless it refutes. Confirmations
+// only move it closer.
+func (s *suspicion) deadline() time.Time {
+	return swim.MaxTime(s.start.Add(s.timeout()), s.notBefore)
+}
+
+// timeout returns how long the suspicion lasts with the present confirmations.
+func (s *suspicion) timeout() time.Duration {
+	if s.k < 1 {
+		return s.min
+	}
+	if s.capped > 0 && len(s.confirmers) == s.k+s.extra {
+		return s.capped
+	}
+	lo, hi := s.min.Seconds(), s.max.Seconds()
+	share := math.Log(float64(len(s.confirmers))+1) / math.Log(float64(s.k)+1)
+	timeout := time.Duration(math.Floor(1000*(hi-share*(hi-lo)))) * time.Millisecond
+	return max(timeout, s.min)
+}
+
+// awaitEnd sets the timer of m's suspicion: to the next reminder, the last look or the end.
+func (c *Core) awaitEnd(now time.Time, m *member) {
+	sp := m.Local.details().suspicion
+	if sp.accusedBy(c.p.Name) && c.claimOf(m) != nil && sp.max > c.p.ShortestSuspicion(c.table.Len()) {
+		// The others may know the member at its new address already, and then none of them confirms.
+		sp.max = c.p.ShortestSuspicion(c.table.Len())
+	}
+	due := c.lookDue(m)
+	if c.mayRemind(sp) && sp.remindAt.Before(due) {
+		due = sp.remindAt
+	}
+	if !sp.askVerdictAt.IsZero() && sp.askVerdictAt.Before(due) {
+		due = sp.askVerdictAt
+	}
+	c.timers.Set(now, &sp.timer, due)
+}
+
+// suspicionExpired reminds m, takes the last look at it or, after that, declares it dead.
+func (c *Core) suspicionExpired(now time.Time, m *member) {
+	sp := m.Local.details().suspicion
+	if f := m.Local.details().departure; f != nil {
+		// The departure decides, because m may not have been asked yet. Its end removes this timer.
+		c.timers.Set(now, &sp.timer, swim.MaxTime(now, f.expires).Add(departureMost))
+		return
+	}
+	if c.health.WaitsToHear(now) && c.claimOf(m) == nil {
+		c.timers.Set(now, &sp.timer, now.Add(max(c.p.ProbeInterval, c.p.ProbeTimeout)))
+		return
+	}
+	if sp.look == nil {
+		if sp.capped > 0 && c.strained() {
+			sp.capped = 0
+		}
+		if now.Before(c.lookDue(m)) {
+			if !sp.askVerdictAt.IsZero() && !now.Before(sp.askVerdictAt) {
+				c.askForVerdict(now, m)
+			}
+			if c.mayRemind(sp) && !now.Before(sp.remindAt) {
+				c.remind(now, m)
+			}
+			c.awaitEnd(now, m)
+			return
+		}
+		if c.spareIfAnswered(now, m) || c.startLastLook(now, m) {
+			return
+		}
+		if m.Local.details().unheard && c.mayAskUnheard(now, m) {
+			c.pingAccused(m, c.pings.newSeq()) // only a refutation counts, not the ack
+			sp.notBefore = now.Add(c.p.ProbeTimeout)
+			c.awaitEnd(now, m)
+			return
+		}
+	}
+	if left := sp.start.Add(sp.max).Sub(now); left > 0 && c.health.Starved() && sp.k > 0 && !sp.refused {
+		// The refutation may wait in a queue. Those who confirmed may be starved too, so only the longest timeout binds.
+		if sp.look != nil && sp.declaredDead { // the verdict comes only once, so its look must go on
+			c.timers.Set(now, &sp.timer, now.Add(min(left, c.p.ProbeInterval)))
+			return
+		}
+		if sp.look != nil {
+			c.endLastLook(sp.look)
+		}
+		sp.notBefore = now.Add(min(left, sp.min))
+		c.awaitEnd(now, m)
+		return
+	}
+	c.bury(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
+}

@@ -1,0 +1,232 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// look asks one member directly whether it lives, with pings in packets and over streams. An
+// answer to any of them ends the look. A lastLook and an alarm are looks: they differ in when
+// they ping, and in what they conclude.
+type look struct {
+	member  *member
+	seq     uint32 // of all its pings
+	began   time.Time
+	timeout time.Duration      // the member's ack timeout at that time
+	stream  swim.DialID        // the last one, or 0
+	timer   deadline.Item[any] // when to try again; its Value is the *lastLook or *alarm
+}
+
+// startLook sends the first ping. owner contains l, and gets its acks, streams and timer.
+// crashed says that a wire to m has broken, here or at a witness.
+func (c *Core) startLook(now time.Time, l *look, m *member, owner any, crashed bool) {
+	*l = look{member: m, seq: c.awaitAck(owner), began: now, timeout: c.ackTimeout(m)}
+	if crashed {
+		l.timeout = c.usualAckTimeout(m)
+	}
+	l.timer.Value = owner
+	c.pingAccused(m, l.seq)
+}
+
+// pingAccused pings m. If m is suspect, the ping carries the accusation or the verdict.
+func (c *Core) pingAccused(m *member, seq uint32) {
+	switch sp := m.Local.details().suspicion; {
+	case sp == nil:
+		c.sendPing(&m.Record().Node, seq)
+	case sp.declaredDead:
+		c.sendWithPing(m, appendDead(c.fx.Buf, m, sp.declaredBy), seq)
+	default:
+		c.sendWithPing(m, c.appendSuspect(c.fx.Buf, m), seq)
+	}
+}
+
+// earlyStream returns how long a look that expects a crash waits for an ack before it tries a
+// stream: 6 ms in a local network. So a living member usually gets no stream.
+func (c *Core) earlyStream(l *look) time.Duration {
+	return min(l.timeout/2, max(l.timeout/16, 2*c.roundTripOf(l.member).Average()))
+}
+
+// lookOverStream pings the member over a stream, unless the last one is still under way.
+func (c *Core) lookOverStream(now time.Time, l *look, deadline time.Time) {
+	if c.streamPings(&l.member.Record().Node) && c.dials[l.stream] == nil {
+		l.stream = c.dial(now, swim.Dial{Kind: swim.DialPing, To: l.member.Endpoint(), Seq: l.seq, Deadline: deadline}, l.timer.Value)
+	}
+}
+
+func (c *Core) endLook(l *look) {
+	c.timers.Remove(&l.timer)
+	delete(c.awaited, l.seq)
+	delete(c.dials, l.stream)
+}
+
+// Before this node declares a member dead, it pings the member once more: the last look.
+// It does so when a suspicion runs out, and when another member has declared the death.
+// If the ping is not answered, a stream or a second ping follows. The ping carries the
+// accusation, so that the member can refute in the ack. Gossip about the member does not
+// wait for the look.
+//
+//	accused                                                   dead
+//	├──────────────────── suspicion ─────────────────────────────┤
+//	                                       ping ── stream ── end ┘
+//
+// The look ends together with the suspicion, so it takes no extra time. Another member's
+// verdict takes effect one ack timeout later, and not before earliestVerdict. It can do so
+// sooner if the member's port refuses the stream. A starved node waits longer: see suspicionExpired.
+//
+// A dead member costs each node two pings and a stream, rarely a third ping. A healthy member
+// that a sick node has accused is spared if it answers. An answer to any probe since the
+// suspicion began counts as much.
+
+// lastLook is the last ping before a member is declared dead.
+type lastLook struct {
+	look
+}
+
+// MaxSpared is how often an answer can put off the end of one suspicion. A member that answers MaxSpared times
+// without a refutation loses too many packets to stay a member.
+const MaxSpared = 3
+
+// mayLook reports whether a last look can still spare the suspect.
+func (c *Core) mayLook(sp *suspicion) bool { return c.p.Has(swim.MechVerify) && sp.spared < MaxSpared }
+
+// lookDue returns when the last look at m must begin, so that it ends together with the
+// suspicion. Without a look it returns the end.
+func (c *Core) lookDue(m *member) time.Time {
+	sp := m.Local.details().suspicion
+	due := sp.deadline()
+	if c.mayLook(sp) {
+		due = due.Add(-c.ackTimeout(m))
+	}
+	return swim.MaxTime(sp.start, due)
+}
+
+// spareIfAnswered puts off the end of m's suspicion if m has answered a probe since the
+// suspicion began: m is alive and has a refutation to send.
+func (c *Core) spareIfAnswered(now time.Time, m *member) bool {
+	sp := m.Local.details().suspicion
+	if !c.mayLook(sp) || !sp.answered.After(sp.start) {
+		return false
+	}
+	c.startAnew(now, m, sp.answered)
+	return true
+}
+
+// startLastLook begins the last look at m, which must be suspect, unless one is in progress.
+// It returns false if m is to be declared dead without a look.
+func (c *Core) startLastLook(now time.Time, m *member) bool {
+	sp := m.Local.details().suspicion
+	if sp.look != nil {
+		return true
+	}
+	if !c.mayLook(sp) {
+		return false
+	}
+	l := new(lastLook)
+	sp.look = l
+	c.startLook(now, &l.look, m, l, sp.declaredDead && len(sp.witnesses) > 0)
+	end := now.Add(l.timeout)
+	if sp.declaredDead {
+		m.Local.editHistory().lookedAt = now
+		end = swim.MaxTime(end, c.earliestVerdict(sp))
+	}
+	c.note(now, m, swim.Evidence{Kind: swim.EvidenceLastLook, D: end.Sub(now)})
+	c.timers.Set(now, &sp.timer, end)
+	late := l.timeout / 2
+	if sp.declaredDead && m.Record().Wired() {
+		late = c.earlyStream(&l.look)
+	}
+	c.timers.Set(now, &l.timer, now.Add(late))
+	return true
+}
+
+// earliestVerdict returns the earliest time at which this node believes another member's verdict.
+// That member may lie, or have intervals that are much too short. So the accused gets three
+// quarters of this node's shortest suspicion; the last quarter allows for an accusation that arrived
+// late. If there are signs of a crash, the accused gets only the time to answer.
+func (c *Core) earliestVerdict(sp *suspicion) time.Time {
+	wait := c.p.ProbeTimeout
+	if len(sp.witnesses) == 0 && !sp.refused {
+		wait = max(wait, min(cmp.Or(sp.capped, sp.min)/4*3, maxVerdictWait))
+	}
+	return sp.start.Add(wait)
+}
+
+// maxVerdictWait bounds that wait, because a node with very long intervals relies on the verdicts of others.
+const maxVerdictWait = 10 * time.Second
+
+// lookLate tries a stream when the last ping is not answered in time. Halfway through the ack timeout
+// it sends a second ping, if it has tried the stream earlier or cannot try one. If a verdict
+// has to wait, one more ping follows just before the end.
+func (c *Core) lookLate(now time.Time, l *lastLook) {
+	m := l.member
+	end := m.Local.details().suspicion.timer.At()
+	if l.stream != 0 || !c.streamPings(&m.Record().Node) {
+		c.pingAccused(m, l.seq)
+	} else {
+		c.lookOverStream(now, &l.look, now.Add(min(end.Sub(now), c.p.ProbeTimeout)))
+		if halfway := l.began.Add(l.timeout / 2); now.Before(halfway) {
+			c.timers.Set(now, &l.timer, halfway)
+			return
+		}
+	}
+	if last := end.Add(-c.p.ProbeTimeout); last.After(now) {
+		c.timers.Set(now, &l.timer, last)
+	}
+}
+
+// shortenLastLook ends the wait of another member's verdict sooner, because there is a new sign of a
+// crash. A host may refuse streams and still take packets, so the member has at least one ack timeout
+// after the accusation to refute.
+func (c *Core) shortenLastLook(now time.Time, sp *suspicion) {
+	switch l := sp.look; {
+	case l == nil || !sp.declaredDead:
+	case sp.refused && l.member.Record().Wired():
+		c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout))
+	default:
+		c.timers.Set(now, &sp.timer, swim.MaxTime(l.began.Add(l.timeout), c.earliestVerdict(sp)))
+	}
+}
+
+// postpone ends a last look because the member has answered a ping, and lets its
+// suspicion begin again.
+func (c *Core) postpone(now time.Time, l *lastLook) {
+	c.endLastLook(l)
+	c.endAlarm(l.member)
+	c.ownerAnswered(now, l.member)
+	c.startAnew(now, l.member, now)
+}
+
+// maxSuspectPulls bounds the push/pulls with suspects that are in progress, because invented members can leave them open.
+const maxSuspectPulls = 128
+
+// startAnew lets m's suspicion begin again at the time of m's answer. So m gets the whole
+// timeout to refute.
+func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
+	sp := m.Local.details().suspicion
+	c.trace(swim.TraceEvent{Kind: swim.TraceSpared, Node: m.Name()})
+	c.note(now, m, swim.Evidence{Kind: swim.EvidenceSpared})
+	if roomAbove(now, m.Incarnation()) >= refuteRoom { // otherwise m may be unable to refute yet
+		sp.spared++
+	}
+	sp.start, sp.refused = answered, false
+	c.awaitEnd(now, m)
+	// m was seen to crash or was declared dead, and now it answers again and again without a refutation.
+	// So m is a new process that has not joined, or has joined another cluster. Its table tells which, but
+	// regular push/pulls leave suspects out. The first answer does not count, because a node of another
+	// cluster needs time to join its own. A member with a key gets the push/pull too, because a liar can
+	// stop its packets and use up the signature checks for gossip. The record of m in the answer is always checked.
+	if sp.spared > 1 && (sp.declaredDead || slices.Contains(sp.witnesses, c.p.Name) || c.keyed(m)) && c.p.PushPullInterval > 0 && !c.leaving &&
+		c.suspectPulls < maxSuspectPulls {
+		c.suspectPulls++
+		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: m.Endpoint()}, sp)
+	}
+}
+
+func (c *Core) endLastLook(l *lastLook) {
+	c.endLook(&l.look)
+	l.member.Local.details().suspicion.look = nil
+}

@@ -1,0 +1,87 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// The pings in this file measure something for the program. No member is suspected because of them. Each method
+// returns a ticket, which is zero if maxPings are waiting already.
+
+// userPing is a ping that the program waits for.
+type userPing struct {
+	seq    uint32
+	ticket swim.Ticket
+	sent   time.Time
+	nacked bool
+	timer  deadline.Item[any]
+}
+
+// Ping sends a ping. The ticket completes with the round trip time, or with OK false after
+// ProbeTimeout or ProbeInterval, whichever is shorter.
+func (c *Core) Ping(now time.Time, to swim.Endpoint) swim.Ticket {
+	wait := c.p.ProbeTimeout
+	if c.p.ProbeInterval > 0 {
+		wait = min(wait, c.p.ProbeInterval)
+	}
+	return c.startPing(now, wait, func(seq uint32) {
+		c.sendPiggyback(to, c.appendPing(c.fx.Buf, seq, to.Name), seq)
+	})
+}
+
+// PingFor sends a ping without gossip, which asks for a part of n's probe log unless want is empty.
+func (c *Core) PingFor(now time.Time, n *swim.Node, want []byte) swim.Ticket {
+	return c.startPing(now, c.p.ProbeTimeout, func(seq uint32) {
+		c.sendToNode(n, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: seq, Node: wire.Bytes(n.Name), Want: want})).Seq = seq
+	})
+}
+
+// PingUnder sends a ping without gossip, encrypted with the key that has that id.
+func (c *Core) PingUnder(now time.Time, n *swim.Node, key [4]byte) swim.Ticket {
+	return c.startPing(now, c.p.ProbeTimeout, func(seq uint32) {
+		d := c.sendPing(n, seq)
+		d.Seq, d.Key = seq, key
+	})
+}
+
+// PingThrough asks helper to ping target. It waits one ProbeTimeout for each of the two round trips.
+func (c *Core) PingThrough(now time.Time, helper, target *swim.Node) swim.Ticket {
+	return c.startPing(now, 2*c.p.ProbeTimeout, func(seq uint32) {
+		c.sendToNode(helper, c.appendIndirectPing(c.fx.Buf, seq, target, true)).Seq = seq
+	})
+}
+
+func (c *Core) startPing(now time.Time, wait time.Duration, send func(seq uint32)) swim.Ticket {
+	if c.pings.pinging >= maxPings {
+		return 0
+	}
+	u := &userPing{ticket: c.newTicket(), sent: now}
+	c.pings.pinging++
+	u.seq = c.awaitAck(u)
+	u.timer.Value = u
+	c.timers.Set(now, &u.timer, now.Add(wait))
+	send(u.seq)
+	return u.ticket
+}
+
+func (c *Core) endPing(u *userPing, how swim.Completion) {
+	c.timers.Remove(&u.timer)
+	c.pings.pinging--
+	delete(c.awaited, u.seq)
+	how.Ticket, how.Nacked = u.ticket, u.nacked
+	c.fx.Completed = append(c.fx.Completed, how)
+}
+
+// Find returns the member with that name, which may be gone, or nil.
+func (c *Core) Find(name string) *swim.Node {
+	if m := c.table.Named(name); m != nil {
+		return &m.Record().Node
+	}
+	return nil
+}
+
+// maxPings bounds the calls of Ping that are in progress.
+const maxPings = 4096

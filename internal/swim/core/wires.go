@@ -1,0 +1,314 @@
+package core
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A wire is an idle stream between two members. When a process dies, its kernel ends its
+// streams, so the other ends learn of the crash at once. Each member opens a wire to the next
+// Params.Wires members in the order of ranks. With two, each member has four neighbours:
+//
+//	   ┌───────────┐ ┌───────────┐
+//	   a     b ───► c ───► d     e
+//
+// A member that closes a wire on purpose sends a farewell first. A wire that is closed without a
+// farewell is broken, and raises an alarm: see alarm.go. A reset raises none, because firewalls send
+// resets, and neither does a wire through a proxy: see swim.PathOf.
+
+const (
+	// maxAccepted is how many wires of other members this node keeps. It leaves room for members
+	// whose tables differ from that of this node.
+	maxAccepted = 2 * swim.MaxWires
+
+	// After a wire has ended or could not be opened, the next attempt comes one ProbeInterval
+	// later. The pause doubles with each failure, up to maxWirePause intervals.
+	maxWirePause = 60
+
+	// maxCallOuts is how often broken wires can make this node call out in one ProbeInterval.
+	maxCallOuts = 2
+)
+
+// wireEnd is this node's end of a wire.
+type wireEnd struct {
+	member *member
+	at     netip.AddrPort // the address of member when the wire was made
+	id     swim.DialID    // 0 during a pause
+	since  time.Time      // when the wire was opened; zero while it is not open
+	path   swim.WirePath  // during a pause, that of the last attempt
+
+	refuted  time.Time // when this node last read a refutation of the member
+	accepted bool      // the member has opened the wire
+
+	// Of a wire that this node opens, in ProbeIntervals:
+	pause     int // after the last failure
+	pauseLeft int
+}
+
+// current reports whether the member is still where the wire leads.
+func (w *wireEnd) current() bool { return !w.member.Gone() && w.member.Addr() == w.at }
+
+// unproven reports whether anybody may have opened the wire in the name of the member.
+func (w *wireEnd) unproven() bool { return w.accepted && w.path == swim.PathOtherHost }
+
+// wiring holds the wires of a node.
+type wiring struct {
+	ends     []*wireEnd
+	broken   []brokenWire // the last maxAccepted
+	callOuts int          // in this ProbeInterval
+}
+
+type brokenWire struct {
+	member *member
+	at     time.Time
+}
+
+// keepsWires reports whether this node opens and accepts wires.
+func (c *Core) keepsWires() bool { return c.self != nil && c.self.Record().Wired() && !c.leaving }
+
+// The two directions in the order of ranks.
+const (
+	following = 1
+	preceding = -1
+)
+
+// neighbours appends the n members with wires that are next to this node in one direction, or
+// as many as there are.
+func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*member {
+	self, size := c.table.Position(c.self), c.table.Len()
+	for i := 1; i < size && n > 0; i++ {
+		if m := c.table.At(self + size + direction*i); m.Record().Wired() && !m.Gone() && c.heard(now, m) {
+			dst = append(dst, c.table.Own(m))
+			n--
+		}
+	}
+	return dst
+}
+
+// hasLivingNeighbour reports whether one of the members that should have a wire with m is alive.
+func (c *Core) hasLivingNeighbour(now time.Time, m *member) bool {
+	size := c.table.Len()
+	for _, direction := range []int{following, preceding} {
+		for i, n := 1, c.p.Wires; i < size && n > 0; i++ {
+			next := c.table.After(m, size+direction*i)
+			replaced := next.Gone() && c.table.StateAge(now, next) > c.p.ProbeInterval
+			if next.Record().Wired() && !replaced {
+				if next.State() == swim.Alive {
+					return true
+				}
+				n--
+			}
+		}
+	}
+	return false
+}
+
+// tendWires closes the wires that are no longer needed, and opens one that is missing. It runs
+// once in each ProbeInterval, so members that come and go cause few streams.
+func (c *Core) tendWires(now time.Time) {
+	if !c.keepsWires() {
+		return
+	}
+	c.wires.callOuts = 0
+	wanted := c.neighbours(make([]*member, 0, swim.MaxWires), now, following, c.p.Wires)
+	c.closeWires(func(w *wireEnd) bool { return !w.current() || !w.accepted && !slices.Contains(wanted, w.member) })
+	var missing *wireEnd
+	for _, m := range wanted {
+		w := c.findWire(func(w *wireEnd) bool { return w.member == m && !w.accepted })
+		if w == nil {
+			w = &wireEnd{member: m, at: m.Addr()}
+			c.wires.ends = append(c.wires.ends, w)
+		}
+		if w.pauseLeft = max(0, w.pauseLeft-1); w.id == 0 && w.pauseLeft == 0 && missing == nil {
+			missing = w
+		}
+	}
+	if missing != nil {
+		missing.id = c.newDialID()
+		c.fx.Dials = append(c.fx.Dials, swim.Dial{ID: missing.id, Kind: swim.DialWire, To: missing.member.Endpoint(), Seq: c.pings.newSeq()})
+	}
+}
+
+func (c *Core) findWire(matches func(*wireEnd) bool) *wireEnd {
+	if i := slices.IndexFunc(c.wires.ends, matches); i >= 0 {
+		return c.wires.ends[i]
+	}
+	return nil
+}
+
+// closeWires forgets the wires that match, and asks the shell to say farewell on the open ones.
+func (c *Core) closeWires(matches func(*wireEnd) bool) {
+	c.wires.ends = slices.DeleteFunc(c.wires.ends, func(w *wireEnd) bool {
+		unwanted := matches(w)
+		if unwanted && !w.since.IsZero() {
+			c.fx.Farewells = append(c.fx.Farewells, w.id)
+		}
+		return unwanted
+	})
+}
+
+// WireOpened says that the member has answered the request of a DialWire. If it returns false, the
+// wire is of no use, and the shell must say farewell.
+func (c *Core) WireOpened(now time.Time, id swim.DialID, path swim.WirePath) (keep bool) {
+	w := c.findWire(func(w *wireEnd) bool { return w.id == id })
+	if w == nil {
+		return false
+	}
+	if w.path = path; path != swim.PathProxied {
+		w.since = now
+	}
+	return path != swim.PathProxied
+}
+
+// AcceptWire handles the request for a wire. from is what this node sees of the other end.
+// AcceptWire returns the ID of the wire, or 0 to refuse it. The opener must learn the path if the wire is
+// accepted or proxied.
+//
+// A member behind a NAT, or with several interfaces, connects from another host than it
+// announces. Its wire is accepted, because the member learns from it when this node crashes.
+// But that wire raises no alarm here, and never takes the place of another one.
+func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim.DialID, swim.WirePath) {
+	m := c.table.Find(req.SourceNode)
+	w := &wireEnd{member: m, at: swim.AddrPort(req.SourceAddr, req.SourcePort), since: now, accepted: true}
+	if !c.keepsWires() || string(req.Node) != c.p.Name || m == nil || m == c.self || !w.current() {
+		return 0, swim.PathUnchecked
+	}
+	switch w.path = swim.PathOf(from, req); w.path {
+	case swim.PathProxied:
+		return 0, w.path
+	case swim.PathDirect:
+		full := c.acceptedWires() == maxAccepted
+		c.closeWires(func(old *wireEnd) bool { return old.accepted && old.member == m || full && old.unproven() })
+		c.heardFrom(now, m.Endpoint(), req.SourceNode)
+	}
+	if c.acceptedWires() == maxAccepted {
+		return 0, w.path
+	}
+	w.id = c.newDialID()
+	c.wires.ends = append(c.wires.ends, w)
+	return w.id, w.path
+}
+
+func (c *Core) acceptedWires() (n int) {
+	for _, w := range c.wires.ends {
+		if w.accepted {
+			n++
+		}
+	}
+	return n
+}
+
+// WireEnded says that a wire has ended, or could not be opened.
+func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
+	w := c.findWire(func(w *wireEnd) bool { return w.id == id })
+	if w == nil {
+		return
+	}
+	// If a wire ends at once, the other member may have given up before it knew that the wire
+	// was open.
+	established := !w.since.IsZero() && now.Sub(w.since) >= c.p.ShortestAckTimeout()
+	if established {
+		w.pause = 0
+	}
+	w.pause = min(max(1, 2*w.pause), maxWirePause)
+	w.id, w.since, w.pauseLeft = 0, time.Time{}, w.pause
+	c.closeWires(func(other *wireEnd) bool { return other == w && w.accepted })
+	if how == swim.WireLapsed || !established || !w.current() || w.unproven() && !c.missesWireOf(now, w.member) {
+		return
+	}
+	c.countBrokenWire(now, w.member)
+	// After a pause, this node may read a new process's refutation just before it sees the old
+	// process's wire end. That end must raise no alarm.
+	justRefuted := now.Sub(w.refuted) < c.p.ShortestAckTimeout()/10
+	if how == swim.WireClosed && w.path != swim.PathUnchecked && !w.unproven() && !justRefuted {
+		c.raiseAlarm(now, w.member, true)
+	}
+}
+
+// noteRefutation records on the wires to m that m has refuted: see WireEnded.
+func (c *Core) noteRefutation(now time.Time, m *member) {
+	for _, w := range c.wires.ends {
+		if w.member == m {
+			w.refuted = now
+		}
+	}
+}
+
+// missesWireOf reports whether m should have opened a wire to this node, and none is open. Otherwise
+// an unproven wire that has ended was probably a stranger's, and is no reason to call out.
+func (c *Core) missesWireOf(now time.Time, m *member) bool {
+	return c.findWire(func(w *wireEnd) bool { return w.accepted && w.member == m }) == nil &&
+		slices.Contains(c.neighbours(nil, now, preceding, c.p.Wires), m)
+}
+
+// countBrokenWire notes that the wire to m has broken, and schedules callOutToNeighbours. The
+// delay lets the neighbours notice their broken wires first. Otherwise they would accuse the new
+// incarnation. Their verdict waits longer: see verdictDue.
+func (c *Core) countBrokenWire(now time.Time, m *member) {
+	w := &c.wires
+	w.broken = append(w.broken[max(0, len(w.broken)+1-maxAccepted):], brokenWire{m, now})
+	if !c.rounds[roundCallOut].Scheduled() && c.p.Has(swim.MechCallOut) {
+		c.timers.Set(now, &c.rounds[roundCallOut], now.Add(c.p.ShortestAckTimeout()/2))
+	}
+}
+
+// callOutToNeighbours refutes in advance if this node has lost enough wires for its neighbours to
+// declare it dead. A proxy that was not found may have closed the wires, and members of 0.1.0 take even a
+// reset for a crash. A firewall may now reject everything, so that this
+// node would not hear the accusation. The neighbours get the refutation directly, because they
+// decide. A wire does not count if another witness confirms that its member has crashed.
+func (c *Core) callOutToNeighbours(now time.Time) {
+	w := &c.wires
+	w.broken = slices.DeleteFunc(w.broken, func(b brokenWire) bool {
+		a, sp := c.alarmAbout(b.member), b.member.Local.details().suspicion
+		crashed := a != nil && a.refusals > 0 && sp != nil && len(sp.witnesses) > 1
+		return crashed || b.member.Gone() || now.Sub(b.at) > c.p.AlarmTime()+c.p.ProbeTimeout
+	})
+	if roomAbove(now, c.incarnation) < ownRoom+swim.CallOutStep-1 {
+		return // wires can break faster than the limit of incarnations rises
+	}
+	if len(w.broken) < max(1, c.witnessesNeeded()) || w.callOuts == maxCallOuts || c.leaving || !c.renew(c.incarnation+swim.CallOutStep-1) {
+		return
+	}
+	w.callOuts++
+	c.announce(now)
+	near, beyond := c.survivingNeighbours(now)
+	for _, m := range append(near, beyond...) {
+		c.tellSelf(m)
+	}
+}
+
+// Witnessing reports whether enough members have a wire whose end would tell them of a crash of this node.
+func (c *Core) Witnessing(now time.Time) swim.Witnessing {
+	if !c.keepsWires() {
+		return swim.WiresOff
+	}
+	var witnesses []*member
+	why := swim.WiresNotOpen
+	for _, w := range c.wires.ends {
+		switch {
+		case !w.current():
+		case w.path == swim.PathProxied:
+			why = swim.WiresProxied
+		case w.since.IsZero():
+		case w.path == swim.PathOtherHost && !w.accepted:
+			if why == swim.WiresNotOpen {
+				why = swim.WiresFromElsewhere
+			}
+		case !slices.Contains(witnesses, w.member):
+			witnesses = append(witnesses, w.member)
+		}
+	}
+	needed := c.witnessesNeeded()
+	switch {
+	case len(witnesses) >= needed:
+		return swim.Witnessed
+	case len(c.neighbours(nil, now, following, needed)) < needed:
+		return swim.TooFewWithWires
+	}
+	return why
+}

@@ -1,0 +1,53 @@
+package gossip
+
+import (
+	"slices"
+	"time"
+)
+
+// answered remembers which members got gossip with an answer, and when. A new entry overwrites the
+// oldest. If the oldest is still recent, the ring grows instead, up to answeredLast entries. So it is
+// short in a quiet node.
+type answered[M any] struct {
+	last []answer[M]
+	next int
+}
+
+type answer[M any] struct {
+	member *M
+	at     time.Duration // since the first member was inserted
+	newest uint64        // the newest news at that time
+}
+
+// answeredLast is above the transmit limit of any cluster with default settings. So forged pings in the names
+// of many members still spread the news among these members.
+const answeredLast = 32
+
+// MayAnswer reports whether an answer to m may carry gossip, and notes that it does. It may not if m has got
+// the newest news with an answer within pause. at is the present time, from any fixed moment on.
+func (q *Queue[M]) MayAnswer(m *M, at, pause time.Duration) bool {
+	a := &q.answered
+	newest := q.queue.Newest()
+	lately := at - pause
+	for i, n := 1, len(a.last); i <= n; i++ {
+		k := a.next - i
+		if k < 0 {
+			k += n
+		}
+		e := &a.last[k]
+		if e.at <= lately {
+			break
+		}
+		if e.member == m && e.newest == newest {
+			return false
+		}
+	}
+	if n := len(a.last); n == 0 || n < answeredLast && a.last[a.next].at > lately {
+		a.last = slices.Insert(a.last, a.next, answer[M]{})
+	}
+	a.last[a.next] = answer[M]{m, at, newest}
+	if a.next++; a.next == len(a.last) {
+		a.next = 0
+	}
+	return true
+}

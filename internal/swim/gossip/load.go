@@ -1,0 +1,159 @@
+package gossip
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// The pacer counts rounds, and each piece of news takes two. That suits a quiet cluster, but a few changes a
+// second would use up the budget with packets that are nearly empty. So a node is under load while members
+// keep changing, and its rounds with news about members follow other rules:
+//
+//   - Each class of news has a queue of its own: see Queue.Divide.
+//   - Joins and updates are sent less often, and as short records, to members that have announced FlagShort.
+//     Large ones are only offered: see offer.go.
+//   - Above ManyMembers, a round costs only the bytes that it sends, and a pause between rounds bounds the number
+//     of packets. The budget is still GossipNodes full packets per GossipInterval.
+//
+// The broadcasts of the Delegate keep their own rounds and their own pace.
+
+// load is the state of gossip under load.
+type load struct {
+	last        time.Time // when the last round was sent
+	packetsPaid time.Time // moves on by GossipInterval/loadRounds with each round
+	turn        int       // see LoadStep
+	fresh       bool      // news was queued after the last packet
+	full        bool      // the last packet had no room for all news
+
+	counted  time.Time // when repaired was set
+	repaired bool      // nearly all members have announced FlagShort
+}
+
+const (
+	// Load begins when loadBegins intervals of the budget are used up, and Pacer.changes is as far ahead of the
+	// time. Fresh news waits an eighth of an interval by then: see freshPause. Up to ManyMembers, load
+	// begins only when full packets have used up the whole budget.
+	loadBegins = freshBurst / 2
+
+	// Each change of a member adds changeWeight intervals to Pacer.changes, up to twice loadBegins. So load
+	// takes more than 2.5 changes a second by default, and lasts 6.4 s beyond the last one.
+	changeWeight = 2
+
+	// loadBurst takes the place of Burst above ManyMembers. It is larger, so that a load which begins with the budget used up
+	// can send what waits: 16 rounds hold six short records each of some 300 members.
+	loadBurst = Burst + 16
+
+	// Above ManyMembers, rounds follow one another after loadPausePercent percent of GossipInterval: 100 packets
+	// a second by default. Accusations and full packets do not wait for that. With them there are loadRounds per
+	// interval at most, after a burst of Burst.
+	loadPausePercent = 15
+	loadRounds       = 8
+
+	// CutTransmits is how often a join or an update is sent above ManyMembers, if Repaired: see CutLimit.
+	// With six transmissions and 5 % of the packets lost, none of 2,000 updates missed one of 1,000 members.
+	CutTransmits = 6
+
+	// When more than ShedAbove pieces of news wait, joins and updates are dropped after half of their transmissions.
+	ShedAbove = 1000
+
+	// recountPause is the time between two counts of the members with FlagShort, which read the whole table.
+	recountPause = 10 * time.Second
+)
+
+// Loaded reports whether this node is under load.
+func (p *Pacer) Loaded() bool { return p.load != nil }
+
+// Changed counts a change of a member, and reports whether a load begins with it.
+func (p *Pacer) Changed(now time.Time) (begins bool) {
+	interval, at := p.params.GossipInterval, now.Sub(p.table.Epoch())
+	p.changes = min(max(p.changes, at)+changeWeight*interval, at+2*loadBegins*interval)
+	used := loadBegins * interval
+	if !p.countsBytes() {
+		used = (Burst - 2) * interval
+	}
+	if p.load != nil || !p.mayBeLoaded() || p.changes-at < loadBegins*interval || p.news.paid.Sub(now) < used {
+		return false
+	}
+	p.load, p.news.full = &load{last: p.news.last}, false
+	return true
+}
+
+// LoadEnds ends the load if the changes have stopped and the budget has recovered, or if mayBeLoaded forbids it.
+// It reports whether it has.
+func (p *Pacer) LoadEnds(now time.Time) bool {
+	if p.load == nil {
+		return false
+	}
+	used := swim.MaxTime(p.news.paid, p.news.urgentPaid).Sub(now)
+	if p.mayBeLoaded() && (p.changes > now.Sub(p.table.Epoch()) || used >= loadBegins*p.params.GossipInterval) {
+		return false
+	}
+	p.news.last, p.load = swim.MaxTime(p.news.last, p.load.last), nil
+	p.news.forgive(now.Add(Burst * p.params.GossipInterval))
+	return true
+}
+
+// mayBeLoaded reports whether the settings and the size of the cluster allow the rules for load.
+func (p *Pacer) mayBeLoaded() bool {
+	return p.params.GossipInterval > 0 && p.params.GossipNodes > 0 && p.params.Has(swim.MechEagerGossip) && p.table.Len() > swim.FewMembers
+}
+
+// countsBytes reports whether a round under load costs only its bytes. Up to ManyMembers each round costs a whole
+// interval. So a node sends no more packets there than without load, and news takes half a second to a second.
+func (p *Pacer) countsBytes() bool { return p.table.Live() > swim.ManyMembers }
+
+// CutLimit returns CutTransmits, or more if RetransmitMult is above its default of 4. Up to ManyMembers the limit
+// is 1.5 times as high. News is slower there, so the pattern often changes while news spreads, and may then leave out a member.
+func (p *Pacer) CutLimit() int {
+	limit := max(CutTransmits, p.params.RetransmitMult+p.params.RetransmitMult/2)
+	if !p.countsBytes() {
+		limit += limit / 2
+	}
+	return limit
+}
+
+// RecountIsDue reports whether Repaired needs a call of Recounted first.
+func (p *Pacer) RecountIsDue(now time.Time) bool { return now.Sub(p.load.counted) >= recountPause }
+
+// Recounted says how many members are present and have not announced FlagShort.
+func (p *Pacer) Recounted(now time.Time, others int) {
+	p.load.counted, p.load.repaired = now, 100*others <= p.table.Live()
+}
+
+// Repaired reports whether extra push/pulls bring the members the news that they miss under load.
+func (p *Pacer) Repaired() bool { return p.load.repaired && p.params.PushPullInterval > 0 }
+
+// LoadFull reports whether the last packet under load had no room for all news.
+func (p *Pacer) LoadFull() bool { return p.load.full }
+
+// LoadStep says which transmission the next packet under load counts as, for the choice of its target:
+//
+//   - Fresh news goes to the pattern's first step. So a member misses it only if the member before it does.
+//   - If the last packet was full, ok is false: it depends on how often the leading news has been sent.
+//   - Otherwise each packet has all the news, and the next two steps take turns with random members.
+func (p *Pacer) LoadStep() (sent int, ok bool) {
+	l := p.load
+	if l.fresh || l.full {
+		return 0, l.fresh
+	}
+	l.turn = (l.turn + 1) % (CutTransmits - PatternStep)
+	return 1 + l.turn, true
+}
+
+// SentUnderLoad takes a round with that many bytes from the budget.
+func (p *Pacer) SentUnderLoad(now time.Time, bytes int) {
+	l, interval := p.load, p.params.GossipInterval
+	l.last, l.packetsPaid = now, swim.MaxTime(l.packetsPaid, now).Add(interval/loadRounds)
+	cost, burst := interval, time.Duration(Burst)
+	if p.countsBytes() {
+		cost, burst = min(interval, p.CostOf(bytes)), loadBurst
+	}
+	p.news.pay(now, cost, (burst-1+Overdraft)*interval)
+	p.news.countRound(p.TransmitLimit() / p.params.GossipNodes)
+}
+
+// CostOf returns what some bytes take from the budget, in which GossipNodes full packets cost one GossipInterval.
+func (p *Pacer) CostOf(bytes int) time.Duration {
+	return time.Duration(float64(p.params.GossipInterval) * float64(bytes) / float64(max(1, p.params.GossipNodes*p.params.PacketRoom)))
+}

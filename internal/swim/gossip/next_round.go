@@ -1,0 +1,127 @@
+// Package gossip decides which news waits to be gossiped, and when the next round of gossip is due.
+//
+// News is one statement about a member. A round is one packet to each of GossipNodes members. The budget is one
+// round in each GossipInterval, and a quiet node saves it up for a burst. A node is under load while members keep
+// changing, and other rules apply then. Broadcasts are the messages of the Delegate, which have a budget of their own.
+//
+//	next_round, pacer_*      when the next round is due
+//	round                    what it may carry
+//	queue, answered          the news that waits; which answers may carry it
+//	load, offer              the rules under load
+//	congestion, pattern      a slow transport; the distances of targets
+//
+// The core chooses the targets and encodes the packets.
+package gossip
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
+)
+
+// Pacer decides when the next round of gossip is due, and what it may carry.
+type Pacer struct {
+	params *swim.Params
+	table  *table.Summary
+
+	news       newsPacer
+	user       userPacer
+	congestion congestion
+	load       *load         // nil without load
+	changes    time.Duration // since the epoch of the table; runs ahead of the time while members change: see Changed
+}
+
+// NewPacer returns a Pacer with its whole budget.
+func NewPacer(p *swim.Params, members *table.Summary) Pacer { return Pacer{params: p, table: members} }
+
+// Next returns when the next round with news about members is due without load. own says that some of the news is
+// about this node.
+func (p *Pacer) Next(now time.Time, own bool) time.Time {
+	due := p.news.nextTick(now, p.params.GossipInterval)
+	if p.params.Has(swim.MechEagerGossip) {
+		due = p.after(now, p.news.last, p.news.full, own)
+	}
+	if p.news.due.Before(now) || due.Before(p.news.due) {
+		p.news.due = due
+	}
+	return p.news.due
+}
+
+// after returns when the budget allows the round after the one at last. full says that its last packet had no
+// room for all news.
+func (p *Pacer) after(now, last time.Time, full, own bool) time.Time {
+	if full || p.news.crashRounds > 0 || own { // UpdateNode and Leave wait for this node's news
+		return p.news.nextFull(now, p.params.GossipInterval)
+	}
+	return p.news.next(now, last, p.params.GossipInterval)
+}
+
+// NextUnderLoad is Next under load. accusation says that one waits which has never been sent.
+func (p *Pacer) NextUnderLoad(now time.Time, own, accusation bool) time.Time {
+	l, interval := p.load, p.params.GossipInterval
+	if !p.countsBytes() {
+		return p.after(now, l.last, l.full, own)
+	}
+	pause := interval // for repeats, which later news is likely to take along
+	switch {
+	case p.news.crashRounds > 0, accusation:
+		pause = 0
+	case p.Slow(now), now.Before(p.congestion.failingUntil):
+		// More packets would make the transport worse.
+	case l.full:
+		pause = 0
+	case p.news.fresh > 0, own: // UpdateNode and Leave wait for this node's news
+		pause = interval * loadPausePercent / 100
+	}
+	due := swim.MaxTime(l.last.Add(pause), now.Add(interval/batchShare))
+	due = swim.MaxTime(due, p.news.budget().Add(-(loadBurst-1)*interval))
+	return swim.MaxTime(due, l.packetsPaid.Add(-Burst*interval/loadRounds))
+}
+
+// NextForUser returns when the Delegate is asked for broadcasts next.
+func (p *Pacer) NextForUser(now time.Time) time.Time {
+	return p.user.next(now, p.news.last, p.params.GossipInterval)
+}
+
+// SetLast counts a round without packets at that time.
+func (p *Pacer) SetLast(last time.Time) { p.news.last = last }
+
+// Urge says that there is news which is not about newcomers. Such news has a burst of rounds of its own.
+func (p *Pacer) Urge() { p.news.urge() }
+
+// Queued says that news was queued. crash says that witnesses have seen its member crash.
+func (p *Pacer) Queued(unsettled, crash bool) {
+	if p.load != nil {
+		p.load.fresh = true
+	}
+	p.news.fresh = p.freshRounds(unsettled)
+	if crash {
+		p.news.crashRounds = p.TransmitLimit()/max(1, p.params.GossipNodes) + 1
+	}
+}
+
+// Hurry lets the next rounds follow as quickly as those with the news of a crash.
+func (p *Pacer) Hurry(unsettled bool) {
+	p.news.crashRounds = max(p.news.crashRounds, p.freshRounds(unsettled))
+}
+
+// freshRounds returns how many rounds follow quickly on fresh news. While news keeps coming
+// there are half as many, because the rounds for the next news will carry this news too.
+func (p *Pacer) freshRounds(unsettled bool) int {
+	packets := FreshPackets
+	if p.expectsNews(unsettled) {
+		packets /= 2
+	}
+	return 1 + (packets-1)/max(1, p.params.GossipNodes)
+}
+
+// expectsNews reports whether more accusations, refutations or verdicts are likely to follow soon.
+// unsettled says that a suspect has refuted lately.
+func (p *Pacer) expectsNews(unsettled bool) bool {
+	return unsettled || p.table.Count(swim.Suspect) >= ManySuspects && p.news.crashRounds == 0
+}
+
+// ManySuspects is the number of suspects from which on confirmations and verdicts come so often that
+// their packets can carry the repeats of older news.
+const ManySuspects = 4

@@ -1,0 +1,157 @@
+package gossip
+
+import (
+	"math"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// newsPacer decides when the next round with news about members is due. On average there is at most one round
+// per GossipInterval. Fresh news gets FreshPackets packets at once, so that it travels at the
+// pace of the network. These reach nearly all members. The other transmissions only make up
+// for loss, so they wait, and share packets with pings, acks and later news:
+//
+//	news     ▼                   ▼
+//	rounds   ││           │      ││           │           │
+//
+// The more of the budget is used up, the longer fresh news waits for more news. Waiting saves
+// nothing when packets are full, so then up to Burst rounds follow one another quickly.
+//
+// Each round with news uses up one interval of the budget. A round that only asks the
+// Delegate, and gets nothing, is free: otherwise a program with a Delegate would never
+// regain its credit.
+//
+// News about newcomers has a budget of its own. When hundreds of members join, that news
+// fills every round for a minute, and other news must not wait for it. So urgent rounds,
+// those with other news, are counted a second time by themselves.
+//
+// While members keep changing, other rules apply: see load.go. For the broadcasts of the Delegate see userPacer.
+type newsPacer struct {
+	last         time.Time // when the last round was sent
+	paid         time.Time // moves on by one interval with each round that has news about members
+	urgentPaid   time.Time // the same for urgent rounds alone
+	urgentRounds int       // rounds still to come that are urgent
+	due          time.Time // when the news about members needs its next round, or zero
+	full         bool      // the last packet had no room for all news
+	fresh        int       // rounds still to come for fresh news about members
+	crashRounds  int       // rounds still to come for news about a crash, which never waits
+}
+
+const (
+	// Fresh news waits GossipInterval/batchShare for more news, so that one packet can
+	// carry a burst of it.
+	batchShare = 40
+
+	// FreshPackets is how many packets follow quickly on fresh news: two rounds by default.
+	FreshPackets = 6
+
+	// repeatPause is how many intervals lie between rounds that only repeat news.
+	repeatPause = 10
+
+	// Fresh news waits a whole interval when freshBurst rounds of the budget are used up.
+	freshBurst = 32
+
+	// Burst is how many rounds of full packets may follow one another after a quiet time.
+	Burst = 64
+
+	// Overdraft is how many intervals news about newcomers waits at most for its
+	// next round, after other news has used up the budget too.
+	Overdraft = 5
+)
+
+// urge says that there is news which is not about newcomers. The next round decides in
+// how many rounds that news is sent.
+func (p *newsPacer) urge() { p.urgentRounds = math.MaxInt }
+
+// nextFull returns when the next round is due if waiting would save no packets.
+func (p *newsPacer) nextFull(now time.Time, interval time.Duration) time.Time {
+	return swim.MaxTime(p.budget().Add(-(Burst-1)*interval), now.Add(interval/batchShare))
+}
+
+// next returns when the next round with news about members is due, after the one at last.
+func (p *newsPacer) next(now, last time.Time, interval time.Duration) time.Time {
+	due := last.Add(repeatPause * interval)
+	if p.fresh > 0 {
+		due = last.Add(freshPause(p.budget().Sub(last), interval, freshBurst))
+	}
+	return swim.MaxTime(due, p.nextFull(now, interval))
+}
+
+// budget returns until when the budget for the waiting news is used up.
+func (p *newsPacer) budget() time.Time {
+	if p.urgentRounds > 0 {
+		return p.urgentPaid
+	}
+	return p.paid
+}
+
+// freshPause returns the time between two rounds with fresh news. It grows with the third
+// power of the budget that is used: an eighth of an interval after half of a burst, and
+// four thirds at most.
+func freshPause(used, interval time.Duration, burst float64) time.Duration {
+	share := min(1.1, max(0, float64(used)/float64(interval)/burst))
+	return time.Duration(share * share * share * float64(interval))
+}
+
+// nextTick returns when the next round is due if there are no bursts: one interval after
+// the last one, or after a multiple of it.
+func (p *newsPacer) nextTick(now time.Time, interval time.Duration) time.Time {
+	due := p.last.Add(interval)
+	if missed := now.Sub(due); missed > 0 {
+		due = due.Add(missed.Truncate(interval) + interval)
+	}
+	return swim.MaxTime(due, now.Add(interval/batchShare))
+}
+
+// save lets the last round use up a quarter more of the budget. So a steady flow of accusations and
+// refutations travels in fewer and fuller packets.
+func (p *newsPacer) save(interval time.Duration) { p.urgentPaid = p.urgentPaid.Add(interval / 4) }
+
+// takesNews reports whether the round that begins now carries the waiting news. A round that
+// only asks a silent Delegate does not, because repeats would then cost packets of their own.
+func (p *newsPacer) takesNews(now time.Time, waiting int, userFresh bool) bool {
+	if waiting > 0 && now.Before(p.due) && p.fresh == 0 && !userFresh {
+		return false
+	}
+	p.due, p.full = time.Time{}, false
+	return waiting > 0
+}
+
+// sent records that a round is being sent. news says whether there was any about members, and
+// rounds is how many rounds it takes to send each piece of news often enough.
+func (p *newsPacer) sent(now time.Time, interval time.Duration, news bool, rounds int) {
+	p.last = now
+	if news {
+		p.pay(now, interval, (Burst-1+Overdraft)*interval)
+	}
+	p.countRound(rounds)
+}
+
+// pay takes cost from the budget. An urgent round is paid from both budgets, but it leaves p.paid at
+// most maxDebt ahead of now.
+func (p *newsPacer) pay(now time.Time, cost, maxDebt time.Duration) {
+	p.paid = swim.MaxTime(p.paid, now).Add(cost)
+	if p.urgentRounds > 0 {
+		p.urgentPaid = swim.MaxTime(p.urgentPaid, now).Add(cost)
+		if p.paid.Sub(now) > maxDebt {
+			p.paid = now.Add(maxDebt)
+		}
+	}
+}
+
+// forgive drops the part of both debts that lies after until.
+func (p *newsPacer) forgive(until time.Time) {
+	if p.paid.After(until) {
+		p.paid = until
+	}
+	if p.urgentPaid.After(until) {
+		p.urgentPaid = until
+	}
+}
+
+// countRound takes one off the rounds that are still to come. rounds is as in sent.
+func (p *newsPacer) countRound(rounds int) {
+	p.fresh, p.crashRounds = max(0, p.fresh-1), max(0, p.crashRounds-1)
+	p.urgentRounds = max(0, min(p.urgentRounds, rounds)-1)
+}

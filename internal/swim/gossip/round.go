@@ -1,0 +1,79 @@
+package gossip
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/transmit"
+)
+
+// Round is what all packets of a round have in common.
+type Round struct {
+	Limit   int  // the transmit limit
+	News    bool // the round carries news about members
+	Routine bool // the round has neither news nor new broadcasts, and only asks the Delegate
+	Share   bool // half of the first packet is kept for broadcasts, except within a burst of news
+	Needed  int  // packets that are sent even if they are not full: see congestion
+}
+
+// Begin decides what a round of that many packets carries, and takes its cost from the budgets. waiting is the length
+// of the queue. flooded says that new broadcasts fill several packets. Under load the round carries only broadcasts.
+func (p *Pacer) Begin(now time.Time, packets, waiting int, flooded bool) Round {
+	interval, userFresh := p.params.GossipInterval, p.user.fresh > 0
+	r := Round{Limit: p.TransmitLimit(), Needed: packets}
+	r.News = p.load == nil && p.news.takesNews(now, waiting, userFresh)
+	r.Routine = !r.News && !userFresh
+	r.Share = p.params.UserGossip && (userFresh || now.Sub(p.news.last) >= interval/2)
+	p.user.flooded = flooded
+	if !r.News {
+		r.Needed = p.congestion.packets(now, r.Needed)
+	}
+	p.user.sent(now, p.news.last, interval)
+	p.news.sent(now, interval, r.News, r.Limit/max(1, p.params.GossipNodes))
+	return r
+}
+
+// Filled follows a packet with news. full says that it had no room for all news.
+func (p *Pacer) Filled(full bool) {
+	if p.load != nil {
+		p.load.full, p.load.fresh = full, false
+	} else {
+		p.news.full = full
+	}
+}
+
+// Full reports whether the last packet of a Round had no room for all news.
+func (p *Pacer) Full() bool { return p.news.full }
+
+// End follows the last packet of r.
+func (p *Pacer) End(r Round, unsettled bool) {
+	if p.news.full {
+		p.news.fresh = p.freshRounds(unsettled) // for the news that had no room
+	} else if r.News && p.expectsNews(unsettled) {
+		p.news.save(p.params.GossipInterval)
+	}
+}
+
+// Debt returns for how long the budget for news about members is used up.
+func (p *Pacer) Debt(now time.Time) time.Duration { return max(0, p.news.paid.Sub(now)) }
+
+// TransmitLimit returns how often each piece of news is sent.
+func (p *Pacer) TransmitLimit() int { return transmit.Limit(p.params.RetransmitMult, p.table.Len()) }
+
+// ManyHaveCrashed reports whether this node is spreading the news of a crash that has hit many members,
+// but fewer than half. Then gossip leaves out the accused, because it would otherwise miss some of the
+// living. An accused member that lives is told by the pings of witnesses and of last looks.
+func (p *Pacer) ManyHaveCrashed() bool {
+	accused := p.table.Count(swim.Suspect) + p.table.Count(swim.Dead)
+	return p.news.crashRounds > 0 && ManySuspects <= accused && accused < p.table.Count(swim.Alive)
+}
+
+// IsBehind reports whether more news waits than gossip sends in a ProbeInterval.
+func (p *Pacer) IsBehind(waiting int) bool {
+	const newsSize = 64 // bytes, roughly
+	if p.params.GossipInterval <= 0 {
+		return true
+	}
+	rounds := float64(p.params.ProbeInterval) / float64(p.params.GossipInterval)
+	return float64(waiting)*float64(p.TransmitLimit())*newsSize > rounds*float64(p.params.GossipNodes)*float64(p.params.PacketRoom)
+}

@@ -1,0 +1,148 @@
+package heal
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
+)
+
+// loneSearch is the search of a node called "me" that knows nobody, at 10.0.0.1.
+func loneSearch() (*Search[int], time.Time) {
+	p, now := swim.LAN(), time.Unix(1_800_000_000, 0)
+	p.Name = "me"
+	h := New(&p, new(table.Table[int]), rand.New(rand.NewPCG(1, 1)))
+	h.join(now, "me", 1)
+	return &h, now
+}
+
+func (h *Search[X]) join(now time.Time, name string, host byte) *table.Member[X] {
+	return h.table.Insert(&swim.Record{Node: swim.Node{Name: name, Addr: []byte{10, 0, 0, host}, Port: 7946}}, 1, now)
+}
+
+// die does what the core does when it declares m dead.
+func (h *Search[X]) die(now time.Time, m *table.Member[X]) {
+	dead := m.Record().Copy()
+	dead.State = swim.Dead
+	h.table.Set(m, dead, now)
+	h.Lost(now, m, nil)
+	h.MemberGone(now, m)
+}
+
+func TestSeedsRememberedAreBounded(t *testing.T) {
+	h, now := loneSearch()
+	for i := range 2 * maxSeeds {
+		h.RememberSeeds(now, []swim.Seed{{Arg: fmt.Sprint(i)}, {Arg: "again"}})
+	}
+	if len(h.seeds) != maxSeeds || h.seeds[0].Arg != fmt.Sprint(maxSeeds+1) {
+		t.Errorf("%d seeds, the oldest %s", len(h.seeds), h.seeds[0].Arg)
+	}
+}
+
+// Anybody can invent a member at the address of a seed that does not run yet.
+func TestInventedMembersEndNoSearchForASeed(t *testing.T) {
+	h, now := loneSearch()
+	h.join(now, "b", 2)
+	h.RememberSeeds(now, []swim.Seed{{Arg: "10.0.0.9", Addr: netip.MustParseAddrPort("10.0.0.9:7946")}})
+	invented := h.join(now, "invented", 9)
+	h.SeedTried(now, "10.0.0.9", true) // because it is the address of a member
+	h.die(now, invented)
+	if try, _ := h.howToTry(now, &h.seeds[0]); !try {
+		t.Error("the seed is no longer tried")
+	}
+}
+
+// A member is invented at the address of a seed that has not started yet, or that is a member. Then package serf is told that it has left.
+func TestForgettingAnInventedMemberKeepsTheSeed(t *testing.T) {
+	for _, started := range []bool{false, true} {
+		h, now := loneSearch()
+		if started {
+			h.join(now, "seed", 9)
+		}
+		h.RememberSeeds(now, []swim.Seed{{Arg: "10.0.0.9", Addr: netip.MustParseAddrPort("10.0.0.9:7946"), Answered: started}})
+		h.die(now, h.join(now, "invented", 9))
+		if found := h.Found("invented"); !found || len(h.seeds) != 1 {
+			t.Errorf("started %v: found %v, and %d seeds are left", started, found, len(h.seeds))
+		}
+	}
+}
+
+// If invented members could push a lost member out of the search, the sides of a partition would stay apart for
+// ever.
+func TestInventedMembersEndNoSearchForALostOne(t *testing.T) {
+	h, now := loneSearch()
+	b := h.join(now, "b", 2)
+	b.RTT.Observe(time.Millisecond)
+	h.die(now, b)
+	for i := range 10 * maxLost {
+		h.die(now, h.join(now, fmt.Sprint(i), 9))
+	}
+	if !h.SeeksAt([]byte("b"), b.Addr()) {
+		t.Error("b is forgotten")
+	}
+}
+
+func TestSeedThatCannotBeLookedUpStaysListed(t *testing.T) {
+	h, now := loneSearch()
+	h.ListSeeds([]netip.AddrPort{h.join(now, "b", 2).Addr()})
+	for range 3 {
+		if h.ListSeeds([]netip.AddrPort{{}}); h.NoSeed() || len(h.listed) != 2 {
+			t.Errorf("while the look-up fails: no seed %v, listed %v", h.NoSeed(), h.listed)
+		}
+	}
+	if h.ListSeeds([]netip.AddrPort{netip.MustParseAddrPort("192.0.2.1:7946")}); !h.NoSeed() {
+		t.Error("the member still counts after the name has led elsewhere")
+	}
+}
+
+// A lost member gets no more pings from a large cluster than from a small one.
+func TestHealingIsBounded(t *testing.T) {
+	const hours = 10
+	for _, others := range []int{1, 4 * healTogether} {
+		h, now := loneSearch()
+		h.p.ProbeInterval = 0
+		for i := range others {
+			h.join(now, fmt.Sprint("m", i), byte(i))
+		}
+		h.Lost(now, memberNamed("lost"), nil)
+		pings := h.pingsUntil(now.Add(hours * time.Hour))
+		longest := h.p.HealInterval * time.Duration(1+h.table.Live()/healTogether)
+		// The pauses begin at healFirst intervals and double, which adds a few pings. The jitter averages out.
+		if usual := int(hours * time.Hour / longest); pings > usual+usual/5+10 || pings < usual-usual/5 {
+			t.Errorf("%d others: %d pings in %d hours, want about %d", others, pings, hours, usual)
+		}
+	}
+	// Repeated losses bring the next attempt forward, but it waits for half of the first pause.
+	h, now := loneSearch()
+	h.p.ProbeInterval = 0
+	pings, soonest := 0, max(healFirst*h.p.ProbeInterval, time.Second)/2
+	const lasts = 10 * time.Minute
+	for i := range int(lasts / (100 * time.Millisecond)) {
+		h.Lost(now, memberNamed(fmt.Sprint(i%500)), nil)
+		now = now.Add(100 * time.Millisecond)
+		pings += h.pingsUntil(now)
+	}
+	if most := int(lasts / soonest); pings > most || pings < most/4 || len(h.lost) != maxLost {
+		t.Errorf("%d pings for losses without end, want at most %d; %d remembered", pings, most, len(h.lost))
+	}
+}
+
+func memberNamed(name string) *table.Member[int] {
+	return new(table.Table[int]).Insert(&swim.Record{Node: swim.Node{Name: name}}, 1, time.Time{})
+}
+
+// pingsUntil counts the pings to lost members that are due up to end.
+func (h *Search[X]) pingsUntil(end time.Time) (pings int) {
+	for h.PingIsDue(end) {
+		now := h.Next()
+		if h.NextLost(now) != nil {
+			pings++
+		}
+		h.Pinged(now)
+	}
+	return pings
+}

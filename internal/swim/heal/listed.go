@@ -1,0 +1,75 @@
+package heal
+
+import (
+	"net/netip"
+	"slices"
+)
+
+// A program may keep a list of seeds, and give only those to Join that are no members. This file says which seeds
+// are members, of that list and of the arguments of Join.
+
+// ListSeeds takes the program's list of seeds, and returns for each address whether a member is there. An invalid
+// address stands for a seed that was not found. It may be one of the members that were listed before, so these stay listed.
+func (h *Search[X]) ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool {
+	listed := slices.Clone(addrs)
+	if slices.Contains(addrs, netip.AddrPort{}) {
+		for at, isMember := range h.occupied(h.listed) {
+			if isMember && !slices.Contains(addrs, at) {
+				listed = append(listed, at)
+			}
+		}
+	}
+	h.listed = listed
+	return h.occupied(addrs)
+}
+
+// occupied returns for each address whether a living member has it, or has answered there.
+func (h *Search[X]) occupied(addrs []netip.AddrPort) map[netip.AddrPort]bool {
+	found := make(map[netip.AddrPort]bool, len(addrs))
+	for _, at := range addrs {
+		found[at] = false
+	}
+	mark := func(at netip.AddrPort) {
+		if _, wanted := found[at]; wanted && at.IsValid() {
+			found[at] = true
+		}
+	}
+	for _, m := range h.table.All() {
+		if !m.Gone() {
+			mark(m.Addr())
+		}
+	}
+	for i := range h.seeds {
+		s := &h.seeds[i]
+		for _, r := range s.residents {
+			if !r.advertised && !h.isAway(r) {
+				mark(r.at)
+			}
+		}
+	}
+	return found
+}
+
+// NoSeed reports whether this node has seeds, and none of them is a living member. This node counts too.
+func (h *Search[X]) NoSeed() bool {
+	addrs := slices.Clip(h.listed)
+	for i := range h.seeds {
+		s := &h.seeds[i]
+		isThere := func(r resident) bool { // a member that has moved is still behind its host name
+			return !h.isAway(r) && (!s.Addr.IsValid() || !r.advertised || h.table.Named(r.name).Addr() == r.at)
+		}
+		if slices.ContainsFunc(s.residents, isThere) {
+			return false
+		}
+		addrs = append(addrs, s.Addr)
+	}
+	if len(addrs) == 0 || h.leaving {
+		return false
+	}
+	for _, isMember := range h.occupied(addrs) {
+		if isMember {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,237 @@
+// Package heal decides which lost members and which seeds a node tries to reach, and when. A lost member is one
+// that was declared dead. A seed is an address that Join was given, and its residents are the nodes that were found
+// there. The core sends the pings and opens the streams.
+//
+// A node remembers the members that failed, also after they have left the
+// table, and pings one of them now and then. So the two halves of a partition find each
+// other again, however long it lasted. seeds.go does the same with the addresses
+// that Join was given.
+//
+//	ping b ─► ack ─► read b's table ─┬─ our cluster ────► exchange tables (push/pull)
+//	                                 └─ another cluster ► forget the address, and say so
+//
+// An answer alone proves nothing, because the address of a dead member may belong to a
+// member of another cluster by now, even to one with the same name. So this node reads
+// the other table before it merges anything: see [Search.Recognize].
+package heal
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
+)
+
+const (
+	// maxLost is how many lost members are remembered. When there are more, a new one
+	// replaces a random one, if it has ever answered this node. Otherwise it may be invented.
+	maxLost = 256
+
+	// The first attempt comes about healFirst·ProbeInterval after a loss. Each further
+	// pause is twice as long, up to HealInterval. The real pause is between half of that
+	// and one and a half times that, so that the members do not act together.
+	healFirst = 3
+
+	// healTogether is the cluster size beyond which each member makes fewer attempts,
+	// because all members look for the same lost ones.
+	healTogether = 32
+
+	// restartIntervals is for how many ProbeIntervals after a crash a lone node with the member's
+	// name and address may be its new process. It covers the first two attempts, and
+	// three times as long covers the third.
+	restartIntervals = 15
+)
+
+// lost is a failed member that this node looks for.
+type lost struct {
+	node    *swim.Node
+	since   time.Time
+	cluster swim.ClusterIDs // this node's when it lost the member, whatever it merges later
+	reached bool            // tables were exchanged, and the member is still not alive here
+	crashed bool            // witnesses have seen its process end
+	alone   bool            // soon after that, a node with its name and address was found alone
+}
+
+// Search holds the lost members and the seeds of one node. After each call that takes the time, Next may have changed.
+type Search[X comparable] struct {
+	p     *swim.Params
+	table *table.Table[X] // only read
+	rng   *rand.Rand
+
+	lost     []lost
+	seeds    []seed
+	listed   []netip.AddrPort // see ListSeeds
+	due      time.Time        // of the next ping to a lost member, or zero
+	interval time.Duration    // the last pause, before the random part; 0 after a loss
+	leaving  bool
+}
+
+// New returns a search for nothing.
+func New[X comparable](p *swim.Params, members *table.Table[X], rng *rand.Rand) Search[X] {
+	return Search[X]{p: p, table: members, rng: rng}
+}
+
+// self returns nil if this node is no member.
+func (h *Search[X]) self() *table.Member[X] { return h.table.Peek(h.p.Name) }
+
+func (h *Search[X]) alone() bool { return h.table.Alone(h.self()) }
+
+// Next returns when the next ping to a lost member, or the next attempt at a seed, is due. It is zero if none is.
+func (h *Search[X]) Next() time.Time {
+	if s := h.nextSeed(); s != nil && (h.due.IsZero() || s.due.Before(h.due)) {
+		return s.due
+	}
+	return h.due
+}
+
+// Stop ends the search, because this node leaves. The plans for seeds end with the next PlanSeeds.
+func (h *Search[X]) Stop() { h.leaving, h.due = true, time.Time{} }
+
+// Lost begins to look for a member that was declared dead. cluster is that of this node.
+func (h *Search[X]) Lost(now time.Time, m *table.Member[X], cluster swim.ClusterIDs) {
+	n := &m.Record().Node
+	h.Found(n.Name)
+	l := lost{node: n, since: now, cluster: cluster}
+	if len(h.lost) < maxLost {
+		h.lost = append(h.lost, l)
+	} else if m.RTT.Mean > 0 {
+		h.lost[h.rng.IntN(maxLost)] = l
+	}
+	h.hurry(now)
+}
+
+// Crashed says whether witnesses have seen the process of a lost member end.
+func (h *Search[X]) Crashed(name string, crashed bool) {
+	if l := h.named(name); l != nil {
+		l.crashed = crashed
+	}
+}
+
+// Members returns the lost members.
+func (h *Search[X]) Members() (nodes []*swim.Node) {
+	for _, l := range h.lost {
+		nodes = append(nodes, l.node)
+	}
+	return nodes
+}
+
+// Seeks reports whether this node looks for a lost member of that name.
+func (h *Search[X]) Seeks(name string) bool { return h.named(name) != nil }
+
+// SeeksAt reports whether this node looks for a lost member of that name at that address.
+func (h *Search[X]) SeeksAt(name []byte, at netip.AddrPort) bool {
+	return slices.ContainsFunc(h.lost, func(l lost) bool { return l.node.Name == string(name) && l.node.AddrPort() == at })
+}
+
+// KnewAt reports whether this node knows, or has lost, a member of that name at that
+// address.
+func (h *Search[X]) KnewAt(name []byte, at netip.AddrPort) bool {
+	if m := h.table.Find(name); m != nil && m.Addr() == at {
+		return true
+	}
+	return h.SeeksAt(name, at)
+}
+
+// named returns the lost member of that name, or nil.
+func (h *Search[X]) named(name string) *lost {
+	if i := slices.IndexFunc(h.lost, func(l lost) bool { return l.node.Name == name }); i >= 0 {
+		return &h.lost[i]
+	}
+	return nil
+}
+
+// Found ends the search for the lost member of that name. It reports whether there
+// was one.
+func (h *Search[X]) Found(name string) bool {
+	before := len(h.lost)
+	h.lost = slices.DeleteFunc(h.lost, func(l lost) bool { return l.node.Name == name })
+	return len(h.lost) < before
+}
+
+// Forget is Found, and also ends the search for the seed that Join was given as name, and for the member
+// of that name at the seeds where it was.
+func (h *Search[X]) Forget(name string) bool {
+	seed, resident := h.seedOf(name) != nil, h.ForgetResident(name)
+	h.dropSeed(name)
+	return h.Found(name) || seed || resident
+}
+
+// hurry makes the pauses between pings to lost members short again.
+func (h *Search[X]) hurry(now time.Time) {
+	h.interval = 0
+	h.schedule(now)
+}
+
+func (h *Search[X]) firstPause() time.Duration { return max(healFirst*h.p.ProbeInterval, time.Second) }
+
+// longestPause grows with the number of members, because each of them looks. So a lost member gets about
+// as many pings from a large cluster as from a small one.
+func (h *Search[X]) longestPause() time.Duration {
+	return h.p.HealInterval * time.Duration(1+h.table.Live()/healTogether)
+}
+
+// schedule sets the time of the next ping to a lost member.
+func (h *Search[X]) schedule(now time.Time) {
+	if h.leaving || h.p.HealInterval <= 0 || len(h.lost) == 0 {
+		h.due = time.Time{}
+	} else {
+		h.interval = min(max(2*h.interval, h.firstPause()), h.longestPause())
+		// A new loss may only bring the next attempt forward. Otherwise members that fail one
+		// after the other would put it off for ever.
+		if due := now.Add(h.interval/2 + swim.RandomUpTo(h.rng, h.interval)); h.due.IsZero() || due.Before(h.due) {
+			h.due = due
+		}
+	}
+}
+
+// PingIsDue reports whether it is time to call NextLost.
+func (h *Search[X]) PingIsDue(now time.Time) bool { return !h.due.IsZero() && !h.due.After(now) }
+
+// NextLost returns the lost member to ping, or nil. The caller must call Pinged afterwards.
+func (h *Search[X]) NextLost(now time.Time) *swim.Node {
+	h.lost = slices.DeleteFunc(h.lost, func(l lost) bool { return now.Sub(l.since) > h.p.HealFor })
+	if len(h.lost) == 0 {
+		return nil
+	}
+	return h.lost[h.rng.IntN(len(h.lost))].node
+}
+
+// Pinged plans the next ping.
+func (h *Search[X]) Pinged(now time.Time) {
+	h.due = time.Time{}
+	h.schedule(now)
+}
+
+// Unreached reports whether this node looks for that member, and has not exchanged tables with it yet.
+func (h *Search[X]) Unreached(name string) bool {
+	l := h.named(name)
+	return l != nil && !l.reached
+}
+
+// Reached follows a push/pull with a lost member. There may be more members to find, so the pauses become
+// short again. But a delegate may refuse this member each time. Then the pauses go on growing.
+func (h *Search[X]) Reached(now time.Time, name string) (hurried bool) {
+	l := h.named(name)
+	if hurried = l == nil || !l.reached; hurried {
+		h.hurry(now)
+	}
+	if l != nil {
+		l.reached = true
+	}
+	return hurried
+}
+
+// Check adds the invariants of the search that do not hold.
+func (h *Search[X]) Check(broken *swim.Violations) {
+	if len(h.lost) > maxLost || len(h.seeds) > maxSeeds {
+		broken.Add("%d lost members, %d seeds", len(h.lost), len(h.seeds))
+	}
+	for _, l := range h.lost {
+		if m := h.table.Peek(l.node.Name); m != nil && !m.Gone() && m.Addr() == l.node.AddrPort() {
+			broken.Add("still looks for %q, which is here", l.node.Name)
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package heal
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// Recognize decides whether the node that a dial with Peek has found belongs to this
+// node's cluster. If it does not, this node forgets the address, unless it is a seed where a member
+// has been. report says that this stranger has not been reported yet.
+//
+// At a seed, the name that was there before is enough. A seed that restarts has a new id, and may have found
+// other nodes that have restarted, or that are new.
+//
+// The id of the cluster decides: the present one, or that from the time when the lost member
+// was still here. A node of another implementation has none. It counts as ours if its table
+// has one more member, besides itself, by the name and at the address that this node knows:
+// its own name is no evidence, because many clusters have a "web-1".
+//
+// A node that is alone has no other member in its table. Its own name and address are enough if it has no
+// id, or if the program has given its address to Join: it may have restarted, and then it
+// has a new id. They are also enough soon after a crash, because the quick verdict has left the
+// member no time to restart. But then the node must still be alone at the next attempt, because a
+// node of another cluster needs time to join its own.
+func (h *Search[X]) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, s *swim.Sighting, cluster swim.ClusterIDs) (ours, report bool) {
+	ids, alone := swim.ReceivedIDs(s.Cluster), s.Members == 1
+	l, seeds := h.named(to.Name), h.seedsAt(kind, to, s.At.Addr)
+	ours = cluster.Intersects(ids) || l != nil && l.cluster.Intersects(ids)
+	if itself := s.Itself(); itself != nil && kind != swim.DialPushPull {
+		if kind == swim.DialSeed && swim.State(itself.State) == swim.Left {
+			return false, false // its process has not ended yet
+		}
+		ours = ours || slices.ContainsFunc(seeds, func(s *seed) bool { return s.had(string(itself.Name)) })
+	}
+	if !ours && (len(ids) == 0 || alone && (len(seeds) > 0 || l != nil && l.alone && now.Sub(l.since) <= 3*restartIntervals*h.p.ProbeInterval)) {
+		ours = slices.ContainsFunc(s.States, func(r wire.NodeState) bool {
+			at := swim.AddrPort(r.Addr, h.p.PortOf(r.Port))
+			itself := at == s.At.Addr || string(r.Name) == to.Name
+			return (alone || !itself) && h.KnewAt(r.Name, at)
+		})
+	}
+	if ours {
+		return true, false
+	}
+	if kind == swim.DialPushPull {
+		return false, false // this node was not looking for a lost member there: see package admit
+	}
+	if alone && l != nil && l.crashed && now.Sub(l.since) <= restartIntervals*h.p.ProbeInterval {
+		l.alone = true
+		return false, false
+	}
+	return false, h.foundStranger(to, s, seeds)
+}
+
+// foundStranger ends the search at an address where a dial has found another cluster. A seed that has answered is
+// tried on, because its member may get the address back.
+func (h *Search[X]) foundStranger(to swim.Endpoint, seen *swim.Sighting, seeds []*seed) (report bool) {
+	h.lost = slices.DeleteFunc(h.lost, func(l lost) bool { return l.node.AddrPort() == seen.At.Addr || l.node.Name == to.Name })
+	reported := false
+	for _, s := range seeds {
+		if reported, s.stranger = reported || s.stranger, true; !s.Answered {
+			s.since = time.Time{}
+		}
+	}
+	return !reported
+}
+
+// seedsAt returns the seeds through which a dial has reached that address, or that are that address.
+func (h *Search[X]) seedsAt(kind swim.DialKind, to swim.Endpoint, at netip.AddrPort) (found []*seed) {
+	for i := range h.seeds {
+		if s := &h.seeds[i]; kind == swim.DialSeed && s.Arg == to.Host || at.IsValid() && s.Addr == at {
+			found = append(found, s)
+		}
+	}
+	return found
+}

@@ -1,0 +1,293 @@
+package heal
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
+)
+
+// Seeds are the addresses that the program gave to Join. This node tries them again, so
+// that nodes that start with the same seeds end in one cluster, whatever the order in
+// which they start and restart, and whatever DNS says at first.
+//
+//	this node is alone, or has had other members for joinTime at most   Join continues
+//	a member that was at the seed is gone, or none ever was there       the seed is a hint
+//
+// "Join continues" means that this node merges the table that it finds, because the
+// program has asked for that. With a hint this node looks at the other table first, because by now the
+// address may belong to another cluster. It merges the table if the node there has the name that was there
+// before, or if the table is that of its own cluster: see Recognize.
+//
+// An IP address that has answered once is never more than a hint. A host name is looked up each time, so it
+// stands for the right nodes. So does the address of a balancer.
+const (
+	// joinTime is how long Join continues in a node that has found other members. Nodes
+	// that start together may first find each other in pairs, and the pairs have to find each
+	// other too. Nodes of one deployment may start minutes apart: ten minutes is the time
+	// after which Kubernetes calls a deployment failed.
+	joinTime = 10 * time.Minute
+
+	// maxSeeds is how many seeds are remembered. A new one replaces the oldest.
+	maxSeeds = 256
+
+	// maxResidents is how many members are remembered for one host name.
+	maxResidents = 32
+
+	// A seed at which no node answers is tried seedHaste times in a HealInterval. With the defaults the
+	// longest pause is 15 s, and an attempt takes up to 10 s. So a seed is found within 30 s of its start.
+	seedHaste = 3
+
+	// seedsTogether is how many seeds are tried at a time. With more seeds to try, the pauses grow.
+	seedsTogether = 8
+)
+
+type seed struct {
+	swim.Seed
+	residents []resident
+	active    time.Time // joinTime begins here: when Join ended, or this node was alone last
+	since     time.Time // HealFor begins here: when Join ended, or a resident went. Zero: the search has ended
+
+	due      time.Time     // of the next attempt; zero if none is planned
+	pause    time.Duration // before that attempt, without the random part
+	forgot   string        // a resident that is alive here and does not know this node: see Forgotten
+	dialing  bool
+	occupied bool // the last attempt has found a member
+	stranger bool // a stranger has been reported since a resident went
+}
+
+// resident is the node that was last found at one address of a seed. It may be this node. It
+// advertises another address if the seed is a balancer, or is translated.
+type resident struct {
+	at         netip.AddrPort
+	name       string
+	advertised bool // at was its own address then
+}
+
+// RememberSeeds takes the addresses that a call of Join was given.
+func (h *Search[X]) RememberSeeds(now time.Time, seeds []swim.Seed) {
+	for _, s := range seeds {
+		var next seed
+		if old := h.seedOf(s.Arg); old != nil {
+			if next = *old; old.occupied {
+				next.due, next.pause = time.Time{}, 0
+			}
+			h.dropSeed(s.Arg)
+		}
+		if len(h.seeds) == maxSeeds {
+			h.seeds = slices.Delete(h.seeds, 0, 1)
+		}
+		next.Seed, next.active, next.since, next.occupied = swim.Seed{Arg: s.Arg, Addr: s.Addr}, now, now, s.Answered
+		if s.Answered {
+			h.seedAnswered(&next)
+		}
+		h.seeds = append(h.seeds, next)
+	}
+	h.PlanSeeds(now)
+}
+
+// SeedReached says that the node of that name has answered at an address of the seed arg.
+func (h *Search[X]) SeedReached(arg string, at netip.AddrPort, name string) {
+	if s := h.seedOf(arg); s != nil {
+		h.settleAt(s, at, name)
+	}
+}
+
+// SeedIsMember says that an address of the seed arg is that of the member with that name. The member replaces
+// a resident only if it has answered this node, because anybody can invent a member there.
+func (h *Search[X]) SeedIsMember(arg string, at netip.AddrPort, name string) {
+	s, m := h.seedOf(arg), h.table.Named(name)
+	if s != nil && m != nil && (m.RTT.Mean > 0 || s.residentAt(at) == nil) {
+		h.settleAt(s, at, name)
+	}
+}
+
+// SeedRefused ends the search at a seed, because a MergeDelegate has refused the join.
+func (h *Search[X]) SeedRefused(arg string) {
+	if s := h.seedOf(arg); s != nil {
+		s.since = time.Time{}
+	}
+}
+
+// settleAt makes a node the resident at an address of s. If there is no room, it takes the place of one that is gone.
+func (h *Search[X]) settleAt(s *seed, at netip.AddrPort, name string) {
+	m := h.table.Named(name)
+	r := resident{at, name, m != nil && m.Addr() == at}
+	s.residents = slices.DeleteFunc(s.residents, func(old resident) bool { return old.at == r.at })
+	if len(s.residents) < maxResidents {
+		s.residents = append(s.residents, r)
+	} else if i := slices.IndexFunc(s.residents, h.isAway); i >= 0 {
+		s.residents[i] = r
+	}
+}
+
+func (s *seed) residentAt(at netip.AddrPort) *resident {
+	if i := slices.IndexFunc(s.residents, func(r resident) bool { return r.at == at }); i >= 0 {
+		return &s.residents[i]
+	}
+	return nil
+}
+
+func (s *seed) had(name string) bool {
+	return slices.ContainsFunc(s.residents, func(r resident) bool { return r.name == name })
+}
+
+func (h *Search[X]) isAway(r resident) bool {
+	m := h.table.Named(r.name)
+	return m == nil || m.Gone()
+}
+
+// seedAnswered notes that a node has answered at the address of a seed. If no member has this
+// address, it is probably that of a balancer. Another member may answer there next time, so
+// the seed is treated like a host name.
+func (h *Search[X]) seedAnswered(s *seed) {
+	if h.alone() {
+		return // this node has reached itself
+	}
+	s.Answered = true
+	if !slices.ContainsFunc(h.table.All(), func(m *table.Member[X]) bool { return m.Addr() == s.Addr }) {
+		s.Addr = netip.AddrPort{}
+	}
+}
+
+func (h *Search[X]) seedOf(arg string) *seed {
+	if i := slices.IndexFunc(h.seeds, func(s seed) bool { return s.Arg == arg }); i >= 0 {
+		return &h.seeds[i]
+	}
+	return nil
+}
+
+func (h *Search[X]) dropSeed(arg string) {
+	h.seeds = slices.DeleteFunc(h.seeds, func(s seed) bool { return s.Arg == arg })
+}
+
+// ForgetResident ends the search for a member that is gone at the seeds where it was, and reports whether there were any.
+func (h *Search[X]) ForgetResident(name string) (found bool) {
+	if !h.isAway(resident{name: name}) {
+		return false
+	}
+	for i := range h.seeds {
+		if s := &h.seeds[i]; s.Answered && s.had(name) {
+			found = true
+			if s.residents = slices.DeleteFunc(s.residents, func(r resident) bool { return r.name == name }); s.Addr.IsValid() {
+				s.since = time.Time{}
+			}
+		}
+	}
+	return found
+}
+
+// howToTry says whether a seed is worth an attempt now. peek says that it is only a hint.
+func (h *Search[X]) howToTry(now time.Time, s *seed) (try, peek bool) {
+	self := h.self()
+	switch alone := h.table.Alone(self); {
+	case h.leaving || h.p.HealInterval <= 0 || s.since.IsZero() || now.Sub(s.since) > h.p.HealFor:
+		return false, false
+	case self != nil && s.Addr == self.Addr():
+		return false, false
+	case (alone || now.Sub(s.active) < joinTime) && !(s.Answered && s.Addr.IsValid()):
+		return true, false
+	default:
+		return alone || !s.Answered || s.forgot != "" || slices.ContainsFunc(s.residents, h.isAway), true
+	}
+}
+
+// PlanSeeds gives each seed that is worth an attempt a time for it. As with lost members, the pauses double, and
+// the longest one grows with the cluster, whose members usually have the same seeds.
+func (h *Search[X]) PlanSeeds(now time.Time) {
+	var worth []*seed
+	for i := range h.seeds {
+		s := &h.seeds[i]
+		if try, _ := h.howToTry(now, s); try {
+			worth = append(worth, s)
+		} else {
+			s.due, s.pause = time.Time{}, 0
+		}
+	}
+	for _, s := range worth {
+		if s.dialing || !s.due.IsZero() {
+			continue
+		}
+		longest := h.longestPause() * time.Duration(1+(len(worth)-1)/seedsTogether)
+		if !s.occupied {
+			longest /= seedHaste
+		}
+		s.pause = min(max(2*s.pause, h.firstPause()), longest)
+		s.due = now.Add(s.pause/2 + swim.RandomUpTo(h.rng, s.pause))
+	}
+}
+
+// nextSeed returns the seed whose attempt is due first. It returns nil if there is none, or if seedsTogether
+// attempts are in progress.
+func (h *Search[X]) nextSeed() (next *seed) {
+	dialing := 0
+	for i := range h.seeds {
+		if s := &h.seeds[i]; s.dialing {
+			dialing++
+		} else if !s.due.IsZero() && (next == nil || s.due.Before(next.due)) {
+			next = s
+		}
+	}
+	if dialing >= seedsTogether {
+		return nil
+	}
+	return next
+}
+
+// TrySeeds returns the attempts that are due. Each must end with SeedTried.
+func (h *Search[X]) TrySeeds(now time.Time) (dials []swim.Dial) {
+	for s := h.nextSeed(); s != nil && !s.due.After(now); s = h.nextSeed() {
+		if s.due = (time.Time{}); h.alone() {
+			s.active = now
+		}
+		if try, peek := h.howToTry(now, s); try {
+			s.dialing = true
+			dials = append(dials, swim.Dial{Kind: swim.DialSeed, To: swim.Endpoint{Host: s.Arg, Name: s.forgot}, Peek: peek})
+		}
+	}
+	h.PlanSeeds(now)
+	return dials
+}
+
+// SeedTried handles the end of an attempt. ok says that another node has answered, or that
+// the seed stands for members only. Such a member may be invented, so it must have answered too.
+func (h *Search[X]) SeedTried(now time.Time, arg string, ok bool) {
+	if s := h.seedOf(arg); s != nil {
+		s.dialing, s.occupied, s.forgot = false, ok, ""
+		silent := func(m *table.Member[X]) bool { return m.RTT.Mean == 0 && m.Addr() == s.Addr }
+		if ok && !slices.ContainsFunc(h.table.All(), silent) {
+			h.seedAnswered(s)
+		}
+	}
+	h.PlanSeeds(now)
+}
+
+// MemberGone begins the search at the seeds where m was. m counts as the resident of its address if it has
+// ever answered this node. If m was the last other member, this node tries all seeds soon.
+func (h *Search[X]) MemberGone(now time.Time, m *table.Member[X]) {
+	at, alone := m.Addr(), h.alone()
+	for i := range h.seeds {
+		s := &h.seeds[i]
+		if m.RTT.Mean > 0 && (s.Addr == at || s.residentAt(at) != nil) {
+			s.Answered = true
+			h.settleAt(s, at, m.Name())
+		}
+		went := s.had(m.Name())
+		if s.Answered && (went || alone && !s.Addr.IsValid()) {
+			s.since, s.stranger = now, false
+		}
+		if went || alone {
+			h.hurrySeed(s)
+		}
+	}
+	h.PlanSeeds(now)
+}
+
+// hurrySeed makes the pauses of s short again. It leaves a first pause alone, or frequent calls would put the attempt off.
+func (h *Search[X]) hurrySeed(s *seed) {
+	if s.pause > h.firstPause() {
+		s.due, s.pause, s.occupied = time.Time{}, 0, false
+	}
+}

@@ -1,0 +1,141 @@
+package health
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// A node that receives nothing from any member is deaf. The others may be gone, or the
+// fault may be its own: its process is blocked, or its network has failed. It cannot tell
+// which, so for a while it decides nothing about single members. Then it believes that all
+// are gone, and declares each one dead whose next probe fails.
+//
+//	last answer to a probe                                            the others are gone
+//	├────────────── accuses nobody, declares nobody dead ──────────────┤
+//	                           deafRounds rounds of probes
+//
+// Only an answer to a probe starts that time anew. A stray packet does not, or the last
+// member of a cluster might never notice that it is alone.
+
+const (
+	// deafRounds is how many rounds of probes a deaf node waits before it believes that the
+	// others are gone. A round has one ProbeInterval for each member.
+	deafRounds = 6
+
+	// deafMax is the longest such wait.
+	deafMax = 10 * time.Minute
+)
+
+// hearing is what this node knows about its own reception.
+type hearing struct {
+	lastReceived time.Time // when the last message arrived, from any node
+	lastAnswer   time.Time // when a member last answered a ping of this node; pauses not counted
+	lastStream   time.Time // when it last did so over a stream
+	deafSince    time.Time // start of the first probe that found this node deaf, or zero
+}
+
+// Deaf reports whether a probe has found this node deaf, and no message has arrived since.
+func (h *Health) Deaf() bool { return !h.deafSince.IsZero() }
+
+// StreamsOnly reports whether the last message was an ack over a stream.
+func (h *Health) StreamsOnly() bool {
+	return !h.lastStream.IsZero() && h.lastStream.Equal(h.lastReceived)
+}
+
+// DeafSince returns the start of the first probe that has found this node deaf, or zero.
+func (h *Health) DeafSince() time.Time { return h.deafSince }
+
+// Received notes that a message has arrived. If this node was deaf, lost says for how long.
+func (h *Health) Received(now time.Time) (lost time.Duration, wasDeaf bool) {
+	h.lastReceived = now
+	if wasDeaf = h.Deaf(); wasDeaf {
+		lost, h.deafSince = now.Sub(h.deafSince), time.Time{}
+	}
+	return lost, wasDeaf
+}
+
+// Answered notes that a member has answered a probe. Silence counts from here.
+func (h *Health) Answered(now time.Time) { h.lastAnswer = now }
+
+// AnsweredOverStream notes that a member has answered a ping over a stream.
+func (h *Health) AnsweredOverStream(now time.Time) { h.lastStream, h.lastAnswer = now, now }
+
+// FindsDeaf follows the failure of a probe that began at sent, and has asked helpers. It reports whether this node is
+// deaf: since then no node has sent anything, not even a nack. begins says that it was not deaf before.
+func (h *Health) FindsDeaf(now, sent time.Time) (deaf, begins bool) {
+	if !h.p.Has(swim.MechDeafness) || h.lastReceived.After(sent) {
+		return false, false
+	}
+	if now.Sub(h.lastStream) <= h.shortestSuspicion() {
+		return false, false // packets do not get through, but the others answer over streams
+	}
+	if begins = !h.Deaf(); begins {
+		h.deafSince = sent
+	}
+	return true, begins
+}
+
+func (h *Health) shortestSuspicion() time.Duration { return h.p.ShortestSuspicion(h.table.Len()) }
+
+// WaitsToHear reports whether this node is deaf and still waits. Meanwhile it must not accuse others or
+// declare them dead.
+func (h *Health) WaitsToHear(now time.Time) bool {
+	return h.Deaf() && now.Sub(h.lastAnswer) <= h.deafFor()
+}
+
+// BelievesAllGone reports whether this node has received nothing for so long that it believes all others gone.
+func (h *Health) BelievesAllGone(now time.Time) bool {
+	return h.Deaf() && !h.WaitsToHear(now)
+}
+
+// ProbesInVain reports whether no probe has been answered for so long that more pings would not help, and
+// this node does not believe yet that the others are gone. Meanwhile it probes a third as often. Other messages
+// may still arrive, so the node need not be deaf.
+func (h *Health) ProbesInVain(now time.Time) bool {
+	if h.doubt.failed == 0 || !h.p.Has(swim.MechDeafness) {
+		return false
+	}
+	silent := now.Sub(h.lastAnswer)
+	return CallOutFor*h.shortestSuspicion() < silent && silent <= h.deafFor()
+}
+
+// deafFor returns how long a deaf node waits, from the last answer on, before it believes
+// that the others are gone. In a cluster that is too small for confirmations, that is as
+// long as a suspicion.
+func (h *Health) deafFor() time.Duration {
+	k, shortest, _ := h.p.SuspicionTimes(h.table.Len())
+	if k == 0 {
+		return shortest
+	}
+	return min(max(shortest, deafRounds*time.Duration(h.table.Live())*h.p.ProbeInterval), deafMax)
+}
+
+// ProbeTime returns how long a probe may take. A deaf node has the worst health, but its probes must
+// not outlast the time after which it believes that the others are gone.
+func (h *Health) ProbeTime(now time.Time) time.Duration {
+	d := h.Scale(h.p.ProbeInterval)
+	if h.Deaf() {
+		return min(d, max(0, h.deafFor()-now.Sub(h.lastAnswer))+h.p.ProbeInterval)
+	}
+	return d
+}
+
+// CallOutIsDue reports whether this deaf node should refute the accusations that it cannot hear. announced is when
+// it last gossiped about itself. All members pass each refutation on, so there are only two
+// in the time of the shortest suspicion, and one at the end.
+func (h *Health) CallOutIsDue(now, announced time.Time) bool {
+	if !h.p.Has(swim.MechCallOut) || now.Sub(announced) < h.p.ProbeInterval {
+		return false
+	}
+	shortest := h.shortestSuspicion()
+	left := CallOutFor*shortest - now.Sub(h.deafSince)
+	if now.Sub(h.lastAnswer) > (CallOutFor+1)*shortest {
+		return false // a stray packet has made the deafness begin anew
+	}
+	return left >= 0 && (left <= h.p.ProbeInterval || now.Sub(announced) >= shortest/2)
+}
+
+// CallOutFor is for how many shortest suspicion timeouts a deaf node calls out. A node that is
+// deaf for longer is declared dead, like one that sends nothing.
+const CallOutFor = 2

@@ -1,0 +1,68 @@
+// Package health decides how far a node can trust what it observes. A probe that fails may be the prober's fault,
+// and these are the signs of that:
+//
+//	score   rises when something goes wrong that may be this node's fault (health.go)
+//	deaf    no message arrives from any node (deaf.go)
+//	doubt   all probes fail, or all accusations prove wrong (doubt.go)
+//	lag     acks come late, or the process has paused (pace.go)
+//
+// The core reports what happens, and asks before it accuses a member or declares it dead.
+package health
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
+)
+
+// Health is what one node knows about its own condition.
+type Health struct {
+	p     *swim.Params
+	table *table.Summary
+	awareness
+	hearing
+	doubt doubt
+	pace  pace
+}
+
+// New returns the health of a node that has observed nothing yet.
+func New(p *swim.Params, members *table.Summary) Health { return Health{p: p, table: members} }
+
+// Score returns the health score. 0 is healthy.
+func (h *Health) Score() int { return h.score }
+
+// Adjust adds delta to the score, and reports whether the score has changed.
+func (h *Health) Adjust(delta int) (changed bool) {
+	changed = h.p.Has(swim.MechAwareness) && h.apply(delta, h.p.AwarenessMax)
+	if delta < 0 && h.score == 0 {
+		h.pace.paused = false
+	}
+	return changed
+}
+
+// awareness is this node's local health (Lifeguard, section IV-A: LHA-Probe). The score
+// rises when something goes wrong that may be this node's fault. A higher score gives
+// other members more time to answer.
+type awareness struct {
+	score int // 0 is healthy; below Params.AwarenessMax
+}
+
+// apply adds delta to the score, which stays below limit, and reports whether the score changed.
+func (a *awareness) apply(delta, limit int) (changed bool) {
+	before := a.score
+	a.score = min(max(a.score+delta, 0), max(limit-1, 0))
+	return a.score != before
+}
+
+// Scale multiplies d by score+1.
+func (a awareness) Scale(d time.Duration) time.Duration {
+	return d * time.Duration(a.score+1)
+}
+
+// Check adds the invariants that do not hold.
+func (h *Health) Check(broken *swim.Violations) {
+	if h.score < 0 || h.score >= max(1, h.p.AwarenessMax) {
+		broken.Add("health score %d", h.score)
+	}
+}

@@ -1,0 +1,115 @@
+package health
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// When the members of a host lack processor time, or a link is full, all acks come late. A late probe costs
+// seven times the packets of another one, and a stream, and a failed one causes gossip. That would make the next
+// acks later still, and the overload would never end. So probes follow the pace of the acks:
+//
+//   - An ack is not late before one and a half times the recent round trips: the patience.
+//   - A round starts no probe while that of the last round waits for an ack which is not late yet.
+//   - If the patience exceeds ProbeInterval, the node backs off: probes are further apart, and helpers and
+//     looks get more time.
+//
+//	rounds   │     │     │     │     │     │
+//	probes   ├──────ack  ├─────────ack     ├─ack
+//
+// So an overloaded node sends less than an idle one. The smoothed round trips are of no use here: that of one
+// member is minutes old in a large cluster, and that of all members follows too slowly.
+
+// pace is what the last probes have shown about the speed of acks.
+type pace struct {
+	lag  time.Duration // the recent round trips: see NoteLag
+	most time.Duration // the highest BackOff so far; for the checks of simulations
+
+	paused bool // this process has paused since its health score last fell to 0
+
+	// The last probes that have ended without any answer, the oldest first. If their acks still come, round
+	// trips take longer than probes last, and nothing else would show that.
+	unanswered [maxLag]sentPing
+}
+
+type sentPing struct {
+	seq  uint32 // 0: none
+	sent time.Time
+}
+
+// maxLag bounds pace.lag, in ProbeIntervals.
+const maxLag = 6
+
+// NoteLag notes how long an ack has taken, or this process has not run; d is 0 for a probe without an ack. The lag falls by
+// a quarter at most, because a starved process serves some packets at once. It rises in bounded steps, so that
+// one long pause delays few probes.
+func (h *Health) NoteLag(d time.Duration) {
+	lag := h.pace.lag
+	h.pace.lag = min(max(d, lag*3/4), 2*lag+h.p.ProbeInterval, maxLag*h.p.ProbeInterval)
+	h.pace.most = max(h.pace.most, h.BackOff())
+}
+
+// Patience returns how long any ack may take at present.
+func (h *Health) Patience() time.Duration {
+	if !h.p.Has(swim.MechAdaptiveTimeout) {
+		return 0
+	}
+	return h.pace.lag * 3 / 2
+}
+
+// Overloaded reports whether acks come late at present. Then a node begins no push/pull that only saves time.
+func (h *Health) Overloaded() bool { return h.Patience() > h.p.ProbeTimeout }
+
+// Starved reports whether this node lacks processor time: its health has not recovered from a pause, or acks come
+// late. Late acks count only if they take two intervals, or if health is worse than one failed probe can make it, because
+// a link may simply be slow.
+func (h *Health) Starved() bool {
+	pc := &h.pace
+	return h.score > 0 && pc.paused || h.Overloaded() && (h.score > h.p.IndirectChecks || pc.lag > 2*h.p.ProbeInterval)
+}
+
+// BackOff returns twice the time by which the patience exceeds ProbeInterval. It is the least time between two probes,
+// and the least ack timeout.
+func (h *Health) BackOff() time.Duration { return 2 * max(0, h.Patience()-h.p.ProbeInterval) }
+
+// MostBackOff returns the highest BackOff so far.
+func (h *Health) MostBackOff() time.Duration { return h.pace.most }
+
+// GiveUp remembers the first ping of a probe that ends without any answer.
+func (h *Health) GiveUp(seq uint32, sent time.Time) {
+	last := &h.pace.unanswered
+	last[copy(last[:], last[1:])] = sentPing{seq, sent}
+}
+
+// StrayAck handles an ack that nothing waits for.
+func (h *Health) StrayAck(received time.Time, seq uint32) {
+	for i, ping := range h.pace.unanswered {
+		if ping.seq == seq && seq != 0 {
+			h.pace.unanswered[i] = sentPing{}
+			h.NoteLag(received.Sub(ping.sent))
+		}
+	}
+}
+
+// A process does not run during a garbage collection, after SIGSTOP, on a suspended
+// machine, or while other processes use all processors. When it runs again, its deadlines
+// have passed, and the answers of other members still wait to be read. So silence during
+// a pause says nothing about the others.
+
+// A deadline that is handled more than ProbeTimeout late is a pause, if that is longer
+// than pauseFloor. A busy machine delays every process by some milliseconds. Tests set
+// intervals that are shorter than that, and must still notice crashes.
+const pauseFloor = 50 * time.Millisecond
+
+// IsPause reports whether a deadline that is handled so late shows a pause.
+func (h *Health) IsPause(late time.Duration) bool {
+	return h.p.Has(swim.MechPauseCheck) && late > max(h.p.ProbeTimeout, pauseFloor)
+}
+
+// Paused notes that this process has not run for d.
+func (h *Health) Paused(d time.Duration) {
+	h.lastAnswer = h.lastAnswer.Add(d) // the pause is no silence of the others
+	h.NoteLag(d)
+	h.pace.paused = true
+}

@@ -1,0 +1,227 @@
+package reconcile
+
+import (
+	"math"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// This file decides when this node begins a push/pull, and of which kind.
+//
+// Regular rounds come as often as in v0.7.0, and carry the user state. A small table is sent whole in them, and a
+// larger one is compared. Extra rounds lie between them, and only compare. They take place in a large cluster, and
+// after gossip has cut news short:
+//
+//	regular   ●                                   ●
+//	extra           ○     ○     ○           ○           ○
+//	                            └ expensive ┘
+//
+// A regular round can also be brought forward: after a join, a pause or a storm. The user state still travels once in
+// a PushPullInterval at most, because programs count on gossip being much quicker than their state. Serf is one: if
+// its state overtakes the gossip about a leave, it reports the member as failed.
+//
+// The more a round has cost, the longer the next extra one waits. So the rounds never cost more than whole tables
+// would, even if a difference stays, as it does when only some members refuse a node.
+
+// rounds is what the next push/pull depends on. Times count from the epoch of the table.
+type rounds struct {
+	regular  time.Duration // when the next regular round is due
+	rested   time.Duration // no extra round begins earlier
+	userDue  time.Duration // no round carries the user state earlier
+	cost     int32         // symbols and states of the round in progress
+	differed uint8         // elements in the last difference, maxFirstSymbols at most
+	wholes   uint8         // hellos in a row that were answered with a table, wholesEnough at most
+	skipped  uint8         // regular rounds in a row that have sent no hello because wholes is at wholesEnough
+
+	// Rounds that gossip has asked for because it cuts news short. Each field counts those that are still to come.
+	owed  uint8 // extra rounds: see ExpectMisses
+	hasty uint8 // extra rounds that follow one another quickly: see ExpectNewcomers
+	storm uint8 // regular rounds, which bring keys too: see Storm
+
+	joined bool  // the exchange that follows a join has been planned
+	open   int32 // push/pulls of the round in progress
+	extra  bool  // the round that is due or in progress is an extra one
+}
+
+const (
+	// A cluster of more than ManyMembers members always has extra rounds: extraRounds in each PushPullInterval.
+	extraRounds = 3
+
+	// During a mass start, extra rounds come haste times as often, and may cost haste times as much.
+	haste = 10
+
+	// After wholesEnough members in a row have answered with their tables, only every helloEvery-th round tries to compare.
+	wholesEnough = 3
+	helloEvery   = 4
+)
+
+// Begin returns what the push/pulls of the round that is due are like, and with how many members.
+// lacksKeys says that this node does not know the key of each member that is present. Keys are no part of a view,
+// so it needs a whole table then.
+func (r *Reconciler[X]) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members int) {
+	d = swim.Dial{Kind: swim.DialPushPull, Compare: true}
+	r.owed, r.hasty = max(r.owed, 1)-1, max(r.hasty, 1)-1
+	if r.extra {
+		return d, 1
+	}
+	d.Compare = r.triesHello() && r.compares() && !(r.p.Identity.On && (r.storm > 0 || lacksKeys))
+	if at := now.Sub(r.table.Epoch()); at >= r.userDue {
+		d.User, r.userDue = true, at+r.p.PushPullInterval
+	}
+	r.storm = max(r.storm, 1) - 1
+	r.table.TrimSketch()
+	r.forgetTombstones(now)
+	return d, max(1, r.p.PushPullNodes)
+}
+
+// Extra reports whether the round that is due or in progress is an extra one.
+func (r *Reconciler[X]) Extra() bool { return r.extra }
+
+// Opened counts a push/pull of the round.
+func (r *Reconciler[X]) Opened() { r.open++ }
+
+// Closed counts the end of one, and returns how many are left.
+func (r *Reconciler[X]) Closed() int {
+	r.open--
+	return int(r.open)
+}
+
+// compares reports whether this node compares its table at all.
+func (r *Reconciler[X]) compares() bool { return r.table.Live() > swim.FewMembers || r.p.AlwaysCompare }
+
+// triesHello reports whether the regular round that begins may be a comparison, after the answers to the last ones.
+func (r *Reconciler[X]) triesHello() bool {
+	if r.wholes == wholesEnough && r.skipped < helloEvery-1 {
+		r.skipped++
+		return false
+	}
+	r.skipped = 0
+	return true
+}
+
+// Compared handles the end of a Comparison that this node has begun.
+func (r *Reconciler[X]) Compared(x *Comparison) {
+	switch x.Ended {
+	case swim.Settled:
+		r.wholes, r.differed = 0, uint8(min(x.elements, maxFirstSymbols))
+		r.cost += int32(x.symbols + 2*x.Differences)
+	case swim.TooDifferent:
+		r.wholes, r.cost = 0, int32(r.table.Len()) // whole tables follow
+	case swim.WholeTable:
+		r.wholes = min(r.wholes+1, wholesEnough)
+	}
+}
+
+// Pause returns the time between two regular rounds. Each doubling beyond FewMembers adds one interval.
+func (r *Reconciler[X]) Pause() time.Duration {
+	n := r.table.Len()
+	if n <= swim.FewMembers {
+		return r.p.PushPullInterval
+	}
+	times := math.Ceil(math.Log2(float64(n))-math.Log2(swim.FewMembers)) + 1
+	return time.Duration(times) * r.p.PushPullInterval
+}
+
+// Ended follows the end of a round, and returns when the next regular one is due.
+func (r *Reconciler[X]) Ended(now time.Time) time.Time {
+	pause := r.Pause()
+	share := min(1, float64(r.cost)/float64(max(1, r.table.Len())))
+	if r.hasty > 0 {
+		share /= haste
+	}
+	r.cost, r.rested = 0, now.Sub(r.table.Epoch())+time.Duration(share*float64(pause))
+	if r.extra {
+		return r.table.Epoch().Add(r.regular)
+	}
+	return now.Add(pause)
+}
+
+// Regular makes the next round a regular one, at that time.
+func (r *Reconciler[X]) Regular(due time.Time) { r.regular, r.extra = due.Sub(r.table.Epoch()), false }
+
+// PlanExtra puts an extra round before the one at next, if one is wanted and there is time for it.
+func (r *Reconciler[X]) PlanExtra(now, next time.Time) (due time.Time, ok bool) {
+	if r.wholes > 0 || !r.compares() || r.owed == 0 && r.table.Live() <= swim.ManyMembers {
+		return due, false
+	}
+	pause := r.p.PushPullInterval / extraRounds
+	if r.hasty > 0 {
+		pause /= haste
+	}
+	if due = swim.MaxTime(now.Add(pause), r.table.Epoch().Add(r.rested)); !due.Before(next) {
+		return due, false
+	}
+	if !r.extra {
+		r.regular, r.extra = next.Sub(r.table.Epoch()), true
+	}
+	// Members that want a round because of the same news must not all begin together.
+	return due.Add(-swim.RandomUpTo(r.rng, pause/4)), true
+}
+
+// ExpectMisses asks for extra rounds, because gossip has cut news short and some members may miss it.
+func (r *Reconciler[X]) ExpectMisses() { r.owed = extraRounds }
+
+// ExpectNewcomers is ExpectMisses for a mass start. Its extra rounds come haste times as often, because programs
+// wait until all members know each other.
+func (r *Reconciler[X]) ExpectNewcomers(now time.Time) {
+	if at := now.Sub(r.table.Epoch()); r.hasty == 0 && r.rested > at {
+		r.rested = at + (r.rested-at)/haste
+	}
+	r.owed, r.hasty = extraRounds, extraRounds
+}
+
+// AfterJoin returns the time for a second exchange, with any member, soon after the first one that
+// brought members. News that was spreading during the join was not sent to this node, and
+// its gossip ends long before the next regular exchange. If the table is compared, two hasty rounds follow,
+// because the first member may lack the same news. ok is true only once, until Rejoin.
+func (r *Reconciler[X]) AfterJoin(now time.Time) (due time.Time, ok bool) {
+	if r.joined {
+		return due, false
+	}
+	r.joined, r.owed, r.hasty = true, extraRounds, extraRounds
+	r.userDue = now.Sub(r.table.Epoch()) + r.p.PushPullInterval // the join has brought the user state
+	return now.Add(newcomerSync + swim.RandomUpTo(r.rng, newcomerSync)), true
+}
+
+// Rejoin says that this node has missed as much news as one that joins.
+func (r *Reconciler[X]) Rejoin() { r.joined = false }
+
+// newcomerSync is the shortest time between the two exchanges. The longest is twice that.
+const newcomerSync = time.Second
+
+// Keys make the news about a newcomer two to four times as long, and they do not compress. So in a join storm
+// gossip sends that news only a few times, and push/pulls fetch the rest: they carry just the keys that are missing.
+
+const (
+	// A storm begins when the gossip queue has news about 1/stormShare of the members, and about stormNews
+	// members or more. Below that, a push/pull would cost more than it saves.
+	stormShare = 8
+	stormNews  = 8
+
+	// StormTransmits is how often the news about a newcomer is sent in a storm.
+	StormTransmits = 3
+
+	// stormPulls push/pulls follow a storm, each after stormPause to twice that. One is not enough, because
+	// the other member may have missed the same news.
+	stormPulls = 2
+	stormPause = 100 * time.Millisecond
+)
+
+// Storm reports whether many members join at once. If so, it asks for push/pulls. waiting is the length of the gossip queue.
+func (r *Reconciler[X]) Storm(waiting int) bool {
+	lasts := r.storm == stormPulls // until the first push/pull, even if the queue is short for a moment
+	if r.p.PushPullInterval <= 0 || !lasts && waiting < max(stormNews, r.table.Len()/stormShare) {
+		return false
+	}
+	r.storm = stormPulls
+	return true
+}
+
+// AfterStorm returns an earlier time for the round at next, if a storm has asked for one.
+func (r *Reconciler[X]) AfterStorm(now, next time.Time) (due time.Time, ok bool) {
+	if r.storm == 0 || !next.After(now.Add(2*stormPause)) {
+		return due, false
+	}
+	return now.Add(stormPause + swim.RandomUpTo(r.rng, stormPause)), true
+}

@@ -1,0 +1,63 @@
+package swim
+
+import "unsafe"
+
+// Roster is the list of members that users see: every node that is neither dead nor left.
+// It is not safe for concurrent use.
+type Roster struct {
+	Nodes []*Node // each is the first field of a Record with place = index + 1
+}
+
+// Publish replaces was, the previous record of a member, by n. If n is dead or left, the
+// member is removed from the list. was is nil or not listed if users did not see the
+// member before. random(k) returns a number below k.
+func (r *Roster) Publish(was, n *Record, random func(int) int) {
+	listed := was != nil && was.Place() != 0
+	switch gone := n.State == Dead || n.State == Left; {
+	case gone && listed:
+		last := len(r.Nodes) - 1
+		r.put(was.Place(), r.record(last))
+		r.Nodes[last] = nil
+		r.Nodes = r.Nodes[:last]
+		was.setPlace(0)
+	case gone:
+	case listed:
+		r.put(was.Place(), n)
+		was.setPlace(0)
+	default:
+		// A new member gets a random position, because many programs contact the first
+		// member of the list, and should not all contact the same one.
+		r.Nodes = append(r.Nodes, &n.Node)
+		i := random(len(r.Nodes))
+		r.put(len(r.Nodes), r.record(i))
+		r.put(i+1, n)
+	}
+}
+
+// Reserve makes room for n nodes.
+func (r *Roster) Reserve(n int) { r.Nodes = Reserved(r.Nodes, n) }
+
+// put lists n at a place.
+func (r *Roster) put(place int, n *Record) {
+	r.Nodes[place-1] = &n.Node
+	n.setPlace(place)
+}
+
+// record returns the Record whose first field is the node at index i.
+func (r *Roster) record(i int) *Record { return (*Record)(unsafe.Pointer(r.Nodes[i])) }
+
+// Place returns the index of the record in its Roster + 1, or 0 if no roster has it.
+func (r *Record) Place() int { return int(r.place[0]) | int(r.place[1])<<8 | int(r.place[2])<<16 }
+
+func (r *Record) setPlace(place int) {
+	r.place = [3]byte{byte(place), byte(place >> 8), byte(place >> 16)}
+}
+
+// Reserved returns list with room for n entries. It leaves the list alone if append would
+// soon make that much room anyway.
+func Reserved[T any](list []T, n int) []T {
+	if n <= cap(list)+cap(list)/4 {
+		return list
+	}
+	return append(make([]T, 0, n), list...)
+}

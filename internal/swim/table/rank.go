@@ -1,0 +1,120 @@
+package table
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"sort"
+
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// byRank returns the indexes of all members in the order of their ranks. This order is the
+// same at every node and looks random. The order of names would not do, because names
+// often follow racks and roles. byRank also sorts the newcomers since the last call.
+// Sorting each one when it comes would move half of a large table every time.
+func (t *Table[X]) byRank() []uint32 {
+	if t.sorted == len(t.ranked) {
+		return t.ranked
+	}
+	// With the rank above the index, sorting reads no members, except those with equal ranks.
+	fresh := make([]uint64, 0, len(t.ranked)-t.sorted)
+	for _, index := range t.ranked[t.sorted:] {
+		fresh = append(fresh, uint64(t.all[index].rank)<<32|uint64(index))
+	}
+	slices.SortFunc(fresh, func(a, b uint64) int {
+		if a>>32 != b>>32 {
+			return cmp.Compare(a, b)
+		}
+		return compareRanks(t.all[uint32(a)], t.all[uint32(b)])
+	})
+	// Merge from the end, where the free space is. The step of each search doubles,
+	// because there may be a few newcomers or very many.
+	for old := t.sorted; len(fresh) > 0; {
+		last := len(fresh) - 1
+		index, from := uint32(fresh[last]), old
+		for step := 1; from > 0; step *= 2 {
+			from = max(0, from-step)
+			if compareRanks(t.all[t.ranked[from]], t.all[index]) < 0 {
+				break
+			}
+		}
+		below, _ := t.search(t.ranked[from:old], t.all[index])
+		below += from
+		copy(t.ranked[below+last+1:], t.ranked[below:old])
+		t.ranked[below+last] = index
+		old, fresh = below, fresh[:last]
+	}
+	t.sorted = len(t.ranked)
+	return t.ranked
+}
+
+// Position returns how many members come before m in the order of ranks.
+func (t *Table[X]) Position(m *Member[X]) int {
+	i, _ := t.search(t.byRank(), m)
+	return i
+}
+
+// At returns the member at a Position, counted round and round. Own applies as it does to All.
+func (t *Table[X]) At(position int) *Member[X] { return t.all[t.byRank()[position%len(t.all)]] }
+
+// After returns the member that is distance positions behind m in the order of ranks. The
+// first member follows the last one. m must be in the table.
+func (t *Table[X]) After(m *Member[X], distance int) *Member[X] {
+	return t.Own(t.At(t.Position(m) + distance))
+}
+
+// PresentAfter is After, but does not count members that are gone. m may be gone. At least
+// one member must be alive or suspect.
+func (t *Table[X]) PresentAfter(m *Member[X], distance int) *Member[X] {
+	order := t.byRank()
+	i, _ := t.search(order, m)
+	goneBefore, isGone := t.search(t.gone, m)
+	if isGone {
+		distance--
+	}
+	// The wanted member has k present members before it, and j that are gone. gone[j] is the
+	// first one that comes after order[k+j].
+	k := (i - goneBefore + distance) % t.Live()
+	j := sort.Search(len(t.gone), func(j int) bool { return compareRanks(t.all[t.gone[j]], t.all[order[k+j]]) > 0 })
+	return t.Own(t.all[order[k+j]])
+}
+
+// WithRank iterates over the members, present or gone, for which the upper half of RankOf is prefix.
+// No member may be inserted or removed meanwhile.
+func (t *Table[X]) WithRank(prefix uint32) iter.Seq[*Member[X]] {
+	return func(yield func(*Member[X]) bool) {
+		order := t.byRank()
+		i := sort.Search(len(order), func(i int) bool { return t.all[order[i]].rank >= prefix })
+		for i < len(order) && t.all[order[i]].rank == prefix && yield(t.Own(t.all[order[i]])) {
+			i++
+		}
+	}
+}
+
+// search returns the index at which m is, or would be, in a list in the order of ranks.
+func (t *Table[X]) search(order []uint32, m *Member[X]) (i int, found bool) {
+	return slices.BinarySearchFunc(order, m, func(index uint32, m *Member[X]) int { return compareRanks(t.all[index], m) })
+}
+
+// compareRanks orders members by RankOf, and by name if that is equal. It hashes names only if
+// the upper halves of the ranks are equal.
+func compareRanks[X comparable](a, b *Member[X]) int {
+	if a.rank != b.rank || a == b {
+		return cmp.Compare(a.rank, b.rank)
+	}
+	return cmp.Or(cmp.Compare(RankOf(a.node.Name), RankOf(b.node.Name)), cmp.Compare(a.node.Name, b.node.Name))
+}
+
+// RankOf returns a hash of a name: FNV-1a, scrambled with an arbitrary odd number. With FNV-1a
+// alone, web-10 to web-19 would follow one another, and such members often fail together.
+func RankOf(name string) uint64 {
+	h := hashBytes(14695981039346656037, wire.Bytes(name))
+	for range 2 {
+		h = (h ^ h>>32) * 0x8a5b4c90cb5dd811
+	}
+	return h
+}
+
+// ShortRank returns the upper half of RankOf, which is Member.rank.
+func ShortRank(name string) uint32 { return uint32(RankOf(name) >> 32) }

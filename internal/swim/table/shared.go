@@ -1,0 +1,218 @@
+package table
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// Crowd is for simulations: it holds the members of a cluster once for all its cores. Each table points
+// to the shared members, and copies one when it hands it out: see Table.Own. So a member takes 17
+// bytes in each table instead of 65, and 10,000 cores fit into 2 GB. All cores must run in one goroutine.
+type Crowd[X comparable] struct {
+	table   Table[X]
+	mark    X           // the Local of each shared member
+	intact  []Member[X] // what the shared members were at first
+	numbers []uint32    // memory of Share
+	copies  []copied[X] // since the last EndStep
+
+	// For Lend.
+	running *Loan[X]            // the loan whose differences are in the lists of table, or nil
+	orders  map[string][]uint32 // Table.ranked, by the names of the newcomers in it
+}
+
+type copied[X comparable] struct {
+	slot      **Member[X] // in Table.all
+	own, from *Member[X]
+}
+
+// crowdRoom is how many members can join before the lists of each table have to grow.
+const crowdRoom = 64
+
+// NewCrowd returns a crowd of members that are alive at incarnation 1. No other member may have mark as its Local.
+func NewCrowd[X comparable](now time.Time, members []*swim.Record, mark X) *Crowd[X] {
+	cr := &Crowd[X]{mark: mark}
+	cr.table.Reserve(len(members) + crowdRoom)
+	for _, r := range members {
+		m := cr.table.Insert(r, 1, now)
+		m.Local = mark
+		cr.intact = append(cr.intact, *m)
+	}
+	cr.table.byRank()
+	cr.table.Symbols(usualSymbols)
+	cr.numbers = make([]uint32, len(members)+1)
+	return cr
+}
+
+// Share adds the other members of the crowd to t. t must hold one member of the crowd, which was inserted
+// when the crowd was made.
+func (cr *Crowd[X]) Share(t *Table[X]) {
+	from := &cr.table
+	self := int(from.names.indexOf(from.Named(t.all[0].Name()), from.all))
+	t.Reserve(cap(from.all))
+	t.all = append(append(t.all, from.all[:self]...), from.all[self+1:]...)
+	// This node has the first index in its own table. numbers is as in RemoveGone.
+	numbers := cr.numbers
+	for index := range uint32(len(t.all)) {
+		numbers[index+1] = index + 1
+		if int(index) < self {
+			numbers[index+1]++
+		}
+	}
+	numbers[self+1] = 1
+	t.names.seed, t.names.slots = from.names.seed, append(t.names.slots[:0], from.names.slots...)
+	t.names.renumber(numbers)
+	t.ranked = t.ranked[:0]
+	for _, index := range from.ranked {
+		t.ranked = append(t.ranked, numbers[index+1]-1)
+	}
+	t.sorted, t.counts, t.crowd = from.sorted, from.counts, cr
+	t.sketch = slices.Clone(from.sketch)
+}
+
+// copyFor replaces m in t by a copy if m is shared, and returns what t has then.
+func (cr *Crowd[X]) copyFor(t *Table[X], m *Member[X]) *Member[X] {
+	if m == nil || m.Local != cr.mark {
+		return m
+	}
+	own, slot := *m, &t.all[t.names.indexOf(m, t.all)]
+	own.Local, *slot = *new(X), &own
+	if l := cr.running; l != nil {
+		l.swaps = append(l.swaps, swap[X]{slot, m})
+	} else {
+		cr.copies = append(cr.copies, copied[X]{slot, &own, m})
+	}
+	return &own
+}
+
+// EndStep must be called after each step of a core. stream says that the step has handled a stream. A
+// push/pull looks up every member and keeps no pointer to those that it does not change. So after such a
+// step, the table shares these members again.
+func (cr *Crowd[X]) EndStep(stream bool) {
+	if stream && len(cr.copies) > crowdRoom {
+		for _, c := range cr.copies {
+			unchanged := *c.from
+			if unchanged.Local = *new(X); *c.own == unchanged && *c.slot == c.own {
+				*c.slot = c.from
+			}
+		}
+	}
+	clear(cr.copies)
+	cr.copies = cr.copies[:0]
+}
+
+// Intact reports whether no core has changed a shared member. If it returns false, a call of
+// Table.Own is missing. A core with a Loan must be resumed afterwards.
+func (cr *Crowd[X]) Intact() bool {
+	cr.suspend()
+	return slices.EqualFunc(cr.table.all, cr.intact, func(m *Member[X], was Member[X]) bool { return *m == was })
+}
+
+// Loan is for simulations that are too large for Share: a core borrows the lists of a Crowd too, and
+// keeps only its differences from them. So 100,000 cores with tables of 100,000 fit into a few GB.
+//
+// Only one core runs at a time. Resume takes the differences of the last core out of the lists, and puts
+// those of the next one in. The core then runs the usual code on a complete table.
+//
+// A core may add up to crowdRoom newcomers. It must not reap a member.
+type Loan[X comparable] struct {
+	crowd     *Crowd[X]
+	table     *Table[X]
+	swaps     []swap[X]
+	newcomers []*Member[X] // the members that are not in the crowd
+}
+
+// swap is a shared member together with the copy that one core has of it. While the core runs, the copy is
+// in the slot and other is the shared member. While the core does not run, it is the other way round.
+type swap[X comparable] struct {
+	slot  **Member[X] // in the crowd's list
+	other *Member[X]
+}
+
+// Lend is Share with borrowed lists. The core may run until the next call of Lend or Resume.
+func (cr *Crowd[X]) Lend(t *Table[X]) *Loan[X] {
+	cr.suspend()
+	own, from := t.all[0], &cr.table
+	self := from.names.indexOf(from.Named(t.all[0].Name()), from.all)
+	t.all, t.names = from.all, from.names
+	t.ranked, t.sorted, t.counts, t.crowd = from.ranked, from.sorted, from.counts, cr
+	t.sketch = slices.Clone(from.sketch)
+	if cr.orders == nil {
+		from.tags, cr.orders = make([]byte, 0, cap(from.all)), map[string][]uint32{}
+		for _, m := range from.all {
+			from.tags = append(from.tags, hostTag(m.node.Addr))
+		}
+	}
+	t.tags = from.tags
+	l := &Loan[X]{crowd: cr, table: t, swaps: []swap[X]{{&t.all[self], own}}}
+	l.Resume()
+	return l
+}
+
+// Running reports whether the core may run.
+func (l *Loan[X]) Running() bool { return l.crowd.running == l }
+
+// Resume lets the core run. All other cores that have borrowed from the crowd must not run until they are resumed.
+func (l *Loan[X]) Resume() {
+	if l.Running() {
+		return
+	}
+	l.crowd.suspend()
+	l.crowd.running = l
+	l.swap()
+	t := l.table
+	for i, m := range l.newcomers {
+		index := l.crowd.table.Len() + i
+		t.all[index] = m
+		t.names.put(t.names.hashOf(m), index)
+	}
+}
+
+func (l *Loan[X]) swap() {
+	for i := range l.swaps {
+		s := &l.swaps[i]
+		*s.slot, s.other = s.other, *s.slot
+	}
+}
+
+// suspend takes the differences of the running core out of the lists.
+func (cr *Crowd[X]) suspend() {
+	l := cr.running
+	if l == nil {
+		return
+	}
+	t, size := l.table, cr.table.Len()
+	known := size + len(l.newcomers)
+	if t.Len() < known || t.Len() > size+crowdRoom {
+		panic("swim: a core with borrowed lists has reaped a member, or has too many newcomers")
+	}
+	l.newcomers = append(l.newcomers, t.all[known:]...)
+	if t.Len() > known {
+		l.changeOrder(known)
+	}
+	for _, m := range slices.Backward(l.newcomers) {
+		t.names.slots[t.names.slotOf(m, t.all)] = 0
+	}
+	l.swap()
+	cr.running = nil
+}
+
+// changeOrder gives the core the Table.ranked that all cores with the same newcomers share. Taking a newcomer
+// in and out at each Resume would move half of that list. The core has added the members of all[known:] to its
+// old list, which other cores still use, so changeOrder removes them there.
+func (l *Loan[X]) changeOrder(known int) {
+	t, key := l.table, ""
+	for _, m := range l.newcomers {
+		key += m.node.Name + "\n"
+	}
+	old := t.byRank()
+	if l.crowd.orders[key] == nil {
+		l.crowd.orders[key] = append(make([]uint32, 0, cap(old)), old...)
+	}
+	t.ranked = l.crowd.orders[key]
+	for _, m := range t.all[known:] {
+		i, _ := t.search(old, m)
+		old = slices.Delete(old, i, i+1)
+	}
+}

@@ -1,0 +1,254 @@
+// Package table holds all members that a node knows, and finds them by name, by rank, by zone and by host.
+//
+// A member is gone if it is dead or has left. Its index is its position in the order of insertion. Its rank is a
+// hash of its name, so the order of ranks is the same at every node. The view is the set of members that are
+// not gone, and its symbols are the sketch by which two nodes compare their views.
+//
+// The table does not know probes or suspicions. Its user keeps these in [Member.Local].
+package table
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/sketch"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// Table holds all known members, the dead and left ones until they are reaped. The zero
+// value is empty. ranked and gone are lists of indexes in all: they
+// take half the memory of pointers, and the garbage collector need not scan them.
+type Table[X comparable] struct {
+	Summary
+	names  nameIndex[X] // indexes by name
+	all    []*Member[X] // in the order in which they were inserted
+	ranked []uint32     // order of ranks, which is the same at every node: see byRank
+	sorted int          // how many of ranked are in order; newcomers follow, unsorted
+	gone   []uint32     // the members that are dead or left, in the order of ranks
+	picked []*Member[X] // memory of Pick
+	tags   []byte       // see FindByTag
+
+	sketch sketch.Sketch // read with Symbols
+	crowd  *Crowd[X]     // nil except in simulations: see Own
+	zones  *zones        // nil unless the program names zones
+}
+
+// Summary is what a Table of any kind says about all its members together.
+type Summary struct {
+	counts [4]int    // members by State
+	epoch  time.Time // Member.since counts from here
+}
+
+// Counts returns the number of members in each State.
+func (t *Summary) Counts() [4]int { return t.counts }
+
+// Count returns the number of members in one State.
+func (t *Summary) Count(s swim.State) int { return t.counts[s] }
+
+// Len returns the number of members, with those that are gone.
+func (t *Summary) Len() int { return t.Live() + t.counts[swim.Dead] + t.counts[swim.Left] }
+
+// Epoch returns when the first member was inserted. A time that counts from there takes a third of the memory.
+func (t *Summary) Epoch() time.Time { return t.epoch }
+
+// Live returns the number of members that are alive or suspect.
+func (t *Summary) Live() int { return t.counts[swim.Alive] + t.counts[swim.Suspect] }
+
+// All returns the members in the order in which they were inserted. The caller must not change the list.
+func (t *Table[X]) All() []*Member[X] { return t.all }
+
+// Alone reports whether no member but self is alive or suspect. self may be nil.
+func (t *Table[X]) Alone(self *Member[X]) bool {
+	others := t.Live()
+	if self != nil && !self.Gone() {
+		others--
+	}
+	return others == 0
+}
+
+// Peek is Named for a member that the caller neither changes nor keeps: see Own.
+func (t *Table[X]) Peek(name string) *Member[X] { return t.names.find(wire.Bytes(name), t.all) }
+
+// Find returns the member with that name, or nil.
+func (t *Table[X]) Find(name []byte) *Member[X] { return t.Own(t.names.find(name, t.all)) }
+
+// Own returns m, which may be nil. In a simulation with a Crowd it returns the copy that this table may
+// change. Code that takes a member from All must call Own before it changes or keeps the member.
+func (t *Table[X]) Own(m *Member[X]) *Member[X] {
+	if t.crowd != nil {
+		return t.crowd.copyFor(t, m)
+	}
+	return m
+}
+
+// Named is Find for a string.
+func (t *Table[X]) Named(name string) *Member[X] { return t.Find(wire.Bytes(name)) }
+
+// Insert adds a member whose name is not in the table.
+func (t *Table[X]) Insert(n *swim.Record, incarnation uint32, now time.Time) *Member[X] {
+	if t.epoch.IsZero() {
+		t.epoch = now
+	}
+	m := &Member[X]{node: n, incarnation: incarnation, rank: ShortRank(n.Name), since: now.Sub(t.epoch)}
+	index := uint32(len(t.all))
+	t.all = append(t.all, m)
+	t.names.add(t.all)
+	t.ranked = append(t.ranked, index)
+	if m.Gone() {
+		t.addGone(index)
+	}
+	t.counts[n.State]++
+	t.enterView(m)
+	return m
+}
+
+// Reserve makes room for n members if there is much less.
+func (t *Table[X]) Reserve(n int) {
+	t.all, t.ranked = swim.Reserved(t.all, n), swim.Reserved(t.ranked, n)
+	t.names.reserve(n, t.all)
+}
+
+// Set replaces m's record and returns the previous one.
+func (t *Table[X]) Set(m *Member[X], n *swim.Record, now time.Time) (was *swim.Record) {
+	if n.State != m.node.State {
+		t.counts[m.node.State]--
+		t.counts[n.State]++
+		m.since = now.Sub(t.epoch)
+	}
+	t.leaveView(m)
+	was, m.node = m.node, n
+	t.enterView(m)
+	switch {
+	case n.Gone() && !was.Gone():
+		t.addGone(t.names.indexOf(m, t.all))
+	case was.Gone() && !n.Gone():
+		i, _ := t.search(t.gone, m)
+		t.gone = slices.Delete(t.gone, i, i+1)
+	}
+	if t.zones != nil {
+		t.rezone(m, was)
+	}
+	return was
+}
+
+// Correct is Set for a state that m has had all along, so the age of the state stays.
+func (t *Table[X]) Correct(m *Member[X], n *swim.Record) (was *swim.Record) {
+	return t.Set(m, n, t.epoch.Add(m.since))
+}
+
+func (t *Table[X]) addGone(index uint32) {
+	i, _ := t.search(t.gone, t.all[index])
+	t.gone = slices.Insert(t.gone, i, index)
+}
+
+// StateAge returns how long m has been in its state.
+func (t *Table[X]) StateAge(now time.Time, m *Member[X]) time.Duration {
+	return now.Sub(t.epoch) - m.since
+}
+
+// RemoveGone removes those of the dead and left members for which drop returns true. The others
+// stay in order. It reads no member that is present, but it does renumber the lists of indexes. So
+// removing many members costs about as much as removing one.
+func (t *Table[X]) RemoveGone(drop func(*Member[X]) bool) {
+	var removed []uint32
+	for _, index := range t.gone {
+		if m := t.all[index]; drop(m) {
+			removed = append(removed, index)
+			t.counts[m.node.State]--
+		}
+	}
+	if len(removed) == 0 {
+		return
+	}
+	slices.Sort(removed)
+	few := len(removed) <= len(t.all)/32 // otherwise a new index of names costs less
+	if few {
+		for _, index := range removed {
+			t.names.remove(t.all[index], t.all)
+		}
+	}
+	// numbers[p+1] is the new index + 1 of the member at the old index p, or 0 if it is removed.
+	numbers := make([]uint32, len(t.all)+1)
+	kept, from := t.all[:0], uint32(0)
+	for i, to := range append(removed, uint32(len(t.all))) {
+		kept = append(kept, t.all[from:to]...)
+		for ; from < to; from++ {
+			numbers[from+1] = from + 1 - uint32(i)
+		}
+		from++
+	}
+	clear(t.all[len(kept):])
+	t.all = kept
+	if few {
+		t.names.renumber(numbers)
+	} else {
+		t.names.rebuild(len(t.all), t.all)
+	}
+	if t.zones != nil {
+		t.zones.renumber(numbers)
+	}
+	keep := func(order []uint32) []uint32 {
+		left := 0
+		for _, index := range order {
+			if number := numbers[index+1]; number != 0 {
+				order[left] = number - 1
+				left++
+			}
+		}
+		return order[:left]
+	}
+	t.gone = slices.Clone(keep(t.gone)) // frees the memory that a mass failure took
+	sorted, fresh := len(keep(t.ranked[:t.sorted])), keep(t.ranked[t.sorted:])
+	t.ranked = append(t.ranked[:sorted], fresh...)
+	t.sorted = sorted
+}
+
+// Pick returns up to k different members for which eligible returns true, every such set
+// with the same probability. The slice is valid until the next call. In a large table
+// Pick first tries random members, the more the larger the table is. If these are not enough, it
+// reads the whole table once (reservoir sampling), so that it finds k members even if most are dead.
+func (t *Table[X]) Pick(k int, rng *rand.Rand, eligible func(*Member[X]) bool) []*Member[X] {
+	t.picked = t.picked[:0]
+	n := len(t.all)
+	if k = min(k, n); k <= 0 {
+		return t.picked
+	}
+	if n > 4*k {
+		for range max(3*k, n/32) {
+			m := t.all[rng.IntN(n)]
+			if eligible(m) && !slices.Contains(t.picked, m) {
+				if t.picked = append(t.picked, t.Own(m)); len(t.picked) == k {
+					return t.picked
+				}
+			}
+		}
+		t.picked = t.picked[:0]
+	}
+	seen := 0
+	for _, m := range t.all {
+		if !eligible(m) {
+			continue
+		}
+		seen++
+		if len(t.picked) < k {
+			t.picked = append(t.picked, m)
+		} else if i := rng.IntN(seen); i < k {
+			t.picked[i] = m
+		}
+	}
+	for i, m := range t.picked {
+		t.picked[i] = t.Own(m)
+	}
+	rng.Shuffle(len(t.picked), func(i, j int) { t.picked[i], t.picked[j] = t.picked[j], t.picked[i] })
+	return t.picked
+}
+
+// Lead adds m to the members of the last Pick, as the first, and returns them all.
+func (t *Table[X]) Lead(m *Member[X]) []*Member[X] {
+	t.picked = append(t.picked, m)
+	last := len(t.picked) - 1
+	t.picked[0], t.picked[last] = t.picked[last], t.picked[0]
+	return t.picked
+}

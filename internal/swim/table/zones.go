@@ -1,0 +1,191 @@
+package table
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// zone is a hash of the name of a zone, or 0 for none. A list of names would grow with each zone that a member claims.
+// Two zones with the same hash count as one.
+type zone uint16
+
+// staleZone is set in an entry of zones.of while the member has a record that the shell has not seen.
+const staleZone zone = 1 << 15
+
+func zoneNamed(name string) zone {
+	if name == "" {
+		return 0
+	}
+	return 1 + zone(ShortRank(name)%uint32(staleZone-1))
+}
+
+// zones holds the zones of the members of a table.
+type zones struct {
+	of    []zone   // by index; newcomers have no entry until TakeUnzoned returns them
+	stale int      // how many entries of the field above have staleZone
+	own   zone     // of this node
+	near  []uint32 // the members in that zone that are alive or suspect, in the order of ranks; empty if own is 0
+}
+
+// at returns the zone of the member at an index.
+func (z *zones) at(index uint32) zone {
+	if int(index) >= len(z.of) {
+		return 0
+	}
+	return z.of[index] &^ staleZone
+}
+
+// isNear reports whether the member at an index belongs in zones.near.
+func (t *Table[X]) isNear(index uint32) bool {
+	z := t.zones
+	return z.own != 0 && z.at(index) == z.own && !t.all[index].Gone()
+}
+
+// updateNear adds the member at an index to zones.near, or removes it.
+func (t *Table[X]) updateNear(index uint32) {
+	z := t.zones
+	switch i, listed := t.search(z.near, t.all[index]); {
+	case listed == t.isNear(index):
+	case listed:
+		z.near = slices.Delete(z.near, i, i+1)
+	default:
+		z.near = slices.Insert(z.near, i, index)
+	}
+}
+
+// findNear returns what zones.near must be.
+func (t *Table[X]) findNear() (near []uint32) {
+	for _, index := range t.byRank() {
+		if t.isNear(index) {
+			near = append(near, index)
+		}
+	}
+	return near
+}
+
+// rezone handles a new record of m. m keeps its zone until the shell names another one.
+func (t *Table[X]) rezone(m *Member[X], was *swim.Record) {
+	z, n, index := t.zones, m.node, t.names.indexOf(m, t.all)
+	if int(index) >= len(z.of) {
+		return
+	}
+	if z.of[index]&staleZone == 0 && (n.Port != was.Port || !n.Addr.Equal(was.Addr) || !slices.Equal(n.Meta, was.Meta)) {
+		z.of[index] |= staleZone
+		z.stale++
+	}
+	if n.Gone() != was.Gone() {
+		t.updateNear(index)
+	}
+}
+
+// renumber moves the entries to the indexes that RemoveGone has given the members. For numbers see there.
+func (z *zones) renumber(numbers []uint32) {
+	kept := z.of[:0]
+	for index, entry := range z.of {
+		if numbers[index+1] != 0 {
+			kept = append(kept, entry)
+		} else if entry&staleZone != 0 {
+			z.stale--
+		}
+	}
+	z.of = kept
+	for i, index := range z.near {
+		z.near[i] = numbers[index+1] - 1
+	}
+}
+
+// TakeUnzoned returns members that are new, or have a new address or new metadata, since it last returned them.
+// It returns limit members at most. Before the first call, the table spends
+// no memory on zones.
+func (t *Table[X]) TakeUnzoned(limit int) (nodes []*swim.Node) {
+	if t.zones == nil {
+		t.zones = new(zones)
+	}
+	z := t.zones
+	for index := 0; z.stale > 0 && len(nodes) < limit; index++ {
+		if z.of[index]&staleZone != 0 {
+			z.of[index] &^= staleZone
+			z.stale--
+			nodes = append(nodes, &t.all[index].node.Node)
+		}
+	}
+	for z.of = swim.Reserved(z.of, t.Len()); len(z.of) < t.Len() && len(nodes) < limit; z.of = append(z.of, 0) {
+		nodes = append(nodes, &t.all[len(z.of)].node.Node)
+	}
+	return nodes
+}
+
+// SetZone says in which zone a member from TakeUnzoned is. An empty zoneName means none. self is this node.
+func (t *Table[X]) SetZone(member, zoneName string, self *Member[X]) {
+	z := t.zones
+	m := t.Peek(member)
+	if m == nil {
+		return // it has been reaped meanwhile
+	}
+	index, to := t.names.indexOf(m, t.all), zoneNamed(zoneName)
+	if int(index) >= len(z.of) || z.at(index) == to {
+		return
+	}
+	z.of[index] = z.of[index]&staleZone | to
+	if m == self {
+		z.own = to
+		z.near = t.findNear()
+	} else {
+		t.updateNear(index)
+	}
+}
+
+// Zoned reports whether TakeUnzoned has been called.
+func (t *Table[X]) Zoned() bool { return t.zones != nil }
+
+// Zones returns whether this node has a zone, and how many members that are not gone have none.
+func (t *Table[X]) Zones() (own bool, without int) {
+	for index := range uint32(len(t.zones.of)) {
+		if t.zones.at(index) == 0 && !t.all[index].Gone() {
+			without++
+		}
+	}
+	return t.zones.own != 0, without
+}
+
+// Near returns how many members in the zone of this node are not gone.
+func (t *Table[X]) Near() int {
+	if t.zones == nil {
+		return 0
+	}
+	return len(t.zones.near)
+}
+
+// NearAt returns one of these members, in the order of ranks. Own applies as it does to All.
+func (t *Table[X]) NearAt(i int) *Member[X] { return t.all[t.zones.near[i]] }
+
+// NearAfter is PresentAfter among these members.
+func (t *Table[X]) NearAfter(m *Member[X], distance int) *Member[X] {
+	i, listed := t.search(t.zones.near, m)
+	if !listed { // m is gone
+		i--
+	}
+	return t.Own(t.NearAt((i + distance) % t.Near()))
+}
+
+// PickInThirdZone returns an eligible member that is neither in the zone of this node nor in that of other. It returns
+// nil if these two are in the same zone, or if it finds none among that many random members. Own applies as it does to All.
+func (t *Table[X]) PickInThirdZone(other *Member[X], tries int, rng *rand.Rand, eligible func(*Member[X]) bool) *Member[X] {
+	z := t.zones
+	if z == nil || z.own == 0 || other.Gone() { // then it may have been reaped, and have no index
+		return nil
+	}
+	theirs := z.at(t.names.indexOf(other, t.all))
+	if theirs == 0 || theirs == z.own {
+		return nil
+	}
+	for range tries {
+		index := uint32(rng.IntN(t.Len()))
+		if m, in := t.all[index], z.at(index); in != 0 && in != z.own && in != theirs && eligible(m) {
+			return m
+		}
+	}
+	return nil
+}

@@ -1,0 +1,97 @@
+package swim
+
+import (
+	"cmp"
+	"math"
+	"math/rand/v2"
+	"time"
+)
+
+// SuspicionTimes returns, for a table of n members, the number of confirmations wanted
+// and the shortest and the longest timeout. The shortest grows with log10(n), as does the
+// time that gossip needs to reach all members, so that a refutation can arrive (SWIM,
+// section 4.2). A node that does not probe still hears accusations, and uses the default
+// ProbeInterval for them.
+//
+// The comment of Config.SuspicionMult repeats the formula. The shell's suspicionRoom keeps the product from
+// overflowing.
+func (p *Params) SuspicionTimes(n int) (k int, shortest, longest time.Duration) {
+	if k = p.SuspicionMult - 2; n-2 < k || k < 0 {
+		k = 0
+	}
+	probeInterval := p.ProbeInterval
+	if probeInterval <= 0 {
+		probeInterval = time.Second
+	}
+	scale := math.Max(1, math.Log10(math.Max(1, float64(n))))
+	shortest = time.Duration(p.SuspicionMult) * time.Duration(scale*1000) * probeInterval / 1000
+	return k, shortest, time.Duration(p.SuspicionMaxMult) * shortest
+}
+
+// ShortestSuspicion returns the shortest timeout of SuspicionTimes. The rules for deafness and for pauses use it too.
+func (p *Params) ShortestSuspicion(n int) time.Duration {
+	_, shortest, _ := p.SuspicionTimes(n)
+	return shortest
+}
+
+// Confirmations returns how many confirmations shorten a suspicion among n members to shortest, and how many
+// further ones to capped, which is 0 if there is no cap. With a PauseTolerance, shortest is no longer than that, if
+// other members can confirm the suspicion.
+func (p *Params) Confirmations(n int) (k int, shortest time.Duration, extra int, capped time.Duration) {
+	k, shortest, _ = p.SuspicionTimes(n)
+	if !p.Has(MechConfirmations) {
+		k = 0
+	}
+	if p.PauseTolerance > 0 && k > 0 {
+		shortest = min(shortest, p.PauseTolerance)
+	}
+	if _, limit, _ := p.SuspicionTimes(cappedSize); limit < shortest && k > 0 && p.Has(MechCap) {
+		capped = limit
+		for size := 10 * cappedSize; size <= n; size *= 10 {
+			extra++
+		}
+	}
+	return k, shortest, extra, capped
+}
+
+// ConfirmedSuspicion returns how long a suspicion with all its confirmations lasts among n members.
+func (p *Params) ConfirmedSuspicion(n int) time.Duration {
+	_, shortest, _, capped := p.Confirmations(n)
+	return cmp.Or(capped, shortest)
+}
+
+// cappedSize is the number of members above which a confirmed suspicion stops growing. SWIM
+// lets it grow because news needs more intervals in a larger cluster, but here a refutation is
+// everywhere within a fraction of an interval. But a larger cluster has more members that could be accused
+// wrongly. So each factor of ten takes one more confirmation.
+const cappedSize = 100
+
+// alarmIntervals is how many ProbeIntervals a member may be silent after its wires broke.
+const alarmIntervals = 2
+
+// AlarmTime returns how long an alarm lasts if the member is silent. It leaves time for the answer
+// to a ping at the end of RestartTolerance.
+func (p *Params) AlarmTime() time.Duration {
+	return max(alarmIntervals*p.ProbeInterval, p.RestartTolerance+p.ProbeTimeout)
+}
+
+// ackTimeoutDivisor keeps ackTimeout from falling below ProbeTimeout/ackTimeoutDivisor,
+// because a garbage collection or a busy scheduler at the target is not a failure.
+const ackTimeoutDivisor = 5
+
+func (p *Params) ShortestAckTimeout() time.Duration { return p.ProbeTimeout / ackTimeoutDivisor }
+
+func MaxTime(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return b
+	}
+	return a
+}
+
+// RandomUpTo returns a random duration below d, or 0.
+func RandomUpTo(rng *rand.Rand, d time.Duration) time.Duration {
+	if d <= 0 {
+		return 0
+	}
+	return time.Duration(rng.Int64N(int64(d)))
+}

@@ -1,0 +1,73 @@
+package watch
+
+import (
+	"math"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// The phi accrual detector (Hayashibara, Défago, Yared, Katayama 2004). Phi is -log10 of the
+// chance that an answer is still to come, if the gaps between answers are normally distributed.
+// Gaps are measured in ping intervals, so they stay valid when the interval changes.
+
+const (
+	maxSamples   = 1000
+	minGaps      = 100  // missing gaps count as regular, so that one early loss weighs little
+	longestGap   = 10   // a longer gap is an outage, and says nothing about the usual gaps
+	minDeviation = 0.25 // without it, the least delay on a steady network would take a watch down
+)
+
+// samples holds the last maxSamples values.
+type samples[T any] struct {
+	values []T
+	oldest int
+}
+
+// add returns the value that v replaces, or zero.
+func (s *samples[T]) add(v T) (old T) {
+	if len(s.values) < maxSamples {
+		s.values = append(s.values, v)
+		return old
+	}
+	old, s.values[s.oldest] = s.values[s.oldest], v
+	s.oldest = (s.oldest + 1) % maxSamples
+	return old
+}
+
+// gaps holds by how much the last gaps exceeded one interval.
+type gaps struct {
+	excess       samples[float64]
+	sum, squares float64
+}
+
+func (g *gaps) add(gap float64) {
+	if gap > longestGap {
+		return
+	}
+	x := gap - 1
+	old := g.excess.add(x)
+	g.sum += x - old
+	g.squares += x*x - old*old
+}
+
+func (g *gaps) distribution() (mean, deviation float64) {
+	n := float64(max(minGaps, len(g.excess.values)))
+	x := g.sum / n
+	return 1 + x, math.Sqrt(max(minDeviation*minDeviation, g.squares/n-x*x))
+}
+
+// phiAt returns phi for a silence that is z deviations longer than the mean gap.
+func phiAt(z float64) float64 { return min(swim.MaxPhi, math.Log10(2/math.Erfc(z/math.Sqrt2))) }
+
+// deviationsFor inverts phiAt. It bisects, because math.Erfcinv is infinite beyond phi 16.
+func deviationsFor(phi float64) float64 {
+	lo, hi := 0.0, 40.0
+	for hi-lo > 1e-6 {
+		if z := (lo + hi) / 2; phiAt(z) < phi {
+			lo = z
+		} else {
+			hi = z
+		}
+	}
+	return hi
+}
