@@ -150,8 +150,7 @@ func (c *Core) announcedUpdate() bool {
 // form, or an offer of them. fillByClass returns the bytes that it has used, and whether some news had no room.
 func (c *Core) fillByClass(m *member, first gossip.Class, limit int) (used int, full bool) {
 	room, offers := c.p.PacketRoom, c.gossip.Offers()
-	queued := c.gossip.Len()
-	waiting := queued
+	waiting := c.gossip.Len()
 	for _, class := range gossip.InOrder(first) {
 		queue, short := c.gossip.Of(class), class >= gossip.Join && m.Record().ReadsShort()
 		// The queue knows the length of the long form. So it chooses again for the room that shorter forms leave.
@@ -164,7 +163,7 @@ func (c *Core) fillByClass(m *member, first gossip.Class, limit int) (used int, 
 			for ; chosen != nil; waiting-- {
 				e := chosen
 				chosen, e.Next, taken = e.Next, taken, e
-				if short && c.mayOffer(e.Value.About, queued) {
+				if short && c.mayOffer(e.Value.About) {
 					used += offers.Add(&e.Value, e.Value.About.Name(), c.p.Name)
 				} else {
 					used += wire.CompoundPartLen + addNews(c.fx, &e.Value, short)
@@ -197,8 +196,8 @@ func (c *Core) classOf(n *news) gossip.Class {
 
 // mayOffer reports whether a member that reads short records gets an offer of m's record in its place. Records
 // with keys are always sent. The name of this node must be short, so that an offer is shorter than its records.
-func (c *Core) mayOffer(m *member, waiting int) bool {
-	return c.pacer.MayOffer(len(m.Record().Meta), waiting) && c.gossip.Offers().Len() < wire.MaxOffered && c.self != nil &&
+func (c *Core) mayOffer(m *member) bool {
+	return c.pacer.MayOffer(len(m.Record().Meta)) && c.gossip.Offers().Len() < wire.MaxOffered && c.self != nil &&
 		len(c.p.Name) <= gossip.OfferAbove && len(m.Name()) <= math.MaxUint8 && !c.p.Identity.On && m.Local.foreignVersions() == nil
 }
 

@@ -141,8 +141,9 @@ func TestLoadKeepsToBytesAndPackets(t *testing.T) {
 		{"a steady flow", 1100, 100, false, 100, budget},
 		{"too much", 1100, 300, false, 100, budget},
 		{"constant accusations", 1100, 100, true, 120, budget},
-		{"1,000 members", 999, 100, false, 15, budget},
-		{"1,000 members and constant accusations", 999, 100, true, 15, budget},
+		{"1,000 members", 999, 100, false, 100, budget},
+		{"1,000 members and constant accusations", 999, 100, true, 120, budget},
+		{"500 members", 499, 100, false, 45, budget},
 	} {
 		b := newLoadBench(t, tt.members, 0, nil)
 		minute := func() {
@@ -166,7 +167,7 @@ func TestLoadTakesSteadyChanges(t *testing.T) {
 	for _, tt := range []struct {
 		members, rate int
 		want          bool
-	}{{1100, 2, false}, {1100, 10, true}, {999, 10, false}, {999, 30, true}, {64, 10, false}, {64, 100, true}, {30, 100, false}} {
+	}{{1100, 2, false}, {1100, 10, true}, {999, 2, false}, {999, 10, true}, {64, 2, false}, {64, 10, true}, {30, 100, false}} {
 		b := newLoadBench(t, tt.members, 0, nil)
 		if b.flow(tt.rate, 8, 30*time.Second); b.pacer.Loaded() != tt.want {
 			t.Errorf("%+v: the core is under load when it should not be, or the reverse", tt)

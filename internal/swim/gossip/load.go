@@ -13,7 +13,7 @@ import (
 //   - Each class of news has a queue of its own: see Queue.Divide.
 //   - Joins and updates are sent less often, and as short records, to members that have announced FlagShort.
 //     Large ones are only offered: see offer.go.
-//   - Above ManyMembers, a round costs only the bytes that it sends, and a pause between rounds bounds the number
+//   - A round costs only the bytes that it sends, and a pause between rounds bounds the number
 //     of packets. The budget is still GossipNodes full packets per GossipInterval.
 //
 // The broadcasts of the Delegate keep their own rounds and their own pace.
@@ -32,25 +32,25 @@ type load struct {
 
 const (
 	// Load begins when loadBegins intervals of the budget are used up, and Pacer.changes is as far ahead of the
-	// time. Fresh news waits an eighth of an interval by then: see freshPause. Up to ManyMembers, load
-	// begins only when full packets have used up the whole budget.
+	// time. Fresh news waits an eighth of an interval by then: see freshPause.
 	loadBegins = freshBurst / 2
 
 	// Each change of a member adds changeWeight intervals to Pacer.changes, up to twice loadBegins. So load
 	// takes more than 2.5 changes a second by default, and lasts 6.4 s beyond the last one.
 	changeWeight = 2
 
-	// loadBurst takes the place of Burst above ManyMembers. It is larger, so that a load which begins with the budget used up
+	// loadBurst takes the place of Burst. It is larger, so that a load which begins with the budget used up
 	// can send what waits: 16 rounds hold six short records each of some 300 members.
 	loadBurst = Burst + 16
 
-	// Above ManyMembers, rounds follow one another after loadPausePercent percent of GossipInterval: 100 packets
-	// a second by default. Accusations and full packets do not wait for that. With them there are loadRounds per
+	// Rounds follow one another after loadPausePercent percent of GossipInterval or more: 100 packets a second
+	// by default. See loadPause. Accusations and full packets do not wait for that. With them there are loadRounds per
 	// interval at most, after a burst of Burst.
 	loadPausePercent = 15
+	pauseMembers     = 200 // among n members the pause is pauseMembers/n - 0.05 intervals
 	loadRounds       = 8
 
-	// CutTransmits is how often a join or an update is sent above ManyMembers, if Repaired: see CutLimit.
+	// CutTransmits is how often a join or an update is sent, if Repaired: see CutLimit.
 	// With six transmissions and 5 % of the packets lost, none of 2,000 updates missed one of 1,000 members.
 	CutTransmits = 6
 
@@ -68,11 +68,7 @@ func (p *Pacer) Loaded() bool { return p.load != nil }
 func (p *Pacer) Changed(now time.Time) (begins bool) {
 	interval, at := p.params.GossipInterval, now.Sub(p.table.Epoch())
 	p.changes = min(max(p.changes, at)+changeWeight*interval, at+2*loadBegins*interval)
-	used := loadBegins * interval
-	if !p.countsBytes() {
-		used = (Burst - 2) * interval
-	}
-	if p.load != nil || !p.mayBeLoaded() || p.changes-at < loadBegins*interval || p.news.paid.Sub(now) < used {
+	if p.load != nil || !p.mayBeLoaded() || p.changes-at < loadBegins*interval || p.news.paid.Sub(now) < loadBegins*interval {
 		return false
 	}
 	p.load, p.news.full = &load{last: p.news.last}, false
@@ -99,18 +95,16 @@ func (p *Pacer) mayBeLoaded() bool {
 	return p.params.GossipInterval > 0 && p.params.GossipNodes > 0 && p.params.Has(swim.MechEagerGossip) && p.table.Len() > swim.FewMembers
 }
 
-// countsBytes reports whether a round under load costs only its bytes. Up to ManyMembers each round costs a whole
-// interval. So a node sends no more packets there than without load, and news takes half a second to a second.
-func (p *Pacer) countsBytes() bool { return p.table.Live() > swim.ManyMembers }
+// loadPause returns the time between two rounds of fresh joins and updates. The more members there are, the more
+// rounds news takes to reach them all. So the pause is a whole interval up to 190 members, and shortest from 1,000 on.
+func (p *Pacer) loadPause() time.Duration {
+	percent := min(100, max(loadPausePercent, 100*pauseMembers/float64(max(1, p.table.Live()))-5))
+	return time.Duration(float64(p.params.GossipInterval) * percent / 100)
+}
 
-// CutLimit returns CutTransmits, or more if RetransmitMult is above its default of 4. Up to ManyMembers the limit
-// is 1.5 times as high. News is slower there, so the pattern often changes while news spreads, and may then leave out a member.
+// CutLimit returns CutTransmits, or more if RetransmitMult is above its default of 4.
 func (p *Pacer) CutLimit() int {
-	limit := max(CutTransmits, p.params.RetransmitMult+p.params.RetransmitMult/2)
-	if !p.countsBytes() {
-		limit += limit / 2
-	}
-	return limit
+	return max(CutTransmits, p.params.RetransmitMult+p.params.RetransmitMult/2)
 }
 
 // RecountIsDue reports whether Repaired needs a call of Recounted first.
@@ -145,11 +139,7 @@ func (p *Pacer) LoadStep() (sent int, ok bool) {
 func (p *Pacer) SentUnderLoad(now time.Time, bytes int) {
 	l, interval := p.load, p.params.GossipInterval
 	l.last, l.packetsPaid = now, swim.MaxTime(l.packetsPaid, now).Add(interval/loadRounds)
-	cost, burst := interval, time.Duration(Burst)
-	if p.countsBytes() {
-		cost, burst = min(interval, p.CostOf(bytes)), loadBurst
-	}
-	p.news.pay(now, cost, (burst-1+Overdraft)*interval)
+	p.news.pay(now, min(interval, p.CostOf(bytes)), (loadBurst-1+Overdraft)*interval)
 	p.news.countRound(p.TransmitLimit() / p.params.GossipNodes)
 }
 

@@ -40,7 +40,7 @@ func NewPacer(p *swim.Params, members *table.Summary) Pacer { return Pacer{param
 func (p *Pacer) Next(now time.Time, own bool) time.Time {
 	due := p.news.nextTick(now, p.params.GossipInterval)
 	if p.params.Has(swim.MechEagerGossip) {
-		due = p.after(now, p.news.last, p.news.full, own)
+		due = p.afterLast(now, own)
 	}
 	if p.news.due.Before(now) || due.Before(p.news.due) {
 		p.news.due = due
@@ -48,21 +48,17 @@ func (p *Pacer) Next(now time.Time, own bool) time.Time {
 	return p.news.due
 }
 
-// after returns when the budget allows the round after the one at last. full says that its last packet had no
-// room for all news.
-func (p *Pacer) after(now, last time.Time, full, own bool) time.Time {
-	if full || p.news.crashRounds > 0 || own { // UpdateNode and Leave wait for this node's news
+// afterLast returns when the budget allows the next round.
+func (p *Pacer) afterLast(now time.Time, own bool) time.Time {
+	if p.news.full || p.news.crashRounds > 0 || own { // UpdateNode and Leave wait for this node's news
 		return p.news.nextFull(now, p.params.GossipInterval)
 	}
-	return p.news.next(now, last, p.params.GossipInterval)
+	return p.news.next(now, p.news.last, p.params.GossipInterval)
 }
 
 // NextUnderLoad is Next under load. accusation says that one waits which has never been sent.
 func (p *Pacer) NextUnderLoad(now time.Time, own, accusation bool) time.Time {
 	l, interval := p.load, p.params.GossipInterval
-	if !p.countsBytes() {
-		return p.after(now, l.last, l.full, own)
-	}
 	pause := interval // for repeats, which later news is likely to take along
 	switch {
 	case p.news.crashRounds > 0, accusation:
@@ -72,7 +68,7 @@ func (p *Pacer) NextUnderLoad(now time.Time, own, accusation bool) time.Time {
 	case l.full:
 		pause = 0
 	case p.news.fresh > 0, own: // UpdateNode and Leave wait for this node's news
-		pause = interval * loadPausePercent / 100
+		pause = p.loadPause()
 	}
 	due := swim.MaxTime(l.last.Add(pause), now.Add(interval/batchShare))
 	due = swim.MaxTime(due, p.news.budget().Add(-(loadBurst-1)*interval))

@@ -86,15 +86,9 @@ func (o *Offers[M]) Take(number uint32) (to *M, at netip.AddrPort, about []*M) {
 	return nil, at, nil
 }
 
-// MayOffer reports whether a record with that much metadata may be offered in place of being sent. waiting is the
-// length of the queue. Urgent rounds offer nothing, because they do not wait for the budget that pays for answers.
-func (p *Pacer) MayOffer(meta, waiting int) bool {
-	share := 0
-	if !p.countsBytes() {
-		share = p.params.PacketRoom / waiting // the round costs the same whether the packet is full or not
-	}
-	return meta > max(OfferAbove, share) && p.news.urgentRounds == 0
-}
+// MayOffer reports whether a record with that much metadata may be offered in place of being sent.
+// Urgent rounds offer nothing, because they do not wait for the budget that pays for answers.
+func (p *Pacer) MayOffer(meta int) bool { return meta > OfferAbove && p.news.urgentRounds == 0 }
 
 // MayAnswerRequest reports whether the budget allows the answer to a request.
 func (p *Pacer) MayAnswerRequest(now time.Time) bool {
