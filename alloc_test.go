@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/shell/envelope"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/test/testkit"
@@ -128,12 +129,12 @@ func TestUserBudget(t *testing.T) {
 // A push/pull that says nothing new allocates buffers, but nothing for each member.
 func TestPushPullBudget(t *testing.T) {
 	n := newIdle(t, 2000)
-	message := n.m.localMessage(false, false, nil).appendTo(nil)
+	message := n.m.pushPull.LocalMessage(false, false, nil).AppendTo(nil)
 	budget(t, "a push/pull of 2,000 known members", 150, func() {
 		r, remote := readPushPull(t, n.m, message)
-		n.m.localMessage(false, false, nil).appendTo(nil)
-		n.m.mergeNodes(remote)
-		r.close()
+		n.m.pushPull.LocalMessage(false, false, nil).AppendTo(nil)
+		n.m.pushPull.Merge(remote)
+		r.Release()
 	})
 }
 
@@ -151,7 +152,7 @@ func TestMergeMakesRoomOnce(t *testing.T) {
 			t.Fatalf("%d members, want %d", got, table.members)
 		}
 		most := table.members + table.members/32 + 64
-		if room := cap(n.m.view.roster.Nodes); room > most {
+		if room := n.m.inbox.Room(); room > most {
 			t.Errorf("room for %d members, %d are there", room, table.members)
 		}
 	}
@@ -174,7 +175,7 @@ func TestGossipBudget(t *testing.T) {
 				n.handle(n.sealed(n.alive(i, 2)))
 			}
 			budget(t, "a round", 0, func() {
-				n.m.step(func(s *core.Core, _ time.Time) { s.Expire(s.NextDeadline()) })
+				n.m.driver.Step(func(s *core.Core, _ time.Time) { s.Expire(s.NextDeadline()) })
 			})
 			if !n.answered() {
 				t.Error("no gossip was sent")
@@ -198,7 +199,7 @@ func TestFrameTakesNoMoreThanItNeeds(t *testing.T) {
 		n := newIdle(t, 1, config.set...)
 		for _, parts := range [][][]byte{{[]byte("one")}, {[]byte("one"), []byte("of"), []byte("three")}} {
 			for _, checksum := range []bool{false, true} {
-				b, _, err := n.m.encodePacket(new(packetBuffers), nil, parts, &swim.Datagram{Checksum: checksum})
+				b, _, err := n.m.codec.WrapPacket(new(envelope.Buffers), nil, parts, &swim.Datagram{Checksum: checksum})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -10,22 +10,24 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/shell/packet"
 	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// idle is a node that begins nothing by itself, with the reader of its packets. Tests
-// call the reader as packetLoop does, so that neither the transport nor the wake-up of a
-// goroutine is measured.
+// idle is a node that begins nothing by itself. Tests call the reader of its packets
+// directly, so that neither the transport nor the wake-up of a goroutine is measured.
 //
 // The other members are member-000001 and so on. All live at the address of peer, so that
 // every packet to them arrives.
 type idle struct {
 	m      *Memberlist
-	r      packetReader
 	peer   *net.UDPConn
 	from   *net.UDPAddr // the address of peer
-	packet Packet
+	packet packet.Packet
 	buf    []byte // of packet
 	out    []byte // what sealed returned last
 }
@@ -47,12 +49,12 @@ func newIdle(tb testing.TB, members int, set ...func(*Config)) *idle {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { peer.Close() })
-	n := &idle{m: m, r: packetReader{m: m}, peer: peer, from: peer.LocalAddr().(*net.UDPAddr)}
+	n := &idle{m: m, peer: peer, from: peer.LocalAddr().(*net.UDPAddr)}
 	n.meet(tb, 1, members)
 	if got := m.NumMembers(); got != members {
 		tb.Fatalf("%d members, expected %d", got, members)
 	}
-	silence(m)
+	m.driver.Read((*core.Core).ForgetNews) // so that packets carry only what the test is about
 	return n
 }
 
@@ -70,25 +72,25 @@ func (n *idle) meet(tb testing.TB, from, to int) {
 		state := wire.NodeState{Name: idleName(i), Addr: n.from.IP, Port: uint16(n.from.Port), Incarnation: 1, Vsn: []byte{1, 5, 5, 0, 0, 0}}
 		message = state.Append(message)
 	}
-	r, remote := readPushPull(tb, reader(new(Config), nil, 0).m, message)
-	remote.asked, remote.join = true, true // a join brings any number of members
-	n.m.mergeNodes(remote)
-	r.close()
+	r, remote := readPushPull(tb, n.m, framed(tb, n.m, envelope.Whole(message)))
+	remote.Asked, remote.Join = true, true // a join brings any number of members
+	n.m.pushPull.Merge(remote)
+	r.Release()
 }
 
 // handle handles a copy of a packet, because the reader decrypts packets in place.
-func (n *idle) handle(packet []byte) {
-	n.buf = append(n.buf[:0], packet...)
-	n.packet = Packet{Buf: n.buf, From: n.from, Timestamp: time.Unix(1, 0)}
-	n.r.handle(&n.packet)
+func (n *idle) handle(b []byte) {
+	n.buf = append(n.buf[:0], b...)
+	n.packet = packet.Packet{Buf: n.buf, From: n.from, Timestamp: time.Unix(1, 0)}
+	n.m.reader.Receive(&n.packet)
 }
 
 // sealed returns msg as a packet of another member. The next call overwrites it.
 func (n *idle) sealed(msg []byte) []byte {
-	b := append(n.out[:0], n.m.labelHeader...)
-	if ring := n.m.config.Keyring; ring.enabled() {
+	b := append(n.out[:0], n.m.codec.LabelHeader()...)
+	if ring := n.m.config.Keyring.keys(); ring.Enabled() {
 		var err error
-		if b, err = ring.primary().seal(b, sealUnpadded, msg, n.m.label); err != nil {
+		if b, err = ring.Primary().SealOld(b, seal.Unpadded, msg, []byte(n.m.config.Label)); err != nil {
 			panic(err)
 		}
 	} else {
@@ -107,7 +109,7 @@ func (n *idle) answered() bool {
 
 // incarnation returns the incarnation under which the node knows member i.
 func (n *idle) incarnation(i int) uint32 {
-	return n.m.incarnationOf(string(idleName(i)))
+	return driver.Get(n.m.driver, func(s *core.Core) uint32 { return s.Member(string(idleName(i))).Incarnation })
 }
 
 func idleName(i int) []byte { return fmt.Appendf(nil, "member-%06d", i) }
@@ -168,7 +170,7 @@ func BenchmarkEmptyStep(b *testing.B) {
 	n := newIdle(b, 1)
 	b.ReportAllocs()
 	for b.Loop() {
-		n.m.step(func(*core.Core, time.Time) {})
+		n.m.driver.Step(func(*core.Core, time.Time) {})
 	}
 }
 
@@ -196,15 +198,12 @@ func BenchmarkMerge(b *testing.B) {
 	for _, members := range []int{100, 1000} {
 		b.Run(fmt.Sprint(members), func(b *testing.B) {
 			m := newIdle(b, members, uncompressed).m
-			frame, err := m.encodeFrame(m.localMessage(false, false, nil), m.label)
-			if err != nil {
-				b.Fatal(err)
-			}
+			frame := framed(b, m, m.pushPull.LocalMessage(false, false, nil))
 			b.ReportAllocs()
 			for b.Loop() {
 				r, remote := readPushPull(b, m, frame)
-				m.mergeNodes(remote)
-				r.close()
+				m.pushPull.Merge(remote)
+				r.Release()
 			}
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
@@ -64,11 +65,11 @@ func (m *Memberlist) Between(ctx context.Context, a, b string) (Path, error) {
 	if err := cmp.Or(errFrom, errTo); err != nil {
 		return Path{}, err
 	}
-	pings := []pingFunc{pingDirectly(from), pingThrough(from, to)}
+	pings := []driver.Operation{pingDirectly(from), pingThrough(from, to)}
 	if a == m.name {
-		pings = []pingFunc{pingDirectly(to)}
+		pings = []driver.Operation{pingDirectly(to)}
 	}
-	ends, err := m.measureAll(ctx, slices.Repeat(pings, pathPings), pathPause/time.Duration(len(pings)))
+	ends, err := m.driver.MeasureAll(ctx, slices.Repeat(pings, pathPings), pathPause/time.Duration(len(pings)))
 	if err != nil {
 		return Path{}, err
 	}
@@ -100,21 +101,21 @@ func (m *Memberlist) Between(ctx context.Context, a, b string) (Path, error) {
 // whoReaches asks three members to ping target, and returns one that got an answer, or "".
 func (m *Memberlist) whoReaches(ctx context.Context, target *swim.Node) (string, error) {
 	helpers := slices.DeleteFunc(m.Members(), func(n *Node) bool { return n.Name == m.name || n.Name == target.Name })
-	var pings []pingFunc
+	var pings []driver.Operation
 	for _, n := range helpers[:min(3, len(helpers))] {
 		pings = append(pings, pingThrough((*swim.Node)(n), target))
 	}
-	ends, err := m.measureAll(ctx, pings, 0)
+	ends, err := m.driver.MeasureAll(ctx, pings, 0)
 	if i := slices.IndexFunc(ends, func(how swim.Completion) bool { return how.OK }); i >= 0 {
 		return helpers[i].Name, nil
 	}
 	return "", err
 }
 
-func pingDirectly(n *swim.Node) pingFunc {
+func pingDirectly(n *swim.Node) driver.Operation {
 	return func(s *core.Core, now time.Time) swim.Ticket { return s.PingFor(now, n, nil) }
 }
 
-func pingThrough(helper, target *swim.Node) pingFunc {
+func pingThrough(helper, target *swim.Node) driver.Operation {
 	return func(s *core.Core, now time.Time) swim.Ticket { return s.PingThrough(now, helper, target) }
 }

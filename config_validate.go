@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/shell/identity"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -140,7 +141,7 @@ func (v *validator) identity() {
 		}
 	case len(id.Certificate) != wire.CertificateLen:
 		v.complain("Identity", nil, "Identity.Certificate has %d bytes, and SignMember returns %d", len(id.Certificate), wire.CertificateLen)
-	case len(id.Authorities) > 0 && !certified(id.Authorities, []byte(v.c.Label), []byte(v.c.Name), own):
+	case len(id.Authorities) > 0 && !identity.Certified(id.Authorities, []byte(v.c.Label), []byte(v.c.Name), own):
 		v.complain("Identity", nil, "Identity.Certificate is not from one of the Authorities, or not for the name %q, the label %q and this key", v.c.Name, v.c.Label)
 	}
 }

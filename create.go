@@ -13,6 +13,16 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/shell/identity"
+	"github.com/swimguard/memberlist/internal/shell/inbox"
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/shell/packet"
+	"github.com/swimguard/memberlist/internal/shell/pushpull"
+	"github.com/swimguard/memberlist/internal/shell/report"
+	"github.com/swimguard/memberlist/internal/shell/stream"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
@@ -57,73 +67,144 @@ func Create(conf *Config) (*Memberlist, error) {
 }
 
 // create starts a node on a transport.
-func create(conf *Config, log *logs.Logger, transport Transport, keys *keySource) (*Memberlist, error) {
+func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Source) (*Memberlist, error) {
 	ip, port, err := advertised(conf, transport)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancelCause(context.Background())
-	m := &Memberlist{
-		config:      conf,
-		name:        conf.Name,
-		label:       []byte(conf.Label),
-		labelHeader: labelHeader(conf.Label),
-		transport:   transport,
-		keySource:   keys,
-		created:     time.Now(),
-		log:         log,
-		meter:       meter.New(conf.MetricLabels),
-		swim:        core.New(conf.coreParams(), unpredictable()),
-		waits:       make(map[swim.Ticket]chan<- swim.Completion),
-		wires:       make(map[swim.DialID]context.CancelFunc),
-		view:        new(view),
-		wakeup:      newWakeup(),
-		ctx:         ctx,
-		cancel:      cancel,
-		stop:        make(chan struct{}),
-		done:        make(chan struct{}),
+	metrics, p := meter.New(conf.MetricLabels), &program{config: conf}
+	p.life = life.New(log, metrics, p.consequence)
+	if _, aware := transport.(NodeAwareTransport); !aware {
+		log.Write(logs.TransportUnaware)
 	}
-	m.swim.SetClusterID(rand.Uint64())
-	m.reader.m = m
-	m.callbacks.timer = time.AfterFunc(time.Hour, m.reportBlocked)
-	m.callbacks.timer.Stop()
-	m.streams.init()
-	m.netTransport, _ = transport.(*NetTransport)
-	if m.aware, _ = transport.(NodeAwareTransport); m.aware == nil {
-		m.log.Write(logs.TransportUnaware)
-	}
-	meta, err := m.nodeMeta()
+	meta, err := p.nodeMeta()
 	if err != nil {
 		return nil, err
 	}
-	self := m.selfNode(ip, port, meta)
-	m.self.Store(self)
-	if t, ok := transport.(attachable); !ok || !t.Attach(m.name, m.log, m.meter) {
+	self := &Node{Name: conf.Name, Addr: ip, Port: port, Meta: meta}
+	self.setVersions(conf.BuildVsnArray())
+	m := &Memberlist{config: conf, name: conf.Name, transport: transport, keySource: keys, life: p.life}
+	m.connect(p, (*swim.Node)(self), log, metrics)
+	if t, ok := transport.(attachable); !ok || !t.Attach(m.name, log, metrics) {
 		m.warnIfPublic(self)
 	}
 	m.warnIfToleranceIsCut()
 	member := self
-	if err := m.approveSelf(self); err != nil {
-		m.log.Write(logs.SelfRefused, err)
+	if err := p.approveSelf(self); err != nil {
+		log.Write(logs.SelfRefused, err)
 		member = nil
 	}
-	if err := m.introduce(self); err != nil {
-		return nil, err
+	if m.identity != nil {
+		if err := m.identity.Introduce((*swim.Node)(self)); err != nil {
+			return nil, err
+		}
 	}
-	m.step(func(s *core.Core, now time.Time) { s.Start(now, (*swim.Node)(member)) })
-	m.awaitEvents(context.Background(), 0, 0) // for as long as NotifyJoin takes
+	m.driver.Step(func(s *core.Core, now time.Time) { s.Start(now, (*swim.Node)(member)) })
+	m.inbox.AwaitEvents(context.Background(), 0, 0) // for as long as NotifyJoin takes
 	// The loops begin after Start, because before it this node could not answer.
-	for _, loop := range []func(){m.packetLoop, m.streamLoop, m.timerLoop} {
-		m.loops.Enter()
-		go loop()
+	m.life.Loop(func() { packet.Serve(m.reader, transport.PacketCh()) })
+	m.life.Loop(func() { m.streams.Serve(transport.StreamCh(), m.pushPull.Answer) })
+	m.life.Loop(func() { m.driver.Run(p) })
+	if keys != nil {
+		m.life.Loop(m.keyLoop)
 	}
-	if keys != nil && m.loops.Enter() {
-		go m.keyLoop()
-	}
-	if m.netTransport != nil {
-		m.netTransport.deliverTo(m.receive)
+	if t, ok := transport.(*NetTransport); ok {
+		reader := m.reader
+		t.deliverTo(func(p *Packet) { reader.Receive((*packet.Packet)(p)) })
 	}
 	return m, nil
+}
+
+// connect makes the parts, from the ground up. Each gets the parts below it, and functions that read the settings
+// that it needs from the Config. None gets m.
+func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metrics *meter.Meter) {
+	c, l := m.config, m.life
+	var b *inbox.Inbox
+	r := report.New(report.Settings{
+		Address:          func() string { return b.Self().Address() },
+		PushPullInterval: func() time.Duration { return period(c.PushPullInterval) },
+		IsVersionError:   func(err error) bool { return errors.As(err, new(*VersionError)) },
+	}, log, metrics, l)
+
+	core := core.New(c.coreParams(), unpredictable())
+	core.SetClusterID(rand.Uint64())
+	d := driver.New(driver.Settings{
+		Params:        c.coreParams,
+		Policy:        func() seal.Policy { return seal.Policy(c.sealPolicy()) },
+		CheckInterval: c.queueCheckInterval,
+	}, m.name, core, l, r)
+	m.codec = envelope.New(envelope.Settings{
+		Label:     func() (string, bool) { return c.Label, c.SkipInboundLabelCheck },
+		Incoming:  c.incoming,
+		Outgoing:  c.outgoing,
+		Algorithm: func() string { return string(c.compressionAlgorithm()) },
+	}, m.name, c.Label, metrics)
+	b = inbox.New(c.handoffQueueDepth, p, self, l, r)
+	m.report, m.driver, m.inbox = r, d, b
+
+	var verifier packet.Verifier
+	if id := c.Identity; id != nil {
+		m.identity = identity.New(identity.Settings{
+			Key: id.Key, Certificate: id.Certificate, Authorities: id.Authorities, Require: id.Require, Label: c.Label,
+		}, d, r, l)
+		verifier = m.identity
+	}
+	m.reader, m.sender = packet.New(packet.Settings{
+		Size:      c.udpBufferSize,
+		Room:      c.packetRoom,
+		CheckName: c.checkName,
+	}, p, verifier, packetTransport(m.transport), m.codec, d, b, r, l)
+	m.streams = stream.New(stream.Settings{
+		Timeout:     c.tcpTimeout,
+		CheckName:   c.checkName,
+		NoPings:     p.noStreamPings,
+		RemoteError: func(text string) error { return &RemoteError{Text: text} },
+	}, streamTransport(m.transport), m.codec, d, b, r, l)
+	m.pushPull = pushpull.New(pushpull.Settings{
+		Port:         c.bindPort,
+		DNSConfig:    c.dnsConfigPath,
+		AllowIP:      c.IPAllowed,
+		VersionError: func(why *swim.Mismatch) error { return (*VersionError)(why) },
+	}, p, m.streams, m.identity, d, b, r, l)
+
+	m.own.watches = map[swim.Watch]*Watch{}
+	d.Connect(m.outputs())
+}
+
+// outputs says which part carries out which effect of a step.
+func (m *Memberlist) outputs() driver.Outputs {
+	c, l, r, d, b, id := m.config, m.life, m.report, m.driver, m.inbox, m.identity
+	sender, streams, pushPull, watches := m.sender, m.streams, m.pushPull, m.own.watches
+	return driver.Outputs{
+		Farewell:  streams.Farewell,
+		Watch:     func(w swim.Watch, e swim.WatchEvent) { watches[w].queue.Push(e) },
+		Notices:   b.Notices,
+		Deliver:   b.Deliver,
+		Send:      sender.Send,
+		Sign:      id.Wake,
+		Gossiping: sender.Gossiping,
+		// Each goroutine ends at its stream's deadline at the latest, or when Shutdown closes the stream.
+		Dial: func(dial swim.Dial) {
+			l.LoopThenWork(func() (notifyUser func()) {
+				switch dial.Kind {
+				case swim.DialWire:
+					streams.OpenWire(dial)
+				case swim.DialPing:
+					streams.Ping(dial)
+				default:
+					return pushPull.Dial(dial)
+				}
+				return nil
+			})
+		},
+		Check: func() {
+			r.Keys(c.Keyring.keys(), b.NumMembers(), d.Policy())
+			if id != nil {
+				id.WarnIfCertificateEnds()
+			}
+			sender.Trim()
+		},
+	}
 }
 
 // attachable is a transport of package tlstransport or quictransport. These report the connections
@@ -205,30 +286,8 @@ func advertised(conf *Config, transport Transport) (net.IP, uint16, error) {
 	return slices.Clone(ip), uint16(port), nil
 }
 
-// selfNode returns this node as it announces itself.
-func (m *Memberlist) selfNode(ip net.IP, port uint16, meta []byte) *Node {
-	n := &Node{Name: m.name, Addr: ip, Port: port, Meta: meta}
-	n.setVersions(m.config.BuildVsnArray())
-	return n
-}
-
 // setVersions fills in the six version bytes. It ignores vsn if it has fewer.
 func (n *Node) setVersions(vsn []byte) { (*swim.Node)(n).SetVersions(vsn) }
-
-// approveSelf returns an error if CIDRsAllowed or the AliveDelegate refuses this node.
-func (m *Memberlist) approveSelf(n *Node) error {
-	if err := m.config.IPAllowed(n.Addr); err != nil {
-		return err
-	}
-	d := m.config.Alive
-	if d == nil {
-		return nil
-	}
-	private := *n
-	private.State = StateAlive
-	private.Addr, private.Meta = slices.Clone(n.Addr), slices.Clone(n.Meta)
-	return m.notifyAlive(d, &private)
-}
 
 // sharedAddresses are not public: providers use them behind their own NAT (RFC 6598).
 var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")
@@ -238,7 +297,7 @@ func (m *Memberlist) warnIfPublic(n *Node) {
 	ip, _ := netip.AddrFromSlice(n.Addr)
 	ip = ip.Unmap()
 	if ip.IsGlobalUnicast() && !ip.IsPrivate() && !sharedAddresses.Contains(ip) && !m.config.EncryptionEnabled() {
-		m.log.Write(logs.Unencrypted)
+		m.report.Log.Write(logs.Unencrypted)
 	}
 }
 
@@ -248,6 +307,6 @@ func (m *Memberlist) warnIfToleranceIsCut() {
 	p := m.config.coreParams()
 	_, shortest, _ := p.SuspicionTimes(1)
 	if shortest = min(shortest, positive(p.PauseTolerance, shortest)); p.Wires > 0 && p.RestartTolerance > shortest && m.config.toleranceIsChosen() {
-		m.log.Write(logs.ToleranceCut, p.RestartTolerance, shortest)
+		m.report.Log.Write(logs.ToleranceCut, p.RestartTolerance, shortest)
 	}
 }

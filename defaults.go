@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/packet"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -39,7 +40,7 @@ func DefaultLANConfig() *Config {
 		EnableCompression:       true,
 		DNSConfigPath:           defaultDNSConfigPath,
 		HandoffQueueDepth:       defaultHandoffQueueDepth,
-		UDPBufferSize:           defaultUDPBufferSize,
+		UDPBufferSize:           packet.DefaultSize,
 		QueueCheckInterval:      defaultQueueCheckInterval,
 	}
 }
@@ -86,7 +87,6 @@ const (
 	defaultAwarenessMaxMultiplier  = 8
 	defaultDNSConfigPath           = "/etc/resolv.conf"
 	defaultHandoffQueueDepth       = 1024
-	defaultUDPBufferSize           = 1400
 	defaultQueueCheckInterval      = 30 * time.Second
 	defaultPushPullNodes           = 1
 	defaultWires                   = 2
@@ -106,7 +106,7 @@ func (c *Config) probeTimeout() time.Duration { return positive(c.ProbeTimeout, 
 func (c *Config) handoffQueueDepth() int {
 	return positive(c.HandoffQueueDepth, defaultHandoffQueueDepth)
 }
-func (c *Config) udpBufferSize() int    { return positive(c.UDPBufferSize, defaultUDPBufferSize) }
+func (c *Config) udpBufferSize() int    { return positive(c.UDPBufferSize, packet.DefaultSize) }
 func (c *Config) dnsConfigPath() string { return cmp.Or(c.DNSConfigPath, defaultDNSConfigPath) }
 func (c *Config) queueCheckInterval() time.Duration {
 	return positive(c.QueueCheckInterval, defaultQueueCheckInterval)
@@ -235,15 +235,15 @@ func (c *Config) maxPacketOverhead(encrypted bool) int {
 	case !encrypted || !c.GossipVerifyOutgoing:
 		return n
 	case c.SealPolicy.load() == SealCompatible:
-		return n + sealOverhead(c.sealVersion())
+		return n + seal.OldOverhead(c.sealVersion())
 	}
-	return n + max(sealOverhead(c.sealVersion()), seal.Overhead)
+	return n + max(seal.OldOverhead(c.sealVersion()), seal.Overhead)
 }
 
 // packetSize returns the size in bytes of the largest packet to fill with gossip.
 func (c *Config) packetSize() int {
 	if c.Transport == nil {
-		return min(c.udpBufferSize(), udpPayloadMax)
+		return min(c.udpBufferSize(), packet.UDPPayloadMax)
 	}
 	return c.udpBufferSize()
 }
@@ -255,10 +255,6 @@ func (c *Config) packetRoom() int {
 }
 
 const (
-	// udpPayloadMax is what one UDP datagram over IPv4 carries: 65535 less 20
-	// bytes of IP and 8 of UDP header.
-	udpPayloadMax = 65535 - 20 - 8
-
 	// aliveOverhead is the largest size of an alive message without name and metadata: its
 	// length prefix, the keys of its map, an IPv6 address, and the longest form of each
 	// number and length.
@@ -270,3 +266,13 @@ const (
 		(5 + 3) + // Port
 		(4 + 1 + 6) // Vsn
 )
+
+// checkName enforces Config.RequireNodeNames.
+func (c *Config) checkName(to swim.Endpoint) error {
+	if c.RequireNodeNames && to.Name == "" {
+		return ErrNodeNameRequired
+	}
+	return nil
+}
+
+func (c *Config) bindPort() uint16 { return uint16(c.BindPort) }

@@ -172,24 +172,26 @@
 //
 // # Reading the source
 //
-// The protocol is one struct, Core, in internal/swim/core, without goroutines, locks, clocks
-// or sockets. Its methods take a message or the time, and return what is to be done.
-// The root package is the shell around it: goroutines, locks, timers and sockets. Read
-// in this order:
+// The protocol is in internal/swim, without goroutines, locks, clocks or sockets. Its methods
+// take a message or the time, and return what is to be done. The parts in internal/shell
+// have the goroutines, locks, timers and streams. The root package is the API, and puts the
+// parts together. Read in this order:
 //
-//	internal/swim/core      the protocol; core.go there lists its files in order
-//	memberlist.go, step.go  the API; how a step of the protocol is run and carried out
-//	net.go, send.go         packets in and out; outbox.go: packets that wait for a custom transport
-//	stream.go, frame.go     streams and their bytes; wires.go: idle streams whose end tells of a crash
-//	pushpull*.go            the exchange of tables; compare.go, referral.go: its forms in large clusters
-//	join.go, heal.go        Join, and the search for lost members
-//	events.go, user_*.go    the order in which delegates get events and user data
-//	callbacks*.go           the calls of the other delegates
-//	security.go             encryption; it lists the files about keys and identities
-//	log.go, drop.go         log lines and metrics
-//	transport.go            what carries packets and streams; net_transport*.go: UDP and TCP
-//	internal/wire           messages as bytes
-//	internal/sim            clusters with a simulated network and clock
+//	internal/swim            the words of the protocol
+//	internal/swim/core       the state machine; the other folders beside it are its parts
+//	create.go, program.go    how the parts of the shell are connected; the calls of the delegates
+//	internal/shell/driver    how a step of the protocol is run and carried out
+//	internal/shell/packet    packets in and out
+//	internal/shell/stream    streams, and the idle ones whose end tells of a crash
+//	internal/shell/pushpull  the exchange of tables: Join, comparisons, the search for lost members
+//	internal/shell/inbox     the order in which delegates get events and user data
+//	internal/shell/envelope  label, encryption and compression; the keys are in internal/seal
+//	internal/shell/identity  the members' own keys and signatures
+//	internal/shell/report    log lines and metrics
+//	internal/shell/life      the goroutines, and Shutdown
+//	transport.go             what carries packets and streams; net_transport.go: UDP and TCP
+//	internal/wire            messages as bytes
+//	internal/sim             clusters with a simulated network and clock
 //
 // # Other packages
 //

@@ -1,15 +1,13 @@
 package memberlist
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/pushpull"
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // The text of an error begins with "memberlist: ", and goes on in lower case or with a field's name.
@@ -22,77 +20,77 @@ var (
 	// ErrShutdown is returned by methods that are called after Shutdown, and then nothing
 	// was done. It also ends the wait of a method that is in progress when Shutdown is
 	// called; what that method has begun is not undone.
-	ErrShutdown = errors.New("memberlist: shut down")
+	ErrShutdown = reason.ErrShutdown
 
 	// ErrLeft is returned by methods that cannot work after Leave. This node still answers
 	// its peers then, but never becomes a member again. Nothing was done.
-	ErrLeft = errors.New("memberlist: this node has left the cluster")
+	ErrLeft = reason.ErrLeft
 
 	// ErrNotMember is returned by methods that need this node to be a member, when Create
 	// could not make it one: the AliveDelegate refused it, or its address is outside
 	// CIDRsAllowed. Nothing was done.
-	ErrNotMember = errors.New("memberlist: this node was refused as a member")
+	ErrNotMember = reason.ErrNotMember
 
 	// ErrFellBehind ends a loop over the events of Subscribe that is too slow. Events after it
 	// are lost for that loop: subscribe again.
-	ErrFellBehind = errors.New("memberlist: the loop over the events of a subscription fell behind")
+	ErrFellBehind = reason.ErrFellBehind
 
 	// ErrNodeNameRequired is returned when Config.RequireNodeNames is set and
 	// the name of the node to contact is not known. Nothing was sent.
-	ErrNodeNameRequired = errors.New("memberlist: node names are required by configuration but one was not provided")
+	ErrNodeNameRequired = reason.ErrNodeNameRequired
 
 	// ErrTimeout is matched by every error that says that a method has stopped waiting. What
 	// the method has begun may still succeed: Leave and UpdateNode have changed the record
 	// of this node, and the cluster is still being told. Their timeout errors also match
 	// context.DeadlineExceeded.
-	ErrTimeout error = timeoutError("the operation to finish")
+	ErrTimeout error = reason.ErrTimeout
 
 	// ErrLabelMismatch is returned when the other end uses another label than
 	// Config.Label. Nothing was merged.
-	ErrLabelMismatch = errors.New("label does not match the one configured")
+	ErrLabelMismatch = reason.ErrLabelMismatch
 
 	// ErrNotEncrypted is returned when keys are configured,
 	// Config.GossipVerifyIncoming is set and the other end answers in
 	// plaintext. Nothing was merged.
-	ErrNotEncrypted = errors.New("encryption is configured but remote state is not encrypted")
+	ErrNotEncrypted = reason.ErrNotEncrypted
 
 	// ErrEncryptionNotConfigured is returned when the other end answers
 	// encrypted and no key is configured here. Nothing was merged.
-	ErrEncryptionNotConfigured = errors.New("remote state is encrypted and encryption is not configured")
+	ErrEncryptionNotConfigured = reason.ErrEncryptionNotConfigured
 
 	// ErrDecrypt is returned when no key in the Keyring opens what was received. The
 	// reason is a wrong key, a wrong label or a modified message. Nothing was merged.
-	ErrDecrypt = errors.New("no installed keys could decrypt the message")
+	ErrDecrypt = reason.ErrDecrypt
 
 	// ErrSealPolicy is returned when one end of a stream has SealRequired, and the other has
 	// SealCompatible or does not know version 2 of the encryption. Nothing was merged.
-	ErrSealPolicy = errors.New("one node has SealRequired, and the other has sent the encryption of v0.7.0; it needs SealPreferred at least")
+	ErrSealPolicy = reason.ErrSealPolicy
 
 	// ErrIdentity is matched by the error of Join when either side refuses the other's [Identity]: it is
 	// missing, or its certificate is from another authority or has expired. The error says which. This node
 	// has merged nothing.
-	ErrIdentity = errors.New("identity refused")
+	ErrIdentity = reason.ErrIdentity
 
 	// ErrMergeRejected is matched by the error of Join when the MergeDelegate of either side
 	// refused the members of the other. The error contains the text of the delegate. An
 	// error from the delegate of this node is wrapped as well; one from the other side
 	// arrives as a *RemoteError. Nothing was merged here. If only this node refused, the
 	// other side does not learn that, and has merged the members of this node.
-	ErrMergeRejected = errors.New("merge rejected")
+	ErrMergeRejected = reason.ErrMergeRejected
 
 	// ErrMetaTooLarge is returned by Create and UpdateNode when
 	// Delegate.NodeMeta returned more than MetaMaxSize bytes. The metadata
 	// that the cluster knows did not change.
-	ErrMetaTooLarge = errors.New("memberlist: node metadata is longer than the limit")
+	ErrMetaTooLarge = reason.ErrMetaTooLarge
 
 	// ErrMessageTooLarge is returned when a message can never be delivered, because
 	// it is larger than a packet can be, or than receivers accept on a stream.
 	// Nothing was sent.
-	ErrMessageTooLarge = errors.New("memberlist: message too large")
+	ErrMessageTooLarge = reason.ErrMessageTooLarge
 
 	// ErrMalformed is matched by errors about received bytes that the protocol does
 	// not allow. Nothing of such a message was used.
-	ErrMalformed = errors.New("malformed message")
+	ErrMalformed = reason.ErrMalformed
 )
 
 // JoinError is returned, as a pointer, by Join when no address could be
@@ -130,12 +128,7 @@ type JoinFailure struct {
 }
 
 // Error names the address and the cause.
-func (f *JoinFailure) Error() string {
-	if f.Unresolved {
-		return "failed to resolve " + f.Address + ": " + f.Err.Error()
-	}
-	return "failed to join " + f.Address + ": " + f.Err.Error()
-}
+func (f *JoinFailure) Error() string { return (*pushpull.Failure)(f).Error() }
 
 // Unwrap returns the cause.
 func (f *JoinFailure) Unwrap() error { return f.Err }
@@ -169,20 +162,7 @@ func (e *RemoteError) Error() string { return "remote error: " + e.Text }
 
 // Is reports whether Text gives target as the reason. It compares text, because the error
 // message of the wire protocol has no code: hashicorp/memberlist v0.7.0 sends only text.
-func (e *RemoteError) Is(target error) bool {
-	if _, ok := target.(identityError); ok || target == errNotForUs {
-		return strings.HasSuffix(e.Text, target.Error()[1:]) // earlier releases begin ErrDecrypt with a capital
-	}
-	if refused := strings.HasPrefix(e.Text, ErrMergeRejected.Error()); refused || target == ErrMergeRejected {
-		return refused && target == ErrMergeRejected // the rest is the text of a delegate
-	}
-	for _, r := range remoteReasons {
-		if target == r.err && strings.Contains(e.Text, r.text) {
-			return true
-		}
-	}
-	return false
-}
+func (e *RemoteError) Is(target error) bool { return reason.Says(e.Text, target) }
 
 // NoPingResponseError is returned by Ping, as a value, when no ack came in time. It
 // matches ErrTimeout. The node is not suspected because of it.
@@ -211,40 +191,9 @@ func (e *ConfigError) Unwrap() error { return e.Err }
 // The errors of Leave and UpdateNode when their time is up. Monitoring systems look for
 // these texts.
 var (
-	errLeaveTimeout  error = timeoutError("leave broadcast")
-	errUpdateTimeout error = timeoutError("update broadcast")
+	errLeaveTimeout  error = reason.TimeoutError("leave broadcast")
+	errUpdateTimeout error = reason.TimeoutError("update broadcast")
 )
-
-// timeoutError is an error that matches ErrTimeout. Its text names the goal of the wait.
-type timeoutError string
-
-func (e timeoutError) Error() string { return "timeout waiting for " + string(e) }
-
-// Timeout is the method of net.Error.
-func (e timeoutError) Timeout() bool { return true }
-
-func (e timeoutError) Is(target error) bool {
-	return target == ErrTimeout || target == context.DeadlineExceeded
-}
-
-// remoteReasons maps parts of the texts with which members refuse a stream to errors.
-var remoteReasons = []struct {
-	text string
-	err  error
-}{
-	{"decrypt", ErrDecrypt},
-	{") is incompatible: [", errRemoteVersion},
-	{"encryption version", ErrDecrypt},
-	{ErrNotEncrypted.Error(), ErrNotEncrypted},
-	{ErrEncryptionNotConfigured.Error(), ErrEncryptionNotConfigured},
-	{"SealRequired", ErrSealPolicy},
-	{ErrIdentity.Error(), ErrIdentity},
-	{"malformed", ErrMalformed},
-	{wire.ErrShort.Error(), ErrMalformed},
-	{io.ErrUnexpectedEOF.Error(), ErrMalformed},
-	{"decompress", ErrMalformed},
-	{"larger than limit", ErrMalformed},
-}
 
 // errorList is several errors, in the text form that programs parse.
 type errorList []error
@@ -269,18 +218,7 @@ func listErrors(errs []error) string {
 	return b.String()
 }
 
-// mergeRejected wraps an error of the MergeDelegate.
-func mergeRejected(err error) error { return fmt.Errorf("%w: %w", ErrMergeRejected, err) }
-
 // metaTooLarge returns the error for n bytes of metadata.
 func metaTooLarge(n int) error {
 	return fmt.Errorf("%w: %d bytes, at most %d", ErrMetaTooLarge, n, MetaMaxSize)
 }
-
-// messageTooLarge returns the error for a message of n bytes if limit are allowed.
-func messageTooLarge(n, limit int) error {
-	return fmt.Errorf("%w: %d bytes, at most %d", ErrMessageTooLarge, n, limit)
-}
-
-// errRemoteVersion matches a RemoteError with the text of a VersionError.
-var errRemoteVersion = errors.New("no common protocol version")

@@ -2,18 +2,25 @@ package memberlist
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/ed25519"
-	"crypto/rand"
+	"crypto/x509"
 	"encoding/binary"
+	"encoding/pem"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"math"
-	"slices"
+	"os"
+	"path/filepath"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/shell/identity"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -48,7 +55,7 @@ type Identity struct {
 func (id Identity) String() string {
 	text := fmt.Sprintf("key %x", id.publicKey())
 	if len(id.Certificate) == wire.CertificateLen {
-		text += ", certified until " + id.until().Format(time.RFC3339)
+		text += ", certified until " + identity.Until(id.Certificate).Format(time.RFC3339)
 	}
 	return fmt.Sprintf("%s, %d authorities, require %t", text, len(id.Authorities), id.Require)
 }
@@ -63,23 +70,7 @@ func (id Identity) LogValue() slog.Value { return slog.StringValue(id.String()) 
 func (id Identity) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
 
 // publicKey returns nil unless Key is an Ed25519 key.
-func (id *Identity) publicKey() ed25519.PublicKey { return publicKeyOf(id.Key) }
-
-func publicKeyOf(key crypto.Signer) ed25519.PublicKey {
-	if private, ok := key.(ed25519.PrivateKey); key == nil || ok && len(private) != ed25519.PrivateKeySize {
-		return nil
-	}
-	if public, _ := key.Public().(ed25519.PublicKey); len(public) == ed25519.PublicKeySize {
-		return public
-	}
-	return nil
-}
-
-func (id *Identity) until() time.Time {
-	return time.Unix(wire.Credential{Certificate: id.Certificate}.Until(), 0).UTC()
-}
-
-func (id *Identity) expired() bool { return len(id.Certificate) > 0 && !time.Now().Before(id.until()) }
+func (id *Identity) publicKey() ed25519.PublicKey { return identity.PublicKeyOf(id.Key) }
 
 func (id *Identity) policy() swim.IdentityPolicy {
 	if id == nil {
@@ -104,7 +95,7 @@ func (id *Identity) overhead() int {
 // key a later time.
 func SignMember(authority crypto.Signer, label, name string, member ed25519.PublicKey, until time.Time) ([]byte, error) {
 	switch {
-	case publicKeyOf(authority) == nil:
+	case identity.PublicKeyOf(authority) == nil:
 		return nil, errors.New("memberlist: the authority's key is not an Ed25519 key")
 	case len(member) != ed25519.PublicKeySize:
 		return nil, fmt.Errorf("memberlist: the member's public key has %d bytes, not %d", len(member), ed25519.PublicKeySize)
@@ -114,41 +105,72 @@ func SignMember(authority crypto.Signer, label, name string, member ed25519.Publ
 		return nil, fmt.Errorf("memberlist: a certificate must end between 1970 and 2106, not at %v", until)
 	}
 	end := uint32(until.Unix())
-	signature, err := sign(authority, wire.MemberStatement([]byte(label), []byte(name), member, end))
+	signature, err := identity.Sign(authority, wire.MemberStatement([]byte(label), []byte(name), member, end))
 	if err != nil {
 		return nil, fmt.Errorf("memberlist: the authority cannot sign: %w", err)
 	}
 	return append(binary.BigEndian.AppendUint32(nil, end), signature...), nil
 }
 
-// sign signs a statement. It checks the signature, because the program's signer may return a wrong one.
-func sign(key crypto.Signer, statement []byte) ([]byte, error) {
-	signature, err := key.Sign(rand.Reader, statement, crypto.Hash(0))
-	if err != nil {
-		return nil, err
-	}
-	if public := publicKeyOf(key); public == nil || !ed25519.Verify(public, statement, signature) {
-		return nil, errors.New("the signature does not fit the public key")
-	}
-	return signature, nil
-}
-
-// certified reports whether one of the authorities has signed the certificate in c, for that label and name.
-func certified(authorities []ed25519.PublicKey, label, name []byte, c wire.Credential) bool {
-	statement := wire.MemberStatement(label, name, c.Key, uint32(c.Until()))
-	return slices.ContainsFunc(authorities, func(authority ed25519.PublicKey) bool {
-		return ed25519.Verify(authority, statement, c.Certificate[wire.CertificateLen-wire.SignatureLen:])
-	})
-}
-
 // MemberKey returns the public key of an alive or suspect member, so that the program can check data that the
 // member has signed. ok is false if the member has shown no key, or if this node has no [Identity]. Until
 // Identity.Require is set, the key may lack a certificate. MemberKey never waits.
 func (m *Memberlist) MemberKey(name string) (key ed25519.PublicKey, ok bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if !m.swim.Member(name).Gone() {
-		key = bytes.Clone(m.swim.KeyOf(name))
-	}
+	m.driver.Read(func(s *core.Core) {
+		if !s.Member(name).Gone() {
+			key = bytes.Clone(s.KeyOf(name))
+		}
+	})
 	return key, key != nil
+}
+
+// IdentityFile returns an Identity with the key in a file. If there is no such file, it makes one with a new
+// key, which only the owner may read. The file is in the PEM form of "openssl genpkey -algorithm ed25519". It
+// can hold the key of an authority too. On Windows a new file has the access list of its folder.
+func IdentityFile(path string) (*Identity, error) {
+	text, err := keyfile.ReadText(path)
+	if err != nil && keyfile.LooksLikeKey(path) {
+		return nil, errors.New("memberlist: the path of the identity file looks like a key; put the key into a file")
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		if err := createIdentityFile(path); err != nil {
+			return nil, fmt.Errorf("memberlist: identity file %s is missing, and cannot be made in %s: %w", path, filepath.Dir(path), cmp.Or(errors.Unwrap(err), err))
+		}
+		text, err = keyfile.ReadText(path)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("memberlist: identity file: %w", err)
+	}
+	if block, _ := pem.Decode(text); block != nil {
+		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
+		if key, ok := key.(ed25519.PrivateKey); ok {
+			return &Identity{Key: key}, nil
+		}
+	}
+	return nil, fmt.Errorf("memberlist: identity file %s holds no Ed25519 private key in PEM form; check the path, or restore the file", path)
+}
+
+// createIdentityFile writes a temporary file, and then links it to path. So a crash leaves no
+// incomplete file, and two processes that start together read the same key.
+func createIdentityFile(path string) error {
+	_, key, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		return err
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*") // with mode 0600
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	if err := errors.Join(pem.Encode(f, &pem.Block{Type: "PRIVATE KEY", Bytes: der}), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Link(f.Name(), path); err == nil || errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	return os.Rename(f.Name(), path) // the file system has no links
 }

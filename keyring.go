@@ -1,14 +1,62 @@
 package memberlist
 
 import (
-	"bytes"
-	"crypto/subtle"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"sync/atomic"
+	"time"
+	"unicode/utf8"
+
+	"golang.org/x/crypto/argon2"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/wait"
 )
+
+// KeyID names a key in logs, metrics and packets. It is no secret.
+type KeyID [4]byte
+
+// IDOfKey returns the id of a key. It fails if ValidateKey does.
+func IDOfKey(key []byte) (KeyID, error) {
+	k, err := seal.NewRingKey(key)
+	if err != nil {
+		return KeyID{}, err
+	}
+	return k.ID, nil
+}
+
+// String returns eight hexadecimal digits.
+func (id KeyID) String() string { return seal.KeyID(id).String() }
+
+// MarshalText returns String.
+func (id KeyID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
+
+// UnmarshalText reads what String returns. Its error does not quote text, which may be a key by mistake.
+func (id *KeyID) UnmarshalText(text []byte) error {
+	b, err := hex.DecodeString(string(text))
+	if err != nil || len(b) != len(id) {
+		return errors.New("the id of a key has 8 hexadecimal digits")
+	}
+	*id = KeyID(b)
+	return nil
+}
+
+// KeyUsage says how the nodes with this Keyring have used one key since it was added.
+type KeyUsage struct {
+	ID         KeyID
+	Primary    bool
+	Added      time.Time
+	LastOpened time.Time // zero if Opened is 0
+
+	// Sealed and Opened count the packets and the frames on streams that were encrypted and
+	// decrypted. The pings of [Memberlist.Readiness] count too.
+	Sealed, Opened uint64
+}
 
 // Keyring is an ordered set of encryption keys. This node encrypts with the first key,
 // which is the primary key. It decrypts with any of the keys. A ring with at least
@@ -23,9 +71,7 @@ import (
 // copy the keys that they take and return. Printing a ring with any verb of package fmt
 // shows only how many keys it holds. A Keyring must not be copied after first use.
 type Keyring struct {
-	// A change stores a new slice and never modifies the old one, so packets are encrypted
-	// and decrypted without a lock. Nil means empty.
-	ring atomic.Pointer[[]*ringKey]
+	ring seal.Ring
 }
 
 // NewKeyring returns a ring that holds primaryKey first and then keys in their order,
@@ -40,7 +86,7 @@ func NewKeyring(keys [][]byte, primaryKey []byte) (*Keyring, error) {
 		if len(keys) == 0 {
 			return k, nil
 		}
-		return nil, errNoPrimaryKey
+		return nil, seal.ErrNoPrimaryKey
 	}
 	if err := k.AddKey(primaryKey); err != nil {
 		return nil, err
@@ -55,193 +101,141 @@ func NewKeyring(keys [][]byte, primaryKey []byte) (*Keyring, error) {
 
 // ValidateKey returns nil when key has one of the sizes that AES accepts: 16,
 // 24 or 32 bytes, for AES-128, AES-192 or AES-256.
-func ValidateKey(key []byte) error {
-	switch len(key) {
-	case 16, 24, 32:
-		return nil
-	}
-	return errKeySize
-}
+func ValidateKey(key []byte) error { return seal.ValidateKey(key) }
 
 // AddKey adds key to the end of the ring, so that the node can decrypt with it. It
 // becomes the primary key only when the ring was empty. Adding a key that the ring
 // already holds changes nothing and is no error. It fails, without a change, when key is
 // not 16, 24 or 32 bytes long, or has the [KeyID] of another key in the ring.
-func (k *Keyring) AddKey(key []byte) error {
-	added, err := newRingKey(key)
-	if err != nil {
-		return err
-	}
-	return k.change(func(ring []*ringKey) ([]*ringKey, error) { return appendKey(ring, added) })
-}
+func (k *Keyring) AddKey(key []byte) error { return k.keys().Add(key) }
 
 // SetKeys replaces all keys at once. The first becomes the primary key. Keys that stay keep their
 // [KeyUsage]. It fails, without a change, for the same reasons as AddKey, and when keys is
 // empty: encryption never switches itself off.
-func (k *Keyring) SetKeys(keys [][]byte) error {
-	if len(keys) == 0 {
-		return errNoPrimaryKey
-	}
-	return k.change(func(old []*ringKey) (ring []*ringKey, err error) {
-		for n, secret := range keys {
-			var key *ringKey
-			if i := indexKey(old, secret); i >= 0 {
-				key = old[i]
-			} else if key, err = newRingKey(secret); err != nil {
-				return nil, fmt.Errorf("key %d of %d: %w", n+1, len(keys), err)
-			}
-			if ring, err = appendKey(ring, key); err != nil {
-				return nil, err
-			}
-		}
-		return ring, nil
-	})
-}
-
-// appendKey appends key unless the ring holds it.
-func appendKey(ring []*ringKey, key *ringKey) ([]*ringKey, error) {
-	if indexKey(ring, key.secret) >= 0 {
-		return ring, nil
-	}
-	if keyWithID(ring, key.ID) != nil {
-		return nil, fmt.Errorf("another key in the keyring has the id %v too; make a new key", KeyID(key.ID))
-	}
-	return append(ring, key), nil
-}
+func (k *Keyring) SetKeys(keys [][]byte) error { return k.keys().Set(keys) }
 
 // UseKey makes key the primary key; the other keys keep their order. It fails, without a
 // change, when the ring does not hold key.
-func (k *Keyring) UseKey(key []byte) error {
-	return k.change(func(ring []*ringKey) ([]*ringKey, error) {
-		i := indexKey(ring, key)
-		if i < 0 {
-			return nil, errKeyNotInRing
-		}
-		used := ring[i]
-		return slices.Insert(slices.Delete(ring, i, i+1), 0, used), nil
-	})
-}
+func (k *Keyring) UseKey(key []byte) error { return k.keys().Use(key) }
 
 // RemoveKey removes key from the ring. It fails when key is the primary key: make another
 // key the primary key first. Removing a key that the ring does not hold changes nothing
 // and is no error.
-func (k *Keyring) RemoveKey(key []byte) error {
-	return k.change(func(ring []*ringKey) ([]*ringKey, error) {
-		switch i := indexKey(ring, key); i {
-		case -1:
-			return ring, nil
-		case 0:
-			return nil, errRemovePrimary
-		default:
-			return slices.Delete(ring, i, i+1), nil
-		}
-	})
-}
+func (k *Keyring) RemoveKey(key []byte) error { return k.keys().Remove(key) }
 
 // GetKeys returns copies of all keys, the primary key first. It returns an empty slice
 // when the ring is empty.
-func (k *Keyring) GetKeys() [][]byte {
-	ring := k.keys()
-	keys := make([][]byte, len(ring))
-	for i := range ring {
-		keys[i] = bytes.Clone(ring[i].secret)
-	}
-	return keys
-}
+func (k *Keyring) GetKeys() [][]byte { return k.keys().Secrets() }
 
 // GetPrimaryKey returns a copy of the primary key, or nil when the ring is
 // empty.
-func (k *Keyring) GetPrimaryKey() (key []byte) {
-	if primary := k.primary(); primary != nil {
-		return bytes.Clone(primary.secret)
-	}
-	return nil
-}
+func (k *Keyring) GetPrimaryKey() (key []byte) { return k.keys().PrimarySecret() }
 
 // String says how many keys the ring holds, and never shows a key.
 func (k *Keyring) String() string {
 	if k == nil {
 		return "no keyring"
 	}
-	return fmt.Sprintf("keyring of %d keys", len(k.keys()))
+	return fmt.Sprintf("keyring of %d keys", len(k.ring.Keys()))
 }
 
 // Format writes String for every verb, because others, such as %x, would print the keys.
 func (k *Keyring) Format(f fmt.State, _ rune) { io.WriteString(f, k.String()) }
 
-// primary returns the primary key, or nil if the ring is empty.
-func (k *Keyring) primary() *ringKey {
-	if ring := k.keys(); len(ring) > 0 {
-		return ring[0]
-	}
-	return nil
-}
-
 // ids returns the ids of all keys, the primary key first.
 func (k *Keyring) ids() (ids []KeyID) {
-	for _, key := range k.keys() {
+	for _, key := range k.keys().Keys() {
 		ids = append(ids, key.ID)
 	}
 	return ids
 }
 
-// keyWithID returns the key with that id, or nil.
-func keyWithID(ring []*ringKey, id KeyID) *ringKey {
-	for _, key := range ring {
-		if key.ID == id {
-			return key
-		}
-	}
-	return nil
-}
+// GoString returns what String returns, and never shows a key.
+//
+// Deprecated: use [Keyring.String]. The verb %#v hides the keys without this method.
+func (k *Keyring) GoString() string { return k.String() }
 
-func (k *Keyring) enabled() bool { return len(k.keys()) > 0 }
-
-// keys returns the keys, which the caller must not modify. k may be nil.
-func (k *Keyring) keys() []*ringKey {
+// keys returns the ring. k may be nil, and then the ring is nil too.
+func (k *Keyring) keys() *seal.Ring {
 	if k == nil {
 		return nil
 	}
-	if ring := k.ring.Load(); ring != nil {
-		return *ring
-	}
-	return nil
+	return &k.ring
 }
 
-// change gives f a copy of the keys, and stores its result unless f fails. It calls f
-// again if another goroutine has changed the ring in the meantime.
-func (k *Keyring) change(f func(ring []*ringKey) ([]*ringKey, error)) error {
-	for {
-		old := k.ring.Load()
-		var ring []*ringKey
-		if old != nil {
-			ring = slices.Clone(*old)
-		}
-		ring, err := f(ring)
-		if err != nil {
-			return err
-		}
-		if k.ring.CompareAndSwap(old, &ring) {
-			return nil
-		}
+// Usage returns the usage of all keys, the primary key first.
+func (k *Keyring) Usage() []KeyUsage {
+	var all []KeyUsage
+	for i, key := range k.keys().Keys() {
+		u := key.Usage()
+		all = append(all, KeyUsage{ID: key.ID, Primary: i == 0, Added: u.Added, LastOpened: u.LastOpened, Sealed: u.Sealed, Opened: u.Opened})
 	}
+	return all
 }
 
-// indexKey returns the index of key in the ring, or -1. It compares all bytes of all
-// keys, so that the time it takes says nothing about them.
-func indexKey(ring []*ringKey, key []byte) int {
-	found := -1
-	for i := range ring {
-		if subtle.ConstantTimeCompare(ring[i].secret, key) == 1 {
-			found = i
-		}
-	}
-	return found
-}
-
-var (
-	errKeySize       = errors.New("key size must be 16, 24 or 32 bytes")
-	errNoPrimaryKey  = errors.New("empty primary key not allowed")
-	errKeyNotInRing  = errors.New("requested key is not in the keyring")
-	errRemovePrimary = errors.New("removing the primary key is not allowed")
+const (
+	keyReloadInterval = time.Minute
+	passphraseMin     = 12 // characters
 )
+
+// KeyFile returns a Config.KeySource that reads the file at path. The file has one key on each line, in
+// base64 or hexadecimal, the primary key first; # begins a comment. Serf's JSON list of keys is read too.
+// The node logs a warning if all users may read or write the file.
+//
+// To change the file, write a new one and rename it, or the node may read half of it.
+func KeyFile(path string) func(context.Context) ([][]byte, error) {
+	return func(ctx context.Context) ([][]byte, error) { return seal.ReadFile(ctx, path) }
+}
+
+// KeyFromPassphrase derives a key of 32 bytes. All members must give the same bytes for both arguments.
+// cluster is no secret: it makes the keys of two clusters differ. It fails if the passphrase has
+// fewer than 12 characters.
+//
+// Prefer a random key, because an attacker with one recorded packet can try passphrases offline. Each
+// try, like each call, takes 64 MiB and some tenths of a second (Argon2id, RFC 9106, section 4).
+func KeyFromPassphrase(passphrase, cluster string) ([]byte, error) {
+	if utf8.RuneCountInString(passphrase) < passphraseMin {
+		return nil, fmt.Errorf("memberlist: a passphrase needs at least %d characters", passphraseMin)
+	}
+	const passes, kibibytes, lanes = 3, 64 << 10, 4
+	salt := sha256.Sum256([]byte("memberlist passphrase\x00" + cluster))
+	return argon2.IDKey([]byte(passphrase), salt[:16], passes, kibibytes, lanes, 32), nil
+}
+
+// ReloadKeys asks Config.KeySource now, and gives its keys to the Keyring. It waits for 10 s at most.
+// After an error the keys are unchanged. The error matches the source's error, the cause of ctx,
+// ErrTimeout or ErrShutdown. ReloadKeys also fails if there is no KeySource.
+func (m *Memberlist) ReloadKeys(ctx context.Context) error {
+	if m.life.Closing() {
+		return ErrShutdown
+	}
+	if m.keySource == nil {
+		return errors.New("memberlist: cannot reload keys: Config.KeySource is not set")
+	}
+	ctx, cancel := m.life.Bind(ctx)
+	defer cancel()
+	return m.keySource.Load(ctx, m.life.Work)
+}
+
+// keyLoop reloads the keys each minute. Create starts it if there is a KeySource. It ends
+// with the context of the node; Shutdown waits for it as a loop.
+func (m *Memberlist) keyLoop() {
+	for wait.Sleep(m.life.Context(), keyReloadInterval) {
+		if err := m.ReloadKeys(m.life.Context()); err != nil && !m.life.Closing() {
+			m.report.Log.Write(logs.KeysNotLoaded, err)
+		}
+	}
+}
+
+// openKeySource loads the first keys and sets conf.Keyring. It returns nil if there is no KeySource.
+func openKeySource(conf *Config, log *logs.Logger) (*seal.Source, error) {
+	if conf.KeySource == nil {
+		return nil, nil
+	}
+	ring := cmp.Or(conf.Keyring, new(Keyring))
+	source, err := seal.OpenSource(conf.KeySource, ring.keys(), log)
+	if err == nil {
+		conf.Keyring = ring
+	}
+	return source, err
+}

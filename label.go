@@ -3,23 +3,13 @@ package memberlist
 import (
 	"bufio"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
 	"github.com/swimguard/memberlist/internal/wire"
 )
-
-// A label header precedes each packet, and the frame of the dialer on a stream:
-//
-//	0xf4  length[1]  label[length]        1 <= length <= LabelMaxSize
-
-// labelHeader returns the header for a label of at most LabelMaxSize bytes, or nil for
-// the empty label.
-func labelHeader(label string) []byte {
-	header, _ := wire.AppendLabel(nil, label) // fails only if the label is too long
-	return header
-}
 
 // AddLabelHeaderToPacket returns a new slice that holds the header for label
 // and then buf. With an empty label it returns buf itself. It fails when label
@@ -43,7 +33,7 @@ func AddLabelHeaderToPacket(buf []byte, label string) ([]byte, error) {
 func RemoveLabelHeaderFromPacket(buf []byte) (newBuf []byte, label string, err error) {
 	cut, rest, err := wire.CutLabel(buf)
 	if err != nil {
-		return nil, "", malformedError{err}
+		return nil, "", reason.AsMalformed(err)
 	}
 	return rest, string(cut), nil
 }
@@ -75,29 +65,20 @@ func AddLabelHeaderToStream(conn net.Conn, label string) error {
 func RemoveLabelHeaderFromStream(conn net.Conn) (net.Conn, string, error) {
 	// The largest header fits into the reader's buffer of 4096 bytes.
 	r := bufio.NewReader(conn)
-	first, err := r.Peek(1)
+	label, size, err := envelope.PeekLabel(func(n int) ([]byte, error) {
+		b, err := r.Peek(n)
+		if err == io.EOF && n > 1 {
+			err = reason.AsMalformed(errLabelStreamTruncated)
+		}
+		return b, err
+	})
 	if err == io.EOF {
 		return conn, "", nil
 	}
 	if err != nil {
 		return nil, "", err
 	}
-	if wire.Type(first[0]) != wire.TypeLabel {
-		return &peekedConn{conn, r}, "", nil
-	}
-	header, err := r.Peek(wire.LabelHeaderLen)
-	if err != nil {
-		return nil, "", labelReadError(err)
-	}
-	size := int(header[1])
-	if size == 0 {
-		return nil, "", malformedError{wire.ErrLabelEmpty}
-	}
-	if header, err = r.Peek(wire.LabelHeaderLen + size); err != nil {
-		return nil, "", labelReadError(err)
-	}
-	label := string(header[wire.LabelHeaderLen:])
-	r.Discard(wire.LabelHeaderLen + size) // cannot fail: these bytes are in the buffer
+	r.Discard(size) // cannot fail: these bytes are in the buffer
 	return &peekedConn{conn, r}, label, nil
 }
 
@@ -108,22 +89,5 @@ type peekedConn struct {
 }
 
 func (c *peekedConn) Read(b []byte) (int, error) { return c.r.Read(b) }
-
-// labelReadError returns the error for a header that could not be read to its end.
-func labelReadError(err error) error {
-	if err == io.EOF {
-		return malformedError{errLabelStreamTruncated}
-	}
-	return err
-}
-
-// labelError is an ErrLabelMismatch that names the labels.
-type labelError struct{ got, own string }
-
-func (e *labelError) Error() string {
-	return fmt.Sprintf("%v: it is %q, and that of this node is %q", ErrLabelMismatch, e.got, e.own)
-}
-
-func (e *labelError) Unwrap() error { return ErrLabelMismatch }
 
 var errLabelStreamTruncated = errors.New("cannot decode label; stream has been truncated")

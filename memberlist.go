@@ -4,95 +4,54 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
-	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/shell/identity"
+	"github.com/swimguard/memberlist/internal/shell/inbox"
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/shell/packet"
+	"github.com/swimguard/memberlist/internal/shell/pushpull"
+	"github.com/swimguard/memberlist/internal/shell/report"
+	"github.com/swimguard/memberlist/internal/shell/stream"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
-	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // Memberlist is the membership of this node in a cluster. Create makes one; the zero
 // value must not be used. All methods may be called from any goroutine at any time. The
 // package documentation says which of them a delegate may call.
 type Memberlist struct {
-	config       *Config // the caller's, read at each use
-	name         string  // Config.Name at Create
-	label        []byte  // Config.Label at Create, authenticated with everything sent
-	labelHeader  []byte  // header of every packet and stream, with the label; may be empty
-	transport    Transport
-	aware        NodeAwareTransport // transport, if it is one
-	netTransport *NetTransport      // transport, if it is one
-	keySource    *keySource         // nil without Config.KeySource
-	created      time.Time
-	log          *logs.Logger
-	meter        *meter.Meter
+	config    *Config // the caller's, read at each use
+	name      string  // Config.Name at Create
+	transport Transport
+	keySource *seal.Source // nil without Config.KeySource
 
-	// mu guards this group of fields. A goroutine that holds mu does no I/O, calls no
-	// callback, does not wait, and takes no other lock than events.mu and view.mu.
-	mu          sync.Mutex
-	swim        *core.Core
-	clock       clock
-	wakeup      wakeup
-	waits       map[swim.Ticket]chan<- swim.Completion
-	wires       map[swim.DialID]context.CancelFunc // each makes an open wire say farewell
-	watches     map[swim.Watch]*Watch
+	// The parts, from the ground up. connect makes them.
+	life     *life.Life
+	report   *report.Reporter
+	driver   *driver.Driver
+	codec    *envelope.Codec
+	inbox    *inbox.Inbox
+	identity *identity.Identity // nil without Config.Identity
+	reader   *packet.Reader
+	sender   *packet.Sender
+	streams  *stream.Streams
+	pushPull *pushpull.Exchanger
+
+	own          ownState
+	policyChange sync.Mutex // held by SetSealPolicy, which takes the driver's lock under it
+}
+
+// ownState is what Leave, UpdateNode and Watch remember. The driver's lock guards it.
+type ownState struct {
 	left        chan struct{} // not nil once Leave was called; closed when that call is over
 	metaUpdates uint64        // how often UpdateNode has announced metadata
-
-	reader    packetReader
-	self      atomic.Pointer[Node] // never nil
-	view      *view
-	events    eventQueue
-	messages  messageQueue
-	userData  userData
-	firstJoin firstJoin
-	health    atomic.Int64
-	joinError atomic.Pointer[string] // see Status.JoinError
-
-	// In Unix nanoseconds.
-	accused     atomic.Int64 // when this node last refuted an accusation
-	unreachable atomic.Int64 // when others last seemed not to reach this node at its address
-
-	policyChange sync.Mutex // held by SetSealPolicy, which takes mu under it
-
-	sealer      sealer
-	identity    *identity // nil without Config.Identity
-	outbox      outbox
-	recent      recentMessages
-	streams     streamLimits
-	slowQueries atomic.Uint64
-
-	// Every goroutine is counted in loops or workers. Shutdown waits for loops (awaitLoops), but for
-	// callbacks and workers only shutdownGrace, because a callback may have called Shutdown.
-	//
-	//	packetLoop, timerLoop, streamLoop  loops: from Create to Shutdown
-	//	keyLoop                            loops: the same, with a KeySource
-	//	joining.run                        loops: for each argument and address of a Join
-	//	serveStream, runDial               loops, then workers: for each stream
-	//	wireLoop                           wireLoops, then workers: for each open wire
-	//	openStream                         workers: while the transport dials
-	//	deliverNext                        workers: for each event
-	//	messageLoop                        workers: while there is something to deliver
-	//	notifyLoop                         workers: for each Watch with a Notify
-	//	tellLater                          workers: until the program has the user data
-	//	writeLoop                          workers: while packets wait for a custom transport
-	//	keySource.load                     workers: while the KeySource runs
-	//	signLoop                           workers: from Create to Shutdown, with an Identity
-	//	reportBlocked                      loops: every blockedCheck while callbacks run
-	callbacks callGate    // calls of user code in progress
-	loops     wait.Gate   // goroutines that end soon after stop is closed
-	wireLoops wait.Gate   // goroutines that end when their wires have said farewell
-	workers   wait.Gate   // goroutines that may be inside user code
-	closing   atomic.Bool // Shutdown has been called
-	ctx       context.Context
-	cancel    context.CancelCauseFunc // ends ctx with ErrShutdown
-	stop      chan struct{}           // closed by Shutdown when the transport is down
-	done      chan struct{}           // closed when Shutdown is over
+	watches     map[swim.Watch]*Watch
 }
 
 // Members returns the alive and suspect members. Their order is random, but not a new one
@@ -102,16 +61,16 @@ type Memberlist struct {
 //
 // A change appears here only after the EventDelegate has been told of it. Members never
 // waits and costs one allocation.
-func (m *Memberlist) Members() []*Node { return m.view.members() }
+func (m *Memberlist) Members() []*Node { return asNodes(m.inbox.Members()) }
 
 // NumMembers returns len(Members()), in constant time and without a lock.
-func (m *Memberlist) NumMembers() int { return int(m.view.count.Load()) }
+func (m *Memberlist) NumMembers() int { return m.inbox.NumMembers() }
 
 // LocalNode returns this node as others know it, never nil. If this node was refused as a
 // member (see Create), the result is built from the Config. After Leave its State is
 // StateLeft. The result is shared and must not be modified. It never changes, so call
 // LocalNode again to see changes. LocalNode takes constant time and no lock.
-func (m *Memberlist) LocalNode() *Node { return m.self.Load() }
+func (m *Memberlist) LocalNode() *Node { return (*Node)(m.inbox.Self()) }
 
 // Format prints the name of this node for every verb, because package fmt would print the
 // Config with its SecretKey for some of them.
@@ -138,37 +97,36 @@ func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 // UpdateNodeContext is UpdateNode limited by ctx. When ctx ends the error
 // matches its cause as well.
 func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
-	within := m.currentCallback()
+	within := m.inbox.CurrentCallback()
 	if err := m.usableAsMember(); err != nil {
 		return err
 	}
+	p := &program{m.config, m.life}
 	for {
-		m.mu.Lock()
-		asked := m.metaUpdates
-		m.mu.Unlock()
-		meta, err := m.nodeMeta()
+		asked := driver.Get(m.driver, func(*core.Core) uint64 { return m.own.metaUpdates })
+		meta, err := p.nodeMeta()
 		if err != nil {
 			return err
 		}
-		next := *m.self.Load()
+		next := *m.LocalNode()
 		next.Meta, next.State = meta, StateAlive
-		if err := m.approveSelf(&next); err != nil {
+		if err := p.approveSelf(&next); err != nil {
 			return fmt.Errorf("memberlist: update refused: %w", err)
 		}
 		current := false
-		t, done := m.begin(func(s *core.Core, now time.Time) swim.Ticket {
+		t, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
 			// If another call has announced metadata meanwhile, meta may be out of date.
-			if current = m.metaUpdates == asked; !current {
+			if current = m.own.metaUpdates == asked; !current {
 				return 0
 			}
-			m.metaUpdates++
+			m.own.metaUpdates++
 			return s.UpdateMeta(now, meta)
 		})
 		if !current {
 			continue
 		}
-		m.awaitEvents(ctx, within, callersPatience)
-		_, err = m.await(ctx, t, done)
+		m.inbox.AwaitEvents(ctx, within, inbox.CallersPatience)
+		_, err = m.driver.Await(ctx, t, done)
 		return waitError(err, errUpdateTimeout)
 	}
 }
@@ -195,48 +153,45 @@ func (m *Memberlist) Leave(timeout time.Duration) error {
 // LeaveContext is Leave limited by ctx. When ctx ends the error matches its
 // cause as well.
 func (m *Memberlist) LeaveContext(ctx context.Context) error {
-	within := m.currentCallback()
-	if m.closing.Load() {
+	within := m.inbox.CurrentCallback()
+	if m.life.Closing() {
 		return ErrShutdown
 	}
 	member, over := false, make(chan struct{})
 	var earlier chan struct{}
-	t, done := m.begin(func(s *core.Core, now time.Time) swim.Ticket {
+	t, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
 		if member = s.Self() != nil; !member {
 			return 0
 		}
-		if earlier = m.left; earlier != nil {
+		if earlier = m.own.left; earlier != nil {
 			return 0
 		}
-		m.left = over
+		m.own.left = over
 		return s.Leave(now)
 	})
 	if !member {
 		return ErrNotMember
 	}
 	if earlier != nil {
-		if within != 0 && m.currentCallback() == within {
+		if within != 0 && m.inbox.CurrentCallback() == within {
 			return nil // the first call may be waiting for this very callback
 		}
 		select {
 		case <-earlier:
 		case <-ctx.Done():
-		case <-m.ctx.Done():
+		case <-m.life.Context().Done():
 		}
 		return nil
 	}
 	defer close(over)
-	ctx, cancel := m.bind(ctx)
+	ctx, cancel := m.life.Bind(ctx)
 	defer cancel()
-	m.awaitEvents(ctx, within, callersPatience)
-	_, err := m.await(ctx, t, done)
-	m.mu.Lock()
-	confirmed := m.swim.LeaveConfirmed()
-	m.mu.Unlock()
-	if !confirmed {
+	m.inbox.AwaitEvents(ctx, within, inbox.CallersPatience)
+	_, err := m.driver.Await(ctx, t, done)
+	if !driver.Get(m.driver, (*core.Core).LeaveConfirmed) {
 		// Some members that were told directly have not answered, so gossip must spread the
 		// announcement. Wait until the transport has taken every copy.
-		m.outbox.flush(ctx)
+		m.sender.Flush(ctx)
 	}
 	return waitError(err, errLeaveTimeout)
 }
@@ -255,68 +210,26 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 // No callback starts after Shutdown has returned. Other methods that are waiting return
 // ErrShutdown.
 func (m *Memberlist) Shutdown() error {
-	if m.closing.Swap(true) {
-		<-m.done
-		return nil
-	}
-	m.callbacks.Close()
-	m.events.stop()
-	m.messages.stop()
-	m.firstJoin.progress.Stop()
-	m.cancel(ErrShutdown)
-	m.wireLoops.Close()
-	<-m.wireLoops.Empty() // the farewells need the transport
-	// Until the transport is closed, the loops read and drop what arrives, because the
-	// transport may wait for a reader.
-	if m.netTransport != nil {
-		m.netTransport.closeSockets()
-	} else if err := m.transport.Shutdown(); err != nil {
-		m.log.Write(logs.ShutdownFailed, err)
-	}
-	close(m.stop)
-	m.loops.Close()
-	m.workers.Close()
-	m.awaitLoops()
-	grace, cancel := context.WithTimeout(context.Background(), shutdownGrace)
-	defer cancel()
-	for _, g := range []*wait.Gate{&m.callbacks.Gate, &m.workers} {
-		select {
-		case <-g.Empty():
-		case <-grace.Done():
+	end := life.Ending{StopQueues: m.inbox.Stop}
+	if t, ok := m.transport.(*NetTransport); ok {
+		end.CloseTransport, end.AwaitTransport = t.closeSockets, func() { t.Shutdown() }
+	} else {
+		end.CloseTransport = func() {
+			if err := m.transport.Shutdown(); err != nil {
+				m.report.Log.Write(logs.ShutdownFailed, err)
+			}
 		}
 	}
-	m.log.FlushSuppressed(true)
-	close(m.done)
+	m.life.Stop(end)
 	return nil
-}
-
-// awaitLoops waits for the end of the loops, also those of a NetTransport. It gives up if a
-// callback still runs after loopsGrace, because a loop may have called it.
-func (m *Memberlist) awaitLoops() {
-	ended := make(chan struct{})
-	go func() { // ends with the last loop
-		defer close(ended)
-		<-m.loops.Empty()
-		if m.netTransport != nil {
-			m.netTransport.Shutdown()
-		}
-	}()
-	select {
-	case <-ended:
-	case <-m.callbacks.Empty():
-		<-ended
-	case <-time.After(loopsGrace):
-	}
 }
 
 // usable returns ErrShutdown or ErrLeft if this node can no longer join, update or watch.
 func (m *Memberlist) usable() error {
-	if m.closing.Load() {
+	if m.life.Closing() {
 		return ErrShutdown
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.left != nil {
+	if driver.Get(m.driver, func(*core.Core) bool { return m.own.left != nil }) {
 		return ErrLeft
 	}
 	return nil
@@ -327,54 +240,10 @@ func (m *Memberlist) usableAsMember() error {
 	if err := m.usable(); err != nil {
 		return err
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.swim.Self() == nil {
+	if driver.Get(m.driver, (*core.Core).Self) == nil {
 		return ErrNotMember
 	}
 	return nil
-}
-
-// begin runs a step in which f begins an operation, such as a ping or a leave, for await. The ticket is
-// zero when there is nothing to wait for.
-func (m *Memberlist) begin(f func(s *core.Core, now time.Time) swim.Ticket) (t swim.Ticket, done <-chan swim.Completion) {
-	ch := make(chan swim.Completion, 1)
-	m.step(func(s *core.Core, now time.Time) {
-		if t = f(s, now); t != 0 {
-			m.waits[t] = ch
-		}
-	})
-	return t, ch
-}
-
-// await waits for the end of the operation with the ticket t. It prefers a completion that has arrived
-// to a ctx that has ended.
-func (m *Memberlist) await(ctx context.Context, t swim.Ticket, done <-chan swim.Completion) (swim.Completion, error) {
-	if t == 0 {
-		return swim.Completion{}, nil
-	}
-	select {
-	case how := <-done:
-		return how, nil
-	default:
-	}
-	select {
-	case how := <-done:
-		return how, nil
-	case <-ctx.Done():
-		m.forget(t)
-		return swim.Completion{}, context.Cause(ctx)
-	case <-m.ctx.Done():
-		m.forget(t)
-		return swim.Completion{}, ErrShutdown
-	}
-}
-
-// forget drops the channel that waits for t.
-func (m *Memberlist) forget(t swim.Ticket) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delete(m.waits, t)
 }
 
 // waitError returns the error of a method whose wait ended with err: timeout, joined with
@@ -396,39 +265,4 @@ func timeoutContext(timeout time.Duration) (context.Context, context.CancelFunc)
 		return context.WithCancel(context.Background())
 	}
 	return context.WithTimeout(context.Background(), timeout)
-}
-
-// bind returns a context that ends with ctx or with Shutdown.
-func (m *Memberlist) bind(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	unbind := context.AfterFunc(m.ctx, func() { cancel(ErrShutdown) })
-	return ctx, func() {
-		unbind()
-		cancel(nil)
-	}
-}
-
-// parseEndpoint accepts every address that the transport may understand.
-func parseEndpoint(addr, name string) swim.Endpoint {
-	if ap, err := netip.ParseAddrPort(addr); err == nil {
-		return swim.Endpoint{Addr: netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port()), Name: name}
-	}
-	return swim.Endpoint{Host: addr, Name: name}
-}
-
-// nodeEndpoint returns where to reach a node. If the program has made the node itself,
-// its Addr may be no IP address.
-func nodeEndpoint(n *Node) swim.Endpoint {
-	if ip, ok := netip.AddrFromSlice(n.Addr); ok {
-		return swim.Endpoint{Addr: netip.AddrPortFrom(ip.Unmap(), n.Port), Name: n.Name}
-	}
-	return swim.Endpoint{Host: n.Address(), Name: n.Name}
-}
-
-// nameRequired enforces Config.RequireNodeNames.
-func (m *Memberlist) nameRequired(to swim.Endpoint) error {
-	if m.config.RequireNodeNames && to.Name == "" {
-		return ErrNodeNameRequired
-	}
-	return nil
 }

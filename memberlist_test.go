@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/pushpull"
+	"github.com/swimguard/memberlist/internal/shell/stream"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
@@ -216,7 +219,8 @@ func TestShutdownWithEverythingInFlight(t *testing.T) {
 		calls := len(d.Take())
 		// Two callbacks still block. No other callback starts after Shutdown has
 		// returned.
-		if left := testkit.Goroutines(); strings.Count(left, "goroutine ") == 0 || strings.Contains(left, "timerLoop") || strings.Contains(left, "runDial") {
+		if left := testkit.Goroutines(); strings.Count(left, "goroutine ") == 0 ||
+			nodetest.CallsIn(left, (*driver.Driver).Run, (*pushpull.Exchanger).Dial, (*stream.Streams).Ping, (*stream.Streams).OpenWire) > 0 {
 			t.Errorf("after Shutdown:\n%s", left)
 		}
 		close(release)

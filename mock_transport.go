@@ -321,3 +321,9 @@ func (a *MockAddress) Network() string { return "mock" }
 
 // String returns "127.0.0.1:" and the port.
 func (a *MockAddress) String() string { return "127.0.0.1:" + strconv.Itoa(a.port) }
+
+// Dropped returns how many packets to t were dropped, because t was shut down before they were
+// read, or left 64 MiB unread.
+//
+// Deprecated: use package memberlisttest, whose network counts the packets that it loses.
+func (t *MockTransport) Dropped() uint64 { return t.dropped.Load() }

@@ -44,14 +44,15 @@ const (
 func (m *Memberlist) Probes(cursor uint64) (log []Probe, next uint64) {
 	var entries []probelog.Entry
 	var known []*swim.Node
-	m.mu.Lock()
-	now := m.clock.now()
-	for _, e := range m.swim.ProbeLog().Since(now, cursor, math.MaxInt64) {
-		entries = append(entries, e)
-	}
-	next = m.swim.ProbeLog().Next()
-	m.swim.Survey(now, func(n *swim.Node, _ uint32, _ time.Time) { known = append(known, n) })
-	m.mu.Unlock()
+	var now time.Time
+	m.driver.ReadAt(func(s *core.Core, at time.Time) {
+		now = at
+		for _, e := range s.ProbeLog().Since(now, cursor, math.MaxInt64) {
+			entries = append(entries, e)
+		}
+		next = s.ProbeLog().Next()
+		s.Survey(now, func(n *swim.Node, _ uint32, _ time.Time) { known = append(known, n) })
+	})
 
 	names := map[uint32][]string{}
 	for _, e := range entries {
@@ -91,10 +92,10 @@ func (m *Memberlist) PeerProbes(ctx context.Context, peer string, want []byte) (
 	}
 	if peer == m.name {
 		room := m.config.packetRoom()
-		m.step(func(s *core.Core, now time.Time) { got = s.ReadLog(now, want, room) })
+		m.driver.Step(func(s *core.Core, now time.Time) { got = s.ReadLog(now, want, room) })
 		return got, nil
 	}
-	how, err := m.measure(ctx, func(s *core.Core, now time.Time) swim.Ticket { return s.PingFor(now, n, want) })
+	how, err := m.driver.Measure(ctx, func(s *core.Core, now time.Time) swim.Ticket { return s.PingFor(now, n, want) })
 	if err == nil && !how.OK {
 		err = NoPingResponseError{peer}
 	}

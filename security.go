@@ -1,27 +1,185 @@
 package memberlist
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
+	"time"
 
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// This file chooses the version of the encryption. The other parts of security are in:
+// This file has the settings and the checks of the encryption. The rest of security is in:
 //
-//	key.go, keyring.go, keysource.go  the keys, and where they come from
-//	readiness.go                      whether all members are ready for a change of keys
-//	seal_v1.go                        versions 0 and 1, which v0.7.0 speaks too
-//	seal_v2*.go, internal/seal        version 2, which refuses recordings
-//	identity*.go                      the members' own keys and signatures
+//	keyring.go, internal/seal             the keys, where they come from, and the ciphers
+//	internal/shell/envelope               where packets and frames are encrypted and decrypted
+//	identity.go, internal/shell/identity  the members' own keys and signatures
+
+// Readiness says whether the cluster is ready for the next step of a change of keys, or of [SealPolicy].
+// The lists hold sorted names of members. This node can be among them.
+type Readiness struct {
+	// Keys has an entry for each key of this node, the primary key first.
+	Keys []KeyReadiness
+
+	// Silent members are alive or suspect, but have answered under no key. They may use a key that this node lacks.
+	Silent []string
+
+	// Plaintext members have a key, but GossipVerifyOutgoing is cleared on them. They are in no KeyReadiness.Using.
+	// If this node has GossipVerifyIncoming, it refuses their answers, and they are Silent.
+	Plaintext []string
+
+	// Lost members have failed, and may come back with the keys that they had. MayUse and MayRemove ignore them.
+	// They are listed for Config.HealTimeout. If healing is off, they are listed for about GossipToTheDeadTime.
+	Lost []string
+
+	// OldSealing members have SealCompatible, or do not know version 2 of the encryption.
+	OldSealing []string
+
+	// Unsigned members have shown no key of their own, or no certificate if this node has Identity.Authorities. When
+	// none is left, Identity.Require may be set. If this node has no [Identity], the list is empty.
+	Unsigned []string
+}
+
+// KeyReadiness says how far one key has spread.
+type KeyReadiness struct {
+	ID      KeyID
+	Missing []string // these members have answered under another key, but not under this one
+	Using   []string // these members have it as their primary key
+}
+
+// MayUse reports whether all members have the key, so that it may become the primary key.
+func (r *Readiness) MayUse(id KeyID) bool {
+	return len(r.Silent) == 0 && slices.ContainsFunc(r.Keys, func(k KeyReadiness) bool { return k.ID == id && len(k.Missing) == 0 })
+}
+
+// MayRemove reports whether no member uses the key, and all members have another one.
+func (r *Readiness) MayRemove(id KeyID) bool {
+	used := slices.ContainsFunc(r.Keys, func(k KeyReadiness) bool { return k.ID == id && len(k.Using) > 0 })
+	return !used && slices.ContainsFunc(r.Keys, func(k KeyReadiness) bool { return k.ID != id && r.MayUse(k.ID) })
+}
+
+// Readiness pings each member up to readinessTries times under each key.
+const (
+	readinessTries = 3
+	readinessPause = time.Second / 200
+)
+
+// Readiness finds out which keys the members have and use. It pings each member under each key of this node:
+// a member answers if it has that key, and encrypts the answer with its primary key. So it works with members
+// of any implementation. A member that lacks a key logs these pings as packets that it cannot decrypt.
+// No member is suspected because of them.
 //
-// These functions encrypt and decrypt:
-//
-//	packets   Memberlist.encodePacket in send.go   packetReader.decrypt in net.go
-//	streams   frameReader.send in frame.go         frameReader.decrypt in frame.go
+// Readiness sends 200 pings a second, and repeats a ping without an answer twice. With 1,000 members and two
+// keys it takes 10 s, or 20 s if the others lack one of the keys.
+// Lost packets can make a step look unsafe. They make it look safe only if a member is declared dead because of
+// them, so check [Readiness.Lost] too. Errors match ErrShutdown or the cause of ctx.
+func (m *Memberlist) Readiness(ctx context.Context) (*Readiness, error) {
+	if m.life.Closing() {
+		return nil, ErrShutdown
+	}
+	r, members := m.readinessByTable()
+	for _, key := range m.config.Keyring.keys().Keys() {
+		r.Keys = append(r.Keys, KeyReadiness{ID: key.ID})
+	}
+	if len(r.Keys) == 0 {
+		return r, nil
+	}
+	answers, err := m.pingUnderKeys(ctx, members, r.Keys)
+	if err != nil {
+		return nil, err
+	}
+	for i, n := range members {
+		r.add(n.Name, answers[i*len(r.Keys):][:len(r.Keys)])
+	}
+	return r, nil
+}
+
+// readinessByTable fills the lists that need no pings. members are those that are alive or suspect, sorted by name.
+func (m *Memberlist) readinessByTable() (r *Readiness, members []*swim.Node) {
+	r = new(Readiness)
+	m.driver.Read(func(s *core.Core) {
+		r.Lost = s.LostNames()
+		for member := range s.Members {
+			if member.State == swim.Dead {
+				r.Lost = append(r.Lost, member.Name)
+			}
+			if member.Gone() {
+				continue
+			}
+			members = append(members, &member.Node)
+			if !member.Seal2() {
+				r.OldSealing = append(r.OldSealing, member.Name)
+			}
+			if s.FallsShort(member.Name) {
+				r.Unsigned = append(r.Unsigned, member.Name)
+			}
+		}
+	})
+	slices.SortFunc(members, func(a, b *swim.Node) int { return strings.Compare(a.Name, b.Name) })
+	slices.Sort(r.OldSealing)
+	slices.Sort(r.Unsigned)
+	slices.Sort(r.Lost)
+	r.Lost = slices.Compact(r.Lost)
+	return r, members
+}
+
+// pingUnderKeys returns the answers of the first member under each key, then those of the second, and so on.
+func (m *Memberlist) pingUnderKeys(ctx context.Context, members []*swim.Node, keys []KeyReadiness) ([]swim.Completion, error) {
+	answers := make([]swim.Completion, len(members)*len(keys))
+	for range readinessTries {
+		var pings []driver.Operation
+		var indexes []int // in answers, for each of pings
+		for i := range answers {
+			n, key := members[i/len(keys)], keys[i%len(keys)].ID
+			if n.Name == m.name {
+				answers[i].OK = true
+				if m.config.GossipVerifyOutgoing && m.config.EncryptionEnabled() { // without a Key the answer counts as plaintext
+					answers[i].Key = keys[0].ID
+				}
+			}
+			if !answers[i].OK {
+				pings = append(pings, func(s *core.Core, now time.Time) swim.Ticket { return s.PingUnder(now, n, key) })
+				indexes = append(indexes, i)
+			}
+		}
+		ends, err := m.driver.MeasureAll(ctx, pings, readinessPause)
+		if err != nil {
+			return nil, err
+		}
+		for i, end := range ends {
+			answers[indexes[i]] = end
+		}
+	}
+	return answers, nil
+}
+
+// add notes the answers of one member, one for each key.
+func (r *Readiness) add(name string, answers []swim.Completion) {
+	if !slices.ContainsFunc(answers, func(a swim.Completion) bool { return a.OK }) {
+		r.Silent = append(r.Silent, name)
+		return
+	}
+	if slices.ContainsFunc(answers, func(a swim.Completion) bool { return a.OK && a.Key == KeyID{} }) {
+		r.Plaintext = append(r.Plaintext, name)
+	}
+	for i := range r.Keys {
+		k := &r.Keys[i]
+		if !answers[i].OK {
+			k.Missing = append(k.Missing, name)
+		}
+		if slices.ContainsFunc(answers, func(a swim.Completion) bool { return a.OK && a.Key == k.ID }) {
+			k.Using = append(k.Using, name)
+		}
+	}
+}
 
 // SealPolicy says which versions of the encryption a node uses. Version 1 is that of v0.7.0. Version 2
 // refuses recorded packets and streams, and its keys do not wear out. Both use the same keys.
@@ -69,37 +227,10 @@ func (p *SealPolicy) UnmarshalText(text []byte) error {
 // sealPolicy returns the policy that is in force. A node that sends plaintext has SealCompatible.
 func (c *Config) sealPolicy() SealPolicy {
 	p := c.SealPolicy.load()
-	if p == SealCompatible || !c.GossipVerifyOutgoing || !c.Keyring.enabled() {
+	if p == SealCompatible || !c.GossipVerifyOutgoing || !c.Keyring.keys().Enabled() {
 		return SealCompatible
 	}
 	return min(p, SealRequired)
-}
-
-// sealingFor returns the version for a stream, or for a packet of the program.
-func (m *Memberlist) sealingFor(to swim.Endpoint) swim.Sealing {
-	switch m.config.sealPolicy() {
-	case SealCompatible:
-		return swim.SealOld
-	case SealRequired:
-		return swim.SealNew
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.swim.SealingFor(to)
-}
-
-// packetKey returns the key for a packet, or nil for plaintext, and whether to use version 2.
-func (m *Memberlist) packetKey(d *swim.Datagram) (key *ringKey, version2 bool, err error) {
-	conf := m.config
-	switch {
-	case d.Key != KeyID{}:
-		if key = keyWithID(conf.Keyring.keys(), d.Key); key == nil {
-			return nil, false, errKeyNotInRing
-		}
-	case conf.GossipVerifyOutgoing || d.Sealing == swim.SealNew:
-		key = conf.Keyring.primary()
-	}
-	return key, key != nil && (d.Sealing == swim.SealNew || d.Sealing != swim.SealOld && conf.SealPolicy.load() >= SealRequired), nil
 }
 
 // SetSealPolicy changes Config.SealPolicy while the node runs. The other members learn of it by gossip.
@@ -111,7 +242,7 @@ func (m *Memberlist) packetKey(d *swim.Datagram) (key *ringKey, version2 bool, e
 func (m *Memberlist) SetSealPolicy(p SealPolicy) error {
 	m.policyChange.Lock()
 	defer m.policyChange.Unlock()
-	if m.closing.Load() {
+	if m.life.Closing() {
 		return ErrShutdown
 	}
 	next := *m.config
@@ -134,40 +265,39 @@ func (m *Memberlist) SetSealPolicy(p SealPolicy) error {
 		return fmt.Errorf("memberlist: the seal policy required would cut off %d of the members, such as %q: first take all members to preferred", len(old), old[0])
 	}
 	atomic.StoreUint32((*uint32)(&m.config.SealPolicy), uint32(p))
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.wakeup.timer.Reset(0) // timerLoop hands the policy to the protocol, now or at the next deadline
+	m.driver.Wake() // the timer hands the policy to the protocol
 	return nil
-}
-
-// cutOffBySealing returns the other members whose messages this node refuses, because it has SealRequired.
-func (m *Memberlist) cutOffBySealing() (names []string) {
-	if m.config.sealPolicy() != SealRequired {
-		return nil
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for member := range m.swim.Members {
-		if !member.Gone() && !member.Seal2() && member.Name != m.name {
-			names = append(names, member.Name)
-		}
-	}
-	return names
 }
 
 // load reads Config.SealPolicy in a running node, where SetSealPolicy may write it.
 func (p *SealPolicy) load() SealPolicy { return SealPolicy(atomic.LoadUint32((*uint32)(p))) }
 
-// seals reports whether this node encrypts the packets and frames that it sends.
-func (m *Memberlist) seals() bool {
-	return m.config.GossipVerifyOutgoing && m.config.Keyring.enabled()
-}
-
 // sealVersion returns which of the encryption versions 0 and 1 this node sends. Receivers
 // understand both.
 func (c *Config) sealVersion() uint8 {
 	if c.ProtocolVersion == 1 {
-		return sealPadded
+		return seal.Padded
 	}
-	return sealUnpadded
+	return seal.Unpadded
+}
+
+// The build fails when the policies of package seal differ from the exported ones.
+var _ [0]struct{} = [SealRequired - SealPolicy(seal.Required)]struct{}{}
+
+// incoming returns what package envelope accepts.
+func (c *Config) incoming() envelope.Incoming {
+	if ring := c.Keyring.keys(); ring.Enabled() {
+		return envelope.Incoming{Keys: ring, Policy: seal.Policy(c.sealPolicy()), Verify: c.GossipVerifyIncoming}
+	}
+	return envelope.Incoming{}
+}
+
+// outgoing returns what package envelope sends.
+func (c *Config) outgoing() envelope.Outgoing {
+	out := envelope.Outgoing{Compress: c.EnableCompression}
+	if ring := c.Keyring.keys(); ring.Enabled() {
+		out.Keys, out.Encrypt, out.Version = ring, c.GossipVerifyOutgoing, c.sealVersion()
+		out.Required = c.SealPolicy.load() >= SealRequired
+	}
+	return out
 }

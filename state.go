@@ -1,13 +1,15 @@
 package memberlist
 
 import (
-	"math/rand/v2"
+	"context"
+	"iter"
 	"net"
-	"sync"
-	"sync/atomic"
 	"unsafe"
 
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/inbox"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 // internal/swim/core/state.go decides which state a member is in.
@@ -82,6 +84,9 @@ func (a *Address) String() string {
 // stops compiling when the fields of the two types differ.
 func published(r *swim.Record) *Node { return (*Node)(&r.Node) }
 
+// asNodes converts a list that the caller owns, without a copy: see published.
+func asNodes(nodes []*swim.Node) []*Node { return *(*[]*Node)(unsafe.Pointer(&nodes)) }
+
 // The build fails when a limit of the protocol differs from the exported one.
 var (
 	_ [0]struct{} = [MetaMaxSize - swim.MaxMeta]struct{}{}
@@ -90,43 +95,56 @@ var (
 	_ [0]struct{} = [StateLeft - swim.Left]struct{}{}
 )
 
-// view is the list that Members copies. A change appears in it after the EventDelegate
-// has been told, so it can be older than the table of the protocol.
-type view struct {
-	count atomic.Int64 // len(roster.Nodes)
-
-	mu     sync.Mutex // leaf; held for one copy of the list at most
-	roster swim.Roster
+// ViewHash returns a hash of the members that are alive or suspect for this node. Nodes with the same hash
+// have the same members, with the same addresses, metadata and incarnations. So a cluster in which all
+// nodes report one hash agrees on its members. After a change the hashes differ for as long as the news travels.
+//
+// The hash also covers protocol versions. It does not cover suspicions, keys or the user state. It can differ from
+// what Members shows: it is ahead while events wait, and it includes members that Config.FlapHold or
+// Config.ConfirmNewcomers hides.
+//
+// The hash is the same on every platform. It is not cryptographic: a member can make two different views hash alike.
+// ViewHash never waits for the network or for callbacks.
+func (m *Memberlist) ViewHash() uint64 {
+	return driver.Get(m.driver, (*core.Core).ViewHash)
 }
 
-// publish lets a notice change the list: see swim.Roster.Publish.
-func (v *view) publish(n *swim.Notice) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.roster.Publish(n.Was, n.Node, rand.IntN)
-	v.count.Store(int64(len(v.roster.Nodes)))
-}
-
-// reserve allocates room for a list of n nodes.
-func (v *view) reserve(n int) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.roster.Reserve(n)
-}
-
-// members returns a slice that belongs to the caller.
-func (v *view) members() []*Node {
-	for {
-		// Allocate before locking, so that a reader never makes the protocol
-		// wait for the garbage collector.
-		out := make([]*Node, v.count.Load())
-		v.mu.Lock()
-		if n := len(v.roster.Nodes); n <= len(out) {
-			// The same conversion as in published, for the whole list at once.
-			copy(out, *(*[]*Node)(unsafe.Pointer(&v.roster.Nodes)))
-			v.mu.Unlock()
-			return out[:n:n]
-		}
-		v.mu.Unlock()
+// Subscribe returns the members now and all events from now on, without a gap:
+//
+//	members, events := list.Subscribe(ctx)
+//	for event, err := range events {
+//		if err != nil {
+//			return err
+//		}
+//		...
+//	}
+//
+// The loop waits for events until the program leaves it, or until it gets an error:
+//
+//   - the cause of ctx, when ctx has ended
+//   - ErrShutdown, after all events before Shutdown
+//   - ErrFellBehind, if the loop is too slow. Subscribe again, and begin with the new members.
+//     At least a thousand events may wait, and in larger clusters as many as it takes for all
+//     members to join or leave at once.
+//
+// Each subscription has its own events, which can be looped over once. End ctx if the loop may
+// never begin, because the events wait for it.
+//
+// An event comes when Members shows the change. Subscribe never waits, and an event callback
+// may call it. But the callback must not wait for the loop, because no event comes before the
+// callback returns. The nodes in members are shared, as those of Members, and must not be
+// modified.
+func (m *Memberlist) Subscribe(ctx context.Context) (members []*Node, events iter.Seq2[NodeEvent, error]) {
+	nodes, changes := m.inbox.Subscribe(ctx)
+	return asNodes(nodes), func(yield func(NodeEvent, error) bool) {
+		changes(func(e inbox.Event, err error) bool {
+			event := NodeEvent{Node: (*Node)(e.Node)}
+			if err == nil {
+				event.Event = eventTypes[e.Kind]
+			}
+			return yield(event, err)
+		})
 	}
 }
+
+var eventTypes = [...]NodeEventType{swim.NoticeJoin: NodeJoin, swim.NoticeLeave: NodeLeave, swim.NoticeUpdate: NodeUpdate}

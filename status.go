@@ -1,7 +1,6 @@
 package memberlist
 
 import (
-	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -9,6 +8,9 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 // Status is what a node knows about itself at one moment. It is for status pages and for
@@ -87,32 +89,34 @@ type Status struct {
 // Status returns what this node knows about itself. It never waits for the network or for
 // callbacks.
 func (m *Memberlist) Status() Status {
-	self := m.self.Load()
+	self := m.inbox.Self()
 	s := Status{
 		Name: m.name, Address: self.Address(),
-		Members: m.NumMembers(), Alone: m.alone(),
+		Members: m.NumMembers(), Alone: m.inbox.Alone(),
 		Health:       m.GetHealthScore(),
-		EventBacklog: m.eventBacklog(), SecurityWarning: m.securityWarning(),
+		EventBacklog: m.inbox.Backlog(), SecurityWarning: m.securityWarning(),
 	}
-	if text := m.joinError.Load(); text != nil && s.Alone {
-		s.JoinError = *text
+	if s.Alone {
+		s.JoinError = m.report.JoinError()
 	}
 	if err := m.usableAsMember(); err != nil {
 		s.NotMember = strings.TrimPrefix(err.Error(), "memberlist: ")
 	}
-	s.Unreachable = !s.Alone && m.recently(&m.unreachable, time.Now())
-	m.mu.Lock()
-	owner, zoning := m.swim.NameOwner(), m.swim.Zoning()
-	s.Doubtful = m.swim.Doubtful(time.Now())
-	s.NoQuickDetection = noQuickDetection(m.swim.Witnessing(time.Now()), runtime.GOOS)
-	s.NoSeed = m.swim.NoSeed()
-	m.mu.Unlock()
+	s.Unreachable = !s.Alone && m.report.Unreachable()
+	var owner *swim.Node
+	var zoning swim.Zoning
+	m.driver.Read(func(c *core.Core) {
+		owner, zoning = c.NameOwner(), c.Zoning()
+		s.Doubtful = c.Doubtful(time.Now())
+		s.NoQuickDetection = noQuickDetection(c.Witnessing(time.Now()), runtime.GOOS)
+		s.NoSeed = c.NoSeed()
+	})
 	s.ZoneMembers, s.ZoneWarning = zoning.Preferred, zoning.Warning
 	if owner != nil {
 		s.NameTakenBy = owner.Address()
 	}
-	if call, ok := m.longestCall(); ok && time.Since(call.began) >= blockedAfter {
-		s.Blocked, s.BlockedFor = call.String(), time.Since(call.began)
+	if call, began, ok := m.life.Longest(); ok && time.Since(began) >= life.BlockedAfter {
+		s.Blocked, s.BlockedFor = call, time.Since(began)
 	}
 	return s
 }
@@ -121,49 +125,23 @@ func (m *Memberlist) Status() Status {
 func (m *Memberlist) securityWarning() string {
 	var all []string
 	if m.keySource != nil {
-		if text := m.keySource.failure.Load(); text != nil {
-			all = append(all, "its keys were not reloaded: "+*text)
+		if text := m.keySource.Failure(); text != "" {
+			all = append(all, "its keys were not reloaded: "+text)
 		}
 	}
-	if names := m.cutOffBySealing(); len(names) > 0 {
+	if names := m.driver.CutOffBySealing(); len(names) > 0 {
 		all = append(all, "it has SealRequired, and refuses what "+human.Name(slices.Min(names))+" sends")
 	}
 	if id := m.identity; id != nil {
-		if id.expired() {
+		if id.Expired() {
 			all = append(all, "its certificate has expired")
 		}
-		name := id.refused.Load()
-		if name != nil && m.recently(&id.refusedAt, time.Now()) && !slices.ContainsFunc(m.Members(), func(n *Node) bool { return n.Name == *name }) {
-			all = append(all, "it refuses the identity of "+human.Name(*name))
+		name, ok := m.report.RefusedIdentity()
+		if ok && !slices.ContainsFunc(m.Members(), func(n *Node) bool { return n.Name == name }) {
+			all = append(all, "it refuses the identity of "+human.Name(name))
 		}
 	}
 	return strings.Join(all, "; ")
-}
-
-// alone reports whether Members has only this node.
-func (m *Memberlist) alone() bool {
-	return !slices.ContainsFunc(m.Members(), func(n *Node) bool { return n.Name != m.name })
-}
-
-// errNobodyElse is why a node is alone although no address has failed: only the node
-// itself has answered, or JoinUntil got no address. Join succeeds then, because programs rely
-// on that.
-var errNobodyElse = errors.New("joining has found no other member")
-
-// noteJoin keeps for Status why this node is still alone after an attempt to join. publish clears
-// the text when another member appears.
-func (m *Memberlist) noteJoin(failures []error) {
-	if len(failures) == 0 {
-		failures = []error{errNobodyElse}
-	}
-	text := strings.ReplaceAll(errors.Join(failures...).Error(), "\n", "; ")
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.swim.Alone() {
-		m.joinError.Store(&text)
-	} else {
-		m.joinError.Store(nil)
-	}
 }
 
 // String returns the status in one line, such as
@@ -220,3 +198,40 @@ func (s Status) String() string {
 	}
 	return b.String()
 }
+
+// Two values of Status.NoQuickDetection that are no surprise, so Status.String leaves them out.
+const (
+	wiresOff     = "it keeps no wires (see Config.Wires)"
+	wiresNotOpen = "its wires are not open yet"
+)
+
+// noQuickDetection returns Status.NoQuickDetection for a node on the operating system goos.
+func noQuickDetection(w swim.Witnessing, goos string) string {
+	switch {
+	case w == swim.WiresOff:
+		return wiresOff
+	case goos == "windows":
+		return "Windows resets the connections of a killed process, as a firewall does"
+	case w == swim.WiresProxied:
+		return "a proxy lies between it and its neighbours"
+	case w == swim.WiresFromElsewhere:
+		return "its connections leave from another address than it advertises"
+	case w == swim.TooFewWithWires:
+		return "too few other members keep wires"
+	case w == swim.WiresNotOpen:
+		return wiresNotOpen
+	}
+	return ""
+}
+
+// Doubtful reports whether this node doubts its own judgement, and keeps most suspicions to
+// itself. It never waits for the network or for callbacks.
+//
+// Deprecated: use the field Doubtful of [Memberlist.Status].
+func (m *Memberlist) Doubtful() bool { return m.Status().Doubtful }
+
+// EventBacklog returns the number of events that wait for the Events, Conflict and Ping
+// delegates. It never waits for the network or for callbacks.
+//
+// Deprecated: use the field EventBacklog of [Memberlist.Status].
+func (m *Memberlist) EventBacklog() int { return m.inbox.Backlog() }

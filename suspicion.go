@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 // How long a suspicion lasts is in internal/swim/core/suspicion.go. This file explains to the
@@ -116,9 +117,8 @@ type VerdictDelegate interface {
 // returns false for a name that this node does not know, or has forgotten. It never
 // waits.
 func (m *Memberlist) Explain(name string) (why Explanation, ok bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	found, ok := m.swim.Explain(time.Now(), name)
+	var found swim.Explanation
+	m.driver.Read(func(s *core.Core) { found, ok = s.Explain(time.Now(), name) })
 	return explained(&found), ok
 }
 

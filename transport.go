@@ -5,6 +5,12 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/shell/packet"
+	"github.com/swimguard/memberlist/internal/shell/stream"
+	"github.com/swimguard/memberlist/internal/sockets"
+	"github.com/swimguard/memberlist/internal/swim"
 )
 
 // Packet is a datagram that a Transport received. It belongs to the library, with
@@ -142,3 +148,57 @@ func readPacket(conn net.Conn, addr net.Addr, now time.Time) (*Packet, error) {
 // ingestMax is the longest packet in bytes that IngestPacket accepts. It is also the
 // limit of user messages on streams.
 const ingestMax = 20 << 20
+
+// LogAddress returns "from=<addr>", which is how log lines name a peer. For nil or an
+// empty address it returns "from=<unknown address>".
+func LogAddress(addr net.Addr) string { return logs.From(addr) }
+
+// LogStringAddress is LogAddress for an address in text form. It escapes characters that
+// could end or forge a log line, because the address may come from the network.
+func LogStringAddress(addr string) string { return logs.FromText(addr) }
+
+// LogConn is LogAddress for the remote end of conn, which may be nil.
+func LogConn(conn net.Conn) string {
+	if conn == nil {
+		return LogStringAddress("")
+	}
+	return LogAddress(conn.RemoteAddr())
+}
+
+// packetTransport returns t as package packet needs it.
+func packetTransport(t Transport) packet.Transport {
+	switch t := t.(type) {
+	case *NetTransport:
+		return packet.Transport{Socket: func(buf []byte, to swim.Endpoint) error {
+			if to.Addr.IsValid() {
+				return t.writeAddrPort(buf, to.Addr)
+			}
+			_, err := t.WriteTo(buf, to.Host)
+			return err
+		}}
+	case NodeAwareTransport:
+		return packet.Transport{Custom: func(buf []byte, addr, name string) error {
+			_, err := t.WriteToAddress(buf, Address{Addr: addr, Name: name})
+			return err
+		}}
+	}
+	return packet.Transport{Custom: func(buf []byte, addr, _ string) error {
+		_, err := t.WriteTo(buf, addr)
+		return err
+	}}
+}
+
+// streamTransport returns t as package stream needs it.
+func streamTransport(t Transport) stream.Transport {
+	own, _ := t.(*NetTransport)
+	aware, _ := t.(NodeAwareTransport)
+	return stream.Transport{Sockets: own != nil, Dial: func(to swim.Endpoint, forWire bool, timeout time.Duration) (net.Conn, error) {
+		switch {
+		case forWire && own != nil:
+			return own.dialWith(sockets.DialMarked, to.String(), timeout)
+		case aware != nil:
+			return aware.DialAddressTimeout(Address{Addr: to.String(), Name: to.Name}, timeout)
+		}
+		return t.DialTimeout(to.String(), timeout)
+	}}
+}

@@ -9,9 +9,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/inbox"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
-	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // The errors of [Memberlist.Watch], to test for with errors.Is. Nothing was done.
@@ -52,8 +53,6 @@ type WatchConfig struct {
 	Notify func(WatchEvent)
 }
 
-const maxWatchEvents = 16
-
 func (c *WatchConfig) check() error {
 	switch {
 	case c.Interval != 0 && c.Interval < swim.MinWatchInterval, c.Interval > time.Hour:
@@ -86,10 +85,8 @@ type WatchEvent struct {
 // from any goroutine.
 type Watch struct {
 	m      *Memberlist
-	core   swim.Watch    // guarded by m.mu
-	events []WatchEvent  // for Notify; guarded by m.mu
-	wake   chan struct{} // has a value when there are new events
-	calls  wait.Gate     // the call of Notify
+	core   swim.Watch   // guarded by the driver's lock
+	queue  *inbox.Watch // the events for Notify
 	cancel context.CancelFunc
 }
 
@@ -108,72 +105,63 @@ func (m *Memberlist) Watch(name string, c WatchConfig) (*Watch, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(m.ctx)
-	w := &Watch{m: m, wake: make(chan struct{}, 1), cancel: cancel}
-	m.step(func(s *core.Core, now time.Time) {
+	ctx, cancel := context.WithCancel(m.life.Context())
+	w := &Watch{m: m, queue: inbox.NewWatch(m.life), cancel: cancel}
+	m.driver.Step(func(s *core.Core, now time.Time) {
 		w.core, err = s.Watch(now, name, swim.WatchParams{Interval: c.Interval, Timeout: c.Timeout, Pause: c.Pause, Phi: c.Phi})
 		if err != nil {
 			return
 		}
-		if m.watches == nil {
-			m.watches = map[swim.Watch]*Watch{}
-		}
-		m.watches[w.core] = w
+		m.own.watches[w.core] = w
 	})
 	if err != nil {
 		cancel()
 		return nil, fmt.Errorf("%w: %q", err, name)
 	}
-	if c.Notify != nil && m.workers.Enter() {
-		go w.notifyLoop(ctx, c.Notify)
+	if c.Notify != nil {
+		m.life.Work(func() { w.queue.Notify(ctx, func(e swim.WatchEvent) { c.Notify(WatchEvent(e)) }) })
 	}
 	return w, nil
 }
 
 // Watches returns the watches that have not been stopped, sorted by the names of their members. It never waits.
 func (m *Memberlist) Watches() []*Watch {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return slices.SortedFunc(maps.Values(m.watches), func(a, b *Watch) int { return cmp.Compare(a.core.Node(), b.core.Node()) })
+	return driver.Get(m.driver, func(*core.Core) []*Watch {
+		return slices.SortedFunc(maps.Values(m.own.watches), func(a, b *Watch) int { return cmp.Compare(a.core.Node(), b.core.Node()) })
+	})
 }
 
 // Node returns the name of the watched member.
 func (w *Watch) Node() string {
-	w.m.mu.Lock()
-	defer w.m.mu.Unlock()
-	return w.core.Node()
+	return driver.Get(w.m.driver, func(*core.Core) string { return w.core.Node() })
 }
 
 // Silent returns the time since the last answer. It has no meaning after Stop or Shutdown.
 func (w *Watch) Silent() time.Duration {
-	w.m.mu.Lock()
-	defer w.m.mu.Unlock()
-	return w.core.Silent(w.m.clock.now())
+	var silent time.Duration
+	w.m.driver.ReadAt(func(_ *core.Core, now time.Time) { silent = w.core.Silent(now) })
+	return silent
 }
 
 // Up reports whether the member answers. It does not wait for Notify to hear of a change. It
 // is false after Stop or Shutdown.
 func (w *Watch) Up() bool {
-	w.m.mu.Lock()
-	defer w.m.mu.Unlock()
-	return w.core.Up() && !w.m.closing.Load()
+	return driver.Get(w.m.driver, func(*core.Core) bool { return w.core.Up() && !w.m.life.Closing() })
 }
 
 // Phi returns how unusual the present silence is, from 0 to 300: -log10 of the chance that an
 // answer is still to come, judged by the last 1,000 gaps between answers. It has no meaning
 // after Stop or Shutdown.
 func (w *Watch) Phi() float64 {
-	w.m.mu.Lock()
-	defer w.m.mu.Unlock()
-	return w.core.Phi(w.m.clock.now())
+	var phi float64
+	w.m.driver.ReadAt(func(_ *core.Core, now time.Time) { phi = w.core.Phi(now) })
+	return phi
 }
 
 // RTT returns the median and the 99th percentile of the last 1,000 round trip times. Both are
 // zero before the first answer.
 func (w *Watch) RTT() (p50, p99 time.Duration) {
-	w.m.mu.Lock()
-	rtts := w.core.RTTs()
-	w.m.mu.Unlock()
+	rtts := driver.Get(w.m.driver, func(*core.Core) []time.Duration { return w.core.RTTs() })
 	if len(rtts) == 0 {
 		return 0, 0
 	}
@@ -186,58 +174,13 @@ func (w *Watch) RTT() (p50, p99 time.Duration) {
 // more than once.
 func (w *Watch) Stop() {
 	w.cancel()
-	w.m.mu.Lock() // no step, because Unwatch has no effects and an early timer is harmless
-	if w.m.watches[w.core] != nil {
-		w.calls.Close()
-		delete(w.m.watches, w.core)
-		w.m.swim.Unwatch(w.core)
-	}
-	w.m.mu.Unlock()
-	select {
-	case <-w.calls.Empty():
-	case <-time.After(shutdownGrace):
-	}
-}
-
-// push queues an event for Notify. The caller must hold m.mu.
-func (w *Watch) push(e WatchEvent) {
-	if len(w.events) == maxWatchEvents {
-		w.events = slices.Delete(w.events, 0, 2)
-	}
-	w.events = append(w.events, e)
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
-}
-
-func (w *Watch) pop() (e WatchEvent, ok bool) {
-	w.m.mu.Lock()
-	defer w.m.mu.Unlock()
-	if len(w.events) == 0 {
-		return e, false
-	}
-	e = w.events[0]
-	w.events = w.events[1:]
-	return e, true
-}
-
-// notifyLoop delivers the events. Memberlist.Watch starts it, Stop and Shutdown end it, and
-// Shutdown waits for it in m.workers.
-func (w *Watch) notifyLoop(ctx context.Context, notify func(WatchEvent)) {
-	defer w.m.workers.Leave()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-w.wake:
+	// No step, because Unwatch has no effects and an early timer is harmless.
+	w.m.driver.Read(func(s *core.Core) {
+		if w.m.own.watches[w.core] != nil {
+			w.queue.Close()
+			delete(w.m.own.watches, w.core)
+			s.Unwatch(w.core)
 		}
-		for e, ok := w.pop(); ok && w.calls.Enter(); e, ok = w.pop() {
-			if call, ok := w.m.enterCall("WatchConfig.Notify", e.Node, time.Now()); ok {
-				notify(e)
-				w.m.leaveCall(call)
-			}
-			w.calls.Leave()
-		}
-	}
+	})
+	w.queue.Await()
 }

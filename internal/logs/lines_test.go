@@ -64,7 +64,7 @@ func TestEveryLineIsWritten(t *testing.T) {
 	}
 	written := map[string]bool{"suppressed": true}
 	var files []string
-	for _, folder := range []string{"../..", "../../serf", "../../tlstransport", "../hub", "../keyfile", "../sockets"} {
+	for _, folder := range []string{"../..", "../shell/*", "../seal", "../../serf", "../../tlstransport", "../hub", "../keyfile", "../sockets"} {
 		found, _ := filepath.Glob(folder + "/*.go")
 		files = append(files, found...)
 	}

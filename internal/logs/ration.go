@@ -42,14 +42,18 @@ type ration struct {
 
 // quota counts the lines of one kind.
 type quota struct {
+	plain      rate.Limiter // for the empty topic, so that most lines need no map
 	topics     map[string]*rate.Limiter
 	suppressed int
 	summarised time.Time // when suppressed was last reported
 }
 
 func (q *quota) limiter(topic string) *rate.Limiter {
-	if q.topics[topic] == nil && len(q.topics) >= maxTopics {
-		topic = ""
+	if topic == "" || q.topics[topic] == nil && len(q.topics) >= maxTopics {
+		return &q.plain
+	}
+	if q.topics == nil {
+		q.topics = map[string]*rate.Limiter{}
 	}
 	if q.topics[topic] == nil {
 		q.topics[topic] = new(rate.Limiter)
@@ -73,7 +77,7 @@ func (r *ration) allow(now time.Time, line *Line, values []any) bool {
 	defer r.mu.Unlock()
 	q := r.quotas[line.index]
 	if q == nil {
-		q = &quota{topics: map[string]*rate.Limiter{}}
+		q = new(quota)
 		r.quotas[line.index] = q
 	}
 	subject := r.subjects[about]

@@ -1,5 +1,6 @@
 // Package reason lists why a packet, a message, a stream or a member is not used.
 // The protocol and the shell name these reasons; logs, metrics and documents print them.
+// It also declares the errors that several parts of the shell return.
 package reason
 
 // Reason is why something was not used. Its String is the label "reason" of the metric

@@ -38,7 +38,7 @@ func TestDocumentedReasons(t *testing.T) {
 // shell.
 func TestEveryReasonIsUsed(t *testing.T) {
 	used := map[string]bool{}
-	for _, pattern := range []string{"../../*.go", "../swim/*.go", "../swim/*/*.go", "../hub/*.go"} {
+	for _, pattern := range []string{"../../*.go", "../shell/*/*.go", "../swim/*.go", "../swim/*/*.go", "../hub/*.go"} {
 		files, _ := filepath.Glob(pattern)
 		for _, file := range files {
 			if strings.HasSuffix(file, "_test.go") {

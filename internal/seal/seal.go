@@ -1,5 +1,8 @@
-// Package seal is version 2 of the encryption: XChaCha20-Poly1305 with counted nonces, and the
-// rules that tell a fresh packet from a recorded one. It reads no clock and does no I/O.
+// Package seal has the keys of a node and the ciphers that use them: the Ring and its Source, versions 0 and 1 of
+// the encryption (old.go), and version 2.
+//
+// Version 2 is XChaCha20-Poly1305 with counted nonces, and the rules that tell a fresh packet from a recorded
+// one. Of its types only Sealer reads a clock.
 //
 //	header = version[1] key[4] session[8] time[4] seq[4]
 //	packet = header ciphertext tag[16]

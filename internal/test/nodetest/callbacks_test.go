@@ -27,14 +27,14 @@ var apiCalls = map[string]func(m, peer *memberlist.Memberlist){
 	},
 	"Join":       func(m, peer *memberlist.Memberlist) { m.Join([]string{Address(peer)}) },
 	"UpdateNode": func(m, _ *memberlist.Memberlist) { m.UpdateNode(0) },
-	"Ping":       func(m, peer *memberlist.Memberlist) { m.Ping("b", mockAddrOf(peer)) },
+	"Ping":       func(m, peer *memberlist.Memberlist) { m.Ping("b", MockAddrOf(peer)) },
 	"sending packets": func(m, peer *memberlist.Memberlist) {
 		m.SendBestEffort(peer.LocalNode(), []byte("x"))
 		//lint:ignore SA1019 the deprecated methods must work too
 		m.SendToUDP(peer.LocalNode(), []byte("x"))
 		m.SendToAddress(peer.LocalNode().FullAddress(), []byte("x"))
 		//lint:ignore SA1019 the deprecated methods must work too
-		m.SendTo(mockAddrOf(peer), []byte("x"))
+		m.SendTo(MockAddrOf(peer), []byte("x"))
 	},
 	"sending on streams": func(m, peer *memberlist.Memberlist) {
 		m.SendReliable(peer.LocalNode(), []byte("x"))
@@ -232,7 +232,7 @@ func TestBlockedCallbackStopsNothing(t *testing.T) {
 				began := time.Now()
 				for time.Since(began) < time.Minute {
 					for _, p := range peers {
-						if _, err := p.Ping("a", mockAddrOf(a)); err != nil {
+						if _, err := p.Ping("a", MockAddrOf(a)); err != nil {
 							t.Fatalf("after %v: %v", time.Since(began), err)
 						}
 					}

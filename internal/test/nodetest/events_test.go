@@ -101,7 +101,7 @@ func TestMembersCanBeReadWhileTheyChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network memberlist.MockNetwork
 		delegates := make([]*UserDelegate, 4)
-		nodes := group(t, &network, len(delegates), func(i int, c *memberlist.Config) {
+		nodes := Group(t, &network, len(delegates), func(i int, c *memberlist.Config) {
 			delegates[i] = &UserDelegate{Meta: []byte{0}}
 			c.Delegate, c.Events = delegates[i], delegates[i]
 		})

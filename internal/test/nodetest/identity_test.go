@@ -110,7 +110,7 @@ func TestNewcomerIsAskedAboutItsGoodbye(t *testing.T) {
 			if Find(m, name) != nil {
 				continue
 			}
-			if left++; !slices.ContainsFunc(sent, func(p TapPacket) bool { return p.to.Name == name }) {
+			if left++; !slices.ContainsFunc(sent, func(p TapPacket) bool { return p.To.Name == name }) {
 				t.Errorf("%s has left, and was not asked", name)
 			}
 		}

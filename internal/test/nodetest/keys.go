@@ -60,7 +60,7 @@ func Returning(keys ...[]byte) sourceFunc {
 
 func WantKeys(t *testing.T, m *memberlist.Memberlist, ids string) {
 	t.Helper()
-	if got := fmt.Sprint(KeyIDs(configOf(m).Keyring)); got != ids {
+	if got := fmt.Sprint(KeyIDs(ConfigOf(m).Keyring)); got != ids {
 		t.Errorf("the keys are %s, want %s", got, ids)
 	}
 }

@@ -35,11 +35,11 @@ func TestUsageAndMetricCountByKey(t *testing.T) {
 				}
 			})
 			time.Sleep(time.Minute)
-			configOf(b).Keyring.AddKey(FreshKey)
-			configOf(a).Keyring.SetKeys([][]byte{FreshKey, FormerKey})
+			ConfigOf(b).Keyring.AddKey(FreshKey)
+			ConfigOf(a).Keyring.SetKeys([][]byte{FreshKey, FormerKey})
 			time.Sleep(time.Minute)
 			synctest.Wait()
-			u := configOf(a).Keyring.Usage()
+			u := ConfigOf(a).Keyring.Usage()
 			if fresh := u[0]; !fresh.Primary || fresh.Sealed < 60 || fresh.Opened != 0 || !fresh.LastOpened.IsZero() || fresh.Added.Sub(began) < time.Minute {
 				t.Errorf("%v: the new key: %+v", policy, fresh)
 			}
@@ -243,11 +243,11 @@ func TestHangingKeySourceHoldsUpNothing(t *testing.T) {
 func TestReadinessFollowsARotation(t *testing.T) {
 	for _, policy := range []memberlist.SealPolicy{memberlist.SealCompatible, memberlist.SealPreferred, memberlist.SealRequired} {
 		synctest.Test(t, func(t *testing.T) {
-			nodes := group(t, new(memberlist.MockNetwork), 3, func(_ int, c *memberlist.Config) { c.Keyring, c.SealPolicy = NewRing(t, FormerKey), policy })
+			nodes := Group(t, new(memberlist.MockNetwork), 3, func(_ int, c *memberlist.Config) { c.Keyring, c.SealPolicy = NewRing(t, FormerKey), policy })
 			time.Sleep(10 * time.Second)
 			former, _ := memberlist.IDOfKey(FormerKey)
 			fresh, _ := memberlist.IDOfKey(FreshKey)
-			set := func(i int, keys ...[]byte) { configOf(nodes[i]).Keyring.SetKeys(keys) }
+			set := func(i int, keys ...[]byte) { ConfigOf(nodes[i]).Keyring.SetKeys(keys) }
 			check := func(want string) {
 				t.Helper()
 				r, err := nodes[0].Readiness(t.Context())
@@ -292,7 +292,7 @@ func TestReadinessEnds(t *testing.T) {
 			t.Errorf("without keys: %+v, %v", r, err)
 		}
 		a, b := Pair(t, func(_ int, c *memberlist.Config) { c.SecretKey = FormerKey })
-		configOf(b).Keyring.SetKeys([][]byte{FreshKey})
+		ConfigOf(b).Keyring.SetKeys([][]byte{FreshKey})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
 		if _, err := a.Readiness(ctx); !errors.Is(err, context.DeadlineExceeded) {

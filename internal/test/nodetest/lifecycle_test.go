@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
@@ -53,17 +54,17 @@ func TestPingAnswers(t *testing.T) {
 		ca := MockConfig(&network, "a")
 		ca.ProbeInterval = 0 // R104
 		a, b := Start(t, ca), Start(t, MockConfig(&network, "b"))
-		if rtt, err := a.Ping("b", mockAddrOf(b)); err != nil || rtt < 0 {
+		if rtt, err := a.Ping("b", MockAddrOf(b)); err != nil || rtt < 0 {
 			t.Error(rtt, err)
 		}
 		b.Shutdown()
 		var silence memberlist.NoPingResponseError
-		if _, err := a.Ping("b", mockAddrOf(b)); !errors.As(err, &silence) || !errors.Is(err, memberlist.ErrTimeout) || err.Error() != "No response from node b" {
+		if _, err := a.Ping("b", MockAddrOf(b)); !errors.As(err, &silence) || !errors.Is(err, memberlist.ErrTimeout) || err.Error() != "No response from node b" {
 			t.Error(err)
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		if _, err := a.PingContext(ctx, "b", mockAddrOf(b)); !errors.Is(err, context.Canceled) {
+		if _, err := a.PingContext(ctx, "b", MockAddrOf(b)); !errors.Is(err, context.Canceled) {
 			t.Error(err)
 		}
 		if _, err := a.Ping("b", nil); err == nil {
@@ -163,7 +164,7 @@ func TestAfterLeave(t *testing.T) {
 		if err := a.Leave(0); err != nil {
 			t.Error("Leave:", err)
 		}
-		if _, err := b.Ping("a", mockAddrOf(a)); err != nil {
+		if _, err := b.Ping("a", MockAddrOf(a)); err != nil {
 			t.Error("Ping:", err)
 		}
 		if err := b.SendReliable(a.LocalNode(), []byte{1}); err != nil {
@@ -180,7 +181,7 @@ func TestAfterLeave(t *testing.T) {
 func TestLeaveIsOutWhenItReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network memberlist.MockNetwork
-		nodes := group(t, &network, 10, nil)
+		nodes := Group(t, &network, 10, nil)
 		time.Sleep(5 * time.Second)
 		gone := nodes[5]
 		if err := gone.Leave(0); err != nil {
@@ -204,7 +205,7 @@ func TestLeaveRightAfterJoinIsNoFailure(t *testing.T) {
 	for _, members := range []int{1, 3, 10} {
 		synctest.Test(t, func(t *testing.T) {
 			var network memberlist.MockNetwork
-			nodes := group(t, &network, members, nil)
+			nodes := Group(t, &network, members, nil)
 			time.Sleep(5 * time.Second)
 			brief := Start(t, MockConfig(&network, "brief"))
 			Join(t, brief, nodes[0])
@@ -229,7 +230,7 @@ func TestConfirmedLeaveDoesNotWaitForTheTransport(t *testing.T) {
 		var network memberlist.MockNetwork
 		a := Start(t, MockConfig(&network, "a"))
 		c := MockConfig(&network, "b")
-		c.Transport = &hookTransport{c.Transport.(*memberlist.MockTransport), func(_ []byte, to memberlist.Address) {
+		c.Transport = &HookTransport{c.Transport.(*memberlist.MockTransport), func(_ []byte, to memberlist.Address) {
 			if to.Addr == "10.0.0.9:7946" {
 				time.Sleep(2 * time.Second)
 			}
@@ -259,12 +260,12 @@ func TestEverythingFailsCleanlyAfterShutdown(t *testing.T) {
 			"Join":           ErrOf(a.Join([]string{Address(b)})),
 			"Leave":          a.Leave(0),
 			"UpdateNode":     a.UpdateNode(0),
-			"Ping":           ErrOf(a.Ping("b", mockAddrOf(b))),
+			"Ping":           ErrOf(a.Ping("b", MockAddrOf(b))),
 			"SendBestEffort": a.SendBestEffort(peer, []byte("x")),
 			"SendReliable":   a.SendReliable(peer, []byte("x")),
 			"SendToAddress":  a.SendToAddress(peer.FullAddress(), []byte("x")),
 			//lint:ignore SA1019 the deprecated methods must work too
-			"SendTo": a.SendTo(mockAddrOf(b), []byte("x")),
+			"SendTo": a.SendTo(MockAddrOf(b), []byte("x")),
 		} {
 			if !errors.Is(err, memberlist.ErrShutdown) {
 				t.Errorf("%s: %v", what, err)
@@ -309,7 +310,7 @@ func TestPushPullAloneStopsWithShutdown(t *testing.T) {
 		if n := counter.dials.Load(); n != 0 {
 			t.Errorf("%d dials after Shutdown", n)
 		}
-		if left := testkit.Goroutines(); strings.Count(left, "timerLoop") > 1 {
+		if left := testkit.Goroutines(); CallsIn(left, (*driver.Driver).Run) != 1 { // that of b
 			t.Errorf("left:\n%s", left)
 		}
 	})
@@ -339,7 +340,7 @@ func TestShutdownAtEveryPoint(t *testing.T) {
 			peer := b.LocalNode()
 			go func() { ends <- ErrOf(a.Join([]string{Address(b), "127.0.0.1:99"})) }()
 			go func() { ends <- a.SendReliable(peer, []byte("hello")) }()
-			go func() { ends <- ErrOf(a.Ping("c", mockAddrOf(c))) }()
+			go func() { ends <- ErrOf(a.Ping("c", MockAddrOf(c))) }()
 			go func() { _ = b.SendBestEffort(a.LocalNode(), []byte("gossip")); ends <- nil }()
 			if rng.IntN(2) == 0 {
 				time.Sleep(time.Duration(rng.Int64N(int64(200 * time.Millisecond))))

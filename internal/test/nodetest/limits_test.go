@@ -277,7 +277,7 @@ func TestSilentStreamsEndAndDoNotBlockOthers(t *testing.T) {
 			near, far := net.Pipe()
 			defer near.Close()
 			if i%2 == 1 { // one source gets half of the streams
-				far = sourceConn{far, "203.0.113.1"}
+				far = SourceConn{far, "203.0.113.1"}
 			}
 			tap.Streams <- far
 			synctest.Wait()
@@ -287,14 +287,6 @@ func TestSilentStreamsEndAndDoNotBlockOthers(t *testing.T) {
 		}
 	})
 }
-
-// sourceConn is a connection from a host.
-type sourceConn struct {
-	net.Conn
-	host string
-}
-
-func (c sourceConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(c.host), Port: 1} }
 
 // X25: a host without the key sends halves of large frames. It gets two places at most, and loses
 // them to a member that keeps sending.
@@ -309,14 +301,14 @@ func TestHalfFramesHoldUpNobody(t *testing.T) {
 			for i := range 100 {
 				near, far := net.Pipe()
 				defer near.Close()
-				tap.Streams <- sourceConn{far, fmt.Sprint("203.0.113.", i%hosts)}
+				tap.Streams <- SourceConn{far, fmt.Sprint("203.0.113.", i%hosts)}
 				go near.Write(half)
 			}
 			time.Sleep(time.Second / 2)
 			large := wire.PushPullHeader{UserStateLen: 1 << 20}.Append(nil)
 			frame := sealedFrame(KeyA, append(large, make([]byte, 1<<20)...))
 			near, far := net.Pipe()
-			tap.Streams <- sourceConn{far, "10.0.0.2"}
+			tap.Streams <- SourceConn{far, "10.0.0.2"}
 			began := time.Now()
 			near.Write(frame)
 			if n, err := near.Read(make([]byte, 1)); n == 0 || time.Since(began) > 3*time.Second {
@@ -337,13 +329,13 @@ func TestHalfPushPullsKeepNobodyOut(t *testing.T) {
 			for range 3 * maxPushPulls {
 				near, far := net.Pipe()
 				defer near.Close()
-				tap.Streams <- sourceConn{far, "203.0.113.1"}
+				tap.Streams <- SourceConn{far, "203.0.113.1"}
 				go near.Write(msg)
 			}
 			synctest.Wait()
 			near, far := net.Pipe()
 			defer near.Close()
-			tap.Streams <- sourceConn{far, "10.0.0.2"}
+			tap.Streams <- SourceConn{far, "10.0.0.2"}
 			near.Write(wire.PushPullHeader{}.Append(nil))
 			kind := make([]byte, 1)
 			if _, err := near.Read(kind); err != nil || wire.Type(kind[0]) != wire.TypePushPull {
@@ -490,6 +482,3 @@ const maxPushPulls = 127
 
 // maxStreamPings is how many pings over streams are under way at a time.
 const maxStreamPings = 256
-
-// sealPadded is the first byte of a message that is encrypted with padding.
-const sealPadded = 0

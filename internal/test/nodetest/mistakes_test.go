@@ -54,10 +54,10 @@ func TestRefusedIdentityIsAdvisedOnce(t *testing.T) {
 func TestDroppedPacketsSayWhatToDo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := new(memberlist.MockNetwork)
-		a, wrongKey := startLogged(t, network, "a", keyed(2))
-		b, rightKey := startLogged(t, network, "b", required)
+		a, wrongKey := startLogged(t, network, "a", Keyed(2))
+		b, rightKey := startLogged(t, network, "b", Required)
 		c, tap := TapConfig("c")
-		required(c)
+		Required(c)
 		Start(t, c).SendToAddress(memberlist.Address{Addr: Address(b), Name: "d"}, []byte("for a node that advertises the address of b"))
 		synctest.Wait()
 		packet := tap.Take()[0].Buf
@@ -93,8 +93,8 @@ func TestSkippedStepOfARotationIsLoggedWhereItWasSkipped(t *testing.T) {
 func TestSkippedSealPolicyIsNotBlamedOnTheNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := new(memberlist.MockNetwork)
-		a, _ := startLogged(t, network, "a", keyed(1))
-		b, lines := startLogged(t, network, "b", required)
+		a, _ := startLogged(t, network, "a", Keyed(1))
+		b, lines := startLogged(t, network, "b", Required)
 		Join(t, b, a)
 		time.Sleep(3 * time.Minute)
 		wantLines(t, lines, map[string]int{"refuses what a sends": 1, "AdvertiseAddr": 0, "network may be misconfigured": 0})
@@ -142,8 +142,8 @@ func TestStatusNamesTroubleWithKeysAndIdentities(t *testing.T) {
 		want(m, "")
 
 		network := new(memberlist.MockNetwork)
-		old, _ := startLogged(t, network, "old", keyed(1))
-		m, _ = startLogged(t, network, "new", required)
+		old, _ := startLogged(t, network, "old", Keyed(1))
+		m, _ = startLogged(t, network, "new", Required)
 		Join(t, m, old)
 		want(m, "it has SealRequired, and refuses what old sends")
 		old.SetSealPolicy(memberlist.SealPreferred)

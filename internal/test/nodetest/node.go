@@ -50,7 +50,7 @@ func Quiet(c *memberlist.Config) {
 }
 
 // Start creates a node that is shut down when the test ends.
-func Start(t *testing.T, c *memberlist.Config) *memberlist.Memberlist {
+func Start(t testing.TB, c *memberlist.Config) *memberlist.Memberlist {
 	t.Helper()
 	m, err := memberlist.Create(c)
 	if err != nil {
@@ -72,9 +72,9 @@ func Join(t *testing.T, m, to *memberlist.Memberlist) {
 	}
 }
 
-// group starts n nodes, a, b and so on, that join the first. change may edit the
+// Group starts n nodes, a, b and so on, that join the first. change may edit the
 // configuration of node i; it may be nil.
-func group(t *testing.T, network *memberlist.MockNetwork, n int, change func(i int, c *memberlist.Config)) []*memberlist.Memberlist {
+func Group(t *testing.T, network *memberlist.MockNetwork, n int, change func(i int, c *memberlist.Config)) []*memberlist.Memberlist {
 	t.Helper()
 	nodes := make([]*memberlist.Memberlist, n)
 	for i := range nodes {
@@ -91,7 +91,7 @@ func group(t *testing.T, network *memberlist.MockNetwork, n int, change func(i i
 // Pair starts two nodes that know each other. change may be nil.
 func Pair(t *testing.T, change func(i int, c *memberlist.Config)) (a, b *memberlist.Memberlist) {
 	t.Helper()
-	nodes := group(t, new(memberlist.MockNetwork), 2, change)
+	nodes := Group(t, new(memberlist.MockNetwork), 2, change)
 	synctest.Wait()
 	return nodes[0], nodes[1]
 }
@@ -101,8 +101,8 @@ func Address(m *memberlist.Memberlist) string {
 	return m.LocalNode().Name + "/" + m.LocalNode().Address()
 }
 
-// mockAddrOf returns the address of a node on a MockNetwork.
-func mockAddrOf(m *memberlist.Memberlist) net.Addr { return MockAddr(int(m.LocalNode().Port)) }
+// MockAddrOf returns the address of a node on a MockNetwork.
+func MockAddrOf(m *memberlist.Memberlist) net.Addr { return MockAddr(int(m.LocalNode().Port)) }
 
 // Find returns what m lists under a name, or nil.
 func Find(m *memberlist.Memberlist, name string) *memberlist.Node {
@@ -146,8 +146,8 @@ func isAll(err error, targets ...error) bool {
 // configs has the Config of each node that Start has created, until its test ends.
 var configs sync.Map
 
-// configOf returns the Config with which Start has created m.
-func configOf(m *memberlist.Memberlist) *memberlist.Config {
+// ConfigOf returns the Config with which Start has created m.
+func ConfigOf(m *memberlist.Memberlist) *memberlist.Config {
 	c, _ := configs.Load(m)
 	return c.(*memberlist.Config)
 }

@@ -44,9 +44,9 @@ var FriendAddr = MockAddr(int(Friend.Port))
 // Deliver gives a packet to the transport of m, and waits until m has handled it. The
 // transport must be a TapTransport, or ingest packets as a MockTransport does.
 func Deliver(m *memberlist.Memberlist, p *memberlist.Packet) {
-	if tap, ok := configOf(m).Transport.(*TapTransport); ok {
+	if tap, ok := ConfigOf(m).Transport.(*TapTransport); ok {
 		tap.Packets <- p
-	} else if err := configOf(m).Transport.(IngestingTransport).IngestPacket(&inputConn{in: p.Buf}, p.From, p.Timestamp, false); err != nil {
+	} else if err := ConfigOf(m).Transport.(IngestingTransport).IngestPacket(&InputConn{In: p.Buf}, p.From, p.Timestamp, false); err != nil {
 		panic(err)
 	}
 	synctest.Wait()
@@ -55,7 +55,7 @@ func Deliver(m *memberlist.Memberlist, p *memberlist.Packet) {
 // Tell delivers each message in a packet of its own, from the address of Friend, with the
 // label and the key of m. It encrypts in version 1.
 func Tell(m *memberlist.Memberlist, messages ...interface{ Append([]byte) []byte }) {
-	c := configOf(m)
+	c := ConfigOf(m)
 	if c.SealPolicy == memberlist.SealRequired {
 		panic("a node with SealRequired reads no version 1")
 	}
@@ -75,10 +75,10 @@ func Tell(m *memberlist.Memberlist, messages ...interface{ Append([]byte) []byte
 func IncarnationOf(m *memberlist.Memberlist, name string) uint32 {
 	near, far := net.Pipe()
 	defer near.Close()
-	if tap, ok := configOf(m).Transport.(*TapTransport); ok {
+	if tap, ok := ConfigOf(m).Transport.(*TapTransport); ok {
 		tap.Streams <- far
 	} else {
-		must(configOf(m).Transport.(IngestingTransport).IngestStream(far))
+		must(ConfigOf(m).Transport.(IngestingTransport).IngestStream(far))
 	}
 	near.Write(wire.PushPullHeader{}.Append(nil))
 	b, err := io.ReadAll(near)

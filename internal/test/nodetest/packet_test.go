@@ -152,13 +152,13 @@ func TestPacketsThatWaitKeepTheirOrder(t *testing.T) {
 		d.Take()
 		release()
 		synctest.Wait()
-		sent := readBack(t, c, tap.Take())
+		sent := ReadBack(t, c, tap.Take())
 		if len(sent) != 1+n {
 			t.Fatalf("%d packets, want %d", len(sent), 1+n)
 		}
 		for i, packet := range sent {
-			if !slices.Equal(packet.acks, []uint32{uint32(i)}) {
-				t.Fatalf("packet %d acknowledges %v", i, packet.acks)
+			if !slices.Equal(packet.Acks, []uint32{uint32(i)}) {
+				t.Fatalf("packet %d acknowledges %v", i, packet.Acks)
 			}
 		}
 		if calls := d.Take(); !slices.Equal(calls, want) {
@@ -179,8 +179,8 @@ func TestQuestionsAboutALeaveGetTheRefutation(t *testing.T) {
 		for seq := range uint32(40) {
 			tap.Packets <- PacketOf(wire.AppendCompound(nil, [][]byte{goodbye, PingPacket("a", seq).Buf}))
 			synctest.Wait()
-			sent := readBack(t, c, tap.Take())
-			if !slices.ContainsFunc(sent, func(r received) bool { return slices.Contains(r.alive, 2) }) {
+			sent := ReadBack(t, c, tap.Take())
+			if !slices.ContainsFunc(sent, func(r Received) bool { return slices.Contains(r.Alive, 2) }) {
 				t.Fatalf("question %d got %+v", seq, sent)
 			}
 		}
@@ -443,7 +443,7 @@ func silence(t *testing.T, m *memberlist.Memberlist, tap *TapTransport) {
 	for range 100 {
 		Deliver(m, PingPacket(m.LocalNode().Name, 0))
 		time.Sleep(time.Second) // for slow delegates
-		if got := readBack(t, configOf(m), tap.Take()); len(got) == 1 && len(got[0].alive) == 0 {
+		if got := ReadBack(t, ConfigOf(m), tap.Take()); len(got) == 1 && len(got[0].Alive) == 0 {
 			return
 		}
 	}

@@ -6,16 +6,12 @@ import (
 	"io"
 	"net"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	metrics "github.com/hashicorp/go-metrics"
-
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/logs"
-	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -95,7 +91,7 @@ func TestJoinBlamesSlowLocalState(t *testing.T) {
 		slow.SetOn(func(call string) {
 			if strings.HasPrefix(call, "LocalState") {
 				select {
-				case <-time.After(3 * configOf(a).TCPTimeout):
+				case <-time.After(3 * ConfigOf(a).TCPTimeout):
 				case <-t.Context().Done():
 				}
 			}
@@ -107,85 +103,19 @@ func TestJoinBlamesSlowLocalState(t *testing.T) {
 	})
 }
 
-// crowded is two quiet nodes that know each other, and 200 members that do not exist.
-type crowded struct {
-	t     *testing.T
-	a, b  *memberlist.Memberlist
-	users [2]UserDelegate
-	sink  *metertest.Sink
-	bytes atomic.Int64 // on the streams that a opens, both ways
-}
-
-type countingTransport struct {
-	*memberlist.MockTransport
-	bytes *atomic.Int64
-}
-
-// countingConn counts the bytes in both directions.
-type countingConn struct {
-	net.Conn
-	bytes *atomic.Int64
-}
-
-func (t countingTransport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	conn, err := t.MockTransport.DialAddressTimeout(a, timeout)
-	return countingConn{conn, t.bytes}, err
-}
-
-func (c countingConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	c.bytes.Add(int64(n))
-	return n, err
-}
-
-func (c countingConn) Write(b []byte) (int, error) {
-	c.bytes.Add(int64(len(b)))
-	return c.Conn.Write(b)
-}
-
-func newCrowded(t *testing.T, change func(i int, c *memberlist.Config)) *crowded {
-	w := &crowded{t: t, sink: metertest.NewSink(t)}
-	w.a, w.b = Pair(t, func(i int, c *memberlist.Config) {
-		c.ProbeInterval, c.GossipInterval, c.PushPullInterval = 0, 0, 0
-		c.MetricLabels = []metrics.Label{w.sink.Label}
-		c.Transport = countingTransport{c.Transport.(*memberlist.MockTransport), &w.bytes}
-		w.users[i].State = []byte{byte(i)}
-		c.Delegate, c.Merge = &w.users[i], &w.users[i]
-		if change != nil {
-			change(i, c)
-		}
-	})
-	for i := range 200 {
-		Tell(w.a, CrowdMember(i, 1))
-		Tell(w.b, CrowdMember(i, 1))
-	}
-	w.forget()
-	return w
-}
-
-func (w *crowded) forget() {
-	synctest.Wait()
-	w.users[0].Take()
-	w.users[1].Take()
-	w.sink.Forget()
-	w.bytes.Store(0)
-}
-
-func syncFrame(s wire.Sync) []byte { return wire.PushPullHeader{Sync: s.Append(nil)}.Append(nil) }
-
 // Dialers that send a hello and then nothing must not keep other nodes from joining.
 func TestSilentComparisonsHoldNoPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCrowded(t, nil)
+		w := NewCrowded(t, nil)
 		for range maxPushPulls {
 			near, far := net.Pipe()
 			defer near.Close()
-			must(configOf(w.b).Transport.(IngestingTransport).IngestStream(far))
+			must(ConfigOf(w.B).Transport.(IngestingTransport).IngestStream(far))
 			go io.Copy(io.Discard, near)
-			near.Write(syncFrame(wire.Sync{Kind: wire.SyncHello, Members: 202, Ask: 16}))
+			near.Write(SyncFrame(wire.Sync{Kind: wire.SyncHello, Members: 202, Ask: 16}))
 			synctest.Wait()
 		}
-		Join(t, w.a, w.b)
+		Join(t, w.A, w.B)
 	})
 }
 
@@ -196,15 +126,12 @@ func TestOpenedStreamsDoNotFloodTheLog(t *testing.T) {
 		w := new(LogLines)
 		c.Logger.SetOutput(w)
 		m := Start(t, c)
-		open := func(n int) {
-			for range n {
-				near, far := net.Pipe()
-				tap.Streams <- far
-				near.Close()
-			}
+		for range 100 {
+			near, far := net.Pipe()
+			tap.Streams <- far
+			near.Close()
+			synctest.Wait() // the logger also leaves lines out if many wait for the log at the same time
 		}
-		open(100)
-		synctest.Wait()
 		if n := strings.Count(w.Text(), "Stream connection"); n != logs.Burst {
 			t.Errorf("%d lines about 100 streams", n)
 		}

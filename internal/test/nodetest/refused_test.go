@@ -15,35 +15,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	metrics "github.com/hashicorp/go-metrics"
-
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// wiretap is a node whose packets and frames the test takes, changes and delivers.
-type wiretap struct {
-	*memberlist.Memberlist
-	tap  *TapTransport
-	user *UserDelegate
-}
-
-func newWiretap(t *testing.T, name string, sink *metertest.Sink, configure func(*memberlist.Config)) *wiretap {
-	t.Helper()
-	c, tap := TapConfig(name)
-	w := &wiretap{tap: tap, user: &UserDelegate{State: []byte("the state of " + name)}}
-	c.Delegate, c.MetricLabels = w.user, []metrics.Label{sink.Label}
-	configure(c)
-	w.Memberlist = Start(t, c)
-	return w
-}
-
 // frame returns the frame with which the node begins a join.
-func (w *wiretap) frame(t *testing.T) (sent []byte) {
+func (w *Wiretap) frame(t *testing.T) (sent []byte) {
 	t.Helper()
 	done := make(chan []byte)
-	w.tap.Dialed = func(memberlist.Address, time.Duration) (net.Conn, error) {
+	w.Tap.Dialed = func(memberlist.Address, time.Duration) (net.Conn, error) {
 		near, far := net.Pipe()
 		go func() {
 			defer far.Close()
@@ -61,26 +42,11 @@ func (w *wiretap) frame(t *testing.T) (sent []byte) {
 	return sent
 }
 
-// packet returns a packet with which the node sends a user message.
-func (w *wiretap) packet(t *testing.T) []byte {
-	t.Helper()
-	w.tap.Take()
-	if err := w.SendBestEffort(&memberlist.Node{Name: "b", Addr: net.IPv4(127, 0, 0, 1), Port: 9, PMax: 5}, []byte("a word")); err != nil {
-		t.Fatal(err)
-	}
-	synctest.Wait()
-	sent := w.tap.Take()
-	if len(sent) != 1 {
-		t.Fatalf("%d packets", len(sent))
-	}
-	return sent[0].Buf
-}
-
 // answers returns what the node answers to a stream of these bytes.
-func (w *wiretap) answers(b []byte) []byte {
+func (w *Wiretap) answers(b []byte) []byte {
 	near, far := net.Pipe()
 	defer near.Close()
-	w.tap.Streams <- &inputConn{Conn: far, in: b}
+	w.Tap.Streams <- &InputConn{Conn: far, In: b}
 	reply, _ := io.ReadAll(near)
 	return reply
 }
@@ -88,15 +54,6 @@ func (w *wiretap) answers(b []byte) []byte {
 // Configurations of the two nodes, and changes to the bytes between them.
 
 func nothingSet(*memberlist.Config) {}
-
-func keyed(keys ...byte) func(*memberlist.Config) {
-	return func(c *memberlist.Config) {
-		c.Keyring = new(memberlist.Keyring)
-		for _, k := range keys {
-			c.Keyring.AddKey(FilledKey(k, 16))
-		}
-	}
-}
 
 func labelled(label string, also func(*memberlist.Config)) func(*memberlist.Config) {
 	return func(c *memberlist.Config) { c.Label = label; also(c) }
@@ -129,7 +86,7 @@ func versionTo(v byte) func([]byte) []byte {
 func TestRefusedStreamsSayWhy(t *testing.T) {
 	sink := metertest.NewSink(t)
 	compressed := func(c *memberlist.Config) { c.EnableCompression = true }
-	outgoingPlain := func(c *memberlist.Config) { keyed(1)(c); c.GossipVerifyOutgoing = false }
+	outgoingPlain := func(c *memberlist.Config) { Keyed(1)(c); c.GossipVerifyOutgoing = false }
 	for _, tc := range []struct {
 		name             string
 		dialer, listener func(*memberlist.Config)
@@ -137,32 +94,32 @@ func TestRefusedStreamsSayWhy(t *testing.T) {
 		want             error
 		reason           string
 	}{
-		{"wrong key", keyed(1), keyed(2), untouched, memberlist.ErrDecrypt, "decrypt"},
-		{"wrong key among several", keyed(1, 2), keyed(3, 4), untouched, memberlist.ErrDecrypt, "decrypt"},
-		{"a key that was removed", keyed(1, 2), keyed(2), untouched, memberlist.ErrDecrypt, "decrypt"},
+		{"wrong key", Keyed(1), Keyed(2), untouched, memberlist.ErrDecrypt, "decrypt"},
+		{"wrong key among several", Keyed(1, 2), Keyed(3, 4), untouched, memberlist.ErrDecrypt, "decrypt"},
+		{"a key that was removed", Keyed(1, 2), Keyed(2), untouched, memberlist.ErrDecrypt, "decrypt"},
 		{"wrong label", labelled("blue", nothingSet), labelled("pink", nothingSet), untouched, memberlist.ErrLabelMismatch, "label"},
-		{"wrong label, encrypted", labelled("blue", keyed(1)), labelled("pink", keyed(1)), untouched, memberlist.ErrLabelMismatch, "label"},
+		{"wrong label, encrypted", labelled("blue", Keyed(1)), labelled("pink", Keyed(1)), untouched, memberlist.ErrLabelMismatch, "label"},
 		{"no label", nothingSet, labelled("pink", nothingSet), untouched, memberlist.ErrLabelMismatch, "label"},
 		{"a label too many", labelled("blue", nothingSet), nothingSet, untouched, memberlist.ErrLabelMismatch, "label"},
-		{"label exchanged on the way", labelled("blue", keyed(1)), labelled("pink", keyed(1)), func(b []byte) []byte {
+		{"label exchanged on the way", labelled("blue", Keyed(1)), labelled("pink", Keyed(1)), func(b []byte) []byte {
 			return bytes.Replace(b, []byte("blue"), []byte("pink"), 1)
 		}, memberlist.ErrDecrypt, "decrypt"},
 		{"label cut off", labelled("blue", nothingSet), labelled("blue", nothingSet), cutTo(4), memberlist.ErrLabelMismatch, "truncated"},
-		{"not encrypted", nothingSet, keyed(1), untouched, memberlist.ErrEncryptionNotConfigured, "not encrypted"},
+		{"not encrypted", nothingSet, Keyed(1), untouched, memberlist.ErrEncryptionNotConfigured, "not encrypted"},
 		{"not encrypted, answered in plaintext", nothingSet, outgoingPlain, untouched, memberlist.ErrNotEncrypted, "not encrypted"},
-		{"encrypted for nothing", keyed(1), nothingSet, untouched, memberlist.ErrNotEncrypted, "encrypted"},
-		{"type flipped", keyed(1), keyed(1), flipAt(0), memberlist.ErrNotEncrypted, "not encrypted"},
-		{"length too short", keyed(1), keyed(1), lengthen(-1), memberlist.ErrDecrypt, "decrypt"},
-		{"length too long", keyed(1), keyed(1), lengthen(1), memberlist.ErrMalformed, "truncated"},
-		{"length absurd", keyed(1), keyed(1), lengthen(1 << 30), memberlist.ErrMalformed, "malformed"},
-		{"version flipped", keyed(1), keyed(1), versionTo(sealPadded), memberlist.ErrDecrypt, "decrypt"},
-		{"version unknown", keyed(1), keyed(1), versionTo(7), memberlist.ErrDecrypt, "encryption version"},
-		{"nonce flipped", keyed(1), keyed(1), flipAt(frameHeaderLen + 1), memberlist.ErrDecrypt, "decrypt"},
-		{"body flipped", keyed(1), keyed(1), flipAt(frameHeaderLen + sealHeaderSize + 7), memberlist.ErrDecrypt, "decrypt"},
-		{"tag flipped", keyed(1), keyed(1), flipAt(-1), memberlist.ErrDecrypt, "decrypt"},
-		{"cut off in the header", keyed(1), keyed(1), cutTo(3), memberlist.ErrMalformed, "truncated"},
-		{"cut off", keyed(1), keyed(1), cutTo(40), memberlist.ErrMalformed, "truncated"},
-		{"last byte missing", keyed(1), keyed(1), cutTo(-1), memberlist.ErrMalformed, "truncated"},
+		{"encrypted for nothing", Keyed(1), nothingSet, untouched, memberlist.ErrNotEncrypted, "encrypted"},
+		{"type flipped", Keyed(1), Keyed(1), flipAt(0), memberlist.ErrNotEncrypted, "not encrypted"},
+		{"length too short", Keyed(1), Keyed(1), lengthen(-1), memberlist.ErrDecrypt, "decrypt"},
+		{"length too long", Keyed(1), Keyed(1), lengthen(1), memberlist.ErrMalformed, "truncated"},
+		{"length absurd", Keyed(1), Keyed(1), lengthen(1 << 30), memberlist.ErrMalformed, "malformed"},
+		{"version flipped", Keyed(1), Keyed(1), versionTo(sealPadded), memberlist.ErrDecrypt, "decrypt"},
+		{"version unknown", Keyed(1), Keyed(1), versionTo(7), memberlist.ErrDecrypt, "encryption version"},
+		{"nonce flipped", Keyed(1), Keyed(1), flipAt(frameHeaderLen + 1), memberlist.ErrDecrypt, "decrypt"},
+		{"body flipped", Keyed(1), Keyed(1), flipAt(frameHeaderLen + sealHeaderSize + 7), memberlist.ErrDecrypt, "decrypt"},
+		{"tag flipped", Keyed(1), Keyed(1), flipAt(-1), memberlist.ErrDecrypt, "decrypt"},
+		{"cut off in the header", Keyed(1), Keyed(1), cutTo(3), memberlist.ErrMalformed, "truncated"},
+		{"cut off", Keyed(1), Keyed(1), cutTo(40), memberlist.ErrMalformed, "truncated"},
+		{"last byte missing", Keyed(1), Keyed(1), cutTo(-1), memberlist.ErrMalformed, "truncated"},
 		{"cut off, compressed", compressed, nothingSet, cutTo(-1), memberlist.ErrMalformed, "truncated"},
 		{"cut off, plain", nothingSet, nothingSet, cutTo(-1), memberlist.ErrMalformed, "truncated"},
 		{"flipped, compressed", compressed, nothingSet, flipAt(7), memberlist.ErrMalformed, "malformed"},
@@ -171,7 +128,7 @@ func TestRefusedStreamsSayWhy(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				dialer, listener := newWiretap(t, "dialer", sink, tc.dialer), newWiretap(t, "listener", sink, tc.listener)
+				dialer, listener := NewWiretap(t, "dialer", sink, tc.dialer), NewWiretap(t, "listener", sink, tc.listener)
 				frame := dialer.frame(t)
 				sink.Forget()
 				reply := listener.answers(tc.tamper(frame))
@@ -179,7 +136,7 @@ func TestRefusedStreamsSayWhy(t *testing.T) {
 				if got := sink.Reasons(); !slices.Equal(got, []string{tc.reason}) {
 					t.Errorf("counted under %q, want %q", got, tc.reason)
 				}
-				dialer.tap.Dialed = AnswerWith(reply)
+				dialer.Tap.Dialed = AnswerWith(reply)
 				_, err := dialer.Join([]string{"127.0.0.1:9"})
 				if !errors.Is(err, tc.want) {
 					t.Errorf("the dialer sees %v, want %v", err, tc.want)
@@ -200,16 +157,16 @@ func TestRefusedStreamsSayWhy(t *testing.T) {
 func TestPacketsAndStreamsCannotStandInForEachOther(t *testing.T) {
 	sink := metertest.NewSink(t)
 	synctest.Test(t, func(t *testing.T) {
-		a, b := newWiretap(t, "a", sink, keyed(1)), newWiretap(t, "b", sink, keyed(1))
-		frame, packet := a.frame(t), a.packet(t)
+		a, b := NewWiretap(t, "a", sink, Keyed(1)), NewWiretap(t, "b", sink, Keyed(1))
+		frame, packet := a.frame(t), a.Packet(t)
 		sink.Forget()
 		asFrame := append([]byte{byte(wire.TypeEncrypt), 0, 0, 0, byte(len(packet))}, packet...)
-		a.tap.Dialed = AnswerWith(b.answers(asFrame))
+		a.Tap.Dialed = AnswerWith(b.answers(asFrame))
 		if _, err := a.Join([]string{"127.0.0.1:9"}); !errors.Is(err, memberlist.ErrDecrypt) {
 			t.Errorf("a packet on a stream: the dialer sees %v", err)
 		}
 		for _, p := range [][]byte{frame, frame[frameHeaderLen:]} {
-			b.tap.Packets <- &memberlist.Packet{Buf: p}
+			b.Tap.Packets <- &memberlist.Packet{Buf: p}
 		}
 		synctest.Wait()
 		if got, want := sink.Reasons(), []string{"decrypt", "encryption version", "decrypt"}; !slices.Equal(got, want) {
@@ -223,9 +180,9 @@ func TestPacketsAndStreamsCannotStandInForEachOther(t *testing.T) {
 func TestHeaderOfAFrameIsNoLabel(t *testing.T) {
 	sink := metertest.NewSink(t)
 	synctest.Test(t, func(t *testing.T) {
-		b := newWiretap(t, "b", sink, func(c *memberlist.Config) { keyed(1)(c); c.SkipInboundLabelCheck = true })
+		b := NewWiretap(t, "b", sink, func(c *memberlist.Config) { Keyed(1)(c); c.SkipInboundLabelCheck = true })
 		frame := sealedFrame(FilledKey(1, 16), wire.UserHeader{}.Append(nil))
-		b.tap.Packets <- &memberlist.Packet{Buf: append([]byte{byte(wire.TypeLabel), frameHeaderLen}, frame...)}
+		b.Tap.Packets <- &memberlist.Packet{Buf: append([]byte{byte(wire.TypeLabel), frameHeaderLen}, frame...)}
 		synctest.Wait()
 		if got, want := sink.Reasons(), []string{"label"}; !slices.Equal(got, want) {
 			t.Errorf("counted under %q, want %q", got, want)
@@ -260,82 +217,40 @@ func TestRefusedPacketsAreCountedByReason(t *testing.T) {
 		tamper           func([]byte) []byte
 		reason           string
 	}{
-		{"wrong key", keyed(1), keyed(2), untouched, "decrypt"},
+		{"wrong key", Keyed(1), Keyed(2), untouched, "decrypt"},
 		{"wrong label", labelled("blue", nothingSet), labelled("pink", nothingSet), untouched, "label"},
-		{"no label", keyed(1), labelled("pink", keyed(1)), untouched, "label"},
-		{"label exchanged on the way", labelled("blue", keyed(1)), labelled("pink", keyed(1)), func(b []byte) []byte {
+		{"no label", Keyed(1), labelled("pink", Keyed(1)), untouched, "label"},
+		{"label exchanged on the way", labelled("blue", Keyed(1)), labelled("pink", Keyed(1)), func(b []byte) []byte {
 			return bytes.Replace(b, []byte("blue"), []byte("pink"), 1)
 		}, "decrypt"},
 		{"label cut off", labelled("blue", nothingSet), labelled("blue", nothingSet), cutTo(4), "label"},
-		{"not encrypted", nothingSet, keyed(1), untouched, "encryption version"},
-		{"version flipped", keyed(1), keyed(1), flipAt(0), "malformed"},
-		{"version unknown", keyed(1), keyed(1), func(b []byte) []byte { b[0] = 7; return b }, "encryption version"},
-		{"nonce flipped", keyed(1), keyed(1), flipAt(1), "decrypt"},
-		{"body flipped", keyed(1), keyed(1), flipAt(sealHeaderSize), "decrypt"},
-		{"tag flipped", keyed(1), keyed(1), flipAt(-1), "decrypt"},
-		{"last byte missing", keyed(1), keyed(1), cutTo(-1), "decrypt"},
-		{"cut off", keyed(1), keyed(1), cutTo(20), "malformed"},
+		{"not encrypted", nothingSet, Keyed(1), untouched, "encryption version"},
+		{"version flipped", Keyed(1), Keyed(1), flipAt(0), "malformed"},
+		{"version unknown", Keyed(1), Keyed(1), func(b []byte) []byte { b[0] = 7; return b }, "encryption version"},
+		{"nonce flipped", Keyed(1), Keyed(1), flipAt(1), "decrypt"},
+		{"body flipped", Keyed(1), Keyed(1), flipAt(sealHeaderSize), "decrypt"},
+		{"tag flipped", Keyed(1), Keyed(1), flipAt(-1), "decrypt"},
+		{"last byte missing", Keyed(1), Keyed(1), cutTo(-1), "decrypt"},
+		{"cut off", Keyed(1), Keyed(1), cutTo(20), "malformed"},
 		{"flipped, plain", nothingSet, nothingSet, flipAt(-1), "checksum"},
 		{"last byte missing, plain", nothingSet, nothingSet, cutTo(-1), "checksum"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				sender, receiver := newWiretap(t, "a", sink, tc.sender), newWiretap(t, "b", sink, tc.receiver)
-				packet := sender.packet(t)
+				sender, receiver := NewWiretap(t, "a", sink, tc.sender), NewWiretap(t, "b", sink, tc.receiver)
+				packet := sender.Packet(t)
 				sink.Forget()
-				receiver.tap.Packets <- &memberlist.Packet{Buf: tc.tamper(packet)}
+				receiver.Tap.Packets <- &memberlist.Packet{Buf: tc.tamper(packet)}
 				synctest.Wait()
 				if got := sink.Reasons(); !slices.Equal(got, []string{tc.reason}) {
 					t.Errorf("counted under %q, want %q", got, tc.reason)
 				}
-				for _, call := range receiver.user.Take() {
+				for _, call := range receiver.User.Take() {
 					if strings.HasPrefix(call, "NotifyMsg") {
 						t.Errorf("delivered: %s", call)
 					}
 				}
 			})
 		})
-	}
-}
-
-// receives gives the node a copy of a packet, and returns what the node has sent since the last call.
-func (w *wiretap) receives(packet []byte) []TapPacket {
-	w.tap.Packets <- PacketOf(bytes.Clone(packet))
-	synctest.Wait()
-	return w.tap.Take()
-}
-
-// messages returns how many user messages the Delegate has got since the last call.
-func (w *wiretap) messages() int {
-	synctest.Wait()
-	return strings.Count(strings.Join(w.user.Take(), " "), "NotifyMsg")
-}
-
-// through returns a dial function that leads to the node. If change is not nil, it gets each frame and returns
-// the bytes to deliver instead. n counts the frames of both directions from 1. The stream must have no label.
-func (w *wiretap) through(change func(n int, frame []byte) []byte) func(memberlist.Address, time.Duration) (net.Conn, error) {
-	return func(memberlist.Address, time.Duration) (net.Conn, error) {
-		dialer, from := net.Pipe()
-		if change == nil {
-			w.tap.Streams <- from
-			return dialer, nil
-		}
-		to, listener := net.Pipe()
-		w.tap.Streams <- listener
-		pass := func(n int, from, to net.Conn) {
-			defer to.Close()
-			for ; ; n += 2 {
-				header := make([]byte, frameHeaderLen)
-				if _, err := io.ReadFull(from, header); err != nil {
-					return
-				}
-				frame := append(header, make([]byte, binary.BigEndian.Uint32(header[1:]))...)
-				io.ReadFull(from, frame[frameHeaderLen:])
-				to.Write(change(n, frame))
-			}
-		}
-		go pass(1, from, to)
-		go pass(2, to, from)
-		return dialer, nil
 	}
 }

@@ -22,24 +22,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-func withPolicy(policy memberlist.SealPolicy, also func(*memberlist.Config)) func(*memberlist.Config) {
-	return func(c *memberlist.Config) { c.SealPolicy = policy; also(c) }
-}
-
-var required = withPolicy(memberlist.SealRequired, keyed(1))
-
-func wantReasons(t *testing.T, sink *metertest.Sink, want ...string) {
-	t.Helper()
-	synctest.Wait()
-	if got := sink.Reasons(); !slices.Equal(got, want) {
-		t.Errorf("dropped as %q, want %q", got, want)
-	}
-	sink.Forget()
-}
-
 // Each case sends a packet, a reliable message and a join from a to b.
 func TestWhoUnderstandsVersion2(t *testing.T) {
-	skipping := func(c *memberlist.Config) { required(c); c.SkipInboundLabelCheck = true }
+	skipping := func(c *memberlist.Config) { Required(c); c.SkipInboundLabelCheck = true }
 	sink := metertest.NewSink(t)
 	for _, tc := range []struct {
 		name   string
@@ -47,26 +32,26 @@ func TestWhoUnderstandsVersion2(t *testing.T) {
 		err    error
 		reason string
 	}{
-		{"required", required, required, nil, ""},
-		{"compressed", func(c *memberlist.Config) { required(c); c.EnableCompression = true }, required, nil, ""},
-		{"to preferred", required, withPolicy(memberlist.SealPreferred, keyed(1)), nil, ""},
-		{"to compatible", required, keyed(1), nil, ""},
-		{"another primary key", withPolicy(memberlist.SealRequired, keyed(2, 1)), withPolicy(memberlist.SealRequired, keyed(1, 2)), nil, ""},
-		{"label", labelled("blue", required), labelled("blue", required), nil, ""},
-		{"another label, not checked", labelled("blue", required), labelled("green", skipping), nil, ""},
-		{"no label, not checked", required, labelled("green", skipping), nil, ""},
-		{"another label", labelled("blue", required), labelled("green", required), memberlist.ErrLabelMismatch, "label"},
-		{"foreign key", withPolicy(memberlist.SealRequired, keyed(2)), required, memberlist.ErrDecrypt, "unknown key"},
-		{"key used too early", withPolicy(memberlist.SealRequired, keyed(2, 1)), required, memberlist.ErrDecrypt, "unknown key"},
-		{"from compatible", keyed(1), required, memberlist.ErrSealPolicy, "old sealing"},
+		{"required", Required, Required, nil, ""},
+		{"compressed", func(c *memberlist.Config) { Required(c); c.EnableCompression = true }, Required, nil, ""},
+		{"to preferred", Required, WithPolicy(memberlist.SealPreferred, Keyed(1)), nil, ""},
+		{"to compatible", Required, Keyed(1), nil, ""},
+		{"another primary key", WithPolicy(memberlist.SealRequired, Keyed(2, 1)), WithPolicy(memberlist.SealRequired, Keyed(1, 2)), nil, ""},
+		{"label", labelled("blue", Required), labelled("blue", Required), nil, ""},
+		{"another label, not checked", labelled("blue", Required), labelled("green", skipping), nil, ""},
+		{"no label, not checked", Required, labelled("green", skipping), nil, ""},
+		{"another label", labelled("blue", Required), labelled("green", Required), memberlist.ErrLabelMismatch, "label"},
+		{"foreign key", WithPolicy(memberlist.SealRequired, Keyed(2)), Required, memberlist.ErrDecrypt, "unknown key"},
+		{"key used too early", WithPolicy(memberlist.SealRequired, Keyed(2, 1)), Required, memberlist.ErrDecrypt, "unknown key"},
+		{"from compatible", Keyed(1), Required, memberlist.ErrSealPolicy, "old sealing"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				a, b := newWiretap(t, "a", sink, tc.a), newWiretap(t, "b", sink, tc.b)
-				a.tap.Dialed = b.through(nil)
-				b.receives(a.packet(t))
+				a, b := NewWiretap(t, "a", sink, tc.a), NewWiretap(t, "b", sink, tc.b)
+				a.Tap.Dialed = b.Through(nil)
+				b.Receives(a.Packet(t))
 				a.SendReliable(b.LocalNode(), []byte("a word"))
-				if got := b.messages(); got != 2 && tc.err == nil || got != 0 && tc.err != nil {
+				if got := b.Messages(); got != 2 && tc.err == nil || got != 0 && tc.err != nil {
 					t.Errorf("%d messages", got)
 				}
 				// Consul gives Join names such as this, for its transport.
@@ -74,9 +59,9 @@ func TestWhoUnderstandsVersion2(t *testing.T) {
 					t.Errorf("Join: %v, want %v", err, tc.err)
 				}
 				if tc.err == nil {
-					wantReasons(t, sink)
+					WantReasons(t, sink)
 				} else {
-					wantReasons(t, sink, tc.reason, tc.reason, tc.reason)
+					WantReasons(t, sink, tc.reason, tc.reason, tc.reason)
 				}
 			})
 		})
@@ -86,24 +71,24 @@ func TestWhoUnderstandsVersion2(t *testing.T) {
 func TestProxyMayRemoveTheLabelOfVersion2(t *testing.T) {
 	sink := metertest.NewSink(t)
 	synctest.Test(t, func(t *testing.T) {
-		skipping := labelled("blue", func(c *memberlist.Config) { required(c); c.SkipInboundLabelCheck = true })
-		a, b := newWiretap(t, "a", sink, skipping), newWiretap(t, "b", sink, skipping)
-		a.tap.Dialed = func(memberlist.Address, time.Duration) (net.Conn, error) {
+		skipping := labelled("blue", func(c *memberlist.Config) { Required(c); c.SkipInboundLabelCheck = true })
+		a, b := NewWiretap(t, "a", sink, skipping), NewWiretap(t, "b", sink, skipping)
+		a.Tap.Dialed = func(memberlist.Address, time.Duration) (net.Conn, error) {
 			near, far := net.Pipe()
 			go func() {
-				io.ReadFull(far, labelHeader("blue"))
-				b.tap.Streams <- far
+				io.ReadFull(far, LabelHeader("blue"))
+				b.Tap.Streams <- far
 			}()
 			return near, nil
 		}
-		packet := a.packet(t)
-		b.receives(packet[len(labelHeader("blue")):])
-		b.receives(packet)
-		if got := b.messages(); got != 1 {
+		packet := a.Packet(t)
+		b.Receives(packet[len(LabelHeader("blue")):])
+		b.Receives(packet)
+		if got := b.Messages(); got != 1 {
 			t.Errorf("%d messages", got)
 		}
 		Join(t, a.Memberlist, b.Memberlist)
-		wantReasons(t, sink, "replay")
+		WantReasons(t, sink, "replay")
 	})
 }
 
@@ -135,17 +120,17 @@ func TestChangedStreamsAreRefused(t *testing.T) {
 			}
 			t.Run(fmt.Sprint(name, "/frame ", target), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					a, b := newWiretap(t, "a", sink, required), newWiretap(t, "b", sink, required)
-					a.user.State, b.user.State = make([]byte, 3*seal.PartLen), make([]byte, 3*seal.PartLen)
+					a, b := NewWiretap(t, "a", sink, Required), NewWiretap(t, "b", sink, Required)
+					a.User.State, b.User.State = make([]byte, 3*seal.PartLen), make([]byte, 3*seal.PartLen)
 					var this, earlier frames
-					a.tap.Dialed = b.through(func(n int, f []byte) []byte { earlier[n] = f; return f })
+					a.Tap.Dialed = b.Through(func(n int, f []byte) []byte { earlier[n] = f; return f })
 					Join(t, a.Memberlist, b.Memberlist)
 					synctest.Wait()
-					a.user.Take()
-					b.user.Take()
+					a.User.Take()
+					b.User.Take()
 					sink.Forget()
 
-					a.tap.Dialed = b.through(func(n int, f []byte) []byte {
+					a.Tap.Dialed = b.Through(func(n int, f []byte) []byte {
 						if this[n] = f; n == target {
 							return change(n, &this, &earlier)
 						}
@@ -158,9 +143,9 @@ func TestChangedStreamsAreRefused(t *testing.T) {
 					victim := a
 					if target == 3 {
 						victim = b
-						wantReasons(t, sink, "replay")
+						WantReasons(t, sink, "replay")
 					}
-					if strings.Contains(fmt.Sprint(victim.user.Take()), "MergeRemoteState") {
+					if strings.Contains(fmt.Sprint(victim.User.Take()), "MergeRemoteState") {
 						t.Error("the state was merged")
 					}
 				})
@@ -174,13 +159,13 @@ func TestOnlySealPreferredFallsBack(t *testing.T) {
 	sink := metertest.NewSink(t)
 	for policy, want := range map[memberlist.SealPolicy][]bool{memberlist.SealRequired: {true}, memberlist.SealPreferred: {true, false}} {
 		synctest.Test(t, func(t *testing.T) {
-			a := newWiretap(t, "a", sink, withPolicy(policy, keyed(1)))
-			b := newWiretap(t, "b", sink, withPolicy(memberlist.SealPreferred, keyed(1)))
-			a.tap.Dialed = b.through(nil)
+			a := NewWiretap(t, "a", sink, WithPolicy(policy, Keyed(1)))
+			b := NewWiretap(t, "b", sink, WithPolicy(memberlist.SealPreferred, Keyed(1)))
+			a.Tap.Dialed = b.Through(nil)
 			Join(t, a.Memberlist, b.Memberlist)
 			old := sealedFrame(FilledKey(1, 16), []byte{byte(wire.TypeChallenge)})
 			var version2 []bool
-			a.tap.Dialed = b.through(func(n int, f []byte) []byte {
+			a.Tap.Dialed = b.Through(func(n int, f []byte) []byte {
 				if n > 1 {
 					return old
 				}
@@ -205,9 +190,9 @@ func TestFramesInParts(t *testing.T) {
 				msg[i] = byte(i % 251)
 			}
 			got := make(chan []byte, 1)
-			a := newWiretap(t, "a", sink, required)
-			b := newWiretap(t, "b", sink, func(c *memberlist.Config) { required(c); c.Delegate = MsgFunc(func(b []byte) { got <- b }) })
-			a.tap.Dialed = b.through(nil)
+			a := NewWiretap(t, "a", sink, Required)
+			b := NewWiretap(t, "b", sink, func(c *memberlist.Config) { Required(c); c.Delegate = MsgFunc(func(b []byte) { got <- b }) })
+			a.Tap.Dialed = b.Through(nil)
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			if err := a.SendReliable(b.LocalNode(), msg); err != nil {
@@ -229,17 +214,17 @@ func TestRestartForgetsNoPacket(t *testing.T) {
 	sink := metertest.NewSink(t)
 	for _, delay := range []time.Duration{0, seal.ProofTime * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			a := newWiretap(t, "a", sink, required)
-			recorded := a.packet(t)
+			a := NewWiretap(t, "a", sink, Required)
+			recorded := a.Packet(t)
 			time.Sleep(3 * time.Second)
-			b := newWiretap(t, "b", sink, required)
-			proof := a.receives(b.receives(recorded)[0].Buf)[0].Buf
+			b := NewWiretap(t, "b", sink, Required)
+			proof := a.Receives(b.Receives(recorded)[0].Buf)[0].Buf
 			time.Sleep(delay)
-			b.receives(proof)
-			if wantReasons(t, sink, "replay"); b.messages() > 0 {
+			b.Receives(proof)
+			if WantReasons(t, sink, "replay"); b.Messages() > 0 {
 				t.Errorf("with a proof that took %v the recording was used", delay)
 			}
-			if b.receives(a.packet(t)); b.messages() != 1 {
+			if b.Receives(a.Packet(t)); b.Messages() != 1 {
 				t.Error("a new packet was not used")
 			}
 		})
@@ -259,31 +244,31 @@ func TestForgedSessionHasNoLastingEffect(t *testing.T) {
 		"number and time": {year, 1 << 30},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			a, b := newWiretap(t, "a", sink, withPolicy(memberlist.SealRequired, keyed(1, 2))), newWiretap(t, "b", sink, withPolicy(memberlist.SealRequired, keyed(1, 2)))
-			packet := a.packet(t)
+			a, b := NewWiretap(t, "a", sink, WithPolicy(memberlist.SealRequired, Keyed(1, 2))), NewWiretap(t, "b", sink, WithPolicy(memberlist.SealRequired, Keyed(1, 2)))
+			packet := a.Packet(t)
 			h := seal.Header(packet)
-			b.receives(packet)
+			b.Receives(packet)
 			binary.BigEndian.PutUint32(h[13:], uint32(h.Time())+tc.later)
 			binary.BigEndian.PutUint32(h[17:], binary.BigEndian.Uint32(h[17:])+tc.ahead)
-			key, err := seal.NewKey(configOf(a.Memberlist).Keyring.GetPrimaryKey())
+			key, err := seal.NewKey(ConfigOf(a.Memberlist).Keyring.GetPrimaryKey())
 			if err != nil {
 				t.Fatal(err)
 			}
 			var c seal.Cipher
 			c.Reset(&key, &h, &seal.Scope{To: "b"})
-			b.receives(c.Seal(h[:], []byte{byte(wire.TypeUser), 'x'}))
-			if got := b.messages(); got != 2 {
+			b.Receives(c.Seal(h[:], []byte{byte(wire.TypeUser), 'x'}))
+			if got := b.Messages(); got != 2 {
 				t.Fatalf("%s: %d messages, want the member's and the forged one", name, got)
 			}
-			for _, w := range []*wiretap{a, b} {
-				configOf(w.Memberlist).Keyring.SetKeys(configOf(w.Memberlist).Keyring.GetKeys()[1:])
+			for _, w := range []*Wiretap{a, b} {
+				ConfigOf(w.Memberlist).Keyring.SetKeys(ConfigOf(w.Memberlist).Keyring.GetKeys()[1:])
 			}
 
 			exchange := func() int {
-				for _, challenge := range b.receives(a.packet(t)) {
-					b.receives(a.receives(challenge.Buf)[0].Buf)
+				for _, challenge := range b.Receives(a.Packet(t)) {
+					b.Receives(a.Receives(challenge.Buf)[0].Buf)
 				}
-				return b.messages()
+				return b.Messages()
 			}
 			for range seal.MaxAge + 1 {
 				time.Sleep(time.Second)
@@ -294,9 +279,4 @@ func TestForgedSessionHasNoLastingEffect(t *testing.T) {
 			}
 		})
 	}
-}
-
-// labelHeader returns the bytes that precede a packet or stream with that label.
-func labelHeader(label string) []byte {
-	return append([]byte{byte(wire.TypeLabel), byte(len(label))}, label...)
 }

@@ -37,12 +37,12 @@ func TestPacketsAreFramedAsConfigured(t *testing.T) {
 								t.Error(err)
 							}
 							sent := tap.Take()
-							got := readBack(t, c, sent)
-							if len(got) != 1 || len(got[0].user) != 1 || !bytes.Equal(got[0].user[0], msg) {
+							got := ReadBack(t, c, sent)
+							if len(got) != 1 || len(got[0].User) != 1 || !bytes.Equal(got[0].User[0], msg) {
 								t.Errorf("got %v", got)
 							}
-							if p := sent[0]; p.to != (memberlist.Address{Addr: "10.0.0.2:2", Name: "b"}) {
-								t.Errorf("sent to %v", p.to)
+							if p := sent[0]; p.To != (memberlist.Address{Addr: "10.0.0.2:2", Name: "b"}) {
+								t.Errorf("sent to %v", p.To)
 							}
 							if b := sent[0].Buf; key == nil {
 								if label != "" {
@@ -152,13 +152,13 @@ func TestUserBroadcastsNeverDamageWhatTheyRideOn(t *testing.T) {
 				}
 				tap.Packets <- PingPacket("a", 7)
 				synctest.Wait()
-				got := readBack(t, c, tap.Take())
-				if len(got) != test.packets || !slices.Equal(got[0].acks, []uint32{7}) || limits != 1 {
-					t.Fatalf("%d packets, acks %v, %d calls", len(got), got[0].acks, limits)
+				got := ReadBack(t, c, tap.Take())
+				if len(got) != test.packets || !slices.Equal(got[0].Acks, []uint32{7}) || limits != 1 {
+					t.Fatalf("%d packets, acks %v, %d calls", len(got), got[0].Acks, limits)
 				}
 				var user [][]byte
 				for _, p := range got {
-					user = append(user, p.user...)
+					user = append(user, p.User...)
 				}
 				slices.SortFunc(user, bytes.Compare)
 				want := slices.Clone(test.msgs)
@@ -169,74 +169,6 @@ func TestUserBroadcastsNeverDamageWhatTheyRideOn(t *testing.T) {
 			})
 		})
 	}
-}
-
-// received is what the receiver of a packet finds in it.
-type received struct {
-	user  [][]byte
-	acks  []uint32
-	alive []uint32 // incarnations
-}
-
-// readBack reads packets as their receiver does.
-func readBack(t *testing.T, c *memberlist.Config, sent []TapPacket) (packets []received) {
-	t.Helper()
-	for _, p := range sent {
-		body, label, err := memberlist.RemoveLabelHeaderFromPacket(bytes.Clone(p.Buf))
-		if err == nil && c.EncryptionEnabled() && c.GossipVerifyOutgoing {
-			body, err = openedPacket(c.Keyring.GetPrimaryKey(), body, []byte(label))
-		}
-		if err == nil {
-			body, err = wire.CutChecksum(body)
-		}
-		if err != nil || label != c.Label {
-			t.Fatalf("cannot unwrap %x: %v", p.Buf, err)
-		}
-		var got received
-		var walk func(b []byte)
-		walk = func(b []byte) {
-			switch wire.Type(b[0]) {
-			case wire.TypeCompound:
-				parts, err := wire.Parts(b[1:])
-				if err != nil {
-					t.Fatal(err)
-				}
-				for part, ok := parts.Next(); ok; part, ok = parts.Next() {
-					walk(part)
-				}
-				if parts.Truncated() > 0 {
-					t.Fatalf("truncated compound of %d bytes", len(b))
-				}
-			case wire.TypeCompress:
-				var c wire.Compressed
-				if _, err := c.Decode(b[1:]); err != nil {
-					t.Fatal(err)
-				}
-				inner, err := wire.Decompress(nil, &c, wire.MaxDecompressed)
-				if err != nil {
-					t.Fatal(err)
-				}
-				walk(inner)
-			case wire.TypeUser:
-				got.user = append(got.user, b[1:])
-			case wire.TypeAck:
-				var a wire.Ack
-				if _, err := a.Decode(b[1:]); err != nil {
-					t.Fatal(err)
-				}
-				got.acks = append(got.acks, a.SeqNo)
-			case wire.TypeAlive:
-				var a wire.Alive
-				if _, err := a.Decode(b[1:]); err != nil {
-					t.Fatal(err)
-				}
-				got.alive = append(got.alive, a.Incarnation)
-			}
-		}
-		walk(body)
-		packets = append(packets, got)
-	}
-	return packets
 }
 
 // R54 (ml#348).
@@ -343,7 +275,7 @@ func TestAcksCarryAChecksumToMembersThatReadIt(t *testing.T) {
 			if len(sent) != 1 || (wire.Type(sent[0].Buf[0]) == wire.TypeChecksum) != (pmax == 5) {
 				t.Errorf("PMax %d: %d packets, the first is %x", pmax, len(sent), sent[0].Buf)
 			}
-			if got := readBack(t, c, sent); len(got[0].acks) != 1 {
+			if got := ReadBack(t, c, sent); len(got[0].Acks) != 1 {
 				t.Errorf("PMax %d: no ack", pmax)
 			}
 		})
@@ -374,19 +306,10 @@ func TestBroadcastThatFillsUDPBufferSizeIsSent(t *testing.T) {
 		}}
 		Befriend(Start(t, c))
 		time.Sleep(3 * time.Second)
-		if !slices.ContainsFunc(readBack(t, c, tap.Take()), func(p received) bool { return len(p.user) == 1 }) {
+		if !slices.ContainsFunc(ReadBack(t, c, tap.Take()), func(p Received) bool { return len(p.User) == 1 }) {
 			t.Error("it was never sent")
 		}
 	})
-}
-
-// openedPacket decrypts a message of version 1, with or without padding.
-func openedPacket(key, b, aad []byte) ([]byte, error) {
-	msg, err := gcmOf(key).Open(nil, b[1:sealHeaderSize], b[sealHeaderSize:], aad)
-	if err == nil && b[0] == sealPadded {
-		msg = msg[:len(msg)-int(msg[len(msg)-1])]
-	}
-	return msg, err
 }
 
 // userOverhead is what a user broadcast costs in a packet, beside its bytes.

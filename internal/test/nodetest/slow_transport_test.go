@@ -18,7 +18,7 @@ import (
 // like a transport that dials for each packet.
 func slowConfig(network *memberlist.MockNetwork, name string) *memberlist.Config {
 	c := MockConfig(network, name)
-	c.Transport = &hookTransport{c.Transport.(*memberlist.MockTransport), func([]byte, memberlist.Address) { time.Sleep(200 * time.Millisecond) }}
+	c.Transport = &HookTransport{c.Transport.(*memberlist.MockTransport), func([]byte, memberlist.Address) { time.Sleep(200 * time.Millisecond) }}
 	c.DisableTcpPings = true
 	return c
 }
@@ -88,7 +88,7 @@ func TestManyPingsAtOnceAreAllAnswered(t *testing.T) {
 		var failed atomic.Int32
 		for range 1000 {
 			pings.Go(func() {
-				if _, err := a.Ping("b", mockAddrOf(b)); err != nil {
+				if _, err := a.Ping("b", MockAddrOf(b)); err != nil {
 					failed.Add(1)
 				}
 			})
@@ -182,7 +182,7 @@ func TestRecommendedMultiplierReachesEverybody(t *testing.T) {
 		var network memberlist.MockNetwork
 		var arrived atomic.Int32
 		var queues [members]memberlist.TransmitLimitedQueue
-		group(t, &network, members, func(i int, c *memberlist.Config) {
+		Group(t, &network, members, func(i int, c *memberlist.Config) {
 			q := &queues[i]
 			q.NumNodes = NumNodes(members)
 			q.RetransmitMult = 12
@@ -220,11 +220,11 @@ func TestCongestedTransportGetsFewerPackets(t *testing.T) {
 	}{{0, 10, 3}, {150 * time.Millisecond, 10, 1}, {150 * time.Millisecond, 1000, 3}} {
 		synctest.Test(t, func(t *testing.T) {
 			var packets atomic.Int32
-			nodes := group(t, new(memberlist.MockNetwork), 5, func(i int, c *memberlist.Config) {
+			nodes := Group(t, new(memberlist.MockNetwork), 5, func(i int, c *memberlist.Config) {
 				c.ProbeInterval, c.GossipInterval = 0, 200*time.Millisecond
 				if i == 0 {
 					c.Delegate = chatter{size: tt.size}
-					c.Transport = &hookTransport{c.Transport.(*memberlist.MockTransport), func([]byte, memberlist.Address) {
+					c.Transport = &HookTransport{c.Transport.(*memberlist.MockTransport), func([]byte, memberlist.Address) {
 						packets.Add(1)
 						time.Sleep(tt.takes)
 					}}
@@ -267,12 +267,12 @@ func TestMemberBehindBlockedWriteGetsBroadcasts(t *testing.T) {
 			blocked := make(chan struct{})
 			queue := memberlist.TransmitLimitedQueue{NumNodes: NumNodes(3), RetransmitMult: 2}
 			var behind string
-			group(t, new(memberlist.MockNetwork), 3, func(i int, c *memberlist.Config) {
+			Group(t, new(memberlist.MockNetwork), 3, func(i int, c *memberlist.Config) {
 				c.ProbeInterval, c.PushPullInterval, c.GossipInterval = 0, 0, 200*time.Millisecond
 				switch i {
 				case 0:
 					c.Delegate = &UserDelegate{Broadcasts: queue.GetBroadcasts}
-					c.Transport = &hookTransport{c.Transport.(*memberlist.MockTransport), func(_ []byte, to memberlist.Address) {
+					c.Transport = &HookTransport{c.Transport.(*memberlist.MockTransport), func(_ []byte, to memberlist.Address) {
 						if armed.Load() && to.Name == behind && armed.Swap(false) {
 							close(blocked)
 							time.Sleep(tt.blocks)

@@ -27,7 +27,7 @@ type TapTransport struct {
 }
 
 type TapPacket struct {
-	to  memberlist.Address
+	To  memberlist.Address
 	Buf []byte
 }
 
@@ -94,38 +94,38 @@ func (t *TapTransport) Shutdown() error {
 	return nil
 }
 
-// hookTransport is a MockTransport that calls a function before it sends a packet.
-type hookTransport struct {
+// HookTransport is a MockTransport that calls a function before it sends a packet.
+type HookTransport struct {
 	*memberlist.MockTransport
-	before func(b []byte, a memberlist.Address)
+	Before func(b []byte, a memberlist.Address)
 }
 
-func (t *hookTransport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
-	t.before(b, a)
+func (t *HookTransport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
+	t.Before(b, a)
 	return t.MockTransport.WriteToAddress(b, a)
 }
 
-// inputConn is a stream that delivers the bytes of its field "in", and then ends. Each Read returns
-// up to step bytes, or as many as fit if step is 0.
-type inputConn struct {
+// InputConn is a stream that delivers the bytes of In, and then ends. Each Read returns
+// up to Step bytes, or as many as fit if Step is 0.
+type InputConn struct {
 	net.Conn // for all other methods; may be nil
-	in       []byte
-	step     int
+	In       []byte
+	Step     int
 }
 
-func (c *inputConn) Read(b []byte) (int, error) {
-	if len(c.in) == 0 {
+func (c *InputConn) Read(b []byte) (int, error) {
+	if len(c.In) == 0 {
 		return 0, io.EOF
 	}
-	if c.step > 0 {
-		b = b[:min(len(b), c.step)]
+	if c.Step > 0 {
+		b = b[:min(len(b), c.Step)]
 	}
-	n := copy(b, c.in)
-	c.in = c.in[n:]
+	n := copy(b, c.In)
+	c.In = c.In[n:]
 	return n, nil
 }
 
-func (c *inputConn) RemoteAddr() net.Addr {
+func (c *InputConn) RemoteAddr() net.Addr {
 	if c.Conn == nil {
 		return nil
 	}

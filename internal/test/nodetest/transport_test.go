@@ -26,7 +26,7 @@ func TestPacketsAreGivenAwayForGood(t *testing.T) {
 		c := MockConfig(&network, "a")
 		var mu sync.Mutex
 		var kept, same [][]byte
-		c.Transport = &hookTransport{c.Transport.(*memberlist.MockTransport), func(b []byte, _ memberlist.Address) {
+		c.Transport = &HookTransport{c.Transport.(*memberlist.MockTransport), func(b []byte, _ memberlist.Address) {
 			mu.Lock()
 			defer mu.Unlock()
 			kept, same = append(kept, b), append(same, bytes.Clone(b))
@@ -88,7 +88,7 @@ func TestNodeAwareTransportsAreAlwaysToldTheName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network memberlist.MockNetwork
 		transports := make([]*namesTransport, 4)
-		nodes := group(t, &network, len(transports), func(i int, c *memberlist.Config) {
+		nodes := Group(t, &network, len(transports), func(i int, c *memberlist.Config) {
 			transports[i] = &namesTransport{MockTransport: c.Transport.(*memberlist.MockTransport)}
 			c.Transport, c.RequireNodeNames = transports[i], true
 		})
@@ -109,7 +109,7 @@ func TestNodeAwareTransportsAreAlwaysToldTheName(t *testing.T) {
 			"SendBestEffort": nodes[0].SendBestEffort(&nameless, nil),
 			"SendReliable":   nodes[0].SendReliable(&nameless, []byte{1}),
 			"SendToAddress":  nodes[0].SendToAddress(memberlist.Address{Addr: nameless.Address()}, nil),
-			"Ping":           ErrOf(nodes[0].Ping("", mockAddrOf(nodes[2]))),
+			"Ping":           ErrOf(nodes[0].Ping("", MockAddrOf(nodes[2]))),
 			"Join":           ErrOf(nodes[0].Join([]string{nameless.Address()})),
 		} {
 			if !errors.Is(err, memberlist.ErrNodeNameRequired) || !strings.Contains(err.Error(), text) {
@@ -201,7 +201,7 @@ func TestSkipInboundLabelCheckAcceptsAnyLabelOrNone(t *testing.T) {
 			var network memberlist.MockNetwork
 			labels := []string{"blue", "", "green", "blue"}
 			users := make([]*UserDelegate, len(labels))
-			nodes := group(t, &network, len(labels), func(i int, c *memberlist.Config) {
+			nodes := Group(t, &network, len(labels), func(i int, c *memberlist.Config) {
 				users[i] = new(UserDelegate)
 				c.Delegate, c.Label, c.SecretKey, c.SkipInboundLabelCheck = users[i], labels[i], key, true
 			})

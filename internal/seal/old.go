@@ -1,0 +1,190 @@
+package seal
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/swimguard/memberlist/internal/reason"
+)
+
+// In versions 0 and 1 of the encryption, a sealed message is
+//
+//	version[1]  nonce[12]  ciphertext || tag[16]
+//
+// encrypted by AES-GCM with the primary key. Version 0, which only nodes of protocol
+// version 1 send, pads the plaintext to whole AES blocks first (PKCS #7). Version 1 does
+// not. The version byte is not authenticated: anyone on the path can change it, so
+// nothing may be concluded from it after decryption.
+const (
+	Padded   uint8 = 0
+	Unpadded uint8 = 1
+
+	sealNonceSize = 12
+	sealTagSize   = 16
+	BlockSize     = 16
+	OldHeaderLen  = 1 + sealNonceSize
+
+	// ScratchSize is the length up to which Open leaves its input intact when it fails.
+	// UDP datagrams are shorter.
+	ScratchSize = 64 << 10
+)
+
+// SealOld encrypts plaintext, authenticates it together with aad, and
+// appends the sealed message to dst. It does not allocate if dst has room for
+// len(plaintext) + OldOverhead(version) more bytes.
+//
+// plaintext may lie in dst's spare capacity, and is overwritten then. If it lies at
+// dst[len(dst)+OldHeaderLen:] it is encrypted without being moved. aad must not lie in
+// dst's spare capacity.
+func (k *RingKey) SealOld(dst []byte, version uint8, plaintext, aad []byte) ([]byte, error) {
+	var nonce [sealNonceSize]byte
+	rand.Read(nonce[:]) // never returns an error: it ends the process instead
+	return k.SealWithNonce(dst, version, &nonce, plaintext, aad)
+}
+
+// SealWithNonce is SealOld with a given nonce. Only SealOld and tests may call it, because two
+// messages with the same key and nonce reveal both.
+func (k *RingKey) SealWithNonce(dst []byte, version uint8, nonce *[sealNonceSize]byte, plaintext, aad []byte) ([]byte, error) {
+	if k == nil {
+		return dst, ErrNoKeys
+	}
+	k.sealedOld.Add(1)
+	padding := 0
+	if version == Padded {
+		padding = BlockSize - len(plaintext)%BlockSize
+	}
+	start, n := len(dst), len(plaintext)
+	total := start + OldHeaderLen + n + padding + sealTagSize
+	// If this allocates, plaintext stays as it is in the old array.
+	dst = slices.Grow(dst, total-start)[:total]
+
+	// The plaintext is moved before the header is written, because it may lie where the
+	// header goes.
+	body := dst[start+OldHeaderLen : start+OldHeaderLen+n+padding]
+	if n > 0 && &body[0] != &plaintext[0] {
+		copy(body, plaintext)
+	}
+	for i := n; i < n+padding; i++ {
+		body[i] = byte(padding)
+	}
+	dst[start] = version
+	copy(dst[start+1:], nonce[:])
+	k.gcm.Seal(body[:0], dst[start+1:start+OldHeaderLen], body, aad)
+	return dst, nil
+}
+
+// OldOverhead returns the largest number of bytes that sealing adds to a message. No
+// sealed message is shorter, because version 0 pads even an empty plaintext to a whole
+// block.
+func OldOverhead(version uint8) int {
+	if version == Padded {
+		return OldHeaderLen + BlockSize + sealTagSize
+	}
+	return OldHeaderLen + sealTagSize
+}
+
+// Open decrypts the sealed message b with the first key that fits, and returns that key and the
+// plaintext, which lies in b and is never empty. The error matches ErrDecrypt if no key
+// fits, and ErrMalformed otherwise.
+//
+// If Open fails, b is unchanged up to a length of ScratchSize, because b may be a
+// plaintext packet while a cluster is moved to encryption. A longer b may have been
+// overwritten. aad must not overlap with b.
+func (k *Ring) Open(b, aad []byte) (plaintext []byte, key *RingKey, err error) {
+	if len(b) == 0 {
+		return nil, nil, errSealedEmpty
+	}
+	version := b[0]
+	if version > Unpadded {
+		return nil, nil, fmt.Errorf("%w %d", ErrVersion, version)
+	}
+	if len(b) < OldOverhead(version) {
+		return nil, nil, fmt.Errorf("%w: %d bytes", ErrShort, len(b))
+	}
+	ring := k.Keys()
+	nonce, sealed := b[1:OldHeaderLen], b[OldHeaderLen:]
+
+	// AEAD.Open clears its output when it fails. In place, this would destroy the message
+	// for the next key and for the caller, so the output goes to a scratch buffer. Only the
+	// last attempt at a long message is made in place.
+	keep, dst := len(b) <= ScratchSize, sealed
+	if keep || len(ring) > 1 {
+		scratch := getScratch(len(sealed))
+		defer putScratch(scratch)
+		dst = *scratch
+	}
+	for i := range ring {
+		if i == len(ring)-1 && !keep {
+			dst = sealed
+		}
+		opened, err := ring[i].gcm.Open(dst[:0], nonce, sealed, aad)
+		if err != nil {
+			continue
+		}
+		if opened, err = unpad(version, opened); err != nil {
+			return nil, nil, err
+		}
+		return sealed[:copy(sealed, opened)], ring[i], nil
+	}
+	return nil, nil, reason.ErrDecrypt
+}
+
+// unpad removes the padding of version 0 from a decrypted message. It checks all of the
+// padding, because the version byte is not authenticated: if someone changes the version
+// of an unpadded message, unpad must refuse the message and not shorten it.
+func unpad(version uint8, b []byte) ([]byte, error) {
+	if version == Padded {
+		if len(b) == 0 || len(b)%BlockSize != 0 {
+			return nil, errSealPadding
+		}
+		padding := int(b[len(b)-1])
+		if padding < 1 || padding > BlockSize {
+			return nil, errSealPadding
+		}
+		for _, p := range b[len(b)-padding:] {
+			if int(p) != padding {
+				return nil, errSealPadding
+			}
+		}
+		b = b[:len(b)-padding]
+	}
+	if len(b) == 0 {
+		return nil, errSealedNoMessage
+	}
+	return b, nil
+}
+
+// ErrNoKeys says that the ring is empty.
+var ErrNoKeys = errors.New("no key installed to encrypt with")
+
+// Errors of Open, in addition to ErrDecrypt.
+var (
+	errSealedEmpty     = fmt.Errorf("%w: sealed message is empty", reason.ErrMalformed)
+	ErrVersion         = fmt.Errorf("%w: unsupported encryption version", reason.ErrMalformed)
+	ErrShort           = fmt.Errorf("%w: sealed message is too short", reason.ErrMalformed)
+	errSealPadding     = fmt.Errorf("%w: padding of sealed message is wrong", reason.ErrMalformed)
+	errSealedNoMessage = fmt.Errorf("%w: nothing was sealed", reason.ErrMalformed)
+)
+
+// scratchPool holds buffers of ScratchSize bytes.
+var scratchPool = sync.Pool{New: func() any {
+	b := make([]byte, ScratchSize)
+	return &b
+}}
+
+func getScratch(n int) *[]byte {
+	if n > ScratchSize {
+		b := make([]byte, n)
+		return &b
+	}
+	return scratchPool.Get().(*[]byte)
+}
+
+func putScratch(b *[]byte) {
+	if len(*b) == ScratchSize {
+		scratchPool.Put(b)
+	}
+}

@@ -1,0 +1,120 @@
+package seal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/reason"
+)
+
+const keySourceTimeout = 10 * time.Second
+
+// Source fills a Ring from Config.KeySource.
+type Source struct {
+	ask  func(context.Context) ([][]byte, error)
+	ring *Ring
+	log  *logs.Logger
+
+	// turn is full from the start of a call of ask until the call has returned and its answer has been
+	// used. So an old answer never replaces a new one, and a source that hangs holds one goroutine.
+	turn   chan struct{}
+	warned atomic.Bool // the log has named a key file that is open to all
+
+	failure atomic.Pointer[string] // the error of the last call of ask, or nil
+}
+
+// sourceInContext is the context key under which ReadFile finds the Source in its context.
+type sourceInContext struct{}
+
+// OpenSource gives the first keys to ring. It fails only if ring stays empty.
+func OpenSource(ask func(context.Context) ([][]byte, error), ring *Ring, log *logs.Logger) (*Source, error) {
+	s := &Source{ask: ask, ring: ring, log: log, turn: make(chan struct{}, 1)}
+	if err := s.Load(context.Background(), func(f func()) bool { go f(); return true }); err != nil {
+		if !s.ring.Enabled() {
+			return nil, err // or the node would run without encryption
+		}
+		log.Write(logs.KeysNotLoaded, err)
+	}
+	return s, nil
+}
+
+// Load asks the source once. It does not wait for a source that ignores its context. start runs a function
+// on a new goroutine, or returns false because Shutdown has begun.
+func (s *Source) Load(ctx context.Context, start func(func()) bool) (err error) {
+	caller := ctx
+	defer func() {
+		if err == nil {
+			s.failure.Store(nil)
+		} else if err != reason.ErrShutdown {
+			if caller.Err() == nil { // otherwise the source is not to blame
+				s.failure.Store(new("KeySource: " + logs.Escape(err.Error())))
+			}
+			err = fmt.Errorf("memberlist: KeySource: %w", err)
+		}
+	}()
+	ctx, cancel := context.WithTimeoutCause(context.WithValue(ctx, sourceInContext{}, s), keySourceTimeout, errKeySourceSlow)
+	defer cancel()
+	select {
+	case s.turn <- struct{}{}:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	var keys [][]byte
+	answered, used := make(chan error, 1), make(chan struct{})
+	defer close(used)
+	started := start(func() { // ends when the source and Load have returned
+		err := ctx.Err()
+		if err == nil {
+			keys, err = s.ask(ctx)
+		}
+		answered <- err
+		<-used
+		<-s.turn
+	})
+	if !started {
+		<-s.turn
+		return reason.ErrShutdown
+	}
+	select {
+	case err = <-answered:
+	case <-ctx.Done():
+	}
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil:
+		return err
+	case len(keys) == 0:
+		return errors.New("it has returned no key")
+	}
+	before := s.ring.IDs()
+	if err := s.ring.Set(keys); err != nil {
+		return err
+	}
+	keyfile.LogChange(s.log, before, s.ring.IDs())
+	return nil
+}
+
+var errKeySourceSlow = reason.TimeoutError("its answer")
+
+// Failure returns the error of the last call of the source, or "".
+func (s *Source) Failure() string {
+	if text := s.failure.Load(); text != nil {
+		return *text
+	}
+	return ""
+}
+
+// ReadFile reads a file of keys. If a Source has made ctx, it logs once that the file is open to all.
+func ReadFile(ctx context.Context, path string) ([][]byte, error) {
+	keys, err := keyfile.Read(path)
+	if s, ok := ctx.Value(sourceInContext{}).(*Source); ok && err == nil && keyfile.OpenToAll(path) && !s.warned.Swap(true) {
+		s.log.Write(logs.KeyFileOpen, path)
+	}
+	return keys, err
+}

@@ -1,0 +1,102 @@
+package driver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+// Operation makes the core begin something that takes time, such as a ping or a leave. It runs in a step. The
+// ticket is zero when there is nothing to wait for.
+type Operation func(*core.Core, time.Time) swim.Ticket
+
+// Begin runs a step with f. Its results are for Await.
+func (d *Driver) Begin(f Operation) (t swim.Ticket, done <-chan swim.Completion) {
+	t, done, _ = d.start(f, false)
+	return t, done
+}
+
+// BeginDirect is Begin, but waits for the transport. After an error of sending there is nothing to wait for.
+func (d *Driver) BeginDirect(f Operation) (t swim.Ticket, done <-chan swim.Completion, err error) {
+	if t, done, err = d.start(f, true); err != nil {
+		d.forget(t)
+	}
+	return t, done, err
+}
+
+func (d *Driver) start(f Operation, direct bool) (t swim.Ticket, done <-chan swim.Completion, err error) {
+	ch := make(chan swim.Completion, 1)
+	err = d.run(func(s *core.Core, now time.Time) {
+		if t = f(s, now); t != 0 {
+			d.waits[t] = ch
+		}
+	}, direct)
+	return t, ch, err
+}
+
+// Await waits for the end of the operation with the ticket t. It prefers a completion that has arrived
+// to a ctx that has ended.
+func (d *Driver) Await(ctx context.Context, t swim.Ticket, done <-chan swim.Completion) (swim.Completion, error) {
+	if t == 0 {
+		return swim.Completion{}, nil
+	}
+	select {
+	case how := <-done:
+		return how, nil
+	default:
+	}
+	select {
+	case how := <-done:
+		return how, nil
+	case <-ctx.Done():
+		d.forget(t)
+		return swim.Completion{}, context.Cause(ctx)
+	case <-d.life.Context().Done():
+		d.forget(t)
+		return swim.Completion{}, reason.ErrShutdown
+	}
+}
+
+// forget drops the channel that waits for t.
+func (d *Driver) forget(t swim.Ticket) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.waits, t)
+}
+
+// ErrPingsInProgress says that the core has refused a ping.
+var ErrPingsInProgress = errors.New("memberlist: too many pings in progress")
+
+// Measure sends a ping and waits until it is answered or has timed out.
+func (d *Driver) Measure(ctx context.Context, ping Operation) (swim.Completion, error) {
+	t, done := d.Begin(ping)
+	if t == 0 {
+		return swim.Completion{}, ErrPingsInProgress
+	}
+	return d.Await(ctx, t, done)
+}
+
+// MeasureAll sends the pings with a pause between them, and waits until each is answered or has timed out.
+func (d *Driver) MeasureAll(ctx context.Context, pings []Operation, pause time.Duration) ([]swim.Completion, error) {
+	ctx, cancel := d.life.Bind(ctx)
+	defer cancel()
+	ends, errs := make([]swim.Completion, len(pings)), make([]error, len(pings))
+	var waits sync.WaitGroup
+	began := time.Now()
+	for i, ping := range pings {
+		if !wait.Sleep(ctx, time.Until(began.Add(time.Duration(i)*pause))) {
+			errs[i] = context.Cause(ctx)
+			break
+		}
+		waits.Go(func() { ends[i], errs[i] = d.Measure(ctx, ping) })
+	}
+	waits.Wait()
+	return ends, cmp.Or(errs...)
+}

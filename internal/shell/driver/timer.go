@@ -1,0 +1,120 @@
+package driver
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+)
+
+// Program is what the timer needs of the user's code.
+type Program interface {
+	// SelectNodes asks which members get gossip and push/pulls.
+	SelectNodes(survey Survey) swim.Selection
+
+	// Zones returns the zone of each node, or nil if there is no answer. HasZones says whether to ask.
+	HasZones() bool
+	Zones(nodes []*swim.Node) []string
+
+	// Unsent returns the bytes of the broadcasts that wait in the program.
+	Unsent() int
+}
+
+// Run runs a step whenever the protocol's next deadline has come. Once in each
+// CheckInterval it also reports metrics, and calls Outputs.Check. Create starts it as a loop. It ends when
+// Shutdown has closed the transport.
+func (d *Driver) Run(p Program) {
+	defer d.wakeup.timer.Stop()
+	reported := time.Now()
+	sel := selection{survey: d.survey}
+	busy := map[swim.Endpoint]bool{}
+	for {
+		select {
+		case <-d.life.Stopped():
+			return
+		case <-d.wakeup.timer.C:
+		}
+		queued := d.expire(p, &sel, busy)
+		if now := time.Now(); now.Sub(reported) >= d.settings.CheckInterval() {
+			reported = now
+			d.report.Meter.Report(meter.QueueBroadcasts, queued)
+			d.out.Check()
+			d.reportZone(p)
+			d.report.Log.FlushSuppressed(false)
+		}
+	}
+}
+
+// expire runs the step of the timer, with fresh settings, and returns the length of the gossip queue.
+// It renews sel if that is stale, and fills busy with the members for which gossip still waits in the outbox.
+func (d *Driver) expire(p Program, sel *selection, busy map[swim.Endpoint]bool) (queued int) {
+	d.mu.Lock()
+	d.clock.base = time.Now()
+	d.wakeup.due = time.Time{} // the timer has fired, so the next step must set it
+	woken, counts := d.clock.base, d.swim.Counts()
+	d.mu.Unlock()
+	params := d.settings.Params()
+	if sel.stale(woken, counts) {
+		sel.Selection, sel.at, sel.counts = p.SelectNodes(sel.survey), woken, counts
+	}
+	d.askZones(p)
+	unsent := p.Unsent()
+	clear(busy)
+	d.out.Gossiping(busy)
+	d.Step(func(s *core.Core, now time.Time) {
+		s.Configure(params)
+		s.Select(sel.Selection)
+		s.SetBusy(busy)
+		s.SetUserUnsent(unsent)
+		s.Expire(now)
+		s.SetBusy(nil) // other steps may run while busy changes
+		queued = s.Queued()
+	})
+	return queued
+}
+
+// Wake makes Run take a step with fresh settings, now or at the next deadline.
+func (d *Driver) Wake() { d.Read(func(*core.Core) { d.wakeup.timer.Reset(0) }) }
+
+// Suspend stops the timer until Wake, for tests of a process that does not run. wakeup.due stays, so that no step
+// sets the timer again.
+func (d *Driver) Suspend() { d.Read(func(*core.Core) { d.wakeup.timer.Stop() }) }
+
+// clock tells the time of the steps. Reading the time of day can cost as much as the rest
+// of a step, so a step only reads how much time has passed since base. Run sets base
+// to the time of day whenever a deadline has come.
+type clock struct{ base time.Time }
+
+func (c *clock) now() time.Time {
+	if c.base.IsZero() {
+		c.base = time.Now()
+	}
+	return c.base.Add(time.Since(c.base))
+}
+
+// wakeup wakes Run at the protocol's next deadline. Each step sets it, to a later
+// time too: an ack usually removes the next deadline, and resetting the timer costs less
+// than waking Run for nothing.
+type wakeup struct {
+	timer *time.Timer
+	due   time.Time // when timer fires; zero for never
+}
+
+func newWakeup() wakeup {
+	timer := time.NewTimer(time.Hour)
+	timer.Stop()
+	return wakeup{timer: timer}
+}
+
+func (a *wakeup) set(now, due time.Time) {
+	switch {
+	case due.Equal(a.due):
+		return
+	case due.IsZero():
+		a.timer.Stop()
+	default:
+		a.timer.Reset(due.Sub(now))
+	}
+	a.due = due
+}

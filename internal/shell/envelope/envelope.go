@@ -1,0 +1,62 @@
+// Package envelope wraps messages for the network and unwraps them: label, encryption, checksum and compression.
+// It does no I/O. The ciphers and the keys are in internal/seal.
+//
+//	packet.go  WrapPacket and UnwrapPacket
+//	frame.go   Frames: the same for the messages of a stream
+package envelope
+
+import (
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// Settings are read for each packet and frame.
+type Settings struct {
+	Label     func() (label string, skipCheck bool) // Config.Label and SkipInboundLabelCheck
+	Incoming  func() Incoming
+	Outgoing  func() Outgoing
+	Algorithm func() string // of compression: Snappy, or else LZW
+}
+
+// Incoming says what this node accepts.
+type Incoming struct {
+	Keys   *seal.Ring  // nil unless there is a key
+	Policy seal.Policy // the one in force
+	Verify bool        // plaintext is refused; false without Keys
+}
+
+// Outgoing says what this node sends.
+type Outgoing struct {
+	Keys     *seal.Ring // nil unless there is a key
+	Encrypt  bool       // Config.GossipVerifyOutgoing; false without Keys
+	Required bool       // Config.SealPolicy is SealRequired
+	Version  uint8      // seal.Padded or seal.Unpadded, for what is not sent in version 2
+	Compress bool
+}
+
+// Codec wraps and unwraps the packets and frames of one node. Any goroutine may use it.
+type Codec struct {
+	Sealer *seal.Sealer
+
+	settings    Settings
+	name        string
+	label       []byte // Config.Label at Create, authenticated with everything sent
+	labelHeader []byte // header of every packet and stream, with the label; may be empty
+	meter       *meter.Meter
+}
+
+// New returns the Codec of the node with that name. label must not be too long.
+func New(settings Settings, name, label string, meter *meter.Meter) *Codec {
+	header, _ := wire.AppendLabel(nil, label)
+	return &Codec{Sealer: seal.NewSealer(), settings: settings, name: name, label: []byte(label), labelHeader: header, meter: meter}
+}
+
+// Label returns the label that this node expects now, and whether it accepts others too.
+func (c *Codec) Label() (label string, skipCheck bool) { return c.settings.Label() }
+
+// Incoming returns what this node accepts now.
+func (c *Codec) Incoming() Incoming { return c.settings.Incoming() }
+
+// HasType reports whether msg is a message of that type.
+func HasType(msg []byte, t wire.Type) bool { return len(msg) > 0 && wire.Type(msg[0]) == t }

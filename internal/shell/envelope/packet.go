@@ -1,0 +1,184 @@
+package envelope
+
+import (
+	"bytes"
+	"fmt"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// Buffers is memory for one packet after the other. The zero value is ready.
+type Buffers struct {
+	compressed []byte
+	cipher     *seal.Cipher // made for the first packet in version 2
+}
+
+// Size returns how many bytes b keeps for compression.
+func (b *Buffers) Size() int { return cap(b.compressed) }
+
+func (b *Buffers) ownCipher() *seal.Cipher {
+	if b.cipher == nil {
+		b.cipher = new(seal.Cipher)
+	}
+	return b.cipher
+}
+
+// WrapPacket makes one packet of parts, in buf, which must be empty. If buf is too small,
+// WrapPacket allocates just as much as the packet needs, because a custom transport may keep
+// it. labelled is the length of the label header.
+func (c *Codec) WrapPacket(p *Buffers, buf []byte, parts [][]byte, d *swim.Datagram) (framed []byte, labelled int, err error) {
+	out, checksum := c.settings.Outgoing(), d.Checksum
+	key, version2, err := out.packetKey(d)
+	if err != nil {
+		return nil, 0, err
+	}
+	labelled = len(c.labelHeader)
+	start, size := labelled, c.packetOverhead(len(parts), checksum) // start is where the plaintext begins
+	if version2 {
+		start, size = start+seal.HeaderLen, size+seal.Overhead
+	} else if key != nil {
+		start, size = start+seal.OldHeaderLen, size+seal.OldOverhead(out.Version)
+	}
+	for _, part := range parts {
+		size += len(part)
+	}
+	if cap(buf) < size {
+		buf = make([]byte, 0, size)
+	}
+	buf = append(buf, c.labelHeader...)
+	body := start
+	if checksum {
+		body += wire.ChecksumLen
+	}
+	buf = buf[:body]
+	if len(parts) == 1 {
+		buf = append(buf, parts[0]...)
+	} else {
+		buf = wire.AppendCompound(buf, parts)
+	}
+	// The receiver looks for a challenge before it decompresses.
+	if out.Compress && len(buf)-body > wire.TooShort && !HasType(buf[body:], wire.TypeChallenge) {
+		p.compressed = c.compress(p.compressed[:0], buf[body:])
+		if len(p.compressed) < len(buf)-body {
+			buf = append(buf[:body], p.compressed...)
+		}
+	}
+	if checksum {
+		wire.PutChecksum(buf[start:])
+	}
+	if version2 {
+		h := c.Sealer.Begin(p.ownCipher(), key, &seal.Scope{Label: c.label, To: d.To.Name})
+		buf = p.cipher.Seal(append(buf[:labelled], h[:]...), buf[start:])
+	} else if key != nil {
+		buf, err = key.SealOld(buf[:labelled], out.Version, buf[start:], c.label)
+	}
+	return buf, labelled, err
+}
+
+// packetOverhead returns how many bytes a packet needs in addition to its parts and its encryption.
+func (c *Codec) packetOverhead(parts int, checksum bool) int {
+	n := len(c.labelHeader)
+	if parts > 1 {
+		n += wire.CompoundHeaderLen + parts*wire.CompoundPartLen
+	}
+	if checksum {
+		n += wire.ChecksumLen
+	}
+	return n
+}
+
+// packetKey returns the key for a packet, or nil for plaintext, and whether to use version 2.
+func (out *Outgoing) packetKey(d *swim.Datagram) (key *seal.RingKey, version2 bool, err error) {
+	switch {
+	case d.Key != seal.KeyID{}:
+		if key = out.Keys.WithID(d.Key); key == nil {
+			return nil, false, seal.ErrNotInRing
+		}
+	case out.Encrypt || d.Sealing == swim.SealNew:
+		key = out.Keys.Primary()
+	}
+	return key, key != nil && (d.Sealing == swim.SealNew || d.Sealing != swim.SealOld && out.Required), nil
+}
+
+// Opened says how a packet was encrypted. Key, Sealing and Header are zero for plaintext.
+type Opened struct {
+	Key     seal.KeyID
+	Sealing swim.Sealing
+	Header  seal.Header // of version 2
+	Policy  seal.Policy // in force when the packet was unwrapped
+}
+
+// UnwrapPacket removes the label, decrypts the packet in place and checks its checksum. It fills in o, which must be
+// zero. If the packet must not be used, why is the reason to count; reason.Decrypt stands for all errors of decryption.
+func (c *Codec) UnwrapPacket(p *Buffers, o *Opened, b []byte, received time.Time) (body []byte, why reason.Reason, err error) {
+	label, b, err := wire.CutLabel(b)
+	if err != nil {
+		return nil, reason.Label, err
+	}
+	own, skip := c.settings.Label()
+	if string(label) != own && (!skip || beginsWithFrameHeader(label, len(b))) {
+		return nil, reason.Label, &reason.LabelError{Got: string(label), Own: own}
+	}
+	if in := c.settings.Incoming(); in.Keys != nil {
+		o.Policy = in.Policy
+		// A proxy may have removed the label with which the packet is authenticated.
+		twoLabels := skip && !bytes.Equal(label, c.label)
+		plain, key, err := c.decrypt(p, o, in.Keys, b, label, twoLabels || !in.Verify)
+		if err != nil && twoLabels {
+			plain, key, err = c.decrypt(p, o, in.Keys, b, c.label, !in.Verify)
+		}
+		switch {
+		case err == nil:
+			b = plain
+			key.CountOpened(received)
+		case in.Verify:
+			return nil, reason.Decrypt, err
+		default: // b may be in plaintext
+		}
+	}
+	if b, err = wire.CutChecksum(b); err != nil {
+		return nil, reason.Checksum, err
+	}
+	return b, 0, nil
+}
+
+// decrypt opens a packet in any version of the encryption. If it fails and keep is set, b is unchanged.
+func (c *Codec) decrypt(p *Buffers, o *Opened, ring *seal.Ring, b, label []byte, keep bool) (plain []byte, key *seal.RingKey, err error) {
+	if keep && (seal.IsVersion2(b) || len(b) > seal.ScratchSize) {
+		b = bytes.Clone(b)
+	}
+	sealing := swim.SealOld
+	if seal.IsVersion2(b) {
+		sealing = swim.SealNew
+		plain, key, err = c.openNew(p, o, ring, b, label)
+	} else {
+		plain, key, err = ring.Open(b, label)
+	}
+	if err == nil {
+		o.Key, o.Sealing = key.ID, sealing
+	}
+	return plain, key, err
+}
+
+// openNew decrypts a packet in version 2, in place.
+func (c *Codec) openNew(p *Buffers, o *Opened, ring *seal.Ring, b, label []byte) ([]byte, *seal.RingKey, error) {
+	if len(b) <= seal.Overhead {
+		return nil, nil, fmt.Errorf("%w: %d bytes", seal.ErrShort, len(b))
+	}
+	o.Header = seal.Header(b)
+	key := ring.WithID(o.Header.KeyID())
+	if key == nil {
+		return nil, nil, seal.UnknownKeyError(o.Header.KeyID())
+	}
+	p.ownCipher().Reset(&key.Key, &o.Header, &seal.Scope{Label: label, To: c.name})
+	sealed := b[seal.HeaderLen:]
+	plain, ok := p.cipher.Open(sealed[:0], sealed)
+	if !ok {
+		return nil, nil, reason.ErrNotForUs
+	}
+	return plain, key, nil
+}

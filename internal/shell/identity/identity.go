@@ -1,0 +1,69 @@
+// Package identity signs the records of this node, and checks the signatures and certificates of other members.
+// Both happen outside the driver's lock. The protocol decides which member may hold which key.
+package identity
+
+import (
+	"bytes"
+	"crypto"
+	"crypto/ed25519"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/rate"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/shell/report"
+)
+
+// Settings are the fields of memberlist.Identity, and the label of the cluster.
+type Settings struct {
+	Key         crypto.Signer
+	Certificate []byte
+	Authorities []ed25519.PublicKey
+	Require     bool
+	Label       string
+}
+
+// Identity is Config.Identity as it was at Create, and what this node needs to use it.
+type Identity struct {
+	key         crypto.Signer
+	public      []byte // of key
+	certificate []byte // or nil
+	authorities []ed25519.PublicKey
+	require     bool
+	label       []byte
+	unsigned    chan struct{} // wakes signLoop
+
+	driver *driver.Driver
+	report *report.Reporter
+	life   *life.Life
+
+	mu                     sync.Mutex   // leaf
+	gossip, pushed, pulled rate.Limiter // see checksPerSecond
+}
+
+// New returns the Identity of a node. It copies the settings.
+func New(s Settings, d *driver.Driver, r *report.Reporter, l *life.Life) *Identity {
+	return &Identity{
+		key: s.Key, public: bytes.Clone(PublicKeyOf(s.Key)), certificate: append([]byte(nil), s.Certificate...),
+		authorities: slices.Clone(s.Authorities), require: s.Require, label: []byte(s.Label), unsigned: make(chan struct{}, 1),
+		driver: d, report: r, life: l,
+	}
+}
+
+// Expired reports whether this node has a certificate that has expired.
+func (id *Identity) Expired() bool {
+	return len(id.certificate) > 0 && !time.Now().Before(Until(id.certificate))
+}
+
+// WarnIfCertificateEnds logs that the certificate has expired, or will soon.
+func (id *Identity) WarnIfCertificateEnds() {
+	switch {
+	case id.Expired():
+		id.report.Log.Write(logs.CertificateExpired, Until(id.certificate).Format(time.RFC3339))
+	case len(id.certificate) > 0 && time.Until(Until(id.certificate)) < logs.CertificateWarning:
+		id.report.Log.Write(logs.CertificateEnds, Until(id.certificate).Format(time.RFC3339))
+	}
+}

@@ -1,0 +1,151 @@
+package identity
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"fmt"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/rate"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A node with an Identity checks signatures and certificates before the step. The protocol believes every
+// signature that it gets. So this file drops a record with a wrong signature, and removes a signature that it has
+// not checked.
+
+// checksPerSecond bounds the records that this node checks. Gossip, the push/pulls of other nodes and this node's own
+// have one such limit each. With certificates, each takes a tenth of a processor at the limit. Answers to this
+// node's inquiries and to its own Join have no limit. Nor has the first record in the answer to a push/pull, because
+// that may be a suspect's refutation, and a liar's long answer can use up the limit.
+const checksPerSecond = 1000
+
+// mayCheck reports whether l allows another check, and counts a drop if not. A nil l allows every check.
+func (id *Identity) mayCheck(l *rate.Limiter) bool {
+	id.mu.Lock()
+	ok := l == nil || l.Take(time.Now(), time.Second/checksPerSecond, time.Second)
+	id.mu.Unlock()
+	if !ok {
+		id.report.Meter.ReportDropped(reason.TooManySignatures)
+	}
+	return ok
+}
+
+// CheckGossip reports whether an alive message may go to the protocol.
+func (id *Identity) CheckGossip(a *wire.Alive) bool {
+	return id.verify(a, &id.gossip)
+}
+
+// CheckStates returns those of the states of a push/pull that may go to the protocol. asked says that this node has
+// asked for them. own says that they begin with the record of the other node, which has no limit.
+func (id *Identity) CheckStates(o core.Origin, states []wire.NodeState, asked, own bool) []wire.NodeState {
+	kept := states[:0]
+	for i, s := range states {
+		limit := &id.pushed
+		switch {
+		case o.Trusted(), own && i == 0: // this node joins, or this is the other node's own record
+			limit = nil
+		case asked:
+			limit = &id.pulled
+		}
+		if a := s.Alive(); swim.State(s.State) != swim.Alive || id.verify(&a, limit) {
+			s.Vsn = a.Vsn
+			kept = append(kept, s)
+		}
+	}
+	return kept
+}
+
+// verify reports whether a record may go to the protocol. It does not check old news, and most copies are old.
+// Beyond the limit, it removes the signature from a known member's record. The protocol then asks that member,
+// so a flood of records hides no refutation.
+func (id *Identity) verify(a *wire.Alive, limit *rate.Limiter) bool {
+	if c, ok := wire.CredentialOf(a.Vsn); ok && c.Signature == nil {
+		return true
+	}
+	var known, old bool
+	id.driver.Read(func(s *core.Core) { known, old = s.Compare(a) })
+	if !old && id.mayCheck(limit) {
+		// This node must refute a forged record of itself, because members without an Identity believe it.
+		if ok := id.passes(a, id.check(a)); ok || string(a.Node) != id.driver.Name() {
+			return ok
+		}
+	}
+	a.Vsn = wire.WithoutSignature(a.Vsn)
+	return known
+}
+
+// check returns a reason.IdentityError if the credential in a record is wrong.
+func (id *Identity) check(a *wire.Alive) error {
+	c, ok := wire.CredentialOf(a.Vsn)
+	switch authorities := id.authorities; {
+	case ok && c.Signature == nil:
+	case !ok || a.Port == 0 || len(a.Node) > swim.MaxNameLen || len(a.Meta) > swim.MaxMeta,
+		!ed25519.Verify(c.Key, wire.AliveStatement(id.label, a, c), c.Signature):
+		return reason.IdentityError(reason.Signature)
+	case c.Certificate != nil && len(authorities) > 0 && !Certified(authorities, id.label, a.Node, c):
+		return reason.IdentityError(reason.Authority)
+	case bytes.Equal(c.Key, id.public) && string(a.Node) != id.driver.Name():
+		id.report.Log.Write(logs.SameIdentity, string(a.Node))
+	}
+	return nil
+}
+
+// passes reports whether err, the result of check, is nil. If not, it counts and logs the record as refused.
+func (id *Identity) passes(a *wire.Alive, err error) bool {
+	if err != nil {
+		id.report.Refused(id.report.ReasonOf(err), string(a.Node[:min(len(a.Node), swim.MaxNameLen)]), err)
+	}
+	return err == nil
+}
+
+// CheckAnswer decodes the record in an ack, and reports whether the ack may go to the protocol.
+func (id *Identity) CheckAnswer(in *swim.Message) (bool, error) {
+	asked := driver.Get(id.driver, func(s *core.Core) bool { return s.TakeAnswer(in.Ack.SeqNo) })
+	if !asked {
+		return false, nil
+	}
+	if _, err := in.Alive.Decode(in.Ack.Alive); err != nil {
+		return false, err
+	}
+	return id.passes(&in.Alive, id.check(&in.Alive)), nil
+}
+
+// CheckGoodbye removes the signature of a dead message, unless it is right.
+func (id *Identity) CheckGoodbye(d *wire.Dead) {
+	if len(d.Sig) == 0 {
+		return
+	}
+	var old bool
+	id.driver.Read(func(s *core.Core) {
+		member := s.Member(string(d.Node))
+		old = member.Record == nil || member.State == swim.Left || d.Incarnation < member.Incarnation
+	})
+	if c := d.Credential(); old || c.Key == nil || !id.mayCheck(&id.gossip) {
+		d.Sig = nil
+	} else if !ed25519.Verify(c.Key, wire.GoodbyeStatement(id.label, d.Node, d.Incarnation, c.Started), c.Signature) {
+		id.report.Meter.ReportDropped(reason.Signature)
+		d.Sig = nil
+	}
+}
+
+// CheckJoin returns an error if this node would refuse the other node of a join. a is its record.
+func (id *Identity) CheckJoin(a *wire.Alive) (err error) {
+	if err = id.check(a); err == nil {
+		id.driver.Read(func(s *core.Core) {
+			if why, refused := s.Refusal(time.Now(), a); refused {
+				err = reason.IdentityError(why)
+			}
+		})
+	}
+	if err != nil {
+		err = fmt.Errorf("%s refuses %s: %w", human.Name(id.driver.Name()), human.Name(string(a.Node)), err)
+	}
+	return err
+}

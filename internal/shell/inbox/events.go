@@ -1,0 +1,228 @@
+package inbox
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+// eventQueue holds the notices that wait for the Events, Conflict and Ping delegates. The protocol
+// does not wait for a slow delegate, so the queue grows behind one; swim.Backlog bounds it.
+// Status.EventBacklog shows its length.
+type eventQueue struct {
+	mu       sync.Mutex // its holder locks nothing but view.mu and progress
+	backlog  swim.Backlog
+	active   bool           // deliverNext runs or is about to start
+	stopped  bool           // nothing is delivered any more
+	unseen   bool           // the notice in progress changes the list of members, and is not published yet
+	callback life.Goroutine // the goroutine of the callback in progress, 0 if there is none
+	progress wait.Progress  // counts the notices that were queued and delivered
+
+	subscriptions []*subscription // see Subscribe
+}
+
+// Notices queues the notices of one step. The caller must hold the driver's lock, so that
+// the order of events is the order of decisions. Notices reports whether the caller
+// must call Deliver after it has unlocked.
+func (b *Inbox) Notices(notices []swim.Notice) (start bool) {
+	if len(notices) == 0 {
+		return false
+	}
+	q := &b.events
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.stopped {
+		return false
+	}
+	for i := range notices {
+		n := &notices[i]
+		if !b.program.Wants(n.Kind) {
+			if !n.Kind.ChangesList() {
+				continue
+			}
+			if !q.unseen && q.backlog.Changes() == 0 {
+				b.publish(n) // there is nothing to wait for
+				continue
+			}
+		}
+		at := swim.Place{Number: q.progress.Last() + 1}
+		if n.Kind == swim.NoticeLeave && n.Node.Name != b.name {
+			at.After = b.messages.progress.Last() // see wait.Progress
+		}
+		if !q.backlog.Push(n, at) {
+			continue
+		}
+		q.progress.Push()
+		if !q.active {
+			q.active, start = true, true
+		}
+	}
+	return start
+}
+
+// publish shows the change to readers and subscriptions. The caller must hold events.mu.
+func (b *Inbox) publish(n *swim.Notice) {
+	if !n.Kind.ChangesList() {
+		return
+	}
+	if n.Node.Name == b.name {
+		b.self.Store(&n.Node.Node)
+	} else if n.Kind == swim.NoticeJoin {
+		b.report.Joined()
+	}
+	b.view.publish(n)
+	b.tellSubscriptions(n)
+}
+
+// Deliver starts to deliver the notices. It may be called only if Notices has asked for it.
+func (b *Inbox) Deliver() {
+	if b.life.EnterWork() {
+		go b.deliverNext()
+	}
+}
+
+// deliverNext tells the delegate of the oldest notice and then, if another one waits, starts
+// itself again. So callbacks run one at a time, and each has a goroutine of its own, by which
+// CurrentCallback knows it. Deliver starts the first deliverNext. Shutdown waits
+// for the callback in progress, but only life.Grace, because it may be the caller of Shutdown.
+func (b *Inbox) deliverNext() {
+	defer b.life.LeaveWork()
+	b.messages.progress.AwaitBriefly(b.events.nextAfter())
+	n, ok := b.events.next(life.Current())
+	if !ok {
+		return
+	}
+	// Deferred, because a callback may end its goroutine, as testing.T.FailNow does.
+	defer func() {
+		b.show(&n)
+		if b.events.finish() {
+			b.Deliver()
+		}
+	}()
+	// A program that reads a channel cannot know when the callback has returned. So the list
+	// must have changed before the event is in the channel.
+	if b.program.ToChannel() {
+		b.show(&n)
+	}
+	if n.Kind != swim.NoticeChanged {
+		b.program.Notify(n)
+	}
+}
+
+// nextAfter returns the user message that must be delivered before the next notice.
+func (q *eventQueue) nextAfter() uint64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	at, _ := q.backlog.Oldest()
+	return at.After
+}
+
+// next takes the oldest notice out of the queue, for a callback on the given goroutine. ok is
+// false if there is none: the next notice starts deliverNext again.
+func (q *eventQueue) next(callback life.Goroutine) (n swim.Notice, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !q.stopped {
+		n, ok = q.backlog.Next()
+	}
+	if q.active = ok; !ok {
+		q.advance() // the last notice may have been merged away since finish
+		return n, false
+	}
+	q.unseen = n.Kind.ChangesList()
+	q.callback = callback
+	return n, true
+}
+
+// show publishes the notice in progress, unless it has been published.
+func (b *Inbox) show(n *swim.Notice) {
+	q := &b.events
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.unseen && !q.stopped {
+		b.publish(n)
+	}
+	q.unseen = false
+}
+
+// finish ends the notice in progress, and the waits for it. It reports whether another
+// notice waits.
+func (q *eventQueue) finish() (more bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.callback = 0
+	q.advance()
+	q.active = q.backlog.Len() > 0
+	return q.active
+}
+
+// advance ends the waits for all notices that are older than those in the queue. The
+// caller must hold mu.
+func (q *eventQueue) advance() {
+	done := q.progress.Last()
+	if next, ok := q.backlog.Oldest(); ok {
+		done = next.Number - 1
+	}
+	q.progress.FinishTo(done)
+}
+
+// stop ends delivery and all waits.
+func (q *eventQueue) stop() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.stopped = true
+	q.stopSubscriptions()
+	q.progress.Stop()
+	q.backlog = swim.Backlog{}
+}
+
+// CallersPatience is how long Join, Leave and UpdateNode wait for one callback. After that the
+// callback counts as blocked: it may be waiting for their caller.
+const CallersPatience = life.BlockedAfter
+
+// CurrentCallback returns the event callback in progress, if the caller is that callback or a
+// goroutine that the callback has started. Otherwise it returns 0. Methods that end with
+// AwaitEvents call it first.
+//
+// Only the number of the goroutine tells such a call from other calls, because these methods have
+// no argument for it. Without the numbers, a call from within a callback would wait for
+// CallersPatience.
+func (b *Inbox) CurrentCallback() life.Goroutine {
+	b.events.mu.Lock()
+	callback := b.events.callback
+	b.events.mu.Unlock()
+	if callback == 0 {
+		return 0 // the usual case
+	}
+	if self, starter := life.CurrentAndStarter(); callback != self && callback != starter {
+		return 0
+	}
+	return callback
+}
+
+// AwaitEvents waits until everything decided so far has been delivered and published, so that the
+// changes of a method are visible when the method returns. It returns false if it has given up:
+// because ctx has ended, or because one callback took longer than patience, where 0 means no
+// limit.
+//
+// within is what CurrentCallback returned when the method began. While that callback runs,
+// AwaitEvents does not wait, because the callback waits for the method.
+func (b *Inbox) AwaitEvents(ctx context.Context, within life.Goroutine, patience time.Duration) bool {
+	q := &b.events
+	q.mu.Lock()
+	last := q.progress.Last()
+	own := within != 0 && q.callback == within
+	q.mu.Unlock()
+	return !own && q.progress.Await(ctx, last, patience)
+}
+
+// Backlog returns how many events wait for their callbacks.
+func (b *Inbox) Backlog() int {
+	b.events.mu.Lock()
+	defer b.events.mu.Unlock()
+	return b.events.backlog.Len()
+}

@@ -1,0 +1,161 @@
+package inbox
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+// messageQueue holds the user messages that arrived in packets and wait for NotifyMsg. If
+// Config.HandoffQueueDepth messages or handoffBytes bytes wait, further messages are
+// dropped and counted, because a slow Delegate must not delay acks. Most dropped messages
+// come again, because gossip is sent more than once.
+type messageQueue struct {
+	mu       sync.Mutex      // leaf
+	queue    []queuedMessage // queue[head:] waits
+	head     int
+	bytes    int  // in queue[head:]
+	active   bool // a messageLoop runs or is about to start
+	stopped  bool
+	dropped  atomic.Uint64
+	progress wait.Progress // keeps the order of messages and events
+	loop     func()        // messageLoop; kept, because a method value allocates
+}
+
+type queuedMessage struct {
+	buf   []byte
+	after uint64 // number of the event that must be delivered first
+}
+
+// handoffBytes bounds the bytes of the user messages that wait, because compression lets
+// a small packet hold a large message. A message that finds the queue empty may be
+// longer.
+const handoffBytes = 16 << 20
+
+// Messages queues copies of the user messages of one packet. The last message of the
+// packet is delivered first: members put the newest message first, and programs rely on
+// getting successive messages in the order in which they were sent. It returns how many
+// messages wait now.
+func (b *Inbox) Messages(msgs [][]byte, sender swim.Endpoint) (backlog int) {
+	depth := b.depth()
+	q := &b.messages
+	dropped, start := 0, false
+	after := b.events.progress.Last()
+	q.mu.Lock()
+	for i := len(msgs) - 1; i >= 0 && !q.stopped; i-- {
+		if waiting := len(q.queue) - q.head; waiting >= depth || waiting > 0 && q.bytes+len(msgs[i]) > handoffBytes {
+			dropped++
+			continue
+		}
+		msg := make([]byte, len(msgs[i])) // faster than bytes.Clone
+		copy(msg, msgs[i])
+		q.queue = append(q.queue, queuedMessage{msg, after})
+		q.bytes += len(msg)
+		q.progress.Push()
+		if !q.active {
+			q.active, start = true, true
+		}
+	}
+	if start && q.loop == nil {
+		q.loop = b.messageLoop
+	}
+	backlog = len(q.queue) - q.head
+	q.mu.Unlock()
+	if start && b.life.EnterWork() {
+		go q.loop()
+	}
+	if dropped > 0 {
+		q.dropped.Add(uint64(dropped))
+		for range dropped {
+			b.report.Meter.ReportDropped(reason.QueueFull)
+		}
+		b.report.Log.Write(logs.QueueFull, "user", sender)
+	}
+	return backlog
+}
+
+// messageLoop calls NotifyMsg for the messages in the queue, one at a time. Messages
+// starts it when none runs. It ends when the queue is empty, or after the callback in
+// progress when Shutdown is called. Shutdown waits for it, but only life.Grace,
+// because the callback may be the caller of Shutdown.
+func (b *Inbox) messageLoop() {
+	defer b.life.LeaveWork()
+	var hand [messageBatch]queuedMessage
+	var passed uint64 // the newest event that this loop has waited for
+	for {
+		n := b.messages.take(&hand)
+		if n == 0 {
+			return
+		}
+		b.firstJoin.await()
+		for rest := hand[:n]; len(rest) > 0; rest = b.notifyQueued(rest) {
+			if after := rest[0].after; after > passed {
+				b.events.progress.AwaitBriefly(after)
+				passed = after
+			}
+		}
+		clear(hand[:n])
+	}
+}
+
+// notifyQueued calls NotifyMsg for the first message, and for those behind it that wait for no later
+// event. It returns the rest. The calls are timed as one, because reading the clock for each would take
+// a quarter of their time. notifyQueued returns at the next check for blocked calls, so that several slow calls
+// do not look like one that blocks.
+func (b *Inbox) notifyQueued(msgs []queuedMessage) (rest []queuedMessage) {
+	b.life.Call("NotifyMsg", "", time.Now(), func() {
+		after, checks := msgs[0].after, b.life.Checks()
+		for len(msgs) > 0 && msgs[0].after == after && b.life.Checks() == checks {
+			if !b.life.Closing() {
+				b.program.NotifyMsg(msgs[0].buf)
+			}
+			b.messages.progress.Finish()
+			msgs = msgs[1:]
+		}
+		rest = msgs
+	})
+	return rest
+}
+
+// messageBatch is how many messages messageLoop takes out of the queue at once, because
+// locking the queue for each message would cost more than the rest of the loop. They do
+// not count towards Config.HandoffQueueDepth.
+const messageBatch = 16
+
+// take moves the oldest messages into hand and returns how many. If it returns 0, the
+// calling messageLoop must end, because the next message starts another one.
+func (q *messageQueue) take(hand *[messageBatch]queuedMessage) int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.head == len(q.queue) {
+		q.queue, q.head, q.active = q.queue[:0], 0, false
+		return 0
+	}
+	n := copy(hand[:], q.queue[q.head:])
+	for i := range n {
+		q.bytes -= len(hand[i].buf)
+	}
+	clear(q.queue[q.head : q.head+n])
+	q.head += n
+	if q.head*2 >= cap(q.queue) {
+		// Otherwise the slice would grow until the queue is empty.
+		kept := copy(q.queue, q.queue[q.head:])
+		clear(q.queue[kept:])
+		q.queue, q.head = q.queue[:kept], 0
+	}
+	return n
+}
+
+// stop drops the messages that wait and all that come later.
+func (q *messageQueue) stop() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.stopped = true
+	q.queue, q.head, q.bytes = nil, 0, 0
+	q.progress.Stop()
+}

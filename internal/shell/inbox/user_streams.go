@@ -1,0 +1,129 @@
+package inbox
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+// User data that has come by stream waits here until the Delegate takes it: user messages,
+// and the user states of push/pulls. Each item waits on a goroutine of its own, so that a
+// call that blocks delays no other. The stream and the place of the push/pull are free
+// meanwhile.
+
+const (
+	// userDataMax bounds the bytes that wait. Further user data is dropped and counted. A single item
+	// may be longer if no other waits.
+	userDataMax = 64 << 20
+
+	// userDataCost is added to the length of each item, because its goroutine
+	// needs memory too.
+	userDataCost = 8 << 10
+)
+
+// userData counts the bytes that wait.
+type userData struct{ waiting atomic.Int64 }
+
+// keepForUser returns a function that calls tell. Until that function has returned, size
+// bytes count towards userDataMax. If too much waits already, the result is nil.
+func (b *Inbox) keepForUser(size int, tell func()) (notifyUser func()) {
+	cost := int64(size + userDataCost)
+	if waiting := b.userData.waiting.Add(cost); waiting > userDataMax && waiting > cost {
+		b.userData.waiting.Add(-cost)
+		b.report.Meter.ReportDropped(reason.QueueFull)
+		b.report.Log.Write(logs.UserDataFull, size, waiting-cost)
+		return nil
+	}
+	return func() {
+		defer b.userData.waiting.Add(-cost)
+		tell()
+	}
+}
+
+// UserMessage returns a function that gives a message from a stream to the Delegate, or nil if too much user data waits.
+func (b *Inbox) UserMessage(msg []byte) (notifyUser func()) {
+	return b.keepForUser(len(msg), func() {
+		if b.program.HasDelegate() {
+			b.life.Call("NotifyMsg", "", time.Now(), func() { b.program.NotifyMsg(msg) })
+		}
+	})
+}
+
+// UserState returns a function that gives the user state of another node to the Delegate,
+// after the events about the members that came with it, because programs rely on knowing a
+// member before its state. The result is nil without a state or a Delegate, and if too much user
+// data waits.
+func (b *Inbox) UserState(state []byte, join bool) (notifyUser func()) {
+	if len(state) == 0 || !b.program.HasDelegate() {
+		return nil
+	}
+	last := b.events.progress.Last()
+	return b.keepForUser(len(state), func() {
+		b.events.progress.Await(b.life.Context(), last, 0)
+		if !join {
+			b.firstJoin.await()
+		}
+		b.program.MergeRemoteState(state, join)
+	})
+}
+
+// firstJoin tracks a Join by a node that is still alone. The seed may gossip to this node before Join has merged the
+// seed's user state, which may say which messages are too old (Serf does this). So user messages from
+// packets and the user states of other push/pulls wait briefly for that Join, and longer if the seed has
+// referred this node to another member.
+type firstJoin struct {
+	running  atomic.Bool
+	progress wait.Progress
+	referral atomic.Pointer[context.Context] // ends wait.MaxDelay after the last referral has been followed; nil if there was none
+}
+
+func (j *firstJoin) await() {
+	last := j.progress.Last()
+	j.progress.AwaitBriefly(last)
+	if referral := j.referral.Load(); referral != nil && (*referral).Err() == nil {
+		j.progress.Await(*referral, last, 0)
+	}
+}
+
+// ProlongHold lets user data wait while this node follows a referral. The wait ends wait.MaxDelay after the call of end,
+// so that Join has time to merge the table.
+func (b *Inbox) ProlongHold() (end func()) {
+	referral, cancel := context.WithCancel(context.Background())
+	b.firstJoin.referral.Store(&referral)
+	return func() { time.AfterFunc(wait.MaxDelay, cancel) }
+}
+
+// HoldUserData begins a firstJoin, unless one runs or this node is not alone. release ends it, and may be called again.
+func (b *Inbox) HoldUserData() (release func()) {
+	j := &b.firstJoin
+	if b.NumMembers() > 1 || j.running.Swap(true) {
+		return func() {}
+	}
+	j.progress.Push()
+	return sync.OnceFunc(func() {
+		j.progress.Finish()
+		j.running.Store(false)
+	})
+}
+
+// TellJoined waits until the program knows the members that Join has found, and has their
+// user state. If AwaitEvents does not wait that long, the state follows later. TellJoined
+// returns the callback for which the next call need not wait: see AwaitEvents.
+func (b *Inbox) TellJoined(ctx context.Context, within life.Goroutine, state []byte) life.Goroutine {
+	if b.AwaitEvents(ctx, within, CallersPatience) {
+		b.program.MergeRemoteState(state, true)
+		return within
+	}
+	if notifyUser := b.UserState(state, true); notifyUser != nil {
+		b.life.Work(notifyUser) // ends when the Delegate has the state, or with Shutdown
+	}
+	b.events.mu.Lock()
+	defer b.events.mu.Unlock()
+	return b.events.callback
+}

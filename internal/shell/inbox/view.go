@@ -1,0 +1,70 @@
+package inbox
+
+import (
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// view is the list that Members copies. A change appears in it after the EventDelegate
+// has been told, so it can be older than the table of the protocol.
+type view struct {
+	count atomic.Int64 // len(roster.Nodes)
+
+	mu     sync.Mutex // leaf; held for one copy of the list at most
+	roster swim.Roster
+}
+
+// publish lets a notice change the list: see swim.Roster.Publish.
+func (v *view) publish(n *swim.Notice) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.roster.Publish(n.Was, n.Node, rand.IntN)
+	v.count.Store(int64(len(v.roster.Nodes)))
+}
+
+// Reserve allocates room for a list of n nodes.
+func (b *Inbox) Reserve(n int) {
+	v := &b.view
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.roster.Reserve(n)
+}
+
+// Members returns a slice that belongs to the caller.
+func (b *Inbox) Members() []*swim.Node {
+	v := &b.view
+	for {
+		// Allocate before locking, so that a reader never makes the protocol
+		// wait for the garbage collector.
+		out := make([]*swim.Node, v.count.Load())
+		v.mu.Lock()
+		if n := len(v.roster.Nodes); n <= len(out) {
+			copy(out, v.roster.Nodes)
+			v.mu.Unlock()
+			return out[:n:n]
+		}
+		v.mu.Unlock()
+	}
+}
+
+// Room returns how many nodes the list can hold before it grows.
+func (b *Inbox) Room() int {
+	b.view.mu.Lock()
+	defer b.view.mu.Unlock()
+	return cap(b.view.roster.Nodes)
+}
+
+// NumMembers returns len(Members()), without a lock.
+func (b *Inbox) NumMembers() int { return int(b.view.count.Load()) }
+
+// Self returns this node as it was last published.
+func (b *Inbox) Self() *swim.Node { return b.self.Load() }
+
+// Alone reports whether Members has only this node.
+func (b *Inbox) Alone() bool {
+	return !slices.ContainsFunc(b.Members(), func(n *swim.Node) bool { return n.Name != b.name })
+}

@@ -1,0 +1,78 @@
+package inbox
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+const maxWatchEvents = 16
+
+// Watch holds the events of one watch that wait for its Notify.
+type Watch struct {
+	life  *life.Life
+	wake  chan struct{} // has a value when there are new events
+	calls wait.Gate     // the call of Notify
+
+	mu     sync.Mutex // leaf
+	events []swim.WatchEvent
+}
+
+// NewWatch returns an empty queue.
+func NewWatch(l *life.Life) *Watch { return &Watch{life: l, wake: make(chan struct{}, 1)} }
+
+// Push queues an event for Notify.
+func (w *Watch) Push(e swim.WatchEvent) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.events) == maxWatchEvents {
+		w.events = slices.Delete(w.events, 0, 2)
+	}
+	w.events = append(w.events, e)
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (w *Watch) pop() (e swim.WatchEvent, ok bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.events) == 0 {
+		return e, false
+	}
+	e = w.events[0]
+	w.events = w.events[1:]
+	return e, true
+}
+
+// Notify delivers the events until ctx ends. Memberlist.Watch starts it as a worker.
+func (w *Watch) Notify(ctx context.Context, notify func(swim.WatchEvent)) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-w.wake:
+		}
+		for e, ok := w.pop(); ok && w.calls.Enter(); e, ok = w.pop() {
+			w.life.Call("WatchConfig.Notify", e.Node, time.Now(), func() { notify(e) })
+			w.calls.Leave()
+		}
+	}
+}
+
+// Close lets no further call of Notify begin. It may be called once.
+func (w *Watch) Close() { w.calls.Close() }
+
+// Await waits after Close for the call in progress, but only life.Grace.
+func (w *Watch) Await() {
+	select {
+	case <-w.calls.Empty():
+	case <-time.After(life.Grace):
+	}
+}

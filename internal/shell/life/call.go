@@ -1,0 +1,182 @@
+package life
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+const (
+	// BlockedAfter is how long a call of the program's code may take before it counts as
+	// blocked. A callback that waits for nothing needs far less.
+	BlockedAfter = 10 * time.Second
+
+	// blockedCheck is how often reportBlocked checks the calls in progress.
+	blockedCheck = BlockedAfter / 2
+
+	// blockedAgain is how long the log stays silent about a method that it has named.
+	blockedAgain = 10 * time.Minute
+
+	// slowQuery is how long AckPayload, GetBroadcasts, SelectNodes and Zone may take. Slower
+	// calls are logged and counted, because packets or timers wait for them. On a busy host
+	// a call that does nothing may take tens of milliseconds.
+	slowQuery = 100 * time.Millisecond
+)
+
+// callGate is the Gate of all calls of the program's code. It knows which calls are in
+// progress, so that the log and Status can name one that blocks.
+type callGate struct {
+	wait.Gate
+	timer  *time.Timer   // calls reportBlocked; set by New
+	checks atomic.Uint32 // how often timer has fired
+
+	mu      sync.Mutex           // leaf
+	running []call               // by place; free places have no method
+	free    []int                // the free places
+	watched bool                 // timer is running
+	named   map[string]time.Time // when the log has last named a method
+}
+
+// call is a call of the program's code in progress.
+type call struct {
+	method string    // such as NotifyJoin
+	about  string    // the member that the call is about, or empty
+	began  time.Time // roughly, for calls that packets wait for
+	named  bool      // the log has named this call
+}
+
+func (c call) String() string {
+	if c.about == "" {
+		return c.method
+	}
+	return c.method + " about " + c.about
+}
+
+// Call runs f, which calls a method of the program. about is the member that the call is about, or empty.
+// After Stop has been called, Call runs nothing and returns false. The caller must hold no lock
+// that a method of the node needs.
+func (l *Life) Call(method, about string, began time.Time, f func()) bool {
+	place, ok := l.enterCall(method, about, began)
+	if ok {
+		defer l.leaveCall(place)
+		f()
+	}
+	return ok
+}
+
+// Query is Call for a method that packets or timers wait for, and that f calls that many times.
+func (l *Life) Query(method string, times int, began time.Time, f func()) {
+	l.Call(method, "", began, func() {
+		defer l.ReportSlow(method, times, began)
+		f()
+	})
+}
+
+// ReportSlow logs and counts calls that together took longer than slowQuery.
+func (l *Life) ReportSlow(name string, times int, began time.Time) {
+	took := time.Since(began)
+	if took <= slowQuery {
+		return
+	}
+	l.slowQueries.Add(1)
+	l.meter.Report(meter.SlowCallback, 1)
+	l.log.Write(logs.SlowCallback, name, took, times)
+}
+
+// SlowQueries returns how often ReportSlow has found calls slow.
+func (l *Life) SlowQueries() uint64 { return l.slowQueries.Load() }
+
+// Checks returns a number that changes every few seconds while calls run. A Call that makes many calls of the program
+// ends when it does, so that the log does not take them for one that blocks.
+func (l *Life) Checks() uint32 { return l.callbacks.checks.Load() }
+
+func (l *Life) enterCall(method, about string, began time.Time) (place int, ok bool) {
+	c := &l.callbacks
+	if !c.Enter() {
+		return 0, false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if last := len(c.free) - 1; last >= 0 {
+		place, c.free = c.free[last], c.free[:last]
+	} else {
+		place, c.running = len(c.running), append(c.running, call{})
+	}
+	c.running[place] = call{method: method, about: about, began: began}
+	if !c.watched {
+		c.watched = true
+		c.timer.Reset(blockedCheck)
+	}
+	return place, true
+}
+
+func (l *Life) leaveCall(place int) {
+	c := &l.callbacks
+	c.mu.Lock()
+	ended := c.running[place]
+	c.running[place] = call{}
+	c.free = append(c.free, place)
+	c.mu.Unlock()
+	if ended.named && !l.closing.Load() {
+		l.log.Write(logs.Returned, ended, time.Since(ended.began))
+	}
+	c.Leave()
+}
+
+// Longest returns the call of the program's code that has been running for longest, and since when.
+func (l *Life) Longest() (name string, began time.Time, ok bool) {
+	c := &l.callbacks
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var longest call
+	for _, r := range c.running {
+		if r.method != "" && (!ok || r.began.Before(longest.began)) {
+			longest, ok = r, true
+		}
+	}
+	return longest.String(), longest.began, ok
+}
+
+// reportBlocked names the calls that block in the log. The timer of callGate runs it every
+// blockedCheck while there are calls.
+func (l *Life) reportBlocked() {
+	if !l.loops.Enter() {
+		return
+	}
+	defer l.loops.Leave()
+	for _, c := range l.callbacks.blocked(time.Now()) {
+		l.log.Write(logs.Blocked, c, time.Since(c.began), l.consequence(c.method))
+	}
+}
+
+// blocked returns the calls to name now: one for each method, and each method once in
+// blockedAgain.
+func (c *callGate) blocked(now time.Time) (found []call) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.checks.Add(1)
+	c.watched = false
+	for i := range c.running {
+		r := &c.running[i]
+		if r.method == "" {
+			continue
+		}
+		c.watched = true
+		if last, ok := c.named[r.method]; now.Sub(r.began) < BlockedAfter || ok && now.Sub(last) < blockedAgain {
+			continue
+		}
+		if c.named == nil {
+			c.named = make(map[string]time.Time)
+		}
+		c.named[r.method], r.named = now, true
+		found = append(found, *r)
+	}
+	if c.watched {
+		c.timer.Reset(blockedCheck)
+	}
+	return found
+}

@@ -1,0 +1,193 @@
+// Package life keeps track of the goroutines of a node and of its calls of the program's code, from Create to
+// Shutdown.
+//
+// A loop is a goroutine that ends soon after the transport is closed. A worker is one that may be inside the
+// program's code, and so may never end. A wire is one that needs the transport for a last word.
+package life
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+const (
+	// Grace is how long Shutdown waits for the program's code that is running:
+	// callbacks, and writes of a custom transport. Most of them return within this time.
+	// Shutdown does not wait for one that blocks longer, because it may be the caller of
+	// Shutdown.
+	Grace = 10 * time.Millisecond
+
+	// loopsGrace is how long Shutdown waits for the loops while a callback runs. A callback
+	// may hold up a loop for ever, for example if it needs a lock that the caller of Shutdown holds.
+	loopsGrace = 100 * time.Millisecond
+)
+
+// Life counts the goroutines of one node. Each is a loop, a wire or a worker. Stop waits for loops and wires, but
+// for workers and calls only Grace, because a callback may have called Shutdown.
+//
+//	packet.Serve, driver.Run, stream.Serve  loops: from Create to Shutdown
+//	the reloading of keys                   loops: the same, with a KeySource
+//	pushpull's joining.run                  loops: for each argument and address of a Join
+//	stream's serveStream, each swim.Dial    loops, then workers: for each stream
+//	stream's wireLoop                       wires, then workers: for each open wire
+//	stream's openStream                     workers: while the transport dials
+//	inbox's deliverNext                     workers: for each event
+//	inbox's messageLoop                     workers: while there is something to deliver
+//	inbox.Watch.Notify                      workers: for each Watch with a Notify
+//	inbox.TellJoined                        workers: until the program has the user data
+//	packet's writeLoop                      workers: while packets wait for a custom transport
+//	seal.Source.Load                        workers: while the KeySource runs
+//	identity's signLoop                     workers: from Create to Shutdown, with an Identity
+//	reportBlocked                           loops: every blockedCheck while callbacks run
+type Life struct {
+	log         *logs.Logger
+	meter       *meter.Meter
+	consequence func(method string) string
+	slowQueries atomic.Uint64
+
+	callbacks callGate    // calls of user code in progress
+	loops     wait.Gate   // goroutines that end soon after stop is closed
+	wireLoops wait.Gate   // goroutines that end when their wires have said farewell
+	workers   wait.Gate   // goroutines that may be inside user code
+	closing   atomic.Bool // Shutdown has been called
+	ctx       context.Context
+	cancel    context.CancelCauseFunc // ends ctx with ErrShutdown
+	stop      chan struct{}           // closed by Stop when the transport is down
+	done      chan struct{}           // closed when Shutdown is over
+}
+
+// New returns the Life of a node. consequence says for the log why it matters that a method of the program blocks.
+func New(log *logs.Logger, meter *meter.Meter, consequence func(method string) string) *Life {
+	l := &Life{log: log, meter: meter, consequence: consequence, stop: make(chan struct{}), done: make(chan struct{})}
+	l.ctx, l.cancel = context.WithCancelCause(context.Background())
+	l.callbacks.timer = time.AfterFunc(time.Hour, l.reportBlocked)
+	l.callbacks.timer.Stop()
+	return l
+}
+
+// Closing reports whether Stop has been called.
+func (l *Life) Closing() bool { return l.closing.Load() }
+
+// Context returns a context that ends with ErrShutdown when Stop has been called.
+func (l *Life) Context() context.Context { return l.ctx }
+
+// Stopped returns a channel that is closed when the transport is down. Loops end then.
+func (l *Life) Stopped() <-chan struct{} { return l.stop }
+
+// Bind returns a context that ends with ctx or with Shutdown.
+func (l *Life) Bind(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	unbind := context.AfterFunc(l.ctx, func() { cancel(reason.ErrShutdown) })
+	return ctx, func() {
+		unbind()
+		cancel(nil)
+	}
+}
+
+// Loop runs f on a new goroutine, as a loop. Like the other methods that start one, it returns false if it is too late.
+func (l *Life) Loop(f func()) bool { return start(&l.loops, f) }
+
+// Work runs f on a new goroutine, as a worker.
+func (l *Life) Work(f func()) bool { return start(&l.workers, f) }
+
+func start(g *wait.Gate, f func()) bool {
+	if !g.Enter() {
+		return false
+	}
+	go func() {
+		defer g.Leave()
+		f()
+	}()
+	return true
+}
+
+// EnterWork counts the caller, or a goroutine that it starts, as a worker until LeaveWork. Unlike Work it does not allocate.
+func (l *Life) EnterWork() bool { return l.workers.Enter() }
+
+// LeaveWork undoes a successful EnterWork.
+func (l *Life) LeaveWork() { l.workers.Leave() }
+
+// LoopThenWork runs f as a loop. If f returns a function, the goroutine then runs that as a worker, so that the
+// program can call Shutdown from it.
+func (l *Life) LoopThenWork(f func() (work func())) bool { return l.startThenWork(&l.loops, f) }
+
+// WireThenWork is LoopThenWork for a wire. f must end with Context, because the transport stays open until then.
+func (l *Life) WireThenWork(f func() (work func())) bool { return l.startThenWork(&l.wireLoops, f) }
+
+func (l *Life) startThenWork(g *wait.Gate, f func() (work func())) bool {
+	if !g.Enter() {
+		return false
+	}
+	go func() {
+		work := f()
+		entered := work != nil && l.workers.Enter()
+		g.Leave()
+		if entered {
+			defer l.workers.Leave()
+			work()
+		}
+	}()
+	return true
+}
+
+// Ending has what Stop does for the other parts, in this order.
+type Ending struct {
+	StopQueues     func() // no call of the program can begin any more
+	CloseTransport func() // the wires have said farewell
+	AwaitTransport func() // the loops have ended; may be nil
+}
+
+// Stop ends the node, as Memberlist.Shutdown describes. A second call waits for the first.
+func (l *Life) Stop(e Ending) {
+	if l.closing.Swap(true) {
+		<-l.done
+		return
+	}
+	l.callbacks.Close()
+	e.StopQueues()
+	l.cancel(reason.ErrShutdown)
+	l.wireLoops.Close()
+	<-l.wireLoops.Empty() // the farewells need the transport
+	// Until the transport is closed, the loops read and drop what arrives, because the
+	// transport may wait for a reader.
+	e.CloseTransport()
+	close(l.stop)
+	l.loops.Close()
+	l.workers.Close()
+	l.awaitLoops(e.AwaitTransport)
+	grace, cancel := context.WithTimeout(context.Background(), Grace)
+	defer cancel()
+	for _, g := range []*wait.Gate{&l.callbacks.Gate, &l.workers} {
+		select {
+		case <-g.Empty():
+		case <-grace.Done():
+		}
+	}
+	l.log.FlushSuppressed(true)
+	close(l.done)
+}
+
+// awaitLoops waits for the end of the loops, also those of a NetTransport. It gives up if a
+// callback still runs after loopsGrace, because a loop may have called it.
+func (l *Life) awaitLoops(awaitTransport func()) {
+	ended := make(chan struct{})
+	go func() { // ends with the last loop
+		defer close(ended)
+		<-l.loops.Empty()
+		if awaitTransport != nil {
+			awaitTransport()
+		}
+	}()
+	select {
+	case <-ended:
+	case <-l.callbacks.Empty():
+		<-ended
+	case <-time.After(loopsGrace):
+	}
+}

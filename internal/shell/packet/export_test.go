@@ -1,0 +1,52 @@
+package packet
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+const (
+	Expansion       = packetExpansion
+	ExpansionFactor = packetExpansionFactor
+	DecompressRate  = decompressRate
+	MaxHeld         = maxHeld
+	MaxHeldBytes    = maxHeldBytes
+	OutboxBytes     = outboxBytes
+	SafePacket      = safePacket
+)
+
+// BudgetLeft returns how many bytes packets may decompress to now.
+func (r *Reader) BudgetLeft() int {
+	r.turn.Lock()
+	defer r.turn.Unlock()
+	return r.budget.left(time.Now())
+}
+
+// SenderOf returns whom r takes for the sender of p.
+func (r *Reader) SenderOf(p *Packet) swim.Endpoint {
+	r.turn.Lock()
+	defer r.turn.Unlock()
+	r.begin(p)
+	return r.from
+}
+
+// Held returns how many packets wait for a proof, and their bytes.
+func (r *Reader) Held() (packets, bytes int) {
+	r.turn.Lock()
+	defer r.turn.Unlock()
+	if r.guard == nil {
+		return 0, 0
+	}
+	return len(r.guard.held), r.guard.heldBytes
+}
+
+// Push queues a packet that is no gossip.
+func (s *Sender) Push(to swim.Endpoint, buf []byte) error {
+	return s.pushPacket(&outPacket{route: route{to: to}, buf: buf})
+}
+
+// SendParts sends messages as a step does.
+func (s *Sender) SendParts(d *swim.Datagram, parts [][]byte) error {
+	return s.sendParts(new(packetBuffers), d, parts, false)
+}

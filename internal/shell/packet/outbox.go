@@ -1,0 +1,344 @@
+package packet
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+)
+
+const (
+	// A peer that does not read must not fill the memory. outboxWriterBytes bounds one writer.left,
+	// and outboxBytes all of them together. outboxBytes also bounds the line, which is counted
+	// separately, so that such peers do not block the packets to others.
+	outboxWriterBytes = 16 << 20
+	outboxBytes       = 64 << 20
+
+	// outboxPacketCost is what a waiting packet takes in memory besides its bytes.
+	outboxPacketCost = 128
+
+	// outboxWriters bounds the goroutines that write.
+	outboxWriters = 8192
+
+	// outboxPatience is how long a packet waits for a writer before more writers start.
+	// Most transports need less time for a packet, and then one writer is enough.
+	outboxPatience = time.Millisecond
+
+	// Bounds on the memory that an empty outQueue keeps, in packets, and on outbox.texts.
+	outboxKeep  = 2048
+	outboxTexts = 4096
+
+	// outboxBusy is how many packets are sent between two calls of Trim before
+	// outbox.texts is used. Making a text costs an allocation, but keeping it takes 120 bytes
+	// for each member.
+	outboxBusy = 1000
+)
+
+// outbox gives packets to a custom transport, on goroutines of its own, because the
+// transport may block while it sets up a connection or while a peer does not read.
+//
+//	pushPacket → line → writeLoop → transport
+//
+// Usually one writer takes the packets out of the line, one after the other, and ends when
+// the line is empty. While a packet waits for longer than outboxPatience, the number of
+// writers doubles every outboxPatience. So one destination that blocks the transport delays
+// the others by about a millisecond.
+//
+// Two writers never write to one destination. A writer that finds a packet for another writer's
+// destination in the line hands the packet to that writer. So packets to one destination keep
+// their order.
+//
+// Gossip to a member and the other packets to that member count as two destinations. So pings
+// and acks do not wait behind gossip when the transport is slow.
+type outbox struct {
+	mu        sync.Mutex // leaf
+	line      outQueue
+	writers   []*writer
+	leftBytes int           // in writer.left of all writers
+	idle      chan struct{} // closed when the last writer ends; made by Flush
+	ticking   bool          // addWriters will be called
+	tick      uint          // counts the calls of addWriters
+	missed    missedBroadcasts
+
+	texts map[netip.AddrPort]string // addresses in the form that transports take
+	asked int                       // calls of text since the last Trim
+}
+
+// route is one destination.
+type route struct {
+	to     swim.Endpoint
+	gossip bool
+}
+
+// outPacket is a packet for a custom transport, which will own buf.
+type outPacket struct {
+	route
+	buf  []byte
+	seq  uint32 // sequence number of the ping in it, or 0
+	tick uint   // outbox.tick when the packet came
+}
+
+func (p *outPacket) cost() int { return len(p.buf) + outboxPacketCost }
+
+// writer is the state of a writeLoop. Only outbox.take changes it.
+type writer struct {
+	outPacket           // the packet that it is writing
+	addr      string    // the text of to
+	began     time.Time // when it took the packet, if that is gossip
+	left      outQueue  // packets to the same destination that other writers found in the line
+}
+
+func (w *writer) begin() {
+	if w.gossip {
+		w.began = time.Now()
+	}
+}
+
+var errOutboxFull = errors.New("too many packets wait for the transport")
+
+// pushPacket queues a packet.
+func (s *Sender) pushPacket(p *outPacket) error {
+	if s.life.Closing() {
+		return reason.ErrShutdown
+	}
+	o := &s.outbox
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	cost := p.cost()
+	if o.line.bytes > 0 && o.line.bytes+cost > outboxBytes {
+		return errOutboxFull
+	}
+	if o.leftBytes > 0 {
+		if w := o.writerTo(&p.route); w != nil && w.left.bytes > 0 && (w.left.bytes+cost > outboxWriterBytes || o.leftBytes+cost > outboxBytes) {
+			return errOutboxFull
+		}
+	}
+	p.tick = o.tick
+	o.line.push(p)
+	if len(o.writers) == 0 {
+		s.startWriter()
+	} else if !o.ticking {
+		o.ticking = true
+		time.AfterFunc(outboxPatience, s.addWriters)
+	}
+	return nil
+}
+
+// startWriter starts a writeLoop, unless Shutdown has been called. outbox.mu must be held.
+func (s *Sender) startWriter() {
+	if s.life.EnterWork() {
+		w := new(writer)
+		s.outbox.writers = append(s.outbox.writers, w)
+		go s.writeLoop(w)
+	}
+}
+
+// addWriters doubles the writers if a packet has been in the line since the last tick. It is
+// called every outboxPatience while packets are in the line.
+func (s *Sender) addWriters() {
+	o := &s.outbox
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	waiting := o.line.len()
+	if o.ticking = waiting > 0 && !s.life.Closing(); !o.ticking {
+		return
+	}
+	if o.line.first().tick != o.tick {
+		for range min(waiting, len(o.writers), outboxWriters-len(o.writers)) {
+			s.startWriter()
+		}
+	}
+	o.tick++
+	time.AfterFunc(outboxPatience, s.addWriters)
+}
+
+// writeLoop gives packets to the transport until none is left for w. startWriter starts it.
+// Shutdown waits for it, but only life.Grace, because the transport may block.
+func (s *Sender) writeLoop(w *writer) {
+	defer s.life.LeaveWork()
+	for s.outbox.take(w) {
+		if err := s.writeTimed(w); err != nil && !s.life.Closing() {
+			s.report.SendFailed(w.to, err)
+			if w.seq != 0 {
+				s.driver.Step(func(core *core.Core, now time.Time) { core.SendFailed(now, w.seq) })
+			}
+		}
+	}
+}
+
+// writeTimed gives the packet of w to the transport. It tells the protocol if gossip is slow or fails.
+func (s *Sender) writeTimed(w *writer) error {
+	if !w.gossip {
+		return s.writeCustom(w.buf, w.addr, w.to.Name)
+	}
+	err := s.writeCustom(w.buf, w.addr, w.to.Name)
+	switch took := time.Since(w.began); {
+	case s.life.Closing():
+	case took >= swim.SlowWrite:
+		s.driver.Step(func(core *core.Core, now time.Time) { core.WriteWasSlow(now, took) })
+		s.report.Log.Write(logs.TransportSlow, took, w.to.Name)
+		if took >= blockedWrite {
+			s.sendMissed(w)
+		}
+	case err != nil:
+		s.driver.Step((*core.Core).WriteFailed)
+	}
+	return err
+}
+
+// take gives w the next packet. If there is none, it reports false, and w must end.
+func (o *outbox) take(w *writer) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if w.left.len() > 0 {
+		w.left.pop(&w.outPacket)
+		o.leftBytes -= w.cost()
+		w.begin()
+		return true
+	}
+	for o.line.len() > 0 {
+		other := o.writerTo(&o.line.first().route)
+		if other == nil || other == w {
+			o.line.pop(&w.outPacket)
+			if other == nil {
+				w.addr = o.text(&w.to)
+			}
+			w.begin()
+			return true
+		}
+		var p outPacket
+		o.line.pop(&p)
+		other.left.push(&p)
+		o.leftBytes += p.cost()
+	}
+	i := slices.Index(o.writers, w)
+	o.writers = slices.Delete(o.writers, i, i+1)
+	if len(o.writers) == 0 && o.idle != nil {
+		close(o.idle)
+		o.idle = nil
+	}
+	return false
+}
+
+// writerTo returns the writer to a destination, or nil. A packet that is queued now has to
+// wait for that writer.
+func (o *outbox) writerTo(r *route) *writer {
+	for _, w := range o.writers {
+		if w.route == *r {
+			return w
+		}
+	}
+	return nil
+}
+
+// outQueue holds packets, oldest first.
+type outQueue struct {
+	packets []outPacket // packets[begin:] waits
+	begin   int
+	bytes   int // their cost
+}
+
+func (q *outQueue) len() int          { return len(q.packets) - q.begin }
+func (q *outQueue) first() *outPacket { return &q.packets[q.begin] }
+
+func (q *outQueue) push(p *outPacket) {
+	if len(q.packets) == cap(q.packets) && q.begin > len(q.packets)/2 { // do not grow, use the room in front
+		kept := copy(q.packets, q.packets[q.begin:])
+		clear(q.packets[kept:])
+		q.packets, q.begin = q.packets[:kept], 0
+	}
+	q.packets = append(q.packets, *p)
+	q.bytes += p.cost()
+}
+
+func (q *outQueue) pop(p *outPacket) {
+	*p, *q.first() = *q.first(), outPacket{}
+	q.bytes -= p.cost()
+	if q.begin++; q.len() == 0 {
+		q.packets, q.begin = q.packets[:0], 0
+		if cap(q.packets) > outboxKeep {
+			q.packets = nil
+		}
+	}
+}
+
+// text returns to.String(). A busy node remembers it for the next packet.
+func (o *outbox) text(to *swim.Endpoint) string {
+	if !to.Addr.IsValid() {
+		return to.Host
+	}
+	o.asked++
+	text, ok := o.texts[to.Addr]
+	if !ok {
+		text = to.String()
+		if o.asked <= outboxBusy {
+			return text
+		}
+		if len(o.texts) >= outboxTexts || o.texts == nil {
+			o.texts = make(map[netip.AddrPort]string)
+		}
+		o.texts[to.Addr] = text
+	}
+	return text
+}
+
+// Trim forgets the texts if few packets were sent since the last call, and the missed broadcasts if no write is under way.
+func (s *Sender) Trim() {
+	o := &s.outbox
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.asked <= outboxBusy {
+		o.texts = nil
+	}
+	o.asked = 0
+	if len(o.writers) == 0 {
+		o.missed = missedBroadcasts{}
+	}
+}
+
+// writing reports whether a packet to r would have to wait for a writer to the same
+// destination.
+func (o *outbox) writing(r *route) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.writerTo(r) != nil
+}
+
+// Gossiping puts the destinations to which a writer is writing gossip into busy, which must
+// be empty.
+func (s *Sender) Gossiping(busy map[swim.Endpoint]bool) {
+	o := &s.outbox
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, w := range o.writers {
+		if w.gossip {
+			busy[w.to] = true
+		}
+	}
+}
+
+// Flush waits until the transport has taken all packets, or ctx ends.
+func (s *Sender) Flush(ctx context.Context) {
+	o := &s.outbox
+	o.mu.Lock()
+	if len(o.writers) == 0 {
+		o.mu.Unlock()
+		return
+	}
+	if o.idle == nil {
+		o.idle = make(chan struct{})
+	}
+	idle := o.idle
+	o.mu.Unlock()
+	select {
+	case <-idle:
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,411 @@
+package packet
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/shell/inbox"
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/shell/report"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// The way of a received packet, on one call stack:
+//
+//	Transport → Receive → envelope.UnwrapPacket: cut the label, decrypt, check the checksum
+//	          → useIfFresh, in version 2 of the encryption → use
+//	          → dispatch: split, decompress → decode → prepare: ask the delegates
+//	          → flush: handle the messages in a step
+//
+// A NetTransport calls Receive on the goroutine that reads its socket. Serve takes
+// the packets of custom transports, and those that the program gives to IngestPacket.
+
+// Reader turns packets into messages, one packet at a time.
+type Reader struct {
+	size     func() int // Settings.Size
+	program  Program
+	verifier Verifier // nil without an Identity
+	codec    *envelope.Codec
+	driver   *driver.Driver
+	inbox    *inbox.Inbox
+	report   *report.Reporter
+	life     *life.Life
+	recent   *recentMessages
+
+	turn sync.Mutex // held while a packet is handled, also during calls of delegates; guards all that follows
+	present
+	buffers      envelope.Buffers
+	guard        *replayGuard
+	batch        *batch // decoded, for the next step; nil if there are none
+	payloads     []byte // memory of the AckPayload of the messages in batch
+	userMsgs     [][]byte
+	lastMsgs     [][]byte        // dead messages, and the pings behind them
+	doubted      []*swim.Message // the pings and acks of a doubtful packet
+	nextUserNews time.Time       // until then UserNews need not be called again
+	budget       decompressionBudget
+}
+
+// present is what a Reader knows of the packet that it is handling.
+type present struct {
+	source   net.Addr      // sender of the packet; may be nil
+	from     swim.Endpoint // source as an endpoint
+	received time.Time
+	envelope.Opened
+	doubtful bool // the packet may be a recording: it is unproven, or SealRequired refuses its version
+	room     int  // bytes to which the rest of the packet may decompress
+	free     int  // bytes that it has decompressed to, and that did not count towards budget
+	messages int
+	pings    int
+}
+
+// channelled is memberlist.Packet, which the channel of a transport carries.
+type channelled interface {
+	~struct {
+		Buf       []byte
+		From      net.Addr
+		Timestamp time.Time
+	}
+}
+
+// Serve handles the packets from the transport's channel. Create starts it. It ends
+// when Shutdown has closed the transport; Shutdown waits for it as a loop. Between the call of
+// Shutdown and that moment it takes packets and drops them, because a transport may block
+// until its packets are taken.
+func Serve[P channelled](r *Reader, packets <-chan *P) {
+	for {
+		var p *P
+		ok := true
+		select {
+		case p, ok = <-packets: // a select with one channel takes half the time
+		default:
+			select {
+			case p, ok = <-packets:
+			case <-r.life.Stopped():
+				return
+			}
+		}
+		switch {
+		case !ok:
+			packets = nil // closed by the transport
+		case r.life.Closing():
+			// The first select above does not look at Stopped while packets keep coming.
+			select {
+			case <-r.life.Stopped():
+				return
+			default:
+			}
+		case p != nil:
+			receiveBurst(r, p, packets)
+		}
+	}
+}
+
+// Receive handles a packet, or drops it if Shutdown has been called. It waits while
+// another goroutine handles a packet. The caller may use p again afterwards.
+func (r *Reader) Receive(p *Packet) {
+	r.turn.Lock()
+	defer r.turn.Unlock()
+	if !r.life.Closing() {
+		r.take(p)
+		r.flush()
+	}
+}
+
+// receiveBurst handles p, and up to packetBurst-1 packets that are in the buffer of the
+// channel behind. They share a step, because a step costs as much as the rest of a ping.
+func receiveBurst[P channelled](r *Reader, p *P, behind <-chan *P) {
+	r.turn.Lock()
+	defer r.turn.Unlock()
+	slow := r.life.SlowQueries()
+	for n := 1; p != nil && !r.life.Closing(); n++ {
+		packet := Packet(*p)
+		r.take(&packet)
+		p = nil
+		// An AliveDelegate or a slow delegate may delay the next packet. Then each packet
+		// gets its own step, so that it does not wait for the next one.
+		if n < packetBurst && len(behind) > 0 && !r.program.Vetoes() && r.life.SlowQueries() == slow {
+			select {
+			case p = <-behind:
+			default:
+			}
+		}
+	}
+	r.flush()
+}
+
+// take handles a packet. It leaves the packet's messages in the batch, unless there are
+// user or dead messages, which must come after them.
+func (r *Reader) take(p *Packet) {
+	r.begin(p)
+	switch body, why, err := r.codec.UnwrapPacket(&r.buffers, &r.Opened, p.Buf, r.received); {
+	case err != nil:
+		if why == reason.Decrypt {
+			why = r.report.ReasonOf(err)
+		}
+		r.drop(why, err)
+	case r.Sealing == swim.SealNew:
+		r.useIfFresh(body)
+	case r.Policy == seal.Required:
+		r.useDoubtful(body)
+		if !envelope.HasType(body, wire.TypePing) { // members with SealPreferred repeat pings in version 1
+			r.drop(reason.OldSealing, reason.ErrSealPolicy)
+		}
+	default:
+		r.use(body)
+	}
+	r.source = nil
+}
+
+// begin makes p the present packet.
+func (r *Reader) begin(p *Packet) {
+	r.source, r.from, r.received = p.From, driver.SourceEndpoint(p.From), p.Timestamp
+	if from := r.from.Addr; from.Addr().Zone() != "" && r.inbox.Self().Addr.IsLinkLocalUnicast() {
+		r.from.Addr = driver.WithoutZone(from) // the transport adds the zone of its own address to an answer
+	}
+	if r.received.IsZero() {
+		r.received = time.Now()
+	}
+	r.room = max(packetExpansion, packetExpansionFactor*len(p.Buf))
+	r.free, r.messages, r.pings = 0, 0, 0
+	r.Opened, r.doubtful = envelope.Opened{}, false
+}
+
+// use handles the messages in the body of the present packet.
+func (r *Reader) use(body []byte) {
+	r.dispatch(body, 0)
+	if len(r.userMsgs)+len(r.lastMsgs) > 0 {
+		r.flush()
+	}
+	if len(r.userMsgs) > 0 && r.program.HasDelegate() {
+		flood := r.inbox.Messages(r.userMsgs, r.from) > 4*recentLen // too many to tell new ones from copies
+		// The Delegate may pass new ones on, so it should be asked for broadcasts soon.
+		if (flood || r.recent.received(r.userMsgs)) && !r.received.Before(r.nextUserNews) {
+			r.driver.Step(func(s *core.Core, now time.Time) { r.nextUserNews = s.UserNews(now) })
+		}
+	}
+	// A member that leaves may say so in a user message, which must come before its
+	// dead message: see wait.Progress. A ping behind a dead message asks whether the dead message is
+	// true, so the ack must come after that message.
+	for _, b := range r.lastMsgs {
+		if err := r.addToBatch(wire.Type(b[0]), b[1:]); err != nil {
+			r.malformed(err)
+		}
+	}
+	clear(r.userMsgs)
+	clear(r.lastMsgs)
+	r.userMsgs, r.lastMsgs = r.userMsgs[:0], r.lastMsgs[:0]
+}
+
+// Errors of messages that are not used, in addition to those of package wire.
+var (
+	errNoType       = errors.New("missing type byte")
+	errTooDeep      = errors.New("messages are nested too deep")
+	errTooMany      = errors.New("too many messages in one packet")
+	errTooManyPings = errors.New("too many pings, offers and requests in one packet")
+)
+
+// dispatch handles one message and the messages in it.
+func (r *Reader) dispatch(b []byte, depth int) {
+	if r.messages++; r.messages > packetMessages {
+		r.malformed(errTooMany)
+		return
+	}
+	if len(b) == 0 {
+		r.malformed(errNoType)
+		return
+	}
+	kind, body := wire.Type(b[0]), b[1:]
+	nested := kind == wire.TypeCompound || kind == wire.TypeCompress
+	switch {
+	case nested && depth >= packetNesting:
+		r.malformed(errTooDeep)
+	case kind == wire.TypeCompound:
+		r.split(body, depth+1)
+	case kind == wire.TypeCompress:
+		r.decompress(body, depth+1)
+	case r.doubtful:
+		r.dispatchDoubtful(kind, body)
+	case kind == wire.TypeUser:
+		r.userMsgs = append(r.userMsgs, body)
+	case kind == wire.TypeDead, kind == wire.TypePing && len(r.lastMsgs) > 0:
+		r.lastMsgs = append(r.lastMsgs, b)
+	default:
+		if err := r.addToBatch(kind, body); err != nil {
+			r.malformed(err)
+		}
+	}
+}
+
+func (r *Reader) split(body []byte, depth int) {
+	parts, err := wire.Parts(body)
+	if err != nil {
+		r.malformed(err)
+		return
+	}
+	for part, ok := parts.Next(); ok; part, ok = parts.Next() {
+		if r.messages >= packetMessages {
+			r.malformed(errTooMany)
+			return
+		}
+		r.dispatch(part, depth)
+	}
+	if n := parts.Truncated(); n > 0 {
+		r.malformed(fmt.Errorf("compound request had %d truncated messages", n))
+	}
+}
+
+func (r *Reader) decompress(body []byte, depth int) {
+	var c wire.Compressed
+	if _, err := c.Decode(body); err != nil {
+		r.malformed(err)
+		return
+	}
+	r.report.Meter.ReportCompression(meter.DecompressAttempts, envelope.AlgorithmName(c.Algo))
+	free := max(0, freeDecompression(r.size())-r.free)
+	limit := min(r.room, free+r.budget.left(time.Now()))
+	if r.doubtful {
+		limit = min(r.room, free) // enough for a ping or an ack, and recordings must not use up the budget
+	}
+	b, err := wire.DecompressPart(nil, &c, limit)
+	exhausted := limit < r.room && errors.Is(err, wire.ErrTooLarge)
+	produced := len(b) // also with an error, because these bytes took time too
+	free = min(produced, free)
+	r.free += free
+	r.budget.spend(produced - free)
+	r.room -= produced
+	if exhausted && r.doubtful {
+		return // the packet is held, or counted for another reason
+	}
+	if err != nil {
+		r.report.Meter.ReportCompression(meter.DecompressErrors, envelope.AlgorithmName(c.Algo))
+		if exhausted {
+			r.drop(reason.Decompression, errBudget)
+		} else {
+			r.malformed(err)
+		}
+		return
+	}
+	r.dispatch(b, depth)
+}
+
+// addToBatch adds a message to the batch if prepare allows it.
+func (r *Reader) addToBatch(kind wire.Type, body []byte) (err error) {
+	if r.batch != nil && len(*r.batch) == packetBatch {
+		r.flush()
+	}
+	if r.batch == nil {
+		r.batch = batches.Get().(*batch)
+	}
+	msgs := *r.batch
+	// The message is decoded in its place, because it takes half a kilobyte. flush has
+	// released the one that was there before.
+	msgs = slices.Grow(msgs, 1)
+	msgs = msgs[:len(msgs)+1]
+	in := &msgs[len(msgs)-1]
+	in.From, in.Received, in.Key, in.Sealing = r.from, r.received, r.Key, swim.SealAny
+	if r.Policy == seal.Preferred {
+		in.Sealing = r.Sealing // answer in the ping's version, because the table may be out of date
+	}
+	keep := true
+	if err = in.Decode(kind, body); err == nil {
+		keep, err = r.prepare(in)
+	}
+	if err != nil || !keep {
+		in.Release()
+		msgs = msgs[:len(msgs)-1]
+	}
+	*r.batch = msgs
+	return err
+}
+
+// prepare reports whether a message may be used. If it is a ping for this node, prepare also
+// asks the PingDelegate what to add to the ack.
+func (r *Reader) prepare(in *swim.Message) (keep bool, err error) {
+	switch in.Type {
+	case wire.TypePing, wire.TypeIndirectPing, wire.TypeShortAlive: // the last is an offer or a request
+		if r.pings++; r.pings > packetPings {
+			return false, errTooManyPings
+		}
+		if in.Type == wire.TypePing && r.driver.IsForUs(in.Ping.Node) {
+			from := len(r.payloads)
+			if r.payloads = r.program.AckPayload(r.payloads); len(r.payloads) > from {
+				in.AckPayload = r.payloads[from:]
+			}
+		}
+	case wire.TypeAlive:
+		if !r.program.Screens() {
+			return r.verifier == nil || r.verifier.CheckGossip(&in.Alive), nil
+		}
+		return r.sourceAllowed() && (r.verifier == nil || r.verifier.CheckGossip(&in.Alive)) && r.admit(&in.Alive), nil
+	case wire.TypeAck:
+		if len(in.Ack.Alive) > 0 {
+			if r.verifier != nil { // other nodes ask for no records
+				keep, err = r.verifier.CheckAnswer(in)
+			}
+			return keep && r.admit(&in.Alive), err
+		}
+	case wire.TypeDead:
+		if r.verifier != nil {
+			r.verifier.CheckGoodbye(&in.Dead)
+		}
+	}
+	return true, nil
+}
+
+// sourceAllowed reports whether Config.CIDRsAllowed permits alive messages from the sender of the packet.
+func (r *Reader) sourceAllowed() bool {
+	err := r.program.AllowSource(r.source)
+	if err != nil {
+		r.report.Meter.ReportDropped(reason.Address)
+		r.report.Log.Write(logs.SenderRefused, r.source, err)
+	}
+	return err == nil
+}
+
+// admit reports whether the program permits an alive record.
+func (r *Reader) admit(a *wire.Alive) bool {
+	why, err := r.program.Admit(a)
+	if err != nil {
+		r.report.Refused(why, string(a.Node), err)
+	}
+	return err == nil
+}
+
+func (r *Reader) flush() {
+	if r.batch == nil {
+		return
+	}
+	if msgs := *r.batch; len(msgs) > 0 {
+		r.driver.Step(func(s *core.Core, now time.Time) {
+			for i := range msgs {
+				s.Handle(now, &msgs[i])
+				msgs[i].Release()
+			}
+		})
+		*r.batch = msgs[:0]
+	}
+	batches.Put(r.batch)
+	r.batch, r.payloads = nil, r.payloads[:0]
+}
+
+// batch holds decoded messages. It takes up to 20 KB, so an idle node does not keep one.
+type batch []swim.Message
+
+var batches = sync.Pool{New: func() any { return new(batch) }}
+
+func (r *Reader) malformed(err error) { r.drop(reason.Malformed, err) }
+
+// drop counts and logs why a packet or message is not used.
+func (r *Reader) drop(why reason.Reason, err error) { r.report.Drop(r.from, why, err) }

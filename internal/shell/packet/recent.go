@@ -1,0 +1,65 @@
+package packet
+
+import (
+	"hash/maphash"
+	"slices"
+	"sync"
+)
+
+// recentMessages holds hashes of the last user messages that this node has received or sent. New
+// messages are worth a quick round of gossip, and copies are not. The hashes decide only when
+// the Delegate is asked for broadcasts, so a collision loses no message.
+type recentMessages struct {
+	mu         sync.Mutex // leaf
+	hashes     [recentLen]uint16
+	passed     [recentLen]uint8 // how often rounds of gossip have carried each message, up to passedMost
+	fromOthers [recentLen]bool  // another member has sent the message
+	next       uint8
+}
+
+const recentLen = 32
+
+// A message is a repeat when rounds have carried it passedLeast times. After passedMost times
+// it no longer counts as one, because the program seems to send the same bytes anew.
+const (
+	passedLeast = 3
+	passedMost  = 64
+)
+
+var messageSeed = maphash.MakeSeed()
+
+// indexOf returns the index of msg. A fresh message replaces the oldest. r.mu must be held.
+func (r *recentMessages) indexOf(msg []byte) (i int, fresh bool) {
+	h := uint16(maphash.Bytes(messageSeed, msg))
+	if i = slices.Index(r.hashes[:], h); i >= 0 {
+		return i, false
+	}
+	i, r.next = int(r.next), (r.next+1)%recentLen
+	r.hashes[i], r.passed[i], r.fromOthers[i] = h, 0, false
+	return i, true
+}
+
+// received remembers msgs, and reports whether one of them is new.
+func (r *recentMessages) received(msgs [][]byte) (fresh bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, msg := range msgs {
+		i, unknown := r.indexOf(msg)
+		r.fromOthers[i], fresh = true, fresh || unknown
+	}
+	return fresh
+}
+
+// sent notes that a round carries msgs. It reports whether all are repeats: other members send
+// them too, and this node has passed them on already.
+func (r *recentMessages) sent(msgs [][]byte) (repeats bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	repeats = true
+	for _, msg := range msgs {
+		i, _ := r.indexOf(msg)
+		repeats = repeats && r.fromOthers[i] && passedLeast <= r.passed[i] && r.passed[i] < passedMost
+		r.passed[i] = min(r.passed[i]+1, passedMost)
+	}
+	return repeats
+}

@@ -1,0 +1,210 @@
+package packet
+
+import (
+	"bytes"
+	"errors"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A packet in version 2 is used only if seal.Sessions finds it fresh. If its time does not fit, it is
+// a recording, or one of the two clocks is wrong. The receiver holds it and finds out:
+//
+//	sender ── packet ────────────────────────────────► receiver: unproven
+//	       ◄─ challenge ──────────────────────────────
+//	       ── proof, which quotes the challenge's header ► judges the packet again
+//
+// The proof is checked by the header that it quotes, so a flood of recordings cannot make it fail. Pings and
+// acks do not wait for the proof, so failure detection does not depend on clocks.
+
+const (
+	// A node keeps sessionsPerMember sessions for each member, and spareSessions more.
+	sessionsPerMember = 4
+	spareSessions     = 1024
+
+	// When more packets or bytes wait for a proof, the oldest packets are dropped.
+	maxHeld      = 256
+	maxHeldBytes = 1 << 20
+
+	// challengePause is the least time between two challenges to one address about one session.
+	challengePause = 200 * time.Millisecond
+)
+
+// replayGuard is the state of a Reader for version 2. It is made for the first such packet.
+type replayGuard struct {
+	sessions  seal.Sessions
+	held      []heldPacket // the oldest first
+	heldBytes int
+}
+
+// heldPacket is an unproven packet that waits for the proof.
+type heldPacket struct {
+	envelope.Opened
+	body       []byte
+	source     net.Addr
+	received   time.Time
+	since      time.Time
+	challenged swim.Endpoint // where a challenge went because of this packet; may be zero
+}
+
+// useIfFresh handles the body of a packet in version 2.
+func (r *Reader) useIfFresh(body []byte) {
+	if r.guard == nil {
+		r.guard = new(replayGuard)
+	}
+	g, now := r.guard, r.codec.Sealer.Now()
+	g.sessions.Max = sessionsPerMember*r.inbox.NumMembers() + spareSessions
+	switch verdict := g.sessions.Judge(now, &r.Header); {
+	case verdict == seal.Replay:
+		r.useDoubtful(body) // a holder of the key may have forged the session, to make the sender look dead
+		r.drop(reason.Replay, errReplay)
+	case envelope.HasType(body, wire.TypeChallenge):
+		r.answerChallenge(body[1:])
+	case envelope.HasType(body, wire.TypeProof):
+		r.takeProof(now, body[1:])
+	case verdict == seal.Unproven:
+		r.hold(body, r.useDoubtful(body))
+	default:
+		r.use(body)
+	}
+	r.trimHeld()
+}
+
+// useDoubtful handles the harmless messages of a packet that may be a recording: see
+// core.Core.HandleDoubtful. It returns where the sender can be reached.
+func (r *Reader) useDoubtful(body []byte) (sender swim.Endpoint) {
+	r.doubtful, sender = true, r.from
+	r.use(body)
+	for _, in := range r.doubted {
+		r.driver.Step(func(s *core.Core, now time.Time) { sender = s.HandleDoubtful(now, in) })
+	}
+	r.doubtful, r.doubted = false, nil
+	return sender
+}
+
+// dispatchDoubtful is dispatch for one message of a packet that may be a recording.
+func (r *Reader) dispatchDoubtful(kind wire.Type, body []byte) {
+	if r.isTimeless(kind, body) {
+		r.addToBatch(kind, body) // cannot fail: isTimeless has decoded it
+	}
+	if kind == wire.TypeDead {
+		r.noteGoodbye(body)
+	}
+	if kind != wire.TypePing && kind != wire.TypeAck || r.pings >= packetPings {
+		return
+	}
+	r.pings++
+	in := &swim.Message{From: r.from, Received: r.received, Key: r.Key, Sealing: r.Sealing}
+	if err := in.Decode(kind, body); err != nil {
+		r.malformed(err)
+		return
+	}
+	r.doubted = append(r.doubted, in)
+}
+
+// noteGoodbye adds a dead message to the pings before it, if it is the goodbye of their sender.
+func (r *Reader) noteGoodbye(body []byte) {
+	var d wire.Dead
+	if _, err := d.Decode(body); err != nil || !bytes.Equal(d.Node, d.From) {
+		return
+	}
+	for _, in := range r.doubted {
+		if bytes.Equal(in.Ping.SourceNode, d.Node) {
+			in.Dead = d
+		}
+	}
+}
+
+// isTimeless reports whether news in a doubtful packet may be used: see core.Core.IsTimeless.
+func (r *Reader) isTimeless(kind wire.Type, body []byte) bool {
+	news := kind == wire.TypeAlive || kind == wire.TypeSuspect || kind == wire.TypeDead
+	if !news || r.verifier == nil || r.Sealing != swim.SealNew {
+		return false
+	}
+	var in swim.Message
+	if in.Decode(kind, body) != nil {
+		return false
+	}
+	return driver.Get(r.driver, func(s *core.Core) bool { return s.IsTimeless(&in) })
+}
+
+// hold keeps an unproven packet, and challenges its sender.
+func (r *Reader) hold(body []byte, sender swim.Endpoint) {
+	g := r.guard
+	p := heldPacket{Opened: r.Opened, body: bytes.Clone(body), source: r.source, received: r.received, since: time.Now()}
+	if udp, ok := r.source.(*net.UDPAddr); ok && udp != nil {
+		p.source = net.UDPAddrFromAddrPort(udp.AddrPort()) // a NetTransport uses the address again
+	}
+	if !slices.ContainsFunc(g.held, func(h heldPacket) bool {
+		return h.challenged == sender && h.Header.Session() == p.Header.Session() && p.since.Sub(h.since) < challengePause
+	}) {
+		p.challenged = sender
+		r.driver.Step(func(s *core.Core, _ time.Time) { s.Challenge(sender) })
+	}
+	g.held, g.heldBytes = append(g.held, p), g.heldBytes+len(body)
+}
+
+// trimHeld drops the packets that have waited too long, or for which there is no room.
+func (r *Reader) trimHeld() {
+	for g := r.guard; len(g.held) > 0; g.held = g.held[1:] {
+		p := &g.held[0]
+		if len(g.held) <= maxHeld && g.heldBytes <= maxHeldBytes && time.Since(p.since) <= seal.ProofTime*time.Second {
+			return
+		}
+		r.report.Drop(driver.SourceEndpoint(p.source), reason.Unproven, errUnproven)
+		g.heldBytes -= len(p.body)
+		*p = heldPacket{}
+	}
+}
+
+func (r *Reader) answerChallenge(body []byte) {
+	var challenge wire.Ping
+	if _, err := challenge.Decode(body); err != nil {
+		r.malformed(err)
+		return
+	}
+	r.driver.Step(func(s *core.Core, _ time.Time) { s.AnswerChallenge(&r.from, &challenge, r.Header[:]) })
+}
+
+// takeProof learns the sender's clock from the answer to a challenge, and judges its held packets again.
+func (r *Reader) takeProof(now seal.Time, quoted []byte) {
+	if len(quoted) != seal.HeaderLen || !r.codec.Sealer.MadeLately(now, (*seal.Header)(quoted)) {
+		r.drop(reason.Replay, errReplay)
+		return
+	}
+	g, session := r.guard, r.Header.Session()
+	g.sessions.Prove(now, &r.Header, (*seal.Header)(quoted))
+	if skew := (time.Duration(r.Header.Time()-now.Unix) * time.Second).Abs(); skew > seal.MaxAge*time.Second {
+		r.report.Log.Write(logs.ClocksDiffer, r.from, skew)
+	}
+	proven := func(p heldPacket) bool { return p.Header.Session() == session }
+	for _, p := range g.held {
+		if !proven(p) {
+			continue
+		}
+		g.heldBytes -= len(p.body)
+		p.Policy = r.Policy // it may have changed since
+		r.begin(&Packet{Buf: p.body, From: p.source, Timestamp: p.received})
+		if r.Opened = p.Opened; g.sessions.Judge(now, &p.Header) == seal.Fresh {
+			r.use(p.body)
+		} else {
+			r.drop(reason.Replay, errReplay)
+		}
+	}
+	g.held = slices.DeleteFunc(g.held, proven)
+}
+
+var (
+	errReplay   = errors.New("it has arrived before, or is too old")
+	errUnproven = errors.New("its time does not fit the clock of this node, and its sender has not shown that it is new")
+)

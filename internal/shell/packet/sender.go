@@ -1,0 +1,294 @@
+package packet
+
+import (
+	"fmt"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/shell/report"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// The way of a packet out:
+//
+//	Send, for a step, or SendUser, for the program → sendPacket
+//	     → envelope.WrapPacket: compound, compress, checksum, encrypt, label → transport
+
+// Sender sends the packets of one node. Any goroutine may use it.
+type Sender struct {
+	settings  Settings
+	program   Program
+	transport Transport
+	codec     *envelope.Codec
+	driver    *driver.Driver
+	report    *report.Reporter
+	life      *life.Life
+	recent    *recentMessages
+	outbox    outbox
+}
+
+// Send sends the datagrams of a step that began at that time: see driver.Outputs.
+func (s *Sender) Send(fx *swim.Effects, began time.Time, direct bool) (failed []uint32, sendErr error) {
+	p := packetPool.Get().(*packetBuffers)
+	defer p.release()
+	watch := stopwatch{began: began, together: s.transport.Socket == nil && !direct}
+	for i := range fx.Datagrams {
+		d := &fx.Datagrams[i]
+		err := s.sendDatagram(p, d, fx.Msgs[d.Lo:d.Hi], &watch, direct)
+		watch.stale = true
+		if err == nil {
+			continue
+		}
+		if sendErr == nil {
+			sendErr = err
+		}
+		if d.Seq != 0 {
+			failed = append(failed, d.Seq)
+		}
+		s.report.SendFailed(d.To, err)
+	}
+	if watch.together && watch.calls > 0 && sendErr == nil {
+		s.life.ReportSlow("GetBroadcasts", watch.calls, began)
+	}
+	return failed, sendErr
+}
+
+// packetTooLarge includes the error that the system would return, because programs for hashicorp/memberlist look for that.
+func packetTooLarge(n int) error {
+	return fmt.Errorf("%w: %w", reason.MessageTooLarge(n, UDPPayloadMax), syscall.EMSGSIZE)
+}
+
+// SendUser sends a message of the program in a packet of its own, and waits for the transport.
+func (s *Sender) SendUser(to swim.Endpoint, checksum bool, msg []byte) error {
+	if s.life.Closing() {
+		return reason.ErrShutdown
+	}
+	if err := s.settings.CheckName(to); err != nil {
+		return err
+	}
+	// Compressed, such a message might fit into a packet, but receivers would refuse it.
+	if s.transport.Socket != nil && len(msg) > wire.MaxDecompressed {
+		return packetTooLarge(len(msg))
+	}
+	p := packetPool.Get().(*packetBuffers)
+	defer p.release()
+	p.userMsgs = append(append(p.userMsgs, byte(wire.TypeUser)), msg...)
+	p.parts = append(p.parts, p.userMsgs)
+	return s.sendPacket(p, &swim.Datagram{To: to, Checksum: checksum, Sealing: s.driver.SealingFor(to)}, p.parts, true)
+}
+
+// sendDatagram sends a packet that a step asks for. If the packet has room, sendDatagram
+// asks the Delegate for broadcasts to fill it. p must be empty, and is empty afterwards.
+// watch times the Delegate. direct says that the caller may wait for the transport.
+func (s *Sender) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]byte, watch *stopwatch, direct bool) error {
+	if p.underHalfFull && (d.OnlyIfHalfFull || d.Optional && p.repeats) {
+		return nil // the broadcasts wait for pings, acks and later rounds
+	}
+	p.underHalfFull, p.repeats = false, false
+	defer p.reset()
+	p.parts = append(p.parts, msgs...)
+	if d.Room > UserOverhead && (direct || d.Follows || s.goesOutNow(d)) {
+		s.fill(p, d, watch)
+	}
+	err := s.sendParts(p, d, p.parts, direct)
+	// User messages for which the first packet has no room go into further packets. A
+	// packet that is too long may be lost, and with it the ping or ack.
+	for len(p.rest) > 0 {
+		// A message that is longer than a packet, or than a part may be, goes alone.
+		n, left := 0, s.settings.Room()
+		for n < len(p.rest) && n < wire.MaxCompoundParts {
+			size := len(p.rest[n]) + wire.CompoundPartLen
+			if n > 0 && (size > left || len(p.rest[n]) > wire.MaxPartLen || len(p.rest[0]) > wire.MaxPartLen) {
+				break
+			}
+			left -= size
+			n++
+		}
+		rest := *d
+		rest.Seq, rest.Gossip = 0, true // no ping or ack waits behind it
+		if restErr := s.sendParts(p, &rest, p.rest[:n], direct); err == nil && d.Seq == 0 {
+			err = restErr
+		}
+		p.rest = p.rest[n:]
+	}
+	return err
+}
+
+// goesOutNow reports whether the transport is free for a packet to this destination. If it
+// is not, the Delegate is not asked, because it counts what it returns as sent.
+func (s *Sender) goesOutNow(d *swim.Datagram) bool {
+	return s.transport.Socket != nil || !s.program.HasDelegate() || !s.outbox.writing(&route{d.To, d.Gossip})
+}
+
+// fill asks the Delegate for broadcasts. It puts those that fit in d.Room bytes into
+// p.parts and the others into p.rest.
+func (s *Sender) fill(p *packetBuffers, d *swim.Datagram, watch *stopwatch) {
+	room := d.Room
+	msgs := s.userBroadcasts(room, watch)
+	if s.transport.Socket == nil && len(msgs) > 0 {
+		s.outbox.keepIfMissed(msgs)
+	}
+	size := 0
+	for _, msg := range msgs {
+		size += wire.UserHeaderLen + len(msg)
+	}
+	p.underHalfFull = size > 0 && size < room/2 // otherwise more broadcasts may wait, or one that is too long
+	p.repeats = d.Gossip && size > 0 && s.recent.sent(msgs) && !d.Optional
+	if cap(p.userMsgs) < size {
+		p.userMsgs = make([]byte, 0, size) // it must not grow later, because p.parts points into it
+	}
+	for _, msg := range msgs {
+		start := len(p.userMsgs)
+		p.userMsgs = append(p.userMsgs, byte(wire.TypeUser))
+		p.userMsgs = append(p.userMsgs, msg...)
+		part := p.userMsgs[start:len(p.userMsgs):len(p.userMsgs)]
+		if cost := len(part) + wire.CompoundPartLen; cost <= room && len(part) <= wire.MaxPartLen && len(p.parts) < wire.MaxCompoundParts {
+			p.parts = append(p.parts, part)
+			room -= cost
+		} else {
+			p.rest = append(p.rest, part)
+		}
+	}
+}
+
+// sendParts sends messages to d.To, in as few packets as the format allows.
+func (s *Sender) sendParts(p *packetBuffers, d *swim.Datagram, parts [][]byte, direct bool) error {
+	if len(parts) == 0 {
+		return nil
+	}
+	if err := s.settings.CheckName(d.To); err != nil {
+		return err
+	}
+	for len(parts) > wire.MaxCompoundParts {
+		if err := s.sendPacket(p, d, parts[:wire.MaxCompoundParts], direct); err != nil {
+			return err
+		}
+		parts = parts[wire.MaxCompoundParts:]
+	}
+	return s.sendPacket(p, d, parts, direct)
+}
+
+// sendPacket puts messages into one packet and sends it.
+//
+// If the transport is a NetTransport, like the one that Create makes, sendPacket calls it
+// directly: a NetTransport does not block, and does not keep the packet, so the buffer is used
+// again. A custom transport is one of any other type, from Config.Transport. It may block and may
+// keep the packet. So it gets a new buffer for each packet and, unless direct is set, pushPacket
+// lets another goroutine call it.
+func (s *Sender) sendPacket(p *packetBuffers, d *swim.Datagram, parts [][]byte, direct bool) error {
+	var buf []byte
+	if s.transport.Socket != nil {
+		buf = p.buf[:0]
+	}
+	buf, labelled, err := s.codec.WrapPacket(&p.Buffers, buf, parts, d)
+	if err != nil {
+		return err
+	}
+	if s.mustSplit(len(buf), len(parts)) {
+		p.buf = buf // to be used again
+		return s.sendHalves(p, d, parts, direct)
+	}
+	s.report.Meter.Report(meter.UDPSent, len(buf)-labelled)
+	if s.transport.Socket != nil {
+		p.buf = buf
+		if len(buf) > UDPPayloadMax {
+			return packetTooLarge(len(buf))
+		}
+		return s.transport.Socket(buf, d.To)
+	}
+	if direct {
+		if !s.life.EnterWork() {
+			return reason.ErrShutdown
+		}
+		defer s.life.LeaveWork()
+		return s.writeCustom(buf, d.To.String(), d.To.Name)
+	}
+	return s.pushPacket(&outPacket{route: route{d.To, d.Gossip}, buf: buf, seq: d.Seq})
+}
+
+// writeCustom gives a packet to a custom transport, which owns buf from then on, and
+// waits until the transport returns. The caller must have entered the workers, for which
+// Shutdown waits. So no packet is given to the transport after Shutdown has returned.
+func (s *Sender) writeCustom(buf []byte, addr, name string) error {
+	if s.life.Closing() {
+		return reason.ErrShutdown
+	}
+	return s.transport.Custom(buf, addr, name)
+}
+
+// userBroadcasts returns user messages to fill a packet. They belong to the program.
+func (s *Sender) userBroadcasts(room int, watch *stopwatch) (msgs [][]byte) {
+	if !s.program.HasDelegate() || room <= UserOverhead {
+		return nil
+	}
+	watch.start()
+	s.life.Call("GetBroadcasts", "", watch.began, func() {
+		msgs = s.program.Broadcasts(room)
+		if !watch.together {
+			s.life.ReportSlow("GetBroadcasts", 1, watch.began)
+		}
+	})
+	return msgs
+}
+
+// UserOverhead is how many bytes a user message takes in a packet besides its own: two
+// for its length and one for its type.
+const UserOverhead = 3
+
+// stopwatch times the calls of GetBroadcasts in one step. Reading the clock takes a tenth
+// of the time of a ping, so the stopwatch reads it as seldom as possible.
+type stopwatch struct {
+	began    time.Time // when the call began; for the first packet, when the step began
+	stale    bool      // a packet was sent since began, so the next call must set it
+	together bool      // the step only queues packets, so all its calls are timed as one
+	calls    int
+}
+
+func (w *stopwatch) start() {
+	w.calls++
+	if w.stale && !w.together {
+		w.began, w.stale = time.Now(), false
+	}
+}
+
+// packetBuffers is memory for making packets, which is used again.
+type packetBuffers struct {
+	parts    [][]byte // messages of the packet
+	rest     [][]byte // user messages for which it has no room
+	userMsgs []byte   // all user messages with their type bytes; parts and rest point into it
+	buf      []byte   // the whole packet, unless a custom transport gets it
+	envelope.Buffers
+
+	// The user broadcasts of the last packet; reset keeps these.
+	underHalfFull bool // they took less than half of the room
+	repeats       bool // all were repeats
+}
+
+var packetPool = sync.Pool{New: func() any { return new(packetBuffers) }}
+
+// packetKeep is the size in bytes up to which a buffer is kept for reuse.
+const packetKeep = 64 << 10
+
+func (p *packetBuffers) release() {
+	p.reset()
+	if !p.large() {
+		packetPool.Put(p)
+	}
+}
+
+func (p *packetBuffers) reset() {
+	clear(p.parts)
+	clear(p.rest)
+	p.parts, p.rest, p.userMsgs, p.buf = p.parts[:0], p.rest[:0], p.userMsgs[:0], p.buf[:0]
+}
+
+func (p *packetBuffers) large() bool {
+	return cap(p.userMsgs) > packetKeep || cap(p.buf) > packetKeep || p.Size() > packetKeep
+}

@@ -1,0 +1,213 @@
+package pushpull
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/shell/stream"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A comparison is a push/pull that carries only the members in which two tables differ. The
+// protocol decides what the messages contain. This file carries the
+// messages, and adds the user states:
+//
+//	dialer:     dialComparison → askState → converse
+//	listener:   Answer → answerComparison → answerTurn
+//
+// The user states travel with the hello and its answer. If the hello has only a digest of the dialer's state, they
+// travel with the answer and the give, and only if the digests differ. The Delegate gets a state when the
+// comparison is settled. Otherwise whole tables follow, and bring the states again.
+
+// dialComparison is dialTables for a swim.Dial with Compare.
+func (e *Exchanger) dialComparison(d swim.Dial) (notifyUser func(), err error) {
+	var x core.Comparison
+	var digest []byte
+	hello := func() envelope.Message {
+		var user []byte
+		if d.User {
+			if digest = e.program.StateDigest(); digest == nil {
+				user = e.program.LocalState(false)
+			}
+		}
+		turn := driver.Get(e.driver, func(s *core.Core) swim.Turn { return s.Hello(&x) })
+		turn.Sync.User, turn.Sync.Digest = d.User, digest
+		return e.turnMessage(&tableState{cluster: turn.Cluster, user: user}, &turn.Sync)
+	}
+	remote, err := e.askState(e.life.Context(), d.To, hello, func(c *stream.Conn, answer *Remote) error { return e.converse(c, &x, answer) })
+	if err != nil {
+		if errors.Is(err, wire.ErrSync) {
+			e.report.Meter.ReportDropped(e.report.ReasonOf(err))
+		}
+		return nil, err
+	}
+	e.driver.Step(func(s *core.Core, _ time.Time) { s.Compared(&x) })
+	if x.Ended == swim.Settled {
+		e.report.Meter.Report(meter.SyncDifferences, x.Differences)
+	} else {
+		e.report.Meter.Report(meter.SyncWhole, 1)
+	}
+	switch {
+	case x.Ended == swim.TooDifferent, x.Ended == swim.WholeTable && digest != nil: // v0.7.0 cannot ask for the state
+		return e.dialTables(d)
+	case x.Ended == swim.WholeTable:
+		if err := e.judgeAndMerge(remote); err != nil {
+			return nil, err
+		}
+	}
+	if !d.User {
+		return nil, nil
+	}
+	return e.inbox.UserState(remote.user, false), nil
+}
+
+// converse is the dialer's side after the hello. first is the answer to the hello.
+func (e *Exchanger) converse(c *stream.Conn, x *core.Comparison, first *Remote) error {
+	if first.sync == nil {
+		e.driver.Read(func(s *core.Core) { s.AnsweredWithTable(x, first.count()) })
+		return nil
+	}
+	deadline := time.Now().Add(e.streams.Timeout())
+	for in := first; ; {
+		out, sync, err := e.respond(x, in)
+		if err != nil {
+			return err
+		}
+		if in.sync.Kind == wire.SyncLast {
+			in.Asked, in.from, in.host = true, first.from, first.host
+			e.Merge(in)
+		}
+		if sync.Kind == 0 {
+			return nil
+		}
+		if sync.Kind == wire.SyncGive && first.sync.User {
+			out.user = e.program.LocalState(false)
+		}
+		c.NextFrame()
+		c.Stream().SetDeadline(deadline)
+		kind, err := c.Request(e.life.Context(), e.turnMessage(out, sync), time.Until(deadline))
+		if err != nil {
+			return err
+		}
+		if in, err = e.readTurn(c, kind); err != nil {
+			return err
+		}
+	}
+}
+
+// answerComparison is the listener's side. For notifyUser see Dial.
+func (e *Exchanger) answerComparison(c *stream.Conn, hello *Remote) (notifyUser func(), err error) {
+	var x core.Comparison
+	user, in := hello.user, hello
+	for {
+		in.host = hello.host
+		goesOn, err := e.answerTurn(c, &x, in)
+		if err != nil {
+			return nil, err
+		}
+		if !goesOn {
+			break
+		}
+		c.NextFrame()
+		kind, err := c.ReadType()
+		if err == io.EOF {
+			return nil, nil // the dialer could not decode the symbols
+		}
+		if err == nil {
+			in, err = e.readTurn(c, kind)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("failed to compare tables: %w", err)
+		}
+		if len(hello.sync.Digest) > 0 {
+			user = in.user
+		}
+	}
+	if x.Ended != swim.Settled || !hello.sync.User {
+		return nil, nil
+	}
+	return e.inbox.UserState(user, false), nil
+}
+
+// answerTurn answers one message of the dialer, and reports whether another one may follow. It holds a place
+// for push/pulls only during this turn, because silent dialers would otherwise use the places up.
+func (e *Exchanger) answerTurn(c *stream.Conn, x *core.Comparison, in *Remote) (goesOn bool, err error) {
+	leave, err := c.TakePushPullPlace()
+	if err != nil {
+		return false, err
+	}
+	defer leave()
+	out, sync, err := e.respond(x, in)
+	if err != nil {
+		c.AnswerError(err)
+		return false, err
+	}
+	if hello := in.sync; hello.Kind == wire.SyncHello {
+		if hello.User && x.Ended != swim.TooDifferent && (len(hello.Digest) == 0 || !bytes.Equal(hello.Digest, e.program.StateDigest())) {
+			out.user, sync.User = e.program.LocalState(false), len(hello.Digest) > 0
+		}
+		c.Stream().SetDeadline(time.Now().Add(e.streams.Timeout())) // for all the rest
+	}
+	if err := c.Send(e.turnMessage(out, sync)); err != nil {
+		return false, fmt.Errorf("failed to compare tables: %w", err)
+	}
+	if sync.Kind == wire.SyncLast {
+		c.Stream().Close()
+		e.Merge(in)
+	}
+	return x.Ended == swim.Unfinished || sync.User, nil
+}
+
+// readTurn reads a message after the first two. kind is its type.
+func (e *Exchanger) readTurn(c *stream.Conn, kind wire.Type) (*Remote, error) {
+	if kind != wire.TypePushPull {
+		return nil, wire.ErrSync
+	}
+	in, err := ReadState(c)
+	if err == nil && (in.sync == nil || in.Join) {
+		err = wire.ErrSync
+	}
+	return in, err
+}
+
+// respond gives a message to the protocol, and returns the next one of this side.
+func (e *Exchanger) respond(x *core.Comparison, in *Remote) (*tableState, *wire.Sync, error) {
+	if kind := in.sync.Kind; in.count() > 0 && kind != wire.SyncGive && kind != wire.SyncLast {
+		return nil, nil, wire.ErrSync
+	}
+	var turn swim.Turn
+	var out *tableState
+	var err error
+	e.driver.Read(func(s *core.Core) {
+		turn, err = s.Respond(x, in.sync, in.cluster)
+		in.partial, in.cluster = true, nil // Respond has decided about the ids
+		out = &tableState{records: turn.Entries, cluster: turn.Cluster}
+		if e.identity != nil {
+			out.versions = s.Credentials(out.records)
+		}
+	})
+	return out, &turn.Sync, err
+}
+
+// turnMessage returns a message of a comparison, or a referral.
+func (e *Exchanger) turnMessage(s *tableState, sync *wire.Sync) envelope.Message {
+	s.sync = sync.Append(nil)
+	msg := s.message()
+	msg.Plain = msg.Size-len(s.sync) < compressTurnsFrom
+	if sync.Kind == wire.SyncHello && sync.User {
+		e.reportLocalState(msg.Size)
+	}
+	return msg
+}
+
+// compressTurnsFrom is the size from which a message is compressed, not counting its wire.Sync.
+// Symbols would only get longer.
+const compressTurnsFrom = 1024

@@ -1,0 +1,40 @@
+package pushpull_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/shell/pushpull"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// Members that have joined through v0.7.0 have different cluster ids, and gossip may have missed one of them.
+func TestMergerIsLoggedOnlyWithoutACommonMember(t *testing.T) {
+	// "b'" has the name of b, and another address.
+	for table, want := range map[string]bool{"c d": true, "b' c": true, "a b c": false, "c d e a b": false, "c d b": false} {
+		synctest.Test(t, func(t *testing.T) {
+			var network memberlist.MockNetwork
+			var lines strings.Builder
+			conf := nodetest.MockConfig(&network, "a")
+			conf.Logger, conf.LogOutput = nil, &lines
+			a, b := nodetest.Start(t, conf), nodetest.Start(t, nodetest.MockConfig(&network, "b"))
+			b.Join([]string{nodetest.Address(a)})
+			synctest.Wait()
+			var states []wire.NodeState
+			for name := range strings.FieldsSeq(table) {
+				state := wire.NodeState{Name: []byte(name[:1]), Addr: []byte{192, 0, 2, 1}, Port: 1}
+				if m := map[string]*memberlist.Memberlist{"a": a, "b": b}[name]; m != nil {
+					state.Addr, state.Port = m.LocalNode().Addr, m.LocalNode().Port
+				}
+				states = append(states, state)
+			}
+			exchangerOf(a).ReportMerger(pushpull.RemoteOf(states))
+			if got := strings.Contains(lines.String(), "Two clusters are one now"); got != want {
+				t.Errorf("table %s: logged: %v", table, got)
+			}
+		})
+	}
+}

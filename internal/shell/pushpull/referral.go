@@ -1,0 +1,62 @@
+package pushpull
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A busy seed answers a newcomer with a referral: it names another member, which sends the table.
+
+// referralMessage returns the seed's answer, or false if the newcomer gets the table.
+func (e *Exchanger) referralMessage() (envelope.Message, bool) {
+	var turn swim.Turn
+	e.driver.ReadAt(func(s *core.Core, now time.Time) { turn = s.Refer(now) })
+	if turn.Sync.Kind == 0 {
+		return envelope.Message{}, false
+	}
+	return e.turnMessage(&tableState{join: true, records: turn.Entries, cluster: turn.Cluster, user: e.program.LocalState(true)}, &turn.Sync), true
+}
+
+// followReferral returns what the seed would have answered: the table of the member that the seed names, with the
+// seed's user state and cluster ids. It returns nil if that fails.
+func (e *Exchanger) followReferral(ctx context.Context, answer *Remote) *Remote {
+	referral, err := core.Referral{}, wire.ErrSync
+	answer.batches(false, func(states []wire.NodeState) bool {
+		e.driver.Read(func(s *core.Core) { referral, err = s.ReadReferral(answer.sync, states) })
+		return false
+	})
+	if err != nil {
+		e.report.Meter.ReportDropped(e.report.ReasonOf(err))
+		return nil
+	}
+	var table *Remote
+	if err = e.settings.AllowIP(referral.Member.Addr.Addr().AsSlice()); err == nil {
+		table, err = e.readTable(ctx, referral.Member)
+	}
+	if err == nil {
+		err = errNotTheSeedsTable
+		table.batches(false, func(states []wire.NodeState) bool {
+			if driver.Get(e.driver, func(s *core.Core) bool { return s.Serves(referral, table.count(), states) }) {
+				err = nil
+			}
+			return err != nil
+		})
+	}
+	if err != nil {
+		e.report.Log.Write(logs.ReferralFailed, referral.Member.Name, err, referral.Member)
+		return nil
+	}
+	table.user, table.cluster, table.Join = answer.user, answer.cluster, answer.Join
+	table.referrer = referral.Seed.Name
+	return table
+}
+
+var errNotTheSeedsTable = errors.New("its table lacks the present record of the seed, or half of the members")

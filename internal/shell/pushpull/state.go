@@ -1,0 +1,242 @@
+package pushpull
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/shell/stream"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// The message of a push/pull: tableState is the one that this node sends, Remote the one that it receives.
+
+// tableState is what this node sends: its table at one moment, and its user state.
+type tableState struct {
+	records  []swim.Entry
+	versions [][]byte // nil, or for each record its version bytes with the credential; nil for a record without one
+	user     []byte
+	join     bool
+	cluster  swim.ClusterIDs
+	sync     []byte // an encoded wire.Sync, or nil
+	size     int    // of the message in bytes; set by message
+}
+
+func (s *tableState) message() envelope.Message {
+	s.size = len(s.header().Append(nil)) + len(s.user)
+	for i := range s.records {
+		s.size += s.state(i, new(swim.Versions)).Len()
+	}
+	return envelope.Message{Size: s.size, Pieces: s.pieces, Join: s.join}
+}
+
+// state returns record i as it is sent. For room see swim.Entry.Wire.
+func (s *tableState) state(i int, room *swim.Versions) wire.NodeState {
+	state := s.records[i].Wire(room)
+	if s.versions != nil && s.versions[i] != nil {
+		state.Vsn = s.versions[i]
+	}
+	return state
+}
+
+func (s *tableState) header() wire.PushPullHeader {
+	return wire.PushPullHeader{Nodes: len(s.records), UserStateLen: len(s.user), Join: s.join, Cluster: s.cluster, Sync: s.sync}
+}
+
+func (s *tableState) pieces(yield func([]byte) bool) {
+	b := s.header().Append(make([]byte, 0, min(s.size, pieceSize+1024)))
+	for i := range s.records {
+		if b = s.state(i, new(swim.Versions)).Append(b); len(b) >= pieceSize {
+			if !yield(b) {
+				return
+			}
+			b = b[:0]
+		}
+	}
+	if len(b)+len(s.user) <= cap(b) {
+		yield(append(b, s.user...))
+		return
+	}
+	if yield(b) {
+		yield(s.user)
+	}
+}
+
+// pieceSize is the length in bytes that a piece must reach before it is sent.
+const pieceSize = 16 << 10
+
+// trimCredentials leaves out the keys and signatures that the other node does not need. The sender's own
+// credential, in record 0, always stays. request is nil if this node is the dialer.
+//
+//   - In a join, the dialer sends the credentials of all alive members.
+//   - In other push/pulls, the dialer only marks the members whose keys it has.
+//   - The listener sends the credentials that the dialer lacks, or none if the dialer has no Identity.
+func (s *tableState) trimCredentials(request *Remote) {
+	has := make(map[string]uint32) // the incarnations of the members whose keys the dialer has
+	dialer := ""
+	if request != nil {
+		request.batches(false, func(states []wire.NodeState) bool {
+			for _, state := range states {
+				if wire.HasIdentity(state.Vsn) {
+					if len(has) == 0 {
+						dialer = string(state.Name)
+					}
+					has[string(state.Name)] = state.Incarnation
+				}
+			}
+			return true
+		})
+	}
+	for i := 1; i < len(s.records); i++ {
+		e, vsn := s.records[i], s.versions[i]
+		switch {
+		case vsn == nil, e.Node.State == swim.Alive && request == nil && s.join:
+		case e.Node.State == swim.Alive && s.join && e.Node.Name == dialer: // another node may have its name
+		case e.Node.State != swim.Alive, len(has) == 0, has[e.Node.Name] == e.Incarnation:
+			s.versions[i] = wire.Credential{}.Into(vsn)
+		case has[e.Node.Name] == 0:
+			s.versions[i] = wire.ForNewcomer(vsn)
+		}
+	}
+}
+
+// Remote is what another node has sent: its table and its user state.
+type Remote struct {
+	nodes  []encodedStates
+	sample [][]byte // every core.SampleStep-th node state, encoded
+	user   []byte
+	Join   bool
+	Asked  bool           // this node has asked for the state, at the address from
+	from   netip.AddrPort // invalid if the address is no IP address
+	host   netip.Addr     // that sent the state; invalid if the transport does not know it
+
+	cluster []byte     // for core.Core.MergeClusterIDs
+	sync    *wire.Sync // of a comparison or a referral, or nil
+	partial bool       // a comparison has brought the states
+
+	referrer string // the seed that was dialed, if it has referred this node to the sender
+}
+
+// encodedStates holds n successive node states as they were received. Keeping a large
+// table decoded would cost more than decoding it again for each use.
+type encodedStates struct {
+	bytes []byte
+	n     int
+}
+
+// ReadState reads the other node's message, after its type byte.
+func ReadState(c *stream.Conn) (_ *Remote, err error) {
+	var h wire.PushPullHeader
+	if err := c.Decode(h.Decode); err != nil {
+		return nil, err
+	}
+	if h.Nodes < 0 || h.Nodes > wire.MaxNodeStates {
+		return nil, fmt.Errorf("%w: %d node states, at most %d", reason.ErrMalformed, h.Nodes, wire.MaxNodeStates)
+	}
+	if h.UserStateLen < 0 || h.UserStateLen > wire.MaxUserState {
+		return nil, fmt.Errorf("%w: user state of %d bytes, at most %d", reason.ErrMalformed, h.UserStateLen, wire.MaxUserState)
+	}
+	s := &Remote{Join: h.Join, cluster: bytes.Clone(h.Cluster)}
+	if len(h.Sync) > 0 {
+		s.sync = new(wire.Sync)
+		if err := s.sync.Decode(h.Sync); err == wire.ErrSyncVersion {
+			s.sync = nil // the other node then gets what v0.7.0 would answer
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	if err = readStates(c, h.Nodes, s); err != nil {
+		return nil, err
+	}
+	user, err := c.Take(h.UserStateLen)
+	if err != nil {
+		return nil, err
+	}
+	// The copy lets the frame be freed, because the program may keep the user state.
+	s.user = bytes.Clone(user)
+	return s, nil
+}
+
+// readStates reads n node states into s, and fails if one of them cannot be decoded.
+func readStates(c *stream.Conn, n int, s *Remote) error {
+	for i := range n {
+		if i == stream.LargeStates {
+			if err := c.TakePlace(); err != nil {
+				return err
+			}
+		}
+		b, err := c.CutState()
+		if err != nil {
+			return err
+		}
+		if i%core.SampleStep == 0 {
+			s.sample = append(s.sample, b)
+		}
+		// b lies behind the last state, unless c has begun a new buffer.
+		if last := len(s.nodes) - 1; last >= 0 && adjoin(s.nodes[last].bytes, b) {
+			run := &s.nodes[last]
+			run.bytes, run.n = run.bytes[:len(run.bytes)+len(b)], run.n+1
+		} else {
+			s.nodes = append(s.nodes, encodedStates{b, 1})
+		}
+	}
+	return nil
+}
+
+// adjoin reports whether b, which must not be empty, begins in memory where a ends.
+func adjoin(a, b []byte) bool { return cap(a) > len(a) && &a[:len(a)+1][len(a)] == &b[0] }
+
+// batches calls f with up to stateBatch states at a time, until f returns false. f must
+// not keep the slice. If this is the last use of the states, batches frees them as it
+// goes, because the members made of them need memory at the same time.
+func (s *Remote) batches(last bool, f func(states []wire.NodeState) bool) {
+	batch := make([]wire.NodeState, 0, stateBatch)
+	for i, e := range s.nodes {
+		for rest := e.bytes; e.n > 0; {
+			batch = batch[:0]
+			for ; e.n > 0 && len(batch) < stateBatch; e.n-- {
+				batch = batch[:len(batch)+1]
+				rest, _ = batch[len(batch)-1].Decode(rest) // cannot fail: see readStates
+			}
+			if !f(batch) {
+				return
+			}
+		}
+		if last {
+			s.nodes[i] = encodedStates{}
+		}
+	}
+}
+
+// stateBatch is how many node states are handled in one step. Such a step holds the driver's lock for
+// a fraction of a millisecond, and its memory does not grow with the table.
+const stateBatch = 256
+
+func (s *Remote) count() (n int) {
+	for _, e := range s.nodes {
+		n += e.n
+	}
+	return n
+}
+
+func (e *Exchanger) asNodes(remote *Remote) (nodes []*swim.Node) {
+	remote.batches(false, func(states []wire.NodeState) bool {
+		for i := range states {
+			state := &states[i]
+			n := &swim.Node{
+				Name: string(state.Name), Addr: slices.Clone(net.IP(state.Addr)), Port: e.portOf(state.Port),
+				Meta: bytes.Clone(state.Meta), State: swim.State(state.State),
+			}
+			n.SetVersions(state.Vsn)
+			nodes = append(nodes, n)
+		}
+		return true
+	})
+	return nodes
+}

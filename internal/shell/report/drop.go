@@ -1,0 +1,108 @@
+package report
+
+import (
+	"errors"
+	"io"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A packet, record or stream that this node drops is counted under a reason, and logged with advice.
+// internal/reason lists the reasons.
+
+// Drop reports a packet, or a message in one.
+func (r *Reporter) Drop(from swim.Endpoint, why reason.Reason, err error) {
+	r.Meter.ReportDropped(why)
+	advice := why.Advice()
+	if err == reason.ErrNotForUs {
+		advice = notForUsAdvice
+	}
+	r.Log.Write(logs.Dropped, from, why, err, advice)
+}
+
+// Refused reports the record of a member.
+func (r *Reporter) Refused(why reason.Reason, name string, err error) {
+	r.Meter.ReportDropped(why)
+	r.Log.Write(logs.Refused, name, err, why)
+	if _, ok := err.(reason.IdentityError); ok && why != reason.Signature { // a wrong signature says nothing about the member
+		r.refused.Store(new(name))
+		r.refusedAt.Store(time.Now().UnixNano())
+	}
+}
+
+// StreamFailed reports a stream that another node has opened.
+func (r *Reporter) StreamFailed(conn net.Conn, err error) {
+	if r.life.Closing() {
+		return
+	}
+	r.Meter.ReportDropped(r.ReasonOf(err))
+	text, advice := r.Explain(err)
+	r.Log.Write(logs.StreamFailed, conn.RemoteAddr(), text, advice)
+}
+
+// Explain returns the text of an error and what to do about it, for a log line that has both.
+func (r *Reporter) Explain(err error) (text, advice string) {
+	for _, why := range reason.All() {
+		if errors.Is(err, reason.IdentityError(why)) { // it ends with its advice, for the caller of Join and for the other node
+			return strings.TrimSuffix(err.Error(), ". "+why.Advice()), why.Advice()
+		}
+	}
+	if errors.Is(err, reason.ErrNotForUs) {
+		return err.Error(), notForUsAdvice
+	}
+	return err.Error(), r.ReasonOf(err).Advice()
+}
+
+// ReasonOf returns the reason to count for a packet or stream that was dropped with err.
+func (r *Reporter) ReasonOf(err error) reason.Reason {
+	if refused, ok := errors.AsType[reason.IdentityError](err); ok {
+		return reason.Reason(refused)
+	}
+	switch {
+	case errors.Is(err, reason.ErrIdentity):
+		return reason.OwnIdentity
+	case errors.Is(err, wire.ErrSync):
+		return reason.Comparison
+	case errors.Is(err, reason.ErrLabelMismatch):
+		return reason.Label
+	case errors.Is(err, reason.ErrNotEncrypted):
+		return reason.NotEncrypted
+	case errors.Is(err, reason.ErrEncryptionNotConfigured):
+		return reason.Encrypted
+	case errors.Is(err, seal.ErrVersion): // a packet in plaintext usually looks like this
+		return reason.SealVersion
+	case errors.Is(err, reason.ErrSealPolicy):
+		return reason.OldSealing
+	case errors.Is(err, reason.ErrOtherStream):
+		return reason.Replay
+	case errors.As(err, new(seal.UnknownKeyError)):
+		return reason.UnknownKey
+	case errors.Is(err, reason.ErrDecrypt):
+		return reason.Decrypt
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return reason.Truncated
+	case errors.Is(err, reason.ErrMalformed):
+		return reason.Malformed
+	case errors.Is(err, reason.ErrOtherCluster):
+		return reason.OtherCluster
+	case r.settings.IsVersionError(err), errors.Is(err, reason.ErrRemoteVersion):
+		return reason.Version
+	}
+	return reason.Stream
+}
+
+const notForUsAdvice = "Look for a member that advertises this node's address, or had it until now, or has another label."
+
+// SendFailed logs why a packet could not be sent.
+func (r *Reporter) SendFailed(to swim.Endpoint, err error) {
+	if !r.life.Closing() {
+		r.Log.Write(logs.SendFailed, to, err, to.Name)
+	}
+}

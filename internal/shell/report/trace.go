@@ -1,0 +1,143 @@
+package report
+
+import (
+	"errors"
+	"log/slog"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// Table is what two of the traces need to know of the protocol.
+type Table interface {
+	Health() int
+	CutOffBySealing() []string
+}
+
+// Trace writes the log lines and metrics of a trace event. began is when its step began.
+func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
+	switch e.Kind {
+	case swim.TraceProbeStart:
+		if e.N > 0 {
+			r.Meter.Report(meter.DegradedProbe, 1)
+		}
+	case swim.TraceProbeEnd:
+		r.Meter.ReportTime(meter.ProbeNode, e.D)
+	case swim.TraceProbeTimeout:
+		r.Log.Write(logs.AckLate, e.Node)
+	case swim.TraceProbeFailed:
+		r.Log.Write(logs.ProbeFailed, e.Node)
+	case swim.TraceStreamSaved:
+		r.reportLostPackets(e.Node, began, t)
+	case swim.TraceSuspicionFail:
+		r.Log.Write(logs.DeclaredDead, e.Node, e.N)
+		if e.N < e.Wanted {
+			r.Meter.Report(meter.DegradedTimeout, 1)
+		}
+	case swim.TraceRefused:
+		r.Meter.Report(meter.Crashes, 1)
+		r.Log.Write(logs.Crashed, e.Node, e.N)
+	case swim.TraceVanished:
+		r.Log.Write(logs.Vanished, e.Node, e.N)
+	case swim.TraceManyCrashes:
+		r.Log.Write(logs.ManyCrashes, e.N)
+	case swim.TraceFalseAlarm:
+		r.Meter.Report(meter.FalseAlarms, 1)
+	case swim.TraceWiresReset:
+		r.Log.Write(logs.WiresReset)
+	case swim.TraceRefuted:
+		if e.From == "alive" {
+			r.Log.Write(logs.RefutedAlive, e.Node)
+		} else {
+			r.accused.Store(began.UnixNano())
+			r.Log.Write(logs.Refuted, e.From, e.Node)
+		}
+	case swim.TraceConflict:
+		r.Log.Write(logs.Conflict, e.Node, e.From, e.To, oldState(e.N))
+	case swim.TraceNameTaken:
+		r.Log.Write(logs.NameTaken, e.Node, e.From)
+	case swim.TraceStays:
+		r.Log.Write(logs.Stays, e.Node)
+	case swim.TraceReclaimed:
+		r.Log.Write(logs.Moved, e.Node, e.From, e.To)
+	case swim.TraceVersion:
+		r.Refused(reason.Version, e.Node, errVersions)
+	case swim.TraceIdentity:
+		r.Refused(e.Reason, e.Node, reason.IdentityError(e.Reason))
+	case swim.TraceHearsay:
+		r.Meter.ReportDropped(reason.Hearsay)
+	case swim.TraceNewKey:
+		r.Log.Write(logs.NewKey, e.Node)
+	case swim.TracePaused:
+		r.Log.Write(logs.Paused, e.D)
+	case swim.TraceDeaf:
+		r.Log.Write(logs.Deaf)
+	case swim.TraceDoubtful:
+		r.Log.Write(logs.Doubtful)
+	case swim.TraceWithheld:
+		r.Meter.Report(meter.Withheld, 1)
+	case swim.TraceSpared:
+		r.Log.Write(logs.Spared, e.Node)
+	case swim.TraceHeld:
+		r.Meter.Report(meter.Held, 1)
+		r.Log.Write(logs.Held, e.Node, e.D)
+	case swim.TraceFound:
+		r.Log.Write(logs.Found, e.From, e.Node)
+	case swim.TraceOtherCluster:
+		r.Meter.ReportDropped(reason.OtherCluster)
+		r.Log.Write(logs.OtherCluster, e.From, e.Node)
+	case swim.TraceOtherNode:
+		r.Meter.ReportDropped(reason.OtherNode)
+		r.Log.Write(logs.OtherNode, e.Node, e.From)
+	case swim.TraceHealth:
+		r.reportHealth(t)
+	case swim.TraceAlive:
+		r.Meter.Report(meter.MsgAlive, 1)
+	case swim.TraceSuspect:
+		r.Meter.Report(meter.MsgSuspect, 1)
+	case swim.TraceDead:
+		r.Meter.Report(meter.MsgDead, 1)
+	case swim.TraceGossip:
+		r.Meter.ReportTime(meter.Gossip, time.Since(began))
+	case swim.TraceDropped:
+		r.Meter.ReportDropped(e.Reason)
+		r.Log.Write(logs.BadMessage, e.Reason.Meaning())
+	}
+}
+
+// reportHealth sets the gauge to the present score. Steps report in any order, so the gauge is set
+// again if the score has changed meanwhile.
+func (r *Reporter) reportHealth(t Table) {
+	for score := -1; score != t.Health(); {
+		score = t.Health()
+		r.Meter.Report(meter.HealthScore, score)
+	}
+}
+
+// oldState is a number in lines, as hashicorp/memberlist writes it, and a word in records.
+type oldState int
+
+func (s oldState) String() string       { return strconv.Itoa(int(s)) }
+func (s oldState) LogValue() slog.Value { return slog.StringValue(swim.State(s).String()) }
+
+// reportLostPackets logs that a member has answered over a stream, but not a packet. Either
+// UDP is blocked, or acks go to a wrong address: the one that this node advertises. In the
+// second case other members accuse this node, and it hears of that in push/pulls. A node with
+// SealRequired may also have refused the packet.
+func (r *Reporter) reportLostPackets(member string, now time.Time, t Table) {
+	if slices.Contains(t.CutOffBySealing(), member) {
+		r.Log.Write(logs.OldSealingMember, member)
+	} else if r.recently(&r.accused, now) {
+		r.unreachable.Store(now.UnixNano())
+		r.Log.Write(logs.Unreachable, r.settings.Address())
+	} else if now.Sub(r.created) > 3*r.settings.PushPullInterval()/2 { // before that it cannot have heard of them
+		r.Log.Write(logs.NoPackets, member)
+	}
+}
+
+var errVersions = errors.New("its protocol versions contradict each other or are missing")

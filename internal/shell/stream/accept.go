@@ -1,0 +1,205 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// PushPull answers a push/pull, whose type has been read. notifyUser gives the user state to the Delegate, or is nil.
+type PushPull func(c *Conn) (notifyUser func(), err error)
+
+// Serve serves the streams that others open. Create starts it. It ends when Shutdown
+// has closed the transport; Shutdown waits for it as a loop.
+func (s *Streams) Serve(streams <-chan net.Conn, answer PushPull) {
+	for {
+		select {
+		case <-s.life.Stopped():
+			return
+		case conn, ok := <-streams:
+			switch {
+			case !ok:
+				streams = nil // closed by the transport
+			case conn == nil:
+			case s.life.Closing():
+				conn.Close()
+			default:
+				s.admitStream(conn, answer)
+			}
+		}
+	}
+}
+
+// admitStream starts serveStream, or closes conn if too many streams are in progress.
+func (s *Streams) admitStream(conn net.Conn, answer PushPull) {
+	source := sourceOf(conn)
+	switch {
+	case s.limits.inbound.Add(1) > maxStreams:
+		s.report.Meter.ReportDropped(reason.TooManyStreams)
+		s.report.Log.Write(logs.TooManyStreams, conn.RemoteAddr(), maxStreams)
+	case !s.limits.bySource.enter(source):
+		s.report.Meter.ReportDropped(reason.TooManyStreams)
+		s.report.Log.Write(logs.TooManyStreams, conn.RemoteAddr(), maxStreamsPerSource)
+	case !s.life.LoopThenWork(func() func() { return s.serveStream(conn, source, answer) }):
+		s.limits.bySource.leave(source)
+	default:
+		return
+	}
+	s.limits.inbound.Add(-1)
+	conn.Close()
+}
+
+// serveStream answers one stream. It ends at the stream's deadline at the latest, or when
+// Shutdown closes the stream. Shutdown waits for it as a loop. Before it gives a message
+// or a user state to the Delegate, it moves from the loops to the workers, so that the
+// Delegate can call Shutdown.
+func (s *Streams) serveStream(conn net.Conn, source netip.Addr, answer PushPull) (notifyUser func()) {
+	notifyUser = s.serveRequest(conn, answer)
+	s.limits.bySource.leave(source)
+	s.limits.inbound.Add(-1)
+	return notifyUser
+}
+
+// serveRequest answers the request of the other end, and closes the stream unless it is a wire.
+// notifyUser gives the received message or user state to the Delegate. It is nil if there is none.
+func (s *Streams) serveRequest(conn net.Conn, answer PushPull) (notifyUser func()) {
+	kept := false
+	defer func() {
+		if !kept {
+			conn.Close()
+		}
+	}()
+	defer context.AfterFunc(s.life.Context(), func() { conn.Close() })()
+	s.report.Meter.Report(meter.TCPAccept, 1)
+	s.report.Log.Write(logs.StreamOpened, conn.RemoteAddr())
+	conn.SetDeadline(time.Now().Add(s.settings.Timeout()))
+	c := s.NewConn(conn, false)
+	defer c.Release()
+
+	label, err := c.readLabel()
+	own, skip := s.codec.Label()
+	switch {
+	case err == io.EOF && own == "":
+		return nil // opened and closed again, as health checks do
+	case err == nil && !skip && label != own,
+		err == io.EOF: // nothing arrived, so no label either
+		s.report.StreamFailed(conn, &reason.LabelError{Got: label, Own: own})
+		return nil
+	case err != nil:
+		s.report.StreamFailed(conn, fmt.Errorf("failed to receive and remove the stream label header: %w", err))
+		return nil
+	}
+	if skip {
+		c.frames.UseLabel(label)
+	}
+	kind, err := c.readRequest()
+	if err != nil {
+		if !errors.Is(err, io.EOF) {
+			s.report.StreamFailed(conn, fmt.Errorf("failed to receive: %w", err))
+			c.AnswerError(err)
+		}
+		return nil
+	}
+	switch kind {
+	case wire.TypePing:
+		err = s.answerPing(c)
+	case wire.TypeWire:
+		kept, err = s.acceptWire(c)
+	case wire.TypeUser:
+		notifyUser, err = s.takeUserMessage(c)
+	case wire.TypePushPull:
+		notifyUser, err = answer(c)
+	default:
+		err = reason.AsMalformed(fmt.Errorf("received invalid msgType (%d)", kind))
+		c.AnswerError(fmt.Errorf("%w: %w", reason.ErrMalformed, err))
+	}
+	if err != nil {
+		s.report.StreamFailed(conn, err)
+	}
+	return notifyUser
+}
+
+func (s *Streams) answerPing(c *Conn) error {
+	var ping wire.Ping
+	if err := c.Decode(ping.Decode); err != nil {
+		return fmt.Errorf("failed to decode TCP ping: %w", err)
+	}
+	if !s.driver.IsForUs(ping.Node) {
+		s.report.Meter.ReportDropped(reason.OtherNode)
+		s.report.Log.Write(logs.OtherNode, []byte(ping.Node), c.conn.RemoteAddr())
+		return nil
+	}
+	if err := c.Send(envelope.Whole(wire.Ack{SeqNo: ping.SeqNo}.Append(nil))); err != nil {
+		return fmt.Errorf("failed to answer TCP ping: %w", err)
+	}
+	return nil
+}
+
+// takeUserMessage receives a user message that another member sent with SendReliable.
+func (s *Streams) takeUserMessage(c *Conn) (notifyUser func(), err error) {
+	var h wire.UserHeader
+	if err := c.Decode(h.Decode); err != nil {
+		return nil, fmt.Errorf("failed to receive user message: %w", err)
+	}
+	if h.UserMsgLen < 0 || h.UserMsgLen > wire.MaxUserMessage {
+		return nil, fmt.Errorf("failed to receive user message: %w: length %d, at most %d", reason.ErrMalformed, h.UserMsgLen, wire.MaxUserMessage)
+	}
+	msg, err := c.Take(h.UserMsgLen)
+	if err != nil {
+		return nil, fmt.Errorf("failed to receive user message: %w", err)
+	}
+	if len(msg) == 0 {
+		return nil, nil
+	}
+	return s.inbox.UserMessage(msg), nil
+}
+
+// AnswerError tells the other end why its request failed. The other end may still be
+// sending, and closing a stream with unread bytes would destroy the answer on its way. So
+// AnswerError reads these bytes first.
+func (c *Conn) AnswerError(cause error) {
+	conn := c.conn
+	drained := make(chan struct{})
+	go drain(conn, drained)
+	msg := wire.ErrorResponse{Error: []byte(cause.Error())}.Append(nil)
+	if err := c.Send(envelope.Whole(msg)); err == nil {
+		// A client that does not know the protocol may wait for the end of the stream.
+		if half, ok := conn.(interface{ CloseWrite() error }); ok {
+			half.CloseWrite()
+		}
+		<-drained
+		return
+	}
+	conn.Close()
+	<-drained
+}
+
+// drain reads and drops what still arrives. AnswerError starts it and waits for it. It
+// ends with the stream, or at its deadline.
+func drain(conn net.Conn, drained chan<- struct{}) {
+	defer close(drained)
+	io.Copy(io.Discard, io.LimitReader(conn, maxFrame))
+}
+
+// TakePushPullPlace takes a place for a request that has arrived, or answers that there is none. Streams on
+// which nothing arrives must not use up the places.
+func (c *Conn) TakePushPullPlace() (leave func(), err error) {
+	place := c.streams.limits.pushPulls.TryTake(c.conn, sourceOf(c.conn))
+	if place == nil {
+		c.AnswerError(errTooManyPushPulls)
+		return nil, errTooManyPushPulls
+	}
+	return func() { c.streams.limits.pushPulls.Leave(place) }, nil
+}
+
+var errTooManyPushPulls = errors.New("too many push/pulls in progress")

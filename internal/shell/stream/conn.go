@@ -1,0 +1,407 @@
+package stream
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/places"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+const (
+	// maxFrame bounds the bytes of a frame. A frame without encryption does not begin with
+	// its length, so it has the limit of decompressed messages.
+	maxFrame = wire.MaxDecompressed
+
+	// maxStruct bounds a single struct, such as a node state, that is decoded while the
+	// frame arrives. Members send less than 2 KiB.
+	maxStruct = 64 << 10
+
+	// maxTried bounds the bytes that are decoded for one struct, because decoding begins
+	// again after each read. A struct of 2 KiB that arrives byte by byte needs half of it.
+	maxTried = 4 << 20
+
+	// Encrypted frames of more than warnFrame bytes, 60 % of the limit, are logged.
+	warnFrame = wire.MaxCiphertext / 10 * 6
+
+	// Compression shrinks a table to a twelfth at most, which needs its names and addresses to be in order.
+	tableShrinksMost = 12
+
+	// readChunk is the least room in bytes for a read.
+	readChunk = 4 << 10
+)
+
+// Conn is a stream, which it reads and writes one frame at a time. It reads only what the caller needs.
+// Its memory grows with the bytes that have arrived, not with the length that the frame announces.
+//
+//	reading:   readLabel → ReadType (decrypt, decompress) → Take, Decode
+//	writing:   Send
+type Conn struct {
+	streams *Streams
+	conn    net.Conn
+	buf     []byte        // received or decrypted, and not taken yet; never overwritten
+	read    int           // bytes received in all
+	all     bool          // buf holds the whole rest of the frame, which was encrypted or compressed
+	own     bool          // this node opened the stream
+	place   *places.Place // for a large frame, or nil
+	frames  envelope.Frames
+	behind  []byte // in version 2: the bytes that were read beyond the last frame
+
+	// limit is how many bytes c may receive without a place. Zero means largeFrame.
+	limit int
+}
+
+// NewConn returns the Conn for a stream. own says that this node has opened it.
+func (s *Streams) NewConn(conn net.Conn, own bool) *Conn {
+	return &Conn{streams: s, conn: conn, own: own, frames: s.codec.Frames(own)}
+}
+
+// Stream returns the stream, for its deadline, its addresses and to close it.
+func (c *Conn) Stream() net.Conn { return c.conn }
+
+// readLabel takes the label header and returns the label, which is empty if there is no
+// header. The error is io.EOF if the stream ended before its first byte.
+func (c *Conn) readLabel() (string, error) {
+	label, size, err := envelope.PeekLabel(func(n int) ([]byte, error) {
+		err := c.need(n)
+		return c.buf, err
+	})
+	c.buf = c.buf[size:]
+	return label, err
+}
+
+// ReadType decrypts and decompresses the frame, and returns the type of its message. The
+// caller reads the rest with Take and Decode. The error is io.EOF if the stream ended
+// before the first byte of the frame.
+func (c *Conn) ReadType() (wire.Type, error) {
+	if err := c.need(1); err != nil {
+		return 0, err
+	}
+	in := c.streams.codec.Incoming()
+	encrypted := wire.Type(c.buf[0]) == wire.TypeEncrypt
+	switch keys := in.Keys != nil; {
+	case encrypted && !keys:
+		return 0, reason.ErrEncryptionNotConfigured
+	case encrypted:
+		if err := c.decrypt(in); err != nil {
+			return 0, err
+		}
+	case in.Verify, c.frames.Chained(), in.Policy == seal.Required:
+		return 0, reason.ErrNotEncrypted
+	}
+	if wire.Type(c.buf[0]) == wire.TypeCompress {
+		if err := c.decompress(); err != nil {
+			return 0, err
+		}
+	}
+	kind := wire.Type(c.buf[0])
+	c.buf = c.buf[1:]
+	return kind, nil
+}
+
+// NextFrame drops the present frame, so that ReadType reads the next one. The two sides take turns, so no bytes of
+// the next frame are buffered. The exception is the handshake of version 2: see Conn.behind.
+func (c *Conn) NextFrame() {
+	c.buf = c.behind
+	c.read, c.all = len(c.buf), false
+}
+
+// decrypt replaces an encrypted frame in c.buf by its plaintext, which is not empty.
+func (c *Conn) decrypt(in envelope.Incoming) error {
+	if err := c.need(envelope.FrameHeaderLen); err != nil {
+		return err
+	}
+	n := binary.BigEndian.Uint32(c.buf[1:])
+	if n > wire.MaxCiphertext {
+		return fmt.Errorf("%w: encrypted frame of %d bytes, at most %d", reason.ErrMalformed, n, wire.MaxCiphertext)
+	}
+	if n > warnFrame {
+		c.streams.report.Log.Write(logs.LargeState, c.conn.RemoteAddr(), n, wire.MaxCiphertext)
+	}
+	header, err := c.Take(envelope.FrameHeaderLen)
+	if err == nil {
+		err = c.need(min(int(n), 1))
+	}
+	var plain []byte
+	var key *seal.RingKey
+	switch {
+	case err != nil:
+	case seal.IsVersion2(c.buf):
+		if plain, key, err = c.frames.OpenParts(in.Keys, int(n), c.Take); err == nil {
+			c.behind = c.buf
+		}
+	case c.frames.Chained() || in.Policy == seal.Required:
+		err = reason.ErrSealPolicy
+	default:
+		c.limit = largeSealed
+		var sealed []byte
+		if sealed, err = c.Take(int(n)); err == nil {
+			plain, key, err = c.frames.OpenWhole(in.Keys, header, sealed)
+		}
+	}
+	if !envelope.HasType(plain, wire.TypeChallenge) {
+		c.streams.report.Meter.Report(meter.SizeRemote, int(n))
+	}
+	if err != nil {
+		return err
+	}
+	key.CountOpened(time.Now())
+	c.buf, c.all = plain, true
+	return nil
+}
+
+// decompress replaces a compressed message in c.buf by its content, which is not empty.
+func (c *Conn) decompress() error {
+	c.buf = c.buf[1:]
+	packed, err := c.readCompressed()
+	if err != nil {
+		return err
+	}
+	c.streams.report.Meter.ReportCompression(meter.DecompressAttempts, envelope.AlgorithmName(packed.Algo))
+	// Small messages need no place. A short one that turns out to be large is decompressed
+	// twice, but only hostile peers send that.
+	limit := largeFrame
+	var room []byte
+	if len(packed.Buf) > largeFrame/envelope.TableShrinks {
+		if err := c.TakePlace(); err != nil {
+			return err
+		}
+		room = make([]byte, 0, min(tableShrinksMost*len(packed.Buf), wire.MaxDecompressed))
+	}
+	if c.place != nil {
+		limit = wire.MaxDecompressed
+	}
+	b, err := wire.Decompress(room, packed, limit)
+	if errors.Is(err, wire.ErrTooLarge) && c.place == nil {
+		if err := c.TakePlace(); err != nil {
+			return err
+		}
+		b, err = wire.Decompress(nil, packed, wire.MaxDecompressed)
+	}
+	if err != nil {
+		c.streams.report.Meter.ReportCompression(meter.DecompressErrors, envelope.AlgorithmName(packed.Algo))
+		return reason.AsMalformed(err)
+	}
+	if len(b) == 0 {
+		return envelope.ErrFrameEmpty
+	}
+	c.buf, c.all = b, true
+	return nil
+}
+
+// readCompressed reads a compressed message. It first finds out the length, if it can,
+// and decodes the message when it is complete. Otherwise it would decode the message
+// again after each of the thousands of segments in which a large one may arrive.
+func (c *Conn) readCompressed() (*wire.Compressed, error) {
+	packed := new(wire.Compressed)
+	const header = len(canonicalCompressed) + 5
+	for !c.all && len(c.buf) < header {
+		if err := c.more(); err != nil {
+			break // the message is short, or Decode will get the same error
+		}
+	}
+	if n, ok := compressedLen(c.buf); ok && !c.all {
+		if n > maxFrame {
+			return nil, envelope.ErrFrameTooLarge
+		}
+		if err := c.need(n); err != nil {
+			return nil, err
+		}
+		if _, err := packed.Decode(c.buf); err != nil {
+			return nil, reason.AsMalformed(err)
+		}
+		return packed, nil
+	}
+	return packed, c.Decode(packed.Decode)
+}
+
+// canonicalCompressed is how members begin a compressed message: a map of two fields,
+// which are Algo, 0 or 1, and Buf.
+const canonicalCompressed = "\x82\xa4Algo\x00\xa3Buf"
+
+// compressedLen returns the length of the compressed message that b begins with. It
+// returns false if b begins differently from what members send, or is too short to tell.
+func compressedLen(b []byte) (int, bool) {
+	const at = len(canonicalCompressed)
+	const algo = len("\x82\xa4Algo") // index of the algorithm, which may be any
+	if len(b) <= at || string(b[:algo]) != canonicalCompressed[:algo] || string(b[algo+1:at]) != canonicalCompressed[algo+1:] {
+		return 0, false
+	}
+	h := b[at:]
+	switch {
+	case h[0]&0xe0 == 0xa0: // up to 31 bytes
+		return at + 1 + int(h[0]&0x1f), true
+	case h[0] == 0xda && len(h) >= 3:
+		return at + 3 + int(binary.BigEndian.Uint16(h[1:])), true
+	case h[0] == 0xdb && len(h) >= 5:
+		if n := binary.BigEndian.Uint32(h[1:]); n <= maxFrame {
+			return at + 5 + int(n), true
+		}
+		return maxFrame + 1, true
+	}
+	return 0, false
+}
+
+// Take returns the next n bytes of the message.
+func (c *Conn) Take(n int) ([]byte, error) {
+	if err := c.need(n); err != nil {
+		return nil, err
+	}
+	b := c.buf[:n:n]
+	c.buf = c.buf[n:]
+	return b, nil
+}
+
+// Decode reads a struct, after its type byte.
+func (c *Conn) Decode(decode func(b []byte) (rest []byte, err error)) error {
+	_, err := c.cut(decode)
+	return err
+}
+
+// cut decodes a struct as Decode does, and returns its encoded bytes. If the next struct
+// lies right behind these in memory, the caller may extend the slice over both.
+func (c *Conn) cut(decode func(b []byte) (rest []byte, err error)) ([]byte, error) {
+	for tried := 0; ; {
+		rest, err := decode(c.buf)
+		if err == nil {
+			taken := c.buf[:len(c.buf)-len(rest)]
+			c.buf = rest
+			return taken, nil
+		}
+		if !errors.Is(err, wire.ErrShort) {
+			return nil, reason.AsMalformed(err)
+		}
+		tried += len(c.buf)
+		if (len(c.buf) >= maxStruct || tried > maxTried) && !c.all {
+			return nil, envelope.ErrFrameTooLarge
+		}
+		if err := c.more(); err != nil {
+			if err == io.EOF {
+				err = errFrameCutOff
+			}
+			return nil, err
+		}
+	}
+}
+
+// CutState is cut for a node state. It does not allocate if the state is in the buffer
+// already, as most are.
+func (c *Conn) CutState() ([]byte, error) {
+	var state wire.NodeState
+	if rest, err := state.Decode(c.buf); err == nil {
+		b := c.buf[:len(c.buf)-len(rest)]
+		c.buf = rest
+		return b, nil
+	}
+	return c.cut(func(b []byte) ([]byte, error) { return new(wire.NodeState).Decode(b) })
+}
+
+func (c *Conn) need(n int) error {
+	for len(c.buf) < n {
+		if err := c.more(); err != nil {
+			if err == io.EOF && c.read > 0 {
+				err = errFrameCutOff
+			}
+			return err
+		}
+	}
+	return nil
+}
+
+// more reads at least one byte. It fails if the frame is complete.
+func (c *Conn) more() error {
+	if c.all {
+		return errFrameShort
+	}
+	if c.read >= maxFrame {
+		return envelope.ErrFrameTooLarge
+	}
+	if c.read >= cmp.Or(c.limit, largeFrame) {
+		if err := c.TakePlace(); err != nil {
+			return err
+		}
+	}
+	if cap(c.buf)-len(c.buf) < readChunk {
+		grown := make([]byte, len(c.buf), max(2*len(c.buf), readChunk)+readChunk)
+		copy(grown, c.buf)
+		c.buf = grown
+	}
+	// If Read returns bytes and an error, the next Read will return the error again.
+	n, err := c.conn.Read(c.buf[len(c.buf):cap(c.buf)])
+	c.buf = c.buf[:len(c.buf)+n]
+	c.read += n
+	if c.place != nil {
+		c.places().Received(c.place, n)
+	}
+	if n > 0 {
+		return nil
+	}
+	if err == nil {
+		err = io.ErrNoProgress
+	}
+	return err
+}
+
+// places returns the places for large frames on streams like this one.
+func (c *Conn) places() *places.Places {
+	if c.own {
+		return &c.streams.limits.ownLarge
+	}
+	return &c.streams.limits.large
+}
+
+// TakePlace waits for a place, unless c has one.
+func (c *Conn) TakePlace() error {
+	if c.place != nil {
+		return nil
+	}
+	c.place = c.places().Take(c.streams.life.Context(), c.conn, sourceOf(c.conn), c.streams.settings.Timeout())
+	switch {
+	case c.place != nil:
+		return nil
+	case c.streams.life.Context().Err() != nil:
+		return context.Cause(c.streams.life.Context())
+	default:
+		return errBusy
+	}
+}
+
+// Release gives back the place. The bytes of the frame may still be used.
+func (c *Conn) Release() {
+	if c.place != nil {
+		c.places().Leave(c.place)
+		c.place = nil
+	}
+}
+
+// Send writes a message to the stream, as one frame.
+func (c *Conn) Send(msg envelope.Message) error {
+	msg, err := c.frames.Wrap(msg)
+	if err != nil {
+		return err
+	}
+	c.streams.report.Meter.Report(meter.TCPSent, msg.Size)
+	for piece := range msg.Pieces {
+		if _, err := c.conn.Write(piece); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+var (
+	errBusy        = fmt.Errorf("%w: too many large exchanges in progress", reason.ErrTimeout)
+	errFrameShort  = reason.AsMalformed(wire.ErrShort)       // its message ends early
+	errFrameCutOff = reason.AsMalformed(io.ErrUnexpectedEOF) // the stream ends early
+)

@@ -1,0 +1,184 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/sockets"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// Connect opens a stream for a request of that type. The caller must release the Conn and close its stream.
+func (s *Streams) Connect(ctx context.Context, to swim.Endpoint, sealing swim.Sealing, request wire.Type, timeout time.Duration) (*Conn, error) {
+	conn, err := s.dial(ctx, to, request, timeout)
+	if err != nil {
+		return nil, err
+	}
+	c := s.NewConn(conn, true)
+	if sealing != swim.SealNew {
+		return c, nil
+	}
+	name := ""
+	if request != wire.TypePushPull { // any member may answer a push/pull, and programs give Join names such as "*"
+		name = to.Name
+	}
+	c.frames.Chain(name)
+	if request == wire.TypePing {
+		return c, nil
+	}
+	if err = c.shakeHands(ctx, timeout); err == nil {
+		return c, nil
+	}
+	c.Release()
+	conn.Close()
+	if errors.Is(err, reason.ErrSealPolicy) && s.driver.Policy() != seal.Required {
+		return s.Connect(ctx, to, swim.SealOld, request, timeout) // v0.7.0 has taken the member's place
+	}
+	return nil, err
+}
+
+// SendUser sends a message of the program over a stream of its own.
+func (s *Streams) SendUser(ctx context.Context, to swim.Endpoint, msg []byte) error {
+	if s.life.Closing() {
+		return reason.ErrShutdown
+	}
+	if len(msg) > wire.MaxUserMessage {
+		return reason.MessageTooLarge(len(msg), wire.MaxUserMessage)
+	}
+	ctx, cancel := s.life.Bind(ctx)
+	defer cancel()
+	timeout := s.settings.Timeout()
+	c, err := s.Connect(ctx, to, s.driver.SealingFor(to), wire.TypeUser, timeout)
+	if err != nil {
+		return err
+	}
+	defer c.Release()
+	defer c.conn.Close()
+	defer context.AfterFunc(ctx, func() { c.conn.Close() })()
+	c.conn.SetDeadline(time.Now().Add(timeout))
+	b := wire.UserHeader{UserMsgLen: len(msg)}.Append(nil)
+	if err := c.Send(envelope.Whole(append(b, msg...))); err != nil {
+		return dialerError(ctx, err)
+	}
+	return nil
+}
+
+// dial opens a stream and sends the label header. It gives up after timeout, or when ctx
+// ends. The caller must close the stream.
+func (s *Streams) dial(ctx context.Context, to swim.Endpoint, request wire.Type, timeout time.Duration) (net.Conn, error) {
+	if err := s.settings.CheckName(to); err != nil {
+		return nil, err
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	results := make(chan dialResult)
+	if !s.life.Work(func() { s.openStream(ctx, to, request, timeout, results) }) {
+		return nil, reason.ErrShutdown
+	}
+	var r dialResult
+	select {
+	case r = <-results:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	if r.err != nil {
+		return nil, r.err
+	}
+	r.conn.SetDeadline(time.Now().Add(timeout))
+	if header := s.codec.LabelHeader(); len(header) > 0 {
+		if _, err := r.conn.Write(header); err != nil {
+			r.conn.Close()
+			return nil, dialerError(ctx, err)
+		}
+	}
+	return r.conn, nil
+}
+
+type dialResult struct {
+	conn net.Conn
+	err  error
+}
+
+// openStream lets the transport open a stream, which cannot be cancelled. dial starts it,
+// and waits for the result until ctx ends. openStream ends when the transport returns.
+// Shutdown waits for it, but only life.Grace.
+func (s *Streams) openStream(ctx context.Context, to swim.Endpoint, request wire.Type, timeout time.Duration, results chan<- dialResult) {
+	var r dialResult
+	r.conn, r.err = s.transport.Dial(to, request == wire.TypeWire, timeout)
+	if r.conn == nil && r.err == nil {
+		r.err = errNoConnection
+	}
+	select {
+	case results <- r:
+	case <-ctx.Done():
+		if r.err == nil {
+			r.conn.Close()
+		}
+	}
+}
+
+// Request sends a message on a stream that this node opened, and reads the beginning of
+// the answer. If the answer reports an error, Request returns it as a RemoteError.
+func (c *Conn) Request(ctx context.Context, msg envelope.Message, timeout time.Duration) (wire.Type, error) {
+	sendErr := c.Send(msg)
+	if sendErr != nil && !sockets.ClosedByPeer(sendErr) {
+		return 0, dialerError(ctx, sendErr)
+	}
+	// If the other end closed the stream early, it may have sent an answer that says why.
+	c.conn.SetDeadline(time.Now().Add(timeout))
+	kind, err := c.ReadType()
+	if err != nil {
+		if c.read > 0 {
+			return 0, err
+		}
+		return 0, dialerError(ctx, err)
+	}
+	if kind == wire.TypeError {
+		var e wire.ErrorResponse
+		if err := c.Decode(e.Decode); err != nil {
+			return 0, err
+		}
+		return 0, c.streams.settings.RemoteError(string(e.Error))
+	}
+	if sendErr != nil {
+		return 0, dialerError(ctx, sendErr)
+	}
+	return kind, nil
+}
+
+// dialerError returns the error to report when reading or writing fails on a stream that
+// this node opened.
+func dialerError(ctx context.Context, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx) // the end of ctx has closed the stream
+	case sockets.ClosedByPeer(err):
+		return &noAnswerError{err}
+	default:
+		return err
+	}
+}
+
+var errNoConnection = errors.New("the transport returned neither a connection nor an error")
+
+// noAnswerError says that the other end closed the stream instead of answering. Members
+// do that when labels differ or only they use tlstransport, and hardly ever otherwise.
+type noAnswerError struct{ cause error }
+
+func (e *noAnswerError) Error() string {
+	return e.cause.Error() + ": the other end closed the stream without an answer; most likely its label or its transport is a different one"
+}
+
+func (e *noAnswerError) Unwrap() error { return e.cause }
+
+func (e *noAnswerError) Is(target error) bool {
+	return target == io.EOF || target == reason.ErrLabelMismatch
+}

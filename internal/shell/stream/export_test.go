@@ -1,0 +1,50 @@
+package stream
+
+import (
+	"net"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/places"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+)
+
+const (
+	LargeFrame   = largeFrame
+	MaxStruct    = maxStruct
+	MaxPushPulls = maxPushPulls
+)
+
+var (
+	EndingOf    = endingOf
+	AbandonWire = abandonWire
+)
+
+func (c *Conn) BytesRead() int         { return c.read }
+func (c *Conn) BufferSize() int        { return cap(c.buf) }
+func (c *Conn) Place() *places.Place   { return c.place }
+func (c *Conn) Places() *places.Places { return c.places() }
+
+func (s *Streams) TakeUserMessage(c *Conn) (func(), error)          { return s.takeUserMessage(c) }
+func (s *Streams) DialPing(d swim.Dial) error                       { return s.dialPing(d) }
+func (s *Streams) DialForAck(d swim.Dial) (net.Conn, []byte, error) { return s.dialForAck(d) }
+
+// Inbound, PushPulls and LargeFrames count what is in progress on the streams that others opened.
+func (s *Streams) Inbound() int     { return int(s.limits.inbound.Load()) }
+func (s *Streams) PushPulls() int   { return s.limits.pushPulls.Len() }
+func (s *Streams) LargeFrames() int { return s.limits.large.Len() }
+
+// Wires counts the open wires.
+func (s *Streams) Wires() int {
+	return driver.Get(s.driver, func(*core.Core) int { return len(s.wires) })
+}
+
+// EndWires lets every wire say farewell.
+func (s *Streams) EndWires() {
+	s.driver.Step(func(*core.Core, time.Time) {
+		for id := range s.wires {
+			s.Farewell(id)
+		}
+	})
+}

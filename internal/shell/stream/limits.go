@@ -1,0 +1,105 @@
+package stream
+
+import (
+	"net"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+
+	"github.com/swimguard/memberlist/internal/places"
+)
+
+// These limits bound the memory and time that other nodes can make this node spend on streams. Streams beyond
+// a limit are dropped and counted.
+const (
+	// maxStreams bounds the streams that others opened and that are being served. A stream
+	// on which nothing arrives counts too: it occupies a goroutine for TCPTimeout.
+	maxStreams = 1024
+
+	// maxStreamsPerSource bounds those that come from one host, so that one host cannot
+	// use up maxStreams. Hosts behind one address share it, as do all members of a
+	// cluster on one machine.
+	maxStreamsPerSource = maxStreams / 2
+
+	// maxPushPulls bounds the push/pulls that others began and that are being answered.
+	// hashicorp/memberlist answers as many at once. Further ones are refused. A push/pull takes
+	// its place when the other node's state has arrived. maxPushPullsPerSource of the places
+	// are for one host.
+	maxPushPulls          = 127
+	maxPushPullsPerSource = 32
+
+	// maxStreamPings bounds the pings over streams that this node has in progress. Each
+	// takes a file descriptor until it is answered, and forged members never answer.
+	// Further pings fail at once.
+	maxStreamPings = 256
+
+	// A frame of more than largeFrame bytes, or with more than LargeStates node states,
+	// takes one of largePlaces places, because one such frame can need 200 MB of memory. An
+	// encrypted frame needs the place from largeSealed bytes on, because its sender may not have the
+	// key. On a stream that others opened the frame keeps its place until it has been merged, and one
+	// host has largePlacesPerSource. The streams that this node opened have as many places of their
+	// own, and keep them only until the frame has been read.
+	largeFrame           = 256 << 10
+	largeSealed          = 64 << 10
+	LargeStates          = 2048
+	largePlaces          = 8
+	largePlacesPerSource = 2
+)
+
+// streamLimits counts the streams in progress.
+type streamLimits struct {
+	inbound   atomic.Int32 // at most maxStreams
+	bySource  sourceLimit
+	pings     atomic.Int32  // at most maxStreamPings
+	pushPulls places.Places // push/pulls that others began
+	large     places.Places // large frames on streams that others opened
+	ownLarge  places.Places // large frames on streams that this node opened
+}
+
+func (l *streamLimits) init() {
+	l.pushPulls = places.Places{Most: maxPushPulls, PerSource: maxPushPullsPerSource}
+	l.large = places.Places{Most: largePlaces, PerSource: largePlacesPerSource}
+	l.ownLarge = places.Places{Most: largePlaces, PerSource: largePlaces}
+}
+
+// sourceLimit counts the streams in progress by the host that they come from.
+type sourceLimit struct {
+	mu    sync.Mutex // leaf
+	count map[netip.Addr]int
+}
+
+// enter counts a stream, and returns false if its source has maxStreamsPerSource already.
+func (s *sourceLimit) enter(source netip.Addr) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.count[source] >= maxStreamsPerSource {
+		return false
+	}
+	if s.count == nil {
+		s.count = make(map[netip.Addr]int)
+	}
+	s.count[source]++
+	return true
+}
+
+// leave undoes a successful enter.
+func (s *sourceLimit) leave(source netip.Addr) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.count[source]--; s.count[source] <= 0 {
+		delete(s.count, source)
+	}
+	if len(s.count) == 0 {
+		s.count = nil // an idle node need not keep these 300 bytes
+	}
+}
+
+// sourceOf returns the host that a stream comes from. All streams of a transport
+// without IP addresses have the same source.
+func sourceOf(conn net.Conn) netip.Addr {
+	remote, ok := conn.RemoteAddr().(*net.TCPAddr)
+	if !ok || remote == nil {
+		return netip.Addr{}
+	}
+	return places.HostOf(remote.AddrPort().Addr())
+}

@@ -1,0 +1,103 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/sockets"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// Ping pings a node over a stream, because the node has not answered packets. It tells the protocol
+// how that has ended.
+func (s *Streams) Ping(d swim.Dial) {
+	err := errNoStreamPing
+	if s.limits.pings.Add(1) <= maxStreamPings {
+		err = s.dialPing(d)
+	}
+	s.limits.pings.Add(-1)
+	refused := sockets.Refused(err)
+	s.driver.Step(func(core *core.Core, now time.Time) {
+		if refused {
+			core.Refused(now, d.ID)
+		} else {
+			core.Dialed(now, d.ID, err == nil)
+		}
+	})
+}
+
+func (s *Streams) dialPing(d swim.Dial) error {
+	conn, _, err := s.dialForAck(d)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
+// dialForAck opens a stream for a ping or a wire, and returns it when the ack has arrived, with Ack.Got.
+func (s *Streams) dialForAck(d swim.Dial) (_ net.Conn, got []byte, err error) {
+	if s.settings.NoPings(d.To.Name) {
+		return nil, nil, errNoStreamPing
+	}
+	timeout := time.Until(d.Deadline)
+	if timeout <= 0 {
+		return nil, nil, errNoStreamPing
+	}
+	request := wire.TypePing
+	if d.Kind == swim.DialWire {
+		request = wire.TypeWire
+	}
+	c, err := s.Connect(s.life.Context(), d.To, s.driver.SealingFor(d.To), request, timeout)
+	if err != nil {
+		return nil, nil, err // not logged, because probes report a member that does not answer
+	}
+	defer c.Release()
+	conn := c.conn
+	defer context.AfterFunc(s.life.Context(), func() { conn.Close() })()
+	self := s.inbox.Self()
+	ping := wire.Ping{
+		SeqNo: d.Seq, Node: wire.Bytes(d.To.Name),
+		SourceAddr: self.Addr, SourcePort: self.Port, SourceNode: wire.Bytes(self.Name),
+	}
+	if d.Kind == swim.DialWire {
+		ping.Want = s.openerOf(conn, conn.LocalAddr()).Request()
+	}
+	message := ping.Append(nil)
+	message[0] = byte(request)
+	kind, err := c.Request(s.life.Context(), envelope.Whole(message), time.Until(d.Deadline))
+	var ack wire.Ack
+	switch {
+	case err != nil:
+	case kind != wire.TypeAck:
+		err = fmt.Errorf("unexpected msgType (%d) from ping %s", kind, logs.From(conn.RemoteAddr()))
+	default:
+		if err = c.Decode(ack.Decode); err == nil && ack.SeqNo != d.Seq {
+			err = fmt.Errorf("sequence number from ack (%d) doesn't match ping (%d)", ack.SeqNo, d.Seq)
+		}
+	}
+	if err == nil {
+		return conn, slices.Clone(ack.Got), nil
+	}
+	if d.Kind == swim.DialWire {
+		abandonWire(conn)
+		return nil, nil, err
+	}
+	conn.Close()
+	if !s.life.Closing() {
+		if closed, ok := errors.AsType[*noAnswerError](err); ok {
+			err = closed.cause // without the hint about labels, because a member has the right one
+		}
+		s.report.Log.Write(logs.StreamPingFailed, err, d.To.Name, d.To)
+	}
+	return nil, nil, err
+}
+
+var errNoStreamPing = errors.New("the ping over a stream was not tried")

@@ -1,0 +1,171 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/sockets"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A wire is an idle stream whose end tells of a crash. The protocol decides which wires
+// this node has. This file holds their streams:
+//
+//	OpenWire ── ping, as wire.TypeWire ──► acceptWire
+//	         ◄───── ack, with the path ───
+//	wireLoop ◄──── farewell, or nothing ─► wireLoop
+
+const (
+	// wireKeepAlive is the time between the TCP keepalives of the node that has opened a wire.
+	// Balancers and firewalls forget a stream that is idle for four to six minutes. The other node
+	// waits twice as long, so it sends keepalives only when none arrive.
+	wireKeepAlive = time.Minute
+
+	// farewellTimeout limits the wait for a custom transport to take a farewell. TCP takes it at once.
+	farewellTimeout = 100 * time.Millisecond
+)
+
+var errWireRefused = errors.New("the wire is not from a member, or this node takes no more wires")
+
+// OpenWire opens the wire that the protocol asks for.
+func (s *Streams) OpenWire(d swim.Dial) {
+	d.Deadline = time.Now().Add(s.settings.Timeout())
+	conn, got, err := s.dialForAck(d)
+	if err != nil {
+		s.driver.Step(func(core *core.Core, now time.Time) { core.WireEnded(now, d.ID, swim.WireLapsed) })
+		return
+	}
+	ctx, cancel := context.WithCancel(s.life.Context())
+	s.driver.Step(func(core *core.Core, now time.Time) {
+		if s.wires[d.ID] = cancel; !core.WireOpened(now, d.ID, swim.PathOfAnswer(got)) {
+			cancel()
+		}
+	})
+	s.keepWire(ctx, d.ID, conn, wireKeepAlive)
+}
+
+// acceptWire answers the request for a wire. If kept is true, the caller must not close the stream.
+func (s *Streams) acceptWire(c *Conn) (kept bool, err error) {
+	var req wire.Ping
+	if err := c.Decode(req.Decode); err != nil {
+		return false, fmt.Errorf("failed to decode the request for a wire: %w", err)
+	}
+	from := s.openerOf(c.conn, c.conn.RemoteAddr())
+	var id swim.DialID
+	var path swim.WirePath
+	var ctx context.Context
+	s.driver.Step(func(core *core.Core, now time.Time) {
+		if id, path = core.AcceptWire(now, from, &req); id != 0 {
+			ctx, s.wires[id] = context.WithCancel(s.life.Context())
+		}
+	})
+	ack := envelope.Whole(wire.Ack{SeqNo: req.SeqNo, Got: path.Answer()}.Append(nil))
+	if path == swim.PathProxied {
+		c.Send(ack)
+		sayFarewell(c.conn) // for an opener that does not read the path
+		return false, nil
+	}
+	if id == 0 {
+		s.report.Meter.ReportDropped(reason.Wire)
+		c.AnswerError(errWireRefused)
+		return false, nil
+	}
+	if c.Send(ack) != nil {
+		s.wireEnded(id, swim.WireLapsed)
+		return false, nil
+	}
+	s.keepWire(ctx, id, c.conn, 2*wireKeepAlive)
+	return true, nil
+}
+
+// openerOf returns what this node sees of the end that has opened conn, and has the address end. With a custom
+// Transport that is only the host, because the two ends of its streams need not agree on anything else.
+func (s *Streams) openerOf(conn net.Conn, end net.Addr) swim.Opener {
+	at := driver.SourceEndpoint(end).Addr
+	o := swim.Opener{Host: at.Addr().WithZone("")}
+	if tcp, ok := conn.(*net.TCPConn); ok && s.transport.Sockets {
+		o.Port = at.Port()
+		o.Marked, o.SeesMarks = sockets.Marked(tcp)
+	}
+	return o
+}
+
+// keepWire hands the stream of an open wire to wireLoop.
+func (s *Streams) keepWire(ctx context.Context, id swim.DialID, conn net.Conn, keepAlive time.Duration) {
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: keepAlive})
+	}
+	conn.SetDeadline(time.Time{})
+	if !s.life.WireThenWork(func() func() { return s.wireLoop(ctx, id, conn) }) {
+		sayFarewell(conn)
+	}
+}
+
+// wireLoop waits for the end of a wire. keepWire starts it. When ctx ends, it says farewell and
+// ends too; Shutdown waits for it as a wire.
+func (s *Streams) wireLoop(ctx context.Context, id swim.DialID, conn net.Conn) (work func()) {
+	s.reportWires()
+	stop := context.AfterFunc(ctx, func() { sayFarewell(conn) })
+	n, err := conn.Read(make([]byte, 1))
+	how := endingOf(err)
+	if stop(); n > 0 || ctx.Err() != nil {
+		how = swim.WireLapsed
+	}
+	conn.Close()
+	return func() { s.wireEnded(id, how) } // the step may call the Delegate, which may call Shutdown
+}
+
+func (s *Streams) wireEnded(id swim.DialID, how swim.WireEnding) {
+	s.driver.Step(func(core *core.Core, now time.Time) {
+		s.wires[id]()
+		delete(s.wires, id)
+		core.WireEnded(now, id, how)
+	})
+	s.reportWires()
+}
+
+func (s *Streams) reportWires() {
+	var open int
+	s.driver.Read(func(*core.Core) { open = len(s.wires) })
+	s.report.Meter.Report(meter.Wires, open)
+}
+
+// Farewell lets a wire say farewell and end. The caller must hold the driver's lock.
+func (s *Streams) Farewell(id swim.DialID) { s.wires[id]() }
+
+// sayFarewell closes a wire so that the other end does not take it for a crash.
+func sayFarewell(conn net.Conn) {
+	conn.SetDeadline(time.Now().Add(farewellTimeout))
+	conn.Write([]byte{wire.Farewell})
+	conn.Close()
+}
+
+// abandonWire closes a wire that a slow member may still accept. That member may read the farewell together with
+// the request, and overlook it. So a TCP stream ends with a reset, which is no sign of a crash.
+func abandonWire(conn net.Conn) {
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		tcp.SetLinger(0)
+	}
+	sayFarewell(conn)
+}
+
+// endingOf says what the error of a read means for a wire.
+func endingOf(err error) swim.WireEnding {
+	switch {
+	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe):
+		return swim.WireClosed
+	case sockets.Reset(err):
+		return swim.WireReset
+	}
+	return swim.WireLapsed
+}

@@ -1,0 +1,19 @@
+package nodetest
+
+import (
+	"fmt"
+	"reflect"
+
+	"github.com/swimguard/memberlist"
+)
+
+// PartOf returns the part of m that has the type T, such as driver.Driver. It is for the tests of a part whose rule shows
+// only in a whole node. Those are in the package with the suffix _test, which may import this one.
+func PartOf[T any](m *memberlist.Memberlist) *T {
+	for _, field := range reflect.ValueOf(m).Elem().Fields() {
+		if field.Type() == reflect.TypeFor[*T]() {
+			return (*T)(field.UnsafePointer())
+		}
+	}
+	panic(fmt.Sprintf("a Memberlist has no %v", reflect.TypeFor[T]()))
+}

@@ -1,0 +1,319 @@
+package memberlist
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/shell/packet"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/transmit"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// program makes the calls of the program's code for all parts. Its methods read the delegate
+// from the Config at each call, and call nothing once Shutdown has begun. The caller must
+// hold no lock except that of packet.Reader.
+type program struct {
+	config *Config
+	life   *life.Life
+}
+
+func (p *program) HasDelegate() bool { return p.config.Delegate != nil }
+func (p *program) HasZones() bool    { return p.config.Zone != nil }
+func (p *program) Selects() bool     { return p.config.NodeSelection != nil }
+func (p *program) Vetoes() bool      { return p.config.Alive != nil }
+func (p *program) Screens() bool     { return p.config.IPMustBeChecked() || p.Vetoes() }
+
+func (p *program) ToChannel() bool {
+	_, ok := p.config.Events.(channelDelegate)
+	return ok
+}
+
+// Wants reports whether the delegate for this kind of notice is set.
+func (p *program) Wants(kind swim.NoticeKind) bool {
+	switch kind {
+	case swim.NoticeJoin, swim.NoticeLeave, swim.NoticeUpdate:
+		return p.config.Events != nil
+	case swim.NoticeConflict:
+		return p.config.Conflict != nil
+	case swim.NoticePong:
+		return p.config.Ping != nil
+	default:
+		return false
+	}
+}
+
+// Notify tells the delegate that is configured now.
+func (p *program) Notify(n swim.Notice) {
+	node := published(n.Node)
+	p.life.Call(noticeMethods[n.Kind], node.Name, time.Now(), func() {
+		events := p.config.Events
+		switch {
+		case n.Kind == swim.NoticeConflict:
+			if d := p.config.Conflict; d != nil {
+				d.NotifyConflict(node, (*Node)(n.Other))
+			}
+		case n.Kind == swim.NoticePong:
+			if d := p.config.Ping; d != nil {
+				d.NotifyPingComplete(node, n.RTT, n.Payload)
+			}
+		case events == nil:
+		case n.Kind == swim.NoticeJoin:
+			events.NotifyJoin(node)
+		case n.Kind == swim.NoticeUpdate:
+			events.NotifyUpdate(node)
+		case n.Kind == swim.NoticeLeave:
+			if v, ok := events.(VerdictDelegate); ok {
+				v.NotifyVerdict(node, explained(n.Why))
+			}
+			events.NotifyLeave(node)
+		}
+	})
+}
+
+var noticeMethods = [...]string{
+	swim.NoticeJoin:     "NotifyJoin",
+	swim.NoticeLeave:    "NotifyLeave",
+	swim.NoticeUpdate:   "NotifyUpdate",
+	swim.NoticeConflict: "NotifyConflict",
+	swim.NoticePong:     "NotifyPingComplete",
+}
+
+func (p *program) nodeMeta() (meta []byte, err error) {
+	if d := p.config.Delegate; d != nil {
+		p.life.Call("NodeMeta", "", time.Now(), func() {
+			if given := d.NodeMeta(MetaMaxSize); len(given) > MetaMaxSize {
+				err = metaTooLarge(len(given))
+			} else {
+				meta = bytes.Clone(given)
+			}
+		})
+	}
+	return meta, err
+}
+
+// AckPayload appends what the PingDelegate adds to an ack. It copies the bytes at
+// once, because the program may use their memory again.
+func (p *program) AckPayload(dst []byte) []byte {
+	if d := p.config.Ping; d != nil {
+		p.life.Query("AckPayload", 1, time.Now(), func() { dst = append(dst, d.AckPayload()...) })
+	}
+	return dst
+}
+
+// Broadcasts and NotifyMsg run inside a life.Call of their caller, which times several calls as one.
+func (p *program) Broadcasts(room int) [][]byte {
+	if d := p.config.Delegate; d != nil {
+		return d.GetBroadcasts(packet.UserOverhead, room)
+	}
+	return nil
+}
+
+func (p *program) NotifyMsg(msg []byte) {
+	if d := p.config.Delegate; d != nil {
+		d.NotifyMsg(msg)
+	}
+}
+
+// Unsent returns the bytes of the broadcasts that wait in a TransmitLimitedQueue of the Delegate.
+func (p *program) Unsent() int {
+	if d, ok := p.config.Delegate.(transmit.Backlog); ok {
+		return int(d.Unsent())
+	}
+	return 0
+}
+
+// LocalState returns the user state for a push/pull. It is a copy, because the program may
+// use the memory again before the state has been sent.
+func (p *program) LocalState(join bool) (state []byte) {
+	if d := p.config.Delegate; d != nil {
+		p.life.Call("LocalState", "", time.Now(), func() { state = bytes.Clone(d.LocalState(join)) })
+	}
+	return state
+}
+
+// StateDigest returns the digest of the user state, or nil if the Delegate has none.
+func (p *program) StateDigest() (digest []byte) {
+	if d, ok := p.config.Delegate.(StateDigester); ok {
+		p.life.Call("StateDigest", "", time.Now(), func() {
+			if given := d.StateDigest(); len(given) > wire.MaxDigest {
+				digest = new(sha256.Sum256(given))[:]
+			} else if len(given) > 0 {
+				digest = bytes.Clone(given)
+			}
+		})
+	}
+	return digest
+}
+
+func (p *program) MergeRemoteState(buf []byte, join bool) {
+	d := p.config.Delegate
+	if d == nil || len(buf) == 0 {
+		return
+	}
+	p.life.Call("MergeRemoteState", "", time.Now(), func() {
+		d.MergeRemoteState(buf, join)
+	})
+}
+
+// NotifyMerge asks the MergeDelegate. The delegate may keep the nodes, so nodes must
+// return copies.
+func (p *program) NotifyMerge(nodes func() []*swim.Node) (err error) {
+	d := p.config.Merge
+	if d != nil && !p.life.Call("NotifyMerge", "", time.Now(), func() { err = d.NotifyMerge(asNodes(nodes())) }) {
+		return ErrShutdown
+	}
+	if err != nil {
+		return reason.MergeRejected(err)
+	}
+	return nil
+}
+
+// notifyAlive asks d whether to accept n, which must be a copy, because d may keep it.
+func (p *program) notifyAlive(d AliveDelegate, n *Node) error {
+	err := ErrShutdown
+	p.life.Call("NotifyAlive", n.Name, time.Now(), func() { err = d.NotifyAlive(n) })
+	return err
+}
+
+// approveSelf returns an error if CIDRsAllowed or the AliveDelegate refuses this node.
+func (p *program) approveSelf(n *Node) error {
+	if err := p.config.IPAllowed(n.Addr); err != nil {
+		return err
+	}
+	d := p.config.Alive
+	if d == nil {
+		return nil
+	}
+	private := *n
+	private.State = StateAlive
+	private.Addr, private.Meta = slices.Clone(n.Addr), slices.Clone(n.Meta)
+	return p.notifyAlive(d, &private)
+}
+
+// AllowSource returns an error unless Config.CIDRsAllowed permits alive messages from addr.
+func (p *program) AllowSource(addr net.Addr) error {
+	conf := p.config
+	if !conf.IPMustBeChecked() {
+		return nil
+	}
+	ip := net.IP(nil)
+	if addr != nil {
+		text := addr.String()
+		if text == "pipe" {
+			return nil // a net.Pipe, which has no IP address
+		}
+		if ap, err := netip.ParseAddrPort(text); err == nil {
+			ip = ap.Addr().Unmap().AsSlice()
+		}
+	}
+	return conf.IPAllowed(ip)
+}
+
+// Admit returns an error unless Config.CIDRsAllowed and the AliveDelegate permit an alive record.
+func (p *program) Admit(a *wire.Alive) (reason.Reason, error) {
+	if a.Addr != nil {
+		if err := p.config.IPAllowed(net.IP(a.Addr)); err != nil {
+			return reason.Address, err
+		}
+	}
+	d := p.config.Alive
+	if d == nil {
+		return 0, nil
+	}
+	if len(a.Vsn) < 6 {
+		return reason.Version, errNoVersions
+	}
+	n := &Node{Name: string(a.Node), Addr: slices.Clone(net.IP(a.Addr)), Port: a.Port, Meta: bytes.Clone(a.Meta)}
+	if n.Port == 0 {
+		n.Port = p.config.bindPort()
+	}
+	n.setVersions(a.Vsn)
+	return reason.Delegate, p.notifyAlive(d, n)
+}
+
+//lint:ignore ST1005 the log line of v0.7.0 ends with these words
+var errNoVersions = errors.New("Vsn is not present")
+
+// noStreamPings asks Config.DisableTcpPingsForNode.
+func (p *program) noStreamPings(name string) (off bool) {
+	if disabled := p.config.DisableTcpPingsForNode; disabled != nil {
+		p.life.Call("DisableTcpPingsForNode", name, time.Now(), func() { off = disabled(name) })
+	}
+	return off
+}
+
+// SelectNodes asks the NodeSelectionDelegate which members get gossip and push/pulls.
+func (p *program) SelectNodes(survey driver.Survey) (sel swim.Selection) {
+	d := p.config.NodeSelection
+	if d == nil {
+		return swim.Selection{}
+	}
+	p.life.Query("SelectNodes", 1, time.Now(), func() {
+		var states []*NodeState
+		survey(func(n *swim.Node, incarnation uint32, changed time.Time) {
+			s := &NodeState{Node: Node(*n), Incarnation: incarnation, State: n.State, StateChange: changed}
+			s.Node.State = 0 // as in the Grafana fork, which this interface comes from
+			states = append(states, s)
+		})
+		selected, preferred := d.SelectNodes(states)
+		sel.Pool = make(map[string]bool, len(selected))
+		for _, n := range selected {
+			if n != nil {
+				sel.Pool[n.Name] = true
+			}
+		}
+		if preferred != nil {
+			sel.Preferred = preferred.Name
+		}
+	})
+	return sel
+}
+
+// Zones asks Config.Zone about each node. It returns nil if Shutdown comes between.
+func (p *program) Zones(nodes []*swim.Node) (zones []string) {
+	if zoneOf := p.config.Zone; zoneOf != nil {
+		p.life.Query("Zone", len(nodes), time.Now(), func() {
+			found := make([]string, len(nodes))
+			for i, n := range nodes {
+				if p.life.Closing() {
+					return
+				}
+				found[i] = zoneOf((*Node)(n))
+			}
+			zones = found
+		})
+	}
+	return zones
+}
+
+// consequence says why it matters that a method blocks, and what to do.
+func (p *program) consequence(method string) string {
+	switch method {
+	case "NotifyJoin", "NotifyLeave", "NotifyUpdate":
+		if p.ToChannel() {
+			return "Nobody receives from the channel of the ChannelEventDelegate. " + eventsWait
+		}
+		return eventsWait
+	case "NotifyConflict", "NotifyPingComplete":
+		return eventsWait
+	case "WatchConfig.Notify":
+		return "Until it returns, the events of this watch wait, and the oldest are dropped"
+	case "Identity.Key":
+		return "Until it returns, this node cannot refute accusations, and UpdateNode and Leave wait"
+	case "NotifyMsg", "MergeRemoteState":
+		return "Until it returns, user data from other members waits, and is dropped when there is too much"
+	default:
+		return "Until it returns, this node may answer nobody, and the others may declare it dead"
+	}
+}
+
+const eventsWait = "Until it returns, no other event is delivered, Members does not change, and Create, Join, Leave and UpdateNode may wait"
