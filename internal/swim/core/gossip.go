@@ -9,15 +9,19 @@ import (
 )
 
 // wakeGossip schedules a round because there is news. So news does not wait for a fixed
-// tick, and a node without news does not wake up.
+// tick, and a node without news does not wake up. A starved node lets the news about others gather, because
+// a packet costs it much the same whether it is full or not. Its own news may be a refutation, and does not wait.
 func (c *Core) wakeGossip(now time.Time) {
-	own := c.self != nil && c.self.Local.news != nil
+	own, soonest := c.self != nil && c.self.Local.news != nil, time.Time{}
+	if !own && c.health.Starved() {
+		soonest = now.Add(c.health.Patience())
+	}
 	switch t := &c.rounds[roundLoad]; {
 	case c.p.GossipInterval <= 0:
 	case !c.pacer.Loaded():
-		c.gossipAt(now, c.pacer.Next(now, own))
+		c.gossipAt(now, swim.MaxTime(soonest, c.pacer.Next(now, own)))
 	default:
-		if due := c.pacer.NextUnderLoad(now, own, c.gossip.LeastSent() == 0); !t.Scheduled() || due.Before(t.At()) {
+		if due := swim.MaxTime(soonest, c.pacer.NextUnderLoad(now, own, c.gossip.LeastSent() == 0)); !t.Scheduled() || due.Before(t.At()) {
 			c.timers.Set(now, t, due)
 		}
 	}

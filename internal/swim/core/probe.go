@@ -145,12 +145,12 @@ func (c *Core) mayProbe(m *member) bool {
 const extraProbes = 2
 
 // mayProbeMore reports whether an extra probe is worth its packets. It is not if packets are being
-// lost. Nor is it if many members are suspect and half of all are still alive, as in a partition:
+// lost, or acks come late. Nor is it if many members are suspect and half of all are still alive, as in a partition:
 // then enough members are left to find the others.
 func (c *Core) mayProbeMore(now time.Time) bool {
 	n := c.table.Len()
 	partition := c.table.Count(swim.Suspect) > max(gossip.ManySuspects, n/4) && 2*c.table.Count(swim.Alive) >= n
-	return c.extraStarted < extraProbes && !partition && !c.health.Unsettled(now) && !c.health.ProbesInVain(now)
+	return c.extraStarted < extraProbes && !partition && !c.health.Unsettled(now) && !c.health.ProbesInVain(now) && !c.health.Overloaded()
 }
 
 // standIn takes over the probes of the next members in the order of ranks that are

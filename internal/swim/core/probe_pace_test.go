@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -234,7 +235,79 @@ func TestLoneNodeAsksStrangersAfterAPause(t *testing.T) {
 	s, now := loneCore(nil)
 	s.adjustHealth(1)
 	s.health.Paused(0)
-	if !s.health.Starved() || !s.mayAskStranger(now) {
-		t.Errorf("starved: %v; may ask a stranger: %v", s.health.Starved(), s.mayAskStranger(now))
+	if setLag(s, maxLag*s.p.ProbeInterval); !s.mayAskStranger(now) {
+		t.Error("the node may not ask a stranger")
+	}
+}
+
+// A node that has just joined may know only two members of many. With one other member, no probe may be left to restore its health.
+func TestPauseStarvesANodeWithTwoMembers(t *testing.T) {
+	for others, want := range []bool{false, false, true} {
+		s, _ := crowdedCore(others, nil)
+		s.adjustHealth(1)
+		if s.health.Paused(0); s.health.Starved() != want {
+			t.Errorf("%d others: starved is %v", others, !want)
+		}
+	}
+}
+
+// laggingCore returns a core without news whose acks take lag.
+func laggingCore(lag time.Duration, change func(*swim.Params)) (*Core, time.Time) {
+	s, now := crowdedCore(20, change)
+	s.ForgetNews()
+	s.timers.Remove(&s.rounds[roundGossip])
+	setLag(s, lag)
+	return s, now
+}
+
+func TestStarvedNodeLetsNewsGather(t *testing.T) {
+	for _, tt := range []struct {
+		about       string
+		lag         time.Duration
+		least, most time.Duration
+	}{
+		{"m0", time.Second, 0, 200 * time.Millisecond}, // a slow link
+		{"m0", 4 * time.Second, 6 * time.Second, 6 * time.Second},
+		{"me", 4 * time.Second, 0, 200 * time.Millisecond},
+	} {
+		s, now := laggingCore(tt.lag, nil)
+		s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte(tt.about), From: []byte("m1")})
+		if round := &s.rounds[roundGossip]; !round.Scheduled() || round.At().Sub(now) < tt.least || round.At().Sub(now) > tt.most {
+			t.Errorf("%+v: the round is due after %v", tt, round.At().Sub(now))
+		}
+	}
+}
+
+func TestStarvedNodeOpensNoWire(t *testing.T) {
+	for lag, want := range map[time.Duration]bool{time.Second: true, 4 * time.Second: false} {
+		s, now := laggingCore(lag, func(p *swim.Params) { p.Wires = 2 })
+		a := testkit.Alive("wired", 1, 100)
+		a.Vsn = s.self.Record().Versions(new(swim.Versions))
+		s.handleAlive(now, a)
+		s.tendWires(now)
+		if got := slices.ContainsFunc(s.fx.Dials, func(d swim.Dial) bool { return d.Kind == swim.DialWire }); got != want {
+			t.Errorf("a lag of %v: the node opens a wire: %v", lag, got)
+		}
+	}
+}
+
+// Otherwise each failed probe would make all members start one more.
+func TestLateAcksStopExtraProbes(t *testing.T) {
+	for lag, want := range map[time.Duration]int{0: 1, time.Second: 0} {
+		s, now := laggingCore(lag, nil)
+		if s.followUp(now); s.extraStarted != want {
+			t.Errorf("a lag of %v: %d extra probes, want %d", lag, s.extraStarted, want)
+		}
+	}
+}
+
+func TestLagFadesSlowlyWhileAMemberIsSuspect(t *testing.T) {
+	s, now := laggingCore(4*time.Second, nil)
+	if s.health.NoteLag(0); lagOf(s) != 3*time.Second {
+		t.Errorf("the lag is %v after a quick ack", lagOf(s))
+	}
+	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
+	if s.health.NoteLag(0); lagOf(s) != 3*time.Second*15/16 {
+		t.Errorf("the lag is %v after another one, with a suspect", lagOf(s))
 	}
 }

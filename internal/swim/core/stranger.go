@@ -207,7 +207,7 @@ func (c *Core) pingedFromElsewhere(now time.Time, from *swim.Endpoint, name []by
 }
 
 func (c *Core) mayAskStranger(now time.Time) bool {
-	return c.gate.MayReadStranger(now) && !c.leaving && (!c.health.Starved() || c.table.Live() == 1)
+	return c.gate.MayReadStranger(now) && !c.leaving && !c.health.Starved()
 }
 
 // askStranger reads the table of a node, and exchanges tables if it is that of this node's cluster.

@@ -194,7 +194,7 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 			return
 		}
 	}
-	if left := sp.start.Add(sp.max).Sub(now); left > 0 && c.health.Starved() && sp.k > 0 && !sp.refused {
+	if left := sp.start.Add(sp.max).Sub(now); left > 0 && c.health.Starved() && !sp.refused {
 		// The refutation may wait in a queue. Those who confirmed may be starved too, so only the longest timeout binds.
 		if sp.look != nil && sp.declaredDead { // the verdict comes only once, so its look must go on
 			c.timers.Set(now, &sp.timer, now.Add(min(left, c.p.ProbeInterval)))

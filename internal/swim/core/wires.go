@@ -127,7 +127,7 @@ func (c *Core) tendWires(now time.Time) {
 			missing = w
 		}
 	}
-	if missing != nil {
+	if missing != nil && !c.health.Starved() { // in a mass start, the neighbours change again and again
 		missing.id = c.newDialID()
 		c.fx.Dials = append(c.fx.Dials, swim.Dial{ID: missing.id, Kind: swim.DialWire, To: missing.member.Endpoint(), Seq: c.pings.newSeq()})
 	}

@@ -42,11 +42,14 @@ type sentPing struct {
 const maxLag = 6
 
 // NoteLag notes how long an ack has taken, or this process has not run; d is 0 for a probe without an ack. The lag falls by
-// a quarter at most, because a starved process serves some packets at once. It rises in bounded steps, so that
-// one long pause delays few probes.
+// a quarter at most, because a starved process serves some packets at once. While a member is suspect, it falls by a
+// sixteenth, because then the overload may go on for others. It rises in bounded steps, so that one long pause delays few probes.
 func (h *Health) NoteLag(d time.Duration) {
-	lag := h.pace.lag
-	h.pace.lag = min(max(d, lag*3/4), 2*lag+h.p.ProbeInterval, maxLag*h.p.ProbeInterval)
+	lag, fall := h.pace.lag, h.pace.lag/4
+	if h.table.Count(swim.Suspect) > 0 {
+		fall /= 4
+	}
+	h.pace.lag = min(max(d, lag-fall), 2*lag+h.p.ProbeInterval, maxLag*h.p.ProbeInterval)
 	h.pace.most = max(h.pace.most, h.BackOff())
 }
 
@@ -63,10 +66,12 @@ func (h *Health) Overloaded() bool { return h.Patience() > h.p.ProbeTimeout }
 
 // Starved reports whether this node lacks processor time: its health has not recovered from a pause, or acks come
 // late. Late acks count only if they take two intervals, or if health is worse than one failed probe can make it, because
-// a link may simply be slow.
+// a link may simply be slow. Only answered probes end that state. So a lone node is never starved, and a pause does not
+// count with one other member, which may be gone.
 func (h *Health) Starved() bool {
-	pc := &h.pace
-	return h.score > 0 && pc.paused || h.Overloaded() && (h.score > h.p.IndirectChecks || pc.lag > 2*h.p.ProbeInterval)
+	pc, others := &h.pace, h.table.Live()-1
+	return others > 1 && h.score > 0 && pc.paused ||
+		others > 0 && h.Overloaded() && (h.score > h.p.IndirectChecks || pc.lag > 2*h.p.ProbeInterval)
 }
 
 // BackOff returns twice the time by which the patience exceeds ProbeInterval. It is the least time between two probes,
