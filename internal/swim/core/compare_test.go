@@ -409,7 +409,7 @@ func TestRoundsOfPushPull(t *testing.T) {
 
 	v = newViewer(0, 1000)
 	v.roundsOf(61*time.Second, equal)
-	v.expectMisses(v.now)
+	v.hurry(v.now, reconcile.Steady)
 	if got := v.roundsOf(200*time.Second, equal); got != "xxxC" {
 		t.Errorf("after gossip has cut news short: %s", got)
 	}
@@ -421,8 +421,7 @@ func TestUserStateTravelsDuringAMassStart(t *testing.T) {
 	kinds := ""
 	for range 600 {
 		until := v.now.Add(time.Second)
-		v.reconcile.ExpectNewcomers(v.now)
-		v.planExtraRound(v.now)
+		v.hurry(v.now, reconcile.Hasty)
 		kinds += v.roundsOf(time.Second, Comparison{Ended: swim.TooDifferent})
 		v.now = until
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/swim/reconcile"
 	"github.com/swimguard/memberlist/internal/transmit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -50,16 +51,15 @@ func (c *Core) cutShort(now time.Time, class gossip.Class) (headStart int) {
 	switch headStart = c.cutHeadStart(now, class); {
 	case headStart == 0:
 	case class == gossip.Join:
-		c.reconcile.ExpectNewcomers(now)
-		c.planExtraRound(now)
+		c.hurry(now, reconcile.Hasty)
 	default:
-		c.expectMisses(now)
+		c.hurry(now, reconcile.Steady)
 	}
 	return headStart
 }
 
 // missesAreRepaired reports whether push/pulls are on, and 99 % of the members present have announced FlagShort.
-// Only these members have extra rounds of push/pull under load: see expectMisses.
+// Only these members have extra rounds of push/pull under load: see reconcile.Steady.
 func (c *Core) missesAreRepaired(now time.Time) bool {
 	if c.pacer.RecountIsDue(now) {
 		others := 0
@@ -90,7 +90,7 @@ func (c *Core) loadRound(now time.Time) {
 		return
 	}
 	if c.gossip.Len() > gossip.ShedAbove && c.missesAreRepaired(now) && c.removeNews(gossip.Join, limit-min(limit, c.pacer.CutLimit())/2) {
-		c.expectMisses(now)
+		c.hurry(now, reconcile.Steady)
 	}
 	bytes := 0
 	for _, m := range targets {

@@ -112,8 +112,8 @@ func (c *Core) queueUnknown(now time.Time, m *member) {
 func (c *Core) queueNewcomer(now time.Time, m *member, class gossip.Class, unknown bool) {
 	n := news{Kind: wire.TypeAlive, Class: class, About: m, Incarnation: m.Incarnation(), ForNewcomer: unknown && c.p.Identity.On}
 	headStart := min(2, c.pacer.TransmitLimit()/newcomerSaving)
-	if unknown && c.keyed(m) && c.reconcile.Storm(c.gossip.Len()) {
-		c.hurryForStorm(now)
+	if unknown && c.keyed(m) && c.reconcile.Storm(now, c.gossip.Len()) {
+		c.planSooner(now)
 		headStart = max(headStart, c.pacer.TransmitLimit()-reconcile.StormTransmits)
 	}
 	c.queue(now, n, headStart)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/reconcile"
 )
 
 // pushPullRound begins a push/pull with a random member. A node that has left begins none,
@@ -53,8 +54,7 @@ func (c *Core) Compared(x *Comparison) { c.reconcile.Compared(x) }
 // roundEnded plans the next round.
 func (c *Core) roundEnded(now time.Time) {
 	c.pushPullAt(now, c.reconcile.Ended(now))
-	c.planExtraRound(now)
-	c.hurryForStorm(now)
+	c.planSooner(now)
 }
 
 // pushPullAt makes the next round a regular one, at that time.
@@ -63,19 +63,19 @@ func (c *Core) pushPullAt(now, due time.Time) {
 	c.timers.Set(now, &c.rounds[roundPushPull], due)
 }
 
-// planExtraRound puts an extra round before the next one, if one is wanted and there is time for it.
-func (c *Core) planExtraRound(now time.Time) {
+// planSooner puts a round before the next one, if one is wanted and there is time for it.
+func (c *Core) planSooner(now time.Time) {
 	if t := &c.rounds[roundPushPull]; t.Scheduled() {
-		if due, ok := c.reconcile.PlanExtra(now, t.At()); ok {
+		if due, ok := c.reconcile.Sooner(now, t.At()); ok {
 			c.timers.Set(now, t, due)
 		}
 	}
 }
 
-// expectMisses asks for extra rounds, because gossip has cut news short and some members may miss it.
-func (c *Core) expectMisses(now time.Time) {
-	c.reconcile.ExpectMisses()
-	c.planExtraRound(now)
+// hurry asks for rounds at that pace, and plans the first one.
+func (c *Core) hurry(now time.Time, pace reconcile.Pace) {
+	c.reconcile.Hurry(now, pace)
+	c.planSooner(now)
 }
 
 // syncAgain schedules a second exchange soon after the first one that brought members.
@@ -85,14 +85,8 @@ func (c *Core) syncAgain(now time.Time) {
 			c.pushPullAt(now, due)
 		}
 	}
-}
-
-// hurryForStorm brings the next round forward if a storm has asked for one.
-func (c *Core) hurryForStorm(now time.Time) {
-	if t := &c.rounds[roundPushPull]; t.Scheduled() {
-		if due, ok := c.reconcile.AfterStorm(now, t.At()); ok {
-			c.pushPullAt(now, due)
-		}
+	if c.reconcile.Storming() { // a storm does not wait for that exchange
+		c.planSooner(now)
 	}
 }
 

@@ -34,14 +34,29 @@ type rounds struct {
 	wholes   uint8         // hellos in a row that were answered with a table, wholesEnough at most
 	skipped  uint8         // regular rounds in a row that have sent no hello because wholes is at wholesEnough
 
-	// Rounds that gossip has asked for because it cuts news short. Each field counts those that are still to come.
-	owed  uint8 // extra rounds: see ExpectMisses
-	hasty uint8 // extra rounds that follow one another quickly: see ExpectNewcomers
-	storm uint8 // regular rounds, which bring keys too: see Storm
+	hurried [paces]uint8 // the rounds of each pace that are still to come
 
 	joined bool  // the exchange that follows a join has been planned
 	open   int32 // push/pulls of the round in progress
 	extra  bool  // the round that is due or in progress is an extra one
+}
+
+// Pace says how soon, and of which kind, the rounds are that Hurry asks for.
+type Pace uint8
+
+const (
+	Steady Pace = iota // extra rounds, because gossip has cut news short and some members may miss it
+	Hasty              // extra rounds haste times as often, because programs wait until all members know each other
+	stormy             // regular rounds at once, with whole tables, which bring keys too: see Storm
+	paces
+)
+
+// rounds returns how many rounds Hurry asks for.
+func (p Pace) rounds() uint8 {
+	if p == stormy {
+		return stormPulls
+	}
+	return extraRounds
 }
 
 const (
@@ -61,15 +76,16 @@ const (
 // so it needs a whole table then.
 func (r *Reconciler[X]) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members int) {
 	d = swim.Dial{Kind: swim.DialPushPull, Compare: true}
-	r.owed, r.hasty = max(r.owed, 1)-1, max(r.hasty, 1)-1
+	r.count(Steady)
+	r.count(Hasty)
 	if r.extra {
 		return d, 1
 	}
-	d.Compare = r.triesHello() && r.compares() && !(r.p.Identity.On && (r.storm > 0 || lacksKeys))
+	d.Compare = r.triesHello() && r.compares() && !(r.p.Identity.On && (r.wants(stormy) || lacksKeys))
 	if at := now.Sub(r.table.Epoch()); at >= r.userDue {
 		d.User, r.userDue = true, at+r.p.PushPullInterval
 	}
-	r.storm = max(r.storm, 1) - 1
+	r.count(stormy)
 	r.table.TrimSketch()
 	r.forgetTombstones(now)
 	return d, max(1, r.p.PushPullNodes)
@@ -127,7 +143,7 @@ func (r *Reconciler[X]) Pause() time.Duration {
 func (r *Reconciler[X]) Ended(now time.Time) time.Time {
 	pause := r.Pause()
 	share := min(1, float64(r.cost)/float64(max(1, r.table.Len())))
-	if r.hasty > 0 {
+	if r.wants(Hasty) {
 		share /= haste
 	}
 	r.cost, r.rested = 0, now.Sub(r.table.Epoch())+time.Duration(share*float64(pause))
@@ -140,13 +156,30 @@ func (r *Reconciler[X]) Ended(now time.Time) time.Time {
 // Regular makes the next round a regular one, at that time.
 func (r *Reconciler[X]) Regular(due time.Time) { r.regular, r.extra = due.Sub(r.table.Epoch()), false }
 
-// PlanExtra puts an extra round before the one at next, if one is wanted and there is time for it.
-func (r *Reconciler[X]) PlanExtra(now, next time.Time) (due time.Time, ok bool) {
-	if r.wholes > 0 || !r.compares() || r.owed == 0 && r.table.Live() <= swim.ManyMembers {
+// Hurry asks for rounds before the next regular one, and Sooner plans them. Each pace keeps its own count, because a
+// lasting request for a slow pace must neither end a quicker one nor prolong it.
+func (r *Reconciler[X]) Hurry(now time.Time, pace Pace) {
+	if at := now.Sub(r.table.Epoch()); pace == Hasty && !r.wants(Hasty) && r.rested > at {
+		r.rested = at + (r.rested-at)/haste
+	}
+	r.hurried[pace] = pace.rounds()
+}
+
+func (r *Reconciler[X]) wants(pace Pace) bool { return r.hurried[pace] > 0 }
+func (r *Reconciler[X]) count(pace Pace)      { r.hurried[pace] = max(r.hurried[pace], 1) - 1 }
+
+// Sooner returns the time of a round before the one at next, if one is wanted and there is time for it.
+func (r *Reconciler[X]) Sooner(now, next time.Time) (due time.Time, ok bool) {
+	if r.wants(stormy) && next.After(now.Add(2*stormPause)) {
+		due = now.Add(stormPause + swim.RandomUpTo(r.rng, stormPause))
+		r.Regular(due)
+		return due, true
+	}
+	if r.wholes > 0 || !r.compares() || !r.wants(Steady) && !r.wants(Hasty) && r.table.Live() <= swim.ManyMembers {
 		return due, false
 	}
 	pause := r.p.PushPullInterval / extraRounds
-	if r.hasty > 0 {
+	if r.wants(Hasty) {
 		pause /= haste
 	}
 	if due = swim.MaxTime(now.Add(pause), r.table.Epoch().Add(r.rested)); !due.Before(next) {
@@ -159,18 +192,6 @@ func (r *Reconciler[X]) PlanExtra(now, next time.Time) (due time.Time, ok bool) 
 	return due.Add(-swim.RandomUpTo(r.rng, pause/4)), true
 }
 
-// ExpectMisses asks for extra rounds, because gossip has cut news short and some members may miss it.
-func (r *Reconciler[X]) ExpectMisses() { r.owed = extraRounds }
-
-// ExpectNewcomers is ExpectMisses for a mass start. Its extra rounds come haste times as often, because programs
-// wait until all members know each other.
-func (r *Reconciler[X]) ExpectNewcomers(now time.Time) {
-	if at := now.Sub(r.table.Epoch()); r.hasty == 0 && r.rested > at {
-		r.rested = at + (r.rested-at)/haste
-	}
-	r.owed, r.hasty = extraRounds, extraRounds
-}
-
 // AfterJoin returns the time for a second exchange, with any member, soon after the first one that
 // brought members. News that was spreading during the join was not sent to this node, and
 // its gossip ends long before the next regular exchange. If the table is compared, two hasty rounds follow,
@@ -179,10 +200,13 @@ func (r *Reconciler[X]) AfterJoin(now time.Time) (due time.Time, ok bool) {
 	if r.joined {
 		return due, false
 	}
-	r.joined, r.owed, r.hasty = true, extraRounds, extraRounds
+	r.joined, r.hurried[Hasty] = true, Hasty.rounds()
 	r.userDue = now.Sub(r.table.Epoch()) + r.p.PushPullInterval // the join has brought the user state
 	return now.Add(newcomerSync + swim.RandomUpTo(r.rng, newcomerSync)), true
 }
+
+// Storming reports whether the rounds that Storm has asked for are still to come.
+func (r *Reconciler[X]) Storming() bool { return r.wants(stormy) }
 
 // Rejoin says that this node has missed as much news as one that joins.
 func (r *Reconciler[X]) Rejoin() { r.joined = false }
@@ -209,19 +233,11 @@ const (
 )
 
 // Storm reports whether many members join at once. If so, it asks for push/pulls. waiting is the length of the gossip queue.
-func (r *Reconciler[X]) Storm(waiting int) bool {
-	lasts := r.storm == stormPulls // until the first push/pull, even if the queue is short for a moment
+func (r *Reconciler[X]) Storm(now time.Time, waiting int) bool {
+	lasts := r.hurried[stormy] == stormPulls // until the first push/pull, even if the queue is short for a moment
 	if r.p.PushPullInterval <= 0 || !lasts && waiting < max(stormNews, r.table.Len()/stormShare) {
 		return false
 	}
-	r.storm = stormPulls
+	r.Hurry(now, stormy)
 	return true
-}
-
-// AfterStorm returns an earlier time for the round at next, if a storm has asked for one.
-func (r *Reconciler[X]) AfterStorm(now, next time.Time) (due time.Time, ok bool) {
-	if r.storm == 0 || !next.After(now.Add(2*stormPause)) {
-		return due, false
-	}
-	return now.Add(stormPause + swim.RandomUpTo(r.rng, stormPause)), true
 }
