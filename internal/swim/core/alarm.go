@@ -360,7 +360,7 @@ func (c *Core) wiresAreReset(now time.Time) bool {
 // endAlarm ends the alarm about m, if there is one. A suspicion that it has caused goes on.
 func (c *Core) endAlarm(m *member) {
 	if a := c.alarmAbout(m); a != nil {
-		c.endLook(&a.look)
+		c.end(&a.ping)
 		c.alarms.active = slices.DeleteFunc(c.alarms.active, func(other *alarm) bool { return other == a })
 	}
 }

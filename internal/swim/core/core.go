@@ -216,7 +216,7 @@ func (c *Core) Expire(now time.Time) {
 		case *watch.Heartbeat:
 			c.runHeartbeat(now, what)
 		case *greeting:
-			c.endGreeting(what)
+			c.end(&what.ping)
 		case *lastLook:
 			c.lookLate(now, what)
 		case *alarm:

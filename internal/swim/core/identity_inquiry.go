@@ -3,7 +3,6 @@ package core
 import (
 	"time"
 
-	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -22,13 +21,12 @@ import (
 // inquiry is the question to one member. It lasts one ProbeTimeout beyond its last ping, so a member gets one such
 // ping in that time at most, and one more after an answer without its key.
 type inquiry struct {
+	ping
 	member   *member
-	seq      uint32
 	pings    int         // how many are still to be sent, unless an ack comes
 	hearsay  *wire.Alive // the last record which says that the member has no key, or nil
 	answered bool        // see TakeAnswer
 	doubted  bool        // the last answer lacked the member's key
-	timer    deadline.Item[any]
 }
 
 const inquiryPings = 3
@@ -62,7 +60,7 @@ func (c *Core) inquire(now time.Time, m *member) *inquiry {
 func (c *Core) inquiryDue(now time.Time, q *inquiry) {
 	m := q.member
 	if q.pings == 0 || c.table.Named(m.Name()) != m {
-		c.stopAwaiting(q.seq, q)
+		c.end(&q.ping)
 		delete(c.inquiries, m)
 		return
 	}
@@ -75,7 +73,7 @@ func (c *Core) inquiryDue(now time.Time, q *inquiry) {
 		return
 	}
 	if c.awaited[q.seq] != any(q) {
-		q.seq = c.awaitAck(q)
+		c.begin(&q.ping, q)
 	}
 	q.answered = false
 	c.sendTo(m, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: q.seq, Node: wire.Bytes(m.Name()), Ask: true}))

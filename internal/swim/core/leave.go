@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/table"
 	"github.com/swimguard/memberlist/internal/wire"
@@ -118,11 +117,10 @@ func (c *Core) LeaveConfirmed() bool { return c.goodbye != nil && c.goodbye.unan
 
 // departure is another member's goodbye that this node does not believe yet.
 type departure struct {
+	ping
 	member  *member
 	expires time.Time
-	listed  bool   // it comes from another node's table
-	seq     uint32 // of the last ping to the member, or 0
-	timer   deadline.Item[any]
+	listed  bool // it comes from another node's table
 }
 
 // departureAskers is how many members, on average, ask at once. So the answers to a forged
@@ -167,8 +165,7 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 // refutation.
 func (c *Core) askLeaver(f *departure) {
 	m := f.member
-	c.stopAwaiting(f.seq, f)
-	f.seq = c.awaitAck(f)
+	c.begin(&f.ping, f)
 	c.sendWithPing(m, appendDead(c.fx.Buf, m, m.Name()), f.seq)
 }
 
@@ -221,8 +218,7 @@ func (c *Core) endDeparture(m *member) bool {
 	if f == nil {
 		return false
 	}
-	c.timers.Remove(&f.timer)
-	c.stopAwaiting(f.seq, f)
+	c.end(&f.ping)
 	m.Local.editDetails(func(r *details) { r.departure = nil })
 	return true
 }

@@ -3,6 +3,7 @@ package core
 import (
 	"time"
 
+	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/watch"
@@ -91,6 +92,28 @@ func (c *Core) stopAwaiting(seq uint32, what any) {
 	}
 }
 
+// ping is what the kinds of ping with a deadline have in common. Each of them embeds it, and is its owner.
+type ping struct {
+	seq    uint32             // 0 until the first ping is sent
+	stream swim.DialID        // the last ping over a stream, or 0
+	timer  deadline.Item[any] // its Value is the owner
+}
+
+// begin gives p a new number in place of its last one. owner gets the ack and the timer.
+func (c *Core) begin(p *ping, owner any) {
+	if p.seq != 0 {
+		c.stopAwaiting(p.seq, owner)
+	}
+	p.seq, p.timer.Value = c.awaitAck(owner), owner
+}
+
+// end forgets the number, the timer and the stream of p, so that its owner hears of none of them again.
+func (c *Core) end(p *ping) {
+	c.timers.Remove(&p.timer)
+	c.stopAwaiting(p.seq, p.timer.Value)
+	delete(c.dials, p.stream)
+}
+
 func (c *Core) handleAck(now time.Time, in *swim.Message) {
 	m, received := &in.Ack, in.Received
 	switch what := c.awaited[m.SeqNo].(type) {
@@ -114,7 +137,7 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 		c.rivalAnswered()
 	case *relay:
 		c.endRelay(what)
-		c.reply(what.to, what.gossip, wire.Ack{SeqNo: what.seq}.Append(c.fx.Buf))
+		c.reply(what.to, what.gossip, wire.Ack{SeqNo: what.theirSeq}.Append(c.fx.Buf))
 	case *userPing:
 		c.endPing(what, swim.Completion{OK: true, RTT: received.Sub(what.sent), Key: in.Key, Got: string(m.Got)})
 	case *watch.Heartbeat:
@@ -123,7 +146,7 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 		delete(c.awaited, m.SeqNo)
 		c.dial(now, swim.Dial{Kind: swim.DialHeal, To: what.to, Peek: true}, nil)
 	case *greeting:
-		c.endGreeting(what)
+		c.end(&what.ping)
 		c.answeredUs(what.member)
 	case *goodbye:
 		delete(c.awaited, m.SeqNo)

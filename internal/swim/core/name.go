@@ -243,15 +243,14 @@ func (c *Core) traceMove(m *member, from, to netip.AddrPort) {
 
 // former is the node that had a name before the name moved.
 type former struct {
+	ping
 	member *member // the present owner
 	node   *swim.Node
 	key    []byte      // its public key, or nil; the address may belong to a liar by now
 	left   bool        // it gave the name up, so it is not asked, and has no better claim than others
 	asked  int         // how often it was due to be asked
-	seq    uint32      // of the last ping to it, or 0
-	pinged time.Time   // when that was sent
+	pinged time.Time   // when the last ping to it was sent
 	claim  *wire.Alive // its claim to the name, or nil
-	timer  deadline.Item[any]
 }
 
 const (
@@ -288,8 +287,8 @@ func (c *Core) formerDue(now time.Time, f *former) {
 // pingFormer pings the former owner by its name, because the address may belong to another
 // node by now.
 func (c *Core) pingFormer(now time.Time, f *former) {
-	c.stopAwaiting(f.seq, f)
-	f.seq, f.pinged = c.awaitAck(f), now
+	c.begin(&f.ping, f)
+	f.pinged = now
 	c.sendPing(f.node, f.seq)
 }
 
@@ -323,8 +322,7 @@ func (c *Core) forgetFormer(m *member) {
 	if f == nil {
 		return
 	}
-	c.timers.Remove(&f.timer)
-	c.stopAwaiting(f.seq, f)
+	c.end(&f.ping)
 	m.Local.editHistory().former = nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/gossip"
@@ -24,7 +23,7 @@ import (
 
 // probe is a probe in flight.
 type probe struct {
-	seq            uint32 // sequence number of the first ping
+	ping           // seq is that of the first ping
 	member         *member
 	incarnation    uint32 // the target's when the probe began; an accusation names it
 	sent, deadline time.Time
@@ -35,10 +34,8 @@ type probe struct {
 	asked          time.Time // when the helpers were asked
 	helpers        []helper  // those asked for a nack
 	nacks          int
-	stream         swim.DialID
 	streamAnswered bool
 	notSent        bool // the first ping never left this host
-	timer          deadline.Item[any]
 }
 
 // helper is a member that was asked to ping a target, and to send a nack if the target
@@ -193,10 +190,9 @@ func (c *Core) startProbe(now time.Time, m *member) {
 		member: m, incarnation: m.Incarnation(),
 		sent: now, deadline: now.Add(c.probeTime(now, m)),
 	}
-	p.seq = c.awaitAck(p)
+	c.begin(&p.ping, p)
 	p.again, p.sentAgain = p.seq, now
 	m.Local.editDetails(func(r *details) { r.probe = p })
-	p.timer.Value = p
 	timeout := c.ackTimeout(m)
 	if c.pacer.Slow(now) {
 		// The ping and the ack may each wait behind another packet, and helpers would make the queues longer.
@@ -493,10 +489,8 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 }
 
 func (c *Core) endProbe(now time.Time, p *probe, healthDelta int) {
-	c.timers.Remove(&p.timer)
-	delete(c.awaited, p.seq)
+	c.end(&p.ping)
 	delete(c.awaited, p.again)
-	delete(c.dials, p.stream)
 	p.member.Local.editDetails(func(r *details) { r.probe = nil })
 	c.trace(swim.TraceEvent{Kind: swim.TraceProbeEnd, Node: p.member.Name(), D: now.Sub(p.sent)})
 	c.adjustHealth(healthDelta)

@@ -3,7 +3,6 @@ package core
 import (
 	"time"
 
-	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
@@ -11,13 +10,12 @@ import (
 
 // relay is a ping that this node sends on behalf of another member, the requester.
 type relay struct {
-	seq    uint32        // the requester's sequence number
-	ownSeq uint32        // this node's
-	to     swim.Endpoint // the requester
-	gossip bool          // the answer may carry gossip: see mayTell
-	nack   bool          // the requester wants a nack, which has not been sent
-	expiry time.Time
-	timer  deadline.Item[any]
+	ping
+	theirSeq uint32        // the requester's sequence number
+	to       swim.Endpoint // the requester
+	gossip   bool          // the answer may carry gossip: see mayTell
+	nack     bool          // the requester wants a nack, which has not been sent
+	expiry   time.Time
 }
 
 // handleIndirectPing pings a target on behalf of another node. One of the two must be in
@@ -41,10 +39,9 @@ func (c *Core) handleIndirectPing(now time.Time, from *swim.Endpoint, m *wire.In
 		c.dropped(reason.TooManyRelays)
 		return
 	}
-	r := &relay{seq: m.SeqNo, to: to, gossip: c.mayTell(now, member), nack: m.Nack, expiry: now.Add(c.p.ProbeTimeout)}
+	r := &relay{theirSeq: m.SeqNo, to: to, gossip: c.mayTell(now, member), nack: m.Nack, expiry: now.Add(c.p.ProbeTimeout)}
 	c.pings.relaying++
-	r.ownSeq = c.awaitAck(r)
-	r.timer.Value = r
+	c.begin(&r.ping, r)
 	due := r.expiry
 	if r.nack {
 		timeout := c.p.ProbeTimeout
@@ -56,7 +53,7 @@ func (c *Core) handleIndirectPing(now time.Time, from *swim.Endpoint, m *wire.In
 	c.timers.Set(now, &r.timer, due)
 	// Only a present member at its known address gets gossip with the ping. A request can
 	// be forged, and must not make this node send more than a ping to any address.
-	c.reply(target, there && c.mayTell(now, known), c.appendPing(c.fx.Buf, r.ownSeq, target.Name))
+	c.reply(target, there && c.mayTell(now, known), c.appendPing(c.fx.Buf, r.seq, target.Name))
 }
 
 // relayLate sends the nack, if the requester wants one. The relay goes on until it
@@ -68,13 +65,12 @@ func (c *Core) relayLate(now time.Time, r *relay) {
 	}
 	r.nack = false
 	c.timers.Set(now, &r.timer, r.expiry)
-	c.reply(r.to, r.gossip, wire.Nack{SeqNo: r.seq}.Append(c.fx.Buf))
+	c.reply(r.to, r.gossip, wire.Nack{SeqNo: r.theirSeq}.Append(c.fx.Buf))
 }
 
 func (c *Core) endRelay(r *relay) {
-	c.timers.Remove(&r.timer)
+	c.end(&r.ping)
 	c.pings.relaying--
-	delete(c.awaited, r.ownSeq)
 }
 
 // nackShare is the part of ProbeTimeout after which a helper without an ack sends a nack,

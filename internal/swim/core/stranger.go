@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
@@ -136,9 +135,8 @@ func (c *Core) answeredUs(m *member) {
 
 // greeting is a ping to an unheard member that would get gossip otherwise.
 type greeting struct {
-	seq    uint32
+	ping
 	member *member
-	timer  deadline.Item[any]
 }
 
 // greet sends an unheard member a ping. It returns false if the member has got one, or is
@@ -149,16 +147,10 @@ func (c *Core) greet(now time.Time, m *member) bool {
 	}
 	m.Local.editDetails(func(r *details) { r.greeted = true })
 	g := &greeting{member: m}
-	g.seq = c.awaitAck(g)
-	g.timer.Value = g
+	c.begin(&g.ping, g)
 	c.timers.Set(now, &g.timer, now.Add(c.p.ProbeTimeout))
 	c.sendPing(&m.Record().Node, g.seq)
 	return true
-}
-
-func (c *Core) endGreeting(g *greeting) {
-	c.timers.Remove(&g.timer)
-	delete(c.awaited, g.seq)
 }
 
 // mayAskUnheard reports whether an unheard member gets one ping before it is removed. Usually gossip

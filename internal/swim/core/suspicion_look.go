@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
@@ -13,22 +12,20 @@ import (
 // answer to any of them ends the look. A lastLook and an alarm are looks: they differ in when
 // they ping, and in what they conclude.
 type look struct {
+	ping    // all its pings have one number, and the timer says when to try again
 	member  *member
-	seq     uint32 // of all its pings
 	began   time.Time
-	timeout time.Duration      // the member's ack timeout at that time
-	stream  swim.DialID        // the last one, or 0
-	timer   deadline.Item[any] // when to try again; its Value is the *lastLook or *alarm
+	timeout time.Duration // the member's ack timeout at that time
 }
 
 // startLook sends the first ping. owner contains l, and gets its acks, streams and timer.
 // crashed says that a wire to m has broken, here or at a witness.
 func (c *Core) startLook(now time.Time, l *look, m *member, owner any, crashed bool) {
-	*l = look{member: m, seq: c.awaitAck(owner), began: now, timeout: c.ackTimeout(m)}
+	*l = look{member: m, began: now, timeout: c.ackTimeout(m)}
 	if crashed {
 		l.timeout = c.usualAckTimeout(m)
 	}
-	l.timer.Value = owner
+	c.begin(&l.ping, owner)
 	c.pingAccused(m, l.seq)
 }
 
@@ -55,12 +52,6 @@ func (c *Core) lookOverStream(now time.Time, l *look, deadline time.Time) {
 	if c.streamPings(&l.member.Record().Node) && c.dials[l.stream] == nil {
 		l.stream = c.dial(now, swim.Dial{Kind: swim.DialPing, To: l.member.Endpoint(), Seq: l.seq, Deadline: deadline}, l.timer.Value)
 	}
-}
-
-func (c *Core) endLook(l *look) {
-	c.timers.Remove(&l.timer)
-	delete(c.awaited, l.seq)
-	delete(c.dials, l.stream)
 }
 
 // Before this node declares a member dead, it pings the member once more: the last look.
@@ -227,6 +218,6 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 }
 
 func (c *Core) endLastLook(l *lastLook) {
-	c.endLook(&l.look)
+	c.end(&l.ping)
 	l.member.Local.details().suspicion.look = nil
 }

@@ -3,7 +3,6 @@ package core
 import (
 	"time"
 
-	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -13,11 +12,10 @@ import (
 
 // userPing is a ping that the program waits for.
 type userPing struct {
-	seq    uint32
+	ping
 	ticket swim.Ticket
 	sent   time.Time
 	nacked bool
-	timer  deadline.Item[any]
 }
 
 // Ping sends a ping. The ticket completes with the round trip time, or with OK false after
@@ -60,17 +58,15 @@ func (c *Core) startPing(now time.Time, wait time.Duration, send func(seq uint32
 	}
 	u := &userPing{ticket: c.newTicket(), sent: now}
 	c.pings.pinging++
-	u.seq = c.awaitAck(u)
-	u.timer.Value = u
+	c.begin(&u.ping, u)
 	c.timers.Set(now, &u.timer, now.Add(wait))
 	send(u.seq)
 	return u.ticket
 }
 
 func (c *Core) endPing(u *userPing, how swim.Completion) {
-	c.timers.Remove(&u.timer)
+	c.end(&u.ping)
 	c.pings.pinging--
-	delete(c.awaited, u.seq)
 	how.Ticket, how.Nacked = u.ticket, u.nacked
 	c.fx.Completed = append(c.fx.Completed, how)
 }
