@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/rate"
 )
 
 // Places is a fixed number of places, each for one stream. A slow stream loses its place when
@@ -23,11 +25,10 @@ type Places struct {
 
 // Place belongs to one stream.
 type Place struct {
-	source netip.Addr
-	conn   net.Conn
-	since  time.Time     // when the present count of bytes began
-	bytes  int           // received since then
-	given  chan struct{} // closed when a stream that waited has got the place
+	source   netip.Addr
+	conn     net.Conn
+	received rate.Window   // bytes
+	given    chan struct{} // closed when a stream that waited has got the place
 }
 
 const (
@@ -40,8 +41,8 @@ const (
 // slow reports whether less than placeBytes arrived in the last second that was counted, or
 // nothing has arrived for a second or longer.
 func (t *Place) slow(now time.Time) bool {
-	counted := now.Sub(t.since)
-	return counted >= placeLasts && t.bytes < placeBytes || counted >= 2*placeLasts
+	counted := now.Sub(t.received.Since)
+	return counted >= placeLasts && t.received.Count < placeBytes || counted >= 2*placeLasts
 }
 
 // TryTake returns a place, or nil if there is none. In that case it closes a slow stream, so
@@ -95,7 +96,7 @@ func (p *Places) give(t *Place) bool {
 	if len(p.taken) >= p.Most || p.takenBy(t.source) >= p.PerSource {
 		return false
 	}
-	t.since = time.Now()
+	t.received.Since = time.Now()
 	p.taken = append(p.taken, t)
 	return true
 }
@@ -131,10 +132,8 @@ func (p *Places) Received(t *Place, n int) {
 	now := time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now.Sub(t.since) >= placeLasts {
-		t.since, t.bytes = now, 0
-	}
-	t.bytes += n
+	t.received.Renew(now, placeLasts)
+	t.received.Count += n
 }
 
 // Leave gives back a place, or ends the wait for one. The next place goes to the host with the

@@ -29,3 +29,16 @@ func (l *Limiter) Allows(now time.Time, maxSaved time.Duration) bool {
 
 // Spend delays the next action. A negative cost gives time back.
 func (l *Limiter) Spend(cost time.Duration) { l.next = l.next.Add(cost) }
+
+// Window counts what has happened since a time. Its owner adds to Count, and compares it with a bound.
+type Window struct {
+	Since time.Time
+	Count int
+}
+
+// Renew begins a new count if the present one has lasted for length.
+func (w *Window) Renew(now time.Time, length time.Duration) {
+	if now.Sub(w.Since) >= length {
+		*w = Window{Since: now}
+	}
+}

@@ -24,3 +24,17 @@ func TestUnusedTimeIsSavedUpToOneBurst(t *testing.T) {
 		}
 	}
 }
+
+func TestWindowLastsItsLength(t *testing.T) {
+	var w Window
+	start := time.Unix(1_800_000_000, 0)
+	for _, step := range []struct {
+		at   time.Duration
+		want int
+	}{{0, 1}, {time.Second - 1, 2}, {time.Second, 1}, {2500 * time.Millisecond, 1}, {3 * time.Second, 2}} {
+		w.Renew(start.Add(step.at), time.Second)
+		if w.Count++; w.Count != step.want {
+			t.Errorf("at %v: %d, want %d", step.at, w.Count, step.want)
+		}
+	}
+}

@@ -10,7 +10,7 @@ type Pool struct {
 
 	mu      sync.Mutex // leaf
 	running int
-	waiting []func()
+	waiting Queue[func()]
 }
 
 // Go starts a job or lets it wait. It returns false if the backlog is full.
@@ -21,8 +21,8 @@ func (p *Pool) Go(job func()) bool {
 	case p.running < p.Goroutines:
 		p.running++
 		go p.workLoop(job)
-	case len(p.waiting) < p.Backlog:
-		p.waiting = append(p.waiting, job)
+	case p.waiting.Len() < p.Backlog:
+		p.waiting.Push(job)
 	default:
 		return false
 	}
@@ -39,14 +39,13 @@ func (p *Pool) workLoop(job func()) {
 	}
 }
 
-func (p *Pool) next() (job func()) {
+func (p *Pool) next() func() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.waiting) == 0 {
-		p.running, p.waiting = p.running-1, nil
+	if p.waiting.Len() == 0 {
+		p.running--
+		p.waiting.Clear()
 		return nil
 	}
-	job, p.waiting[0] = p.waiting[0], nil
-	p.waiting = p.waiting[1:]
-	return job
+	return p.waiting.Pop()
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // Event is a change of the list: swim.NoticeJoin, NoticeLeave or NoticeUpdate.
@@ -39,7 +40,7 @@ type subscription struct {
 	wake    chan struct{} // has an element if the fields below have changed
 
 	// Guarded by events.mu.
-	queue   []Event
+	queue   wait.Queue[Event]
 	members int   // the number of members when the first event in queue came
 	err     error // why no more events come; nil while they do
 }
@@ -84,23 +85,24 @@ func (s *subscription) next() (Event, error) {
 func (s *subscription) take() (event Event, err error) {
 	s.events.mu.Lock()
 	defer s.events.mu.Unlock()
-	if len(s.queue) == 0 {
+	if s.queue.Len() == 0 {
 		return event, s.err
 	}
-	event, s.queue[0] = s.queue[0], event
-	s.queue = s.queue[1:]
+	event = s.queue.Pop()
+	s.queue.Trim(0)
 	return event, nil
 }
 
 // push adds an event. members is the number of members now. The caller must hold events.mu.
 func (s *subscription) push(event Event, members int) {
-	if len(s.queue) == 0 {
+	if s.queue.Len() == 0 {
 		s.members = members
 	}
-	if len(s.queue) < subscriptionBacklog+s.members+members {
-		s.queue = append(s.queue, event)
+	if s.queue.Len() < subscriptionBacklog+s.members+members {
+		s.queue.Push(event)
 	} else {
-		s.queue, s.err = nil, reason.ErrFellBehind
+		s.queue.Clear()
+		s.err = reason.ErrFellBehind
 	}
 	s.signal()
 }
@@ -111,7 +113,7 @@ func (s *subscription) end(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.subscriptions = slices.DeleteFunc(q.subscriptions, func(other *subscription) bool { return other == s })
-	if s.queue = nil; s.err == nil {
+	if s.queue.Clear(); s.err == nil {
 		s.err = err
 	}
 }

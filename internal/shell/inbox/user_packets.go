@@ -16,10 +16,9 @@ import (
 // dropped and counted, because a slow Delegate must not delay acks. Most dropped messages
 // come again, because gossip is sent more than once.
 type messageQueue struct {
-	mu       sync.Mutex      // leaf
-	queue    []queuedMessage // queue[head:] waits
-	head     int
-	bytes    int  // in queue[head:]
+	mu       sync.Mutex // leaf
+	queue    wait.Queue[queuedMessage]
+	bytes    int  // in queue
 	active   bool // a messageLoop runs or is about to start
 	stopped  bool
 	dropped  atomic.Uint64
@@ -48,13 +47,13 @@ func (b *Inbox) Messages(msgs [][]byte, sender swim.Endpoint) (backlog int) {
 	after := b.events.progress.Last()
 	q.mu.Lock()
 	for i := len(msgs) - 1; i >= 0 && !q.stopped; i-- {
-		if waiting := len(q.queue) - q.head; waiting >= depth || waiting > 0 && q.bytes+len(msgs[i]) > handoffBytes {
+		if waiting := q.queue.Len(); waiting >= depth || waiting > 0 && q.bytes+len(msgs[i]) > handoffBytes {
 			dropped++
 			continue
 		}
 		msg := make([]byte, len(msgs[i])) // faster than bytes.Clone
 		copy(msg, msgs[i])
-		q.queue = append(q.queue, queuedMessage{msg, after})
+		q.queue.Push(queuedMessage{msg, after})
 		q.bytes += len(msg)
 		q.progress.Push()
 		if !q.active {
@@ -64,7 +63,7 @@ func (b *Inbox) Messages(msgs [][]byte, sender swim.Endpoint) (backlog int) {
 	if start && q.loop == nil {
 		q.loop = b.messageLoop
 	}
-	backlog = len(q.queue) - q.head
+	backlog = q.queue.Len()
 	q.mu.Unlock()
 	if start && b.life.EnterWork() {
 		go q.loop()
@@ -132,22 +131,12 @@ const messageBatch = 16
 func (q *messageQueue) take(hand *[messageBatch]queuedMessage) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.head == len(q.queue) {
-		q.queue, q.head, q.active = q.queue[:0], 0, false
-		return 0
-	}
-	n := copy(hand[:], q.queue[q.head:])
+	n := min(len(hand), q.queue.Len())
 	for i := range n {
+		hand[i] = q.queue.Pop()
 		q.bytes -= len(hand[i].buf)
 	}
-	clear(q.queue[q.head : q.head+n])
-	q.head += n
-	if q.head*2 >= cap(q.queue) {
-		// Otherwise the slice would grow until the queue is empty.
-		kept := copy(q.queue, q.queue[q.head:])
-		clear(q.queue[kept:])
-		q.queue, q.head = q.queue[:kept], 0
-	}
+	q.active = n > 0
 	return n
 }
 
@@ -155,7 +144,7 @@ func (q *messageQueue) take(hand *[messageBatch]queuedMessage) int {
 func (q *messageQueue) stop() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.stopped = true
-	q.queue, q.head, q.bytes = nil, 0, 0
+	q.stopped, q.bytes = true, 0
+	q.queue.Clear()
 	q.progress.Stop()
 }

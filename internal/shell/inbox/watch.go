@@ -2,7 +2,6 @@ package inbox
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -20,7 +19,7 @@ type Watch struct {
 	calls wait.Gate     // the call of Notify
 
 	mu     sync.Mutex // leaf
-	events []swim.WatchEvent
+	events wait.Queue[swim.WatchEvent]
 }
 
 // NewWatch returns an empty queue.
@@ -30,10 +29,11 @@ func NewWatch(l *life.Life) *Watch { return &Watch{life: l, wake: make(chan stru
 func (w *Watch) Push(e swim.WatchEvent) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.events) == maxWatchEvents {
-		w.events = slices.Delete(w.events, 0, 2)
+	if w.events.Len() == maxWatchEvents {
+		w.events.Pop()
+		w.events.Pop()
 	}
-	w.events = append(w.events, e)
+	w.events.Push(e)
 	select {
 	case w.wake <- struct{}{}:
 	default:
@@ -43,12 +43,10 @@ func (w *Watch) Push(e swim.WatchEvent) {
 func (w *Watch) pop() (e swim.WatchEvent, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.events) == 0 {
+	if w.events.Len() == 0 {
 		return e, false
 	}
-	e = w.events[0]
-	w.events = w.events[1:]
-	return e, true
+	return w.events.Pop(), true
 }
 
 // Notify delivers the events until ctx ends. Memberlist.Watch starts it as a worker.

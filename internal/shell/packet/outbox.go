@@ -12,6 +12,7 @@ import (
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wait"
 )
 
 const (
@@ -240,33 +241,22 @@ func (o *outbox) writerTo(r *route) *writer {
 
 // outQueue holds packets, oldest first.
 type outQueue struct {
-	packets []outPacket // packets[begin:] waits
-	begin   int
+	packets wait.Queue[outPacket]
 	bytes   int // their cost
 }
 
-func (q *outQueue) len() int          { return len(q.packets) - q.begin }
-func (q *outQueue) first() *outPacket { return &q.packets[q.begin] }
+func (q *outQueue) len() int          { return q.packets.Len() }
+func (q *outQueue) first() *outPacket { return q.packets.First() }
 
 func (q *outQueue) push(p *outPacket) {
-	if len(q.packets) == cap(q.packets) && q.begin > len(q.packets)/2 { // do not grow, use the room in front
-		kept := copy(q.packets, q.packets[q.begin:])
-		clear(q.packets[kept:])
-		q.packets, q.begin = q.packets[:kept], 0
-	}
-	q.packets = append(q.packets, *p)
+	q.packets.Push(*p)
 	q.bytes += p.cost()
 }
 
 func (q *outQueue) pop(p *outPacket) {
-	*p, *q.first() = *q.first(), outPacket{}
+	*p = q.packets.Pop()
 	q.bytes -= p.cost()
-	if q.begin++; q.len() == 0 {
-		q.packets, q.begin = q.packets[:0], 0
-		if cap(q.packets) > outboxKeep {
-			q.packets = nil
-		}
-	}
+	q.packets.Trim(outboxKeep)
 }
 
 // text returns to.String(). A busy node remembers it for the next packet.

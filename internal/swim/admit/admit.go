@@ -7,6 +7,7 @@ package admit
 import (
 	"time"
 
+	"github.com/swimguard/memberlist/internal/rate"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/table"
 )
@@ -17,10 +18,10 @@ type Gate[X comparable] struct {
 	table *table.Table[X] // its members are only read
 
 	hosts      hosts
-	gossiped   newcomers // how many more unknown members gossip may bring
-	merged     newcomers // the same for push/pulls
-	trusted    newcomers // the same for Trusts
-	questions  questions
+	gossiped   newcomers   // how many more unknown members gossip may bring
+	merged     newcomers   // the same for push/pulls
+	trusted    newcomers   // the same for Trusts
+	questions  rate.Window // see MayAsk
 	askedHosts askedHosts
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/rate"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/table"
 )
@@ -35,9 +36,7 @@ type hosts struct {
 	lastSender netip.AddrPort
 	isMember   bool
 
-	// Entries of the table that were read since the second began.
-	second time.Time
-	read   int
+	read rate.Window // entries of the table that were read in this second
 
 	// No stranger's table is read before askAgain, which is askPause after the last one.
 	askAgain time.Time
@@ -116,20 +115,18 @@ func (g *Gate[X]) SentByMember(now time.Time) bool {
 	if sender == h.lastSender {
 		return h.isMember
 	}
-	if now.Sub(h.second) >= time.Second {
-		h.second, h.read = now, 0
-	}
+	h.read.Renew(now, time.Second)
 	isSender := func(m *table.Member[X]) bool {
 		return (anyPort || m.Record().Port == sender.Port()) && m.Addr().Addr() == sender.Addr()
 	}
-	if h.read < maxHostReads {
+	if h.read.Count < maxHostReads {
 		found, read := g.table.FindByTag(sender.Addr(), isSender)
-		if h.read += read; found {
+		if h.read.Count += read; found {
 			h.lastSender, h.isMember = sender, true
 			return true
 		}
 	}
-	if h.read += g.table.Len(); h.read > maxHostReads {
+	if h.read.Count += g.table.Len(); h.read.Count > maxHostReads {
 		return false
 	}
 	h.lastSender, h.isMember = sender, slices.ContainsFunc(g.table.All(), isSender)

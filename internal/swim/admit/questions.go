@@ -15,12 +15,6 @@ const (
 	MaxUnheardQuestions = 4
 )
 
-// questions counts the questions since a second began.
-type questions struct {
-	second time.Time
-	sent   int
-}
-
 // askedHosts holds the hosts that MayAskHost has allowed in this period of NewcomerTime.
 type askedHosts struct {
 	since time.Time
@@ -47,12 +41,10 @@ func (g *Gate[X]) MayAskHost(now time.Time, host netip.Addr, needed bool) bool {
 // MayAsk reports whether a member may get a question now, and counts it.
 func (g *Gate[X]) MayAsk(now time.Time, heard bool) bool {
 	q := &g.questions
-	if now.Sub(q.second) >= time.Second {
-		*q = questions{second: now}
-	}
-	if q.sent >= MaxQuestions || q.sent >= MaxUnheardQuestions && !heard {
+	q.Renew(now, time.Second)
+	if q.Count >= MaxQuestions || q.Count >= MaxUnheardQuestions && !heard {
 		return false
 	}
-	q.sent++
+	q.Count++
 	return true
 }

@@ -1,0 +1,44 @@
+package wait
+
+// Queue holds items that wait, oldest first. Its owner bounds it and guards it. The zero value is empty.
+// A Queue reuses its memory, so a steady flow allocates nothing.
+type Queue[T any] struct {
+	items []T // items[head:] wait
+	head  int
+}
+
+// Len returns how many items wait.
+func (q *Queue[T]) Len() int { return len(q.items) - q.head }
+
+// First returns the oldest item, which must exist. The pointer is valid until the queue changes.
+func (q *Queue[T]) First() *T { return &q.items[q.head] }
+
+// Push adds an item.
+func (q *Queue[T]) Push(item T) {
+	if len(q.items) == cap(q.items) && q.head > 0 && q.head >= q.Len() {
+		// Otherwise the slice would grow until the queue is empty.
+		kept := copy(q.items, q.items[q.head:])
+		clear(q.items[kept:])
+		q.items, q.head = q.items[:kept], 0
+	}
+	q.items = append(q.items, item)
+}
+
+// Pop removes and returns the oldest item, which must exist.
+func (q *Queue[T]) Pop() (item T) {
+	item, q.items[q.head] = q.items[q.head], item
+	if q.head++; q.head == len(q.items) {
+		q.items, q.head = q.items[:0], 0
+	}
+	return item
+}
+
+// Trim frees the memory of an empty queue that has room for more than keep items.
+func (q *Queue[T]) Trim(keep int) {
+	if len(q.items) == 0 && cap(q.items) > keep {
+		q.items = nil
+	}
+}
+
+// Clear drops all items, and frees the memory.
+func (q *Queue[T]) Clear() { *q = Queue[T]{} }
