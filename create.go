@@ -127,7 +127,7 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 	}, log, metrics, l)
 
 	core := core.New(c.coreParams(), unpredictable())
-	core.SetClusterID(rand.Uint64())
+	core.Reconciler().SetClusterID(rand.Uint64())
 	d := driver.New(driver.Settings{
 		Params:        c.coreParams,
 		Policy:        func() seal.Policy { return seal.Policy(c.sealPolicy()) },

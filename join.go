@@ -143,13 +143,13 @@ func (m *Memberlist) LookupSeeds(ctx context.Context, existing []string) (isMemb
 // itself. Forget reports whether this node was looking for it. Other members go on looking. It
 // never waits.
 func (m *Memberlist) Forget(name string) (found bool) {
-	m.driver.Step(func(s *core.Core, now time.Time) { found = s.Forget(name) })
+	m.driver.Step(func(s *core.Core, now time.Time) { found = s.Search().Forget(name) })
 	return found
 }
 
 // ForgetMember is Forget for a name that comes from the network. It never ends the search at an
 // argument of Join, because an attacker can invent a member with such a name, or at such an address.
 func (m *Memberlist) ForgetMember(name string) (found bool) {
-	m.driver.Step(func(s *core.Core, now time.Time) { found = s.ForgetMember(name) })
+	m.driver.Step(func(s *core.Core, now time.Time) { found = s.Search().Found(name) })
 	return found
 }

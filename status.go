@@ -109,7 +109,7 @@ func (m *Memberlist) Status() Status {
 		owner, zoning = c.NameOwner(), c.Zoning()
 		s.Doubtful = c.Doubtful(time.Now())
 		s.NoQuickDetection = noQuickDetection(c.Witnessing(time.Now()), runtime.GOOS)
-		s.NoSeed = c.NoSeed()
+		s.NoSeed = c.Search().NoSeed()
 	})
 	s.ZoneMembers, s.ZoneWarning = zoning.Preferred, zoning.Warning
 	if owner != nil {

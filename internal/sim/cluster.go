@@ -140,7 +140,7 @@ func (c *Cluster) startWarm() {
 	records := make([]*swim.Record, len(nodes))
 	for i, n := range nodes {
 		c.start(n)
-		n.Core.SetClusterID(c.options.Seed + uint64(n.cluster))
+		n.Core.Reconciler().SetClusterID(c.options.Seed + uint64(n.cluster))
 		records[i] = n.Core.Member(n.Name).Record
 	}
 	if c.options.Shared {

@@ -16,7 +16,7 @@ func TestPartitionHealsInSpiteOfForgedClusterIDs(t *testing.T) {
 	for seed := range uint64(20) {
 		c := New(Options{Nodes: 8, Seed: seed, Link: LocalLink, Warm: true})
 		for _, n := range c.Nodes {
-			n.Core.SetClusterID(1 << 40)
+			n.Core.Reconciler().SetClusterID(1 << 40)
 		}
 		c.Run(time.Minute)
 		for i := range 4 {
@@ -44,13 +44,13 @@ func TestForgedClusterIDsSeparateNobody(t *testing.T) {
 	for _, known := range []bool{false, true} { // the stranger has read the id of the cluster
 		c := New(Options{Nodes: 2, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 		for _, n := range c.Nodes {
-			n.Core.SetClusterID(1 << 40)
+			n.Core.Reconciler().SetClusterID(1 << 40)
 		}
 		for i := range 10 {
 			n, ids := c.Nodes[1], make(swim.ClusterIDs, 8)
 			ids[7] = byte(20 - i)
 			if known {
-				ids = append(ids, n.Core.ClusterIDs()[:8]...)
+				ids = append(ids, n.Core.Reconciler().ClusterIDs()[:8]...)
 			}
 			c.merge(n, strangerAddr.Addr(), netip.AddrPort{}, c.statesOf(n), ids, true)
 		}

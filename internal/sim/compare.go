@@ -41,7 +41,7 @@ func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
 			return
 		}
 	}
-	out, err := n.Core.Respond(side, &in.Sync, in.Cluster)
+	out, err := n.Core.Reconciler().Respond(side, &in.Sync, in.Cluster)
 	if err != nil {
 		c.fail(n, ruleComparison, err)
 	}
@@ -58,11 +58,11 @@ func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
 	case out.Sync.Kind != 0 && c.at(s.to) != nil:
 		c.Net.Open(n.i, c.at(s.to).i, id, s.say(out), s.deadline)
 	case side.Ended == swim.TooDifferent:
-		n.Core.Compared(side)
+		n.Core.Reconciler().Compared(side)
 		delete(c.streams, id)
 		c.open(&stream{opener: n, dial: s.dial, name: s.name}, c.at(s.to), streamTimeout)
 	default:
-		n.Core.Compared(side)
+		n.Core.Reconciler().Compared(side)
 		c.endStream(id, side.Ended == swim.Settled)
 	}
 }

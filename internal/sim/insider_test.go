@@ -61,8 +61,8 @@ func TestLostMemberCannotFillTheTable(t *testing.T) {
 	c.Net.Partition(1, 0)
 	c.Run(time.Minute)
 	c.Net.Heal()
-	c.Nodes[0].Core.Forget("n1")
-	c.Nodes[0].Core.Forget("n2")
+	c.Nodes[0].Core.Search().Forget("n1")
+	c.Nodes[0].Core.Search().Forget("n2")
 	var search *stream
 	for search == nil && c.Net.Now() < time.Hour && c.step() {
 		for _, s := range c.streams {

@@ -75,7 +75,7 @@ func TestRepeatedGoodbyesRemoveNobody(t *testing.T) {
 				lies[j].State = int(swim.Left)
 			}
 		}
-		c.merge(n, liar.addr().Addr(), netip.AddrPort{}, lies, liar.Core.ClusterIDs(), false)
+		c.merge(n, liar.addr().Addr(), netip.AddrPort{}, lies, liar.Core.Reconciler().ClusterIDs(), false)
 		c.perform(n)
 	}
 	c.must(t)

@@ -25,7 +25,7 @@ func TestBorrowedListsChangeNothing(t *testing.T) {
 			var records []*swim.Record
 			for _, n := range c.Nodes[:members] {
 				c.start(n)
-				n.Core.SetClusterID(c.options.Seed)
+				n.Core.Reconciler().SetClusterID(c.options.Seed)
 				records = append(records, n.Core.Member(n.Name).Record)
 			}
 			for _, n := range c.live() {

@@ -26,7 +26,7 @@ func TestMostMembersMoveAtOnce(t *testing.T) {
 			c.Run(100 * time.Millisecond)
 			for _, n := range movers {
 				n.Core.RememberSeeds(c.now(n), []swim.Seed{{Arg: first.Name, Addr: first.addr(), Answered: true}})
-				n.Core.SeedReached(first.Name, first.addr(), first.Name)
+				n.Core.Search().SeedReached(first.Name, first.addr(), first.Name)
 				c.perform(n)
 			}
 			c.Run(30 * time.Second)

@@ -83,7 +83,7 @@ func (c *Cluster) start(n *Node) {
 	n.timesSent, n.largest = map[string]sentNews{}, 1
 	n.Params, n.Core = p, core.New(p, simnet.NewRand(c.options.Seed, uint64(n.i)<<20|uint64(n.life)))
 	n.Core.CountPings()
-	n.Core.SetClusterID(simnet.NewRand(c.options.Seed, 5<<60|uint64(n.i)<<20|uint64(n.life)).Uint64())
+	n.Core.Reconciler().SetClusterID(simnet.NewRand(c.options.Seed, 5<<60|uint64(n.i)<<20|uint64(n.life)).Uint64())
 	n.Core.Start(c.now(n), &swim.Node{
 		Name: n.Name, Addr: n.addr().Addr().AsSlice(), Port: n.port, Meta: n.firstMeta,
 		PMin: swim.OldestProtocol, PMax: swim.NewestProtocol, PCur: p.ProtocolVersion,

@@ -19,7 +19,7 @@ func TestSeedsThatRestartTogetherAreFound(t *testing.T) {
 			for _, n := range c.Nodes[2:] {
 				for _, s := range seeds {
 					n.Core.RememberSeeds(c.now(n), []swim.Seed{{Arg: s.Name, Addr: s.addr(), Answered: true}})
-					n.Core.SeedReached(s.Name, s.addr(), s.Name)
+					n.Core.Search().SeedReached(s.Name, s.addr(), s.Name)
 				}
 				c.perform(n)
 			}

@@ -347,8 +347,8 @@ func TestFullListOfClusterIDsKeepsTheCommonOne(t *testing.T) {
 		for j := range 8 {
 			large = fmt.Appendf(large, "large-%d%d", i, j)
 		}
-		n.Core.MergeClusterIDs(large, 2)
-		n.Core.MergeClusterIDs([]byte{7: byte(i)}, 2)
+		n.Core.Reconciler().MergeClusterIDs(large, 2)
+		n.Core.Reconciler().MergeClusterIDs([]byte{7: byte(i)}, 2)
 	}
 	c.Net.Heal()
 	c.Run(10 * time.Minute)

@@ -135,3 +135,26 @@ type Zoning struct {
 	Preferred int    // members of this node's zone, itself included, if it prefers them
 	Warning   string // why it does not, or how many members have no zone
 }
+
+// Flags returns the flags that the settings ask for.
+func (p *Params) Flags() (flags uint8) {
+	if p.Seal2 {
+		flags |= FlagSeal2
+	}
+	if p.Wires > 0 && p.ProbeInterval > 0 && p.StreamPings && p.Has(MechWires) {
+		flags |= FlagWires
+	}
+	if flags != 0 || p.Identity.On { // otherwise the record has no tail, like that of v0.7.0
+		flags |= FlagShort
+	}
+	return flags
+}
+
+// EndpointOf returns the address and the name in a state of a push/pull.
+func (p *Params) EndpointOf(s *wire.NodeState) Endpoint {
+	return Endpoint{Addr: AddrPort(s.Addr, p.PortOf(s.Port)), Name: string(s.Name)}
+}
+
+// PingsOverStream reports whether this node may ping n over a stream. Nodes answer such pings
+// since protocol version 3.
+func (p *Params) PingsOverStream(n *Node) bool { return p.StreamPings && n.PMax >= 3 }

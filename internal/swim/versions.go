@@ -14,7 +14,7 @@ import (
 // with a wire.Credential is stored like a foreign tail; credentialOf reads it.
 //
 // Package wire has the flags 2 to 16, for credentials, so only 128 is free. A new flag goes into KnownFlags and
-// ownFlags. It must stay out of signedFlags and usualVersions in package wire, because older members use their own values.
+// Params.Flags. It must stay out of signedFlags and usualVersions in package wire, because older members use their own values.
 const (
 	VersionsLen = 6
 	MaxTail     = 256

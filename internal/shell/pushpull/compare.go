@@ -38,7 +38,7 @@ func (e *Exchanger) dialComparison(d swim.Dial) (notifyUser func(), err error) {
 				user = e.program.LocalState(false)
 			}
 		}
-		turn := driver.Get(e.driver, func(s *core.Core) swim.Turn { return s.Hello(&x) })
+		turn := driver.Get(e.driver, func(s *core.Core) swim.Turn { return s.Reconciler().Hello(&x) })
 		turn.Sync.User, turn.Sync.Digest = d.User, digest
 		return e.turnMessage(&tableState{cluster: turn.Cluster, user: user}, &turn.Sync)
 	}
@@ -49,7 +49,7 @@ func (e *Exchanger) dialComparison(d swim.Dial) (notifyUser func(), err error) {
 		}
 		return nil, err
 	}
-	e.driver.Step(func(s *core.Core, _ time.Time) { s.Compared(&x) })
+	e.driver.Step(func(s *core.Core, _ time.Time) { s.Reconciler().Compared(&x) })
 	if x.Ended == swim.Settled {
 		e.report.Meter.Report(meter.SyncDifferences, x.Differences)
 	} else {
@@ -72,7 +72,7 @@ func (e *Exchanger) dialComparison(d swim.Dial) (notifyUser func(), err error) {
 // converse is the dialer's side after the hello. first is the answer to the hello.
 func (e *Exchanger) converse(c *stream.Conn, x *core.Comparison, first *Remote) error {
 	if first.sync == nil {
-		e.driver.Read(func(s *core.Core) { s.AnsweredWithTable(x, first.count()) })
+		e.driver.Read(func(s *core.Core) { s.Reconciler().AnsweredWithTable(x, first.count()) })
 		return nil
 	}
 	deadline := time.Now().Add(e.streams.Timeout())
@@ -187,7 +187,7 @@ func (e *Exchanger) respond(x *core.Comparison, in *Remote) (*tableState, *wire.
 	var out *tableState
 	var err error
 	e.driver.Read(func(s *core.Core) {
-		turn, err = s.Respond(x, in.sync, in.cluster)
+		turn, err = s.Reconciler().Respond(x, in.sync, in.cluster)
 		in.partial, in.cluster = true, nil // Respond has decided about the ids
 		out = &tableState{records: turn.Entries, cluster: turn.Cluster}
 		if e.identity != nil {

@@ -67,7 +67,7 @@ func (e *Exchanger) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 		}
 	}
 	if refusals > 0 && refusals == len(others) && !members {
-		e.driver.Step(func(s *core.Core, _ time.Time) { s.SeedRefused(d.To.Host) })
+		e.driver.Step(func(s *core.Core, _ time.Time) { s.Search().SeedRefused(d.To.Host) })
 	}
 	return nil, members && len(others) == 0
 }
@@ -87,7 +87,7 @@ func (e *Exchanger) withoutMembers(seed swim.Endpoint, found []swim.Endpoint) (o
 	e.driver.Step(func(s *core.Core, _ time.Time) {
 		for _, to := range found {
 			if name, ok := names[to.Addr]; ok && name != seed.Name {
-				s.SeedIsMember(seed.Host, to.Addr, name)
+				s.Search().SeedIsMember(seed.Host, to.Addr, name)
 				members = members || name != e.driver.Name()
 			} else {
 				others = append(others, to)
@@ -151,7 +151,7 @@ func (s *Remote) residentAt(at swim.Endpoint) resident {
 
 func (r resident) tell(s *core.Core, seed string) {
 	if r.name != "" && len(r.name) <= swim.MaxNameLen {
-		s.SeedReached(seed, r.at, r.name)
+		s.Search().SeedReached(seed, r.at, r.name)
 	}
 }
 
@@ -159,7 +159,8 @@ func (r resident) tell(s *core.Core, seed string) {
 // nothing: it gets an empty table in a push/pull that is not a join.
 func (e *Exchanger) readTable(ctx context.Context, at swim.Endpoint) (*Remote, error) {
 	return e.askState(ctx, at, func() envelope.Message {
-		return (&tableState{cluster: driver.Get(e.driver, (*core.Core).ClusterIDs)}).message()
+		ids := driver.Get(e.driver, func(s *core.Core) swim.ClusterIDs { return s.Reconciler().ClusterIDs() })
+		return (&tableState{cluster: ids}).message()
 	}, nil)
 }
 
@@ -228,7 +229,7 @@ func (e *Exchanger) rememberSeeds(args []string, outcomes []seedOutcome) {
 				r.tell(s, args[i])
 			}
 			if o.refused && !o.answered && !o.failed {
-				s.SeedRefused(args[i])
+				s.Search().SeedRefused(args[i])
 			}
 		}
 	})

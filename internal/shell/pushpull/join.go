@@ -139,7 +139,7 @@ func (e *Exchanger) LookupSeeds(ctx context.Context, existing []string) (isMembe
 		return nil, context.Cause(ctx)
 	}
 	var occupied map[netip.AddrPort]bool
-	e.driver.Step(func(s *core.Core, _ time.Time) { occupied = s.ListSeeds(addrs) })
+	e.driver.Step(func(s *core.Core, _ time.Time) { occupied = s.Search().ListSeeds(addrs) })
 	isMember = make(map[string]bool, len(args))
 	for i, arg := range args {
 		isMember[arg] = occupied[addrs[i]]

@@ -116,7 +116,7 @@ type Remote struct {
 	from   netip.AddrPort // invalid if the address is no IP address
 	host   netip.Addr     // that sent the state; invalid if the transport does not know it
 
-	cluster []byte     // for core.Core.MergeClusterIDs
+	cluster []byte     // for core.Reconciler.MergeClusterIDs
 	sync    *wire.Sync // of a comparison or a referral, or nil
 	partial bool       // a comparison has brought the states
 

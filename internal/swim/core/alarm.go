@@ -69,8 +69,8 @@ type alarms struct {
 	askedAt    time.Time
 }
 
-func (c *Core) alarmAbout(m *member) *alarm {
-	for _, a := range c.alarms.active {
+func (all *alarms) about(m *member) *alarm {
+	for _, a := range all.active {
 		if a.member == m {
 			return a
 		}
@@ -80,7 +80,7 @@ func (c *Core) alarmAbout(m *member) *alarm {
 
 // raiseAlarm begins to look at m, which is alive or suspect.
 func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
-	if a := c.alarmAbout(m); a != nil {
+	if a := c.alarms.about(m); a != nil {
 		a.broken = a.broken || broken
 		return
 	}
@@ -103,7 +103,7 @@ func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bo
 	if incarnation <= m.Incarnation() || incarnation-m.Incarnation() >= swim.CallOutStep {
 		return false
 	}
-	a := c.alarmAbout(m)
+	a := c.alarms.about(m)
 	return a != nil && a.broken || m.Local.details().wireBroke && c.table.StateAge(now, m) < c.p.AlarmTime()
 }
 
@@ -114,7 +114,7 @@ func (c *Core) resumeAlarm(now time.Time, m *member) {
 		return
 	}
 	c.raiseAlarm(now, m, false)
-	if a := c.alarmAbout(m); a != nil {
+	if a := c.alarms.about(m); a != nil {
 		a.broken, a.resumed = true, true
 	}
 }
@@ -132,7 +132,7 @@ func (c *Core) hurryUpdate(now time.Time, m *member) {
 // scheduleAlarm sets the time of the next ping. One is sent when a verdict becomes possible.
 func (c *Core) scheduleAlarm(now time.Time, a *alarm) {
 	next := a.tried.Add(min(max(a.tried.Sub(a.began), c.earlyStream(&a.look), time.Microsecond), 2*a.timeout))
-	due, _ := c.verdictDue(a)
+	due, _ := a.verdictDue(&c.p)
 	for _, at := range []time.Time{due, due.Add(a.timeout), a.began.Add(c.p.AlarmTime())} {
 		if at.After(a.tried) && at.Before(next) {
 			next = at
@@ -147,19 +147,19 @@ func (c *Core) witnessesNeeded() int { return min(2, c.table.Live()-1) }
 // verdictDue returns from when on the alarm may declare the member dead. ok is false while
 // witnesses are missing. The last of them must have been known for long enough that the member
 // can call out: see countBrokenWire.
-func (c *Core) verdictDue(a *alarm) (due time.Time, ok bool) {
+func (a *alarm) verdictDue(p *swim.Params) (due time.Time, ok bool) {
 	sp := a.member.Local.details().suspicion
 	if !a.witness || sp == nil || sp.witnessedAt.IsZero() {
 		return time.Time{}, false
 	}
-	return swim.MaxTime(a.began.Add(max(a.timeout, c.p.RestartTolerance)), sp.witnessedAt.Add(a.timeout*3/4)), true
+	return swim.MaxTime(a.began.Add(max(a.timeout, p.RestartTolerance)), sp.witnessedAt.Add(a.timeout*3/4)), true
 }
 
 // alarmDue makes this node a witness or ends the alarm if the member has been silent for long enough. While
 // the alarm lasts, it pings the member again.
 func (c *Core) alarmDue(now time.Time, a *alarm) {
 	silent := now.Sub(a.began)
-	silenceCounts := a.refusals > 0 || !c.wiresAreReset(now)
+	silenceCounts := a.refusals > 0 || !c.alarms.wiresAreReset(now)
 	if silent >= max(c.p.AlarmTime(), 4*a.timeout) || c.health.WaitsToHear(now) {
 		if !silenceCounts || !c.declareCrashed(now, a) {
 			c.endAlarm(a.member)
@@ -167,7 +167,7 @@ func (c *Core) alarmDue(now time.Time, a *alarm) {
 		return
 	}
 	// The ping at the time of the verdict has had its timeout, and no stream was refused since.
-	if due, _ := c.verdictDue(a); a.refusals > 0 && now.Sub(due) >= a.timeout && c.declareCrashed(now, a) {
+	if due, _ := a.verdictDue(&c.p); a.refusals > 0 && now.Sub(due) >= a.timeout && c.declareCrashed(now, a) {
 		return
 	}
 	if silenceCounts && silent >= a.timeout {
@@ -213,7 +213,7 @@ func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
 	for _, direction := range []int{following, preceding} {
 		found := 0
 		for i, m := range c.neighbours(nil, now, direction, c.p.Wires+maxAlarms) {
-			if a := c.alarmAbout(m); a != nil && a.witness || found == c.p.Wires {
+			if a := c.alarms.about(m); a != nil && a.witness || found == c.p.Wires {
 				continue
 			}
 			found++
@@ -240,9 +240,9 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 	if sp.witnessedAt.IsZero() && len(sp.witnesses) >= c.witnessesNeeded() {
 		sp.witnessedAt = now
 	}
-	if a := c.alarmAbout(m); a != nil {
+	if a := c.alarms.about(m); a != nil {
 		c.scheduleAlarm(now, a)
-	} else if len(sp.witnesses) == 1 && sp.look == nil && c.mayLook(sp) {
+	} else if len(sp.witnesses) == 1 && sp.look == nil && sp.mayLook(&c.p) {
 		sp.askVerdictAt = now.Add(max(c.ackTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
 		c.awaitEnd(now, m)
 	}
@@ -273,7 +273,7 @@ func (c *Core) tellVerdict(now time.Time, to *member) {
 
 // declareCrashed declares the member dead if the alarm may, and reports whether it did.
 func (c *Core) declareCrashed(now time.Time, a *alarm) bool {
-	if due, ok := c.verdictDue(a); !ok || now.Before(due) || c.health.WaitsToHear(now) || c.tooManyCrashes(now, a.member) {
+	if due, ok := a.verdictDue(&c.p); !ok || now.Before(due) || c.health.WaitsToHear(now) || c.tooManyCrashes(now, a.member) {
 		return false
 	}
 	if !a.broken && c.hasLivingNeighbour(now, a.member) {
@@ -287,7 +287,7 @@ func (c *Core) declareCrashed(now time.Time, a *alarm) bool {
 // tooManyCrashes reports whether more members seem to crash together than alarms may declare dead.
 // The suspect m counts once, however often it has crashed.
 func (c *Core) tooManyCrashes(now time.Time, m *member) bool {
-	all, recent := &c.alarms, c.recentCrashes(now)
+	all, recent := &c.alarms, c.alarms.recentCrashes(&c.p, now)
 	failing := c.table.Count(swim.Suspect) + len(recent)
 	if recent[m.Name()] {
 		failing--
@@ -299,16 +299,16 @@ func (c *Core) tooManyCrashes(now time.Time, m *member) bool {
 	return !now.After(all.noVerdictsUntil)
 }
 
-func (c *Core) recentCrashes(now time.Time) map[string]bool {
-	if now.Sub(c.alarms.crashesFrom) > crashIntervals*c.p.ProbeInterval {
+func (all *alarms) recentCrashes(p *swim.Params, now time.Time) map[string]bool {
+	if now.Sub(all.crashesFrom) > crashIntervals*p.ProbeInterval {
 		return nil
 	}
-	return c.alarms.crashed
+	return all.crashed
 }
 
 // reportCrash counts and explains the crash of m, which is about to be declared dead.
 func (c *Core) reportCrash(now time.Time, m *member) {
-	if c.recentCrashes(now) == nil {
+	if c.alarms.recentCrashes(&c.p, now) == nil {
 		c.alarms.crashed, c.alarms.crashesFrom = map[string]bool{}, now
 	}
 	c.alarms.crashed[m.Name()] = true
@@ -328,7 +328,7 @@ func (c *Core) reportCrash(now time.Time, m *member) {
 // signOfLife ends the alarm about m, because m has sent a ping or answered a probe. At the
 // beginning of the alarm that does not count: the packet may be older than the crash.
 func (c *Core) signOfLife(now time.Time, m *member) {
-	if a := c.alarmAbout(m); a != nil && now.Sub(a.began) > a.timeout/2 {
+	if a := c.alarms.about(m); a != nil && now.Sub(a.began) > a.timeout/2 {
 		c.alarmAnswered(now, a)
 	}
 }
@@ -347,19 +347,19 @@ func (c *Core) alarmAnswered(now time.Time, a *alarm) {
 	at := c.alarms.falseAt[:]
 	at[copy(at, at[1:])] = now
 	c.trace(swim.TraceEvent{Kind: swim.TraceFalseAlarm, Node: a.member.Name()})
-	if c.wiresAreReset(now) {
+	if c.alarms.wiresAreReset(now) {
 		c.trace(swim.TraceEvent{Kind: swim.TraceWiresReset})
 	}
 }
 
 // wiresAreReset reports whether there have been too many false alarms lately.
-func (c *Core) wiresAreReset(now time.Time) bool {
-	return now.Sub(c.alarms.falseAt[0]) < falseAlarmTime
+func (all *alarms) wiresAreReset(now time.Time) bool {
+	return now.Sub(all.falseAt[0]) < falseAlarmTime
 }
 
 // endAlarm ends the alarm about m, if there is one. A suspicion that it has caused goes on.
 func (c *Core) endAlarm(m *member) {
-	if a := c.alarmAbout(m); a != nil {
+	if a := c.alarms.about(m); a != nil {
 		c.end(&a.ping)
 		c.alarms.active = slices.DeleteFunc(c.alarms.active, func(other *alarm) bool { return other == a })
 	}

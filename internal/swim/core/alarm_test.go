@@ -35,7 +35,7 @@ func TestWhichNewMetadataResumesAnAlarm(t *testing.T) {
 		b.raiseAlarm(b.now, m, true)
 		a := b.record(1, tt.incarnation, 8)
 		a.Vsn = a.Vsn[:tt.vsn]
-		if b.handleAlive(b.now, a); b.alarmAbout(m) != nil != tt.want {
+		if b.handleAlive(b.now, a); b.alarms.about(m) != nil != tt.want {
 			t.Errorf("%s: the alarm goes on: %v", name, !tt.want)
 		}
 	}

@@ -49,12 +49,12 @@ func TestRelaysAreBounded(t *testing.T) {
 	for range maxRelays + 1 {
 		ask()
 	}
-	if s.waits().relays != maxRelays {
-		t.Errorf("%d relays", s.waits().relays)
+	if s.awaited.waits().relays != maxRelays {
+		t.Errorf("%d relays", s.awaited.waits().relays)
 	}
 	now = pass(s, now, s.p.ProbeTimeout)
-	if ask(); s.waits().relays != 1 {
-		t.Errorf("%d relays when their time is over and one more has come", s.waits().relays)
+	if ask(); s.awaited.waits().relays != 1 {
+		t.Errorf("%d relays when their time is over and one more has come", s.awaited.waits().relays)
 	}
 }
 
@@ -155,7 +155,7 @@ func TestNewsFromANewcomerIsBelieved(t *testing.T) {
 // cause that only now and then, do not keep this node from doing it later, and end no search.
 func TestForgedNewsHasNoLastingEffect(t *testing.T) {
 	s, now := loneCore(nil)
-	s.SetClusterID(1)
+	s.Reconciler().SetClusterID(1)
 	at := netip.MustParseAddrPort("10.0.0.9:7946")
 	s.RememberSeeds(now, []swim.Seed{{Arg: "10.0.0.9", Addr: at}})
 	hear := func() (looks int) {
@@ -166,7 +166,7 @@ func TestForgedNewsHasNoLastingEffect(t *testing.T) {
 			}
 			looks++
 			other := &swim.Sighting{At: d.To, Cluster: make([]byte, swim.ClusterIDLen), Members: 2}
-			if s.Recognize(now, d.ID, other) || s.heal.Next().IsZero() || !s.NoSeed() {
+			if s.Recognize(now, d.ID, other) || s.heal.Next().IsZero() || !s.Search().NoSeed() {
 				t.Error("another cluster was recognized, or the seed was forgotten")
 			}
 		}

@@ -16,7 +16,7 @@ func (c *Core) Check() error { return c.CheckAt(time.Time{}) }
 // CheckAt is Check, and also checks that no suspicion lasts too long. now is the time of
 // the step.
 func (c *Core) CheckAt(now time.Time) error {
-	k := checker{c: c, now: now, waits: c.waits()}
+	k := checker{c: c, now: now, waits: c.awaited.waits()}
 	k.self()
 	k.members()
 	c.table.Check(&k.broken)
@@ -122,7 +122,7 @@ func (k *checker) endsInTime(sp *suspicion) bool {
 	if ends.Before(due) {
 		// The last look begins an ack timeout earlier. That timeout may have been longer
 		// when the deadline was set.
-		return ends.Equal(sp.start) || !sp.askVerdictAt.IsZero() || c.mayRemind(sp) && !ends.Before(sp.remindAt) || c.mayLook(sp) && due.Sub(ends) <= max(c.p.ProbeTimeout, c.health.MostBackOff())
+		return ends.Equal(sp.start) || !sp.askVerdictAt.IsZero() || sp.mayRemind(&c.p) && !ends.Before(sp.remindAt) || sp.mayLook(&c.p) && due.Sub(ends) <= max(c.p.ProbeTimeout, c.health.MostBackOff())
 	}
 	// A late accuser may move the deadline into the past: then the suspicion ends now. A
 	// deaf node puts the end off by an interval, again and again.
@@ -165,7 +165,7 @@ func (k *checker) probes() {
 // wires checks the wires and their alarms.
 func (k *checker) wires() {
 	c := k.c
-	accepted := c.acceptedWires()
+	accepted := c.wires.accepted()
 	if opened := len(c.wires.ends) - accepted; opened > c.p.Wires || accepted > maxAccepted || len(c.alarms.active) > maxAlarms {
 		k.broken.Add("%d wires opened, %d accepted, %d alarms", opened, accepted, len(c.alarms.active))
 	}
@@ -252,8 +252,8 @@ type waits struct {
 	lateLooks                                                     int // looks that have yet to try a stream
 }
 
-func (c *Core) waits() (w waits) {
-	for seq, what := range c.awaited {
+func (a awaited) waits() (w waits) {
+	for seq, what := range a {
 		switch what := what.(type) {
 		case *probe:
 			if seq == what.seq { // and not its second ping
@@ -286,7 +286,7 @@ func (c *Core) waits() (w waits) {
 func (c *Core) CheckRest() error {
 	// Only answers of others can improve a health score.
 	unwell := c.health.Score() > 0 && c.table.Live() > 1
-	if w := c.waits(); c.Queued() > 0 || w.relays+w.pings+w.looks+w.departures > 0 || unwell {
+	if w := c.awaited.waits(); c.Queued() > 0 || w.relays+w.pings+w.looks+w.departures > 0 || unwell {
 		return fmt.Errorf("still has %d messages queued, %d relays, %d pings, %d last looks, %d departures, health score %d",
 			c.Queued(), w.relays, w.pings, w.looks, w.departures, c.health.Score())
 	}

@@ -32,7 +32,7 @@ func newViewer(self, members int) *viewer {
 	p := swim.LAN()
 	p.Name, p.ProbeInterval, p.GossipInterval, p.HealInterval = fmt.Sprint("m", self), 0, 0, 0
 	v := &viewer{New(p, rand.New(rand.NewPCG(1, uint64(self)))), time.Unix(1_800_000_000, 0)}
-	v.SetClusterID(1)
+	v.Reconciler().SetClusterID(1)
 	record := func(i int) *swim.Record {
 		a := memberNumber(i, 1, "")
 		return &swim.Record{Node: swim.Node{Name: string(a.Node), Addr: a.Addr, Port: 1, PMin: 1, PMax: 5, PCur: 2}}
@@ -64,7 +64,7 @@ func (v *viewer) effects() *swim.Effects {
 func compare(t testing.TB, dialer, listener *viewer) (x *Comparison, kinds []wire.SyncKind, size int) {
 	t.Helper()
 	var sides [2]Comparison
-	for i, turn := 1, dialer.Hello(&sides[0]); turn.Sync.Kind != 0; i++ {
+	for i, turn := 1, dialer.Reconciler().Hello(&sides[0]); turn.Sync.Kind != 0; i++ {
 		to, encoded := []*viewer{dialer, listener}[i%2], turn.Sync.Append(nil)
 		kinds, size = append(kinds, turn.Sync.Kind), size+len(encoded)
 		var states []wire.NodeState
@@ -75,7 +75,7 @@ func compare(t testing.TB, dialer, listener *viewer) (x *Comparison, kinds []wir
 		var in wire.Sync
 		err := in.Decode(encoded)
 		if err == nil {
-			turn, err = to.Respond(&sides[i%2], &in, turn.Cluster)
+			turn, err = to.Reconciler().Respond(&sides[i%2], &in, turn.Cluster)
 		}
 		origin, _ := to.BeginMerge(netip.Addr{}, false, nil, len(states))
 		to.Merge(to.now, origin.Partial(), states)
@@ -152,14 +152,14 @@ func TestComparisonGivesUpWhenWholeTablesAreBetter(t *testing.T) {
 			return b
 		},
 		"another cluster": func(b *viewer) *viewer {
-			b.SetClusterID(0)
+			b.Reconciler().SetClusterID(0)
 			b.hear(memberNumber(999, 1, ""))
 			return b
 		},
 	} {
 		a, b := newViewer(0, 400), change(newViewer(1, 400))
-		before, ids := a.ViewHash(), a.ClusterIDs()
-		if x, kinds, size := compare(t, a, b); x.Ended != swim.TooDifferent || size > 400/2*14+100 || a.ViewHash() != before || !bytes.Equal(ids, a.ClusterIDs()) {
+		before, ids := a.ViewHash(), a.Reconciler().ClusterIDs()
+		if x, kinds, size := compare(t, a, b); x.Ended != swim.TooDifferent || size > 400/2*14+100 || a.ViewHash() != before || !bytes.Equal(ids, a.Reconciler().ClusterIDs()) {
 			t.Errorf("%s: %+v after %v, %d bytes", what, x, kinds, size)
 		}
 	}
@@ -169,9 +169,9 @@ func TestComparisonGivesUpWhenWholeTablesAreBetter(t *testing.T) {
 func TestEqualViewsAgreeOnTheClusterID(t *testing.T) {
 	for id := range uint64(3) {
 		a, b := newViewer(0, 40), newViewer(1, 40)
-		b.SetClusterID(id)
-		if compare(t, a, b); !bytes.Equal(a.ClusterIDs().Present(), b.ClusterIDs().Present()) {
-			t.Errorf("%x and %x", a.ClusterIDs(), b.ClusterIDs())
+		b.Reconciler().SetClusterID(id)
+		if compare(t, a, b); !bytes.Equal(a.Reconciler().ClusterIDs().Present(), b.Reconciler().ClusterIDs().Present()) {
+			t.Errorf("%x and %x", a.Reconciler().ClusterIDs(), b.Reconciler().ClusterIDs())
 		}
 	}
 }
@@ -313,7 +313,7 @@ func TestListenerRefusesMoreThanItsShare(t *testing.T) {
 	} {
 		v, x := newViewer(0, 400), new(Comparison)
 		for i := range c.says {
-			if _, err := v.Respond(x, &c.says[i], nil); (err == nil) != (c.ok || i < len(c.says)-1) {
+			if _, err := v.Reconciler().Respond(x, &c.says[i], nil); (err == nil) != (c.ok || i < len(c.says)-1) {
 				t.Errorf("%s: message %d: %v", what, i, err)
 			}
 		}
@@ -323,13 +323,13 @@ func TestListenerRefusesMoreThanItsShare(t *testing.T) {
 // FuzzComparison gives one side any messages. It must end after a few, and send no more than its table would take.
 func FuzzComparison(f *testing.F) {
 	other := newViewer(1, 42)
-	for _, first := range []wire.Sync{other.Hello(new(Comparison)).Sync, {Kind: wire.SyncSymbols, Members: 42, Symbols: other.table.Symbols(16)}, {Kind: wire.SyncEqual, User: true}} {
+	for _, first := range []wire.Sync{other.Reconciler().Hello(new(Comparison)).Sync, {Kind: wire.SyncSymbols, Members: 42, Symbols: other.table.Symbols(16)}, {Kind: wire.SyncEqual, User: true}} {
 		f.Add(first.Kind != wire.SyncHello, first.Append(nil), []byte{1, 4, 0, 4}, []byte{1, 5, 0, 0, 0, 1})
 	}
 	f.Fuzz(func(t *testing.T, dials bool, a, b, c []byte) {
 		v, x, symbols, states := newViewer(0, 40), new(Comparison), 0, 0
 		if dials {
-			v.Hello(x)
+			v.Reconciler().Hello(x)
 		}
 		for i, msg := range [][]byte{a, b, b, c, c} {
 			var in wire.Sync
@@ -339,7 +339,7 @@ func FuzzComparison(f *testing.F) {
 			if !bytes.Equal(in.Append(nil), msg) {
 				t.Fatalf("%x is encoded again as %x", msg, in.Append(nil))
 			}
-			out, err := v.Respond(x, &in, nil)
+			out, err := v.Reconciler().Respond(x, &in, nil)
 			if err != nil {
 				return
 			}
@@ -366,7 +366,7 @@ func (v *viewer) roundsOf(d time.Duration, end Comparison) (kinds string) {
 				kinds += "C"
 			}
 			if dial.Compare {
-				v.Compared(&end)
+				v.Reconciler().Compared(&end)
 			}
 			v.Dialed(v.now, dial.ID, true)
 		}
@@ -458,8 +458,8 @@ func BenchmarkComparison(b *testing.B) {
 						listener.table.SetIncarnation(m, m.Incarnation()^2)
 					}
 					var sides [2]Comparison
-					for i, turn := 1, dialer.Hello(&sides[0]); turn.Sync.Kind != 0; i++ {
-						turn, _ = []*viewer{dialer, listener}[i%2].Respond(&sides[i%2], &turn.Sync, nil)
+					for i, turn := 1, dialer.Reconciler().Hello(&sides[0]); turn.Sync.Kind != 0; i++ {
+						turn, _ = []*viewer{dialer, listener}[i%2].Reconciler().Respond(&sides[i%2], &turn.Sync, nil)
 					}
 					for _, m := range listener.table.All()[2:][:changed] {
 						listener.table.SetIncarnation(m, m.Incarnation()^2)

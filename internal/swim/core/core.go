@@ -85,8 +85,8 @@ type Core struct {
 	unheard       int       // members that have not answered anybody: see heard
 	census        census
 	unknown       swim.Record // the record of a newcomer until alive makes a real one
-	claims        []*claim    // to the names of members
-	earlyGoodbyes []earlyGoodbye
+	claims        claims
+	earlyGoodbyes earlyGoodbyes
 	inquiries     map[*member]*inquiry
 
 	// This node.
@@ -103,7 +103,7 @@ type Core struct {
 	extraStarted int             // probes beyond the regular one in this interval
 	reminded     time.Time       // when this node last reminded a suspect
 	rtt          table.RoundTrip // of all members together
-	awaited      map[uint32]any  // what each ping in flight is for: see awaitAck
+	awaited      awaited
 	pings        pings
 	log          probeLog
 
@@ -116,7 +116,7 @@ type Core struct {
 	busy      map[swim.Endpoint]bool // to which gossip is still under way: see SetBusy
 
 	// Push/pull and other streams.
-	dials        map[swim.DialID]*pendingDial
+	dials        dials
 	lastDial     swim.DialID
 	merge        merge
 	suspectPulls int // push/pulls with suspects in progress: see startAnew
@@ -134,8 +134,8 @@ func New(p swim.Params, rng *rand.Rand) *Core {
 	c := &Core{
 		p:       p,
 		rng:     rng,
-		awaited: map[uint32]any{},
-		dials:   map[swim.DialID]*pendingDial{},
+		awaited: awaited{},
+		dials:   dials{},
 		pings:   pings{newSeq: rng.Uint32},
 		fx:      new(swim.Effects),
 
@@ -169,10 +169,10 @@ func (c *Core) Configure(p swim.Params) {
 func (c *Core) Start(now time.Time, self *swim.Node) {
 	c.pacer.SetLast(now.Add(-swim.RandomUpTo(c.rng, c.p.GossipInterval)))
 	c.health.Answered(now) // silence counts from the start
-	c.startLog(now)
+	c.log.start(&c.p, now)
 	if self != nil {
 		c.incarnation = 1
-		r := swim.Record{Node: *self, Flags: c.ownFlags()}
+		r := swim.Record{Node: *self, Flags: c.p.Flags()}
 		if r.Flags != 0 {
 			c.incarnation = max(1, c.p.FlaggedIncarnation)
 		}
@@ -182,7 +182,7 @@ func (c *Core) Start(now time.Time, self *swim.Node) {
 		if first := c.signing.first; first != nil {
 			c.incarnation, c.signing.first = first.entry.Incarnation, nil
 			c.table.SetIncarnation(m, c.incarnation)
-			c.keepSigned(first)
+			c.self.Local.keepSigned(first)
 		}
 		c.notify(swim.NoticeJoin, m, nil)
 		c.trace(swim.TraceEvent{Kind: swim.TraceAlive})

@@ -15,6 +15,9 @@ type pendingDial struct {
 	asker any // for DialPing: the *probe, *lastLook or *alarm that needs the answer; for DialPushPull: a *suspicion or nil
 }
 
+// dials holds the streams that have not ended.
+type dials map[swim.DialID]*pendingDial
+
 func (c *Core) dial(now time.Time, d swim.Dial, asker any) swim.DialID {
 	d.ID = c.newDialID()
 	c.dials[d.ID] = &pendingDial{kind: d.Kind, to: d.To, peek: d.Peek, began: now, asker: asker}

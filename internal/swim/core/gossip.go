@@ -107,7 +107,7 @@ func (c *Core) roundTarget(now time.Time, r *roundPlan, i int) *member {
 
 // sendGossip sends packet i of a round to m. It returns false if there is nothing left to send.
 func (c *Core) sendGossip(now time.Time, r *roundPlan, i int, m *member) bool {
-	d := c.beginDatagram(m)
+	d := c.fx.Begin(&m.Record().Node)
 	d.Gossip, d.Room = true, c.p.PacketRoom
 	d.Optional, d.OnlyIfHalfFull, d.Follows = r.Routine && i > 0, i >= r.Needed, 0 < i && i < r.ringPackets
 	if r.News {

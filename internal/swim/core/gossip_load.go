@@ -101,7 +101,7 @@ func (c *Core) loadRound(now time.Time) {
 		if p := c.loadTarget(now, first, limit); p != nil {
 			m = p
 		}
-		c.beginDatagram(m).Gossip = true
+		c.fx.Begin(&m.Record().Node).Gossip = true
 		used, full := c.fillByClass(m, first, limit)
 		bytes += used
 		c.pacer.Filled(full)
@@ -179,7 +179,7 @@ func (c *Core) fillByClass(m *member, first gossip.Class, limit int) (used int, 
 	}
 	c.fx.Datagrams[len(c.fx.Datagrams)-1].Hi = len(c.fx.Msgs)
 	if offers.Len() > 0 {
-		c.attach(offers.Append(c.fx.Buf, c.rng.Uint32(), c.p.Name, m, m.Addr()))
+		c.fx.Attach(offers.Append(c.fx.Buf, c.rng.Uint32(), c.p.Name, m, m.Addr()))
 	}
 	return min(room, used), waiting > 0
 }

@@ -23,14 +23,6 @@ func (c *Core) LostNames() (names []string) {
 // lostPing is a ping to a lost member.
 type lostPing struct{ to swim.Endpoint }
 
-// Forget is ForgetMember, and also ends the search for the seed that Join was given as name, and for the member
-// of that name at the seeds where it was.
-func (c *Core) Forget(name string) bool { return c.heal.Forget(name) }
-
-// ForgetMember ends the search for the lost member of that name, and reports whether there was one. It leaves
-// the seeds alone, because they are tried also when their members have left.
-func (c *Core) ForgetMember(name string) bool { return c.heal.Found(name) }
-
 // setHealTimer sets the timer for the next ping to a lost member, or the next attempt at a seed.
 func (c *Core) setHealTimer(now time.Time) {
 	if t, due := &c.rounds[roundHeal], c.heal.Next(); due.IsZero() {
@@ -43,7 +35,7 @@ func (c *Core) setHealTimer(now time.Time) {
 // seek begins to look for a member that was declared dead.
 func (c *Core) seek(now time.Time, m *member) {
 	if c.p.HealInterval > 0 {
-		c.heal.Lost(now, m, c.ClusterIDs())
+		c.heal.Lost(now, m, c.reconcile.ClusterIDs())
 		c.setHealTimer(now)
 	}
 }
@@ -78,9 +70,9 @@ func (c *Core) pingLost(now time.Time) {
 	c.setHealTimer(now)
 }
 
-// healsThrough reports whether this node is joining again through a lost member on that host.
-func (c *Core) healsThrough(host netip.Addr) bool {
-	for _, d := range c.dials {
+// healThrough reports whether this node is joining again through a lost member on that host.
+func (all dials) healThrough(host netip.Addr) bool {
+	for _, d := range all {
 		if d.kind == swim.DialHeal && d.to.Addr.Addr() == host {
 			return true
 		}
@@ -95,7 +87,7 @@ func (c *Core) Recognize(now time.Time, id swim.DialID, s *swim.Sighting) bool {
 	if !known || c.leaving {
 		return false
 	}
-	ours, report := c.heal.Recognize(now, d.kind, d.to, s, c.ClusterIDs())
+	ours, report := c.heal.Recognize(now, d.kind, d.to, s, c.reconcile.ClusterIDs())
 	if report {
 		c.trace(swim.TraceEvent{Kind: swim.TraceOtherCluster, Node: s.Names(), From: s.At.String()})
 	}
@@ -113,7 +105,7 @@ func (c *Core) lostMemberReached(now time.Time, to swim.Endpoint) {
 		c.setHealTimer(now)
 	}
 	if !c.tellLater(to) {
-		c.send(to, c.appendSelf(c.fx.Buf))
+		c.fx.Send(to, c.appendSelf(c.fx.Buf))
 	}
 }
 
@@ -167,16 +159,16 @@ func (c *Core) RememberSeeds(now time.Time, seeds []swim.Seed) {
 	c.setHealTimer(now)
 }
 
-// The other inputs and queries about seeds are those of heal.Search.
+// Search is what the shell may use of heal.Search. None of these methods has an effect for the core to carry out.
+type Search interface {
+	SeedReached(arg string, at netip.AddrPort, name string)
+	SeedIsMember(arg string, at netip.AddrPort, name string)
+	SeedRefused(arg string)
+	ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool
+	NoSeed() bool
+	Forget(name string) bool
+	Found(name string) bool // leaves the seeds alone, because they are tried also when their members have left
+}
 
-func (c *Core) SeedReached(arg string, at netip.AddrPort, name string) {
-	c.heal.SeedReached(arg, at, name)
-}
-func (c *Core) SeedIsMember(arg string, at netip.AddrPort, name string) {
-	c.heal.SeedIsMember(arg, at, name)
-}
-func (c *Core) SeedRefused(arg string) { c.heal.SeedRefused(arg) }
-func (c *Core) ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool {
-	return c.heal.ListSeeds(addrs)
-}
-func (c *Core) NoSeed() bool { return c.heal.NoSeed() }
+// Search returns the search for lost members and seeds. It is guarded like the core.
+func (c *Core) Search() Search { return &c.heal }

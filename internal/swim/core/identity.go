@@ -57,11 +57,11 @@ func (c *Core) KeyOf(name string) []byte {
 
 // FallsShort reports whether a member of the table lacks the key or the certificate that Require asks for.
 func (c *Core) FallsShort(name string) bool {
-	return c.p.Identity.On && c.fallsShort(c.credentialOf(c.table.Named(name).Local.foreignVersions()))
+	return c.p.Identity.On && c.credentialOf(c.table.Named(name).Local.foreignVersions()).fallsShort(c.p.Identity)
 }
 
-func (c *Core) fallsShort(k credential) bool {
-	return k.key == nil || c.p.Identity.Authority && k.until == 0
+func (k credential) fallsShort(id swim.IdentityPolicy) bool {
+	return k.key == nil || id.Authority && k.until == 0
 }
 
 // Compare tells the shell whether a signature is worth checking. known says that the record is about a member
@@ -87,7 +87,7 @@ func (c *Core) Refusal(now time.Time, a *wire.Alive) (why reason.Reason, refused
 	case got.key != nil && bytes.Equal(got.key, c.KeyOf(string(a.Node))):
 	case got.until > 0 && got.until < now.Unix():
 		return reason.Expired, true
-	case c.p.Identity.Require && c.fallsShort(got):
+	case c.p.Identity.Require && got.fallsShort(c.p.Identity):
 		return reason.NoIdentity, true
 	}
 	return 0, false
@@ -150,7 +150,7 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 // latestStart returns the start of m's process, or that of a later one with m's key which claims m's name. So recordings
 // cannot refute for m while its successor waits.
 func (c *Core) latestStart(m *member, have credential) uint32 {
-	if cl := c.claimOf(m); cl != nil {
+	if cl := c.claims.of(m); cl != nil {
 		if k := c.credentialOf(cl.alive.Vsn); k.signedBy(have.key) {
 			return max(have.started, k.started)
 		}
@@ -186,9 +186,8 @@ func (c *Core) supersedes(a *wire.Alive, m *member) bool {
 // needsNoClock reports whether a record may have an incarnation beyond the limit. A liar can take a member to the limit of
 // the member's own clock, and nodes whose clocks are behind must still believe its refutations. The limit stays where
 // the name can pass to a member without a key, because that member could not refute.
-func (c *Core) needsNoClock(vsn []byte) bool {
-	k := c.credentialOf(vsn)
-	return k.until > 0 || k.key != nil && c.p.Identity.Require
+func (k credential) needsNoClock(id swim.IdentityPolicy) bool {
+	return k.until > 0 || k.key != nil && id.Require
 }
 
 // accusedIncarnation returns the incarnation at which an accusation of m counts. Accusations are not signed, so

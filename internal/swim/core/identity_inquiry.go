@@ -92,7 +92,7 @@ func (c *Core) TakeAnswer(seq uint32) bool {
 // inquiryAnswered handles the ack. The shell has decoded Ack.Alive into in.Alive.
 func (c *Core) inquiryAnswered(now time.Time, q *inquiry, in *swim.Message) {
 	m, a, hearsay := q.member, &in.Alive, q.hearsay
-	c.stopAwaiting(q.seq, q)
+	c.awaited.forget(q.seq, q)
 	doubted, have := q.doubted, c.credentialOf(m.Local.foreignVersions())
 	q.pings, q.hearsay, q.doubted = 0, nil, false
 	switch {

@@ -69,7 +69,7 @@ func (s *Statement) versions() []byte {
 // Introduce gives this node its key and certificate, and returns its first record. The shell must sign that before
 // Start. The first incarnation is the Unix time, so that the records of a former process are usually older.
 func (c *Core) Introduce(now time.Time, self *swim.Node, own wire.Credential) *Statement {
-	r := swim.Record{Node: *self, Flags: c.ownFlags()}
+	r := swim.Record{Node: *self, Flags: c.p.Flags()}
 	own.Started = uint32(max(1, now.Unix()))
 	c.signing = signing{own: own, first: &Statement{entry: swim.Entry{Node: r.Copy(), Incarnation: own.Started}, own: own}}
 	return c.signing.first
@@ -104,11 +104,11 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 		c.self.Local.signed().goodbye, c.signing.goodbye = s.shown().Goodbye(), false
 		c.queueDead(now, c.self, c.p.Name)
 	} else {
-		c.keepSigned(s)
+		c.self.Local.keepSigned(s)
 		c.queueAlive(now, c.self)
 	}
 	for _, to := range c.signing.waiting {
-		c.send(to, c.appendSelf(c.fx.Buf))
+		c.fx.Send(to, c.appendSelf(c.fx.Buf))
 	}
 	c.signing.waiting = nil
 	if c.fx.Sign = c.awaitsSignature(); c.signing.ticket == 0 || c.fx.Sign && c.self.Record() != s.entry.Node {
@@ -121,18 +121,18 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 	c.signing.ticket = 0
 }
 
-func (c *Core) keepSigned(s *Statement) {
-	h := c.self.Local.editHistory()
+func (m *local) keepSigned(s *Statement) {
+	h := m.editHistory()
 	h.versions, h.signed = s.versions(), &signed{entry: s.entry}
 }
 
 // afterSignature makes ticket wait for the signature, and then for the gossip. An older ticket that waits for a
 // signature completes, as it does in the gossip queue when newer news replaces its news.
-func (c *Core) afterSignature(ticket swim.Ticket) {
-	if older := c.signing.ticket; older != 0 {
-		c.fx.Completed = append(c.fx.Completed, swim.Completion{Ticket: older, OK: true})
+func (s *signing) afterSignature(fx *swim.Effects, ticket swim.Ticket) {
+	if older := s.ticket; older != 0 {
+		fx.Completed = append(fx.Completed, swim.Completion{Ticket: older, OK: true})
 	}
-	c.signing.ticket = ticket
+	s.ticket = ticket
 }
 
 // tellLater reports whether this node's record waits for its signature. If so, Signed sends it to that node.

@@ -28,12 +28,12 @@ func (c *Core) Leave(now time.Time) swim.Ticket {
 	c.heal.PlanSeeds(now)
 	c.setHealTimer(now)
 	c.endAlarms()
-	c.closeWires(func(*wireEnd) bool { return true })
+	c.wires.close(c.fx, func(*wireEnd) bool { return true })
 	if c.self == nil {
 		return 0
 	}
 	c.markGone(now, c.self, swim.Left)
-	c.afterSignature(0) // new metadata will not be signed any more
+	c.signing.afterSignature(c.fx, 0) // new metadata will not be signed any more
 	if c.NameOwner() != nil {
 		return 0
 	}
@@ -73,16 +73,16 @@ func (c *Core) sayGoodbye(wait swim.Ticket) {
 	for _, m := range told {
 		c.sendPing(&m.Record().Node, c.awaitAck(c.goodbye))
 		if len(alive)+len(dead)+2*wire.CompoundPartLen <= c.room() {
-			c.attach(append(c.fx.Buf, alive...))
+			c.fx.Attach(append(c.fx.Buf, alive...))
 		}
-		c.attach(append(c.fx.Buf, dead...))
+		c.fx.Attach(append(c.fx.Buf, dead...))
 	}
 }
 
-// goodbyeAnswered handles the answer of a member that sayGoodbye has told.
-func (c *Core) goodbyeAnswered(f *goodbye) {
+// answered handles the answer of a member that sayGoodbye has told.
+func (f *goodbye) answered(fx *swim.Effects) {
 	if f.unanswered--; f.unanswered == 0 {
-		c.fx.Completed = append(c.fx.Completed, swim.Completion{Ticket: f.wait, OK: true})
+		fx.Completed = append(fx.Completed, swim.Completion{Ticket: f.wait, OK: true})
 	}
 }
 
@@ -139,7 +139,7 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 	}
 	c.endDeparture(m)
 	// A second node that claims the name may be the one that leaves.
-	if cl := c.claimOf(m); cl != nil && cl.alive.Incarnation <= incarnation {
+	if cl := c.claims.of(m); cl != nil && cl.alive.Incarnation <= incarnation {
 		c.forgetClaim(cl)
 	}
 	c.endAlarm(m)
@@ -234,10 +234,12 @@ type earlyGoodbye struct {
 // This node keeps the last maxEarlyGoodbyes, each for departureMost.
 const maxEarlyGoodbyes = 16
 
-func (c *Core) keepEarlyGoodbye(now time.Time, d *wire.Dead) {
+type earlyGoodbyes []earlyGoodbye
+
+func (all *earlyGoodbyes) keep(now time.Time, d *wire.Dead) {
 	g := earlyGoodbye{table.RankOf(string(d.Node)), d.Incarnation, now}
-	kept := slices.DeleteFunc(c.earlyGoodbyes, func(old earlyGoodbye) bool { return old.rank == g.rank })
-	c.earlyGoodbyes = append(kept[max(0, len(kept)+1-maxEarlyGoodbyes):], g)
+	kept := slices.DeleteFunc(*all, func(old earlyGoodbye) bool { return old.rank == g.rank })
+	*all = append(kept[max(0, len(kept)+1-maxEarlyGoodbyes):], g)
 }
 
 // applyEarlyGoodbye handles the goodbye of the newcomer m, if that has come first.

@@ -137,20 +137,6 @@ func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
 	}
 }
 
-// ownFlags returns the flags that the settings ask for.
-func (c *Core) ownFlags() (flags uint8) {
-	if c.p.Seal2 {
-		flags |= swim.FlagSeal2
-	}
-	if c.p.Wires > 0 && c.p.ProbeInterval > 0 && c.p.StreamPings && c.p.Has(swim.MechWires) {
-		flags |= swim.FlagWires
-	}
-	if flags != 0 || c.p.Identity.On { // otherwise the record has no tail, like that of v0.7.0
-		flags |= swim.FlagShort
-	}
-	return flags
-}
-
 // announceSealing tells the cluster if Params.Seal2 has changed.
 func (c *Core) announceSealing(now time.Time) {
 	if c.self == nil || c.self.Record().Seal2() == c.p.Seal2 || c.leaving || !c.renew(0) {

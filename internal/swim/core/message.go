@@ -85,10 +85,13 @@ func (c *Core) awaitAck(what any) (seq uint32) {
 	}
 }
 
-// stopAwaiting forgets the ping with that number, unless another ping has the number by now.
-func (c *Core) stopAwaiting(seq uint32, what any) {
-	if c.awaited[seq] == what {
-		delete(c.awaited, seq)
+// awaited holds what each ping in flight is for, by its number: see awaitAck.
+type awaited map[uint32]any
+
+// forget forgets the ping with that number, unless another ping has the number by now.
+func (a awaited) forget(seq uint32, what any) {
+	if a[seq] == what {
+		delete(a, seq)
 	}
 }
 
@@ -102,7 +105,7 @@ type ping struct {
 // begin gives p a new number in place of its last one. owner gets the ack and the timer.
 func (c *Core) begin(p *ping, owner any) {
 	if p.seq != 0 {
-		c.stopAwaiting(p.seq, owner)
+		c.awaited.forget(p.seq, owner)
 	}
 	p.seq, p.timer.Value = c.awaitAck(owner), owner
 }
@@ -110,7 +113,7 @@ func (c *Core) begin(p *ping, owner any) {
 // end forgets the number, the timer and the stream of p, so that its owner hears of none of them again.
 func (c *Core) end(p *ping) {
 	c.timers.Remove(&p.timer)
-	c.stopAwaiting(p.seq, p.timer.Value)
+	c.awaited.forget(p.seq, p.timer.Value)
 	delete(c.dials, p.stream)
 }
 
@@ -130,10 +133,10 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 	case *inquiry:
 		c.inquiryAnswered(now, what, in)
 	case *former:
-		c.stopAwaiting(m.SeqNo, what)
+		c.awaited.forget(m.SeqNo, what)
 		c.formerAnswered(now, what)
 	case *rival:
-		c.stopAwaiting(m.SeqNo, what)
+		c.awaited.forget(m.SeqNo, what)
 		c.rivalAnswered()
 	case *relay:
 		c.endRelay(what)
@@ -141,7 +144,7 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 	case *userPing:
 		c.endPing(what, swim.Completion{OK: true, RTT: received.Sub(what.sent), Key: in.Key, Got: string(m.Got)})
 	case *watch.Heartbeat:
-		c.forgetPings(what, what.Acked(now, received, m.SeqNo, &c.fx.Watches))
+		c.awaited.forgetPings(what, what.Acked(now, received, m.SeqNo, &c.fx.Watches))
 	case *lostPing:
 		delete(c.awaited, m.SeqNo)
 		c.dial(now, swim.Dial{Kind: swim.DialHeal, To: what.to, Peek: true}, nil)
@@ -150,7 +153,7 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 		c.answeredUs(what.member)
 	case *goodbye:
 		delete(c.awaited, m.SeqNo)
-		c.goodbyeAnswered(what)
+		what.answered(c.fx)
 	}
 }
 

@@ -94,7 +94,7 @@ func (c *Core) reclaimable(now time.Time, m *member) bool {
 // rememberClaim returns the claim to m's name, which is a new one or has been updated. It
 // returns nil if there are too many claims.
 func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint16) *claim {
-	cl := c.claimOf(m)
+	cl := c.claims.of(m)
 	if cl == nil {
 		if len(c.claims) == maxClaims {
 			return nil
@@ -133,10 +133,13 @@ func cloneAlive(a *wire.Alive, port uint16) wire.Alive {
 	return c
 }
 
-// claimOf returns the claim to m's name, or nil if there is none.
-func (c *Core) claimOf(m *member) *claim {
-	if i := slices.IndexFunc(c.claims, func(cl *claim) bool { return cl.member == m }); i >= 0 {
-		return c.claims[i]
+// claims are the claims to the names of members, maxClaims at most.
+type claims []*claim
+
+// of returns the claim to m's name, or nil if there is none.
+func (all claims) of(m *member) *claim {
+	if i := slices.IndexFunc(all, func(cl *claim) bool { return cl.member == m }); i >= 0 {
+		return all[i]
 	}
 	return nil
 }
@@ -144,7 +147,7 @@ func (c *Core) claimOf(m *member) *claim {
 // sentByClaimant reports whether a claim to m's name for that address is known already, and the message that is
 // being handled comes from there.
 func (c *Core) sentByClaimant(m *member, at netip.AddrPort) bool {
-	cl := c.claimOf(m)
+	cl := c.claims.of(m)
 	return cl != nil && c.gate.Sender() == at && swim.AddrPort(cl.alive.Addr, cl.alive.Port) == at
 }
 
@@ -178,14 +181,14 @@ func (c *Core) claimDue(now time.Time, cl *claim) {
 // tellClaimant tells the node at that address that m is dead. If it lives, it announces itself in the ack
 // of the ping behind that. Its gossip may reach nobody, because its table may be full of old addresses.
 func (c *Core) tellClaimant(m *member, at netip.AddrPort) {
-	c.send(swim.Endpoint{Addr: at, Name: m.Name()}, appendDead(c.fx.Buf, m, c.p.Name))
-	c.attach(c.appendPing(c.fx.Buf, c.pings.newSeq(), m.Name()))
+	c.fx.Send(swim.Endpoint{Addr: at, Name: m.Name()}, appendDead(c.fx.Buf, m, c.p.Name))
+	c.fx.Attach(c.appendPing(c.fx.Buf, c.pings.newSeq(), m.Name()))
 }
 
 // ownerAnswered ends a claim to m's name because m has answered: two nodes have the name.
 // It tells m about the other one, because the operator of m should know.
 func (c *Core) ownerAnswered(now time.Time, m *member) {
-	cl := c.claimOf(m)
+	cl := c.claims.of(m)
 	if cl == nil {
 		return
 	}
@@ -200,7 +203,7 @@ func (c *Core) ownerAnswered(now time.Time, m *member) {
 // m has died, the news of that has to spread first. A node whose claim has failed earlier is told, so
 // that it claims the name again: it may be the replacement of m.
 func (c *Core) nameIsFree(now time.Time, m *member) {
-	cl := c.claimOf(m)
+	cl := c.claims.of(m)
 	if cl == nil {
 		if at := m.Local.history().claimant; at.IsValid() {
 			m.Local.editHistory().claimant = netip.AddrPort{}
@@ -231,7 +234,7 @@ func (c *Core) replace(now time.Time, m *member, a *wire.Alive, port uint16) {
 		c.traceMove(m, m.Addr(), to)
 	}
 	c.forgetFormer(m)
-	if cl := c.claimOf(m); cl != nil {
+	if cl := c.claims.of(m); cl != nil {
 		c.forgetClaim(cl)
 	}
 	c.alive(now, m, a, port)
@@ -309,7 +312,7 @@ func (c *Core) formerClaims(now time.Time, f *former, a *wire.Alive, port uint16
 func (c *Core) formerAnswered(now time.Time, f *former) {
 	m, a := f.member, f.claim
 	if a == nil || !c.supersedes(a, m) {
-		c.sendToNode(f.node, appendDead(c.fx.Buf, m, c.p.Name))
+		c.fx.SendToNode(f.node, appendDead(c.fx.Buf, m, c.p.Name))
 		return
 	}
 	c.traceMove(m, m.Addr(), f.node.AddrPort())
@@ -368,7 +371,7 @@ func (c *Core) ownNameClaimed(now time.Time, a *wire.Alive, port uint16) {
 		return
 	}
 	claimed, at := cloneAlive(a, port), swim.AddrPort(a.Addr, port)
-	c.stopAwaiting(r.seq, r)
+	c.awaited.forget(r.seq, r)
 	r.answered = r.answered && r.node.AddrPort() == at
 	r.node = &swim.Node{Name: c.p.Name, Addr: claimed.Addr, Port: port, Meta: claimed.Meta}
 	r.node.SetVersions(a.Vsn)
@@ -376,7 +379,7 @@ func (c *Core) ownNameClaimed(now time.Time, a *wire.Alive, port uint16) {
 	// The ping has no source address, so the answer goes to where the ping comes from. It has a source
 	// name, because a node with RequireNodeNames cannot answer otherwise.
 	ping := wire.Ping{SeqNo: r.seq, Node: wire.Bytes(c.p.Name), SourceNode: wire.Bytes(c.p.Name)}
-	c.send(swim.Endpoint{Addr: at, Name: c.p.Name}, ping.Append(c.fx.Buf))
+	c.fx.Send(swim.Endpoint{Addr: at, Name: c.p.Name}, ping.Append(c.fx.Buf))
 }
 
 // rivalAnswered handles the proof that another node has this node's name. Users are told

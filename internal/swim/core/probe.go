@@ -211,7 +211,7 @@ func (c *Core) startProbe(now time.Time, m *member) {
 // probeTime returns how long a probe may take. If another address claims the name of m, that explains a silence
 // better than this node's health does, unless the node is starved.
 func (c *Core) probeTime(now time.Time, m *member) time.Duration {
-	if c.claimOf(m) != nil && !c.health.Starved() {
+	if c.claims.of(m) != nil && !c.health.Starved() {
 		return c.p.ProbeInterval
 	}
 	return c.health.ProbeTime(now)
@@ -266,7 +266,7 @@ func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
 		// IV-C: the buddy system).
 		c.sendWithPing(m, c.appendSuspect(c.fx.Buf, m), seq).Seq = seq
 	case seq != p.seq || c.awaitsAnswer(m) || !c.heard(now, m):
-		d := c.send(m.Endpoint(), c.appendPing(c.fx.Buf, seq, m.Name()))
+		d := c.fx.Send(m.Endpoint(), c.appendPing(c.fx.Buf, seq, m.Name()))
 		if d.Seq = seq; seq != p.seq {
 			d.Sealing = swim.SealFallback // v0.7.0 may have taken the member's place
 		}
@@ -274,10 +274,6 @@ func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
 		c.sendPiggyback(m.Endpoint(), c.appendPing(c.fx.Buf, seq, m.Name()), seq)
 	}
 }
-
-// streamPings reports whether this node may ping n over a stream. Nodes answer such pings
-// since protocol version 3.
-func (c *Core) streamPings(n *swim.Node) bool { return c.p.StreamPings && n.PMax >= 3 }
 
 // continueProbe repeats the ping, asks the helpers or ends the probe, whichever is due.
 func (c *Core) continueProbe(now time.Time, p *probe) {
@@ -332,7 +328,7 @@ func (c *Core) askHelpers(now time.Time, p *probe) {
 }
 
 func (c *Core) pingOverStream(now time.Time, p *probe) {
-	if c.streamPings(&p.member.Record().Node) {
+	if c.p.PingsOverStream(&p.member.Record().Node) {
 		p.stream = c.dial(now, swim.Dial{Kind: swim.DialPing, To: p.member.Endpoint(), Seq: p.seq, Deadline: p.deadline}, p)
 	}
 }
@@ -481,7 +477,7 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 	deaf := c.deafTo(now, p)
 	c.endProbe(now, p, delta)
 	// A claim to the name explains the silence, so this node need not look for the fault in itself.
-	if c.claimOf(p.member) != nil || !deaf && !c.withhold(now, p.member) {
+	if c.claims.of(p.member) != nil || !deaf && !c.withhold(now, p.member) {
 		c.suspect(now, p.member, accusation{incarnation: p.incarnation, from: c.p.Name, ownProbe: true})
 	}
 	c.askNewcomer(now, p.member)
@@ -510,7 +506,7 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 		c.answerInquiry(from, m)
 		return
 	}
-	d := c.emit(wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: c.mayHaveForgotten(m)}.Append(c.fx.Buf))
+	d := c.fx.Emit(wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: c.mayHaveForgotten(m)}.Append(c.fx.Buf))
 	c.heardFrom(now, *from, m.SourceNode)
 	member := c.replyTo(&d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
 	if member != nil {
@@ -539,10 +535,10 @@ func (c *Core) accuse(m *member) {
 	}
 	switch m.State() {
 	case swim.Left: // m receives no gossip, so a forged goodbye would stand
-		c.attach(appendDead(c.fx.Buf, m, m.Name()))
+		c.fx.Attach(appendDead(c.fx.Buf, m, m.Name()))
 	case swim.Suspect:
-		c.attach(c.appendSuspect(c.fx.Buf, m))
+		c.fx.Attach(c.appendSuspect(c.fx.Buf, m))
 	case swim.Dead:
-		c.attach(appendDead(c.fx.Buf, m, c.p.Name))
+		c.fx.Attach(appendDead(c.fx.Buf, m, c.p.Name))
 	}
 }

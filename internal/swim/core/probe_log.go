@@ -43,12 +43,12 @@ const (
 	ackOverhead = 32
 )
 
-func (c *Core) startLog(now time.Time) {
+func (l *probeLog) start(p *swim.Params, now time.Time) {
 	records := 0
-	if c.p.ProbeInterval > 0 {
-		records = 2 * int(min(c.p.ProbeHistory/c.p.ProbeInterval, probelog.MaxRecords))
+	if p.ProbeInterval > 0 {
+		records = 2 * int(min(p.ProbeHistory/p.ProbeInterval, probelog.MaxRecords))
 	}
-	c.log.Log = probelog.New(now, records)
+	l.Log = probelog.New(now, records)
 }
 
 // logProbe logs the end of a probe. rtt counts only for probelog.First.
@@ -80,20 +80,20 @@ func (c *Core) handleLogRequest(now time.Time, from *swim.Endpoint, ping *wire.P
 	m := c.replyTo(&to, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode)
 	ack := wire.Ack{SeqNo: ping.SeqNo}
 	fromItsHost := !from.Addr.IsValid() || from.Addr.Addr() == to.Addr.Addr()
-	if m != nil && !m.Gone() && c.heard(now, m) && fromItsHost && c.mayCollect(now, m) {
+	if m != nil && !m.Gone() && c.heard(now, m) && fromItsHost && c.log.mayCollect(now, m) {
 		ack.Got = c.ReadLog(now, ping.Want, c.p.PacketRoom-ackOverhead)
 	}
 	if ack.Got == nil {
 		c.dropped(reason.LogRequest)
 	}
-	c.send(to, ack.Append(c.fx.Buf)).Checksum = m != nil && m.Record().ReadsChecksum()
+	c.fx.Send(to, ack.Append(c.fx.Buf)).Checksum = m != nil && m.Record().ReadsChecksum()
 }
 
 // mayCollect reports whether m may have an answer now, and counts it. A new collector can replace one that has been
 // idle for long enough to save a whole burst.
-func (c *Core) mayCollect(now time.Time, m *member) bool {
+func (l *probeLog) mayCollect(now time.Time, m *member) bool {
 	const maxSaved = (answerBurst - 1) * time.Second
-	all := c.log.collectors[:]
+	all := l.collectors[:]
 	i := slices.IndexFunc(all, func(k collector) bool { return k.member == m })
 	if i < 0 {
 		i = slices.IndexFunc(all, func(k collector) bool { return now.Sub(k.answers.Next()) >= maxSaved })

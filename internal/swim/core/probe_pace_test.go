@@ -140,7 +140,7 @@ func TestOverloadedNodeAsksForNoExtraTables(t *testing.T) {
 		s.p.PushPullInterval = time.Minute
 		seed := s.table.All()[1].Record()
 		s.RememberSeeds(now, []swim.Seed{{Arg: "seed", Addr: seed.AddrPort(), Answered: true}})
-		s.SeedReached("seed", seed.AddrPort(), seed.Name)
+		s.Search().SeedReached("seed", seed.AddrPort(), seed.Name)
 		setLag(s, lag)
 		for range 3 { // enough to renew the table
 			s.health.ProbeFailed()

@@ -112,7 +112,7 @@ func (r *protocolRunner) run(c script.Command) string {
 		}
 		r.s.RememberSeeds(r.now, seeds)
 	case "reached": // which node has answered at a seed
-		r.s.SeedReached(c.Args[0], endpointOf(c.Args[0]).Addr, c.Arg("name", ""))
+		r.s.Search().SeedReached(c.Args[0], endpointOf(c.Args[0]).Addr, c.Arg("name", ""))
 	case "look": // what the stream of a dial has found
 		r.look(c)
 	case "explain":
@@ -125,7 +125,7 @@ func (r *protocolRunner) run(c script.Command) string {
 			fmt.Fprintf(&r.out, "%.3fs %v\n", e.At.Sub(protocolStart).Seconds(), e)
 		}
 	case "forget":
-		fmt.Fprintf(&r.out, "forgotten: %v\n", r.s.Forget(c.Args[0]))
+		fmt.Fprintf(&r.out, "forgotten: %v\n", r.s.Search().Forget(c.Args[0]))
 	case "sleep": // the process does not run
 		d, err := time.ParseDuration(c.Args[0])
 		if err != nil {
@@ -171,10 +171,10 @@ func (r *protocolRunner) node(c script.Command) {
 	r.s = New(p, rand.New(rand.NewPCG(1, uint64(r.num(c, "seed", "1")))))
 	r.s.CountPings()
 	for _, letter := range slices.Backward(strings.Split(c.Arg("cluster", "m"), "")) {
-		if id := idsOf(letter); r.s.ClusterIDs() == nil {
-			r.s.SetClusterID(binary.BigEndian.Uint64(id))
+		if id := idsOf(letter); r.s.Reconciler().ClusterIDs() == nil {
+			r.s.Reconciler().SetClusterID(binary.BigEndian.Uint64(id))
 		} else {
-			r.s.MergeClusterIDs(id, 2) // a lone node puts this id before its own
+			r.s.Reconciler().MergeClusterIDs(id, 2) // a lone node puts this id before its own
 		}
 	}
 	var self *swim.Node
@@ -239,7 +239,7 @@ func (r *protocolRunner) merge(c script.Command) {
 		fmt.Fprintf(&r.out, "refused: %v\n", err)
 		return
 	}
-	r.s.MergeClusterIDs(idsOf(c.Arg("cluster", "")), len(states))
+	r.s.Reconciler().MergeClusterIDs(idsOf(c.Arg("cluster", "")), len(states))
 	origin, _ := r.s.BeginMerge(netip.Addr{}, true, nil, len(states))
 	if c.Name == "joined" {
 		r.s.ReadOwnName(r.now, endpointOf("b").Addr, states)

@@ -17,7 +17,7 @@ func TestMembersOfOneHostMergeWithoutACommonID(t *testing.T) {
 	p := swim.LAN()
 	p.Name = "me"
 	c := New(p, rand.New(rand.NewPCG(1, 1)))
-	c.SetClusterID(binary.BigEndian.Uint64(idsOf("m")))
+	c.Reconciler().SetClusterID(binary.BigEndian.Uint64(idsOf("m")))
 	c.Start(protocolStart, &swim.Node{Name: "me", Addr: host, Port: 1})
 	mayMerge := func(table []wire.NodeState) bool {
 		return c.MayMerge(idsOf("b"), swim.AddrPort(host, 0).Addr(), len(table), table)
@@ -42,7 +42,7 @@ func TestMembersOfOneHostMergeWithoutACommonID(t *testing.T) {
 // A member restarts without Join, and hears of a neighbour on its host before the first push/pull.
 func TestRestartedNodeIsTakenBackAfterGossip(t *testing.T) {
 	c, now := loneCore(nil)
-	c.SetClusterID(binary.BigEndian.Uint64(idsOf("m")))
+	c.Reconciler().SetClusterID(binary.BigEndian.Uint64(idsOf("m")))
 	c.handleAlive(now, testkit.Alive("b", 1, 2))
 	var table []wire.NodeState
 	for _, e := range c.AppendEntries(nil) {

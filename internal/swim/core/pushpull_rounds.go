@@ -48,9 +48,6 @@ func (c *Core) isPartner(now time.Time, m *member) bool {
 	return m != c.self && m.State() == swim.Alive && c.heard(now, m)
 }
 
-// Compared handles the end of a Comparison that this node has begun. The shell calls it before Dialed.
-func (c *Core) Compared(x *Comparison) { c.reconcile.Compared(x) }
-
 // roundEnded plans the next round.
 func (c *Core) roundEnded(now time.Time) {
 	c.pushPullAt(now, c.reconcile.Ended(now))

@@ -136,7 +136,7 @@ func TestMembersThatCameAndWentLeaveNothingBehind(t *testing.T) {
 			t.Errorf("%s: %d entries while the last minute is remembered", how, n)
 		}
 		pass(s, now, 5*time.Minute)
-		if w := s.waits(); s.table.Len() != 1 || s.Check() != nil || s.Queued() != 0 || w.probes+w.looks != 0 {
+		if w := s.awaited.waits(); s.table.Len() != 1 || s.Check() != nil || s.Queued() != 0 || w.probes+w.looks != 0 {
 			t.Errorf("%s: %d entries, %d queued, %d probes, %d looks, %d streams, %d lost: %v",
 				how, s.table.Len(), s.Queued(), w.probes, w.looks, len(s.dials), len(s.heal.Members()), s.Check())
 		}

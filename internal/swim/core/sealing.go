@@ -59,7 +59,7 @@ func (c *Core) HandleDoubtful(now time.Time, m *swim.Message) (sender swim.Endpo
 	if len(m.Dead.Node) > 0 {
 		return sender // an ack would say that this node has used the goodbye, and the sender would end before its proof
 	}
-	c.send(sender, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving}.Append(c.fx.Buf)).Sealing = m.Sealing
+	c.fx.Send(sender, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving}.Append(c.fx.Buf)).Sealing = m.Sealing
 	if m.Sealing == swim.SealOld && member != nil && c.self != nil && !c.leaving && now.Sub(c.own.toldSealing) >= tellSealingPause {
 		c.own.toldSealing = now
 		c.attachOrSend(member, c.appendSelf(c.fx.Buf)) // the member may have missed FlagSeal2
@@ -97,12 +97,12 @@ func (c *Core) Challenge(to swim.Endpoint) {
 	}
 	buf := c.appendPing(c.fx.Buf, 0, "")
 	buf[len(c.fx.Buf)] = byte(wire.TypeChallenge)
-	c.send(to, buf).Sealing = swim.SealNew
+	c.fx.Send(to, buf).Sealing = swim.SealNew
 }
 
 // AnswerChallenge sends the proof for a challenge that came with that header.
 func (c *Core) AnswerChallenge(from *swim.Endpoint, m *wire.Ping, header []byte) {
-	d := c.emit(append(append(c.fx.Buf, byte(wire.TypeProof)), header...))
+	d := c.fx.Emit(append(append(c.fx.Buf, byte(wire.TypeProof)), header...))
 	d.Sealing = swim.SealNew
 	c.replyTo(&d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
 }

@@ -124,7 +124,7 @@ func (c *Core) awaitNews() swim.Ticket {
 	}
 	wait := c.newTicket()
 	if c.awaitsSignature() {
-		c.afterSignature(wait)
+		c.signing.afterSignature(c.fx, wait)
 	} else {
 		c.gossip.Await(c.self.Local.news, wait)
 	}

@@ -8,71 +8,35 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A caller appends its message to c.fx.buf, and passes the result to a function of this file as buf:
+// A caller appends its message to c.fx.buf, and passes the result to a function of this file or of swim.Effects as buf:
 //
 //	c.sendTo(m, c.appendSelf(c.fx.buf))
 //
 // To pass the message itself, behind an interface, would cost an allocation each time.
 
-// emit appends a datagram with one message. The caller sets the other fields in
-// place, which makes a ping an eighth cheaper.
-func (c *Core) emit(buf []byte) *swim.Datagram {
-	fx := c.fx
-	at := len(fx.Msgs)
-	fx.Keep(buf)
-	fx.Datagrams = append(fx.Datagrams, swim.Datagram{Lo: at, Hi: at + 1})
-	return &fx.Datagrams[len(fx.Datagrams)-1]
-}
-
-func (c *Core) send(to swim.Endpoint, buf []byte) *swim.Datagram {
-	d := c.emit(buf)
-	d.To = to
-	return d
-}
-
 // sendTo sends one message to m, with a checksum if m reads one.
 func (c *Core) sendTo(m *member, buf []byte) *swim.Datagram {
-	return c.sendToNode(&m.Record().Node, buf)
-}
-
-// sendToNode is sendTo for a node that need not be in the table.
-func (c *Core) sendToNode(n *swim.Node, buf []byte) *swim.Datagram {
-	d := c.send(n.Endpoint(), buf)
-	d.Checksum = n.ReadsChecksum()
-	return d
+	return c.fx.SendToNode(&m.Record().Node, buf)
 }
 
 // sendPing sends n a ping without gossip.
 func (c *Core) sendPing(n *swim.Node, seq uint32) *swim.Datagram {
-	return c.sendToNode(n, c.appendPing(c.fx.Buf, seq, n.Name))
+	return c.fx.SendToNode(n, c.appendPing(c.fx.Buf, seq, n.Name))
 }
 
 // sendWithPing sends m an accusation, a verdict or a goodbye, and a ping behind it in the same packet. So
 // the ack can carry m's answer to that message.
 func (c *Core) sendWithPing(m *member, buf []byte, seq uint32) *swim.Datagram {
 	d := c.sendTo(m, buf)
-	c.attach(c.appendPing(c.fx.Buf, seq, m.Name()))
+	c.fx.Attach(c.appendPing(c.fx.Buf, seq, m.Name()))
 	return d
-}
-
-// beginDatagram appends a datagram for m that has no message yet.
-func (c *Core) beginDatagram(m *member) *swim.Datagram {
-	fx, at := c.fx, len(c.fx.Msgs)
-	fx.Datagrams = append(fx.Datagrams, swim.Datagram{To: m.Endpoint(), Lo: at, Hi: at, Checksum: m.Record().ReadsChecksum()})
-	return &fx.Datagrams[len(fx.Datagrams)-1]
-}
-
-// attach adds a message to the last datagram.
-func (c *Core) attach(buf []byte) {
-	c.fx.Keep(buf)
-	c.fx.Datagrams[len(c.fx.Datagrams)-1].Hi++
 }
 
 // attachOrSend adds a message to the last datagram, which goes to m. If that has no room, the message
 // follows in a datagram of its own.
 func (c *Core) attachOrSend(m *member, buf []byte) {
 	if len(buf)-len(c.fx.Buf)+wire.CompoundPartLen <= c.room() {
-		c.attach(buf)
+		c.fx.Attach(buf)
 	} else {
 		c.sendTo(m, buf)
 	}
@@ -81,7 +45,7 @@ func (c *Core) attachOrSend(m *member, buf []byte) {
 // sendPiggyback sends a message with as much gossip as fits behind it. If the message is a ping whose
 // failure the shell must report, seq is its number. Otherwise seq is 0.
 func (c *Core) sendPiggyback(to swim.Endpoint, buf []byte, seq uint32) {
-	d := c.send(to, buf)
+	d := c.fx.Send(to, buf)
 	d.Seq = seq
 	if m := c.table.Named(to.Name); m != nil && m.Endpoint() == to {
 		d.Checksum = m.Record().ReadsChecksum()
@@ -144,7 +108,7 @@ func (c *Core) reply(to swim.Endpoint, gossip bool, buf []byte) {
 	if gossip {
 		c.sendPiggyback(to, buf, 0)
 	} else {
-		c.send(to, buf)
+		c.fx.Send(to, buf)
 	}
 }
 

@@ -69,7 +69,7 @@ func (c *Core) plausible(now time.Time, m *member, a *wire.Alive) bool {
 		c.dropped(reason.BadRecord)
 		return false
 	}
-	return m != c.self && c.needsNoClock(a.Vsn) || c.reachable(now, a.Incarnation, c.roomFor(m, 0))
+	return m != c.self && c.credentialOf(a.Vsn).needsNoClock(c.p.Identity) || c.reachable(now, a.Incarnation, c.roomFor(m, 0))
 }
 
 func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
@@ -84,7 +84,7 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 	case a.Incarnation == 0 || !swim.AddrPort(a.Addr, 0).IsValid() || len(a.Meta) > swim.MaxMeta || len(a.Node) == 0 || len(a.Node) > swim.MaxNameLen:
 		c.dropped(reason.BadRecord)
 		return
-	case !c.needsNoClock(a.Vsn) && !c.reachable(now, a.Incarnation, 0):
+	case !c.credentialOf(a.Vsn).needsNoClock(c.p.Identity) && !c.reachable(now, a.Incarnation, 0):
 		return
 	case c.table.Len() >= swim.MaxMembers:
 		c.dropped(reason.TableFull)
@@ -134,7 +134,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	c.noteKey(m, a.Vsn)
 	m.Local.keepForeignVersions(a.Vsn)
 	if old.Wired() && (old.State != swim.Alive || !metaChanged) {
-		c.noteRefutation(now, m)
+		c.wires.noteRefutation(now, m)
 	}
 	if old.State == swim.Alive && !metaChanged && flags == old.Flags && port == old.Port && slices.Equal(a.Addr, old.Addr) &&
 		(len(a.Vsn) < 6 || slices.Equal(a.Vsn[:6], old.Vsn())) {
@@ -378,7 +378,7 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 	if !sp.declaredDead {
 		c.queueDead(now, m, c.p.Name)
 	}
-	if a := c.alarmAbout(m); a != nil && a.broken {
+	if a := c.alarms.about(m); a != nil && a.broken {
 		m.Local.editDetails(func(r *details) { r.wireBroke = true })
 	}
 	c.endAlarm(m)
@@ -398,7 +398,7 @@ func (c *Core) handleDead(now time.Time, d *wire.Dead) {
 	m := c.accused(d.Node)
 	if m == nil {
 		if slices.Equal(d.From, d.Node) && !c.merge.running {
-			c.keepEarlyGoodbye(now, d)
+			c.earlyGoodbyes.keep(now, d)
 		}
 		return
 	}
@@ -540,7 +540,7 @@ func (c *Core) reap(now time.Time) {
 			return false
 		}
 		age := c.table.StateAge(now, m)
-		if age > c.p.GossipToDead && c.claimOf(m) == nil { // a claim to the name is due as well
+		if age > c.p.GossipToDead && c.claims.of(m) == nil { // a claim to the name is due as well
 			c.dropNews(m) // if the name returns, it is another member
 			c.gate.MemberRemoved()
 			c.forgetFormer(m)

@@ -128,7 +128,7 @@ func (c *Core) answeredUs(m *member) {
 	c.setUnheard(m, false)
 	c.gate.NewcomerAnswered()
 	if !m.Gone() && c.gossip.Len() > 0 {
-		c.beginDatagram(m)
+		c.fx.Begin(&m.Record().Node)
 		c.fill()
 	}
 }
@@ -193,7 +193,7 @@ func (c *Core) strangersNews(now time.Time, a *wire.Alive) {
 // suspect or dead, it has probably moved, and this node has missed the news.
 func (c *Core) pingedFromElsewhere(now time.Time, from *swim.Endpoint, name []byte) {
 	m := c.table.Find(name)
-	if m != nil && (m.State() == swim.Suspect || m.State() == swim.Dead) && from.Addr.IsValid() && c.claimOf(m) == nil && c.mayAskStranger(now) {
+	if m != nil && (m.State() == swim.Suspect || m.State() == swim.Dead) && from.Addr.IsValid() && c.claims.of(m) == nil && c.mayAskStranger(now) {
 		c.askStranger(now, swim.Endpoint{Addr: from.Addr, Name: m.Name()})
 	}
 }

@@ -69,8 +69,8 @@ func (c *Core) strained() bool {
 }
 
 // mayRemind reports whether the accused gets reminders: only if it also gets a last look.
-func (c *Core) mayRemind(sp *suspicion) bool {
-	return c.p.Has(swim.MechRemind) && c.p.ProbeInterval > 0 && c.mayLook(sp)
+func (s *suspicion) mayRemind(p *swim.Params) bool {
+	return p.Has(swim.MechRemind) && p.ProbeInterval > 0 && s.mayLook(p)
 }
 
 // remind sends m the accusation with a ping, because its suspicion has outlasted the shortest
@@ -144,12 +144,12 @@ func (s *suspicion) timeout() time.Duration {
 // awaitEnd sets the timer of m's suspicion: to the next reminder, the last look or the end.
 func (c *Core) awaitEnd(now time.Time, m *member) {
 	sp := m.Local.details().suspicion
-	if sp.accusedBy(c.p.Name) && c.claimOf(m) != nil && sp.max > c.p.ShortestSuspicion(c.table.Len()) {
+	if sp.accusedBy(c.p.Name) && c.claims.of(m) != nil && sp.max > c.p.ShortestSuspicion(c.table.Len()) {
 		// The others may know the member at its new address already, and then none of them confirms.
 		sp.max = c.p.ShortestSuspicion(c.table.Len())
 	}
 	due := c.lookDue(m)
-	if c.mayRemind(sp) && sp.remindAt.Before(due) {
+	if sp.mayRemind(&c.p) && sp.remindAt.Before(due) {
 		due = sp.remindAt
 	}
 	if !sp.askVerdictAt.IsZero() && sp.askVerdictAt.Before(due) {
@@ -166,7 +166,7 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 		c.timers.Set(now, &sp.timer, swim.MaxTime(now, f.expires).Add(departureMost))
 		return
 	}
-	if c.health.WaitsToHear(now) && c.claimOf(m) == nil {
+	if c.health.WaitsToHear(now) && c.claims.of(m) == nil {
 		c.timers.Set(now, &sp.timer, now.Add(max(c.p.ProbeInterval, c.p.ProbeTimeout)))
 		return
 	}
@@ -178,7 +178,7 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 			if !sp.askVerdictAt.IsZero() && !now.Before(sp.askVerdictAt) {
 				c.askForVerdict(now, m)
 			}
-			if c.mayRemind(sp) && !now.Before(sp.remindAt) {
+			if sp.mayRemind(&c.p) && !now.Before(sp.remindAt) {
 				c.remind(now, m)
 			}
 			c.awaitEnd(now, m)

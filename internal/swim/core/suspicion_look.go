@@ -49,7 +49,7 @@ func (c *Core) earlyStream(l *look) time.Duration {
 
 // lookOverStream pings the member over a stream, unless the last one is still under way.
 func (c *Core) lookOverStream(now time.Time, l *look, deadline time.Time) {
-	if c.streamPings(&l.member.Record().Node) && c.dials[l.stream] == nil {
+	if c.p.PingsOverStream(&l.member.Record().Node) && c.dials[l.stream] == nil {
 		l.stream = c.dial(now, swim.Dial{Kind: swim.DialPing, To: l.member.Endpoint(), Seq: l.seq, Deadline: deadline}, l.timer.Value)
 	}
 }
@@ -82,14 +82,16 @@ type lastLook struct {
 const MaxSpared = 3
 
 // mayLook reports whether a last look can still spare the suspect.
-func (c *Core) mayLook(sp *suspicion) bool { return c.p.Has(swim.MechVerify) && sp.spared < MaxSpared }
+func (s *suspicion) mayLook(p *swim.Params) bool {
+	return p.Has(swim.MechVerify) && s.spared < MaxSpared
+}
 
 // lookDue returns when the last look at m must begin, so that it ends together with the
 // suspicion. Without a look it returns the end.
 func (c *Core) lookDue(m *member) time.Time {
 	sp := m.Local.details().suspicion
 	due := sp.deadline()
-	if c.mayLook(sp) {
+	if sp.mayLook(&c.p) {
 		due = due.Add(-c.ackTimeout(m))
 	}
 	return swim.MaxTime(sp.start, due)
@@ -99,7 +101,7 @@ func (c *Core) lookDue(m *member) time.Time {
 // suspicion began: m is alive and has a refutation to send.
 func (c *Core) spareIfAnswered(now time.Time, m *member) bool {
 	sp := m.Local.details().suspicion
-	if !c.mayLook(sp) || !sp.answered.After(sp.start) {
+	if !sp.mayLook(&c.p) || !sp.answered.After(sp.start) {
 		return false
 	}
 	c.startAnew(now, m, sp.answered)
@@ -113,7 +115,7 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	if sp.look != nil {
 		return true
 	}
-	if !c.mayLook(sp) {
+	if !sp.mayLook(&c.p) {
 		return false
 	}
 	l := new(lastLook)
@@ -122,7 +124,7 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	end := now.Add(l.timeout)
 	if sp.declaredDead {
 		m.Local.editHistory().lookedAt = now
-		end = swim.MaxTime(end, c.earliestVerdict(sp))
+		end = swim.MaxTime(end, sp.earliestVerdict(&c.p))
 	}
 	c.note(now, m, swim.Evidence{Kind: swim.EvidenceLastLook, D: end.Sub(now)})
 	c.timers.Set(now, &sp.timer, end)
@@ -138,12 +140,12 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 // That member may lie, or have intervals that are much too short. So the accused gets three
 // quarters of this node's shortest suspicion; the last quarter allows for an accusation that arrived
 // late. If there are signs of a crash, the accused gets only the time to answer.
-func (c *Core) earliestVerdict(sp *suspicion) time.Time {
-	wait := c.p.ProbeTimeout
-	if len(sp.witnesses) == 0 && !sp.refused {
-		wait = max(wait, min(cmp.Or(sp.capped, sp.min)/4*3, maxVerdictWait))
+func (s *suspicion) earliestVerdict(p *swim.Params) time.Time {
+	wait := p.ProbeTimeout
+	if len(s.witnesses) == 0 && !s.refused {
+		wait = max(wait, min(cmp.Or(s.capped, s.min)/4*3, maxVerdictWait))
 	}
-	return sp.start.Add(wait)
+	return s.start.Add(wait)
 }
 
 // maxVerdictWait bounds that wait, because a node with very long intervals relies on the verdicts of others.
@@ -155,7 +157,7 @@ const maxVerdictWait = 10 * time.Second
 func (c *Core) lookLate(now time.Time, l *lastLook) {
 	m := l.member
 	end := m.Local.details().suspicion.timer.At()
-	if l.stream != 0 || !c.streamPings(&m.Record().Node) {
+	if l.stream != 0 || !c.p.PingsOverStream(&m.Record().Node) {
 		c.pingAccused(m, l.seq)
 	} else {
 		c.lookOverStream(now, &l.look, now.Add(min(end.Sub(now), c.p.ProbeTimeout)))
@@ -178,7 +180,7 @@ func (c *Core) shortenLastLook(now time.Time, sp *suspicion) {
 	case sp.refused && l.member.Record().Wired():
 		c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout))
 	default:
-		c.timers.Set(now, &sp.timer, swim.MaxTime(l.began.Add(l.timeout), c.earliestVerdict(sp)))
+		c.timers.Set(now, &sp.timer, swim.MaxTime(l.began.Add(l.timeout), sp.earliestVerdict(&c.p)))
 	}
 }
 

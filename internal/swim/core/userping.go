@@ -33,7 +33,7 @@ func (c *Core) Ping(now time.Time, to swim.Endpoint) swim.Ticket {
 // PingFor sends a ping without gossip, which asks for a part of n's probe log unless want is empty.
 func (c *Core) PingFor(now time.Time, n *swim.Node, want []byte) swim.Ticket {
 	return c.startPing(now, c.p.ProbeTimeout, func(seq uint32) {
-		c.sendToNode(n, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: seq, Node: wire.Bytes(n.Name), Want: want})).Seq = seq
+		c.fx.SendToNode(n, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: seq, Node: wire.Bytes(n.Name), Want: want})).Seq = seq
 	})
 }
 
@@ -48,7 +48,7 @@ func (c *Core) PingUnder(now time.Time, n *swim.Node, key [4]byte) swim.Ticket {
 // PingThrough asks helper to ping target. It waits one ProbeTimeout for each of the two round trips.
 func (c *Core) PingThrough(now time.Time, helper, target *swim.Node) swim.Ticket {
 	return c.startPing(now, 2*c.p.ProbeTimeout, func(seq uint32) {
-		c.sendToNode(helper, c.appendIndirectPing(c.fx.Buf, seq, target, true)).Seq = seq
+		c.fx.SendToNode(helper, c.appendIndirectPing(c.fx.Buf, seq, target, true)).Seq = seq
 	})
 }
 

@@ -29,7 +29,7 @@ func (c *Core) Watch(now time.Time, name string, p swim.WatchParams) (swim.Watch
 func (c *Core) Unwatch(watched swim.Watch) {
 	w := watched.(*watch.Watch)
 	if h := w.Heartbeat(); c.heartbeats.Remove(w) {
-		c.forgetPings(h, len(h.Pings()))
+		c.awaited.forgetPings(h, len(h.Pings()))
 		c.timers.Remove(&h.Timer)
 	}
 }
@@ -49,7 +49,7 @@ func (c *Core) runHeartbeat(now time.Time, h *watch.Heartbeat) {
 // pingWatched sends a ping without gossip, unless the member is gone.
 func (c *Core) pingWatched(now time.Time, h *watch.Heartbeat) {
 	if m := c.table.Named(h.Name()); m != nil && !m.Gone() {
-		c.forgetPings(h, h.Aim(m.Endpoint()))
+		c.awaited.forgetPings(h, h.Aim(m.Endpoint()))
 		seq := c.awaitAck(h)
 		h.Pinged(now, seq)
 		c.sendPing(&m.Record().Node, seq)
@@ -57,9 +57,9 @@ func (c *Core) pingWatched(now time.Time, h *watch.Heartbeat) {
 }
 
 // forgetPings forgets the n oldest pings.
-func (c *Core) forgetPings(h *watch.Heartbeat, n int) {
+func (a awaited) forgetPings(h *watch.Heartbeat, n int) {
 	for _, p := range h.Pings()[:n] {
-		delete(c.awaited, p.Seq)
+		delete(a, p.Seq)
 	}
 	h.Forget(n)
 }
@@ -67,7 +67,7 @@ func (c *Core) forgetPings(h *watch.Heartbeat, n int) {
 // watchedGone takes the watches of m down, because m is dead or has left.
 func (c *Core) watchedGone(now time.Time, m *member) {
 	if h := c.heartbeats[m.Name()]; h != nil {
-		c.forgetPings(h, len(h.Pings()))
+		c.awaited.forgetPings(h, len(h.Pings()))
 		h.Gone(now, m.State(), &c.fx.Watches)
 	}
 }

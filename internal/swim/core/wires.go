@@ -115,10 +115,10 @@ func (c *Core) tendWires(now time.Time) {
 	}
 	c.wires.callOuts = 0
 	wanted := c.neighbours(make([]*member, 0, swim.MaxWires), now, following, c.p.Wires)
-	c.closeWires(func(w *wireEnd) bool { return !w.current() || !w.accepted && !slices.Contains(wanted, w.member) })
+	c.wires.close(c.fx, func(w *wireEnd) bool { return !w.current() || !w.accepted && !slices.Contains(wanted, w.member) })
 	var missing *wireEnd
 	for _, m := range wanted {
-		w := c.findWire(func(w *wireEnd) bool { return w.member == m && !w.accepted })
+		w := c.wires.find(func(w *wireEnd) bool { return w.member == m && !w.accepted })
 		if w == nil {
 			w = &wireEnd{member: m, at: m.Addr()}
 			c.wires.ends = append(c.wires.ends, w)
@@ -133,19 +133,19 @@ func (c *Core) tendWires(now time.Time) {
 	}
 }
 
-func (c *Core) findWire(matches func(*wireEnd) bool) *wireEnd {
-	if i := slices.IndexFunc(c.wires.ends, matches); i >= 0 {
-		return c.wires.ends[i]
+func (ws *wiring) find(matches func(*wireEnd) bool) *wireEnd {
+	if i := slices.IndexFunc(ws.ends, matches); i >= 0 {
+		return ws.ends[i]
 	}
 	return nil
 }
 
-// closeWires forgets the wires that match, and asks the shell to say farewell on the open ones.
-func (c *Core) closeWires(matches func(*wireEnd) bool) {
-	c.wires.ends = slices.DeleteFunc(c.wires.ends, func(w *wireEnd) bool {
+// close forgets the wires that match, and asks the shell to say farewell on the open ones.
+func (ws *wiring) close(fx *swim.Effects, matches func(*wireEnd) bool) {
+	ws.ends = slices.DeleteFunc(ws.ends, func(w *wireEnd) bool {
 		unwanted := matches(w)
 		if unwanted && !w.since.IsZero() {
-			c.fx.Farewells = append(c.fx.Farewells, w.id)
+			fx.Farewells = append(fx.Farewells, w.id)
 		}
 		return unwanted
 	})
@@ -154,7 +154,7 @@ func (c *Core) closeWires(matches func(*wireEnd) bool) {
 // WireOpened says that the member has answered the request of a DialWire. If it returns false, the
 // wire is of no use, and the shell must say farewell.
 func (c *Core) WireOpened(now time.Time, id swim.DialID, path swim.WirePath) (keep bool) {
-	w := c.findWire(func(w *wireEnd) bool { return w.id == id })
+	w := c.wires.find(func(w *wireEnd) bool { return w.id == id })
 	if w == nil {
 		return false
 	}
@@ -181,11 +181,11 @@ func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim
 	case swim.PathProxied:
 		return 0, w.path
 	case swim.PathDirect:
-		full := c.acceptedWires() == maxAccepted
-		c.closeWires(func(old *wireEnd) bool { return old.accepted && old.member == m || full && old.unproven() })
+		full := c.wires.accepted() == maxAccepted
+		c.wires.close(c.fx, func(old *wireEnd) bool { return old.accepted && old.member == m || full && old.unproven() })
 		c.heardFrom(now, m.Endpoint(), req.SourceNode)
 	}
-	if c.acceptedWires() == maxAccepted {
+	if c.wires.accepted() == maxAccepted {
 		return 0, w.path
 	}
 	w.id = c.newDialID()
@@ -193,8 +193,8 @@ func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim
 	return w.id, w.path
 }
 
-func (c *Core) acceptedWires() (n int) {
-	for _, w := range c.wires.ends {
+func (ws *wiring) accepted() (n int) {
+	for _, w := range ws.ends {
 		if w.accepted {
 			n++
 		}
@@ -204,7 +204,7 @@ func (c *Core) acceptedWires() (n int) {
 
 // WireEnded says that a wire has ended, or could not be opened.
 func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
-	w := c.findWire(func(w *wireEnd) bool { return w.id == id })
+	w := c.wires.find(func(w *wireEnd) bool { return w.id == id })
 	if w == nil {
 		return
 	}
@@ -216,7 +216,7 @@ func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
 	}
 	w.pause = min(max(1, 2*w.pause), maxWirePause)
 	w.id, w.since, w.pauseLeft = 0, time.Time{}, w.pause
-	c.closeWires(func(other *wireEnd) bool { return other == w && w.accepted })
+	c.wires.close(c.fx, func(other *wireEnd) bool { return other == w && w.accepted })
 	if how == swim.WireLapsed || !established || !w.current() || w.unproven() && !c.missesWireOf(now, w.member) {
 		return
 	}
@@ -230,8 +230,8 @@ func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
 }
 
 // noteRefutation records on the wires to m that m has refuted: see WireEnded.
-func (c *Core) noteRefutation(now time.Time, m *member) {
-	for _, w := range c.wires.ends {
+func (ws *wiring) noteRefutation(now time.Time, m *member) {
+	for _, w := range ws.ends {
 		if w.member == m {
 			w.refuted = now
 		}
@@ -241,7 +241,7 @@ func (c *Core) noteRefutation(now time.Time, m *member) {
 // missesWireOf reports whether m should have opened a wire to this node, and none is open. Otherwise
 // an unproven wire that has ended was probably a stranger's, and is no reason to call out.
 func (c *Core) missesWireOf(now time.Time, m *member) bool {
-	return c.findWire(func(w *wireEnd) bool { return w.accepted && w.member == m }) == nil &&
+	return c.wires.find(func(w *wireEnd) bool { return w.accepted && w.member == m }) == nil &&
 		slices.Contains(c.neighbours(nil, now, preceding, c.p.Wires), m)
 }
 
@@ -264,7 +264,7 @@ func (c *Core) countBrokenWire(now time.Time, m *member) {
 func (c *Core) callOutToNeighbours(now time.Time) {
 	w := &c.wires
 	w.broken = slices.DeleteFunc(w.broken, func(b brokenWire) bool {
-		a, sp := c.alarmAbout(b.member), b.member.Local.details().suspicion
+		a, sp := c.alarms.about(b.member), b.member.Local.details().suspicion
 		crashed := a != nil && a.refusals > 0 && sp != nil && len(sp.witnesses) > 1
 		return crashed || b.member.Gone() || now.Sub(b.at) > c.p.AlarmTime()+c.p.ProbeTimeout
 	})

@@ -86,7 +86,7 @@ func withFuzzNode(t *testing.T, w fuzzWrap, f func(t *testing.T, m *memberlist.M
 		m := Start(t, conf)
 		time.Sleep(time.Minute)
 		PartOf[driver.Driver](m).Step(func(s *core.Core, now time.Time) {
-			s.SetClusterID(1)
+			s.Reconciler().SetClusterID(1)
 			for _, name := range []string{"b", "c"} {
 				a := *testkit.Alive(name, 5, name[0]-'a'+1)
 				if w.certified {
