@@ -29,7 +29,7 @@ import (
 // seed matches which seed was tried last, which differs from run to run.
 var seed = regexp.MustCompile(`join 10\.0\.0\.[12]:`)
 
-// Status names the fault in these situations of situations_test.go.
+// Status names the fault in these situations.
 func TestStatusNamesWhatIsWrong(t *testing.T) {
 	for title, want := range map[string]string{
 		"The node has another key":            "web-4 at 10.0.0.4:7946: alone, healthy; failed to join 10.0.0.N: no installed keys could decrypt the message",

@@ -1,7 +1,7 @@
 // Package wire turns protocol messages into bytes and bytes into messages.
 //
 // A packet has these layers, from the outside in: a label (CutLabel), encryption
-// (package seal, and seal_v1.go in the root package), a checksum (CutChecksum), compression (Compressed,
+//XX checksum (CutChecksum), compression (Compressed,
 // Decompress), and one message or a compound of messages (Parts). A stream has a label,
 // encryption and compression too, and raw bytes may follow its message. The caller opens
 // layer after layer and must limit how deep they nest.
