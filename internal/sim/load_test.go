@@ -236,3 +236,20 @@ func TestLoadOnDemand(t *testing.T) {
 	l.loss, l.settle, l.lasts = l.loss/100, time.Duration(settle)*time.Second, time.Duration(seconds)*time.Second
 	t.Log(l.run())
 }
+
+// No size is a threshold: a cluster that grows by one member behaves as before.
+func TestLoadHasNoCliff(t *testing.T) {
+	testkit.Long(t)
+	untilAllKnow := func(members int) time.Duration {
+		r := steadyLoad{members: members, rate: 100, meta: 8, settle: time.Duration(fewOrFull(1, 15)) * time.Second, lasts: time.Second}.run()
+		if r.all > 300*time.Millisecond || r.missed > 0 {
+			t.Errorf("%d members: %v", members, r)
+		}
+		t.Logf("%d members: %v", members, r)
+		return r.all
+	}
+	untilAllKnow(500)
+	if below, above := untilAllKnow(1000), untilAllKnow(1001); (below - above).Abs() > above/10 {
+		t.Errorf("all know after %v among 1,000 members, and after %v among 1,001", below, above)
+	}
+}
