@@ -58,10 +58,12 @@ func (d *Driver) settle(o *outcome) (start bool) {
 	for _, id := range o.fx.Farewells {
 		d.out.Farewell(id)
 	}
+	start = len(o.fx.Notices) > 0 && d.out.Notices(o.fx.Notices)
+	// After the notices, because a watch's Notify may run at once and read the list of members.
 	for _, c := range o.fx.Watches {
 		d.out.Watch(c.Watch, c.Event)
 	}
-	return len(o.fx.Notices) > 0 && d.out.Notices(o.fx.Notices)
+	return start
 }
 
 // perform carries out the effects of a step, and releases o. The caller must not hold d.mu.

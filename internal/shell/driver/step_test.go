@@ -38,3 +38,27 @@ func TestSlowStepLeavesNoOldHealthScore(t *testing.T) {
 		}
 	})
 }
+
+// Notify may run before the step that has queued its event is over. Here the step waits for it.
+func TestWatchEventFollowsTheChangeOfMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := nodetest.Pair(t, nil)
+		var by string
+		var members int
+		notified := make(chan struct{})
+		_, err := a.Watch("b", memberlist.WatchConfig{Notify: func(e memberlist.WatchEvent) {
+			by, members = e.By, len(a.Members())
+			close(notified)
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		nodetest.PartOf[driver.Driver](a).AfterWatchEvent(func() { <-notified })
+		if err := b.Leave(time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		if <-notified; by != "left" || members != 1 {
+			t.Errorf("the watch is down by %q with %d members, want left and 1", by, members)
+		}
+	})
+}
