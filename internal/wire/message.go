@@ -1,8 +1,8 @@
 // Package wire turns protocol messages into bytes and bytes into messages.
 //
 // A packet has these layers, from the outside in: a label (CutLabel), encryption
-//XX checksum (CutChecksum), compression (Compressed,
-// Decompress), and one message or a compound of messages (Parts). A stream has a label,
+// (package seal), a checksum (CutChecksum), compression (Compressed, Decompress), and
+// one message or a compound of messages (Parts). A stream has a label,
 // encryption and compression too, and raw bytes may follow its message. The caller opens
 // layer after layer and must limit how deep they nest.
 //
