@@ -23,28 +23,58 @@ func certified(name string) *memberlist.Identity {
 	return &memberlist.Identity{Key: key, Certificate: certificate, Authorities: []ed25519.PublicKey{authority.Public().(ed25519.PublicKey)}}
 }
 
-// All nodes join through v0.7.0, whose tables have no keys.
-func TestIdentitiesAmongUnmodifiedMembers(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		c := newCluster(t, newMemory(), certifiedMode, fakePace, proportion{5, 5, theirs})
-		defer c.close()
-		c.start()
-		for _, n := range c.nodes[1:] {
-			if err := n.join(c.nodes[0].addr()); err != nil {
+// startCertified joins all nodes through the first, and waits until ours know each other's keys.
+func (c *cluster) startCertified() {
+	c.start()
+	for _, n := range c.nodes[1:] {
+		if err := n.join(c.nodes[0].addr()); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	c.eventually(10*c.unit, "keys", c.keysKnown)
+}
+
+func (c *cluster) keysKnown() string {
+	for _, n := range c.of(ours) {
+		for _, about := range c.of(ours) {
+			if key, _ := n.(*ourNode).list.MemberKey(about.name()); !key.Equal(about.(*ourNode).conf.Identity.Key.Public()) {
+				return fmt.Sprintf("%s has the key %x for %s", n.name(), key, about.name())
+			}
+		}
+	}
+	return ""
+}
+
+// A program may end as soon as Leave returns. By then a member that reads the signature has the goodbye.
+func TestSignedGoodbyeGoesToMembersWithKeys(t *testing.T) {
+	for range 10 {
+		bubble(t, func(t *testing.T) {
+			c := newCluster(t, newMemory(), certifiedMode, fakePace, proportion{2, 12, ours})
+			defer c.close()
+			c.startCertified()
+			leaver, other := c.of(ours)[0], c.of(ours)[1]
+			if err := leaver.leave(c.unit); err != nil {
 				t.Fatal(err)
 			}
-		}
-		keysKnown := func() string {
-			for _, n := range c.of(ours) {
-				for _, about := range c.of(ours) {
-					if key, _ := n.(*ourNode).list.MemberKey(about.name()); !key.Equal(about.(*ourNode).conf.Identity.Key.Public()) {
-						return fmt.Sprintf("%s has the key %x for %s", n.name(), key, about.name())
-					}
-				}
+			leaver.shutdown()
+			c.wait(10 * time.Millisecond)
+			if _, listed := other.members()[leaver.name()]; listed {
+				t.Errorf("%s still lists %s", other.name(), leaver.name())
 			}
-			return ""
-		}
-		c.eventually(10*c.unit, "keys", keysKnown)
+		})
+	}
+}
+
+// All nodes join through v0.7.0, whose tables have no keys.
+//
+// Gossip misses one of ten members with one update in some thousands, and this test waits for each of 100 updates.
+// So the nodes of v0.7.0 tell all members: each of ours hears of each update, at least without the signature.
+func TestIdentitiesAmongUnmodifiedMembers(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		loud := mode{configure: func(s *setup, _ bool) { s.certified, s.tellsAll = true, 9 }}
+		c := newCluster(t, newMemory(), loud, fakePace, proportion{5, 5, theirs})
+		defer c.close()
+		c.startCertified()
 		oursKnow := func(about node) func() string {
 			return func() string {
 				for _, n := range c.of(ours) {
@@ -81,7 +111,7 @@ func TestIdentitiesAmongUnmodifiedMembers(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.eventually(time.Second, "the restart", oursKnow(back))
-		c.eventually(10*c.unit, "the new key", keysKnown)
+		c.eventually(10*c.unit, "the new key", c.keysKnown)
 		c.eventually(3*c.unit, "agreement with v0.7.0", agree(c.nodes))
 	})
 }

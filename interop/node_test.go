@@ -59,6 +59,7 @@ type setup struct {
 	verifyOut bool
 	policy    memberlist.SealPolicy // only this library
 	wires     int                   // only this library; in memory, 0 means no wires and no short records
+	tellsAll  int                   // only the incumbent; if not 0, one round of gossip reaches that many members
 	pace      pace
 }
 

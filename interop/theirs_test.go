@@ -26,6 +26,9 @@ func newTheirs(s setup, transport memberlist.Transport) (node, error) {
 	c.GossipInterval, c.PushPullInterval = s.pace.gossip, s.pace.pushPull
 	c.GossipToTheDeadTime, c.TCPTimeout = s.pace.gossipToDead, s.pace.stream
 	c.SuspicionMult, c.IndirectChecks = s.pace.suspicionMult, allRelays
+	if s.tellsAll > 0 {
+		c.GossipNodes, c.RetransmitMult = s.tellsAll, s.tellsAll
+	}
 	c.LogOutput, c.Delegate, c.Events = n.b, n.b, n
 	if s.keyring {
 		ring, err := memberlist.NewKeyring(s.keys, first(s.keys))

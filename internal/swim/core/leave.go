@@ -63,7 +63,7 @@ const goodbyeTold = 3
 // If this node has only just joined, these members may not know it yet, and would ignore
 // its goodbye. So the packet first says that this node is alive, if there is room.
 func (c *Core) sayGoodbye(wait swim.Ticket) {
-	told := c.choose(goodbyeTold, func(m *member) bool { return m != c.self && m.State() == swim.Alive })
+	told := c.goodbyeTargets()
 	if len(told) == 0 {
 		return
 	}
@@ -77,6 +77,16 @@ func (c *Core) sayGoodbye(wait swim.Ticket) {
 		}
 		c.fx.Attach(append(c.fx.Buf, dead...))
 	}
+}
+
+// goodbyeTargets returns the members that sayGoodbye tells. Those with a key come first, because v0.7.0 would pass
+// a goodbye on without its signature, and the others would then wait for an answer from this node.
+func (c *Core) goodbyeTargets() (told []*member) {
+	alive := func(m *member) bool { return m != c.self && m.State() == swim.Alive }
+	if c.p.Identity.On {
+		told = slices.Clone(c.choose(goodbyeTold, func(m *member) bool { return alive(m) && c.keyed(m) }))
+	}
+	return append(told, c.choose(goodbyeTold-len(told), func(m *member) bool { return alive(m) && !c.keyed(m) })...)
 }
 
 // answered handles the answer of a member that sayGoodbye has told.
