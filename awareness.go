@@ -8,7 +8,12 @@ import "time"
 // Config.AwarenessMaxMultiplier-1 is worst. Its probes wait longer by this many
 // ProbeIntervals (Lifeguard, Local Health Aware Probe). It takes constant time and no
 // lock.
-func (m *Memberlist) GetHealthScore() int { return m.driver.Health() }
+func (m *Memberlist) GetHealthScore() int {
+	if m.life == nil { // a zero Memberlist
+		return 0
+	}
+	return m.driver.Health()
+}
 
 // RTT returns the smoothed round trip time of pings to the named member, or false if the
 // member is unknown or was never measured. It never waits.

@@ -206,7 +206,7 @@ func KeyFromPassphrase(passphrase, cluster string) ([]byte, error) {
 // After an error the keys are unchanged. The error matches the source's error, the cause of ctx,
 // ErrTimeout or ErrShutdown. ReloadKeys also fails if there is no KeySource.
 func (m *Memberlist) ReloadKeys(ctx context.Context) error {
-	if m.life.Closing() {
+	if m.life != nil && m.life.Closing() { // nil in a zero Memberlist
 		return ErrShutdown
 	}
 	if m.keySource == nil {

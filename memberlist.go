@@ -70,7 +70,12 @@ func (m *Memberlist) NumMembers() int { return m.inbox.NumMembers() }
 // member (see Create), the result is built from the Config. After Leave its State is
 // StateLeft. The result is shared and must not be modified. It never changes, so call
 // LocalNode again to see changes. LocalNode takes constant time and no lock.
-func (m *Memberlist) LocalNode() *Node { return (*Node)(m.inbox.Self()) }
+func (m *Memberlist) LocalNode() *Node {
+	if m.life == nil { // a zero Memberlist
+		return nil
+	}
+	return (*Node)(m.inbox.Self())
+}
 
 // Format prints the name of this node for every verb, because package fmt would print the
 // Config with its SecretKey for some of them.
@@ -226,6 +231,9 @@ func (m *Memberlist) Shutdown() error {
 
 // usable returns ErrShutdown or ErrLeft if this node can no longer join, update or watch.
 func (m *Memberlist) usable() error {
+	if m.life == nil { // a zero Memberlist
+		return nil
+	}
 	if m.life.Closing() {
 		return ErrShutdown
 	}

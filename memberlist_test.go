@@ -255,3 +255,26 @@ func TestLogAddresses(t *testing.T) {
 		}
 	}
 }
+
+// The unit tests of programs use a zero Memberlist as a stand-in.
+func TestZeroMemberlistAnswersWhatNeedsNoNode(t *testing.T) {
+	m := &memberlist.Memberlist{}
+	if got := m.GetHealthScore(); got != 0 {
+		t.Errorf("GetHealthScore = %d, want 0", got)
+	}
+	if got := m.LocalNode(); got != nil {
+		t.Errorf("LocalNode = %v, want nil", got)
+	}
+	if got := m.EventBacklog(); got != 0 {
+		t.Errorf("EventBacklog = %d, want 0", got)
+	}
+	if got := m.Watches(); got != nil {
+		t.Errorf("Watches = %v, want nil", got)
+	}
+	if err := m.ReloadKeys(t.Context()); err == nil || !strings.Contains(err.Error(), "KeySource is not set") {
+		t.Errorf("ReloadKeys = %v, want an error that names KeySource", err)
+	}
+	if _, err := m.Watch("a", memberlist.WatchConfig{Phi: -1}); !errors.Is(err, memberlist.ErrWatchConfig) {
+		t.Errorf("Watch = %v, want ErrWatchConfig", err)
+	}
+}

@@ -234,4 +234,9 @@ func (m *Memberlist) Doubtful() bool { return m.Status().Doubtful }
 // delegates. It never waits for the network or for callbacks.
 //
 // Deprecated: use the field EventBacklog of [Memberlist.Status].
-func (m *Memberlist) EventBacklog() int { return m.inbox.Backlog() }
+func (m *Memberlist) EventBacklog() int {
+	if m.life == nil { // a zero Memberlist
+		return 0
+	}
+	return m.inbox.Backlog()
+}

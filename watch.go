@@ -126,6 +126,9 @@ func (m *Memberlist) Watch(name string, c WatchConfig) (*Watch, error) {
 
 // Watches returns the watches that have not been stopped, sorted by the names of their members. It never waits.
 func (m *Memberlist) Watches() []*Watch {
+	if m.life == nil { // a zero Memberlist
+		return nil
+	}
 	return driver.Get(m.driver, func(*core.Core) []*Watch {
 		return slices.SortedFunc(maps.Values(m.own.watches), func(a, b *Watch) int { return cmp.Compare(a.core.Node(), b.core.Node()) })
 	})
