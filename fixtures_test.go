@@ -55,7 +55,7 @@ func join(t *testing.T, m, to *Memberlist) {
 // address returns the argument of Join that leads to m.
 func address(m *Memberlist) string { return m.LocalNode().Name + "/" + m.LocalNode().Address() }
 
-// msgFunc is a Delegate that only takes messages. Unlike userDelegate it allocates
+// msgFunc is a Delegate that only takes messages. Unlike nodetest.UserDelegate it allocates
 // nothing.
 type msgFunc func(b []byte)
 

@@ -69,7 +69,7 @@ func (ids ClusterIDs) Adopt(id []byte) ClusterIDs {
 	return listIDs(id, ids)
 }
 
-// Extend adds former ids. It leaves the last place to adopt, which would otherwise replace the
+// Extend adds former ids. It leaves the last place to Adopt, which would otherwise replace the
 // present id, although that may be the only one that all members have in common.
 func (ids ClusterIDs) Extend(former ClusterIDs) ClusterIDs {
 	all := listIDs(ids, former)

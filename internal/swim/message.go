@@ -13,7 +13,7 @@ import (
 //   - a field in Message, a case in Decode and one in Core.Handle;
 //   - a flag in versions.go, because only members that have announced it may get the message;
 //   - a sender that checks this flag and calls Core.sendTo;
-//   - if it causes an answer, a case in the shell's packetReader.prepare, which bounds the answers to one packet.
+//   - if it causes an answer, a case in the shell's packet.Reader.prepare, which bounds the answers to one packet.
 
 // Message is one decoded message. Of the fields at the end only the one for its
 // Type is set. For TypeShortAlive that is Offer or Request. An ack that answers an inquiry has Alive

@@ -234,7 +234,7 @@ func TestOneReturnOpensAllGraves(t *testing.T) {
 	})
 }
 
-// Only the regular rounds forget graves.
+// Only the regular rounds forget tombstones.
 func TestNoGravesWithoutPushPulls(t *testing.T) {
 	a, b := newViewer(0, 300), newViewer(1, 300)
 	a.p.PushPullInterval = 0

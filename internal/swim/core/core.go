@@ -63,7 +63,7 @@ import (
 
 // Core is one node's view of the cluster. The same inputs in the same order, with
 // the same seed, have the same effects. It is not safe for concurrent use:
-// Memberlist.mu guards it.
+// the lock of package driver guards it.
 type Core struct {
 	p   swim.Params
 	rng *rand.Rand // makes all random choices

@@ -49,7 +49,7 @@ func addNews(fx *swim.Effects, n *news, short bool) int {
 }
 
 // queueUrgent queues news that is not about a newcomer. Such news has a burst of rounds
-// of its own: see package healthr. Under load an update has none.
+// of its own: see gossip.Pacer.Urge. Under load an update has none.
 func (c *Core) queueUrgent(now time.Time, n news, headStart int) {
 	if !c.pacer.Loaded() || c.classOf(&n) != gossip.Update && !(n.About == c.self && c.announcedUpdate()) {
 		c.pacer.Urge()

@@ -8,9 +8,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A caller appends its message to c.fx.buf, and passes the result to a function of this file or of swim.Effects as buf:
+// A caller appends its message to c.fx.Buf, and passes the result to a function of this file or of swim.Effects as buf:
 //
-//	c.sendTo(m, c.appendSelf(c.fx.buf))
+//	c.sendTo(m, c.appendSelf(c.fx.Buf))
 //
 // To pass the message itself, behind an interface, would cost an allocation each time.
 

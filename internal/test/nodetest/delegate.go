@@ -55,7 +55,7 @@ func (w *LogLines) Text() string {
 	return strings.Join(w.lines, "")
 }
 
-// UserDelegate implements the six delegates that listenTo sets. It records the callbacks.
+// UserDelegate implements the six delegates that ListenTo sets. It records the callbacks.
 // Each recorded callback also calls the field "on".
 type UserDelegate struct {
 	mu    sync.Mutex

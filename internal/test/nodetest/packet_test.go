@@ -106,7 +106,7 @@ func testAliveRecordsAreFiltered(t *testing.T, encode func(wire.Alive, []byte) [
 	})
 }
 
-// held starts a node, blocks its packetLoop in a callback, and queues the waiting packets.
+// held starts a node, blocks its packet.Serve in a callback, and queues the waiting packets.
 // release lets the loop go on.
 func held(t *testing.T, c *memberlist.Config, tap *TapTransport, waiting ...*memberlist.Packet) (m *memberlist.Memberlist, release func()) {
 	t.Helper()
