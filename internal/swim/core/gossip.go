@@ -49,6 +49,7 @@ func (c *Core) gossipRound(now time.Time) {
 		return
 	}
 	r := roundPlan{targets: targets}
+	r.held = slices.ContainsFunc(targets, func(m *member) bool { return c.holdsBroadcasts(now, m) })
 	r.ring, r.ringPackets = c.floodTarget(now)
 	if r.Round = c.pacer.Begin(now, len(targets), c.gossip.Len(), r.ringPackets > 1); r.News {
 		r.ringPackets = 0 // news about members needs different targets
@@ -73,6 +74,10 @@ func (c *Core) gossipRound(now time.Time) {
 type roundPlan struct {
 	gossip.Round
 	targets []*member // random ones; roundTarget replaces some
+
+	// held says that one target may get no broadcasts yet. Then none gets any, or the quick rounds would use up all
+	// transmissions of a broadcast before that member may have one.
+	held bool
 
 	// The first ringPackets packets go to one member: see floodTarget.
 	ring        *member
@@ -123,14 +128,21 @@ func (c *Core) sendGossip(now time.Time, r *roundPlan, i int, m *member) bool {
 		c.fx.Datagrams = slices.Delete(c.fx.Datagrams, len(c.fx.Datagrams)-1, len(c.fx.Datagrams))
 		return false
 	}
-	if wait := c.p.GossipInterval - c.table.StateAge(now, m); m.RTT.Mean == 0 && wait > 0 {
-		// m may have just joined, so it gets no broadcasts yet. It may still be processing the user state of
-		// its join, which can say which messages are too old for it (Serf does this).
+	if r.held || c.holdsBroadcasts(now, m) {
 		d.Room = 0
-		if c.p.UserGossip && len(r.targets) == 1 { // no other member passes the messages on
-			c.gossipAt(now, now.Add(wait))
-		}
 	}
+	return true
+}
+
+// holdsBroadcasts reports whether m may have just joined, and plans a round for the time after that. Such a member gets no
+// broadcasts yet. It may still be processing the user state of its join, which can say which messages are too old for
+// it (Serf does this). A member that reads short records runs this library, and lets such messages wait by itself.
+func (c *Core) holdsBroadcasts(now time.Time, m *member) bool {
+	wait := c.p.GossipInterval - c.table.StateAge(now, m)
+	if m.RTT.Mean != 0 || wait <= 0 || !c.p.UserGossip || m.Record().ReadsShort() {
+		return false
+	}
+	c.gossipAt(now, now.Add(wait))
 	return true
 }
 

@@ -405,6 +405,33 @@ func TestNewcomersGetUserMessagesAfterTheirJoin(t *testing.T) {
 	}
 }
 
+// Quick rounds to the other members must not use up a broadcast before a newcomer may have it. A newcomer
+// that reads short records needs no such care.
+func TestBroadcastsWaitForANewcomer(t *testing.T) {
+	for _, flags := range []byte{0, swim.FlagShort} {
+		s, now := loneCore(func(p *swim.Params) { p.UserGossip = true })
+		s.handleAlive(now, testkit.Alive("b", 1, 2))
+		now = now.Add(time.Second)
+		newcomer := testkit.Alive("c", 1, 3)
+		newcomer.Vsn = append(newcomer.Vsn[:6:6], flags)
+		s.handleAlive(now, newcomer)
+		first := map[string]time.Duration{} // when each member was first offered broadcasts
+		for after := time.Duration(0); after <= s.p.GossipInterval; after += time.Millisecond {
+			s.Expire(now.Add(after))
+			var fx swim.Effects
+			take(s, &fx)
+			for _, d := range fx.Datagrams {
+				if _, offered := first[d.To.Name]; d.Gossip && d.Room > 0 && !offered {
+					first[d.To.Name] = after
+				}
+			}
+		}
+		if len(first) != 2 || first["b"] != first["c"] || (first["c"] == s.p.GossipInterval) != (flags == 0) {
+			t.Errorf("flags %d: the first broadcasts were offered after %v", flags, first)
+		}
+	}
+}
+
 // X19: while the transport is still sending gossip to a member, the core makes no more gossip for that member. The
 // news waits for a member that is not busy.
 func TestGossipLeavesOutBusyMembers(t *testing.T) {
