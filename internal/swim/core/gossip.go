@@ -12,10 +12,11 @@ import (
 // tick, and a node without news does not wake up. A starved node lets the news about others gather, because
 // a packet costs it much the same whether it is full or not. Its own news may be a refutation, and does not wait.
 func (c *Core) wakeGossip(now time.Time) {
-	own, soonest := c.self != nil && c.self.Local.news != nil, time.Time{}
+	own, gather := c.self != nil && c.self.Local.news != nil, time.Duration(0)
 	if !own && c.health.Starved() {
-		soonest = now.Add(c.health.Patience())
+		gather = c.health.Patience()
 	}
+	soonest := c.pacer.Gather(now, gather)
 	switch t := &c.rounds[roundLoad]; {
 	case c.p.GossipInterval <= 0:
 	case !c.pacer.Loaded():

@@ -278,6 +278,23 @@ func TestStarvedNodeLetsNewsGather(t *testing.T) {
 	}
 }
 
+// The rounds that ask a Delegate for broadcasts go on, and do not take the news along.
+func TestStarvedNodeWithADelegateLetsNewsGather(t *testing.T) {
+	s, now := laggingCore(4*time.Second, func(p *swim.Params) { p.UserGossip = true })
+	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
+	for after := time.Duration(0); after <= 6*time.Second; after += s.p.GossipInterval {
+		var fx swim.Effects
+		take(s, &fx)
+		s.gossipRound(now.Add(after))
+		fx.Reset()
+		take(s, &fx)
+		news := slices.ContainsFunc(fx.Datagrams, func(d swim.Datagram) bool { return d.Lo < d.Hi })
+		if len(fx.Datagrams) == 0 || news != (after == 6*time.Second) {
+			t.Errorf("after %v: %d packets, with news: %v", after, len(fx.Datagrams), news)
+		}
+	}
+}
+
 func TestStarvedNodeOpensNoWire(t *testing.T) {
 	for lag, want := range map[time.Duration]bool{time.Second: true, 4 * time.Second: false} {
 		s, now := laggingCore(lag, func(p *swim.Params) { p.Wires = 2 })

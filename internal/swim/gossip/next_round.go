@@ -56,6 +56,17 @@ func (p *Pacer) afterLast(now time.Time, own bool) time.Time {
 	return p.news.next(now, p.news.last, p.params.GossipInterval)
 }
 
+// Gather keeps the news about members out of the rounds for that long, and returns the end of the wait. Only a round
+// with new broadcasts takes the news along. The wait does not grow before a round has had news, and 0 ends it.
+func (p *Pacer) Gather(now time.Time, wait time.Duration) (until time.Time) {
+	if wait == 0 {
+		p.news.gatherUntil = time.Time{}
+	} else if p.news.gatherUntil.IsZero() {
+		p.news.gatherUntil = now.Add(wait)
+	}
+	return p.news.gatherUntil
+}
+
 // NextUnderLoad is Next under load. accusation says that one waits which has never been sent.
 func (p *Pacer) NextUnderLoad(now time.Time, own, accusation bool) time.Time {
 	l, interval := p.load, p.params.GossipInterval

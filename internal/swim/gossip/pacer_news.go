@@ -33,6 +33,7 @@ type newsPacer struct {
 	urgentPaid   time.Time // the same for urgent rounds alone
 	urgentRounds int       // rounds still to come that are urgent
 	due          time.Time // when the news about members needs its next round, or zero
+	gatherUntil  time.Time // see Gather
 	full         bool      // the last packet had no room for all news
 	fresh        int       // rounds still to come for fresh news about members
 	crashRounds  int       // rounds still to come for news about a crash, which never waits
@@ -111,7 +112,11 @@ func (p *newsPacer) save(interval time.Duration) { p.urgentPaid = p.urgentPaid.A
 // takesNews reports whether the round that begins now carries the waiting news. A round that
 // only asks a silent Delegate does not, because repeats would then cost packets of their own.
 func (p *newsPacer) takesNews(now time.Time, waiting int, userFresh bool) bool {
-	if waiting > 0 && now.Before(p.due) && p.fresh == 0 && !userFresh {
+	early := now.Before(p.due) && p.fresh == 0
+	if !p.gatherUntil.IsZero() {
+		early = now.Before(p.gatherUntil)
+	}
+	if waiting > 0 && early && !userFresh {
 		return false
 	}
 	p.due, p.full = time.Time{}, false
@@ -131,7 +136,7 @@ func (p *newsPacer) sent(now time.Time, interval time.Duration, news bool, round
 // pay takes cost from the budget. An urgent round is paid from both budgets, but it leaves p.paid at
 // most maxDebt ahead of now.
 func (p *newsPacer) pay(now time.Time, cost, maxDebt time.Duration) {
-	p.paid = swim.MaxTime(p.paid, now).Add(cost)
+	p.paid, p.gatherUntil = swim.MaxTime(p.paid, now).Add(cost), time.Time{}
 	if p.urgentRounds > 0 {
 		p.urgentPaid = swim.MaxTime(p.urgentPaid, now).Add(cost)
 		if p.paid.Sub(now) > maxDebt {
