@@ -5,9 +5,11 @@ import (
 	"flag"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/internal/human"
 )
 
@@ -66,4 +68,25 @@ func runAgent(c *client, fs *flag.FlagSet) error {
 		return err
 	}
 	return a.Wait()
+}
+
+// serfAgent runs "serf agent ARGS", and returns the exit status.
+func serfAgent(args []string, std streams) int {
+	words := []string{"agent", "-serf-rpc", "127.0.0.1:7373"}
+	for i := 0; i < len(args); i++ {
+		name, value, hasValue := strings.Cut(strings.TrimLeft(args[i], "-"), "=")
+		own := map[string]string{"node": "-name", "rpc-addr": "-serf-rpc", "event-handler": "-on"}[name]
+		if own == "" || !hasValue && i+1 == len(args) {
+			words = append(words, args[i])
+			continue
+		} else if !hasValue {
+			i++
+			value = args[i]
+		}
+		if own == "-on" {
+			value = hooks.OfSerf(value)
+		}
+		words = append(words, own, value)
+	}
+	return min(run(words, std), exitFailed)
 }
