@@ -90,7 +90,7 @@ func TestVerbsReachAProcess(t *testing.T) {
 }
 
 func TestSystemdAcceptsTheUnit(t *testing.T) {
-	unit, err := os.ReadFile("contrib/memberlist.service")
+	unit, err := os.ReadFile("../../deploy/memberlist.service")
 	path := filepath.Join(t.TempDir(), "memberlist.service")
 	if err = cmp.Or(err, os.WriteFile(path, bytes.ReplaceAll(unit, []byte("/usr/local/bin/memberlist"), []byte(command)), 0o644)); err != nil {
 		t.Fatal(err)
@@ -104,7 +104,7 @@ func TestSystemdAcceptsTheUnit(t *testing.T) {
 }
 
 func TestAgentAcceptsTheArgumentsOfTheManifest(t *testing.T) {
-	manifest, _ := os.ReadFile("contrib/kubernetes.yaml")
+	manifest, _ := os.ReadFile("../../deploy/kubernetes.yaml")
 	dir, line := t.TempDir(), "agent -print-config"
 	os.WriteFile(filepath.Join(dir, "keys"), []byte(testKeys[0]), 0o600)
 	pod := strings.NewReplacer("$(POD_IP)", "fd00::1", "$(NODE)", "node-1", "$(ZONE)", "", "/etc/memberlist", dir)

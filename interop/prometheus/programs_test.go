@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	rules     = "../../cmd/memberlist/contrib/prometheus-rules.yml"
-	dashboard = "../../cmd/memberlist/contrib/grafana-dashboard.json"
+	rules     = "../../deploy/prometheus-rules.yml"
+	dashboard = "../../deploy/grafana-dashboard.json"
 )
 
 func command(t *testing.T, program string, args ...string) *exec.Cmd {

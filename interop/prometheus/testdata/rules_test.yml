@@ -1,5 +1,5 @@
 # For promtool test rules. Each rule has a case that must fire, and one that must not.
-rule_files: [../../../cmd/memberlist/contrib/prometheus-rules.yml]
+rule_files: [../../../deploy/prometheus-rules.yml]
 tests:
   - interval: 1m
     input_series:
