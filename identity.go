@@ -15,12 +15,13 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/internal/shell/identity"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -128,20 +129,20 @@ func (m *Memberlist) MemberKey(name string) (key ed25519.PublicKey, ok bool) {
 // key, which only the owner may read. The file is in the PEM form of "openssl genpkey -algorithm ed25519". It
 // can hold the key of an authority too. On Windows a new file has the access list of its folder.
 func IdentityFile(path string) (*Identity, error) {
-	text, err := keyfile.ReadText(path)
-	if err != nil && keyfile.LooksLikeKey(path) {
+	text, err := usertext.ReadFile(path)
+	if err != nil && usertext.LooksLikeKey(path) {
 		return nil, errors.New("memberlist: the path of the identity file looks like a key; put the key into a file")
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		if err := createIdentityFile(path); err != nil {
 			return nil, fmt.Errorf("memberlist: identity file %s is missing, and cannot be made in %s: %w", path, filepath.Dir(path), cmp.Or(errors.Unwrap(err), err))
 		}
-		text, err = keyfile.ReadText(path)
+		text, err = usertext.ReadFile(path)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("memberlist: identity file: %w", err)
 	}
-	if block, _ := pem.Decode(text); block != nil {
+	if block, _ := pem.Decode([]byte(strings.Join(usertext.Lines(usertext.Value(text)), "\n"))); block != nil {
 		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
 		if key, ok := key.(ed25519.PrivateKey); ok {
 			return &Identity{Key: key}, nil

@@ -94,7 +94,7 @@ func TestFile(t *testing.T) {
 		{strings.ReplaceAll(clean, "ü", "\xfc"), all},
 		{inUTF16(windows, 0), all},
 		{inUTF16(windows, 1), all},
-		{inUTF16(clean, 0), "[] f is no text, or is in UTF-32, or in UTF-16 without a byte order mark; save it as UTF-8"},
+		{inUTF16(clean, 0), all},
 		{"\ufeffa\n\ufeffb\n", "[a b]"},
 		{"a:1,b:1, c x,y/d", "[a:1 b:1 c x,y/d]"},
 		{"a\r\n\"b\"\r\nc:x\r\nd", `[a d] f, line 2: "\"b\"" is no address: '"' cannot be part of host[:port]`},

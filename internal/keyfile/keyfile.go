@@ -4,63 +4,29 @@ package keyfile
 
 import (
 	"bytes"
-	"encoding/base64"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// MaxSize is the size in bytes of the largest file with keys, settings, addresses or a token.
-const MaxSize = 1 << 20
+// MaxSize is the size in bytes of the largest file.
+const MaxSize = usertext.MaxSize
 
-// ReadText returns the content of a file without the byte order mark that editors on Windows write.
-// If the file cannot be opened and path [LooksLikeKey], the error does not contain path.
+// ReadText is [usertext.ReadFile].
 func ReadText(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil && LooksLikeKey(path) {
-		return nil, fmt.Errorf("the path looks like a key, and is not shown: %w", errors.Unwrap(err))
-	} else if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
-	if len(data) > MaxSize {
-		return nil, fmt.Errorf("%s is larger than %d bytes", path, MaxSize)
-	}
-	return bytes.TrimPrefix(data, []byte("\ufeff")), err
+	text, err := usertext.ReadFile(path)
+	return []byte(text), err
 }
 
-// ParseKey decodes a key of 16, 24 or 32 bytes in hexadecimal or base64. Text that is
-// valid in both forms counts as hexadecimal: 32 hexadecimal digits are also the base64
-// form of 24 bytes, but a random key has this form only once in 2^49 times.
-func ParseKey(text string) ([]byte, error) {
-	for _, decode := range []func(string) ([]byte, error){
-		hex.DecodeString,
-		base64.StdEncoding.DecodeString, base64.RawStdEncoding.DecodeString,
-		base64.URLEncoding.DecodeString, base64.RawURLEncoding.DecodeString,
-	} {
-		if key, err := decode(strings.TrimSpace(text)); err == nil && (len(key) == 16 || len(key) == 24 || len(key) == 32) {
-			return key, nil
-		}
-	}
-	return nil, errors.New("a key is 16, 24 or 32 bytes in hexadecimal or base64")
-}
-
-// LooksLikeKey reports whether a path is most likely a secret in the wrong place: a key of the cluster, or a
-// private key in PEM form, without its first line or in base64 once more.
-func LooksLikeKey(path string) bool {
-	_, err := ParseKey(path)
-	const ed25519, dashes = "MC4CAQAwBQYDK2Vw", "LS0tLS1CRUdJTi" // how PKCS #8 and "-----BEGIN " begin in base64
-	return err == nil || strings.Contains(path, "-----BEGIN ") || strings.HasPrefix(path, ed25519) || strings.HasPrefix(path, dashes)
-}
+// ParseKey is [usertext.ParseKey].
+func ParseKey(text string) ([]byte, error) { return usertext.ParseKey(text) }
 
 // Read returns the keys of a file, at least one. The file has one key on each line, where # begins
 // a comment, or is the JSON list that Serf writes.
@@ -77,9 +43,6 @@ func Read(path string) ([][]byte, error) {
 }
 
 func parse(data []byte) (keys [][]byte, err error) {
-	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
-		return nil, errors.New("the file is in UTF-16; save it as UTF-8")
-	}
 	lines, unit := strings.Split(string(data), "\n"), "line"
 	if isList(data) {
 		if lines, unit = nil, "entry"; json.Unmarshal(data, &lines) != nil {

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"bytes"
 	"flag"
 	"fmt"
 	"slices"
@@ -9,7 +8,7 @@ import (
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
-	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 )
@@ -44,13 +43,13 @@ func readSecret(flag, path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil
 	}
-	data, err := keyfile.ReadText(path)
-	if data = bytes.TrimSpace(data); err != nil {
+	data, err := usertext.ReadSecret(path)
+	if err != nil {
 		return nil, fmt.Errorf("-%s: %w", flag, err)
 	} else if len(data) == 0 {
 		return nil, fmt.Errorf("-%s: %s is empty; memberlist keygen makes a key", flag, path)
 	}
-	return data, nil
+	return []byte(data), nil
 }
 
 // handlerGrace is how long a stopping agent lets its handlers go on.

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/usertext"
 )
 
 const (
@@ -53,12 +53,12 @@ func (a *Agent) listenHTTP() (w website, err error) {
 
 // readToken returns "" if the file is missing and its directory exists.
 func readToken(path string) (string, error) {
-	data, err := keyfile.ReadText(path)
+	data, err := usertext.ReadSecret(path)
 	if errors.Is(err, os.ErrNotExist) {
 		_, err := os.Stat(filepath.Dir(path))
 		return "", err
 	}
-	token, rest := cutWord(string(data))
+	token, rest := cutWord(data)
 	if err == nil && (len(token) < minToken || rest != "") {
 		err = fmt.Errorf("%s must hold one word of at least %d characters; delete it to get a new token", path, minToken)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
-	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/usertext"
 )
 
 // identityOptions are the flags for memberlist.Identity.
@@ -59,7 +59,7 @@ func (o *identityOptions) apply(c *memberlist.Config, checkOnly bool) error {
 // whose file the agent could not read.
 func (o *identityOptions) read(checkOnly bool) (*memberlist.Identity, error) {
 	switch _, err := os.Stat(o.file); {
-	case !errors.Is(err, os.ErrNotExist), keyfile.LooksLikeKey(o.file):
+	case !errors.Is(err, os.ErrNotExist), usertext.LooksLikeKey(o.file):
 	case o.certificate != "":
 		return nil, fmt.Errorf(`%s is missing, and -certificate fits no other key; restore the file, or make a new one with "memberlist identity" and have it signed`, o.file)
 	case checkOnly:

@@ -1,15 +1,11 @@
 package agent
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,7 +14,6 @@ import (
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
-	"github.com/swimguard/memberlist/internal/keyfile"
 )
 
 // Setting is the value of a flag, without secrets, and where it came from.
@@ -43,34 +38,20 @@ type layers struct {
 	o       *Options
 	flags   *flag.FlagSet
 	sources map[string][]string // by flag
+	blanks  map[string]string   // by flag, a file that names it without a value
 }
 
 // Load returns the checked settings: flags over the environment over the files of -config.
 func Load(args []string, lookupEnv func(string) (string, bool)) (*Options, error) {
 	o := &Options{args: args, lookupEnv: lookupEnv}
-	l := layers{o, new(flag.FlagSet), map[string][]string{}}
+	l := layers{o, new(flag.FlagSet), map[string][]string{}, map[string]string{}}
 	o.AddFlags(l.flags)
 	if _, err := option.Parse(l.flags, args); err != nil {
 		return nil, err
 	}
 	l.flags.Visit(func(f *flag.Flag) { l.sources[f.Name] = []string{"flag"} })
-	if err := cmp.Or(l.readEnvironment(), l.readFiles()); err != nil {
+	if err := cmp.Or(l.readEnvironment(), l.readFiles(), l.checkBlanks()); err != nil {
 		return nil, err
-	}
-	// A value that a script has failed to fetch must not switch a protection off, or rename the member.
-	for _, s := range []struct{ name, value, without string }{
-		{"key", o.key + o.keyFile, "encryption"},
-		{"key-file", o.key + o.keyFile, "encryption"},
-		{"serf-rpc-key", o.rpc.key + o.rpc.keyFile, "a key for -serf-rpc"},
-		{"serf-rpc-key-file", o.rpc.key + o.rpc.keyFile, "a key for -serf-rpc"},
-		{"webhook-key-file", o.on.keyFile, "signatures"},
-		{"identity", o.identity.file, "an identity"},
-		{"authority", o.identity.authorities.String(), "an authority"},
-		{"name", o.name, "a name other than the host's"},
-	} {
-		if _, isSet := lookupEnv(variableOf(s.name)); (isSet || l.sources[s.name] != nil) && s.value == "" {
-			return nil, fmt.Errorf("-%s is empty, as a flag, as %s or in -config; to run without %s, leave it out", s.name, variableOf(s.name), s.without)
-		}
 	}
 	if err := o.check(); err != nil {
 		// The error begins with a flag, which the user may not have typed.
@@ -148,23 +129,32 @@ func CheckVariables(fs *flag.FlagSet, environ []string) error {
 func (l layers) readEnvironment() (err error) {
 	l.flags.VisitAll(func(f *flag.Flag) {
 		variable := variableOf(f.Name)
-		values := strings.FieldsFunc(l.o.getenv(variable), func(r rune) bool { return r == '\n' || r == ',' && f.Name == "tag" })
+		values := variableValues(f, l.o.getenv(variable))
 		if isSingle(f) && len(values) > 1 {
 			err = fmt.Errorf("%s takes one line", variable)
+		}
+		if f.Name == "config" && len(values) > 0 { // the files of the flag are added, and win
+			l.o.configPaths, l.sources[f.Name] = append(values, l.o.configPaths...), append(l.sources[f.Name], variable)
+			return
 		}
 		err = cmp.Or(err, l.set(f.Name, values, variable, l.sources[f.Name] != nil))
 	})
 	return err
 }
 
-// readFiles reads -config. In a directory the last file wins, but the lists of all files add up.
+// readFiles reads -config. The last file wins, but the lists of all files add up.
 func (l layers) readFiles() error {
 	stronger := maps.Clone(l.sources)
-	for _, path := range slices.Backward(configFiles(l.o.configPath)) {
+	files, err := configFiles(l.o.configPaths)
+	if err != nil {
+		return fmt.Errorf("-config: %w", err)
+	}
+	for _, path := range slices.Backward(files) {
 		object, err := readObject(path)
 		if err != nil {
 			return err
 		}
+		keyOf := map[string]string{} // by flag
 		for _, key := range slices.Sorted(maps.Keys(object)) {
 			name := cmp.Or(serfKeys[key], strings.ReplaceAll(key, "_", "-"))
 			f := l.flags.Lookup(name)
@@ -179,40 +169,17 @@ func (l layers) readFiles() error {
 			if single && len(values) > 1 {
 				return fmt.Errorf("%s: %s takes one value", path, key)
 			}
+			if other, ok := keyOf[name]; len(values) == 0 {
+				l.blanks[name] = path
+			} else if keyOf[name] = key; ok && single && !slices.Equal(values, flagValues(other, object[other])) {
+				return fmt.Errorf("%s: %s and %s are the same setting, and differ", path, other, key)
+			}
 			if err := l.set(name, values, path, stronger[name] != nil || single && l.sources[name] != nil); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
-}
-
-// configFiles returns the sorted *.json of a directory, or else path itself unless it is empty.
-func configFiles(path string) (files []string) {
-	entries, err := os.ReadDir(path)
-	if err != nil && path != "" {
-		return []string{path}
-	}
-	for _, e := range entries {
-		if filepath.Ext(e.Name()) == ".json" {
-			files = append(files, filepath.Join(path, e.Name()))
-		}
-	}
-	return files
-}
-
-func readObject(path string) (object map[string]any, err error) {
-	data, err := keyfile.ReadText(path)
-	if err != nil {
-		return nil, fmt.Errorf("-config: %w", err)
-	}
-	err = json.Unmarshal(data, &object)
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return nil, fmt.Errorf("%s, line %d: %w", path, 1+bytes.Count(data[:syntax.Offset], []byte("\n")), err)
-	} else if err != nil {
-		return nil, fmt.Errorf(`%s must hold one JSON object, such as {"name": "a1"}`, path)
-	}
-	return object, nil
 }
 
 // flagValues returns the JSON value of a key as it would be typed on the command line.
@@ -226,11 +193,14 @@ func flagValues(key string, value any) (values []string) {
 		for _, name := range slices.Sorted(maps.Keys(v)) {
 			values = append(values, name+"="+strings.Join(flagValues("", v[name]), ","))
 		}
-	case float64:
-		return []string{strconv.FormatFloat(v, 'f', -1, 64)}
+	case json.Number:
+		return []string{v.String()}
 	case bool:
 		return []string{strconv.FormatBool(v)}
 	case string:
+		if key != "meta" && key != "" { // a template may have copied the end of a line
+			v = strings.Trim(v, "\r\n\ufeff")
+		}
 		switch key {
 		case "role":
 			v = "role=" + v

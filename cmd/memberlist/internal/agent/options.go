@@ -9,6 +9,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/seeds"
 )
 
@@ -19,14 +20,14 @@ type Options struct {
 	PrintConfig bool
 	JSON        bool
 
-	args       []string // on SIGHUP, args and lookupEnv go to Load again
-	lookupEnv  func(string) (string, bool)
-	configPath string
+	args        []string // on SIGHUP, args and lookupEnv go to Load again
+	lookupEnv   func(string) (string, bool)
+	configPaths option.Repeated
 
 	name         string
 	bind         string
 	advertise    string
-	join         listFlag
+	join         seedsFlag
 	seeds        seeds.Source // of join
 	joinOnce     bool
 	key, keyFile string
@@ -60,17 +61,26 @@ type Options struct {
 	history             time.Duration
 }
 
-// listFlag is an option.Repeated in which commas separate values too.
+// listFlag is an option.Repeated in which each value is a list.
 type listFlag []string
 
 func (l *listFlag) String() string { return strings.Join(*l, ",") }
 
 func (l *listFlag) Set(text string) error {
-	for _, item := range strings.Split(text, ",") {
-		if item = strings.TrimSpace(item); item != "" {
-			*l = append(*l, item)
-		}
+	*l = append(*l, usertext.List(text)...)
+	return nil
+}
+
+// seedsFlag is a listFlag that leaves spaces to seeds.Parse, because the path behind file: may have some.
+type seedsFlag []string
+
+func (s *seedsFlag) String() string { return strings.Join(*s, ",") }
+
+func (s *seedsFlag) Set(text string) error {
+	if !strings.Contains(text, "file:") {
+		return (*listFlag)(s).Set(text)
 	}
+	*s = append(*s, text)
 	return nil
 }
 
@@ -89,7 +99,7 @@ func (o *Options) AddFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.label, "label", "", "only talk to members with the same `label`")
 	fs.Var(&o.tags, "tag", "describe this member with a `key=value`; repeat it for more tags")
 	fs.BoolVar(&o.plain, "plain", false, "membership only, without tags, events and queries:\nfor a cluster of programs that use memberlist without Serf;\nwith -plain=false the agent never becomes plain in order to join")
-	fs.StringVar(&o.meta, "meta", "", fmt.Sprintf("metadata of this member, at most %d bytes of `text`; implies -plain", memberlist.MetaMaxSize))
+	option.Data(fs, &o.meta, "meta", fmt.Sprintf("metadata of this member, at most %d bytes of `text`; implies -plain", memberlist.MetaMaxSize))
 	fs.BoolVar(&o.JSON, "json", false, "print events and the log as JSON, one object a line")
 	option.Choice(fs, &o.events, "events", "deprecated: use -json; the form of the events, but not of the log", "text", "json")
 	o.events = ""
@@ -97,7 +107,7 @@ func (o *Options) AddFlags(fs *flag.FlagSet) {
 	fs.BoolVar(&o.stdin, "stdin", false, "send the events, queries, answers and messages that are typed on standard input")
 	option.Time(fs, &o.leaveTimeout, "leave-timeout", 5*time.Second, time.Nanosecond, option.Longest, "`time` to tell the others when told to stop")
 	option.Time(fs, &o.reclaim, "reclaim", 0, 0, option.Longest, "keep the name of a failed member for its address for this `time`\n(default: it may come back at any other at once)")
-	fs.StringVar(&o.configPath, "config", "", "read settings from the JSON file at this `path`, or from all *.json there")
+	fs.Var(&o.configPaths, "config", "read settings from the JSON file at this `path`, or from all *.json there;\nmay be repeated")
 	fs.BoolVar(&o.PrintConfig, "print-config", false, "check the settings, print each with its source, and exit")
 	fs.StringVar(&o.socket, "socket", "", "`path` of the socket for the other verbs, or off\n(default: NAME.sock in $XDG_RUNTIME_DIR/memberlist or /run/memberlist)")
 	fs.StringVar(&o.socketGroup, "socket-group", "", "let the users of this `group` use the socket too")

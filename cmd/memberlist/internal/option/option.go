@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/usertext"
 )
 
 // Parse sets the flags among words, and returns the other words. All words after -- are arguments.
@@ -41,11 +42,29 @@ func Parse(fs *flag.FlagSet, words []string) (args []string, err error) {
 			i++
 			text = words[i]
 		}
-		if err := Set(fs, name, text); err != nil {
+		if err := Set(fs, name, Clean(fs.Lookup(name), text)); err != nil {
 			return nil, err
 		}
 	}
 	return args, nil
+}
+
+// Clean returns the value in text, which a flag or a variable gives to f: see [usertext.Value]. It does not change [Data].
+func Clean(f *flag.Flag, text string) string {
+	if _, isData := f.Value.(data); isData {
+		return text
+	}
+	return usertext.Value(text)
+}
+
+// data is the flag of Data.
+type data struct{ single[string] }
+
+// Data adds a flag for text in which every byte counts, also quotes and spaces at its ends.
+func Data(fs *flag.FlagSet, value *string, name, usage string) {
+	same := func(text string) string { return text }
+	*value = ""
+	fs.Var(data{single[string]{value, func(text string) (string, error) { return text, nil }, same}}, name, usage)
 }
 
 // Set sets a flag of fs. Its error quotes text, so a flag for a secret must accept any text.
@@ -93,6 +112,9 @@ func Number(fs *flag.FlagSet, value *int, name string, byDefault, least, most in
 	*value = byDefault
 	fs.Var(single[int]{value, func(text string) (int, error) {
 		n, err := strconv.Atoi(text)
+		if f, errFloat := strconv.ParseFloat(text, 64); err != nil && errFloat == nil && f == math.Trunc(f) && math.Abs(f) <= Any {
+			n, err = int(f), nil // programs that write JSON may write 3.0 or 1e6
+		}
 		switch {
 		case err == nil && (n == byDefault || least <= n && n <= most):
 			return n, nil

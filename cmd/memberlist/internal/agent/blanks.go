@@ -1,0 +1,39 @@
+package agent
+
+import "fmt"
+
+// checkBlanks refuses a protection that is named but has no value. A value that a script or a template has failed to
+// fetch must not switch the protection off, or rename the member.
+func (l layers) checkBlanks() error {
+	o := l.o
+	given := func(name string) bool { return l.sources[name] != nil }
+	hasKey, hasRPCKey := o.key+o.keyFile != "", o.rpc.key+o.rpc.keyFile != ""
+	for _, s := range []struct {
+		name    string
+		ok      bool
+		without string
+	}{
+		{"config", len(o.configPaths) > 0, "a file"},
+		{"key", hasKey, "encryption"},
+		{"key-file", hasKey, "encryption"},
+		{"serf-rpc-key", hasRPCKey, "a key for -serf-rpc"},
+		{"serf-rpc-key-file", hasRPCKey, "a key for -serf-rpc"},
+		{"webhook-key-file", o.on.keyFile != "", "signatures"},
+		{"identity", o.identity.file != "", "an identity"},
+		{"authority", len(o.identity.authorities) > 0, "an authority"},
+		{"require-identity", given("require-identity"), "it"},
+		{"seal", given("seal"), "it"},
+		{"lock-keys", given("lock-keys"), "it"},
+		{"label", given("label") || l.blanks["label"] == "", "a label"}, // "" is a label, and null is none
+		{"name", o.name != "", "a name other than the host's"},
+	} {
+		switch _, isSet := o.lookupEnv(variableOf(s.name)); {
+		case s.ok:
+		case l.blanks[s.name] != "":
+			return fmt.Errorf("%s: -%s is empty or null; to run without %s, leave it out", l.blanks[s.name], s.name, s.without)
+		case isSet || given(s.name):
+			return fmt.Errorf("-%s is empty, as a flag, as %s or in -config; to run without %s, leave it out", s.name, variableOf(s.name), s.without)
+		}
+	}
+	return nil
+}

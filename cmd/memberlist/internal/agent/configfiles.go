@@ -1,0 +1,95 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/swimguard/memberlist/internal/usertext"
+)
+
+const maxConfigFiles = 256
+
+// configFiles returns the files that the values of -config name, the weakest first. A file that is named twice counts
+// in its last place, so that its handlers do not run twice.
+func configFiles(values []string) (files []string, err error) {
+	for _, value := range values {
+		paths := splitPaths(value)
+		if len(paths) == 0 {
+			return nil, errors.New("the path is empty; to run without a file, leave it out")
+		}
+		for _, path := range paths {
+			found, err := filesAt(path)
+			if err != nil {
+				return nil, err
+			}
+			for _, file := range found {
+				files = slices.DeleteFunc(files, func(f string) bool { return filepath.Clean(f) == filepath.Clean(file) })
+				if files = append(files, file); len(files) > maxConfigFiles {
+					return nil, fmt.Errorf("%s: more than %d files", path, maxConfigFiles)
+				}
+			}
+		}
+	}
+	return files, nil
+}
+
+// splitPaths reads value as a list, in the form of $PATH too, if its first item exists and value as a whole does not.
+func splitPaths(value string) (paths []string) {
+	exists := func(path string) bool { _, err := os.Lstat(path); return err == nil }
+	for _, item := range usertext.List(value) {
+		if exists(item) {
+			paths = append(paths, item)
+		} else {
+			paths = append(paths, filepath.SplitList(item)...)
+		}
+	}
+	if exists(value) || len(paths) > 0 && !exists(paths[0]) {
+		return []string{value}
+	}
+	return paths
+}
+
+// filesAt returns the sorted *.json of a directory, at least one, or else path itself.
+func filesAt(path string) (files []string, err error) {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return []string{path}, nil
+	}
+	entries, err := os.ReadDir(path)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		switch name, file := strings.ToLower(e.Name()), filepath.Join(path, e.Name()); {
+		case strings.HasPrefix(name, ".#"), strings.HasPrefix(name, "~$"), strings.HasPrefix(name, "._"): // of Emacs, Office and macOS
+		case strings.HasSuffix(name, ".json"):
+			files = append(files, file)
+		case strings.HasSuffix(name, ".json.txt"): // Notepad adds the ending, and Explorer hides it
+			return nil, fmt.Errorf("%s would not be read; end its name with .json, or move it away", file)
+		}
+	}
+	if len(files) == 0 {
+		return nil, fmt.Errorf("the directory %s has no file *.json", path)
+	}
+	return files, nil
+}
+
+// readObject returns the JSON object in a file, with the types of usertext.JSON.
+func readObject(path string) (map[string]any, error) {
+	text, err := usertext.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("-config: %w", err)
+	}
+	value, err := usertext.JSON(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s, %w", path, err)
+	}
+	object, ok := value.(map[string]any)
+	if !ok {
+		return nil, fmt.Errorf(`%s must hold one JSON object, such as {"name": "a1"}`, path)
+	}
+	return object, nil
+}

@@ -1,0 +1,74 @@
+package usertext
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"strings"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+const (
+	byteOrderMark = "\ufeff"
+	markLittle    = "\xff\xfe" // the mark in UTF-16
+	markBig       = "\xfe\xff"
+	endOfFile     = "\x1a" // the command copy of Windows appends it
+)
+
+// lineEnds also removes the byte order marks of files that were appended to each other.
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n", byteOrderMark, "")
+
+// Decode returns UTF-8 or UTF-16 as UTF-8, without byte order marks, and with \n for every line end.
+// Bytes of other encodings stay as they are, because they do no harm in a comment.
+func Decode(data []byte) (string, error) {
+	text := string(data)
+	if order := utf16Order(data); order != nil {
+		if len(data)%2 != 0 {
+			return "", errors.New("the file begins in UTF-16, but is cut off or goes on in another encoding; save it as UTF-8")
+		}
+		units := make([]uint16, len(data)/2)
+		for i := range units {
+			units[i] = order.Uint16(data[2*i:])
+		}
+		text = string(utf16.Decode(units))
+	}
+	if strings.ContainsRune(text, 0) {
+		return "", errors.New("the file is no text, or is in UTF-32, or only partly in UTF-16; save it as UTF-8")
+	}
+	return lineEnds.Replace(strings.TrimSuffix(text, endOfFile)), nil
+}
+
+// utf16Order returns nil unless data is in UTF-16. Without a mark, the zeros tell: settings are mostly ASCII,
+// and each such character has one zero byte, always on the same side.
+func utf16Order(data []byte) binary.ByteOrder {
+	var zeros [2]int
+	for i, b := range data {
+		if b == 0 {
+			zeros[i%2]++
+		}
+	}
+	most := len(data) * 3 / 8 // three quarters of the characters
+	switch {
+	case bytes.HasPrefix(data, []byte(markLittle)):
+		return binary.LittleEndian
+	case bytes.HasPrefix(data, []byte(markBig)):
+		return binary.BigEndian
+	case len(data) < 2:
+	case zeros[1] > most && data[1] == 0:
+		return binary.LittleEndian
+	case zeros[0] > most && data[0] == 0:
+		return binary.BigEndian
+	}
+	return nil
+}
+
+// isRandom reports whether data looks like the output of /dev/urandom, which may begin with a mark by chance.
+func isRandom(data []byte) bool {
+	if zeros := bytes.Count(data, []byte{0}); zeros > len(data)/4 || len(data) == 2 && utf16Order(data) != nil {
+		return false
+	}
+	data = bytes.TrimSuffix(data, []byte(endOfFile))
+	return !utf8.Valid(data) || bytes.ContainsFunc(data, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) })
+}

@@ -1,0 +1,102 @@
+// Package usertext reads the text that users give in files, variables and flags, however their editor or shell has
+// written it. docs/formats.md has the rules and the limits. No error quotes more than one character of a value,
+// because the value may be a secret.
+package usertext
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// MaxSize is the size in bytes of the largest file.
+const MaxSize = 1 << 20
+
+const (
+	writerTimeout = 3 * time.Second  // for a program to open a named pipe
+	pipeTimeout   = 30 * time.Second // for that program to finish; it may ask a vault, or a person
+	pipePoll      = 10 * time.Millisecond
+)
+
+// ReadFile returns the text of a file or a pipe, as [Decode] does. Its errors name path, unless that [LooksLikeKey].
+func ReadFile(path string) (string, error) {
+	data, err := readBytes(path)
+	if err != nil {
+		return "", err
+	}
+	text, err := Decode(data)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return text, nil
+}
+
+// ReadSecret returns the one value in a file, such as a token, without comment lines and as [Value] does. A file with
+// several other lines, or with bytes that are no text, is the secret as a whole, without the white space around it.
+// A file without a secret gives "" and no error.
+func ReadSecret(path string) (string, error) {
+	data, err := readBytes(path)
+	if err != nil {
+		return "", err
+	}
+	whole := strings.TrimSpace(strings.TrimPrefix(string(data), byteOrderMark))
+	text, err := Decode(data)
+	if isRandom(data) {
+		return whole, nil
+	} else if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	all := Lines(text)
+	var lines []string
+	for _, line := range all {
+		if !strings.HasPrefix(line, "#") || len(all) == 1 && !strings.Contains(line, " ") { // a password may begin with #
+			lines = append(lines, line)
+		}
+	}
+	switch {
+	case len(lines) <= 1:
+		return Value(strings.Join(lines, "")), nil
+	case utf16Order(data) != nil:
+		return strings.TrimSpace(text), nil
+	}
+	return whole, nil
+}
+
+func readBytes(path string) ([]byte, error) {
+	f, err := os.OpenFile(path, os.O_RDONLY|noWait, 0)
+	if err != nil && LooksLikeKey(path) {
+		return nil, fmt.Errorf("the path looks like a key, and is not shown: %w", errors.Unwrap(err))
+	} else if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	start := time.Now()
+	f.SetReadDeadline(start.Add(pipeTimeout)) // fails for a regular file, which needs none
+	var data []byte
+	for {
+		more, err := io.ReadAll(io.LimitReader(f, int64(MaxSize+1-len(data))))
+		data = append(data, more...)
+		busy := errors.Is(err, syscall.EAGAIN) // on systems where Go cannot wait for a pipe
+		switch {
+		case len(data) > MaxSize:
+			return nil, fmt.Errorf("%s is larger than %d bytes", path, MaxSize)
+		case errors.Is(err, os.ErrDeadlineExceeded), busy && time.Since(start) > pipeTimeout:
+			return nil, fmt.Errorf("%s is a pipe or a device, and has not ended within %v", path, pipeTimeout)
+		case busy:
+		case err != nil || len(data) > 0 || info.Mode()&fs.ModeNamedPipe == 0:
+			return data, err
+		case time.Since(start) > writerTimeout:
+			return nil, fmt.Errorf("%s is a pipe, and no program writes to it", path)
+		}
+		time.Sleep(pipePoll)
+	}
+}

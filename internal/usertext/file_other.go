@@ -1,0 +1,5 @@
+//go:build !unix
+
+package usertext
+
+const noWait = 0

@@ -1,0 +1,32 @@
+package usertext
+
+import (
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"strings"
+)
+
+// ParseKey decodes a key of 16, 24 or 32 bytes in hexadecimal or base64. Text that is
+// valid in both forms counts as hexadecimal: 32 hexadecimal digits are also the base64
+// form of 24 bytes, but a random key has this form only once in 2^49 times.
+func ParseKey(text string) ([]byte, error) {
+	for _, decode := range []func(string) ([]byte, error){
+		hex.DecodeString,
+		base64.StdEncoding.DecodeString, base64.RawStdEncoding.DecodeString,
+		base64.URLEncoding.DecodeString, base64.RawURLEncoding.DecodeString,
+	} {
+		if key, err := decode(Trim(Value(text))); err == nil && (len(key) == 16 || len(key) == 24 || len(key) == 32) {
+			return key, nil
+		}
+	}
+	return nil, errors.New("a key is 16, 24 or 32 bytes in hexadecimal or base64")
+}
+
+// LooksLikeKey reports whether a path is most likely a secret in the wrong place: a key of the cluster, or a
+// private key in PEM form, without its first line or in base64 once more.
+func LooksLikeKey(path string) bool {
+	_, err := ParseKey(path)
+	const ed25519, dashes = "MC4CAQAwBQYDK2Vw", "LS0tLS1CRUdJTi" // how PKCS #8 and "-----BEGIN " begin in base64
+	return err == nil || strings.Contains(path, "-----BEGIN ") || strings.HasPrefix(path, ed25519) || strings.HasPrefix(path, dashes)
+}

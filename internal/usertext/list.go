@@ -1,0 +1,66 @@
+package usertext
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+// Item is an entry of a list.
+type Item struct {
+	Text string
+	Line int // from 1
+}
+
+// List returns the texts of [Items].
+func List(text string) (list []string) {
+	for _, item := range Items(text) {
+		list = append(list, item.Text)
+	}
+	return list
+}
+
+// Items splits a list at line ends, spaces, commas and semicolons, except in an item with quotes around it. A word that
+// begins with # or // begins a comment. The brackets of a JSON list and the dashes of a YAML list are skipped.
+func Items(text string) (items []Item) {
+	for i, line := range strings.Split(lineEnds.Replace(text), "\n") {
+		line = strings.TrimPrefix(Trim(line), "- ")
+		if rest, ok := strings.CutPrefix(line, "["); ok && !beginsWithIPv6(line) {
+			line = rest
+		}
+		for {
+			line = strings.TrimLeftFunc(line, isSeparator)
+			if line == "" || line[0] == '#' || strings.HasPrefix(line, "//") {
+				break
+			}
+			var word string
+			if word, line = cutItem(line); word != "" {
+				items = append(items, Item{word, i + 1})
+			}
+		}
+	}
+	return items
+}
+
+func isSeparator(r rune) bool { return isBlank(r) || r == ',' || r == ';' }
+
+// cutItem returns the item with which line begins. The item is empty for "" and for the bracket that ends a list.
+func cutItem(line string) (item, rest string) {
+	if inner, rest, ok := cutQuoted(line); ok {
+		if next, _ := utf8.DecodeRuneInString(rest); rest == "" || next == ']' || next == '#' || isSeparator(next) {
+			return Trim(inner), rest
+		}
+	}
+	if end := strings.IndexFunc(line, isSeparator); end >= 0 {
+		line, rest = line[:end], line[end:]
+	}
+	if strings.Count(line, "]") > strings.Count(line, "[") {
+		line = strings.TrimSuffix(line, "]")
+	}
+	return line, rest
+}
+
+// beginsWithIPv6 reports whether the bracket at the start of line belongs to an address such as [::1]:7946.
+func beginsWithIPv6(line string) bool {
+	inner, _, _ := strings.Cut(line[1:], "]")
+	return strings.Count(inner, ":") >= 2 && !strings.ContainsAny(inner, `["',; `)
+}

@@ -1,0 +1,49 @@
+package usertext
+
+import (
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// closing has the quote that ends each opening quote. Word processors write the curly ones.
+var closing = map[rune]rune{'"': '"', '\'': '\'', '“': '”', '‘': '’'}
+
+// isBlank reports whether r is white space, or an invisible character that comes along with copied text.
+func isBlank(r rune) bool {
+	return unicode.IsSpace(r) || r == '\ufeff' || r == '\u200b'
+}
+
+// Trim returns text without the white space and the byte order marks around it. That includes the mark of UTF-16,
+// because a shell drops only the zeros from $(cat FILE).
+func Trim(text string) string {
+	return strings.TrimFunc(strings.TrimPrefix(strings.TrimPrefix(text, markLittle), markBig), isBlank)
+}
+
+// Value is [Trim], and also removes one pair of quotes around the whole text. What is between the quotes stays as it is.
+func Value(text string) string {
+	text = Trim(text)
+	if inner, rest, ok := cutQuoted(text); ok && rest == "" {
+		return inner
+	}
+	return text
+}
+
+// cutQuoted returns the text between the quotes with which text begins, and the text behind them.
+func cutQuoted(text string) (inner, rest string, ok bool) {
+	first, size := utf8.DecodeRuneInString(text)
+	if last, isQuote := closing[first]; isQuote {
+		return strings.Cut(text[size:], string(last))
+	}
+	return "", "", false
+}
+
+// Lines returns the lines of text that are not blank, each as [Trim] does.
+func Lines(text string) (lines []string) {
+	for line := range strings.SplitSeq(lineEnds.Replace(text), "\n") {
+		if line = Trim(line); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
