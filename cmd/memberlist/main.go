@@ -7,6 +7,8 @@
 //
 // The exit status is 0 on success, 1 if something failed, 2 if the command line is wrong, 3 if
 // no agent answers, and 4 if the answer is "no". docs/command.md has an example of each verb.
+//
+// Called by the name serf, through a link, the command has the verbs of Serf instead: see docs/serf.md.
 package main
 
 import (
@@ -17,9 +19,11 @@ import (
 	"math"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfcli"
 	"github.com/swimguard/memberlist/internal/human"
 )
 
@@ -42,7 +46,16 @@ func verbs() []verb {
 }
 
 func main() {
-	os.Exit(run(os.Args[1:], streams{in: os.Stdin, out: os.Stdout, err: os.Stderr}))
+	std := streams{in: os.Stdin, out: os.Stdout, err: os.Stderr}
+	if isSerf(os.Args[0]) {
+		os.Exit(serfcli.Run(os.Args[1:], std.out, std.err, func(args []string) int { return serfAgent(args, std) }))
+	}
+	os.Exit(run(os.Args[1:], std))
+}
+
+// isSerf reports whether the path by which the command was called ends in Serf's name. Windows ignores the case of names.
+func isSerf(path string) bool {
+	return strings.TrimSuffix(strings.ToLower(filepath.Base(path)), ".exe") == "serf"
 }
 
 // run runs the command line and returns the exit status.

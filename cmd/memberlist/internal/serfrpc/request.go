@@ -2,6 +2,7 @@ package serfrpc
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -32,36 +33,33 @@ func readRequest(in io.Reader) (r request, err error) {
 		Command string
 		Seq     uint64
 	}
-	if err = decode(in, &header); err == nil && commands[header.Command].hasBody {
-		err = decode(in, &r)
+	if err = decode(in, maxValue, &header); err == nil && commands[header.Command].hasBody {
+		err = decode(in, maxValue, &r)
 	}
 	r.command, r.seq = header.Command, header.Seq
 	return r, err
 }
 
-func decode(in io.Reader, into any) error {
-	value, err := readValue(in)
+func decode(in io.Reader, limit uint64, into any) error {
+	value, err := readValue(in, limit)
 	if err != nil {
 		return err
 	}
 	return codec.NewDecoderBytes(value, format).Decode(into)
 }
 
-// maxValue is the size in bytes of the largest header or body.
+// maxValue is the size in bytes of the largest header or body of a request.
 const maxValue = 64 << 10
 
-var (
-	errTooLarge  = errors.New("the request is larger than 64 KiB")
-	errExtension = errors.New("the request has a MessagePack extension")
-)
+var errExtension = errors.New("the message has a MessagePack extension")
 
-// readValue returns the bytes of one MessagePack value. The codec does not get the
+// readValue returns the bytes of one MessagePack value, which are at most limit. The codec does not get the
 // connection itself, because it allocates as much as a length in the input says.
-func readValue(in io.Reader) (value []byte, err error) {
+func readValue(in io.Reader, limit uint64) (value []byte, err error) {
 	// read adds n bytes to value, and returns them as a number.
 	read := func(n uint64) (number uint64) {
-		if err == nil && uint64(len(value))+n > maxValue {
-			err = errTooLarge
+		if err == nil && uint64(len(value))+n > limit {
+			err = fmt.Errorf("the message is larger than %d KiB", limit>>10)
 		}
 		if err != nil {
 			return 0

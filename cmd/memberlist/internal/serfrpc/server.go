@@ -7,6 +7,7 @@
 //	request.go   reading a request
 //	commands.go  the commands that have one reply
 //	streams.go   events, the log and queries, which have many
+//	conn.go      the other side: a connection to an agent
 package serfrpc
 
 import (

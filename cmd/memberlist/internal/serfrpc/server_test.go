@@ -73,7 +73,7 @@ func (p *peer) call(command string, body fields, want refusal) {
 }
 
 func (p *peer) read() (f fields) {
-	if err := decode(p.conn, &f); err != nil {
+	if err := decode(p.conn, maxValue, &f); err != nil {
 		return fields{"Error": err}
 	}
 	return f
@@ -205,7 +205,7 @@ func TestReadValueFindsTheEndOfEachType(t *testing.T) {
 		nil, 1, -1, -100, -1000, -100000, int64(-1 << 40), uint8(200), uint16(1000), uint32(100000), uint64(1 << 40), float32(1), 1.0, large, fields{"a": []int{1}},
 		"a", strings.Repeat("a", 40), strings.Repeat("a", 300), make([]byte, 3), make([]byte, 300),
 	})
-	if got, err := readValue(strings.NewReader(string(value) + "next")); err != nil || !bytes.Equal(got, value) {
+	if got, err := readValue(strings.NewReader(string(value)+"next"), maxValue); err != nil || !bytes.Equal(got, value) {
 		t.Errorf("read %d of %d bytes: %v", len(got), len(value), err)
 	}
 }
@@ -216,7 +216,7 @@ func FuzzReadRequest(f *testing.F) {
 	f.Add([]byte("POST / HTTP/1.1\r\n"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		readRequest(bytes.NewReader(data))
-		if value, err := readValue(bytes.NewReader(data)); len(value) > maxValue || err == nil && !bytes.HasPrefix(data, value) {
+		if value, err := readValue(bytes.NewReader(data), maxValue); len(value) > maxValue || err == nil && !bytes.HasPrefix(data, value) {
 			t.Errorf("read %x", value)
 		}
 	})

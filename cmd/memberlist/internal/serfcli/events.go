@@ -1,0 +1,190 @@
+package serfcli
+
+import (
+	"flag"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/serf"
+)
+
+// nameAndPayload returns the part of a request that events and queries share. kind is "An event" or "A query".
+func nameAndPayload(kind string, args []string) (fields, error) {
+	switch len(args) {
+	case 0:
+		return nil, misuse(kind + " name must be specified.")
+	case 1:
+		return fields{"Name": args[0]}, nil
+	case 2:
+		return fields{"Name": args[0], "Payload": []byte(args[1])}, nil
+	}
+	return nil, misuse("Too many command line arguments. Only a name and payload must be specified.")
+}
+
+var eventVerb = verb{
+	name: "event", args: "[options] name payload", summary: "Send an event to every member",
+	define: func(fs *flag.FlagSet) action {
+		coalesce := fs.Bool("coalesce", true, "let a member skip the event if a newer one of the same name follows at once")
+		return func(s *session, args []string) error {
+			body, err := nameAndPayload("An event", args)
+			if err != nil {
+				return err
+			}
+			body["Coalesce"] = *coalesce
+			return s.sayIfDone(s.call("event", body, nil, "Error sending event"), "Event '%s' dispatched! Coalescing enabled: %t", args[0], *coalesce)
+		}
+	},
+}
+
+// queryRecord is one of the replies to a query.
+type queryRecord struct {
+	Type, From string // Type is "ack", "response" or "done"
+	Payload    []byte
+}
+
+var queryVerb = verb{
+	name: "query", args: "[options] name payload", summary: "Ask the members, and print their answers",
+	define: func(fs *flag.FlagSet) action {
+		var nodes, tagWords option.Repeated
+		fs.Var(&nodes, "node", "ask only the member with this `name`; may be repeated")
+		fs.Var(&tagWords, "tag", "ask only members whose tag matches: `key=regexp`; may be repeated")
+		timeout := fs.Duration("timeout", 0, "`time` to wait for answers (default: the agent chooses it by the size of the cluster)")
+		relays := fs.Int("relay-factor", 0, "the `number` of other members that pass on a copy of each answer")
+		noAck, format := fs.Bool("no-ack", false, "members do not confirm that the query has arrived"), formatFlag(fs)
+		return func(s *session, args []string) error {
+			tags, err := parseTags(tagWords)
+			if err != nil {
+				return err
+			}
+			body, err := nameAndPayload("A query", args)
+			switch {
+			case err != nil:
+				return err
+			case *relays < 0 || *relays > math.MaxUint8:
+				s.say("Relay factor must be between 0 and 255")
+				return errSaid
+			case *format != "text" && *format != "json":
+				s.say("Invalid format: %s", *format)
+				return errSaid
+			}
+			maps.Copy(body, fields{"FilterNodes": nodes, "FilterTags": tags, "RequestAck": !*noAck, "RelayFactor": *relays, "Timeout": *timeout})
+			if err := s.call("query", body, nil, "Error sending query"); err != nil {
+				return err
+			} else if *format == "json" {
+				return s.printAnswersAsJSON()
+			}
+			s.say("Query '%s' dispatched", args[0])
+			return s.printAnswers(!*noAck)
+		}
+	},
+}
+
+func (s *session) printAnswers(withAcks bool) error {
+	counts := map[string]int{}
+	if follow(s, func(r queryRecord) bool {
+		switch counts[r.Type]++; r.Type {
+		case "ack":
+			s.say("Ack from '%s'", human.Text(r.From))
+		case "response": // scripts need the answer as it is, with all its lines
+			s.say("Response from '%s': %s", human.Text(r.From), strings.TrimSuffix(string(r.Payload), "\n"))
+		}
+		return r.Type != "done"
+	}) {
+		return errSaid
+	}
+	if withAcks {
+		s.say("Total Acks: %d", counts["ack"])
+	}
+	s.say("Total Responses: %d", counts["response"])
+	return nil
+}
+
+func (s *session) printAnswersAsJSON() error {
+	var acks []string
+	answers := map[string]string{}
+	if follow(s, func(r queryRecord) bool {
+		switch r.Type {
+		case "ack":
+			acks = append(acks, r.From)
+		case "response":
+			answers[r.From] = string(r.Payload)
+		}
+		return r.Type != "done"
+	}) {
+		return errSaid
+	}
+	return printJSON(s.out, fields{"Acks": acks, "Responses": answers})
+}
+
+var reachabilityVerb = verb{
+	name: "reachability", args: "[options]", summary: "Check that every living member gets a query and can reply",
+	define: func(fs *flag.FlagSet) action {
+		verbose := fs.Bool("verbose", false, "print each reply, and the time it took")
+		return func(s *session, _ []string) error { return s.reachability(*verbose) }
+	},
+}
+
+func (s *session) reachability(verbose bool) error {
+	var list memberList
+	if err := s.call("members", nil, &list, "Error getting members"); err != nil {
+		return err
+	}
+	alive, acks := map[string]int{}, map[string]int{}
+	for _, m := range list.Members {
+		if m.Status == "alive" {
+			alive[human.Text(m.Name)]++
+		}
+	}
+	s.say("Total members: %d, live members: %d", len(list.Members), len(alive))
+	if err := s.call("query", fields{"Name": serf.InternalQueryPrefix + "ping", "RequestAck": true}, nil, "Error sending query"); err != nil {
+		return err
+	}
+	s.say("Starting reachability test...")
+	var last time.Duration
+	began := time.Now()
+	if follow(s, func(r queryRecord) bool {
+		if name := human.Text(r.From); r.Type == "ack" {
+			if last = time.Since(began); verbose {
+				s.say("\tAck from '%s'", name)
+			}
+			if acks[name]++; acks[name] > 1 {
+				s.say("Duplicate response from '%s'", name)
+			}
+		}
+		return r.Type != "done"
+	}) {
+		s.say("Test interrupted")
+		return errSaid
+	}
+	if verbose {
+		s.say("Query time: %.2f sec, time to last response: %.2f sec", time.Since(began).Seconds(), last.Seconds())
+	}
+	return s.judgeAcks(alive, acks)
+}
+
+// judgeAcks compares the living members with the number of acks from each name.
+func (s *session) judgeAcks(alive, acks map[string]int) (err error) {
+	complain := func(heading string, names []string, advice string) {
+		if len(names) > 0 {
+			s.say("%s\n\t%s\n%s", heading, strings.Join(names, "\n\t"), advice)
+			err = errSaid
+		}
+	}
+	among := func(all map[string]int, wanted func(string) bool) []string {
+		return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return !wanted(name) })
+	}
+	complain("Several acks came from:", among(acks, func(name string) bool { return acks[name] > 1 }),
+		"Give each member a name of its own.")
+	complain("Received more acks than live nodes! Acks from non-live nodes:", among(acks, func(name string) bool { return alive[name] == 0 }),
+		"These members run, and the agent did not list them as alive."+networkAdvice)
+	complain("Received less acks than live nodes! Missing acks from:", among(alive, func(name string) bool { return acks[name] == 0 }),
+		"The query or its ack was lost, or these members have just failed."+networkAdvice)
+	return s.sayIfDone(err, "Successfully contacted all live nodes")
+}
+
+const networkAdvice = "\nEvery member must reach the address that \"serf members\" shows for every other, by UDP and by TCP.\nLook for a firewall, a NAT or a wrong -advertise."

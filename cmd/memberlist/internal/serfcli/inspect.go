@@ -1,0 +1,84 @@
+package serfcli
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/serf"
+)
+
+// stats returns facts about the agent, by section and name.
+func (s *session) stats() (facts map[string]map[string]string, err error) {
+	err = s.call("stats", nil, &facts, "Error querying agent")
+	return facts, err
+}
+
+var infoVerb = verb{
+	name: "info", args: "[options]", summary: "Print the agent's name, tags, handlers and counters",
+	define: func(fs *flag.FlagSet) action {
+		format := formatFlag(fs)
+		return func(s *session, _ []string) error {
+			facts, err := s.stats()
+			if err != nil {
+				return err
+			}
+			var text strings.Builder
+			for _, section := range slices.Sorted(maps.Keys(facts)) {
+				fmt.Fprintf(&text, "%s:\n", section)
+				for _, name := range slices.Sorted(maps.Keys(facts[section])) {
+					fmt.Fprintf(&text, "\t%s = %s\n", name, facts[section][name])
+				}
+			}
+			return s.print(*format, facts, text.String())
+		}
+	},
+}
+
+var monitorVerb = verb{
+	name: "monitor", args: "[options]", summary: "Print the agent's log and events as they come",
+	define: func(fs *flag.FlagSet) action {
+		level := fs.String("log-level", "info", "the lowest `level` that is printed: trace, debug, info, warn or err")
+		return func(s *session, _ []string) error { return s.monitor(*level) }
+	},
+}
+
+func (s *session) monitor(level string) error {
+	if err := s.call("stream", fields{"Type": "*"}, nil, "Error starting stream"); err != nil {
+		return err
+	}
+	if err := s.call("monitor", fields{"LogLevel": level}, nil, "Error starting monitor"); err != nil {
+		return err
+	}
+	if follow(s, func(record fields) bool {
+		if line, isLog := record["Log"]; isLog {
+			s.say("%s", line)
+			return true
+		}
+		s.say("Event Info:")
+		for _, name := range slices.Sorted(maps.Keys(record)) {
+			s.say("\t%s: %#v", human.Text(name), record[name])
+		}
+		return true
+	}) {
+		return nil
+	}
+	s.say("\nRemote side ended the monitor! The agent has stopped, or the connection broke.")
+	return errSaid
+}
+
+// release is the release of Serf whose command this package follows.
+const release = "0.11.0"
+
+var versionVerb = verb{
+	name: "version", summary: "Print the release of Serf that this command stands in for", local: true,
+	define: func(*flag.FlagSet) action {
+		return func(s *session, _ []string) error {
+			s.say("%s\nAgent Protocol: %d (Understands back to: %d)", release, serf.ProtocolVersionMax, serf.ProtocolVersionMin)
+			return nil
+		}
+	},
+}

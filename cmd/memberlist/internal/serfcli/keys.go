@@ -1,0 +1,93 @@
+package serfcli
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// keyReply is the agent's reply to the commands for keys.
+type keyReply struct {
+	Messages map[string]string // by member
+	Keys     map[string]int    // how many members have each key
+	NumNodes int
+}
+
+// keyStep is what a flag of the verb keys does and prints.
+type keyStep struct{ flag, help, before, after, ifFailed string }
+
+var (
+	keyChanges = []keyStep{
+		{"install", "let every member accept this `key`", "Installing key on all members...", "Successfully installed key!", "Error installing key"},
+		{"use", "let every member encrypt with this installed `key`", "Changing primary key on all members...", "Successfully changed primary key!", "Error changing primary key"},
+		{"remove", "let every member forget this `key`, which none may use", "Removing key on all members...", "Successfully removed key!", "Error removing key"},
+	}
+	keyListing = keyStep{"list", "print each key, and how many members have it", "Asking all members for installed keys...", "Keys gathered, listing cluster keys...", "Failed to gather member keys"}
+)
+
+var keysVerb = verb{
+	name: "keys", args: "[options]...", summary: "List or change the encryption keys of all members",
+	define: func(fs *flag.FlagSet) action {
+		keys := map[keyStep]*string{}
+		for _, step := range keyChanges {
+			keys[step] = fs.String(step.flag, "", step.help)
+		}
+		list := fs.Bool(keyListing.flag, false, keyListing.help)
+		return func(s *session, _ []string) error {
+			chosen := slices.DeleteFunc(slices.Clone(keyChanges), func(step keyStep) bool { return *keys[step] == "" })
+			switch {
+			case len(chosen) == 0 && *list:
+				return s.listKeys()
+			case len(chosen) == 0:
+				return misuse("")
+			case len(chosen) > 1 || *list:
+				s.say("Only one of -install, -use, -remove, or -list allowed")
+				return errSaid
+			}
+			_, err := s.askForKeys(chosen[0], chosen[0].flag+"-key", fields{"Key": *keys[chosen[0]]})
+			return err
+		}
+	},
+}
+
+func (s *session) askForKeys(step keyStep, command string, body fields) (reply keyReply, err error) {
+	if err := s.connect(); err != nil {
+		return reply, err
+	}
+	s.say("==> %s", step.before)
+	if err = s.call(command, body, &reply, step.ifFailed); err != nil {
+		var rows [][]string
+		for _, name := range slices.Sorted(maps.Keys(reply.Messages)) {
+			rows = append(rows, []string{"failed:", name, reply.Messages[name]})
+		}
+		if len(rows) > 0 {
+			s.say("%s", columns(rows))
+		}
+		s.say("")
+	}
+	return reply, s.sayIfDone(err, "==> %s", step.after)
+}
+
+func (s *session) listKeys() error {
+	reply, err := s.askForKeys(keyListing, "list-keys", nil)
+	var rows [][]string
+	for _, key := range slices.Sorted(maps.Keys(reply.Keys)) {
+		rows = append(rows, []string{key, fmt.Sprintf("[%d/%d]", reply.Keys[key], reply.NumNodes)})
+	}
+	return s.sayIfDone(err, "\n%s", columns(rows))
+}
+
+var keygenVerb = verb{
+	name: "keygen", summary: "Print a new encryption key", local: true,
+	define: func(*flag.FlagSet) action {
+		return func(s *session, _ []string) error {
+			key := make([]byte, 32)
+			rand.Read(key)
+			s.say("%s", base64.StdEncoding.EncodeToString(key))
+			return nil
+		}
+	},
+}

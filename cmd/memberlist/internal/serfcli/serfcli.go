@@ -1,0 +1,147 @@
+// Package serfcli has the verbs of Serf's command, which talk to an agent through Serf's RPC.
+//
+// Scripts read what the verbs print, so results and errors have Serf's words, streams and exit statuses. Even errors go
+// to standard output. Help and advice are ours.
+//
+//	serfcli.go  finding the verb, and help
+//	session.go  one run of a verb: its connection and its output
+//	members.go  members, join, leave, force-leave, tags, rtt
+//	events.go   event, query, reachability
+//	keys.go     keys, keygen
+//	inspect.go  info, monitor, version
+package serfcli
+
+import (
+	"cmp"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+)
+
+const (
+	exitOK     = 0
+	exitFailed = 1
+	exitNoVerb = 127
+)
+
+// verb is a subcommand.
+type verb struct {
+	name, args, summary string
+	local               bool // the verb asks no agent, and ignores its arguments
+
+	// define adds the verb's own flags, and returns the function that reads them.
+	define func(fs *flag.FlagSet) action
+}
+
+// An action returns an error whose text is ready to be printed.
+type action func(s *session, args []string) error
+
+// misuse is an error in the command line. The help of the verb follows its text, which may be empty.
+type misuse string
+
+func (m misuse) Error() string { return string(m) }
+
+// errSaid makes a verb fail without a further line.
+var errSaid = errors.New("the output says why")
+
+var verbs = []verb{
+	{name: "agent", summary: "Run one member until it is told to stop"},
+	eventVerb, forceLeaveVerb, infoVerb, joinVerb, keygenVerb, keysVerb, leaveVerb, membersVerb,
+	monitorVerb, queryVerb, reachabilityVerb, rttVerb, tagsVerb, versionVerb,
+}
+
+// Run runs a command line of Serf, and returns the exit status. agent runs the verb of that name.
+func Run(words []string, out, errOut io.Writer, agent func(args []string) int) int {
+	if hasAny(words, "-v", "--version") { // anywhere, even as the payload of an event
+		words = []string{"version"}
+	}
+	ours := words // what follows "--" is not for this function
+	if end := slices.Index(words, "--"); end >= 0 {
+		ours = words[:end]
+	}
+	wantsHelp := hasAny(ours, "-h", "-help", "--help")
+	at := slices.IndexFunc(ours, func(word string) bool { return !strings.HasPrefix(word, "-") })
+	found := slices.IndexFunc(verbs, func(v verb) bool { return at >= 0 && v.name == words[at] })
+	if found < 0 {
+		listVerbs(errOut)
+		if wantsHelp && at < 0 {
+			return exitOK
+		}
+		return exitNoVerb
+	}
+	switch v := verbs[found]; {
+	case wantsHelp && v.name == "agent":
+		return agent([]string{"-h"})
+	case wantsHelp:
+		v.usage(errOut)
+		return exitOK
+	case at > 0:
+		fmt.Fprintf(errOut, "Flags stand behind the verb: serf %s %s\n", v.name, words[0])
+		return exitFailed
+	case v.name == "agent":
+		return agent(words[1:])
+	default:
+		return v.run(words[1:], out, errOut)
+	}
+}
+
+func hasAny(words []string, wanted ...string) bool {
+	return slices.ContainsFunc(words, func(word string) bool { return slices.Contains(wanted, word) })
+}
+
+func (v verb) flags(s *session) (*flag.FlagSet, action) {
+	fs := flag.NewFlagSet(v.name, flag.ContinueOnError)
+	fs.Usage = func() {}
+	if !v.local {
+		fs.StringVar(&s.addr, "rpc-addr", "", "the agent's `host:port` for RPC (default: $SERF_RPC_ADDR, or "+defaultAddr+")")
+		fs.StringVar(&s.key, "rpc-auth", "", "the `key` that the agent asks for (default: $SERF_RPC_AUTH)")
+		s.addr, s.key = cmp.Or(os.Getenv("SERF_RPC_ADDR"), defaultAddr), os.Getenv("SERF_RPC_AUTH") // not as defaults, which help would print
+	}
+	return fs, v.define(fs)
+}
+
+const defaultAddr = "127.0.0.1:7373"
+
+func (v verb) run(words []string, out, errOut io.Writer) int {
+	s := &session{out: out}
+	defer s.close()
+	fs, act := v.flags(s)
+	fs.SetOutput(errOut)
+	err := error(misuse(""))
+	if v.local || fs.Parse(words) == nil {
+		err = act(s, fs.Args())
+	}
+	switch text, isMisuse := err.(misuse); {
+	case err == nil:
+		return exitOK
+	case isMisuse:
+		if text != "" {
+			s.say("%s\n", text)
+		}
+		v.usage(out)
+	case err != errSaid:
+		s.say("%v", err)
+	}
+	return exitFailed
+}
+
+func (v verb) usage(w io.Writer) {
+	fmt.Fprintf(w, "Usage: serf %s\n\n%s.\n", strings.TrimSpace(v.name+" "+v.args), v.summary)
+	if fs, _ := v.flags(new(session)); !v.local {
+		fmt.Fprintln(w)
+		fs.SetOutput(w)
+		fs.PrintDefaults()
+	}
+}
+
+func listVerbs(w io.Writer) {
+	fmt.Fprint(w, "Usage: serf [--version] [--help] <command> [<args>]\n\n")
+	for _, v := range verbs {
+		fmt.Fprintf(w, "    %-15s %s\n", v.name, v.summary)
+	}
+	fmt.Fprint(w, "\nThis is the command memberlist. Under that name it has further verbs.\n")
+}

@@ -1,0 +1,135 @@
+package serfcli
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfrpc"
+	"github.com/swimguard/memberlist/internal/human"
+)
+
+// session is one run of a verb.
+type session struct {
+	out       io.Writer
+	addr, key string
+	conn      *serfrpc.Conn // set by connect
+}
+
+// fields is the body of a request.
+type fields = map[string]any
+
+// failure puts Serf's words for a step before its error, and returns nil for nil.
+func failure(words string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", words, err)
+}
+
+// connect reaches the agent, once.
+func (s *session) connect() (err error) {
+	if s.conn == nil {
+		s.conn, err = serfrpc.Dial(s.addr, s.key)
+	}
+	return failure("Error connecting to Serf agent", err)
+}
+
+func (s *session) close() {
+	if s.conn != nil {
+		s.conn.Close()
+	}
+}
+
+// call is serfrpc.Conn.Call. An error of the command begins with ifFailed.
+func (s *session) call(command string, body fields, result any, ifFailed string) error {
+	if err := s.connect(); err != nil {
+		return err
+	}
+	return failure(ifFailed, s.conn.Call(command, body, result))
+}
+
+// follow passes the records of the open streams to each, until it returns false, the connection ends or the user presses Ctrl-C.
+func follow[T any](s *session, each func(T) bool) (interrupted bool) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	defer context.AfterFunc(ctx, s.close)()
+	for {
+		var record T
+		if s.conn.Next(&record) != nil || !each(record) {
+			return ctx.Err() != nil
+		}
+	}
+}
+
+// say prints a line.
+func (s *session) say(format string, args ...any) { fmt.Fprintf(s.out, format+"\n", args...) }
+
+// sayIfDone prints a line unless err is set, and returns err.
+func (s *session) sayIfDone(err error, format string, args ...any) error {
+	if err == nil {
+		s.say(format, args...)
+	}
+	return err
+}
+
+func formatFlag(fs *flag.FlagSet) *string {
+	return fs.String("format", "text", "the form of the output: `text|json`")
+}
+
+// print prints value or text, as the flag -format asks.
+func (s *session) print(format string, value any, text string) error {
+	switch format {
+	case "json":
+		return printJSON(s.out, value)
+	case "text":
+		s.say("%s", strings.TrimSpace(text))
+		return nil
+	}
+	return failure("Encoding error", fmt.Errorf(`%s "%s"`, "Invalid output format", format))
+}
+
+func printJSON(w io.Writer, value any) error {
+	encoder := json.NewEncoder(w)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(value)
+}
+
+// columns aligns rows of equal length, with two blanks between the columns. Unlike human.Table, it keeps the blanks
+// before an empty last cell, as Serf does.
+func columns(rows [][]string) string {
+	widths := map[int]int{}
+	for _, row := range rows {
+		for i := range row {
+			row[i] = human.Text(strings.TrimSpace(row[i])) // a member must not add rows by its name or tags
+			widths[i] = max(widths[i], utf8.RuneCountInString(row[i]))
+		}
+	}
+	var lines []string
+	for _, row := range rows {
+		for i := range len(row) - 1 {
+			row[i] = fmt.Sprintf("%-*s", widths[i], row[i])
+		}
+		lines = append(lines, strings.Join(row, "  "))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// parseTags reads words of the form key=value. The last value of a key wins.
+func parseTags(words []string) (map[string]string, error) {
+	tags := map[string]string{}
+	for _, word := range words {
+		key, value, ok := strings.Cut(word, "=")
+		if !ok || key == "" {
+			return nil, failure("Error: Invalid tag", fmt.Errorf("'%s'", word))
+		}
+		tags[key] = value
+	}
+	return tags, nil
+}
