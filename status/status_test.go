@@ -290,6 +290,18 @@ func TestPayloadsNeedTheTokenOnLoopbackToo(t *testing.T) {
 	})
 }
 
+func TestEventsTellAProxyNotToBuffer(t *testing.T) {
+	inRacks(t, status.Options{}, func(t *testing.T, c *racks) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		w := httptest.NewRecorder()
+		c.server.ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "http://localhost/v1/events", nil))
+		if header := w.Result().Header; header.Get("X-Accel-Buffering") != "no" || !w.Flushed {
+			t.Errorf("flushed: %v, with %v", w.Flushed, header)
+		}
+	})
+}
+
 func TestScrapesThatAreNotReadAreFew(t *testing.T) {
 	inRacks(t, status.Options{}, func(t *testing.T, c *racks) {
 		reads := make(chan struct{})
