@@ -4,13 +4,17 @@ import (
 	"maps"
 	"math"
 	"net/http"
+	"runtime"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/version"
 	"github.com/swimguard/memberlist/linkmap"
 )
 
@@ -61,6 +65,8 @@ func (c *probeCounts) write(out *exposition) {
 // serveMetrics is GET /metrics, for Prometheus. It never makes the Server collect.
 func (s *Server) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 	var out exposition
+	out.family("memberlist_build_info", "gauge", "Always 1. The labels have the versions of memberlist and of Go.")
+	out.line("", label("version", version.String())+label("goversion", runtime.Version()), 1)
 	states := map[string]float64{}
 	for _, m := range s.Members() {
 		states[m.State]++
@@ -93,15 +99,14 @@ func (c *collector) groups() *linkmap.Matrix {
 	return new(linkmap.Matrix)
 }
 
-// writeGroups leaves out the numbers that have too few samples. It uses human.Name, because two names
-// that are not UTF-8 must not become the same label.
+// writeGroups leaves out the numbers that have too few samples.
 func writeGroups(out *exposition, x *linkmap.Matrix) {
 	var loss exposition
 	out.family("memberlist_map_rtt_seconds", "gauge", "Round trips between two groups in the last ten minutes.")
 	loss.family("memberlist_map_loss_ratio", "gauge", "Share of the round trips between two groups that were lost in the last ten minutes.")
 	for i, from := range x.Places {
 		for j, to := range x.Places {
-			c, pair := x.Cell(i, j), label("from", human.Name(from.Group))+label("to", human.Name(to.Group))
+			c, pair := x.Cell(i, j), label("from", labelValue(from.Group))+label("to", labelValue(to.Group))
 			for q, rtt := range [...]time.Duration{c.P50, c.P90, c.P99} {
 				if rtt > 0 {
 					out.line("", pair+label("quantile", quantiles[q]), rtt.Seconds())
@@ -139,5 +144,17 @@ func placeNames(places []linkmap.Place) string {
 	for _, p := range places {
 		names = append(names, p.String())
 	}
-	return human.Names(names)
+	return human.List(names, labelValue)
+}
+
+// labelValue returns a name as it is. Prometheus takes only UTF-8, so any other name is quoted. A name that looks
+// like the result of such quoting is quoted too, because two names must not become one label.
+func labelValue(name string) string {
+	for inner := name; utf8.ValidString(inner); {
+		var err error
+		if inner, err = strconv.Unquote(inner); err != nil {
+			return name
+		}
+	}
+	return strconv.Quote(name)
 }

@@ -2,6 +2,7 @@ package status
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -156,7 +157,7 @@ func (s *MetricSink) write(out *exposition) {
 	for _, name := range slices.Sorted(maps.Keys(families)) {
 		family := families[name]
 		slices.SortFunc(family, func(a, b series) int { return strings.Compare(a.labels, b.labels) })
-		out.family(name, strings.Replace(string(family[0].kind), string(meter.Sample), "summary", 1), help[name])
+		out.family(name, strings.Replace(string(family[0].kind), string(meter.Sample), "summary", 1), cmp.Or(help[name], "Reported to go-metrics."))
 		for _, x := range family {
 			x.write(out)
 		}
@@ -192,10 +193,7 @@ type exposition struct {
 
 func (e *exposition) family(name, kind, help string) {
 	e.name = name
-	if help != "" {
-		fmt.Fprintf(e, "# HELP %s %s\n", name, help)
-	}
-	fmt.Fprintf(e, "# TYPE %s %s\n", name, kind)
+	fmt.Fprintf(e, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind)
 }
 
 // line writes a series of the last family. labels are results of label, one after the other.

@@ -3,9 +3,9 @@ package main
 import (
 	"flag"
 	"runtime"
-	"runtime/debug"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/version"
 )
 
 var versionVerb = verb{
@@ -22,12 +22,4 @@ var versionVerb = verb{
 	},
 }
 
-// buildVersion returns the version of the module from which this binary was built. Builds
-// without version control information have none.
-func buildVersion() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok || info.Main.Version == "" {
-		return "(unknown version)"
-	}
-	return info.Main.Version
-}
+func buildVersion() string { return version.String() }

@@ -73,11 +73,14 @@ func Name(name string) string {
 }
 
 // Names returns the first five names, and says how many more there are.
-func Names(names []string) string {
+func Names(names []string) string { return List(names, Name) }
+
+// List is Names with another way to write each name.
+func List(names []string, write func(string) string) string {
 	const most = 5
 	var shown []string
 	for _, name := range names[:min(most, len(names))] {
-		shown = append(shown, Name(name))
+		shown = append(shown, write(name))
 	}
 	text := strings.Join(shown, ", ")
 	if len(names) > most {

@@ -7,6 +7,7 @@ import (
 	"math"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -139,6 +140,48 @@ func TestGroupsWithHostileNamesComeAndGo(t *testing.T) {
 			t.Errorf("got %v", all)
 		}
 	})
+}
+
+func TestLabelsHaveTheNamesAsTheyAre(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		labels := map[string]string{"a": "a", "US East": "US East", `"Zürich"`: `"Zürich"`, "\xff": `"\xff"`, `"\xff"`: `"\"\\xff\""`}
+		names := append([]string{"first"}, slices.Sorted(maps.Keys(labels))...)
+		s, lists, _ := cluster(t, names, status.Options{Map: status.MapAlways, Group: func(n *memberlist.Node) string { return n.Name }})
+		all := scrape(t, s)
+		for _, label := range labels {
+			for _, want := range []string{fmt.Sprintf(`loss_ratio{from="first", to=%q}`, label), fmt.Sprintf(`loss_ratio{from=%q, to="first"}`, label)} {
+				if len(all.with(want)) != 1 {
+					t.Errorf("no %s in %q", want, all.with("loss_ratio"))
+				}
+			}
+		}
+		lists[slices.Index(names, "US East")].Shutdown()
+		time.Sleep(time.Minute)
+		if all = scrape(t, s); len(all.with(`where="US East"`)) != 1 {
+			t.Errorf("got %q", all.with("trouble"))
+		}
+	})
+}
+
+// The names and types that releases have offered must stay, so promtool's objections to them do too.
+func TestPromtoolObjectsOnlyToReleasedNames(t *testing.T) {
+	released := regexp.MustCompile(`(?m)^(\w+ counter metrics should have "_total" suffix|memberlist_map_rtt_seconds non-summary .*|` +
+		`(memberlist_(probe|pushPull)Node|serf_queue_\w+|serf_snapshot_appendLine) .*camelCase.*|serf_coordinate_adjustment_ms .*abbreviated units)\n`)
+	lint, w := command(t, "promtool", "check", "metrics"), httptest.NewRecorder()
+	synctest.Test(t, func(t *testing.T) {
+		sink := new(status.MetricSink)
+		sink.IncrCounter([]string{"serf", "events", "deploy"}, 1)
+		s, _, _ := cluster(t, []string{"a", "b"}, status.Options{Map: status.MapAlways, Metrics: sink, Group: func(n *memberlist.Node) string { return n.Name }})
+		s.ServeHTTP(w, httptest.NewRequest("GET", "http://localhost/metrics", nil))
+	})
+	if !regexp.MustCompile(`(?m)^memberlist_build_info\{version=".+",goversion="go.+"\} 1$`).Match(w.Body.Bytes()) {
+		t.Errorf("no build information in:\n%s", w.Body)
+	}
+	lint.Stdin, lint.Stdout, lint.Stderr = w.Body, nil, nil
+	out, err := lint.CombinedOutput()
+	if rest := released.ReplaceAll(out, nil); len(rest) > 0 || err != nil && len(out) == 0 {
+		t.Errorf("%v: %s", err, rest)
+	}
 }
 
 func TestNamesAndValuesAreThoseOfTheSinkOfGoMetrics(t *testing.T) {
