@@ -1,4 +1,4 @@
-# One agent on each node. docs/servers.md says how to make the image and the Secret.
+# One agent on each Linux node. docs/servers.md says how to make the image and the Secret.
 apiVersion: v1
 kind: Service
 metadata:
@@ -22,6 +22,8 @@ spec:
     metadata:
       labels: {app: memberlist}
     spec:
+      nodeSelector: {kubernetes.io/os: linux}
+      tolerations: [{operator: Exists}] # also the control plane, and every other tainted node
       terminationGracePeriodSeconds: 10
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -1,4 +1,4 @@
-# The short tests on three systems, and the builds for all platforms. All other checks are in .ci/run.
+# The short tests on three systems, the builds for all platforms, and the image. All other checks are in .ci/run.
 name: test
 
 on:
@@ -37,3 +37,12 @@ jobs:
         with:
           go-version-file: go.mod
       - run: GATES=build .ci/run
+
+  image:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: docker build -t memberlist . && docker run --rm memberlist version

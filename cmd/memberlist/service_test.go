@@ -4,14 +4,12 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -87,29 +85,4 @@ func TestVerbsReachAProcess(t *testing.T) {
 	if status, _ := a.exit(); status != exitOK {
 		t.Errorf("the agent ended with status %d", status)
 	}
-}
-
-func TestSystemdAcceptsTheUnit(t *testing.T) {
-	unit, err := os.ReadFile("../../deploy/memberlist.service")
-	path := filepath.Join(t.TempDir(), "memberlist.service")
-	if err = cmp.Or(err, os.WriteFile(path, bytes.ReplaceAll(unit, []byte("/usr/local/bin/memberlist"), []byte(command)), 0o644)); err != nil {
-		t.Fatal(err)
-	}
-	out, err := exec.Command("systemd-analyze", "verify", path).CombinedOutput()
-	if errors.Is(err, exec.ErrNotFound) {
-		t.Skip(err)
-	} else if err != nil || bytes.Contains(out, []byte("memberlist.service")) { // an unknown key is only a warning
-		t.Errorf("%v: %s", err, out)
-	}
-}
-
-func TestAgentAcceptsTheArgumentsOfTheManifest(t *testing.T) {
-	manifest, _ := os.ReadFile("../../deploy/kubernetes.yaml")
-	dir, line := t.TempDir(), "agent -print-config"
-	os.WriteFile(filepath.Join(dir, "keys"), []byte(testKeys[0]), 0o600)
-	pod := strings.NewReplacer("$(POD_IP)", "fd00::1", "$(NODE)", "node-1", "$(ZONE)", "", "/etc/memberlist", dir)
-	for _, arg := range regexp.MustCompile(` -( -.*)`).FindAllStringSubmatch(string(manifest), -1) {
-		line += pod.Replace(arg[1])
-	}
-	(&cluster{t: t}).check(line, exitOK, "node=node-1", "fd00::1")
 }

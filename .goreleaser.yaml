@@ -1,0 +1,80 @@
+# The archives and Debian packages of a release. This builds them into dist, and publishes nothing:
+#
+#   goreleaser release --snapshot --clean
+version: 2
+project_name: memberlist
+
+before:
+  hooks:
+    - sh deploy/prepare.sh bin/package
+
+builds:
+  - main: ./cmd/memberlist
+    env: [CGO_ENABLED=0]
+    flags: [-trimpath]
+    ldflags: ["-s -w -X github.com/swimguard/memberlist/internal/version.stamp=v{{ .Version }}"]
+    mod_timestamp: "{{ .CommitTimestamp }}"
+    targets:
+      - linux_amd64
+      - linux_arm64
+      - linux_arm_7
+      - darwin_amd64
+      - darwin_arm64
+      - freebsd_amd64
+      - freebsd_arm64
+      - windows_amd64
+      - windows_arm64
+
+archives:
+  - wrap_in_directory: true
+    format_overrides:
+      - {goos: windows, formats: [zip]}
+    files:
+      - src: README.md
+      - src: CHANGELOG.md
+      - src: LICENSE
+      - src: THIRD_PARTY.md
+      - {src: status/web/dist/licenses.txt, strip_parent: true}
+      - {src: bin/package/completions/*, dst: completions}
+      - src: deploy/memberlist.service
+      - src: deploy/kubernetes.yaml
+      - src: deploy/prometheus-rules.yml
+      - src: deploy/grafana-dashboard.json
+
+# The package has no link named serf, because /usr/bin/serf belongs to Serf's package.
+nfpms:
+  - formats: [deb]
+    file_name_template: "{{ .ConventionalFileName }}"
+    section: net
+    maintainer: The memberlist authors <swimguard@users.noreply.github.com>
+    homepage: https://github.com/swimguard/memberlist
+    license: Apache-2.0
+    description: |-
+      agent for cluster membership and failure detection
+      The agent tells which servers are alive, sends events and queries to them,
+      runs handlers, and names the host, rack or link that is broken.
+    dependencies: [ca-certificates, passwd]
+    scripts:
+      postinstall: deploy/debian/postinst
+      preremove: deploy/debian/prerm
+      postremove: deploy/debian/postrm
+    contents:
+      - {src: deploy/debian/00-key.json, dst: /etc/memberlist/00-key.json, type: config|noreplace}
+      - {src: bin/package/memberlist.service, dst: /usr/lib/systemd/system/memberlist.service}
+      - {src: bin/package/completions/memberlist.bash, dst: /usr/share/bash-completion/completions/memberlist}
+      - {src: bin/package/completions/_memberlist, dst: /usr/share/zsh/vendor-completions/_memberlist}
+      - {src: bin/package/completions/memberlist.fish, dst: /usr/share/fish/vendor_completions.d/memberlist.fish}
+      - {src: deploy/prometheus-rules.yml, dst: /usr/share/memberlist/prometheus-rules.yml}
+      - {src: deploy/grafana-dashboard.json, dst: /usr/share/memberlist/grafana-dashboard.json}
+      - {src: LICENSE, dst: /usr/share/doc/memberlist/copyright}
+      - {src: THIRD_PARTY.md, dst: /usr/share/doc/memberlist/THIRD_PARTY.md}
+      - {src: status/web/dist/licenses.txt, dst: /usr/share/doc/memberlist/licenses.txt}
+
+# CHANGELOG.md is written by hand.
+changelog:
+  disable: true
+
+release:
+  github: {owner: swimguard, name: memberlist}
+  prerelease: auto
+  footer: "[What has changed](https://github.com/swimguard/memberlist/blob/{{ .Tag }}/CHANGELOG.md)"

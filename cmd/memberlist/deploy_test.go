@@ -1,0 +1,139 @@
+//go:build unix
+
+package main
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+var top, _ = filepath.Abs("../..")
+
+// shipped returns a file by its path from the top of the repository.
+func shipped(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(top, path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// captures returns the first group of each match, and fails if there is none.
+func captures(t *testing.T, pattern, text string) (all []string) {
+	t.Helper()
+	for _, m := range regexp.MustCompile("(?m)"+pattern).FindAllStringSubmatch(text, -1) {
+		all = append(all, m[1])
+	}
+	if all == nil {
+		t.Fatalf("no %s in:\n%s", pattern, text)
+	}
+	return all
+}
+
+func writeFiles(t *testing.T, dir string, files map[string]string) {
+	t.Helper()
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestSystemdAcceptsTheUnit(t *testing.T) {
+	dir := t.TempDir()
+	writeFiles(t, dir, map[string]string{"memberlist.service": strings.ReplaceAll(shipped(t, "deploy/memberlist.service"), "/usr/local/bin/memberlist", command)})
+	out, err := exec.Command("systemd-analyze", "verify", filepath.Join(dir, "memberlist.service")).CombinedOutput()
+	if errors.Is(err, exec.ErrNotFound) {
+		t.Skip(err)
+	} else if err != nil || bytes.Contains(out, []byte("memberlist.service")) { // an unknown key is only a warning
+		t.Errorf("%v: %s", err, out)
+	}
+}
+
+func TestUnitAndPackageStartOnlyWithAKey(t *testing.T) {
+	unit, settings, state := shipped(t, "deploy/memberlist.service"), t.TempDir(), t.TempDir()
+	start := captures(t, `^ExecStart=/usr/local/bin/memberlist (.*)`, unit)[0]
+	if reload := captures(t, `^ExecReload=/usr/local/bin/memberlist (.*)`, unit)[0]; reload != start+" -print-config" {
+		t.Errorf("a reload checks %q, but the agent runs as %q", reload, start)
+	}
+	here := strings.NewReplacer("/etc/memberlist", settings, "/var/lib/memberlist", state)
+	writeFiles(t, settings, map[string]string{"00-key.json": here.Replace(shipped(t, "deploy/debian/00-key.json")), "host.json": `{"tags": {"rack": "r1"}}`})
+	c, line := &cluster{t: t}, here.Replace(start)+" -print-config"
+	c.check(line, exitUsage, filepath.Join(state, "keys"))
+	writeFiles(t, state, map[string]string{"keys": testKeys[0]})
+	c.check(line, exitOK, "rack=r1")
+}
+
+// systemd's watchdog sends SIGABRT. Go ends in the same way as after a panic.
+func TestUnitRestartsAnAbortedAgentButNotAWrongOne(t *testing.T) {
+	unit := shipped(t, "deploy/memberlist.service")
+	if final := captures(t, `^RestartPreventExitStatus=(.*)`, unit); !slices.Equal(final, []string{"2"}) || !strings.Contains(unit, "\nRestart=on-failure\n") {
+		t.Fatalf("the unit must restart after all failures but the status 2; it excepts %q", final)
+	}
+	for _, variable := range captures(t, `^Environment=(.*)`, unit) {
+		name, value, _ := strings.Cut(variable, "=")
+		t.Setenv(name, value)
+	}
+	var core syscall.Rlimit
+	if err := errors.Join(syscall.Getrlimit(syscall.RLIMIT_CORE, &core), syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{Max: core.Max})); err != nil {
+		t.Fatal(err)
+	}
+	defer syscall.Setrlimit(syscall.RLIMIT_CORE, &core)
+
+	if status, _ := launch(t, "wrong", "-no-such-flag").exit(); status != exitUsage {
+		t.Errorf("a wrong command line ends with status %d", status)
+	}
+	a := launchMember(t, "aborted", "-socket=off")
+	a.signal(syscall.SIGABRT)
+	a.exit()
+	if end := a.cmd.ProcessState.Sys().(syscall.WaitStatus); !end.Signaled() {
+		t.Errorf("the agent ended with status %d, and not by the signal", end.ExitStatus())
+	}
+}
+
+func TestPackagesAndImageHaveTheirFiles(t *testing.T) {
+	release, image, generated := shipped(t, ".goreleaser.yaml"), shipped(t, "Dockerfile"), t.TempDir()
+	prepare := exec.Command("sh", "deploy/prepare.sh", generated, command)
+	prepare.Dir = top
+	if out, err := prepare.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	copied := strings.Fields(strings.Join(captures(t, `^COPY ([^-].*) \S+$`, image), " "))
+	for _, path := range slices.Concat(copied, captures(t, `\b(?:src|main|postinstall|preremove|postremove): ([^,\n]+)`, release)) {
+		pattern := filepath.Join(top, path)
+		if name, ok := strings.CutPrefix(path, "bin/package/"); ok {
+			pattern = filepath.Join(generated, name)
+		}
+		if found, _ := filepath.Glob(pattern); found == nil {
+			t.Errorf("%s does not exist", path)
+		}
+	}
+	if unit, _ := os.ReadFile(filepath.Join(generated, "memberlist.service")); !bytes.Contains(unit, []byte("\nExecStart=/usr/bin/memberlist ")) {
+		t.Errorf("the package's unit does not run the package's command:\n%s", unit)
+	}
+	// The linker does not say if the variable of -X is missing.
+	for _, text := range []string{release, image} {
+		folder, variable, _ := strings.Cut(captures(t, `-X github.com/swimguard/memberlist/(\S+)=`, text)[0], ".")
+		captures(t, `^(var `+variable+` string)$`, shipped(t, folder+"/version.go"))
+	}
+	if module, builder := captures(t, `^go (\d+\.\d+)`, shipped(t, "go.mod"))[0], captures(t, `^FROM golang:(\S+)`, image)[0]; module != builder {
+		t.Errorf("the image is built with Go %s, and the module needs %s", builder, module)
+	}
+}
+
+func TestAgentAcceptsTheArgumentsOfTheManifest(t *testing.T) {
+	dir := t.TempDir()
+	writeFiles(t, dir, map[string]string{"keys": testKeys[0]})
+	pod := strings.NewReplacer("$(POD_IP)", "fd00::1", "$(NODE)", "node-1", "$(ZONE)", "", "/etc/memberlist", dir)
+	args := strings.Join(captures(t, ` -( -.*)`, shipped(t, "deploy/kubernetes.yaml")), "")
+	(&cluster{t: t}).check("agent -print-config"+pod.Replace(args), exitOK, "node=node-1", "fd00::1")
+}
