@@ -17,12 +17,14 @@ import (
 type handlerOptions struct {
 	texts   option.Repeated // check parses them, because option.Set would print a wrong one with its secret
 	keyFile string
+	flags   *flag.FlagSet
 	hooks.Settings
 }
 
 func (o *handlerOptions) addFlags(fs *flag.FlagSet) {
-	fs.Var(&o.texts, "on", "call a program, sh:COMMAND or a URL: `[events=]target`, such as\nmember-failed,trouble=/etc/memberlist/page.sh; may be repeated")
-	option.Time(fs, &o.Timeout, "on-timeout", 30*time.Second, time.Millisecond, option.Ever, "`time` after which a program of -on gets TERM, and KILL 5s later")
+	o.flags = fs
+	fs.Var(&o.texts, "on", "call a program, sh:COMMAND or a URL: `[events=]target`, such as\nmember-failed,trouble=/etc/memberlist/page.sh; may be repeated;\nalertmanager:, slack:, discord: or template:FILE may stand before a URL")
+	option.Time(fs, &o.Timeout, "on-timeout", 30*time.Second, time.Millisecond, option.Ever, "`time` after which a program of -on gets TERM, and KILL 5s later;\nSerf's handlers have no limit unless this is set")
 	fs.StringVar(&o.keyFile, "webhook-key-file", "", "sign what is sent to the URLs of -on with the key in this `file`")
 }
 
@@ -34,8 +36,23 @@ func (o *handlerOptions) check() (err error) {
 		}
 		o.Handlers = append(o.Handlers, h)
 	}
+	o.flags.Visit(func(f *flag.Flag) {
+		if f.Name == "on-timeout" {
+			o.SerfTimeout = o.Timeout
+		}
+	})
 	o.WebhookKey, err = readSecret("webhook-key-file", o.keyFile)
 	return err
+}
+
+// HandlerWarnings says which handlers will fail on this host as it is now, and what to do about each.
+func (o *Options) HandlerWarnings() (warnings []string) {
+	for i, h := range o.on.Handlers {
+		if err := h.Obstacle(); err != nil {
+			warnings = append(warnings, fmt.Sprintf("handler #%d: %v", i+1, err))
+		}
+	}
+	return warnings
 }
 
 // readSecret returns the file of a flag without the white space around it, or nothing if path is empty.
@@ -64,7 +81,11 @@ func (a *Agent) startHandlers() {
 func (a *Agent) setHandlers(o *Options) {
 	s := o.on.Settings
 	s.Env = []string{"MEMBERLIST_AGENT=" + a.socket} // so that the verbs in a script find this agent
+	s.Cluster = a.o.label
 	a.handlers.Set(s)
+	for _, warning := range o.HandlerWarnings() {
+		a.log.Warn("a handler is likely to fail", "err", warning)
+	}
 }
 
 // isHandled reports whether the filter of a script names this query.

@@ -77,5 +77,16 @@ func TestAgentWarnsOfLikelyMistakes(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		open("a", "-on trouble=true").shows("with -map always")
 		open("b", "-tag zone=a,rack=1").shows("its own -tag")
+		open("c", "-on true -on sh:/gone").shows("handler #2: /gone: no such file")
 	})
+}
+
+func TestSerfHandlersHaveNoTimeoutUnlessOneIsSet(t *testing.T) {
+	t.Chdir(t.TempDir())
+	os.WriteFile("c.json", []byte(`{"on-timeout": "1m"}`), 0o600)
+	for flags, want := range map[string]time.Duration{"": 0, "-on-timeout 30s": 30 * time.Second, "-config c.json": time.Minute} {
+		if o, _, err := parseAgent(t, strings.Fields(flags)...); err != nil || o.on.SerfTimeout != want {
+			t.Errorf("%s: %v, or the timeout is not %v", flags, err, want)
+		}
+	}
 }

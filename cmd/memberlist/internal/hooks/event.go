@@ -24,10 +24,16 @@ type Event struct {
 	Kind     string `json:"event"`    // one of kinds; in JSON it hides the name that package status uses
 	Observer string `json:"observer"` // this node; Runner.Handle sets it
 
+	cluster string // Settings.Cluster
 	ownTags map[string]string
 	ltime   serf.LamportTime
 	payload []byte
 	query   *serf.Query
+
+	// together has all members of the serf.MemberEvent in its first Event, because Serf's handlers get them in one call.
+	// The other Events have follows set.
+	together []Event
+	follows  bool
 }
 
 // FromSerf returns an Event for each member of e, or one for a user event or query.
@@ -37,7 +43,11 @@ func FromSerf(e serf.Event) (all []Event) {
 	case serf.MemberEvent:
 		for _, m := range e.Members {
 			out.Name, out.Addr, out.Tags = m.Name, m.Address(), m.Tags
+			out.follows = len(all) > 0
 			all = append(all, out)
+		}
+		if len(all) > 1 {
+			all[0].together = slices.Clone(all)
 		}
 		return all
 	case serf.UserEvent:
@@ -66,8 +76,13 @@ func (e Event) json() []byte {
 }
 
 // input returns the standard input of a script.
-func (e Event) input() []byte {
+func (e Event) input(ofSerf bool) (input []byte) {
 	switch {
+	case ofSerf && e.together != nil:
+		for _, member := range e.together {
+			input = append(input, member.input(false)...)
+		}
+		return input
 	case e.Finding != nil:
 		return append(e.json(), '\n')
 	case strings.HasPrefix(e.Kind, "member-"):

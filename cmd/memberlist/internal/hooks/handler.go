@@ -1,10 +1,9 @@
 package hooks
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"net/url"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -46,7 +45,9 @@ type Handler struct {
 	text    string // what was parsed
 	filter  Filter
 	command []string // nil for a webhook
-	webhook *url.URL
+	line    string   // what the shell gets; empty for a program
+	ofSerf  bool     // it shares one queue with Serf's other handlers
+	webhook *webhook
 }
 
 // filterPrefix does not match the = in a command's arguments or in a URL.
@@ -57,8 +58,8 @@ func cutFilter(text string) (filter, target string) {
 	return strings.TrimSuffix(prefix, "="), strings.TrimSpace(text[len(prefix):])
 }
 
-// Parse reads [EVENTS=]TARGET. TARGET is a program with its arguments, sh: and a line for the shell, or a URL. The
-// error does not repeat a URL or an argument, because these often hold a secret.
+// Parse reads [EVENTS=]TARGET. TARGET is a program with its arguments, sh: or serf: and a line for the shell, or a
+// webhook. The error does not repeat a URL or an argument, because these often hold a secret.
 func Parse(text string) (h Handler, err error) {
 	filter, target := cutFilter(text)
 	if h.filter, err = ParseFilter(filter); err != nil {
@@ -66,32 +67,45 @@ func Parse(text string) (h Handler, err error) {
 	}
 	h.text = text
 	line, forShell := strings.CutPrefix(target, "sh:")
+	if !forShell {
+		line, h.ofSerf = strings.CutPrefix(target, "serf:")
+	}
 	switch words := strings.Fields(line); {
-	case len(words) == 0:
+	case len(words) == 0 && !h.ofSerf:
 		err = errors.New("a program, sh:COMMAND or a URL is missing")
-	case forShell:
-		h.command = shell(line)
-	case strings.Contains(words[0], "://"):
-		h.webhook, err = url.Parse(target)
-		if err != nil || h.webhook.Hostname() == "" || h.webhook.Scheme != "http" && h.webhook.Scheme != "https" {
-			err = errors.New("a webhook must be a URL that begins with http:// or https://")
+	case forShell || h.ofSerf:
+		h.command, h.line = shell(line), line
+	case strings.Contains(words[0], "://") || formatPrefix.MatchString(target):
+		if h.webhook, err = parseWebhook(target); err != nil {
+			return h, err
+		}
+		h.text += h.webhook.source // an edited template makes another handler
+		if h.webhook.format == "alertmanager" && !h.filter.raisesAlerts() {
+			err = errors.New("an alert for Alertmanager begins with member-failed, trouble or link-slow; name one of these events, or none")
 		}
 	case strings.ContainsAny(line, "|;<>$`'\"") || slices.Contains(words, "&&"):
 		err = errors.New("quotes, pipes and variables need a shell; write sh: before the command")
 	default:
 		h.command = words
-		_, err = exec.LookPath(words[0])
+		err = checkProgram(words[0], false)
 	}
 	return h, err
 }
 
-// OfSerf turns one of Serf's event_handlers into a text for Parse. As under Serf, it runs in a shell and gets only Serf's events.
+// OfSerf turns one of Serf's event_handlers into a text for Parse. As under Serf, it runs in a shell, gets only Serf's
+// events, and takes turns with the others of its kind.
 func OfSerf(text string) string {
 	filter, target := cutFilter(text)
-	if filter == "" || filter == "*" {
-		filter = strings.Join(kinds[:serfKinds], ",")
+	elements := strings.Split(cmp.Or(filter, "*"), ",")
+	for i, element := range elements {
+		switch element {
+		case "*":
+			elements[i] = strings.Join(kinds[:serfKinds], ",")
+		case "user:", "query:":
+			elements[i] = strings.TrimSuffix(element, ":")
+		}
 	}
-	return filter + "=sh:" + target
+	return strings.Join(elements, ",") + "=serf:" + target
 }
 
 // Answers reports whether h is a script whose filter names this query.

@@ -3,6 +3,7 @@
 package hooks
 
 import (
+	"io"
 	"os"
 	"syscall"
 	"time"
@@ -16,3 +17,11 @@ func shell(line string) []string { return []string{"sh", "-c", line} }
 func ownGroup() *syscall.SysProcAttr          { return nil }
 func terminateGroup(leader *os.Process) error { return leader.Kill() }
 func killGroup(*os.Process, time.Time)        {}
+
+// release lets the copying go on until the last writer has ended, because a read from a pipe cannot be interrupted here.
+func release(pipe *os.File, copied <-chan struct{}, _ io.Writer) {
+	go func() {
+		<-copied
+		pipe.Close()
+	}()
+}

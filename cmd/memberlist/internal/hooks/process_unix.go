@@ -3,7 +3,9 @@
 package hooks
 
 import (
+	"io"
 	"os"
+	"os/exec"
 	"syscall"
 	"time"
 )
@@ -24,4 +26,36 @@ func killGroup(leader *os.Process, deadline time.Time) {
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
+}
+
+// maxPipe is the most that a pipe holds, unless root has enlarged it.
+const maxPipe = 1 << 20
+
+// release takes over the output of a script that has ended, while a process in the background keeps the pipe open.
+// It ends the copying into out, adds what the script has left in the pipe, and has the rest thrown away.
+func release(pipe *os.File, copied <-chan struct{}, out io.Writer) {
+	pipe.SetReadDeadline(time.Unix(1, 0))
+	<-copied
+	pipe.SetReadDeadline(time.Time{})
+	if raw, err := pipe.SyscallConn(); err == nil {
+		raw.Read(func(fd uintptr) bool {
+			rest := make([]byte, maxPipe)
+			n, _ := syscall.Read(int(fd), rest) // the pipe does not block
+			out.Write(rest[:max(n, 0)])
+			return true
+		})
+	}
+	// A writer without a reader dies of SIGPIPE. The reader is a process, so that a service outlives the agent too.
+	// The reader and the goroutine end with the last writer.
+	cat := exec.Command("cat")
+	cat.Stdin, cat.Env, cat.Dir, cat.SysProcAttr = pipe, []string{}, "/", ownGroup()
+	err := children.start(cat)
+	go func() {
+		if err != nil {
+			io.Copy(io.Discard, pipe)
+		}
+		if pipe.Close(); err == nil {
+			children.wait(cat)
+		}
+	}()
 }

@@ -1,9 +1,12 @@
 // Package hooks calls the agent's scripts and webhooks when something happens in the cluster.
 //
-//	handler.go             what to call, and for which events
-//	event.go               what it is told: environment, standard input, JSON
-//	runner.go              a queue for each handler
+//	handler.go, check.go   what to call, and for which events; what would keep it from running
+//	event.go, alert.go     what it is told: environment, standard input, JSON; the alert that an event begins or ends
+//	runner.go, queue.go    the handlers at work; the events that wait for them
 //	script.go, webhook.go  one call
+//	children.go            the processes that this one must wait for, among them orphans
+//	chat.go, template.go   the bodies for Slack and Discord; those that a user has written
+//	alertmanager.go        the alerts that are firing
 package hooks
 
 import (
@@ -12,6 +15,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,21 +25,18 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-const (
-	// maxQueue is how many events wait for one handler. A further one pushes the oldest out, but see worker.push.
-	maxQueue = 1024
-
-	// queryProcesses is how many queries a script answers at a time, beside its one process for other events. Queries
-	// have a queue of their own, because they have a deadline and no order.
-	queryProcesses = 3
-)
+// queryProcesses is how many queries a script answers at a time, beside its one process for other events. Queries
+// have a queue of their own, because they have a deadline and no order.
+const queryProcesses = 3
 
 // Settings are what a Runner can change while it runs.
 type Settings struct {
-	Handlers   []Handler
-	Timeout    time.Duration // of a script
-	Env        []string      // NAME=VALUE, added to the environment of scripts
-	WebhookKey []byte        // empty: no signature
+	Handlers    []Handler
+	Timeout     time.Duration // of a script
+	SerfTimeout time.Duration // of one of Serf's handlers; 0: none
+	Cluster     string        // its name in alerts; may be empty
+	Env         []string      // NAME=VALUE, added to the environment of scripts
+	WebhookKey  []byte        // empty: no signature
 }
 
 // Runner calls handlers. Its methods may be called from any goroutine, and only Close waits.
@@ -46,26 +47,30 @@ type Runner struct {
 
 	ctx    context.Context // ends the calls that are under way
 	cancel context.CancelFunc
-	loops  sync.WaitGroup // callLoop
+	loops  sync.WaitGroup // callLoop, serfLoop and alertLoop
+
+	stopReaping func()
 
 	mu       sync.Mutex
 	settings Settings
 	workers  map[string]*worker // by Handler.text; nil after Close
+	serf     *queue             // of all of Serf's handlers; nil until there is one
 }
 
 // worker has the queues of one handler. They are filled and closed under Runner.mu.
 type worker struct {
 	Handler
-	events, queries chan *Event
+	events, queries *queue       // nil for Alertmanager
+	alerts          *alertSet    // nil for all others
 	number          atomic.Int64 // its place in Settings.Handlers, from 1; 0 when it was removed
-	dropped         atomic.Int64 // since the last line in the log
-	alerts          atomic.Int64 // waiting events other than user events and queries
 }
 
-// New returns a Runner without handlers.
+// New returns a Runner without handlers. If this process inherits orphans, the Runner collects them until Close, and
+// no other package may start a process.
 func New(log *slog.Logger) *Runner {
 	r := &Runner{log: log, transport: http.DefaultTransport, grace: 5 * time.Second, workers: map[string]*worker{}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.stopReaping = reapOrphans()
 	for _, result := range []string{"ok", "failed", "dropped"} {
 		count(result, 0)
 	}
@@ -86,8 +91,12 @@ func (r *Runner) Set(s Settings) {
 	r.settings = s
 	numbers := map[string]int64{}
 	for i, h := range s.Handlers {
-		if numbers[h.text] = int64(i + 1); r.workers[h.text] == nil {
-			r.workers[h.text] = r.start(h)
+		switch numbers[h.text] = int64(i + 1); {
+		case h.ofSerf && r.serf == nil:
+			r.serf = newQueue(maxSerfQueue)
+			r.loops.Go(r.serfLoop)
+		case !h.ofSerf && r.workers[h.text] == nil:
+			r.workers[h.text] = r.start(h, numbers[h.text])
 		}
 	}
 	for text, w := range r.workers {
@@ -98,8 +107,21 @@ func (r *Runner) Set(s Settings) {
 	}
 }
 
-func (r *Runner) start(h Handler) *worker {
-	w := &worker{Handler: h, events: make(chan *Event, maxQueue), queries: make(chan *Event, maxQueue)}
+func (r *Runner) current() Settings {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.settings
+}
+
+func (r *Runner) start(h Handler, number int64) *worker {
+	w := &worker{Handler: h}
+	w.number.Store(number)
+	if h.webhook != nil && h.webhook.format == "alertmanager" {
+		w.alerts = newAlertSet()
+		r.loops.Go(func() { r.alertLoop(w) })
+		return w
+	}
+	w.events, w.queries = newQueue(maxQueue), newQueue(maxQueue)
 	r.loops.Go(func() { r.callLoop(w, w.events) })
 	for range queryProcesses {
 		r.loops.Go(func() { r.callLoop(w, w.queries) })
@@ -108,8 +130,12 @@ func (r *Runner) start(h Handler) *worker {
 }
 
 func (w *worker) close() {
-	close(w.events)
-	close(w.queries)
+	if w.alerts != nil {
+		close(w.alerts.changed)
+		return
+	}
+	w.events.close()
+	w.queries.close()
 }
 
 // Handle queues an event for each handler that wants it. self and tags are those of this node.
@@ -117,76 +143,88 @@ func (r *Runner) Handle(e Event, self string, tags map[string]string) {
 	e.Observer, e.ownTags = self, tags
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.workers == nil {
+		return
+	}
+	e.cluster = r.settings.Cluster
 	for _, w := range r.workers {
-		if w.filter.Matches(e.Kind, e.Topic) && w.push(&e) {
-			w.dropped.Add(1)
-			count("dropped", 1)
-		}
-	}
-}
-
-// push queues e, and reports whether an event was dropped. That is the oldest one, or e itself if it is
-// a message and an alert waits, because a flood of messages must not hide a failure.
-func (w *worker) push(e *Event) (dropped bool) {
-	queue := w.events
-	if e.query != nil && w.command != nil {
-		queue = w.queries
-	}
-	if len(queue) == maxQueue {
-		if queue == w.events && e.isMessage() && w.alerts.Load() > 0 {
-			return true
-		}
-		select {
-		case oldest := <-queue:
-			w.countAlert(oldest, -1)
-			dropped = true
+		switch {
+		case w.alerts != nil:
+			w.alerts.update(&e, w.filter)
+		case !w.filter.Matches(e.Kind, e.Topic):
+		case e.query != nil && w.command != nil:
+			w.queries.push(&e)
 		default:
+			w.events.push(&e)
 		}
 	}
-	w.countAlert(e, 1)
-	queue <- e
-	return dropped
-}
-
-func (w *worker) countAlert(e *Event, n int64) {
-	if !e.isMessage() {
-		w.alerts.Add(n)
+	if !e.follows && slices.ContainsFunc(r.settings.Handlers, func(h Handler) bool { return h.ofSerf && h.filter.Matches(e.Kind, e.Topic) }) {
+		r.serf.push(&e)
 	}
 }
 
 // callLoop ends when its queue is closed and empty.
-func (r *Runner) callLoop(w *worker, queue chan *Event) {
-	for e := range queue {
-		w.countAlert(e, -1)
-		number := w.number.Load()
-		if number == 0 || r.ctx.Err() != nil || queue == w.queries && expired(e.query.Deadline()) {
+func (r *Runner) callLoop(w *worker, q *queue) {
+	for e := range q.all {
+		if number := w.number.Load(); number == 0 || q == w.queries && expired(e.query.Deadline()) {
 			count("dropped", 1)
-			continue
-		}
-		name := fmt.Sprintf("#%d %v", number, w.Handler)
-		if n := w.dropped.Swap(0); n > 0 {
-			r.log.Warn("handler is too slow, and has missed events", "handler", name, "events", n)
-		}
-		if output, err := r.call(w.Handler, e); err != nil {
-			count("failed", 1)
-			r.log.Error("handler has failed", "handler", name, "event", e.Kind, "err", err, "output", string(output))
 		} else {
-			count("ok", 1)
+			r.deliver(w.Handler, number, e, q)
 		}
+	}
+}
+
+// serfLoop calls Serf's handlers one at a time: by the order of events, and for one event by the order of the settings.
+// As under Serf, each element of a filter that matches makes a call, and so does a query whose time has run out.
+// The loop ends when its queue is closed and empty.
+func (r *Runner) serfLoop() {
+	for e := range r.serf.all {
+		for i, h := range r.current().Handlers {
+			for _, element := range h.filter {
+				if h.ofSerf && (Filter{element}).Matches(e.Kind, e.Topic) {
+					r.deliver(h, int64(i+1), e, r.serf)
+				}
+			}
+		}
+	}
+}
+
+// logOf returns the log for the lines about one handler.
+func (r *Runner) logOf(h Handler, number int64) *slog.Logger {
+	return r.log.With("handler", fmt.Sprintf("#%d %v", number, h))
+}
+
+// deliver makes one call for an event from q, and counts and logs the result.
+func (r *Runner) deliver(h Handler, number int64, e *Event, q *queue) {
+	if r.ctx.Err() != nil {
+		count("dropped", 1)
+		return
+	}
+	log := r.logOf(h, number)
+	if n := q.dropped.Swap(0); n > 0 {
+		log.Warn("handler is too slow, and has missed events", "events", n)
+	}
+	if output, err := r.call(h, e, log); err != nil {
+		count("failed", 1)
+		log.Error("handler has failed", "event", e.Kind, "err", err, "output", string(output))
+	} else {
+		count("ok", 1)
 	}
 }
 
 // expired is false for the zero deadline of a query that another handler has answered.
 func expired(deadline time.Time) bool { return !deadline.IsZero() && time.Now().After(deadline) }
 
-func (r *Runner) call(h Handler, e *Event) (output []byte, err error) {
-	r.mu.Lock()
-	s := r.settings
-	r.mu.Unlock()
+func (r *Runner) call(h Handler, e *Event, log *slog.Logger) (output []byte, err error) {
+	s := r.current()
 	if h.webhook != nil {
-		return nil, r.post(h.webhook, e.json(), s.WebhookKey)
+		body, err := h.webhook.body(e)
+		if err != nil || len(body) == 0 {
+			return nil, err
+		}
+		return nil, r.post(h.webhook.url, body, s.WebhookKey, log)
 	}
-	if output, err = r.run(h.command, e, s); err == nil && e.query != nil && len(output) > 0 {
+	if output, err = r.run(h, e, s); err == nil && e.query != nil && len(output) > 0 {
 		if err = e.query.Respond(output); errors.Is(err, serf.ErrResponded) { // the first answer counts
 			err = nil
 		}
@@ -201,8 +239,12 @@ func (r *Runner) Close(patience time.Duration) {
 	for _, w := range r.workers {
 		w.close()
 	}
+	if r.workers != nil && r.serf != nil {
+		r.serf.close()
+	}
 	r.workers = nil
 	r.mu.Unlock()
+	defer r.stopReaping()
 	defer time.AfterFunc(patience, r.cancel).Stop()
 	r.loops.Wait()
 }

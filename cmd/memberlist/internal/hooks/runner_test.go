@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"sync"
@@ -28,6 +29,7 @@ type rig struct {
 	t      *testing.T
 	logged bytes.Buffer
 	answer func(*http.Request) (int, error) // nil: 200
+	server http.HandlerFunc                 // in place of answer
 
 	mu     sync.Mutex
 	counts map[string]float32
@@ -37,6 +39,7 @@ type rig struct {
 type post struct {
 	Event
 	at     time.Time
+	body   []byte
 	header http.Header
 }
 
@@ -72,10 +75,17 @@ func (r *rig) IncrCounterWithLabels(key []string, n float32, labels []metrics.La
 
 func (r *rig) RoundTrip(request *http.Request) (_ *http.Response, err error) {
 	p, code := post{at: time.Now(), header: request.Header}, http.StatusOK
-	json.NewDecoder(request.Body).Decode(&p.Event)
+	p.body, _ = io.ReadAll(request.Body)
+	json.Unmarshal(p.body, &p.Event)
 	r.mu.Lock()
 	r.posts[request.Host] = append(r.posts[request.Host], p)
 	r.mu.Unlock()
+	if r.server != nil {
+		recorder := httptest.NewRecorder()
+		request.Body = io.NopCloser(bytes.NewReader(p.body))
+		r.server(recorder, request)
+		return recorder.Result(), nil
+	}
 	if r.answer != nil {
 		if code, err = r.answer(request); err != nil {
 			return nil, err
@@ -219,8 +229,8 @@ func TestWebhookRetries(t *testing.T) {
 
 func TestWebhookHeaders(t *testing.T) {
 	r, to := newRig(t), &url.URL{Scheme: "http", Host: "h"}
-	r.post(to, []byte("what do ya want for nothing?"), []byte("Jefe")) // RFC 4231, case 2
-	r.post(to, nil, nil)
+	r.post(to, []byte("what do ya want for nothing?"), []byte("Jefe"), r.log) // RFC 4231, case 2
+	r.post(to, nil, nil, r.log)
 	signed, plain := r.posts["h"][0].header, r.posts["h"][1].header
 	r.equal("signature", signed.Get("X-Memberlist-Signature"), "sha256=5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843")
 	r.equal("without a key", plain.Get("X-Memberlist-Signature"), "")

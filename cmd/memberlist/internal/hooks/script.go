@@ -1,48 +1,108 @@
 package hooks
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
+	"io"
+	"os"
 	"os/exec"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/human"
 )
 
 // run runs a script, and returns the end of its standard output and error. Nothing of the event becomes
-// a part of the command line. A script that ends in time may leave processes behind, as under Serf.
-func (r *Runner) run(command []string, e *Event, s Settings) (output []byte, err error) {
-	ctx, cancel := context.WithTimeout(r.ctx, s.Timeout)
-	defer cancel()
-	var out tail
+// a part of the command line. The call ends with the script, and the processes that it leaves behind live on.
+func (r *Runner) run(h Handler, e *Event, s Settings) (output []byte, err error) {
+	ctx, timeout := r.ctx, s.Timeout
+	if h.ofSerf {
+		timeout = s.SerfTimeout
+	}
+	if timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
 	var terminated time.Time
-	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = append(e.environment(), s.Env...), bytes.NewReader(e.input()), &out, &out
-	cmd.SysProcAttr, cmd.WaitDelay = ownGroup(), r.grace
+	cmd := exec.CommandContext(ctx, h.command[0], h.command[1:]...)
+	cmd.Env, cmd.SysProcAttr, cmd.WaitDelay = append(e.environment(), s.Env...), ownGroup(), r.grace
 	cmd.Cancel = func() error {
 		terminated = time.Now()
 		return terminateGroup(cmd.Process)
 	}
 	began := time.Now()
-	switch err = cmd.Run(); {
-	case !terminated.IsZero():
+	collect, err := startWithPipes(cmd, e.input(h.ofSerf))
+	if err != nil {
+		return nil, err
+	}
+	if err = children.wait(cmd); !terminated.IsZero() {
 		killGroup(cmd.Process, terminated.Add(r.grace))
 		err = fmt.Errorf("stopped after %s: %v", human.Duration(terminated.Sub(began)), cmd.ProcessState)
-	case errors.Is(err, exec.ErrWaitDelay): // a process in the background has kept the output open
-		err = nil
 	}
-	return out, err
+	return collect(), err
+}
+
+// linger is how long the output of a script may lag behind its end, such as through a tee in the background.
+const linger = 100 * time.Millisecond
+
+// startWithPipes starts cmd. After cmd has ended, collect must be called, and returns its output.
+// The pipes are our own, because package exec waits for every process that has inherited one of its pipes.
+func startWithPipes(cmd *exec.Cmd, input []byte) (collect func() []byte, err error) {
+	stdin, feed, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer stdin.Close()
+	go func() { // ends when the pipe has taken the input, or has no reader
+		feed.Write(input)
+		feed.Close()
+	}()
+	output, stdout, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer stdout.Close()
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, stdout
+	if err := children.start(cmd); err != nil {
+		output.Close()
+		return nil, err
+	}
+	out, copied := new(tail), make(chan struct{})
+	go func() { // ends with the last writer, or by release
+		io.Copy(out, output)
+		close(copied)
+	}()
+	return func() []byte {
+		select {
+		case <-copied:
+			output.Close()
+		case <-time.After(linger):
+			release(output, copied, out)
+		}
+		return out.bytes()
+	}, nil
 }
 
 const maxOutput = 8 << 10
 
 // tail keeps the last maxOutput bytes that were written to it.
-type tail []byte
+type tail struct {
+	mu   sync.Mutex
+	kept []byte
+}
 
 func (t *tail) Write(p []byte) (int, error) {
-	all := append(*t, p...)
-	*t = append(all[:0], all[max(0, len(all)-maxOutput):]...)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	all := append(t.kept, p...)
+	t.kept = append(all[:0], all[max(0, len(all)-maxOutput):]...)
 	return len(p), nil
+}
+
+func (t *tail) bytes() []byte {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Clone(t.kept)
 }

@@ -111,6 +111,40 @@ func TestScriptHasFourProcessesAtMost(t *testing.T) {
 	r.finish(0, 4, 6, "stopped after")
 }
 
+func TestSerfHandlersTakeTurnsInTheOrderOfEvents(t *testing.T) {
+	// mkdir fails while another call is under way.
+	note := func(word string) string { return "mkdir turn && echo " + word + " $(cut -f1) >>calls && rmdir turn" }
+	r := scriptRig(t, OfSerf("member-join="+note("add")), OfSerf("member-leave,query="+note("remove")), OfSerf("member-join="+note("reload")))
+	for range 3 {
+		r.send(serf.MemberEvent{Type: serf.EventMemberLeave, Members: []serf.Member{{Name: "a"}}})
+		r.send(serf.MemberEvent{Type: serf.EventMemberJoin, Members: []serf.Member{{Name: "a"}, {Name: "b"}}})
+		r.send(&serf.Query{Payload: []byte("q")})
+	}
+	r.finish(12, 0, 0, "")
+	r.equal("calls", read("calls"), strings.Repeat("remove a\nadd a b\nreload a b\nremove q\n", 3))
+}
+
+func TestSerfHandlerHasOnlyItsOwnTimeout(t *testing.T) {
+	r := scriptRig(t, OfSerf("true"))
+	r.settings.Timeout = time.Nanosecond
+	r.send(serf.UserEvent{})
+	r.finish(1, 0, 0, "")
+	r = scriptRig(t, OfSerf("sleep 600"))
+	r.settings.SerfTimeout = 100 * time.Millisecond
+	r.send(serf.UserEvent{})
+	r.finish(0, 1, 0, "stopped after")
+}
+
+func TestServiceInTheBackgroundOutlivesTheCallAndTheRunner(t *testing.T) {
+	// The service waits for the test, and then writes more than a pipe holds to its inherited output.
+	r := scriptRig(t, `sh:(read x <go && printf %0200000d 0 && echo >&2 && echo alive >said) & echo output; exit 3`)
+	syscall.Mkfifo("go", 0o600)
+	r.send(serf.UserEvent{})
+	r.finish(0, 1, 0, `output="output\n"`)
+	os.WriteFile("go", []byte("\n"), 0)
+	testkit.Await(t, "the service", time.Millisecond, time.Minute, func() (any, bool) { return read("said"), read("said") == "alive\n" })
+}
+
 func TestScriptAnswersQueriesWithItsOutput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, "query:upper=tr a-z A-Z", "query:upper=echo LOAD", "query:fails=sh:echo no; false", "query:silent=true", "query:long=printf %02000d 0")

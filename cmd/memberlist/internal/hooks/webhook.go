@@ -2,59 +2,186 @@ package hooks
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
+	"math"
 	"net/http"
 	"net/url"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-const postTimeout = 5 * time.Second
+// webhook is a URL, and the form of what is sent to it.
+type webhook struct {
+	url    *url.URL
+	format string
+	body   func(*Event) ([]byte, error) // nil for Alertmanager; an empty body is not sent
+	source string                       // the text of a template
+}
 
-var retryAfter = [...]time.Duration{time.Second, 4 * time.Second, 16 * time.Second}
+var formatPrefix = regexp.MustCompile(`^(json|alertmanager|slack|discord|template):`)
 
-// post sends an event to a webhook, up to four times.
-func (r *Runner) post(to *url.URL, body, key []byte) error {
+// alertsPath is where Alertmanager takes alerts.
+const alertsPath = "/api/v2/alerts"
+
+// parseWebhook reads URL, FORMAT:URL or template:FILE URL.
+func parseWebhook(target string) (w *webhook, err error) {
+	prefix := formatPrefix.FindString(target)
+	w, target = &webhook{format: strings.TrimSuffix(prefix, ":")}, strings.TrimSpace(target[len(prefix):])
+	var file string
+	if w.format == "template" {
+		blank := strings.LastIndexAny(target, " \t")
+		if file = strings.TrimSpace(target[:blank+1]); file == "" || strings.Contains(file, "://") {
+			return nil, errors.New("write template:FILE URL, with a blank between the two")
+		}
+		target = target[blank+1:]
+	}
+	w.url, err = url.Parse(target)
+	if err != nil || w.url.Hostname() == "" || w.url.Scheme != "http" && w.url.Scheme != "https" {
+		return nil, errors.New("a webhook must be a URL that begins with http:// or https://; alertmanager:, slack:, discord:, json: or template:FILE may stand before it")
+	}
+	switch w.format = cmp.Or(w.format, formatOf(w.url)); w.format {
+	case "alertmanager":
+		w.url.Path = strings.TrimSuffix(strings.TrimSuffix(w.url.Path, "/"), alertsPath) + alertsPath
+	case "slack":
+		w.body = slackBody
+	case "discord":
+		w.body = discordBody
+	case "template":
+		w.body, w.source, err = readTemplate(file)
+	default:
+		w.body = func(e *Event) ([]byte, error) { return e.json(), nil }
+	}
+	return w, err
+}
+
+// formatOf knows the addresses of the services that cannot read the agent's own JSON.
+func formatOf(u *url.URL) string {
+	switch host, path := strings.ToLower(u.Hostname()), strings.TrimSuffix(u.Path, "/"); {
+	case strings.HasSuffix(path, alertsPath):
+		return "alertmanager"
+	case host == "hooks.slack.com" && strings.HasPrefix(path, "/services/"):
+		return "slack"
+	case (host == "discord.com" || host == "discordapp.com") && strings.Contains(path, "/webhooks/") && !strings.HasSuffix(path, "/slack"):
+		return "discord"
+	}
+	return "json"
+}
+
+const (
+	postTimeout = 5 * time.Second
+
+	// maxPatience is how long a webhook can put one event off with Retry-After.
+	maxPatience = time.Hour
+)
+
+// pauses lie between the attempts for which the webhook names no time.
+var pauses = [...]time.Duration{time.Second, 4 * time.Second, 16 * time.Second}
+
+// post sends a body to a webhook, up to four times. An answer with Retry-After does not count among those.
+func (r *Runner) post(to *url.URL, body, key []byte, log *slog.Logger) error {
 	header := http.Header{"Content-Type": {"application/json"}, "User-Agent": {"memberlist"}, "Idempotency-Key": {rand.Text()}}
 	if len(key) > 0 {
 		mac := hmac.New(sha256.New, key)
 		mac.Write(body)
 		header.Set("X-Memberlist-Signature", fmt.Sprintf("sha256=%x", mac.Sum(nil)))
 	}
-	for attempt := 0; ; attempt++ {
-		again, err := r.postOnce(to, header, body)
-		if !again || attempt == len(retryAfter) || !wait.Sleep(r.ctx, retryAfter[attempt]) {
+	deadline, left, warned := time.Now().Add(maxPatience), pauses[:], false
+	for {
+		again, pause, err := r.postOnce(to, header, body)
+		switch {
+		case !again || !time.Now().Before(deadline) || pause == 0 && len(left) == 0:
+			return err
+		case pause == 0:
+			pause, left = left[0], left[1:]
+		case !warned:
+			warned = true
+			log.Warn("webhook asks for a pause, and later events wait too", "pause", human.Duration(pause), "err", err)
+		}
+		if !wait.Sleep(r.ctx, min(pause, time.Until(deadline))) {
 			return err
 		}
 	}
 }
 
-// postOnce reports whether a further attempt can help. It follows no redirect, because most turn the POST into a GET.
-func (r *Runner) postOnce(to *url.URL, header http.Header, body []byte) (again bool, err error) {
+// postOnce reports whether a further attempt can help, and the pause that the webhook asks for, if any. It follows no
+// redirect, because most turn the POST into a GET.
+func (r *Runner) postOnce(to *url.URL, header http.Header, body []byte) (again bool, pause time.Duration, err error) {
 	request, err := http.NewRequestWithContext(r.ctx, http.MethodPost, to.String(), bytes.NewReader(body))
 	if err != nil {
-		return false, withoutAddress(err, to)
+		return false, 0, withoutAddress(err, to)
 	}
-	request.Header = header
+	request.Header = header.Clone() // the client adds to it
 	client := http.Client{Transport: r.transport, Timeout: postTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	answer, err := client.Do(request)
 	if err != nil {
-		return true, withoutAddress(err, to)
+		return true, 0, withoutAddress(err, to)
 	}
-	answer.Body.Close()
+	defer answer.Body.Close()
 	code := answer.StatusCode
 	if code/100 == 2 {
-		return false, nil
+		return false, 0, nil
+	}
+	err = fmt.Errorf("the answer is %d %s", code, http.StatusText(code))
+	if reason := readReason(answer.Body, to); reason != "" {
+		err = fmt.Errorf("%w: %s", err, reason)
 	}
 	again = code >= 500 || code == http.StatusRequestTimeout || code == http.StatusTooManyRequests
-	return again, fmt.Errorf("the answer is %d %s", code, http.StatusText(code))
+	return again, retryAfter(answer.Header), err
+}
+
+// retryAfter returns the pause that an answer asks for, from a second to maxPatience, or else 0 (RFC 9110, 10.2.3).
+func retryAfter(header http.Header) time.Duration {
+	value := header.Get("Retry-After")
+	seconds, err := strconv.ParseFloat(value, 64)
+	if date, errDate := http.ParseTime(value); errDate == nil {
+		now, errNow := http.ParseTime(header.Get("Date")) // the webhook's clock may differ from ours
+		if errNow != nil {
+			now = time.Now()
+		}
+		seconds = date.Sub(now).Seconds()
+	} else if err != nil || math.IsNaN(seconds) {
+		return 0
+	}
+	return time.Duration(min(max(seconds, 1), maxPatience.Seconds()) * float64(time.Second))
+}
+
+const (
+	maxReason = 500 // bytes of a refusal in the log
+
+	// minToken is the length from which a part of a URL may be a token. Words such as "webhooks" are shorter.
+	minToken = 9
+)
+
+// readReason returns the beginning of a refusal as one line, without the parts of the URL that it repeats.
+func readReason(body io.Reader, to *url.URL) string {
+	data, _ := io.ReadAll(io.LimitReader(body, 16*maxReason))
+	password, _ := to.User.Password()
+	secrets := []string{to.EscapedPath(), to.Path, to.RawQuery, password, to.Hostname()}
+	for part := range strings.FieldsFuncSeq(to.Path+"/"+to.RawQuery+"/"+to.User.Username(), func(c rune) bool { return strings.ContainsRune("/&=", c) }) {
+		if len(part) >= minToken {
+			secrets = append(secrets, part)
+		}
+	}
+	reason := string(data)
+	for _, secret := range secrets {
+		if len(secret) > len("/") {
+			reason = strings.ReplaceAll(reason, secret, "(hidden)")
+		}
+	}
+	return shorten(human.Text(strings.Join(strings.Fields(reason), " ")), maxReason)
 }
 
 // withoutAddress returns the cause of err, because the errors around it name the URL and its IP address.

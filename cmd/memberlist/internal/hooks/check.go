@@ -1,0 +1,181 @@
+package hooks
+
+import (
+	"bytes"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+)
+
+// Obstacle says what will make h fail on this host, with advice. It is a reason to warn and not to refuse h, because a
+// line for the shell may expect a failure, and a file may be installed before the first event.
+func (h Handler) Obstacle() error {
+	if h.webhook != nil {
+		if h.webhook.url.Scheme == "https" && !hasAuthorities() {
+			return errors.New("this host has no certificate authorities, which HTTPS needs; install ca-certificates, or set SSL_CERT_FILE")
+		}
+		return nil
+	}
+	if h.line == "" {
+		return checkScriptOfShell(h.command)
+	}
+	if _, err := exec.LookPath(h.command[0]); err != nil {
+		return fmt.Errorf("this host has no shell %s; install one, or give -on a program without sh:", h.command[0])
+	}
+	words := plainWords(h.line)
+	if len(words) == 0 || builtIn.MatchString(words[0]) {
+		return nil
+	}
+	if err := checkProgram(words[0], true); err != nil {
+		return err
+	}
+	return checkScriptOfShell(words)
+}
+
+func hasAuthorities() bool {
+	pool, err := x509.SystemCertPool()
+	return err == nil && !pool.Equal(x509.NewCertPool())
+}
+
+var (
+	// plainWord matches the first word of a line, if the shell takes it as it is. One of the groups has its text.
+	plainWord = regexp.MustCompile(`^\s*(?:([\pL\pN_./+-]+)|'([^']+)'|"([^"$\x60\\]+)")(?:\s|$|[;&|<>])`)
+
+	// builtIn matches the words that a shell knows without a program.
+	builtIn = regexp.MustCompile(`^(\.|alias|case|cd|command|declare|echo|eval|exit|export|false|for|function|getopts|hash|if|kill|let|local|printf|pwd|read|readonly|return|set|shift|source|test|time|trap|true|type|ulimit|umask|unset|until|wait|while|\d+)$`)
+
+	isShell = regexp.MustCompile(`(^|/)(a|ba|da|k|z)?sh$`).MatchString
+)
+
+// plainWords returns the first words of a line for the shell, as far as their meaning is certain.
+func plainWords(line string) (words []string) {
+	if strings.Contains(line, "()") { // the line defines a function
+		return nil
+	}
+	line = strings.TrimPrefix(line, "exec ")
+	for m := plainWord.FindStringSubmatch(line); m != nil; m = plainWord.FindStringSubmatch(line) {
+		words, line = append(words, m[1]+m[2]+m[3]), line[len(m[0]):]
+		if !strings.HasSuffix(m[0], " ") {
+			break
+		}
+	}
+	return words
+}
+
+// checkScriptOfShell checks the file in a command such as "bash page.sh".
+func checkScriptOfShell(words []string) error {
+	if len(words) < 2 || !isShell(words[0]) || strings.ContainsAny(words[1][:1], "-+") {
+		return nil
+	}
+	if _, err := os.Stat(words[1]); errors.Is(err, fs.ErrNotExist) {
+		return notFound(words[1])
+	}
+	return checkText(words[1], readHead(words[1]))
+}
+
+// checkProgram says why the system cannot run a program. A shell also runs a script without #!.
+func checkProgram(name string, byShell bool) error {
+	path, err := exec.LookPath(name)
+	if runtime.GOOS == "windows" && byShell || errors.Is(err, exec.ErrDot) && byShell {
+		return nil // the shell finds other programs than LookPath does
+	} else if err != nil {
+		return notRunnable(name, err)
+	}
+	head := readHead(path)
+	if runtime.GOOS == "windows" || head == nil {
+		return nil
+	}
+	first, _, _ := strings.Cut(string(head), "\n")
+	line, hasInterpreter := strings.CutPrefix(first, "#!")
+	words := strings.Fields(line)
+	if !hasInterpreter || len(words) == 0 {
+		if err := checkText(name, head); err != nil || byShell || bytes.IndexByte(head, 0) >= 0 { // a binary has zeros
+			return err
+		}
+		return fmt.Errorf("%s does not begin with #! and an interpreter; make #!/bin/sh its first line", name)
+	}
+	// Some interpreters, such as perl, ignore a carriage return behind an option.
+	viaEnv := filepath.Base(words[0]) == "env" && len(words) > 1 && !strings.HasPrefix(words[1], "-")
+	if len(words) == 1 && !strings.HasSuffix(line, " \r") || viaEnv || isShell(words[0]) {
+		if err := checkText(name, head); err != nil {
+			return err
+		}
+	}
+	interpreters := words[:1]
+	if viaEnv && len(words) > 2 && runtime.GOOS == "linux" {
+		return fmt.Errorf("%s gives env several words, which Linux passes as one; write #!/usr/bin/env -S", name)
+	} else if viaEnv {
+		interpreters = words[:2]
+	}
+	for _, interpreter := range interpreters {
+		if _, err := exec.LookPath(interpreter); err != nil && !errors.Is(err, exec.ErrDot) {
+			return fmt.Errorf("%s needs the interpreter %.80q, which this host cannot run; install it, or correct the line with #!", name, interpreter)
+		}
+	}
+	if !strings.Contains(words[0], "/") {
+		return fmt.Errorf("%s names its interpreter without a folder; write #!/usr/bin/env %.80s", name, words[0])
+	}
+	return nil
+}
+
+// checkText finds the marks of an editor for Windows in the beginning of a script.
+func checkText(name string, head []byte) error {
+	switch first, _, _ := strings.Cut(string(head), "\n"); {
+	case strings.HasPrefix(first, "\xff\xfe") || strings.HasPrefix(first, "\xfe\xff"):
+		return fmt.Errorf("%s is in UTF-16; save it as UTF-8 without a byte order mark", name)
+	case strings.HasPrefix(first, "\xef\xbb\xbf"):
+		return fmt.Errorf("%s begins with a byte order mark (BOM); save it as UTF-8 without one, or run dos2unix on it", name)
+	case strings.HasSuffix(first, "\r") && !strings.Contains(first, "\x00"):
+		return fmt.Errorf("%s has the line ends of Windows (CRLF); save it with LF, or run dos2unix on it", name)
+	}
+	return nil
+}
+
+// notRunnable explains an error of exec.LookPath.
+func notRunnable(name string, err error) error {
+	switch info, errStat := os.Stat(name); {
+	case errors.Is(err, exec.ErrNotFound) && errStat == nil && !info.IsDir():
+		return fmt.Errorf("%s is not in the PATH; for the file in the working folder, write ./%[1]s", name)
+	case errors.Is(err, exec.ErrNotFound):
+		return fmt.Errorf("%s is not in the PATH; install it, or give its whole path", name)
+	case errors.Is(err, fs.ErrNotExist):
+		return notFound(name)
+	case errStat == nil && info.IsDir():
+		return fmt.Errorf("%s is a folder; name a program in it", name)
+	case errStat == nil && errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("%s is not executable for the agent's user; run chmod +x on it", name)
+	}
+	return err
+}
+
+func notFound(name string) error {
+	if folder, err := os.Getwd(); err == nil && !filepath.IsAbs(name) {
+		return fmt.Errorf("%s: no such file in the working folder %s; give its whole path", name, folder)
+	}
+	return fmt.Errorf("%s: no such file; install it, or correct the path", name)
+}
+
+// maxHead is as much as Linux reads of a line with #!.
+const maxHead = 256
+
+// readHead returns the beginning of a regular file, or nil if it cannot be read. A binary needs no right to read it.
+func readHead(path string) []byte {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	head, _ := io.ReadAll(io.LimitReader(f, maxHead))
+	return head
+}

@@ -1,0 +1,291 @@
+package hooks
+
+import (
+	"encoding/json"
+	"fmt"
+	"html"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+	"unicode/utf16"
+
+	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/linkmap"
+	"github.com/swimguard/memberlist/serf"
+	"github.com/swimguard/memberlist/status"
+)
+
+func (r *rig) sendMember(kind serf.EventType, name string) {
+	r.send(serf.MemberEvent{Type: kind, Members: []serf.Member{{Name: name, Addr: net.IPv4(10, 0, 0, 2), Port: 7946}}})
+}
+
+func TestFormatOfAWebhook(t *testing.T) {
+	for text, want := range map[string]string{
+		"http://h/x":                               "json /x",
+		"http://h/api/v2/alerts":                   "alertmanager /api/v2/alerts",
+		"json:http://h/api/v2/alerts":              "json /api/v2/alerts",
+		"alertmanager:http://h:9093":               "alertmanager /api/v2/alerts",
+		"alertmanager: http://h/am/":               "alertmanager /am/api/v2/alerts",
+		"https://hooks.slack.com/services/T/B/x":   "slack /services/T/B/x",
+		"https://hooks.slack.com/triggers/T/x":     "json /triggers/T/x",
+		"https://discord.com/api/v10/webhooks/1/x": "discord /api/v10/webhooks/1/x",
+		"trouble=discord:http://h/?wait=true":      "discord /",
+	} {
+		if h, err := Parse(text); err != nil || h.webhook.format+" "+h.webhook.url.Path != want {
+			t.Errorf("%s: got %+v, %v, want %s", text, h.webhook, err, want)
+		}
+	}
+}
+
+func TestRetryAfterIsObeyed(t *testing.T) {
+	for _, tt := range []struct {
+		code, refusals int
+		after, times   string
+		failed         float32
+	}{
+		{429, 1, "30", "[0s 30s]", 0},
+		{503, 5, "60", "[0s 1m0s 2m0s 3m0s 4m0s 5m0s]", 0},
+		{429, 1, "2.5", "[0s 2.5s]", 0},
+		{429, 1, "0", "[0s 1s]", 0},
+		{503, 1, "Fri, 01 Jan 2027 00:02:00 GMT", "[0s 2m0s]", 0},
+		{429, 9, "99999999999999999999", "[0s 1h0m0s]", 1},
+		{429, 9, "NaN", "[0s 1s 5s 21s]", 1},
+		{400, 9, "30", "[0s]", 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r, began := newRig(t, "http://h"), time.Now()
+			var times []time.Duration
+			r.server = func(w http.ResponseWriter, _ *http.Request) {
+				if times = append(times, time.Since(began)); len(times) <= tt.refusals {
+					w.Header().Set("Date", "Fri, 01 Jan 2027 00:00:00 GMT")
+					w.Header().Set("Retry-After", tt.after)
+					w.WriteHeader(tt.code)
+				}
+			}
+			r.send(serf.UserEvent{})
+			time.Sleep(2 * time.Hour)
+			r.finish(1-tt.failed, tt.failed, 0, fmt.Sprint(tt.code))
+			r.equal(tt.after, times, tt.times)
+		})
+	}
+}
+
+func TestReasonOfARefusalIsLoggedWithoutTheURL(t *testing.T) {
+	r := newRig(t, "http://u:secret0@secret1/hook/secret-token?key=secret-key")
+	r.server = func(w http.ResponseWriter, request *http.Request) {
+		http.Error(w, "no_text\n\x1b at secret1"+request.URL.RequestURI()+" secret-token secret-key secret0"+strings.Repeat("x", 1<<20), 400)
+	}
+	r.send(serf.UserEvent{})
+	r.finish(0, 1, 0, `400 Bad Request: no_text \\x1b at (hidden)`)
+	if r.logged.Len() > 2*maxReason {
+		t.Errorf("the log has %d bytes", r.logged.Len())
+	}
+}
+
+// oddNames would be mentions, links or markup in a chat, or would break out of a JSON string.
+var oddNames = []string{"web-1", "<!channel>&<@U1>", "@everyone", "*a*_b_~c~[x](http://e)", "```x", `a","b":"\`, strings.Repeat("<😀", 2000)}
+
+// showsNames sends a failure of each odd name to a mock, which returns the text that a reader would see.
+func showsNames(t *testing.T, handler string, mock func(body []byte) (shown, refusal string)) {
+	r := newRig(t, handler)
+	var shown []string
+	r.server = func(w http.ResponseWriter, request *http.Request) {
+		body, _ := io.ReadAll(request.Body)
+		text, refusal := mock(body)
+		if shown = append(shown, text); refusal != "" || request.Header.Get("Content-Type") != "application/json" {
+			http.Error(w, refusal, http.StatusBadRequest)
+		}
+	}
+	for _, name := range oddNames {
+		r.sendMember(serf.EventMemberFailed, name)
+	}
+	r.finish(float32(len(oddNames)), 0, 0, "")
+	r.equal("text", shown[0], "[self] member web-1 (10.0.0.2:7946) has failed")
+	unescape := strings.NewReplacer(`\x60`, "`", `\"`, `"`, `\\`, `\`)
+	for i, name := range oddNames {
+		if !strings.Contains(unescape.Replace(shown[i]), name[:min(len(name), 100)]) {
+			t.Errorf("%.100q is shown as %.200q", name, shown[i])
+		}
+	}
+}
+
+// The mock has the rules of Slack's manual for incoming webhooks, sections and the formatting of text.
+func TestSlack(t *testing.T) {
+	showsNames(t, "slack:http://h", func(body []byte) (shown, refusal string) {
+		type text struct {
+			Type, Text string
+			Emoji      bool
+		}
+		m := struct {
+			Text      string
+			Mrkdwn    bool
+			LinkNames bool `json:"link_names"`
+			Blocks    []struct {
+				Type string
+				Text text
+			}
+		}{Mrkdwn: true}
+		if json.Unmarshal(body, &m) != nil {
+			return "", "invalid_payload"
+		} else if m.Text == "" {
+			return "", "no_text"
+		} else if len(m.Blocks) != 1 || m.Blocks[0].Type != "section" || len([]rune(m.Blocks[0].Text.Text)) > 3000 {
+			return "", "invalid_blocks"
+		}
+		block := m.Blocks[0].Text
+		rest := strings.NewReplacer("&amp;", "", "&lt;", "", "&gt;", "").Replace(m.Text + block.Text)
+		if m.Mrkdwn || m.LinkNames || block.Type != "plain_text" || block.Emoji || strings.ContainsAny(rest, "<>&") {
+			return "", "Slack would read markup"
+		}
+		return html.UnescapeString(block.Text), ""
+	})
+}
+
+// The mock has the rules of Discord's manual for executing a webhook and for allowed mentions.
+func TestDiscord(t *testing.T) {
+	showsNames(t, "discord:http://h", func(body []byte) (shown, refusal string) {
+		var m struct {
+			Content  string
+			Mentions *struct{ Parse []string } `json:"allowed_mentions"`
+		}
+		if json.Unmarshal(body, &m) != nil || m.Content == "" {
+			return "", "50006: empty message"
+		} else if len(utf16.Encode([]rune(m.Content))) > 2000 {
+			return "", "50035: content is too long"
+		}
+		code := regexp.MustCompile("^```\n([^`]*)\n```$").FindStringSubmatch(m.Content)
+		if code == nil || m.Mentions == nil || m.Mentions.Parse == nil || len(m.Mentions.Parse) > 0 {
+			return "", "Discord would read markup or mentions"
+		}
+		return code[1], ""
+	})
+}
+
+func templateHandler(t *testing.T, text string) string {
+	file := filepath.Join(t.TempDir(), "a template")
+	os.WriteFile(file, []byte(text), 0o600)
+	return "template:" + file + " http://h"
+}
+
+// The mock has the rules of PagerDuty's Events API v2.
+func TestTemplateOfTheManualForPagerDuty(t *testing.T) {
+	testkit.NeedsCheckout(t, "../../../..")
+	manual, _ := os.ReadFile("../../../../docs/alerts.md")
+	handler := templateHandler(t, string(regexp.MustCompile("(?s)\\{\"routing_key\"[^`]*").Find(manual)))
+	open := map[string]bool{}
+	mock := func(body []byte) (shown, refusal string) {
+		var m struct {
+			Routing string `json:"routing_key"`
+			Action  string `json:"event_action"`
+			Key     string `json:"dedup_key"`
+			Payload struct{ Summary, Source, Severity string }
+		}
+		json.Unmarshal(body, &m)
+		if p := m.Payload; m.Routing == "" || m.Key == "" || len(m.Key) > 255 || p.Summary == "" || len(p.Summary) > 1024 || p.Source == "" ||
+			!slices.Contains([]string{"critical", "error", "warning", "info"}, p.Severity) || m.Action != "trigger" && m.Action != "resolve" {
+			return "", "invalid event"
+		}
+		open[m.Key] = m.Action == "trigger"
+		return m.Payload.Summary, ""
+	}
+	showsNames(t, handler, mock)
+	r := newRig(t, handler)
+	r.sendMember(serf.EventMemberJoin, "web-1")
+	r.finish(1, 0, 0, "")
+	mock(r.posts["h"][0].body)
+	r.equal("incidents", []any{len(open), open["member-failed/web-1"], open["member-failed/@everyone"]}, []any{len(oddNames), false, true})
+}
+
+func TestMistakeInATemplateIsFoundAtTheStart(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"a": "{{.Tags.role}}"}`:               "<nil>",
+		`{{if .Resolved}}{}{{end}}`:             "<nil>",
+		`{"a": {{.Name}}}`:                      "between quotes",
+		`{"a": "{{.Nmae}}"}`:                    "Nmae",
+		`{{if .Resolved}}`:                      "unexpected EOF",
+		`{{if eq .Event "link-ok"}}{,{{end}}{}`: "no JSON for link-ok",
+		" \n":                                   "empty",
+	} {
+		if _, err := Parse(templateHandler(t, text)); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %s", text, err, want)
+		}
+	}
+}
+
+// alertmanager keeps each alert until its endsAt, and refuses everything while it is down.
+type alertmanager struct {
+	alerts map[string]alert
+	down   bool
+}
+
+func (m *alertmanager) serve(w http.ResponseWriter, request *http.Request) {
+	var alerts []alert
+	if json.NewDecoder(request.Body).Decode(&alerts); m.down {
+		http.Error(w, "down", http.StatusBadGateway)
+		return
+	}
+	for _, a := range alerts {
+		m.alerts[fmt.Sprint(a.Labels)] = a
+	}
+}
+
+func (m *alertmanager) firing() (all []string) {
+	for _, a := range m.alerts {
+		if a.EndsAt.After(time.Now()) {
+			all = append(all, a.Labels["member"]+a.Labels["symptom"])
+		}
+	}
+	return slices.Sorted(slices.Values(all))
+}
+
+func TestAlertsFireForAsLongAsTheirFaultsLast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, m := newRig(t, "member-failed,trouble=alertmanager:http://h"), &alertmanager{alerts: map[string]alert{}}
+		r.server = func(w http.ResponseWriter, request *http.Request) {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			m.serve(w, request)
+		}
+		after := func(d time.Duration, want string, down bool) {
+			t.Helper()
+			time.Sleep(d)
+			synctest.Wait()
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.equal("firing", m.firing(), want)
+			m.down = down
+		}
+		found := func(kind string, symptom linkmap.Symptom) {
+			e, _ := FromStatus(status.Event{Event: kind, Name: "p", Finding: &linkmap.Finding{ID: "host x", Symptom: symptom}})
+			r.Handle(e, "self", nil)
+		}
+		for _, name := range []string{"a", "b", "c", "d"} {
+			r.sendMember(serf.EventMemberFailed, name)
+		}
+		found("trouble", linkmap.Lossy)
+		found("link-slow", linkmap.Slow)
+		found("failed", "")
+		after(time.Hour, "[a b c d loss p]", false)
+		r.sendMember(serf.EventMemberJoin, "a")
+		r.sendMember(serf.EventMemberLeave, "b")
+		r.sendMember(serf.EventMemberUpdate, "c")
+		found("trouble", linkmap.Down)
+		after(0, "[c d down p]", true)
+		r.sendMember(serf.EventMemberReap, "c")
+		r.sendMember(serf.EventMemberFailed, "e")
+		found("recovered", linkmap.Down)
+		after(2*time.Minute, "[c d down p]", false)
+		after(time.Minute, "[d e p]", false)
+		after(plainFailure, "[d e]", false)
+		r.Close(0)
+		after(alertLease, "[]", false)
+	})
+}
