@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"flag"
+	"fmt"
 	"os"
 	"os/signal"
 	"strings"
@@ -47,6 +48,9 @@ func runAgent(c *client, fs *flag.FlagSet) error {
 		return usagef("%v", err)
 	}
 	if o.PrintConfig {
+		for _, warning := range o.HandlerWarnings() {
+			fmt.Fprintln(c.err, "warning:", human.Text(warning))
+		}
 		rows := [][]string{{"SETTING", "VALUE", "FROM"}}
 		for _, s := range o.Settings {
 			rows = append(rows, []string{s.Name, cmp.Or(s.Value, noValue), s.Source})
