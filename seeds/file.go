@@ -1,78 +1,72 @@
 package seeds
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/binary"
+	"errors"
 	"fmt"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 
-	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// File returns the addresses in a text file, in UTF-8 or in UTF-16 with a byte order mark. Line ends, spaces and
-// commas separate them, and # begins a comment. If a word is no address, the error names the first such word and its
-// line, and the other addresses are returned.
+// maxAddresses bounds a file, because a node that is alone tries all its addresses again and again.
+const maxAddresses = 1 << 16
+
+// File returns the addresses in a text file in UTF-8 or UTF-16, of at most 1 MiB and 65,536 addresses. Line ends, spaces,
+// commas and semicolons separate them, they may have quotes, and # begins a comment. If a word is no address, the error
+// names the first such word and its line, and the other addresses are returned.
 func File(path string) Source {
 	return func(context.Context) (found []string, err error) {
-		data, err := keyfile.ReadText(path)
+		text, err := usertext.ReadFile(path)
 		if err != nil {
 			return nil, err
 		}
-		text := decode(data)
-		if strings.ContainsRune(text, 0) {
-			return nil, fmt.Errorf("%s is no text, or is in UTF-32, or in UTF-16 without a byte order mark; save it as UTF-8", path)
-		}
-		for i, line := range strings.Split(lineEnds.Replace(text), "\n") {
-			line, _, _ = strings.Cut(line, "#")
-			for _, word := range words(line) {
-				if wrong := check(word); wrong != nil {
-					err = cmp.Or(err, fmt.Errorf("%s, line %d: %.80q is no address: %w", path, i+1, word, wrong))
-				} else {
-					found = append(found, word)
-				}
+		for items := usertext.Items(usertext.CutComments(text)); len(items) > 0; {
+			item := items[0]
+			if word := withName(item); word != "" {
+				item.Text = word
 			}
+			if wrong := check(item.Text); wrong != nil && err == nil {
+				err = fmt.Errorf("%s, line %d: %.80q is no address: %w", path, item.Line, item.Text, wrong)
+			} else if wrong == nil {
+				found = append(found, item.Text)
+			}
+			items = behind(items, len(item.Text))
+		}
+		if len(found) > maxAddresses {
+			return nil, fmt.Errorf("%s has more than %d addresses", path, maxAddresses)
 		}
 		return atLeastOne("file:"+path, found, err)
 	}
 }
 
-// lineEnds also removes the byte order marks of files that were appended to each other.
-var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "")
-
-// decode returns the text of a file in UTF-8.
-func decode(data []byte) string {
-	var order binary.ByteOrder = binary.LittleEndian
-	if bytes.HasPrefix(data, []byte("\xfe\xff")) {
-		order = binary.BigEndian
-	} else if !bytes.HasPrefix(data, []byte("\xff\xfe")) {
-		return string(data)
+// withName returns the address that begins at item if its name has a comma, as in x,y/host. Otherwise it returns "".
+func withName(item usertext.Item) string {
+	const longest = 512
+	word, _, _ := strings.Cut(item.Tail[:min(len(item.Tail), longest)], " ")
+	name, _, hasName := strings.Cut(word, "/")
+	if !hasName || !strings.HasPrefix(name, item.Text+",") || strings.ContainsAny(name, ".:\t") || check(word) != nil {
+		return "" // with a dot or a colon, the text before the comma is rather an address
 	}
-	units := make([]uint16, len(data)/2)
-	for i := range units {
-		units[i] = order.Uint16(data[2*i:])
-	}
-	return string(utf16.Decode(units))
+	return word
 }
 
-// words splits a line at spaces and commas. A comma may also be part of the name before the slash of an address.
-func words(line string) (all []string) {
-	for word := range strings.FieldsSeq(line) {
-		if check(word) == nil {
-			all = append(all, word)
-		} else {
-			all = append(all, strings.FieldsFunc(word, func(r rune) bool { return r == ',' })...)
-		}
+// behind drops the first item, and the others that begin within size bytes from its start.
+func behind(items []usertext.Item, size int) []usertext.Item {
+	first := items[0]
+	for items = items[1:]; len(items) > 0 && items[0].Line == first.Line && len(first.Tail)-len(items[0].Tail) < size; {
+		items = items[1:]
 	}
-	return all
+	return items
 }
 
 // check returns why word is no address.
 func check(word string) error {
+	if strings.Contains(word, "://") || strings.HasPrefix(word, "//") {
+		return errors.New("write host[:port], not a URL; # begins a comment")
+	}
 	for _, r := range word[strings.IndexByte(word, '/')+1:] {
 		if !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune(".-_:[]%/", r) {
 			return fmt.Errorf("%q cannot be part of host[:port]", r)

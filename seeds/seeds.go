@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/usertext"
 )
 
 // Source returns addresses as [memberlist.Memberlist.Join] takes them. With an error it may return those that it
@@ -91,38 +91,38 @@ func All(sources ...Source) Source {
 	}
 }
 
-// Parse reads the syntax of the agent's flag -join. Each value is a list with commas or spaces, of:
+// Parse reads the syntax of the agent's flag -join. Each value is a list as in a [File], of:
 //
 //	[name/]host[:port]   this address
 //	srv:NAME             see [SRV]
-//	file:PATH            see [File]; PATH ends only at a comma
+//	file:PATH            see [File]; PATH ends only at a comma or with its line
 //
 // "srv:7946" and "file:7946" are hosts with a port. Empty values name nothing, as the first node of a cluster needs it.
 // Parse looks nothing up. Its error names a malformed address.
 func Parse(values ...string) (Source, error) {
 	var sources []Source
-	for item := range strings.SplitSeq(strings.Join(values, ","), ",") {
-		for item = strings.TrimSpace(item); item != ""; {
-			word := strings.Fields(item)[0]
-			kind, name, _ := strings.Cut(word, ":")
-			switch isList := strings.Trim(name, "0123456789") != ""; {
-			case isList && kind == "srv":
-				sources = append(sources, SRV(name))
-			case isList && kind == "file":
-				word = item // a path may have spaces
-				sources = append(sources, File(strings.TrimPrefix(word, "file:")))
-			case word == "srv:" || word == "file:":
-				return nil, fmt.Errorf("%q needs a name or a path behind it", word)
-			case strings.HasPrefix(word, "/"):
-				return nil, fmt.Errorf("%q is no address; for a file of addresses write file:%s", word, word)
-			default:
-				if _, err := resolve.IPAddress(word, 0); err != nil {
-					return nil, fmt.Errorf("%q: %w", word, err)
-				}
-				sources = append(sources, func(context.Context) ([]string, error) { return []string{word}, nil })
+	for items := usertext.Items(strings.Join(values, "\n")); len(items) > 0; {
+		word := items[0].Text
+		kind, name, _ := strings.Cut(word, ":")
+		switch isList := strings.Trim(name, "0123456789") != ""; {
+		case isList && kind == "srv":
+			sources = append(sources, SRV(name))
+		case isList && kind == "file":
+			if tail := items[0].Tail; strings.HasPrefix(tail, word) { // a path may have spaces, also without quotes
+				word, _, _ = strings.Cut(tail, ",")
 			}
-			item = strings.TrimSpace(item[len(word):])
+			sources = append(sources, File(usertext.Value(strings.TrimPrefix(word, "file:"))))
+		case word == "srv:" || word == "file:":
+			return nil, fmt.Errorf("%q needs a name or a path behind it", word)
+		case strings.HasPrefix(word, "/"):
+			return nil, fmt.Errorf("%q is no address; for a file of addresses write file:%s", word, word)
+		default:
+			if err := check(word); err != nil {
+				return nil, fmt.Errorf("%.80q: %w", word, err)
+			}
+			sources = append(sources, func(context.Context) ([]string, error) { return []string{word}, nil })
 		}
+		items = behind(items, len(word))
 	}
 	return All(sources...), nil
 }

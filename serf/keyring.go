@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -49,15 +48,11 @@ func (s *Serf) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "serf %q", s.conf.No
 
 // ReadKeyringFile returns the keys in a Config.KeyringFile, for MemberlistConfig.Keyring. Leave SecretKey
 // empty then, or that becomes the primary key again. Before the first change of a key there is no
-// file, and the error is fs.ErrNotExist.
+// file, and the error is fs.ErrNotExist. The file may also have a key on each line, and at most 1 MiB and 1,024 keys.
 func ReadKeyringFile(path string) (*memberlist.Keyring, error) {
-	text, err := os.ReadFile(path)
+	keys, err := keyfile.ReadAsSerf(path)
 	if err != nil {
 		return nil, err
-	}
-	var keys [][]byte
-	if json.Unmarshal(text, &keys) != nil || len(keys) == 0 {
-		return nil, fmt.Errorf("serf: %s is not a JSON list of keys in base64", path)
 	}
 	return memberlist.NewKeyring(keys, keys[0])
 }

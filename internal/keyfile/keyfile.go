@@ -1,10 +1,8 @@
-// Package keyfile reads encryption keys from text and from files. It also reads other small text files.
-// No error of ParseKey or Read contains a key, or text that may be a mistyped key.
+// Package keyfile reads the encryption keys in a file. No error contains a key, or text that may be a mistyped key.
 package keyfile
 
 import (
-	"bytes"
-	"encoding/json"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"os"
@@ -16,8 +14,8 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// MaxSize is the size in bytes of the largest file.
-const MaxSize = usertext.MaxSize
+// maxKeys bounds the keys of a file, because each foreign packet is tried with all of them.
+const maxKeys = 1024
 
 // ReadText is [usertext.ReadFile].
 func ReadText(path string) ([]byte, error) {
@@ -28,45 +26,70 @@ func ReadText(path string) ([]byte, error) {
 // ParseKey is [usertext.ParseKey].
 func ParseKey(text string) ([]byte, error) { return usertext.ParseKey(text) }
 
-// Read returns the keys of a file, at least one. The file has one key on each line, where # begins
-// a comment, or is the JSON list that Serf writes.
-func Read(path string) ([][]byte, error) {
-	data, err := ReadText(path)
+// Read returns the keys of a file, at least one. The file is a list of package usertext, in which
+// every # begins a comment, or the JSON list that Serf writes.
+func Read(path string) ([][]byte, error) { return read(path, usertext.ParseKey) }
+
+// ReadAsSerf is Read, but 32 hexadecimal digits in a JSON list are 24 bytes in base64, as they are for Serf.
+func ReadAsSerf(path string) ([][]byte, error) {
+	return read(path, func(text string) ([]byte, error) {
+		if key, err := base64.StdEncoding.DecodeString(usertext.Trim(text)); err == nil && len(key) == 24 {
+			return key, nil
+		}
+		return usertext.ParseKey(text)
+	})
+}
+
+func read(path string, parseEntry func(string) ([]byte, error)) (keys [][]byte, err error) {
+	text, err := usertext.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	keys, err := parse(data)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return keys, nil
-}
-
-func parse(data []byte) (keys [][]byte, err error) {
-	lines, unit := strings.Split(string(data), "\n"), "line"
-	if isList(data) {
-		if lines, unit = nil, "entry"; json.Unmarshal(data, &lines) != nil {
-			return nil, errors.New("the file is not a JSON list of keys") // the error of package json quotes the text
+	items, parse, unit := usertext.Items(usertext.CutComments(text)), usertext.ParseKey, "line"
+	if isJSON(text) {
+		if items, err = entries(text); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
 		}
+		parse, unit = parseEntry, "entry"
 	}
-	for i, line := range lines {
-		if line, _, _ = strings.Cut(line, "#"); strings.TrimSpace(line) == "" {
-			continue
-		}
-		key, err := ParseKey(line)
+	for _, item := range items {
+		key, err := parse(item.Text)
 		if err != nil {
-			return nil, fmt.Errorf("%s %d: %w", unit, i+1, err)
+			return nil, fmt.Errorf("%s: %s %d: %w", path, unit, item.Line, err)
+		} else if keys = append(keys, key); len(keys) > maxKeys {
+			return nil, fmt.Errorf("%s: more than %d keys", path, maxKeys)
 		}
-		keys = append(keys, key)
 	}
 	if len(keys) == 0 {
-		return nil, errors.New("no key in it")
+		return nil, fmt.Errorf("%s: no key in it", path)
 	}
 	return keys, nil
 }
 
-func isList(data []byte) bool {
-	return bytes.HasPrefix(bytes.TrimSpace(data), []byte("["))
+// entries returns the texts of a JSON list, each with its number in the place of the line.
+func entries(text string) (items []usertext.Item, err error) {
+	value, _ := usertext.JSON(text) // the error may quote a character of a key
+	list, ok := value.([]any)
+	for i, entry := range list {
+		s, isText := entry.(string)
+		if s, _, _ = strings.Cut(s, "#"); usertext.Trim(s) != "" || !isText && entry != nil {
+			items = append(items, usertext.Item{Text: s, Line: i + 1})
+		}
+	}
+	if !ok {
+		return nil, errors.New(`the file is not a JSON list of keys, such as ["KEY", "KEY"]`)
+	}
+	return items, nil
+}
+
+// isJSON reports whether a bracket is the first thing in text that is no comment.
+func isJSON(text string) bool {
+	for _, line := range usertext.Lines(text) {
+		if opens := line[0] == '[' || line[0] == '{' || strings.HasPrefix(line, "/*"); opens || usertext.List(line) != nil {
+			return opens
+		}
+	}
+	return false
 }
 
 // HasLines reports whether the file has text other than a JSON list. A mistyped key does not change the form of the file.
@@ -74,8 +97,8 @@ func HasLines(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a pipe would block
 		return false
 	}
-	data, _ := ReadText(path)
-	return len(bytes.TrimSpace(data)) > 0 && !isList(data)
+	text, _ := usertext.ReadFile(path)
+	return usertext.Trim(text) != "" && !isJSON(text)
 }
 
 // OpenToAll reports whether every user may read or write the file. On Windows it reports false.

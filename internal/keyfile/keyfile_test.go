@@ -1,8 +1,6 @@
 package keyfile
 
 import (
-	"bytes"
-	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"io/fs"
@@ -11,39 +9,6 @@ import (
 	"strings"
 	"testing"
 )
-
-func TestParseKey(t *testing.T) {
-	key := func(n int) []byte { // a key whose two base64 alphabets give different text
-		b := make([]byte, n)
-		for i := range b {
-			b[i] = byte(255 - 3*i)
-		}
-		return b
-	}
-	for _, n := range []int{16, 24, 32} {
-		for form, text := range map[string]string{
-			"hex":         hex.EncodeToString(key(n)),
-			"upper hex":   strings.ToUpper(hex.EncodeToString(key(n))),
-			"base64":      base64.StdEncoding.EncodeToString(key(n)),
-			"raw base64":  base64.RawStdEncoding.EncodeToString(key(n)),
-			"url base64":  base64.URLEncoding.EncodeToString(key(n)),
-			"white space": " " + hex.EncodeToString(key(n)) + "\r\n",
-		} {
-			got, err := ParseKey(text)
-			if err != nil || !bytes.Equal(got, key(n)) {
-				t.Errorf("%d bytes as %s: got %x, %v", n, form, got, err)
-			}
-		}
-	}
-	for _, bad := range []string{"", "secret", hex.EncodeToString(key(15)), hex.EncodeToString(key(33)), base64.StdEncoding.EncodeToString(key(20)), strings.Repeat("?", 32)} {
-		_, err := ParseKey(bad)
-		if err == nil {
-			t.Errorf("%q was accepted as a key", bad)
-		} else if bad != "" && strings.Contains(err.Error(), bad) {
-			t.Errorf("the error repeats the secret: %v", err)
-		}
-	}
-}
 
 func TestReadKeyFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys")
@@ -59,6 +24,11 @@ func TestReadKeyFile(t *testing.T) {
 		"# the new one first\n" + b + "\n\n  " + a + "  \n",
 		"\ufeff" + b + " # since May\r\n" + a + "\r\n",
 		"\ufeff[\r\n  \"" + b + "\",\r\n  \"oaGhoaGhoaGhoaGhoaGhoQ==\"\r\n]",
+		b + "#new\r" + a,
+		`"` + b + `", '` + a + "'",
+		b + " " + a + " // old",
+		"// ours\n[\"" + b + "\", /* old */ \"" + a + "\",]",
+		"\xff\xfe" + strings.Join(strings.Split(b+"\r\n"+a, ""), "\x00") + "\x00",
 	} {
 		write(text)
 		keys, err := Read(path)
@@ -68,14 +38,18 @@ func TestReadKeyFile(t *testing.T) {
 	}
 
 	for text, want := range map[string]string{
-		"":                             "no key in it",
-		"[]":                           "no key in it",
-		`["` + a + `", "`:              "not a JSON list",
-		`["` + a + `0"]`:               "entry 1: a key is",
-		"\xff\xfea\x001":               "UTF-16",
-		"# only a comment\n":           "no key in it",
-		a + "\nnot a key\n":            "line 2: a key is 16, 24 or 32 bytes",
-		strings.Repeat("#", MaxSize+1): "is larger than",
+		"":                                "no key in it",
+		strings.Repeat(a+"\n", maxKeys+1): "more than 1024 keys",
+		"[null]":                          "no key in it",
+		"[1]":                             "entry 1: a key is",
+		`{"keys": []}`:                    "not a JSON list",
+		"[]":                              "no key in it",
+		`["` + a + `", "`:                 "not a JSON list",
+		`["` + a + `0"]`:                  "entry 1: a key is",
+		"\xff\xfea\x001":                  "UTF-16",
+		"# only a comment\n":              "no key in it",
+		a + "\nnot a key\n":               "line 2: a key is 16, 24 or 32 bytes",
+		strings.Repeat("#", 1<<20+1):      "is larger than",
 	} {
 		write(text)
 		if _, err := Read(path); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), a) {
@@ -85,6 +59,28 @@ func TestReadKeyFile(t *testing.T) {
 	for _, missing := range []string{path + ".missing", a} { // a key in the place of the path
 		if _, err := Read(missing); !errors.Is(err, fs.ErrNotExist) || strings.Contains(err.Error(), a) {
 			t.Errorf("a missing key file: %v", err)
+		}
+	}
+}
+
+func TestKeysThatLookLikeSomethingElse(t *testing.T) {
+	path, digits := filepath.Join(t.TempDir(), "keys"), strings.Repeat("a1", 16)
+	for _, test := range []struct {
+		text         string
+		size, asSerf int
+	}{
+		{"//" + strings.Repeat("A", 20) + "==", 16, 16},
+		{"--" + strings.Repeat("A", 20), 16, 16},
+		{digits, 16, 16},
+		{`["` + digits + `"]`, 16, 24},
+	} {
+		if err := os.WriteFile(path, []byte(test.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		keys, err := Read(path)
+		asSerf, errSerf := ReadAsSerf(path)
+		if err != nil || errSerf != nil || len(keys[0]) != test.size || len(asSerf[0]) != test.asSerf {
+			t.Errorf("%s: got %x, %v, and as Serf %x, %v", test.text, keys, err, asSerf, errSerf)
 		}
 	}
 }

@@ -23,6 +23,12 @@ var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n", byteOrderMark, "")
 // Decode returns UTF-8 or UTF-16 as UTF-8, without byte order marks, and with \n for every line end.
 // Bytes of other encodings stay as they are, because they do no harm in a comment.
 func Decode(data []byte) (string, error) {
+	text, err := UTF8(data)
+	return lineEnds.Replace(strings.TrimSuffix(text, endOfFile)), err
+}
+
+// UTF8 is [Decode] for a file in which \r may be data. It changes only the encoding, and removes only the first mark.
+func UTF8(data []byte) (string, error) {
 	text := string(data)
 	if order := utf16Order(data); order != nil {
 		if len(data)%2 != 0 {
@@ -37,7 +43,7 @@ func Decode(data []byte) (string, error) {
 	if strings.ContainsRune(text, 0) {
 		return "", errors.New("the file is no text, or is in UTF-32, or only partly in UTF-16; save it as UTF-8")
 	}
-	return lineEnds.Replace(strings.TrimSuffix(text, endOfFile)), nil
+	return strings.TrimPrefix(text, byteOrderMark), nil
 }
 
 // utf16Order returns nil unless data is in UTF-16. Without a mark, the zeros tell: settings are mostly ASCII,
@@ -49,16 +55,16 @@ func utf16Order(data []byte) binary.ByteOrder {
 			zeros[i%2]++
 		}
 	}
-	most := len(data) * 3 / 8 // three quarters of the characters
+	half := len(data) / 4 // of the characters
 	switch {
 	case bytes.HasPrefix(data, []byte(markLittle)):
 		return binary.LittleEndian
 	case bytes.HasPrefix(data, []byte(markBig)):
 		return binary.BigEndian
-	case len(data) < 2:
-	case zeros[1] > most && data[1] == 0:
+	case bytes.IndexByte(data[:min(len(data), 8)], 0) < 0: // UTF-16 may have been appended to UTF-8
+	case zeros[1] > half:
 		return binary.LittleEndian
-	case zeros[0] > most && data[0] == 0:
+	case zeros[0] > half:
 		return binary.BigEndian
 	}
 	return nil
@@ -70,5 +76,8 @@ func isRandom(data []byte) bool {
 		return false
 	}
 	data = bytes.TrimSuffix(data, []byte(endOfFile))
+	if _, rest, _ := bytes.Cut(data, []byte("\n")); bytes.HasPrefix(data, []byte("# ")) && len(rest) > 0 {
+		data = rest // a comment may be in any encoding
+	}
 	return !utf8.Valid(data) || bytes.ContainsFunc(data, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) })
 }

@@ -8,7 +8,8 @@ import (
 // Item is an entry of a list.
 type Item struct {
 	Text string
-	Line int // from 1
+	Line int    // from 1
+	Tail string // the line from the item on, with the item's quotes
 }
 
 // List returns the texts of [Items].
@@ -19,23 +20,25 @@ func List(text string) (list []string) {
 	return list
 }
 
-// Items splits a list at line ends, spaces, commas and semicolons, except in an item with quotes around it. A word that
-// begins with # or // begins a comment. The brackets of a JSON list and the dashes of a YAML list are skipped.
+// Items splits a list at line ends, spaces, commas and semicolons, except in an item with quotes around it. A comment begins
+// with # before a word, with // and a space, or with a semicolon at the start of a line. The brackets of a JSON list and the dashes of a YAML list are skipped.
 func Items(text string) (items []Item) {
 	for i, line := range strings.Split(lineEnds.Replace(text), "\n") {
-		line = strings.TrimPrefix(Trim(line), "- ")
+		if line = strings.TrimPrefix(Trim(line), "- "); line == "---" || strings.HasPrefix(line, ";") {
+			continue
+		}
 		if rest, ok := strings.CutPrefix(line, "["); ok && !beginsWithIPv6(line) {
 			line = rest
 		}
 		for {
 			line = strings.TrimLeftFunc(line, isSeparator)
-			if line == "" || line[0] == '#' || strings.HasPrefix(line, "//") {
+			word, rest := cutItem(line)
+			if line == "" || line[0] == '#' || word == "//" { // a key in base64 may begin with //
 				break
+			} else if word != "" {
+				items = append(items, Item{word, i + 1, line})
 			}
-			var word string
-			if word, line = cutItem(line); word != "" {
-				items = append(items, Item{word, i + 1})
-			}
+			line = rest
 		}
 	}
 	return items
@@ -63,4 +66,13 @@ func cutItem(line string) (item, rest string) {
 func beginsWithIPv6(line string) bool {
 	inner, _, _ := strings.Cut(line[1:], "]")
 	return strings.Count(inner, ":") >= 2 && !strings.ContainsAny(inner, `["',; `)
+}
+
+// CutComments removes every # and the rest of its line, also within a word. It is for lists whose items never have a #.
+func CutComments(text string) string {
+	lines := strings.Split(text, "\n")
+	for i := range lines {
+		lines[i], _, _ = strings.Cut(lines[i], "#")
+	}
+	return strings.Join(lines, "\n")
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
@@ -37,6 +38,9 @@ const (
 
 	// maxPending bounds the bytes that wait for a disk that hangs.
 	maxPending = 1 << 20
+
+	// maxSize bounds a file that is read. It has room for 262,144 members, each with its bytesPerMember.
+	maxSize = 64 << 20
 )
 
 // Damage describes the lines of a file that could not be read.
@@ -55,12 +59,14 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 	if info, err := in.Stat(); err != nil || !info.Mode().IsRegular() {
 		return nil, bad, fmt.Errorf("failed to stat snapshot: %w", cmp.Or(err, errors.New("not a regular file")))
 	}
-	text, err := io.ReadAll(in)
+	text, err := readAll(in, max(maxSize, 2*int64(min(compactAt, 1<<29))))
 	if err != nil {
 		return nil, bad, fmt.Errorf("failed to read snapshot: %w", err)
 	}
 	f := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState()}
-	for line := range strings.Lines(string(text)) {
+	lines := asWritten(text)
+	f.rewrite = lines != string(text)
+	for line := range strings.Lines(lines) {
 		line, whole := strings.CutSuffix(line, "\n")
 		if !whole {
 			f.rewrite = true
@@ -82,6 +88,26 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 		f.rewrite = true
 	}
 	return f, bad, nil
+}
+
+// readAll refuses a file of more than limit bytes before it reads any.
+func readAll(in *os.File, limit int64) ([]byte, error) {
+	if info, err := in.Stat(); err == nil && info.Size() > limit {
+		return nil, fmt.Errorf("%s is larger than %d bytes; check the path, or delete the file", in.Name(), limit)
+	}
+	return io.ReadAll(io.LimitReader(in, limit))
+}
+
+// asWritten undoes what an editor on Windows does to a file. Other files keep each \r, which may be part of a name.
+func asWritten(data []byte) string {
+	text, err := usertext.UTF8(data)
+	if err != nil { // zeros, after a loss of power
+		return string(data)
+	}
+	if strings.Count(text, "\r\n") == strings.Count(text, "\n") {
+		return strings.ReplaceAll(text, "\r\n", "\n")
+	}
+	return text
 }
 
 func (f *File) Path() string { return f.path }

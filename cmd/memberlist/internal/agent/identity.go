@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
@@ -41,7 +40,7 @@ func (o *identityOptions) apply(c *memberlist.Config, checkOnly bool) error {
 	if err != nil {
 		return fmt.Errorf("-identity: %w", err)
 	}
-	if id.Certificate, err = hex.DecodeString(strings.TrimSpace(o.certificate)); err != nil {
+	if id.Certificate, err = hex.DecodeString(usertext.Value(o.certificate)); err != nil {
 		return errors.New("-certificate: give the hexadecimal digits that the verb authority has printed, not a file")
 	}
 	for _, text := range o.authorities {
@@ -71,7 +70,7 @@ func (o *identityOptions) read(checkOnly bool) (*memberlist.Identity, error) {
 
 // ParsePublicKey reads what the verb identity prints. Its error does not quote text, which may be a secret by mistake.
 func ParsePublicKey(text string) (ed25519.PublicKey, error) {
-	key, err := hex.DecodeString(strings.TrimSpace(text))
+	key, err := hex.DecodeString(usertext.Value(text))
 	if err != nil || len(key) != ed25519.PublicKeySize {
 		return nil, errors.New(`a public key is the 64 hexadecimal digits that "memberlist identity FILE" prints`)
 	}

@@ -29,7 +29,8 @@ func variableValues(f *flag.Flag, text string) (values []string) {
 // splitTags reads a list of key=value. If a word of the list is no tag, only commas separate, because a value may have spaces.
 func splitTags(line string) (tags []string) {
 	items := usertext.List(line)
-	if slices.ContainsFunc(items, func(item string) bool { return strings.Index(item, "=") < 1 }) {
+	if strings.Contains(line, " #") || strings.Contains(line, " //") || // that may be part of a value, and no comment
+		slices.ContainsFunc(items, func(item string) bool { return strings.Index(item, "=") < 1 }) {
 		items = strings.Split(line, ",")
 	}
 	for _, item := range items {
