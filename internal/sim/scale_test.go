@@ -84,7 +84,7 @@ func TestScale(t *testing.T) {
 	}{
 		{1000, "", map[string]float64{
 			heapPerMember: 200, idlePackets: 130, idleStreams: 5, oneUpdate: 0.1, oneJoin: 0.1, silentHost: 12, silentQuick: 4,
-			changesHalf: 0.6, changesMost: 0.9, changesAll: 1, changesMissed: 0, changesKB: 40, changesCount: 36.5, // with the burst
+			changesHalf: 0.1, changesMost: 0.15, changesAll: 0.2, changesMissed: 0, changesKB: 22, changesCount: 110, // with the burst
 			restartAll: 1, restartKB: 12, startAll: 5, startSeedMB: 25, falseDeaths: 0,
 		}},
 		{10_000, "heap,peace,update,join,silent", map[string]float64{
