@@ -196,6 +196,10 @@ type ConfigAdditions struct {
 	// no member can read or change this node's keys.
 	KeyManagers []string
 
+	// NoReplay keeps a restart from delivering a user event again. Each one waits until the snapshot has its time,
+	// for 500 ms at most. Without a snapshot, the node ignores the earlier events of a cluster that still lists its name.
+	NoReplay bool
+
 	// Slog receives structured records, also those of memberlist unless MemberlistConfig has a log of its own.
 	Slog *slog.Logger
 }

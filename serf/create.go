@@ -37,6 +37,9 @@ func Create(conf *Config) (*Serf, error) {
 		s.stop()
 		return nil, fmt.Errorf("Failed to setup snapshot: %w", err)
 	}
+	if settings.NoReplay && len(previous.Alive) == 0 && previous.Clocks.Event == 0 {
+		s.step(func(c *core.Core, _ time.Time) { c.ExpectRestart() })
+	}
 	s.installDelegates()
 	if s.list, err = memberlist.Create(conf.MemberlistConfig); err != nil {
 		s.stop()

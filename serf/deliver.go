@@ -18,6 +18,9 @@ func (s *Serf) deliverLoop() {
 		if !ok {
 			return
 		}
+		if e.Kind == core.KindUser && s.conf.NoReplay && s.snapshot != nil {
+			s.snapshot.Await(e.User.LTime, read(s, (*core.Core).Times).Event)
+		}
 		s.deliver(s.newEvent(e))
 	}
 }

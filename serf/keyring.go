@@ -1,6 +1,7 @@
 package serf
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -12,7 +13,6 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
-	"github.com/swimguard/memberlist/serf/internal/snapshot"
 )
 
 // EncryptionEnabled reports whether memberlist has a keyring.
@@ -69,7 +69,7 @@ func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
 	case ring == nil && q.Name == queryListKeys:
 		return &message.KeyResponse{Message: "Keyring is empty (encryption not enabled)"}
 	case q.Name == queryListKeys:
-		return s.listKeys(q, encodeKeys(ring))
+		return s.listKeys(q, encodeKeys(ring), s.keys.whyUnsaved(ring))
 	}
 	var request message.KeyRequest
 	if request.Decode(q.Payload) != nil {
@@ -97,16 +97,42 @@ func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
 		return &message.KeyResponse{Message: err.Error()}
 	}
 	s.log.Write(logs.SerfKeysChanged, q.SourceNode(), q.Name)
-	if path := s.live().KeyringFile; path != "" {
-		text, _ := json.MarshalIndent(encodeKeys(ring), "", "  ")
-		if keyfile.HasLines(path) { // its owner appends keys, which would break a JSON list
-			text = []byte(strings.Join(encodeKeys(ring), "\n") + "\n")
-		}
-		if err := snapshot.Replace(path, text, 0o600); err != nil {
-			return &message.KeyResponse{Message: "Failed to write keyring file: " + err.Error()}
-		}
+	if err := s.keys.save(ring); err != nil {
+		return &message.KeyResponse{Message: notSaved + err.Error()}
 	}
 	return &message.KeyResponse{Result: true}
+}
+
+// notSaved begins the message of a member whose KeyringFile lacks its present keys.
+const notSaved = "Failed to write keyring file: "
+
+// save writes Config.KeyringFile, if there is one.
+func (k *KeyManager) save(ring *memberlist.Keyring) error {
+	path := k.s.live().KeyringFile
+	if path == "" {
+		return nil
+	}
+	text, _ := json.MarshalIndent(encodeKeys(ring), "", "  ")
+	if keyfile.HasLines(path) { // its owner appends keys, which would break a JSON list
+		text = []byte(strings.Join(encodeKeys(ring), "\n") + "\n")
+	}
+	err := keyfile.Replace(path, text, 0o600)
+	k.unsaved = err != nil
+	return err
+}
+
+// whyUnsaved returns notSaved and the cause if the last save has failed and the file still lacks the keys of ring, or else "".
+func (k *KeyManager) whyUnsaved(ring *memberlist.Keyring) string {
+	if !k.unsaved {
+		return ""
+	}
+	keys := ring.GetKeys()
+	if have, _ := keyfile.Read(k.s.live().KeyringFile); slices.EqualFunc(have, keys, bytes.Equal) { // the operator has written it
+		k.unsaved = false
+	} else if err := k.save(ring); err != nil {
+		return notSaved + err.Error()
+	}
+	return ""
 }
 
 // maxKeys bounds the keys that members can install, because each foreign packet is tried with all of them.
@@ -122,8 +148,8 @@ func encodeKeys(ring *memberlist.Keyring) []string {
 }
 
 // listKeys returns as many keys as fit into the answer to q.
-func (s *Serf) listKeys(q *Query, keys []string) *message.KeyResponse {
-	r := &message.KeyResponse{Result: true, Keys: keys}
+func (s *Serf) listKeys(q *Query, keys []string, warning string) *message.KeyResponse {
+	r := &message.KeyResponse{Result: true, Keys: keys, Message: warning}
 	if len(keys) > 0 {
 		r.PrimaryKey = keys[0]
 	}

@@ -28,6 +28,8 @@ import (
 type KeyManager struct {
 	s    *Serf
 	turn turn // one change at a time
+
+	unsaved bool // the last write of KeyringFile has failed; belongs to the goroutine that answers key requests
 }
 
 // KeyManager returns the manager of the cluster's keys.
@@ -105,7 +107,7 @@ func (k *KeyManager) ListKeysContext(ctx context.Context, opts *KeyRequestOption
 }
 
 // CheckUseKey returns nil if UseKey would cut no member off. If it might, the error is ErrKeysNotReady,
-// and names the members: those that lack key, are silent, or have failed. A failed member may return
+// and names the members: those that lack key, cannot write their KeyringFile, are silent, or have failed. A failed member may return
 // with its old keys, unless Serf.ForceLeave gives it up. Only the failures in this node's Members
 // count, so ask a node that has not just started.
 func (k *KeyManager) CheckUseKey(ctx context.Context, key string) error {
@@ -147,6 +149,8 @@ func (k *KeyManager) check(ctx context.Context, key string, objection func(key s
 	for name, a := range answers {
 		if a == nil || !a.Result {
 			reasons = append(reasons, fmt.Sprintf("%s has not listed its keys (%s)", human.Name(name), human.Text(sum.Messages[name])))
+		} else if cause, ok := strings.CutPrefix(a.Message, notSaved); ok {
+			reasons = append(reasons, fmt.Sprintf("%s cannot save its keys (%s)", human.Name(name), human.Text(cause)))
 		} else if why := objection(key, a, inUse); why != "" {
 			reasons = append(reasons, human.Name(name)+" "+why)
 		}

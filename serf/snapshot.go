@@ -69,8 +69,10 @@ func (s *Serf) snapshotLoop() {
 func keepFlushed(f *snapshot.File, stop <-chan struct{}, log *logs.Logger, metrics *meter.Meter, clocks func() message.Times) {
 	tick := time.Tick(flushInterval)
 	for last := false; !last; {
+		flushed := make(chan struct{})
 		select {
 		case <-tick:
+		case flushed = <-f.Requests():
 		case <-stop:
 			last = true
 		}
@@ -86,5 +88,6 @@ func keepFlushed(f *snapshot.File, stop <-chan struct{}, log *logs.Logger, metri
 		case written == snapshot.Rewritten:
 			metrics.ReportTime(meter.SerfCompact, time.Since(began))
 		}
+		close(flushed)
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 
+	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
@@ -28,6 +28,9 @@ type File struct {
 	rewrite bool   // lines are missing in the file and in pending
 
 	size int64 // of the whole lines in the file; belongs to the caller of Flush
+
+	requests chan chan struct{}
+	awaited  uint64 // belongs to the caller of Await
 }
 
 const (
@@ -51,7 +54,13 @@ type Damage struct {
 
 // Open reads or creates a snapshot. It tries to keep a copy of a damaged file.
 func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damage, err error) {
+	f := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState(), requests: make(chan chan struct{})}
 	in, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
+	if keyfile.IsDiskFault(err) { // Flush reports that, until the disk works again
+		if in, err = os.Open(path); errors.Is(err, os.ErrNotExist) {
+			return f, bad, nil
+		}
+	}
 	if err != nil {
 		return nil, bad, fmt.Errorf("failed to open snapshot: %w", err)
 	}
@@ -63,7 +72,6 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 	if err != nil {
 		return nil, bad, fmt.Errorf("failed to read snapshot: %w", err)
 	}
-	f := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState()}
 	lines := asWritten(text)
 	f.rewrite = lines != string(text)
 	for line := range strings.Lines(lines) {
@@ -82,7 +90,7 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 		bad.Lines++
 	}
 	if bad.Lines > 0 { // the path may name another program's file
-		if bad.CopyErr = Replace(path+".bad", text, 0o600); bad.CopyErr != nil && len(f.state.Alive) == 0 {
+		if bad.CopyErr = keyfile.Replace(path+".bad", text, 0o600); bad.CopyErr != nil && len(f.state.Alive) == 0 {
 			return nil, bad, fmt.Errorf("%s is no snapshot, and could not be copied: %w", path, bad.CopyErr)
 		}
 		f.rewrite = true
@@ -203,7 +211,7 @@ func (f *File) Flush() (Written, error) {
 
 	if long || !intact {
 		text := state.compacted()
-		if err = Replace(f.path, text, fileMode); err == nil {
+		if err = keyfile.Replace(f.path, text, fileMode); err == nil {
 			f.size = int64(len(text))
 			if foreign {
 				return Reclaimed, nil
@@ -225,28 +233,6 @@ func (f *File) Flush() (Written, error) {
 	defer f.mu.Unlock()
 	f.rewrite = true
 	return Nothing, err
-}
-
-// Replace writes a file so that it has either its old or its new text, whenever the process or the host stops.
-func Replace(path string, text []byte, mode os.FileMode) error {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
-	next := path + ".compact"
-	os.Remove(next) // an old one would keep its mode
-	err := write(next, os.O_CREATE|os.O_EXCL, text, mode)
-	if err == nil {
-		err = os.Rename(next, path)
-	}
-	if err != nil {
-		os.Remove(next)
-		return err
-	}
-	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		dir.Sync() // not every system can
-		dir.Close()
-	}
-	return nil
 }
 
 func write(path string, flag int, text []byte, mode os.FileMode) error {

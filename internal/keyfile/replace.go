@@ -1,0 +1,64 @@
+package keyfile
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/swimguard/memberlist/internal/usertext"
+)
+
+// Replace writes a file so that it has either its old or its new text, whenever the process or the host stops.
+// A file that is mounted by itself, or whose folder is read-only, cannot be replaced. Replace overwrites such a file.
+func Replace(path string, text []byte, mode os.FileMode) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	next := path + ".compact"
+	os.Remove(next) // an old one would keep its mode
+	f, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	fixed := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS)
+	if err == nil {
+		_, err = f.Write(text)
+		if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+			err = os.Rename(next, path)
+		}
+	}
+	if err != nil {
+		os.Remove(next)
+		if (fixed || errors.Is(err, syscall.EBUSY)) && overwrite(path, text) == nil {
+			return nil
+		}
+		return err
+	}
+	if dir, err := os.Open(filepath.Dir(path)); err == nil {
+		dir.Sync() // not every system can
+		dir.Close()
+	}
+	return nil
+}
+
+// overwrite covers the old text in one write, with line ends behind a shorter text. So the file is never empty.
+func overwrite(path string, text []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	padding := bytes.Repeat([]byte("\n"), int(min(max(0, info.Size()-int64(len(text))), usertext.MaxSize)))
+	if _, err := f.Write(append(bytes.Clone(text), padding...)); err != nil {
+		return err
+	}
+	return errors.Join(f.Truncate(int64(len(text))), f.Sync())
+}
+
+// IsDiskFault reports whether err says that a disk is full or read-only.
+func IsDiskFault(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS)
+}
