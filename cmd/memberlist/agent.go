@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -10,7 +11,6 @@ import (
 	"syscall"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
-	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/internal/human"
 )
 
@@ -37,14 +37,16 @@ With -stdin, type:
 
 ` + agent.StdinUsage,
 	define: func(fs *flag.FlagSet) action {
-		new(agent.Options).AddFlags(fs) // for help, completion and CheckVariables; agent.Load parses the words again, as it does on SIGHUP
-		return func(c *client, _ []string) error { return runAgent(c, fs) }
+		agent.DescribeFlags(fs) // for help, completion and CheckVariables; agent.Load parses the words again, as it does on SIGHUP
+		return func(c *client, _ []string) error { return runAgent(c, fs, agent.Load) }
 	},
 }
 
-func runAgent(c *client, fs *flag.FlagSet) error {
-	o, err := agent.Load(c.words, os.LookupEnv)
-	if err = cmp.Or(agent.CheckVariables(fs, os.Environ()), err); err != nil {
+func runAgent(c *client, fs *flag.FlagSet, load func([]string, func(string) (string, bool)) (*agent.Options, error)) error {
+	o, err := load(c.words, os.LookupEnv)
+	if errors.Is(err, flag.ErrHelp) {
+		return err
+	} else if err = cmp.Or(agent.CheckVariables(fs, os.Environ()), err); err != nil {
 		return usagef("%v", err)
 	}
 	if o.PrintConfig {
@@ -74,23 +76,40 @@ func runAgent(c *client, fs *flag.FlagSet) error {
 	return a.Wait()
 }
 
-// serfAgent runs "serf agent ARGS", and returns the exit status.
+// serfAgent runs "serf agent ARGS", and returns the exit status. As Serf's agent does, it prints its errors on
+// standard output, and knows only the statuses 0 and 1.
 func serfAgent(args []string, std streams) int {
-	words := []string{"agent", "-serf-rpc", "127.0.0.1:7373"}
-	for i := 0; i < len(args); i++ {
-		name, value, hasValue := strings.Cut(strings.TrimLeft(args[i], "-"), "=")
-		own := map[string]string{"node": "-name", "rpc-addr": "-serf-rpc", "event-handler": "-on"}[name]
-		if own == "" || !hasValue && i+1 == len(args) {
-			words = append(words, args[i])
-			continue
-		} else if !hasValue {
-			i++
-			value = args[i]
-		}
-		if own == "-on" {
-			value = hooks.OfSerf(value)
-		}
-		words = append(words, own, value)
+	c := &client{streams: std, words: args}
+	fs, _ := agentVerb.flags(c)
+	switch err := runAgent(c, fs, agent.LoadAsSerf); {
+	case errors.Is(err, flag.ErrHelp):
+		fmt.Fprint(std.err, serfAgentUsage)
+	case err != nil:
+		c.say("==> %s", agent.InSerfsWords(strings.Join(strings.Fields(err.Error()), " ")))
+		return exitFailed
 	}
-	return min(run(words, std), exitFailed)
+	return exitOK
 }
+
+const serfAgentUsage = `Usage: serf agent [options]
+
+Runs one member. SIGINT makes it leave, SIGTERM ends it, and SIGHUP reloads its settings.
+
+  -node=NAME                 unique in the cluster (default: the host's name)
+  -bind=0.0.0.0:7946         where to listen; -iface=NAME takes the address from an interface
+  -advertise=HOST[:PORT]     where other members reach this one
+  -rpc-addr=127.0.0.1:7373   where the other verbs reach this agent
+  -config-file=PATH          JSON settings; -config-dir=PATH reads all *.json there; may be repeated
+  -join=ADDRESS              join at the start, or exit; -replay takes earlier events too
+  -retry-join=ADDRESS        try every -retry-interval=30s, and exit after -retry-max=N retries
+  -event-handler=[EVENTS=]COMMAND   may be repeated
+  -tag KEY=VALUE             may be repeated; -role=TEXT is -tag role=TEXT
+  -tags-file=PATH            keep the tags there, in place of -tag
+  -snapshot=PATH             keep members and clocks there; -rejoin uses them even after a leave
+  -encrypt=KEY               or -keyring-file=PATH, which keeps the keys of a rotation
+  -log-level=info            trace, debug, info, warn or err; -syslog logs there too
+  -profile=lan               lan, wan or local
+  -protocol=5, -broadcast-timeout=5s, -disable-compression
+
+This agent has no mDNS, and refuses -discover. "memberlist help agent" lists further flags.
+`

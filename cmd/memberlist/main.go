@@ -38,7 +38,7 @@ type streams struct {
 func verbs() []verb {
 	return []verb{
 		demoVerb, agentVerb, membersVerb, rttVerb, mapVerb, explainVerb, watchVerb, infoVerb,
-		eventVerb, queryVerb, tagsVerb, joinVerb, leaveVerb, forgetVerb, keysVerb, keygenVerb, identityVerb, authorityVerb,
+		eventVerb, queryVerb, tagsVerb, joinVerb, leaveVerb, reloadVerb, forgetVerb, keysVerb, keygenVerb, identityVerb, authorityVerb,
 		debugVerb, adviseVerb, simulateVerb, completionVerb(), versionVerb,
 		{name: "help", summary: "explain a verb: memberlist help VERB", args: "[VERB]", help: "Lists the verbs, or explains one.", most: math.MaxInt, noJSON: true,
 			define: func(*flag.FlagSet) action { return help }},

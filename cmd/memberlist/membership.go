@@ -41,3 +41,11 @@ is no fault any more. It may join again. The exit status is 4 if it still runs.`
 		}
 	},
 }
+
+var reloadVerb = verb{
+	name: "reload", summary: "make the agent read its settings anew", timeout: time.Minute,
+	help: "Does what SIGHUP does, and waits for the result. It names the changed settings that\ntake a restart. If the settings are wrong, nothing changes, and the exit status is 1.",
+	define: func(*flag.FlagSet) action {
+		return func(c *client, _ []string) error { return c.order("POST /v1/agent/reload", nil) }
+	},
+}

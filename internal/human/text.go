@@ -55,6 +55,18 @@ func Nearest(word string, known []string) string {
 	return slices.MinFunc(known, func(a, b string) int { return edits(a, word) - edits(b, word) })
 }
 
+// Hint returns "; the nearest is " and the Nearest word in that format, or "" if no word is near.
+func Hint(format, word string, known []string) string {
+	if len(known) == 0 {
+		return ""
+	}
+	near := Nearest(word, known)
+	if n, letters := edits(near, word), len(near)+len(word); 5*n > letters && (n > 2 || 3*n > letters) {
+		return ""
+	}
+	return "; the nearest is " + fmt.Sprintf(format, near)
+}
+
 // edits counts insertions and deletions. So two swapped letters cost no more than a wrong one.
 func edits(a, b string) int {
 	common := make([]int, len(b)+1) // lengths of the longest common subsequences

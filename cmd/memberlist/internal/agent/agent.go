@@ -15,6 +15,11 @@
 //	nextstep.go             what the verb keys advises
 //	health.go, consul.go    systemd and Kubernetes; the members in Consul's shape
 //	handlers.go, rpc.go     scripts and webhooks; Serf's RPC
+//	serfflags.go            Serf's names and defaults, as a translation
+//	serfoptions.go          the settings that only Serf's agent had
+//	console.go, address.go  the output under the name serf; -bind and -iface
+//	telemetry.go            syslog, statsd and statsite
+//	tagstore.go             changing tags, and -tags-file
 //	timing.go, identity.go  the flags that advise and simulate have too; -identity
 package agent
 
@@ -53,7 +58,7 @@ type Agent struct {
 	process Process  // writes to its Out and Err never wait
 	started time.Time
 	log     *slog.Logger
-	level   slog.LevelVar // of standard error
+	console console
 	taps    logTaps
 
 	list   *memberlist.Memberlist
@@ -73,17 +78,17 @@ type Agent struct {
 	handlers *hooks.Runner
 	rpc      *serfrpc.Server
 
-	current        atomic.Pointer[Options]    // as at the last SIGHUP
-	reloadError    atomic.Pointer[string]     // nil unless the last SIGHUP has failed
+	current        atomic.Pointer[Options] // as at the last SIGHUP
+	reloads        reloads
 	lastQuery      atomic.Pointer[serf.Query] // the one that a typed answer is for
 	earlierTraffic atomic.Pointer[traffic]    // see trafficLoop
 	seal           atomic.Uint32              // the memberlist.SealPolicy in force
 	ready          atomic.Bool                // the cluster has had -expect members
 	leaving        atomic.Bool
-	tagsTurn       chan struct{} // has a value while the tags are being changed
+	tags           tagStore
 
 	joined     chan struct{}     // closed after the first attempt to join
-	joinFailed chan error        // with -join-once
+	joinFailed chan error        // with -join-once, -start-join or -retry-max; has room for two of them
 	leaveAsked chan chan<- error // a client waits there for the end of the leave
 	left       chan struct{}     // closed when this member's own leave is printed
 
@@ -100,17 +105,19 @@ func Start(o *Options, p Process) (*Agent, error) { return startAgent(o, p, nil)
 func startAgent(o *Options, p Process, in *input) (*Agent, error) {
 	a := &Agent{
 		rawProcess: p, input: in, plainCluster: make(chan struct{}),
-		o: o, process: p, started: time.Now(), tagsTurn: make(chan struct{}, 1),
-		joined: make(chan struct{}), joinFailed: make(chan error, 1), leaveAsked: make(chan chan<- error), left: make(chan struct{}),
+		o: o, process: p, started: time.Now(), reloads: reloads{asked: make(chan chan<- reloadResult)},
+		joined: make(chan struct{}), joinFailed: make(chan error, 2), leaveAsked: make(chan chan<- error), left: make(chan struct{}),
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	a.current.Store(o)
 	a.seal.Store(uint32(o.seal))
 	a.earlierTraffic.Store(trafficNow())
-	a.openLog()
 	a.openOutput()
-	a.onClose(a.loops.Wait)
-	if err := a.start(); err != nil {
+	err := a.openLog()
+	if a.onClose(a.loops.Wait); err == nil {
+		err = a.start()
+	}
+	if err != nil {
 		a.close()
 		return nil, err
 	}
@@ -134,6 +141,9 @@ func (a *Agent) start() error {
 		return err
 	}
 	metrics := status.GlobalMetrics() // the sink must exist before the member reports a metric
+	if !a.o.followed {
+		a.o.serf.telemetry.export(metrics, a.o.serf.named)
+	}
 	a.warnOfMistakes(a.o)
 	a.startHandlers()
 	in := inbox{events: make(chan serf.Event), conflicts: make(chan status.Event, 16)}
@@ -146,6 +156,7 @@ func (a *Agent) start() error {
 	})
 	a.onClose(a.server.Close)
 	a.addPaths()
+	a.console.banner(a.o)
 	first := a.printStart(web.page)
 
 	a.serve(socket, a.Handler())
@@ -200,21 +211,40 @@ func (a *Agent) Wait() error {
 
 func (a *Agent) run() error {
 	defer a.close()
+	var nameTaken <-chan struct{} // nothing else makes the node shut itself down
+	if a.node != nil {
+		nameTaken = a.node.ShutdownCh()
+	}
+	reload := func() (r reloadResult) {
+		a.console.say("==> Reloading configuration...")
+		if r.waiting, r.err = a.reload(); r.err != nil {
+			a.log.Error("reloading has failed", "err", r.err)
+			a.reloads.failure.Store(new(r.err.Error()))
+		} else {
+			a.reloads.failure.Store(nil)
+			a.server.Publish(status.Event{Event: "reloaded"})
+		}
+		return r
+	}
 	for {
 		select {
 		case <-a.plainCluster:
 			return errPlainCluster
 		case err := <-a.joinFailed:
 			return fmt.Errorf("cannot join: %w", err)
-		case <-a.process.Reload:
-			if err := a.reload(); err != nil {
-				a.log.Error("reloading has failed", "err", err)
-				a.reloadError.Store(new(err.Error()))
-			} else {
-				a.reloadError.Store(nil)
-				a.server.Publish(status.Event{Event: "reloaded"})
+		case <-nameTaken:
+			return fmt.Errorf("a living member has the name %q; give this agent another -name", a.o.name)
+		case signal := <-a.process.Reload:
+			a.console.say("==> Caught signal: %v", signal)
+			reload()
+		case client := <-a.reloads.asked:
+			client <- reload()
+		case signal := <-a.process.Stop:
+			a.console.say("==> Caught signal: %v", signal)
+			if !a.o.serf.leavesOn(signal) {
+				return errors.New("stopped without leaving; others will report this member as failed")
 			}
-		case <-a.process.Stop:
+			a.console.say("==> Gracefully shutting down agent...")
 			return a.leave()
 		case client := <-a.leaveAsked:
 			err := a.leave()
@@ -260,7 +290,7 @@ func (a *Agent) leave() error {
 			a.print(Line{Event: status.Event{Event: "stopped"}})
 			return nil
 		case <-a.process.Stop:
-			if time.Since(began) > signalEcho {
+			if time.Since(began) > signalEcho || a.o.serf.named {
 				return errors.New("second signal; others will report this member as failed")
 			}
 		}

@@ -26,8 +26,9 @@ func (a *Agent) addPaths() {
 		"GET /v1/agent/members":  httpapi.Func(a.serveConsulMembers),
 		"POST /v1/agent/join":    withBody(a.serveJoin),
 		"POST /v1/agent/leave":   httpapi.Func(a.serveLeave),
+		"POST /v1/agent/reload":  httpapi.Func(a.reloads.serve),
 		"POST /v1/agent/forget":  withBody(a.serveForget),
-		"POST /v1/agent/tags":    a.needsSerf(withBody(a.serveTags)),
+		"POST /v1/agent/tags":    a.needsSerf(withBody(a.tags.serve)),
 		"POST /v1/agent/event":   a.needsSerf(withBody(a.serveEvent)),
 		"POST /v1/agent/query":   a.needsSerf(httpapi.Stream(a.streamQuery)),
 		"POST /v1/agent/keys":    withBody(a.serveKeys),
@@ -86,7 +87,7 @@ func (a *Agent) serveJoin(ctx context.Context, r JoinRequest) (any, error) {
 	if len(r.Addresses) == 0 || slices.ContainsFunc(r.Addresses, isList) {
 		return nil, badRequest(errors.New("give addresses as host[:port]; srv: and file: are for the agent's -join"))
 	}
-	answered, err := a.join(ctx, r.Addresses)
+	answered, err := a.join(ctx, r.Addresses, false)
 	return Done{fmt.Sprintf("joined through %s; the cluster has %s", human.Count(answered, "member"), human.Count(a.list.NumMembers(), "member"))}, err
 }
 

@@ -5,12 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/wire"
 	"github.com/swimguard/memberlist/seeds"
 )
@@ -20,7 +19,9 @@ func (o *Options) check() error {
 	var errLevel, errGroup, errConfig error
 	o.level, errLevel = parseLevel(o.log)
 	o.gid, errGroup = groupID(o.socketGroup)
-	o.Config, errConfig = o.config()
+	if errConfig = o.serf.check(); errConfig == nil {
+		o.Config, errConfig = o.config()
+	}
 	_, _, errHTTP := net.SplitHostPort(o.http)
 	must := func(ok bool, flag, value, be string) error {
 		if ok {
@@ -28,11 +29,13 @@ func (o *Options) check() error {
 		}
 		return fmt.Errorf("-%s %q: must be %s", flag, value, be)
 	}
-	return cmp.Or(errLevel, errGroup, errConfig, o.checkToken(), o.on.check(), o.rpc.check(o.plain),
+	return cmp.Or(errLevel, errGroup, errConfig, o.checkToken(), o.on.check(), o.rpc.check(o.plain, o.serf.named),
 		must(o.http == "" || errHTTP == nil, "http", o.http, "ip:port, such as 127.0.0.1:7980"),
 		must(!slices.Contains(strings.Split(o.group, "/"), ""), "group", o.group, "names of tags, such as zone/rack"),
 	)
 }
+
+var validName = regexp.MustCompile(`^[a-zA-Z0-9.-]{1,128}$`)
 
 // config returns the Config for the flags, without delegates. Its errors name the flag.
 func (o *Options) config() (*memberlist.Config, error) {
@@ -41,10 +44,23 @@ func (o *Options) config() (*memberlist.Config, error) {
 	if o.plain && len(o.tags) > 0 {
 		return nil, errors.New("-plain and -meta exclude -tag: a plain member has no tags, events or queries")
 	}
-	if size := len(wire.WriteMap(wire.Writer{0}, o.tags, wire.Writer.Text)); size > memberlist.MetaMaxSize { // as package serf encodes them
-		return nil, fmt.Errorf("-tag: the tags take %d bytes, and may take %d", size, memberlist.MetaMaxSize)
-	}
 	var err error
+	if o.savedTags, err = readTagFiles(o.serf.tagsFile); err != nil {
+		return nil, fmt.Errorf("-tags-file: %w", err)
+	} else if o.serf.named && o.serf.tagsFile != "" && len(o.tags) > 0 {
+		return nil, errors.New("-tags-file excludes -tag, -role and tags in the settings; put these tags into the file")
+	}
+	for _, from := range []struct {
+		flag string
+		tags Tags
+	}{{"tag", o.tags}, {"tags-file", o.savedTags.with(o.tags)}} {
+		if size := len(wire.WriteMap(wire.Writer{0}, from.tags, wire.Writer.Text)); size > memberlist.MetaMaxSize { // as package serf encodes them
+			return nil, fmt.Errorf("-%s: the tags take %d bytes, and may take %d", from.flag, size, memberlist.MetaMaxSize)
+		}
+	}
+	if o.startSeeds, err = seeds.Parse(o.serf.startJoin...); err != nil {
+		return nil, fmt.Errorf("-start-join %w", err)
+	}
 	if o.seeds, err = seeds.Parse(o.join...); err != nil {
 		return nil, fmt.Errorf("-join %w", err)
 	}
@@ -53,6 +69,10 @@ func (o *Options) config() (*memberlist.Config, error) {
 	}
 	o.name = cmp.Or(o.name, c.Name)
 	c.Name, c.ProbeHistory = o.name, cmp.Or(o.history, -1)
+	if o.serf.conf.ValidateNodeNames && !validName.MatchString(o.name) {
+		return nil, fmt.Errorf("-name %q: -validate-node-names allows 128 letters, digits, dashes and dots", o.name)
+	}
+	c.EnableCompression = c.EnableCompression && o.serf.compression && !o.serf.noCompression
 	c.Label, c.DeadNodeReclaimTime = o.label, o.reclaim
 	if len(o.meta) > memberlist.MetaMaxSize {
 		return nil, fmt.Errorf("-meta: the text takes %d bytes, and may take %d", len(o.meta), memberlist.MetaMaxSize)
@@ -73,49 +93,19 @@ func (o *Options) config() (*memberlist.Config, error) {
 	return c, c.Validate()
 }
 
-func (o *Options) addresses(c *memberlist.Config) (err error) {
-	if o.bind != "" {
-		if c.BindAddr, c.BindPort, err = splitAddress(o.bind, c.BindAddr, c.BindPort); err != nil {
-			return fmt.Errorf("-bind %q: %w", o.bind, err)
-		}
-	}
-	c.AdvertisePort = c.BindPort
-	if o.advertise != "" {
-		if c.AdvertiseAddr, c.AdvertisePort, err = splitAddress(o.advertise, "", c.BindPort); err != nil {
-			return fmt.Errorf("-advertise %q: %w", o.advertise, err)
-		}
-		if c.AdvertiseAddr == "" || net.ParseIP(c.AdvertiseAddr).IsUnspecified() {
-			return fmt.Errorf("-advertise %q: must have the IP address at which others reach this member", o.advertise)
-		}
-	}
-	return nil
-}
-
-// splitAddress parses ip, ip:port, [ip]:port or :port. host and port are the defaults for
-// a missing part.
-func splitAddress(text, host string, port int) (string, int, error) {
-	h, p, err := net.SplitHostPort(text)
-	if err != nil { // there is no port
-		h, p = text, strconv.Itoa(port)
-	}
-	if h != "" || err != nil {
-		ip, err := resolve.ParseIP(h)
-		if err != nil {
-			return "", 0, fmt.Errorf("%q is not an IP address; write ip:port, such as 10.0.0.1:7946", h)
-		}
-		host = ip.String()
-	}
-	n, err := strconv.ParseUint(p, 10, 16)
-	if err != nil {
-		return "", 0, fmt.Errorf("%q is not a port, 0 to 65535", p)
-	}
-	return host, int(n), nil
-}
-
 // warnOfMistakes logs settings that are valid, but most likely not meant. o is a.o, or what SIGHUP has read.
 func (a *Agent) warnOfMistakes(o *Options) {
 	if !o.Config.GossipVerifyIncoming {
 		a.log.Warn("through this agent a stranger can join, and send events and queries to all members", "plaintext", o.plaintext, "advice", "Finish the move to -plaintext refuse; the verb keys names the next step.")
+	}
+	if o.rpc.open {
+		a.log.Warn("every host that reaches the RPC port controls this agent and can read its keys", "addr", o.rpc.addr, "advice", "Set rpc_auth, or use 127.0.0.1.")
+	}
+	if o.serf.conf.RejoinAfterLeave && o.serf.conf.SnapshotPath == "" {
+		a.log.Warn("-rejoin has no effect without -snapshot")
+	}
+	if len(o.ignored) > 0 {
+		a.log.Warn("words on the command line belong to no flag, and are ignored", "count", len(o.ignored))
 	}
 	for _, h := range o.on.Handlers {
 		if h.NeedsMap() && a.o.mapMode != "always" {

@@ -72,9 +72,16 @@ func filesAt(path string) (files []string, err error) {
 		}
 	}
 	if len(files) == 0 {
-		return nil, fmt.Errorf("the directory %s has no file *.json", path)
+		return nil, fmt.Errorf("the directory %s %w", path, errNoFiles)
 	}
 	return files, nil
+}
+
+var errNoFiles = errors.New("has no file *.json")
+
+func hasNoConfigFiles(dir string) bool {
+	_, err := filesAt(dir)
+	return errors.Is(err, errNoFiles)
 }
 
 // readObject returns the JSON object in a file, with the types of usertext.JSON.

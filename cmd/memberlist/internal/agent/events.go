@@ -64,7 +64,7 @@ func (a *Agent) openOutput() {
 func (a *Agent) print(l Line) {
 	if l.ID, l.Time = 0, cmp.Or(l.Time, time.Now()); a.o.JSON || a.o.events == "json" {
 		human.JSON(a.process.Out, l)
-	} else {
+	} else if !a.o.serf.named || a.o.stdin || a.o.events != "" { // Serf's agent has its events in the log
 		fmt.Fprintln(a.process.Out, l.Format(timeLayout))
 	}
 }
@@ -87,6 +87,9 @@ func (a *Agent) printStart(page string) (printed map[string]bool) {
 	}
 	for _, l := range lines {
 		a.print(l)
+	}
+	if page != "" {
+		a.console.say("%31s: %s", "Page", page)
 	}
 	a.noteReady()
 	return printed

@@ -19,7 +19,7 @@ import (
 // plainFlags are the flags with which an agent may follow its cluster. Any other flag, also -plain=false, fixes its kind.
 var plainFlags = []string{
 	"advertise", "bind", "events", "join", "join-once", "key", "key-file", "label", "leave-timeout", "log", "meta", "name",
-	"profile", "reclaim", "socket", "stdin",
+	"profile", "reclaim", "socket", "stdin", "snapshot", "rejoin", "tags-file",
 }
 
 // otherKind matches the text of a memberlist.VersionError between a plain member, whose delegate has the version 0,
@@ -30,7 +30,7 @@ var errPlainCluster = errors.New("the cluster is plain")
 
 // mayFollow reports whether an agent with these options may become plain.
 func (o *Options) mayFollow() bool {
-	return !o.plain && !slices.ContainsFunc(o.join, isList) &&
+	return !o.plain && !o.serf.named && !slices.ContainsFunc(o.join, isList) &&
 		!slices.ContainsFunc(o.Settings, func(s Setting) bool { return s.Source != "default" && !slices.Contains(plainFlags, s.Name) })
 }
 

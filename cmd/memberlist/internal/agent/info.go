@@ -34,7 +34,7 @@ func (a *Agent) serveInfo(*http.Request) (any, error) {
 			info.Config[i] = s
 		}
 	}
-	if text := a.reloadError.Load(); text != nil {
+	if text := a.reloads.failure.Load(); text != nil {
 		info.ReloadError = *text
 	}
 	before, now := a.earlierTraffic.Load(), trafficNow()

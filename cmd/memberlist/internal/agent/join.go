@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ const rereadAlone = 2 * time.Second
 // joinLoop joins all addresses of -join, and then keeps joining those at which no member is. So an agent may be
 // started before the others, and seeds may be replaced.
 func (a *Agent) joinLoop() {
-	if plain := a.joinFirst(); plain || len(a.o.join) == 0 {
+	if plain, err := a.joinFirst(); plain || len(a.o.join) == 0 || !a.retryJoin(err) || a.o.serf.named {
 		return
 	}
 	if a.awaitPlainCluster() || !wait.Sleep(a.ctx, rereadAlone) {
@@ -32,7 +33,7 @@ func (a *Agent) joinLoop() {
 		if ignoring || a.list.NumMembers() > 1 {
 			return a.list.JoinContext(ctx, addrs)
 		}
-		answered, err := a.join(ctx, addrs)
+		answered, err := a.join(ctx, addrs, a.o.serf.replay)
 		ignoring = answered < len(addrs)
 		return answered, err
 	}
@@ -40,19 +41,22 @@ func (a *Agent) joinLoop() {
 	seeds.Follow(a.ctx, a.list, a.o.seeds, seeds.JoinWith(join), seeds.OnError(report))
 }
 
-// joinFirst returns the result of noticePlainCluster.
-func (a *Agent) joinFirst() (plain bool) {
+// joinFirst returns the result of noticePlainCluster, and the error of -join.
+func (a *Agent) joinFirst() (plain bool, err error) {
 	defer close(a.joined)
-	if len(a.o.join) == 0 {
-		return false
+	if len(a.o.serf.startJoin) > 0 {
+		a.console.say("==> Joining cluster...(replay: %v)", a.o.serf.replay)
+		answered, err := a.joinSeeds(a.o.startSeeds)
+		if answered == 0 {
+			a.joinFailed <- cmp.Or(err, errNoSeeds)
+			return false, nil
+		}
+		a.console.say("    Join completed. Synced with %d initial agents", answered)
 	}
-	addrs, err := a.o.seeds(a.ctx)
-	if err != nil {
-		a.log.Warn("cannot read the addresses to join", "err", err)
+	if a.console.flow(); len(a.o.join) == 0 {
+		return false, nil
 	}
-	if len(addrs) > 0 {
-		_, err = a.join(a.ctx, addrs)
-	}
+	answered, err := a.joinSeeds(a.o.seeds)
 	switch own := a.list.Status(); {
 	case a.ctx.Err() != nil:
 	case a.noticePlainCluster():
@@ -66,17 +70,54 @@ func (a *Agent) joinFirst() (plain bool) {
 	default:
 		a.log.Info("joined", "status", own)
 	}
-	return plain
+	if answered == 0 {
+		return plain, cmp.Or(err, errNoSeeds)
+	}
+	return plain, nil
 }
 
-// join ignores earlier user events, because they would be printed with the present time.
-func (a *Agent) join(ctx context.Context, addrs []string) (answered int, err error) {
+var errNoSeeds = errors.New("the list of addresses is empty")
+
+func (a *Agent) joinSeeds(source seeds.Source) (answered int, err error) {
+	addrs, err := source(a.ctx)
+	if err != nil {
+		a.log.Warn("cannot read the addresses to join", "err", err)
+	}
+	if len(addrs) == 0 {
+		return 0, err
+	}
+	return a.join(a.ctx, addrs, a.o.serf.replay)
+}
+
+// retryJoin repeats a join that has failed with err, as -retry-interval and -retry-max say. It returns false if the agent ends.
+func (a *Agent) retryJoin(err error) bool {
+	pause, most := a.o.serf.retryPause(), a.o.serf.retryMax
+	for retries := 0; err != nil && pause > 0; retries++ {
+		if most > 0 && retries == most {
+			a.joinFailed <- fmt.Errorf("-retry-max is reached: %w", err)
+			return false
+		} else if !wait.Sleep(a.ctx, pause) {
+			return false
+		}
+		var answered int
+		if answered, err = a.joinSeeds(a.o.seeds); answered > 0 {
+			a.log.Info("joined", "status", a.list.Status())
+			return true
+		}
+		err = cmp.Or(err, errNoSeeds)
+		a.log.Warn("joining has failed", "err", err)
+	}
+	return true
+}
+
+// join ignores earlier user events unless replay is set, because they would be printed with the present time.
+func (a *Agent) join(ctx context.Context, addrs []string, replay bool) (answered int, err error) {
 	hint := "does not speak Serf's protocol. If its members are plain memberlist programs, start this agent with -plain"
 	if a.o.plain {
 		hint = "is not plain memberlist. If its members are agents or use Serf, start this agent without -plain and -meta"
 		answered, err = a.list.JoinContext(ctx, addrs)
 	} else {
-		answered, err = a.node.JoinContext(ctx, addrs, true)
+		answered, err = a.node.JoinContext(ctx, addrs, !replay)
 	}
 	if failed, ok := errors.AsType[*memberlist.JoinError](err); ok { // drops the heading and the bullets
 		err = errors.Join(failed.Unwrap()...)

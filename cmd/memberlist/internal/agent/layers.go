@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
 )
@@ -26,13 +25,6 @@ type Setting struct {
 // secretFlags are never shown. The address of a webhook is a secret too.
 var secretFlags = []string{"key", "on", "serf-rpc-key"}
 
-// serfKeys has our flag for each key of Serf's configuration file that has another name.
-var serfKeys = map[string]string{
-	"node_name": "name", "tags": "tag", "role": "tag", "encrypt_key": "key", "keyring_file": "key-file", "log_level": "log",
-	"start_join": "join", "retry_join": "join", "broadcast_timeout": "leave-timeout", "event_handlers": "on", "rpc_addr": "serf-rpc",
-	"rpc_auth": "serf-rpc-key",
-}
-
 // layers sets flags from the strongest source to the weakest.
 type layers struct {
 	o       *Options
@@ -43,20 +35,36 @@ type layers struct {
 
 // Load returns the checked settings: flags over the environment over the files of -config.
 func Load(args []string, lookupEnv func(string) (string, bool)) (*Options, error) {
+	return load(args, lookupEnv, false)
+}
+
+// LoadAsSerf is Load for a command that is called serf. It has Serf's defaults.
+func LoadAsSerf(args []string, lookupEnv func(string) (string, bool)) (*Options, error) {
+	return load(args, lookupEnv, true)
+}
+
+func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*Options, error) {
 	o := &Options{args: args, lookupEnv: lookupEnv}
+	o.serf.named = asSerf
 	l := layers{o, new(flag.FlagSet), map[string][]string{}, map[string]string{}}
 	o.AddFlags(l.flags)
-	if _, err := option.Parse(l.flags, args); err != nil {
+	words, err := o.serf.translate(l.flags, args)
+	if err != nil {
+		return nil, err
+	} else if o.ignored, err = option.Parse(l.flags, words); err != nil {
 		return nil, err
 	}
 	l.flags.Visit(func(f *flag.Flag) { l.sources[f.Name] = []string{"flag"} })
 	if err := cmp.Or(l.readEnvironment(), l.readFiles(), l.checkBlanks()); err != nil {
 		return nil, err
 	}
+	for name, value := range serfDefaults {
+		l.set(name, []string{value}, "default", !asSerf || l.sources[name] != nil)
+	}
 	if err := o.check(); err != nil {
 		// The error begins with a flag, which the user may not have typed.
 		name, _ := cutWord(err.Error())
-		if from := l.sources[strings.Trim(name, "-:")]; len(from) > 0 && from[0] != "flag" {
+		if from := l.sources[strings.Trim(name, "-:")]; len(from) > 0 && from[0] != "flag" && from[0] != "default" {
 			err = fmt.Errorf("%s: %w", from[0], err)
 		}
 		return nil, err
@@ -66,7 +74,7 @@ func Load(args []string, lookupEnv func(string) (string, bool)) (*Options, error
 		if s.Value != "" && slices.Contains(secretFlags, f.Name) {
 			s.Value = "(hidden)"
 		}
-		if f.Name != "print-config" {
+		if f.Name != "print-config" && serfFlags[f.Name] == "" {
 			o.Settings = append(o.Settings, s)
 		}
 	})
@@ -116,11 +124,15 @@ var notASetting = regexp.MustCompile(`^MEMBERLIST_((AGENT|TOKEN|EVENT)=|(\w+_)?(
 // fs has the flags of AddFlags.
 func CheckVariables(fs *flag.FlagSet, environ []string) error {
 	var known []string
-	fs.VisitAll(func(f *flag.Flag) { known = append(known, variableOf(f.Name)) })
+	fs.VisitAll(func(f *flag.Flag) {
+		if serfFlags[f.Name] == "" && !asksForMDNS(f.Name) {
+			known = append(known, strings.TrimPrefix(variableOf(f.Name), variablePrefix))
+		}
+	})
 	for _, entry := range environ {
 		name, _, _ := strings.Cut(entry, "=")
-		if strings.HasPrefix(name, variablePrefix) && !slices.Contains(known, name) && !notASetting.MatchString(entry) {
-			return fmt.Errorf("unknown variable %s; the nearest is %s", name, human.Nearest(name, known))
+		if rest, ok := strings.CutPrefix(name, variablePrefix); ok && !slices.Contains(known, rest) && !notASetting.MatchString(entry) {
+			return fmt.Errorf("unknown variable %s%s", name, human.Hint(variablePrefix+"%s", rest, known))
 		}
 	}
 	return nil
@@ -128,6 +140,9 @@ func CheckVariables(fs *flag.FlagSet, environ []string) error {
 
 func (l layers) readEnvironment() (err error) {
 	l.flags.VisitAll(func(f *flag.Flag) {
+		if serfFlags[f.Name] != "" {
+			return
+		}
 		variable := variableOf(f.Name)
 		values := variableValues(f, l.o.getenv(variable))
 		if isSingle(f) && len(values) > 1 {
@@ -150,36 +165,69 @@ func (l layers) readFiles() error {
 		return fmt.Errorf("-config: %w", err)
 	}
 	for _, path := range slices.Backward(files) {
-		object, err := readObject(path)
-		if err != nil {
+		later := l.o.on.texts
+		l.o.on.texts = nil
+		if err := l.readFile(path, stronger); err != nil {
 			return err
 		}
-		keyOf := map[string]string{} // by flag
-		for _, key := range slices.Sorted(maps.Keys(object)) {
-			name := cmp.Or(serfKeys[key], strings.ReplaceAll(key, "_", "-"))
-			f := l.flags.Lookup(name)
-			if name == "config" || name == "print-config" {
-				return fmt.Errorf("%s: %s cannot be set in a file", path, name)
-			} else if f == nil {
-				known := append(slices.Sorted(maps.Keys(serfKeys)), option.Names(l.flags)...)
-				return fmt.Errorf("%s: unknown key %q; the nearest is %q", path, key, human.Nearest(key, known))
+		l.o.on.texts = append(l.o.on.texts, later...) // Serf's handlers run in the order of the files
+	}
+	return nil
+}
+
+// readFile sets the flags that neither a stronger source nor a later file has set.
+func (l layers) readFile(path string, stronger map[string][]string) error {
+	object, err := readObject(path)
+	if err != nil {
+		return err
+	}
+	d := l.o.serf.dialect
+	keyOf, valuesOf := map[string]string{}, map[string][]string{} // by flag
+	for _, key := range slices.Sorted(maps.Keys(object)) {
+		typed := cmp.Or(serfKeys[strings.ToLower(key)], strings.ReplaceAll(strings.ToLower(key), "_", "-"))
+		name := d.ownFlag(typed)
+		f := l.flags.Lookup(name)
+		values := slices.DeleteFunc(flagValues(key, object[key]), func(v string) bool { return d.isUnset(typed, v) })
+		switch {
+		case name == "config" || name == "print-config":
+			return fmt.Errorf("%s: %s cannot be set in a file", path, name)
+		case asksForMDNS(name) && slices.ContainsFunc(values, meansOn):
+			return fmt.Errorf("%s: %s: %w", path, key, errMDNS)
+		case asksForMDNS(name), name == "msgpackusenewtimeformat": // no message has a time
+			continue
+		case f == nil:
+			known := slices.Sorted(maps.Keys(serfKeys))
+			for _, name := range option.Names(l.flags) {
+				known = append(known, name, strings.ReplaceAll(name, "-", "_"))
 			}
-			single := isSingle(f)
-			values := flagValues(key, object[key])
-			if single && len(values) > 1 {
-				return fmt.Errorf("%s: %s takes one value", path, key)
-			}
-			if other, ok := keyOf[name]; len(values) == 0 {
-				l.blanks[name] = path
-			} else if keyOf[name] = key; ok && single && !slices.Equal(values, flagValues(other, object[other])) {
-				return fmt.Errorf("%s: %s and %s are the same setting, and differ", path, other, key)
-			}
-			if err := l.set(name, values, path, stronger[name] != nil || single && l.sources[name] != nil); err != nil {
-				return err
-			}
+			return fmt.Errorf("%s: unknown key %q%s", path, key, human.Hint("%q", key, known))
+		case isSingle(f) && len(values) > 1:
+			return fmt.Errorf("%s: %s takes one value", path, key)
+		case len(values) == 0 && !(d.merges && name == "name"):
+			l.blanks[name] = path
+		case isSingle(f) && keyOf[name] != "" && !slices.Equal(values, valuesOf[name]):
+			return fmt.Errorf("%s: %s and %s are the same setting, and differ", path, keyOf[name], key)
+		default:
+			keyOf[name], valuesOf[name] = key, values
+		}
+		for i, value := range values {
+			values[i] = ownValue(typed, value)
+		}
+		overridden := stronger[name] != nil || isSingle(f) && l.sources[name] != nil
+		if d.merges && (!isSingle(f) || stronger[name] == nil && option.IsSwitch(f) && slices.Equal(values, []string{"true"})) {
+			overridden = false // Serf adds lists up, and keeps a switch on that any file has switched on
+		}
+		if err := l.set(name, values, path, overridden); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// meansOn reports whether a value, or the name=value of an object's entry, is neither empty nor false.
+func meansOn(value string) bool {
+	value = value[strings.Index(value, "=")+1:]
+	return value != "" && value != "false"
 }
 
 // flagValues returns the JSON value of a key as it would be typed on the command line.
@@ -200,12 +248,6 @@ func flagValues(key string, value any) (values []string) {
 	case string:
 		if key != "meta" && key != "" { // a template may have copied the end of a line
 			v = strings.Trim(v, "\r\n\ufeff")
-		}
-		switch key {
-		case "role":
-			v = "role=" + v
-		case "event_handlers":
-			v = hooks.OfSerf(v)
 		}
 		return []string{v}
 	}

@@ -28,18 +28,34 @@ func parseLevel(text string) (slog.Level, error) {
 	return level, nil
 }
 
-// openLog makes the log, which goes to standard error and to the taps.
-func (a *Agent) openLog() {
+// openLog makes the log, which goes to standard error or the console, to the taps, and to syslog.
+func (a *Agent) openLog() error {
 	errs := newSpool(a.process.Err, func(n int) { a.log.Error("standard error was not read in time", "lost_lines", n) })
 	a.onClose(errs.close)
 	a.process.Err = errs
-	a.level.Set(a.o.level)
-	var own slog.Handler = slog.NewTextHandler(errs, &slog.HandlerOptions{Level: &a.level})
+	level := &a.console.level
+	level.Set(a.o.level)
+	var own, taps slog.Handler = slog.NewTextHandler(errs, &slog.HandlerOptions{Level: level}), slog.NewTextHandler(&a.taps, &slog.HandlerOptions{Level: &a.taps})
 	if a.o.JSON {
-		own = slog.NewJSONHandler(errs, &slog.HandlerOptions{Level: &a.level})
+		own = slog.NewJSONHandler(errs, &slog.HandlerOptions{Level: level})
+	} else if a.o.serf.named {
+		a.console.out = a.process.Out
+		own, taps = lineHandler{level: level, write: a.console.log}, lineHandler{level: &a.taps, write: a.taps.send}
 	}
-	both := slog.NewMultiHandler(own, slog.NewTextHandler(&a.taps, &slog.HandlerOptions{Level: &a.taps}))
-	a.log = slog.New(kindAdviser{both, a.o.plain})
+	all, telemetry := []slog.Handler{own, taps}, a.o.serf.telemetry
+	if telemetry.syslog {
+		w, err := dialSyslog(telemetry.facilityNumber(), map[bool]string{false: "memberlist", true: "serf"}[a.o.serf.named])
+		if err != nil {
+			return fmt.Errorf("-syslog: %w", err)
+		}
+		lines := newSpool(w, func(n int) { a.log.Error("syslog was too slow", "lost_lines", n) })
+		a.onClose(lines.close)
+		all = append(all, lineHandler{level: level, write: func(_ time.Time, level slog.Level, text string) {
+			fmt.Fprintf(lines, "[%s] %s\n", levelWord(level), text)
+		}})
+	}
+	a.log = slog.New(kindAdviser{slog.NewMultiHandler(all...), a.o.plain})
+	return nil
 }
 
 const (
@@ -89,14 +105,18 @@ func (t *logTaps) Write(line []byte) (int, error) {
 	_, rest, _ := strings.Cut(string(line), "level=")
 	word, rest := cutWord(rest)
 	level, _ := parseLevel(word)
+	t.send(time.Now(), level, rest)
+	return len(line), nil
+}
+
+func (t *logTaps) send(at time.Time, level slog.Level, text string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for lines, wanted := range t.levels {
 		if level >= wanted && len(lines) < cap(lines) {
-			lines <- status.Event{Time: time.Now(), Event: "log", Topic: word, Text: rest}
+			lines <- status.Event{Time: at, Event: "log", Topic: level.String(), Text: text}
 		}
 	}
-	return len(line), nil
 }
 
 // streamLog is POST /v1/agent/log?level=info.

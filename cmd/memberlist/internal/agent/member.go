@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"log"
 	"net"
 	"time"
 
@@ -17,7 +19,7 @@ import (
 func SerfConfig(list *memberlist.Config, tags map[string]string) *serf.Config {
 	c := serf.DefaultConfig()
 	c.MemberlistConfig, c.NodeName, c.Tags = list, list.Name, tags
-	c.Slog, c.LogOutput = list.Slog, list.LogOutput
+	c.Slog, c.Logger, c.LogOutput = list.Slog, list.Logger, list.LogOutput
 	c.ProtocolVersion = serf.ProtocolVersionMax // as Serf's agent
 	c.LeavePropagateDelay = 0                   // a person waits for the end of Leave
 	c.EnableNameConflictResolution = false      // the operator decides which node stops
@@ -27,7 +29,9 @@ func SerfConfig(list *memberlist.Config, tags map[string]string) *serf.Config {
 // createMember sets list, and without -plain also node.
 func (a *Agent) createMember(in inbox) (err error) {
 	conf := a.o.Config
-	conf.Slog = a.log
+	if conf.Slog = a.log; a.console.out != nil {
+		conf.Slog, conf.LogOutput, conf.Logger = nil, nil, log.New(libraryLog{a.log}, "", 0)
+	}
 	if a.o.plain {
 		a.delegate = newPlainDelegate(a.o.meta, a.o.chats(), a.printMessage)
 		conf.Delegate, conf.Conflict = a.delegate, in
@@ -35,14 +39,23 @@ func (a *Agent) createMember(in inbox) (err error) {
 		a.delegate.list.Store(a.list)
 	} else {
 		a.unusedConfig = conf.Clone()
-		c := SerfConfig(conf, a.o.tags)
+		c := SerfConfig(conf, a.o.savedTags.with(a.o.tags))
 		c.EventCh, c.BroadcastTimeout, c.KeyringFile = in.events, a.o.leaveTimeout, a.o.keyFile
 		if a.o.lockKeys {
 			c.KeyManagers = []string{}
 		}
 		c.OnConflict = func(listed, other serf.Member) { in.conflict(listed.Name, listed.Address(), other.Address()) }
-		if a.node, err = serf.Create(c); err == nil {
+		a.o.serf.apply(c)
+		a.node, err = serf.Create(c)
+		if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Path == c.SnapshotPath {
+			a.log.Warn("the agent runs without its snapshot, so a restart may not find the cluster", "err", failed)
+			c.SnapshotPath = ""
+			a.node, err = serf.Create(c)
+		}
+		if err == nil {
 			a.list = a.node.Memberlist()
+			a.tags = tagStore{node: a.node, log: a.log, path: a.o.serf.tagsFile, turn: make(chan struct{}, 1), configured: a.o.tags, saved: a.o.savedTags}
+			a.tags.save(c.Tags)
 		}
 	}
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "listen" {
@@ -121,6 +134,9 @@ func (a *Agent) eventLoop(in inbox) {
 // handleSerfEvent gets every event of package serf, in order. It must not wait. The status.Server
 // publishes joins, leaves and failures by itself.
 func (a *Agent) handleSerfEvent(e serf.Event) {
+	if a.o.serf.named {
+		a.log.Info("Received event: " + e.String())
+	}
 	a.callHandlersForSerf(e)
 	a.rpc.Publish(e)
 	switch e := e.(type) {
@@ -139,7 +155,7 @@ func (a *Agent) handleSerfEvent(e serf.Event) {
 	}
 }
 
-// uptimeQuery is the query that every agent answers by itself.
+// uptimeQuery is the query that every agent answers by itself, unless it is called serf.
 const uptimeQuery = "uptime"
 
 func (a *Agent) handleQuery(q *serf.Query) {
@@ -147,7 +163,7 @@ func (a *Agent) handleQuery(q *serf.Query) {
 		a.lastQuery.Store(q) // before the line is printed, because a program may answer it at once
 	}
 	a.server.Publish(messageEvent("query", q.SourceNode(), q.Name, q.Payload))
-	if q.Name == uptimeQuery && !a.isHandled(q) {
+	if q.Name == uptimeQuery && !a.o.serf.named && !a.isHandled(q) {
 		// After an error, the member that asks reports this one as missing.
 		q.Respond([]byte(human.Duration(time.Since(a.started))))
 	}

@@ -23,12 +23,14 @@ type Options struct {
 	args        []string // on SIGHUP, args and lookupEnv go to Load again
 	lookupEnv   func(string) (string, bool)
 	configPaths option.Repeated
+	ignored     []string // the arguments that are no flags
 
 	name         string
 	bind         string
 	advertise    string
 	join         seedsFlag
 	seeds        seeds.Source // of join
+	startSeeds   seeds.Source // of -start-join
 	joinOnce     bool
 	key, keyFile string
 	keyVersion   string // changes with -key, and whenever -key-file is written; it holds the keys
@@ -37,6 +39,7 @@ type Options struct {
 	lockKeys     bool
 	label        string
 	tags         Tags
+	savedTags    tagFiles
 	plain        bool // config sets it for -meta too
 	followed     bool // plain is set because the cluster is plain; see follow.go
 	meta         string
@@ -50,6 +53,7 @@ type Options struct {
 	identity identityOptions
 	on       handlerOptions
 	rpc      rpcOptions
+	serf     serfOptions
 
 	level               slog.Level // of log
 	socket, socketGroup string
@@ -87,8 +91,8 @@ func (s *seedsFlag) Set(text string) error {
 // AddFlags adds the flags that set o. Each is also a variable and a key of -config.
 func (o *Options) AddFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.name, "name", "", "`name` of this member, unique in the cluster (default: the host's name)")
-	fs.StringVar(&o.bind, "bind", "0.0.0.0:7946", "listen on this `ip:port`, UDP and TCP; port 0 takes any free one")
-	fs.StringVar(&o.advertise, "advertise", "", "`ip[:port]` that others reach this member at, if it differs from -bind")
+	fs.StringVar(&o.bind, "bind", "0.0.0.0:7946", "listen on this `host:port`, UDP and TCP; port 0 takes any free one")
+	fs.StringVar(&o.advertise, "advertise", "", "`host[:port]` that others reach this member at, if it differs from -bind")
 	fs.Var(&o.join, "join", "`address` of members to join: host[:port], srv:NAME or file:PATH;\nrepeat it or separate them with commas")
 	fs.BoolVar(&o.joinOnce, "join-once", false, "exit with status 1 when none of the -join addresses answers,\ninstead of going on to try them in the background")
 	fs.StringVar(&o.key, "key", "", "encrypt with this `key`: 16, 24 or 32 bytes in hexadecimal or base64;\nother users of this machine can read it in the process list, so prefer -key-file")
@@ -123,4 +127,5 @@ func (o *Options) AddFlags(fs *flag.FlagSet) {
 	o.identity.addFlags(fs)
 	o.on.addFlags(fs)
 	o.rpc.addFlags(fs)
+	o.serf.addFlags(fs)
 }

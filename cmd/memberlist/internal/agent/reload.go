@@ -3,45 +3,76 @@ package agent
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
+	"sync/atomic"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/internal/logs"
 )
 
+// reloads passes the requests for a reload to the goroutine of Wait.
+type reloads struct {
+	asked   chan chan<- reloadResult // a client waits there for the result
+	failure atomic.Pointer[string]   // nil unless the last reload has failed
+}
+
+func (r *reloads) serve(request *http.Request) (any, error) {
+	result := make(chan reloadResult, 1)
+	select {
+	case r.asked <- result:
+	case <-request.Context().Done():
+		return nil, request.Context().Err()
+	}
+	switch got := <-result; {
+	case got.err != nil:
+		return nil, httpapi.Errorf(http.StatusConflict, "%v", got.err)
+	case len(got.waiting) > 0:
+		return Done{"reloaded; a restart is needed for -" + strings.Join(got.waiting, ", -")}, nil
+	}
+	return Done{"reloaded"}, nil
+}
+
+type reloadResult struct {
+	waiting []string // the changed flags that take a restart
+	err     error
+}
+
 // reload is what SIGHUP does. Wrong settings change nothing, because Load and SetSealPolicy refuse them before
 // the first change.
-func (a *Agent) reload() error {
-	next, err := Load(a.o.args, a.o.lookupEnv)
+func (a *Agent) reload() (waiting []string, _ error) {
+	next, err := load(a.o.args, a.o.lookupEnv, a.o.serf.named)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	next.plain = next.plain || a.o.followed
 	if next.plain != a.o.plain || next.keyFile != a.o.keyFile || (next.key == "") != (a.o.key == "") {
-		return errors.New("switching -plain or encryption on or off, or to another -key-file, takes a restart")
+		return nil, errors.New("switching -plain or encryption on or off, or to another -key-file, takes a restart")
 	}
 	if next.plaintext != a.o.plaintext || next.lockKeys != a.o.lockKeys { // after "reloaded" the operator would rely on them
-		return errors.New("a change of -plaintext or -lock-keys takes a restart")
+		return nil, errors.New("a change of -plaintext or -lock-keys takes a restart")
 	}
 	if err := a.list.SetSealPolicy(next.seal); err != nil {
-		return fmt.Errorf("-seal: %w", err)
+		return nil, fmt.Errorf("-seal: %w", err)
 	}
 	a.seal.Store(uint32(next.seal))
 	// The same -key as before, or a file that the agent could not write, must not undo a rotation.
 	if before := a.current.Swap(next); next.keyVersion != before.keyVersion {
 		old := keyIDs(a.o.Config.Keyring)
 		if err := a.o.Config.Keyring.SetKeys(next.Config.Keyring.GetKeys()); err != nil {
-			return err
+			return nil, err
 		}
 		keyfile.LogChange(logs.New(a.log, nil, nil), old, keyIDs(next.Config.Keyring))
 	}
 	if !a.o.plain { // after the keys, because this can take seconds, in which a member may change the keys
-		if _, err := a.changeTags(a.ctx, func(Tags) Tags { return next.tags }); err != nil {
-			return err
+		if err := a.tags.reconfigure(a.ctx, next.tags); err != nil {
+			return nil, err
 		}
 	}
-	a.level.Set(next.level)
+	a.console.level.Set(next.level)
 	a.warnOfMistakes(next)
 	a.setHandlers(next)
 	token, _ := readSecret("token-file", a.o.tokenFile)
@@ -52,9 +83,10 @@ func (a *Agent) reload() error {
 	for i, s := range next.Settings {
 		if (s.Value != a.o.Settings[i].Value || secretChanged[s.Name]) && !slices.Contains(reloaded, s.Name) {
 			a.log.Warn("a changed setting takes a restart", "setting", s.Name)
+			waiting = append(waiting, s.Name)
 		}
 	}
-	return nil
+	return waiting, nil
 }
 
 func keyIDs(ring *memberlist.Keyring) (ids []memberlist.KeyID) {

@@ -41,11 +41,11 @@ func TestKeyThatIsRemovedDuringAReloadStaysRemoved(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		a, key := open("a", "-key-file keys"), strings.Repeat("0b", 16)
 		a.answers(`POST /v1/agent/keys {"action":"install","key":"`+key+`"}`, 200, "")
-		a.tagsTurn <- struct{}{} // the reload waits, as it does while new tags spread
+		a.tags.turn <- struct{}{} // the reload waits, as it does while new tags spread
 		a.hangUp <- syscall.SIGHUP
 		a.shows()
 		a.answers(`POST /v1/agent/keys {"action":"remove","key":"`+key+`"}`, 200, "")
-		<-a.tagsTurn
+		<-a.tags.turn
 		if a.shows(); len(a.o.Config.Keyring.GetKeys()) != 1 {
 			t.Error("the key is back")
 		}
@@ -96,7 +96,7 @@ func TestReloadTakesOnlySafeStepsOfTheSealPolicy(t *testing.T) {
 		set(`compatible", "tag": "k=`+strings.Repeat("v", 512), "preferred", "the tags take")
 		a.answers("GET /v1/agent/info", 200, `"reload_error":"a.json: -tag: `)
 		set("compatible", "compatible", "reloaded")
-		if a.reloadError.Load() != nil {
+		if a.reloads.failure.Load() != nil {
 			t.Error("the agent still reports the failed reload")
 		}
 	})

@@ -17,6 +17,7 @@ import (
 type rpcOptions struct {
 	addr, key, keyFile string
 	authKey            string // key, or what keyFile holds
+	open               bool   // other hosts can connect without a key
 }
 
 func (o *rpcOptions) addFlags(fs *flag.FlagSet) {
@@ -25,20 +26,21 @@ func (o *rpcOptions) addFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.keyFile, "serf-rpc-key-file", "", "`file` with that key")
 }
 
-func (o *rpcOptions) check(plain bool) error {
+func (o *rpcOptions) check(plain, asSerf bool) error {
 	key, err := readSecret("serf-rpc-key-file", o.keyFile)
 	if o.authKey = cmp.Or(o.key, string(key)); err != nil || o.addr == "" {
 		return err
 	}
 	host, _, err := net.SplitHostPort(o.addr)
-	switch ip, _ := netip.ParseAddr(host); {
+	ip, _ := netip.ParseAddr(host)
+	switch o.open = o.authKey == "" && !ip.IsLoopback() && host != "localhost"; {
 	case err != nil:
 		return fmt.Errorf("-serf-rpc %q: must be ip:port, such as 127.0.0.1:7373", o.addr)
 	case plain:
 		return errors.New("-serf-rpc needs an agent without -plain and -meta")
 	case o.key != "" && o.keyFile != "":
 		return errors.New("-serf-rpc-key and -serf-rpc-key-file exclude each other")
-	case o.authKey == "" && !ip.IsLoopback():
+	case o.open && !asSerf:
 		return fmt.Errorf("-serf-rpc %q: must be a loopback address such as 127.0.0.1, unless there is a -serf-rpc-key-file", o.addr)
 	}
 	return nil
@@ -62,7 +64,7 @@ func (a *Agent) serveRPC(l net.Listener) {
 	a.rpc = &serfrpc.Server{
 		Node: a.node, AuthKey: a.o.rpc.authKey, Log: a.log, Leave: a.askToLeave,
 		ChangeTags: func(ctx context.Context, set map[string]string, remove []string) error {
-			_, err := a.serveTags(ctx, TagsRequest{set, remove})
+			_, err := a.tags.serve(ctx, TagsRequest{set, remove})
 			return err
 		},
 		OpenLog: func(ctx context.Context, word string) (<-chan status.Event, error) {

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
 )
 
@@ -63,34 +61,4 @@ func (t Tags) Filter() map[string]string {
 type TagsRequest struct {
 	Set    Tags     `json:"set"`
 	Delete []string `json:"delete"`
-}
-
-func (a *Agent) serveTags(ctx context.Context, r TagsRequest) (any, error) {
-	return a.changeTags(ctx, func(tags Tags) Tags {
-		for _, key := range r.Delete {
-			delete(tags, key)
-		}
-		maps.Copy(tags, r.Set)
-		return tags
-	})
-}
-
-// changeTags makes one change at a time, so that none undoes another. change may modify its argument.
-func (a *Agent) changeTags(ctx context.Context, change func(Tags) Tags) (Tags, error) {
-	select {
-	case a.tagsTurn <- struct{}{}:
-		defer func() { <-a.tagsTurn }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	before := a.node.LocalMember().Tags
-	tags := change(maps.Clone(before))
-	if maps.Equal(before, tags) {
-		return tags, nil
-	}
-	err := a.node.SetTags(tags)
-	if errors.Is(err, memberlist.ErrTimeout) { // the tags have changed, and the members are still being told
-		err = nil
-	}
-	return tags, sendError(err)
 }

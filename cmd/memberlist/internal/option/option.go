@@ -29,12 +29,10 @@ func Parse(fs *flag.FlagSet, words []string) (args []string, err error) {
 		switch f := fs.Lookup(name); {
 		case name == "h" || name == "help":
 			return nil, flag.ErrHelp
-		case f == nil && len(Names(fs)) == 0:
-			return nil, fmt.Errorf("unknown flag -%s", name)
 		case f == nil:
-			return nil, fmt.Errorf("unknown flag -%s; the nearest is -%s", name, human.Nearest(name, Names(fs)))
+			return nil, fmt.Errorf("unknown flag -%s%s", name, human.Hint("-%s", name, Names(fs)))
 		case hasText:
-		case isSwitch(f):
+		case IsSwitch(f):
 			text = "true"
 		case i+1 == len(words):
 			return nil, fmt.Errorf("-%s needs a value", name)
@@ -72,13 +70,14 @@ func Set(fs *flag.FlagSet, name, text string) error {
 	err := fs.Set(name, text)
 	if err == nil {
 		return nil
-	} else if isSwitch(fs.Lookup(name)) {
+	} else if IsSwitch(fs.Lookup(name)) {
 		err = errors.New("must be true or false")
 	}
 	return fmt.Errorf("-%s %.60q: %w", name, text, err)
 }
 
-func isSwitch(f *flag.Flag) bool {
+// IsSwitch reports whether f needs no value.
+func IsSwitch(f *flag.Flag) bool {
 	b, ok := f.Value.(interface{ IsBoolFlag() bool })
 	return ok && b.IsBoolFlag()
 }

@@ -1,0 +1,117 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/resolve"
+)
+
+func (o *Options) addresses(c *memberlist.Config) (err error) {
+	usualPort := c.BindPort
+	if o.bind != "" {
+		if c.BindAddr, c.BindPort, err = splitAddress(o.bind, c.BindAddr, c.BindPort); err != nil {
+			return fmt.Errorf("-bind %q: %w", o.bind, err)
+		}
+	}
+	if o.serf.iface != "" {
+		if c.BindAddr, err = addressOn(o.serf.iface, c.BindAddr); err != nil {
+			return fmt.Errorf("-iface %q: %w", o.serf.iface, err)
+		}
+	}
+	if c.AdvertisePort = c.BindPort; !o.serf.named {
+		usualPort = c.BindPort
+	}
+	if o.advertise != "" {
+		if c.AdvertiseAddr, c.AdvertisePort, err = splitAddress(o.advertise, "", usualPort); err != nil {
+			return fmt.Errorf("-advertise %q: %w", o.advertise, err)
+		}
+		if c.AdvertiseAddr == "" || net.ParseIP(c.AdvertiseAddr).IsUnspecified() {
+			if !o.serf.named { // Serf's help gives 0.0.0.0 as the default
+				return fmt.Errorf("-advertise %q: must have the IP address at which others reach this member", o.advertise)
+			}
+			c.AdvertiseAddr, c.AdvertisePort = "", c.BindPort
+		}
+	}
+	return nil
+}
+
+// splitAddress parses host, host:port, [ip]:port or :port, and returns an IP address. host and port are the defaults for
+// a missing part.
+func splitAddress(text, host string, port int) (string, int, error) {
+	h, p, err := net.SplitHostPort(text)
+	if err != nil { // there is no port
+		h, p = text, strconv.Itoa(port)
+	}
+	if h != "" || err != nil {
+		ip, err := lookUp(h)
+		if err != nil {
+			return "", 0, err
+		}
+		host = ip.String()
+	}
+	n, err := strconv.ParseUint(p, 10, 16)
+	if err != nil {
+		return "", 0, fmt.Errorf("%q is not a port, 0 to 65535", p)
+	}
+	return host, int(n), nil
+}
+
+// hostName needs a letter in the last label, so that a mistyped IP address is not looked up.
+var hostName = regexp.MustCompile(`^([\w-]+\.)*[\w-]*[a-zA-Z][\w-]*\.?$`)
+
+// lookUp returns an IP address, or the first address of a host name. It prefers IPv4.
+func lookUp(host string) (netip.Addr, error) {
+	if ip, err := resolve.ParseIP(host); err == nil {
+		return ip, nil
+	} else if !hostName.MatchString(host) {
+		return ip, fmt.Errorf("%q is not an IP address or a host name; write ip:port, such as 10.0.0.1:7946", host)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	if err != nil {
+		return netip.Addr{}, fmt.Errorf("%q is not an IP address, and %w", host, err)
+	}
+	return preferred(ips), nil
+}
+
+// preferred returns the first IPv4 address, or else the first of all.
+func preferred(ips []netip.Addr) netip.Addr {
+	return slices.MinFunc(ips, func(a, b netip.Addr) int { return cmp.Compare(a.Unmap().BitLen(), b.Unmap().BitLen()) }).Unmap()
+}
+
+// addressOn returns bind if an interface has that address. For 0.0.0.0 it returns one that is not link-local.
+func addressOn(name, bind string) (string, error) {
+	iface, err := net.InterfaceByName(name)
+	if err != nil {
+		return "", err
+	}
+	addrs, err := iface.Addrs()
+	if err != nil {
+		return "", err
+	}
+	wanted, _ := netip.ParseAddr(bind)
+	var usable []netip.Addr
+	for _, addr := range addrs {
+		if prefix, err := netip.ParsePrefix(addr.String()); prefix.Addr() == wanted.WithZone("") {
+			return bind, nil
+		} else if err == nil && !prefix.Addr().IsLinkLocalUnicast() {
+			usable = append(usable, prefix.Addr())
+		}
+	}
+	if !wanted.IsUnspecified() {
+		return "", fmt.Errorf("the interface does not have the address %s of -bind", bind)
+	} else if len(usable) == 0 {
+		return "", fmt.Errorf("the interface has no usable address among %v", addrs)
+	}
+	return preferred(usable).String(), nil
+}

@@ -1,0 +1,142 @@
+package agent
+
+import (
+	"cmp"
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+)
+
+// serfFlags has our flag for each flag of Serf's agent that has another name.
+var serfFlags = map[string]string{
+	"node": "name", "role": "tag", "encrypt": "key", "keyring-file": "key-file", "log-level": "log", "retry-join": "join",
+	"broadcast-timeout": "leave-timeout", "event-handler": "on", "rpc-addr": "serf-rpc", "config-file": "config", "config-dir": "config",
+}
+
+// serfKeys has the flag, ours or Serf's, for each key of Serf's files that is not spelled like one.
+var serfKeys = map[string]string{
+	"node_name": "node", "tags": "tag", "encrypt_key": "encrypt", "start_join": "join", "event_handlers": "event-handler",
+	"rpc_auth": "serf-rpc-key", "interface": "iface", "replay_on_join": "replay", "snapshot_path": "snapshot",
+	"rejoin_after_leave": "rejoin", "retry_max_attempts": "retry-max", "enable_syslog": "syslog",
+}
+
+// serfDefaults are the defaults that differ under the name serf.
+var serfDefaults = map[string]string{
+	"serf-rpc": "127.0.0.1:7373", "log": "info", "leave-on-terminate": "false", "disable-name-resolution": "false", "retry-interval": "30s",
+}
+
+var errMDNS = errors.New("this agent has no mDNS; name some members with -retry-join, which also takes a DNS name, srv:NAME or file:PATH")
+
+func asksForMDNS(name string) bool { return name == "discover" || strings.HasPrefix(name, "mdns") }
+
+// dialect says how far the command line is that of Serf.
+type dialect struct {
+	named  bool // the command is called serf
+	merges bool // lists of flags and files add up, and an empty value replaces no other one
+}
+
+// addSerfNames is for help, completion and hints. translate replaces these flags before they are parsed.
+func addSerfNames(fs *flag.FlagSet) {
+	for name, own := range serfFlags {
+		fs.String(name, "", "Serf's name for -"+own)
+	}
+	fs.Lookup("role").Usage += " role=`text`"
+	fs.Lookup("event-handler").Usage += ", with Serf's events and a shell: `[events=]command`"
+}
+
+// ownFlag returns our flag for a flag of either kind.
+func (d dialect) ownFlag(name string) string {
+	if d.named && name == "join" {
+		return "start-join"
+	}
+	return cmp.Or(serfFlags[name], name)
+}
+
+// ownValue returns what the ownFlag of name gets for value.
+func ownValue(name, value string) string {
+	switch name {
+	case "role":
+		return "role=" + value
+	case "event-handler":
+		return hooks.OfSerf(value)
+	}
+	return value
+}
+
+// isUnset reports whether Serf takes a value for none. An empty key is left to checkBlanks.
+func (d dialect) isUnset(name, value string) bool {
+	own := d.ownFlag(name)
+	return d.merges && (value == "" && !slices.Contains([]string{"key", "key-file", "serf-rpc-key", "config", "label"}, own) ||
+		value == "0" && (own == "protocol" || own == "retry-max" || strings.HasSuffix(own, "-size-limit")))
+}
+
+// translate returns args with our names in place of Serf's. It leaves mistakes to option.Parse.
+func (d *dialect) translate(fs *flag.FlagSet, args []string) (words []string, err error) {
+	d.merges = d.named || slices.ContainsFunc(args, regexp.MustCompile(`^--?(config-(file|dir)|event-handler|retry-join)(=|$)`).MatchString)
+	tags := map[string]string{} // under Serf the last value of a tag wins
+	for i := 0; i < len(args); i++ {
+		name, value, hasValue := strings.Cut(strings.TrimLeft(args[i], "-"), "=")
+		isFlag, f := strings.HasPrefix(args[i], "-"), fs.Lookup(name)
+		if isFlag && asksForMDNS(name) {
+			if hasValue && (value == "" || value == "false") {
+				continue
+			}
+			return nil, fmt.Errorf("-%s: %w", name, errMDNS)
+		} else if !isFlag || f == nil || option.IsSwitch(f) || !hasValue && i+1 == len(args) {
+			words = append(words, args[i])
+			continue
+		} else if !hasValue {
+			i++
+			value = args[i]
+		}
+		switch own, text := d.ownFlag(name), ownValue(name, value); {
+		case d.isUnset(name, value):
+		case d.named && name == "config-dir" && hasNoConfigFiles(value): // as Debian's package of Serf installs it
+		case d.named && own == "tag":
+			key, _, _ := strings.Cut(text, "=")
+			tags[key] = "-tag=" + text
+		default:
+			words = append(words, "-"+own+"="+text)
+		}
+	}
+	return append(slices.Sorted(maps.Values(tags)), words...), nil
+}
+
+var flagInText = regexp.MustCompile(`(^|\s)-[a-z-]+`)
+
+// InSerfsWords returns an error text with Serf's names for the flags in it.
+func InSerfsWords(text string) string {
+	names := map[string]string{"start-join": "join"}
+	for name, own := range serfFlags {
+		names[own] = name
+	}
+	names["tag"], names["config"] = "tag", "config-file"
+	if strings.Contains(text, "unknown flag") {
+		return text
+	}
+	return flagInText.ReplaceAllStringFunc(text, func(word string) string {
+		space, name, _ := strings.Cut(word, "-")
+		return space + "-" + cmp.Or(names[name], name)
+	})
+}
+
+// DescribeFlags adds the agent's flags to fs. They take any value, because only Load knows what a value means.
+func DescribeFlags(fs *flag.FlagSet) {
+	new(Options).AddFlags(fs)
+	fs.String("discover", "", "refused, as are Serf's other flags for mDNS")
+	fs.String("mdns-iface", "", "see -discover")
+	fs.Bool("mdns-disable-ipv4", false, "see -discover")
+	fs.Bool("mdns-disable-ipv6", false, "see -discover")
+	fs.VisitAll(func(f *flag.Flag) {
+		if !option.IsSwitch(f) {
+			f.Value = new(option.Repeated)
+		}
+	})
+}

@@ -1,0 +1,98 @@
+package agent
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/serf"
+)
+
+// serfOptions are the settings that have come from Serf's agent, under Serf's names.
+type serfOptions struct {
+	dialect
+	startJoin                            seedsFlag
+	retryInterval                        time.Duration
+	retryMax, protocol                   int
+	replay, leaveOnTerm, skipLeaveOnInt  bool
+	noCompression, compression, noNaming bool
+	iface, tagsFile                      string
+	conf                                 serf.Config // only the fields that have a flag
+	telemetry                            telemetryOptions
+}
+
+func (o *serfOptions) addFlags(fs *flag.FlagSet) {
+	c, usual := &o.conf, serf.DefaultConfig()
+	fs.StringVar(&c.SnapshotPath, "snapshot", "", "keep members and clocks in this `file`, and find the cluster with it after a restart")
+	fs.BoolVar(&c.RejoinAfterLeave, "rejoin", false, "join the members of -snapshot even after a leave")
+	fs.StringVar(&o.tagsFile, "tags-file", "", "keep the tags in this `file`, so that changes survive a restart")
+	fs.StringVar(&o.iface, "iface", "", "take the address of -bind from the network interface with this `name`")
+	fs.Var(&o.startJoin, "start-join", "join this `address` once, and exit with status 1 if none answers; may be repeated")
+	option.Time(fs, &o.retryInterval, "retry-interval", 0, 0, option.Longest, "`time` between two attempts of -join until one succeeds, at least 1s")
+	option.Number(fs, &o.retryMax, "retry-max", 0, -option.Any, option.Any, "exit with status 1 when -join has failed again this `number` of times")
+	fs.BoolVar(&o.replay, "replay", false, "take the cluster's earlier user events at the first join")
+	fs.BoolVar(&o.leaveOnTerm, "leave-on-terminate", true, "leave on SIGTERM; with false, exit at once with status 1")
+	fs.BoolVar(&o.skipLeaveOnInt, "skip-leave-on-interrupt", false, "do not leave on SIGINT, but exit at once with status 1")
+	option.Number(fs, &o.protocol, "protocol", serf.ProtocolVersionMax, int(serf.ProtocolVersionMin), serf.ProtocolVersionMax, "`version` of Serf's protocol")
+	option.Time(fs, &c.ReconnectInterval, "reconnect-interval", usual.ReconnectInterval, 0, option.Ever, "`time` between two attempts to reach a failed member")
+	option.Time(fs, &c.ReconnectTimeout, "reconnect-timeout", usual.ReconnectTimeout, 0, option.Ever, "`time` after which a failed member is forgotten")
+	option.Time(fs, &c.TombstoneTimeout, "tombstone-timeout", usual.TombstoneTimeout, 0, option.Ever, "`time` after which a member that has left is forgotten")
+	option.Number(fs, &c.UserEventSizeLimit, "user-event-size-limit", usual.UserEventSizeLimit, 1, serf.UserEventSizeLimit, "`bytes` that an event may take")
+	option.Number(fs, &c.QuerySizeLimit, "query-size-limit", usual.QuerySizeLimit, 1, option.Any, "`bytes` that a query may take")
+	option.Number(fs, &c.QueryResponseSizeLimit, "query-response-size-limit", usual.QueryResponseSizeLimit, 1, option.Any, "`bytes` that an answer may take")
+	fs.BoolVar(&o.noCompression, "disable-compression", false, "send all messages uncompressed")
+	fs.BoolVar(&o.compression, "enable-compression", true, "false is the same as -disable-compression")
+	fs.BoolVar(&c.DisableCoordinates, "disable-coordinates", false, "keep no network coordinates")
+	fs.BoolVar(&o.noNaming, "disable-name-resolution", true, "with false, exit with status 1 after joining under the name of a living member")
+	fs.BoolVar(&c.ValidateNodeNames, "validate-node-names", false, "allow only letters, digits, - and . in -name")
+	o.telemetry.addFlags(fs)
+	addSerfNames(fs)
+}
+
+// check finds the mistakes in paths. A disk that is full or read-only is none.
+func (o *serfOptions) check() error {
+	for flag, path := range map[string]string{"snapshot": o.conf.SnapshotPath, "tags-file": o.tagsFile} {
+		if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+			return fmt.Errorf("-%s: %s is not a regular file", flag, path)
+		}
+	}
+	if _, err := os.Stat(filepath.Dir(o.conf.SnapshotPath)); os.IsNotExist(err) {
+		return fmt.Errorf("-snapshot: %w; make that directory first", err)
+	}
+	return o.telemetry.check()
+}
+
+// apply puts the settings into c, which SerfConfig has made.
+func (o *serfOptions) apply(c *serf.Config) {
+	from := &o.conf
+	c.SnapshotPath, c.RejoinAfterLeave, c.NoReplay = from.SnapshotPath, from.RejoinAfterLeave, true
+	c.ReconnectInterval, c.ReconnectTimeout, c.TombstoneTimeout = from.ReconnectInterval, from.ReconnectTimeout, from.TombstoneTimeout
+	c.UserEventSizeLimit, c.QuerySizeLimit, c.QueryResponseSizeLimit = from.UserEventSizeLimit, from.QuerySizeLimit, from.QueryResponseSizeLimit
+	c.DisableCoordinates, c.ValidateNodeNames = from.DisableCoordinates, from.ValidateNodeNames
+	c.ProtocolVersion, c.EnableNameConflictResolution = uint8(o.protocol), !o.noNaming
+	if o.named { // handlers that were written for Serf count on that
+		c.CoalescePeriod, c.QuiescentPeriod = 3*time.Second, time.Second
+		c.UserCoalescePeriod, c.UserQuiescentPeriod = 3*time.Second, time.Second
+		c.BroadcastTimeout = max(c.BroadcastTimeout, time.Second)
+	}
+}
+
+// leavesOn reports whether the member leaves before a signal ends it.
+func (o *serfOptions) leavesOn(signal os.Signal) bool {
+	if signal == os.Interrupt {
+		return !o.skipLeaveOnInt
+	}
+	return o.leaveOnTerm
+}
+
+// retryPause returns the time between two attempts of -join, or 0 if no flag asks for Serf's way to retry.
+func (o *serfOptions) retryPause() time.Duration {
+	if !o.named && o.retryInterval == 0 && o.retryMax <= 0 {
+		return 0
+	}
+	return max(cmp.Or(o.retryInterval, 30*time.Second), time.Second)
+}

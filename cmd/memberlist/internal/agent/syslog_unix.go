@@ -1,0 +1,27 @@
+//go:build unix
+
+package agent
+
+import (
+	"io"
+	"log/syslog"
+	"strings"
+)
+
+// dialSyslog returns a writer for lines such as "[INFO] text".
+func dialSyslog(facility int, tag string) (io.WriteCloser, error) {
+	w, err := syslog.New(syslog.Priority(facility<<3), tag)
+	return syslogWriter{w}, err
+}
+
+type syslogWriter struct{ *syslog.Writer }
+
+// Write uses the priorities of Serf's agent, in which INFO is a notice.
+func (w syslogWriter) Write(line []byte) (int, error) {
+	level, text, _ := strings.Cut(string(line), " ")
+	send, ok := map[string]func(string) error{"[DEBUG]": w.Info, "[WARN]": w.Warning, "[ERR]": w.Err}[level]
+	if !ok {
+		send = w.Notice
+	}
+	return len(line), send(text)
+}

@@ -1,0 +1,159 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"strings"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/usertext"
+	"github.com/swimguard/memberlist/serf"
+)
+
+// baseSuffix makes the name of the file that has the configured tags of the time when -tags-file was written.
+const baseSuffix = ".base"
+
+// rebase changes tags as the configured tags have changed from before to after. Other changes stay.
+func rebase(tags, before, after Tags) Tags {
+	next := Tags{}
+	maps.Copy(next, tags)
+	for key := range before {
+		if _, ok := after[key]; !ok {
+			delete(next, key)
+		}
+	}
+	for key, value := range after {
+		if old, ok := before[key]; !ok || old != value {
+			next[key] = value
+		}
+	}
+	return next
+}
+
+// readTags returns the JSON object in a file, or nil if there is no file.
+func readTags(path string) (Tags, error) {
+	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
+	text, err := usertext.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	value, err := usertext.JSON(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s, %w", path, err)
+	}
+	object, ok := value.(map[string]any)
+	if !ok && value != nil {
+		return nil, fmt.Errorf(`%s must hold one JSON object, such as {"role": "web"}`, path)
+	}
+	tags := Tags{}
+	for key, value := range object {
+		tags[key] = strings.Join(flagValues("", value), ",")
+	}
+	return tags, nil
+}
+
+// tagFiles are the contents of -tags-file and of its base. tags is nil if there is no file.
+type tagFiles struct{ tags, base Tags }
+
+func readTagFiles(path string) (f tagFiles, err error) {
+	if path != "" {
+		var errBase error
+		f.tags, err = readTags(path)
+		f.base, errBase = readTags(path + baseSuffix)
+		err = cmp.Or(err, errBase)
+	}
+	return f, err
+}
+
+// with returns the tags of a start.
+func (f tagFiles) with(configured Tags) Tags {
+	if f.tags == nil {
+		return configured
+	}
+	return rebase(f.tags, f.base, configured)
+}
+
+// tagStore changes the member's tags, one change at a time so that none undoes another, and keeps them in -tags-file.
+type tagStore struct {
+	node *serf.Serf
+	log  *slog.Logger
+	path string // empty without -tags-file
+
+	turn       chan struct{} // has a value while the fields below are in use
+	configured Tags
+	saved      tagFiles
+}
+
+func (s *tagStore) serve(ctx context.Context, r TagsRequest) (any, error) {
+	return s.change(ctx, func(tags Tags) Tags {
+		for _, key := range r.Delete {
+			delete(tags, key)
+		}
+		maps.Copy(tags, r.Set)
+		return tags
+	}, nil)
+}
+
+// reconfigure takes the tags of the configuration as it is now.
+func (s *tagStore) reconfigure(ctx context.Context, configured Tags) error {
+	_, err := s.change(ctx, func(tags Tags) Tags { return rebase(tags, s.configured, configured) }, func() { s.configured = configured })
+	return err
+}
+
+// change sets the tags that edit returns, which may modify its argument. Unless that fails, it calls done, which may be nil.
+func (s *tagStore) change(ctx context.Context, edit func(Tags) Tags, done func()) (Tags, error) {
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	before := s.node.LocalMember().Tags
+	tags := edit(maps.Clone(before))
+	if !maps.Equal(before, tags) {
+		// After a timeout the tags have changed, and the members are still being told.
+		if err := s.node.SetTags(tags); err != nil && !errors.Is(err, memberlist.ErrTimeout) {
+			return tags, sendError(err)
+		}
+	}
+	if done != nil {
+		done()
+	}
+	s.save(tags)
+	return tags, nil
+}
+
+// save writes the files that differ. The base comes last, because rebase may be repeated after a power cut between the two.
+func (s *tagStore) save(tags Tags) {
+	if s.path == "" || s.saved.tags == nil && maps.Equal(tags, s.configured) {
+		return
+	}
+	write := func(path string, saved *Tags, tags Tags) error {
+		tags = rebase(tags, nil, nil) // not nil, which would be written as null
+		text, _ := json.MarshalIndent(tags, "", "  ")
+		err := keyfile.Replace(path, text, 0o644)
+		if err == nil {
+			*saved = tags
+		}
+		return err
+	}
+	var err error
+	if s.saved.tags == nil || !maps.Equal(s.saved.tags, tags) {
+		err = write(s.path, &s.saved.tags, tags)
+	}
+	if err == nil && !maps.Equal(s.saved.base, s.configured) {
+		err = write(s.path+baseSuffix, &s.saved.base, s.configured)
+	}
+	if err != nil {
+		s.log.Warn("the tags are not saved, so a restart may bring older ones back", "err", err, "advice", "Mend the disk or the path of -tags-file, and reload the agent.")
+	}
+}

@@ -1,0 +1,76 @@
+package agent
+
+import (
+	"flag"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	metrics "github.com/hashicorp/go-metrics"
+
+	"github.com/swimguard/memberlist/status"
+)
+
+// telemetryOptions say where else the log and the metrics go.
+type telemetryOptions struct {
+	syslog                     bool
+	facility, statsd, statsite string
+}
+
+func (o *telemetryOptions) addFlags(fs *flag.FlagSet) {
+	fs.BoolVar(&o.syslog, "syslog", false, "send the log to syslog too")
+	fs.StringVar(&o.facility, "syslog-facility", "LOCAL0", "`name` of the facility for -syslog")
+	fs.StringVar(&o.statsd, "statsd-addr", "", "send the metrics to statsd at this `host:port`")
+	fs.StringVar(&o.statsite, "statsite-addr", "", "send the metrics to statsite at this `host:port`")
+}
+
+// facilities are in the order of their numbers in RFC 5424.
+var facilities = strings.Fields("KERN USER MAIL DAEMON AUTH SYSLOG LPR NEWS UUCP CRON AUTHPRIV FTP NTP AUDIT ALERT CLOCK LOCAL0 LOCAL1 LOCAL2 LOCAL3 LOCAL4 LOCAL5 LOCAL6 LOCAL7")
+
+func (o *telemetryOptions) facilityNumber() int {
+	return slices.Index(facilities, strings.ToUpper(o.facility))
+}
+
+func (o *telemetryOptions) check() error {
+	for flag, addr := range map[string]string{"statsd-addr": o.statsd, "statsite-addr": o.statsite} {
+		if _, _, err := net.SplitHostPort(addr); addr != "" && err != nil {
+			return fmt.Errorf("-%s %q: must be host:port, such as 127.0.0.1:8125", flag, addr)
+		}
+	}
+	if !o.syslog {
+		return nil
+	} else if o.facilityNumber() < 0 {
+		return fmt.Errorf("-syslog-facility %q: must be a name such as DAEMON, USER or LOCAL0 to LOCAL7", o.facility)
+	}
+	w, err := dialSyslog(o.facilityNumber(), "")
+	if err != nil {
+		return fmt.Errorf("-syslog: no syslog daemon takes the log: %w", err)
+	}
+	return w.Close()
+}
+
+// export sends the metrics of the process to statsd and statsite too, until the process ends. They have the names that
+// Serf's agent gives them. With dump, SIGUSR1 prints those of the last minute on standard error.
+func (o *telemetryOptions) export(own *status.MetricSink, dump bool) {
+	var sinks metrics.FanoutSink
+	if o.statsd != "" {
+		sink, _ := metrics.NewStatsdSink(o.statsd) // connects in the background
+		sinks = append(sinks, sink)
+	}
+	if o.statsite != "" {
+		sink, _ := metrics.NewStatsiteSink(o.statsite)
+		sinks = append(sinks, sink)
+	}
+	naming := metrics.DefaultConfig("serf-agent")
+	if naming.EnableHostname = len(sinks) > 0; dump {
+		recent := metrics.NewInmemSink(10*time.Second, time.Minute)
+		metrics.DefaultInmemSignal(recent)
+		sinks = append(sinks, recent)
+	}
+	if len(sinks) > 0 {
+		named, _ := metrics.New(naming, sinks)
+		metrics.NewGlobal(&metrics.Config{FilterDefault: true, TimerGranularity: time.Millisecond}, metrics.FanoutSink{own, named})
+	}
+}
