@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfcli"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/status"
 )
@@ -28,23 +30,25 @@ var membersVerb = verb{
 	name: "members", summary: "list the members with state, round trip, loss and tags", timeout: usualTimeout,
 	help: "Lists the members, also those that have failed or left in the last 24 hours.\nRTT and LOSS come from the agent's own last probes of each member.",
 	define: func(fs *flag.FlagSet) action {
-		var tags agent.Tags
-		fs.Var(&tags, "tag", "only members with this `key=value`; may be repeated")
-		var state, order string
+		var filter memberFilter
+		filter.addFlags(fs)
+		var order, format string
 		var expect int
-		option.Choice(fs, &state, "state", "only members in this state", append([]string{"any"}, memberStates...)...)
+		option.Choice(fs, &format, "format", "json prints one object for all members, as Serf does", "text", "json")
 		option.Choice(fs, &order, "sort", "the order, with the worst or newest first", "name", "rtt", "loss", "since")
 		option.Number(fs, &expect, "expect", 0, 0, option.Any, "exit with status 4 unless this `number` of the listed members is alive")
 		onlyNames := fs.Bool("names", false, "print only the names")
 		return func(c *client, _ []string) error {
 			if c.json && *onlyNames {
 				return usagef("-names and -json exclude each other")
+			} else if format == "json" && (c.json || *onlyNames) {
+				return usagef("-format=json excludes -names and -json")
 			}
 			members, err := call[[]status.Member](c, "GET /v1/members", nil)
 			if err != nil {
 				return err
 			}
-			members = slices.DeleteFunc(members, func(m status.Member) bool { return state != "any" && m.State != state || !hasTags(m, tags) })
+			members = filter.apply(members, c.err)
 			slices.SortStableFunc(members, memberOrders[order])
 			states := map[string]int{}
 			for _, m := range members {
@@ -52,7 +56,9 @@ var membersVerb = verb{
 					c.say("%s", asArgument(m.Name))
 				}
 			}
-			if !c.json && !*onlyNames {
+			if format == "json" {
+				serfcli.PrintMembers(c.out, asSerfMembers(members))
+			} else if !c.json && !*onlyNames {
 				c.printMembers(members, states)
 			}
 			if states["alive"] < expect {
@@ -73,13 +79,12 @@ func asArgument(name string) string {
 	return strings.ReplaceAll(name, " ", `\x20`)
 }
 
-func hasTags(m status.Member, tags agent.Tags) bool {
-	for key, value := range tags {
-		if m.Tags[key] != value {
-			return false
-		}
+func asSerfMembers(members []status.Member) (all []serfcli.Member) {
+	for _, m := range members {
+		addr, _ := netip.ParseAddrPort(m.Addr)
+		all = append(all, serfcli.Member{Name: m.Name, Addr: m.Addr, Port: addr.Port(), Tags: m.Tags, Status: serfStatus(m)})
 	}
-	return true
+	return all
 }
 
 func (c *client) printMembers(members []status.Member, states map[string]int) {

@@ -74,6 +74,14 @@ func (c *client) join(r request) (any, error) {
 	return fields{"Num": n}, err
 }
 
+// Whole compiles a regular expression that must match a whole text, as the filters of "members" do.
+func Whole(pattern string) (*regexp.Regexp, error) {
+	if _, err := regexp.Compile(pattern); err != nil { // so that the error quotes only the user's text
+		return nil, err
+	}
+	return regexp.Compile("^(?s:" + pattern + ")$")
+}
+
 // maxPattern bounds the memory that a regular expression takes.
 const maxPattern = 1024
 
@@ -84,7 +92,7 @@ func (c *client) members(r request) (_ any, err error) {
 		if len(pattern) > maxPattern {
 			err = fmt.Errorf("a pattern is longer than %d bytes", maxPattern)
 		} else if err == nil {
-			whole, err = regexp.Compile("^(?s:" + pattern + ")$")
+			whole, err = Whole(pattern)
 		}
 		all = slices.DeleteFunc(all, func(m serf.Member) bool { return err != nil || !whole.MatchString(field(m)) })
 	}

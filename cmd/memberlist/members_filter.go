@@ -1,0 +1,69 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfrpc"
+	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/status"
+)
+
+// memberFilter has the flags that choose members. A member must pass all of them.
+type memberFilter struct {
+	tags         agent.Tags
+	state        string
+	name, status *regexp.Regexp // nil: any
+}
+
+func (f *memberFilter) addFlags(fs *flag.FlagSet) {
+	pattern := func(into **regexp.Regexp) func(string) error {
+		return func(text string) (err error) {
+			if *into = nil; text != "" {
+				*into, err = serfrpc.Whole(text)
+			}
+			return err
+		}
+	}
+	fs.Var(&f.tags, "tag", "only members with this `key=value`; may be repeated; a value that no member has\nis a regular expression for the whole value, such as 'role=web|db'")
+	option.Choice(fs, &f.state, "state", "only members in this state", append([]string{"any"}, memberStates...)...)
+	fs.Func("name", "only members whose whole name matches this `regexp`", pattern(&f.name))
+	fs.Func("status", "only members whose whole state matches this `regexp`; as in Serf, a suspect is also alive", pattern(&f.status))
+}
+
+// serfStatus is the state of m in Serf's words, which have none for a suspect.
+func serfStatus(m status.Member) string {
+	if m.State == "suspect" {
+		return "alive"
+	}
+	return m.State
+}
+
+// apply returns the members that pass. It may overwrite all.
+func (f *memberFilter) apply(all []status.Member, warnings io.Writer) []status.Member {
+	patterns := map[string]*regexp.Regexp{} // of the tags whose value no member has
+	for key, value := range f.tags {
+		if slices.ContainsFunc(all, func(m status.Member) bool { return m.Tags[key] == value }) {
+			continue
+		}
+		var err error
+		if patterns[key], err = serfrpc.Whole(value); err != nil { // no error, because a member may have the value c++ tomorrow
+			fmt.Fprintln(warnings, human.Text(fmt.Sprintf("memberlist members: no member has the tag %s=%s, and the value is no regular expression (%v)", key, value, err)))
+		}
+	}
+	return slices.DeleteFunc(all, func(m status.Member) bool {
+		for key, value := range f.tags {
+			if p := patterns[key]; m.Tags[key] != value && (p == nil || !p.MatchString(m.Tags[key])) {
+				return true
+			}
+		}
+		return f.state != "any" && m.State != f.state ||
+			f.name != nil && !f.name.MatchString(m.Name) ||
+			f.status != nil && !f.status.MatchString(m.State) && !f.status.MatchString(serfStatus(m))
+	})
+}
