@@ -47,6 +47,17 @@ type queryRecord struct {
 	Payload    []byte
 }
 
+// followQuery passes the acks and answers of the open query to each, until the query ends.
+func (s *session) followQuery(each func(queryRecord)) (interrupted bool) {
+	return follow(s, func(r queryRecord) bool {
+		if r.From == "" { // "done", or one of the empty records that Serf's agent may send before it
+			return false
+		}
+		each(r)
+		return true
+	})
+}
+
 var queryVerb = verb{
 	name: "query", args: "[options] name payload", summary: "Ask the members, and print their answers",
 	define: func(fs *flag.FlagSet) action {
@@ -86,14 +97,13 @@ var queryVerb = verb{
 
 func (s *session) printAnswers(withAcks bool) error {
 	counts := map[string]int{}
-	if follow(s, func(r queryRecord) bool {
+	if s.followQuery(func(r queryRecord) {
 		switch counts[r.Type]++; r.Type {
 		case "ack":
 			s.say("Ack from '%s'", human.Text(r.From))
 		case "response": // scripts need the answer as it is, with all its lines
 			s.say("Response from '%s': %s", human.Text(r.From), strings.TrimSuffix(string(r.Payload), "\n"))
 		}
-		return r.Type != "done"
 	}) {
 		return errSaid
 	}
@@ -107,14 +117,13 @@ func (s *session) printAnswers(withAcks bool) error {
 func (s *session) printAnswersAsJSON() error {
 	var acks []string
 	answers := map[string]string{}
-	if follow(s, func(r queryRecord) bool {
+	if s.followQuery(func(r queryRecord) {
 		switch r.Type {
 		case "ack":
 			acks = append(acks, r.From)
 		case "response":
 			answers[r.From] = string(r.Payload)
 		}
-		return r.Type != "done"
 	}) {
 		return errSaid
 	}
@@ -147,7 +156,7 @@ func (s *session) reachability(verbose bool) error {
 	s.say("Starting reachability test...")
 	var last time.Duration
 	began := time.Now()
-	if follow(s, func(r queryRecord) bool {
+	if s.followQuery(func(r queryRecord) {
 		if name := human.Text(r.From); r.Type == "ack" {
 			if last = time.Since(began); verbose {
 				s.say("\tAck from '%s'", name)
@@ -156,7 +165,6 @@ func (s *session) reachability(verbose bool) error {
 				s.say("Duplicate response from '%s'", name)
 			}
 		}
-		return r.Type != "done"
 	}) {
 		s.say("Test interrupted")
 		return errSaid
