@@ -1,0 +1,95 @@
+package human
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+const separators = "-._/:@ "
+
+// wordPattern matches a word of a name with the separators before it. A long word counts as several.
+var wordPattern = regexp.MustCompile("[" + separators + "]*[^" + separators + "]{1,10}|[" + separators + "]+")
+
+// Shorten cuts the names that have more than width characters. Such a name keeps the words that tell it from all
+// others, even beyond width, and then as many of its rarest words as fit. "…" stands for the rest.
+// The status page does the same in labels.ts.
+func Shorten(names []string, width int) []string {
+	words := make([][]string, len(names))
+	for i, name := range names {
+		words[i] = wordPattern.FindAllString(name, -1)
+	}
+	short, uses := slices.Clone(names), map[string]int{}
+	for i, name := range names {
+		if utf8.RuneCountInString(name) > width {
+			short[i] = shorten(words[i], slices.Concat(words[:i], words[i+1:]), width)
+		}
+		uses[short[i]]++
+	}
+	for i := range short {
+		if uses[short[i]] > 1 {
+			short[i] = names[i]
+		}
+	}
+	return short
+}
+
+func shorten(words []string, others [][]string, width int) string {
+	kept := make([]bool, len(words))
+	for rivals := others; len(rivals) > 0; {
+		place := rarest(words, kept, rivals)
+		if place < 0 {
+			break
+		}
+		kept[place] = true
+		rivals = slices.DeleteFunc(slices.Clone(rivals), func(rival []string) bool { return !hasAt(rival, place, words[place]) })
+	}
+	short := joinKept(words, kept)
+	for place := rarest(words, kept, others); place >= 0; place = rarest(words, kept, others) {
+		kept[place] = true
+		longer := joinKept(words, kept)
+		if utf8.RuneCountInString(longer) > width {
+			break
+		}
+		short = longer
+	}
+	return short
+}
+
+func hasAt(words []string, place int, word string) bool {
+	return place < len(words) && words[place] == word
+}
+
+// rarest returns the place of the word, not yet kept, that the fewest others have in the same place, or -1.
+func rarest(words []string, kept []bool, others [][]string) int {
+	best, fewest := -1, len(others)+1
+	for place, word := range words {
+		uses := 0
+		for _, other := range others {
+			if hasAt(other, place, word) {
+				uses++
+			}
+		}
+		if !kept[place] && uses < fewest {
+			best, fewest = place, uses
+		}
+	}
+	return best
+}
+
+func joinKept(words []string, kept []bool) string {
+	var b strings.Builder
+	for i, word := range words {
+		afterGap := i > 0 && !kept[i-1]
+		switch {
+		case kept[i] && afterGap:
+			b.WriteString(strings.TrimLeft(word, separators))
+		case kept[i]:
+			b.WriteString(word)
+		case !afterGap:
+			b.WriteString("…")
+		}
+	}
+	return b.String()
+}
