@@ -104,7 +104,7 @@ func (m *Map) sentence(f *Finding) string {
 	case f.Symptom == Down && len(f.Where) > 1:
 		text = fmt.Sprintf("%d hosts are down or cut off: %s", len(f.Where), where)
 	case f.Symptom == Down && f.Kind == Host && m.byName[f.Where[0].Member].Crashed:
-		text = subject + " is down: its process has ended, but the machine still answered"
+		return "member " + where + " is down: its process has ended, not its machine"
 	case f.Symptom == Down:
 		text = subject + " is down or cut off"
 	case f.Symptom == Slow:

@@ -57,7 +57,7 @@ func TestFailedMembersAreNamedByTheirLargestPlace(t *testing.T) {
 func TestCrashedProcessIsNoDeadMachine(t *testing.T) {
 	m := mapOf(append(inZones(2), Member{Name: "x", State: memberlist.StateDead, Since: start, Crashed: true}))
 	m.Judge(start)
-	if got := m.Findings()[0].Text; got != "host x is down: its process has ended, but the machine still answered" {
+	if got := m.Findings()[0].Text; got != "member x is down: its process has ended, not its machine" {
 		t.Error(got)
 	}
 }

@@ -47,6 +47,9 @@ type Matrix struct {
 	Places []Place
 	Depth  int // the highest View.Depth that makes a difference
 
+	// Members counts the members of each place, and Failed those among them that were dead at the end of the View.
+	Members, Failed []int
+
 	// From is earlier than that of the View if members have rows, and need more time to probe each other once.
 	From time.Time
 
@@ -57,7 +60,6 @@ type Matrix struct {
 }
 
 type matrixRow struct {
-	lives  bool // at least one of its members has not failed
 	hash   uint32
 	codes  []byte // source.row
 	roster []uint32
@@ -84,10 +86,12 @@ func (m *Map) Matrix(v View) (*Matrix, error) {
 		if _, ok := index[p]; !ok {
 			index[p] = len(x.Places)
 			x.Places, x.rows = append(x.Places, p), append(x.rows, row)
+			x.Members, x.Failed = append(x.Members, 0), append(x.Failed, 0)
 		}
 		rowOf[i] = index[p]
-		if !gone && !v.Failed[s.Name] {
-			x.rows[rowOf[i]].lives = true
+		x.Members[rowOf[i]]++
+		if gone || v.Failed[s.Name] {
+			x.Failed[rowOf[i]]++
 		}
 	}
 	n := len(x.Places)
@@ -107,7 +111,7 @@ func (m *Map) Matrix(v View) (*Matrix, error) {
 func (x *Matrix) Cell(from, to int) Cell {
 	probes, a, b := x.bins.bin(from*len(x.Places)+to), &x.rows[from], &x.rows[to]
 	c := cellOf(x.epoch, probes)
-	c.Unreachable = c.Unreachable || !a.lives || !b.lives
+	c.Unreachable = c.Unreachable || x.Failed[from] == x.Members[from] || x.Failed[to] == x.Members[to]
 	if x.Places[from].Member == "" && x.Places[to].Member == "" {
 		c.Usual = x.usual[linkOf(x.Places[from].Group, x.Places[to].Group)]
 	} else if len(probes) == 0 && a.codes != nil {

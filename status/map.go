@@ -3,8 +3,10 @@ package status
 import (
 	"math"
 	"net/http"
+	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/linkmap"
@@ -30,6 +32,10 @@ type Map struct {
 	Depth  int             `json:"depth"` // how many parts the paths of the groups have
 	Places []linkmap.Place `json:"places"`
 
+	// Members counts the members of each place, and Failed those among them that have failed.
+	Members []int `json:"members"`
+	Failed  []int `json:"failed"`
+
 	// Values has a byte v for each cell. 255 means no value. Otherwise the round trip is 10 µs · 2^(v/12), or the loss is (v/240)².
 	Values []byte `json:"values"`
 	Marks  []byte `json:"marks"`  // MarkUnreachable and so on
@@ -52,6 +58,9 @@ const (
 	maxDetailed = 128
 	maxHistory  = 24 * time.Hour
 	maxWait     = time.Minute
+
+	// fewMembers is the size up to which a map of members says more than a map of their networks.
+	fewMembers = 16
 )
 
 // serveFindings is GET /v1/findings?at=TIME&wait=3s.
@@ -73,7 +82,8 @@ func (s *Server) serveFindings(r *http.Request) (report any, err error) {
 // defaultWait is how long a request waits for logs that are still being fetched.
 const defaultWait = 3 * time.Second
 
-// serveMap is GET /v1/map?show=p50&by=group&depth=0&open=GROUP&since=10m&at=TIME&cells=no&wait=3s.
+// serveMap is GET /v1/map?show=p50&by=group&depth=0&open=GROUP&since=10m&at=TIME&cells=no&fit=0&wait=3s.
+// With fit, up to that many members get rows of their own if their groups say little.
 func (s *Server) serveMap(r *http.Request) (any, error) {
 	p := httpapi.ParamsOf(r)
 	v := linkmap.View{Depth: int(p.Number("depth", 0, 4)), Open: p.Values["open"], OpenAll: p.Choice("by", "group", "member") == "member"}
@@ -81,9 +91,11 @@ func (s *Server) serveMap(r *http.Request) (any, error) {
 	v.From = v.Until.Add(-p.Duration("since", 10*time.Minute, maxHistory))
 	m := &Map{Until: v.Until, Show: p.Choice("show", "p50", "p90", "p99", "loss")}
 	detailed, wait := p.Choice("cells", "no", "yes") == "yes", p.Duration("wait", defaultWait, maxWait)
+	fit := int(p.Number("fit", 0, linkmap.MaxPlaces))
 	if p.Err != nil {
 		return nil, p.Err
 	}
+	v.OpenAll = v.OpenAll || fit > 0 && s.members.groupsSayLittle(&s.o, fit)
 	if p.Has("at") {
 		v.Failed = map[string]bool{}
 		for _, then := range s.members.asOf(v.Until) {
@@ -108,9 +120,18 @@ func (s *Server) serveMap(r *http.Request) (any, error) {
 	})
 }
 
+// groupsSayLittle reports whether there are at most fit members, which are all in one group, or are few and grouped
+// only by their networks.
+func (m *members) groupsSayLittle(o *Options, fit int) bool {
+	all := m.list(func(r *record, _ *Member) bool { return r.last().state != memberlist.StateLeft })
+	oneGroup := !slices.ContainsFunc(all, func(one Member) bool { return one.Group != all[0].Group })
+	placed := o.Group != nil || slices.ContainsFunc(all, func(one Member) bool { return pathOf(o.GroupBy, one.Tags) != "" })
+	return len(all) <= fit && (oneGroup || !placed && len(all) <= fewMembers)
+}
+
 func (m *Map) fill(x *linkmap.Matrix, detailed bool) {
 	n := len(x.Places)
-	m.From, m.Depth, m.Places = x.From, x.Depth, x.Places
+	m.From, m.Depth, m.Places, m.Members, m.Failed = x.From, x.Depth, x.Places, x.Members, x.Failed
 	m.Values, m.Marks, m.Probes = make([]byte, n*n), make([]byte, n*n), make([]byte, n*n)
 	for i := range n * n {
 		c := x.Cell(i/n, i%n)

@@ -80,7 +80,12 @@ func (r *record) gone() bool { return r.last().state != memberlist.StateAlive }
 // crashed reports whether the member's last verdict was that its port refuses connections.
 func (r *record) crashed() bool {
 	found := r.verdict.Evidence
-	return len(found) >= 2 && found[len(found)-2].Kind == memberlist.EvidenceRefused // the last one is the death
+	for i := len(found) - 1; i > 0; i-- { // a probe that was under way may add evidence after the death
+		if found[i].Kind == memberlist.EvidenceDead {
+			return found[i-1].Kind == memberlist.EvidenceRefused
+		}
+	}
+	return false
 }
 
 func (r *record) change(state memberlist.NodeStateType, at time.Time) {
@@ -157,14 +162,8 @@ func (s *Server) groupOf(n *memberlist.Node, tags map[string]string) string {
 	if s.o.Group != nil {
 		return s.o.Group(n)
 	}
-	var path []string
-	for key := range strings.SplitSeq(s.o.GroupBy, "/") {
-		if tags[key] != "" {
-			path = append(path, tags[key])
-		}
-	}
-	if len(path) > 0 {
-		return strings.Join(path, "/")
+	if path := pathOf(s.o.GroupBy, tags); path != "" {
+		return path
 	}
 	ip, _ := netip.AddrFromSlice(n.Addr)
 	ip = ip.Unmap()
@@ -172,6 +171,17 @@ func (s *Server) groupOf(n *memberlist.Node, tags map[string]string) string {
 		return strings.TrimRight(ip.String(), "0123456789") + "x"
 	}
 	return netip.PrefixFrom(ip, 64).Masked().Addr().String() + "x"
+}
+
+// pathOf returns the values of the tags that groupBy names. It is empty if there are none.
+func pathOf(groupBy string, tags map[string]string) string {
+	var path []string
+	for key := range strings.SplitSeq(groupBy, "/") {
+		if tags[key] != "" {
+			path = append(path, tags[key])
+		}
+	}
+	return strings.Join(path, "/")
 }
 
 // Forget shows a failed member as left, so that the map no longer reports it. With prune a member that is gone
@@ -293,6 +303,7 @@ type Explanation struct {
 	Cause     string            `json:"cause,omitempty"`     // of a failure
 	HeldUntil time.Time         `json:"held_until,omitzero"` // it is back, but hidden until then: see Config.FlapHold
 	Evidence  []Evidence        `json:"evidence"`            // the oldest first
+	Summary   []Evidence        `json:"summary"`             // Evidence without repeats
 	Findings  []linkmap.Finding `json:"findings,omitempty"`  // that concern it, while the map is collected
 }
 
@@ -321,6 +332,7 @@ func (s *Server) serveExplain(r *http.Request) (any, error) {
 	for _, found := range why.Evidence {
 		e.Evidence = append(e.Evidence, Evidence{found.At, found.String()})
 	}
+	e.Summary = summarize(why.Evidence)
 	for _, f := range s.Findings() {
 		if f.Concerns(linkmap.Place{Group: m.Group, Member: m.Name}) {
 			e.Findings = append(e.Findings, f)

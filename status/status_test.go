@@ -315,3 +315,19 @@ func TestScrapesThatAreNotReadAreFew(t *testing.T) {
 		}
 	})
 }
+
+func TestMembersGetRowsIfTheirGroupsSayLittle(t *testing.T) {
+	rowsBy := map[string]map[string]int{
+		"rack":    {"": 3, "fit=9": 3},
+		"no-such": {"": 1, "fit=8": 1, "fit=9": 9},
+	}
+	for tag, rows := range rowsBy {
+		inRacks(t, status.Options{GroupBy: tag}, func(t *testing.T, c *racks) {
+			for query, want := range rows {
+				if m := read[status.Map](c, "/v1/map?"+query); len(m.Places) != want || m.Members[0] != 9/want {
+					t.Errorf("by %s with %q: %v have %v members", tag, query, m.Places, m.Members)
+				}
+			}
+		})
+	}
+}

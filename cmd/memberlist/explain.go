@@ -12,7 +12,7 @@ import (
 
 var explainVerb = verb{
 	name: "explain", summary: "say why a member is alive, suspect or failed", args: "MEMBER", least: 1, most: 1, timeout: usualTimeout,
-	help: "Shows the evidence that the agent has about a member, and the faults on the map\nthat concern it.",
+	help: "Shows the evidence that the agent has about a member, and the faults on the map\nthat concern it. A step that was repeated has one line; -json has each of them.",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, args []string) error {
 			// This makes the agent collect the map. With -map off it fails, and only the evidence is shown.
@@ -34,7 +34,10 @@ var explainVerb = verb{
 			if e.RTT > 0 {
 				c.say("it answered a probe %s ago; round trip %s, loss %s of %d", age(e.Measured), measured(e.RTT), human.Percent(e.Loss), e.Probes)
 			}
-			for _, found := range e.Evidence {
+			if e.Summary == nil { // from an older agent
+				e.Summary = e.Evidence
+			}
+			for _, found := range e.Summary {
 				c.say("  %s  %s", found.At.Format(clockTime), found.Text)
 			}
 			for _, f := range e.Findings {

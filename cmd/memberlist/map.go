@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -17,11 +18,16 @@ import (
 // maxColumns is how many places a map can have as text.
 const maxColumns = 48
 
+// fittingMembers is how many members get rows without -by, if their groups say little.
+const fittingMembers = 16
+
 var mapVerb = verb{
 	name: "map", summary: "show latency or loss between all groups, and name what is broken", timeout: 10 * time.Second,
 	help: `Shows what the probes of all members have measured: a row for where they start,
 a column for where they go. The exit status is 4 if a fault is found. The agent
-collects the probes while a client looks; with many members raise -timeout.`,
+collects the probes while a client looks; with many members raise -timeout.
+Up to 16 members without tags, or in one group, get a row each, unless -by, -open,
+-depth or -json is given.`,
 	define: func(fs *flag.FlagSet) action {
 		var open option.Repeated
 		var by, show string
@@ -41,9 +47,15 @@ collects the probes while a client looks; with many members raise -timeout.`,
 			if _, ends := ctx.Deadline(); ends && every == 0 {
 				return usagef("-for needs -every; to look further back, use -since")
 			}
+			fit := fittingMembers
+			fs.Visit(func(given *flag.Flag) {
+				if slices.Contains([]string{"by", "open", "depth", "json"}, given.Name) {
+					fit = 0
+				}
+			})
 			request := "GET /v1/map?" + url.Values{
 				"by": {by}, "show": {show}, "open": open, "depth": {strconv.Itoa(depth)}, "since": {since.String()},
-				"cells": {"yes"}, "wait": {min(c.timeout*2/3, time.Minute).String()},
+				"fit": {strconv.Itoa(fit)}, "cells": {"yes"}, "wait": {min(c.timeout*2/3, time.Minute).String()},
 			}.Encode()
 			for {
 				m, err := call[mapView](c, request, nil)
@@ -85,16 +97,8 @@ func (c *client) printMap(m *mapView, picture string) error {
 	case n > maxColumns:
 		c.say("%d columns are too many for a terminal; use -png FILE, -depth 1, or -open GROUP in place of -by member", n)
 	default:
-		rows := [][]string{append([]string{`from\to`}, m.labels()...)}
-		for from, label := range m.labels() {
-			row := []string{label}
-			for to := range n {
-				row = append(row, m.text(from*n+to))
-			}
-			rows = append(rows, row)
-		}
 		c.say("%s", m.title())
-		human.Table(c.out, rows)
+		human.Table(c.out, m.table())
 		if legend := m.legend(); legend != "" {
 			c.say("%s", legend)
 		}

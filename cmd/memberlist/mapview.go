@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/heatmap"
 	"github.com/swimguard/memberlist/internal/human"
@@ -34,6 +36,50 @@ func (m *mapView) labels() (labels []string) {
 		labels = append(labels, human.Name(p.String()))
 	}
 	return labels
+}
+
+// The sizes of the map as text and as a picture, in characters.
+const (
+	lineWidth    = 80
+	cellWidth    = len("0.20ms? ") + 1
+	longHeading  = 12 // a longer name may give way to a number
+	leastLabel   = 20
+	pictureLabel = 24
+)
+
+// table returns the map as rows of text. Where long names would make it too wide, the rows get numbers and shorter
+// names, and the columns only these numbers.
+func (m *mapView) table() [][]string {
+	n, labels, headings := len(m.Places), m.labels(), m.labels()
+	var longest, width int
+	for _, label := range labels {
+		length := utf8.RuneCountInString(label)
+		longest, width = max(longest, length), width+max(cellWidth, length+2)
+	}
+	if longest > longHeading && longest+width > lineWidth {
+		labels = human.Shorten(labels, max(leastLabel, lineWidth-n*cellWidth-len("1 ")))
+		for i := range labels {
+			headings[i] = strconv.Itoa(i + 1)
+			labels[i] = fmt.Sprintf("%*d %s", len(strconv.Itoa(n)), i+1, labels[i])
+		}
+	}
+	rows := [][]string{append([]string{`from\to`}, headings...)}
+	for from, label := range labels {
+		row := []string{label}
+		for to := range n {
+			row = append(row, m.text(from*n+to))
+		}
+		rows = append(rows, append(row, m.partlyFailed(from)))
+	}
+	return rows
+}
+
+// partlyFailed counts the failed members of a group that still answers, because its cells do not show them.
+func (m *mapView) partlyFailed(place int) string {
+	if place >= min(len(m.Failed), len(m.Members)) || m.Failed[place] == 0 || m.Failed[place] == m.Members[place] {
+		return ""
+	}
+	return fmt.Sprintf("(%d of %d failed)", m.Failed[place], m.Members[place])
 }
 
 // checkOpen returns an error if a value of -open is not a group of the map.
@@ -77,7 +123,10 @@ func (m *mapView) text(cell int) (text string) {
 func (m *mapView) legend() string {
 	var cells strings.Builder
 	for i := range m.Values {
-		cells.WriteString(strings.TrimLeft(m.text(i), "0123456789.ms%"))
+		from, to := i/len(m.Places), i%len(m.Places)
+		if from != to || m.Places[from].Member == "" { // a member does not probe itself
+			cells.WriteString(strings.TrimLeft(m.text(i), "0123456789.ms%"))
+		}
 	}
 	var parts []string
 	for _, mark := range mapMarks {
@@ -134,8 +183,15 @@ func (m *mapView) picture() *heatmap.Picture {
 		}
 		high = max(high, slices.Max(codes))
 	}
+	labels := human.Shorten(m.labels(), pictureLabel)
+	for i, label := range labels {
+		labels[i] = strings.ReplaceAll(label, "…", "..") // the font has only ASCII
+		if failed := m.partlyFailed(i); failed != "" {
+			labels[i] += " " + failed
+		}
+	}
 	return &heatmap.Picture{
-		Above: append([]string{m.title()}, m.verdict()...), Below: m.legend(), Labels: m.labels(), Low: m.value(low), High: m.value(high),
+		Above: append([]string{m.title()}, m.verdict()...), Below: m.legend(), Labels: labels, Low: m.value(low), High: m.value(high),
 		Cell: func(from, to int) heatmap.Cell {
 			i := from*len(m.Places) + to
 			return heatmap.Cell{

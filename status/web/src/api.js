@@ -1,7 +1,8 @@
-// Requests to the member. A hidden tab makes none, so that the member stops collecting.
+// Requests to the member. A hidden tab makes none but those of title.ts, so that the member stops collecting.
 import { useEffect, useRef, useState } from 'preact/hooks';
 
 const PATIENCE = 15_000; // ms for one answer
+const [TICK, LATE_TICKS] = [500, 5]; // an answer is overdue after 2.5 s; in ticks, so that a stall of the browser counts as one
 const RETRY = 2000;
 const SHORTEST_PAUSE = 200; // between two polls, however many events ask for one
 const KEPT_EVENTS = 2000;
@@ -85,7 +86,7 @@ export function useWhileVisible(key, work) {
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 // usePoll asks for a path again after pause(data) ms, and sooner when nudge changes. It keeps the last data
-// after an error, and while a new path is loading.
+// after an error, and while a new path is loading. late says that the answer is overdue, but still awaited.
 export function usePoll(path, pause, { nudge, decode = (data) => data } = {}) {
   const [state, setState] = useState({});
   const wake = useRef();
@@ -95,6 +96,8 @@ export function usePoll(path, pause, { nudge, decode = (data) => data } = {}) {
       const abort = new AbortController();
       const nudged = new Promise((resolve) => (wake.current = resolve));
       signal.onabort = () => abort.abort();
+      let ticks = 0;
+      const overdue = setInterval(() => ++ticks === LATE_TICKS && setState((old) => ({ ...old, late: true })), TICK);
       let wait = RETRY;
       try {
         const data = decode(await call(path, 'GET', abort));
@@ -103,6 +106,7 @@ export function usePoll(path, pause, { nudge, decode = (data) => data } = {}) {
       } catch (error) {
         if (!signal.aborted) setState((old) => ({ ...old, error }));
       }
+      clearInterval(overdue);
       await Promise.all([sleep(SHORTEST_PAUSE), Promise.race([sleep(wait), nudged])]);
     }
   });

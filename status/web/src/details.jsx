@@ -35,7 +35,7 @@ function Timeline({ of: m }) {
       {m.cause && <p>Cause: {plain(m.cause)}.</p>}
       {!m.evidence.length && <p class="quiet">Nothing is recorded.</p>}
       <ol class="timeline">
-        {m.evidence.map((e) => <li><time class="quiet">{clock(e.at, true)}</time> <span>{plain(e.text)}</span></li>)}
+        {m.summary.map((e) => <li><time class="quiet">{clock(e.at, true)}</time> <span>{plain(e.text)}</span></li>)}
       </ol>
     </>
   );
@@ -73,12 +73,14 @@ function Member({ member, info, watches, setWatches, explain }) {
 
 function Finding({ finding, findings, members, info, length, explain }) {
   const current = findings.find((f) => f.id === finding.id);
-  const f = current ?? finding;
+  const seen = useRef(finding);
+  const f = (seen.current = current ?? seen.current);
   const failed = f.symptom === 'down' ? members.filter((m) => m.state === 'failed') : [];
   const inside = (m) => f.where?.some((place) => holds(place, placeOf(m)));
   const cutOffHere = members.some((m) => m.self && inside(m)); // then the members outside have failed
   const victims = failed.filter((m) => cutOffHere || inside(m));
   const { data: first } = useExplanation(victims[0]?.name);
+  if (!f.text) return <p class="quiet">This is not among the current findings: {plain(f.id)}.</p>;
   return (
     <>
       <p><b>{sentence(f.text)}</b> {!current && <span class="quiet">This is not among the current findings.</span>}</p>
@@ -102,7 +104,7 @@ function Way({ from, to, length }) {
 
 function Cell({ from, to, map, findings, members, length, explain }) {
   const [result, setResult] = useState('');
-  const [row, col] = [from, to].map((place) => map.places.findIndex((p) => same(p, place)));
+  const [row, col] = [from, to].map((place) => map?.places.findIndex((p) => same(p, place)));
   const touches = (places, place) => !places || places.some((p) => overlap(p, place));
   const related = findings.filter((f) => (touches(f.where, from) && touches(f.other, to)) || (touches(f.where, to) && touches(f.other, from)));
   // One member stands for a group, a live one if there is one.

@@ -26,7 +26,7 @@ export function Findings(props) {
       <ul>
         {findings.map((f, i) => (
           <li key={f.id} class={`finding state ${f.symptom === 'down' ? 'bad' : 'warn'}`}>
-            <p><b id={`finding-${i}`}>{sentence(f.text)}</b> <span class="quiet">Since {clock(f.since)}, for {age(f.since, at)}.</span></p>
+            <p><b id={`finding-${i}`}>{sentence(f.text)}</b> <span class="quiet since">Since {clock(f.since)}, for {age(f.since, at)}.</span></p>
             <button aria-describedby={`finding-${i}`} onClick={() => show(f)}>Show</button>
             <button aria-describedby={`finding-${i}`} onClick={() => explain({ finding: f })}>Why</button>
           </li>

@@ -1,9 +1,12 @@
 // The map as a picture, for the mouse. twin.jsx serves keyboards and screen readers.
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { cellLines, holds, nameOf } from './matrix.js';
+import { shorten } from './labels.ts';
+import { cellLines, holds, nameOf, partlyFailed } from './matrix.js';
 import { paint } from './paint.js';
 
 const LABEL = 13; // pixels that a label needs
+const LETTERS = 16; // of a label, unless it needs more to differ from the others
+const NAMED_ROWS = 48; // a map with up to this many rows is high enough for all their labels
 
 // labelsOf returns a label for each place. Where they do not fit, it returns those of as many groups as do.
 function labelsOf(places, pixels) {
@@ -22,7 +25,8 @@ function labelsOf(places, pixels) {
 export function Heatmap({ map, blamed, cursor, onPick, onToggle }) {
   const canvas = useRef();
   const [width, setWidth] = useState(0);
-  const height = Math.min(width, Math.max(180, Math.min(map.n * 72, 290 + map.n * 6)));
+  const least = map.n <= NAMED_ROWS ? Math.max(180, map.n * (LABEL + 1)) : 0;
+  const height = Math.max(least, Math.min(width, map.n * 50, 290 + map.n * 6));
   useLayoutEffect(() => {
     const observer = new ResizeObserver(([entry]) => requestAnimationFrame(() => setWidth(Math.floor(entry.contentRect.width))));
     observer.observe(canvas.current);
@@ -37,25 +41,31 @@ export function Heatmap({ map, blamed, cursor, onPick, onToggle }) {
   }, [map, width]);
 
   const labels = useMemo(() => labelsOf(map.places, height), [map, height]);
+  const texts = useMemo(() => shorten(labels.map((label) => nameOf(label.place)), LETTERS), [labels]);
+  const failed = ({ start, size }) => (size === 1 && partlyFailed(map, start) ? `${map.failed[start]} of ${map.members[start]} failed` : '');
+  const tall = height / map.n >= 2.3 * LABEL; // a row has room for two lines
   const share = (cells) => `${(100 * cells) / map.n}%`;
-  const axis = (offset, length) =>
-    labels.map(({ place, start, size }) => (
+  const axis = (offset, length, every = 1) =>
+    labels.map(({ place, start, size }, i) => i % every === 0 && (
       <div
         class={blamed.some((p) => holds(p, place)) ? 'blamed' : ''}
         style={{ [offset]: share(start), [length]: share(size) }}
         title={`${nameOf(place)}: click to ${map.places[start].member ? 'close' : 'open'} the group`}
         onClick={() => onToggle(place.group)}
       >
-        <span>{nameOf(place)}</span>
+        <span>{texts[i]}</span>
+        {tall && offset === 'top' && failed(labels[i]) && <b class="bad">{failed(labels[i])}</b>}
       </div>
     ));
-  const longest = Math.min(16, Math.max(...labels.map((label) => nameOf(label.place).length)) + 3);
-  const upright = labels.some((label) => (label.size * width) / map.n < longest * 7);
+  const longest = Math.min(30, Math.max(...texts.map((text) => text.length)) + 2);
+  const side = Math.max(longest, tall && labels.some(failed) ? 15 : 0);
+  const column = (Math.min(...labels.map((label) => label.size)) * width) / map.n;
+  const columns = column >= longest * 7 ? 'columns' : column >= Math.max(80, longest * 3.7) ? 'columns wrapped' : 'columns upright';
   return (
-    <div class="heatmap" aria-hidden="true" style={{ '--label': `${longest}ch` }}>
+    <div class={tall ? 'heatmap tall' : 'heatmap'} aria-hidden="true" style={{ '--label': `${longest}ch`, '--side': `${side}ch` }}>
       <div class="quiet">from \ to</div>
-      <div class={upright ? 'columns upright' : 'columns'}>{axis('left', 'width')}</div>
-      <div class="rows">{axis('top', 'height')}</div>
+      <div class={columns}>{axis('left', 'width', Math.ceil((LABEL * labels.length) / (width || 1)))}</div>
+      <div class={tall ? 'rows wrapped' : 'rows'}>{axis('top', 'height')}</div>
       <div class="cells" style={{ height: `${height}px` }}>
         <canvas ref={canvas} />
         <Pointer {...{ map, cursor, share, onPick }} />

@@ -1,6 +1,7 @@
 // Latency and loss over time, and the strip that moves the page into the past.
 import { useEffect, useState } from 'preact/hooks';
 import { url, usePoll } from './api.js';
+import { linked, linkedChoice, useLink } from './link.ts';
 import { lossOf } from './matrix.js';
 import { Card, Choice, Problem, toneOf } from './parts.jsx';
 import { clock, count, duration, iso, now, percent, span } from './words.js';
@@ -8,7 +9,11 @@ import { clock, count, duration, iso, now, percent, span } from './words.js';
 const SLOTS = 60;
 const LENGTHS = [5, 60, 6 * 60, 24 * 60].map((minutes) => minutes * 60_000);
 
-export const firstLength = (info) => LENGTHS.slice(0, 2).find((ms) => now() - Date.parse(info.started) < ms) ?? LENGTHS[2];
+// firstLength is that of the link, or else one that covers the member's life.
+export function firstLength(info) {
+  const usual = LENGTHS.slice(0, 2).find((ms) => now() - Date.parse(info.started) < ms) ?? LENGTHS[2];
+  return linkedChoice('history', LENGTHS, usual, span);
+}
 
 // useSeries returns slots that end at round times, so that their bars keep their heights between polls.
 export function useSeries(length, ends, nudge) {
@@ -57,6 +62,8 @@ export function Chart({ series, title, children }) {
 
 export function History({ length, setLength, at, setAt, events, pending }) {
   const series = useSeries(length, {}, pending);
+  const [first] = useState(length);
+  useLink({ history: (at || length !== first || linked('history')) && span(length) });
   const slotOf = (time) => Math.ceil((time - series.from) / series.step);
   // The handle moves at once. The page follows when it rests, because each move costs the member a map.
   const [handle, setHandle] = useState(at);

@@ -1,26 +1,46 @@
 // The card of the map: its menus, picture, table and legend.
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { url, usePoll } from './api.js';
 import { Heatmap } from './heatmap.jsx';
-import { decodeMap, overlap } from './matrix.js';
+import { linked, linkedAll, linkedChoice, linkedSubject, useLink } from './link.ts';
+import { GUESSED, LAST, LOSSY, NO_VALUE, UNREACHABLE, UNUSUAL, decodeMap, overlap, partlyFailed } from './matrix.js';
 import { GRADIENT, position, scaleOf } from './paint.js';
 import { Card, Choice, Problem } from './parts.jsx';
 import { Twin } from './twin.jsx';
 import { count, iso, now, span } from './words.js';
 
 const SHOWS = [['p50', 'P50'], ['p90', 'P90'], ['p99', 'P99'], ['loss', 'loss']];
+const CAPTIONS = { p50: 'Median round trip', p90: 'Round trip that 90% stay below,', p99: 'Round trip that 99% stay below,', loss: 'Lost pings' };
+const FITTING = 256; // members that get rows at first, if their groups say little
 
 // windowsOf returns the lengths of time in ms that the map can cover. The demo probes faster.
 const windowsOf = (info) => [info.faults ? 30 : 60, 600, 3600, 6 * 3600].map((s) => s * 1000);
 
-// A view says what the map shows. by is a depth of groups, or 'member'. from and to are the places of the cursor.
-export const firstView = (info) => ({ show: 'p50', by: 0, open: [], since: windowsOf(info)[info.faults ? 0 : 1] });
+// A view says what the map shows. by is a depth of groups, or 'member', or null to leave the choice to the member.
+// from and to are the places of the cursor.
+const usualView = (info) => ({ show: 'p50', by: null, open: [], since: windowsOf(info)[info.faults ? 0 : 1] });
+
+const BY = [0, 1, 2, 3, 'member'];
+const byName = (by) => String(by || 'group');
+
+// firstView is the view of the link.
+export function firstView(info) {
+  const [usual, subject] = [usualView(info), linkedSubject()];
+  return {
+    show: linkedChoice('show', Object.keys(CAPTIONS), usual.show),
+    by: linkedChoice('by', BY, usual.by, byName),
+    open: linkedAll('open'),
+    since: linkedChoice('since', windowsOf(info), usual.since, span),
+    from: subject?.from,
+    to: subject?.to,
+  };
+}
 
 // viewOf returns the view in which a finding is seen best.
 export function viewOf({ where = [], other = [], symptom, since }, info, at) {
   return {
     show: symptom === 'loss' ? 'loss' : 'p50',
-    by: 0,
+    by: null,
     open: [where[0], other[0]].filter((place) => place?.member).map((place) => place.group),
     since: windowsOf(info)[(at ?? now()) - Date.parse(since) < windowsOf(info)[1] ? 0 : 1],
     from: other[0],
@@ -29,7 +49,8 @@ export function viewOf({ where = [], other = [], symptom, since }, info, at) {
 }
 
 export function useMap(on, { show, by, open, since }, at) {
-  const path = url('map', { show, [by === 'member' ? 'by' : 'depth']: by, open, since: `${since}ms`, at: iso(at), cells: 'yes', wait: '300ms' });
+  const rows = by === null ? { fit: FITTING } : by === 'member' ? { by } : { depth: by };
+  const path = url('map', { show, ...rows, open, since: `${since}ms`, at: iso(at), cells: 'yes', wait: '300ms' });
   // A large map is heavy, and the member fetches its logs no more often than this.
   return usePoll(on && path, (map) => Math.max(1000, map.n * (map.coverage.pending ? 5 : 30)), { decode: decodeMap });
 }
@@ -40,8 +61,17 @@ function cursorOf({ places }, { from, to }) {
 }
 
 export function MapCard({ info, poll, findings, view, setView, explain }) {
-  const [asTable, setAsTable] = useState(false);
+  const [asTable, setAsTable] = useState(() => !!linked('table'));
   const map = poll.data;
+  const usual = usualView(info);
+  useLink({
+    show: view.show !== usual.show && view.show,
+    by: view.by !== null && byName(view.by),
+    open: view.open,
+    since: view.since !== usual.since && span(view.since),
+    table: asTable && 'yes',
+  });
+  const by = view.by ?? (map?.n > 0 && map.places.every((place) => place.member) ? 'member' : 0);
   const change = (part) => setView({ ...view, ...part });
   const ends = ({ row, col }) => ({ from: map.places[row], to: map.places[col] });
   const shared = map?.n > 0 && {
@@ -52,7 +82,7 @@ export function MapCard({ info, poll, findings, view, setView, explain }) {
       explain(ends(cell));
     },
     onToggle(group) {
-      if (view.by === 'member') change({ by: 0, open: [] });
+      if (by === 'member') change({ by: 0, open: [] });
       else change({ open: view.open.includes(group) ? view.open.filter((g) => g !== group) : [...view.open, group] });
     },
   };
@@ -62,9 +92,9 @@ export function MapCard({ info, poll, findings, view, setView, explain }) {
   const levels = Array.from({ length: depth }, (_, i) => [(i + 1) % depth, `by ${levelName(i)}`]);
   const tools = (
     <>
-      {view.open.length > 0 && <button onClick={() => change({ open: [] })}>Close groups</button>}
+      {view.open.length > 0 && by !== 'member' && <button onClick={() => change({ open: [] })}>Close groups</button>}
       <Choice label="Value" value={view.show} options={SHOWS} onChange={(show) => change({ show })} />
-      <Choice label="Grouping" value={view.by} options={[...levels, ['member', 'by member']]} onChange={(by) => change({ by, open: [] })} />
+      <Choice label="Grouping" value={by} options={[...levels, ['member', 'by member']]} onChange={(by) => change({ by, open: [] })} />
       <Choice label="Window" value={view.since} options={windowsOf(info).map((ms) => [ms, `last ${span(ms)}`])} onChange={(since) => change({ since })} />
       <button aria-pressed={asTable} onClick={() => setAsTable(!asTable)}>Table</button>
     </>
@@ -75,9 +105,10 @@ export function MapCard({ info, poll, findings, view, setView, explain }) {
       <Problem error={poll.error} />
       {shared ? (
         <div class="figure" aria-busy={poll.loading}>
+          <p class="note caption">{CAPTIONS[map.show]} from each row to each column</p>
           <Twin {...shared} visible={asTable} onMove={(cell) => change(ends(cell))} />
           {!asTable && <Heatmap {...shared} blamed={blamed} />}
-          <Legend scale={scaleOf(map)} />
+          <Legend map={map} />
           {map.coverage.pending > 0 && <p class="note">Still fetching the probes of {count(map.coverage.pending, 'member')}…</p>}
         </div>
       ) : (
@@ -87,7 +118,14 @@ export function MapCard({ info, poll, findings, view, setView, explain }) {
   );
 }
 
-function Legend({ scale }) {
+// Legend explains the colours, and the marks that occur.
+function Legend({ map }) {
+  const scale = scaleOf(map);
+  const [marks, blank] = useMemo(() => {
+    const itself = (i) => i % (map.n + 1) === 0 && map.places[i % map.n].member;
+    const shown = (mark) => (mark & UNREACHABLE ? UNREACHABLE : mark);
+    return [map.marks.reduce((all, mark) => all | shown(mark), 0), map.values.some((v, i) => v === NO_VALUE && !map.marks[i] && !itself(i))];
+  }, [map]);
   return (
     <div class="legend note">
       <div class="scale" aria-hidden="true">
@@ -95,13 +133,14 @@ function Legend({ scale }) {
         {scale.map((tick) => <span style={{ left: `${100 * position(scale, tick.value)}%` }}>{tick.text}</span>)}
       </div>
       <ul>
-        <li><i class="unreachable">×</i> no answer</li>
-        <li><i>!</i> slow or lossy</li>
-        <li><i class="guessed">≈</i> guessed</li>
-        <li><i>˙</i> newest sample</li>
-        <li><i class="blank" /> too few probes</li>
+        {(marks & UNREACHABLE) > 0 && <li><i class="unreachable">×</i> no answer</li>}
+        {map.places.some((_, i) => partlyFailed(map, i)) && <li><i class="partly" /> some members failed</li>}
+        {(marks & (UNUSUAL | LOSSY)) > 0 && <li><i>!</i> slow or lossy</li>}
+        {(marks & GUESSED) > 0 && <li><i class="guessed">≈</i> guessed</li>}
+        {(marks & LAST) > 0 && <li><i>˙</i> newest of a few samples</li>}
+        {blank && <li><i class="blank" /> too few probes</li>}
       </ul>
-      <p id="keys">Click a cell (arrow keys, Enter) for its history, or a name (Space) to open its group.</p>
+      <p id="keys">Click a cell (arrow keys, Enter) for its history, or a name (Space) to open or close its group.</p>
     </div>
   );
 }

@@ -36,6 +36,9 @@ export function decodeMap(m) {
 
 export const lossOf = (cell) => cell.lost / Math.max(1, cell.samples + cell.lost);
 
+// partlyFailed counts the failed members of a group that still answers, because its cells do not show them.
+export const partlyFailed = (map, place) => (map.failed[place] < map.members[place] ? map.failed[place] : 0);
+
 function valueText(map, i) {
   const v = map.values[i];
   if (v === NO_VALUE) return NONE;
@@ -54,7 +57,12 @@ export function cellText(map, i) {
 export function cellLines(map, i) {
   const [marks, c] = [map.marks[i], map.cells?.[i]];
   const lines = [];
+  const [row, col] = [Math.floor(i / map.n), i % map.n];
   if (marks & UNREACHABLE) lines.push('no answer');
+  if (row === col && map.places[row].member) return [...lines, 'a member does not probe itself'];
+  for (const place of new Set([row, col])) {
+    if (partlyFailed(map, place)) lines.push(`${map.failed[place]} of ${map.members[place]} members of ${nameOf(map.places[place])} failed`);
+  }
   if (marks & UNUSUAL) lines.push('slower than usual');
   if (marks & LOSSY) lines.push('loses pings');
   if (marks & GUESSED) lines.push(`about ${valueText(map, i)}, guessed from coordinates`);

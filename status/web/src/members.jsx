@@ -1,5 +1,6 @@
 // The table of members.
 import { useMemo, useState } from 'preact/hooks';
+import { linked, linkedChoice, useLink } from './link.ts';
 import { Card, Problem, State } from './parts.jsx';
 import { NONE, age, count, duration, percent, plain, tags } from './words.js';
 
@@ -13,20 +14,27 @@ const highest = (field) => (a, b) => (b[field] ?? -1) - (a[field] ?? -1);
 // The order of each column after one click, which puts the worst first.
 const COLUMNS = {
   Name: { order: (a, b) => compare(a.name, b.name) },
+  Address: { order: (a, b) => compare(a.addr, b.addr) },
   Group: { order: (a, b) => compare(a.group, b.group), style: 'wide' },
   State: { order: (a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state) },
-  Since: { order: (a, b) => Date.parse(b.since) - Date.parse(a.since), style: 'number' },
+  Since: { order: (a, b) => Date.parse(b.since) - Date.parse(a.since), style: 'number wide' },
   Health: { order: highest('health'), falls: true, style: 'wide' },
   RTT: { order: highest('rtt_ns'), falls: true, style: 'number' },
   Loss: { order: highest('loss'), falls: true, style: 'number' },
+  Tags: { order: (a, b) => compare(tags(a), tags(b)), style: 'wide' },
 };
+
+// A sort is a column, and 1 or -1 for its direction.
+const SORTS = Object.keys(COLUMNS).flatMap((title) => [[title, 1], [title, -1]]);
+const sortName = ([title, sign]) => (sign < 0 ? '-' : '') + title.toLowerCase();
 
 export const measured = (m) => count(m.probes, 'probe') + (m.measured ? `, the newest ${age(m.measured)} ago` : '');
 
 export function Members({ members, error, at, explain }) {
-  const [filter, setFilter] = useState('');
-  const [[column, sign], setSort] = useState(['State', 1]);
+  const [filter, setFilter] = useState(() => linked('filter') ?? '');
+  const [[column, sign], setSort] = useState(() => linkedChoice('sort', SORTS, ['State', 1], sortName));
   const [limit, setLimit] = useState(PAGE);
+  useLink({ filter, sort: (column !== 'State' || sign < 0) && sortName([column, sign]) });
   const rows = useMemo(() => {
     const words = filter.toLowerCase().match(/\S+/g) ?? [];
     return members
@@ -51,13 +59,15 @@ export function Members({ members, error, at, explain }) {
           <tbody>
             {rows.slice(0, limit).map((m) => (
               <tr key={m.name}>
-                <td><button class="link" onClick={() => explain({ member: m.name })}>{plain(m.name)}</button></td>
-                <td class="wide quiet">{plain(m.group)}</td>
+                <td class="name"><button class="link" onClick={() => explain({ member: m.name })}>{plain(m.name)}</button></td>
+                <td class="address quiet">{m.addr}</td>
+                <td class="group wide quiet">{plain(m.group)}</td>
                 <td><State is={m.state} /></td>
-                <td class="number quiet">{age(m.since, at)}</td>
+                <td class="number wide quiet">{age(m.since, at)}</td>
                 <td class={m.health ? 'wide warn' : 'wide quiet'}>{m.health ? `score ${m.health}` : m.health === 0 ? 'good' : NONE}</td>
                 <td class="number" title={measured(m)}>{m.self ? 'self' : duration(m.rtt_ns)}</td>
                 <td class={m.loss ? 'number warn' : 'number quiet'} title={measured(m)}>{m.probes ? percent(m.loss) : NONE}</td>
+                <td class="tags quiet">{tags(m)}</td>
               </tr>
             ))}
           </tbody>

@@ -1,25 +1,27 @@
 // The page: its header, the state that the cards share, and their layout.
 import { render } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { remember, url, useEvents, usePoll } from './api.js';
 import { Details } from './details.jsx';
 import { Events } from './events.jsx';
 import { Faults } from './faults.jsx';
 import { Findings } from './findings.jsx';
 import { History, firstLength } from './history.jsx';
+import { linkedSubject, linkedTime, subjectParams, useLink } from './link.ts';
 import { MapCard, firstView, useMap, viewOf } from './map.jsx';
 import { Members, STATES } from './members.jsx';
 import { Choice, toneOf } from './parts.jsx';
+import { useTitle } from './title.ts';
 import { Watches } from './watches.jsx';
-import { age, clock, count, iso, plain, sentence, setNow } from './words.js';
+import { age, clock, count, iso, now, plain, sentence, setNow } from './words.js';
 
 function Page() {
   const decode = (info) => {
     setNow(info.now);
     return info;
   };
-  const { data: info, error } = usePoll('info', () => 2000, { decode });
-  if (info && error?.status !== 401) return <Cluster info={info} offline={error} />;
+  const { data: info, error, late } = usePoll('info', () => 1000, { decode });
+  if (info && error?.status !== 401) return <Cluster info={info} error={error} late={late} />;
   return (
     <>
       <Header />
@@ -43,14 +45,14 @@ function Login() {
   );
 }
 
-function Header({ info, members = [] }) {
+function Header({ info, offline, members = [] }) {
   const [theme, setTheme] = useState(() => remember('localStorage', 'theme') ?? 'auto');
   useLayoutEffect(() => {
     document.documentElement.dataset.theme = remember('localStorage', 'theme', theme);
   }, [theme]);
   const counts = STATES.map((state) => [state, members.filter((m) => m.state === state).length]).filter(([, n]) => n);
   return (
-    <header>
+    <header class={offline ? 'offline' : ''}>
       <h1><img src="icon.svg" alt="" /> memberlist{info?.title && ` · ${info.title}`}</h1>
       <span class="quiet seen">{info && `seen from ${plain(info.name)}`}</span>
       {members.length > 0 && <span>{count(members.length, 'member')}</span>}
@@ -60,15 +62,16 @@ function Header({ info, members = [] }) {
   );
 }
 
-function Cluster({ info, offline }) {
-  const [at, setAt] = useState(null); // the moment that the page shows; null is now
+function Cluster({ info, error: outage, late }) {
+  const offline = outage?.message ?? (late && 'the member does not answer');
+  const [at, setAt] = useState(() => linkedTime('at', now())); // the moment that the page shows; null is now
   const [length, setLength] = useState(() => firstLength(info)); // of the history
   const [view, setView] = useState(() => firstView(info));
-  const [subject, setSubject] = useState(); // of the details
+  const [subject, setSubject] = useState(linkedSubject); // of the details
   const [watches, setWatches] = useState([]);
   const opener = useRef(); // gets the focus back from the details
 
-  const events = useEvents(!offline);
+  const events = useEvents(!outage);
   const nudge = events.find((e) => !e.topic)?.id;
   const { data: members = [], error } = usePoll(url('members', { at: iso(at) }), (all) => Math.max(1000, 3 * all.length), { nudge });
   const alone = !at && members.length === 1;
@@ -77,9 +80,8 @@ function Cluster({ info, offline }) {
   const findings = (hasMap && report.data?.findings) || [];
   const map = useMap(hasMap, view, at);
 
-  useEffect(() => {
-    document.title = `${info.title || plain(info.name)} · memberlist`;
-  }, [info]);
+  useLink({ at: iso(at), ...subjectParams(subject) });
+  useTitle(info.title || plain(info.name), { members, findings, offline }, at && `at ${clock(at)}`);
   const explain = (next) => {
     if (!document.activeElement.closest('.details')) opener.current = document.activeElement;
     setSubject(next);
@@ -94,27 +96,23 @@ function Cluster({ info, offline }) {
   };
   return (
     <>
-      <Header info={info} members={members} />
+      <Header {...{ info, members, offline }} />
       <main class={offline ? 'offline' : ''}>
-        {offline && <p class="banner bad" role="alert"><b>{sentence(offline.message)}</b> This is how things were at {clock(info.now)}. The page keeps trying.</p>}
+        {offline && <p class="banner bad" role="alert"><b>{sentence(offline)}</b> This is how things were at {clock(info.now)}. The page keeps trying.</p>}
         {info.doubtful && !offline && <p class="banner warn" role="alert"><b>This member doubts its own view.</b> It may be cut off itself; compare the page of another one.</p>}
         {at && <p class="banner past"><b>Looking back at {clock(at)}</b>, {age(at)} ago. <button onClick={() => setAt(null)}>Back to now</button></p>}
         {info.faults && <Faults writable={info.writable} />}
         <Findings poll={report} {...{ info, findings, alone, offline, at, show, explain }} />
         <Watches own={watches} stop={(name) => setWatches(watches.filter((other) => other !== name))} />
         <div class="halves">
-          {hasMap && (
-            <div>
-              <MapCard poll={map} {...{ info, findings, view, setView, explain }} />
-              <History pending={map.data?.coverage.pending} {...{ length, setLength, at, setAt, events }} />
-            </div>
-          )}
+          {hasMap && <div><MapCard poll={map} {...{ info, findings, view, setView, explain }} /></div>}
           <div>
             {subject && <Details map={map.data} {...{ subject, close, info, members, findings, length, watches, setWatches, explain }} />}
-            <Members {...{ members, error, at, explain }} />
+            {hasMap && <History pending={map.data?.coverage.pending} {...{ length, setLength, at, setAt, events }} />}
             <Events {...{ events, at, explain }} />
           </div>
         </div>
+        <Members {...{ members, error, at, explain }} />
       </main>
       <footer class="note">Times are in {TIME_ZONE}. <a href="licenses.txt">Licences</a></footer>
     </>

@@ -1,23 +1,21 @@
 // The colours and the canvas of the map. build.js defines CIVIDIS, 241 colours from dark to light.
-import { GUESSED, LAST, LOSSY, NO_VALUE, UNREACHABLE, UNUSUAL, cellText } from './matrix.js';
+import { GUESSED, LAST, LOSSY, NO_VALUE, UNREACHABLE, UNUSUAL, cellText, partlyFailed } from './matrix.js';
 
 export const GRADIENT = `linear-gradient(to right, ${CIVIDIS.filter((_, i) => i % 20 === 0).map((c) => `rgb(${c})`)})`;
 
 // A scale is a list of ticks. Its colours reach from the value of the first to that of the last.
-const LOSS_TICKS = [0, 2, 10, 25, 50].map((p) => ({ value: 240 * Math.sqrt(p / 100), text: `${p}%` }));
+const LOSS_TICKS = [0, 2, 10, 25, 50].map((p) => ({ value: 240 * Math.sqrt(p / 100), text: p < 50 ? `${p}%` : `≥${p}%` }));
 const RTT_TICKS = [0.01, 0.1, 1, 10, 100, 1000, 10_000].map((ms) => ({ value: 12 * Math.log2(ms * 100), text: ms < 1000 ? `${ms}ms` : `${ms / 1000}s` }));
 
-let rttScale; // fixed by the first whole map, so that a colour keeps its meaning
+let [first, last] = [Infinity, 0]; // the ends of the scale in RTT_TICKS; it only grows, so that colours seldom change
 
 export function scaleOf(map) {
   if (map.show === 'loss') return LOSS_TICKS;
-  if (rttScale) return rttScale;
-  if (!map.filled) return RTT_TICKS.slice(1, 5);
-  const first = Math.min(4, RTT_TICKS.findLastIndex((tick) => tick.value <= map.lowest + 20));
-  const last = RTT_TICKS.findLastIndex((tick) => tick.value <= map.highest + 12) + 1; // room for twice the slowest
-  const scale = RTT_TICKS.slice(first, Math.max(last, first + 2) + 1);
-  if (!map.coverage.pending && 2 * map.filled > map.values.length) rttScale = scale;
-  return scale;
+  if (map.filled) {
+    first = Math.min(first, 4, RTT_TICKS.findLastIndex((tick) => tick.value <= map.lowest));
+    last = Math.max(last, first + 2, RTT_TICKS.findLastIndex((tick) => tick.value < map.highest) + 1);
+  }
+  return last ? RTT_TICKS.slice(first, last + 1) : RTT_TICKS.slice(1, 5);
 }
 
 // position returns where a value lies on a scale, from 0 to 1.
@@ -48,11 +46,20 @@ export function paint(canvas, map, width, height) {
 
   const [w, h] = [width / n, height / n];
   paintMarks(pen, map, scale, w, h);
+  for (let i = 0; i < n; i++) if (partlyFailed(map, i)) paintCorner(pen, (i + 1) * w, i * h, Math.min(w, h, 60) * 0.5);
   for (let i = 1; i < n; i++) {
     const gap = (h >= SMALLEST_MARK) + (map.places[i].group !== map.places[i - 1].group) * (h >= 12 ? 2 : 1);
     pen.clearRect(Math.round(i * w - gap / 2), 0, gap, height);
     pen.clearRect(0, Math.round(i * h - gap / 2), width, gap);
   }
+}
+
+// paintCorner paints a red triangle into the upper right corner at x and y.
+function paintCorner(pen, x, y, size) {
+  const corner = new Path2D(`M${x} ${y}v${size}l${-size} ${-size}z`);
+  [pen.fillStyle, pen.strokeStyle] = [`rgb(${ALARM})`, '#fff'];
+  pen.fill(corner);
+  pen.stroke(corner);
 }
 
 // paintMarks adds shapes and numbers, so that colour never carries a meaning alone.
@@ -68,12 +75,12 @@ function paintMarks(pen, map, scale, cellWidth, cellHeight) {
     pen.stroke();
   };
   Object.assign(pen, { textAlign: 'center', textBaseline: 'middle', lineWidth: h > 20 ? 1.5 : 1 });
-  pen.font = `${Math.min(w > 90 ? 14 : 11, h + 1)}px system-ui, sans-serif`;
+  pen.font = `${Math.min(w > 90 ? 14 : w >= 54 ? 11 : 10, h + 1)}px system-ui, sans-serif`;
   for (let row = 0; row < n; row += step) {
     for (let col = 0; col < n; col += step) {
       const [i, x, y] = [row * n + col, col * cellWidth + w / 2, row * cellHeight + h / 2];
       const marks = marksOfBlock(map, row, col, step);
-      const hasText = w >= 54 && h >= 16 && map.values[i] !== NO_VALUE;
+      const hasText = w >= 36 && h >= 16 && map.values[i] !== NO_VALUE;
       if (!marks && !hasText) continue;
       if (marks & UNREACHABLE) {
         pen.fillStyle = `rgb(${ALARM})`;
@@ -90,7 +97,7 @@ function paintMarks(pen, map, scale, cellWidth, cellHeight) {
         line(x, y + h / 2, x + w / 2, y);
       }
       if (marks & LAST && h >= 12) pen.fillRect(x - w / 2 + 3, y - h / 2 + 3, 2, 2);
-      if (hasText) pen.fillText(cellText(map, i), x, y);
+      if (hasText) pen.fillText(cellText(map, i), x, y, w - 4);
       else if (marks & (UNUSUAL | LOSSY)) pen.fillText('!', x, y);
     }
   }

@@ -1,4 +1,5 @@
 // The map as a table. It has only the cells near the cursor, because a map may have a million.
+import { shorten } from './labels.ts';
 import { cellLines, cellText, nameOf } from './matrix.js';
 
 const [ROWS, COLUMNS] = [12, 6];
@@ -11,6 +12,10 @@ const MOVES = {
 export function Twin({ map, cursor, visible, onMove, onPick, onToggle }) {
   const near = (i, size) => Array.from({ length: size }, (_, k) => i - (i % size) + k).filter((k) => k < map.n);
   const columns = near(cursor.col, COLUMNS);
+  const rows = near(cursor.row, ROWS);
+  const shown = [...new Set([...rows, ...columns])];
+  const labels = shorten(shown.map((i) => nameOf(map.places[i])), 16);
+  const heading = (i) => <span title={nameOf(map.places[i])}>{labels[shown.indexOf(i)]}</span>;
   const onKeyDown = (e) => {
     const move = MOVES[e.key];
     const inside = (i) => Math.max(0, Math.min(map.n - 1, i));
@@ -36,11 +41,11 @@ export function Twin({ map, cursor, visible, onMove, onPick, onToggle }) {
         <tbody>
           <tr aria-rowindex={1}>
             <th scope="col">from \ to</th>
-            {columns.map((col) => <th scope="col" aria-colindex={col + 2}>{nameOf(map.places[col])}</th>)}
+            {columns.map((col) => <th scope="col" aria-colindex={col + 2}>{heading(col)}</th>)}
           </tr>
-          {near(cursor.row, ROWS).map((row) => (
+          {rows.map((row) => (
             <tr key={row} aria-rowindex={row + 2}>
-              <th scope="row">{nameOf(map.places[row])}</th>
+              <th scope="row">{heading(row)}</th>
               {columns.map((col) => cell(row, col))}
             </tr>
           ))}

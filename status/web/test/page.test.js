@@ -158,7 +158,7 @@ suite('100 members', () => fixture(100, 10), () => {
       await button(page, 'Watch').click();
       await see(page, '.watched li', `${name}up`);
     }
-    assert.equal(page.url(), `${cluster.url}open/`);
+    assert.equal(page.url(), `${cluster.url}open/?member=m2`);
     await button(page, 'm3').click();
     await see(page, '.details', '2 members at most');
     await order('kill?member=m1');
@@ -181,18 +181,18 @@ suite('100 members', () => fixture(100, 10), () => {
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360);
   }, { viewport: { width: 360, height: 740 } });
 
-  visit('a hidden tab asks for nothing', 'open/', async (page) => {
+  visit('a hidden tab asks only for the members, to keep its title true', 'open/', async (page) => {
     await see(page, '#twin');
     const hide = (value) => page.evaluate((value) => {
       const real = fetch;
-      window.asked = 0;
-      window.fetch = (...args) => ++window.asked && real(...args);
+      window.asked = new Set();
+      window.fetch = (...args) => window.asked.add(args[0]) && real(...args);
       Object.defineProperty(document, 'hidden', { value, configurable: true });
       document.dispatchEvent(new Event('visibilitychange'));
     }, value);
     await Promise.all([page.waitForEvent('requestfailed', (r) => r.url().includes('/events')), hide(true)]);
     await page.clock.runFor(120_000);
-    assert.equal(await page.evaluate(() => window.asked), 0);
+    assert.deepEqual(await page.evaluate(() => [...window.asked]), ['v1/members']);
     await Promise.all([page.waitForRequest(/v1\/map/), hide(false)]);
   }, { prepare: (page) => page.clock.install() });
 
@@ -220,6 +220,74 @@ suite('100 members', () => fixture(100, 10), () => {
     await see(page, '.banner', 'does not answer');
     await accessible(page);
   }, { expected: /net::ERR/ });
+});
+
+const CLOUD = 'gke-production-default-pool-3f8a91c2-x%dqz.europe-west1-b.c.shop.internal';
+const cloud = (i) => CLOUD.replace('%d', i);
+
+// cutOff returns the texts that are clipped, or reach out of their card.
+const cutOff = (page, selector) =>
+  page.locator(selector).evaluateAll((all) =>
+    all.filter((e) => e.scrollWidth > e.clientWidth + 1 || e.getBoundingClientRect().right > e.closest('.card').getBoundingClientRect().right).map((e) => e.textContent));
+
+suite('five members without tags and with long names', () => fixture(5, 0, '1s', CLOUD), () => {
+  visit('each has a row that can be told apart, on a desktop and on a phone, and two fail', 'open/', async (page) => {
+    await mapHas(page, 5);
+    await Promise.all([2, 4].map((i) => order(`kill?member=${cloud(i)}`)));
+    for (const i of [2, 4]) await see(page, '.members tr', new RegExp(`x${i}qz.*10\\.0\\.0\\.${i + 1}:7946.*failed`));
+    await page.waitForFunction(() => /^✖ \d failed · test/.test(document.title));
+    await redAt(page, 0.05, 0.45, true);
+    for (const width of [1280, 360]) {
+      await page.setViewportSize({ width, height: 800 });
+      await page.waitForFunction(() => document.querySelector('canvas').width === Math.floor(document.querySelector('canvas').getBoundingClientRect().width));
+      assert.deepEqual(await page.locator('.rows span').allTextContents(), [0, 1, 2, 3, 4].map((i) => `gke…x${i}qz…`));
+      assert.deepEqual(await cutOff(page, '.rows span, .columns span, .members td'), []);
+    }
+    await page.getByLabel('Grouping').selectOption({ label: 'by group' });
+    await see(page, '.rows', /10\.0\.0\.x\d of 5 failed/);
+    await accessible(page);
+  });
+
+  visit('the address keeps the view, and nonsense in it does no harm', 'open/', async (page) => {
+    await page.getByLabel('Value').selectOption('loss');
+    await page.getByLabel('Window').selectOption({ label: 'last 1h' });
+    await page.getByLabel('Filter members').fill('x1qz');
+    await button(page, 'Table').click();
+    await page.locator('#cell-0-1').click();
+    await see(page, '.details');
+    await page.reload();
+    await see(page, '.details h2', `${cloud(0)} → ${cloud(1)}`);
+    await see(page, '.scroll #cell-0-1[aria-selected=true]');
+    await see(page, '.members', '1 of 1 matching');
+    assert.deepEqual(await page.locator('.map option:checked').allTextContents(), ['loss', 'by member', 'last 1h']);
+
+    await page.goto(`${cluster.url}open/?show=x&by=-1&since=1y&at=soon&sort=x&history=0&finding=<b>`);
+    await mapHas(page, 5);
+    await see(page, '.details', 'not among the current findings: <b>');
+    assert.deepEqual(await page.locator('.map option:checked').allTextContents(), ['P50', 'by member', 'last 10m']);
+  });
+
+  visit('the scale reaches every value', 'open/', async (page) => {
+    for (const [code, ticks] of [[110, /^1ms10ms100ms$/], [62, /^0.1ms1ms10ms100ms$/], [170, /^0.1ms.*1s$/]]) { // 5.7, 0.36 and 184 ms
+      page.code = code;
+      await see(page, '.scale', ticks);
+    }
+  }, {
+    prepare: (page) => page.route(/v1\/map/, (route) => route.fulfill({
+      json: {
+        places: [{ group: 'a' }], members: [2], failed: [0], show: 'p50', coverage: {},
+        values: btoa(String.fromCharCode(page.code ?? 110)), marks: btoa('\0'), probes: btoa('\x09'),
+      },
+    })),
+  });
+
+  visit('a frozen member shows within three seconds', 'open/', async (page) => {
+    await mapHas(page, 5);
+    await new Promise((hold) => page.route(/v1\/info/, hold));
+    await page.clock.runFor(3000);
+    assert.match(await page.locator('main').textContent(), /The member does not answer/);
+    await page.waitForFunction(() => document.title.startsWith('✖ no answer'));
+  }, { prepare: (page) => page.clock.install() });
 });
 
 suite('1,000 members', () => fixture(1000, 20, '5s'), () => {

@@ -30,7 +30,8 @@ function run(name, folder, args) {
 }
 
 export const demo = () => run('memberlist', '../../cmd/memberlist', ['demo', '-page']);
-export const fixture = (members, racks, every = '1s') => run('fixture', './test/fixture', ['-n', members, '-racks', racks, '-every', every]);
+export const fixture = (members, racks, every = '1s', names = 'm%d') =>
+  run('fixture', './test/fixture', ['-n', members, '-racks', racks, '-every', every, '-names', names]);
 
 // The browser can resolve no name, as in a closed network.
 const FLAGS = ['--disable-gpu', '--disable-lcd-text', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'];

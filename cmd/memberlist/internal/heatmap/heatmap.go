@@ -33,7 +33,7 @@ const (
 	largeCell  = 60   // pixels; it has room for text
 	matrixSide = 1440 // pixels at most
 	scaleWidth = 200  // pixels
-	maxLabel   = 32   // characters
+	maxLabel   = 48   // characters
 	maxLine    = 200  // characters
 )
 

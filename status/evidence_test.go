@@ -1,0 +1,43 @@
+package status
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist"
+)
+
+func TestSummaryHasNoRepeats(t *testing.T) {
+	at := func(second int64, kind memberlist.EvidenceKind, from string) memberlist.Evidence {
+		return memberlist.Evidence{At: time.Unix(second, 0), Kind: kind, From: from, D: time.Second, N: 2}
+	}
+	var got []string
+	for _, line := range summarize([]memberlist.Evidence{
+		at(0, memberlist.EvidenceAckLate, ""), at(0, memberlist.EvidenceNack, ""), at(0, memberlist.EvidenceNack, ""),
+		at(1, memberlist.EvidenceAccused, "a"), at(2, memberlist.EvidenceConfirmed, "b"),
+		at(3, memberlist.EvidenceAckLate, ""), at(4, memberlist.EvidenceConfirmed, "c"),
+		at(5, memberlist.EvidenceDead, ""), at(5, memberlist.EvidenceStreamFailed, ""), at(6, memberlist.EvidenceProbeFailed, ""),
+		at(7, memberlist.EvidenceRefuted, ""), at(8, memberlist.EvidenceAckLate, ""),
+	}) {
+		got = append(got, line.At.UTC().Format("5 ")+line.Text)
+	}
+	want := []string{
+		"0 no ack within 1.0s (2 times in 3.0s)", "0 a helper got no answer either (2 times)",
+		"1 suspected by a; has 1.0s to refute", "2 suspected by b, c as well", "5 failed",
+		"7 alive at incarnation 2", "8 no ack within 1.0s",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestCrashIsKnownDespiteLaterEvidence(t *testing.T) {
+	for cause, want := range map[memberlist.EvidenceKind]bool{memberlist.EvidenceRefused: true, memberlist.EvidenceExpired: false} {
+		var r record
+		r.verdict.Evidence = []memberlist.Evidence{{Kind: cause}, {Kind: memberlist.EvidenceDead}, {Kind: memberlist.EvidenceStreamFailed}}
+		if r.crashed() != want {
+			t.Errorf("%v: crashed is %v", r.verdict.Evidence, !want)
+		}
+	}
+}
