@@ -2,7 +2,7 @@
 import { button, demo, launch, mapHas, newTab, see } from './rig.js';
 
 const [cluster, browser] = [await demo(), await launch()];
-const page = await newTab(browser);
+const page = await newTab(browser, { viewport: { width: 1280, height: 1040 } });
 const shoot = (name) => page.screenshot({ path: `../../docs/images/page-${name}.png` });
 
 await page.goto(cluster.url);
