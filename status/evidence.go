@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -14,22 +15,22 @@ var probeSteps = []memberlist.EvidenceKind{
 	memberlist.EvidenceAckLate, memberlist.EvidenceHelpers, memberlist.EvidenceNack, memberlist.EvidenceStreamFailed, memberlist.EvidenceProbeFailed,
 }
 
-// summarize returns the evidence without repeats. What recurs before the member fails, leaves or refutes has one line,
-// at its first time. The rest of a probe that was under way when the member failed has none.
+// summarize returns the evidence without repeats. What recurs has one line, at its first time, until the member
+// fails, leaves, or refutes for the last time. The rest of a probe that was under way when it failed has no line.
 func summarize(evidence []memberlist.Evidence) []Evidence {
 	var repeats [][]memberlist.Evidence
 	line, dead := map[memberlist.EvidenceKind]int{}, false
-	for _, found := range evidence {
+	for at, found := range evidence {
 		if dead && slices.Contains(probeSteps, found.Kind) {
 			continue
 		}
 		i, ok := line[found.Kind]
-		if !ok || found.Kind == memberlist.EvidencePaused { // each pause has its own length
+		if !ok {
 			i, repeats = len(repeats), append(repeats, nil)
 		}
 		line[found.Kind], repeats[i] = i, append(repeats[i], found)
 		dead = found.Kind == memberlist.EvidenceDead
-		if dead || found.Kind == memberlist.EvidenceLeft || found.Kind == memberlist.EvidenceRefuted {
+		if dead || found.Kind == memberlist.EvidenceLeft || refutes(found) && !slices.ContainsFunc(evidence[at+1:], refutes) {
 			clear(line)
 		}
 	}
@@ -40,20 +41,25 @@ func summarize(evidence []memberlist.Evidence) []Evidence {
 	return lines
 }
 
-// sayOnce returns one sentence for pieces of evidence of the same kind.
+func refutes(found memberlist.Evidence) bool { return found.Kind == memberlist.EvidenceRefuted }
+
+// sayOnce returns one sentence for pieces of evidence of the same kind. It quotes the piece with the longest duration.
 func sayOnce(same []memberlist.Evidence) string {
-	first, took := same[0], same[len(same)-1].At.Sub(same[0].At)
+	quoted := slices.MaxFunc(same, func(a, b memberlist.Evidence) int { return cmp.Compare(a.D, b.D) })
+	took := same[len(same)-1].At.Sub(same[0].At)
 	switch {
 	case len(same) == 1:
-		return first.String()
-	case first.Kind == memberlist.EvidenceConfirmed:
+		return quoted.String()
+	case quoted.Kind == memberlist.EvidenceConfirmed:
 		var names []string
 		for _, found := range same {
-			names = append(names, found.From)
+			if !slices.Contains(names, found.From) {
+				names = append(names, found.From)
+			}
 		}
 		return "suspected by " + human.Names(names) + " as well"
 	case took < time.Second:
-		return fmt.Sprintf("%v (%d times)", first, len(same))
+		return fmt.Sprintf("%v (%d times)", quoted, len(same))
 	}
-	return fmt.Sprintf("%v (%d times in %s)", first, len(same), human.Duration(took))
+	return fmt.Sprintf("%v (%d times in %s)", quoted, len(same), human.Duration(took))
 }

@@ -18,14 +18,15 @@ func TestSummaryHasNoRepeats(t *testing.T) {
 		at(1, memberlist.EvidenceAccused, "a"), at(2, memberlist.EvidenceConfirmed, "b"),
 		at(3, memberlist.EvidenceAckLate, ""), at(4, memberlist.EvidenceConfirmed, "c"),
 		at(5, memberlist.EvidenceDead, ""), at(5, memberlist.EvidenceStreamFailed, ""), at(6, memberlist.EvidenceProbeFailed, ""),
-		at(7, memberlist.EvidenceRefuted, ""), at(8, memberlist.EvidenceAckLate, ""),
+		at(7, memberlist.EvidenceRefuted, ""), at(8, memberlist.EvidenceAckLate, ""), at(9, memberlist.EvidenceRefuted, ""),
+		at(10, memberlist.EvidenceAckLate, ""),
 	}) {
 		got = append(got, line.At.UTC().Format("5 ")+line.Text)
 	}
 	want := []string{
 		"0 no ack within 1.0s (2 times in 3.0s)", "0 a helper got no answer either (2 times)",
 		"1 suspected by a; has 1.0s to refute", "2 suspected by b, c as well", "5 failed",
-		"7 alive at incarnation 2", "8 no ack within 1.0s",
+		"7 alive at incarnation 2 (2 times in 2.0s)", "8 no ack within 1.0s", "10 no ack within 1.0s",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
