@@ -70,7 +70,7 @@ func TestUnitAndPackageStartOnlyWithAKey(t *testing.T) {
 	c, line := &cluster{t: t}, here.Replace(start)+" -print-config"
 	c.check(line, exitUsage, filepath.Join(state, "keys"))
 	writeFiles(t, state, map[string]string{"keys": testKeys[0]})
-	c.check(line, exitOK, "rack=r1")
+	c.check(line, exitOK, "rack=r1", filepath.Join(state, "snapshot"), filepath.Join(state, "tags.json"))
 }
 
 // systemd's watchdog sends SIGABRT. Go ends in the same way as after a panic.
