@@ -50,7 +50,11 @@ func runAgent(c *client, fs *flag.FlagSet, load func([]string, func(string) (str
 		return usagef("%v", err)
 	}
 	if o.PrintConfig {
-		for _, warning := range o.HandlerWarnings() {
+		warnings, err := o.Rehearse()
+		if err != nil {
+			return usagef("%v", err)
+		}
+		for _, warning := range append(warnings, o.HandlerWarnings()...) {
 			fmt.Fprintln(c.err, "warning:", human.Text(warning))
 		}
 		rows := [][]string{{"SETTING", "VALUE", "FROM"}}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 	"github.com/swimguard/memberlist/internal/httpapi"
+	"github.com/swimguard/memberlist/internal/usertext"
 )
 
 // client is one run of a verb: its streams, the flags that verbs share, and its way to the agent.
@@ -36,10 +37,10 @@ func (c *client) connect() (err error) {
 	if c.base != "" {
 		return nil
 	}
-	c.agent = cmp.Or(c.agent, os.Getenv("MEMBERLIST_AGENT"))
+	c.agent = cmp.Or(c.agent, usertext.Value(os.Getenv("MEMBERLIST_AGENT")))
 	if strings.Contains(c.agent, "://") {
 		c.agent, c.token, _ = strings.Cut(c.agent, "#token=")
-		c.base, c.token = strings.TrimSuffix(c.agent, "/"), cmp.Or(c.token, strings.TrimSpace(os.Getenv("MEMBERLIST_TOKEN")))
+		c.base, c.token = strings.TrimSuffix(c.agent, "/"), cmp.Or(c.token, usertext.Secret(os.Getenv("MEMBERLIST_TOKEN")))
 		c.transport = cmp.Or(c.transport, http.DefaultTransport)
 		return nil
 	}

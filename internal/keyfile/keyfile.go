@@ -17,15 +17,6 @@ import (
 // maxKeys bounds the keys of a file, because each foreign packet is tried with all of them.
 const maxKeys = 1024
 
-// ReadText is [usertext.ReadFile].
-func ReadText(path string) ([]byte, error) {
-	text, err := usertext.ReadFile(path)
-	return []byte(text), err
-}
-
-// ParseKey is [usertext.ParseKey].
-func ParseKey(text string) ([]byte, error) { return usertext.ParseKey(text) }
-
 // Read returns the keys of a file, at least one. The file is a list of package usertext, in which
 // every # begins a comment, or the JSON list that Serf writes.
 func Read(path string) ([][]byte, error) { return read(path, usertext.ParseKey) }

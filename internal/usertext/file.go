@@ -36,8 +36,7 @@ func ReadFile(path string) (string, error) {
 	return text, nil
 }
 
-// ReadSecret returns the one value in a file, such as a token, without comment lines and as [Value] does. A file with
-// several other lines, or with bytes that are no text, is the secret as a whole, without the white space around it.
+// ReadSecret returns the [Secret] in a file. Bytes that are no text are the secret as a whole, without the white space around them.
 // A file without a secret gives "" and no error.
 func ReadSecret(path string) (string, error) {
 	data, err := readBytes(path)
@@ -51,20 +50,10 @@ func ReadSecret(path string) (string, error) {
 	} else if err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
-	all := Lines(text)
-	var lines []string
-	for _, line := range all {
-		if !strings.HasPrefix(line, "#") || len(all) == 1 && !strings.Contains(line, " ") { // a password may begin with #
-			lines = append(lines, line)
-		}
+	if utf16Order(data) == nil {
+		text = whole // the line ends within a secret count
 	}
-	switch {
-	case len(lines) <= 1:
-		return Value(strings.Join(lines, "")), nil
-	case utf16Order(data) != nil:
-		return strings.TrimSpace(text), nil
-	}
-	return whole, nil
+	return Secret(strings.TrimSuffix(text, endOfFile)), nil
 }
 
 func readBytes(path string) ([]byte, error) {

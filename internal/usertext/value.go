@@ -47,3 +47,18 @@ func Lines(text string) (lines []string) {
 	}
 	return lines
 }
+
+// Secret returns the [Value] of the one line that is no comment. Several such lines are the secret as a whole.
+func Secret(text string) string {
+	all := Lines(text)
+	var lines []string
+	for _, line := range all {
+		if !strings.HasPrefix(line, "#") || len(all) == 1 && !strings.Contains(line, " ") { // a password may begin with #
+			lines = append(lines, line)
+		}
+	}
+	if len(lines) > 1 {
+		return strings.TrimSpace(text)
+	}
+	return Value(strings.Join(lines, ""))
+}

@@ -62,6 +62,9 @@ func (o *identityOptions) read(checkOnly bool) (*memberlist.Identity, error) {
 	case o.certificate != "":
 		return nil, fmt.Errorf(`%s is missing, and -certificate fits no other key; restore the file, or make a new one with "memberlist identity" and have it signed`, o.file)
 	case checkOnly:
+		if err := checkDirectoryOf(o.file); err != nil {
+			return nil, fmt.Errorf("%s is missing, and cannot be made: %w", o.file, err)
+		}
 		_, key, err := ed25519.GenerateKey(nil)
 		return &memberlist.Identity{Key: key}, err
 	}

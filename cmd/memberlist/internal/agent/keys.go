@@ -7,6 +7,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/usertext"
 )
 
 func (o *Options) keys(c *memberlist.Config) error {
@@ -15,7 +16,7 @@ func (o *Options) keys(c *memberlist.Config) error {
 	case o.key != "" && o.keyFile != "":
 		return errors.New("-key and -key-file exclude each other")
 	case o.key != "":
-		key, err := keyfile.ParseKey(o.key)
+		key, err := usertext.ParseKey(o.key)
 		if err != nil {
 			return fmt.Errorf("-key: %w", err)
 		}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
-	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/serf"
 )
 
@@ -175,7 +175,7 @@ func (a *Agent) changeKey(ctx context.Context, r KeysRequest) (*serf.KeyResponse
 
 // findKey takes a key or the id of an installed key, and returns the key in base64.
 func (a *Agent) findKey(ctx context.Context, r KeysRequest) (string, error) {
-	secret, err := keyfile.ParseKey(r.Key)
+	secret, err := usertext.ParseKey(r.Key)
 	if err == nil {
 		return base64.StdEncoding.EncodeToString(secret), nil
 	}

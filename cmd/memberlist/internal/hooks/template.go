@@ -8,7 +8,7 @@ import (
 	"text/template"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/linkmap"
 	"github.com/swimguard/memberlist/status"
 )
@@ -52,13 +52,13 @@ func inString(text string) string {
 // readTemplate returns the function that makes bodies from the text/template in a file, and the file's text. It tries
 // each kind of event, so that a mistake shows at the start.
 func readTemplate(path string) (body func(*Event) ([]byte, error), source string, err error) {
-	text, err := keyfile.ReadText(path)
+	text, err := usertext.ReadFile(path)
 	if err != nil {
 		return nil, "", err
-	} else if len(bytes.TrimSpace(text)) == 0 {
+	} else if len(usertext.Trim(text)) == 0 {
 		return nil, "", fmt.Errorf("the template %s is empty", path)
 	}
-	t, err := template.New(path).Option("missingkey=zero").Parse(string(text))
+	t, err := template.New(path).Option("missingkey=zero").Parse(text)
 	if err != nil {
 		return nil, "", err
 	}
@@ -79,5 +79,5 @@ func readTemplate(path string) (body func(*Event) ([]byte, error), source string
 			return nil, "", err
 		}
 	}
-	return body, string(text), nil
+	return body, text, nil
 }
