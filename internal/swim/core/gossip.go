@@ -49,8 +49,7 @@ func (c *Core) gossipRound(now time.Time) {
 		c.gossipAt(now, now.Add(c.p.GossipInterval/busyRetries))
 		return
 	}
-	r := roundPlan{targets: targets}
-	r.held = slices.ContainsFunc(targets, func(m *member) bool { return c.holdsBroadcasts(now, m) })
+	r, first := roundPlan{targets: targets}, len(c.fx.Datagrams)
 	r.ring, r.ringPackets = c.floodTarget(now)
 	if r.Round = c.pacer.Begin(now, len(targets), c.gossip.Len(), r.ringPackets > 1); r.News {
 		r.ringPackets = 0 // news about members needs different targets
@@ -60,6 +59,12 @@ func (c *Core) gossipRound(now time.Time) {
 		if !c.sendGossip(now, &r, i, m) {
 			break
 		}
+	}
+	if r.hold > 0 && c.p.UserGossip {
+		for i := first; i < len(c.fx.Datagrams); i++ {
+			c.fx.Datagrams[i].Room = 0
+		}
+		c.gossipAt(now, now.Add(r.hold))
 	}
 	c.pacer.End(r.Round, c.health.Unsettled(now))
 	if len(targets) == 0 && (c.unheard == 0 || c.leaving) {
@@ -76,9 +81,9 @@ type roundPlan struct {
 	gossip.Round
 	targets []*member // random ones; roundTarget replaces some
 
-	// held says that one target may get no broadcasts yet. Then none gets any, or the quick rounds would use up all
-	// transmissions of a broadcast before that member may have one.
-	held bool
+	// hold is for how long one of the targets may get no broadcasts yet. Then none gets any, or the quick rounds would
+	// use up all transmissions of a broadcast before that member may have one.
+	hold time.Duration
 
 	// The first ringPackets packets go to one member: see floodTarget.
 	ring        *member
@@ -129,21 +134,11 @@ func (c *Core) sendGossip(now time.Time, r *roundPlan, i int, m *member) bool {
 		c.fx.Datagrams = slices.Delete(c.fx.Datagrams, len(c.fx.Datagrams)-1, len(c.fx.Datagrams))
 		return false
 	}
-	if r.held || c.holdsBroadcasts(now, m) {
-		d.Room = 0
+	// m may have just joined, and still be processing the user state of its join, which can say which messages are too
+	// old for it (Serf does this). A member that reads short records runs this library, and lets them wait by itself.
+	if m.RTT.Mean == 0 && !m.Record().ReadsShort() {
+		r.hold = max(r.hold, c.p.GossipInterval-c.table.StateAge(now, m))
 	}
-	return true
-}
-
-// holdsBroadcasts reports whether m may have just joined, and plans a round for the time after that. Such a member gets no
-// broadcasts yet. It may still be processing the user state of its join, which can say which messages are too old for
-// it (Serf does this). A member that reads short records runs this library, and lets such messages wait by itself.
-func (c *Core) holdsBroadcasts(now time.Time, m *member) bool {
-	wait := c.p.GossipInterval - c.table.StateAge(now, m)
-	if m.RTT.Mean != 0 || wait <= 0 || !c.p.UserGossip || m.Record().ReadsShort() {
-		return false
-	}
-	c.gossipAt(now, now.Add(wait))
 	return true
 }
 

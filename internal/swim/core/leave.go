@@ -63,7 +63,13 @@ const goodbyeTold = 3
 // If this node has only just joined, these members may not know it yet, and would ignore
 // its goodbye. So the packet first says that this node is alive, if there is room.
 func (c *Core) sayGoodbye(wait swim.Ticket) {
-	told := c.goodbyeTargets()
+	var told []*member
+	lives := func(m *member) bool { return m != c.self && m.State() == swim.Alive }
+	if c.p.Identity.On {
+		// Members with a key come first, because v0.7.0 would pass the goodbye on without its signature.
+		told = slices.Clone(c.choose(goodbyeTold, func(m *member) bool { return lives(m) && c.keyed(m) }))
+	}
+	told = append(told, c.choose(goodbyeTold-len(told), func(m *member) bool { return lives(m) && !c.keyed(m) })...)
 	if len(told) == 0 {
 		return
 	}
@@ -77,16 +83,6 @@ func (c *Core) sayGoodbye(wait swim.Ticket) {
 		}
 		c.fx.Attach(append(c.fx.Buf, dead...))
 	}
-}
-
-// goodbyeTargets returns the members that sayGoodbye tells. Those with a key come first, because v0.7.0 would pass
-// a goodbye on without its signature, and the others would then wait for an answer from this node.
-func (c *Core) goodbyeTargets() (told []*member) {
-	alive := func(m *member) bool { return m != c.self && m.State() == swim.Alive }
-	if c.p.Identity.On {
-		told = slices.Clone(c.choose(goodbyeTold, func(m *member) bool { return alive(m) && c.keyed(m) }))
-	}
-	return append(told, c.choose(goodbyeTold-len(told), func(m *member) bool { return alive(m) && !c.keyed(m) })...)
 }
 
 // answered handles the answer of a member that sayGoodbye has told.
