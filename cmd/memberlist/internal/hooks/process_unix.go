@@ -31,7 +31,7 @@ func killGroup(leader *os.Process, deadline time.Time) {
 // maxPipe is the most that a pipe holds, unless root has enlarged it.
 const maxPipe = 1 << 20
 
-// release takes over the output of a script that has ended, while a process in the background keeps the pipe open.
+// release takes over the output of a call that has ended, while a process still keeps the pipe open.
 // It ends the copying into out, adds what the script has left in the pipe, and has the rest thrown away.
 func release(pipe *os.File, copied <-chan struct{}, out io.Writer) {
 	pipe.SetReadDeadline(time.Unix(1, 0))

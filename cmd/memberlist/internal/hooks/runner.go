@@ -204,7 +204,9 @@ func (r *Runner) deliver(h Handler, number int64, e *Event, q *queue) {
 	if n := q.dropped.Swap(0); n > 0 {
 		log.Warn("handler is too slow, and has missed events", "events", n)
 	}
-	if output, err := r.call(h, e, log); err != nil {
+	if output, err := r.call(h, e, log); errors.Is(err, errAbandoned) {
+		log.Info(err.Error(), "event", e.Kind)
+	} else if err != nil {
 		count("failed", 1)
 		log.Error("handler has failed", "event", e.Kind, "err", err, "output", string(output))
 	} else {
@@ -233,7 +235,7 @@ func (r *Runner) call(h Handler, e *Event, log *slog.Logger) (output []byte, err
 }
 
 // Close lets the handlers work on their queues until patience has passed. Then it stops them as after a timeout, and
-// waits until they have ended.
+// waits until they have ended. A script without a timeout is left running.
 func (r *Runner) Close(patience time.Duration) {
 	r.mu.Lock()
 	for _, w := range r.workers {

@@ -2,6 +2,7 @@ package hooks
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +14,8 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
+var errAbandoned = errors.New("the agent stops, and the script goes on without it")
+
 // run runs a script, and returns the end of its standard output and error. Nothing of the event becomes
 // a part of the command line. The call ends with the script, and the processes that it leaves behind live on.
 func (r *Runner) run(h Handler, e *Event, s Settings) (output []byte, err error) {
@@ -20,10 +23,13 @@ func (r *Runner) run(h Handler, e *Event, s Settings) (output []byte, err error)
 	if h.ofSerf {
 		timeout = s.SerfTimeout
 	}
+	var abandon <-chan struct{}
 	if timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
+	} else { // as under Serf, the script outlives the agent, which it may be restarting
+		ctx, abandon = context.Background(), r.ctx.Done()
 	}
 	var terminated time.Time
 	cmd := exec.CommandContext(ctx, h.command[0], h.command[1:]...)
@@ -37,7 +43,14 @@ func (r *Runner) run(h Handler, e *Event, s Settings) (output []byte, err error)
 	if err != nil {
 		return nil, err
 	}
-	if err = children.wait(cmd); !terminated.IsZero() {
+	ended := make(chan error, 1)
+	go func() { ended <- children.wait(cmd) }() // ends with the script
+	select {
+	case err = <-ended:
+	case <-abandon:
+		return collect(), errAbandoned
+	}
+	if !terminated.IsZero() {
 		killGroup(cmd.Process, terminated.Add(r.grace))
 		err = fmt.Errorf("stopped after %s: %v", human.Duration(terminated.Sub(began)), cmd.ProcessState)
 	}
@@ -47,7 +60,7 @@ func (r *Runner) run(h Handler, e *Event, s Settings) (output []byte, err error)
 // linger is how long the output of a script may lag behind its end, such as through a tee in the background.
 const linger = 100 * time.Millisecond
 
-// startWithPipes starts cmd. After cmd has ended, collect must be called, and returns its output.
+// startWithPipes starts cmd. At the end of the call, collect must be called, and returns the output.
 // The pipes are our own, because package exec waits for every process that has inherited one of its pipes.
 func startWithPipes(cmd *exec.Cmd, input []byte) (collect func() []byte, err error) {
 	stdin, feed, err := os.Pipe()

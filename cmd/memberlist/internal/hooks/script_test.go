@@ -145,6 +145,20 @@ func TestServiceInTheBackgroundOutlivesTheCallAndTheRunner(t *testing.T) {
 	testkit.Await(t, "the service", time.Millisecond, time.Minute, func() (any, bool) { return read("said"), read("said") == "alive\n" })
 }
 
+func TestSerfHandlerOutlivesTheRunner(t *testing.T) {
+	r := scriptRig(t, OfSerf("read x <go && echo output && echo alive >said"))
+	syscall.Mkfifo("go", 0o600)
+	r.send(serf.UserEvent{})
+	pipe, err := os.OpenFile("go", os.O_WRONLY, 0) // returns when the script runs
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pipe.Close()
+	r.Close(0)
+	pipe.WriteString("\n")
+	testkit.Await(t, "the script", time.Millisecond, time.Minute, func() (any, bool) { return read("said"), read("said") == "alive\n" })
+}
+
 func TestScriptAnswersQueriesWithItsOutput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, "query:upper=tr a-z A-Z", "query:upper=echo LOAD", "query:fails=sh:echo no; false", "query:silent=true", "query:long=printf %02000d 0")
