@@ -28,7 +28,7 @@ func (h Handler) Obstacle() error {
 		return checkScriptOfShell(h.command)
 	}
 	if _, err := exec.LookPath(h.command[0]); err != nil {
-		return fmt.Errorf("this host has no shell %s; install one, or give -on a program without sh:", h.command[0])
+		return fmt.Errorf("this host has no shell %s; install one, or give -on a program in place of a line for the shell", h.command[0])
 	}
 	words := plainWords(h.line)
 	if len(words) == 0 || builtIn.MatchString(words[0]) {
@@ -117,7 +117,7 @@ func checkProgram(name string, byShell bool) error {
 	}
 	for _, interpreter := range interpreters {
 		if _, err := exec.LookPath(interpreter); err != nil && !errors.Is(err, exec.ErrDot) {
-			return fmt.Errorf("%s needs the interpreter %.80q, which this host cannot run; install it, or correct the line with #!", name, interpreter)
+			return fmt.Errorf("%s needs the interpreter %.80q, which this host cannot run; install it, or correct the first line", name, interpreter)
 		}
 	}
 	if !strings.Contains(words[0], "/") {
