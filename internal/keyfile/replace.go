@@ -28,8 +28,8 @@ func Replace(path string, text []byte, mode os.FileMode) error {
 	}
 	if err != nil {
 		os.Remove(next)
-		if (fixed || errors.Is(err, syscall.EBUSY)) && overwrite(path, text) == nil {
-			return nil
+		if _, missing := os.Stat(path); missing == nil && (fixed || errors.Is(err, syscall.EBUSY)) {
+			return overwrite(path, text)
 		}
 		return err
 	}

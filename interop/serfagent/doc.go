@@ -14,5 +14,6 @@
 //   - It hears Serf's events and queries as user messages, and passes none on.
 //
 // A member of package serf has none of these limits: serf_test.go puts one beside an agent.
-// rpc_test.go and handlers_test.go compare the agent of cmd/memberlist with Serf's.
+// rpc_test.go and handlers_test.go compare the agent of cmd/memberlist with Serf's, and
+// agent_line_test.go does so for its link named serf. agent_move_test.go moves a cluster from one to the other and back.
 package serfagent

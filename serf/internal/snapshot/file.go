@@ -20,6 +20,7 @@ type File struct {
 	path             string
 	compactAt        int // bytes
 	rejoinAfterLeave bool
+	unwritable       bool // at Open
 
 	mu      sync.Mutex // leaf
 	state   State
@@ -57,6 +58,7 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 	f := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState(), requests: make(chan chan struct{})}
 	in, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
 	if keyfile.IsDiskFault(err) { // Flush reports that, until the disk works again
+		f.unwritable = true
 		if in, err = os.Open(path); errors.Is(err, os.ErrNotExist) {
 			return f, bad, nil
 		}
@@ -119,6 +121,9 @@ func asWritten(data []byte) string {
 }
 
 func (f *File) Path() string { return f.path }
+
+// MayBeStale reports whether Open could not write the file. Then an earlier process may not have saved its clocks either.
+func (f *File) MayBeStale() bool { return f.unwritable }
 
 // State returns a copy of what was read and noted.
 func (f *File) State() State {

@@ -233,6 +233,9 @@ func (a *Agent) run() error {
 		case err := <-a.joinFailed:
 			return fmt.Errorf("cannot join: %w", err)
 		case <-nameTaken:
+			if a.o.serf.named {
+				return nil // as Serf's agent; the log has the cause
+			}
 			return fmt.Errorf("a living member has the name %q; give this agent another -name", a.o.name)
 		case signal := <-a.process.Reload:
 			a.console.say("==> Caught signal: %v", signal)

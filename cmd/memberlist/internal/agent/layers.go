@@ -58,6 +58,9 @@ func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*O
 	if err := cmp.Or(l.readEnvironment(), l.readFiles(), l.checkBlanks()); err != nil {
 		return nil, err
 	}
+	if o.serf.merges && o.serf.role != "" {
+		o.tags["role"] = o.serf.role
+	}
 	for name, value := range serfDefaults {
 		l.set(name, []string{value}, "default", !asSerf || l.sources[name] != nil)
 	}
@@ -181,7 +184,7 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 	if err != nil {
 		return err
 	}
-	d := l.o.serf.dialect
+	d := &l.o.serf.dialect
 	keyOf, valuesOf := map[string]string{}, map[string][]string{} // by flag
 	for _, key := range slices.Sorted(maps.Keys(object)) {
 		typed := cmp.Or(serfKeys[strings.ToLower(key)], strings.ReplaceAll(strings.ToLower(key), "_", "-"))
@@ -211,7 +214,7 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 			keyOf[name], valuesOf[name] = key, values
 		}
 		for i, value := range values {
-			values[i] = ownValue(typed, value)
+			values[i] = d.ownValue(typed, value)
 		}
 		overridden := stronger[name] != nil || isSingle(f) && l.sources[name] != nil
 		if d.merges && (!isSingle(f) || stronger[name] == nil && option.IsSwitch(f) && slices.Equal(values, []string{"true"})) {

@@ -2,7 +2,9 @@ package agent
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
@@ -10,7 +12,15 @@ import (
 
 // nextKeyStep returns the next step of a rotation, in sentences. all also has the keys that only other members have.
 func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string) {
+	var unsaved []string
+	for _, name := range slices.Sorted(maps.Keys(all.Problems)) {
+		if strings.HasPrefix(all.Problems[name], "Failed to write keyring file") {
+			unsaved = append(unsaved, name)
+		}
+	}
 	switch newest, known := a.newestKey(r); {
+	case len(unsaved) > 0:
+		return []string{fmt.Sprintf("change no key yet: a restart would bring old keys back on %s. Make the key file writable there, or write the present keys into it.", human.Names(unsaved))}
 	case len(r.Silent) > 0:
 		return []string{fmt.Sprintf("change no key yet: no answer from %s. Such a member is down, or encrypts with a key that this agent lacks.", human.Names(r.Silent))}
 	case all.Members == 1 && (len(r.Lost) > 0 || a.joinFails()):

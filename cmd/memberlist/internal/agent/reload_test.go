@@ -20,7 +20,7 @@ func TestUnchangedKeyFileUndoesNoRotation(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		a := open("a", "-key-file keys")
 		a.answers(`POST /v1/agent/keys {"action":"install","key":"`+next+`"}`, 200, "Failed to write keyring file")
-		a.answers(`POST /v1/agent/keys {"action":"list"}`, 200, "Failed to write keyring file")
+		a.answers(`POST /v1/agent/keys {"action":"list"}`, 200, "change no key yet")
 		a.answers(`POST /v1/agent/keys {"action":"use","key":"`+next+`"}`, StatusRefused, "a cannot save its keys")
 		a.answers(`POST /v1/agent/keys {"action":"use","force":true,"key":"`+next+`"}`, 200, "Failed to write keyring file")
 		reload := func(want byte) {

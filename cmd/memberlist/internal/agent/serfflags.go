@@ -38,8 +38,9 @@ func asksForMDNS(name string) bool { return name == "discover" || strings.HasPre
 
 // dialect says how far the command line is that of Serf.
 type dialect struct {
-	named  bool // the command is called serf
-	merges bool // lists of flags and files add up, and an empty value replaces no other one
+	named  bool   // the command is called serf
+	merges bool   // lists of flags and files add up, and an empty value replaces no other one
+	role   string // the strongest -role, which with merges wins over any tag of that name
 }
 
 // addSerfNames is for help, completion and hints. translate replaces these flags before they are parsed.
@@ -60,9 +61,10 @@ func (d dialect) ownFlag(name string) string {
 }
 
 // ownValue returns what the ownFlag of name gets for value.
-func ownValue(name, value string) string {
+func (d *dialect) ownValue(name, value string) string {
 	switch name {
 	case "role":
+		d.role = cmp.Or(d.role, value)
 		return "role=" + value
 	case "event-handler":
 		return hooks.OfSerf(value)
@@ -96,7 +98,10 @@ func (d *dialect) translate(fs *flag.FlagSet, args []string) (words []string, er
 			i++
 			value = args[i]
 		}
-		switch own, text := d.ownFlag(name), ownValue(name, value); {
+		if name == "role" && value != "" {
+			d.role = "" // the last flag wins
+		}
+		switch own, text := d.ownFlag(name), d.ownValue(name, value); {
 		case d.isUnset(name, value):
 		case d.named && name == "config-dir" && hasNoConfigFiles(value): // as Debian's package of Serf installs it
 		case d.named && own == "tag":

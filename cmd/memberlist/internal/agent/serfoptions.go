@@ -47,7 +47,7 @@ func (o *serfOptions) addFlags(fs *flag.FlagSet) {
 	fs.BoolVar(&o.noCompression, "disable-compression", false, "send all messages uncompressed")
 	fs.BoolVar(&o.compression, "enable-compression", true, "false is the same as -disable-compression")
 	fs.BoolVar(&c.DisableCoordinates, "disable-coordinates", false, "keep no network coordinates")
-	fs.BoolVar(&o.noNaming, "disable-name-resolution", true, "with false, exit with status 1 after joining under the name of a living member")
+	fs.BoolVar(&o.noNaming, "disable-name-resolution", true, "with false, exit after joining under the name of a living member")
 	fs.BoolVar(&c.ValidateNodeNames, "validate-node-names", false, "allow only letters, digits, - and . in -name")
 	o.telemetry.addFlags(fs)
 	addSerfNames(fs)

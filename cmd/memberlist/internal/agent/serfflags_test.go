@@ -1,0 +1,115 @@
+package agent
+
+import (
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// settingsOf returns the flags that have no default value, as "name=value", or the error.
+func settingsOf(asSerf bool, args ...string) string {
+	o, err := load(args, environment{}.lookup, asSerf)
+	if err != nil {
+		return err.Error()
+	}
+	var given []string
+	for _, s := range o.Settings {
+		if s.Source != "default" && s.Name != "config" {
+			given = append(given, s.Name+"="+s.Value)
+		}
+	}
+	return strings.Join(given, " ")
+}
+
+func TestSerfsFlagsAndKeysGiveTheSameSettings(t *testing.T) {
+	t.Chdir(t.TempDir())
+	key := strings.Repeat("A", 43) + "="
+	writeIn(t, ".", "keys", `["`+key+`"]`)
+	for _, tc := range []struct{ flags, keys, want string }{
+		{"-node a", `"node_name": "a"`, "name=a"},
+		{"-role web", `"Role": "web"`, "tag=role=web"},
+		{"-tag a=1", `"tags": {"a": "1"}`, "tag=a=1"},
+		{"-bind localhost:1 -advertise localhost", `"bind": "localhost:1", "advertise": "localhost"`, "advertise=localhost bind=localhost:1"},
+		{"-encrypt " + key, `"encrypt_key": "` + key + `"`, "key=(hidden)"},
+		{"-keyring-file keys", `"keyring_file": "keys"`, "key-file=keys"},
+		{"-event-handler true", `"event_handlers": ["true"]`, "on=(hidden)"},
+		{"-log-level ERR -profile wan -protocol 4", `"log_level": "ERR", "profile": "wan", "protocol": 4`, "log=ERR profile=wan protocol=4"},
+		{"-retry-join a -retry-interval 2s -retry-max 3 -replay", `"retry_join": ["a"], "retry_interval": "2s", "retry_max_attempts": 3, "replay_on_join": true`,
+			"join=a replay=true retry-interval=2s retry-max=3"},
+		{"-snapshot s -rejoin -tags-file t", `"snapshot_path": "s", "rejoin_after_leave": true, "tags_file": "t"`, "rejoin=true snapshot=s tags-file=t"},
+		{"-rpc-addr localhost:1 -broadcast-timeout 2s", `"rpc_addr": "localhost:1", "broadcast_timeout": "2s"`, "leave-timeout=2s serf-rpc=localhost:1"},
+		{"-discover= -mdns-disable-ipv4=false", `"discover": "", "mdns": {"interface": "", "disable_ipv4": false}, "MsgpackUseNewTimeFormat": true`, ""},
+	} {
+		file := writeIn(t, ".", "c.json", "{"+tc.keys+"}")
+		for _, asSerf := range []bool{false, true} {
+			for _, args := range [][]string{strings.Fields(tc.flags), {"-config-file", file}} {
+				if got := settingsOf(asSerf, args...); got != tc.want {
+					t.Errorf("%q with %s, as serf %v: %s, want %s", args, tc.keys, asSerf, got, tc.want)
+				}
+			}
+		}
+	}
+}
+
+func TestNameSerfDecidesWhatContradicts(t *testing.T) {
+	t.Chdir(t.TempDir())
+	os.Mkdir("empty", 0o700)
+	for line, want := range map[string][2]string{ // under the own name, and as serf
+		"-join a":                   {"join=a", "start-join=a"},
+		"-tag a=1 -tag a=2":         {"given twice", "tag=a=2"},
+		"-tag a=1 -tags-file t":     {"tag=a=1 tags-file=t", "-tags-file excludes -tag"},
+		"-rpc-addr 0.0.0.0:1":       {"must be a loopback address", "serf-rpc=0.0.0.0:1"},
+		"-config-dir empty -role x": {"has no file", "tag=role=x"},
+		"-node= -role x":            {"-name is empty", "tag=role=x"},
+		"-encrypt=":                 {"-key is empty", "-key is empty"},
+		"-discover x":               {"no mDNS; name some members with -retry-join", "no mDNS"},
+		"-snapshot none/s":          {"make that directory", "make that directory"},
+		"-tags-file empty":          {"not a regular file", "not a regular file"},
+		"-iface none":               {`-iface "none"`, `-iface "none"`},
+		"-snapshto s":               {"the nearest is -snapshot", "the nearest is -snapshot"},
+	} {
+		for i, asSerf := range []bool{false, true} {
+			if got := settingsOf(asSerf, strings.Fields(line)...); !strings.Contains(got, want[i]) {
+				t.Errorf("%s, as serf %v: %s, want %s", line, asSerf, got, want[i])
+			}
+		}
+	}
+	if got := settingsOf(false, "-datacenter", "x"); got != "unknown flag -datacenter" {
+		t.Errorf("a hint for a name that is near to none: %s", got)
+	}
+}
+
+func TestConfigFileMergesAsSerfDoes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeIn(t, ".", "1.json", `{"node_name": "a", "role": "web", "event_handlers": ["echo 1"], "retry_join": ["x"], "rejoin_after_leave": true, "protocol": 4}`)
+	writeIn(t, ".", "2.json", `{"node_name": "", "tags": {"role": "db"}, "event_handlers": ["echo 2"], "rejoin_after_leave": false, "protocol": 0}`)
+	for _, asSerf := range []bool{false, true} {
+		o, err := load([]string{"-event-handler", "echo 3", "-retry-join=y", "-config-dir", "."}, environment{}.lookup, asSerf)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var order string
+		for _, text := range o.on.texts {
+			order += text[len(text)-1:]
+		}
+		if o.name != "a" || o.tags["role"] != "web" || order != "123" || len(o.join) != 2 || !o.serf.conf.RejoinAfterLeave || o.serf.protocol != 4 {
+			t.Errorf("name %s, tags %v, handlers %s, join %v, %+v", o.name, o.tags, order, o.join, o.serf)
+		}
+	}
+}
+
+func TestInterfaceGivesItsAddress(t *testing.T) {
+	all, _ := net.Interfaces()
+	i := slices.IndexFunc(all, func(i net.Interface) bool { return i.Flags&net.FlagLoopback != 0 })
+	if i < 0 {
+		t.Skip("no loopback interface")
+	}
+	if _, c, err := parseAgent(t, "-iface", all[i].Name, "-bind", ":1"); err != nil || c.BindAddr != "127.0.0.1" || c.BindPort != 1 {
+		t.Errorf("%+v, %v", c, err)
+	}
+	if _, _, err := parseAgent(t, "-iface", all[i].Name, "-bind", "192.0.2.1"); err == nil || !strings.Contains(err.Error(), "does not have the address") {
+		t.Error(err)
+	}
+}
