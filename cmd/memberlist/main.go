@@ -89,7 +89,7 @@ func findVerb(name string) (verb, error) {
 	} else if strings.HasPrefix(name, "-") {
 		return verb{}, usagef("unknown verb %q; flags stand behind the verb", name)
 	}
-	return verb{}, usagef("unknown verb %q; the nearest is %q", name, cmp.Or(verbsMeant[name], human.Nearest(name, verbNames())))
+	return verb{}, usagef("unknown verb %q%s", name, human.Hint("%q", cmp.Or(verbsMeant[name], name), verbNames()))
 }
 
 func verbNames() (names []string) {
