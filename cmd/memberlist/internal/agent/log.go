@@ -39,7 +39,7 @@ func (a *Agent) openLog() error {
 	if a.o.JSON {
 		own = slog.NewJSONHandler(errs, &slog.HandlerOptions{Level: level})
 	} else if a.o.serf.named {
-		a.console.out = a.process.Out
+		a.console.out, a.taps.keep = a.process.Out, level
 		own, taps = lineHandler{level: level, write: a.console.log}, lineHandler{level: &a.taps, write: a.taps.send}
 	}
 	all, telemetry := []slog.Handler{own, taps}, a.o.serf.telemetry
@@ -67,6 +67,10 @@ const (
 type logTaps struct {
 	mu     sync.Mutex
 	levels map[chan status.Event]slog.Level
+
+	// As under Serf, a new client first gets the last tapBacklog lines, if keep is set.
+	keep   slog.Leveler // the lowest level that is kept even without a client
+	recent []status.Event
 }
 
 // open returns the lines of the log until ctx ends, as events "log" whose Topic is the level. The channel is never closed.
@@ -79,7 +83,12 @@ func (t *logTaps) open(ctx context.Context, level slog.Level) (<-chan status.Eve
 	if t.levels == nil {
 		t.levels = map[chan status.Event]slog.Level{}
 	}
-	lines := make(chan status.Event, tapBacklog)
+	lines := make(chan status.Event, len(t.recent)+tapBacklog)
+	for _, e := range t.recent {
+		if its, _ := parseLevel(e.Topic); its >= level {
+			lines <- e
+		}
+	}
 	t.levels[lines] = level
 	context.AfterFunc(ctx, func() {
 		t.mu.Lock()
@@ -93,7 +102,7 @@ func (t *logTaps) open(ctx context.Context, level slog.Level) (<-chan status.Eve
 func (t *logTaps) Level() slog.Level {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	lowest := levelOff
+	lowest := cmp.Or[slog.Leveler](t.keep, levelOff).Level()
 	for _, level := range t.levels {
 		lowest = min(lowest, level)
 	}
@@ -112,9 +121,13 @@ func (t *logTaps) Write(line []byte) (int, error) {
 func (t *logTaps) send(at time.Time, level slog.Level, text string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	e := status.Event{Time: at, Event: "log", Topic: level.String(), Text: text}
+	if t.keep != nil {
+		t.recent = append(t.recent[max(0, len(t.recent)+1-tapBacklog):], e)
+	}
 	for lines, wanted := range t.levels {
 		if level >= wanted && len(lines) < cap(lines) {
-			lines <- status.Event{Time: at, Event: "log", Topic: level.String(), Text: text}
+			lines <- e
 		}
 	}
 }

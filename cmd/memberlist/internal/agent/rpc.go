@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfrpc"
 	"github.com/swimguard/memberlist/status"
 )
@@ -70,10 +72,13 @@ func (a *Agent) serveRPC(l net.Listener) {
 		OpenLog: func(ctx context.Context, word string) (<-chan status.Event, error) {
 			level, err := parseLevel(word)
 			if err != nil {
-				return nil, err
+				return nil, fmt.Errorf("%s: %.40s", "Unknown log level", strings.ToUpper(word)) // in Serf's words
 			}
 			return a.taps.open(ctx, level)
 		},
+	}
+	if a.o.serf.named { // under its own name the agent shows no handlers, because they may hold secrets
+		a.rpc.Handlers = func() []hooks.Handler { return a.current.Load().on.Handlers }
 	}
 	if l != nil {
 		a.loops.Go(func() { a.rpc.Serve(a.ctx, limitHosts(l, serfrpc.MaxClients/2)) })

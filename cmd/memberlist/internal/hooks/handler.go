@@ -108,6 +108,22 @@ func OfSerf(text string) string {
 	return strings.Join(elements, ",") + "=serf:" + target
 }
 
+// SerfListing returns the commands of Serf's handlers by KIND:NAME, as "serf info" lists them.
+func SerfListing(handlers []Handler) map[string]string {
+	listing := map[string]string{}
+	for _, h := range handlers {
+		if slices.Equal(h.filter, kinds[:serfKinds]) {
+			h.filter = Filter{"*"}
+		}
+		for _, element := range h.filter {
+			if kind, name, _ := strings.Cut(element, ":"); h.ofSerf {
+				listing[kind+":"+name] = h.line
+			}
+		}
+	}
+	return listing
+}
+
 // Answers reports whether h is a script whose filter names this query.
 func (h Handler) Answers(query string) bool {
 	return h.command != nil && slices.Contains(h.filter, "query:"+query)

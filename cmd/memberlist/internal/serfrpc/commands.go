@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/serf/coordinate"
 )
@@ -136,11 +137,14 @@ func (c *client) listKeys(request) (any, error) {
 	return c.Node.KeyManager().ListKeysContext(c.ctx, nil)
 }
 
-// stats leaves the handlers out, because they may hold secrets.
 func (c *client) stats(request) (any, error) {
 	self := c.Node.LocalMember()
+	var handlers []hooks.Handler
+	if c.Handlers != nil {
+		handlers = c.Handlers()
+	}
 	return map[string]map[string]string{
-		"agent": {"name": self.Name}, "tags": self.Tags, "serf": c.Node.Stats(), "event_handlers": {},
+		"agent": {"name": self.Name}, "tags": self.Tags, "serf": c.Node.Stats(), "event_handlers": hooks.SerfListing(handlers),
 		"runtime": {
 			"os": runtime.GOOS, "arch": runtime.GOARCH, "version": runtime.Version(), "cpu_count": strconv.Itoa(runtime.NumCPU()),
 			"max_procs": strconv.Itoa(runtime.GOMAXPROCS(0)), "goroutines": strconv.Itoa(runtime.NumGoroutine()),

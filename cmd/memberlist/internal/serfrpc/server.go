@@ -53,6 +53,7 @@ type Server struct {
 	Leave      func(context.Context) error // leaves the cluster, and stops the agent
 	ChangeTags func(ctx context.Context, set map[string]string, remove []string) error
 	OpenLog    func(ctx context.Context, level string) (<-chan status.Event, error) // Topic is the level
+	Handlers   func() []hooks.Handler                                               // for "stats"; may be nil
 
 	mu      sync.Mutex
 	clients map[*client]int // how many events each has missed
