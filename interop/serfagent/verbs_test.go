@@ -33,6 +33,7 @@ var verbsLink = sync.OnceValues(func() (string, error) {
 type caller struct {
 	t            *testing.T
 	command, rpc string
+	key          string // for RPC
 }
 
 // bothCallers returns Serf's command and our link.
@@ -41,14 +42,14 @@ func bothCallers(t *testing.T, rpc string) (theirs, ours caller) {
 	must(t, err)
 	link, err := verbsLink()
 	must(t, err)
-	return caller{t, command, rpc}, caller{t, link, rpc}
+	return caller{t, command, rpc, rpcKey}, caller{t, link, rpc, rpcKey}
 }
 
 func (c caller) process(words ...string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
 	c.t.Cleanup(cancel)
 	p := exec.CommandContext(ctx, c.command, words...)
-	p.Env = append(os.Environ(), "SERF_RPC_ADDR="+c.rpc, "SERF_RPC_AUTH="+rpcKey, "PATH="+filepath.Dir(c.command)+string(os.PathListSeparator)+os.Getenv("PATH"))
+	p.Env = append(os.Environ(), "SERF_RPC_ADDR="+c.rpc, "SERF_RPC_AUTH="+c.key, "PATH="+filepath.Dir(c.command)+string(os.PathListSeparator)+os.Getenv("PATH"))
 	return p
 }
 
@@ -158,7 +159,7 @@ func TestVerbsWithEitherAgent(t *testing.T) {
 			for _, line := range []string{"event a", "force-leave a", "info", "join a", "keys -list", "keys -use x", "leave", "members", "monitor", "query a", "reachability", "rtt a", "tags -set a=b"} {
 				sameOutcome(t, a.rpc, strings.Replace(line+" ", " ", " -rpc-auth= ", 1))
 			}
-			sameOutcome(t, a.rpc, "members -rpc-auth=wrong",
+			sameOutcome(t, a.rpc,
 				"members", "members -detailed", "members -format=json", "members -format=xml", "members -name=x", "members -name=x -format json",
 				"members -status=alive|left -tag role=web|db", "members -status=ali", "members -role=web -tag role=db", "members -tag zone=",
 				"info", "info -format=json", "info -format=xml", "rtt", "rtt a", "rtt a a", "rtt a x", "rtt a b c",
@@ -170,6 +171,9 @@ func TestVerbsWithEitherAgent(t *testing.T) {
 				"keys -remove "+oldKey, "keys -list", "force-leave x", "force-leave -prune x")
 
 			_, ours := bothCallers(t, a.rpc)
+			if got := ours.outcome("members -rpc-auth=wrong"); !strings.HasPrefix(got, "status 1\nout:\nError connecting to Serf agent: Invalid authentication token\n") {
+				t.Errorf("with a wrong key: %s", got)
+			}
 			ours.watch("query", "-timeout", patience.String(), "-node", "a", "echo", "hello")("Response from 'a': hello")
 			b := startEither(t, false, "b", map[string]any{"encrypt_key": newKey})
 			ours.expect("join "+b.address, "Successfully joined cluster by contacting 1 nodes.\n")
