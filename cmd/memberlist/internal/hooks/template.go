@@ -1,26 +1,26 @@
 package hooks
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"text/template"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/usertext"
-	"github.com/swimguard/memberlist/linkmap"
 	"github.com/swimguard/memberlist/status"
 )
 
-// fields are what a template can use. Each text is escaped for a place between the quotes of a JSON string, so that
-// text from the network cannot add to the body.
-type fields struct {
-	Event, Time, Observer, Cluster, Name, Addr, Topic, Payload, Text, Summary, Key string
-
-	Tags     map[string]string
-	Resolved bool
-}
+// A template has a small part of the syntax of text/template. That package would make the command 2 MB larger,
+// because it keeps the linker from removing unused methods.
+var (
+	choice = regexp.MustCompile(`(?s){{ *if \.Resolved *}}(.*?)(?:{{ *else *}}(.*?))?{{ *end *}}`)
+	action = regexp.MustCompile(`{{([^{}"\n]*)(}})?`)
+)
 
 // The limits are those of PagerDuty, in bytes.
 const (
@@ -28,56 +28,59 @@ const (
 	maxKey     = 255
 )
 
-func fieldsOf(e *Event) fields {
+// fieldsOf returns what a template can use, beside the tags.
+func fieldsOf(e *Event) map[string]string {
 	key := e.alertKey()
 	if len(key) > maxKey {
 		key = fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
 	}
-	f := fields{
-		Event: e.Kind, Time: e.Time.UTC().Format(time.RFC3339), Observer: inString(e.Observer), Cluster: inString(e.cluster),
-		Name: inString(e.Name), Addr: inString(e.Addr), Topic: inString(e.Topic), Payload: inString(e.Payload), Text: inString(e.Text),
-		Summary: inString(shorten(e.summary(), maxSummary)), Key: inString(key), Tags: map[string]string{}, Resolved: e.endsAlert(),
+	return map[string]string{
+		".Event": e.Kind, ".Time": e.Time.UTC().Format(time.RFC3339), ".Observer": e.Observer, ".Cluster": e.cluster,
+		".Name": e.Name, ".Addr": e.Addr, ".Topic": e.Topic, ".Payload": e.Payload, ".Text": e.Text,
+		".Summary": shorten(e.summary(), maxSummary), ".Key": key, ".Resolved": strconv.FormatBool(e.endsAlert()),
 	}
-	for name, value := range e.Tags {
-		f.Tags[inString(name)] = inString(value)
-	}
-	return f
 }
 
-func inString(text string) string {
-	quoted, _ := json.Marshal(text) // JSON refuses no string
-	return string(quoted[1 : len(quoted)-1])
+// fill returns the body that a template makes of e. Each value is escaped for a place between the quotes of a JSON
+// string, and is not searched for actions, so that text from the network cannot add to the body.
+func fill(template string, e *Event) (body []byte, err error) {
+	branch, fields := "$2", fieldsOf(e)
+	if e.endsAlert() {
+		branch = "$1"
+	}
+	text := action.ReplaceAllStringFunc(choice.ReplaceAllString(template, branch), func(found string) string {
+		inner, closed := strings.CutSuffix(found[len("{{"):], "}}")
+		value, known := fields[strings.TrimSpace(inner)]
+		if tag, isTag := strings.CutPrefix(strings.TrimSpace(inner), ".Tags."); isTag {
+			value, known = e.Tags[tag], !strings.Contains(tag, " ")
+		}
+		if err == nil && !(known && closed) {
+			err = fmt.Errorf("%.40q is unknown; use {{if .Resolved}}A{{else}}B{{end}}, {{.Tags.KEY}} or one of %s", found, strings.Join(slices.Sorted(maps.Keys(fields)), " "))
+		}
+		quoted, _ := json.Marshal(value) // JSON refuses no string
+		return string(quoted[1 : len(quoted)-1])
+	})
+	if body = []byte(strings.TrimSpace(text)); err != nil || len(body) == 0 {
+		return nil, err
+	} else if err := json.Unmarshal(body, new(json.RawMessage)); err != nil {
+		return nil, fmt.Errorf(`it makes no JSON for %s: %w; a field stands between quotes, as in "{{.Name}}"`, e.Kind, err)
+	}
+	return body, nil
 }
 
-// readTemplate returns the function that makes bodies from the text/template in a file, and the file's text. It tries
-// each kind of event, so that a mistake shows at the start.
-func readTemplate(path string) (body func(*Event) ([]byte, error), source string, err error) {
-	text, err := usertext.ReadFile(path)
+// readTemplate returns the text of a file. It tries the beginning and the end of an alert, so that a mistake shows at the start.
+func readTemplate(path string) (string, error) {
+	template, err := usertext.ReadFile(path)
 	if err != nil {
-		return nil, "", err
-	} else if len(usertext.Trim(text)) == 0 {
-		return nil, "", fmt.Errorf("the template %s is empty", path)
+		return "", err
+	} else if usertext.Trim(template) == "" {
+		return "", fmt.Errorf("the template %s is empty", path)
 	}
-	t, err := template.New(path).Option("missingkey=zero").Parse(text)
-	if err != nil {
-		return nil, "", err
-	}
-	body = func(e *Event) ([]byte, error) {
-		var out bytes.Buffer
-		if err := t.Execute(&out, fieldsOf(e)); err != nil {
-			return nil, err
-		}
-		data := bytes.TrimSpace(out.Bytes())
-		if err := json.Unmarshal(data, new(json.RawMessage)); err != nil && len(data) > 0 {
-			return nil, fmt.Errorf(`the template %s makes no JSON for %s: %w; a field stands between quotes, as in "{{.Name}}"`, path, e.Kind, err)
-		}
-		return data, nil
-	}
-	for _, kind := range kinds {
-		sample := status.Event{Name: "name", Addr: "192.0.2.1:7946", Topic: "topic", Payload: "0", Text: "text", Finding: &linkmap.Finding{}}
-		if _, err := body(&Event{Event: sample, Kind: kind, Observer: "observer"}); err != nil {
-			return nil, "", err
+	sample := status.Event{Name: "name", Addr: "192.0.2.1:7946", Topic: "topic", Payload: "payload", Text: "text"}
+	for _, kind := range []string{"member-failed", "member-join"} {
+		if _, err := fill(template, &Event{Event: sample, Kind: kind, Observer: "observer"}); err != nil {
+			return "", fmt.Errorf("the template %s: %w", path, err)
 		}
 	}
-	return body, text, nil
+	return template, nil
 }

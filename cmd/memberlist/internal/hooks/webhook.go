@@ -60,7 +60,8 @@ func parseWebhook(target string) (w *webhook, err error) {
 	case "discord":
 		w.body = discordBody
 	case "template":
-		w.body, w.source, err = readTemplate(file)
+		w.source, err = readTemplate(file)
+		w.body = func(e *Event) ([]byte, error) { return fill(w.source, e) }
 	default:
 		w.body = func(e *Event) ([]byte, error) { return e.json(), nil }
 	}

@@ -204,15 +204,31 @@ func TestTemplateOfTheManualForPagerDuty(t *testing.T) {
 	r.equal("incidents", []any{len(open), open["member-failed/web-1"], open["member-failed/@everyone"]}, []any{len(oddNames), false, true})
 }
 
+func TestTemplateIsFilledOnce(t *testing.T) {
+	const template = `{"a": {"n": "{{ .Name }}"}, "t": "{{.Tags.my-tag}}{{.Tags.none}}", "ok": {{.Resolved}}{{if .Resolved}}, "k": "$1 {{.Key}}"{{end}}}`
+	for kind, want := range map[string]string{
+		"member-failed": `{"a": {"n": "{{.Key}}"}, "t": "\"\n", "ok": false}`,
+		"member-join":   `{"a": {"n": "{{.Key}}"}, "t": "\"\n", "ok": true, "k": "$1 member-failed/{{.Key}}"}`,
+	} {
+		e := &Event{Kind: kind, Event: status.Event{Name: "{{.Key}}", Tags: map[string]string{"my-tag": "\"\n"}}}
+		if got, err := fill(template, e); string(got) != want || err != nil {
+			t.Errorf("%s: got %s, %v", kind, got, err)
+		}
+	}
+}
+
 func TestMistakeInATemplateIsFoundAtTheStart(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"a": "{{.Tags.role}}"}`:               "<nil>",
-		`{{if .Resolved}}{}{{end}}`:             "<nil>",
-		`{"a": {{.Name}}}`:                      "between quotes",
-		`{"a": "{{.Nmae}}"}`:                    "Nmae",
-		`{{if .Resolved}}`:                      "unexpected EOF",
-		`{{if eq .Event "link-ok"}}{,{{end}}{}`: "no JSON for link-ok",
-		" \n":                                   "empty",
+		`{"a": "{{.Tags.role}}"}`:     "<nil>",
+		`{{if .Resolved}}{}{{end}}`:   "<nil>",
+		`{"a": {{.Name}}}`:            "between quotes",
+		`{"a": "{{.Nmae}}"}`:          "Nmae",
+		`{"a": {{.Payload}}}`:         "between quotes",
+		`{"a": "{{.Name}"}`:           "is unknown",
+		`{"a": "{{.Tags.a | js}}"}`:   "is unknown",
+		`{{if .Resolved}}`:            "is unknown",
+		`{{if .Resolved}}{,{{end}}{}`: "no JSON for member-join",
+		" \n":                         "empty",
 	} {
 		if _, err := Parse(templateHandler(t, text)); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %s", text, err, want)
