@@ -24,9 +24,9 @@ func (r *Runner) run(h Handler, e *Event, s Settings) (output []byte, err error)
 		timeout = s.SerfTimeout
 	}
 	var abandon <-chan struct{}
+	var cancel context.CancelFunc
 	if timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, timeout)
+		ctx, cancel = context.WithCancel(ctx)
 		defer cancel()
 	} else { // as under Serf, the script outlives the agent, which it may be restarting
 		ctx, abandon = context.Background(), r.ctx.Done()
@@ -42,6 +42,9 @@ func (r *Runner) run(h Handler, e *Event, s Settings) (output []byte, err error)
 	collect, err := startWithPipes(cmd, e.input(h.ofSerf))
 	if err != nil {
 		return nil, err
+	}
+	if timeout > 0 { // a slow start takes nothing from the script's time
+		defer time.AfterFunc(timeout, cancel).Stop()
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- children.wait(cmd) }() // ends with the script
