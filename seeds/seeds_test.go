@@ -64,6 +64,7 @@ func TestSources(t *testing.T) {
 		{parse("srv:_on a:1"), "[a.example.:1 b.example.:2 a:1]"},
 		{parse("\ufeff'a:1';b:2 # two\r\nfile:my seeds\r\nd:4\r"), "[a:1 b:2 c:3 d:4]"},
 		{parse(`["file:my seeds", "a:1"]`, `file:"my seeds", b:2`), "[c:3 a:1 b:2]"},
+		{parse("[10.0.0.1]:1,[::1]:2", "[a]:3", "[[::1]:4]"), "[[10.0.0.1]:1 [::1]:2 [a]:3 [::1]:4]"},
 		{parse("$SEED"), `[] "$SEED": '$' cannot be part of host[:port]`},
 		{parse("http://a:1"), `[] "http://a:1": write host[:port], not a URL; # begins a comment`},
 		{parse("file:"), `[] "file:" needs a name or a path behind it`},

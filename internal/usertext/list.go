@@ -27,7 +27,7 @@ func Items(text string) (items []Item) {
 		if line = strings.TrimPrefix(Trim(line), "- "); line == "---" || strings.HasPrefix(line, ";") {
 			continue
 		}
-		if rest, ok := strings.CutPrefix(line, "["); ok && !beginsWithIPv6(line) {
+		if rest, ok := strings.CutPrefix(line, "["); ok && !beginsWithAddress(line) {
 			line = rest
 		}
 		for {
@@ -62,10 +62,10 @@ func cutItem(line string) (item, rest string) {
 	return line, rest
 }
 
-// beginsWithIPv6 reports whether the bracket at the start of line belongs to an address such as [::1]:7946.
-func beginsWithIPv6(line string) bool {
-	inner, _, _ := strings.Cut(line[1:], "]")
-	return strings.Count(inner, ":") >= 2 && !strings.ContainsAny(inner, `["',; `)
+// beginsWithAddress reports whether the bracket at the start of line belongs to an address such as [::1] or [10.0.0.1]:7946.
+func beginsWithAddress(line string) bool {
+	inner, rest, _ := strings.Cut(line[1:], "]")
+	return (strings.Count(inner, ":") >= 2 || strings.HasPrefix(rest, ":")) && !strings.ContainsAny(inner, `["',; `)
 }
 
 // CutComments removes every # and the rest of its line, also within a word. It is for lists whose items never have a #.

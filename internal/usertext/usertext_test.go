@@ -83,7 +83,7 @@ func TestEveryWayToWriteAListGivesItsItems(t *testing.T) {
 		var want []string
 		text := u.pick("", "# the list, at last\n", "\n", "  ")
 		for range 1 + u.IntN(5) {
-			item := u.pick("a", "[::1]:", "//8", "n/", "k=") + u.word("ab1.:-_+/#ü")
+			item := u.pick("a", "[::1]:", "[10.0.0.1]:", "//8", "n/", "k=") + u.word("ab1.:-_+/#ü")
 			want = append(want, item)
 			text += u.quote(item) + u.pick(",", ", ", " ", "\t", ";", "\n", ",\n\n", "\u00a0", " # it's a, b\n", " // c\n", "\n; d\n", "\n- ")
 		}
