@@ -4,8 +4,12 @@ import (
 	"math/rand/v2"
 	"net"
 	"strconv"
+	"sync"
 	"testing"
 )
+
+// given has the ports that FreePort has returned to tests that still run, and that may not be bound yet.
+var given sync.Map
 
 // FreePort returns a port of 127.0.0.1 that is free for UDP and TCP. It is below the
 // ports that systems choose for port 0, so that another process is unlikely to get it
@@ -24,7 +28,10 @@ func FreePort(t testing.TB) int {
 			continue
 		}
 		p.Close()
-		return port
+		if _, taken := given.LoadOrStore(port, true); !taken {
+			t.Cleanup(func() { given.Delete(port) })
+			return port
+		}
 	}
 	t.Fatal("no free port")
 	return 0
