@@ -2,7 +2,6 @@
 package keyfile
 
 import (
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"os"
@@ -22,14 +21,7 @@ const maxKeys = 1024
 func Read(path string) ([][]byte, error) { return read(path, usertext.ParseKey) }
 
 // ReadAsSerf is Read, but 32 hexadecimal digits in a JSON list are 24 bytes in base64, as they are for Serf.
-func ReadAsSerf(path string) ([][]byte, error) {
-	return read(path, func(text string) ([]byte, error) {
-		if key, err := base64.StdEncoding.DecodeString(usertext.Trim(text)); err == nil && len(key) == 24 {
-			return key, nil
-		}
-		return usertext.ParseKey(text)
-	})
-}
+func ReadAsSerf(path string) ([][]byte, error) { return read(path, usertext.ParseSerfKey) }
 
 func read(path string, parseEntry func(string) ([]byte, error)) (keys [][]byte, err error) {
 	text, err := usertext.ReadFile(path)

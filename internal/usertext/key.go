@@ -23,6 +23,14 @@ func ParseKey(text string) ([]byte, error) {
 	return nil, errors.New("a key is 16, 24 or 32 bytes in hexadecimal or base64")
 }
 
+// ParseSerfKey is [ParseKey], but 32 hexadecimal digits are 24 bytes in base64, as they are for Serf.
+func ParseSerfKey(text string) ([]byte, error) {
+	if key, err := base64.StdEncoding.DecodeString(Trim(Value(text))); err == nil && len(key) == 24 {
+		return key, nil
+	}
+	return ParseKey(text)
+}
+
 // LooksLikeKey reports whether a path is most likely a secret in the wrong place: a key of the cluster, or a
 // private key in PEM form, without its first line or in base64 once more.
 func LooksLikeKey(path string) bool {

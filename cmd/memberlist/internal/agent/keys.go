@@ -12,11 +12,15 @@ import (
 
 func (o *Options) keys(c *memberlist.Config) error {
 	var keys [][]byte
+	parse, read := usertext.ParseKey, keyfile.Read
+	if o.serf.named {
+		parse, read = usertext.ParseSerfKey, keyfile.ReadAsSerf
+	}
 	switch {
 	case o.key != "" && o.keyFile != "":
 		return errors.New("-key and -key-file exclude each other")
 	case o.key != "":
-		key, err := usertext.ParseKey(o.key)
+		key, err := parse(o.key)
 		if err != nil {
 			return fmt.Errorf("-key: %w", err)
 		}
@@ -26,7 +30,7 @@ func (o *Options) keys(c *memberlist.Config) error {
 		if err == nil {
 			o.keyVersion = info.ModTime().String()
 		}
-		if keys, err = keyfile.Read(o.keyFile); err != nil {
+		if keys, err = read(o.keyFile); err != nil {
 			return fmt.Errorf("-key-file: %w", err)
 		}
 	default:

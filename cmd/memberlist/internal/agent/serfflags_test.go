@@ -53,6 +53,21 @@ func TestSerfsFlagsAndKeysGiveTheSameSettings(t *testing.T) {
 	}
 }
 
+// Serf knows only base64, so it takes the output of "openssl rand -hex 16" for 24 bytes.
+func TestNameSerfReadsDigitsAsBase64(t *testing.T) {
+	digits := strings.Repeat("0f", 16)
+	for _, arg := range []string{"-encrypt=" + digits, "-keyring-file=" + writeIn(t, t.TempDir(), "keys", `["`+digits+`"]`)} {
+		for asSerf, want := range map[bool]int{false: 16, true: 24} {
+			o, err := load([]string{arg}, environment{}.lookup, asSerf)
+			if err != nil {
+				t.Fatal(err)
+			} else if got := len(o.Config.Keyring.GetPrimaryKey()); got != want {
+				t.Errorf("%s, as serf %v: %d bytes, want %d", arg, asSerf, got, want)
+			}
+		}
+	}
+}
+
 func TestNameSerfDecidesWhatContradicts(t *testing.T) {
 	t.Chdir(t.TempDir())
 	os.Mkdir("empty", 0o700)
