@@ -119,6 +119,11 @@ func (a *Agent) join(ctx context.Context, addrs []string, replay bool) (answered
 	} else {
 		answered, err = a.node.JoinContext(ctx, addrs, !replay)
 	}
+	if a.o.serf.named { // Serf's agent does not come back to an address, so a seed can be taken out of the cluster
+		for _, addr := range addrs {
+			a.list.Forget(addr)
+		}
+	}
 	if failed, ok := errors.AsType[*memberlist.JoinError](err); ok { // drops the heading and the bullets
 		err = errors.Join(failed.Unwrap()...)
 	}

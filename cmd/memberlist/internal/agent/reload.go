@@ -60,7 +60,11 @@ func (a *Agent) reload() (waiting []string, _ error) {
 	}
 	a.seal.Store(uint32(next.seal))
 	// The same -key as before, or a file that the agent could not write, must not undo a rotation.
-	if before := a.current.Swap(next); next.keyVersion != before.keyVersion {
+	switch before := a.current.Swap(next); {
+	case next.keyVersion == before.keyVersion:
+	case next.serf.named: // Serf's users write the key for the next start, and reload for other reasons
+		a.log.Info("the keys in the settings count from the next start on")
+	default:
 		old := keyIDs(a.o.Config.Keyring)
 		if err := a.o.Config.Keyring.SetKeys(next.Config.Keyring.GetKeys()); err != nil {
 			return nil, err

@@ -78,6 +78,7 @@ func (o *serfOptions) apply(c *serf.Config) {
 		c.CoalescePeriod, c.QuiescentPeriod = 3*time.Second, time.Second
 		c.UserCoalescePeriod, c.UserQuiescentPeriod = 3*time.Second, time.Second
 		c.BroadcastTimeout = max(c.BroadcastTimeout, time.Second)
+		c.MemberlistConfig.HideRestarts()
 	}
 }
 

@@ -32,15 +32,20 @@ type openFunc func(name, flags string) *terminal
 
 // withTerminals runs test in virtual time. open starts an agent and lets a second pass.
 func withTerminals(t *testing.T, test func(t *testing.T, open openFunc)) {
+	withTerminalsOf(t, Load, test)
+}
+
+// withTerminalsOf is withTerminals with Load or LoadAsSerf.
+func withTerminalsOf(t *testing.T, load func([]string, func(string) (string, bool)) (*Options, error), test func(t *testing.T, open openFunc)) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memberlisttest.New(memberlisttest.Options{})
 		t.Cleanup(func() { network.Close() })
 		test(t, func(name, flags string) *terminal {
-			o, conf, err := parseAgent(t, strings.Fields("-name "+name+" "+flags)...)
+			o, err := load(strings.Fields("-name "+name+" "+flags), environment{"MEMBERLIST_SOCKET": "off"}.lookup)
 			if err != nil {
 				t.Fatal(err)
 			}
-			conf.Transport = network.Transport(name)
+			o.Config.Transport = network.Transport(name)
 			in, keyboard := io.Pipe()
 			term := &terminal{t: t, keyboard: keyboard, stop: make(chan os.Signal, 2), hangUp: make(chan os.Signal)}
 			if term.Agent, err = Start(o, Process{In: in, Out: term, Err: term, Stop: term.stop, Reload: term.hangUp}); err != nil {

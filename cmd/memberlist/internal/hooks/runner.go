@@ -211,6 +211,9 @@ func (r *Runner) deliver(h Handler, number int64, e *Event, q *queue) {
 		log.Error("handler has failed", "event", e.Kind, "err", err, "output", string(output))
 	} else {
 		count("ok", 1)
+		if len(output) > 0 {
+			log.Debug("handler has written", "event", e.Kind, "output", string(output))
+		}
 	}
 }
 

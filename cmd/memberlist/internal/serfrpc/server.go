@@ -50,6 +50,8 @@ type Server struct {
 	AuthKey string // empty: clients need none
 	Log     *slog.Logger
 
+	JoinsOnce bool // the node does not come back to the addresses of a join
+
 	Leave      func(context.Context) error // leaves the cluster, and stops the agent
 	ChangeTags func(ctx context.Context, set map[string]string, remove []string) error
 	OpenLog    func(ctx context.Context, level string) (<-chan status.Event, error) // Topic is the level

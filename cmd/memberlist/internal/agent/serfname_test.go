@@ -1,0 +1,57 @@
+package agent
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// withSerfs runs agents that are called serf. They have no RPC, which would take a real port.
+func withSerfs(t *testing.T, test func(t *testing.T, open openFunc)) {
+	withTerminalsOf(t, func(args []string, lookupEnv func(string) (string, bool)) (*Options, error) {
+		o, err := LoadAsSerf(args, lookupEnv)
+		if err == nil {
+			o.rpc.addr = ""
+		}
+		return o, err
+	}, test)
+}
+
+func TestSerfDoesNotComeBackToASeed(t *testing.T) {
+	withSerfs(t, func(t *testing.T, open openFunc) {
+		a := open("a", "")
+		b := open("b", "-join "+firstAgent)
+		if b.list.NumMembers() != 2 || a.list.NumMembers() != 2 {
+			t.Fatalf("they have not joined:\n%s", b.text())
+		}
+		if b.list.Forget(firstAgent) {
+			t.Error("b still has the address of its seed")
+		}
+	})
+}
+
+func TestSerfHidesQuickRestarts(t *testing.T) {
+	withSerfs(t, func(t *testing.T, open openFunc) {
+		if c := open("a", "").o.Config; c.RestartTolerance != 4*time.Second || c.FlapHold >= 0 {
+			t.Errorf("RestartTolerance %v, FlapHold %v", c.RestartTolerance, c.FlapHold)
+		}
+	})
+}
+
+func TestSerfKeepsItsKeyOverAReload(t *testing.T) {
+	t.Chdir(t.TempDir())
+	settings := func(key, tag string) {
+		writeIn(t, ".", "a.json", `{"encrypt_key": "`+strings.Repeat(key, 16)+`", "tags": {"v": "`+tag+`"}}`)
+	}
+	settings("0a", "1")
+	withSerfs(t, func(t *testing.T, open openFunc) {
+		a := open("a", "-config-file a.json")
+		settings("0b", "2")
+		a.hangUp <- syscall.SIGHUP
+		a.shows("from the next start on")
+		if key, tags := a.o.Config.Keyring.GetPrimaryKey(), a.node.LocalMember().Tags; key[0] != 0x0a || tags["v"] != "2" {
+			t.Errorf("key %x, tags %v", key, tags)
+		}
+	})
+}
