@@ -142,7 +142,7 @@ func (a *Agent) start() error {
 	}
 	metrics := status.GlobalMetrics() // the sink must exist before the member reports a metric
 	if !a.o.followed {
-		a.o.serf.telemetry.export(metrics, a.o.serf.named)
+		a.o.serf.telemetry.export(metrics)
 	}
 	a.warnOfMistakes(a.o)
 	a.startHandlers()

@@ -45,7 +45,7 @@ func LoadAsSerf(args []string, lookupEnv func(string) (string, bool)) (*Options,
 
 func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*Options, error) {
 	o := &Options{args: args, lookupEnv: lookupEnv}
-	o.serf.named = asSerf
+	o.serf.named, o.serf.telemetry.dump = asSerf, asSerf
 	l := layers{o, new(flag.FlagSet), map[string][]string{}, map[string]string{}}
 	o.AddFlags(l.flags)
 	words, err := o.serf.translate(l.flags, args)

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// withSerfs runs agents that are called serf. They have no RPC, which would take a real port.
+// withSerfs runs agents that are called serf. They have no RPC and no handler of SIGUSR1, which lie outside virtual time.
 func withSerfs(t *testing.T, test func(t *testing.T, open openFunc)) {
 	withTerminalsOf(t, func(args []string, lookupEnv func(string) (string, bool)) (*Options, error) {
 		o, err := LoadAsSerf(args, lookupEnv)
 		if err == nil {
-			o.rpc.addr = ""
+			o.rpc.addr, o.serf.telemetry.dump = "", false
 		}
 		return o, err
 	}, test)

@@ -17,6 +17,7 @@ import (
 type telemetryOptions struct {
 	syslog                     bool
 	facility, statsd, statsite string
+	dump                       bool // SIGUSR1 prints the metrics of the last minute on standard error
 }
 
 func (o *telemetryOptions) addFlags(fs *flag.FlagSet) {
@@ -52,8 +53,8 @@ func (o *telemetryOptions) check() error {
 }
 
 // export sends the metrics of the process to statsd and statsite too, until the process ends. They have the names that
-// Serf's agent gives them. With dump, SIGUSR1 prints those of the last minute on standard error.
-func (o *telemetryOptions) export(own *status.MetricSink, dump bool) {
+// Serf's agent gives them.
+func (o *telemetryOptions) export(own *status.MetricSink) {
 	var sinks metrics.FanoutSink
 	if o.statsd != "" {
 		sink, _ := metrics.NewStatsdSink(o.statsd) // connects in the background
@@ -64,7 +65,7 @@ func (o *telemetryOptions) export(own *status.MetricSink, dump bool) {
 		sinks = append(sinks, sink)
 	}
 	naming := metrics.DefaultConfig("serf-agent")
-	if naming.EnableHostname = len(sinks) > 0; dump {
+	if naming.EnableHostname = len(sinks) > 0; o.dump {
 		recent := metrics.NewInmemSink(10*time.Second, time.Minute)
 		metrics.DefaultInmemSignal(recent)
 		sinks = append(sinks, recent)
