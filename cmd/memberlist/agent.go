@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"os/signal"
 	"strings"
@@ -22,6 +23,7 @@ const (
 
 var agentVerb = verb{
 	name: "agent", summary: "run one member until it is told to stop", noJSON: true,
+	most: math.MaxInt, // agent.Load refuses arguments, and quotes none that may be a key
 	help: `Runs one member and prints what happens in the cluster. The other verbs talk to
 it through its socket. SIGINT or SIGTERM makes it leave and exit with status 0;
 a second signal ends it at once. SIGHUP reads keys, -seal, tags, handlers and

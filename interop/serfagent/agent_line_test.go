@@ -98,7 +98,7 @@ func TestSameCommandLinesAreRefused(t *testing.T) {
 		}()
 		for _, line := range []string{
 			"-h", "-none", "-tag a", "-protocol 1", "-profile x", "-log-level x", "-iface none", "-encrypt abc", "-keyring-file none", "-keyring-file empty",
-			"-tags-file t -role x", "-tags-file empty", "-snapshot none/s", "-config-file typo.json", "-config-file large.json", "-config-dir none",
+			"-tags-file t -role x", "-snapshot none/s", "-config-file typo.json", "-config-file large.json", "-config-dir none",
 			"-event-handler none=true", "-mdns-iface lo", "-join NOBODY", "-retry-join NOBODY -retry-max 1 -retry-interval 1s",
 		} {
 			h.launch(ours, strings.Fields(strings.Replace(line, "NOBODY", nobody.Addr().String(), 1))...)

@@ -2,6 +2,7 @@
 //
 //	options.go, check.go    the settings; their limits
 //	layers.go               flags over environment over files
+//	slips.go, blanks.go     mistakes that would switch a protection off
 //	agent.go, reload.go     start, signals and the end; SIGHUP
 //	member.go, join.go      the member, and where each serf.Event passes; -join
 //	follow.go, chat.go      becoming plain in order to join; typed messages
@@ -131,7 +132,7 @@ func (a *Agent) start() error {
 		return err
 	}
 	a.token = web.token
-	a.warnOfOpenSecrets()
+	a.o.warnOfOpenSecrets(a.log.Warn)
 	socket, err := a.listenSocket()
 	if err != nil {
 		return err
@@ -144,7 +145,7 @@ func (a *Agent) start() error {
 	if !a.o.followed {
 		a.o.serf.telemetry.export(metrics)
 	}
-	a.warnOfMistakes(a.o)
+	a.o.warnOfMistakes(a.log.Warn, a.o.mapMode)
 	a.startHandlers()
 	in := inbox{events: make(chan serf.Event), conflicts: make(chan status.Event, 16)}
 	if err := a.createMember(in); err != nil {

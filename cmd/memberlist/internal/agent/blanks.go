@@ -2,6 +2,9 @@ package agent
 
 import "fmt"
 
+// keyFlags bring a key. An empty one replaces no other value, and is an error if no key results.
+var keyFlags = []string{"key", "key-file", "serf-rpc-key", "serf-rpc-key-file"}
+
 // checkBlanks refuses a protection that is named but has no value. A value that a script or a template has failed to
 // fetch must not switch the protection off, or rename the member.
 func (l layers) checkBlanks() error {

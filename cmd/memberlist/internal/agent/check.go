@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/internal/wire"
 	"github.com/swimguard/memberlist/seeds"
 )
@@ -19,7 +22,7 @@ func (o *Options) check() error {
 	var errLevel, errGroup, errConfig error
 	o.level, errLevel = parseLevel(o.log)
 	o.gid, errGroup = groupID(o.socketGroup)
-	if errConfig = o.serf.check(); errConfig == nil {
+	if errConfig = cmp.Or(o.serf.check(), o.checkRoles()); errConfig == nil {
 		o.Config, errConfig = o.config()
 	}
 	_, _, errHTTP := net.SplitHostPort(o.http)
@@ -35,6 +38,32 @@ func (o *Options) check() error {
 	)
 }
 
+// checkRoles refuses a file that the agent would write although it has another role.
+func (o *Options) checkRoles() error {
+	others := slices.Concat(o.secretFiles(), o.configFiles)
+	for _, own := range []struct{ flag, path string }{{"tags-file", o.serf.tagsFile}, {"snapshot", o.serf.conf.SnapshotPath}} {
+		if own.path == "" {
+			continue
+		} else if slices.ContainsFunc(others, func(other string) bool { return other != "" && isSameFile(own.path, other) }) {
+			return fmt.Errorf("-%s: %s also holds keys, tags or settings, which would be overwritten; name a file of its own", own.flag, own.path)
+		}
+		others = append(others, own.path, own.path+baseSuffix)
+	}
+	return nil
+}
+
+// isSameFile also knows files that do not exist yet.
+func isSameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	if errA == nil && errB == nil {
+		return os.SameFile(infoA, infoB)
+	}
+	a, errA = filepath.Abs(a)
+	b, errB = filepath.Abs(b)
+	return errA == nil && errB == nil && a == b
+}
+
 var validName = regexp.MustCompile(`^[a-zA-Z0-9.-]{1,128}$`)
 
 // config returns the Config for the flags, without delegates. Its errors name the flag.
@@ -44,18 +73,24 @@ func (o *Options) config() (*memberlist.Config, error) {
 	if o.plain && len(o.tags) > 0 {
 		return nil, errors.New("-plain and -meta exclude -tag: a plain member has no tags, events or queries")
 	}
+	if usertext.LooksLikeKey(o.tags["encrypt_key"]) {
+		return nil, errors.New("-tag: encrypt_key is among the tags, where it would be published and encrypt nothing; move it out of their braces")
+	}
 	var err error
 	if o.savedTags, err = readTagFiles(o.serf.tagsFile); err != nil {
-		return nil, fmt.Errorf("-tags-file: %w", err)
+		return nil, fmt.Errorf("-tags-file: %w; mend the file, or delete it to start with the configured tags", err)
 	} else if o.serf.named && o.serf.tagsFile != "" && len(o.tags) > 0 {
 		return nil, errors.New("-tags-file excludes -tag, -role and tags in the settings; put these tags into the file")
 	}
 	for _, from := range []struct {
-		flag string
-		tags Tags
-	}{{"tag", o.tags}, {"tags-file", o.savedTags.with(o.tags)}} {
+		flag, advice string
+		tags         Tags
+	}{
+		{"tag", "", o.tags},
+		{"tags-file", "; take some out of " + o.serf.tagsFile + ", or delete it to start with the configured tags", o.savedTags.with(o.tags)},
+	} {
 		if size := len(wire.WriteMap(wire.Writer{0}, from.tags, wire.Writer.Text)); size > memberlist.MetaMaxSize { // as package serf encodes them
-			return nil, fmt.Errorf("-%s: the tags take %d bytes, and may take %d", from.flag, size, memberlist.MetaMaxSize)
+			return nil, fmt.Errorf("-%s: the tags take %d bytes, and may take %d%s", from.flag, size, memberlist.MetaMaxSize, from.advice)
 		}
 	}
 	if o.startSeeds, err = seeds.Parse(o.serf.startJoin...); err != nil {
@@ -93,28 +128,36 @@ func (o *Options) config() (*memberlist.Config, error) {
 	return c, c.Validate()
 }
 
-// warnOfMistakes logs settings that are valid, but most likely not meant. o is a.o, or what SIGHUP has read.
-func (a *Agent) warnOfMistakes(o *Options) {
+// warnFunc is slog.Logger.Warn.
+type warnFunc func(msg string, args ...any)
+
+// warnOfMistakes reports settings that are valid, but most likely not meant. mapMode is the -map in force.
+func (o *Options) warnOfMistakes(warn warnFunc, mapMode string) {
+	for _, text := range slices.Concat(o.warnings, o.savedTags.faults) {
+		warn(text)
+	}
 	if !o.Config.GossipVerifyIncoming {
-		a.log.Warn("through this agent a stranger can join, and send events and queries to all members", "plaintext", o.plaintext, "advice", "Finish the move to -plaintext refuse; the verb keys names the next step.")
+		warn("through this agent a stranger can join, and send events and queries to all members", "plaintext", o.plaintext, "advice", "Finish the move to -plaintext refuse; the verb keys names the next step.")
 	}
 	if o.rpc.open {
-		a.log.Warn("every host that reaches the RPC port controls this agent and can read its keys", "addr", o.rpc.addr, "advice", "Set rpc_auth, or use 127.0.0.1.")
+		warn("every host that reaches the RPC port controls this agent and can read its keys", "addr", o.rpc.addr, "advice", "Set rpc_auth, or use 127.0.0.1.")
 	}
 	if o.serf.conf.RejoinAfterLeave && o.serf.conf.SnapshotPath == "" {
-		a.log.Warn("-rejoin has no effect without -snapshot")
+		warn("-rejoin has no effect without -snapshot")
 	}
 	if len(o.ignored) > 0 {
-		a.log.Warn("words on the command line belong to no flag, and are ignored", "count", len(o.ignored))
+		warn("words on the command line belong to no flag, and are ignored", "count", len(o.ignored))
 	}
 	for _, h := range o.on.Handlers {
-		if h.NeedsMap() && a.o.mapMode != "always" {
-			a.log.Warn("a handler waits for trouble or recovered, which this agent does not report", "handler", h.String(), "advice", "Start the agent with -map always.")
+		if h.NeedsMap() && mapMode != "always" {
+			warn("a handler waits for trouble or recovered, which this agent does not report", "handler", h.String(), "advice", "Start the agent with -map always.")
 		}
 	}
 	for key, value := range o.tags {
-		if _, rest, _ := strings.Cut(value, ","); strings.Contains(rest, "=") {
-			a.log.Warn("the value of one tag looks like several tags", "tag", key, "value", value, "advice", "Give each tag its own -tag.")
+		if isSecretsName(key) {
+			warn("a tag has the name of a setting; it protects nothing, and all members can read it", "tag", key, "advice", "Move it out of the braces of tags.")
+		} else if _, rest, _ := strings.Cut(value, ","); strings.Contains(rest, "=") {
+			warn("the value of one tag looks like several tags", "tag", key, "value", value, "advice", "Give each tag its own -tag.")
 		}
 	}
 }

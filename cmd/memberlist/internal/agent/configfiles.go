@@ -84,6 +84,17 @@ func hasNoConfigFiles(dir string) bool {
 	return errors.Is(err, errNoFiles)
 }
 
+// unreadIn returns the names in a directory, without the hidden ones.
+func unreadIn(dir string) (names []string) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), ".") {
+			names = append(names, e.Name())
+		}
+	}
+	return names
+}
+
 // readObject returns the JSON object in a file, with the types of usertext.JSON.
 func readObject(path string) (map[string]any, error) {
 	text, err := usertext.ReadFile(path)

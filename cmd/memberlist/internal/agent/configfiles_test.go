@@ -34,6 +34,7 @@ func TestEveryConfigIsRead(t *testing.T) {
 	}{
 		{"", []string{"-config", "key.json", "-config", "host.json"}},
 		{"", []string{"-config", "my d", "-config", "host.json", "-config", "./host.json"}},
+		{" ", []string{"-config", "key.json", "-config", "host.json"}},
 		{"key.json", []string{"-config", "host.json"}},
 		{"key.json,host.json", nil},
 		{"key.json host.json\r", nil},
@@ -72,6 +73,9 @@ func TestSlipsSwitchNoProtectionOff(t *testing.T) {
 			refused("is empty", environment{"MEMBERLIST_" + name: blank})
 		}
 	}
+	for _, text := range []string{`{"rpc_auth": false}`, `{"rpc_auth": {"a": "b"}}`, `{"snapshot_path": false}`, `{"tags_file": [true]}`} {
+		refused("must be a text", nil, "-config", writeIn(t, ".", "x.json", text))
+	}
 	refused("given twice", nil, "-config", writeIn(t, ".", "x.json", `{"key": "`+someKey+`", "key": null}`))
 	refused("same setting", nil, "-config", writeIn(t, ".", "x.json", `{"lock-keys": false, "lock_keys": true}`))
 	refused("is empty", nil, "-config", "")
@@ -93,6 +97,12 @@ func TestValuesAsUsersWriteThem(t *testing.T) {
 		{"-label", "prod\r", "label", "prod"},
 		{"-label", "' prod'", "label", " prod"},
 		{"-meta", "\"a\"\n", "meta", "\"a\"\n"},
+		{"-meta", "run -key=x", "meta", "run -key=x"},
+		{"-tag", "a= b \r", "tag", `a=" b "`},
+		{"file", `{"encrypt_key": "` + someKey + `", "key": ""}`, "key", "(hidden)"},
+		{"file", `{"encrypt_key": "", "key": "` + someKey + `"}`, "key", "(hidden)"},
+		{"file", `{"node_name": "a", "name": "b"}`, "name", "b"},
+		{"file", `{"node_name": null, "label": "x"}`, "label", "x"},
 		{"-http-host", "a b;c", "http-host", "a,b,c"},
 		{"-join", `["a:1", "b:1"]`, "join", "a:1,b:1"},
 		{"file", `{"tags": {"v": 1.10, "id": 12345678901234567890}}`, "tag", "id=12345678901234567890,v=1.10"},

@@ -47,11 +47,15 @@ func (o *Options) keys(c *memberlist.Config) error {
 
 func (o *Options) takesKeyRequests() bool { return !o.plain && !o.lockKeys }
 
+func (o *Options) secretFiles() []string {
+	return []string{o.keyFile, o.identity.file, o.tokenFile, o.rpc.keyFile, o.on.keyFile}
+}
+
 // warnOfOpenSecrets warns of secret files that all users may read. That is no error, because the directory may keep other users out.
-func (a *Agent) warnOfOpenSecrets() {
-	for _, path := range []string{a.o.keyFile, a.o.identity.file, a.o.tokenFile, a.o.rpc.keyFile, a.o.on.keyFile} {
+func (o *Options) warnOfOpenSecrets(warn warnFunc) {
+	for _, path := range o.secretFiles() {
 		if keyfile.OpenToAll(path) {
-			a.log.Warn("a file with a secret is open to all users; use chmod 600", "file", path)
+			warn("a file with a secret is open to all users; use chmod 600", "file", path)
 		}
 	}
 }

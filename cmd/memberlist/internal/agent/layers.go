@@ -25,6 +25,12 @@ type Setting struct {
 // secretFlags are never shown. The address of a webhook is a secret too.
 var secretFlags = []string{"key", "on", "serf-rpc-key"}
 
+// textFlags take a secret or a path, so a file must not give them false, which would be the text "false".
+var textFlags = append([]string{"webhook-key-file", "token-file", "identity", "snapshot", "tags-file", "socket"}, keyFlags...)
+
+// protections must not have two values in one file.
+var protections = append([]string{"webhook-key-file", "identity", "require-identity", "seal", "plaintext", "lock-keys", "label"}, keyFlags...)
+
 // layers sets flags from the strongest source to the weakest.
 type layers struct {
 	o       *Options
@@ -53,8 +59,21 @@ func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*O
 		return nil, err
 	} else if o.ignored, err = option.Parse(l.flags, words); err != nil {
 		return nil, err
+	} else if len(o.ignored) > 0 && !asSerf {
+		return nil, fmt.Errorf("unexpected argument %q", o.ignored[0])
 	}
-	l.flags.Visit(func(f *flag.Flag) { l.sources[f.Name] = []string{"flag"} })
+	for _, dir := range o.serf.skipped {
+		if names := unreadIn(dir); len(names) > 0 {
+			o.warnf("the directory %s has no file *.json, so nothing is read of %s", dir, human.Names(names))
+		}
+	}
+	l.flags.Visit(func(f *flag.Flag) {
+		if f.Value.String() == "" && slices.Contains(keyFlags, f.Name) {
+			l.blanks[f.Name] = "the command line"
+		} else {
+			l.sources[f.Name] = []string{"flag"}
+		}
+	})
 	if err := cmp.Or(l.readEnvironment(), l.readFiles(), l.checkBlanks()); err != nil {
 		return nil, err
 	}
@@ -84,6 +103,10 @@ func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*O
 	return o, nil
 }
 
+func (o *Options) warnf(format string, args ...any) {
+	o.warnings = append(o.warnings, fmt.Sprintf(format, args...))
+}
+
 func (o *Options) getenv(name string) string {
 	value, _ := o.lookupEnv(name)
 	return value
@@ -97,6 +120,9 @@ func (l layers) set(name string, values []string, source string, overridden bool
 			_, overridden = l.o.tags[key]
 		}
 		if overridden {
+			if name == "label" && l.o.label == "" && value != "" {
+				l.o.warnf("the agent has no label, because an empty one (%s) replaces that of %s", l.sources[name][0], source)
+			}
 			continue
 		}
 		if err := option.Set(l.flags, name, value); err != nil {
@@ -135,6 +161,10 @@ func CheckVariables(fs *flag.FlagSet, environ []string) error {
 	for _, entry := range environ {
 		name, _, _ := strings.Cut(entry, "=")
 		if rest, ok := strings.CutPrefix(name, variablePrefix); ok && !slices.Contains(known, rest) && !notASetting.MatchString(entry) {
+			typed := strings.ToLower(rest)
+			if own := serfFlags[cmp.Or(serfKeys[typed], strings.ReplaceAll(typed, "_", "-"))]; own != "" {
+				return fmt.Errorf("unknown variable %s; use %s", name, variableOf(own))
+			}
 			return fmt.Errorf("unknown variable %s%s", name, human.Hint(variablePrefix+"%s", rest, known))
 		}
 	}
@@ -167,6 +197,7 @@ func (l layers) readFiles() error {
 	if err != nil {
 		return fmt.Errorf("-config: %w", err)
 	}
+	l.o.configFiles = files
 	for _, path := range slices.Backward(files) {
 		later := l.o.on.texts
 		l.o.on.texts = nil
@@ -190,7 +221,9 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 		typed := cmp.Or(serfKeys[strings.ToLower(key)], strings.ReplaceAll(strings.ToLower(key), "_", "-"))
 		name := d.ownFlag(typed)
 		f := l.flags.Lookup(name)
-		values := slices.DeleteFunc(flagValues(key, object[key]), func(v string) bool { return d.isUnset(typed, v) })
+		values := slices.DeleteFunc(flagValues(key, object[key]), func(v string) bool {
+			return d.isUnset(typed, v) || v == "" && slices.Contains(keyFlags, name)
+		})
 		switch {
 		case name == "config" || name == "print-config":
 			return fmt.Errorf("%s: %s cannot be set in a file", path, name)
@@ -206,10 +239,17 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 			return fmt.Errorf("%s: unknown key %q%s", path, key, human.Hint("%q", key, known))
 		case isSingle(f) && len(values) > 1:
 			return fmt.Errorf("%s: %s takes one value", path, key)
-		case len(values) == 0 && !(d.merges && name == "name"):
-			l.blanks[name] = path
+		case len(values) == 0:
+			if name != "name" && (name != "label" || object[key] != "") {
+				l.blanks[name] = path
+			}
+		case slices.Contains(textFlags, name) && !isText(object[key]):
+			return fmt.Errorf("%s: %s must be a text in quotes; to run without it, leave it out", path, key)
 		case isSingle(f) && keyOf[name] != "" && !slices.Equal(values, valuesOf[name]):
-			return fmt.Errorf("%s: %s and %s are the same setting, and differ", path, keyOf[name], key)
+			if slices.Contains(protections, name) {
+				return fmt.Errorf("%s: %s and %s are the same setting, and differ", path, keyOf[name], key)
+			}
+			l.o.warnf("%s: %s and %s are the same setting, and differ; %[2]s counts", path, keyOf[name], key)
 		default:
 			keyOf[name], valuesOf[name] = key, values
 		}
@@ -225,6 +265,17 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 		}
 	}
 	return nil
+}
+
+// isText reports whether a JSON value has neither a boolean nor an object.
+func isText(value any) bool {
+	switch v := value.(type) {
+	case bool, map[string]any:
+		return false
+	case []any:
+		return !slices.ContainsFunc(v, func(item any) bool { return !isText(item) })
+	}
+	return true
 }
 
 // meansOn reports whether a value, or the name=value of an object's entry, is neither empty nor false.

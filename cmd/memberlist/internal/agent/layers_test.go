@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"slices"
@@ -98,6 +99,16 @@ func TestHangUpReloads(t *testing.T) {
 			t.Errorf("%d keys are left", n)
 		}
 	})
+}
+
+func TestVariableWithSerfsNameGetsOurs(t *testing.T) {
+	fs := new(flag.FlagSet)
+	DescribeFlags(fs)
+	for _, entry := range []string{"MEMBERLIST_ENCRYPT=x", "MEMBERLIST_ENCRYPT_KEY=x"} {
+		if err := CheckVariables(fs, []string{entry}); err == nil || !strings.HasSuffix(err.Error(), "use MEMBERLIST_KEY") {
+			t.Errorf("%s: %v", entry, err)
+		}
+	}
 }
 
 func TestVariableWithTwoKeysIsRefused(t *testing.T) {

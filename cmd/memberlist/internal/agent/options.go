@@ -23,7 +23,9 @@ type Options struct {
 	args        []string // on SIGHUP, args and lookupEnv go to Load again
 	lookupEnv   func(string) (string, bool)
 	configPaths option.Repeated
+	configFiles []string // of configPaths
 	ignored     []string // the arguments that are no flags
+	warnings    []string // of reading the settings
 
 	name         string
 	bind         string

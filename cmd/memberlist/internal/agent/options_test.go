@@ -125,6 +125,7 @@ func TestAgentRefusesBadFlags(t *testing.T) {
 		{[]string{"-advertise", "0.0.0.0"}, "-advertise"},
 		{[]string{"-tag", "k=" + strings.Repeat("v", 506)}, "take 513 bytes"},
 		{[]string{"-http", "7980"}, "-http"},
+		{[]string{"-statsd-addr", "127.0.0.1:99999"}, "-statsd-addr"},
 		{[]string{"-map", "on"}, "-map"},
 		{[]string{"-map-rate", "0"}, "-map-rate"},
 		{[]string{"-group", "zone/"}, "-group"},

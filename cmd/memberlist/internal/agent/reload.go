@@ -77,7 +77,7 @@ func (a *Agent) reload() (waiting []string, _ error) {
 		}
 	}
 	a.console.level.Set(next.level)
-	a.warnOfMistakes(next)
+	next.warnOfMistakes(a.log.Warn, a.o.mapMode)
 	a.setHandlers(next)
 	token, _ := readSecret("token-file", a.o.tokenFile)
 	secretChanged := map[string]bool{ // a Setting hides a secret, and has only the path of a file

@@ -22,6 +22,11 @@ func TestChangedTagsStayUntilTheConfigurationChangesThem(t *testing.T) {
 		a.answers("POST /v1/agent/reload", 200, "a restart is needed for -label")
 		a.answers("POST /v1/agent/tags", 200, `{"drain":"yes","rack":"2","v":"3","zone":"a"}`)
 
+		writeIn(t, ".", "tags", `{"drain": "yes", "rack": "2", "v": "3", "zone": "by hand"}`)
+		writeIn(t, ".", "tags.base", "")
+		a.answers("POST /v1/agent/reload", 200, "")
+		a.answers("POST /v1/agent/tags", 200, `{"drain":"yes","rack":"2","v":"3","zone":"by hand"}`)
+
 		writeIn(t, ".", "a.json", `{"tgas": {}}`)
 		a.answers("POST /v1/agent/reload", 409, "unknown key")
 

@@ -5,13 +5,14 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/internal/usertext"
 )
 
 // serfFlags has our flag for each flag of Serf's agent that has another name.
@@ -41,6 +42,8 @@ type dialect struct {
 	named  bool   // the command is called serf
 	merges bool   // lists of flags and files add up, and an empty value replaces no other one
 	role   string // the strongest -role, which with merges wins over any tag of that name
+
+	skipped []string // the directories of -config-dir that have no settings
 }
 
 // addSerfNames is for help, completion and hints. translate replaces these flags before they are parsed.
@@ -72,20 +75,31 @@ func (d *dialect) ownValue(name, value string) string {
 	return value
 }
 
+var serfTimes = []string{"leave-timeout", "retry-interval", "reconnect-interval", "reconnect-timeout", "tombstone-timeout"}
+
 // isUnset reports whether Serf takes a value for none. An empty key is left to checkBlanks.
 func (d dialect) isUnset(name, value string) bool {
 	own := d.ownFlag(name)
-	return d.merges && (value == "" && !slices.Contains([]string{"key", "key-file", "serf-rpc-key", "config", "label"}, own) ||
+	span, err := time.ParseDuration(value)
+	return d.merges && (value == "" && own != "config" && !slices.Contains(keyFlags, own) ||
+		err == nil && span == 0 && slices.Contains(serfTimes, own) ||
 		value == "0" && (own == "protocol" || own == "retry-max" || strings.HasSuffix(own, "-size-limit")))
 }
 
-// translate returns args with our names in place of Serf's. It leaves mistakes to option.Parse.
+// translate returns args with our names in place of Serf's, and sets the tags. It leaves most mistakes to option.Parse.
 func (d *dialect) translate(fs *flag.FlagSet, args []string) (words []string, err error) {
 	d.merges = d.named || slices.ContainsFunc(args, regexp.MustCompile(`^--?(config-(file|dir)|event-handler|retry-join)(=|$)`).MatchString)
-	tags := map[string]string{} // under Serf the last value of a tag wins
+	var tags []string
+	hasEnded := false // by --
 	for i := 0; i < len(args); i++ {
 		name, value, hasValue := strings.Cut(strings.TrimLeft(args[i], "-"), "=")
-		isFlag, f := strings.HasPrefix(args[i], "-"), fs.Lookup(name)
+		hasEnded = hasEnded || args[i] == "--"
+		isFlag, f := !hasEnded && strings.HasPrefix(args[i], "-"), fs.Lookup(name)
+		if !isFlag {
+			if err := checkStray(i+1, args[i]); err != nil {
+				return nil, err
+			}
+		}
 		if isFlag && asksForMDNS(name) {
 			if hasValue && (value == "" || value == "false") {
 				continue
@@ -98,20 +112,37 @@ func (d *dialect) translate(fs *flag.FlagSet, args []string) (words []string, er
 			i++
 			value = args[i]
 		}
+		if err := checkValue(name, d.ownFlag(name), value, hasValue); err != nil {
+			return nil, err
+		}
 		if name == "role" && value != "" {
 			d.role = "" // the last flag wins
 		}
 		switch own, text := d.ownFlag(name), d.ownValue(name, value); {
 		case d.isUnset(name, value):
-		case d.named && name == "config-dir" && hasNoConfigFiles(value): // as Debian's package of Serf installs it
-		case d.named && own == "tag":
-			key, _, _ := strings.Cut(text, "=")
-			tags[key] = "-tag=" + text
+		case d.named && own == "config" && name != own && hasNoConfigFiles(value): // as Debian's package of Serf installs it
+			d.skipped = append(d.skipped, value)
+		case own == "tag":
+			text = cleanTag(text)
+			key, _, _ := strings.Cut(text, "=") // under Serf the last value of a tag wins
+			tags = append(slices.DeleteFunc(tags, func(tag string) bool { return d.named && strings.HasPrefix(tag, key+"=") }), text)
 		default:
 			words = append(words, "-"+own+"="+text)
 		}
 	}
-	return append(slices.Sorted(maps.Values(tags)), words...), nil
+	for _, tag := range tags {
+		err = cmp.Or(err, option.Set(fs, "tag", tag))
+	}
+	return words, err
+}
+
+// cleanTag is usertext.Value, but keeps the spaces at the end of a tag's value.
+func cleanTag(text string) string {
+	text = strings.TrimRight(text, "\r\n")
+	if clean := usertext.Value(text); clean != usertext.Trim(text) {
+		return clean
+	}
+	return usertext.Trim(text) + text[len(strings.TrimRight(text, " \t")):]
 }
 
 var flagInText = regexp.MustCompile(`(^|\s)-[a-z-]+`)

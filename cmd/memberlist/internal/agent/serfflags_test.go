@@ -71,6 +71,11 @@ func TestNameSerfReadsDigitsAsBase64(t *testing.T) {
 func TestNameSerfDecidesWhatContradicts(t *testing.T) {
 	t.Chdir(t.TempDir())
 	os.Mkdir("empty", 0o700)
+	writeIn(t, ".", "key.json", `{"encrypt_key": "`+someKey+`"}`)
+	writeIn(t, ".", "blank.json", `{"encrypt_key": "", "broadcast_timeout": "0s", "label": ""}`)
+	writeIn(t, ".", "label.json", `{"label": "prod"}`)
+	writeIn(t, ".", "long", `{"a": "`+strings.Repeat("a", 512)+`"}`)
+	writeIn(t, ".", "cut", `{"a": `)
 	for line, want := range map[string][2]string{ // under the own name, and as serf
 		"-join a":                   {"join=a", "start-join=a"},
 		"-tag a=1 -tag a=2":         {"given twice", "tag=a=2"},
@@ -84,6 +89,19 @@ func TestNameSerfDecidesWhatContradicts(t *testing.T) {
 		"-tags-file empty":          {"not a regular file", "not a regular file"},
 		"-iface none":               {`-iface "none"`, `-iface "none"`},
 		"-snapshto s":               {"the nearest is -snapshot", "the nearest is -snapshot"},
+
+		"-rejoin true":                    {`unexpected argument "true"`, "rejoin=true"},
+		"-config-file empty -role x":      {"has no file", "tag=role=x"},
+		"-config-file key.json -encrypt=": {"key=(hidden)", "key=(hidden)"},
+		"-config-file blank.json":         {"-key is empty", "-key is empty"},
+		"-role x -snapshot " + os.DevNull: {"tag=role=x", "tag=role=x"},
+		"-snapshot s -tags-file ./s":      {"a file of its own", "a file of its own"},
+		"-snapshot cut -keyring-file cut": {"a file of its own", "a file of its own"},
+		"-tags-file long":                 {"take some out of long", "take some out of long"},
+		"-tags-file cut":                  {"mend the file, or delete it", "mend the file, or delete it"},
+
+		"-config-file key.json -snapshot key.json":                              {"a file of its own", "a file of its own"},
+		"-config-file key.json -config-file label.json -config-file blank.json": {"key=(hidden) label=prod", "key=(hidden) label=prod"},
 	} {
 		for i, asSerf := range []bool{false, true} {
 			if got := settingsOf(asSerf, strings.Fields(line)...); !strings.Contains(got, want[i]) {
@@ -93,6 +111,39 @@ func TestNameSerfDecidesWhatContradicts(t *testing.T) {
 	}
 	if got := settingsOf(false, "-datacenter", "x"); got != "unknown flag -datacenter" {
 		t.Errorf("a hint for a name that is near to none: %s", got)
+	}
+}
+
+func TestNoSlipLosesTheKey(t *testing.T) {
+	inFolderWith(t, map[string]string{"brace.json": `{"tags": {"a": "1", "encrypt_key": "` + someKey + `"}}`})
+	for line, want := range map[string]string{ // | separates the words
+		"–encrypt=K":                 "argument 1 looks like",
+		"encrypt=K":                  "argument 1 looks like",
+		" -encrypt=K":                "argument 1 looks like",
+		"--|-encrypt=K":              "argument 2 looks like",
+		"-rejoin|K":                  "argument 2 looks like",
+		"-config-file|a.json|b.json": "argument 3 looks like",
+		"-node|-encrypt|K":           "-node has no value",
+		"-role|-encrypt=K":           "-role has no value",
+		"-tag|-key=K":                "-tag has no value",
+		"-label|--key-file|keys":     "-label has no value",
+		"-snapshot|-config-dir=d":    "-snapshot has no value",
+		"-event-handler|-encrypt=K":  "-event-handler has no value",
+		"-meta|-key=K":               "-meta has no value",
+		"-node=a -encrypt=K":         "in its value",
+		"-tag|a=b -encrypt K":        "in its value",
+		"-config-file|brace.json":    "encrypt_key is among the tags",
+
+		"-event-handler|run -key=x": "on=(hidden)",
+		"-tag|key=run -config x":    `tag=key="run -config x"`,
+		"-label|-keys|-node|my-key": "label=-keys name=my-key",
+	} {
+		for _, asSerf := range []bool{false, true} {
+			got := settingsOf(asSerf, strings.Split(strings.ReplaceAll(line, "K", someKey), "|")...)
+			if !strings.Contains(got, want) || strings.Contains(got, someKey) {
+				t.Errorf("%s, as serf %v: %s, want %s", line, asSerf, got, want)
+			}
+		}
 	}
 }
 

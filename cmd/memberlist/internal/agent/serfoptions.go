@@ -55,6 +55,9 @@ func (o *serfOptions) addFlags(fs *flag.FlagSet) {
 
 // check finds the mistakes in paths. A disk that is full or read-only is none.
 func (o *serfOptions) check() error {
+	if o.conf.SnapshotPath == os.DevNull {
+		o.conf.SnapshotPath = ""
+	}
 	for flag, path := range map[string]string{"snapshot": o.conf.SnapshotPath, "tags-file": o.tagsFile} {
 		if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 			return fmt.Errorf("-%s: %s is not a regular file", flag, path)

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,6 +36,8 @@ func rebase(tags, before, after Tags) Tags {
 	return next
 }
 
+var errEmptyFile = errors.New("is empty")
+
 // readTags returns the JSON object in a file, or nil if there is no file.
 func readTags(path string) (Tags, error) {
 	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
@@ -45,6 +46,8 @@ func readTags(path string) (Tags, error) {
 	text, err := usertext.ReadFile(path)
 	if err != nil {
 		return nil, err
+	} else if usertext.Trim(text) == "" {
+		return nil, fmt.Errorf("%s %w", path, errEmptyFile)
 	}
 	value, err := usertext.JSON(text)
 	if err != nil {
@@ -62,16 +65,24 @@ func readTags(path string) (Tags, error) {
 }
 
 // tagFiles are the contents of -tags-file and of its base. tags is nil if there is no file.
-type tagFiles struct{ tags, base Tags }
+type tagFiles struct {
+	tags, base Tags
+	faults     []string // of files that count as missing, until save replaces them
+}
 
 func readTagFiles(path string) (f tagFiles, err error) {
-	if path != "" {
-		var errBase error
-		f.tags, err = readTags(path)
-		f.base, errBase = readTags(path + baseSuffix)
-		err = cmp.Or(err, errBase)
+	if path == "" {
+		return f, nil
 	}
-	return f, err
+	if f.tags, err = readTags(path); errors.Is(err, errEmptyFile) {
+		f.faults = append(f.faults, fmt.Sprintf("%v, so no saved tags are read", err))
+	} else if err != nil {
+		return f, err
+	}
+	if f.base, err = readTags(path + baseSuffix); err != nil {
+		f.faults = append(f.faults, fmt.Sprintf("the configured tags may replace saved ones: %v", err))
+	}
+	return f, nil
 }
 
 // with returns the tags of a start.
@@ -103,9 +114,15 @@ func (s *tagStore) serve(ctx context.Context, r TagsRequest) (any, error) {
 	}, nil)
 }
 
-// reconfigure takes the tags of the configuration as it is now.
+// reconfigure takes the tags of the configuration as it is now, and what a user has changed in the file.
 func (s *tagStore) reconfigure(ctx context.Context, configured Tags) error {
-	_, err := s.change(ctx, func(tags Tags) Tags { return rebase(tags, s.configured, configured) }, func() { s.configured = configured })
+	var now tagFiles
+	_, err := s.change(ctx, func(tags Tags) Tags {
+		if now, _ = readTagFiles(s.path); now.tags != nil { // read anew, because a change may have been saved since Load
+			tags = rebase(tags, s.saved.tags, now.tags)
+		}
+		return rebase(tags, s.configured, configured)
+	}, func() { s.configured, s.saved = configured, now })
 	return err
 }
 
@@ -134,7 +151,8 @@ func (s *tagStore) change(ctx context.Context, edit func(Tags) Tags, done func()
 
 // save writes the files that differ. The base comes last, because rebase may be repeated after a power cut between the two.
 func (s *tagStore) save(tags Tags) {
-	if s.path == "" || s.saved.tags == nil && maps.Equal(tags, s.configured) {
+	damaged := s.saved.faults != nil
+	if s.path == "" || !damaged && s.saved.tags == nil && maps.Equal(tags, s.configured) {
 		return
 	}
 	write := func(path string, saved *Tags, tags Tags) error {
@@ -150,10 +168,12 @@ func (s *tagStore) save(tags Tags) {
 	if s.saved.tags == nil || !maps.Equal(s.saved.tags, tags) {
 		err = write(s.path, &s.saved.tags, tags)
 	}
-	if err == nil && !maps.Equal(s.saved.base, s.configured) {
+	if err == nil && (damaged || !maps.Equal(s.saved.base, s.configured)) {
 		err = write(s.path+baseSuffix, &s.saved.base, s.configured)
 	}
-	if err != nil {
+	if err == nil {
+		s.saved.faults = nil
+	} else {
 		s.log.Warn("the tags are not saved, so a restart may bring older ones back", "err", err, "advice", "Mend the disk or the path of -tags-file, and reload the agent.")
 	}
 }

@@ -36,7 +36,11 @@ func (o *telemetryOptions) facilityNumber() int {
 
 func (o *telemetryOptions) check() error {
 	for flag, addr := range map[string]string{"statsd-addr": o.statsd, "statsite-addr": o.statsite} {
-		if _, _, err := net.SplitHostPort(addr); addr != "" && err != nil {
+		_, port, err := net.SplitHostPort(addr)
+		if err == nil {
+			_, err = net.LookupPort("", port)
+		}
+		if addr != "" && (err != nil || port == "") {
 			return fmt.Errorf("-%s %q: must be host:port, such as 127.0.0.1:8125", flag, addr)
 		}
 	}
