@@ -42,7 +42,7 @@ func TestSerfHidesQuickRestarts(t *testing.T) {
 func TestSerfKeepsItsKeyOverAReload(t *testing.T) {
 	t.Chdir(t.TempDir())
 	settings := func(key, tag string) {
-		writeIn(t, ".", "a.json", `{"encrypt_key": "`+strings.Repeat(key, 16)+`", "tags": {"v": "`+tag+`"}}`)
+		writeIn(t, ".", "a.json", `{"encrypt_key": "`+strings.Repeat(key, 32)+`", "tags": {"v": "`+tag+`"}}`)
 	}
 	settings("0a", "1")
 	withSerfs(t, func(t *testing.T, open openFunc) {
