@@ -130,6 +130,7 @@ func TestNoSlipLosesTheKey(t *testing.T) {
 		"-snapshot|-config-dir=d":    "-snapshot has no value",
 		"-event-handler|-encrypt=K":  "-event-handler has no value",
 		"-meta|-key=K":               "-meta has no value",
+		"-encrypt K":                 "are one word",
 		"-node=a -encrypt=K":         "in its value",
 		"-tag|a=b -encrypt K":        "in its value",
 		"-config-file|brace.json":    "encrypt_key is among the tags",

@@ -29,6 +29,9 @@ func Parse(fs *flag.FlagSet, words []string) (args []string, err error) {
 		switch f := fs.Lookup(name); {
 		case name == "h" || name == "help":
 			return nil, flag.ErrHelp
+		case strings.Contains(name, " "): // a secret may follow
+			name, _, _ = strings.Cut(name, " ")
+			return nil, fmt.Errorf("unknown flag: -%s and what follows it are one word; leave out the quotes around both", name)
 		case f == nil:
 			return nil, fmt.Errorf("unknown flag -%s%s", name, human.Hint("-%s", name, Names(fs)))
 		case hasText:
