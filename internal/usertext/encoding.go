@@ -62,6 +62,7 @@ func utf16Order(data []byte) binary.ByteOrder {
 	case bytes.HasPrefix(data, []byte(markBig)):
 		return binary.BigEndian
 	case bytes.IndexByte(data[:min(len(data), 8)], 0) < 0: // UTF-16 may have been appended to UTF-8
+	case zeros[0] > half && zeros[1] > half: // UTF-32, or what a loss of power has left
 	case zeros[1] > half:
 		return binary.LittleEndian
 	case zeros[0] > half:

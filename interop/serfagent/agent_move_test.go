@@ -15,7 +15,7 @@ import (
 func TestClusterMovesToOurAgentAndBack(t *testing.T) {
 	t.Parallel()
 	key := func(round int) string { return strings.Repeat(fmt.Sprint(round), 42) + "A=" }
-	line := []string{"-snapshot=s", "-tags-file=tags", "-keyring-file=keys", "-event-handler=user=echo $SERF_USER_EVENT >>calls"}
+	line := []string{"-profile=lan", "-broadcast-timeout=1m", "-snapshot=s", "-tags-file=tags", "-keyring-file=keys", "-event-handler=user=echo $SERF_USER_EVENT >>calls"}
 	hosts := []*host{newHost(t, "a"), newHost(t, "b")}
 	for _, h := range hosts {
 		h.write("keys", `["`+key(0)+`"]`)

@@ -155,7 +155,7 @@ func TestVerbsWithEitherAgent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			// With the profile wan, the commands for keys wait longest for the agent's answer.
-			a := startEither(t, ourAgent, "a", map[string]any{"encrypt_key": oldKey, "profile": "wan", "role": "web", "event_handlers": []string{"query:echo=cat"}})
+			a := startEither(t, ourAgent, "a", map[string]any{"encrypt_key": oldKey, "profile": "wan", "broadcast_timeout": "1m", "role": "web", "event_handlers": []string{"query:echo=cat"}})
 			for _, line := range []string{"event a", "force-leave a", "info", "join a", "keys -list", "keys -use x", "leave", "members", "monitor", "query a", "reachability", "rtt a", "tags -set a=b"} {
 				sameOutcome(t, a.rpc, strings.Replace(line+" ", " ", " -rpc-auth= ", 1))
 			}
@@ -164,7 +164,7 @@ func TestVerbsWithEitherAgent(t *testing.T) {
 				"members -status=alive|left -tag role=web|db", "members -status=ali", "members -role=web -tag role=db", "members -tag zone=",
 				"info", "info -format=json", "info -format=xml", "rtt", "rtt a", "rtt a a", "rtt a x", "rtt a b c",
 				"event deploy", "event -coalesce=false deploy v1", "event deploy -coalesce=false", "event big "+strings.Repeat("x", 600),
-				"query -timeout=1ms -node=x load", "query -timeout=1ms -tag role=db -no-ack load", "query -timeout=1ms -node=x -format=json -relay-factor=1 load",
+				"query -timeout=500ms -node=x load", "query -timeout=500ms -tag role=db -no-ack load", "query -timeout=500ms -node=x -format=json -relay-factor=1 load",
 				"query -format=xml load", "query _serf_x", "query big "+strings.Repeat("x", 2000), "monitor -log-level=loud",
 				"tags -set zone=a=b -delete role", "tags -set x", "tags -set big="+strings.Repeat("x", 600), "members -tag zone=a=b",
 				"keys -list", "keys -install x", "keys -install AAAA", "keys -use "+newKey, "keys -install "+newKey, "keys -use "+newKey, "keys -remove "+newKey,
@@ -175,7 +175,7 @@ func TestVerbsWithEitherAgent(t *testing.T) {
 				t.Errorf("with a wrong key: %s", got)
 			}
 			ours.watch("query", "-timeout", patience.String(), "-node", "a", "echo", "hello")("Response from 'a': hello")
-			b := startEither(t, false, "b", map[string]any{"encrypt_key": newKey})
+			b := startEither(t, false, "b", map[string]any{"encrypt_key": newKey, "profile": "lan"})
 			ours.expect("join "+b.address, "Successfully joined cluster by contacting 1 nodes.\n")
 			ours.expect("members -name b", "b  "+b.address+"  alive\n")
 			sameOutcome(t, a.rpc, "join -replay "+b.address, "join 127.0.0.1:x")

@@ -116,6 +116,7 @@ func startAgent(o *Options, p Process, in *input) (*Agent, error) {
 	a.openOutput()
 	err := a.openLog()
 	if a.onClose(a.loops.Wait); err == nil {
+		a.onClose(a.console.flow) // the log of a start that has failed
 		err = a.start()
 	}
 	if err != nil {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/usertext"
-	"github.com/swimguard/memberlist/internal/wire"
 	"github.com/swimguard/memberlist/seeds"
 )
 
@@ -81,6 +80,8 @@ func (o *Options) config() (*memberlist.Config, error) {
 		return nil, fmt.Errorf("-tags-file: %w; mend the file, or delete it to start with the configured tags", err)
 	} else if o.serf.named && o.serf.tagsFile != "" && len(o.tags) > 0 {
 		return nil, errors.New("-tags-file excludes -tag, -role and tags in the settings; put these tags into the file")
+	} else if o.serf.named { // the file is all there is, so a tag that is no longer configured stays
+		o.savedTags.base = nil
 	}
 	for _, from := range []struct {
 		flag, advice string
@@ -89,7 +90,7 @@ func (o *Options) config() (*memberlist.Config, error) {
 		{"tag", "", o.tags},
 		{"tags-file", "; take some out of " + o.serf.tagsFile + ", or delete it to start with the configured tags", o.savedTags.with(o.tags)},
 	} {
-		if size := len(wire.WriteMap(wire.Writer{0}, from.tags, wire.Writer.Text)); size > memberlist.MetaMaxSize { // as package serf encodes them
+		if size := from.tags.size(); size > memberlist.MetaMaxSize {
 			return nil, fmt.Errorf("-%s: the tags take %d bytes, and may take %d%s", from.flag, size, memberlist.MetaMaxSize, from.advice)
 		}
 	}

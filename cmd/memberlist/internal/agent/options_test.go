@@ -142,7 +142,7 @@ func TestAgentRefusesBadFlags(t *testing.T) {
 		{[]string{"-join", "10.0.0.1:"}, `-join "10.0.0.1:": invalid port`},
 		{[]string{"-bind", "local host:1"}, "-bind"},
 		{[]string{"-advertise", ":7946"}, "must have the IP address"},
-		{[]string{"-advertise", "example.org"}, "-advertise"},
+		{[]string{"-advertise", "10.0.0.256"}, "-advertise"},
 		{[]string{"-key", "short"}, "-key"},
 		{[]string{"-key-file", filepath.Join(t.TempDir(), "none")}, "-key-file"},
 		{[]string{"-key", strings.Repeat("0f", 16), "-key-file", "x"}, "exclude each other"},

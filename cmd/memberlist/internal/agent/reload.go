@@ -55,6 +55,11 @@ func (a *Agent) reload() (waiting []string, _ error) {
 	if next.plaintext != a.o.plaintext || next.lockKeys != a.o.lockKeys { // after "reloaded" the operator would rely on them
 		return nil, errors.New("a change of -plaintext or -lock-keys takes a restart")
 	}
+	if !a.o.plain { // only this goroutine changes the configured tags
+		if size := rebase(a.node.LocalMember().Tags, a.tags.configured, next.tags).size(); size > memberlist.MetaMaxSize {
+			return nil, fmt.Errorf("-tag: with those that the verb tags has set, the tags take %d bytes, and may take %d", size, memberlist.MetaMaxSize)
+		}
+	}
 	if err := a.list.SetSealPolicy(next.seal); err != nil {
 		return nil, fmt.Errorf("-seal: %w", err)
 	}

@@ -55,8 +55,10 @@ func TestRestartedAgentGetsNoEventTwice(t *testing.T) {
 		withTerminals(t, func(t *testing.T, open openFunc) {
 			a, b := open("a", ""), open("b", "-leave-on-terminate=false -join "+firstAgent+" "+flags)
 			a.answers(`POST /v1/agent/event {"topic": "old"}`, 200, "")
-			for !strings.Contains(b.text(), "event     old") {
-				time.Sleep(time.Millisecond)
+			for began := time.Now(); !strings.Contains(b.text(), "event     old"); time.Sleep(time.Millisecond) {
+				if time.Since(began) > time.Minute {
+					t.Fatalf("the event has not come:\n%s", b.text())
+				}
 			}
 			atPowerCut, _ := os.ReadFile("s")
 			b.stop <- syscall.SIGTERM
@@ -101,6 +103,21 @@ func TestSerfsLimitsAndTimesTakeEffect(t *testing.T) {
 			if time.Sleep(6 * time.Minute); len(a.node.Members()) != want {
 				t.Errorf("the members are %v, want %d", a.node.Members(), want)
 			}
+		}
+	})
+}
+
+func TestReloadWithTooManyTagsChangesNothing(t *testing.T) {
+	t.Chdir(t.TempDir())
+	long := strings.Repeat("x", 300)
+	writeIn(t, ".", "a.json", `{"key": "`+strings.Repeat("0a", 16)+`"}`)
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		a := open("a", "-config a.json")
+		a.answers(`POST /v1/agent/tags {"set": {"a": "`+long+`"}}`, 200, "")
+		writeIn(t, ".", "a.json", `{"key": "`+strings.Repeat("0b", 16)+`", "tags": {"b": "`+long+`"}}`)
+		a.answers("POST /v1/agent/reload", 409, "may take 512")
+		if key := a.o.Config.Keyring.GetPrimaryKey(); key[0] != 0x0a {
+			t.Errorf("the key is %x", key)
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // Tags has the tags of a member. As a flag it may be repeated.
@@ -62,3 +63,6 @@ type TagsRequest struct {
 	Set    Tags     `json:"set"`
 	Delete []string `json:"delete"`
 }
+
+// size returns the bytes that the tags take as package serf encodes them.
+func (t Tags) size() int { return len(wire.WriteMap(wire.Writer{0}, t, wire.Writer.Text)) }

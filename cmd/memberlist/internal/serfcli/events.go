@@ -102,7 +102,7 @@ func (s *session) printAnswers(withAcks bool) error {
 		case "ack":
 			s.say("Ack from '%s'", human.Text(r.From))
 		case "response": // scripts need the answer as it is, with all its lines
-			s.say("Response from '%s': %s", human.Text(r.From), strings.TrimSuffix(string(r.Payload), "\n"))
+			s.say("Response from '%s': %s", human.Text(r.From), s.harmless(strings.TrimSuffix(string(r.Payload), "\n")))
 		}
 	}) {
 		return errSaid

@@ -55,7 +55,7 @@ func (s *session) monitor(level string) error {
 	}
 	if follow(s, func(record fields) bool {
 		if line, isLog := record["Log"]; isLog {
-			s.say("%s", line)
+			s.say("%s", s.harmless(fmt.Sprintf("%s", line)))
 			return true
 		}
 		s.say("Event Info:")

@@ -2,7 +2,9 @@ package serfcli
 
 import (
 	"fmt"
+	"io"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -140,5 +142,19 @@ func TestHelpKeepsTheKeySecret(t *testing.T) {
 	var out strings.Builder
 	if Run([]string{"members", "-h"}, &out, &out, nil); !strings.Contains(out.String(), "-rpc-auth") || strings.Contains(out.String(), "sesame") {
 		t.Error(&out)
+	}
+}
+
+func TestOnlyADeviceIsSparedControlCharacters(t *testing.T) {
+	device, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer device.Close()
+	const text = "a\tb\n\x1b[2J"
+	for out, want := range map[io.Writer]string{new(strings.Builder): text, device: "a\tb\n\ufffd[2J"} {
+		if got := (&session{out: out}).harmless(text); got != want {
+			t.Errorf("%T gets %q, want %q", out, got, want)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfrpc"
@@ -39,6 +40,20 @@ func (s *session) connect() (err error) {
 		s.conn, err = serfrpc.Dial(s.addr, s.key)
 	}
 	return failure("Error connecting to Serf agent", err)
+}
+
+// harmless returns a member's text as it is for a pipe or a file, and without control characters for a terminal.
+func (s *session) harmless(text string) string {
+	f, _ := s.out.(*os.File)
+	if info, err := f.Stat(); err != nil || info.Mode()&os.ModeCharDevice == 0 {
+		return text
+	}
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) && r != '\n' && r != '\t' {
+			return utf8.RuneError
+		}
+		return r
+	}, text)
 }
 
 func (s *session) close() {
