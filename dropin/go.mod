@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.26
 
-require github.com/swimguard/memberlist v0.0.0-20261226232820-0fd9196c09f7
+require github.com/swimguard/memberlist v0.0.0-20261227061839-805dd67fcf69
 
 require (
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
