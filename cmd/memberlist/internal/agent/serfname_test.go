@@ -2,7 +2,6 @@ package agent
 
 import (
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -48,7 +47,7 @@ func TestSerfKeepsItsKeyOverAReload(t *testing.T) {
 	withSerfs(t, func(t *testing.T, open openFunc) {
 		a := open("a", "-config-file a.json")
 		settings("0b", "2")
-		a.hangUp <- syscall.SIGHUP
+		a.answers("POST /v1/agent/reload", 200, "reloaded")
 		a.shows("from the next start on")
 		if key, tags := a.o.Config.Keyring.GetPrimaryKey(), a.node.LocalMember().Tags; key[0] != 0x0a || tags["v"] != "2" {
 			t.Errorf("key %x, tags %v", key, tags)
