@@ -1,5 +1,5 @@
 # make quick        after an edit: the library's tests, without the slow ones (half a minute)
-# make test         the tests of the four released modules, each once (two minutes; four with an empty build cache)
+# make test         the tests of the four released modules, each once (under five minutes, also with an empty build cache)
 # make long         the largest sizes and the long simulations, which make test leaves out (three minutes)
 # make race         the tests with goroutines, under the race detector and at smaller sizes (five minutes; needs a C compiler)
 # make check        before a commit: gofmt, vet, staticcheck and make test
@@ -59,9 +59,11 @@ help:
 	@sed -n '/^#/!q; s/^# \{0,1\}//p' Makefile
 
 # Without cgo the tests need no C compiler. make vet does more than the vet of go test, which would add half a minute.
+# Fewer garbage collections, and no information for debuggers, make the compiler and the tests quicker.
+TESTENV = CGO_ENABLED=0 GOGC=400 GOFLAGS="$$($(GO) env GOFLAGS) -gcflags=all=-dwarf=false"
 test:
-	@CGO_ENABLED=0 $(GO) run ./internal/tools/testrun -vet=off -count=1 $(TESTFLAGS) $(PKGS)
-	@for module in $(NESTED); do CGO_ENABLED=0 $(GO) test -C $$module -vet=off -count=1 $(TESTFLAGS) ./... || exit; done
+	@$(TESTENV) $(GO) run ./internal/tools/testrun -vet=off -count=1 $(TESTFLAGS) $(PKGS)
+	@for module in $(NESTED); do $(TESTENV) $(GO) test -C $$module -vet=off -count=1 $(TESTFLAGS) ./... || exit; done
 
 # The long tests are those that call testkit.Long.
 long:
