@@ -56,7 +56,7 @@ func runAgent(c *client, fs *flag.FlagSet, load func([]string, func(string) (str
 		if err != nil {
 			return usagef("%v", err)
 		}
-		for _, warning := range append(warnings, o.HandlerWarnings()...) {
+		for _, warning := range warnings {
 			fmt.Fprintln(c.err, "warning:", human.Text(warning))
 		}
 		rows := [][]string{{"SETTING", "VALUE", "FROM"}}

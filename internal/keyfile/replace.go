@@ -10,6 +10,9 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
+// MaxSnapshot bounds the bytes of a snapshot that is read. It has room for 262,144 members of 256 bytes.
+const MaxSnapshot = 64 << 20
+
 // Replace writes a file so that it has either its old or its new text, whenever the process or the host stops.
 // A file that is mounted by itself, or whose folder is read-only, cannot be replaced. Replace overwrites such a file.
 func Replace(path string, text []byte, mode os.FileMode) error {

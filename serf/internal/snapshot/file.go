@@ -42,9 +42,6 @@ const (
 
 	// maxPending bounds the bytes that wait for a disk that hangs.
 	maxPending = 1 << 20
-
-	// maxSize bounds a file that is read. It has room for 262,144 members, each with its bytesPerMember.
-	maxSize = 64 << 20
 )
 
 // Damage describes the lines of a file that could not be read.
@@ -70,7 +67,7 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 	if info, err := in.Stat(); err != nil || !info.Mode().IsRegular() {
 		return nil, bad, fmt.Errorf("failed to stat snapshot: %w", cmp.Or(err, errors.New("not a regular file")))
 	}
-	text, err := readAll(in, max(maxSize, 2*int64(min(compactAt, 1<<29))))
+	text, err := readAll(in, max(keyfile.MaxSnapshot, 2*int64(min(compactAt, 1<<29))))
 	if err != nil {
 		return nil, bad, fmt.Errorf("failed to read snapshot: %w", err)
 	}

@@ -3,6 +3,7 @@
 //	options.go, check.go    the settings; their limits
 //	layers.go               flags over environment over files
 //	slips.go, blanks.go     mistakes that would switch a protection off
+//	rehearse*.go            what -print-config tries in place of a start
 //	agent.go, reload.go     start, signals and the end; SIGHUP
 //	member.go, join.go      the member, and where each serf.Event passes; -join
 //	follow.go, chat.go      becoming plain in order to join; typed messages

@@ -45,8 +45,8 @@ func (o *handlerOptions) check() (err error) {
 	return err
 }
 
-// HandlerWarnings says which handlers will fail on this host as it is now, and what to do about each.
-func (o *Options) HandlerWarnings() (warnings []string) {
+// handlerWarnings says which handlers will fail on this host as it is now, and what to do about each.
+func (o *Options) handlerWarnings() (warnings []string) {
 	for i, h := range o.on.Handlers {
 		if err := h.Obstacle(); err != nil {
 			warnings = append(warnings, fmt.Sprintf("handler #%d: %v", i+1, err))
@@ -83,7 +83,7 @@ func (a *Agent) setHandlers(o *Options) {
 	s.Env = []string{"MEMBERLIST_AGENT=" + a.socket} // so that the verbs in a script find this agent
 	s.Cluster = a.o.label
 	a.handlers.Set(s)
-	for _, warning := range o.HandlerWarnings() {
+	for _, warning := range o.handlerWarnings() {
 		a.log.Warn("a handler is likely to fail", "err", warning)
 	}
 }

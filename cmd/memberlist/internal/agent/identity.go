@@ -1,12 +1,14 @@
 package agent
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"encoding/hex"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
@@ -36,6 +38,11 @@ func (o *identityOptions) apply(c *memberlist.Config, checkOnly bool) error {
 	case o.require && len(o.authorities) > 0 && o.certificate == "":
 		return errors.New("-require-identity with -authority needs -certificate: see memberlist help authority")
 	}
+	if checkOnly && o.certificate == "" && isMissing(o.file) && !usertext.LooksLikeKey(o.file) {
+		if err := o.cannotMake(checkDirectoryOf(o.file)); err != nil {
+			return err
+		}
+	}
 	id, err := o.read(checkOnly)
 	if err != nil {
 		return fmt.Errorf("-identity: %w", err)
@@ -62,13 +69,18 @@ func (o *identityOptions) read(checkOnly bool) (*memberlist.Identity, error) {
 	case o.certificate != "":
 		return nil, fmt.Errorf(`%s is missing, and -certificate fits no other key; restore the file, or make a new one with "memberlist identity" and have it signed`, o.file)
 	case checkOnly:
-		if err := checkDirectoryOf(o.file); err != nil {
-			return nil, fmt.Errorf("%s is missing, and cannot be made: %w", o.file, err)
-		}
 		_, key, err := ed25519.GenerateKey(nil)
 		return &memberlist.Identity{Key: key}, err
 	}
 	return memberlist.IdentityFile(o.file)
+}
+
+// cannotMake returns err, which may be nil, in the words of memberlist.IdentityFile.
+func (o *identityOptions) cannotMake(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("-identity: memberlist: identity file %s is missing, and cannot be made in %s: %w", o.file, filepath.Dir(o.file), cmp.Or(errors.Unwrap(err), err))
 }
 
 // ParsePublicKey reads what the verb identity prints. Its error does not quote text, which may be a secret by mistake.

@@ -48,7 +48,7 @@ func (a *Agent) createMember(in inbox) (err error) {
 		a.o.serf.apply(c)
 		a.node, err = serf.Create(c)
 		if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Path == c.SnapshotPath {
-			a.log.Warn("the agent runs without its snapshot, so a restart may not find the cluster", "err", failed)
+			a.log.Warn(noSnapshot, "err", failed)
 			c.SnapshotPath = ""
 			a.node, err = serf.Create(c)
 		}
@@ -59,12 +59,18 @@ func (a *Agent) createMember(in inbox) (err error) {
 		}
 	}
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "listen" {
-		return fmt.Errorf("-bind: %w; each agent needs a port of its own, on an address of this host", failed)
+		return bindError(failed)
 	}
 	if err == nil {
 		a.onClose(func() { a.member().Shutdown() })
 	}
 	return err
+}
+
+const noSnapshot = "the agent runs without its snapshot, so a restart may not find the cluster"
+
+func bindError(err error) error {
+	return fmt.Errorf("-bind: %w; each agent needs a port of its own, on an address of this host", err)
 }
 
 // member returns the highest layer that the agent runs.

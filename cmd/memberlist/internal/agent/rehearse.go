@@ -1,131 +1,150 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log"
+	"log/slog"
 	"net"
-	"os"
-	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"time"
 
-	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/seeds"
+	"github.com/swimguard/memberlist/serf"
 )
 
-// maxSnapshot is the size of the largest snapshot that package serf reads.
-const maxSnapshot = 64 << 20
+// rehearsal is a start that keeps no port, changes no file and contacts no member, because the agent may be running.
+type rehearsal struct {
+	*Options
+	log *slog.Logger
+}
 
-// Rehearse finds the mistakes that Load leaves to the start, without taking a port or making a file, because the agent
-// may be running. What may be right on another host, or a moment later, is only a warning.
+// Rehearse finds what Load leaves to the start, in the words of the start. It returns an error only for what is wrong
+// on every host, for every user and at every moment, so that good settings pass beside the agent that runs with them.
 func (o *Options) Rehearse() (warnings []string, err error) {
+	var mu sync.Mutex // the member of the rehearsal logs from its goroutines
+	r := rehearsal{o, slog.New(lineHandler{level: slog.LevelWarn, write: func(_ time.Time, _ slog.Level, text string) {
+		mu.Lock()
+		defer mu.Unlock()
+		if text = strings.TrimPrefix(text, "agent: "); o.serf.named {
+			text = InSerfsWords(text)
+		}
+		if !slices.Contains(warnings, text) {
+			warnings = append(warnings, text)
+		}
+	}})}
+	o.warnOfOpenSecrets(r.log.Warn)
+	o.warnOfMistakes(r.log.Warn, o.mapMode)
+	for _, warning := range o.handlerWarnings() {
+		r.log.Warn(warning)
+	}
+	r.otherFiles()
+	if err := cmp.Or(r.ports(), r.socketFile(), r.snapshot(), r.member(),
+		r.seedFiles("start-join", o.startSeeds, len(o.serf.startJoin) > 0), r.seedFiles("join", o.seeds, o.joinOnce)); err != nil {
+		return nil, err
+	}
+	return warnings, nil
+}
+
+// wouldFail warns of an error, which may be nil, that would end a start on this host, by this user and now.
+func (r rehearsal) wouldFail(err error) {
+	if errors.Is(err, errAddrInUse) || errors.Is(err, errSocketInUse) {
+		r.log.Warn("the start would fail, unless it replaces the process that listens there: " + err.Error())
+	} else if err != nil {
+		r.log.Warn("the start would fail on this host, for this user: " + err.Error())
+	}
+}
+
+// ports listens on each port for a moment.
+func (r rehearsal) ports() error {
 	type use struct {
 		flag string
 		*net.TCPAddr
 	}
 	var used []use
 	for _, l := range []struct{ flag, addr string }{
-		{"bind", net.JoinHostPort(o.Config.BindAddr, strconv.Itoa(o.Config.BindPort))}, {"http", o.http}, {"serf-rpc", o.rpc.addr},
+		{"bind", net.JoinHostPort(r.Config.BindAddr, strconv.Itoa(r.Config.BindPort))}, {"http", r.http}, {"serf-rpc", r.rpc.addr},
 	} {
-		host, port, err := net.SplitHostPort(l.addr)
+		_, port, err := net.SplitHostPort(l.addr)
 		if err != nil { // the flag is not given
 			continue
+		} else if _, err := net.LookupPort("tcp", port); err != nil {
+			return fmt.Errorf("-%s %q: %q is not a port, 0 to 65535", l.flag, l.addr, port)
 		}
-		number, err := net.LookupPort("tcp", port)
-		if err != nil {
-			return nil, fmt.Errorf("-%s %q: %q is not a port, 0 to 65535", l.flag, l.addr, port)
+		if err := tryPort(l.addr, l.flag == "bind"); err != nil && l.flag == "bind" {
+			r.wouldFail(bindError(err))
+		} else if err != nil {
+			r.wouldFail(fmt.Errorf("-%s: %w", l.flag, err))
 		}
-		listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
-		if err != nil {
-			warnings = append(warnings, fmt.Sprintf("-%s: the agent would not start on this host: %v", l.flag, err))
+		at, err := net.ResolveTCPAddr("tcp", l.addr)
+		if err != nil || at.Port == 0 {
 			continue
 		}
-		listener.Close()
-		ip := listener.Addr().(*net.TCPAddr).IP
+		isAll := func(ip net.IP) bool { return ip == nil || ip.IsUnspecified() }
 		for _, u := range used {
-			if number != 0 && u.Port == number && (u.IP.Equal(ip) || u.IP.IsUnspecified() || ip.IsUnspecified()) {
-				return nil, fmt.Errorf("-%s and -%s both have the port %d", u.flag, l.flag, number)
+			if u.Port == at.Port && (u.IP.Equal(at.IP) || isAll(u.IP) || isAll(at.IP)) {
+				return fmt.Errorf("-%s and -%s both have the port %d", u.flag, l.flag, at.Port)
 			}
 		}
-		used = append(used, use{l.flag, &net.TCPAddr{IP: ip, Port: number}})
+		used = append(used, use{l.flag, at})
 	}
-	if err := checkAdvertised(o.Config); err != nil {
-		warnings = append(warnings, fmt.Sprintf("-bind: the agent would not start on this host: %v; give -bind or -advertise an address", err))
+	return nil
+}
+
+func tryPort(addr string, udpToo bool) error {
+	tcp, err := net.Listen("tcp", addr)
+	if err != nil {
+		return err
 	}
-	if info, err := os.Stat(o.serf.conf.SnapshotPath); err == nil && info.Size() > maxSnapshot && !o.plain {
-		return nil, fmt.Errorf("-snapshot: %s is larger than %d bytes; check the path, or delete the file", o.serf.conf.SnapshotPath, maxSnapshot)
+	if tcp.Close(); !udpToo {
+		return nil
 	}
-	if err := checkSocketPath(o.socket); err != nil {
-		return nil, fmt.Errorf("-socket %s: %w", o.socket, err)
+	udp, err := net.ListenPacket("udp", addr)
+	if err != nil {
+		return err
 	}
-	warn := func(msg string, args ...any) {
-		for i := 0; i+1 < len(args); i += 2 {
-			msg += fmt.Sprintf("; %v: %v", args[i], args[i+1])
+	return udp.Close()
+}
+
+// member creates the member as the start does, but on any free port and without its files. So it knows no other member.
+func (r rehearsal) member() error {
+	try := func(ip string) error {
+		o := *r.Options
+		o.keyFile, o.serf.tagsFile, o.serf.conf.SnapshotPath, o.Config = "", "", "", o.Config.Clone()
+		o.Config.BindAddr, o.Config.BindPort = ip, 0
+		a := &Agent{o: &o, log: r.log}
+		if err := a.createMember(inbox{events: make(chan serf.Event, 16)}); err != nil {
+			return err
 		}
-		warnings = append(warnings, msg)
+		return a.member().Shutdown()
 	}
-	o.warnOfOpenSecrets(warn)
-	o.warnOfMistakes(warn, o.mapMode)
-	if err := rehearseSeeds("start-join", o.startSeeds, true, warn); err != nil {
-		return nil, err
-	} else if err := rehearseSeeds("join", o.seeds, o.joinOnce, warn); err != nil {
-		return nil, err
-	}
-	return warnings, nil
-}
-
-// checkAdvertised returns why a member that listens on all interfaces would find no address to advertise.
-func checkAdvertised(c *memberlist.Config) error {
-	if c.AdvertiseAddr != "" || !net.ParseIP(c.BindAddr).IsUnspecified() {
+	err := try(r.Config.BindAddr)
+	if _, listening := errors.AsType[*net.OpError](err); listening { // ports has said that
 		return nil
-	}
-	t, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{c.BindAddr}, Logger: log.New(io.Discard, "", 0)})
-	if err != nil { // that says nothing about the port of -bind
+	} else if err != nil && try("127.0.0.1") == nil { // this host has no address to advertise
+		r.wouldFail(err)
 		return nil
-	}
-	defer t.Shutdown()
-	_, _, err = t.FinalAdvertiseAddr("", 0)
-	return err
-}
-
-func checkSocketPath(path string) error {
-	switch info, err := os.Lstat(path); {
-	case path == "" || path == "off":
-		return nil
-	case len(path) > maxSocketPath || path[0] == '@':
-		return fmt.Errorf("the path of a socket has at most %d bytes, and does not begin with @", maxSocketPath)
-	case err == nil && (info.IsDir() || info.Mode().IsRegular()):
-		return errors.New("a file or a directory has this name")
-	}
-	return checkDirectoryOf(path)
-}
-
-// checkDirectoryOf returns why no user could make a file at path.
-func checkDirectoryOf(path string) error {
-	info, err := os.Stat(filepath.Dir(path))
-	if err == nil && !info.IsDir() {
-		return fmt.Errorf("%s is no directory", filepath.Dir(path))
 	}
 	return err
 }
 
-// rehearseSeeds reads the files of a flag for seeds. It asks no name server, because its context has ended.
-func rehearseSeeds(flag string, source seeds.Source, mustJoin bool, warn warnFunc) error {
+// seedFiles reads the files of a flag for seeds. It asks no name server, because its context has ended.
+func (r rehearsal) seedFiles(flag string, source seeds.Source, mustJoin bool) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	found, err := source(ctx)
-	if err == nil {
-		return nil
-	}
 	if _, asksDNS := errors.AsType[*net.DNSError](err); mustJoin && len(found) == 0 && !asksDNS {
-		return fmt.Errorf("-%s: %w", flag, err)
+		return fmt.Errorf("-%s: %w", flag, cmp.Or(err, errNoSeeds))
+	} else if err == nil {
+		return nil
 	}
 	for line := range strings.SplitSeq(err.Error(), "\n") {
 		if !strings.HasPrefix(line, "lookup ") {
-			warn("-" + flag + ": " + line)
+			r.log.Warn("-" + flag + ": " + line)
 		}
 	}
 	return nil

@@ -2,47 +2,135 @@ package agent
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"os"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/swimguard/memberlist/internal/keyfile"
 )
 
 func TestPrintConfigFindsWhatTheStartWould(t *testing.T) {
 	inFolderWith(t, map[string]string{"seeds": "a:x", "good": "a:1", "huge": "", "empty": "", "tags": "{}", "tags.base": "{", "d/key.yaml": "",
 		"label": `{"label": "prod"}`, "blank": `{"label": ""}`})
-	if err := os.Truncate("huge", maxSnapshot+1); err != nil {
+	if err := os.Truncate("huge", keyfile.MaxSnapshot+1); err != nil {
 		t.Fatal(err)
 	}
 	for args, want := range map[string]string{
-		"-http 127.0.0.1:7980 -socket a.sock -join file:good": "[] <nil>",
+		"-http 127.0.0.1:0 -socket a.sock -join file:good": "[] <nil>",
 
-		"-http 127.0.0.1:99999":               `[] -http "127.0.0.1:99999": "99999" is not a port`,
-		"-serf-rpc 127.0.0.1:99999":           `[] -serf-rpc "127.0.0.1:99999": "99999" is not a port`,
-		"-socket seeds":                       "[] -socket seeds: a file or a directory has this name",
-		"-socket seeds/a.sock":                "seeds is no directory",
-		"-socket none/a.sock":                 "[] -socket none/a.sock: ",
-		"-socket " + strings.Repeat("a", 108): "the path of a socket has at most",
-		"-identity none/id":                   "[] -identity: none/id is missing, and cannot be made",
-		"-join file:seeds":                    `[-join: seeds, line 1: "a:x" is no address`,
-		"-join file:seeds -join-once":         `[] -join: seeds, line 1: "a:x" is no address`,
-		"-start-join file:missing":            "[] -start-join: ",
-		"-snapshot huge":                      "[] -snapshot: huge is larger",
-		"-http 127.0.0.1:7946":                "[] -bind and -http both have the port 7946",
-		"-tags-file empty":                    "[empty is empty, so no saved tags are read] <nil>",
-		"-tags-file tags":                     "[the configured tags may replace saved ones: tags.base",
-		"-tag rpc_auth=x":                     "[a tag has the name of a setting",
-		"-config label -config blank":         "[the agent has no label",
-		"serf -config-dir d":                  "nothing is read of key.yaml] <nil>",
-		"serf -rpc-addr 192.0.2.1:7373":       "every host that reaches the RPC port",
+		"-http 127.0.0.1:99999":                    `[] -http "127.0.0.1:99999": "99999" is not a port`,
+		"-serf-rpc 127.0.0.1:99999":                `[] -serf-rpc "127.0.0.1:99999": "99999" is not a port`,
+		"-socket seeds":                            "[] -socket seeds: a file or a directory has this name",
+		"-socket seeds/a.sock":                     "seeds is no directory",
+		"-socket none/a.sock":                      "[] -socket none/a.sock: ",
+		"-socket " + strings.Repeat("a", 108):      "the path of a socket has at most",
+		"-identity none/id":                        "identity file none/id is missing, and cannot be made in none",
+		"-join file:seeds":                         `[-join: seeds, line 1: "a:x" is no address`,
+		"-join file:seeds -join-once":              `[] -join: seeds, line 1: "a:x" is no address`,
+		"-start-join file:missing":                 "[] -start-join: ",
+		"-snapshot huge":                           "[] -snapshot: failed to read snapshot: huge is larger",
+		"-http :7946 -bind 127.0.0.1":              "-bind and -http both have the port 7946",
+		"-start-join file:empty":                   "[] -start-join: ",
+		"-snapshot seeds":                          "Skipped lines of the snapshot seeds that cannot be read: 1",
+		"-tags-file none/tags":                     "[the tags are not saved",
+		"-tags-file empty":                         "[empty is empty, so no saved tags are read] <nil>",
+		"-tags-file tags":                          "[the configured tags may replace saved ones: tags.base",
+		"-tag rpc_auth=x":                          "[a tag has the name of a setting",
+		"-config label -config blank":              "[the agent has no label",
+		"serf -config-dir d -rpc-addr 127.0.0.1:0": "nothing is read of key.yaml] <nil>",
+		"serf -rpc-addr 192.0.2.1:7373":            "every host that reaches the RPC port",
 	} {
 		var warnings []string
 		args, asSerf := strings.CutPrefix(args, "serf ")
-		o, err := load(strings.Fields("-print-config -bind 127.0.0.1 "+args), environment{}.lookup, asSerf)
+		o, err := load(strings.Fields("-print-config -bind 127.0.0.1:0 -socket off "+args), environment{}.lookup, asSerf)
 		if err == nil {
 			warnings, err = o.Rehearse()
 		}
 		if got := fmt.Sprint(warnings, err); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %q in it", args, got, want)
 		}
+	}
+}
+
+func rehearse(t *testing.T, args string) (*Options, string) {
+	t.Helper()
+	o, err := Load(strings.Fields("-print-config -bind 127.0.0.1:0 -socket off "+args), environment{}.lookup)
+	if err != nil {
+		t.Fatal(err)
+	}
+	warnings, err := o.Rehearse()
+	if err != nil {
+		t.Fatalf("%s: %v", args, err)
+	}
+	return o, strings.Join(warnings, "\n")
+}
+
+// warnsAsTheStartFails checks that -print-config passes, changes no file, and warns with the error of the start.
+func warnsAsTheStartFails(t *testing.T, args string) {
+	t.Helper()
+	before, _ := os.ReadDir(".")
+	_, warnings := rehearse(t, args)
+	if after, _ := os.ReadDir("."); fmt.Sprint(after) != fmt.Sprint(before) {
+		t.Errorf("%s: the files were %v, and are %v", args, before, after)
+	}
+	o, err := Load(strings.Fields("-bind 127.0.0.1:0 -socket off "+args), environment{}.lookup)
+	if err == nil {
+		var a *Agent
+		if a, err = Start(o, Process{Out: io.Discard, Err: io.Discard}); err == nil {
+			a.close()
+		}
+	}
+	if err == nil || !strings.Contains(warnings, err.Error()) {
+		t.Errorf("%s: the start returns %v, and the warnings are %q", args, err, warnings)
+	}
+}
+
+func TestPrintConfigWarnsOfWhatIsInUse(t *testing.T) {
+	if runtime.GOOS == "js" {
+		t.Skip("no sockets")
+	}
+	t.Chdir(t.TempDir())
+	tcp, errTCP := net.Listen("tcp", "127.0.0.1:0")
+	socket, errSocket := net.Listen("unix", "a.sock")
+	if errTCP != nil || errSocket != nil {
+		t.Fatal(errTCP, errSocket)
+	}
+	defer tcp.Close()
+	defer socket.Close()
+	for _, flag := range []string{"-bind ", "-http ", "-serf-rpc "} {
+		warnsAsTheStartFails(t, flag+tcp.Addr().String())
+	}
+	warnsAsTheStartFails(t, "-socket a.sock")
+}
+
+func TestPrintConfigWarnsOfMissingPermissions(t *testing.T) {
+	if os.Geteuid() <= 0 {
+		t.Skip("needs a user whom permissions bind")
+	}
+	inFolderWith(t, map[string]string{"key": strings.Repeat("0a", 32)})
+	os.Chmod("key", 0o400)
+	os.Chmod(".", 0o500)
+	defer os.Chmod(".", 0o700)
+	warnsAsTheStartFails(t, "-identity id")
+	warnsAsTheStartFails(t, "-socket a.sock")
+	warnsAsTheStartFails(t, "-http 127.0.0.1:0 -token-file token")
+	for args, want := range map[string]string{
+		"-snapshot s": noSnapshot, "-tags-file t": "the tags are not saved", "-key-file key": "could not save the keys",
+	} {
+		if _, got := rehearse(t, args); !strings.Contains(got, want) || !strings.Contains(got, "permission denied") {
+			t.Errorf("%s: got %q, want %q in it", args, got, want)
+		}
+	}
+}
+
+func TestPrintConfigShowsTheSavedTags(t *testing.T) {
+	inFolderWith(t, map[string]string{"tags": `{"drain": "yes", "v": "1"}`, "tags.base": `{"v": "1"}`})
+	o, _ := rehearse(t, "-tags-file tags -tag v=2")
+	if want := (Setting{"tag", "drain=yes,v=2", "flag, tags"}); !slices.Contains(o.Settings, want) {
+		t.Errorf("%v is not among %v", want, o.Settings)
 	}
 }

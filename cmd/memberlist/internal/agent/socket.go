@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -99,11 +100,11 @@ func (a *Agent) listenSocket() (l net.Listener, err error) {
 		}
 	case a.o.socketGroup != "": // other users do not reach the other directories
 		if l, err = listenIn([]string{systemDir}, a.o.Config.Name, a.o.gid); err != nil {
-			return nil, fmt.Errorf("-socket-group: %w; give a path with -socket", err)
+			return nil, socketGroupError(err)
 		}
 	default:
 		if l, err = listenIn(dirs, a.o.Config.Name, noGroup); err != nil {
-			a.log.Warn("the agent has no socket, so other verbs reach it only through -http; give a path with -socket", "err", err)
+			a.log.Warn(noSocket, "err", err)
 		}
 	}
 	if l != nil {
@@ -111,6 +112,12 @@ func (a *Agent) listenSocket() (l net.Listener, err error) {
 		a.onClose(func() { l.Close() })
 	}
 	return l, nil
+}
+
+const noSocket = "the agent has no socket, so other verbs reach it only through -http; give a path with -socket"
+
+func socketGroupError(err error) error {
+	return fmt.Errorf("-socket-group: %w; give a path with -socket", err)
 }
 
 // listenIn listens in the first directory that works: at NAME.sock, or if that is in use at NAME~2.sock and so on.
@@ -143,9 +150,18 @@ func makeSocketDir(dir string, gid int) error {
 	return share(dir, gid, 0o750)
 }
 
-func listenAt(path string, gid int) (net.Listener, error) {
+func checkSocketPath(path string) error {
 	if len(path) > maxSocketPath || path[0] == '@' { // an abstract socket has no permissions
-		return nil, fmt.Errorf("the path of a socket has at most %d bytes, and does not begin with @", maxSocketPath)
+		return fmt.Errorf("the path of a socket has at most %d bytes, and does not begin with @", maxSocketPath)
+	} else if info, err := os.Lstat(path); err == nil && (info.IsDir() || info.Mode().IsRegular()) {
+		return errors.New("a file or a directory has this name")
+	}
+	return nil
+}
+
+func listenAt(path string, gid int) (net.Listener, error) {
+	if err := checkSocketPath(path); err != nil {
+		return nil, err
 	}
 	if isStale(path) {
 		os.Remove(path)
@@ -153,9 +169,9 @@ func listenAt(path string, gid int) (net.Listener, error) {
 	l, err := listenPrivately(path)
 	if err != nil {
 		if info, statErr := os.Lstat(path); statErr == nil && info.Mode()&os.ModeSocket != 0 {
-			err = errSocketInUse
+			return nil, errSocketInUse
 		}
-		return nil, err
+		return nil, cmp.Or(checkDirectoryOf(path), mayMake(path), err) // in the words of -print-config
 	}
 	if err = os.Chmod(path, 0o600); err == nil && gid != noGroup {
 		err = share(path, gid, 0o660)

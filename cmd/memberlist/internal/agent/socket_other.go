@@ -10,7 +10,7 @@ import (
 
 // On Windows a socket inherits the access list of the user's own temporary directory.
 
-const errRefused = syscall.Errno(10061) // WSAECONNREFUSED
+const errRefused, errAddrInUse = syscall.Errno(10061), syscall.Errno(10048) // WSAECONNREFUSED, WSAEADDRINUSE
 
 func listenPrivately(path string) (net.Listener, error) { return net.Listen("unix", path) }
 
@@ -18,3 +18,8 @@ func checkPrivate(dir string) error {
 	_, err := os.Stat(dir)
 	return err
 }
+
+// mayWrite does not read access lists.
+func mayWrite(path string) error { return checkPrivate(path) }
+
+func mayShare(string, int) error { return nil }

@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 )
 
-const errRefused = syscall.ECONNREFUSED
+const errRefused, errAddrInUse = syscall.ECONNREFUSED, syscall.EADDRINUSE
 
 // umaskMu keeps two agents in one process from restoring each other's umask.
 var umaskMu sync.Mutex
@@ -33,4 +34,22 @@ func checkPrivate(dir string) error {
 		return fmt.Errorf("%s is not a directory that only this user can write", dir)
 	}
 	return nil
+}
+
+// mayWrite returns why this user could not write a file or a directory. It changes neither.
+func mayWrite(path string) error {
+	const write = 2 // W_OK
+	if err := syscall.Access(path, write); err != nil {
+		return &os.PathError{Op: "open", Path: path, Err: err}
+	}
+	return nil
+}
+
+// mayShare returns why this user could not give a file to a group.
+func mayShare(path string, gid int) error {
+	groups, _ := os.Getgroups()
+	if os.Geteuid() == 0 || slices.Contains(append(groups, os.Getegid(), noGroup), gid) {
+		return nil
+	}
+	return &os.PathError{Op: "chown", Path: path, Err: syscall.EPERM}
 }

@@ -174,6 +174,10 @@ func (s *tagStore) save(tags Tags) {
 	if err == nil {
 		s.saved.faults = nil
 	} else {
-		s.log.Warn("the tags are not saved, so a restart may bring older ones back", "err", err, "advice", "Mend the disk or the path of -tags-file, and reload the agent.")
+		warnOfUnsavedTags(s.log, err)
 	}
+}
+
+func warnOfUnsavedTags(log *slog.Logger, err error) {
+	log.Warn("the tags are not saved, so a restart may bring older ones back", "err", err, "advice", "Mend the disk or the path of -tags-file, and reload the agent.")
 }

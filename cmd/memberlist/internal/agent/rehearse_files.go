@@ -1,0 +1,187 @@
+package agent
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/serf"
+)
+
+// otherFiles tries the files that the agent makes or rewrites, beside the socket and the snapshot.
+func (r rehearsal) otherFiles() {
+	if isMissing(r.identity.file) {
+		r.wouldFail(r.identity.cannotMake(mayMake(r.identity.file)))
+	}
+	if r.http != "" && isMissing(r.tokenFile) {
+		if err := mayMake(r.tokenFile); err != nil {
+			r.wouldFail(fmt.Errorf("-token-file: %w", err))
+		}
+	}
+	if r.plain {
+		return
+	}
+	if path := r.serf.tagsFile; path != "" {
+		err := mayReplace(path)
+		if err == nil && len(r.tags) > 0 {
+			err = mayReplace(path + baseSuffix)
+		}
+		if err != nil {
+			warnOfUnsavedTags(r.log, err)
+		}
+	}
+	if r.keyFile != "" && r.takesKeyRequests() {
+		if err := mayReplace(r.keyFile); err != nil {
+			r.log.Warn("a rotation could not save the keys", "err", err, "advice", "Let the agent write -key-file, or set -lock-keys.")
+		}
+	}
+}
+
+// socketFile follows listenSocket.
+func (r rehearsal) socketFile() error {
+	switch {
+	case r.socket == "off":
+	case r.socket != "":
+		if err := cmp.Or(checkSocketPath(r.socket), checkDirectoryOf(r.socket)); err != nil {
+			return fmt.Errorf("-socket %s: %w", r.socket, err)
+		}
+		err := cmp.Or(mayMake(r.socket), mayShare(r.socket, r.gid))
+		if _, missing := os.Lstat(r.socket); missing == nil && !isStale(r.socket) {
+			err = errSocketInUse
+		}
+		if err != nil {
+			r.wouldFail(fmt.Errorf("-socket %s: %w", r.socket, err))
+		}
+	case r.socketGroup != "":
+		if err := cmp.Or(r.mayListenIn(systemDir), mayShare(systemDir, r.gid)); err != nil {
+			r.wouldFail(socketGroupError(err))
+		}
+	default:
+		var errs []error
+		for _, dir := range socketDirs(r.getenv) {
+			errs = append(errs, r.mayListenIn(dir))
+		}
+		if !slices.Contains(errs, nil) {
+			r.log.Warn(noSocket, "err", errors.Join(errs...))
+		}
+	}
+	return nil
+}
+
+func (r rehearsal) mayListenIn(dir string) error {
+	path := filepath.Join(dir, socketName(r.Config.Name)+".sock")
+	if isMissing(dir) {
+		return cmp.Or(mayMake(dir), checkSocketPath(path))
+	}
+	return cmp.Or(checkPrivate(dir), mayMake(path), checkSocketPath(path))
+}
+
+// snapshot lets package serf open a copy of the snapshot.
+func (r rehearsal) snapshot() error {
+	path := r.serf.conf.SnapshotPath
+	if path == "" || r.plain {
+		return nil
+	}
+	denied := mayWrite(path)
+	if isMissing(path) {
+		denied = mayMake(path)
+	}
+	if keyfile.IsDiskFault(denied) {
+		r.log.Warn("the snapshot cannot be written", "err", denied)
+	} else if denied != nil {
+		r.log.Warn(noSnapshot, "err", denied)
+		return nil
+	}
+	dir, err := os.MkdirTemp("", "memberlist")
+	if err != nil {
+		r.log.Warn("the snapshot is not checked", "err", err)
+		return nil
+	}
+	defer os.RemoveAll(dir)
+	copied := filepath.Join(dir, "snapshot")
+	if err := copySnapshot(copied, path); errors.Is(err, os.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		r.log.Warn("the snapshot is not checked", "err", err)
+		return nil
+	}
+	var lines strings.Builder
+	stop := make(chan struct{})
+	close(stop)
+	_, opened, err := serf.NewSnapshotter(copied, 0, true, log.New(&lines, "", 0), new(serf.LamportClock), nil, stop)
+	if err != nil {
+		return fmt.Errorf("-snapshot: %s", strings.ReplaceAll(err.Error(), copied, path))
+	}
+	opened.Wait()
+	if err := mayReplace(path + ".bad"); err != nil && !isMissing(copied+".bad") && len(opened.AliveNodes()) == 0 {
+		r.wouldFail(fmt.Errorf("%s is no snapshot, and could not be copied: %w", path, err))
+		return nil
+	}
+	for line := range strings.Lines(lines.String()) {
+		libraryLog{r.log}.Write([]byte(strings.ReplaceAll(line, copied, path)))
+	}
+	return nil
+}
+
+// copySnapshot copies only the size of a file that package serf would refuse for it.
+func copySnapshot(to, from string) error {
+	in, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := os.Create(to)
+	if err != nil {
+		return err
+	}
+	defer out.Close()
+	if info, err := in.Stat(); err == nil && info.Size() > keyfile.MaxSnapshot {
+		return out.Truncate(keyfile.MaxSnapshot + 1)
+	}
+	_, err = io.Copy(out, in)
+	return err
+}
+
+// isMissing also reports true for a path that this user cannot look at.
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return path != "" && err != nil
+}
+
+// checkDirectoryOf returns why no user could make a file at path.
+func checkDirectoryOf(path string) error {
+	switch info, err := os.Stat(filepath.Dir(path)); {
+	case err == nil && !info.IsDir():
+		return fmt.Errorf("%s is no directory", filepath.Dir(path))
+	case !errors.Is(err, os.ErrPermission):
+		return err
+	}
+	return nil
+}
+
+// mayMake returns why this user could not make a file at path.
+func mayMake(path string) error {
+	if err := cmp.Or(checkDirectoryOf(path), mayWrite(filepath.Dir(path))); err != nil {
+		return &fs.PathError{Op: "open", Path: path, Err: cmp.Or(errors.Unwrap(err), err)}
+	}
+	return nil
+}
+
+// mayReplace returns why keyfile.Replace would fail.
+func mayReplace(path string) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	if mayWrite(path) == nil {
+		return nil
+	}
+	return mayMake(path)
+}
