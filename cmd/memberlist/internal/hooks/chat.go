@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 	"regexp"
 	"strings"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/version"
 )
 
 // object is an object of JSON.
@@ -14,6 +17,14 @@ const (
 	maxSlackText   = 3000 // of a section
 	maxDiscordText = 2000
 )
+
+// slackPace is Slack's rate limit. Slack may accept a faster message, and never show it.
+const slackPace = time.Second
+
+// discordUserAgent has the form without which Discord may block a request.
+func discordUserAgent() string {
+	return "DiscordBot (https://github.com/swimguard/memberlist, " + version.String() + ")"
+}
 
 var (
 	// slackEscaper keeps Slack from reading mentions and links, which stand between < and >.

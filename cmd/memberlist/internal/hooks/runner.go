@@ -22,6 +22,7 @@ import (
 
 	metrics "github.com/hashicorp/go-metrics"
 
+	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/serf"
 )
 
@@ -227,7 +228,8 @@ func (r *Runner) call(h Handler, e *Event, log *slog.Logger) (output []byte, err
 		if err != nil || len(body) == 0 {
 			return nil, err
 		}
-		return nil, r.post(h.webhook.url, body, s.WebhookKey, log)
+		defer wait.Sleep(r.ctx, h.webhook.pace)
+		return nil, r.post(h.webhook, body, s.WebhookKey, log)
 	}
 	if output, err = r.run(h, e, s); err == nil && e.query != nil && len(output) > 0 {
 		if err = e.query.Respond(output); errors.Is(err, serf.ErrResponded) { // the first answer counts

@@ -228,7 +228,7 @@ func TestWebhookRetries(t *testing.T) {
 }
 
 func TestWebhookHeaders(t *testing.T) {
-	r, to := newRig(t), &url.URL{Scheme: "http", Host: "h"}
+	r, to := newRig(t), &webhook{url: &url.URL{Scheme: "http", Host: "h"}}
 	r.post(to, []byte("what do ya want for nothing?"), []byte("Jefe"), r.log) // RFC 4231, case 2
 	r.post(to, nil, nil, r.log)
 	signed, plain := r.posts["h"][0].header, r.posts["h"][1].header

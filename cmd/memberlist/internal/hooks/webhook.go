@@ -29,6 +29,9 @@ type webhook struct {
 	format string
 	body   func(*Event) ([]byte, error) // nil for Alertmanager; an empty body is not sent
 	source string                       // the text of a template
+
+	userAgent string        // empty for the usual one
+	pace      time.Duration // the pause behind each message
 }
 
 var formatPrefix = regexp.MustCompile(`^(json|alertmanager|slack|discord|template):`)
@@ -56,9 +59,11 @@ func parseWebhook(target string) (w *webhook, err error) {
 	case "alertmanager":
 		w.url.Path = strings.TrimSuffix(strings.TrimSuffix(w.url.Path, "/"), alertsPath) + alertsPath
 	case "slack":
-		w.body = slackBody
+		w.body, w.pace = slackBody, slackPace
 	case "discord":
-		w.body = discordBody
+		if w.body, w.userAgent = discordBody, discordUserAgent(); !w.url.Query().Has("wait") { // without it, Discord does not report a lost message
+			w.url.RawQuery = strings.TrimPrefix(w.url.RawQuery+"&wait=true", "&")
+		}
 	case "template":
 		w.source, err = readTemplate(file)
 		w.body = func(e *Event) ([]byte, error) { return fill(w.source, e) }
@@ -92,8 +97,8 @@ const (
 var pauses = [...]time.Duration{time.Second, 4 * time.Second, 16 * time.Second}
 
 // post sends a body to a webhook, up to four times. An answer with Retry-After does not count among those.
-func (r *Runner) post(to *url.URL, body, key []byte, log *slog.Logger) error {
-	header := http.Header{"Content-Type": {"application/json"}, "User-Agent": {"memberlist"}, "Idempotency-Key": {rand.Text()}}
+func (r *Runner) post(to *webhook, body, key []byte, log *slog.Logger) error {
+	header := http.Header{"Content-Type": {"application/json"}, "User-Agent": {cmp.Or(to.userAgent, "memberlist")}, "Idempotency-Key": {rand.Text()}}
 	if len(key) > 0 {
 		mac := hmac.New(sha256.New, key)
 		mac.Write(body)
@@ -101,7 +106,7 @@ func (r *Runner) post(to *url.URL, body, key []byte, log *slog.Logger) error {
 	}
 	deadline, left, warned := time.Now().Add(maxPatience), pauses[:], false
 	for {
-		again, pause, err := r.postOnce(to, header, body)
+		again, pause, err := r.postOnce(to.url, header, body)
 		switch {
 		case !again || !time.Now().Before(deadline) || pause == 0 && len(left) == 0:
 			return err
@@ -146,6 +151,9 @@ func (r *Runner) postOnce(to *url.URL, header http.Header, body []byte) (again b
 // retryAfter returns the pause that an answer asks for, from a second to maxPatience, or else 0 (RFC 9110, 10.2.3).
 func retryAfter(header http.Header) time.Duration {
 	value := header.Get("Retry-After")
+	if value != "" && header.Get("X-RateLimit-Scope") != "shared" { // old versions of Discord's API give Retry-After in milliseconds
+		value = cmp.Or(header.Get("X-RateLimit-Reset-After"), value)
+	}
 	seconds, err := strconv.ParseFloat(value, 64)
 	if date, errDate := http.ParseTime(value); errDate == nil {
 		now, errNow := http.ParseTime(header.Get("Date")) // the webhook's clock may differ from ours

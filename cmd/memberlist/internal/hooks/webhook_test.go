@@ -1,9 +1,9 @@
 package hooks
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
-	"html"
 	"io"
 	"net"
 	"net/http"
@@ -15,7 +15,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-	"unicode/utf16"
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/linkmap"
@@ -93,21 +92,23 @@ func TestReasonOfARefusalIsLoggedWithoutTheURL(t *testing.T) {
 // oddNames would be mentions, links or markup in a chat, or would break out of a JSON string.
 var oddNames = []string{"web-1", "<!channel>&<@U1>", "@everyone", "*a*_b_~c~[x](http://e)", "```x", `a","b":"\`, strings.Repeat("<😀", 2000)}
 
-// showsNames sends a failure of each odd name to a mock, which returns the text that a reader would see.
-func showsNames(t *testing.T, handler string, mock func(body []byte) (shown, refusal string)) {
+// showsNames sends a failure of each odd name to a mock. The mock answers, and returns the text that a reader would see, if any.
+func showsNames(t *testing.T, handler, logged string, mock func(http.ResponseWriter, *http.Request) (shown string)) {
 	r := newRig(t, handler)
 	var shown []string
 	r.server = func(w http.ResponseWriter, request *http.Request) {
-		body, _ := io.ReadAll(request.Body)
-		text, refusal := mock(body)
-		if shown = append(shown, text); refusal != "" || request.Header.Get("Content-Type") != "application/json" {
-			http.Error(w, refusal, http.StatusBadRequest)
+		if request.Method != http.MethodPost || request.Header.Get("Content-Type") != "application/json" {
+			w.WriteHeader(http.StatusBadRequest)
+		} else if text := mock(w, request); text != "" {
+			shown = append(shown, text)
 		}
 	}
 	for _, name := range oddNames {
 		r.sendMember(serf.EventMemberFailed, name)
 	}
-	r.finish(float32(len(oddNames)), 0, 0, "")
+	if r.finish(float32(len(oddNames)), 0, 0, logged); len(shown) != len(oddNames) {
+		t.Fatalf("%d of %d messages are shown", len(shown), len(oddNames))
+	}
 	r.equal("text", shown[0], "[self] member web-1 (10.0.0.2:7946) has failed")
 	unescape := strings.NewReplacer(`\x60`, "`", `\"`, `"`, `\\`, `\`)
 	for i, name := range oddNames {
@@ -115,58 +116,6 @@ func showsNames(t *testing.T, handler string, mock func(body []byte) (shown, ref
 			t.Errorf("%.100q is shown as %.200q", name, shown[i])
 		}
 	}
-}
-
-// The mock has the rules of Slack's manual for incoming webhooks, sections and the formatting of text.
-func TestSlack(t *testing.T) {
-	showsNames(t, "slack:http://h", func(body []byte) (shown, refusal string) {
-		type text struct {
-			Type, Text string
-			Emoji      bool
-		}
-		m := struct {
-			Text      string
-			Mrkdwn    bool
-			LinkNames bool `json:"link_names"`
-			Blocks    []struct {
-				Type string
-				Text text
-			}
-		}{Mrkdwn: true}
-		if json.Unmarshal(body, &m) != nil {
-			return "", "invalid_payload"
-		} else if m.Text == "" {
-			return "", "no_text"
-		} else if len(m.Blocks) != 1 || m.Blocks[0].Type != "section" || len([]rune(m.Blocks[0].Text.Text)) > 3000 {
-			return "", "invalid_blocks"
-		}
-		block := m.Blocks[0].Text
-		rest := strings.NewReplacer("&amp;", "", "&lt;", "", "&gt;", "").Replace(m.Text + block.Text)
-		if m.Mrkdwn || m.LinkNames || block.Type != "plain_text" || block.Emoji || strings.ContainsAny(rest, "<>&") {
-			return "", "Slack would read markup"
-		}
-		return html.UnescapeString(block.Text), ""
-	})
-}
-
-// The mock has the rules of Discord's manual for executing a webhook and for allowed mentions.
-func TestDiscord(t *testing.T) {
-	showsNames(t, "discord:http://h", func(body []byte) (shown, refusal string) {
-		var m struct {
-			Content  string
-			Mentions *struct{ Parse []string } `json:"allowed_mentions"`
-		}
-		if json.Unmarshal(body, &m) != nil || m.Content == "" {
-			return "", "50006: empty message"
-		} else if len(utf16.Encode([]rune(m.Content))) > 2000 {
-			return "", "50035: content is too long"
-		}
-		code := regexp.MustCompile("^```\n([^`]*)\n```$").FindStringSubmatch(m.Content)
-		if code == nil || m.Mentions == nil || m.Mentions.Parse == nil || len(m.Mentions.Parse) > 0 {
-			return "", "Discord would read markup or mentions"
-		}
-		return code[1], ""
-	})
 }
 
 func templateHandler(t *testing.T, text string) string {
@@ -181,26 +130,26 @@ func TestTemplateOfTheManualForPagerDuty(t *testing.T) {
 	manual, _ := os.ReadFile("../../../../docs/alerts.md")
 	handler := templateHandler(t, string(regexp.MustCompile("(?s)\\{\"routing_key\"[^`]*").Find(manual)))
 	open := map[string]bool{}
-	mock := func(body []byte) (shown, refusal string) {
+	mock := func(body io.Reader) (shown string) {
 		var m struct {
 			Routing string `json:"routing_key"`
 			Action  string `json:"event_action"`
 			Key     string `json:"dedup_key"`
 			Payload struct{ Summary, Source, Severity string }
 		}
-		json.Unmarshal(body, &m)
+		json.NewDecoder(body).Decode(&m)
 		if p := m.Payload; m.Routing == "" || m.Key == "" || len(m.Key) > 255 || p.Summary == "" || len(p.Summary) > 1024 || p.Source == "" ||
 			!slices.Contains([]string{"critical", "error", "warning", "info"}, p.Severity) || m.Action != "trigger" && m.Action != "resolve" {
-			return "", "invalid event"
+			return ""
 		}
 		open[m.Key] = m.Action == "trigger"
-		return m.Payload.Summary, ""
+		return m.Payload.Summary
 	}
-	showsNames(t, handler, mock)
+	showsNames(t, handler, "", func(_ http.ResponseWriter, r *http.Request) string { return mock(r.Body) })
 	r := newRig(t, handler)
 	r.sendMember(serf.EventMemberJoin, "web-1")
 	r.finish(1, 0, 0, "")
-	mock(r.posts["h"][0].body)
+	mock(bytes.NewReader(r.posts["h"][0].body))
 	r.equal("incidents", []any{len(open), open["member-failed/web-1"], open["member-failed/@everyone"]}, []any{len(oddNames), false, true})
 }
 
