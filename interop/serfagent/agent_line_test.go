@@ -99,7 +99,7 @@ func TestSameCommandLinesAreRefused(t *testing.T) {
 		for _, line := range []string{
 			"-h", "-none", "-tag a", "-protocol 1", "-profile x", "-log-level x", "-iface none", "-encrypt abc", "-keyring-file none", "-keyring-file empty",
 			"-tags-file t -role x", "-snapshot none/s", "-config-file typo.json", "-config-file large.json", "-config-dir none",
-			"-event-handler none=true", "-mdns-iface lo", "-join NOBODY", "-retry-join NOBODY -retry-max 1 -retry-interval 1s",
+			"-event-handler none=true", "-mdns-iface lo", "-join NOBODY", "-join=", "-retry-join NOBODY -retry-max 1 -retry-interval 1s",
 		} {
 			h.launch(ours, strings.Fields(strings.Replace(line, "NOBODY", nobody.Addr().String(), 1))...)
 			notes = append(notes, fmt.Sprint(line, ": ", h.status()))
@@ -157,7 +157,7 @@ func TestSameSignalsEndTheAgentInTheSameWay(t *testing.T) {
 				if left && !ours {
 					status = 0 // Serf gives up with 1 if a busy machine makes its leave take 3 s
 				}
-				return []string{fmt.Sprint("status ", status), fmt.Sprint("has left: ", left)}
+				return []string{fmt.Sprint("status ", status), fmt.Sprint("has left: ", left, strings.Contains(h.read("out"), "agent: shutdown complete"))}
 			})
 		})
 	}

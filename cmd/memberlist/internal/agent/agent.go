@@ -147,7 +147,9 @@ func (a *Agent) start() error {
 	if !a.o.followed {
 		a.o.serf.telemetry.export(metrics)
 	}
+	a.onClose(a.o.serf.telemetry.flush)
 	a.o.warnOfMistakes(a.log.Warn, a.o.mapMode)
+	a.console.steps.Info("Serf agent starting")
 	a.startHandlers()
 	in := inbox{events: make(chan serf.Event), conflicts: make(chan status.Event, 16)}
 	if err := a.createMember(in); err != nil {
@@ -278,6 +280,7 @@ const signalEcho = time.Second
 // leave makes the member leave the cluster. After signalEcho another signal ends it at once.
 func (a *Agent) leave() error {
 	a.leaving.Store(true)
+	a.console.steps.Info("requesting graceful leave from Serf")
 	a.notifySystemd("STOPPING=1")
 	// A seed may list this member already, but Leave can tell the seed only after the join has returned.
 	select {

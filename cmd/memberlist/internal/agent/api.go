@@ -88,7 +88,7 @@ func (a *Agent) serveJoin(ctx context.Context, r JoinRequest) (any, error) {
 		return nil, badRequest(errors.New("give addresses as host[:port]; srv: and file: are for the agent's -join"))
 	}
 	answered, err := a.join(ctx, r.Addresses, false)
-	return Done{fmt.Sprintf("joined through %s; the cluster has %s", human.Count(answered, "member"), human.Count(a.list.NumMembers(), "member"))}, err
+	return Done{fmt.Sprintf("joined through %s; the cluster has %s", human.Count(answered, "member"), human.Count(a.list.NumMembers(), "member"))}, a.o.explainJoin(err)
 }
 
 func (a *Agent) serveLeave(r *http.Request) (any, error) {

@@ -10,6 +10,11 @@ var keyFlags = []string{"key", "key-file", "serf-rpc-key", "serf-rpc-key-file"}
 func (l layers) checkBlanks() error {
 	o := l.o
 	given := func(name string) bool { return l.sources[name] != nil }
+	for name, empty := range map[string]bool{"start-join": len(o.serf.startJoin) == 0, "join": len(o.join) == 0 && o.serf.retryMax > 0} {
+		if o.serf.named && empty && given(name) {
+			return fmt.Errorf("-%s has no address; to start alone, leave it out", name)
+		}
+	}
 	hasKey, hasRPCKey := o.key+o.keyFile != "", o.rpc.key+o.rpc.keyFile != ""
 	for _, s := range []struct {
 		name    string

@@ -21,6 +21,8 @@ type console struct {
 	level slog.LevelVar // of the log, also under the agent's own name
 	out   io.Writer     // never waits; nil under the agent's own name, and with -json
 
+	steps *slog.Logger // for the lines that scripts wait for in Serf's log; discards them under the agent's own name
+
 	mu     sync.Mutex
 	held   []byte // the log, until it follows the facts of the start
 	flowed bool

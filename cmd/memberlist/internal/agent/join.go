@@ -35,7 +35,7 @@ func (a *Agent) joinLoop() {
 		}
 		answered, err := a.join(ctx, addrs, a.o.serf.replay)
 		ignoring = answered < len(addrs)
-		return answered, err
+		return answered, a.o.explainJoin(err)
 	}
 	report := func(err error) { a.log.Debug("cannot join all seeds", "err", err) } // the Memberlist logs an address that keeps failing
 	seeds.Follow(a.ctx, a.list, a.o.seeds, seeds.JoinWith(join), seeds.OnError(report))
@@ -51,7 +51,7 @@ func (a *Agent) joinFirst() (plain bool, err error) {
 			a.joinFailed <- cmp.Or(err, errNoSeeds)
 			return false, nil
 		}
-		a.console.say("    Join completed. Synced with %d initial agents", answered)
+		a.console.say("    "+joinCompleted, answered)
 	}
 	if a.console.flow(); len(a.o.join) == 0 {
 		return false, nil
@@ -73,8 +73,11 @@ func (a *Agent) joinFirst() (plain bool, err error) {
 	if answered == 0 {
 		return plain, cmp.Or(err, errNoSeeds)
 	}
+	a.console.steps.Info(fmt.Sprintf(joinCompleted, answered))
 	return plain, nil
 }
+
+const joinCompleted = "Join completed. Synced with %d initial agents"
 
 var errNoSeeds = errors.New("the list of addresses is empty")
 
@@ -86,7 +89,8 @@ func (a *Agent) joinSeeds(source seeds.Source) (answered int, err error) {
 	if len(addrs) == 0 {
 		return 0, err
 	}
-	return a.join(a.ctx, addrs, a.o.serf.replay)
+	answered, err = a.join(a.ctx, addrs, a.o.serf.replay)
+	return answered, a.o.explainJoin(err)
 }
 
 // retryJoin repeats a join that has failed with err, as -retry-interval and -retry-max say. It returns false if the agent ends.
@@ -102,6 +106,7 @@ func (a *Agent) retryJoin(err error) bool {
 		var answered int
 		if answered, err = a.joinSeeds(a.o.seeds); answered > 0 {
 			a.log.Info("joined", "status", a.list.Status())
+			a.console.steps.Info(fmt.Sprintf(joinCompleted, answered))
 			return true
 		}
 		err = cmp.Or(err, errNoSeeds)
@@ -112,17 +117,28 @@ func (a *Agent) retryJoin(err error) bool {
 
 // join ignores earlier user events unless replay is set, because they would be printed with the present time.
 func (a *Agent) join(ctx context.Context, addrs []string, replay bool) (answered int, err error) {
-	hint := "does not speak Serf's protocol. If its members are plain memberlist programs, start this agent with -plain"
+	a.console.steps.Info(fmt.Sprintf("joining: %v replay: %v", addrs, replay))
 	if a.o.plain {
-		hint = "is not plain memberlist. If its members are agents or use Serf, start this agent without -plain and -meta"
 		answered, err = a.list.JoinContext(ctx, addrs)
 	} else {
 		answered, err = a.node.JoinContext(ctx, addrs, !replay)
+	}
+	if answered > 0 {
+		a.console.steps.Info(fmt.Sprintf("joined: %d nodes", answered))
 	}
 	if a.o.serf.named { // Serf's agent does not come back to an address, so a seed can be taken out of the cluster
 		for _, addr := range addrs {
 			a.list.Forget(addr)
 		}
+	}
+	return answered, err
+}
+
+// explainJoin adds advice to the error of a join, which may be nil.
+func (o *Options) explainJoin(err error) error {
+	hint := "does not speak Serf's protocol. If its members are plain memberlist programs, start this agent with -plain"
+	if o.plain {
+		hint = "is not plain memberlist. If its members are agents or use Serf, start this agent without -plain and -meta"
 	}
 	if failed, ok := errors.AsType[*memberlist.JoinError](err); ok { // drops the heading and the bullets
 		err = errors.Join(failed.Unwrap()...)
@@ -134,7 +150,7 @@ func (a *Agent) join(ctx context.Context, addrs []string, replay bool) (answered
 	if err != nil && strings.Contains(err.Error(), "delegate protocol version") {
 		err = fmt.Errorf("%w; that cluster %s", err, hint)
 	}
-	return answered, err
+	return err
 }
 
 // isList reports whether a value of -join has a srv:NAME or a file:PATH. With a port behind the colon it is a host.

@@ -55,6 +55,9 @@ func (a *Agent) openLog() error {
 		}})
 	}
 	a.log = slog.New(kindAdviser{slog.NewMultiHandler(all...), a.o.plain})
+	if a.console.steps = slog.New(slog.DiscardHandler); a.o.serf.named {
+		a.console.steps = a.log
+	}
 	return nil
 }
 

@@ -62,7 +62,11 @@ func (a *Agent) createMember(in inbox) (err error) {
 		return bindError(failed)
 	}
 	if err == nil {
-		a.onClose(func() { a.member().Shutdown() })
+		a.onClose(func() {
+			a.console.steps.Info("requesting serf shutdown")
+			a.member().Shutdown()
+			a.console.steps.Info("shutdown complete")
+		})
 	}
 	return err
 }

@@ -64,7 +64,7 @@ func (a *Agent) listenRPC() (net.Listener, error) {
 // serveRPC answers clients on l, which may be nil, until the agent stops.
 func (a *Agent) serveRPC(l net.Listener) {
 	a.rpc = &serfrpc.Server{
-		Node: a.node, AuthKey: a.o.rpc.authKey, Log: a.log, Leave: a.askToLeave, JoinsOnce: a.o.serf.named,
+		Node: a.node, AuthKey: a.o.rpc.authKey, Log: a.log, Leave: a.askToLeave, Join: a.join,
 		ChangeTags: func(ctx context.Context, set map[string]string, remove []string) error {
 			_, err := a.tags.serve(ctx, TagsRequest{set, remove})
 			return err

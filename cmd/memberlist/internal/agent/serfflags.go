@@ -81,7 +81,8 @@ var serfTimes = []string{"leave-timeout", "retry-interval", "reconnect-interval"
 func (d dialect) isUnset(name, value string) bool {
 	own := d.ownFlag(name)
 	span, err := time.ParseDuration(value)
-	return d.merges && (value == "" && own != "config" && !slices.Contains(keyFlags, own) ||
+	isJoin := d.named && (own == "start-join" || own == "join") // Serf fails to join the empty address
+	return d.merges && (value == "" && own != "config" && !isJoin && !slices.Contains(keyFlags, own) ||
 		err == nil && span == 0 && slices.Contains(serfTimes, own) ||
 		value == "0" && (own == "protocol" || own == "retry-max" || strings.HasSuffix(own, "-size-limit")))
 }

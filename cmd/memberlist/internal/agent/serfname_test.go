@@ -54,3 +54,22 @@ func TestSerfKeepsItsKeyOverAReload(t *testing.T) {
 		}
 	})
 }
+
+func TestSerfRefusesToJoinNobody(t *testing.T) {
+	inFolderWith(t, map[string]string{"blank": `{"start_join": [""]}`, "none": `{"start_join": []}`})
+	for args, refused := range map[string]bool{
+		"-join=": true, "-join=,": true, "-config-file blank": true, "-retry-join= -retry-max 1": true,
+		"-join= -join a": false, "-config-file none": false, "-retry-join=": false,
+	} {
+		if _, err := LoadAsSerf(strings.Fields(args), environment{}.lookup); (err != nil) != refused {
+			t.Errorf("%s: got %v", args, err)
+		}
+	}
+}
+
+func TestSerfLogsTheEndOfARetriedJoin(t *testing.T) {
+	withSerfs(t, func(t *testing.T, open openFunc) {
+		open("a", "")
+		open("b", "-retry-join "+firstAgent).shows("agent: Join completed. Synced with 1 initial agents")
+	})
+}

@@ -79,3 +79,10 @@ func (o *telemetryOptions) export(own *status.MetricSink) {
 		metrics.NewGlobal(&metrics.Config{FilterDefault: true, TimerGranularity: time.Millisecond}, metrics.FanoutSink{own, named})
 	}
 }
+
+// flush waits for the last metrics, such as those of the leave. The sinks send every 100 ms, and have no call for that.
+func (o *telemetryOptions) flush() {
+	if o.statsd+o.statsite != "" {
+		time.Sleep(200 * time.Millisecond)
+	}
+}

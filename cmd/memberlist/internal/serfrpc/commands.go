@@ -71,12 +71,7 @@ func (c *client) forceLeave(r request) (any, error) {
 }
 
 func (c *client) join(r request) (any, error) {
-	n, err := c.Node.JoinContext(c.ctx, r.Existing, !r.Replay)
-	if c.JoinsOnce {
-		for _, addr := range r.Existing {
-			c.Node.Memberlist().Forget(addr)
-		}
-	}
+	n, err := c.Join(c.ctx, r.Existing, r.Replay)
 	return fields{"Num": n}, err
 }
 

@@ -21,6 +21,7 @@ import (
 	"sync"
 	"time"
 
+	metrics "github.com/hashicorp/go-metrics"
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
@@ -50,8 +51,7 @@ type Server struct {
 	AuthKey string // empty: clients need none
 	Log     *slog.Logger
 
-	JoinsOnce bool // the node does not come back to the addresses of a join
-
+	Join       func(ctx context.Context, addrs []string, replay bool) (answered int, err error)
 	Leave      func(context.Context) error // leaves the cluster, and stops the agent
 	ChangeTags func(ctx context.Context, set map[string]string, remove []string) error
 	OpenLog    func(ctx context.Context, level string) (<-chan status.Event, error) // Topic is the level
@@ -107,6 +107,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) {
 }
 
 func (s *Server) serveConn(ctx context.Context, conn net.Conn) {
+	metrics.IncrCounter([]string{"agent", "ipc", "accept"}, 1)
 	c, err := s.admit(conn)
 	if err == nil {
 		err = c.serve(ctx)
@@ -214,6 +215,7 @@ const (
 // handle returns an error if the connection must end: after a wrong key, and after
 // an unknown command, which may or may not have a body.
 func (c *client) handle(r request) (err error) {
+	metrics.IncrCounter([]string{"agent", "ipc", "command"}, 1)
 	var body any
 	switch command, known := commands[r.command]; {
 	case !known:
