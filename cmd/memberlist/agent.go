@@ -13,6 +13,7 @@ import (
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/version"
 )
 
 // Not every platform has names for these signals.
@@ -75,7 +76,7 @@ func runAgent(c *client, fs *flag.FlagSet, load func([]string, func(string) (str
 	signal.Notify(reload, hangUp)
 	defer signal.Stop(reload)
 	signal.Notify(make(chan os.Signal, 1), brokenPipe) // handlers would inherit signal.Ignore
-	a, err := agent.Start(o, agent.Process{In: c.in, Out: c.out, Err: c.err, Stop: stop, Reload: reload, Version: buildVersion()})
+	a, err := agent.Start(o, agent.Process{In: c.in, Out: c.out, Err: c.err, Stop: stop, Reload: reload, Version: version.String()})
 	if err != nil {
 		return err
 	}

@@ -35,12 +35,8 @@ func isTerminal(w io.Writer) bool {
 	if checked, ok := w.(*checkedWriter); ok {
 		w = checked.Writer
 	}
-	f, ok := w.(*os.File)
-	if term := os.Getenv("TERM"); !ok || term == "" || term == "dumb" {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
+	term := os.Getenv("TERM")
+	return term != "" && term != "dumb" && human.IsDevice(w)
 }
 
 // measured returns a round trip as text, or noValue if it is zero.

@@ -13,13 +13,11 @@ var versionVerb = verb{
 	define: func(*flag.FlagSet) action {
 		return func(c *client, _ []string) error {
 			platform, oldest, newest := runtime.GOOS+"/"+runtime.GOARCH, memberlist.ProtocolVersionMin, memberlist.ProtocolVersionMax
-			if !c.printedJSON(map[string]any{"version": buildVersion(), "go": runtime.Version(), "platform": platform, "protocol_min": oldest, "protocol_max": newest}) {
-				c.say("memberlist %s (%s, %s)", buildVersion(), runtime.Version(), platform)
+			if !c.printedJSON(map[string]any{"version": version.String(), "go": runtime.Version(), "platform": platform, "protocol_min": oldest, "protocol_max": newest}) {
+				c.say("memberlist %s (%s, %s)", version.String(), runtime.Version(), platform)
 				c.say("protocol versions %d to %d", oldest, newest)
 			}
 			return nil
 		}
 	},
 }
-
-func buildVersion() string { return version.String() }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -23,6 +24,13 @@ func Text(text string) string {
 		}
 	}
 	return b.String()
+}
+
+// IsDevice reports whether w is a terminal or another device, and not a pipe or a file.
+func IsDevice(w io.Writer) bool {
+	f, _ := w.(*os.File)
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
 // Table writes rows in columns that are two blanks apart. The cells pass through Text.

@@ -2,6 +2,7 @@ package serfcli
 
 import (
 	"flag"
+	"io"
 	"maps"
 	"math"
 	"slices"
@@ -77,57 +78,45 @@ var queryVerb = verb{
 			case err != nil:
 				return err
 			case *relays < 0 || *relays > math.MaxUint8:
-				s.say("Relay factor must be between 0 and 255")
-				return errSaid
+				return refusal("Relay factor must be between 0 and 255")
 			case *format != "text" && *format != "json":
-				s.say("Invalid format: %s", *format)
-				return errSaid
+				return refusal("Invalid format: %s", *format)
 			}
 			maps.Copy(body, fields{"FilterNodes": nodes, "FilterTags": tags, "RequestAck": !*noAck, "RelayFactor": *relays, "Timeout": *timeout})
 			if err := s.call("query", body, nil, "Error sending query"); err != nil {
 				return err
-			} else if *format == "json" {
-				return s.printAnswersAsJSON()
 			}
-			s.say("Query '%s' dispatched", args[0])
-			return s.printAnswers(!*noAck)
+			return s.printAnswers(args[0], *format == "json", !*noAck)
 		}
 	},
 }
 
-func (s *session) printAnswers(withAcks bool) error {
-	counts := map[string]int{}
-	if s.followQuery(func(r queryRecord) {
-		switch counts[r.Type]++; r.Type {
-		case "ack":
-			s.say("Ack from '%s'", human.Text(r.From))
-		case "response": // scripts need the answer as it is, with all its lines
-			s.say("Response from '%s': %s", human.Text(r.From), s.harmless(strings.TrimSuffix(string(r.Payload), "\n")))
-		}
-	}) {
-		return errSaid
+func (s *session) printAnswers(name string, asJSON, withAcks bool) error {
+	out := s.out
+	if asJSON {
+		s.out = io.Discard
 	}
-	if withAcks {
-		s.say("Total Acks: %d", counts["ack"])
-	}
-	s.say("Total Responses: %d", counts["response"])
-	return nil
-}
-
-func (s *session) printAnswersAsJSON() error {
+	s.say("Query '%s' dispatched", name)
 	var acks []string
-	answers := map[string]string{}
+	answers, count := map[string]string{}, 0
 	if s.followQuery(func(r queryRecord) {
 		switch r.Type {
 		case "ack":
 			acks = append(acks, r.From)
-		case "response":
-			answers[r.From] = string(r.Payload)
+			s.say("Ack from '%s'", human.Text(r.From))
+		case "response": // scripts need the answer as it is, with all its lines
+			answers[r.From], count = string(r.Payload), count+1
+			s.say("Response from '%s': %s", human.Text(r.From), s.harmless(strings.TrimSuffix(string(r.Payload), "\n")))
 		}
 	}) {
 		return errSaid
+	} else if asJSON {
+		return printJSON(out, fields{"Acks": acks, "Responses": answers})
+	} else if withAcks {
+		s.say("Total Acks: %d", len(acks))
 	}
-	return printJSON(s.out, fields{"Acks": acks, "Responses": answers})
+	s.say("Total Responses: %d", count)
+	return nil
 }
 
 var reachabilityVerb = verb{
@@ -166,8 +155,7 @@ func (s *session) reachability(verbose bool) error {
 			}
 		}
 	}) {
-		s.say("Test interrupted")
-		return errSaid
+		return refusal("Test interrupted")
 	}
 	if verbose {
 		s.say("Query time: %.2f sec, time to last response: %.2f sec", time.Since(began).Seconds(), last.Seconds())

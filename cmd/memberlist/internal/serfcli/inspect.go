@@ -3,8 +3,6 @@ package serfcli
 import (
 	"flag"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/swimguard/memberlist/internal/human"
@@ -26,14 +24,10 @@ var infoVerb = verb{
 			if err != nil {
 				return err
 			}
-			var text strings.Builder
-			for _, section := range slices.Sorted(maps.Keys(facts)) {
-				fmt.Fprintf(&text, "%s:\n", section)
-				for _, name := range slices.Sorted(maps.Keys(facts[section])) {
-					fmt.Fprintf(&text, "\t%s = %s\n", name, facts[section][name])
-				}
-			}
-			return s.print(*format, facts, text.String())
+			sections := byKey(facts, func(section string, values map[string]string) string {
+				return section + ":\n" + strings.Join(byKey(values, func(name, value string) string { return "\t" + name + " = " + value + "\n" }), "")
+			})
+			return s.print(*format, facts, strings.Join(sections, ""))
 		}
 	},
 }
@@ -56,18 +50,15 @@ func (s *session) monitor(level string) error {
 	if follow(s, func(record fields) bool {
 		if line, isLog := record["Log"]; isLog {
 			s.say("%s", s.harmless(fmt.Sprintf("%s", line)))
-			return true
-		}
-		s.say("Event Info:")
-		for _, name := range slices.Sorted(maps.Keys(record)) {
-			s.say("\t%s: %#v", human.Text(name), record[name])
+		} else {
+			lines := byKey(record, func(name string, value any) string { return fmt.Sprintf("\n\t%s: %#v", human.Text(name), value) })
+			s.say("Event Info:%s", strings.Join(lines, ""))
 		}
 		return true
 	}) {
 		return nil
 	}
-	s.say("\nRemote side ended the monitor! The agent has stopped, or the connection broke.")
-	return errSaid
+	return refusal("\nRemote side ended the monitor! The agent has stopped, or the connection broke.")
 }
 
 // release is the release of Serf whose command this package follows.
@@ -75,10 +66,8 @@ const release = "0.11.0"
 
 var versionVerb = verb{
 	name: "version", summary: "Print the release of Serf that this command stands in for", local: true,
-	define: func(*flag.FlagSet) action {
-		return func(s *session, _ []string) error {
-			s.say("%s\nAgent Protocol: %d (Understands back to: %d)", release, serf.ProtocolVersionMax, serf.ProtocolVersionMin)
-			return nil
-		}
+	act: func(s *session, _ []string) error {
+		s.say("%s\nAgent Protocol: %d (Understands back to: %d)", release, serf.ProtocolVersionMax, serf.ProtocolVersionMin)
+		return nil
 	},
 }

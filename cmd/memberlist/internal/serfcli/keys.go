@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"flag"
 	"fmt"
-	"maps"
 	"slices"
 )
 
@@ -44,8 +43,7 @@ var keysVerb = verb{
 			case len(chosen) == 0:
 				return misuse("")
 			case len(chosen) > 1 || *list:
-				s.say("Only one of -install, -use, -remove, or -list allowed")
-				return errSaid
+				return refusal("Only one of -install, -use, -remove, or -list allowed")
 			}
 			_, err := s.askForKeys(chosen[0], chosen[0].flag+"-key", fields{"Key": *keys[chosen[0]]})
 			return err
@@ -59,11 +57,7 @@ func (s *session) askForKeys(step keyStep, command string, body fields) (reply k
 	}
 	s.say("==> %s", step.before)
 	if err = s.call(command, body, &reply, step.ifFailed); err != nil {
-		var rows [][]string
-		for _, name := range slices.Sorted(maps.Keys(reply.Messages)) {
-			rows = append(rows, []string{"failed:", name, reply.Messages[name]})
-		}
-		if len(rows) > 0 {
+		if rows := byKey(reply.Messages, func(name, text string) []string { return []string{"failed:", name, text} }); len(rows) > 0 {
 			s.say("%s", columns(rows))
 		}
 		s.say("")
@@ -73,21 +67,16 @@ func (s *session) askForKeys(step keyStep, command string, body fields) (reply k
 
 func (s *session) listKeys() error {
 	reply, err := s.askForKeys(keyListing, "list-keys", nil)
-	var rows [][]string
-	for _, key := range slices.Sorted(maps.Keys(reply.Keys)) {
-		rows = append(rows, []string{key, fmt.Sprintf("[%d/%d]", reply.Keys[key], reply.NumNodes)})
-	}
+	rows := byKey(reply.Keys, func(key string, n int) []string { return []string{key, fmt.Sprintf("[%d/%d]", n, reply.NumNodes)} })
 	return s.sayIfDone(err, "\n%s", columns(rows))
 }
 
 var keygenVerb = verb{
 	name: "keygen", summary: "Print a new encryption key", local: true,
-	define: func(*flag.FlagSet) action {
-		return func(s *session, _ []string) error {
-			key := make([]byte, 32)
-			rand.Read(key)
-			s.say("%s", base64.StdEncoding.EncodeToString(key))
-			return nil
-		}
+	act: func(s *session, _ []string) error {
+		key := make([]byte, 32)
+		rand.Read(key)
+		s.say("%s", base64.StdEncoding.EncodeToString(key))
+		return nil
 	},
 }

@@ -4,9 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"maps"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -74,7 +72,8 @@ var membersVerb = verb{
 			for _, m := range reply.Members {
 				addr := net.JoinHostPort(net.IP(m.Addr).String(), strconv.Itoa(int(m.Port)))
 				members = append(members, Member{m.Name, addr, m.Port, m.Tags, m.Status, map[string]uint8{"min": m.DelegateMin, "max": m.DelegateMax, "version": m.DelegateCur}})
-				row := []string{m.Name, addr, m.Status, joinTags(m.Tags)}
+				pairs := byKey(m.Tags, func(key, value string) string { return key + "=" + value })
+				row := []string{m.Name, addr, m.Status, strings.Join(pairs, ",")}
 				if *detailed {
 					row = append(row, fmt.Sprintf("Protocol Version: %d", m.DelegateCur), fmt.Sprintf("Available Protocol Range: [%d, %d]", m.DelegateMin, m.DelegateMax))
 				}
@@ -83,14 +82,6 @@ var membersVerb = verb{
 			return s.print(*format, membersObject(members), columns(rows))
 		}
 	},
-}
-
-func joinTags(tags map[string]string) string {
-	var pairs []string
-	for _, key := range slices.Sorted(maps.Keys(tags)) {
-		pairs = append(pairs, key+"="+tags[key])
-	}
-	return strings.Join(pairs, ",")
 }
 
 var joinVerb = verb{
@@ -110,10 +101,8 @@ var joinVerb = verb{
 
 var leaveVerb = verb{
 	name: "leave", summary: "Make the agent leave the cluster and stop",
-	define: func(*flag.FlagSet) action {
-		return func(s *session, _ []string) error {
-			return s.sayIfDone(s.call("leave", nil, nil, "Error leaving"), "Graceful leave complete")
-		}
+	act: func(s *session, _ []string) error {
+		return s.sayIfDone(s.call("leave", nil, nil, "Error leaving"), "Graceful leave complete")
 	},
 }
 
@@ -151,7 +140,7 @@ var tagsVerb = verb{
 
 var rttVerb = verb{
 	name: "rtt", args: "[options] node1 [node2]", summary: "Estimate the round trip between two members, or from the agent to one",
-	define: func(*flag.FlagSet) action { return rtt },
+	act: rtt,
 }
 
 func rtt(s *session, names []string) error {
@@ -172,8 +161,7 @@ func rtt(s *session, names []string) error {
 		if err := s.call("get-coordinate", fields{"Node": name}, &of[i], "Error getting coordinates"); err != nil {
 			return err
 		} else if !of[i].Ok {
-			s.say("Could not find a coordinate for node %q", name)
-			return errSaid
+			return refusal("Could not find a coordinate for node %q", name)
 		}
 	}
 	if !of[0].Coord.IsCompatibleWith(&of[1].Coord) {

@@ -33,8 +33,9 @@ type verb struct {
 	name, args, summary string
 	local               bool // the verb asks no agent, and ignores its arguments
 
-	// define adds the verb's own flags, and returns the function that reads them.
+	// define adds the verb's own flags, and returns the function that reads them. A verb without flags has act.
 	define func(fs *flag.FlagSet) action
+	act    action
 }
 
 // An action returns an error whose text is ready to be printed.
@@ -101,7 +102,10 @@ func (v verb) flags(s *session) (*flag.FlagSet, action) {
 		fs.StringVar(&s.key, "rpc-auth", "", "the `key` that the agent asks for (default: $SERF_RPC_AUTH)")
 		s.addr, s.key = cmp.Or(os.Getenv("SERF_RPC_ADDR"), defaultAddr), os.Getenv("SERF_RPC_AUTH") // not as defaults, which help would print
 	}
-	return fs, v.define(fs)
+	if v.define != nil {
+		v.act = v.define(fs)
+	}
+	return fs, v.act
 }
 
 const defaultAddr = "127.0.0.1:7373"

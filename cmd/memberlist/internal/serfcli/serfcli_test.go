@@ -152,7 +152,7 @@ func TestOnlyADeviceIsSparedControlCharacters(t *testing.T) {
 	}
 	defer device.Close()
 	const text = "a\tb\n\x1b[2J"
-	for out, want := range map[io.Writer]string{new(strings.Builder): text, device: "a\tb\n\ufffd[2J"} {
+	for out, want := range map[io.Writer]string{new(strings.Builder): text, device: "a\tb\n\\x1b[2J"} {
 		if got := (&session{out: out}).harmless(text); got != want {
 			t.Errorf("%T gets %q, want %q", out, got, want)
 		}

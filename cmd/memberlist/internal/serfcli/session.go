@@ -6,10 +6,12 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/signal"
+	"regexp"
+	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfrpc"
@@ -34,6 +36,9 @@ func failure(words string, err error) error {
 	return fmt.Errorf("%s: %w", words, err)
 }
 
+// refusal is an error in Serf's words.
+func refusal(format string, args ...any) error { return fmt.Errorf(format, args...) }
+
 // connect reaches the agent, once.
 func (s *session) connect() (err error) {
 	if s.conn == nil {
@@ -44,16 +49,10 @@ func (s *session) connect() (err error) {
 
 // harmless returns a member's text as it is for a pipe or a file, and without control characters for a terminal.
 func (s *session) harmless(text string) string {
-	f, _ := s.out.(*os.File)
-	if info, err := f.Stat(); err != nil || info.Mode()&os.ModeCharDevice == 0 {
+	if !human.IsDevice(s.out) {
 		return text
 	}
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) && r != '\n' && r != '\t' {
-			return utf8.RuneError
-		}
-		return r
-	}, text)
+	return regexp.MustCompile("[^\n\t]+").ReplaceAllStringFunc(text, human.Text)
 }
 
 func (s *session) close() {
@@ -107,7 +106,7 @@ func (s *session) print(format string, value any, text string) error {
 		s.say("%s", strings.TrimSpace(text))
 		return nil
 	}
-	return failure("Encoding error", fmt.Errorf(`%s "%s"`, "Invalid output format", format))
+	return refusal(`Encoding error: Invalid output format "%s"`, format)
 }
 
 func printJSON(w io.Writer, value any) error {
@@ -136,13 +135,21 @@ func columns(rows [][]string) string {
 	return strings.Join(lines, "\n")
 }
 
+// byKey returns what line makes of each entry, in the order of the keys.
+func byKey[V, L any](m map[string]V, line func(string, V) L) (lines []L) {
+	for _, key := range slices.Sorted(maps.Keys(m)) {
+		lines = append(lines, line(key, m[key]))
+	}
+	return lines
+}
+
 // parseTags reads words of the form key=value. The last value of a key wins.
 func parseTags(words []string) (map[string]string, error) {
 	tags := map[string]string{}
 	for _, word := range words {
 		key, value, ok := strings.Cut(word, "=")
 		if !ok || key == "" {
-			return nil, failure("Error: Invalid tag", fmt.Errorf("'%s'", word))
+			return nil, refusal("Error: Invalid tag: '%s'", word)
 		}
 		tags[key] = value
 	}
