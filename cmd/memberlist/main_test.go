@@ -51,7 +51,7 @@ func TestCommandLineExitStatuses(t *testing.T) {
 		{"members -names -json", exitUsage, "", "exclude each other"},
 		{"map -for 1h", exitUsage, "", "-for needs -every"},
 		{"version -json", exitOK, `"protocol_max":5`, ""},
-		{"agent -print-config -json", exitOK, `{"name":"history","value":"6h","source":"default"}`, ""},
+		{"agent -print-config -json -bind 127.0.0.1:0 -socket off", exitOK, `{"name":"history","value":"6h","source":"default"}`, ""},
 	} {
 		status, out, errOut := runCaptured(strings.Fields(tc.args)...)
 		if status != tc.status {
@@ -74,7 +74,7 @@ func TestAgentRefusesAMisspelledVariable(t *testing.T) {
 		name, value, _ := strings.Cut(entry, "=")
 		t.Setenv("MEMBERLIST_"+name, value)
 	}
-	if status, _, errOut := runCaptured("agent", "-print-config"); status != exitOK {
+	if status, _, errOut := runCaptured("agent", "-print-config", "-bind=127.0.0.1:0"); status != exitOK {
 		t.Fatal(errOut)
 	}
 	for name, want := range map[string]string{

@@ -33,7 +33,7 @@ func TestPrintConfigFindsWhatTheStartWould(t *testing.T) {
 		"-join file:seeds -join-once":              `[] -join: seeds, line 1: "a:x" is no address`,
 		"-start-join file:missing":                 "[] -start-join: ",
 		"-snapshot huge":                           "[] -snapshot: failed to read snapshot: huge is larger",
-		"-http :7946 -bind 127.0.0.1":              "-bind and -http both have the port 7946",
+		"-http 192.0.2.1:7946 -bind 192.0.2.1":     "-bind and -http both have the port 7946",
 		"-start-join file:empty":                   "[] -start-join: ",
 		"-snapshot seeds":                          "Skipped lines of the snapshot seeds that cannot be read: 1",
 		"-tags-file none/tags":                     "[the tags are not saved",
