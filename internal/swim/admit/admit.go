@@ -13,9 +13,9 @@ import (
 )
 
 // Gate holds what one node has allowed lately.
-type Gate[X comparable] struct {
+type Gate struct {
 	p     *swim.Params
-	table *table.Table[X] // its members are only read
+	table *table.Table // its members are only read
 
 	hosts      hosts
 	gossiped   newcomers   // how many more unknown members gossip may bring
@@ -26,13 +26,13 @@ type Gate[X comparable] struct {
 }
 
 // New returns a gate that has allowed nothing yet.
-func New[X comparable](p *swim.Params, members *table.Table[X]) Gate[X] {
-	return Gate[X]{p: p, table: members}
+func New(p *swim.Params, members *table.Table) Gate {
+	return Gate{p: p, table: members}
 }
 
 // Newcomer reports whether one more unknown member may come, and counts it. Gossip and push/pulls are counted
 // apart, so forged packets do not keep out the members that push/pulls bring.
-func (g *Gate[X]) Newcomer(now time.Time, byPushPull bool) bool {
+func (g *Gate) Newcomer(now time.Time, byPushPull bool) bool {
 	most := max(MaxNewcomers, g.table.Len())
 	if byPushPull {
 		return g.merged.admit(now, most)
@@ -41,14 +41,14 @@ func (g *Gate[X]) Newcomer(now time.Time, byPushPull bool) bool {
 }
 
 // PushPullBegins makes room for the other node, which comes first in its table.
-func (g *Gate[X]) PushPullBegins() { g.merged.left = max(g.merged.left, 1) }
+func (g *Gate) PushPullBegins() { g.merged.left = max(g.merged.left, 1) }
 
 // maxTrusted is how many members count as heard in NewcomerTime only because their own host has
 // announced them. A stranger can invent any number on its own host. Further ones have to answer.
 const maxTrusted = 16
 
 // Trusts reports whether one more member may count as heard because its own host has announced it, and counts it.
-func (g *Gate[X]) Trusts(now time.Time) bool { return g.trusted.admit(now, maxTrusted) }
+func (g *Gate) Trusts(now time.Time) bool { return g.trusted.admit(now, maxTrusted) }
 
 // newcomers counts how many more unknown members may come within NewcomerTime.
 type newcomers struct {
@@ -70,7 +70,7 @@ func (n *newcomers) admit(now time.Time, most int) bool {
 }
 
 // NewcomerAnswered makes room for more newcomers, because one of them has answered this node.
-func (g *Gate[X]) NewcomerAnswered() {
+func (g *Gate) NewcomerAnswered() {
 	if n := &g.gossiped; n.earned < MaxEarned {
 		n.earned += EarnedByAnswer
 		n.left += EarnedByAnswer

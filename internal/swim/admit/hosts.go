@@ -52,7 +52,7 @@ const maxHostReads = 1 << 23
 // NoteHost learns from the ping of the member at known whether addresses are translated. Anybody can forge
 // such a ping. So one other host is only accepted as a member's. After a second one, this node
 // accepts news from all hosts.
-func (g *Gate[X]) NoteHost(now time.Time, from *swim.Endpoint, known netip.AddrPort) {
+func (g *Gate) NoteHost(now time.Time, from *swim.Endpoint, known netip.AddrPort) {
 	h := &g.hosts
 	switch host := from.Addr.Addr(); {
 	case !host.IsValid():
@@ -71,7 +71,7 @@ func (g *Gate[X]) NoteHost(now time.Time, from *swim.Endpoint, known netip.AddrP
 // pingIsRecent reports whether a ping from that time still says something about addresses. Each member
 // probes this node once in as many intervals as there are members. A ping counts for translatedFor
 // such rounds.
-func (g *Gate[X]) pingIsRecent(now, pinged time.Time) bool {
+func (g *Gate) pingIsRecent(now, pinged time.Time) bool {
 	return now.Sub(pinged) < translatedFor*time.Duration(g.table.Len())*g.p.ProbeInterval
 }
 
@@ -79,31 +79,31 @@ const translatedFor = 3
 
 // portCounts reports whether a member on that host would send from the port that it announces. Between
 // hosts, ports may be mapped until a ping has shown that they are not.
-func (g *Gate[X]) portCounts(now time.Time, host netip.Addr) bool {
+func (g *Gate) portCounts(now time.Time, host netip.Addr) bool {
 	return g.p.SendsFromOwnPort && !g.pingIsRecent(now, g.hosts.portsTranslated) && (g.hosts.portsKept || host == g.hosts.own)
 }
 
 // SetOwnHost says on which host this node is.
-func (g *Gate[X]) SetOwnHost(host netip.Addr) { g.hosts.own = host }
+func (g *Gate) SetOwnHost(host netip.Addr) { g.hosts.own = host }
 
 // SetSender says where the message that is being handled came from. That is invalid in a push/pull.
-func (g *Gate[X]) SetSender(sender netip.AddrPort) { g.hosts.sender = sender }
+func (g *Gate) SetSender(sender netip.AddrPort) { g.hosts.sender = sender }
 
 // Sender returns what SetSender was told.
-func (g *Gate[X]) Sender() netip.AddrPort { return g.hosts.sender }
+func (g *Gate) Sender() netip.AddrPort { return g.hosts.sender }
 
 // AddressAdded says that a member has a new address, so a stranger may be a member now.
-func (g *Gate[X]) AddressAdded() {
+func (g *Gate) AddressAdded() {
 	if !g.hosts.isMember {
 		g.hosts.lastSender = netip.AddrPort{}
 	}
 }
 
 // MemberRemoved says that a member has left the table.
-func (g *Gate[X]) MemberRemoved() { g.hosts.lastSender = netip.AddrPort{} }
+func (g *Gate) MemberRemoved() { g.hosts.lastSender = netip.AddrPort{} }
 
 // SentByMember reports whether the message that is being handled came from a member, or may have.
-func (g *Gate[X]) SentByMember(now time.Time) bool {
+func (g *Gate) SentByMember(now time.Time) bool {
 	h, sender := &g.hosts, g.hosts.sender
 	if !sender.IsValid() || g.pingIsRecent(now, h.translated) || sender.Addr() == h.alias && g.pingIsRecent(now, h.aliasSeen) {
 		return true
@@ -116,7 +116,7 @@ func (g *Gate[X]) SentByMember(now time.Time) bool {
 		return h.isMember
 	}
 	h.read.Renew(now, time.Second)
-	isSender := func(m *table.Member[X]) bool {
+	isSender := func(m *table.Member) bool {
 		return (anyPort || m.Record().Port == sender.Port()) && m.Addr().Addr() == sender.Addr()
 	}
 	if h.read.Count < maxHostReads {
@@ -137,12 +137,12 @@ func (g *Gate[X]) SentByMember(now time.Time) bool {
 }
 
 // MayReadStranger reports whether this node may read the table of a stranger now.
-func (g *Gate[X]) MayReadStranger(now time.Time) bool {
+func (g *Gate) MayReadStranger(now time.Time) bool {
 	return !now.Before(g.hosts.askAgain) && g.p.PushPullInterval > 0
 }
 
 // ReadsStranger notes that it does.
-func (g *Gate[X]) ReadsStranger(now time.Time) {
+func (g *Gate) ReadsStranger(now time.Time) {
 	h := &g.hosts
 	if now.Sub(h.askAgain) >= g.p.PushPullInterval {
 		h.askPause = 0

@@ -16,15 +16,15 @@ func hostNumber(i int) netip.Addr {
 }
 
 // gateWithHosts returns a gate for n members, each on its own host.
-func gateWithHosts(n int, now time.Time) *Gate[int] {
-	g := new(New(new(swim.LAN()), new(table.Table[int])))
+func gateWithHosts(n int, now time.Time) *Gate {
+	g := new(New(new(swim.LAN()), new(table.Table)))
 	for i := range n {
 		g.table.Insert(&swim.Record{Node: swim.Node{Name: fmt.Sprint("n", i), Addr: hostNumber(i).AsSlice(), Port: 7946}}, 1, now)
 	}
 	return g
 }
 
-func (g *Gate[X]) believesHost(now time.Time, i int) bool {
+func (g *Gate) believesHost(now time.Time, i int) bool {
 	g.hosts.sender = netip.AddrPortFrom(hostNumber(i), 7946)
 	return g.SentByMember(now)
 }
@@ -48,7 +48,7 @@ func TestNewsFromEveryMemberOfALargeTableCounts(t *testing.T) {
 		t.Error("the host from which a member has moved counts, or its new one does not")
 	}
 	g.table.Set(g.table.All()[0], &swim.Record{Node: swim.Node{Name: "n0", State: swim.Dead}}, now)
-	g.table.RemoveGone(func(*table.Member[int]) bool { return true })
+	g.table.RemoveGone(func(*table.Member) bool { return true })
 	if g.believesHost(now, 0) {
 		t.Error("the host of a removed member counts")
 	}

@@ -26,7 +26,7 @@ const maxAskedHosts = 64
 
 // MayAskHost reports whether an unheard member on that host may get a last ping, and counts it. Each host gets one in
 // NewcomerTime, however many members it has. If the ping is not needed, the answer is no.
-func (g *Gate[X]) MayAskHost(now time.Time, host netip.Addr, needed bool) bool {
+func (g *Gate) MayAskHost(now time.Time, host netip.Addr, needed bool) bool {
 	a := &g.askedHosts
 	if now.Sub(a.since) >= NewcomerTime {
 		*a = askedHosts{since: now}
@@ -39,7 +39,7 @@ func (g *Gate[X]) MayAskHost(now time.Time, host netip.Addr, needed bool) bool {
 }
 
 // MayAsk reports whether a member may get a question now, and counts it.
-func (g *Gate[X]) MayAsk(now time.Time, heard bool) bool {
+func (g *Gate) MayAsk(now time.Time, heard bool) bool {
 	q := &g.questions
 	q.Renew(now, time.Second)
 	if q.Count >= MaxQuestions || q.Count >= MaxUnheardQuestions && !heard {

@@ -84,7 +84,7 @@ func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
 		a.broken = a.broken || broken
 		return
 	}
-	if m.Local.details().departure != nil || len(c.alarms.active) == maxAlarms {
+	if detailsOf(m).departure != nil || len(c.alarms.active) == maxAlarms {
 		return
 	}
 	if broken {
@@ -104,7 +104,7 @@ func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bo
 		return false
 	}
 	a := c.alarms.about(m)
-	return a != nil && a.broken || m.Local.details().wireBroke && c.table.StateAge(now, m) < c.p.AlarmTime()
+	return a != nil && a.broken || detailsOf(m).wireBroke && c.table.StateAge(now, m) < c.p.AlarmTime()
 }
 
 // resumeAlarm raises an alarm about the new incarnation of m. The evidence against the old one does not count,
@@ -122,10 +122,10 @@ func (c *Core) resumeAlarm(now time.Time, m *member) {
 // hurryUpdate lets a queued update of m travel like the news of a crash, because a witness has accused an older
 // incarnation. Members that have the update ignore the accusation, so the witness needs the update quickly.
 func (c *Core) hurryUpdate(now time.Time, m *member) {
-	if m.Local.news != nil && m.Local.news.Value.Class == gossip.Update {
+	if m.News != nil && m.News.Value.Class == gossip.Update {
 		c.pacer.Hurry(c.health.Unsettled(now))
 		// A push/pull may have raised m.incarnation without bringing the record.
-		c.queueUrgent(now, news{Kind: wire.TypeAlive, About: m, Incarnation: m.Local.news.Value.Incarnation}, 0)
+		c.queueUrgent(now, news{Kind: wire.TypeAlive, About: m, Incarnation: m.News.Value.Incarnation}, 0)
 	}
 }
 
@@ -148,7 +148,7 @@ func (c *Core) witnessesNeeded() int { return min(2, c.table.Live()-1) }
 // witnesses are missing. The last of them must have been known for long enough that the member
 // can call out: see countBrokenWire.
 func (a *alarm) verdictDue(p *swim.Params) (due time.Time, ok bool) {
-	sp := a.member.Local.details().suspicion
+	sp := detailsOf(a.member).suspicion
 	if !a.witness || sp == nil || sp.witnessedAt.IsZero() {
 		return time.Time{}, false
 	}
@@ -230,7 +230,7 @@ func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
 
 // addWitness records that an accuser of the suspect m is a witness.
 func (c *Core) addWitness(now time.Time, m *member, from string) {
-	sp := m.Local.details().suspicion
+	sp := detailsOf(m).suspicion
 	if len(sp.witnesses) == 2*swim.MaxWires || slices.Contains(sp.witnesses, from) {
 		return
 	}
@@ -252,7 +252,7 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 // verdict is overdue. When many members crash together, gossip misses a node now and then. The
 // question is the witness's accusation with a ping behind it, and the ack brings the verdict.
 func (c *Core) askForVerdict(now time.Time, m *member) {
-	sp := m.Local.details().suspicion
+	sp := detailsOf(m).suspicion
 	sp.askVerdictAt = time.Time{}
 	question := wire.Suspect{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(sp.witnesses[0]), Ended: true}
 	for _, to := range c.table.Pick(verdictAsked, c.rng, func(o *member) bool { return o.Record().Wired() && c.isPartner(now, o) }) {
@@ -279,7 +279,7 @@ func (c *Core) declareCrashed(now time.Time, a *alarm) bool {
 	if !a.broken && c.hasLivingNeighbour(now, a.member) {
 		return false // only the neighbour can tell a crash from a pause or a farewell
 	}
-	a.member.Local.details().suspicion.refused = a.refusals > 0
+	detailsOf(a.member).suspicion.refused = a.refusals > 0
 	c.bury(now, a.member, true)
 	return true
 }
@@ -312,7 +312,7 @@ func (c *Core) reportCrash(now time.Time, m *member) {
 		c.alarms.crashed, c.alarms.crashesFrom = map[string]bool{}, now
 	}
 	c.alarms.crashed[m.Name()] = true
-	sp := m.Local.details().suspicion
+	sp := detailsOf(m).suspicion
 	seen := len(sp.witnesses)
 	if !slices.Contains(sp.witnesses, c.p.Name) {
 		seen++ // in its last look

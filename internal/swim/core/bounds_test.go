@@ -265,7 +265,7 @@ func TestSlowSuspectsStopNoPushPull(t *testing.T) {
 		s.handleAlive(now, liar)
 		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: liar.Node, From: []byte("x")})
 		m := s.table.Find(liar.Node)
-		s.postpone(now, m.Local.details().suspicion.look)
+		s.postpone(now, detailsOf(m).suspicion.look)
 		s.startAnew(now, m, now)
 	}
 	if len(s.dials) != maxSuspectPulls {
@@ -294,7 +294,7 @@ func TestMemberThatHasStayedIsAskedAboutItsGoodbye(t *testing.T) {
 	s.setUnheard(m, true)
 	now = now.Add(time.Minute)
 	s.hearGoodbye(now, m, 1)
-	s.departureDue(now, m.Local.details().departure)
+	s.departureDue(now, detailsOf(m).departure)
 	if countSent(s, wire.TypeDead, "n1") == 0 {
 		t.Error("the member is not asked")
 	}

@@ -66,7 +66,7 @@ func (k *checker) members() {
 	c := k.c
 	unheard := 0
 	for _, m := range c.table.All() {
-		n, r := m.Record(), m.Local.details()
+		n, r := m.Record(), detailsOf(m)
 		if (r.suspicion != nil) != (n.State == swim.Suspect) {
 			k.broken.Add("%q is in state %d with suspicion %v", n.Name, n.State, r.suspicion != nil)
 		} else if r.suspicion != nil {
@@ -84,7 +84,7 @@ func (k *checker) members() {
 				k.broken.Add("%q is gone and about to leave", n.Name)
 			}
 		}
-		if m.Local.history().former != nil {
+		if historyOf(m).former != nil {
 			k.formers++
 		}
 		if r.unheard {
@@ -111,7 +111,7 @@ func (k *checker) suspicion(m *member, sp *suspicion) {
 		if look.member != m || c.awaited[look.seq] != any(look) {
 			k.broken.Add("the last look at %q is lost", m.Name())
 		}
-	} else if m.Local.details().departure == nil && !k.endsInTime(sp) {
+	} else if detailsOf(m).departure == nil && !k.endsInTime(sp) {
 		k.broken.Add("the suspicion of %q ends at %v, not at its deadline %v", m.Name(), sp.timer.At(), sp.deadline())
 	}
 }
@@ -147,7 +147,7 @@ func (k *checker) probes() {
 		if seq != p.seq {
 			continue // the second ping of a probe
 		}
-		if p.member.Local.details().probe != p || !p.timer.Scheduled() {
+		if detailsOf(p.member).probe != p || !p.timer.Scheduled() {
 			k.broken.Add("a probe of %q has lost its member or its deadline", p.member.Name())
 		}
 		if c.table.Named(p.member.Name()) != p.member {
@@ -171,7 +171,7 @@ func (k *checker) wires() {
 	}
 	for _, a := range c.alarms.active {
 		m := a.member
-		if m.Gone() || m.Incarnation() != a.incarnation || m.Local.details().departure != nil || c.awaited[a.seq] != any(a) {
+		if m.Gone() || m.Incarnation() != a.incarnation || detailsOf(m).departure != nil || c.awaited[a.seq] != any(a) {
 			k.broken.Add("the alarm about %q has outlived its reason", m.Name())
 		}
 	}
@@ -204,7 +204,7 @@ func (k *checker) deadlines() {
 	held := 0
 	for _, name := range c.damping.Held() {
 		held++
-		if m := c.table.Named(name); m == nil || !m.Local.details().hidden || m.Gone() {
+		if m := c.table.Named(name); m == nil || !detailsOf(m).hidden || m.Gone() {
 			k.broken.Add("%q is held down though it is not here", name)
 		}
 	}

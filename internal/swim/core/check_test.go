@@ -34,37 +34,39 @@ func TestCheckNotices(t *testing.T) {
 		{"metadata too long", func(s *Core, _ time.Time, b *member) { b.Record().Meta = make([]byte, swim.MaxMeta+1) }, "metadata of 513"},
 		{"no address", func(s *Core, _ time.Time, b *member) { b.Record().Addr = nil }, "no valid address"},
 		{"suspicion without state", func(s *Core, _ time.Time, b *member) {
-			b.Local.editDetails(func(r *details) { r.suspicion = &suspicion{} })
+			editDetails(b, func(r details) details { r.suspicion = &suspicion{}; return r })
 		}, "with suspicion true"},
 		{"suspicion without deadline", func(s *Core, now time.Time, b *member) {
 			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
-			s.timers.Remove(&b.Local.details().suspicion.timer)
+			s.timers.Remove(&detailsOf(b).suspicion.timer)
 		}, "no deadline of its own"},
 		{"suspicion too short", func(s *Core, now time.Time, b *member) {
 			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
-			s.timers.Set(protocolStart, &b.Local.details().suspicion.timer, now.Add(time.Second))
+			s.timers.Set(protocolStart, &detailsOf(b).suspicion.timer, now.Add(time.Second))
 		}, "not at its deadline"},
 		{"suspicion too long", func(s *Core, now time.Time, b *member) {
 			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
-			s.timers.Set(protocolStart, &b.Local.details().suspicion.timer, now.Add(time.Hour))
+			s.timers.Set(protocolStart, &detailsOf(b).suspicion.timer, now.Add(time.Hour))
 		}, "not at its deadline"},
 		{"too many accusers", func(s *Core, now time.Time, b *member) {
 			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
-			b.Local.details().suspicion.confirmers = make([]string, 5)
+			detailsOf(b).suspicion.confirmers = make([]string, 5)
 		}, "counts 5 of 0 accusers"},
 		{"last look lost", func(s *Core, now time.Time, b *member) {
 			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
 			s.startLastLook(now, b)
-			b.Local.details().suspicion.look = &lastLook{look{member: b}}
+			detailsOf(b).suspicion.look = &lastLook{look{member: b}}
 		}, "last look at \"b\" is lost"},
 		{"probe without member", func(s *Core, now time.Time, b *member) {
 			s.startProbe(now, b)
-			b.Local.editDetails(func(r *details) { r.probe = nil })
+			editDetails(b, func(r details) details { r.probe = nil; return r })
 		}, "has lost its member"},
 		{"deadline without reason", func(s *Core, now time.Time, _ *member) {
 			s.timers.Set(protocolStart, &deadline.Item[any]{}, now.Add(time.Hour))
 		}, "deadlines for"},
-		{"hidden for ever", func(s *Core, _ time.Time, b *member) { b.Local.editDetails(func(r *details) { r.hidden = true }) }, "0 members are held down, 1 are hidden"},
+		{"hidden for ever", func(s *Core, _ time.Time, b *member) {
+			editDetails(b, func(r details) details { r.hidden = true; return r })
+		}, "0 members are held down, 1 are hidden"},
 		{"no gossip round", func(s *Core, _ time.Time, _ *member) { s.timers.Remove(&s.rounds[roundGossip]) }, "no gossip round to come"},
 		{"streams pile up", func(s *Core, now time.Time, b *member) {
 			for range 30 {

@@ -441,7 +441,7 @@ func TestNodeThatLacksKeysAsksForAWholeTable(t *testing.T) {
 		t.Error("compares without keys")
 	}
 	for _, m := range slices.Clone(v.table.All()[1:]) {
-		m.Local.keepForeignVersions(wire.Credential{Key: keyNumber(1)}.Into(m.Record().Vsn()))
+		keepForeignVersions(m, wire.Credential{Key: keyNumber(1)}.Into(m.Record().Vsn()))
 	}
 	if !comparesNow() {
 		t.Error("does not compare with all keys")

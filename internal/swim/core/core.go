@@ -69,20 +69,20 @@ type Core struct {
 	rng *rand.Rand // makes all random choices
 
 	// The parts. They keep pointers to p and table, so a Core must not be copied.
-	table      table.Table[local]
-	gossip     gossip.Queue[member]
+	table      table.Table
+	gossip     gossip.Queue
 	pacer      gossip.Pacer
-	reconcile  reconcile.Reconciler[local]
-	gate       admit.Gate[local]
+	reconcile  reconcile.Reconciler
+	gate       admit.Gate
 	health     health.Health
-	heal       heal.Search[local]
-	damping    damping.Penalties[local]
+	heal       heal.Search
+	damping    damping.Penalties
 	heartbeats watch.Heartbeats
 
 	// The other members.
-	explained     []*member // those with evidence, in the order of their first piece
-	newcomer      *details  // shared by the unheard members that have no other details
-	unheard       int       // members that have not answered anybody: see heard
+	explained     []*member    // those with evidence, in the order of their first piece
+	newcomer      *table.Local // shared by the unheard members that have no other details
+	unheard       int          // members that have not answered anybody: see heard
 	census        census
 	unknown       swim.Record // the record of a newcomer until alive makes a real one
 	claims        claims
@@ -139,7 +139,7 @@ func New(p swim.Params, rng *rand.Rand) *Core {
 		pings:   pings{newSeq: rng.Uint32},
 		fx:      new(swim.Effects),
 
-		newcomer: &details{unheard: true, shared: true},
+		newcomer: newLocal(details{unheard: true, shared: true}),
 	}
 	c.health = health.New(&c.p, &c.table.Summary)
 	c.damping = damping.New(&c.p, &c.table)
@@ -182,7 +182,7 @@ func (c *Core) Start(now time.Time, self *swim.Node) {
 		if first := c.signing.first; first != nil {
 			c.incarnation, c.signing.first = first.entry.Incarnation, nil
 			c.table.SetIncarnation(m, c.incarnation)
-			c.self.Local.keepSigned(first)
+			keepSigned(c.self, first)
 		}
 		c.notify(swim.NoticeJoin, m, nil)
 		c.trace(swim.TraceEvent{Kind: swim.TraceAlive})
@@ -314,7 +314,7 @@ func (c *Core) trace(e swim.TraceEvent) { c.fx.Trace = append(c.fx.Trace, e) }
 // notify tells users about a change of m, unless m is hidden. was is the record that the
 // change replaces, or nil if users do not see one.
 func (c *Core) notify(kind swim.NoticeKind, m *member, was *swim.Record) {
-	if !m.Local.details().hidden {
+	if !detailsOf(m).hidden {
 		c.fx.Notices = append(c.fx.Notices, swim.Notice{Kind: kind, Node: m.Record(), Was: was})
 	}
 }

@@ -104,7 +104,7 @@ func (c *Core) Refused(now time.Time, id swim.DialID) {
 	c.Dialed(now, id, false)
 	switch what := d.asker.(type) {
 	case *lastLook:
-		sp := what.member.Local.details().suspicion
+		sp := detailsOf(what.member).suspicion
 		sp.refused = true
 		c.shortenLastLook(now, sp)
 	case *alarm:

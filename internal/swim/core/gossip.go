@@ -12,7 +12,7 @@ import (
 // tick, and a node without news does not wake up. A starved node lets the news about others gather, because
 // a packet costs it much the same whether it is full or not. Its own news may be a refutation, and does not wait.
 func (c *Core) wakeGossip(now time.Time) {
-	own, gather := c.self != nil && c.self.Local.news != nil, time.Duration(0)
+	own, gather := c.self != nil && c.self.News != nil, time.Duration(0)
 	if !own && c.health.Starved() {
 		gather = c.health.Patience()
 	}
@@ -161,7 +161,7 @@ func (c *Core) gossipIsBehind() bool { return c.pacer.IsBehind(c.gossip.Of(gossi
 // node joins would know about it, and a NodeSelectionDelegate may keep that member
 // from telling others.
 func (c *Core) dropGossip() {
-	if c.self != nil && c.self.Local.news != nil && c.self.Local.news.Transmits() == 0 {
+	if c.self != nil && c.self.News != nil && c.self.News.Transmits() == 0 {
 		c.own.announceAgain = true
 	}
 	c.ForgetNews()

@@ -8,6 +8,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/gossip"
 	"github.com/swimguard/memberlist/internal/swim/reconcile"
+	"github.com/swimguard/memberlist/internal/swim/table"
 	"github.com/swimguard/memberlist/internal/transmit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -38,7 +39,7 @@ func (c *Core) endLoadIfOver(now time.Time) {
 
 // cutHeadStart returns the head start with which news of a class is sent CutLimit times, or 0 if that news
 // needs the whole transmit limit.
-func (c *Core) cutHeadStart(now time.Time, class gossip.Class) int {
+func (c *Core) cutHeadStart(now time.Time, class table.Class) int {
 	if class < gossip.Join || !c.missesAreRepaired(now) {
 		return 0
 	}
@@ -47,7 +48,7 @@ func (c *Core) cutHeadStart(now time.Time, class gossip.Class) int {
 
 // cutShort returns cutHeadStart for news that is being queued under load. If that cuts the news short, it also
 // asks for extra rounds.
-func (c *Core) cutShort(now time.Time, class gossip.Class) (headStart int) {
+func (c *Core) cutShort(now time.Time, class table.Class) (headStart int) {
 	switch headStart = c.cutHeadStart(now, class); {
 	case headStart == 0:
 	case class == gossip.Join:
@@ -115,7 +116,7 @@ func (c *Core) loadRound(now time.Time) {
 // loadTarget is patternTarget under load, for a packet that begins with the class first. It returns nil for a
 // random member. Joins and updates never travel with a ping here, so zones need no second step among all
 // members, as they do in patternTarget.
-func (c *Core) loadTarget(now time.Time, first gossip.Class, limit int) *member {
+func (c *Core) loadTarget(now time.Time, first table.Class, limit int) *member {
 	sent, ok := c.pacer.LoadStep()
 	if !ok {
 		class := c.leadingClass(first)
@@ -129,8 +130,8 @@ func (c *Core) loadTarget(now time.Time, first gossip.Class, limit int) *member 
 
 // leadingClass returns the earliest class of InOrder(first) that has news. That news decides about the target of
 // the packet. A class that has only an update of this node is skipped, because the update takes little of the packet.
-func (c *Core) leadingClass(first gossip.Class) gossip.Class {
-	ownUpdate := c.self != nil && c.self.Local.news != nil && c.announcedUpdate()
+func (c *Core) leadingClass(first table.Class) table.Class {
+	ownUpdate := c.self != nil && c.self.News != nil && c.announcedUpdate()
 	for _, class := range gossip.InOrder(first) {
 		if n := c.gossip.Of(class).Len(); n > 1 || n == 1 && !(class == gossip.Accusation && ownUpdate) {
 			return class
@@ -148,7 +149,7 @@ func (c *Core) announcedUpdate() bool {
 // fillByClass takes the place of takeNews under load. It fills the last datagram, which is empty and goes to m, with news
 // from the classes of InOrder(first), one after the other. If m reads short records, m gets joins and updates in that
 // form, or an offer of them. fillByClass returns the bytes that it has used, and whether some news had no room.
-func (c *Core) fillByClass(m *member, first gossip.Class, limit int) (used int, full bool) {
+func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, full bool) {
 	room, offers := c.p.PacketRoom, c.gossip.Offers()
 	waiting := c.gossip.Len()
 	for _, class := range gossip.InOrder(first) {
@@ -186,8 +187,8 @@ func (c *Core) fillByClass(m *member, first gossip.Class, limit int) (used int, 
 
 // classOf returns the class in which n is queued. An update that replaces a queued refutation takes over
 // its class, because the update must now refute the accusation at all members.
-func (c *Core) classOf(n *news) gossip.Class {
-	e := n.About.Local.news
+func (c *Core) classOf(n *news) table.Class {
+	e := n.About.News
 	if n.About == c.self || n.Class == gossip.Update && e != nil && e.Value.Class == gossip.Accusation && e.Value.Kind == wire.TypeAlive {
 		return gossip.Accusation
 	}
@@ -198,7 +199,7 @@ func (c *Core) classOf(n *news) gossip.Class {
 // with keys are always sent. The name of this node must be short, so that an offer is shorter than its records.
 func (c *Core) mayOffer(m *member) bool {
 	return c.pacer.MayOffer(len(m.Record().Meta)) && c.gossip.Offers().Len() < wire.MaxOffered && c.self != nil &&
-		len(c.p.Name) <= gossip.OfferAbove && len(m.Name()) <= math.MaxUint8 && !c.p.Identity.On && m.Local.foreignVersions() == nil
+		len(c.p.Name) <= gossip.OfferAbove && len(m.Name()) <= math.MaxUint8 && !c.p.Identity.On && foreignVersions(m) == nil
 }
 
 // handleOffer asks for the offered records that may be news. The request goes to the known address of a member
@@ -240,7 +241,7 @@ func (c *Core) handleRequest(now time.Time, r *wire.Request) {
 	}
 	bytes, first := 0, len(c.fx.Datagrams)
 	for bit, m := range about {
-		if r.Wanted>>bit&1 == 0 || m.State() != swim.Alive || m.Local.details().departure != nil {
+		if r.Wanted>>bit&1 == 0 || m.State() != swim.Alive || detailsOf(m).departure != nil {
 			continue
 		}
 		n := news{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()}

@@ -19,7 +19,7 @@ func appendNews(dst []byte, n *news) []byte {
 		return wire.Suspect{Incarnation: n.Incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.From), Ended: n.Witness}.Append(dst)
 	case wire.TypeDead:
 		dead := wire.Dead{Incarnation: n.Incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.From)}
-		if s := n.About.Local.signed(); s != nil && *n.From == m.Name {
+		if s := signedOf(n.About); s != nil && *n.From == m.Name {
 			dead.Sig = s.goodbye
 		}
 		return dead.Append(dst)
@@ -30,7 +30,7 @@ func appendNews(dst []byte, n *news) []byte {
 // recordOf returns the message of news of the kind alive. Its version bytes may be in room.
 func recordOf(n *news, room *swim.Versions) wire.Alive {
 	m, incarnation, vsn := n.About.Record(), n.Incarnation, versionsOf(n.About, room)
-	if s := n.About.Local.signed(); s != nil && s.entry.Node != nil {
+	if s := signedOf(n.About); s != nil && s.entry.Node != nil {
 		m, incarnation = s.entry.Node, s.entry.Incarnation
 	}
 	if n.ForNewcomer {
@@ -71,8 +71,8 @@ func (c *Core) queue(now time.Time, n news, headStart int) {
 	c.fx.Buf = appendNews(c.fx.Buf, &n)
 	size := len(c.fx.Buf) - from
 	c.fx.Buf = c.fx.Buf[:from]
-	n.About.Local.news = c.gossip.Push(c.fx, n.About.Local.news, n, size, headStart)
-	sp := n.About.Local.details().suspicion
+	n.About.News = c.gossip.Push(c.fx, n.About.News, n, size, headStart)
+	sp := detailsOf(n.About).suspicion
 	c.pacer.Queued(c.health.Unsettled(now), sp != nil && len(sp.witnesses) > 0)
 	c.wakeGossip(now)
 	if n.About == c.self {
@@ -109,7 +109,7 @@ func (c *Core) queueUnknown(now time.Time, m *member) {
 // most of what is sent, so it is sent a little less often than other news. A member that
 // misses it learns of m from a push/pull, and newcomers begin one soon. unknown says that m's name
 // was not in the table. class is Join, or Accusation if the news may refute a verdict.
-func (c *Core) queueNewcomer(now time.Time, m *member, class gossip.Class, unknown bool) {
+func (c *Core) queueNewcomer(now time.Time, m *member, class table.Class, unknown bool) {
 	n := news{Kind: wire.TypeAlive, Class: class, About: m, Incarnation: m.Incarnation(), ForNewcomer: unknown && c.p.Identity.On}
 	headStart := min(2, c.pacer.TransmitLimit()/newcomerSaving)
 	if unknown && c.keyed(m) && c.reconcile.Storm(now, c.gossip.Len()) {
@@ -137,8 +137,8 @@ func (c *Core) queueConfirmation(now time.Time, m *member, a accusation) {
 	headStart := 0
 	if c.p.Has(swim.MechQuietConfirm) {
 		headStart = c.pacer.TransmitLimit() / 2
-		if m.Local.news != nil {
-			headStart = min(headStart, m.Local.news.Transmits())
+		if m.News != nil {
+			headStart = min(headStart, m.News.Transmits())
 		}
 	}
 	c.queueSuspect(now, m, a, headStart)
@@ -147,7 +147,7 @@ func (c *Core) queueConfirmation(now time.Time, m *member, a accusation) {
 // markWitness queues the accusation of m again as news of a crash, if from is its accuser. The first
 // copy may have come through v0.7.0, which drops the witness flag.
 func (c *Core) markWitness(now time.Time, m *member, from string) {
-	if e := m.Local.news; e != nil && e.Value.Kind == wire.TypeSuspect && *e.Value.From == from {
+	if e := m.News; e != nil && e.Value.Kind == wire.TypeSuspect && *e.Value.From == from {
 		n := e.Value
 		n.Witness = true
 		c.queue(now, n, e.Transmits())
@@ -176,7 +176,7 @@ func (c *Core) takeNews(room, limit int, empty bool) (used int) {
 }
 
 // removeNews removes the news from the class first on that has been sent this often, and reports whether there was any.
-func (c *Core) removeNews(first gossip.Class, sent int) (some bool) {
+func (c *Core) removeNews(first table.Class, sent int) (some bool) {
 	for class := first; class <= gossip.Update; class++ {
 		for _, e := range c.gossip.Of(class).RemoveSent(sent) {
 			c.freeNews(e)
@@ -188,7 +188,7 @@ func (c *Core) removeNews(first gossip.Class, sent int) (some bool) {
 
 // dropNews removes the news about m.
 func (c *Core) dropNews(m *member) {
-	if e := m.Local.news; e != nil {
+	if e := m.News; e != nil {
 		c.gossip.Of(e.Value.Class).Remove(e)
 		c.freeNews(e)
 	}
@@ -196,9 +196,9 @@ func (c *Core) dropNews(m *member) {
 
 // freeNews follows the removal of e from the queue.
 func (c *Core) freeNews(e *transmit.Entry[news]) {
-	e.Value.About.Local.news = nil
+	e.Value.About.News = nil
 	c.gossip.Free(c.fx, e)
 }
 
 // news is a statement about a member that waits to be gossiped.
-type news = gossip.News[table.Member[local]]
+type news = table.News

@@ -22,7 +22,7 @@ type queueOnly struct{ *Core }
 func newQueue() queueOnly { return queueOnly{New(swim.Params{}, nil)} }
 
 func (q queueOnly) push(n news, size, headStart int) {
-	n.About.Local.news = q.gossip.Push(q.fx, n.About.Local.news, n, size, headStart)
+	n.About.News = q.gossip.Push(q.fx, n.About.News, n, size, headStart)
 }
 
 func TestGossipQueueCompletesTickets(t *testing.T) {
@@ -37,19 +37,19 @@ func TestGossipQueueCompletesTickets(t *testing.T) {
 	}
 	q.push(newsOf(a), 8, 0)
 	completes("the first push")
-	q.gossip.Await(a.Local.news, 1)
+	q.gossip.Await(a.News, 1)
 	q.push(newsOf(b), 8, 0)
 	completes("news about another")
 	q.push(newsOf(a), 8, 0)
 	completes("the second push", 1)
-	q.gossip.Await(a.Local.news, 2)
+	q.gossip.Await(a.News, 2)
 	for range 3 {
 		q.takeNews(100, 2, false)
 	}
 	completes("sending", 2)
 	q.push(newsOf(a), 8, 0)
 	completes("pushing after completion")
-	q.gossip.Await(a.Local.news, 3)
+	q.gossip.Await(a.News, 3)
 	q.push(newsOf(b), 8, 0)
 	q.dropNews(b)
 	q.dropNews(b) // the member has no news any more
@@ -62,7 +62,7 @@ func TestGossipQueueCompletesTickets(t *testing.T) {
 
 // A later change of a member does not change the news that is queued about it.
 func TestNewsIsOfItsTime(t *testing.T) {
-	var members table.Table[local]
+	var members table.Table
 	m := members.Insert(&swim.Record{Node: swim.Node{Name: "a", Addr: []byte{1, 2, 3, 4}, Port: 5, Meta: []byte("meta"), PMin: 1, PMax: 5, PCur: 2}}, 7, protocolStart)
 	q := newQueue()
 	q.push(news{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()}, 80, 0)
@@ -76,7 +76,7 @@ func TestNewsIsOfItsTime(t *testing.T) {
 	if len(fx.Msgs) != 1 || !slices.Equal(fx.Msgs[0], want) {
 		t.Errorf("sends %q, want %q", fx.Msgs, want)
 	}
-	if m.Local.news != nil {
+	if m.News != nil {
 		t.Error("the member still has news")
 	}
 }

@@ -44,7 +44,7 @@ func (c *Core) callOut(now time.Time) {
 	}
 	c.announce(now)
 	if c.health.BelievesAllGone(now) { // so it no longer gossips
-		for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return m != c.self && !m.Local.details().unheard }) {
+		for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return m != c.self && !detailsOf(m).unheard }) {
 			c.tellSelf(m)
 		}
 	}
@@ -58,7 +58,7 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 		c.trace(swim.TraceEvent{Kind: swim.TraceDoubtful})
 	}
 	// If m is accused already, this must not use up the next accusation.
-	if sp := m.Local.details().suspicion; !doubts || sp != nil && sp.accusedBy(c.p.Name) || c.health.MayAccuse(now) {
+	if sp := detailsOf(m).suspicion; !doubts || sp != nil && sp.accusedBy(c.p.Name) || c.health.MayAccuse(now) {
 		return false
 	}
 	c.trace(swim.TraceEvent{Kind: swim.TraceWithheld, Node: m.Name()})
@@ -68,7 +68,7 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 
 // accusationEnded notes how the suspicion of m has ended, if there is one.
 func (c *Core) accusationEnded(now time.Time, m *member, died bool) {
-	sp := m.Local.details().suspicion
+	sp := detailsOf(m).suspicion
 	if sp != nil && !died && len(sp.witnesses) == 0 { // with witnesses it is a restart
 		c.health.Refuted(now)
 	}
@@ -102,8 +102,8 @@ func (c *Core) checkPause(now time.Time) {
 	c.giveBack(now, late)
 	// The next round waits for the probe that has begun anew. Otherwise each round would add one to
 	// the probes that a starved process begins again and again.
-	if p := c.roundsProbe; p != nil && p.member.Local.details().probe != nil {
-		c.roundsProbe = p.member.Local.details().probe
+	if p := c.roundsProbe; p != nil && detailsOf(p.member).probe != nil {
+		c.roundsProbe = detailsOf(p.member).probe
 	}
 	// In the time of one probe and one suspicion, the others may have declared this node
 	// dead. A push/pull shows it, and lets this node refute.
@@ -118,7 +118,7 @@ func (c *Core) checkPause(now time.Time) {
 func (c *Core) giveBack(now time.Time, lost time.Duration) {
 	c.endAlarms()
 	for _, m := range c.table.All() {
-		r := m.Local.details()
+		r := detailsOf(m)
 		if r.probe != nil || r.suspicion != nil {
 			c.note(now, m, swim.Evidence{Kind: swim.EvidencePaused, D: lost})
 		}

@@ -44,20 +44,20 @@ func (k credential) signedBy(key []byte) bool { return k.signed && bytes.Equal(k
 
 // keyed reports whether m is another member whose key this node knows.
 func (c *Core) keyed(m *member) bool {
-	return m != c.self && c.credentialOf(m.Local.foreignVersions()).key != nil
+	return m != c.self && c.credentialOf(foreignVersions(m)).key != nil
 }
 
 // KeyOf returns the key of a member, which may be gone, or nil. The caller must not modify it.
 func (c *Core) KeyOf(name string) []byte {
 	if m := c.table.Named(name); m != nil {
-		return c.credentialOf(m.Local.foreignVersions()).key
+		return c.credentialOf(foreignVersions(m)).key
 	}
 	return nil
 }
 
 // FallsShort reports whether a member of the table lacks the key or the certificate that Require asks for.
 func (c *Core) FallsShort(name string) bool {
-	return c.p.Identity.On && c.credentialOf(c.table.Named(name).Local.foreignVersions()).fallsShort(c.p.Identity)
+	return c.p.Identity.On && c.credentialOf(foreignVersions(c.table.Named(name))).fallsShort(c.p.Identity)
 }
 
 func (k credential) fallsShort(id swim.IdentityPolicy) bool {
@@ -72,7 +72,7 @@ func (c *Core) Compare(a *wire.Alive) (known, old bool) {
 	if m == nil {
 		return false, false
 	}
-	have, got := c.credentialOf(m.Local.foreignVersions()), c.credentialOf(a.Vsn)
+	have, got := c.credentialOf(foreignVersions(m)), c.credentialOf(a.Vsn)
 	if m == c.self && swim.AddrPort(a.Addr, a.Port) != m.Addr() {
 		return true, false // ownNameClaimed needs the certificate
 	}
@@ -107,9 +107,9 @@ func (c *Core) accepts(now time.Time, a *wire.Alive) bool {
 // screen applies the rules for keys to a record of m, which is another member. moved says that the record has
 // another address than m. screen returns true if the caller must go on with the usual rules for an alive message.
 func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool {
-	have, got := c.credentialOf(m.Local.foreignVersions()), c.credentialOf(a.Vsn)
+	have, got := c.credentialOf(foreignVersions(m)), c.credentialOf(a.Vsn)
 	sameKey, newer := have.sameKey(got), a.Incarnation > m.Incarnation()
-	former := m.Local.formerAt(swim.AddrPort(a.Addr, a.Port))
+	former := formerAt(m, swim.AddrPort(a.Addr, a.Port))
 	switch {
 	case sameKey && have.signed && !newer && !(moved && got.signed && got.started > have.started):
 		return false // old news
@@ -170,17 +170,17 @@ func isAsIn(m *member, a *wire.Alive) bool {
 
 // noteKey is called before a record of m is stored. It reports a change of m's key, and forgets m's goodbye.
 func (c *Core) noteKey(m *member, vsn []byte) {
-	if have := c.credentialOf(m.Local.foreignVersions()); have.key != nil && !have.sameKey(c.credentialOf(vsn)) && m.State() != swim.Left {
+	if have := c.credentialOf(foreignVersions(m)); have.key != nil && !have.sameKey(c.credentialOf(vsn)) && m.State() != swim.Left {
 		c.trace(swim.TraceEvent{Kind: swim.TraceNewKey, Node: m.Name()})
 	}
-	if m.Local.signed() != nil {
-		m.Local.editHistory().signed = nil
+	if signedOf(m) != nil {
+		editHistory(m).signed = nil
 	}
 }
 
 // supersedes reports whether a record is newer than m's. Incarnations under different keys cannot be compared.
 func (c *Core) supersedes(a *wire.Alive, m *member) bool {
-	return a.Incarnation > m.Incarnation() || c.keyed(m) && !c.credentialOf(m.Local.foreignVersions()).sameKey(c.credentialOf(a.Vsn))
+	return a.Incarnation > m.Incarnation() || c.keyed(m) && !c.credentialOf(foreignVersions(m)).sameKey(c.credentialOf(a.Vsn))
 }
 
 // needsNoClock reports whether a record may have an incarnation beyond the limit. A liar can take a member to the limit of
@@ -201,7 +201,7 @@ func (c *Core) accusedIncarnation(m *member, incarnation uint32) uint32 {
 
 // hasSigned reports whether the signature of a goodbye is by m's key, and not from a former process.
 func (c *Core) hasSigned(m *member, d *wire.Dead) bool {
-	have, got := c.credentialOf(m.Local.foreignVersions()), d.Credential()
+	have, got := c.credentialOf(foreignVersions(m)), d.Credential()
 	return bytes.Equal(got.Key, have.key) && got.Started >= have.started
 }
 
@@ -210,7 +210,7 @@ func (c *Core) signedGoodbye(now time.Time, m *member, d *wire.Dead) {
 	if m.State() == swim.Left {
 		return
 	}
-	m.Local.editHistory().signed = &signed{goodbye: bytes.Clone(d.Sig)}
+	editHistory(m).signed = &signed{goodbye: bytes.Clone(d.Sig)}
 	if m.Gone() {
 		c.deadAgain(now, m, d.Incarnation, m.Name())
 		return
@@ -230,11 +230,11 @@ func (c *Core) Credentials(entries []swim.Entry) (versions [][]byte) {
 		if m == nil {
 			continue // a tombstone
 		}
-		if c.credentialOf(m.Local.foreignVersions()).key != nil {
-			versions[i] = m.Local.foreignVersions()
+		if c.credentialOf(foreignVersions(m)).key != nil {
+			versions[i] = foreignVersions(m)
 		}
 		if m == c.self && !c.leaving {
-			entries[i] = m.Local.signed().entry
+			entries[i] = signedOf(m).entry
 		}
 	}
 	return versions

@@ -68,7 +68,7 @@ func (c *Core) inquiryDue(now time.Time, q *inquiry) {
 	c.timers.Set(now, &q.timer, now.Add(c.p.ProbeTimeout))
 	// A suspect that is heard or has a certificate is always asked, because a flood could hide its refutation
 	// otherwise. Any other suspect may be invented.
-	exists := c.heard(now, m) || c.credentialOf(m.Local.foreignVersions()).until > 0
+	exists := c.heard(now, m) || c.credentialOf(foreignVersions(m)).until > 0
 	if (m.State() != swim.Suspect || !exists) && !c.mayAsk(now, m) {
 		return
 	}
@@ -93,7 +93,7 @@ func (c *Core) TakeAnswer(seq uint32) bool {
 func (c *Core) inquiryAnswered(now time.Time, q *inquiry, in *swim.Message) {
 	m, a, hearsay := q.member, &in.Alive, q.hearsay
 	c.awaited.forget(q.seq, q)
-	doubted, have := q.doubted, c.credentialOf(m.Local.foreignVersions())
+	doubted, have := q.doubted, c.credentialOf(foreignVersions(m))
 	q.pings, q.hearsay, q.doubted = 0, nil, false
 	switch {
 	case c.table.Named(m.Name()) != m || in.Ack.Left:
@@ -115,7 +115,7 @@ func (c *Core) inquiryAnswered(now time.Time, q *inquiry, in *swim.Message) {
 
 // ownRecordShown handles the record with which m has answered an inquiry.
 func (c *Core) ownRecordShown(now time.Time, m *member, a *wire.Alive) {
-	have, got := c.credentialOf(m.Local.foreignVersions()), c.credentialOf(a.Vsn)
+	have, got := c.credentialOf(foreignVersions(m)), c.credentialOf(a.Vsn)
 	switch {
 	case !got.signed || have.signed && have.sameKey(got) && a.Incarnation <= m.Incarnation() || !c.accepts(now, a):
 	case isAsIn(m, a) && (have.key == nil || have.sameKey(got)):
@@ -128,8 +128,8 @@ func (c *Core) ownRecordShown(now time.Time, m *member, a *wire.Alive) {
 
 // setVersions replaces m's foreign version bytes. The queue must know the new length of news about m.
 func (c *Core) setVersions(now time.Time, m *member, vsn []byte) {
-	m.Local.keepForeignVersions(vsn)
-	if e := m.Local.news; e != nil {
+	keepForeignVersions(m, vsn)
+	if e := m.News; e != nil {
 		n := e.Value
 		if n.Kind == wire.TypeAlive {
 			n.Incarnation = m.Incarnation() // a signature is for this one, and a push/pull may have raised it

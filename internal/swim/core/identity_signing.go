@@ -19,12 +19,12 @@ type signed struct {
 	goodbye []byte     // the Sig of the goodbye, or nil
 }
 
-// signed returns nil for most members.
-func (m *local) signed() *signed {
-	if m.extra == nil || m.extra.history == nil {
-		return nil
+// signedOf returns nil for most members.
+func signedOf(m *member) *signed {
+	if kept := keptDetails(m); kept != nil && kept.history != nil {
+		return kept.history.signed
 	}
-	return m.extra.history.signed
+	return nil
 }
 
 // signing is what waits for this node's next signature.
@@ -84,13 +84,13 @@ func (c *Core) Unsigned() *Statement {
 }
 
 func (c *Core) awaitsSignature() bool {
-	if c.self == nil || c.self.Local.signed() == nil {
+	if c.self == nil || signedOf(c.self) == nil {
 		return false
 	}
 	if c.leaving {
 		return c.signing.goodbye
 	}
-	return c.self.Local.signed().entry.Incarnation != c.incarnation
+	return signedOf(c.self).entry.Incarnation != c.incarnation
 }
 
 // Signed sends what Unsigned has returned. The node may have changed again meanwhile. The record is sent all the
@@ -101,10 +101,10 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 		return
 	}
 	if s.Goodbye {
-		c.self.Local.signed().goodbye, c.signing.goodbye = s.shown().Goodbye(), false
+		signedOf(c.self).goodbye, c.signing.goodbye = s.shown().Goodbye(), false
 		c.queueDead(now, c.self, c.p.Name)
 	} else {
-		c.self.Local.keepSigned(s)
+		keepSigned(c.self, s)
 		c.queueAlive(now, c.self)
 	}
 	for _, to := range c.signing.waiting {
@@ -114,15 +114,15 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 	if c.fx.Sign = c.awaitsSignature(); c.signing.ticket == 0 || c.fx.Sign && c.self.Record() != s.entry.Node {
 		return // the ticket waits for newer metadata
 	}
-	c.gossip.Await(c.self.Local.news, c.signing.ticket)
+	c.gossip.Await(c.self.News, c.signing.ticket)
 	if s.Goodbye {
 		c.sayGoodbye(c.signing.ticket)
 	}
 	c.signing.ticket = 0
 }
 
-func (m *local) keepSigned(s *Statement) {
-	h := m.editHistory()
+func keepSigned(m *member, s *Statement) {
+	h := editHistory(m)
 	h.versions, h.signed = s.versions(), &signed{entry: s.entry}
 }
 

@@ -56,13 +56,13 @@ func TestSuspicionGoesOnAfterAForgedGoodbye(t *testing.T) {
 	k.handle(swim.Message{Type: wire.TypeAlive, Alive: a})
 	k.handle(swim.Message{Type: wire.TypeSuspect, Suspect: wire.Suspect{Node: b, Incarnation: 1, From: []byte("c")}})
 	m := k.c.table.Find(b)
-	k.pass(m.Local.details().suspicion.timer.At().Sub(k.now) - time.Millisecond)
+	k.pass(detailsOf(m).suspicion.timer.At().Sub(k.now) - time.Millisecond)
 	k.handle(swim.Message{Type: wire.TypeDead, Dead: wire.Dead{Node: b, Incarnation: 1, From: b}})
 	k.pass(2 * time.Millisecond)
-	k.handle(swim.Message{Type: wire.TypeAck, Ack: wire.Ack{SeqNo: m.Local.details().departure.seq}})
+	k.handle(swim.Message{Type: wire.TypeAck, Ack: wire.Ack{SeqNo: detailsOf(m).departure.seq}})
 	k.settle()
-	if m.Local.details().departure != nil || m.State() != swim.Suspect {
-		t.Errorf("b is %v, departure %v", m.State(), m.Local.details().departure)
+	if detailsOf(m).departure != nil || m.State() != swim.Suspect {
+		t.Errorf("b is %v, departure %v", m.State(), detailsOf(m).departure)
 	}
 }
 
@@ -216,10 +216,10 @@ func (k *keyedCore) guard(a *wire.Alive, f func()) {
 		f()
 		return
 	}
-	was, versions := m.Record(), m.Local.foreignVersions()
+	was, versions := m.Record(), foreignVersions(m)
 	have, got := k.c.credentialOf(versions), k.c.credentialOf(a.Vsn)
 	f()
-	changed := was.Port != m.Record().Port || !bytes.Equal(was.Meta, m.Record().Meta) || !bytes.Equal(versions, m.Local.foreignVersions())
+	changed := was.Port != m.Record().Port || !bytes.Equal(was.Meta, m.Record().Meta) || !bytes.Equal(versions, foreignVersions(m))
 	if changed && got.until <= have.until && !(got.signedBy(have.key) && got.started >= have.started) {
 		k.t.Fatalf("%+v has changed %+v into %+v", a, was, m.Record())
 	}

@@ -42,7 +42,7 @@ func (m Member) AppendNews(dst []byte) []byte {
 }
 
 func inspect(m *member) Member {
-	return Member{Record: m.Record(), Incarnation: m.Incarnation(), Shown: !m.Gone() && !m.Local.details().hidden, news: m.Local.news}
+	return Member{Record: m.Record(), Incarnation: m.Incarnation(), Shown: !m.Gone() && !detailsOf(m).hidden, news: m.News}
 }
 
 // Member returns what the core believes about the node of that name.
@@ -124,13 +124,13 @@ func (c *Core) ViewHash() uint64 { return c.table.ViewHash() }
 
 // Crowd and Loan let the cores of a large simulation share their members.
 type (
-	Crowd = table.Crowd[local]
-	Loan  = table.Loan[local]
+	Crowd = table.Crowd
+	Loan  = table.Loan
 )
 
 // NewCrowd returns a crowd of members that are alive at incarnation 1.
 func NewCrowd(now time.Time, members []*swim.Record) *Crowd {
-	return table.NewCrowd(now, members, local{extra: &details{shared: true}})
+	return table.NewCrowd(now, members, newLocal(details{shared: true}))
 }
 
 // KnowCrowd has the same effects as Know with the other members of the crowd. The core must be one of

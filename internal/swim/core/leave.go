@@ -158,7 +158,7 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 	}
 	f := &departure{member: m, expires: now.Add(2 * half), listed: c.merge.running}
 	f.timer.Value = f
-	m.Local.editDetails(func(r *details) { r.departure = f })
+	editDetails(m, func(r details) details { r.departure = f; return r })
 	if mustAsk || c.rng.IntN(c.table.Live()) < departureAskers && c.mayAsk(now, m) {
 		c.askLeaver(f)
 	} else {
@@ -183,7 +183,7 @@ func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
 	} else if c.keyed(m) {
 		c.endDeparture(m)
 		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})
-		if sp := m.Local.details().suspicion; sp != nil && sp.look == nil {
+		if sp := detailsOf(m).suspicion; sp != nil && sp.look == nil {
 			c.awaitEnd(now, m) // the suspicion may have waited for the departure: see suspicionExpired
 		}
 	}
@@ -205,14 +205,14 @@ func (c *Core) departureDue(now time.Time, f *departure) {
 // forges goodbyes. So this node looks for m, unless m has answered that it has left. At least one side of each
 // partition loses half of the members.
 func (c *Core) believeGoodbye(now time.Time, m *member) {
-	f := m.Local.details().departure
+	f := detailsOf(m).departure
 	c.endDeparture(m)
 	c.endSuspicion(m)
 	if c.keyed(m) || f != nil && f.listed {
 		c.queueDead(now, m, m.Name())
 	}
 	c.markGone(now, m, swim.Left)
-	if 2*c.table.Live() <= c.table.Len() && !m.Local.details().unheard {
+	if 2*c.table.Live() <= c.table.Len() && !detailsOf(m).unheard {
 		c.seek(now, m)
 	}
 	c.nameIsFree(now, m)
@@ -220,12 +220,12 @@ func (c *Core) believeGoodbye(now time.Time, m *member) {
 
 // endDeparture forgets m's goodbye, and reports whether there was one.
 func (c *Core) endDeparture(m *member) bool {
-	f := m.Local.details().departure
+	f := detailsOf(m).departure
 	if f == nil {
 		return false
 	}
 	c.end(&f.ping)
-	m.Local.editDetails(func(r *details) { r.departure = nil })
+	editDetails(m, func(r details) details { r.departure = nil; return r })
 	return true
 }
 

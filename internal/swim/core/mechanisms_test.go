@@ -196,11 +196,11 @@ func TestFewLookForThemselves(t *testing.T) {
 			if m == s.self {
 				continue
 			}
-			if sp := m.Local.details().suspicion; sp.min != s.p.PauseTolerance {
+			if sp := detailsOf(m).suspicion; sp.min != s.p.PauseTolerance {
 				t.Fatalf("the shortest timeout is %v, want the PauseTolerance", sp.min)
 			}
 			s.handleAlive(now, testkit.Alive(m.Name(), uint32(i+2), m.Record().Addr[3]))
-			if p := m.Local.details().probe; p != nil {
+			if p := detailsOf(m).probe; p != nil {
 				s.endProbe(now, p, 0)
 			}
 		}
@@ -222,14 +222,14 @@ func TestEvidenceIsBounded(t *testing.T) {
 	for i := range maxEvidence + 5 {
 		s.note(now, first, swim.Evidence{N: i})
 	}
-	if got := first.Local.history().evidence; len(got) != maxEvidence || got[0].N != 5 {
+	if got := historyOf(first).evidence; len(got) != maxEvidence || got[0].N != 5 {
 		t.Errorf("%d pieces, from %d on", len(got), got[0].N)
 	}
 	for i := range maxExplained - 1 {
 		s.note(now, insert(fmt.Sprint(i)), swim.Evidence{})
 	}
-	if len(s.explained) != maxExplained || len(first.Local.history().evidence) == 0 {
-		t.Fatalf("%d members with evidence, %d pieces about the first", len(s.explained), len(first.Local.history().evidence))
+	if len(s.explained) != maxExplained || len(historyOf(first).evidence) == 0 {
+		t.Fatalf("%d members with evidence, %d pieces about the first", len(s.explained), len(historyOf(first).evidence))
 	}
 	for range 2 {
 		s.note(now, insert("one more"), swim.Evidence{})
@@ -237,7 +237,7 @@ func TestEvidenceIsBounded(t *testing.T) {
 	}
 	with := 0
 	for _, m := range s.table.All() {
-		if len(m.Local.history().evidence) > 0 {
+		if len(historyOf(m).evidence) > 0 {
 			with++
 		}
 	}
@@ -274,8 +274,8 @@ func TestConfirmationsAreQuiet(t *testing.T) {
 		made int // transmissions that count as made
 	}{{"first", 0}, {"second", 0}, {"third", limit / 2}} {
 		s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte(c.from)})
-		if m.Local.news == nil || *m.Local.news.Value.From != c.from || m.Local.news.Transmits() != c.made {
-			t.Errorf("%s accuser: %+v, want %d of %d transmissions made", c.from, m.Local.news, c.made, limit)
+		if m.News == nil || *m.News.Value.From != c.from || m.News.Transmits() != c.made {
+			t.Errorf("%s accuser: %+v, want %d of %d transmissions made", c.from, m.News, c.made, limit)
 		}
 		if c.from == "second" {
 			now = pass(s, now, time.Minute)

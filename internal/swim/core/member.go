@@ -8,27 +8,17 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/gossip"
 	"github.com/swimguard/memberlist/internal/swim/table"
-	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// member is what this node knows about one member, or about itself. A table may hold very
-// many of them, so a member takes 48 bytes: the next larger size that Go allocates is 64.
-type member = table.Member[local]
-
-// local is what the core keeps in a member.
-type local struct {
-	// The news that waits to be gossiped, or nil. The compiler fails on a cycle through the aliases news and member.
-	news *transmit.Entry[gossip.News[table.Member[local]]]
-
-	extra *details // read with details, write with editDetails
-}
+// member is what this node knows about one member, or about itself.
+type member = table.Member
 
 // details holds the fields that are zero for most members, so that a member stays small.
 type details struct {
 	probe     *probe          // in flight
 	suspicion *suspicion      // not nil exactly while the state is Suspect
 	departure *departure      // the member's goodbye, which this node does not believe yet
-	history   *history        // read with history, write with editHistory
+	history   *history        // read with historyOf, write with editHistory
 	nackTime  table.RoundTrip // how long the member, as a helper, takes to send a nack
 	hidden    bool            // users are not told about the member
 	unheard   bool            // read with Core.heard
@@ -37,27 +27,45 @@ type details struct {
 	greeted   bool            // the member is unheard and has got a ping: see greet
 }
 
-// details returns a copy of the details of m.
-func (m *local) details() details {
-	if m.extra == nil {
-		return details{}
+// newLocal returns a member's Local with these details, in one allocation.
+func newLocal(d details) *table.Local {
+	both := &struct {
+		table.Local
+		details
+	}{details: d}
+	both.Value = &both.details
+	return &both.Local
+}
+
+// keptDetails returns the details of m, or nil if all are zero. They may be shared, so only editDetails writes them.
+func keptDetails(m *member) *details {
+	if m.Local == nil {
+		return nil
 	}
-	return *m.extra
+	return m.Local.Value.(*details)
+}
+
+// detailsOf returns a copy of the details of m.
+func detailsOf(m *member) details {
+	if kept := keptDetails(m); kept != nil {
+		return *kept
+	}
+	return details{}
 }
 
 // editDetails lets f change the details of m. If all are zero then, their memory is freed.
-func (m *local) editDetails(f func(r *details)) {
-	r := m.details()
+// f gets a copy, because a pointer would cost an allocation.
+func editDetails(m *member, f func(details) details) {
+	r := f(detailsOf(m))
 	r.shared = false
-	f(&r)
-	if r == (details{}) {
-		m.extra = nil
-		return
+	switch kept := keptDetails(m); {
+	case r == details{}:
+		m.Local = nil
+	case kept == nil || kept.shared:
+		m.Local = newLocal(r)
+	default:
+		*kept = r
 	}
-	if m.extra == nil || m.extra.shared {
-		m.extra = new(details)
-	}
-	*m.extra = r
 }
 
 // history is what this node remembers about a member that was in doubt, has moved, has a key, or
@@ -69,47 +77,47 @@ type history struct {
 	former   *former         // the owner of the name before it moved, or nil
 	evidence []swim.Evidence // the last maxEvidence pieces
 	versions []byte          // read with foreignVersions
-	signed   *signed         // read with local.signed
+	signed   *signed         // read with signedOf
 }
 
-// history returns a copy of m's history.
-func (m *local) history() history {
-	if kept := m.details().history; kept != nil {
+// historyOf returns a copy of m's history.
+func historyOf(m *member) history {
+	if kept := detailsOf(m).history; kept != nil {
 		return *kept
 	}
 	return history{}
 }
 
 // editHistory returns m's history for writing.
-func (m *local) editHistory() *history {
-	if m.details().history == nil {
-		m.editDetails(func(r *details) { r.history = new(history) })
+func editHistory(m *member) *history {
+	if detailsOf(m).history == nil {
+		editDetails(m, func(r details) details { r.history = new(history); return r })
 	}
-	return m.extra.history
+	return keptDetails(m).history
 }
 
 // versionsOf returns the version bytes for gossip about m, which may be in room.
 func versionsOf(m *member, room *swim.Versions) []byte {
-	if foreign := m.Local.foreignVersions(); foreign != nil {
+	if foreign := foreignVersions(m); foreign != nil {
 		return foreign
 	}
 	return m.Record().Versions(room)
 }
 
 // foreignVersions returns m's version bytes if they have a foreign tail, or nil.
-func (m *local) foreignVersions() []byte {
-	if m.extra == nil || m.extra.history == nil {
-		return nil
+func foreignVersions(m *member) []byte {
+	if kept := keptDetails(m); kept != nil && kept.history != nil {
+		return kept.history.versions
 	}
-	return m.extra.history.versions
+	return nil
 }
 
 // keepForeignVersions remembers version bytes that m's Record has no room for.
-func (m *local) keepForeignVersions(vsn []byte) {
+func keepForeignVersions(m *member, vsn []byte) {
 	if swim.HasForeignTail(vsn) {
-		m.editHistory().versions = bytes.Clone(vsn)
-	} else if m.foreignVersions() != nil {
-		m.editHistory().versions = nil
+		editHistory(m).versions = bytes.Clone(vsn)
+	} else if foreignVersions(m) != nil {
+		editHistory(m).versions = nil
 	}
 }
 
@@ -126,13 +134,13 @@ func (c *Core) areOwnVersions(vsn []byte) bool {
 // addFlags notes that m has these flags, although its incarnation is the known one: the first
 // copy of the news had lost its tail, or m has restarted with this library in place of v0.7.0.
 func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
-	if flags&^m.Record().Flags == 0 || m.State() != swim.Alive || m.Local.details().departure != nil {
+	if flags&^m.Record().Flags == 0 || m.State() != swim.Alive || detailsOf(m).departure != nil {
 		return
 	}
 	n := m.Record().Copy()
 	n.Flags |= flags
 	c.notify(swim.NoticeChanged, m, c.table.Set(m, n, now))
-	if !c.merge.running || m.Local.news != nil { // the queue must know the new length of the news
+	if !c.merge.running || m.News != nil { // the queue must know the new length of the news
 		c.queueNewcomer(now, m, gossip.Accusation, false)
 	}
 }

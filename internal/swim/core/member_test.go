@@ -25,22 +25,22 @@ func TestMemberIsSmall(t *testing.T) {
 // A member frees its details when they are empty, because in time each member is probed.
 func TestRareIsNotKept(t *testing.T) {
 	m := new(member)
-	m.Local.editDetails(func(r *details) { r.probe = new(probe) })
-	m.Local.editDetails(func(r *details) { r.hidden = true })
-	if r := m.Local.details(); r.probe == nil || !r.hidden {
+	editDetails(m, func(r details) details { r.probe = new(probe); return r })
+	editDetails(m, func(r details) details { r.hidden = true; return r })
+	if r := detailsOf(m); r.probe == nil || !r.hidden {
 		t.Errorf("%+v was set", r)
 	}
-	m.Local.editDetails(func(r *details) { r.hidden = false })
-	if m.Local.details().probe == nil {
+	editDetails(m, func(r details) details { r.hidden = false; return r })
+	if detailsOf(m).probe == nil {
 		t.Error("clearing another detail has removed the probe")
 	}
-	m.Local.editDetails(func(r *details) { r.probe = nil })
-	if m.Local.extra != nil {
-		t.Errorf("%+v is kept", *m.Local.extra)
+	editDetails(m, func(r details) details { r.probe = nil; return r })
+	if m.Local != nil {
+		t.Errorf("%+v is kept", detailsOf(m))
 	}
 }
 
 // memberOf returns a member that is in no core's table.
 func memberOf(n swim.Node, incarnation uint32) *member {
-	return new(table.Table[local]).Insert(&swim.Record{Node: n}, incarnation, protocolStart)
+	return new(table.Table).Insert(&swim.Record{Node: n}, incarnation, protocolStart)
 }

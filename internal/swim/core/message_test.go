@@ -28,7 +28,7 @@ func TestDecodeAndHandleKnowTheSameTypes(t *testing.T) {
 func TestAckThatEndsDeafnessHasTheSealingOfItsPing(t *testing.T) {
 	s, now := crowdedCore(3, nil)
 	for _, m := range s.table.All()[1:] {
-		if m.Local.details().probe == nil {
+		if detailsOf(m).probe == nil {
 			s.startProbe(now, m)
 		}
 	}

@@ -56,7 +56,7 @@ type claim struct {
 
 // claimedElsewhere handles an alive message for m from another address than the known one.
 func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port uint16) {
-	former := m.Local.formerAt(swim.AddrPort(a.Addr, port))
+	former := formerAt(m, swim.AddrPort(a.Addr, port))
 	byFormer := former != nil
 	switch {
 	case m == c.self:
@@ -75,8 +75,8 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 			c.reserve(now, cl, c.p.Reclaim)
 		}
 	case !m.Gone():
-		mayBeGone := m.State() == swim.Suspect || m.Local.details().departure != nil
-		if (mayBeGone || now.Sub(m.Local.history().answered) >= conflictPause) && c.rememberClaim(now, m, a, port) != nil {
+		mayBeGone := m.State() == swim.Suspect || detailsOf(m).departure != nil
+		if (mayBeGone || now.Sub(historyOf(m).answered) >= conflictPause) && c.rememberClaim(now, m, a, port) != nil {
 			c.checkOwner(now, m, a, port)
 		}
 	case a.Incarnation > m.Incarnation():
@@ -112,7 +112,7 @@ func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint1
 
 // checkOwner probes m, whose name is claimed, unless a probe, this node's accusation or a goodbye will decide anyway.
 func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16) {
-	switch r := m.Local.details(); {
+	switch r := detailsOf(m); {
 	case r.suspicion != nil && r.suspicion.accusedBy(c.p.Name):
 		if r.suspicion.look == nil {
 			c.awaitEnd(now, m) // the claim shortens the suspicion
@@ -193,7 +193,7 @@ func (c *Core) ownerAnswered(now time.Time, m *member) {
 		return
 	}
 	c.forgetClaim(cl)
-	h := m.Local.editHistory()
+	h := editHistory(m)
 	h.answered, h.claimant = now, swim.AddrPort(cl.alive.Addr, cl.alive.Port)
 	c.conflict(m, &cl.alive, cl.alive.Port)
 	c.sendTo(m, cl.alive.Append(c.fx.Buf))
@@ -205,8 +205,8 @@ func (c *Core) ownerAnswered(now time.Time, m *member) {
 func (c *Core) nameIsFree(now time.Time, m *member) {
 	cl := c.claims.of(m)
 	if cl == nil {
-		if at := m.Local.history().claimant; at.IsValid() {
-			m.Local.editHistory().claimant = netip.AddrPort{}
+		if at := historyOf(m).claimant; at.IsValid() {
+			editHistory(m).claimant = netip.AddrPort{}
 			c.tellClaimant(m, at)
 		}
 		return
@@ -223,7 +223,7 @@ func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
 	f := &former{member: m, node: &m.Record().Node, left: m.State() == swim.Left, key: c.KeyOf(m.Name())}
 	c.replace(now, m, a, port)
 	f.timer.Value = f
-	h := m.Local.editHistory()
+	h := editHistory(m)
 	h.former, h.answered, h.claimant = f, time.Time{}, netip.AddrPort{}
 	c.timers.Set(now, &f.timer, now.Add(formerPause))
 }
@@ -267,8 +267,8 @@ const (
 )
 
 // formerAt returns the former owner of m's name if it had that address, or nil.
-func (m *local) formerAt(at netip.AddrPort) *former {
-	if f := m.history().former; f != nil && f.node.AddrPort() == at {
+func formerAt(m *member, at netip.AddrPort) *former {
+	if f := historyOf(m).former; f != nil && f.node.AddrPort() == at {
 		return f
 	}
 	return nil
@@ -321,12 +321,12 @@ func (c *Core) formerAnswered(now time.Time, f *former) {
 }
 
 func (c *Core) forgetFormer(m *member) {
-	f := m.Local.history().former
+	f := historyOf(m).former
 	if f == nil {
 		return
 	}
 	c.end(&f.ping)
-	m.Local.editHistory().former = nil
+	editHistory(m).former = nil
 }
 
 // conflict tells users that a second address claims m's name.

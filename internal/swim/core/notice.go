@@ -43,7 +43,7 @@ func (c *Core) hideIfUnproven(now time.Time, m *member) {
 	}
 	if f := c.damping.Of(m.Name()); f != nil {
 		if hold := c.damping.Returned(now, f, m.Incarnation()); hold > 0 {
-			m.Local.editDetails(func(r *details) { r.hidden = true })
+			editDetails(m, func(r details) details { r.hidden = true; return r })
 			c.timers.Set(now, &f.Timer, now.Add(hold))
 			c.trace(swim.TraceEvent{Kind: swim.TraceHeld, Node: m.Name(), D: hold})
 			c.note(now, m, swim.Evidence{Kind: swim.EvidenceHeld, D: hold})
@@ -51,7 +51,7 @@ func (c *Core) hideIfUnproven(now time.Time, m *member) {
 		}
 	}
 	if c.p.ConfirmNewcomers && c.p.ProbeInterval > 0 { // without probes, one lost ping would hide m for ever
-		m.Local.editDetails(func(r *details) { r.hidden = true })
+		editDetails(m, func(r details) details { r.hidden = true; return r })
 	}
 }
 
@@ -59,7 +59,7 @@ func (c *Core) hideIfUnproven(now time.Time, m *member) {
 // moment, it is held for as long again.
 func (c *Core) holdEnded(now time.Time, f *damping.Flap) {
 	m := c.table.Named(f.Name)
-	if m == nil || !m.Local.details().hidden {
+	if m == nil || !detailsOf(m).hidden {
 		return
 	}
 	if m.State() != swim.Alive && c.p.FlapHold > 0 {
@@ -72,37 +72,37 @@ func (c *Core) holdEnded(now time.Time, f *damping.Flap) {
 
 // awaitsAnswer reports whether users will see m as soon as m answers a ping of this node.
 func (c *Core) awaitsAnswer(m *member) bool {
-	return m.Local.details().hidden && !m.Gone() && c.damping.HeldUntil(m.Name()).IsZero()
+	return detailsOf(m).hidden && !m.Gone() && c.damping.HeldUntil(m.Name()).IsZero()
 }
 
 // askNewcomer probes m if m is hidden until it answers. Otherwise m would wait for its
 // turn in the round of probes, which takes minutes in a large cluster.
 func (c *Core) askNewcomer(now time.Time, m *member) {
-	if c.awaitsAnswer(m) && m.Local.details().probe == nil {
+	if c.awaitsAnswer(m) && detailsOf(m).probe == nil {
 		c.startProbe(now, m)
 	}
 }
 
 // showIfNotHeld shows a newcomer, because it has answered a ping.
 func (c *Core) showIfNotHeld(m *member) {
-	if m.Local.details().hidden && c.damping.HeldUntil(m.Name()).IsZero() {
+	if detailsOf(m).hidden && c.damping.HeldUntil(m.Name()).IsZero() {
 		c.show(m)
 	}
 }
 
 // show tells users about a member that was hidden.
 func (c *Core) show(m *member) {
-	m.Local.editDetails(func(r *details) { r.hidden = false })
+	editDetails(m, func(r details) details { r.hidden = false; return r })
 	c.notify(swim.NoticeJoin, m, nil)
 }
 
 // note adds a piece of evidence about m.
 func (c *Core) note(now time.Time, m *member, e swim.Evidence) {
 	e.At = now
-	h := m.Local.editHistory()
+	h := editHistory(m)
 	if len(h.evidence) == 0 {
 		if len(c.explained) == maxExplained {
-			c.explained[0].Local.editHistory().evidence = nil
+			editHistory(c.explained[0]).evidence = nil
 			c.explained = slices.Delete(c.explained, 0, 1)
 		}
 		c.explained = append(c.explained, m)
@@ -139,6 +139,6 @@ func (c *Core) Explain(now time.Time, name string) (swim.Explanation, bool) {
 func (c *Core) explanation(now time.Time, m *member) swim.Explanation {
 	return swim.Explanation{
 		Node: m.Name(), State: m.State(), Since: now.Add(-c.table.StateAge(now, m)),
-		RTT: m.RTT.Average(), Evidence: append([]swim.Evidence(nil), m.Local.history().evidence...),
+		RTT: m.RTT.Average(), Evidence: append([]swim.Evidence(nil), historyOf(m).evidence...),
 	}
 }

@@ -37,8 +37,8 @@ func TestNewcomersAreNotConfirmedWithoutProbing(t *testing.T) {
 		s, now := loneCore(func(p *swim.Params) { p.ConfirmNewcomers, p.ProbeInterval = true, interval })
 		s.handleAlive(now, testkit.Alive("b", 1, 9))
 		b := s.table.Named("b")
-		if b.Local.details().hidden != hidden {
-			t.Errorf("ProbeInterval %v: hidden: %v", interval, b.Local.details().hidden)
+		if detailsOf(b).hidden != hidden {
+			t.Errorf("ProbeInterval %v: hidden: %v", interval, detailsOf(b).hidden)
 		}
 		if pass(s, now, 2*time.Second); interval == 0 && b.State() != swim.Alive {
 			t.Error("it was probed")
@@ -72,7 +72,7 @@ func TestDampingCanBeSwitchedOff(t *testing.T) {
 	now = now.Add(hold)
 	s.holdEnded(now, s.damping.Of("back"))
 	s.holdEnded(now, s.damping.Of("doubted"))
-	if s.table.Named("back").Local.details().hidden || s.table.Named("doubted").Local.details().hidden {
-		t.Errorf("hidden: %v, %v", s.table.Named("back").Local.details().hidden, s.table.Named("doubted").Local.details().hidden)
+	if detailsOf(s.table.Named("back")).hidden || detailsOf(s.table.Named("doubted")).hidden {
+		t.Errorf("hidden: %v, %v", detailsOf(s.table.Named("back")).hidden, detailsOf(s.table.Named("doubted")).hidden)
 	}
 }

@@ -63,7 +63,7 @@ func (c *Core) probeRound(now, due time.Time) {
 	}
 	if m := c.nextTarget(now); m != nil {
 		c.startProbe(now, m)
-		c.roundsProbe = m.Local.details().probe
+		c.roundsProbe = detailsOf(m).probe
 		if !c.heard(now, m) {
 			c.probeHeard(now)
 		}
@@ -135,7 +135,7 @@ func (c *Core) randomTarget() *member {
 }
 
 func (c *Core) mayProbe(m *member) bool {
-	return m != c.self && !m.Gone() && m.Local.details().probe == nil
+	return m != c.self && !m.Gone() && detailsOf(m).probe == nil
 }
 
 // extraProbes is how many probes standIn, followUp and watches may start in one interval.
@@ -192,7 +192,7 @@ func (c *Core) startProbe(now time.Time, m *member) {
 	}
 	c.begin(&p.ping, p)
 	p.again, p.sentAgain = p.seq, now
-	m.Local.editDetails(func(r *details) { r.probe = p })
+	editDetails(m, func(r details) details { r.probe = p; return r })
 	timeout := c.ackTimeout(m)
 	if c.pacer.Slow(now) {
 		// The ping and the ack may each wait behind another packet, and helpers would make the queues longer.
@@ -223,7 +223,7 @@ func (c *Core) probeTime(now time.Time, m *member) time.Duration {
 // suspect, if this node receives no packets, or if its transport is slow.
 func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) time.Duration {
 	noPackets := c.health.Deaf() || c.health.StreamsOnly() || c.health.ProbesInVain(now)
-	if m.State() == swim.Suspect && m.Local.details().unheard || noPackets || c.pacer.Slow(now) {
+	if m.State() == swim.Suspect && detailsOf(m).unheard || noPackets || c.pacer.Slow(now) {
 		return timeout
 	}
 	if again := timeout / 2; c.p.Has(swim.MechPingAgain) && max(c.health.Scale(c.roundTripOf(m).Timeout()), c.health.Patience()) <= again {
@@ -344,7 +344,7 @@ func (c *Core) helpersLate(now time.Time, p *probe) time.Time {
 	}
 	wait := 2 * c.ackTimeout(p.member)
 	for _, h := range p.helpers {
-		nackTime := h.member.Local.details().nackTime
+		nackTime := detailsOf(h.member).nackTime
 		if nackTime.Mean == 0 {
 			return p.deadline
 		}
@@ -388,7 +388,7 @@ func (p *probe) countNack(now time.Time, from swim.Endpoint) bool {
 			return false
 		}
 		h.nacked = true
-		h.member.Local.editDetails(func(r *details) { r.nackTime.Observe(now.Sub(p.asked)) })
+		editDetails(h.member, func(r details) details { r.nackTime.Observe(now.Sub(p.asked)); return r })
 		break
 	}
 	return true
@@ -414,7 +414,7 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint
 	}
 	c.logProbe(now, p, result, received.Sub(sent))
 	if !p.indirect {
-		if !p.member.Local.details().hidden {
+		if !detailsOf(p.member).hidden {
 			c.fx.Notices = append(c.fx.Notices, swim.Notice{
 				Kind: swim.NoticePong, Node: p.member.Record(), RTT: received.Sub(sent), Payload: slices.Clone(m.Payload),
 			})
@@ -422,7 +422,7 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint
 	} else {
 		c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceAck, D: received.Sub(p.sent)})
 	}
-	if sp := p.member.Local.details().suspicion; sp != nil {
+	if sp := detailsOf(p.member).suspicion; sp != nil {
 		sp.answered = now
 		if sp.look != nil {
 			c.postpone(now, sp.look)
@@ -465,7 +465,7 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 	if c.health.Deaf() && len(p.helpers) > 0 {
 		delta = c.p.IndirectChecks // the one helper of a deaf node stands for all
 	}
-	if p.member.Local.details().unheard {
+	if detailsOf(p.member).unheard {
 		delta = 0 // the member may never have existed
 	} else {
 		c.health.ProbeFailed()
@@ -487,7 +487,7 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 func (c *Core) endProbe(now time.Time, p *probe, healthDelta int) {
 	c.end(&p.ping)
 	delete(c.awaited, p.again)
-	p.member.Local.editDetails(func(r *details) { r.probe = nil })
+	editDetails(p.member, func(r details) details { r.probe = nil; return r })
 	c.trace(swim.TraceEvent{Kind: swim.TraceProbeEnd, Node: p.member.Name(), D: now.Sub(p.sent)})
 	c.adjustHealth(healthDelta)
 }

@@ -108,7 +108,7 @@ func TestProbesDoNotPileUpInALateProcess(t *testing.T) {
 	}
 	probes := 0
 	for _, m := range s.table.All() {
-		if m.Local.details().probe != nil {
+		if detailsOf(m).probe != nil {
 			probes++
 		}
 	}
@@ -174,7 +174,7 @@ func untilDead(each func(s *Core, now time.Time) time.Time) time.Duration {
 func answerOthers(s *Core, now time.Time, d time.Duration) time.Time {
 	for end := now.Add(d); now.Before(end); {
 		for _, m := range s.table.All() {
-			if p := m.Local.details().probe; p != nil && m.Name() != "m0" {
+			if p := detailsOf(m).probe; p != nil && m.Name() != "m0" {
 				s.noteReception(now)
 				s.handleAck(now, &swim.Message{Received: now, From: m.Endpoint(), Ack: wire.Ack{SeqNo: p.seq}})
 			}

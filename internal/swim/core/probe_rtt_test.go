@@ -44,7 +44,7 @@ func TestLateAcksMakeTheAckTimeoutLonger(t *testing.T) {
 	now = now.Add(300 * time.Millisecond)
 	s.Expire(now) // the second ping
 	s.Expire(now) // the helpers
-	if !b.Local.details().probe.indirect {
+	if !detailsOf(b).probe.indirect {
 		t.Fatal("the ack is not late")
 	}
 	from := b.Endpoint()

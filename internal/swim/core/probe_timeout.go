@@ -38,7 +38,7 @@ func (c *Core) awaitsLastRound(now time.Time) bool {
 	if p == nil || !c.p.Has(swim.MechAdaptiveTimeout) {
 		return false
 	}
-	inFlight := p == p.member.Local.details().probe
+	inFlight := p == detailsOf(p.member).probe
 	return now.Sub(p.sent) < backOff || inFlight && (now.Before(p.late) || backOff > 0 && p.nacks == 0)
 }
 

@@ -291,7 +291,7 @@ func (r *protocolRunner) members() {
 		if len(m.Record().Meta) > 0 {
 			fmt.Fprintf(&r.out, " meta=%s", m.Record().Meta)
 		}
-		if sp := m.Local.details().suspicion; sp != nil {
+		if sp := detailsOf(m).suspicion; sp != nil {
 			fmt.Fprintf(&r.out, " confirmations=%d/%d dead at %.3fs", len(sp.confirmers), sp.k, swim.MaxTime(sp.deadline(), sp.timer.At()).Sub(protocolStart).Seconds())
 		}
 		r.out.WriteByte('\n')

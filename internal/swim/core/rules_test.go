@@ -35,7 +35,7 @@ func TestForgedPingsDoNotUseUpNews(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
 	s.handleAlive(now, testkit.Alive("c", 1, 3))
-	before := s.table.Named("c").Local.news.Transmits()
+	before := s.table.Named("c").News.Transmits()
 	from := swim.Endpoint{Addr: netip.MustParseAddrPort("203.0.113.1:53")}
 	for i := range uint32(100) {
 		for name, addr := range map[string][]byte{"me": {10, 0, 0, 1}, "b": {10, 0, 0, 2}} {
@@ -43,7 +43,7 @@ func TestForgedPingsDoNotUseUpNews(t *testing.T) {
 			s.handleIndirectPing(now, &from, &wire.IndirectPing{SeqNo: i, Node: []byte(name), Target: addr, Port: 7946})
 		}
 	}
-	news := s.table.Named("c").Local.news
+	news := s.table.Named("c").News
 	if news == nil || news.Transmits() > before+1 {
 		t.Errorf("b was told more than once: %+v", news)
 	}

@@ -89,7 +89,7 @@ func (c *Core) oldAccusation(now time.Time, m *member, accuser []byte) {
 		return
 	}
 	c.own.accusedAt = now
-	if m.Local.news != nil || now.Sub(c.own.announced) < c.p.ProbeInterval {
+	if m.News != nil || now.Sub(c.own.announced) < c.p.ProbeInterval {
 		return
 	}
 	c.announce(now)
@@ -126,7 +126,7 @@ func (c *Core) awaitNews() swim.Ticket {
 	if c.awaitsSignature() {
 		c.signing.afterSignature(c.fx, wait)
 	} else {
-		c.gossip.Await(c.self.Local.news, wait)
+		c.gossip.Await(c.self.News, wait)
 	}
 	return wait
 }

@@ -116,8 +116,8 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	old, flags := m.Record(), swim.FlagsOf(a.Vsn)
 	metaChanged := !slices.Equal(a.Meta, old.Meta)
 	resume := metaChanged && flags&swim.FlagWires != 0 && c.brokenWireCounts(now, m, a.Incarnation)
-	if m.Local.details().wireBroke {
-		m.Local.editDetails(func(r *details) { r.wireBroke = false })
+	if detailsOf(m).wireBroke {
+		editDetails(m, func(r details) details { r.wireBroke = false; return r })
 	}
 	c.endAlarm(m)
 	c.accusationEnded(now, m, false)
@@ -127,12 +127,12 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	}
 	returned := c.heal.SeeksAt(a.Node, swim.AddrPort(a.Addr, port)) // then it has answered before
 	c.table.SetIncarnation(m, a.Incarnation)
-	if m.State() != swim.Alive && m.Local.history().evidence != nil {
+	if m.State() != swim.Alive && historyOf(m).evidence != nil {
 		c.note(now, m, swim.Evidence{Kind: swim.EvidenceRefuted, From: m.Name(), N: int(a.Incarnation)})
 	}
 	c.trace(swim.TraceEvent{Kind: swim.TraceAlive})
 	c.noteKey(m, a.Vsn)
-	m.Local.keepForeignVersions(a.Vsn)
+	keepForeignVersions(m, a.Vsn)
 	if old.Wired() && (old.State != swim.Alive || !metaChanged) {
 		c.wires.noteRefutation(now, m)
 	}
@@ -163,10 +163,10 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	}
 	if moved || m.Gone() { // another process, or another path to it
 		m.RTT = table.RoundTrip{}
-		m.Local.editDetails(func(r *details) { r.nackTime = table.RoundTrip{} })
+		editDetails(m, func(r details) details { r.nackTime = table.RoundTrip{}; return r })
 		c.setUnheard(m, c.p.Has(swim.MechHeard) && !returned && !c.justStarted(now) && !c.vouchedFor(now, n))
 	}
-	if !m.Local.details().unheard { // otherwise the news may be forged: see healRound
+	if !detailsOf(m).unheard { // otherwise the news may be forged: see healRound
 		c.heal.Found(n.Name)
 	}
 	c.table.Set(m, n, now)
@@ -249,10 +249,10 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 	}
 	resume := a.witness && c.brokenWireCounts(now, m, a.incarnation) // the accuser has an update of m that this node lacks
 	c.endOldSuspicion(now, m, a.incarnation)
-	if m.Local.details().departure != nil {
+	if detailsOf(m).departure != nil {
 		return // m is leaving, so its silence proves nothing
 	}
-	if sp := m.Local.details().suspicion; sp == nil {
+	if sp := detailsOf(m).suspicion; sp == nil {
 		c.table.SetIncarnation(m, a.incarnation)
 		c.queueSuspect(now, m, a, 0)
 		c.beginSuspicion(now, m, a.from).ownProbe = a.ownProbe
@@ -281,7 +281,7 @@ func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
 		return
 	}
 	incarnation = c.accusedIncarnation(m, incarnation)
-	if r := m.Local.details(); incarnation == m.Incarnation() && (r.suspicion != nil || r.departure != nil) {
+	if r := detailsOf(m); incarnation == m.Incarnation() && (r.suspicion != nil || r.departure != nil) {
 		return
 	}
 	if m == c.self {
@@ -314,10 +314,10 @@ func (c *Core) beginSuspicion(now time.Time, m *member, accuser string) *suspici
 	if c.p.PauseTolerance > 0 && c.p.ProbeInterval > 0 && sp.k > 0 && accuser != c.p.Name {
 		c.maybeProbeSuspect(now, m, sp.k)
 	}
-	if m.Local.details().unheard {
+	if detailsOf(m).unheard {
 		sp.spared = MaxSpared // no last look
 	}
-	m.Local.editDetails(func(r *details) { r.suspicion = sp })
+	editDetails(m, func(r details) details { r.suspicion = sp; return r })
 	sp.timer.Value = m
 	c.awaitEnd(now, m)
 	kind := swim.EvidenceAccused
@@ -325,7 +325,7 @@ func (c *Core) beginSuspicion(now time.Time, m *member, accuser string) *suspici
 		kind = swim.EvidenceHearsay
 	}
 	c.note(now, m, swim.Evidence{Kind: kind, From: accuser, D: sp.deadline().Sub(now)})
-	if !m.Local.details().unheard {
+	if !detailsOf(m).unheard {
 		c.followUp(now)
 	}
 	return sp
@@ -335,7 +335,7 @@ func (c *Core) beginSuspicion(now time.Time, m *member, accuser string) *suspici
 // 2(k+1) members do so, where k confirmations are wanted. It is used with a
 // PauseTolerance: then confirmations end the suspicion, and not the passing of time.
 func (c *Core) maybeProbeSuspect(now time.Time, m *member, k int) {
-	if m.Local.details().probe == nil && c.rng.IntN(max(1, c.table.Live())) < 2*(k+1) {
+	if detailsOf(m).probe == nil && c.rng.IntN(max(1, c.table.Live())) < 2*(k+1) {
 		c.startProbe(now, m)
 	}
 }
@@ -355,7 +355,7 @@ func (c *Core) endOldSuspicion(now time.Time, m *member, incarnation uint32) {
 }
 
 func (c *Core) endSuspicion(m *member) {
-	sp := m.Local.details().suspicion
+	sp := detailsOf(m).suspicion
 	if sp == nil {
 		return
 	}
@@ -363,12 +363,12 @@ func (c *Core) endSuspicion(m *member) {
 		c.endLastLook(sp.look)
 	}
 	c.timers.Remove(&sp.timer)
-	m.Local.editDetails(func(r *details) { r.suspicion = nil })
+	editDetails(m, func(r details) details { r.suspicion = nil; return r })
 }
 
 // bury declares m dead, which is suspect. crashed says that witnesses have seen its process end.
 func (c *Core) bury(now time.Time, m *member, crashed bool) {
-	sp := m.Local.details().suspicion
+	sp := detailsOf(m).suspicion
 	if crashed {
 		c.reportCrash(now, m)
 	} else if !sp.declaredDead {
@@ -379,7 +379,7 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 		c.queueDead(now, m, c.p.Name)
 	}
 	if a := c.alarms.about(m); a != nil && a.broken {
-		m.Local.editDetails(func(r *details) { r.wireBroke = true })
+		editDetails(m, func(r details) details { r.wireBroke = true; return r })
 	}
 	c.endAlarm(m)
 	c.accusationEnded(now, m, true)
@@ -438,11 +438,11 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string) {
 		return
 	}
 	switch {
-	case m.Local.details().departure != nil && incarnation <= m.Incarnation():
+	case detailsOf(m).departure != nil && incarnation <= m.Incarnation():
 		// m is leaving, and this is no news.
 	case from == m.Name():
 		c.hearGoodbye(now, m, incarnation)
-	case now.Sub(m.Local.history().lookedAt) < c.p.ShortestAckTimeout():
+	case now.Sub(historyOf(m).lookedAt) < c.p.ShortestAckTimeout():
 		// No honest member declares m dead twice in that time, and each verdict costs the member a ping.
 	default:
 		c.endOldSuspicion(now, m, incarnation)
@@ -456,7 +456,7 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string) {
 // copies that arrive while the verdict spreads: each would begin another look, and m is
 // spared only MaxSpared times.
 func (c *Core) declaredDead(now time.Time, m *member, incarnation uint32, from string) {
-	sp := m.Local.details().suspicion
+	sp := detailsOf(m).suspicion
 	if sp != nil && sp.declaredDead && incarnation <= m.Incarnation() {
 		return
 	}
@@ -467,7 +467,7 @@ func (c *Core) declaredDead(now time.Time, m *member, incarnation uint32, from s
 	}
 	sp.declaredDead, sp.declaredBy = true, from
 	c.note(now, m, swim.Evidence{Kind: swim.EvidenceDeclared, From: from})
-	if m.Local.details().unheard {
+	if detailsOf(m).unheard {
 		sp.max = sp.min
 		c.awaitEnd(now, m)
 	} else if !c.startLastLook(now, m) {
@@ -485,15 +485,15 @@ func (c *Core) markGone(now time.Time, m *member, state swim.State) {
 		kind = swim.EvidenceLeft
 	}
 	c.note(now, m, swim.Evidence{Kind: kind})
-	if !m.Local.details().hidden { // otherwise users were never told that m had joined
+	if !detailsOf(m).hidden { // otherwise users were never told that m had joined
 		why := c.explanation(now, m)
 		c.fx.Notices = append(c.fx.Notices, swim.Notice{Kind: swim.NoticeLeave, Node: n, Was: was, Why: &why})
 	}
-	m.Local.editDetails(func(r *details) { r.hidden = false })
+	editDetails(m, func(r details) details { r.hidden = false; return r })
 	c.trace(swim.TraceEvent{Kind: swim.TraceDead})
 	if state == swim.Left {
 		c.forgive(n.Name)
-	} else if !m.Local.details().unheard {
+	} else if !detailsOf(m).unheard {
 		c.seek(now, m)
 	}
 	c.watchedGone(now, m)
@@ -544,7 +544,7 @@ func (c *Core) reap(now time.Time) {
 			c.dropNews(m) // if the name returns, it is another member
 			c.gate.MemberRemoved()
 			c.forgetFormer(m)
-			if !m.Local.details().unheard { // otherwise it may have been invented
+			if !detailsOf(m).unheard { // otherwise it may have been invented
 				c.reconcile.Bury(now, m)
 			}
 			c.setUnheard(m, false)

@@ -34,7 +34,7 @@ const heardAfter = 10
 
 // heard reports whether m has answered a member, as far as this node can tell.
 func (c *Core) heard(now time.Time, m *member) bool {
-	if m.Local.extra == nil || !m.Local.extra.unheard {
+	if m.Local == nil || !keptDetails(m).unheard {
 		return true
 	}
 	if m.State() != swim.Alive || c.p.ProbeInterval <= 0 {
@@ -90,20 +90,20 @@ func (c *Core) takesOnTrust(now time.Time, name string) bool {
 
 // setUnheard marks m as unheard or as heard.
 func (c *Core) setUnheard(m *member, unheard bool) {
-	if m.Local.details().unheard == unheard {
+	if detailsOf(m).unheard == unheard {
 		return
 	}
-	if unheard && m.Local.extra == nil {
-		m.Local.extra = c.newcomer // saves an allocation for each newcomer
+	if unheard && m.Local == nil {
+		m.Local = c.newcomer // saves an allocation for each newcomer
 	} else {
-		m.Local.editDetails(func(r *details) { r.unheard, r.greeted = unheard, false })
+		editDetails(m, func(r details) details { r.unheard, r.greeted = unheard, false; return r })
 	}
 	if unheard {
 		c.unheard++
 		return
 	}
 	c.unheard--
-	if sp := m.Local.details().suspicion; sp != nil {
+	if sp := detailsOf(m).suspicion; sp != nil {
 		sp.spared = 0 // see beginSuspicion
 	}
 }
@@ -114,7 +114,7 @@ func (c *Core) heardFrom(now time.Time, from swim.Endpoint, name []byte) {
 	if c.unheard == 0 {
 		return
 	}
-	if m := c.table.Find(name); m != nil && m.Local.details().unheard && m.Addr() == from.Addr && c.takesOnTrust(now, m.Name()) {
+	if m := c.table.Find(name); m != nil && detailsOf(m).unheard && m.Addr() == from.Addr && c.takesOnTrust(now, m.Name()) {
 		c.setUnheard(m, false)
 	}
 }
@@ -122,7 +122,7 @@ func (c *Core) heardFrom(now time.Time, from swim.Endpoint, name []byte) {
 // answeredUs notes that m has answered this node. If m was unheard, it gets the gossip that
 // waited for the answer.
 func (c *Core) answeredUs(m *member) {
-	if !m.Local.details().unheard {
+	if !detailsOf(m).unheard {
 		return
 	}
 	c.setUnheard(m, false)
@@ -142,10 +142,10 @@ type greeting struct {
 // greet sends an unheard member a ping. It returns false if the member has got one, or is
 // suspect and gets pings anyway.
 func (c *Core) greet(now time.Time, m *member) bool {
-	if m.State() != swim.Alive || m.Local.extra.greeted {
+	if m.State() != swim.Alive || keptDetails(m).greeted {
 		return false
 	}
-	m.Local.editDetails(func(r *details) { r.greeted = true })
+	editDetails(m, func(r details) details { r.greeted = true; return r })
 	g := &greeting{member: m}
 	c.begin(&g.ping, g)
 	c.timers.Set(now, &g.timer, now.Add(c.p.ProbeTimeout))

@@ -77,8 +77,8 @@ func (s *suspicion) mayRemind(p *swim.Params) bool {
 // timeout without enough confirmations. Probably m has refuted, and this node has missed every
 // copy. The ack brings the refutation. This node reminds one member in each ProbeInterval.
 func (c *Core) remind(now time.Time, m *member) {
-	m.Local.details().suspicion.remindAt = now.Add(remindIntervals * c.p.ProbeInterval)
-	if now.Sub(c.reminded) >= c.p.ProbeInterval && m.Local.details().probe == nil {
+	detailsOf(m).suspicion.remindAt = now.Add(remindIntervals * c.p.ProbeInterval)
+	if now.Sub(c.reminded) >= c.p.ProbeInterval && detailsOf(m).probe == nil {
 		c.reminded = now
 		c.pingAccused(m, c.pings.newSeq())
 	}
@@ -143,7 +143,7 @@ func (s *suspicion) timeout() time.Duration {
 
 // awaitEnd sets the timer of m's suspicion: to the next reminder, the last look or the end.
 func (c *Core) awaitEnd(now time.Time, m *member) {
-	sp := m.Local.details().suspicion
+	sp := detailsOf(m).suspicion
 	if sp.accusedBy(c.p.Name) && c.claims.of(m) != nil && sp.max > c.p.ShortestSuspicion(c.table.Len()) {
 		// The others may know the member at its new address already, and then none of them confirms.
 		sp.max = c.p.ShortestSuspicion(c.table.Len())
@@ -160,8 +160,8 @@ func (c *Core) awaitEnd(now time.Time, m *member) {
 
 // suspicionExpired reminds m, takes the last look at it or, after that, declares it dead.
 func (c *Core) suspicionExpired(now time.Time, m *member) {
-	sp := m.Local.details().suspicion
-	if f := m.Local.details().departure; f != nil {
+	sp := detailsOf(m).suspicion
+	if f := detailsOf(m).departure; f != nil {
 		// The departure decides, because m may not have been asked yet. Its end removes this timer.
 		c.timers.Set(now, &sp.timer, swim.MaxTime(now, f.expires).Add(departureMost))
 		return
@@ -187,7 +187,7 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 		if c.spareIfAnswered(now, m) || c.startLastLook(now, m) {
 			return
 		}
-		if m.Local.details().unheard && c.mayAskUnheard(now, m) {
+		if detailsOf(m).unheard && c.mayAskUnheard(now, m) {
 			c.pingAccused(m, c.pings.newSeq()) // only a refutation counts, not the ack
 			sp.notBefore = now.Add(c.p.ProbeTimeout)
 			c.awaitEnd(now, m)

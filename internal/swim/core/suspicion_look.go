@@ -31,7 +31,7 @@ func (c *Core) startLook(now time.Time, l *look, m *member, owner any, crashed b
 
 // pingAccused pings m. If m is suspect, the ping carries the accusation or the verdict.
 func (c *Core) pingAccused(m *member, seq uint32) {
-	switch sp := m.Local.details().suspicion; {
+	switch sp := detailsOf(m).suspicion; {
 	case sp == nil:
 		c.sendPing(&m.Record().Node, seq)
 	case sp.declaredDead:
@@ -89,7 +89,7 @@ func (s *suspicion) mayLook(p *swim.Params) bool {
 // lookDue returns when the last look at m must begin, so that it ends together with the
 // suspicion. Without a look it returns the end.
 func (c *Core) lookDue(m *member) time.Time {
-	sp := m.Local.details().suspicion
+	sp := detailsOf(m).suspicion
 	due := sp.deadline()
 	if sp.mayLook(&c.p) {
 		due = due.Add(-c.ackTimeout(m))
@@ -100,7 +100,7 @@ func (c *Core) lookDue(m *member) time.Time {
 // spareIfAnswered puts off the end of m's suspicion if m has answered a probe since the
 // suspicion began: m is alive and has a refutation to send.
 func (c *Core) spareIfAnswered(now time.Time, m *member) bool {
-	sp := m.Local.details().suspicion
+	sp := detailsOf(m).suspicion
 	if !sp.mayLook(&c.p) || !sp.answered.After(sp.start) {
 		return false
 	}
@@ -111,7 +111,7 @@ func (c *Core) spareIfAnswered(now time.Time, m *member) bool {
 // startLastLook begins the last look at m, which must be suspect, unless one is in progress.
 // It returns false if m is to be declared dead without a look.
 func (c *Core) startLastLook(now time.Time, m *member) bool {
-	sp := m.Local.details().suspicion
+	sp := detailsOf(m).suspicion
 	if sp.look != nil {
 		return true
 	}
@@ -123,7 +123,7 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	c.startLook(now, &l.look, m, l, sp.declaredDead && len(sp.witnesses) > 0)
 	end := now.Add(l.timeout)
 	if sp.declaredDead {
-		m.Local.editHistory().lookedAt = now
+		editHistory(m).lookedAt = now
 		end = swim.MaxTime(end, sp.earliestVerdict(&c.p))
 	}
 	c.note(now, m, swim.Evidence{Kind: swim.EvidenceLastLook, D: end.Sub(now)})
@@ -156,7 +156,7 @@ const maxVerdictWait = 10 * time.Second
 // has to wait, one more ping follows just before the end.
 func (c *Core) lookLate(now time.Time, l *lastLook) {
 	m := l.member
-	end := m.Local.details().suspicion.timer.At()
+	end := detailsOf(m).suspicion.timer.At()
 	if l.stream != 0 || !c.p.PingsOverStream(&m.Record().Node) {
 		c.pingAccused(m, l.seq)
 	} else {
@@ -199,7 +199,7 @@ const maxSuspectPulls = 128
 // startAnew lets m's suspicion begin again at the time of m's answer. So m gets the whole
 // timeout to refute.
 func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
-	sp := m.Local.details().suspicion
+	sp := detailsOf(m).suspicion
 	c.trace(swim.TraceEvent{Kind: swim.TraceSpared, Node: m.Name()})
 	c.note(now, m, swim.Evidence{Kind: swim.EvidenceSpared})
 	if roomAbove(now, m.Incarnation()) >= refuteRoom { // otherwise m may be unable to refute yet
@@ -221,5 +221,5 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 
 func (c *Core) endLastLook(l *lastLook) {
 	c.end(&l.ping)
-	l.member.Local.details().suspicion.look = nil
+	detailsOf(l.member).suspicion.look = nil
 }

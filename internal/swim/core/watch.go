@@ -82,7 +82,7 @@ func (c *Core) maybeProbeWatched(now time.Time, h *watch.Heartbeat) {
 		return
 	}
 	m := c.table.Named(h.Name())
-	if m.State() == swim.Alive && m.Local.details().probe == nil && c.extraStarted < extraProbes && c.rng.IntN(c.table.Live()) < watchProbers {
+	if m.State() == swim.Alive && detailsOf(m).probe == nil && c.extraStarted < extraProbes && c.rng.IntN(c.table.Live()) < watchProbers {
 		c.extraStarted++
 		c.startProbe(now, m)
 	}

@@ -264,7 +264,7 @@ func (c *Core) countBrokenWire(now time.Time, m *member) {
 func (c *Core) callOutToNeighbours(now time.Time) {
 	w := &c.wires
 	w.broken = slices.DeleteFunc(w.broken, func(b brokenWire) bool {
-		a, sp := c.alarms.about(b.member), b.member.Local.details().suspicion
+		a, sp := c.alarms.about(b.member), detailsOf(b.member).suspicion
 		crashed := a != nil && a.refusals > 0 && sp != nil && len(sp.witnesses) > 1
 		return crashed || b.member.Gone() || now.Sub(b.at) > c.p.AlarmTime()+c.p.ProbeTimeout
 	})

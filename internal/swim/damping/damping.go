@@ -67,23 +67,23 @@ func (f *Flap) penaltyAt(now time.Time) float64 {
 }
 
 // Penalties holds the penalties that one node has given.
-type Penalties[X comparable] struct {
+type Penalties struct {
 	p     *swim.Params
-	table *table.Table[X]  // only read
+	table *table.Table     // only read
 	flaps map[string]*Flap // by name, for members that died lately
 	burst deathBurst
 }
 
 // New returns Penalties that hold nothing against any member.
-func New[X comparable](p *swim.Params, members *table.Table[X]) Penalties[X] {
-	return Penalties[X]{p: p, table: members, flaps: map[string]*Flap{}}
+func New(p *swim.Params, members *table.Table) Penalties {
+	return Penalties{p: p, table: members, flaps: map[string]*Flap{}}
 }
 
 // Of returns the record of a name, or nil if it has no penalty.
-func (d *Penalties[X]) Of(name string) *Flap { return d.flaps[name] }
+func (d *Penalties) Of(name string) *Flap { return d.flaps[name] }
 
 // Penalty returns what is left of the penalty of a name.
-func (d *Penalties[X]) Penalty(now time.Time, name string) float64 {
+func (d *Penalties) Penalty(now time.Time, name string) float64 {
 	if f := d.flaps[name]; f != nil {
 		return f.penaltyAt(now)
 	}
@@ -91,7 +91,7 @@ func (d *Penalties[X]) Penalty(now time.Time, name string) float64 {
 }
 
 // Held returns the names of the members that are held.
-func (d *Penalties[X]) Held() (names []string) {
+func (d *Penalties) Held() (names []string) {
 	for name, f := range d.flaps {
 		if f.Timer.Scheduled() {
 			names = append(names, name)
@@ -101,7 +101,7 @@ func (d *Penalties[X]) Held() (names []string) {
 }
 
 // HeldUntil returns when the hold of a member ends, or zero if it is not held.
-func (d *Penalties[X]) HeldUntil(name string) time.Time {
+func (d *Penalties) HeldUntil(name string) time.Time {
 	if f := d.flaps[name]; f != nil && f.Timer.Scheduled() {
 		return f.Timer.At()
 	}
@@ -112,13 +112,13 @@ func (d *Penalties[X]) HeldUntil(name string) time.Time {
 // will be because this node receives nothing. Then the network has failed between this
 // node and them, and it is more likely that this node was cut off than that all of them
 // flap. In a cluster of two it is always so.
-func (d *Penalties[X]) lostHalf(deaf bool) bool {
+func (d *Penalties) lostHalf(deaf bool) bool {
 	dead := d.table.Count(swim.Dead)
 	return 2*dead >= d.table.Live()+dead || deaf
 }
 
 // excuse takes back the penalty for the last death of every member that is dead now.
-func (d *Penalties[X]) excuse() {
+func (d *Penalties) excuse() {
 	for _, f := range d.flaps {
 		if m := d.table.Named(f.Name); m != nil && m.State() == swim.Dead {
 			f.penalty = f.before
@@ -127,7 +127,7 @@ func (d *Penalties[X]) excuse() {
 }
 
 // Died raises the penalty of a member that has just died, and whose hold has ended. deaf says that this node receives nothing.
-func (d *Penalties[X]) Died(now time.Time, name string, crashed, deaf bool) {
+func (d *Penalties) Died(now time.Time, name string, crashed, deaf bool) {
 	if !d.p.Has(swim.MechDamping) || d.p.FlapHold == 0 {
 		d.Forgive(name)
 		return
@@ -166,7 +166,7 @@ func (d *Penalties[X]) Died(now time.Time, name string, crashed, deaf bool) {
 
 // QuickVerdict remembers that the death at that incarnation, which Died has just seen, came from signs of a crash,
 // and sooner than any suspicion would have ended.
-func (d *Penalties[X]) QuickVerdict(now time.Time, name string, incarnation uint32) {
+func (d *Penalties) QuickVerdict(now time.Time, name string, incarnation uint32) {
 	if f := d.flaps[name]; f != nil && f.at.Equal(now) {
 		f.quick = incarnation
 	}
@@ -175,7 +175,7 @@ func (d *Penalties[X]) QuickVerdict(now time.Time, name string, incarnation uint
 // Returned returns how long the member is held that has just come back at that incarnation. If the same process has
 // returned after a QuickVerdict, the mistake was this library's, and the member has never failed. A new
 // process begins anew, or refutes with swim.SuccessorStep.
-func (d *Penalties[X]) Returned(now time.Time, f *Flap, incarnation uint32) (hold time.Duration) {
+func (d *Penalties) Returned(now time.Time, f *Flap, incarnation uint32) (hold time.Duration) {
 	if f.quick != 0 && incarnation > f.quick && incarnation-f.quick < swim.SuccessorStep {
 		f.penalty = f.before
 	}
@@ -184,16 +184,16 @@ func (d *Penalties[X]) Returned(now time.Time, f *Flap, incarnation uint32) (hol
 }
 
 // HoldAgain returns how much longer a member is held that is suspect at the end of its hold.
-func (d *Penalties[X]) HoldAgain(now time.Time, f *Flap) time.Duration {
+func (d *Penalties) HoldAgain(now time.Time, f *Flap) time.Duration {
 	return max(d.p.FlapHold, d.holdFor(f.penaltyAt(now)))
 }
 
 // Forgive drops the penalty of a name, whose hold must have ended.
-func (d *Penalties[X]) Forgive(name string) { delete(d.flaps, name) }
+func (d *Penalties) Forgive(name string) { delete(d.flaps, name) }
 
 // forgiveOne makes room for another name by dropping the smallest penalty. It returns
 // false if all members with a penalty are held.
-func (d *Penalties[X]) forgiveOne(now time.Time) bool {
+func (d *Penalties) forgiveOne(now time.Time) bool {
 	var least *Flap
 	for _, f := range d.flaps {
 		if f.Timer.Scheduled() {
@@ -211,7 +211,7 @@ func (d *Penalties[X]) forgiveOne(now time.Time) bool {
 }
 
 // holdFor returns how long a member with this penalty is held after its return.
-func (d *Penalties[X]) holdFor(penalty float64) time.Duration {
+func (d *Penalties) holdFor(penalty float64) time.Duration {
 	if penalty <= flapLimit {
 		return 0
 	}
@@ -220,7 +220,7 @@ func (d *Penalties[X]) holdFor(penalty float64) time.Duration {
 }
 
 // Check adds the invariants that do not hold.
-func (d *Penalties[X]) Check(broken *swim.Violations) {
+func (d *Penalties) Check(broken *swim.Violations) {
 	if len(d.flaps) > maxFlaps {
 		broken.Add("%d names have a penalty", len(d.flaps))
 	}

@@ -11,8 +11,8 @@ import (
 )
 
 // lonePenalties are those of a node that knows only itself.
-func lonePenalties() (Penalties[int], time.Time) {
-	now, members := time.Unix(1_800_000_000, 0), new(table.Table[int])
+func lonePenalties() (Penalties, time.Time) {
+	now, members := time.Unix(1_800_000_000, 0), new(table.Table)
 	members.Insert(&swim.Record{Node: swim.Node{Name: "me"}}, 1, now)
 	return New(new(swim.LAN()), members), now
 }

@@ -3,18 +3,20 @@ package gossip
 import (
 	"slices"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/swim/table"
 )
 
 // answered remembers which members got gossip with an answer, and when. A new entry overwrites the
 // oldest. If the oldest is still recent, the ring grows instead, up to answeredLast entries. So it is
 // short in a quiet node.
-type answered[M any] struct {
-	last []answer[M]
+type answered struct {
+	last []answer
 	next int
 }
 
-type answer[M any] struct {
-	member *M
+type answer struct {
+	member *table.Member
 	at     time.Duration // since the first member was inserted
 	newest uint64        // the newest news at that time
 }
@@ -25,7 +27,7 @@ const answeredLast = 32
 
 // MayAnswer reports whether an answer to m may carry gossip, and notes that it does. It may not if m has got
 // the newest news with an answer within pause. at is the present time, from any fixed moment on.
-func (q *Queue[M]) MayAnswer(m *M, at, pause time.Duration) bool {
+func (q *Queue) MayAnswer(m *table.Member, at, pause time.Duration) bool {
 	a := &q.answered
 	newest := q.queue.Newest()
 	lately := at - pause
@@ -43,9 +45,9 @@ func (q *Queue[M]) MayAnswer(m *M, at, pause time.Duration) bool {
 		}
 	}
 	if n := len(a.last); n == 0 || n < answeredLast && a.last[a.next].at > lately {
-		a.last = slices.Insert(a.last, a.next, answer[M]{})
+		a.last = slices.Insert(a.last, a.next, answer{})
 	}
-	a.last[a.next] = answer[M]{m, at, newest}
+	a.last[a.next] = answer{m, at, newest}
 	if a.next++; a.next == len(a.last) {
 		a.next = 0
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -32,28 +33,28 @@ const (
 )
 
 // offer is an offer that this node has sent.
-type offer[M any] struct {
+type offer struct {
 	number uint32
-	to     *M             // nil after the answer
+	to     *table.Member  // nil after the answer
 	at     netip.AddrPort // the address of that member at the time
-	about  []*M
+	about  []*table.Member
 }
 
 // Offers holds the last maxOffers offers.
-type Offers[M any] struct {
-	sent []offer[M]
+type Offers struct {
+	sent []offer
 	next int // the oldest, when sent is full
 
 	// The offer of the packet that is being filled.
-	about   []*M
+	about   []*table.Member
 	records []byte
 }
 
 // Len returns how many records the offer of the present packet names.
-func (o *Offers[M]) Len() int { return len(o.about) }
+func (o *Offers) Len() int { return len(o.about) }
 
 // Add adds a record to that offer, and returns how many bytes that takes. from is the name of this node.
-func (o *Offers[M]) Add(n *News[M], name, from string) (size int) {
+func (o *Offers) Add(n *table.News, name, from string) (size int) {
 	if len(o.about) == 0 {
 		size = wire.CompoundPartLen + wire.OfferHeaderLen + len(from)
 	}
@@ -63,20 +64,20 @@ func (o *Offers[M]) Add(n *News[M], name, from string) (size int) {
 }
 
 // Append appends the message of that offer, and remembers that it goes to a member at an address. number must be random.
-func (o *Offers[M]) Append(dst []byte, number uint32, from string, to *M, at netip.AddrPort) []byte {
+func (o *Offers) Append(dst []byte, number uint32, from string, to *table.Member, at netip.AddrPort) []byte {
 	if o.next == len(o.sent) {
-		o.sent = append(o.sent, offer[M]{})
+		o.sent = append(o.sent, offer{})
 	}
 	sent := &o.sent[o.next]
 	o.next = (o.next + 1) % maxOffers
-	*sent = offer[M]{number: number, to: to, at: at, about: append(sent.about[:0], o.about...)}
+	*sent = offer{number: number, to: to, at: at, about: append(sent.about[:0], o.about...)}
 	dst = wire.Offer{Number: number, From: wire.Bytes(from), Records: o.records}.Append(dst)
 	o.about, o.records = o.about[:0], o.records[:0]
 	return dst
 }
 
 // Take returns the offer with that number, but only once. to is nil if there is none.
-func (o *Offers[M]) Take(number uint32) (to *M, at netip.AddrPort, about []*M) {
+func (o *Offers) Take(number uint32) (to *table.Member, at netip.AddrPort, about []*table.Member) {
 	for i := range o.sent {
 		if sent := &o.sent[i]; sent.number == number && sent.to != nil {
 			to, sent.to = sent.to, nil

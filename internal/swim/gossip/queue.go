@@ -4,37 +4,22 @@ import (
 	"math/rand/v2"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
 	"github.com/swimguard/memberlist/internal/transmit"
-	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// News is one statement about a member, whose type is M. The message is encoded when it is sent. That
-// takes some ten nanoseconds, and the encoded message would take three times the memory
-// for as long as it waits. A queue entry with News takes 64 bytes.
-type News[M any] struct {
-	About       *M      // its record is encoded when the news is sent
-	From        *string // the accuser, for suspect and dead
-	Incarnation uint32
-	Kind        wire.Type // alive, suspect or dead
-	Witness     bool      // for suspect: the accuser is a witness of a crash
-	ForNewcomer bool      // for alive: see wire.ForNewcomer
-	Class       Class     // Accusation unless it is set
-}
-
-// Class says which news goes first under load. Without load all news shares one queue.
-type Class uint8
-
+// The classes of news. Without load all share one queue.
 const (
-	Accusation Class = iota // also refutations, and all news about this node
-	Death                   // also leaves
+	Accusation table.Class = iota // also refutations, and all news about this node
+	Death                         // also leaves
 	Join
 	Update
 	classes
 )
 
 // InOrder returns all classes, beginning with first. The others follow in their order.
-func InOrder(first Class) [classes]Class {
-	order := [classes]Class{Accusation, Death, Join, Update}
+func InOrder(first table.Class) [classes]table.Class {
+	order := [classes]table.Class{Accusation, Death, Join, Update}
 	copy(order[1:], order[:first])
 	order[0] = first
 	return order
@@ -42,8 +27,8 @@ func InOrder(first Class) [classes]Class {
 
 // FirstClass returns the class that fills the next packet first. That is Accusation for half of the
 // packets, and each other class for a sixth. So no class starves, however long its messages are.
-func FirstClass(rng *rand.Rand) Class {
-	if first := Class(rng.IntN(6)); first <= Update {
+func FirstClass(rng *rand.Rand) table.Class {
+	if first := table.Class(rng.IntN(6)); first <= Update {
 		return first
 	}
 	return Accusation
@@ -51,19 +36,19 @@ func FirstClass(rng *rand.Rand) Class {
 
 // Queue holds the news that a node still has to send. The zero value is ready. Its user keeps the entry of each
 // member, so that newer news can replace older news, and calls Free for each entry that has left the queue.
-type Queue[M any] struct {
-	queue       transmit.Queue[News[M]]               // all news; under load only Accusation
-	later       *[classes - 1]transmit.Queue[News[M]] // the other classes; nil without load
-	offers      *Offers[M]                            // nil without load
-	free        *transmit.Entry[News[M]]              // unused entries, chained by Next
-	made        int                                   // number of entries, in queue and in free
-	ticketEntry *transmit.Entry[News[M]]              // the entry that ticket waits for, or nil
+type Queue struct {
+	queue       transmit.Queue[table.News]               // all news; under load only Accusation
+	later       *[classes - 1]transmit.Queue[table.News] // the other classes; nil without load
+	offers      *Offers                                  // nil without load
+	free        *transmit.Entry[table.News]              // unused entries, chained by Next
+	made        int                                      // number of entries, in queue and in free
+	ticketEntry *transmit.Entry[table.News]              // the entry that ticket waits for, or nil
 	ticket      swim.Ticket
-	answered    answered[M]
+	answered    answered
 }
 
 // Of returns the queue that holds the news of a class.
-func (q *Queue[M]) Of(class Class) *transmit.Queue[News[M]] {
+func (q *Queue) Of(class table.Class) *transmit.Queue[table.News] {
 	if q.later == nil || class == Accusation {
 		return &q.queue
 	}
@@ -71,11 +56,11 @@ func (q *Queue[M]) Of(class Class) *transmit.Queue[News[M]] {
 }
 
 // Offers returns the offers that were sent since the load began, or nil without load.
-func (q *Queue[M]) Offers() *Offers[M] { return q.offers }
+func (q *Queue) Offers() *Offers { return q.offers }
 
 // Divide gives each class its own queue, because a load begins. It returns all entries.
-func (q *Queue[M]) Divide() []*transmit.Entry[News[M]] {
-	q.later, q.offers = new([classes - 1]transmit.Queue[News[M]]), new(Offers[M])
+func (q *Queue) Divide() []*transmit.Entry[table.News] {
+	q.later, q.offers = new([classes - 1]transmit.Queue[table.News]), new(Offers)
 	all := q.queue.All()
 	for _, e := range all {
 		q.queue.Move(e, q.Of(e.Value.Class))
@@ -84,7 +69,7 @@ func (q *Queue[M]) Divide() []*transmit.Entry[News[M]] {
 }
 
 // Unite undoes Divide.
-func (q *Queue[M]) Unite() {
+func (q *Queue) Unite() {
 	if q.later == nil {
 		return
 	}
@@ -99,7 +84,7 @@ func (q *Queue[M]) Unite() {
 // Push queues n, and returns its entry. e is the entry of older news about the same member, or nil. size is the
 // length of the message. The news starts as if it had been sent headStart times; headStart must be below the
 // transmit limit. If a ticket has waited for the older news, it completes in fx.
-func (q *Queue[M]) Push(fx *swim.Effects, e *transmit.Entry[News[M]], n News[M], size, headStart int) *transmit.Entry[News[M]] {
+func (q *Queue) Push(fx *swim.Effects, e *transmit.Entry[table.News], n table.News, size, headStart int) *transmit.Entry[table.News] {
 	if e == nil {
 		e = q.new()
 	}
@@ -114,11 +99,11 @@ func (q *Queue[M]) Push(fx *swim.Effects, e *transmit.Entry[News[M]], n News[M],
 
 // Await makes ticket wait until e has been sent often enough. One ticket can wait at a time, which
 // suffices because only news about this node is waited for.
-func (q *Queue[M]) Await(e *transmit.Entry[News[M]], ticket swim.Ticket) {
+func (q *Queue) Await(e *transmit.Entry[table.News], ticket swim.Ticket) {
 	q.ticketEntry, q.ticket = e, ticket
 }
 
-func (q *Queue[M]) complete(fx *swim.Effects, e *transmit.Entry[News[M]]) {
+func (q *Queue) complete(fx *swim.Effects, e *transmit.Entry[table.News]) {
 	if e == q.ticketEntry {
 		fx.Completed = append(fx.Completed, swim.Completion{Ticket: q.ticket, OK: true})
 		q.ticketEntry, q.ticket = nil, 0
@@ -127,19 +112,19 @@ func (q *Queue[M]) complete(fx *swim.Effects, e *transmit.Entry[News[M]]) {
 
 // GiveHeadStart lets e, which may be nil, continue as if it had been sent headStart times. It never lowers
 // that number. headStart must be below the transmit limit.
-func (q *Queue[M]) GiveHeadStart(e *transmit.Entry[News[M]], headStart int) {
+func (q *Queue) GiveHeadStart(e *transmit.Entry[table.News], headStart int) {
 	if e != nil {
 		q.Of(e.Value.Class).Raise(e, headStart)
 	}
 }
 
 // LeastSent returns how often the news that is next has been sent, or -1 without news.
-func (q *Queue[M]) LeastSent() int {
+func (q *Queue) LeastSent() int {
 	return q.queue.LeastSent()
 }
 
 // Len returns the number of members about which news waits.
-func (q *Queue[M]) Len() int {
+func (q *Queue) Len() int {
 	n := q.queue.Len()
 	if q.later != nil {
 		for i := range q.later {
@@ -154,9 +139,9 @@ func (q *Queue[M]) Len() int {
 const newsBlock = 31
 
 // new returns an unused entry.
-func (q *Queue[M]) new() *transmit.Entry[News[M]] {
+func (q *Queue) new() *transmit.Entry[table.News] {
 	if q.free == nil {
-		block := make([]transmit.Entry[News[M]], newsBlock)
+		block := make([]transmit.Entry[table.News], newsBlock)
 		for i := range block {
 			block[i].Next, q.free = q.free, &block[i]
 		}
@@ -169,9 +154,9 @@ func (q *Queue[M]) new() *transmit.Entry[News[M]] {
 
 // Free takes back an entry that has left the queue, and completes its ticket in fx. When the queue is empty,
 // the memory of a past flood of news is freed.
-func (q *Queue[M]) Free(fx *swim.Effects, e *transmit.Entry[News[M]]) {
+func (q *Queue) Free(fx *swim.Effects, e *transmit.Entry[table.News]) {
 	q.complete(fx, e)
-	*e = transmit.Entry[News[M]]{Next: q.free}
+	*e = transmit.Entry[table.News]{Next: q.free}
 	q.free = e
 	if q.made > newsBlock {
 		q.Trim()
@@ -179,7 +164,7 @@ func (q *Queue[M]) Free(fx *swim.Effects, e *transmit.Entry[News[M]]) {
 }
 
 // Trim frees the unused entries if no news waits.
-func (q *Queue[M]) Trim() {
+func (q *Queue) Trim() {
 	if q.Len() == 0 {
 		q.free, q.made = nil, 0
 	}

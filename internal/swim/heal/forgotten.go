@@ -10,7 +10,7 @@ import (
 // address. So it only says in its acks that it does not know them, and those that have it as a seed try it again.
 
 // Forgotten tries the seeds where a member was, because that member does not know this node.
-func (h *Search[X]) Forgotten(now time.Time, name string) {
+func (h *Search) Forgotten(now time.Time, name string) {
 	for i := range h.seeds {
 		if s := &h.seeds[i]; s.Answered && !s.since.IsZero() && s.forgot == "" && s.had(name) {
 			s.forgot, s.since = name, now
@@ -30,7 +30,7 @@ const (
 
 // RenewTable follows that many failed probes in a row. It tries one more seed as if that had forgotten this node, and
 // reports whether there was one.
-func (h *Search[X]) RenewTable(now time.Time, failures int) bool {
+func (h *Search) RenewTable(now time.Time, failures int) bool {
 	if failures < staleFailures {
 		return false
 	}

@@ -12,20 +12,20 @@ import (
 )
 
 // loneSearch is the search of a node called "me" that knows nobody, at 10.0.0.1.
-func loneSearch() (*Search[int], time.Time) {
+func loneSearch() (*Search, time.Time) {
 	p, now := swim.LAN(), time.Unix(1_800_000_000, 0)
 	p.Name = "me"
-	h := New(&p, new(table.Table[int]), rand.New(rand.NewPCG(1, 1)))
+	h := New(&p, new(table.Table), rand.New(rand.NewPCG(1, 1)))
 	h.join(now, "me", 1)
 	return &h, now
 }
 
-func (h *Search[X]) join(now time.Time, name string, host byte) *table.Member[X] {
+func (h *Search) join(now time.Time, name string, host byte) *table.Member {
 	return h.table.Insert(&swim.Record{Node: swim.Node{Name: name, Addr: []byte{10, 0, 0, host}, Port: 7946}}, 1, now)
 }
 
 // die does what the core does when it declares m dead.
-func (h *Search[X]) die(now time.Time, m *table.Member[X]) {
+func (h *Search) die(now time.Time, m *table.Member) {
 	dead := m.Record().Copy()
 	dead.State = swim.Dead
 	h.table.Set(m, dead, now)
@@ -131,12 +131,12 @@ func TestHealingIsBounded(t *testing.T) {
 	}
 }
 
-func memberNamed(name string) *table.Member[int] {
-	return new(table.Table[int]).Insert(&swim.Record{Node: swim.Node{Name: name}}, 1, time.Time{})
+func memberNamed(name string) *table.Member {
+	return new(table.Table).Insert(&swim.Record{Node: swim.Node{Name: name}}, 1, time.Time{})
 }
 
 // pingsUntil counts the pings to lost members that are due up to end.
-func (h *Search[X]) pingsUntil(end time.Time) (pings int) {
+func (h *Search) pingsUntil(end time.Time) (pings int) {
 	for h.PingIsDue(end) {
 		now := h.Next()
 		if h.NextLost(now) != nil {

@@ -10,7 +10,7 @@ import (
 
 // ListSeeds takes the program's list of seeds, and returns for each address whether a member is there. An invalid
 // address stands for a seed that was not found. It may be one of the members that were listed before, so these stay listed.
-func (h *Search[X]) ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool {
+func (h *Search) ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 	listed := slices.Clone(addrs)
 	if slices.Contains(addrs, netip.AddrPort{}) {
 		for at, isMember := range h.occupied(h.listed) {
@@ -24,7 +24,7 @@ func (h *Search[X]) ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 }
 
 // occupied returns for each address whether a living member has it, or has answered there.
-func (h *Search[X]) occupied(addrs []netip.AddrPort) map[netip.AddrPort]bool {
+func (h *Search) occupied(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 	found := make(map[netip.AddrPort]bool, len(addrs))
 	for _, at := range addrs {
 		found[at] = false
@@ -51,7 +51,7 @@ func (h *Search[X]) occupied(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 }
 
 // NoSeed reports whether this node has seeds, and none of them is a living member. This node counts too.
-func (h *Search[X]) NoSeed() bool {
+func (h *Search) NoSeed() bool {
 	addrs := slices.Clip(h.listed)
 	for i := range h.seeds {
 		s := &h.seeds[i]

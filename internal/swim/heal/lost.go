@@ -56,9 +56,9 @@ type lost struct {
 }
 
 // Search holds the lost members and the seeds of one node. After each call that takes the time, Next may have changed.
-type Search[X comparable] struct {
+type Search struct {
 	p     *swim.Params
-	table *table.Table[X] // only read
+	table *table.Table // only read
 	rng   *rand.Rand
 
 	lost     []lost
@@ -70,17 +70,17 @@ type Search[X comparable] struct {
 }
 
 // New returns a search for nothing.
-func New[X comparable](p *swim.Params, members *table.Table[X], rng *rand.Rand) Search[X] {
-	return Search[X]{p: p, table: members, rng: rng}
+func New(p *swim.Params, members *table.Table, rng *rand.Rand) Search {
+	return Search{p: p, table: members, rng: rng}
 }
 
 // self returns nil if this node is no member.
-func (h *Search[X]) self() *table.Member[X] { return h.table.Peek(h.p.Name) }
+func (h *Search) self() *table.Member { return h.table.Peek(h.p.Name) }
 
-func (h *Search[X]) alone() bool { return h.table.Alone(h.self()) }
+func (h *Search) alone() bool { return h.table.Alone(h.self()) }
 
 // Next returns when the next ping to a lost member, or the next attempt at a seed, is due. It is zero if none is.
-func (h *Search[X]) Next() time.Time {
+func (h *Search) Next() time.Time {
 	if s := h.nextSeed(); s != nil && (h.due.IsZero() || s.due.Before(h.due)) {
 		return s.due
 	}
@@ -88,10 +88,10 @@ func (h *Search[X]) Next() time.Time {
 }
 
 // Stop ends the search, because this node leaves. The plans for seeds end with the next PlanSeeds.
-func (h *Search[X]) Stop() { h.leaving, h.due = true, time.Time{} }
+func (h *Search) Stop() { h.leaving, h.due = true, time.Time{} }
 
 // Lost begins to look for a member that was declared dead. cluster is that of this node.
-func (h *Search[X]) Lost(now time.Time, m *table.Member[X], cluster swim.ClusterIDs) {
+func (h *Search) Lost(now time.Time, m *table.Member, cluster swim.ClusterIDs) {
 	n := &m.Record().Node
 	h.Found(n.Name)
 	l := lost{node: n, since: now, cluster: cluster}
@@ -104,14 +104,14 @@ func (h *Search[X]) Lost(now time.Time, m *table.Member[X], cluster swim.Cluster
 }
 
 // Crashed says whether witnesses have seen the process of a lost member end.
-func (h *Search[X]) Crashed(name string, crashed bool) {
+func (h *Search) Crashed(name string, crashed bool) {
 	if l := h.named(name); l != nil {
 		l.crashed = crashed
 	}
 }
 
 // Members returns the lost members.
-func (h *Search[X]) Members() (nodes []*swim.Node) {
+func (h *Search) Members() (nodes []*swim.Node) {
 	for _, l := range h.lost {
 		nodes = append(nodes, l.node)
 	}
@@ -119,16 +119,16 @@ func (h *Search[X]) Members() (nodes []*swim.Node) {
 }
 
 // Seeks reports whether this node looks for a lost member of that name.
-func (h *Search[X]) Seeks(name string) bool { return h.named(name) != nil }
+func (h *Search) Seeks(name string) bool { return h.named(name) != nil }
 
 // SeeksAt reports whether this node looks for a lost member of that name at that address.
-func (h *Search[X]) SeeksAt(name []byte, at netip.AddrPort) bool {
+func (h *Search) SeeksAt(name []byte, at netip.AddrPort) bool {
 	return slices.ContainsFunc(h.lost, func(l lost) bool { return l.node.Name == string(name) && l.node.AddrPort() == at })
 }
 
 // KnewAt reports whether this node knows, or has lost, a member of that name at that
 // address.
-func (h *Search[X]) KnewAt(name []byte, at netip.AddrPort) bool {
+func (h *Search) KnewAt(name []byte, at netip.AddrPort) bool {
 	if m := h.table.Find(name); m != nil && m.Addr() == at {
 		return true
 	}
@@ -136,7 +136,7 @@ func (h *Search[X]) KnewAt(name []byte, at netip.AddrPort) bool {
 }
 
 // named returns the lost member of that name, or nil.
-func (h *Search[X]) named(name string) *lost {
+func (h *Search) named(name string) *lost {
 	if i := slices.IndexFunc(h.lost, func(l lost) bool { return l.node.Name == name }); i >= 0 {
 		return &h.lost[i]
 	}
@@ -145,7 +145,7 @@ func (h *Search[X]) named(name string) *lost {
 
 // Found ends the search for the lost member of that name. It reports whether there
 // was one.
-func (h *Search[X]) Found(name string) bool {
+func (h *Search) Found(name string) bool {
 	before := len(h.lost)
 	h.lost = slices.DeleteFunc(h.lost, func(l lost) bool { return l.node.Name == name })
 	return len(h.lost) < before
@@ -153,28 +153,28 @@ func (h *Search[X]) Found(name string) bool {
 
 // Forget is Found, and also ends the search for the seed that Join was given as name, and for the member
 // of that name at the seeds where it was.
-func (h *Search[X]) Forget(name string) bool {
+func (h *Search) Forget(name string) bool {
 	seed, resident := h.seedOf(name) != nil, h.ForgetResident(name)
 	h.dropSeed(name)
 	return h.Found(name) || seed || resident
 }
 
 // hurry makes the pauses between pings to lost members short again.
-func (h *Search[X]) hurry(now time.Time) {
+func (h *Search) hurry(now time.Time) {
 	h.interval = 0
 	h.schedule(now)
 }
 
-func (h *Search[X]) firstPause() time.Duration { return max(healFirst*h.p.ProbeInterval, time.Second) }
+func (h *Search) firstPause() time.Duration { return max(healFirst*h.p.ProbeInterval, time.Second) }
 
 // longestPause grows with the number of members, because each of them looks. So a lost member gets about
 // as many pings from a large cluster as from a small one.
-func (h *Search[X]) longestPause() time.Duration {
+func (h *Search) longestPause() time.Duration {
 	return h.p.HealInterval * time.Duration(1+h.table.Live()/healTogether)
 }
 
 // schedule sets the time of the next ping to a lost member.
-func (h *Search[X]) schedule(now time.Time) {
+func (h *Search) schedule(now time.Time) {
 	if h.leaving || h.p.HealInterval <= 0 || len(h.lost) == 0 {
 		h.due = time.Time{}
 	} else {
@@ -188,10 +188,10 @@ func (h *Search[X]) schedule(now time.Time) {
 }
 
 // PingIsDue reports whether it is time to call NextLost.
-func (h *Search[X]) PingIsDue(now time.Time) bool { return !h.due.IsZero() && !h.due.After(now) }
+func (h *Search) PingIsDue(now time.Time) bool { return !h.due.IsZero() && !h.due.After(now) }
 
 // NextLost returns the lost member to ping, or nil. The caller must call Pinged afterwards.
-func (h *Search[X]) NextLost(now time.Time) *swim.Node {
+func (h *Search) NextLost(now time.Time) *swim.Node {
 	h.lost = slices.DeleteFunc(h.lost, func(l lost) bool { return now.Sub(l.since) > h.p.HealFor })
 	if len(h.lost) == 0 {
 		return nil
@@ -200,20 +200,20 @@ func (h *Search[X]) NextLost(now time.Time) *swim.Node {
 }
 
 // Pinged plans the next ping.
-func (h *Search[X]) Pinged(now time.Time) {
+func (h *Search) Pinged(now time.Time) {
 	h.due = time.Time{}
 	h.schedule(now)
 }
 
 // Unreached reports whether this node looks for that member, and has not exchanged tables with it yet.
-func (h *Search[X]) Unreached(name string) bool {
+func (h *Search) Unreached(name string) bool {
 	l := h.named(name)
 	return l != nil && !l.reached
 }
 
 // Reached follows a push/pull with a lost member. There may be more members to find, so the pauses become
 // short again. But a delegate may refuse this member each time. Then the pauses go on growing.
-func (h *Search[X]) Reached(now time.Time, name string) (hurried bool) {
+func (h *Search) Reached(now time.Time, name string) (hurried bool) {
 	l := h.named(name)
 	if hurried = l == nil || !l.reached; hurried {
 		h.hurry(now)
@@ -225,7 +225,7 @@ func (h *Search[X]) Reached(now time.Time, name string) (hurried bool) {
 }
 
 // Check adds the invariants of the search that do not hold.
-func (h *Search[X]) Check(broken *swim.Violations) {
+func (h *Search) Check(broken *swim.Violations) {
 	if len(h.lost) > maxLost || len(h.seeds) > maxSeeds {
 		broken.Add("%d lost members, %d seeds", len(h.lost), len(h.seeds))
 	}

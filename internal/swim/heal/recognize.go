@@ -26,7 +26,7 @@ import (
 // has a new id. They are also enough soon after a crash, because the quick verdict has left the
 // member no time to restart. But then the node must still be alone at the next attempt, because a
 // node of another cluster needs time to join its own.
-func (h *Search[X]) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, s *swim.Sighting, cluster swim.ClusterIDs) (ours, report bool) {
+func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, s *swim.Sighting, cluster swim.ClusterIDs) (ours, report bool) {
 	ids, alone := swim.ReceivedIDs(s.Cluster), s.Members == 1
 	l, seeds := h.named(to.Name), h.seedsAt(kind, to, s.At.Addr)
 	ours = cluster.Intersects(ids) || l != nil && l.cluster.Intersects(ids)
@@ -58,7 +58,7 @@ func (h *Search[X]) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoin
 
 // foundStranger ends the search at an address where a dial has found another cluster. A seed that has answered is
 // tried on, because its member may get the address back.
-func (h *Search[X]) foundStranger(to swim.Endpoint, seen *swim.Sighting, seeds []*seed) (report bool) {
+func (h *Search) foundStranger(to swim.Endpoint, seen *swim.Sighting, seeds []*seed) (report bool) {
 	h.lost = slices.DeleteFunc(h.lost, func(l lost) bool { return l.node.AddrPort() == seen.At.Addr || l.node.Name == to.Name })
 	reported := false
 	for _, s := range seeds {
@@ -70,7 +70,7 @@ func (h *Search[X]) foundStranger(to swim.Endpoint, seen *swim.Sighting, seeds [
 }
 
 // seedsAt returns the seeds through which a dial has reached that address, or that are that address.
-func (h *Search[X]) seedsAt(kind swim.DialKind, to swim.Endpoint, at netip.AddrPort) (found []*seed) {
+func (h *Search) seedsAt(kind swim.DialKind, to swim.Endpoint, at netip.AddrPort) (found []*seed) {
 	for i := range h.seeds {
 		if s := &h.seeds[i]; kind == swim.DialSeed && s.Arg == to.Host || at.IsValid() && s.Addr == at {
 			found = append(found, s)

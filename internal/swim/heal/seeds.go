@@ -67,7 +67,7 @@ type resident struct {
 }
 
 // RememberSeeds takes the addresses that a call of Join was given.
-func (h *Search[X]) RememberSeeds(now time.Time, seeds []swim.Seed) {
+func (h *Search) RememberSeeds(now time.Time, seeds []swim.Seed) {
 	for _, s := range seeds {
 		var next seed
 		if old := h.seedOf(s.Arg); old != nil {
@@ -89,7 +89,7 @@ func (h *Search[X]) RememberSeeds(now time.Time, seeds []swim.Seed) {
 }
 
 // SeedReached says that the node of that name has answered at an address of the seed arg.
-func (h *Search[X]) SeedReached(arg string, at netip.AddrPort, name string) {
+func (h *Search) SeedReached(arg string, at netip.AddrPort, name string) {
 	if s := h.seedOf(arg); s != nil {
 		h.settleAt(s, at, name)
 	}
@@ -97,7 +97,7 @@ func (h *Search[X]) SeedReached(arg string, at netip.AddrPort, name string) {
 
 // SeedIsMember says that an address of the seed arg is that of the member with that name. The member replaces
 // a resident only if it has answered this node, because anybody can invent a member there.
-func (h *Search[X]) SeedIsMember(arg string, at netip.AddrPort, name string) {
+func (h *Search) SeedIsMember(arg string, at netip.AddrPort, name string) {
 	s, m := h.seedOf(arg), h.table.Named(name)
 	if s != nil && m != nil && (m.RTT.Mean > 0 || s.residentAt(at) == nil) {
 		h.settleAt(s, at, name)
@@ -105,14 +105,14 @@ func (h *Search[X]) SeedIsMember(arg string, at netip.AddrPort, name string) {
 }
 
 // SeedRefused ends the search at a seed, because a MergeDelegate has refused the join.
-func (h *Search[X]) SeedRefused(arg string) {
+func (h *Search) SeedRefused(arg string) {
 	if s := h.seedOf(arg); s != nil {
 		s.since = time.Time{}
 	}
 }
 
 // settleAt makes a node the resident at an address of s. If there is no room, it takes the place of one that is gone.
-func (h *Search[X]) settleAt(s *seed, at netip.AddrPort, name string) {
+func (h *Search) settleAt(s *seed, at netip.AddrPort, name string) {
 	m := h.table.Named(name)
 	r := resident{at, name, m != nil && m.Addr() == at}
 	s.residents = slices.DeleteFunc(s.residents, func(old resident) bool { return old.at == r.at })
@@ -134,7 +134,7 @@ func (s *seed) had(name string) bool {
 	return slices.ContainsFunc(s.residents, func(r resident) bool { return r.name == name })
 }
 
-func (h *Search[X]) isAway(r resident) bool {
+func (h *Search) isAway(r resident) bool {
 	m := h.table.Named(r.name)
 	return m == nil || m.Gone()
 }
@@ -142,29 +142,29 @@ func (h *Search[X]) isAway(r resident) bool {
 // seedAnswered notes that a node has answered at the address of a seed. If no member has this
 // address, it is probably that of a balancer. Another member may answer there next time, so
 // the seed is treated like a host name.
-func (h *Search[X]) seedAnswered(s *seed) {
+func (h *Search) seedAnswered(s *seed) {
 	if h.alone() {
 		return // this node has reached itself
 	}
 	s.Answered = true
-	if !slices.ContainsFunc(h.table.All(), func(m *table.Member[X]) bool { return m.Addr() == s.Addr }) {
+	if !slices.ContainsFunc(h.table.All(), func(m *table.Member) bool { return m.Addr() == s.Addr }) {
 		s.Addr = netip.AddrPort{}
 	}
 }
 
-func (h *Search[X]) seedOf(arg string) *seed {
+func (h *Search) seedOf(arg string) *seed {
 	if i := slices.IndexFunc(h.seeds, func(s seed) bool { return s.Arg == arg }); i >= 0 {
 		return &h.seeds[i]
 	}
 	return nil
 }
 
-func (h *Search[X]) dropSeed(arg string) {
+func (h *Search) dropSeed(arg string) {
 	h.seeds = slices.DeleteFunc(h.seeds, func(s seed) bool { return s.Arg == arg })
 }
 
 // ForgetResident ends the search for a member that is gone at the seeds where it was, and reports whether there were any.
-func (h *Search[X]) ForgetResident(name string) (found bool) {
+func (h *Search) ForgetResident(name string) (found bool) {
 	if !h.isAway(resident{name: name}) {
 		return false
 	}
@@ -180,7 +180,7 @@ func (h *Search[X]) ForgetResident(name string) (found bool) {
 }
 
 // howToTry says whether a seed is worth an attempt now. peek says that it is only a hint.
-func (h *Search[X]) howToTry(now time.Time, s *seed) (try, peek bool) {
+func (h *Search) howToTry(now time.Time, s *seed) (try, peek bool) {
 	self := h.self()
 	switch alone := h.table.Alone(self); {
 	case h.leaving || h.p.HealInterval <= 0 || s.since.IsZero() || now.Sub(s.since) > h.p.HealFor:
@@ -196,7 +196,7 @@ func (h *Search[X]) howToTry(now time.Time, s *seed) (try, peek bool) {
 
 // PlanSeeds gives each seed that is worth an attempt a time for it. As with lost members, the pauses double, and
 // the longest one grows with the cluster, whose members usually have the same seeds.
-func (h *Search[X]) PlanSeeds(now time.Time) {
+func (h *Search) PlanSeeds(now time.Time) {
 	var worth []*seed
 	for i := range h.seeds {
 		s := &h.seeds[i]
@@ -221,7 +221,7 @@ func (h *Search[X]) PlanSeeds(now time.Time) {
 
 // nextSeed returns the seed whose attempt is due first. It returns nil if there is none, or if seedsTogether
 // attempts are in progress.
-func (h *Search[X]) nextSeed() (next *seed) {
+func (h *Search) nextSeed() (next *seed) {
 	dialing := 0
 	for i := range h.seeds {
 		if s := &h.seeds[i]; s.dialing {
@@ -237,7 +237,7 @@ func (h *Search[X]) nextSeed() (next *seed) {
 }
 
 // TrySeeds returns the attempts that are due. Each must end with SeedTried.
-func (h *Search[X]) TrySeeds(now time.Time) (dials []swim.Dial) {
+func (h *Search) TrySeeds(now time.Time) (dials []swim.Dial) {
 	for s := h.nextSeed(); s != nil && !s.due.After(now); s = h.nextSeed() {
 		if s.due = (time.Time{}); h.alone() {
 			s.active = now
@@ -253,10 +253,10 @@ func (h *Search[X]) TrySeeds(now time.Time) (dials []swim.Dial) {
 
 // SeedTried handles the end of an attempt. ok says that another node has answered, or that
 // the seed stands for members only. Such a member may be invented, so it must have answered too.
-func (h *Search[X]) SeedTried(now time.Time, arg string, ok bool) {
+func (h *Search) SeedTried(now time.Time, arg string, ok bool) {
 	if s := h.seedOf(arg); s != nil {
 		s.dialing, s.occupied, s.forgot = false, ok, ""
-		silent := func(m *table.Member[X]) bool { return m.RTT.Mean == 0 && m.Addr() == s.Addr }
+		silent := func(m *table.Member) bool { return m.RTT.Mean == 0 && m.Addr() == s.Addr }
 		if ok && !slices.ContainsFunc(h.table.All(), silent) {
 			h.seedAnswered(s)
 		}
@@ -266,7 +266,7 @@ func (h *Search[X]) SeedTried(now time.Time, arg string, ok bool) {
 
 // MemberGone begins the search at the seeds where m was. m counts as the resident of its address if it has
 // ever answered this node. If m was the last other member, this node tries all seeds soon.
-func (h *Search[X]) MemberGone(now time.Time, m *table.Member[X]) {
+func (h *Search) MemberGone(now time.Time, m *table.Member) {
 	at, alone := m.Addr(), h.alone()
 	for i := range h.seeds {
 		s := &h.seeds[i]
@@ -286,7 +286,7 @@ func (h *Search[X]) MemberGone(now time.Time, m *table.Member[X]) {
 }
 
 // hurrySeed makes the pauses of s short again. It leaves a first pause alone, or frequent calls would put the attempt off.
-func (h *Search[X]) hurrySeed(s *seed) {
+func (h *Search) hurrySeed(s *seed) {
 	if s.pause > h.firstPause() {
 		s.due, s.pause, s.occupied = time.Time{}, 0, false
 	}

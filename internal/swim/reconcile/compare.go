@@ -53,10 +53,10 @@ const (
 // table, compressed or not.
 func symbolShare(members uint32) int { return int(max(fewestSymbols, min(members, swim.MaxMembers)/2)) }
 
-func (r *Reconciler[X]) viewSize() uint32 { return uint32(r.table.Live()) }
+func (r *Reconciler) viewSize() uint32 { return uint32(r.table.Live()) }
 
 // Hello begins the dialer's side.
-func (r *Reconciler[X]) Hello(x *Comparison) swim.Turn {
+func (r *Reconciler) Hello(x *Comparison) swim.Turn {
 	*x = Comparison{said: wire.SyncHello}
 	ask := min(max(2*r.rounds.differed, fewestSymbols), maxFirstSymbols)
 	return swim.Turn{Sync: wire.Sync{Kind: wire.SyncHello, Members: r.viewSize(), View: r.table.Fingerprint(), Ask: uint16(ask)}, Cluster: r.cluster}
@@ -64,7 +64,7 @@ func (r *Reconciler[X]) Hello(x *Comparison) swim.Turn {
 
 // AnsweredWithTable ends the dialer's side, because the listener has answered the hello with a table of that many
 // entries. The listener has learned nothing then. If it lacks many members, it may have restarted, and needs this node's table now.
-func (r *Reconciler[X]) AnsweredWithTable(x *Comparison, entries int) {
+func (r *Reconciler) AnsweredWithTable(x *Comparison, entries int) {
 	x.Ended = swim.WholeTable
 	if entries < r.table.Live()-r.table.Live()/8 {
 		x.Ended = swim.TooDifferent
@@ -74,7 +74,7 @@ func (r *Reconciler[X]) AnsweredWithTable(x *Comparison, entries int) {
 // Respond handles a message of the other side, and returns the next turn of this one. cluster is
 // from the header of the message. Respond overwrites in.Symbols. The caller merges the states
 // of a give or a last afterwards, with Origin.Partial. The only error is wire.ErrSync.
-func (r *Reconciler[X]) Respond(x *Comparison, in *wire.Sync, cluster []byte) (out swim.Turn, err error) {
+func (r *Reconciler) Respond(x *Comparison, in *wire.Sync, cluster []byte) (out swim.Turn, err error) {
 	switch said := x.said; {
 	case x.Ended != swim.Unfinished && !(said == wire.SyncEqual && in.Kind == wire.SyncGive):
 		return out, wire.ErrSync
@@ -112,7 +112,7 @@ func (r *Reconciler[X]) Respond(x *Comparison, in *wire.Sync, cluster []byte) (o
 
 // answerHello returns equal or symbols. It sends no symbols if the sizes of the views differ too much. Nor does
 // it if the dialer may belong to another cluster, because only whole tables can tell: see Core.MayMerge.
-func (r *Reconciler[X]) answerHello(x *Comparison, in *wire.Sync, cluster []byte) (out swim.Turn) {
+func (r *Reconciler) answerHello(x *Comparison, in *wire.Sync, cluster []byte) (out swim.Turn) {
 	ids, size := swim.ReceivedIDs(cluster), r.viewSize()
 	x.share = symbolShare(size)
 	switch {
@@ -133,13 +133,13 @@ func (r *Reconciler[X]) answerHello(x *Comparison, in *wire.Sync, cluster []byte
 }
 
 // symbolsTurn sends the first n symbols. It repeats those of an earlier answer, because the view may have changed since.
-func (r *Reconciler[X]) symbolsTurn(x *Comparison, n int) swim.Turn {
+func (r *Reconciler) symbolsTurn(x *Comparison, n int) swim.Turn {
 	x.symbols, x.latest = x.symbols+n, n
 	return swim.Turn{Sync: wire.Sync{Kind: wire.SyncSymbols, Members: r.viewSize(), Symbols: slices.Clone(r.table.Symbols(n))}}
 }
 
 // findDifference handles the listener's symbols.
-func (r *Reconciler[X]) findDifference(x *Comparison, in *wire.Sync) (out swim.Turn) {
+func (r *Reconciler) findDifference(x *Comparison, in *wire.Sync) (out swim.Turn) {
 	if x.said == wire.SyncHello {
 		x.share = symbolShare(in.Members)
 	}
@@ -166,7 +166,7 @@ func (r *Reconciler[X]) findDifference(x *Comparison, in *wire.Sync) (out swim.T
 }
 
 // entriesAt returns the members whose rank is in ranks. It returns a tombstone as a dead member.
-func (r *Reconciler[X]) entriesAt(ranks []uint32) (entries []swim.Entry) {
+func (r *Reconciler) entriesAt(ranks []uint32) (entries []swim.Entry) {
 	for _, rank := range ranks {
 		for m := range r.table.WithRank(rank) {
 			entries = append(entries, m.Entry())
@@ -185,6 +185,6 @@ const (
 )
 
 // MayShowRecord reports whether a member may be sent another node's record of it, and counts that.
-func (r *Reconciler[X]) MayShowRecord(now time.Time) bool {
+func (r *Reconciler) MayShowRecord(now time.Time) bool {
 	return r.recordsShown.Take(now, shownPause, (MaxShownRecords-1)*shownPause)
 }

@@ -15,9 +15,9 @@ import (
 )
 
 // Reconciler holds what the exchanges of one node depend on.
-type Reconciler[X comparable] struct {
+type Reconciler struct {
 	p     *swim.Params
-	table *table.Table[X] // its members are only read
+	table *table.Table // its members are only read
 	rng   *rand.Rand
 
 	rounds
@@ -28,16 +28,16 @@ type Reconciler[X comparable] struct {
 }
 
 // New returns a Reconciler without a cluster id.
-func New[X comparable](p *swim.Params, members *table.Table[X], rng *rand.Rand) Reconciler[X] {
-	return Reconciler[X]{p: p, table: members, rng: rng}
+func New(p *swim.Params, members *table.Table, rng *rand.Rand) Reconciler {
+	return Reconciler{p: p, table: members, rng: rng}
 }
 
 // ClusterIDs returns the ids of the cluster of this node.
-func (r *Reconciler[X]) ClusterIDs() swim.ClusterIDs { return r.cluster }
+func (r *Reconciler) ClusterIDs() swim.ClusterIDs { return r.cluster }
 
 // SetClusterID gives this node the random id with which it begins. Without an id the core
 // acts as nodes of other implementations do.
-func (r *Reconciler[X]) SetClusterID(id uint64) {
+func (r *Reconciler) SetClusterID(id uint64) {
 	r.cluster = nil
 	for shift := 64 - 8; shift >= 0; shift -= 8 {
 		r.cluster = append(r.cluster, byte(id>>shift))
@@ -55,7 +55,7 @@ func (r *Reconciler[X]) SetClusterID(id uint64) {
 //
 // The result says that two clusters of several members become one. Only the nodes that exchange the first
 // tables get true.
-func (r *Reconciler[X]) MergeClusterIDs(received []byte, entries int) (two bool) {
+func (r *Reconciler) MergeClusterIDs(received []byte, entries int) (two bool) {
 	mine, theirs := r.cluster, swim.ReceivedIDs(received)
 	if len(mine) == 0 || len(theirs) == 0 || entries == 0 {
 		return false
@@ -86,12 +86,12 @@ const (
 )
 
 // Refers reports whether this node is too busy to send its table to a newcomer. If not, it counts that table.
-func (r *Reconciler[X]) Refers(now time.Time) bool {
+func (r *Reconciler) Refers(now time.Time) bool {
 	return r.table.Live() > swim.ManyMembers && !r.tablesSent.Take(now, tablePause, (tableBurst-1)*tablePause)
 }
 
 // Check adds the invariants that do not hold.
-func (r *Reconciler[X]) Check(broken *swim.Violations) {
+func (r *Reconciler) Check(broken *swim.Violations) {
 	if len(r.tombstones) > maxTombstones {
 		broken.Add("%d tombstones", len(r.tombstones))
 	}

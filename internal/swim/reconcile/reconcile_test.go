@@ -11,8 +11,8 @@ import (
 )
 
 // reconcilerOf returns the Reconciler of a table with n members.
-func reconcilerOf(n int, now time.Time) Reconciler[int] {
-	members := new(table.Table[int])
+func reconcilerOf(n int, now time.Time) Reconciler {
+	members := new(table.Table)
 	for i := range n {
 		members.Insert(&swim.Record{Node: swim.Node{Name: fmt.Sprint("m", i)}}, 1, now)
 	}

@@ -74,7 +74,7 @@ const (
 // Begin returns what the push/pulls of the round that is due are like, and with how many members.
 // lacksKeys says that this node does not know the key of each member that is present. Keys are no part of a view,
 // so it needs a whole table then.
-func (r *Reconciler[X]) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members int) {
+func (r *Reconciler) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members int) {
 	d = swim.Dial{Kind: swim.DialPushPull, Compare: true}
 	r.count(Steady)
 	r.count(Hasty)
@@ -92,22 +92,22 @@ func (r *Reconciler[X]) Begin(now time.Time, lacksKeys bool) (d swim.Dial, membe
 }
 
 // Extra reports whether the round that is due or in progress is an extra one.
-func (r *Reconciler[X]) Extra() bool { return r.extra }
+func (r *Reconciler) Extra() bool { return r.extra }
 
 // Opened counts a push/pull of the round.
-func (r *Reconciler[X]) Opened() { r.open++ }
+func (r *Reconciler) Opened() { r.open++ }
 
 // Closed counts the end of one, and returns how many are left.
-func (r *Reconciler[X]) Closed() int {
+func (r *Reconciler) Closed() int {
 	r.open--
 	return int(r.open)
 }
 
 // compares reports whether this node compares its table at all.
-func (r *Reconciler[X]) compares() bool { return r.table.Live() > swim.FewMembers || r.p.AlwaysCompare }
+func (r *Reconciler) compares() bool { return r.table.Live() > swim.FewMembers || r.p.AlwaysCompare }
 
 // triesHello reports whether the regular round that begins may be a comparison, after the answers to the last ones.
-func (r *Reconciler[X]) triesHello() bool {
+func (r *Reconciler) triesHello() bool {
 	if r.wholes == wholesEnough && r.skipped < helloEvery-1 {
 		r.skipped++
 		return false
@@ -117,7 +117,7 @@ func (r *Reconciler[X]) triesHello() bool {
 }
 
 // Compared handles the end of a Comparison that this node has begun.
-func (r *Reconciler[X]) Compared(x *Comparison) {
+func (r *Reconciler) Compared(x *Comparison) {
 	switch x.Ended {
 	case swim.Settled:
 		r.wholes, r.differed = 0, uint8(min(x.elements, maxFirstSymbols))
@@ -130,7 +130,7 @@ func (r *Reconciler[X]) Compared(x *Comparison) {
 }
 
 // Pause returns the time between two regular rounds. Each doubling beyond FewMembers adds one interval.
-func (r *Reconciler[X]) Pause() time.Duration {
+func (r *Reconciler) Pause() time.Duration {
 	n := r.table.Len()
 	if n <= swim.FewMembers {
 		return r.p.PushPullInterval
@@ -140,7 +140,7 @@ func (r *Reconciler[X]) Pause() time.Duration {
 }
 
 // Ended follows the end of a round, and returns when the next regular one is due.
-func (r *Reconciler[X]) Ended(now time.Time) time.Time {
+func (r *Reconciler) Ended(now time.Time) time.Time {
 	pause := r.Pause()
 	share := min(1, float64(r.cost)/float64(max(1, r.table.Len())))
 	if r.wants(Hasty) {
@@ -154,22 +154,22 @@ func (r *Reconciler[X]) Ended(now time.Time) time.Time {
 }
 
 // Regular makes the next round a regular one, at that time.
-func (r *Reconciler[X]) Regular(due time.Time) { r.regular, r.extra = due.Sub(r.table.Epoch()), false }
+func (r *Reconciler) Regular(due time.Time) { r.regular, r.extra = due.Sub(r.table.Epoch()), false }
 
 // Hurry asks for rounds before the next regular one, and Sooner plans them. Each pace keeps its own count, because a
 // lasting request for a slow pace must neither end a quicker one nor prolong it.
-func (r *Reconciler[X]) Hurry(now time.Time, pace Pace) {
+func (r *Reconciler) Hurry(now time.Time, pace Pace) {
 	if at := now.Sub(r.table.Epoch()); pace == Hasty && !r.wants(Hasty) && r.rested > at {
 		r.rested = at + (r.rested-at)/haste
 	}
 	r.hurried[pace] = pace.rounds()
 }
 
-func (r *Reconciler[X]) wants(pace Pace) bool { return r.hurried[pace] > 0 }
-func (r *Reconciler[X]) count(pace Pace)      { r.hurried[pace] = max(r.hurried[pace], 1) - 1 }
+func (r *Reconciler) wants(pace Pace) bool { return r.hurried[pace] > 0 }
+func (r *Reconciler) count(pace Pace)      { r.hurried[pace] = max(r.hurried[pace], 1) - 1 }
 
 // Sooner returns the time of a round before the one at next, if one is wanted and there is time for it.
-func (r *Reconciler[X]) Sooner(now, next time.Time) (due time.Time, ok bool) {
+func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
 	if r.wants(stormy) && next.After(now.Add(2*stormPause)) {
 		due = now.Add(stormPause + swim.RandomUpTo(r.rng, stormPause))
 		r.Regular(due)
@@ -196,7 +196,7 @@ func (r *Reconciler[X]) Sooner(now, next time.Time) (due time.Time, ok bool) {
 // brought members. News that was spreading during the join was not sent to this node, and
 // its gossip ends long before the next regular exchange. If the table is compared, two hasty rounds follow,
 // because the first member may lack the same news. ok is true only once, until Rejoin.
-func (r *Reconciler[X]) AfterJoin(now time.Time) (due time.Time, ok bool) {
+func (r *Reconciler) AfterJoin(now time.Time) (due time.Time, ok bool) {
 	if r.joined {
 		return due, false
 	}
@@ -206,10 +206,10 @@ func (r *Reconciler[X]) AfterJoin(now time.Time) (due time.Time, ok bool) {
 }
 
 // Storming reports whether the rounds that Storm has asked for are still to come.
-func (r *Reconciler[X]) Storming() bool { return r.wants(stormy) }
+func (r *Reconciler) Storming() bool { return r.wants(stormy) }
 
 // Rejoin says that this node has missed as much news as one that joins.
-func (r *Reconciler[X]) Rejoin() { r.joined = false }
+func (r *Reconciler) Rejoin() { r.joined = false }
 
 // newcomerSync is the shortest time between the two exchanges. The longest is twice that.
 const newcomerSync = time.Second
@@ -233,7 +233,7 @@ const (
 )
 
 // Storm reports whether many members join at once. If so, it asks for push/pulls. waiting is the length of the gossip queue.
-func (r *Reconciler[X]) Storm(now time.Time, waiting int) bool {
+func (r *Reconciler) Storm(now time.Time, waiting int) bool {
 	lasts := r.hurried[stormy] == stormPulls // until the first push/pull, even if the queue is short for a moment
 	if r.p.PushPullInterval <= 0 || !lasts && waiting < max(stormNews, r.table.Len()/stormShare) {
 		return false

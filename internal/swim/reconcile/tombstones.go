@@ -29,7 +29,7 @@ const (
 
 // Bury remembers m, which is being reaped, unless the table is not compared, or there is no room.
 // Only regular rounds forget tombstones, so a node without push/pulls keeps none.
-func (r *Reconciler[X]) Bury(now time.Time, m *table.Member[X]) {
+func (r *Reconciler) Bury(now time.Time, m *table.Member) {
 	if r.p.PushPullInterval <= 0 || !r.compares() || len(r.tombstones) == maxTombstones {
 		return
 	}
@@ -40,20 +40,20 @@ func (r *Reconciler[X]) Bury(now time.Time, m *table.Member[X]) {
 }
 
 // IsBuried reports whether a member of that name was reaped at that incarnation or a later one.
-func (r *Reconciler[X]) IsBuried(name []byte, incarnation uint32) bool {
+func (r *Reconciler) IsBuried(name []byte, incarnation uint32) bool {
 	g, ok := r.tombstones[table.ShortRank(string(name))]
 	return ok && g.name == string(name) && incarnation <= g.incarnation
 }
 
 // NoteReturn forgets all tombstones if a newcomer is a member that was buried. A partition may have healed, or many
 // members restart, and each of them would have to refute.
-func (r *Reconciler[X]) NoteReturn(a *wire.Alive) {
+func (r *Reconciler) NoteReturn(a *wire.Alive) {
 	if r.tombstones != nil && r.IsBuried(a.Node, a.Incarnation) {
 		r.tombstones = nil
 	}
 }
 
-func (r *Reconciler[X]) forgetTombstones(now time.Time) {
+func (r *Reconciler) forgetTombstones(now time.Time) {
 	maps.DeleteFunc(r.tombstones, func(_ uint32, g tombstone) bool { return now.Sub(r.table.Epoch())-g.reaped > tombstoneTime })
 	if len(r.tombstones) == 0 {
 		r.tombstones = nil

@@ -8,7 +8,7 @@ import (
 )
 
 // Check adds the invariants of the table that do not hold.
-func (t *Table[X]) Check(broken *swim.Violations) {
+func (t *Table) Check(broken *swim.Violations) {
 	var counts [4]int
 	for _, m := range t.all {
 		n := m.node

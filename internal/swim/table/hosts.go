@@ -13,7 +13,7 @@ const keepTagsFrom = 256
 // FindByTag reports whether a member on that host matches, and how many members it has read. The table keeps the hostTag
 // of each member, and reads only those with the right one, about one in 256. It may miss a member, because the tags
 // can be out of date.
-func (t *Table[X]) FindByTag(host netip.Addr, matches func(*Member[X]) bool) (found bool, read int) {
+func (t *Table) FindByTag(host netip.Addr, matches func(*Member) bool) (found bool, read int) {
 	all, tag := t.all, hostTag(host.AsSlice())
 	if len(all) < keepTagsFrom {
 		t.tags = nil
@@ -38,7 +38,7 @@ func (t *Table[X]) FindByTag(host netip.Addr, matches func(*Member[X]) bool) (fo
 }
 
 // RenewTags says that FindByTag has missed a member.
-func (t *Table[X]) RenewTags() { t.tags = t.tags[:0] }
+func (t *Table) RenewTags() { t.tags = t.tags[:0] }
 
 // hostTag returns a hash of an IP address. It is the same for the 4 and the 16 bytes of an IPv4 address.
 func hostTag(ip []byte) (tag byte) {

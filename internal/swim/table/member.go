@@ -5,32 +5,58 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/transmit"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Member is what a node knows about one member, or about itself. X is what the user of the table keeps in it.
-type Member[X comparable] struct {
+// Member is what a node knows about one member, or about itself. A table may hold very many, so a member
+// takes 48 bytes: the next larger size that Go allocates is 64.
+//
+// Member has no type parameter for Local, because the compiler would then compile the table and the parts that
+// use it again for each package that imports the library.
+type Member struct {
 	node        *swim.Record // only Set replaces it, so counts, zones and sketch cannot fall behind
 	incarnation uint32
 	rank        uint32        // ShortRank of its name
 	since       time.Duration // from the epoch to the last change of its state
 	RTT         RoundTrip
-	Local       X
+	News        *transmit.Entry[News] // what waits to be gossiped about the member, or nil
+	Local       *Local                // nil for most members
 }
 
-// Record returns the present record. It is replaced with every change, and never modified.
-func (m *Member[X]) Record() *swim.Record { return m.node }
+// Local holds what only the user of the table understands, such as a probe or a suspicion.
+type Local struct{ Value any }
 
-func (m *Member[X]) Name() string            { return m.node.Name }
-func (m *Member[X]) State() swim.State       { return m.node.State }
-func (m *Member[X]) Addr() netip.AddrPort    { return m.node.AddrPort() }
-func (m *Member[X]) Endpoint() swim.Endpoint { return m.node.Endpoint() }
-func (m *Member[X]) Incarnation() uint32     { return m.incarnation }
+// News is one statement about a member. The message is encoded when it is sent. That
+// takes some ten nanoseconds, and the encoded message would take three times the memory
+// for as long as it waits. A queue entry with News takes 64 bytes.
+type News struct {
+	About       *Member // its record is encoded when the news is sent
+	From        *string // the accuser, for suspect and dead
+	Incarnation uint32
+	Kind        wire.Type // alive, suspect or dead
+	Witness     bool      // for suspect: the accuser is a witness of a crash
+	ForNewcomer bool      // for alive: see wire.ForNewcomer
+	Class       Class
+}
+
+// Class says which news goes first under load. Package gossip has the values.
+type Class uint8
+
+// Record returns the present record. It is replaced with every change, and never modified.
+func (m *Member) Record() *swim.Record { return m.node }
+
+func (m *Member) Name() string            { return m.node.Name }
+func (m *Member) State() swim.State       { return m.node.State }
+func (m *Member) Addr() netip.AddrPort    { return m.node.AddrPort() }
+func (m *Member) Endpoint() swim.Endpoint { return m.node.Endpoint() }
+func (m *Member) Incarnation() uint32     { return m.incarnation }
 
 // Gone reports whether the member is dead or has left.
-func (m *Member[X]) Gone() bool { return m.node.Gone() }
+func (m *Member) Gone() bool { return m.node.Gone() }
 
 // Entry returns the member as it is now.
-func (m *Member[X]) Entry() swim.Entry { return swim.Entry{Node: m.node, Incarnation: m.incarnation} }
+func (m *Member) Entry() swim.Entry { return swim.Entry{Node: m.node, Incarnation: m.incarnation} }
 
 // RoundTrip estimates how long a member takes to answer, as TCP does (Jacobson 1988):
 // with a smoothed mean and a smoothed deviation.

@@ -13,7 +13,7 @@ import (
 //
 // The seed is random, so that an attacker cannot choose names that collide. It has no
 // influence on what is found.
-type nameIndex[X comparable] struct {
+type nameIndex struct {
 	seed  maphash.Seed
 	slots []uint32 // index + 1 in the lower bits, bits of the hash above them; 0 if free
 }
@@ -26,7 +26,7 @@ const (
 const _ = uint(indexMask - swim.MaxMembers) // does not compile unless every index fits
 
 // find returns the member with that name, or nil. all are the members indexed.
-func (x *nameIndex[X]) find(name []byte, all []*Member[X]) *Member[X] {
+func (x *nameIndex) find(name []byte, all []*Member) *Member {
 	if len(x.slots) == 0 {
 		return nil
 	}
@@ -43,7 +43,7 @@ func (x *nameIndex[X]) find(name []byte, all []*Member[X]) *Member[X] {
 }
 
 // add indexes the last of all members. The others are indexed already.
-func (x *nameIndex[X]) add(all []*Member[X]) {
+func (x *nameIndex) add(all []*Member) {
 	last := len(all) - 1
 	// In a fuller table the search for an unknown name would take long.
 	if len(all) > len(x.slots)/5*4 {
@@ -53,7 +53,7 @@ func (x *nameIndex[X]) add(all []*Member[X]) {
 }
 
 // slotOf returns the index of the slot of m, which must be indexed.
-func (x *nameIndex[X]) slotOf(m *Member[X], all []*Member[X]) int {
+func (x *nameIndex) slotOf(m *Member, all []*Member) int {
 	at := x.home(x.hashOf(m))
 	for all[x.slots[at]&indexMask-1] != m {
 		at = x.next(at)
@@ -62,13 +62,13 @@ func (x *nameIndex[X]) slotOf(m *Member[X], all []*Member[X]) int {
 }
 
 // indexOf returns the index in all of m, which must be indexed.
-func (x *nameIndex[X]) indexOf(m *Member[X], all []*Member[X]) uint32 {
+func (x *nameIndex) indexOf(m *Member, all []*Member) uint32 {
 	return x.slots[x.slotOf(m, all)]&indexMask - 1
 }
 
 // remove frees the slot of m. It indexes the members in the following slots anew, because a
 // search ends at a free slot.
-func (x *nameIndex[X]) remove(m *Member[X], all []*Member[X]) {
+func (x *nameIndex) remove(m *Member, all []*Member) {
 	at := x.slotOf(m, all)
 	x.slots[at] = 0
 	for at = x.next(at); x.slots[at] != 0; at = x.next(at) {
@@ -80,21 +80,21 @@ func (x *nameIndex[X]) remove(m *Member[X], all []*Member[X]) {
 
 // renumber follows a change of indexes: numbers has the new index + 1 for each old index + 1, and 0
 // for 0.
-func (x *nameIndex[X]) renumber(numbers []uint32) {
+func (x *nameIndex) renumber(numbers []uint32) {
 	for at, slot := range x.slots {
 		x.slots[at] = slot&^indexMask | numbers[slot&indexMask]
 	}
 }
 
 // reserve makes room for n members if there is less.
-func (x *nameIndex[X]) reserve(n int, all []*Member[X]) {
+func (x *nameIndex) reserve(n int, all []*Member) {
 	if n > len(x.slots) {
 		x.rebuild(n, all)
 	}
 }
 
 // rebuild indexes all members anew, with room for n.
-func (x *nameIndex[X]) rebuild(n int, all []*Member[X]) {
+func (x *nameIndex) rebuild(n int, all []*Member) {
 	if x.slots == nil {
 		x.seed = maphash.MakeSeed()
 	}
@@ -104,7 +104,7 @@ func (x *nameIndex[X]) rebuild(n int, all []*Member[X]) {
 	}
 }
 
-func (x *nameIndex[X]) put(hash uint32, index int) {
+func (x *nameIndex) put(hash uint32, index int) {
 	at := x.home(hash)
 	for x.slots[at] != 0 {
 		at = x.next(at)
@@ -112,16 +112,16 @@ func (x *nameIndex[X]) put(hash uint32, index int) {
 	x.slots[at] = tagOf(hash) | uint32(index+1)
 }
 
-func (x *nameIndex[X]) hash(name []byte) uint32 { return uint32(maphash.Bytes(x.seed, name)) }
+func (x *nameIndex) hash(name []byte) uint32 { return uint32(maphash.Bytes(x.seed, name)) }
 
-func (x *nameIndex[X]) hashOf(m *Member[X]) uint32 { return x.hash(wire.Bytes(m.node.Name)) }
+func (x *nameIndex) hashOf(m *Member) uint32 { return x.hash(wire.Bytes(m.node.Name)) }
 
 // home returns the slot where the search for a hash begins, for any number of slots.
-func (x *nameIndex[X]) home(hash uint32) int {
+func (x *nameIndex) home(hash uint32) int {
 	return int(uint64(hash) * uint64(len(x.slots)) >> 32)
 }
 
-func (x *nameIndex[X]) next(at int) int {
+func (x *nameIndex) next(at int) int {
 	if at++; at == len(x.slots) {
 		return 0
 	}

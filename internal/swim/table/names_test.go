@@ -10,7 +10,7 @@ import (
 )
 
 // len is how many names are indexed.
-func (x *nameIndex[X]) len() (n int) {
+func (x *nameIndex) len() (n int) {
 	for _, slot := range x.slots {
 		if slot != 0 {
 			n++
@@ -22,8 +22,8 @@ func (x *nameIndex[X]) len() (n int) {
 // TestNamesAreFound compares the index with a map while members come and go.
 func TestNamesAreFound(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 7))
-	var table Table[int]
-	want := map[string]*Member[int]{}
+	var table Table
+	want := map[string]*Member{}
 	for step := range 300 {
 		for i := range rng.IntN(20) {
 			name := fmt.Sprint("n", step, "-", i)
@@ -31,7 +31,7 @@ func TestNamesAreFound(t *testing.T) {
 		}
 		if rng.IntN(10) == 0 {
 			one := []int{5, 100}[rng.IntN(2)] // removing many members rebuilds the index, removing a few does not
-			table.removeIf(func(m *Member[int]) bool {
+			table.removeIf(func(m *Member) bool {
 				gone := rng.IntN(one) == 0
 				if gone {
 					delete(want, m.node.Name)
@@ -58,7 +58,7 @@ func TestNamesAreFound(t *testing.T) {
 
 // A search continues from the last slot to the first, and it tells names with the same tag apart.
 func TestNamesThatLieTogether(t *testing.T) {
-	var table Table[int]
+	var table Table
 	for i := range 7 {
 		table.Insert(&swim.Record{Node: swim.Node{Name: fmt.Sprint("n", i)}}, 1, time.Unix(0, 0))
 	}
@@ -82,7 +82,7 @@ func TestNamesThatLieTogether(t *testing.T) {
 func BenchmarkNames(b *testing.B) {
 	rng := rand.New(rand.NewPCG(9, 9))
 	for _, n := range []int{10, 1000, 10_000, 100_000} {
-		var table Table[int]
+		var table Table
 		names := make([][]byte, n)
 		for i := range names {
 			names[i] = fmt.Appendf(nil, "member-%06d", i)

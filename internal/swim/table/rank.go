@@ -13,7 +13,7 @@ import (
 // same at every node and looks random. The order of names would not do, because names
 // often follow racks and roles. byRank also sorts the newcomers since the last call.
 // Sorting each one when it comes would move half of a large table every time.
-func (t *Table[X]) byRank() []uint32 {
+func (t *Table) byRank() []uint32 {
 	if t.sorted == len(t.ranked) {
 		return t.ranked
 	}
@@ -50,23 +50,23 @@ func (t *Table[X]) byRank() []uint32 {
 }
 
 // Position returns how many members come before m in the order of ranks.
-func (t *Table[X]) Position(m *Member[X]) int {
+func (t *Table) Position(m *Member) int {
 	i, _ := t.search(t.byRank(), m)
 	return i
 }
 
 // At returns the member at a Position, counted round and round. Own applies as it does to All.
-func (t *Table[X]) At(position int) *Member[X] { return t.all[t.byRank()[position%len(t.all)]] }
+func (t *Table) At(position int) *Member { return t.all[t.byRank()[position%len(t.all)]] }
 
 // After returns the member that is distance positions behind m in the order of ranks. The
 // first member follows the last one. m must be in the table.
-func (t *Table[X]) After(m *Member[X], distance int) *Member[X] {
+func (t *Table) After(m *Member, distance int) *Member {
 	return t.Own(t.At(t.Position(m) + distance))
 }
 
 // PresentAfter is After, but does not count members that are gone. m may be gone. At least
 // one member must be alive or suspect.
-func (t *Table[X]) PresentAfter(m *Member[X], distance int) *Member[X] {
+func (t *Table) PresentAfter(m *Member, distance int) *Member {
 	order := t.byRank()
 	i, _ := t.search(order, m)
 	goneBefore, isGone := t.search(t.gone, m)
@@ -82,8 +82,8 @@ func (t *Table[X]) PresentAfter(m *Member[X], distance int) *Member[X] {
 
 // WithRank iterates over the members, present or gone, for which the upper half of RankOf is prefix.
 // No member may be inserted or removed meanwhile.
-func (t *Table[X]) WithRank(prefix uint32) iter.Seq[*Member[X]] {
-	return func(yield func(*Member[X]) bool) {
+func (t *Table) WithRank(prefix uint32) iter.Seq[*Member] {
+	return func(yield func(*Member) bool) {
 		order := t.byRank()
 		i := sort.Search(len(order), func(i int) bool { return t.all[order[i]].rank >= prefix })
 		for i < len(order) && t.all[order[i]].rank == prefix && yield(t.Own(t.all[order[i]])) {
@@ -93,13 +93,13 @@ func (t *Table[X]) WithRank(prefix uint32) iter.Seq[*Member[X]] {
 }
 
 // search returns the index at which m is, or would be, in a list in the order of ranks.
-func (t *Table[X]) search(order []uint32, m *Member[X]) (i int, found bool) {
-	return slices.BinarySearchFunc(order, m, func(index uint32, m *Member[X]) int { return compareRanks(t.all[index], m) })
+func (t *Table) search(order []uint32, m *Member) (i int, found bool) {
+	return slices.BinarySearchFunc(order, m, func(index uint32, m *Member) int { return compareRanks(t.all[index], m) })
 }
 
 // compareRanks orders members by RankOf, and by name if that is equal. It hashes names only if
 // the upper halves of the ranks are equal.
-func compareRanks[X comparable](a, b *Member[X]) int {
+func compareRanks(a, b *Member) int {
 	if a.rank != b.rank || a == b {
 		return cmp.Compare(a.rank, b.rank)
 	}

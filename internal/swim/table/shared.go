@@ -10,29 +10,29 @@ import (
 // Crowd is for simulations: it holds the members of a cluster once for all its cores. Each table points
 // to the shared members, and copies one when it hands it out: see Table.Own. So a member takes 17
 // bytes in each table instead of 65, and 10,000 cores fit into 2 GB. All cores must run in one goroutine.
-type Crowd[X comparable] struct {
-	table   Table[X]
-	mark    X           // the Local of each shared member
-	intact  []Member[X] // what the shared members were at first
-	numbers []uint32    // memory of Share
-	copies  []copied[X] // since the last EndStep
+type Crowd struct {
+	table   Table
+	mark    *Local   // the Local of each shared member
+	intact  []Member // what the shared members were at first
+	numbers []uint32 // memory of Share
+	copies  []copied // since the last EndStep
 
 	// For Lend.
-	running *Loan[X]            // the loan whose differences are in the lists of table, or nil
+	running *Loan               // the loan whose differences are in the lists of table, or nil
 	orders  map[string][]uint32 // Table.ranked, by the names of the newcomers in it
 }
 
-type copied[X comparable] struct {
-	slot      **Member[X] // in Table.all
-	own, from *Member[X]
+type copied struct {
+	slot      **Member // in Table.all
+	own, from *Member
 }
 
 // crowdRoom is how many members can join before the lists of each table have to grow.
 const crowdRoom = 64
 
 // NewCrowd returns a crowd of members that are alive at incarnation 1. No other member may have mark as its Local.
-func NewCrowd[X comparable](now time.Time, members []*swim.Record, mark X) *Crowd[X] {
-	cr := &Crowd[X]{mark: mark}
+func NewCrowd(now time.Time, members []*swim.Record, mark *Local) *Crowd {
+	cr := &Crowd{mark: mark}
 	cr.table.Reserve(len(members) + crowdRoom)
 	for _, r := range members {
 		m := cr.table.Insert(r, 1, now)
@@ -47,7 +47,7 @@ func NewCrowd[X comparable](now time.Time, members []*swim.Record, mark X) *Crow
 
 // Share adds the other members of the crowd to t. t must hold one member of the crowd, which was inserted
 // when the crowd was made.
-func (cr *Crowd[X]) Share(t *Table[X]) {
+func (cr *Crowd) Share(t *Table) {
 	from := &cr.table
 	self := int(from.names.indexOf(from.Named(t.all[0].Name()), from.all))
 	t.Reserve(cap(from.all))
@@ -72,16 +72,16 @@ func (cr *Crowd[X]) Share(t *Table[X]) {
 }
 
 // copyFor replaces m in t by a copy if m is shared, and returns what t has then.
-func (cr *Crowd[X]) copyFor(t *Table[X], m *Member[X]) *Member[X] {
+func (cr *Crowd) copyFor(t *Table, m *Member) *Member {
 	if m == nil || m.Local != cr.mark {
 		return m
 	}
 	own, slot := *m, &t.all[t.names.indexOf(m, t.all)]
-	own.Local, *slot = *new(X), &own
+	own.Local, *slot = nil, &own
 	if l := cr.running; l != nil {
-		l.swaps = append(l.swaps, swap[X]{slot, m})
+		l.swaps = append(l.swaps, swap{slot, m})
 	} else {
-		cr.copies = append(cr.copies, copied[X]{slot, &own, m})
+		cr.copies = append(cr.copies, copied{slot, &own, m})
 	}
 	return &own
 }
@@ -89,11 +89,11 @@ func (cr *Crowd[X]) copyFor(t *Table[X], m *Member[X]) *Member[X] {
 // EndStep must be called after each step of a core. stream says that the step has handled a stream. A
 // push/pull looks up every member and keeps no pointer to those that it does not change. So after such a
 // step, the table shares these members again.
-func (cr *Crowd[X]) EndStep(stream bool) {
+func (cr *Crowd) EndStep(stream bool) {
 	if stream && len(cr.copies) > crowdRoom {
 		for _, c := range cr.copies {
 			unchanged := *c.from
-			if unchanged.Local = *new(X); *c.own == unchanged && *c.slot == c.own {
+			if unchanged.Local = nil; *c.own == unchanged && *c.slot == c.own {
 				*c.slot = c.from
 			}
 		}
@@ -104,9 +104,9 @@ func (cr *Crowd[X]) EndStep(stream bool) {
 
 // Intact reports whether no core has changed a shared member. If it returns false, a call of
 // Table.Own is missing. A core with a Loan must be resumed afterwards.
-func (cr *Crowd[X]) Intact() bool {
+func (cr *Crowd) Intact() bool {
 	cr.suspend()
-	return slices.EqualFunc(cr.table.all, cr.intact, func(m *Member[X], was Member[X]) bool { return *m == was })
+	return slices.EqualFunc(cr.table.all, cr.intact, func(m *Member, was Member) bool { return *m == was })
 }
 
 // Loan is for simulations that are too large for Share: a core borrows the lists of a Crowd too, and
@@ -116,22 +116,22 @@ func (cr *Crowd[X]) Intact() bool {
 // those of the next one in. The core then runs the usual code on a complete table.
 //
 // A core may add up to crowdRoom newcomers. It must not reap a member.
-type Loan[X comparable] struct {
-	crowd     *Crowd[X]
-	table     *Table[X]
-	swaps     []swap[X]
-	newcomers []*Member[X] // the members that are not in the crowd
+type Loan struct {
+	crowd     *Crowd
+	table     *Table
+	swaps     []swap
+	newcomers []*Member // the members that are not in the crowd
 }
 
 // swap is a shared member together with the copy that one core has of it. While the core runs, the copy is
 // in the slot and other is the shared member. While the core does not run, it is the other way round.
-type swap[X comparable] struct {
-	slot  **Member[X] // in the crowd's list
-	other *Member[X]
+type swap struct {
+	slot  **Member // in the crowd's list
+	other *Member
 }
 
 // Lend is Share with borrowed lists. The core may run until the next call of Lend or Resume.
-func (cr *Crowd[X]) Lend(t *Table[X]) *Loan[X] {
+func (cr *Crowd) Lend(t *Table) *Loan {
 	cr.suspend()
 	own, from := t.all[0], &cr.table
 	self := from.names.indexOf(from.Named(t.all[0].Name()), from.all)
@@ -145,16 +145,16 @@ func (cr *Crowd[X]) Lend(t *Table[X]) *Loan[X] {
 		}
 	}
 	t.tags = from.tags
-	l := &Loan[X]{crowd: cr, table: t, swaps: []swap[X]{{&t.all[self], own}}}
+	l := &Loan{crowd: cr, table: t, swaps: []swap{{&t.all[self], own}}}
 	l.Resume()
 	return l
 }
 
 // Running reports whether the core may run.
-func (l *Loan[X]) Running() bool { return l.crowd.running == l }
+func (l *Loan) Running() bool { return l.crowd.running == l }
 
 // Resume lets the core run. All other cores that have borrowed from the crowd must not run until they are resumed.
-func (l *Loan[X]) Resume() {
+func (l *Loan) Resume() {
 	if l.Running() {
 		return
 	}
@@ -169,7 +169,7 @@ func (l *Loan[X]) Resume() {
 	}
 }
 
-func (l *Loan[X]) swap() {
+func (l *Loan) swap() {
 	for i := range l.swaps {
 		s := &l.swaps[i]
 		*s.slot, s.other = s.other, *s.slot
@@ -177,7 +177,7 @@ func (l *Loan[X]) swap() {
 }
 
 // suspend takes the differences of the running core out of the lists.
-func (cr *Crowd[X]) suspend() {
+func (cr *Crowd) suspend() {
 	l := cr.running
 	if l == nil {
 		return
@@ -201,7 +201,7 @@ func (cr *Crowd[X]) suspend() {
 // changeOrder gives the core the Table.ranked that all cores with the same newcomers share. Taking a newcomer
 // in and out at each Resume would move half of that list. The core has added the members of all[known:] to its
 // old list, which other cores still use, so changeOrder removes them there.
-func (l *Loan[X]) changeOrder(known int) {
+func (l *Loan) changeOrder(known int) {
 	t, key := l.table, ""
 	for _, m := range l.newcomers {
 		key += m.node.Name + "\n"

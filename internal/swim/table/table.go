@@ -20,18 +20,18 @@ import (
 // Table holds all known members, the dead and left ones until they are reaped. The zero
 // value is empty. ranked and gone are lists of indexes in all: they
 // take half the memory of pointers, and the garbage collector need not scan them.
-type Table[X comparable] struct {
+type Table struct {
 	Summary
-	names  nameIndex[X] // indexes by name
-	all    []*Member[X] // in the order in which they were inserted
-	ranked []uint32     // order of ranks, which is the same at every node: see byRank
-	sorted int          // how many of ranked are in order; newcomers follow, unsorted
-	gone   []uint32     // the members that are dead or left, in the order of ranks
-	picked []*Member[X] // memory of Pick
-	tags   []byte       // see FindByTag
+	names  nameIndex // indexes by name
+	all    []*Member // in the order in which they were inserted
+	ranked []uint32  // order of ranks, which is the same at every node: see byRank
+	sorted int       // how many of ranked are in order; newcomers follow, unsorted
+	gone   []uint32  // the members that are dead or left, in the order of ranks
+	picked []*Member // memory of Pick
+	tags   []byte    // see FindByTag
 
 	sketch sketch.Sketch // read with Symbols
-	crowd  *Crowd[X]     // nil except in simulations: see Own
+	crowd  *Crowd        // nil except in simulations: see Own
 	zones  *zones        // nil unless the program names zones
 }
 
@@ -57,10 +57,10 @@ func (t *Summary) Epoch() time.Time { return t.epoch }
 func (t *Summary) Live() int { return t.counts[swim.Alive] + t.counts[swim.Suspect] }
 
 // All returns the members in the order in which they were inserted. The caller must not change the list.
-func (t *Table[X]) All() []*Member[X] { return t.all }
+func (t *Table) All() []*Member { return t.all }
 
 // Alone reports whether no member but self is alive or suspect. self may be nil.
-func (t *Table[X]) Alone(self *Member[X]) bool {
+func (t *Table) Alone(self *Member) bool {
 	others := t.Live()
 	if self != nil && !self.Gone() {
 		others--
@@ -69,14 +69,14 @@ func (t *Table[X]) Alone(self *Member[X]) bool {
 }
 
 // Peek is Named for a member that the caller neither changes nor keeps: see Own.
-func (t *Table[X]) Peek(name string) *Member[X] { return t.names.find(wire.Bytes(name), t.all) }
+func (t *Table) Peek(name string) *Member { return t.names.find(wire.Bytes(name), t.all) }
 
 // Find returns the member with that name, or nil.
-func (t *Table[X]) Find(name []byte) *Member[X] { return t.Own(t.names.find(name, t.all)) }
+func (t *Table) Find(name []byte) *Member { return t.Own(t.names.find(name, t.all)) }
 
 // Own returns m, which may be nil. In a simulation with a Crowd it returns the copy that this table may
 // change. Code that takes a member from All must call Own before it changes or keeps the member.
-func (t *Table[X]) Own(m *Member[X]) *Member[X] {
+func (t *Table) Own(m *Member) *Member {
 	if t.crowd != nil {
 		return t.crowd.copyFor(t, m)
 	}
@@ -84,14 +84,14 @@ func (t *Table[X]) Own(m *Member[X]) *Member[X] {
 }
 
 // Named is Find for a string.
-func (t *Table[X]) Named(name string) *Member[X] { return t.Find(wire.Bytes(name)) }
+func (t *Table) Named(name string) *Member { return t.Find(wire.Bytes(name)) }
 
 // Insert adds a member whose name is not in the table.
-func (t *Table[X]) Insert(n *swim.Record, incarnation uint32, now time.Time) *Member[X] {
+func (t *Table) Insert(n *swim.Record, incarnation uint32, now time.Time) *Member {
 	if t.epoch.IsZero() {
 		t.epoch = now
 	}
-	m := &Member[X]{node: n, incarnation: incarnation, rank: ShortRank(n.Name), since: now.Sub(t.epoch)}
+	m := &Member{node: n, incarnation: incarnation, rank: ShortRank(n.Name), since: now.Sub(t.epoch)}
 	index := uint32(len(t.all))
 	t.all = append(t.all, m)
 	t.names.add(t.all)
@@ -105,13 +105,13 @@ func (t *Table[X]) Insert(n *swim.Record, incarnation uint32, now time.Time) *Me
 }
 
 // Reserve makes room for n members if there is much less.
-func (t *Table[X]) Reserve(n int) {
+func (t *Table) Reserve(n int) {
 	t.all, t.ranked = swim.Reserved(t.all, n), swim.Reserved(t.ranked, n)
 	t.names.reserve(n, t.all)
 }
 
 // Set replaces m's record and returns the previous one.
-func (t *Table[X]) Set(m *Member[X], n *swim.Record, now time.Time) (was *swim.Record) {
+func (t *Table) Set(m *Member, n *swim.Record, now time.Time) (was *swim.Record) {
 	if n.State != m.node.State {
 		t.counts[m.node.State]--
 		t.counts[n.State]++
@@ -134,24 +134,24 @@ func (t *Table[X]) Set(m *Member[X], n *swim.Record, now time.Time) (was *swim.R
 }
 
 // Correct is Set for a state that m has had all along, so the age of the state stays.
-func (t *Table[X]) Correct(m *Member[X], n *swim.Record) (was *swim.Record) {
+func (t *Table) Correct(m *Member, n *swim.Record) (was *swim.Record) {
 	return t.Set(m, n, t.epoch.Add(m.since))
 }
 
-func (t *Table[X]) addGone(index uint32) {
+func (t *Table) addGone(index uint32) {
 	i, _ := t.search(t.gone, t.all[index])
 	t.gone = slices.Insert(t.gone, i, index)
 }
 
 // StateAge returns how long m has been in its state.
-func (t *Table[X]) StateAge(now time.Time, m *Member[X]) time.Duration {
+func (t *Table) StateAge(now time.Time, m *Member) time.Duration {
 	return now.Sub(t.epoch) - m.since
 }
 
 // RemoveGone removes those of the dead and left members for which drop returns true. The others
 // stay in order. It reads no member that is present, but it does renumber the lists of indexes. So
 // removing many members costs about as much as removing one.
-func (t *Table[X]) RemoveGone(drop func(*Member[X]) bool) {
+func (t *Table) RemoveGone(drop func(*Member) bool) {
 	var removed []uint32
 	for _, index := range t.gone {
 		if m := t.all[index]; drop(m) {
@@ -209,7 +209,7 @@ func (t *Table[X]) RemoveGone(drop func(*Member[X]) bool) {
 // with the same probability. The slice is valid until the next call. In a large table
 // Pick first tries random members, the more the larger the table is. If these are not enough, it
 // reads the whole table once (reservoir sampling), so that it finds k members even if most are dead.
-func (t *Table[X]) Pick(k int, rng *rand.Rand, eligible func(*Member[X]) bool) []*Member[X] {
+func (t *Table) Pick(k int, rng *rand.Rand, eligible func(*Member) bool) []*Member {
 	t.picked = t.picked[:0]
 	n := len(t.all)
 	if k = min(k, n); k <= 0 {
@@ -246,7 +246,7 @@ func (t *Table[X]) Pick(k int, rng *rand.Rand, eligible func(*Member[X]) bool) [
 }
 
 // Lead adds m to the members of the last Pick, as the first, and returns them all.
-func (t *Table[X]) Lead(m *Member[X]) []*Member[X] {
+func (t *Table) Lead(m *Member) []*Member {
 	t.picked = append(t.picked, m)
 	last := len(t.picked) - 1
 	t.picked[0], t.picked[last] = t.picked[last], t.picked[0]

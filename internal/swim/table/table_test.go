@@ -12,8 +12,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-func tableOf(n int) *Table[int] {
-	t := new(Table[int])
+func tableOf(n int) *Table {
+	t := new(Table)
 	for i := range n {
 		t.Insert(&swim.Record{Node: swim.Node{Name: fmt.Sprint("n", i), Addr: []byte{10, 0, 0, byte(i)}}}, 1, time.Unix(0, 0))
 	}
@@ -21,17 +21,17 @@ func tableOf(n int) *Table[int] {
 }
 
 // removeIf removes each member for which drop returns true. It marks the member as dead first.
-func (t *Table[X]) removeIf(drop func(*Member[X]) bool) {
-	dropped := map[*Member[X]]bool{}
+func (t *Table) removeIf(drop func(*Member) bool) {
+	dropped := map[*Member]bool{}
 	for _, m := range t.all {
 		if dropped[m] = drop(m); dropped[m] {
 			t.become(m, swim.Dead)
 		}
 	}
-	t.RemoveGone(func(m *Member[X]) bool { return dropped[m] })
+	t.RemoveGone(func(m *Member) bool { return dropped[m] })
 }
 
-func (t *Table[X]) become(m *Member[X], s swim.State) {
+func (t *Table) become(m *Member, s swim.State) {
 	n := m.node.Copy()
 	n.State = s
 	t.Set(m, n, time.Unix(0, 0))
@@ -44,16 +44,16 @@ func TestPickNeverFindsTooFew(t *testing.T) {
 	for n := 1; n <= 40; n++ {
 		table := tableOf(n)
 		for eligible := 0; eligible <= n; eligible++ {
-			fits := map[*Member[int]]bool{}
+			fits := map[*Member]bool{}
 			for _, m := range table.all[:eligible] {
 				fits[m] = true
 			}
 			for k := 0; k <= 10; k++ {
-				got := table.Pick(k, rng, func(m *Member[int]) bool { return fits[m] })
+				got := table.Pick(k, rng, func(m *Member) bool { return fits[m] })
 				if len(got) != min(k, eligible) {
 					t.Fatalf("%d of %d with %d eligible: got %d", k, n, eligible, len(got))
 				}
-				seen := map[*Member[int]]bool{}
+				seen := map[*Member]bool{}
 				for _, m := range got {
 					if seen[m] || !fits[m] {
 						t.Fatalf("%d of %d with %d eligible: %s twice or not eligible", k, n, eligible, m.node.Name)
@@ -74,7 +74,7 @@ func TestPickIsFair(t *testing.T) {
 		const draws = 20000
 		count := map[string]int{}
 		for range draws {
-			for _, m := range table.Pick(3, rng, func(m *Member[int]) bool { return m.node.Name != "n0" }) {
+			for _, m := range table.Pick(3, rng, func(m *Member) bool { return m.node.Name != "n0" }) {
 				count[m.node.Name]++
 			}
 		}
@@ -101,15 +101,15 @@ func TestByRankIsInOrder(t *testing.T) {
 			table.Insert(&swim.Record{Node: swim.Node{Name: fmt.Sprint("n", step, "-", i)}}, 1, time.Unix(0, 0))
 		}
 		if rng.IntN(4) == 0 {
-			table.removeIf(func(*Member[int]) bool { return rng.IntN(10) == 0 })
+			table.removeIf(func(*Member) bool { return rng.IntN(10) == 0 })
 		}
 		if rng.IntN(3) == 0 {
 			continue // so that byRank later gets the newcomers of several steps at once
 		}
-		want := slices.SortedFunc(slices.Values(table.all), func(a, b *Member[int]) int {
+		want := slices.SortedFunc(slices.Values(table.all), func(a, b *Member) int {
 			return cmp.Compare(RankOf(a.node.Name), RankOf(b.node.Name))
 		})
-		if !slices.EqualFunc(table.byRank(), want, func(index uint32, m *Member[int]) bool { return table.all[index] == m }) {
+		if !slices.EqualFunc(table.byRank(), want, func(index uint32, m *Member) bool { return table.all[index] == m }) {
 			t.Fatalf("step %d: the order of %d members is wrong", step, len(want))
 		}
 		for i, m := range want {
@@ -124,7 +124,7 @@ func TestByRankIsInOrder(t *testing.T) {
 			continue
 		}
 		for i, m := range want {
-			others := slices.DeleteFunc(slices.Concat(want[i+1:], want[:i]), (*Member[int]).Gone)
+			others := slices.DeleteFunc(slices.Concat(want[i+1:], want[:i]), (*Member).Gone)
 			distance := 1 + rng.IntN(len(others))
 			if got := table.PresentAfter(m, distance); got != others[distance-1] {
 				t.Fatalf("step %d: %s is not %d present members behind %s", step, got.node.Name, distance, m.node.Name)
@@ -155,7 +155,7 @@ func TestReserve(t *testing.T) {
 	if table.Named("n99") != table.all[99] || table.Named("new899") != table.all[999] {
 		t.Error("members are not found by name")
 	}
-	empty := new(Table[int])
+	empty := new(Table)
 	if empty.Reserve(10); empty.Named("nobody") != nil {
 		t.Error("somebody is in an empty table")
 	}
@@ -167,7 +167,7 @@ func TestOneDeathReadsFewMembers(t *testing.T) {
 	first := table.all[0]
 	dead, next := table.After(first, 1), table.After(first, 2)
 	table.become(dead, swim.Dead)
-	records := map[*Member[int]]*swim.Record{}
+	records := map[*Member]*swim.Record{}
 	for _, m := range table.all {
 		records[m], m.node = m.node, nil // reading a name or a state panics
 	}
@@ -178,7 +178,7 @@ func TestOneDeathReadsFewMembers(t *testing.T) {
 		m := table.all[table.names.slots[at]&indexMask-1]
 		m.node = records[m]
 	}
-	table.RemoveGone(func(*Member[int]) bool { return true })
+	table.RemoveGone(func(*Member) bool { return true })
 	if table.After(first, 1) != next {
 		t.Error("the dead member is still there")
 	}
@@ -198,12 +198,12 @@ func TestMembersWithEqualRanks(t *testing.T) {
 	if table.Len() == 100 {
 		t.Fatal("no ranks are equal")
 	}
-	sorted := slices.SortedFunc(slices.Values(table.all), func(a, b *Member[int]) int {
+	sorted := slices.SortedFunc(slices.Values(table.all), func(a, b *Member) int {
 		return cmp.Compare(RankOf(a.node.Name), RankOf(b.node.Name))
 	})
 	for i, m := range sorted {
 		prefix := RankOf(m.node.Name) >> 32
-		want := slices.DeleteFunc(slices.Clone(sorted), func(o *Member[int]) bool { return RankOf(o.node.Name)>>32 != prefix })
+		want := slices.DeleteFunc(slices.Clone(sorted), func(o *Member) bool { return RankOf(o.node.Name)>>32 != prefix })
 		if got := slices.Collect(table.WithRank(uint32(prefix))); !slices.Equal(got, want) {
 			t.Errorf("%d members have the rank of %s, want %d", len(got), m.node.Name, len(want))
 		}
@@ -237,16 +237,16 @@ func TestRanksSeparateSimilarNames(t *testing.T) {
 // The hash is part of the protocol. A second program, in another language, has computed the expected value.
 func TestViewHashVector(t *testing.T) {
 	n := swim.Node{Name: "web-1", Addr: []byte{10, 0, 0, 1}, Port: 7946, Meta: []byte("zone=a"), State: swim.Suspect, PMin: 1, PMax: 5, PCur: 2}
-	if got := (&Member[int]{node: &swim.Record{Node: n, Flags: swim.FlagWires}, incarnation: 3}).element(); got != 0x5fdd2b07c5e8dcaa {
+	if got := (&Member{node: &swim.Record{Node: n, Flags: swim.FlagWires}, incarnation: 3}).element(); got != 0x5fdd2b07c5e8dcaa {
 		t.Errorf("got %#x", got)
 	}
 }
 
 // TestCheckNotices shows that Check finds the faults that no user of a table can cause.
 func TestCheckNotices(t *testing.T) {
-	for want, do := range map[string]func(*Table[int]){
-		"4 names for 3 members": func(table *Table[int]) { table.names.put(0, 0) },
-		"members by state":      func(table *Table[int]) { table.counts[swim.Alive]++ },
+	for want, do := range map[string]func(*Table){
+		"4 names for 3 members": func(table *Table) { table.names.put(0, 0) },
+		"members by state":      func(table *Table) { table.counts[swim.Alive]++ },
 	} {
 		table := tableOf(3)
 		var broken swim.Violations

@@ -19,7 +19,7 @@ import (
 // bring them back. A later flag must stay out, or old and new members would never find their views equal.
 const flagBits = 7
 
-func (m *Member[X]) element() uint64 {
+func (m *Member) element() uint64 {
 	n := m.node
 	rank := RankOf(n.Name)
 	ip := n.AddrPort().Addr().As16()
@@ -46,7 +46,7 @@ const (
 )
 
 // Symbols returns the first n symbols of the view. They are valid until the table changes.
-func (t *Table[X]) Symbols(n int) sketch.Sketch {
+func (t *Table) Symbols(n int) sketch.Sketch {
 	if n <= len(t.sketch) {
 		return t.sketch[:n]
 	}
@@ -64,9 +64,9 @@ func (t *Table[X]) Symbols(n int) sketch.Sketch {
 }
 
 // KeepSymbols makes the table update its first n symbols with each change.
-func (t *Table[X]) KeepSymbols(n int) { t.sketch = t.newSketch(n) }
+func (t *Table) KeepSymbols(n int) { t.sketch = t.newSketch(n) }
 
-func (t *Table[X]) newSketch(n int) sketch.Sketch {
+func (t *Table) newSketch(n int) sketch.Sketch {
 	s := make(sketch.Sketch, n)
 	for _, m := range t.all {
 		if !m.Gone() {
@@ -77,27 +77,27 @@ func (t *Table[X]) newSketch(n int) sketch.Sketch {
 }
 
 // TrimSketch frees the symbols that only a large difference needs.
-func (t *Table[X]) TrimSketch() {
+func (t *Table) TrimSketch() {
 	if len(t.sketch) > usualSymbols {
 		t.sketch = slices.Clone(t.sketch[:usualSymbols])
 	}
 }
 
 // leaveView must be called before m changes, and enterView afterwards.
-func (t *Table[X]) leaveView(m *Member[X]) {
+func (t *Table) leaveView(m *Member) {
 	if t.sketch != nil && !m.Gone() {
 		t.sketch.Remove(m.element())
 	}
 }
 
-func (t *Table[X]) enterView(m *Member[X]) {
+func (t *Table) enterView(m *Member) {
 	if t.sketch != nil && !m.Gone() {
 		t.sketch.Add(m.element())
 	}
 }
 
 // SetIncarnation changes the incarnation of m.
-func (t *Table[X]) SetIncarnation(m *Member[X], incarnation uint32) {
+func (t *Table) SetIncarnation(m *Member, incarnation uint32) {
 	if incarnation != m.incarnation {
 		t.leaveView(m)
 		m.incarnation = incarnation
@@ -107,11 +107,11 @@ func (t *Table[X]) SetIncarnation(m *Member[X], incarnation uint32) {
 
 // ViewHash returns a hash of the view for users. It leaves the flags out, because in a mixed cluster
 // these can differ for minutes between nodes that agree on all that users see.
-func (t *Table[X]) ViewHash() uint64 { return sketch.Mix(t.Symbols(1)[0].Sum &^ flagBits) }
+func (t *Table) ViewHash() uint64 { return sketch.Mix(t.Symbols(1)[0].Sum &^ flagBits) }
 
 // Fingerprint returns a hash of the view with the flags. It includes the symbol's Check, because two equal
 // changes of flags cancel out in Sum.
-func (t *Table[X]) Fingerprint() uint64 {
+func (t *Table) Fingerprint() uint64 {
 	all := t.Symbols(1)[0]
 	return all.Sum ^ uint64(all.Check)<<32
 }

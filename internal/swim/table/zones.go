@@ -38,13 +38,13 @@ func (z *zones) at(index uint32) zone {
 }
 
 // isNear reports whether the member at an index belongs in zones.near.
-func (t *Table[X]) isNear(index uint32) bool {
+func (t *Table) isNear(index uint32) bool {
 	z := t.zones
 	return z.own != 0 && z.at(index) == z.own && !t.all[index].Gone()
 }
 
 // updateNear adds the member at an index to zones.near, or removes it.
-func (t *Table[X]) updateNear(index uint32) {
+func (t *Table) updateNear(index uint32) {
 	z := t.zones
 	switch i, listed := t.search(z.near, t.all[index]); {
 	case listed == t.isNear(index):
@@ -56,7 +56,7 @@ func (t *Table[X]) updateNear(index uint32) {
 }
 
 // findNear returns what zones.near must be.
-func (t *Table[X]) findNear() (near []uint32) {
+func (t *Table) findNear() (near []uint32) {
 	for _, index := range t.byRank() {
 		if t.isNear(index) {
 			near = append(near, index)
@@ -66,7 +66,7 @@ func (t *Table[X]) findNear() (near []uint32) {
 }
 
 // rezone handles a new record of m. m keeps its zone until the shell names another one.
-func (t *Table[X]) rezone(m *Member[X], was *swim.Record) {
+func (t *Table) rezone(m *Member, was *swim.Record) {
 	z, n, index := t.zones, m.node, t.names.indexOf(m, t.all)
 	if int(index) >= len(z.of) {
 		return
@@ -99,7 +99,7 @@ func (z *zones) renumber(numbers []uint32) {
 // TakeUnzoned returns members that are new, or have a new address or new metadata, since it last returned them.
 // It returns limit members at most. Before the first call, the table spends
 // no memory on zones.
-func (t *Table[X]) TakeUnzoned(limit int) (nodes []*swim.Node) {
+func (t *Table) TakeUnzoned(limit int) (nodes []*swim.Node) {
 	if t.zones == nil {
 		t.zones = new(zones)
 	}
@@ -118,7 +118,7 @@ func (t *Table[X]) TakeUnzoned(limit int) (nodes []*swim.Node) {
 }
 
 // SetZone says in which zone a member from TakeUnzoned is. An empty zoneName means none. self is this node.
-func (t *Table[X]) SetZone(member, zoneName string, self *Member[X]) {
+func (t *Table) SetZone(member, zoneName string, self *Member) {
 	z := t.zones
 	m := t.Peek(member)
 	if m == nil {
@@ -138,10 +138,10 @@ func (t *Table[X]) SetZone(member, zoneName string, self *Member[X]) {
 }
 
 // Zoned reports whether TakeUnzoned has been called.
-func (t *Table[X]) Zoned() bool { return t.zones != nil }
+func (t *Table) Zoned() bool { return t.zones != nil }
 
 // Zones returns whether this node has a zone, and how many members that are not gone have none.
-func (t *Table[X]) Zones() (own bool, without int) {
+func (t *Table) Zones() (own bool, without int) {
 	for index := range uint32(len(t.zones.of)) {
 		if t.zones.at(index) == 0 && !t.all[index].Gone() {
 			without++
@@ -151,7 +151,7 @@ func (t *Table[X]) Zones() (own bool, without int) {
 }
 
 // Near returns how many members in the zone of this node are not gone.
-func (t *Table[X]) Near() int {
+func (t *Table) Near() int {
 	if t.zones == nil {
 		return 0
 	}
@@ -159,10 +159,10 @@ func (t *Table[X]) Near() int {
 }
 
 // NearAt returns one of these members, in the order of ranks. Own applies as it does to All.
-func (t *Table[X]) NearAt(i int) *Member[X] { return t.all[t.zones.near[i]] }
+func (t *Table) NearAt(i int) *Member { return t.all[t.zones.near[i]] }
 
 // NearAfter is PresentAfter among these members.
-func (t *Table[X]) NearAfter(m *Member[X], distance int) *Member[X] {
+func (t *Table) NearAfter(m *Member, distance int) *Member {
 	i, listed := t.search(t.zones.near, m)
 	if !listed { // m is gone
 		i--
@@ -172,7 +172,7 @@ func (t *Table[X]) NearAfter(m *Member[X], distance int) *Member[X] {
 
 // PickInThirdZone returns an eligible member that is neither in the zone of this node nor in that of other. It returns
 // nil if these two are in the same zone, or if it finds none among that many random members. Own applies as it does to All.
-func (t *Table[X]) PickInThirdZone(other *Member[X], tries int, rng *rand.Rand, eligible func(*Member[X]) bool) *Member[X] {
+func (t *Table) PickInThirdZone(other *Member, tries int, rng *rand.Rand, eligible func(*Member) bool) *Member {
 	z := t.zones
 	if z == nil || z.own == 0 || other.Gone() { // then it may have been reaped, and have no index
 		return nil
