@@ -144,11 +144,16 @@ func (g *Gate) MayReadStranger(now time.Time) bool {
 // ReadsStranger notes that it does.
 func (g *Gate) ReadsStranger(now time.Time) {
 	h := &g.hosts
-	if now.Sub(h.askAgain) >= g.p.PushPullInterval {
+	if !g.MetStrangers(now) {
 		h.askPause = 0
 	}
 	h.askPause = min(max(2*h.askPause, firstAskPause), g.p.PushPullInterval)
 	h.askAgain = now.Add(h.askPause)
+}
+
+// MetStrangers reports whether this node has read the table of a stranger lately.
+func (g *Gate) MetStrangers(now time.Time) bool {
+	return now.Sub(g.hosts.askAgain) < g.p.PushPullInterval
 }
 
 // firstAskPause is the time between the first two tables of strangers that a node reads. Each further

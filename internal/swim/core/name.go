@@ -102,6 +102,10 @@ func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint1
 		cl = &claim{member: m}
 		cl.timer.Value = cl
 		c.claims = append(c.claims, cl)
+		if p := detailsOf(m).probe; p != nil && p.deadline.Sub(now) > c.probeTime(now, m) {
+			c.giveUp(p)
+			c.endProbe(now, p, 0) // checkOwner starts a shorter one
+		}
 	}
 	if a.Incarnation >= cl.alive.Incarnation {
 		cl.alive = cloneAlive(a, port)
@@ -226,6 +230,12 @@ func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
 	h := editHistory(m)
 	h.former, h.answered, h.claimant = f, time.Time{}, netip.AddrPort{}
 	c.timers.Set(now, &f.timer, now.Add(formerPause))
+	// The members that are still missing may have moved too. Their news came from strangers then, and was dropped.
+	missing := c.table.Count(swim.Suspect)+c.table.Count(swim.Dead) > 0
+	round, due := &c.rounds[roundPushPull], now.Add(2*c.p.ProbeInterval) // by then, claimed members are no partners
+	if missing && c.gate.MetStrangers(now) && !c.health.Overloaded() && round.Scheduled() && due.Before(round.At()) {
+		c.pushPullAt(now, due)
+	}
 }
 
 // replace makes a record m's, whatever incarnation and address m has had, and ends all claims to the name.

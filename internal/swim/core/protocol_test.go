@@ -49,7 +49,11 @@ func (r *protocolRunner) run(c script.Command) string {
 			lines = append([]string{c.Line}, lines...)
 		}
 		for _, line := range lines {
-			r.s.Handle(r.now, &swim.Message{Type: wire.TypeAlive, Alive: r.aliveOf(c, strings.Fields(line))})
+			m := swim.Message{Type: wire.TypeAlive, Alive: r.aliveOf(c, strings.Fields(line))}
+			if sender := c.Arg("sender", ""); sender != "" {
+				m.From = endpointOf(sender)
+			}
+			r.s.Handle(r.now, &m)
 		}
 	case "suspect":
 		r.s.Handle(r.now, &swim.Message{Type: wire.TypeSuspect, Suspect: wire.Suspect{Incarnation: r.num(c, "inc", "1"), Node: []byte(c.Args[0]), From: []byte(c.Arg("from", "")), Ended: c.Arg("ended", "") == "yes"}})
