@@ -147,7 +147,10 @@ type lzwStarts [lzwMaxCode - lzwEnd + 1]uint32
 
 var lzwStartsPool = sync.Pool{New: func() any { return new(lzwStarts) }}
 
-// decompressLZW decompresses src and appends at most limit bytes to dst.
+// lzwShort is how many bytes the decoder moves at once.
+const lzwShort = 16
+
+// decompressLZW decompresses src and appends at most limit bytes to dst. It may overwrite the rest of dst's capacity.
 func decompressLZW(dst, src []byte, limit int) ([]byte, error) {
 	starts := lzwStartsPool.Get().(*lzwStarts)
 	defer lzwStartsPool.Put(starts)
@@ -200,11 +203,13 @@ func decompressLZW(dst, src []byte, limit int) ([]byte, error) {
 			}
 			at := len(out)
 			out = out[:at+end-from]
-			// This is faster than copy because most phrases are short. And copy would be
-			// wrong for the newest phrase: its last byte is the first one written here.
-			for i, c := range out[from:end] {
-				out[at+i] = c
+			// Most phrases are short, and a move of fixed size is faster than a call or a loop.
+			if end-from <= lzwShort && cap(out)-at >= lzwShort {
+				*(*[lzwShort]byte)(out[at : at+lzwShort]) = [lzwShort]byte(out[from : from+lzwShort])
+			} else {
+				copy(out[at:], out[from:end])
 			}
+			out[len(out)-1] = out[end-1] // the last byte of the newest phrase is the first one written here
 		}
 		if n < len(starts) {
 			n++

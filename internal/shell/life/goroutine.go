@@ -50,3 +50,12 @@ func idAfter(prefix string, text []byte) Goroutine {
 	id, _ := strconv.ParseUint(string(text[:end]), 10, 64) // 0 if it is no number
 	return Goroutine(id)
 }
+
+// GrowStack gives a new goroutine the stack that the work on a stream needs. A stack that is too small is doubled and
+// moved with all its frames. That costs little while it has no frames.
+//
+//go:noinline
+func GrowStack() {
+	var frame [10 << 10]byte
+	runtime.KeepAlive(&frame)
+}

@@ -115,7 +115,9 @@ func (l *Life) LeaveWork() { l.workers.Leave() }
 
 // LoopThenWork runs f as a loop. If f returns a function, the goroutine then runs that as a worker, so that the
 // program can call Shutdown from it.
-func (l *Life) LoopThenWork(f func() (work func())) bool { return l.startThenWork(&l.loops, f) }
+func (l *Life) LoopThenWork(f func() (work func())) bool {
+	return l.startThenWork(&l.loops, func() func() { GrowStack(); return f() })
+}
 
 // WireThenWork is LoopThenWork for a wire. f must end with Context, because the transport stays open until then.
 func (l *Life) WireThenWork(f func() (work func())) bool { return l.startThenWork(&l.wireLoops, f) }

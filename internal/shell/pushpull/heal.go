@@ -178,7 +178,7 @@ func (e *Exchanger) recognize(d swim.Dial, at swim.Endpoint) (ours bool) {
 func (e *Exchanger) isOurs(d swim.Dial, at swim.Endpoint, remote *Remote) (ours bool) {
 	seen := swim.Sighting{At: at, Cluster: remote.cluster, Members: remote.count()}
 	remote.batches(false, func(states []wire.NodeState) bool {
-		seen.States = states
+		seen.States = slices.Clone(states)
 		return false // the first ones are enough to recognize a cluster
 	})
 	e.driver.Step(func(s *core.Core, now time.Time) { ours = s.Recognize(now, d.ID, &seen) })

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"sync"
 
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
@@ -196,10 +197,12 @@ func adjoin(a, b []byte) bool { return cap(a) > len(a) && &a[:len(a)+1][len(a)] 
 // not keep the slice. If this is the last use of the states, batches frees them as it
 // goes, because the members made of them need memory at the same time.
 func (s *Remote) batches(last bool, f func(states []wire.NodeState) bool) {
-	batch := make([]wire.NodeState, 0, stateBatch)
+	room := batchPool.Get().(*[stateBatch]wire.NodeState)
+	defer batchPool.Put(room)
+	defer clear(room[:min(s.count(), stateBatch)]) // or the pool would keep the frame
 	for i, e := range s.nodes {
 		for rest := e.bytes; e.n > 0; {
-			batch = batch[:0]
+			batch := room[:0]
 			for ; e.n > 0 && len(batch) < stateBatch; e.n-- {
 				batch = batch[:len(batch)+1]
 				rest, _ = batch[len(batch)-1].Decode(rest) // cannot fail: see readStates
@@ -217,6 +220,8 @@ func (s *Remote) batches(last bool, f func(states []wire.NodeState) bool) {
 // stateBatch is how many node states are handled in one step. Such a step holds the driver's lock for
 // a fraction of a millisecond, and its memory does not grow with the table.
 const stateBatch = 256
+
+var batchPool = sync.Pool{New: func() any { return new([stateBatch]wire.NodeState) }}
 
 func (s *Remote) count() (n int) {
 	for _, e := range s.nodes {

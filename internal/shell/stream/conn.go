@@ -38,8 +38,9 @@ const (
 	// Compression shrinks a table to a twelfth at most, which needs its names and addresses to be in order.
 	tableShrinksMost = 12
 
-	// readChunk is the least room in bytes for a read.
-	readChunk = 4 << 10
+	// readChunk is the least room in bytes for a read. Most frames are short, so the first reads have less, from firstChunk on.
+	readChunk  = 4 << 10
+	firstChunk = 256
 )
 
 // Conn is a stream, which it reads and writes one frame at a time. It reads only what the caller needs.
@@ -332,8 +333,8 @@ func (c *Conn) more() error {
 			return err
 		}
 	}
-	if cap(c.buf)-len(c.buf) < readChunk {
-		grown := make([]byte, len(c.buf), max(2*len(c.buf), readChunk)+readChunk)
+	if chunk := min(max(4*c.read, firstChunk), readChunk); cap(c.buf)-len(c.buf) < chunk {
+		grown := make([]byte, len(c.buf), max(2*len(c.buf), chunk)+chunk)
 		copy(grown, c.buf)
 		c.buf = grown
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/shell/life"
 	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
@@ -111,6 +112,7 @@ type dialResult struct {
 // and waits for the result until ctx ends. openStream ends when the transport returns.
 // Shutdown waits for it, but only life.Grace.
 func (s *Streams) openStream(ctx context.Context, to swim.Endpoint, request wire.Type, timeout time.Duration, results chan<- dialResult) {
+	life.GrowStack()
 	var r dialResult
 	r.conn, r.err = s.transport.Dial(to, request == wire.TypeWire, timeout)
 	if r.conn == nil && r.err == nil {
