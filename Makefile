@@ -72,9 +72,10 @@ long:
 	CGO_ENABLED=0 $(GO) run ./internal/tools/testrun -vet=off -count=1 -timeout 1h -run "^($$names)$$" $(TESTFLAGS) $$(for f in $$files; do dirname $$f; done | sort -u)
 
 # The race detector leaves out the arithmetic of Ed25519, because it would double the time of tests with signatures.
-# By default, each program with the detector sleeps for a second before it ends.
+# By default, each program with the detector sleeps for a second before it ends. The programs that tests build
+# have no detector, so they need no cgo, and share the build of make test.
 race:
-	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) run ./internal/tools/testrun -vet=off -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 -timeout 20m $(TESTFLAGS) $(PKGS)
+	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) run ./internal/tools/testrun -vet=off -race -exec 'env CGO_ENABLED=0' -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 -timeout 20m $(TESTFLAGS) $(PKGS)
 
 # Every test of the library at its full size, without the race detector.
 norace: test long

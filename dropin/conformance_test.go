@@ -37,7 +37,7 @@ func TestProgramsOfTheOriginalCompile(t *testing.T) {
 		cmd := exec.Command("go", args...)
 		cmd.Dir = dir
 		// GOWORK is off, because a user does not have the go.work that may lie around this checkout.
-		cmd.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-mod=mod")
+		cmd.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS="+os.Getenv("GOFLAGS")+" -mod=mod")
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Fatalf("go %q: %v\n%s", args, err, out)
