@@ -313,7 +313,8 @@ func (c *recordedCluster) replay(packets, streams [][]byte) (sent int) {
 // Twenty nodes have clocks that are wrong by up to three hours. Some clocks are set while the nodes run, and
 // one machine is suspended for ten minutes. The proofs cost two packets for each pair of nodes, once.
 func TestClocks(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
+	testkit.Heavy(t)
 	packets, minutes := map[bool]int{}, 30
 	if testkit.RaceEnabled {
 		minutes = 14 // too slow to compare the numbers of packets

@@ -399,7 +399,8 @@ func (l *hourLog) checkRate(t *testing.T, writers int) {
 
 // docs/operations.md shows what is logged. Times and the order of lines may differ.
 func TestAnHourOfLogs(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
+	testkit.Heavy(t)
 	var page strings.Builder
 	for _, s := range situations {
 		t.Run(s.title, func(t *testing.T) {

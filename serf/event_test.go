@@ -216,7 +216,7 @@ func TestLeaveSendsWaitingEventsOrSaysSo(t *testing.T) {
 
 // SR29
 func TestEveryMissedEventOfABurstIsCounted(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Heavy(t)
 	const burst = 2000
 	size := 12
 	if *large {

@@ -71,6 +71,7 @@ func TestLeaveWithoutGossipIsStillALeave(t *testing.T) {
 
 // SR5
 func TestIntentsStopCirculating(t *testing.T) {
+	testkit.Heavy(t)
 	run(t, func(c cluster) {
 		nodes := c.form(20)
 		c.must(nodes[0].Leave())
@@ -87,6 +88,7 @@ func TestIntentsStopCirculating(t *testing.T) {
 // SR2
 func TestMembersThatRestartTogetherAreAlive(t *testing.T) {
 	testkit.Long(t)
+	testkit.Heavy(t)
 	run(t, func(c cluster) {
 		size := 150
 		if testkit.RaceEnabled && !*large {

@@ -269,7 +269,7 @@ func TestAgentOutlivesTheReaderOfItsOutput(t *testing.T) {
 }
 
 func TestKilledDemoLeavesNoProcess(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Heavy(t)
 	// With -v the child inherits the pipe. So the pipe ends when both processes have ended.
 	out, in, err := os.Pipe()
 	if err != nil {

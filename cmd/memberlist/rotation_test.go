@@ -59,7 +59,7 @@ func (s *shell) section(name string) {
 }
 
 func TestRotationAndMigrationOfProcesses(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Heavy(t)
 	t.Chdir(t.TempDir())
 	t.Setenv("PATH", filepath.Dir(command)+":"+os.Getenv("PATH"))
 	t.Setenv("MEMBERLIST_AGENT", "a")

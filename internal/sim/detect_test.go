@@ -274,7 +274,7 @@ func joinStorm(o Options) time.Duration {
 
 // X46: with ConfirmNewcomers, members that join at the same time must not stay hidden for long.
 func TestConfirmedNewcomersAreSeenWithinSeconds(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, loss := range []float64{0, 0.02} {
 		var took []time.Duration
 		for seed := range runsOf(10, 200) {

@@ -80,7 +80,7 @@ func (c *cluster) announce(m *member, meta string) {
 // Many nodes join in the same instant, so most news comes from members that the receiver
 // does not know yet.
 func TestClusterOfOneInstant(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	n := testkit.Size(200, 64)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, nil)

@@ -40,6 +40,7 @@ func TestClustersStayApartWhenAnAddressIsRecycled(t *testing.T) {
 // The address goes to another cluster before the crash is noticed, and while there is news. So the members gossip
 // to the other cluster, and the two clusters begin push/pulls with each other.
 func TestClustersStayApartWhenAnAddressIsRecycledAtOnce(t *testing.T) {
+	testkit.Heavy(t)
 	for _, name := range []string{"x3", memberName(1)} {
 		inTwoClusters(t, func(t *testing.T, c, other *cluster) {
 			lost := c.remove(1)
@@ -63,7 +64,7 @@ func TestClustersStayApartWhenAnAddressIsRecycledAtOnce(t *testing.T) {
 
 // X3: an address that Join could not reach goes to a member of another cluster.
 func TestClustersStayApartWhenASeedIsRecycled(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Heavy(t)
 	inTwoClusters(t, func(t *testing.T, c, other *cluster) {
 		seed := netip.MustParseAddrPort("10.9.9.9:7946")
 		if n, err := c.members[0].Join([]string{seed.String()}); n != 0 || err == nil {

@@ -226,6 +226,7 @@ func TestLostLiarGetsFewChecks(t *testing.T) {
 
 // The liar fills the gossip with accusations, and leaves and returns all the time.
 func TestLiarCausesNoJoinStorm(t *testing.T) {
+	testkit.Heavy(t)
 	inCluster(t, 10, authorityRequired.edit, func(t *testing.T, c *cluster) {
 		l, key := c.startLiar(), keyOf("liar", 0)
 		c.settle(gossipTime)

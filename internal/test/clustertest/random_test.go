@@ -19,6 +19,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/sim/scenario"
 	"github.com/swimguard/memberlist/internal/sim/simnet"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 var (
@@ -203,6 +204,7 @@ func randomFault(rng *rand.Rand, c *scenario.Case, verb string) scenario.Fault {
 
 // TestRandomClusters runs random cases through the public API, in virtual time.
 func TestRandomClusters(t *testing.T) {
+	testkit.Long(t)
 	useDirectory()
 	if *caseFlag != "" {
 		c, err := parse(*caseFlag)

@@ -302,6 +302,7 @@ func TestExpiredCertificateThrowsNobodyOut(t *testing.T) {
 }
 
 func TestRestartWithAnIdentity(t *testing.T) {
+	testkit.Heavy(t)
 	for _, key := range []string{"same key", "new key", "no key"} {
 		for _, how := range []string{"leaves", "crashes", "leaves and moves", "crashes and moves"} {
 			t.Run(key+"/"+how, func(t *testing.T) {
@@ -405,6 +406,7 @@ func withRemoteSigner(t *testing.T, tr trust, delay time.Duration, f func(t *tes
 }
 
 func TestAccuserCannotOutrunTheSigner(t *testing.T) {
+	testkit.Heavy(t)
 	for _, delay := range []time.Duration{0, 300 * time.Millisecond} {
 		withRemoteSigner(t, firstUse, delay, func(t *testing.T, c *cluster, victim *member, signer *remoteSigner) {
 			l, began := c.startLiar(), time.Now()

@@ -4,11 +4,13 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // When the budget is used up, a packet may still decompress to UDPBufferSize within bounds, and not to a byte more.
 func TestFreeInflationFollowsTheConfiguredSize(t *testing.T) {
+	testkit.Heavy(t)
 	const freeDecompressedMax = 64 << 10
 	message := func(n int) []byte {
 		return wire.AppendCompressed(nil, append([]byte{byte(wire.TypeUser)}, make([]byte, n-1)...))

@@ -378,6 +378,7 @@ func TestShutdownAtEveryPoint(t *testing.T) {
 // The protocol multiplies durations and numbers. A product that overflows is a deadline
 // in the past, which would keep the node in a loop that holds its lock.
 func TestNoNumberIsTooLarge(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	fields := reflect.TypeFor[memberlist.Config]()
 	for _, f := range reflect.VisibleFields(fields) {

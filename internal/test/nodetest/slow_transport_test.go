@@ -175,7 +175,8 @@ func TestBroadcastsBeyondTheLimitAreSent(t *testing.T) {
 // X42: the multiplier that the documentation of TransmitLimitedQueue recommends brings each
 // message to all members.
 func TestRecommendedMultiplierReachesEverybody(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
+	testkit.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		const members = 9
 		messages := testkit.Size(2000, 200)
