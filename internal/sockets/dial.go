@@ -12,9 +12,6 @@ import (
 // headStart is how long a dial from the bound address runs alone. RFC 8305 gives IPv6 as long.
 const headStart = 250 * time.Millisecond
 
-// localhost is the source that the system chooses for that destination, so a dial need not ask.
-var localhost = netip.AddrFrom4([4]byte{127, 0, 0, 1})
-
 // Dial opens a TCP connection to addr for a node that listens at bound, which may be invalid or unspecified.
 //
 // The connection comes from bound, because firewalls and members know the node by that address. But bound may not
@@ -36,7 +33,7 @@ func dial(ctx context.Context, bound netip.Addr, addr string, prepare func(sysca
 	}
 	system := net.Dialer{Control: func(_, _ string, c syscall.RawConn) error { return prepare(c) }}
 	plain := func(ctx context.Context) (net.Conn, error) { return system.DialContext(ctx, "tcp", addr) }
-	if !bound.IsValid() || bound.IsUnspecified() || bound == localhost && to.Addr() == localhost {
+	if !bound.IsValid() || bound.IsUnspecified() {
 		return plain(ctx)
 	}
 	source := sourceFor(to)

@@ -20,12 +20,7 @@ type signed struct {
 }
 
 // signedOf returns nil for most members.
-func signedOf(m *member) *signed {
-	if kept := keptDetails(m); kept != nil && kept.history != nil {
-		return kept.history.signed
-	}
-	return nil
-}
+func signedOf(m *member) *signed { return historyOf(m).signed }
 
 // signing is what waits for this node's next signature.
 type signing struct {

@@ -76,8 +76,9 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 		}
 	case !m.Gone():
 		mayBeGone := m.State() == swim.Suspect || detailsOf(m).departure != nil
+		first := c.claims.of(m) == nil
 		if (mayBeGone || now.Sub(historyOf(m).answered) >= conflictPause) && c.rememberClaim(now, m, a, port) != nil {
-			c.checkOwner(now, m, a, port)
+			c.checkOwner(now, m, a, port, first)
 		}
 	case a.Incarnation > m.Incarnation():
 		c.moveName(now, m, a, port)
@@ -102,10 +103,6 @@ func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint1
 		cl = &claim{member: m}
 		cl.timer.Value = cl
 		c.claims = append(c.claims, cl)
-		if p := detailsOf(m).probe; p != nil && p.deadline.Sub(now) > c.probeTime(now, m) {
-			c.giveUp(p)
-			c.endProbe(now, p, 0) // checkOwner starts a shorter one
-		}
 	}
 	if a.Incarnation >= cl.alive.Incarnation {
 		cl.alive = cloneAlive(a, port)
@@ -115,13 +112,20 @@ func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint1
 }
 
 // checkOwner probes m, whose name is claimed, unless a probe, this node's accusation or a goodbye will decide anyway.
-func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16) {
+// The first claim begins an unanswered probe anew if poor health has made it long.
+func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16, first bool) {
 	switch r := detailsOf(m); {
 	case r.suspicion != nil && r.suspicion.accusedBy(c.p.Name):
 		if r.suspicion.look == nil {
 			c.awaitEnd(now, m) // the claim shortens the suspicion
 		}
-	case r.probe != nil || r.departure != nil:
+	case r.departure != nil:
+	case r.probe != nil:
+		if p := r.probe; first && c.p.ProbeInterval > 0 && !p.streamAnswered && p.deadline.Sub(now) > c.probeTime(now, m) {
+			c.giveUp(p)
+			c.endProbe(now, p, 0)
+			c.startProbe(now, m)
+		}
 	case c.p.ProbeInterval > 0:
 		c.startProbe(now, m)
 	default:
@@ -232,9 +236,10 @@ func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
 	c.timers.Set(now, &f.timer, now.Add(formerPause))
 	// The members that are still missing may have moved too. Their news came from strangers then, and was dropped.
 	missing := c.table.Count(swim.Suspect)+c.table.Count(swim.Dead) > 0
-	round, due := &c.rounds[roundPushPull], now.Add(2*c.p.ProbeInterval) // by then, claimed members are no partners
-	if missing && c.gate.MetStrangers(now) && !c.health.Overloaded() && round.Scheduled() && due.Before(round.At()) {
-		c.pushPullAt(now, due)
+	if round := &c.rounds[roundPushPull]; missing && c.gate.MetStrangers(now) && !c.health.Overloaded() && round.Scheduled() {
+		if due, ok := c.reconcile.AfterMove(now, round.At()); ok {
+			c.pushPullAt(now, due)
+		}
 	}
 }
 

@@ -25,6 +25,7 @@ type Reconciler struct {
 	tombstones   map[uint32]tombstone // by rank
 	tablesSent   rate.Limiter         // see Refers
 	recordsShown rate.Limiter         // see MayShowRecord
+	moves        rate.Limiter         // see AfterMove
 }
 
 // New returns a Reconciler without a cluster id.

@@ -42,3 +42,20 @@ func TestGravesAreBounded(t *testing.T) {
 		t.Errorf("%d tombstones after their time", len(r.tombstones))
 	}
 }
+
+// A rolling deployment moves a member every few seconds. That must not make each node exchange tables as often.
+func TestRoundsAfterMovesAreBounded(t *testing.T) {
+	p := swim.LAN()
+	r := New(&p, new(table.Table), rand.New(rand.NewPCG(1, 1)))
+	start, rounds := time.Unix(1_800_000_000, 0), 0
+	for now := start; now.Sub(start) < 10*p.PushPullInterval; now = now.Add(3 * time.Second) {
+		if due, ok := r.AfterMove(now, now.Add(p.PushPullInterval)); ok {
+			if rounds++; due.Sub(now) < 2*time.Second || due.Sub(now) > 2500*time.Millisecond {
+				t.Errorf("a round after %v", due.Sub(now))
+			}
+		}
+	}
+	if rounds != 12 {
+		t.Errorf("%d rounds in ten intervals, want three at once and nine later", rounds)
+	}
+}

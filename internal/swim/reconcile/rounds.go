@@ -17,7 +17,7 @@ import (
 //	extra           ○     ○     ○           ○           ○
 //	                            └ expensive ┘
 //
-// A regular round can also be brought forward: after a join, a pause or a storm. The user state still travels once in
+// A regular round can also be brought forward: after a join, a move, a pause or a storm. The user state still travels once in
 // a PushPullInterval at most, because programs count on gossip being much quicker than their state. Serf is one: if
 // its state overtakes the gossip about a leave, it reports the member as failed.
 //
@@ -203,6 +203,16 @@ func (r *Reconciler) AfterJoin(now time.Time) (due time.Time, ok bool) {
 	r.joined, r.hurried[Hasty] = true, Hasty.rounds()
 	r.userDue = now.Sub(r.table.Epoch()) + r.p.PushPullInterval // the join has brought the user state
 	return now.Add(newcomerSync + swim.RandomUpTo(r.rng, newcomerSync)), true
+}
+
+// AfterMove returns the time for a round before the one at next, after a member has changed its address. By then the
+// members whose names are claimed are no partners. After a burst of three, ok is true once in a PushPullInterval.
+func (r *Reconciler) AfterMove(now, next time.Time) (due time.Time, ok bool) {
+	wait, pause := 2*r.p.ProbeInterval, r.p.PushPullInterval
+	if wait <= 0 || next.Sub(now) <= wait+wait/4 || !r.moves.Take(now, pause, 2*pause) {
+		return due, false
+	}
+	return now.Add(wait + swim.RandomUpTo(r.rng, wait/4)), true
 }
 
 // Storming reports whether the rounds that Storm has asked for are still to come.

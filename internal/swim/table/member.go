@@ -10,10 +10,8 @@ import (
 )
 
 // Member is what a node knows about one member, or about itself. A table may hold very many, so a member
-// takes 48 bytes: the next larger size that Go allocates is 64.
-//
-// Member has no type parameter for Local, because the compiler would then compile the table and the parts that
-// use it again for each package that imports the library.
+// takes 48 bytes: the next larger size that Go allocates is 64. With a type parameter for Local, the table and
+// the parts that use it would be compiled again for each package that imports the library.
 type Member struct {
 	node        *swim.Record // only Set replaces it, so counts, zones and sketch cannot fall behind
 	incarnation uint32
