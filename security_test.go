@@ -316,13 +316,7 @@ func TestClocks(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
 	packets, minutes := map[bool]int{}, 30
-	if testkit.RaceEnabled {
-		minutes = 14 // too slow to compare the numbers of packets
-	}
 	for _, wrong := range []bool{false, true} {
-		if !wrong && testkit.RaceEnabled {
-			continue
-		}
 		synctest.Test(t, func(t *testing.T) {
 			const n = 20
 			set := func(i int, m *memberlist.Memberlist) {
@@ -377,7 +371,7 @@ func TestClocks(t *testing.T) {
 			t.Logf("wrong clocks: %v: %d packets, news known to all within %v", wrong, packets[wrong], slowest)
 		})
 	}
-	if !testkit.RaceEnabled && packets[true] > packets[false]*102/100 {
+	if packets[true] > packets[false]*102/100 {
 		t.Errorf("%d packets with wrong clocks, %d with right ones", packets[true], packets[false])
 	}
 }

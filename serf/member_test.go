@@ -90,10 +90,7 @@ func TestMembersThatRestartTogetherAreAlive(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
 	run(t, func(c cluster) {
-		size := 150
-		if testkit.RaceEnabled && !*large {
-			size = 40
-		}
+		const size = 150
 		nodes := c.form(size)
 		var restarts sync.WaitGroup
 		for i := 1; i < len(nodes); i++ {

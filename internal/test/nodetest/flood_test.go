@@ -34,7 +34,7 @@ const (
 const maxStreamsPerSource = maxStreams / 2
 
 func TestFloodsChangeNoVerdict(t *testing.T) {
-	testkit.Long(t)
+	testkit.Slow(t)
 	forged := new(atomic.Uint32)
 	name := func() []byte { return fmt.Appendf(nil, "forged%d", forged.Add(1)) }
 	junk := make([]byte, 1200)

@@ -179,7 +179,7 @@ func TestRecommendedMultiplierReachesEverybody(t *testing.T) {
 	testkit.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		const members = 9
-		messages := testkit.Size(2000, 200)
+		messages := 2000
 		var network memberlist.MockNetwork
 		var arrived atomic.Int32
 		var queues [members]memberlist.TransmitLimitedQueue
