@@ -52,7 +52,7 @@ func openSettings(t *testing.T, tr *tree, dir string, c content) {
 	}
 }
 
-// settingsOf returns the settings that come from files and variables. -print-config opens no socket.
+// settingsOf returns the settings that come from files and variables.
 func settingsOf(t *testing.T, tr *tree, dir string, variables []string, flags ...string) map[string]string {
 	cmd := tr.command(t.Context(), t, dir, append([]string{"agent", "-print-config", "-json"}, flags...)...)
 	cmd.Env = append(cmd.Env, variables...)

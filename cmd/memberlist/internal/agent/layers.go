@@ -93,7 +93,7 @@ func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*O
 	}
 	l.flags.VisitAll(func(f *flag.Flag) {
 		s := Setting{f.Name, f.Value.String(), cmp.Or(strings.Join(slices.Compact(l.sources[f.Name]), ", "), "default")}
-		if tags := o.savedTags.with(o.tags); f.Name == "tag" && !o.plain && !maps.Equal(tags, o.tags) {
+		if tags := o.savedTags.with(o.tags); f.Name == "tag" && o.PrintConfig && !o.plain && !maps.Equal(tags, o.tags) {
 			s.Value, s.Source = tags.String(), strings.TrimPrefix(s.Source+", "+o.serf.tagsFile, "default, ")
 		}
 		if s.Value != "" && slices.Contains(secretFlags, f.Name) {

@@ -90,6 +90,9 @@ func (r rehearsal) snapshot() error {
 	if path == "" || r.plain {
 		return nil
 	}
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+		return errors.New("-snapshot: failed to stat snapshot: not a regular file")
+	}
 	denied := mayWrite(path)
 	if isMissing(path) {
 		denied = mayMake(path)
@@ -146,7 +149,7 @@ func copySnapshot(to, from string) error {
 	if info, err := in.Stat(); err == nil && info.Size() > keyfile.MaxSnapshot {
 		return out.Truncate(keyfile.MaxSnapshot + 1)
 	}
-	_, err = io.Copy(out, in)
+	_, err = io.Copy(out, io.LimitReader(in, keyfile.MaxSnapshot+1))
 	return err
 }
 

@@ -134,3 +134,24 @@ func TestPrintConfigShowsTheSavedTags(t *testing.T) {
 		t.Errorf("%v is not among %v", want, o.Settings)
 	}
 }
+
+func TestSavedTagsLetAnAgentFollowAPlainCluster(t *testing.T) {
+	inFolderWith(t, map[string]string{"tags": `{"drain": "yes"}`})
+	if o, err := Load(strings.Fields("-bind 127.0.0.1:0 -tags-file tags -join a:1"), environment{}.lookup); err != nil || !o.mayFollow() {
+		t.Errorf("the agent would stay alone; error: %v", err)
+	}
+}
+
+// A copy of a device or of a pipe would never end.
+func TestPrintConfigRefusesADeviceAsSnapshot(t *testing.T) {
+	if isMissing("/dev/zero") {
+		t.Skip("this system has no such device")
+	}
+	o, err := Load(strings.Fields("-print-config -bind 127.0.0.1:0 -socket off -snapshot /dev/zero"), environment{}.lookup)
+	if err == nil {
+		_, err = o.Rehearse()
+	}
+	if !strings.Contains(fmt.Sprint(err), "not a regular file") {
+		t.Errorf("the error is %v", err)
+	}
+}

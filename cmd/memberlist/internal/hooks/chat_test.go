@@ -72,6 +72,19 @@ func TestSlack(t *testing.T) {
 	})
 }
 
+func TestSlacksPaceDropsNothingAtAStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, requests := newRig(t, "slack:http://h"), 0
+		r.server = func(http.ResponseWriter, *http.Request) { requests++ }
+		for range 10 {
+			r.sendMember(serf.EventMemberFailed, "web-1")
+		}
+		if r.Close(2 * time.Second); requests != 10 {
+			t.Errorf("%d of 10 messages were sent", requests)
+		}
+	})
+}
+
 // discord follows these pages in the repository discord/discord-api-docs:
 //
 //	docs/resources/webhook.mdx  Execute Webhook: 2,000 characters, allowed_mentions, wait, and the answer 204

@@ -46,9 +46,11 @@ type Runner struct {
 	transport http.RoundTripper
 	grace     time.Duration // from TERM to KILL
 
-	ctx    context.Context // ends the calls that are under way
-	cancel context.CancelFunc
-	loops  sync.WaitGroup // callLoop, serfLoop and alertLoop
+	ctx     context.Context // ends the calls that are under way
+	cancel  context.CancelFunc
+	open    context.Context // ends when Close begins, and with it the pauses between messages
+	closing context.CancelFunc
+	loops   sync.WaitGroup // callLoop, serfLoop and alertLoop
 
 	stopReaping func()
 
@@ -71,6 +73,7 @@ type worker struct {
 func New(log *slog.Logger) *Runner {
 	r := &Runner{log: log, transport: http.DefaultTransport, grace: 5 * time.Second, workers: map[string]*worker{}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.open, r.closing = context.WithCancel(r.ctx)
 	r.stopReaping = reapOrphans()
 	for _, result := range []string{"ok", "failed", "dropped"} {
 		count(result, 0)
@@ -171,6 +174,9 @@ func (r *Runner) callLoop(w *worker, q *queue) {
 			count("dropped", 1)
 		} else {
 			r.deliver(w.Handler, number, e, q)
+			if w.webhook != nil {
+				wait.Sleep(r.open, w.webhook.pace)
+			}
 		}
 	}
 }
@@ -228,7 +234,6 @@ func (r *Runner) call(h Handler, e *Event, log *slog.Logger) (output []byte, err
 		if err != nil || len(body) == 0 {
 			return nil, err
 		}
-		defer wait.Sleep(r.ctx, h.webhook.pace)
 		return nil, r.post(h.webhook, body, s.WebhookKey, log)
 	}
 	if output, err = r.run(h, e, s); err == nil && e.query != nil && len(output) > 0 {
@@ -251,6 +256,7 @@ func (r *Runner) Close(patience time.Duration) {
 	}
 	r.workers = nil
 	r.mu.Unlock()
+	r.closing()
 	defer r.stopReaping()
 	defer time.AfterFunc(patience, r.cancel).Stop()
 	r.loops.Wait()

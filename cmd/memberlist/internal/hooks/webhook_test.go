@@ -106,6 +106,9 @@ func showsNames(t *testing.T, handler, logged string, mock func(http.ResponseWri
 	for _, name := range oddNames {
 		r.sendMember(serf.EventMemberFailed, name)
 	}
+	if strings.HasPrefix(handler, "slack:") {
+		time.Sleep(time.Hour) // in virtual time; the pace ends with Close
+	}
 	if r.finish(float32(len(oddNames)), 0, 0, logged); len(shown) != len(oddNames) {
 		t.Fatalf("%d of %d messages are shown", len(shown), len(oddNames))
 	}

@@ -95,6 +95,7 @@ func (s *session) printAnswers(name string, asJSON, withAcks bool) error {
 	out := s.out
 	if asJSON {
 		s.out = io.Discard
+		defer func() { s.out = out }()
 	}
 	s.say("Query '%s' dispatched", name)
 	var acks []string
