@@ -69,7 +69,7 @@ test:
 long:
 	@files=$$(grep -rl --include='*_test.go' 'testkit[.]Long(t)' .); \
 	names=$$(awk -F '[ (]' '/^func /{ name = $$2 } /testkit[.]Long[(]t[)]/{ printf "%s%s", bar, name; bar = "|" }' $$files); \
-	CGO_ENABLED=0 $(GO) run ./internal/tools/testrun -vet=off -count=1 -timeout 1h -run "^($$names)$$" $(TESTFLAGS) $$(for f in $$files; do dirname $$f; done | sort -u)
+	$(TESTENV) $(GO) run ./internal/tools/testrun -vet=off -count=1 -timeout 1h -run "^($$names)$$" $(TESTFLAGS) $$(for f in $$files; do dirname $$f; done | sort -u)
 
 # The race detector leaves out the arithmetic of Ed25519, because it would double the time of tests with signatures.
 # By default, each program with the detector sleeps for a second before it ends. The programs that tests build
