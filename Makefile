@@ -75,7 +75,7 @@ long:
 # By default, each program with the detector sleeps for a second before it ends. The programs that tests build
 # have no detector, so they need no cgo, and share the build of make test.
 race:
-	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) run ./internal/tools/testrun -vet=off -race -exec 'env CGO_ENABLED=0' -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 -timeout 20m $(TESTFLAGS) $(PKGS)
+	@CGO_ENABLED=0 GORACE=atexit_sleep_ms=0 $(GO) run -exec 'env CGO_ENABLED=1' ./internal/tools/testrun -vet=off -race -exec 'env CGO_ENABLED=0' -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 -timeout 20m $(TESTFLAGS) $(PKGS)
 
 # Every test of the library at its full size, without the race detector.
 norace: test long

@@ -1,8 +1,9 @@
 # The nested module's gate in CI. Users import this module, so it is checked like the root.
 GO ?= go
 
+# The race detector gets the flags of make race, and shares its build.
 .PHONY: test
 test:
 	$(GO) mod tidy -diff
 	$(MAKE) -f ../Makefile vet staticcheck
-	CGO_ENABLED=1 $(GO) test -race -count=1 .
+	CGO_ENABLED=1 $(GO) test -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 .

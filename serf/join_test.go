@@ -184,6 +184,7 @@ func TestNewcomerYieldsAName(t *testing.T) {
 
 // D36, SR41
 func TestOwnerOfANameIsNeverStopped(t *testing.T) {
+	testkit.Heavy(t)
 	run(t, func(c cluster) {
 		lone := c.start("lone")
 		lone.below().NotifyConflict(invented("lone", 66), lone.Memberlist().LocalNode())
@@ -215,6 +216,7 @@ func TestReplacementThatStartsFirstGetsTheName(t *testing.T) {
 
 // One member fails and another leaves. Both then join another cluster, with their old names and addresses.
 func TestFormerMembersVouchForNoCluster(t *testing.T) {
+	testkit.Heavy(t)
 	run(t, func(c cluster) {
 		files := withSnapshots(t)
 		nodes, other := c.form(4, files), c.start("other")
@@ -259,6 +261,7 @@ func TestNodeThatHasLeftGetsTheEventsOfAnotherCluster(t *testing.T) {
 }
 
 func TestForceLeaveEndsTheSearchAtAnyTime(t *testing.T) {
+	testkit.Heavy(t)
 	for _, after := range []time.Duration{0, 30 * time.Second, 2 * time.Minute} { // undetected, failed, reaped
 		run(t, func(c cluster) {
 			nodes := c.form(3, func(conf *Config) { conf.ReconnectTimeout, conf.ReconnectInterval = time.Minute, time.Second })

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
@@ -37,6 +38,7 @@ func packetsOnly(conf *memberlist.Config) { conf.DisableTcpPings = true }
 
 // A member with a bad link may be declared dead itself, but causes no other false death.
 func TestClusterBadLineOfOneMember(t *testing.T) {
+	testkit.Heavy(t)
 	inCluster(t, 12, packetsOnly, func(t *testing.T, c *cluster) {
 		bad := c.members[11].name
 		line := faults{Latency: 200 * time.Millisecond, Jitter: 200 * time.Millisecond, Loss: 0.5}

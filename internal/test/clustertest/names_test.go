@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // conflicts is a ConflictDelegate that remembers the addresses.
@@ -53,6 +54,7 @@ func (c *cluster) keeps(name, address string) {
 // X2: a member that does not answer for a moment keeps its name, although a second node
 // with that name starts meanwhile.
 func TestSilentMemberKeepsItsName(t *testing.T) {
+	testkit.Heavy(t)
 	for _, silence := range []time.Duration{300 * time.Millisecond, 2 * time.Second} {
 		inCluster(t, 8, nil, func(t *testing.T, c *cluster) {
 			owner := c.members[3]
@@ -71,6 +73,7 @@ func TestSilentMemberKeepsItsName(t *testing.T) {
 // X2: a member that was cut off until another node got its name has it back soon after it
 // is reachable again.
 func TestFormerOwnerGetsItsNameBack(t *testing.T) {
+	testkit.Heavy(t)
 	inCluster(t, 8, nil, func(t *testing.T, c *cluster) {
 		owner := c.members[3]
 		address := owner.LocalNode().Address()

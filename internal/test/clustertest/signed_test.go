@@ -151,6 +151,7 @@ func highIncarnations() []uint32 {
 
 // X28 to X30: the attacks come from a member.
 func TestMemberCannotSpeakForAnother(t *testing.T) {
+	testkit.Heavy(t)
 	attack := func(c *cluster, tr trust) (victim *member) {
 		victim, l := c.members[1], c.startLiar()
 		for _, incarnation := range highIncarnations() {
@@ -254,6 +255,7 @@ func TestLiarCannotGiveAMemberAKey(t *testing.T) {
 }
 
 func TestJoinSaysWhyAnIdentityIsRefused(t *testing.T) {
+	testkit.Heavy(t)
 	key := keyOf("new", 0)
 	for name, test := range map[string]struct {
 		id   *memberlist.Identity

@@ -179,6 +179,7 @@ func TestDecompressionOfALongPacketIsBounded(t *testing.T) {
 // R72, H3: packets that ask for much decompression share a rate. Packets of an ordinary
 // size do not count against that rate.
 func TestDecompressionInASecondIsBounded(t *testing.T) {
+	testkit.Heavy(t)
 	message := func(n int) []byte {
 		return wire.AppendCompressed(nil, append([]byte{byte(wire.TypeUser)}, make([]byte, n-1)...))
 	}

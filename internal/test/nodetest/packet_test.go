@@ -340,6 +340,7 @@ func TestMessagesKeepTheirPlaceAmongEvents(t *testing.T) {
 
 // R69 (al8n#201).
 func TestUserMessagesWaitingAreBoundedInBytes(t *testing.T) {
+	testkit.Heavy(t)
 	sink := metertest.NewSink(t)
 	synctest.Test(t, func(t *testing.T) {
 		c, tap := TapConfig("a")

@@ -19,6 +19,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/test/metertest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -94,6 +95,7 @@ func TestProxyMayRemoveTheLabelOfVersion2(t *testing.T) {
 
 // An attacker on the path changes one frame of a join. The receiver of that frame merges nothing.
 func TestChangedStreamsAreRefused(t *testing.T) {
+	testkit.Heavy(t)
 	const first, part = frameHeaderLen + seal.HeaderLen, seal.PartLen + seal.TagLen
 	type frames = [5][]byte
 	sink := metertest.NewSink(t)
