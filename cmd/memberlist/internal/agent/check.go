@@ -21,6 +21,7 @@ func (o *Options) check() error {
 	var errLevel, errGroup, errConfig error
 	o.level, errLevel = parseLevel(o.log)
 	o.gid, errGroup = groupID(o.socketGroup)
+	errOn := o.on.check()
 	if errConfig = cmp.Or(o.serf.check(), o.checkRoles()); errConfig == nil {
 		o.Config, errConfig = o.config()
 	}
@@ -31,7 +32,7 @@ func (o *Options) check() error {
 		}
 		return fmt.Errorf("-%s %q: must be %s", flag, value, be)
 	}
-	return cmp.Or(errLevel, errGroup, errConfig, o.checkToken(), o.on.check(), o.rpc.check(o.plain, o.serf.named),
+	return cmp.Or(errLevel, errGroup, errConfig, o.checkToken(), errOn, o.rpc.check(o.plain, o.serf.named),
 		must(o.http == "" || errHTTP == nil, "http", o.http, "ip:port, such as 127.0.0.1:7980"),
 		must(!slices.Contains(strings.Split(o.group, "/"), ""), "group", o.group, "names of tags, such as zone/rack"),
 	)
@@ -39,12 +40,15 @@ func (o *Options) check() error {
 
 // checkRoles refuses a file that the agent would write although it has another role.
 func (o *Options) checkRoles() error {
-	others := slices.Concat(o.secretFiles(), o.configFiles)
-	for _, own := range []struct{ flag, path string }{{"tags-file", o.serf.tagsFile}, {"snapshot", o.serf.conf.SnapshotPath}} {
-		if own.path == "" {
+	if o.tokenFile != "" && o.identity.file != "" && isSameFile(o.tokenFile, o.identity.file) {
+		return fmt.Errorf("-token-file: %s is also -identity; name a file of its own", o.tokenFile)
+	}
+	others := slices.Concat(o.secretFiles(), o.configFiles, o.on.programs(), seedFilesOf(o.join), seedFilesOf(o.serf.startJoin))
+	for _, own := range []struct{ flag, path string }{{"tags-file", o.serf.tagsFile}, {"snapshot", o.serf.conf.SnapshotPath}, {"socket", o.socket}} {
+		if own.path == "" || own.flag == "socket" && own.path == "off" {
 			continue
 		} else if slices.ContainsFunc(others, func(other string) bool { return other != "" && isSameFile(own.path, other) }) {
-			return fmt.Errorf("-%s: %s also holds keys, tags or settings, which would be overwritten; name a file of its own", own.flag, own.path)
+			return fmt.Errorf("-%s: %s also holds keys, tags, settings, seeds or a handler, which would be overwritten; name a file of its own", own.flag, own.path)
 		}
 		others = append(others, own.path, own.path+baseSuffix)
 	}
@@ -76,7 +80,9 @@ func (o *Options) config() (*memberlist.Config, error) {
 		return nil, errors.New("-tag: encrypt_key is among the tags, where it would be published and encrypt nothing; move it out of their braces")
 	}
 	var err error
-	if o.savedTags, err = readTagFiles(o.serf.tagsFile); err != nil {
+	if o.savedTags, err = readTagFiles(o.serf.tagsFile); errors.Is(err, os.ErrPermission) {
+		return nil, fmt.Errorf("-tags-file: %w; use the agent's user, or let this one read the file", err)
+	} else if err != nil {
 		return nil, fmt.Errorf("-tags-file: %w; mend the file, or delete it to start with the configured tags", err)
 	} else if o.serf.named && o.serf.tagsFile != "" && len(o.tags) > 0 {
 		return nil, errors.New("-tags-file excludes -tag, -role and tags in the settings; put these tags into the file")

@@ -28,6 +28,14 @@ func (o *handlerOptions) addFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.keyFile, "webhook-key-file", "", "sign what is sent to the URLs of -on with the key in this `file`")
 }
 
+// programs returns the first word of each handler's command.
+func (o *handlerOptions) programs() (paths []string) {
+	for _, h := range o.Handlers {
+		paths = append(paths, h.Program())
+	}
+	return paths
+}
+
 func (o *handlerOptions) check() (err error) {
 	for i, text := range o.texts {
 		h, err := hooks.Parse(text)

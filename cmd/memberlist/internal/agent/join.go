@@ -160,3 +160,13 @@ func isList(value string) bool {
 		return (kind == "srv" || kind == "file") && strings.Trim(rest, "0123456789") != ""
 	})
 }
+
+// seedFilesOf returns the files that the values of a flag for seeds name.
+func seedFilesOf(values []string) (paths []string) {
+	for word := range strings.FieldsSeq(strings.ReplaceAll(strings.Join(values, " "), ",", " ")) {
+		if path, ok := strings.CutPrefix(word, "file:"); ok {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}

@@ -19,10 +19,10 @@ import (
 // otherFiles tries the files that the agent makes or rewrites, beside the socket and the snapshot.
 func (r rehearsal) otherFiles() {
 	if isMissing(r.identity.file) {
-		r.wouldFail(r.identity.cannotMake(mayMake(r.identity.file)))
+		r.wouldFail(r.identity.cannotMake(mayMakeNew(r.identity.file)))
 	}
 	if r.http != "" && isMissing(r.tokenFile) {
-		if err := mayMake(r.tokenFile); err != nil {
+		if err := mayMakeNew(r.tokenFile); err != nil {
 			r.wouldFail(fmt.Errorf("-token-file: %w", err))
 		}
 	}
@@ -95,7 +95,7 @@ func (r rehearsal) snapshot() error {
 	}
 	denied := mayWrite(path)
 	if isMissing(path) {
-		denied = mayMake(path)
+		denied = mayMake(linkTarget(path))
 	}
 	if keyfile.IsDiskFault(denied) {
 		r.log.Warn("the snapshot cannot be written", "err", denied)
@@ -176,6 +176,25 @@ func mayMake(path string) error {
 		return &fs.PathError{Op: "open", Path: path, Err: cmp.Or(errors.Unwrap(err), err)}
 	}
 	return nil
+}
+
+// mayMakeNew is mayMake for a secret, which is never written through a link.
+func mayMakeNew(path string) error {
+	if target := linkTarget(path); target != path {
+		return fmt.Errorf("%s is a link to %s, which is missing", path, target)
+	}
+	return mayMake(path)
+}
+
+// linkTarget returns path if it is no link.
+func linkTarget(path string) string {
+	target, err := os.Readlink(path)
+	if err != nil {
+		return path
+	} else if filepath.IsAbs(target) {
+		return target
+	}
+	return filepath.Join(filepath.Dir(path), target)
 }
 
 // mayReplace returns why keyfile.Replace would fail.

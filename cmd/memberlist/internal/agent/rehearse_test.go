@@ -22,27 +22,32 @@ func TestPrintConfigFindsWhatTheStartWould(t *testing.T) {
 	for args, want := range map[string]string{
 		"-http 127.0.0.1:0 -socket a.sock -join file:good": "[] <nil>",
 
-		"-http 127.0.0.1:99999":                    `[] -http "127.0.0.1:99999": "99999" is not a port`,
-		"-serf-rpc 127.0.0.1:99999":                `[] -serf-rpc "127.0.0.1:99999": "99999" is not a port`,
-		"-socket seeds":                            "[] -socket seeds: a file or a directory has this name",
-		"-socket seeds/a.sock":                     "seeds is no directory",
-		"-socket none/a.sock":                      "[] -socket none/a.sock: ",
-		"-socket " + strings.Repeat("a", 108):      "the path of a socket has at most",
-		"-identity none/id":                        "identity file none/id is missing, and cannot be made in none",
-		"-join file:seeds":                         `[-join: seeds, line 1: "a:x" is no address`,
-		"-join file:seeds -join-once":              `[] -join: seeds, line 1: "a:x" is no address`,
-		"-start-join file:missing":                 "[] -start-join: ",
-		"-snapshot huge":                           "[] -snapshot: failed to read snapshot: huge is larger",
-		"-http 192.0.2.1:7946 -bind 192.0.2.1":     "-bind and -http both have the port 7946",
-		"-start-join file:empty":                   "[] -start-join: ",
-		"-snapshot seeds":                          "Skipped lines of the snapshot seeds that cannot be read: 1",
-		"-tags-file none/tags":                     "[the tags are not saved",
-		"-tags-file empty":                         "[empty is empty, so no saved tags are read] <nil>",
-		"-tags-file tags":                          "[the configured tags may replace saved ones: tags.base",
-		"-tag rpc_auth=x":                          "[a tag has the name of a setting",
-		"-config label -config blank":              "[the agent has no label",
-		"serf -config-dir d -rpc-addr 127.0.0.1:0": "nothing is read of key.yaml] <nil>",
-		"serf -rpc-addr 192.0.2.1:7373":            "every host that reaches the RPC port",
+		"-http 127.0.0.1:99999":                       `[] -http "127.0.0.1:99999": "99999" is not a port`,
+		"-serf-rpc 127.0.0.1:99999":                   `[] -serf-rpc "127.0.0.1:99999": "99999" is not a port`,
+		"-socket seeds":                               "[] -socket seeds: a file or a directory has this name",
+		"-socket seeds/a.sock":                        "seeds is no directory",
+		"-socket none/a.sock":                         "[] -socket none/a.sock: ",
+		"-socket " + strings.Repeat("a", 108):         "the path of a socket has at most",
+		"-identity none/id":                           "identity file none/id is missing, and cannot be made in none",
+		"-join file:seeds":                            `[-join: seeds, line 1: "a:x" is no address`,
+		"-join file:seeds -join-once":                 `[] -join: seeds, line 1: "a:x" is no address`,
+		"-start-join file:missing":                    "[] -start-join: ",
+		"-snapshot good -join file:good":              "a file of its own",
+		"-socket f -identity f":                       "a file of its own",
+		"-socket f -snapshot f":                       "a file of its own",
+		"-token-file f -identity f -http 127.0.0.1:0": "a file of its own",
+		"-snapshot good -on sh:./good":                "a file of its own",
+		"-snapshot huge":                              "[] -snapshot: failed to read snapshot: huge is larger",
+		"-http 192.0.2.1:7946 -bind 192.0.2.1":        "-bind and -http both have the port 7946",
+		"-start-join file:empty":                      "[] -start-join: ",
+		"-snapshot seeds":                             "Skipped lines of the snapshot seeds that cannot be read: 1",
+		"-tags-file none/tags":                        "[the tags are not saved",
+		"-tags-file empty":                            "[empty is empty, so no saved tags are read] <nil>",
+		"-tags-file tags":                             "[the configured tags may replace saved ones: tags.base",
+		"-tag rpc_auth=x":                             "[a tag has the name of a setting",
+		"-config label -config blank":                 "[the agent has no label",
+		"serf -config-dir d -rpc-addr 127.0.0.1:0":    "nothing is read of key.yaml] <nil>",
+		"serf -rpc-addr 192.0.2.1:7373":               "every host that reaches the RPC port",
 	} {
 		var warnings []string
 		args, asSerf := strings.CutPrefix(args, "serf ")
@@ -153,5 +158,27 @@ func TestPrintConfigRefusesADeviceAsSnapshot(t *testing.T) {
 	}
 	if !strings.Contains(fmt.Sprint(err), "not a regular file") {
 		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestPrintConfigFindsLinksToNothing(t *testing.T) {
+	inFolderWith(t, nil)
+	if err := os.Symlink("none/x", "link"); err != nil {
+		t.Skip(err)
+	}
+	for args, want := range map[string]string{
+		"-identity link":                     "link is a link to",
+		"-http 127.0.0.1:0 -token-file link": "link is a link to",
+		"-snapshot link":                     noSnapshot,
+		"-socket link":                       "a file or a directory has this name",
+	} {
+		var warnings []string
+		o, err := Load(strings.Fields("-print-config -bind 127.0.0.1:0 -socket off "+args), environment{}.lookup)
+		if err == nil {
+			warnings, err = o.Rehearse()
+		}
+		if got := fmt.Sprint(warnings, err); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %q in it", args, got, want)
+		}
 	}
 }

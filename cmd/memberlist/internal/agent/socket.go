@@ -153,7 +153,7 @@ func makeSocketDir(dir string, gid int) error {
 func checkSocketPath(path string) error {
 	if len(path) > maxSocketPath || path[0] == '@' { // an abstract socket has no permissions
 		return fmt.Errorf("the path of a socket has at most %d bytes, and does not begin with @", maxSocketPath)
-	} else if info, err := os.Lstat(path); err == nil && (info.IsDir() || info.Mode().IsRegular()) {
+	} else if info, err := os.Lstat(path); err == nil && info.Mode()&(os.ModeSocket|os.ModeIrregular) == 0 { // a socket of Windows can be irregular
 		return errors.New("a file or a directory has this name")
 	}
 	return nil

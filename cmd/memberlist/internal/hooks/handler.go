@@ -92,6 +92,14 @@ func Parse(text string) (h Handler, err error) {
 	return h, err
 }
 
+// Program returns the first word of the command. It is empty for a webhook.
+func (h Handler) Program() string {
+	if words := append(strings.Fields(h.line), h.command...); len(words) > 0 {
+		return words[0]
+	}
+	return ""
+}
+
 // OfSerf turns one of Serf's event_handlers into a text for Parse. As under Serf, it runs in a shell, gets only Serf's
 // events, and takes turns with the others of its kind.
 func OfSerf(text string) string {
