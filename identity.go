@@ -162,7 +162,7 @@ func createIdentityFile(path string) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*") // with mode 0600
+	f, err := os.CreateTemp(filepath.Dir(path), "identity.*") // with mode 0600
 	if err != nil {
 		return err
 	}

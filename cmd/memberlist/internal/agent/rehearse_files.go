@@ -202,7 +202,9 @@ func mayReplace(path string) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
-	if mayWrite(path) == nil {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return fmt.Errorf("%s is a directory", path)
+	} else if mayWrite(path) == nil {
 		return nil
 	}
 	return mayMake(path)

@@ -14,7 +14,7 @@ import (
 )
 
 func TestPrintConfigFindsWhatTheStartWould(t *testing.T) {
-	inFolderWith(t, map[string]string{"seeds": "a:x", "good": "a:1", "huge": "", "empty": "", "tags": "{}", "tags.base": "{", "d/key.yaml": "",
+	inFolderWith(t, map[string]string{"seeds": "a:x", "good": "a:1", "huge": "", "empty": "", "tags": "{}", "tags.base": "{", "d/key.yaml": "", "junk": "junk\n", "junk.bad/a": "",
 		"label": `{"label": "prod"}`, "blank": `{"label": ""}`})
 	if err := os.Truncate("huge", keyfile.MaxSnapshot+1); err != nil {
 		t.Fatal(err)
@@ -37,6 +37,7 @@ func TestPrintConfigFindsWhatTheStartWould(t *testing.T) {
 		"-socket f -snapshot f":                       "a file of its own",
 		"-token-file f -identity f -http 127.0.0.1:0": "a file of its own",
 		"-snapshot good -on sh:./good":                "a file of its own",
+		"-snapshot junk":                              "junk.bad is a directory",
 		"-snapshot huge":                              "[] -snapshot: failed to read snapshot: huge is larger",
 		"-http 192.0.2.1:7946 -bind 192.0.2.1":        "-bind and -http both have the port 7946",
 		"-start-join file:empty":                      "[] -start-join: ",
@@ -180,5 +181,13 @@ func TestPrintConfigFindsLinksToNothing(t *testing.T) {
 		if got := fmt.Sprint(warnings, err); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %q in it", args, got, want)
 		}
+	}
+}
+
+func TestIdentityWithALongNameIsMade(t *testing.T) {
+	inFolderWith(t, nil)
+	name := strings.Repeat("a", 250)
+	if _, err := Load([]string{"-bind", "127.0.0.1:0", "-identity", name}, environment{}.lookup); err != nil || isMissing(name) {
+		t.Errorf("the file is not made; error: %v", err)
 	}
 }
