@@ -30,6 +30,7 @@ var serfModule = suite{
 		"TestSerf_Query_Filter":                              {original: 3, ours: 1, runs: 40},
 		"TestSerf_SnapshotRecovery":                          {original: 2, ours: 1, runs: 40},
 		"TestSnapshotter_forceCompact":                       {original: 8, ours: 7, runs: 40},
+		"TestSnapshotter_leave":                              {original: 11, ours: 12, runs: 3000},
 		"TestSerf_update":                                    {original: 1, ours: 0, runs: 12},
 	},
 }
