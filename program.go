@@ -123,7 +123,7 @@ func (p *program) NotifyMsg(msg []byte) {
 	}
 }
 
-// Unsent returns the bytes of the broadcasts that wait in a TransmitLimitedQueue of the Delegate.
+// Unsent returns the bytes of the broadcasts that wait in the Delegate, if that is a transmit.Backlog.
 func (p *program) Unsent() int {
 	if d, ok := p.config.Delegate.(transmit.Backlog); ok {
 		return int(d.Unsent())

@@ -5,3 +5,6 @@ type Backlog interface{ Unsent() Bytes }
 
 // Bytes is a length. The type is internal, so that no program implements Backlog by accident.
 type Bytes int
+
+// Empty is the Unsent of a Backlog that has no repeats either. No round asks such a Delegate until it calls GossipSoon.
+const Empty Bytes = -1

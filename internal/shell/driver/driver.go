@@ -74,7 +74,7 @@ type Driver struct {
 func New(settings Settings, name string, core *core.Core, l *life.Life, r *report.Reporter) *Driver {
 	return &Driver{
 		name: name, settings: settings, life: l, report: r,
-		swim: core, wakeup: newWakeup(), waits: make(map[swim.Ticket]chan<- swim.Completion),
+		swim: core, clock: clock{time.Now()}, wakeup: newWakeup(), waits: make(map[swim.Ticket]chan<- swim.Completion),
 	}
 }
 

@@ -65,11 +65,7 @@ func (d *Driver) Await(ctx context.Context, t swim.Ticket, done <-chan swim.Comp
 }
 
 // forget drops the channel that waits for t.
-func (d *Driver) forget(t swim.Ticket) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	delete(d.waits, t)
-}
+func (d *Driver) forget(t swim.Ticket) { d.Read(func(*core.Core) { delete(d.waits, t) }) }
 
 // ErrPingsInProgress says that the core has refused a ping.
 var ErrPingsInProgress = errors.New("memberlist: too many pings in progress")

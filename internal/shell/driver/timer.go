@@ -17,7 +17,7 @@ type Program interface {
 	HasZones() bool
 	Zones(nodes []*swim.Node) []string
 
-	// Unsent returns the bytes of the broadcasts that wait in the program.
+	// Unsent returns the bytes of the broadcasts that wait in the program, or transmit.Empty.
 	Unsent() int
 }
 
@@ -86,12 +86,7 @@ func (d *Driver) Suspend() { d.Read(func(*core.Core) { d.wakeup.timer.Stop() }) 
 // to the time of day whenever a deadline has come.
 type clock struct{ base time.Time }
 
-func (c *clock) now() time.Time {
-	if c.base.IsZero() {
-		c.base = time.Now()
-	}
-	return c.base.Add(time.Since(c.base))
-}
+func (c *clock) now() time.Time { return c.base.Add(time.Since(c.base)) }
 
 // wakeup wakes Run at the protocol's next deadline. Each step sets it, to a later
 // time too: an ack usually removes the next deadline, and resetting the timer costs less

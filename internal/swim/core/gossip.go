@@ -173,11 +173,10 @@ func (c *Core) WriteFailed(now time.Time) { c.pacer.WriteFailed(now) }
 // WriteWasSlow says that the transport has taken SlowWrite or longer to write gossip.
 func (c *Core) WriteWasSlow(now time.Time, took time.Duration) { c.pacer.WriteWasSlow(now, took) }
 
-// wakeForUser schedules one round per GossipInterval as long as a Delegate may have
-// broadcasts, because the only way to know is to ask.
+// wakeForUser schedules one round per GossipInterval as long as a Delegate may have broadcasts.
 func (c *Core) wakeForUser(now time.Time) {
-	if c.p.UserGossip && c.p.GossipInterval > 0 {
-		c.gossipAt(now, c.pacer.NextForUser(now))
+	if due, ok := c.pacer.NextForUser(now); ok {
+		c.gossipAt(now, due)
 	}
 }
 

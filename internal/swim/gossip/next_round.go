@@ -86,9 +86,9 @@ func (p *Pacer) NextUnderLoad(now time.Time, own, accusation bool) time.Time {
 	return swim.MaxTime(due, l.packetsPaid.Add(-Burst*interval/loadRounds))
 }
 
-// NextForUser returns when the Delegate is asked for broadcasts next.
-func (p *Pacer) NextForUser(now time.Time) time.Time {
-	return p.user.next(now, p.news.last, p.params.GossipInterval)
+// NextForUser returns when the Delegate is asked for broadcasts next, if it may have any.
+func (p *Pacer) NextForUser(now time.Time) (due time.Time, ok bool) {
+	return p.user.next(now, p.news.last, p.params.GossipInterval), p.params.UserGossip && !p.user.empty
 }
 
 // SetLast counts a round without packets at that time.

@@ -13,6 +13,7 @@ type userPacer struct {
 	fresh   int           // quick rounds still to come for new broadcasts
 	ahead   time.Duration // how far the rounds are ahead of one round per interval
 	flooded bool          // new broadcasts filled several packets of the last round
+	empty   bool          // the Delegate has no broadcasts, and will say when it has
 	unsent  int           // see SetUserUnsent
 	step    int           // the last step of the pattern: see UserStep
 	turn    int           // the distance of the last Turn, or 0
@@ -24,7 +25,7 @@ const userBurst = 12
 // urge says that the Delegate may have new broadcasts. If they follow closely on others,
 // they get one quick round and not two, because further rounds are likely to carry them too.
 func (p *userPacer) urge(now time.Time) {
-	p.fresh = 2
+	p.fresh, p.empty = 2, false
 	if p.paid.After(now) {
 		p.fresh = 1
 	}
@@ -61,8 +62,11 @@ func (p *userPacer) sent(now, last time.Time, interval time.Duration) {
 // UserNews says that the Delegate may have new broadcasts.
 func (p *Pacer) UserNews(now time.Time) { p.user.urge(now) }
 
-// SetUserUnsent says how many bytes of the Delegate's broadcasts have never been sent.
-func (p *Pacer) SetUserUnsent(bytes int) { p.user.unsent = bytes }
+// SetUserUnsent says how many bytes of the Delegate's broadcasts have never been sent. transmit.Empty does not count
+// after UserNews, which may be the later of the two.
+func (p *Pacer) SetUserUnsent(bytes int) {
+	p.user.unsent, p.user.empty = max(0, bytes), bytes < 0 && p.user.fresh == 0
+}
 
 // FloodPackets returns how many packets of a round these bytes fill. It is 0 if the transport is slow.
 func (p *Pacer) FloodPackets(now time.Time) int {

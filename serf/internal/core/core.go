@@ -100,7 +100,7 @@ func (c *Core) Configure(p Params) { c.p = p }
 // Effects is what the shell has to do after an input. Events for the program wait in the Core: see NextEvent.
 type Effects struct {
 	Packets    []Packet
-	Gossip     bool            // a message of this node waits for gossip
+	Gossip     bool            // a message of this node waits for gossip, or the first one after a calm
 	Completed  []Completion    // broadcasts that a caller waits for
 	Changes    []Change        // for the snapshot, the log and the metrics
 	UserEvents []message.Event // new ones, for the metrics

@@ -30,8 +30,17 @@ func (q *queue) countUnsent(b *broadcast, sign int) {
 	q.unsentBytes += sign * len(b.Value.msg)
 }
 
-// UnsentBytes returns the length of the user events that were in no packet yet.
-func (c *Core) UnsentBytes() transmit.Bytes { return transmit.Bytes(c.gossip.events.unsentBytes) }
+// UnsentBytes returns the length of the user events that were in no packet yet, or transmit.Empty.
+func (c *Core) UnsentBytes() transmit.Bytes {
+	if c.gossip.empty() {
+		return transmit.Empty
+	}
+	return transmit.Bytes(c.gossip.events.unsentBytes)
+}
+
+func (g *gossip) empty() bool {
+	return g.ownIntent.Len()+g.intents.Len()+g.queries.Len()+g.events.Len() == 0
+}
 
 type broadcast = transmit.Entry[payload]
 
@@ -81,6 +90,9 @@ func (c *Core) congested(q *queue) bool { return q.unsent > c.keptDepth() && !c.
 
 // enqueue adds a message. A full queue drops those that were sent most often.
 func (c *Core) enqueue(q *queue, msg []byte) *broadcast {
+	if c.gossip.empty() {
+		c.fx.Gossip = true // memberlist has stopped asking
+	}
 	if q.Len() >= c.queueDepth() {
 		for _, b := range q.RemoveLast(q.Len() - c.keptDepth()) {
 			c.giveUp(q, b)

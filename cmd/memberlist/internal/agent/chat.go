@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/transmit"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 )
@@ -97,6 +98,14 @@ func (d *plainDelegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return d.queue.GetBroadcasts(overhead, limit)
 }
 
+// Unsent implements transmit.Backlog, so that an empty queue is not polled.
+func (d *plainDelegate) Unsent() transmit.Bytes {
+	if d.queue.NumQueued() == 0 {
+		return transmit.Empty
+	}
+	return 0
+}
+
 func (d *plainDelegate) NotifyMsg(b []byte) {
 	if m, ok := parseChat(b); !ok {
 		d.heard("", string(b))
@@ -120,6 +129,9 @@ func (d *plainDelegate) passOn(m chatMessage) bool {
 	if d.chats {
 		d.queue.QueueBroadcast(chatBroadcast(m.encode()))
 		d.queue.Prune(chatBacklog)
+		if list := d.list.Load(); list != nil {
+			list.GossipSoon()
+		}
 	}
 	return true
 }
