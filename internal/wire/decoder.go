@@ -239,25 +239,20 @@ func (d *decoder) bool() bool {
 }
 
 // string reads a string as bytes that borrow from the input.
-func (d *decoder) string() []byte {
-	c := d.readByte()
-	if d.err != nil || c == mpNil {
-		return nil
-	}
-	if n, ok := d.stringLen(c); ok {
-		return d.take(uint64(n))
-	}
-	if n, ok := d.arrayLen(c); ok {
-		return d.intsAsBytes(uint64(n))
-	}
-	d.fail("not a string")
-	return nil
-}
+func (d *decoder) string() []byte { return d.stringAfter(d.readByte(), "not a string") }
 
 // bytes reads a byte slice, which borrows from the input. nil stays nil and
 // empty stays empty.
 func (d *decoder) bytes() []byte {
 	c := d.readByte()
+	if n, ok := d.mapLen(c); ok { // every key and every value is a byte
+		return d.intsAsBytes(2 * uint64(n))
+	}
+	return d.stringAfter(c, "not a byte string")
+}
+
+// stringAfter reads the string whose first byte c has been read.
+func (d *decoder) stringAfter(c byte, complaint string) []byte {
 	if d.err != nil || c == mpNil {
 		return nil
 	}
@@ -267,10 +262,7 @@ func (d *decoder) bytes() []byte {
 	if n, ok := d.arrayLen(c); ok {
 		return d.intsAsBytes(uint64(n))
 	}
-	if n, ok := d.mapLen(c); ok { // every key and every value is a byte
-		return d.intsAsBytes(2 * uint64(n))
-	}
-	d.fail("not a byte string")
+	d.fail(complaint)
 	return nil
 }
 
