@@ -58,7 +58,7 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.timers.Set(now, &c.rounds[roundProbe], next)
 	c.tendWires(now)
 	c.extraStarted = 0
-	if c.awaitsLastRound(now) || c.health.ProbesInVain(now) && now.UnixNano()/int64(c.p.ProbeInterval)%3 != 0 {
+	if c.awaitsLastRound(now) || c.health.SkipsRound(now) {
 		return
 	}
 	if m := c.nextTarget(now); m != nil {

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -247,6 +248,50 @@ func TestPauseStarvesANodeWithTwoMembers(t *testing.T) {
 		s.adjustHealth(1)
 		if s.health.Paused(0); s.health.Starved() != want {
 			t.Errorf("%d others: starved is %v", others, !want)
+		}
+	}
+}
+
+// In a mass start, a node may know two members of many, so that no helper and no confirmation can correct it.
+func TestLateAcksStarveANodeThatHasJustStarted(t *testing.T) {
+	s, _ := crowdedCore(2, nil)
+	if s.health.NoteLag(s.p.ProbeTimeout); !s.health.Starved() {
+		t.Error("the first ack is late, and the node is not starved")
+	}
+	if setLag(s, s.p.ProbeTimeout); s.health.Starved() {
+		t.Error("the node is starved on a link that is always slow")
+	}
+}
+
+func TestStarvedNodeWaitsAsLongAsItsPresentTableAllows(t *testing.T) {
+	s, now := crowdedCore(9, nil)
+	m, accused := s.table.Named("m0"), now
+	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
+	for i := 9; i < 119; i++ {
+		s.handleAlive(now, testkit.Alive(fmt.Sprint("m", i), 1, byte(i)))
+	}
+	for m.State() == swim.Suspect {
+		s.adjustHealth(3)
+		s.health.Paused(0)
+		now = answerOthers(s, now, time.Second)
+	}
+	if _, shortest, longest := s.p.SuspicionTimes(120); now.Sub(accused) < longest || now.Sub(accused) > longest+shortest {
+		t.Errorf("the suspicion lasts %v; the longest timeout is %v", now.Sub(accused), longest)
+	}
+}
+
+func TestStarvedNodeProbesAThirdAsOften(t *testing.T) {
+	s, now := crowdedCore(20, nil)
+	for lag, want := range map[time.Duration]int{0: 0, s.p.ProbeTimeout: 0, 3 * s.p.ProbeInterval: 6} {
+		setLag(s, lag)
+		skipped := 0
+		for round := range time.Duration(9) {
+			if s.health.SkipsRound(now.Add(round * s.p.ProbeInterval)) {
+				skipped++
+			}
+		}
+		if skipped != want {
+			t.Errorf("acks take %v: %d of 9 rounds are skipped, want %d", lag, skipped, want)
 		}
 	}
 }

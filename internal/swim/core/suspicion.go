@@ -194,7 +194,11 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 			return
 		}
 	}
-	if left := sp.start.Add(sp.max).Sub(now); left > 0 && c.health.Starved() && !sp.refused {
+	most := sp.max
+	if _, shortest, longest := c.p.SuspicionTimes(c.table.Len()); most > shortest {
+		most = max(most, longest) // in a mass start, the table has grown since the accusation
+	}
+	if left := sp.start.Add(most).Sub(now); left > 0 && c.health.Starved() && !sp.refused {
 		// The refutation may wait in a queue. Those who confirmed may be starved too, so only the longest timeout binds.
 		if sp.look != nil && sp.declaredDead { // the verdict comes only once, so its look must go on
 			c.timers.Set(now, &sp.timer, now.Add(min(left, c.p.ProbeInterval)))

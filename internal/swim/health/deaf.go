@@ -85,13 +85,10 @@ func (h *Health) WaitsToHear(now time.Time) bool {
 }
 
 // BelievesAllGone reports whether this node has received nothing for so long that it believes all others gone.
-func (h *Health) BelievesAllGone(now time.Time) bool {
-	return h.Deaf() && !h.WaitsToHear(now)
-}
+func (h *Health) BelievesAllGone(now time.Time) bool { return h.Deaf() && !h.WaitsToHear(now) }
 
 // ProbesInVain reports whether no probe has been answered for so long that more pings would not help, and
-// this node does not believe yet that the others are gone. Meanwhile it probes a third as often. Other messages
-// may still arrive, so the node need not be deaf.
+// this node does not believe yet that the others are gone. Other messages may still arrive, so the node need not be deaf.
 func (h *Health) ProbesInVain(now time.Time) bool {
 	if h.doubt.failed == 0 || !h.p.Has(swim.MechDeafness) {
 		return false

@@ -56,9 +56,7 @@ func (a *awareness) apply(delta, limit int) (changed bool) {
 }
 
 // Scale multiplies d by score+1.
-func (a awareness) Scale(d time.Duration) time.Duration {
-	return d * time.Duration(a.score+1)
-}
+func (a awareness) Scale(d time.Duration) time.Duration { return d * time.Duration(a.score+1) }
 
 // Check adds the invariants that do not hold.
 func (h *Health) Check(broken *swim.Violations) {

@@ -26,7 +26,8 @@ type pace struct {
 	lag  time.Duration // the recent round trips: see NoteLag
 	most time.Duration // the highest BackOff so far; for the checks of simulations
 
-	paused bool // this process has paused since its health score last fell to 0
+	samples uint8 // calls of NoteLag, firstSamples at most
+	paused  bool  // this process has paused since its health score last fell to 0
 
 	// The last probes that have ended without any answer, the oldest first. If their acks still come, round
 	// trips take longer than probes last, and nothing else would show that.
@@ -38,8 +39,10 @@ type sentPing struct {
 	sent time.Time
 }
 
-// maxLag bounds pace.lag, in ProbeIntervals.
-const maxLag = 6
+const (
+	maxLag       = 6  // bounds pace.lag, in ProbeIntervals
+	firstSamples = 10 // probes that a node needs to tell a slow link from a lack of processor time
+)
 
 // NoteLag notes how long an ack has taken, or this process has not run; d is 0 for a probe without an ack. The lag falls by
 // a quarter at most, because a starved process serves some packets at once. While a member is suspect, it falls by a
@@ -50,6 +53,7 @@ func (h *Health) NoteLag(d time.Duration) {
 		fall /= 4
 	}
 	h.pace.lag = min(max(d, lag-fall), 2*lag+h.p.ProbeInterval, maxLag*h.p.ProbeInterval)
+	h.pace.samples = min(h.pace.samples+1, firstSamples)
 	h.pace.most = max(h.pace.most, h.BackOff())
 }
 
@@ -64,14 +68,23 @@ func (h *Health) Patience() time.Duration {
 // Overloaded reports whether acks come late at present. Then a node begins no push/pull that only saves time.
 func (h *Health) Overloaded() bool { return h.Patience() > h.p.ProbeTimeout }
 
-// Starved reports whether this node lacks processor time: its health has not recovered from a pause, or acks come
-// late. Late acks count only if they take two intervals, or if health is worse than one failed probe can make it, because
-// a link may simply be slow. Only answered probes end that state. So a lone node is never starved, and a pause does not
-// count with one other member, which may be gone.
+// Starved reports whether this node lacks processor time: it falls behind, or its health has not recovered from a pause.
+// Only answered probes end that state. So a lone node is never starved, and a pause does not count with one other
+// member, which may be gone.
 func (h *Health) Starved() bool {
-	pc, others := &h.pace, h.table.Live()-1
-	return others > 1 && h.score > 0 && pc.paused ||
-		others > 0 && h.Overloaded() && (h.score > h.p.IndirectChecks || pc.lag > 2*h.p.ProbeInterval)
+	return h.table.Live() > 2 && h.score > 0 && h.pace.paused || h.fallsBehind()
+}
+
+// fallsBehind reports whether acks come late, and not just because a link is slow: they take two intervals, health is worse
+// than one failed probe can make it, or these are the first probes, when the table may be too small for confirmations.
+func (h *Health) fallsBehind() bool {
+	return h.table.Live() > 1 && h.Overloaded() && (h.pace.lag > 2*h.p.ProbeInterval || h.score > h.p.IndirectChecks || h.pace.samples < firstSamples)
+}
+
+// SkipsRound reports whether the round that is due starts no probe. A node probes a third as often while its probes
+// are in vain, or take the processor time that it needs to catch up.
+func (h *Health) SkipsRound(now time.Time) bool {
+	return (h.ProbesInVain(now) || h.fallsBehind()) && now.UnixNano()/int64(h.p.ProbeInterval)%3 != 0
 }
 
 // BackOff returns twice the time by which the patience exceeds ProbeInterval. It is the least time between two probes,
@@ -116,5 +129,5 @@ func (h *Health) IsPause(late time.Duration) bool {
 func (h *Health) Paused(d time.Duration) {
 	h.lastAnswer = h.lastAnswer.Add(d) // the pause is no silence of the others
 	h.NoteLag(d)
-	h.pace.paused = true
+	h.pace.paused, h.pace.samples = true, firstSamples // the pause explains the lag
 }
