@@ -57,10 +57,11 @@ func TestCrash(t *testing.T) {
 		if *full && us.took.median() > tt.median || us.took.most() > tt.most || us.deaths > 0 {
 			t.Errorf("%s: %d false deaths; the targets are none, and %v (%v)", what, us.deaths, tt.median, tt.most)
 		}
-		// In a smaller cluster, more of each node's packets are about the crash.
-		most, l, theirs := sized(1.6, 1.15), us.loads.mean(), them.loads.mean()
-		if tt.n == n && tt.crashes == 1 && (l.packets > most*theirs.packets || l.bytes > most*theirs.bytes) {
-			t.Errorf("%s: more than %v times the packets or the bytes of v0.7.0", what, most)
+		// In a smaller cluster, more of each node's packets are about the crash. Random sequence numbers, which
+		// nobody can forge, make an idle node send 1.21 times the bytes of v0.7.0.
+		packets, bytes, l, theirs := sized(1.6, 1.15), sized(1.6, 1.25), us.loads.mean(), them.loads.mean()
+		if tt.n == n && tt.crashes == 1 && (l.packets > packets*theirs.packets || l.bytes > bytes*theirs.bytes) {
+			t.Errorf("%s: more than %v times the packets or %v times the bytes of v0.7.0", what, packets, bytes)
 		}
 		if tt.mostTolerant == 0 {
 			continue
