@@ -1,0 +1,10 @@
+// Package idle measures what a member costs while nothing happens, as Linux counts it for real processes on 127.0.0.1.
+// All programs run at the same time, each kind in a cluster of its own and with its default settings:
+//
+//	floor/     only sends a ping each second, and answers pings
+//	member/    this library, also under package serf; with the build tag incumbent, hashicorp/memberlist v0.7.0
+//	agents     cmd/memberlist, and that of hashicorp/serf v0.11.0
+//
+// The package has nothing but a test, which runs only with the flag -members. Its targets need a machine that does
+// nothing else.
+package idle

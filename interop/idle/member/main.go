@@ -1,0 +1,56 @@
+// Command member runs members with the default settings until it is killed. It prints the name of each member that
+// its first one learns of.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"net/netip"
+)
+
+type events struct{}
+
+func (events) NotifyJoin(n *node)  { fmt.Println("joined", n.Name) }
+func (events) NotifyLeave(n *node) { fmt.Println("failed", n.Name) }
+func (events) NotifyUpdate(*node)  {}
+
+func main() {
+	name := flag.String("name", "", "`name` of the first member")
+	bind := flag.String("bind", "", "`ip:port` of the first member")
+	join := flag.String("join", "", "`address` of a member to join")
+	underSerf := flag.Bool("serf", false, "use package serf")
+	more := flag.Int("more", 0, "run this many further members, and give all a key")
+	flag.Parse()
+
+	first := netip.MustParseAddrPort(*bind)
+	newConfig := func(name string, port uint16) *config {
+		c := defaultConfig()
+		c.Name, c.BindAddr, c.BindPort, c.LogOutput = name, first.Addr().String(), int(port), io.Discard
+		if *more > 0 {
+			c.SecretKey = []byte("a key of thirty-two bytes, or so")
+		}
+		return c
+	}
+	c, run := newConfig(*name, first.Port()), start
+	if c.Events = (events{}); *underSerf {
+		run = startSerf
+	}
+	err := run(c, *join)
+	for i := 1; i <= *more && err == nil; i++ {
+		err = start(newConfig(fmt.Sprintf("node-%03d", i), 0), *bind)
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+	select {}
+}
+
+func start(c *config, seed string) error {
+	list, err := create(c)
+	if err == nil && seed != "" {
+		_, err = list.Join([]string{seed})
+	}
+	return err
+}
