@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/caption"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/heatmap"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/probelog"
@@ -57,7 +58,7 @@ func (m *mapView) table() [][]string {
 		longest, width = max(longest, length), width+max(cellWidth, length+2)
 	}
 	if longest > longHeading && longest+width > lineWidth {
-		labels = human.Shorten(labels, max(leastLabel, lineWidth-n*cellWidth-len("1 ")))
+		labels = caption.Shorten(labels, max(leastLabel, lineWidth-n*cellWidth-len("1 ")))
 		for i := range labels {
 			headings[i] = strconv.Itoa(i + 1)
 			labels[i] = fmt.Sprintf("%*d %s", len(strconv.Itoa(n)), i+1, labels[i])
@@ -183,7 +184,7 @@ func (m *mapView) picture() *heatmap.Picture {
 		}
 		high = max(high, slices.Max(codes))
 	}
-	labels := human.Shorten(m.labels(), pictureLabel)
+	labels := caption.Shorten(m.labels(), pictureLabel)
 	for i, label := range labels {
 		labels[i] = strings.ReplaceAll(label, "…", "..") // the font has only ASCII
 		if failed := m.partlyFailed(i); failed != "" {

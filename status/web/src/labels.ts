@@ -1,4 +1,4 @@
-// Short forms of long names, by the same rule as Shorten in the Go package internal/human.
+// Short forms of long names, by the same rule as the Go package cmd/memberlist/internal/caption.
 
 // A word has the separators before it. A long word counts as several.
 const WORD = /[-._/:@ ]*[^-._/:@ ]{1,10}|[-._/:@ ]+/gu;

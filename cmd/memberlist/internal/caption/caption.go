@@ -1,4 +1,5 @@
-package human
+// Package caption makes the short forms of names with which the map is labelled.
+package caption
 
 import (
 	"regexp"
