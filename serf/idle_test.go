@@ -1,12 +1,19 @@
 package serf
 
 import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	metrics "github.com/hashicorp/go-metrics"
 
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
@@ -35,5 +42,47 @@ func TestEmptyQueuesAreNotPolled(t *testing.T) {
 			c.equal("the queues at "+n.name+" are empty", read(n.Serf, (*core.Core).UnsentBytes) < 0, true)
 		}
 		c.equal("rounds in the next minute", rounds(time.Minute), 0)
+	})
+}
+
+func TestSnapshotIsWrittenSoonAfterALongCalm(t *testing.T) {
+	run(t, func(c cluster) {
+		n := c.start("a", withSnapshots(t))
+		has := func(line string) bool {
+			text, _ := os.ReadFile(n.conf.SnapshotPath)
+			return strings.Contains(string(text), line)
+		}
+		pass(5 * time.Minute)
+		for clock := 1; clock <= 2; clock++ { // the second event comes just after a write
+			c.must(n.UserEvent("e", nil, false))
+			pass(flushInterval)
+			c.equal("the file has the time of the event", has(fmt.Sprintf("event-clock: %d\n", clock)), true)
+		}
+		pass(5 * time.Minute)
+		c.join(c.start("b"), n)
+		pass(flushInterval)
+		c.equal("the file has the newcomer", has("alive: b "), true)
+
+		pass(5 * time.Minute)
+		c.must(os.Remove(n.conf.SnapshotPath))
+		pass(lookInterval)
+		c.equal("the deleted file is back", has("alive: b "), true)
+	})
+}
+
+func TestCalmSnapshotIsSeldomLookedAt(t *testing.T) {
+	run(t, func(c cluster) {
+		log := logs.New(nil, nil, io.Discard)
+		f, err := openFile(filepath.Join(t.TempDir(), "snapshot"), compactSize, false, log)
+		c.must(err)
+		var looks atomic.Int64
+		stop := make(chan struct{})
+		go keepFlushed(f, lookInterval, stop, log, meter.New(nil), func() message.Times { looks.Add(1); return message.Times{} })
+		pass(2 * lookInterval)
+		looks.Store(0)
+		pass(10 * lookInterval)
+		c.equal("looks", looks.Load(), 10)
+		close(stop)
+		pass(0)
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 const (
 	flushInterval = 500 * time.Millisecond
+	lookInterval  = 32 * time.Second // a file without changes is checked that often, because it may have been deleted
 	compactSize   = 128 << 10
 )
 
@@ -42,6 +43,7 @@ func openFile(path string, compactAt int, rejoinAfterLeave bool, log *logs.Logge
 }
 
 func (s *Serf) noteInSnapshot(fx *core.Effects) {
+	s.snapshot.WatchClocks(s.core.Times())
 	for _, change := range fx.Changes {
 		noteMember(s.snapshot, EventType(change.Kind), change.Member.Name, change.Member.Address())
 	}
@@ -62,23 +64,33 @@ func noteMember(f *snapshot.File, event EventType, name, addr string) {
 // snapshotLoop writes the snapshot from Create to Shutdown, which waits for it.
 func (s *Serf) snapshotLoop() {
 	defer s.fileWriters.Leave()
-	keepFlushed(s.snapshot, s.ctx.Done(), s.log, s.meter, func() message.Times { return read(s, (*core.Core).Times) })
+	keepFlushed(s.snapshot, lookInterval, s.ctx.Done(), s.log, s.meter, func() message.Times { return read(s, (*core.Core).Times) })
 }
 
-// keepFlushed writes f in each flushInterval, and a last time when stop is closed.
-func keepFlushed(f *snapshot.File, stop <-chan struct{}, log *logs.Logger, metrics *meter.Meter, clocks func() message.Times) {
-	tick := time.Tick(flushInterval)
+// keepFlushed writes the changes of f within flushInterval, and a last time when stop is closed. While there is nothing to
+// write, the pauses between its looks at the file double up to longest.
+func keepFlushed(f *snapshot.File, longest time.Duration, stop <-chan struct{}, log *logs.Logger, metrics *meter.Meter, clocks func() message.Times) {
+	began, pause := time.Now(), flushInterval
+	due, changed := time.After(pause), f.Changed()
 	for last := false; !last; {
 		flushed := make(chan struct{})
 		select {
-		case <-tick:
+		case <-changed:
+			due, changed = time.After(flushInterval-time.Since(began)), nil
+			continue
+		case <-due:
 		case flushed = <-f.Requests():
 		case <-stop:
 			last = true
 		}
-		began := time.Now()
+		began = time.Now()
 		f.SetClocks(clocks())
-		switch written, err := f.Flush(); {
+		written, err := f.Flush()
+		if pause = min(2*pause, longest); err != nil || written != snapshot.Nothing {
+			pause = flushInterval
+		}
+		due, changed = time.After(pause-time.Since(began)), f.Changed()
+		switch {
 		case err != nil:
 			log.Write(logs.SerfSnapshotFailed, f.Path(), err)
 		case written == snapshot.Reclaimed:

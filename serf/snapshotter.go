@@ -47,7 +47,8 @@ func NewSnapshotter(path string, minCompactSize int, rejoinAfterLeave bool, logg
 		s.noteLoop(in, outCh, shutdownCh)
 	})
 	s.loops.Go(func() {
-		keepFlushed(file, drained, lines, meter.New(nil), func() message.Times {
+		// The clock of the program does not say when it changes.
+		keepFlushed(file, flushInterval, drained, lines, meter.New(nil), func() message.Times {
 			return s.raise(message.Times{Member: uint64(max(1, clock.Time()) - 1)})
 		})
 	})

@@ -30,6 +30,8 @@ type File struct {
 
 	size int64 // of the whole lines in the file; belongs to the caller of Flush
 
+	changed  chan struct{}
+	watched  message.Times // belongs to the caller of WatchClocks
 	requests chan chan struct{}
 	awaited  uint64 // belongs to the caller of Await
 }
@@ -52,7 +54,8 @@ type Damage struct {
 
 // Open reads or creates a snapshot. It tries to keep a copy of a damaged file.
 func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damage, err error) {
-	f := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState(), requests: make(chan chan struct{})}
+	f := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState()}
+	f.changed, f.requests = make(chan struct{}, 1), make(chan chan struct{})
 	in, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
 	if keyfile.IsDiskFault(err) { // Flush reports that, until the disk works again
 		f.unwritable = true
@@ -181,10 +184,30 @@ func (f *File) Leave() {
 // note applies a line and keeps it for Flush. f.mu must be held.
 func (f *File) note(line string) {
 	f.state.apply(line, f.rejoinAfterLeave)
+	f.touch()
 	if f.pending = append(append(f.pending, line...), '\n'); len(f.pending) > maxPending {
 		f.pending, f.rewrite = nil, true
 	}
 }
+
+// WatchClocks fills Changed if the clocks are others than at the last call. Unlike SetClocks it notes no line, so it
+// may be called for each message. Calls must not overlap.
+func (f *File) WatchClocks(now message.Times) {
+	if now != f.watched {
+		f.watched = now
+		f.touch()
+	}
+}
+
+func (f *File) touch() {
+	select {
+	case f.changed <- struct{}{}:
+	default:
+	}
+}
+
+// Changed has a value when there may be something to write.
+func (f *File) Changed() <-chan struct{} { return f.changed }
 
 // Written says what Flush has done.
 type Written int
