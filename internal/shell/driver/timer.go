@@ -96,6 +96,9 @@ type wakeup struct {
 	due   time.Time // when timer fires; zero for never
 }
 
+// staleAfter is how much later a deadline must become for a node to count as idle until then.
+const staleAfter = 100 * time.Millisecond
+
 func newWakeup() wakeup {
 	timer := time.NewTimer(time.Hour)
 	timer.Stop()
@@ -108,6 +111,10 @@ func (a *wakeup) set(now, due time.Time) {
 		return
 	case due.IsZero():
 		a.timer.Stop()
+	case !a.due.IsZero() && due.Sub(a.due) > staleAfter:
+		// Go moves a timer in its heap only when the earlier of its two times has come, and wakes two threads for that.
+		a.timer.Reset(0)
+		fallthrough
 	default:
 		a.timer.Reset(due.Sub(now))
 	}
