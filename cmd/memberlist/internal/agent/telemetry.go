@@ -70,7 +70,11 @@ func (o *telemetryOptions) export(own *status.MetricSink) {
 	}
 	naming := metrics.DefaultConfig("serf-agent")
 	if naming.EnableHostname = len(sinks) > 0; o.dump {
-		recent := metrics.NewInmemSink(10*time.Second, time.Minute)
+		const interval = 10 * time.Second
+		if len(sinks) == 0 {
+			naming.ProfileInterval = interval // the dump has one value of Go's runtime for each interval, and each reading stops the process
+		}
+		recent := metrics.NewInmemSink(interval, time.Minute)
 		metrics.DefaultInmemSignal(recent)
 		sinks = append(sinks, recent)
 	}
