@@ -182,6 +182,7 @@ func (m *Memberlist) outputs() driver.Outputs {
 		Deliver:   b.Deliver,
 		Send:      sender.Send,
 		Sign:      id.Wake,
+		Pong:      (&program{c, l}).Pong,
 		Gossiping: sender.Gossiping,
 		// Each goroutine ends at its stream's deadline at the latest, or when Shutdown closes the stream.
 		Dial: func(dial swim.Dial) {

@@ -77,6 +77,10 @@ func (m *Memberlist) Probes(cursor uint64) (log []Probe, next uint64) {
 	return log, next
 }
 
+func init() {
+	probelog.Follow = func(ctx context.Context, m any, to chan<- probelog.Ended) { m.(*Memberlist).driver.Follow(ctx, to) }
+}
+
 // PeerProbes reads a part of a member's probe log with one ping. want is a request from package linkmap, which
 // also decodes the answer got. peer may be this node.
 //

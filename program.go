@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/shell/life"
@@ -45,7 +46,8 @@ func (p *program) Wants(kind swim.NoticeKind) bool {
 	case swim.NoticeConflict:
 		return p.config.Conflict != nil
 	case swim.NoticePong:
-		return p.config.Ping != nil
+		_, quick := p.config.Ping.(probelog.Quick)
+		return p.config.Ping != nil && !quick
 	default:
 		return false
 	}
@@ -79,6 +81,13 @@ func (p *program) Notify(n swim.Notice) {
 	})
 }
 
+// Pong tells a PingDelegate that needs no goroutine of its own.
+func (p *program) Pong(n *swim.Notice) {
+	if d := p.config.Ping; d != nil && !p.Wants(n.Kind) {
+		d.NotifyPingComplete((*Node)(&n.Node.Node), n.RTT, n.Payload)
+	}
+}
+
 var noticeMethods = [...]string{
 	swim.NoticeJoin:     "NotifyJoin",
 	swim.NoticeLeave:    "NotifyLeave",
@@ -103,7 +112,10 @@ func (p *program) nodeMeta() (meta []byte, err error) {
 // AckPayload appends what the PingDelegate adds to an ack. It copies the bytes at
 // once, because the program may use their memory again.
 func (p *program) AckPayload(dst []byte) []byte {
-	if d := p.config.Ping; d != nil {
+	d := p.config.Ping
+	if _, quick := d.(probelog.Quick); quick {
+		return append(dst, d.AckPayload()...)
+	} else if d != nil {
 		p.life.Query("AckPayload", 1, time.Now(), func() { dst = append(dst, d.AckPayload()...) })
 	}
 	return dst

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/serf/coordinate"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
@@ -89,6 +90,9 @@ func (s *Serf) GetCachedCoordinate(name string) (coord *coordinate.Coordinate, o
 	}
 	return coord, ok
 }
+
+// Quick marks the delegate as a probelog.Quick.
+func (delegate) Quick(probelog.Ended) {}
 
 func (d delegate) AckPayload() []byte { return *d.coordinates.ack.Load() }
 

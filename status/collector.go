@@ -49,6 +49,14 @@ func (c *collector) latest() judgement {
 // Findings returns what is broken. It is empty unless the map is being collected: see MapAlways.
 func (s *Server) Findings() []linkmap.Finding { return slices.Clone(s.collector.latest().findings) }
 
+// signal wakes the loop that reads c, which has room for one value.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
 // collectLoop runs the map while it is wanted, until Close or Shutdown.
 func (s *Server) collectLoop() {
 	for s.ctx.Err() == nil {
@@ -158,10 +166,7 @@ func (s *Server) view(ctx context.Context, age, timeout time.Duration, read func
 		now := time.Now()
 		c.viewed = now
 		s.judgeLocked(now, false)
-		select {
-		case c.wake <- struct{}{}:
-		default:
-		}
+		signal(c.wake)
 		coverage := c.links.Coverage(now, age)
 		if coverage.Pending > 0 && now.Before(deadline) {
 			return false

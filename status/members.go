@@ -56,6 +56,8 @@ type members struct {
 	mu      sync.Mutex // only eventLog.mu is taken under it
 	byName  map[string]*record
 	version int // rises with each change
+
+	wentAway chan struct{} // has a value if a member has failed or left since the last reap
 }
 
 // record is what the Server knows about one member.
@@ -151,6 +153,7 @@ func (s *Server) note(n *memberlist.Node) Event {
 	case n.State == memberlist.StateDead, n.State == memberlist.StateLeft:
 		e.Event, e.Text, r.verdict = stateWords[n.State], why.Cause(), why
 		r.change(n.State, time.Now())
+		signal(s.members.wentAway)
 	case r.changes == nil || r.gone():
 		e.Event, r.way = "joined", linkmap.Peer{}
 		r.change(memberlist.StateAlive, cmp.Or(why.Since, time.Now()))
@@ -203,8 +206,8 @@ func (s *Server) Forget(name string, prune bool) bool {
 	return true
 }
 
-// reap drops the members that have been gone for longest.
-func (m *members) reap(now time.Time) {
+// reap drops the members that have been gone for longest. It returns when the next one must go, or zero.
+func (m *members) reap(now time.Time) (next time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var gone []*record
@@ -215,11 +218,14 @@ func (m *members) reap(now time.Time) {
 	}
 	slices.SortFunc(gone, func(a, b *record) int { return b.last().at.Compare(a.last().at) })
 	for i, r := range gone {
-		if i >= maxGone || now.Sub(r.last().at) > goneFor {
+		if i >= maxGone || now.Sub(r.last().at) >= goneFor {
 			delete(m.byName, r.Name)
 			m.version++
+		} else {
+			next = r.last().at.Add(goneFor)
 		}
 	}
+	return next
 }
 
 // suspects returns when each suspicion began. It asks the Memberlist, because a suspicion causes no event.

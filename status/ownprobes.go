@@ -9,7 +9,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
-	"github.com/swimguard/memberlist/internal/wait"
+	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/linkmap"
 )
 
@@ -24,28 +24,42 @@ type recheck struct {
 	pings int
 }
 
-// probeLoop reads this node's own probes once a second, until Close or Shutdown.
-func (s *Server) probeLoop() {
-	var cursor uint64
+// probeBacklog is how many probes may wait for probeLoop: those of a ProbeTimeout, with a ProbeInterval of a few milliseconds.
+const probeBacklog = 128
+
+// probeLoop takes in this node's own probes as they end, and reaps members, until Close or Shutdown. It sets a timer
+// only for a recheck and for members that are gone.
+func (s *Server) probeLoop(ended <-chan probelog.Ended) {
 	var check *recheck
-	for ok := true; ok; ok = wait.Sleep(s.ctx, time.Second) {
-		var log []memberlist.Probe
-		log, cursor = s.list.Probes(cursor)
-		for _, p := range log {
-			s.probes.add(p)
-			if slow := s.noteProbe(p); check == nil && s.o.SlowLinks {
-				check = slow
+	var repeat, reap <-chan time.Time
+	wentAway := s.members.wentAway // nil while a reap is due within a second
+	for {
+		select {
+		case e := <-ended:
+			p := memberlist.Probe{At: time.Now(), Node: e.Node, Result: e.Result, RTT: e.RTT}
+			if slow := s.noteProbe(p); slow != nil && check == nil && s.o.SlowLinks {
+				check, repeat = slow, time.After(time.Second/2)
 			}
+		case <-repeat:
+			if repeat = time.After(time.Second); s.repeat(check) {
+				check, repeat = nil, nil
+			}
+		case <-wentAway:
+			wentAway, reap = nil, time.After(time.Second) // many may go together
+		case now := <-reap:
+			wentAway, reap = s.members.wentAway, nil
+			if next := s.members.reap(now); !next.IsZero() {
+				reap = time.After(next.Sub(now))
+			}
+		case <-s.ctx.Done():
+			return
 		}
-		if check != nil && s.repeat(check) {
-			check = nil
-		}
-		s.members.reap(time.Now())
 	}
 }
 
-// noteProbe adds a probe to its member's record. It returns a recheck if the way has just become slow.
+// noteProbe counts a probe, and adds it to its member's record. It returns a recheck if the way has just become slow.
 func (s *Server) noteProbe(p memberlist.Probe) *recheck {
+	s.probes.add(p)
 	s.members.mu.Lock()
 	defer s.members.mu.Unlock()
 	r := s.members.byName[p.Node]

@@ -33,6 +33,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
+	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/serf"
 )
 
@@ -117,7 +118,8 @@ func New(list *memberlist.Memberlist, o Options) *Server {
 		streams: make(limit, 64), measurements: make(limit, 2), matrices: make(limit, 1), downloads: make(limit, 32),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.members.byName, s.collector.wake = map[string]*record{}, make(chan struct{}, 1)
+	s.members.byName, s.members.wentAway = map[string]*record{}, make(chan struct{}, 1)
+	s.collector.wake = make(chan struct{}, 1)
 	s.events.start(s.started)
 
 	logReads := &pace{turn: make(limit, 1)}
@@ -140,7 +142,13 @@ func New(list *memberlist.Memberlist, o Options) *Server {
 	nodes, events := list.Subscribe(s.ctx)
 	s.catchUp(nodes)
 	s.loops.Go(func() { s.memberLoop(events) })
-	s.loops.Go(s.probeLoop)
+	earlier, _ := list.Probes(0)
+	for _, p := range earlier {
+		s.noteProbe(p)
+	}
+	ended := make(chan probelog.Ended, probeBacklog)
+	probelog.Follow(s.ctx, list, ended)
+	s.loops.Go(func() { s.probeLoop(ended) })
 	s.loops.Go(s.collectLoop)
 	return s
 }

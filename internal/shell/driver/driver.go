@@ -12,10 +12,13 @@
 package driver
 
 import (
+	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/life"
 	"github.com/swimguard/memberlist/internal/shell/report"
@@ -45,6 +48,7 @@ type Outputs struct {
 	Send func(fx *swim.Effects, began time.Time, direct bool) (failed []uint32, err error)
 	Dial func(swim.Dial)
 	Sign func()
+	Pong func(*swim.Notice) // Notices gets it too
 
 	// Only Run calls these. Gossiping adds the members for which gossip still waits. Check does
 	// the periodic work of the other parts.
@@ -68,6 +72,8 @@ type Driver struct {
 	clock  clock
 	wakeup wakeup
 	waits  map[swim.Ticket]chan<- swim.Completion
+
+	followers []chan<- probelog.Ended
 }
 
 // New returns the Driver of core, which belongs to the node with that name.
@@ -108,6 +114,16 @@ func Get[T any](d *Driver, f func(s *core.Core) T) T {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return f(d.swim)
+}
+
+// Follow is probelog.Follow.
+func (d *Driver) Follow(ctx context.Context, to chan<- probelog.Ended) {
+	d.Read(func(*core.Core) { d.followers = append(d.followers, to) })
+	context.AfterFunc(ctx, func() {
+		d.Read(func(*core.Core) {
+			d.followers = slices.DeleteFunc(d.followers, func(f chan<- probelog.Ended) bool { return f == to })
+		})
+	})
 }
 
 // Policy returns the policy of the encryption that is in force.

@@ -63,6 +63,14 @@ func (d *Driver) settle(o *outcome) (start bool) {
 	for _, c := range o.fx.Watches {
 		d.out.Watch(c.Watch, c.Event)
 	}
+	for _, p := range o.fx.Probes {
+		for _, to := range d.followers {
+			select {
+			case to <- p:
+			default:
+			}
+		}
+	}
 	return start
 }
 
@@ -78,6 +86,11 @@ func (d *Driver) perform(o *outcome, began time.Time, direct bool) (sendErr erro
 	}
 	for _, dial := range o.fx.Dials {
 		d.out.Dial(dial)
+	}
+	for i := range o.fx.Notices {
+		if n := &o.fx.Notices[i]; n.Kind == swim.NoticePong {
+			d.out.Pong(n)
+		}
 	}
 	for i := range o.fx.Trace {
 		d.report.Trace(&o.fx.Trace[i], began, d)

@@ -59,6 +59,7 @@ func (c *Core) logProbe(now time.Time, p *probe, result probelog.Result, rtt tim
 	} else if p.notSent {
 		result = probelog.NotSent
 	}
+	c.fx.Probes = append(c.fx.Probes, probelog.Ended{Node: p.member.Name(), Result: result, RTT: rtt})
 	c.log.Add(now, probelog.NewRecord(p.member.Name(), result, value, c.health.Score()))
 }
 
