@@ -1,5 +1,7 @@
 package wire
 
+import "slices"
+
 // Field names in the order of the protocol: a struct that arrives as an array has its
 // values in this order. The order of the fields in message.go does not matter.
 var (
@@ -17,61 +19,59 @@ var (
 	compressedFields   = []string{"Algo", "Buf"}
 )
 
+// These types tell decodeStruct how to read a field where its own type does not.
+type (
+	text          []byte // a string
+	extension     []byte // bytes that v0.7.0 does not know
+	extensionFlag bool   // a boolean that v0.7.0 does not know
+)
+
+// decodeStruct reads a struct in any form. into has a pointer for each of the fields, in their order.
+func decodeStruct(b []byte, message string, fields []string, into ...any) (rest []byte, err error) {
+	d := decoder{b: b}
+	for d.next(fields) {
+		i := slices.IndexFunc(fields, func(name string) bool { return name == string(d.key) })
+		if i < 0 {
+			d.skip()
+			continue
+		}
+		switch v := into[i].(type) {
+		case *uint8:
+			*v = d.uint8()
+		case *uint16:
+			*v = d.uint16()
+		case *uint32:
+			*v = d.uint32()
+		case *int:
+			*v = d.int()
+		case *bool:
+			*v = d.bool()
+		case *[]byte:
+			*v = d.bytes()
+		case *text:
+			*v = d.string()
+		case *extension:
+			if !d.skipExtension() {
+				*v = d.bytes()
+			}
+		case *extensionFlag:
+			*v = extensionFlag(!d.skipExtension() && d.bool())
+		}
+	}
+	return d.finish(message)
+}
+
 func (m *Ping) Decode(b []byte) (rest []byte, err error) {
 	if rest, ok := m.decodeCanonical(b); ok {
 		return rest, nil
 	}
 	*m = Ping{}
-	d := decoder{b: b}
-	for d.next(pingFields) {
-		switch string(d.key) {
-		case "SeqNo":
-			m.SeqNo = d.uint32()
-		case "Node":
-			m.Node = d.string()
-		case "SourceAddr":
-			m.SourceAddr = d.bytes()
-		case "SourcePort":
-			m.SourcePort = d.uint16()
-		case "SourceNode":
-			m.SourceNode = d.string()
-		case "Want":
-			m.Want = d.extension()
-		case "Ask":
-			m.Ask = !d.skipExtension() && d.bool()
-		default:
-			d.skip()
-		}
-	}
-	return d.finish("ping")
+	return decodeStruct(b, "ping", pingFields, &m.SeqNo, (*text)(&m.Node), &m.SourceAddr, &m.SourcePort, (*text)(&m.SourceNode), (*extension)(&m.Want), (*extensionFlag)(&m.Ask))
 }
 
 func (m *IndirectPing) Decode(b []byte) (rest []byte, err error) {
 	*m = IndirectPing{}
-	d := decoder{b: b}
-	for d.next(indirectPingFields) {
-		switch string(d.key) {
-		case "SeqNo":
-			m.SeqNo = d.uint32()
-		case "Target":
-			m.Target = d.bytes()
-		case "Port":
-			m.Port = d.uint16()
-		case "Node":
-			m.Node = d.string()
-		case "Nack":
-			m.Nack = d.bool()
-		case "SourceAddr":
-			m.SourceAddr = d.bytes()
-		case "SourcePort":
-			m.SourcePort = d.uint16()
-		case "SourceNode":
-			m.SourceNode = d.string()
-		default:
-			d.skip()
-		}
-	}
-	return d.finish("indirect ping")
+	return decodeStruct(b, "indirect ping", indirectPingFields, &m.SeqNo, &m.Target, &m.Port, (*text)(&m.Node), &m.Nack, &m.SourceAddr, &m.SourcePort, (*text)(&m.SourceNode))
 }
 
 func (m *Ack) Decode(b []byte) (rest []byte, err error) {
@@ -79,40 +79,12 @@ func (m *Ack) Decode(b []byte) (rest []byte, err error) {
 		return rest, nil
 	}
 	*m = Ack{}
-	d := decoder{b: b}
-	for d.next(ackFields) {
-		switch string(d.key) {
-		case "SeqNo":
-			m.SeqNo = d.uint32()
-		case "Payload":
-			m.Payload = d.bytes()
-		case "Left":
-			m.Left = d.bool()
-		case "Unknown":
-			m.Unknown = !d.skipExtension() && d.bool()
-		case "Got":
-			m.Got = d.extension()
-		case "Alive":
-			m.Alive = d.extension()
-		default:
-			d.skip()
-		}
-	}
-	return d.finish("ack")
+	return decodeStruct(b, "ack", ackFields, &m.SeqNo, &m.Payload, &m.Left, (*extension)(&m.Got), (*extension)(&m.Alive), (*extensionFlag)(&m.Unknown))
 }
 
 func (m *Nack) Decode(b []byte) (rest []byte, err error) {
 	*m = Nack{}
-	d := decoder{b: b}
-	for d.next(nackFields) {
-		switch string(d.key) {
-		case "SeqNo":
-			m.SeqNo = d.uint32()
-		default:
-			d.skip()
-		}
-	}
-	return d.finish("nack")
+	return decodeStruct(b, "nack", nackFields, &m.SeqNo)
 }
 
 func (m *Suspect) Decode(b []byte) (rest []byte, err error) {
@@ -125,15 +97,7 @@ func (m *Suspect) Decode(b []byte) (rest []byte, err error) {
 		return rest, nil
 	}
 	*m = Suspect{}
-	d := decoder{b: b}
-	for d.next(suspectFields) {
-		if string(d.key) == "Ended" {
-			m.Ended = d.bool()
-		} else {
-			d.accusationField(&m.Incarnation, &m.Node, &m.From)
-		}
-	}
-	return d.finish("suspect")
+	return decodeStruct(b, "suspect", suspectFields, &m.Incarnation, (*text)(&m.Node), (*text)(&m.From), &m.Ended)
 }
 
 func (m *Dead) Decode(b []byte) (rest []byte, err error) {
@@ -143,29 +107,7 @@ func (m *Dead) Decode(b []byte) (rest []byte, err error) {
 		return rest, nil
 	}
 	*m = Dead{}
-	d := decoder{b: b}
-	for d.next(deadFields) {
-		if string(d.key) == "Sig" {
-			m.Sig = d.extension()
-		} else {
-			d.accusationField(&m.Incarnation, &m.Node, &m.From)
-		}
-	}
-	return d.finish("dead")
-}
-
-// accusationField reads one of the fields that suspect and dead have in common.
-func (d *decoder) accusationField(incarnation *uint32, node, from *[]byte) {
-	switch string(d.key) {
-	case "Incarnation":
-		*incarnation = d.uint32()
-	case "Node":
-		*node = d.string()
-	case "From":
-		*from = d.string()
-	default:
-		d.skip()
-	}
+	return decodeStruct(b, "dead", deadFields, &m.Incarnation, (*text)(&m.Node), (*text)(&m.From), (*extension)(&m.Sig))
 }
 
 func (m *Alive) Decode(b []byte) (rest []byte, err error) {
@@ -173,26 +115,7 @@ func (m *Alive) Decode(b []byte) (rest []byte, err error) {
 		return rest, nil
 	}
 	*m = Alive{}
-	d := decoder{b: b}
-	for d.next(aliveFields) {
-		switch string(d.key) {
-		case "Incarnation":
-			m.Incarnation = d.uint32()
-		case "Node":
-			m.Node = d.string()
-		case "Addr":
-			m.Addr = d.bytes()
-		case "Port":
-			m.Port = d.uint16()
-		case "Meta":
-			m.Meta = d.bytes()
-		case "Vsn":
-			m.Vsn = d.bytes()
-		default:
-			d.skip()
-		}
-	}
-	return d.finish("alive")
+	return decodeStruct(b, "alive", aliveFields, &m.Incarnation, (*text)(&m.Node), &m.Addr, &m.Port, &m.Meta, &m.Vsn)
 }
 
 func (m *NodeState) Decode(b []byte) (rest []byte, err error) {
@@ -200,92 +123,25 @@ func (m *NodeState) Decode(b []byte) (rest []byte, err error) {
 		return rest, nil
 	}
 	*m = NodeState{}
-	d := decoder{b: b}
-	for d.next(nodeStateFields) {
-		switch string(d.key) {
-		case "Name":
-			m.Name = d.string()
-		case "Addr":
-			m.Addr = d.bytes()
-		case "Port":
-			m.Port = d.uint16()
-		case "Meta":
-			m.Meta = d.bytes()
-		case "Incarnation":
-			m.Incarnation = d.uint32()
-		case "State":
-			m.State = d.int()
-		case "Vsn":
-			m.Vsn = d.bytes()
-		default:
-			d.skip()
-		}
-	}
-	return d.finish("node state")
+	return decodeStruct(b, "node state", nodeStateFields, (*text)(&m.Name), &m.Addr, &m.Port, &m.Meta, &m.Incarnation, &m.State, &m.Vsn)
 }
 
 func (m *PushPullHeader) Decode(b []byte) (rest []byte, err error) {
 	*m = PushPullHeader{}
-	d := decoder{b: b}
-	for d.next(pushPullFields) {
-		switch string(d.key) {
-		case "Nodes":
-			m.Nodes = d.int()
-		case "UserStateLen":
-			m.UserStateLen = d.int()
-		case "Join":
-			m.Join = d.bool()
-		case "Cluster":
-			m.Cluster = d.bytes()
-		case "Sync":
-			m.Sync = d.bytes()
-		default:
-			d.skip()
-		}
-	}
-	return d.finish("push/pull header")
+	return decodeStruct(b, "push/pull header", pushPullFields, &m.Nodes, &m.UserStateLen, &m.Join, &m.Cluster, &m.Sync)
 }
 
 func (m *UserHeader) Decode(b []byte) (rest []byte, err error) {
 	*m = UserHeader{}
-	d := decoder{b: b}
-	for d.next(userFields) {
-		switch string(d.key) {
-		case "UserMsgLen":
-			m.UserMsgLen = d.int()
-		default:
-			d.skip()
-		}
-	}
-	return d.finish("user message header")
+	return decodeStruct(b, "user message header", userFields, &m.UserMsgLen)
 }
 
 func (m *ErrorResponse) Decode(b []byte) (rest []byte, err error) {
 	*m = ErrorResponse{}
-	d := decoder{b: b}
-	for d.next(errorFields) {
-		switch string(d.key) {
-		case "Error":
-			m.Error = d.string()
-		default:
-			d.skip()
-		}
-	}
-	return d.finish("error response")
+	return decodeStruct(b, "error response", errorFields, (*text)(&m.Error))
 }
 
 func (m *Compressed) Decode(b []byte) (rest []byte, err error) {
 	*m = Compressed{}
-	d := decoder{b: b}
-	for d.next(compressedFields) {
-		switch string(d.key) {
-		case "Algo":
-			m.Algo = d.uint8()
-		case "Buf":
-			m.Buf = d.bytes()
-		default:
-			d.skip()
-		}
-	}
-	return d.finish("compressed message")
+	return decodeStruct(b, "compressed message", compressedFields, &m.Algo, &m.Buf)
 }

@@ -70,15 +70,8 @@ func (d *decoder) next(fields []string) bool {
 	return true
 }
 
-// extension reads the bytes of a field that v0.7.0 does not know.
-func (d *decoder) extension() []byte {
-	if d.skipExtension() {
-		return nil
-	}
-	return d.bytes()
-}
-
-// skipExtension skips the value of such a field in an array, because v0.7.0 accepts anything in that place.
+// skipExtension skips the value of a field that v0.7.0 does not know, if it is in an array, because v0.7.0 accepts
+// anything in that place.
 func (d *decoder) skipExtension() (skipped bool) {
 	if d.form == formArray {
 		d.key = nil
