@@ -126,6 +126,28 @@ func TestUserBudget(t *testing.T) {
 	})
 }
 
+// Short plain packets of the program share their allocations, and the text of the address is not made anew.
+func TestSendToAddressBudget(t *testing.T) {
+	transport := &lastAddress{Transport: new(MockNetwork).NewTransport("a")}
+	c := loopback("a")
+	c.Transport, c.EnableCompression = transport, false
+	m, to, msg := start(t, c), Address{Addr: "[2001:DB8::1]:7946"}, make([]byte, 100)
+	budget(t, "SendToAddress", 0, func() { m.SendToAddress(to, msg) })
+	if transport.addr != to.Addr {
+		t.Errorf("the transport got the address %q", transport.addr)
+	}
+}
+
+type lastAddress struct {
+	Transport
+	addr string
+}
+
+func (t *lastAddress) WriteTo(_ []byte, addr string) (time.Time, error) {
+	t.addr = addr
+	return time.Time{}, nil
+}
+
 // A push/pull that says nothing new allocates buffers, but nothing for each member.
 func TestPushPullBudget(t *testing.T) {
 	n := newIdle(t, 2000)

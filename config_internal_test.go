@@ -75,7 +75,7 @@ func TestZeroThatCannotWorkMeansTheLANDefault(t *testing.T) {
 	zero := new(Config)
 	if zero.bindAddr() != "0.0.0.0" || zero.tcpTimeout() != 10*time.Second || zero.handoffQueueDepth() != 1024 ||
 		zero.dnsConfigPath() != "/etc/resolv.conf" || zero.queueCheckInterval() != 30*time.Second ||
-		zero.coreParams().PushPullNodes != 1 || zero.compressionAlgorithm() != CompressionAlgorithmLZW {
+		zero.coreParams().PushPullNodes != 1 || (&Config{EnableCompression: true}).compression() != "lzw" {
 		t.Error("a zero field of the shell does not mean its default")
 	}
 }

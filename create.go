@@ -134,10 +134,10 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 		CheckInterval: c.queueCheckInterval,
 	}, m.name, core, l, r)
 	m.codec = envelope.New(envelope.Settings{
-		Label:     func() (string, bool) { return c.Label, c.SkipInboundLabelCheck },
-		Incoming:  c.incoming,
-		Outgoing:  c.outgoing,
-		Algorithm: func() string { return string(c.compressionAlgorithm()) },
+		Label:       func() (string, bool) { return c.Label, c.SkipInboundLabelCheck },
+		Incoming:    c.incoming,
+		Outgoing:    c.outgoing,
+		Compression: c.compression,
 	}, m.name, c.Label, metrics)
 	b = inbox.New(c.handoffQueueDepth, p, self, l, r)
 	m.report, m.driver, m.inbox = r, d, b

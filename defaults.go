@@ -112,8 +112,12 @@ func (c *Config) queueCheckInterval() time.Duration {
 	return positive(c.QueueCheckInterval, defaultQueueCheckInterval)
 }
 
-func (c *Config) compressionAlgorithm() CompressionAlgorithm {
-	return cmp.Or(c.CompressionAlgorithm, CompressionAlgorithmLZW)
+// compression returns the name of the algorithm, or "" for none.
+func (c *Config) compression() string {
+	if !c.EnableCompression {
+		return ""
+	}
+	return string(cmp.Or(c.CompressionAlgorithm, CompressionAlgorithmLZW))
 }
 
 func (c *Config) usesNetTransport() bool {
@@ -268,8 +272,8 @@ const (
 )
 
 // checkName enforces Config.RequireNodeNames.
-func (c *Config) checkName(to swim.Endpoint) error {
-	if c.RequireNodeNames && to.Name == "" {
+func (c *Config) checkName(name string) error {
+	if c.RequireNodeNames && name == "" {
 		return ErrNodeNameRequired
 	}
 	return nil

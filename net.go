@@ -26,13 +26,13 @@ func (m *Memberlist) SendBestEffort(to *Node, msg []byte) error {
 	if to == nil {
 		return errNoNode
 	}
-	return m.sender.SendUser(driver.NodeEndpoint((*swim.Node)(to)), to.PMax >= 5, msg)
+	return m.sender.SendUser(new(driver.NodeEndpoint((*swim.Node)(to))), to.PMax >= 5, msg)
 }
 
 // SendToAddress is SendBestEffort to an address, which need not be a member's. Its Addr
 // is "host:port".
 func (m *Memberlist) SendToAddress(a Address, msg []byte) error {
-	return m.sender.SendUser(driver.ParseEndpoint(a.Addr, a.Name), false, msg)
+	return m.sender.SendUser(&swim.Endpoint{Host: a.Addr, Name: a.Name}, false, msg) // the transport reads the text
 }
 
 // SendTo is SendToAddress without a name.
@@ -42,7 +42,7 @@ func (m *Memberlist) SendTo(to net.Addr, msg []byte) error {
 	if to == nil {
 		return errNoNode
 	}
-	return m.sender.SendUser(driver.ParseEndpoint(to.String(), ""), false, msg)
+	return m.SendToAddress(Address{Addr: to.String()}, msg)
 }
 
 // SendToUDP is SendBestEffort.
@@ -107,7 +107,7 @@ func (m *Memberlist) PingContext(ctx context.Context, node string, addr net.Addr
 		return 0, ErrShutdown
 	}
 	to := driver.ParseEndpoint(addr.String(), node)
-	if err := m.config.checkName(to); err != nil {
+	if err := m.config.checkName(node); err != nil {
 		return 0, err
 	}
 	t, done, err := m.driver.BeginDirect(func(s *core.Core, now time.Time) swim.Ticket { return s.Ping(now, to) })

@@ -28,6 +28,7 @@ type program struct {
 }
 
 func (p *program) HasDelegate() bool { return p.config.Delegate != nil }
+func (p *program) AddsToAcks() bool  { return p.config.Ping != nil }
 func (p *program) HasZones() bool    { return p.config.Zone != nil }
 func (p *program) Selects() bool     { return p.config.NodeSelection != nil }
 func (p *program) Vetoes() bool      { return p.config.Alive != nil }

@@ -294,10 +294,8 @@ func (c *Config) incoming() envelope.Incoming {
 
 // outgoing returns what package envelope sends.
 func (c *Config) outgoing() envelope.Outgoing {
-	out := envelope.Outgoing{Compress: c.EnableCompression}
 	if ring := c.Keyring.keys(); ring.Enabled() {
-		out.Keys, out.Encrypt, out.Version = ring, c.GossipVerifyOutgoing, c.sealVersion()
-		out.Required = c.SealPolicy.load() >= SealRequired
+		return envelope.Outgoing{Keys: ring, Encrypt: c.GossipVerifyOutgoing, Required: c.SealPolicy.load() >= SealRequired, Version: c.sealVersion()}
 	}
-	return out
+	return envelope.Outgoing{}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
@@ -169,11 +170,11 @@ func LogConn(conn net.Conn) string {
 func packetTransport(t Transport) packet.Transport {
 	switch t := t.(type) {
 	case *NetTransport:
-		return packet.Transport{Socket: func(buf []byte, to swim.Endpoint) error {
-			if to.Addr.IsValid() {
-				return t.writeAddrPort(buf, to.Addr)
+		return packet.Transport{Socket: func(buf []byte, addr netip.AddrPort, host string) error {
+			if addr.IsValid() {
+				return t.writeAddrPort(buf, addr)
 			}
-			_, err := t.WriteTo(buf, to.Host)
+			_, err := t.WriteTo(buf, host)
 			return err
 		}}
 	case NodeAwareTransport:

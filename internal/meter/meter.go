@@ -93,7 +93,11 @@ func (m *Meter) with(more ...metrics.Label) []metrics.Label {
 }
 
 // Report reports a number for a metric that has no labels of its own.
-func (m *Meter) Report(metric *Metric, n int) { report(metric, n, m.labels) }
+func (m *Meter) Report(metric *Metric, n int) {
+	if listening() { // saves a call for each packet
+		report(metric, n, m.labels)
+	}
+}
 
 // ReportTime reports how long something took.
 func (m *Meter) ReportTime(metric *Metric, took time.Duration) {

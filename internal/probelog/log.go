@@ -27,9 +27,12 @@ func New(now time.Time, records int) Log {
 	return Log{limit: min(records, MaxRecords), next: uint64(max(0, now.UnixMicro())), newest: now}
 }
 
+// On reports whether the log keeps any records.
+func (l *Log) On() bool { return l.limit > 0 }
+
 // Add adds a record, and drops the oldest if the log is full.
 func (l *Log) Add(now time.Time, r Record) {
-	if l.limit <= 0 {
+	if !l.On() {
 		return
 	}
 	ticks := max(0, now.Sub(l.newest)/Tick)

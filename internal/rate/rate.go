@@ -12,11 +12,15 @@ func (l *Limiter) Next() time.Time { return l.next }
 
 // Take reports whether an action is allowed now, and if so spends its cost.
 func (l *Limiter) Take(now time.Time, cost, maxSaved time.Duration) bool {
-	ok := l.Allows(now, maxSaved)
-	if ok {
+	switch saved := now.Sub(l.next); {
+	case saved < 0:
+		return false
+	case saved > maxSaved:
+		l.next = now.Add(cost - maxSaved)
+	default:
 		l.Spend(cost)
 	}
-	return ok
+	return true
 }
 
 // Allows reports whether an action is allowed now. It drops the unused time beyond maxSaved.

@@ -27,9 +27,8 @@ const (
 	BlockSize     = 16
 	OldHeaderLen  = 1 + sealNonceSize
 
-	// ScratchSize is the length up to which Open leaves its input intact when it fails.
-	// UDP datagrams are shorter.
-	ScratchSize = 64 << 10
+	// scratchSize is the length of the buffers that Open reuses. UDP datagrams are shorter.
+	scratchSize = 64 << 10
 )
 
 // SealOld encrypts plaintext, authenticates it together with aad, and
@@ -90,10 +89,9 @@ func OldOverhead(version uint8) int {
 // plaintext, which lies in b and is never empty. The error matches ErrDecrypt if no key
 // fits, and ErrMalformed otherwise.
 //
-// If Open fails, b is unchanged up to a length of ScratchSize, because b may be a
-// plaintext packet while a cluster is moved to encryption. A longer b may have been
-// overwritten. aad must not overlap with b.
-func (k *Ring) Open(b, aad []byte) (plaintext []byte, key *RingKey, err error) {
+// If Open fails, it may have overwritten b, unless keep is set: b may be a plaintext packet
+// while a cluster is moved to encryption. aad must not overlap with b.
+func (k *Ring) Open(b, aad []byte, keep bool) (plaintext []byte, key *RingKey, err error) {
 	if len(b) == 0 {
 		return nil, nil, errSealedEmpty
 	}
@@ -109,8 +107,8 @@ func (k *Ring) Open(b, aad []byte) (plaintext []byte, key *RingKey, err error) {
 
 	// AEAD.Open clears its output when it fails. In place, this would destroy the message
 	// for the next key and for the caller, so the output goes to a scratch buffer. Only the
-	// last attempt at a long message is made in place.
-	keep, dst := len(b) <= ScratchSize, sealed
+	// last attempt is made in place.
+	dst := sealed
 	if keep || len(ring) > 1 {
 		scratch := getScratch(len(sealed))
 		defer putScratch(scratch)
@@ -169,14 +167,14 @@ var (
 	errSealedNoMessage = fmt.Errorf("%w: nothing was sealed", reason.ErrMalformed)
 )
 
-// scratchPool holds buffers of ScratchSize bytes.
+// scratchPool holds buffers of scratchSize bytes.
 var scratchPool = sync.Pool{New: func() any {
-	b := make([]byte, ScratchSize)
+	b := make([]byte, scratchSize)
 	return &b
 }}
 
 func getScratch(n int) *[]byte {
-	if n > ScratchSize {
+	if n > scratchSize {
 		b := make([]byte, n)
 		return &b
 	}
@@ -184,7 +182,7 @@ func getScratch(n int) *[]byte {
 }
 
 func putScratch(b *[]byte) {
-	if len(*b) == ScratchSize {
+	if len(*b) == scratchSize {
 		scratchPool.Put(b)
 	}
 }

@@ -119,6 +119,9 @@ func (r *Record) WithAddr(addr []byte) *Record {
 // AddrPort returns an address in canonical form: the 4 and the 16 bytes of an IPv4
 // address give the same result. It is invalid if ip has any other length.
 func AddrPort(ip []byte, port uint16) netip.AddrPort {
+	if len(ip) == net.IPv4len {
+		return netip.AddrPortFrom(netip.AddrFrom4([net.IPv4len]byte(ip)), port)
+	}
 	addr, ok := netip.AddrFromSlice(ip)
 	if !ok {
 		return netip.AddrPort{}

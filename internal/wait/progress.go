@@ -45,8 +45,8 @@ type waiter struct {
 // callback that does not block, and far below the seconds in which members are detected as failed.
 const MaxDelay = 100 * time.Millisecond
 
-// Push counts one more entry.
-func (p *Progress) Push() { p.pushed.Add(1) }
+// Push counts n more entries.
+func (p *Progress) Push(n int) { p.pushed.Add(uint64(n)) }
 
 // Last returns the number of the newest entry.
 func (p *Progress) Last() uint64 { return p.pushed.Load() }

@@ -10,7 +10,7 @@ func TestProgressWakesEachWaiterInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var q Progress
 		for range 5 {
-			q.Push()
+			q.Push(1)
 		}
 		var woken [6]bool
 		for _, n := range []uint64{3, 1, 5, 2, 4} {
@@ -30,7 +30,7 @@ func TestProgressWakesEachWaiterInTime(t *testing.T) {
 				t.Errorf("%d was not woken", n)
 			}
 		}
-		q.Push()
+		q.Push(1)
 		began := time.Now()
 		q.AwaitBriefly(6)
 		q.AwaitBriefly(6)

@@ -26,11 +26,18 @@ func (q *Queue[T]) Push(item T) {
 
 // Pop removes and returns the oldest item, which must exist.
 func (q *Queue[T]) Pop() (item T) {
-	item, q.items[q.head] = q.items[q.head], item
+	q.PopInto(&item)
+	return item
+}
+
+// PopInto is Pop with fewer copies of a large item.
+func (q *Queue[T]) PopInto(item *T) {
+	first := q.First()
+	*item = *first
+	*first = *new(T)
 	if q.head++; q.head == len(q.items) {
 		q.items, q.head = q.items[:0], 0
 	}
-	return item
 }
 
 // Trim frees the memory of an empty queue that has room for more than keep items.

@@ -16,9 +16,9 @@ type cursor struct {
 	lost bool
 }
 
-// key skips the encoded header or key k.
+// key skips the encoded header or key k, behind which there must be more.
 func (c cursor) key(k string) cursor {
-	if len(c.b) < len(k) || string(c.b[:len(k)]) != k {
+	if len(c.b) <= len(k) || string(c.b[:len(k)]) != k {
 		return cursor{lost: true}
 	}
 	c.b = c.b[len(k):]

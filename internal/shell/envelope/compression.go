@@ -11,8 +11,7 @@ const (
 	Snappy = "snappy"
 )
 
-func (c *Codec) compress(dst, msg []byte) []byte {
-	algo := c.settings.Algorithm()
+func (c *Codec) compress(dst, msg []byte, algo string) []byte {
 	n := len(dst)
 	if algo == Snappy {
 		dst = wire.AppendSnappy(dst, msg)
@@ -24,7 +23,7 @@ func (c *Codec) compress(dst, msg []byte) []byte {
 }
 
 func (c *Codec) compressStream(dst []byte, msg Message) []byte {
-	algo := c.settings.Algorithm()
+	algo := c.settings.Compression()
 	n := len(dst)
 	if algo == Snappy {
 		dst = wire.AppendSnappy(dst, msg.AppendTo(make([]byte, 0, msg.Size)))

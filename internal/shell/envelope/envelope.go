@@ -13,10 +13,10 @@ import (
 
 // Settings are read for each packet and frame.
 type Settings struct {
-	Label     func() (label string, skipCheck bool) // Config.Label and SkipInboundLabelCheck
-	Incoming  func() Incoming
-	Outgoing  func() Outgoing
-	Algorithm func() string // of compression: Snappy, or else LZW
+	Label       func() (label string, skipCheck bool) // Config.Label and SkipInboundLabelCheck
+	Incoming    func() Incoming
+	Outgoing    func() Outgoing
+	Compression func() string // Snappy or LZW; empty for none
 }
 
 // Incoming says what this node accepts.
@@ -26,13 +26,12 @@ type Incoming struct {
 	Verify bool        // plaintext is refused; false without Keys
 }
 
-// Outgoing says what this node sends.
+// Outgoing says how this node encrypts. With a fifth field it would not stay in registers.
 type Outgoing struct {
 	Keys     *seal.Ring // nil unless there is a key
 	Encrypt  bool       // Config.GossipVerifyOutgoing; false without Keys
 	Required bool       // Config.SealPolicy is SealRequired
 	Version  uint8      // seal.Padded or seal.Unpadded, for what is not sent in version 2
-	Compress bool
 }
 
 // Codec wraps and unwraps the packets and frames of one node. Any goroutine may use it.
@@ -44,6 +43,7 @@ type Codec struct {
 	label       []byte // Config.Label at Create, authenticated with everything sent
 	labelHeader []byte // header of every packet and stream, with the label; may be empty
 	meter       *meter.Meter
+	slab        slab
 }
 
 // New returns the Codec of the node with that name. label must not be too long.

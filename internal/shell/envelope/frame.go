@@ -116,7 +116,7 @@ func (f *Frames) Wrap(msg Message) (frame Message, err error) {
 		return frame, reason.MessageTooLarge(msg.Size, wire.MaxDecompressed)
 	}
 	out := f.codec.settings.Outgoing()
-	compress := out.Compress && !msg.Plain // v0.7.0 compresses every message on a stream, even if it gets longer
+	compress := f.codec.settings.Compression() != "" && !msg.Plain // v0.7.0 compresses every message on a stream, even if it gets longer
 	var b []byte
 	switch {
 	case f.chain != nil:
@@ -185,13 +185,13 @@ func (f *Frames) OpenWhole(ring *seal.Ring, header, sealed []byte) ([]byte, *sea
 func (f *Frames) open(ring *seal.Ring, header, sealed []byte) ([]byte, *seal.RingKey, error) {
 	if f.openerLabel != nil && !bytes.Equal(f.openerLabel, f.codec.label) {
 		// ring.Open may overwrite its input when it fails, and sealed is needed again below.
-		plain, key, err := ring.Open(bytes.Clone(sealed), slices.Concat(header, f.openerLabel))
+		plain, key, err := ring.Open(sealed, slices.Concat(header, f.openerLabel), true)
 		if err == nil {
 			return plain, key, nil
 		}
 		f.openerLabel = nil
 	}
-	return ring.Open(sealed, slices.Concat(header, f.codec.label))
+	return ring.Open(sealed, slices.Concat(header, f.codec.label), false)
 }
 
 // OpenParts decrypts a frame in version 2, whose n bytes it gets from take. It opens each part as soon as the part has

@@ -18,9 +18,10 @@ func TestSkipInboundLabelCheckAcceptsWhatWasCutOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := New(Settings{
-		Label:    func() (string, bool) { return "blue", true },
-		Incoming: func() Incoming { return Incoming{Keys: ring, Verify: true} },
-		Outgoing: func() Outgoing { return Outgoing{Keys: ring, Encrypt: true, Version: seal.Unpadded} },
+		Label:       func() (string, bool) { return "blue", true },
+		Incoming:    func() Incoming { return Incoming{Keys: ring, Verify: true} },
+		Outgoing:    func() Outgoing { return Outgoing{Keys: ring, Encrypt: true, Version: seal.Unpadded} },
+		Compression: func() string { return "" },
 	}, "a", "blue", meter.New(nil))
 	msg := []byte{byte(wire.TypeUser), 1, 2, 3}
 	for _, carried := range []string{"", "blue"} {

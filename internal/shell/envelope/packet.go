@@ -49,7 +49,9 @@ func (c *Codec) WrapPacket(p *Buffers, buf []byte, parts [][]byte, d *swim.Datag
 	if cap(buf) < size {
 		buf = make([]byte, 0, size)
 	}
-	buf = append(buf, c.labelHeader...)
+	if labelled > 0 {
+		buf = append(buf, c.labelHeader...)
+	}
 	body := start
 	if checksum {
 		body += wire.ChecksumLen
@@ -61,10 +63,11 @@ func (c *Codec) WrapPacket(p *Buffers, buf []byte, parts [][]byte, d *swim.Datag
 		buf = wire.AppendCompound(buf, parts)
 	}
 	// The receiver looks for a challenge before it decompresses.
-	if out.Compress && len(buf)-body > wire.TooShort && !HasType(buf[body:], wire.TypeChallenge) {
-		p.compressed = c.compress(p.compressed[:0], buf[body:])
-		if len(p.compressed) < len(buf)-body {
-			buf = append(buf[:body], p.compressed...)
+	if msg := buf[body:]; len(msg) > wire.TooShort && !HasType(msg, wire.TypeChallenge) {
+		if algo := c.settings.Compression(); algo != "" {
+			if p.compressed = c.compress(p.compressed[:0], msg, algo); len(p.compressed) < len(msg) {
+				buf = append(buf[:body], p.compressed...)
+			}
 		}
 	}
 	if checksum {
@@ -77,6 +80,25 @@ func (c *Codec) WrapPacket(p *Buffers, buf []byte, parts [][]byte, d *swim.Datag
 		buf, err = key.SealOld(buf[:labelled], out.Version, buf[start:], c.label)
 	}
 	return buf, labelled, err
+}
+
+// WrapPlain is a shorter way for a packet with one user message, which a custom transport will own. It
+// returns nil if packets are encrypted or compressed.
+func (c *Codec) WrapPlain(msg []byte, checksum bool) (framed []byte, labelled int) {
+	if c.settings.Compression() != "" || c.settings.Outgoing().Keys != nil {
+		return nil, 0
+	}
+	labelled, body := len(c.labelHeader), c.packetOverhead(1, checksum)
+	framed = c.slab.cut(body + wire.UserHeaderLen + len(msg))
+	if labelled > 0 {
+		copy(framed, c.labelHeader)
+	}
+	framed[body] = byte(wire.TypeUser)
+	copy(framed[body+wire.UserHeaderLen:], msg)
+	if checksum {
+		wire.PutChecksum(framed[labelled:])
+	}
+	return framed, labelled
 }
 
 // packetOverhead returns how many bytes a packet needs in addition to its parts and its encryption.
@@ -92,7 +114,7 @@ func (c *Codec) packetOverhead(parts int, checksum bool) int {
 }
 
 // packetKey returns the key for a packet, or nil for plaintext, and whether to use version 2.
-func (out *Outgoing) packetKey(d *swim.Datagram) (key *seal.RingKey, version2 bool, err error) {
+func (out Outgoing) packetKey(d *swim.Datagram) (key *seal.RingKey, version2 bool, err error) {
 	switch {
 	case d.Key != seal.KeyID{}:
 		if key = out.Keys.WithID(d.Key); key == nil {
@@ -148,15 +170,14 @@ func (c *Codec) UnwrapPacket(p *Buffers, o *Opened, b []byte, received time.Time
 
 // decrypt opens a packet in any version of the encryption. If it fails and keep is set, b is unchanged.
 func (c *Codec) decrypt(p *Buffers, o *Opened, ring *seal.Ring, b, label []byte, keep bool) (plain []byte, key *seal.RingKey, err error) {
-	if keep && (seal.IsVersion2(b) || len(b) > seal.ScratchSize) {
-		b = bytes.Clone(b)
-	}
 	sealing := swim.SealOld
 	if seal.IsVersion2(b) {
-		sealing = swim.SealNew
+		if sealing = swim.SealNew; keep {
+			b = bytes.Clone(b)
+		}
 		plain, key, err = c.openNew(p, o, ring, b, label)
 	} else {
-		plain, key, err = ring.Open(b, label)
+		plain, key, err = ring.Open(b, label, keep)
 	}
 	if err == nil {
 		o.Key, o.Sealing = key.ID, sealing

@@ -56,7 +56,7 @@ func (b *Inbox) Notices(notices []swim.Notice) (start bool) {
 		if !q.backlog.Push(n, at) {
 			continue
 		}
-		q.progress.Push()
+		q.progress.Push(1)
 		if !q.active {
 			q.active, start = true, true
 		}

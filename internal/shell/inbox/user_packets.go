@@ -1,6 +1,7 @@
 package inbox
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,46 +37,55 @@ type queuedMessage struct {
 // longer.
 const handoffBytes = 16 << 20
 
-// Messages queues copies of the user messages of one packet. The last message of the
-// packet is delivered first: members put the newest message first, and programs rely on
-// getting successive messages in the order in which they were sent. It returns how many
-// messages wait now.
-func (b *Inbox) Messages(msgs [][]byte, sender swim.Endpoint) (backlog int) {
-	depth := b.depth()
-	q := &b.messages
-	dropped, start := 0, false
-	after := b.events.progress.Last()
+// handoffSlack is how much spare capacity a waiting message may keep alive. Some transports read each packet into 64 KiB.
+const handoffSlack = 2048
+
+// Messages queues user messages. It copies them, unless given says that each
+// has memory of its own, which nobody uses again. sender has sent the last one.
+func (b *Inbox) Messages(msgs [][]byte, given bool, sender swim.Endpoint) {
+	depth, q, after := b.depth(), &b.messages, b.events.progress.Last()
+	queued := 0
 	q.mu.Lock()
-	for i := len(msgs) - 1; i >= 0 && !q.stopped; i-- {
-		if waiting := q.queue.Len(); waiting >= depth || waiting > 0 && q.bytes+len(msgs[i]) > handoffBytes {
-			dropped++
-			continue
-		}
-		msg := make([]byte, len(msgs[i])) // faster than bytes.Clone
-		copy(msg, msgs[i])
-		q.queue.Push(queuedMessage{msg, after})
-		q.bytes += len(msg)
-		q.progress.Push()
-		if !q.active {
-			q.active, start = true, true
+	if q.stopped {
+		q.mu.Unlock()
+		return
+	}
+	for _, msg := range msgs {
+		if waiting := q.queue.Len(); waiting < depth && (waiting == 0 || q.bytes+len(msg) <= handoffBytes) {
+			if !given || cap(msg)-len(msg) > handoffSlack {
+				buf := make([]byte, len(msg)) // faster than bytes.Clone
+				copy(buf, msg)
+				msg = buf
+			}
+			q.queue.Push(queuedMessage{slices.Clip(msg), after})
+			q.bytes += len(msg)
+			queued++
 		}
 	}
+	q.progress.Push(queued)
+	start := queued > 0 && !q.active
+	q.active = q.active || start
 	if start && q.loop == nil {
 		q.loop = b.messageLoop
 	}
-	backlog = q.queue.Len()
 	q.mu.Unlock()
 	if start && b.life.EnterWork() {
 		go q.loop()
 	}
-	if dropped > 0 {
+	if dropped := len(msgs) - queued; dropped > 0 {
 		q.dropped.Add(uint64(dropped))
 		for range dropped {
 			b.report.Meter.ReportDropped(reason.QueueFull)
 		}
 		b.report.Log.Write(logs.QueueFull, "user", sender)
 	}
-	return backlog
+}
+
+// WaitingMessages returns how many user messages are in the queue.
+func (b *Inbox) WaitingMessages() int {
+	b.messages.mu.Lock()
+	defer b.messages.mu.Unlock()
+	return b.messages.queue.Len()
 }
 
 // messageLoop calls NotifyMsg for the messages in the queue, one at a time. Messages
@@ -133,7 +143,7 @@ func (q *messageQueue) take(hand *[messageBatch]queuedMessage) int {
 	defer q.mu.Unlock()
 	n := min(len(hand), q.queue.Len())
 	for i := range n {
-		hand[i] = q.queue.Pop()
+		q.queue.PopInto(&hand[i])
 		q.bytes -= len(hand[i].buf)
 	}
 	q.active = n > 0

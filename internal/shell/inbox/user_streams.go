@@ -105,7 +105,7 @@ func (b *Inbox) HoldUserData() (release func()) {
 	if b.NumMembers() > 1 || j.running.Swap(true) {
 		return func() {}
 	}
-	j.progress.Push()
+	j.progress.Push(1)
 	return sync.OnceFunc(func() {
 		j.progress.Finish()
 		j.running.Store(false)

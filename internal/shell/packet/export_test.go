@@ -28,7 +28,7 @@ func (r *Reader) SenderOf(p *Packet) swim.Endpoint {
 	r.turn.Lock()
 	defer r.turn.Unlock()
 	r.begin(p)
-	return r.from
+	return *r.sender()
 }
 
 // Held returns how many packets wait for a proof, and their bytes.

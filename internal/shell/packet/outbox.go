@@ -254,7 +254,7 @@ func (q *outQueue) push(p *outPacket) {
 }
 
 func (q *outQueue) pop(p *outPacket) {
-	*p = q.packets.Pop()
+	q.packets.PopInto(p)
 	q.bytes -= p.cost()
 	q.packets.Trim(outboxKeep)
 }

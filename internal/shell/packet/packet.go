@@ -9,6 +9,7 @@ package packet
 
 import (
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/reason"
@@ -23,9 +24,9 @@ import (
 
 // Settings are read at each use.
 type Settings struct {
-	Size      func() int                   // Config.UDPBufferSize
-	Room      func() int                   // how many bytes of messages, each with 2 more for its length, fit into a packet
-	CheckName func(to swim.Endpoint) error // enforces Config.RequireNodeNames
+	Size      func() int              // Config.UDPBufferSize
+	Room      func() int              // how many bytes of messages, each with 2 more for its length, fit into a packet
+	CheckName func(name string) error // enforces Config.RequireNodeNames
 }
 
 const (
@@ -49,7 +50,8 @@ type Program interface {
 	// Admit returns an error, and the reason to count, if an alive record is refused.
 	Admit(a *wire.Alive) (reason.Reason, error)
 
-	// AckPayload appends what the program adds to an ack.
+	// AckPayload appends what the program adds to an ack. AddsToAcks says whether to ask.
+	AddsToAcks() bool
 	AckPayload(dst []byte) []byte
 
 	// HasDelegate reports whether the program takes and gives user messages.
@@ -68,8 +70,8 @@ type Verifier interface {
 
 // Transport carries packets away. One of its fields is set.
 type Transport struct {
-	// Socket is a NetTransport, which does not block and does not keep buf.
-	Socket func(buf []byte, to swim.Endpoint) error
+	// Socket is a NetTransport, which does not block and does not keep buf. It uses host if addr is invalid.
+	Socket func(buf []byte, addr netip.AddrPort, host string) error
 
 	// Custom is any other transport. It may block, and owns buf.
 	Custom func(buf []byte, addr, name string) error

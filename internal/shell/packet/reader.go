@@ -27,7 +27,7 @@ import (
 //	Transport → Receive → envelope.UnwrapPacket: cut the label, decrypt, check the checksum
 //	          → useIfFresh, in version 2 of the encryption → use
 //	          → dispatch: split, decompress → decode → prepare: ask the delegates
-//	          → flush: handle the messages in a step
+//	          → flush: handle the messages in a step, queue the user messages
 //
 // A NetTransport calls Receive on the goroutine that reads its socket. Serve takes
 // the packets of custom transports, and those that the program gives to IngestPacket.
@@ -48,9 +48,12 @@ type Reader struct {
 	present
 	buffers      envelope.Buffers
 	guard        *replayGuard
-	batch        *batch // decoded, for the next step; nil if there are none
-	payloads     []byte // memory of the AckPayload of the messages in batch
-	userMsgs     [][]byte
+	batch        *batch          // decoded, for the next step; nil if there are none
+	payloads     []byte          // memory of the AckPayload of the messages in batch
+	userMsgs     [][]byte        // for the next flush
+	userSource   net.Addr        // sender of the last one
+	userGiven    bool            // each is the whole of a packet from the channel, and needs no copy
+	given        bool            // the packets come from the channel, so their memory belongs to the library
 	lastMsgs     [][]byte        // dead messages, and the pings behind them
 	doubted      []*swim.Message // the pings and acks of a doubtful packet
 	nextUserNews time.Time       // until then UserNews need not be called again
@@ -60,7 +63,8 @@ type Reader struct {
 // present is what a Reader knows of the packet that it is handling.
 type present struct {
 	source   net.Addr      // sender of the packet; may be nil
-	from     swim.Endpoint // source as an endpoint
+	from     swim.Endpoint // see sender
+	hasFrom  bool
 	received time.Time
 	envelope.Opened
 	doubtful bool // the packet may be a recording: it is unproven, or SealRequired refuses its version
@@ -118,6 +122,7 @@ func (r *Reader) Receive(p *Packet) {
 	r.turn.Lock()
 	defer r.turn.Unlock()
 	if !r.life.Closing() {
+		r.given = false
 		r.take(p)
 		r.flush()
 	}
@@ -128,14 +133,15 @@ func (r *Reader) Receive(p *Packet) {
 func receiveBurst[P channelled](r *Reader, p *P, behind <-chan *P) {
 	r.turn.Lock()
 	defer r.turn.Unlock()
-	slow := r.life.SlowQueries()
-	for n := 1; p != nil && !r.life.Closing(); n++ {
-		packet := Packet(*p)
-		r.take(&packet)
-		p = nil
-		// An AliveDelegate or a slow delegate may delay the next packet. Then each packet
-		// gets its own step, so that it does not wait for the next one.
-		if n < packetBurst && len(behind) > 0 && !r.program.Vetoes() && r.life.SlowQueries() == slow {
+	// An AliveDelegate or a slow delegate may delay the next packet. Then each packet
+	// gets its own step, so that it does not wait for the next one.
+	more, slow := min(len(behind), packetBurst-1), r.life.SlowQueries()
+	if r.program.Vetoes() {
+		more = 0
+	}
+	for r.given = true; p != nil && !r.life.Closing(); more-- {
+		r.take(new(Packet(*p)))
+		if p = nil; more > 0 && r.life.SlowQueries() == slow {
 			select {
 			case p = <-behind:
 			default:
@@ -145,8 +151,7 @@ func receiveBurst[P channelled](r *Reader, p *P, behind <-chan *P) {
 	r.flush()
 }
 
-// take handles a packet. It leaves the packet's messages in the batch, unless there are
-// user or dead messages, which must come after them.
+// take handles a packet. It may leave the packet's messages for flush.
 func (r *Reader) take(p *Packet) {
 	r.begin(p)
 	switch body, why, err := r.codec.UnwrapPacket(&r.buffers, &r.Opened, p.Buf, r.received); {
@@ -170,10 +175,7 @@ func (r *Reader) take(p *Packet) {
 
 // begin makes p the present packet.
 func (r *Reader) begin(p *Packet) {
-	r.source, r.from, r.received = p.From, driver.SourceEndpoint(p.From), p.Timestamp
-	if from := r.from.Addr; from.Addr().Zone() != "" && r.inbox.Self().Addr.IsLinkLocalUnicast() {
-		r.from.Addr = driver.WithoutZone(from) // the transport adds the zone of its own address to an answer
-	}
+	r.source, r.received, r.hasFrom = p.From, p.Timestamp, false
 	if r.received.IsZero() {
 		r.received = time.Now()
 	}
@@ -182,19 +184,38 @@ func (r *Reader) begin(p *Packet) {
 	r.Opened, r.doubtful = envelope.Opened{}, false
 }
 
-// use handles the messages in the body of the present packet.
-func (r *Reader) use(body []byte) {
-	r.dispatch(body, 0)
-	if len(r.userMsgs)+len(r.lastMsgs) > 0 {
-		r.flush()
-	}
-	if len(r.userMsgs) > 0 && r.program.HasDelegate() {
-		flood := r.inbox.Messages(r.userMsgs, r.from) > 4*recentLen // too many to tell new ones from copies
-		// The Delegate may pass new ones on, so it should be asked for broadcasts soon.
-		if (flood || r.recent.received(r.userMsgs)) && !r.received.Before(r.nextUserNews) {
-			r.driver.Step(func(s *core.Core, now time.Time) { r.nextUserNews = s.UserNews(now) })
+// sender returns the source of the present packet as an endpoint. A user message needs none.
+func (r *Reader) sender() *swim.Endpoint {
+	if !r.hasFrom {
+		r.hasFrom = true
+		if udp, ok := r.source.(*net.UDPAddr); ok && udp != nil && udp.Zone == "" {
+			r.from.Addr, r.from.Host = swim.AddrPort(udp.IP, uint16(udp.Port)), "" // the usual case, in a third of the time
+		} else if r.from = driver.SourceEndpoint(r.source); r.from.Addr.Addr().Zone() != "" && r.inbox.Self().Addr.IsLinkLocalUnicast() {
+			r.from.Addr = driver.WithoutZone(r.from.Addr) // the transport adds the zone of its own address to an answer
 		}
 	}
+	return &r.from
+}
+
+// use handles the messages in the body of the present packet. If that is one user message, it
+// waits for flush, so that a burst of such packets is queued at once.
+func (r *Reader) use(body []byte) {
+	if envelope.HasType(body, wire.TypeUser) && !r.doubtful {
+		r.userMsgs, r.userSource, r.userGiven = append(r.userMsgs, body[1:]), r.source, r.given
+		return
+	}
+	if len(r.userMsgs) > 0 {
+		r.flush()
+	}
+	r.dispatch(body, 0)
+	if len(r.userMsgs)+len(r.lastMsgs) == 0 {
+		return
+	}
+	// Members put the newest message first, and programs rely on getting successive messages in
+	// the order in which they were sent.
+	slices.Reverse(r.userMsgs)
+	r.userSource, r.userGiven = r.source, false
+	r.flush()
 	// A member that leaves may say so in a user message, which must come before its
 	// dead message: see wait.Progress. A ping behind a dead message asks whether the dead message is
 	// true, so the ack must come after that message.
@@ -203,9 +224,7 @@ func (r *Reader) use(body []byte) {
 			r.malformed(err)
 		}
 	}
-	clear(r.userMsgs)
-	clear(r.lastMsgs)
-	r.userMsgs, r.lastMsgs = r.userMsgs[:0], r.lastMsgs[:0]
+	swim.Empty(&r.lastMsgs)
 }
 
 // Errors of messages that are not used, in addition to those of package wire.
@@ -303,18 +322,18 @@ func (r *Reader) decompress(body []byte, depth int) {
 // addToBatch adds a message to the batch if prepare allows it.
 func (r *Reader) addToBatch(kind wire.Type, body []byte) (err error) {
 	if r.batch != nil && len(*r.batch) == packetBatch {
-		r.flush()
+		r.step()
 	}
 	if r.batch == nil {
 		r.batch = batches.Get().(*batch)
 	}
 	msgs := *r.batch
-	// The message is decoded in its place, because it takes half a kilobyte. flush has
+	// The message is decoded in its place, because it takes half a kilobyte. step has
 	// released the one that was there before.
 	msgs = slices.Grow(msgs, 1)
 	msgs = msgs[:len(msgs)+1]
 	in := &msgs[len(msgs)-1]
-	in.From, in.Received, in.Key, in.Sealing = r.from, r.received, r.Key, swim.SealAny
+	in.From, in.Received, in.Key, in.Sealing = *r.sender(), r.received, r.Key, swim.SealAny
 	if r.Policy == seal.Preferred {
 		in.Sealing = r.Sealing // answer in the ping's version, because the table may be out of date
 	}
@@ -338,7 +357,7 @@ func (r *Reader) prepare(in *swim.Message) (keep bool, err error) {
 		if r.pings++; r.pings > packetPings {
 			return false, errTooManyPings
 		}
-		if in.Type == wire.TypePing && r.driver.IsForUs(in.Ping.Node) {
+		if in.Type == wire.TypePing && r.program.AddsToAcks() && r.driver.IsForUs(in.Ping.Node) {
 			from := len(r.payloads)
 			if r.payloads = r.program.AckPayload(r.payloads); len(r.payloads) > from {
 				in.AckPayload = r.payloads[from:]
@@ -383,7 +402,28 @@ func (r *Reader) admit(a *wire.Alive) bool {
 	return err == nil
 }
 
+// flush handles the batch, and then queues the user messages.
 func (r *Reader) flush() {
+	r.step()
+	if len(r.userMsgs) == 0 {
+		return
+	}
+	if r.program.HasDelegate() {
+		// With a flood there are too many to tell new ones from copies. The hashes come first, because
+		// the Delegate may modify a message as soon as it is queued.
+		fresh := r.inbox.WaitingMessages()+len(r.userMsgs) > 4*recentLen || r.recent.received(r.userMsgs)
+		r.inbox.Messages(r.userMsgs, r.userGiven, driver.SourceEndpoint(r.userSource))
+		// The Delegate may pass new ones on, so it should be asked for broadcasts soon.
+		if fresh && !r.received.Before(r.nextUserNews) {
+			r.driver.Step(func(s *core.Core, now time.Time) { r.nextUserNews = s.UserNews(now) })
+		}
+	}
+	swim.Empty(&r.userMsgs)
+	r.userSource = nil
+}
+
+// step handles the batch.
+func (r *Reader) step() {
 	if r.batch == nil {
 		return
 	}
@@ -408,4 +448,4 @@ var batches = sync.Pool{New: func() any { return new(batch) }}
 func (r *Reader) malformed(err error) { r.drop(reason.Malformed, err) }
 
 // drop counts and logs why a packet or message is not used.
-func (r *Reader) drop(why reason.Reason, err error) { r.report.Drop(r.from, why, err) }
+func (r *Reader) drop(why reason.Reason, err error) { r.report.Drop(*r.sender(), why, err) }

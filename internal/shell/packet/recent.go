@@ -1,8 +1,8 @@
 package packet
 
 import (
+	"bytes"
 	"hash/maphash"
-	"slices"
 	"sync"
 )
 
@@ -10,8 +10,8 @@ import (
 // messages are worth a quick round of gossip, and copies are not. The hashes decide only when
 // the Delegate is asked for broadcasts, so a collision loses no message.
 type recentMessages struct {
-	mu         sync.Mutex // leaf
-	hashes     [recentLen]uint16
+	mu         sync.Mutex       // leaf
+	low, high  [recentLen]byte  // of each hash; apart, because bytes.IndexByte is several times faster than a loop
 	passed     [recentLen]uint8 // how often rounds of gossip have carried each message, up to passedMost
 	fromOthers [recentLen]bool  // another member has sent the message
 	next       uint8
@@ -30,12 +30,15 @@ var messageSeed = maphash.MakeSeed()
 
 // indexOf returns the index of msg. A fresh message replaces the oldest. r.mu must be held.
 func (r *recentMessages) indexOf(msg []byte) (i int, fresh bool) {
-	h := uint16(maphash.Bytes(messageSeed, msg))
-	if i = slices.Index(r.hashes[:], h); i >= 0 {
-		return i, false
+	h := maphash.Bytes(messageSeed, msg)
+	low, high := byte(h), byte(h>>8)
+	for i = bytes.IndexByte(r.low[:], low); 0 <= i && i < recentLen; i++ {
+		if r.low[i] == low && r.high[i] == high {
+			return i, false
+		}
 	}
 	i, r.next = int(r.next), (r.next+1)%recentLen
-	r.hashes[i], r.passed[i], r.fromOthers[i] = h, 0, false
+	r.low[i], r.high[i], r.passed[i], r.fromOthers[i] = low, high, 0, false
 	return i, true
 }
 

@@ -83,7 +83,7 @@ func (r *Reader) useIfFresh(body []byte) {
 // useDoubtful handles the harmless messages of a packet that may be a recording: see
 // core.Core.HandleDoubtful. It returns where the sender can be reached.
 func (r *Reader) useDoubtful(body []byte) (sender swim.Endpoint) {
-	r.doubtful, sender = true, r.from
+	r.doubtful, sender = true, *r.sender()
 	r.use(body)
 	for _, in := range r.doubted {
 		r.driver.Step(func(s *core.Core, now time.Time) { sender = s.HandleDoubtful(now, in) })
@@ -104,7 +104,7 @@ func (r *Reader) dispatchDoubtful(kind wire.Type, body []byte) {
 		return
 	}
 	r.pings++
-	in := &swim.Message{From: r.from, Received: r.received, Key: r.Key, Sealing: r.Sealing}
+	in := &swim.Message{From: *r.sender(), Received: r.received, Key: r.Key, Sealing: r.Sealing}
 	if err := in.Decode(kind, body); err != nil {
 		r.malformed(err)
 		return
@@ -173,7 +173,7 @@ func (r *Reader) answerChallenge(body []byte) {
 		r.malformed(err)
 		return
 	}
-	r.driver.Step(func(s *core.Core, _ time.Time) { s.AnswerChallenge(&r.from, &challenge, r.Header[:]) })
+	r.driver.Step(func(s *core.Core, _ time.Time) { s.AnswerChallenge(r.sender(), &challenge, r.Header[:]) })
 }
 
 // takeProof learns the sender's clock from the answer to a challenge, and judges its held packets again.
@@ -185,7 +185,7 @@ func (r *Reader) takeProof(now seal.Time, quoted []byte) {
 	g, session := r.guard, r.Header.Session()
 	g.sessions.Prove(now, &r.Header, (*seal.Header)(quoted))
 	if skew := (time.Duration(r.Header.Time()-now.Unix) * time.Second).Abs(); skew > seal.MaxAge*time.Second {
-		r.report.Log.Write(logs.ClocksDiffer, r.from, skew)
+		r.report.Log.Write(logs.ClocksDiffer, *r.sender(), skew)
 	}
 	proven := func(p heldPacket) bool { return p.Header.Session() == session }
 	for _, p := range g.held {

@@ -37,7 +37,6 @@ type Sender struct {
 // Send sends the datagrams of a step that began at that time: see driver.Outputs.
 func (s *Sender) Send(fx *swim.Effects, began time.Time, direct bool) (failed []uint32, sendErr error) {
 	p := packetPool.Get().(*packetBuffers)
-	defer p.release()
 	watch := stopwatch{began: began, together: s.transport.Socket == nil && !direct}
 	for i := range fx.Datagrams {
 		d := &fx.Datagrams[i]
@@ -54,6 +53,7 @@ func (s *Sender) Send(fx *swim.Effects, began time.Time, direct bool) (failed []
 		}
 		s.report.SendFailed(d.To, err)
 	}
+	p.release()
 	if watch.together && watch.calls > 0 && sendErr == nil {
 		s.life.ReportSlow("GetBroadcasts", watch.calls, began)
 	}
@@ -66,13 +66,23 @@ func packetTooLarge(n int) error {
 }
 
 // SendUser sends a message of the program in a packet of its own, and waits for the transport.
-func (s *Sender) SendUser(to swim.Endpoint, checksum bool, msg []byte) error {
+func (s *Sender) SendUser(to *swim.Endpoint, checksum bool, msg []byte) error {
 	if s.life.Closing() {
 		return reason.ErrShutdown
 	}
-	if err := s.settings.CheckName(to); err != nil {
+	if err := s.settings.CheckName(to.Name); err != nil {
 		return err
 	}
+	if s.transport.Socket == nil {
+		if buf, labelled := s.codec.WrapPlain(msg, checksum); buf != nil {
+			s.report.Meter.Report(meter.UDPSent, len(buf)-labelled)
+			return s.writeDirectly(buf, to)
+		}
+	}
+	return s.wrapAndSendUser(to, checksum, msg)
+}
+
+func (s *Sender) wrapAndSendUser(to *swim.Endpoint, checksum bool, msg []byte) error {
 	// Compressed, such a message might fit into a packet, but receivers would refuse it.
 	if s.transport.Socket != nil && len(msg) > wire.MaxDecompressed {
 		return packetTooLarge(len(msg))
@@ -81,7 +91,7 @@ func (s *Sender) SendUser(to swim.Endpoint, checksum bool, msg []byte) error {
 	defer p.release()
 	p.userMsgs = append(append(p.userMsgs, byte(wire.TypeUser)), msg...)
 	p.parts = append(p.parts, p.userMsgs)
-	return s.sendPacket(p, &swim.Datagram{To: to, Checksum: checksum, Sealing: s.driver.SealingFor(to)}, p.parts, true)
+	return s.sendPacket(p, &swim.Datagram{To: *to, Checksum: checksum, Sealing: s.driver.SealingFor(*to)}, p.parts, true)
 }
 
 // sendDatagram sends a packet that a step asks for. If the packet has room, sendDatagram
@@ -92,11 +102,12 @@ func (s *Sender) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]byte,
 		return nil // the broadcasts wait for pings, acks and later rounds
 	}
 	p.underHalfFull, p.repeats = false, false
+	if d.Room <= UserOverhead || !s.program.HasDelegate() || !direct && !d.Follows && !s.goesOutNow(d) {
+		return s.sendParts(p, d, msgs, direct)
+	}
 	defer p.reset()
 	p.parts = append(p.parts, msgs...)
-	if d.Room > UserOverhead && (direct || d.Follows || s.goesOutNow(d)) {
-		s.fill(p, d, watch)
-	}
+	s.fill(p, d, watch)
 	err := s.sendParts(p, d, p.parts, direct)
 	// User messages for which the first packet has no room go into further packets. A
 	// packet that is too long may be lost, and with it the ping or ack.
@@ -124,7 +135,7 @@ func (s *Sender) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]byte,
 // goesOutNow reports whether the transport is free for a packet to this destination. If it
 // is not, the Delegate is not asked, because it counts what it returns as sent.
 func (s *Sender) goesOutNow(d *swim.Datagram) bool {
-	return s.transport.Socket != nil || !s.program.HasDelegate() || !s.outbox.writing(&route{d.To, d.Gossip})
+	return s.transport.Socket != nil || !s.outbox.writing(&route{d.To, d.Gossip})
 }
 
 // fill asks the Delegate for broadcasts. It puts those that fit in d.Room bytes into
@@ -163,7 +174,7 @@ func (s *Sender) sendParts(p *packetBuffers, d *swim.Datagram, parts [][]byte, d
 	if len(parts) == 0 {
 		return nil
 	}
-	if err := s.settings.CheckName(d.To); err != nil {
+	if err := s.settings.CheckName(d.To.Name); err != nil {
 		return err
 	}
 	for len(parts) > wire.MaxCompoundParts {
@@ -201,16 +212,25 @@ func (s *Sender) sendPacket(p *packetBuffers, d *swim.Datagram, parts [][]byte, 
 		if len(buf) > UDPPayloadMax {
 			return packetTooLarge(len(buf))
 		}
-		return s.transport.Socket(buf, d.To)
+		return s.transport.Socket(buf, d.To.Addr, d.To.Host)
 	}
 	if direct {
-		if !s.life.EnterWork() {
-			return reason.ErrShutdown
-		}
-		defer s.life.LeaveWork()
-		return s.writeCustom(buf, d.To.String(), d.To.Name)
+		return s.writeDirectly(buf, &d.To)
 	}
 	return s.pushPacket(&outPacket{route: route{d.To, d.Gossip}, buf: buf, seq: d.Seq})
+}
+
+// writeDirectly is writeCustom on a goroutine of the program.
+func (s *Sender) writeDirectly(buf []byte, to *swim.Endpoint) error {
+	if !s.life.EnterWork() {
+		return reason.ErrShutdown
+	}
+	defer s.life.LeaveWork()
+	addr := to.Host // to.String would copy the whole endpoint
+	if to.Addr.IsValid() {
+		addr = to.Addr.String()
+	}
+	return s.writeCustom(buf, addr, to.Name)
 }
 
 // writeCustom gives a packet to a custom transport, which owns buf from then on, and
@@ -225,9 +245,6 @@ func (s *Sender) writeCustom(buf []byte, addr, name string) error {
 
 // userBroadcasts returns user messages to fill a packet. They belong to the program.
 func (s *Sender) userBroadcasts(room int, watch *stopwatch) (msgs [][]byte) {
-	if !s.program.HasDelegate() || room <= UserOverhead {
-		return nil
-	}
 	watch.start()
 	s.life.Call("GetBroadcasts", "", watch.began, func() {
 		msgs = s.program.Broadcasts(room)
@@ -284,9 +301,9 @@ func (p *packetBuffers) release() {
 }
 
 func (p *packetBuffers) reset() {
-	clear(p.parts)
-	clear(p.rest)
-	p.parts, p.rest, p.userMsgs, p.buf = p.parts[:0], p.rest[:0], p.userMsgs[:0], p.buf[:0]
+	swim.Empty(&p.parts)
+	swim.Empty(&p.rest)
+	p.userMsgs = p.userMsgs[:0]
 }
 
 func (p *packetBuffers) large() bool {

@@ -74,7 +74,7 @@ func (s *Streams) SendUser(ctx context.Context, to swim.Endpoint, msg []byte) er
 // dial opens a stream and sends the label header. It gives up after timeout, or when ctx
 // ends. The caller must close the stream.
 func (s *Streams) dial(ctx context.Context, to swim.Endpoint, request wire.Type, timeout time.Duration) (net.Conn, error) {
-	if err := s.settings.CheckName(to); err != nil {
+	if err := s.settings.CheckName(to.Name); err != nil {
 		return nil, err
 	}
 	if ctx.Err() != nil {

@@ -24,10 +24,10 @@ import (
 
 // Settings are read at each use.
 type Settings struct {
-	Timeout     func() time.Duration         // Config.TCPTimeout
-	CheckName   func(to swim.Endpoint) error // enforces Config.RequireNodeNames
-	NoPings     func(name string) bool       // asks Config.DisableTcpPingsForNode
-	RemoteError func(text string) error      // makes a memberlist.RemoteError
+	Timeout     func() time.Duration    // Config.TCPTimeout
+	CheckName   func(name string) error // enforces Config.RequireNodeNames
+	NoPings     func(name string) bool  // asks Config.DisableTcpPingsForNode
+	RemoteError func(text string) error // makes a memberlist.RemoteError
 }
 
 // Transport opens streams.

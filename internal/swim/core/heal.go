@@ -129,11 +129,6 @@ func (c *Core) sayFound(now, began time.Time, through swim.Endpoint) {
 // Alone reports whether no other member is alive or suspect.
 func (c *Core) Alone() bool { return c.table.Alone(c.self) }
 
-// mayHaveForgotten reports whether a ping is for this node by name, and comes from a node that is not in the table.
-func (c *Core) mayHaveForgotten(p *wire.Ping) bool {
-	return len(p.Node) > 0 && len(p.SourceNode) > 0 && c.table.Find(p.SourceNode) == nil
-}
-
 // noteForgotten tries the seeds where a member was, if that member says in the ack of a probe that it does not
 // know this node. It must be called before handleAck ends the probe.
 func (c *Core) noteForgotten(now time.Time, a *wire.Ack) {

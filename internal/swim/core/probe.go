@@ -506,12 +506,16 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 		c.answerInquiry(from, m)
 		return
 	}
-	d := c.fx.Emit(wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: c.mayHaveForgotten(m)}.Append(c.fx.Buf))
-	c.heardFrom(now, *from, m.SourceNode)
-	member := c.replyTo(&d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
+	listed := c.table.Find(m.SourceNode)
+	forgotten := listed == nil && len(m.Node) > 0 && len(m.SourceNode) > 0 // the sender knows this node by name, but not the reverse
+	d := c.fx.Emit(wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: forgotten}.Append(c.fx.Buf))
+	if c.unheard > 0 {
+		c.heardFrom(now, from, m.SourceNode)
+	}
+	member := replyToListed(listed, &d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
 	if member != nil {
 		d.Checksum = member.Record().ReadsChecksum()
-		c.gate.NoteHost(now, from, member.Addr())
+		c.gate.NoteHost(now, from, d.To.Addr)
 		c.pingedByMember(now)
 		c.logPing(now, member, m.SeqNo)
 		c.signOfLife(now, member)
@@ -519,7 +523,7 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 		c.tellVerdict(now, member)
 		if c.own.accusedAt.Equal(now) && !c.leaving && !c.tellLater(member.Endpoint()) { // the same packet brought an accusation
 			c.attachOrSend(member, c.appendSelf(c.fx.Buf))
-		} else if c.mayTell(now, member) {
+		} else if (c.gossip.Len() > 0 || c.p.UserGossip) && c.mayTell(now, member) {
 			c.fill()
 		}
 	} else {

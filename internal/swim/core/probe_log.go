@@ -20,7 +20,7 @@ type probeLog struct {
 	probelog.Log
 	received   rate.Limiter
 	lastPinger *member
-	repeatEnds time.Time // until then a ping of lastPinger is a repeat
+	lastPing   time.Time // of lastPinger
 	collectors [maxCollectors]collector
 }
 
@@ -66,10 +66,10 @@ func (c *Core) logProbe(now time.Time, p *probe, result probelog.Result, rtt tim
 // logPing logs a ping from m, unless it follows the last one so closely that it is a repeat.
 func (c *Core) logPing(now time.Time, m *member, seq uint32) {
 	l, half := &c.log, c.p.ProbeInterval/2
-	if m == l.lastPinger && now.Before(l.repeatEnds) || !l.received.Take(now, half, (receivedBurst-1)*half) {
+	if !l.On() || m == l.lastPinger && now.Sub(l.lastPing) < half || !l.received.Take(now, half, (receivedBurst-1)*half) {
 		return
 	}
-	l.lastPinger, l.repeatEnds = m, now.Add(half)
+	l.lastPinger, l.lastPing = m, now
 	l.Add(now, probelog.NewRecord(m.Name(), probelog.Received, uint8(seq), c.health.Score()))
 }
 
@@ -77,7 +77,7 @@ func (c *Core) logPing(now time.Time, m *member, seq uint32) {
 // ping came from its host. Any other sender gets a bare ack.
 func (c *Core) handleLogRequest(now time.Time, from *swim.Endpoint, ping *wire.Ping) {
 	var to swim.Endpoint
-	c.heardFrom(now, *from, ping.SourceNode)
+	c.heardFrom(now, from, ping.SourceNode)
 	m := c.replyTo(&to, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode)
 	ack := wire.Ack{SeqNo: ping.SeqNo}
 	fromItsHost := !from.Addr.IsValid() || from.Addr.Addr() == to.Addr.Addr()

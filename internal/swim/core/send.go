@@ -80,11 +80,15 @@ func (c *Core) fill() {
 // that sent the packet. Otherwise the answer goes back to from, so that a forged packet
 // cannot direct it at a third party.
 func (c *Core) replyTo(dst, from *swim.Endpoint, addr []byte, port uint16, name []byte) *member {
+	return replyToListed(c.table.Find(name), dst, from, addr, port, name)
+}
+
+// replyToListed is replyTo for a caller that has looked the name up, and found m or nil.
+func replyToListed(m *member, dst, from *swim.Endpoint, addr []byte, port uint16, name []byte) *member {
 	var claimed netip.AddrPort
 	if port != 0 {
 		claimed = swim.AddrPort(addr, port)
 	}
-	m := c.table.Find(name)
 	if m != nil {
 		dst.Name = m.Name()
 		if known := m.Addr(); claimed == known || !claimed.IsValid() && from.Addr == known {

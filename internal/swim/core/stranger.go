@@ -110,7 +110,7 @@ func (c *Core) setUnheard(m *member, unheard bool) {
 
 // heardFrom notes that a packet came from an address, and was about the member with that name
 // or sent in its name.
-func (c *Core) heardFrom(now time.Time, from swim.Endpoint, name []byte) {
+func (c *Core) heardFrom(now time.Time, from *swim.Endpoint, name []byte) {
 	if c.unheard == 0 {
 		return
 	}

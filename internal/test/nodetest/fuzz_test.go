@@ -345,14 +345,17 @@ type fuzzConn struct {
 // dial makes c a stream whose request is msg, in the layers of w. In version 2 it has a handshake if it is seal.Addressed.
 func (c *fuzzConn) dial(t *testing.T, w fuzzWrap, msg []byte) {
 	version2 := seal.IsVersion2([]byte{w.sealVersion})
-	out := envelope.Outgoing{Encrypt: w.sealed, Version: w.sealVersion, Compress: w.compress != "" && !version2}
+	out := envelope.Outgoing{Encrypt: w.sealed, Version: w.sealVersion}
+	if version2 {
+		w.compress = ""
+	}
 	if w.sealed {
 		out.Keys = new(seal.Ring)
 		must(out.Keys.Add(fuzzKey))
 	}
 	frames := envelope.New(envelope.Settings{
-		Outgoing:  func() envelope.Outgoing { return out },
-		Algorithm: func() string { return w.compress },
+		Outgoing:    func() envelope.Outgoing { return out },
+		Compression: func() string { return w.compress },
 	}, "b", w.label, meter.New(nil)).Frames(true)
 	if version2 {
 		frames.Chain("")

@@ -1,0 +1,30 @@
+package envelope
+
+import "sync/atomic"
+
+// slab hands out memory for short packets that a custom transport will own. One allocation serves many
+// of them, and no byte is handed out twice. The zero value is ready, and any goroutine may use it.
+type slab struct{ block atomic.Pointer[slabBlock] }
+
+// slabBlock takes 2 KiB. A packet that is kept also keeps its block, so that is not much more than a full packet.
+type slabBlock struct {
+	used  atomic.Int64
+	bytes [2040]byte
+}
+
+// cut returns n bytes, without spare capacity.
+func (s *slab) cut(n int) []byte {
+	b := s.block.Load()
+	if n == 0 || n > len(b.bytes)/8 {
+		return make([]byte, n)
+	}
+	for {
+		if b != nil {
+			if end := int(b.used.Add(int64(n))); end <= len(b.bytes) {
+				return b.bytes[end-n : end : end]
+			}
+		}
+		b = new(slabBlock)
+		s.block.Store(b)
+	}
+}

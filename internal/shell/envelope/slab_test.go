@@ -1,0 +1,50 @@
+package envelope
+
+import (
+	"bytes"
+	"sync"
+	"testing"
+
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+func codecWith(label, compression string, out Outgoing) *Codec {
+	return New(Settings{Outgoing: func() Outgoing { return out }, Compression: func() string { return compression }}, "a", label, meter.New(nil))
+}
+
+// A transport may keep the packets and append to them, while other goroutines make more.
+func TestPlainPacketsAreThoseOfWrapPacketAndShareNoByte(t *testing.T) {
+	for _, label := range []string{"", "blue"} {
+		c := codecWith(label, "", Outgoing{})
+		var senders sync.WaitGroup
+		for sender := range 4 {
+			senders.Go(func() {
+				checksum := sender%2 == 0
+				message := func(n int) []byte { return bytes.Repeat([]byte{byte(n + sender)}, n) }
+				kept := make([][]byte, 300)
+				for n := range kept {
+					kept[n], _ = c.WrapPlain(message(n), checksum)
+				}
+				for n, got := range kept {
+					user := append([]byte{byte(wire.TypeUser)}, message(n)...)
+					want, _, err := c.WrapPacket(new(Buffers), nil, [][]byte{user}, &swim.Datagram{Checksum: checksum})
+					if err != nil || !bytes.Equal(got, want) || cap(got) != len(got) {
+						t.Errorf("label %q, %d bytes: %x with a capacity of %d, want %x, %v", label, n, got, cap(got), want, err)
+					}
+				}
+			})
+		}
+		senders.Wait()
+	}
+}
+
+func TestNoPlainPacketWithAKeyOrCompression(t *testing.T) {
+	for _, c := range []*Codec{codecWith("", LZW, Outgoing{}), codecWith("", "", Outgoing{Keys: new(seal.Ring)})} {
+		if got, _ := c.WrapPlain([]byte("secret"), false); got != nil {
+			t.Errorf("packet %q", got)
+		}
+	}
+}
