@@ -41,6 +41,15 @@ func (s *stopwatch) stop() {
 	s.bytes += m.TotalAlloc - s.mem0.TotalAlloc
 }
 
+// aside runs f, and does not count its time. Unlike start and stop it does not stop the world, which
+// wakes other threads.
+func (s *stopwatch) aside(f func()) {
+	cpu, wall := processorTime(), time.Now()
+	f()
+	s.wall -= time.Since(wall)
+	s.cpu -= processorTime() - cpu
+}
+
 // report divides by the number of operations.
 func (s *stopwatch) report(operations int) {
 	n := float64(operations)

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"fmt"
 	"runtime"
 	"testing"
 	"time"
@@ -23,6 +24,7 @@ func BenchmarkPacket(b *testing.B) {
 		{"ping", benchPing}, // first, while the acks carry no gossip
 		{"ping-by-each", benchPingByEach},
 		{"send-to-each", benchSendToEach},
+		{"send-to-address", benchSendToAddress},
 		{"stale", benchStale},
 		{"newer", benchNewer},
 		{"suspect+refute", benchSuspectRefute},
@@ -95,14 +97,31 @@ func pings(b *testing.B, n *testNode, batch int, from func() int) {
 	})
 }
 
+// many is the batch of work that takes less than a microsecond. It is large enough for the garbage collector to run.
+const many = 250 * batch
+
 // benchSendToEach: one operation sends a message of the program to another member.
 func benchSendToEach(b *testing.B, n *testNode) {
 	members, msg := n.m.Members(), []byte("a message of some forty bytes for the user")
-	windows(b, batch, window, func(w *stopwatch) {
-		n.expectSent(window)
+	sends(b, n, func(i int) error { return n.m.SendBestEffort(members[i%len(members)], msg) })
+}
+
+// benchSendToAddress: the same with 100 bytes and SendToAddress, as Serf answers a query.
+func benchSendToAddress(b *testing.B, n *testNode) {
+	var to []Address
+	for _, m := range n.m.Members() {
+		to = append(to, m.FullAddress())
+	}
+	msg := make([]byte, 100)
+	sends(b, n, func(i int) error { return n.m.SendToAddress(to[i%len(to)], msg) })
+}
+
+func sends(b *testing.B, n *testNode, send func(i int) error) {
+	windows(b, many, many, func(w *stopwatch) {
+		n.expectSent(many)
 		w.start()
-		for i := range window {
-			if err := n.m.SendBestEffort(members[i%len(members)], msg); err != nil {
+		for i := range many {
+			if err := send(i); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -257,20 +276,48 @@ func benchCompound(b *testing.B, n *testNode) {
 	n.check(0)
 }
 
-// benchUser: a message for the program.
+// benchUser: a message for the program, in a packet of its own. No two messages of a window are equal. Each
+// window uses the memory of the one before, so that all garbage is the library's.
 func benchUser(b *testing.B, n *testNode) {
-	msg := user("a message of some forty bytes for the user")
-	ps := make([]*Packet, window)
-	windows(b, batch, window, func(w *stopwatch) {
-		for i := range ps {
-			ps[i] = n.packet(msg)
-		}
+	sealed, ps := make([][]byte, window), make([]Packet, window)
+	for i := range sealed {
+		sealed[i] = n.f.seal(user(fmt.Sprintf("message %04d of some forty bytes for the user", i)))
+	}
+	w := newStopwatch(b)
+	w.start()
+	for range b.N * many / window {
+		w.aside(func() {
+			now := time.Now()
+			for i := range ps {
+				ps[i] = Packet{Buf: append(ps[i].Buf[:0], sealed[i]...), From: peerAddr, Timestamp: now}
+			}
+		})
 		n.expectUsers(window)
-		w.start()
-		for _, p := range ps {
-			n.give(p)
+		for i := range ps {
+			n.give(&ps[i])
 		}
 		n.awaitUsers()
-		w.stop()
+	}
+	w.stop()
+	w.report(b.N * many)
+}
+
+// BenchmarkFloor measures what the transport and the Delegate cost without a library. Both libraries pay that.
+func BenchmarkFloor(b *testing.B) {
+	onOneProcessor(b)
+	n := &testNode{b: b, t: newMemTransport(), f: plain, delegate: newDelegate()}
+	defer close(n.t.packets)
+	go func() {
+		for p := range n.t.packets {
+			n.delegate.NotifyMsg(p.Buf[1:])
+		}
+	}()
+	b.Run("user", func(b *testing.B) { benchUser(b, n) })
+	b.Run("send-to-address", func(b *testing.B) {
+		buf := make([]byte, 101)
+		sends(b, n, func(int) error {
+			_, err := n.t.WriteToAddress(buf, Address{})
+			return err
+		})
 	})
 }

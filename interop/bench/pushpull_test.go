@@ -15,15 +15,17 @@ import (
 func BenchmarkPushPull(b *testing.B) {
 	for _, f := range []framing{plain, {name: "encrypted+compressed", key: benchKey, compress: true}} {
 		for _, kind := range []string{"identical", "disjoint"} {
-			b.Run(f.name+"/"+kind, func(b *testing.B) { benchPushPull(b, f, 10_000, kind) })
+			b.Run(f.name+"/"+kind, func(b *testing.B) { benchPushPull(b, f, 10_000, 1, kind) })
 		}
 	}
+	b.Run("1000/disjoint", func(b *testing.B) { benchPushPull(b, plain, 1_000, 40, "disjoint") })
 }
 
-func benchPushPull(b *testing.B, f framing, size int, kind string) {
+// benchPushPull makes that many exchanges in one iteration, each with a new node.
+func benchPushPull(b *testing.B, f framing, size, exchanges int, kind string) {
 	onOneProcessor(b)
 	w := newStopwatch(b)
-	for range b.N {
+	for range b.N * exchanges {
 		n := newTestNode(b, f)
 		n.fill(size, nil)
 		request, members := n.peerTable(size, kind)
@@ -36,7 +38,7 @@ func benchPushPull(b *testing.B, f framing, size int, kind string) {
 		n.checkMerged(c.answer, size, members)
 		n.m.Shutdown()
 	}
-	w.report(b.N)
+	w.report(b.N * exchanges)
 	b.ReportMetric(float64(peakOfPushPull(b, f, size, kind)), "peak-heap-bytes")
 }
 

@@ -3,7 +3,6 @@ package bench
 import (
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -46,47 +45,29 @@ func benchReader(b *testing.B, f func()) {
 	w.report(calls)
 }
 
-// benchUnderUpdates calls f while the node handles updates as fast as it can. It reports the median
-// and the 99th percentile of the calls, and by how much the calls slow the updates down.
+// benchUnderUpdates reports the median and the 99th percentile of the calls of f, while the node gets
+// an update for each call. So both libraries handle the same updates, and have the same number of calls.
 func benchUnderUpdates(b *testing.B, n *testNode, f func()) {
-	const updates = 3_000
-	update := func() time.Duration {
-		ps := make([]*Packet, updates)
-		for i := range ps {
-			m := n.nextMember()
-			n.incarnations[m]++
-			ps[i] = n.packet(alive(m, n.incarnations[m], []byte(fmt.Sprint(n.incarnations[m]))))
-		}
+	took := make([]time.Duration, b.N*5_000)
+	ps := make([]*Packet, len(took))
+	for i := range ps {
+		m := n.nextMember()
+		n.incarnations[m]++
+		ps[i] = n.packet(alive(m, n.incarnations[m], []byte(fmt.Sprint(n.incarnations[m]))))
+	}
+	for i, p := range ps {
+		n.give(p)
 		began := time.Now()
-		for _, p := range ps {
-			n.give(p)
+		f()
+		took[i] = time.Since(began)
+		for began = time.Now(); time.Since(began) < 50*time.Microsecond; {
+			// A program does something with what it reads.
 		}
-		n.settle()
-		return time.Since(began)
 	}
-	var alone, read time.Duration
-	var took []time.Duration
-	for range b.N {
-		alone += update()
-		var stop atomic.Bool
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			for !stop.Load() || len(took) < 100 {
-				began := time.Now()
-				f()
-				took = append(took, time.Since(began))
-				time.Sleep(20 * time.Microsecond) // a program does something with what it reads
-			}
-		}()
-		read += update()
-		stop.Store(true)
-		<-done
-	}
+	n.settle()
+	n.check(0)
 	slices.Sort(took)
 	b.ReportMetric(float64(took[len(took)/2].Nanoseconds()), "p50-ns")
 	b.ReportMetric(float64(took[len(took)*99/100].Nanoseconds()), "p99-ns")
-	b.ReportMetric(float64(read.Nanoseconds())/float64(b.N*updates), "update-ns")
-	b.ReportMetric(float64(read)/float64(alone), "slowdown-of-updates")
 	b.ReportMetric(0, "ns/op")
 }

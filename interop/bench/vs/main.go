@@ -1,10 +1,11 @@
 // Command vs runs the benchmarks of interop/bench with this library and with v0.7.0 alternately, and
-// prints the medians as a table in Markdown. In the folder interop/bench:
+// prints the medians as a table in Markdown. It fails if a figure misses its target. In the folder interop/bench:
 //
 //	go run ./vs [-rounds 10] [-bench regexp]
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -27,6 +28,10 @@ func main() {
 		log.Fatal(err)
 	}
 }
+
+// runsForTarget is how often a benchmark with a target runs in each round. The speed of a shared host
+// changes from one run to the next, and that must not decide.
+const runsForTarget = 4
 
 // library is the program with the benchmarks of one library, and its results.
 type library struct {
@@ -59,10 +64,14 @@ func run(rounds int, pattern string) error {
 	for round := range rounds {
 		log.Printf("round %d of %d", round+1, rounds)
 		for _, r := range chosen {
-			for i := range both {
+			runs := 1
+			if targets[r.benchmark] > 0 {
+				runs = runsForTarget
+			}
+			for i := range 2 * runs {
 				l := both[(i+round)%2]
 				// Several rows share a benchmark. Memory hardly varies, and takes minutes to measure.
-				if done := len(l.of(r)); done > round || done > 0 && strings.HasPrefix(r.benchmark, "Living") {
+				if done := len(l.of(r)); done >= (round+1)*runs || done > 0 && strings.HasPrefix(r.benchmark, "Living") {
 					continue
 				}
 				if err := l.measure(r); err != nil {
@@ -72,11 +81,15 @@ func run(rounds int, pattern string) error {
 		}
 	}
 	fmt.Println("| | this library | v0.7.0 | ratio |\n|---|--:|--:|--:|")
+	var missed []error
 	for _, r := range chosen {
 		ours, theirs := median(both[0].of(r)), median(both[1].of(r))
 		fmt.Printf("| %s | %s | %s | %s× |\n", r.what, withUnit(ours, r.unit), withUnit(theirs, r.unit), threeDigits(theirs/ours))
+		if most, ok := targets[r.benchmark]; ok && ours > most*theirs {
+			missed = append(missed, fmt.Errorf("%s: %.2f of v0.7.0's figure; the target is %v at most", r.what, ours/theirs, most))
+		}
 	}
-	return nil
+	return errors.Join(missed...)
 }
 
 func (l *library) of(r row) []float64 { return l.figures[[2]string{r.benchmark, r.unit}] }

@@ -10,6 +10,13 @@ type row struct {
 // cpu is the processor time of all threads.
 const cpu = "cpu-ns/op"
 
+// targets has, by benchmark, the most that this library may take as a share of v0.7.0's figure.
+var targets = map[string]float64{
+	"Packet/plain/user":            0.5,
+	"Packet/plain/send-to-address": 0.5,
+	"PushPull/1000/disjoint":       0.5,
+}
+
 var rows = []row{
 	{"answer a ping, default", "Packet/default/ping", cpu},
 	{"answer a ping", "Packet/plain/ping", cpu},
@@ -22,8 +29,12 @@ var rows = []row{
 	{"read a suspicion and its refutation", "Packet/plain/suspect+refute", cpu},
 	{"read a packet of 20 messages", "Packet/plain/compound20", cpu},
 	{"read a user message", "Packet/plain/user", cpu},
+	{"read a user message: the benchmark's share", "Floor/user", cpu},
 	{"send a user message", "Packet/plain/send-to-each", cpu},
+	{"`SendToAddress` of 100 bytes", "Packet/plain/send-to-address", cpu},
+	{"`SendToAddress` of 100 bytes: the benchmark's share", "Floor/send-to-address", cpu},
 	{"send a gossip packet, default", "Gossip", cpu},
+	{"push/pull of 1,000 new members", "PushPull/1000/disjoint", cpu},
 	{"push/pull of 10,000 known members", "PushPull/plain/identical", cpu},
 	{"push/pull of 10,000 new members", "PushPull/plain/disjoint", cpu},
 	{"push/pull of 10,000 new members: peak heap", "PushPull/plain/disjoint", "peak-heap-bytes"},
