@@ -10,8 +10,8 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
-	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/serf/internal/core"
+	"github.com/swimguard/memberlist/serf/internal/pool"
 )
 
 // Create starts a node. It has no other member until Join, unless its snapshot names some: then it
@@ -83,12 +83,12 @@ func newSerf(original *Config, conf Config) *Serf {
 	if !conf.DisableCoordinates {
 		s.coordinates = newCoordinates(&conf)
 	}
-	s.sends = wait.Pool{Gate: &s.callbacks, Goroutines: 8, Backlog: 4096}
-	s.dials = wait.Pool{Gate: &s.callbacks, Goroutines: 32}
-	s.handlers = wait.Pool{Gate: &s.callbacks, Goroutines: 64, Backlog: 4096}
-	s.builtins = wait.Pool{Gate: &s.fileWriters, Goroutines: 1, Backlog: 256}
-	s.conflicts = wait.Pool{Gate: &s.callbacks, Goroutines: 1, Backlog: 16}
-	s.nameCheck = wait.Pool{Gate: &s.callbacks, Goroutines: 1}
+	s.sends = pool.Pool{Gate: &s.callbacks, Goroutines: 8, Backlog: 4096}
+	s.dials = pool.Pool{Gate: &s.callbacks, Goroutines: 32}
+	s.handlers = pool.Pool{Gate: &s.callbacks, Goroutines: 64, Backlog: 4096}
+	s.builtins = pool.Pool{Gate: &s.fileWriters, Goroutines: 1, Backlog: 256}
+	s.conflicts = pool.Pool{Gate: &s.callbacks, Goroutines: 1, Backlog: 16}
+	s.nameCheck = pool.Pool{Gate: &s.callbacks, Goroutines: 1}
 	return s
 }
 

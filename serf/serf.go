@@ -13,6 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/serf/internal/core"
+	"github.com/swimguard/memberlist/serf/internal/pool"
 	"github.com/swimguard/memberlist/serf/internal/snapshot"
 )
 
@@ -49,12 +50,12 @@ type Serf struct {
 
 	joinTurn turn
 
-	sends     wait.Pool // calls of memberlist, whose transport may block
-	dials     wait.Pool // joins with former members
-	handlers  wait.Pool // OnQuery
-	builtins  wait.Pool // the queries that this package answers
-	conflicts wait.Pool // OnConflict
-	nameCheck wait.Pool // yieldName
+	sends     pool.Pool // calls of memberlist, whose transport may block
+	dials     pool.Pool // joins with former members
+	handlers  pool.Pool // OnQuery
+	builtins  pool.Pool // the queries that this package answers
+	conflicts pool.Pool // OnConflict
+	nameCheck pool.Pool // yieldName
 
 	fileWriters wait.Gate // goroutines that write files; Shutdown waits diskGrace for them
 	callbacks   wait.Gate // goroutines that may be in the program's code; Shutdown waits callbackGrace

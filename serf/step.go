@@ -6,8 +6,8 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/logs"
-	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/serf/internal/core"
+	"github.com/swimguard/memberlist/serf/internal/pool"
 )
 
 // step gives the protocol an input, and carries out its effects. After Shutdown it does nothing.
@@ -107,8 +107,8 @@ func (s *Serf) expire() {
 }
 
 // spawn lets a pool run a job, but not before Create has returned. It returns false if the pool is full.
-func (s *Serf) spawn(pool *wait.Pool, job func()) bool {
-	return pool.Go(func() {
+func (s *Serf) spawn(p *pool.Pool, job func()) bool {
+	return p.Go(func() {
 		if <-s.created; s.ctx.Err() == nil {
 			job()
 		}

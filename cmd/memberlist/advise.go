@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/whatif"
 	"github.com/swimguard/memberlist/internal/human"
@@ -82,7 +83,7 @@ func (c *client) printAdvice(a advice) {
 	if len(a.Flags) > 0 {
 		rows = append(rows, row(strings.Join(a.Flags, " "), a.Advised))
 	}
-	human.Table(c.out, rows)
+	display.Table(c.out, rows)
 	if runs, took := a.Checked.Runs, a.Checked.Reported; runs == 0 {
 		c.say("The times hold in nine cases of ten. -check simulates them, and the false alarms.")
 	} else if len(took) == runs {

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/version"
 )
@@ -65,7 +66,7 @@ func runAgent(c *client, fs *flag.FlagSet, load func([]string, func(string) (str
 			rows = append(rows, []string{s.Name, cmp.Or(s.Value, noValue), s.Source})
 		}
 		if c.json = o.JSON; !c.printedJSON(map[string]any{"config": o.Settings}) {
-			human.Table(c.out, rows)
+			display.Table(c.out, rows)
 		}
 		return nil
 	}

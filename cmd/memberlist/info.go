@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/status"
 )
@@ -27,7 +28,7 @@ var infoVerb = verb{
 			if err = cmp.Or(errOwn, err); err != nil || c.printedJSON(map[string]any{"node": node, "agent": own, "settings": settings}) {
 				return err
 			}
-			human.Table(c.out, [][]string{
+			display.Table(c.out, [][]string{
 				{"member", node.Status},
 				{"view", node.ViewHash + ", the same on all members that agree"},
 				{"agent", fmt.Sprintf("%s, up %s, map %s", own.Version, human.Duration(node.Now.Sub(node.Started)), node.Map)},

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/internal/human"
 )
 
@@ -59,7 +60,7 @@ func (c *client) printKeys(all agent.Keys) {
 		}
 		rows = append(rows, []string{k.ID, count(k.Installed, all.Members), count(k.Primary, all.Members), cmp.Or(missing, noValue)})
 	}
-	human.Table(c.out, rows)
+	display.Table(c.out, rows)
 	for _, member := range slices.Sorted(maps.Keys(all.Problems)) {
 		c.say("%s: %s", human.Name(member), all.Problems[member])
 	}

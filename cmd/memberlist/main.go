@@ -23,8 +23,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfcli"
-	"github.com/swimguard/memberlist/internal/human"
 )
 
 // streams are the standard streams of the process or of a test.
@@ -89,7 +89,7 @@ func findVerb(name string) (verb, error) {
 	} else if strings.HasPrefix(name, "-") {
 		return verb{}, usagef("unknown verb %q; flags stand behind the verb", name)
 	}
-	return verb{}, usagef("unknown verb %q%s", name, human.Hint("%q", cmp.Or(verbsMeant[name], name), verbNames()))
+	return verb{}, usagef("unknown verb %q%s", name, display.Hint("%q", cmp.Or(verbsMeant[name], name), verbNames()))
 }
 
 func verbNames() (names []string) {

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
-	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -98,7 +98,7 @@ func (c *client) printMap(m *mapView, picture string) error {
 		c.say("%d columns are too many for a terminal; use -png FILE, -depth 1, or -open GROUP in place of -by member", n)
 	default:
 		c.say("%s", m.title())
-		human.Table(c.out, m.table())
+		display.Table(c.out, m.table())
 		if legend := m.legend(); legend != "" {
 			c.say("%s", legend)
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfcli"
 	"github.com/swimguard/memberlist/internal/human"
@@ -105,7 +106,7 @@ func (c *client) printMembers(members []status.Member, states map[string]int) {
 		}
 		rows = append(rows, []string{human.Name(m.Name), m.Addr, m.State, age(m.Since), rtt, loss, tags})
 	}
-	human.Table(c.out, rows)
+	display.Table(c.out, rows)
 	var counts []string
 	for _, state := range memberStates {
 		if states[state] > 0 {

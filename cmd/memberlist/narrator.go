@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 )
 
 // narrator prints the text of the demo.
@@ -75,5 +75,5 @@ func (n *narrator) table(rows [][]string) {
 	for i, row := range rows {
 		rows[i] = append([]string{""}, row...) // an empty column indents the table
 	}
-	human.Table(n.w, rows)
+	display.Table(n.w, rows)
 }

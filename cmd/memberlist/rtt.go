@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/linkmap"
@@ -42,7 +43,7 @@ Without members it shows the agent's best and worst round trips.`,
 			}
 			if !c.printedJSON(map[string]any{"now": now, "there": past.There, "back": past.Back}) {
 				c.say("%s", pathLine(now))
-				human.Table(c.out, [][]string{
+				display.Table(c.out, [][]string{
 					{"FROM", "TO", "LAST", "P50", "P90", "LOSS", "USUAL", "SAMPLES IN " + human.Duration(since)},
 					pastRow(now.From, now.To, past.There), pastRow(now.To, now.From, past.Back),
 				})
@@ -107,7 +108,7 @@ func (c *client) ownRoundTrips() error {
 		row := func(rank string, m status.Member) []string {
 			return []string{rank, human.Name(m.Name), measured(m.RTT), age(m.Measured) + " ago"}
 		}
-		human.Table(c.out, [][]string{{"RANK", "NAME", "RTT", "MEASURED"}, row("best", best), row("median", median), row("worst", worst)})
+		display.Table(c.out, [][]string{{"RANK", "NAME", "RTT", "MEASURED"}, row("best", best), row("median", median), row("worst", worst)})
 		c.say("%s measured", human.Count(n, "member"))
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/linkmap"
 )
@@ -36,7 +37,7 @@ func isTerminal(w io.Writer) bool {
 		w = checked.Writer
 	}
 	term := os.Getenv("TERM")
-	return term != "" && term != "dumb" && human.IsDevice(w)
+	return term != "" && term != "dumb" && display.IsDevice(w)
 }
 
 // measured returns a round trip as text, or noValue if it is zero.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
 )
@@ -84,7 +85,7 @@ func (v verb) usage(w io.Writer) {
 // printedJSON prints value and reports true if -json is given.
 func (c *client) printedJSON(value any) bool {
 	if c.json {
-		human.JSON(c.out, value)
+		display.JSON(c.out, value)
 	}
 	return c.json
 }

@@ -96,3 +96,24 @@ func TextOrBase64(b []byte) (text, encoded string) {
 	}
 	return "", base64.StdEncoding.EncodeToString(b)
 }
+
+// Text escapes what is not printable, so that text from the network cannot control a terminal or begin a new line.
+func Text(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if unicode.IsPrint(r) {
+			b.WriteRune(r)
+		} else {
+			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		}
+	}
+	return b.String()
+}
+
+// Count returns "1 member" or "2 members".
+func Count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return strconv.Itoa(n) + " " + noun
+}

@@ -1,4 +1,4 @@
-// Package wait has the ways in which goroutines of this module wait: for other goroutines (Gate, Pool),
+// Package wait has the ways in which goroutines of this module wait: for other goroutines (Gate),
 // for an entry of a queue (Progress), and for time (Sleep, Backoff). Queue holds what waits for a goroutine.
 package wait
 

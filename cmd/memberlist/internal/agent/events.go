@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/status"
 )
@@ -63,7 +64,7 @@ func (a *Agent) openOutput() {
 // print writes a line to standard output. It never waits.
 func (a *Agent) print(l Line) {
 	if l.ID, l.Time = 0, cmp.Or(l.Time, time.Now()); a.o.JSON || a.o.events == "json" {
-		human.JSON(a.process.Out, l)
+		display.JSON(a.process.Out, l)
 	} else if !a.o.serf.named || a.o.stdin || a.o.events != "" { // Serf's agent has its events in the log
 		fmt.Fprintln(a.process.Out, l.Format(timeLayout))
 	}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
 )
@@ -168,7 +169,7 @@ func CheckVariables(fs *flag.FlagSet, environ []string) error {
 			if own := serfFlags[cmp.Or(serfKeys[typed], strings.ReplaceAll(typed, "_", "-"))]; own != "" {
 				return fmt.Errorf("unknown variable %s; use %s", name, variableOf(own))
 			}
-			return fmt.Errorf("unknown variable %s%s", name, human.Hint(variablePrefix+"%s", rest, known))
+			return fmt.Errorf("unknown variable %s%s", name, display.Hint(variablePrefix+"%s", rest, known))
 		}
 	}
 	return nil
@@ -239,7 +240,7 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 			for _, name := range option.Names(l.flags) {
 				known = append(known, name, strings.ReplaceAll(name, "-", "_"))
 			}
-			return fmt.Errorf("%s: unknown key %q%s", path, key, human.Hint("%q", key, known))
+			return fmt.Errorf("%s: unknown key %q%s", path, key, display.Hint("%q", key, known))
 		case isSingle(f) && len(values) > 1:
 			return fmt.Errorf("%s: %s takes one value", path, key)
 		case len(values) == 0:

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/usertext"
 )
@@ -33,7 +34,7 @@ func Parse(fs *flag.FlagSet, words []string) (args []string, err error) {
 			name, _, _ = strings.Cut(name, " ")
 			return nil, fmt.Errorf("unknown flag: -%s and what follows it are one word; leave out the quotes around both", name)
 		case f == nil:
-			return nil, fmt.Errorf("unknown flag -%s%s", name, human.Hint("-%s", name, Names(fs)))
+			return nil, fmt.Errorf("unknown flag -%s%s", name, display.Hint("-%s", name, Names(fs)))
 		case hasText:
 		case IsSwitch(f):
 			text = "true"

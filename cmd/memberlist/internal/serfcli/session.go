@@ -14,6 +14,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfrpc"
 	"github.com/swimguard/memberlist/internal/human"
 )
@@ -49,7 +50,7 @@ func (s *session) connect() (err error) {
 
 // harmless returns a member's text as it is for a pipe or a file, and without control characters for a terminal.
 func (s *session) harmless(text string) string {
-	if !human.IsDevice(s.out) {
+	if !display.IsDevice(s.out) {
 		return text
 	}
 	return regexp.MustCompile("[^\n\t]+").ReplaceAllStringFunc(text, human.Text)
@@ -115,7 +116,7 @@ func printJSON(w io.Writer, value any) error {
 	return encoder.Encode(value)
 }
 
-// columns aligns rows of equal length, with two blanks between the columns. Unlike human.Table, it keeps the blanks
+// columns aligns rows of equal length, with two blanks between the columns. Unlike display.Table, it keeps the blanks
 // before an empty last cell, as Serf does.
 func columns(rows [][]string) string {
 	widths := map[int]int{}

@@ -1,4 +1,5 @@
-package human
+// Package display writes what only the command prints: tables, lines of JSON, and hints at a mistyped word.
+package display
 
 import (
 	"encoding/json"
@@ -7,24 +8,11 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
-)
 
-// Text escapes what is not printable, so that text from the network cannot control a terminal or begin a new line.
-func Text(text string) string {
-	var b strings.Builder
-	for _, r := range text {
-		if unicode.IsPrint(r) {
-			b.WriteRune(r)
-		} else {
-			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
-		}
-	}
-	return b.String()
-}
+	"github.com/swimguard/memberlist/internal/human"
+)
 
 // IsDevice reports whether w is a terminal or another device, and not a pipe or a file.
 func IsDevice(w io.Writer) bool {
@@ -33,29 +21,21 @@ func IsDevice(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// Table writes rows in columns that are two blanks apart. The cells pass through Text.
+// Table writes rows in columns that are two blanks apart. The cells pass through human.Text.
 func Table(w io.Writer, rows [][]string) {
 	widths := map[int]int{}
 	for _, row := range rows {
 		for i := range len(row) - 1 { // the last cell of a short row may be longer than its column
-			widths[i] = max(widths[i], utf8.RuneCountInString(Text(row[i])))
+			widths[i] = max(widths[i], utf8.RuneCountInString(human.Text(row[i])))
 		}
 	}
 	for _, row := range rows {
 		var line strings.Builder
 		for i, cell := range row {
-			fmt.Fprintf(&line, "%-*s  ", widths[i], Text(cell))
+			fmt.Fprintf(&line, "%-*s  ", widths[i], human.Text(cell))
 		}
 		fmt.Fprintln(w, strings.TrimRight(line.String(), " "))
 	}
-}
-
-// Count returns "1 member" or "2 members".
-func Count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return strconv.Itoa(n) + " " + noun
 }
 
 // Nearest returns the known word that takes the fewest edits to become word. known must not be empty.

@@ -1,16 +1,21 @@
-package wait
+// Package pool runs the jobs of package serf that may wait.
+package pool
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/swimguard/memberlist/internal/wait"
+)
 
 // Pool runs jobs on goroutines that exist only while there are jobs. With one goroutine the jobs run in order.
 type Pool struct {
-	Gate       *Gate // counts the goroutines; when it is closed, no further job starts
-	Goroutines int   // at most
-	Backlog    int   // jobs that may wait for a goroutine
+	Gate       *wait.Gate // counts the goroutines; when it is closed, no further job starts
+	Goroutines int        // at most
+	Backlog    int        // jobs that may wait for a goroutine
 
 	mu      sync.Mutex // leaf
 	running int
-	waiting Queue[func()]
+	waiting wait.Queue[func()]
 }
 
 // Go starts a job or lets it wait. It returns false if the backlog is full.
