@@ -10,6 +10,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/keyfile/safefile"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
@@ -116,7 +117,7 @@ func (k *KeyManager) save(ring *memberlist.Keyring) error {
 	if keyfile.HasLines(path) { // its owner appends keys, which would break a JSON list
 		text = []byte(strings.Join(encodeKeys(ring), "\n") + "\n")
 	}
-	err := keyfile.Replace(path, text, 0o600)
+	err := safefile.Replace(path, text, 0o600)
 	k.unsaved = err != nil
 	return err
 }

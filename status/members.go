@@ -13,7 +13,6 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
-	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/linkmap"
 	"github.com/swimguard/memberlist/serf"
 )
@@ -140,7 +139,7 @@ func (s *Server) note(n *memberlist.Node) Event {
 	m := Member{Name: n.Name, Addr: n.Address(), Self: n.Name == s.self, Tags: serf.TagsOf(n)}
 	m.Group = s.groupOf(n, m.Tags)
 	if m.Tags == nil {
-		m.Meta, m.MetaBase64 = human.TextOrBase64(n.Meta)
+		m.Meta, m.MetaBase64 = httpapi.TextOrBase64(n.Meta)
 	}
 	e := Event{Event: "updated", Name: m.Name, Addr: m.Addr, Tags: m.Tags, Meta: m.Meta, MetaBase64: m.MetaBase64}
 	why, _ := s.list.Explain(n.Name)

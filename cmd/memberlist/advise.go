@@ -88,7 +88,7 @@ func (c *client) printAdvice(a advice) {
 		c.say("The times hold in nine cases of ten. -check simulates them, and the false alarms.")
 	} else if len(took) == runs {
 		c.say("Simulated %d times: reported after %s to %s, and %s in %s.",
-			runs, human.Duration(took[0]), human.Duration(took[runs-1]), human.Count(a.Checked.FalseAlarms, "false alarm"), human.Duration(a.Checked.Lasted))
+			runs, human.Duration(took[0]), human.Duration(took[runs-1]), display.Count(a.Checked.FalseAlarms, "false alarm"), human.Duration(a.Checked.Lasted))
 	}
 }
 

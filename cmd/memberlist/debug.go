@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
-	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/status"
 )
 
@@ -47,7 +47,7 @@ but no keys, tokens, handlers, webhook addresses or payloads.`,
 				return err
 			}
 			if !c.printedJSON(map[string]any{"path": *path, "bytes": len(archive), "files": names, "missing": missing}) {
-				c.say("wrote %s, %s: %s", *path, human.Size(float64(len(archive))), strings.Join(names, " "))
+				c.say("wrote %s, %s: %s", *path, display.Size(float64(len(archive))), strings.Join(names, " "))
 				c.say("left out: keys, tokens, handlers, webhook addresses, payloads")
 				for _, why := range missing {
 					c.say("missing: %s", why)

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
-	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/httpapi"
 )
 
 var eventVerb = verb{
@@ -26,6 +26,6 @@ var eventVerb = verb{
 func (c *client) readMessage(m *agent.Message, args []string) error {
 	payload, err := c.argOrInput(strings.Join(args[1:], ""))
 	m.Topic = args[0]
-	m.Payload, m.PayloadBase64 = human.TextOrBase64(payload)
+	m.Payload, m.PayloadBase64 = httpapi.TextOrBase64(payload)
 	return err
 }

@@ -33,9 +33,9 @@ var infoVerb = verb{
 				{"view", node.ViewHash + ", the same on all members that agree"},
 				{"agent", fmt.Sprintf("%s, up %s, map %s", own.Version, human.Duration(node.Now.Sub(node.Started)), node.Map)},
 				{"health", fmt.Sprintf("%d (0 is good), %s", node.Health, isOrNot(node.Doubtful, "in doubt"))},
-				{"packets", fmt.Sprintf("in %s/s, out %s/s, %s", human.Size(own.In), human.Size(own.Out), isOrNot(own.Encrypted, "encrypted"))},
-				{"waiting", fmt.Sprintf("%s for gossip, %s", human.Count(own.Queue, "message"), human.Count(node.EventBacklog, "event"))},
-				{"settings", fmt.Sprintf("compared on %d of %s", settings.Answered, human.Count(settings.Members, "member"))},
+				{"packets", fmt.Sprintf("in %s/s, out %s/s, %s", display.Size(own.In), display.Size(own.Out), isOrNot(own.Encrypted, "encrypted"))},
+				{"waiting", fmt.Sprintf("%s for gossip, %s", display.Count(own.Queue, "message"), display.Count(node.EventBacklog, "event"))},
+				{"settings", fmt.Sprintf("compared on %d of %s", settings.Answered, display.Count(settings.Members, "member"))},
 			})
 			if slices.ContainsFunc(own.Config, func(s agent.Setting) bool { return s.Name == "plaintext" && s.Value != "refuse" }) {
 				c.say(`warning: a stranger can join, because this agent accepts plaintext; "memberlist keys" names the next step`)
@@ -68,6 +68,6 @@ func isOrNot(is bool, what string) string {
 func (c *client) printDifferences(setting string, members map[string][]string) {
 	values := slices.SortedFunc(maps.Keys(members), func(a, b string) int { return cmp.Or(len(members[b])-len(members[a]), cmp.Compare(a, b)) })
 	for i := 1; i < len(values); i++ {
-		c.say("configuration differs: %s is %s on %s, but %s on %s", setting, values[i], human.Names(members[values[i]]), values[0], human.Count(len(members[values[0]]), "other"))
+		c.say("configuration differs: %s is %s on %s, but %s on %s", setting, values[i], human.Names(members[values[i]]), values[0], display.Count(len(members[values[0]]), "other"))
 	}
 }

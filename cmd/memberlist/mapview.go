@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/caption"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/heatmap"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/probelog"
@@ -155,7 +156,7 @@ func (m *mapView) verdict() (lines []string) {
 	for _, f := range m.Findings {
 		lines = append(lines, findingLine(f))
 	}
-	logs := fmt.Sprintf("read the probe logs of %d of %s", m.Coverage.Logs, human.Count(m.Coverage.Members, "living member"))
+	logs := fmt.Sprintf("read the probe logs of %d of %s", m.Coverage.Logs, display.Count(m.Coverage.Members, "living member"))
 	if m.Coverage.Pending > 0 {
 		logs += fmt.Sprintf("; %d are not complete yet, so ask again", m.Coverage.Pending)
 	}

@@ -113,5 +113,5 @@ func (c *client) printMembers(members []status.Member, states map[string]int) {
 			counts = append(counts, fmt.Sprintf("%d %s", states[state], state))
 		}
 	}
-	c.say("%s: %s", human.Count(len(members), "member"), strings.Join(counts, ", "))
+	c.say("%s: %s", display.Count(len(members), "member"), strings.Join(counts, ", "))
 }

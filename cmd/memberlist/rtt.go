@@ -109,7 +109,7 @@ func (c *client) ownRoundTrips() error {
 			return []string{rank, human.Name(m.Name), measured(m.RTT), age(m.Measured) + " ago"}
 		}
 		display.Table(c.out, [][]string{{"RANK", "NAME", "RTT", "MEASURED"}, row("best", best), row("median", median), row("worst", worst)})
-		c.say("%s measured", human.Count(n, "member"))
+		c.say("%s measured", display.Count(n, "member"))
 	}
 	return nil
 }

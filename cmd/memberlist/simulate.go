@@ -4,6 +4,7 @@ import (
 	"flag"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/whatif"
 	"github.com/swimguard/memberlist/internal/human"
@@ -54,7 +55,7 @@ func (c *client) simulate(given whatif.Cluster, r whatif.Run) error {
 			c.say("%d paused for %s: %d reported as failed.", r.Pause, human.Duration(r.PauseFor), result.PausedFailed)
 		}
 		c.say("%d healthy: %d reported as failed in %s.", given.Members-r.Kill-r.Silence-r.Pause, result.HealthyFailed, human.Duration(r.Lasts))
-		c.say("A member sends %.1f packets and %s a second. Repeat with -seed %d.", result.Packets, human.Size(result.Bytes), r.Seed)
+		c.say("A member sends %.1f packets and %s a second. Repeat with -seed %d.", result.Packets, display.Size(result.Bytes), r.Seed)
 	}
 	return noIf(result.HealthyFailed+result.Killed.Missed+result.Silenced.Missed > 0)
 }

@@ -3,6 +3,7 @@ package httpapi
 
 import (
 	"cmp"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/swimguard/memberlist"
 )
@@ -167,4 +169,12 @@ func (p *Params) Choice(name string, choices ...string) string {
 	return read(p, name, choices[0], "one of "+strings.Join(choices, ", "), func(text string) (string, bool) {
 		return text, slices.Contains(choices, text)
 	})
+}
+
+// TextOrBase64 returns b as text if it is valid UTF-8, and otherwise in base64, because JSON would change it.
+func TextOrBase64(b []byte) (text, encoded string) {
+	if utf8.Valid(b) {
+		return string(b), ""
+	}
+	return "", base64.StdEncoding.EncodeToString(b)
 }

@@ -1,8 +1,7 @@
-// Package human writes durations, sizes, shares and names for people, in one way everywhere.
+// Package human writes durations, shares and names for people, in one way everywhere.
 package human
 
 import (
-	"encoding/base64"
 	"fmt"
 	"strconv"
 	"strings"
@@ -42,18 +41,6 @@ func twoUnits(large time.Duration, largeUnit string, small time.Duration, smallU
 	return fmt.Sprintf("%d%s%d%s", large, largeUnit, small, smallUnit)
 }
 
-// Size returns a number of bytes as 353 B, 1.6 KB or 13 MB. A KB has 1,000 bytes.
-func Size(bytes float64) string {
-	units := []string{"B", "KB", "MB", "GB"}
-	for ; bytes >= 999.5 && len(units) > 1; units = units[1:] {
-		bytes /= 1000
-	}
-	if bytes < 9.95 && units[0] != "B" {
-		return fmt.Sprintf("%.1f %s", bytes, units[0])
-	}
-	return fmt.Sprintf("%.0f %s", bytes, units[0])
-}
-
 // Percent returns a share from 0 to 1 as 0%, 0.5% or 12%. Only 0 is written as 0%.
 func Percent(share float64) string {
 	if share > 0 && share < 0.0995 {
@@ -89,14 +76,6 @@ func List(names []string, write func(string) string) string {
 	return text
 }
 
-// TextOrBase64 returns b as text if it is valid UTF-8, and otherwise in base64, because JSON would change it.
-func TextOrBase64(b []byte) (text, encoded string) {
-	if utf8.Valid(b) {
-		return string(b), ""
-	}
-	return "", base64.StdEncoding.EncodeToString(b)
-}
-
 // Text escapes what is not printable, so that text from the network cannot control a terminal or begin a new line.
 func Text(text string) string {
 	var b strings.Builder
@@ -108,12 +87,4 @@ func Text(text string) string {
 		}
 	}
 	return b.String()
-}
-
-// Count returns "1 member" or "2 members".
-func Count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return strconv.Itoa(n) + " " + noun
 }

@@ -15,14 +15,6 @@ func TestDuration(t *testing.T) {
 	}
 }
 
-func TestSize(t *testing.T) {
-	for in, want := range map[float64]string{0: "0 B", 353.4: "353 B", 999.6: "1.0 KB", 9960: "10 KB", 13e6: "13 MB", 2e12: "2000 GB"} {
-		if got := Size(in); got != want {
-			t.Errorf("%v: %s, want %s", in, got, want)
-		}
-	}
-}
-
 func TestPercent(t *testing.T) {
 	for in, want := range map[float64]string{0: "0%", 1e-5: "0.1%", 0.005: "0.5%", 0.0999: "10%", 1: "100%"} {
 		if got := Percent(in); got != want {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/keyfile/safefile"
 )
 
 func TestEditedFileSaysTheSame(t *testing.T) {
@@ -42,7 +42,7 @@ func TestHugeFileIsRefused(t *testing.T) {
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Truncate(path, keyfile.MaxSnapshot+1); err != nil {
+	if err := os.Truncate(path, safefile.MaxSnapshot+1); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := Open(path, 1, false); !strings.Contains(fmt.Sprint(err), "is larger than 67108864 bytes") {

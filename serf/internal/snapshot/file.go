@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/keyfile/safefile"
 	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
@@ -57,7 +57,7 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 	f := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState()}
 	f.changed, f.requests = make(chan struct{}, 1), make(chan chan struct{})
 	in, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
-	if keyfile.IsDiskFault(err) { // Flush reports that, until the disk works again
+	if safefile.IsDiskFault(err) { // Flush reports that, until the disk works again
 		f.unwritable = true
 		if in, err = os.Open(path); errors.Is(err, os.ErrNotExist) {
 			return f, bad, nil
@@ -70,7 +70,7 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 	if info, err := in.Stat(); err != nil || !info.Mode().IsRegular() {
 		return nil, bad, fmt.Errorf("failed to stat snapshot: %w", cmp.Or(err, errors.New("not a regular file")))
 	}
-	text, err := readAll(in, max(keyfile.MaxSnapshot, 2*int64(min(compactAt, 1<<29))))
+	text, err := readAll(in, max(safefile.MaxSnapshot, 2*int64(min(compactAt, 1<<29))))
 	if err != nil {
 		return nil, bad, fmt.Errorf("failed to read snapshot: %w", err)
 	}
@@ -92,7 +92,7 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 		bad.Lines++
 	}
 	if bad.Lines > 0 { // the path may name another program's file
-		if bad.CopyErr = keyfile.Replace(path+".bad", text, 0o600); bad.CopyErr != nil && len(f.state.Alive) == 0 {
+		if bad.CopyErr = safefile.Replace(path+".bad", text, 0o600); bad.CopyErr != nil && len(f.state.Alive) == 0 {
 			return nil, bad, fmt.Errorf("%s is no snapshot, and could not be copied: %w", path, bad.CopyErr)
 		}
 		f.rewrite = true
@@ -236,7 +236,7 @@ func (f *File) Flush() (Written, error) {
 
 	if long || !intact {
 		text := state.compacted()
-		if err = keyfile.Replace(f.path, text, fileMode); err == nil {
+		if err = safefile.Replace(f.path, text, fileMode); err == nil {
 			f.size = int64(len(text))
 			if foreign {
 				return Reclaimed, nil

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/status"
@@ -88,7 +89,7 @@ func (a *Agent) serveJoin(ctx context.Context, r JoinRequest) (any, error) {
 		return nil, badRequest(errors.New("give addresses as host[:port]; srv: and file: are for the agent's -join"))
 	}
 	answered, err := a.join(ctx, r.Addresses, false)
-	return Done{fmt.Sprintf("joined through %s; the cluster has %s", human.Count(answered, "member"), human.Count(a.list.NumMembers(), "member"))}, a.o.explainJoin(err)
+	return Done{fmt.Sprintf("joined through %s; the cluster has %s", display.Count(answered, "member"), display.Count(a.list.NumMembers(), "member"))}, a.o.explainJoin(err)
 }
 
 func (a *Agent) serveLeave(r *http.Request) (any, error) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/serf"
@@ -60,7 +61,7 @@ func sendError(err error) error {
 // messageEvent returns the event for a user event, a query or an answer.
 func messageEvent(kind, from, topic string, payload []byte) status.Event {
 	e := status.Event{Time: time.Now(), Event: kind, Name: from, Topic: topic}
-	e.Payload, e.PayloadBase64 = human.TextOrBase64(payload)
+	e.Payload, e.PayloadBase64 = httpapi.TextOrBase64(payload)
 	return e
 }
 
@@ -72,7 +73,7 @@ func (a *Agent) serveEvent(_ context.Context, m Message) (any, error) {
 	if len(m.Tags)+len(m.Members) > 0 {
 		return nil, badRequest(errors.New("tags and members are for queries; an event goes to all members"))
 	}
-	return Done{"on its way to " + human.Count(a.list.NumMembers(), "member")}, sendError(a.node.UserEvent(m.Topic, payload, false))
+	return Done{"on its way to " + display.Count(a.list.NumMembers(), "member")}, sendError(a.node.UserEvent(m.Topic, payload, false))
 }
 
 // ask sends a query. The sequence has a line for each answer, and the result unless ctx has ended.

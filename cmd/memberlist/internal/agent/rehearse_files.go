@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/keyfile/safefile"
 	"github.com/swimguard/memberlist/serf"
 )
 
@@ -97,7 +97,7 @@ func (r rehearsal) snapshot() error {
 	if isMissing(path) {
 		denied = mayMake(linkTarget(path))
 	}
-	if keyfile.IsDiskFault(denied) {
+	if safefile.IsDiskFault(denied) {
 		r.log.Warn("the snapshot cannot be written", "err", denied)
 	} else if denied != nil {
 		r.log.Warn(noSnapshot, "err", denied)
@@ -146,10 +146,10 @@ func copySnapshot(to, from string) error {
 		return err
 	}
 	defer out.Close()
-	if info, err := in.Stat(); err == nil && info.Size() > keyfile.MaxSnapshot {
-		return out.Truncate(keyfile.MaxSnapshot + 1)
+	if info, err := in.Stat(); err == nil && info.Size() > safefile.MaxSnapshot {
+		return out.Truncate(safefile.MaxSnapshot + 1)
 	}
-	_, err = io.Copy(out, io.LimitReader(in, keyfile.MaxSnapshot+1))
+	_, err = io.Copy(out, io.LimitReader(in, safefile.MaxSnapshot+1))
 	return err
 }
 
@@ -197,7 +197,7 @@ func linkTarget(path string) string {
 	return filepath.Join(filepath.Dir(path), target)
 }
 
-// mayReplace returns why keyfile.Replace would fail.
+// mayReplace returns why safefile.Replace would fail.
 func mayReplace(path string) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target

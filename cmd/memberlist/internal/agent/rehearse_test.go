@@ -10,13 +10,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/keyfile/safefile"
 )
 
 func TestPrintConfigFindsWhatTheStartWould(t *testing.T) {
 	inFolderWith(t, map[string]string{"seeds": "a:x", "good": "a:1", "huge": "", "empty": "", "tags": "{}", "tags.base": "{", "d/key.yaml": "", "junk": "junk\n", "junk.bad/a": "",
 		"label": `{"label": "prod"}`, "blank": `{"label": ""}`})
-	if err := os.Truncate("huge", keyfile.MaxSnapshot+1); err != nil {
+	if err := os.Truncate("huge", safefile.MaxSnapshot+1); err != nil {
 		t.Fatal(err)
 	}
 	for args, want := range map[string]string{

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/keyfile/safefile"
 	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/serf"
 )
@@ -158,7 +158,7 @@ func (s *tagStore) save(tags Tags) {
 	write := func(path string, saved *Tags, tags Tags) error {
 		tags = rebase(tags, nil, nil) // not nil, which would be written as null
 		text, _ := json.MarshalIndent(tags, "", "  ")
-		err := keyfile.Replace(path, text, 0o644)
+		err := safefile.Replace(path, text, 0o644)
 		if err == nil {
 			*saved = tags
 		}

@@ -1,4 +1,4 @@
-// Package display writes what only the command prints: tables, lines of JSON, and hints at a mistyped word.
+// Package display writes what only the command prints: tables, sizes, lines of JSON, and hints at a mistyped word.
 package display
 
 import (
@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -75,4 +76,24 @@ var rawControls = regexp.MustCompile(`[\x7f-\x9f]`)
 func JSON(w io.Writer, value any) {
 	line, _ := json.Marshal(value)
 	fmt.Fprintln(w, rawControls.ReplaceAllStringFunc(string(line), func(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) }))
+}
+
+// Size returns a number of bytes as 353 B, 1.6 KB or 13 MB. A KB has 1,000 bytes.
+func Size(bytes float64) string {
+	units := []string{"B", "KB", "MB", "GB"}
+	for ; bytes >= 999.5 && len(units) > 1; units = units[1:] {
+		bytes /= 1000
+	}
+	if bytes < 9.95 && units[0] != "B" {
+		return fmt.Sprintf("%.1f %s", bytes, units[0])
+	}
+	return fmt.Sprintf("%.0f %s", bytes, units[0])
+}
+
+// Count returns "1 member" or "2 members".
+func Count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return strconv.Itoa(n) + " " + noun
 }

@@ -24,3 +24,11 @@ func TestNearest(t *testing.T) {
 		}
 	}
 }
+
+func TestSize(t *testing.T) {
+	for in, want := range map[float64]string{0: "0 B", 353.4: "353 B", 999.6: "1.0 KB", 9960: "10 KB", 13e6: "13 MB", 2e12: "2000 GB"} {
+		if got := Size(in); got != want {
+			t.Errorf("%v: %s, want %s", in, got, want)
+		}
+	}
+}

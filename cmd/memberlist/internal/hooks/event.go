@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 )
@@ -55,7 +55,7 @@ func FromSerf(e serf.Event) (all []Event) {
 	case *serf.Query:
 		out.Topic, out.ltime, out.payload, out.Name, out.query = e.Name, e.LTime, e.Payload, e.SourceNode(), e
 	}
-	out.Payload, out.PayloadBase64 = human.TextOrBase64(out.payload)
+	out.Payload, out.PayloadBase64 = httpapi.TextOrBase64(out.payload)
 	return []Event{out}
 }
 

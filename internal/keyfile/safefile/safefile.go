@@ -1,4 +1,5 @@
-package keyfile
+// Package safefile writes the files that a node keeps for its restart: keys, tags and the snapshot.
+package safefile
 
 import (
 	"bytes"
