@@ -23,8 +23,10 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/pushpull"
 	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/shell/stream"
+	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // Create starts a node. Its cluster has no other member until Join connects it with
@@ -104,14 +106,16 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 	// The loops begin after Start, because before it this node could not answer.
 	m.life.Loop(func() { packet.Serve(m.reader, transport.PacketCh()) })
 	m.life.Loop(func() { m.streams.Serve(transport.StreamCh(), m.pushPull.Answer) })
-	m.life.Loop(func() { m.driver.Run(p) })
 	if keys != nil {
 		m.life.Loop(m.keyLoop)
 	}
+	var timer wait.Timer
 	if t, ok := transport.(*NetTransport); ok {
 		reader := m.reader
 		t.deliverTo(func(p *Packet) { reader.Receive((*packet.Packet)(p)) })
+		timer = sockets.NewTimer(m.life.Context()) // real sockets, so the clock is real too
 	}
+	m.life.Loop(func() { m.driver.Run(p, timer) })
 	return m, nil
 }
 

@@ -60,7 +60,7 @@ type NetTransport struct {
 
 	// Packets to IPv4 and to IPv6 addresses are sent from these sockets. One is nil if no
 	// bind address serves its family.
-	udp4, udp6   *net.UDPConn
+	udp4, udp6   *sockets.UDP
 	addr4, addr6 netip.Addr // their bind addresses, from which streams come too
 
 	bridge sockets.Bridge
@@ -395,7 +395,7 @@ const (
 )
 
 // receiveLoop delivers the packets that arrive at conn.
-func (t *NetTransport) receiveLoop(conn *net.UDPConn) {
+func (t *NetTransport) receiveLoop(conn *sockets.UDP) {
 	buf := make([]byte, datagramMax)
 	var own udpPacket // used again for each packet, because the handler does not keep it
 	var pause wait.Backoff
@@ -424,6 +424,7 @@ func (t *NetTransport) receiveLoop(conn *net.UDPConn) {
 			(*handle)(own.fill(buf[:n:n], from, received))
 			continue
 		}
+		sockets.Rouse()
 		select {
 		case t.packets <- new(udpPacket).fill(bytes.Clone(buf[:n]), from, received):
 		case <-t.running.Done():

@@ -28,7 +28,7 @@ const (
 type Pair struct {
 	Addr netip.Addr // as configured; IPv4 never in IPv6 form
 	TCP  *net.TCPListener
-	UDP  *net.UDPConn
+	UDP  *UDP
 
 	// Sends4 and Sends6 say to which address families UDP can send.
 	Sends4, Sends6 bool
@@ -40,9 +40,7 @@ func (s Pair) Port() uint16 { return s.TCP.Addr().(*net.TCPAddr).AddrPort().Port
 // Close closes all sockets that are open.
 func Close(sockets []Pair) {
 	for _, s := range sockets {
-		if s.TCP != nil {
-			s.TCP.Close()
-		}
+		s.TCP.Close() // accepts nil
 		if s.UDP != nil {
 			s.UDP.Close()
 		}
@@ -95,9 +93,11 @@ func openOnce(addrs []netip.Addr, port uint16, listenUDP ListenUDP) ([]Pair, err
 			return sockets, fmt.Errorf("failed to start TCP listener on %q port %d: %w", addr, port, err)
 		}
 		port = s.Port()
-		if s.UDP, err = listenUDP("udp"+family, net.UDPAddrFromAddrPort(netip.AddrPortFrom(addr, port))); err != nil {
+		conn, err := listenUDP("udp"+family, net.UDPAddrFromAddrPort(netip.AddrPortFrom(addr, port)))
+		if err != nil {
 			return sockets, fmt.Errorf("failed to start UDP listener on %q port %d: %w", addr, port, err)
 		}
+		s.UDP = NewUDP(conn)
 		if err = growBuffers(s.UDP, runtime.GOOS); err != nil {
 			return sockets, fmt.Errorf("failed to resize UDP buffer: %w", err)
 		}

@@ -1,5 +1,5 @@
 // Package wait has the ways in which goroutines of this module wait: for other goroutines (Gate),
-// for an entry of a queue (Progress), and for time (Sleep, Backoff). Queue holds what waits for a goroutine.
+// for an entry of a queue (Progress), and for time (Sleep, Backoff, Timer). Queue holds what waits for a goroutine.
 package wait
 
 import (

@@ -69,6 +69,11 @@ func endCompressed(dst []byte, start int) []byte {
 // the header of 13 bytes the compressed message has 24 bytes again.
 const TooShort = 24
 
+// MayShrink reports whether it is worth trying to compress msg. A ping repeats so little of itself that it needs long names for that.
+func MayShrink(msg []byte) bool {
+	return len(msg) > TooShort && (Type(msg[0]) != TypePing || len(msg) > 128)
+}
+
 // Decompress appends the decompressed message to dst. The message may be empty; the
 // caller must refuse an empty message.
 //

@@ -24,6 +24,7 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // Settings are read at each use.
@@ -80,7 +81,7 @@ type Driver struct {
 func New(settings Settings, name string, core *core.Core, l *life.Life, r *report.Reporter) *Driver {
 	return &Driver{
 		name: name, settings: settings, life: l, report: r,
-		swim: core, clock: clock{time.Now()}, wakeup: newWakeup(), waits: make(map[swim.Ticket]chan<- swim.Completion),
+		swim: core, clock: clock{time.Now()}, wakeup: wakeup{timer: wait.NewTimer(l.Stopped())}, waits: make(map[swim.Ticket]chan<- swim.Completion),
 	}
 }
 
@@ -137,9 +138,7 @@ func (d *Driver) SealingFor(to swim.Endpoint) swim.Sealing {
 	case seal.Required:
 		return swim.SealNew
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.swim.SealingFor(to)
+	return Get(d, func(s *core.Core) swim.Sealing { return s.SealingFor(to) })
 }
 
 // CutOffBySealing returns the other members whose messages this node refuses, because it has SealRequired.

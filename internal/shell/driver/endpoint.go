@@ -30,10 +30,7 @@ func SourceEndpoint(addr net.Addr) swim.Endpoint {
 	case nil:
 		return swim.Endpoint{}
 	case *net.UDPAddr:
-		if a == nil {
-			return swim.Endpoint{}
-		}
-		ap := a.AddrPort()
+		ap := a.AddrPort() // zero if a is nil
 		return swim.Endpoint{Addr: netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port())}
 	case *net.TCPAddr:
 		e := ParseEndpoint(a.String(), "")

@@ -47,10 +47,8 @@ func (d *Driver) Await(ctx context.Context, t swim.Ticket, done <-chan swim.Comp
 	if t == 0 {
 		return swim.Completion{}, nil
 	}
-	select {
-	case how := <-done:
-		return how, nil
-	default:
+	if len(done) > 0 {
+		return <-done, nil
 	}
 	select {
 	case how := <-done:

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
@@ -82,6 +83,7 @@ func (d *Driver) perform(o *outcome, began time.Time, direct bool) (sendErr erro
 	}
 	// Waits end after the packets are sent, because a program may exit when Leave returns.
 	for _, e := range o.ends {
+		sockets.Rouse()        // the program goes on
 		e.done <- e.completion // does not block: done has room for its only completion
 	}
 	for _, dial := range o.fx.Dials {
@@ -90,6 +92,8 @@ func (d *Driver) perform(o *outcome, began time.Time, direct bool) (sendErr erro
 	for i := range o.fx.Notices {
 		if n := &o.fx.Notices[i]; n.Kind == swim.NoticePong {
 			d.out.Pong(n)
+		} else {
+			sockets.Rouse() // a subscription may wake the program
 		}
 	}
 	for i := range o.fx.Trace {

@@ -6,6 +6,7 @@ import (
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // Program is what the timer needs of the user's code.
@@ -22,19 +23,18 @@ type Program interface {
 }
 
 // Run runs a step whenever the protocol's next deadline has come. Once in each
-// CheckInterval it also reports metrics, and calls Outputs.Check. Create starts it as a loop. It ends when
-// Shutdown has closed the transport.
-func (d *Driver) Run(p Program) {
-	defer d.wakeup.timer.Stop()
+// CheckInterval it also reports metrics, and calls Outputs.Check. Create starts it as a loop. It ends with
+// Shutdown. timer takes the place of Go's timer, unless it is nil.
+func (d *Driver) Run(p Program, timer wait.Timer) {
+	if timer != nil {
+		d.Read(func(*core.Core) { d.wakeup.timer = timer })
+		d.Wake()
+	}
+	defer d.Suspend()
 	reported := time.Now()
 	sel := selection{survey: d.survey}
 	busy := map[swim.Endpoint]bool{}
-	for {
-		select {
-		case <-d.life.Stopped():
-			return
-		case <-d.wakeup.timer.C:
-		}
+	for d.wakeup.timer.Wait() {
 		queued := d.expire(p, &sel, busy)
 		if now := time.Now(); now.Sub(reported) >= d.settings.CheckInterval() {
 			reported = now
@@ -50,6 +50,7 @@ func (d *Driver) Run(p Program) {
 // It renews sel if that is stale, and fills busy with the members for which gossip still waits in the outbox.
 func (d *Driver) expire(p Program, sel *selection, busy map[swim.Endpoint]bool) (queued int) {
 	d.mu.Lock()
+	d.wakeup.rests = time.Since(d.clock.base) >= restsAfter
 	d.clock.base = time.Now()
 	d.wakeup.due = time.Time{} // the timer has fired, so the next step must set it
 	woken, counts := d.clock.base, d.swim.Counts()
@@ -75,7 +76,7 @@ func (d *Driver) expire(p Program, sel *selection, busy map[swim.Endpoint]bool) 
 }
 
 // Wake makes Run take a step with fresh settings, now or at the next deadline.
-func (d *Driver) Wake() { d.Read(func(*core.Core) { d.wakeup.timer.Reset(0) }) }
+func (d *Driver) Wake() { d.Read(func(*core.Core) { d.wakeup.timer.Set(0, false) }) }
 
 // Suspend stops the timer until Wake, for tests of a process that does not run. wakeup.due stays, so that no step
 // sets the timer again.
@@ -92,18 +93,13 @@ func (c *clock) now() time.Time { return c.base.Add(time.Since(c.base)) }
 // time too: an ack usually removes the next deadline, and resetting the timer costs less
 // than waking Run for nothing.
 type wakeup struct {
-	timer *time.Timer
+	timer wait.Timer
 	due   time.Time // when timer fires; zero for never
+	rests bool      // timer had not fired for restsAfter when it last did
 }
 
-// staleAfter is how much later a deadline must become for a node to count as idle until then.
-const staleAfter = 100 * time.Millisecond
-
-func newWakeup() wakeup {
-	timer := time.NewTimer(time.Hour)
-	timer.Stop()
-	return wakeup{timer: timer}
-}
+// restsAfter lies between the defaults of GossipInterval and ProbeInterval.
+const restsAfter = 600 * time.Millisecond
 
 func (a *wakeup) set(now, due time.Time) {
 	switch {
@@ -111,12 +107,8 @@ func (a *wakeup) set(now, due time.Time) {
 		return
 	case due.IsZero():
 		a.timer.Stop()
-	case !a.due.IsZero() && due.Sub(a.due) > staleAfter:
-		// Go moves a timer in its heap only when the earlier of its two times has come, and wakes two threads for that.
-		a.timer.Reset(0)
-		fallthrough
 	default:
-		a.timer.Reset(due.Sub(now))
+		a.timer.Set(due.Sub(now), a.rests)
 	}
 	a.due = due
 }

@@ -30,9 +30,7 @@ func (d *Driver) askZones(p Program) {
 
 // reportZone reports how many members this node prefers, if Config.Zone is set.
 func (d *Driver) reportZone(p Program) {
-	if !p.HasZones() {
-		return
+	if p.HasZones() {
+		d.report.Meter.Report(meter.ZoneMembers, Get(d, (*core.Core).Zoning).Preferred)
 	}
-	zoning := Get(d, (*core.Core).Zoning)
-	d.report.Meter.Report(meter.ZoneMembers, zoning.Preferred)
 }

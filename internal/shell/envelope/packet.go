@@ -63,7 +63,7 @@ func (c *Codec) WrapPacket(p *Buffers, buf []byte, parts [][]byte, d *swim.Datag
 		buf = wire.AppendCompound(buf, parts)
 	}
 	// The receiver looks for a challenge before it decompresses.
-	if msg := buf[body:]; len(msg) > wire.TooShort && !HasType(msg, wire.TypeChallenge) {
+	if msg := buf[body:]; wire.MayShrink(msg) && !HasType(msg, wire.TypeChallenge) {
 		if algo := c.settings.Compression(); algo != "" {
 			if p.compressed = c.compress(p.compressed[:0], msg, algo); len(p.compressed) < len(msg) {
 				buf = append(buf[:body], p.compressed...)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -99,6 +100,7 @@ func (l *Life) enterCall(method, about string, began time.Time) (place int, ok b
 	if !c.Enter() {
 		return 0, false
 	}
+	sockets.Rouse()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if last := len(c.free) - 1; last >= 0 {

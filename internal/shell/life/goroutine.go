@@ -43,10 +43,7 @@ func idAfter(prefix string, text []byte) Goroutine {
 	if !ok {
 		return 0
 	}
-	end := bytes.IndexFunc(text, func(r rune) bool { return r < '0' || r > '9' })
-	if end < 0 {
-		end = len(text)
-	}
+	end := len(text) - len(bytes.TrimLeft(text, "0123456789"))
 	id, _ := strconv.ParseUint(string(text[:end]), 10, 64) // 0 if it is no number
 	return Goroutine(id)
 }

@@ -71,6 +71,9 @@ func (c *Core) fill() {
 		d.Room -= c.takeNews(d.Room, c.pacer.TransmitLimit(), false)
 	}
 	d.Hi = len(c.fx.Msgs)
+	if c.pacer.UserIsEmpty() {
+		d.Room = 0
+	}
 }
 
 // replyTo writes the address for an answer into dst. It returns the member with that name

@@ -91,6 +91,9 @@ func (p *Pacer) NextForUser(now time.Time) (due time.Time, ok bool) {
 	return p.user.next(now, p.news.last, p.params.GossipInterval), p.params.UserGossip && !p.user.empty
 }
 
+// UserIsEmpty reports whether the Delegate is known to have no broadcasts.
+func (p *Pacer) UserIsEmpty() bool { return p.user.empty }
+
 // SetLast counts a round without packets at that time.
 func (p *Pacer) SetLast(last time.Time) { p.news.last = last }
 

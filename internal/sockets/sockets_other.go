@@ -11,3 +11,6 @@ func mark(syscall.RawConn) error { return nil }
 
 // Marked knows nothing, because only Linux is known to announce the segment size that a program sets.
 func Marked(*net.TCPConn) (marked, known bool) { return false, false }
+
+// sharePorts does nothing, because only Linux has the option.
+func sharePorts(_, _ string, _ syscall.RawConn) error { return nil }
