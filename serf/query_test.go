@@ -181,7 +181,7 @@ func TestRelaysAreFewAndCanRelay(t *testing.T) {
 		for _, p := range drain(o.packets) {
 			sent[p.To]++
 		}
-		c.equal("an ack and its 8 copies, and again for 4 reminders", sent, "map[10.0.0.3:7946:45]")
+		c.equal("an ack and its 8 copies, and again for 8 reminders", sent, "map[10.0.0.3:7946:81]")
 	})
 }
 

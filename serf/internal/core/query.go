@@ -12,8 +12,11 @@ import (
 // A query travels by gossip, but each reply is a single packet, which may be lost. So this node
 // reminds the members whose reply is missing, and they send it again:
 //
-//	query      reminders                              deadline
-//	├────────┼────────┼────────┼────────┼────────────────┤
+//	query  early   reminders                         deadline
+//	├─┬┬┬┬┬┬┬┼────────┼────────┼────────┼────────────────┤
+//
+// Early reminders begin when half of the members have answered, and the answers have stopped. If the first two bring no
+// answer, the others are silent on purpose or slow. Then these two take the place of the second and the third reminder.
 //
 // A reminder is a query with another ID that matches no member and is not passed on. So members that
 // do not know FlagReminder ignore it, and a member that has restarted does not run the query twice.
@@ -23,6 +26,9 @@ const (
 
 	// reminderIntervals is the longest time between reminders, in GossipIntervals.
 	reminderIntervals = 5
+
+	// In the first pause this node looks earlyLooks times whether an early reminder is due.
+	earlyLooks = 10
 
 	// maxReminded bounds the packets of one round of reminders.
 	maxReminded = 256
@@ -48,15 +54,18 @@ type Reply struct {
 
 // openQuery is a query of this node.
 type openQuery struct {
-	id       QueryID
-	deadline time.Time
-	pause    time.Duration
-	rounds   int // of reminders so far
-	expected []string
-	wantsAck bool
-	acked    map[string]bool
-	answered map[string]bool // has a key for each name that may reply
-	timer    deadline.Item[any]
+	id                     QueryID
+	deadline               time.Time
+	pause                  time.Duration
+	look                   int // the number of the next call of queryDue, in tenths of a pause
+	early                  int // rounds of early reminders so far
+	answers, answersAtLook int
+	lossy                  bool // an answer has followed an early reminder
+	expected               []string
+	wantsAck               bool
+	acked                  map[string]bool
+	answered               map[string]bool // has a key for each name that may reply
+	timer                  deadline.Item[any]
 }
 
 // SendQuery sends a query to all members, this node included, and sets its LTime and ID. expected
@@ -68,13 +77,13 @@ func (c *Core) SendQuery(now time.Time, q message.Query, expected []string) (id 
 	q.LTime, q.ID = c.queries.clock.tick(), c.rng.Uint32N(reminderBit)
 	a := &openQuery{
 		id: QueryID{q.LTime, q.ID}, deadline: now.Add(q.Timeout), pause: min(q.Timeout/(reminders+1), reminderIntervals*c.p.GossipInterval),
-		expected: expected, wantsAck: q.Flags&message.FlagAck != 0, acked: map[string]bool{}, answered: map[string]bool{},
+		look: 1, expected: expected, wantsAck: q.Flags&message.FlagAck != 0, acked: map[string]bool{}, answered: map[string]bool{},
 	}
 	for _, name := range expected {
 		a.answered[name] = false
 	}
 	c.open[a.id], a.timer.Value = a, a
-	c.timers.Set(now, &a.timer, now.Add(a.pause))
+	c.timers.Set(now, &a.timer, now.Add(a.pause/earlyLooks))
 	c.handleQuery(now, q.Encode())
 	c.fx.Gossip = true
 	return a.id, true
@@ -94,9 +103,23 @@ func (c *Core) queryDue(now time.Time, a *openQuery) {
 		c.EndQuery(a.id)
 		return
 	}
-	c.remind(now, a)
-	next := now.Add(a.pause)
-	if a.rounds++; a.rounds == reminders || next.After(a.deadline) {
+	stopped, step := a.answers == a.answersAtLook, 1
+	a.answersAtLook, a.lossy = a.answers, a.lossy || a.early > 0 && !stopped
+	inVain := a.early >= 2 && !a.lossy
+	switch {
+	case a.look >= earlyLooks:
+		c.remind(now, a)
+		if step = earlyLooks; inVain {
+			step *= reminders - 1
+		}
+	case inVain, a.answers >= len(a.expected) && !a.wantsAck:
+		step = earlyLooks - a.look
+	case 2*a.answers >= len(a.expected) && (stopped || a.early > 0):
+		c.remind(now, a)
+		a.early++
+	}
+	next := now.Add(a.pause * time.Duration(step) / earlyLooks)
+	if a.look += step; a.look > reminders*earlyLooks || next.After(a.deadline) {
 		next = a.deadline
 	}
 	c.timers.Set(now, &a.timer, next)
@@ -146,6 +169,8 @@ func (c *Core) handleResponse(b []byte) error {
 	got, ack := a.answered, r.Flags&message.FlagAck != 0
 	if ack {
 		got = a.acked
+	} else if !got[r.From] {
+		a.answers++
 	}
 	c.fx.Replies = append(c.fx.Replies, Reply{a.id, r.From, ack, bytes.Clone(r.Payload), got[r.From]})
 	got[r.From] = true

@@ -164,7 +164,7 @@ func (c *Core) countHeldReplies(r *Request) {
 
 func (c *Core) handleReminder(q *message.Query) {
 	for _, r := range c.requests {
-		if r.LTime == q.LTime && r.ID|reminderBit == q.ID && r.reminded < reminders {
+		if r.LTime == q.LTime && r.ID|reminderBit == q.ID && r.reminded < 2*reminders {
 			r.reminded++
 			if q.Flags&message.FlagAck != 0 {
 				c.sendReply(r, r.ack)
