@@ -149,7 +149,6 @@ func (q *TransmitLimitedQueue) queueForTest(bs ...Broadcast) {
 func (q *TransmitLimitedQueue) check() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.queue.Check()
 	plain := 0
 	for _, e := range q.queue.All() {
 		_, isPlain := e.Value.Broadcast.(*plainBroadcast)

@@ -123,7 +123,10 @@ func (p *program) AckPayload(dst []byte) []byte {
 }
 
 // Broadcasts and NotifyMsg run inside a life.Call of their caller, which times several calls as one.
-func (p *program) Broadcasts(room int) [][]byte {
+func (p *program) Broadcasts(room int, lane uint8) [][]byte {
+	if d, ok := p.config.Delegate.(transmit.Flooder); ok && lane > 0 {
+		return d.TakeLane(int(lane-1), packet.UserOverhead, room)
+	}
 	if d := p.config.Delegate; d != nil {
 		return d.GetBroadcasts(packet.UserOverhead, room)
 	}
@@ -136,12 +139,12 @@ func (p *program) NotifyMsg(msg []byte) {
 	}
 }
 
-// Unsent returns the bytes of the broadcasts that wait in the Delegate, if that is a transmit.Backlog.
-func (p *program) Unsent() int {
-	if d, ok := p.config.Delegate.(transmit.Backlog); ok {
-		return int(d.Unsent())
+// Backlog returns what waits in the Delegate, if that tells it.
+func (p *program) Backlog() (b transmit.Backlog) {
+	if d, ok := p.config.Delegate.(interface{ Backlog() transmit.Backlog }); ok {
+		b = d.Backlog()
 	}
-	return 0
+	return b
 }
 
 // LocalState returns the user state for a push/pull. It is a copy, because the program may

@@ -302,6 +302,7 @@ func (c *Config) coreParams() core.Params {
 	listConf := c.MemberlistConfig
 	p := core.Params{
 		Name: c.NodeName, RetransmitMult: listConf.RetransmitMult, GossipInterval: listConf.GossipInterval, PacketSize: listConf.UDPBufferSize,
+		GossipNodes: listConf.GossipNodes,
 		MaxMessage:  max(UserEventSizeLimit, min(max(c.QuerySizeLimit, listConf.UDPBufferSize), largestPacket)) + envelopeRoom,
 		MaxReply:    largestPacket + envelopeRoom,
 		EventBuffer: c.EventBuffer, QueryBuffer: c.QueryBuffer,
@@ -314,6 +315,7 @@ func (c *Config) coreParams() core.Params {
 	lan := lanDefaults()
 	orDefault(&p.RetransmitMult, lan.RetransmitMult)
 	orDefault(&p.GossipInterval, lan.GossipInterval)
+	orDefault(&p.GossipNodes, lan.GossipNodes)
 	orDefault(&p.PacketSize, lan.UDPBufferSize)
 	return p
 }

@@ -71,13 +71,22 @@ func (d delegate) NotifyMsg(b []byte) {
 
 func (d delegate) GetBroadcasts(overhead, limit int) (msgs [][]byte) {
 	d.step(func(c *core.Core, now time.Time) { msgs = c.Broadcasts(now, overhead, limit) })
+	return d.countSent(msgs)
+}
+
+func (d delegate) TakeLane(lane, overhead, limit int) (msgs [][]byte) {
+	d.step(func(c *core.Core, now time.Time) { msgs = c.TakeLane(now, lane, overhead, limit) })
+	return d.countSent(msgs)
+}
+
+func (d delegate) countSent(msgs [][]byte) [][]byte {
 	for _, msg := range msgs {
 		d.meter.Report(meter.SerfSent, len(msg))
 	}
 	return msgs
 }
 
-func (d delegate) Unsent() transmit.Bytes { return read(d.Serf, (*core.Core).UnsentBytes) }
+func (d delegate) Backlog() transmit.Backlog { return read(d.Serf, (*core.Core).Backlog) }
 
 func (d delegate) LocalState(bool) []byte {
 	state := read(d.Serf, (*core.Core).State)

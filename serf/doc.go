@@ -28,8 +28,8 @@
 // the next push/pull, if it is among the last 512 (EventBuffer). So does a newcomer, unless it joins
 // with ignoreOld. A process gets no event twice.
 //
-// This is no message queue. By default gossip carries some dozens of small events a second without loss,
-// and about 400 at best. In larger bursts members miss some for good: see event_gaps in [Serf.Stats].
+// This is no message queue. By default a cluster carries about 2,000 small events a second, and then UserEvent
+// returns [ErrBacklog]. A member that is slow or cut off can miss some for good: see [Serf.Dropped].
 //
 // Events may arrive in another order than they were sent. Each has a Lamport time, which is higher
 // than that of every event which its sender had seen. If two members send the same name and payload

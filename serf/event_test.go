@@ -200,9 +200,10 @@ func TestCopyOfAnEventCostsNoAllocation(t *testing.T) {
 }
 
 func TestLeaveSendsWaitingEventsOrSaysSo(t *testing.T) {
-	for count, inTime := range map[int]bool{500: true, 3000: false} {
+	const count = 3000
+	for timeout, inTime := range map[time.Duration]bool{5 * time.Second: true, 100 * time.Millisecond: false} {
 		run(t, func(c cluster) {
-			nodes := c.form(2, noPushPull, func(conf *Config) { conf.LeavePropagateDelay = 0 })
+			nodes := c.form(2, noPushPull, func(conf *Config) { conf.LeavePropagateDelay, conf.BroadcastTimeout = 0, timeout })
 			for range count {
 				c.must(nodes[0].UserEvent("e", nil, false))
 			}
@@ -246,6 +247,20 @@ func TestEveryMissedEventOfABurstIsCounted(t *testing.T) {
 				total += missed
 			}
 			c.Logf("%v later, %d of %d deliveries are missing", wait, total, burst*size)
+		}
+	})
+}
+
+func TestFloodOfLargeAndSmallEventsArrivesOnce(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(4, noPushPull, func(conf *Config) { conf.UserEventSizeLimit = UserEventSizeLimit })
+		for i := range 1000 {
+			c.must(nodes[i%len(nodes)].UserEvent("e", fmt.Appendf(make([]byte, i%100/99*5000), "%d", i), false))
+			time.Sleep(time.Millisecond)
+		}
+		pass(2 * time.Second)
+		for _, n := range nodes {
+			c.equal(n.name, fmt.Sprint(len(n.told("user")), n.Dropped(), " ", n.Stats()["event_queue"]), "1000 map[] 0")
 		}
 	})
 }

@@ -39,7 +39,7 @@ func TestEmptyQueuesAreNotPolled(t *testing.T) {
 		pass(time.Second)
 		for _, n := range nodes {
 			c.equal("the last event at "+n.name, n.events[len(n.events)-1], "user passed on")
-			c.equal("the queues at "+n.name+" are empty", read(n.Serf, (*core.Core).UnsentBytes) < 0, true)
+			c.equal("the queues at "+n.name+" are empty", read(n.Serf, (*core.Core).Backlog).Empty, true)
 		}
 		c.equal("rounds in the next minute", rounds(time.Minute), 0)
 	})

@@ -1,10 +1,17 @@
 package transmit
 
-// Backlog is a Delegate that knows how many bytes of its broadcasts have never been sent. Package serf has one.
-type Backlog interface{ Unsent() Bytes }
+// Lanes is the number of members to which a node passes on a flood of broadcasts.
+// With 5 % loss, a member misses all copies of one broadcast in a thousand million.
+const Lanes = 7
 
-// Bytes is a length. The type is internal, so that no program implements Backlog by accident.
-type Bytes int
+// Backlog is what waits in a Delegate that has the method Backlog() Backlog, as package serf has. The type is internal,
+// so that no program has that method by accident.
+type Backlog struct {
+	Empty bool       // there are no broadcasts. No round asks the Delegate until it calls GossipSoon.
+	Lanes [Lanes]int // the bytes in each lane of a Flooder
+}
 
-// Empty is the Unsent of a Backlog that has no repeats either. No round asks such a Delegate until it calls GossipSoon.
-const Empty Bytes = -1
+// Flooder is a Delegate that keeps a queue for each lane. TakeLane is GetBroadcasts for the oldest ones of a lane.
+type Flooder interface {
+	TakeLane(lane, overhead, room int) [][]byte
+}

@@ -1,8 +1,6 @@
 package transmit
 
-import (
-	"math"
-)
+import "math"
 
 // Limit returns how often each of n members sends one piece of news:
 // mult * (1 + log10(n)), rounded up, and at least once.

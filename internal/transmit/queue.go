@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"sort"
 )
 
 // Queue orders messages by how much they need to be sent: the least often
@@ -29,7 +30,7 @@ import (
 // step. It wins only when some 10,000 messages all have different lengths, far
 // longer than a datagram: then the slices cost about 10 µs a message.
 //
-// Invariants, which Check verifies: no tier and no bucket is empty; a parent in a
+// Invariants, which the tests verify: no tier and no bucket is empty; a parent in a
 // heap is newer than its children; an id is never used twice.
 type Queue[T any] struct {
 	tiers  []tier[T]
@@ -153,7 +154,7 @@ func (q *Queue[T]) Sent(e *Entry[T], limit int) (done bool) {
 	e.Next = nil
 	e.transmits++
 	if int(e.transmits) >= limit {
-		q.forget(e)
+		e.id, q.n = 0, q.n-1
 		return true
 	}
 	q.link(e)
@@ -166,14 +167,8 @@ func (q *Queue[T]) Remove(e *Entry[T]) bool {
 		return false
 	}
 	q.unlink(e)
-	q.forget(e)
+	e.id, q.n = 0, q.n-1
 	return true
-}
-
-// forget marks an entry, which is no longer in the order, as not queued.
-func (q *Queue[T]) forget(e *Entry[T]) {
-	e.id = 0
-	q.n--
 }
 
 // RemoveLast removes the last n entries in order, or all if there are fewer, and
@@ -194,14 +189,9 @@ func (q *Queue[T]) RemoveLast(n int) []*Entry[T] {
 }
 
 // RemoveSent removes the entries that have been transmitted this often or more, and returns them.
-func (q *Queue[T]) RemoveSent(transmits int) (removed []*Entry[T]) {
-	for _, t := range q.tiers {
-		if int(t.transmits) >= transmits {
-			for _, b := range t.buckets {
-				removed = b.top.appendTo(removed)
-			}
-		}
-	}
+func (q *Queue[T]) RemoveSent(transmits int) []*Entry[T] {
+	first, _ := q.findTier(int32(transmits))
+	removed := entriesOf(q.tiers[first:])
 	for _, e := range removed {
 		q.Remove(e)
 	}
@@ -253,16 +243,8 @@ func (q *Queue[T]) unlink(e *Entry[T]) {
 // findTier returns the index of the tier for a number of transmissions and whether
 // that tier exists; if not, it would have this index.
 func (q *Queue[T]) findTier(transmits int32) (int, bool) {
-	lo, hi := 0, len(q.tiers)
-	for lo < hi {
-		mid := int(uint(lo+hi) / 2)
-		if q.tiers[mid].transmits < transmits {
-			lo = mid + 1
-		} else {
-			hi = mid
-		}
-	}
-	return lo, lo < len(q.tiers) && q.tiers[lo].transmits == transmits
+	i := sort.Search(len(q.tiers), func(i int) bool { return q.tiers[i].transmits >= transmits })
+	return i, i < len(q.tiers) && q.tiers[i].transmits == transmits
 }
 
 // removeTier removes the tier with index i, which must be empty.
@@ -280,16 +262,7 @@ func (t *tier[T]) longest(n, size int) int {
 	if n > 0 && t.buckets[n-1].size <= size {
 		return n - 1 // the usual case: there is room for every message
 	}
-	lo, hi := 0, n
-	for lo < hi {
-		mid := int(uint(lo+hi) / 2)
-		if t.buckets[mid].size <= size {
-			lo = mid + 1
-		} else {
-			hi = mid
-		}
-	}
-	return lo - 1
+	return sort.Search(n, func(i int) bool { return t.buckets[i].size > size }) - 1
 }
 
 // pop takes the newest entry out of the bucket at an index, and removes the bucket if
@@ -333,9 +306,10 @@ func (q *Queue[T]) Raise(e *Entry[T], transmits int) {
 
 // All returns the queued entries in order, except that messages of the same length
 // and number of transmissions are in any order.
-func (q *Queue[T]) All() []*Entry[T] {
-	var all []*Entry[T]
-	for _, t := range q.tiers {
+func (q *Queue[T]) All() []*Entry[T] { return entriesOf(q.tiers) }
+
+func entriesOf[T any](tiers []tier[T]) (all []*Entry[T]) {
+	for _, t := range tiers {
 		for _, b := range slices.Backward(t.buckets) {
 			all = b.top.appendTo(all)
 		}

@@ -32,12 +32,11 @@ type cluster struct {
 	done      chan struct{}
 	troubled  atomic.Bool // warnings and errors in the log are expected
 	reminders atomic.Int64
+	alarms    atomic.Int64 // log lines about a failed member, or about a message that a flooded member has dropped
 
 	// These are set before the first member starts.
-	missed     int  // deliveries or answers in a measurement
-	fastGossip bool // in a measurement
-	measuring  bool // members take no notes
-	onEvent    func(payload []byte, coalesce bool)
+	measuring bool // members take no notes
+	onEvent   func(payload []byte, coalesce bool)
 }
 
 // run gives scenario an empty cluster in virtual time.

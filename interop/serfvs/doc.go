@@ -9,5 +9,5 @@
 // are measured there is no periodic push/pull, because it would hide what gossip has missed. Bytes
 // are all that the members write to packets and streams, probes included, without IP and UDP headers.
 // CPU time includes the network in memory, and is taken with GOGC=400. Bytes and CPU time are given
-// per member and event or query. The tests judge only the misses, and not those at 1,000 events a second.
+// per member and event or query. The ordinary run judges only the misses, and -full also times and bytes.
 package serfvs

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"runtime"
 	"runtime/debug"
@@ -28,45 +29,85 @@ type load struct {
 	loss           float64
 }
 
-// figures are the cells of one library in the table.
-type figures struct{ took, missed, bytes, cpu string }
+// figures are the results of one cluster.
+type figures struct {
+	all, most     time.Duration // until all members have a message, median; until 99 % of the deliveries are made
+	missed, total int           // deliveries or answers
+	bytes         float64       // for one member and message
+	cpu           time.Duration // the same
+	alarms        int64         // see cluster.alarms
+}
 
-// compare prints a row for each share of lost packets. The ordinary run uses the small load, and
-// -full uses the large load.
-func compare(t *testing.T, what string, small, large load, losses []float64, measure func(*cluster, *kind, load) figures) {
+const never = time.Duration(math.MaxInt64)
+
+func (f figures) cells() []string {
+	took := func(d time.Duration) string {
+		if d == never {
+			return "never"
+		}
+		return fmt.Sprint(d.Milliseconds(), " ms")
+	}
+	return []string{took(f.all), took(f.most), fmt.Sprintf("%.3g %%", 100*float64(f.missed)/float64(f.total)),
+		fmt.Sprintf("%.0f", f.bytes), fmt.Sprint(f.cpu.Microseconds(), " µs")}
+}
+
+// method measures a load in a cluster in which these kinds take turns.
+type method func(c *cluster, l load, kinds ...*kind) figures
+
+func measure(t *testing.T, m method, l load, kinds ...*kind) (f figures) {
 	// Serf allocates much more. With the small heap of a test, the collector would double its processor time.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
-	l := small
+	name := kinds[0].name
+	if len(kinds) > 1 {
+		name = "mixed"
+	}
+	t.Run(fmt.Sprintf("%s,%v", name, l.loss), func(t *testing.T) {
+		run(t, func(c *cluster) {
+			c.measuring = true
+			c.troubled.Store(true)
+			f = m(c, l, kinds...)
+		})
+	})
+	return f
+}
+
+const header = "| | until all have it, median | 99th percentile | missed | bytes | processor time |\n|---|--:|--:|--:|--:|--:|"
+
+func printRow(t *testing.T, what string, l load, us, them figures) {
+	row := fmt.Sprintf("| %s, %.0f %% loss |", what, 100*l.loss)
+	for i, cell := range us.cells() {
+		row += fmt.Sprintf(" %s / %s |", cell, them.cells()[i])
+	}
+	fmt.Fprintln(t.Output(), row)
+}
+
+// sized returns the small load in the ordinary run, and the large one with -full.
+func sized(small, large load) load {
 	if *full {
-		l = large
+		return large
 	}
-	fmt.Fprintln(t.Output(), "| | until all have it, median | missed | bytes | processor time |\n|---|--:|--:|--:|--:|")
-	for _, l.loss = range losses {
-		missed, cells := map[*kind]int{}, map[*kind]figures{}
-		for _, k := range []*kind{theirs, ours} {
-			t.Run(fmt.Sprintf("%s,%v", k.name, l.loss), func(t *testing.T) {
-				run(t, func(c *cluster) {
-					c.measuring = true
-					c.troubled.Store(true)
-					cells[k] = measure(c, k, l)
-					missed[k] = c.missed
-				})
-			})
-		}
-		us, them := cells[ours], cells[theirs]
-		fmt.Fprintf(t.Output(), "| %s, %.0f %% loss | %s / %s | %s / %s | %s / %s | %s / %s |\n",
-			what, 100*l.loss, us.took, them.took, us.missed, them.missed, us.bytes, them.bytes, us.cpu, them.cpu)
+	return small
+}
+
+// compare prints a row without loss and one with 20 %, and returns the figures of this library in the second.
+func compare(t *testing.T, what string, l load, m method) (us figures) {
+	fmt.Fprintln(t.Output(), header)
+	for _, l.loss = range []float64{0, 0.2} {
+		them := measure(t, m, l, theirs)
+		us = measure(t, m, l, ours)
+		printRow(t, what, l, us, them)
 		const luck = 3 // the counts are small
-		if l.pause != overload && missed[ours] > missed[theirs]/10+luck {
-			t.Errorf("%+v: %d missed, more than a tenth of Serf's %d", l, missed[ours], missed[theirs])
+		if us.missed > them.missed/10+luck {
+			t.Errorf("%+v: %d missed, more than a tenth of Serf's %d", l, us.missed, them.missed)
 		}
 	}
+	return us
 }
 
 // apply forms the cluster and calls send for each event or query. It returns the mean cost of one
 // event or query for one member. The measurement ends when tail has passed after the last send.
-func (c *cluster) apply(k *kind, l load, tail time.Duration, send func(i int, from *member)) figures {
-	all := c.form(l.members, settings{noPushPull: true, fastGossip: c.fastGossip}, k)
+func (c *cluster) apply(kinds []*kind, l load, tail time.Duration, send func(i int, from *member)) figures {
+	all := c.form(l.members, settings{noPushPull: true}, kinds...)
 	c.network.SetFaults(lan(l.loss))
 	runtime.GC()
 	before, cpu := c.network.Stats(), c.cpuTime()
@@ -75,9 +116,9 @@ func (c *cluster) apply(k *kind, l load, tail time.Duration, send func(i int, fr
 		time.Sleep(l.pause)
 	}
 	time.Sleep(tail)
-	after, n := c.network.Stats(), float64(l.count*l.members)
+	after, n := c.network.Stats(), l.count*l.members
 	bytes := after.SentBytes + after.StreamBytes - before.SentBytes - before.StreamBytes
-	return figures{bytes: fmt.Sprintf("%.0f", float64(bytes)/n), cpu: fmt.Sprintf("%.0f µs", float64((c.cpuTime()-cpu).Microseconds())/n)}
+	return figures{bytes: float64(bytes) / float64(n), cpu: (c.cpuTime() - cpu) / time.Duration(n), alarms: c.alarms.Load() + int64(after.Dropped.Inbox)}
 }
 
 func (c *cluster) cpuTime() time.Duration {
@@ -86,27 +127,18 @@ func (c *cluster) cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// outcome says how many members have got an event or answered a query, and how long the last member took.
-type outcome struct {
-	members int
-	took    time.Duration
-}
-
-// summary adds the time and the misses to f.
-func (c *cluster) summary(f figures, outcomes []outcome, members int) figures {
-	var times []time.Duration
-	missed, total := 0, len(outcomes)*(members-1)
-	for _, o := range outcomes {
-		if missed += members - max(1, o.members); o.members == members {
-			times = append(times, o.took)
-		}
+// summary adds the times and the misses to f. arrivals has, for each event or query, when each member has got it or
+// its answer has come, in that order. The first one is the sender itself.
+func summary(f figures, arrivals [][]time.Duration, members int) figures {
+	var each, last []time.Duration
+	for _, times := range arrivals {
+		f.missed += members - max(1, len(times))
+		times = append(times, slices.Repeat([]time.Duration{never}, members-len(times))...)
+		each, last = append(each, times[1:]...), append(last, times[members-1])
 	}
-	c.missed = missed
-	slices.Sort(times)
-	f.took, f.missed = "never", fmt.Sprintf("%.3g %%", 100*float64(missed)/float64(total))
-	if half := (len(outcomes) - 1) / 2; half < len(times) {
-		f.took = fmt.Sprint(times[half].Milliseconds(), " ms")
-	}
+	slices.Sort(each)
+	slices.Sort(last)
+	f.all, f.most, f.total = last[(len(last)-1)/2], each[len(each)*99/100], len(each)
 	return f
 }
 
@@ -117,18 +149,18 @@ func payload(i int) []byte {
 
 // measureEvents counts an event as missed if gossip has not brought it within 5 s. An event that the
 // sender refuses is missed by all others.
-func measureEvents(c *cluster, k *kind, l load) figures {
+func measureEvents(c *cluster, l load, kinds ...*kind) figures {
 	var mu sync.Mutex
-	sent, outcomes := make([]time.Time, l.count), make([]outcome, l.count)
+	sent, arrivals := make([]time.Time, l.count), make([][]time.Duration, l.count)
 	c.onEvent = func(payload []byte, byGossip bool) { // a push/pull does not carry the flag Coalesce
 		mu.Lock()
 		defer mu.Unlock()
 		i := binary.BigEndian.Uint32(payload)
 		if took := time.Since(sent[i]); byGossip && took <= spread {
-			outcomes[i] = outcome{outcomes[i].members + 1, took}
+			arrivals[i] = append(arrivals[i], took)
 		}
 	}
-	cost := c.apply(k, l, spread, func(i int, from *member) {
+	cost := c.apply(kinds, l, spread, func(i int, from *member) {
 		sent[i] = time.Now()
 		if err := from.UserEvent("deploy", payload(i), true); !errors.Is(err, serf.ErrBacklog) {
 			c.must(err)
@@ -136,37 +168,33 @@ func measureEvents(c *cluster, k *kind, l load) figures {
 	})
 	mu.Lock()
 	defer mu.Unlock()
-	return c.summary(cost, outcomes, l.members)
+	return summary(cost, arrivals, l.members)
 }
 
 // measureQueries counts an answer as missed if it has not come within the default timeout.
-func measureQueries(c *cluster, k *kind, l load) figures {
+func measureQueries(c *cluster, l load, kinds ...*kind) figures {
 	var queries sync.WaitGroup
-	outcomes := make([]outcome, l.count)
-	cost := c.apply(k, l, 2*spread, func(i int, from *member) {
+	arrivals := make([][]time.Duration, l.count)
+	cost := c.apply(kinds, l, 2*spread, func(i int, from *member) {
 		queries.Go(func() {
 			r, err := from.ask("load", payload(i), params{})
 			if err != nil {
 				c.t.Error(err)
 			}
-			for n, a := range r.answers {
-				outcomes[i] = outcome{n + 1, a.Took}
+			for _, a := range r.answers {
+				arrivals[i] = append(arrivals[i], a.Took)
 			}
 		})
 	})
 	queries.Wait()
-	return c.summary(cost, outcomes, l.members)
+	return summary(cost, arrivals, l.members)
 }
 
-const (
-	apart    = 2030 * time.Millisecond // lets the gossip of one message end before the next is sent
-	overload = time.Second / 1000      // both libraries miss about half of the events by default
-)
-
-var noLoss, withLoss = []float64{0}, []float64{0, 0.2}
+// apart lets the gossip of one message end before the next is sent.
+const apart = 2030 * time.Millisecond
 
 func TestFiguresSingleEvents(t *testing.T) {
-	compare(t, "one event", load{10, 10, apart, 0}, load{100, 10, apart, 0}, withLoss, measureEvents)
+	compare(t, "one event", sized(load{10, 10, apart, 0}, load{100, 10, apart, 0}), measureEvents)
 }
 
 // Among 100 members Serf misses fewer than one delivery in 10,000. Events that share their packets
@@ -178,19 +206,34 @@ func TestFiguresSingleEvents(t *testing.T) {
 // sends twice as often, and would need a minute to miss that many. This library sends as often with nine as with ten.
 func TestFigures20EventsASecond(t *testing.T) {
 	const pause = time.Second / 20
-	compare(t, "20 events a second", load{9, 600, pause, 0}, load{100, 1200, pause, 0}, withLoss, measureEvents)
+	compare(t, "20 events a second", sized(load{9, 600, pause, 0}, load{100, 1200, pause, 0}), measureEvents)
 }
 
-// With a GossipInterval of 10 ms there are enough packets for the events.
+// A mixed cluster must miss no more than one of Serf alone, and its members must not be flooded.
 func TestFigures1000EventsASecond(t *testing.T) {
-	compare(t, "1,000 events a second", load{5, 1000, overload, 0}, load{100, 5000, overload, 0}, noLoss, measureEvents)
-	compare(t, "the same with `GossipInterval` 10 ms", load{5, 200, overload, 0}, load{100, 2000, overload, 0}, noLoss, func(c *cluster, k *kind, l load) figures {
-		c.fastGossip = true
-		return measureEvents(c, k, l)
-	})
+	const mostBytes = 284 // what rounds of gossip alone take for this load, with a GossipInterval of 10 ms
+	l := sized(load{6, 500, time.Millisecond, 0}, load{100, 5000, time.Millisecond, 0})
+	fmt.Fprintln(t.Output(), header)
+	var them figures
+	for _, l.loss = range []float64{0, 0.05} {
+		us := measure(t, measureEvents, l, ours)
+		them = measure(t, measureEvents, l, theirs)
+		printRow(t, "1,000 events a second", l, us, them)
+		if us.missed > 0 || us.alarms > 0 || *full && (us.most > time.Second || us.bytes >= mostBytes) {
+			t.Errorf("%+v: %+v", l, us)
+		}
+	}
+	mixed := measure(t, measureEvents, l, ours, theirs)
+	printRow(t, "the same, half of ours replaced by Serf", l, mixed, them)
+	if mixed.alarms > 0 || *full && mixed.missed > them.missed {
+		t.Errorf("%+v: mixed %+v, Serf alone %+v", l, mixed, them)
+	}
 }
 
 // With loss, Serf misses 54 ± 7 answers in the ordinary run, and this library one.
 func TestFiguresQueries(t *testing.T) {
-	compare(t, "the answers to a query", load{10, 30, apart, 0}, load{100, 10, apart, 0}, withLoss, measureQueries)
+	us := compare(t, "the answers to a query", sized(load{10, 30, apart, 0}, load{100, 10, apart, 0}), measureQueries)
+	if *full && us.all > time.Second {
+		t.Errorf("all answers have come after %v", us.all)
+	}
 }

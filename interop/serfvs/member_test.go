@@ -26,7 +26,6 @@ type settings struct {
 	snapshot   string
 	version    uint8
 	noPushPull bool
-	fastGossip bool
 	thorough   bool // each message is sent twice as often
 }
 
@@ -153,6 +152,9 @@ const logLine = "log line"
 func (m *member) Write(line []byte) (int, error) {
 	if !bytes.Contains(line, []byte("[DEBUG]")) {
 		m.note(logLine)
+	}
+	if bytes.Contains(line, []byte("EventMemberFailed")) || bytes.Contains(line, []byte("handler queue full")) {
+		m.c.alarms.Add(1)
 	}
 	if !m.c.troubled.Load() && !m.closing.Load() && (bytes.Contains(line, []byte("[WARN")) || bytes.Contains(line, []byte("[ERR"))) {
 		m.c.t.Errorf("%s: %s", m.name, bytes.TrimSpace(line))

@@ -18,9 +18,6 @@ func startOurs(m *member, s settings) (library, error) {
 	if s.version != 0 {
 		c.ProtocolVersion = s.version
 	}
-	if s.fastGossip {
-		list.GossipInterval /= 20
-	}
 	if s.thorough {
 		list.RetransmitMult *= 2
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/transmit"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -18,8 +19,8 @@ type Program interface {
 	HasZones() bool
 	Zones(nodes []*swim.Node) []string
 
-	// Unsent returns the bytes of the broadcasts that wait in the program, or transmit.Empty.
-	Unsent() int
+	// Backlog returns the broadcasts that wait in the program.
+	Backlog() transmit.Backlog
 }
 
 // Run runs a step whenever the protocol's next deadline has come. Once in each
@@ -60,14 +61,14 @@ func (d *Driver) expire(p Program, sel *selection, busy map[swim.Endpoint]bool) 
 		sel.Selection, sel.at, sel.counts = p.SelectNodes(sel.survey), woken, counts
 	}
 	d.askZones(p)
-	unsent := p.Unsent()
+	backlog := p.Backlog()
 	clear(busy)
 	d.out.Gossiping(busy)
 	d.Step(func(s *core.Core, now time.Time) {
 		s.Configure(params)
 		s.Select(sel.Selection)
 		s.SetBusy(busy)
-		s.SetUserUnsent(unsent)
+		s.SetBacklog(now, backlog)
 		s.Expire(now)
 		s.SetBusy(nil) // other steps may run while busy changes
 		queued = s.Queued()

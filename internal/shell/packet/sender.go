@@ -102,7 +102,7 @@ func (s *Sender) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]byte,
 		return nil // the broadcasts wait for pings, acks and later rounds
 	}
 	p.underHalfFull, p.repeats = false, false
-	if d.Room <= UserOverhead || !s.program.HasDelegate() || !direct && !d.Follows && !s.goesOutNow(d) {
+	if d.Room <= UserOverhead || !s.program.HasDelegate() || !direct && d.Lane == 0 && !s.goesOutNow(d) {
 		return s.sendParts(p, d, msgs, direct)
 	}
 	defer p.reset()
@@ -142,7 +142,7 @@ func (s *Sender) goesOutNow(d *swim.Datagram) bool {
 // p.parts and the others into p.rest.
 func (s *Sender) fill(p *packetBuffers, d *swim.Datagram, watch *stopwatch) {
 	room := d.Room
-	msgs := s.userBroadcasts(room, watch)
+	msgs := s.userBroadcasts(room, d.Lane, watch)
 	if s.transport.Socket == nil && len(msgs) > 0 {
 		s.outbox.keepIfMissed(msgs)
 	}
@@ -244,10 +244,10 @@ func (s *Sender) writeCustom(buf []byte, addr, name string) error {
 }
 
 // userBroadcasts returns user messages to fill a packet. They belong to the program.
-func (s *Sender) userBroadcasts(room int, watch *stopwatch) (msgs [][]byte) {
+func (s *Sender) userBroadcasts(room int, lane uint8, watch *stopwatch) (msgs [][]byte) {
 	watch.start()
 	s.life.Call("GetBroadcasts", "", watch.began, func() {
-		msgs = s.program.Broadcasts(room)
+		msgs = s.program.Broadcasts(room, lane)
 		if !watch.together {
 			s.life.ReportSlow("GetBroadcasts", 1, watch.began)
 		}

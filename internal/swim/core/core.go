@@ -246,6 +246,7 @@ const (
 	roundProbe round = iota
 	roundGossip
 	roundLoad
+	roundLanes
 	roundPushPull
 	roundReap
 	roundHeal
@@ -261,6 +262,8 @@ func (c *Core) runRound(now, due time.Time, r round) {
 		c.gossipRound(now)
 	case roundLoad:
 		c.loadRound(now)
+	case roundLanes:
+		c.laneRound(now)
 	case roundPushPull:
 		c.pushPullRound(now)
 	case roundReap:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/transmit"
 )
 
 // wakeGossip schedules a round because there is news. So news does not wait for a fixed
@@ -49,11 +50,7 @@ func (c *Core) gossipRound(now time.Time) {
 		c.gossipAt(now, now.Add(c.p.GossipInterval/busyRetries))
 		return
 	}
-	r, first := roundPlan{targets: targets}, len(c.fx.Datagrams)
-	r.ring, r.ringPackets = c.floodTarget(now)
-	if r.Round = c.pacer.Begin(now, len(targets), c.gossip.Len(), r.ringPackets > 1); r.News {
-		r.ringPackets = 0 // news about members needs different targets
-	}
+	r, first := roundPlan{Round: c.pacer.Begin(now, len(targets), c.gossip.Len()), targets: targets}, len(c.fx.Datagrams)
 	for i := range targets {
 		m := c.roundTarget(now, &r, i)
 		if !c.sendGossip(now, &r, i, m) {
@@ -84,18 +81,10 @@ type roundPlan struct {
 	// hold is for how long one of the targets may get no broadcasts yet. Then none gets any, or the quick rounds would
 	// use up all transmissions of a broadcast before that member may have one.
 	hold time.Duration
-
-	// The first ringPackets packets go to one member: see floodTarget.
-	ring        *member
-	ringPackets int
 }
 
-// roundTarget returns the member that gets packet i: the next one of the ring, one of the pattern, the one
-// whose turn it is, or a random one.
+// roundTarget returns the member that gets packet i: one of the pattern, the one whose turn it is, or a random one.
 func (c *Core) roundTarget(now time.Time, r *roundPlan, i int) *member {
-	if i < r.ringPackets {
-		return r.ring
-	}
 	var m *member
 	switch {
 	case r.Needed < len(r.targets): // the round may be shortened, and a part of the pattern may not reach all members
@@ -120,7 +109,7 @@ func (c *Core) roundTarget(now time.Time, r *roundPlan, i int) *member {
 func (c *Core) sendGossip(now time.Time, r *roundPlan, i int, m *member) bool {
 	d := c.fx.Begin(&m.Record().Node)
 	d.Gossip, d.Room = true, c.p.PacketRoom
-	d.Optional, d.OnlyIfHalfFull, d.Follows = r.Routine && i > 0, i >= r.Needed, 0 < i && i < r.ringPackets
+	d.Optional, d.OnlyIfHalfFull = r.Routine && i > 0, i >= r.Needed
 	if r.News {
 		room, waiting := d.Room, c.gossip.Len()
 		if r.Share && i == 0 {
@@ -190,4 +179,40 @@ func (c *Core) UserNews(now time.Time) (until time.Time) {
 	c.pacer.UserNews(now)
 	c.wakeForUser(now)
 	return c.rounds[roundGossip].At()
+}
+
+// SetBacklog says what waits in the Delegate. The shell calls it before each Expire.
+func (c *Core) SetBacklog(now time.Time, b transmit.Backlog) {
+	c.pacer.SetBacklog(b)
+	if t := &c.rounds[roundLanes]; b.Lanes == [transmit.Lanes]int{} || c.p.GossipInterval <= 0 || c.p.GossipNodes <= 0 || !c.followsPattern() {
+		c.timers.Remove(t)
+	} else if !t.Scheduled() {
+		c.timers.Set(now, t, now.Add(c.p.GossipInterval/gossip.LaneTicks))
+	}
+}
+
+// laneRound sends the packets that gossip.Pacer.LanePacket allows. It sends none while acks of probes come late, while
+// the health score is above 0, or while the transport is slow or fails. Then rounds carry the broadcasts as well as they can.
+func (c *Core) laneRound(now time.Time) {
+	if !c.followsPattern() || c.health.Overloaded() || c.health.Score() > 0 || c.pacer.Congested(now) {
+		return
+	}
+	c.timers.Set(now, &c.rounds[roundLanes], now.Add(c.p.GossipInterval/gossip.LaneTicks))
+	for i := range transmit.Lanes {
+		m := c.patternMember(i, func(members int) int { return gossip.LaneDistance(i, members) })
+		if !c.listens(now, m) || !c.heard(now, m) || c.table.StateAge(now, m) < c.p.GossipInterval { // for the age see sendGossip
+			continue
+		}
+		for {
+			if seq, ok := c.pacer.LanePacket(now, i, m, c.rng); !ok {
+				break
+			} else if seq != 0 {
+				c.sendPing(&m.Record().Node, seq)
+			} else {
+				c.fx.Begin(&m.Record().Node)
+			}
+			d := &c.fx.Datagrams[len(c.fx.Datagrams)-1]
+			d.Gossip, d.Lane, d.Room = true, uint8(1+i), c.room()
+		}
+	}
 }

@@ -114,29 +114,6 @@ func TestUserBroadcastsMeetTheWholePattern(t *testing.T) {
 	}
 }
 
-func TestFloodFollowsTheRingAtOneRoundPerInterval(t *testing.T) {
-	s, now := crowdedCore(31, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = 0, 0, true })
-	now = pass(s, now, now.Truncate(gossip.PatternLasts).Add(6*gossip.PatternLasts).Sub(now))
-	s.SetUserUnsent(s.p.GossipNodes * s.p.PacketRoom)
-	packets, told := 0, map[swim.Endpoint]int{}
-	const lasts = 2*gossip.PatternLasts - time.Second
-	for range lasts / time.Millisecond {
-		s.UserNews(now)
-		now = observe(s, now, time.Millisecond, func(fx *swim.Effects) {
-			for _, d := range fx.Datagrams {
-				packets++
-				told[d.To]++
-			}
-		})
-	}
-	if len(told) != 2 {
-		t.Errorf("want one target for each of two patterns: %v", told)
-	}
-	if rounds, want := packets/s.p.GossipNodes, int(lasts/s.p.GossipInterval); rounds < want-1 || rounds > want+1 {
-		t.Errorf("%d rounds in %d intervals", rounds, want)
-	}
-}
-
 // X49: only the first transmissions of news get packets of their own at once, and fewer of them
 // after a refutation. Rounds that ask the Delegate do not hurry the rest.
 func TestRepeatsOfNewsWait(t *testing.T) {

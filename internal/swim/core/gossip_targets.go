@@ -98,7 +98,7 @@ func (c *Core) patternTarget(now time.Time, i, limit int, news bool) *member {
 // limit is the transmit limit.
 func (c *Core) memberAtStep(now time.Time, step, limit int) *member {
 	steps := (limit + gossip.PatternStep - 1) / gossip.PatternStep
-	m := c.patternMember(now, step, steps)
+	m := c.patternMember(step, func(members int) int { return gossip.PatternDistance(now, step, steps, members) })
 	if !c.listens(now, m) || !c.heard(now, m) {
 		return nil
 	}
@@ -108,27 +108,6 @@ func (c *Core) memberAtStep(now time.Time, step, limit int) *member {
 // followsPattern reports whether targets may be chosen by their rank.
 func (c *Core) followsPattern() bool {
 	return c.table.Live() >= 2 && c.self != nil && c.p.Has(swim.MechPattern) && c.selection.Pool == nil && c.selection.Preferred == ""
-}
-
-// When broadcasts of the Delegate come faster than gossip carries them, each node sends most of them only once.
-// A broadcast then walks from member to member, and stops at the first one that has it already. A random walk
-// soon meets such a member. So packets with only first transmissions follow one ring through all members.
-
-// SetUserUnsent says how many bytes of the Delegate's broadcasts have never been sent. It is 0 if that is unknown.
-func (c *Core) SetUserUnsent(bytes int) { c.pacer.SetUserUnsent(bytes) }
-
-// floodTarget returns the next member of the ring, and how many packets of this round it gets.
-// The ring changes every PatternLasts, because the next member may be unreachable from this node.
-func (c *Core) floodTarget(now time.Time) (m *member, packets int) {
-	packets = c.pacer.FloodPackets(now)
-	if packets == 0 || !c.followsPattern() {
-		return nil, 0
-	}
-	m = c.table.PresentAfter(c.self, gossip.RingDistance(now, c.table.Live()))
-	if m.State() != swim.Alive || !c.listens(now, m) || !c.heard(now, m) {
-		return nil, 0
-	}
-	return m, packets
 }
 
 // turnTarget returns the member that gets packet i of a shortened round, or nil if a random one gets it.

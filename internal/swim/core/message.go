@@ -122,6 +122,7 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 	switch what := c.awaited[m.SeqNo].(type) {
 	case nil:
 		c.health.StrayAck(received, m.SeqNo)
+		c.pacer.LaneAck(received, m.SeqNo)
 	case *probe:
 		c.probeAcked(now, received, what, &in.From, m)
 	case *lastLook:

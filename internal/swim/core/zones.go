@@ -3,10 +3,8 @@ package core
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/swim/gossip"
 )
 
 // The program may say in which zone each member is. Then two of three packets of gossip, and two of three
@@ -89,12 +87,12 @@ func (c *Core) preferZone(targets []*member, anywhere int, eligible func(*member
 
 // patternMember returns the member at the distance of one of the steps of the pattern: among all members for the
 // first step and every anywhereEvery-th, and otherwise within the zone.
-func (c *Core) patternMember(now time.Time, step, steps int) *member {
+func (c *Core) patternMember(step int, distance func(members int) int) *member {
 	t := &c.table
 	if !c.prefersZone() || step%anywhereEvery == 0 {
-		return t.PresentAfter(c.self, gossip.PatternDistance(now, step, steps, t.Live()))
+		return t.PresentAfter(c.self, distance(t.Live()))
 	}
-	return t.NearAfter(c.self, gossip.PatternDistance(now, step, steps, t.Near()))
+	return t.NearAfter(c.self, distance(t.Near()))
 }
 
 // preferThirdZone replaces the first of the random helpers by an eligible member that is neither in the zone of

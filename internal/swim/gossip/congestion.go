@@ -32,14 +32,7 @@ func (p *Pacer) WriteWasSlow(now time.Time, took time.Duration) {
 // Slow reports whether the transport counts as slow.
 func (p *Pacer) Slow(now time.Time) bool { return now.Before(p.congestion.slowUntil) }
 
-// packets returns how many packets of a round are sent even if they are not full. A failing transport
-// gets two, because one may be lost.
-func (g *congestion) packets(now time.Time, usual int) int {
-	switch {
-	case now.Before(g.slowUntil):
-		return min(1, usual)
-	case now.Before(g.failingUntil):
-		return min(2, usual)
-	}
-	return usual
+// Congested reports whether the transport counts as slow or as failing.
+func (p *Pacer) Congested(now time.Time) bool {
+	return p.Slow(now) || now.Before(p.congestion.failingUntil)
 }

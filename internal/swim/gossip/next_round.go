@@ -8,6 +8,7 @@
 //	round                    what it may carry
 //	queue, answered          the news that waits; which answers may carry it
 //	load, offer              the rules under load
+//	lane                     a flood of broadcasts
 //	congestion, pattern      a slow transport; the distances of targets
 //
 // The core chooses the targets and encodes the packets.
@@ -18,6 +19,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/table"
+	"github.com/swimguard/memberlist/internal/transmit"
 )
 
 // Pacer decides when the next round of gossip is due, and what it may carry.
@@ -27,6 +29,8 @@ type Pacer struct {
 
 	news       newsPacer
 	user       userPacer
+	backlog    transmit.Backlog
+	lanes      *[transmit.Lanes]lane // nil before the first flood
 	congestion congestion
 	load       *load         // nil without load
 	changes    time.Duration // since the epoch of the table; runs ahead of the time while members change: see Changed
@@ -74,7 +78,7 @@ func (p *Pacer) NextUnderLoad(now time.Time, own, accusation bool) time.Time {
 	switch {
 	case p.news.crashRounds > 0, accusation:
 		pause = 0
-	case p.Slow(now), now.Before(p.congestion.failingUntil):
+	case p.Congested(now):
 		// More packets would make the transport worse.
 	case l.full:
 		pause = 0

@@ -105,10 +105,6 @@ func (p *newsPacer) nextTick(now time.Time, interval time.Duration) time.Time {
 	return swim.MaxTime(due, now.Add(interval/batchShare))
 }
 
-// save lets the last round use up a quarter more of the budget. So a steady flow of accusations and
-// refutations travels in fewer and fuller packets.
-func (p *newsPacer) save(interval time.Duration) { p.urgentPaid = p.urgentPaid.Add(interval / 4) }
-
 // takesNews reports whether the round that begins now carries the waiting news. A round that
 // only asks a silent Delegate does not, because repeats would then cost packets of their own.
 func (p *newsPacer) takesNews(now time.Time, waiting int, userFresh bool) bool {

@@ -46,19 +46,3 @@ func (p *Pacer) Turn(rng *rand.Rand) int {
 	p.user.turn = 1 + p.user.turn%(p.table.Live()-1)
 	return p.user.turn
 }
-
-// RingDistance returns a distance whose repetition leads through all members.
-func RingDistance(now time.Time, members int) int {
-	distance := PatternDistance(now, 0, 1, members)
-	for gcd(distance, members) > 1 { // or there would be several short rings
-		distance--
-	}
-	return distance
-}
-
-func gcd(a, b int) int {
-	for b != 0 {
-		a, b = b, a%b
-	}
-	return a
-}

@@ -37,12 +37,12 @@ func FirstClass(rng *rand.Rand) table.Class {
 // Queue holds the news that a node still has to send. The zero value is ready. Its user keeps the entry of each
 // member, so that newer news can replace older news, and calls Free for each entry that has left the queue.
 type Queue struct {
-	queue       transmit.Queue[table.News]               // all news; under load only Accusation
-	later       *[classes - 1]transmit.Queue[table.News] // the other classes; nil without load
-	offers      *Offers                                  // nil without load
-	free        *transmit.Entry[table.News]              // unused entries, chained by Next
-	made        int                                      // number of entries, in queue and in free
-	ticketEntry *transmit.Entry[table.News]              // the entry that ticket waits for, or nil
+	queue       transmit.Queue[table.News]   // all news; under load only Accusation
+	later       []transmit.Queue[table.News] // the other classes; nil without load
+	offers      *Offers                      // nil without load
+	free        *transmit.Entry[table.News]  // unused entries, chained by Next
+	made        int                          // number of entries, in queue and in free
+	ticketEntry *transmit.Entry[table.News]  // the entry that ticket waits for, or nil
 	ticket      swim.Ticket
 	answered    answered
 }
@@ -60,7 +60,7 @@ func (q *Queue) Offers() *Offers { return q.offers }
 
 // Divide gives each class its own queue, because a load begins. It returns all entries.
 func (q *Queue) Divide() []*transmit.Entry[table.News] {
-	q.later, q.offers = new([classes - 1]transmit.Queue[table.News]), new(Offers)
+	q.later, q.offers = make([]transmit.Queue[table.News], classes-1), new(Offers)
 	all := q.queue.All()
 	for _, e := range all {
 		q.queue.Move(e, q.Of(e.Value.Class))
@@ -70,9 +70,6 @@ func (q *Queue) Divide() []*transmit.Entry[table.News] {
 
 // Unite undoes Divide.
 func (q *Queue) Unite() {
-	if q.later == nil {
-		return
-	}
 	for i := range q.later {
 		for _, e := range q.later[i].All() {
 			q.later[i].Move(e, &q.queue)
@@ -119,17 +116,13 @@ func (q *Queue) GiveHeadStart(e *transmit.Entry[table.News], headStart int) {
 }
 
 // LeastSent returns how often the news that is next has been sent, or -1 without news.
-func (q *Queue) LeastSent() int {
-	return q.queue.LeastSent()
-}
+func (q *Queue) LeastSent() int { return q.queue.LeastSent() }
 
 // Len returns the number of members about which news waits.
 func (q *Queue) Len() int {
 	n := q.queue.Len()
-	if q.later != nil {
-		for i := range q.later {
-			n += q.later[i].Len()
-		}
+	for i := range q.later {
+		n += q.later[i].Len()
 	}
 	return n
 }

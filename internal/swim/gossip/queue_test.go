@@ -29,14 +29,12 @@ func TestGossipQueueWithoutPeersIsBounded(t *testing.T) {
 	if q.Len() != len(members) || q.made != 2*newsBlock {
 		t.Errorf("%d messages queued, %d entries made, want %d, %d", q.Len(), q.made, len(members), 2*newsBlock)
 	}
-	q.queue.Check()
 	for i := range members {
 		drop(&members[i], &q)
 	}
 	if q.Len() != 0 || q.made != 0 || q.free != nil {
 		t.Errorf("%d messages queued, %d entries kept", q.Len(), q.made)
 	}
-	q.queue.Check()
 }
 
 func TestOffersRememberedAreBounded(t *testing.T) {

@@ -17,18 +17,26 @@ type Round struct {
 }
 
 // Begin decides what a round of that many packets carries, and takes its cost from the budgets. waiting is the length
-// of the queue. flooded says that new broadcasts fill several packets. Under load the round carries only broadcasts.
-func (p *Pacer) Begin(now time.Time, packets, waiting int, flooded bool) Round {
+// of the queue. Under load the round carries only broadcasts.
+func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
 	interval, userFresh := p.params.GossipInterval, p.user.fresh > 0
 	r := Round{Limit: p.TransmitLimit(), Needed: packets}
 	r.News = p.load == nil && p.news.takesNews(now, waiting, userFresh)
 	r.Routine = !r.News && !userFresh
 	r.Share = p.params.UserGossip && (userFresh || now.Sub(p.news.last) >= interval/2)
-	p.user.flooded = flooded
-	if !r.News {
-		r.Needed = p.congestion.packets(now, r.Needed)
+	switch {
+	case r.News:
+	case p.Slow(now):
+		r.Needed = min(1, packets)
+	case p.Congested(now): // a failing transport gets two, because one may be lost
+		r.Needed = min(2, packets)
 	}
-	p.user.sent(now, p.news.last, interval)
+	if userFresh {
+		p.user.fresh--
+		if p.user.paid.Sub(now) < userBurst*interval { // rounds for other news must not run up a debt
+			p.user.paid = swim.MaxTime(p.user.paid, now).Add(2 * interval) // for the repeats too
+		}
+	}
 	p.news.sent(now, interval, r.News, r.Limit/max(1, p.params.GossipNodes))
 	return r
 }
@@ -50,7 +58,8 @@ func (p *Pacer) End(r Round, unsettled bool) {
 	if p.news.full {
 		p.news.fresh = p.freshRounds(unsettled) // for the news that had no room
 	} else if r.News && p.expectsNews(unsettled) {
-		p.news.save(p.params.GossipInterval)
+		// The round costs a quarter more. So a steady flow of accusations and refutations travels in fewer and fuller packets.
+		p.news.urgentPaid = p.news.urgentPaid.Add(p.params.GossipInterval / 4)
 	}
 }
 

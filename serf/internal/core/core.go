@@ -9,6 +9,7 @@
 //	events.go                user events
 //	query.go, reply.go       asking; answering and relaying
 //	gossip.go, pushpull.go   how messages travel
+//	flood.go                 how user events travel when they are many
 //	reconnect.go             the search for members that are gone
 //	backlog.go, coalesce.go  what waits for the program
 package core
@@ -32,6 +33,7 @@ type Params struct {
 	Name           string
 	RetransmitMult int
 	GossipInterval time.Duration
+	GossipNodes    int
 	PacketSize     int
 	MaxMessage     int // longer messages from the network are dropped
 	MaxReply       int // the same for replies, which wait in no queue, and whose limit is the sender's
@@ -188,7 +190,9 @@ const sweepInterval = time.Minute
 
 func (c *Core) freeMemory(now time.Time) {
 	c.timers.Set(now, &c.sweep, now.Add(sweepInterval))
-	c.events.shrink()
+	if n := c.events.shrink(); n > 0 {
+		c.fx.Drops = append(c.fx.Drops, Drop{Missed, fmt.Sprint("at least ", n, " user events that never reached this node"), n})
+	}
 	c.queries.shrink()
 	maps.DeleteFunc(c.early, func(_ string, e earlyIntent) bool { return now.After(e.expires) && now.Sub(e.heard) > 2*intentLife })
 	c.dropExpired(now)

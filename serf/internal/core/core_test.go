@@ -23,7 +23,7 @@ type story struct {
 
 func testParams(name string) Params {
 	return Params{
-		Name: name, RetransmitMult: 4, GossipInterval: 200 * time.Millisecond, PacketSize: 1400, MaxMessage: 10_000,
+		Name: name, RetransmitMult: 4, GossipInterval: 200 * time.Millisecond, GossipNodes: 3, PacketSize: 1400, MaxMessage: 10_000,
 		EventBuffer: DefaultBuffer, QueryBuffer: DefaultBuffer, MaxQueueDepth: 16,
 		LeaveTime: 6 * time.Second, IntentTimeout: 5 * time.Minute, ReconnectInterval: 30 * time.Second,
 	}

@@ -8,6 +8,7 @@ const (
 	TooLarge      Reason = "too large"
 	TimeTooHigh   Reason = "time too high"
 	TooOld        Reason = "too old"
+	Missed        Reason = "missed"
 	NotMember     Reason = "not a member"
 	TooManyNames  Reason = "too many unknown names"
 	TooManyRelays Reason = "too many relays"
@@ -28,6 +29,8 @@ func (r Reason) Advice() string {
 		return "No cluster reaches such a Lamport time, so the message was forged. " + checkSenders
 	case TooOld:
 		return "It may have been delivered before. Send fewer, or raise EventBuffer and QueryBuffer."
+	case Missed:
+		return "Unless this node was cut off, send fewer, or check its link and its processor time."
 	case NotMember:
 		return "Replies go only to the address that a member announces. Check for a second node with this name."
 	case TooManyRelays:

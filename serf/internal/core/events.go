@@ -22,14 +22,14 @@ type history struct {
 const maxHistory = 5 << 20
 
 // SendEvent sends a user event to all members, this node included. It returns false if gossip is
-// too far behind.
+// too far behind, or if events come faster than the stated rate.
 func (c *Core) SendEvent(now time.Time, e message.Event) bool {
-	if c.congested(&c.gossip.events) {
+	if c.congested(&c.gossip.events) || c.gossip.flood.waiting(now) > c.keptDepth() {
 		return false
 	}
 	e.LTime = c.events.clock.tick()
 	c.acceptEvent(now, e, byGossip)
-	c.enqueue(&c.gossip.events, e.Encode()).Value.own = true
+	c.queueEvent(now, e.Encode()).Value.own = true
 	c.fx.Gossip = true
 	return true
 }
@@ -48,7 +48,7 @@ func (c *Core) handleEvent(now time.Time, b []byte) error {
 	var e message.Event
 	err := e.Decode(b)
 	if err == nil && c.acceptEvent(now, e, byGossip) {
-		c.enqueue(&c.gossip.events, bytes.Clone(b))
+		c.queueEvent(now, bytes.Clone(b))
 	}
 	return err
 }

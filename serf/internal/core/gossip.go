@@ -16,30 +16,18 @@ type gossip struct {
 	intentOf   map[string]*broadcast // each member has one intent at most
 	lastTicket Ticket
 	turn       int
+	flood      flood
 }
 
 type queue struct {
 	transmit.Queue[payload]
-	unsent      int // messages that were in no packet yet
-	unsentBytes int
+	unsent int // messages that were in no packet yet
 }
 
-// countUnsent adds b to the unsent messages if sign is 1, and subtracts it if sign is -1.
-func (q *queue) countUnsent(b *broadcast, sign int) {
-	q.unsent += sign
-	q.unsentBytes += sign * len(b.Value.msg)
-}
-
-// UnsentBytes returns the length of the user events that were in no packet yet, or transmit.Empty.
-func (c *Core) UnsentBytes() transmit.Bytes {
-	if c.gossip.empty() {
-		return transmit.Empty
-	}
-	return transmit.Bytes(c.gossip.events.unsentBytes)
-}
-
-func (g *gossip) empty() bool {
-	return g.ownIntent.Len()+g.intents.Len()+g.queries.Len()+g.events.Len() == 0
+// Backlog tells memberlist what waits.
+func (c *Core) Backlog() transmit.Backlog {
+	g := &c.gossip
+	return transmit.Backlog{Empty: g.ownIntent.Len()+g.intents.Len()+g.queries.Len()+g.events.Len() == 0, Lanes: g.flood.bytes}
 }
 
 type broadcast = transmit.Entry[payload]
@@ -50,6 +38,8 @@ type payload struct {
 	ticket  Ticket
 	own     bool      // a user event of this node
 	alone   bool      // no other member was live when it was queued
+	inLanes bool      // see flood
+	carried uint8     // by how many lanes
 	expires time.Time // then it is no longer sent; zero for user events
 }
 
@@ -90,7 +80,7 @@ func (c *Core) congested(q *queue) bool { return q.unsent > c.keptDepth() && !c.
 
 // enqueue adds a message. A full queue drops those that were sent most often.
 func (c *Core) enqueue(q *queue, msg []byte) *broadcast {
-	if c.gossip.empty() {
+	if c.Backlog().Empty {
 		c.fx.Gossip = true // memberlist has stopped asking
 	}
 	if q.Len() >= c.queueDepth() {
@@ -100,7 +90,7 @@ func (c *Core) enqueue(q *queue, msg []byte) *broadcast {
 	}
 	b := &broadcast{Value: payload{msg: msg, alone: c.alone()}}
 	q.Add(b, len(msg), 0)
-	q.countUnsent(b, 1)
+	q.unsent++
 	return b
 }
 
@@ -131,7 +121,7 @@ func (c *Core) giveUp(q *queue, b *broadcast) {
 // retire ends a broadcast that has left q.
 func (c *Core) retire(q *queue, b *broadcast, sent bool) {
 	if b.Transmits() == 0 {
-		q.countUnsent(b, -1)
+		q.unsent--
 	}
 	if c.gossip.intentOf[b.Value.about] == b {
 		delete(c.gossip.intentOf, b.Value.about)
@@ -168,7 +158,7 @@ func (c *Core) Broadcasts(now time.Time, overhead, room int) (msgs [][]byte) {
 	g.turn = (g.turn + 1) % 3
 	others := []*queue{&g.intents, &g.queries, &g.events, &g.intents, &g.queries}[g.turn:]
 	for _, q := range []*queue{&g.ownIntent, others[0], others[1], others[2]} {
-		if q.Len() == 0 || room <= 0 {
+		if q.Len() == 0 || room <= 0 || q == &g.events && now.Before(g.flood.roundsRest) {
 			continue
 		}
 		first, used := q.Next(overhead, room, room > c.p.PacketSize/2)
@@ -183,7 +173,7 @@ func (c *Core) Broadcasts(now time.Time, overhead, room int) (msgs [][]byte) {
 		msgs = slices.Grow(msgs, len(chosen))
 		for _, b := range chosen {
 			if b.Transmits() == 0 {
-				q.countUnsent(b, -1)
+				q.unsent--
 			}
 			if b.Value.expired(now) {
 				q.Sent(b, 0) // with the limit 0, b leaves the queue

@@ -2,6 +2,7 @@ package core
 
 import (
 	"cmp"
+	"math"
 	"slices"
 )
 
@@ -18,6 +19,7 @@ type window struct {
 	seen         []sighting // ascending
 	swept        uint64     // the clock at the last call of shrink
 
+	missed          uint64 // times that have become too old without a message, since the last call of shrink
 	first, distinct uint64 // the lowest time that was seen, and the number of different ones
 }
 
@@ -58,16 +60,24 @@ func (w *window) add(s sighting) (fresh, tooOld bool) {
 	return true, false
 }
 
-func (w *window) forgetOldest() { w.floor, w.seen = w.seen[0].time+1, w.seen[1:] }
+func (w *window) forgetOldest() {
+	oldest := w.seen[0].time
+	if w.floor > 0 {
+		w.missed += oldest - min(oldest, max(w.floor, w.start))
+	}
+	w.floor, w.seen = oldest+1, w.seen[1:]
+}
 
 func (w *window) ignoreBefore(time uint64) { w.start = max(w.start, time) }
 
-// shrink forgets the messages that were more than size behind the clock at the last call.
-func (w *window) shrink() {
+// shrink forgets the messages that were more than size behind the clock at the last call. It returns and resets w.missed.
+func (w *window) shrink() (missed int) {
 	for len(w.seen) > w.size && w.seen[0].time+uint64(w.size) < w.swept {
 		w.forgetOldest()
 	}
 	w.seen, w.swept = slices.Clone(w.seen), uint64(w.clock)
+	missed, w.missed = int(min(w.missed, math.MaxInt32)), 0
+	return missed
 }
 
 // gaps returns for how many times since its first message this node has seen none. Each stands

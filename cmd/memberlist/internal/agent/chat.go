@@ -98,12 +98,9 @@ func (d *plainDelegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return d.queue.GetBroadcasts(overhead, limit)
 }
 
-// Unsent implements transmit.Backlog, so that an empty queue is not polled.
-func (d *plainDelegate) Unsent() transmit.Bytes {
-	if d.queue.NumQueued() == 0 {
-		return transmit.Empty
-	}
-	return 0
+// Backlog keeps memberlist from polling an empty queue.
+func (d *plainDelegate) Backlog() transmit.Backlog {
+	return transmit.Backlog{Empty: d.queue.NumQueued() == 0}
 }
 
 func (d *plainDelegate) NotifyMsg(b []byte) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 )
 
-// Check panics if an invariant of the queue does not hold. It is for tests.
+// Check panics if an invariant of the queue does not hold.
 func (q *Queue[T]) Check() {
 	assert := func(ok bool, what string, args ...any) {
 		if !ok {

@@ -1,0 +1,106 @@
+package gossip
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/rate"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
+	"github.com/swimguard/memberlist/internal/transmit"
+)
+
+// lane carries a flood of broadcasts, which rounds have no room for, to one member. Each node has transmit.Lanes
+// of them, to the members at fixed distances behind it in the order of ranks. So each member gets each broadcast from
+// that many others. The distances never change, because a broadcast that is under way would miss members then.
+//
+// A lane sends one window of packets in each GossipInterval, and as many beyond the last ping that has its ack. Some
+// packets begin with such a ping. Its ack widens the window. If that ack is lost, or takes half of ProbeTimeout, a link
+// or the member may be full, and the window shrinks, down to 0. So a lane gives way before probes fail.
+type lane struct {
+	to       *table.Member
+	window   int
+	pace     rate.Limiter
+	sent     int // packets so far
+	acked    int // of these
+	pinged   int // sent, at the last ping
+	pings    []lanePing
+	lastSent time.Time
+}
+
+type lanePing struct {
+	seq  uint32
+	sent int // lane.sent, with the packet of this ping
+	at   time.Time
+}
+
+const (
+	// LaneTicks is how often in each GossipInterval the lanes send.
+	LaneTicks = 8
+
+	// The largest window makes 120 packets a second by default.
+	firstWindow, largestWindow = 6, 24
+
+	// pingsInWindow is how many pings or acks in a row must be lost to stop a lane.
+	pingsInWindow = 4
+)
+
+// LaneDistance returns the distance of lane i among that number of members. The first one makes a ring through all. The
+// others are spread, so that they differ in a small cluster, and lead to each of 100 members in 4 hops, and of 1,000 in 8.
+func LaneDistance(i, members int) int {
+	return 1 + (members-1)*[transmit.Lanes]int{0, 223, 392, 516, 670, 853, 988}[i]/1000
+}
+
+// LanePacket counts a packet of lane i, which leads to m, if one may be sent now. seq is the number of the ping with which it
+// must begin, or 0. A packet that is not full waits half an interval for more broadcasts. A lane that has stopped tries
+// one packet after four ProbeTimeouts.
+func (p *Pacer) LanePacket(now time.Time, i int, m *table.Member, rng *rand.Rand) (seq uint32, ok bool) {
+	if p.lanes == nil {
+		p.lanes = new([transmit.Lanes]lane)
+	}
+	l, bytes, interval := &p.lanes[i], &p.backlog.Lanes[i], p.params.GossipInterval
+	pause := now.Sub(l.lastSent)
+	switch silent := pause >= 4*p.params.ProbeTimeout; {
+	case l.to != m:
+		*l = lane{to: m, window: firstWindow}
+	case silent && l.sent-l.acked >= l.window:
+		*l = lane{to: m, window: 1}
+	case silent:
+		*l = lane{to: m, window: min(l.window, firstWindow)}
+	case m.State() != swim.Alive:
+		l.window = min(l.window, 1)
+	}
+	due := *bytes >= p.params.PacketRoom || *bytes > 0 && pause >= interval/2
+	if !due || l.sent-l.acked >= l.window || !l.pace.Take(now, interval/time.Duration(l.window), interval/LaneTicks) {
+		return 0, false
+	}
+	*bytes -= p.params.PacketRoom
+	l.sent, l.lastSent = l.sent+1, now
+	if l.sent-l.pinged >= l.window/pingsInWindow {
+		seq, l.pinged = rng.Uint32()|1, l.sent
+		l.pings = append(l.pings, lanePing{seq, l.sent, now})
+	}
+	return seq, true
+}
+
+// LaneAck handles an ack that may be for the ping of a lane.
+func (p *Pacer) LaneAck(received time.Time, seq uint32) {
+	for i := 0; p.lanes != nil && i < len(p.lanes); i++ {
+		l := &p.lanes[i]
+		lost := slices.IndexFunc(l.pings, func(ping lanePing) bool { return ping.seq == seq })
+		if lost < 0 {
+			continue
+		}
+		ping := l.pings[lost]
+		switch {
+		case received.Sub(ping.at) > p.params.ProbeTimeout/2:
+			l.window /= 2
+		case l.pings[0].at.Before(ping.at): // a ping of the same tick may just have been overtaken
+			l.window = max(0, l.window-max(1, l.window*lost/(3+lost)))
+		case l.window >= firstWindow || ping.sent%max(1, l.window) == 0: // a narrow window grows by one in an interval
+			l.window = min(l.window+1, largestWindow)
+		}
+		l.acked, l.pings = ping.sent, slices.Delete(l.pings, 0, lost+1)
+	}
+}

@@ -1,0 +1,130 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/transmit"
+)
+
+// flood is the way of user events when they come faster than rounds of gossip carry them. Each event then also waits
+// in every lane, which memberlist empties as fast as its member takes them. When most lanes have carried an event,
+// it leaves the queue of the rounds. So the rounds remain the way for events if the lanes stand still.
+type flood struct {
+	on    bool
+	paid  time.Time // until when the rounds would be busy with the events so far, floodAfter intervals from now at most
+	lanes [transmit.Lanes][]*broadcast
+	bytes [transmit.Lanes]int
+
+	// While the lanes are fast, rounds carry no events. They would send the newest first, and then a member of
+	// hashicorp/serf would drop all that are more than its EventBuffer older.
+	roundsRest time.Time
+
+	// When each of the last events would leave a queue that is emptied at the stated rate. All members see all events, so
+	// this queue is about as long everywhere. It tells senders to stop while the real queues are still short.
+	leaves []time.Time
+}
+
+const (
+	// A flood begins when the rounds are floodAfter intervals behind, and ends when they would have caught up.
+	floodAfter = 10
+
+	// Each packet of events that most lanes have carried lets the rounds rest for half an interval, up to restIntervals from now.
+	restIntervals = 2
+
+	// statedPackets is the stated rate, in full packets of events in each GossipInterval: 90 a second by default.
+	// Lanes are a third faster, so that they can catch up.
+	statedPackets = 18
+
+	// A packet has about packetOverhead bytes besides its messages, and each message has messageOverhead more than its length.
+	packetOverhead, messageOverhead = 64, 3
+)
+
+// queueEvent passes on a user event.
+func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
+	f, q := &c.gossip.flood, &c.gossip.events
+	b := c.enqueue(q, msg)
+	if c.alone() {
+		return b
+	}
+	cost, most := c.packetShare(msg), floodAfter*c.p.GossipInterval
+	if n := f.waiting(now); n == 0 {
+		f.leaves = append(f.leaves, now.Add(cost/statedPackets))
+	} else if n < c.queueDepth() {
+		f.leaves = append(f.leaves, f.leaves[n-1].Add(cost/statedPackets))
+	}
+	f.on = f.on && f.paid.After(now)
+	f.paid = extend(f.paid, now, cost*time.Duration(c.transmitLimit(q))/time.Duration(c.p.GossipNodes), most)
+	switch {
+	case f.on:
+		c.addToLanes(b)
+	case f.paid.Sub(now) == most:
+		f.on, f.roundsRest = true, now.Add(restIntervals*c.p.GossipInterval)
+		for _, b := range slices.SortedFunc(slices.Values(q.All()), func(a, b *broadcast) int { return cmp.Compare(a.ID(), b.ID()) }) {
+			c.addToLanes(b)
+		}
+	}
+	return b
+}
+
+// packetShare returns the time that msg takes if one full packet is sent in each GossipInterval.
+func (c *Core) packetShare(msg []byte) time.Duration {
+	return c.p.GossipInterval / time.Duration(max(1, (c.p.PacketSize-packetOverhead)/(len(msg)+messageOverhead)))
+}
+
+// extend returns the time that is d after until or now, whichever is later, but at most limit from now.
+func extend(until, now time.Time, d, limit time.Duration) time.Time {
+	return now.Add(min(max(0, until.Sub(now))+d, limit))
+}
+
+// waiting returns the length of the queue that is emptied at the stated rate.
+func (f *flood) waiting(now time.Time) int {
+	for len(f.leaves) > 0 && !f.leaves[0].After(now) {
+		f.leaves = f.leaves[1:]
+	}
+	return len(f.leaves)
+}
+
+// addToLanes puts b into each lane. A full lane drops its oldest event.
+func (c *Core) addToLanes(b *broadcast) {
+	f := &c.gossip.flood
+	if b.Value.inLanes {
+		return
+	}
+	b.Value.inLanes, c.fx.Gossip = true, c.fx.Gossip || f.bytes == [transmit.Lanes]int{}
+	for i := range f.lanes {
+		if len(f.lanes[i]) >= c.queueDepth() && f.pop(i).Value.carried > transmit.Lanes/2 { // otherwise the rounds answer for it
+			c.Drop(QueueFull, "a user event for a member that takes them too slowly")
+		}
+		f.lanes[i] = append(f.lanes[i], b)
+		f.bytes[i] += len(b.Value.msg) + messageOverhead
+	}
+}
+
+func (f *flood) pop(lane int) *broadcast {
+	b := f.lanes[lane][0]
+	if f.lanes[lane] = f.lanes[lane][1:]; len(f.lanes[lane]) == 0 {
+		f.lanes[lane] = nil
+	}
+	f.bytes[lane] -= len(b.Value.msg) + messageOverhead
+	return b
+}
+
+// TakeLane is Broadcasts for one lane. It leaves out the events that the rounds have sent often enough meanwhile.
+func (c *Core) TakeLane(now time.Time, lane, overhead, room int) (msgs [][]byte) {
+	f, q := &c.gossip.flood, &c.gossip.events
+	for limit := c.transmitLimit(q); len(f.lanes[lane]) > 0 && (msgs == nil || len(f.lanes[lane][0].Value.msg)+overhead <= room); {
+		b := f.pop(lane)
+		if b.Transmits() >= limit {
+			continue
+		}
+		msgs, room = append(msgs, b.Value.msg), room-len(b.Value.msg)-overhead
+		if b.Value.carried++; b.Value.carried > transmit.Lanes/2 && q.Remove(b) {
+			c.retire(q, b, true)
+			f.roundsRest = extend(f.roundsRest, now, c.packetShare(b.Value.msg)/2, restIntervals*c.p.GossipInterval)
+		}
+	}
+	slices.Reverse(msgs) // memberlist delivers the last message of a packet first
+	return msgs
+}

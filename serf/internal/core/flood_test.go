@@ -1,0 +1,127 @@
+package core
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/transmit"
+	"github.com/swimguard/memberlist/serf/internal/message"
+)
+
+// among returns a node with the default depth of queues, and with that many members, named by their numbers.
+func among(members int) *story {
+	s := newStory()
+	s.p.MaxQueueDepth = 4096
+	for i := 1; i < members; i++ {
+		s.do("join", fmt.Sprint(i), 0)
+	}
+	s.Take()
+	return s
+}
+
+// send offers events of 55 bytes at that rate, and returns how many were taken. The first lanes take all that waits.
+func (s *story) send(perSecond int, lasts time.Duration, lanes int) (taken int) {
+	for end := s.now.Add(lasts); s.now.Before(end); s.now = s.now.Add(time.Second / time.Duration(perSecond)) {
+		if s.SendEvent(s.now, message.Event{Name: []byte("deploy"), Payload: make([]byte, 16)}) {
+			taken++
+		}
+		for lane := range lanes {
+			s.TakeLane(s.now, lane, messageOverhead, 1<<20)
+		}
+		for s.HasEvent() {
+			s.NextEvent()
+		}
+	}
+	return taken
+}
+
+func TestFloodLastsWhileRoundsAreTooFew(t *testing.T) {
+	s := among(100)
+	for _, step := range []struct {
+		perSecond int
+		lasts     time.Duration
+		flood     bool
+	}{{30, time.Minute, false}, {1000, 100 * time.Millisecond, true}, {40, 10 * time.Second, true}, {10, 5 * time.Second, false}} {
+		if s.send(step.perSecond, step.lasts, transmit.Lanes); s.gossip.flood.on != step.flood {
+			t.Errorf("%+v: the opposite", step)
+		}
+	}
+}
+
+func TestSenderIsToldBeyondTheStatedRate(t *testing.T) {
+	s := among(100)
+	if taken := s.send(2000, 5*time.Second, transmit.Lanes); taken != 10_000 {
+		t.Errorf("at the stated rate, %d events were taken", taken)
+	}
+	if taken, most := s.send(10_000, 2*time.Second, transmit.Lanes), 2*2100+s.p.MaxQueueDepth; taken > most || taken < most-500 {
+		t.Errorf("beyond it, %d events were taken, want about %d", taken, most)
+	}
+	if drops := s.Take().Drops; len(drops) > 0 {
+		t.Error(drops)
+	}
+}
+
+func TestLaneThatStandsStillCountsItsLosses(t *testing.T) {
+	s := among(100)
+	s.send(1000, 5*time.Second, transmit.Lanes-1)
+	if drops := s.Take().Drops; len(drops) != 1 || drops[0].Reason != QueueFull || drops[0].Count != 5000-s.p.MaxQueueDepth {
+		t.Error(drops)
+	}
+}
+
+func TestRoundsCarryEventsOnlyIfMostLanesDoNot(t *testing.T) {
+	for lanes, want := range map[int]bool{transmit.Lanes / 2: true, transmit.Lanes/2 + 1: false} {
+		s := among(100)
+		s.send(1000, time.Second, lanes)
+		s.send(1000, time.Millisecond, 0)
+		if got := s.Broadcasts(s.now, messageOverhead, s.p.PacketSize); len(got) > 0 != want {
+			t.Errorf("with %d lanes, a round has %d events", lanes, len(got))
+		}
+	}
+}
+
+func TestEventsThatCanNoLongerComeAreCounted(t *testing.T) {
+	s := among(2)
+	s.p.MaxQueueDepth = 1 << 20
+	for ltime := uint64(1000); ltime < 3000; ltime++ {
+		if ltime < 1100 || ltime >= 1107 {
+			s.do("event", "e", ltime)
+		}
+	}
+	s.do("wait", "", 600)
+	if drops := s.Take().Drops; len(drops) != 1 || drops[0].Reason != Missed || drops[0].Count != 7 {
+		t.Error(drops)
+	}
+}
+
+func TestRemindersComeEarlyOnlyWhileTheyHelp(t *testing.T) {
+	for name, test := range map[string]struct {
+		answers map[time.Duration][]string
+		want    string // when member 3 is reminded
+	}{
+		"all answer":      {map[time.Duration][]string{0: {"1", "2", "3", "4"}}, "[]"},
+		"few answer":      {map[time.Duration][]string{0: {"1"}}, "[1s 2s 3s 4s]"},
+		"some are silent": {map[time.Duration][]string{0: {"1", "2"}}, "[200ms 300ms 1s 4s]"},
+		"answers are lost": {map[time.Duration][]string{0: {"1", "2"}, 200 * time.Millisecond: {"4"}},
+			"[200ms 300ms 400ms 500ms 600ms 700ms 800ms 900ms 1s 2s 3s 4s]"},
+	} {
+		s := among(5)
+		began, reminded := s.now, []time.Duration{}
+		id, _ := s.SendQuery(s.now, message.Query{Timeout: 10 * time.Second}, []string{"1", "2", "3", "4"})
+		for ; len(s.open) > 0; s.now = s.Deadline() {
+			s.Expire(s.now)
+			for _, p := range s.Take().Packets {
+				if p.To.Name == "3" {
+					reminded = append(reminded, s.now.Sub(began))
+				}
+			}
+			for _, from := range test.answers[s.now.Sub(began)] {
+				s.HandleMessage(s.now, (&message.Response{LTime: id.LTime, ID: id.ID, From: from}).Encode())
+			}
+		}
+		if fmt.Sprint(reminded) != test.want {
+			t.Errorf("%s: %v, want %s", name, reminded, test.want)
+		}
+	}
+}
