@@ -99,21 +99,11 @@ func (d *decoder) finish(message string) ([]byte, error) {
 func (d *decoder) begin() {
 	d.form = formMap
 	c := d.readByte()
-	switch {
-	case d.err != nil, c == mpNil: // nil: every field is zero
-	case c&0xf0 == fixMap:
-		d.left = uint32(c & 0x0f)
-	case c == map16:
-		d.left = uint32(d.readUint16())
-	case c == map32:
-		d.left = d.readUint32()
-	case c&0xf0 == fixArray:
-		d.form, d.left = formArray, uint32(c&0x0f)
-	case c == array16:
-		d.form, d.left = formArray, uint32(d.readUint16())
-	case c == array32:
-		d.form, d.left = formArray, d.readUint32()
-	default:
+	if n, ok := d.mapLen(c); ok {
+		d.left = n
+	} else if n, ok := d.arrayLen(c); ok {
+		d.form, d.left = formArray, n
+	} else if c != mpNil { // nil: every field is zero
 		d.fail("neither map nor array")
 	}
 }

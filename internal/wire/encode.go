@@ -56,6 +56,11 @@ func (m Ack) Append(dst []byte) []byte {
 	return dst
 }
 
+// AppendBareAck is Ack.Append for the usual ack, which has only its number.
+func AppendBareAck(dst []byte, seq uint32) []byte {
+	return appendUint(append(dst, string(rune(TypeAck))+"\x82\xa7Payload\xc0\xa5SeqNo"...), seq)
+}
+
 func (m Nack) Append(dst []byte) []byte {
 	dst = append(dst, byte(TypeNack), fixMap|1)
 	return appendUint(append(dst, "\xa5SeqNo"...), m.SeqNo)

@@ -88,3 +88,11 @@ func TestAccusationOfAWitness(t *testing.T) {
 		t.Errorf("without the field Ended it is decoded as %+v, %v", old, err)
 	}
 }
+
+func TestBareAckIsAnAck(t *testing.T) {
+	for _, seq := range []uint32{0, 200, 70_000, 1<<32 - 1} {
+		if got, want := AppendBareAck([]byte("x"), seq), (Ack{SeqNo: seq}).Append([]byte("x")); string(got) != string(want) {
+			t.Errorf("%x, want %x", got, want)
+		}
+	}
+}

@@ -508,7 +508,13 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 	}
 	listed := c.table.Find(m.SourceNode)
 	forgotten := listed == nil && len(m.Node) > 0 && len(m.SourceNode) > 0 // the sender knows this node by name, but not the reverse
-	d := c.fx.Emit(wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: forgotten}.Append(c.fx.Buf))
+	var ack []byte
+	if ackPayload == nil && !c.leaving && !forgotten {
+		ack = wire.AppendBareAck(c.fx.Buf, m.SeqNo)
+	} else {
+		ack = wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: forgotten}.Append(c.fx.Buf)
+	}
+	d := c.fx.Emit(ack)
 	if c.unheard > 0 {
 		c.heardFrom(now, from, m.SourceNode)
 	}

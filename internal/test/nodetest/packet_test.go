@@ -38,8 +38,7 @@ func TestEncryptionIsRolledOutStepByStep(t *testing.T) {
 		if sent := tap.Take(); len(sent) != 1 || wire.Type(sent[0].Buf[0]) != wire.TypeAck {
 			t.Fatalf("a sealed ping got %v", sent)
 		}
-		// A failed decryption destroys a packet longer than scratchSize, so the node must
-		// try it on a copy.
+		// A failed decryption must not destroy a packet, also if it is longer than scratchSize.
 		long := append([]byte{byte(wire.TypeUser)}, make([]byte, scratchSize)...)
 		d := &UserDelegate{}
 		c.Delegate = d
