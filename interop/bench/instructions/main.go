@@ -26,9 +26,9 @@ var rows = []struct {
 	benchmarks [2]string // now and at the target
 	pings      int       // in one iteration
 }{
-	{"UDP, default", ".", [2]string{"PacketIn/ping/default", "PacketIn/ping/default"}, 1},
-	{"UDP, encrypted", ".", [2]string{"PacketIn/ping/encrypted", "PacketIn/ping/encrypted"}, 1},
-	{"custom transport, `Delegate`", "interop/bench", [2]string{"Packet/plain/ping$", "Packet/plain/=1000$/ping$"}, 2000},
+	{"default", ".", [2]string{"PacketIn/ping/default", "PacketIn/ping/default"}, 1},
+	{"encrypted", ".", [2]string{"PacketIn/ping/encrypted", "PacketIn/ping/encrypted"}, 1},
+	{"custom transport", "interop/bench", [2]string{"Packet/plain/ping$", "Packet/plain/=1000$/ping$"}, 2000},
 }
 
 func main() {
@@ -52,7 +52,7 @@ func compare() error {
 	if err := run(exec.Command("tar", "-xf", archive, "-C", earlier)); err != nil {
 		return err
 	}
-	fmt.Printf("| a ping and its ack | now | %s |\n|---|--:|--:|\n", target)
+	fmt.Printf("| a ping, in instructions | now | %s |\n|---|--:|--:|\n", target)
 	var risen []error
 	for _, r := range rows {
 		var each [2]int
