@@ -136,15 +136,22 @@ func TestSendToAddressBudget(t *testing.T) {
 	if transport.addr != to.Addr {
 		t.Errorf("the transport got the address %q", transport.addr)
 	}
+	c, transport = loopback("b"), &lastAddress{Transport: new(MockNetwork).NewTransport("b")}
+	c.Transport, c.EnableCompression = transport, false
+	withKey(c)
+	if err := start(t, c).SendToAddress(to, msg); err != nil || bytes.Contains(transport.packet, msg) {
+		t.Errorf("with a key the packet is %x, %v", transport.packet, err)
+	}
 }
 
 type lastAddress struct {
 	Transport
-	addr string
+	addr   string
+	packet []byte
 }
 
-func (t *lastAddress) WriteTo(_ []byte, addr string) (time.Time, error) {
-	t.addr = addr
+func (t *lastAddress) WriteTo(b []byte, addr string) (time.Time, error) {
+	t.addr, t.packet = addr, b
 	return time.Time{}, nil
 }
 

@@ -142,6 +142,7 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 		Incoming:    c.incoming,
 		Outgoing:    c.outgoing,
 		Compression: c.compression,
+		Plain:       func() bool { return !c.EnableCompression && !c.Keyring.keys().Enabled() },
 	}, m.name, c.Label, metrics)
 	b = inbox.New(c.handoffQueueDepth, p, self, l, r)
 	m.report, m.driver, m.inbox = r, d, b

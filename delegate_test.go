@@ -127,7 +127,7 @@ func TestSlowMessagesAreNoBlockedCall(t *testing.T) {
 		for range messageBatch {
 			a.SendBestEffort(a.LocalNode(), []byte{1})
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(messageBatch*3*time.Second + time.Second)
 		if lines := nodetest.Warnings(w); len(lines) != 0 {
 			t.Errorf("%q", lines)
 		}
@@ -292,4 +292,4 @@ func TestSubscribeInsideACallback(t *testing.T) {
 }
 
 // messageBatch is how many user messages are taken from the queue at once.
-const messageBatch = 16
+const messageBatch = 32

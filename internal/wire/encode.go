@@ -151,17 +151,8 @@ func (m Compressed) Append(dst []byte) []byte {
 
 // sourceFields returns the number of fields that appendSource appends: it leaves out
 // the empty ones.
-func sourceFields(addr []byte, port uint16, node []byte) (n int) {
-	if len(addr) > 0 {
-		n++
-	}
-	if port != 0 {
-		n++
-	}
-	if len(node) > 0 {
-		n++
-	}
-	return n
+func sourceFields(addr []byte, port uint16, node []byte) int {
+	return min(1, len(addr)) + min(1, int(port)) + min(1, len(node))
 }
 
 func appendSource(dst, addr []byte, port uint16, node []byte) []byte {

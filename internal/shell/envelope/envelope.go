@@ -16,6 +16,7 @@ type Settings struct {
 	Label       func() (label string, skipCheck bool) // Config.Label and SkipInboundLabelCheck
 	Incoming    func() Incoming
 	Outgoing    func() Outgoing
+	Plain       func() bool   // there is neither a key nor compression
 	Compression func() string // Snappy or LZW; empty for none
 }
 

@@ -85,7 +85,7 @@ func (c *Codec) WrapPacket(p *Buffers, buf []byte, parts [][]byte, d *swim.Datag
 // WrapPlain is a shorter way for a packet with one user message, which a custom transport will own. It
 // returns nil if packets are encrypted or compressed.
 func (c *Codec) WrapPlain(msg []byte, checksum bool) (framed []byte, labelled int) {
-	if c.settings.Compression() != "" || c.settings.Outgoing().Keys != nil {
+	if !c.settings.Plain() {
 		return nil, 0
 	}
 	labelled, body := len(c.labelHeader), c.packetOverhead(1, checksum)

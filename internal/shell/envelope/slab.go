@@ -6,10 +6,10 @@ import "sync/atomic"
 // of them, and no byte is handed out twice. The zero value is ready, and any goroutine may use it.
 type slab struct{ block atomic.Pointer[slabBlock] }
 
-// slabBlock takes 2 KiB. A packet that is kept also keeps its block, so that is not much more than a full packet.
+// slabBlock takes 3 KiB, about two full packets, because a packet that is kept also keeps its block.
 type slabBlock struct {
 	used  atomic.Int64
-	bytes [2040]byte
+	bytes [3064]byte
 }
 
 // cut returns n bytes, without spare capacity.

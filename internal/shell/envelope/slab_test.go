@@ -6,25 +6,24 @@ import (
 	"testing"
 
 	"github.com/swimguard/memberlist/internal/meter"
-	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-func codecWith(label, compression string, out Outgoing) *Codec {
-	return New(Settings{Outgoing: func() Outgoing { return out }, Compression: func() string { return compression }}, "a", label, meter.New(nil))
-}
-
 // A transport may keep the packets and append to them, while other goroutines make more.
 func TestPlainPacketsAreThoseOfWrapPacketAndShareNoByte(t *testing.T) {
 	for _, label := range []string{"", "blue"} {
-		c := codecWith(label, "", Outgoing{})
+		c := New(Settings{
+			Outgoing:    func() Outgoing { return Outgoing{} },
+			Compression: func() string { return "" },
+			Plain:       func() bool { return true },
+		}, "a", label, meter.New(nil))
 		var senders sync.WaitGroup
 		for sender := range 4 {
 			senders.Go(func() {
 				checksum := sender%2 == 0
 				message := func(n int) []byte { return bytes.Repeat([]byte{byte(n + sender)}, n) }
-				kept := make([][]byte, 300)
+				kept := make([][]byte, 400)
 				for n := range kept {
 					kept[n], _ = c.WrapPlain(message(n), checksum)
 				}
@@ -38,13 +37,5 @@ func TestPlainPacketsAreThoseOfWrapPacketAndShareNoByte(t *testing.T) {
 			})
 		}
 		senders.Wait()
-	}
-}
-
-func TestNoPlainPacketWithAKeyOrCompression(t *testing.T) {
-	for _, c := range []*Codec{codecWith("", LZW, Outgoing{}), codecWith("", "", Outgoing{Keys: new(seal.Ring)})} {
-		if got, _ := c.WrapPlain([]byte("secret"), false); got != nil {
-			t.Errorf("packet %q", got)
-		}
 	}
 }

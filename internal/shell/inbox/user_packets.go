@@ -134,7 +134,7 @@ func (b *Inbox) notifyQueued(msgs []queuedMessage) (rest []queuedMessage) {
 // messageBatch is how many messages messageLoop takes out of the queue at once, because
 // locking the queue for each message would cost more than the rest of the loop. They do
 // not count towards Config.HandoffQueueDepth.
-const messageBatch = 16
+const messageBatch = 32
 
 // take moves the oldest messages into hand and returns how many. If it returns 0, the
 // calling messageLoop must end, because the next message starts another one.

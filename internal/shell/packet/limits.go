@@ -34,7 +34,7 @@ const (
 	packetBatch = 32
 
 	// packetBurst is how many packets may share a step.
-	packetBurst = 16
+	packetBurst = 32
 )
 
 // Limits on what packets decompress to. A packet of 1400 bytes can ask for a thousand

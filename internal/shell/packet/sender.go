@@ -70,8 +70,10 @@ func (s *Sender) SendUser(to *swim.Endpoint, checksum bool, msg []byte) error {
 	if s.life.Closing() {
 		return reason.ErrShutdown
 	}
-	if err := s.settings.CheckName(to.Name); err != nil {
-		return err
+	if to.Name == "" {
+		if err := s.settings.CheckName(""); err != nil {
+			return err
+		}
 	}
 	if s.transport.Socket == nil {
 		if buf, labelled := s.codec.WrapPlain(msg, checksum); buf != nil {

@@ -454,7 +454,7 @@ func silence(t *testing.T, m *memberlist.Memberlist, tap *TapTransport) {
 const packetBatch = 32
 
 // packetBurst is how many waiting packets share a step.
-const packetBurst = 16
+const packetBurst = 32
 
 // scratchSize is the size of the buffer in which keys are tried.
 const scratchSize = 64 << 10
