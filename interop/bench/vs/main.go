@@ -30,8 +30,8 @@ func main() {
 }
 
 // runsForTarget is how often a benchmark with a target runs in each round. The speed of a shared host
-// changes from one run to the next, and that must not decide.
-const runsForTarget = 4
+// changes from one run to the next, and that must not decide. So the figure of a round is the mean of its runs.
+const runsForTarget = 6
 
 // library is the program with the benchmarks of one library, and its results.
 type library struct {
@@ -83,7 +83,7 @@ func run(rounds int, pattern string) error {
 	fmt.Println("| | this library | v0.7.0 | ratio |\n|---|--:|--:|--:|")
 	var missed []error
 	for _, r := range chosen {
-		ours, theirs := median(both[0].of(r)), median(both[1].of(r))
+		ours, theirs := median(both[0].of(r), rounds), median(both[1].of(r), rounds)
 		fmt.Printf("| %s | %s | %s | %s× |\n", r.what, withUnit(ours, r.unit), withUnit(theirs, r.unit), threeDigits(theirs/ours))
 		if most, ok := targets[r.benchmark]; ok && ours > most*theirs {
 			missed = append(missed, fmt.Errorf("%s: %.2f of v0.7.0's figure; the target is %v at most", r.what, ours/theirs, most))
@@ -115,7 +115,16 @@ func (l *library) measure(r row) error {
 	return nil
 }
 
-func median(v []float64) float64 {
+// median returns the median of the rounds.
+func median(runs []float64, rounds int) float64 {
+	var v []float64
+	for round := range slices.Chunk(runs, max(1, len(runs)/rounds)) {
+		sum := 0.0
+		for _, figure := range round {
+			sum += figure
+		}
+		v = append(v, sum/float64(len(round)))
+	}
 	slices.Sort(v)
 	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }

@@ -38,7 +38,7 @@ var rows = []row{
 	{"push/pull of 10,000 known members", "PushPull/plain/identical", cpu},
 	{"the same, encrypted and compressed", "PushPull/encrypted+compressed/identical", cpu},
 	{"`Members` of 10,000", "Readers/Members", cpu},
-	{"`Members` of 10,000 during updates: wall time, 99th percentile", "Readers/MembersUnderUpdates", "p99-ns"},
+	{"the same during updates: wall time, 99th percentile", "Readers/MembersUnderUpdates", "p99-ns"},
 	{"`NumMembers` of 10,000", "Readers/NumMembers", cpu},
 	{"one message through a `TransmitLimitedQueue` of 10,000", "Queue", cpu},
 	{"idle node of 100, default: processor time in a second", "Idle", "cpu-ns/node/s"},
