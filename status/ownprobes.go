@@ -38,7 +38,7 @@ func (s *Server) probeLoop(ended <-chan probelog.Ended) {
 		case e := <-ended:
 			p := memberlist.Probe{At: time.Now(), Node: e.Node, Result: e.Result, RTT: e.RTT}
 			if slow := s.noteProbe(p); slow != nil && check == nil && s.o.SlowLinks {
-				check, repeat = slow, time.After(time.Second/2)
+				check, repeat = slow, time.After(time.Second)
 			}
 		case <-repeat:
 			if repeat = time.After(time.Second); s.repeat(check) {
