@@ -99,8 +99,8 @@ type wakeup struct {
 	rests bool      // timer had not fired for restsAfter when it last did
 }
 
-// restsAfter lies between the defaults of GossipInterval and ProbeInterval.
-const restsAfter = 600 * time.Millisecond
+// restsAfter is below the default GossipInterval. A deadline within a quarter of it is urgent, such as that of a refutation.
+const restsAfter = 100 * time.Millisecond
 
 func (a *wakeup) set(now, due time.Time) {
 	switch {
@@ -109,7 +109,7 @@ func (a *wakeup) set(now, due time.Time) {
 	case due.IsZero():
 		a.timer.Stop()
 	default:
-		a.timer.Set(due.Sub(now), a.rests)
+		a.timer.Set(due.Sub(now), a.rests && due.Sub(now) > restsAfter/4)
 	}
 	a.due = due
 }
