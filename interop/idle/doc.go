@@ -5,6 +5,6 @@
 //	member/    this library, also under package serf; with the build tag incumbent, hashicorp/memberlist v0.7.0
 //	agents     cmd/memberlist, and that of hashicorp/serf v0.11.0
 //
-// The package has nothing but a test, which runs only with the flag -members. Its targets need a machine that does
-// nothing else.
+// The package has nothing but a test, which runs only on Linux and with the flag -members. It needs a machine that
+// does nothing else: starved clusters of v0.7.0 and Serf declare members dead, and then use every processor.
 package idle

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -30,7 +31,8 @@ func start(t *testing.T, program string, args ...string) process {
 	defer out.Close()
 	cmd := exec.Command(program, args...)
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.Env = []string{"XDG_RUNTIME_DIR=" + dir} // for the agent's socket; no GOGC and no other setting of the caller
+	cmd.Env = []string{"XDG_RUNTIME_DIR=" + dir}                       // for the agent's socket; no GOGC and no other setting of the caller
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // a test that times out runs no Cleanup
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
