@@ -110,6 +110,7 @@ var experiments = []experiment{
 	{"looking around", "one of 32 and all its neighbours on wires are killed: all know after, s", 32, 4, nil, untilNeighboursGone},
 	{"capped suspicion", "one of 500 falls silent: all know after, s", 500, 2, nil, untilGone((*Cluster).crash, 1)},
 	{"reminders", "60 % loss among 64: false reports of a death", 64, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
+	{"passing on", "30 of 90 fall silent: runs that need more than 12 s until all know, %", 90, 40, nil, slowerThan(12, untilGone((*Cluster).crash, 30))},
 }
 
 func noStreamPings(p *swim.Params) { p.StreamPings = false }

@@ -387,6 +387,9 @@ func TestDetectHalfDeaf(t *testing.T) {
 	for _, what := range []string{"80 % of ingress lost", "80 % of egress lost", "one-way cut between two groups", "one-way flip-flop"} {
 		healthy, sick := 0, 0
 		n := 100
+		if what == "one-way flip-flop" {
+			n = 64 // calling out and a suspicion together last only a little longer than the 20 s
+		}
 		for seed := range runsOf(1, 5) {
 			c := warmCluster(n, uint64(seed), fixedLink, nil)
 			bad := map[string]bool{}

@@ -105,10 +105,13 @@ type sentNews struct {
 // checkDatagram checks that no news is sent more often than the limit. News that a node tells a member directly
 // does not count. That is news about the receiver in a ping or an answer (the buddy system), and news about the
 // sender when it has found a lost member, refutes or leaves. Questions do not count either, nor do the verdicts at
-// the beginning of the acks that answer them.
+// the beginning of the acks that answer them, nor what a node passes on to the next member.
 func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 	if len(msgs) == 2 && wire.Type(msgs[1][0]) == wire.TypePing {
 		return // a question
+	}
+	if first := wire.Type(msgs[0][0]); (first == wire.TypeSuspect || first == wire.TypeDead) && !d.Gossip && d.Room == 0 {
+		return // passed on
 	}
 	for i, msg := range msgs {
 		msg = longForm(msg)

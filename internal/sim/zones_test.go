@@ -163,18 +163,52 @@ func (z *zoned) crashes() {
 	z.figures[zonesSilent] = z.spread(c, swim.NoticeLeave, silent, func() { c.crash(silent) })
 }
 
-func (z *zoned) silentZone() {
-	c := z.cluster()
-	for _, i := range z.inZone(2) {
+func (z *zoned) silentZone() { z.figures[zonesDead] = z.fallSilent(z.cluster(), z.inZone(2)) }
+
+// fallSilent returns the seconds until all others know that these nodes have lost power.
+func (z *zoned) fallSilent(c *Cluster, silent []int) float64 {
+	missing := len(silent) * (z.members - len(silent))
+	z.listen(c, func(_, about *Node, x swim.Notice) {
+		if x.Kind == swim.NoticeLeave && !about.up {
+			missing--
+		}
+	})
+	for _, i := range silent {
 		c.crash(c.Nodes[i])
 	}
-	live := c.live()
-	z.figures[zonesDead] = z.until(c, 2*time.Minute, func() bool {
-		return !slices.ContainsFunc(live, func(n *Node) bool {
-			counts := n.Core.Counts()
-			return counts[swim.Alive]+counts[swim.Suspect] > len(live)
-		})
-	})
+	return z.until(c, 2*time.Minute, func() bool { return missing == 0 })
+}
+
+// TestSilentThird lets a third of the members fall silent at a random moment. No run may take much longer than the median.
+func TestSilentThird(t *testing.T) {
+	testkit.Slow(t)
+	const members, slower = 90, 1.2
+	runs := uint64(runsOf(4, 200))
+	anyThird := func(_ *zoned, c *Cluster) []int { return c.rng.Perm(members)[:members/3] }
+	fmt.Fprintf(t.Output(), "| 30 of 90 fall silent: all know, %d runs | median | worst | ratio, at most %v |\n|---|--:|--:|--:|\n", runs, slower)
+	for _, tt := range []struct {
+		layout
+		silent func(*zoned, *Cluster) []int
+	}{
+		{unevenZones, anyThird},
+		{withZone, func(z *zoned, _ *Cluster) []int { return z.inZone(int(z.seed % 3)) }},
+		{withoutZone, anyThird},
+	}[:fewOrFull(1, 3)] {
+		var took []float64
+		for seed := range runs {
+			z := (&scale{t: t, members: members, seed: seed}).inZones(tt.layout)
+			c := z.cluster()
+			c.Run(time.Duration(c.rng.Int64N(int64(3 * time.Second))))
+			if took = append(took, z.fallSilent(c, tt.silent(z, c))); z.deaths > 0 {
+				t.Errorf("%s, seed %d: %d false deaths", tt.name, seed, z.deaths)
+			}
+		}
+		median, worst := slices.Sorted(slices.Values(took))[runs/2], slices.Max(took)
+		fmt.Fprintf(t.Output(), "| %s | %.1f s | %.1f s | %.2f |\n", tt.name, median, worst, worst/median)
+		if worst > slower*median || median > 11 {
+			t.Errorf("%s: the median is %.1f s, and seed %d takes %.1f s", tt.name, median, slices.Index(took, worst), worst)
+		}
+	}
 }
 
 func (z *zoned) cutOff() {
@@ -234,13 +268,13 @@ func TestZones(t *testing.T) {
 	}{
 		{withZone, 30, 0, 1.1},
 		{halfKnow, 50, without[zonesAccused], 1.1},
-		{unevenZones, 30, 0, 1.5}, // a member without a zone gets a third of the gossip, so it is the last to know
+		{unevenZones, 30, 0, 1.2}, // a member without a zone gets a third of the gossip, so it is the last to know
 	} {
 		got := measure(tt.layout)
 		for what, limit := range map[string]float64{
 			zonesCrossing: tt.crossing, zonesAccused: tt.accused, zonesCutOff: 0, zonesCutDeaths: 0,
 			zonesUpdate: tt.slower * without[zonesUpdate], zonesAll: tt.slower * without[zonesAll], zonesKB: 1.1 * without[zonesKB],
-			zonesKilled: 1.1 * without[zonesKilled], zonesSilent: 1.1 * without[zonesSilent], zonesDead: max(1.2, tt.slower) * without[zonesDead],
+			zonesKilled: 1.1 * without[zonesKilled], zonesSilent: 1.1 * without[zonesSilent], zonesDead: 1.2 * without[zonesDead],
 		} {
 			if got[what] > limit {
 				t.Errorf("%s, %s: %.3g, want %.3g at most", tt.name, what, got[what], limit)

@@ -1,6 +1,9 @@
 package swim
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // Mechanism is one of the things that this library adds to basic SWIM. Experiments switch
 // them off to measure what each is worth (docs/protocol.md). Users cannot.
@@ -27,72 +30,65 @@ const (
 	MechQuietJoin                             // what a node learned by joining is sent less often
 	MechPingAgain                             // a ping without an answer is repeated before helpers are asked
 	MechQuietConfirm                          // a confirmation is sent less often than the first accusation
-	MechStandIn                               // a member takes the turn of its failed successor, and probes for it
+	MechStandIn                               // a node whose target is suspect also sends the probe of that target
 	MechHeard                                 // a member that has answered nobody gets pings only
 	MechWires                                 // idle streams to neighbours tell of crashes
 	MechLookAround                            // a witness of a crash also looks at the member that is its neighbour now
 	MechCap                                   // a confirmed suspicion lasts no longer than among 100 members
 	MechRemind                                // a suspect that few accuse is pinged, in case its refutation was lost
+	MechPassOn                                // while many fail, each node tells the next one its accusations and verdicts
 
 	MechAll = 1<<iota - 1
 )
 
-// namedMechanism is a mechanism with its name in docs/protocol.md.
-type namedMechanism struct {
-	Mechanism
-	name string
-}
-
-// mechanisms returns all mechanisms in the order of their bits.
-func mechanisms() []namedMechanism {
-	return []namedMechanism{
-		{MechAwareness, "awareness"},
-		{MechConfirmations, "confirmations"},
-		{MechBuddy, "buddy"},
-		{MechEagerGossip, "eager gossip"},
-		{MechPauseCheck, "pause check"},
-		{MechVerify, "last look"},
-		{MechAdaptiveTimeout, "adaptive timeout"},
-		{MechDeafness, "deafness"},
-		{MechCoordinated, "coordinated probes"},
-		{MechFollowUp, "follow-up probes"},
-		{MechPattern, "gossip pattern"},
-		{MechTellAccused, "telling the accused"},
-		{MechRefuteAgain, "repeated refutation"},
-		{MechDamping, "damping"},
-		{MechCallOut, "calling out"},
-		{MechDoubt, "doubt"},
-		{MechClaim, "moving names"},
-		{MechQuietJoin, "quiet joins"},
-		{MechPingAgain, "second ping"},
-		{MechQuietConfirm, "quiet confirmations"},
-		{MechStandIn, "stand-ins"},
-		{MechHeard, "unheard members"},
-		{MechWires, "wires"},
-		{MechLookAround, "looking around"},
-		{MechCap, "capped suspicion"},
-		{MechRemind, "reminders"},
+// mechanisms returns all mechanisms by their names in docs/protocol.md.
+func mechanisms() map[string]Mechanism {
+	return map[string]Mechanism{
+		"awareness":           MechAwareness,
+		"confirmations":       MechConfirmations,
+		"buddy":               MechBuddy,
+		"eager gossip":        MechEagerGossip,
+		"pause check":         MechPauseCheck,
+		"last look":           MechVerify,
+		"adaptive timeout":    MechAdaptiveTimeout,
+		"deafness":            MechDeafness,
+		"coordinated probes":  MechCoordinated,
+		"follow-up probes":    MechFollowUp,
+		"gossip pattern":      MechPattern,
+		"telling the accused": MechTellAccused,
+		"repeated refutation": MechRefuteAgain,
+		"damping":             MechDamping,
+		"calling out":         MechCallOut,
+		"doubt":               MechDoubt,
+		"moving names":        MechClaim,
+		"quiet joins":         MechQuietJoin,
+		"second ping":         MechPingAgain,
+		"quiet confirmations": MechQuietConfirm,
+		"stand-ins":           MechStandIn,
+		"unheard members":     MechHeard,
+		"wires":               MechWires,
+		"looking around":      MechLookAround,
+		"capped suspicion":    MechCap,
+		"reminders":           MechRemind,
+		"passing on":          MechPassOn,
 	}
 }
 
-// Mechanisms returns the names of the mechanisms that experiments can switch off.
-func Mechanisms() (names []string) {
-	for _, m := range mechanisms() {
-		names = append(names, m.name)
-	}
-	return names
+// Mechanisms returns the names of the mechanisms that experiments can switch off, in the order of their bits.
+func Mechanisms() []string {
+	all := mechanisms()
+	return slices.SortedFunc(maps.Keys(all), func(a, b string) int { return int(all[a]) - int(all[b]) })
 }
 
 // Without returns the parameters with these mechanisms switched off. It panics if one of
 // the names is not among Mechanisms.
 func (p Params) Without(names ...string) Params {
-	all := mechanisms()
 	for _, name := range names {
-		i := slices.IndexFunc(all, func(m namedMechanism) bool { return m.name == name })
-		if i < 0 {
+		m := mechanisms()[name]
+		if m == 0 {
 			panic("swim: unknown mechanism " + name)
 		}
-		p.Off |= all[i].Mechanism
+		p.Off |= m
 	}
 	return p
 }

@@ -2,6 +2,7 @@ package detect
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -51,7 +52,6 @@ func TestHalfDeaf(t *testing.T) {
 		what      string
 		sick      string // the name of the member with the fault, if there is one
 		noStreams bool
-		flips     bool
 		begin     func(c *cluster)
 	}{
 		{what: "one of %d loses 80 %% of what it receives", sick: sick, begin: func(c *cluster) { c.network.SetLink(memberlisttest.Any, sick, lossy) }},
@@ -61,13 +61,6 @@ func TestHalfDeaf(t *testing.T) {
 				for _, to := range c.nodes[10:20] {
 					c.network.Cut(from.name, to.name)
 				}
-			}
-		}},
-		{what: "one of %d receives nothing for 20 s of every 40 s", sick: sick, flips: true, begin: func(c *cluster) {
-			for end := time.Now().Add(lasts); time.Now().Before(end); time.Sleep(20 * time.Second) {
-				c.network.Cut(memberlisttest.Any, sick)
-				time.Sleep(20 * time.Second)
-				c.network.Mend(memberlisttest.Any, sick)
 			}
 		}},
 	} {
@@ -90,12 +83,37 @@ func TestHalfDeaf(t *testing.T) {
 		what := fmt.Sprintf(tt.what, n)
 		row(t, what+": events about healthy members / about the sick one", pair(us.healthy, us.sick), pair(them.healthy, them.sick))
 		compareTraffic(t, what, us.loads, them.loads)
-		if tt.flips && !*full {
-			us.sick = 0 // among 50 members, a suspicion lasts less than the 20 s
-		}
 		if us.healthy > 0 || 20*us.sick > them.sick && them.sick > 0 {
 			t.Errorf("%s: too many events", what)
 		}
+	}
+}
+
+// TestDeafHalfOfTheTime has a member that receives nothing for 20 s of every 40 s.
+func TestDeafHalfOfTheTime(t *testing.T) {
+	const n, sick, half = 64, "n7", 20 * time.Second
+	periods := sized(1, 5)
+	type result struct {
+		events []int // joins and leaves in each run
+		loads  loads
+	}
+	us, them := both(t, options{nodes: n}, runs(1, 3), func(c *cluster, r *result) {
+		c.startAll()
+		r.events = append(r.events, 0)
+		c.watch(func(event) { r.events[len(r.events)-1]++ })
+		defer c.measure(&r.loads, time.Duration(periods)*2*half)()
+		for range periods {
+			c.network.Cut(memberlisttest.Any, sick)
+			time.Sleep(half)
+			c.network.Mend(memberlisttest.Any, sick)
+			time.Sleep(half)
+		}
+	})
+	head(t, fmt.Sprintf("one of %d receives nothing for 20 s of every 40 s", n), current.name, incumbent.name)
+	row(t, fmt.Sprintf("joins and leaves in %d s: our worst run, their best", 40*periods), slices.Max(us.events), slices.Min(them.events))
+	compareTraffic(t, "meanwhile", us.loads, them.loads)
+	if 20*slices.Max(us.events) > slices.Min(them.events) {
+		t.Error("the target is a twentieth of the joins and leaves of v0.7.0")
 	}
 }
 

@@ -28,8 +28,6 @@ func (c *Core) deafTo(now time.Time, p *probe) bool {
 	deaf, begins := c.health.FindsDeaf(now, p.sent)
 	if begins {
 		c.trace(swim.TraceEvent{Kind: swim.TraceDeaf})
-	}
-	if deaf {
 		c.callOut(now)
 	}
 	return deaf && c.health.WaitsToHear(now)
@@ -37,7 +35,7 @@ func (c *Core) deafTo(now time.Time, p *probe) bool {
 
 // callOut refutes accusations that this node cannot hear. A deaf node does not learn that
 // it is suspected, but its own packets may still arrive. So a short fault in one
-// direction does not make it dead.
+// direction does not make it dead. Each round of probes calls callOut, because failed probes end seconds apart.
 func (c *Core) callOut(now time.Time) {
 	if c.self == nil || c.leaving || !c.health.CallOutIsDue(now, c.own.announced) || !c.renew(0) {
 		return

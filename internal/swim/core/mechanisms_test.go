@@ -283,31 +283,24 @@ func TestConfirmationsAreQuiet(t *testing.T) {
 	}
 }
 
-// X44: the node before a suspect in the order of ranks sends the probe of that suspect too, unless the target of
-// that probe is also suspect.
+// X44: a node whose target is suspect also probes the first alive member in the row of their targets.
 func TestTheGoneHaveAStandIn(t *testing.T) {
-	for _, tt := range []struct{ gone, suspect, stoodIn bool }{{}, {gone: true, stoodIn: true}, {gone: true, suspect: true}} {
+	for suspects := range 4 {
 		s, now := loneCore(func(p *swim.Params) { p.Off = swim.MechFollowUp })
-		for i := range 10 {
+		for i := range 10 { // a row among 11 members passes all of them
 			s.handleAlive(now, testkit.Alive(fmt.Sprint("m", i), 1, byte(10+i)))
 		}
-		next := s.table.After(s.self, 1)
-		if tt.gone {
-			s.suspect(now, next, accusation{incarnation: 1, from: "accuser"})
+		now = s.rounds[roundProbe].At()
+		m := s.coordinatedTarget(now, s.self)
+		want := []string{m.Name()}
+		for range suspects {
+			s.suspect(now, m, accusation{incarnation: 1, from: "accuser"})
+			m = s.coordinatedTarget(now, m)
+		}
+		if suspects > 0 {
+			want = append(want, m.Name())
 		}
 		var fx swim.Effects
-		var mine, its *member
-		for now = s.rounds[roundProbe].At(); mine == nil || its == nil || mine == next || its == s.table.After(next, 1); now = now.Add(s.p.ProbeInterval) {
-			mine, its = s.coordinatedTarget(now, s.self), s.coordinatedTarget(now, next)
-		}
-		now = now.Add(-s.p.ProbeInterval)
-		if tt.suspect {
-			s.suspect(now, its, accusation{incarnation: 1, from: "accuser"})
-		}
-		want := []string{mine.Name()}
-		if tt.stoodIn {
-			want = append(want, its.Name())
-		}
 		take(s, &fx)
 		fx.Reset()
 		s.probeRound(now, now)
@@ -319,7 +312,44 @@ func TestTheGoneHaveAStandIn(t *testing.T) {
 			}
 		}
 		if !slices.Equal(probed, want) {
-			t.Errorf("%+v: probed %v, want %v", tt, probed, want)
+			t.Errorf("%d suspects in a row: probed %v, want %v", suspects, probed, want)
+		}
+	}
+}
+
+// Accusations are passed on only while many members fail and none refutes, and in one round of packets at most.
+func TestPassingOnIsBounded(t *testing.T) {
+	for _, tt := range []struct {
+		suspects int
+		after    time.Duration
+		refutes  bool
+		packets  int
+	}{
+		{suspects: 25, after: 3 * time.Second, packets: 1},
+		{suspects: 150, after: 3 * time.Second, packets: 3},
+		{suspects: 15, after: 3 * time.Second},
+		{suspects: 25, after: time.Second},
+		{suspects: 25, after: 5 * time.Second},
+		{suspects: 25, after: 3 * time.Second, refutes: true},
+	} {
+		s, now := loneCore(nil)
+		for i := range 200 {
+			s.handleAlive(now, testkit.Alive(fmt.Sprint("m", i), 1, byte(10+i)))
+		}
+		for i := range tt.suspects {
+			s.suspect(now, s.table.After(s.self, 1+i), accusation{incarnation: 1, from: "accuser"})
+		}
+		if tt.refutes {
+			s.health.Refuted(now)
+		}
+		var fx swim.Effects
+		take(s, &fx)
+		fx.Reset()
+		s.passOn(now.Add(tt.after))
+		take(s, &fx)
+		next := s.table.After(s.self, 1+tt.suspects).Endpoint()
+		if len(fx.Datagrams) != tt.packets || slices.ContainsFunc(fx.Datagrams, func(d swim.Datagram) bool { return d.To != next }) {
+			t.Errorf("%+v: sent %v, and the next alive member is %v", tt, fx.Datagrams, next)
 		}
 	}
 }

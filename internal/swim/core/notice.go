@@ -83,13 +83,6 @@ func (c *Core) askNewcomer(now time.Time, m *member) {
 	}
 }
 
-// showIfNotHeld shows a newcomer, because it has answered a ping.
-func (c *Core) showIfNotHeld(m *member) {
-	if detailsOf(m).hidden && c.damping.HeldUntil(m.Name()).IsZero() {
-		c.show(m)
-	}
-}
-
 // show tells users about a member that was hidden.
 func (c *Core) show(m *member) {
 	editDetails(m, func(r details) details { r.hidden = false; return r })

@@ -57,42 +57,31 @@ func (c *Core) probeRound(now, due time.Time) {
 	}
 	c.timers.Set(now, &c.rounds[roundProbe], next)
 	c.tendWires(now)
+	c.passOn(now)
+	c.callOut(now)
 	c.extraStarted = 0
 	if c.awaitsLastRound(now) || c.health.SkipsRound(now) {
 		return
 	}
-	if m := c.nextTarget(now); m != nil {
+	m := c.coordinatedTarget(now, c.self)
+	if m == nil || !c.mayProbe(m) {
+		m = c.randomTarget()
+	}
+	if m != nil {
 		c.startProbe(now, m)
 		c.roundsProbe = detailsOf(m).probe
 		if !c.heard(now, m) {
-			c.probeHeard(now)
+			// Invented members could use up the probes, and crashes would be noticed minutes late.
+			for _, m := range c.table.Pick(1, c.rng, func(m *member) bool { return c.mayProbe(m) && c.heard(now, m) }) {
+				c.startProbe(now, m)
+			}
 		}
-	} else if c.health.BelievesAllGone(now) {
-		c.callOut(now) // no failed probe will do it
 	}
 	c.standIn(now)
 }
 
-// probeHeard probes a random member that is heard. It follows each probe of an unheard member, because
-// invented members could otherwise use up the probes, and crashes would be noticed minutes late.
-func (c *Core) probeHeard(now time.Time) {
-	for _, m := range c.table.Pick(1, c.rng, func(m *member) bool { return c.mayProbe(m) && c.heard(now, m) }) {
-		c.startProbe(now, m)
-	}
-}
-
-// nextTarget returns the next member to probe, or nil if all are gone or being probed.
-func (c *Core) nextTarget(now time.Time) *member {
-	if c.p.Has(swim.MechCoordinated) && c.self != nil {
-		if m := c.coordinatedTarget(now, c.self); m != nil {
-			return m
-		}
-	}
-	return c.randomTarget()
-}
-
 // coordinatedTarget returns the member that prober has to probe in this interval, or nil
-// if it cannot be probed now. In one interval all probers use the same distance: each
+// if there is none. In one interval all probers use the same distance: each
 // probes the member that far behind it in the order of ranks. So together they probe each
 // member once. The distance follows from the wall clock.
 //
@@ -110,7 +99,7 @@ func (c *Core) nextTarget(now time.Time) *member {
 // leave. If the target is gone, the same rule chooses among the present members.
 func (c *Core) coordinatedTarget(now time.Time, prober *member) *member {
 	t := &c.table
-	if t.Live() < 2 {
+	if t.Live() < 2 || prober == nil || !c.p.Has(swim.MechCoordinated) {
 		return nil
 	}
 	// 2654435761 is prime and larger than any table. So every distance occurs once in n-1
@@ -119,9 +108,6 @@ func (c *Core) coordinatedTarget(now time.Time, prober *member) *member {
 	m := t.After(prober, 1+int(step%uint64(t.Len()-1)))
 	if m.Gone() {
 		m = t.PresentAfter(prober, 1+int(step%uint64(t.Live()-1)))
-	}
-	if !c.mayProbe(m) {
-		return nil
 	}
 	return m
 }
@@ -142,34 +128,34 @@ func (c *Core) mayProbe(m *member) bool {
 const extraProbes = 2
 
 // mayProbeMore reports whether an extra probe is worth its packets. It is not if packets are being
-// lost, or acks come late. Nor is it if many members are suspect and half of all are still alive, as in a partition:
-// then enough members are left to find the others.
+// lost, or acks come late. Nor is it if over a third of the members are suspect and half of all are still alive, as in a
+// partition: then few are left to find, and enough to find them.
 func (c *Core) mayProbeMore(now time.Time) bool {
 	n := c.table.Len()
-	partition := c.table.Count(swim.Suspect) > max(gossip.ManySuspects, n/4) && 2*c.table.Count(swim.Alive) >= n
+	partition := c.table.Count(swim.Suspect) > max(gossip.ManySuspects, n/3) && 2*c.table.Count(swim.Alive) >= n
 	return c.extraStarted < extraProbes && !partition && !c.health.Unsettled(now) && !c.health.ProbesInVain(now) && !c.health.Overloaded()
 }
 
-// standIn takes over the probes of the next members in the order of ranks that are
-// suspect, because they may have stopped probing. Without it, after a fifth of
-// the members have failed at once, one in a hundred of them would have only failed
+// standIn takes over the probe of this node's target if that is suspect, because it may have stopped probing. If the
+// suspect's target is suspect too, standIn goes on from there. So each alive member still has exactly one alive prober.
+// Without standIn, after a fifth of the members have failed at once, one in a hundred of them would have only failed
 // probers for three intervals.
 func (c *Core) standIn(now time.Time) {
-	if !c.p.Has(swim.MechStandIn) || !c.p.Has(swim.MechCoordinated) || c.self == nil {
+	if !c.p.Has(swim.MechStandIn) || !c.mayProbeMore(now) {
 		return
 	}
-	for i := 1; i <= extraProbes && c.mayProbeMore(now); i++ {
-		next := c.table.After(c.self, i)
-		if next == c.self || next.State() != swim.Suspect {
-			return
-		}
-		// A suspect has been probed, and its own turn comes soon enough.
-		if m := c.coordinatedTarget(now, next); m != nil && m.State() == swim.Alive {
-			c.extraStarted++
-			c.startProbe(now, m)
-		}
+	m, steps := c.coordinatedTarget(now, c.self), 0
+	for ; m != nil && m.State() == swim.Suspect && steps < standInSteps; steps++ {
+		m = c.coordinatedTarget(now, m)
+	}
+	if steps > 0 && m.State() == swim.Alive && c.mayProbe(m) {
+		c.extraStarted++
+		c.startProbe(now, m)
 	}
 }
+
+// standInSteps is how many suspects in a row standIn passes. Among a third of the members, 1 row in 6,000 is longer.
+const standInSteps = 8
 
 // followUp probes one more member because another has just become suspect. What takes
 // one member down (a rack, a switch, a bad release) often takes others too, and this
@@ -433,7 +419,9 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint
 
 // endAnswered ends a probe whose target has answered, by packet or over a stream.
 func (c *Core) endAnswered(now time.Time, p *probe) {
-	c.showIfNotHeld(p.member)
+	if c.awaitsAnswer(p.member) {
+		c.show(p.member)
+	}
 	c.signOfLife(now, p.member)
 	c.ownerAnswered(now, p.member)
 	c.health.ProbeAnswered()

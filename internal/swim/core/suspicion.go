@@ -7,6 +7,8 @@ import (
 
 	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // suspicion is an accusation that a member has to refute in time. The timeout depends on
@@ -212,4 +214,41 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 		return
 	}
 	c.bury(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
+}
+
+// passOn tells the next alive member in the order of ranks the recent accusations and verdicts, while a tenth of the
+// members are accused. Gossip misses a node now and then, because much of it goes to members that have failed. That node
+// would report the death most of a suspicion later than the others. But each living member is the next one of another.
+//
+// An accusation goes out in the second quarter of the shortest timeout. By then the failed members are known, and
+// earliestVerdict will still end soon after the verdict. passOn sends no more than one round of gossip.
+func (c *Core) passOn(now time.Time) {
+	t := &c.table
+	many := t.Count(swim.Suspect)+t.Count(swim.Dead) >= max(gossip.ManySuspects, t.Len()/10)
+	unsure := c.health.Unsettled(now) || c.health.Overloaded() || c.health.Deaf()
+	if !many || unsure || !c.p.Has(swim.MechPassOn) || !c.followsPattern() || c.p.GossipInterval <= 0 {
+		return
+	}
+	next, first := t.After(c.self, 1), len(c.fx.Datagrams)
+	for next != c.self && !c.isPartner(now, next) {
+		next = t.After(next, 1)
+	}
+	for _, m := range t.All() {
+		var buf []byte
+		switch sp := detailsOf(m).suspicion; {
+		case next == c.self || len(c.fx.Datagrams)-first >= c.p.GossipNodes:
+			return
+		case sp != nil && sp.accuser != "" && now.Sub(sp.start) >= sp.min/4 && now.Sub(sp.start) < sp.min/2:
+			buf = wire.Suspect{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(sp.accuser)}.Append(c.fx.Buf)
+		case m.State() == swim.Dead && t.StateAge(now, m) < c.p.ProbeInterval:
+			buf = appendDead(c.fx.Buf, m, c.p.Name)
+		default:
+			continue
+		}
+		if len(c.fx.Datagrams) == first {
+			c.sendTo(next, buf)
+		} else {
+			c.attachOrSend(next, buf)
+		}
+	}
 }

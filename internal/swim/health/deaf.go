@@ -118,11 +118,11 @@ func (h *Health) ProbeTime(now time.Time) time.Duration {
 	return d
 }
 
-// CallOutIsDue reports whether this deaf node should refute the accusations that it cannot hear. announced is when
+// CallOutIsDue reports whether this node is deaf, and should refute the accusations that it cannot hear. announced is when
 // it last gossiped about itself. All members pass each refutation on, so there are only two
 // in the time of the shortest suspicion, and one at the end.
 func (h *Health) CallOutIsDue(now, announced time.Time) bool {
-	if !h.p.Has(swim.MechCallOut) || now.Sub(announced) < h.p.ProbeInterval {
+	if !h.Deaf() || !h.p.Has(swim.MechCallOut) || now.Sub(announced) < h.p.ProbeInterval {
 		return false
 	}
 	shortest := h.shortestSuspicion()
