@@ -312,7 +312,10 @@ func (c *Core) beginSuspicion(now time.Time, m *member, accuser string) *suspici
 		sp.start = since // while this node was deaf it accused nobody, but m was silent too
 	}
 	if c.p.PauseTolerance > 0 && c.p.ProbeInterval > 0 && sp.k > 0 && accuser != c.p.Name {
-		c.maybeProbeSuspect(now, m, sp.k)
+		// Confirmations end such a suspicion, and not the passing of time. So about 2(k+1) members probe m at once.
+		if detailsOf(m).probe == nil && c.rng.IntN(max(1, c.table.Live())) < 2*(sp.k+1) {
+			c.startProbe(now, m)
+		}
 	}
 	if detailsOf(m).unheard {
 		sp.spared = MaxSpared // no last look
@@ -329,15 +332,6 @@ func (c *Core) beginSuspicion(now time.Time, m *member, accuser string) *suspici
 		c.followUp(now)
 	}
 	return sp
-}
-
-// maybeProbeSuspect probes the suspect m at once, with a probability that makes about
-// 2(k+1) members do so, where k confirmations are wanted. It is used with a
-// PauseTolerance: then confirmations end the suspicion, and not the passing of time.
-func (c *Core) maybeProbeSuspect(now time.Time, m *member, k int) {
-	if detailsOf(m).probe == nil && c.rng.IntN(max(1, c.table.Live())) < 2*(k+1) {
-		c.startProbe(now, m)
-	}
 }
 
 // endOldSuspicion ends m's suspicion and its goodbye if a message names a higher
@@ -499,7 +493,9 @@ func (c *Core) markGone(now time.Time, m *member, state swim.State) {
 	c.watchedGone(now, m)
 	c.heal.MemberGone(now, m)
 	c.setHealTimer(now)
-	c.armReaper(now)
+	if !c.rounds[roundReap].Scheduled() {
+		c.timers.Set(now, &c.rounds[roundReap], now.Add(c.p.GossipToDead+time.Nanosecond))
+	}
 }
 
 // deadAgain handles further news about a member that is gone. It keeps the higher
@@ -521,12 +517,6 @@ func (c *Core) deadAgain(now time.Time, m *member, incarnation uint32, from stri
 	c.queueDead(now, m, from)
 	if upgraded {
 		c.nameIsFree(now, m)
-	}
-}
-
-func (c *Core) armReaper(now time.Time) {
-	if !c.rounds[roundReap].Scheduled() {
-		c.timers.Set(now, &c.rounds[roundReap], now.Add(c.p.GossipToDead+time.Nanosecond))
 	}
 }
 
