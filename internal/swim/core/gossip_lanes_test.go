@@ -62,7 +62,9 @@ func TestLanesFollowTheirAcks(t *testing.T) {
 		"a long way":            {func(uint8, int) time.Duration { return 100 * time.Millisecond }, top - 1, top + 1},
 		"one of ten is lost":    {func(_ uint8, n int) time.Duration { return noAck * time.Duration(n%10/9) }, top * 3 / 4, top},
 		"two of three are lost": {func(_ uint8, n int) time.Duration { return noAck * time.Duration(min(1, n%3)) }, 1, rounds / transmit.Lanes},
-		"late acks":             {func(uint8, int) time.Duration { return 300 * time.Millisecond }, 1, 3},
+		"a distant member":      {func(uint8, int) time.Duration { return 300 * time.Millisecond }, top / 2, top},
+		"acks become late":      {func(_ uint8, n int) time.Duration { return 300 * time.Millisecond * time.Duration(min(1, n-1)) }, 1, 3},
+		"late acks":             {func(uint8, int) time.Duration { return 600 * time.Millisecond }, 1, 3},
 		"no acks":               {func(uint8, int) time.Duration { return noAck }, 1, 3},
 	} {
 		got := slices.Sorted(maps.Values(floodLanes(t, func(*Core, time.Time) {}, test.roundTrip)))

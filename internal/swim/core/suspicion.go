@@ -225,7 +225,7 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 func (c *Core) passOn(now time.Time) {
 	t := &c.table
 	many := t.Count(swim.Suspect)+t.Count(swim.Dead) >= max(gossip.ManySuspects, t.Len()/10)
-	unsure := c.health.Unsettled(now) || c.health.Overloaded() || c.health.Deaf()
+	unsure := c.health.Unsettled(now) || c.health.Overloaded() || c.health.Deaf() || c.health.Score() >= max(1, 2*c.p.IndirectChecks) // as after deafness
 	if !many || unsure || !c.p.Has(swim.MechPassOn) || !c.followsPattern() || c.p.GossipInterval <= 0 {
 		return
 	}

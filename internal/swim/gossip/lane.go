@@ -16,8 +16,8 @@ import (
 // that many others. The distances never change, because a broadcast that is under way would miss members then.
 //
 // A lane sends one window of packets in each GossipInterval, and as many beyond the last ping that has its ack. Some
-// packets begin with such a ping. Its ack widens the window. If that ack is lost, or takes half of ProbeTimeout, a link
-// or the member may be full, and the window shrinks, down to 0. So a lane gives way before probes fail.
+// packets begin with such a ping. Its ack widens the window. If that ack is lost, or half of ProbeTimeout later than the
+// quickest, a link or the member may be full, and the window shrinks, down to 0. So a lane gives way before probes fail.
 type lane struct {
 	to       *table.Member
 	window   int
@@ -27,6 +27,7 @@ type lane struct {
 	pinged   int // sent, at the last ping
 	pings    []lanePing
 	lastSent time.Time
+	quickest time.Duration // round trip; half of ProbeTimeout at most
 }
 
 type lanePing struct {
@@ -63,11 +64,11 @@ func (p *Pacer) LanePacket(now time.Time, i int, m *table.Member, rng *rand.Rand
 	pause := now.Sub(l.lastSent)
 	switch silent := pause >= 4*p.params.ProbeTimeout; {
 	case l.to != m:
-		*l = lane{to: m, window: firstWindow}
+		*l = lane{to: m, window: firstWindow, quickest: p.params.ProbeTimeout / 2}
 	case silent && l.sent-l.acked >= l.window:
-		*l = lane{to: m, window: 1}
+		*l = lane{to: m, window: 1, quickest: l.quickest}
 	case silent:
-		*l = lane{to: m, window: min(l.window, firstWindow)}
+		*l = lane{to: m, window: min(l.window, firstWindow), quickest: l.quickest}
 	case m.State() != swim.Alive:
 		l.window = min(l.window, 1)
 	}
@@ -93,8 +94,8 @@ func (p *Pacer) LaneAck(received time.Time, seq uint32) {
 			continue
 		}
 		ping := l.pings[lost]
-		switch {
-		case received.Sub(ping.at) > p.params.ProbeTimeout/2:
+		switch l.quickest = min(l.quickest, received.Sub(ping.at)); {
+		case received.Sub(ping.at) > l.quickest+p.params.ProbeTimeout/2:
 			l.window /= 2
 		case l.pings[0].at.Before(ping.at): // a ping of the same tick may just have been overtaken
 			l.window = max(0, l.window-max(1, l.window*lost/(3+lost)))

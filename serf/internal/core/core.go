@@ -194,6 +194,7 @@ func (c *Core) freeMemory(now time.Time) {
 		c.fx.Drops = append(c.fx.Drops, Drop{Missed, fmt.Sprint("at least ", n, " user events that never reached this node"), n})
 	}
 	c.queries.shrink()
+	c.endStalledLanes(now)
 	maps.DeleteFunc(c.early, func(_ string, e earlyIntent) bool { return now.After(e.expires) && now.Sub(e.heard) > 2*intentLife })
 	c.dropExpired(now)
 	c.requests = slices.DeleteFunc(c.requests, func(r *Request) bool {

@@ -16,6 +16,7 @@ type flood struct {
 	paid  time.Time // until when the rounds would be busy with the events so far, floodAfter intervals from now at most
 	lanes [transmit.Lanes][]*broadcast
 	bytes [transmit.Lanes]int
+	laned time.Time // when the lanes last got an event
 
 	// While the lanes are fast, rounds carry no events. They would send the newest first, and then a member of
 	// hashicorp/serf would drop all that are more than its EventBuffer older.
@@ -65,12 +66,16 @@ func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
 			c.addToLanes(b)
 		}
 	}
+	if f.on {
+		f.laned = now
+	}
 	return b
 }
 
 // packetShare returns the time that msg takes if one full packet is sent in each GossipInterval.
 func (c *Core) packetShare(msg []byte) time.Duration {
-	return c.p.GossipInterval / time.Duration(max(1, (c.p.PacketSize-packetOverhead)/(len(msg)+messageOverhead)))
+	room, size := max(1, c.p.PacketSize-packetOverhead), len(msg)+messageOverhead
+	return c.p.GossipInterval * time.Duration(max(1, size/room)) / time.Duration(max(1, room/size))
 }
 
 // extend returns the time that is d after until or now, whichever is later, but at most limit from now.
@@ -94,11 +99,27 @@ func (c *Core) addToLanes(b *broadcast) {
 	}
 	b.Value.inLanes, c.fx.Gossip = true, c.fx.Gossip || f.bytes == [transmit.Lanes]int{}
 	for i := range f.lanes {
-		if len(f.lanes[i]) >= c.queueDepth() && f.pop(i).Value.carried > transmit.Lanes/2 { // otherwise the rounds answer for it
-			c.Drop(QueueFull, "a user event for a member that takes them too slowly")
-		}
+		c.cutLane(i, c.queueDepth()-1)
 		f.lanes[i] = append(f.lanes[i], b)
 		f.bytes[i] += len(b.Value.msg) + messageOverhead
+	}
+}
+
+// cutLane drops the oldest events of a lane, until at most keep are left.
+func (c *Core) cutLane(lane, keep int) {
+	for f := &c.gossip.flood; len(f.lanes[lane]) > max(0, keep); {
+		if f.pop(lane).Value.carried > transmit.Lanes/2 { // otherwise the rounds answer for it
+			c.Drop(QueueFull, "a user event for a member that takes them too slowly")
+		}
+	}
+}
+
+// endStalledLanes empties the lanes in which events still wait long after the flood, so that the node can rest.
+func (c *Core) endStalledLanes(now time.Time) {
+	for i := range transmit.Lanes {
+		if f := &c.gossip.flood; len(f.lanes[i]) > 0 && now.Sub(f.laned) >= sweepInterval {
+			c.cutLane(i, 0)
+		}
 	}
 }
 

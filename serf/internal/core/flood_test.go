@@ -70,6 +70,15 @@ func TestLaneThatStandsStillCountsItsLosses(t *testing.T) {
 	}
 }
 
+func TestLaneThatStandsStillEndsAfterTheFlood(t *testing.T) {
+	s := among(100)
+	s.send(1000, time.Second, transmit.Lanes-1)
+	s.do("wait", "", 120)
+	if drops := s.Take().Drops; len(drops) != 1 || drops[0].Count != 1000 || s.Backlog().Lanes != [transmit.Lanes]int{} {
+		t.Error(drops, s.Backlog())
+	}
+}
+
 func TestRoundsCarryEventsOnlyIfMostLanesDoNot(t *testing.T) {
 	for lanes, want := range map[int]bool{transmit.Lanes / 2: true, transmit.Lanes/2 + 1: false} {
 		s := among(100)
@@ -92,6 +101,32 @@ func TestEventsThatCanNoLongerComeAreCounted(t *testing.T) {
 	s.do("wait", "", 600)
 	if drops := s.Take().Drops; len(drops) != 1 || drops[0].Reason != Missed || drops[0].Count != 7 {
 		t.Error(drops)
+	}
+}
+
+func TestMissedEventsCountFromTheJoin(t *testing.T) {
+	for name, test := range map[string]struct{ own, joined, resumes, want uint64 }{
+		"cut off during a burst":   {joined: 10, resumes: 5010, want: 5000},
+		"an event before the join": {own: 1, joined: 100_000, resumes: 100_000},
+	} {
+		s := among(2)
+		if test.own > 0 {
+			s.do("event", "e", test.own)
+		}
+		s.Merge(s.now, NewMerge(&message.State{EventLTime: test.joined}, true))
+		for i := range uint64(DefaultBuffer) + 2*test.own {
+			s.do("event", "e", test.resumes+i)
+		}
+		s.do("wait", "", 600)
+		var missed uint64
+		for _, d := range s.Take().Drops {
+			if d.Reason == Missed {
+				missed += uint64(d.Count)
+			}
+		}
+		if missed != test.want {
+			t.Errorf("%s: %d are missed, want %d", name, missed, test.want)
+		}
 	}
 }
 

@@ -165,8 +165,11 @@ func (c *Core) countHeldReplies(r *Request) {
 func (c *Core) handleReminder(q *message.Query) {
 	for _, r := range c.requests {
 		if r.LTime == q.LTime && r.ID|reminderBit == q.ID && r.reminded < 2*reminders {
-			r.reminded++
-			if q.Flags&message.FlagAck != 0 {
+			wantsAck := q.Flags&message.FlagAck != 0
+			if wantsAck && r.ack != nil || r.answer != nil { // a handler that still works keeps its share
+				r.reminded++
+			}
+			if wantsAck {
 				c.sendReply(r, r.ack)
 			}
 			c.sendReply(r, r.answer)

@@ -19,7 +19,8 @@ type window struct {
 	seen         []sighting // ascending
 	swept        uint64     // the clock at the last call of shrink
 
-	missed          uint64 // times that have become too old without a message, since the last call of shrink
+	missed          uint64 // times that have become old without a message, since the last call of shrink
+	counted         uint64 // lower times are in missed, or are from before a join; 0 until the first time is known
 	first, distinct uint64 // the lowest time that was seen, and the number of different ones
 }
 
@@ -62,11 +63,20 @@ func (w *window) add(s sighting) (fresh, tooOld bool) {
 
 func (w *window) forgetOldest() {
 	oldest := w.seen[0].time
-	if w.floor > 0 {
-		w.missed += oldest - min(oldest, max(w.floor, w.start))
-	}
+	w.countMissed(oldest)
+	w.countFrom(oldest + 1)
 	w.floor, w.seen = oldest+1, w.seen[1:]
 }
+
+// countMissed counts the times below end, which must not be above the oldest message.
+func (w *window) countMissed(end uint64) {
+	if w.counted > 0 {
+		w.missed += end - min(end, max(w.counted, w.start))
+		w.countFrom(end)
+	}
+}
+
+func (w *window) countFrom(time uint64) { w.counted = max(w.counted, time) }
 
 func (w *window) ignoreBefore(time uint64) { w.start = max(w.start, time) }
 
@@ -74,6 +84,9 @@ func (w *window) ignoreBefore(time uint64) { w.start = max(w.start, time) }
 func (w *window) shrink() (missed int) {
 	for len(w.seen) > w.size && w.seen[0].time+uint64(w.size) < w.swept {
 		w.forgetOldest()
+	}
+	if len(w.seen) > 0 && w.seen[0].time+uint64(w.size) <= w.swept {
+		w.countMissed(w.seen[0].time) // no push/pull reaches so far back
 	}
 	w.seen, w.swept = slices.Clone(w.seen), uint64(w.clock)
 	missed, w.missed = int(min(w.missed, math.MaxInt32)), 0
