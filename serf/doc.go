@@ -54,7 +54,7 @@
 //
 // # Restarts
 //
-// With Config.SnapshotPath a node writes its members and clocks to a file twice a second. After a
+// With Config.SnapshotPath a node writes its members and clocks to a file within 0.5 s of a change. After a
 // restart it joins these members by itself, unless it had called Leave (see RejoinAfterLeave).
 //
 //   - It gets the events that are newer than the file, unless it joins with ignoreOld. So it may get

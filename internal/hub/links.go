@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -49,6 +50,9 @@ func (h *Hub) Write(b []byte, to memberlist.Address) (time.Time, error) {
 		return time.Time{}, errQueueFull
 	}
 	if len(b) > 0 { // length 0 would ask for a receipt
+		if l.queued > 0 && len(b) < queueReserve/8 {
+			b = slices.Clone(b) // a short packet may keep a much larger block alive
+		}
 		l.queue = append(l.queue, b)
 		l.queued += cost
 		all.queued += cost

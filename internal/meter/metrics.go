@@ -54,7 +54,7 @@ var (
 	Crashes = define(Counter, "crashes", "members",
 		"Members declared dead at once, because their wires ended and their ports refuse connections.")
 	Gossip = define(Sample, "gossip", "ms",
-		"How long a round of gossip took.")
+		"How long a round of gossip took. Package serf has no rounds while idle.")
 	QueueBroadcasts = define(Sample, "queue.broadcasts", "messages",
 		"News about members that waits to be gossiped. Reported every Config.QueueCheckInterval.")
 	ZoneMembers = define(Gauge, "zone.members", "members",

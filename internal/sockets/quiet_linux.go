@@ -142,8 +142,9 @@ func NewTimer(ctx context.Context) wait.Timer {
 		return nil
 	}
 	t := &timerFile{file: os.NewFile(fd, "timer")}
+	_, _, errno = syscall.Syscall6(syscall.SYS_TIMERFD_SETTIME, fd, 0, uintptr(unsafe.Pointer(&t.spec)), 0, 0, 0)
 	context.AfterFunc(ctx, func() { t.file.Close() })
-	if t.file.SetReadDeadline(time.Time{}) != nil { // Go cannot poll it
+	if errno != 0 || t.file.SetReadDeadline(time.Time{}) != nil { // a filter refuses the call, or Go cannot poll the file
 		return nil
 	}
 	t.raw, _ = t.file.SyscallConn() // fails only for a nil file

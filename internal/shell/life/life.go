@@ -77,7 +77,7 @@ func (l *Life) Closing() bool { return l.closing.Load() }
 // Context returns a context that ends with ErrShutdown when Stop has been called.
 func (l *Life) Context() context.Context { return l.ctx }
 
-// Stopped returns a channel that is closed when the transport is down. Loops end then.
+// Stopped returns a channel that is closed when the transport is down. Loops end then at the latest.
 func (l *Life) Stopped() <-chan struct{} { return l.stop }
 
 // Bind returns a context that ends with ctx or with Shutdown.
