@@ -107,8 +107,8 @@ func (k *Ring) Open(b, aad []byte, keep bool) (plaintext []byte, key *RingKey, e
 
 	// AEAD.Open clears its output when it fails. In place, this would destroy the message
 	// for the next key and for the caller, so the output goes to a scratch buffer. Only the
-	// last attempt is made in place.
-	dst := sealed
+	// last attempt at a long message is made in place.
+	keep, dst := keep || len(b) <= scratchSize, sealed // a transport may deliver one buffer twice
 	if keep || len(ring) > 1 {
 		scratch := getScratch(len(sealed))
 		defer putScratch(scratch)
