@@ -27,8 +27,8 @@ const (
 	BlockSize     = 16
 	OldHeaderLen  = 1 + sealNonceSize
 
-	// scratchSize is the length of the buffers that Open reuses. UDP datagrams are shorter.
-	scratchSize = 64 << 10
+	// MaxIntact is the length of the buffers that Open reuses. UDP datagrams are shorter.
+	MaxIntact = 64 << 10
 )
 
 // SealOld encrypts plaintext, authenticates it together with aad, and
@@ -89,9 +89,8 @@ func OldOverhead(version uint8) int {
 // plaintext, which lies in b and is never empty. The error matches ErrDecrypt if no key
 // fits, and ErrMalformed otherwise.
 //
-// If Open fails, it may have overwritten b, unless keep is set: b may be a plaintext packet
-// while a cluster is moved to encryption. aad must not overlap with b.
-func (k *Ring) Open(b, aad []byte, keep bool) (plaintext []byte, key *RingKey, err error) {
+// If no key fits, b is unchanged, unless it is longer than MaxIntact. aad must not overlap with b.
+func (k *Ring) Open(b, aad []byte) (plaintext []byte, key *RingKey, err error) {
 	if len(b) == 0 {
 		return nil, nil, errSealedEmpty
 	}
@@ -105,19 +104,17 @@ func (k *Ring) Open(b, aad []byte, keep bool) (plaintext []byte, key *RingKey, e
 	ring := k.Keys()
 	nonce, sealed := b[1:OldHeaderLen], b[OldHeaderLen:]
 
-	// AEAD.Open clears its output when it fails. In place, this would destroy the message
-	// for the next key and for the caller, so the output goes to a scratch buffer. Only the
-	// last attempt at a long message is made in place.
-	keep, dst := keep || len(b) <= scratchSize, sealed // a transport may deliver one buffer twice
-	if keep || len(ring) > 1 {
-		scratch := getScratch(len(sealed))
-		defer putScratch(scratch)
-		dst = *scratch
+	// AEAD.Open clears its output when it fails. In place, this would destroy the message for the next key,
+	// and for a transport that delivers one buffer twice. So only a long message with one key is opened in place.
+	dst := sealed
+	if len(b) <= MaxIntact {
+		scratch := scratchPool.Get().(*[MaxIntact]byte)
+		defer scratchPool.Put(scratch)
+		dst = scratch[:]
+	} else if len(ring) > 1 {
+		dst = make([]byte, len(sealed))
 	}
 	for i := range ring {
-		if i == len(ring)-1 && !keep {
-			dst = sealed
-		}
 		opened, err := ring[i].gcm.Open(dst[:0], nonce, sealed, aad)
 		if err != nil {
 			continue
@@ -167,22 +164,5 @@ var (
 	errSealedNoMessage = fmt.Errorf("%w: nothing was sealed", reason.ErrMalformed)
 )
 
-// scratchPool holds buffers of scratchSize bytes.
-var scratchPool = sync.Pool{New: func() any {
-	b := make([]byte, scratchSize)
-	return &b
-}}
-
-func getScratch(n int) *[]byte {
-	if n > scratchSize {
-		b := make([]byte, n)
-		return &b
-	}
-	return scratchPool.Get().(*[]byte)
-}
-
-func putScratch(b *[]byte) {
-	if len(*b) == scratchSize {
-		scratchPool.Put(b)
-	}
-}
+// scratchPool holds the buffers in which Open tries keys.
+var scratchPool = sync.Pool{New: func() any { return new([MaxIntact]byte) }}

@@ -84,7 +84,7 @@ func TestOpenAcceptsWhatTheIncumbentSealed(t *testing.T) {
 		}
 		n++
 		t.Run(v.Name, func(t *testing.T) {
-			got, _, err := v.ring(t).Open(v.sealed(t), unhex(t, v.AAD), true)
+			got, _, err := v.ring(t).Open(v.sealed(t), unhex(t, v.AAD))
 			if v.Plaintext == "" {
 				if !errors.Is(err, errSealedNoMessage) {
 					t.Errorf("open = %x, %v; want %v", got, err, errSealedNoMessage)
@@ -150,7 +150,7 @@ func TestOpenRefuses(t *testing.T) {
 		t.Run(v.Name, func(t *testing.T) {
 			b := v.sealed(t)
 			before := bytes.Clone(b)
-			got, _, err := v.ring(t).Open(b, unhex(t, v.AAD), true)
+			got, _, err := v.ring(t).Open(b, unhex(t, v.AAD))
 			if v.Name == "odd_v0_to_v1_flip" {
 				// The message cannot be distinguished from an unpadded one that ends in
 				// these bytes.
@@ -188,7 +188,7 @@ func TestOpenRefusesEveryFlippedVersion(t *testing.T) {
 		if len(b) < OldOverhead(Padded) {
 			want = ErrShort
 		}
-		if got, _, err := k.Open(b, nil, true); !errors.Is(err, want) {
+		if got, _, err := k.Open(b, nil); !errors.Is(err, want) {
 			t.Errorf("%d bytes: open = %x, %v; want %v", n, got, err, want)
 		}
 	}
@@ -213,7 +213,7 @@ func TestOpenChecksEveryPadByte(t *testing.T) {
 				t.Fatal(err)
 			}
 			b[0] = Padded
-			got, _, err := k.Open(b, nil, true)
+			got, _, err := k.Open(b, nil)
 			if good := wrong < 0 && 1 <= padding && padding <= 16; good != (err == nil) {
 				t.Errorf("pad of %d, byte %d wrong: open = %x, %v", padding, wrong, got, err)
 			} else if good && len(got) != 48-padding {
@@ -230,7 +230,7 @@ func TestOpenRefusesAuthenticatedNothing(t *testing.T) {
 		if err != nil || len(b) != OldOverhead(version) {
 			t.Fatalf("seal = %d bytes, %v", len(b), err)
 		}
-		if got, _, err := k.Open(b, nil, true); !errors.Is(err, errSealedNoMessage) {
+		if got, _, err := k.Open(b, nil); !errors.Is(err, errSealedNoMessage) {
 			t.Errorf("version %d: open = %x, %v", version, got, err)
 		}
 	}
@@ -249,7 +249,7 @@ func TestOpenErrorTexts(t *testing.T) {
 		{make([]byte, 44), "malformed message: sealed message is too short: 44 bytes"},
 		{make([]byte, 45), "no installed keys could decrypt the message"},
 	} {
-		_, _, err := k.Open(tc.in, nil, true)
+		_, _, err := k.Open(tc.in, nil)
 		if err == nil || err.Error() != tc.want {
 			t.Errorf("open(%x) = %v, want %s", tc.in, err, tc.want)
 		}
@@ -263,14 +263,14 @@ func TestOpenTriesEveryKeyAndDecryptsInPlace(t *testing.T) {
 	keys := [][]byte{filledKey('a', 16), filledKey('b', 24), filledKey('c', 32)}
 	all := testRing(t, keys...)
 	aad := []byte("label")
-	for _, size := range []int{1, 1400, scratchSize + 1} {
+	for _, size := range []int{1, 1400, MaxIntact + 1} {
 		plain := bytes.Repeat([]byte("0123456789abcdef"), size/16+1)[:size]
 		for i, key := range keys {
 			b, err := testRing(t, key).Primary().SealOld(nil, Unpadded, plain, aad)
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, _, err := all.Open(b, aad, size%2 == 0)
+			got, _, err := all.Open(b, aad)
 			if err != nil || !bytes.Equal(got, plain) {
 				t.Errorf("%d bytes, key %d: %v", size, i, err)
 			} else if &got[0] != &b[OldHeaderLen] {
@@ -282,7 +282,7 @@ func TestOpenTriesEveryKeyAndDecryptsInPlace(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := bytes.Clone(b)
-		if got, _, err := all.Open(b, aad, true); !errors.Is(err, reason.ErrDecrypt) {
+		if got, _, err := all.Open(b, aad); !errors.Is(err, reason.ErrDecrypt) {
 			t.Errorf("%d bytes, foreign key: open = %x, %v", size, got, err)
 		}
 		if !bytes.Equal(b, before) {
@@ -308,7 +308,7 @@ func TestSealTakesItsPlaintextFromAnywhere(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if got, _, err := k.Open(b[10:], nil, true); err != nil || !bytes.Equal(got, want) {
+				if got, _, err := k.Open(b[10:], nil); err != nil || !bytes.Equal(got, want) {
 					t.Errorf("version %d, offset %d, room %d: open = %x, %v", version, offset, room, got, err)
 				}
 				for i := range 10 {
@@ -360,7 +360,7 @@ func TestSealAndOpenDoNotAllocate(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if _, _, err := receiver.Open(b, aad, false); err != nil {
+				if _, _, err := receiver.Open(b, aad); err != nil {
 					t.Fatal(err)
 				}
 			})
@@ -383,9 +383,9 @@ func FuzzOpen(f *testing.F) {
 			k = testRing(t, filledKey('x', 32), key)
 		}
 		before := bytes.Clone(b)
-		got, _, err := k.Open(b, aad, true)
+		got, _, err := k.Open(b, aad)
 		if err != nil {
-			if !bytes.Equal(b, before) {
+			if len(b) <= MaxIntact && !bytes.Equal(b, before) {
 				t.Errorf("refused message was modified")
 			}
 			return
@@ -427,7 +427,7 @@ func BenchmarkOpen(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				copy(in, sealed)
-				if _, _, err := k.Open(in, nil, true); err != nil {
+				if _, _, err := k.Open(in, nil); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -37,7 +37,7 @@ func TestKeyringRotatesWhileInUse(t *testing.T) {
 					t.Error(err)
 					return
 				}
-				if got, _, err := k.Open(b, nil, true); err != nil || string(got) != "hello" {
+				if got, _, err := k.Open(b, nil); err != nil || string(got) != "hello" {
 					t.Errorf("open = %q, %v", got, err)
 					return
 				}

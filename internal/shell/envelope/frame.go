@@ -185,13 +185,13 @@ func (f *Frames) OpenWhole(ring *seal.Ring, header, sealed []byte) ([]byte, *sea
 func (f *Frames) open(ring *seal.Ring, header, sealed []byte) ([]byte, *seal.RingKey, error) {
 	if f.openerLabel != nil && !bytes.Equal(f.openerLabel, f.codec.label) {
 		// ring.Open may overwrite its input when it fails, and sealed is needed again below.
-		plain, key, err := ring.Open(sealed, slices.Concat(header, f.openerLabel), true)
+		plain, key, err := ring.Open(bytes.Clone(sealed), slices.Concat(header, f.openerLabel))
 		if err == nil {
 			return plain, key, nil
 		}
 		f.openerLabel = nil
 	}
-	return ring.Open(sealed, slices.Concat(header, f.codec.label), false)
+	return ring.Open(sealed, slices.Concat(header, f.codec.label))
 }
 
 // OpenParts decrypts a frame in version 2, whose n bytes it gets from take. It opens each part as soon as the part has

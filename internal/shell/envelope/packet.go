@@ -170,14 +170,15 @@ func (c *Codec) UnwrapPacket(p *Buffers, o *Opened, b []byte, received time.Time
 
 // decrypt opens a packet in any version of the encryption. If it fails and keep is set, b is unchanged.
 func (c *Codec) decrypt(p *Buffers, o *Opened, ring *seal.Ring, b, label []byte, keep bool) (plain []byte, key *seal.RingKey, err error) {
+	if keep && (seal.IsVersion2(b) || len(b) > seal.MaxIntact) {
+		b = bytes.Clone(b)
+	}
 	sealing := swim.SealOld
 	if seal.IsVersion2(b) {
-		if sealing = swim.SealNew; keep {
-			b = bytes.Clone(b)
-		}
+		sealing = swim.SealNew
 		plain, key, err = c.openNew(p, o, ring, b, label)
 	} else {
-		plain, key, err = ring.Open(b, label, keep)
+		plain, key, err = ring.Open(b, label)
 	}
 	if err == nil {
 		o.Key, o.Sealing = key.ID, sealing

@@ -246,7 +246,7 @@ func plain(m *memberlist.Memberlist, b []byte) string {
 	if seal.IsVersion2(sealed) {
 		return "in version 2"
 	}
-	opened, _, err := ring.Open(sealed, aad, true)
+	opened, _, err := ring.Open(sealed, aad)
 	if err != nil {
 		return "cannot open: " + err.Error()
 	}
