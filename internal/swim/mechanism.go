@@ -1,9 +1,6 @@
 package swim
 
-import (
-	"maps"
-	"slices"
-)
+import "slices"
 
 // Mechanism is one of the things that this library adds to basic SWIM. Experiments switch
 // them off to measure what each is worth (docs/protocol.md). Users cannot.
@@ -41,54 +38,48 @@ const (
 	MechAll = 1<<iota - 1
 )
 
-// mechanisms returns all mechanisms by their names in docs/protocol.md.
-func mechanisms() map[string]Mechanism {
-	return map[string]Mechanism{
-		"awareness":           MechAwareness,
-		"confirmations":       MechConfirmations,
-		"buddy":               MechBuddy,
-		"eager gossip":        MechEagerGossip,
-		"pause check":         MechPauseCheck,
-		"last look":           MechVerify,
-		"adaptive timeout":    MechAdaptiveTimeout,
-		"deafness":            MechDeafness,
-		"coordinated probes":  MechCoordinated,
-		"follow-up probes":    MechFollowUp,
-		"gossip pattern":      MechPattern,
-		"telling the accused": MechTellAccused,
-		"repeated refutation": MechRefuteAgain,
-		"damping":             MechDamping,
-		"calling out":         MechCallOut,
-		"doubt":               MechDoubt,
-		"moving names":        MechClaim,
-		"quiet joins":         MechQuietJoin,
-		"second ping":         MechPingAgain,
-		"quiet confirmations": MechQuietConfirm,
-		"stand-ins":           MechStandIn,
-		"unheard members":     MechHeard,
-		"wires":               MechWires,
-		"looking around":      MechLookAround,
-		"capped suspicion":    MechCap,
-		"reminders":           MechRemind,
-		"passing on":          MechPassOn,
-	}
-}
-
-// Mechanisms returns the names of the mechanisms that experiments can switch off, in the order of their bits.
+// Mechanisms returns the names that the mechanisms have in docs/protocol.md, in the order of their bits.
 func Mechanisms() []string {
-	all := mechanisms()
-	return slices.SortedFunc(maps.Keys(all), func(a, b string) int { return int(all[a]) - int(all[b]) })
+	return []string{
+		"awareness",
+		"confirmations",
+		"buddy",
+		"eager gossip",
+		"pause check",
+		"last look",
+		"adaptive timeout",
+		"deafness",
+		"coordinated probes",
+		"follow-up probes",
+		"gossip pattern",
+		"telling the accused",
+		"repeated refutation",
+		"damping",
+		"calling out",
+		"doubt",
+		"moving names",
+		"quiet joins",
+		"second ping",
+		"quiet confirmations",
+		"stand-ins",
+		"unheard members",
+		"wires",
+		"looking around",
+		"capped suspicion",
+		"reminders",
+		"passing on",
+	}
 }
 
 // Without returns the parameters with these mechanisms switched off. It panics if one of
 // the names is not among Mechanisms.
 func (p Params) Without(names ...string) Params {
 	for _, name := range names {
-		m := mechanisms()[name]
-		if m == 0 {
+		bit := slices.Index(Mechanisms(), name)
+		if bit < 0 {
 			panic("swim: unknown mechanism " + name)
 		}
-		p.Off |= m
+		p.Off |= 1 << bit
 	}
 	return p
 }
