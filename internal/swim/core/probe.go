@@ -250,7 +250,7 @@ func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
 	case m.State() != swim.Alive && c.p.Has(swim.MechBuddy):
 		// The suspect learns of the accusation and can refute at once (Lifeguard, section
 		// IV-C: the buddy system).
-		c.sendWithPing(m, c.appendSuspect(c.fx.Buf, m), seq).Seq = seq
+		c.sendWithPing(m, appendSuspect(c.fx.Buf, m, c.p.Name), seq).Seq = seq
 	case seq != p.seq || c.awaitsAnswer(m) || !c.heard(now, m):
 		d := c.fx.Send(m.Endpoint(), c.appendPing(c.fx.Buf, seq, m.Name()))
 		if d.Seq = seq; seq != p.seq {
@@ -535,7 +535,7 @@ func (c *Core) accuse(m *member) {
 	case swim.Left: // m receives no gossip, so a forged goodbye would stand
 		c.fx.Attach(appendDead(c.fx.Buf, m, m.Name()))
 	case swim.Suspect:
-		c.fx.Attach(c.appendSuspect(c.fx.Buf, m))
+		c.fx.Attach(appendSuspect(c.fx.Buf, m, c.p.Name))
 	case swim.Dead:
 		c.fx.Attach(appendDead(c.fx.Buf, m, c.p.Name))
 	}

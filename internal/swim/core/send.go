@@ -158,9 +158,9 @@ func (c *Core) source() (addr []byte, port uint16, name []byte) {
 	return n.Addr, n.Port, wire.Bytes(n.Name)
 }
 
-// appendSuspect appends an accusation of m, at its present incarnation, by this node.
-func (c *Core) appendSuspect(dst []byte, m *member) []byte {
-	return wire.Suspect{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(c.p.Name)}.Append(dst)
+// appendSuspect appends the message in which from accuses m, at its present incarnation.
+func appendSuspect(dst []byte, m *member, from string) []byte {
+	return wire.Suspect{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(from)}.Append(dst)
 }
 
 // appendDead appends the message in which from says that m is dead, at its present incarnation. If from is m's

@@ -296,7 +296,7 @@ func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
 	c.table.SetIncarnation(m, incarnation)
 	c.beginSuspicion(now, m, "")
 	if ask {
-		c.sendTo(m, c.appendSuspect(c.fx.Buf, m))
+		c.sendTo(m, appendSuspect(c.fx.Buf, m, c.p.Name))
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/gossip"
-	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // suspicion is an accusation that a member has to refute in time. The timeout depends on
@@ -225,7 +224,7 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 func (c *Core) passOn(now time.Time) {
 	t := &c.table
 	many := t.Count(swim.Suspect)+t.Count(swim.Dead) >= max(gossip.ManySuspects, t.Len()/10)
-	unsure := c.health.Unsettled(now) || c.health.Overloaded() || c.health.Deaf() || c.health.Score() >= max(1, 2*c.p.IndirectChecks) // as after deafness
+	unsure := c.health.Unsettled(now) || c.health.Overloaded() || c.health.LatelyDeaf()
 	if !many || unsure || !c.p.Has(swim.MechPassOn) || !c.followsPattern() || c.p.GossipInterval <= 0 {
 		return
 	}
@@ -239,7 +238,7 @@ func (c *Core) passOn(now time.Time) {
 		case next == c.self || len(c.fx.Datagrams)-first >= c.p.GossipNodes:
 			return
 		case sp != nil && sp.accuser != "" && now.Sub(sp.start) >= sp.min/4 && now.Sub(sp.start) < sp.min/2:
-			buf = wire.Suspect{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(sp.accuser)}.Append(c.fx.Buf)
+			buf = appendSuspect(c.fx.Buf, m, sp.accuser)
 		case m.State() == swim.Dead && t.StateAge(now, m) < c.p.ProbeInterval:
 			buf = appendDead(c.fx.Buf, m, c.p.Name)
 		default:

@@ -37,7 +37,7 @@ func (c *Core) pingAccused(m *member, seq uint32) {
 	case sp.declaredDead:
 		c.sendWithPing(m, appendDead(c.fx.Buf, m, sp.declaredBy), seq)
 	default:
-		c.sendWithPing(m, c.appendSuspect(c.fx.Buf, m), seq)
+		c.sendWithPing(m, appendSuspect(c.fx.Buf, m, c.p.Name), seq)
 	}
 }
 

@@ -38,6 +38,9 @@ type hearing struct {
 // Deaf reports whether a probe has found this node deaf, and no message has arrived since.
 func (h *Health) Deaf() bool { return !h.deafSince.IsZero() }
 
+// LatelyDeaf reports whether this node is deaf, or its score is as high as two probes of a deaf node make it.
+func (h *Health) LatelyDeaf() bool { return h.Deaf() || h.score >= max(1, 2*h.p.IndirectChecks) }
+
 // StreamsOnly reports whether the last message was an ack over a stream.
 func (h *Health) StreamsOnly() bool {
 	return !h.lastStream.IsZero() && h.lastStream.Equal(h.lastReceived)
