@@ -20,7 +20,7 @@ import (
 type Health struct {
 	p     *swim.Params
 	table *table.Summary
-	awareness
+	score int // 0 is healthy; below Params.AwarenessMax
 	hearing
 	doubt doubt
 	pace  pace
@@ -29,34 +29,25 @@ type Health struct {
 // New returns the health of a node that has observed nothing yet.
 func New(p *swim.Params, members *table.Summary) Health { return Health{p: p, table: members} }
 
-// Score returns the health score. 0 is healthy.
+// Score returns this node's local health (Lifeguard, section IV-A: LHA-Probe). 0 is healthy. The score
+// rises when something goes wrong that may be this node's fault. A higher score gives
+// other members more time to answer.
 func (h *Health) Score() int { return h.score }
 
-// Adjust adds delta to the score, and reports whether the score has changed.
+// Adjust adds delta to the score, which stays below Params.AwarenessMax, and reports whether the score has changed.
 func (h *Health) Adjust(delta int) (changed bool) {
-	changed = h.p.Has(swim.MechAwareness) && h.apply(delta, h.p.AwarenessMax)
+	before := h.score
+	if h.p.Has(swim.MechAwareness) {
+		h.score = min(max(h.score+delta, 0), max(h.p.AwarenessMax-1, 0))
+	}
 	if delta < 0 && h.score == 0 {
 		h.pace.paused = false
 	}
-	return changed
-}
-
-// awareness is this node's local health (Lifeguard, section IV-A: LHA-Probe). The score
-// rises when something goes wrong that may be this node's fault. A higher score gives
-// other members more time to answer.
-type awareness struct {
-	score int // 0 is healthy; below Params.AwarenessMax
-}
-
-// apply adds delta to the score, which stays below limit, and reports whether the score changed.
-func (a *awareness) apply(delta, limit int) (changed bool) {
-	before := a.score
-	a.score = min(max(a.score+delta, 0), max(limit-1, 0))
-	return a.score != before
+	return h.score != before
 }
 
 // Scale multiplies d by score+1.
-func (a awareness) Scale(d time.Duration) time.Duration { return d * time.Duration(a.score+1) }
+func (h *Health) Scale(d time.Duration) time.Duration { return d * time.Duration(h.score+1) }
 
 // Check adds the invariants that do not hold.
 func (h *Health) Check(broken *swim.Violations) {
