@@ -315,7 +315,8 @@ type Config struct {
 
 	// HandoffQueueDepth is the number of user messages that may wait for a slow
 	// Delegate.NotifyMsg. Further ones are dropped, counted and logged. Zero means 1024. A
-	// larger queue holds longer bursts and takes more memory. Read live.
+	// larger queue holds longer bursts and takes more memory. An empty queue always takes
+	// 32 messages that arrive together. Read live.
 	HandoffQueueDepth int
 
 	// UDPBufferSize is the size in bytes, with all framing, of the largest packet that this

@@ -50,6 +50,9 @@ func (b *Inbox) Messages(msgs [][]byte, given bool, sender swim.Endpoint) {
 		q.mu.Unlock()
 		return
 	}
+	if q.queue.Len() == 0 { // the Delegate keeps up, but it cannot make room between messages that come at once
+		depth = max(depth, messageBatch)
+	}
 	for _, msg := range msgs {
 		if waiting := q.queue.Len(); waiting < depth && (waiting == 0 || q.bytes+len(msg) <= handoffBytes) {
 			if !given || cap(msg)-len(msg) > handoffSlack {

@@ -399,6 +399,25 @@ func TestFullQueueDropsUserMessagesVisibly(t *testing.T) {
 	})
 }
 
+// The packets of a burst are queued at once, so even the fastest Delegate cannot make room between them.
+func TestShortQueueTakesAWholeBurst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, tap := TapConfig("a")
+		d := &UserDelegate{}
+		c.Delegate, c.HandoffQueueDepth = d, 1
+		var burst []*memberlist.Packet
+		for i := range packetBurst {
+			burst = append(burst, PacketOf([]byte{byte(wire.TypeUser), byte(i)}))
+		}
+		_, release := held(t, c, tap, burst...)
+		release()
+		synctest.Wait()
+		if got := len(d.Take()); got != packetBurst {
+			t.Errorf("%d of %d delivered", got, packetBurst)
+		}
+	})
+}
+
 // R65 (ml#57, serf#339).
 func TestUserMessagesWithoutADelegateAreIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
