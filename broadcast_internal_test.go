@@ -149,6 +149,7 @@ func (q *TransmitLimitedQueue) queueForTest(bs ...Broadcast) {
 func (q *TransmitLimitedQueue) check() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	testkit.CheckQueue(&q.queue)
 	plain := 0
 	for _, e := range q.queue.All() {
 		_, isPlain := e.Value.Broadcast.(*plainBroadcast)

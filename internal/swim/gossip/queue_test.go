@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/swimguard/memberlist/internal/swim/table"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // push queues news about m.
@@ -29,12 +30,14 @@ func TestGossipQueueWithoutPeersIsBounded(t *testing.T) {
 	if q.Len() != len(members) || q.made != 2*newsBlock {
 		t.Errorf("%d messages queued, %d entries made, want %d, %d", q.Len(), q.made, len(members), 2*newsBlock)
 	}
+	testkit.CheckQueue(&q.queue)
 	for i := range members {
 		drop(&members[i], &q)
 	}
 	if q.Len() != 0 || q.made != 0 || q.free != nil {
 		t.Errorf("%d messages queued, %d entries kept", q.Len(), q.made)
 	}
+	testkit.CheckQueue(&q.queue)
 }
 
 func TestOffersRememberedAreBounded(t *testing.T) {
