@@ -33,7 +33,7 @@ func dial(ctx context.Context, bound netip.Addr, addr string, prepare func(sysca
 	}
 	system := net.Dialer{Control: func(_, _ string, c syscall.RawConn) error { return prepare(c) }}
 	plain := func(ctx context.Context) (net.Conn, error) { return system.DialContext(ctx, "tcp", addr) }
-	if !bound.IsValid() || bound.IsUnspecified() {
+	if !bound.IsValid() || bound.IsUnspecified() || to.Addr() == bound {
 		return plain(ctx)
 	}
 	source := sourceFor(to)
