@@ -340,6 +340,36 @@ func TestStarvedNodeWithADelegateLetsNewsGather(t *testing.T) {
 	}
 }
 
+func TestStarvedNodeStopsRepeatingWhatOthersSayOfANewcomer(t *testing.T) {
+	for _, tt := range []struct {
+		lag     time.Duration
+		refutes bool
+		copies  int
+		waits   bool
+	}{
+		{4 * time.Second, false, 1, true},
+		{4 * time.Second, false, 3, false},
+		{4 * time.Second, true, 20, true},
+		{time.Second, false, 20, true}, // a slow link
+	} {
+		s, now := laggingCore(tt.lag, nil)
+		a := testkit.Alive("new", 1, 100)
+		a.Vsn = s.self.Record().Versions(new(swim.Versions))
+		s.handleAlive(now, a)
+		if tt.refutes {
+			s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: a.Node, From: []byte("m1")})
+			a.Incarnation++
+			s.handleAlive(now, a)
+		}
+		for range tt.copies {
+			s.handleAlive(now, a)
+		}
+		if waits := s.table.Named("new").News != nil; waits != tt.waits {
+			t.Errorf("%+v: the news waits: %v", tt, waits)
+		}
+	}
+}
+
 func TestStarvedNodeOpensNoWire(t *testing.T) {
 	for lag, want := range map[time.Duration]bool{time.Second: true, 4 * time.Second: false} {
 		s, now := laggingCore(lag, func(p *swim.Params) { p.Wires = 2 })

@@ -55,6 +55,9 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	case a.Incarnation > m.Incarnation():
 		c.alive(now, m, a, port)
 	case a.Incarnation == m.Incarnation() && swim.FlagsOf(a.Vsn) != 0:
+		if m.News != nil && c.health.Starved() && c.gossip.Echo(m.News, c.pacer.TransmitLimit()) {
+			c.dropNews(m)
+		}
 		c.addFlags(now, m, swim.FlagsOf(a.Vsn))
 	}
 }
