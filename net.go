@@ -81,7 +81,7 @@ func (m *Memberlist) SendToTCP(to *Node, msg []byte) error { return m.SendReliab
 // leaves within milliseconds, and not with the next GossipInterval. Frequent calls do not make
 // gossip more frequent on average. GossipSoon never waits.
 func (m *Memberlist) GossipSoon() {
-	backlog := (&program{config: m.config}).Backlog()
+	backlog := (&program{config: m.config}).Backlog(nil)
 	m.driver.Step(func(s *core.Core, now time.Time) {
 		s.SetBacklog(now, backlog)
 		s.UserNews(now)

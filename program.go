@@ -123,9 +123,9 @@ func (p *program) AckPayload(dst []byte) []byte {
 }
 
 // Broadcasts and NotifyMsg run inside a life.Call of their caller, which times several calls as one.
-func (p *program) Broadcasts(room int, lane uint8) [][]byte {
+func (p *program) Broadcasts(room int, lane uint8, seq uint32) [][]byte {
 	if d, ok := p.config.Delegate.(transmit.Flooder); ok && lane > 0 {
-		return d.TakeLane(int(lane-1), packet.UserOverhead, room)
+		return d.TakeLane(int(lane-1), seq, packet.UserOverhead, room)
 	}
 	if d := p.config.Delegate; d != nil {
 		return d.GetBroadcasts(packet.UserOverhead, room)
@@ -140,7 +140,10 @@ func (p *program) NotifyMsg(msg []byte) {
 }
 
 // Backlog returns what waits in the Delegate, if that tells it.
-func (p *program) Backlog() (b transmit.Backlog) {
+func (p *program) Backlog(laneAcks []uint32) (b transmit.Backlog) {
+	if d, ok := p.config.Delegate.(transmit.Flooder); ok && len(laneAcks) > 0 {
+		d.LaneAcks(laneAcks)
+	}
 	if d, ok := p.config.Delegate.(interface{ Backlog() transmit.Backlog }); ok {
 		b = d.Backlog()
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/transmit"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
@@ -87,6 +88,9 @@ func (s *Serf) Query(name string, payload []byte, params *QueryParam) (r *QueryR
 		own.Matcher = matcher
 	}
 	s.carryOut(&fx)
+	if errors.Is(err, ErrBacklog) {
+		s.meter.Report(meter.SerfRefused, 1)
+	}
 	return r, err
 }
 

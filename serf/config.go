@@ -123,7 +123,8 @@ type Config struct {
 	QuerySizeLimit         int
 
 	// MemberlistConfig has the addresses, keys and timing; nil means memberlist.DefaultLANConfig.
-	// Create sets its name, versions, delegates and metric labels. It has its own Logger and LogOutput.
+	// Create sets its name, versions, delegates and metric labels, and raises HandoffQueueDepth to 8,192 if that has its
+	// default. It has its own Logger and LogOutput.
 	MemberlistConfig *memberlist.Config
 
 	// The log goes to Slog, or else to Logger, or else to LogOutput, or else to standard error. Logger and

@@ -95,9 +95,7 @@ func newSerf(original *Config, conf Config) *Serf {
 // maintenanceLoop reaps members and measures the queues, from Create to Shutdown.
 func (s *Serf) maintenanceLoop() {
 	defer s.callbacks.Leave()
-	if <-s.created; !read(s, (*core.Core).Backlog).Empty {
-		s.list.GossipSoon() // for what has arrived during Create
-	}
+	<-s.created
 	reap, measure := time.After(s.conf.ReapInterval), time.After(s.conf.QueueCheckInterval)
 	for {
 		select {

@@ -17,6 +17,10 @@ import (
 // delegate has the methods that memberlist calls.
 type delegate struct{ *Serf }
 
+// floodHandoff replaces the default of HandoffQueueDepth. After a pause, a full window of each lane arrives at once: 7 × 24 packets
+// of up to 48 events. Memberlist acks these packets, so the events that it has no room for would not come again.
+const floodHandoff = 8192
+
 func (s *Serf) installDelegates() {
 	c, d := s.conf.MemberlistConfig, delegate{s}
 	c.Name, c.MetricLabels = s.conf.NodeName, s.conf.MetricLabels
@@ -32,6 +36,9 @@ func (s *Serf) installDelegates() {
 		c.Merge, c.Alive = d, d
 	} else if _, stale := c.Merge.(delegate); stale {
 		c.Merge, c.Alive = nil, nil
+	}
+	if c.HandoffQueueDepth == memberlist.DefaultLANConfig().HandoffQueueDepth {
+		c.HandoffQueueDepth = floodHandoff
 	}
 	if c.Logger == nil && c.LogOutput == nil {
 		c.Slog = cmp.Or(c.Slog, s.conf.Slog)
@@ -74,9 +81,13 @@ func (d delegate) GetBroadcasts(overhead, limit int) (msgs [][]byte) {
 	return d.countSent(msgs)
 }
 
-func (d delegate) TakeLane(lane, overhead, limit int) (msgs [][]byte) {
-	d.step(func(c *core.Core, now time.Time) { msgs = c.TakeLane(now, lane, overhead, limit) })
+func (d delegate) TakeLane(lane int, seq uint32, overhead, limit int) (msgs [][]byte) {
+	d.step(func(c *core.Core, now time.Time) { msgs = c.TakeLane(now, lane, seq, overhead, limit) })
 	return d.countSent(msgs)
+}
+
+func (d delegate) LaneAcks(seqs []uint32) {
+	d.step(func(c *core.Core, _ time.Time) { c.LaneAcks(seqs) })
 }
 
 func (d delegate) countSent(msgs [][]byte) [][]byte {

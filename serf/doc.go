@@ -29,7 +29,7 @@
 // with ignoreOld. A process gets no event twice.
 //
 // This is no message queue. By default a cluster carries about 2,000 small events a second, and then UserEvent
-// returns [ErrBacklog]. A member that is slow or cut off can miss some for good: see [Serf.Dropped].
+// returns [ErrBacklog]. A member that is slow or cut off for long can miss some for good: see [Serf.Dropped].
 //
 // Events may arrive in another order than they were sent. Each has a Lamport time, which is higher
 // than that of every event which its sender had seen. If two members send the same name and payload

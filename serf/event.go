@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
@@ -89,5 +90,8 @@ func (s *Serf) UserEvent(name string, payload []byte, coalesce bool) (err error)
 			err = ErrBacklog
 		}
 	})
+	if err != nil {
+		s.meter.Report(meter.SerfRefused, 1)
+	}
 	return err
 }

@@ -4,12 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	metrics "github.com/hashicorp/go-metrics"
+
 	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
@@ -118,10 +122,13 @@ func TestBurstBeyondTheBufferReachesEverybody(t *testing.T) {
 }
 
 func TestSenderIsToldOfAFullQueue(t *testing.T) {
+	sink := metertest.NewSink(t)
 	run(t, func(c cluster) {
-		nodes := c.form(2, noPushPull, func(conf *Config) { conf.MaxQueueDepth = 64 })
+		nodes := c.form(2, noPushPull, func(conf *Config) { conf.MaxQueueDepth, conf.MetricLabels = 64, []metrics.Label{sink.Label} })
+		refused := 0
 		for sent := 0; sent < 1000; {
 			if err := nodes[0].UserEvent("e", nil, false); errors.Is(err, ErrBacklog) {
+				refused++
 				pass(100 * time.Millisecond)
 			} else {
 				sent++
@@ -129,6 +136,7 @@ func TestSenderIsToldOfAFullQueue(t *testing.T) {
 		}
 		pass(time.Minute)
 		c.equal("events", len(nodes[1].told("user")), 1000)
+		c.equal("the metric", strings.Count(strings.Join(sink.Lines(), "\n"), "serf.refused "), max(1, refused))
 	})
 }
 
@@ -263,4 +271,32 @@ func TestFloodOfLargeAndSmallEventsArrivesOnce(t *testing.T) {
 			c.equal(n.name, fmt.Sprint(len(n.told("user")), n.Dropped(), " ", n.Stats()["event_queue"]), "1000 map[] 0")
 		}
 	})
+}
+
+func TestOutageInAFloodLosesNoEvent(t *testing.T) {
+	const events = 1000
+	for name, outage := range map[string]struct {
+		of   string
+		from int // it lasts until the last event
+	}{
+		"a sender": {"n0", 400}, "a receiver": {"n2", 400}, "all": {memberlisttest.Any, 400}, "a sender, from the start": {"n0", 0},
+	} {
+		run(t, func(c cluster) {
+			nodes := c.form(3, noPushPull)
+			for i := range events {
+				if dead := (memberlisttest.Faults{Loss: 1}); i == outage.from { // streams work, so all stay members
+					c.SetLink(outage.of, memberlisttest.Any, dead)
+					c.SetLink(memberlisttest.Any, outage.of, dead)
+				}
+				c.must(nodes[i%2].UserEvent(fmt.Sprint(i), make([]byte, 16), false))
+				time.Sleep(2 * time.Millisecond)
+			}
+			c.ResetLink(outage.of, memberlisttest.Any)
+			c.ResetLink(memberlisttest.Any, outage.of)
+			pass(30 * time.Second)
+			for _, n := range nodes {
+				c.equal(n.name+" after an outage of "+name, fmt.Sprint(len(n.told("user")), n.Dropped(), " ", n.Stats()["event_queue"]), "1000 map[] 0")
+			}
+		})
+	}
 }

@@ -42,6 +42,14 @@ func TestEmptyQueuesAreNotPolled(t *testing.T) {
 			c.equal("the queues at "+n.name+" are empty", read(n.Serf, (*core.Core).Backlog).Empty, true)
 		}
 		c.equal("rounds in the next minute", rounds(time.Minute), 0)
+
+		lone := c.start("lone", func(conf *Config) { conf.MetricLabels = []metrics.Label{sink.Label} })
+		c.must(lone.UserEvent("early", nil, false))
+		pass(time.Second)
+		c.equal("rounds of a lone node with an event", rounds(time.Minute), 0)
+		c.join(lone, nodes[0])
+		pass(5 * time.Second)
+		c.equal("its events after a join", lone.Stats()["event_queue"], 0)
 	})
 }
 

@@ -74,7 +74,8 @@ func (s *Serf) carryOut(fx *core.Effects) {
 		select {
 		case <-s.created:
 			s.list.GossipSoon()
-		default:
+		default: // Create has not set s.list yet
+			s.spawn(&s.sends, func() { s.list.GossipSoon() })
 		}
 	}
 	for _, p := range fx.Packets {

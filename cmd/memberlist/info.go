@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
@@ -28,13 +29,15 @@ var infoVerb = verb{
 			if err = cmp.Or(errOwn, err); err != nil || c.printedJSON(map[string]any{"node": node, "agent": own, "settings": settings}) {
 				return err
 			}
+			events, _ := strconv.Atoi(own.Serf["event_queue"]) // a plain agent has no such numbers
+			undelivered, _ := strconv.Atoi(own.Serf["event_backlog"])
 			display.Table(c.out, [][]string{
 				{"member", node.Status},
 				{"view", node.ViewHash + ", the same on all members that agree"},
 				{"agent", fmt.Sprintf("%s, up %s, map %s", own.Version, human.Duration(node.Now.Sub(node.Started)), node.Map)},
 				{"health", fmt.Sprintf("%d (0 is good), %s", node.Health, isOrNot(node.Doubtful, "in doubt"))},
 				{"packets", fmt.Sprintf("in %s/s, out %s/s, %s", display.Size(own.In), display.Size(own.Out), isOrNot(own.Encrypted, "encrypted"))},
-				{"waiting", fmt.Sprintf("%s for gossip, %s", display.Count(own.Queue, "message"), display.Count(node.EventBacklog, "event"))},
+				{"waiting", fmt.Sprintf("%s for gossip, %s among them, %d for handlers", display.Count(own.Queue, "message"), display.Count(events, "event"), node.EventBacklog+undelivered)},
 				{"settings", fmt.Sprintf("compared on %d of %s", settings.Answered, display.Count(settings.Members, "member"))},
 			})
 			if slices.ContainsFunc(own.Config, func(s agent.Setting) bool { return s.Name == "plaintext" && s.Value != "refuse" }) {

@@ -45,7 +45,9 @@ var (
 	SerfCompact = defineSerf(Sample, "snapshot.compact", "ms",
 		"Time to write the whole snapshot.")
 	SerfDropped = defineSerf(Counter, "dropped", "messages",
-		"What package serf has dropped. The log says what to do.", "reason")
+		"What package serf has dropped; see the log.", "reason")
+	SerfRefused = defineSerf(Counter, "refused", "messages",
+		"Events and queries that got ErrBacklog.")
 )
 
 func defineSerf(t Type, name, unit, help string, labels ...string) *Metric {

@@ -4,6 +4,9 @@ package transmit
 // With 5 % loss, a member misses all copies of one broadcast in a thousand million.
 const Lanes = 7
 
+// Ring is the lane that leads through all members. Each of its packets has a ping, so a Flooder learns which are lost.
+const Ring = 0
+
 // Backlog is what waits in a Delegate that has the method Backlog() Backlog, as package serf has. The type is internal,
 // so that no program has that method by accident.
 type Backlog struct {
@@ -12,6 +15,8 @@ type Backlog struct {
 }
 
 // Flooder is a Delegate that keeps a queue for each lane. TakeLane is GetBroadcasts for the oldest ones of a lane.
+// seq is the number of the packet's ping, or 0. LaneAcks gets the numbers that have an ack, among others.
 type Flooder interface {
-	TakeLane(lane, overhead, room int) [][]byte
+	TakeLane(lane int, seq uint32, overhead, room int) [][]byte
+	LaneAcks(seqs []uint32)
 }

@@ -74,7 +74,10 @@ func measure(t *testing.T, m method, l load, kinds ...*kind) (f figures) {
 const header = "| | until all have it, median | 99th percentile | missed | bytes | processor time |\n|---|--:|--:|--:|--:|--:|"
 
 func printRow(t *testing.T, what string, l load, us, them figures) {
-	row := fmt.Sprintf("| %s, %.0f %% loss |", what, 100*l.loss)
+	if l.loss > 0 {
+		what += fmt.Sprintf(", %.0f %% loss", 100*l.loss)
+	}
+	row := "| " + what + " |"
 	for i, cell := range us.cells() {
 		row += fmt.Sprintf(" %s / %s |", cell, them.cells()[i])
 	}
@@ -150,17 +153,33 @@ func payload(i int) []byte {
 // measureEvents counts an event as missed if gossip has not brought it within 5 s. An event that the
 // sender refuses is missed by all others.
 func measureEvents(c *cluster, l load, kinds ...*kind) figures {
+	return c.timeEvents(l, spread, kinds, func(int) {})
+}
+
+// measureOutage is measureEvents with 2 s in which all packets are lost. Events have 20 s to arrive.
+func measureOutage(c *cluster, l load, kinds ...*kind) figures {
+	return c.timeEvents(l, 4*spread, kinds, func(i int) {
+		if i == l.count/4 {
+			c.network.SetFaults(lan(1))
+			time.AfterFunc(2*time.Second, func() { c.network.SetFaults(lan(l.loss)) })
+		}
+	})
+}
+
+// timeEvents calls before for each event, and gives the event that long to arrive.
+func (c *cluster) timeEvents(l load, limit time.Duration, kinds []*kind, before func(i int)) figures {
 	var mu sync.Mutex
 	sent, arrivals := make([]time.Time, l.count), make([][]time.Duration, l.count)
 	c.onEvent = func(payload []byte, byGossip bool) { // a push/pull does not carry the flag Coalesce
 		mu.Lock()
 		defer mu.Unlock()
 		i := binary.BigEndian.Uint32(payload)
-		if took := time.Since(sent[i]); byGossip && took <= spread {
+		if took := time.Since(sent[i]); byGossip && took <= limit {
 			arrivals[i] = append(arrivals[i], took)
 		}
 	}
-	cost := c.apply(kinds, l, spread, func(i int, from *member) {
+	cost := c.apply(kinds, l, limit, func(i int, from *member) {
+		before(i)
 		sent[i] = time.Now()
 		if err := from.UserEvent("deploy", payload(i), true); !errors.Is(err, serf.ErrBacklog) {
 			c.must(err)
@@ -227,6 +246,19 @@ func TestFigures1000EventsASecond(t *testing.T) {
 	printRow(t, "the same, half of ours replaced by Serf", l, mixed, them)
 	if mixed.alarms > 0 || *full && mixed.missed > them.missed {
 		t.Errorf("%+v: mixed %+v, Serf alone %+v", l, mixed, them)
+	}
+}
+
+func TestFiguresOutageInAFlood(t *testing.T) {
+	if !*full {
+		t.Skip("package serf has a small test of this")
+	}
+	l := load{100, 4000, time.Millisecond, 0}
+	us := measure(t, measureOutage, l, ours)
+	fmt.Fprintln(t.Output(), header)
+	printRow(t, "1,000 events a second, 2 s outage", l, us, measure(t, measureOutage, l, theirs))
+	if us.missed > 0 {
+		t.Errorf("%+v", us)
 	}
 }
 

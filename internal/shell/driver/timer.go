@@ -19,8 +19,8 @@ type Program interface {
 	HasZones() bool
 	Zones(nodes []*swim.Node) []string
 
-	// Backlog returns the broadcasts that wait in the program.
-	Backlog() transmit.Backlog
+	// Backlog returns the broadcasts that wait in the program, once that has got these acks of its lanes.
+	Backlog(laneAcks []uint32) transmit.Backlog
 }
 
 // Run runs a step whenever the protocol's next deadline has come. Once in each
@@ -54,14 +54,14 @@ func (d *Driver) expire(p Program, sel *selection, busy map[swim.Endpoint]bool) 
 	d.wakeup.rests = time.Since(d.clock.base) >= restsAfter
 	d.clock.base = time.Now()
 	d.wakeup.due = time.Time{} // the timer has fired, so the next step must set it
-	woken, counts := d.clock.base, d.swim.Counts()
+	woken, counts, laneAcks := d.clock.base, d.swim.Counts(), d.swim.TakeLaneAcks()
 	d.mu.Unlock()
 	params := d.settings.Params()
 	if sel.stale(woken, counts) {
 		sel.Selection, sel.at, sel.counts = p.SelectNodes(sel.survey), woken, counts
 	}
 	d.askZones(p)
-	backlog := p.Backlog()
+	backlog := p.Backlog(laneAcks)
 	clear(busy)
 	d.out.Gossiping(busy)
 	d.Step(func(s *core.Core, now time.Time) {

@@ -58,7 +58,7 @@ type Program interface {
 	HasDelegate() bool
 
 	// Broadcasts returns user messages to fill a packet. They belong to the program. It is called inside a life.Call.
-	Broadcasts(room int, lane uint8) [][]byte
+	Broadcasts(room int, lane uint8, seq uint32) [][]byte
 }
 
 // Verifier checks signatures, as package identity does.

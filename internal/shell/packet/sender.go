@@ -1,6 +1,7 @@
 package packet
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"syscall"
@@ -45,9 +46,7 @@ func (s *Sender) Send(fx *swim.Effects, began time.Time, direct bool) (failed []
 		if err == nil {
 			continue
 		}
-		if sendErr == nil {
-			sendErr = err
-		}
+		sendErr = cmp.Or(sendErr, err)
 		if d.Seq != 0 {
 			failed = append(failed, d.Seq)
 		}
@@ -144,7 +143,7 @@ func (s *Sender) goesOutNow(d *swim.Datagram) bool {
 // p.parts and the others into p.rest.
 func (s *Sender) fill(p *packetBuffers, d *swim.Datagram, watch *stopwatch) {
 	room := d.Room
-	msgs := s.userBroadcasts(room, d.Lane, watch)
+	msgs := s.userBroadcasts(d, watch)
 	if s.transport.Socket == nil && len(msgs) > 0 {
 		s.outbox.keepIfMissed(msgs)
 	}
@@ -246,10 +245,10 @@ func (s *Sender) writeCustom(buf []byte, addr, name string) error {
 }
 
 // userBroadcasts returns user messages to fill a packet. They belong to the program.
-func (s *Sender) userBroadcasts(room int, lane uint8, watch *stopwatch) (msgs [][]byte) {
+func (s *Sender) userBroadcasts(d *swim.Datagram, watch *stopwatch) (msgs [][]byte) {
 	watch.start()
 	s.life.Call("GetBroadcasts", "", watch.began, func() {
-		msgs = s.program.Broadcasts(room, lane)
+		msgs = s.program.Broadcasts(d.Room, d.Lane, d.Seq)
 		if !watch.together {
 			s.life.ReportSlow("GetBroadcasts", 1, watch.began)
 		}

@@ -191,6 +191,9 @@ func (c *Core) SetBacklog(now time.Time, b transmit.Backlog) {
 	}
 }
 
+// TakeLaneAcks is gossip.Pacer.TakeLaneAcks.
+func (c *Core) TakeLaneAcks() []uint32 { return c.pacer.TakeLaneAcks() }
+
 // laneRound sends the packets that gossip.Pacer.LanePacket allows. It sends none while acks of probes come late, while
 // the health score is above 0, or while the transport is slow or fails. Then rounds carry the broadcasts as well as they can.
 func (c *Core) laneRound(now time.Time) {
@@ -207,7 +210,7 @@ func (c *Core) laneRound(now time.Time) {
 			if seq, ok := c.pacer.LanePacket(now, i, m, c.rng); !ok {
 				break
 			} else if seq != 0 {
-				c.sendPing(&m.Record().Node, seq)
+				c.sendPing(&m.Record().Node, seq).Seq = seq
 			} else {
 				c.fx.Begin(&m.Record().Node)
 			}

@@ -32,11 +32,7 @@ func (q *Queue) MayAnswer(m *table.Member, at, pause time.Duration) bool {
 	newest := q.queue.Newest()
 	lately := at - pause
 	for i, n := 1, len(a.last); i <= n; i++ {
-		k := a.next - i
-		if k < 0 {
-			k += n
-		}
-		e := &a.last[k]
+		e := &a.last[(a.next-i+n)%n]
 		if e.at <= lately {
 			break
 		}
@@ -48,8 +44,6 @@ func (q *Queue) MayAnswer(m *table.Member, at, pause time.Duration) bool {
 		a.last = slices.Insert(a.last, a.next, answer{})
 	}
 	a.last[a.next] = answer{m, at, newest}
-	if a.next++; a.next == len(a.last) {
-		a.next = 0
-	}
+	a.next = (a.next + 1) % len(a.last)
 	return true
 }

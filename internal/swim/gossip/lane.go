@@ -47,7 +47,7 @@ const (
 	pingsInWindow = 4
 )
 
-// LaneDistance returns the distance of lane i among that number of members. The first one makes a ring through all. The
+// LaneDistance returns the distance of lane i among that number of members. The first one is transmit.Ring. The
 // others are spread, so that they differ in a small cluster, and lead to each of 100 members in 4 hops, and of 1,000 in 8.
 func LaneDistance(i, members int) int {
 	return 1 + (members-1)*[transmit.Lanes]int{0, 223, 392, 516, 670, 853, 988}[i]/1000
@@ -78,15 +78,22 @@ func (p *Pacer) LanePacket(now time.Time, i int, m *table.Member, rng *rand.Rand
 	}
 	*bytes -= p.params.PacketRoom
 	l.sent, l.lastSent = l.sent+1, now
-	if l.sent-l.pinged >= l.window/pingsInWindow {
+	if i == transmit.Ring || l.sent-l.pinged >= l.window/pingsInWindow {
 		seq, l.pinged = rng.Uint32()|1, l.sent
 		l.pings = append(l.pings, lanePing{seq, l.sent, now})
 	}
 	return seq, true
 }
 
+// TakeLaneAcks returns the numbers that LaneAck has got since the last call, as many as the lanes can wait for.
+func (p *Pacer) TakeLaneAcks() (seqs []uint32) {
+	seqs, p.laneAcks = p.laneAcks, nil
+	return seqs
+}
+
 // LaneAck handles an ack that may be for the ping of a lane.
 func (p *Pacer) LaneAck(received time.Time, seq uint32) {
+	p.laneAcks = append(p.laneAcks[max(0, len(p.laneAcks)+1-transmit.Lanes*largestWindow):], seq)
 	for i := 0; p.lanes != nil && i < len(p.lanes); i++ {
 		l := &p.lanes[i]
 		lost := slices.IndexFunc(l.pings, func(ping lanePing) bool { return ping.seq == seq })

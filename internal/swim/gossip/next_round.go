@@ -31,6 +31,7 @@ type Pacer struct {
 	user       userPacer
 	backlog    transmit.Backlog
 	lanes      *[transmit.Lanes]lane // nil before the first flood
+	laneAcks   []uint32
 	congestion congestion
 	load       *load         // nil without load
 	changes    time.Duration // since the epoch of the table; runs ahead of the time while members change: see Changed

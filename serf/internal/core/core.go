@@ -9,7 +9,7 @@
 //	events.go                user events
 //	query.go, reply.go       asking; answering and relaying
 //	gossip.go, pushpull.go   how messages travel
-//	flood.go                 how user events travel when they are many
+//	flood.go, ring.go        how user events travel when they are many
 //	reconnect.go             the search for members that are gone
 //	backlog.go, coalesce.go  what waits for the program
 package core
@@ -25,6 +25,7 @@ import (
 	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/rate"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/transmit"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
@@ -194,6 +195,7 @@ func (c *Core) freeMemory(now time.Time) {
 		c.fx.Drops = append(c.fx.Drops, Drop{Missed, fmt.Sprint("at least ", n, " user events that never reached this node"), n})
 	}
 	c.queries.shrink()
+	c.gossip.flood.forgetOnset(now)
 	c.endStalledLanes(now)
 	maps.DeleteFunc(c.early, func(_ string, e earlyIntent) bool { return now.After(e.expires) && now.Sub(e.heard) > 2*intentLife })
 	c.dropExpired(now)
@@ -217,10 +219,14 @@ type Stats struct {
 
 func (c *Core) Stats() Stats {
 	g, failed := &c.gossip, len(c.failed())
+	events := g.events.Len()
+	if g.flood.ring.used { // it keeps events that have left the queue of the rounds
+		events = max(events, len(g.flood.lanes[transmit.Ring]))
+	}
 	return Stats{
 		Members: len(c.members), Failed: failed, Left: len(c.gone) - failed,
 		MemberTime: uint64(c.memberClock), EventTime: uint64(c.events.clock), QueryTime: uint64(c.queries.clock),
-		IntentQueue: g.ownIntent.Len() + g.intents.Len(), EventQueue: g.events.Len(), QueryQueue: g.queries.Len(),
+		IntentQueue: g.ownIntent.Len() + g.intents.Len(), EventQueue: events, QueryQueue: g.queries.Len(),
 		EventGaps: c.events.gaps(), Backlog: len(c.backlog.events),
 	}
 }

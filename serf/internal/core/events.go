@@ -53,25 +53,26 @@ func (c *Core) handleEvent(now time.Time, b []byte) error {
 	return err
 }
 
-// acceptEvent delivers an event if it is new, and reports whether it was.
+// acceptEvent delivers an event if it is new, and reports whether to pass it on. If a push/pull was first, that is
+// done when gossip brings the event. Otherwise the event would end here on its way through the ring.
 func (c *Core) acceptEvent(now time.Time, e message.Event, from source) bool {
 	if !c.witness(now, &c.events.clock, e.LTime) {
 		return false
 	}
 	h := &c.history
 	hash := maphash.Comparable(h.seed, [2]uint64{maphash.Bytes(h.seed, e.Name), maphash.Bytes(h.seed, e.Payload)})
-	fresh, tooOld := c.events.add(sighting{e.LTime, hash})
+	fresh, passOn, tooOld := c.events.add(sighting{e.LTime, hash, from == byPushPull})
 	if tooOld && from == byGossip { // a member that is behind has old events in each push/pull
 		c.Drop(TooOld, "the user event "+string(e.Name))
 	}
 	if !fresh {
-		return false
+		return passOn
 	}
 	kept := message.Event{LTime: e.LTime, Name: bytes.Clone(e.Name), Payload: bytes.Clone(e.Payload), Coalesce: e.Coalesce}
 	h.add(kept, c.p.EventBuffer)
 	c.fx.UserEvents = append(c.fx.UserEvents, kept)
 	c.deliver(now, Event{Kind: KindUser, User: kept})
-	return true
+	return passOn
 }
 
 // add inserts e. It keeps the events of the last size times, and at least size events.

@@ -12,11 +12,14 @@ import (
 // in every lane, which memberlist empties as fast as its member takes them. When most lanes have carried an event,
 // it leaves the queue of the rounds. So the rounds remain the way for events if the lanes stand still.
 type flood struct {
-	on    bool
 	paid  time.Time // until when the rounds would be busy with the events so far, floodAfter intervals from now at most
+	ends  time.Time // paid, as it was at the last event of a flood
 	lanes [transmit.Lanes][]*broadcast
 	bytes [transmit.Lanes]int
-	laned time.Time // when the lanes last got an event
+	ring  ring
+
+	// The last events before a flood, since the rounds have fallen behind. The rounds may have sent them into an outage.
+	onset []*broadcast
 
 	// While the lanes are fast, rounds carry no events. They would send the newest first, and then a member of
 	// hashicorp/serf would drop all that are more than its EventBuffer older.
@@ -30,6 +33,9 @@ type flood struct {
 const (
 	// A flood begins when the rounds are floodAfter intervals behind, and ends when they would have caught up.
 	floodAfter = 10
+
+	// maxOnset leaves room in the EventBuffer of a member of hashicorp/serf, which would take older events for too old.
+	maxOnset = DefaultBuffer * 3 / 4
 
 	// Each packet of events that most lanes have carried lets the rounds rest for half an interval, up to restIntervals from now.
 	restIntervals = 2
@@ -55,21 +61,34 @@ func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
 	} else if n < c.queueDepth() {
 		f.leaves = append(f.leaves, f.leaves[n-1].Add(cost/statedPackets))
 	}
-	f.on = f.on && f.paid.After(now)
+	f.forgetOnset(now)
 	f.paid = extend(f.paid, now, cost*time.Duration(c.transmitLimit(q))/time.Duration(c.p.GossipNodes), most)
 	switch {
-	case f.on:
+	case now.Before(f.ends):
+		f.ends = f.paid
 		c.addToLanes(b)
 	case f.paid.Sub(now) == most:
-		f.on, f.roundsRest = true, now.Add(restIntervals*c.p.GossipInterval)
-		for _, b := range slices.SortedFunc(slices.Values(q.All()), func(a, b *broadcast) int { return cmp.Compare(a.ID(), b.ID()) }) {
+		f.ends, f.roundsRest = f.paid, now.Add(restIntervals*c.p.GossipInterval)
+		queued := slices.SortedFunc(slices.Values(q.All()), func(a, b *broadcast) int { return cmp.Compare(a.ID(), b.ID()) })
+		for _, b := range append(f.onset, queued...) {
+			c.addToLanes(b)
+		}
+		f.onset = nil
+	default:
+		f.onset = append(f.onset[max(0, len(f.onset)+1-maxOnset):], b)
+		// A node that is cut off sees few events, but the flood may go on, and the rounds would reach nobody.
+		if sent, ok := f.ring.oldest(); ok && now.Sub(sent) > c.p.GossipInterval && now.Sub(f.ends) < sweepInterval {
 			c.addToLanes(b)
 		}
 	}
-	if f.on {
-		f.laned = now
-	}
 	return b
+}
+
+// forgetOnset empties onset if the rounds have caught up.
+func (f *flood) forgetOnset(now time.Time) {
+	if !f.paid.After(now) {
+		f.onset = nil
+	}
 }
 
 // packetShare returns the time that msg takes if one full packet is sent in each GossipInterval.
@@ -99,7 +118,11 @@ func (c *Core) addToLanes(b *broadcast) {
 	}
 	b.Value.inLanes, c.fx.Gossip = true, c.fx.Gossip || f.bytes == [transmit.Lanes]int{}
 	for i := range f.lanes {
-		c.cutLane(i, c.queueDepth()-1)
+		depth := c.queueDepth()
+		if i == transmit.Ring && f.ring.used {
+			depth *= ringFactor
+		}
+		c.cutLane(i, depth-1)
 		f.lanes[i] = append(f.lanes[i], b)
 		f.bytes[i] += len(b.Value.msg) + messageOverhead
 	}
@@ -108,7 +131,9 @@ func (c *Core) addToLanes(b *broadcast) {
 // cutLane drops the oldest events of a lane, until at most keep are left.
 func (c *Core) cutLane(lane, keep int) {
 	for f := &c.gossip.flood; len(f.lanes[lane]) > max(0, keep); {
-		if f.pop(lane).Value.carried > transmit.Lanes/2 { // otherwise the rounds answer for it
+		if b := f.pop(lane); lane == transmit.Ring && f.ring.used {
+			c.Drop(QueueFull, "a user event that the next member has not confirmed")
+		} else if b.Value.carried > transmit.Lanes/2 { // otherwise the rounds answer for it
 			c.Drop(QueueFull, "a user event for a member that takes them too slowly")
 		}
 	}
@@ -116,8 +141,9 @@ func (c *Core) cutLane(lane, keep int) {
 
 // endStalledLanes empties the lanes in which events still wait long after the flood, so that the node can rest.
 func (c *Core) endStalledLanes(now time.Time) {
-	for i := range transmit.Lanes {
-		if f := &c.gossip.flood; len(f.lanes[i]) > 0 && now.Sub(f.laned) >= sweepInterval {
+	if f := &c.gossip.flood; now.Sub(f.ends) >= sweepInterval {
+		f.takeBack(len(f.ring.packets))
+		for i := range transmit.Lanes {
 			c.cutLane(i, 0)
 		}
 	}
@@ -132,12 +158,16 @@ func (f *flood) pop(lane int) *broadcast {
 	return b
 }
 
-// TakeLane is Broadcasts for one lane. It leaves out the events that the rounds have sent often enough meanwhile.
-func (c *Core) TakeLane(now time.Time, lane, overhead, room int) (msgs [][]byte) {
+// TakeLane is Broadcasts for one lane. seq is the number of the packet's ping. Only the ring
+// takes the events that the rounds have sent often enough meanwhile, because the rounds may have reached nobody.
+func (c *Core) TakeLane(now time.Time, lane int, seq uint32, overhead, room int) (msgs [][]byte) {
 	f, q := &c.gossip.flood, &c.gossip.events
+	packet := ringPacket{seq: seq, sent: now}
 	for limit := c.transmitLimit(q); len(f.lanes[lane]) > 0 && (msgs == nil || len(f.lanes[lane][0].Value.msg)+overhead <= room); {
 		b := f.pop(lane)
-		if b.Transmits() >= limit {
+		if lane == transmit.Ring {
+			packet.events = append(packet.events, b)
+		} else if b.Transmits() >= limit {
 			continue
 		}
 		msgs, room = append(msgs, b.Value.msg), room-len(b.Value.msg)-overhead
@@ -145,6 +175,9 @@ func (c *Core) TakeLane(now time.Time, lane, overhead, room int) (msgs [][]byte)
 			c.retire(q, b, true)
 			f.roundsRest = extend(f.roundsRest, now, c.packetShare(b.Value.msg)/2, restIntervals*c.p.GossipInterval)
 		}
+	}
+	if lane == transmit.Ring {
+		f.sentInRing(packet)
 	}
 	slices.Reverse(msgs) // memberlist delivers the last message of a packet first
 	return msgs

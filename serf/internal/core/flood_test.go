@@ -27,8 +27,9 @@ func (s *story) send(perSecond int, lasts time.Duration, lanes int) (taken int) 
 			taken++
 		}
 		for lane := range lanes {
-			s.TakeLane(s.now, lane, messageOverhead, 1<<20)
+			s.TakeLane(s.now, lane, 1, messageOverhead, 1<<20)
 		}
+		s.LaneAcks([]uint32{1})
 		for s.HasEvent() {
 			s.NextEvent()
 		}
@@ -43,7 +44,7 @@ func TestFloodLastsWhileRoundsAreTooFew(t *testing.T) {
 		lasts     time.Duration
 		flood     bool
 	}{{30, time.Minute, false}, {1000, 100 * time.Millisecond, true}, {40, 10 * time.Second, true}, {10, 5 * time.Second, false}} {
-		if s.send(step.perSecond, step.lasts, transmit.Lanes); s.gossip.flood.on != step.flood {
+		if s.send(step.perSecond, step.lasts, transmit.Lanes); s.now.Before(s.gossip.flood.ends) != step.flood {
 			t.Errorf("%+v: the opposite", step)
 		}
 	}

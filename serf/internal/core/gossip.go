@@ -24,10 +24,15 @@ type queue struct {
 	unsent int // messages that were in no packet yet
 }
 
-// Backlog tells memberlist what waits.
+// Backlog tells memberlist what waits. The events of a lone node wait for HandleJoin, and not for a round.
 func (c *Core) Backlog() transmit.Backlog {
 	g := &c.gossip
-	return transmit.Backlog{Empty: g.ownIntent.Len()+g.intents.Len()+g.queries.Len()+g.events.Len() == 0, Lanes: g.flood.bytes}
+	b := transmit.Backlog{Lanes: g.flood.bytes}
+	b.Empty = g.ownIntent.Len()+g.intents.Len()+g.queries.Len() == 0 && (g.events.Len() == 0 || c.alone())
+	if _, unconfirmed := g.flood.ring.oldest(); unconfirmed {
+		b.Lanes[transmit.Ring]++ // for one more packet: see ring
+	}
+	return b
 }
 
 type broadcast = transmit.Entry[payload]

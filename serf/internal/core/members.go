@@ -78,6 +78,7 @@ const maxGone = 4096
 
 // HandleJoin handles NotifyJoin of memberlist.
 func (c *Core) HandleJoin(now time.Time, n *Node) {
+	c.fx.Gossip = c.fx.Gossip || c.alone() && c.gossip.events.Len() > 0 // see Backlog
 	m, known := c.members[n.Name]
 	if !known {
 		m = new(member)

@@ -58,7 +58,7 @@ func (c *Core) handleQuery(now time.Time, b []byte) error {
 	if !c.witness(now, &c.queries.clock, q.LTime) {
 		return nil
 	}
-	fresh, tooOld := c.queries.add(sighting{q.LTime, uint64(q.ID)})
+	fresh, _, tooOld := c.queries.add(sighting{time: q.LTime, id: uint64(q.ID)})
 	if tooOld {
 		c.Drop(TooOld, "the query "+q.Name)
 	}

@@ -25,7 +25,10 @@ type window struct {
 }
 
 // sighting identifies a message. id is the ID of a query, or a hash of an event.
-type sighting struct{ time, id uint64 }
+type sighting struct {
+	time, id uint64
+	pulled   bool // it has come only by push/pull so far
+}
 
 const (
 	// DefaultBuffer is the default size of a window. A program that chooses less asks for late
@@ -37,16 +40,20 @@ const (
 )
 
 // add remembers a message whose time the clock has seen. If the message is neither fresh nor too
-// old, it is a copy or is ignored.
-func (w *window) add(s sighting) (fresh, tooOld bool) {
+// old, it is a copy or is ignored. passOn says that it has come by gossip for the first time.
+func (w *window) add(s sighting) (fresh, passOn, tooOld bool) {
 	i, seen := slices.BinarySearchFunc(w.seen, s, func(a, b sighting) int {
 		return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.id, b.id))
 	})
+	if seen && w.seen[i].pulled && !s.pulled {
+		w.seen[i].pulled = false
+		return false, true, false
+	}
 	if seen || s.time < w.start {
-		return false, false
+		return false, false, false
 	}
 	if s.time < w.floor || w.size < DefaultBuffer && s.time+uint64(w.size) < uint64(w.clock) {
-		return false, true
+		return false, false, true
 	}
 	if w.distinct == 0 || s.time < w.first {
 		w.first = s.time
@@ -58,7 +65,7 @@ func (w *window) add(s sighting) (fresh, tooOld bool) {
 	if (len(w.seen)-1)/burstFactor >= max(w.size, DefaultBuffer) {
 		w.forgetOldest()
 	}
-	return true, false
+	return true, !s.pulled, false
 }
 
 func (w *window) forgetOldest() {
