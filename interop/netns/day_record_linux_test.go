@@ -35,6 +35,7 @@ type dayAgent struct {
 	stopped    time.Time // just before the signal
 	killed     bool
 	knows      map[string]string  // addresses by name, from its events
+	failed     map[string]string  // the same, for members whose last event is "failed"
 	reportedBy map[*dayAgent]bool // the processes that have reported its end
 }
 
@@ -82,7 +83,7 @@ func (r *dayRecord) await(timeout time.Duration, holds func() bool) bool {
 }
 
 func (r *dayRecord) add(name, addr string) *dayAgent {
-	a := &dayAgent{name: name, addr: addr, knows: map[string]string{}, reportedBy: map[*dayAgent]bool{}}
+	a := &dayAgent{name: name, addr: addr, knows: map[string]string{}, failed: map[string]string{}, reportedBy: map[*dayAgent]bool{}}
 	r.change(func() { r.agents[name] = append(r.agents[name], a) })
 	return a
 }
@@ -118,14 +119,22 @@ func (r *dayRecord) event(on *dayAgent, line string) {
 	}
 	line = r.note(on.name, strings.TrimSpace(strings.Join([]string{e.Event, e.Name, e.Addr, e.Text}, " ")))
 	r.change(func() {
+		failedAt := on.failed[e.Name]
+		delete(on.failed, e.Name)
 		switch e.Event {
 		case "started":
 			on.started, on.knows[e.Name] = e.Time, e.Addr
 		case "joined", "updated":
 			on.knows[e.Name] = e.Addr
-		case "failed", "left":
+		case "failed":
+			on.failed[e.Name] = e.Addr
 			delete(on.knows, e.Name)
 			r.judge(on, e, line)
+		case "left":
+			delete(on.knows, e.Name)
+			if failedAt != e.Addr { // otherwise it corrects the reason of a report that is judged already
+				r.judge(on, e, line)
+			}
 		}
 	})
 }
@@ -250,6 +259,22 @@ func TestDayTellsFalseReportsFromTrueOnes(t *testing.T) {
 		}
 		if faults, _, _ := r.state(); len(faults) != c.want {
 			t.Errorf("%s: %q, want %d false reports", c.name, faults, c.want)
+		}
+	}
+}
+
+// A member has restarted at another address, and an agent reports the end of its first process.
+func TestDayTakesALeaveAfterAFailureForACorrection(t *testing.T) {
+	for events, want := range map[string]int{"failed left": 0, "failed left left": 1, "failed joined left": 1, "left failed": 1} {
+		r := newDayRecord(dayPromised)
+		on, first, second := r.add("on", "o"), r.add("m", "a"), r.add("m", "b")
+		first.started, first.stopped, second.started = r.began, r.began, r.began
+		for event := range strings.FieldsSeq(events) {
+			line, _ := json.Marshal(dayEvent{Time: r.began, Event: event, Name: "m", Addr: "a"})
+			r.event(on, string(line))
+		}
+		if faults, _, _ := r.state(); len(faults) != want {
+			t.Errorf("%s: %q, want %d false reports", events, faults, want)
 		}
 	}
 }
