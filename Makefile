@@ -13,7 +13,7 @@
 # make fuzz         every fuzz target; FUZZTIME=100000x each, FUZZ=regexp
 # make netns        agents in Linux network namespaces: lossy links, firewalls, proxies, pauses, kills (six minutes; root)
 #
-# make measure      the tables of docs/measurements.md and of the README (45 minutes, on a quiet machine);
+# make measure      the tables of docs/measurements.md and of the README (25 to 50 minutes, on a quiet machine);
 #                   PARTS='healing news' chooses some
 # make bench        the benchmarks; BENCH=regexp, COUNT=10
 # make bench-vs     the same work done by hashicorp/memberlist v0.7.0 and by this library, with ratios (minutes);
