@@ -93,7 +93,7 @@ func (p *Pacer) TakeLaneAcks() (seqs []uint32) {
 
 // LaneAck handles an ack that may be for the ping of a lane.
 func (p *Pacer) LaneAck(received time.Time, seq uint32) {
-	p.laneAcks = append(p.laneAcks[max(0, len(p.laneAcks)+1-transmit.Lanes*largestWindow):], seq)
+	p.laneAcks = append(slices.Delete(p.laneAcks, 0, max(0, len(p.laneAcks)+1-transmit.Lanes*largestWindow)), seq)
 	for i := 0; p.lanes != nil && i < len(p.lanes); i++ {
 		l := &p.lanes[i]
 		lost := slices.IndexFunc(l.pings, func(ping lanePing) bool { return ping.seq == seq })
