@@ -1,0 +1,65 @@
+// Package viewstatus has what a member of a group with agreed views says about itself. The module
+// github.com/swimguard/memberlist/view fills these types in, and package status shows them. They
+// have a package of their own, so that neither of the two links the other.
+package viewstatus
+
+import "time"
+
+// Status is what one member knows about its group at one moment. A liveness probe must not use
+// it, because other members and the network change every field.
+type Status struct {
+	Name string
+	Role Role
+
+	// Epoch is 0 until this member hears of a group. Number, Members and Leader are those of its
+	// newest view, and zero until it has one of that epoch.
+	Epoch, Number uint64
+	Members       int
+	Leader        string
+
+	Lease     time.Duration // the length of a lease in this group
+	LeaseLeft time.Duration // 0 without a lease
+	NoLease   string        // why this member has no lease, and what to do; empty while it has one
+
+	// Voters is the newest committee that this member knows. Spare is how many more of them may
+	// fail. It is negative if the voters in reach are no majority, and 0 if none is known.
+	Voters []Voter
+	Spare  int
+
+	// Exposed says how the settings would let a second group begin beside this one, with a second
+	// leader. It is empty if they do not.
+	Exposed string
+
+	// StoreError is why this member cannot write its state. It does not vote meanwhile.
+	StoreError string
+
+	// Changes are the last views that this member has seen, oldest first, and 16 at most. Their
+	// lists are shared, and must not be modified.
+	Changes []Change
+}
+
+// Role is a member's part in the agreement. The leader of a view may have any role but RoleOutside.
+type Role string
+
+// The roles.
+const (
+	RoleOutside     Role = "outside"     // is not in the view
+	RoleMember      Role = "member"      // is in the view
+	RoleVoter       Role = "voter"       // has a seat in the committee too
+	RoleCoordinator Role = "coordinator" // is the voter that proposes views and grants leases
+)
+
+// Voter is a seat in the committee.
+type Voter struct {
+	Name, Zone  string
+	InReach     bool // memberlist lists it, and it is not known to have lost its place or its state
+	Coordinator bool
+}
+
+// Change is a view, and why it came. The lists are empty if this member has not seen the view before it.
+type Change struct {
+	Time                 time.Time // when this member learned of it
+	Epoch, Number        uint64
+	Leader               string
+	Joined, Left, Failed []string
+}
