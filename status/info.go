@@ -33,6 +33,7 @@ type Info struct {
 	GroupBy      string    `json:"group_by,omitempty"` // empty with Options.Group
 	Writable     bool      `json:"writable,omitempty"` // the request had the token
 	Faults       bool      `json:"faults,omitempty"`   // the program serves GET /v1/faults, as the demo does
+	HasView      bool      `json:"has_view,omitempty"` // Options.View is set
 
 	NoQuickDetection string `json:"no_quick_detection,omitempty"` // as in memberlist.Status
 }
@@ -43,7 +44,7 @@ func (s *Server) serveInfo(r *http.Request) (any, error) {
 	info := Info{
 		Name: own.Name, Addr: own.Address, Title: s.o.Title, Started: s.started, Now: time.Now(),
 		Health: own.Health, Doubtful: own.Doubtful, EventBacklog: own.EventBacklog, Status: own.String(), Map: s.o.Map,
-		ViewHash: fmt.Sprintf("%016x", s.list.ViewHash()), NoSeed: own.NoSeed, NoQuickDetection: own.NoQuickDetection,
+		ViewHash: fmt.Sprintf("%016x", s.list.ViewHash()), NoSeed: own.NoSeed, NoQuickDetection: own.NoQuickDetection, HasView: s.o.View != nil,
 	}
 	if s.o.Group == nil {
 		info.GroupBy = s.o.GroupBy

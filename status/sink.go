@@ -150,7 +150,7 @@ func (s *MetricSink) write(out *exposition) {
 	for _, m := range meter.All {
 		name := string(appendName(nil, m.Name))
 		help[name] = m.Help
-		if families[name] == nil && m.Labels == "" {
+		if families[name] == nil && m.Labels == "" && !m.OfView() { // without a group, a lease of 0 would raise an alert
 			families[name] = []series{{kind: m.Type}}
 		}
 	}

@@ -20,6 +20,7 @@
 //	past.go                what the map has found earlier
 //	map.go, pair.go        the map as JSON; the way between two members
 //	watch.go, info.go      watched members; this node and its settings
+//	view.go                the group with agreed views, if the program has one
 //	metrics.go, sink.go    the series for Prometheus; those that come from go-metrics
 //	page.go, web/          the page
 package status
@@ -52,6 +53,10 @@ type Options struct {
 	// Serf, if the program has one, lets the map guess from network coordinates where nothing was measured. Call
 	// Server.Forget when Serf reports that a failed member has left or is reaped.
 	Serf *serf.Serf
+
+	// View, if the program has a *view.Group, shows it on the page and to "memberlist view". A client
+	// with the Token can then begin a new epoch.
+	View View
 
 	Map     MapMode
 	MapRate int // bytes a second that collecting may take; 0 means 256,000
@@ -138,6 +143,10 @@ func New(list *memberlist.Memberlist, o Options) *Server {
 	s.Handle("GET /v1/watches", httpapi.Func(s.serveWatches))
 	s.Handle("POST /v1/watch", s.stream(s.streamWatch))
 	s.Handle("GET /v1/events", s.stream(s.streamEvents))
+	view := &viewPaths{group: o.View}
+	s.Handle("GET /v1/view", view.needsGroup(view.serveStatus))
+	s.Handle("GET /v1/view/owners", view.needsGroup(view.serveOwners))
+	s.Handle("POST /v1/view/found", view.needsGroup(view.serveFound))
 
 	nodes, events := list.Subscribe(s.ctx)
 	s.catchUp(nodes)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,8 +37,8 @@ func TestEveryMetricIsReported(t *testing.T) {
 		}
 	}
 	names := regexp.MustCompile(`(?m)^\t(\w+) += define(?:Serf)?\(`).FindAllStringSubmatch(sources.String(), -1)
-	if len(names) != len(meter.All) {
-		t.Errorf("%d variables for %d metrics", len(names), len(meter.All))
+	if own := slices.DeleteFunc(slices.Clone(meter.All), (*meter.Metric).OfView); len(names) != len(own) {
+		t.Errorf("%d variables for %d metrics", len(names), len(own))
 	}
 	for _, name := range names {
 		if !strings.Contains(sources.String(), "meter."+name[1]) {

@@ -8,34 +8,35 @@ import "time"
 // Status is what one member knows about its group at one moment. A liveness probe must not use
 // it, because other members and the network change every field.
 type Status struct {
-	Name string
-	Role Role
+	Name string `json:"name"`
+	Role Role   `json:"role"`
 
 	// Epoch is 0 until this member hears of a group. Number, Members and Leader are those of its
 	// newest view, and zero until it has one of that epoch.
-	Epoch, Number uint64
-	Members       int
-	Leader        string
+	Epoch   uint64 `json:"epoch"`
+	Number  uint64 `json:"number"`
+	Members int    `json:"members"`
+	Leader  string `json:"leader"`
 
-	Lease     time.Duration // the length of a lease in this group
-	LeaseLeft time.Duration // 0 without a lease
-	NoLease   string        // why this member has no lease, and what to do; empty while it has one
+	Lease     time.Duration `json:"lease_ns"`           // the length of a lease in this group
+	LeaseLeft time.Duration `json:"lease_left_ns"`      // 0 without a lease
+	NoLease   string        `json:"no_lease,omitempty"` // why this member has no lease, and what to do; empty while it has one
 
 	// Voters is the newest committee that this member knows. Spare is how many more of them may
 	// fail. It is negative if the voters in reach are no majority, and 0 if none is known.
-	Voters []Voter
-	Spare  int
+	Voters []Voter `json:"voters,omitempty"`
+	Spare  int     `json:"spare"`
 
 	// Exposed says how the settings would let a second group begin beside this one, with a second
 	// leader. It is empty if they do not.
-	Exposed string
+	Exposed string `json:"exposed,omitempty"`
 
 	// StoreError is why this member cannot write its state. It does not vote meanwhile.
-	StoreError string
+	StoreError string `json:"store_error,omitempty"`
 
 	// Changes are the last views that this member has seen, oldest first, and 16 at most. Their
 	// lists are shared, and must not be modified.
-	Changes []Change
+	Changes []Change `json:"changes,omitempty"`
 }
 
 // Role is a member's part in the agreement. The leader of a view may have any role but RoleOutside.
@@ -51,15 +52,19 @@ const (
 
 // Voter is a seat in the committee.
 type Voter struct {
-	Name, Zone  string
-	InReach     bool // memberlist lists it, and it is not known to have lost its place or its state
-	Coordinator bool
+	Name        string `json:"name"`
+	Zone        string `json:"zone,omitempty"`
+	InReach     bool   `json:"in_reach"` // memberlist lists it, and it is not known to have lost its place or its state
+	Coordinator bool   `json:"coordinator,omitempty"`
 }
 
 // Change is a view, and why it came. The lists are empty if this member has not seen the view before it.
 type Change struct {
-	Time                 time.Time // when this member learned of it
-	Epoch, Number        uint64
-	Leader               string
-	Joined, Left, Failed []string
+	Time   time.Time `json:"time"` // when this member learned of it
+	Epoch  uint64    `json:"epoch"`
+	Number uint64    `json:"number"`
+	Leader string    `json:"leader"`
+	Joined []string  `json:"joined,omitempty"`
+	Left   []string  `json:"left,omitempty"`
+	Failed []string  `json:"failed,omitempty"`
 }

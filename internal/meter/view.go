@@ -1,0 +1,30 @@
+package meter
+
+import "strings"
+
+// The metrics of the module view. They have no variables, because that module reports them without a Meter.
+func init() {
+	define(Gauge, "view.number", "views",
+		"The number of this member's newest view.")
+	define(Gauge, "view.members", "members",
+		"Members in this member's newest view.")
+	define(Gauge, "view.leader", "members",
+		"1 on the leader of the view, and 0 on the others.")
+	define(Gauge, "view.lease_left", "ms",
+		"What is left of this member's lease. At 0 it neither leads nor holds a key.")
+	define(Gauge, "view.voters_spare", "voters",
+		"How many more voters may fail. Negative without a majority in reach.")
+	define(Counter, "view.changes", "members",
+		"Members that views have added or removed: joined, left or failed.", "reason")
+	define(Counter, "view.lapses", "leases",
+		"Leases of this member that ran out.")
+	define(Counter, "view.elections", "elections",
+		"Elections of a coordinator.")
+	define(Counter, "view.epochs", "epochs",
+		"Epochs that this member has founded, joined or met. Met means that two ran at once.", "reason")
+	define(Sample, "view.settle_time", "ms",
+		"Time from a new view until no member may use an older one.")
+}
+
+// OfView reports whether only a program with a group of the module view has this metric.
+func (m *Metric) OfView() bool { return strings.HasPrefix(m.Name, "memberlist.view.") }
