@@ -103,7 +103,7 @@ func (c *client) open(ctx context.Context, request string, body any) (io.ReadClo
 	case refusal.Text == "":
 		return nil, c.notAnAgent(answer.Status)
 	case answer.StatusCode == http.StatusUnauthorized:
-		return nil, errors.New("the token is missing or wrong; set MEMBERLIST_TOKEN to the text of the agent's -token-file")
+		return nil, errors.New("the token is missing or wrong; set MEMBERLIST_TOKEN to the text of the agent's -token-file, or to a program's Options.Token")
 	case answer.StatusCode == http.StatusBadRequest:
 		return nil, exitError{exitUsage, refusal.Text}
 	case answer.StatusCode == agent.StatusRefused:

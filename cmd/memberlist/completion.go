@@ -94,6 +94,8 @@ func candidates(before []string, typed string, std streams) (words []string) {
 	switch {
 	case strings.HasPrefix(typed, "-"):
 		fs.VisitAll(func(f *flag.Flag) { words = append(words, "-"+f.Name) })
+	case previous == "view":
+		return []string{"owner", "found"}
 	case previous == "keys":
 		return []string{"list", "install", "use", "remove"}
 	case previous == "-member" || slices.Contains([]string{"rtt", "explain", "watch", "forget"}, v.name):

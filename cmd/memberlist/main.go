@@ -37,7 +37,7 @@ type streams struct {
 // verbs is a function because help and completion list the verbs.
 func verbs() []verb {
 	return []verb{
-		demoVerb, agentVerb, membersVerb, rttVerb, mapVerb, explainVerb, watchVerb, infoVerb,
+		demoVerb, agentVerb, membersVerb, rttVerb, mapVerb, explainVerb, watchVerb, infoVerb, viewVerb,
 		eventVerb, queryVerb, tagsVerb, joinVerb, leaveVerb, reloadVerb, forgetVerb, keysVerb, keygenVerb, identityVerb, authorityVerb,
 		debugVerb, adviseVerb, simulateVerb, completionVerb(), versionVerb,
 		{name: "help", summary: "explain a verb: memberlist help VERB", args: "[VERB]", help: "Lists the verbs, or explains one.", most: math.MaxInt, noJSON: true,

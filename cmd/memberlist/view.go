@@ -1,0 +1,157 @@
+package main
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
+	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/status"
+	"github.com/swimguard/memberlist/status/viewstatus"
+)
+
+var viewVerb = verb{
+	name: "view", summary: "show the agreed view, leader and voters of a program's group", args: "[owner KEY | found]",
+	most: 2, timeout: 30 * time.Second, // found waits for other members
+	help: `Shows what a member knows about its group of the module view. An agent runs no group,
+so -agent must be the URL of a program that sets status.Options.View.
+
+  owner KEY  prints the owner of a key; the empty key is the leadership
+  found      begins a new epoch when most voters are lost for good; needs the token
+
+The exit status is 4 if the member has no lease, or for found if no epoch was begun.`,
+	define: func(fs *flag.FlagSet) action {
+		yes := fs.Bool("yes", false, "for found: the missing voters are down, and not only cut off")
+		return func(c *client, args []string) error {
+			show := c.showView
+			switch {
+			case slices.Equal(args, []string{"found"}):
+				show = func() error { return c.foundEpoch(*yes) }
+			case *yes:
+				return usagef("-yes is only for found")
+			case len(args) == 2 && args[0] == "owner":
+				show = func() error { return c.showOwner(args[1]) }
+			case len(args) > 0:
+				return usagef("give no argument, or owner with one KEY, or found")
+			}
+			if err := c.connect(); err != nil { // the usual advice, to start an agent, would not help
+				return exitError{exitNoAgent, "an agent runs no group; give -agent the URL of a program that sets status.Options.View, such as http://127.0.0.1:8080/memberlist/"}
+			}
+			return show()
+		}
+	},
+}
+
+func (c *client) showView() error {
+	s, err := call[viewstatus.Status](c, "GET /v1/view", nil)
+	if err == nil && !c.printedJSON(s) {
+		c.printView(s)
+		c.printChanges(s)
+	}
+	return cmp.Or(err, noIf(s.LeaseLeft <= 0))
+}
+
+func (c *client) printView(s viewstatus.Status) {
+	view, lease, voters := "none yet", "none: "+s.NoLease, "none known"
+	if s.Number > 0 {
+		view = fmt.Sprintf("%d of epoch %d, %s, leader %s", s.Number, s.Epoch, display.Count(s.Members, "member"), human.Name(s.Leader))
+	} else if s.Epoch > 0 {
+		view += fmt.Sprintf(" in epoch %d", s.Epoch)
+	}
+	if s.LeaseLeft > 0 {
+		lease = human.Duration(s.LeaseLeft) + " of " + human.Duration(s.Lease) + " left"
+	}
+	if reached := count(len(s.Voters)-len(missingVoters(s)), len(s.Voters)); s.Spare < 0 {
+		voters = reached + " in reach, which is no majority"
+	} else if len(s.Voters) > 0 {
+		voters = fmt.Sprintf("%s in reach, %d more may fail", reached, s.Spare)
+	}
+	rows := [][]string{{"member", fmt.Sprintf("%s (%s)", human.Name(s.Name), s.Role)}, {"view", view}, {"lease", lease}, {"voters", voters}}
+	for _, v := range s.Voters {
+		zone, state := noValue, isOrNot(v.InReach, "in reach")
+		if v.Zone != "" {
+			zone = "zone " + human.Name(v.Zone)
+		}
+		if v.Coordinator {
+			state += ", coordinator"
+		}
+		rows = append(rows, []string{"", human.Name(v.Name), zone, state})
+	}
+	display.Table(c.out, rows)
+	if s.Exposed != "" {
+		c.say("warning: two leaders are possible: %s", s.Exposed)
+	}
+	if s.StoreError != "" {
+		c.say("warning: this member cannot write its state, and does not vote: %s", s.StoreError)
+	}
+}
+
+func (c *client) printChanges(s viewstatus.Status) {
+	for _, change := range s.Changes {
+		text := fmt.Sprint("view ", change.Number)
+		if change.Epoch != s.Epoch {
+			text += " of an earlier epoch"
+		}
+		text += ", leader " + human.Name(change.Leader)
+		add := func(reason string, names []string) {
+			if len(names) > 0 {
+				text += "; " + human.Names(names) + " " + reason
+			}
+		}
+		add("failed", change.Failed)
+		add("left", change.Left)
+		add("joined", change.Joined)
+		c.say("%s  %s", change.Time.Format(time.DateTime), text)
+	}
+}
+
+// missingVoters returns the names of the voters out of reach, ready to be printed.
+func missingVoters(s viewstatus.Status) (names []string) {
+	for _, v := range s.Voters {
+		if !v.InReach {
+			names = append(names, human.Name(v.Name))
+		}
+	}
+	return names
+}
+
+func (c *client) showOwner(key string) error {
+	o, err := call[status.KeyOwners](c, "GET /v1/view/owners?key="+url.QueryEscape(key), nil)
+	if err != nil {
+		return err
+	}
+	if !c.printedJSON(o) && len(o.Owners) > 0 {
+		c.say("%s", human.Name(o.Owners[0]))
+	}
+	if len(o.Owners) == 0 {
+		return exitError{exitNo, "this member has no view: " + o.NoLease}
+	} else if o.NoLease != "" {
+		return exitError{exitNo, "the owner may have changed, because this member has no lease: " + o.NoLease}
+	}
+	return nil
+}
+
+func (c *client) foundEpoch(yes bool) error {
+	s, err := call[viewstatus.Status](c, "GET /v1/view", nil)
+	if err != nil {
+		return err
+	} else if s.LeaseLeft > 0 {
+		return exitError{exitNo, human.Name(s.Name) + " has a lease, so its group works and needs no new epoch"}
+	}
+	if !c.json { // all names, because the operator must check each
+		c.say("missing voters: %s", cmp.Or(strings.Join(missingVoters(s), ", "), "none that this member knows"))
+	}
+	if !yes {
+		c.printedJSON(s)
+		return exitError{exitNo, "if voters still run behind a partition, a new epoch makes two leaders; make sure that they are down, then add -yes"}
+	}
+	if s, err = call[viewstatus.Status](c, "POST /v1/view/found", nil); err == nil && !c.printedJSON(s) {
+		c.say(`%s has founded a new epoch; "memberlist view" shows when it has a lease`, human.Name(s.Name))
+	}
+	return err
+}
