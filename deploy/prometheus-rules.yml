@@ -38,3 +38,34 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} is overloaded or badly connected. Run there: memberlist info"
+
+  # Only programs that run a group of the module view have these series.
+  - name: memberlist-view
+    interval: 10s
+    rules:
+      - alert: MemberlistViewNoLease
+        expr: memberlist_view_lease_left == 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has no lease, so it cannot lead or hold a key. Run: memberlist view -agent URL"
+
+      # The maximum, because a member that is cut off reaches no voter.
+      - alert: MemberlistViewNoSpareVoter
+        expr: max by (job) (memberlist_view_voters_spare) < 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }} has no voter to spare. Run: memberlist view -agent URL"
+
+      # The second part finds epochs that met before the first scrape, which increase does not see.
+      - alert: MemberlistViewEpochsMet
+        expr: >
+          count by (job) (increase(memberlist_view_epochs{reason="met"}[15m]) > 0
+          or (memberlist_view_epochs{reason="met"} > 0 unless count_over_time(memberlist_view_epochs{reason="met"}[6h] offset 15m)))
+        labels:
+          severity: critical
+        annotations:
+          summary: "Two epochs ran at once in {{ $labels.job }}, so there may have been two leaders. Check what they wrote."

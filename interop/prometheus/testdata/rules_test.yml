@@ -1,5 +1,6 @@
 # For promtool test rules. Each rule has a case that must fire, and one that must not.
 rule_files: [../../../deploy/prometheus-rules.yml]
+evaluation_interval: 10s
 tests:
   - interval: 1m
     input_series:
@@ -39,3 +40,40 @@ tests:
         exp_alerts:
           - exp_labels: {job: prod, instance: c, severity: warning}
             exp_annotations: {summary: "c is overloaded or badly connected. Run there: memberlist info"}
+  - interval: 10s
+    input_series:
+      # b has been without a lease for 20 s, and c for 30 s.
+      - {series: 'memberlist_view_lease_left{job="prod", instance="a"}', values: 2500x6}
+      - {series: 'memberlist_view_lease_left{job="prod", instance="b"}', values: 2500x3 0x2}
+      - {series: 'memberlist_view_lease_left{job="prod", instance="c"}', values: 2500x2 0x3}
+    alert_rule_test:
+      - alertname: MemberlistViewNoLease
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: prod, instance: c, severity: critical}
+            exp_annotations: {summary: "c has no lease, so it cannot lead or hold a key. Run: memberlist view -agent URL"}
+  - interval: 1m
+    input_series:
+      - {series: 'memberlist_view_voters_spare{job="prod", instance="a"}', values: 1x19 0x10}
+      - {series: 'memberlist_view_voters_spare{job="recent", instance="a"}', values: 1x20 0x9}
+      - {series: 'memberlist_view_voters_spare{job="cut", instance="a"}', values: 2x30}
+      - {series: 'memberlist_view_voters_spare{job="cut", instance="b"}', values: -3x30}
+      # In "new" the epochs met before the first scrape. In "old" they met long ago, and some scrapes failed since.
+      - {series: 'memberlist_view_epochs{job="prod", instance="a", reason="met"}', values: 0x28 1 1}
+      - {series: 'memberlist_view_epochs{job="new", instance="a", reason="met"}', values: _x29 1 1}
+      - {series: 'memberlist_view_epochs{job="old", instance="a", reason="met"}', values: 0 1x4 _x12 1x12}
+      - {series: 'memberlist_view_epochs{job="old", instance="a", reason="founded"}', values: 0x28 1 1}
+      - {series: 'memberlist_view_epochs{job="old", instance="b", reason="met"}', values: _x29 0 0}
+    alert_rule_test:
+      - alertname: MemberlistViewNoSpareVoter
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {job: prod, severity: warning}
+            exp_annotations: {summary: "prod has no voter to spare. Run: memberlist view -agent URL"}
+      - alertname: MemberlistViewEpochsMet
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {job: prod, severity: critical}
+            exp_annotations: {summary: "Two epochs ran at once in prod, so there may have been two leaders. Check what they wrote."}
+          - exp_labels: {job: new, severity: critical}
+            exp_annotations: {summary: "Two epochs ran at once in new, so there may have been two leaders. Check what they wrote."}
