@@ -14,6 +14,7 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/channel"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
 	"github.com/swimguard/memberlist/internal/shell/identity"
@@ -146,6 +147,7 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 	}, m.name, c.Label, metrics)
 	b = inbox.New(c.handoffQueueDepth, p, self, l, r)
 	m.report, m.driver, m.inbox = r, d, b
+	m.channel = &channel.Slot{Driver: d, Report: r, Life: l}
 
 	var verifier packet.Verifier
 	if id := c.Identity; id != nil {
@@ -158,13 +160,16 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 		Size:      c.udpBufferSize,
 		Room:      c.packetRoom,
 		CheckName: c.checkName,
+		Layer:     m.channel.Handle,
 	}, p, verifier, packetTransport(m.transport), m.codec, d, b, r, l)
 	m.streams = stream.New(stream.Settings{
 		Timeout:     c.tcpTimeout,
 		CheckName:   c.checkName,
 		NoPings:     p.noStreamPings,
 		RemoteError: func(text string) error { return &RemoteError{Text: text} },
+		Layer:       m.channel.Handle,
 	}, streamTransport(m.transport), m.codec, d, b, r, l)
+	m.channel.Sender, m.channel.Streams = m.sender, m.streams
 	m.pushPull = pushpull.New(pushpull.Settings{
 		Port:         c.bindPort,
 		DNSConfig:    c.dnsConfigPath,

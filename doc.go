@@ -153,6 +153,8 @@
 // A [Node] that the program has received never changes. It may be kept and read from
 // any goroutine, but not modified. Ask the Memberlist again for newer data.
 //
+// A layer that must not share the Delegate with the program uses [Memberlist.OpenChannel].
+//
 // # Security
 //
 // Without keys, anybody who can send packets to the port can join and can declare
@@ -184,6 +186,7 @@
 //	internal/shell/packet    packets in and out
 //	internal/shell/stream    streams, and the idle ones whose end tells of a crash
 //	internal/shell/pushpull  the exchange of tables: Join, comparisons, the search for lost members
+//	internal/shell/channel   the messages of a layer above the membership
 //	internal/shell/inbox     the order in which delegates get events and user data
 //	internal/shell/envelope  label, encryption and compression; the keys are in internal/seal
 //	internal/shell/identity  the members' own keys and signatures

@@ -91,6 +91,15 @@ var (
 	// ErrMalformed is matched by errors about received bytes that the protocol does
 	// not allow. Nothing of such a message was used.
 	ErrMalformed = reason.ErrMalformed
+
+	// ErrChannelOpen is returned by OpenChannel while this node has a channel.
+	ErrChannelOpen = reason.ErrChannelOpen
+
+	// ErrChannelClosed is returned by Channel.Send after Close. Nothing was sent.
+	ErrChannelClosed = reason.ErrChannelClosed
+
+	// ErrNoChannel is returned by Channel.Send for a member that has announced no channel. Nothing was sent.
+	ErrNoChannel = reason.ErrNoChannel
 )
 
 // JoinError is returned, as a pointer, by Join when no address could be

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/channel"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
 	"github.com/swimguard/memberlist/internal/shell/identity"
@@ -42,6 +43,7 @@ type Memberlist struct {
 	sender   *packet.Sender
 	streams  *stream.Streams
 	pushPull *pushpull.Exchanger
+	channel  *channel.Slot
 
 	own          ownState
 	policyChange sync.Mutex // held by SetSealPolicy, which takes the driver's lock under it

@@ -326,6 +326,8 @@ func (p *program) consequence(method string) string {
 		return eventsWait
 	case "WatchConfig.Notify":
 		return "Until it returns, the events of this watch wait, and the oldest are dropped"
+	case "Channel.receive":
+		return "Until it returns, the messages of the channel wait, and are dropped when there are too many"
 	case "Identity.Key":
 		return "Until it returns, this node cannot refute accusations, and UpdateNode and Leave wait"
 	case "NotifyMsg", "MergeRemoteState":

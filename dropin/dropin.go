@@ -178,6 +178,9 @@ type UniqueBroadcast = real.UniqueBroadcast
 // TransmitLimitedQueue holds messages that are to be gossiped.
 type TransmitLimitedQueue = real.TransmitLimitedQueue
 
+// Channel carries the messages of a layer above the membership, such as module view, beside those of the Delegate.
+type Channel = real.Channel
+
 // Config says how a Memberlist behaves.
 type Config = real.Config
 
@@ -381,6 +384,15 @@ var ErrMessageTooLarge = real.ErrMessageTooLarge
 
 // ErrMalformed is matched by errors about received bytes that the protocol does not allow.
 var ErrMalformed = real.ErrMalformed
+
+// ErrChannelOpen is returned by OpenChannel while this node has a channel.
+var ErrChannelOpen = real.ErrChannelOpen
+
+// ErrChannelClosed is returned by Channel.Send after Close.
+var ErrChannelClosed = real.ErrChannelClosed
+
+// ErrNoChannel is returned by Channel.Send for a member that has announced no channel.
+var ErrNoChannel = real.ErrNoChannel
 
 // ErrUnknownMember means that no other member that is alive or suspect has the name.
 var ErrUnknownMember = real.ErrUnknownMember

@@ -298,6 +298,10 @@ var (
 		"The transport took {duration} for a packet to {member}; broadcasts travel in fewer packets for a while",
 		"A custom transport has needed 0.1 s or longer to write gossip.",
 		"Nothing if the member has failed. Otherwise check the network path to it.")
+	ChannelDropped = lasting(warn, "channel message dropped",
+		"Dropping a message of the channel for {member}: {err}",
+		"A queue of the `Channel` is full, or the transport has failed.",
+		"Look at the error. If the member runs, open its port for TCP.")
 	SendFailed = lasting(warn, "packet not sent",
 		"Failed to send packet to {addr}: {err}",
 		"The system or the transport refused the packet.",

@@ -24,6 +24,9 @@ var (
 	ErrMetaTooLarge                  = errors.New("memberlist: node metadata is longer than the limit")
 	ErrMessageTooLarge               = errors.New("memberlist: message too large")
 	ErrMalformed                     = errors.New("malformed message")
+	ErrChannelOpen                   = errors.New("memberlist: this node has a channel already")
+	ErrChannelClosed                 = errors.New("memberlist: the channel is closed")
+	ErrNoChannel                     = errors.New("memberlist: the member has no channel")
 )
 
 // Errors that have a Reason or an advice of their own.

@@ -44,6 +44,8 @@ const (
 	Signature
 	TooManySignatures
 	Hearsay
+	Channel
+	NoChannel
 
 	// Members that are not taken in.
 
@@ -180,6 +182,12 @@ var list = [count]struct{ name, meaning, advice string }{
 	Hearsay: {"hearsay",
 		"The record would change a member that has a key, and that key has not signed it. This node asks the member.",
 		"Nothing, if it is rare or v0.7.0 is among the members. Otherwise look for a node that speaks for others."},
+	Channel: {"channel",
+		"A message of the Channel found too many others waiting, or the transport has failed to send it.",
+		"Nothing, if a member has just failed. Otherwise read the log line, which has the cause."},
+	NoChannel: {"no channel",
+		"The message is for a Channel, and this node has none open, or for a layer that it does not know.",
+		"Nothing, if this node has just restarted or closed its channel."},
 
 	Version: {"version",
 		"The member has no protocol versions, or contradictory ones, or none in common with this node.",

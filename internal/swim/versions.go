@@ -13,17 +13,20 @@ import (
 // a tail that it does not understand, except that its push/pulls keep the KnownFlags. A tail
 // with a wire.Credential is stored like a foreign tail; credentialOf reads it.
 //
-// Package wire has the flags 2 to 16, for credentials, so only 128 is free. A new flag goes into KnownFlags and
-// Params.Flags. It must stay out of signedFlags and usualVersions in package wire, because older members use their own values.
+// Package wire has the flags 2 to 16, for credentials, so the byte is full. FlagChannel stays out of signedFlags and
+// usualVersions in package wire, because older members use their own values. Further flags can follow in an eighth
+// byte, but not beside a key, because released members refuse a credential of another length. A further
+// layer needs no flag: see wire.LayerChannel.
 const (
 	VersionsLen = 6
 	MaxTail     = 256
 
-	FlagSeal2 = 1              // the member asks for encryption version 2
-	FlagWires = 32             // the member accepts wires
-	FlagShort = wire.FlagShort // the member reads short records, and has extra rounds of push/pull under load
+	FlagSeal2   = 1              // the member asks for encryption version 2
+	FlagWires   = 32             // the member accepts wires
+	FlagShort   = wire.FlagShort // the member reads short records, and has extra rounds of push/pull under load
+	FlagChannel = 128            // the member has opened a channel, and reads wire.TypeLayer
 
-	KnownFlags = FlagSeal2 | FlagWires | FlagShort
+	KnownFlags = FlagSeal2 | FlagWires | FlagShort | FlagChannel
 )
 
 // tailOf returns the bytes behind the six versions.
@@ -46,6 +49,8 @@ func HasForeignTail(vsn []byte) bool {
 func (r *Record) Wired() bool { return r.Flags&FlagWires != 0 }
 
 func (r *Record) ReadsShort() bool { return r.Flags&FlagShort != 0 }
+
+func (r *Record) HasChannel() bool { return r.Flags&FlagChannel != 0 }
 
 // Seal2 reports whether the member has asked for encryption version 2.
 func (r *Record) Seal2() bool { return r.Flags&FlagSeal2 != 0 }

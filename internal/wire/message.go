@@ -47,8 +47,12 @@ const (
 	TypeShortAlive   Type = 15 // in packets only, to members with FlagShort: see Alive.AppendShort and Offer
 	TypeChallenge    Type = 16 // in encryption version 2 only; in a packet with the body of a Ping, on a stream without one
 	TypeProof        Type = 17 // answers a challenge in a packet; its body is the seal.Header of that packet
+	TypeLayer        Type = 18 // framed like TypeUser, to members with flag 128; the first byte of the payload names a layer
 	TypeLabel        Type = 244
 )
+
+// LayerChannel begins a payload of TypeLayer that is for the channel. The other values are free, and receivers ignore them.
+const LayerChannel = 0
 
 // Farewell is the byte that a member sends before it closes a stream of TypeWire. It is never
 // encrypted, because a forged one only makes a crash take the time of a suspicion.

@@ -42,6 +42,7 @@ const (
 //	inbox.Watch.Notify                      workers: for each Watch with a Notify
 //	inbox.TellJoined                        workers: until the program has the user data
 //	packet's writeLoop                      workers: while packets wait for a custom transport
+//	channel's receiveLoop and streamLoop    workers: while messages of the channel wait
 //	seal.Source.Load                        workers: while the KeySource runs
 //	identity's signLoop                     workers: from Create to Shutdown, with an Identity
 //	reportBlocked                           loops: every blockedCheck while callbacks run

@@ -27,6 +27,7 @@ type Settings struct {
 	Size      func() int              // Config.UDPBufferSize
 	Room      func() int              // how many bytes of messages, each with 2 more for its length, fit into a packet
 	CheckName func(name string) error // enforces Config.RequireNodeNames
+	Layer     func(body []byte)       // gets the payload of a wire.TypeLayer; does not keep it and does not wait
 }
 
 const (
@@ -87,6 +88,6 @@ type Packet struct {
 // New returns the two directions of a node's packets. v is nil if the node has no Identity.
 func New(settings Settings, p Program, v Verifier, t Transport, c *envelope.Codec, d *driver.Driver, b *inbox.Inbox, r *report.Reporter, l *life.Life) (*Reader, *Sender) {
 	recent := new(recentMessages)
-	return &Reader{size: settings.Size, program: p, verifier: v, codec: c, driver: d, inbox: b, report: r, life: l, recent: recent},
+	return &Reader{size: settings.Size, layer: settings.Layer, program: p, verifier: v, codec: c, driver: d, inbox: b, report: r, life: l, recent: recent},
 		&Sender{settings: settings, program: p, transport: t, codec: c, driver: d, report: r, life: l, recent: recent}
 }

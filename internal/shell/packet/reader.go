@@ -34,7 +34,8 @@ import (
 
 // Reader turns packets into messages, one packet at a time.
 type Reader struct {
-	size     func() int // Settings.Size
+	size     func() int   // Settings.Size
+	layer    func([]byte) // Settings.Layer
 	program  Program
 	verifier Verifier // nil without an Identity
 	codec    *envelope.Codec
@@ -260,6 +261,9 @@ func (r *Reader) dispatch(b []byte, depth int) {
 		r.userMsgs = append(r.userMsgs, body)
 	case kind == wire.TypeDead, kind == wire.TypePing && len(r.lastMsgs) > 0:
 		r.lastMsgs = append(r.lastMsgs, b)
+	case kind == wire.TypeLayer:
+		r.step() // the record of the sender may stand before the message
+		r.layer(body)
 	default:
 		if err := r.addToBatch(kind, body); err != nil {
 			r.malformed(err)

@@ -95,6 +95,25 @@ func (s *Sender) wrapAndSendUser(to *swim.Endpoint, checksum bool, msg []byte) e
 	return s.sendPacket(p, &swim.Datagram{To: *to, Checksum: checksum, Sealing: s.driver.SealingFor(*to)}, p.parts, true)
 }
 
+// Fits reports whether the messages fit into one packet that needs no fragments: see safePacket.
+func (s *Sender) Fits(msgs ...[]byte) bool {
+	room := min(s.settings.Room(), UDPPayloadMax-DefaultSize) // the headers take less than DefaultSize
+	if size := s.settings.Size(); size <= DefaultSize {
+		room -= max(0, size-safePacket)
+	}
+	for _, msg := range msgs {
+		room -= len(msg) + wire.CompoundPartLen
+	}
+	return room >= 0
+}
+
+// Post sends messages in a packet of their own, and does not wait for the transport.
+func (s *Sender) Post(d *swim.Datagram, msgs ...[]byte) error {
+	p := packetPool.Get().(*packetBuffers)
+	defer p.release()
+	return s.sendPacket(p, d, msgs, false)
+}
+
 // sendDatagram sends a packet that a step asks for. If the packet has room, sendDatagram
 // asks the Delegate for broadcasts to fill it. p must be empty, and is empty afterwards.
 // watch times the Delegate. direct says that the caller may wait for the transport.

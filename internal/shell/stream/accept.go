@@ -115,8 +115,8 @@ func (s *Streams) serveRequest(conn net.Conn, answer PushPull) (notifyUser func(
 		err = s.answerPing(c)
 	case wire.TypeWire:
 		kept, err = s.acceptWire(c)
-	case wire.TypeUser:
-		notifyUser, err = s.takeUserMessage(c)
+	case wire.TypeUser, wire.TypeLayer:
+		notifyUser, err = s.takeUserMessage(c, kind)
 	case wire.TypePushPull:
 		notifyUser, err = answer(c)
 	default:
@@ -145,8 +145,8 @@ func (s *Streams) answerPing(c *Conn) error {
 	return nil
 }
 
-// takeUserMessage receives a user message that another member sent with SendReliable.
-func (s *Streams) takeUserMessage(c *Conn) (notifyUser func(), err error) {
+// takeUserMessage receives a user message that another member sent with SendReliable, or the message of a layer.
+func (s *Streams) takeUserMessage(c *Conn, kind wire.Type) (notifyUser func(), err error) {
 	var h wire.UserHeader
 	if err := c.Decode(h.Decode); err != nil {
 		return nil, fmt.Errorf("failed to receive user message: %w", err)
@@ -157,6 +157,10 @@ func (s *Streams) takeUserMessage(c *Conn) (notifyUser func(), err error) {
 	msg, err := c.Take(h.UserMsgLen)
 	if err != nil {
 		return nil, fmt.Errorf("failed to receive user message: %w", err)
+	}
+	if kind == wire.TypeLayer {
+		s.settings.Layer(msg)
+		return nil, nil
 	}
 	if len(msg) == 0 {
 		return nil, nil

@@ -55,16 +55,25 @@ func (s *Streams) SendUser(ctx context.Context, to swim.Endpoint, msg []byte) er
 	}
 	ctx, cancel := s.life.Bind(ctx)
 	defer cancel()
-	timeout := s.settings.Timeout()
-	c, err := s.Connect(ctx, to, s.driver.SealingFor(to), wire.TypeUser, timeout)
+	return s.sendPayload(ctx, to, s.driver.SealingFor(to), wire.TypeUser, s.settings.Timeout(), msg)
+}
+
+// SendLayer is SendUser for the payload of a wire.TypeLayer. ctx must end with Shutdown.
+func (s *Streams) SendLayer(ctx context.Context, to swim.Endpoint, sealing swim.Sealing, dialTimeout time.Duration, body []byte) error {
+	return s.sendPayload(ctx, to, sealing, wire.TypeLayer, dialTimeout, body)
+}
+
+func (s *Streams) sendPayload(ctx context.Context, to swim.Endpoint, sealing swim.Sealing, kind wire.Type, dialTimeout time.Duration, msg []byte) error {
+	c, err := s.Connect(ctx, to, sealing, kind, dialTimeout)
 	if err != nil {
 		return err
 	}
 	defer c.Release()
 	defer c.conn.Close()
 	defer context.AfterFunc(ctx, func() { c.conn.Close() })()
-	c.conn.SetDeadline(time.Now().Add(timeout))
+	c.conn.SetDeadline(time.Now().Add(s.settings.Timeout()))
 	b := wire.UserHeader{UserMsgLen: len(msg)}.Append(nil)
+	b[0] = byte(kind)
 	if err := c.Send(envelope.Whole(append(b, msg...))); err != nil {
 		return dialerError(ctx, err)
 	}

@@ -28,6 +28,7 @@ type Settings struct {
 	CheckName   func(name string) error // enforces Config.RequireNodeNames
 	NoPings     func(name string) bool  // asks Config.DisableTcpPingsForNode
 	RemoteError func(text string) error // makes a memberlist.RemoteError
+	Layer       func(body []byte)       // gets the payload of a wire.TypeLayer; does not keep it and does not wait
 }
 
 // Transport opens streams.

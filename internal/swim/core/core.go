@@ -201,7 +201,7 @@ func (c *Core) Start(now time.Time, self *swim.Node) {
 // late call the other members get the lost time back: see checkPause.
 func (c *Core) Expire(now time.Time) {
 	c.checkPause(now)
-	c.announceSealing(now)
+	c.AnnounceFlag(now, swim.FlagSeal2, c.p.Seal2)
 	c.endLoadIfOver(now)
 	for it := c.timers.Pop(now); it != nil; it = c.timers.Pop(now) {
 		switch what := it.Value.(type) {

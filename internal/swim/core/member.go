@@ -8,6 +8,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/gossip"
 	"github.com/swimguard/memberlist/internal/swim/table"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // member is what this node knows about one member, or about itself.
@@ -127,6 +128,9 @@ func (c *Core) areOwnVersions(vsn []byte) bool {
 	if c.p.Identity.On {
 		key := c.credentialOf(vsn).key
 		foreign = key != nil && !bytes.Equal(key, c.signing.own.Key)
+		if wire.HasIdentity(vsn) && r.HasChannel() && swim.FlagsOf(vsn)&swim.FlagChannel == 0 {
+			return false // the tail was not lost, so a former process has signed this; members would keep that record
+		}
 	}
 	return bytes.HasPrefix(vsn, r.Vsn()) && !foreign && swim.FlagsOf(vsn)&^r.Flags == 0
 }
@@ -145,13 +149,13 @@ func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
 	}
 }
 
-// announceSealing tells the cluster if Params.Seal2 has changed.
-func (c *Core) announceSealing(now time.Time) {
-	if c.self == nil || c.self.Record().Seal2() == c.p.Seal2 || c.leaving || !c.renew(0) {
+// AnnounceFlag sets or clears a flag of this node, and tells the cluster if that is a change.
+func (c *Core) AnnounceFlag(now time.Time, flag uint8, set bool) {
+	if c.self == nil || (c.self.Record().Flags&flag != 0) == set || c.leaving || !c.renew(0) {
 		return
 	}
 	n := c.self.Record().Copy()
-	n.Flags ^= swim.FlagSeal2
+	n.Flags ^= flag
 	c.notify(swim.NoticeChanged, c.self, c.table.Set(c.self, n, now))
 	c.announce(now)
 }

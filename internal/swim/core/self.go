@@ -32,6 +32,14 @@ func (c *Core) appendSelf(dst []byte) []byte {
 	return appendNews(dst, &self)
 }
 
+// OwnRecord returns the message that this node is alive, or nil if it is no member, leaves, or waits for a signature.
+func (c *Core) OwnRecord() []byte {
+	if c.self == nil || c.leaving || c.awaitsSignature() {
+		return nil
+	}
+	return c.appendSelf(nil)
+}
+
 // refute answers a claim about this node with a higher incarnation than the accused one
 // (SWIM, section 4.2). It worsens the health score, because the accuser had a reason. In each
 // ProbeInterval about one member probes this node, so more accusations than that say something

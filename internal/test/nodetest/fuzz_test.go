@@ -84,6 +84,9 @@ func withFuzzNode(t *testing.T, w fuzzWrap, f func(t *testing.T, m *memberlist.M
 			conf.Identity = fuzzIdentity("a")
 		}
 		m := Start(t, conf)
+		if _, err := m.OpenChannel(func(msg []byte) { clear(msg) }); err != nil {
+			t.Fatal(err)
+		}
 		time.Sleep(time.Minute)
 		PartOf[driver.Driver](m).Step(func(s *core.Core, now time.Time) {
 			s.Reconciler().SetClusterID(1)
@@ -228,6 +231,8 @@ func FuzzPacketPath(f *testing.F) {
 	for way := range fuzzWraps {
 		f.Add(byte(way), []byte{})
 		f.Add(byte(way), []byte("\x0f\x00\x01\x01b\x0a\x00\x00\x02m")) // a short record
+		f.Add(byte(way), []byte{byte(wire.TypeLayer)})
+		f.Add(byte(way), []byte{byte(wire.TypeLayer), wire.LayerChannel, 1})
 		f.Add(byte(way), append([]byte{byte(wire.TypeChallenge)}, PingPacket("", 0).Buf[1:]...))
 		f.Add(byte(way), append([]byte{byte(wire.TypeProof)}, make([]byte, seal.HeaderLen)...))
 		f.Add(byte(way), append(fuzzWrap{label: "blue"}.header(), wrapFuzzed(len(fuzzWraps)-1, []byte{byte(wire.TypeUser)})...))
@@ -296,6 +301,9 @@ func checkFuzzed(t *testing.T, m *memberlist.Memberlist, most int) {
 // size: as it is, and as the message of a frame of every kind. The node must not panic or
 // hang, must release all places, and must keep its table consistent.
 func FuzzStreamPath(f *testing.F) {
+	for way := range fuzzWraps {
+		f.Add(byte(way), byte(0), []byte("\x12\x81\xaaUserMsgLen\x02\x00m")) // a message of the channel
+	}
 	for i, b := range append(goldenInputs(f, "streams.json"), goldenInputs(f, "malformed.json")...) {
 		f.Add(byte(i), byte(i), b)
 		f.Add(byte(0), byte(255), b)

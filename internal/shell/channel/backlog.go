@@ -1,0 +1,100 @@
+package channel
+
+import (
+	"bytes"
+	"errors"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+const (
+	// maxBacklog bounds the bytes that wait for streams. Half of it, enough for 60 KB to each of 2,000 members, is
+	// only for members for which nothing waits. So unreachable members cannot fill it.
+	maxBacklog       = 256 << 20
+	maxMemberBacklog = 2 * maxMessage
+
+	// maxStreams bounds the streams in progress. A member has one at a time, so a silent tenth of 2,000 leaves some free.
+	maxStreams = 256
+
+	// A dial may take a fifth of TCPTimeout, or shortDial if that is longer, because newer messages wait behind it.
+	shortDial = 2 * time.Second
+)
+
+var errBacklogFull = errors.New("too many messages wait for streams")
+
+// backlog holds the messages that wait for a stream or are on one. Each name in members is in turns, or is being served.
+type backlog struct {
+	members map[string]*queue
+	turns   wait.Queue[string]
+	bytes   int
+	loops   int
+	last    []byte // the newest message, while loops run
+}
+
+func (c *Channel) pushStream(name string, body []byte) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	b := &c.backlog
+	q, total := b.members[name], b.bytes+cost(body)
+	if total > maxBacklog || q != nil && (total > maxBacklog/2 || q.bytes+cost(body) > maxMemberBacklog) {
+		return errBacklogFull
+	}
+	if q == nil {
+		q = new(queue)
+		b.members[name] = q
+		b.turns.Push(name)
+		if b.loops < maxStreams && c.start(c.streamLoop) {
+			b.loops++
+		}
+	}
+	if !bytes.Equal(body, b.last) { // one message to many members is kept once
+		b.last = body
+	}
+	q.push(b.last)
+	b.bytes = total
+	return nil
+}
+
+// streamLoop sends one message to each member in turn, and ends when no member waits for its turn.
+func (c *Channel) streamLoop() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	b := &c.backlog
+	for b.turns.Len() > 0 {
+		name := b.turns.Pop()
+		q := b.members[name]
+		body, waiting := *q.First(), q.Len()
+		c.mu.Unlock()
+		done := c.sendFirst(name, body, waiting)
+		c.mu.Lock()
+		for range done {
+			b.bytes -= cost(q.pop())
+		}
+		if q.Len() > 0 {
+			b.turns.Push(name)
+		} else {
+			delete(b.members, name)
+		}
+	}
+	if b.loops--; b.loops == 0 {
+		b.last = nil
+	}
+}
+
+// sendFirst sends the first of the waiting messages, and returns how many of them are done. A failure drops them
+// all, because a member that returns would get a flood of old messages otherwise.
+func (c *Channel) sendFirst(name string, body []byte, waiting int) (done int) {
+	d, err := c.route(name) // the member may have moved, or closed its channel
+	if err == nil {
+		timeout := c.slot.Streams.Timeout()
+		err = c.slot.Streams.SendLayer(c.ctx, d.To, d.Sealing, min(timeout, max(timeout/5, shortDial)), body)
+	}
+	if err == nil {
+		return 1
+	}
+	for range waiting {
+		c.drop(name, err)
+	}
+	return waiting
+}

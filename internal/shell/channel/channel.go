@@ -1,0 +1,172 @@
+// Package channel carries the messages of a layer above the membership, between members with swim.FlagChannel.
+//
+//	out:  Send → packet.Sender, or → backlog → streamLoop → stream.Streams
+//	in:   packet.Reader or stream.Streams → Slot.Handle → queue → receiveLoop → the program
+package channel
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/shell/packet"
+	"github.com/swimguard/memberlist/internal/shell/report"
+	"github.com/swimguard/memberlist/internal/shell/stream"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wait"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+const (
+	maxReceived = 64 << 20 // bytes that wait for receive
+	messageCost = 128      // what a waiting message takes in memory besides its bytes
+	keepQueued  = 256      // an empty queue keeps room for this many messages
+)
+
+var errSlowReceiver = errors.New("too many messages wait for the program")
+
+// Slot holds the open channel of a node. Its exported fields must be set before the node starts.
+type Slot struct {
+	Sender  *packet.Sender
+	Streams *stream.Streams
+	Driver  *driver.Driver
+	Report  *report.Reporter
+	Life    *life.Life
+
+	open atomic.Pointer[Channel] // changes only in a step, together with the flag
+}
+
+// Channel lasts from Open to Close. It has goroutines only while messages wait.
+type Channel struct {
+	slot       *Slot
+	receive    func([]byte)
+	ctx        context.Context // ends with ErrChannelClosed or ErrShutdown
+	cancel     context.CancelCauseFunc
+	goroutines wait.Gate
+	told       introductions // guarded by the driver's lock
+
+	mu        sync.Mutex // leaf; guards all that follows
+	received  queue
+	receiving bool // receiveLoop runs
+	backlog   backlog
+}
+
+// Open announces a channel, unless one is open.
+func (s *Slot) Open(receive func([]byte)) (*Channel, error) {
+	c := &Channel{slot: s, receive: receive, backlog: backlog{members: make(map[string]*queue)}}
+	c.ctx, c.cancel = context.WithCancelCause(s.Life.Context())
+	if !s.replace(nil, c) {
+		c.cancel(nil)
+		return nil, reason.ErrChannelOpen
+	}
+	return c, nil
+}
+
+func (s *Slot) replace(old, next *Channel) (ok bool) {
+	s.Driver.Step(func(protocol *core.Core, now time.Time) {
+		if ok = s.open.CompareAndSwap(old, next); ok && !s.Life.Closing() {
+			protocol.AnnounceFlag(now, swim.FlagChannel, next != nil)
+		}
+	})
+	return ok
+}
+
+// Close withdraws the flag. It waits only life.Grace for the goroutines, because receive may be its caller.
+func (c *Channel) Close() {
+	c.cancel(reason.ErrChannelClosed)
+	if c.slot.replace(c, nil) {
+		c.goroutines.Close()
+	}
+	select {
+	case <-c.goroutines.Empty():
+	case <-time.After(life.Grace):
+	}
+}
+
+// start runs loop as a worker, and returns false if it is too late.
+func (c *Channel) start(loop func()) (ok bool) {
+	if !c.goroutines.Enter() {
+		return false
+	}
+	if ok = c.slot.Life.Work(func() { defer c.goroutines.Leave(); loop() }); !ok {
+		c.goroutines.Leave()
+	}
+	return ok
+}
+
+// Handle queues a copy of the message in the body of a wire.TypeLayer.
+func (s *Slot) Handle(body []byte) {
+	c := s.open.Load()
+	if c == nil || len(body) == 0 || body[0] != wire.LayerChannel {
+		s.Report.Meter.ReportDropped(reason.NoChannel)
+	} else if !c.pushReceived(bytes.Clone(body[1:])) {
+		c.drop(s.Driver.Name(), errSlowReceiver)
+	}
+}
+
+func (c *Channel) pushReceived(msg []byte) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.received.bytes+cost(msg) > maxReceived {
+		return false
+	}
+	c.received.push(msg)
+	c.receiving = c.receiving || c.start(c.receiveLoop)
+	return true
+}
+
+// receiveLoop ends when no message waits.
+func (c *Channel) receiveLoop() {
+	for msg, ok := c.takeReceived(); ok; msg, ok = c.takeReceived() {
+		c.slot.Life.Call("Channel.receive", "", time.Now(), func() {
+			if c.ctx.Err() == nil {
+				c.receive(msg)
+			}
+		})
+	}
+}
+
+func (c *Channel) takeReceived() (msg []byte, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.receiving = c.received.Len() > 0; c.receiving {
+		msg = c.received.pop()
+	}
+	return msg, c.receiving
+}
+
+// drop counts and logs the loss of a message for that member. The caller must hold no lock.
+func (c *Channel) drop(name string, err error) {
+	if c.ctx.Err() == nil {
+		c.slot.Report.Meter.ReportDropped(reason.Channel)
+		c.slot.Report.Log.Write(logs.ChannelDropped, name, err)
+	}
+}
+
+// queue holds messages, oldest first.
+type queue struct {
+	wait.Queue[[]byte]
+	bytes int // their cost
+}
+
+func cost(msg []byte) int { return len(msg) + messageCost }
+
+func (q *queue) push(msg []byte) {
+	q.Push(msg)
+	q.bytes += cost(msg)
+}
+
+func (q *queue) pop() []byte {
+	msg := q.Pop()
+	q.bytes -= cost(msg)
+	q.Trim(keepQueued)
+	return msg
+}
