@@ -1,5 +1,6 @@
 // The table of members.
 import { useMemo, useState } from 'preact/hooks';
+import { marksOf } from './group.tsx';
 import { linked, linkedChoice, useLink } from './link.ts';
 import { Card, Problem, State } from './parts.jsx';
 import { NONE, age, count, duration, percent, plain, tags } from './words.js';
@@ -30,7 +31,7 @@ const sortName = ([title, sign]) => (sign < 0 ? '-' : '') + title.toLowerCase();
 
 export const measured = (m) => count(m.probes, 'probe') + (m.measured ? `, the newest ${age(m.measured)} ago` : '');
 
-export function Members({ members, error, at, explain }) {
+export function Members({ members, group, error, at, explain }) {
   const [filter, setFilter] = useState(() => linked('filter') ?? '');
   const [[column, sign], setSort] = useState(() => linkedChoice('sort', SORTS, ['State', 1], sortName));
   const [limit, setLimit] = useState(PAGE);
@@ -38,9 +39,9 @@ export function Members({ members, error, at, explain }) {
   const rows = useMemo(() => {
     const words = filter.toLowerCase().match(/\S+/g) ?? [];
     return members
-      .filter((m) => words.every((word) => [m.name, m.addr, m.group, m.state, tags(m)].join(' ').toLowerCase().includes(word)))
+      .filter((m) => words.every((word) => [m.name, m.addr, m.group, m.state, tags(m), ...marksOf(group, m.name)].join(' ').toLowerCase().includes(word)))
       .sort((a, b) => sign * COLUMNS[column].order(a, b) || compare(a.name, b.name));
-  }, [members, filter, column, sign]);
+  }, [members, filter && group, filter, column, sign]);
   const search = <input type="search" aria-label="Filter members" placeholder="name, state, tag…" value={filter} onInput={(e) => setFilter(e.target.value)} />;
   return (
     <Card title="Members" tools={search}>
@@ -59,7 +60,7 @@ export function Members({ members, error, at, explain }) {
           <tbody>
             {rows.slice(0, limit).map((m) => (
               <tr key={m.name}>
-                <td class="name"><button class="link" onClick={() => explain({ member: m.name })}>{plain(m.name)}</button></td>
+                <td class="name"><button class="link" onClick={() => explain({ member: m.name })}>{plain(m.name)}</button>{marksOf(group, m.name).map((mark) => <> <span class="mark">{mark}</span></>)}</td>
                 <td class="address quiet">{m.addr}</td>
                 <td class="group wide quiet">{plain(m.group)}</td>
                 <td><State is={m.state} /></td>

@@ -6,6 +6,7 @@ import { Details } from './details.jsx';
 import { Events } from './events.jsx';
 import { Faults } from './faults.jsx';
 import { Findings } from './findings.jsx';
+import { Group, withChanges } from './group.tsx';
 import { History, firstLength } from './history.jsx';
 import { linkedSubject, linkedTime, subjectParams, useLink } from './link.ts';
 import { MapCard, firstView, useMap, viewOf } from './map.jsx';
@@ -79,9 +80,12 @@ function Cluster({ info, error: outage, late }) {
   const report = usePoll(hasMap && url('findings', { at: iso(at), wait: '0s' }), () => 1000);
   const findings = (hasMap && report.data?.findings) || [];
   const map = useMap(hasMap, view, at);
+  const agreed = usePoll(info.has_view && 'view', () => 1000, { nudge });
+  const group = info.has_view ? agreed.data : undefined;
+  const shownGroup = at ? undefined : group; // for the past, only its changes are known
 
   useLink({ at: iso(at), ...subjectParams(subject) });
-  useTitle(info.title || plain(info.name), { members, findings, offline }, at && `at ${clock(at)}`);
+  useTitle(info.title || plain(info.name), { members, findings, offline, group: shownGroup }, at && `at ${clock(at)}`, info.has_view);
   const explain = (next) => {
     if (!document.activeElement.closest('.details')) opener.current = document.activeElement;
     setSubject(next);
@@ -102,6 +106,8 @@ function Cluster({ info, error: outage, late }) {
         {info.doubtful && !offline && <p class="banner warn" role="alert"><b>This member doubts its own view.</b> It may be cut off itself; compare the page of another one.</p>}
         {at && <p class="banner past"><b>Looking back at {clock(at)}</b>, {age(at)} ago. <button onClick={() => setAt(null)}>Back to now</button></p>}
         {info.faults && <Faults writable={info.writable} />}
+        {info.has_view && !offline && (agreed.error || agreed.late) && <p class="banner bad" role="alert"><b>The group does not answer.</b> Its view and leader may have changed.</p>}
+        {shownGroup && <Group group={shownGroup} />}
         <Findings poll={report} {...{ info, findings, alone, offline, at, show, explain }} />
         <Watches own={watches} stop={(name) => setWatches(watches.filter((other) => other !== name))} />
         <div class="halves">
@@ -109,10 +115,10 @@ function Cluster({ info, error: outage, late }) {
           <div>
             {subject && <Details map={map.data} {...{ subject, close, info, members, findings, length, watches, setWatches, explain }} />}
             {hasMap && <History pending={map.data?.coverage.pending} {...{ length, setLength, at, setAt, events }} />}
-            <Events {...{ events, at, explain }} />
+            <Events events={withChanges(events, group)} {...{ at, explain }} />
           </div>
         </div>
-        <Members {...{ members, error, at, explain }} />
+        <Members group={shownGroup} {...{ members, error, at, explain }} />
       </main>
       <footer class="note">Times are in {TIME_ZONE}. <a href="licenses.txt">Licences</a></footer>
     </>

@@ -1,16 +1,18 @@
 // The title of the tab. It begins with what is wrong, because a tab shows only a few letters.
 import { useEffect, useState } from 'preact/hooks';
 import { call } from './api.js';
+import type { Status } from './group.tsx';
 import { count } from './words.js';
 
 type Member = { state: string };
-type State = { members: Member[]; findings: unknown[]; offline: boolean };
+type State = { members: Member[]; findings: unknown[]; offline: boolean; group?: Status };
 
 const HIDDEN_PAUSE = 10_000; // ms
 
-function alarm({ members, findings, offline }: State) {
+function alarm({ members, findings, offline, group }: State) {
   const [failed, suspect] = ['failed', 'suspect'].map((state) => members.filter((m) => m.state === state).length);
   if (offline) return '✖ no answer';
+  if (group?.no_lease) return '✖ no lease';
   if (failed) return `✖ ${failed} failed`;
   if (findings.length) return `▲ ${count(findings.length, 'fault')}`;
   return suspect ? `▲ ${suspect} suspect` : '';
@@ -18,13 +20,14 @@ function alarm({ members, findings, offline }: State) {
 
 // useWhileHidden returns the state of the members while the tab is hidden and the page's own polls rest. It has no
 // findings, because asking for them would keep the member collecting.
-function useWhileHidden() {
+function useWhileHidden(hasView: boolean) {
   const [state, setState] = useState<State>();
   useEffect(() => {
     const look = async () => {
       if (!document.hidden) return;
       const members: Member[] | null = await call('members').catch(() => null);
-      if (document.hidden) setState({ members: members ?? [], findings: [], offline: !members });
+      const group: Status | undefined = members && hasView ? await call('view').catch(() => undefined) : undefined;
+      if (document.hidden) setState({ members: members ?? [], findings: [], offline: !members, group });
     };
     const forget = () => setState(undefined);
     const timer = setInterval(look, HIDDEN_PAUSE);
@@ -33,13 +36,13 @@ function useWhileHidden() {
       clearInterval(timer);
       document.removeEventListener('visibilitychange', forget);
     };
-  }, []);
+  }, [hasView]);
   return state;
 }
 
 // useTitle tells the state that the page shows, after the time if that is in the past. A hidden tab tells the present.
-export function useTitle(name: string, shown: State, past: string | null) {
-  const hidden = useWhileHidden();
+export function useTitle(name: string, shown: State, past: string | null, hasView = false) {
+  const hidden = useWhileHidden(hasView);
   const title = [!hidden && past, alarm(hidden ?? shown), name, 'memberlist'].filter(Boolean).join(' · ');
   useEffect(() => {
     document.title = title;

@@ -290,6 +290,30 @@ suite('five members without tags and with long names', () => fixture(5, 0, '1s',
   }, { prepare: (page) => page.clock.install() });
 });
 
+suite('a group with views', () => fixture(5, 0), () => {
+  visit('its line, marks and changes; then the voters are lost', 'group/', async (page) => {
+    await see(page, '.agreed .good', 'View 41, leader m3, 3 of 3 voters.');
+    await see(page, '.events li', '41, leader m3; <img src=x onerror=alert(1)>&#\\u202e failed');
+    await see(page, '.members .name', 'm4');
+    assert.deepEqual((await page.locator('.members .name').allTextContents()).sort(), ['m0 voter', 'm1 voter coordinator', 'm2 voter', 'm3 leader', 'm4']);
+    assert.equal(await page.locator('.agreed .banner').count(), 0);
+    await page.getByLabel('Filter members').fill('leader');
+    await see(page, '.members .note', '1 of 1 matching');
+
+    await order('lose');
+    await see(page, '.agreed', '1 of 3 voters. Out of reach: m1, m2. The rest is no majority.');
+    await see(page, '.banner.bad', 'no lease. No answer from <img src=x onerror=alert(1)>&#\\u202e.');
+    await see(page, '.banner.bad', 'No space left');
+    await see(page, '.banner.warn', 'Two leaders are possible. Expect');
+    await see(page, '.members .name', 'm3 last leader');
+    await page.waitForFunction(() => document.title.startsWith('✖ no lease'));
+    await accessible(page);
+
+    await new Promise((hold) => page.route(/v1\/view/, hold));
+    await see(page, '.banner.bad', 'The group does not answer');
+  });
+});
+
 suite('1,000 members', () => fixture(1000, 20, '5s'), () => {
   visit('one failed member shows among a million cells, and the document stays small', 'open/', async (page) => {
     await mapHas(page, 20);
