@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -251,8 +252,8 @@ func TestSlowReceiverThatCloses(t *testing.T) {
 		}
 		nodetest.WantReasons(t, sink, "channel")
 		time.Sleep(time.Minute)
-		if synctest.Wait(); calls != 2001 || strings.Contains(testkit.Goroutines(), "channel.(*Channel)") {
-			t.Errorf("%d calls, and these goroutines:\n%s", calls, testkit.Goroutines())
+		if synctest.Wait(); calls != 2001 || strings.Contains(stacks(), "channel.(*Channel)") {
+			t.Errorf("%d calls, and these goroutines:\n%s", calls, stacks())
 		}
 	})
 }
@@ -266,4 +267,9 @@ func TestEncrypted(t *testing.T) {
 			}
 		}
 	}
+}
+
+func stacks() string {
+	buf := make([]byte, 4<<20)
+	return string(buf[:runtime.Stack(buf, true)])
 }
