@@ -8,6 +8,7 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 const (
@@ -26,7 +27,9 @@ func (c *Conn) BufferSize() int        { return cap(c.buf) }
 func (c *Conn) Place() *places.Place   { return c.place }
 func (c *Conn) Places() *places.Places { return c.places() }
 
-func (s *Streams) TakeUserMessage(c *Conn) (func(), error)          { return s.takeUserMessage(c) }
+func (s *Streams) TakeUserMessage(c *Conn) (func(), error) {
+	return s.takeUserMessage(c, wire.TypeUser)
+}
 func (s *Streams) DialPing(d swim.Dial) error                       { return s.dialPing(d) }
 func (s *Streams) DialForAck(d swim.Dial) (net.Conn, []byte, error) { return s.dialForAck(d) }
 
