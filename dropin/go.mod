@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.26
 
-require github.com/swimguard/memberlist v0.0.0-20261227061839-805dd67fcf69
+require github.com/swimguard/memberlist v0.0.0-20261228020355-de2022d501c6
 
 require (
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect

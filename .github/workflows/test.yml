@@ -25,6 +25,7 @@ jobs:
         with:
           go-version-file: go.mod
       - run: go test -short ./...
+      - run: go test -C view -short ./...
 
   build:
     runs-on: ubuntu-latest

@@ -5,7 +5,7 @@ go 1.26
 require (
 	github.com/hashicorp/go-msgpack/v2 v2.1.5
 	github.com/hashicorp/logutils v1.0.0
-	github.com/swimguard/memberlist v0.0.0-20261227061839-805dd67fcf69
+	github.com/swimguard/memberlist v0.0.0-20261228020355-de2022d501c6
 )
 
 require (

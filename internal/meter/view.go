@@ -9,7 +9,7 @@ func init() {
 	define(Gauge, "view.members", "members",
 		"Members in this member's newest view.")
 	define(Gauge, "view.leader", "members",
-		"1 on the leader of the view, and 0 on the others.")
+		"1 on the leader while it has a lease, and 0 otherwise.")
 	define(Gauge, "view.lease_left", "ms",
 		"What is left of this member's lease. At 0 it neither leads nor holds a key.")
 	define(Gauge, "view.voters_spare", "voters",
@@ -19,7 +19,9 @@ func init() {
 	define(Counter, "view.lapses", "leases",
 		"Leases of this member that ran out.")
 	define(Counter, "view.elections", "elections",
-		"Elections of a coordinator.")
+		"Times that this member became the coordinator.")
+	define(Counter, "view.dropped", "messages",
+		"Messages that were damaged, from a later release, or too many.")
 	define(Counter, "view.epochs", "epochs",
 		"Epochs that this member has founded, joined or met. Met means that two ran at once.", "reason")
 	define(Sample, "view.settle_time", "ms",

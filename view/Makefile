@@ -1,0 +1,18 @@
+# "make test" is this module's gate in CI, beside the make test of the root. It needs spin and a C compiler.
+GO ?= go
+FUZZTIME ?= 2000x
+
+# The race detector gets the flags of make race, and shares its build.
+test:
+	$(GO) vet ./...
+	model/check
+	$(GO) test -count=1 ./internal/core -run TestRandomSchedules -seed 1000 -schedules 200
+	FUZZTIME=$(FUZZTIME) GO='$(GO)' sh ../.ci/fuzz
+	CGO_ENABLED=1 $(GO) test -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 .
+
+full:
+	model/check full
+	$(GO) test -count=1 -timeout 0 -v ./internal/core -full -schedules 5000
+	for n in 8 32 128; do $(GO) test -count=1 -timeout 0 -v . -run TestFailover -runs 20 -members $$n || exit; done
+
+.PHONY: test full

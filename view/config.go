@@ -1,0 +1,59 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"time"
+
+	metrics "github.com/hashicorp/go-metrics"
+
+	"github.com/swimguard/memberlist/view/internal/core"
+	"github.com/swimguard/memberlist/view/internal/state"
+)
+
+// Config has the settings of a member. Only Expect is needed.
+type Config struct {
+	// Expect is how many members must meet to found the group. Set it to the number of replicas. With a lower
+	// value, that many new members found a second group if they start while they cannot reach the first: see
+	// Status.Exposed. With 0 this member joins a group, and only [Group.Found] begins one.
+	Expect int
+
+	// Dir is a folder for this member alone, which Start makes. With it the group survives a restart of most voters
+	// while others are missing. Never copy it, or restore it from a backup. Empty keeps no state.
+	Dir string
+
+	// Zone is a rack or a site that may fail as a whole. The voters are spread over the zones.
+	Zone string
+
+	// Lease is how long a failed member's keys have no holder: 3 s by default, from 0.3 s to 5 minutes. It must be
+	// above twice the longest pause of the process, and twenty round trips.
+	// The group takes a new Lease or Voters when all members have the same.
+	Lease time.Duration
+
+	// Voters is the largest size of the committee: 1, 3, 5 (the default) or 7.
+	Voters int
+
+	// Slog gets the log. Nil means slog.Default().
+	Slog *slog.Logger
+
+	// MetricLabels are added to the metrics memberlist.view.*, which go to the global instance of go-metrics.
+	MetricLabels []metrics.Label
+}
+
+func (c *Config) forCore(name string) (conf core.Config, err error) {
+	s := state.Settings{Lease: cmp.Or(c.Lease, 3*time.Second).Truncate(time.Millisecond), Voters: cmp.Or(c.Voters, 5)}
+	switch {
+	case c.Expect < 0 || c.Expect > state.MaxMembers:
+		err = fmt.Errorf("view: Expect is %d, and must be from 0 to %d", c.Expect, state.MaxMembers)
+	case s.Lease < state.MinLease || s.Lease > state.MaxLease:
+		err = fmt.Errorf("view: Lease is %v, and must be from %v to %v", c.Lease, state.MinLease, state.MaxLease)
+	case s.Voters%2 != 1 || s.Voters > state.MaxVoters:
+		err = fmt.Errorf("view: Voters is %d, and must be 1, 3, 5 or 7", c.Voters)
+	case len(c.Zone) > state.MaxName:
+		err = fmt.Errorf("view: Zone has %d bytes, and may have %d", len(c.Zone), state.MaxName)
+	case name == "" || len(name) > state.MaxName:
+		err = fmt.Errorf("view: the member's name has %d bytes, and must have 1 to %d", len(name), state.MaxName)
+	}
+	return core.Config{Name: name, Zone: c.Zone, Expect: c.Expect, Settings: s, Durable: c.Dir != ""}, err
+}

@@ -1,0 +1,139 @@
+package view
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/view/internal/core"
+)
+
+// driver has the lock, the clock and the timer of the core. A step never waits for the disk, the network or
+// the log, so none of them can keep a job running beyond its lease.
+type driver struct {
+	ctx    context.Context // ends at Shutdown
+	cancel context.CancelFunc
+	start  time.Time
+	timer  *time.Timer
+
+	rights           atomic.Pointer[core.Rights]
+	view             atomic.Pointer[View]
+	toSend, toReport signal
+
+	mu       sync.Mutex
+	core     *core.Core
+	jobs     map[string]*job // by key
+	progress core.Progress
+	changed  chan struct{} // closed and replaced when progress changes
+}
+
+// signal wakes one goroutine. Its capacity is 1.
+type signal chan struct{}
+
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+func newDriver() *driver {
+	d := &driver{start: time.Now(), timer: time.NewTimer(0), toSend: make(signal, 1), toReport: make(signal, 1), jobs: map[string]*job{}, changed: make(chan struct{})}
+	d.ctx, d.cancel = context.WithCancel(context.Background())
+	return d
+}
+
+func (d *driver) wallAtStart() time.Duration { return time.Duration(d.start.UnixNano()) }
+
+func (d *driver) now() core.Time {
+	t := time.Now()
+	return core.Time{Mono: t.Sub(d.start), Wall: time.Duration(t.UnixNano())}
+}
+
+// step calls f under the lock, and runs the core. After stop it does nothing.
+func (d *driver) step(f func(*core.Core)) {
+	d.mu.Lock()
+	var lost []*job
+	if d.ctx.Err() == nil {
+		now := d.now()
+		d.core.Advance(now)
+		f(d.core)
+		d.timer.Reset(d.core.Run() - now.Mono)
+		for _, key := range d.core.Revoked() {
+			if j := d.jobs[key]; j != nil {
+				lost = append(lost, j)
+			}
+		}
+		d.publishLocked()
+	}
+	d.mu.Unlock()
+	for _, j := range lost {
+		j.cancel(ErrLost)
+	}
+}
+
+func (d *driver) publishLocked() {
+	r := new(d.core.Rights())
+	d.rights.Store(r)
+	if v := d.view.Load(); r.State.Number > 0 && (v == nil || v.Epoch != r.Epoch || v.Number != r.State.Number) {
+		d.view.Store(newView(r))
+	}
+	if p := d.core.Progress(); p != d.progress {
+		close(d.changed)
+		d.progress, d.changed = p, make(chan struct{})
+	}
+	messages, notes := d.core.Pending()
+	if messages {
+		d.toSend.raise()
+	}
+	if notes {
+		d.toReport.raise()
+	}
+}
+
+// await calls done in a step, now and after each progress, until it returns true.
+func (d *driver) await(ctx context.Context, done func(*core.Core) bool) error {
+	for ctx.Err() == nil {
+		var ok bool
+		var changed chan struct{}
+		if d.step(func(c *core.Core) { ok, changed = done(c), d.changed }); ok {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		case <-d.ctx.Done():
+			return memberlist.ErrShutdown
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// sleep waits for a signal or a timer, each of which may be nil. It returns false after stop.
+func (d *driver) sleep(s signal, timer <-chan time.Time) bool {
+	select {
+	case <-s:
+	case <-timer:
+	case <-d.ctx.Done():
+	}
+	return d.ctx.Err() == nil
+}
+
+func (d *driver) timerLoop() {
+	for d.sleep(nil, d.timer.C) {
+		d.step(func(*core.Core) {})
+	}
+}
+
+// stop ends all rights, jobs and loops.
+func (d *driver) stop() {
+	d.mu.Lock()
+	d.cancel()
+	d.rights.Store(new(core.Rights))
+	d.mu.Unlock()
+	for _, j := range d.jobs { // no step changes them any more
+		j.cancel(memberlist.ErrShutdown)
+	}
+}

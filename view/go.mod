@@ -1,0 +1,21 @@
+module github.com/swimguard/memberlist/view
+
+go 1.26.0
+
+require (
+	github.com/gofrs/flock v0.13.2
+	github.com/hashicorp/go-metrics v0.6.0
+	github.com/swimguard/memberlist v0.0.0-20261228020355-de2022d501c6
+	go.etcd.io/raft/v3 v3.7.0
+	google.golang.org/protobuf v1.36.12
+)
+
+require (
+	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
+	github.com/hashicorp/go-sockaddr v1.0.7 // indirect
+	github.com/hashicorp/golang-lru v0.5.0 // indirect
+	golang.org/x/crypto v0.53.0 // indirect
+	golang.org/x/sys v0.49.0 // indirect
+)
+
+replace github.com/swimguard/memberlist => ../

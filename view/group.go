@@ -1,0 +1,139 @@
+package view
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/status/viewstatus"
+	"github.com/swimguard/memberlist/view/internal/core"
+	"github.com/swimguard/memberlist/view/internal/disk"
+	"github.com/swimguard/memberlist/view/internal/wire"
+)
+
+// Methods that wait return these errors, the cause of their context, and memberlist's ErrLeft and ErrShutdown.
+var (
+	// ErrLost is the cause of the context of a function of Lead or Own, when this member loses the right.
+	ErrLost = errors.New("view: this member no longer holds the key")
+	// ErrRunning is why Found refuses. Nothing has changed.
+	ErrRunning = errors.New("view: the group is running")
+)
+
+// Status is what a member knows about its group: its role, its lease or why it has none, and the voters in reach.
+type Status = viewstatus.Status
+
+// Group is this member's part in a group. All methods may be called from any goroutine.
+type Group struct {
+	driver   *driver
+	link     *link
+	reporter *reporter
+	loops    sync.WaitGroup
+	shutdown func() error
+}
+
+// Start makes list a member of the group that its cluster carries, or of one that is still to be founded. It does
+// not wait, and may come before or after list.Join. With package serf, pass s.Memberlist().
+//
+// Start fails for a wrong setting, for a Dir that is locked, damaged or not writable, and if list has a group already.
+// It logs a warning if the cluster has no key, and whenever Status.Exposed begins to hold.
+func Start(list *memberlist.Memberlist, conf Config) (*Group, error) {
+	if list == nil || list.LocalNode() == nil {
+		return nil, errors.New("view: Start needs a Memberlist from memberlist.Create")
+	}
+	cc, err := conf.forCore(list.LocalNode().Name)
+	if err != nil {
+		return nil, err
+	}
+	cc.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
+	g := &Group{driver: newDriver()}
+	g.reporter = newReporter(g.driver, cc.Name, &conf)
+	g.link = &link{driver: g.driver, list: list, name: cc.Name, dropped: &g.reporter.dropped, news: make(signal, 1)}
+	g.shutdown = sync.OnceValue(func() error {
+		g.driver.stop()
+		g.loops.Wait()
+		return g.link.close()
+	})
+	if err := g.restore(cc, conf.Dir); err != nil {
+		return nil, errors.Join(fmt.Errorf("view: Dir: %w", err), g.shutdown())
+	}
+	if g.link.channel, err = list.OpenChannel(g.link.receive); err != nil {
+		return nil, errors.Join(fmt.Errorf("view: %w", err), g.shutdown())
+	}
+	g.link.findPeers()
+	g.reporter.started(conf.Expect, g.link.channel.Encrypted())
+	for _, loop := range []func(){g.driver.timerLoop, g.link.sendLoop, g.link.eventLoop, g.link.peerLoop, g.reporter.loop} {
+		g.loops.Go(loop)
+	}
+	return g, nil
+}
+
+// restore makes the core from the stored state, and writes that state once, to find a bad disk now.
+func (g *Group) restore(conf core.Config, folder string) (err error) {
+	d, l := g.driver, g.link
+	if folder != "" {
+		if l.dir, err = disk.Open(folder); err != nil {
+			return err
+		}
+		if conf.Stored, err = l.dir.Read(conf.Name); err != nil {
+			return err
+		}
+	}
+	if d.core, err = core.New(conf, d.wallAtStart()); err != nil {
+		return l.dir.Refuse(fmt.Errorf("%w (%w)", wire.ErrDamaged, err))
+	}
+	if file, _ := d.core.Take(); file != nil {
+		return l.dir.Write(file)
+	}
+	return nil
+}
+
+// Status never waits for the network or the disk.
+func (g *Group) Status() Status { return g.reporter.status() }
+
+// Leave hands over this member's keys, leadership and seat, so that nobody waits for its lease. It ends the functions
+// of Lead and Own and waits for them, so they must not call it. Call it before the Leave of memberlist, and then call Shutdown.
+//
+// After three leases it gives up with an error that matches memberlist.ErrTimeout. This member holds nothing in that case too.
+func (g *Group) Leave(ctx context.Context) error {
+	g.driver.step((*core.Core).Leave)
+	return g.awaitBriefly(ctx, "the voters have not confirmed the leave", func(c *core.Core) bool { return c.Progress().Left })
+}
+
+// Found begins a new epoch with the members in reach, and returns when this member is in its view. Keys have holders
+// one lease later. Use it when a majority of the voters is lost for good, or to begin a group whose Expect is 0.
+//
+// First make sure that the missing voters are down. If they are only cut off, there will be two leaders. Found
+// returns ErrRunning while a member in reach has a lease, and gives up like Leave. Once it has begun, the end of ctx does not stop it.
+func (g *Group) Found(ctx context.Context) error {
+	var founding *core.Founding
+	var refusal error
+	err := g.awaitBriefly(ctx, "the new epoch has no view yet", func(c *core.Core) bool {
+		switch {
+		case c.Progress().Leaving:
+			refusal = memberlist.ErrLeft
+		case founding == nil && c.Status().StoreError != "":
+			refusal = fmt.Errorf("view: call Found on a member that can write its state: %s", c.Status().StoreError)
+		case founding == nil:
+			founding = c.Found()
+			return false
+		case founding.Holder != "":
+			refusal = fmt.Errorf("%w: %q has a lease", ErrRunning, founding.Holder)
+		}
+		return refusal != nil || founding.Done && c.Progress().InView
+	})
+	return errors.Join(err, refusal)
+}
+
+// awaitBriefly waits for three leases at most.
+func (g *Group) awaitBriefly(ctx context.Context, late string, done func(*core.Core) bool) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, 3*g.Status().Lease, fmt.Errorf("view: %s: %w", late, memberlist.ErrTimeout))
+	defer cancel()
+	return g.driver.await(ctx, done)
+}
+
+// Shutdown stops this member and unlocks Dir. Without Leave, the others wait for its lease. Shutdown cancels the functions of Lead
+// and Own, but does not wait for them. It may be called more than once.
+func (g *Group) Shutdown() error { return g.shutdown() }

@@ -1,0 +1,287 @@
+package core
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+	"github.com/swimguard/memberlist/view/internal/wire"
+)
+
+// A renewal that would exceed these bounds is dropped. Each member may have a successor that asks for its place.
+const (
+	maxProcesses = 2 * state.MaxMembers
+	maxRenewals  = 8 * state.MaxMembers
+)
+
+// coordinator is Raft's leader during one term.
+type coordinator struct {
+	*node
+	raft *raft.RawNode
+	log  *raftLog
+
+	processes []*process
+	byBoot    map[uint64]*process
+
+	reads       *uint64
+	renewals    []renewal // wait for a confirmation of the term that began after their arrival
+	confirmedAt time.Duration
+
+	settled     uint64        // the oldest view that a member with a lease may still use
+	settleAfter time.Duration // when the leases of Machine.Wait have ended
+	viewAt      time.Duration // when the newest view came; 0 in an earlier term
+
+	burst
+	runAt, readAt, inviteAt, judgeAt time.Duration
+}
+
+type renewal struct {
+	from        *process
+	sent        time.Duration
+	acked, read uint64
+}
+
+// process is what the coordinator knows of a member, of a former one, or of one that asks for a place.
+type process struct {
+	boot      uint64
+	name, via string
+	record    *state.Member // nil only if it believes that it is a member, and is none
+
+	member, ready, leaving, unfit bool
+	accused                       bool // memberlist, or a process with its name, says that it is gone
+
+	acked    uint64
+	leaseEnd time.Duration // no lease of the process lasts longer
+	pushed   uint64        // the revision that it has, or that is on its way
+	pushedAt time.Duration
+
+	spoke             time.Duration // its last renewal
+	heard             time.Duration // its last renewal that showed a path in both directions, and the newest view
+	renewals, retries int           // since judgeSelf
+}
+
+func newCoordinator(n *node, r *raft.RawNode, l *raftLog, reads *uint64) *coordinator {
+	c := &coordinator{node: n, raft: r, log: l, reads: reads, byBoot: map[uint64]*process{}, confirmedAt: n.now}
+	c.settleAfter, c.callAt, c.runAt = n.now+long(l.machine.Wait), n.now, n.now+1
+	c.enrol()
+	for _, p := range c.processes { // an earlier coordinator may have given each a lease just now
+		p.leaseEnd, p.pushed, p.accused = n.now+long(c.lease()), c.state().Rev, !n.inSight(p.name)
+	}
+	n.note(Note{Kind: Elected})
+	return c
+}
+
+func (c *coordinator) state() *state.State  { return c.log.machine.State }
+func (c *coordinator) lease() time.Duration { return c.state().Lease }
+
+// soon lets a burst of messages cause one run.
+func (c *coordinator) soon() { c.runBy(c.now + c.lease()/600) }
+
+// runBy reports whether t has come. If not, the coordinator runs then.
+func (c *coordinator) runBy(t time.Duration) bool {
+	if t > c.now {
+		c.runAt = min(c.runAt, t)
+	}
+	return t <= c.now
+}
+
+func (c *coordinator) process(boot uint64, name string) *process {
+	if c.byBoot[boot] == nil {
+		c.byBoot[boot] = &process{boot: boot, name: name}
+		c.processes = append(c.processes, c.byBoot[boot])
+	}
+	return c.byBoot[boot]
+}
+
+// enrol marks the members of the newest view. The others must ask anew, so an expelled member's last renewal admits nobody.
+func (c *coordinator) enrol() {
+	for _, m := range c.state().Members {
+		if p := c.process(m.Boot, m.Name); !p.member {
+			p.record, p.heard, p.accused = m, c.now, false
+		}
+	}
+	for _, p := range c.processes {
+		p.member, p.ready = false, false
+	}
+	for _, m := range c.state().Members {
+		c.byBoot[m.Boot].member = true
+	}
+}
+
+func (c *coordinator) handleRenew(m *wire.Message) {
+	if len(c.renewals) >= maxRenewals || c.byBoot[m.Boot] == nil && len(c.processes) >= maxProcesses {
+		c.dropped++
+		return
+	}
+	p, s := c.process(m.Boot, m.From), c.state()
+	ready := m.Has(wire.Ready) && m.Member != nil && m.Acked == s.Number && !p.member
+	if ready && !p.ready {
+		c.accuse(func(other *process) bool { return other.name == p.name })
+	}
+	if ready || m.Acked > p.acked || m.Has(wire.Leaving) || p.spoke < c.callAt {
+		c.soon()
+	}
+	p.via, p.spoke, p.ready, p.unfit, p.acked = m.Via, c.now, ready, m.Has(wire.Unfit), max(p.acked, m.Acked)
+	if m.Member != nil && !p.member {
+		p.record = m.Member
+	}
+	if m.Acked == s.Number {
+		p.heard = max(p.heard, c.now-max(0, m.Age-s.Lease/4))
+	}
+	p.accused = p.accused && m.Age >= s.Lease
+	if m.Has(wire.Leaving) {
+		p.leaving, p.leaseEnd = true, 0
+	}
+	if p.renewals++; m.Has(wire.Retry) {
+		p.retries++
+	}
+	// A push is repeated later in a large group, where it may wait behind many streams.
+	if m.Rev < s.Rev && c.now-p.pushedAt > s.Lease/time.Duration(max(3, 40-len(c.processes)/16)) {
+		p.pushed = m.Rev
+		c.push(p)
+	}
+	p.pushed = max(p.pushed, m.Rev)
+	c.renewals = append(c.renewals, renewal{p, m.Sent, m.Acked, *c.reads + 1})
+	if m.Has(wire.Urgent) {
+		c.readAt = min(c.readAt, c.now+s.Lease/600)
+	}
+}
+
+func (c *coordinator) answer(p *process, m *wire.Message) {
+	m.Kind, m.Boot, m.Settled = wire.Answer, p.boot, c.settled
+	to := p.name
+	if p.via != "" {
+		to, m.To = p.via, p.name
+	}
+	c.send(to, m)
+}
+
+// push sends a process the changes that it lacks, or the whole State.
+func (c *coordinator) push(p *process) {
+	s, recent := c.state(), c.log.recent
+	if lag := s.Rev - p.pushed; p.pushed > 0 && lag <= uint64(len(recent)) {
+		c.answer(p, &wire.Message{Changes: recent[len(recent)-int(lag):]})
+	} else {
+		c.answer(p, &wire.Message{State: s})
+	}
+	p.pushed, p.pushedAt = s.Rev, c.now
+}
+
+// applied follows each entry that Raft has applied.
+func (c *coordinator) applied(before *state.State) {
+	s := c.state()
+	if s.Number > before.Number {
+		if c.viewAt = c.now; before.Number == 0 {
+			c.settleAfter = c.now + long(c.log.machine.Wait)
+		}
+		c.enrol()
+	}
+	if s.Lease != before.Lease {
+		c.excuse(before.Lease)
+	}
+	for _, p := range c.processes {
+		if p.pushed < s.Rev && (p.member || c.now-p.spoke < s.Lease/2) {
+			c.push(p)
+		}
+	}
+	c.soon()
+}
+
+// confirmed takes a majority's word that no later coordinator existed when a read began. It counts for earlier
+// reads too, because Raft may drop those when the committee changes. The read's index does not matter: this
+// coordinator has applied the entries of earlier terms, and counts the leases that it grants before its own apply.
+func (c *coordinator) confirmed(read raft.ReadState) {
+	if !c.hasMajority() {
+		c.excuse(c.now - c.confirmedAt)
+	}
+	c.confirmedAt = c.now
+	for len(c.renewals) > 0 && c.renewals[0].read <= binary.BigEndian.Uint64(read.RequestCtx) {
+		c.grant(c.renewals[0])
+		c.renewals = c.renewals[1:]
+	}
+}
+
+func (c *coordinator) hasMajority() bool { return c.now-c.confirmedAt <= 3*c.lease()/20 }
+
+// excuse forgives all members a time of silence that was not their fault.
+func (c *coordinator) excuse(silence time.Duration) {
+	for _, p := range c.processes {
+		if p.member {
+			p.heard = min(c.now, p.heard+silence)
+		}
+	}
+}
+
+// grant answers a renewal. Only a member that acts on the newest view alone gets a lease.
+func (c *coordinator) grant(r renewal) {
+	p, a := r.from, &wire.Message{Sent: r.sent}
+	if p.member && !p.leaving && r.acked == c.state().Number {
+		a.Lease, p.leaseEnd = c.lease(), max(p.leaseEnd, c.now+long(c.lease()))
+	}
+	c.answer(p, a)
+}
+
+func (c *coordinator) run() {
+	if c.every(&c.readAt, c.lease()/20) {
+		*c.reads++
+		c.raft.ReadIndex(binary.BigEndian.AppendUint64(nil, *c.reads))
+	}
+	if c.now < c.runAt {
+		return
+	}
+	c.runAt = c.readAt
+	c.settle()
+	c.invite()
+	c.judgeSelf()
+	// One proposal at a time, so that each applies to the State that it was made for.
+	if m := &c.log.machine; c.log.unapplied() == 0 && c.hasMajority() && !c.cut() && !c.reseat() && m.Wait > 0 && m.WaitFor <= c.settled {
+		c.raft.Propose(wire.EncodeEntry(&state.Entry{Settled: c.settled}))
+	}
+	c.rollCall()
+}
+
+// settle finds the oldest view that a process with a lease may still use, and tells the members.
+func (c *coordinator) settle() {
+	oldest := c.state().Number
+	c.processes = slices.DeleteFunc(c.processes, func(p *process) bool {
+		if p.acked < oldest && !c.runBy(p.leaseEnd) {
+			oldest = p.acked
+		}
+		forget := !p.member && c.now > max(p.leaseEnd, p.spoke+c.lease())
+		if forget {
+			delete(c.byBoot, p.boot)
+		}
+		return forget
+	})
+	if !c.runBy(c.settleAfter) || oldest <= c.settled {
+		return
+	}
+	if c.settled = oldest; oldest == c.state().Number && c.viewAt > 0 {
+		c.note(Note{Kind: Settled, Took: c.now - c.viewAt})
+	}
+	for _, p := range c.processes {
+		if p.member {
+			c.answer(p, &wire.Message{})
+		}
+	}
+}
+
+// invite calls the peers that do not renew here. So two epochs find each other.
+func (c *coordinator) invite() {
+	if c.now < c.inviteAt {
+		return
+	}
+	c.inviteAt = c.now + c.lease()/4
+	known := make(map[string]bool, len(c.processes))
+	for _, p := range c.processes {
+		known[p.name] = known[p.name] || c.now-p.spoke < c.lease()
+	}
+	for _, name := range c.peers {
+		if !known[name] {
+			c.send(name, &wire.Message{Kind: wire.Hello, Flags: wire.Call, Outline: &c.state().Outline})
+		}
+	}
+}

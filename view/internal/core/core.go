@@ -1,0 +1,177 @@
+// Package core is the protocol of one member of a group. It has no clock, socket, file, goroutine or lock.
+//
+// A step is Advance, any inputs, and Run. Take then returns what to write and to send.
+//
+//	member.go       every member renews its lease, and learns the views
+//	rights.go       which keys it holds
+//	founder.go      without a lease it looks for a group, or founds an epoch
+//	voter.go        a few members run Raft; raftlog.go has their log
+//	coordinator.go  Raft's leader grants leases, and says which view is settled
+//	cut.go          it proposes views
+//	seats.go        it keeps the committee complete
+//
+// All times are fractions of the lease L. view/model has the rules of leases and settling in Promela.
+package core
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+	"github.com/swimguard/memberlist/view/internal/wire"
+)
+
+// Config is what a member is started with.
+type Config struct {
+	Name, Zone string
+	Expect     int
+	Settings   state.Settings
+	Durable    bool       // the caller writes the file
+	Stored     *wire.File // nil if there is none
+	Rand       *rand.Rand
+}
+
+// Core is one member.
+type Core struct {
+	node
+	member  member
+	founder founder
+	voter   *voter        // nil unless this member has had a seat in this epoch
+	writeAt time.Duration // when to try again after a failed write
+}
+
+// New returns a member whose monotonic time is 0. It fails if Raft refuses the stored state.
+func New(conf Config, wall time.Duration) (c *Core, err error) {
+	c = &Core{node: node{rand: conf.Rand, peers: []string{conf.Name}, dirty: true, now: origin, wall: wall}}
+	c.self = state.Member{Name: conf.Name, Zone: conf.Zone, Boot: c.rand.Uint64(), Disk: c.rand.Uint64(), Durable: conf.Durable, Wants: conf.Settings}
+	c.outline.Settings = conf.Settings
+	c.member = member{node: &c.node, holds: map[string]*hold{}}
+	c.founder = founder{node: &c.node, expect: conf.Expect, reports: map[string]report{}}
+	if f := conf.Stored; f != nil {
+		if c.self.Disk = f.Disk; f.Epoch > 0 {
+			c.epoch, c.outline = f.Epoch, f.Outline
+		}
+		if f.Seat > 0 {
+			err = guard(func() { c.voter = newVoter(&c.node, f.Seat, storedLog(f)) })
+		}
+	}
+	return c, err
+}
+
+// Advance begins a step.
+func (c *Core) Advance(t Time) {
+	// The monotonic clock may stop while the host is suspended. A holder counts that time too.
+	if jump := t.Wall - c.wall - (origin + t.Mono - c.now); jump > time.Millisecond {
+		c.member.jumped += min(jump, state.MaxLease)
+	}
+	c.now, c.wall = origin+t.Mono, t.Wall
+	c.member.expire()
+}
+
+// Run does what is due, and returns the monotonic time of the next step.
+func (c *Core) Run() time.Duration {
+	c.wake = c.now + c.outline.Lease
+	if c.writeErr != nil && c.every(&c.writeAt, c.outline.Lease) {
+		c.dirty = true
+	}
+	c.member.run()
+	if size := c.founder.run(c.member.served(), c.hello); size > 0 {
+		c.found(size)
+	}
+	c.withVoter(func(v *voter) { v.run(c.member.leased()) })
+	return c.wake - origin
+}
+
+// Take returns the file, if it has changed, and the messages. The caller must write the file and call
+// Wrote before it sends any of these or of later messages. If the write fails, it must drop these messages.
+func (c *Core) Take() (file *wire.File, messages []Outgoing) {
+	if c.dirty && c.self.Durable {
+		file = &wire.File{Name: c.self.Name, Disk: c.self.Disk, Epoch: c.epoch, Outline: c.outline}
+		if c.voter != nil {
+			file.Seat = c.voter.seat
+			c.voter.log.store(file)
+		}
+	}
+	messages, c.outbox, c.dirty = c.outbox, nil, false
+	return file, messages
+}
+
+// Pending reports whether Take and Notes have something to return.
+func (c *Core) Pending() (take, notes bool) { return c.dirty || len(c.outbox) > 0, len(c.notes) > 0 }
+
+// Wrote takes the result of a write. After an error the voter stands still until a write succeeds, so no other
+// member learns what the file lacks.
+func (c *Core) Wrote(err error) {
+	if (err == nil) != (c.writeErr == nil) {
+		c.note(Note{Kind: Wrote, Err: err})
+	}
+	if c.writeErr = err; err != nil {
+		if c.outbox, c.writeAt = nil, c.now+c.outline.Lease; c.voter != nil {
+			c.voter.coordinator = nil
+		}
+	}
+}
+
+// NeedsPeers reports whether SetPeers matters now. A member with a lease and without a seat needs only the committee.
+func (c *Core) NeedsPeers() bool { return !c.member.served() || c.outline.Seated(c.self.Disk) }
+
+// SetPeers takes the sorted names of the members that have a channel, with this one. It keeps the slice.
+func (c *Core) SetPeers(names []string) {
+	before := c.peers
+	c.peers = names
+	c.withVoter(func(v *voter) { v.peersChanged(before) })
+}
+
+// Handle takes a message, which it may change and keep.
+func (c *Core) Handle(m *wire.Message) {
+	switch {
+	case m.Kind == wire.Hello:
+		c.handleHello(m)
+	case m.Epoch != c.epoch || c.epoch == 0:
+	case m.Kind == wire.Renew:
+		c.withVoter(func(v *voter) { v.handleRenew(m) })
+	case m.Kind == wire.Answer && m.To != "":
+		to := m.To
+		m.To, m.Via = "", c.self.Name
+		c.forward(to, m)
+	case m.Kind == wire.Answer && m.Boot == c.self.Boot:
+		c.member.handleAnswer(m)
+	case m.Kind == wire.Raft && m.ToDisk == c.self.Disk && c.writeErr == nil:
+		c.handleRaft(m)
+	}
+}
+
+func (c *Core) handleRaft(m *wire.Message) {
+	r := decodeRaft(m.Raft)
+	if r == nil {
+		c.dropped++
+		return
+	}
+	if c.voter == nil || r.GetTo() > c.voter.seat {
+		c.voter = newVoter(&c.node, r.GetTo(), emptyLog())
+	}
+	c.withVoter(func(v *voter) { v.handleRaft(r, state.Seat{ID: r.GetFrom(), Name: m.From, Disk: m.Disk}) })
+}
+
+// withVoter calls f if this member can vote. Raft panics when a message contradicts its log, as after a file was
+// restored from a backup. The member then goes on as one that has lost its state.
+func (c *Core) withVoter(f func(*voter)) {
+	if c.voter == nil || c.writeErr != nil {
+		return
+	}
+	if err := guard(func() { f(c.voter) }); err != nil {
+		c.voter, c.self.Disk, c.dirty, c.outbox = nil, c.rand.Uint64(), true, nil
+		c.note(Note{Kind: RaftFailed, Err: err})
+	}
+}
+
+func guard(f func()) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("raft: %v", p)
+		}
+	}()
+	f()
+	return nil
+}

@@ -1,0 +1,106 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+	"github.com/swimguard/memberlist/view/internal/wire"
+)
+
+// burst is the news that waits for the next view. That view waits until no member is in doubt, and until no more
+// news comes. These are the two watermarks of Rapid (Suresh and others, ATC 2018), in time instead of counts.
+type burst struct {
+	beganAt, grewAt  time.Duration
+	size, failed     int
+	callAt, calledAt time.Duration // when the roll call began, and its last round
+}
+
+// accuse makes members fail unless they answer a roll call. It never shortens a lease, because a firewall can fake a death.
+func (c *coordinator) accuse(gone func(*process) bool) {
+	for _, p := range c.processes {
+		if p.member && gone(p) {
+			p.accused = true
+			c.soon()
+		}
+	}
+}
+
+// rollCall asks the members that have not spoken since the call began to renew, at growing intervals.
+func (c *coordinator) rollCall() {
+	next := func() time.Duration { return c.calledAt + max(c.lease()/180, (c.calledAt-c.callAt)/3) }
+	if c.now-c.callAt > c.lease() || !c.runBy(next()) {
+		return
+	}
+	for _, p := range c.processes {
+		if p.member && p.spoke < c.callAt {
+			c.answer(p, &wire.Message{Flags: wire.Call})
+			c.calledAt = c.now
+		}
+	}
+	c.runBy(next())
+}
+
+// cut proposes the next view when its time has come. It reports whether there is news for one.
+func (c *coordinator) cut() bool {
+	change, doubt := c.news()
+	size, lease := len(change.Joined)+len(change.Failed)+len(change.Left), c.lease()
+	if size == 0 || c.state().Number == 0 && size < c.state().Size {
+		c.size, c.failed = 0, 0
+		return false
+	}
+	if c.size == 0 {
+		c.beganAt = c.now
+	}
+	if size > c.size {
+		c.grewAt = c.now
+	}
+	if len(change.Failed) > 0 && c.failed == 0 {
+		c.beganAt, c.grewAt, c.callAt, c.calledAt = c.now, c.now, c.now, 0
+	}
+	c.size, c.failed = size, len(change.Failed)
+	calm := c.runBy(max(min(c.grewAt+lease/60, c.beganAt+lease/3), c.viewAt+lease/12))
+	if calm && (!doubt || c.runBy(c.beganAt+lease)) {
+		c.raft.Propose(wire.EncodeEntry(&state.Entry{Change: change}))
+		c.size, c.failed = 0, 0
+	}
+	return true
+}
+
+// news returns how the view should change, and whether a further member may be about to fail.
+func (c *coordinator) news() (change *state.Change, doubt bool) {
+	change = new(state.Change)
+	lease, first := c.lease(), c.state().Number == 0
+	var staying, asking []*process
+	for _, p := range c.processes {
+		silence := c.now - p.heard
+		switch {
+		case !p.member:
+			// A member that cannot write would return to its former epoch at a restart, so it helps to found none.
+			if p.ready && !p.leaving && silence < lease/6 && !(first && p.unfit) {
+				asking = append(asking, p)
+			}
+		case p.leaving:
+			change.Left = append(change.Left, p.boot)
+		case p.accused || silence > lease:
+			change.Failed = append(change.Failed, p.boot)
+		default:
+			staying = append(staying, p)
+			doubt = doubt || silence > lease/2 || p.spoke < c.callAt
+		}
+	}
+	if len(asking) > 0 {
+		names := map[string]bool{}
+		for _, p := range append(staying, asking...) {
+			if !p.member && !names[p.name] && len(names) < state.MaxMembers {
+				change.Joined = append(change.Joined, p.record)
+			}
+			names[p.name] = true
+		}
+	}
+	slices.SortFunc(change.Joined, func(a, b *state.Member) int { return cmp.Compare(a.Name, b.Name) })
+	slices.Sort(change.Failed)
+	slices.Sort(change.Left)
+	return change, doubt
+}

@@ -1,0 +1,87 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+	"github.com/swimguard/memberlist/view/internal/wire"
+)
+
+const (
+	// maxAhead is how far an epoch, which is a time in microseconds, may be ahead of this member's wall clock.
+	maxAhead = 24 * time.Hour
+	// unknownViews is how many views an earlier epoch may have had beyond those that a founder remembers. It
+	// matters only if the founder's wall clock is behind.
+	unknownViews = 100_000
+)
+
+// hello returns what this member remembers of the group. A voter can know more than it has learned as a member.
+func (c *Core) hello() *wire.Message {
+	o := c.outline
+	if v := c.voter; v != nil && c.writeErr == nil && v.state().Rev > o.Rev {
+		o = v.state().Outline
+	}
+	m := &wire.Message{Kind: wire.Hello, Disk: c.self.Disk, Expect: c.founder.expect, Outline: &o}
+	m.Set(wire.Leased, c.member.leased())
+	m.Set(wire.Unfit, c.writeErr != nil)
+	m.Set(wire.Leaving, c.member.leaving)
+	return m
+}
+
+func (c *Core) handleHello(m *wire.Message) {
+	if m.Epoch > max(c.epoch, micros(c.wall+maxAhead)) {
+		c.note(Note{Kind: EpochRefused, Epoch: m.Epoch, Name: m.From})
+		return
+	}
+	if m.Epoch != c.epoch && m.Has(wire.Call|wire.Leased) && m.Outline.Number > 0 && c.member.leased() {
+		c.note(Note{Kind: EpochsMet, Epoch: m.Epoch, Name: m.From})
+	}
+	if m.Epoch > c.epoch {
+		c.adopt(m.Epoch, m.Outline)
+		c.note(Note{Kind: EpochJoined, Epoch: m.Epoch, Name: m.From})
+	}
+	if m.Epoch == c.epoch {
+		c.remember(m.Outline)
+	}
+	if m.Epoch < c.epoch || m.Outline.Rev < c.outline.Rev || m.Has(wire.Ask) {
+		c.send(m.From, c.hello())
+	}
+	if !m.Has(wire.Call) {
+		c.founder.handleReport(m)
+	} else if m.Epoch == c.epoch && c.epoch > 0 {
+		c.member.coordinator = m.From
+		c.member.renewThrough(m.From)
+	}
+}
+
+// adopt gives up the lease, the seat and the views for a higher epoch. An epoch always comes with its committee, so
+// that this member cannot help to found another one beside it.
+func (c *Core) adopt(epoch uint64, o *state.Outline) {
+	c.epoch, c.outline, c.voter, c.dirty = epoch, *o, nil, true
+	c.member.reset()
+	c.founder.reset()
+}
+
+// found begins an epoch with this member as its only voter. The first view waits for size members. No key has a
+// holder for one lease after that, because a member out of sight may have a lease of an earlier epoch.
+func (c *Core) found(size int) {
+	seat := state.Seat{ID: 1, Name: c.self.Name, Zone: c.self.Zone, Disk: c.self.Disk}
+	first := &state.State{Outline: state.Outline{Rev: 1, Size: size, Settings: c.self.Wants, Seats: []state.Seat{seat}}}
+	log := firstLog(&state.Machine{State: first, NextSeat: 2, Wait: max(first.Lease, c.outline.Lease), WaitFor: 1})
+	// The random part tells two founders of one instant apart. The clock has passed it before the first token is used.
+	c.adopt(max(micros(c.wall), c.epoch+c.outline.Number+unknownViews)+c.rand.Uint64N(micros(first.Lease/2)), &first.Outline)
+	c.voter = newVoter(&c.node, seat.ID, log)
+	c.note(Note{Kind: EpochFounded, Epoch: c.epoch})
+}
+
+func micros(d time.Duration) uint64 { return uint64(max(0, d.Microseconds())) }
+
+// Found asks the members in sight for their leases, and founds an epoch if none has one.
+func (c *Core) Found() *Founding {
+	f := &c.founder
+	if f.order == nil {
+		clear(f.reports)
+		f.order, f.helloAt = &Founding{until: c.now + c.outline.Lease/4}, 0
+	}
+	return f.order
+}

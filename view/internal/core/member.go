@@ -1,0 +1,174 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+	"github.com/swimguard/memberlist/view/internal/wire"
+)
+
+const (
+	// maxViews bounds the views that are not settled. About twelve come within one lease.
+	maxViews = 64
+	// relapse is the time within which a second expulsion makes the probation ten times as long.
+	relapse = 10 * time.Minute
+)
+
+// member renews the lease and learns the views. Its times are on the holder's clock, see clock.
+type member struct {
+	*node
+	standing
+	jumped  time.Duration // the sum of the wall clock's jumps ahead
+	leaving bool
+	holds   map[string]*hold // by key; one for each running job of the program
+	revoked []string
+}
+
+// standing is a member's place in one epoch.
+type standing struct {
+	views    []*state.State // without a gap, from the settled view or a later one to the newest. Rights shares the slice
+	settled  uint64
+	record   *state.Member // this member in the newest view, or nil
+	leaseEnd time.Duration // 0 without a lease
+
+	coordinator string
+	renewAt     time.Duration
+	answered    time.Duration // when the newest renewal that got an answer was sent
+	tries       int           // since then
+
+	expelledAt time.Duration
+	probation  time.Duration // how long renewals must be answered before this member asks to return
+	goodSince  time.Duration
+}
+
+var noState = new(state.State)
+
+// clock is the monotonic clock, and the time for which it may have stood still.
+func (m *member) clock() time.Duration         { return m.now + m.jumped }
+func (m *member) reached(t time.Duration) bool { return m.due(t - m.jumped) }
+func (m *member) leased() bool                 { return m.leaseEnd > 0 }
+
+// served reports whether this member has a lease, and need not repeat its renewals.
+func (m *member) served() bool { return m.leased() && m.tries < 2 }
+
+func (m *member) newest() *state.State {
+	if len(m.views) == 0 {
+		return noState
+	}
+	return m.views[len(m.views)-1]
+}
+
+func (m *member) reset() {
+	m.standing = standing{}
+	for key, h := range m.holds {
+		m.revoke(key, h)
+		h.view = 0
+	}
+}
+
+func (m *member) run() {
+	if m.expire(); m.epoch > 0 && m.reached(m.renewAt) {
+		m.renew()
+		m.reached(m.renewAt)
+	}
+}
+
+// renew asks for a lease. Every second try goes through another voter, so that one bad link expels nobody.
+func (m *member) renew() {
+	to := m.coordinator
+	if to == "" || m.tries%2 == 1 {
+		others := slices.DeleteFunc(slices.Clone(m.outline.Seats), func(s state.Seat) bool { return s.Name == to || s.Name == m.self.Name })
+		if len(others) > 0 {
+			to = others[m.rand.IntN(len(others))].Name
+		}
+	}
+	if m.tries++; m.tries > 3 {
+		m.goodSince = m.clock()
+	}
+	if m.renewAt = m.clock() + m.outline.Lease/12; m.tries > 2 && m.leased() {
+		m.renewAt = m.clock() + m.outline.Lease/40
+	}
+	m.renewThrough(cmp.Or(to, m.self.Name))
+}
+
+// renewNow makes this step renew, straight with the coordinator.
+func (m *member) renewNow() { m.renewAt, m.tries = 0, 0 }
+
+func (m *member) renewThrough(to string) {
+	now, lease := m.clock(), m.outline.Lease
+	r := &wire.Message{Kind: wire.Renew, Boot: m.self.Boot, Sent: now, Rev: m.newest().Rev, Acked: m.acked(), Age: min(now-m.answered, 2*lease)}
+	if m.record == nil {
+		r.Member = new(m.self)
+		r.Set(wire.Ready, r.Rev > 0 && len(m.holds) == 0 && m.tries <= 3 && now-m.goodSince >= m.probation)
+	}
+	r.Set(wire.Leaving, m.resigned())
+	r.Set(wire.Unfit, m.writeErr != nil || m.record != nil && m.record.Disk != m.self.Disk)
+	r.Set(wire.Retry, m.tries > 1)
+	r.Set(wire.Urgent, m.record != nil && m.leaseEnd-now < lease/2 || r.Age > lease)
+	m.send(to, r)
+}
+
+func (m *member) handleAnswer(a *wire.Message) {
+	m.coordinator = a.From
+	before := m.newest()
+	if a.State != nil && a.State.Rev > before.Rev && a.State.Number >= before.Number {
+		m.install(a.State, &state.Change{})
+	}
+	for _, c := range a.Changes {
+		if s := m.newest(); s != noState && c.Rev == s.Rev+1 {
+			m.install(s.Apply(c), c)
+		}
+	}
+	m.settled = max(m.settled, a.Settled)
+	for len(m.views) > maxViews || len(m.views) > 1 && m.views[0].Number < m.settled {
+		m.views = slices.Clone(m.views[1:])
+	}
+	if a.Sent > m.expelledAt && a.Sent <= m.clock() {
+		m.handleGrant(a)
+	}
+	if m.newest() != before || a.Has(wire.Call) {
+		m.renewThrough(cmp.Or(a.Via, a.From))
+		m.renewAt = min(m.renewAt, m.clock()+m.outline.Lease/12)
+	}
+}
+
+// handleGrant takes the answer to a renewal. The lease counts from the sending, so a late answer cannot lengthen it.
+func (m *member) handleGrant(a *wire.Message) {
+	pause := m.outline.Lease / 12
+	if end := a.Sent + short(min(a.Lease, m.newest().Lease)); end > m.clock() && m.record != nil && !m.resigned() {
+		m.leaseEnd, pause = max(m.leaseEnd, end), m.outline.Lease/4
+	} else if a.Sent-m.answered > m.outline.Lease {
+		pause = 0 // only the next renewal shows the coordinator a path in both directions
+	}
+	if a.Sent >= m.answered {
+		m.answered, m.tries, m.renewAt = a.Sent, 0, a.Sent+pause
+	}
+}
+
+// install makes s the newest State.
+func (m *member) install(s *state.State, c *state.Change) {
+	old, was := m.newest(), m.record
+	switch {
+	case old == noState || s.Number > old.Number+1:
+		m.views = []*state.State{s}
+	case s.Number == old.Number:
+		m.views = append(slices.Clone(m.views[:len(m.views)-1]), s)
+	default:
+		m.views = append(slices.Clip(m.views), s)
+	}
+	m.remember(&s.Outline)
+	if s.Number == old.Number {
+		return
+	}
+	m.note(Note{Kind: NewView, Change: m.describe(old, s, c)})
+	m.leaseEnd = min(m.leaseEnd, m.clock()+short(s.Lease)) // the setting may have become shorter
+	if m.record = s.Find(m.self.Boot); was != nil && m.record == nil {
+		if m.probation = s.Lease; m.clock()-m.expelledAt < relapse {
+			m.probation *= 10
+		}
+		m.expelledAt, m.goodSince, m.leaseEnd = m.clock(), m.clock(), min(m.leaseEnd, m.clock())
+	}
+	m.review()
+}

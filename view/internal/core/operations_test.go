@@ -1,0 +1,226 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+)
+
+func (w *world) leaveAndWait(hosts ...*host) {
+	w.t.Helper()
+	hosts = slices.Clone(hosts)
+	w.leave(hosts...)
+	w.within(second, "Leave returns", func() bool { return !slices.ContainsFunc(hosts, func(h *host) bool { return !h.dead }) })
+}
+
+func (w *world) says(h *host, why string) {
+	w.t.Helper()
+	if got := h.Status().NoLease; !strings.Contains(got, why) {
+		w.t.Errorf("%s says %q, want %q", h.name, got, why)
+	}
+}
+
+func TestRollingRestartWithNewNames(t *testing.T) {
+	for _, n := range []int{2, 3, 32} {
+		seeds(t, fmt.Sprint(n), 20, func(t *testing.T, seed int) {
+			w := newWorld(t, seed, n).boot(n)
+			for i, old := range w.pick(isAny, n) {
+				steps := []func(){func() { w.start(n + i) }, func() { w.leaveAndWait(old) }}
+				for j := range steps { // half of the deployments start the new process first
+					steps[(j+seed)%2]()
+					w.within(2*second, "one view", w.whole)
+				}
+			}
+			if w.leaders > 1+2 || w.notes[Lapsed] > 0 {
+				t.Errorf("%d new leaders, %d lapses", w.leaders-1, w.notes[Lapsed])
+			}
+		})
+	}
+}
+
+func TestNineShrinkToOneAndNone(t *testing.T) {
+	for _, atOnce := range []int{1, 8, 9} {
+		seeds(t, fmt.Sprint(atOnce), 50, func(t *testing.T, seed int) {
+			w := newWorld(t, seed, 9).boot(9)
+			for len(w.hosts) > 0 {
+				w.leaveAndWait(w.pick(isAny, atOnce)...)
+				if w.sleep(2 * lease); !w.whole() || w.notes[Lapsed] > 0 {
+					t.Fatalf("%d lapses\n%s", w.notes[Lapsed], w.dump())
+				}
+			}
+		})
+	}
+}
+
+// The checker holds the tokens to rising.
+func TestMajorityRestartsWithoutAnOperator(t *testing.T) {
+	for _, durable := range []bool{false, true} {
+		for _, killed := range []int{2, 3} {
+			seeds(t, fmt.Sprint(killed, durable), 50, func(t *testing.T, seed int) {
+				w := newWorld(t, seed, 3)
+				w.conf.Durable = durable
+				epoch := w.boot(3).hosts[0].epoch
+				w.kill(w.pick(isAny, killed)...)
+				w.sleep(time.Duration(seed%2) * w.upTo(5*second))
+				w.startAll(3)
+				if w.within(4500*ms, "holders", w.whole); durable != (w.hosts[0].epoch == epoch) {
+					t.Error("the epoch must stay exactly if the files do")
+				}
+			})
+		}
+	}
+}
+
+func TestFoundRepairsALostMajority(t *testing.T) {
+	seeds(t, "", 20, func(t *testing.T, seed int) {
+		w := newWorld(t, seed, 3).boot(8)
+		w.kill(w.pick(isVoter, 3)...)
+		if w.sleep(time.Minute); len(w.where(isLeased)) > 0 {
+			t.Fatal("a lease without an operator")
+		}
+		h := w.pick(isAny, 1)[0]
+		w.says(h, "call Found")
+		w.step(h, func() { h.Found() })
+		w.within(4500*ms, "holders", w.whole)
+	})
+}
+
+func TestFoundRefusesBesideALease(t *testing.T) {
+	w := newWorld(t, 1, 8).boot(8)
+	h := w.where(isPlain)[0]
+	for _, voter := range w.where(isVoter) {
+		w.cuts[[2]string{h.name, voter.name}] = true
+	}
+	for range 2 { // with a lease of its own, and without
+		var founding *Founding
+		w.step(h, func() { founding = h.Found() })
+		if w.sleep(2 * lease); !founding.Done || founding.Holder == "" || w.notes[EpochFounded] != 1 {
+			t.Errorf("%+v", founding)
+		}
+	}
+}
+
+func TestOnlyFoundBeginsWithExpectZero(t *testing.T) {
+	w := newWorld(t, 1, 0)
+	w.startAll(3)
+	w.sleep(time.Minute)
+	h := w.hosts[1]
+	w.says(h, "only Found")
+	w.step(h, func() { h.Found() })
+	w.within(4500*ms, "holders", w.whole)
+}
+
+func TestIslandsBecomeOneGroup(t *testing.T) {
+	seeds(t, "", 50, func(t *testing.T, seed int) {
+		w := newWorld(t, seed, 3)
+		w.startAll(6)
+		island := w.pick(isAny, 3)
+		w.partition(island)
+		if w.sleep(10*second + w.upTo(second)); !holding(island) || w.breaches[twoEpochs] == 0 {
+			t.Fatalf("no two groups\n%s", w.dump())
+		}
+		w.heal()
+		if w.within(2*lease, "one group", w.whole); w.notes[EpochsMet] == 0 || w.hosts[0].Status().Exposed == "" {
+			t.Error("nobody is told")
+		}
+	})
+}
+
+// One member remembers a committee whose voters all come back empty on its side. But the group has moved on.
+func TestMemoryOfALargerGroupPreventsAFounding(t *testing.T) {
+	w := newWorld(t, 1, 3).boot(9)
+	witness, voters := w.where(isPlain)[0], w.where(isVoter)
+	w.partition([]*host{witness})
+	for _, h := range voters {
+		w.kill(h)
+		w.sleep(2 * lease)
+	}
+	rest := without(w.hosts, witness)
+	w.partition(rest)
+	w.startAll(9)
+	if w.sleep(time.Minute); w.notes[EpochFounded] != 1 || !holding(rest) {
+		t.Fatal(w.dump())
+	}
+}
+
+func TestEpochFarAheadIsRefused(t *testing.T) {
+	w := newWorld(t, 1, 1)
+	w.start(0).wallOff = 25 * time.Hour
+	w.conf.Expect = 0
+	h := w.start(1)
+	if w.sleep(2 * lease); h.epoch != 0 || w.notes[EpochRefused] == 0 {
+		t.Error(w.dump())
+	}
+}
+
+func TestSettingsChangeWhenAllAgree(t *testing.T) {
+	for _, to := range []state.Settings{{Lease: 600 * ms, Voters: 3}, {Lease: 20 * second, Voters: 7}} {
+		w := newWorld(t, 1, 8).boot(8)
+		w.conf.Settings = to
+		for i := range 7 {
+			w.leaveAndWait(w.hosts[i])
+			w.start(i)
+			w.within(10*second, "one view", w.whole)
+		}
+		if got := w.hosts[0].Lease(); got != lease {
+			t.Fatalf("the lease is %v while a member asks for the old one", got)
+		}
+		// The last one is expelled with its old lease, and the coordinator that knows of that lease dies.
+		last := w.hosts[7]
+		w.partition([]*host{last})
+		w.falseDeath(last)
+		w.within(lease, "the new setting", func() bool { return w.hosts[0].Lease() == to.Lease })
+		w.sleep(50 * ms)
+		w.kill(without(w.where(isCoordinator), last)...)
+		w.sleep(time.Minute)
+		w.kill(last)
+		w.heal()
+		w.startAll(8)
+		if w.sleep(time.Minute); !w.whole() || len(w.where(isVoter)) != to.Voters || w.notes[Lapsed] != 1 {
+			t.Errorf("%d lapses\n%s", w.notes[Lapsed], w.dump())
+		}
+	}
+}
+
+func TestVoterWithAFullDiskIsReplaced(t *testing.T) {
+	for _, is := range []func(*host) bool{isFollower, isCoordinator} {
+		w := newWorld(t, 1, 7)
+		w.conf.Durable = true
+		h := w.boot(7).where(is)[0]
+		h.diskFull = true
+		w.start(7)
+		if w.sleep(2 * lease); !w.whole() || isVoter(h) || len(w.where(isVoter)) != 5 || h.Status().StoreError == "" || w.notes[Lapsed] > 0 {
+			t.Fatal(w.dump())
+		}
+		h.diskFull = false
+		w.within(lease+second, "a write", func() bool { return h.Status().StoreError == "" })
+	}
+}
+
+func TestRestoredFileCostsTheSeat(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	w.conf.Durable = true
+	backup := w.boot(3).files[name(2)]
+	w.start(3)
+	w.sleep(lease)
+	w.silence(w.hosts[2])
+	w.files[name(2)], w.strict = backup, false
+	h := w.start(2)
+	disk := h.self.Disk
+	if w.sleep(3 * lease); w.notes[RaftFailed] != 1 || len(w.breaches) != 1 || h.outline.Seated(disk) || !w.whole() {
+		t.Errorf("%v\n%s", w.breaches, w.dump())
+	}
+}
+
+func TestSuspendEndsTheLease(t *testing.T) {
+	w := newWorld(t, 1, 3).boot(3)
+	h := w.where(isLeader)[0]
+	w.suspend(h, time.Minute)
+	if w.sleep(time.Minute + ms); w.acts(h, state.Leadership) || w.leaders != 2 {
+		t.Error(w.dump())
+	}
+}

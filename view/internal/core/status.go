@@ -1,0 +1,141 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/status/viewstatus"
+	"github.com/swimguard/memberlist/view/internal/state"
+)
+
+// Note is something for the log and the metrics.
+type Note struct {
+	Kind   NoteKind
+	Epoch  uint64
+	Name   string
+	Err    error
+	Took   time.Duration
+	Change viewstatus.Change
+}
+
+// NoteKind says what has happened, and which fields of a Note are set.
+type NoteKind int
+
+// The kinds.
+const (
+	NewView      NoteKind = iota // Change
+	Settled                      // Took
+	Lapsed                       // the lease has ended
+	Elected                      // this member has become the coordinator
+	EpochFounded                 // Epoch
+	EpochJoined                  // Epoch, Name
+	EpochsMet                    // Epoch, Name: that epoch was running beside this member's
+	EpochRefused                 // Epoch, Name
+	Wrote                        // Err; nil after the first write that succeeds again
+	RaftFailed                   // Err
+)
+
+// Notes returns what has happened since the last call, and how many messages were dropped.
+func (c *Core) Notes() (notes []Note, dropped int) {
+	notes, dropped, c.notes, c.dropped = c.notes, c.dropped, nil, 0
+	return notes, dropped
+}
+
+func (m *member) describe(old, s *state.State, c *state.Change) viewstatus.Change {
+	d := viewstatus.Change{Time: time.Unix(0, int64(m.wall)), Epoch: m.epoch, Number: s.Number, Leader: s.LeaderName(), Joined: state.Names(c.Joined)}
+	for _, gone := range old.Members {
+		if gone.In(c.Failed) {
+			d.Failed = append(d.Failed, gone.Name)
+		} else if gone.In(c.Left) {
+			d.Left = append(d.Left, gone.Name)
+		}
+	}
+	return d
+}
+
+// Status returns all but the field Changes.
+func (c *Core) Status() viewstatus.Status {
+	m, s := &c.member, c.member.newest()
+	status := viewstatus.Status{
+		Name: c.self.Name, Role: c.role(), Epoch: c.epoch, Number: s.Number, Members: len(s.Members), Leader: s.LeaderName(),
+		Lease: c.outline.Lease, LeaseLeft: max(0, m.leaseEnd-m.clock()), Exposed: c.exposed(),
+	}
+	answered := m.clock()-m.answered < c.outline.Lease/2
+	var missing []string
+	for _, seat := range c.outline.Seats {
+		inReach := c.inSight(seat.Name) && !c.founder.emptied(seat) && (seat.Name != c.self.Name || seat.Disk == c.self.Disk)
+		if m.leased() {
+			inReach = slices.ContainsFunc(s.Members, func(m *state.Member) bool { return m.Disk == seat.Disk })
+		}
+		if !inReach {
+			missing = append(missing, seat.Name)
+		}
+		status.Voters = append(status.Voters, viewstatus.Voter{Name: seat.Name, Zone: seat.Zone, InReach: inReach, Coordinator: answered && seat.Name == m.coordinator})
+	}
+	if status.Spare = (len(status.Voters)-1)/2 - len(missing); !m.leased() {
+		status.NoLease = c.whyNoLease(answered, status.Spare, missing)
+	}
+	if c.writeErr != nil {
+		status.StoreError = c.writeErr.Error()
+	}
+	return status
+}
+
+func (c *Core) role() viewstatus.Role {
+	switch {
+	case c.member.record == nil:
+		return viewstatus.RoleOutside
+	case c.voter != nil && c.voter.coordinator != nil:
+		return viewstatus.RoleCoordinator
+	case c.outline.Seated(c.self.Disk):
+		return viewstatus.RoleVoter
+	}
+	return viewstatus.RoleMember
+}
+
+func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
+	m, expect := &c.member, c.founder.expect
+	switch {
+	case m.leaving:
+		return "this member has left the group"
+	case c.epoch == 0 && expect == 0:
+		return "no group is in sight, and with Expect 0 only Found begins one"
+	case c.epoch == 0 && len(c.peers) < expect:
+		return fmt.Sprintf("no group is in sight, and only %d of the %d members that Expect needs to found one", len(c.peers), expect)
+	case c.epoch == 0:
+		return fmt.Sprintf("%q founds the group once all members in sight report to it, and the highest Expect among them is met", c.peers[0])
+	case !answered && spare < 0:
+		return fmt.Sprintf("the voters %q are out of reach or have lost their state, and the others are no majority; if they are gone for good, call Found", missing)
+	case !answered:
+		return "no coordinator answers: this member is cut off, or the voters have no majority"
+	case m.newest() == noState:
+		return "the list of members has not arrived; a long one needs a stream (TCP) from the coordinator"
+	case m.newest().Number == 0:
+		return fmt.Sprintf("the first view waits for %d members", c.outline.Size)
+	case len(m.holds) > 0:
+		return "a function of Lead or Own has not returned, although its context has ended"
+	case m.record == nil && m.clock()-m.goodSince < m.probation:
+		return fmt.Sprintf("this member was expelled, and returns once its renewals have been answered for %v", m.probation)
+	case m.record == nil && slices.ContainsFunc(m.newest().Members, func(other *state.Member) bool { return other.Name == c.self.Name }):
+		return "another process has this name in the view"
+	}
+	return "this member waits for its place in the view"
+}
+
+// exposed returns Status.Exposed.
+func (c *Core) exposed() string {
+	members, expect := len(c.member.newest().Members), c.founder.expect
+	if !c.member.leased() {
+		members = max(members, len(c.peers))
+	}
+	if expect == 0 || members <= expect {
+		return ""
+	}
+	who := "that start or restart"
+	if c.self.Durable {
+		who = "that start with an empty Dir"
+	}
+	return fmt.Sprintf("Expect is %d, but %d members run: any %d %s while they are cut off from the others found a second group; "+
+		"set Expect to the number of members, or to 0 once the group runs", expect, members, expect, who)
+}

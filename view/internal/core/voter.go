@@ -1,0 +1,193 @@
+package core
+
+import (
+	"io"
+	"log"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+	"github.com/swimguard/memberlist/view/internal/wire"
+)
+
+// maxStrangers has room for a few committees.
+const maxStrangers = 4 * state.MaxVoters
+
+// voter runs Raft for one seat. Only Raft's leader ticks. The others time their elections here, because Raft
+// would draw its timeouts from a source that no test can repeat, and would not know of memberlist's verdicts.
+type voter struct {
+	*node
+	seat        uint64
+	raft        *raft.RawNode
+	log         *raftLog
+	strangers   []state.Seat // senders that the log does not show yet, or any more
+	coordinator *coordinator // while this voter is that
+	reads       uint64       // numbers the calls of ReadIndex
+
+	tickAt  time.Duration
+	electAt time.Duration // with a leader, when to give it up; without one, when to campaign
+}
+
+var silent = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
+
+func newVoter(n *node, seat uint64, l *raftLog) *voter {
+	v := &voter{node: n, seat: seat, log: l}
+	v.raft = must(raft.NewRawNode(&raft.Config{
+		ID: seat, Storage: l, Applied: l.applied, Logger: silent,
+		ElectionTick: 5, HeartbeatTick: 4, MaxSizePerMsg: 1000, MaxInflightMsgs: 16,
+		PreVote: true, CheckQuorum: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
+	}))
+	v.electInTurn()
+	return v
+}
+
+func (v *voter) state() *state.State { return v.log.machine.State }
+
+// address returns the holder of a seat, or no name.
+func (v *voter) address(id uint64) state.Seat {
+	for _, seats := range [][]state.Seat{v.state().Seats, v.state().Outgoing, v.strangers} {
+		if i := slices.IndexFunc(seats, func(s state.Seat) bool { return s.ID == id }); i >= 0 {
+			return seats[i]
+		}
+	}
+	return state.Seat{}
+}
+
+func (v *voter) leader() string { return v.address(v.raft.BasicStatus().Lead).Name }
+
+func (v *voter) handleRenew(m *wire.Message) {
+	if v.coordinator != nil {
+		v.coordinator.handleRenew(m)
+	} else if to := v.leader(); m.Via == "" && to != "" {
+		m.Via = v.self.Name
+		v.forward(to, m)
+	}
+}
+
+// decodeRaft returns nil for what voters do not send each other.
+func decodeRaft(b []byte) *pb.Message {
+	r := new(pb.Message)
+	if proto.Unmarshal(b, r) != nil || r.GetTerm() == 0 || r.GetFrom() == 0 || r.GetTo() == 0 || r.GetTo() > 1<<32 {
+		return nil
+	}
+	switch r.GetType() {
+	case pb.MsgApp, pb.MsgAppResp, pb.MsgSnap, pb.MsgHeartbeat, pb.MsgHeartbeatResp,
+		pb.MsgPreVote, pb.MsgPreVoteResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgTimeoutNow:
+		return r
+	}
+	return nil
+}
+
+func (v *voter) handleRaft(r *pb.Message, from state.Seat) {
+	if r.GetTo() != v.seat {
+		return
+	}
+	if v.address(from.ID).Name == "" {
+		v.strangers = append(v.strangers[max(0, len(v.strangers)+1-maxStrangers):], from)
+	}
+	term := v.raft.BasicStatus().GetTerm()
+	v.raft.Step(r) // refuses answers of voters that have lost their seats
+	kind := r.GetType()
+	if now := v.raft.BasicStatus(); now.Lead == from.ID && (kind == pb.MsgHeartbeat || kind == pb.MsgApp || kind == pb.MsgSnap) {
+		v.electAt = v.now + v.outline.Lease/5
+	} else if now.GetTerm() > term {
+		v.electLater()
+	}
+	v.drain()
+}
+
+// electInTurn gives the leader up. The voters campaign one after the other, so that they do not split the vote.
+func (v *voter) electInTurn() {
+	v.raft.ForgetLeader()
+	rank := count(v.state().Seats, func(s state.Seat) bool { return s.ID < v.seat && v.inSight(s.Name) })
+	v.electAt = v.now + time.Duration(1+2*rank)*v.outline.Lease/180
+}
+
+func (v *voter) electLater() {
+	wait := v.outline.Lease / 5
+	v.electAt = v.now + wait + time.Duration(v.rand.Int64N(int64(wait)))
+}
+
+func (v *voter) peersChanged(before []string) {
+	if slices.Equal(before, v.peers) {
+		return
+	}
+	gone := func(name string) bool {
+		_, was := slices.BinarySearch(before, name)
+		return was && !v.inSight(name)
+	}
+	returned := func(s state.Seat) bool { return v.inSight(s.Name) && !slices.Contains(before, s.Name) }
+	if v.coordinator != nil {
+		v.coordinator.accuse(func(p *process) bool { return gone(p.name) })
+	} else if leader := v.leader(); gone(leader) || leader == "" && slices.ContainsFunc(v.state().Seats, returned) {
+		v.electInTurn()
+	}
+}
+
+// run does what is due. A former voter with a lease only answers, because the committee works without it.
+func (v *voter) run(leased bool) {
+	switch status := v.raft.BasicStatus(); {
+	case status.RaftState == raft.StateLeader:
+		if v.every(&v.tickAt, v.outline.Lease/20) {
+			v.raft.Tick()
+			v.electLater()
+		}
+	case leased && !v.outline.Seated(v.self.Disk) || !v.due(v.electAt):
+	case status.Lead != raft.None:
+		v.electInTurn()
+	default:
+		v.raft.Campaign()
+		v.electLater()
+	}
+	if v.drain(); v.coordinator != nil {
+		v.coordinator.run()
+		v.drain()
+	}
+	if v.due(v.electAt); v.coordinator != nil {
+		v.due(v.coordinator.runAt)
+	}
+}
+
+// drain carries out what Raft has decided. Raft counts its log as written from here on, which is safe because
+// no message leaves before the write.
+func (v *voter) drain() {
+	for v.takeOffice(); v.raft.HasReady(); v.takeOffice() {
+		ready := v.raft.Ready()
+		v.dirty = v.log.save(ready.Snapshot, ready.Entries, ready.HardState) || v.dirty
+		for _, m := range ready.Messages {
+			to := v.address(m.GetTo())
+			v.send(to.Name, &wire.Message{Kind: wire.Raft, Disk: v.self.Disk, ToDisk: to.Disk, Raft: must(proto.Marshal(m))})
+		}
+		for _, e := range ready.CommittedEntries {
+			before := v.state()
+			if v.log.apply(e, v.raft); v.coordinator != nil {
+				v.coordinator.applied(before)
+			}
+		}
+		v.raft.Advance(ready)
+		for _, m := range ready.Messages {
+			if m.GetType() == pb.MsgSnap {
+				v.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFinish) // Raft sends it again if it was lost
+			}
+		}
+		for _, read := range ready.ReadStates {
+			if v.coordinator != nil {
+				v.coordinator.confirmed(read)
+			}
+		}
+	}
+}
+
+// takeOffice makes Raft's leader the coordinator, once it has applied all that earlier leaders have decided.
+func (v *voter) takeOffice() {
+	status := v.raft.BasicStatus()
+	if status.RaftState != raft.StateLeader || v.log.appliedTerm != status.GetTerm() {
+		v.coordinator = nil
+	} else if v.coordinator == nil {
+		v.coordinator = newCoordinator(v.node, v.raft, v.log, &v.reads)
+	}
+}

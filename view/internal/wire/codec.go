@@ -1,0 +1,124 @@
+// Package wire has the messages and the stored state of a group as bytes. A later release may append fields to
+// a message or to the file, because the decoder ignores what follows the fields that it knows.
+package wire
+
+import (
+	"encoding/binary"
+	"errors"
+	"time"
+)
+
+// MaxSize bounds the bytes of a message and of the file.
+const MaxSize = 32 << 20
+
+// The errors of the decoders.
+var (
+	ErrDamaged = errors.New("is damaged")
+	ErrLater   = errors.New("is from a later release")
+)
+
+// codec reads or writes, so that one function describes both directions of a format. Writing changes no value.
+type codec struct {
+	b            []byte
+	reading, bad bool
+}
+
+func encode[T any](head []byte, format func(*codec, *T), v *T) []byte {
+	c := codec{b: head}
+	format(&c, v)
+	return c.b
+}
+
+func decode[T any](b []byte, format func(*codec, *T)) (*T, error) {
+	c, v := codec{b: b, reading: true}, new(T)
+	c.require(len(b) <= MaxSize)
+	if format(&c, v); c.bad {
+		return nil, ErrDamaged
+	}
+	return v, nil
+}
+
+// require ends the reading unless ok. It reports whether the caller should store what it has read.
+func (c *codec) require(ok bool) bool {
+	if c.reading && !ok {
+		c.bad, c.b = true, nil
+	}
+	return c.reading && !c.bad
+}
+
+// number is a varint up to limit.
+func number[T ~int | ~int64 | ~uint8 | ~uint64](c *codec, v *T, limit T) {
+	if !c.reading {
+		c.b = binary.AppendUvarint(c.b, uint64(*v))
+	} else if x, n := binary.Uvarint(c.b); c.require(n > 0 && x <= uint64(limit)) {
+		*v, c.b = T(x), c.b[n:]
+	}
+}
+
+// counter has a bound that keeps sums of counters from overflowing.
+func (c *codec) counter(v *uint64) { number(c, v, 1<<60) }
+
+// id is a random number, in eight bytes.
+func (c *codec) id(v *uint64) {
+	if !c.reading {
+		c.b = binary.BigEndian.AppendUint64(c.b, *v)
+	} else if c.require(len(c.b) >= 8) {
+		*v, c.b = binary.BigEndian.Uint64(c.b), c.b[8:]
+	}
+}
+
+func (c *codec) boolean(v *bool) {
+	var n uint8
+	if *v {
+		n = 1
+	}
+	if number(c, &n, 1); c.reading {
+		*v = n == 1
+	}
+}
+
+// millis rounds down, which only shortens a lease.
+func (c *codec) millis(d *time.Duration, limit time.Duration) {
+	n := d.Milliseconds()
+	if number(c, &n, limit.Milliseconds()); c.reading {
+		*d = time.Duration(n) * time.Millisecond
+	}
+}
+
+func text[T string | []byte](c *codec, s *T, limit int) {
+	n := len(*s)
+	if number(c, &n, limit); !c.reading {
+		c.b = append(c.b, *s...)
+	} else if c.require(n <= len(c.b)) {
+		*s, c.b = T(c.b[:n:n]), c.b[n:]
+	}
+}
+
+// list grows as it reads, so a false count allocates nothing.
+func list[T any](c *codec, s *[]T, limit int, format func(*codec, *T)) {
+	n := len(*s)
+	number(c, &n, limit)
+	for i := 0; i < n && !c.bad; i++ {
+		if c.reading {
+			*s = append(*s, *new(T))
+		}
+		format(c, &(*s)[i])
+	}
+}
+
+// pointer returns the format of a pointer that is never nil.
+func pointer[T any](format func(*codec, *T)) func(*codec, **T) {
+	return func(c *codec, p **T) {
+		if c.reading {
+			*p = new(T)
+		}
+		format(c, *p)
+	}
+}
+
+func optional[T any](c *codec, p **T, format func(*codec, *T)) {
+	present := *p != nil
+	if c.boolean(&present); present {
+		pointer(format)(c, p)
+	}
+}

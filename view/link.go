@@ -1,0 +1,106 @@
+package view
+
+import (
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/view/internal/core"
+	"github.com/swimguard/memberlist/view/internal/disk"
+	"github.com/swimguard/memberlist/view/internal/wire"
+)
+
+// link connects the core with memberlist and with the disk.
+type link struct {
+	driver  *driver
+	name    string
+	list    *memberlist.Memberlist
+	channel *memberlist.Channel
+	dir     *disk.Dir // nil without Config.Dir
+	dropped *atomic.Int64
+	news    signal // the members of list have changed
+}
+
+func (l *link) receive(b []byte) {
+	if m, err := wire.Decode(b); err != nil {
+		l.dropped.Add(1)
+	} else {
+		l.driver.step(func(c *core.Core) { c.Handle(m) })
+	}
+}
+
+// sendLoop writes the file, and then sends the messages that rely on it.
+func (l *link) sendLoop() {
+	for l.driver.sleep(l.driver.toSend, nil) {
+		var file *wire.File
+		var messages []core.Outgoing
+		l.driver.step(func(c *core.Core) { file, messages = c.Take() })
+		if file != nil {
+			err := l.dir.Write(file)
+			if l.driver.step(func(c *core.Core) { c.Wrote(err) }); err != nil {
+				continue
+			}
+		}
+		var own [][]byte // come last, because they can let Leave return
+		for _, out := range messages {
+			if b := out.Message.Encode(); out.To == l.name {
+				own = append(own, b)
+			} else {
+				l.channel.Send(&memberlist.Node{Name: out.To}, b) // an error is a lost message, which the core repeats
+			}
+		}
+		for _, b := range own {
+			l.receive(b)
+		}
+	}
+}
+
+// eventLoop wakes peerLoop, and stops the group with its Memberlist.
+func (l *link) eventLoop() {
+	for l.driver.ctx.Err() == nil {
+		_, events := l.list.Subscribe(l.driver.ctx)
+		for _, err := range events {
+			if l.news.raise(); errors.Is(err, memberlist.ErrShutdown) {
+				l.driver.stop()
+			}
+		}
+	}
+}
+
+// peerLoop also looks without an event, because a member that opens or closes its channel causes none.
+func (l *link) peerLoop() {
+	for {
+		lease := l.findPeers()
+		if !l.driver.sleep(nil, time.After(lease/300)) || !l.driver.sleep(l.news, time.After(lease/10)) {
+			return
+		}
+	}
+}
+
+func (l *link) findPeers() (lease time.Duration) {
+	var needed bool
+	if l.driver.step(func(c *core.Core) { lease, needed = c.Lease(), c.NeedsPeers() }); !needed {
+		return lease
+	}
+	names := []string{l.name}
+	for _, n := range l.list.Members() {
+		if n.Name != l.name && l.channel.Reaches(n.Name) {
+			names = append(names, n.Name)
+		}
+	}
+	slices.Sort(names)
+	l.driver.step(func(c *core.Core) { c.SetPeers(names) })
+	return lease
+}
+
+func (l *link) close() (err error) {
+	if l.channel != nil {
+		err = l.channel.Close()
+	}
+	if l.dir != nil {
+		err = errors.Join(err, l.dir.Close())
+	}
+	return err
+}

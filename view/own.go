@@ -1,0 +1,85 @@
+package view
+
+import (
+	"context"
+	"errors"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/view/internal/core"
+	"github.com/swimguard/memberlist/view/internal/state"
+)
+
+// Leadership is the key that the leader owns: the empty one.
+const Leadership = state.Leadership
+
+// Owns reports whether this member, and no other, holds the key at this instant. The token is that of the newest
+// view, and may be above that of a running function of Own: give a store only one of the two.
+// Owns takes no lock and allocates nothing.
+func (g *Group) Owns(key string) (token uint64, ok bool) {
+	return g.driver.rights.Load().Holds(key, g.driver.now())
+}
+
+// Lead is Own for the [Leadership]. The leader stays while it is in the view.
+func (g *Group) Lead(ctx context.Context, f func(ctx context.Context, token uint64) error) error {
+	return g.Own(ctx, Leadership, f)
+}
+
+// Own calls f each time this member gains the key, with a token above those of all earlier holders. Every member must
+// call it, because the view chooses the owner without asking. So call Leave when Own has returned.
+//
+// The context of f ends when a view takes the key away, or a tenth of a lease before the lease ends. f must then return
+// at once: the next holder waits for that, but only until the lease ends. A member whose f does not return is expelled.
+//
+// Own returns the error of f, unless that is the error or the cause of f's ended context. If f returns nil early, the member keeps
+// the key. Own also returns when ctx ends, and after Leave and Shutdown. Calls for the same key take turns.
+func (g *Group) Own(ctx context.Context, key string, f func(ctx context.Context, token uint64) error) error {
+	for {
+		if err := g.ownOnce(ctx, key, f); err != nil {
+			return err
+		}
+	}
+}
+
+// job is one call of a function of Own.
+type job struct {
+	cancel context.CancelCauseFunc
+	done   chan struct{}
+}
+
+func (g *Group) ownOnce(ctx context.Context, key string, f func(context.Context, uint64) error) error {
+	held, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	d, mine := g.driver, &job{cancel, make(chan struct{})}
+	defer close(mine.done)
+	var running *job
+	var token uint64
+	err := d.await(ctx, func(c *core.Core) (ok bool) {
+		if token, ok = c.Acquire(key); ok {
+			d.jobs[key] = mine
+		}
+		running = d.jobs[key]
+		return running != nil || c.Progress().Leaving
+	})
+	switch {
+	case err != nil:
+		return err
+	case running == nil:
+		return memberlist.ErrLeft
+	case running != mine:
+		select {
+		case <-running.done:
+		case <-ctx.Done():
+		case <-d.ctx.Done():
+		}
+		return nil
+	}
+	defer d.step(func(c *core.Core) {
+		c.Release(key)
+		delete(d.jobs, key)
+	})
+	if err := f(held, token); err != nil && !errors.Is(err, held.Err()) && !errors.Is(err, context.Cause(held)) {
+		return err
+	}
+	<-held.Done()
+	return nil
+}

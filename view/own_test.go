@@ -1,0 +1,158 @@
+package view_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/view"
+)
+
+func TestLeaderThatIsCutOffStopsBeforeTheNextBegins(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.boot(3)
+		turns, results := c.own(view.Leadership, c.members...)
+		first := next(c, turns)
+		c.network.Partition([]string{first.name})
+		next(c, first.ctx.Done())
+		if left := first.Status().LeaseLeft; left != lease/10 || context.Cause(first.ctx) != view.ErrLost || len(turns) > 0 {
+			c.Errorf("cancelled %v before the lease ends, with %v", left, context.Cause(first.ctx))
+		}
+		first.result <- fmt.Errorf("work: %w", first.ctx.Err())
+		if second := next(c, turns); second.token <= first.token || c.holder(view.Leadership) != second.member || len(results) > 0 {
+			c.Errorf("tokens %d and %d; %d calls of Own have ended", first.token, second.token, len(results))
+		}
+	})
+}
+
+func TestLeaveWaitsForTheJobAndThenHandsOver(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.boot(3)
+		turns, results := c.own(view.Leadership, c.members...)
+		first, left := next(c, turns), make(chan error, 1)
+		go func() { left <- first.Leave(c.Context()) }()
+		if time.Sleep(lease + time.Second); first.ctx.Err() == nil || len(turns)+len(left) > 0 {
+			c.Fatal("the job is not cancelled, or not waited for")
+		}
+		first.result <- nil
+		returned := time.Now()
+		if took := next(c, turns).began.Sub(returned); took > 200*ms {
+			c.Errorf("the next leader begins after %v", took)
+		}
+		if c.check(next(c, left)); next(c, results) != memberlist.ErrLeft {
+			c.Error("Own does not return ErrLeft")
+		}
+	})
+}
+
+// keyOf returns a key that the first of these members owns in a view of all of them.
+func keyOf(names ...string) string {
+	for i := 0; ; i++ {
+		if key := fmt.Sprint(i); (&view.View{Members: names}).Owners(key, 1)[0] == names[0] {
+			return key
+		}
+	}
+}
+
+func TestKeyMovesWhenItsJobReturnsOrItsLeaseEnds(t *testing.T) {
+	for _, returns := range []bool{true, false} {
+		inBubble(t, 3, func(c *cluster) {
+			c.boot(3)
+			key := keyOf("new", "m0", "m1", "m2")
+			turns, _ := c.own(key, c.members...)
+			first := next(c, turns)
+			turns, _ = c.own(key, c.start("new"))
+			next(c, first.ctx.Done())
+			if time.Sleep(time.Second); len(turns) > 0 {
+				c.Fatal("two jobs run")
+			}
+			if returns {
+				first.result <- nil
+				c.within(20*ms, "the move", func() bool { return len(turns) > 0 && c.whole() })
+				return
+			}
+			if next(c, turns); first.Status().LeaseLeft > 0 {
+				c.Fatal("the key has moved within the lease")
+			}
+			if time.Sleep(time.Minute); slices.Contains(first.View().Members, first.name) || !c.logged("has not returned") {
+				c.Fatalf("%+v", first.Status())
+			}
+			first.result <- nil
+			c.within(lease, "the return", c.whole)
+		})
+	}
+}
+
+func TestJobThatOutlastsALapseCostsTheLeadership(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.boot(3)
+		turns, _ := c.own(view.Leadership, c.members...)
+		first := next(c, turns)
+		c.network.Partition([]string{"m0"}, []string{"m1"}) // no side can make a view
+		time.Sleep(lease)
+		if c.network.Heal(); next(c, turns).member == first.member || first.ctx.Err() == nil {
+			c.Error("the job runs twice")
+		}
+	})
+}
+
+func TestCallsForOneKeyTakeTurns(t *testing.T) {
+	inBubble(t, 1, func(c *cluster) {
+		m := c.start("only")
+		turns, results := c.own("key", m, m)
+		first, failure := next(c, turns), errors.New("failure")
+		if time.Sleep(lease); len(turns) > 0 {
+			c.Fatal("two jobs run")
+		}
+		if first.result <- failure; next(c, results) != failure {
+			c.Error("Own does not return the error")
+		}
+		next(c, turns).result <- nil
+		if time.Sleep(lease); len(turns)+len(results) > 0 {
+			c.Error("a job that is done is called again, or ends Own")
+		}
+		if m.list.Shutdown(); next(c, results) != memberlist.ErrShutdown || c.holder("key") != nil {
+			c.Error("the group outlives its Memberlist")
+		}
+	})
+}
+
+func TestOwnersNamesTheHolderAndItsHeir(t *testing.T) {
+	inBubble(t, 5, func(c *cluster) {
+		c.boot(5)
+		before := c.members[0].View()
+		victim := c.holder(view.Leadership)
+		c.kill(victim)
+		c.within(4500*ms, "holders", c.whole)
+		for i, key := 0, view.Leadership; i < 100; i, key = i+1, fmt.Sprint(i) {
+			owners := slices.DeleteFunc(before.Owners(key, 2), func(name string) bool { return name == victim.name })
+			if got := c.holder(key); got == nil || got.name != owners[0] || len(before.Owners(key, 99)) != 5 {
+				c.Errorf("%q: the holder is not the first of %v", key, owners)
+			}
+		}
+	})
+}
+
+// Two releases must agree on the owners.
+func TestOwnersNeverChange(t *testing.T) {
+	v := &view.View{Members: []string{"a", "b", "c", "d", "e", "f", "g", "h"}}
+	if got, want := fmt.Sprint(v.Owners("jobs", 8), v.Owners("ключ", 8)), "[f a e b d c g h] [b h g f a d c e]"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+	if (*view.View)(nil).Owners("a", 1) != nil || v.Owners("a", -1) != nil {
+		t.Error("owners from nowhere")
+	}
+}
+
+func TestOwnsAllocatesNothing(t *testing.T) {
+	inBubble(t, 1, func(c *cluster) {
+		c.boot(1)
+		if n := testing.AllocsPerRun(100, func() { c.members[0].Owns("key") }); n != 0 || c.holder("key") == nil {
+			c.Errorf("%v allocations", n)
+		}
+	})
+}

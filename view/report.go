@@ -1,0 +1,174 @@
+package view
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	metrics "github.com/hashicorp/go-metrics"
+
+	"github.com/swimguard/memberlist/status/viewstatus"
+	"github.com/swimguard/memberlist/view/internal/core"
+)
+
+const (
+	maxChanges     = 16 // in Status
+	maxLoggedNames = 10
+	repeatAfter    = time.Minute // of a line about a fault that lasts
+)
+
+// reporter turns the core's notes into log lines and metrics, on a goroutine of its own.
+type reporter struct {
+	driver  *driver
+	name    string
+	log     *slog.Logger
+	labels  []metrics.Label
+	dropped atomic.Int64
+	changes []viewstatus.Change // the driver's lock guards it
+
+	logged   map[string]time.Time // by the constant text of the line
+	leasedAt time.Time
+	exposed  bool
+}
+
+func newReporter(d *driver, name string, conf *Config) *reporter {
+	return &reporter{driver: d, name: name, log: cmp.Or(conf.Slog, slog.Default()).With("member", name),
+		labels: slices.Clip(slices.Clone(conf.MetricLabels)), logged: map[string]time.Time{}, leasedAt: time.Now()}
+}
+
+func (r *reporter) status() Status {
+	s := Status{Name: r.name, Role: viewstatus.RoleOutside, NoLease: "this member is shut down"}
+	r.driver.step(func(c *core.Core) {
+		s = c.Status()
+		s.Changes = slices.Clone(r.changes)
+	})
+	return s
+}
+
+func (r *reporter) started(expect int, encrypted bool) {
+	if !encrypted {
+		r.log.Warn("view: the cluster accepts messages without a key, so anybody who reaches the port can make a second leader; set a key and SealRequired")
+	}
+	if expect > 0 {
+		r.log.Info("view: started; no second group can begin while no more than Expect members run", "expect", expect)
+	}
+	// An alert sees the first increase of a counter only if the counter existed before.
+	r.count("changes", 0, "joined", "left", "failed")
+	r.count("epochs", 0, "founded", "joined", "met")
+	r.count("lapses", 0, "")
+	r.count("elections", 0, "")
+	r.report(r.status())
+}
+
+func (r *reporter) loop() {
+	for second := time.Tick(time.Second); r.driver.sleep(r.driver.toReport, second); {
+		var notes []core.Note
+		var dropped int
+		r.driver.step(func(c *core.Core) {
+			notes, dropped = c.Notes()
+			for _, n := range notes {
+				if n.Kind == core.NewView {
+					r.changes = append(r.changes[max(0, len(r.changes)+1-maxChanges):], n.Change)
+				}
+			}
+		})
+		for _, n := range notes {
+			r.note(n)
+		}
+		if dropped += int(r.dropped.Swap(0)); dropped > 0 {
+			r.count("dropped", dropped, "")
+			r.seldom(slog.LevelWarn, "view: dropped messages that are damaged, from a later release, or too many", "messages", dropped)
+		}
+		r.report(r.status())
+	}
+	r.gauges(r.status())
+}
+
+func (r *reporter) note(n core.Note) {
+	switch n.Kind {
+	case core.NewView:
+		args := []any{"number", n.Change.Number, "leader", n.Change.Leader}
+		for i, names := range [][]string{n.Change.Joined, n.Change.Left, n.Change.Failed} {
+			if reason := []string{"joined", "left", "failed"}[i]; len(names) > 0 {
+				r.count("changes", len(names), reason)
+				args = append(args, reason, names[:min(len(names), maxLoggedNames)])
+			}
+		}
+		r.log.Info("view: new view", args...)
+	case core.Settled:
+		metrics.AddSampleWithLabels(metricKey("settle_time"), float32(n.Took.Milliseconds()), r.labels)
+	case core.Lapsed:
+		r.count("lapses", 1, "")
+		r.log.Warn("view: this member has lost its lease")
+	case core.Elected:
+		r.count("elections", 1, "")
+		r.log.Debug("view: this member is the coordinator")
+	case core.EpochFounded:
+		r.count("epochs", 1, "founded")
+		r.log.Info("view: founded a group; its keys have holders one lease after its first view", "epoch", n.Epoch)
+	case core.EpochJoined:
+		r.count("epochs", 1, "joined")
+		r.log.Info("view: joining a group", "epoch", n.Epoch, "from", n.Name)
+	case core.EpochsMet:
+		r.count("epochs", 1, "met")
+		r.seldom(slog.LevelError, "view: two groups have met, so keys may have had two holders; all join the higher epoch. Expect is too low, or Found was wrong", "other_epoch", n.Epoch, "from", n.Name)
+	case core.EpochRefused:
+		r.seldom(slog.LevelError, "view: refused an epoch that is more than a day ahead; check the clocks of this host and of the founder", "epoch", n.Epoch, "from", n.Name)
+	case core.Wrote:
+		if n.Err != nil {
+			r.log.Error("view: this member cannot write its state, and does not vote until it can", "error", n.Err)
+		} else {
+			r.log.Info("view: this member can write its state again")
+		}
+	case core.RaftFailed:
+		r.seldom(slog.LevelError, "view: a message contradicts this member's state, so it gives up its seat; was Dir copied or restored?", "error", n.Err)
+	}
+}
+
+func (r *reporter) report(s Status) {
+	if s.Exposed != "" && !r.exposed {
+		r.seldom(slog.LevelWarn, "view: the settings allow a second leader", "why", s.Exposed)
+	}
+	if r.exposed = s.Exposed != ""; s.LeaseLeft > 0 || s.Lease == 0 {
+		r.leasedAt = time.Now()
+	} else if time.Since(r.leasedAt) > 3*s.Lease {
+		r.seldom(slog.LevelWarn, "view: no lease", "why", s.NoLease)
+	}
+	r.gauges(s)
+}
+
+func (r *reporter) gauges(s Status) {
+	set := func(name string, value float32) { metrics.SetGaugeWithLabels(metricKey(name), value, r.labels) }
+	var leader float32
+	if s.Leader == s.Name && s.LeaseLeft > 0 {
+		leader = 1
+	}
+	set("leader", leader)
+	set("number", float32(s.Number))
+	set("members", float32(s.Members))
+	set("lease_left", float32(s.LeaseLeft.Milliseconds()))
+	set("voters_spare", float32(s.Spare))
+}
+
+// count adds n for each reason. The empty reason stands for a counter without that label.
+func (r *reporter) count(name string, n int, reasons ...string) {
+	for _, reason := range reasons {
+		labels := r.labels
+		if reason != "" {
+			labels = append(labels, metrics.Label{Name: "reason", Value: reason})
+		}
+		metrics.IncrCounterWithLabels(metricKey(name), float32(n), labels)
+	}
+}
+
+func (r *reporter) seldom(level slog.Level, text string, args ...any) {
+	if time.Since(r.logged[text]) >= repeatAfter {
+		r.logged[text] = time.Now()
+		r.log.Log(context.Background(), level, text, args...)
+	}
+}
+
+func metricKey(name string) []string { return []string{"memberlist", "view", name} }

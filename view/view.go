@@ -1,0 +1,61 @@
+package view
+
+import (
+	"context"
+	"iter"
+	"slices"
+
+	"github.com/swimguard/memberlist/view/internal/core"
+	"github.com/swimguard/memberlist/view/internal/state"
+)
+
+// View is a list of members on which the group has agreed. Two views with the same Epoch and Number are equal.
+// A View is shared and must not be modified. It may be out of date, so it gives no right: see [Group.Owns].
+type View struct {
+	Epoch, Number uint64
+	Members       []string // oldest first
+	Leader        string
+}
+
+func newView(r *core.Rights) *View {
+	return &View{r.Epoch, r.State.Number, state.Names(r.State.Members), r.State.LeaderName()}
+}
+
+// Token returns the fencing token, which rises with each view and each epoch.
+func (v *View) Token() uint64 { return v.Epoch + v.Number }
+
+// Owners returns up to n members: the owner of the key, and those that follow if it fails. It says where to send a
+// request. A member that joins or goes moves only its own keys. A nil View has no owners.
+func (v *View) Owners(key string, n int) []string {
+	if v == nil || n <= 0 || len(v.Members) == 0 {
+		return nil
+	}
+	if key != Leadership {
+		return state.Rank(v.Members, key, n)
+	}
+	others := slices.DeleteFunc(slices.Clone(v.Members), func(name string) bool { return name == v.Leader })
+	return append([]string{v.Leader}, others[:min(n-1, len(others))]...)
+}
+
+// View returns the newest view that this member knows, or nil before the first. This member need not be in it. View never waits.
+func (g *Group) View() *View { return g.driver.view.Load() }
+
+// Owners is View().Owners.
+func (g *Group) Owners(key string, n int) []string { return g.View().Owners(key, n) }
+
+// Views yields the present view and later ones, in order. A slow loop skips views. The last pair has an
+// error: the cause of ctx, or memberlist.ErrShutdown.
+func (g *Group) Views(ctx context.Context) iter.Seq2[*View, error] {
+	return func(yield func(*View, error) bool) {
+		var last *View
+		for {
+			if err := g.driver.await(ctx, func(*core.Core) bool { return g.View() != last }); err != nil {
+				yield(nil, err)
+				return
+			}
+			if last = g.View(); !yield(last, nil) {
+				return
+			}
+		}
+	}
+}
