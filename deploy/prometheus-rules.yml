@@ -53,7 +53,8 @@ groups:
 
       # The maximum, because a member that is cut off reaches no voter.
       - alert: MemberlistViewNoSpareVoter
-        expr: max by (job) (memberlist_view_voters_spare) < 1
+        # Only the voter itself knows that it cannot write. A member without a lease may just be cut off.
+        expr: max by (job) (memberlist_view_voters_spare) < 1 or min by (job) (memberlist_view_voters_spare and memberlist_view_lease_left > 0) < 1
         for: 10m
         labels:
           severity: warning

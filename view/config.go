@@ -27,7 +27,7 @@ type Config struct {
 	Zone string
 
 	// Lease is how long a failed member's keys have no holder: 3 s by default, from 0.3 s to 5 minutes. It must be
-	// above twice the longest pause of the process, and twenty round trips.
+	// above twice the longest pause of the process, thirty round trips, and ten writes to Dir.
 	// The group takes a new Lease or Voters when all members have the same.
 	Lease time.Duration
 

@@ -19,7 +19,7 @@ var (
 	// ErrLost is the cause of the context of a function of Lead or Own, when this member loses the right.
 	ErrLost = errors.New("view: this member no longer holds the key")
 	// ErrRunning is why Found refuses. Nothing has changed.
-	ErrRunning = errors.New("view: the group is running")
+	ErrRunning = errors.New("view: the group may be running")
 )
 
 // Status is what a member knows about its group: its role, its lease or why it has none, and the voters in reach.
@@ -105,8 +105,10 @@ func (g *Group) Leave(ctx context.Context) error {
 // Found begins a new epoch with the members in reach, and returns when this member is in its view. Keys have holders
 // one lease later. Use it when a majority of the voters is lost for good, or to begin a group whose Expect is 0.
 //
-// First make sure that the missing voters are down. If they are only cut off, there will be two leaders. Found
-// returns ErrRunning while a member in reach has a lease, and gives up like Leave. Once it has begun, the end of ctx does not stop it.
+// First make sure that the missing voters are down. If they are only cut off, or return with their Dir while
+// they are, there will be two leaders. So never call Found as a part of each start. Found
+// returns ErrRunning while a member in reach has a lease, or one that memberlist lists as alive does not answer.
+// It gives up like Leave. Once it has begun, the end of ctx does not stop it.
 func (g *Group) Found(ctx context.Context) error {
 	var founding *core.Founding
 	var refusal error
@@ -119,8 +121,8 @@ func (g *Group) Found(ctx context.Context) error {
 		case founding == nil:
 			founding = c.Found()
 			return false
-		case founding.Holder != "":
-			refusal = fmt.Errorf("%w: %q has a lease", ErrRunning, founding.Holder)
+		case founding.Refusal != "":
+			refusal = fmt.Errorf("%w: %s", ErrRunning, founding.Refusal)
 		}
 		return refusal != nil || founding.Done && c.Progress().InView
 	})
@@ -129,11 +131,15 @@ func (g *Group) Found(ctx context.Context) error {
 
 // awaitBriefly waits for three leases at most.
 func (g *Group) awaitBriefly(ctx context.Context, late string, done func(*core.Core) bool) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, 3*g.Status().Lease, fmt.Errorf("view: %s: %w", late, memberlist.ErrTimeout))
+	lease := g.Status().Lease
+	if lease == 0 {
+		return memberlist.ErrShutdown
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, 3*lease, fmt.Errorf("view: %s: %w", late, memberlist.ErrTimeout))
 	defer cancel()
 	return g.driver.await(ctx, done)
 }
 
 // Shutdown stops this member and unlocks Dir. Without Leave, the others wait for its lease. Shutdown cancels the functions of Lead
-// and Own, but does not wait for them. It may be called more than once.
+// and Own, but waits only for a write to Dir or to the log that is in progress. It may be called more than once.
 func (g *Group) Shutdown() error { return g.shutdown() }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 	"github.com/swimguard/memberlist/view"
@@ -75,13 +76,25 @@ func TestFound(t *testing.T) {
 			c.Fatal(err)
 		}
 		c.kill(c.members[:3]...)
-		time.Sleep(time.Minute)
+		time.Sleep(lease) // memberlist needs longer for so many
 		if s := m.Status(); s.Spare != -1 || !strings.Contains(s.NoLease, `["m0" "m1" "m2"]`) {
 			c.Errorf("%+v", s)
 		}
+		time.Sleep(time.Minute)
 		began := time.Now()
 		c.check(m.Found(c.Context()))
 		c.within(4500*ms-time.Since(began), "a leader", c.whole)
+	})
+}
+
+func TestFoundRefusesWhileOnlyItsPacketsAreLost(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.boot(3)
+		c.network.SetLink("m0", memberlisttest.Any, memberlisttest.Faults{Loss: 1})
+		time.Sleep(time.Minute)
+		if err := c.members[0].Found(c.Context()); !errors.Is(err, view.ErrRunning) || !strings.Contains(err.Error(), "does not answer") {
+			c.Error(err)
+		}
 	})
 }
 

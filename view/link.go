@@ -84,14 +84,16 @@ func (l *link) findPeers() (lease time.Duration) {
 	if l.driver.step(func(c *core.Core) { lease, needed = c.Lease(), c.NeedsPeers() }); !needed {
 		return lease
 	}
-	names := []string{l.name}
+	names, suspects := []string{l.name}, map[string]bool{}
 	for _, n := range l.list.Members() {
 		if n.Name != l.name && l.channel.Reaches(n.Name) {
-			names = append(names, n.Name)
+			if names = append(names, n.Name); n.State == memberlist.StateSuspect {
+				suspects[n.Name] = true
+			}
 		}
 	}
 	slices.Sort(names)
-	l.driver.step(func(c *core.Core) { c.SetPeers(names) })
+	l.driver.step(func(c *core.Core) { c.SetPeers(names, suspects) })
 	return lease
 }
 

@@ -24,15 +24,18 @@ func (g *Group) Lead(ctx context.Context, f func(ctx context.Context, token uint
 	return g.Own(ctx, Leadership, f)
 }
 
-// Own calls f each time this member gains the key, with a token above those of all earlier holders. Every member must
+// Own calls f each time this member gains the key, with a token above those of all other members that have held it. Every member must
 // call it, because the view chooses the owner without asking. So call Leave when Own has returned.
 //
 // The context of f ends when a view takes the key away, or a tenth of a lease before the lease ends. f must then return
 // at once: the next holder waits for that, but only until the lease ends. A member whose f does not return is expelled.
 //
-// Own returns the error of f, unless that is the error or the cause of f's ended context. If f returns nil early, the member keeps
+// Own returns the error of f, unless the key was lost before: that error is only logged. If f returns nil early, the member keeps
 // the key. Own also returns when ctx ends, and after Leave and Shutdown. Calls for the same key take turns.
 func (g *Group) Own(ctx context.Context, key string, f func(ctx context.Context, token uint64) error) error {
+	if f == nil {
+		return errors.New("view: no function to run")
+	}
 	for {
 		if err := g.ownOnce(ctx, key, f); err != nil {
 			return err
@@ -77,9 +80,15 @@ func (g *Group) ownOnce(ctx context.Context, key string, f func(context.Context,
 		c.Release(key)
 		delete(d.jobs, key)
 	})
-	if err := f(held, token); err != nil && !errors.Is(err, held.Err()) && !errors.Is(err, context.Cause(held)) {
-		return err
+	if err = f(held, token); err == nil || errors.Is(err, held.Err()) || errors.Is(err, context.Cause(held)) {
+		<-held.Done()
+		return nil
 	}
-	<-held.Done()
-	return nil
+	lost := false // after a pause, a store may refuse the token before the timer has cancelled f
+	if d.step(func(c *core.Core) { lost = c.Lost(key) }); lost {
+		g.reporter.log.Warn("view: a job has failed after its key was lost", "key", key, "error", err)
+		return nil
+	}
+	g.reporter.log.Warn("view: a job has failed; no other member runs it until this one leaves", "key", key, "error", err)
+	return err
 }

@@ -22,8 +22,8 @@ func TestLeaderThatIsCutOffStopsBeforeTheNextBegins(t *testing.T) {
 		if left := first.Status().LeaseLeft; left != lease/10 || context.Cause(first.ctx) != view.ErrLost || len(turns) > 0 {
 			c.Errorf("cancelled %v before the lease ends, with %v", left, context.Cause(first.ctx))
 		}
-		first.result <- fmt.Errorf("work: %w", first.ctx.Err())
-		if second := next(c, turns); second.token <= first.token || c.holder(view.Leadership) != second.member || len(results) > 0 {
+		first.result <- errors.New("fenced")
+		if second := next(c, turns); second.token <= first.token || c.holder(view.Leadership) != second.member || len(results) > 0 || !c.logged("fenced") {
 			c.Errorf("tokens %d and %d; %d calls of Own have ended", first.token, second.token, len(results))
 		}
 	})
@@ -115,7 +115,7 @@ func TestCallsForOneKeyTakeTurns(t *testing.T) {
 		if time.Sleep(lease); len(turns)+len(results) > 0 {
 			c.Error("a job that is done is called again, or ends Own")
 		}
-		if m.list.Shutdown(); next(c, results) != memberlist.ErrShutdown || c.holder("key") != nil {
+		if m.list.Shutdown(); next(c, results) != memberlist.ErrShutdown || m.Leave(c.Context()) != memberlist.ErrShutdown || c.holder("key") != nil {
 			c.Error("the group outlives its Memberlist")
 		}
 	})

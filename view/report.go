@@ -114,7 +114,7 @@ func (r *reporter) note(n core.Note) {
 		r.log.Info("view: joining a group", "epoch", n.Epoch, "from", n.Name)
 	case core.EpochsMet:
 		r.count("epochs", 1, "met")
-		r.seldom(slog.LevelError, "view: two groups have met, so keys may have had two holders; all join the higher epoch. Expect is too low, or Found was wrong", "other_epoch", n.Epoch, "from", n.Name)
+		r.seldom(slog.LevelError, "view: two groups have met, so keys may have had two holders; all join the higher epoch. Expect is too low, Found was wrong, or old voters kept their Dir after it", "other_epoch", n.Epoch, "from", n.Name)
 	case core.EpochRefused:
 		r.seldom(slog.LevelError, "view: refused an epoch that is more than a day ahead; check the clocks of this host and of the founder", "epoch", n.Epoch, "from", n.Name)
 	case core.Wrote:
@@ -123,6 +123,8 @@ func (r *reporter) note(n core.Note) {
 		} else {
 			r.log.Info("view: this member can write its state again")
 		}
+	case core.SlowWrite:
+		r.seldom(slog.LevelWarn, "view: a write took more than a tenth of a lease; raise Lease, or put Dir on a quicker disk", "took", n.Took)
 	case core.RaftFailed:
 		r.seldom(slog.LevelError, "view: a message contradicts this member's state, so it gives up its seat; was Dir copied or restored?", "error", n.Err)
 	}

@@ -54,7 +54,7 @@ const (
 type Voter struct {
 	Name        string `json:"name"`
 	Zone        string `json:"zone,omitempty"`
-	InReach     bool   `json:"in_reach"` // memberlist lists it, and it is not known to have lost its place or its state
+	InReach     bool   `json:"in_reach"` // it is in the view; while no coordinator answers: it answers, and has its state
 	Coordinator bool   `json:"coordinator,omitempty"`
 }
 

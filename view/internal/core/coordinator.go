@@ -54,6 +54,7 @@ type process struct {
 	accused                       bool // memberlist, or a process with its name, says that it is gone
 
 	acked    uint64
+	granted  uint64        // the view of its last lease
 	leaseEnd time.Duration // no lease of the process lasts longer
 	pushed   uint64        // the revision that it has, or that is on its way
 	pushedAt time.Duration
@@ -219,7 +220,7 @@ func (c *coordinator) excuse(silence time.Duration) {
 func (c *coordinator) grant(r renewal) {
 	p, a := r.from, &wire.Message{Sent: r.sent}
 	if p.member && !p.leaving && r.acked == c.state().Number {
-		a.Lease, p.leaseEnd = c.lease(), max(p.leaseEnd, c.now+long(c.lease()))
+		a.Lease, p.granted, p.leaseEnd = c.lease(), r.acked, max(p.leaseEnd, c.now+long(c.lease()))
 	}
 	c.answer(p, a)
 }
@@ -271,7 +272,7 @@ func (c *coordinator) settle() {
 
 // invite calls the peers that do not renew here. So two epochs find each other.
 func (c *coordinator) invite() {
-	if c.now < c.inviteAt {
+	if self := c.byBoot[c.self.Boot]; c.now < c.inviteAt || self != nil && self.leaving {
 		return
 	}
 	c.inviteAt = c.now + c.lease()/4

@@ -38,7 +38,7 @@ type Core struct {
 	member  member
 	founder founder
 	voter   *voter        // nil unless this member has had a seat in this epoch
-	writeAt time.Duration // when to try again after a failed write
+	writeAt time.Duration // when the last write began
 }
 
 // New returns a member whose monotonic time is 0. It fails if Raft refuses the stored state.
@@ -72,11 +72,11 @@ func (c *Core) Advance(t Time) {
 // Run does what is due, and returns the monotonic time of the next step.
 func (c *Core) Run() time.Duration {
 	c.wake = c.now + c.outline.Lease
-	if c.writeErr != nil && c.every(&c.writeAt, c.outline.Lease) {
+	if c.writeErr != nil && c.due(c.writeAt+c.outline.Lease) {
 		c.dirty = true
 	}
 	c.member.run()
-	if size := c.founder.run(c.member.served(), c.hello); size > 0 {
+	if size := c.founder.run(c.member.served(), c.member.tries > 3, c.hello); size > 0 {
 		c.found(size)
 	}
 	c.withVoter(func(v *voter) { v.run(c.member.leased()) })
@@ -87,6 +87,7 @@ func (c *Core) Run() time.Duration {
 // Wrote before it sends any of these or of later messages. If the write fails, it must drop these messages.
 func (c *Core) Take() (file *wire.File, messages []Outgoing) {
 	if c.dirty && c.self.Durable {
+		c.writeAt = c.now
 		file = &wire.File{Name: c.self.Name, Disk: c.self.Disk, Epoch: c.epoch, Outline: c.outline}
 		if c.voter != nil {
 			file.Seat = c.voter.seat
@@ -106,8 +107,11 @@ func (c *Core) Wrote(err error) {
 	if (err == nil) != (c.writeErr == nil) {
 		c.note(Note{Kind: Wrote, Err: err})
 	}
+	if c.writeTook = min(c.now-c.writeAt, c.outline.Lease/4); c.writeTook > c.outline.Lease/10 {
+		c.note(Note{Kind: SlowWrite, Took: c.now - c.writeAt})
+	}
 	if c.writeErr = err; err != nil {
-		if c.outbox, c.writeAt = nil, c.now+c.outline.Lease; c.voter != nil {
+		if c.outbox = nil; c.voter != nil {
 			c.voter.coordinator = nil
 		}
 	}
@@ -116,10 +120,10 @@ func (c *Core) Wrote(err error) {
 // NeedsPeers reports whether SetPeers matters now. A member with a lease and without a seat needs only the committee.
 func (c *Core) NeedsPeers() bool { return !c.member.served() || c.outline.Seated(c.self.Disk) }
 
-// SetPeers takes the sorted names of the members that have a channel, with this one. It keeps the slice.
-func (c *Core) SetPeers(names []string) {
+// SetPeers takes the sorted names of the members that have a channel, with this one, and those that memberlist suspects. It keeps both.
+func (c *Core) SetPeers(names []string, suspects map[string]bool) {
 	before := c.peers
-	c.peers = names
+	c.peers, c.founder.suspects = names, suspects
 	c.withVoter(func(v *voter) { v.peersChanged(before) })
 }
 

@@ -90,6 +90,9 @@ func (c *coordinator) news() (change *state.Change, doubt bool) {
 			doubt = doubt || silence > lease/2 || p.spoke < c.callAt
 		}
 	}
+	if len(change.Failed)+len(change.Left) == 0 { // a row of joins must not keep a member with slow jobs from its lease
+		doubt = doubt || slices.ContainsFunc(staying, func(p *process) bool { return p.granted < c.state().Number })
+	}
 	if len(asking) > 0 {
 		names := map[string]bool{}
 		for _, p := range append(staying, asking...) {

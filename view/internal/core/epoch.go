@@ -23,17 +23,21 @@ func (c *Core) hello() *wire.Message {
 	}
 	m := &wire.Message{Kind: wire.Hello, Disk: c.self.Disk, Expect: c.founder.expect, Outline: &o}
 	m.Set(wire.Leased, c.member.leased())
-	m.Set(wire.Unfit, c.writeErr != nil)
+	m.Set(wire.Unfit, c.writeErr != nil || c.member.ending > 0 && !c.member.leased())
 	m.Set(wire.Leaving, c.member.leaving)
 	return m
 }
 
 func (c *Core) handleHello(m *wire.Message) {
 	if m.Epoch > max(c.epoch, micros(c.wall+maxAhead)) {
+		c.founder.refused = report{m, c.now}
 		c.note(Note{Kind: EpochRefused, Epoch: m.Epoch, Name: m.From})
 		return
 	}
-	if m.Epoch != c.epoch && m.Has(wire.Call|wire.Leased) && m.Outline.Number > 0 && c.member.leased() {
+	if m.Epoch != c.epoch && m.Has(wire.Leaving) && m.Outline.Size == 0 {
+		return // all have left that group, and its voters are about to go
+	}
+	if (m.Epoch > c.epoch || m.Epoch < c.epoch && m.Has(wire.Call|wire.Leased)) && m.Outline.Number > 0 && c.member.served() {
 		c.note(Note{Kind: EpochsMet, Epoch: m.Epoch, Name: m.From})
 	}
 	if m.Epoch > c.epoch {
@@ -81,7 +85,7 @@ func (c *Core) Found() *Founding {
 	f := &c.founder
 	if f.order == nil {
 		clear(f.reports)
-		f.order, f.helloAt = &Founding{until: c.now + c.outline.Lease/4}, 0
+		f.order, f.helloAt = &Founding{began: c.now}, 0
 	}
 	return f.order
 }

@@ -2,6 +2,7 @@ package core
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -14,10 +15,12 @@ import (
 // member decides.
 type founder struct {
 	*node
-	expect  int
-	reports map[string]report // state.MaxMembers at most
-	order   *Founding         // of the program, while it runs
-	ended   uint64            // counts the orders
+	expect   int
+	suspects map[string]bool
+	refused  report            // the last with an epoch that is too far ahead
+	reports  map[string]report // state.MaxMembers at most
+	order    *Founding         // of the program, while it runs
+	ended    uint64            // counts the orders
 
 	helloAt, judgeAt time.Duration
 	stuckSince       time.Duration // since when all in sight have been without a lease
@@ -30,9 +33,9 @@ type report struct {
 
 // Founding is a call of Found.
 type Founding struct {
-	Done   bool
-	Holder string // the member whose lease has prevented it
-	until  time.Duration
+	Done    bool
+	Refusal string // why no epoch has begun
+	began   time.Duration
 }
 
 func (f *founder) reset() {
@@ -47,13 +50,13 @@ func (f *founder) handleReport(m *wire.Message) {
 	f.judgeAt = min(f.judgeAt, f.now+f.outline.Lease/60)
 	if m.Has(wire.Leased) {
 		if f.stuckSince = 0; f.order != nil {
-			f.endOrder(m.From)
+			f.endOrder(fmt.Sprintf("%q has a lease", m.From))
 		}
 	}
 }
 
 // run returns the number of members with which to found an epoch now, or 0.
-func (f *founder) run(served bool, hello func() *wire.Message) (size int) {
+func (f *founder) run(served, unanswered bool, hello func() *wire.Message) (size int) {
 	lease := f.outline.Lease
 	if f.order != nil {
 		return f.runOrder(hello)
@@ -61,40 +64,48 @@ func (f *founder) run(served bool, hello func() *wire.Message) (size int) {
 	if !served && f.every(&f.helloAt, lease/6) {
 		f.send(f.peers[0], hello())
 		f.send(f.peers[f.rand.IntN(len(f.peers))], hello()) // it answers if it knows more
+		for _, s := range f.outline.Seats {
+			if unanswered { // for Status, because memberlist may need many seconds for a verdict
+				f.ask(s.Name, hello())
+			}
+		}
 	}
 	if len(f.reports) == 0 || !f.every(&f.judgeAt, lease/2) {
 		return 0
 	}
-	maps.DeleteFunc(f.reports, func(_ string, r report) bool { return f.now-r.at > lease/2 })
+	maps.DeleteFunc(f.reports, func(_ string, r report) bool { return f.now-r.at > r.Outline.Lease/2 })
 	return f.judge()
 }
 
-func (f *founder) runOrder(hello func() *wire.Message) (size int) {
-	if hello().Has(wire.Leased) { // its own answer may wait for the disk
-		f.endOrder(f.self.Name)
-		return 0
-	}
-	if f.every(&f.helloAt, f.outline.Lease/20) {
-		for _, name := range f.peers {
-			ask := hello()
-			ask.Flags |= wire.Ask
-			f.send(name, ask)
-		}
-	}
-	if !f.due(f.order.until) {
-		return 0
-	}
-	f.endOrder("")
-	for _, r := range f.reports {
-		if !r.Has(wire.Unfit | wire.Leaving) {
-			size++
-		}
-	}
-	return max(1, size)
+func (f *founder) ask(name string, hello *wire.Message) {
+	hello.Flags |= wire.Ask
+	f.send(name, hello)
 }
 
-func (f *founder) endOrder(holder string) {
-	f.order.Done, f.order.Holder = true, holder
+// runOrder does not take silence for consent, because a firewall may drop only this member's packets.
+func (f *founder) runOrder(hello func() *wire.Message) (size int) {
+	lease, silent := f.outline.Lease, ""
+	if !f.every(&f.helloAt, lease/20) {
+		return 0
+	}
+	for _, name := range f.peers {
+		if _, answered := f.reports[name]; !answered {
+			if f.ask(name, hello()); !f.suspects[name] {
+				silent = name
+			}
+		}
+	}
+	if waited := f.now - f.order.began; silent == "" && waited >= lease/4 {
+		f.endOrder("")
+		return max(1, len(f.helpers()))
+	} else if waited >= 2*lease {
+		f.endOrder(fmt.Sprintf("memberlist lists %q as alive, but it does not answer", silent))
+	}
+	return 0
+}
+
+func (f *founder) endOrder(refusal string) {
+	f.order.Done, f.order.Refusal = true, refusal
 	f.order, f.ended = nil, f.ended+1
 }
 
@@ -106,14 +117,14 @@ func (f *founder) judge() (size int) {
 	}
 	f.stuckSince = cmp.Or(f.stuckSince, f.now)
 	seats := f.outline.Seats
-	absent := count(seats, func(s state.Seat) bool { return !f.inSight(s.Name) })
+	absent := count(seats, func(s state.Seat) bool { return f.hinders(s.Name) })
 	switch {
 	case len(seats)-count(seats, f.emptied) <= len(seats)/2: // there is no committee, or it can never decide again
 		return size
 	case absent <= len(seats)/2 && slices.ContainsFunc(slices.Concat(seats, f.outline.Outgoing), f.emptied) && f.now-f.stuckSince > 3*f.outline.Lease:
 		// Voters have lost their state while the committee changed, and the rest cannot elect. The first view
 		// waits until all in sight have given up their seats.
-		return len(f.peers)
+		return len(f.helpers())
 	}
 	return 0
 }
@@ -121,20 +132,28 @@ func (f *founder) judge() (size int) {
 // gathered returns how many members a founding needs, if all in sight report here and are that many. Otherwise it
 // returns 0. A group that was larger than Expect may be running on its other members, so all of them are needed.
 func (f *founder) gathered() int {
-	expect, founders := 0, 0
-	for _, name := range f.peers {
-		r, ok := f.reports[name]
-		if !ok || r.Has(wire.Unfit|wire.Leaving) {
-			return 0
-		}
-		if r.Expect > 0 {
-			expect, founders = max(expect, r.Expect), founders+1
-		}
+	if f.peers[0] != f.self.Name || slices.ContainsFunc(f.peers, f.hinders) {
+		return 0
 	}
-	if f.peers[0] != f.self.Name || founders < max(1, expect) || len(f.peers) < f.outline.Size {
+	helpers, expect := f.helpers(), 1
+	for _, r := range helpers {
+		expect = max(expect, r.Expect)
+	}
+	if count(helpers, func(r report) bool { return r.Expect > 0 }) < expect || len(helpers) < f.outline.Size {
 		return 0
 	}
 	return max(expect, f.outline.Size)
+}
+
+// helpers returns the reports of those that could join a first view. Members that FlapHold keeps out of sight are among them.
+func (f *founder) helpers() []report {
+	return slices.DeleteFunc(slices.Collect(maps.Values(f.reports)), func(r report) bool { return f.hinders(r.From) })
+}
+
+// hinders reports whether a first view could not count on a member.
+func (f *founder) hinders(name string) bool {
+	r, ok := f.reports[name]
+	return !ok || r.Has(wire.Unfit|wire.Leaving)
 }
 
 // emptied reports whether a voter has come back without its state.

@@ -23,6 +23,7 @@ type member struct {
 	jumped  time.Duration // the sum of the wall clock's jumps ahead
 	leaving bool
 	holds   map[string]*hold // by key; one for each running job of the program
+	ending  int              // how many of them are revoked
 	revoked []string
 }
 
@@ -30,6 +31,7 @@ type member struct {
 type standing struct {
 	views    []*state.State // without a gap, from the settled view or a later one to the newest. Rights shares the slice
 	settled  uint64
+	viewAt   time.Duration // when the newest view came
 	record   *state.Member // this member in the newest view, or nil
 	leaseEnd time.Duration // 0 without a lease
 
@@ -69,6 +71,7 @@ func (m *member) reset() {
 }
 
 func (m *member) run() {
+	m.left() // Progress may change with time
 	if m.expire(); m.epoch > 0 && m.reached(m.renewAt) {
 		m.renew()
 		m.reached(m.renewAt)
@@ -162,6 +165,7 @@ func (m *member) install(s *state.State, c *state.Change) {
 	if s.Number == old.Number {
 		return
 	}
+	m.viewAt = m.clock()
 	m.note(Note{Kind: NewView, Change: m.describe(old, s, c)})
 	m.leaseEnd = min(m.leaseEnd, m.clock()+short(s.Lease)) // the setting may have become shorter
 	if m.record = s.Find(m.self.Boot); was != nil && m.record == nil {

@@ -36,10 +36,11 @@ type node struct {
 	rand  *rand.Rand
 	peers []string // sorted: the members of memberlist that have a channel, with this one
 
-	epoch    uint64
-	outline  state.Outline // the newest of this epoch
-	dirty    bool          // the file is out of date
-	writeErr error         // of the last write
+	epoch     uint64
+	outline   state.Outline // the newest of this epoch
+	dirty     bool          // the file is out of date
+	writeErr  error         // of the last write
+	writeTook time.Duration // the last write, but L/4 at most. Raft's timeouts grow with it, because each vote waits for two writes
 
 	now, wall time.Duration
 	wake      time.Duration // when Run is due next

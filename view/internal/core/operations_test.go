@@ -17,6 +17,13 @@ func (w *world) leaveAndWait(hosts ...*host) {
 	w.within(second, "Leave returns", func() bool { return !slices.ContainsFunc(hosts, func(h *host) bool { return !h.dead }) })
 }
 
+func (w *world) withJobs(keys int) *world {
+	for w.jobs = true; len(w.keys) < keys; {
+		w.keys = append(w.keys, fmt.Sprint(len(w.keys)))
+	}
+	return w
+}
+
 func (w *world) says(h *host, why string) {
 	w.t.Helper()
 	if got := h.Status().NoLease; !strings.Contains(got, why) {
@@ -77,7 +84,11 @@ func TestMajorityRestartsWithoutAnOperator(t *testing.T) {
 
 func TestFoundRepairsALostMajority(t *testing.T) {
 	seeds(t, "", 20, func(t *testing.T, seed int) {
-		w := newWorld(t, seed, 3).boot(8)
+		w := newWorld(t, seed, 3).withJobs(64).boot(8)
+		hung := w.pick(isPlain, seed%2) // a member whose job does not end must not hold the others up
+		for _, h := range hung {
+			h.stubborn = true
+		}
 		w.kill(w.pick(isVoter, 3)...)
 		if w.sleep(time.Minute); len(w.where(isLeased)) > 0 {
 			t.Fatal("a lease without an operator")
@@ -85,7 +96,7 @@ func TestFoundRepairsALostMajority(t *testing.T) {
 		h := w.pick(isAny, 1)[0]
 		w.says(h, "call Found")
 		w.step(h, func() { h.Found() })
-		w.within(4500*ms, "holders", w.whole)
+		w.within(4500*ms, "holders", func() bool { return holding(without(w.hosts, hung...)) })
 	})
 }
 
@@ -98,7 +109,7 @@ func TestFoundRefusesBesideALease(t *testing.T) {
 	for range 2 { // with a lease of its own, and without
 		var founding *Founding
 		w.step(h, func() { founding = h.Found() })
-		if w.sleep(2 * lease); !founding.Done || founding.Holder == "" || w.notes[EpochFounded] != 1 {
+		if w.sleep(2 * lease); !founding.Done || !strings.Contains(founding.Refusal, "has a lease") || w.notes[EpochFounded] != 1 {
 			t.Errorf("%+v", founding)
 		}
 	}
@@ -154,6 +165,19 @@ func TestEpochFarAheadIsRefused(t *testing.T) {
 	h := w.start(1)
 	if w.sleep(2 * lease); h.epoch != 0 || w.notes[EpochRefused] == 0 {
 		t.Error(w.dump())
+	}
+	w.says(h, "a day ahead")
+}
+
+func TestHiddenMemberHelpsToFound(t *testing.T) {
+	for hidden := range 3 {
+		w := newWorld(t, 1, 3).boot(3)
+		w.tamper = func(h *host) {
+			h.peers = slices.DeleteFunc(slices.Clone(h.peers), func(peer string) bool { return peer == name(hidden) && peer != h.name })
+		}
+		w.kill(w.hosts[1:]...)
+		w.startAll(3)
+		w.within(3*lease, "holders", w.whole)
 	}
 }
 
@@ -221,6 +245,62 @@ func TestSuspendEndsTheLease(t *testing.T) {
 	h := w.where(isLeader)[0]
 	w.suspend(h, time.Minute)
 	if w.sleep(time.Minute + ms); w.acts(h, state.Leadership) || w.leaders != 2 {
+		t.Error(w.dump())
+	}
+}
+
+func TestSlowDisksStillElect(t *testing.T) {
+	seeds(t, "", 20, func(t *testing.T, seed int) {
+		w := newWorld(t, seed, 5)
+		w.conf.Durable = true
+		w.boot(5).write = 700 * ms
+		w.kill(w.where(isCoordinator)...)
+		if w.within(10*lease, "holders", w.whole); w.notes[SlowWrite] == 0 {
+			t.Error("nobody is told")
+		}
+	})
+}
+
+func TestSlowJobsKeepTheirLeaseThroughARowOfJoins(t *testing.T) {
+	w := newWorld(t, 1, 3).withJobs(512).boot(3)
+	w.stopping = lease / 2
+	for i := range 8 {
+		w.start(3 + i)
+		w.sleep(second)
+	}
+	if w.within(2*lease, "one view", w.whole); w.notes[Lapsed] > 0 {
+		t.Errorf("%d lapses", w.notes[Lapsed])
+	}
+}
+
+func TestAllLeaveWhileOthersArrive(t *testing.T) {
+	for gap := -1200 * ms; gap < 1200*ms; gap += size(100*ms, 5*ms) {
+		w := newWorld(t, int(gap), 3).boot(3)
+		old := slices.Clone(w.hosts)
+		w.after(max(0, gap), func() { w.leave(old...) })
+		w.after(max(0, -gap), func() { w.start(3); w.start(4); w.start(5) })
+		w.sleep(lease)
+		w.within(lease, fmt.Sprint("holders, with a gap of ", gap), w.whole)
+	}
+}
+
+func TestMembersWithDifferentLeasesFound(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	w.start(0)
+	w.conf.Settings.Lease = 30 * second
+	w.start(1)
+	w.sleep(2500 * ms)
+	w.start(2)
+	w.within(10*second, "holders", w.whole)
+}
+
+func TestCoordinatorWithABadLinkHandsOver(t *testing.T) {
+	w := newWorld(t, 1, 16).boot(16)
+	h := w.where(isCoordinator)[0]
+	for _, plain := range w.where(isPlain) {
+		w.cuts[[2]string{h.name, plain.name}] = true
+	}
+	if views, _ := w.changes(func() { w.sleep(9 * lease) }); views > 0 || isCoordinator(h) {
 		t.Error(w.dump())
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/view/internal/state"
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
@@ -61,7 +62,7 @@ func (w *world) randomFault(n int) {
 		}
 		return w.pick(isAny, count)
 	}
-	switch h := some(1)[0]; w.rand.IntN(24) {
+	switch h := some(1)[0]; w.rand.IntN(27) {
 	case 0:
 		w.kill(some(2)...)
 	case 1:
@@ -98,6 +99,10 @@ func (w *world) randomFault(n int) {
 	case 17:
 		h.stubborn = true
 		w.after(w.upTo(20*second), func() { h.stubborn = false })
+	case 18:
+		w.write, w.stopping = w.upTo(600*ms), w.upTo(3*second)
+	case 19: // for the members that start from now on
+		w.conf.Settings = state.Settings{Lease: time.Duration(2+w.rand.IntN(4)) * second, Voters: 3 + 2*w.rand.IntN(3)}
 	default:
 		w.heal()
 	}
@@ -115,7 +120,7 @@ func (w *world) suspend(h *host, d time.Duration) {
 func (w *world) falseDeath(victim *host) {
 	for _, h := range without(w.hosts, victim) {
 		w.step(h, func() {
-			h.SetPeers(slices.DeleteFunc(slices.Clone(h.peers), func(name string) bool { return name == victim.name }))
+			h.SetPeers(slices.DeleteFunc(slices.Clone(h.peers), func(name string) bool { return name == victim.name }), nil)
 		})
 	}
 	w.lookAround(4 * second)

@@ -67,12 +67,16 @@ func (c *Core) Acquire(key string) (token uint64, ok bool) {
 // Release ends a job.
 func (c *Core) Release(key string) {
 	m := &c.member
-	h := m.holds[key]
-	delete(m.holds, key)
-	if h.revoked > 0 && (m.acked() > h.view || m.resigned()) {
-		m.renewNow() // other members wait for this news
+	if m.holds[key].revoked > 0 {
+		if m.ending--; m.ending == 0 {
+			m.renewNow() // other members wait for this news
+		}
 	}
+	delete(m.holds, key)
 }
+
+// Lost reports whether the job for this key is revoked.
+func (c *Core) Lost(key string) bool { return c.member.holds[key].revoked > 0 }
 
 // Revoked returns the keys whose jobs must end, each once.
 func (c *Core) Revoked() (keys []string) {
@@ -96,11 +100,20 @@ type Progress struct {
 	mayWork            bool
 }
 
-// Progress returns the present value. The last members to leave keep their seats, because nobody could take them.
+// Progress returns the present value.
 func (c *Core) Progress() Progress {
-	m, s := &c.member, c.member.newest()
-	unseated := !c.outline.Seated(c.self.Disk) || s.Rev == c.outline.Rev && len(s.Members) == 0
-	return Progress{m.leaving, m.resigned() && m.record == nil && unseated, m.record != nil, s, m.settled, c.founder.ended, m.mayWork()}
+	m := &c.member
+	return Progress{m.leaving, m.left(), m.record != nil, m.newest(), m.settled, c.founder.ended, m.mayWork()}
+}
+
+// left reports whether this member has neither a place nor a seat. The last members to leave keep their seats, because
+// nobody could take them. They stay a moment, for those that have missed the empty view or are about to join.
+func (m *member) left() bool {
+	if !m.resigned() || m.record != nil {
+		return false
+	}
+	empty := m.newest().Rev == m.outline.Rev && len(m.newest().Members) == 0
+	return !m.outline.Seated(m.self.Disk) || empty && (len(m.peers) == 1 || m.reached(m.viewAt+m.outline.Lease/4))
 }
 
 // resigned reports whether this member needs no lease any more.
@@ -126,8 +139,8 @@ func (m *member) expire() {
 	if !m.leased() || m.mayWork() && !m.resigned() {
 		return
 	}
-	for key, h := range m.holds {
-		m.revoke(key, h)
+	if m.ending < len(m.holds) {
+		m.review()
 	}
 	if m.resigned() {
 		m.leaseEnd = 0
@@ -140,7 +153,7 @@ func (m *member) expire() {
 // review carries each job over to the newest view, or revokes it.
 func (m *member) review() {
 	for key, h := range m.holds {
-		if h.revoked == 0 && ownsInAll(m.inUse(), key, m.self.Boot) {
+		if h.revoked == 0 && m.mayWork() && ownsInAll(m.inUse(), key, m.self.Boot) {
 			h.view = m.newest().Number
 		} else {
 			m.revoke(key, h)
@@ -150,7 +163,7 @@ func (m *member) review() {
 
 func (m *member) revoke(key string, h *hold) {
 	if h.revoked == 0 {
-		h.revoked, m.revoked = m.clock(), append(m.revoked, key)
+		h.revoked, m.ending, m.revoked = m.clock(), m.ending+1, append(m.revoked, key)
 	}
 }
 

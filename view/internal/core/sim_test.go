@@ -30,11 +30,12 @@ type world struct {
 	events events
 	order  int
 
-	conf   Config
-	drift  float64 // each clock is fast or slow by this share
-	zones  int
-	jobs   bool        // members run jobs for their keys
-	tamper func(*host) // breaks a rule in each step
+	conf            Config
+	drift           float64 // each clock is fast or slow by this share
+	zones           int
+	write, stopping time.Duration // the longest that a write takes, and a job to end; the shortest is half of it
+	jobs            bool          // members run jobs for their keys
+	tamper          func(*host)   // breaks a rule in each step
 
 	hosts  []*host // running, by name
 	byName map[string]*host
@@ -86,7 +87,7 @@ func (e *events) Push(x any) { *e = append(*e, x.(event)) }
 func (e *events) Pop() any   { *e = (*e)[:len(*e)-1]; return nil }
 
 func newWorld(t testing.TB, seed, expect int) *world {
-	return &world{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 1)), jitter: ms / 2, zones: 1,
+	return &world{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 1)), jitter: ms / 2, zones: 1, write: 4 * ms, stopping: 200 * ms,
 		conf:   Config{Expect: expect, Settings: state.Settings{Lease: lease, Voters: 5}},
 		byName: map[string]*host{}, files: map[string][]byte{}, side: map[string]int{}, cuts: map[[2]string]bool{}, checker: newChecker()}
 }
@@ -200,7 +201,7 @@ func (w *world) partition(sides ...[]*host) {
 func (w *world) heal() {
 	clear(w.side)
 	clear(w.cuts)
-	w.loss, w.late, w.jitter = 0, 0, ms/2
+	w.loss, w.late, w.jitter, w.write, w.stopping = 0, 0, ms/2, 4*ms, 200*ms
 	w.lookAround(300 * ms)
 }
 
@@ -219,7 +220,7 @@ func (w *world) lookAround(after time.Duration) {
 			}
 			for _, h := range w.hosts {
 				peers := sides[w.side[h.name]]
-				w.after(w.upTo(20*ms), func() { w.step(h, func() { h.SetPeers(peers) }) })
+				w.after(w.upTo(20*ms), func() { w.step(h, func() { h.SetPeers(peers, nil) }) })
 			}
 		})
 	})
@@ -256,7 +257,7 @@ func (w *world) step(h *host, f func()) {
 }
 
 func (w *world) endJob(h *host, key string) {
-	w.after(w.upTo(200*ms), func() {
+	w.after(w.stopping/2+w.upTo(w.stopping/2), func() {
 		if h.stubborn && !h.dead {
 			w.endJob(h, key)
 		} else {
@@ -276,7 +277,7 @@ func (w *world) flush(h *host) {
 		return
 	}
 	h.writing = true
-	w.after(w.upTo(4*ms), func() {
+	w.after(w.write/2+w.upTo(w.write/2), func() {
 		w.step(h, func() {
 			if h.dieAt--; h.dieAt != 0 && !h.diskFull || w.rand.IntN(2) == 0 {
 				w.files[h.name] = file.Encode()

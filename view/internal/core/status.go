@@ -33,6 +33,7 @@ const (
 	EpochsMet                    // Epoch, Name: that epoch was running beside this member's
 	EpochRefused                 // Epoch, Name
 	Wrote                        // Err; nil after the first write that succeeds again
+	SlowWrite                    // Took
 	RaftFailed                   // Err
 )
 
@@ -64,9 +65,12 @@ func (c *Core) Status() viewstatus.Status {
 	answered := m.clock()-m.answered < c.outline.Lease/2
 	var missing []string
 	for _, seat := range c.outline.Seats {
-		inReach := c.inSight(seat.Name) && !c.founder.emptied(seat) && (seat.Name != c.self.Name || seat.Disk == c.self.Disk)
-		if m.leased() {
+		r, inReach := c.founder.reports[seat.Name]
+		if inReach = inReach && r.Disk == seat.Disk; m.leased() || answered && s.Number > 0 {
 			inReach = slices.ContainsFunc(s.Members, func(m *state.Member) bool { return m.Disk == seat.Disk })
+		}
+		if seat.Name == c.self.Name {
+			inReach = seat.Disk == c.self.Disk && c.writeErr == nil
 		}
 		if !inReach {
 			missing = append(missing, seat.Name)
@@ -99,22 +103,29 @@ func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
 	switch {
 	case m.leaving:
 		return "this member has left the group"
+	case !answered && c.writeErr != nil:
+		return "no coordinator answers, and this member cannot write its state: " + c.writeErr.Error()
+	case c.now-c.founder.refused.at < 4*c.outline.Lease:
+		return fmt.Sprintf("the epoch of %q is more than a day ahead; set the clocks right, and if that does not help, restart its members without their Dir", c.founder.refused.From)
 	case c.epoch == 0 && expect == 0:
 		return "no group is in sight, and with Expect 0 only Found begins one"
 	case c.epoch == 0 && len(c.peers) < expect:
 		return fmt.Sprintf("no group is in sight, and only %d of the %d members that Expect needs to found one", len(c.peers), expect)
+	case c.epoch == 0 && c.peers[0] == c.self.Name && slices.ContainsFunc(c.peers, c.founder.hinders):
+		return fmt.Sprintf("the founding waits for %q, which does not report, is leaving, or cannot write", c.peers[slices.IndexFunc(c.peers, c.founder.hinders)])
 	case c.epoch == 0:
-		return fmt.Sprintf("%q founds the group once all members in sight report to it, and the highest Expect among them is met", c.peers[0])
+		return fmt.Sprintf("%q founds the group once it gets packets from all members in sight, and as many have an Expect as the highest demands", c.peers[0])
 	case !answered && spare < 0:
-		return fmt.Sprintf("the voters %q are out of reach or have lost their state, and the others are no majority; if they are gone for good, call Found", missing)
+		return fmt.Sprintf("the voters %q are out of reach or have lost their state, and the others are no majority (%d of %d members are in sight); "+
+			"if they are gone for good, call Found", missing, len(c.peers), max(len(c.peers), c.outline.Size))
 	case !answered:
 		return "no coordinator answers: this member is cut off, or the voters have no majority"
 	case m.newest() == noState:
 		return "the list of members has not arrived; a long one needs a stream (TCP) from the coordinator"
-	case m.newest().Number == 0:
-		return fmt.Sprintf("the first view waits for %d members", c.outline.Size)
 	case len(m.holds) > 0:
 		return "a function of Lead or Own has not returned, although its context has ended"
+	case m.newest().Number == 0:
+		return fmt.Sprintf("the first view waits for %d members; if one is gone for good, call Found", c.outline.Size)
 	case m.record == nil && m.clock()-m.goodSince < m.probation:
 		return fmt.Sprintf("this member was expelled, and returns once its renewals have been answered for %v", m.probation)
 	case m.record == nil && slices.ContainsFunc(m.newest().Members, func(other *state.Member) bool { return other.Name == c.self.Name }):

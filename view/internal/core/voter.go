@@ -93,22 +93,25 @@ func (v *voter) handleRaft(r *pb.Message, from state.Seat) {
 	v.raft.Step(r) // refuses answers of voters that have lost their seats
 	kind := r.GetType()
 	if now := v.raft.BasicStatus(); now.Lead == from.ID && (kind == pb.MsgHeartbeat || kind == pb.MsgApp || kind == pb.MsgSnap) {
-		v.electAt = v.now + v.outline.Lease/5
+		v.electAt = v.now + v.patience()
 	} else if now.GetTerm() > term {
 		v.electLater()
 	}
 	v.drain()
 }
 
+// patience is how long a leader or an election may be silent.
+func (v *voter) patience() time.Duration { return v.outline.Lease/5 + 3*v.writeTook }
+
 // electInTurn gives the leader up. The voters campaign one after the other, so that they do not split the vote.
 func (v *voter) electInTurn() {
 	v.raft.ForgetLeader()
 	rank := count(v.state().Seats, func(s state.Seat) bool { return s.ID < v.seat && v.inSight(s.Name) })
-	v.electAt = v.now + time.Duration(1+2*rank)*v.outline.Lease/180
+	v.electAt = v.now + time.Duration(1+2*rank)*v.outline.Lease/180 + time.Duration(rank)*v.writeTook
 }
 
 func (v *voter) electLater() {
-	wait := v.outline.Lease / 5
+	wait := v.patience()
 	v.electAt = v.now + wait + time.Duration(v.rand.Int64N(int64(wait)))
 }
 
@@ -132,7 +135,7 @@ func (v *voter) peersChanged(before []string) {
 func (v *voter) run(leased bool) {
 	switch status := v.raft.BasicStatus(); {
 	case status.RaftState == raft.StateLeader:
-		if v.every(&v.tickAt, v.outline.Lease/20) {
+		if v.every(&v.tickAt, v.outline.Lease/20+v.writeTook) {
 			v.raft.Tick()
 			v.electLater()
 		}

@@ -29,7 +29,7 @@ type Flags uint64
 // The flags.
 const (
 	Leaving Flags = 1 << iota // the sender has given up its lease for good
-	Unfit                     // the sender cannot vote
+	Unfit                     // the sender cannot vote, or in a Hello cannot help to found
 	Ready                     // the sender asks for a place in the view
 	Urgent                    // the sender needs its answer soon
 	Retry                     // the sender's last renewal got no answer
