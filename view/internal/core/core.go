@@ -94,6 +94,9 @@ func (c *Core) Take() (file *wire.File, messages []Outgoing) {
 			c.voter.log.store(file)
 		}
 	}
+	if c.writeErr != nil && c.outline.Rev == 1 && c.outline.Seated(c.self.Disk) {
+		c.outbox = nil // nobody may learn of an epoch that its founder could forget
+	}
 	messages, c.outbox, c.dirty = c.outbox, nil, false
 	return file, messages
 }

@@ -304,3 +304,18 @@ func TestCoordinatorWithABadLinkHandsOver(t *testing.T) {
 		t.Error(w.dump())
 	}
 }
+
+func TestFounderThatCannotWriteKeepsItsEpochSecret(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	w.conf.Durable = true
+	founder := w.start(0)
+	w.sleep(second)
+	file := w.files[founder.name]
+	founder.diskFull = true
+	w.startAll(3)
+	w.sleep(2 * lease)
+	w.kill(founder)
+	w.files[founder.name] = file
+	w.start(0)
+	w.within(2*lease, "holders", w.whole)
+}
