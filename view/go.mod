@@ -3,7 +3,7 @@ module github.com/swimguard/memberlist/view
 go 1.26.0
 
 require (
-	github.com/gofrs/flock v0.13.2
+	github.com/gofrs/flock v0.13.0
 	github.com/hashicorp/go-metrics v0.6.0
 	github.com/swimguard/memberlist v0.0.0-20261228020355-de2022d501c6
 	go.etcd.io/raft/v3 v3.7.0
@@ -15,7 +15,7 @@ require (
 	github.com/hashicorp/go-sockaddr v1.0.7 // indirect
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
 	golang.org/x/crypto v0.53.0 // indirect
-	golang.org/x/sys v0.49.0 // indirect
+	golang.org/x/sys v0.46.0 // indirect
 )
 
 replace github.com/swimguard/memberlist => ../
