@@ -61,9 +61,10 @@ help:
 # Without cgo the tests need no C compiler. make vet does more than the vet of go test, which would add half a minute.
 # Fewer garbage collections, and no information for debuggers, make the compiler and the tests quicker.
 TESTENV = CGO_ENABLED=0 GOGC=400 GOFLAGS="$$($(GO) env GOFLAGS) -gcflags=all=-dwarf=false"
+# One package more than processors runs at a time, because some wait for sockets.
 test:
-	@$(TESTENV) $(GO) run ./internal/tools/testrun -vet=off -count=1 $(TESTFLAGS) $(PKGS)
-	@for module in $(NESTED); do $(TESTENV) $(GO) test -C $$module -vet=off -count=1 $(TESTFLAGS) ./... || exit; done
+	@$(TESTENV) $(GO) run ./internal/tools/testrun -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) -vet=off -count=1 $(TESTFLAGS) $(PKGS)
+	@printf '%s\n' $(NESTED) | $(TESTENV) xargs -P 2 -I MODULE $(GO) test -C MODULE -vet=off -count=1 $(TESTFLAGS) ./...
 
 # The long tests are those that call testkit.Long.
 long:

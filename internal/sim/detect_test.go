@@ -119,7 +119,7 @@ func TestDetectCrashAfterMostHaveLeft(t *testing.T) {
 }
 
 func TestDetectCrash(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	type target struct {
 		name     string
 		n        int
@@ -181,7 +181,7 @@ func TestDetectNoFalseDeathUnderLoss(t *testing.T) {
 // TestDetectSpread measures how long one update takes to reach 99 % and all of 1,000
 // members.
 func TestDetectSpread(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	n := 1000
 	var most, all []time.Duration
 	for seed := range runsOf(3, 100) {
@@ -290,7 +290,7 @@ func TestConfirmedNewcomersAreSeenWithinSeconds(t *testing.T) {
 }
 
 func TestDetectJoinStorm(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for n, target := range map[int]time.Duration{128: 2 * time.Second, 256: 3 * time.Second, 512: 5 * time.Second} {
 		if n > 256 && !*detectFlag {
 			continue

@@ -29,7 +29,7 @@ func TestForgedGoodbyeIsRefuted(t *testing.T) {
 
 // X28: forged goodbyes keep no healthy member out, however often they come.
 func TestForgedGoodbyesKeepNobodyOut(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, loss := range []float64{0, 0.05} {
 		left := 0
 		for seed := range uint64(4) {
@@ -58,7 +58,7 @@ func TestForgedGoodbyesKeepNobodyOut(t *testing.T) {
 // A malicious member says in its push/pulls, again and again, that all others have left. The others have
 // refuted that before, and must repeat the refutation to each member that asks.
 func TestRepeatedGoodbyesRemoveNobody(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	c := New(Options{Nodes: 30, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	left := 0
 	c.OnNotice = func(_ *Node, x swim.Notice) {

@@ -235,7 +235,7 @@ func TestMapOfAHealthyClusterHasNoFinding(t *testing.T) {
 }
 
 func TestMapNamesTheDirection(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, tt := range []struct {
 		from, to int
 		want     string

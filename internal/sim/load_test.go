@@ -197,7 +197,7 @@ func (c *Cluster) missedNews() (missed int) {
 
 // All rules of the simulator hold while members crash and leave under more load than gossip can carry.
 func TestFaultsUnderLoad(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	t.Run("sent", func(t *testing.T) { testFaultsUnderLoad(t, 100) })
 	t.Run("offered", func(t *testing.T) { testFaultsUnderLoad(t, 150) })
 }

@@ -17,7 +17,7 @@ import (
 
 // Cores that borrow the lists of one crowd behave exactly like cores that have one crowd each.
 func TestBorrowedListsChangeNothing(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	const members, newcomers = 300, 3
 	run := func(together bool) uint64 {
 		c := New(Options{Nodes: members + newcomers, Seed: 3, Link: LocalLink, Warm: together, Shared: true, Borrowed: true, Absent: newcomers})

@@ -525,7 +525,7 @@ func (s *scale) massStart() {
 
 // Cores that share their members do exactly what cores with members of their own do.
 func TestSharedMembersChangeNothing(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	run := func(shared bool) uint64 {
 		trace := new(Trace)
 		c := New(Options{Nodes: 300, Seed: 3, Link: LocalLink, Warm: true, Shared: shared, Absent: 1, Trace: trace})

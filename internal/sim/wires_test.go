@@ -237,7 +237,7 @@ func TestLivingMembersAreNotBuried(t *testing.T) {
 }
 
 func TestResetWiresCauseNoFalseDeath(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	minutes := time.Duration(fewOrFull(1, 5)) * time.Minute
 	lossy := func(loss float64) func(*Cluster) {
 		return func(c *Cluster) {

@@ -64,6 +64,7 @@ func TestClustersStayApartWhenAnAddressIsRecycledAtOnce(t *testing.T) {
 
 // X3: an address that Join could not reach goes to a member of another cluster.
 func TestClustersStayApartWhenASeedIsRecycled(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	inTwoClusters(t, func(t *testing.T, c, other *cluster) {
 		seed := netip.MustParseAddrPort("10.9.9.9:7946")

@@ -119,6 +119,7 @@ func (c *cluster) recordALife() (l *liar, old *member, records []wire.Alive, goo
 }
 
 func TestRecordingOfAFormerProcessCountsForNothing(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	for _, where := range []string{"same address", "new address"} {
 		for _, attack := range []string{"record", "goodbye", "refutation"} {
@@ -226,6 +227,7 @@ func TestLostLiarGetsFewChecks(t *testing.T) {
 
 // The liar fills the gossip with accusations, and leaves and returns all the time.
 func TestLiarCausesNoJoinStorm(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	inCluster(t, 10, authorityRequired.edit, func(t *testing.T, c *cluster) {
 		l, key := c.startLiar(), keyOf("liar", 0)

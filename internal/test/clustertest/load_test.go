@@ -15,6 +15,7 @@ import (
 // Under load, large metadata is offered and requested. So gossip keeps up with changes that it could
 // not carry otherwise.
 func TestClusterAgreesOnLargeMetadataThatKeepsChanging(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	const members, rate, size = 40, 20, 500
 	key := []byte("0123456789abcdef")

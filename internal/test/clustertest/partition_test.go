@@ -23,7 +23,7 @@ func (c *cluster) names(from, to int) []string {
 // R25: partitions of seconds and of a day heal without help from the program. The two sides of a
 // partition that outlasts every timer have forgotten each other by then.
 func TestPartitionHealsUnaided(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	// A day takes long if each member asks a Delegate for broadcasts five times a second.
 	noDelegate := func(conf *memberlist.Config) { conf.Delegate = nil }
 	for _, tt := range []struct {

@@ -33,7 +33,7 @@ func stopSlowly(nodes ...*memberlist.Memberlist) {
 
 // X19: pings and acks do not wait behind gossip, so no healthy member is declared dead.
 func TestSlowTransportKillsNobody(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, n := range testkit.Size([]int{2, 3, 8}, []int{2, 3}) {
 		synctest.Test(t, func(t *testing.T) {
 			var network memberlist.MockNetwork
