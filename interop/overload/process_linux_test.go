@@ -1,0 +1,108 @@
+package overload
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"math"
+	"os"
+	"os/exec"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	period   = 100 * time.Millisecond // of a container's quota
+	cores    = 2                      // GOMAXPROCS, as Go sets it under a quota of two cores or less
+	uncapped = cores
+)
+
+var never = math.Inf(1)
+
+// record is what a child did. Times are in seconds since the first Create.
+type record struct {
+	used   []float64 // the processor time until each whole second
+	joined float64   // when the last Join returned
+	known  float64   // since when all know all
+	deaths int
+}
+
+// share returns the share of a core that the child used between two seconds.
+func (r record) share(from, to int) float64 { return (r.used[to] - r.used[from]) / float64(to-from) }
+
+// run lets a child use this share of a core for some seconds, and then kills the child.
+func run(s setup, share float64, seconds int) record {
+	cmd := exec.Command(must(os.Executable()))
+	cmd.Env = []string{childEnv + "=1", fmt.Sprint("GOMAXPROCS=", cores)} // no GOGC and no other setting of the caller
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}    // a stopped child cannot notice the end of its input
+	cmd.Stderr = os.Stderr
+	in, lines := must(cmd.StdinPipe()), bufio.NewScanner(must(cmd.StdoutPipe()))
+	check(cmd.Start())
+	lines.Scan() // the child is ready, so loading the binary does not count
+
+	r := record{joined: never, known: never}
+	began, clock := time.Now(), processorClock(cmd.Process.Pid)
+	check(json.NewEncoder(in).Encode(s))
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		for lines.Scan() {
+			switch now := time.Since(began).Seconds(); lines.Text() {
+			case allJoined:
+				r.joined = now
+			case allKnowAll:
+				r.known = now
+			case falseDeath:
+				r.known = never
+				r.deaths++
+			}
+		}
+		if time.Since(began).Seconds() < float64(seconds) {
+			check(fmt.Errorf("%+v: the child has ended early", s))
+		}
+	})
+	r.used = throttle(cmd.Process, clock, time.Duration(share*float64(period)), seconds)
+	check(cmd.Process.Kill())
+	reading.Wait()
+	cmd.Wait()
+	return r
+}
+
+// throttle stops the process for the rest of each period in which it has used its quota, and returns the clock of each second.
+// As in a container, unused time is lost, and an overrun is taken from the next periods.
+func throttle(p *os.Process, clock func() time.Duration, quota time.Duration, seconds int) []float64 {
+	used, end, stopped := []float64{0}, time.Now(), false
+	var allowed time.Duration
+	for range seconds {
+		for range time.Second / period {
+			allowed, end = min(allowed, clock())+quota, end.Add(period)
+			for time.Now().Before(end) {
+				left := allowed - clock()
+				signal, pause := syscall.SIGCONT, max(left/cores, time.Millisecond)
+				if left <= 0 {
+					signal, pause = syscall.SIGSTOP, period
+				}
+				if stopped != (left <= 0) {
+					check(p.Signal(signal))
+					stopped = !stopped
+				}
+				time.Sleep(min(pause, time.Until(end)))
+			}
+		}
+		used = append(used, clock().Seconds())
+	}
+	return used
+}
+
+// processorClock returns a clock of the time that all threads of a process use from now on.
+func processorClock(pid int) func() time.Duration {
+	read := func() time.Duration {
+		var now unix.Timespec
+		check(unix.ClockGettime(int32(^pid<<3|2), &now)) // the clock that clock_getcpuclockid(3) names
+		return time.Duration(now.Nano())
+	}
+	zero := read()
+	return func() time.Duration { return read() - zero }
+}
