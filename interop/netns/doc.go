@@ -7,11 +7,16 @@
 //	go test -v . -netns=full -run Scenarios/kill
 //	go test -v . -netns=full -run Outages/docker/ours
 //	go test -v . -netns=quick -run KillTimes -kills 5    a measurement, for a quiet machine
+//	go test -v . -netns=quick -run ViewHistory -timeout 0 -view.seed 2 -view.for 5m
 //
 // TestOutages, TestProxyReload and TestKillTimes compare libraries. In place of the agent they run
 // ../member, built on this library, on hashicorp/memberlist v0.7.0 and, in the full form, on the
 // release 7efac4d, which they take from the history of the repository. Their deployments are in
 // sites_linux_test.go, and their faults in faults_linux_test.go.
+//
+// TestViewHistory runs five processes of the module view, which write to a store with fencing tokens
+// under kills, stops and partitions. Porcupine checks their history against view_model_test.go. A seed
+// repeats the faults, and not the run.
 //
 // It needs Linux with namespaces (root, or user namespaces for everybody), ip, ss and nft; some
 // scenarios need haproxy or conntrack. If one of these is missing, the tests say so and skip.

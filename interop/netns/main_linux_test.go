@@ -25,6 +25,8 @@ var skip string
 func TestMain(m *testing.M) {
 	flag.Parse()
 	switch {
+	case *viewMemberFlag != "":
+		runViewMember(*viewMemberFlag)
 	case os.Getenv(agentVar) != "":
 		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), maxForks+2))
 		skip = missing()
