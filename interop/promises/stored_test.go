@@ -94,8 +94,8 @@ func openAll(t *testing.T, tr *tree, formats []format, dir string) {
 	}
 }
 
-// firstVersion matches a file of a release in the output of git log --raw: its hash, its path and the release.
-var firstVersion = regexp.MustCompile(`(?m) ([0-9a-f]{40}) A\t(interop/promises/testdata/([0-9a-f]{7})/.+)$`)
+// firstVersion matches a stored file in the output of git log --raw: its hash, its path and its release, if it has one.
+var firstVersion = regexp.MustCompile(`(?m) ([0-9a-f]{40}) A\t(interop/promises/testdata/(?:([0-9a-f]{7})|view-\d+)/.+)$`)
 
 // The judge is git's history, because whoever rewrites a file can also rewrite a list of sums.
 func TestStoredFilesAreNeverRewritten(t *testing.T) {
@@ -108,7 +108,7 @@ func TestStoredFilesAreNeverRewritten(t *testing.T) {
 		if seen[path] {
 			continue
 		}
-		if !seen[release] && !slices.ContainsFunc(listed, func(tr *tree) bool { return tr.name == release }) {
+		if release != "" && !seen[release] && !slices.ContainsFunc(listed, func(tr *tree) bool { return tr.name == release }) {
 			t.Errorf("the release %s has been removed from releases.txt", release)
 		}
 		seen[path], seen[release] = true, true
