@@ -59,9 +59,9 @@ func runViewMember(description string) {
 	go m.askLoop(group)
 	go m.statusLoop(group)
 	ctx := context.Background()
-	go func() { log.Fatal("Lead: ", group.Lead(ctx, m.job(view.Leadership))) }()
+	go func() { log.Fatal("Lead: ", group.Lead(ctx, m.job(group, view.Leadership))) }()
 	for _, key := range viewKeys[1:] {
-		go func() { log.Fatal("Own: ", group.Own(ctx, key, m.job(key))) }()
+		go func() { log.Fatal("Own: ", group.Own(ctx, key, m.job(group, key))) }()
 	}
 	store := m.dial()
 	for v, err := range group.Views(ctx) {
@@ -73,17 +73,33 @@ func runViewMember(description string) {
 }
 
 // job counts in the store. The member has held the key at some instant between two calls of the job.
-func (m viewMember) job(key string) func(context.Context, uint64) error {
+//
+// The job is slow to return. The next holder must wait for it until the lease ends, so the job claims the
+// key once more at its end, if the lease has had no gap.
+func (m viewMember) job(group *view.Group, key string) func(context.Context, uint64) error {
 	store, idleSince := m.dial(), monotonic()
 	return func(ctx context.Context, token uint64) error {
 		store.send(viewOp{Kind: opHolds, Key: key, Token: token, Call: idleSince, Return: monotonic()})
+		until := leaseEnd(group)
+		if newest, ok := group.Owns(key); !ok || newest != token {
+			until = 0 // this may be a later lease than the one that began the job
+		}
 		for ctx.Err() == nil {
 			store.add(key, token)
+			if next := leaseEnd(group); monotonic() < until && ctx.Err() == nil {
+				until = next
+			}
 		}
-		idleSince = monotonic()
+		time.Sleep(thinkTime)
+		if idleSince = monotonic(); idleSince < until {
+			store.send(viewOp{Kind: opHolds, Key: key, Token: token, Call: idleSince, Return: idleSince})
+		}
 		return nil
 	}
 }
+
+// leaseEnd reads the clock first, so its result is never too late.
+func leaseEnd(group *view.Group) int64 { return monotonic() + int64(group.Status().LeaseLeft) }
 
 func (m viewMember) askLoop(group *view.Group) {
 	store := m.dial()

@@ -23,7 +23,7 @@ type viewOp struct {
 type viewOpKind string
 
 const (
-	opHolds viewOpKind = "holds" // Owns has returned true, or Lead or Own has called its function
+	opHolds viewOpKind = "holds" // Owns has returned true, or a function of Lead or Own runs within its lease
 	opAdds  viewOpKind = "adds"  // the process has read the counter of Key, and the store has taken the next Value
 	opSees  viewOpKind = "sees"  // Views has given View; Key is its epoch and number
 )

@@ -62,6 +62,7 @@ func stopOnRequest(group *view.Group) {
 	request := make(chan os.Signal, 1)
 	signal.Notify(request, syscall.SIGUSR1)
 	<-request
+	runtime.GOMAXPROCS(1) // or another thread would run the timers first
 	runtime.LockOSThread()
 	for range time.Tick(time.Millisecond) {
 		if _, ok := group.Owns(view.Leadership); ok {
