@@ -23,7 +23,7 @@ var (
 
 // SR30: a seed decides the faults, but not the order of goroutines and packets.
 func TestRandomFaults(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for seed := *firstSeed; seed < *firstSeed+*runs; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			run(t, func(c cluster) {

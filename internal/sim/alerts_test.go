@@ -12,7 +12,7 @@ import (
 
 // Each case has raised wrong alerts in the past. Its steps are five minutes apart. In want, + is a trouble and - a recovery.
 func TestMapAlerts(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	type steps = []func(m *mapped)
 	crash := func(nodes ...int) func(*mapped) {
 		return func(m *mapped) {

@@ -99,7 +99,7 @@ func TestBlockedProcessDeclaresNobodyDead(t *testing.T) {
 // TestNodesThatAreCutOffHideNobody: X5. In each fault some nodes lose half of the members or
 // more.
 func TestNodesThatAreCutOffHideNobody(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for n := 2; n <= 8; n++ {
 		for _, minority := range [][]int{{0}, {0, 1}} {
 			if 2*len(minority) > n {

@@ -72,6 +72,7 @@ func TestManySuspectsLiftTheCap(t *testing.T) {
 
 // One node has missed a refutation, and will miss the answers to its last look too.
 func TestReminderBringsAMissedRefutation(t *testing.T) {
+	testkit.Long(t)
 	deaths := func(off ...string) (n int) {
 		for seed := range uint64(4) {
 			c := warmCluster(200, seed, fixedLink, func(p *swim.Params) {

@@ -191,7 +191,7 @@ func TestMissedVerdictIsAskedFor(t *testing.T) {
 
 // Faults that look like a crash in one way or another, while the member lives.
 func TestLivingMembersAreNotBuried(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	faults := func(lines string) func(*Cluster) {
 		return func(c *Cluster) {
 			run, err := ParseCase("cluster nodes=2 ends=1m\n" + lines)

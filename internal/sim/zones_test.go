@@ -312,7 +312,7 @@ func TestNewsPassesLiarsAboutZones(t *testing.T) {
 
 // The random cases that are large enough for zones also pass with them.
 func TestRandomFaultsWithZones(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for seed, ran := uint64(1), 0; ran < 10; seed++ {
 		c := RandomCase(seed)
 		if c.Nodes/c.Clusters < 10 {

@@ -11,7 +11,7 @@ import (
 // A crashed member is declared dead after the shortest suspicion at the earliest, and
 // after the longest one at the latest.
 func TestClusterCrashIsDetectedInTime(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	eachSize(t, func(t *testing.T, c *cluster) {
 		n := len(c.members)
 		shortest, longest := suspicionBounds(n)

@@ -10,7 +10,7 @@ import (
 )
 
 func TestClusterMetadataReachesAll(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	eachSize(t, func(t *testing.T, c *cluster) {
 		for _, m := range c.members {
 			c.told(m.name, "join")

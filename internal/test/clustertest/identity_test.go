@@ -25,7 +25,7 @@ func inTwoClusters(t *testing.T, f func(t *testing.T, c, other *cluster)) {
 // X3: the address of a member that has crashed goes to a member of another cluster, which
 // even has the same name.
 func TestClustersStayApartWhenAnAddressIsRecycled(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	inTwoClusters(t, func(t *testing.T, c, other *cluster) {
 		lost := c.crash(1)
 		c.untilGone(time.Minute, lost.name)
@@ -103,6 +103,7 @@ func TestJoinMakesOneClusterOfTwo(t *testing.T) {
 // Both halves of a partition go on as the same cluster, though all their members restart
 // one after the other.
 func TestPartitionHealsAfterRestartsOnBothSides(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	inCluster(t, 6, nil, func(t *testing.T, c *cluster) {
 		c.network.Partition(c.names(0, 3), c.names(3, 6))

@@ -151,6 +151,7 @@ func highIncarnations() []uint32 {
 
 // X28 to X30: the attacks come from a member.
 func TestMemberCannotSpeakForAnother(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	attack := func(c *cluster, tr trust) (victim *member) {
 		victim, l := c.members[1], c.startLiar()
@@ -304,6 +305,7 @@ func TestExpiredCertificateThrowsNobodyOut(t *testing.T) {
 }
 
 func TestRestartWithAnIdentity(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	for _, key := range []string{"same key", "new key", "no key"} {
 		for _, how := range []string{"leaves", "crashes", "leaves and moves", "crashes and moves"} {
@@ -408,6 +410,7 @@ func withRemoteSigner(t *testing.T, tr trust, delay time.Duration, f func(t *tes
 }
 
 func TestAccuserCannotOutrunTheSigner(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	for _, delay := range []time.Duration{0, 300 * time.Millisecond} {
 		withRemoteSigner(t, firstUse, delay, func(t *testing.T, c *cluster, victim *member, signer *remoteSigner) {
@@ -464,6 +467,7 @@ func (c *cluster) sent() int {
 }
 
 func TestIdleMembersDoNotRepeatTheirKeys(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	const n, rounds = 16, 10
 	idle := func(tr trust) (bytes int) {

@@ -295,6 +295,7 @@ func TestReadingMethodsWorkInsideQueries(t *testing.T) {
 
 // X11: when a callback blocks, one log line names it and says how long it has run.
 func TestBlockedCallbackIsNamedOnce(t *testing.T) {
+	testkit.Long(t)
 	for callback, want := range map[string]string{
 		"NotifyJoin b":         "NotifyJoin about b",
 		"NotifyPingComplete b": "NotifyPingComplete about b",
