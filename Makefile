@@ -1,6 +1,6 @@
 # make quick        after an edit: the library's tests, without the slow ones (half a minute)
-# make test         the tests of the five released modules, each once (four minutes with an empty build cache)
-# make long         the largest sizes and the long simulations, which make test leaves out (three minutes)
+# make test         the tests of the five released modules, each once (four to six minutes with an empty build cache)
+# make long         the largest sizes and the long simulations, which make test leaves out (five minutes)
 # make race         the tests with goroutines, under the race detector and at smaller sizes (five minutes; needs a C compiler)
 # make check        before a commit: gofmt, vet, staticcheck and make test
 # make golden       writes the generated files anew: outputs in testdata and docs, and dropin; review the diff
@@ -13,7 +13,7 @@
 # make fuzz         every fuzz target; FUZZTIME=100000x each, FUZZ=regexp
 # make netns        agents in Linux network namespaces: lossy links, firewalls, proxies, pauses, kills (six minutes; root)
 #
-# make measure      the tables of docs/measurements.md and of the README (25 to 50 minutes, on a quiet machine);
+# make measure      the tables of docs/measurements.md and of the README (an hour or more, on a quiet machine);
 #                   PARTS='healing news' chooses some
 # make bench        the benchmarks; BENCH=regexp, COUNT=10
 # make bench-vs     the same work done by hashicorp/memberlist v0.7.0 and by this library, with ratios (minutes);
