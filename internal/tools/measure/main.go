@@ -11,7 +11,8 @@
 //	<!-- end of NAME -->
 //
 // Parts of the kind "quiet" run first and alone, because other load changes their figures. The others
-// run two at a time, the longest first. A part of the kind "on request" runs only if it is named.
+// run two at a time, the longest first, each on half of the processors. A part of the kind "on request"
+// runs only if it is named.
 package main
 
 import (
@@ -128,6 +129,10 @@ func (p part) measure(origin string) error {
 	var out bytes.Buffer
 	cmd := exec.Command("sh", "-c", p.command)
 	cmd.Env = append(os.Environ(), "GOFLAGS="+strings.TrimSpace(os.Getenv("GOFLAGS")+" -count=1"), "MAKEFLAGS=")
+	if p.kind == "computes" {
+		// On a virtual clock few goroutines are ready at a time, and waking threads for them can double the cost.
+		cmd.Env = append(cmd.Env, fmt.Sprint("GOMAXPROCS=", max(1, runtime.GOMAXPROCS(0)/2)))
+	}
 	cmd.Stdout = io.MultiWriter(&out, os.Stdout)
 	cmd.Stderr = cmd.Stdout
 	began := time.Now()
