@@ -14,9 +14,9 @@ import (
 // with a wire.Credential is stored like a foreign tail; credentialOf reads it.
 //
 // Package wire has the flags 2 to 16, for credentials, so the byte is full. FlagChannel stays out of signedFlags and
-// usualVersions in package wire, because older members use their own values. Further flags can follow in an eighth
-// byte, but not beside a key, because released members refuse a credential of another length. A further
-// layer needs no flag: see wire.LayerChannel.
+// usualVersions in package wire, because older members use their own values. Further flags go into the key Flags of
+// an alive message, which older members skip and do not pass on, so a member must send its record itself, as the channel does.
+// A further layer needs no flag: see wire.LayerChannel.
 const (
 	VersionsLen = 6
 	MaxTail     = 256

@@ -1,14 +1,21 @@
 package promises
 
 import (
+	"bytes"
+	"crypto/ed25519"
+	"fmt"
 	"io"
+	"net"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // The agent of a release takes in records that announce a channel, also signed ones, and passes them on.
+// That flag is the last of its byte, so the release and this commit must also take in a record with further flags.
 func TestChannelsMeetThroughRelease(t *testing.T) {
 	t.Parallel()
 	eachRelease(t, func(t *testing.T, release *tree) {
@@ -30,9 +37,13 @@ func meetThrough(t *testing.T, release *tree, signed bool) {
 	}
 	old := release.start(t, dir, "old", flags...)
 	channels, heard := map[string]*memberlist.Channel{}, new(syncBuffer)
+	transports := map[string]*memberlist.NetTransport{}
 	for _, name := range []string{"a", "b"} {
 		c := memberlist.DefaultLANConfig()
 		c.Name, c.BindAddr, c.BindPort, c.LogOutput = name, "127.0.0.1", 0, io.Discard
+		transport, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{c.BindAddr}})
+		must(t, err)
+		c.Transport, transports[name] = transport, transport
 		if signed {
 			id, err := memberlist.IdentityFile(filepath.Join(dir, name+".pem"))
 			must(t, err)
@@ -58,4 +69,28 @@ func meetThrough(t *testing.T, release *tree, signed bool) {
 			t.Errorf("%v has a channel", old)
 		}
 	}
+	announceWithFurtherFlags(t, transports["b"], "c", old.addr, signed)
+	old.await(t, "the join of c", func() bool { return old.lastEvent("c") != nil })
+	announceWithFurtherFlags(t, transports["b"], "d", fmt.Sprint("127.0.0.1:", transports["a"].GetAutoBindPort()), signed)
+	old.await(t, "the flag of d", func() bool { return channels["a"].Reaches("d") })
+}
+
+// announceWithFurtherFlags gossips the record of a member with a channel, and with the key that docs/formats.md reserves.
+func announceWithFurtherFlags(t *testing.T, from memberlist.Transport, name, to string, signed bool) {
+	conn, err := net.ListenPacket("udp", "127.0.0.1:0") // the address of that member
+	must(t, err)
+	t.Cleanup(func() { conn.Close() })
+	at, now := conn.LocalAddr().(*net.UDPAddr), uint32(time.Now().Unix())
+	record := wire.Alive{Incarnation: now, Node: []byte(name), Addr: at.IP, Port: uint16(at.Port), Vsn: []byte{1, 5, 2, 0, 0, 0, 128}}
+	if signed {
+		key := ed25519.NewKeyFromSeed(bytes.Repeat([]byte(name[:1]), ed25519.SeedSize))
+		own := wire.Credential{Key: key.Public().(ed25519.PublicKey), Started: now}
+		record.Vsn = own.Into(record.Vsn)
+		own.Signature = ed25519.Sign(key, wire.AliveStatement(nil, &record, own))
+		record.Vsn = own.Into(record.Vsn)
+	}
+	msg := append(record.Append(nil), "\xa5Flags\xcd\xff\xff"...)
+	msg[1]++ // the number of keys
+	_, err = from.WriteTo(msg, to)
+	must(t, err)
 }
