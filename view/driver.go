@@ -18,9 +18,10 @@ type driver struct {
 	start  time.Time
 	timer  *time.Timer
 
-	rights           atomic.Pointer[core.Rights]
-	view             atomic.Pointer[View]
-	toSend, toReport signal
+	rights atomic.Pointer[core.Rights]
+	view   atomic.Pointer[View]
+
+	toSend, toReport, toFindPeers signal
 
 	mu       sync.Mutex
 	core     *core.Core
@@ -40,7 +41,8 @@ func (s signal) raise() {
 }
 
 func newDriver() *driver {
-	d := &driver{start: time.Now(), timer: time.NewTimer(0), toSend: make(signal, 1), toReport: make(signal, 1), jobs: map[string]*job{}, changed: make(chan struct{})}
+	d := &driver{start: time.Now(), timer: time.NewTimer(0), jobs: map[string]*job{}, changed: make(chan struct{})}
+	d.toSend, d.toReport, d.toFindPeers = make(signal, 1), make(signal, 1), make(signal, 1)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	return d
 }
@@ -90,6 +92,9 @@ func (d *driver) publishLocked() {
 	}
 	if notes {
 		d.toReport.raise()
+	}
+	if d.core.NeedsPeers() {
+		d.toFindPeers.raise()
 	}
 }
 

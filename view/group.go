@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/status/viewstatus"
@@ -131,8 +132,8 @@ func (g *Group) Found(ctx context.Context) error {
 
 // awaitBriefly waits for three leases at most.
 func (g *Group) awaitBriefly(ctx context.Context, late string, done func(*core.Core) bool) error {
-	lease := g.Status().Lease
-	if lease == 0 {
+	var lease time.Duration
+	if g.driver.step(func(c *core.Core) { lease = c.Lease() }); g.driver.ctx.Err() != nil {
 		return memberlist.ErrShutdown
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, 3*lease, fmt.Errorf("view: %s: %w", late, memberlist.ErrTimeout))

@@ -69,21 +69,17 @@ func (l *link) eventLoop() {
 	}
 }
 
-// peerLoop also looks without an event, because a member that opens or closes its channel causes none.
+// peerLoop sleeps unless the core needs the peers. Then it also looks without an event, because a member that opens or
+// closes its channel causes none.
 func (l *link) peerLoop() {
-	for {
+	for l.driver.sleep(l.driver.toFindPeers, nil) {
 		lease := l.findPeers()
-		if !l.driver.sleep(nil, time.After(lease/300)) || !l.driver.sleep(l.news, time.After(lease/10)) {
-			return
-		}
+		l.driver.sleep(nil, time.After(lease/300))
+		l.driver.sleep(l.news, time.After(lease/10))
 	}
 }
 
 func (l *link) findPeers() (lease time.Duration) {
-	var needed bool
-	if l.driver.step(func(c *core.Core) { lease, needed = c.Lease(), c.NeedsPeers() }); !needed {
-		return lease
-	}
 	names, suspects := []string{l.name}, map[string]bool{}
 	for _, n := range l.list.Members() {
 		if n.Name != l.name && l.channel.Reaches(n.Name) {
@@ -93,7 +89,10 @@ func (l *link) findPeers() (lease time.Duration) {
 		}
 	}
 	slices.Sort(names)
-	l.driver.step(func(c *core.Core) { c.SetPeers(names, suspects) })
+	l.driver.step(func(c *core.Core) {
+		c.SetPeers(names, suspects)
+		lease = c.Lease()
+	})
 	return lease
 }
 
