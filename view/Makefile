@@ -13,6 +13,7 @@ test:
 full:
 	model/check full
 	$(GO) test -count=1 -timeout 0 -v ./internal/core -full -schedules 5000
-	for n in 8 32 128; do $(GO) test -count=1 -timeout 0 -v . -run TestFailover -runs 20 -members $$n || exit; done
+	for n in 8 32 128; do $(GO) test -count=1 -timeout 0 -v . -run 'TestFailover|TestPartitions' -runs 20 -members $$n || exit; done
+	$(GO) test -count=1 -timeout 0 -v . -run TestAnyOfThreeZonesMayFail -runs 100
 
 .PHONY: test full

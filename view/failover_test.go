@@ -12,8 +12,8 @@ import (
 )
 
 var (
-	members = flag.Int("members", 8, "size of the cluster in TestFailover")
-	runs    = flag.Int("runs", 3, "how often TestFailover repeats each fault")
+	members = flag.Int("members", 8, "size of the cluster in the tests of failover, partitions and a mass join")
+	runs    = flag.Int("runs", 3, "how often each of their faults is repeated")
 )
 
 func (c *cluster) pick(role viewstatus.Role, n int) []*member {
@@ -22,17 +22,19 @@ func (c *cluster) pick(role viewstatus.Role, n int) []*member {
 	return all[:n]
 }
 
-// The core's test of this name has a stand-in for memberlist. This one has the real verdicts.
+func (c *cluster) silence(victims ...*member) {
+	for _, m := range victims {
+		c.network.Pause(m.name)
+	}
+	c.kill(victims...)
+}
+
+// The core's tests of these names have a stand-in for memberlist. These have the real verdicts.
+
 func TestFailover(t *testing.T) {
 	inBubble(t, *members, func(c *cluster) {
 		c.boot(*members)
 		time.Sleep(time.Minute)
-		silence := func(victims ...*member) {
-			for _, m := range victims {
-				c.network.Pause(m.name)
-			}
-			c.kill(victims...)
-		}
 		leave := func(victims ...*member) { c.check(victims[0].Leave(c.Context())); c.kill(victims...) }
 		tenth, started := min(10, max(2, *members/10)), *members
 		for _, f := range []struct {
@@ -46,7 +48,8 @@ func TestFailover(t *testing.T) {
 			{"the coordinator is killed", viewstatus.RoleCoordinator, 1, c.kill, 300 * ms, 3500 * ms},
 			{"a tenth is killed", viewstatus.RoleMember, tenth, c.kill, 300 * ms, 3500 * ms},
 			{"the coordinator leaves", viewstatus.RoleCoordinator, 1, leave, 200 * ms, 200 * ms},
-			{"the coordinator falls silent", viewstatus.RoleCoordinator, 1, silence, 4500 * ms, 4500 * ms},
+			{"a tenth falls silent", viewstatus.RoleMember, tenth, c.silence, 4500 * ms, 4500 * ms},
+			{"the coordinator falls silent", viewstatus.RoleCoordinator, 1, c.silence, 4500 * ms, 4500 * ms},
 		} {
 			var views, holders []time.Duration
 			for range *runs {
@@ -71,6 +74,71 @@ func TestFailover(t *testing.T) {
 		}
 		if c.logged("lost its lease") {
 			c.Error("a healthy member has lost its lease")
+		}
+	})
+}
+
+func TestPartitions(t *testing.T) {
+	for run := range *runs {
+		inBubble(t, *members, func(c *cluster) {
+			c.boot(*members)
+			others := (*members - 5) * (1 + run%3) / 3 // up to all that have no seat
+			off := slices.Concat(c.pick(viewstatus.RoleCoordinator, 1), c.pick(viewstatus.RoleVoter, 1), c.pick(viewstatus.RoleMember, others))
+			var names []string
+			for _, m := range off {
+				names = append(names, m.name)
+				c.forget(m)
+			}
+			c.network.Partition(names)
+			if time.Sleep(lease); slices.ContainsFunc(off, func(m *member) bool { return m.Status().LeaseLeft > 0 }) {
+				c.Fatal("a lease without a majority")
+			}
+			c.within(1500*ms, "holders", c.whole)
+			time.Sleep(20 * time.Second)
+			c.network.Heal()
+			c.members = append(c.members, off...)
+			c.within(7*time.Second, "one view", c.whole)
+		})
+	}
+}
+
+func TestAnyOfThreeZonesMayFail(t *testing.T) {
+	for run := range *runs {
+		inBubble(t, 1, func(c *cluster) {
+			var zones [3][]*member
+			for n, i := range rand.Perm(15) { // the first voters may all be in one zone
+				c.conf.Zone, c.conf.Expect = fmt.Sprint(i%3), max(0, 1-n)
+				zones[i%3] = append(zones[i%3], c.start(fmt.Sprint("m", i)))
+				time.Sleep(rand.N(time.Second))
+			}
+			time.Sleep(2 * lease)
+			c.silence(zones[run%3]...)
+			c.within(4500*ms, "holders", c.whole)
+		})
+	}
+}
+
+func TestMassJoinTakesFewViews(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.boot(3)
+		before, seed := c.members[0].View().Number, c.members[0].transport.Addr()
+		for i := 3; i < *members; i++ {
+			conf := c.listConfig(fmt.Sprint("m", i))
+			m := c.startGroup(c.create(conf), conf, c.conf)
+			time.AfterFunc(rand.N(time.Second), func() {
+				if _, err := m.list.Join([]string{seed}); err != nil {
+					c.Error(err)
+				}
+			})
+		}
+		began := time.Now()
+		c.within(time.Minute, "one view", c.whole)
+		views := c.members[0].View().Number - before
+		if c.Logf("%d members join in %v and %d views", *members, time.Since(began), views); views > 10 {
+			c.Error("more than ten views")
+		}
+		if c.logged("lost its lease") || c.logged("two groups") {
+			c.Error("a member has lost its lease")
 		}
 	})
 }

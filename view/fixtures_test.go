@@ -96,6 +96,10 @@ func (c *cluster) startOn(list *memberlist.Memberlist, lc *memberlist.Config, vc
 		_, err := list.Join([]string{c.members[0].transport.Addr()})
 		c.check(err)
 	}
+	return c.startGroup(list, lc, vc)
+}
+
+func (c *cluster) startGroup(list *memberlist.Memberlist, lc *memberlist.Config, vc view.Config) *member {
 	group, err := view.Start(list, vc)
 	c.check(err)
 	c.Cleanup(func() { group.Shutdown() })
