@@ -52,7 +52,7 @@ STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/internal/test/script"}}{{$$.ImportPath}} {{end}}{{end}}{{range .XTestImports}}{{if eq . "github.com/swimguard/memberlist/internal/test/script"}}{{$$.ImportPath}} {{end}}{{end}}'
 
 .PHONY: help quick lifeguard scale test long race norace check fmt vet staticcheck demo sim netns fuzz bench bench-vs measure golden
-.PHONY: page page-build page-test page-bench page-images
+.PHONY: test-root test-nested page page-build page-test page-bench page-images
 
 # The default target prints the comment at the top of this file.
 help:
@@ -61,10 +61,19 @@ help:
 # Without cgo the tests need no C compiler. make vet does more than the vet of go test, which would add half a minute.
 # Fewer garbage collections, and no information for debuggers, make the compiler and the tests quicker.
 TESTENV = CGO_ENABLED=0 GOGC=400 GOFLAGS="$$($(GO) env GOFLAGS) -gcflags=all=-dwarf=false"
-# One package more than processors runs at a time, because some wait for sockets.
+# The root and the nested modules run side by side, so that no processor waits for the last package of a module.
+# What they share is compiled first, or both would compile it.
 test:
+	@echo "Compiling, which takes a minute the first time."
+	@$(TESTENV) $(GO) build ./memberlisttest ./serf ./status
+	@$(MAKE) --no-print-directory -j 2 test-root test-nested
+
+# One package more than processors runs at a time, because some wait for sockets.
+test-root:
 	@$(TESTENV) $(GO) run ./internal/tools/testrun -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) -vet=off -count=1 $(TESTFLAGS) $(PKGS)
-	@printf '%s\n' $(NESTED) | $(TESTENV) xargs -P 2 -I MODULE $(GO) test -C MODULE -vet=off -count=1 $(TESTFLAGS) ./...
+
+test-nested:
+	@printf '%s\n' $(NESTED) | $(TESTENV) xargs -I MODULE $(GO) test -C MODULE -vet=off -count=1 $(TESTFLAGS) ./...
 
 # The long tests are those that call testkit.Long.
 long:

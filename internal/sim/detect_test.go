@@ -103,7 +103,7 @@ func crashKnownToAll(n, crashes int, seed uint64, change func(*swim.Params)) (al
 // Twelve of 16 members leave, so most entries of the tables are gone. Then one of the other four falls silent. If
 // nodes probed a random member in place of a gone one, the slowest runs would take 14 s.
 func TestDetectCrashAfterMostHaveLeft(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for seed := range runsOf(300, 2000) {
 		c := warmCluster(16, uint64(seed), fixedLink, nil)
 		nodes := c.randomNodes(13)

@@ -128,7 +128,7 @@ func TestAccusationsAtTheLimitExpelNobody(t *testing.T) {
 // Most members learn of a newcomer by gossip, and have not pinged it yet. They must not
 // believe at once that it is dead or has left, or forged messages could keep it out.
 func TestForgedDeathsKeepNoNewcomerOut(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, goodbye := range []bool{false, true} {
 		c := New(Options{Nodes: 60, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 		newcomer := c.Nodes[3]

@@ -34,7 +34,7 @@ func TestDetectLifeguardGrid(t *testing.T) {
 // In each minute one member in a hundred freezes for 7 s: all at the same moment, or each at a
 // moment of its own.
 func TestDetectFrozenHundredth(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	freeze := func(t *testing.T, n int, within time.Duration) {
 		c := warmCluster(n, 0, fixedLink, nil)
 		left := c.countLeaves()

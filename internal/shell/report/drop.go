@@ -22,7 +22,7 @@ func (r *Reporter) Drop(from swim.Endpoint, why reason.Reason, err error) {
 	r.Meter.ReportDropped(why)
 	advice := why.Advice()
 	if err == reason.ErrNotForUs {
-		advice = notForUsAdvice
+		advice = NotForUsAdvice
 	}
 	r.Log.Write(logs.Dropped, from, why, err, advice)
 }
@@ -55,7 +55,7 @@ func (r *Reporter) Explain(err error) (text, advice string) {
 		}
 	}
 	if errors.Is(err, reason.ErrNotForUs) {
-		return err.Error(), notForUsAdvice
+		return err.Error(), NotForUsAdvice
 	}
 	return err.Error(), r.ReasonOf(err).Advice()
 }
@@ -98,7 +98,7 @@ func (r *Reporter) ReasonOf(err error) reason.Reason {
 	return reason.Stream
 }
 
-const notForUsAdvice = "Look for a member that advertises this node's address, or had it until now, or has another label."
+const NotForUsAdvice = "Look for a member that advertises this node's address, or had it until now, or has another label."
 
 // SendFailed logs why a packet could not be sent.
 func (r *Reporter) SendFailed(to swim.Endpoint, err error) {

@@ -1,3 +1,0 @@
-package report
-
-const NotForUsAdvice = notForUsAdvice
