@@ -10,10 +10,13 @@ test:
 	FUZZTIME=$(FUZZTIME) GO='$(GO)' sh ../.ci/fuzz
 	CGO_ENABLED=1 $(GO) test -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 .
 
+# Takes over an hour. On a virtual clock, one thread needs half the processor time of two.
 full:
 	model/check full
 	$(GO) test -count=1 -timeout 0 -v ./internal/core -full -schedules 5000
 	for n in 8 32 128; do $(GO) test -count=1 -timeout 0 -v . -run 'TestFailover|TestPartitions' -runs 20 -members $$n || exit; done
 	$(GO) test -count=1 -timeout 0 -v . -run TestAnyOfThreeZonesMayFail -runs 100
+	GOMAXPROCS=1 $(GO) test -count=1 -timeout 0 -v . -run TestMassJoin -members 2000
+	GOMAXPROCS=1 $(GO) test -count=1 -timeout 0 -v . -run TestFailover -runs 20 -members 1000
 
 .PHONY: test full

@@ -115,7 +115,7 @@ func choose(text string, names []string) ([]part, error) {
 func processor() string {
 	info, _ := os.ReadFile("/proc/cpuinfo")
 	if m := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(info); m != nil {
-		return string(m[1])
+		return strings.NewReplacer("(R)", "", "(TM)", "", " Processor", "", " @", "").Replace(string(m[1]))
 	}
 	return "unknown processor"
 }
