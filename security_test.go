@@ -148,6 +148,7 @@ func (n *recordedNode) announce(meta string) {
 // A stranger records all packets and streams, and sends them again to all nodes: at once, and after five minutes.
 // The case with SealCompatible shows that the attack is a real one.
 func TestReplay(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	for _, policy := range []memberlist.SealPolicy{memberlist.SealRequired, memberlist.SealCompatible} {
 		t.Run(policy.String(), func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 // During a partition, a liar gives its own side one cluster id after the other, until that
 // side has forgotten the id that the other side knows.
 func TestPartitionHealsInSpiteOfForgedClusterIDs(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for seed := range uint64(20) {
 		c := New(Options{Nodes: 8, Seed: seed, Link: LocalLink, Warm: true})
 		for _, n := range c.Nodes {

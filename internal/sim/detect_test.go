@@ -383,7 +383,7 @@ func TestDetectPartition(t *testing.T) {
 
 // TestDetectHalfDeaf has members that lose most packets in one direction.
 func TestDetectHalfDeaf(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, what := range []string{"80 % of ingress lost", "80 % of egress lost", "one-way cut between two groups", "one-way flip-flop"} {
 		healthy, sick := 0, 0
 		n := 100

@@ -148,7 +148,7 @@ func TestLargeMetadataUnderLoad(t *testing.T) {
 
 // An update that is still on its way when its process dies is no sign of life.
 func TestCrashJustAfterAnUpdate(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, rate := range []int{0, 10, 100} {
 		c, gone := warmCluster(64, 1, fixedLink, nil), map[*Node]bool{}
 		c.changeSteadily(c.Nodes[8:], rate, 100, 20*time.Second, func(*Node) {})

@@ -16,7 +16,7 @@ import (
 // them know of the new address before they know of the death. That holds too when the process
 // at the new address has ended and a third one claims the name.
 func TestCrashedMemberIsSoonFoundElsewhere(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	tests := []struct {
 		name  string
 		again func(c *Cluster, n *Node) // what happens two seconds later

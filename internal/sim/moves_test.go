@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // Most members are killed, and are back at once at new addresses. The seed gives them the old ones.
 func TestMostMembersMoveAtOnce(t *testing.T) {
+	testkit.Long(t)
 	for _, tt := range []struct{ nodes, stay, seeds int }{{5, 1, 4}, {7, 1, 64}, {10, 1, 20}, {20, 5, 4}, {20, 1, 4}, {40, 1, 2}} {
 		for seed := range uint64(tt.seeds) {
 			c := warmCluster(tt.nodes, seed, LocalLink, nil)

@@ -255,7 +255,7 @@ func lossyRun(t *testing.T, seed uint64, nodes int, loss float64, lasts time.Dur
 // TestPaperFalseDetection: SWIM, section 3.1. The probe of a healthy member fails if the
 // ping or the ack is lost, and for each of K helpers at least one of four packets.
 func TestPaperFalseDetection(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, tt := range []struct {
 		loss   float64
 		checks int

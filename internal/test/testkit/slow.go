@@ -14,7 +14,7 @@ func Slow(t *testing.T) {
 	}
 }
 
-// Long moves a test from make test to make long. Tests of more than two seconds of processor time call it. Such a
+// Long moves a test from make test to make long. CONTRIBUTING.md says which tests call it. Such a
 // test runs only if the flag -run selects it, or under the race detector, where it can use Size or Heavy.
 //
 // make long finds these tests in the source, so the test function itself must call Long.

@@ -42,6 +42,7 @@ type process struct {
 
 // SR1, SR2, SR5, SR12, SR30
 func TestSimulatedClusters(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t) // the simulator has one goroutine
 	for seed := *firstSeed; seed < *firstSeed+*runs; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

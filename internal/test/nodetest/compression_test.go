@@ -1,4 +1,4 @@
-package envelope_test
+package nodetest
 
 import (
 	"bytes"
@@ -9,7 +9,6 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -24,17 +23,17 @@ func TestCompressionAlgorithm(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var network memberlist.MockNetwork
-			c := nodetest.MockConfig(&network, "a")
+			c := MockConfig(&network, "a")
 			c.CompressionAlgorithm = algo
-			a := nodetest.Start(t, c)
-			d := new(nodetest.UserDelegate)
-			c = nodetest.MockConfig(&network, "b")
+			a := Start(t, c)
+			d := new(UserDelegate)
+			c = MockConfig(&network, "b")
 			c.Delegate = d
-			b := nodetest.Start(t, c)
-			nodetest.Join(t, a, b)
+			b := Start(t, c)
+			Join(t, a, b)
 
 			user := append([]byte{byte(wire.TypeUser)}, text...)
-			codec := nodetest.PartOf[envelope.Codec](a)
+			codec := PartOf[envelope.Codec](a)
 			packet, _, err := codec.WrapPacket(new(envelope.Buffers), make([]byte, 0, 2000), [][]byte{user}, new(swim.Datagram))
 			if err != nil {
 				t.Fatal(err)
