@@ -29,6 +29,16 @@ func (c *cluster) silence(victims ...*member) {
 	c.kill(victims...)
 }
 
+// keepsEpoch returns a check that no group has been founded meanwhile.
+func (c *cluster) keepsEpoch() func() {
+	before := c.members[0].View().Epoch
+	return func() {
+		if c.members[0].View().Epoch != before {
+			c.Error("a new epoch has begun")
+		}
+	}
+}
+
 // The core's tests of these names have a stand-in for memberlist. These have the real verdicts.
 
 func TestFailover(t *testing.T) {
@@ -89,6 +99,7 @@ func TestPartitions(t *testing.T) {
 				names = append(names, m.name)
 				c.forget(m)
 			}
+			defer c.keepsEpoch()()
 			c.network.Partition(names)
 			if time.Sleep(lease); slices.ContainsFunc(off, func(m *member) bool { return m.Status().LeaseLeft > 0 }) {
 				c.Fatal("a lease without a majority")
@@ -112,6 +123,8 @@ func TestAnyOfThreeZonesMayFail(t *testing.T) {
 				time.Sleep(rand.N(time.Second))
 			}
 			time.Sleep(2 * lease)
+			c.within(0, "one view", c.whole)
+			defer c.keepsEpoch()()
 			c.silence(zones[run%3]...)
 			c.within(4500*ms, "holders", c.whole)
 		})
@@ -122,7 +135,8 @@ func TestMassJoinTakesFewViews(t *testing.T) {
 	inBubble(t, 3, func(c *cluster) {
 		c.boot(3)
 		before, seed := c.members[0].View().Number, c.members[0].transport.Addr()
-		for i := 3; i < *members; i++ {
+		defer c.keepsEpoch()()
+		for i := 3; i < max(60, *members); i++ {
 			conf := c.listConfig(fmt.Sprint("m", i))
 			m := c.startGroup(c.create(conf), conf, c.conf)
 			time.AfterFunc(rand.N(time.Second), func() {
@@ -134,10 +148,10 @@ func TestMassJoinTakesFewViews(t *testing.T) {
 		began := time.Now()
 		c.within(time.Minute, "one view", c.whole)
 		views := c.members[0].View().Number - before
-		if c.Logf("%d members join in %v and %d views", *members, time.Since(began), views); views > 10 {
+		if c.Logf("%d members join in %v and %d views", len(c.members), time.Since(began), views); views > 10 {
 			c.Error("more than ten views")
 		}
-		if c.logged("lost its lease") || c.logged("two groups") {
+		if c.logged("lost its lease") {
 			c.Error("a member has lost its lease")
 		}
 	})
