@@ -109,7 +109,7 @@ func (g *Group) Leave(ctx context.Context) error {
 // First make sure that the missing voters are down. If they are only cut off, or return with their Dir while
 // they are, there will be two leaders. So never call Found as a part of each start. Found
 // returns ErrRunning while a member in reach has a lease, or one that memberlist lists as alive does not answer.
-// It gives up like Leave. Once it has begun, the end of ctx does not stop it.
+// It gives up like Leave; if a member went meanwhile, call it again. Once it has begun, the end of ctx does not stop it.
 func (g *Group) Found(ctx context.Context) error {
 	var founding *core.Founding
 	var refusal error
@@ -127,6 +127,9 @@ func (g *Group) Found(ctx context.Context) error {
 		}
 		return refusal != nil || founding.Done && c.Progress().InView
 	})
+	if errors.Is(err, memberlist.ErrTimeout) {
+		return fmt.Errorf("%w: %s", err, g.Status().NoLease)
+	}
 	return errors.Join(err, refusal)
 }
 

@@ -87,6 +87,22 @@ func TestFound(t *testing.T) {
 	})
 }
 
+func TestFoundSaysWhatToDoIfAMemberGoesMeanwhile(t *testing.T) {
+	inBubble(t, 0, func(c *cluster) {
+		a, _, gone := c.start("a"), c.start("b"), c.start("c")
+		time.Sleep(lease)
+		result := make(chan error)
+		go func() { result <- a.Found(c.Context()) }()
+		time.Sleep(400 * ms)
+		c.kill(gone)
+		if err := next(c, result); !errors.Is(err, memberlist.ErrTimeout) || !strings.Contains(err.Error(), "waits for 3 members; if one is gone for good, call Found") {
+			c.Fatal(err)
+		}
+		c.check(a.Found(c.Context()))
+		c.within(4500*ms, "holders", c.whole)
+	})
+}
+
 func TestFoundRefusesWhileOnlyItsPacketsAreLost(t *testing.T) {
 	inBubble(t, 3, func(c *cluster) {
 		c.boot(3)
