@@ -85,23 +85,43 @@ func (b *Inbox) Deliver() {
 	}
 }
 
+// burst is how many notices must wait before their callbacks share a goroutine.
+const burst = 4
+
 // deliverNext tells the delegate of the oldest notice and then, if another one waits, starts
-// itself again. So callbacks run one at a time, and each has a goroutine of its own, by which
-// CurrentCallback knows it. Deliver starts the first deliverNext. Shutdown waits
-// for the callback in progress, but only life.Grace, because it may be the caller of Shutdown.
+// itself again. So callbacks run one at a time, and CurrentCallback knows each, and the goroutines that it
+// starts, by its goroutine. Reading that goroutine's number is most of the cost of an event. So the callbacks of a
+// burst share one, for as long as none can have started another.
+//
+// Shutdown waits for the callback in progress, but only life.Grace, because it may be the caller of Shutdown.
 func (b *Inbox) deliverNext() {
 	defer b.life.LeaveWork()
-	b.messages.progress.AwaitBriefly(b.events.nextAfter())
-	n, ok := b.events.next(life.Current())
-	if !ok {
-		return
-	}
-	// Deferred, because a callback may end its goroutine, as testing.T.FailNow does.
+	self, started, more := life.Current(), uint64(0), false
 	defer func() {
-		b.show(&n)
-		if b.events.finish() {
+		if more {
 			b.Deliver()
 		}
+	}()
+	if b.Backlog() >= burst {
+		started = life.Started()
+	}
+	b.deliver(self, &more)
+	for more && started != 0 && life.Started() == started {
+		b.deliver(self, &more)
+	}
+}
+
+// deliver tells the delegate of the oldest notice. It sets more if another one waits, even if the callback ends
+// its goroutine, as testing.T.FailNow does.
+func (b *Inbox) deliver(self life.Goroutine, more *bool) {
+	b.messages.progress.AwaitBriefly(b.events.nextAfter())
+	n, ok := b.events.next(self)
+	if *more = false; !ok {
+		return
+	}
+	defer func() {
+		b.show(&n)
+		*more = b.events.finish()
 	}()
 	// A program that reads a channel cannot know when the callback has returned. So the list
 	// must have changed before the event is in the channel.

@@ -3,6 +3,7 @@ package life
 import (
 	"bytes"
 	"runtime"
+	"runtime/metrics"
 	"strconv"
 )
 
@@ -14,7 +15,7 @@ import (
 // without the numbers too.
 type Goroutine uint64
 
-// Current returns the number of the calling goroutine. It takes about two microseconds.
+// Current returns the number of the calling goroutine. It takes some microseconds.
 func Current() Goroutine {
 	var buf [len(header) + 20]byte
 	return idAfter(header, buf[:runtime.Stack(buf[:], false)])
@@ -29,6 +30,16 @@ func CurrentAndStarter() (self, starter Goroutine) {
 		starter = idAfter(origin, buf[i:])
 	}
 	return idAfter(header, buf), starter
+}
+
+// Started returns how many goroutines the process has started, or 0 if the runtime does not say. It is several times
+// quicker than Current.
+func Started() uint64 {
+	count := []metrics.Sample{{Name: "/sched/goroutines-created:goroutines"}}
+	if metrics.Read(count); count[0].Value.Kind() != metrics.KindUint64 {
+		return 0
+	}
+	return count[0].Value.Uint64()
 }
 
 // What stands before the numbers in a stack trace. It begins with "goroutine 18 [running]:"

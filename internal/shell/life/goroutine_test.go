@@ -22,3 +22,22 @@ func TestGoroutinesHaveNumbers(t *testing.T) {
 		}
 	}
 }
+
+func TestStartedCountsAGoroutineThatHasEnded(t *testing.T) {
+	before, ended := Started(), make(chan struct{})
+	go close(ended)
+	<-ended
+	if after := Started(); before == 0 || after <= before {
+		t.Errorf("%d goroutines were started, and then %d", before, after)
+	}
+}
+
+func BenchmarkGoroutine(b *testing.B) {
+	for name, f := range map[string]func(){"Current": func() { Current() }, "Started": func() { Started() }} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				f()
+			}
+		})
+	}
+}

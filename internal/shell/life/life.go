@@ -37,7 +37,7 @@ const (
 //	stream's serveStream, each swim.Dial    loops, then workers: for each stream
 //	stream's wireLoop                       wires, then workers: for each open wire
 //	stream's openStream                     workers: while the transport dials
-//	inbox's deliverNext                     workers: for each event
+//	inbox's deliverNext                     workers: for each event or burst of events
 //	inbox's messageLoop                     workers: while there is something to deliver
 //	inbox.Watch.Notify                      workers: for each Watch with a Notify
 //	inbox.TellJoined                        workers: until the program has the user data
