@@ -158,3 +158,11 @@ func (p *Params) EndpointOf(s *wire.NodeState) Endpoint {
 // PingsOverStream reports whether this node may ping n over a stream. Nodes answer such pings
 // since protocol version 3.
 func (p *Params) PingsOverStream(n *Node) bool { return p.StreamPings && n.PMax >= 3 }
+
+// FirstIncarnation returns the incarnation with which this node starts.
+func (p *Params) FirstIncarnation() uint32 {
+	if p.Flags() == 0 {
+		return 1
+	}
+	return max(1, p.FlaggedIncarnation)
+}

@@ -171,11 +171,8 @@ func (c *Core) Start(now time.Time, self *swim.Node) {
 	c.health.Answered(now) // silence counts from the start
 	c.log.start(&c.p, now)
 	if self != nil {
-		c.incarnation = 1
+		c.incarnation = c.p.FirstIncarnation()
 		r := swim.Record{Node: *self, Flags: c.p.Flags()}
-		if r.Flags != 0 {
-			c.incarnation = max(1, c.p.FlaggedIncarnation)
-		}
 		m := c.table.Insert(r.Copy(), c.incarnation, now)
 		c.self = m
 		c.gate.SetOwnHost(m.Addr().Addr())

@@ -158,21 +158,38 @@ func (c *Core) queueDead(now time.Time, m *member, from string) {
 	c.queueUrgent(now, news{Kind: wire.TypeDead, Class: gossip.Death, About: m, Incarnation: m.Incarnation(), From: &from}, 0)
 }
 
-// takeNews appends to fx.Msgs the messages for one datagram, and returns how many of its room
+// takeNews appends to fx.Msgs the messages for the last datagram, and returns how many of its room
 // bytes they take. News that has now been sent limit times leaves the queue, and its ticket
 // completes. For empty see transmit.Queue.Next. Under load takeNews takes only accusations.
 func (c *Core) takeNews(room, limit int, empty bool) (used int) {
 	queue := c.gossip.Of(gossip.Accusation)
-	chosen, used := queue.Next(wire.CompoundPartLen, room, empty)
+	chosen, long := queue.Next(wire.CompoundPartLen, room, empty)
+	short := c.shortensNewcomers()
+	for e := chosen; e != nil; e = e.Next {
+		used += wire.CompoundPartLen + addNews(c.fx, &e.Value, short && e.Value.Class == gossip.Join)
+	}
+	if short && used < long { // the queue has chosen by the length of the long form
+		used += c.takeNews(room-used, limit, false)
+	}
 	for chosen != nil {
 		e := chosen
 		chosen = e.Next
-		addNews(c.fx, &e.Value, false)
 		if queue.Sent(e, limit) {
 			c.freeNews(e)
 		}
 	}
 	return used
+}
+
+// shortensNewcomers reports whether the last datagram carries newcomers as short records. They save a starved node
+// more than half of its packets.
+func (c *Core) shortensNewcomers() bool {
+	if !c.health.Starved() {
+		return false
+	}
+	to := c.fx.Datagrams[len(c.fx.Datagrams)-1].To
+	m := c.table.Named(to.Name)
+	return m != nil && m.Endpoint() == to && m.Record().ReadsShort()
 }
 
 // removeNews removes the news from the class first on that has been sent this often, and reports whether there was any.

@@ -280,7 +280,7 @@ func (c *Core) continueProbe(now time.Time, p *probe) {
 // askHelpers asks other members to ping the target, and pings it over a stream.
 func (c *Core) askHelpers(now time.Time, p *probe) {
 	p.indirect = true
-	p.asked = now
+	p.asked, p.deadline = now, p.deadline.Add(c.health.Grace(now.Sub(p.late)))
 	target := &p.member.Record().Node
 	if !c.heard(now, p.member) {
 		c.timers.Set(now, &p.timer, p.deadline)

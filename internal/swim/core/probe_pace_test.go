@@ -370,15 +370,19 @@ func TestStarvedNodeStopsRepeatingWhatOthersSayOfANewcomer(t *testing.T) {
 	}
 }
 
-func TestStarvedNodeOpensNoWire(t *testing.T) {
-	for lag, want := range map[time.Duration]bool{time.Second: true, 4 * time.Second: false} {
-		s, now := laggingCore(lag, func(p *swim.Params) { p.Wires = 2 })
-		a := testkit.Alive("wired", 1, 100)
-		a.Vsn = s.self.Record().Versions(new(swim.Versions))
-		s.handleAlive(now, a)
-		s.tendWires(now)
-		if got := slices.ContainsFunc(s.fx.Dials, func(d swim.Dial) bool { return d.Kind == swim.DialWire }); got != want {
-			t.Errorf("a lag of %v: the node opens a wire: %v", lag, got)
+// A throttled process is late at each step, and never by a whole pause.
+func TestHelpersThatAreAskedLateGetMoreTime(t *testing.T) {
+	const ms = time.Millisecond
+	for late, want := range map[time.Duration]time.Duration{0: 1000 * ms, 50 * ms: 1000 * ms, 200 * ms: 1800 * ms, 500 * ms: 3000 * ms} {
+		s, now := crowdedCore(20, func(p *swim.Params) { p.AwarenessMax = 1 })
+		p := untilProbe(s, answerOthers(s, now, 3*time.Second))
+		pass(s, p.sent, p.late.Sub(p.sent)-1)
+		now = p.late.Add(late)
+		for s.Expire(now); detailsOf(p.member).probe == p; s.Expire(now) {
+			now = s.NextDeadline()
+		}
+		if got := now.Sub(p.sent); got != want {
+			t.Errorf("the helpers are asked %v late: the probe lasts %v, want %v", late, got, want)
 		}
 	}
 }

@@ -167,7 +167,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	if moved || m.Gone() { // another process, or another path to it
 		m.RTT = table.RoundTrip{}
 		editDetails(m, func(r details) details { r.nackTime = table.RoundTrip{}; return r })
-		c.setUnheard(m, c.p.Has(swim.MechHeard) && !returned && !c.justStarted(now) && !c.vouchedFor(now, n))
+		c.setUnheard(m, c.p.Has(swim.MechHeard) && !returned && !c.stillStarting(now) && !c.vouchedFor(now, n))
 	}
 	if !detailsOf(m).unheard { // otherwise the news may be forged: see healRound
 		c.heal.Found(n.Name)

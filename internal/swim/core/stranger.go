@@ -24,7 +24,7 @@ import (
 //   - The member stays alive for heardAfter rounds of probes, because other members would
 //     have accused it if it did not answer them.
 //
-// A node that has just started counts all members as heard, because in a cluster that starts
+// A node that is still starting counts all members as heard, because in a cluster that starts
 // all at once every member is a newcomer. Some members from push/pulls count as heard too: see
 // vouchedFor.
 
@@ -73,6 +73,14 @@ func (c *Core) heardMembers(now time.Time) int {
 func (c *Core) justStarted(now time.Time) bool {
 	return now.Sub(c.table.Epoch()) <= heardAfter*c.p.ProbeInterval
 }
+
+// stillStarting is justStarted, but lasts up to starvedStart probe intervals in a starved node. Otherwise the later
+// members of a slow mass start would cost a greeting each, and get neither gossip nor wires meanwhile.
+func (c *Core) stillStarting(now time.Time) bool {
+	return c.justStarted(now) || c.health.Starved() && now.Sub(c.table.Epoch()) <= starvedStart*c.p.ProbeInterval
+}
+
+const starvedStart = 60
 
 // vouchedFor reports whether a push/pull shows that a new member is not invented: this node
 // has asked for the table in order to join, or the member is on the host at the other

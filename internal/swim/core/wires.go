@@ -29,6 +29,10 @@ const (
 	// later. The pause doubles with each failure, up to maxWirePause intervals.
 	maxWirePause = 60
 
+	// In a mass start, the neighbours change again and again. So a starved node opens a wire only to a member that has been
+	// its neighbour for starvedWirePause rounds. If all waited for their recovery, the wires would starve them anew.
+	starvedWirePause = 6
+
 	// maxCallOuts is how often broken wires can make this node call out in one ProbeInterval.
 	maxCallOuts = 2
 )
@@ -120,14 +124,17 @@ func (c *Core) tendWires(now time.Time) {
 	for _, m := range wanted {
 		w := c.wires.find(func(w *wireEnd) bool { return w.member == m && !w.accepted })
 		if w == nil {
-			w = &wireEnd{member: m, at: m.Addr()}
+			w = &wireEnd{member: m, at: m.Addr(), pauseLeft: starvedWirePause}
 			c.wires.ends = append(c.wires.ends, w)
+		}
+		if w.pause == 0 && !c.health.Starved() {
+			w.pauseLeft = 0
 		}
 		if w.pauseLeft = max(0, w.pauseLeft-1); w.id == 0 && w.pauseLeft == 0 && missing == nil {
 			missing = w
 		}
 	}
-	if missing != nil && !c.health.Starved() { // in a mass start, the neighbours change again and again
+	if missing != nil {
 		missing.id = c.newDialID()
 		c.fx.Dials = append(c.fx.Dials, swim.Dial{ID: missing.id, Kind: swim.DialWire, To: missing.member.Endpoint(), Seq: c.pings.newSeq()})
 	}

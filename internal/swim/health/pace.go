@@ -125,6 +125,15 @@ func (h *Health) IsPause(late time.Duration) bool {
 	return h.p.Has(swim.MechPauseCheck) && late > max(h.p.ProbeTimeout, pauseFloor)
 }
 
+// Grace returns how much longer a probe lasts if this process asks the helpers so late. A throttled process is
+// late at each step, although never by a whole pause, and an ack through a helper takes four steps.
+func (h *Health) Grace(late time.Duration) time.Duration {
+	if !h.p.Has(swim.MechPauseCheck) || late <= pauseFloor {
+		return 0
+	}
+	return 4 * min(late, h.p.ProbeTimeout)
+}
+
 // Paused notes that this process has not run for d.
 func (h *Health) Paused(d time.Duration) {
 	h.lastAnswer = h.lastAnswer.Add(d) // the pause is no silence of the others

@@ -1,0 +1,118 @@
+package core
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// The lags of a node on a slow link, and of a starved one.
+const slowLag, starvedLag = time.Second, 4 * time.Second
+
+func announcingFlags(p *swim.Params) { p.Wires, p.FlaggedIncarnation = 2, 1000 }
+
+// addLikeSelf adds a member with the flags of s.
+func addLikeSelf(s *Core, now time.Time, name string, x byte) *member {
+	a := testkit.Alive(name, 1, x)
+	a.Vsn = s.self.Record().Versions(new(swim.Versions))
+	s.handleAlive(now, a)
+	return s.table.Named(name)
+}
+
+func TestStarvedNodeOpensAWireToALastingNeighbour(t *testing.T) {
+	for lag, want := range map[time.Duration]int{slowLag: 1, starvedLag: 6} {
+		s, now := laggingCore(lag, announcingFlags)
+		addLikeSelf(s, now, "wired", 100)
+		rounds := 0
+		for ; rounds < 100 && !slices.ContainsFunc(s.fx.Dials, func(d swim.Dial) bool { return d.Kind == swim.DialWire }); rounds++ {
+			s.tendWires(now)
+		}
+		if rounds != want {
+			t.Errorf("a lag of %v: the wire is opened in round %d, want %d", lag, rounds, want)
+		}
+	}
+}
+
+func TestStarvedStartLastsAMinuteAtMost(t *testing.T) {
+	for _, tt := range []struct {
+		lag, after time.Duration
+		heard      bool
+	}{
+		{slowLag, 10 * time.Second, true},
+		{slowLag, 11 * time.Second, false},
+		{starvedLag, 60 * time.Second, true},
+		{starvedLag, 61 * time.Second, false},
+	} {
+		s, _ := laggingCore(tt.lag, func(p *swim.Params) { p.Off = 0 })
+		now := protocolStart.Add(tt.after)
+		if got := s.heard(now, addLikeSelf(s, now, "new", 100)); got != tt.heard {
+			t.Errorf("%+v: the newcomer is heard: %v", tt, got)
+		}
+	}
+}
+
+func TestStarvedNodeSendsNewcomersAsShortRecords(t *testing.T) {
+	for _, tt := range []struct {
+		lag   time.Duration
+		to    string // m0 announces no flags
+		short bool
+	}{{starvedLag, "new0", true}, {starvedLag, "m0", false}, {slowLag, "new0", false}} {
+		s, now := laggingCore(tt.lag, announcingFlags)
+		for i := range 100 {
+			addLikeSelf(s, now, fmt.Sprint("new", i), byte(100+i))
+		}
+		s.fx.Reset()
+		s.fx.Begin(&s.table.Named(tt.to).Record().Node)
+		s.fill()
+		size, short := 0, map[string]bool{}
+		for _, msg := range s.fx.Msgs {
+			if size += wire.CompoundPartLen + len(msg); wire.Type(msg[0]) == wire.TypeShortAlive {
+				short[string(msg)] = true
+			}
+		}
+		if left := s.p.PacketRoom - size; left < 0 || left > 100 || left != s.fx.Datagrams[0].Room {
+			t.Errorf("%+v: %d bytes are left, and the Delegate gets %d", tt, left, s.fx.Datagrams[0].Room)
+		}
+		if tt.short && len(short) < 50 || !tt.short && len(short) > 0 {
+			t.Errorf("%+v: %d different short records", tt, len(short))
+		}
+		if err := s.Check(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestStarvedNodeDoesNotGossipTheTableOfItsJoin(t *testing.T) {
+	for _, tt := range []struct {
+		name            string
+		members         int
+		change          func(*Core, time.Time)
+		news, ownCopies int // the transmit limit is 11 among 51 members, and 10 among 21
+	}{
+		{"starved", 50, func(*Core, time.Time) {}, 1, 3},
+		{"with an update", 50, func(s *Core, now time.Time) { s.UpdateMeta(now, []byte("new")) }, 1, 11},
+		{"on a slow link", 50, func(s *Core, _ time.Time) { setLag(s, slowLag) }, 51, 11},
+		{"without push/pulls", 50, func(s *Core, _ time.Time) { s.p.PushPullInterval = 0 }, 51, 11},
+		{"too few to compare", 20, func(*Core, time.Time) {}, 21, 10},
+	} {
+		s, now := loneCore(announcingFlags)
+		setLag(s, starvedLag)
+		tt.change(s, now)
+		var remote []wire.NodeState
+		for i := range tt.members {
+			a := testkit.Alive(fmt.Sprint("m", i), 1, byte(i))
+			remote = append(remote, wire.NodeState{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn})
+		}
+		origin, _ := s.BeginMerge(netip.Addr{}, true, nil, len(remote))
+		s.Merge(now, origin, remote)
+		if copies := s.pacer.TransmitLimit() - s.self.News.Transmits(); s.Queued() != tt.news || copies != tt.ownCopies {
+			t.Errorf("%s: news about %d members, and %d copies of its own; want %d and %d", tt.name, s.Queued(), copies, tt.news, tt.ownCopies)
+		}
+	}
+}
