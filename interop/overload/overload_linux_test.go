@@ -13,19 +13,19 @@ import (
 
 var (
 	runs      = flag.Int("runs", 0, "`number` of clusters for each cap; all run at once, so each further one needs two more cores")
+	cheap     = flag.Int("cheap", 9, "`number` of clusters for the smallest multiple without a Delegate, whose times vary most")
 	multiples = flag.String("multiples", "3,2,1.25", "the caps, as `multiples` of the idle need")
 )
 
 // Times in seconds.
 const (
-	started  = 5   // an uncapped start is over, so the next one may begin
-	settled  = 20  // the idle need is the mean from here
-	measured = 60  // to here
-	watched  = 150 // the life of a capped cluster
-	hungry   = 3   // a start uses up each cap for at least this long
-	calm     = 20  // how long a cluster must stay below its cap
-	stretch  = 5   // the longest time over which its use is averaged meanwhile
-	target   = 45  // for a fifth of a core
+	started = 5   // an uncapped start is over, so the next one may begin
+	settled = 20  // the idle need is the mean from here on
+	watched = 150 // the life of a capped cluster
+	hungry  = 3   // a start uses up each cap for at least this long
+	calm    = 20  // how long a cluster must stay below its cap
+	stretch = 5   // the longest time over which its use is averaged meanwhile
+	target  = 45
 )
 
 const (
@@ -36,7 +36,7 @@ const (
 var ours = []string{library, withDelegate}
 
 // TestOverload prints the table of docs/measurements.md. The test fails if this library reports a death, or misses the
-// target on a fifth of a core.
+// target: in any run on a fifth of a core, or in the median on a multiple of the need.
 func TestOverload(t *testing.T) {
 	if *runs <= 0 {
 		t.Skip("needs -runs, and four minutes")
@@ -50,97 +50,94 @@ func TestOverload(t *testing.T) {
 		factors = append(factors, factor)
 	}
 	var out table
-	need := measureUncapped(t, &out)
-
 	var all sync.WaitGroup
-	capped := func(row, kind string, share, limit float64) {
-		cell := out.cell(row, kind)
-		all.Go(func() { *cell = measureCapped(t, row, kind, share, limit) })
-	}
+	// The need drifts by a fifth within a minute. So each cap follows a cluster that idles beside it.
+	need := map[string]*gauge{}
 	for _, kind := range ours {
-		// The need follows the machine's load, so a further cluster shows how true the multiples were.
-		cell := out.cell("idle need, while the caps run", kind)
-		all.Go(func() { *cell = percent(runUncapped(t, kind, watched).share(settled, watched)) })
+		need[kind] = measureUncapped(t, &out, &all, kind)
 		time.Sleep(started * time.Second)
 	}
+	time.Sleep(settled * time.Second)
+
+	capped := func(row, kind string, share limit, n int, most float64) {
+		cell := out.cell(row, kind)
+		all.Go(func() { *cell = measureCapped(t, row, kind, share, n, most) })
+	}
 	for _, kind := range ours {
-		capped("20 % of a core", kind, fifth, target)
+		capped("20 % of a core", kind, fixed(fifth), *runs, target)
 		for _, factor := range factors {
-			capped(fmt.Sprint(factor, " times the need"), kind, factor*need[kind], never)
+			n := *runs
+			if kind == library && factor == slices.Min(factors) {
+				n = max(n, *cheap)
+			}
+			capped(fmt.Sprint(factor, " times the need"), kind, need[kind].times(factor), n, never)
 		}
 	}
 	// v0.7.0 has no other row, because its uncapped start can take both cores and end in false deaths.
-	capped("20 % of a core", original, fifth, never)
+	capped("20 % of a core", original, fixed(fifth), *runs, never)
 	all.Wait()
 	out.print(library, withDelegate, original)
 }
 
-// measureUncapped returns the idle need of each kind, as a share of a core.
-func measureUncapped(t *testing.T, out *table) map[string]float64 {
-	floors, wholes := make([]record, len(ours)), make([]record, len(ours))
-	var all sync.WaitGroup
-	for i, kind := range ours {
-		if floors[i] = run(setup{Kind: kind, Floor: true}, uncapped, 3); floors[i].joined == never {
-			t.Errorf("%s: the joins of the floor have not ended", kind)
+// measureUncapped starts a cluster that outlives the capped ones, and returns its gauge.
+func measureUncapped(t *testing.T, out *table, all *sync.WaitGroup, kind string) *gauge {
+	known, start := out.cell("no cap: all know all", kind), out.cell("processor time of a start, beyond idling", kind)
+	floor := run(setup{Kind: kind, Floor: true}, fixed(uncapped), 3, new(gauge))
+	if floor.joined == never {
+		t.Errorf("%s: the joins of the floor have not ended", kind)
+	}
+	*out.cell("of `Create` and `Join` alone", kind) = fmt.Sprintf("%.2f s", slices.Max(floor.used))
+	idle, use := out.cell("idle need, of a core", kind), new(gauge)
+	all.Go(func() {
+		const life = 2*settled + watched
+		r := run(setup{Kind: kind}, fixed(uncapped), life, use)
+		if r.deaths > 0 || r.known == never {
+			t.Errorf("%s, uncapped: %d false deaths, and all know all after %.0f s", kind, r.deaths, r.known)
 		}
-		all.Go(func() { wholes[i] = runUncapped(t, kind, measured) })
-		time.Sleep(started * time.Second)
-	}
-	all.Wait()
-	need := map[string]float64{}
-	for i, kind := range ours {
-		need[kind] = wholes[i].share(settled, measured)
-		*out.cell("no cap: all know all", kind) = times([]float64{wholes[i].known}, measured)
-		*out.cell("processor time of a start, beyond idling", kind) = fmt.Sprintf("%.2f s", wholes[i].used[settled]-settled*need[kind])
-		*out.cell("of `Create` and `Join` alone", kind) = fmt.Sprintf("%.2f s", slices.Max(floors[i].used))
-		*out.cell("idle need, of a core", kind) = percent(need[kind])
-	}
-	return need
-}
-
-func runUncapped(t *testing.T, kind string, seconds int) record {
-	r := run(setup{Kind: kind}, uncapped, seconds)
-	if r.deaths > 0 || r.known == never {
-		t.Errorf("%s, uncapped: %d false deaths, and all know all after %.0f s", kind, r.deaths, r.known)
-	}
-	return r
+		need := r.share(settled, life)
+		*known, *start, *idle = times([]float64{r.known}, life), fmt.Sprintf("%.2f s", r.used[settled]-settled*need), percent(need)
+	})
+	return use
 }
 
 // measureCapped returns a cell: when all know all; when the cluster is idle; the false deaths of all runs.
-func measureCapped(t *testing.T, row, kind string, share, limit float64) string {
-	records := make([]record, *runs)
+func measureCapped(t *testing.T, row, kind string, share limit, n int, most float64) string {
+	records := make([]record, n)
 	var all sync.WaitGroup
 	for i := range records {
-		all.Go(func() { records[i] = run(setup{Kind: kind}, share, watched) })
+		all.Go(func() { records[i] = run(setup{Kind: kind}, share, watched, new(gauge)) })
 	}
 	all.Wait()
 	var known, idle []float64
 	deaths := 0
 	for _, r := range records {
-		if got := r.share(0, hungry); got < usedUp*share {
-			t.Errorf("%s, %s: the start got only %s, so the machine was the limit and not the cap", kind, row, percent(got))
+		if got := r.ofCap(0, hungry); got < usedUp {
+			t.Errorf("%s, %s: the start got only %s of its cap, so the machine was the limit and not the cap", kind, row, percent(got))
 		}
-		at := idleAt(r, share)
+		at := idleAt(r)
 		known, idle, deaths = append(known, r.known), append(idle, at), deaths+r.deaths
 		t.Logf("%s, %s: cap %s, used %s in the first %d s; joined %.0f s, known %.0f s, idle %.0f s, %d false deaths",
-			kind, row, percent(share), percent(r.share(0, target)), target, r.joined, r.known, at, r.deaths)
+			kind, row, percent(r.capped[target]/target), percent(r.share(0, target)), target, r.joined, r.known, at, r.deaths)
 	}
 	if deaths > 0 && kind != original {
 		t.Errorf("%s, %s: %d false deaths", kind, row, deaths)
 	}
-	if worst := slices.Max(idle); worst > limit {
-		t.Errorf("%s, %s: idle after %.0f s, want %.0f s at most", kind, row, worst, limit)
+	if median := slices.Sorted(slices.Values(idle))[n/2]; median > target && kind != original {
+		t.Errorf("%s, %s: idle after %.0f s in the median, want %d s at most", kind, row, median, target)
+	}
+	if worst := slices.Max(idle); worst > most {
+		t.Errorf("%s, %s: idle after %.0f s, want %.0f s at most", kind, row, worst, most)
 	}
 	return fmt.Sprintf("%s; %s; %d", times(known, watched), times(idle, watched-calm), deaths)
 }
 
 // idleAt returns the first second at which all have joined and know all, and after which no stretch uses up the cap
 // for the time calm. Later bursts do not count, because an idle cluster without a cap has bursts too.
-func idleAt(r record, share float64) float64 {
+func idleAt(r record) float64 {
 	for from := range len(r.used) - calm {
 		idle := float64(from) >= max(r.joined, r.known)
 		for to := from + 1; to <= from+calm; to++ {
-			idle = idle && r.share(max(from, to-stretch), to) < usedUp*share
+			idle = idle && r.ofCap(max(from, to-stretch), to) < usedUp
 		}
 		if idle {
 			return float64(from)

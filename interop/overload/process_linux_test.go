@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -25,6 +26,7 @@ var never = math.Inf(1)
 // record is what a child did. Times are in seconds since the first Create.
 type record struct {
 	used   []float64 // the processor time until each whole second
+	capped []float64 // the same for the time that the cap allowed
 	joined float64   // when the last Join returned
 	known  float64   // since when all know all
 	deaths int
@@ -33,8 +35,25 @@ type record struct {
 // share returns the share of a core that the child used between two seconds.
 func (r record) share(from, to int) float64 { return (r.used[to] - r.used[from]) / float64(to-from) }
 
-// run lets a child use this share of a core for some seconds, and then kills the child.
-func run(s setup, share float64, seconds int) record {
+// ofCap returns the part of its cap that the child used between two seconds.
+func (r record) ofCap(from, to int) float64 {
+	return (r.used[to] - r.used[from]) / (r.capped[to] - r.capped[from])
+}
+
+// limit returns the share of a core that a child may use now.
+type limit func() float64
+
+func fixed(share float64) limit { return func() float64 { return share } }
+
+// gauge has the share of a core that a running child has used in the last second.
+type gauge struct{ share atomic.Pointer[float64] }
+
+func (g *gauge) times(factor float64) limit {
+	return func() float64 { return factor * *g.share.Load() }
+}
+
+// run lets a child run for some seconds, and then kills the child.
+func run(s setup, share limit, seconds int, use *gauge) record {
 	cmd := exec.Command(must(os.Executable()))
 	cmd.Env = []string{childEnv + "=1", fmt.Sprint("GOMAXPROCS=", cores)} // no GOGC and no other setting of the caller
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}    // a stopped child cannot notice the end of its input
@@ -63,19 +82,21 @@ func run(s setup, share float64, seconds int) record {
 			check(fmt.Errorf("%+v: the child has ended early", s))
 		}
 	})
-	r.used = throttle(cmd.Process, clock, time.Duration(share*float64(period)), seconds)
+	r.used, r.capped = throttle(cmd.Process, clock, share, seconds, use)
 	check(cmd.Process.Kill())
 	reading.Wait()
 	cmd.Wait()
 	return r
 }
 
-// throttle stops the process for the rest of each period in which it has used its quota, and returns the clock of each second.
+// throttle stops the process for the rest of each period in which it has used its quota, and returns the clock and the quotas until each second.
 // As in a container, unused time is lost, and an overrun is taken from the next periods.
-func throttle(p *os.Process, clock func() time.Duration, quota time.Duration, seconds int) []float64 {
-	used, end, stopped := []float64{0}, time.Now(), false
+func throttle(p *os.Process, clock func() time.Duration, share limit, seconds int, use *gauge) (used, capped []float64) {
+	used, capped = []float64{0}, []float64{0}
+	end, stopped := time.Now(), false
 	var allowed time.Duration
-	for range seconds {
+	for second := 1; second <= seconds; second++ {
+		quota := time.Duration(share() * float64(period))
 		for range time.Second / period {
 			allowed, end = min(allowed, clock())+quota, end.Add(period)
 			for time.Now().Before(end) {
@@ -91,9 +112,10 @@ func throttle(p *os.Process, clock func() time.Duration, quota time.Duration, se
 				time.Sleep(min(pause, time.Until(end)))
 			}
 		}
-		used = append(used, clock().Seconds())
+		used, capped = append(used, clock().Seconds()), append(capped, capped[second-1]+float64(quota)/float64(period))
+		use.share.Store(new(used[second] - used[second-1]))
 	}
-	return used
+	return used, capped
 }
 
 // processorClock returns a clock of the time that all threads of a process use from now on.
