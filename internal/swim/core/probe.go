@@ -336,7 +336,7 @@ func (c *Core) helpersLate(now time.Time, p *probe) time.Time {
 		}
 		wait = max(wait, c.health.Scale(nackTime.Timeout()))
 	}
-	if due := now.Add(wait); due.Before(p.deadline) {
+	if due := now.Add(wait + c.health.Grace(now.Sub(p.late))); due.Before(p.deadline) {
 		return due
 	}
 	return p.deadline

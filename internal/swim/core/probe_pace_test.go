@@ -373,16 +373,24 @@ func TestStarvedNodeStopsRepeatingWhatOthersSayOfANewcomer(t *testing.T) {
 // A throttled process is late at each step, and never by a whole pause.
 func TestHelpersThatAreAskedLateGetMoreTime(t *testing.T) {
 	const ms = time.Millisecond
-	for late, want := range map[time.Duration]time.Duration{0: 1000 * ms, 50 * ms: 1000 * ms, 200 * ms: 1800 * ms, 500 * ms: 3000 * ms} {
+	for _, tt := range []struct{ late, nacks, lasts time.Duration }{
+		{0, 0, 1000 * ms}, {50 * ms, 0, 1000 * ms}, {200 * ms, 0, 1800 * ms}, {500 * ms, 0, 3000 * ms},
+		{0, 10 * ms, 300 * ms}, {200 * ms, 10 * ms, 1300 * ms}, // the helpers are known to send nacks so soon
+	} {
 		s, now := crowdedCore(20, func(p *swim.Params) { p.AwarenessMax = 1 })
-		p := untilProbe(s, answerOthers(s, now, 3*time.Second))
+		p := untilProbe(s, answerOthers(s, now, 2*time.Minute)) // until the ack timeout is 100 ms
 		pass(s, p.sent, p.late.Sub(p.sent)-1)
-		now = p.late.Add(late)
+		for _, m := range s.table.All() {
+			if tt.nacks > 0 {
+				editDetails(s.table.Own(m), func(r details) details { r.nackTime.Observe(tt.nacks); return r })
+			}
+		}
+		now = p.late.Add(tt.late)
 		for s.Expire(now); detailsOf(p.member).probe == p; s.Expire(now) {
 			now = s.NextDeadline()
 		}
-		if got := now.Sub(p.sent); got != want {
-			t.Errorf("the helpers are asked %v late: the probe lasts %v, want %v", late, got, want)
+		if got := now.Sub(p.sent); got != tt.lasts {
+			t.Errorf("%+v: the probe lasts %v", tt, got)
 		}
 	}
 }

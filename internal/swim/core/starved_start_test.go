@@ -99,17 +99,18 @@ func TestStarvedNodeDoesNotGossipTheTableOfItsJoin(t *testing.T) {
 		{"with an update", 50, func(s *Core, now time.Time) { s.UpdateMeta(now, []byte("new")) }, 1, 11},
 		{"on a slow link", 50, func(s *Core, _ time.Time) { setLag(s, slowLag) }, 51, 11},
 		{"without push/pulls", 50, func(s *Core, _ time.Time) { s.p.PushPullInterval = 0 }, 51, 11},
+		{"beside v0.7.0", 50, func(s *Core, now time.Time) { s.handleAlive(now, testkit.Alive("old", 1, 200)) }, 52, 11},
 		{"too few to compare", 20, func(*Core, time.Time) {}, 21, 10},
 	} {
 		s, now := loneCore(announcingFlags)
 		setLag(s, starvedLag)
-		tt.change(s, now)
 		var remote []wire.NodeState
 		for i := range tt.members {
 			a := testkit.Alive(fmt.Sprint("m", i), 1, byte(i))
-			remote = append(remote, wire.NodeState{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn})
+			remote = append(remote, wire.NodeState{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: s.self.Record().Versions(new(swim.Versions))})
 		}
 		origin, _ := s.BeginMerge(netip.Addr{}, true, nil, len(remote))
+		tt.change(s, now)
 		s.Merge(now, origin, remote)
 		if copies := s.pacer.TransmitLimit() - s.self.News.Transmits(); s.Queued() != tt.news || copies != tt.ownCopies {
 			t.Errorf("%s: news about %d members, and %d copies of its own; want %d and %d", tt.name, s.Queued(), copies, tt.news, tt.ownCopies)
