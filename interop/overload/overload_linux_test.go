@@ -70,7 +70,7 @@ func TestOverload(t *testing.T) {
 			if kind == library && factor == slices.Min(factors) {
 				n = max(n, *cheap)
 			}
-			capped(fmt.Sprint(factor, " times the need"), kind, need[kind].times(factor), n, never)
+			capped(fmt.Sprint(factor, " times the need"), kind, need[kind].times(factor), n, watched-calm)
 		}
 	}
 	// v0.7.0 has no other row, because its uncapped start can take both cores and end in false deaths.
