@@ -52,6 +52,9 @@ func (g *gauge) times(factor float64) limit {
 	return func() float64 { return factor * *g.share.Load() }
 }
 
+// starts spreads the periods of the children. If all were continued at one instant, they would wait for the cores.
+var starts = sync.OnceValue(func() <-chan time.Time { return time.Tick(2*period + period/17) })
+
 // run lets a child run for some seconds, and then kills the child.
 func run(s setup, share limit, seconds int, use *gauge) record {
 	cmd := exec.Command(must(os.Executable()))
@@ -61,6 +64,7 @@ func run(s setup, share limit, seconds int, use *gauge) record {
 	in, lines := must(cmd.StdinPipe()), bufio.NewScanner(must(cmd.StdoutPipe()))
 	check(cmd.Start())
 	lines.Scan() // the child is ready, so loading the binary does not count
+	<-starts()
 
 	r := record{joined: never, known: never}
 	began, clock := time.Now(), processorClock(cmd.Process.Pid)
