@@ -181,8 +181,8 @@ func (c *Core) takeNews(room, limit int, empty bool) (used int) {
 	return used
 }
 
-// shortensNewcomers reports whether the last datagram carries newcomers as short records. They save a starved node
-// more than half of its packets.
+// shortensNewcomers reports whether the last datagram carries newcomers as short records. A packet holds over twice as
+// many of them, so a starved node needs fewer packets.
 func (c *Core) shortensNewcomers() bool {
 	if !c.health.Starved() {
 		return false
