@@ -84,8 +84,11 @@ long:
 # The race detector leaves out the arithmetic of Ed25519, because it would double the time of tests with signatures.
 # By default, each program with the detector sleeps for a second before it ends. The programs that tests build
 # have no detector, so they need no cgo, and share the build of make test.
+# Each package runs on one processor. In Go 1.26 the timers of a synctest bubble share one context of the detector, which
+# crashes if two goroutines find a timer due at the same time. It finds races by the missing synchronisation, so it
+# needs no second processor. make test uses all processors.
 race:
-	@CGO_ENABLED=0 GORACE=atexit_sleep_ms=0 $(GO) run -exec 'env CGO_ENABLED=1' ./internal/tools/testrun -vet=off -race -exec 'env CGO_ENABLED=0' -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 -timeout 20m $(TESTFLAGS) $(PKGS)
+	@CGO_ENABLED=0 GORACE=atexit_sleep_ms=0 $(GO) run -exec 'env CGO_ENABLED=1' ./internal/tools/testrun -vet=off -race -cpu 1 -exec 'env CGO_ENABLED=0' -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 -timeout 20m $(TESTFLAGS) $(PKGS)
 
 # Every test of the library at its full size, without the race detector.
 norace: test long

@@ -1,7 +1,7 @@
 # The nested module's gate in CI. Users import this module, so it is checked like the root.
 GO ?= go
 
-# The race detector gets the flags of make race, and shares its build.
+# The race detector shares the build of make race.
 .PHONY: test
 test:
 	$(GO) mod tidy -diff

@@ -8,7 +8,7 @@ test:
 	model/check
 	$(GO) test -count=1 ./internal/core -run TestRandomSchedules -seed 1000 -schedules 200
 	FUZZTIME=$(FUZZTIME) GO='$(GO)' sh ../.ci/fuzz
-	CGO_ENABLED=1 $(GO) test -race -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 .
+	CGO_ENABLED=1 $(GO) test -race -cpu 1 -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 .
 
 # Takes over an hour. On a virtual clock, one thread needs half the processor time of two.
 full:
