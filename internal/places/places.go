@@ -17,6 +17,7 @@ import (
 type Places struct {
 	Most      int // in all
 	PerSource int // for the streams from one host; unknown hosts have no limit
+	Spare     int // beyond Most, one each for known hosts that have no place
 
 	mu      sync.Mutex // leaf
 	taken   []*Place
@@ -93,7 +94,11 @@ func (p *Places) Take(ctx context.Context, conn net.Conn, source netip.Addr, tim
 
 // give makes t a taken place if there is room. The caller holds p.mu.
 func (p *Places) give(t *Place) bool {
-	if len(p.taken) >= p.Most || p.takenBy(t.source) >= p.PerSource {
+	most, has := p.Most, p.takenBy(t.source)
+	if has == 0 && t.source.IsValid() {
+		most += p.Spare
+	}
+	if len(p.taken) >= most || has >= p.PerSource {
 		return false
 	}
 	t.received.Since = time.Now()

@@ -23,10 +23,10 @@ const (
 
 	// maxPushPulls bounds the push/pulls that others began and that are being answered.
 	// hashicorp/memberlist answers as many at once. Further ones are refused. A push/pull takes
-	// its place when the other node's state has arrived. maxPushPullsPerSource of the places
-	// are for one host.
-	maxPushPulls          = 127
-	maxPushPullsPerSource = 32
+	// its place when the other node's state has arrived. One host may have all places, because behind a
+	// proxy or a NAT all joins come from one. Then sparePushPulls other hosts still get one each.
+	maxPushPulls   = 127
+	sparePushPulls = 32
 
 	// maxStreamPings bounds the pings over streams that this node has in progress. Each
 	// takes a file descriptor until it is answered, and forged members never answer.
@@ -57,7 +57,7 @@ type streamLimits struct {
 }
 
 func (l *streamLimits) init() {
-	l.pushPulls = places.Places{Most: maxPushPulls, PerSource: maxPushPullsPerSource}
+	l.pushPulls = places.Places{Most: maxPushPulls, PerSource: maxPushPulls, Spare: sparePushPulls}
 	l.large = places.Places{Most: largePlaces, PerSource: largePlacesPerSource}
 	l.ownLarge = places.Places{Most: largePlaces, PerSource: largePlaces}
 }

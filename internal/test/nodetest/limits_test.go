@@ -346,6 +346,33 @@ func TestHalfPushPullsKeepNobodyOut(t *testing.T) {
 	}
 }
 
+// Behind a proxy all joins come from one host, and v0.7.0 answers 127 at a time. Other hosts get in even then.
+func TestOneHostMayHaveAllPushPulls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, tap := TapConfig("a")
+		Start(t, c)
+		answered := func(host func(i int) string) (n int) {
+			for i := range 200 {
+				near, far := net.Pipe()
+				t.Cleanup(func() { near.Close() })
+				tap.Streams <- SourceConn{far, host(i)}
+				near.Write(wire.PushPullHeader{Join: true}.Append(nil))
+				kind := make([]byte, 1) // the rest stays unread, so the place stays taken
+				if near.Read(kind); wire.Type(kind[0]) == wire.TypePushPull {
+					n++
+				}
+			}
+			return n
+		}
+		first := answered(func(int) string { return "127.0.0.6" })
+		second := answered(func(int) string { return "10.0.0.2" })
+		others := answered(func(i int) string { return fmt.Sprint("203.0.113.", i) })
+		if first != maxPushPulls || second != 1 || others != 31 {
+			t.Errorf("answers: %d to the first host, %d to the second, %d to all others", first, second, others)
+		}
+	})
+}
+
 // Within hostileRecovery after an attack the node must answer all its peers again.
 const (
 	hostilePeers    = 5
