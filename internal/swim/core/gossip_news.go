@@ -102,6 +102,11 @@ func (c *Core) queueUnknown(now time.Time, m *member) {
 	if c.table.Live() > swim.ManyMembers && m.Record().ReadsShort() {
 		c.noteChange(now)
 	}
+	if c.startsStarved(now) {
+		c.hurry(now, reconcile.Hasty)
+	} else if c.table.Live() == swim.FewMembers+1 {
+		c.planSooner(now) // the comparisons that follow a join were not possible in the small table
+	}
 	c.queueNewcomer(now, m, gossip.Join, true)
 }
 

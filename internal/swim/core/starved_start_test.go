@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,7 +27,7 @@ func addLikeSelf(s *Core, now time.Time, name string, x byte) *member {
 }
 
 func TestStarvedNodeOpensAWireToALastingNeighbour(t *testing.T) {
-	for lag, want := range map[time.Duration]int{slowLag: 1, starvedLag: 6} {
+	for lag, want := range map[time.Duration]int{slowLag: 1, starvedLag: 4} {
 		s, now := laggingCore(lag, announcingFlags)
 		addLikeSelf(s, now, "wired", 100)
 		rounds := 0
@@ -114,6 +115,122 @@ func TestStarvedNodeDoesNotGossipTheTableOfItsJoin(t *testing.T) {
 		s.Merge(now, origin, remote)
 		if copies := s.pacer.TransmitLimit() - s.self.News.Transmits(); s.Queued() != tt.news || copies != tt.ownCopies {
 			t.Errorf("%s: news about %d members, and %d copies of its own; want %d and %d", tt.name, s.Queued(), copies, tt.news, tt.ownCopies)
+		}
+	}
+}
+
+// starter is a core in a mass start. It has joined that many members, and does not probe, so its lag stays.
+type starter struct{ viewer }
+
+func newStarter(lag time.Duration, members int) *starter {
+	s := new(starter)
+	s.Core, s.now = loneCore(announcingFlags)
+	s.timers.Remove(&s.rounds[roundProbe])
+	setLag(s.Core, lag)
+	s.p.Off &^= swim.MechPattern
+	for range members {
+		s.newcomer()
+	}
+	s.syncAgain(s.now)
+	return s
+}
+
+func (s *starter) newcomer() {
+	addLikeSelf(s.Core, s.now, fmt.Sprint("new", s.table.Len()), byte(100+s.table.Len()))
+}
+
+// pushPulls lets the time pass, and returns the partners. end says whether a push/pull succeeds.
+func (s *starter) pushPulls(d time.Duration, end func() bool) (partners []string) {
+	for until := s.now.Add(d); s.now.Before(until); {
+		s.now = s.now.Add(10 * time.Millisecond)
+		s.Expire(s.now)
+		for _, d := range s.effects().Dials {
+			partners = append(partners, d.To.Name)
+			s.Dialed(s.now, d.ID, end())
+		}
+	}
+	return partners
+}
+
+func succeeds() bool { return true }
+
+func TestStarvedNodeComparesOnceInEachLull(t *testing.T) {
+	s := newStarter(starvedLag, 40)
+	for lull := range 2 {
+		for range 4 {
+			s.newcomer()
+			if got := s.pushPulls(time.Second, succeeds); len(got) > 0 {
+				t.Errorf("before lull %d: push/pulls with %v", lull, got)
+			}
+		}
+		if got, next := s.pushPulls(10*time.Second, succeeds), s.table.PresentAfter(s.self, 1).Name(); !slices.Equal(got, []string{next}) {
+			t.Errorf("lull %d: push/pulls with %v, want one with %s", lull, got, next)
+		}
+	}
+}
+
+func TestStarvedNodeTriesOthersAfterAFailedComparison(t *testing.T) {
+	got := newStarter(starvedLag, 40).pushPulls(25*time.Second, func() bool { return false })
+	if len(got) != 3 || got[1] == got[0] && got[2] == got[0] {
+		t.Errorf("push/pulls with %v", got)
+	}
+}
+
+func TestStarvedNodeComparesAgainIfItLearnsMeanwhile(t *testing.T) {
+	s := newStarter(starvedLag, 40)
+	learn := sync.OnceFunc(s.newcomer)
+	if got := s.pushPulls(25*time.Second, func() bool { learn(); return true }); len(got) != 2 {
+		t.Errorf("push/pulls with %v, want two", got)
+	}
+}
+
+func TestNewcomersPutOffNoUserState(t *testing.T) {
+	s := newStarter(starvedLag, 40)
+	began := s.now
+	for len(s.pushPulls(time.Second, succeeds)) == 0 {
+		s.newcomer()
+	}
+	if took := s.now.Sub(began); took != s.p.PushPullInterval {
+		t.Errorf("the first push/pull comes after %v", took)
+	}
+}
+
+// An early member of a mass start would otherwise wait for its next regular round for what gossip has missed.
+func TestComparisonsFollowAJoinOnceTheTableIsLargeEnough(t *testing.T) {
+	s := newStarter(0, 5)
+	small := s.pushPulls(5*time.Second, succeeds)
+	for range 40 {
+		s.newcomer()
+	}
+	if large := s.pushPulls(5*time.Second, succeeds); len(small) != 1 || len(large) != 2 {
+		t.Errorf("push/pulls with %v, and then with %v; want one and two", small, large)
+	}
+}
+
+func TestStarvedNodeOpensNoWireBeforeTheLull(t *testing.T) {
+	s := newStarter(starvedLag, 40)
+	for _, tt := range []struct {
+		at    time.Time
+		wires int
+	}{{s.now, 0}, {s.now.Add(10 * time.Second), 2}} {
+		for range 10 {
+			s.tendWires(tt.at)
+		}
+		if got := len(s.effects().Dials); got != tt.wires {
+			t.Errorf("%v after the last newcomer: %d wires, want %d", tt.at.Sub(s.now), got, tt.wires)
+		}
+	}
+}
+
+func TestStarvedNodeSleepsThroughRoundsWithoutAProbe(t *testing.T) {
+	for lag, want := range map[time.Duration]int{slowLag: 30, starvedLag: 10} {
+		s, rounds := newStarter(lag, 40), 0
+		for at := s.now; at.Before(s.now.Add(30 * time.Second)); at = s.rounds[roundProbe].At() {
+			s.probeRound(at, at)
+			rounds++
+		}
+		if rounds != want {
+			t.Errorf("a lag of %v: %d rounds, want %d", lag, rounds, want)
 		}
 	}
 }

@@ -165,6 +165,29 @@ func (r *Reconciler) Hurry(now time.Time, pace Pace) {
 	r.hurried[pace] = pace.rounds()
 }
 
+// JustHurried reports whether no round has begun since the last request for hasty ones.
+func (r *Reconciler) JustHurried() bool { return r.hurried[Hasty] == Hasty.rounds() }
+
+// EndHaste drops the hasty rounds that are still to come, unless they were asked for during the last round.
+func (r *Reconciler) EndHaste() {
+	if !r.JustHurried() {
+		r.hurried[Hasty] = 0
+	}
+}
+
+// PutOff returns a later time for the hasty round that is due: until, or when the user state is due if that is sooner.
+// If the next regular round is due by then, the two become one.
+func (r *Reconciler) PutOff(now, until time.Time) (due time.Time, ok bool) {
+	at := min(until.Sub(r.table.Epoch()), r.userDue)
+	if due = r.table.Epoch().Add(at); !due.After(now) || !r.wants(Hasty) || r.wants(stormy) {
+		return due, false
+	}
+	if at >= r.regular {
+		r.Regular(due)
+	}
+	return due, true
+}
+
 func (r *Reconciler) wants(pace Pace) bool { return r.hurried[pace] > 0 }
 func (r *Reconciler) count(pace Pace)      { r.hurried[pace] = max(r.hurried[pace], 1) - 1 }
 
