@@ -25,23 +25,21 @@ const (
 	hungry  = 3   // a start uses up each cap for at least this long
 	calm    = 20  // how long a cluster must stay below its cap
 	stretch = 5   // the longest time over which its use is averaged meanwhile
-	quiet   = 70  // how long the first capped clusters run without the others
 	target  = 45
 )
 
 const (
-	fifth    = 0.2
-	fifthRow = "20 % of a core"
-	usedUp   = 0.9 // of the cap; an idle cluster uses 0.8 of a cap of 1.25 times its need
+	fifth  = 0.2
+	usedUp = 0.9 // of the cap; an idle cluster uses 0.8 of a cap of 1.25 times its need
 )
 
 var ours = []string{library, withDelegate}
 
 // TestOverload prints the table of docs/measurements.md. The test fails if this library reports a death, or misses the
-// target: in any run on a fifth of a core, or in the median of the runs on the quiet machine.
+// target: in any run on a fifth of a core, or in the median on a multiple of the need.
 func TestOverload(t *testing.T) {
-	if *runs <= 0 || *cheap <= 0 {
-		t.Skip("needs -runs, and five minutes")
+	if *runs <= 0 {
+		t.Skip("needs -runs, and four minutes")
 	}
 	var factors []float64
 	for text := range strings.SplitSeq(*multiples, ",") {
@@ -65,18 +63,18 @@ func TestOverload(t *testing.T) {
 		cell := out.cell(row, kind)
 		all.Go(func() { *cell = measureCapped(t, row, kind, share, n, most) })
 	}
-	// Beside busy clusters the idle need is lower, and a start takes longer. So the smallest cap is measured both ways.
-	least := slices.Min(factors)
-	capped(fmt.Sprint(least, " times the need, quiet machine"), library, need[library].times(least), *cheap, target)
-	time.Sleep(quiet * time.Second)
 	for _, kind := range ours {
-		capped(fifthRow, kind, fixed(fifth), *runs, target)
+		capped("20 % of a core", kind, fixed(fifth), *runs, target)
 		for _, factor := range factors {
-			capped(fmt.Sprint(factor, " times the need"), kind, need[kind].times(factor), *runs, never)
+			n := *runs
+			if kind == library && factor == slices.Min(factors) {
+				n = max(n, *cheap)
+			}
+			capped(fmt.Sprint(factor, " times the need"), kind, need[kind].times(factor), n, watched-calm)
 		}
 	}
 	// v0.7.0 has no other row, because its uncapped start can take both cores and end in false deaths.
-	capped(fifthRow, original, fixed(fifth), *runs, never)
+	capped("20 % of a core", original, fixed(fifth), *runs, never)
 	all.Wait()
 	out.print(library, withDelegate, original)
 }
@@ -91,7 +89,7 @@ func measureUncapped(t *testing.T, out *table, all *sync.WaitGroup, kind string)
 	*out.cell("of `Create` and `Join` alone", kind) = fmt.Sprintf("%.2f s", slices.Max(floor.used))
 	idle, use := out.cell("idle need, of a core", kind), new(gauge)
 	all.Go(func() {
-		const life = 2*settled + quiet + watched
+		const life = 2*settled + watched
 		r := run(setup{Kind: kind}, fixed(uncapped), life, use)
 		if r.deaths > 0 || r.known == never {
 			t.Errorf("%s, uncapped: %d false deaths, and all know all after %.0f s", kind, r.deaths, r.known)
@@ -124,14 +122,11 @@ func measureCapped(t *testing.T, row, kind string, share limit, n int, most floa
 	if deaths > 0 && kind != original {
 		t.Errorf("%s, %s: %d false deaths", kind, row, deaths)
 	}
-	if median := slices.Sorted(slices.Values(idle))[n/2]; median > most {
-		t.Errorf("%s, %s: idle after %.0f s in the median, want %.0f s at most", kind, row, median, most)
+	if median := slices.Sorted(slices.Values(idle))[n/2]; median > target && kind != original {
+		t.Errorf("%s, %s: idle after %.0f s in the median, want %d s at most", kind, row, median, target)
 	}
-	if worst := slices.Max(idle); row == fifthRow && worst > most {
+	if worst := slices.Max(idle); worst > most {
 		t.Errorf("%s, %s: idle after %.0f s, want %.0f s at most", kind, row, worst, most)
-	}
-	if slices.Contains(idle, never) && kind != original {
-		t.Errorf("%s, %s: a cluster has not become idle", kind, row)
 	}
 	return fmt.Sprintf("%s; %s; %d", times(known, watched), times(idle, watched-calm), deaths)
 }
