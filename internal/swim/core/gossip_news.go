@@ -99,12 +99,13 @@ func (c *Core) queueUnknown(now time.Time, m *member) {
 	if c.merge.running && c.merge.origin.silent {
 		return
 	}
-	if c.table.Live() > swim.ManyMembers && m.Record().ReadsShort() {
+	switch {
+	case !m.Record().ReadsShort(): // v0.7.0 does not compare
+	case c.table.Live() > swim.ManyMembers:
 		c.noteChange(now)
-	}
-	if c.startsStarved(now) {
+	case c.startsStarved(now):
 		c.hurry(now, reconcile.Hasty)
-	} else if c.table.Live() == swim.FewMembers+1 {
+	case c.table.Live() == swim.FewMembers+1:
 		c.planSooner(now) // the comparisons that follow a join were not possible in the small table
 	}
 	c.queueNewcomer(now, m, gossip.Join, true)

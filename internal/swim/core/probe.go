@@ -64,7 +64,7 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.passOn(now)
 	c.callOut(now)
 	c.extraStarted = 0
-	if c.awaitsLastRound(now) || c.health.SkipsRound(now) {
+	if c.awaitsLastRound(now) || c.health.SkipsRound(due) {
 		return
 	}
 	m := c.coordinatedTarget(now, c.self)

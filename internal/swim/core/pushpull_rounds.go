@@ -18,7 +18,7 @@ func (c *Core) pushPullRound(now time.Time) {
 		c.timers.Set(now, &c.rounds[roundPushPull], due)
 		return
 	}
-	inTurn := c.startsStarved(now) && c.reconcile.JustHurried() && c.followsPattern()
+	inTurn := c.startsStarved(now) && c.reconcile.FirstTry() && c.followsPattern()
 	lacksKeys := false
 	if !c.reconcile.Extra() {
 		c.gossip.Trim()

@@ -24,8 +24,7 @@ func (c *Core) startsStarved(now time.Time) bool {
 	return c.health.Starved() && c.stillStarting(now) && n > swim.FewMembers && n <= swim.ManyMembers && !c.pacer.Loaded()
 }
 
-// lullAt returns when the lull is long enough, unless a further newcomer comes. It is shorter than a pause that
-// calls for a push/pull at once: see checkPause.
+// lullAt returns when the lull is long enough, unless a further newcomer comes.
 func (c *Core) lullAt(now time.Time) time.Time {
 	if !c.startsStarved(now) {
 		return now

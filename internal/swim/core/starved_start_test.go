@@ -120,14 +120,17 @@ func TestStarvedNodeDoesNotGossipTheTableOfItsJoin(t *testing.T) {
 }
 
 // starter is a core in a mass start. It has joined that many members, and does not probe, so its lag stays.
-type starter struct{ viewer }
+type starter struct {
+	viewer
+	userStates int // that its push/pulls have carried
+}
 
 func newStarter(lag time.Duration, members int) *starter {
 	s := new(starter)
 	s.Core, s.now = loneCore(announcingFlags)
 	s.timers.Remove(&s.rounds[roundProbe])
 	setLag(s.Core, lag)
-	s.p.Off &^= swim.MechPattern
+	s.p.Off &^= swim.MechPattern | swim.MechPauseCheck
 	for range members {
 		s.newcomer()
 	}
@@ -146,6 +149,9 @@ func (s *starter) pushPulls(d time.Duration, end func() bool) (partners []string
 		s.Expire(s.now)
 		for _, d := range s.effects().Dials {
 			partners = append(partners, d.To.Name)
+			if d.User {
+				s.userStates++
+			}
 			s.Dialed(s.now, d.ID, end())
 		}
 	}
@@ -170,7 +176,11 @@ func TestStarvedNodeComparesOnceInEachLull(t *testing.T) {
 }
 
 func TestStarvedNodeTriesOthersAfterAFailedComparison(t *testing.T) {
-	got := newStarter(starvedLag, 40).pushPulls(25*time.Second, func() bool { return false })
+	s := newStarter(starvedLag, 40)
+	got := s.pushPulls(25*time.Second, func() bool { return false })
+	if s.newcomer(); s.reconcile.FirstTry() {
+		t.Error("a newcomer lets the node try the same member again")
+	}
 	if len(got) != 3 || got[1] == got[0] && got[2] == got[0] {
 		t.Errorf("push/pulls with %v", got)
 	}
@@ -184,14 +194,33 @@ func TestStarvedNodeComparesAgainIfItLearnsMeanwhile(t *testing.T) {
 	}
 }
 
-func TestNewcomersPutOffNoUserState(t *testing.T) {
-	s := newStarter(starvedLag, 40)
-	began := s.now
-	for len(s.pushPulls(time.Second, succeeds)) == 0 {
+// trickle is pushPulls with one newcomer in each second.
+func (s *starter) trickle(seconds int, end func() bool) (partners []string) {
+	for range seconds {
 		s.newcomer()
+		partners = append(partners, s.pushPulls(time.Second, end)...)
 	}
-	if took := s.now.Sub(began); took != s.p.PushPullInterval {
-		t.Errorf("the first push/pull comes after %v", took)
+	return partners
+}
+
+func TestPushPullsWhileNewcomersKeepComing(t *testing.T) {
+	for _, tt := range []struct {
+		name                  string
+		before                func(s *starter)
+		seconds, want, states int
+	}{
+		{"before the user state is due", func(*starter) {}, 29, 0, 0},
+		{"when it is due", func(*starter) {}, 30, 1, 1},
+		{"after a lull", func(s *starter) { s.pushPulls(10*time.Second, succeeds) }, 45, 0, 0},
+		{"after a move", func(s *starter) { s.reconcile.AfterMove(s.now, s.now) }, 3, 1, 0},
+		{"after a long pause", func(s *starter) { s.now = s.now.Add(12 * time.Second) }, 1, 1, 0},
+		{"in a storm", func(s *starter) { s.reconcile.Storm(s.now, 100) }, 3, 2, 0},
+	} {
+		s := newStarter(starvedLag, 40)
+		tt.before(s)
+		if got := s.trickle(tt.seconds, succeeds); len(got) != tt.want || s.userStates != tt.states {
+			t.Errorf("%s: %d push/pulls and %d user states, want %d and %d", tt.name, len(got), s.userStates, tt.want, tt.states)
+		}
 	}
 }
 
@@ -204,6 +233,19 @@ func TestComparisonsFollowAJoinOnceTheTableIsLargeEnough(t *testing.T) {
 	}
 	if large := s.pushPulls(5*time.Second, succeeds); len(small) != 1 || len(large) != 2 {
 		t.Errorf("push/pulls with %v, and then with %v; want one and two", small, large)
+	}
+}
+
+func TestNewcomersThatCannotCompareCauseNoPushPull(t *testing.T) {
+	for _, lag := range []time.Duration{0, starvedLag} {
+		s := newStarter(lag, 5)
+		s.pushPulls(5*time.Second, succeeds)
+		for i := range 40 {
+			s.hear(memberNumber(i, 1, ""))
+		}
+		if got := s.pushPulls(20*time.Second, succeeds); len(got) > 0 {
+			t.Errorf("a lag of %v: push/pulls with %v", lag, got)
+		}
 	}
 }
 
@@ -223,14 +265,20 @@ func TestStarvedNodeOpensNoWireBeforeTheLull(t *testing.T) {
 }
 
 func TestStarvedNodeSleepsThroughRoundsWithoutAProbe(t *testing.T) {
-	for lag, want := range map[time.Duration]int{slowLag: 30, starvedLag: 10} {
-		s, rounds := newStarter(lag, 40), 0
-		for at := s.now; at.Before(s.now.Add(30 * time.Second)); at = s.rounds[roundProbe].At() {
-			s.probeRound(at, at)
+	for _, tt := range []struct {
+		lag, late time.Duration
+		want      int
+	}{{slowLag, 0, 30}, {starvedLag, 0, 10}, {starvedLag, 1200 * time.Millisecond, 10}} {
+		s, rounds, probes := newStarter(tt.lag, 40), 0, 0
+		for due := s.now; due.Before(s.now.Add(30 * time.Second)); due = s.rounds[roundProbe].At() {
+			s.roundsProbe = nil
+			if s.probeRound(due.Add(tt.late), due); s.roundsProbe != nil {
+				probes++
+			}
 			rounds++
 		}
-		if rounds != want {
-			t.Errorf("a lag of %v: %d rounds, want %d", lag, rounds, want)
+		if rounds != tt.want || probes != tt.want {
+			t.Errorf("%+v: %d rounds and %d probes", tt, rounds, probes)
 		}
 	}
 }

@@ -49,7 +49,7 @@ type wireEnd struct {
 	refuted  time.Time // when this node last read a refutation of the member
 	accepted bool      // the member has opened the wire
 
-	// Of a wire that this node opens, in ProbeIntervals:
+	// Of a wire that this node opens, in rounds of probes:
 	pause     int // after the last failure
 	pauseLeft int
 }
@@ -64,7 +64,7 @@ func (w *wireEnd) unproven() bool { return w.accepted && w.path == swim.PathOthe
 type wiring struct {
 	ends     []*wireEnd
 	broken   []brokenWire // the last maxAccepted
-	callOuts int          // in this ProbeInterval
+	callOuts int          // in this round of probes
 }
 
 type brokenWire struct {
@@ -113,7 +113,7 @@ func (c *Core) hasLivingNeighbour(now time.Time, m *member) bool {
 }
 
 // tendWires closes the wires that are no longer needed, and opens one that is missing. It runs
-// once in each ProbeInterval, so members that come and go cause few streams.
+// in each round of probes, so members that come and go cause few streams.
 func (c *Core) tendWires(now time.Time) {
 	if !c.keepsWires() {
 		return

@@ -39,6 +39,8 @@ type rounds struct {
 	joined bool  // the exchange that follows a join has been planned
 	open   int32 // push/pulls of the round in progress
 	extra  bool  // the round that is due or in progress is an extra one
+	urgent bool  // see Urge
+	failed bool  // see Tried
 }
 
 // Pace says how soon, and of which kind, the rounds are that Hurry asks for.
@@ -76,6 +78,7 @@ const (
 // so it needs a whole table then.
 func (r *Reconciler) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members int) {
 	d = swim.Dial{Kind: swim.DialPushPull, Compare: true}
+	r.urgent = false
 	r.count(Steady)
 	r.count(Hasty)
 	if r.extra {
@@ -165,29 +168,6 @@ func (r *Reconciler) Hurry(now time.Time, pace Pace) {
 	r.hurried[pace] = pace.rounds()
 }
 
-// JustHurried reports whether no round has begun since the last request for hasty ones.
-func (r *Reconciler) JustHurried() bool { return r.hurried[Hasty] == Hasty.rounds() }
-
-// EndHaste drops the hasty rounds that are still to come, unless they were asked for during the last round.
-func (r *Reconciler) EndHaste() {
-	if !r.JustHurried() {
-		r.hurried[Hasty] = 0
-	}
-}
-
-// PutOff returns a later time for the hasty round that is due: until, or when the user state is due if that is sooner.
-// If the next regular round is due by then, the two become one.
-func (r *Reconciler) PutOff(now, until time.Time) (due time.Time, ok bool) {
-	at := min(until.Sub(r.table.Epoch()), r.userDue)
-	if due = r.table.Epoch().Add(at); !due.After(now) || !r.wants(Hasty) || r.wants(stormy) {
-		return due, false
-	}
-	if at >= r.regular {
-		r.Regular(due)
-	}
-	return due, true
-}
-
 func (r *Reconciler) wants(pace Pace) bool { return r.hurried[pace] > 0 }
 func (r *Reconciler) count(pace Pace)      { r.hurried[pace] = max(r.hurried[pace], 1) - 1 }
 
@@ -231,6 +211,7 @@ func (r *Reconciler) AfterJoin(now time.Time) (due time.Time, ok bool) {
 // AfterMove returns the time for a round before the one at next, after a member has changed its address. By then the
 // members whose names are claimed are no partners. After a burst of three, ok is true once in a PushPullInterval.
 func (r *Reconciler) AfterMove(now, next time.Time) (due time.Time, ok bool) {
+	r.Urge()
 	wait, pause := 2*r.p.ProbeInterval, r.p.PushPullInterval
 	if wait <= 0 || next.Sub(now) <= wait+wait/4 || !r.moves.Take(now, pause, 2*pause) {
 		return due, false
