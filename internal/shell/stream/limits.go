@@ -22,9 +22,9 @@ const (
 	maxStreamsPerSource = maxStreams / 2
 
 	// maxPushPulls bounds the push/pulls that others began and that are being answered.
-	// hashicorp/memberlist answers as many at once. Further ones are refused. A push/pull takes
+	// hashicorp/memberlist answers as many at once. A push/pull takes
 	// its place when the other node's state has arrived. One host may have all places, because behind a
-	// proxy or a NAT all joins come from one. Then sparePushPulls other hosts still get one each.
+	// proxy or a NAT all joins come from one. Then sparePushPulls other hosts still get one each. Further ones are refused.
 	maxPushPulls   = 127
 	sparePushPulls = 32
 
