@@ -30,8 +30,8 @@ type tree struct {
 
 // pkg is the Go files of one folder, for all systems.
 type pkg struct {
-	dir           string
-	source, tests []*ast.File
+	dir    string
+	source []*ast.File
 }
 
 func checkout(t *testing.T) *tree {
@@ -56,7 +56,7 @@ var readTree = sync.OnceValues(func() (*tree, error) {
 			return filepath.SkipDir
 		case name == "go.mod":
 			tr.modules = append(tr.modules, dir)
-		case strings.HasSuffix(name, ".go"):
+		case strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go"):
 			return tr.add(dir, file)
 		}
 		return nil
@@ -72,22 +72,14 @@ var readTree = sync.OnceValues(func() (*tree, error) {
 })
 
 func (tr *tree) add(dir, file string) error {
-	isTest, mode := strings.HasSuffix(file, "_test.go"), parser.SkipObjectResolution
-	if isTest {
-		mode |= parser.PackageClauseOnly
-	}
-	f, err := parser.ParseFile(positions, file, nil, mode)
+	f, err := parser.ParseFile(positions, file, nil, parser.SkipObjectResolution)
 	if err != nil {
 		return err
 	}
 	if tr.packages[dir] == nil {
 		tr.packages[dir] = &pkg{dir: dir}
 	}
-	if p := tr.packages[dir]; isTest {
-		p.tests = append(p.tests, f)
-	} else {
-		p.source = append(p.source, f)
-	}
+	tr.packages[dir].source = append(tr.packages[dir].source, f)
 	return nil
 }
 
@@ -117,13 +109,6 @@ func (p *pkg) imports() (dirs []string) {
 		}
 	}
 	return dirs
-}
-
-func (p *pkg) lines() (n int) {
-	for _, f := range p.source {
-		n += positions.File(f.Pos()).LineCount()
-	}
-	return n
 }
 
 // nodes returns all nodes of one type in the source.
@@ -156,18 +141,6 @@ func (p *pkg) structs() map[string]map[string]string {
 			}
 		}
 		all[spec.Name.Name] = fields
-	}
-	return all
-}
-
-// methods returns the methods of the source by the name of their type.
-func (p *pkg) methods() map[string][]*ast.FuncDecl {
-	all := map[string][]*ast.FuncDecl{}
-	for _, f := range nodes[*ast.FuncDecl](p) {
-		if f.Recv != nil {
-			name := typeName(f.Recv.List[0].Type)
-			all[name] = append(all[name], f)
-		}
 	}
 	return all
 }
