@@ -182,7 +182,7 @@ func (q *TransmitLimitedQueue) QueueBroadcast(b Broadcast) {
 // than its length, and together they cost at most limit bytes. One call returns a message
 // at most once. When a message is handed out for the last time, its broadcast is finished
 // before GetBroadcasts returns. The slices are those of the broadcasts and must not be
-// modified. The result is nil if nothing fits.
+// modified. The result is nil if nothing fits, or if q is nil.
 func (q *TransmitLimitedQueue) GetBroadcasts(overhead, limit int) [][]byte {
 	if q.NumQueued() == 0 {
 		return nil
@@ -219,8 +219,11 @@ func (q *TransmitLimitedQueue) GetBroadcasts(overhead, limit int) [][]byte {
 	return msgs
 }
 
-// NumQueued returns the number of queued messages.
+// NumQueued returns the number of queued messages, which is 0 for a nil queue.
 func (q *TransmitLimitedQueue) NumQueued() int {
+	if q == nil {
+		return 0
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.queue.Len()

@@ -145,7 +145,8 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 		Compression: c.compression,
 		Plain:       func() bool { return !c.EnableCompression && !c.Keyring.keys().Enabled() },
 	}, m.name, c.Label, metrics)
-	b = inbox.New(c.handoffQueueDepth, p, self, l, r)
+	p.startup = inbox.NewStartup(l, c.startupGrace, func() { d.Step(afterStartup) })
+	b = inbox.New(c.handoffQueueDepth, p, p.startup, self, l, r)
 	m.report, m.driver, m.inbox = r, d, b
 	m.channel = &channel.Slot{Driver: d, Report: r, Life: l}
 
@@ -181,6 +182,12 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 	d.Connect(m.outputs())
 }
 
+// afterStartup gossips what the program has prepared during inbox.Startup.
+func afterStartup(s *core.Core, now time.Time) {
+	s.AnnounceWrittenMeta(now)
+	s.UserNews(now)
+}
+
 // outputs says which part carries out which effect of a step.
 func (m *Memberlist) outputs() driver.Outputs {
 	c, l, r, d, b, id := m.config, m.life, m.report, m.driver, m.inbox, m.identity
@@ -192,7 +199,7 @@ func (m *Memberlist) outputs() driver.Outputs {
 		Deliver:   b.Deliver,
 		Send:      sender.Send,
 		Sign:      id.Wake,
-		Pong:      (&program{c, l}).Pong,
+		Pong:      (&program{config: c, life: l}).Pong,
 		Gossiping: sender.Gossiping,
 		// Each goroutine ends at its stream's deadline at the latest, or when Shutdown closes the stream.
 		Dial: func(dial swim.Dial) {

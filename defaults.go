@@ -207,6 +207,7 @@ func (c *Config) coreParams() swim.Params {
 		GossipToDead:   period(c.GossipToTheDeadTime),
 		RetransmitMult: max(0, c.RetransmitMult),
 		UserGossip:     c.Delegate != nil,
+		UserPings:      (&program{config: c}).Wants(swim.NoticePong),
 		PacketRoom:     c.packetRoom(),
 		Reclaim:        period(c.DeadNodeReclaimTime),
 
@@ -280,3 +281,9 @@ func (c *Config) checkName(name string) error {
 }
 
 func (c *Config) bindPort() uint16 { return uint16(c.BindPort) }
+
+// startupGrace returns the duration of inbox.Startup: the time to the first gossip or probe of hashicorp/memberlist,
+// and a second at most.
+func (c *Config) startupGrace() time.Duration {
+	return min(c.GossipInterval, positive(c.ProbeInterval, time.Second), time.Second)
+}

@@ -150,6 +150,11 @@
 // about the members of the same push/pull. So here it follows later too, and not before
 // Join returns.
 //
+// Set the delegates up before Create. For programs that finish this after Join, gossip has a grace period: it calls
+// GetBroadcasts and NotifyMsg only one GossipInterval after the first other member has appeared.
+// [Memberlist.GossipSoon], UpdateNode and Leave end the period. A message that arrives alone, as
+// from SendBestEffort or SendReliable, is delivered at once.
+//
 // A [Node] that the program has received never changes. It may be kept and read from
 // any goroutine, but not modified. Ask the Memberlist again for newer data.
 //

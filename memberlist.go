@@ -21,6 +21,7 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/stream"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // Memberlist is the membership of this node in a cluster. Create makes one; the zero
@@ -87,11 +88,12 @@ func (m *Memberlist) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "memberlist %q
 func (m *Memberlist) ProtocolVersion() uint8 { return m.config.ProtocolVersion }
 
 // UpdateNode asks Delegate.NodeMeta for new metadata and announces it. It returns when
-// the announcement has been sent as often as Config.RetransmitMult demands, or at once if
-// no other member lives.
+// the announcement has been sent as often as Config.RetransmitMult demands and the members have
+// had time to pass it on, or at once if no other member lives.
 //
-// After timeout it returns an error that matches ErrTimeout; a timeout of zero or less
-// means no limit. The record of this node has changed in that case too, and the cluster
+// It returns after timeout at the latest; zero or less means no limit. If the announcement has not been
+// sent often enough by then, the error matches ErrTimeout.
+// The record of this node has changed in that case too, and the cluster
 // is still being told. The other errors mean that nothing has changed: ErrMetaTooLarge,
 // ErrNotMember, ErrLeft, an error of the AliveDelegate, and ErrShutdown if Shutdown was
 // called before UpdateNode.
@@ -108,7 +110,7 @@ func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
 	if err := m.usableAsMember(); err != nil {
 		return err
 	}
-	p := &program{m.config, m.life}
+	p := &program{config: m.config, life: m.life}
 	for {
 		asked := driver.Get(m.driver, func(*core.Core) uint64 { return m.own.metaUpdates })
 		meta, err := p.nodeMeta()
@@ -132,19 +134,25 @@ func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
 		if !current {
 			continue
 		}
+		if t != 0 {
+			m.inbox.Startup.End()
+		}
 		m.inbox.AwaitEvents(ctx, within, inbox.CallersPatience)
-		_, err = m.driver.Await(ctx, t, done)
+		if _, err = m.driver.Await(ctx, t, done); err == nil && t != 0 {
+			m.linger(ctx, (*core.Core).SpreadTime)
+		}
 		return waitError(err, errUpdateTimeout)
 	}
 }
 
 // Leave announces that this node leaves the cluster, so that others do not take its
-// silence for a failure. It returns when a few members have confirmed the announcement,
-// or when the announcement has been sent as often as Config.RetransmitMult demands, or at
-// once if no other member lives.
+// silence for a failure. In a healthy cluster it returns when no member lists this node any more, so
+// the program can then stop serving requests. That takes about half a second at most with DefaultLANConfig.
+// Queued broadcasts are gossiped meanwhile. It returns at once if no other member lives.
 //
-// After timeout it returns an error that matches ErrTimeout; a timeout of zero or less
-// means no limit. This node has left in that case too, and the cluster is still being
+// It returns after timeout at the latest; zero or less means no limit. The error matches ErrTimeout if by then the
+// announcement has neither been confirmed by a few members, nor been sent as often as Config.RetransmitMult demands.
+// This node has left in that case too, and the cluster is still being
 // told. Other errors are ErrNotMember and ErrShutdown.
 //
 // When Leave returns, NotifyLeave for this node has returned. The package documentation
@@ -164,6 +172,7 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 	if m.life.Closing() {
 		return ErrShutdown
 	}
+	m.inbox.Startup.End()
 	member, over := false, make(chan struct{})
 	var earlier chan struct{}
 	t, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
@@ -200,7 +209,30 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 		// announcement. Wait until the transport has taken every copy.
 		m.sender.Flush(ctx)
 	}
+	if err == nil && t != 0 {
+		m.awaitRemoval(ctx)
+		m.linger(ctx, (*core.Core).DeliveryTime)
+	}
 	return waitError(err, errLeaveTimeout)
+}
+
+// awaitRemoval waits until each member has what it needs to remove this node from its list, or until ctx ends.
+func (m *Memberlist) awaitRemoval(ctx context.Context) {
+	var limit time.Duration
+	t, done := m.driver.Begin(func(s *core.Core, _ time.Time) (t swim.Ticket) {
+		t, limit = s.AwaitRemoval()
+		return t
+	})
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	m.driver.Await(ctx, t, done)
+}
+
+// linger gives the members time to act on an announcement that has been sent. It ends early with ctx or Shutdown.
+func (m *Memberlist) linger(ctx context.Context, duration func(*core.Core) time.Duration) {
+	ctx, cancel := m.life.Bind(ctx)
+	defer cancel()
+	wait.Sleep(ctx, driver.Get(m.driver, duration))
 }
 
 // Shutdown stops this node and always returns nil. When it returns, the transport is

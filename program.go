@@ -12,6 +12,7 @@ import (
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/inbox"
 	"github.com/swimguard/memberlist/internal/shell/life"
 	"github.com/swimguard/memberlist/internal/shell/packet"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -23,8 +24,9 @@ import (
 // from the Config at each call, and call nothing once Shutdown has begun. The caller must
 // hold no lock except that of packet.Reader.
 type program struct {
-	config *Config
-	life   *life.Life
+	config  *Config
+	life    *life.Life
+	startup *inbox.Startup // only Broadcasts needs it
 }
 
 func (p *program) HasDelegate() bool { return p.config.Delegate != nil }
@@ -124,6 +126,9 @@ func (p *program) AckPayload(dst []byte) []byte {
 
 // Broadcasts and NotifyMsg run inside a life.Call of their caller, which times several calls as one.
 func (p *program) Broadcasts(room int, lane uint8, seq uint32) [][]byte {
+	if p.startup.Running() {
+		return nil
+	}
 	if d, ok := p.config.Delegate.(transmit.Flooder); ok && lane > 0 {
 		return d.TakeLane(int(lane-1), seq, packet.UserOverhead, room)
 	}

@@ -355,6 +355,11 @@ func checkLeave(c *cluster) {
 			c.t.Fatalf("%s leaves: %v", leaver.name(), err)
 		}
 		c.remove(leaver)
+		for _, n := range c.nodes {
+			if _, listed := n.members()[leaver.name()]; listed && leaver.kind() == ours && c.pace.exact() {
+				c.t.Errorf("%s lists %s, whose Leave has returned", n.name(), leaver.name())
+			}
+		}
 		// Gossip nearly always reaches all nodes, and push/pull reaches the rest.
 		c.eventually(3*c.unit, "leave of "+leaver.name(), agree(c.nodes))
 		leaver.shutdown()

@@ -45,6 +45,7 @@ func Create(conf *Config) (*Serf, error) {
 		s.stop()
 		return nil, fmt.Errorf("Failed to create memberlist: %w", err)
 	}
+	s.list.GossipSoon() // the delegates are ready, and need no grace period
 	s.callbacks.Enter()
 	go s.maintenanceLoop()
 	if s.snapshot != nil {

@@ -5,7 +5,7 @@ import "slices"
 // Field names in the order of the protocol: a struct that arrives as an array has its
 // values in this order. The order of the fields in message.go does not matter.
 var (
-	pingFields         = []string{"SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode", "Want", "Ask"}
+	pingFields         = []string{"SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode", "Want", "Ask", "Bare"}
 	indirectPingFields = []string{"SeqNo", "Target", "Port", "Node", "Nack", "SourceAddr", "SourcePort", "SourceNode"}
 	ackFields          = []string{"SeqNo", "Payload", "Left", "Got", "Alive", "Unknown"}
 	nackFields         = []string{"SeqNo"}
@@ -13,7 +13,7 @@ var (
 	deadFields         = []string{"Incarnation", "Node", "From", "Sig"}
 	aliveFields        = []string{"Incarnation", "Node", "Addr", "Port", "Meta", "Vsn"}
 	nodeStateFields    = []string{"Name", "Addr", "Port", "Meta", "Incarnation", "State", "Vsn"}
-	pushPullFields     = []string{"Nodes", "UserStateLen", "Join", "Cluster", "Sync"}
+	pushPullFields     = []string{"Nodes", "UserStateLen", "Join", "Cluster", "Sync", "Bare"}
 	userFields         = []string{"UserMsgLen"}
 	errorFields        = []string{"Error"}
 	compressedFields   = []string{"Algo", "Buf"}
@@ -66,7 +66,7 @@ func (m *Ping) Decode(b []byte) (rest []byte, err error) {
 		return rest, nil
 	}
 	*m = Ping{}
-	return decodeStruct(b, "ping", pingFields, &m.SeqNo, (*text)(&m.Node), &m.SourceAddr, &m.SourcePort, (*text)(&m.SourceNode), (*extension)(&m.Want), (*extensionFlag)(&m.Ask))
+	return decodeStruct(b, "ping", pingFields, &m.SeqNo, (*text)(&m.Node), &m.SourceAddr, &m.SourcePort, (*text)(&m.SourceNode), (*extension)(&m.Want), (*extensionFlag)(&m.Ask), (*extensionFlag)(&m.Bare))
 }
 
 func (m *IndirectPing) Decode(b []byte) (rest []byte, err error) {
@@ -128,7 +128,7 @@ func (m *NodeState) Decode(b []byte) (rest []byte, err error) {
 
 func (m *PushPullHeader) Decode(b []byte) (rest []byte, err error) {
 	*m = PushPullHeader{}
-	return decodeStruct(b, "push/pull header", pushPullFields, &m.Nodes, &m.UserStateLen, &m.Join, &m.Cluster, &m.Sync)
+	return decodeStruct(b, "push/pull header", pushPullFields, &m.Nodes, &m.UserStateLen, &m.Join, &m.Cluster, &m.Sync, (*extensionFlag)(&m.Bare))
 }
 
 func (m *UserHeader) Decode(b []byte) (rest []byte, err error) {

@@ -8,9 +8,14 @@ import "unsafe"
 func (m Ping) Append(dst []byte) []byte {
 	fields := 2 + sourceFields(m.SourceAddr, m.SourcePort, m.SourceNode) + min(1, len(m.Want))
 	dst = append(dst, byte(TypePing), fixMap|byte(fields))
+	header := len(dst) - 1
 	if m.Ask {
-		dst[len(dst)-1]++
+		dst[header]++
 		dst = appendBool(append(dst, "\xa3Ask"...), true)
+	}
+	if m.Bare {
+		dst[header]++
+		dst = appendBool(append(dst, "\xa4Bare"...), true)
 	}
 	dst = appendString(append(dst, "\xa4Node"...), m.Node)
 	dst = appendUint(append(dst, "\xa5SeqNo"...), m.SeqNo)
@@ -122,6 +127,10 @@ func (m NodeState) Len() int {
 
 func (m PushPullHeader) Append(dst []byte) []byte {
 	dst = append(dst, byte(TypePushPull), fixMap|byte(3+min(len(m.Cluster), 1)+min(len(m.Sync), 1)))
+	if m.Bare {
+		dst[len(dst)-1]++
+		dst = appendBool(append(dst, "\xa4Bare"...), true)
+	}
 	if len(m.Cluster) > 0 {
 		dst = appendBytes(append(dst, "\xa7Cluster"...), m.Cluster)
 	}

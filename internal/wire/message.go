@@ -73,6 +73,7 @@ type Ping struct {
 	SourceNode []byte // omitted when empty
 	Want       []byte // a probelog.Request, or for a wire what its opener sees of its end; omitted when empty; v0.7.0 does not know it
 	Ask        bool   // the sender wants Ack.Alive; omitted when false; v0.7.0 does not know it
+	Bare       bool   // the sender has no use for Ack.Payload; omitted and ignored like Ask
 }
 
 // IndirectPing asks the receiver to ping Target for the sender.
@@ -156,6 +157,9 @@ type PushPullHeader struct {
 
 	// Sync is an encoded Sync, or empty. It is omitted and ignored like Cluster.
 	Sync []byte
+
+	// Bare says that the sender has no use for the user state of the answer. It is omitted when false.
+	Bare bool
 }
 
 // UserHeader precedes the payload of a user message on a stream. In a packet the

@@ -20,6 +20,7 @@ type oraclePing struct {
 	SourceNode string `codec:",omitempty"`
 	Want       []byte `codec:",omitempty"`
 	Ask        bool   `codec:",omitempty"`
+	Bare       bool   `codec:",omitempty"`
 }
 
 type oracleIndirectPing struct {
@@ -83,6 +84,7 @@ type oraclePushPull struct {
 	Join         bool
 	Cluster      []byte `codec:",omitempty"`
 	Sync         []byte `codec:",omitempty"`
+	Bare         bool   `codec:",omitempty"`
 }
 
 type oracleUser struct{ UserMsgLen int }
@@ -155,7 +157,16 @@ func oracleDecode(v any, b []byte) (rest []byte, err error) {
 			SourceNode string
 			Want       []byte `codec:"-"`
 			Ask        bool   `codec:"-"`
+			Bare       bool   `codec:"-"`
 		})(p)
+	}
+	if h, ok := v.(*oraclePushPull); ok && isArray {
+		v = (*struct {
+			Nodes, UserStateLen int
+			Join                bool
+			Cluster, Sync       []byte
+			Bare                bool `codec:"-"`
+		})(h)
 	}
 	r := bytes.NewReader(b)
 	if err := codec.NewDecoder(r, &codec.MsgpackHandle{}).Decode(v); err != nil {

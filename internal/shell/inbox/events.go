@@ -40,6 +40,9 @@ func (b *Inbox) Notices(notices []swim.Notice) (start bool) {
 	}
 	for i := range notices {
 		n := &notices[i]
+		if n.Kind == swim.NoticeJoin && n.Node.Name != b.name {
+			b.Startup.begin()
+		}
 		if !b.program.Wants(n.Kind) {
 			if !n.Kind.ChangesList() {
 				continue

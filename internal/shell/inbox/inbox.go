@@ -31,6 +31,8 @@ type Program interface {
 
 // Inbox holds what waits for the program, and the members that the program knows of.
 type Inbox struct {
+	Startup *Startup
+
 	name    string
 	depth   func() int
 	program Program
@@ -46,8 +48,8 @@ type Inbox struct {
 }
 
 // New returns the Inbox of the node self. depth returns how many user messages from packets may wait.
-func New(depth func() int, p Program, self *swim.Node, l *life.Life, r *report.Reporter) *Inbox {
-	b := &Inbox{name: self.Name, depth: depth, program: p, life: l, report: r}
+func New(depth func() int, p Program, startup *Startup, self *swim.Node, l *life.Life, r *report.Reporter) *Inbox {
+	b := &Inbox{Startup: startup, name: self.Name, depth: depth, program: p, life: l, report: r}
 	b.self.Store(self)
 	return b
 }

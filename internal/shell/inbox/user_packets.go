@@ -105,6 +105,7 @@ func (b *Inbox) messageLoop() {
 			return
 		}
 		b.firstJoin.await()
+		b.Startup.awaitMessages()
 		for rest := hand[:n]; len(rest) > 0; rest = b.notifyQueued(rest) {
 			if after := rest[0].after; after > passed {
 				b.events.progress.AwaitBriefly(after)

@@ -68,6 +68,7 @@ type present struct {
 	hasFrom  bool
 	received time.Time
 	envelope.Opened
+	compound bool // the packet has a compound message
 	doubtful bool // the packet may be a recording: it is unproven, or SealRequired refuses its version
 	room     int  // bytes to which the rest of the packet may decompress
 	free     int  // bytes that it has decompressed to, and that did not count towards budget
@@ -203,11 +204,13 @@ func (r *Reader) sender() *swim.Endpoint {
 func (r *Reader) use(body []byte) {
 	if envelope.HasType(body, wire.TypeUser) && !r.doubtful {
 		r.userMsgs, r.userSource, r.userGiven = append(r.userMsgs, body[1:]), r.source, r.given
+		r.inbox.Startup.AllowMessages()
 		return
 	}
 	if len(r.userMsgs) > 0 {
 		r.flush()
 	}
+	r.compound = false
 	r.dispatch(body, 0)
 	if len(r.userMsgs)+len(r.lastMsgs) == 0 {
 		return
@@ -252,13 +255,16 @@ func (r *Reader) dispatch(b []byte, depth int) {
 	case nested && depth >= packetNesting:
 		r.malformed(errTooDeep)
 	case kind == wire.TypeCompound:
+		r.compound = true
 		r.split(body, depth+1)
 	case kind == wire.TypeCompress:
 		r.decompress(body, depth+1)
 	case r.doubtful:
 		r.dispatchDoubtful(kind, body)
 	case kind == wire.TypeUser:
-		r.userMsgs = append(r.userMsgs, body)
+		if r.userMsgs = append(r.userMsgs, body); !r.compound {
+			r.inbox.Startup.AllowMessages()
+		}
 	case kind == wire.TypeDead, kind == wire.TypePing && len(r.lastMsgs) > 0:
 		r.lastMsgs = append(r.lastMsgs, b)
 	case kind == wire.TypeLayer:
@@ -361,7 +367,7 @@ func (r *Reader) prepare(in *swim.Message) (keep bool, err error) {
 		if r.pings++; r.pings > packetPings {
 			return false, errTooManyPings
 		}
-		if in.Type == wire.TypePing && r.program.AddsToAcks() && r.driver.IsForUs(in.Ping.Node) {
+		if in.Type == wire.TypePing && !in.Ping.Bare && r.program.AddsToAcks() && r.driver.IsForUs(in.Ping.Node) {
 			from := len(r.payloads)
 			if r.payloads = r.program.AckPayload(r.payloads); len(r.payloads) > from {
 				in.AckPayload = r.payloads[from:]

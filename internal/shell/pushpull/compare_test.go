@@ -106,7 +106,7 @@ func TestExtraRoundCostsLittleAndCallsNoDelegate(t *testing.T) {
 		for i := range 150 {
 			nodetest.Feed(w.B, nodetest.Alive(nodetest.CrowdMember(i, 3)))
 		}
-		if calls := compare(w, true); calls != " | LocalState false" { // a listener cannot tell that its state is not wanted
+		if calls := compare(w, true); calls != " | " {
 			t.Errorf("very different tables: %s", calls)
 		}
 		wantAgreement(w, "sync.whole 1")

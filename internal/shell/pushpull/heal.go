@@ -160,7 +160,7 @@ func (r resident) tell(s *core.Core, seed string) {
 func (e *Exchanger) readTable(ctx context.Context, at swim.Endpoint) (*Remote, error) {
 	return e.askState(ctx, at, func() envelope.Message {
 		ids := driver.Get(e.driver, func(s *core.Core) swim.ClusterIDs { return s.Reconciler().ClusterIDs() })
-		return (&tableState{cluster: ids}).message()
+		return (&tableState{cluster: ids, bare: true}).message()
 	}, nil)
 }
 

@@ -24,6 +24,7 @@ type tableState struct {
 	versions [][]byte // nil, or for each record its version bytes with the credential; nil for a record without one
 	user     []byte
 	join     bool
+	bare     bool // see wire.PushPullHeader.Bare
 	cluster  swim.ClusterIDs
 	sync     []byte // an encoded wire.Sync, or nil
 	size     int    // of the message in bytes; set by message
@@ -47,7 +48,7 @@ func (s *tableState) state(i int, room *swim.Versions) wire.NodeState {
 }
 
 func (s *tableState) header() wire.PushPullHeader {
-	return wire.PushPullHeader{Nodes: len(s.records), UserStateLen: len(s.user), Join: s.join, Cluster: s.cluster, Sync: s.sync}
+	return wire.PushPullHeader{Nodes: len(s.records), UserStateLen: len(s.user), Join: s.join, Cluster: s.cluster, Sync: s.sync, Bare: s.bare}
 }
 
 func (s *tableState) pieces(yield func([]byte) bool) {
@@ -119,6 +120,7 @@ type Remote struct {
 
 	cluster []byte     // for core.Reconciler.MergeClusterIDs
 	sync    *wire.Sync // of a comparison or a referral, or nil
+	bare    bool       // see wire.PushPullHeader.Bare
 	partial bool       // a comparison has brought the states
 
 	referrer string // the seed that was dialed, if it has referred this node to the sender
@@ -143,7 +145,7 @@ func ReadState(c *stream.Conn) (_ *Remote, err error) {
 	if h.UserStateLen < 0 || h.UserStateLen > wire.MaxUserState {
 		return nil, fmt.Errorf("%w: user state of %d bytes, at most %d", reason.ErrMalformed, h.UserStateLen, wire.MaxUserState)
 	}
-	s := &Remote{Join: h.Join, cluster: bytes.Clone(h.Cluster)}
+	s := &Remote{Join: h.Join, bare: h.Bare, cluster: bytes.Clone(h.Cluster)}
 	if len(h.Sync) > 0 {
 		s.sync = new(wire.Sync)
 		if err := s.sync.Decode(h.Sync); err == wire.ErrSyncVersion {

@@ -6,7 +6,7 @@
 //
 //	core, member             the state of the protocol, and what it keeps of one member
 //	message, dial, send      what comes in: messages, acks, and the ends of streams; what goes out
-//	state, self, leave       which state a member is in; this node; goodbyes
+//	state, self, leave*      which state a member is in; this node; goodbyes
 //	probe*                   the failure detector
 //	suspicion*               how long a suspicion lasts; the last ping before a death
 //	gossip*, zones           which news is queued, and which members get it
@@ -187,7 +187,11 @@ func (c *Core) Start(now time.Time, self *swim.Node) {
 	}
 	c.wakeForUser(now)
 	if c.p.ProbeInterval > 0 {
-		c.timers.Set(now, &c.rounds[roundProbe], now.Add(swim.RandomUpTo(c.rng, c.p.ProbeInterval)))
+		first := swim.RandomUpTo(c.rng, c.p.ProbeInterval)
+		if c.p.UserPings { // hashicorp/memberlist gives the program a whole interval to set that delegate up
+			first = c.p.ProbeInterval + first/4
+		}
+		c.timers.Set(now, &c.rounds[roundProbe], now.Add(first))
 	}
 	if c.p.PushPullInterval > 0 {
 		c.timers.Set(now, &c.rounds[roundPushPull], now.Add(swim.RandomUpTo(c.rng, c.p.PushPullInterval)+c.reconcile.Pause()))

@@ -125,7 +125,8 @@ func (c *Core) sendGossip(now time.Time, r *roundPlan, i int, m *member) bool {
 	}
 	// m may have just joined, and still be processing the user state of its join, which can say which messages are too
 	// old for it (Serf does this). A member that reads short records runs this library, and lets them wait by itself.
-	if m.RTT.Mean == 0 && !m.Record().ReadsShort() {
+	// A node that leaves cannot send its broadcasts later.
+	if m.RTT.Mean == 0 && !m.Record().ReadsShort() && !c.leaving {
 		r.hold = max(r.hold, c.p.GossipInterval-c.table.StateAge(now, m))
 	}
 	return true

@@ -50,6 +50,11 @@ func (c *Core) Leave(now time.Time) swim.Ticket {
 type goodbye struct {
 	wait       swim.Ticket
 	unanswered int // pings
+
+	// See AwaitRemoval.
+	removal    swim.Ticket
+	questioned time.Time            // when a packet last brought this node its own goodbye
+	listers    map[*member]struct{} // the members that may still list this node; nil if they are too many to track
 }
 
 // goodbyeTold is how many members are told directly that this node leaves. If all of them
@@ -73,7 +78,7 @@ func (c *Core) sayGoodbye(wait swim.Ticket) {
 	if len(told) == 0 {
 		return
 	}
-	c.goodbye = &goodbye{wait, len(told)}
+	c.goodbye = &goodbye{wait: wait, unanswered: len(told)}
 	alive := c.appendSelf(nil)
 	dead := appendNews(nil, &news{Kind: wire.TypeDead, About: c.self, Incarnation: c.incarnation, From: &c.p.Name})
 	for _, m := range told {
@@ -83,6 +88,7 @@ func (c *Core) sayGoodbye(wait swim.Ticket) {
 		}
 		c.fx.Attach(append(c.fx.Buf, dead...))
 	}
+	c.tellRest(told, dead)
 }
 
 // answered handles the answer of a member that sayGoodbye has told.

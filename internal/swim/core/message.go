@@ -33,6 +33,7 @@ func (c *Core) Handle(now time.Time, m *swim.Message) {
 		c.handleSuspect(now, &m.Suspect)
 	case wire.TypeDead:
 		c.handleDead(now, &m.Dead)
+		c.askIfDirect(now, &m.From, &m.Dead)
 	case wire.TypeShortAlive:
 		if m.Request.Wanted != 0 {
 			c.handleRequest(now, &m.Request)

@@ -14,12 +14,13 @@ type ownNews struct {
 	announced     time.Time // when this node last gossiped about itself
 	accusedAt     time.Time // when this node last heard an accusation of itself
 	toldSealing   time.Time // when an ack in version 1 last carried the record of this node
+	meta          []byte    // in the last announcement
 	announceAgain bool      // the last announcement reached no member
 }
 
 // announce gossips that this node is alive, or asks for the signature that it needs for that.
 func (c *Core) announce(now time.Time) {
-	if c.own.announced = now; c.awaitsSignature() {
+	if c.own.announced, c.own.meta = now, c.self.Record().Meta; c.awaitsSignature() {
 		c.fx.Sign = true
 		return
 	}
@@ -124,6 +125,15 @@ func (c *Core) UpdateMeta(now time.Time, meta []byte) swim.Ticket {
 	return c.awaitNews()
 }
 
+// AnnounceWrittenMeta announces metadata that the program has assigned to the record of this node. The API
+// forbids that, but with hashicorp/memberlist it works shortly after Join.
+func (c *Core) AnnounceWrittenMeta(now time.Time) {
+	if c.self != nil && !c.leaving && !slices.Equal(c.own.meta, c.self.Record().Meta) {
+		c.renew(0)
+		c.announce(now)
+	}
+}
+
 // awaitNews returns a ticket that completes when the news about this node has been sent
 // often enough, or zero if no other member is alive or suspect.
 func (c *Core) awaitNews() swim.Ticket {
@@ -137,4 +147,20 @@ func (c *Core) awaitNews() swim.Ticket {
 		c.gossip.Await(c.self.News, wait)
 	}
 	return wait
+}
+
+// gossipTick is GossipInterval for the waits of Leave and UpdateNode. Some programs set hours to switch gossip off.
+func (c *Core) gossipTick() time.Duration { return min(max(0, c.p.GossipInterval), time.Second) }
+
+// DeliveryTime returns how long members of this library need to pass on what this node has sent, and to tell their programs.
+func (c *Core) DeliveryTime() time.Duration { return c.gossipTick() / 4 }
+
+// SpreadTime is DeliveryTime for all members. One without flags may run hashicorp/memberlist, which gossips on a ticker.
+func (c *Core) SpreadTime() time.Duration {
+	all := c.table.All()
+	sample := all[:min(len(all), swim.ManyMembers)]
+	if slices.ContainsFunc(sample, func(m *member) bool { return m != c.self && !m.Gone() && !m.Record().ReadsShort() }) {
+		return 2 * c.gossipTick()
+	}
+	return c.DeliveryTime()
 }

@@ -427,6 +427,8 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string) {
 	if m == c.self {
 		if !c.leaving {
 			c.refute(now, incarnation, "dead", from)
+		} else if c.goodbye != nil {
+			c.goodbye.questioned = now
 		}
 		return
 	}

@@ -156,7 +156,8 @@ func (c *Core) greet(now time.Time, m *member) bool {
 	g := &greeting{member: m}
 	c.begin(&g.ping, g)
 	c.timers.Set(now, &g.timer, now.Add(c.p.ProbeTimeout))
-	c.sendPing(&m.Record().Node, g.seq)
+	// The member has just joined, so its PingDelegate may not be ready.
+	c.sendTo(m, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: g.seq, Node: wire.Bytes(m.Name()), Bare: true}))
 	return true
 }
 

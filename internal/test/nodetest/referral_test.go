@@ -29,6 +29,16 @@ func TestBusySeedRefersNewcomers(t *testing.T) {
 	})
 }
 
+type beforeDial struct {
+	*memberlist.MockTransport
+	hook func(memberlist.Address)
+}
+
+func (t beforeDial) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	t.hook(a)
+	return t.MockTransport.DialAddressTimeout(a, timeout)
+}
+
 // The seed sends a message to a newcomer while the newcomer waits for the table. A slow delegate of the
 // newcomer delays the message no longer than it does without a referral.
 func TestUserDataWaitsForAReferral(t *testing.T) {
@@ -44,11 +54,14 @@ func TestUserDataWaitsForAReferral(t *testing.T) {
 			c, user := MockConfig(&w.network, "slow"), new(UserDelegate)
 			Quiet(c)
 			c.Delegate, c.Merge = user, user
-			m := Start(t, c)
-			w.Users[1].SetOn(func(string) { // LocalState
-				w.Seed.SendBestEffort(m.LocalNode(), []byte("old"))
-				time.Sleep(2 * time.Second)
-			})
+			var m *memberlist.Memberlist
+			c.Transport = beforeDial{c.Transport.(*memberlist.MockTransport), func(a memberlist.Address) {
+				if a.Name == w.Member.LocalNode().Name {
+					w.Seed.SendBestEffort(m.LocalNode(), []byte("old"))
+					time.Sleep(2 * time.Second)
+				}
+			}}
+			m = Start(t, c)
 			user.SetOn(func(call string) {
 				if call == "NotifyMerge 1002" {
 					time.Sleep(merging)

@@ -1,0 +1,72 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// A program stops serving when Leave returns, so by then no member may list its node. A member removes the node when
+// the node has confirmed its goodbye: see hearGoodbye. So the node tells each member directly, and counts their questions:
+//
+//	leaving node                member
+//	dead ─────────────────────► comes from the node's own address, so the member asks at once
+//	     ◄───────────────────── dead, ping
+//	ack with Left ────────────► removes the node
+//
+// Members of earlier releases ask later. Those of hashicorp/memberlist, and those that can check a signature,
+// remove the node without asking. So the wait also has a limit.
+
+// goodbyeDirect is the largest cluster in which each member is told directly. All members ask at the same moment,
+// and their packets must fit into the buffer of a socket.
+const goodbyeDirect = 128
+
+// tellRest sends the goodbye to the members that sayGoodbye has not told.
+func (c *Core) tellRest(told []*member, dead []byte) {
+	if c.table.Live() > goodbyeDirect {
+		return
+	}
+	c.goodbye.listers = map[*member]struct{}{}
+	for _, m := range c.table.All() {
+		if m.Gone() {
+			continue
+		}
+		c.goodbye.listers[m] = struct{}{}
+		if !slices.Contains(told, m) && c.selection.Allows(m.Name()) && (!c.p.Identity.On || c.keyed(m)) {
+			c.sendTo(m, append(c.fx.Buf, dead...))
+		}
+	}
+}
+
+// askIfDirect asks a member at once whether it leaves, if d is its goodbye and comes from its own address.
+func (c *Core) askIfDirect(now time.Time, from *swim.Endpoint, d *wire.Dead) {
+	if m := c.table.Find(d.Node); m != nil && m.Addr() == from.Addr {
+		if f := detailsOf(m).departure; f != nil && f.seq == 0 && c.mayAsk(now, m) {
+			c.askLeaver(f)
+		}
+	}
+}
+
+// pingedBy notes that m has got an ack with Left. That counts if the same packet brought the goodbye.
+func (f *goodbye) pingedBy(now time.Time, m *member, fx *swim.Effects) {
+	if !f.questioned.Equal(now) || f.listers == nil {
+		return
+	}
+	if delete(f.listers, m); len(f.listers) == 0 && f.removal != 0 {
+		fx.Completed = append(fx.Completed, swim.Completion{Ticket: f.removal, OK: true})
+		f.removal = 0
+	}
+}
+
+// AwaitRemoval returns a ticket that completes when each member has asked whether this node leaves, or zero if all
+// have. After limit each member that has heard the goodbye has asked, or needs no answer.
+func (c *Core) AwaitRemoval() (t swim.Ticket, limit time.Duration) {
+	f := c.goodbye
+	if f == nil || f.listers != nil && len(f.listers) == 0 {
+		return 0, 0
+	}
+	f.removal = c.newTicket()
+	return f.removal, c.gossipTick() + min(c.p.ProbeTimeout, departureMost)/2
+}
