@@ -76,7 +76,7 @@ func IPAddress(arg string, defaultPort uint16) (netip.AddrPort, error) {
 // order in which to try them. It waits for DNS unless host is an IP address, and no
 // longer than ctx allows.
 func (r *Resolver) Resolve(ctx context.Context, arg string) (name string, found []netip.AddrPort, err error) {
-	name, host, port, err := split(arg, r.Port)
+	name, host, port, err := split(trimBrackets(arg), r.Port)
 	if err != nil {
 		return "", nil, err
 	}
@@ -98,6 +98,18 @@ func (r *Resolver) Resolve(ctx context.Context, arg string) (name string, found 
 		return "", nil, fmt.Errorf("no addresses for %q", host)
 	}
 	return name, found, nil
+}
+
+// trimBrackets removes stray brackets around a host without a port, as v0.7.0 does. They remain when a
+// program cuts a printed list, such as "[10.0.0.1 10.0.0.2]", or puts "[::1]" into brackets again.
+func trimBrackets(arg string) string {
+	at := strings.Index(arg, "/") + 1
+	host := strings.Trim(arg[at:], "[]")
+	colons := strings.Count(host, ":")
+	if strings.ContainsAny(host, "[]") || colons == 1 || colons > 1 && !strings.HasSuffix(arg, "]") {
+		return arg // it may end in a port
+	}
+	return arg[:at] + host
 }
 
 // split takes an argument of Join apart. The port is the default unless one is given.

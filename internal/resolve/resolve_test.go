@@ -311,3 +311,15 @@ func TestWithTheSystemsFileOnlyTheSystemIsAsked(t *testing.T) {
 		}
 	}
 }
+
+func TestStrayBracketsAroundAHostWithoutPortAreIgnored(t *testing.T) {
+	r := Resolver{Port: 7946}
+	for in, want := range map[string]string{
+		"[10.0.0.1": "[10.0.0.1:7946]", "n/10.0.0.1]": "[10.0.0.1:7946]", "[[::1]]": "[[::1]:7946]", "::1]": "[[::1]:7946]",
+		"[::1:80": "[]", "[10.0.0.1:80": "[]", "[": "[]",
+	} {
+		if _, got, err := r.Resolve(t.Context(), in); fmt.Sprint(got) != want {
+			t.Errorf("%q: %v, %v, want %s", in, got, err, want)
+		}
+	}
+}
