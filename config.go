@@ -38,16 +38,32 @@ const (
 // Config says how a Memberlist behaves. Start from DefaultLANConfig,
 // DefaultWANConfig or DefaultLocalConfig and change what you need.
 //
-// Create checks the values with Validate, keeps the pointer, and sets up to three fields:
+// Create checks the values, keeps the pointer, and sets up to three fields:
 // Keyring if SecretKey or KeySource is set, and BindPort and AdvertisePort if BindPort is 0
 // and Transport is nil. To run a second Memberlist, use Clone.
+//
+// hashicorp/memberlist forms a cluster in spite of some mistakes. Validate returns these as
+// errors, but Create logs a warning and starts. Where a value "becomes" another, Create
+// writes that into the Config.
+//
+//   - An empty Name becomes "unnamed", unless there is an Identity.
+//   - A BindAddr that is no IP address means all interfaces.
+//   - The AdvertiseAddr "0.0.0.0" or "::" is advertised, and serves only members on this host.
+//   - A port may be out of range if the transport does not need it.
+//   - A negative number or duration counts as 0, except in TCPTimeout.
+//   - A PushPullInterval, GossipInterval, QueueCheckInterval or ProbeTimeout below 10 µs becomes
+//     10 ms. Such a GossipToTheDeadTime or DeadNodeReclaimTime becomes 10 µs.
+//   - A UDPBufferSize that cannot hold this node's alive message becomes 1400, or more if needed.
+//   - An entry of CIDRsAllowed that is no network allows no address.
+//
+// Create refuses every mistake in the fields of ConfigAdditions.
 //
 // Each field says when it is read. "Read live" means at each use, so a change takes
 // effect while the Memberlist runs. The read is not synchronised: such a change is a data
 // race, unless the value synchronises itself, as a Keyring does.
 //
 // A zero that cannot work means the value of DefaultLANConfig. If zero means "off" or
-// "none", the field says so. Negative numbers and durations are errors unless the field
+// "none", the field says so. Negative numbers and durations are mistakes unless the field
 // gives them a meaning. Numbers have no upper limit. A duration counts as one year at
 // most, HealInterval as ten days and ProbeInterval as one day. In formulas, n is the
 // number of nodes that this node knows, including dead ones that it has not yet
@@ -63,8 +79,8 @@ const (
 // A Config may be copied by value.
 type Config struct {
 	// Name identifies this node and must be unique in the cluster. It has 1 to 1024 bytes;
-	// names are compared byte by byte. Short names leave more room in packets. Read at
-	// Create.
+	// names are compared byte by byte. Short names leave more room in packets. Create
+	// replaces an empty Name by "unnamed". Read at Create.
 	Name string
 
 	// Transport carries packets and streams. Nil means that Create opens a NetTransport, UDP
@@ -91,8 +107,11 @@ type Config struct {
 	// BindAddr is the IP address to listen on, for packets and streams. Empty means
 	// "0.0.0.0". Both "0.0.0.0" and "::" mean all interfaces, of both families where the
 	// system supports it; they differ in the address that is advertised. BindAddr is only
-	// used when Transport is nil, and must then be an IP address, not a host name. Read at
-	// Create.
+	// used when Transport is nil. Read at Create.
+	//
+	// Any other text, even "localhost", also means all interfaces, as in hashicorp/memberlist, and
+	// Create logs a warning. Use "127.0.0.1" to keep other hosts out. NetTransport.FinalAdvertiseAddr
+	// says which address is advertised.
 	BindAddr string
 
 	// BindPort is the port to listen on for both packets and streams, 0 to 65535. With 0 the

@@ -1,28 +1,38 @@
 package memberlist
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/shell/identity"
+	"github.com/swimguard/memberlist/internal/shell/packet"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Validate returns everything about the Config that Create would refuse: one *ConfigError
-// for each complaint, joined by errors.Join. Each names the field, its value and what is
-// allowed, or has the text of hashicorp/memberlist. Validate changes nothing and opens nothing, so Create may still fail with a
-// valid Config, for example because a port is taken.
-func (c *Config) Validate() error {
+// Validate returns every mistake in the Config: one *ConfigError for each complaint, joined
+// by errors.Join. Each names the field, its value and what is allowed, or has the text of
+// hashicorp/memberlist. Validate changes nothing and opens nothing, so Create may still fail
+// with a valid Config, for example because a port is taken.
+//
+// Validate is stricter than Create, which only logs a warning about the mistakes with which
+// hashicorp/memberlist forms a cluster. Config lists them. Call Validate first to refuse these too.
+func (c *Config) Validate() error { return errors.Join(c.check().errs...) }
+
+func (c *Config) check() *validator {
+	v := &validator{c: c}
 	if c == nil {
-		return &ConfigError{Field: "Config", Err: errors.New("memberlist: Config is nil")}
+		v.complain("Config", nil, "Config is nil")
+		return v
 	}
-	v := validator{c: c}
 	v.versions()
 	v.secrets()
 	v.sealing()
@@ -33,13 +43,42 @@ func (c *Config) Validate() error {
 	v.timing()
 	v.numbers()
 	v.compression()
-	return errors.Join(v.errs...)
+	return v
 }
 
 // validator collects the complaints of its methods, each of which checks some fields.
 type validator struct {
 	c    *Config
-	errs []error
+	errs []error // all complaints
+
+	// Each complaint is also in one of these.
+	fatal     []error
+	tolerated []mistake
+}
+
+// mistake is a complaint with which Create starts all the same.
+type mistake struct {
+	err    error
+	effect string // what the node does instead
+	fix    func() // changes the Config; nil if its readers cope with the value
+}
+
+// tolerateIf lets Create start in spite of the latest complaint, if ok is true.
+func (v *validator) tolerateIf(ok bool, effect string, fix func()) {
+	if last := len(v.fatal) - 1; ok {
+		v.tolerated = append(v.tolerated, mistake{v.fatal[last], effect, fix})
+		v.fatal = v.fatal[:last]
+	}
+}
+
+// fixAndWarn changes the Config where the tolerated mistakes need it, and logs each of them.
+func (v *validator) fixAndWarn(log *logs.Logger) {
+	for _, m := range v.tolerated {
+		if m.fix != nil {
+			m.fix()
+		}
+		log.Write(logs.SettingTolerated, strings.TrimPrefix(m.err.Error(), "memberlist: "), m.effect)
+	}
 }
 
 // complain adds a complaint about a field. A value that must stay secret is passed as
@@ -50,7 +89,8 @@ func (v *validator) complain(field string, value any, format string, args ...any
 
 // complainVerbatim is complain without the prefix, for the texts of v0.7.0.
 func (v *validator) complainVerbatim(field string, value any, format string, args ...any) {
-	v.errs = append(v.errs, &ConfigError{Field: field, Value: value, Err: fmt.Errorf(format, args...)})
+	err := &ConfigError{Field: field, Value: value, Err: fmt.Errorf(format, args...)}
+	v.errs, v.fatal = append(v.errs, err), append(v.fatal, err)
 }
 
 func (v *validator) versions() {
@@ -116,6 +156,7 @@ func (v *validator) names() {
 	c := v.c
 	if c.Name == "" {
 		v.complain("Name", "", "Name is empty: every member needs a name of its own, 1 to %d bytes", swim.MaxNameLen)
+		v.tolerateIf(c.Identity == nil, "this node is called "+swim.Unnamed, func() { c.Name = swim.Unnamed })
 	} else if len(c.Name) > swim.MaxNameLen {
 		v.complain("Name", c.Name, "Name of %d bytes is too long: at most %d", len(c.Name), swim.MaxNameLen)
 	}
@@ -148,12 +189,13 @@ func (v *validator) identity() {
 
 func (v *validator) addresses() {
 	c := v.c
-	v.port("BindPort", c.BindPort)
-	v.port("AdvertisePort", c.AdvertisePort)
+	v.port("BindPort", c.BindPort, c.Transport == nil)
+	v.port("AdvertisePort", c.AdvertisePort, c.Transport == nil && c.AdvertiseAddr != "")
 	if c.Transport == nil {
 		// A custom transport gives these texts a meaning of its own, or none.
 		if _, err := resolve.ParseIP(c.bindAddr()); err != nil {
 			v.complain("BindAddr", c.BindAddr, "BindAddr %q is not an IP address", c.BindAddr)
+			v.tolerateIf(true, listensEverywhere, nil)
 		}
 		if a := c.AdvertiseAddr; a != "" {
 			ip, err := netip.ParseAddr(a)
@@ -161,19 +203,22 @@ func (v *validator) addresses() {
 				v.complainVerbatim("AdvertiseAddr", a, "failed to get final advertise address: failed to parse advertise address %q", a)
 			} else if ip.IsUnspecified() || ip.Zone() != "" {
 				v.complain("AdvertiseAddr", a, "AdvertiseAddr %q is not an address at which others can reach this node", a)
+				v.tolerateIf(ip.Zone() == "", "only members on this host reach it", nil)
 			}
 		}
 	}
 	for _, n := range c.CIDRsAllowed {
-		if len(n.IP) == 0 || len(n.IP) != len(n.Mask) {
+		if len(n.IP) == 0 || !n.Contains(n.IP) {
 			v.complain("CIDRsAllowed", n, "CIDRsAllowed contains %q, which is not a network such as 10.0.0.0/8", n.String())
+			v.tolerateIf(true, "the entry allows no address", nil)
 		}
 	}
 }
 
-func (v *validator) port(field string, port int) {
+func (v *validator) port(field string, port int, needed bool) {
 	if port < 0 || port > 65535 {
 		v.complain(field, port, "%s %d is not a port: must be 0 to 65535", field, port)
+		v.tolerateIf(!needed, "the transport chooses the port", nil)
 	}
 }
 
@@ -181,32 +226,45 @@ func (v *validator) port(field string, port int) {
 // have lost their unit.
 const shortestTime = 10 * time.Microsecond
 
+// briskInterval replaces an interval below shortestTime, which would keep a CPU busy. It is short,
+// because the program may rely on what it got from v0.7.0: rounds without a pause.
+const briskInterval = 10 * time.Millisecond
+
+const (
+	countsAsZero      = "it counts as 0"
+	listensEverywhere = "this node listens on all interfaces"
+)
+
 func (v *validator) timing() {
 	c := v.c
+	const refused, tolerated, off = 0, 1, 2
 	for _, f := range []struct {
-		field string
-		value time.Duration
+		field    string
+		value    *time.Duration
+		negative int           // what a negative value is
+		ifShort  time.Duration // replaces a value below shortestTime, unless that is refused
 	}{
-		{"TCPTimeout", c.TCPTimeout},
-		{"PushPullInterval", c.PushPullInterval},
-		{"ProbeInterval", c.ProbeInterval},
-		{"ProbeTimeout", c.ProbeTimeout},
-		{"GossipInterval", c.GossipInterval},
-		{"GossipToTheDeadTime", c.GossipToTheDeadTime},
-		{"DeadNodeReclaimTime", c.DeadNodeReclaimTime},
-		{"RestartTolerance", c.RestartTolerance},
-		{"QueueCheckInterval", c.QueueCheckInterval},
-		{"PauseTolerance", c.PauseTolerance},
-		{"HealTimeout", c.HealTimeout},
-		// A negative value switches these off.
-		{"ProbeHistory", max(0, c.ProbeHistory)},
-		{"FlapHold", max(0, c.FlapHold)},
-		{"HealInterval", max(0, c.HealInterval)},
+		{"TCPTimeout", &c.TCPTimeout, refused, refused},
+		{"PushPullInterval", &c.PushPullInterval, tolerated, briskInterval},
+		{"ProbeInterval", &c.ProbeInterval, tolerated, refused},
+		{"ProbeTimeout", &c.ProbeTimeout, tolerated, briskInterval},
+		{"GossipInterval", &c.GossipInterval, tolerated, briskInterval},
+		{"GossipToTheDeadTime", &c.GossipToTheDeadTime, tolerated, shortestTime},
+		{"DeadNodeReclaimTime", &c.DeadNodeReclaimTime, tolerated, shortestTime},
+		{"RestartTolerance", &c.RestartTolerance, refused, refused},
+		{"QueueCheckInterval", &c.QueueCheckInterval, tolerated, briskInterval},
+		{"PauseTolerance", &c.PauseTolerance, refused, refused},
+		{"HealTimeout", &c.HealTimeout, refused, refused},
+		{"ProbeHistory", &c.ProbeHistory, off, refused},
+		{"FlapHold", &c.FlapHold, off, refused},
+		{"HealInterval", &c.HealInterval, off, refused},
 	} {
-		if f.value < 0 {
-			v.complain(f.field, f.value, "%s %v is negative: must be 0 or more", f.field, f.value)
-		} else if f.value > 0 && f.value < shortestTime {
-			v.complain(f.field, f.value, "%s %v is too short; is the unit missing, such as time.Second?", f.field, f.value)
+		if d := *f.value; d < 0 && f.negative != off {
+			v.complain(f.field, d, "%s %v is negative: must be 0 or more", f.field, d)
+			v.tolerateIf(f.negative == tolerated, countsAsZero, nil)
+		} else if d > 0 && d < shortestTime {
+			v.complain(f.field, d, "%s %v is too short; is the unit missing, such as time.Second?", f.field, d)
+			v.tolerateIf(f.ifShort != refused, fmt.Sprint("it is now ", f.ifShort), func() { *f.value = f.ifShort })
 		}
 	}
 }
@@ -227,13 +285,17 @@ func (v *validator) numbers() {
 	} {
 		if f.value < 0 {
 			v.complain(f.field, f.value, "%s %d is negative: must be 0 or more", f.field, f.value)
+			v.tolerateIf(true, countsAsZero, nil)
 		}
 	}
 	if b := c.UDPBufferSize; b < 0 {
 		v.complain("UDPBufferSize", b, "UDPBufferSize %d is negative: must be 0 or more", b)
-	} else if need := c.maxPacketOverhead(c.willHaveKeys()) + aliveOverhead + c.Identity.overhead() + len(c.Name); c.packetSize() < need {
+		v.tolerateIf(true, countsAsZero, nil)
+	} else if need := c.maxPacketOverhead(c.willHaveKeys()) + aliveOverhead + c.Identity.overhead() + len(cmp.Or(c.Name, swim.Unnamed)); c.packetSize() < need {
 		v.complain("UDPBufferSize", b, "UDPBufferSize %d is too small to hold anything: with this Name, Label and encryption must be at least %d",
 			c.packetSize(), need)
+		size := max(need, packet.DefaultSize)
+		v.tolerateIf(true, fmt.Sprint("it is now ", size), func() { c.UDPBufferSize = size })
 	}
 }
 

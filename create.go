@@ -33,7 +33,8 @@ import (
 // Create starts a node. Its cluster has no other member until Join connects it with
 // others.
 //
-// Create refuses a Config about which Config.Validate complains. It returns
+// Create refuses a Config about which Config.Validate complains, except for the mistakes
+// that Config lists: about those it logs a warning. It returns
 // ErrMetaTooLarge if Delegate.NodeMeta returns too much. Other errors come from
 // KeySource, the transport and its address. When Create fails, it leaves nothing running or bound. A
 // Transport that the caller supplied stays open and belongs to the caller.
@@ -47,13 +48,15 @@ import (
 // called about this node. If the AliveDelegate or CIDRsAllowed refuses this node, Create
 // succeeds nevertheless: the node then takes part without being a member itself.
 func Create(conf *Config) (*Memberlist, error) {
-	if err := conf.Validate(); err != nil {
+	checked := conf.check()
+	if err := errors.Join(checked.fatal...); err != nil {
 		return nil, err
 	}
 	if err := installKey(conf); err != nil {
 		return nil, err
 	}
 	log := newLogger(conf)
+	checked.fixAndWarn(log)
 	keys, err := openKeySource(conf, log)
 	if err != nil {
 		return nil, err
@@ -71,7 +74,7 @@ func Create(conf *Config) (*Memberlist, error) {
 
 // create starts a node on a transport.
 func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Source) (*Memberlist, error) {
-	ip, port, err := advertised(conf, transport)
+	ip, port, err := advertised(conf, transport, log)
 	if err != nil {
 		return nil, err
 	}
@@ -267,7 +270,7 @@ func openTransport(conf *Config, log *logs.Logger) (t Transport, own bool, err e
 		return conf.Transport, false, nil
 	}
 	nc := &NetTransportConfig{
-		BindAddrs:    []string{conf.bindAddr()},
+		BindAddrs:    []string{conf.BindAddr},
 		BindPort:     conf.BindPort,
 		MetricLabels: conf.MetricLabels,
 	}
@@ -286,7 +289,7 @@ func openTransport(conf *Config, log *logs.Logger) (t Transport, own bool, err e
 }
 
 // advertised asks the transport which address to announce.
-func advertised(conf *Config, transport Transport) (net.IP, uint16, error) {
+func advertised(conf *Config, transport Transport, log *logs.Logger) (net.IP, uint16, error) {
 	port := conf.AdvertisePort
 	if port == 0 {
 		port = conf.BindPort
@@ -299,7 +302,10 @@ func advertised(conf *Config, transport Transport) (net.IP, uint16, error) {
 		return nil, 0, fmt.Errorf("failed to get final advertise address: the transport returned %q, which is not an IP address", ip)
 	}
 	if port < 0 || port > 65535 {
-		return nil, 0, fmt.Errorf("failed to get final advertise address: the transport returned port %d", port)
+		if _, byName := transport.(NodeAwareTransport); !byName {
+			return nil, 0, fmt.Errorf("failed to get final advertise address: the transport returned port %d", port)
+		}
+		log.Write(logs.SettingTolerated, fmt.Sprint("the Transport returned port ", port), fmt.Sprint("this node advertises port ", uint16(port)))
 	}
 	return slices.Clone(ip), uint16(port), nil
 }

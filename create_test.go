@@ -17,12 +17,17 @@ import (
 
 func TestCreateReportsWhatValidateDoes(t *testing.T) {
 	for _, change := range []func(c *memberlist.Config){
-		func(c *memberlist.Config) { c.Name = "" },
+		func(c *memberlist.Config) { c.Name = strings.Repeat("n", 1025) },
 		func(c *memberlist.Config) { c.ProtocolVersion = 9 },
 		func(c *memberlist.Config) { c.Label = strings.Repeat("l", memberlist.LabelMaxSize+1) },
 		func(c *memberlist.Config) { c.SecretKey = []byte("short") },
 		func(c *memberlist.Config) { c.LogOutput = io.Discard },
-		func(c *memberlist.Config) { c.BindAddr, c.Transport = "localhost", nil },
+		func(c *memberlist.Config) { c.AdvertiseAddr, c.Transport = "localhost", nil },
+		func(c *memberlist.Config) { c.BindPort, c.Transport = -1, nil },
+		func(c *memberlist.Config) { c.AdvertiseAddr, c.AdvertisePort, c.Transport = "127.0.0.1", -1, nil },
+		func(c *memberlist.Config) { c.ProbeInterval = 200 },
+		func(c *memberlist.Config) { c.PauseTolerance = -1 },
+		func(c *memberlist.Config) { c.Name, c.Identity = "", &memberlist.Identity{Key: nodetest.OwnKey(1)} },
 	} {
 		c := nodetest.MockConfig(new(memberlist.MockNetwork), "a")
 		change(c)
@@ -49,7 +54,7 @@ func TestCreateFailsCleanlyAtEveryStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network memberlist.MockNetwork
 		for what, spoil := range map[string]func(c *memberlist.Config){
-			"validation": func(c *memberlist.Config) { c.Name = "" },
+			"validation": func(c *memberlist.Config) { c.TCPTimeout = -1 },
 			"label":      func(c *memberlist.Config) { c.Label = strings.Repeat("x", memberlist.LabelMaxSize+1) },
 			"key":        func(c *memberlist.Config) { c.SecretKey = []byte("short") },
 			"metadata": func(c *memberlist.Config) {
@@ -57,7 +62,10 @@ func TestCreateFailsCleanlyAtEveryStep(t *testing.T) {
 			},
 			"transport has no addr":  advertises(&network, nil, 0, errors.New("no address")),
 			"transport has bad addr": advertises(&network, net.IP{1, 2, 3}, 7, nil),
-			"transport has bad port": advertises(&network, net.IPv4(1, 2, 3, 4), 70000, nil),
+			"transport has bad port": func(c *memberlist.Config) {
+				advertises(&network, net.IPv4(1, 2, 3, 4), 70000, nil)(c)
+				c.Transport = struct{ memberlist.Transport }{c.Transport} // cannot route by name
+			},
 		} {
 			c := nodetest.MockConfig(&network, fmt.Sprint("node for ", what))
 			spoil(c)

@@ -97,8 +97,8 @@ const (
 )
 
 // The methods below return a setting with its default in place of zero. This package
-// calls them at each use, because programs change the fields at run time. A value that
-// Validate would refuse counts as zero.
+// calls them at each use, because programs change the fields at run time. A negative
+// value counts as zero.
 
 func (c *Config) bindAddr() string            { return cmp.Or(c.BindAddr, defaultBindAddr) }
 func (c *Config) tcpTimeout() time.Duration   { return positive(c.TCPTimeout, defaultTCPTimeout) }

@@ -34,6 +34,9 @@ type NetTransportConfig struct {
 	// all interfaces. Alone, each of them serves IPv4 and IPv6. With other addresses,
 	// "0.0.0.0" serves IPv4 only and "::" IPv6 only. FinalAdvertiseAddr uses the first
 	// address.
+	//
+	// A single entry that is empty or no IP address, such as a host name, means all interfaces
+	// too, as in hashicorp/memberlist. NewNetTransport logs a warning about it.
 	BindAddrs []string
 
 	// BindPort is the port to listen on for both packets and streams, 0 to 65535. With 0
@@ -63,7 +66,8 @@ type NetTransport struct {
 	udp4, udp6   *sockets.UDP
 	addr4, addr6 netip.Addr // their bind addresses, from which streams come too
 
-	bridge sockets.Bridge
+	bindText string // the first of BindAddrs
+	bridge   sockets.Bridge
 
 	running context.Context // ends when Shutdown begins
 	stop    context.CancelFunc
@@ -78,10 +82,17 @@ var (
 )
 
 // NewNetTransport listens on all addresses of config and starts to receive. It fails when
-// an address is not an IP address or cannot be bound, and then leaves nothing open.
-// Shutdown ends the transport.
+// an address cannot be bound, or one of several is not an IP address, and then leaves nothing
+// open. Shutdown ends the transport.
 func NewNetTransport(config *NetTransportConfig) (*NetTransport, error) {
-	return newNetTransport(config, logs.New(nil, config.Logger, nil))
+	t, err := newNetTransport(config, logs.New(nil, config.Logger, nil))
+	if err != nil {
+		return nil, err
+	}
+	if _, err := resolve.ParseIP(t.bindText); err != nil {
+		t.log.Write(logs.SettingTolerated, fmt.Sprintf("bind address %q is not an IP address", t.bindText), listensEverywhere)
+	}
+	return t, nil
 }
 
 // newNetTransport is NewNetTransport with the log of a Memberlist.
@@ -103,6 +114,8 @@ func newNetTransport(config *NetTransportConfig, log *logs.Logger) (*NetTranspor
 		packets: make(chan *Packet, packetQueue),
 		streams: make(chan net.Conn),
 		sockets: pairs,
+
+		bindText: config.BindAddrs[0],
 	}
 	t.running, t.stop = context.WithCancel(context.Background())
 	for _, s := range pairs {
@@ -121,9 +134,9 @@ func newNetTransport(config *NetTransportConfig, log *logs.Logger) (*NetTranspor
 	return t, nil
 }
 
-// parseBindAddrs returns the addresses in texts. It refuses text that is not an IP
-// address, because the system would listen on all interfaces for a name that it does not
-// know.
+// parseBindAddrs returns the addresses in texts. A text that is not an IP address means all
+// interfaces, which leaves the port to no other address. Binding what a host name resolves to would
+// cut off nodes that v0.7.0 keeps reachable: many hosts resolve their own name to loopback.
 func parseBindAddrs(texts []string) ([]netip.Addr, error) {
 	if len(texts) == 0 {
 		return nil, errors.New("at least one bind address is required")
@@ -131,7 +144,9 @@ func parseBindAddrs(texts []string) ([]netip.Addr, error) {
 	addrs := make([]netip.Addr, len(texts))
 	for i, text := range texts {
 		addr, err := resolve.ParseIP(text)
-		if err != nil {
+		if err != nil && len(texts) == 1 {
+			addr = netip.IPv4Unspecified()
+		} else if err != nil {
 			return nil, fmt.Errorf("bind address %q is not an IP address", text)
 		}
 		addrs[i] = addr.Unmap()
@@ -146,8 +161,8 @@ func (t *NetTransport) GetAutoBindPort() int { return int(t.sockets[0].Port()) }
 // FinalAdvertiseAddr returns the address and port at which others are to reach this node.
 //
 // If ip is not empty, it returns ip, an IPv4 address in 4 byte form, and port or, if port
-// is 0, the port on which the transport listens. It fails when ip is not an IP address or
-// is unspecified, like "::", and when port is out of range.
+// is 0, the port on which the transport listens. It fails when ip is not an IP address,
+// and when port is out of range. Only members on this host reach an unspecified ip, like "::".
 //
 // If ip is empty, it ignores port and returns the first bind address and the port on
 // which the transport listens. Instead of an unspecified bind address it returns, in 16
@@ -156,8 +171,14 @@ func (t *NetTransport) GetAutoBindPort() int { return int(t.sockets[0].Port()) }
 //   - for "0.0.0.0", private IPv4, or else private IPv6
 //   - for "::", private IPv6, or else public IPv6, or else private IPv4
 //
-// It leaves out families that the sockets do not serve, and fails when no address
-// remains. If the address is on a container bridge, such as docker0, it logs a warning, and dials to other
+// It leaves out families that the sockets do not serve. When no address remains, it fails for
+// "0.0.0.0"; for any other text it returns loopback and logs a warning.
+//
+// A bind address that is no IP address has the order of "0.0.0.0", unless it names an address of this
+// machine: as a host name, with a port, or between spaces. DNS gets 2 s for that. A host name other
+// than "localhost" that resolves to loopback names none.
+//
+// If the address is on a container bridge, such as docker0, it logs a warning, and dials to other
 // hosts fail from then on.
 func (t *NetTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	bound := int(t.sockets[0].Port())
@@ -166,9 +187,6 @@ func (t *NetTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, err
 		addr := net.ParseIP(ip)
 		if addr == nil {
 			return nil, 0, fmt.Errorf("failed to parse advertise address %q", ip)
-		}
-		if addr.IsUnspecified() {
-			return nil, 0, fmt.Errorf("advertise address %q is not the address of a host", ip)
 		}
 		if port < 0 || port > 65535 {
 			return nil, 0, fmt.Errorf("advertise port %d is not between 0 and 65535", port)
@@ -181,16 +199,8 @@ func (t *NetTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, err
 		}
 		return addr, port, nil
 	}
-	if first := t.sockets[0]; first.Addr.IsUnspecified() {
-		private, err := sockaddr.GetPrivateInterfaces()
-		if err != nil {
-			return nil, 0, fmt.Errorf("failed to get interface addresses: %w", err)
-		}
-		public, err := sockaddr.GetPublicInterfaces()
-		if err != nil {
-			return nil, 0, fmt.Errorf("failed to get interface addresses: %w", err)
-		}
-		addr, err := chooseAdvertised(first, ifAddrs(private), ifAddrs(public))
+	if t.sockets[0].Addr.IsUnspecified() {
+		addr, err := t.hostAddr()
 		if err != nil {
 			return nil, 0, err
 		}
@@ -202,6 +212,40 @@ func (t *NetTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, err
 		return ip16[:], bound, nil
 	}
 	return t.sockets[0].TCP.Addr().(*net.TCPAddr).IP, bound, nil
+}
+
+// hostAddr returns the address to advertise if t listens on all interfaces.
+func (t *NetTransport) hostAddr() (netip.Addr, error) {
+	if addr := sockets.Named(t.running, t.bindText); addr.IsValid() {
+		return addr, nil
+	}
+	private, err := sockaddr.GetPrivateInterfaces()
+	var public sockaddr.IfAddrs
+	if err == nil {
+		public, err = sockaddr.GetPublicInterfaces()
+	}
+	if err != nil {
+		return t.loopbackOr(fmt.Errorf("failed to get interface addresses: %w", err))
+	}
+	addr, err := chooseAdvertised(t.sockets[0], ifAddrs(private), ifAddrs(public))
+	if err != nil {
+		return t.loopbackOr(err)
+	}
+	return addr, nil
+}
+
+// loopbackOr is for a host without an address to advertise. v0.7.0 fails there only for the text
+// "0.0.0.0". For other texts it advertises "::", which serves a cluster on one host.
+func (t *NetTransport) loopbackOr(err error) (netip.Addr, error) {
+	if t.bindText == defaultBindAddr {
+		return netip.Addr{}, err
+	}
+	addr := netip.IPv6Loopback()
+	if t.sockets[0].Sends4 {
+		addr = sockets.Loopback
+	}
+	t.log.Write(logs.LoopbackAdvertised, addr)
+	return addr, nil
 }
 
 func ifAddrs(interfaces sockaddr.IfAddrs) []netip.Addr {

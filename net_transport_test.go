@@ -59,10 +59,8 @@ func TestNewNetTransportRefusesBadConfig(t *testing.T) {
 		want  string
 	}{
 		{nil, 0, "at least one bind address is required"},
-		{[]string{""}, 0, `bind address "" is not an IP address`},
-		{[]string{"localhost"}, 0, `bind address "localhost" is not an IP address`},
-		{[]string{"127.0.0.1:7946"}, 0, `bind address "127.0.0.1:7946" is not an IP address`},
-		{[]string{"::1%lo]:7404"}, 0, `bind address "::1%lo]:7404" is not an IP address`},
+		{[]string{"", "127.0.0.1"}, 0, `bind address "" is not an IP address`},
+		{[]string{"127.0.0.1", "::1%lo]:7404"}, 0, `bind address "::1%lo]:7404" is not an IP address`},
 		{[]string{"127.0.0.1", "eth0"}, 0, `bind address "eth0" is not an IP address`},
 		{[]string{"127.0.0.1"}, -1, "bind port -1 is not between 0 and 65535"},
 		{[]string{"127.0.0.1"}, 65536, "bind port 65536 is not between 0 and 65535"},
@@ -220,8 +218,8 @@ func TestFinalAdvertiseAddrGiven(t *testing.T) {
 		{"192.0.2.1", 65536, "", 0, 0, "advertise port 65536 is not between 0 and 65535"},
 		{"localhost", 7946, "", 0, 0, `failed to parse advertise address "localhost"`},
 		{"192.0.2.1:7946", 7946, "", 0, 0, `failed to parse advertise address "192.0.2.1:7946"`},
-		{"::", 7946, "", 0, 0, `advertise address "::" is not the address of a host`},
-		{"0.0.0.0", 7946, "", 0, 0, `advertise address "0.0.0.0" is not the address of a host`},
+		{"::", 7946, "::", 16, 7946, ""},
+		{"0.0.0.0", 7946, "0.0.0.0", 4, 7946, ""},
 	} {
 		ip, port, err := tr.FinalAdvertiseAddr(tc.ip, tc.port)
 		if tc.err != "" {
@@ -263,7 +261,7 @@ func TestFinalAdvertiseAddrIsNeverUnspecified(t *testing.T) {
 			if !strings.HasSuffix(err.Error(), "no private IP address found, and explicit IP not provided") {
 				t.Errorf("bound to %s: %v", bind, err)
 			}
-		} else if ip.IsUnspecified() || ip.IsLoopback() || len(ip) != 16 || port != tr.GetAutoBindPort() {
+		} else if ip.IsUnspecified() || ip.IsLoopback() && bind == "0.0.0.0" || len(ip) != 16 || port != tr.GetAutoBindPort() {
 			t.Errorf("bound to %s: %v (%d bytes), %d", bind, ip, len(ip), port)
 		}
 	}

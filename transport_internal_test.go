@@ -514,3 +514,14 @@ func BenchmarkNetTransportPacket(b *testing.B) {
 		<-arrived
 	}
 }
+
+func TestHostWithoutAnAddressAdvertisesLoopback(t *testing.T) {
+	for text, fails := range map[string]bool{"0.0.0.0": true, "": false, "::": false, "web-1": false} {
+		var lines strings.Builder
+		tr := &NetTransport{bindText: text, sockets: []sockets.Pair{{Sends4: true}}, log: newLogger(&Config{LogOutput: &lines})}
+		addr, err := tr.loopbackOr(errNoPrivateIP)
+		if warns := strings.Contains(lines.String(), "advertises 127.0.0.1"); (err != nil) != fails || addr.IsLoopback() == fails || warns == fails {
+			t.Errorf("%q: %v, %v, log %q", text, addr, err, &lines)
+		}
+	}
+}

@@ -48,7 +48,8 @@ var ProtocolVersionMap = map[uint8]uint8{2: 2, 3: 2, 4: 2, 5: 2}
 //
 // A Config also has the fields of [ConfigAdditions]. Set them by assignment, not in a composite literal.
 type Config struct {
-	// NodeName must be unique in the cluster. DefaultConfig sets the host's name.
+	// NodeName must be unique in the cluster. DefaultConfig sets the host's name. Create
+	// replaces an empty one by "unnamed", and logs a warning.
 	NodeName string
 
 	// Tags describe this node to all members. Together they have about 500 bytes at most. SetTags replaces

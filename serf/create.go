@@ -1,6 +1,7 @@
 package serf
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/pool"
 )
@@ -30,7 +32,12 @@ func Create(conf *Config) (*Serf, error) {
 	if err := settings.validate(); err != nil {
 		return nil, err
 	}
+	settings.NodeName = cmp.Or(conf.NodeName, swim.Unnamed)
 	s := newSerf(conf, settings)
+	if conf.NodeName == "" {
+		conf.NodeName = swim.Unnamed
+		s.log.Write(logs.SettingTolerated, "NodeName is empty", "this node is called "+swim.Unnamed)
+	}
 	defer close(s.created)
 	previous, err := s.openSnapshot()
 	if err != nil {

@@ -206,6 +206,10 @@ var (
 		"The cluster has encrypted about {messages} messages with key {key}; it is safe up to 4294967296. Replace the key, or move to SealRequired",
 		"Version 1 of the encryption draws random nonces, and two equal ones allow forgeries. The number is this node's count since its start, times the members. The line comes once a day.",
 		"Replace the key, or move to `SealRequired`.").every(24 * time.Hour)
+	SettingTolerated = event(warn, "invalid setting",
+		"Invalid setting: {problem} ({effect})",
+		"The node starts all the same, because hashicorp/memberlist forms a cluster with this value.",
+		"Correct the setting. `Config.Validate` returns such mistakes as errors.")
 	ToleranceCut = lasting(warn, "restart tolerance is longer than a suspicion",
 		"RestartTolerance is {tolerance}, but a member that restarts may be declared dead after {limit}. Raise SuspicionMult, and PauseTolerance if it is set",
 		"A suspicion ends the wait for a restart. The limit in the line is for up to ten members; with 100 it is up to twice as long.",

@@ -167,3 +167,8 @@ func (p *Params) FirstIncarnation() uint32 {
 	}
 	return max(1, p.FlaggedIncarnation)
 }
+
+// Unnamed is the name of a node that is configured with the empty one. Members refuse the empty name,
+// because every node answers a ping for it. Like the empty name in v0.7.0, Unnamed stays the
+// same after a restart, and two nodes with it are in conflict.
+const Unnamed = "unnamed"

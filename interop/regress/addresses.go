@@ -49,10 +49,11 @@ func pingWithoutProbing() string {
 }
 
 func emptyName() string {
-	m, err := memberlist.Create(config("", new(ether).newPort(), nil))
-	if err == nil {
-		m.Shutdown()
-		return "an empty name is accepted"
+	c := config("", new(ether).newPort(), nil)
+	log := watchLog(c, "Name is empty")
+	create(c).Shutdown()
+	if !log.seen.Load() {
+		return "an empty name is accepted without a warning"
 	}
 	return ""
 }
@@ -86,18 +87,37 @@ func labelMismatch() string {
 	return ""
 }
 
+// logWatch notes whether a line of the log contains text.
+type logWatch struct {
+	text string
+	seen atomic.Bool
+}
+
+func watchLog(c *memberlist.Config, text string) *logWatch {
+	w := &logWatch{text: text}
+	c.LogOutput = w
+	return w
+}
+
+func (w *logWatch) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), w.text) {
+		w.seen.Store(true)
+	}
+	return len(line), nil
+}
+
 func bindToAll() string {
 	c := loopback("a")
 	c.BindAddr, c.AdvertiseAddr, c.AdvertisePort = "localhost.", "127.0.0.1", 1
-	m, err := memberlist.Create(c)
-	if err != nil {
+	log := watchLog(c, "listens on all interfaces")
+	defer create(c).Shutdown()
+	if log.seen.Load() {
 		return ""
 	}
-	defer m.Shutdown()
 	elsewhere := fmt.Sprintf("127.0.0.2:%d", c.BindPort)
 	if conn, err := net.Dial("tcp", elsewhere); err == nil {
 		conn.Close()
-		return "listens at " + elsewhere + " when told to bind to localhost."
+		return "listens at " + elsewhere + " without a warning when told to bind to localhost."
 	}
 	return ""
 }

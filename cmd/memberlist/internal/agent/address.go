@@ -44,6 +44,15 @@ func (o *Options) addresses(c *memberlist.Config) (err error) {
 	return nil
 }
 
+// checkAdvertised refuses the library's fallback to loopback. An agent that starts before its host has an
+// address must fail, so that it is started again.
+func checkAdvertised(c *memberlist.Config, advertised net.IP) error {
+	if c.Transport == nil && c.AdvertiseAddr == "" && net.ParseIP(c.BindAddr).IsUnspecified() && advertised.IsLoopback() {
+		return fmt.Errorf("-bind %q: no private IP address found, and explicit IP not provided; set -advertise", c.BindAddr)
+	}
+	return nil
+}
+
 // splitAddress parses host, host:port, [ip]:port or :port, and returns an IP address. host and port are the defaults for
 // a missing part.
 func splitAddress(text, host string, port int) (string, int, error) {

@@ -67,6 +67,7 @@ func (a *Agent) createMember(in inbox) (err error) {
 			a.member().Shutdown()
 			a.console.steps.Info("shutdown complete")
 		})
+		err = checkAdvertised(conf, a.list.LocalNode().Addr)
 	}
 	return err
 }

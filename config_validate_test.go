@@ -1,0 +1,90 @@
+package memberlist_test
+
+import (
+	"fmt"
+	"log"
+	"net"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
+)
+
+func TestCreateWarnsAboutToleratedMistakes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.MockConfig(new(memberlist.MockNetwork), "")
+		c.BindPort, c.GossipInterval, c.DeadNodeReclaimTime, c.GossipNodes, c.UDPBufferSize = -1, 200, -1, -1, 40
+		lines := nodetest.RecordLog(c)
+		if c.Validate() == nil || c.Name != "" {
+			t.Error("Validate has accepted or changed the Config")
+		}
+		m := nodetest.Start(t, c)
+		if got := fmt.Sprintln(m.LocalNode().Name, c.Name, c.GossipInterval, c.UDPBufferSize); got != "unnamed unnamed 10ms 1400\n" {
+			t.Errorf("after Create: %s", got)
+		}
+		got := lines.Text()
+		for _, want := range []string{
+			"Name is empty", "BindPort -1", "GossipInterval 200ns", "DeadNodeReclaimTime -1ns", "UDPBufferSize 40",
+			"Invalid setting: GossipNodes -1 is negative: must be 0 or more (it counts as 0)",
+		} {
+			if strings.Count(got, want) != 1 {
+				t.Errorf("want %q once in:\n%s", want, got)
+			}
+		}
+	})
+}
+
+func TestToleratedMistakeHidesNoOther(t *testing.T) {
+	c := nodetest.MockConfig(new(memberlist.MockNetwork), "")
+	c.SecretKey, c.GossipNodes = []byte("short"), -1
+	if _, err := memberlist.Create(c); nodetest.ErrorText(err) != "key size must be 16, 24 or 32 bytes" || c.Name != "" {
+		t.Errorf("error %v, name %q", err, c.Name)
+	}
+}
+
+func TestMalformedCIDRAllowsNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var network memberlist.MockNetwork
+		c := nodetest.MockConfig(&network, "a")
+		c.CIDRsAllowed = []net.IPNet{{}}
+		a, b := nodetest.Start(t, c), nodetest.Start(t, nodetest.MockConfig(&network, "b"))
+		a.Join([]string{nodetest.Address(b)})
+		time.Sleep(time.Second)
+		if got := a.Members(); len(got) != 0 {
+			t.Errorf("members: %v", got)
+		}
+	})
+}
+
+func TestBindAddrThatIsNoIPAddress(t *testing.T) {
+	for _, bind := range []string{"localhost", "127.0.0.1:7946", " 127.0.0.1"} {
+		c := nodetest.Loopback("a")
+		c.BindAddr = bind
+		lines := nodetest.RecordLog(c)
+		if got := nodetest.Start(t, c).LocalNode().Addr.String(); got != "127.0.0.1" {
+			t.Errorf("%q: advertises %s", bind, got)
+		}
+		if got := lines.Text(); strings.Count(got, "[WARN]") != 1 || !strings.Contains(got, "listens on all interfaces") {
+			t.Errorf("%q: warnings %q", bind, got)
+		}
+		other := "127.0.0.1"
+		if hasIPv6() {
+			other = "[::1]"
+		}
+		if _, err := nodetest.Start(t, nodetest.Loopback("b")).Join([]string{fmt.Sprint(other, ":", c.BindPort)}); err != nil {
+			t.Errorf("%q: %v", bind, err)
+		}
+
+		var out strings.Builder
+		tr, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{bind}, Logger: log.New(&out, "", 0)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if tr.Shutdown(); !strings.Contains(out.String(), "listens on all interfaces") {
+			t.Errorf("%q: NewNetTransport logs %q", bind, &out)
+		}
+	}
+}
