@@ -42,7 +42,8 @@ func TestEveryMechanismHasAnExperiment(t *testing.T) {
 }
 
 // TestAblation runs each mechanism's experiment twice: with all mechanisms, and without that one. It fails if
-// the figure is not more than 5 % worse without the mechanism. Then the mechanism should be deleted.
+// the figure is not more than 5 % worse without the mechanism. Then the mechanism should be deleted. Passing
+// does not justify a new one: see "An automatic behaviour" in CONTRIBUTING.md.
 func TestAblation(t *testing.T) {
 	if !*ablationFlag {
 		t.Skip("needs -sim.ablation")

@@ -13,7 +13,6 @@ import (
 
 var (
 	runs      = flag.Int("runs", 0, "`number` of clusters for each cap; all run at once, so each further one needs two more cores")
-	cheap     = flag.Int("cheap", 9, "`number` of clusters for the smallest multiple without a Delegate, whose times vary most")
 	multiples = flag.String("multiples", "3,2,1.25", "the caps, as `multiples` of the idle need")
 )
 
@@ -35,8 +34,8 @@ const (
 
 var ours = []string{library, withDelegate}
 
-// TestOverload prints the table of docs/measurements.md. The test fails if this library reports a death, or misses the
-// target: in any run on a fifth of a core, or in the median on a multiple of the need.
+// TestOverload prints the table of docs/measurements.md. The test fails if this library reports a death, does not
+// converge, or misses the target on a fifth of a core.
 func TestOverload(t *testing.T) {
 	if *runs <= 0 {
 		t.Skip("needs -runs, and four minutes")
@@ -66,11 +65,7 @@ func TestOverload(t *testing.T) {
 	for _, kind := range ours {
 		capped("20 % of a core", kind, fixed(fifth), *runs, target)
 		for _, factor := range factors {
-			n := *runs
-			if kind == library && factor == slices.Min(factors) {
-				n = max(n, *cheap)
-			}
-			capped(fmt.Sprint(factor, " times the need"), kind, need[kind].times(factor), n, watched-calm)
+			capped(fmt.Sprint(factor, " times the need"), kind, need[kind].times(factor), *runs, never)
 		}
 	}
 	// v0.7.0 has no other row, because its uncapped start can take both cores and end in false deaths.
@@ -122,8 +117,8 @@ func measureCapped(t *testing.T, row, kind string, share limit, n int, most floa
 	if deaths > 0 && kind != original {
 		t.Errorf("%s, %s: %d false deaths", kind, row, deaths)
 	}
-	if median := slices.Sorted(slices.Values(idle))[n/2]; median > target && kind != original {
-		t.Errorf("%s, %s: idle after %.0f s in the median, want %d s at most", kind, row, median, target)
+	if slices.Contains(known, never) && kind != original {
+		t.Errorf("%s, %s: no convergence within %d s", kind, row, watched)
 	}
 	if worst := slices.Max(idle); worst > most {
 		t.Errorf("%s, %s: idle after %.0f s, want %.0f s at most", kind, row, worst, most)

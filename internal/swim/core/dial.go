@@ -49,9 +49,6 @@ func (c *Core) Dialed(now time.Time, id swim.DialID, ok bool) {
 			c.suspectPulls--
 			return // nor must they wait for a suspect, which may be a liar
 		}
-		if c.startsStarved(now) {
-			c.reconcile.Tried(ok)
-		}
 		if c.reconcile.Closed() == 0 && c.p.PushPullInterval > 0 && !c.rounds[roundPushPull].Scheduled() {
 			c.roundEnded(now)
 		}

@@ -103,8 +103,6 @@ func (c *Core) queueUnknown(now time.Time, m *member) {
 	case !m.Record().ReadsShort(): // v0.7.0 does not compare
 	case c.table.Live() > swim.ManyMembers:
 		c.noteChange(now)
-	case c.startsStarved(now):
-		c.hurry(now, reconcile.Hasty)
 	case c.table.Live() == swim.FewMembers+1:
 		c.planSooner(now) // the comparisons that follow a join were not possible in the small table
 	}
@@ -169,13 +167,9 @@ func (c *Core) queueDead(now time.Time, m *member, from string) {
 // completes. For empty see transmit.Queue.Next. Under load takeNews takes only accusations.
 func (c *Core) takeNews(room, limit int, empty bool) (used int) {
 	queue := c.gossip.Of(gossip.Accusation)
-	chosen, long := queue.Next(wire.CompoundPartLen, room, empty)
-	short := c.shortensNewcomers()
+	chosen, _ := queue.Next(wire.CompoundPartLen, room, empty)
 	for e := chosen; e != nil; e = e.Next {
-		used += wire.CompoundPartLen + addNews(c.fx, &e.Value, short && e.Value.Class == gossip.Join)
-	}
-	if short && used < long { // the queue has chosen by the length of the long form
-		used += c.takeNews(room-used, limit, false)
+		used += wire.CompoundPartLen + addNews(c.fx, &e.Value, false)
 	}
 	for chosen != nil {
 		e := chosen
@@ -185,17 +179,6 @@ func (c *Core) takeNews(room, limit int, empty bool) (used int) {
 		}
 	}
 	return used
-}
-
-// shortensNewcomers reports whether the last datagram carries newcomers as short records. A packet holds over twice as
-// many of them, so a starved node needs fewer packets.
-func (c *Core) shortensNewcomers() bool {
-	if !c.health.Starved() {
-		return false
-	}
-	to := c.fx.Datagrams[len(c.fx.Datagrams)-1].To
-	m := c.table.Named(to.Name)
-	return m != nil && m.Endpoint() == to && m.Record().ReadsShort()
 }
 
 // removeNews removes the news from the class first on that has been sent this often, and reports whether there was any.

@@ -106,7 +106,6 @@ func (c *Core) checkPause(now time.Time) {
 	// In the time of one probe and one suspicion, the others may have declared this node
 	// dead. A push/pull shows it, and lets this node refute.
 	if late > c.p.ProbeInterval+c.p.ShortestSuspicion(c.table.Len()) && c.rounds[roundPushPull].Scheduled() {
-		c.reconcile.Urge()
 		c.pushPullAt(now, now)
 	}
 }

@@ -55,10 +55,6 @@ func (c *Core) probeRound(now, due time.Time) {
 	if missed := now.Sub(next); missed > 0 {
 		next = next.Add(missed.Truncate(c.p.ProbeInterval) + c.p.ProbeInterval)
 	}
-	// Waking up for rounds without a probe would take half of what a starved node needs at rest. A deaf one must call out.
-	for c.startsStarved(now) && !c.health.Deaf() && c.health.SkipsRound(next) {
-		next = next.Add(c.p.ProbeInterval)
-	}
 	c.timers.Set(now, &c.rounds[roundProbe], next)
 	c.tendWires(now)
 	c.passOn(now)

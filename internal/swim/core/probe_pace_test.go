@@ -340,36 +340,6 @@ func TestStarvedNodeWithADelegateLetsNewsGather(t *testing.T) {
 	}
 }
 
-func TestStarvedNodeStopsRepeatingWhatOthersSayOfANewcomer(t *testing.T) {
-	for _, tt := range []struct {
-		lag     time.Duration
-		refutes bool
-		copies  int
-		waits   bool
-	}{
-		{4 * time.Second, false, 1, true},
-		{4 * time.Second, false, 3, false},
-		{4 * time.Second, true, 20, true},
-		{time.Second, false, 20, true}, // a slow link
-	} {
-		s, now := laggingCore(tt.lag, nil)
-		a := testkit.Alive("new", 1, 100)
-		a.Vsn = s.self.Record().Versions(new(swim.Versions))
-		s.handleAlive(now, a)
-		if tt.refutes {
-			s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: a.Node, From: []byte("m1")})
-			a.Incarnation++
-			s.handleAlive(now, a)
-		}
-		for range tt.copies {
-			s.handleAlive(now, a)
-		}
-		if waits := s.table.Named("new").News != nil; waits != tt.waits {
-			t.Errorf("%+v: the news waits: %v", tt, waits)
-		}
-	}
-}
-
 // A throttled process is late at each step, and never by a whole pause.
 func TestHelpersThatAreAskedLateGetMoreTime(t *testing.T) {
 	const ms = time.Millisecond

@@ -14,11 +14,6 @@ func (c *Core) pushPullRound(now time.Time) {
 	if c.p.PushPullInterval <= 0 || c.leaving {
 		return
 	}
-	if due, ok := c.reconcile.PutOff(now, c.lullAt(now)); ok {
-		c.timers.Set(now, &c.rounds[roundPushPull], due)
-		return
-	}
-	inTurn := c.startsStarved(now) && c.reconcile.FirstTry() && c.followsPattern()
 	lacksKeys := false
 	if !c.reconcile.Extra() {
 		c.gossip.Trim()
@@ -29,11 +24,6 @@ func (c *Core) pushPullRound(now time.Time) {
 	if len(targets) == 0 {
 		c.pushPullAt(now, now.Add(c.reconcile.Pause()))
 		return
-	}
-	if inTurn {
-		if next := c.table.PresentAfter(c.self, 1); c.isPartner(now, next) && !slices.Contains(targets, next) {
-			targets[0] = next
-		}
 	}
 	// Dialed sets the timer again when all of these have ended. So rounds never overlap.
 	for _, m := range targets {

@@ -55,9 +55,6 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	case a.Incarnation > m.Incarnation():
 		c.alive(now, m, a, port)
 	case a.Incarnation == m.Incarnation() && swim.FlagsOf(a.Vsn) != 0:
-		if m.News != nil && c.health.Starved() && c.gossip.Echo(m.News, c.pacer.TransmitLimit()) {
-			c.dropNews(m)
-		}
 		c.addFlags(now, m, swim.FlagsOf(a.Vsn))
 	}
 }
@@ -167,7 +164,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	if moved || m.Gone() { // another process, or another path to it
 		m.RTT = table.RoundTrip{}
 		editDetails(m, func(r details) details { r.nackTime = table.RoundTrip{}; return r })
-		c.setUnheard(m, c.p.Has(swim.MechHeard) && !returned && !c.stillStarting(now) && !c.vouchedFor(now, n))
+		c.setUnheard(m, c.p.Has(swim.MechHeard) && !returned && !c.justStarted(now) && !c.vouchedFor(now, n))
 	}
 	if !detailsOf(m).unheard { // otherwise the news may be forged: see healRound
 		c.heal.Found(n.Name)

@@ -74,13 +74,6 @@ func (c *Core) justStarted(now time.Time) bool {
 	return now.Sub(c.table.Epoch()) <= heardAfter*c.p.ProbeInterval
 }
 
-// stillStarting is justStarted, but lasts up to starvedStart probe intervals in a starved node. Otherwise the later
-// members of a slow mass start would cost a greeting each, and get neither gossip nor wires meanwhile.
-func (c *Core) stillStarting(now time.Time) bool {
-	const starvedStart = 60
-	return c.justStarted(now) || c.health.Starved() && now.Sub(c.table.Epoch()) <= starvedStart*c.p.ProbeInterval
-}
-
 // vouchedFor reports whether a push/pull shows that a new member is not invented: this node
 // has asked for the table in order to join, or the member is on the host at the other
 // end of the stream. Some transports do not know that host. Then every member counts.

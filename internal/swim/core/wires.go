@@ -30,9 +30,8 @@ const (
 	maxWirePause = 60
 
 	// In a mass start, the neighbours change again and again. So a starved node opens a wire only to a member that has been
-	// its neighbour for starvedWirePause rounds after the lull: see lullAt. If all waited for their recovery, the wires
-	// would starve them anew.
-	starvedWirePause = 4
+	// its neighbour for starvedWirePause rounds. If all waited for their recovery, the wires would starve them anew.
+	starvedWirePause = 6
 
 	// maxCallOuts is how often broken wires can make this node call out in one ProbeInterval.
 	maxCallOuts = 2
@@ -130,8 +129,6 @@ func (c *Core) tendWires(now time.Time) {
 		}
 		if w.pause == 0 && !c.health.Starved() {
 			w.pauseLeft = 0
-		} else if w.pause == 0 && now.Before(c.lullAt(now)) {
-			w.pauseLeft = starvedWirePause
 		}
 		if w.pauseLeft = max(0, w.pauseLeft-1); w.id == 0 && w.pauseLeft == 0 && missing == nil {
 			missing = w

@@ -115,20 +115,6 @@ func (q *Queue) GiveHeadStart(e *transmit.Entry[table.News], headStart int) {
 	}
 }
 
-// echoWorth is for how many transmissions Echo counts a copy.
-const echoWorth = 3
-
-// Echo notes that another member has sent the news of e too, and reports whether that news is done. Only news about
-// newcomers counts: its copies take half of the processor time of a mass start, and push/pulls bring what is missed.
-func (q *Queue) Echo(e *transmit.Entry[table.News], limit int) (done bool) {
-	if e.Value.Class != Join {
-		return false
-	}
-	sent := e.Transmits() + echoWorth
-	q.GiveHeadStart(e, min(sent, limit-1))
-	return sent >= limit
-}
-
 // LeastSent returns how often the news that is next has been sent, or -1 without news.
 func (q *Queue) LeastSent() int { return q.queue.LeastSent() }
 

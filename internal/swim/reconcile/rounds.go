@@ -39,8 +39,6 @@ type rounds struct {
 	joined bool  // the exchange that follows a join has been planned
 	open   int32 // push/pulls of the round in progress
 	extra  bool  // the round that is due or in progress is an extra one
-	urgent bool  // see Urge
-	failed bool  // see Tried
 }
 
 // Pace says how soon, and of which kind, the rounds are that Hurry asks for.
@@ -78,7 +76,6 @@ const (
 // so it needs a whole table then.
 func (r *Reconciler) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members int) {
 	d = swim.Dial{Kind: swim.DialPushPull, Compare: true}
-	r.urgent = false
 	r.count(Steady)
 	r.count(Hasty)
 	if r.extra {
@@ -211,7 +208,6 @@ func (r *Reconciler) AfterJoin(now time.Time) (due time.Time, ok bool) {
 // AfterMove returns the time for a round before the one at next, after a member has changed its address. By then the
 // members whose names are claimed are no partners. After a burst of three, ok is true once in a PushPullInterval.
 func (r *Reconciler) AfterMove(now, next time.Time) (due time.Time, ok bool) {
-	r.Urge()
 	wait, pause := 2*r.p.ProbeInterval, r.p.PushPullInterval
 	if wait <= 0 || next.Sub(now) <= wait+wait/4 || !r.moves.Take(now, pause, 2*pause) {
 		return due, false
