@@ -15,6 +15,14 @@ var settingsFiles = []string{"settings.json", "settings-plain.json", serfSetting
 
 const serfSettings = "settings-serf.json"
 
+// notSettings are the flags that no stored file has to show under their own name.
+var notSettings = []string{
+	"config", "print-config", "json", // settingsOf uses these
+	"broadcast-timeout", "config-dir", "config-file", "encrypt", "keyring-file", "log-level", "node", "retry-join", "rpc-addr", // aliases
+	"role", "event-handler", "start-join", // shown as -tag, -on and -join
+	"discover", "mdns-disable-ipv4", "mdns-disable-ipv6", "mdns-iface", // refused
+}
+
 // writeSettings needs the key files, the identity and the token, which the settings name.
 func writeSettings(t *testing.T, release *tree, dir string, c *content) {
 	fill := strings.NewReplacer("AUTHORITY", c.Authority, "CERTIFICATE", strings.TrimSpace(readFile(t, dir, "certificate")), "KEY", testKeys[0])
@@ -26,8 +34,8 @@ func writeSettings(t *testing.T, release *tree, dir string, c *content) {
 		maps.DeleteFunc(unset, func(flag, _ string) bool { return c.Settings[name][flag] != "" })
 	}
 	for flag := range unset {
-		if !slices.Contains([]string{"config", "print-config", "json"}, flag) { // settingsOf uses these
-			t.Fatalf("no file in testdata/input sets -%s; add it to one of %q", flag, settingsFiles)
+		if !slices.Contains(notSettings, flag) {
+			t.Errorf("no file in testdata/input sets -%s; add it to one of %q", flag, settingsFiles)
 		}
 	}
 }

@@ -25,6 +25,7 @@ type content struct {
 	Authority string                       `json:",omitempty"` // the public key that has signed the certificate
 	Token     string                       `json:",omitempty"`
 	Seeds     []string                     `json:",omitempty"`
+	Tags      map[string]string            `json:",omitempty"`
 	Settings  map[string]map[string]string `json:",omitempty"` // by file and flag
 }
 
@@ -47,6 +48,7 @@ var formats = []format{
 	{"identity and certificate", "identity", writeIdentity, openIdentity},
 	{"token", "token-file", writeToken, openToken},
 	{"seeds", "config", writeSeeds, openSeeds}, // -join file:PATH is as old as -config
+	{"tags file", "tags-file", writeTags, openTags},
 	{"settings", "config", writeSettings, openSettings},
 }
 
@@ -72,7 +74,7 @@ func store(t *testing.T, release *tree, formats []format, dir string) {
 	text, err := json.MarshalIndent(c, "", "\t")
 	must(t, err)
 	writeFile(t, tmp, contentFile, string(text)+"\n")
-	if !t.Run("the release itself", func(t *testing.T) { openAll(t, release, formats, tmp) }) {
+	if !t.Run("the release itself", func(t *testing.T) { openAll(t, release, formats, tmp) }) || t.Failed() {
 		t.FailNow()
 	}
 	must(t, os.CopyFS(dir, os.DirFS(tmp)))
@@ -87,7 +89,9 @@ func openAll(t *testing.T, tr *tree, formats []format, dir string) {
 		t.Run(f.name, func(t *testing.T) {
 			tmp := t.TempDir()
 			for _, file := range files {
-				writeFile(t, tmp, file.Name(), readFile(t, dir, file.Name()))
+				if !file.IsDir() { // see TestStoredViewsOpenWhole
+					writeFile(t, tmp, file.Name(), readFile(t, dir, file.Name()))
+				}
 			}
 			f.open(t, tr, tmp, c)
 		})

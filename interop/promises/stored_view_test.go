@@ -41,7 +41,9 @@ func TestStoredViewsOpenWhole(t *testing.T) {
 
 	dirs, err := filepath.Glob("testdata/view-*")
 	must(t, err)
-	for _, dir := range dirs {
+	ofReleases, err := filepath.Glob("testdata/*/view")
+	must(t, err)
+	for _, dir := range append(dirs, ofReleases...) {
 		var c viewContent
 		must(t, json.Unmarshal([]byte(readFile(t, dir, contentFile)), &c))
 		if len(c.Voters) != 3 {
@@ -49,7 +51,7 @@ func TestStoredViewsOpenWhole(t *testing.T) {
 		}
 		// With one voter away, the group needs the seats of both others.
 		for _, away := range c.Voters {
-			t.Run(filepath.Base(dir)+" without "+away, func(t *testing.T) {
+			t.Run(dir+" without "+away, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) { openViews(t, dir, c, away) })
 			})
 		}
