@@ -1,4 +1,4 @@
-# The short tests on three systems, the builds for all platforms, and the image. All other checks are in .ci/run.
+# The short tests on three systems, four gates of .ci/run, and the image. All other checks are in .ci/run.
 name: test
 
 on:
@@ -23,21 +23,26 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version-file: view/go.mod
       - run: go test -short ./...
       - run: go test -C view -short ./...
 
-  build:
+  gates:
+    strategy:
+      fail-fast: false
+      matrix:
+        gate: [build, vet, race, promises]
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
         with:
+          fetch-depth: 0 # the gate "promises" builds the released commits
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
-      - run: GATES=build .ci/run
+          go-version-file: view/go.mod
+      - run: GATES=${{ matrix.gate }} .ci/run
 
   image:
     runs-on: ubuntu-latest
