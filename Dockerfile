@@ -1,4 +1,4 @@
-# The image of the command. docs/servers.md says how to run it.
+# The image of the command. docs/docker.md says how to run it.
 #
 #   docker build --build-arg VERSION=$(git describe --tags --always --match 'v*') -t memberlist .
 FROM golang:1.26 AS build

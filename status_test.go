@@ -397,7 +397,7 @@ func (l *hourLog) checkRate(t *testing.T, writers int) {
 	}
 }
 
-// docs/operations.md shows what is logged. Times and the order of lines may differ.
+// docs/troubleshooting.md shows what is logged. Times and the order of lines may differ.
 func TestAnHourOfLogs(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
@@ -424,7 +424,7 @@ func TestAnHourOfLogs(t *testing.T) {
 		})
 	}
 	page.WriteString("\n")
-	script.SectionLike(t, "docs/operations.md", "hour", page.String(), func(text string) string {
+	script.SectionLike(t, "docs/troubleshooting.md", "hour", page.String(), func(text string) string {
 		lines := strings.Split(text, "\n")
 		for i, line := range lines {
 			if rest, ok := strings.CutPrefix(line, "    "); ok {

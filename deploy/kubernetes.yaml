@@ -1,4 +1,4 @@
-# One agent on each Linux node. docs/servers.md says how to make the image and the Secret.
+# One agent on each Linux node. docs/kubernetes.md says how to make the image and the Secret.
 apiVersion: v1
 kind: Service
 metadata:

@@ -131,15 +131,29 @@ func (c *cluster) show(line string, want int, parts ...string) {
 	}
 }
 
-var commandPage, _ = filepath.Abs("../../docs/command.md")
+var manual, _ = filepath.Abs("../../docs")
 
-// section compares the transcript with a section of docs/command.md, and then empties the transcript. It
+// pageOf returns the page that has the transcript with this name.
+func pageOf(section string) string {
+	page := "command.md"
+	switch section {
+	case "explain":
+		page = "troubleshooting.md"
+	case "configuration":
+		page = "agent.md"
+	case "faster", "pause", "slower":
+		page = "tuning.md"
+	}
+	return filepath.Join(manual, page)
+}
+
+// section compares the transcript with a section of the manual, and then empties the transcript. It
 // ignores the time of day and the width of columns. It also ignores the text that matches a pattern in "random",
 // because that text depends on the random order of probes.
 func (c *cluster) section(name string, random ...string) {
 	c.t.Helper()
 	ignored := regexp.MustCompile(strings.Join(append(random, `(\d+-\d+-\d+T)?\d\d:\d\d:[\d.:+Z-]+`), "|"))
-	script.SectionLike(c.t, commandPage, name, "```console\n"+c.transcript.String()+"```\n", func(text string) string {
+	script.SectionLike(c.t, pageOf(name), name, "```console\n"+c.transcript.String()+"```\n", func(text string) string {
 		return strings.Join(strings.Fields(ignored.ReplaceAllString(text, "")), " ")
 	})
 	c.transcript.Reset()

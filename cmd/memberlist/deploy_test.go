@@ -137,3 +137,11 @@ func TestAgentAcceptsTheArgumentsOfTheManifest(t *testing.T) {
 	args := strings.Join(captures(t, ` -( -.*)`, shipped(t, "deploy/kubernetes.yaml")), "")
 	(&cluster{t: t}).check("agent -print-config"+pod.Replace(args), exitOK, "node=node-1", "fd00::1")
 }
+
+func TestAgentAcceptsTheArgumentsOfTheDockerPage(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeFiles(t, ".", map[string]string{"keys": testKeys[0]})
+	for _, args := range captures(t, `^    .* agent( -.*)`, shipped(t, "docs/docker.md")) {
+		(&cluster{t: t}).check("agent -print-config"+args+" -bind 127.0.0.1:0", exitOK, "join")
+	}
+}

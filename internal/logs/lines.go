@@ -13,7 +13,7 @@ import (
 // and the values as attributes. A value that Text has no room for is named by with.
 //
 // Operators search for the texts that hashicorp/memberlist writes too, so these must
-// not change. `make golden` writes the table in docs/operations.md from this list.
+// not change. `make golden` writes the table in docs/logs.md from this list.
 type Line struct {
 	Level   slog.Level
 	Message string
@@ -28,7 +28,7 @@ type Line struct {
 	index  int           // in All
 }
 
-// All lists every line, in the order of docs/operations.md.
+// All lists every line, in the order of docs/logs.md.
 var All []*Line
 
 const (

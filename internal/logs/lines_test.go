@@ -52,7 +52,7 @@ func TestDocumentedLines(t *testing.T) {
 		}
 	}
 	b.WriteString("\n")
-	script.Section(t, "../../docs/operations.md", "lines", b.String())
+	script.Section(t, "../../docs/logs.md", "lines", b.String())
 }
 
 // TestEveryLineIsWritten finds the calls of Write in the packages that log, and counts their

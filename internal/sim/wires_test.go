@@ -67,7 +67,7 @@ func killContainer(later time.Duration) func(*Cluster, *Node) {
 	}
 }
 
-// TestDetectByCause checks the times in the first table of docs/protocol.md.
+// TestDetectByCause checks the times in the first table of docs/tuning.md.
 func TestDetectByCause(t *testing.T) {
 	testkit.Long(t)
 	const ms = time.Millisecond

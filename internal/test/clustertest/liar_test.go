@@ -346,7 +346,7 @@ func TestRecordingOfAForgottenMemberDelaysItsReturn(t *testing.T) {
 		}
 		c.start(old.name, c.network.Transport(old.name))
 		if held := c.untilAllSee(time.Minute, 6); held < 25*time.Second {
-			t.Errorf("the member was held for %v only; correct docs/encryption.md", held)
+			t.Errorf("the member was held for %v only; correct SECURITY.md", held)
 		}
 	})
 }

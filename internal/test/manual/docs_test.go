@@ -212,7 +212,7 @@ func TestConfigurationPageIsComplete(t *testing.T) {
 	}
 	rows := map[string]string{}
 	for _, m := range regexp.MustCompile("(?m)^\\| `(\\w+)` (\\|.*\\|.*\\|.*\\|) .*\\|$").FindAllStringSubmatch(string(page), -1) {
-		rows[m[1]] = m[2]
+		rows[m[1]] = regexp.MustCompile(` \(\w+\)`).ReplaceAllString(m[2], "") // without what a zero stands for
 	}
 	lan, wan, local := memberlist.DefaultLANConfig(), memberlist.DefaultWANConfig(), memberlist.DefaultLocalConfig()
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[memberlist.Config]()) {
