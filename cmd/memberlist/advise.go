@@ -13,9 +13,9 @@ import (
 )
 
 var adviseVerb = verb{
-	name: "advise", summary: "find the settings that report a failure in time",
+	name: "advise", summary: "tune failure detection for a target time",
 	help: `Says how soon a silent host is reported, in nine cases of ten, and how long a
-process may stand still without being reported. With -detect it finds the
+process may pause without being reported. With -detect it finds the
 agent's flags for that time. The exit status is 4 if there are none, or if
 -check disagrees.
 
@@ -24,7 +24,7 @@ agent's flags for that time. The exit status is 4 if there are none, or if
 		var detect time.Duration
 		cluster := clusterFlags(fs, 100_000)
 		option.Time(fs, &detect, "detect", 0, 0, option.Ever, "`time` within which all members must know of a silent host")
-		check := fs.Bool("check", false, "try the advice in the simulator, and count false alarms")
+		check := fs.Bool("check", false, "try the advice in the simulator, and count false positives")
 		return func(c *client, _ []string) error {
 			given, err := cluster()
 			switch {

@@ -28,18 +28,18 @@ const (
 )
 
 var agentVerb = verb{
-	name: "agent", summary: "run one member until it is told to stop", noJSON: true,
+	name: "agent", summary: "run one member until it is told to stop", noJSON: true, groups: agentFlagGroups,
 	most: math.MaxInt, // agent.Load refuses arguments, and quotes none that may be a key
-	help: `Runs one member and prints what happens in the cluster. The other verbs talk to
-it through its socket. SIGINT or SIGTERM makes it leave and exit with status 0;
-a second signal ends it at once. SIGHUP reads keys, -seal, tags, handlers and
-the log level anew.
+	help: `Runs one member and prints what happens in the cluster. The other subcommands
+talk to it through its socket. SIGINT or SIGTERM makes it leave gracefully and
+exit with status 0; a second signal ends it at once. SIGHUP reloads keys, -seal,
+tags, handlers and the log level.
 
   memberlist agent -name a -bind 127.0.0.1:7946 -http 127.0.0.1:7980
   memberlist agent -name b -bind 127.0.0.1:7947 -join 127.0.0.1:7946
 
 A flag such as -key-file can also be the variable MEMBERLIST_KEY_FILE, or a key
-in the JSON of -config. Flags win over variables, and these over files.
+in the JSON of -config. Flags override variables, which override files.
 
 With -stdin, type:
 
@@ -121,7 +121,7 @@ Runs one member. SIGINT makes it leave, SIGTERM ends it, and SIGHUP reloads its 
   -node=NAME                 unique in the cluster (default: the host's name)
   -bind=0.0.0.0:7946         where to listen; -iface=NAME takes the address from an interface
   -advertise=HOST[:PORT]     where other members reach this one
-  -rpc-addr=127.0.0.1:7373   where the other verbs reach this agent
+  -rpc-addr=127.0.0.1:7373   where the other subcommands reach this agent
   -config-file=PATH          JSON settings; -config-dir=PATH reads all *.json there; may be repeated
   -join=ADDRESS              join at the start, or exit; -replay takes earlier events too
   -retry-join=ADDRESS        try every -retry-interval=30s, and exit after -retry-max=N retries

@@ -42,7 +42,7 @@ complete -c memberlist -f -a '(__memberlist)'
 func completionVerb() verb {
 	return verb{
 		name: "completion", summary: "print the completion script for bash, zsh or fish", args: "bash|zsh|fish", least: 1, most: math.MaxInt, noJSON: true,
-		help: `Prints a script that completes verbs, flags and the names of members.
+		help: `Prints a script that completes subcommands, flags and the names of members.
 
   eval "$(memberlist completion bash)"   in ~/.bashrc
   eval "$(memberlist completion zsh)"    in ~/.zshrc, after compinit

@@ -35,7 +35,7 @@ profiles into an archive. It has the names, addresses and tags of all members,
 but no keys, tokens, handlers, webhook addresses or payloads.`,
 	define: func(fs *flag.FlagSet) action {
 		var profileFor time.Duration
-		option.Time(fs, &profileFor, "for", 10*time.Second, 0, time.Minute, "profile the processor for this `time`")
+		option.Time(fs, &profileFor, "for", 10*time.Second, 0, time.Minute, "profile the CPU for this `time`")
 		path := fs.String("o", "memberlist-debug.tar.gz", "the `file` to write")
 		return func(c *client, _ []string) error {
 			files, missing, err := c.gather(profileFor)

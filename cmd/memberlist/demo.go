@@ -38,7 +38,7 @@ var demoVerb = verb{
 	name: "demo", summary: "run a real cluster on loopback and watch it work", noJSON: true,
 	help: `Runs 8 members on loopback sockets in this process. They find each other
 through one seed, exchange an event, new tags and a query, and one leaves.
-Then a child process joins, is killed and found out. Each step is checked: the
+Then a child process joins, is killed and detected. Each step is checked: the
 exit status is 0 only if all of it happened. Takes about 15 seconds and touches
 nothing outside 127.0.0.1.`,
 	define: func(fs *flag.FlagSet) action {

@@ -16,7 +16,7 @@ import (
 var identityVerb = verb{
 	name: "identity", summary: "print the public key of a member or an authority", args: "FILE", least: 1, most: 1,
 	help: `Prints the public key for the private key in FILE, and makes that file if it is missing.
-The file is for the -identity of an agent, or for the -private-key of the verb authority.`,
+The file is for the -identity of an agent, or for the -private-key of memberlist authority.`,
 	define: func(*flag.FlagSet) action {
 		return func(c *client, args []string) error {
 			id, err := memberlist.IdentityFile(args[0])
@@ -30,11 +30,11 @@ The file is for the -identity of an agent, or for the -private-key of the verb a
 
 var authorityVerb = verb{
 	name: "authority", summary: "sign the certificate of a member", args: "-private-key FILE NAME PUBLIC_KEY", least: 2, most: 2,
-	help: `Prints the -certificate for the member NAME. PUBLIC_KEY is what the verb identity prints
-on that member. If two keys have a certificate for one name, the one that ends later wins.`,
+	help: `Prints the -certificate for the member NAME. PUBLIC_KEY is what memberlist identity prints
+on that member. If two keys have a certificate for one name, the one that expires later wins.`,
 	define: func(fs *flag.FlagSet) action {
 		var lasts time.Duration
-		keyFile := fs.String("private-key", "", "`file` with the authority's key, which the verb identity has made")
+		keyFile := fs.String("private-key", "", "`file` with the authority's key, made by memberlist identity")
 		label := fs.String("label", "", "the cluster's `label`")
 		option.Time(fs, &lasts, "for", 365*option.Day, time.Second, option.Ever, "`time` until the certificate expires")
 		return func(c *client, args []string) error {

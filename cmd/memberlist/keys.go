@@ -18,10 +18,10 @@ import (
 )
 
 var keysVerb = verb{
-	name: "keys", summary: "list or change the encryption keys of all members", args: "[list | install KEY | use KEY | remove KEY]",
+	name: "keys", summary: "list or rotate the encryption keys of all members", args: "[list | install KEY | use KEY | remove KEY]",
 	most: math.MaxInt, timeout: 2 * time.Minute, // the general error about too many arguments would print a key
 	help: `Pings all members under each key, and prints who has which and the next safe step.
-It prints ids, never keys. To replace a key: install the new one, use it, and remove
+It prints ids, never keys. To rotate a key: install the new one, use it, and remove
 the old one; an agent with -plain only lists.
 KEY is a key, the id of an installed one, or - for standard input,
 which keeps the key out of the process list. The exit status is 4 if use or remove

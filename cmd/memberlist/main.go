@@ -40,7 +40,7 @@ func verbs() []verb {
 		demoVerb, agentVerb, membersVerb, rttVerb, mapVerb, explainVerb, watchVerb, infoVerb, viewVerb,
 		eventVerb, queryVerb, tagsVerb, joinVerb, leaveVerb, reloadVerb, forgetVerb, keysVerb, keygenVerb, identityVerb, authorityVerb,
 		debugVerb, adviseVerb, simulateVerb, completionVerb(), versionVerb,
-		{name: "help", summary: "explain a verb: memberlist help VERB", args: "[VERB]", help: "Lists the verbs, or explains one.", most: math.MaxInt, noJSON: true,
+		{name: "help", summary: "explain a subcommand: memberlist help SUBCOMMAND", args: "[SUBCOMMAND]", help: "Lists the subcommands, or explains one.", most: math.MaxInt, noJSON: true,
 			define: func(*flag.FlagSet) action { return help }},
 	}
 }
@@ -100,7 +100,7 @@ func verbNames() (names []string) {
 }
 
 func usage(w io.Writer) {
-	fmt.Fprint(w, "Usage: memberlist VERB [flags]\n\n")
+	fmt.Fprint(w, "Usage: memberlist SUBCOMMAND [flags]\n\n")
 	for _, v := range verbs() {
 		fmt.Fprintf(w, "  %-11s %s\n", v.name, v.summary)
 	}

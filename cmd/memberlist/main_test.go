@@ -21,12 +21,12 @@ func TestCommandLineExitStatuses(t *testing.T) {
 		out     string // part of standard output
 		errText string // part of standard error
 	}{
-		{"", exitUsage, "", "Usage: memberlist VERB"},
+		{"", exitUsage, "", "Usage: memberlist SUBCOMMAND"},
 		{"frobnicate", exitUsage, "", `unknown verb "frobnicate"`},
 		{"-frobnicate", exitUsage, "", `unknown verb "-frobnicate"`},
-		{"help", exitOK, "Usage: memberlist VERB", ""},
-		{"--help", exitOK, "Usage: memberlist VERB", ""},
-		{"-h", exitOK, "Usage: memberlist VERB", ""},
+		{"help", exitOK, "Usage: memberlist SUBCOMMAND", ""},
+		{"--help", exitOK, "Usage: memberlist SUBCOMMAND", ""},
+		{"-h", exitOK, "Usage: memberlist SUBCOMMAND", ""},
 		{"help agent", exitOK, "-key-file file", ""},
 		{"help demo", exitOK, "-every time", ""},
 		{"help version", exitOK, "Usage: memberlist version", ""},

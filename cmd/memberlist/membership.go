@@ -27,7 +27,7 @@ var leaveVerb = verb{
 }
 
 var forgetVerb = verb{
-	name: "forget", summary: "give up a failed member (also: force-leave)", args: "MEMBER", least: 1, most: 1, timeout: time.Minute,
+	name: "forget", summary: "remove a failed member (also: force-leave)", args: "MEMBER", least: 1, most: 1, timeout: time.Minute,
 	help: `Tells all members that a failed member has left. They stop looking for it, and it
 is no fault any more. It may join again. The exit status is 4 if it still runs.`,
 	define: func(fs *flag.FlagSet) action {
@@ -43,7 +43,7 @@ is no fault any more. It may join again. The exit status is 4 if it still runs.`
 }
 
 var reloadVerb = verb{
-	name: "reload", summary: "make the agent read its settings anew", timeout: time.Minute,
+	name: "reload", summary: "reload the agent's configuration", timeout: time.Minute,
 	help: "Does what SIGHUP does, and waits for the result. It names the changed settings that\ntake a restart. If the settings are wrong, nothing changes, and the exit status is 1.",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, _ []string) error { return c.order("POST /v1/agent/reload", nil) }

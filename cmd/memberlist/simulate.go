@@ -24,8 +24,8 @@ reported as failed, or a failure was not known to all at the end.
 		cluster := clusterFlags(fs, whatif.MaxMembers)
 		option.Number(fs, &r.Kill, "kill", 0, 0, whatif.MaxMembers, "`number` of members whose process is killed")
 		option.Number(fs, &r.Silence, "silence", 0, 0, whatif.MaxMembers, "`number` of members whose host loses power or its network")
-		option.Number(fs, &r.Pause, "pause", 0, 0, whatif.MaxMembers, "`number` of members whose process stands still for a while")
-		option.Time(fs, &r.PauseFor, "pause-for", 5*time.Second, time.Millisecond, option.Day, "`time` for which they stand still")
+		option.Number(fs, &r.Pause, "pause", 0, 0, whatif.MaxMembers, "`number` of members whose process pauses")
+		option.Time(fs, &r.PauseFor, "pause-for", 5*time.Second, time.Millisecond, option.Day, "`time` for which they pause")
 		option.Time(fs, &r.Lasts, "for", 2*time.Minute, time.Minute, option.Day, "stop after this virtual `time`")
 		option.Number(fs, &seed, "seed", 1, 0, option.Any, "`number` that decides all that is random")
 		return func(c *client, _ []string) error {

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +20,7 @@ type verb struct {
 	least, most   int           // number of arguments
 	timeout       time.Duration // the default of -timeout; 0 if the verb asks no agent
 	noJSON        bool          // the verb has no -json, or adds its own
+	groups        []flagGroup   // the order of the flags in the help; nil: by name
 
 	// define adds the verb's own flags, and returns the function that reads them.
 	define func(fs *flag.FlagSet) action
@@ -68,16 +68,9 @@ func (v verb) run(words []string, std streams) error {
 
 func (v verb) usage(w io.Writer) {
 	fs, _ := v.flags(new(client))
-	line, flags := strings.TrimSpace(v.name+" "+v.args), ""
-	fs.VisitAll(func(f *flag.Flag) {
-		kind, text := flag.UnquoteUsage(f)
-		if !slices.Contains([]string{"", "false", "0", "0s"}, f.DefValue) {
-			text += " (default " + f.DefValue + ")"
-		}
-		flags += fmt.Sprintf("\n  -%s\n        %s", strings.TrimSpace(f.Name+" "+kind), strings.ReplaceAll(text, "\n", "\n        "))
-	})
+	line, flags := strings.TrimSpace(v.name+" "+v.args), describeFlags(fs, v.groups)
 	if flags != "" {
-		line, flags = line+" [flags]", flags+"\n"
+		line += " [flags]"
 	}
 	fmt.Fprintf(w, "Usage: memberlist %s\n\n%s\n%s", line, v.help, flags)
 }

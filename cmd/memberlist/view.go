@@ -22,7 +22,7 @@ var viewVerb = verb{
 so -agent must be the URL of a program that sets status.Options.View.
 
   owner KEY  prints the owner of a key; the empty key is the leadership
-  found      begins a new epoch when most voters are lost for good; needs the token
+  found      bootstraps a new epoch when the quorum is lost for good; needs the HTTP token
 
 The exit status is 4 if the member has no lease, or for found if no epoch was begun.`,
 	define: func(fs *flag.FlagSet) action {

@@ -23,8 +23,8 @@ type identityOptions struct {
 }
 
 func (o *identityOptions) addFlags(fs *flag.FlagSet) {
-	fs.StringVar(&o.file, "identity", "", "`file` with this member's own key, made if it is missing;\nmembers with such keys cannot speak for each other")
-	fs.StringVar(&o.certificate, "certificate", "", "the `text` that the verb authority has printed for this member")
+	fs.StringVar(&o.file, "identity", "", "`file` with this member's own key, made if it is missing;\nmembers with such keys cannot impersonate each other")
+	fs.StringVar(&o.certificate, "certificate", "", "the `text` that memberlist authority has printed for this member")
 	fs.Var(&o.authorities, "authority", "public `key` of an authority that signs members; may be repeated")
 	fs.BoolVar(&o.require, "require-identity", false, "refuse members without -identity, and with -authority those without -certificate")
 }
@@ -83,7 +83,7 @@ func (o *identityOptions) cannotMake(err error) error {
 	return fmt.Errorf("-identity: memberlist: identity file %s is missing, and cannot be made in %s: %w", o.file, filepath.Dir(o.file), cmp.Or(errors.Unwrap(err), err))
 }
 
-// ParsePublicKey reads what the verb identity prints. Its error does not quote text, which may be a secret by mistake.
+// ParsePublicKey reads what memberlist identity prints. Its error does not quote text, which may be a secret by mistake.
 func ParsePublicKey(text string) (ed25519.PublicKey, error) {
 	key, err := hex.DecodeString(usertext.Value(text))
 	if err != nil || len(key) != ed25519.PublicKeySize {

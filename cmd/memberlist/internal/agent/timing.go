@@ -19,10 +19,10 @@ type timingOptions struct {
 func (o *timingOptions) addFlags(fs *flag.FlagSet) {
 	option.Choice(fs, &o.profile, "profile", "timing for members on one network, far apart or on one machine", "lan", "wan", "local")
 	option.Time(fs, &o.probeInterval, "probe-interval", 0, 50*time.Millisecond, time.Minute, "`time` between two probes, whose timeout changes in proportion (default: as in -profile)")
-	option.Number(fs, &o.suspicionMult, "suspicion-mult", 0, 1, 30, "a suspect has this `number` of probe intervals to answer, and twice that among\n100 members (default: as in -profile)")
-	option.Time(fs, &o.pauseTolerance, "pause-tolerance", 0, 0, option.Ever, "a suspect has only this `time` to answer, if several members accuse it;\ngive all members the same, and see memberlist advise")
+	option.Number(fs, &o.suspicionMult, "suspicion-mult", 0, 1, 30, "suspicion timeout as a `number` of probe intervals, doubled among 100 members;\nhigher gives fewer false positives (default: as in -profile)")
+	option.Time(fs, &o.pauseTolerance, "pause-tolerance", 0, 0, option.Ever, "shorten the suspicion timeout to this `time` once several members confirm it;\ngive all members the same, and see memberlist advise")
 	option.Time(fs, &o.restartTolerance, "restart-tolerance", 0, 0, option.Ever, "`time` that a killed member has to come back before it is reported as failed;\ngive all members the same")
-	option.Number(fs, &o.wires, "wires", 0, -1, 4, "keep idle connections, whose end tells of a crash, to this `number` of members;\nat most 4, and -1 for none (default 2)")
+	option.Number(fs, &o.wires, "wires", 0, -1, 4, "`number` of outgoing idle TCP connections for fast crash detection; about as\nmany come in; at most 4, and -1 for none (default 2)")
 }
 
 func (o *timingOptions) config() *memberlist.Config {

@@ -147,5 +147,5 @@ func listVerbs(w io.Writer) {
 	for _, v := range verbs {
 		fmt.Fprintf(w, "    %-15s %s\n", v.name, v.summary)
 	}
-	fmt.Fprint(w, "\nThis is the command memberlist. Under that name it has further verbs.\n")
+	fmt.Fprint(w, "\nThis is the command memberlist. Under that name it has further subcommands.\n")
 }

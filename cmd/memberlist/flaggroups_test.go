@@ -1,0 +1,31 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+)
+
+func TestHelpShowsEachFlagOnce(t *testing.T) {
+	for _, v := range verbs() {
+		_, out, _ := runCaptured("help", v.name)
+		fs, _ := v.flags(new(client))
+		for _, name := range option.Names(fs) {
+			if n := strings.Count(out, "\n  -"+name+" ") + strings.Count(out, "\n  -"+name+"\n"); n != 1 {
+				t.Errorf("help %s shows -%s %d times; see flaggroups.go", v.name, name, n)
+			}
+		}
+	}
+}
+
+func TestHelpOfTheAgentHasCommonFlagsFirstAndAliasesLast(t *testing.T) {
+	_, out, _ := runCaptured("help", "agent")
+	if _, flags, _ := strings.Cut(out, "\n  -"); !strings.HasPrefix(flags, "name ") {
+		t.Errorf("the first flag is -%.20s", flags)
+	}
+	before, aliases, _ := strings.Cut(out, "\nSerf's aliases:")
+	if strings.Contains(before, "Serf's name for") || strings.Count(aliases, "\n  -") != strings.Count(aliases, "Serf's name for") {
+		t.Errorf("the last group is not exactly the aliases:\n%s", aliases)
+	}
+}
