@@ -64,7 +64,7 @@ var (
 		"Check for a new firewall rule or a bad release.")
 	WiresReset = lasting(warn, "connections to living members are reset",
 		"Idle connections to living members are closed again and again, so hosts that shut down are noticed later. Check firewalls and proxies",
-		"Three wires (`Wires`) were closed within ten minutes although their members live. Killed processes are still noticed at once.",
+		"Three crash-detection connections (`Wires`) were closed within ten minutes although their members live. Killed processes are still noticed at once.",
 		"Let firewalls and proxies between the members keep idle connections.")
 	ProbeFailed = event(info, "member does not answer",
 		"Suspect {member} has failed, no acks received",
@@ -72,11 +72,11 @@ var (
 		"Nothing, unless it repeats.")
 	Spared = event(info, "suspect has answered",
 		"{member} was to be declared dead but has answered a ping",
-		"The member was accused, and lives.",
+		"The member was suspected, but is alive.",
 		"Nothing. If it repeats, look for lost packets or an overloaded host.")
 	Held = lasting(warn, "member comes and goes",
 		"{member} has failed again and again; its return is not reported until it has stayed for {hold}. Check its host, its network and its AdvertiseAddr",
-		"The member is hidden for some time (`FlapHold`).",
+		"The member is flapping, and is hidden for some time (`FlapHold`).",
 		"Look at its host and its network.")
 	Found = event(warn, "found members",
 		"Found members through {addr}: {members}",
@@ -92,7 +92,7 @@ var (
 		"Call `Join` if the two should be one cluster.")
 	Refuted = event(info, "refuted an accusation",
 		"Refuting a {accusation} message (from: {accuser})",
-		"The accuser, or a member that told it, took this node for failed. `push/pull` stands for a table that said so. This node lives, and refutes.",
+		"Another member has reported this node as suspect or dead, by gossip or in a `push/pull`. This node answers that it is alive.",
 		"Nothing after a restart. If it repeats, look for lost packets or an overloaded host, here or there.")
 	RefutedAlive = event(info, "corrected old news about this node",
 		"Refuting an alive message for '{member}'",
@@ -108,7 +108,7 @@ var (
 		"Give this node another name.")
 	Stays = event(info, "member stays",
 		"{member} was said to leave, but it answers that it stays",
-		"A second node of that name has left, or an attacker has forged a goodbye.",
+		"A second node of that name has left, or an attacker has forged a leave message.",
 		"Nothing. If it repeats, look for a second node of that name.")
 	Moved = event(info, "member has a new address",
 		"Updating address for left or failed node {member} from {old} to {new}",
@@ -136,7 +136,7 @@ var (
 var (
 	Paused = event(warn, "this process did not run",
 		"This process did not run for {duration}; what it missed is not held against others. Check the load of this host, and whether it was suspended",
-		"The process or its machine was stopped, or its clock has jumped.",
+		"The process was paused or CPU-throttled, or its clock has jumped.",
 		"Look at the load of this host, and whether the machine was suspended.")
 	Deaf = event(warn, "nothing is received",
 		"No member is heard any more; suspecting this node's own network, not the others",
@@ -144,7 +144,7 @@ var (
 		"Look at the network of this host.")
 	Doubtful = event(warn, "this node doubts its judgement",
 		"Probes of this node fail one after the other, or those it suspects refute; it keeps most suspicions to itself. Check the load and the network of this host",
-		"`Status.Doubtful` is true.",
+		"Local health is degraded (`Status.Doubtful`).",
 		"Look at this host first.")
 	NoPackets = lasting(warn, "packets are lost, streams work",
 		"Was able to connect to {member} over TCP but UDP probes failed, network may be misconfigured",
@@ -152,7 +152,7 @@ var (
 		"Open the UDP port, in both directions.")
 	Unreachable = lasting(warn, "others do not reach this node",
 		"Others may not reach this node at {addr}, the address that it advertises. Check AdvertiseAddr and AdvertisePort, and open the port for UDP and TCP. If the address of this host has changed, restart the program",
-		"Other members suspect this node although its streams to them work.",
+		"Other members suspect this node although its TCP connections to them work.",
 		"Check `AdvertiseAddr` and `AdvertisePort`, and open the port for UDP and TCP. If the address of this host has changed, restart the program.")
 	SelfRefused = lasting(warn, "this node is refused as a member",
 		"This node is refused as a member: {err}",
@@ -212,7 +212,7 @@ var (
 		"Correct the setting. `Config.Validate` returns such mistakes as errors.")
 	ToleranceCut = lasting(warn, "restart tolerance is longer than a suspicion",
 		"RestartTolerance is {tolerance}, but a member that restarts may be declared dead after {limit}. Raise SuspicionMult, and PauseTolerance if it is set",
-		"A suspicion ends the wait for a restart. The limit in the line is for up to ten members; with 100 it is up to twice as long.",
+		"The suspicion timeout ends the wait for a restart. The limit in the line is for up to ten members; with 100 it is up to twice as long.",
 		"Raise `SuspicionMult`, and `PauseTolerance` if it is set.")
 	SlowCallback = lasting(warn, "callback blocks packets",
 		"{callback} took {duration}; it must not block, because packets wait for it",
@@ -240,11 +240,11 @@ var (
 var (
 	PushPullFailed = lasting(warn, "push/pull failed",
 		"Push/Pull with {member} failed: {err}",
-		"The tables could not be compared over TCP.",
+		"The member lists could not be synced over TCP.",
 		"Look at the error. If the connection was refused or timed out, open the TCP port.").with("addr")
 	ReferralFailed = event(info, "referral failed",
 		"The seed has referred this node to {member}, which has not sent a usable table: {err}",
-		"A busy seed of a large cluster lets another member send the table. This node now asks the seed for it.",
+		"A busy seed of a large cluster lets another member send the member list. This node now asks the seed for it.",
 		"Nothing, if it is rare. Otherwise open the TCP port between all members.").with("addr")
 	ResolveFailed = lasting(warn, "seed not resolved",
 		"failed to resolve {host}: {err}",
@@ -264,7 +264,7 @@ var (
 		"Look at the error, which is the delegate's. If the two should stay apart, take this node out of the seeds of the other.")
 	StreamFailed = lasting(warn, "stream failed",
 		"stream from={addr} failed: {err}. {advice}",
-		"A stream that another host opened could not be answered.",
+		"An inbound TCP connection could not be answered.",
 		"As the line says. Streams that do not speak this protocol come from strangers, such as port scanners.")
 	HandshakeFailed = lasting(warn, "handshake failed",
 		"No connection with {addr}: {err}",
@@ -284,7 +284,7 @@ var (
 		"Remove `Old` when no member sends with it any more.")
 	TooManyStreams = lasting(warn, "too many streams",
 		"Too many streams in progress from={addr} (limit {limit})",
-		"The stream was closed at once.",
+		"The TCP connection was closed at once.",
 		"Look for a host that opens streams and does not use them.")
 	LargeState = lasting(warn, "state is almost too large",
 		"The state of the node at {addr} has {size} bytes, approaching the limit of {limit}",
@@ -316,7 +316,7 @@ var (
 		"Nothing.")
 	AcceptFailed = lasting(fault, "streams cannot be accepted",
 		"failed to accept TCP connection: {err}",
-		"This node cannot take streams at the moment.",
+		"This node cannot accept TCP connections at the moment.",
 		"Look at the error, for example too many open files.")
 	ReceiveFailed = lasting(fault, "packets cannot be received",
 		"failed to read UDP packet: {err}",

@@ -36,7 +36,7 @@ var (
 	DegradedTimeout = define(Counter, "degraded.timeout", "members",
 		"Members declared dead although fewer than SuspicionMult-2 others had confirmed the suspicion.")
 	MsgAlive = define(Counter, "msg.alive", "messages",
-		"Accepted news that a member is alive: joins, returns, refutations and new metadata.")
+		"Accepted alive messages: joins, returns, refutations and new metadata.")
 	MsgSuspect = define(Counter, "msg.suspect", "members",
 		"Members that this node began to suspect. Many of these without deaths mean lost packets or overloaded hosts.")
 	MsgDead = define(Counter, "msg.dead", "members",
@@ -44,41 +44,41 @@ var (
 	NodeInstances = define(Gauge, "node.instances", "members",
 		"Members known, by state (alive, suspect, dead, left), at the last push/pull.", "node_state")
 	Held = define(Counter, "held", "returns",
-		"Returns of members that are not shown yet, because they failed again and again. See Config.FlapHold.")
+		"Returns of flapping members, which are hidden for a while. See Config.FlapHold.")
 	Withheld = define(Counter, "withheld", "members",
-		"Members that this node did not accuse though their probes failed, because it doubts its own judgement. See Status.Doubtful.")
+		"Members that this node did not suspect though their probes failed, because its local health is degraded. See Status.Doubtful.")
 	Wires = define(Gauge, "wires", "streams",
-		"Idle streams to neighbours, whose end tells of a crash: usually twice Config.Wires. With fewer than 2, a crash of this node may be noticed only after seconds.")
+		"Idle TCP connections for crash detection: usually twice Config.Wires. With fewer than 2, a crash of this node may be noticed only after seconds.")
 	FalseAlarms = define(Counter, "false_alarms", "wires",
-		"Wires that ended without a farewell although the member lives. Something in the network closes connections.")
+		"Crash-detection connections that closed without notice although the member is alive. Something in the network closes connections.")
 	Crashes = define(Counter, "crashes", "members",
-		"Members declared dead at once, because their wires ended and their ports refuse connections.")
+		"Members declared dead by fast crash detection, because their ports refuse connections.")
 	Gossip = define(Sample, "gossip", "ms",
 		"How long a round of gossip took. Package serf has no rounds while idle.")
 	QueueBroadcasts = define(Sample, "queue.broadcasts", "messages",
-		"News about members that waits to be gossiped. Reported every Config.QueueCheckInterval.")
+		"Membership updates that wait to be gossiped. Reported every Config.QueueCheckInterval.")
 	ZoneMembers = define(Gauge, "zone.members", "members",
 		"Members in the zone of this node, while most of its gossip stays among them. At 0, Status.ZoneWarning says why it does not. Reported every Config.QueueCheckInterval, and only with Config.Zone.")
 	PushPullNode = define(Sample, "pushPullNode", "ms",
 		"How long a push/pull that this node began took.")
 	SizeLocal = define(Gauge, "size.local", "bytes",
-		"The state that this node sends in a push/pull: the Delegate's LocalState, and all members unless tables are compared.")
+		"The state that this node sends in a push/pull: the Delegate's LocalState, and the member list, unless only differences are sent.")
 	SyncDifferences = define(Sample, "sync.differences", "members",
-		"In how many members two tables differed, for each comparison that this node began. 0: they were equal.")
+		"Differences between two member lists, for each anti-entropy sync that this node began. 0: they were equal.")
 	SyncWhole = define(Counter, "sync.whole", "comparisons",
-		"Comparisons that this node began and that ended in whole tables: these differed too much, or the other member cannot compare.")
+		"Anti-entropy syncs that this node began and that fell back to whole lists: these differed too much, or the other member cannot compare.")
 	SizeRemote = define(Sample, "size.remote", "bytes",
 		"Encrypted frames received on streams, most of them the other side's state in a push/pull.")
 	TCPAccept = define(Counter, "tcp.accept", "streams",
-		"Streams that others opened.")
+		"Inbound TCP connections.")
 	TCPConnect = define(Counter, "tcp.connect", "streams",
-		"Streams that this node opened for push/pulls.")
+		"Outbound TCP connections for push/pulls.")
 	TCPSent = define(Counter, "tcp.sent", "bytes",
-		"Bytes sent on streams, label headers not counted.")
+		"Bytes sent over TCP, label headers not counted.")
 	UDPSent = define(Counter, "udp.sent", "bytes",
-		"Bytes sent in packets, label headers not counted.")
+		"Bytes sent over UDP, label headers not counted.")
 	UDPReceived = define(Counter, "udp.received", "bytes",
-		"Bytes received in packets. Reported by the NetTransport only.")
+		"Bytes received over UDP. Reported by the NetTransport only.")
 	CompressAttempts = define(Counter, "compress.attempts_total", "messages",
 		"Messages compressed before sending.", "algo")
 	CompressSkipped = define(Counter, "compress.skipped_total", "messages",

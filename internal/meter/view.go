@@ -13,7 +13,7 @@ func init() {
 	define(Gauge, "view.lease_left", "ms",
 		"What is left of this member's lease. At 0 it neither leads nor holds a key.")
 	define(Gauge, "view.voters_spare", "voters",
-		"How many more voters may fail. Negative without a majority in reach.")
+		"How many more voters may fail. Negative without a quorum.")
 	define(Counter, "view.changes", "members",
 		"Members that views have added or removed: joined, left or failed.", "reason")
 	define(Counter, "view.lapses", "leases",
@@ -23,7 +23,7 @@ func init() {
 	define(Counter, "view.dropped", "messages",
 		"Messages that were damaged, from a later release, or too many.")
 	define(Counter, "view.epochs", "epochs",
-		"Epochs that this member has founded, joined or met. Met means that two ran at once.", "reason")
+		"Epochs that this member has bootstrapped (founded), joined or met. Met means that two ran at once.", "reason")
 	define(Sample, "view.settle_time", "ms",
 		"Time from a new view until no member may use an older one.")
 }
