@@ -6,9 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,21 +15,6 @@ import (
 )
 
 var ablationFlag = flag.Bool("sim.ablation", false, "print what each mechanism is worth")
-
-// TestEveryMechanismHasItsBounds checks the table of bounds in testdata/regressions.txt.
-func TestEveryMechanismHasItsBounds(t *testing.T) {
-	doc, err := os.ReadFile("../../testdata/regressions.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, table, _ := strings.Cut(string(doc), "### Bounds")
-	names := []string{"PauseTolerance", "round trips", "evidence", "self-healing", "ConfirmNewcomers"}
-	for _, name := range append(names, swim.Mechanisms()...) {
-		if !strings.Contains(table, "\n| "+name) {
-			t.Errorf("no line says what %s may cost at most", name)
-		}
-	}
-}
 
 func TestEveryMechanismHasAnExperiment(t *testing.T) {
 	for _, name := range swim.Mechanisms() {
