@@ -1,18 +1,20 @@
 module github.com/swimguard/memberlist
 
-go 1.26
+go 1.25.0
 
+// These are the lowest versions that work, so that a migration raises none of a program's other dependencies.
 require (
-	github.com/hashicorp/go-metrics v0.6.0
-	github.com/hashicorp/go-msgpack/v2 v2.1.5
-	github.com/hashicorp/go-sockaddr v1.0.7
-	golang.org/x/crypto v0.53.0
+	github.com/armon/go-metrics v0.3.6
+	github.com/hashicorp/go-metrics v0.5.1
+	github.com/hashicorp/go-msgpack/v2 v2.0.0
+	github.com/hashicorp/go-sockaddr v1.0.0
+	golang.org/x/crypto v0.0.0-20210220033148-5ea612d1eb83
 )
 
 require (
-	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
+	github.com/hashicorp/go-immutable-radix v1.0.0 // indirect
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
-	golang.org/x/sys v0.46.0 // indirect
+	golang.org/x/sys v0.0.0-20200122134326-e047566fdf82 // indirect
 )
 
 ignore ./status/web/node_modules

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	metrics "github.com/hashicorp/go-metrics"
-	sockaddr "github.com/hashicorp/go-sockaddr"
 
+	"github.com/swimguard/memberlist/internal/hostaddr"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/resolve"
@@ -219,15 +219,15 @@ func (t *NetTransport) hostAddr() (netip.Addr, error) {
 	if addr := sockets.Named(t.running, t.bindText); addr.IsValid() {
 		return addr, nil
 	}
-	private, err := sockaddr.GetPrivateInterfaces()
-	var public sockaddr.IfAddrs
+	private, err := hostaddr.Private()
+	var public []netip.Addr
 	if err == nil {
-		public, err = sockaddr.GetPublicInterfaces()
+		public, err = hostaddr.Public()
 	}
 	if err != nil {
 		return t.loopbackOr(fmt.Errorf("failed to get interface addresses: %w", err))
 	}
-	addr, err := chooseAdvertised(t.sockets[0], ifAddrs(private), ifAddrs(public))
+	addr, err := chooseAdvertised(t.sockets[0], private, public)
 	if err != nil {
 		return t.loopbackOr(err)
 	}
@@ -246,18 +246,6 @@ func (t *NetTransport) loopbackOr(err error) (netip.Addr, error) {
 	}
 	t.log.Write(logs.LoopbackAdvertised, addr)
 	return addr, nil
-}
-
-func ifAddrs(interfaces sockaddr.IfAddrs) []netip.Addr {
-	var addrs []netip.Addr
-	for _, i := range interfaces {
-		if ip := sockaddr.ToIPAddr(i.SockAddr); ip != nil {
-			if addr, ok := netip.AddrFromSlice(*(*ip).NetIP()); ok {
-				addrs = append(addrs, addr.Unmap())
-			}
-		}
-	}
-	return addrs
 }
 
 // chooseAdvertised returns the address to advertise if s is bound to all interfaces:

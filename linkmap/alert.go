@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/backport"
 )
 
 // Alert says that a finding has lasted for 15 s, or that it has then been gone for a minute. The delays keep
@@ -45,7 +46,7 @@ func (m *Map) Judge(now time.Time) (alerts []Alert) {
 		case a.raised == nil && a.last.Before(now):
 			delete(m.alerts, id)
 		case a.last.Equal(now) && a.due(now):
-			a.raised, a.raisedAt = new(a.Finding), now
+			a.raised, a.raisedAt = backport.New(a.Finding), now
 			alerts = append(alerts, Alert{false, a.Finding})
 		case now.Sub(a.last) >= clearAfter && !m.stillDead(&a.Finding):
 			delete(m.alerts, id)

@@ -13,6 +13,7 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/serf/internal/core"
 )
 
@@ -224,7 +225,7 @@ type ReconnectTimeoutOverrider interface {
 // DefaultConfig returns the settings for a local network.
 func DefaultConfig() *Config {
 	listConf := memberlist.DefaultLANConfig()
-	return new(Config{
+	return backport.New(Config{
 		NodeName:                     listConf.Name,
 		MemberlistConfig:             listConf,
 		LeavePropagateDelay:          time.Second,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/transmit"
 	"github.com/swimguard/memberlist/serf/internal/core"
@@ -162,7 +163,7 @@ func (d delegate) NotifyMerge(nodes []*memberlist.Node) error {
 		if err := d.live().validateName(n.Name); err != nil {
 			return err
 		}
-		members[i] = new(candidate(n))
+		members[i] = backport.New(candidate(n))
 	}
 	if merge := d.live().Merge; merge != nil {
 		return merge.NotifyMerge(members)

@@ -2,7 +2,6 @@ package status
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -104,7 +104,7 @@ func (s *Server) settingsOf(ctx context.Context, member string) map[string]strin
 // ask reads a part of a member's log, with a second ping if the first is lost. It returns nothing if that fails.
 func (s *Server) ask(ctx context.Context, member string, want []byte) []byte {
 	got, err := s.list.PeerProbes(ctx, member, want)
-	if _, lost := errors.AsType[memberlist.NoPingResponseError](err); lost {
+	if _, lost := backport.AsType[memberlist.NoPingResponseError](err); lost {
 		got, _ = s.list.PeerProbes(ctx, member, want)
 	}
 	return got

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/linkmap"
@@ -70,7 +71,7 @@ func (s *Server) noteProbe(p memberlist.Probe) *recheck {
 	case slow && r.slow == nil:
 		return &recheck{probe: p, addr: r.Addr, usual: r.way.Usual()}
 	case slow:
-		r.slow = new(*r.slow) // the event has the old one
+		r.slow = backport.New(*r.slow) // the event has the old one
 		r.slow.RTT = p.RTT
 	case r.slow != nil && p.Result == memberlist.ProbeFirst:
 		f := *r.slow

@@ -1,11 +1,11 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"net/url"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/status"
 )
@@ -17,7 +17,7 @@ var explainVerb = verb{
 		return func(c *client, args []string) error {
 			// This makes the agent collect the map. With -map off it fails, and only the evidence is shown.
 			_, err := c.read("GET /v1/findings?wait="+min(c.timeout/2, 2*time.Second).String(), nil)
-			if _, fatal := errors.AsType[exitError](err); fatal {
+			if _, fatal := backport.AsType[exitError](err); fatal {
 				return err
 			}
 			e, err := call[status.Explanation](c, "GET /v1/explain?member="+url.QueryEscape(args[0]), nil)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/reason"
 )
 
@@ -51,7 +52,7 @@ func (v verdict) String() string {
 }
 
 func verdictOf(err error) verdict {
-	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
+	invalid, ok := backport.AsType[x509.CertificateInvalidError](err)
 	switch {
 	case ok && invalid.Reason == x509.Expired:
 		return expired
@@ -78,11 +79,11 @@ func (r *refusal) Unwrap() []error { return []error{ErrCertificate, r.cause} }
 
 // HandshakeError returns the error to report when err has ended a handshake or a hello.
 func HandshakeError(err error) error {
-	if r, ok := errors.AsType[*refusal](err); ok {
+	if r, ok := backport.AsType[*refusal](err); ok {
 		return r
 	}
 	// Package tls has no type for the alerts that it receives.
-	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" && op.Err.Error() == "tls: bad certificate" {
+	if op, ok := backport.AsType[*net.OpError](err); ok && op.Op == "remote error" && op.Err.Error() == "tls: bad certificate" {
 		return ErrAlert
 	}
 	if errors.Is(err, ErrOwnCertificate) || errors.Is(err, ErrCrowded) {

@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
-	"errors"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/places"
 )
 
@@ -81,7 +81,7 @@ func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bo
 	}
 	if err != nil {
 		g.Fail(err)
-		if r, ok := errors.AsType[*refusal](err); ok {
+		if r, ok := backport.AsType[*refusal](err); ok {
 			writeHeader(conn, answer{Verdict: r.verdict}, "")
 			conn.Read(make([]byte, 1)) // until the dialer closes, because QUIC sends nothing after Close
 		}

@@ -11,7 +11,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -19,9 +18,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	sockaddr "github.com/hashicorp/go-sockaddr"
-
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/backport"
+	"github.com/swimguard/memberlist/internal/hostaddr"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/reason"
@@ -111,7 +110,7 @@ func (h *Hub) Log() *logs.Logger { return h.owner.Load().log }
 // report counts and logs a connection that one of its ends has refused. Certificates have a log
 // line of their own, because each line has a rate limit, and port scanners use up that of HandshakeFailed.
 func (h *Hub) report(addr any, err error) {
-	e, refused := errors.AsType[*reason.Error](err)
+	e, refused := backport.AsType[*reason.Error](err)
 	if !refused || h.closing.Load() {
 		return
 	}
@@ -132,8 +131,10 @@ func (h *Hub) Advertise(bound netip.AddrPort, ip string, port int) (net.IP, int,
 	if ip == "" && bound.IsValid() {
 		ip, port = bound.Addr().WithZone("").String(), 0
 		if bound.Addr().IsUnspecified() {
-			ip, _ = sockaddr.GetPrivateIP() // empty after an error
-			chosen, _ = netip.ParseAddr(ip)
+			ip = ""
+			if private, _ := hostaddr.Private(); len(private) > 0 {
+				chosen, ip = private[0], private[0].String()
+			}
 		}
 	}
 	h.bridge.Chose(chosen)

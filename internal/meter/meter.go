@@ -4,42 +4,14 @@ package meter
 
 import (
 	"encoding/hex"
-	"reflect"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	metrics "github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist/internal/reason"
 )
-
-// An instance is a global instance of go-metrics. Its sink never changes.
-type instance struct {
-	*metrics.Metrics
-	silent bool // its sink drops everything
-}
-
-var lastSeen atomic.Pointer[instance]
-
-// listening reports whether the program listens to metrics. Without this check each
-// report would copy its labels before go-metrics drops it.
-func listening() bool {
-	now, seen := metrics.Default(), lastSeen.Load()
-	if seen == nil || seen.Metrics != now {
-		seen = &instance{now, isSilent(now)}
-		lastSeen.Store(seen)
-	}
-	return !seen.silent
-}
-
-// isSilent uses reflection, because go-metrics has no method that returns the sink. If a later
-// version has no such field, all metrics are reported.
-func isSilent(m *metrics.Metrics) bool {
-	sink := reflect.ValueOf(m).Elem().FieldByName("sink")
-	return sink.Kind() == reflect.Interface && !sink.IsNil() && sink.Elem().Type() == reflect.TypeFor[*metrics.BlackholeSink]()
-}
 
 // Meter reports the metrics of one Memberlist to the global instance of go-metrics.
 // Programs may replace that instance at any time, so it is looked up for each
@@ -94,15 +66,15 @@ func (m *Meter) with(more ...metrics.Label) []metrics.Label {
 
 // Report reports a number for a metric that has no labels of its own.
 func (m *Meter) Report(metric *Metric, n int) {
-	if listening() { // saves a call for each packet
+	if destination() != nil { // saves a call for each packet
 		report(metric, n, m.labels)
 	}
 }
 
 // ReportTime reports how long something took.
 func (m *Meter) ReportTime(metric *Metric, took time.Duration) {
-	if listening() {
-		metrics.MeasureSinceWithLabels(metric.key, time.Now().Add(-took), m.labels)
+	if to := destination(); to != nil {
+		to.MeasureSinceWithLabels(metric.key, time.Now().Add(-took), m.labels)
 	}
 }
 
@@ -130,35 +102,36 @@ func (m *Meter) ReportDropped(why reason.Reason) { report(Dropped, 1, m.reasons[
 
 // ReportReason reports a number for a metric with the label "reason".
 func (m *Meter) ReportReason(metric *Metric, n int, why string) {
-	if listening() {
+	if destination() != nil {
 		report(metric, n, m.with(metrics.Label{Name: "reason", Value: why}))
 	}
 }
 
 // ReportSealed counts messages for KeySealed.
 func (m *Meter) ReportSealed(id [4]byte, n int) {
-	if listening() {
+	if destination() != nil {
 		report(KeySealed, n, m.with(metrics.Label{Name: "key", Value: hex.EncodeToString(id[:])}))
 	}
 }
 
 // ReportNamed counts an event for the metric whose name is that of counter, a dot and name.
 func (m *Meter) ReportNamed(counter *Metric, name string) {
-	if listening() {
-		metrics.IncrCounterWithLabels(append(counter.key, name), 1, m.labels)
+	if to := destination(); to != nil {
+		to.IncrCounterWithLabels(append(counter.key, name), 1, m.labels)
 	}
 }
 
 func report(metric *Metric, n int, labels []metrics.Label) {
-	if !listening() {
+	to := destination()
+	if to == nil {
 		return
 	}
 	switch metric.Type {
 	case Counter:
-		metrics.IncrCounterWithLabels(metric.key, float32(n), labels)
+		to.IncrCounterWithLabels(metric.key, float32(n), labels)
 	case Gauge:
-		metrics.SetGaugeWithLabels(metric.key, float32(n), labels)
+		to.SetGaugeWithLabels(metric.key, float32(n), labels)
 	case Sample:
-		metrics.AddSampleWithLabels(metric.key, float32(n), labels)
+		to.AddSampleWithLabels(metric.key, float32(n), labels)
 	}
 }

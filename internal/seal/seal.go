@@ -37,7 +37,7 @@ func IsVersion2(b []byte) bool { return len(b) > 0 && (b[0] == Unaddressed || b[
 // Lengths in bytes.
 const (
 	HeaderLen = 1 + 4 + 8 + 4 + 4
-	TagLen    = chacha20poly1305.Overhead
+	TagLen    = 16
 	Overhead  = HeaderLen + TagLen // of a packet
 	PartLen   = 64 << 10           // of the plaintext in one part of a frame
 )

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/swimguard/memberlist/internal/backport"
 )
 
 // Limits of a JSON text.
@@ -33,7 +35,7 @@ func JSON(text string) (any, error) {
 	d.UseNumber()
 	value, err := d.value(0)
 	// Only Unmarshal knows the place of a wrong character, and sees text behind the value.
-	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(json.RawMessage))); ok && !d.refused {
+	if syntax, ok := backport.AsType[*json.SyntaxError](json.Unmarshal(data, new(json.RawMessage))); ok && !d.refused {
 		at := max(syntax.Offset-1, 0)
 		return fail(at, explain(syntax, data[at:]))
 	} else if err != nil {

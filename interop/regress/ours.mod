@@ -10,6 +10,7 @@ require (
 )
 
 require (
+	github.com/armon/go-metrics v0.3.6 // indirect
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
 	github.com/hashicorp/go-metrics v0.7.0 // indirect
 	github.com/hashicorp/go-sockaddr v1.0.7 // indirect

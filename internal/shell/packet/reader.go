@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/reason"
@@ -142,7 +143,7 @@ func receiveBurst[P channelled](r *Reader, p *P, behind <-chan *P) {
 		more = 0
 	}
 	for r.given = true; p != nil && !r.life.Closing(); more-- {
-		r.take(new(Packet(*p)))
+		r.take(backport.New(Packet(*p)))
 		if p = nil; more > 0 && r.life.SlowQueries() == slow {
 			select {
 			case p = <-behind:

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/resolve"
@@ -194,7 +195,7 @@ func (e *Exchanger) notFound(d swim.Dial, at any, err error) {
 	default:
 		e.NoteJoin([]error{&Failure{Address: d.To.Host, Unresolved: at == nil, Err: err}})
 		text, advice := e.report.Explain(err)
-		if known, ok := errors.AsType[*reason.Error](err); ok { // of tlstransport or quictransport
+		if known, ok := backport.AsType[*reason.Error](err); ok { // of tlstransport or quictransport
 			advice = known.Reason.Advice()
 		}
 		if at == nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -43,7 +44,7 @@ func (e *Exchanger) judge(remote *Remote) (err error) {
 func (e *Exchanger) judgeIdentity(remote *Remote) (err error) {
 	if e.identity != nil {
 		remote.batches(false, func(states []wire.NodeState) bool {
-			err = e.identity.CheckJoin(new(states[0].Alive()))
+			err = e.identity.CheckJoin(backport.New(states[0].Alive()))
 			return false
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
 	"github.com/swimguard/memberlist/internal/sockets"
@@ -92,7 +93,7 @@ func (s *Streams) dialForAck(d swim.Dial) (_ net.Conn, got []byte, err error) {
 	}
 	conn.Close()
 	if !s.life.Closing() {
-		if closed, ok := errors.AsType[*noAnswerError](err); ok {
+		if closed, ok := backport.AsType[*noAnswerError](err); ok {
 			err = closed.cause // without the hint about labels, because a member has the right one
 		}
 		s.report.Log.Write(logs.StreamPingFailed, err, d.To.Name, d.To)

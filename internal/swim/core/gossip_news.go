@@ -3,6 +3,7 @@ package core
 import (
 	"time"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/gossip"
 	"github.com/swimguard/memberlist/internal/swim/reconcile"
@@ -129,7 +130,7 @@ func (c *Core) queueNewcomer(now time.Time, m *member, class table.Class, unknow
 const newcomerSaving = 7
 
 func (c *Core) queueSuspect(now time.Time, m *member, a accusation, headStart int) {
-	c.queueUrgent(now, news{Kind: wire.TypeSuspect, About: m, Incarnation: a.incarnation, From: new(a.from), Witness: a.witness}, headStart)
+	c.queueUrgent(now, news{Kind: wire.TypeSuspect, About: m, Incarnation: a.incarnation, From: backport.New(a.from), Witness: a.witness}, headStart)
 }
 
 // queueConfirmation queues another member's confirmation of m's suspicion. It is sent

@@ -3,6 +3,7 @@ package core
 import (
 	"time"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -36,7 +37,7 @@ func (c *Core) hearsay(now time.Time, m *member, a *wire.Alive) {
 	c.trace(swim.TraceEvent{Kind: swim.TraceHearsay})
 	q := c.inquire(now, m)
 	if !wire.HasIdentity(a.Vsn) {
-		q.hearsay = new(cloneAlive(a, c.p.PortOf(a.Port)))
+		q.hearsay = backport.New(cloneAlive(a, c.p.PortOf(a.Port)))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -48,7 +49,7 @@ func (s *Statement) Bytes(label []byte) []byte {
 	if s.Goodbye {
 		return wire.GoodbyeStatement(label, wire.Bytes(n.Name), s.entry.Incarnation, s.own.Started)
 	}
-	return wire.AliveStatement(label, new(n.AliveMessage(s.entry.Incarnation, s.versions())), s.own)
+	return wire.AliveStatement(label, backport.New(n.AliveMessage(s.entry.Incarnation, s.versions())), s.own)
 }
 
 func (s *Statement) shown() wire.Credential {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -190,7 +191,7 @@ func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim
 	case swim.PathDirect:
 		full := c.wires.accepted() == maxAccepted
 		c.wires.close(c.fx, func(old *wireEnd) bool { return old.accepted && old.member == m || full && old.unproven() })
-		c.heardFrom(now, new(m.Endpoint()), req.SourceNode)
+		c.heardFrom(now, backport.New(m.Endpoint()), req.SourceNode)
 	}
 	if c.wires.accepted() == maxAccepted {
 		return 0, w.path

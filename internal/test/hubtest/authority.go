@@ -10,6 +10,8 @@ import (
 	"crypto/x509/pkix"
 	"sync"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/backport"
 )
 
 // Day is longer than any test, also in virtual time.
@@ -61,7 +63,7 @@ func (a *Authority) Renewing(name string, lasts time.Duration) *tls.Config {
 		mu.Lock()
 		defer mu.Unlock()
 		if cert == nil || time.Until(cert.Leaf.NotAfter) < lasts/2 {
-			cert = new(a.Issue(name, lasts))
+			cert = backport.New(a.Issue(name, lasts))
 		}
 		return cert, nil
 	}

@@ -19,6 +19,7 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
@@ -112,7 +113,7 @@ func TestNoKeyIsPrinted(t *testing.T) {
 		show(printable)
 		err := printable.Validate()
 		showError(err)
-		complaint, _ := errors.AsType[*memberlist.ConfigError](err)
+		complaint, _ := backport.AsType[*memberlist.ConfigError](err)
 		show(*complaint)
 		seen.WriteString(lines.Text())
 	})

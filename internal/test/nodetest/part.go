@@ -10,8 +10,9 @@ import (
 // PartOf returns the part of m that has the type T, such as driver.Driver. It is for the tests of a part whose rule shows
 // only in a whole node. Those are in the package with the suffix _test, which may import this one.
 func PartOf[T any](m *memberlist.Memberlist) *T {
-	for _, field := range reflect.ValueOf(m).Elem().Fields() {
-		if field.Type() == reflect.TypeFor[*T]() {
+	parts := reflect.ValueOf(m).Elem()
+	for i := range parts.NumField() {
+		if field := parts.Field(i); field.Type() == reflect.TypeFor[*T]() {
 			return (*T)(field.UnsafePointer())
 		}
 	}

@@ -41,6 +41,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfrpc"
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 )
@@ -224,7 +225,7 @@ func (a *Agent) run() error {
 		a.console.say("==> Reloading configuration...")
 		if r.waiting, r.err = a.reload(); r.err != nil {
 			a.log.Error("reloading has failed", "err", r.err)
-			a.reloads.failure.Store(new(r.err.Error()))
+			a.reloads.failure.Store(backport.New(r.err.Error()))
 		} else {
 			a.reloads.failure.Store(nil)
 			a.server.Publish(status.Event{Event: "reloaded"})

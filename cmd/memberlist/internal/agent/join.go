@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/seeds"
 )
@@ -140,7 +141,7 @@ func (o *Options) explainJoin(err error) error {
 	if o.plain {
 		hint = "is not plain memberlist. If its members are agents or use Serf, start this agent without -plain and -meta"
 	}
-	if failed, ok := errors.AsType[*memberlist.JoinError](err); ok { // drops the heading and the bullets
+	if failed, ok := backport.AsType[*memberlist.JoinError](err); ok { // drops the heading and the bullets
 		err = errors.Join(failed.Unwrap()...)
 	}
 	if errors.Is(err, memberlist.ErrDecrypt) || errors.Is(err, memberlist.ErrNotEncrypted) || errors.Is(err, memberlist.ErrEncryptionNotConfigured) {

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"log"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
@@ -47,7 +47,7 @@ func (a *Agent) createMember(in inbox) (err error) {
 		c.OnConflict = func(listed, other serf.Member) { in.conflict(listed.Name, listed.Address(), other.Address()) }
 		a.o.serf.apply(c)
 		a.node, err = serf.Create(c)
-		if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Path == c.SnapshotPath {
+		if failed, ok := backport.AsType[*fs.PathError](err); ok && failed.Path == c.SnapshotPath {
 			a.log.Warn(noSnapshot, "err", failed)
 			c.SnapshotPath = ""
 			a.node, err = serf.Create(c)
@@ -58,7 +58,7 @@ func (a *Agent) createMember(in inbox) (err error) {
 			a.tags.save(c.Tags)
 		}
 	}
-	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "listen" {
+	if failed, ok := backport.AsType[*net.OpError](err); ok && failed.Op == "listen" {
 		return bindError(failed)
 	}
 	if err == nil {

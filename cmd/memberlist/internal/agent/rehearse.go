@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/seeds"
 	"github.com/swimguard/memberlist/serf"
 )
@@ -123,7 +124,7 @@ func (r rehearsal) member() error {
 		return a.member().Shutdown()
 	}
 	err := try(r.Config.BindAddr)
-	if _, listening := errors.AsType[*net.OpError](err); listening { // ports has said that
+	if _, listening := backport.AsType[*net.OpError](err); listening { // ports has said that
 		return nil
 	} else if err != nil && try("127.0.0.1") == nil { // this host has no address to advertise
 		r.wouldFail(err)
@@ -137,7 +138,7 @@ func (r rehearsal) seedFiles(flag string, source seeds.Source, mustJoin bool) er
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	found, err := source(ctx)
-	if _, asksDNS := errors.AsType[*net.DNSError](err); mustJoin && len(found) == 0 && !asksDNS {
+	if _, asksDNS := backport.AsType[*net.DNSError](err); mustJoin && len(found) == 0 && !asksDNS {
 		return fmt.Errorf("-%s: %w", flag, cmp.Or(err, errNoSeeds))
 	} else if err == nil {
 		return nil

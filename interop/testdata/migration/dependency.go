@@ -1,0 +1,3 @@
+package main
+
+import _ "example.org/dependency" // imports the original

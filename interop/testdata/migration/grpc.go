@@ -1,0 +1,6 @@
+package main
+
+import "google.golang.org/grpc"
+
+// Later versions of gRPC lack this function.
+var _ = grpc.WithBalancerName
