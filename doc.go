@@ -151,9 +151,10 @@
 // Join returns.
 //
 // Set the delegates up before Create. For programs that finish this after Join, gossip has a grace period: it calls
-// GetBroadcasts and NotifyMsg only one GossipInterval after the first other member has appeared.
-// [Memberlist.GossipSoon], UpdateNode and Leave end the period. A message that arrives alone, as
-// from SendBestEffort or SendReliable, is delivered at once.
+// GetBroadcasts and NotifyMsg only one GossipInterval, or a second at most, after the first other member has appeared.
+// [Memberlist.GossipSoon] ends the period, and so do UpdateNode and Leave within it. NotifyMsg waits no longer once
+// a message arrives alone in its packet, as from SendBestEffort, many messages wait, or a member leaves. Messages
+// of SendReliable never wait.
 //
 // A [Node] that the program has received never changes. It may be kept and read from
 // any goroutine, but not modified. Ask the Memberlist again for newer data.

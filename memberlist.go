@@ -103,8 +103,8 @@ func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 	return m.UpdateNodeContext(ctx)
 }
 
-// UpdateNodeContext is UpdateNode limited by ctx. When ctx ends the error
-// matches its cause as well.
+// UpdateNodeContext is UpdateNode limited by ctx. An error that matches ErrTimeout
+// matches the cause of ctx as well.
 func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
 	within := m.inbox.CurrentCallback()
 	if err := m.usableAsMember(); err != nil {
@@ -165,8 +165,8 @@ func (m *Memberlist) Leave(timeout time.Duration) error {
 	return m.LeaveContext(ctx)
 }
 
-// LeaveContext is Leave limited by ctx. When ctx ends the error matches its
-// cause as well.
+// LeaveContext is Leave limited by ctx. An error that matches ErrTimeout matches the
+// cause of ctx as well.
 func (m *Memberlist) LeaveContext(ctx context.Context) error {
 	within := m.inbox.CurrentCallback()
 	if m.life.Closing() {
@@ -247,7 +247,7 @@ func (m *Memberlist) linger(ctx context.Context, duration func(*core.Core) time.
 // and is reported at once: see Config.RestartTolerance.
 //
 // No callback starts after Shutdown has returned. Other methods that are waiting return
-// ErrShutdown.
+// ErrShutdown, except a Leave or UpdateNode that has sent its announcement.
 func (m *Memberlist) Shutdown() error {
 	end := life.Ending{StopQueues: m.inbox.Stop}
 	if t, ok := m.transport.(*NetTransport); ok {

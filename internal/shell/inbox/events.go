@@ -14,7 +14,7 @@ import (
 // does not wait for a slow delegate, so the queue grows behind one; swim.Backlog bounds it.
 // Status.EventBacklog shows its length.
 type eventQueue struct {
-	mu       sync.Mutex // its holder locks nothing but view.mu and progress
+	mu       sync.Mutex // its holder locks nothing but view.mu, progress and the Startup
 	backlog  swim.Backlog
 	active   bool           // deliverNext runs or is about to start
 	stopped  bool           // nothing is delivered any more
@@ -55,6 +55,7 @@ func (b *Inbox) Notices(notices []swim.Notice) (start bool) {
 		at := swim.Place{Number: q.progress.Last() + 1}
 		if n.Kind == swim.NoticeLeave && n.Node.Name != b.name {
 			at.After = b.messages.progress.Last() // see wait.Progress
+			b.Startup.AllowMessages()
 		}
 		if !q.backlog.Push(n, at) {
 			continue

@@ -70,7 +70,8 @@ func (b *Inbox) AwaitStartup() {
 }
 
 // AllowMessages ends the period for NotifyMsg alone. It is for a packet with nothing but one user message:
-// that may come from SendBestEffort, and hashicorp/memberlist delivers it at once too.
+// that may come from SendBestEffort, and hashicorp/memberlist delivers it at once too. It is also for messages that would
+// be dropped or overtaken by a leave event otherwise.
 func (s *Startup) AllowMessages() {
 	if s.messages.Err() == nil {
 		s.allow()

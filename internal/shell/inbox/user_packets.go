@@ -66,6 +66,9 @@ func (b *Inbox) Messages(msgs [][]byte, given bool, sender swim.Endpoint) {
 		}
 	}
 	q.progress.Push(queued)
+	if b.Startup.Running() && (q.queue.Len() > depth/2 || q.bytes > handoffBytes/2) {
+		b.Startup.AllowMessages()
+	}
 	start := queued > 0 && !q.active
 	q.active = q.active || start
 	if start && q.loop == nil {

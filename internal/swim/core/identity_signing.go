@@ -112,7 +112,7 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 	}
 	c.gossip.Await(c.self.News, c.signing.ticket)
 	if s.Goodbye {
-		c.sayGoodbye(c.signing.ticket)
+		c.sayGoodbye(now, c.signing.ticket)
 	}
 	c.signing.ticket = 0
 }

@@ -41,7 +41,7 @@ func (c *Core) Leave(now time.Time) swim.Ticket {
 	c.signing.goodbye, c.fx.Sign = c.p.Identity.On, c.p.Identity.On
 	wait := c.awaitNews()
 	if wait != 0 && !c.signing.goodbye {
-		c.sayGoodbye(wait)
+		c.sayGoodbye(now, wait)
 	}
 	return wait
 }
@@ -49,6 +49,7 @@ func (c *Core) Leave(now time.Time) swim.Ticket {
 // goodbye is the wait for the members that were told directly that this node leaves.
 type goodbye struct {
 	wait       swim.Ticket
+	sent       time.Time
 	unanswered int // pings
 
 	// See AwaitRemoval.
@@ -67,7 +68,7 @@ const goodbyeTold = 3
 //
 // If this node has only just joined, these members may not know it yet, and would ignore
 // its goodbye. So the packet first says that this node is alive, if there is room.
-func (c *Core) sayGoodbye(wait swim.Ticket) {
+func (c *Core) sayGoodbye(now time.Time, wait swim.Ticket) {
 	var told []*member
 	lives := func(m *member) bool { return m != c.self && m.State() == swim.Alive }
 	if c.p.Identity.On {
@@ -78,7 +79,7 @@ func (c *Core) sayGoodbye(wait swim.Ticket) {
 	if len(told) == 0 {
 		return
 	}
-	c.goodbye = &goodbye{wait: wait, unanswered: len(told)}
+	c.goodbye = &goodbye{wait: wait, sent: now, unanswered: len(told)}
 	alive := c.appendSelf(nil)
 	dead := appendNews(nil, &news{Kind: wire.TypeDead, About: c.self, Incarnation: c.incarnation, From: &c.p.Name})
 	for _, m := range told {

@@ -155,6 +155,7 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 		c.answeredUs(what.member)
 	case *goodbye:
 		delete(c.awaited, m.SeqNo)
+		c.rtt.Observe(received.Sub(what.sent)) // for DeliveryTime, in a node that has not probed yet
 		what.answered(c.fx)
 	}
 }

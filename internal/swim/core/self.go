@@ -152,15 +152,20 @@ func (c *Core) awaitNews() swim.Ticket {
 // gossipTick is GossipInterval for the waits of Leave and UpdateNode. Some programs set hours to switch gossip off.
 func (c *Core) gossipTick() time.Duration { return min(max(0, c.p.GossipInterval), time.Second) }
 
-// DeliveryTime returns how long members of this library need to pass on what this node has sent, and to tell their programs.
-func (c *Core) DeliveryTime() time.Duration { return c.gossipTick() / 4 }
+// DeliveryTime returns how long a member needs to receive what this node has sent, and to tell its program.
+func (c *Core) DeliveryTime() time.Duration {
+	const shortest = 10 * time.Millisecond
+	return max(c.gossipTick()/4, shortest) + min(c.rtt.Timeout(), c.p.ProbeTimeout)
+}
 
-// SpreadTime is DeliveryTime for all members. One without flags may run hashicorp/memberlist, which gossips on a ticker.
+// SpreadTime returns how long the members need to pass that on to all. One without flags may run hashicorp/memberlist,
+// which gossips on a ticker.
 func (c *Core) SpreadTime() time.Duration {
+	hops := c.DeliveryTime() + min(c.rtt.Average(), c.p.ProbeTimeout)
 	all := c.table.All()
 	sample := all[:min(len(all), swim.ManyMembers)]
 	if slices.ContainsFunc(sample, func(m *member) bool { return m != c.self && !m.Gone() && !m.Record().ReadsShort() }) {
-		return 2 * c.gossipTick()
+		return max(hops, 2*c.gossipTick())
 	}
-	return c.DeliveryTime()
+	return hops
 }

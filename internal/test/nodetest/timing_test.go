@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/memberlisttest"
 )
 
 // The package interop/timing compares the same moments with hashicorp/memberlist.
@@ -86,4 +87,62 @@ func TestLeaveDoesNotWaitLongForASilentMember(t *testing.T) {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 	})
+}
+
+// flooder sends each of its messages once, and counts those that it gets.
+type flooder struct {
+	memberlist.NopDelegate
+	left, got, gotAtLeave atomic.Int64
+}
+
+func (d *flooder) NotifyMsg([]byte)             { d.got.Add(1) }
+func (d *flooder) NotifyLeave(*memberlist.Node) { d.gotAtLeave.Store(d.got.Load()) }
+
+func (d *flooder) GetBroadcasts(int, int) (msgs [][]byte) {
+	for len(msgs) < 20 && d.left.Add(-1) >= 0 {
+		msgs = append(msgs, []byte("message"))
+	}
+	return msgs
+}
+
+func TestGracePeriodLosesNoMessageAndKeepsTheOrder(t *testing.T) {
+	for _, messages := range []int64{2, 100} {
+		synctest.Test(t, func(t *testing.T) {
+			var users [2]flooder
+			users[1].left.Store(messages)
+			a, b := Pair(t, func(i int, c *memberlist.Config) {
+				c.Delegate, c.Events, c.Wires, c.HandoffQueueDepth = &users[i], &users[i], 2, 64
+			})
+			b.GossipSoon()
+			time.Sleep(40 * time.Millisecond)
+			if b.Leave(0); a.NumMembers() != 1 || users[0].gotAtLeave.Load() != messages {
+				t.Errorf("%d members, and %d of %d messages before NotifyLeave", a.NumMembers(), users[0].gotAtLeave.Load(), messages)
+			}
+		})
+	}
+}
+
+func TestLeaveAndUpdateNodeAllowForLatency(t *testing.T) {
+	for _, tc := range []struct{ latency, gossip time.Duration }{
+		{60 * time.Millisecond, 200 * time.Millisecond}, {5 * time.Millisecond, 10 * time.Millisecond}, {time.Millisecond, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			network := memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: tc.latency}})
+			t.Cleanup(network.Close)
+			var users [4]UserDelegate
+			nodes := Group(t, new(memberlist.MockNetwork), len(users), func(i int, c *memberlist.Config) {
+				c.Transport, c.Delegate, c.Wires, c.GossipInterval = network.Transport(c.Name), &users[i], 2, tc.gossip
+			})
+			time.Sleep(2 * time.Minute)
+			users[0].SetMeta("new")
+			nodes[0].UpdateNode(0)
+			if i := slices.IndexFunc(nodes, func(m *memberlist.Memberlist) bool { return string(Find(m, "a").Meta) != "new" }); i >= 0 {
+				t.Errorf("%+v: %v lacks the metadata", tc, nodes[i])
+			}
+			nodes[0].Leave(0)
+			if i := slices.IndexFunc(nodes, func(m *memberlist.Memberlist) bool { return Find(m, "a") != nil }); i >= 0 {
+				t.Errorf("%+v: %v lists the node", tc, nodes[i])
+			}
+		})
+	}
 }
