@@ -3,7 +3,7 @@ module github.com/swimguard/memberlist/dropin/serf
 go 1.25.0
 
 require (
-	github.com/hashicorp/go-msgpack/v2 v2.0.0
+	github.com/hashicorp/go-msgpack/v2 v2.1.1
 	github.com/hashicorp/logutils v1.0.0
 	github.com/swimguard/memberlist v0.0.0-20261228200923-b3bad0e1fa4d
 )
@@ -11,11 +11,11 @@ require (
 require (
 	github.com/armon/go-metrics v0.3.6 // indirect
 	github.com/hashicorp/go-immutable-radix v1.0.0 // indirect
-	github.com/hashicorp/go-metrics v0.5.1 // indirect
+	github.com/hashicorp/go-metrics v0.5.2 // indirect
 	github.com/hashicorp/go-sockaddr v1.0.0 // indirect
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
 	golang.org/x/crypto v0.0.0-20210220033148-5ea612d1eb83 // indirect
-	golang.org/x/sys v0.0.0-20200122134326-e047566fdf82 // indirect
+	golang.org/x/sys v0.13.0 // indirect
 )
 
 replace github.com/swimguard/memberlist => ../../
