@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/quic-go/quic-go v0.67.0
-	github.com/swimguard/memberlist v0.0.0-20261228200923-b3bad0e1fa4d
+	github.com/swimguard/memberlist v0.0.0-20261228202033-145bdf9cd7d8
 )
 
 require (

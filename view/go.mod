@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	github.com/gofrs/flock v0.13.0
 	github.com/hashicorp/go-metrics v0.6.0
-	github.com/swimguard/memberlist v0.0.0-20261228200923-b3bad0e1fa4d
+	github.com/swimguard/memberlist v0.0.0-20261228202033-145bdf9cd7d8
 	go.etcd.io/raft/v3 v3.7.0
 	google.golang.org/protobuf v1.36.12
 )

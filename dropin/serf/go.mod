@@ -5,7 +5,7 @@ go 1.25.0
 require (
 	github.com/hashicorp/go-msgpack/v2 v2.1.1
 	github.com/hashicorp/logutils v1.0.0
-	github.com/swimguard/memberlist v0.0.0-20261228200923-b3bad0e1fa4d
+	github.com/swimguard/memberlist v0.0.0-20261228202033-145bdf9cd7d8
 )
 
 require (
