@@ -223,7 +223,7 @@ func writingMeta(beforeJoin bool) func(*world) {
 		}
 		w.must(m.join(peers[0]))
 		if !beforeJoin {
-			time.Sleep(rand.N(100 * time.Millisecond))
+			time.Sleep(rand.N(500 * time.Millisecond))
 			m.LocalNode().Meta = []byte("written")
 		}
 		time.Sleep(600 * time.Millisecond)

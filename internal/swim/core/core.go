@@ -203,6 +203,7 @@ func (c *Core) Start(now time.Time, self *swim.Node) {
 func (c *Core) Expire(now time.Time) {
 	c.checkPause(now)
 	c.AnnounceFlag(now, swim.FlagSeal2, c.p.Seal2)
+	c.AnnounceWrittenMeta(now)
 	c.endLoadIfOver(now)
 	for it := c.timers.Pop(now); it != nil; it = c.timers.Pop(now) {
 		switch what := it.Value.(type) {

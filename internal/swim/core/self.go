@@ -126,9 +126,10 @@ func (c *Core) UpdateMeta(now time.Time, meta []byte) swim.Ticket {
 }
 
 // AnnounceWrittenMeta announces metadata that the program has assigned to the record of this node. The API
-// forbids that, but with hashicorp/memberlist it works shortly after Join.
+// forbids that, but with hashicorp/memberlist it works shortly after Join. A lone node does not look, so that an
+// assignment before Join is no data race.
 func (c *Core) AnnounceWrittenMeta(now time.Time) {
-	if c.self != nil && !c.leaving && !slices.Equal(c.own.meta, c.self.Record().Meta) {
+	if c.self != nil && !c.leaving && !c.Alone() && !slices.Equal(c.own.meta, c.self.Record().Meta) {
 		c.renew(0)
 		c.announce(now)
 	}
