@@ -13,8 +13,9 @@ import (
 //
 // All methods may be called from any goroutine, also from receive.
 type Channel struct {
-	part   *channel.Channel
-	config *Config
+	part      *channel.Channel
+	config    *Config
+	mutualTLS bool
 }
 
 // OpenChannel opens the channel of this node, before or after Join, and announces it by gossip. It does not
@@ -36,7 +37,7 @@ func (m *Memberlist) OpenChannel(receive func(msg []byte)) (*Channel, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Channel{part, m.config}, nil
+	return &Channel{part, m.config, m.channel.MutualTLS}, nil
 }
 
 // Send sends a copy of msg to the member named to.Name, at the address that this node knows; no other field of to is
@@ -58,11 +59,11 @@ func (c *Channel) Send(to *Node, msg []byte) error {
 // say that the member is alive, and no event tells of a change. It takes constant time, and is false after Close.
 func (c *Channel) Reaches(name string) bool { return c.part.Reaches(name) }
 
-// Encrypted reports whether this node has a key and refuses plaintext. Otherwise anybody who reaches its port can
-// send to the channel.
+// Encrypted reports whether this node has a key and refuses plaintext, or a transport with mutual TLS. Otherwise
+// anybody who reaches its port can send to the channel.
 func (c *Channel) Encrypted() bool {
 	in := c.config.incoming()
-	return in.Verify || in.Policy == seal.Required
+	return c.mutualTLS || in.Verify || in.Policy == seal.Required
 }
 
 // Close withdraws the announcement, drops the messages that wait, and always returns nil. No call of receive starts

@@ -91,7 +91,9 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 	self.setVersions(conf.BuildVsnArray())
 	m := &Memberlist{config: conf, name: conf.Name, transport: transport, keySource: keys, life: p.life}
 	m.connect(p, (*swim.Node)(self), log, metrics)
-	if t, ok := transport.(attachable); !ok || !t.Attach(m.name, log, metrics) {
+	if t, ok := transport.(attachable); ok && t.Attach(m.name, log, metrics) {
+		m.channel.MutualTLS = true
+	} else {
 		m.warnIfPublic(self)
 	}
 	m.warnIfToleranceIsCut()

@@ -35,6 +35,8 @@ var errSlowReceiver = errors.New("too many messages wait for the program")
 
 // Slot holds the open channel of a node. Its exported fields must be set before the node starts.
 type Slot struct {
+	MutualTLS bool // the transport admits only peers with a certificate
+
 	Sender  *packet.Sender
 	Streams *stream.Streams
 	Driver  *driver.Driver
