@@ -59,7 +59,7 @@ func (c *client) showView() error {
 func (c *client) printView(s viewstatus.Status) {
 	view, lease, voters := "none yet", "none: "+s.NoLease, "none known"
 	if s.Number > 0 {
-		view = fmt.Sprintf("%d of epoch %d, %s, leader %s", s.Number, s.Epoch, display.Count(s.Members, "member"), human.Name(s.Leader))
+		view = fmt.Sprintf("%d of epoch %d, %s, %s", s.Number, s.Epoch, display.Count(s.Members, "member"), leaderText(s.Leader))
 	} else if s.Epoch > 0 {
 		view += fmt.Sprintf(" in epoch %d", s.Epoch)
 	}
@@ -70,6 +70,9 @@ func (c *client) printView(s viewstatus.Status) {
 		voters = reached + " in reach, which is no majority"
 	} else if len(s.Voters) > 0 {
 		voters = fmt.Sprintf("%s in reach, %d more may fail", reached, s.Spare)
+	}
+	if s.Standby {
+		s.Role += ", on standby"
 	}
 	rows := [][]string{{"member", fmt.Sprintf("%s (%s)", human.Name(s.Name), s.Role)}, {"view", view}, {"lease", lease}, {"voters", voters}}
 	for _, v := range s.Voters {
@@ -89,6 +92,24 @@ func (c *client) printView(s viewstatus.Status) {
 	if s.StoreError != "" {
 		c.say("warning: this member cannot write its state, and does not vote: %s", s.StoreError)
 	}
+	if s.RosterError != "" {
+		c.say("warning: the group cannot recover from a lost quorum: %s", s.RosterError)
+	}
+	if s.Idle > 0 {
+		c.say("warning: no member runs the jobs of %s, because Own or Lead has returned here: %q", display.Count(s.Idle, "key"), s.IdleKeys)
+	}
+	if s.Overdue > 0 {
+		c.say("warning: %s outlasted Drain, and may run twice: %q", display.Count(s.Overdue, "cancelled job"), s.OverdueKeys)
+	} else if s.Draining > 0 {
+		c.say("draining: %s", display.Count(s.Draining, "cancelled job"))
+	}
+}
+
+func leaderText(name string) string {
+	if name == "" {
+		return "no leader"
+	}
+	return "leader " + human.Name(name)
 }
 
 func (c *client) printChanges(s viewstatus.Status) {
@@ -97,7 +118,7 @@ func (c *client) printChanges(s viewstatus.Status) {
 		if change.Epoch != s.Epoch {
 			text += " of an earlier epoch"
 		}
-		text += ", leader " + human.Name(change.Leader)
+		text += ", " + leaderText(change.Leader)
 		add := func(reason string, names []string) {
 			if len(names) > 0 {
 				text += "; " + human.Names(names) + " " + reason
@@ -106,6 +127,8 @@ func (c *client) printChanges(s viewstatus.Status) {
 		add("failed", change.Failed)
 		add("left", change.Left)
 		add("joined", change.Joined)
+		add("on standby", change.Standby)
+		add("active", change.Active)
 		c.say("%s  %s", change.Time.Format(time.DateTime), text)
 	}
 }
@@ -128,7 +151,9 @@ func (c *client) showOwner(key string) error {
 	if !c.printedJSON(o) && len(o.Owners) > 0 {
 		c.say("%s", human.Name(o.Owners[0]))
 	}
-	if len(o.Owners) == 0 {
+	if len(o.Owners) == 0 && o.NoLease == "" {
+		return exitError{exitNo, "no member owns keys, because all are on standby"}
+	} else if len(o.Owners) == 0 {
 		return exitError{exitNo, "this member has no view: " + o.NoLease}
 	} else if o.NoLease != "" {
 		return exitError{exitNo, "the owner may have changed, because this member has no lease: " + o.NoLease}

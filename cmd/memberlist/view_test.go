@@ -109,9 +109,10 @@ func TestViewPrintsNamesAsText(t *testing.T) {
 		g.owners["k"], g.refusal = []string{odd}, errors.New(odd)
 		g.now = viewstatus.Status{
 			Name: odd, Number: 1, Leader: odd, NoLease: odd, Exposed: "no Dir" + odd, StoreError: "disk full" + odd,
+			RosterError: "denied" + odd, Standby: true, Idle: 2, IdleKeys: []string{odd}, Overdue: 1, OverdueKeys: []string{odd},
 			Voters: []viewstatus.Voter{{Name: odd, Zone: odd}}, Changes: []viewstatus.Change{{Leader: odd, Left: []string{odd}}},
 		}
-		out := c.check("view", exitNo, "are possible: no Dir", "does not vote: disk full") + c.check("view owner k", exitNo) + c.check("view found -yes", exitNo)
+		out := c.check("view", exitNo, "are possible: no Dir", "does not vote: disk full", "lost quorum: denied", "on standby", "jobs of 2 keys", "1 cancelled job outlasted") + c.check("view owner k", exitNo) + c.check("view found -yes", exitNo)
 		if strings.Contains(out, "\x1b") || strings.Contains(out, "\nforged") {
 			t.Errorf("printed %q", out)
 		}

@@ -5,6 +5,9 @@ package viewstatus
 
 import "time"
 
+// MaxListed bounds the lists of keys and of awaited members in a Status.
+const MaxListed = 16
+
 // Status is what one member knows about its group at one moment. A liveness probe must not use
 // it, because other members and the network change every field.
 type Status struct {
@@ -17,6 +20,26 @@ type Status struct {
 	Number  uint64 `json:"number"`
 	Members int    `json:"members"`
 	Leader  string `json:"leader"`
+	Offset  uint64 `json:"offset,omitempty"` // the view's token is Epoch + Number + Offset
+
+	// Standby says that this member has asked to own no key and not to lead.
+	Standby bool `json:"standby,omitempty"`
+
+	// Draining counts this member's jobs that are cancelled and have not returned. Overdue counts those of them
+	// that have outlasted Config.Drain, and OverdueKeys names the first.
+	Draining    int      `json:"draining,omitempty"`
+	Overdue     int      `json:"overdue,omitempty"`
+	OverdueKeys []string `json:"overdue_keys,omitempty"`
+
+	// Idle counts the keys that this member holds although their Own or Lead has returned, so that no member runs
+	// their jobs. IdleKeys names the first. The empty key is the leadership.
+	Idle     int      `json:"idle,omitempty"`
+	IdleKeys []string `json:"idle_keys,omitempty"`
+
+	// WaitsFor names the first members for which a bootstrap by Config.Roster waits; NoLease says why. RosterError is why
+	// the last answer of the roster was of no use. A group with a quorum works in spite of that.
+	WaitsFor    []string `json:"waits_for,omitempty"`
+	RosterError string   `json:"roster_error,omitempty"`
 
 	Lease     time.Duration `json:"lease_ns"`           // the length of a lease in this group
 	LeaseLeft time.Duration `json:"lease_left_ns"`      // 0 without a lease
@@ -60,11 +83,13 @@ type Voter struct {
 
 // Change is a view, and why it came. The lists are empty if this member has not seen the view before it.
 type Change struct {
-	Time   time.Time `json:"time"` // when this member learned of it
-	Epoch  uint64    `json:"epoch"`
-	Number uint64    `json:"number"`
-	Leader string    `json:"leader"`
-	Joined []string  `json:"joined,omitempty"`
-	Left   []string  `json:"left,omitempty"`
-	Failed []string  `json:"failed,omitempty"`
+	Time    time.Time `json:"time"` // when this member learned of it
+	Epoch   uint64    `json:"epoch"`
+	Number  uint64    `json:"number"`
+	Leader  string    `json:"leader"`
+	Joined  []string  `json:"joined,omitempty"`
+	Left    []string  `json:"left,omitempty"`
+	Failed  []string  `json:"failed,omitempty"`
+	Standby []string  `json:"standby,omitempty"` // have gone on standby, or have joined so
+	Active  []string  `json:"active,omitempty"`  // have ended their standby
 }

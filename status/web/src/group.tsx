@@ -2,12 +2,13 @@
 import { count, plain, sentence } from './words.js';
 
 type Voter = { name: string; in_reach: boolean; coordinator?: boolean };
-type Change = { time: string; epoch: number; number: number; leader: string; joined?: string[]; left?: string[]; failed?: string[] };
+type Change = { time: string; epoch: number; number: number; leader: string; joined?: string[]; left?: string[]; failed?: string[]; standby?: string[]; active?: string[] };
 
 // Status is viewstatus.Status.
 export type Status = {
   epoch: number; number: number; leader: string; voters?: Voter[]; spare: number; changes?: Change[];
-  no_lease?: string; exposed?: string; store_error?: string;
+  no_lease?: string; exposed?: string; store_error?: string; roster_error?: string;
+  standby?: boolean; idle?: number; idle_keys?: string[]; overdue?: number; overdue_keys?: string[];
 };
 
 const NAMED = 5; // members for each reason of a change
@@ -17,23 +18,34 @@ function Warning({ tone, title, why }: { tone: string; title: string; why?: stri
   return why ? <p class={`banner ${tone}`}><b role="alert">{title}</b> {sentence(why.replace(/(?<=.)\.$/, ''))}</p> : null;
 }
 
+// keyList names the first of that many keys. It is empty without any.
+function keyList(total = 0, keys: string[] = []) {
+  return total ? `${count(total, 'key')}: ${keys.map((key) => (key ? `"${key}"` : 'the leadership')).join(', ')}` : '';
+}
+
+const leaderText = (name: string) => (name ? `leader ${name}` : 'no leader');
+
 export function Group({ group }: { group: Status }) {
   const { number, leader, voters = [], spare } = group;
   const missing = voters.filter((v) => !v.in_reach).map((v) => plain(v.name));
   return (
     <section class="card agreed" aria-label="Agreed view">
       <p>
-        <b class={`state ${group.no_lease ? 'bad' : missing.length ? 'warn' : 'good'}`}>
-          {number ? `View ${number}, leader ${plain(leader)}` : 'No view yet'}
+        <b class={`state ${group.no_lease ? 'bad' : missing.length || !leader ? 'warn' : 'good'}`}>
+          {number ? `View ${number}, ${leaderText(plain(leader))}` : 'No view yet'}
           {voters.length > 0 && `, ${voters.length - missing.length} of ${count(voters.length, 'voter')}`}.
         </b>{' '}
         <span class="quiet">
+          {group.standby && 'This member is on standby. '}
           {missing.length > 0 && `Out of reach: ${missing.join(', ')}. `}
           {voters.length > 0 && (spare < 0 ? 'The rest is no majority.' : `${spare || 'No'} more may fail.`)}
         </span>
       </p>
       <Warning tone="bad" title="This member has no lease." why={group.no_lease} />
       <Warning tone="bad" title="This member cannot write its state, and does not vote." why={group.store_error} />
+      <Warning tone="bad" title="No member runs these jobs, because Own or Lead has returned here." why={keyList(group.idle, group.idle_keys)} />
+      <Warning tone="warn" title="Cancelled jobs have outlasted Drain, and may run twice." why={keyList(group.overdue, group.overdue_keys)} />
+      <Warning tone="warn" title="The group cannot recover from a lost quorum." why={group.roster_error} />
       <Warning tone="warn" title="Two leaders are possible." why={group.exposed} />
     </section>
   );
@@ -46,11 +58,11 @@ export function marksOf(group: Status | undefined, name: string) {
 }
 
 function describe(change: Change, epoch: number) {
-  const reasons = (['failed', 'left', 'joined'] as const).map((reason) => {
+  const reasons = (['failed', 'left', 'joined', 'standby', 'active'] as const).map((reason) => {
     const names = change[reason];
     return names ? `; ${names.slice(0, NAMED).join(', ')}${names.length > NAMED ? ` and ${names.length - NAMED} more` : ''} ${reason}` : '';
   });
-  return `${change.number}${change.epoch === epoch ? '' : ' of an earlier epoch'}, leader ${change.leader}${reasons.join('')}`;
+  return `${change.number}${change.epoch === epoch ? '' : ' of an earlier epoch'}, ${leaderText(change.leader)}${reasons.join('')}`;
 }
 
 // withChanges returns the events and the group's last views, the newest first.

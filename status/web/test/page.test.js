@@ -304,6 +304,8 @@ suite('a group with views', () => fixture(5, 0), () => {
     await see(page, '.agreed', '1 of 3 voters. Out of reach: m1, m2. The rest is no majority.');
     await see(page, '.banner.bad', 'no lease. No answer from <img src=x onerror=alert(1)>&#\\u202e.');
     await see(page, '.banner.bad', 'No space left');
+    await see(page, '.banner.bad', '2 keys: the leadership, "<img src=x');
+    await see(page, '.banner.warn', 'lost quorum. The roster is empty');
     await see(page, '.banner.warn', 'Two leaders are possible. Expect');
     await see(page, '.members .name', 'm3 last leader');
     await page.waitForFunction(() => document.title.startsWith('✖ no lease'));
