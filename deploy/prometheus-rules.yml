@@ -51,6 +51,37 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no lease, so it cannot lead or hold a key. Run: memberlist view -agent URL"
 
+      - alert: MemberlistViewIdleKeys
+        expr: memberlist_view_idle_keys > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} holds keys whose jobs no member runs. Run: memberlist view -agent URL"
+
+      - alert: MemberlistViewNoLeader
+        expr: max by (job) (memberlist_view_leader) == 0 and max by (job) (memberlist_view_lease_left) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.job }} has a quorum but no leader. Are all members on standby?"
+
+      - alert: MemberlistViewOverdueJob
+        expr: memberlist_view_overdue_jobs > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "A cancelled job on {{ $labels.instance }} has outlasted Drain, and may run twice. Run: memberlist view -agent URL"
+
+      - alert: MemberlistViewRosterFailing
+        expr: memberlist_view_roster_failing > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its roster, so the group may not recover from a lost quorum. Run: memberlist view -agent URL"
+
       # The maximum, because a member that is cut off reaches no voter.
       - alert: MemberlistViewNoSpareVoter
         # Only the voter itself knows that it cannot write. A member without a lease may just be cut off.

@@ -2,6 +2,7 @@ package view
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"time"
@@ -12,8 +13,17 @@ import (
 	"github.com/swimguard/memberlist/view/internal/state"
 )
 
-// Config has the settings of a member. Only Expect is needed.
+// Config has the settings of a member. It needs Roster or Expect.
 type Config struct {
+	// Roster returns the name of every process that may be running as a member, as the orchestrator knows them: also
+	// those that are starting, terminating or unreachable, and those that may return with their Dir. The group then
+	// bootstraps by itself, also after a lost quorum, when each name has answered and none has a lease.
+	//
+	// A name too many only delays that. A name too few can give two leaders, so the answer must come from a consistent
+	// read: not from DNS, a cache or Memberlist.Members. Package kubernetes has a Roster. The calls come one
+	// at a time, and ctx ends after 10 s. A member with a Roster does not use Expect.
+	Roster func(ctx context.Context) ([]string, error)
+
 	// Expect is how many members must meet to found the group. Set it to the number of replicas. With a lower
 	// value, that many new members found a second group if they start while they cannot reach the first: see
 	// Status.Exposed. With 0 this member joins a group, and only [Group.Found] begins one.
@@ -31,6 +41,15 @@ type Config struct {
 	// The group takes a new Lease or Voters when all members have the same.
 	Lease time.Duration
 
+	// Drain is how long a cancelled function of Lead or Own may take to return: 30 s by default. In a planned handover
+	// its member keeps its lease and its other keys meanwhile, and the next holder waits. After that time the member
+	// logs an error, drains its other jobs and is expelled, so the late job may run twice.
+	Drain time.Duration
+
+	// Standby makes this member follow the views and perhaps vote, but own no key and not lead, until
+	// [Group.SetStandby] ends that. It is for gateways, and for a process that warms up.
+	Standby bool
+
 	// Voters is the largest size of the committee: 1, 3, 5 (the default) or 7.
 	Voters int
 
@@ -41,6 +60,9 @@ type Config struct {
 	MetricLabels []metrics.Label
 }
 
+// forever keeps sums of durations from overflowing.
+const forever = 10 * 365 * 24 * time.Hour
+
 func (c *Config) forCore(name string) (conf core.Config, err error) {
 	s := state.Settings{Lease: cmp.Or(c.Lease, 3*time.Second).Truncate(time.Millisecond), Voters: cmp.Or(c.Voters, 5)}
 	switch {
@@ -48,6 +70,8 @@ func (c *Config) forCore(name string) (conf core.Config, err error) {
 		err = fmt.Errorf("view: Expect is %d, and must be from 0 to %d", c.Expect, state.MaxMembers)
 	case s.Lease < state.MinLease || s.Lease > state.MaxLease:
 		err = fmt.Errorf("view: Lease is %v, and must be from %v to %v", c.Lease, state.MinLease, state.MaxLease)
+	case c.Drain < 0 || 0 < c.Drain && c.Drain < time.Millisecond:
+		err = fmt.Errorf("view: Drain is %v, and must be 1ms or more, or 0 for the default", c.Drain)
 	case s.Voters%2 != 1 || s.Voters > state.MaxVoters:
 		err = fmt.Errorf("view: Voters is %d, and must be 1, 3, 5 or 7", c.Voters)
 	case len(c.Zone) > state.MaxName:
@@ -55,5 +79,6 @@ func (c *Config) forCore(name string) (conf core.Config, err error) {
 	case name == "" || len(name) > state.MaxName:
 		err = fmt.Errorf("view: the member's name has %d bytes, and must have 1 to %d", len(name), state.MaxName)
 	}
-	return core.Config{Name: name, Zone: c.Zone, Expect: c.Expect, Settings: s, Durable: c.Dir != ""}, err
+	return core.Config{Name: name, Zone: c.Zone, Expect: c.Expect, Settings: s, Durable: c.Dir != "",
+		Roster: c.Roster != nil, Standby: c.Standby, Drain: min(cmp.Or(c.Drain, 30*time.Second), forever)}, err
 }

@@ -1,7 +1,7 @@
 // Package view gives the members of a [memberlist.Memberlist] one list that all agree on, one leader, and one owner
 // for each key. It needs no server, and stores no data of the program.
 //
-//	group, err := view.Start(list, view.Config{Expect: 3}) // the number of replicas
+//	group, err := view.Start(list, view.Config{Roster: roster}) // see package kubernetes
 //	if err != nil {
 //		return err
 //	}
@@ -15,7 +15,7 @@
 // key moves when its owner has let go of it, or when that owner's lease has ended. So a key never has two holders,
 // and has none for about one lease after a failure, or while the voters have no majority.
 //
-// That holds within one group. Read [Config.Expect] for how a second one could begin. A process can also stop
+// That holds within one group. Read [Config.Roster] and [Config.Expect] for how a second one could begin. A process can also stop
 // between a check and its action, so pass the token to the store, and let the store refuse lower ones.
 //
 // docs/view.md has the guarantees, and what operators must know.

@@ -2,6 +2,7 @@ package view
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,7 +22,7 @@ type driver struct {
 	rights atomic.Pointer[core.Rights]
 	view   atomic.Pointer[View]
 
-	toSend, toReport, toFindPeers signal
+	toSend, toReport, toFindPeers, toReadRoster signal
 
 	mu       sync.Mutex
 	core     *core.Core
@@ -42,7 +43,7 @@ func (s signal) raise() {
 
 func newDriver() *driver {
 	d := &driver{start: time.Now(), timer: time.NewTimer(0), jobs: map[string]*job{}, changed: make(chan struct{})}
-	d.toSend, d.toReport, d.toFindPeers = make(signal, 1), make(signal, 1), make(signal, 1)
+	d.toSend, d.toReport, d.toFindPeers, d.toReadRoster = make(signal, 1), make(signal, 1), make(signal, 1), make(signal, 1)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	return d
 }
@@ -57,14 +58,16 @@ func (d *driver) now() core.Time {
 // step calls f under the lock, and runs the core. After stop it does nothing.
 func (d *driver) step(f func(*core.Core)) {
 	d.mu.Lock()
-	var lost []*job
+	var lost, handedOver []*job
 	if d.ctx.Err() == nil {
 		now := d.now()
 		d.core.Advance(now)
 		f(d.core)
 		d.timer.Reset(d.core.Run() - now.Mono)
 		for _, key := range d.core.Revoked() {
-			if j := d.jobs[key]; j != nil {
+			if j := d.jobs[key]; j != nil && d.core.Planned(key) {
+				handedOver = append(handedOver, j)
+			} else if j != nil {
 				lost = append(lost, j)
 			}
 		}
@@ -73,6 +76,9 @@ func (d *driver) step(f func(*core.Core)) {
 	d.mu.Unlock()
 	for _, j := range lost {
 		j.cancel(ErrLost)
+	}
+	for _, j := range handedOver {
+		j.cancel(ErrHandover)
 	}
 }
 
@@ -92,6 +98,9 @@ func (d *driver) publishLocked() {
 	}
 	if notes {
 		d.toReport.raise()
+	}
+	if d.core.TakeRosterRequest() {
+		d.toReadRoster.raise()
 	}
 	if d.core.NeedsPeers() {
 		d.toFindPeers.raise()
@@ -129,6 +138,18 @@ func (d *driver) sleep(s signal, timer <-chan time.Time) bool {
 func (d *driver) timerLoop() {
 	for d.sleep(nil, d.timer.C) {
 		d.step(func(*core.Core) {})
+	}
+}
+
+// rosterLoop ends after stop. Shutdown does not wait for it, because the program's function may ignore its context.
+func (d *driver) rosterLoop(read func(context.Context) ([]string, error)) {
+	for d.sleep(d.toReadRoster, nil) {
+		ctx, cancel := context.WithTimeout(d.ctx, core.RosterTimeout)
+		names, err := read(ctx)
+		if cancel(); err != nil {
+			err = errors.New(err.Error()) // no code of the program runs under the lock
+		}
+		d.step(func(c *core.Core) { c.SetRoster(names, err) })
 	}
 }
 

@@ -113,6 +113,9 @@ func (c *cluster) boot(n int) {
 	for i := range n {
 		c.start(fmt.Sprint("m", i))
 	}
+	if len(c.members) == 1 {
+		time.Sleep(lease) // a lone member waits for a join
+	}
 	c.within(4500*ms, "the first leader", c.whole)
 }
 

@@ -7,6 +7,7 @@ require (
 	github.com/hashicorp/go-metrics v0.6.0
 	github.com/swimguard/memberlist v0.0.0-20261228202033-145bdf9cd7d8
 	go.etcd.io/raft/v3 v3.7.0
+	golang.org/x/sys v0.46.0
 	google.golang.org/protobuf v1.36.12
 )
 
@@ -15,7 +16,6 @@ require (
 	github.com/hashicorp/go-sockaddr v1.0.7 // indirect
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
 	golang.org/x/crypto v0.53.0 // indirect
-	golang.org/x/sys v0.46.0 // indirect
 )
 
 replace github.com/swimguard/memberlist => ../

@@ -12,13 +12,18 @@ import (
 	"github.com/swimguard/memberlist/status/viewstatus"
 	"github.com/swimguard/memberlist/view/internal/core"
 	"github.com/swimguard/memberlist/view/internal/disk"
+	"github.com/swimguard/memberlist/view/internal/state"
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
 // Methods that wait return these errors, the cause of their context, and memberlist's ErrLeft and ErrShutdown.
 var (
-	// ErrLost is the cause of the context of a function of Lead or Own, when this member loses the right.
+	// ErrLost is the cause of the context of a function of Lead or Own, when this member loses its lease. Another member
+	// may start the job a tenth of a lease later.
 	ErrLost = errors.New("view: this member no longer holds the key")
+	// ErrHandover is that cause in a planned handover. The next holder waits, for Config.Drain at least, unless this
+	// member loses its lease meanwhile. ErrHandover matches ErrLost.
+	ErrHandover = fmt.Errorf("%w: planned handover", ErrLost)
 	// ErrRunning is why Found refuses. Nothing has changed.
 	ErrRunning = errors.New("view: the group may be running")
 )
@@ -39,7 +44,7 @@ type Group struct {
 // not wait, and may come before or after list.Join. With package serf, pass s.Memberlist().
 //
 // Start fails for a wrong setting, for a Dir that is locked, damaged or not writable, and if list has a group already.
-// It logs a warning if the cluster has no key, and whenever Status.Exposed begins to hold.
+// It logs a warning if the cluster has no key, and if Status.Exposed holds for longer than a rollout takes.
 func Start(list *memberlist.Memberlist, conf Config) (*Group, error) {
 	if list == nil || list.LocalNode() == nil {
 		return nil, errors.New("view: Start needs a Memberlist from memberlist.Create")
@@ -64,7 +69,10 @@ func Start(list *memberlist.Memberlist, conf Config) (*Group, error) {
 		return nil, errors.Join(fmt.Errorf("view: %w", err), g.shutdown())
 	}
 	g.link.findPeers()
-	g.reporter.started(conf.Expect, g.link.channel.Encrypted())
+	g.reporter.started(&conf, g.link.channel.Encrypted())
+	if conf.Roster != nil {
+		go g.driver.rosterLoop(conf.Roster)
+	}
 	for _, loop := range []func(){g.driver.timerLoop, g.link.sendLoop, g.link.eventLoop, g.link.peerLoop, g.reporter.loop} {
 		g.loops.Go(loop)
 	}
@@ -97,10 +105,50 @@ func (g *Group) Status() Status { return g.reporter.status() }
 // Leave hands over this member's keys, leadership and seat, so that nobody waits for its lease. It ends the functions
 // of Lead and Own and waits for them, so they must not call it. Call it before the Leave of memberlist, and then call Shutdown.
 //
-// After three leases it gives up with an error that matches memberlist.ErrTimeout. This member holds nothing in that case too.
+// It waits Config.Drain for these functions and three leases for the voters. Then it gives up with an error that matches memberlist.ErrTimeout.
+// This member starts no job in that case either.
 func (g *Group) Leave(ctx context.Context) error {
-	g.driver.step((*core.Core).Leave)
-	return g.awaitBriefly(ctx, "the voters have not confirmed the leave", func(c *core.Core) bool { return c.Progress().Left })
+	var drain time.Duration
+	g.driver.step(func(c *core.Core) {
+		c.Leave()
+		drain = c.DrainLimit()
+	})
+	if drain > 0 {
+		if err := g.awaitBriefly(ctx, drain, "a function of Lead or Own has not returned", func(c *core.Core) bool { return c.Progress().Resigned }); err != nil {
+			return err
+		}
+	}
+	return g.awaitBriefly(ctx, 0, "the voters have not confirmed the leave", func(c *core.Core) bool { return c.Progress().Left })
+}
+
+// SetStandby(true) cancels this member's jobs with ErrHandover, and gives its keys and its leadership to other members.
+// Each key moves when its job has returned. SetStandby(false) makes the member an owner again. Calls of Lead and Own go
+// on waiting meanwhile. SetStandby does not wait: [View.Standby] shows the result.
+func (g *Group) SetStandby(standby bool) { g.driver.step(func(c *core.Core) { c.SetStandby(standby) }) }
+
+// maxAdvance leaves room for 2⁴⁰ views below state.MaxToken.
+const maxAdvance = state.MaxToken - 1<<40
+
+// Advance raises all later tokens above token. Call it with the highest token that your store has seen, if the store
+// refuses those of the group, as after a bootstrap on a clock that was fast. If token is above that of the view, all running
+// jobs of the group are handed over and start again with a new token. If it is below, nothing changes. A job may call Advance.
+//
+// After three leases Advance gives up with an error that matches memberlist.ErrTimeout, and this member goes on asking.
+func (g *Group) Advance(ctx context.Context, token uint64) error {
+	if token > maxAdvance {
+		return fmt.Errorf("view: the token %d is above %d, so later ones would not fit into 53 bits", token, uint64(maxAdvance))
+	}
+	var raised bool
+	g.driver.step(func(c *core.Core) { c.Raise(token) })
+	err := g.awaitBriefly(ctx, 0, "no view has a higher token; that needs a quorum, and a release with Advance on all members", func(c *core.Core) bool {
+		_, everywhere := c.Raised(token)
+		return everywhere
+	})
+	// The new view cancels the job that has called, and waits for other jobs if very many drain.
+	if g.driver.step(func(c *core.Core) { raised, _ = c.Raised(token) }); raised {
+		return nil
+	}
+	return err
 }
 
 // Found begins a new epoch with the members in reach, and returns when this member is in its view. Keys have holders
@@ -109,11 +157,11 @@ func (g *Group) Leave(ctx context.Context) error {
 // First make sure that the missing voters are down. If they are only cut off, or return with their Dir while
 // they are, there will be two leaders. So never call Found as a part of each start. Found
 // returns ErrRunning while a member in reach has a lease, or one that memberlist lists as alive does not answer.
-// It gives up like Leave; if a member went meanwhile, call it again. Once it has begun, the end of ctx does not stop it.
+// It gives up after three leases; if a member went meanwhile, call it again. Once it has begun, the end of ctx does not stop it.
 func (g *Group) Found(ctx context.Context) error {
 	var founding *core.Founding
 	var refusal error
-	err := g.awaitBriefly(ctx, "the new epoch has no view yet", func(c *core.Core) bool {
+	err := g.awaitBriefly(ctx, 0, "the new epoch has no view yet", func(c *core.Core) bool {
 		switch {
 		case c.Progress().Leaving:
 			refusal = memberlist.ErrLeft
@@ -133,13 +181,13 @@ func (g *Group) Found(ctx context.Context) error {
 	return errors.Join(err, refusal)
 }
 
-// awaitBriefly waits for three leases at most.
-func (g *Group) awaitBriefly(ctx context.Context, late string, done func(*core.Core) bool) error {
+// awaitBriefly waits for three leases and the extra time at most.
+func (g *Group) awaitBriefly(ctx context.Context, extra time.Duration, late string, done func(*core.Core) bool) error {
 	var lease time.Duration
 	if g.driver.step(func(c *core.Core) { lease = c.Lease() }); g.driver.ctx.Err() != nil {
 		return memberlist.ErrShutdown
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, 3*lease, fmt.Errorf("view: %s: %w", late, memberlist.ErrTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, 3*lease+extra, fmt.Errorf("view: %s: %w", late, memberlist.ErrTimeout))
 	defer cancel()
 	return g.driver.await(ctx, done)
 }

@@ -151,11 +151,14 @@ func TestIslandsThatMeetSaySo(t *testing.T) {
 		a := c.start("a")
 		c.forget(a)
 		b := c.start("b")
-		c.within(4500*ms, "a leader", c.whole)
+		c.within(lease+4500*ms, "a leader", c.whole)
 		_, err := b.list.Join([]string{a.transport.Addr()})
 		c.check(err)
 		time.Sleep(2 * lease)
-		if c.members = append(c.members, a); !c.whole() || !c.logged(`ERROR msg="view: two groups have met`) || !c.logged("Expect is 1, but 2 members run") {
+		if c.members = append(c.members, a); !c.whole() || !c.logged(`ERROR msg="view: two groups have met`) {
+			c.Error(c.log.String())
+		}
+		if time.Sleep(5 * time.Minute); !c.logged("Expect is 1, but 2 members run") {
 			c.Error(c.log.String())
 		}
 	})

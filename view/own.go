@@ -19,16 +19,17 @@ func (g *Group) Owns(key string) (token uint64, ok bool) {
 	return g.driver.rights.Load().Holds(key, g.driver.now())
 }
 
-// Lead is Own for the [Leadership]. The leader stays while it is in the view.
+// Lead is Own for the [Leadership]. The leader stays while it is in the view and not on standby.
 func (g *Group) Lead(ctx context.Context, f func(ctx context.Context, token uint64) error) error {
 	return g.Own(ctx, Leadership, f)
 }
 
-// Own calls f each time this member gains the key, with a token above those of all other members that have held it. Every member must
-// call it, because the view chooses the owner without asking. So call Leave when Own has returned.
+// Own calls f each time this member gains the key, with a token above those of all other members that have held it. Every member that is
+// not on standby must call it, because the view chooses the owner without asking. If Own returns and this member keeps
+// the key, no member runs the job: see Status.Idle. So call Own again, SetStandby or Leave.
 //
-// The context of f ends when a view takes the key away, or a tenth of a lease before the lease ends. f must then return
-// at once: the next holder waits for that, but only until the lease ends. A member whose f does not return is expelled.
+// The context of f ends with the cause [ErrHandover] when the key is to move. f then has Config.Drain to return, and the
+// next holder waits. It ends with [ErrLost] itself a tenth of a lease before the lease ends. f must then return at once.
 //
 // Own returns the error of f, unless the key was lost before: that error is only logged. If f returns nil early, the member keeps
 // the key. Own also returns when ctx ends, and after Leave and Shutdown. Calls for the same key take turns.
@@ -36,6 +37,8 @@ func (g *Group) Own(ctx context.Context, key string, f func(ctx context.Context,
 	if f == nil {
 		return errors.New("view: no function to run")
 	}
+	g.reporter.calls.begin(key)
+	defer g.reporter.calls.end(key)
 	for {
 		if err := g.ownOnce(ctx, key, f); err != nil {
 			return err

@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -17,7 +18,8 @@ import (
 const (
 	maxChanges     = 16 // in Status
 	maxLoggedNames = 10
-	repeatAfter    = time.Minute // of a line about a fault that lasts
+	repeatAfter    = time.Minute     // of a line about a fault that lasts
+	rolloutStep    = 5 * time.Minute // a surge above Expect that lasts longer without a new view is no rollout
 )
 
 // reporter turns the core's notes into log lines and metrics, on a goroutine of its own.
@@ -26,17 +28,31 @@ type reporter struct {
 	name    string
 	log     *slog.Logger
 	labels  []metrics.Label
+	calls   *calls
 	dropped atomic.Int64
 	changes []viewstatus.Change // the driver's lock guards it
 
-	logged   map[string]time.Time // by the constant text of the line
-	leasedAt time.Time
-	exposed  bool
+	logged                             map[string]time.Time // by the constant text of the line
+	noLease, idle, leaderless, exposed condition
+	number                             uint64 // of the last view
+	warnedExposed, overdue             bool
+}
+
+// condition is a state that is worth a line in the log only if it lasts.
+type condition struct{ since time.Time }
+
+func (c *condition) lasts(holds bool, d time.Duration) bool {
+	if !holds {
+		c.since = time.Time{}
+	} else if c.since.IsZero() {
+		c.since = time.Now()
+	}
+	return holds && time.Since(c.since) > d
 }
 
 func newReporter(d *driver, name string, conf *Config) *reporter {
 	return &reporter{driver: d, name: name, log: cmp.Or(conf.Slog, slog.Default()).With("member", name),
-		labels: slices.Clip(slices.Clone(conf.MetricLabels)), logged: map[string]time.Time{}, leasedAt: time.Now()}
+		labels: slices.Clip(slices.Clone(conf.MetricLabels)), logged: map[string]time.Time{}, calls: newCalls()}
 }
 
 func (r *reporter) status() Status {
@@ -45,15 +61,18 @@ func (r *reporter) status() Status {
 		s = c.Status()
 		s.Changes = slices.Clone(r.changes)
 	})
+	if idle := r.calls.idle(r.driver); len(idle) > 0 {
+		s.Idle, s.IdleKeys = len(idle), idle[:min(len(idle), viewstatus.MaxListed)]
+	}
 	return s
 }
 
-func (r *reporter) started(expect int, encrypted bool) {
+func (r *reporter) started(conf *Config, encrypted bool) {
 	if !encrypted {
 		r.log.Warn("view: the cluster accepts messages without a key, so anybody who reaches the port can make a second leader; set a key and SealRequired")
 	}
-	if expect > 0 {
-		r.log.Info("view: started; no second group can begin while no more than Expect members run", "expect", expect)
+	if conf.Expect > 0 && conf.Roster == nil {
+		r.log.Info("view: started; no second group can begin while no more than Expect members run", "expect", conf.Expect)
 	}
 	// An alert sees the first increase of a counter only if the counter existed before.
 	r.count("changes", 0, "joined", "left", "failed")
@@ -91,8 +110,8 @@ func (r *reporter) note(n core.Note) {
 	switch n.Kind {
 	case core.NewView:
 		args := []any{"number", n.Change.Number, "leader", n.Change.Leader}
-		for i, names := range [][]string{n.Change.Joined, n.Change.Left, n.Change.Failed} {
-			if reason := []string{"joined", "left", "failed"}[i]; len(names) > 0 {
+		for i, names := range [][]string{n.Change.Joined, n.Change.Left, n.Change.Failed, n.Change.Standby, n.Change.Active} {
+			if reason := []string{"joined", "left", "failed", "standby", "active"}[i]; len(names) > 0 {
 				r.count("changes", len(names), reason)
 				args = append(args, reason, names[:min(len(names), maxLoggedNames)])
 			}
@@ -126,29 +145,56 @@ func (r *reporter) note(n core.Note) {
 	case core.SlowWrite:
 		r.seldom(slog.LevelWarn, "view: a write took more than a tenth of a lease; raise Lease, or put Dir on a quicker disk", "took", n.Took)
 	case core.RaftFailed:
-		r.seldom(slog.LevelError, "view: a message contradicts this member's state, so it gives up its seat; was Dir copied or restored?", "error", n.Err)
+		text := "view: this voter has failed, and gives up its seat; please report this bug with the stack"
+		if n.Restored {
+			text = "view: a message contradicts this member's state, so it gives up its seat; was Dir copied or restored?"
+		}
+		r.seldom(slog.LevelError, text, "error", n.Err, "stack", n.Err.(*core.Panic).Stack)
+	case core.TooOld:
+		r.seldom(slog.LevelWarn, "view: a member of an earlier release cannot join, because the group has used Standby or Advance; upgrade it", "name", n.Name)
 	}
 }
 
 func (r *reporter) report(s Status) {
-	if s.Exposed != "" && !r.exposed {
-		r.seldom(slog.LevelWarn, "view: the settings allow a second leader", "why", s.Exposed)
+	if s.Number != r.number {
+		r.number, r.exposed = s.Number, condition{}
 	}
-	if r.exposed = s.Exposed != ""; s.LeaseLeft > 0 || s.Lease == 0 {
-		r.leasedAt = time.Now()
-	} else if time.Since(r.leasedAt) > 3*s.Lease {
+	if r.warnedExposed = r.warnedExposed && s.Exposed != ""; r.exposed.lasts(s.Exposed != "", rolloutStep) && !r.warnedExposed {
+		r.warnedExposed = true
+		r.log.Warn("view: the settings allow a second leader", "why", s.Exposed)
+	}
+	if r.noLease.lasts(s.LeaseLeft == 0 && s.Lease > 0, 3*s.Lease) {
 		r.seldom(slog.LevelWarn, "view: no lease", "why", s.NoLease)
+	}
+	if r.idle.lasts(s.Idle > 0, s.Lease) {
+		r.seldom(slog.LevelWarn, "view: keys are idle, because this member holds them and their Own or Lead has returned; call it again, SetStandby, Leave or Forget", "count", s.Idle, "keys", fmt.Sprintf("%q", s.IdleKeys))
+	}
+	if r.leaderless.lasts(s.LeaseLeft > 0 && s.Leader == "", repeatAfter) {
+		r.seldom(slog.LevelWarn, "view: all members are on standby, so no job runs")
+	}
+	if s.Overdue > 0 && !r.overdue {
+		r.log.Error("view: a cancelled job has outlasted Drain, and may run twice; raise Drain, or make the job return sooner", "keys", fmt.Sprintf("%q", s.OverdueKeys))
+	}
+	r.overdue = s.Overdue > 0 || r.overdue && s.Draining > 0
+	if s.RosterError != "" {
+		r.seldom(slog.LevelWarn, "view: the group cannot bootstrap or recover from a lost quorum", "why", s.RosterError)
 	}
 	r.gauges(s)
 }
 
 func (r *reporter) gauges(s Status) {
 	set := func(name string, value float32) { metrics.SetGaugeWithLabels(metricKey(name), value, r.labels) }
-	var leader float32
+	var leader, rosterFailing float32
+	if s.RosterError != "" {
+		rosterFailing = 1
+	}
 	if s.Leader == s.Name && s.LeaseLeft > 0 {
 		leader = 1
 	}
 	set("leader", leader)
+	set("roster_failing", rosterFailing)
+	set("idle_keys", float32(s.Idle))
+	set("overdue_jobs", float32(s.Overdue))
 	set("number", float32(s.Number))
 	set("members", float32(s.Members))
 	set("lease_left", float32(s.LeaseLeft.Milliseconds()))

@@ -14,26 +14,47 @@ import (
 type View struct {
 	Epoch, Number uint64
 	Members       []string // oldest first
-	Leader        string
+	Leader        string   // empty if all members are on standby
+	Standby       []string // those of Members that own nothing, sorted
+	Offset        uint64   // by how much [Group.Advance] has raised the tokens of this epoch
 }
 
 func newView(r *core.Rights) *View {
-	return &View{r.Epoch, r.State.Number, state.Names(r.State.Members), r.State.LeaderName()}
+	s := r.State
+	v := &View{Epoch: r.Epoch, Number: s.Number, Members: state.Names(s.Members), Leader: s.LeaderName(), Offset: s.Offset}
+	for _, m := range s.Members {
+		if m.Standby {
+			v.Standby = append(v.Standby, m.Name)
+		}
+	}
+	slices.Sort(v.Standby)
+	return v
+}
+
+// active returns the members that are not on standby. The caller must not modify the list.
+func (v *View) active() []string {
+	if len(v.Standby) == 0 {
+		return v.Members
+	}
+	return slices.DeleteFunc(slices.Clone(v.Members), func(name string) bool {
+		_, standby := slices.BinarySearch(v.Standby, name)
+		return standby
+	})
 }
 
 // Token returns the fencing token, which rises with each view and each epoch.
-func (v *View) Token() uint64 { return v.Epoch + v.Number }
+func (v *View) Token() uint64 { return v.Epoch + v.Number + v.Offset }
 
 // Owners returns up to n members: the owner of the key, and those that follow if it fails. It says where to send a
-// request. A member that joins or goes moves only its own keys. A nil View has no owners.
+// request. A member that joins or goes moves only its own keys. Members on standby are left out. A nil View has no owners.
 func (v *View) Owners(key string, n int) []string {
-	if v == nil || n <= 0 || len(v.Members) == 0 {
+	if v == nil || n <= 0 || len(v.Members) == len(v.Standby) {
 		return nil
 	}
 	if key != Leadership {
-		return state.Rank(v.Members, key, n)
+		return state.Rank(v.active(), key, n)
 	}
-	others := slices.DeleteFunc(slices.Clone(v.Members), func(name string) bool { return name == v.Leader })
+	others := slices.DeleteFunc(slices.Clone(v.active()), func(name string) bool { return name == v.Leader })
 	return append([]string{v.Leader}, others[:min(n-1, len(others))]...)
 }
 

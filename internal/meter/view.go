@@ -14,8 +14,14 @@ func init() {
 		"What is left of this member's lease. At 0 it neither leads nor holds a key.")
 	define(Gauge, "view.voters_spare", "voters",
 		"How many more voters may fail. Negative without a quorum.")
+	define(Gauge, "view.idle_keys", "keys",
+		"Keys that this member holds although their Own or Lead has returned. No member runs their jobs.")
+	define(Gauge, "view.overdue_jobs", "jobs",
+		"Cancelled jobs of this member that have outlasted Drain.")
+	define(Gauge, "view.roster_failing", "members",
+		"1 while the last answer of this member's Roster was of no use, and 0 otherwise.")
 	define(Counter, "view.changes", "members",
-		"Members that views have added or removed: joined, left or failed.", "reason")
+		"Members that views have changed: joined, left, failed, standby or active.", "reason")
 	define(Counter, "view.lapses", "leases",
 		"Leases of this member that ran out.")
 	define(Counter, "view.elections", "elections",

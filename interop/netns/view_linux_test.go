@@ -169,8 +169,8 @@ func (g *viewGroup) judge() {
 	if n.holds < n.additions/10 {
 		g.t.Error("Owns was hardly ever true while the jobs ran")
 	}
-	g.t.Logf("-view.seed %d: %d faults, %d processes, %d handovers, %d claims to hold a key, %d additions, %d late writes refused",
-		*viewSeed, len(g.notes)/2, g.starts, n.handovers, n.holds, n.additions, n.refusals)
+	g.t.Logf("-view.seed %d: %d faults, %d processes, %d handovers, %d after a slow job, %d claims to hold a key, %d additions, %d late writes refused",
+		*viewSeed, len(g.notes)/2, g.starts, n.handovers, n.drains, n.holds, n.additions, n.refusals)
 	if g.t.Failed() {
 		g.t.Log("the faults:\n" + strings.Join(g.notes, "\n"))
 	}

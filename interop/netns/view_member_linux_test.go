@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"time"
@@ -26,6 +27,9 @@ const (
 
 	// thinkTime lies between a read and its write. A job does nothing else, so nearly each fault falls between the two.
 	thinkTime = 50 * time.Millisecond
+
+	// longestBatch is how long a job goes on writing in a planned handover.
+	longestBatch = 3 * viewLease
 )
 
 var viewKeys = []string{view.Leadership, "red", "green", "blue"}
@@ -84,13 +88,25 @@ func (m viewMember) job(group *view.Group, key string) func(context.Context, uin
 		if newest, ok := group.Owns(key); !ok || newest != token {
 			until = 0 // this may be a later lease than the one that began the job
 		}
-		for ctx.Err() == nil {
+		work := func() {
 			store.add(key, token)
-			if next := leaseEnd(group); monotonic() < until && ctx.Err() == nil {
+			if next := leaseEnd(group); monotonic() < until {
 				until = next
 			}
 		}
-		time.Sleep(thinkTime)
+		for ctx.Err() == nil {
+			work()
+		}
+		if context.Cause(ctx) == view.ErrHandover {
+			for end := time.Now().Add(rand.N(longestBatch)); time.Now().Before(end); {
+				work()
+			}
+			if monotonic() < until {
+				store.send(viewOp{Kind: opDrained})
+			}
+		} else {
+			time.Sleep(thinkTime)
+		}
 		if idleSince = monotonic(); idleSince < until {
 			store.send(viewOp{Kind: opHolds, Key: key, Token: token, Call: idleSince, Return: idleSince})
 		}
@@ -117,7 +133,7 @@ func (m viewMember) statusLoop(group *view.Group) {
 	store := m.dial()
 	for range time.Tick(viewLease / 5) {
 		op := viewOp{Kind: opStatus, Call: monotonic()}
-		if s := group.Status(); s.Members < viewSize || s.Spare < viewSize/2 || s.LeaseLeft == 0 {
+		if s := group.Status(); s.Members < viewSize || s.Spare < viewSize/2 || s.LeaseLeft == 0 || s.Draining > 0 {
 			s.Changes = nil
 			op.View = fmt.Sprintf("%+v", s)
 		}

@@ -14,8 +14,9 @@ import (
 
 // Requests to the store that are no part of the history.
 const (
-	opReads  viewOpKind = "reads"  // raises the fence of Key to Token, and returns the counter
-	opStatus viewOpKind = "status" // View says what the group lacks; it is empty if the group is whole
+	opReads   viewOpKind = "reads"   // raises the fence of Key to Token, and returns the counter
+	opDrained viewOpKind = "drained" // a job has finished its batch within the lease
+	opStatus  viewOpKind = "status"  // View says what the group lacks; it is empty if the group is whole
 )
 
 // fencedStore has a counter for each key, and refuses a token below the highest that it has seen for that
@@ -32,7 +33,7 @@ type fencedStore struct {
 	counts   storeCounts
 }
 
-type storeCounts struct{ holds, additions, refusals, handovers int }
+type storeCounts struct{ holds, additions, refusals, handovers, drains int }
 
 // tenure is the use of one token for one key. The history has only its first and its last opHolds, because
 // an operation that contradicts one between them also contradicts these two.
@@ -91,6 +92,8 @@ func (s *fencedStore) handle(op viewOp) (counter int) {
 	switch op.Kind {
 	case opStatus:
 		s.status[op.Process] = op
+	case opDrained:
+		s.counts.drains++
 	case opSees:
 		s.ops = append(s.ops, op)
 	case opHolds:

@@ -62,6 +62,10 @@ func writeViews(t *testing.T, dir string, now time.Time) {
 	time.Sleep(time.Until(now.Add(-time.Hour))) // an epoch is a time
 	live := t.TempDir()
 	lists, groups := startViews(t, live, viewMembers, len(viewMembers))
+	joinViews(t, lists, groups)
+	groups[3].SetStandby(true) // the newest version is written only by a group that needs it
+	must(t, groups[0].Advance(t.Context(), 1<<52))
+	time.Sleep(time.Second)
 	c := viewContent{Written: now.UTC().Truncate(time.Second), Token: joinViews(t, lists, groups)}
 	synctest.Wait()
 	c.Epoch, c.Voters = groups[0].View().Epoch, voterNames(groups[0])

@@ -4,6 +4,7 @@
  *   G1  Two views with one number are equal.
  *   G2  At no instant do two members hold the key.
  *   G3  Each new holder has a higher token than all earlier holders.
+ *   G4  A member does not hold the key in a view that has it on standby.
  *
  * Bounds. There are two members, one key and three voters. Member 0 owns the key in view 1. Each later view has one
  * member or both, and either of its members as the owner. Time and the number of renewals have no bound.
@@ -11,6 +12,7 @@
  *                                            check    check full adds
  *   VIEWS    views, with the first           2   3    3   2   2
  *   L        ticks in a lease                2   1    2   2   1
+ *   STANDBY  see below                       1   0    0   0   0
  *   TERMS    coordinators                    2   2    2   3   2
  *   FLIGHTS  renewals on their way at once   1   1    1   1   2
  *
@@ -27,17 +29,21 @@
  * - News that frees the key has no delay, which is the worst case. All members know at once what any coordinator has
  *   settled, also a deposed one. All coordinators know at once that a member has given up its lease to leave.
  * - A cancelled job holds the key until it returns or its lease runs out, even if the member drops that lease.
+ *   It may drain for any time, and its member renews the lease meanwhile.
+ * - With one key, acked and settled are those of that key: a Settlement that does not name the key counts for it.
+ * - With STANDBY, member 0 goes on and off standby at any time, and a view may have it on standby at any time.
  *
- * Left out: founding and other epochs, changes of the committee or of L, stored state, and all liveness, G4 too.
+ * Left out: founding and other epochs, changes of the committee or of L, stored state, raised tokens, and all liveness.
  */
 
 /*
  * TERMS (2 or 3) and FLIGHTS are macros. These settings come from the environment, so that one compiled verifier
  * serves many searches. Unset means 0. VIEWS is 3 at most.
  */
-hidden byte VIEWS, L, DRIFT;
+hidden byte VIEWS, L, DRIFT, STANDBY;
 hidden byte NO_SETTLING, NO_OLD_LEASES, NO_MARK, NO_READ_INDEX, EMPTY_SEAT; /* breaks */
-hidden byte HANDOVER, FAILOVER;                                             /* witnesses */
+hidden byte NO_DRAIN, NO_DRAIN_LEASE, NO_STANDBY, DEPOSED_SETTLES, NO_STANDBY_DRAIN, OLD_RULES;
+hidden byte HANDOVER, FAILOVER, LONG_DRAIN;                                 /* witnesses */
 
 #define setting(x) c_code { x = getenv(#x) ? atoi(getenv(#x)) : 0; }
 
@@ -50,12 +56,13 @@ hidden byte HANDOVER, FAILOVER;                                             /* w
 #define lower(x, to) x = ((x) > (to) -> (to) : (x))
 #define countDown(x) x = ((x) > 0 -> (x) - 1 : 0)
 
-/* Raft's state. A view is a byte: a bit for each member, and above these the owner of the key. */
+/* Raft's state. A view is a byte: a bit for each member, the winner of the hash, and whether member 0 is on standby. */
 
 #define NOBODY 2
 #define makeView(has0, has1, owner) ((has0) + 2 * (has1) + 4 * (owner))
 #define has(v, m) (((v) >> (m)) & 1)
-#define owner(v)  ((v) >> 2)
+#define ON_STANDBY 8
+#define owner(v)  (((v) & ON_STANDBY) && !NO_STANDBY -> 1 : ((v) >> 2) & 1)
 
 byte view[4] = makeView(1, 1, 0); /* by number, from 1 */
 byte committed = 1; /* the number of the last view */
@@ -78,6 +85,8 @@ typedef Member {
 	byte since;     /* it knows all views from this one to newest, and owns the key in them; or 0 */
 	byte lease;     /* ticks left */
 	byte job;       /* ticks for which a cancelled job counts as a holder */
+	bool cancelled; /* a cancelled job has not returned */
+	bool standby;
 	bool leaving
 }
 
@@ -88,6 +97,7 @@ typedef Renewal {
 	byte from;
 	byte worth;  /* stands for Sent: the ticks of lease that its grant would give now */
 	byte acked;
+	byte knows;  /* the newest view of the member */
 	byte at      /* the coordinator that has confirmed it */
 }
 
@@ -118,13 +128,13 @@ inline settle(c) {
 	raise(settled, least)
 }
 
-#define holds(m) (members[m].lease > 0 && members[m].since > 0 && members[m].since <= settled)
+#define holds(m) (members[m].lease > 0 && !members[m].standby && members[m].since > 0 && members[m].since <= settled)
 #define acts(m)  (holds(m) || members[m].job > 0)
 #define token(m) (holds(m) -> members[m].newest : members[m].acked)
 
 /* The guarantees. Each has a variable, so that a violation prints its name. */
 
-hidden byte G1, G2, G3, Unseen;
+hidden byte G1, G2, G3, G4, Unseen;
 byte holder = NOBODY; /* the last one */
 byte highest;         /* of all holders' tokens */
 byte heldIn;          /* the last term in which the key was held; only for FAILOVER */
@@ -153,6 +163,8 @@ inline observe() {
 	for (i : 0 .. term) { settle(i) }
 	G2 = !(acts(0) && acts(1));
 	assert(G2);
+	G4 = !(holds(0) && (view[members[0].newest] & ON_STANDBY) && !OLD_RULES);
+	assert(G4);
 	i = (acts(0) -> 0 : (acts(1) -> 1 : NOBODY));
 	if
 	:: i != NOBODY ->
@@ -172,7 +184,7 @@ inline observe() {
 /* The member. */
 
 inline forget(r) {
-	renewals[r].stage = 0; renewals[r].from = 0; renewals[r].worth = 0; renewals[r].acked = 0; renewals[r].at = 0
+	renewals[r].stage = 0; renewals[r].from = 0; renewals[r].worth = 0; renewals[r].acked = 0; renewals[r].knows = 0; renewals[r].at = 0
 }
 
 /* dropLease also voids the grants for all renewals that member m has sent so far. */
@@ -191,12 +203,12 @@ inline learn(n) {
 	M.newest < n && n <= committed ->
 	held = holds(m);
 	if
-	:: owner(view[n]) != m -> M.since = 0
+	:: owner(view[n] & (OLD_RULES && m == 0 -> ON_STANDBY - 1 : 255)) != m -> /* an older voter has passed the view on */ M.since = 0
 	:: else -> M.since = (M.since > 0 && n == M.newest + 1 -> M.since : n)
 	fi;
 	if
-	:: held && !holds(m) -> M.job = M.lease
-	:: else -> M.acked = (M.acked == M.newest -> n : M.acked)
+	:: held && !holds(m) -> M.job = M.lease; M.cancelled = true
+	:: else -> M.acked = (M.cancelled -> M.acked : n)
 	fi;
 	if
 	:: has(view[M.newest], m) && !has(view[n], m) -> dropLease()
@@ -211,10 +223,19 @@ proctype member(byte m) {
 	:: d_step { learn(2) }
 	:: d_step { learn(3) }
 	:: d_step { /* The cancelled job returns. */
-		M.acked < M.newest -> M.acked = M.newest; M.job = 0
+		M.cancelled -> M.acked = M.newest; M.job = 0; M.cancelled = false
+	}
+	:: d_step { /* SetStandby. It cancels the job before any view says so. */
+		STANDBY && m == 0 && !M.leaving ->
+		if
+		:: holds(m) -> M.job = M.lease; M.cancelled = !NO_STANDBY_DRAIN
+		:: else
+		fi;
+		M.standby = !M.standby;
+		observe()
 	}
 	:: d_step { /* The member leaves, after its jobs have returned. */
-		M.acked == M.newest && !M.leaving ->
+		!M.cancelled && !M.leaving ->
 		dropLease();
 		M.leaving = true; M.since = 0; M.newest = VIEWS; M.acked = VIEWS; /* It learns no more. */
 		for (i : 0 .. term) { coordinators[i].lease[m] = 0; coordinators[i].acked[m] = 0 }
@@ -227,7 +248,9 @@ proctype member(byte m) {
 
 inline send(m) {
 	R.stage == 0 && !M.leaving ->
-	R.stage = Sent; R.from = m; R.worth = MEMBER_TICKS; R.acked = M.acked
+	R.stage = Sent; R.from = m; R.worth = MEMBER_TICKS;
+	R.acked = (NO_DRAIN -> M.newest : M.acked);
+	R.knows = (NO_DRAIN_LEASE -> M.acked : M.newest)
 }
 
 /* The ReadIndex begins and ends at the arrival. The coordinator may answer much later, when it is deposed. */
@@ -238,7 +261,7 @@ inline arrive(c, m) {
 	:: else
 	fi;
 	if
-	:: (majority(c) || NO_READ_INDEX) && R.acked >= C.newest -> R.stage = Confirmed; R.at = c
+	:: (majority(c) || NO_READ_INDEX) && R.knows >= C.newest -> R.stage = Confirmed; R.at = c
 	:: else -> forget(r)
 	fi;
 	observe()
@@ -247,10 +270,12 @@ inline arrive(c, m) {
 inline answer(c, m) {
 	R.stage == Confirmed ->
 	if
-	:: has(view[C.newest], m) && R.acked == C.newest ->
+	:: has(view[C.newest], m) && R.knows == C.newest ->
+		Unseen = !(LONG_DRAIN && M.job > 0 && R.acked < C.newest);
+		assert(Unseen);
 		C.lease[m] = COORDINATOR_TICKS;
-		C.acked[m] = R.acked;
-		R.stage = Granted; R.acked = 0; R.at = 0
+		raise(C.acked[m], R.acked);
+		R.stage = Granted; R.acked = 0; R.knows = 0; R.at = 0
 	:: else -> forget(r)
 	fi;
 	observe()
@@ -289,7 +314,7 @@ proctype renewal(byte r) {
 #define fails(v, m) (has(view[C.newest], m) && !has(v, m) && !members[m].leaving)
 
 inline commit(v) {
-	leads(c) && C.newest < VIEWS ->
+	leads(c) && C.newest < VIEWS && (STANDBY || v < ON_STANDBY) ->
 	G1 = (C.newest == committed || view[C.newest + 1] == v);
 	assert(G1);
 	mark = (fails(v, 0) || fails(v, 1) -> C.newest + 1 : mark);
@@ -317,6 +342,7 @@ proctype coordinator(byte c) {
 	:: d_step { commit(makeView(1, 1, 1)) }
 	:: d_step { commit(makeView(1, 0, 0)) }
 	:: d_step { commit(makeView(0, 1, 1)) }
+	:: d_step { commit((makeView(1, 1, 0) + ON_STANDBY)) }
 	:: d_step { /* An entry clears the mark. */
 		leads(c) && mark > 0 -> settle(c); mark = (least >= mark -> 0 : mark)
 	}
@@ -336,7 +362,10 @@ inline tick() {
 	for (i : 0 .. term) {
 		countDown(coordinators[i].blind);
 		for (j : 0 .. 1) {
-			countDown(coordinators[i].lease[j]);
+			if /* A member's lease ends only with a ReadIndex, because a later coordinator may renew it for a drain. */
+			:: coordinators[i].lease[j] == 1 && has(view[coordinators[i].newest], j) && !majority(i) && !DEPOSED_SETTLES
+			:: else -> countDown(coordinators[i].lease[j])
+			fi;
 			coordinators[i].acked[j] = (coordinators[i].lease[j] > 0 -> coordinators[i].acked[j] : 0)
 		}
 	}
@@ -348,6 +377,8 @@ init {
 	atomic {
 		setting(VIEWS); setting(L); setting(DRIFT); setting(HANDOVER); setting(FAILOVER);
 		setting(NO_SETTLING); setting(NO_OLD_LEASES); setting(NO_MARK); setting(NO_READ_INDEX); setting(EMPTY_SEAT);
+		setting(STANDBY); setting(NO_STANDBY); setting(NO_STANDBY_DRAIN); setting(OLD_RULES);
+		setting(LONG_DRAIN); setting(NO_DRAIN); setting(NO_DRAIN_LEASE); setting(DEPOSED_SETTLES);
 		coordinators[0].newest = 1;
 		members[0].since = 1;
 		for (n : 0 .. TERMS - 1) { run coordinator(n) }

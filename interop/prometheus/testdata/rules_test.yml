@@ -77,3 +77,35 @@ tests:
             exp_annotations: {summary: "Two epochs ran at once in prod, so there may have been two leaders. Check what they wrote."}
           - exp_labels: {job: new, severity: critical}
             exp_annotations: {summary: "Two epochs ran at once in new, so there may have been two leaders. Check what they wrote."}
+  - interval: 1m
+    input_series:
+      - {series: 'memberlist_view_idle_keys{job="prod", instance="a"}', values: 0x18 2 2}
+      - {series: 'memberlist_view_idle_keys{job="prod", instance="stopping"}', values: 0x19 2}
+      - {series: 'memberlist_view_overdue_jobs{job="prod", instance="a"}', values: 0x19 1}
+      - {series: 'memberlist_view_roster_failing{job="prod", instance="a"}', values: 1x20}
+      - {series: 'memberlist_view_roster_failing{job="prod", instance="b"}', values: 0x15 1x4}
+      - {series: 'memberlist_view_leader{job="prod", instance="a"}', values: 0x20}
+      - {series: 'memberlist_view_lease_left{job="prod", instance="a"}', values: 2500x20}
+      - {series: 'memberlist_view_leader{job="led", instance="a"}', values: 1x20}
+      - {series: 'memberlist_view_lease_left{job="led", instance="a"}', values: 2500x20}
+    alert_rule_test:
+      - alertname: MemberlistViewIdleKeys
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: prod, instance: a, severity: critical}
+            exp_annotations: {summary: "a holds keys whose jobs no member runs. Run: memberlist view -agent URL"}
+      - alertname: MemberlistViewOverdueJob
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: prod, instance: a, severity: warning}
+            exp_annotations: {summary: "A cancelled job on a has outlasted Drain, and may run twice. Run: memberlist view -agent URL"}
+      - alertname: MemberlistViewRosterFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: prod, instance: a, severity: warning}
+            exp_annotations: {summary: "a cannot use its roster, so the group may not recover from a lost quorum. Run: memberlist view -agent URL"}
+      - alertname: MemberlistViewNoLeader
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: prod, severity: critical}
+            exp_annotations: {summary: "prod has a quorum but no leader. Are all members on standby?"}

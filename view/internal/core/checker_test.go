@@ -14,6 +14,7 @@ const (
 	twoHolders = "two holders"
 	tokenFell  = "a new holder's token did not rise"
 	twoEpochs  = "holders of two epochs"
+	unwilling  = "a holder on standby"
 	raftFailed = "Raft has failed"
 )
 
@@ -23,11 +24,12 @@ type checker struct {
 	strict   bool // a breach fails the test at once
 	breaches map[string]int
 
-	views   map[[2]uint64]*state.State // by epoch and number
-	holders map[string][]*host         // all that have held the key
-	last    map[keyOfEpoch]holder
-	notes   map[NoteKind]int
-	leaders int
+	views    map[[2]uint64]*state.State // by epoch and number
+	holders  map[string][]*host         // all that have held the key
+	last     map[keyOfEpoch]holder
+	notes    map[NoteKind]int
+	leaders  int
+	overlaps int // jobs that began beside another one, also beside one without a lease
 }
 
 type keyOfEpoch struct {
@@ -59,16 +61,19 @@ func (w *world) check(h *host) {
 		}
 	}
 	old, r := h.published, h.Rights()
+	if !w.inLease(h) { // no rule can keep these jobs from running twice
+		clear(h.working)
+	}
 	if h.published = r; r.State != old.State && r.State.Number > 0 {
 		id := [2]uint64{r.Epoch, r.State.Number}
-		if s := w.views[id]; s != nil && (s.LeaderName() != r.State.LeaderName() || !slices.EqualFunc(s.Members, r.State.Members, func(a, b *state.Member) bool { return a.Boot == b.Boot })) {
+		if s := w.views[id]; s != nil && (s.LeaderName() != r.State.LeaderName() || !slices.EqualFunc(s.Members, r.State.Members, func(a, b *state.Member) bool { return a.Boot == b.Boot && a.Standby == b.Standby })) {
 			w.breach(twoViews)
 		}
-		if w.views[id] = r.State; r.Epoch+r.State.Number < old.Epoch+old.State.Number {
+		if w.views[id] = r.State; r.Epoch == old.Epoch && r.State.Offset < old.State.Offset || r.Epoch+r.State.Number < old.Epoch+old.State.Number {
 			w.breach(viewFell)
 		}
 	}
-	if h.dead || r.Until.Mono <= old.Until.Mono && slices.Equal(r.views, old.views) {
+	if h.dead || r.Until.Mono <= old.Until.Mono && slices.Equal(r.views, old.views) && slices.Equal(r.settled.Draining, old.settled.Draining) {
 		return
 	}
 	for _, key := range w.keys {
@@ -79,9 +84,13 @@ func (w *world) check(h *host) {
 }
 
 func (w *world) checkHolder(h *host, key string, token uint64) {
+	if h.member.standby || h.member.record.Standby {
+		w.breach(unwilling)
+	}
 	if w.jobs {
 		if _, ok := h.Acquire(key); ok {
 			h.working[key] = true
+			w.overlaps += count(w.hosts, func(other *host) bool { return other != h && other.member.holds[key] != nil })
 		}
 	}
 	for _, other := range w.holders[key] {
@@ -108,7 +117,11 @@ func (w *world) checkHolder(h *host, key string, token uint64) {
 
 // acts reports whether Owns is true on a member, or whether it runs a job for the key within its lease.
 func (w *world) acts(h *host, key string) bool {
-	now, r := w.clock(h), &h.published
-	_, holds := r.Holds(key, now)
-	return !h.dead && (holds || h.working[key] && now.Mono < r.Until.Mono && now.Wall < r.Until.Wall)
+	_, holds := h.published.Holds(key, w.clock(h))
+	return !h.dead && (holds || h.working[key] && w.inLease(h))
+}
+
+func (w *world) inLease(h *host) bool {
+	now := w.clock(h)
+	return now.Mono < h.published.Until.Mono && now.Wall < h.published.Until.Wall
 }

@@ -2,7 +2,6 @@ package core
 
 import (
 	"encoding/binary"
-	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -30,9 +29,8 @@ type coordinator struct {
 	renewals    []renewal // wait for a confirmation of the term that began after their arrival
 	confirmedAt time.Duration
 
-	settled     uint64        // the oldest view that a member with a lease may still use
-	settleAfter time.Duration // when the leases of Machine.Wait have ended
-	viewAt      time.Duration // when the newest view came; 0 in an earlier term
+	settling
+	viewAt time.Duration // when the newest view came; 0 in an earlier term
 
 	burst
 	runAt, readAt, inviteAt, judgeAt time.Duration
@@ -41,7 +39,7 @@ type coordinator struct {
 type renewal struct {
 	from        *process
 	sent        time.Duration
-	acked, read uint64
+	knows, read uint64 // knows is a view
 }
 
 // process is what the coordinator knows of a member, of a former one, or of one that asks for a place.
@@ -51,14 +49,20 @@ type process struct {
 	record    *state.Member // nil only if it believes that it is a member, and is none
 
 	member, ready, leaving, unfit bool
+	standby, stuck                bool
+	old                           bool // it does not know state.StandbyRules
+	floor                         uint64
 	accused                       bool // memberlist, or a process with its name, says that it is gone
 
 	acked    uint64
+	partial  state.Settlement
 	granted  uint64        // the view of its last lease
 	leaseEnd time.Duration // no lease of the process lasts longer
 	pushed   uint64        // the revision that it has, or that is on its way
 	pushedAt time.Duration
 
+	since             time.Duration // when the coordinator learned of it
+	sent              time.Duration // its newest renewal, on its own clock
 	spoke             time.Duration // its last renewal
 	heard             time.Duration // its last renewal that showed a path in both directions, and the newest view
 	renewals, retries int           // since judgeSelf
@@ -91,7 +95,8 @@ func (c *coordinator) runBy(t time.Duration) bool {
 
 func (c *coordinator) process(boot uint64, name string) *process {
 	if c.byBoot[boot] == nil {
-		c.byBoot[boot] = &process{boot: boot, name: name}
+		c.byBoot[boot] = &process{boot: boot, name: name, since: c.now}
+		c.noteRestart(name)
 		c.processes = append(c.processes, c.byBoot[boot])
 	}
 	return c.byBoot[boot]
@@ -100,8 +105,9 @@ func (c *coordinator) process(boot uint64, name string) *process {
 // enrol marks the members of the newest view. The others must ask anew, so an expelled member's last renewal admits nobody.
 func (c *coordinator) enrol() {
 	for _, m := range c.state().Members {
-		if p := c.process(m.Boot, m.Name); !p.member {
-			p.record, p.heard, p.accused = m, c.now, false
+		p := c.process(m.Boot, m.Name)
+		if p.record = m; !p.member {
+			p.heard, p.accused = c.now, false
 		}
 	}
 	for _, p := range c.processes {
@@ -118,18 +124,29 @@ func (c *coordinator) handleRenew(m *wire.Message) {
 		return
 	}
 	p, s := c.process(m.Boot, m.From), c.state()
-	ready := m.Has(wire.Ready) && m.Member != nil && m.Acked == s.Number && !p.member
+	ready := m.Has(wire.Ready|wire.ReadyOnStandby) && m.Member != nil && m.Acked == s.Number && !p.member
 	if ready && !p.ready {
 		c.accuse(func(other *process) bool { return other.name == p.name })
 	}
-	if ready || m.Acked > p.acked || m.Has(wire.Leaving) || p.spoke < c.callAt {
+	if ready || m.Acked > p.acked || m.Has(wire.Leaving) || m.Has(wire.Standby) != p.standby || p.spoke < c.callAt {
 		c.soon()
 	}
 	p.via, p.spoke, p.ready, p.unfit, p.acked = m.Via, c.now, ready, m.Has(wire.Unfit), max(p.acked, m.Acked)
 	if m.Member != nil && !p.member {
 		p.record = m.Member
 	}
-	if m.Acked == s.Number {
+	p.old, p.partial, p.floor = !m.Has(wire.KnowsStandby), p.partial.Merge(m.Partial), max(p.floor, m.Floor)
+	if m.Sent >= p.sent {
+		p.sent, p.standby, p.stuck = m.Sent, m.Has(wire.Standby), m.Has(wire.Stuck)
+	}
+	if p.old && s.Rules > state.FirstRules {
+		c.note(Note{Kind: TooOld, Name: p.name})
+	}
+	knows := m.Acked
+	if m.Acked > 0 && m.Rev == s.Rev { // jobs of older views may be draining
+		knows = s.Number
+	}
+	if knows == s.Number {
 		p.heard = max(p.heard, c.now-max(0, m.Age-s.Lease/4))
 	}
 	p.accused = p.accused && m.Age >= s.Lease
@@ -145,7 +162,7 @@ func (c *coordinator) handleRenew(m *wire.Message) {
 		c.push(p)
 	}
 	p.pushed = max(p.pushed, m.Rev)
-	c.renewals = append(c.renewals, renewal{p, m.Sent, m.Acked, *c.reads + 1})
+	c.renewals = append(c.renewals, renewal{p, m.Sent, knows, *c.reads + 1})
 	if m.Has(wire.Urgent) {
 		c.readAt = min(c.readAt, c.now+s.Lease/600)
 	}
@@ -164,9 +181,9 @@ func (c *coordinator) answer(p *process, m *wire.Message) {
 func (c *coordinator) push(p *process) {
 	s, recent := c.state(), c.log.recent
 	if lag := s.Rev - p.pushed; p.pushed > 0 && lag <= uint64(len(recent)) {
-		c.answer(p, &wire.Message{Changes: recent[len(recent)-int(lag):]})
+		c.answer(p, &wire.Message{Rules: s.Rules, Changes: recent[len(recent)-int(lag):]})
 	} else {
-		c.answer(p, &wire.Message{State: s})
+		c.answer(p, &wire.Message{Rules: s.Rules, State: s})
 	}
 	p.pushed, p.pushedAt = s.Rev, c.now
 }
@@ -199,7 +216,11 @@ func (c *coordinator) confirmed(read raft.ReadState) {
 		c.excuse(c.now - c.confirmedAt)
 	}
 	c.confirmedAt = c.now
-	for len(c.renewals) > 0 && c.renewals[0].read <= binary.BigEndian.Uint64(read.RequestCtx) {
+	number := binary.BigEndian.Uint64(read.RequestCtx)
+	if c.timedRead <= number {
+		c.soleAt, c.timedRead = c.timedAt, 0
+	}
+	for len(c.renewals) > 0 && c.renewals[0].read <= number {
 		c.grant(c.renewals[0])
 		c.renewals = c.renewals[1:]
 	}
@@ -216,18 +237,23 @@ func (c *coordinator) excuse(silence time.Duration) {
 	}
 }
 
-// grant answers a renewal. Only a member that acts on the newest view alone gets a lease.
+// grant answers a renewal. Only a member that knows the newest view gets a lease.
 func (c *coordinator) grant(r renewal) {
 	p, a := r.from, &wire.Message{Sent: r.sent}
-	if p.member && !p.leaving && r.acked == c.state().Number {
-		a.Lease, p.granted, p.leaseEnd = c.lease(), r.acked, max(p.leaseEnd, c.now+long(c.lease()))
+	if p.member && !p.leaving && r.knows == c.state().Number {
+		a.Lease, p.granted, p.leaseEnd = c.lease(), r.knows, max(p.leaseEnd, c.now+long(c.lease()))
 	}
-	c.answer(p, a)
+	a.Set(wire.Probation, !p.member && c.onProbation(p.name, false))
+	if c.answer(p, a); p.member && c.draining() {
+		c.tellSettled(p) // the last one may have been lost
+	}
 }
 
 func (c *coordinator) run() {
 	if c.every(&c.readAt, c.lease()/20) {
-		*c.reads++
+		if *c.reads++; c.timedRead == 0 {
+			c.timedRead, c.timedAt = *c.reads, c.now
+		}
 		c.raft.ReadIndex(binary.BigEndian.AppendUint64(nil, *c.reads))
 	}
 	if c.now < c.runAt {
@@ -242,32 +268,6 @@ func (c *coordinator) run() {
 		c.raft.Propose(wire.EncodeEntry(&state.Entry{Settled: c.settled}))
 	}
 	c.rollCall()
-}
-
-// settle finds the oldest view that a process with a lease may still use, and tells the members.
-func (c *coordinator) settle() {
-	oldest := c.state().Number
-	c.processes = slices.DeleteFunc(c.processes, func(p *process) bool {
-		if p.acked < oldest && !c.runBy(p.leaseEnd) {
-			oldest = p.acked
-		}
-		forget := !p.member && c.now > max(p.leaseEnd, p.spoke+c.lease())
-		if forget {
-			delete(c.byBoot, p.boot)
-		}
-		return forget
-	})
-	if !c.runBy(c.settleAfter) || oldest <= c.settled {
-		return
-	}
-	if c.settled = oldest; oldest == c.state().Number && c.viewAt > 0 {
-		c.note(Note{Kind: Settled, Took: c.now - c.viewAt})
-	}
-	for _, p := range c.processes {
-		if p.member {
-			c.answer(p, &wire.Message{})
-		}
-	}
 }
 
 // invite calls the peers that do not renew here. So two epochs find each other.

@@ -3,19 +3,24 @@
 // A step is Advance, any inputs, and Run. Take then returns what to write and to send.
 //
 //	member.go       every member renews its lease, and learns the views
-//	rights.go       which keys it holds
-//	founder.go      without a lease it looks for a group, or founds an epoch
+//	rights.go       which keys it holds; drain.go: how its jobs end
+//	founder.go      without a lease it looks for a group, or founds an epoch; roster.go: by the orchestrator's list
 //	voter.go        a few members run Raft; raftlog.go has their log
-//	coordinator.go  Raft's leader grants leases, and says which view is settled
-//	cut.go          it proposes views
+//	coordinator.go  Raft's leader grants leases
+//	settle.go       it says which view is settled
+//	cut.go          it proposes views; crashloop.go: without names that keep failing
 //	seats.go        it keeps the committee complete
+//	rules.go        standby members and raised tokens, and how a group switches them on
 //
 // All times are fractions of the lease L. view/model has the rules of leases and settling in Promela.
 package core
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
+	"runtime/debug"
 	"time"
 
 	"github.com/swimguard/memberlist/view/internal/state"
@@ -26,6 +31,9 @@ import (
 type Config struct {
 	Name, Zone string
 	Expect     int
+	Roster     bool // the caller answers TakeRosterRequest
+	Standby    bool
+	Drain      time.Duration
 	Settings   state.Settings
 	Durable    bool       // the caller writes the file
 	Stored     *wire.File // nil if there is none
@@ -35,20 +43,25 @@ type Config struct {
 // Core is one member.
 type Core struct {
 	node
-	member  member
-	founder founder
-	voter   *voter        // nil unless this member has had a seat in this epoch
-	writeAt time.Duration // when the last write began
+	member   member
+	founder  founder
+	voter    *voter        // nil unless this member has had a seat in this epoch
+	writeAt  time.Duration // when the last write began
+	restored bool          // the voter has begun with stored state
 }
 
 // New returns a member whose monotonic time is 0. It fails if Raft refuses the stored state.
 func New(conf Config, wall time.Duration) (c *Core, err error) {
-	c = &Core{node: node{rand: conf.Rand, peers: []string{conf.Name}, dirty: true, now: origin, wall: wall}}
+	c = &Core{node: node{rand: conf.Rand, peers: []string{conf.Name}, dirty: true, now: origin, wall: wall, crashes: crashes{}}}
+	if conf.Roster {
+		c.roster = new(roster)
+	}
 	c.self = state.Member{Name: conf.Name, Zone: conf.Zone, Boot: c.rand.Uint64(), Disk: c.rand.Uint64(), Durable: conf.Durable, Wants: conf.Settings}
 	c.outline.Settings = conf.Settings
-	c.member = member{node: &c.node, holds: map[string]*hold{}}
+	c.member = member{node: &c.node, holds: map[string]*hold{}, standby: conf.Standby, drainer: drainer{drain: conf.Drain, limit: conf.Drain}}
 	c.founder = founder{node: &c.node, expect: conf.Expect, reports: map[string]report{}}
 	if f := conf.Stored; f != nil {
+		c.offset, c.floor, c.restored = f.Offset, f.Floor, f.Seat > 0
 		if c.self.Disk = f.Disk; f.Epoch > 0 {
 			c.epoch, c.outline = f.Epoch, f.Outline
 		}
@@ -76,9 +89,12 @@ func (c *Core) Run() time.Duration {
 		c.dirty = true
 	}
 	c.member.run()
-	if size := c.founder.run(c.member.served(), c.member.tries > 3, c.hello); size > 0 {
+	ordered := c.founder.order != nil
+	if size := c.founder.run(&c.member, c.hello); size > 0 {
 		c.found(size)
+		c.ordered = ordered
 	}
+	c.planRosterRead()
 	c.withVoter(func(v *voter) { v.run(c.member.leased()) })
 	return c.wake - origin
 }
@@ -88,7 +104,7 @@ func (c *Core) Run() time.Duration {
 func (c *Core) Take() (file *wire.File, messages []Outgoing) {
 	if c.dirty && c.self.Durable {
 		c.writeAt = c.now
-		file = &wire.File{Name: c.self.Name, Disk: c.self.Disk, Epoch: c.epoch, Outline: c.outline}
+		file = &wire.File{Name: c.self.Name, Disk: c.self.Disk, Epoch: c.epoch, Outline: c.outline, Offset: c.offset, Floor: c.floor}
 		if c.voter != nil {
 			file.Seat = c.voter.seat
 			c.voter.log.store(file)
@@ -169,14 +185,29 @@ func (c *Core) withVoter(f func(*voter)) {
 	}
 	if err := guard(func() { f(c.voter) }); err != nil {
 		c.voter, c.self.Disk, c.dirty, c.outbox = nil, c.rand.Uint64(), true, nil
-		c.note(Note{Kind: RaftFailed, Err: err})
+		c.note(Note{Kind: RaftFailed, Err: err, Restored: c.restored && !errors.As(err, new(runtime.Error))})
+		c.restored = false
 	}
+}
+
+// Panic is a panic of Raft or of the code around it.
+type Panic struct {
+	Value any
+	Stack string
+}
+
+func (p *Panic) Error() string { return fmt.Sprint("raft: ", p.Value) }
+
+// Unwrap returns the value if that is an error.
+func (p *Panic) Unwrap() error {
+	err, _ := p.Value.(error)
+	return err
 }
 
 func guard(f func()) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("raft: %v", p)
+			err = &Panic{p, string(debug.Stack())}
 		}
 	}()
 	f()

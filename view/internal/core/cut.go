@@ -44,9 +44,9 @@ func (c *coordinator) rollCall() {
 
 // cut proposes the next view when its time has come. It reports whether there is news for one.
 func (c *coordinator) cut() bool {
-	change, doubt := c.news()
-	size, lease := len(change.Joined)+len(change.Failed)+len(change.Left), c.lease()
-	if size == 0 || c.state().Number == 0 && size < c.state().Size {
+	change, size, doubt := c.news()
+	lease := c.lease()
+	if size == 0 || c.state().Number == 0 && !c.mayBegin(change) {
 		c.size, c.failed = 0, 0
 		return false
 	}
@@ -68,8 +68,8 @@ func (c *coordinator) cut() bool {
 	return true
 }
 
-// news returns how the view should change, and whether a further member may be about to fail.
-func (c *coordinator) news() (change *state.Change, doubt bool) {
+// news returns how the view should change, how many changes that is, and whether a further member may be about to fail.
+func (c *coordinator) news() (change *state.Change, size int, doubt bool) {
 	change = new(state.Change)
 	lease, first := c.lease(), c.state().Number == 0
 	var staying, asking []*process
@@ -78,7 +78,7 @@ func (c *coordinator) news() (change *state.Change, doubt bool) {
 		switch {
 		case !p.member:
 			// A member that cannot write would return to its former epoch at a restart, so it helps to found none.
-			if p.ready && !p.leaving && silence < lease/6 && !(first && p.unfit) {
+			if p.ready && !p.leaving && silence < lease/6 && !(first && p.unfit) && !(p.old && c.state().Rules > state.FirstRules) {
 				asking = append(asking, p)
 			}
 		case p.leaving:
@@ -90,20 +90,43 @@ func (c *coordinator) news() (change *state.Change, doubt bool) {
 			doubt = doubt || silence > lease/2 || p.spoke < c.callAt
 		}
 	}
-	if len(change.Failed)+len(change.Left) == 0 { // a row of joins must not keep a member with slow jobs from its lease
+	if len(change.Failed)+len(change.Left) == 0 { // a row of joins must not keep a member on a slow link from its lease
 		doubt = doubt || slices.ContainsFunc(staying, func(p *process) bool { return p.granted < c.state().Number })
 	}
-	if len(asking) > 0 {
-		names := map[string]bool{}
-		for _, p := range append(staying, asking...) {
-			if !p.member && !names[p.name] && len(names) < state.MaxMembers {
-				change.Joined = append(change.Joined, p.record)
-			}
-			names[p.name] = true
-		}
+	maySwitch := c.maySwitch(append(staying, asking...))
+	admitted := c.admit(staying, asking, change.Failed, maySwitch)
+	for _, p := range admitted {
+		change.Joined = append(change.Joined, p.record)
+	}
+	if c.addWishes(change, append(staying, admitted...), maySwitch) {
+		size++
 	}
 	slices.SortFunc(change.Joined, func(a, b *state.Member) int { return cmp.Compare(a.Name, b.Name) })
 	slices.Sort(change.Failed)
 	slices.Sort(change.Left)
-	return change, doubt
+	return change, size + len(change.Joined) + len(change.Failed) + len(change.Left) + len(change.Toggled), doubt
+}
+
+// admit returns those of the asking processes that get a place beside the staying members.
+func (c *coordinator) admit(staying, asking []*process, failed []uint64, maySwitch bool) (admitted []*process) {
+	if len(asking) == 0 {
+		return nil
+	}
+	taken, failsNow, othersWork := map[string]bool{}, map[string]bool{}, false
+	for _, p := range staying {
+		taken[p.name], othersWork = true, othersWork || !p.standby
+	}
+	for _, boot := range failed {
+		failsNow[c.byBoot[boot].name] = true
+	}
+	for _, p := range asking {
+		switch {
+		case taken[p.name], len(taken) >= state.MaxMembers:
+		case othersWork && c.onProbation(p.name, failsNow[p.name]):
+		case p.standby && !maySwitch && len(c.state().Members) > 0:
+		default:
+			taken[p.name], admitted = true, append(admitted, p)
+		}
+	}
+	return admitted
 }

@@ -24,6 +24,7 @@ func (c *Core) hello() *wire.Message {
 	m := &wire.Message{Kind: wire.Hello, Disk: c.self.Disk, Expect: c.founder.expect, Outline: &o}
 	m.Set(wire.Leased, c.member.leased())
 	m.Set(wire.Unfit, c.writeErr != nil || c.member.ending > 0 && !c.member.leased())
+	m.Set(wire.Stuck, c.member.stuck() && c.writeErr == nil && !c.member.leaving)
 	m.Set(wire.Leaving, c.member.leaving)
 	return m
 }
@@ -61,6 +62,11 @@ func (c *Core) handleHello(m *wire.Message) {
 // adopt gives up the lease, the seat and the views for a higher epoch. An epoch always comes with its committee, so
 // that this member cannot help to found another one beside it.
 func (c *Core) adopt(epoch uint64, o *state.Outline) {
+	if c.offset > 0 { // the clock does not lift the new epoch above raised tokens
+		c.floor = max(c.floor, min(c.epoch+c.outline.Number+c.offset+unknownViews, state.MaxToken))
+	}
+	c.offset, c.ordered, c.restored = 0, false, false
+	clear(c.crashes)
 	c.epoch, c.outline, c.voter, c.dirty = epoch, *o, nil, true
 	c.member.reset()
 	c.founder.reset()

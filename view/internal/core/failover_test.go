@@ -77,6 +77,9 @@ func TestFailover(t *testing.T) {
 				w.startAll(n)
 				w.within(lease, "their return", w.whole)
 				w.sleep(max(second, began+6100*ms-w.now) + w.upTo(second)) // until memberlist's last verdict
+				for _, h := range w.hosts {
+					clear(h.crashes) // the next fault may hit the same name, and is no crash loop
+				}
 			}
 			slices.Sort(view)
 			slices.Sort(holders)

@@ -56,17 +56,22 @@ func (f *founder) handleReport(m *wire.Message) {
 }
 
 // run returns the number of members with which to found an epoch now, or 0.
-func (f *founder) run(served, unanswered bool, hello func() *wire.Message) (size int) {
+func (f *founder) run(m *member, hello func() *wire.Message) (size int) {
 	lease := f.outline.Lease
 	if f.order != nil {
 		return f.runOrder(hello)
 	}
-	if !served && f.every(&f.helloAt, lease/6) {
+	if !m.served() && f.every(&f.helloAt, lease/6) {
 		f.send(f.peers[0], hello())
 		f.send(f.peers[f.rand.IntN(len(f.peers))], hello()) // it answers if it knows more
 		for _, s := range f.outline.Seats {
-			if unanswered { // for Status, because memberlist may need many seconds for a verdict
+			if m.tries > 3 { // for Status, because memberlist may need many seconds for a verdict
 				f.ask(s.Name, hello())
+			}
+		}
+		if f.roster != nil && f.roster.lowestIs(f.self.Name) && !m.inRunningGroup() {
+			for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.roster.names, f.peers)))) {
+				f.ask(name, hello())
 			}
 		}
 	}
@@ -74,6 +79,9 @@ func (f *founder) run(served, unanswered bool, hello func() *wire.Message) (size
 		return 0
 	}
 	maps.DeleteFunc(f.reports, func(_ string, r report) bool { return f.now-r.at > r.Outline.Lease/2 })
+	if f.roster != nil {
+		return f.judgeByRoster(m)
+	}
 	return f.judge()
 }
 
@@ -132,7 +140,7 @@ func (f *founder) judge() (size int) {
 // gathered returns how many members a founding needs, if all in sight report here and are that many. Otherwise it
 // returns 0. A group that was larger than Expect may be running on its other members, so all of them are needed.
 func (f *founder) gathered() int {
-	if f.peers[0] != f.self.Name || slices.ContainsFunc(f.peers, f.hinders) {
+	if f.justStartedAlone() || f.peers[0] != f.self.Name || slices.ContainsFunc(f.peers, f.hinders) {
 		return 0
 	}
 	helpers, expect := f.helpers(), 1
@@ -144,6 +152,9 @@ func (f *founder) gathered() int {
 	}
 	return max(expect, f.outline.Size)
 }
+
+// justStartedAlone reports whether the program may still be about to join a cluster that has a group.
+func (f *founder) justStartedAlone() bool { return len(f.peers) == 1 && f.now-origin < f.outline.Lease }
 
 // helpers returns the reports of those that could join a first view. Members that FlapHold keeps out of sight are among them.
 func (f *founder) helpers() []report {

@@ -33,6 +33,8 @@ func FuzzMessage(f *testing.F) {
 	})
 	w.kill(w.hosts[0])
 	w.sleep(second)
+	w.step(w.hosts[0], func() { w.hosts[0].SetStandby(true) })
+	w.sleep(second)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := wire.Decode(b)
 		if err != nil {
@@ -53,9 +55,12 @@ func FuzzMessage(f *testing.F) {
 // A file with a right checksum and any content is refused, or gives a member that runs.
 func FuzzFile(f *testing.F) {
 	w := fuzzWorld(f, nil)
-	w.sleep(second)
-	for _, h := range w.hosts {
-		f.Add(w.files[h.name][:len(w.files[h.name])-crc32.Size])
+	for _, standby := range []bool{false, true} { // both versions
+		w.step(w.hosts[0], func() { w.hosts[0].SetStandby(standby) })
+		w.sleep(second)
+		for _, h := range w.hosts {
+			f.Add(w.files[h.name][:len(w.files[h.name])-crc32.Size])
+		}
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		b = binary.BigEndian.AppendUint32(slices.Clip(b), crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))

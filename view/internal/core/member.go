@@ -20,17 +20,19 @@ const (
 type member struct {
 	*node
 	standing
-	jumped  time.Duration // the sum of the wall clock's jumps ahead
-	leaving bool
-	holds   map[string]*hold // by key; one for each running job of the program
-	ending  int              // how many of them are revoked
-	revoked []string
+	drainer
+	jumped    time.Duration // the sum of the wall clock's jumps ahead
+	leaving   bool
+	standby   bool
+	standbyAt time.Duration    // when standby last changed
+	holds     map[string]*hold // by key; one for each running job of the program
+	revoked   []string
 }
 
 // standing is a member's place in one epoch.
 type standing struct {
 	views    []*state.State // without a gap, from the settled view or a later one to the newest. Rights shares the slice
-	settled  uint64
+	settled  state.Settlement
 	viewAt   time.Duration // when the newest view came
 	record   *state.Member // this member in the newest view, or nil
 	leaseEnd time.Duration // 0 without a lease
@@ -43,6 +45,7 @@ type standing struct {
 	expelledAt time.Duration
 	probation  time.Duration // how long renewals must be answered before this member asks to return
 	goodSince  time.Duration
+	barred     bool // the coordinator says that this name is on probation
 }
 
 var noState = new(state.State)
@@ -54,6 +57,12 @@ func (m *member) leased() bool                 { return m.leaseEnd > 0 }
 
 // served reports whether this member has a lease, and need not repeat its renewals.
 func (m *member) served() bool { return m.leased() && m.tries < 2 }
+
+// isAnswered reports whether a coordinator with a majority answers.
+func (m *member) isAnswered() bool { return m.clock()-m.answered < m.outline.Lease/2 }
+
+// inRunningGroup reports whether that coordinator has a view too.
+func (m *member) inRunningGroup() bool { return m.isAnswered() && m.outline.Number > 0 }
 
 func (m *member) newest() *state.State {
 	if len(m.views) == 0 {
@@ -73,6 +82,7 @@ func (m *member) reset() {
 func (m *member) run() {
 	m.left() // Progress may change with time
 	if m.expire(); m.epoch > 0 && m.reached(m.renewAt) {
+		m.markOverdue()
 		m.renew()
 		m.reached(m.renewAt)
 	}
@@ -101,11 +111,20 @@ func (m *member) renewNow() { m.renewAt, m.tries = 0, 0 }
 
 func (m *member) renewThrough(to string) {
 	now, lease := m.clock(), m.outline.Lease
-	r := &wire.Message{Kind: wire.Renew, Boot: m.self.Boot, Sent: now, Rev: m.newest().Rev, Acked: m.acked(), Age: min(now-m.answered, 2*lease)}
-	if m.record == nil {
-		r.Member = new(m.self)
-		r.Set(wire.Ready, r.Rev > 0 && len(m.holds) == 0 && m.tries <= 3 && now-m.goodSince >= m.probation)
+	r := &wire.Message{Kind: wire.Renew, Flags: wire.KnowsStandby, Boot: m.self.Boot, Sent: now, Rev: m.newest().Rev, Age: min(now-m.answered, 2*lease)}
+	if r.Acked, r.Partial = m.acked(); m.floor >= m.newest().Token(m.epoch) {
+		r.Floor = m.floor
 	}
+	if m.record == nil {
+		ready := wire.Ready
+		if m.standby && len(m.newest().Members) > 0 { // an empty view needs voters under any rules
+			ready = wire.ReadyOnStandby
+		}
+		r.Member = new(m.self)
+		r.Set(ready, r.Rev > 0 && len(m.holds) == 0 && m.tries <= 3 && now-m.goodSince >= m.probation)
+	}
+	r.Set(wire.Standby, m.standby)
+	r.Set(wire.Stuck, m.stuck())
 	r.Set(wire.Leaving, m.resigned())
 	r.Set(wire.Unfit, m.writeErr != nil || m.record != nil && m.record.Disk != m.self.Disk)
 	r.Set(wire.Retry, m.tries > 1)
@@ -124,8 +143,8 @@ func (m *member) handleAnswer(a *wire.Message) {
 			m.install(s.Apply(c), c)
 		}
 	}
-	m.settled = max(m.settled, a.Settled)
-	for len(m.views) > maxViews || len(m.views) > 1 && m.views[0].Number < m.settled {
+	m.settled = m.settled.Merge(state.Settlement{View: a.Settled}).Merge(a.Partial)
+	for len(m.views) > maxViews || len(m.views) > 1 && m.views[0].Number < m.settled.View {
 		m.views = slices.Clone(m.views[1:])
 	}
 	if a.Sent > m.expelledAt && a.Sent <= m.clock() {
@@ -147,6 +166,7 @@ func (m *member) handleGrant(a *wire.Message) {
 	}
 	if a.Sent >= m.answered {
 		m.answered, m.tries, m.renewAt = a.Sent, 0, a.Sent+pause
+		m.barred = a.Has(wire.Probation)
 	}
 }
 
@@ -166,7 +186,12 @@ func (m *member) install(s *state.State, c *state.Change) {
 		return
 	}
 	m.viewAt = m.clock()
-	m.note(Note{Kind: NewView, Change: m.describe(old, s, c)})
+	if s.Offset > m.offset {
+		m.offset, m.dirty = s.Offset, true
+	}
+	described := m.describe(old, s, c)
+	m.note(Note{Kind: NewView, Change: described})
+	m.noteFailures(described.Failed)
 	m.leaseEnd = min(m.leaseEnd, m.clock()+short(s.Lease)) // the setting may have become shorter
 	if m.record = s.Find(m.self.Boot); was != nil && m.record == nil {
 		if m.probation = s.Lease; m.clock()-m.expelledAt < relapse {

@@ -32,12 +32,17 @@ type Outgoing struct {
 
 // node is what all parts share: who this member is, what it remembers, the time, and the way out.
 type node struct {
-	self  state.Member
-	rand  *rand.Rand
-	peers []string // sorted: the members of memberlist that have a channel, with this one
+	self   state.Member
+	rand   *rand.Rand
+	peers  []string // sorted: the members of memberlist that have a channel, with this one
+	roster *roster  // nil without Config.Roster
+	floor  uint64   // this member wants higher tokens, also in later epochs
 
 	epoch     uint64
 	outline   state.Outline // the newest of this epoch
+	offset    uint64        // the newest State.Offset of this epoch
+	ordered   bool          // this member has founded the epoch at the program's request
+	crashes   crashes
 	dirty     bool          // the file is out of date
 	writeErr  error         // of the last write
 	writeTook time.Duration // the last write, but L/4 at most. Raft's timeouts grow with it, because each vote waits for two writes

@@ -319,3 +319,21 @@ func TestFounderThatCannotWriteKeepsItsEpochSecret(t *testing.T) {
 	w.start(0)
 	w.within(2*lease, "holders", w.whole)
 }
+
+func TestBugIsNotBlamedOnARestoredFile(t *testing.T) {
+	for _, bug := range []bool{false, true} {
+		w := newWorld(t, 1, 3)
+		w.conf.Durable = true
+		w.kill(w.boot(3).hosts[0])
+		h := w.start(0)
+		h.withVoter(func(v *voter) {
+			if bug {
+				v.coordinator.run() // nil
+			}
+			silent.Panic("tocommit is out of range")
+		})
+		if notes, _ := h.Notes(); len(notes) != 1 || notes[0].Restored == bug || !strings.Contains(notes[0].Err.(*Panic).Stack, t.Name()) {
+			t.Errorf("bug %v: %+v", bug, notes)
+		}
+	}
+}

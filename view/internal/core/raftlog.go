@@ -49,11 +49,29 @@ func storedLog(f *wire.File) *raftLog {
 func (l *raftLog) store(f *wire.File) {
 	hard, _, _ := l.InitialState()
 	f.HardState, f.Snapshot = must(proto.Marshal(hard)), must(proto.Marshal(must(l.Snapshot())))
+	f.Rules = l.rules()
+	for _, e := range l.pending() {
+		f.Entries = append(f.Entries, must(proto.Marshal(e)))
+	}
+}
+
+// pending returns the entries that are not applied.
+func (l *raftLog) pending() []*pb.Entry {
 	if n := l.unapplied(); n > 0 {
-		for _, e := range must(l.Entries(l.applied+1, l.applied+1+n, math.MaxUint64)) {
-			f.Entries = append(f.Entries, must(proto.Marshal(e)))
+		return must(l.Entries(l.applied+1, l.applied+1+n, math.MaxUint64))
+	}
+	return nil
+}
+
+// rules returns the rules that a reader of this log must know.
+func (l *raftLog) rules() state.Rules {
+	rules := l.machine.State.Rules
+	for _, e := range l.pending() {
+		if e.GetType() == pb.EntryNormal {
+			rules = max(rules, wire.EntryRules(e.GetData()))
 		}
 	}
+	return rules
 }
 
 func (l *raftLog) unapplied() uint64 { return must(l.LastIndex()) - l.applied }

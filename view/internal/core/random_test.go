@@ -13,19 +13,21 @@ import (
 )
 
 var (
-	schedules = flag.Int("schedules", 24, "random schedules, shared among the four kinds of group")
+	schedules = flag.Int("schedules", 24, "random schedules, shared among the kinds of group")
 	firstSeed = flag.Int("seed", 0, "seed of the first schedule")
 )
 
-// groupKinds: only the last is exposed to a second epoch, because no schedule adds members.
+// groupKinds: only the fourth is exposed to a second epoch, because only groups with a roster get new names.
 var groupKinds = []struct {
-	name              string
-	durable, majority bool
+	name                      string
+	durable, majority, roster bool
 }{
-	{"`Expect` = all, with `Dir`", true, false},
-	{"`Expect` = all, without", false, false},
-	{"`Expect` = a majority, with `Dir`", true, true},
-	{"`Expect` = a majority, without", false, true},
+	{"`Expect` = all, with `Dir`", true, false, false},
+	{"`Expect` = all, without", false, false, false},
+	{"`Expect` = a majority, with `Dir`", true, true, false},
+	{"`Expect` = a majority, without", false, true, false},
+	{"`Roster`, with `Dir`", true, false, true},
+	{"`Roster`, without", false, false, true},
 }
 
 // schedule runs 30 random faults on 3 to 9 members, and ends them all. The seed also chooses the kind of group.
@@ -36,6 +38,9 @@ func schedule(t *testing.T, seed int, prepare func(*world)) *world {
 		w.conf.Expect = n/2 + 1
 	}
 	w.conf.Durable, w.drift, w.jobs, w.zones = kind.durable, 0.0099, true, 1+w.rand.IntN(3)
+	if w.batch = []time.Duration{0, 5 * second, 20 * second}[w.rand.IntN(3)]; kind.roster {
+		w.conf.Expect, w.conf.Roster, w.lag, w.latency = 0, true, w.upTo(20*second), w.upTo(second)
+	}
 	prepare(w)
 	w.startAll(n)
 	for range 30 {
@@ -45,13 +50,29 @@ func schedule(t *testing.T, seed int, prepare func(*world)) *world {
 		w.randomFault(n)
 	}
 	w.heal()
-	for _, h := range w.hosts {
+	w.conf.Standby = false
+	w.sleep(longestFault)
+	for _, h := range slices.Clone(w.hosts) {
 		h.diskFull, h.dieAt, h.stubborn = false, 0, false
+		w.step(h, func() { h.SetStandby(false) })
 	}
 	w.until(3*lease, func() bool { return len(w.where(func(h *host) bool { return h.member.leaving })) == 0 })
 	w.kill(w.where(func(h *host) bool { return h.frozen > w.now || h.member.leaving })...)
 	w.startAll(n)
 	return w
+}
+
+// longestFault is how long a crash loop or a rollout goes on.
+const longestFault = 25 * second
+
+// replace starts a process with a new name, and ends the old one a little later.
+func (w *world) replace(old *host, n int) {
+	if w.retired[old.index] {
+		return
+	}
+	w.retired[old.index] = true
+	w.after(w.upTo(5*second), func() { []func(...*host){w.leave, w.leave, w.kill, w.silence}[w.rand.IntN(4)](old) })
+	w.restart(n + len(w.retired) - 1)
 }
 
 func (w *world) randomFault(n int) {
@@ -62,7 +83,7 @@ func (w *world) randomFault(n int) {
 		}
 		return w.pick(isAny, count)
 	}
-	switch h := some(1)[0]; w.rand.IntN(27) {
+	switch h := some(1)[0]; w.rand.IntN(35) {
 	case 0:
 		w.kill(some(2)...)
 	case 1:
@@ -77,7 +98,7 @@ func (w *world) randomFault(n int) {
 	case 8, 9:
 		w.partition(some(n/2 + 1))
 	case 10:
-		link := [2]string{h.name, []string{"", name(w.rand.IntN(n))}[w.rand.IntN(2)]}
+		link := [2]string{h.name, []string{"", w.pick(isAny, 1)[0].name}[w.rand.IntN(2)]}
 		w.rand.Shuffle(2, func(i, j int) { link[i], link[j] = link[j], link[i] })
 		w.cuts[link] = true
 	case 11:
@@ -103,6 +124,19 @@ func (w *world) randomFault(n int) {
 		w.write, w.stopping = w.upTo(600*ms), w.upTo(3*second)
 	case 19: // for the members that start from now on
 		w.conf.Settings = state.Settings{Lease: time.Duration(2+w.rand.IntN(4)) * second, Voters: 3 + 2*w.rand.IntN(3)}
+	case 20:
+		w.crashLoop(h.index, 200*ms+w.upTo(2800*ms), 8)
+	case 21, 22:
+		w.step(h, func() { h.SetStandby(!h.member.standby) })
+		w.conf.Standby = w.rand.IntN(4) == 0
+	case 23: // by so little that the clock lifts a later epoch above it, even if no member remembers the raise
+		w.step(h, func() { h.Raise(h.member.newest().Token(h.epoch) + w.rand.Uint64N(1000)) })
+	case 24, 25:
+		for _, old := range some(n) {
+			if w.conf.Roster {
+				w.replace(old, n)
+			}
+		}
 	default:
 		w.heal()
 	}
@@ -126,14 +160,21 @@ func (w *world) falseDeath(victim *host) {
 	w.lookAround(4 * second)
 }
 
+// hasWishes reports whether a member of the view still waits for a change of it.
+func hasWishes(h *host) bool {
+	return h.member.record.Standby || h.floor >= h.member.newest().Token(h.epoch)
+}
+
 func TestRandomSchedules(t *testing.T) {
-	var sums [4]struct{ runs, views, leaders, breaches, overlaps int }
+	sums := make([]struct{ runs, views, leaders, breaches, overlaps int }, len(groupKinds))
 	for seed := *firstSeed; seed < *firstSeed+*schedules; seed++ {
 		w := schedule(t, seed, func(*world) {})
-		if !w.until(3*time.Minute, w.whole) {
-			t.Errorf("-seed %d: no view of all\n%s", seed, w.dump())
+		if !w.until(3*time.Minute, func() bool { return w.whole() && w.allRun() && !slices.ContainsFunc(w.hosts, hasWishes) }) {
+			t.Errorf("-seed %d: no view of all in which each job runs\n%s", seed, w.dump())
+		} else if views, lapses := w.changes(func() { w.sleep(drain + 2*lease) }); views+lapses > 0 || !w.allRun() {
+			t.Errorf("-seed %d: %d more views and %d lapses without a fault\n%s", seed, views, lapses, w.dump())
 		}
-		sum, kind := &sums[seed%4], groupKinds[seed%4]
+		sum, kind := &sums[seed%len(sums)], groupKinds[seed%len(sums)]
 		if w.breaches[twoEpochs] > 0 {
 			if sum.overlaps++; kind.durable || !kind.majority {
 				t.Errorf("-seed %d: %s", seed, twoEpochs)
@@ -182,7 +223,8 @@ func TestCheckerNoticesBrokenRules(t *testing.T) {
 				c.grant(c.renewals[0])
 			}
 		}),
-		"clocks 30 % off": func(w *world) { w.drift = 0.3 },
+		"the successor does not wait for a drain": inOffice(func(c *coordinator) { c.partial.Draining = nil }),
+		"clocks 30 % off":                         func(w *world) { w.drift = 0.3 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range 200 {

@@ -12,16 +12,17 @@ type Rights struct {
 	State *state.State // the newest
 	Until Time         // the lease ends when either clock reaches this
 
-	boot  uint64
-	views []*state.State // all that a member with a lease may still use; none if this member holds nothing
+	boot    uint64
+	views   []*state.State // all that a member with a lease may still use; none if this member holds nothing
+	settled state.Settlement
 }
 
 // Holds reports whether this member has the key at that time, and no other member has.
 func (r *Rights) Holds(key string, now Time) (token uint64, ok bool) {
-	if now.Mono >= r.Until.Mono || now.Wall >= r.Until.Wall || !ownsInAll(r.views, key, r.boot) {
+	if now.Mono >= r.Until.Mono || now.Wall >= r.Until.Wall || !ownsInAll(r.views, key, r.boot) || r.settled.Drains(key) {
 		return 0, false
 	}
-	return r.Epoch + r.State.Number, true
+	return r.State.Token(r.Epoch), true
 }
 
 func ownsInAll(views []*state.State, key string, boot uint64) bool {
@@ -37,12 +38,12 @@ func ownsInAll(views []*state.State, key string, boot uint64) bool {
 func (c *Core) Rights() Rights {
 	m := &c.member
 	left := m.leaseEnd - m.clock()
-	return Rights{c.epoch, m.newest(), Time{c.now - origin + left, c.wall + left}, c.self.Boot, m.inUse()}
+	return Rights{c.epoch, m.newest(), Time{c.now - origin + left, c.wall + left}, c.self.Boot, m.inUse(), m.settled}
 }
 
 // inUse returns the views from the settled one on. A member holds the keys that it owns in all of them.
 func (m *member) inUse() []*state.State {
-	if !m.leased() || m.leaving || m.views[0].Number > m.settled {
+	if !m.leased() || m.leaving || m.standby || m.views[0].Number > m.settled.View {
 		return nil
 	}
 	return m.views
@@ -52,31 +53,35 @@ func (m *member) inUse() []*state.State {
 type hold struct {
 	view    uint64        // the last in which the job was allowed to run
 	revoked time.Duration // when the job was told to end, or 0
+	offset  uint64        // in the job's token
+	planned bool          // the member had its lease when it revoked the job
+	overdue bool
 }
 
 // Acquire begins a job, if this member holds the key and has no job for it.
 func (c *Core) Acquire(key string) (token uint64, ok bool) {
 	m := &c.member
-	if m.holds[key] != nil || !m.mayWork() || !ownsInAll(m.inUse(), key, c.self.Boot) {
+	if m.holds[key] != nil || !m.mayRun(key) || m.settled.Drains(key) {
 		return 0, false
 	}
-	m.holds[key] = &hold{view: m.newest().Number}
-	return c.epoch + m.newest().Number, true
+	m.holds[key] = &hold{view: m.newest().Number, offset: m.newest().Offset}
+	return m.newest().Token(c.epoch), true
 }
 
 // Release ends a job.
 func (c *Core) Release(key string) {
 	m := &c.member
-	if m.holds[key].revoked > 0 {
-		if m.ending--; m.ending == 0 {
-			m.renewNow() // other members wait for this news
-		}
+	if h := m.holds[key]; h.revoked > 0 {
+		m.returned(h)
 	}
 	delete(m.holds, key)
 }
 
 // Lost reports whether the job for this key is revoked.
 func (c *Core) Lost(key string) bool { return c.member.holds[key].revoked > 0 }
+
+// Planned reports whether the job for this key was revoked while this member had its lease.
+func (c *Core) Planned(key string) bool { return c.member.holds[key].planned }
 
 // Revoked returns the keys whose jobs must end, each once.
 func (c *Core) Revoked() (keys []string) {
@@ -93,17 +98,18 @@ func (c *Core) Leave() {
 
 // Progress changes whenever a caller that waits for a key, a view, Leave or Found should look again.
 type Progress struct {
-	Leaving, Left, InView bool
+	Leaving, Resigned, Left, InView bool
 
 	state              *state.State
 	settled, foundings uint64
+	draining           int
 	mayWork            bool
 }
 
 // Progress returns the present value.
 func (c *Core) Progress() Progress {
 	m := &c.member
-	return Progress{m.leaving, m.left(), m.record != nil, m.newest(), m.settled, c.founder.ended, m.mayWork()}
+	return Progress{m.leaving, m.resigned(), m.left(), m.record != nil, m.newest(), m.settled.View, c.founder.ended, len(m.settled.Draining), m.mayWork() && !m.standby && m.overdue == 0}
 }
 
 // left reports whether this member has neither a place nor a seat. The last members to leave keep their seats, because
@@ -122,16 +128,9 @@ func (m *member) resigned() bool { return m.leaving && len(m.holds) == 0 }
 // mayWork leaves jobs the last tenth of the lease to end in.
 func (m *member) mayWork() bool { return !m.reached(m.leaseEnd - m.newest().Lease/10) }
 
-// acked returns the oldest view on which this member still acts. With a job that does not end it acknowledges
-// none, so that it is expelled and another member runs the job.
-func (m *member) acked() uint64 {
-	number := m.newest().Number
-	for _, h := range m.holds {
-		if number = min(number, h.view); h.revoked > 0 && m.clock()-h.revoked > m.outline.Lease {
-			return 0
-		}
-	}
-	return number
+// mayRun reports whether a job for the key may run in the newest view.
+func (m *member) mayRun(key string) bool {
+	return m.mayWork() && m.overdue == 0 && ownsInAll(m.inUse(), key, m.self.Boot)
 }
 
 // expire ends the jobs and the lease when their time is up.
@@ -150,10 +149,10 @@ func (m *member) expire() {
 	}
 }
 
-// review carries each job over to the newest view, or revokes it.
+// review carries each job over to the newest view, or revokes it. After Raise a job starts again, to get a new token.
 func (m *member) review() {
 	for key, h := range m.holds {
-		if h.revoked == 0 && m.mayWork() && ownsInAll(m.inUse(), key, m.self.Boot) {
+		if h.revoked == 0 && h.offset == m.newest().Offset && m.mayRun(key) {
 			h.view = m.newest().Number
 		} else {
 			m.revoke(key, h)
@@ -161,11 +160,13 @@ func (m *member) review() {
 	}
 }
 
-func (m *member) revoke(key string, h *hold) {
-	if h.revoked == 0 {
-		h.revoked, m.ending, m.revoked = m.clock(), m.ending+1, append(m.revoked, key)
-	}
-}
-
 // Lease returns the length of a lease in this group.
 func (c *Core) Lease() time.Duration { return c.outline.Lease }
+
+// DrainLimit returns how long the running jobs may take to return, or 0 if there is none.
+func (c *Core) DrainLimit() time.Duration {
+	if len(c.member.holds) == 0 {
+		return 0
+	}
+	return c.member.limit
+}

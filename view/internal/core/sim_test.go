@@ -19,6 +19,7 @@ const (
 	ms     = time.Millisecond
 	second = time.Second
 	lease  = 3 * second
+	drain  = 30 * second
 	today  = 57 * 365 * 24 * time.Hour
 )
 
@@ -34,6 +35,7 @@ type world struct {
 	drift           float64 // each clock is fast or slow by this share
 	zones           int
 	write, stopping time.Duration // the longest that a write takes, and a job to end; the shortest is half of it
+	batch           time.Duration // a job takes up to this much longer to end, also after heal
 	jobs            bool          // members run jobs for their keys
 	tamper          func(*host)   // breaks a rule in each step
 
@@ -48,12 +50,15 @@ type world struct {
 	looking    bool
 
 	checker
+	orchestrator
+	retired map[int]bool // names that a rollout has replaced
 }
 
 // host is one process.
 type host struct {
 	*Core
 	name      string
+	index     int
 	began     time.Duration
 	rate      float64
 	wallOff   time.Duration
@@ -88,8 +93,9 @@ func (e *events) Pop() any   { *e = (*e)[:len(*e)-1]; return nil }
 
 func newWorld(t testing.TB, seed, expect int) *world {
 	return &world{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 1)), jitter: ms / 2, zones: 1, write: 4 * ms, stopping: 200 * ms,
-		conf:   Config{Expect: expect, Settings: state.Settings{Lease: lease, Voters: 5}},
-		byName: map[string]*host{}, files: map[string][]byte{}, side: map[string]int{}, cuts: map[[2]string]bool{}, checker: newChecker()}
+		conf:   Config{Expect: expect, Drain: drain, Settings: state.Settings{Lease: lease, Voters: 5}},
+		byName: map[string]*host{}, files: map[string][]byte{}, side: map[string]int{}, cuts: map[[2]string]bool{}, checker: newChecker(),
+		orchestrator: orchestrator{listed: map[string]time.Duration{}}, retired: map[int]bool{}}
 }
 
 func (w *world) after(d time.Duration, f func()) {
@@ -137,7 +143,7 @@ func (w *world) clock(h *host) Time {
 func name(i int) string { return fmt.Sprintf("m%04d", i) }
 
 func (w *world) start(i int) *host {
-	h := &host{name: name(i), began: w.now, rate: 1 + w.drift*float64(2*w.rand.IntN(2)-1), working: map[string]bool{}}
+	h := &host{name: name(i), index: i, began: w.now, rate: 1 + w.drift*float64(2*w.rand.IntN(2)-1), working: map[string]bool{}}
 	conf := w.conf
 	conf.Name, conf.Rand = h.name, w.rand
 	if w.zones > 1 {
@@ -146,6 +152,7 @@ func (w *world) start(i int) *host {
 	if b := w.files[h.name]; b != nil {
 		conf.Stored = must(wire.DecodeFile(b))
 	}
+	w.listed[h.name] = 0
 	h.Core = must(New(conf, w.clock(h).Wall))
 	at, _ := slices.BinarySearchFunc(w.hosts, h, func(a, b *host) int { return cmp.Compare(a.name, b.name) })
 	w.hosts, w.byName[h.name] = slices.Insert(w.hosts, at, h), h
@@ -154,12 +161,16 @@ func (w *world) start(i int) *host {
 	return h
 }
 
-// startAll starts those of the first n members that do not run.
+// startAll starts those of the first n members that do not run. Retired names do not count.
 func (w *world) startAll(n int) {
-	for i := range n {
-		if w.byName[name(i)] == nil {
-			w.start(i)
-		}
+	for i := range n + len(w.retired) {
+		w.restart(i)
+	}
+}
+
+func (w *world) restart(i int) {
+	if w.byName[name(i)] == nil && !w.retired[i] {
+		w.start(i)
 	}
 }
 
@@ -167,7 +178,12 @@ func (w *world) stop(noticed time.Duration, hosts ...*host) {
 	for _, h := range slices.Clone(hosts) {
 		if !h.dead {
 			h.dead, w.hosts = true, without(w.hosts, h)
-			delete(w.byName, h.name)
+			if delete(w.byName, h.name); w.lag > 0 {
+				w.listed[h.name] = w.now + w.upTo(w.lag)
+			}
+			if w.retired[h.index] {
+				delete(w.files, h.name)
+			}
 		}
 	}
 	w.lookAround(noticed)
@@ -180,7 +196,7 @@ func (w *world) silence(hosts ...*host) { w.stop(6*second, hosts...) }
 func (w *world) leave(hosts ...*host) {
 	for _, h := range slices.Clone(hosts) {
 		w.step(h, h.Leave)
-		w.after(3*lease, func() {
+		w.after(h.DrainLimit()+3*lease, func() {
 			if !h.dead {
 				w.kill(h)
 			}
@@ -252,12 +268,15 @@ func (w *world) step(h *host, f func()) {
 	for _, key := range slices.Sorted(slices.Values(h.Revoked())) {
 		w.endJob(h, key)
 	}
+	if h.TakeRosterRequest() {
+		w.readRoster(h)
+	}
 	w.check(h)
 	w.flush(h)
 }
 
 func (w *world) endJob(h *host, key string) {
-	w.after(w.stopping/2+w.upTo(w.stopping/2), func() {
+	w.after(w.stopping/2+w.upTo(w.stopping/2)+w.upTo(w.batch), func() {
 		if h.stubborn && !h.dead {
 			w.endJob(h, key)
 		} else {
@@ -346,7 +365,9 @@ func agree(hosts []*host) bool {
 
 // holding reports whether they agree, and each key has its holder.
 func holding(hosts []*host) bool {
-	return agree(hosts) && !slices.ContainsFunc(hosts, func(h *host) bool { return len(h.member.inUse()) != 1 })
+	return agree(hosts) && !slices.ContainsFunc(hosts, func(h *host) bool {
+		return !h.member.leased() || len(h.member.views) != 1 || h.member.settled.View != h.member.newest().Number || len(h.member.settled.Draining) > 0
+	})
 }
 
 func (w *world) whole() bool { return holding(w.hosts) }
@@ -378,7 +399,7 @@ func (w *world) dump() string {
 	for _, h := range w.hosts[:min(12, len(w.hosts))] {
 		s := h.Status()
 		fmt.Fprintf(&b, "%v %s %s epoch %d rev %d view %d of %d settled %d size %d %v/%d %q", w.now, s.Name, s.Role, s.Epoch%1e9, h.outline.Rev,
-			s.Number, s.Members, h.member.settled, h.outline.Size, s.Voters, len(h.outline.Outgoing), s.NoLease)
+			s.Number, s.Members, h.member.settled.View, h.outline.Size, s.Voters, len(h.outline.Outgoing), s.NoLease)
 		if v := h.voter; v != nil {
 			fmt.Fprintf(&b, " | seat %d %v rev %d+%d of %v", v.seat, v.raft.BasicStatus().RaftState, v.state().Rev, v.log.unapplied(), v.log.conf)
 		}

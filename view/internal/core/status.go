@@ -11,12 +11,13 @@ import (
 
 // Note is something for the log and the metrics.
 type Note struct {
-	Kind   NoteKind
-	Epoch  uint64
-	Name   string
-	Err    error
-	Took   time.Duration
-	Change viewstatus.Change
+	Kind     NoteKind
+	Epoch    uint64
+	Name     string
+	Err      error
+	Took     time.Duration
+	Restored bool // the stored state may be the cause
+	Change   viewstatus.Change
 }
 
 // NoteKind says what has happened, and which fields of a Note are set.
@@ -34,7 +35,8 @@ const (
 	EpochRefused                 // Epoch, Name
 	Wrote                        // Err; nil after the first write that succeeds again
 	SlowWrite                    // Took
-	RaftFailed                   // Err
+	RaftFailed                   // Err, which is a *Panic; Restored
+	TooOld                       // Name: that member does not know the rules of this group
 )
 
 // Notes returns what has happened since the last call, and how many messages were dropped.
@@ -52,17 +54,27 @@ func (m *member) describe(old, s *state.State, c *state.Change) viewstatus.Chang
 			d.Left = append(d.Left, gone.Name)
 		}
 	}
+	for _, member := range s.Members {
+		if toggled := member.In(c.Toggled); toggled && member.Standby {
+			d.Standby = append(d.Standby, member.Name)
+		} else if toggled {
+			d.Active = append(d.Active, member.Name)
+		}
+	}
 	return d
 }
 
-// Status returns all but the field Changes.
+// Status returns all but the changes and the idle keys.
 func (c *Core) Status() viewstatus.Status {
 	m, s := &c.member, c.member.newest()
 	status := viewstatus.Status{
 		Name: c.self.Name, Role: c.role(), Epoch: c.epoch, Number: s.Number, Members: len(s.Members), Leader: s.LeaderName(),
 		Lease: c.outline.Lease, LeaseLeft: max(0, m.leaseEnd-m.clock()), Exposed: c.exposed(),
+		Offset: s.Offset, Standby: m.standby, Draining: m.ending,
 	}
-	answered := m.clock()-m.answered < c.outline.Lease/2
+	late := m.lateKeys()
+	status.Overdue, status.OverdueKeys = len(late), few(late)
+	answered := m.isAnswered()
 	var missing []string
 	for _, seat := range c.outline.Seats {
 		r, inReach := c.founder.reports[seat.Name]
@@ -79,12 +91,23 @@ func (c *Core) Status() viewstatus.Status {
 	}
 	if status.Spare = (len(status.Voters)-1)/2 - len(missing); !m.leased() {
 		status.NoLease = c.whyNoLease(answered, status.Spare, missing)
+		if c.roster != nil && !m.inRunningGroup() && !m.leaving && !c.refusesEpoch() {
+			status.WaitsFor, status.NoLease = c.whyNoBootstrap()
+		}
+	}
+	if c.roster != nil {
+		status.RosterError = c.roster.problem
 	}
 	if c.writeErr != nil {
 		status.StoreError = c.writeErr.Error()
 	}
 	return status
 }
+
+// few cuts a list down for Status.
+func few(names []string) []string { return names[:min(len(names), viewstatus.MaxListed)] }
+
+func (c *Core) refusesEpoch() bool { return c.now-c.founder.refused.at < 4*c.outline.Lease }
 
 func (c *Core) role() viewstatus.Role {
 	switch {
@@ -105,7 +128,7 @@ func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
 		return "this member has left the group"
 	case !answered && c.writeErr != nil:
 		return "no coordinator answers, and this member cannot write its state: " + c.writeErr.Error()
-	case c.now-c.founder.refused.at < 4*c.outline.Lease:
+	case c.refusesEpoch():
 		return fmt.Sprintf("the epoch of %q is more than a day ahead; set the clocks right, and if that does not help, restart its members without their Dir", c.founder.refused.From)
 	case c.epoch == 0 && expect == 0:
 		return "no group is in sight, and with Expect 0 only Found begins one"
@@ -126,6 +149,10 @@ func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
 		return "a function of Lead or Own has not returned, although its context has ended"
 	case m.newest().Number == 0:
 		return fmt.Sprintf("the first view waits for %d members; if one is gone for good, call Found", c.outline.Size)
+	case m.standby && m.newest().Rules < state.StandbyRules:
+		return "a member on standby stays outside the view until all members run a release that knows Standby"
+	case m.barred:
+		return fmt.Sprintf("processes with this name have failed repeatedly, so this one returns once it has run for %v", crashWindow*c.outline.Lease)
 	case m.record == nil && m.clock()-m.goodSince < m.probation:
 		return fmt.Sprintf("this member was expelled, and returns once its renewals have been answered for %v", m.probation)
 	case m.record == nil && slices.ContainsFunc(m.newest().Members, func(other *state.Member) bool { return other.Name == c.self.Name }):
@@ -140,7 +167,7 @@ func (c *Core) exposed() string {
 	if !c.member.leased() {
 		members = max(members, len(c.peers))
 	}
-	if expect == 0 || members <= expect {
+	if c.roster != nil || expect == 0 || members <= expect {
 		return ""
 	}
 	who := "that start or restart"
@@ -148,5 +175,5 @@ func (c *Core) exposed() string {
 		who = "that start with an empty Dir"
 	}
 	return fmt.Sprintf("Expect is %d, but %d members run: any %d %s while they are cut off from the others found a second group; "+
-		"set Expect to the number of members, or to 0 once the group runs", expect, members, expect, who)
+		"set a Roster, or Expect to the number of members, or to 0 once the group runs", expect, members, expect, who)
 }

@@ -163,7 +163,7 @@ func (v *voter) drain() {
 		v.dirty = v.log.save(ready.Snapshot, ready.Entries, ready.HardState) || v.dirty
 		for _, m := range ready.Messages {
 			to := v.address(m.GetTo())
-			v.send(to.Name, &wire.Message{Kind: wire.Raft, Disk: v.self.Disk, ToDisk: to.Disk, Raft: must(proto.Marshal(m))})
+			v.send(to.Name, &wire.Message{Rules: v.log.rules(), Kind: wire.Raft, Disk: v.self.Disk, ToDisk: to.Disk, Raft: must(proto.Marshal(m))})
 		}
 		for _, e := range ready.CommittedEntries {
 			before := v.state()

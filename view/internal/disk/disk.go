@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 
 	"github.com/gofrs/flock"
 
@@ -81,15 +80,8 @@ func (d *Dir) Write(f *wire.File) error {
 		return err
 	}
 	_, err = out.Write(f.Encode())
-	if err = errors.Join(err, out.Sync(), out.Close()); err == nil {
-		err = os.Rename(next, d.Path)
-	}
-	if err != nil || runtime.GOOS == "windows" { // which cannot sync a folder
+	if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
 		return err
 	}
-	folder, err := os.Open(filepath.Dir(d.Path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(folder.Sync(), folder.Close())
+	return replace(next, d.Path)
 }

@@ -8,14 +8,14 @@ import (
 // Leadership is the key that the leader owns.
 const Leadership = ""
 
-// Owner returns the member with the highest weight for a key (rendezvous hashing), or nil in an empty view.
+// Owner returns the member with the highest weight for a key (rendezvous hashing), or nil if no member is active.
 func (s *State) Owner(key string) (owner *Member) {
 	if key == Leadership {
 		return s.Leader
 	}
 	hash, best := Hash(key), uint64(0)
 	for _, m := range s.Members {
-		if w := weight(hash, m.Hash); owner == nil || w > best {
+		if w := weight(hash, m.Hash); !m.Standby && (owner == nil || w > best) {
 			owner, best = m, w
 		}
 	}

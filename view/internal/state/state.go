@@ -13,6 +13,16 @@ const (
 	MaxName    = 255 // bytes of a name or a zone
 	MinLease   = 300 * time.Millisecond
 	MaxLease   = 5 * time.Minute
+	MaxToken   = 1 << 53
+)
+
+// Rules says how a State gives owners and tokens. Each value has its own version of the formats.
+type Rules uint8
+
+// The rules, oldest first.
+const (
+	FirstRules   Rules = iota // every member owns keys
+	StandbyRules              // Member.Standby and State.Offset count
 )
 
 // Settings are those that all members must share.
@@ -29,6 +39,7 @@ type Member struct {
 	Disk       uint64 // random, and new at each start without stored state
 	Durable    bool   // it stores its state
 	Wants      Settings
+	Standby    bool // it owns no key, and does not lead
 }
 
 // Seat is a place in the committee. It belongs to stored state, so a process that has forgotten its votes has none.
@@ -61,7 +72,12 @@ type State struct {
 	Outline
 	Leader  *Member   // one of Members; nil if there is none
 	Members []*Member // oldest first
+	Rules   Rules
+	Offset  uint64 // raises the tokens
 }
+
+// Token returns the fencing token of the view.
+func (s *State) Token(epoch uint64) uint64 { return epoch + s.Number + s.Offset }
 
 // Find returns the member with this Boot, or nil.
 func (s *State) Find(boot uint64) *Member {
@@ -95,6 +111,10 @@ type Change struct {
 	Joined          []*Member
 	Failed, Left    []uint64 // Boots, sorted
 	Seats, Outgoing []Seat
+
+	Rules   Rules
+	Offset  uint64
+	Toggled []uint64 // Boots, sorted: the members whose Standby changes, among them those that join on standby
 }
 
 // Apply returns the State after c.
@@ -109,25 +129,38 @@ func (s *State) Apply(c *Change) *State {
 	})
 	members = members[:min(len(members), MaxMembers)]
 	next.Number, next.Members, next.Size = s.Number+1, members, max(len(members), s.Size-len(c.Left))
-	switch {
-	case len(members) == 0:
-		next.Leader = nil
-		return &next
-	case s.Leader == nil || s.Leader.In(c.Failed):
-		next.Leader = members[0]
-	case s.Leader.In(c.Left): // a rolling restart replaces the youngest member last
-		next.Leader = members[len(members)-1]
+	next.Rules, next.Offset = max(s.Rules, c.Rules), max(s.Offset, c.Offset)
+	for i, m := range members {
+		if m.In(c.Toggled) {
+			members[i] = new(*m)
+			members[i].Standby = !m.Standby
+		}
 	}
-	if !slices.ContainsFunc(members, func(m *Member) bool { return m.Wants != members[0].Wants }) {
+	switch active := next.Active(); {
+	case len(active) == 0:
+		next.Leader = nil
+	case s.Leader == nil || s.Leader.In(c.Failed):
+		next.Leader = active[0]
+	case s.Leader.In(c.Left) || s.Leader.In(c.Toggled): // a rolling restart replaces the youngest member last
+		next.Leader = active[len(active)-1]
+	}
+	if len(members) > 0 && !slices.ContainsFunc(members, func(m *Member) bool { return m.Wants != members[0].Wants }) {
 		next.Settings = members[0].Wants
 	}
 	return &next
 }
 
+// Active returns the members that are not on standby. The caller must not modify the list.
+func (s *State) Active() []*Member {
+	if s.Rules < StandbyRules {
+		return s.Members
+	}
+	return slices.DeleteFunc(slices.Clone(s.Members), func(m *Member) bool { return m.Standby })
+}
+
 // In reports whether the Boot of m is in a sorted list.
 func (m *Member) In(boots []uint64) bool {
-	_, found := slices.BinarySearch(boots, m.Boot)
-	return found
+	return contains(boots, m.Boot)
 }
 
 // Machine is what Raft replicates.
@@ -144,6 +177,14 @@ type Machine struct {
 type Entry struct {
 	Change  *Change
 	Settled uint64
+}
+
+// Rules returns the rules that a reader of e must know.
+func (e *Entry) Rules() Rules {
+	if e.Change == nil {
+		return FirstRules
+	}
+	return e.Change.Rules
 }
 
 // Apply carries out an entry.

@@ -1,11 +1,17 @@
 // Package wire has the messages and the stored state of a group as bytes. A later release may append fields to
 // a message or to the file, because the decoder ignores what follows the fields that it knows.
+//
+// The version of a format is 1 + the state.Rules that its reader must know. From version 2 on, a member, a State and
+// a change each end with a block of known length, to which a later release may append too.
 package wire
 
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 	"time"
+
+	"github.com/swimguard/memberlist/view/internal/state"
 )
 
 // MaxSize bounds the bytes of a message and of the file.
@@ -21,21 +27,33 @@ var (
 type codec struct {
 	b            []byte
 	reading, bad bool
+	rules        state.Rules
 }
 
-func encode[T any](head []byte, format func(*codec, *T), v *T) []byte {
-	c := codec{b: head}
+func encode[T any](head []byte, rules state.Rules, format func(*codec, *T), v *T) []byte {
+	c := codec{b: head, rules: rules}
 	format(&c, v)
 	return c.b
 }
 
-func decode[T any](b []byte, format func(*codec, *T)) (*T, error) {
-	c, v := codec{b: b, reading: true}, new(T)
+func decode[T any](b []byte, rules state.Rules, format func(*codec, *T)) (*T, error) {
+	c, v := codec{b: b, reading: true, rules: rules}, new(T)
 	c.require(len(b) <= MaxSize)
 	if format(&c, v); c.bad {
 		return nil, ErrDamaged
 	}
 	return v, nil
+}
+
+// decodeVersioned is decode for bytes that begin with their version.
+func decodeVersioned[T any](b []byte, format func(*codec, *T)) (*T, error) {
+	switch {
+	case len(b) == 0 || b[0] == 0:
+		return nil, ErrDamaged
+	case b[0] > newestVersion:
+		return nil, ErrLater
+	}
+	return decode(b[1:], state.Rules(b[0]-1), format)
 }
 
 // require ends the reading unless ok. It reports whether the caller should store what it has read.
@@ -44,6 +62,36 @@ func (c *codec) require(ok bool) bool {
 		c.bad, c.b = true, nil
 	}
 	return c.reading && !c.bad
+}
+
+// version returns the version byte of a format. newestVersion is the highest that this release reads.
+func version(rules state.Rules) byte { return 1 + byte(rules) }
+
+const newestVersion = 1 + byte(state.StandbyRules)
+
+// more reports whether appended fields follow. An earlier release does not write them, and cuts them off when it
+// passes a message on. So their zero values must be safe.
+func (c *codec) more() bool { return !c.reading || len(c.b) > 0 }
+
+// block is a length and the fields that version 2 adds to a struct.
+func (c *codec) block(fields func(*codec)) {
+	if c.rules == state.FirstRules {
+		return
+	}
+	inner := codec{reading: c.reading, rules: c.rules}
+	if !c.reading {
+		fields(&inner)
+	}
+	if text(c, &inner.b, MaxSize); c.reading {
+		fields(&inner)
+		c.require(!inner.bad)
+	}
+}
+
+// sorted is a sorted list of random numbers.
+func (c *codec) sorted(ids *[]uint64, limit int) {
+	list(c, ids, limit, (*codec).id)
+	c.require(slices.IsSorted(*ids))
 }
 
 // number is a varint up to limit.

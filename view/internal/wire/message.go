@@ -7,8 +7,6 @@ import (
 	"github.com/swimguard/memberlist/view/internal/state"
 )
 
-const messageVersion = 1
-
 // MaxChanges is how many changes an answer carries. A member that lacks more gets the whole State.
 const MaxChanges = 16
 
@@ -28,33 +26,41 @@ type Flags uint64
 
 // The flags.
 const (
-	Leaving Flags = 1 << iota // the sender has given up its lease for good
-	Unfit                     // the sender cannot vote, or in a Hello cannot help to found
-	Ready                     // the sender asks for a place in the view
-	Urgent                    // the sender needs its answer soon
-	Retry                     // the sender's last renewal got no answer
-	Call                      // the coordinator asks for a renewal now
-	Leased                    // the sender has a lease
-	Ask                       // the sender asks for a Hello
+	Leaving        Flags = 1 << iota // the sender has given up its lease for good
+	Unfit                            // the sender cannot vote, or in a Hello cannot help to found
+	Ready                            // the sender asks for a place in the view
+	Urgent                           // the sender needs its answer soon
+	Retry                            // the sender's last renewal got no answer
+	Call                             // the coordinator asks for a renewal now
+	Leased                           // the sender has a lease
+	Ask                              // the sender asks for a Hello
+	KnowsStandby                     // the sender knows state.StandbyRules
+	Standby                          // the sender wants no keys
+	ReadyOnStandby                   // Ready, but only for a view with state.StandbyRules
+	Stuck                            // the sender has only jobs that have outlasted their time to return
+	Probation                        // the receiver's name has failed repeatedly, and must wait for its place
 )
 
 // Message has the fields of all kinds.
 type Message struct {
+	Rules state.Rules // that the receiver must know; sent as the version
 	Kind  Kind
 	Flags Flags
 	Epoch uint64
 	From  string
 
 	// Renew and Answer
-	Via  string        // the voter that has passed the message on
-	Boot uint64        // of the member
-	Sent time.Duration // when the member sent the renewal, on its clock; 0 in an Answer to no renewal
+	Via     string           // the voter that has passed the message on
+	Boot    uint64           // of the member
+	Sent    time.Duration    // when the member sent the renewal, on its clock; 0 in an Answer to no renewal
+	Partial state.Settlement // appended: goes beyond Acked or Settled while jobs drain
 
 	// Renew
 	Rev    uint64        // of the newest State that the member knows
 	Acked  uint64        // the oldest view on which the member still acts
 	Age    time.Duration // of its newest renewal that got an answer
 	Member *state.Member // the sender, unless the view has it
+	Floor  uint64        // appended: the sender asks for a view with a higher token
 
 	// Answer
 	To      string        // the member to which a voter is to pass it on
@@ -83,21 +89,21 @@ func (m *Message) Set(f Flags, statement bool) {
 
 // Encode returns the bytes of m.
 func (m *Message) Encode() []byte {
-	return encode(append(make([]byte, 0, 64), messageVersion), (*codec).message, m)
+	return encode(append(make([]byte, 0, 64), version(m.Rules)), m.Rules, (*codec).message, m)
 }
 
 // Decode reverses Encode. The message borrows from b.
 func Decode(b []byte) (*Message, error) {
-	switch {
-	case len(b) < 2 || b[0] < messageVersion:
-		return nil, ErrDamaged
-	case b[0] > messageVersion || Kind(b[1]) > Raft:
+	if len(b) >= 2 && Kind(b[1]) > Raft {
 		return nil, ErrLater
 	}
-	return decode(b[1:], (*codec).message)
+	return decodeVersioned(b, (*codec).message)
 }
 
 func (c *codec) message(m *Message) {
+	if c.reading {
+		m.Rules = c.rules
+	}
 	number(c, &m.Kind, Raft)
 	number(c, &m.Flags, math.MaxUint64)
 	c.counter(&m.Epoch)
@@ -115,7 +121,11 @@ func (c *codec) message(m *Message) {
 		c.counter(&m.Acked)
 		c.millis(&m.Age, 2*state.MaxLease)
 		optional(c, &m.Member, (*codec).member)
-		c.require(m.Member == nil || m.Member.Boot == m.Boot && m.Member.Name == m.From)
+		c.require(m.Member == nil || m.Member.Boot == m.Boot && m.Member.Name == m.From && !m.Member.Standby)
+		if c.more() {
+			c.settlement(&m.Partial)
+			number(c, &m.Floor, state.MaxToken)
+		}
 	case Answer:
 		c.name(&m.To)
 		c.counter(&m.Settled)
@@ -124,6 +134,9 @@ func (c *codec) message(m *Message) {
 		} else {
 			list(c, &m.Changes, MaxChanges, pointer((*codec).change))
 			optional(c, &m.State, (*codec).state)
+			if c.more() {
+				c.settlement(&m.Partial)
+			}
 		}
 	case Hello:
 		number(c, &m.Expect, state.MaxMembers)

@@ -6,17 +6,50 @@ import (
 	"github.com/swimguard/memberlist/view/internal/state"
 )
 
+// In version 1, entries and snapshots have no version byte. Later versions begin with a byte that version 1 never
+// has there, and then the version.
+const (
+	entryMark   = 2 // version 1 begins with a boolean
+	machineMark = 0 // version 1 begins with Outline.Rev
+)
+
 // EncodeEntry returns the data of an entry in Raft's log.
-func EncodeEntry(e *state.Entry) []byte { return encode(nil, (*codec).entry, e) }
+func EncodeEntry(e *state.Entry) []byte { return encodeMarked(entryMark, e.Rules(), (*codec).entry, e) }
 
 // DecodeEntry reverses EncodeEntry.
-func DecodeEntry(b []byte) (*state.Entry, error) { return decode(b, (*codec).entry) }
+func DecodeEntry(b []byte) (*state.Entry, error) { return decodeMarked(entryMark, b, (*codec).entry) }
+
+// EntryRules returns the rules that a reader of an encoded entry must know.
+func EntryRules(b []byte) state.Rules {
+	if len(b) > 0 && b[0] == entryMark {
+		return state.StandbyRules
+	}
+	return state.FirstRules
+}
 
 // EncodeMachine returns the data of a snapshot of Raft.
-func EncodeMachine(m *state.Machine) []byte { return encode(nil, (*codec).machine, m) }
+func EncodeMachine(m *state.Machine) []byte {
+	return encodeMarked(machineMark, m.State.Rules, (*codec).machine, m)
+}
 
 // DecodeMachine reverses EncodeMachine.
-func DecodeMachine(b []byte) (*state.Machine, error) { return decode(b, (*codec).machine) }
+func DecodeMachine(b []byte) (*state.Machine, error) {
+	return decodeMarked(machineMark, b, (*codec).machine)
+}
+
+func encodeMarked[T any](mark byte, rules state.Rules, format func(*codec, *T), v *T) []byte {
+	if rules == state.FirstRules {
+		return encode(nil, rules, format, v)
+	}
+	return encode([]byte{mark, version(rules)}, rules, format, v)
+}
+
+func decodeMarked[T any](mark byte, b []byte, format func(*codec, *T)) (*T, error) {
+	if len(b) > 0 && b[0] == mark {
+		return decodeVersioned(b[1:], format)
+	}
+	return decode(b, state.FirstRules, format)
+}
 
 func (c *codec) name(s *string) { text(c, s, state.MaxName) }
 
@@ -35,6 +68,7 @@ func (c *codec) member(m *state.Member) {
 	if c.settings(&m.Wants); c.reading {
 		m.Hash = state.Hash(m.Name)
 	}
+	c.block(func(c *codec) { c.boolean(&m.Standby) })
 }
 
 func (c *codec) seats(seats *[]state.Seat) {
@@ -64,6 +98,10 @@ func (c *codec) state(s *state.State) {
 	if c.require(s.Rev > 0) && leader > 0 {
 		s.Leader = s.Members[leader-1]
 	}
+	c.block(func(c *codec) {
+		number(c, &s.Rules, c.rules)
+		number(c, &s.Offset, state.MaxToken)
+	})
 }
 
 func (c *codec) change(x *state.Change) {
@@ -73,6 +111,11 @@ func (c *codec) change(x *state.Change) {
 	list(c, &x.Left, state.MaxMembers, (*codec).id)
 	c.seats(&x.Seats)
 	c.seats(&x.Outgoing)
+	c.block(func(c *codec) {
+		number(c, &x.Rules, c.rules)
+		number(c, &x.Offset, state.MaxToken)
+		c.sorted(&x.Toggled, state.MaxMembers)
+	})
 }
 
 func (c *codec) entry(e *state.Entry) {
@@ -85,4 +128,9 @@ func (c *codec) machine(m *state.Machine) {
 	c.counter(&m.NextSeat)
 	c.millis(&m.Wait, state.MaxLease)
 	c.counter(&m.WaitFor)
+}
+
+func (c *codec) settlement(s *state.Settlement) {
+	c.counter(&s.View)
+	c.sorted(&s.Draining, state.MaxDraining)
 }

@@ -1,0 +1,66 @@
+package view_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// startAndJoinLater starts a member whose Join comes after its Start.
+func (c *cluster) startAndJoinLater(name string, pause time.Duration) *member {
+	lc := c.listConfig(name)
+	m := c.startGroup(c.create(lc), lc, c.conf)
+	time.Sleep(pause)
+	_, err := m.list.Join([]string{c.members[0].transport.Addr()})
+	c.check(err)
+	return m
+}
+
+func TestLoneMemberWaitsForItsJoin(t *testing.T) {
+	inBubble(t, 1, func(c *cluster) {
+		c.boot(1)
+		defer c.keepsEpoch()()
+		c.startAndJoinLater("new", 20*ms)
+		c.within(time.Second, "one group", c.whole)
+	})
+}
+
+func TestOneReplicaWithARoster(t *testing.T) {
+	inBubble(t, 0, func(c *cluster) {
+		var pods atomic.Value
+		c.conf.Roster = func(context.Context) ([]string, error) { return pods.Load().([]string), nil }
+		pods.Store([]string{"old"})
+		old := c.start("old")
+		c.within(10*time.Second, "a leader", c.whole)
+
+		sameEpoch := c.keepsEpoch()
+		pods.Store([]string{"old", "new"})
+		m := c.startAndJoinLater("new", 8*time.Second)
+		c.within(time.Second, "one group", c.whole)
+		sameEpoch()
+
+		c.silence(old)
+		if time.Sleep(time.Minute); !slices.Equal(m.Status().WaitsFor, []string{"old"}) {
+			c.Errorf("%+v", m.Status())
+		}
+		pods.Store([]string{"new"})
+		c.within(10*time.Second, "the recovery", c.whole)
+	})
+}
+
+func TestBrokenRosterShowsAndDisturbsNothing(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.boot(3)
+		c.conf.Roster = func(context.Context) ([]string, error) { return nil, errors.New("forbidden") }
+		failing := c.start("failing")
+		c.conf.Roster = func(context.Context) ([]string, error) { <-c.Context().Done(); return nil, nil }
+		hanging := c.start("hanging")
+		if time.Sleep(time.Minute); !c.whole() || failing.Status().RosterError == "" || hanging.Status().RosterError == "" || !c.logged("forbidden") {
+			c.Errorf("%+v\n%+v", failing.Status(), hanging.Status())
+		}
+		c.check(hanging.Shutdown())
+	})
+}

@@ -1,0 +1,200 @@
+package view_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/view"
+)
+
+// batches runs jobs that take a while to return. The test fails if one runs twice.
+type batches struct {
+	*cluster
+	stopping time.Duration
+
+	mu      sync.Mutex
+	running map[string]string // the member, by key
+	causes  []error
+}
+
+const batchKeys = 25
+
+func (c *cluster) runBatches(stopping time.Duration) *batches {
+	b := &batches{cluster: c, stopping: stopping, running: map[string]string{}}
+	for _, m := range c.members {
+		b.runOn(m)
+	}
+	c.within(time.Second, "all jobs run", b.allRun)
+	return b
+}
+
+func (b *batches) runOn(m *member) {
+	for i := range batchKeys {
+		key := strings.Repeat("k", i) // the first is the leadership
+		go m.Own(b.Context(), key, func(ctx context.Context, _ uint64) error {
+			b.mu.Lock()
+			if other := b.running[key]; other != "" {
+				b.Errorf("%s and %s run %q", other, m.name, key)
+			}
+			b.running[key] = m.name
+			b.mu.Unlock()
+			<-ctx.Done()
+			select {
+			case <-time.After(b.stopping):
+			case <-b.Context().Done():
+			}
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			delete(b.running, key)
+			b.causes = append(b.causes, context.Cause(ctx))
+			return nil
+		})
+	}
+}
+
+// allRun reports whether each job runs on the holder of its key.
+func (b *batches) allRun() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for key, name := range b.running {
+		if h := b.holder(key); h == nil || h.name != name {
+			return false
+		}
+	}
+	return len(b.running) == batchKeys && b.agree()
+}
+
+func (c *cluster) wantNoWarning() {
+	c.Helper()
+	for line := range strings.Lines(c.log.String()) {
+		if !strings.Contains(line, "level=INFO") && !strings.Contains(line, "without a key") {
+			c.Error(line)
+		}
+	}
+}
+
+func TestJoinMovesAFewSlowJobsOnce(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.boot(3)
+		b := c.runBatches(5 * time.Second)
+		b.runOn(c.start("new"))
+		c.within(6*time.Second, "the handover", b.allRun)
+		if time.Sleep(time.Minute); !b.allRun() || c.members[0].View().Number != 2 || len(b.causes) == 0 || len(b.causes) > batchKeys/2 {
+			c.Errorf("view %d, and %d jobs have moved", c.members[0].View().Number, len(b.causes))
+		}
+		if slices.ContainsFunc(b.causes, func(err error) bool { return err != view.ErrHandover || !errors.Is(err, view.ErrLost) }) {
+			c.Error(b.causes)
+		}
+	})
+}
+
+func TestSurgeRolloutWithSlowJobsHasNoOverlapAndNoWarning(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.boot(3)
+		b := c.runBatches(10 * time.Second)
+		for i, old := range slices.Clone(c.members) {
+			b.runOn(c.start(fmt.Sprint("new", i)))
+			time.Sleep(2 * time.Second)
+			c.check(old.Leave(c.Context()))
+			c.kill(old)
+			c.within(time.Second, "all jobs run", b.allRun)
+		}
+		c.wantNoWarning()
+	})
+}
+
+func TestHungJobCostsOneExpulsionAndOneError(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.conf.Drain = 10 * time.Second
+		c.boot(3)
+		b, key := c.runBatches(5*time.Second), keyOf("new", "m0", "m1", "m2")
+		turns, _ := c.own(key, c.members...)
+		hung, joiner := next(c, turns), c.start("new")
+		b.runOn(joiner)
+		turns, _ = c.own(key, joiner)
+		if time.Sleep(c.conf.Drain); len(turns) > 0 || hung.Status().LeaseLeft == 0 {
+			c.Fatal("the job has not had its time")
+		}
+		next(c, turns)
+		time.Sleep(10 * time.Minute)
+		if s, errs := hung.Status(), strings.Count(c.log.String(), "level=ERROR"); s.Number != 3 || errs != 1 || !slices.Equal(s.OverdueKeys, []string{key}) {
+			c.Errorf("%d errors; %+v", errs, s)
+		}
+		hung.result <- nil
+		c.within(lease+b.stopping, "the return", b.allRun)
+	})
+}
+
+func TestStandbyMemberGetsNoWorkUntilItAsks(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.conf.Standby = true
+		gateway := c.start("gateway") // the lowest name would lead
+		c.conf.Standby = false
+		c.boot(2)
+		b, key := c.runBatches(5*time.Second), keyOf("gateway", "m0", "m1")
+		for _, standby := range []bool{true, false, true} {
+			gateway.SetStandby(standby)
+			time.Sleep(6 * time.Second)
+			v := gateway.View()
+			if !b.allRun() || v.Leader != "m0" || slices.Contains(v.Standby, "gateway") != standby || gateway.Status().Spare != 1 {
+				c.Errorf("standby %v: %+v", standby, gateway.Status())
+			}
+			if owners := v.Owners(key, 3); owners[0] != c.holder(key).name || slices.Contains(owners, "gateway") == standby {
+				c.Errorf("standby %v: the owners are %v", standby, owners)
+			}
+		}
+		c.wantNoWarning()
+		for _, m := range c.members {
+			m.SetStandby(true)
+		}
+		if time.Sleep(2 * time.Minute); gateway.Owners(view.Leadership, 1) != nil || !c.logged("all members are on standby") {
+			c.Errorf("%+v", gateway.View())
+		}
+	})
+}
+
+func TestKeyWhoseOwnHasReturnedIsReportedAsIdle(t *testing.T) {
+	for name, fix := range map[string]func(*cluster, *member){
+		"Own":        func(c *cluster, m *member) { c.own("key", m) },
+		"SetStandby": func(_ *cluster, m *member) { m.SetStandby(true) },
+		"Forget":     func(_ *cluster, m *member) { m.Forget("key") },
+	} {
+		inBubble(t, 3, func(c *cluster) {
+			c.boot(3)
+			turns, _ := c.own("key", c.members...)
+			first := next(c, turns)
+			first.result <- errors.New("failure")
+			time.Sleep(2 * lease)
+			if s := first.Status(); s.Idle != 1 || s.IdleKeys[0] != "key" || !c.logged("keys are idle") {
+				c.Errorf("%+v", s)
+			}
+			fix(c, first.member)
+			c.within(time.Second, name, func() bool { return first.Status().Idle == 0 })
+		})
+	}
+}
+
+func TestJobAdvancesTheTokensAndStartsAgain(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.boot(3)
+		turns, _ := c.own("key", c.members...)
+		first := next(c, turns)
+		c.check(first.Advance(first.ctx, first.token-1))
+		c.check(first.Advance(first.ctx, first.token))
+		if v := first.View(); v.Token() != first.token+1 || first.ctx.Err() != nil || first.Advance(first.ctx, 1<<53) == nil {
+			c.Fatalf("%+v after a token of the group itself; the job has %v", v, first.ctx.Err())
+		}
+		seen := first.token + uint64((5 * time.Minute).Microseconds())
+		c.check(first.Advance(first.ctx, seen))
+		first.result <- errors.New("fenced")
+		if second := next(c, turns); second.token <= seen || second.token != c.members[0].View().Token() || context.Cause(first.ctx) != view.ErrHandover {
+			c.Errorf("the token is %d after %d", second.token, seen)
+		}
+	})
+}

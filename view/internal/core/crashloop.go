@@ -1,0 +1,43 @@
+package core
+
+import (
+	"maps"
+	"time"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+)
+
+// crashWindow is in leases. A name that fails twice within it returns only with a process that has run for as long.
+// Otherwise each new process would take the keys, and die before the lease of the last one has ended.
+const crashWindow = 10
+
+// crashes holds the names that have failed lately. Each member keeps them, because each may become the coordinator.
+type crashes map[string]crash
+
+type crash struct {
+	until time.Duration // when the entry ends
+	loops bool
+}
+
+// noteFailures takes the members that a view has expelled.
+func (n *node) noteFailures(names []string) {
+	maps.DeleteFunc(n.crashes, func(_ string, c crash) bool { return c.until <= n.now })
+	for _, name := range names {
+		if _, again := n.crashes[name]; again || len(n.crashes) < state.MaxMembers {
+			n.crashes[name] = crash{n.now + crashWindow*n.outline.Lease, again}
+		}
+	}
+}
+
+// noteRestart begins the probation of a name anew, if it has one.
+func (n *node) noteRestart(name string) {
+	if n.onProbation(name, false) {
+		n.noteFailures([]string{name})
+	}
+}
+
+// onProbation reports whether a name must wait for its place. failsNow says that the next view expels it.
+func (n *node) onProbation(name string, failsNow bool) bool {
+	c := n.crashes[name]
+	return c.until > n.now && (c.loops || failsNow)
+}

@@ -1,0 +1,98 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+)
+
+// A cancelled job may take a while to return. Its member keeps the lease meanwhile, and names the key in its
+// renewals. So only that key waits:
+//
+//	cancelled          drain limit              only overdue jobs remain
+//	├── draining ──────┼── the member's other ──┼── it acknowledges no view, and is expelled
+//	                       jobs drain too
+//
+// The other jobs drain first, because they would run twice if the lease ended under them.
+
+// maxNamed is how many keys a renewal names, so that it fits into a packet. With more, the whole view waits.
+const maxNamed = 128
+
+// drainer has the time limit of a member's cancelled jobs.
+type drainer struct {
+	drain   time.Duration // Config.Drain
+	limit   time.Duration // drain at first; see returned
+	ending  int           // how many jobs are revoked
+	overdue int           // how many of these have passed the limit
+}
+
+func (m *member) revoke(key string, h *hold) {
+	if h.revoked == 0 {
+		h.revoked, h.planned = m.clock(), m.mayWork()
+		m.ending, m.revoked = m.ending+1, append(m.revoked, key)
+	}
+}
+
+// markOverdue runs before each regular renewal.
+func (m *member) markOverdue() {
+	if m.overdue == m.ending {
+		return
+	}
+	for _, h := range m.holds {
+		if h.revoked > 0 && !h.overdue && m.clock()-h.revoked > m.limit {
+			h.overdue, m.overdue = true, m.overdue+1
+		}
+	}
+	if m.overdue > 0 {
+		m.review()
+	}
+}
+
+// stuck reports whether this member waits for its expulsion, so that other members get the keys of its overdue jobs.
+func (m *member) stuck() bool { return m.overdue > 0 && m.overdue == len(m.holds) }
+
+// returned follows the end of a revoked job. An overdue job that returns was slow, not hung, and the limit grows.
+// Otherwise each return of an expelled member would cause a handover that expels the next one.
+func (m *member) returned(h *hold) {
+	if h.overdue {
+		m.overdue, m.limit = m.overdue-1, max(m.limit, 2*(m.clock()-h.revoked))
+	}
+	m.renewAt = min(m.renewAt, m.clock()+m.outline.Lease/12) // other members wait for this news
+	if m.ending--; m.ending == 0 {
+		m.renewNow()
+	}
+}
+
+// acked returns the oldest view on which this member still acts. If that is not the newest, partial says which
+// keys are behind. A member that wants to be expelled acknowledges no view.
+func (m *member) acked() (oldest uint64, partial state.Settlement) {
+	if m.stuck() || m.withdraws() {
+		return 0, partial
+	}
+	newest := m.newest().Number
+	var behind []uint64
+	oldest = newest
+	for key, h := range m.holds {
+		if h.view < newest {
+			oldest, behind = min(oldest, h.view), append(behind, state.Hash(key))
+		}
+	}
+	if 0 < oldest && oldest < newest && len(behind) <= maxNamed {
+		slices.Sort(behind)
+		partial = state.Settlement{View: newest, Draining: behind}
+	}
+	return oldest, partial
+}
+
+// lateKeys returns the sorted keys whose jobs have outlasted Config.Drain.
+func (m *member) lateKeys() []string {
+	if m.ending == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.holds)), func(key string) bool {
+		h := m.holds[key]
+		return h.revoked == 0 || m.clock()-h.revoked <= m.drain
+	})
+}

@@ -1,0 +1,149 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+)
+
+// runs reports whether a job that is not cancelled runs for the key.
+func (w *world) runs(key string) bool {
+	return slices.ContainsFunc(w.hosts, func(h *host) bool { return h.member.holds[key] != nil && !h.Lost(key) })
+}
+
+func (w *world) allRun() bool {
+	return !slices.ContainsFunc(w.keys, func(key string) bool { return !w.runs(key) })
+}
+
+func (w *world) keysOf(h *host) []string {
+	return slices.DeleteFunc(slices.Clone(w.keys), func(key string) bool { return h.member.holds[key] == nil })
+}
+
+func TestJoinWithSlowJobsMakesOneView(t *testing.T) {
+	for _, keys := range []int{25, 2000} { // a renewal cannot name all of the second
+		seeds(t, fmt.Sprint(keys), 10, func(t *testing.T, seed int) {
+			w := newWorld(t, seed, 3).withJobs(keys).boot(3)
+			w.stopping = 20 * second
+			views, lapses := w.changes(func() {
+				w.start(3)
+				w.within(22*second, "all jobs run", func() bool { return w.whole() && w.allRun() })
+				w.sleep(10 * second)
+			})
+			if views != 1 || lapses != 0 || w.overlaps != 0 {
+				t.Errorf("%d views, %d lapses, %d overlaps", views, lapses, w.overlaps)
+			}
+		})
+	}
+}
+
+func TestCrashDoesNotWaitForADrain(t *testing.T) {
+	seeds(t, "", 50, func(t *testing.T, seed int) {
+		w := newWorld(t, seed, 5).withJobs(200).boot(5)
+		victim := w.pick([]func(*host) bool{isCoordinator, isFollower}[seed%2], 1)[0]
+		slow := without(w.hosts, victim)[0]
+		slow.stubborn = true
+		w.start(5)
+		w.sleep(2 * second)
+		waiting := func() int { return count(w.keys, func(key string) bool { return !w.runs(key) }) }
+		if slow.member.ending == 0 || waiting() != slow.member.ending {
+			t.Fatalf("%d jobs drain, and %d keys wait", slow.member.ending, waiting())
+		}
+		w.kill(victim)
+		if w.within(3500*ms, "the victim's jobs", func() bool { return waiting() == slow.member.ending }); w.overlaps > 0 {
+			t.Error("a job runs twice")
+		}
+	})
+}
+
+func TestJobsThatAlwaysOutlastDrainCauseNoLoop(t *testing.T) {
+	for _, stopping := range []time.Duration{3 * drain, 10 * drain} {
+		seeds(t, stopping.String(), 20, func(t *testing.T, seed int) {
+			w := newWorld(t, seed, 3).withJobs(25).boot(3)
+			w.stopping = stopping
+			w.start(3)
+			if w.sleep(6 * stopping); !w.whole() || !w.allRun() || w.notes[Lapsed] > len(w.hosts) {
+				t.Errorf("%d lapses\n%s", w.notes[Lapsed], w.dump())
+			}
+		})
+	}
+}
+
+func TestSlowJobsOutliveAShortLossOfTheQuorum(t *testing.T) {
+	w := newWorld(t, 1, 3).withJobs(25).boot(3)
+	w.stopping = 20 * second
+	w.partition(w.hosts[:1], w.hosts[1:2])
+	w.sleep(lease + second)
+	w.heal()
+	if w.within(20*second, "all jobs run", w.allRun); w.overlaps > 0 {
+		t.Error("a job runs twice")
+	}
+}
+
+// crashLoop kills a process again and again, and starts it 0.1 s later.
+func (w *world) crashLoop(i int, period time.Duration, times int) {
+	for n := range times {
+		w.after(time.Duration(n)*period, func() {
+			if h := w.byName[name(i)]; h != nil {
+				w.kill(h)
+				w.after(100*ms, func() { w.restart(i) })
+			}
+		})
+	}
+}
+
+func TestCrashLoopCostsTenSecondsAtMost(t *testing.T) {
+	for _, period := range []time.Duration{400 * ms, second, 2300 * ms, 4 * second, 20 * second} {
+		for _, durable := range []bool{false, true} {
+			seeds(t, fmt.Sprint(period, durable), 20, func(t *testing.T, seed int) {
+				n := 5 - 2*(seed/2%2)
+				w := newWorld(t, seed, n).withJobs(25)
+				w.conf.Durable = durable
+				w.boot(n).crashLoop(seed%2, period, int(100*second/period)) // the first is the coordinator
+				var idle time.Duration
+				for range 2000 {
+					if w.sleep(50 * ms); !w.allRun() {
+						idle += 50 * ms
+					}
+				}
+				if idle > 10*second {
+					t.Errorf("keys were idle for %v", idle)
+				}
+				w.within((crashWindow+1)*lease, "its return", w.whole)
+			})
+		}
+	}
+}
+
+func TestStandbyHandsOverAndMayVote(t *testing.T) {
+	seeds(t, "", 20, func(t *testing.T, seed int) {
+		w := newWorld(t, seed, 3).withJobs(25).boot(3)
+		w.stopping = 10 * second
+		h := w.where(isLeader)[0]
+		before := w.keysOf(h)
+		for _, standby := range []bool{true, false} {
+			w.step(h, func() { h.SetStandby(standby) })
+			w.sleep(second)
+			w.within(10*second, "all jobs run", w.allRun)
+			want := slices.DeleteFunc(slices.Clone(before), func(key string) bool { return standby || key == state.Leadership })
+			if got := w.keysOf(h); !slices.Equal(got, want) || !isVoter(h) || w.overlaps+w.notes[Lapsed] > 0 {
+				t.Errorf("standby %v: keys %q, want %q\n%s", standby, got, want, w.dump())
+			}
+		}
+	})
+}
+
+// To the old coordinator all leases seem to have ended, but the new one has renewed them.
+func TestPausedCoordinatorDoesNotEndADrain(t *testing.T) {
+	seeds(t, "", 20, func(t *testing.T, seed int) {
+		w := newWorld(t, seed, 5).withJobs(64).boot(5)
+		old := w.where(isCoordinator)[0]
+		w.stopping = 20 * second
+		w.start(5)
+		w.sleep(second)
+		old.frozen, w.cuts[[2]string{"", old.name}] = w.now+lease+100*ms, true
+		w.sleep(2 * lease) // the checker finds two holders
+	})
+}

@@ -1,0 +1,82 @@
+package core
+
+import (
+	"slices"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+)
+
+// Standby members and raised tokens need state.StandbyRules, which the release b868bd8 lacks. The first view that needs
+// these rules switches them on for the rest of the epoch, and only if all its members know them. From then on, what
+// carries the State has a format that the older release refuses. So two rules of ownership never run together, and a
+// group that uses neither feature can be rolled back.
+
+// SetStandby ends this member's jobs and gives its keys to others, or lets it own keys again.
+func (c *Core) SetStandby(standby bool) {
+	if m := &c.member; standby != m.standby {
+		m.standby, m.standbyAt = standby, m.clock()
+		m.renewNow()
+		m.review()
+	}
+}
+
+// withdraws reports whether this member is on standby, and the group cannot switch its rules. Then only an expulsion
+// moves its keys. It follows the views from outside.
+func (m *member) withdraws() bool {
+	return m.standby && m.record != nil && m.newest().Rules < state.StandbyRules && len(m.holds) == 0 && m.clock()-m.standbyAt > m.outline.Lease
+}
+
+// Raise asks for a view whose token is above this one.
+func (c *Core) Raise(token uint64) {
+	if token > c.floor && token >= c.member.newest().Token(c.epoch) {
+		c.floor, c.dirty = token, true
+		c.member.renewNow()
+	}
+}
+
+// Raised reports whether the newest view has a token above this one, and whether all members with a lease know such a view.
+func (c *Core) Raised(token uint64) (here, everywhere bool) {
+	m := &c.member
+	here = m.newest().Number > 0 && m.newest().Token(c.epoch) > token
+	return here, here && m.views[0].Number <= m.settled.View && m.views[0].Token(c.epoch) > token
+}
+
+// maySwitch reports whether the next view may have the new rules. A majority of the voters must be able to read it.
+func (c *coordinator) maySwitch(members []*process) bool {
+	s := c.state()
+	if s.Rules >= state.StandbyRules {
+		return true
+	}
+	reads := func(seat state.Seat) bool {
+		return slices.ContainsFunc(c.processes, func(p *process) bool {
+			return !p.old && p.record != nil && p.record.Disk == seat.Disk && c.now-p.spoke < s.Lease
+		})
+	}
+	return !slices.ContainsFunc(members, func(p *process) bool { return p.old || p.spoke == 0 }) &&
+		len(s.Outgoing) == 0 && count(s.Seats, reads) > len(s.Seats)/2
+}
+
+// addWishes adds to a change what the processes ask for beyond a place. members are those of the next view.
+// It reports whether the change is needed for its token.
+func (c *coordinator) addWishes(change *state.Change, members []*process, maySwitch bool) (raises bool) {
+	s, floor := c.state(), uint64(0)
+	for _, p := range c.processes {
+		floor = max(floor, p.floor)
+	}
+	change.Rules, change.Offset = s.Rules, s.Offset
+	token := s.Token(c.epoch)
+	if !maySwitch {
+		return floor == token
+	}
+	for _, p := range members {
+		if was := p.member && p.record.Standby; p.spoke > 0 && p.standby != was {
+			change.Toggled = append(change.Toggled, p.boot)
+		}
+	}
+	slices.Sort(change.Toggled)
+	change.Offset += max(floor, token) - token
+	if len(change.Toggled) > 0 || change.Offset > 0 {
+		change.Rules = state.StandbyRules
+	}
+	return floor >= token
+}
