@@ -19,4 +19,8 @@ full:
 	GOMAXPROCS=1 $(GO) test -count=1 -timeout 0 -v . -run TestMassJoin -members 2000
 	GOMAXPROCS=1 $(GO) test -count=1 -timeout 0 -v . -run TestFailover -runs 20 -members 1000
 
-.PHONY: test full
+# Needs etcd, kube-apiserver and kubectl; conda-forge has them as etcd, kubernetes-server and kubernetes-client.
+kubernetes:
+	$(GO) test -count=1 -v ./kubernetes -run TestRealAPIServer -apiserver
+
+.PHONY: test full kubernetes

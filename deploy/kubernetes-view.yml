@@ -1,0 +1,75 @@
+# A Deployment for the first program of docs/view.md, which bootstraps and recovers by the list of its pods.
+# Put your image below, and create the key first:
+#
+#   memberlist keygen | kubectl create secret generic worker --from-file=keys=/dev/stdin
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: worker
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: worker
+rules:
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: worker
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: worker}
+subjects:
+  - {kind: ServiceAccount, name: worker}
+---
+# DNS gives the addresses to join. It is not the roster.
+apiVersion: v1
+kind: Service
+metadata:
+  name: worker
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app: worker}
+  ports:
+    - {name: gossip-tcp, port: 7946, protocol: TCP}
+    - {name: gossip-udp, port: 7946, protocol: UDP}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: worker
+spec:
+  replicas: 3
+  minReadySeconds: 10 # a new pod is in the view before an old one leaves
+  strategy:
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+  selector:
+    matchLabels: {app: worker}
+  template:
+    metadata:
+      labels: {app: worker}
+    spec:
+      serviceAccountName: worker
+      terminationGracePeriodSeconds: 60 # Drain, and the time to leave
+      topologySpreadConstraints: # the loss of one node then leaves a quorum
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: worker}
+      containers:
+        - name: worker
+          image: example.org/worker
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+          volumeMounts:
+            - {name: keys, mountPath: /etc/worker, readOnly: true}
+      volumes:
+        - name: keys
+          secret: {secretName: worker}
