@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.25.0
 
-require github.com/swimguard/memberlist v0.0.0-20261228202033-145bdf9cd7d8
+require github.com/swimguard/memberlist v0.0.0-20261228203055-a12bb7ca17d2
 
 require (
 	github.com/armon/go-metrics v0.3.6 // indirect
