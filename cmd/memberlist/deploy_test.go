@@ -125,8 +125,8 @@ func TestPackagesAndImageHaveTheirFiles(t *testing.T) {
 		folder, variable, _ := strings.Cut(captures(t, `-X github.com/swimguard/memberlist/(\S+)=`, text)[0], ".")
 		captures(t, `^(var `+variable+` string)$`, shipped(t, folder+"/version.go"))
 	}
-	if module, builder := captures(t, `^go (\d+\.\d+)`, shipped(t, "go.mod"))[0], captures(t, `^FROM golang:(\S+)`, image)[0]; module != builder {
-		t.Errorf("the image is built with Go %s, and the module needs %s", builder, module)
+	if module, builder := captures(t, `^go (\d+\.\d+)`, shipped(t, "view/go.mod"))[0], captures(t, `^FROM golang:(\S+)`, image)[0]; module != builder {
+		t.Errorf("the image is built with Go %s, and the workflows use %s", builder, module)
 	}
 }
 
