@@ -147,4 +147,24 @@ func (m *Memberlist) Subscribe(ctx context.Context) (members []*Node, events ite
 	}
 }
 
+// FollowMembers yields the result of Members now, and again after each change. Unlike the events of Subscribe, that
+// includes a member that becomes suspect, and one that refutes:
+//
+//	for members, err := range list.FollowMembers(ctx) {
+//		if err != nil {
+//			return err
+//		}
+//		...
+//	}
+//
+// A slow loop gets the newest list, so it never falls behind, and may skip a state. Two successive lists may be equal.
+// The last pair has an error: the cause of ctx, or ErrShutdown. An event callback must not wait for the loop.
+func (m *Memberlist) FollowMembers(ctx context.Context) iter.Seq2[[]*Node, error] {
+	return func(yield func([]*Node, error) bool) {
+		if err := m.inbox.Follow(ctx, func(nodes []*swim.Node) bool { return yield(asNodes(nodes), nil) }); err != nil {
+			yield(nil, err)
+		}
+	}
+}
+
 var eventTypes = [...]NodeEventType{swim.NoticeJoin: NodeJoin, swim.NoticeLeave: NodeLeave, swim.NoticeUpdate: NodeUpdate}

@@ -12,6 +12,7 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/inbox"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 func TestSubscriptionEndsWithItsContextOrItsLoop(t *testing.T) {
@@ -78,6 +79,34 @@ func TestSlowSubscriptionEnds(t *testing.T) {
 		}
 		if members, _ := m.Subscribe(t.Context()); len(members) != crowd+1 {
 			t.Errorf("a new subscription begins with %d members, expected %d", len(members), crowd+1)
+		}
+	})
+}
+
+func TestSlowFollowerGetsTheNewestList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := nodetest.TapConfig("self")
+		m := nodetest.Start(t, c)
+		peer := nodetest.CrowdMember(0, 1)
+		steps := []func(){
+			func() {
+				for i := range 200 {
+					nodetest.Feed(m, nodetest.Alive(nodetest.CrowdMember(i, 1)))
+				}
+			},
+			func() { nodetest.Tell(m, wire.Suspect{Incarnation: 1, Node: peer.Node, From: []byte("other")}) },
+			func() { nodetest.Feed(m, nodetest.Alive(nodetest.CrowdMember(0, 2))) },
+			func() { m.Shutdown() },
+			func() {},
+		}
+		var got []string
+		for members, err := range m.FollowMembers(t.Context()) {
+			steps[len(got)]()
+			suspects := slices.ContainsFunc(members, func(n *memberlist.Node) bool { return n.State == memberlist.StateSuspect })
+			got = append(got, fmt.Sprint(len(members), suspects, err == memberlist.ErrShutdown))
+		}
+		if want := []string{"1 false false", "201 false false", "201 true false", "201 false false", "0 false true"}; !slices.Equal(got, want) {
+			t.Errorf("%q, want %q", got, want)
 		}
 	})
 }

@@ -14,8 +14,9 @@ import (
 type view struct {
 	count atomic.Int64 // len(roster.Nodes)
 
-	mu     sync.Mutex // leaf; held for one copy of the list at most
-	roster swim.Roster
+	mu      sync.Mutex // leaf; held for one copy of the list at most
+	roster  swim.Roster
+	changed chan struct{} // see nextChange; nil while no loop waits
 }
 
 // publish lets a notice change the list: see swim.Roster.Publish.
@@ -24,6 +25,10 @@ func (v *view) publish(n *swim.Notice) {
 	defer v.mu.Unlock()
 	v.roster.Publish(n.Was, n.Node, rand.IntN)
 	v.count.Store(int64(len(v.roster.Nodes)))
+	if v.changed != nil {
+		close(v.changed)
+		v.changed = nil
+	}
 }
 
 // Reserve allocates room for a list of n nodes.
