@@ -96,7 +96,7 @@
 // A program takes part through the interfaces in [Config]. A type that embeds [NopDelegate]
 // needs only some of their methods. While the program's code runs, the library holds no lock
 // that its own methods need. To follow the members in a loop, without a delegate, use
-// [Memberlist.Subscribe].
+// [Memberlist.Subscribe], or [Memberlist.FollowMembers] to see suspicions too.
 //
 // A "tell" reports something, a "veto" may refuse it with an error, and an "ask" wants
 // an answer.
@@ -204,6 +204,7 @@
 //
 // # Other packages
 //
+// Package [github.com/swimguard/memberlist/ring] shards keys over the members.
 // Package [github.com/swimguard/memberlist/serf] adds events, queries and tags. Package
 // [github.com/swimguard/memberlist/status] serves a page that says which host, rack or link
 // is broken. Package [github.com/swimguard/memberlist/memberlisttest] has a network in memory

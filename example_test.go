@@ -1,10 +1,8 @@
 package memberlist_test
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -172,57 +170,6 @@ func ExampleMemberlist_Subscribe() {
 	// connect to frontend
 	// connect to backend
 	// disconnect from backend
-}
-
-// owner returns the member that is responsible for a key. Each member gets a number for the
-// key, and the highest number wins (rendezvous hashing).
-func owner(list *memberlist.Memberlist, key string) *memberlist.Node {
-	number := func(n *memberlist.Node) []byte {
-		sum := sha256.Sum256([]byte(n.Name + "\x00" + key))
-		return sum[:]
-	}
-	return slices.MaxFunc(list.Members(), func(a, b *memberlist.Node) int {
-		return bytes.Compare(number(a), number(b))
-	})
-}
-
-// Members that have the same list agree on the owner of each key, without asking one another.
-// When a member goes, only its own keys move, and they spread over all others. Lists can
-// differ for seconds, and during that time two members may both think that they own a key.
-func ExampleNode_owner() {
-	var lists []*memberlist.Memberlist
-	for _, name := range []string{"red", "green", "blue"} {
-		list := start(exampleConfig(name), lists...)
-		defer list.Shutdown()
-		lists = append(lists, list)
-	}
-	green, blue := lists[1], lists[2]
-	show := func() {
-		for _, key := range []string{"apples", "figs", "pears", "plums"} {
-			fmt.Println(key, "belong to", owner(blue, key))
-		}
-	}
-
-	show()
-	_, events := blue.Subscribe(context.Background())
-	if err := green.Leave(10 * time.Second); err != nil {
-		log.Fatal(err)
-	}
-	for range events { // waits for the first event: blue knows that green has left
-		break
-	}
-	fmt.Println("green has left")
-	show()
-	// Output:
-	// apples belong to blue
-	// figs belong to green
-	// pears belong to blue
-	// plums belong to green
-	// green has left
-	// apples belong to blue
-	// figs belong to red
-	// pears belong to blue
-	// plums belong to red
 }
 
 // role is a Delegate for a member whose metadata changes.

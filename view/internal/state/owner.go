@@ -1,8 +1,7 @@
 package state
 
 import (
-	"slices"
-	"sort"
+	"github.com/swimguard/memberlist/internal/rendezvous"
 )
 
 // Leadership is the key that the leader owns.
@@ -15,7 +14,7 @@ func (s *State) Owner(key string) (owner *Member) {
 	}
 	hash, best := Hash(key), uint64(0)
 	for _, m := range s.Members {
-		if w := weight(hash, m.Hash); !m.Standby && (owner == nil || w > best) {
+		if w := rendezvous.Weight(hash, m.Hash); !m.Standby && (owner == nil || w > best) {
 			owner, best = m, w
 		}
 	}
@@ -23,32 +22,9 @@ func (s *State) Owner(key string) (owner *Member) {
 }
 
 // Rank returns the n names with the highest weights for a key, the owner first.
-func Rank(names []string, key string, n int) (best []string) {
-	hash := Hash(key)
-	var weights []uint64
-	for _, name := range names {
-		w := weight(hash, Hash(name))
-		if i := sort.Search(len(weights), func(i int) bool { return weights[i] < w }); i < n {
-			keep := min(len(best), n-1)
-			best, weights = slices.Insert(best[:keep], i, name), slices.Insert(weights[:keep], i, w)
-		}
-	}
-	return best
+func Rank(names []string, key string, n int) []string {
+	return rendezvous.Rank(names, func(i int) uint64 { return Hash(names[i]) }, key, n)
 }
 
-// Hash is FNV-1a, mixed. Hash and weight must never change, because two releases would then give a key two owners.
-func Hash(s string) uint64 {
-	h := uint64(14695981039346656037)
-	for i := range len(s) {
-		h = (h ^ uint64(s[i])) * 1099511628211
-	}
-	return mix(h)
-}
-
-func weight(key, name uint64) uint64 { return mix(key + name) }
-
-func mix(x uint64) uint64 {
-	x = (x ^ x>>32) * 0x9e3779b97f4a7c15
-	x = (x ^ x>>29) * 0xd6e8feb86659fd93
-	return x ^ x>>32
-}
+// Hash is for keys and for names.
+func Hash(s string) uint64 { return rendezvous.Hash(s) }

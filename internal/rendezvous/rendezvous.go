@@ -1,0 +1,43 @@
+// Package rendezvous gives a key to the name with the highest weight for it, for package ring and module view.
+//
+// The results must never change, because two releases would then give a key two owners. Nor may the signatures,
+// because a program may have module view in another version.
+package rendezvous
+
+import (
+	"slices"
+	"sort"
+)
+
+// Hash is FNV-1a, mixed. It is for keys and for names.
+func Hash(s string) uint64 {
+	h := uint64(14695981039346656037)
+	for i := range len(s) {
+		h = (h ^ uint64(s[i])) * 1099511628211
+	}
+	return mix(h)
+}
+
+// Weight takes the Hash of a key and that of a name.
+func Weight(key, name uint64) uint64 { return mix(key + name) }
+
+func mix(x uint64) uint64 {
+	x = (x ^ x>>32) * 0x9e3779b97f4a7c15
+	x = (x ^ x>>29) * 0xd6e8feb86659fd93
+	return x ^ x>>32
+}
+
+// Rank returns the n members with the highest weights for a key, the owner first. hashOf returns the Hash of the name
+// of members[i].
+func Rank[M any](members []M, hashOf func(i int) uint64, key string, n int) (best []M) {
+	hash := Hash(key)
+	var weights []uint64
+	for i, m := range members {
+		w := Weight(hash, hashOf(i))
+		if at := sort.Search(len(weights), func(i int) bool { return weights[i] < w }); at < n {
+			keep := min(len(best), n-1)
+			best, weights = slices.Insert(best[:keep], at, m), slices.Insert(weights[:keep], at, w)
+		}
+	}
+	return best
+}

@@ -1,0 +1,137 @@
+// Package ring shards keys over the members of a [memberlist.Memberlist] by consistent hashing.
+//
+//	shards := ring.New(list, ring.Options{})
+//	if owner := shards.Owner(key); owner != nil {
+//		forward(owner, key)
+//	}
+//
+// Members with the same list agree on the owners without a message, and a member that joins or goes moves only its own
+// keys. The method is rendezvous hashing over the names. It never changes between releases, and module view gives each key
+// but the empty one to the same name.
+//
+// The list is eventually consistent, so just after a change, and during a partition, two members can own one key.
+// A cache tolerates that. For a single writer use module view.
+//
+// With package serf, pass Serf.Memberlist(), and read tags with serf.TagsOf. The other members may run hashicorp/memberlist.
+package ring
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"sync/atomic"
+
+	"github.com/swimguard/memberlist"
+)
+
+// Options are the settings of a Ring. The zero value works. All members should have the same.
+type Options struct {
+	// Filter reports whether a member takes keys, for example by a role or a warm-up flag in its metadata. Nil admits all.
+	// It is called for each member after each change of the list, so it must be quick, and depend on the node alone.
+	Filter func(*memberlist.Node) bool
+
+	// KeepSuspects lets a suspect keep its keys until it is declared dead. That suits data that is costly to move.
+	//
+	// Otherwise its keys go to other members until it refutes. There are two exceptions: if most members are suspect,
+	// because the fault is then probably this node's, and if Filter admits only suspects.
+	KeepSuspects bool
+}
+
+// Ring follows a Memberlist, a moment behind its method Members. All methods may be called from any goroutine.
+// The nodes that they return are shared, and must not be modified.
+type Ring struct {
+	now   atomic.Pointer[state]
+	ended context.Context
+	end   context.CancelCauseFunc
+}
+
+type state struct {
+	*Snapshot
+	changed chan struct{} // closed when a state with other owners follows
+}
+
+// New returns a ring of the present members. It follows list on a goroutine, until Close or the Shutdown of list.
+// After that it keeps its last owners.
+func New(list *memberlist.Memberlist, o Options) *Ring {
+	r := new(Ring)
+	r.ended, r.end = context.WithCancelCause(context.Background())
+	r.now.Store(&state{NewSnapshot(o.choose(list.Members())), make(chan struct{})})
+	go func() {
+		for members, err := range list.FollowMembers(r.ended) {
+			if err != nil {
+				r.end(err)
+				return
+			}
+			r.publish(NewSnapshot(o.choose(members)))
+		}
+	}()
+	return r
+}
+
+// choose returns the members that take keys. It modifies the slice.
+func (o Options) choose(members []*memberlist.Node) []*memberlist.Node {
+	keepSuspects := o.KeepSuspects || 2*countSuspects(members) > len(members)
+	if o.Filter != nil {
+		members = slices.DeleteFunc(members, func(n *memberlist.Node) bool { return !o.Filter(n) })
+	}
+	if keepSuspects || countSuspects(members) == len(members) {
+		return members
+	}
+	return slices.DeleteFunc(members, isSuspect)
+}
+
+func isSuspect(n *memberlist.Node) bool { return n.State == memberlist.StateSuspect }
+
+func countSuspects(members []*memberlist.Node) (n int) {
+	for _, m := range members {
+		if isSuspect(m) {
+			n++
+		}
+	}
+	return n
+}
+
+func (r *Ring) publish(s *Snapshot) {
+	old := r.now.Load()
+	if s.sameOwners(old.Snapshot) {
+		r.now.Store(&state{s, old.changed})
+		return
+	}
+	r.now.Store(&state{s, make(chan struct{})})
+	close(old.changed)
+}
+
+// Snapshot returns the present owners, for several lookups that must agree.
+func (r *Ring) Snapshot() *Snapshot { return r.now.Load().Snapshot }
+
+// Owner returns the owner of a key, or nil if no member takes keys. It takes no lock and allocates nothing.
+func (r *Ring) Owner(key string) *memberlist.Node { return r.Snapshot().Owner(key) }
+
+// Owners returns up to n members for the replicas of a key: the owner, and those that follow if it goes.
+func (r *Ring) Owners(key string, n int) []*memberlist.Node { return r.Snapshot().Owners(key, n) }
+
+// Changes yields the present owners, and new ones whenever an owner comes or goes, or changes its address or metadata.
+// A slow loop gets the newest. The last pair has an error: the cause of ctx, or memberlist.ErrShutdown, also after Close.
+func (r *Ring) Changes(ctx context.Context) iter.Seq2[*Snapshot, error] {
+	return func(yield func(*Snapshot, error) bool) {
+		for ctx.Err() == nil {
+			if r.ended.Err() != nil {
+				yield(nil, context.Cause(r.ended))
+				return
+			}
+			s := r.now.Load()
+			if !yield(s.Snapshot, nil) {
+				return
+			}
+			select {
+			case <-s.changed:
+			case <-ctx.Done():
+			case <-r.ended.Done():
+			}
+		}
+		yield(nil, context.Cause(ctx))
+	}
+}
+
+// Close stops following the list. It is needed only if the Memberlist outlives the ring.
+func (r *Ring) Close() { r.end(memberlist.ErrShutdown) }

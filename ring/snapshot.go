@@ -1,0 +1,54 @@
+package ring
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/rendezvous"
+)
+
+// Snapshot is a set of owners that never changes. Compare two of them to find the keys that have moved.
+type Snapshot struct {
+	members []*memberlist.Node // by name
+	hashes  []uint64           // of their names
+}
+
+// NewSnapshot shards keys over exactly these members, whatever their state. It does not keep the slice.
+func NewSnapshot(members []*memberlist.Node) *Snapshot {
+	s := &Snapshot{slices.Clone(members), make([]uint64, len(members))}
+	slices.SortFunc(s.members, func(a, b *memberlist.Node) int { return strings.Compare(a.Name, b.Name) })
+	for i, m := range s.members {
+		s.hashes[i] = rendezvous.Hash(m.Name)
+	}
+	return s
+}
+
+// Members returns the members that take keys, sorted by name. The slice belongs to the caller.
+func (s *Snapshot) Members() []*memberlist.Node { return slices.Clone(s.members) }
+
+// Owner returns the owner of a key, or nil if there is no member. Its time grows in proportion to the members.
+func (s *Snapshot) Owner(key string) *memberlist.Node {
+	if len(s.members) == 0 {
+		return nil
+	}
+	hash, owner, highest := rendezvous.Hash(key), 0, uint64(0)
+	for i, name := range s.hashes {
+		if w := rendezvous.Weight(hash, name); w > highest {
+			owner, highest = i, w
+		}
+	}
+	return s.members[owner]
+}
+
+// Owners returns up to n members for a key, the owner first.
+func (s *Snapshot) Owners(key string, n int) []*memberlist.Node {
+	return rendezvous.Rank(s.members, func(i int) uint64 { return s.hashes[i] }, key, n)
+}
+
+func (s *Snapshot) sameOwners(other *Snapshot) bool {
+	return slices.EqualFunc(s.members, other.members, func(a, b *memberlist.Node) bool {
+		return a.Name == b.Name && a.Addr.Equal(b.Addr) && a.Port == b.Port && bytes.Equal(a.Meta, b.Meta)
+	})
+}
