@@ -96,6 +96,9 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 	} else {
 		m.warnIfPublic(self)
 	}
+	if t, ok := transport.(interface{ reportTo(*meter.Meter) }); ok { // a NetTransport, or a type that embeds one
+		t.reportTo(metrics)
+	}
 	m.warnIfToleranceIsCut()
 	member := self
 	if err := p.approveSelf(self); err != nil {

@@ -214,6 +214,13 @@ func (t *NetTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, err
 	return t.sockets[0].TCP.Addr().(*net.TCPAddr).IP, bound, nil
 }
 
+// reportTo lets the metrics of t count for a node. A transport that embeds a NetTransport may have left it nil or zero.
+func (t *NetTransport) reportTo(node *meter.Meter) {
+	if t != nil && t.meter != nil {
+		t.meter.BelongTo(node)
+	}
+}
+
 // hostAddr returns the address to advertise if t listens on all interfaces.
 func (t *NetTransport) hostAddr() (netip.Addr, error) {
 	if addr := sockets.Named(t.running, t.bindText); addr.IsValid() {

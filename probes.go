@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
@@ -78,6 +79,7 @@ func (m *Memberlist) Probes(cursor uint64) (log []Probe, next uint64) {
 }
 
 func init() {
+	meter.Of = func(m any) *meter.Meter { return m.(*Memberlist).report.Meter }
 	probelog.Follow = func(ctx context.Context, m any, to chan<- probelog.Ended) { m.(*Memberlist).driver.Follow(ctx, to) }
 }
 

@@ -52,6 +52,7 @@ func Create(conf *Config) (*Serf, error) {
 		s.stop()
 		return nil, fmt.Errorf("Failed to create memberlist: %w", err)
 	}
+	s.meter.BelongTo(meter.Of(s.list))
 	s.list.GossipSoon() // the delegates are ready, and need no grace period
 	s.callbacks.Enter()
 	go s.maintenanceLoop()

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"io"
 	"maps"
 	"math"
 	"net/http"
@@ -64,6 +65,20 @@ func (c *probeCounts) write(out *exposition) {
 
 // serveMetrics is GET /metrics, for Prometheus. It never makes the Server collect.
 func (s *Server) serveMetrics(w http.ResponseWriter, _ *http.Request) {
+	httpapi.Header(w, http.StatusOK, "text/plain; version=0.0.4; charset=utf-8")
+	s.metrics().WriteTo(w)
+}
+
+// WriteMetrics writes the text of the path /metrics. After Close or the member's Shutdown it returns memberlist.ErrShutdown.
+func (s *Server) WriteMetrics(w io.Writer) error {
+	if s.ctx.Err() != nil {
+		return memberlist.ErrShutdown
+	}
+	_, err := s.metrics().WriteTo(w)
+	return err
+}
+
+func (s *Server) metrics() *exposition {
 	var out exposition
 	out.family("memberlist_build_info", "gauge", "Always 1. The labels have the versions of memberlist and of Go.")
 	out.line("", label("version", version.String())+label("goversion", runtime.Version()), 1)
@@ -83,8 +98,7 @@ func (s *Server) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 	if s.o.Metrics != nil {
 		s.o.Metrics.write(&out)
 	}
-	httpapi.Header(w, http.StatusOK, "text/plain; version=0.0.4; charset=utf-8")
-	out.WriteTo(w)
+	return &out
 }
 
 // groups returns the probes between all groups. The matrix is empty before collecting has begun.

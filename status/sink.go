@@ -14,6 +14,7 @@ import (
 
 	metrics "github.com/hashicorp/go-metrics"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/reason"
 )
@@ -45,8 +46,8 @@ type series struct {
 	samples      []float32 // a ring
 }
 
-// GlobalMetrics makes a MetricSink the global sink of go-metrics, and returns it. Later calls return the same one. A
-// program that has a sink already puts both into a metrics.FanoutSink instead.
+// GlobalMetrics makes a MetricSink the global sink of go-metrics, and returns it. Later calls return the same one. It
+// replaces a sink that the program has installed, so such a program uses NodeMetrics instead.
 func GlobalMetrics() *MetricSink { return globalMetrics() }
 
 var globalMetrics = sync.OnceValue(func() *MetricSink {
@@ -54,6 +55,15 @@ var globalMetrics = sync.OnceValue(func() *MetricSink {
 	metrics.NewGlobal(&metrics.Config{FilterDefault: true, TimerGranularity: time.Millisecond}, s) // never fails
 	return s
 })
+
+// NodeMetrics returns a sink that gets the metrics of this member from now on, with those of package serf and module view
+// on top of it, and without Config.MetricLabels. Later calls return the same one. The global sink gets what it got before.
+func NodeMetrics(list *memberlist.Memberlist) *MetricSink {
+	m, sink := meter.Of(list), new(MetricSink)
+	sink.SetGauge([]string{meter.HealthScore.Name}, float32(list.GetHealthScore())) // it is reported only when it changes
+	m.SetNodeSink(sink)
+	return m.NodeSink().(*MetricSink)
+}
 
 func (s *MetricSink) SetGauge(key []string, v float32)    { s.add(meter.Gauge, key, v, nil) }
 func (s *MetricSink) IncrCounter(key []string, v float32) { s.add(meter.Counter, key, v, nil) }

@@ -65,7 +65,7 @@ type Options struct {
 	// the events link-slow and link-ok. That costs one ping a second at most.
 	SlowLinks bool
 
-	// Metrics adds what the program reports to go-metrics to the path /metrics: see GlobalMetrics. It may be nil.
+	// Metrics adds what the program reports to go-metrics to the path /metrics: see NodeMetrics and GlobalMetrics. It may be nil.
 	Metrics *MetricSink
 
 	// Token must be sent as "Authorization: Bearer TOKEN" to write, to see payloads, and to read on another address than loopback. The

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/status/viewstatus"
 	"github.com/swimguard/memberlist/view/internal/core"
 	"github.com/swimguard/memberlist/view/internal/disk"
@@ -55,7 +56,7 @@ func Start(list *memberlist.Memberlist, conf Config) (*Group, error) {
 	}
 	cc.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	g := &Group{driver: newDriver()}
-	g.reporter = newReporter(g.driver, cc.Name, &conf)
+	g.reporter = newReporter(g.driver, cc.Name, meter.Of(list), &conf)
 	g.link = &link{driver: g.driver, list: list, name: cc.Name, dropped: &g.reporter.dropped, news: make(signal, 1)}
 	g.shutdown = sync.OnceValue(func() error {
 		g.driver.stop()

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/status"
 	"github.com/swimguard/memberlist/view"
 )
 
@@ -169,9 +170,10 @@ func TestKeyWhoseOwnHasReturnedIsReportedAsIdle(t *testing.T) {
 			c.boot(3)
 			turns, _ := c.own("key", c.members...)
 			first := next(c, turns)
+			sink := status.NodeMetrics(first.list)
 			first.result <- errors.New("failure")
 			time.Sleep(2 * lease)
-			if s := first.Status(); s.Idle != 1 || s.IdleKeys[0] != "key" || !c.logged("keys are idle") {
+			if s := first.Status(); s.Idle != 1 || s.IdleKeys[0] != "key" || !c.logged("keys are idle") || sink.Value("memberlist.view.idle_keys") != 1 {
 				c.Errorf("%+v", s)
 			}
 			fix(c, first.member)

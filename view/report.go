@@ -11,6 +11,7 @@ import (
 
 	metrics "github.com/hashicorp/go-metrics"
 
+	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/status/viewstatus"
 	"github.com/swimguard/memberlist/view/internal/core"
 )
@@ -28,6 +29,7 @@ type reporter struct {
 	name    string
 	log     *slog.Logger
 	labels  []metrics.Label
+	node    *meter.Meter
 	calls   *calls
 	dropped atomic.Int64
 	changes []viewstatus.Change // the driver's lock guards it
@@ -50,8 +52,8 @@ func (c *condition) lasts(holds bool, d time.Duration) bool {
 	return holds && time.Since(c.since) > d
 }
 
-func newReporter(d *driver, name string, conf *Config) *reporter {
-	return &reporter{driver: d, name: name, log: cmp.Or(conf.Slog, slog.Default()).With("member", name),
+func newReporter(d *driver, name string, node *meter.Meter, conf *Config) *reporter {
+	return &reporter{driver: d, name: name, node: node, log: cmp.Or(conf.Slog, slog.Default()).With("member", name),
 		labels: slices.Clip(slices.Clone(conf.MetricLabels)), logged: map[string]time.Time{}, calls: newCalls()}
 }
 
@@ -118,7 +120,7 @@ func (r *reporter) note(n core.Note) {
 		}
 		r.log.Info("view: new view", args...)
 	case core.Settled:
-		metrics.AddSampleWithLabels(metricKey("settle_time"), float32(n.Took.Milliseconds()), r.labels)
+		r.emit(meter.Sink.AddSampleWithLabels, "settle_time", float32(n.Took.Milliseconds()))
 	case core.Lapsed:
 		r.count("lapses", 1, "")
 		r.log.Warn("view: this member has lost its lease")
@@ -183,7 +185,7 @@ func (r *reporter) report(s Status) {
 }
 
 func (r *reporter) gauges(s Status) {
-	set := func(name string, value float32) { metrics.SetGaugeWithLabels(metricKey(name), value, r.labels) }
+	set := func(name string, value float32) { r.emit(meter.Sink.SetGaugeWithLabels, name, value) }
 	var leader, rosterFailing float32
 	if s.RosterError != "" {
 		rosterFailing = 1
@@ -204,11 +206,11 @@ func (r *reporter) gauges(s Status) {
 // count adds n for each reason. The empty reason stands for a counter without that label.
 func (r *reporter) count(name string, n int, reasons ...string) {
 	for _, reason := range reasons {
-		labels := r.labels
+		var labels []metrics.Label
 		if reason != "" {
 			labels = append(labels, metrics.Label{Name: "reason", Value: reason})
 		}
-		metrics.IncrCounterWithLabels(metricKey(name), float32(n), labels)
+		r.emit(meter.Sink.IncrCounterWithLabels, name, float32(n), labels...)
 	}
 }
 
@@ -219,4 +221,11 @@ func (r *reporter) seldom(level slog.Level, text string, args ...any) {
 	}
 }
 
-func metricKey(name string) []string { return []string{"memberlist", "view", name} }
+// emit reports to the global sink, and to that of the node if it has one.
+func (r *reporter) emit(method func(meter.Sink, []string, float32, []metrics.Label), name string, value float32, labels ...metrics.Label) {
+	key := []string{"memberlist", "view", name}
+	method(metrics.Default(), key, value, slices.Concat(r.labels, labels))
+	if sink := r.node.NodeSink(); sink != nil {
+		method(sink, key, value, labels)
+	}
+}

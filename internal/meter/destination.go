@@ -10,9 +10,7 @@ import (
 
 // Destination takes reports. The global instance of go-metrics is one.
 type Destination interface {
-	IncrCounterWithLabels(key []string, value float32, labels []metrics.Label)
-	SetGaugeWithLabels(key []string, value float32, labels []metrics.Label)
-	AddSampleWithLabels(key []string, value float32, labels []metrics.Label)
+	Sink
 	MeasureSinceWithLabels(key []string, start time.Time, labels []metrics.Label)
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	metrics "github.com/hashicorp/go-metrics"
@@ -18,6 +19,12 @@ import (
 // report. All methods are safe for concurrent use, and do not allocate while nothing
 // listens.
 type Meter struct {
+	*labelSets
+	sink atomic.Pointer[Sink]  // see NodeSink
+	node atomic.Pointer[Meter] // see BelongTo
+}
+
+type labelSets struct {
 	labels  []metrics.Label            // Config.MetricLabels, a copy without spare capacity
 	states  [4][]metrics.Label         // labels and node_state, by the number of the state
 	algos   map[string][]metrics.Label // labels and algo
@@ -26,18 +33,18 @@ type Meter struct {
 }
 
 // New returns a meter that adds labels to each metric. It copies them. All nodes of a
-// process that have no labels share a meter, because it takes 3 KB.
+// process that have no labels share their labelSets, because these take 3 KB.
 func New(labels []metrics.Label) *Meter {
 	if len(labels) == 0 {
-		return unlabelled()
+		return &Meter{labelSets: unlabelled()}
 	}
-	return newMeter(labels)
+	return &Meter{labelSets: newLabelSets(labels)}
 }
 
-var unlabelled = sync.OnceValue(func() *Meter { return newMeter(nil) })
+var unlabelled = sync.OnceValue(func() *labelSets { return newLabelSets(nil) })
 
-func newMeter(labels []metrics.Label) *Meter {
-	m := &Meter{
+func newLabelSets(labels []metrics.Label) *labelSets {
+	m := &labelSets{
 		labels: slices.Clip(append([]metrics.Label(nil), labels...)), // nil if there are none
 		algos:  map[string][]metrics.Label{},
 		skips:  map[string][]metrics.Label{},
@@ -60,14 +67,14 @@ func newMeter(labels []metrics.Label) *Meter {
 const unknown = "unknown"
 
 // with returns the meter's labels and more, without spare capacity.
-func (m *Meter) with(more ...metrics.Label) []metrics.Label {
+func (m *labelSets) with(more ...metrics.Label) []metrics.Label {
 	return slices.Clip(slices.Concat(m.labels, more))
 }
 
 // Report reports a number for a metric that has no labels of its own.
 func (m *Meter) Report(metric *Metric, n int) {
-	if destination() != nil { // saves a call for each packet
-		report(metric, n, m.labels)
+	if m.listening() { // saves a call for each packet
+		m.report(metric, n, m.labels)
 	}
 }
 
@@ -76,12 +83,15 @@ func (m *Meter) ReportTime(metric *Metric, took time.Duration) {
 	if to := destination(); to != nil {
 		to.MeasureSinceWithLabels(metric.key, time.Now().Add(-took), m.labels)
 	}
+	if to := m.NodeSink(); to != nil {
+		to.AddSampleWithLabels(metric.key, float32(took.Seconds()*1000), nil)
+	}
 }
 
 // ReportStates reports NodeInstances: the number of members in each state.
 func (m *Meter) ReportStates(counts [4]int) {
 	for state, n := range counts {
-		report(NodeInstances, n, m.states[state])
+		m.report(NodeInstances, n, m.states[state])
 	}
 }
 
@@ -94,38 +104,46 @@ func (m *Meter) ReportCompression(metric *Metric, algorithm string) {
 	if _, ok := labels[algorithm]; !ok {
 		algorithm = unknown
 	}
-	report(metric, 1, labels[algorithm])
+	m.report(metric, 1, labels[algorithm])
 }
 
 // ReportDropped counts an event for Dropped.
-func (m *Meter) ReportDropped(why reason.Reason) { report(Dropped, 1, m.reasons[why]) }
+func (m *Meter) ReportDropped(why reason.Reason) { m.report(Dropped, 1, m.reasons[why]) }
 
 // ReportReason reports a number for a metric with the label "reason".
 func (m *Meter) ReportReason(metric *Metric, n int, why string) {
-	if destination() != nil {
-		report(metric, n, m.with(metrics.Label{Name: "reason", Value: why}))
+	if m.listening() {
+		m.report(metric, n, m.with(metrics.Label{Name: "reason", Value: why}))
 	}
 }
 
 // ReportSealed counts messages for KeySealed.
 func (m *Meter) ReportSealed(id [4]byte, n int) {
-	if destination() != nil {
-		report(KeySealed, n, m.with(metrics.Label{Name: "key", Value: hex.EncodeToString(id[:])}))
+	if m.listening() {
+		m.report(KeySealed, n, m.with(metrics.Label{Name: "key", Value: hex.EncodeToString(id[:])}))
 	}
 }
 
 // ReportNamed counts an event for the metric whose name is that of counter, a dot and name.
 func (m *Meter) ReportNamed(counter *Metric, name string) {
-	if to := destination(); to != nil {
-		to.IncrCounterWithLabels(append(counter.key, name), 1, m.labels)
+	if m.listening() {
+		m.report(&Metric{Type: Counter, key: append(counter.key, name)}, 1, m.labels)
 	}
 }
 
-func report(metric *Metric, n int, labels []metrics.Label) {
-	to := destination()
-	if to == nil {
-		return
+func (m *Meter) listening() bool { return destination() != nil || m.NodeSink() != nil }
+
+// report takes labels that begin with those of the meter.
+func (m *Meter) report(metric *Metric, n int, labels []metrics.Label) {
+	if to := destination(); to != nil {
+		send(to, metric, n, labels)
 	}
+	if to := m.NodeSink(); to != nil {
+		send(to, metric, n, labels[len(m.labels):])
+	}
+}
+
+func send(to Sink, metric *Metric, n int, labels []metrics.Label) {
 	switch metric.Type {
 	case Counter:
 		to.IncrCounterWithLabels(metric.key, float32(n), labels)
