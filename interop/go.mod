@@ -32,6 +32,7 @@ require (
 	github.com/gofrs/flock v0.13.2 // indirect
 	github.com/google/btree v1.1.3 // indirect
 	github.com/google/uuid v1.6.0 // indirect
+	github.com/grafana/ckit v0.0.0-20260226120531-bbed30d6364e
 	github.com/hashicorp/cli v1.1.7 // indirect
 	github.com/hashicorp/errwrap v1.1.0 // indirect
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
@@ -57,6 +58,7 @@ require (
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
 	github.com/shopspring/decimal v1.2.0 // indirect
 	github.com/spf13/cast v1.3.1 // indirect
+	github.com/swimguard/memberlist/promcollector v0.0.0
 	go.etcd.io/raft/v3 v3.7.0 // indirect
 	golang.org/x/crypto v0.60.0 // indirect
 	golang.org/x/mod v0.43.0 // indirect
@@ -72,3 +74,5 @@ replace github.com/swimguard/memberlist => ../
 replace github.com/swimguard/memberlist/quictransport => ../quictransport
 
 replace github.com/swimguard/memberlist/view => ../view
+
+replace github.com/swimguard/memberlist/promcollector => ../promcollector

@@ -70,6 +70,7 @@ require (
 	github.com/prometheus/exporter-toolkit v0.17.1 // indirect
 	github.com/prometheus/otlptranslator v1.0.0 // indirect
 	github.com/prometheus/procfs v0.21.1 // indirect
+	github.com/swimguard/memberlist/promcollector v0.0.0
 	github.com/twmb/franz-go v1.21.5 // indirect
 	github.com/twmb/franz-go/pkg/kmsg v1.13.1 // indirect
 	github.com/twmb/franz-go/plugin/kslog v1.0.0 // indirect
@@ -125,3 +126,5 @@ require (
 replace github.com/hashicorp/memberlist => ../../dropin
 
 replace github.com/swimguard/memberlist => ../..
+
+replace github.com/swimguard/memberlist/promcollector => ../../promcollector

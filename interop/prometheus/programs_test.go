@@ -46,10 +46,9 @@ func TestAlertRules(t *testing.T) {
 
 // A real Prometheus scrapes four agents in two racks. Then one rack is killed.
 func TestEveryQueryOfTheDashboardReturnsData(t *testing.T) {
+	t.Parallel()
 	address := func() string { return fmt.Sprint("127.0.0.1:", testkit.FreePort(t)) }
-	dir, web, seed := t.TempDir(), address(), address()
-	config, binary := filepath.Join(dir, "prometheus.yml"), filepath.Join(dir, "memberlist.exe")
-	server := command(t, "prometheus", "--config.file="+config, "--storage.tsdb.path="+dir, "--web.listen-address="+web, "--log.level=warn")
+	seed, binary := address(), filepath.Join(t.TempDir(), "memberlist.exe")
 	must(t, command(t, "go", "build", "-C", "../..", "-o", binary, "./cmd/memberlist").Run())
 	var targets []string
 	var agents []*os.Process
@@ -58,12 +57,7 @@ func TestEveryQueryOfTheDashboardReturnsData(t *testing.T) {
 		flags := fmt.Sprintf("agent -name n%d -tag rack=r%d -bind %s -join %s -http %s -map always -socket off", i, i/2, bind, seed, targets[i])
 		agents = append(agents, start(t, command(t, binary, strings.Fields(flags)...)))
 	}
-	rulesPath, _ := filepath.Abs(rules)
-	must(t, os.WriteFile(config, fmt.Appendf(nil, `
-global: {scrape_interval: 1s, evaluation_interval: 1s}
-rule_files: [%q]
-scrape_configs: [{job_name: prod, static_configs: [{targets: ["%s"]}]}]`, rulesPath, strings.Join(targets, `", "`)), 0o600))
-	start(t, server)
+	web := startPrometheus(t, targets)
 
 	awaitData(t, web, "count(memberlist_map_rtt_seconds) >= 8")
 	agents[2].Kill()
@@ -73,6 +67,20 @@ scrape_configs: [{job_name: prod, static_configs: [{targets: ["%s"]}]}]`, rulesP
 	}
 	awaitData(t, web, `ALERTS{alertname="MemberlistMembersFailed"}`)
 	awaitData(t, web, `ALERTS{alertname="MemberlistTrouble", where="r1"}`)
+}
+
+// startPrometheus returns the address of a server that scrapes these targets, and has the shipped rules.
+func startPrometheus(t *testing.T, targets []string) string {
+	dir, web := t.TempDir(), fmt.Sprint("127.0.0.1:", testkit.FreePort(t))
+	config := filepath.Join(dir, "prometheus.yml")
+	server := command(t, "prometheus", "--config.file="+config, "--storage.tsdb.path="+dir, "--web.listen-address="+web, "--log.level=warn")
+	rulesPath, _ := filepath.Abs(rules)
+	must(t, os.WriteFile(config, fmt.Appendf(nil, `
+global: {scrape_interval: 1s, evaluation_interval: 1s}
+rule_files: [%q]
+scrape_configs: [{job_name: prod, static_configs: [{targets: ["%s"]}]}]`, rulesPath, strings.Join(targets, `", "`)), 0o600))
+	start(t, server)
+	return web
 }
 
 func dashboardQueries(t *testing.T) (queries []string) {

@@ -11,7 +11,7 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
-// A generated section that is named after a file, such as "examples/service/main.go join stop", shows these
+// A generated section that is named after a file, such as "examples/cache/main.go join stop", shows these
 // functions and types of the file. Without names it shows the whole file.
 func TestPagesQuoteTheSource(t *testing.T) {
 	testkit.NeedsCheckout(t, ".")

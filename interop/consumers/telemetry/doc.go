@@ -1,2 +1,2 @@
-// Package telemetry tests the recipes of docs/monitoring.md for client_golang and OpenTelemetry.
+// Package telemetry tests the recipe of docs/monitoring.md for OpenTelemetry.
 package telemetry
