@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.25.0
 
-require github.com/swimguard/memberlist v0.0.0-20261228203055-a12bb7ca17d2
+require github.com/swimguard/memberlist v0.0.0-20261228204435-bae228bc45cd
 
 require (
 	github.com/armon/go-metrics v0.3.6 // indirect
