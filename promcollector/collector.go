@@ -3,10 +3,14 @@
 //	registry.MustRegister(promcollector.New(list))
 //
 // The series are those of the agent's /metrics, so the alert rules and the dashboard in the folder deploy work on
-// them. They include those of package serf and module view, if these run on the list. No global state is used.
+// them. They include those of package serf and module view, which are 0 or absent unless these run on the list.
+// No global state is used.
 //
 // For several lists in one registry, give each a label with prometheus.WrapRegistererWith. Config.MetricLabels does
 // not apply. The Prometheus sink of go-metrics has some of the same names, so it must not share the registry.
+//
+// The collector is unchecked in the terms of client_golang. So Unregister does not find it, and a mistake shows only
+// when a scrape fails: registering a list twice, or adding a label that the series have, such as state or version.
 package promcollector
 
 import (

@@ -106,12 +106,11 @@ func TestKeepSuspectsMovesNoKeyInAPause(t *testing.T) {
 }
 
 func TestIsolatedNodeDoesNotTakeTheKeysOfItsSuspects(t *testing.T) {
-	run(t, 8, Options{}, func(c *cluster) {
+	run(t, 3, Options{}, func(c *cluster) {
 		c.network.Partition([]string{"0"})
-		for range 200 {
-			time.Sleep(100 * time.Millisecond)
-			if owners := c.rings[0].Snapshot().Members(); len(owners) < 4 {
-				c.Fatalf("its owners are %v", owners)
+		for countSuspects(c.rings[0].Snapshot().members) < 2 {
+			if time.Sleep(10 * time.Millisecond); len(c.rings[0].Snapshot().members) == 1 {
+				c.Fatal("it has taken all keys")
 			}
 		}
 	})

@@ -10,6 +10,7 @@
 // but the empty one to the same name.
 //
 // The list is eventually consistent, so just after a change, and during a partition, two members can own one key.
+// That also holds while Config.FlapHold hides a flapping member, which still lists itself.
 // A cache tolerates that. For a single writer use module view.
 //
 // With package serf, pass Serf.Memberlist(), and read tags with serf.TagsOf. The other members may run hashicorp/memberlist.
@@ -33,11 +34,13 @@ type Options struct {
 	// KeepSuspects lets a suspect keep its keys until it is declared dead. That suits data that is costly to move.
 	//
 	// Otherwise its keys go to other members until it refutes. There are two exceptions: if most members are suspect,
-	// because the fault is then probably this node's, and if Filter admits only suspects.
+	// because the fault is then probably this node's, and if Filter admits only suspects. One of two members is
+	// not most, so a pair fails over at once.
 	KeepSuspects bool
 }
 
-// Ring follows a Memberlist, a moment behind its method Members. All methods may be called from any goroutine.
+// Ring follows a Memberlist, a moment behind its method Members, so a slow EventDelegate delays it too.
+// All methods may be called from any goroutine.
 // The nodes that they return are shared, and must not be modified.
 type Ring struct {
 	now   atomic.Pointer[state]

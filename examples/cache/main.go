@@ -2,8 +2,8 @@
 //
 //	go run ./examples/cache -name a -port 7001 -http 8001
 //	go run ./examples/cache -name b -port 7002 -http 8002 -join 127.0.0.1:7001
-//	curl -X PUT -d ripe 127.0.0.1:8001/cache/pears
-//	curl 127.0.0.1:8002/cache/pears
+//	curl -X PUT -d ripe 127.0.0.1:8001/cache/apples
+//	curl 127.0.0.1:8002/cache/apples
 package main
 
 import (
@@ -105,7 +105,7 @@ func shard(ctx context.Context, list *memberlist.Memberlist) *cache {
 		if owner := shards.Owner(key); owner != nil {
 			return string(owner.Meta)
 		}
-		return c.self // the last replica is leaving
+		return c.self // no member takes keys
 	}
 	go func() {
 		for owners, err := range shards.Changes(ctx) {
