@@ -55,7 +55,7 @@
 //
 // A killed process needs no such wait, because its host ends its connections and refuses new
 // ones. Each node keeps an idle stream, a wire, to two other members, so all members know
-// of the crash after 0.15 s, unless a proxy lies between them. See Wires and RestartTolerance in [ConfigAdditions].
+// of the crash within 0.2 s, unless a proxy lies between them. See Wires and RestartTolerance in [ConfigAdditions].
 //
 // # Lifeguard
 //

@@ -68,11 +68,11 @@ func (e experiment) mean(t *testing.T, off ...string) float64 {
 }
 
 var experiments = []experiment{
-	{"awareness", "60 % loss among 16: false accusations", 16, 20, noStreamPings, falseAccusations(heavyLoss)},
+	{"awareness", "60 % loss among 16: false suspicions", 16, 20, noStreamPings, falseAccusations(heavyLoss)},
 	{"confirmations", "60 % loss among 16: false reports of a death", 16, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
 	{"buddy", "31 of 32 suspect the other one, without gossip: it refutes after, s", 32, 400, noGossip, untilRefuted},
 	{"eager gossip", "an update among 64: all know after, s", 64, 4, nil, untilUpdated},
-	{"pause check", "8 of 32 are stopped for 5 s, 12 times in a row: false accusations", 32, 4, nil, falseAccusations(stoppedAgainAndAgain)},
+	{"pause check", "8 of 32 are stopped for 5 s, 12 times in a row: false suspicions", 32, 4, nil, falseAccusations(stoppedAgainAndAgain)},
 	{"last look", "one of 32 cannot send for 40 s: false reports of a death", 32, 4, nil, deathsOfTheHealthy(mute)},
 	{"adaptive timeout", "13 of 64 are killed: all know after, s", 64, 4, nil, untilGone((*Cluster).kill, 13)},
 	{"deafness", "one of 32 is cut off for a minute: false reports of a death", 32, 4, nil, deathsOfTheHealthy(cutOff(1, time.Minute))},
@@ -83,10 +83,10 @@ var experiments = []experiment{
 	{"repeated refutation", "60 % loss among 16: false reports of a death", 16, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
 	{"damping", "one of 32 is cut off for 20 s of every 40 s, 12 times: reports of its death", 32, 1, nil, deathsOfTheSick(cutOff(12, 20*time.Second))},
 	{"calling out", "one of 32 receives nothing for 10 s: reports of its death", 32, 4, nil, deathsOfTheSick(deaf)},
-	{"doubt", "one of 32 cannot send for 40 s: false accusations", 32, 4, nil, falseAccusations(mute)},
+	{"doubt", "one of 32 cannot send for 40 s: false suspicions", 32, 4, nil, falseAccusations(mute)},
 	{"moving names", "every 5 s one of 32 restarts at a new address: wrong entries 4 s later, %", 32, 1, nil, wrongEntries},
 	{"quiet joins", "one of 128 restarts: KB that it sends in a minute", 128, 2, nil, sentAfterJoin},
-	{"second ping", "30 % loss among 32: false accusations", 32, 2, nil, falseAccusations(loss(0.3, time.Minute))},
+	{"second ping", "30 % loss among 32: false suspicions", 32, 2, nil, falseAccusations(loss(0.3, time.Minute))},
 	{"quiet confirmations", "one of 64 falls silent: messages that a node sends in 15 s", 64, 10, nil, messagesAfterCrash},
 	{"stand-ins", "13 of 64 fall silent: runs that need more than 9.5 s until all know, %", 64, 200, nil, slowerThan(9.5, untilGone((*Cluster).crash, 13))},
 	{"unheard members", "15 members are invented among 30: KB of packets to their address in 2 min", 30, 1, nil, sentToInvented},

@@ -48,7 +48,7 @@ const (
 	heapPerMember = "heap per member, bytes"
 	idlePackets   = "idle: ping and ack, bytes per node and second"
 	idleStreams   = "idle: push/pull, bytes per node and second"
-	idleCPU       = "idle: processor time with the simulator's, µs per node and second"
+	idleCPU       = "idle: CPU time with the simulator's, µs per node and second"
 	oneUpdate     = "one update known to all, s"
 	oneJoin       = "one join known to all, s"
 	silentHost    = "one silent host known to all, s"
@@ -59,12 +59,12 @@ const (
 	changesMissed = "100 changes/s: not known to all 10 s after the last, %"
 	changesKB     = "100 changes/s: KB per node and second"
 	changesCount  = "100 changes/s: packets per node and second"
-	restartAll    = "1 % killed, back after 5 s with new metadata: all know all after, s"
+	restartAll    = "1 % killed, back after 5 s with new metadata: converged after, s"
 	restartKB     = "1 % killed: KB per node and second"
-	startAll      = "all start within a minute: all know all after the last, s"
+	startAll      = "all start within a minute: converged after the last, s"
 	startMissing  = "all start within a minute: members that a node misses 10 s after the last"
 	startSeedMB   = "all start within a minute: the busiest of three seeds sends, MB"
-	falseDeaths   = "false deaths in all scenarios"
+	falseDeaths   = "false positives in all scenarios"
 )
 
 // TestScale checks that the figures stay within limits. With -sim.members it prints them for any size.
@@ -155,7 +155,7 @@ func (s *scale) measure(scenarios string) map[string]float64 {
 	s.report(falseDeaths, float64(s.deaths))
 	var mem runtime.MemStats
 	runtime.ReadMemStats(&mem)
-	t.Logf("seconds of processor time: %s; %.1f GB", strings.Join(costs, ", "), float64(mem.Sys)/1e9)
+	t.Logf("seconds of CPU time: %s; %.1f GB", strings.Join(costs, ", "), float64(mem.Sys)/1e9)
 	s.calm = nil
 	return s.figures
 }

@@ -53,9 +53,9 @@ const (
 	zonesKilled    = "one killed process known to all, s"
 	zonesSilent    = "one silent host known to all, s (n1)"
 	zonesDead      = "a silent zone known to all, s"
-	zonesCutOff    = "a zone is cut off for 20 s: false deaths within the two sides"
+	zonesCutOff    = "a zone is cut off for 20 s: false positives within the two sides"
 	zonesAccused   = "two zones are cut from each other for 20 s: failed probes"
-	zonesCutDeaths = "two zones are cut from each other for 20 s: false deaths"
+	zonesCutDeaths = "two zones are cut from each other for 20 s: false positives"
 )
 
 // TestZoneFigures prints a table for each layout.
@@ -200,7 +200,7 @@ func TestSilentThird(t *testing.T) {
 			c := z.cluster()
 			c.Run(time.Duration(c.rng.Int64N(int64(3 * time.Second))))
 			if took = append(took, z.fallSilent(c, tt.silent(z, c))); z.deaths > 0 {
-				t.Errorf("%s, seed %d: %d false deaths", tt.name, seed, z.deaths)
+				t.Errorf("%s, seed %d: %d false positives", tt.name, seed, z.deaths)
 			}
 		}
 		median, worst := slices.Sorted(slices.Values(took))[runs/2], slices.Max(took)
@@ -306,7 +306,7 @@ func TestNewsPassesLiarsAboutZones(t *testing.T) {
 	}
 	n := c.Nodes[members-1]
 	if took := s.spread(c, swim.NoticeLeave, n, func() { c.crash(n) }); took > 12 || s.deaths > 0 {
-		t.Errorf("a crash has taken %.2f s, with %d false deaths", took, s.deaths)
+		t.Errorf("a crash has taken %.2f s, with %d false positives", took, s.deaths)
 	}
 }
 

@@ -107,7 +107,7 @@ func TestByCause(t *testing.T) {
 		for i, why := range causes {
 			row(t, fmt.Sprintf("%s: all of %d members know", why.name, n), us[i].took, them[i].took)
 			if us[i].took.most() > why.target || us[i].deaths > 0 || us[i].loads.mean().packets > mostPackets*them[i].loads.mean().packets {
-				t.Errorf("%s, %d members: %+v, v0.7.0 %+v; the targets are %v, no false death, %v times the packets", why.name, n, us[i], them[i], why.target, mostPackets)
+				t.Errorf("%s, %d members: %+v, v0.7.0 %+v; the targets are %v, no false positive, %v times the packets", why.name, n, us[i], them[i], why.target, mostPackets)
 			}
 		}
 		if *picture != "" && n == 128 {

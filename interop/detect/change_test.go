@@ -34,7 +34,7 @@ func TestJoinStorm(t *testing.T) {
 	})
 	what := fmt.Sprintf("%d join within 0.1 s", n)
 	sideBySide(t)
-	row(t, what+": all know all", us.took, them.took)
+	row(t, what+": converged", us.took, them.took)
 	compareTraffic(t, what+", summed until then and for 10 s at least", us.loads, them.loads)
 	if us.took.median() > 2*time.Second {
 		t.Errorf("%s: the target is 2s", what)
@@ -62,7 +62,7 @@ func TestChurn(t *testing.T) {
 	what := fmt.Sprint("churn among ", n)
 	sideBySide(t)
 	row(t, what+": wrong entries meanwhile", fmt.Sprintf("%.2f %%", us.percentWrong()), fmt.Sprintf("%.2f %%", them.percentWrong()))
-	row(t, what+": all know all again", us.took, them.took)
+	row(t, what+": reconverged", us.took, them.took)
 	compareTraffic(t, what, us.loads, them.loads)
 	if us.percentWrong() > them.percentWrong() || us.took.most() == never {
 		t.Errorf("%s: more wrong entries than with v0.7.0, or some stay wrong", what)

@@ -55,7 +55,7 @@ func TestCrash(t *testing.T) {
 		row(t, what+": all know", us.took, them.took)
 		compareTraffic(t, what, us.loads, them.loads)
 		if *full && us.took.median() > tt.median || us.took.most() > tt.most || us.deaths > 0 {
-			t.Errorf("%s: %d false deaths; the targets are none, and %v (%v)", what, us.deaths, tt.median, tt.most)
+			t.Errorf("%s: %d false positives; the targets are none, and %v (%v)", what, us.deaths, tt.median, tt.most)
 		}
 		// In a smaller cluster, more of each node's packets are about the crash. Random sequence numbers, which
 		// nobody can forge, make an idle node send 1.21 times the bytes of v0.7.0.
@@ -69,7 +69,7 @@ func TestCrash(t *testing.T) {
 		r := repeat(t, tolerant, options{nodes: tt.n}, tt.runs, play)
 		row(t, what+": all know, with `PauseTolerance` 1.5 s", r.took, "")
 		if *full && tt.crashes == 1 && r.took.median() > 3*time.Second || r.took.most() > tt.mostTolerant || r.deaths > 0 {
-			t.Errorf("%s, with PauseTolerance: too slow, or %d false deaths", what, r.deaths)
+			t.Errorf("%s, with PauseTolerance: too slow, or %d false positives", what, r.deaths)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 // withoutStreams marks a scenario with DisableTcpPings. Streams lose nothing in this network,
 // so loss leads to accusations only without them.
-const withoutStreams = ", no pings over streams"
+const withoutStreams = ", no TCP pings"
 
 // TestLoss counts members that are declared dead because packets get lost.
 func TestLoss(t *testing.T) {
@@ -31,13 +31,13 @@ func TestLoss(t *testing.T) {
 		if tt.noStreams {
 			what += withoutStreams
 		}
-		row(t, what+": false deaths", us.deaths, them.deaths)
+		row(t, what+": false positives", us.deaths, them.deaths)
 		compareTraffic(t, what, us.loads, them.loads)
 		if us.loads.mean().bytes > mostPackets*them.loads.mean().bytes {
 			t.Errorf("%s: more than %v times the bytes of v0.7.0", what, mostPackets)
 		}
 		if tt.loss <= 0.2 && us.deaths > 0 || *full && them.deaths > 0 && 20*us.deaths > them.deaths {
-			t.Errorf("%s: too many false deaths", what)
+			t.Errorf("%s: too many false positives", what)
 		}
 	}
 }
@@ -155,9 +155,9 @@ func TestCutOff(t *testing.T) {
 		what, k := fmt.Sprintf("one of %d cut off for %.0f s", n, off.Seconds()), len(us.back)
 		mean := func(sum int) string { return fmt.Sprintf("%.3g", float64(sum)/float64(k)) }
 		if off == time.Minute {
-			row(t, what+": false deaths at the others", mean(us.others), mean(them.others))
+			row(t, what+": false positives at the others", mean(us.others), mean(them.others))
 			row(t, what+": members that it declares dead", mean(us.declared), mean(them.declared))
-			row(t, what+": all know all again", us.back, them.back)
+			row(t, what+": reconverged", us.back, them.back)
 		} else {
 			row(t, what+": reports of its death", mean(us.sick), mean(them.sick))
 		}
@@ -196,8 +196,8 @@ func TestPartition(t *testing.T) {
 			c.network.Heal()
 			r.took = append(r.took, c.untilAgreed(time.Now(), 5*time.Minute))
 		})
-		what := fmt.Sprintf("%d of %d parted for %.0f s", tt.minority, n, tt.outage.Seconds())
-		row(t, what+": all know all again", us.took, them.took)
+		what := fmt.Sprintf("%d of %d partitioned for %.0f s", tt.minority, n, tt.outage.Seconds())
+		row(t, what+": reconverged", us.took, them.took)
 		compareTraffic(t, what, us.loads, them.loads)
 		if us.took.most() > tt.target {
 			t.Errorf("%s: the target is %v", what, tt.target)

@@ -55,13 +55,13 @@ func TestLifeguardInterval(t *testing.T) {
 	us, them := both(t, options{nodes: n}, runs(1, 3), play)
 	quick := repeat(t, tolerant, options{nodes: n}, 1, play)
 	sideBySide(t)
-	row(t, what+": false deaths", cell(us), cell(them))
-	row(t, what+": false deaths, with `PauseTolerance` 1.5 s", quick.all, "")
+	row(t, what+": false positives", cell(us), cell(them))
+	row(t, what+": false positives, with `PauseTolerance` 1.5 s", quick.all, "")
 	compareTraffic(t, what, us.loads, them.loads)
 	if us.atHealthy > 0 || 15*us.all > them.all {
-		t.Errorf("%d false deaths, %d at healthy members; v0.7.0 has %d", us.all, us.atHealthy, them.all)
+		t.Errorf("%d false positives, %d at healthy members; v0.7.0 has %d", us.all, us.atHealthy, them.all)
 	}
 	if k := len(them.deaths); k*quick.all > them.all || k*quick.atHealthy > them.atHealthy {
-		t.Errorf("with PauseTolerance: %d false deaths, %d at healthy members; v0.7.0 has %d and %d in %d runs", quick.all, quick.atHealthy, them.all, them.atHealthy, k)
+		t.Errorf("with PauseTolerance: %d false positives, %d at healthy members; v0.7.0 has %d and %d in %d runs", quick.all, quick.atHealthy, them.all, them.atHealthy, k)
 	}
 }

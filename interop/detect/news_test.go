@@ -70,7 +70,7 @@ func TestManyUpdates(t *testing.T) {
 	}
 	what := fmt.Sprintf("%d of %d update at once", chosen, n)
 	sideBySide(t)
-	row(t, what+": all know all within 10 s", us.took, them.took)
+	row(t, what+": converged within 10 s", us.took, them.took)
 	row(t, what+": unknown after 10 s", share(us), share(them))
 	compareTraffic(t, what, us.loads, them.loads)
 	if us.took.median() > time.Second || us.took.most() > 3*time.Second {

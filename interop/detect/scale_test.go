@@ -67,7 +67,7 @@ func scenarios(c *cluster) (fs figures) {
 
 	last := massStart(c, startTime)
 	took := c.untilAgreed(last, limit)
-	fs.add(fmt.Sprintf("all start within %v s: all know all after the last start, s", startTime.Seconds()), took.Seconds(), 5)
+	fs.add(fmt.Sprintf("all start within %v s: converged after the last start, s", startTime.Seconds()), took.Seconds(), 5)
 	busiest := uint64(0)
 	for _, seed := range c.nodes[:massSeeds] {
 		s := c.network.StatsFrom(seed.name)
@@ -122,7 +122,7 @@ func scenarios(c *cluster) (fs figures) {
 	}
 	c.until(limit, func() bool { return news.unfinished() == 0 })
 	took = news.quantile(1)
-	fs.add("1 % are killed, and back after 5 s with new metadata: all know all after, s", took.Seconds(), 1)
+	fs.add("1 % are killed, and back after 5 s with new metadata: converged after, s", took.Seconds(), 1)
 	l := sent()
 	fs.add("from the kill until then, KB a second", (l.bytes+l.streamBytes)/1000, 12)
 	joins.Wait()

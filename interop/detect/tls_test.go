@@ -58,17 +58,17 @@ func TestDetectionOverTLSAndQUIC(t *testing.T) {
 				})
 			}
 			if l := r.loads.mean(); wires < 0 {
-				head(t, "", "process killed", "host loses power", "false deaths with 20 % loss", "idle, bytes a second")
+				head(t, "", "process killed", "host loses power", "false positives with 20 % loss", "idle, bytes a second")
 				row(t, transport, secs(took[0].median()), secs(took[1].median()), r.deaths, int(l.bytes+l.streamBytes))
 			} else {
-				head(t, "", "process killed, with wires")
+				head(t, "", "process killed, with `Wires`")
 				row(t, transport, secs(took[0].median()))
 			}
 			if transport == "UDP" {
 				udp = sum
 			}
 			if r.deaths > 0 || wires < 0 && sum > udp*12/10 {
-				t.Errorf("%s: %d false deaths; all failures took %v, and %v with UDP", transport, r.deaths, sum, udp)
+				t.Errorf("%s: %d false positives; all failures took %v, and %v with UDP", transport, r.deaths, sum, udp)
 			}
 		}
 	}

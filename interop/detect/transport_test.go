@@ -71,7 +71,7 @@ type carried struct {
 func TestTransports(t *testing.T) {
 	slack := sized(5*probeInterval, probeInterval) // one cluster says little about how long a crash takes
 	var most float64                               // packets
-	head(t, "a transport that", "false deaths", "crash known to all", "lost broadcasts", "a broadcast takes", "longest `UpdateNode`", "packets a second")
+	head(t, "a transport that", "false positives", "crash known to all", "lost broadcasts", "a broadcast takes", "longest `UpdateNode`", "packets a second")
 	for _, kind := range transportKinds {
 		us, them := both(t, options{nodes: 8}, runs(1, 10), kind.carry)
 		packets, theirs := us.loads.mean().packets, them.loads.mean().packets

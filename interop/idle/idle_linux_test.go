@@ -74,7 +74,7 @@ func TestIdle(t *testing.T) {
 	time.Sleep(*settle)
 	used := measure(t, clusters)
 
-	fmt.Println("| | processor, µs/s | wake-ups/s | own memory, MB |\n|---|--:|--:|--:|")
+	fmt.Println("| | CPU, µs/s | wake-ups/s | own memory, MB |\n|---|--:|--:|--:|")
 	for _, kind := range kinds {
 		printRow(kind, used, kind, members...)
 	}

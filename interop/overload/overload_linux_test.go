@@ -59,13 +59,14 @@ func TestOverload(t *testing.T) {
 	time.Sleep(settled * time.Second)
 
 	capped := func(row, kind string, share limit, n int, most float64) {
-		cell := out.cell(row, kind)
-		all.Go(func() { *cell = measureCapped(t, row, kind, share, n, most) })
+		row = "CPU limit " + row
+		known, idle, deaths := out.cell(row+": converged", kind), out.cell(row+": CPU use settled", kind), out.cell(row+": false positives", kind)
+		all.Go(func() { *known, *idle, *deaths = measureCapped(t, row, kind, share, n, most) })
 	}
 	for _, kind := range ours {
 		capped("20 % of a core", kind, fixed(fifth), *runs, target)
 		for _, factor := range factors {
-			capped(fmt.Sprint(factor, " times the need"), kind, need[kind].times(factor), *runs, never)
+			capped(fmt.Sprint(factor, " × idle usage"), kind, need[kind].times(factor), *runs, never)
 		}
 	}
 	// v0.7.0 has no other row, because its uncapped start can take both cores and end in false deaths.
@@ -76,18 +77,18 @@ func TestOverload(t *testing.T) {
 
 // measureUncapped starts a cluster that outlives the capped ones, and returns its gauge.
 func measureUncapped(t *testing.T, out *table, all *sync.WaitGroup, kind string) *gauge {
-	known, start := out.cell("no cap: all know all", kind), out.cell("processor time of a start, beyond idling", kind)
+	known, start := out.cell("no CPU limit: converged", kind), out.cell("CPU time of a start, beyond idling", kind)
 	floor := run(setup{Kind: kind, Floor: true}, fixed(uncapped), 3, new(gauge))
 	if floor.joined == never {
 		t.Errorf("%s: the joins of the floor have not ended", kind)
 	}
 	*out.cell("of `Create` and `Join` alone", kind) = fmt.Sprintf("%.2f s", slices.Max(floor.used))
-	idle, use := out.cell("idle need, of a core", kind), new(gauge)
+	idle, use := out.cell("idle usage, of a core", kind), new(gauge)
 	all.Go(func() {
 		const life = 2*settled + watched
 		r := run(setup{Kind: kind}, fixed(uncapped), life, use)
 		if r.deaths > 0 || r.known == never {
-			t.Errorf("%s, uncapped: %d false deaths, and all know all after %.0f s", kind, r.deaths, r.known)
+			t.Errorf("%s, uncapped: %d false positives, and converged after %.0f s", kind, r.deaths, r.known)
 		}
 		need := r.share(settled, life)
 		*known, *start, *idle = times([]float64{r.known}, life), fmt.Sprintf("%.2f s", r.used[settled]-settled*need), percent(need)
@@ -95,8 +96,8 @@ func measureUncapped(t *testing.T, out *table, all *sync.WaitGroup, kind string)
 	return use
 }
 
-// measureCapped returns a cell: when all know all; when the cluster is idle; the false deaths of all runs.
-func measureCapped(t *testing.T, row, kind string, share limit, n int, most float64) string {
+// measureCapped returns three cells: when all know all; when the cluster is idle; the false deaths of all runs.
+func measureCapped(t *testing.T, row, kind string, share limit, n int, most float64) (converged, settled, falsePositives string) {
 	records := make([]record, n)
 	var all sync.WaitGroup
 	for i := range records {
@@ -111,11 +112,11 @@ func measureCapped(t *testing.T, row, kind string, share limit, n int, most floa
 		}
 		at := idleAt(r)
 		known, idle, deaths = append(known, r.known), append(idle, at), deaths+r.deaths
-		t.Logf("%s, %s: cap %s, used %s in the first %d s; joined %.0f s, known %.0f s, idle %.0f s, %d false deaths",
+		t.Logf("%s, %s: cap %s, used %s in the first %d s; joined %.0f s, known %.0f s, idle %.0f s, %d false positives",
 			kind, row, percent(r.capped[target]/target), percent(r.share(0, target)), target, r.joined, r.known, at, r.deaths)
 	}
 	if deaths > 0 && kind != original {
-		t.Errorf("%s, %s: %d false deaths", kind, row, deaths)
+		t.Errorf("%s, %s: %d false positives", kind, row, deaths)
 	}
 	if slices.Contains(known, never) && kind != original {
 		t.Errorf("%s, %s: no convergence within %d s", kind, row, watched)
@@ -123,7 +124,7 @@ func measureCapped(t *testing.T, row, kind string, share limit, n int, most floa
 	if worst := slices.Max(idle); worst > most {
 		t.Errorf("%s, %s: idle after %.0f s, want %.0f s at most", kind, row, worst, most)
 	}
-	return fmt.Sprintf("%s; %s; %d", times(known, watched), times(idle, watched-calm), deaths)
+	return times(known, watched), times(idle, watched-calm), strconv.Itoa(deaths)
 }
 
 // idleAt returns the first second at which all have joined and know all, and after which no stretch uses up the cap

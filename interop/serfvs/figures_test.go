@@ -71,7 +71,7 @@ func measure(t *testing.T, m method, l load, kinds ...*kind) (f figures) {
 	return f
 }
 
-const header = "| | until all have it, median | 99th percentile | missed | bytes | processor time |\n|---|--:|--:|--:|--:|--:|"
+const header = "| | until all have it, median | 99th percentile | missed | bytes | CPU time |\n|---|--:|--:|--:|--:|--:|"
 
 func printRow(t *testing.T, what string, l load, us, them figures) {
 	if l.loss > 0 {

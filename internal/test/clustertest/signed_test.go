@@ -510,7 +510,7 @@ func joinStorm(t *testing.T, tr trust, seed uint64) (took time.Duration, bytes i
 		c.settle(10*time.Second - took)
 		bytes = c.sent()
 	})
-	t.Logf("\n| %d members join within 0.1 s | all know all | a node sends in 10 s |\n|---|--:|--:|\n| %s | %.2f s | %d KB |",
+	t.Logf("\n| %d members join within 0.1 s | converged | a node sends in 10 s |\n|---|--:|--:|\n| %s | %.2f s | %d KB |",
 		n, cmp.Or(tr, "no identities"), took.Seconds(), bytes/1000)
 	return took, bytes
 }

@@ -23,12 +23,12 @@ func TestReadmeFigures(t *testing.T) {
 	}
 	table := "| | this library | `hashicorp/memberlist` v0.7.0 |\n|---|--:|--:|\n"
 	for _, r := range []struct{ inReadme, row string }{
-		{"a killed process is known to all of 128 members", "a process is killed: all of 128 members know"},
+		{"all of 128 members detect a killed process", "a process is killed: all of 128 members know"},
 		{"the same for a host that loses power", "a host loses power: all of 128 members know"},
-		{"reports that a healthy member is dead, while 16 of 128 are overloaded for two minutes", "16 of 128 overloaded: false deaths"},
-		{"after a partition of ten minutes, all know all again", "16 of 32 parted for 600 s: all know all again"},
-		{"processor time to answer a ping", "answer a ping, default"},
-		{"garbage of an idle node in a second", "idle node of 100, default: garbage in a second"},
+		{"false positives while 16 of 128 are overloaded for two minutes", "16 of 128 overloaded: false positives"},
+		{"recovery after a network partition of ten minutes", "16 of 32 partitioned for 600 s: reconverged"},
+		{"CPU time to answer a ping", "answer a ping, default"},
+		{"memory that an idle node allocates per second", "idle node of 100, default: garbage in a second"},
 	} {
 		ours, theirs := medians(r.row)
 		table += fmt.Sprintf("| %s | %s | %s |\n", r.inReadme, ours, theirs)

@@ -22,7 +22,7 @@ var rows = []row{
 	{"answer a ping", "Packet/plain/ping-by-each", cpu},
 	{"answer a ping, encrypted", "Packet/encrypted/ping", cpu},
 	{"answer a ping over loopback UDP, default", "Flood", cpu},
-	{"read old news", "Packet/plain/stale", cpu},
+	{"read a stale update", "Packet/plain/stale", cpu},
 	{"read an update", "Packet/plain/newer", cpu},
 	{"read a join", "Packet/plain/join", cpu},
 	{"read a suspicion and its refutation", "Packet/plain/suspect+refute", cpu},
