@@ -18,7 +18,7 @@ func TestExportedNamesStay(t *testing.T) {
 
 // A module that the older releases lack is compared from the first release that has it.
 func TestEachReleasedModuleIsCompared(t *testing.T) {
-	for _, module := range []string{"", "/dropin", "/dropin/serf/serf", "/quictransport", "/view"} {
+	for _, module := range []string{"", "/dropin", "/dropin/serf/serf", "/promcollector", "/quictransport", "/view"} {
 		found := func(s *source) bool { return s.pkg.Path() == project+module && isPublic(s.pkg) }
 		if !slices.ContainsFunc(today.packages(t), found) {
 			t.Errorf("the names of %s are not compared", project+module)

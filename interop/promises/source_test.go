@@ -3,6 +3,7 @@ package promises
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"go/ast"
 	"go/constant"
 	"go/parser"
@@ -23,7 +24,7 @@ type source struct {
 	info *types.Info
 }
 
-// checked has all packages by their folder, so that the trees share the standard library.
+// checked has all packages by their folder and imports, so that the trees share the standard library.
 var checked = struct {
 	sync.Mutex
 	byDir map[string]*source
@@ -68,10 +69,10 @@ func load(root string) (all []*source, err error) {
 
 // listed is what go list says about a package.
 type listed struct {
-	ImportPath, Dir string
-	GoFiles         []string
-	ImportMap       map[string]string
-	DepOnly         bool
+	ImportPath, Dir  string
+	GoFiles, Imports []string
+	ImportMap        map[string]string
+	DepOnly          bool
 }
 
 type importer func(path string) (*types.Package, error)
@@ -79,7 +80,7 @@ type importer func(path string) (*types.Package, error)
 func (f importer) Import(path string) (*types.Package, error) { return f(path) }
 
 func loadModule(dir string) (own []*source, err error) {
-	out, err := output(command(context.Background(), dir, "go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly", "./..."))
+	out, err := output(command(context.Background(), dir, "go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,Imports,ImportMap,DepOnly", "./..."))
 	if err != nil {
 		return nil, err
 	}
@@ -92,12 +93,16 @@ func loadModule(dir string) (own []*source, err error) {
 		if p.ImportPath == "unsafe" || len(p.GoFiles) == 0 {
 			continue
 		}
-		s := checked.byDir[p.Dir]
+		key := p.Dir // modules may select different versions of what a package imports
+		for _, path := range p.Imports {
+			key += fmt.Sprintf(" %p", byPath[path])
+		}
+		s := checked.byDir[key]
 		if s == nil {
 			if s, err = check(p, byPath); err != nil {
 				return nil, err
 			}
-			checked.byDir[p.Dir] = s
+			checked.byDir[key] = s
 		}
 		if byPath[p.ImportPath] = s.pkg; !p.DepOnly && inProject(p.ImportPath) {
 			own = append(own, s)
