@@ -122,7 +122,7 @@ func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
 		if err := p.approveSelf(&next); err != nil {
 			return fmt.Errorf("memberlist: update refused: %w", err)
 		}
-		current := false
+		current, began := false, time.Now()
 		t, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
 			// If another call has announced metadata meanwhile, meta may be out of date.
 			if current = m.own.metaUpdates == asked; !current {
@@ -139,7 +139,7 @@ func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
 		}
 		m.inbox.AwaitEvents(ctx, within, inbox.CallersPatience)
 		if _, err = m.driver.Await(ctx, t, done); err == nil && t != 0 {
-			m.linger(ctx, (*core.Core).SpreadTime)
+			m.linger(ctx, func(s *core.Core) time.Duration { return s.SpreadTime(time.Since(began)) })
 		}
 		return waitError(err, errUpdateTimeout)
 	}
@@ -223,6 +223,10 @@ func (m *Memberlist) awaitRemoval(ctx context.Context) {
 		t, limit = s.AwaitRemoval()
 		return t
 	})
+	if t == 0 {
+		return
+	}
+	defer time.AfterFunc(limit/2, func() { m.driver.Step((*core.Core).RepeatGoodbye) }).Stop()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	m.driver.Await(ctx, t, done)

@@ -293,7 +293,7 @@ func TestMemberThatHasStayedIsAskedAboutItsGoodbye(t *testing.T) {
 	m := s.table.Named("n1")
 	s.setUnheard(m, true)
 	now = now.Add(time.Minute)
-	s.hearGoodbye(now, m, 1)
+	s.hearGoodbye(now, m, 1, netip.AddrPort{})
 	s.departureDue(now, detailsOf(m).departure)
 	if countSent(s, wire.TypeDead, "n1") == 0 {
 		t.Error("the member is not asked")

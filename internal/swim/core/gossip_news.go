@@ -62,6 +62,19 @@ func (c *Core) queueUrgent(now time.Time, n news, headStart int) {
 // schedules a round. The news starts as if it had been sent headStart times; headStart
 // must be below the transmit limit.
 func (c *Core) queue(now time.Time, n news, headStart int) {
+	c.push(now, n, headStart)
+	sp := detailsOf(n.About).suspicion
+	c.pacer.Queued(c.health.Unsettled(now), sp != nil && len(sp.witnesses) > 0)
+	c.wakeGossip(now)
+	if n.About == c.self {
+		c.own.announceAgain = false
+	} else if c.own.announceAgain && !c.leaving {
+		c.announce(now)
+	}
+}
+
+// push is queue without a round.
+func (c *Core) push(now time.Time, n news, headStart int) {
 	c.endLoadIfOver(now)
 	n.Class = c.classOf(&n)
 	if c.pacer.Loaded() {
@@ -73,14 +86,6 @@ func (c *Core) queue(now time.Time, n news, headStart int) {
 	size := len(c.fx.Buf) - from
 	c.fx.Buf = c.fx.Buf[:from]
 	n.About.News = c.gossip.Push(c.fx, n.About.News, n, size, headStart)
-	sp := detailsOf(n.About).suspicion
-	c.pacer.Queued(c.health.Unsettled(now), sp != nil && len(sp.witnesses) > 0)
-	c.wakeGossip(now)
-	if n.About == c.self {
-		c.own.announceAgain = false
-	} else if c.own.announceAgain && !c.leaving {
-		c.announce(now)
-	}
 }
 
 func (c *Core) queueAlive(now time.Time, m *member) {
@@ -160,7 +165,11 @@ func (c *Core) markWitness(now time.Time, m *member, from string) {
 }
 
 func (c *Core) queueDead(now time.Time, m *member, from string) {
-	c.queueUrgent(now, news{Kind: wire.TypeDead, Class: gossip.Death, About: m, Incarnation: m.Incarnation(), From: &from}, 0)
+	c.queueUrgent(now, deadNews(m, from), 0)
+}
+
+func deadNews(m *member, from string) news {
+	return news{Kind: wire.TypeDead, Class: gossip.Death, About: m, Incarnation: m.Incarnation(), From: &from}
 }
 
 // takeNews appends to fx.Msgs the messages for the last datagram, and returns how many of its room

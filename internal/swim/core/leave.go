@@ -1,6 +1,7 @@
 package core
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -54,8 +55,8 @@ type goodbye struct {
 
 	// See AwaitRemoval.
 	removal    swim.Ticket
-	questioned time.Time            // when a packet last brought this node its own goodbye
-	listers    map[*member]struct{} // the members that may still list this node; nil if they are too many to track
+	questioned time.Time // when a packet last brought this node its own goodbye
+	listers    []*member // the members that may still list this node; nil if they are too many to track
 }
 
 // goodbyeTold is how many members are told directly that this node leaves. If all of them
@@ -81,7 +82,7 @@ func (c *Core) sayGoodbye(now time.Time, wait swim.Ticket) {
 	}
 	c.goodbye = &goodbye{wait: wait, sent: now, unanswered: len(told)}
 	alive := c.appendSelf(nil)
-	dead := appendNews(nil, &news{Kind: wire.TypeDead, About: c.self, Incarnation: c.incarnation, From: &c.p.Name})
+	dead := c.appendGoodbye(nil)
 	for _, m := range told {
 		c.sendPing(&m.Record().Node, c.awaitAck(c.goodbye))
 		if len(alive)+len(dead)+2*wire.CompoundPartLen <= c.room() {
@@ -89,7 +90,7 @@ func (c *Core) sayGoodbye(now time.Time, wait swim.Ticket) {
 		}
 		c.fx.Attach(append(c.fx.Buf, dead...))
 	}
-	c.tellRest(told, dead)
+	c.tellRest(told)
 }
 
 // answered handles the answer of a member that sayGoodbye has told.
@@ -145,7 +146,7 @@ const departureAskers = 4
 const departureMost = time.Second
 
 // hearGoodbye handles the news that m, alive or suspect here, says that it leaves.
-func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
+func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32, sender netip.AddrPort) {
 	mustAsk := c.keyed(m) && !c.heard(now, m) // neither gossip nor departureDue would tell m
 	if mustAsk && !c.mayAsk(now, m) {
 		return
@@ -161,7 +162,7 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32) {
 	if c.merge.running {
 		half = departureMost / 2
 	} else if !c.keyed(m) {
-		c.queueDead(now, m, m.Name())
+		c.passGoodbyeOn(now, m, sender)
 	}
 	f := &departure{member: m, expires: now.Add(2 * half), listed: c.merge.running}
 	f.timer.Value = f

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -24,20 +25,26 @@ import (
 const goodbyeDirect = 128
 
 // tellRest sends the goodbye to the members that sayGoodbye has not told.
-func (c *Core) tellRest(told []*member, dead []byte) {
-	if c.table.Live() > goodbyeDirect {
-		return
+func (c *Core) tellRest(told []*member) {
+	if c.table.Live() <= goodbyeDirect {
+		c.goodbye.listers = slices.DeleteFunc(slices.Clone(c.table.All()), (*member).Gone)
+		c.tellListers(told)
 	}
-	c.goodbye.listers = map[*member]struct{}{}
-	for _, m := range c.table.All() {
-		if m.Gone() {
-			continue
-		}
-		c.goodbye.listers[m] = struct{}{}
-		if !slices.Contains(told, m) && c.selection.Allows(m.Name()) && (!c.p.Identity.On || c.keyed(m)) {
-			c.sendTo(m, append(c.fx.Buf, dead...))
+}
+
+// RepeatGoodbye tells the members that have not asked yet once more, because a packet may have been lost.
+func (c *Core) RepeatGoodbye(time.Time) { c.tellListers(nil) }
+
+func (c *Core) tellListers(except []*member) {
+	for _, m := range c.goodbye.listers {
+		if !slices.Contains(except, m) && c.selection.Allows(m.Name()) && (!c.p.Identity.On || c.keyed(m)) {
+			c.sendTo(m, c.appendGoodbye(c.fx.Buf))
 		}
 	}
+}
+
+func (c *Core) appendGoodbye(dst []byte) []byte {
+	return appendNews(dst, &news{Kind: wire.TypeDead, About: c.self, Incarnation: c.incarnation, From: &c.p.Name})
 }
 
 // askIfDirect asks a member at once whether it leaves, if d is its goodbye and comes from its own address.
@@ -49,12 +56,24 @@ func (c *Core) askIfDirect(now time.Time, from *swim.Endpoint, d *wire.Dead) {
 	}
 }
 
+// passGoodbyeOn gossips a goodbye that came from sender. A member that tells this node directly tells all others too.
+// The gossip then only makes up for loss, so it waits for packets that are sent anyway.
+func (c *Core) passGoodbyeOn(now time.Time, m *member, sender netip.AddrPort) {
+	if sender != m.Addr() || c.table.Live() > goodbyeDirect {
+		c.queueDead(now, m, m.Name())
+		return
+	}
+	c.push(now, deadNews(m, m.Name()), 0)
+	c.wakeGossip(now)
+}
+
 // pingedBy notes that m has got an ack with Left. That counts if the same packet brought the goodbye.
 func (f *goodbye) pingedBy(now time.Time, m *member, fx *swim.Effects) {
 	if !f.questioned.Equal(now) || f.listers == nil {
 		return
 	}
-	if delete(f.listers, m); len(f.listers) == 0 && f.removal != 0 {
+	f.listers = slices.DeleteFunc(f.listers, func(other *member) bool { return other == m })
+	if len(f.listers) == 0 && f.removal != 0 {
 		fx.Completed = append(fx.Completed, swim.Completion{Ticket: f.removal, OK: true})
 		f.removal = 0
 	}

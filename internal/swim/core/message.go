@@ -32,7 +32,7 @@ func (c *Core) Handle(now time.Time, m *swim.Message) {
 	case wire.TypeSuspect:
 		c.handleSuspect(now, &m.Suspect)
 	case wire.TypeDead:
-		c.handleDead(now, &m.Dead)
+		c.handleDeadFrom(now, &m.Dead, m.From.Addr)
 		c.askIfDirect(now, &m.From, &m.Dead)
 	case wire.TypeShortAlive:
 		if m.Request.Wanted != 0 {

@@ -153,20 +153,21 @@ func (c *Core) awaitNews() swim.Ticket {
 // gossipTick is GossipInterval for the waits of Leave and UpdateNode. Some programs set hours to switch gossip off.
 func (c *Core) gossipTick() time.Duration { return min(max(0, c.p.GossipInterval), time.Second) }
 
+// shortestDelivery is for the scheduler of a member's host.
+const shortestDelivery = 10 * time.Millisecond
+
 // DeliveryTime returns how long a member needs to receive what this node has sent, and to tell its program.
 func (c *Core) DeliveryTime() time.Duration {
-	const shortest = 10 * time.Millisecond
-	return max(c.gossipTick()/4, shortest) + min(c.rtt.Timeout(), c.p.ProbeTimeout)
+	return max(c.gossipTick()/4, shortestDelivery) + min(c.rtt.Timeout(), c.p.ProbeTimeout)
 }
 
-// SpreadTime returns how long the members need to pass that on to all. One without flags may run hashicorp/memberlist,
-// which gossips on a ticker.
-func (c *Core) SpreadTime() time.Duration {
-	hops := c.DeliveryTime() + min(c.rtt.Average(), c.p.ProbeTimeout)
-	all := c.table.All()
+// SpreadTime returns how long to wait while the members pass on an update whose sending took that long. Both together
+// take two ticks at most, as with hashicorp/memberlist. A member without flags may run that library, and needs all of this time.
+func (c *Core) SpreadTime(sending time.Duration) time.Duration {
+	longest, all := max(2*c.gossipTick()-sending, shortestDelivery), c.table.All()
 	sample := all[:min(len(all), swim.ManyMembers)]
 	if slices.ContainsFunc(sample, func(m *member) bool { return m != c.self && !m.Gone() && !m.Record().ReadsShort() }) {
-		return max(hops, 2*c.gossipTick())
+		return longest
 	}
-	return hops
+	return min(longest, c.DeliveryTime()+c.rtt.Average())
 }

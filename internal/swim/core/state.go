@@ -2,6 +2,7 @@ package core
 
 import (
 	"math"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -388,7 +389,10 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 }
 
 // handleDead handles the news that a member is dead, or has left if it says so itself.
-func (c *Core) handleDead(now time.Time, d *wire.Dead) {
+func (c *Core) handleDead(now time.Time, d *wire.Dead) { c.handleDeadFrom(now, d, netip.AddrPort{}) }
+
+// handleDeadFrom is handleDead for a message in a packet.
+func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort) {
 	m := c.accused(d.Node)
 	if m == nil {
 		if slices.Equal(d.From, d.Node) && !c.merge.running {
@@ -414,13 +418,13 @@ func (c *Core) handleDead(now time.Time, d *wire.Dead) {
 	case goodbye && c.p.Identity.Require:
 		c.suspectByMerge(now, m, d.Incarnation) // m may have crashed, and a liar says that it has left
 	case c.accusable(now, m, d.Incarnation):
-		c.dead(now, m, c.accusedIncarnation(m, d.Incarnation), string(d.From))
+		c.dead(now, m, c.accusedIncarnation(m, d.Incarnation), string(d.From), sender)
 	}
 }
 
 // dead handles the news that m is dead, or has left if m itself says so. A live member
 // is asked first. This node refutes news about itself.
-func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string) {
+func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string, sender netip.AddrPort) {
 	if m == c.self {
 		if !c.leaving {
 			c.refute(now, incarnation, "dead", from)
@@ -437,7 +441,7 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string) {
 	case detailsOf(m).departure != nil && incarnation <= m.Incarnation():
 		// m is leaving, and this is no news.
 	case from == m.Name():
-		c.hearGoodbye(now, m, incarnation)
+		c.hearGoodbye(now, m, incarnation, sender)
 	case now.Sub(historyOf(m).lookedAt) < c.p.ShortestAckTimeout():
 		// No honest member declares m dead twice in that time, and each verdict costs the member a ping.
 	default:

@@ -128,3 +128,18 @@ func (c *cluster) newAddress(name string) *memberlisttest.Transport {
 	}
 	return transport
 }
+
+func TestGossipBringsTheGoodbyeAcrossABrokenLink(t *testing.T) {
+	inCluster(t, 32, nil, func(t *testing.T, c *cluster) {
+		for n := 31; n > 21; n-- {
+			c.settle(10 * time.Second)
+			leaver := c.remove(1)
+			c.network.Cut(leaver.LocalNode().Name, c.members[0].LocalNode().Name)
+			if err := leaver.Leave(time.Second); err != nil {
+				t.Error("Leave:", err)
+			}
+			c.settle(2 * time.Second)
+			c.all(n)
+		}
+	})
+}
