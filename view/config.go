@@ -43,7 +43,8 @@ type Config struct {
 
 	// Drain is how long a cancelled function of Lead or Own may take to return: 30 s by default. In a planned handover
 	// its member keeps its lease and its other keys meanwhile, and the next holder waits. After that time the member
-	// logs an error, drains its other jobs and is expelled, so the late job may run twice.
+	// logs an error, drains its other jobs and is expelled, so the late job may run twice. When that job returns, the member
+	// allows twice its time for a while, so that expulsions do not repeat.
 	Drain time.Duration
 
 	// Standby makes this member follow the views and perhaps vote, but own no key and not lead, until

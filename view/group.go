@@ -30,6 +30,7 @@ var (
 )
 
 // Status is what a member knows about its group: its role, its lease or why it has none, and the voters in reach.
+// For the fields, run go doc github.com/swimguard/memberlist/status/viewstatus.Status.
 type Status = viewstatus.Status
 
 // Group is this member's part in a group. All methods may be called from any goroutine.
@@ -132,12 +133,16 @@ const maxAdvance = state.MaxToken - 1<<40
 
 // Advance raises all later tokens above token. Call it with the highest token that your store has seen, if the store
 // refuses those of the group, as after a bootstrap on a clock that was fast. If token is above that of the view, all running
-// jobs of the group are handed over and start again with a new token. If it is below, nothing changes. A job may call Advance.
+// jobs of the group are handed over and start again with a new token. A job may call Advance with its own context. It then starts
+// again whenever token is above its own.
 //
 // After three leases Advance gives up with an error that matches memberlist.ErrTimeout, and this member goes on asking.
 func (g *Group) Advance(ctx context.Context, token uint64) error {
 	if token > maxAdvance {
 		return fmt.Errorf("view: the token %d is above %d, so later ones would not fit into 53 bits", token, uint64(maxAdvance))
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
 	var raised bool
 	g.driver.step(func(c *core.Core) { c.Raise(token) })
@@ -147,6 +152,7 @@ func (g *Group) Advance(ctx context.Context, token uint64) error {
 	})
 	// The new view cancels the job that has called, and waits for other jobs if very many drain.
 	if g.driver.step(func(c *core.Core) { raised, _ = c.Raised(token) }); raised {
+		g.driver.restartIfBelow(ctx, token)
 		return nil
 	}
 	return err

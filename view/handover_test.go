@@ -200,3 +200,31 @@ func TestJobAdvancesTheTokensAndStartsAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestDrainAlsoLimitsAJobThatTheProgramCancels(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.boot(3)
+		ctx, cancel := context.WithTimeout(c.Context(), time.Second)
+		defer cancel()
+		first := c.holder(view.Leadership)
+		go first.Lead(ctx, func(context.Context, uint64) error { <-c.Context().Done(); return nil })
+		if time.Sleep(time.Minute); first.Status().Overdue != 1 || first.View().Leader == first.name {
+			c.Errorf("%+v", first.Status())
+		}
+	})
+}
+
+func TestRefusedJobStartsAgainAlthoughTheViewIsHighEnough(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.boot(3)
+		turns, _ := c.own("key", c.members...)
+		first := next(c, turns)
+		c.check(first.Advance(c.Context(), first.token))
+		c.check(first.Advance(c.Context(), first.token+1))
+		c.check(first.Advance(first.ctx, first.token+1))
+		first.result <- errors.New("fenced")
+		if second := next(c, turns); second.token != first.token+2 {
+			c.Errorf("the token is %d after %d", second.token, first.token)
+		}
+	})
+}

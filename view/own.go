@@ -26,7 +26,7 @@ func (g *Group) Lead(ctx context.Context, f func(ctx context.Context, token uint
 
 // Own calls f each time this member gains the key, with a token above those of all other members that have held it. Every member that is
 // not on standby must call it, because the view chooses the owner without asking. If Own returns and this member keeps
-// the key, no member runs the job: see Status.Idle. So call Own again, SetStandby or Leave.
+// the key, no member runs the job: see Status.IdleKeys. So call Own again, SetStandby or Leave.
 //
 // The context of f ends with the cause [ErrHandover] when the key is to move. f then has Config.Drain to return, and the
 // next holder waits. It ends with [ErrLost] itself a tenth of a lease before the lease ends. f must then return at once.
@@ -50,17 +50,36 @@ func (g *Group) Own(ctx context.Context, key string, f func(ctx context.Context,
 type job struct {
 	cancel context.CancelCauseFunc
 	done   chan struct{}
+	key    string
+	token  uint64
+}
+
+// jobKey finds the job in the context of its function.
+type jobKey struct{}
+
+// restartIfBelow hands over the job to which ctx belongs, if there is one and it has a lower token.
+func (d *driver) restartIfBelow(ctx context.Context, token uint64) {
+	if j, ok := ctx.Value(jobKey{}).(*job); ok && j.token < token {
+		d.cancelJob(j)
+	}
+}
+
+func (d *driver) cancelJob(j *job) {
+	d.step(func(c *core.Core) {
+		if d.jobs[j.key] == j {
+			c.Cancel(j.key)
+		}
+	})
 }
 
 func (g *Group) ownOnce(ctx context.Context, key string, f func(context.Context, uint64) error) error {
 	held, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	d, mine := g.driver, &job{cancel, make(chan struct{})}
+	d, mine := g.driver, &job{cancel: cancel, done: make(chan struct{}), key: key}
 	defer close(mine.done)
 	var running *job
-	var token uint64
 	err := d.await(ctx, func(c *core.Core) (ok bool) {
-		if token, ok = c.Acquire(key); ok {
+		if mine.token, ok = c.Acquire(key); ok {
 			d.jobs[key] = mine
 		}
 		running = d.jobs[key]
@@ -83,15 +102,16 @@ func (g *Group) ownOnce(ctx context.Context, key string, f func(context.Context,
 		c.Release(key)
 		delete(d.jobs, key)
 	})
-	if err = f(held, token); err == nil || errors.Is(err, held.Err()) || errors.Is(err, context.Cause(held)) {
+	defer context.AfterFunc(ctx, func() { d.cancelJob(mine) })()
+	if err = f(context.WithValue(held, jobKey{}, mine), mine.token); err == nil || errors.Is(err, held.Err()) || errors.Is(err, context.Cause(held)) {
 		<-held.Done()
 		return nil
 	}
 	lost := false // after a pause, a store may refuse the token before the timer has cancelled f
-	if d.step(func(c *core.Core) { lost = c.Lost(key) }); lost {
+	if d.step(func(c *core.Core) { lost = c.Lost(key) }); lost && ctx.Err() == nil {
 		g.reporter.log.Warn("view: a job has failed after its key was lost", "key", key, "error", err)
 		return nil
 	}
-	g.reporter.log.Warn("view: a job has failed; no other member runs it until this one leaves", "key", key, "error", err)
+	g.reporter.log.Warn("view: a job has failed; no other member runs it while this one holds its key", "key", key, "error", err)
 	return err
 }

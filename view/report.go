@@ -124,6 +124,9 @@ func (r *reporter) note(n core.Note) {
 	case core.Lapsed:
 		r.count("lapses", 1, "")
 		r.log.Warn("view: this member has lost its lease")
+		if len(n.Keys) > 0 {
+			r.log.Warn("view: jobs have not returned before the end of the lease, and may run twice; only ErrHandover leaves time to drain", "keys", fmt.Sprintf("%q", n.Keys))
+		}
 	case core.Elected:
 		r.count("elections", 1, "")
 		r.log.Debug("view: this member is the coordinator")
@@ -135,7 +138,7 @@ func (r *reporter) note(n core.Note) {
 		r.log.Info("view: joining a group", "epoch", n.Epoch, "from", n.Name)
 	case core.EpochsMet:
 		r.count("epochs", 1, "met")
-		r.seldom(slog.LevelError, "view: two groups have met, so keys may have had two holders; all join the higher epoch. Expect is too low, Found was wrong, or old voters kept their Dir after it", "other_epoch", n.Epoch, "from", n.Name)
+		r.seldom(slog.LevelError, "view: two groups have met, so keys may have had two holders; all join the higher epoch. Expect is too low, the roster lacked a process, Found was wrong, or old voters kept their Dir after it", "other_epoch", n.Epoch, "from", n.Name)
 	case core.EpochRefused:
 		r.seldom(slog.LevelError, "view: refused an epoch that is more than a day ahead; check the clocks of this host and of the founder", "epoch", n.Epoch, "from", n.Name)
 	case core.Wrote:
@@ -153,7 +156,7 @@ func (r *reporter) note(n core.Note) {
 		}
 		r.seldom(slog.LevelError, text, "error", n.Err, "stack", n.Err.(*core.Panic).Stack)
 	case core.TooOld:
-		r.seldom(slog.LevelWarn, "view: a member of an earlier release cannot join, because the group has used Standby or Advance; upgrade it", "name", n.Name)
+		r.seldom(slog.LevelWarn, "view: a member of an earlier release cannot join, because the group has used Standby, Advance or a slow Leave; upgrade it", "name", n.Name)
 	}
 }
 

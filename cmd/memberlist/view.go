@@ -24,7 +24,8 @@ so -agent must be the URL of a program that sets status.Options.View.
   owner KEY  prints the owner of a key; the empty key is the leadership
   found      bootstraps a new epoch when the quorum is lost for good; needs the HTTP token
 
-The exit status is 4 if the member has no lease, or for found if no epoch was begun.`,
+The exit status is 4 if the member has no lease, for owner if the key has none, and
+for found if no epoch was begun.`,
 	define: func(fs *flag.FlagSet) action {
 		yes := fs.Bool("yes", false, "for found: the missing voters are down, and not only cut off")
 		return func(c *client, args []string) error {
@@ -86,6 +87,9 @@ func (c *client) printView(s viewstatus.Status) {
 		rows = append(rows, []string{"", human.Name(v.Name), zone, state})
 	}
 	display.Table(c.out, rows)
+	if s.LeaseLeft > 0 && s.Leader == "" {
+		c.say("warning: all members are on standby, so no job runs")
+	}
 	if s.Exposed != "" {
 		c.say("warning: two leaders are possible: %s", s.Exposed)
 	}

@@ -49,7 +49,7 @@ type process struct {
 	record    *state.Member // nil only if it believes that it is a member, and is none
 
 	member, ready, leaving, unfit bool
-	standby, stuck                bool
+	standby, abstains             bool
 	old                           bool // it does not know state.StandbyRules
 	floor                         uint64
 	accused                       bool // memberlist, or a process with its name, says that it is gone
@@ -137,7 +137,7 @@ func (c *coordinator) handleRenew(m *wire.Message) {
 	}
 	p.old, p.partial, p.floor = !m.Has(wire.KnowsStandby), p.partial.Merge(m.Partial), max(p.floor, m.Floor)
 	if m.Sent >= p.sent {
-		p.sent, p.standby, p.stuck = m.Sent, m.Has(wire.Standby), m.Has(wire.Stuck)
+		p.sent, p.standby, p.abstains = m.Sent, m.Has(wire.Standby), m.Has(wire.Abstains)
 	}
 	if p.old && s.Rules > state.FirstRules {
 		c.note(Note{Kind: TooOld, Name: p.name})

@@ -41,3 +41,9 @@ func (n *node) onProbation(name string, failsNow bool) bool {
 	c := n.crashes[name]
 	return c.until > n.now && (c.loops || failsNow)
 }
+
+// isSteadier reports whether this process has just started, and the other one has run for a lease longer. The clock of
+// each process begins at origin.
+func (c *coordinator) isSteadier(p *process) bool {
+	return c.now-origin < crashWindow*c.lease() && p.sent > c.now+c.lease()
+}

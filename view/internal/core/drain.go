@@ -24,12 +24,16 @@ const maxNamed = 128
 type drainer struct {
 	drain   time.Duration // Config.Drain
 	limit   time.Duration // drain at first; see returned
+	resetAt time.Duration // when limit falls back to drain, unless a job drains
 	ending  int           // how many jobs are revoked
 	overdue int           // how many of these have passed the limit
 }
 
 func (m *member) revoke(key string, h *hold) {
 	if h.revoked == 0 {
+		if m.ending == 0 && m.clock() > m.resetAt || m.leaving {
+			m.limit = m.drain
+		}
 		h.revoked, h.planned = m.clock(), m.mayWork()
 		m.ending, m.revoked = m.ending+1, append(m.revoked, key)
 	}
@@ -53,11 +57,17 @@ func (m *member) markOverdue() {
 // stuck reports whether this member waits for its expulsion, so that other members get the keys of its overdue jobs.
 func (m *member) stuck() bool { return m.overdue > 0 && m.overdue == len(m.holds) }
 
+// abstains reports whether a bootstrap need not wait for this member to take a place.
+func (m *member) abstains() bool { return m.stuck() || m.resigned() }
+
 // returned follows the end of a revoked job. An overdue job that returns was slow, not hung, and the limit grows.
 // Otherwise each return of an expelled member would cause a handover that expels the next one.
 func (m *member) returned(h *hold) {
 	if h.overdue {
 		m.overdue, m.limit = m.overdue-1, max(m.limit, 2*(m.clock()-h.revoked))
+	}
+	if m.clock()-h.revoked > m.drain {
+		m.resetAt = m.clock() + m.limit + relapse
 	}
 	m.renewAt = min(m.renewAt, m.clock()+m.outline.Lease/12) // other members wait for this news
 	if m.ending--; m.ending == 0 {

@@ -117,6 +117,30 @@ func TestCrashLoopCostsTenSecondsAtMost(t *testing.T) {
 	}
 }
 
+func TestSingleVoterInACrashLoopLosesItsSeat(t *testing.T) {
+	for kind := range 4 {
+		seeds(t, fmt.Sprint(kind), 20, func(t *testing.T, seed int) {
+			w := newWorld(t, seed, 2).withJobs(25)
+			w.conf.Durable, w.conf.Roster = kind&1 > 0, kind&2 > 0
+			w.boot(2).crashLoop(0, 2300*ms, 40)
+			w.sleep(20 * second)
+			if w.until(time.Minute, func() bool { return !w.allRun() }) {
+				t.Error(w.dump())
+			}
+		})
+	}
+}
+
+func TestOnlySlowJobsWaitForALeave(t *testing.T) {
+	w := newWorld(t, 1, 5).withJobs(200).boot(5)
+	leaver := w.hosts[1]
+	leaver.stubborn = true
+	w.leave(leaver)
+	w.sleep(second)
+	w.kill(w.hosts[2])
+	w.within(3500*ms, "the other jobs", func() bool { return count(w.keys, w.runs) == len(w.keys)-leaver.member.ending })
+}
+
 func TestStandbyHandsOverAndMayVote(t *testing.T) {
 	seeds(t, "", 20, func(t *testing.T, seed int) {
 		w := newWorld(t, seed, 3).withJobs(25).boot(3)
@@ -146,4 +170,31 @@ func TestPausedCoordinatorDoesNotEndADrain(t *testing.T) {
 		old.frozen, w.cuts[[2]string{"", old.name}] = w.now+lease+100*ms, true
 		w.sleep(2 * lease) // the checker finds two holders
 	})
+}
+
+func TestOneHungJobDoesNotLengthenLaterDrains(t *testing.T) {
+	w := newWorld(t, 1, 3).withJobs(25).boot(3)
+	slow := w.hosts[1]
+	slow.stubborn = true
+	w.start(3)
+	w.sleep(5 * drain)
+	slow.stubborn = false
+	w.sleep(11*drain + relapse)
+	slow.stubborn = true
+	w.step(slow, func() { slow.SetStandby(true) })
+	w.within(drain+3*lease, "all jobs run", w.allRun)
+}
+
+func TestManyViewsDuringALargeDrainCancelNoOtherJob(t *testing.T) {
+	w := newWorld(t, 1, 4).withJobs(700).boot(4)
+	lead, slow, fickle := w.where(isLeader)[0].member.holds[state.Leadership], w.hosts[2], w.hosts[3]
+	slow.stubborn = true
+	w.step(slow, func() { slow.SetStandby(true) })
+	for i := range 80 {
+		w.step(fickle, func() { fickle.SetStandby(i%2 == 0) })
+		w.sleep(350 * ms)
+	}
+	if lead.revoked > 0 {
+		t.Error(w.dump())
+	}
 }

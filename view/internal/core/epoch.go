@@ -24,7 +24,7 @@ func (c *Core) hello() *wire.Message {
 	m := &wire.Message{Kind: wire.Hello, Disk: c.self.Disk, Expect: c.founder.expect, Outline: &o}
 	m.Set(wire.Leased, c.member.leased())
 	m.Set(wire.Unfit, c.writeErr != nil || c.member.ending > 0 && !c.member.leased())
-	m.Set(wire.Stuck, c.member.stuck() && c.writeErr == nil && !c.member.leaving)
+	m.Set(wire.Abstains, c.member.abstains() && c.writeErr == nil)
 	m.Set(wire.Leaving, c.member.leaving)
 	return m
 }

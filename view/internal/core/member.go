@@ -24,7 +24,7 @@ type member struct {
 	jumped    time.Duration // the sum of the wall clock's jumps ahead
 	leaving   bool
 	standby   bool
-	standbyAt time.Duration    // when standby last changed
+	standbyAt time.Duration    // when standby last changed, or Leave was called
 	holds     map[string]*hold // by key; one for each running job of the program
 	revoked   []string
 }
@@ -123,8 +123,8 @@ func (m *member) renewThrough(to string) {
 		r.Member = new(m.self)
 		r.Set(ready, r.Rev > 0 && len(m.holds) == 0 && m.tries <= 3 && now-m.goodSince >= m.probation)
 	}
-	r.Set(wire.Standby, m.standby)
-	r.Set(wire.Stuck, m.stuck())
+	r.Set(wire.Standby, m.standby || m.leavesSlowly())
+	r.Set(wire.Abstains, m.abstains())
 	r.Set(wire.Leaving, m.resigned())
 	r.Set(wire.Unfit, m.writeErr != nil || m.record != nil && m.record.Disk != m.self.Disk)
 	r.Set(wire.Retry, m.tries > 1)

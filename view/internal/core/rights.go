@@ -1,6 +1,8 @@
 package core
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist/view/internal/state"
@@ -77,6 +79,9 @@ func (c *Core) Release(key string) {
 	delete(m.holds, key)
 }
 
+// Cancel begins the drain of a job that the program itself has cancelled.
+func (c *Core) Cancel(key string) { c.member.revoke(key, c.member.holds[key]) }
+
 // Lost reports whether the job for this key is revoked.
 func (c *Core) Lost(key string) bool { return c.member.holds[key].revoked > 0 }
 
@@ -91,7 +96,9 @@ func (c *Core) Revoked() (keys []string) {
 
 // Leave ends all jobs, and then gives up the lease, the place in the view and the seat.
 func (c *Core) Leave() {
-	c.member.leaving = true
+	if m := &c.member; !m.leaving {
+		m.leaving, m.standbyAt = true, m.clock()
+	}
 	c.member.renewNow()
 	c.member.review()
 }
@@ -145,7 +152,7 @@ func (m *member) expire() {
 		m.leaseEnd = 0
 	} else if m.reached(m.leaseEnd) {
 		m.leaseEnd = 0
-		m.note(Note{Kind: Lapsed})
+		m.note(Note{Kind: Lapsed, Keys: few(slices.Sorted(maps.Keys(m.holds)))})
 	}
 }
 
@@ -168,5 +175,5 @@ func (c *Core) DrainLimit() time.Duration {
 	if len(c.member.holds) == 0 {
 		return 0
 	}
-	return c.member.limit
+	return c.member.drain
 }

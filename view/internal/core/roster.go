@@ -45,7 +45,8 @@ func (c *Core) TakeRosterRequest() bool {
 // SetRoster takes the result of a read.
 func (c *Core) SetRoster(names []string, err error) {
 	r := roster{began: c.roster.reading, ended: c.now}
-	switch names = slices.Compact(slices.Sorted(slices.Values(names))); {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	switch names = slices.DeleteFunc(names, func(name string) bool { return name == "" }); { // as after the last line of a file
 	case err != nil:
 		r.problem = "the roster cannot be read: " + err.Error()
 	case len(names) == 0:
@@ -96,7 +97,7 @@ func (f *founder) awaited() (names []string, why string) {
 		return len(names) > 0
 	}
 	answers := func(name string) bool { return f.reports[name].Message != nil }
-	const silent = "the roster names them, but they do not answer"
+	const silent = "the roster names them, but they do not answer; if their processes have ended, remove them from it"
 	switch {
 	case !r.lowestIs(f.self.Name):
 		if where(r.names, func(name string) bool { return !f.inSight(name) || f.suspects[name] }) {
@@ -107,8 +108,10 @@ func (f *founder) awaited() (names []string, why string) {
 		return names, silent
 	case where(r.names, func(name string) bool { return f.reports[name].Has(wire.Leased) }):
 		return names, "they have a lease, so a group is running"
-	case where(r.names, func(name string) bool { return f.hinders(name) && !f.reports[name].Has(wire.Stuck) }):
-		return names, "they are leaving, cannot write their state, or have a job that has not returned"
+	case where(r.names, func(name string) bool { return f.hinders(name) && !f.reports[name].Has(wire.Abstains) }):
+		return names, "they cannot write their state, or have a job that has not returned"
+	case !where(r.names, func(name string) bool { return !f.reports[name].Has(wire.Abstains) }):
+		return slices.Clone(r.names), "each has left, or has a job that has not returned"
 	case where(f.peers, func(name string) bool { _, named := slices.BinarySearch(r.names, name); return !named && answers(name) }):
 		return names, "they answer, but the roster lacks them"
 	}
@@ -118,8 +121,11 @@ func (f *founder) awaited() (names []string, why string) {
 // judgeByRoster is step 1. It returns the size of the new group, or 0.
 func (f *founder) judgeByRoster(m *member) int {
 	r := f.roster
-	if !r.repeated || m.inRunningGroup() {
+	if inStep2 := m.isAnswered() && m.coordinator == f.self.Name && !f.ordered; inStep2 || m.inRunningGroup() {
 		f.stuckSince = 0
+		return 0
+	}
+	if !r.repeated {
 		return 0
 	}
 	if names, _ := f.awaited(); len(names) > 0 {
@@ -131,7 +137,7 @@ func (f *founder) judgeByRoster(m *member) int {
 	switch {
 	case m.isAnswered(): // a first view is under way, but the roster may be slow
 		patience = 3 * (patience + r.ended - r.began)
-	case f.epoch == 0 && !f.justStartedAlone():
+	case count(f.outline.Seats, f.kept) <= len(f.outline.Seats)/2 && !f.justStartedAlone():
 		patience = 0
 	}
 	if f.now-f.stuckSince < patience {
@@ -140,19 +146,27 @@ func (f *founder) judgeByRoster(m *member) int {
 	return len(r.names)
 }
 
+// kept reports whether a voter answers, and has its state.
+func (f *founder) kept(s state.Seat) bool { return f.reports[s.Name].Message != nil && !f.emptied(s) }
+
 // mayBegin reports whether a change may be the first view. With a roster, that is step 2.
 func (c *coordinator) mayBegin(change *state.Change) bool {
 	r := c.roster
 	if r == nil || c.ordered {
 		return len(change.Joined) >= c.state().Size
 	}
+	return r.repeated && len(change.Joined) > 0 && len(c.absent(r.began, r.ended)) == 0
+}
+
+// absent returns the names of the roster that were not in this epoch at both times.
+func (c *coordinator) absent(from, until time.Duration) []string {
 	present := map[string]bool{}
 	for _, p := range c.processes {
-		if (p.ready || p.stuck) && !p.unfit && p.since <= r.began && r.ended <= p.spoke {
+		if (p.ready || p.abstains) && !p.unfit && p.since <= from && until <= p.spoke {
 			present[p.name] = true
 		}
 	}
-	return r.repeated && len(change.Joined) > 0 && !slices.ContainsFunc(r.names, func(name string) bool { return !present[name] })
+	return slices.DeleteFunc(slices.Clone(c.roster.names), func(name string) bool { return present[name] })
 }
 
 // whyNoBootstrap returns Status.WaitsFor and Status.NoLease.
@@ -160,8 +174,11 @@ func (c *Core) whyNoBootstrap() (names []string, why string) {
 	if c.roster.names == nil {
 		return nil, "no group answers, and " + cmp.Or(c.roster.problem, "the roster has not been read yet")
 	}
-	if names, why = c.founder.awaited(); len(names) == 0 {
-		return nil, "all names of the roster answer, and the group bootstraps once the roster stops changing"
+	if names, why = c.founder.awaited(); len(names) == 0 && c.voter != nil && c.voter.coordinator != nil {
+		names, why = c.voter.coordinator.absent(c.now, c.now-c.outline.Lease), "they have not joined the new epoch, so this member's messages may not reach them"
+	}
+	if len(names) == 0 {
+		return nil, "all names of the roster answer; the bootstrap needs a lease to pass, and two equal answers of the roster in a row"
 	}
 	return few(names), fmt.Sprintf("no group answers, and the bootstrap waits for %q: %s", few(names), why)
 }

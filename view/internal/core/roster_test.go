@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -130,6 +131,33 @@ func TestFirstViewWaitsIfTheRosterGrowsDuringTheBootstrap(t *testing.T) {
 	w.within(10*second, "holders", w.whole)
 }
 
+func TestFlakyRosterAndAMemberThatHasLeftDoNotBlockARecovery(t *testing.T) {
+	for left := range 2 {
+		w, reads := rosterWorld(t, 1).boot(4), map[*host]int{}
+		w.edit = func(h *host, names []string) ([]string, error) {
+			if reads[h]++; reads[h]%3 == 0 {
+				return nil, errors.New("throttled")
+			}
+			return names, nil
+		}
+		h := w.hosts[left]
+		h.lingers = true
+		w.step(h, h.Leave)
+		w.sleep(lease)
+		w.kill(w.hosts[2:]...)
+		w.within(14*second, "all jobs run", w.allRun)
+	}
+}
+
+func TestFounderNamesAMemberThatItCannotReach(t *testing.T) {
+	w := rosterWorld(t, 1)
+	w.cuts[[2]string{name(0), name(2)}] = true
+	w.startAll(3)
+	if w.sleep(time.Minute); w.notes[EpochFounded] > 1 || !slices.Equal(w.hosts[0].Status().WaitsFor, []string{name(2)}) {
+		t.Errorf("%d bootstraps\n%s", w.notes[EpochFounded], w.dump())
+	}
+}
+
 func TestSlowRosterBootstrapsOnce(t *testing.T) {
 	w := rosterWorld(t, 1)
 	w.latency = 5 * second
@@ -176,5 +204,28 @@ func TestRaisedTokensOutliveTheirEpoch(t *testing.T) {
 	w.within(14*second, "all jobs run", w.allRun)
 	if last := w.last[keyOfEpoch{"a", 0}]; last.token <= seen || last.epoch == h.epoch {
 		t.Errorf("the token %d in the epoch %d", last.token, last.epoch)
+	}
+}
+
+func TestSurvivorWithAHungJobSaysSo(t *testing.T) {
+	w := newWorld(t, 1, 0).withJobs(25)
+	w.conf.Roster, w.lag = true, ms
+	h := w.boot(3).hosts[0]
+	h.stubborn = true
+	w.kill(w.hosts[1], w.hosts[2])
+	w.sleep(2 * time.Minute)
+	if s := h.Status(); w.notes[EpochFounded] != 1 || !strings.Contains(s.NoLease, "has not returned") {
+		t.Errorf("%d epochs: %+v", w.notes[EpochFounded], s)
+	}
+	h.stubborn = false
+	w.within(14*second, "all jobs run", w.allRun)
+}
+
+func TestRosterMayHaveEmptyLines(t *testing.T) {
+	w := newWorld(t, 1, 0)
+	w.conf.Roster = true
+	h := w.boot(1).hosts[0]
+	if h.SetRoster([]string{h.name, ""}, nil); !slices.Equal(h.roster.names, []string{h.name}) {
+		t.Errorf("the roster is %q", h.roster.names)
 	}
 }

@@ -9,7 +9,7 @@ import (
 // Standby members and raised tokens need state.StandbyRules, which the release b868bd8 lacks. The first view that needs
 // these rules switches them on for the rest of the epoch, and only if all its members know them. From then on, what
 // carries the State has a format that the older release refuses. So two rules of ownership never run together, and a
-// group that uses neither feature can be rolled back.
+// group that has not needed them can be rolled back.
 
 // SetStandby ends this member's jobs and gives its keys to others, or lets it own keys again.
 func (c *Core) SetStandby(standby bool) {
@@ -19,6 +19,10 @@ func (c *Core) SetStandby(standby bool) {
 		m.review()
 	}
 }
+
+// leavesSlowly reports whether Leave has waited for half a lease. The member then goes on standby, so that each of its
+// keys moves on its own, and it is given no further ones. The older release could not hand such jobs over anyway.
+func (m *member) leavesSlowly() bool { return m.leaving && m.clock()-m.standbyAt > m.outline.Lease/2 }
 
 // withdraws reports whether this member is on standby, and the group cannot switch its rules. Then only an expulsion
 // moves its keys. It follows the views from outside.

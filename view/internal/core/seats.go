@@ -32,6 +32,9 @@ func (c *coordinator) reseat() bool {
 		slices.Reverse(candidates) // a rolling restart replaces the youngest last
 	}
 	size := (min(s.Voters, fit) - 1) | 1
+	if size == 1 && len(candidates) == 1 && c.isSteadier(c.byBoot[candidates[0].Boot]) {
+		selfFit = selfFit && len(s.Seats) >= 3 // a single seat must not stay with a process that may be in a crash loop
+	}
 	switch {
 	case !selfFit && c.handOver():
 		return true

@@ -69,6 +69,7 @@ type host struct {
 	writing   bool
 	diskFull  bool
 	dieAt     int  // the process dies in that write from now
+	lingers   bool // it runs on after Leave
 	stubborn  bool // its jobs do not end
 	published Rights
 	working   map[string]bool
@@ -340,7 +341,7 @@ func (w *world) send(h *host, messages []Outgoing) {
 			w.after(w.upTo(4*second), arrive)
 		}
 	}
-	if h.member.leaving && h.Progress().Left {
+	if h.member.leaving && h.Progress().Left && !h.lingers {
 		w.kill(h)
 	}
 }

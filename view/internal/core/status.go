@@ -14,6 +14,7 @@ type Note struct {
 	Kind     NoteKind
 	Epoch    uint64
 	Name     string
+	Keys     []string
 	Err      error
 	Took     time.Duration
 	Restored bool // the stored state may be the cause
@@ -27,7 +28,7 @@ type NoteKind int
 const (
 	NewView      NoteKind = iota // Change
 	Settled                      // Took
-	Lapsed                       // the lease has ended
+	Lapsed                       // Keys: the lease has ended, and their jobs have not
 	Elected                      // this member has become the coordinator
 	EpochFounded                 // Epoch
 	EpochJoined                  // Epoch, Name
