@@ -139,7 +139,7 @@ func TestFaultTable(t *testing.T) {
 				})
 			}
 			slices.Sort(took)
-			if row += fmt.Sprintf(" %.2f s (%.2f s) |", took[*runs/2], took[*runs-1]); took[*runs/2] > 2 {
+			if row += fmt.Sprintf(" %.2f s (%.2f s) |", took[*runs/2], took[*runs-1]); took[*runs/2] > 2 || members == 128 && took[*runs-1] > 2 {
 				t.Errorf("%s among %d: %v", fault.name, members, took)
 			}
 		}

@@ -63,7 +63,8 @@ func (c *cache) put(key string, value []byte) {
 	c.values[key] = value
 }
 
-// dropMoved deletes the keys that another replica owns now. They would be stale if they came back.
+// dropMoved deletes the keys that another replica owns now. They would be stale if they came back. A real cache also lets
+// entries expire, because a replica that was paused does not see that its keys were elsewhere.
 func (c *cache) dropMoved() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

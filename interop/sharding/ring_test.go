@@ -117,7 +117,7 @@ func TestSharderTable(t *testing.T) {
 		t.Skip("needs -runs")
 	}
 	const keysPerMember = 1000
-	fmt.Print("| members | sharder | lookup | change of a member | memory | most keys of a member, by the mean |\n|--:|---|--:|--:|--:|--:|\n")
+	fmt.Print("| members and sharder | lookup | change of a member | memory | most keys of a member, by the mean |\n|---|--:|--:|--:|--:|\n")
 	for _, n := range []int{10, 100, 1000, 10_000} {
 		names, keys := texts("pod-", n), texts("user/", 1024)
 		for _, s := range []struct {
@@ -140,7 +140,7 @@ func TestSharderTable(t *testing.T) {
 				}
 				balance = fmt.Sprintf("%.2f", float64(slices.Max(slices.Collect(maps.Values(counts))))/keysPerMember)
 			}
-			fmt.Printf("| %d | %s | %.2f µs | %.3f ms | %.1f KB | %s |\n", n, s.name, lookup.Seconds()*1e6, change.Seconds()*1e3, size/1000, balance)
+			fmt.Printf("| %d, %s | %.2f µs | %.3f ms | %.1f KB | %s |\n", n, s.name, lookup.Seconds()*1e6, change.Seconds()*1e3, size/1000, balance)
 		}
 	}
 }

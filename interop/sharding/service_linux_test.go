@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// TestServiceTable prints a table of docs/measurements.md, and fails if a median of this library misses its goal.
+// TestServiceTable prints a table of docs/measurements.md, and fails if a run of this library misses its goal.
 func TestServiceTable(t *testing.T) {
 	if *runs == 0 {
 		t.Skip("needs -runs, nft, and -exec 'unshare -rn'")
@@ -64,7 +64,7 @@ func TestServiceTable(t *testing.T) {
 			if slices.Sort(values); len(values) < *runs {
 				t.FailNow()
 			}
-			if line += fmt.Sprintf(" "+row.format+" ("+row.format+") |", values[*runs/2], values[*runs-1]); j == 0 && values[*runs/2] > row.goal {
+			if line += fmt.Sprintf(" "+row.format+" ("+row.format+") |", values[*runs/2], values[*runs-1]); j == 0 && values[*runs-1] > row.goal {
 				t.Errorf("%s: %v, and the goal is %v", row.name, values, row.goal)
 			}
 		}
@@ -101,18 +101,18 @@ func kill(c *cluster)   { c.signal(0, syscall.SIGKILL) }
 func freeze(c *cluster) { c.signal(0, syscall.SIGSTOP) }
 
 func silence(c *cluster) {
-	execute(c.T, "nft", fmt.Sprintf("add rule ip faults in ip daddr %s drop; add rule ip faults in ip saddr %[1]s drop", c.ips[0]))
 	freeze(c) // the original's TCP connections do not come from its own address
+	execute(c.T, "nft", fmt.Sprintf("add rule ip faults in ip daddr %s drop; add rule ip faults in ip saddr %[1]s drop", c.ips[0]))
 }
 
-// observe asks for the keys of replica 0 around a fault. It returns the seconds from the end of the call to the last
+// observe asks for the keys of replica 0 around a fault. It returns the seconds from its beginning to the last
 // request that has no good answer.
 func observe(c *cluster, fault func(*cluster), good func(owner string) bool) (last float64) {
 	var at time.Time
 	requests := c.during(c.keyOfFirst, func() {
 		time.Sleep(time.Second)
-		fault(c)
 		at = time.Now()
+		fault(c)
 		time.Sleep(13 * time.Second)
 	})
 	if first, final := requests[0].owner, requests[len(requests)-1].owner; first != c.ips[0] || !good(final) {
@@ -133,13 +133,14 @@ func failAfter(fault func(*cluster)) func(*cluster) float64 {
 var declaredDead = regexp.MustCompile(`Marking \S+ as failed`)
 
 func pause(c *cluster) float64 {
+	const length = 3 * time.Second
 	back := observe(c, func(c *cluster) {
 		freeze(c)
-		time.Sleep(3 * time.Second)
+		time.Sleep(length)
 		c.signal(0, syscall.SIGCONT)
 	}, func(owner string) bool { return owner == c.ips[0] })
 	if log, _ := os.ReadFile(c.log.Name()); declaredDead.Match(log) {
 		c.Errorf("a pause has caused a leave event:\n%s", log)
 	}
-	return back
+	return max(0, back-length.Seconds())
 }
