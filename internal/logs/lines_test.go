@@ -42,17 +42,37 @@ func TestNoAttributeHasAKeyOfSlog(t *testing.T) {
 
 func TestDocumentedLines(t *testing.T) {
 	var b strings.Builder
-	b.WriteString("\n| level | line | message for `Slog` | means | what to do |\n|---|---|---|---|---|\n")
 	for _, level := range []slog.Level{slog.LevelError, slog.LevelWarn, slog.LevelInfo} {
+		fmt.Fprintf(&b, "\n## %v\n\n", level)
 		for _, l := range All {
-			if l.Level == level {
-				text := strings.NewReplacer("{", "‹", "}", "›").Replace(l.Text)
-				fmt.Fprintf(&b, "| %v | `%s` | `%s` | %s | %s |\n", level, text, l.Message, l.Meaning, l.Advice)
+			if l.Level == level && l.Advice != "Nothing." {
+				b.WriteString(entry(l))
 			}
 		}
 	}
 	b.WriteString("\n")
 	script.Section(t, "../../docs/logs.md", "lines", b.String())
+}
+
+// entry returns the item of docs/logs.md for l. It leaves out the message and the sentences of the advice
+// that the line itself contains, and advice that only points to the line.
+func entry(l *Line) string {
+	text := "- `" + strings.NewReplacer("{", "‹", "}", "›").Replace(l.Text) + "`"
+	if !strings.Contains(l.Text, l.Message) {
+		text += " (`" + l.Message + "`)"
+	}
+	text += "\\\n  " + l.Meaning
+	known := strings.ToLower(l.Text) + ". look at the error. as the line says. follow the advice in the line."
+	for sentence := range strings.SplitAfterSeq(l.Advice, ". ") {
+		sentence = strings.TrimSpace(sentence)
+		if rest, idle := strings.CutPrefix(sentence, "Nothing"); idle {
+			sentence = "Harmless" + rest // there is no heading "what to do" for "Nothing" to answer
+		}
+		if !strings.Contains(known, strings.ToLower(strings.ReplaceAll(sentence, "`", ""))) {
+			text += " " + sentence
+		}
+	}
+	return text + "\n"
 }
 
 // TestEveryLineIsWritten finds the calls of Write in the packages that log, and counts their

@@ -15,9 +15,16 @@ import (
 
 func TestDocumentedMetrics(t *testing.T) {
 	var b strings.Builder
-	b.WriteString("\n| metric | type | unit | labels | meaning |\n|---|---|---|---|---|\n")
+	b.WriteString("\n| metric | type | meaning |\n|---|---|---|\n")
 	for _, m := range meter.All {
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", m.Name, m.Type, m.Unit, m.Labels, m.Help)
+		name, kind := m.Name, fmt.Sprint(m.Type)
+		if m.Labels != "" {
+			name += "{" + strings.ReplaceAll(m.Labels, " ", "") + "}"
+		}
+		if slices.Contains([]string{"ms", "s", "seconds", "bytes"}, m.Unit) { // Help says what the others count
+			kind += ", " + m.Unit
+		}
+		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", name, kind, m.Help)
 	}
 	b.WriteString("\n")
 	script.Section(t, "../../docs/metrics.md", "metrics", b.String())

@@ -26,9 +26,18 @@ func TestEveryReasonIsExplained(t *testing.T) {
 
 func TestDocumentedReasons(t *testing.T) {
 	var b strings.Builder
-	b.WriteString("\n| reason | what it means | what to do |\n|---|---|---|\n")
+	b.WriteString("\n| reason | what to do |\n|---|---|\n")
+	// Reasons with the same advice share a row.
+	var advices []string
+	reasons := map[string][]string{}
 	for _, r := range reason.All() {
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", r, r.Meaning(), r.Advice())
+		if reasons[r.Advice()] == nil {
+			advices = append(advices, r.Advice())
+		}
+		reasons[r.Advice()] = append(reasons[r.Advice()], fmt.Sprintf("`%s`: %s", r, r.Meaning()))
+	}
+	for _, advice := range advices {
+		fmt.Fprintf(&b, "| %s | %s |\n", strings.Join(reasons[advice], "<br><br>"), advice)
 	}
 	b.WriteString("\n")
 	script.Section(t, "../../docs/metrics.md", "reasons", b.String())
