@@ -23,12 +23,13 @@ func TestReadmeFigures(t *testing.T) {
 	}
 	table := "| | this library | `hashicorp/memberlist` v0.7.0 |\n|---|--:|--:|\n"
 	for _, r := range []struct{ inReadme, row string }{
+		{"sharded cache: failed requests in a rolling restart", "a rolling restart of all: failed requests"},
+		{"sharded cache: how long requests fail after `kill -9`", "`kill -9`: requests fail for"},
+		{"sharded cache: the same when a host falls silent", "a host falls silent: requests fail for"},
 		{"all of 128 members detect a killed process", "a process is killed: all of 128 members know"},
 		{"the same for a host that loses power", "a host loses power: all of 128 members know"},
 		{"false positives while 16 of 128 are overloaded for two minutes", "16 of 128 overloaded: false positives"},
 		{"recovery after a network partition of ten minutes", "16 of 32 partitioned for 600 s: reconverged"},
-		{"CPU time to answer a ping", "answer a ping, default"},
-		{"memory that an idle node allocates per second", "idle node of 100, default: garbage in a second"},
 	} {
 		ours, theirs := medians(r.row)
 		table += fmt.Sprintf("| %s | %s | %s |\n", r.inReadme, ours, theirs)
