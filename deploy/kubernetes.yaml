@@ -40,6 +40,7 @@ spec:
             - -tag=zone=$(ZONE)
             - -tag=node=$(NODE)
             - -group=zone/node
+            - -hide-payloads
             - -http=:7980
             - -key-file=/etc/memberlist/keys
             - -token-file=/etc/memberlist/token

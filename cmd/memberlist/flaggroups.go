@@ -20,7 +20,7 @@ var agentFlagGroups = []flagGroup{
 	{"Restarts and failed members", "snapshot rejoin replay tags-file reclaim reconnect-interval reconnect-timeout tombstone-timeout"},
 	{"Encryption and identities", "key seal plaintext lock-keys identity certificate authority require-identity"},
 	{"Events, handlers and webhooks", "on on-timeout webhook-key-file stdin user-event-size-limit query-size-limit query-response-size-limit"},
-	{"Logging and metrics", "log json syslog syslog-facility statsd-addr statsite-addr events"},
+	{"Logging and metrics", "log json hide-payloads syslog syslog-facility statsd-addr statsite-addr events"},
 	{"Latency map", "map group history map-rate"},
 	{"HTTP API, control socket and RPC", "token-file http-host expect socket socket-group serf-rpc serf-rpc-key-file serf-rpc-key"},
 	{"Other settings from Serf", "protocol enable-compression disable-compression disable-coordinates disable-name-resolution validate-node-names " +

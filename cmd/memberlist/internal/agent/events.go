@@ -63,6 +63,11 @@ func (a *Agent) openOutput() {
 
 // print writes a line to standard output. It never waits.
 func (a *Agent) print(l Line) {
+	if a.o.hidePayloads {
+		if l.Payload, l.PayloadBase64 = "", ""; l.Event.Event == "message" {
+			l.Text = ""
+		}
+	}
 	if l.ID, l.Time = 0, cmp.Or(l.Time, time.Now()); a.o.JSON || a.o.events == "json" {
 		display.JSON(a.process.Out, l)
 	} else if !a.o.serf.named || a.o.stdin || a.o.events != "" { // Serf's agent has its events in the log

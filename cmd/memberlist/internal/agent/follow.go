@@ -19,7 +19,7 @@ import (
 // plainFlags are the flags with which an agent may follow its cluster. Any other flag, also -plain=false, fixes its kind.
 var plainFlags = []string{
 	"advertise", "bind", "events", "join", "join-once", "key", "key-file", "label", "leave-timeout", "log", "meta", "name",
-	"profile", "reclaim", "socket", "stdin", "snapshot", "rejoin", "tags-file",
+	"profile", "reclaim", "socket", "stdin", "snapshot", "rejoin", "tags-file", "hide-payloads",
 }
 
 // otherKind matches the text of a memberlist.VersionError between a plain member, whose delegate has the version 0,

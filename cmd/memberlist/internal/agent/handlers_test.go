@@ -90,3 +90,16 @@ func TestSerfHandlersHaveNoTimeoutUnlessOneIsSet(t *testing.T) {
 		}
 	}
 }
+
+func TestNeitherOutputHasAHiddenPayload(t *testing.T) {
+	for _, flags := range []string{"", "-json"} {
+		withTerminals(t, func(t *testing.T, open openFunc) {
+			a, b := open("a", "-hide-payloads -log debug -on cat "+flags), open("b", "-stdin -join "+firstAgent)
+			b.enter("event deploy SECRET").enter("event binary SECRET\xff").enter("a SECRET").enter("query echo SECRET").shows("answer", "SECRET")
+			if text := a.text(); strings.Contains(text, "SECRET") || strings.Contains(text, "U0VDUkVU") {
+				t.Errorf("with %q:\n%s", flags, text)
+			}
+			a.shows("deploy", "binary", "message", "echo")
+		})
+	}
+}

@@ -48,6 +48,7 @@ type Options struct {
 	events       string // empty unless it is given
 	log          string
 	stdin        bool
+	hidePayloads bool
 	leaveTimeout time.Duration
 	reclaim      time.Duration
 
@@ -110,6 +111,7 @@ func (o *Options) AddFlags(fs *flag.FlagSet) {
 	option.Choice(fs, &o.events, "events", "deprecated: use -json; the form of the events, but not of the log", "text", "json")
 	o.events = ""
 	fs.StringVar(&o.log, "log", "warn", "log on standard error from this level: `debug|info|warn|error|off`")
+	fs.BoolVar(&o.hidePayloads, "hide-payloads", false, "print events, queries and messages without their payloads;\nfor an agent whose standard output goes to a log")
 	fs.BoolVar(&o.stdin, "stdin", false, "send the events, queries, answers and messages that are typed on standard input")
 	option.Time(fs, &o.leaveTimeout, "leave-timeout", 5*time.Second, time.Nanosecond, option.Longest, "`time` limit for a graceful leave")
 	option.Time(fs, &o.reclaim, "reclaim", 0, 0, option.Longest, "reserve the name of a failed member for its address for this `time`\n(default: it may come back at any other at once)")

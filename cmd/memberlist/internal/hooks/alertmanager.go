@@ -143,7 +143,7 @@ func (r *Runner) alertLoop(w *worker) {
 		}
 		body, _ := json.Marshal(alerts) // an alert has nothing that JSON refuses
 		log := r.logOf(w.Handler, w.number.Load())
-		if err := r.post(w.webhook, body, r.current().WebhookKey, log); err != nil {
+		if err := r.post(w.webhook, content{body: body}, r.current().WebhookKey, log); err != nil {
 			count("failed", float32(events))
 			log.Error("handler has failed", "alerts", len(alerts), "err", err)
 		} else {

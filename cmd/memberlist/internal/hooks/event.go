@@ -70,6 +70,17 @@ func FromStatus(e status.Event) (out Event, ok bool) {
 
 func (e Event) isMessage() bool { return e.Kind == "user" || e.Kind == "query" }
 
+// isPrivate reports whether the log must not quote a handler of e, which may repeat the payload or write an answer.
+func (e Event) isPrivate() bool { return e.query != nil || len(e.payload) > 0 }
+
+// loggable returns what the log may have of a script's output.
+func (e Event) loggable(output []byte) string {
+	if e.isPrivate() && len(output) > 0 {
+		return fmt.Sprintf("(%d bytes, hidden because they may hold a payload)", len(output))
+	}
+	return string(output)
+}
+
 func (e Event) json() []byte {
 	data, _ := json.Marshal(e) // an Event has nothing that JSON refuses
 	return data

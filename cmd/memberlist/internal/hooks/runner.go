@@ -215,11 +215,11 @@ func (r *Runner) deliver(h Handler, number int64, e *Event, q *queue) {
 		log.Info(err.Error(), "event", e.Kind)
 	} else if err != nil {
 		count("failed", 1)
-		log.Error("handler has failed", "event", e.Kind, "err", err, "output", string(output))
+		log.Error("handler has failed", "event", e.Kind, "err", err, "output", e.loggable(output))
 	} else {
 		count("ok", 1)
 		if len(output) > 0 {
-			log.Debug("handler has written", "event", e.Kind, "output", string(output))
+			log.Debug("handler has written", "event", e.Kind, "output", e.loggable(output))
 		}
 	}
 }
@@ -234,7 +234,7 @@ func (r *Runner) call(h Handler, e *Event, log *slog.Logger) (output []byte, err
 		if err != nil || len(body) == 0 {
 			return nil, err
 		}
-		return nil, r.post(h.webhook, body, s.WebhookKey, log)
+		return nil, r.post(h.webhook, content{body, e.isPrivate()}, s.WebhookKey, log)
 	}
 	if output, err = r.run(h, e, s); err == nil && e.query != nil && len(output) > 0 {
 		if err = e.query.Respond(output); errors.Is(err, serf.ErrResponded) { // the first answer counts

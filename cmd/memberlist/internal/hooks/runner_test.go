@@ -229,8 +229,8 @@ func TestWebhookRetries(t *testing.T) {
 
 func TestWebhookHeaders(t *testing.T) {
 	r, to := newRig(t), &webhook{url: &url.URL{Scheme: "http", Host: "h"}}
-	r.post(to, []byte("what do ya want for nothing?"), []byte("Jefe"), r.log) // RFC 4231, case 2
-	r.post(to, nil, nil, r.log)
+	r.post(to, content{body: []byte("what do ya want for nothing?")}, []byte("Jefe"), r.log) // RFC 4231, case 2
+	r.post(to, content{}, nil, r.log)
 	signed, plain := r.posts["h"][0].header, r.posts["h"][1].header
 	r.equal("signature", signed.Get("X-Memberlist-Signature"), "sha256=5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843")
 	r.equal("without a key", plain.Get("X-Memberlist-Signature"), "")

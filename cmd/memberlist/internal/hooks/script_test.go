@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -230,4 +232,31 @@ func TestSlowLinkCallsScriptAndWebhookOnce(t *testing.T) {
 			t.Error("want 5 and 6 minutes at most")
 		}
 	})
+}
+
+func TestLogHasNoPayloadAndNoAnswer(t *testing.T) {
+	event := serf.UserEvent{Payload: []byte("secret")}
+	for name, tt := range map[string]struct {
+		handler string
+		event   serf.Event
+		failed  float32
+		logged  string
+	}{
+		"an answer that is not sent": {"echo secret", &serf.Query{}, 1, "7 bytes"},
+		"half an answer":             {"serf:echo secret; false", &serf.Query{}, 1, "exit status 1"},
+		"a script that fails":        {"sh:cat >&2; false", event, 1, "7 bytes"},
+		"a script that works":        {"cat", event, 0, "7 bytes"},
+		"a refusal that quotes":      {"http://h", event, 1, "400 Bad Request"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := scriptRig(t, tt.handler)
+			r.log = slog.New(slog.NewTextHandler(&r.logged, &slog.HandlerOptions{Level: slog.LevelDebug}))
+			r.server = func(w http.ResponseWriter, request *http.Request) {
+				w.WriteHeader(http.StatusBadRequest)
+				io.Copy(w, request.Body)
+			}
+			r.send(tt.event)
+			r.finish(1-tt.failed, tt.failed, 0, tt.logged)
+		})
+	}
 }

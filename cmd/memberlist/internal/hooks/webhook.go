@@ -96,17 +96,23 @@ const (
 // pauses lie between the attempts for which the webhook names no time.
 var pauses = [...]time.Duration{time.Second, 4 * time.Second, 16 * time.Second}
 
+// content is what a webhook gets.
+type content struct {
+	body    []byte
+	private bool // errors leave out the text of a refusal, which may quote body
+}
+
 // post sends a body to a webhook, up to four times. An answer with Retry-After does not count among those.
-func (r *Runner) post(to *webhook, body, key []byte, log *slog.Logger) error {
+func (r *Runner) post(to *webhook, c content, key []byte, log *slog.Logger) error {
 	header := http.Header{"Content-Type": {"application/json"}, "User-Agent": {cmp.Or(to.userAgent, "memberlist")}, "Idempotency-Key": {rand.Text()}}
 	if len(key) > 0 {
 		mac := hmac.New(sha256.New, key)
-		mac.Write(body)
+		mac.Write(c.body)
 		header.Set("X-Memberlist-Signature", fmt.Sprintf("sha256=%x", mac.Sum(nil)))
 	}
 	deadline, left, warned := time.Now().Add(maxPatience), pauses[:], false
 	for {
-		again, pause, err := r.postOnce(to.url, header, body)
+		again, pause, err := r.postOnce(to.url, header, c)
 		switch {
 		case !again || !time.Now().Before(deadline) || pause == 0 && len(left) == 0:
 			return err
@@ -124,8 +130,8 @@ func (r *Runner) post(to *webhook, body, key []byte, log *slog.Logger) error {
 
 // postOnce reports whether a further attempt can help, and the pause that the webhook asks for, if any. It follows no
 // redirect, because most turn the POST into a GET.
-func (r *Runner) postOnce(to *url.URL, header http.Header, body []byte) (again bool, pause time.Duration, err error) {
-	request, err := http.NewRequestWithContext(r.ctx, http.MethodPost, to.String(), bytes.NewReader(body))
+func (r *Runner) postOnce(to *url.URL, header http.Header, c content) (again bool, pause time.Duration, err error) {
+	request, err := http.NewRequestWithContext(r.ctx, http.MethodPost, to.String(), bytes.NewReader(c.body))
 	if err != nil {
 		return false, 0, withoutAddress(err, to)
 	}
@@ -141,7 +147,7 @@ func (r *Runner) postOnce(to *url.URL, header http.Header, body []byte) (again b
 		return false, 0, nil
 	}
 	err = fmt.Errorf("the answer is %d %s", code, http.StatusText(code))
-	if reason := readReason(answer.Body, to); reason != "" {
+	if reason := readReason(answer.Body, to); reason != "" && !c.private {
 		err = fmt.Errorf("%w: %s", err, reason)
 	}
 	again = code >= 500 || code == http.StatusRequestTimeout || code == http.StatusTooManyRequests
