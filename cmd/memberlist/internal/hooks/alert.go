@@ -39,6 +39,14 @@ func (e Event) alertKey() string {
 	return strings.TrimPrefix(e.cluster+"/"+alertOf[e.Kind]+"/"+subject, "/")
 }
 
+// sharesSubject reports whether other is about the same finding or member as the alert e. Such events keep their order.
+func (e *Event) sharesSubject(other *Event) bool {
+	if e.Kind == "trouble" {
+		return other.Finding != nil && other.Finding.ID == e.Finding.ID
+	}
+	return other.Name == e.Name && !other.isMessage() && alertOf[other.Kind] != "trouble"
+}
+
 var memberVerbs = map[string]string{
 	"member-join": "has joined", "member-leave": "has left", "member-failed": "has failed",
 	"member-update": "has changed", "member-reap": "is no longer listed",

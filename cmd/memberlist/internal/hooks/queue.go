@@ -1,6 +1,10 @@
 package hooks
 
-import "sync/atomic"
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+)
 
 const (
 	// maxQueue is how many events wait for one handler.
@@ -13,40 +17,92 @@ const (
 
 // queue has the events that wait. It is filled and closed under Runner.mu.
 type queue struct {
-	events  chan *Event
-	alerts  atomic.Int64 // waiting events other than user events and queries
+	size int
+
+	// alertsFirst is for a webhook. Its service may take only two events a second, and each start brings a join for
+	// every member. So alerts overtake, and maxSerfQueue events other than messages fit.
+	alertsFirst bool
+
 	dropped atomic.Int64 // since the last line in the log
+
+	mu      sync.Mutex
+	changed sync.Cond
+	urgent  []*Event // with alertsFirst: the alerts, each behind the earlier events about its subject
+	usual   []*Event
+	alerts  int // waiting events other than user events and queries
+	closed  bool
 }
 
-func newQueue(size int) *queue { return &queue{events: make(chan *Event, size)} }
+func newQueue(size int) *queue {
+	q := &queue{size: size}
+	q.changed.L = &q.mu
+	return q
+}
 
-func (q *queue) close() { close(q.events) }
+func (q *queue) close() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.closed = true
+	q.changed.Broadcast()
+}
 
-// push never waits. A full queue drops its oldest event, or e itself if e is a message and an
+// push never waits. A full queue drops its oldest event, an urgent one last. It drops e itself if e is a message and an
 // alert waits, because a flood of messages must not hide a failure.
 func (q *queue) push(e *Event) {
-	if len(q.events) == cap(q.events) {
-		if e.isMessage() && q.alerts.Load() > 0 {
-			q.countDrop()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	size := q.size
+	if q.alertsFirst && !e.isMessage() {
+		size = maxSerfQueue
+	}
+	if len(q.urgent)+len(q.usual) >= size {
+		if q.countDrop(); e.isMessage() && q.alerts > 0 {
 			return
 		}
-		select {
-		case oldest := <-q.events:
-			q.countAlert(oldest, -1)
-			q.countDrop()
-		default:
-		}
+		q.shift(&q.usual, &q.urgent)
 	}
 	q.countAlert(e, 1)
-	q.events <- e
+	q.usual = append(q.usual, e)
+	if q.alertsFirst && e.beginsAlert() {
+		for _, waiting := range q.usual {
+			if e.sharesSubject(waiting) {
+				q.urgent = append(q.urgent, waiting)
+			}
+		}
+		q.usual = slices.DeleteFunc(q.usual, e.sharesSubject)
+	}
+	q.changed.Signal()
+}
+
+// shift takes the oldest event of the first list that has one, or returns nil. It expects the lock.
+func (q *queue) shift(lists ...*[]*Event) *Event {
+	for _, list := range lists {
+		if events := *list; len(events) > 0 {
+			e := events[0]
+			events[0], *list = nil, events[1:]
+			q.countAlert(e, -1)
+			return e
+		}
+	}
+	return nil
+}
+
+// next waits for an event. It returns nil when q is closed and empty.
+func (q *queue) next() *Event {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for {
+		if e := q.shift(&q.urgent, &q.usual); e != nil || q.closed {
+			return e
+		}
+		q.changed.Wait()
+	}
 }
 
 // all yields the events until q is closed and empty.
 func (q *queue) all(yield func(*Event) bool) {
-	for e := range q.events {
-		if q.countAlert(e, -1); !yield(e) {
-			return
-		}
+	for e := q.next(); e != nil && yield(e); {
+		e = q.next()
 	}
 }
 
@@ -55,8 +111,8 @@ func (q *queue) countDrop() {
 	count("dropped", 1)
 }
 
-func (q *queue) countAlert(e *Event, n int64) {
+func (q *queue) countAlert(e *Event, n int) {
 	if !e.isMessage() {
-		q.alerts.Add(n)
+		q.alerts += n
 	}
 }

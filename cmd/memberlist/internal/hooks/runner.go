@@ -126,6 +126,7 @@ func (r *Runner) start(h Handler, number int64) *worker {
 		return w
 	}
 	w.events, w.queries = newQueue(maxQueue), newQueue(maxQueue)
+	w.events.alertsFirst = w.webhook != nil
 	r.loops.Go(func() { r.callLoop(w, w.events) })
 	for range queryProcesses {
 		r.loops.Go(func() { r.callLoop(w, w.queries) })

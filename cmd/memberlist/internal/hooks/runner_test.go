@@ -200,7 +200,7 @@ func TestWebhookRetries(t *testing.T) {
 		times, logged string
 	}{
 		{503, nil, "[0s 1s 5s 21s]", "503 Service Unavailable"},
-		{429, nil, "[0s 1s 5s 21s]", "429"},
+		{408, nil, "[0s 1s 5s 21s]", "408"},
 		{404, nil, "[0s]", "404"},
 		{302, nil, "[0s]", "302"},
 		{0, &net.DNSError{Err: "no such host", Name: "secret"}, "[0s 1s 5s 21s]", "no such host"},

@@ -89,7 +89,7 @@ func formatOf(u *url.URL) string {
 const (
 	postTimeout = 5 * time.Second
 
-	// maxPatience is how long a webhook can put one event off with Retry-After.
+	// maxPatience is how long a webhook can put one event off with Retry-After or the status 429.
 	maxPatience = time.Hour
 )
 
@@ -103,6 +103,7 @@ type content struct {
 }
 
 // post sends a body to a webhook, up to four times. An answer with Retry-After does not count among those.
+// A rate limit can outlast all pauses, so after the status 429 the last pause is repeated.
 func (r *Runner) post(to *webhook, c content, key []byte, log *slog.Logger) error {
 	header := http.Header{"Content-Type": {"application/json"}, "User-Agent": {cmp.Or(to.userAgent, "memberlist")}, "Idempotency-Key": {rand.Text()}}
 	if len(key) > 0 {
@@ -113,6 +114,9 @@ func (r *Runner) post(to *webhook, c content, key []byte, log *slog.Logger) erro
 	deadline, left, warned := time.Now().Add(maxPatience), pauses[:], false
 	for {
 		again, pause, err := r.postOnce(to.url, header, c)
+		if pause == 0 && len(left) == 0 && errors.Is(err, statusError(http.StatusTooManyRequests)) {
+			pause = pauses[len(pauses)-1]
+		}
 		switch {
 		case !again || !time.Now().Before(deadline) || pause == 0 && len(left) == 0:
 			return err
@@ -126,6 +130,13 @@ func (r *Runner) post(to *webhook, c content, key []byte, log *slog.Logger) erro
 			return err
 		}
 	}
+}
+
+// statusError is the HTTP status of a refusal.
+type statusError int
+
+func (s statusError) Error() string {
+	return fmt.Sprintf("the answer is %d %s", int(s), http.StatusText(int(s)))
 }
 
 // postOnce reports whether a further attempt can help, and the pause that the webhook asks for, if any. It follows no
@@ -146,7 +157,7 @@ func (r *Runner) postOnce(to *url.URL, header http.Header, c content) (again boo
 	if code/100 == 2 {
 		return false, 0, nil
 	}
-	err = fmt.Errorf("the answer is %d %s", code, http.StatusText(code))
+	err = statusError(code)
 	if reason := readReason(answer.Body, to); reason != "" && !c.private {
 		err = fmt.Errorf("%w: %s", err, reason)
 	}

@@ -56,7 +56,8 @@ func TestRetryAfterIsObeyed(t *testing.T) {
 		{429, 1, "0", "[0s 1s]", 0},
 		{503, 1, "Fri, 01 Jan 2027 00:02:00 GMT", "[0s 2m0s]", 0},
 		{429, 9, "99999999999999999999", "[0s 1h0m0s]", 1},
-		{429, 9, "NaN", "[0s 1s 5s 21s]", 1},
+		{503, 9, "NaN", "[0s 1s 5s 21s]", 1},
+		{429, 6, "", "[0s 1s 5s 21s 37s 53s 1m9s]", 0},
 		{400, 9, "30", "[0s]", 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {

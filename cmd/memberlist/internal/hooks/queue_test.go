@@ -1,0 +1,64 @@
+package hooks
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist/serf"
+)
+
+// The mock takes 120 events in each minute, and refuses the others without Retry-After.
+func TestAlertOvertakesTheJoinsOfAStart(t *testing.T) {
+	for _, members := range []int{1000, 3000} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t, templateHandler(t, `{"event": "{{.Event}}", "name": "{{.Name}}"}`))
+			taken, kinds := map[int64]int{}, map[string][]string{}
+			var paged time.Time
+			r.server = func(w http.ResponseWriter, request *http.Request) {
+				minute := time.Now().Unix() / 60
+				if taken[minute]++; taken[minute] > 120 {
+					w.WriteHeader(http.StatusTooManyRequests)
+					return
+				}
+				var e Event
+				json.NewDecoder(request.Body).Decode(&e)
+				if kinds[e.Name] = append(kinds[e.Name], e.Kind); e.Kind == "member-failed" {
+					paged = time.Now()
+				}
+			}
+			for i := range members {
+				r.sendMember(serf.EventMemberJoin, fmt.Sprint(i))
+			}
+			time.Sleep(10 * time.Second)
+			failed := time.Now()
+			for _, kind := range []serf.EventType{serf.EventMemberUpdate, serf.EventMemberFailed, serf.EventMemberLeave} {
+				r.sendMember(kind, "900")
+			}
+			r.finish(float32(members+3), 0, 0, "429")
+			r.equal("events of one member", kinds["900"], "[member-join member-update member-failed member-leave]")
+			if late := paged.Sub(failed); late > time.Minute {
+				t.Errorf("among %d members the alert is %v late", members, late)
+			}
+		})
+	}
+}
+
+func TestFullQueueOfAWebhookKeepsItsAlerts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, "http://slow")
+		r.answer = slowExceptAt("")
+		r.send(serf.UserEvent{})
+		synctest.Wait()
+		r.sendMember(serf.EventMemberFailed, "a")
+		for range maxSerfQueue {
+			r.sendMember(serf.EventMemberJoin, "b")
+		}
+		r.equal("dropped", r.counts["dropped"], 1)
+		r.Close(2 * time.Second)
+		r.equal("second event", r.posts["slow"][1].Kind, "member-failed")
+	})
+}
