@@ -9,13 +9,14 @@ import (
 // could take all connections, and Kubernetes would kill an agent whose /healthz does not answer.
 type hostLimit struct {
 	net.Listener
-	most int
+	most    int
+	refused func(net.Addr) // may be nil
 
 	mu   sync.Mutex
 	open map[string]int // by IP address
 }
 
-func limitHosts(l net.Listener, most int) net.Listener {
+func limitHosts(l net.Listener, most int) *hostLimit {
 	return &hostLimit{Listener: l, most: most, open: map[string]int{}}
 }
 
@@ -34,7 +35,9 @@ func (l *hostLimit) Accept() (net.Conn, error) {
 		if l.add(host, 1) <= l.most {
 			return conn, nil
 		}
-		conn.Close()
+		if conn.Close(); l.refused != nil {
+			l.refused(from)
+		}
 	}
 }
 

@@ -81,6 +81,8 @@ func (a *Agent) serveRPC(l net.Listener) {
 		a.rpc.Handlers = func() []hooks.Handler { return a.current.Load().on.Handlers }
 	}
 	if l != nil {
-		a.loops.Go(func() { a.rpc.Serve(a.ctx, limitHosts(l, serfrpc.MaxClients/2)) })
+		limited := limitHosts(l, serfrpc.MaxClients/2)
+		limited.refused = func(from net.Addr) { a.rpc.WarnOfLimit(from, "connections of one host", limited.most) }
+		a.loops.Go(func() { a.rpc.Serve(a.ctx, limited) })
 	}
 }

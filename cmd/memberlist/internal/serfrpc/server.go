@@ -3,7 +3,8 @@
 // The protocol is MessagePack over TCP. A request is a header with a command and a number, and for most commands
 // a body. A reply is a header with that number and an error text, and for some commands a body.
 //
-//	server.go    connections, and their limits
+//	server.go    connections
+//	limits.go    how many there may be
 //	request.go   reading a request
 //	commands.go  the commands that have one reply
 //	streams.go   events, the log and queries, which have many
@@ -30,11 +31,7 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// MaxClients is how many connections a Server has at a time. It closes further ones.
-const MaxClients = 64
-
 const (
-	maxStreams = 64   // of one client, with its running queries
 	maxBacklog = 4096 // events that wait for one client; it misses further ones
 
 	// patience is the time that a client has for its handshake and key, and to read one reply.
@@ -57,8 +54,11 @@ type Server struct {
 	OpenLog    func(ctx context.Context, level string) (<-chan status.Event, error) // Topic is the level
 	Handlers   func() []hooks.Handler                                               // for "stats"; may be nil
 
+	greeting, admitted places // for connections before and after the handshake and the key
+
 	mu      sync.Mutex
-	clients map[*client]int // how many events each has missed
+	clients map[*client]int      // those that have asked for events, and how many each has missed
+	warned  map[string]time.Time // by limit
 }
 
 // client is one connection. Its fields belong to the goroutine of serve.
@@ -69,8 +69,9 @@ type client struct {
 	loops sync.WaitGroup  // readLoop and the goroutines of streams, which end with ctx
 
 	greeted, authorized bool
+	place               *places // Server.greeting or Server.admitted
 
-	events  chan serf.Event // from Publish
+	events  chan serf.Event // from Publish; nil before subscribe
 	records chan record     // from the goroutines of streams
 	streams map[uint64]*stream
 	queries map[uint64]*serf.Query // the last maxBacklog that the client was told of, by ID
@@ -108,9 +109,10 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) {
 
 func (s *Server) serveConn(ctx context.Context, conn net.Conn) {
 	metrics.IncrCounter([]string{"agent", "ipc", "accept"}, 1)
-	c, err := s.admit(conn)
+	c, err := s.accept(conn)
 	if err == nil {
 		err = c.serve(ctx)
+		c.place.leave()
 		s.mu.Lock()
 		delete(s.clients, c)
 		s.mu.Unlock()
@@ -120,21 +122,39 @@ func (s *Server) serveConn(ctx context.Context, conn net.Conn) {
 	}
 }
 
-func (s *Server) admit(conn net.Conn) (*client, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.clients) == MaxClients {
-		return nil, errors.New("too many clients")
+func (s *Server) accept(conn net.Conn) (*client, error) {
+	if !s.greeting.take() {
+		s.WarnOfLimit(conn.RemoteAddr(), "connections in their handshake", MaxClients)
+		return nil, errTooMany
 	}
-	if s.clients == nil {
-		s.clients = map[*client]int{}
+	return &client{
+		Server: s, conn: conn, authorized: s.AuthKey == "", place: &s.greeting,
+		records: make(chan record), streams: map[uint64]*stream{}, queries: map[uint64]*serf.Query{},
+	}, nil
+}
+
+// admit lets a client stay that has sent its handshake and its key.
+func (c *client) admit() error {
+	if !c.admitted.take() {
+		c.WarnOfLimit(c.conn.RemoteAddr(), "clients", MaxClients)
+		return errTooMany
 	}
-	c := &client{
-		Server: s, conn: conn, authorized: s.AuthKey == "",
-		events: make(chan serf.Event, maxBacklog), records: make(chan record), streams: map[uint64]*stream{}, queries: map[uint64]*serf.Query{},
+	c.place.leave()
+	c.place = &c.admitted
+	c.conn.SetReadDeadline(time.Time{})
+	return nil
+}
+
+// subscribe makes Publish serve c. Most clients ask for no events, and save the 64 KiB of a backlog.
+func (c *client) subscribe() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.clients == nil {
+		c.clients = map[*client]int{}
 	}
-	s.clients[c] = 0
-	return c, nil
+	if c.events == nil {
+		c.events, c.clients[c] = make(chan serf.Event, maxBacklog), 0
+	}
 }
 
 // Publish hands an event to the streams of all clients. It never waits.
@@ -212,7 +232,7 @@ const (
 	errCommand   refusal = "Unsupported command"
 )
 
-// handle returns an error if the connection must end: after a wrong key, and after
+// handle returns an error if the connection must end: beyond MaxClients, after a wrong key, and after
 // an unknown command, which may or may not have a body.
 func (c *client) handle(r request) (err error) {
 	metrics.IncrCounter([]string{"agent", "ipc", "command"}, 1)
@@ -227,11 +247,11 @@ func (c *client) handle(r request) (err error) {
 	default:
 		body, err = command.run(c, r)
 	}
-	if c.greeted && c.authorized {
-		c.conn.SetReadDeadline(time.Time{})
+	if c.greeted && c.authorized && c.place == &c.greeting {
+		err = c.admit()
 	}
 	sendErr := c.send(r.seq, body, err)
-	if err == errCommand || err == errWrongKey {
+	if err == errCommand || err == errWrongKey || err == errTooMany {
 		return err
 	}
 	return sendErr

@@ -135,7 +135,7 @@ func TestNoKeyTravelsInTheClear(t *testing.T) {
 func TestSilentStrangersLoseTheirPlaces(t *testing.T) {
 	withServer(t, func(t *testing.T, s *Server) {
 		idle := login(t.Context(), t, s)
-		for range MaxClients - 1 {
+		for range MaxClients {
 			dial(t.Context(), t, s).call("handshake", fields{"Version": 1}, "")
 		}
 		dial(t.Context(), t, s).call("handshake", nil, "EOF")
@@ -219,5 +219,39 @@ func FuzzReadRequest(f *testing.F) {
 		if value, err := readValue(bytes.NewReader(data), maxValue); len(value) > maxValue || err == nil && !bytes.HasPrefix(data, value) {
 			t.Errorf("read %x", value)
 		}
+	})
+}
+
+func TestLimitsOfClientsAndQueriesAreLogged(t *testing.T) {
+	withServer(t, func(t *testing.T, s *Server) {
+		var logged bytes.Buffer
+		s.Log = slog.New(slog.NewTextHandler(&logged, nil))
+		warnings := func(want int) {
+			t.Helper()
+			if synctest.Wait(); strings.Count(logged.String(), "level=WARN") != want {
+				t.Fatalf("want %d warnings in %q", want, &logged)
+			}
+		}
+		dial(t.Context(), t, s) // takes no client's place
+		var p *peer
+		for i := range 1024 {
+			if p = login(t.Context(), t, s); t.Failed() {
+				t.Fatalf("client %d is refused", i+1)
+			}
+		}
+		for range 1024 {
+			p.call("query", fields{"Timeout": time.Hour}, "")
+		}
+		warnings(0)
+		for range 2 {
+			late := dial(t.Context(), t, s)
+			late.call("handshake", fields{"Version": 1}, "")
+			late.call("auth", fields{"AuthKey": "key"}, "Too many clients")
+			late.call("stop", nil, "EOF")
+			p.call("query", nil, "open already")
+		}
+		p.conn.Close()
+		warnings(2)
+		login(t.Context(), t, s)
 	})
 }

@@ -24,6 +24,7 @@ func (c *client) open(r request, start func(*stream) error) (any, error) {
 	if c.streams[r.seq] != nil {
 		return nil, fmt.Errorf("a stream has the Seq %d already", r.seq)
 	} else if len(c.streams) == maxStreams {
+		c.WarnOfLimit(c.conn.RemoteAddr(), "streams and queries of one client", maxStreams)
 		return nil, fmt.Errorf("%d streams and queries are open already; stop one", maxStreams)
 	}
 	s := &stream{seq: r.seq}
@@ -82,6 +83,7 @@ func (c *client) sendRecord(r record) error {
 
 func (c *client) stream(r request) (any, error) {
 	return c.open(r, func(s *stream) (err error) {
+		c.subscribe()
 		s.filter, err = hooks.ParseFilter(r.Type)
 		return err
 	})

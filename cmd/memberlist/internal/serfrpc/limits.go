@@ -1,0 +1,45 @@
+package serfrpc
+
+import (
+	"net"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// MaxClients is how many clients a Server has at a time. As many connections again may be in their handshake.
+	MaxClients = 1024
+
+	maxStreams = 1024 // of one client, with its running queries
+
+	// warnPause is the shortest time between two warnings about one limit.
+	warnPause = time.Minute
+
+	errTooMany refusal = "Too many clients"
+)
+
+// places counts up to MaxClients connections.
+type places struct{ taken atomic.Int32 }
+
+func (p *places) take() bool {
+	if p.taken.Add(1) > MaxClients {
+		p.leave()
+		return false
+	}
+	return true
+}
+
+func (p *places) leave() { p.taken.Add(-1) }
+
+// WarnOfLimit logs that a client is refused, because there are too many of what.
+func (s *Server) WarnOfLimit(client net.Addr, what string, limit int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.warned == nil {
+		s.warned = map[string]time.Time{}
+	}
+	if time.Since(s.warned[what]) >= warnPause {
+		s.warned[what] = time.Now()
+		s.Log.Warn("RPC refuses further "+what, "limit", limit, "client", client)
+	}
+}
