@@ -7,7 +7,10 @@ const (
 	MaxNodeStates   = 1 << 20  // entries of one push/pull
 	MaxUserState    = 20 << 20 // bytes of user state in one push/pull
 	MaxUserMessage  = 20 << 20 // bytes of one user message on a stream
-	MaxCiphertext   = 20 << 20 // bytes of one encrypted frame on a stream
+
+	// MaxCiphertext bounds the bytes of one encrypted frame on a stream. The largest payload leaves 1 MiB for headers,
+	// tags and node states. hashicorp/memberlist refuses more than 20 MiB.
+	MaxCiphertext = MaxUserState + 1<<20
 )
 
 // Sizes of headers in bytes, and the largest values that their fields can hold.

@@ -36,6 +36,10 @@ const (
 // maxFirstFrame is enough for a ping with two names, even if compression makes it longer.
 const maxFirstFrame = 4*swim.MaxNameLen + 1024
 
+// alwaysCompressed is the size up to which a message stays compressed although that has made it longer, as in v0.7.0.
+// Random bytes grow by 37 %, which would take a large message over the limit of a frame.
+const alwaysCompressed = 32 << 10
+
 // Errors of frames that are received.
 var (
 	ErrFrameTooLarge = fmt.Errorf("%w: larger than allowed", reason.ErrMalformed)
@@ -116,7 +120,7 @@ func (f *Frames) Wrap(msg Message) (frame Message, err error) {
 		return frame, reason.MessageTooLarge(msg.Size, wire.MaxDecompressed)
 	}
 	out := f.codec.settings.Outgoing()
-	compress := f.codec.settings.Compression() != "" && !msg.Plain // v0.7.0 compresses every message on a stream, even if it gets longer
+	compress := f.codec.settings.Compression() != "" && !msg.Plain
 	var b []byte
 	switch {
 	case f.chain != nil:
@@ -133,10 +137,14 @@ func (f *Frames) Wrap(msg Message) (frame Message, err error) {
 
 // plaintext returns msg in one piece, which begins at the index body. room is the capacity for all but the message.
 func (f *Frames) plaintext(msg Message, compress bool, body, room int) []byte {
-	if compress {
-		return f.codec.compressStream(make([]byte, body, room+msg.Size/TableShrinks), msg)
+	if !compress {
+		return msg.AppendTo(make([]byte, body, room+msg.Size))
 	}
-	return msg.AppendTo(make([]byte, body, room+msg.Size))
+	b := f.codec.compressStream(make([]byte, body, room+msg.Size/TableShrinks), msg)
+	if len(b)-body > msg.Size && msg.Size > alwaysCompressed {
+		return msg.AppendTo(b[:body])
+	}
+	return b
 }
 
 // sealWhole encrypts a frame in version 0 or 1, in place. The message stands behind the room for the headers.

@@ -32,8 +32,8 @@ const (
 	// again after each read. A struct of 2 KiB that arrives byte by byte needs half of it.
 	maxTried = 4 << 20
 
-	// Encrypted frames of more than warnFrame bytes, 60 % of the limit, are logged.
-	warnFrame = wire.MaxCiphertext / 10 * 6
+	// Encrypted push/pulls of more than warnFrame bytes, 60 % of the limit, are logged.
+	warnFrame = wire.MaxUserState / 10 * 6
 
 	// Compression shrinks a table to a twelfth at most, which needs its names and addresses to be in order.
 	tableShrinksMost = 12
@@ -55,6 +55,7 @@ type Conn struct {
 	read    int           // bytes received in all
 	all     bool          // buf holds the whole rest of the frame, which was encrypted or compressed
 	own     bool          // this node opened the stream
+	sealed  uint32        // bytes of the last encrypted frame
 	place   *places.Place // for a large frame, or nil
 	frames  envelope.Frames
 	behind  []byte // in version 2: the bytes that were read beyond the last frame
@@ -107,6 +108,9 @@ func (c *Conn) ReadType() (wire.Type, error) {
 		}
 	}
 	kind := wire.Type(c.buf[0])
+	if kind == wire.TypePushPull && encrypted && c.sealed > warnFrame {
+		c.streams.report.Log.Write(logs.LargeState, c.conn.RemoteAddr(), c.sealed, wire.MaxCiphertext)
+	}
 	c.buf = c.buf[1:]
 	return kind, nil
 }
@@ -127,9 +131,7 @@ func (c *Conn) decrypt(in envelope.Incoming) error {
 	if n > wire.MaxCiphertext {
 		return fmt.Errorf("%w: encrypted frame of %d bytes, at most %d", reason.ErrMalformed, n, wire.MaxCiphertext)
 	}
-	if n > warnFrame {
-		c.streams.report.Log.Write(logs.LargeState, c.conn.RemoteAddr(), n, wire.MaxCiphertext)
-	}
+	c.sealed = n
 	header, err := c.Take(envelope.FrameHeaderLen)
 	if err == nil {
 		err = c.need(min(int(n), 1))
