@@ -4,6 +4,7 @@ package safefile
 import (
 	"bytes"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -17,6 +18,11 @@ const MaxSnapshot = 64 << 20
 // Replace writes a file so that it has either its old or its new text, whenever the process or the host stops.
 // A file that is mounted by itself, or whose folder is read-only, cannot be replaced. Replace overwrites such a file.
 func Replace(path string, text []byte, mode os.FileMode) error {
+	return ReplaceFrom(path, bytes.NewReader(text), mode)
+}
+
+// ReplaceFrom is Replace for a text that stands at its beginning. Only overwriting takes the whole text into memory.
+func ReplaceFrom(path string, text io.ReadSeeker, mode os.FileMode) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
@@ -25,7 +31,7 @@ func Replace(path string, text []byte, mode os.FileMode) error {
 	f, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	fixed := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS)
 	if err == nil {
-		_, err = f.Write(text)
+		_, err = io.Copy(f, text)
 		if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
 			err = os.Rename(next, path)
 		}
@@ -45,7 +51,14 @@ func Replace(path string, text []byte, mode os.FileMode) error {
 }
 
 // overwrite covers the old text in one write, with line ends behind a shorter text. So the file is never empty.
-func overwrite(path string, text []byte) error {
+func overwrite(path string, from io.ReadSeeker) error {
+	if _, err := from.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	text, err := io.ReadAll(from)
+	if err != nil {
+		return err
+	}
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		return err
@@ -56,7 +69,7 @@ func overwrite(path string, text []byte) error {
 		return err
 	}
 	padding := bytes.Repeat([]byte("\n"), int(min(max(0, info.Size()-int64(len(text))), usertext.MaxSize)))
-	if _, err := f.Write(append(bytes.Clone(text), padding...)); err != nil {
+	if _, err := f.Write(append(text, padding...)); err != nil {
 		return err
 	}
 	return errors.Join(f.Truncate(int64(len(text))), f.Sync())

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/swimguard/memberlist/internal/keyfile/safefile"
-	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
@@ -67,57 +66,23 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 		return nil, bad, fmt.Errorf("failed to open snapshot: %w", err)
 	}
 	defer in.Close()
-	if info, err := in.Stat(); err != nil || !info.Mode().IsRegular() {
+	info, err := in.Stat()
+	if err != nil || !info.Mode().IsRegular() {
 		return nil, bad, fmt.Errorf("failed to stat snapshot: %w", cmp.Or(err, errors.New("not a regular file")))
 	}
-	text, err := readAll(in, max(safefile.MaxSnapshot, 2*int64(min(compactAt, 1<<29))))
-	if err != nil {
+	if limit := max(safefile.MaxSnapshot, 2*int64(min(compactAt, 1<<29))); info.Size() > limit {
+		return nil, bad, fmt.Errorf("failed to read snapshot: %s is larger than %d bytes; check the path, or delete the file", path, limit)
+	}
+	if bad.Lines, err = f.read(in, info.Size()); err != nil {
 		return nil, bad, fmt.Errorf("failed to read snapshot: %w", err)
 	}
-	lines := asWritten(text)
-	f.rewrite = lines != string(text)
-	for line := range strings.Lines(lines) {
-		line, whole := strings.CutSuffix(line, "\n")
-		if !whole {
-			f.rewrite = true
-			break
-		}
-		f.size += int64(len(line) + 1)
-		// After a loss of power, zeros may stand in place of earlier lines.
-		if !f.state.apply(strings.Clone(line[strings.LastIndexByte(line, 0)+1:]), rejoinAfterLeave) {
-			bad.Lines++
-		}
-	}
-	if f.size == 0 && len(text) > 0 {
-		bad.Lines++
-	}
 	if bad.Lines > 0 { // the path may name another program's file
-		if bad.CopyErr = safefile.Replace(path+".bad", text, 0o600); bad.CopyErr != nil && len(f.state.Alive) == 0 {
+		if bad.CopyErr = safefile.ReplaceFrom(path+".bad", io.NewSectionReader(in, 0, info.Size()), 0o600); bad.CopyErr != nil && len(f.state.Alive) == 0 {
 			return nil, bad, fmt.Errorf("%s is no snapshot, and could not be copied: %w", path, bad.CopyErr)
 		}
 		f.rewrite = true
 	}
 	return f, bad, nil
-}
-
-// readAll refuses a file of more than limit bytes before it reads any.
-func readAll(in *os.File, limit int64) ([]byte, error) {
-	if info, err := in.Stat(); err == nil && info.Size() > limit {
-		return nil, fmt.Errorf("%s is larger than %d bytes; check the path, or delete the file", in.Name(), limit)
-	}
-	return io.ReadAll(io.LimitReader(in, limit))
-}
-
-// asWritten undoes what an editor on Windows does to a file. Other files keep each \r, which may be part of a name.
-func asWritten(data []byte) string {
-	text, err := usertext.UTF8(data)
-	if err != nil { // zeros, after a loss of power
-		return string(data)
-	}
-	if strings.Count(text, "\r\n") == strings.Count(text, "\n") {
-		return strings.ReplaceAll(text, "\r\n", "\n")
-	}
-	return text
 }
 
 func (f *File) Path() string { return f.path }

@@ -1,0 +1,50 @@
+package snapshot
+
+import (
+	"encoding/binary"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/metrics"
+	"strings"
+	"testing"
+	"unicode/utf16"
+)
+
+// largeAllocations counts the allocations so far that are too large for every size class.
+func largeAllocations() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/heap/allocs-by-size:bytes"}}
+	metrics.Read(sample)
+	counts := sample[0].Value.Float64Histogram().Counts
+	return counts[len(counts)-1]
+}
+
+func TestFileIsReadInSmallPieces(t *testing.T) {
+	const line, size = "alive: a😀 10.0.0.1:1\n", 1 << 20
+	lines := strings.Repeat(line, size/len(line))
+	wide, _ := binary.Append(nil, binary.BigEndian, utf16.Encode([]rune(lines)))
+	for name, tt := range map[string]struct {
+		text string
+		bad  int
+	}{
+		"lines":       {lines, 0},
+		"CRLF":        {strings.ReplaceAll(lines, "\n", "\r\n"), 0},
+		"UTF-16":      {string(wide), 0},
+		"zeros":       {"clock" + strings.Repeat("\x00", size) + line, 0},
+		"a long line": {"alive: b " + strings.Repeat("x", size) + "\n" + line, 1},
+	} {
+		path := filepath.Join(t.TempDir(), "snapshot")
+		must(t, os.WriteFile(path, []byte(tt.text), fileMode))
+		before := largeAllocations()
+		f, bad, err := Open(path, 1, false)
+		if must(t, err); largeAllocations()-before > uint64(tt.bad) { // io.Copy takes 32 KiB for a damaged file
+			t.Errorf("%s: %d large allocations", name, largeAllocations()-before)
+		}
+		if got := fmt.Sprint(f.State().Alive); got != "map[a😀:10.0.0.1:1]" || bad.Lines != tt.bad {
+			t.Errorf("%s: %.50s, and %d bad lines", name, got, bad.Lines)
+		}
+		if kept, _ := os.ReadFile(path + ".bad"); tt.bad > 0 && string(kept) != tt.text {
+			t.Errorf("%s: the copy has %d bytes", name, len(kept))
+		}
+	}
+}
