@@ -33,7 +33,7 @@ var agentVerb = verb{
 	help: `Runs one member and prints what happens in the cluster. The other subcommands
 talk to it through its socket. SIGINT or SIGTERM makes it leave gracefully and
 exit with status 0; a second signal ends it at once. SIGHUP reloads keys, -seal,
-tags, handlers and the log level.
+-join, tags, handlers and the log level.
 
   memberlist agent -name a -bind 127.0.0.1:7946 -http 127.0.0.1:7980
   memberlist agent -name b -bind 127.0.0.1:7947 -join 127.0.0.1:7946

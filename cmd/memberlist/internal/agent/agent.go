@@ -6,6 +6,7 @@
 //	rehearse*.go            what -print-config tries in place of a start
 //	agent.go, reload.go     start, signals and the end; SIGHUP
 //	member.go, join.go      the member, and where each serf.Event passes; -join
+//	seeds.go                -join after a reload
 //	follow.go, chat.go      becoming plain in order to join; typed messages
 //	events.go, log.go       standard output; standard error
 //	spool.go, stdin.go      neither output can delay the member; -stdin
@@ -113,6 +114,7 @@ func startAgent(o *Options, p Process, in *input) (*Agent, error) {
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	a.current.Store(o)
+	a.reloads.seeds.changed = make(chan struct{}, 1)
 	a.seal.Store(uint32(o.seal))
 	a.earlierTraffic.Store(trafficNow())
 	a.openOutput()

@@ -21,8 +21,13 @@ const rereadAlone = 2 * time.Second
 // joinLoop joins all addresses of -join, and then keeps joining those at which no member is. So an agent may be
 // started before the others, and seeds may be replaced.
 func (a *Agent) joinLoop() {
-	if plain, err := a.joinFirst(); plain || len(a.o.join) == 0 || !a.retryJoin(err) || a.o.serf.named {
+	if plain, err := a.joinFirst(); plain || !a.retryJoin(err, a.o.serf.retryMax) {
 		return
+	}
+	for a.o.serf.named || !a.hasSeeds() {
+		if !a.awaitSeeds(nil) || !a.retryJoin(a.joinAgain(), 0) { // -retry-max must not end an agent that has started well
+			return
+		}
 	}
 	if a.awaitPlainCluster() || !wait.Sleep(a.ctx, rereadAlone) {
 		return
@@ -39,7 +44,7 @@ func (a *Agent) joinLoop() {
 		return answered, a.o.explainJoin(err)
 	}
 	report := func(err error) { a.log.Debug("cannot join all seeds", "err", err) } // the Memberlist logs an address that keeps failing
-	seeds.Follow(a.ctx, a.list, a.o.seeds, seeds.JoinWith(join), seeds.OnError(report))
+	seeds.Follow(a.ctx, a.list, a.currentSeeds, seeds.JoinWith(join), seeds.OnError(report))
 }
 
 // joinFirst returns the result of noticePlainCluster, and the error of -join.
@@ -57,7 +62,7 @@ func (a *Agent) joinFirst() (plain bool, err error) {
 	if a.console.flow(); len(a.o.join) == 0 {
 		return false, nil
 	}
-	answered, err := a.joinSeeds(a.o.seeds)
+	answered, err := a.joinSeeds(a.currentSeeds)
 	switch own := a.list.Status(); {
 	case a.ctx.Err() != nil:
 	case a.noticePlainCluster():
@@ -94,26 +99,33 @@ func (a *Agent) joinSeeds(source seeds.Source) (answered int, err error) {
 	return answered, a.o.explainJoin(err)
 }
 
-// retryJoin repeats a join that has failed with err, as -retry-interval and -retry-max say. It returns false if the agent ends.
-func (a *Agent) retryJoin(err error) bool {
-	pause, most := a.o.serf.retryPause(), a.o.serf.retryMax
+// retryJoin repeats a join that has failed with err, as -retry-interval says, most times unless that is 0. It returns false if the agent ends.
+func (a *Agent) retryJoin(err error, most int) bool {
+	pause := a.o.serf.retryPause()
 	for retries := 0; err != nil && pause > 0; retries++ {
 		if most > 0 && retries == most {
 			a.joinFailed <- fmt.Errorf("-retry-max is reached: %w", err)
 			return false
-		} else if !wait.Sleep(a.ctx, pause) {
+		} else if !a.awaitSeeds(time.After(pause)) {
 			return false
 		}
-		var answered int
-		if answered, err = a.joinSeeds(a.o.seeds); answered > 0 {
-			a.log.Info("joined", "status", a.list.Status())
-			a.console.steps.Info(fmt.Sprintf(joinCompleted, answered))
-			return true
-		}
-		err = cmp.Or(err, errNoSeeds)
-		a.log.Warn("joining has failed", "err", err)
+		err = a.joinAgain()
 	}
 	return true
+}
+
+// joinAgain makes one attempt. It returns nil if a seed has answered, or if a reload has removed -join.
+func (a *Agent) joinAgain() error {
+	answered, err := a.joinSeeds(a.currentSeeds)
+	if answered > 0 {
+		a.log.Info("joined", "status", a.list.Status())
+		a.console.steps.Info(fmt.Sprintf(joinCompleted, answered))
+	} else if a.hasSeeds() {
+		err = cmp.Or(err, errNoSeeds)
+		a.log.Warn("joining has failed", "err", err)
+		return err
+	}
+	return nil
 }
 
 // join ignores earlier user events unless replay is set, because they would be printed with the present time.

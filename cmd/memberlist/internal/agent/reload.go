@@ -18,6 +18,7 @@ import (
 type reloads struct {
 	asked   chan chan<- reloadResult // a client waits there for the result
 	failure atomic.Pointer[string]   // nil unless the last reload has failed
+	seeds   liveSeeds
 }
 
 func (r *reloads) serve(request *http.Request) (any, error) {
@@ -64,8 +65,12 @@ func (a *Agent) reload() (waiting []string, _ error) {
 		return nil, fmt.Errorf("-seal: %w", err)
 	}
 	a.seal.Store(uint32(next.seal))
+	before := a.current.Swap(next)
+	if !slices.Equal(before.join, next.join) {
+		a.reloads.seeds.noteChange()
+	}
 	// The same -key as before, or a file that the agent could not write, must not undo a rotation.
-	switch before := a.current.Swap(next); {
+	switch {
 	case next.keyVersion == before.keyVersion:
 	case next.serf.named: // Serf's users write the key for the next start, and reload for other reasons
 		a.log.Info("the keys in the settings count from the next start on")
@@ -106,4 +111,4 @@ func keyIDs(ring *memberlist.Keyring) (ids []memberlist.KeyID) {
 }
 
 // reloaded are the flags that reload puts into effect.
-var reloaded = []string{"key", "log", "tag", "on", "on-timeout", "seal", "webhook-key-file"}
+var reloaded = []string{"join", "key", "log", "tag", "on", "on-timeout", "seal", "webhook-key-file"}

@@ -1,0 +1,53 @@
+package agent
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// liveSeeds is -join, which a reload can change.
+type liveSeeds struct {
+	changed chan struct{} // has a value after such a reload
+
+	// These belong to joinLoop.
+	flag  seedsFlag // as at the last call of currentSeeds
+	named []string  // the addresses that flag has last stood for
+}
+
+func (s *liveSeeds) noteChange() {
+	select {
+	case s.changed <- struct{}{}:
+	default:
+	}
+}
+
+func (a *Agent) hasSeeds() bool { return len(a.current.Load().join) > 0 }
+
+// currentSeeds is the seeds.Source of -join. It ends the search at the addresses that a reload has taken out, because
+// they may belong to another cluster.
+func (a *Agent) currentSeeds(ctx context.Context) ([]string, error) {
+	o, s := a.current.Load(), &a.reloads.seeds
+	addrs, err := o.seeds(ctx)
+	if !slices.Equal(s.flag, o.join) {
+		for _, addr := range s.named {
+			if !slices.Contains(addrs, addr) {
+				a.list.Forget(addr)
+			}
+		}
+	}
+	if s.flag = o.join; len(addrs) > 0 {
+		s.named = addrs
+	}
+	return addrs, err
+}
+
+// awaitSeeds waits for a change of -join, or for timeout, which may be nil. It returns false if the agent ends.
+func (a *Agent) awaitSeeds(timeout <-chan time.Time) bool {
+	select {
+	case <-a.reloads.seeds.changed:
+	case <-timeout:
+	case <-a.ctx.Done():
+	}
+	return a.ctx.Err() == nil
+}

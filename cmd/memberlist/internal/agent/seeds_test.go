@@ -1,0 +1,56 @@
+//go:build unix
+
+package agent
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+func TestReloadTakesNewSeeds(t *testing.T) {
+	const wrong = `"10.0.0.3:7946"`
+	for _, tt := range []struct {
+		asSerf        bool
+		before, flags string
+	}{
+		{false, wrong, ""}, {false, "", ""}, {false, wrong, "-retry-interval 1h"}, {true, wrong, ""}, {true, "", ""},
+	} {
+		t.Run(fmt.Sprint(tt), func(t *testing.T) {
+			inFolderWith(t, map[string]string{"c.json": `{"retry_join": [` + tt.before + `]}`})
+			with := withTerminals
+			if tt.asSerf {
+				with = withSerfs
+			}
+			with(t, func(t *testing.T, open openFunc) {
+				open("a", "")
+				b := open("b", "-config c.json "+tt.flags)
+				writeIn(t, ".", "c.json", `{"retry_join": ["`+firstAgent+`"]}`)
+				b.hangUp <- syscall.SIGHUP
+				time.Sleep(15 * time.Second) // the attempt at the wrong address may take TCPTimeout
+				if b.list.NumMembers() != 2 || strings.Contains(b.text(), "takes a restart") {
+					t.Fatal(b.text())
+				}
+				stranger := open("c", "")
+				if time.Sleep(5 * time.Minute); stranger.list.NumMembers() != 1 {
+					t.Error("the agent has joined the address that was taken out")
+				}
+			})
+		})
+	}
+}
+
+func TestWrongSeedOfAReloadEndsNoMember(t *testing.T) {
+	inFolderWith(t, map[string]string{"c.json": `{"retry_join": ["` + firstAgent + `"]}`})
+	withSerfs(t, func(t *testing.T, open openFunc) {
+		a, b := open("a", ""), open("b", "-config c.json -retry-max 1")
+		writeIn(t, ".", "c.json", `{"retry_join": ["10.0.0.9"]}`)
+		b.hangUp <- syscall.SIGHUP
+		time.Sleep(5 * time.Minute)
+		if b.shows("joining has failed"); a.list.NumMembers() != 2 {
+			t.Error("the agent has ended")
+		}
+	})
+}
