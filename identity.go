@@ -15,7 +15,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/shell/identity"
@@ -142,13 +141,11 @@ func IdentityFile(path string) (*Identity, error) {
 	if err != nil {
 		return nil, fmt.Errorf("memberlist: identity file: %w", err)
 	}
-	if block, _ := pem.Decode([]byte(strings.Join(usertext.Lines(usertext.Value(text)), "\n"))); block != nil {
-		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
-		if key, ok := key.(ed25519.PrivateKey); ok {
-			return &Identity{Key: key}, nil
-		}
+	key, err := identity.ParseKey(text)
+	if err != nil {
+		return nil, fmt.Errorf("memberlist: identity file %s holds no Ed25519 private key in PEM form; %w", path, err)
 	}
-	return nil, fmt.Errorf("memberlist: identity file %s holds no Ed25519 private key in PEM form; check the path, or restore the file", path)
+	return &Identity{Key: key}, nil
 }
 
 // createIdentityFile writes a temporary file, and then links it to path. So a crash leaves no

@@ -5,12 +5,15 @@ package memberlist_test
 import (
 	"bytes"
 	"crypto"
+	"crypto/ecdh"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -242,5 +245,33 @@ func TestIdentityFileSaysWhatIsWrongAndPrintsNoKey(t *testing.T) {
 	os.WriteFile("edited", []byte("\ufeff"+strings.ReplaceAll(string(text), "\n", "\r\n")), 0o600)
 	if same, err := memberlist.IdentityFile("edited"); err != nil || same.String() != id.String() {
 		t.Errorf("with a byte order mark and CRLF: %v, %v", same, err)
+	}
+}
+
+func TestIdentityFileOfAnotherTool(t *testing.T) {
+	t.Chdir(t.TempDir())
+	id, err := memberlist.IdentityFile("good")
+	if err != nil {
+		t.Fatal(err)
+	}
+	good, _ := os.ReadFile("good")
+	block := func(kind string) string { return "-----BEGIN " + kind + "-----\nAAAA\n-----END " + kind + "-----\n" }
+	other, _ := ecdh.X25519().NewPrivateKey(make([]byte, 32))
+	der, _ := x509.MarshalPKCS8PrivateKey(other)
+	for text, want := range map[string]string{
+		block("CERTIFICATE") + "Bag Attributes\n" + string(good):                id.String(),
+		string(good) + block("CERTIFICATE"):                                     id.String(),
+		block("OPENSSH PRIVATE KEY"):                                            "ssh-keygen",
+		"ssh-ed25519 AAAA user@host":                                            "ssh-keygen",
+		block("ENCRYPTED PRIVATE KEY") + block("CERTIFICATE"):                   "passphrase",
+		block("CERTIFICATE") + block("RSA PRIVATE KEY"):                         "another algorithm",
+		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})): "another algorithm",
+		block("PUBLIC KEY"):                                                     "only a certificate or a public key",
+		block("PRIVATE KEY"):                                                    "restore the file",
+	} {
+		os.WriteFile("file", []byte(text), 0o600)
+		if got := fmt.Sprint(memberlist.IdentityFile("file")); !strings.Contains(got, want) {
+			t.Errorf("%.40q: got %s, want %s", text, got, want)
+		}
 	}
 }

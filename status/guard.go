@@ -67,7 +67,9 @@ func (s *Server) admit(answer http.Header, r *http.Request) error {
 }
 
 func (s *Server) hasToken(r *http.Request) bool {
-	return s.o.Token != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+s.o.Token)) == 1
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	return s.o.Token != "" && strings.EqualFold(scheme, "Bearer") &&
+		subtle.ConstantTimeCompare([]byte(strings.TrimLeft(token, " ")), []byte(s.o.Token)) == 1
 }
 
 func (s *Server) knowsHost(host string) bool {

@@ -276,7 +276,7 @@ func TestHungClientsDelayNothing(t *testing.T) {
 func TestPayloadsNeedTheTokenOnLoopbackToo(t *testing.T) {
 	inRacks(t, status.Options{Token: "token"}, func(t *testing.T, c *racks) {
 		c.server.Publish(status.Event{Topic: "deploy", Payload: "secret", PayloadBase64: "secret"})
-		for header, want := range map[string]int{"": 0, "Bearer token": 2} {
+		for header, want := range map[string]int{"": 0, "Bearer token": 2, "bearer token": 2, "BEARER  token": 2, "Bearer TOKEN": 0, "Basic token": 0, "token": 0} {
 			ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv6loopback}), time.Second)
 			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "http://localhost/v1/events?after=0", nil)
 			r.Header.Set("Authorization", header)

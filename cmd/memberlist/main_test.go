@@ -78,7 +78,7 @@ func TestAgentRefusesAMisspelledVariable(t *testing.T) {
 		t.Fatal(errOut)
 	}
 	for name, want := range map[string]string{
-		"KEYFILE": "unknown variable MEMBERLIST_KEYFILE; the nearest is MEMBERLIST_KEY_FILE", "PORT": "unknown variable MEMBERLIST_PORT\n",
+		"KEYFILE": "unknown variable MEMBERLIST_KEYFILE; the nearest is MEMBERLIST_KEY_FILE", "PORT": "unknown variable MEMBERLIST_PORT; unset",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("MEMBERLIST_"+name, "7946")

@@ -4,10 +4,14 @@ import (
 	"crypto"
 	"crypto/ed25519"
 	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -20,6 +24,31 @@ func PublicKeyOf(key crypto.Signer) ed25519.PublicKey {
 		return public
 	}
 	return nil
+}
+
+// ParseKey returns the first Ed25519 private key among the PEM blocks in text. Its error says what text has instead, and
+// what to do. It quotes nothing.
+func ParseKey(text string) (ed25519.PrivateKey, error) {
+	const makeOne = `name a file that does not exist yet, or make one with "openssl genpkey -algorithm ed25519"`
+	otherAlgorithm := false
+	for block, rest := pem.Decode([]byte(strings.Join(usertext.Lines(usertext.Value(text)), "\n"))); block != nil; block, rest = pem.Decode(rest) {
+		key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+		if key, ok := key.(ed25519.PrivateKey); ok {
+			return key, nil
+		}
+		otherAlgorithm = otherAlgorithm || err == nil || block.Type == "RSA PRIVATE KEY" || block.Type == "EC PRIVATE KEY"
+	}
+	switch has := func(kind string) bool { return strings.Contains(text, "-----BEGIN "+kind) }; {
+	case has("OPENSSH"), strings.HasPrefix(text, "ssh-"):
+		return nil, errors.New("the format of ssh-keygen is not supported: " + makeOne)
+	case has("ENCRYPTED"):
+		return nil, errors.New(`its key has a passphrase: remove that with "openssl pkey"`)
+	case otherAlgorithm:
+		return nil, errors.New("its key is for another algorithm: " + makeOne)
+	case !has("PRIVATE") && (has("CERTIFICATE") || has("PUBLIC")):
+		return nil, errors.New("it has only a certificate or a public key: name the file with the private key")
+	}
+	return nil, errors.New("check the path, or restore the file")
 }
 
 // Until returns when a certificate ends.

@@ -3,11 +3,13 @@ package agent
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
@@ -75,6 +77,38 @@ func filesAt(path string) (files []string, err error) {
 		return nil, fmt.Errorf("the directory %s %w", path, errNoFiles)
 	}
 	return files, nil
+}
+
+// checkConfigDirs refuses a file that a directory of -config includes although it has another role, and warns if the
+// file is still to be written. To skip the file would be unsafe: a wrong path could hide the settings with the key.
+func (o *Options) checkConfigDirs() error {
+	roles := map[string][]string{
+		"key-file": {o.keyFile}, "identity": {o.identity.file}, "token-file": {o.tokenFile}, "serf-rpc-key-file": {o.rpc.keyFile},
+		"webhook-key-file": {o.on.keyFile}, "tags-file": {o.serf.tagsFile}, "snapshot": {o.serf.conf.SnapshotPath},
+		"join": seedFilesOf(o.join), "start-join": seedFilesOf(o.serf.startJoin),
+	}
+	for _, text := range o.on.texts {
+		roles["on"] = append(roles["on"], hooks.TemplateFile(text))
+	}
+	const clash = "%s belongs to -%s, but -config reads every *.json in that directory as settings; give it another directory or ending"
+	for _, flag := range slices.Sorted(maps.Keys(roles)) {
+		for _, path := range roles[flag] {
+			switch {
+			case !strings.EqualFold(filepath.Ext(path), ".json") || !o.isConfigDir(filepath.Dir(path)):
+			case isMissing(path):
+				o.warnf(clash, path, flag)
+			default:
+				return fmt.Errorf(clash, path, flag)
+			}
+		}
+	}
+	return nil
+}
+
+func (o *Options) isConfigDir(dir string) bool {
+	return slices.ContainsFunc(slices.Concat(o.configPaths, o.serf.skipped), func(value string) bool {
+		return slices.ContainsFunc(splitPaths(value), func(path string) bool { return isSameFile(path, dir) })
+	})
 }
 
 var errNoFiles = errors.New("has no file *.json")

@@ -123,3 +123,31 @@ func TestValuesAsUsersWriteThem(t *testing.T) {
 		}
 	}
 }
+
+func TestOwnFileAmongTheSettingsIsNamed(t *testing.T) {
+	for _, tt := range []struct{ flag, value, text string }{
+		{"key-file", "d/m.json", `["` + someKey + `"]`},
+		{"tags-file", "./d/m.json", `{"zone": "a"}`},
+		{"tags-file", "d/m.json", `{"role": "web"}`},
+		{"snapshot", "d/m.json", "clock: 1\n"},
+		{"join", "file:d/m.json", `["10.0.0.1"]`},
+		{"on", "trouble=template:d/m.json http://h", `{"routing_key": "x"}`},
+	} {
+		for _, source := range []string{"d/a.json", "d/z.json", "flag"} {
+			inFolderWith(t, map[string]string{"d/m.json": tt.text, source: fmt.Sprintf("{%q: %q}", tt.flag, tt.value)})
+			args := []string{"-config", "d"}
+			if source == "flag" {
+				args = append(args, "-"+tt.flag, tt.value)
+			}
+			if _, err := Load(args, environment{}.lookup); !strings.Contains(fmt.Sprint(err), "m.json belongs to -"+tt.flag) {
+				t.Errorf("-%s from %s: %v", tt.flag, source, err)
+			}
+		}
+	}
+	inFolderWith(t, map[string]string{"d/a.json": `{"tags_file": "d/tags.json", "snapshot": "d/snapshot"}`})
+	if o, err := Load([]string{"-config", "d"}, environment{}.lookup); err != nil {
+		t.Error(err)
+	} else if len(o.warnings) != 1 || !strings.Contains(o.warnings[0], "belongs to -tags-file") {
+		t.Errorf("before the file is written: %q", o.warnings)
+	}
+}

@@ -153,6 +153,9 @@ func variableOf(flag string) string {
 // of those that Kubernetes sets for each Service whose name begins with memberlist.
 var notASetting = regexp.MustCompile(`^MEMBERLIST_((AGENT|TOKEN|EVENT)=|(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d|PORT=\w+://))`)
 
+// ofInstallation matches the names, without the prefix, by which Dockerfiles and scripts describe what they install.
+var ofInstallation = regexp.MustCompile(`^((VERSION|VER|RELEASE|REVISION|COMMIT|GIT|BUILD|IMAGE|PACKAGE|DOWNLOAD|INSTALL|CHECKSUM|SHA\d*(SUM)?)(_\w+)?|URL|REPO|ARCH|OS|PLATFORM|HOME|BIN|BINARY|USER|UID|GID)$`)
+
 // CheckVariables refuses a misspelled variable in environ, because MEMBERLIST_KEYFILE would leave the agent without encryption.
 // fs has the flags of AddFlags.
 func CheckVariables(fs *flag.FlagSet, environ []string) error {
@@ -164,12 +167,13 @@ func CheckVariables(fs *flag.FlagSet, environ []string) error {
 	})
 	for _, entry := range environ {
 		name, _, _ := strings.Cut(entry, "=")
-		if rest, ok := strings.CutPrefix(name, variablePrefix); ok && !slices.Contains(known, rest) && !notASetting.MatchString(entry) {
+		if rest, ok := strings.CutPrefix(name, variablePrefix); ok && !slices.Contains(known, rest) && !notASetting.MatchString(entry) && !ofInstallation.MatchString(rest) {
 			typed := strings.ToLower(rest)
 			if own := serfFlags[cmp.Or(serfKeys[typed], strings.ReplaceAll(typed, "_", "-"))]; own != "" {
 				return fmt.Errorf("unknown variable %s; use %s", name, variableOf(own))
 			}
-			return fmt.Errorf("unknown variable %s%s", name, display.Hint(variablePrefix+"%s", rest, known))
+			return fmt.Errorf("unknown variable %s%s", name, cmp.Or(display.Hint(variablePrefix+"%s", rest, known),
+				"; unset or rename it, because the agent takes this prefix for its settings"))
 		}
 	}
 	return nil
@@ -205,12 +209,10 @@ func (l layers) readFiles() error {
 	for _, path := range slices.Backward(files) {
 		later := l.o.on.texts
 		l.o.on.texts = nil
-		if err := l.readFile(path, stronger); err != nil {
-			return err
-		}
+		err = cmp.Or(err, l.readFile(path, stronger)) // another file may say what this one is for
 		l.o.on.texts = append(l.o.on.texts, later...) // Serf's handlers run in the order of the files
 	}
-	return nil
+	return cmp.Or(l.o.checkConfigDirs(), err)
 }
 
 // readFile sets the flags that neither a stronger source nor a later file has set.

@@ -117,3 +117,16 @@ func TestVariableWithTwoKeysIsRefused(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestVariablesOfAnInstallationAreNoSettings(t *testing.T) {
+	fs := new(flag.FlagSet)
+	DescribeFlags(fs)
+	for name, ignored := range map[string]bool{
+		"VERSION": true, "SHA256": true, "DOWNLOAD_URL": true, "HOME": true, "UID": true, "IMAGE_TAG": true,
+		"SEAL_VERSION": false, "KEY_URL": false, "SECRET": false, "USER_EVENT_LIMIT": false, "SHARED_KEY": false,
+	} {
+		if err := CheckVariables(fs, []string{variablePrefix + name + "=1"}); (err == nil) != ignored {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

@@ -68,6 +68,21 @@ func fill(template string, e *Event) (body []byte, err error) {
 	return body, nil
 }
 
+// cutTemplate splits FILE URL. The name of the file may have blanks.
+func cutTemplate(target string) (file, url string) {
+	blank := strings.LastIndexAny(target, " \t")
+	return strings.TrimSpace(target[:blank+1]), target[blank+1:]
+}
+
+// TemplateFile returns the template that a text for Parse names, or "".
+func TemplateFile(text string) (file string) {
+	_, target := cutFilter(text)
+	if rest, ok := strings.CutPrefix(target, "template:"); ok {
+		file, _ = cutTemplate(rest)
+	}
+	return file
+}
+
 // readTemplate returns the text of a file. It tries the beginning and the end of an alert, so that a mistake shows at the start.
 func readTemplate(path string) (string, error) {
 	template, err := usertext.ReadFile(path)

@@ -45,11 +45,9 @@ func parseWebhook(target string) (w *webhook, err error) {
 	w, target = &webhook{format: strings.TrimSuffix(prefix, ":")}, strings.TrimSpace(target[len(prefix):])
 	var file string
 	if w.format == "template" {
-		blank := strings.LastIndexAny(target, " \t")
-		if file = strings.TrimSpace(target[:blank+1]); file == "" || strings.Contains(file, "://") {
+		if file, target = cutTemplate(target); file == "" || strings.Contains(file, "://") {
 			return nil, errors.New("write template:FILE URL, with a blank between the two")
 		}
-		target = target[blank+1:]
 	}
 	w.url, err = url.Parse(target)
 	if err != nil || w.url.Hostname() == "" || w.url.Scheme != "http" && w.url.Scheme != "https" {
