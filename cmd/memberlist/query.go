@@ -51,15 +51,23 @@ after -timeout. The exit status is 4 if an answer is missing or nobody was asked
 // printAnswer puts the member's name before each line of its answer.
 func (c *client) printAnswer(l agent.Line) {
 	switch {
-	case len(l.Missing) > 0:
-		c.say("%s; missing: %s", l.Text, human.Names(l.Missing))
 	case l.Event.Event == "result":
-		c.say("%s", l.Text)
+		c.printResult(l)
 	case l.PayloadBase64 != "":
 		c.say("%s  base64:%s", human.Name(l.Name), l.PayloadBase64)
 	default:
 		for line := range strings.SplitSeq(strings.TrimRight(l.Payload, "\r\n"), "\n") {
 			c.say("%s  %s", human.Name(l.Name), line)
 		}
+	}
+}
+
+func (c *client) printResult(l agent.Line) {
+	if silent := l.Silent(); len(silent) > 0 {
+		l.Text += "; missing: " + human.Names(silent)
+	}
+	c.say("%s", l.Text)
+	if len(l.Acked) > 0 {
+		c.say("%s got the query, but no answer came. The log there says if a handler failed, was late, or exceeded -query-response-size-limit.", human.Names(l.Acked))
 	}
 }

@@ -31,7 +31,7 @@ func TestTranscriptsOfAHealthyCluster(t *testing.T) {
 
 		c.show("event deploy v42", exitOK)
 		c.show("query uptime -tag zone=a", exitOK, "2 of 2")
-		c.show("query load -member b1 -timeout 2s", exitNo, "missing: b1")
+		c.show("query load -member b1 -timeout 2s", exitNo, "b1 got the query", "-query-response-size-limit")
 		c.section("event and query", anyDuration)
 
 		c.show("tags -set role=db -set disk=ssd", exitOK)

@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,7 +18,16 @@ import (
 type Line struct {
 	status.Event
 	Missing []string `json:"missing,omitempty"` // the members that have not answered a query
+	Acked   []string `json:"acked,omitempty"`   // those of Missing that have confirmed the query; sorted
 	Page    string   `json:"page,omitempty"`    // the address of -http, in the line "started"
+}
+
+// Silent returns the members that have neither answered a query nor confirmed it.
+func (l Line) Silent() []string {
+	return slices.DeleteFunc(slices.Clone(l.Missing), func(name string) bool {
+		_, acked := slices.BinarySearch(l.Acked, name)
+		return acked
+	})
 }
 
 // timeLayout is RFC 3339 with milliseconds. All times have the same width.
@@ -35,9 +45,12 @@ func (l Line) Format(layout string) string {
 	if l.Event.Event == "log" { // slog has quoted its parts
 		text = l.Text
 	}
-	var missing []string
-	for _, name := range l.Missing {
-		missing = append(missing, listItem(name))
+	addNames := func(title string, names []string) {
+		var items []string
+		for _, name := range names {
+			items = append(items, listItem(name))
+		}
+		add(strings.Join(items, ","), title+strings.Join(items, ","))
 	}
 	add(l.Name, human.Name(l.Name))
 	add(l.Addr, l.Addr)
@@ -48,7 +61,8 @@ func (l Line) Format(layout string) string {
 	add(l.Meta, "meta "+strconv.Quote(l.Meta))
 	add(l.MetaBase64, "meta base64:"+l.MetaBase64)
 	add(l.Text, text)
-	add(strings.Join(missing, ","), "missing "+strings.Join(missing, ","))
+	addNames("missing ", l.Silent())
+	addNames("no answer from ", l.Acked)
 	add(l.Page, "page "+l.Page)
 	return human.Text(strings.TrimRight(strings.Join(parts, "  "), " "))
 }

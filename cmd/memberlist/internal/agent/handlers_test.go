@@ -103,3 +103,21 @@ func TestNeitherOutputHasAHiddenPayload(t *testing.T) {
 		})
 	}
 }
+
+func TestMemberWithTooLongAnAnswerDoesNotLookMissing(t *testing.T) {
+	t.Chdir(t.TempDir())
+	os.WriteFile("c.json", []byte(`{"on": ["query:long=printf %03000d 0", "query:cut=printf %09000d 0"]}`), 0o600)
+	for _, tt := range []struct{ query, flags, logged string }{
+		{"long", "", "-query-response-size-limit"},
+		{"cut", "-query-response-size-limit 20000", "less than 8192 bytes"},
+	} {
+		withTerminals(t, func(t *testing.T, open openFunc) {
+			a, b := open("a", "-config c.json "+tt.flags), open("b", tt.flags+" -stdin -join "+firstAgent)
+			open("c", "-wires -1 -join "+firstAgent).list.Shutdown()
+			b.enter("query " + tt.query).enter("answer short")
+			time.Sleep(typingTimeout)
+			a.shows("handler has failed", tt.logged)
+			b.shows("1 of 3 answered", "missing c  no answer from a\n")
+		})
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -84,7 +85,7 @@ func (a *Agent) ask(ctx context.Context, m Message) (iter.Seq[Line], error) {
 		return nil, err
 	}
 	begin := time.Now()
-	response, err := a.node.Query(m.Topic, payload, &serf.QueryParam{FilterTags: m.Tags.Filter(), FilterNodes: m.Members, Timeout: m.Timeout})
+	response, err := a.node.Query(m.Topic, payload, &serf.QueryParam{FilterTags: m.Tags.Filter(), FilterNodes: m.Members, Timeout: m.Timeout, RequestAck: true})
 	if err != nil {
 		return nil, sendError(err)
 	}
@@ -97,6 +98,13 @@ func (a *Agent) ask(ctx context.Context, m Message) (iter.Seq[Line], error) {
 			}
 		}
 		result := Line{Event: messageEvent("result", "", m.Topic, nil), Missing: response.Missing()}
+		response.Close() // closes AckCh
+		for name := range response.AckCh() {
+			if _, found := slices.BinarySearch(result.Missing, name); found {
+				result.Acked = append(result.Acked, name)
+			}
+		}
+		slices.Sort(result.Acked)
 		result.Text = "no member has these tags or names"
 		if asked := answers + len(result.Missing); asked > 0 {
 			result.Text = fmt.Sprintf("%d of %d answered in %s", answers, asked, human.Duration(time.Since(begin)))

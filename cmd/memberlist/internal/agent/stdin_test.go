@@ -118,7 +118,7 @@ func TestAgentsTellAskAndAnswer(t *testing.T) {
 
 		b.enter("query lunch").enter("answer yes")
 		time.Sleep(typingTimeout)
-		b.shows(`answer    b  lunch  "yes"`, `"1 of 2 answered in 30s"  missing a`)
+		b.shows(`answer    b  lunch  "yes"`, `"1 of 2 answered in 30s"  no answer from a`)
 
 		b.enter("query load -tag zone=.").shows("no member has these tags")
 	})

@@ -22,6 +22,7 @@ import (
 
 	metrics "github.com/hashicorp/go-metrics"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/serf"
 )
@@ -238,11 +239,24 @@ func (r *Runner) call(h Handler, e *Event, log *slog.Logger) (output []byte, err
 		return nil, r.post(h.webhook, content{body, e.isPrivate()}, s.WebhookKey, log)
 	}
 	if output, err = r.run(h, e, s); err == nil && e.query != nil && len(output) > 0 {
-		if err = e.query.Respond(output); errors.Is(err, serf.ErrResponded) { // the first answer counts
-			err = nil
-		}
+		err = answer(h, e.query, output)
 	}
 	return output, err
+}
+
+// answer sends the output of a script to the member that asks.
+func answer(h Handler, q *serf.Query, output []byte) error {
+	if len(output) == maxOutput && !h.ofSerf { // Serf sends the end of a longer output
+		return fmt.Errorf("the answer is not sent: it must have less than %d bytes, and fit -query-response-size-limit", maxOutput)
+	}
+	err := q.Respond(output)
+	if err == nil || errors.Is(err, serf.ErrResponded) { // the first answer counts
+		return nil
+	}
+	if size, ok := backport.AsType[*serf.SizeError](err); ok {
+		return fmt.Errorf("the answer is not sent: it takes %d bytes, and may take %d; raise -query-response-size-limit on all agents", size.Size, size.Limit)
+	}
+	return fmt.Errorf("the answer is not sent: %w", errors.Unwrap(err)) // Respond calls every query a key query
 }
 
 // Close lets the handlers work on their queues until patience has passed. Then it stops them as after a timeout, and
