@@ -57,14 +57,14 @@ function Member({ member, info, watches, setWatches, explain }) {
       <Problem error={error} />
       <p><State is={m.state} /> since {clock(m.since)} <span class="quiet">{[m.addr, plain(m.group), tags(m)].filter(Boolean).map((text) => ` · ${text}`)}</span></p>
       {m.probes > 0 && <p>RTT {duration(m.rtt_ns)}, loss {percent(m.loss)} <span class="quiet">({measured(m)})</span></p>}
-      {m.health > 0 && <p>Its own health score is {m.health} (0 is healthy).</p>}
-      {m.held_until && <p>It is back, but hidden until {clock(m.held_until)}, because it has failed several times.</p>}
+      {m.health > 0 && <p>Its local health score is {m.health} (0 is best).</p>}
+      {m.held_until && <p>It is back, but hidden until {clock(m.held_until)}, because it is flapping.</p>}
       <Related findings={m.findings} explain={explain} />
       <Timeline of={m} />
       {!m.self && (
         <p>
           <button aria-disabled={!!obstacle} onClick={() => obstacle || setWatches([...watches, member])}>Watch</button>{' '}
-          <span class="note">{obstacle || 'Pings it closely while this tab is visible.'}</span>
+          <span class="note">{obstacle || 'Pings it continuously while this tab is visible.'}</span>
         </p>
       )}
     </>

@@ -4,15 +4,16 @@ import { Problem } from './parts.jsx';
 import { age, clock, count, plain, sentence } from './words.js';
 
 // summary returns the tone, headline and explanation for a page without findings. Only evidence makes it good.
-function summary({ info, poll, alone, offline, at }) {
+function summary({ info, poll, problems, alone, offline, at }) {
   const report = poll.data;
   if (info.map === 'off') return ['quiet', 'The map is switched off on this member.', 'Open the page of another one, or start this one with -map on-demand.'];
   if (offline || poll.error) return ['quiet', 'The state of the cluster is not known.'];
   if (alone) return ['quiet', 'This member is alone.', `The map appears when another member joins ${info.addr}.`];
   if (report?.unjudged) return ['quiet', 'This member was not looking for faults at that time.', 'The map still shows the probes. With -map always it looks all the time.'];
   if (!report || report.coverage.pending > report.coverage.logs) return ['quiet', 'Fetching the members’ probes…'];
+  if (problems.length) return ['quiet', 'The probes point to no host, group or link.', 'This member has a problem of its own, so compare the page of another one.'];
   if (at) return ['good', 'No fault was found at that time.'];
-  return ['good', 'No fault found.', `Judged by the probes of ${count(report.coverage.logs, 'member')}.`];
+  return ['good', 'No fault found.', `Based on the probes of ${count(report.coverage.logs, 'member')}.`];
 }
 
 export function Findings(props) {
@@ -43,7 +44,7 @@ function Coverage({ members, logs, pending, ambiguous }) {
   const missing = members - logs - pending;
   return (
     <>
-      {missing > 0 && <p class="note">The logs of {missing} of {count(members, 'member')} are missing: they are out of reach, or run another implementation. The map has the probes to them, but not from them.</p>}
+      {missing > 0 && <p class="note">The probe logs of {missing} of {count(members, 'member')} are missing: they are unreachable, or run another implementation. The map has the probes to them, but not from them.</p>}
       {ambiguous && <p class="note">Probes to {plain(ambiguous.join(', '))} are left out, because these names have the same hash.</p>}
     </>
   );

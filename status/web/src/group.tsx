@@ -37,8 +37,8 @@ export function Group({ group }: { group: Status }) {
         </b>{' '}
         <span class="quiet">
           {group.standby && 'This member is on standby. '}
-          {missing.length > 0 && `Out of reach: ${missing.join(', ')}. `}
-          {voters.length > 0 && (spare < 0 ? 'The rest is no majority.' : `${spare || 'No'} more may fail.`)}
+          {missing.length > 0 && `Unreachable: ${missing.join(', ')}. `}
+          {voters.length > 0 && (spare < 0 ? 'There is no quorum.' : `${spare || 'No'} more may fail.`)}
         </span>
       </p>
       <Warning tone="bad" title="This member has no lease." why={group.no_lease} />

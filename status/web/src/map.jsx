@@ -10,7 +10,7 @@ import { Twin } from './twin.jsx';
 import { count, iso, now, span } from './words.js';
 
 const SHOWS = [['p50', 'P50'], ['p90', 'P90'], ['p99', 'P99'], ['loss', 'loss']];
-const CAPTIONS = { p50: 'Median round trip', p90: 'Round trip that 90% stay below,', p99: 'Round trip that 99% stay below,', loss: 'Lost pings' };
+const CAPTIONS = { p50: 'Median round-trip time', p90: 'P90 round-trip time', p99: 'P99 round-trip time', loss: 'Lost pings' };
 const FITTING = 256; // members that get rows at first, if their groups say little
 
 // windowsOf returns the lengths of time in ms that the map can cover. The demo probes faster.
@@ -136,7 +136,7 @@ function Legend({ map }) {
         {(marks & UNREACHABLE) > 0 && <li><i class="unreachable">×</i> no answer</li>}
         {map.places.some((_, i) => partlyFailed(map, i)) && <li><i class="partly" /> some members failed</li>}
         {(marks & (UNUSUAL | LOSSY)) > 0 && <li><i>!</i> slow or lossy</li>}
-        {(marks & GUESSED) > 0 && <li><i class="guessed">≈</i> guessed</li>}
+        {(marks & GUESSED) > 0 && <li><i class="guessed">≈</i> estimated</li>}
         {(marks & LAST) > 0 && <li><i>˙</i> newest of a few samples</li>}
         {blank && <li><i class="blank" /> too few probes</li>}
       </ul>

@@ -65,13 +65,13 @@ export function cellLines(map, i) {
   }
   if (marks & UNUSUAL) lines.push('slower than usual');
   if (marks & LOSSY) lines.push('loses pings');
-  if (marks & GUESSED) lines.push(`about ${valueText(map, i)}, guessed from coordinates`);
+  if (marks & GUESSED) lines.push(`about ${valueText(map, i)}, estimated from network coordinates`);
   else if (c?.p50_ns) lines.push(`P50 ${duration(c.p50_ns)} · P90 ${duration(c.p90_ns)} · P99 ${duration(c.p99_ns)}`);
   else if (c?.last_ns) lines.push(`newest sample ${duration(c.last_ns)}`);
   else if (!c && map.values[i] !== NO_VALUE) lines.push(`${marks & LAST ? 'newest sample' : map.show.replace('p', 'P')} ${valueText(map, i)}`);
   if (c?.usual) lines.push(`usually ${range(c.usual)}`);
   if (c?.samples || c?.lost) {
-    const legs = c.lost_there || c.lost_back ? ` (${c.lost_there} lost on the way there, ${c.lost_back} back)` : '';
+    const legs = c.lost_there || c.lost_back ? ` (${count(c.lost_there ?? 0, 'ping')} and ${count(c.lost_back ?? 0, 'ack')} lost)` : '';
     lines.push(`loss ${percent(lossOf(c))}${legs}`);
   }
   const probes = c ? c.samples + c.lost + c.unanswered : map.probes[i];

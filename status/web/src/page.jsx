@@ -12,6 +12,7 @@ import { linkedSubject, linkedTime, subjectParams, useLink } from './link.ts';
 import { MapCard, firstView, useMap, viewOf } from './map.jsx';
 import { Members, STATES } from './members.jsx';
 import { Choice, toneOf } from './parts.jsx';
+import { Problems } from './problems.tsx';
 import { useTitle } from './title.ts';
 import { Watches } from './watches.jsx';
 import { age, clock, count, iso, now, plain, sentence, setNow } from './words.js';
@@ -75,6 +76,7 @@ function Cluster({ info, error: outage, late }) {
   const events = useEvents(!outage);
   const nudge = events.find((e) => !e.topic)?.id;
   const { data: members = [], error } = usePoll(url('members', { at: iso(at) }), (all) => Math.max(1000, 3 * all.length), { nudge });
+  const problems = info.problems ?? [];
   const alone = !at && members.length === 1;
   const hasMap = info.map !== 'off' && !alone;
   const report = usePoll(hasMap && url('findings', { at: iso(at), wait: '0s' }), () => 1000);
@@ -85,7 +87,7 @@ function Cluster({ info, error: outage, late }) {
   const shownGroup = at ? undefined : group; // for the past, only its changes are known
 
   useLink({ at: iso(at), ...subjectParams(subject) });
-  useTitle(info.title || plain(info.name), { members, findings, offline, group: shownGroup }, at && `at ${clock(at)}`, info.has_view);
+  useTitle(info.title || plain(info.name), { members, findings, problems: at ? [] : problems, offline, group: shownGroup }, at && `at ${clock(at)}`, info.has_view);
   const explain = (next) => {
     if (!document.activeElement.closest('.details')) opener.current = document.activeElement;
     setSubject(next);
@@ -102,13 +104,13 @@ function Cluster({ info, error: outage, late }) {
     <>
       <Header {...{ info, members, offline }} />
       <main class={offline ? 'offline' : ''}>
-        {offline && <p class="banner bad" role="alert"><b>{sentence(offline)}</b> This is how things were at {clock(info.now)}. The page keeps trying.</p>}
-        {info.doubtful && !offline && <p class="banner warn" role="alert"><b>This member doubts its own view.</b> It may be cut off itself; compare the page of another one.</p>}
+        {offline && <p class="banner bad" role="alert"><b>{sentence(offline)}</b> The data below is from {clock(info.now)}. The page keeps trying.</p>}
+        {!offline && <Problems name={info.name} problems={problems} />}
         {at && <p class="banner past"><b>Looking back at {clock(at)}</b>, {age(at)} ago. <button onClick={() => setAt(null)}>Back to now</button></p>}
         {info.faults && <Faults writable={info.writable} />}
         {info.has_view && !offline && (agreed.error || agreed.late) && <p class="banner bad" role="alert"><b>The group does not answer.</b> Its view and leader may have changed.</p>}
         {shownGroup && <Group group={shownGroup} />}
-        <Findings poll={report} {...{ info, findings, alone, offline, at, show, explain }} />
+        <Findings poll={report} {...{ info, findings, problems, alone, offline, at, show, explain }} />
         <Watches own={watches} stop={(name) => setWatches(watches.filter((other) => other !== name))} />
         <div class="halves">
           {hasMap && <div><MapCard poll={map} {...{ info, findings, view, setView, explain }} /></div>}

@@ -2,18 +2,20 @@
 import { useEffect, useState } from 'preact/hooks';
 import { call } from './api.js';
 import type { Status } from './group.tsx';
+import type { Problem } from './problems.tsx';
 import { count } from './words.js';
 
 type Member = { state: string };
-type State = { members: Member[]; findings: unknown[]; offline: boolean; group?: Status };
+type State = { members: Member[]; findings: unknown[]; problems: Problem[]; offline: boolean; group?: Status };
 
 const HIDDEN_PAUSE = 10_000; // ms
 
-function alarm({ members, findings, offline, group }: State) {
+function alarm({ members, findings, problems, offline, group }: State) {
   const [failed, suspect] = ['failed', 'suspect'].map((state) => members.filter((m) => m.state === state).length);
   if (offline) return '✖ no answer';
   if (group?.no_lease) return '✖ no lease';
   if (failed) return `✖ ${failed} failed`;
+  if (problems.length) return `✖ ${count(problems.length, 'problem')}`;
   if (findings.length) return `▲ ${count(findings.length, 'fault')}`;
   return suspect ? `▲ ${suspect} suspect` : '';
 }
@@ -25,9 +27,9 @@ function useWhileHidden(hasView: boolean) {
   useEffect(() => {
     const look = async () => {
       if (!document.hidden) return;
-      const members: Member[] | null = await call('members').catch(() => null);
+      const [members, info]: [Member[]?, { problems?: Problem[] }?] = await Promise.all([call('members'), call('info')]).catch(() => []);
       const group: Status | undefined = members && hasView ? await call('view').catch(() => undefined) : undefined;
-      if (document.hidden) setState({ members: members ?? [], findings: [], offline: !members, group });
+      if (document.hidden) setState({ members: members ?? [], findings: [], problems: info?.problems ?? [], offline: !members, group });
     };
     const forget = () => setState(undefined);
     const timer = setInterval(look, HIDDEN_PAUSE);

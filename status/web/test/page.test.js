@@ -176,12 +176,12 @@ suite('100 members', () => fixture(100, 10), () => {
     await see(page, '.details', 'rack=<script>alert(2)<');
     await see(page, '.members td', '<img src=x');
     await see(page, '.rows', '<script>');
-    await see(page, '.findings', /The logs of \d+ of \d+ members are missing/);
+    await see(page, '.findings', /The probe logs of \d+ of \d+ members are missing/);
     assert.equal(await page.locator('main img, main script').count(), 0);
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360);
   }, { viewport: { width: 360, height: 740 } });
 
-  visit('a hidden tab asks only for the members, to keep its title true', 'open/', async (page) => {
+  visit('a hidden tab asks only for the members and problems, to keep its title true', 'open/', async (page) => {
     await see(page, '#twin');
     const hide = (value) => page.evaluate((value) => {
       const real = fetch;
@@ -192,7 +192,7 @@ suite('100 members', () => fixture(100, 10), () => {
     }, value);
     await Promise.all([page.waitForEvent('requestfailed', (r) => r.url().includes('/events')), hide(true)]);
     await page.clock.runFor(120_000);
-    assert.deepEqual(await page.evaluate(() => [...window.asked]), ['v1/members']);
+    assert.deepEqual(await page.evaluate(() => [...window.asked]), ['v1/members', 'v1/info']);
     await Promise.all([page.waitForRequest(/v1\/map/), hide(false)]);
   }, { prepare: (page) => page.clock.install() });
 
@@ -290,6 +290,49 @@ suite('five members without tags and with long names', () => fixture(5, 0, '1s',
   }, { prepare: (page) => page.clock.install() });
 });
 
+// withInfo adds page.extra to the member's answers to GET /v1/info, in place of its own problems.
+const withInfo = (page) =>
+  page.route(/v1\/info/, async (route) => {
+    const info = await (await fetch(route.request().url())).json();
+    await route.fulfill({ json: { ...info, problems: undefined, ...page.extra } });
+  });
+
+suite('the problems of the member', () => fixture(5, 0), () => {
+  const blocked = { code: 'blocked', text: 'no UDP packet arrives', remedy: 'Open the port.' };
+  const hostile = { code: '<i>', text: `<img src=x onerror=alert(1)>\u202e${'x'.repeat(200)}.`, remedy: '' };
+
+  visit('they appear, change and clear, and nothing is called healthy meanwhile', 'open/', async (page) => {
+    await see(page, '.summary.good');
+    page.extra = { problems: [blocked, hostile] };
+    await see(page, '.problems h2', 'm0, has 2 problems');
+    await see(page, '.problems li', /^blocked No UDP packet arrives\.Open the port\.$/);
+    await see(page, '.problems li', '<i> <img src=x onerror=alert(1)>\\u202e');
+    await see(page, '.members td', 'score 0');
+    assert.equal(await page.locator('.summary.good').count(), 0);
+    assert.doesNotMatch(await page.locator('body').textContent(), /healthy|good|no fault/i);
+    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360);
+    await page.waitForFunction(() => document.title.startsWith('✖ 2 problems'));
+    await accessible(page);
+
+    page.extra = { problems: [{ ...blocked, text: 'no TCP connection arrives' }] };
+    await see(page, '.problems li:only-child', 'No TCP connection');
+    page.extra = { problems: [], doubtful: true, no_seed: true, event_backlog: 5000 };
+    await see(page, '.summary.good');
+    assert.equal(await page.locator('.banner').count(), 0);
+  }, { prepare: withInfo, viewport: { width: 360, height: 740 } });
+
+  visit('a hidden tab counts them in its title', 'open/', async (page) => {
+    await see(page, '.summary.good');
+    await page.evaluate(() => {
+      Object.defineProperty(document, 'hidden', { value: true });
+      document.dispatchEvent(new Event('visibilitychange'));
+    });
+    page.extra = { problems: [blocked] };
+    await page.clock.runFor(10_000);
+    await page.waitForFunction(() => document.title.startsWith('✖ 1 problem'));
+  }, { prepare: (page) => Promise.all([withInfo(page), page.clock.install()]) });
+});
+
 suite('a group with views', () => fixture(5, 0), () => {
   visit('its line, marks and changes; then the voters are lost', 'group/', async (page) => {
     await see(page, '.agreed .good', 'View 41, leader m3, 3 of 3 voters.');
@@ -301,7 +344,7 @@ suite('a group with views', () => fixture(5, 0), () => {
     await see(page, '.members .note', '1 of 1 matching');
 
     await order('lose');
-    await see(page, '.agreed', '1 of 3 voters. Out of reach: m1, m2. The rest is no majority.');
+    await see(page, '.agreed', '1 of 3 voters. Unreachable: m1, m2. There is no quorum.');
     await see(page, '.banner.bad', 'no lease. No answer from <img src=x onerror=alert(1)>&#\\u202e.');
     await see(page, '.banner.bad', 'No space left');
     await see(page, '.banner.bad', '2 keys: the leadership, "<img src=x');
