@@ -148,7 +148,7 @@ func (d *demo) ask() error {
 func (d *demo) leave() error {
 	leaver := d.members[demoLeaver]
 	others := d.others(leaver)
-	d.tell.say("%s says goodbye", leaver.name)
+	d.tell.say("%s leaves gracefully", leaver.name)
 	begin := time.Now()
 	if err := leaver.node.LeaveContext(context.Background()); err != nil {
 		return fmt.Errorf("%s could not leave: %w", leaver.name, err)

@@ -80,7 +80,7 @@ func TestDemoTellsTheWholeStory(t *testing.T) {
 		`all 7 others have them`,
 		`elm sends the query "load" to the members with role=worker`,
 		`7 of 7 answered in .*: alder \d+%, birch`,
-		`fir says goodbye`,
+		`fir leaves gracefully`,
 		`all 7 others know that it left`,
 		`hazel, a child process on 10\.0\.0\.9:7946, is known to all`,
 		`hazel is killed`,

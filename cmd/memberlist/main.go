@@ -87,9 +87,9 @@ func findVerb(name string) (verb, error) {
 	if i := slices.Index(verbNames(), cmp.Or(verbAliases[name], name)); i >= 0 {
 		return verbs()[i], nil
 	} else if strings.HasPrefix(name, "-") {
-		return verb{}, usagef("unknown verb %q; flags stand behind the verb", name)
+		return verb{}, usagef("unknown subcommand %q; flags go after the subcommand", name)
 	}
-	return verb{}, usagef("unknown verb %q%s", name, display.Hint("%q", cmp.Or(verbsMeant[name], name), verbNames()))
+	return verb{}, usagef("unknown subcommand %q%s", name, display.Hint("%q", cmp.Or(verbsMeant[name], name), verbNames()))
 }
 
 func verbNames() (names []string) {

@@ -23,8 +23,8 @@ const fittingMembers = 16
 
 var mapVerb = verb{
 	name: "map", summary: "show latency or loss between all groups, and name what is broken", timeout: 10 * time.Second,
-	help: `Shows what the probes of all members have measured: a row for where they start,
-a column for where they go. The exit status is 4 if a fault is found. The agent
+	help: `Shows what the probes of all members have measured: a row for each source and
+a column for each target. The exit status is 4 if a fault is found. The agent
 collects the probes while a client looks; with many members raise -timeout.
 Up to 16 members without tags, or in one group, get a row each, unless -by, -open,
 -depth or -json is given.`,

@@ -28,8 +28,8 @@ var leaveVerb = verb{
 
 var forgetVerb = verb{
 	name: "forget", summary: "remove a failed member (also: force-leave)", args: "MEMBER", least: 1, most: 1, timeout: time.Minute,
-	help: `Tells all members that a failed member has left. They stop looking for it, and it
-is no fault any more. It may join again. The exit status is 4 if it still runs.`,
+	help: `Tells all members that a failed member has left. They stop reconnecting to it and
+reporting it. It may join again. The exit status is 4 if it still runs.`,
 	define: func(fs *flag.FlagSet) action {
 		var r agent.ForgetRequest
 		fs.BoolVar(&r.Prune, "prune", false, "remove it from the lists too")
@@ -44,7 +44,7 @@ is no fault any more. It may join again. The exit status is 4 if it still runs.`
 
 var reloadVerb = verb{
 	name: "reload", summary: "reload the agent's configuration", timeout: time.Minute,
-	help: "Does what SIGHUP does, and waits for the result. It names the changed settings that\ntake a restart. If the settings are wrong, nothing changes, and the exit status is 1.",
+	help: "Does what SIGHUP does, and waits for the result. It names the changed settings that\nneed a restart. If the settings are wrong, nothing changes, and the exit status is 1.",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, _ []string) error { return c.order("POST /v1/agent/reload", nil) }
 	},

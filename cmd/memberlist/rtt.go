@@ -17,7 +17,7 @@ import (
 )
 
 var rttVerb = verb{
-	name: "rtt", summary: "measure the round trip between any two members", args: "[[FROM] TO]", most: 2,
+	name: "rtt", summary: "measure the round-trip time between any two members", args: "[[FROM] TO]", most: 2,
 	timeout: 15 * time.Second, // lost pings take up to four times ProbeTimeout, which is 3 s in the profile wan
 	help: `Asks FROM to ping TO now, and shows what their own probes have measured before.
 FROM is the agent unless it is given. The exit status is 4 if no ping is answered.
@@ -26,7 +26,7 @@ Without members it shows the agent's best and worst round trips.`,
 		var rounds int
 		var since time.Duration
 		option.Number(fs, &rounds, "rounds", 1, 1, 100, "`number` of rounds of ten pings")
-		option.Time(fs, &since, "since", 6*time.Hour, time.Second, option.Day, "look back for this `time`; more than about 150 probes are thinned evenly")
+		option.Time(fs, &since, "since", 6*time.Hour, time.Second, option.Day, "look back for this `time`; more than about 150 probes are downsampled")
 		return func(c *client, args []string) error {
 			if len(args) == 0 {
 				return c.ownRoundTrips()

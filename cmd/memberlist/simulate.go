@@ -27,7 +27,7 @@ reported as failed, or a failure was not known to all at the end.
 		option.Number(fs, &r.Pause, "pause", 0, 0, whatif.MaxMembers, "`number` of members whose process pauses")
 		option.Time(fs, &r.PauseFor, "pause-for", 5*time.Second, time.Millisecond, option.Day, "`time` for which they pause")
 		option.Time(fs, &r.Lasts, "for", 2*time.Minute, time.Minute, option.Day, "stop after this virtual `time`")
-		option.Number(fs, &seed, "seed", 1, 0, option.Any, "`number` that decides all that is random")
+		option.Number(fs, &seed, "seed", 1, 0, option.Any, "random seed; the same `number` repeats a run")
 		return func(c *client, _ []string) error {
 			given, err := cluster()
 			switch r.Seed = uint64(seed); {

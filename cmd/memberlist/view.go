@@ -25,7 +25,7 @@ so -agent must be the URL of a program that sets status.Options.View.
   found      bootstraps a new epoch when the quorum is lost for good; needs the HTTP token
 
 The exit status is 4 if the member has no lease, for owner if the key has none, and
-for found if no epoch was begun.`,
+for found if nothing was bootstrapped.`,
 	define: func(fs *flag.FlagSet) action {
 		yes := fs.Bool("yes", false, "for found: the missing voters are down, and not only cut off")
 		return func(c *client, args []string) error {

@@ -101,7 +101,7 @@ func (o *Options) AddFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.key, "key", "", "encrypt with this `key`: 16, 24 or 32 bytes in hexadecimal or base64;\nother users of this machine can read it in the process list, so prefer -key-file")
 	fs.StringVar(&o.keyFile, "key-file", "", "`file` with a key on each line: encrypt with the first, accept all;\nmemberlist keys rewrites it")
 	fs.BoolVar(&o.lockKeys, "lock-keys", false, "let no member read or change the keys of this agent;\nthey then change only by -key-file and SIGHUP")
-	fs.TextVar(&o.seal, "seal", memberlist.SealCompatible, "version of the encryption: `compatible|preferred|required`; required refuses replayed\npackets, and a running cluster gets there through preferred")
+	fs.TextVar(&o.seal, "seal", memberlist.SealCompatible, "replay protection: `compatible|preferred|required`; required refuses replayed\npackets; in a running cluster, set preferred on all members first")
 	option.Choice(fs, &o.plaintext, "plaintext", "what an agent with a key does with plaintext; to encrypt a running cluster, restart\nall agents with send, then with accept, then with refuse", "refuse", "accept", "send")
 	fs.StringVar(&o.label, "label", "", "only talk to members with the same `label`")
 	fs.Var(&o.tags, "tag", "describe this member with a `key=value`; repeat it for more tags")
