@@ -10,11 +10,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/swimguard/memberlist/internal/test/script"
 )
 
-// The section "A million, on paper" of docs/scale.md and its picture are made from the part "largest" of recordedRuns. Each figure is fitted up to
+// The picture in docs/scale.md is made from the part "largest" of recordedRuns. Each figure is fitted up to
 // fitUpTo members, and the fit is checked at checkAt. A fit is extended to a million only if its error there is mostMissed at most.
 const (
 	recordedRuns = "../../docs/measurements.md"
@@ -25,28 +23,22 @@ const (
 
 // A trend says how a figure depends on the number of members n: it is a + b log n if it grows, and otherwise constant.
 type trend struct {
-	name  string
 	sumOf []string // rows of the recorded runs
 	grows bool
 
 	// In the picture:
-	panel int // 0: not drawn
+	panel int // 1 or 2
 	label string
 	scale float64
 }
 
 var trends = []trend{
-	{name: "memory for each member, bytes", sumOf: []string{heapPerMember}},
-	{"idle, bytes a second", []string{idlePackets, idleStreams}, false, 2, "idle", 1},
-	{"one update known to all, s", []string{oneUpdate}, true, 1, "one update", 1},
-	{name: "one join known to all, s", sumOf: []string{oneJoin}, grows: true},
-	{"one silent host known to all, s", []string{silentHost}, false, 1, "a silent host", 1},
-	{"the same with a `PauseTolerance` of 1.5 s", []string{silentQuick}, false, 1, "a silent host, PauseTolerance 1.5 s", 1},
-	{name: "100 changes a second: half know one after, s", sumOf: []string{changesHalf}, grows: true},
-	{name: "99 % know it after, s", sumOf: []string{changesMost}, grows: true},
-	{"all know it after, s", []string{changesAll}, true, 1, "one of 100 changes a second", 1},
-	{"meanwhile, KB a second", []string{changesKB}, false, 2, "at 100 changes a second", 1000},
-	{name: "meanwhile, packets a second", sumOf: []string{changesCount}},
+	{[]string{idlePackets, idleStreams}, false, 2, "idle", 1},
+	{[]string{oneUpdate}, true, 1, "one update", 1},
+	{[]string{silentHost}, false, 1, "a silent host", 1},
+	{[]string{silentQuick}, false, 1, "a silent host, PauseTolerance 1.5 s", 1},
+	{[]string{changesAll}, true, 1, "one of 100 changes a second", 1},
+	{[]string{changesKB}, false, 2, "at 100 changes a second", 1000},
 }
 
 // fitted is a trend with its figures.
@@ -94,24 +86,9 @@ func TestFitIsCheckedWithFiguresThatItHasNotSeen(t *testing.T) {
 	}
 }
 
-// TestCurve checks the section and the picture. With -rewrite it writes them.
+// TestCurve checks the picture. With -rewrite it writes it.
 func TestCurve(t *testing.T) {
 	fits := readTrends(t)
-	var b strings.Builder
-	b.WriteString("| | fit | it gives for 100,000 | measured | missed by | a million |\n|---|---|--:|--:|--:|--:|\n")
-	for _, f := range fits {
-		formula, extended := fmt.Sprintf("%.3g", f.a), "no figure"
-		if f.grows {
-			formula = fmt.Sprintf("%.4f + %.4f log n", f.a, f.b)
-		}
-		if f.holds() {
-			extended = strconv.FormatFloat(twoDigits(f.at(million)), 'f', -1, 64)
-		}
-		check := fmt.Sprintf("%.3g | %.0f %%", f.checked(), 100*math.Abs(f.miss()))
-		fmt.Fprintf(&b, "| %s | %s | %.3g | %s | %s |\n", f.name, formula, f.at(checkAt), check, extended)
-	}
-	script.Section(t, "../../docs/scale.md", "million", b.String())
-
 	const file = "../../docs/scale.svg"
 	want := drawTrends(fits)
 	if flag.Lookup("rewrite").Value.String() == "true" {
@@ -122,11 +99,6 @@ func TestCurve(t *testing.T) {
 	if got, err := os.ReadFile(file); string(got) != want {
 		t.Errorf("%s is not the picture of %s (%v): run make golden", file, recordedRuns, err)
 	}
-}
-
-func twoDigits(v float64) float64 {
-	v, _ = strconv.ParseFloat(fmt.Sprintf("%.2g", v), 64)
-	return v
 }
 
 // readTrends reads the table of the recorded runs, which has a column for each size.

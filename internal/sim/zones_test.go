@@ -13,7 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
-// The zones of docs/measurements.md: 1 ms one way within a zone, and 5 ms between zones.
+// The zones of these tests: 1 ms one way within a zone, and 5 ms between zones.
 
 // layout says where the members are, and which nodes have set Config.Zone.
 type layout struct {

@@ -3,7 +3,7 @@ package swim
 import "slices"
 
 // Mechanism is one of the things that this library adds to basic SWIM. Experiments switch
-// them off to measure what each is worth (docs/protocol.md). Users cannot.
+// them off to measure what each is worth (TestAblation). Users cannot.
 type Mechanism uint32
 
 const (
@@ -38,7 +38,7 @@ const (
 	MechAll = 1<<iota - 1
 )
 
-// Mechanisms returns the names that the mechanisms have in docs/protocol.md, in the order of their bits.
+// Mechanisms returns the names that the mechanisms have in testdata/regressions.txt, in the order of their bits.
 func Mechanisms() []string {
 	return []string{
 		"awareness",

@@ -211,7 +211,7 @@ func TestConfigurationPageIsComplete(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := map[string]string{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `(\\w+)` (\\|.*\\|.*\\|.*\\|) .*\\|$").FindAllStringSubmatch(string(page), -1) {
+	for _, m := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| ([^|]*) \\| .*\\|$").FindAllStringSubmatch(string(page), -1) {
 		rows[m[1]] = regexp.MustCompile(` \(\w+\)`).ReplaceAllString(m[2], "") // without what a zero stands for
 	}
 	lan, wan, local := memberlist.DefaultLANConfig(), memberlist.DefaultWANConfig(), memberlist.DefaultLocalConfig()
@@ -219,9 +219,13 @@ func TestConfigurationPageIsComplete(t *testing.T) {
 		if field.Anonymous || !field.IsExported() {
 			continue
 		}
-		want := "|"
+		var defaults []string
 		for _, conf := range []*memberlist.Config{lan, wan, local} {
-			want += " " + printedDefault(field.Name, reflect.ValueOf(conf).Elem().FieldByIndex(field.Index)) + " |"
+			defaults = append(defaults, printedDefault(field.Name, reflect.ValueOf(conf).Elem().FieldByIndex(field.Index)))
+		}
+		want := strings.Join(defaults, ", ")
+		if len(slices.Compact(defaults)) == 1 {
+			want = defaults[0]
 		}
 		if rows[field.Name] != want {
 			t.Errorf("%s: the defaults are\n%s, the page says\n%s", field.Name, want, rows[field.Name])

@@ -12,7 +12,7 @@
 //
 // Parts of the kind "quiet" run first and alone, because other load changes their figures. The others
 // run two at a time, the longest first, each on half of the processors. A part of the kind "on request"
-// runs only if it is named.
+// runs only if it is named. checks.go has further parts, which write no table.
 package main
 
 import (
@@ -89,11 +89,14 @@ func run(names []string) error {
 
 // choose returns the named parts, or the default ones, in the order in which run starts them.
 func choose(text string, names []string) ([]part, error) {
-	var quiet, others []part
+	var inPage, quiet, others []part
 	var all []string
 	for _, m := range partPattern.FindAllStringSubmatch(text, -1) {
 		p := part{name: m[1], kind: m[2], command: m[4]}
 		p.minutes, _ = strconv.Atoi(m[3])
+		inPage = append(inPage, p)
+	}
+	for _, p := range slices.Concat(inPage, checks) {
 		switch all = append(all, p.name); {
 		case !slices.Contains(names, p.name) && (len(names) > 0 || p.kind == "on request"):
 		case p.kind == "quiet":
@@ -146,6 +149,9 @@ func (p part) measure(origin string) error {
 	if failed != nil {
 		failed = fmt.Errorf("%s: %w", p.name, failed)
 		result += " **The command failed**: a figure misses its target, or the table is not complete."
+	}
+	if slices.Contains(checks, p) {
+		return failed
 	}
 	writing.Lock()
 	defer writing.Unlock()

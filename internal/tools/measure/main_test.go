@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 )
@@ -31,7 +32,21 @@ func TestEachPartOfThePageIsFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	parts, err := choose(string(text), nil)
-	if want := strings.Count(string(text), "<!-- end of ") - strings.Count(string(text), "(on request,"); len(parts) != want || err != nil {
+	if want := len(checks) + strings.Count(string(text), "<!-- end of ") - strings.Count(string(text), "(on request,"); len(parts) != want || err != nil {
 		t.Errorf("%d parts, want %d (%v)", len(parts), want, err)
+	}
+}
+
+func TestCheckFailsWithItsCommandAndNeedsNoPage(t *testing.T) {
+	if _, err := exec.LookPath("sh"); err != nil {
+		t.Skip(err)
+	}
+	defer func(all []part) { checks = all }(checks)
+	const figures = `printf '| | a |\n|---|--:|\n| x | 1 |\n'`
+	for command, passes := range map[string]bool{figures: true, figures + "; false": false, "true": false} {
+		checks = []part{{name: "check", command: command}}
+		if err := checks[0].measure(""); (err == nil) != passes {
+			t.Errorf("%s: %v", command, err)
+		}
 	}
 }
