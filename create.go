@@ -112,6 +112,9 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 	}
 	m.driver.Step(func(s *core.Core, now time.Time) { s.Start(now, (*swim.Node)(member)) })
 	m.inbox.AwaitEvents(context.Background(), 0, 0) // for as long as NotifyJoin takes
+	log.Write(logs.Protection, conf.encryptionText(m.channel.MutualTLS), conf.identityText())
+	conf.checkProtection(log, m.channel.MutualTLS)
+	m.examination().publish()
 	// The loops begin after Start, because before it this node could not answer.
 	m.life.Loop(func() { packet.Serve(m.reader, transport.PacketCh()) })
 	m.life.Loop(func() { m.streams.Serve(transport.StreamCh(), m.pushPull.Answer) })
@@ -120,6 +123,7 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 	}
 	var timer wait.Timer
 	if t, ok := transport.(*NetTransport); ok {
+		t.log.BelongTo(log.Problems())
 		reader := m.reader
 		t.deliverTo(func(p *Packet) { reader.Receive((*packet.Packet)(p)) })
 		timer = sockets.NewTimer(m.life.Context()) // real sockets, so the clock is real too
@@ -199,8 +203,9 @@ func afterStartup(s *core.Core, now time.Time) {
 // outputs says which part carries out which effect of a step.
 func (m *Memberlist) outputs() driver.Outputs {
 	c, l, r, d, b, id := m.config, m.life, m.report, m.driver, m.inbox, m.identity
-	sender, streams, pushPull, watches := m.sender, m.streams, m.pushPull, m.own.watches
+	sender, streams, pushPull, watches, slot := m.sender, m.streams, m.pushPull, m.own.watches, m.channel
 	return driver.Outputs{
+		Problems:  m.examination().publish,
 		Farewell:  streams.Farewell,
 		Watch:     func(w swim.Watch, e swim.WatchEvent) { watches[w].queue.Push(e) },
 		Notices:   b.Notices,
@@ -228,6 +233,7 @@ func (m *Memberlist) outputs() driver.Outputs {
 			if id != nil {
 				id.WarnIfCertificateEnds()
 			}
+			c.checkProtection(r.Log, slot.MutualTLS)
 			sender.Trim()
 		},
 	}

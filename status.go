@@ -2,15 +2,12 @@ package memberlist
 
 import (
 	"fmt"
-	"runtime"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/human"
-	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
 // Status is what a node knows about itself at one moment. It is for status pages and for
@@ -28,7 +25,7 @@ type Status struct {
 
 	Members int  // as NumMembers
 	Alone   bool // Members has only this node
-	Health  int  // as GetHealthScore: 0 is healthy
+	Health  int  // as GetHealthScore: 0 is best
 
 	// Doubtful says that the probes of this node fail one after the other, or that the members
 	// that it suspects refute one after the other. The cause may be its network or its host.
@@ -84,70 +81,27 @@ type Status struct {
 	// has died: a proxy, Windows, or too few open wires (see Config.Wires). It is empty if its wires
 	// would tell them. That takes 0.2 s, or about 2 s if a proxy or a firewall keeps its port from refusing.
 	NoQuickDetection string
+
+	// ProblemLines has a line for each of [Status.Problems], and is empty on a healthy node. It is text so that
+	// two values of Status can be compared with ==.
+	ProblemLines string
 }
 
 // Status returns what this node knows about itself. It never waits for the network or for
 // callbacks.
 func (m *Memberlist) Status() Status {
-	self := m.inbox.Self()
-	s := Status{
-		Name: m.name, Address: self.Address(),
-		Members: m.NumMembers(), Alone: m.inbox.Alone(),
-		Health:       m.GetHealthScore(),
-		EventBacklog: m.inbox.Backlog(), SecurityWarning: m.securityWarning(),
-	}
-	if s.Alone {
-		s.JoinError = m.report.JoinError()
-	}
+	s, _ := m.examination().run()
+	s.Name, s.Address, s.Members, s.EventBacklog = m.name, m.inbox.Self().Address(), m.NumMembers(), m.inbox.Backlog()
 	if err := m.usableAsMember(); err != nil {
 		s.NotMember = strings.TrimPrefix(err.Error(), "memberlist: ")
-	}
-	s.Unreachable = !s.Alone && m.report.Unreachable()
-	var owner *swim.Node
-	var zoning swim.Zoning
-	m.driver.Read(func(c *core.Core) {
-		owner, zoning = c.NameOwner(), c.Zoning()
-		s.Doubtful = c.Doubtful(time.Now())
-		s.NoQuickDetection = noQuickDetection(c.Witnessing(time.Now()), runtime.GOOS)
-		s.NoSeed = c.Search().NoSeed()
-	})
-	s.ZoneMembers, s.ZoneWarning = zoning.Preferred, zoning.Warning
-	if owner != nil {
-		s.NameTakenBy = owner.Address()
-	}
-	if call, began, ok := m.life.Longest(); ok && time.Since(began) >= life.BlockedAfter {
-		s.Blocked, s.BlockedFor = call, time.Since(began)
 	}
 	return s
 }
 
-// securityWarning returns Status.SecurityWarning.
-func (m *Memberlist) securityWarning() string {
-	var all []string
-	if m.keySource != nil {
-		if text := m.keySource.Failure(); text != "" {
-			all = append(all, "its keys were not reloaded: "+text)
-		}
-	}
-	if names := m.driver.CutOffBySealing(); len(names) > 0 {
-		all = append(all, "it has SealRequired, and refuses what "+human.Name(slices.Min(names))+" sends")
-	}
-	if id := m.identity; id != nil {
-		if id.Expired() {
-			all = append(all, "its certificate has expired")
-		}
-		name, ok := m.report.RefusedIdentity()
-		if ok && !slices.ContainsFunc(m.Members(), func(n *Node) bool { return n.Name == name }) {
-			all = append(all, "it refuses the identity of "+human.Name(name))
-		}
-	}
-	return strings.Join(all, "; ")
-}
-
-// String returns the status in one line, such as
+// String returns the status in one line. It says "healthy" if the node is a member and has no problem.
 //
 //	web-4 at 10.0.0.4:7946: 12 members, healthy
-//	web-4 at 10.0.0.4:7946: alone, healthy; failed to join 10.0.0.1: ...
+//	web-4 at 10.0.0.4:7946: alone; problem join-failed: failed to join 10.0.0.1: ...
 func (s Status) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s at %s: ", s.Name, s.Address)
@@ -159,44 +113,44 @@ func (s Status) String() string {
 	if s.ZoneMembers > 0 {
 		fmt.Fprintf(&b, ", %d in its zone", s.ZoneMembers)
 	}
-	if s.Health == 0 {
+	if s.ProblemLines == "" && s.NotMember == "" {
 		b.WriteString(", healthy")
-	} else {
-		fmt.Fprintf(&b, ", health score %d (0 is healthy)", s.Health)
 	}
-	if s.Doubtful {
-		b.WriteString("; it doubts its own judgement")
+	for _, p := range s.Problems() {
+		fmt.Fprintf(&b, "; problem %s: %s", p.Code, p.Text)
 	}
-	if s.NotMember != "" {
-		b.WriteString("; " + s.NotMember)
+	remark := func(holds bool, text string) {
+		if holds && !strings.Contains(s.ProblemLines, logs.Escape(strings.TrimSuffix(text, "."))) { // which also leaves out an empty text
+			b.WriteString("; " + text)
+		}
 	}
-	if s.NameTakenBy != "" {
-		fmt.Fprintf(&b, "; its name belongs to the node at %s", s.NameTakenBy)
-	}
-	if s.Unreachable {
-		b.WriteString("; others may not reach it at this address")
-	}
-	if why := s.NoQuickDetection; why != "" && why != wiresOff && why != wiresNotOpen {
-		b.WriteString("; no quick detection of its crash: " + why)
-	}
-	if s.Blocked != "" {
-		fmt.Fprintf(&b, "; %s has been running for %s", s.Blocked, human.Duration(s.BlockedFor))
-	}
-	if s.EventBacklog > 0 {
-		fmt.Fprintf(&b, "; %d events wait for callbacks", s.EventBacklog)
-	}
-	if s.SecurityWarning != "" {
-		b.WriteString("; " + s.SecurityWarning)
-	}
-	if s.ZoneWarning != "" {
-		b.WriteString("; " + s.ZoneWarning)
-	}
-	if s.JoinError != "" {
-		b.WriteString("; " + s.JoinError)
-	} else if s.NoSeed {
-		b.WriteString("; no seed is a member")
-	}
+	why := s.NoQuickDetection
+	remark(s.Health > 0, fmt.Sprint("health score ", s.Health))
+	remark(s.Doubtful, doubtfulText)
+	remark(true, s.NotMember)
+	remark(s.NameTakenBy != "", nameTakenText+s.NameTakenBy)
+	remark(s.Unreachable, unreachableText)
+	remark(why != "" && why != wiresOff && why != wiresNotOpen, slowDetectionText+why)
+	remark(s.Blocked != "", blockedText(s.Blocked, s.BlockedFor))
+	remark(s.EventBacklog > 0, fmt.Sprint(s.EventBacklog, " events wait for callbacks"))
+	remark(s.ProblemLines == "", s.SecurityWarning)
+	remark(true, s.ZoneWarning)
+	remark(true, s.JoinError)
+	remark(s.NoSeed && s.JoinError == "", noSeedText)
 	return b.String()
+}
+
+// The texts that a problem shares with a field of Status.
+const (
+	doubtfulText      = "it doubts its own judgement"
+	nameTakenText     = "its name belongs to the node at "
+	unreachableText   = "others may not reach it at this address"
+	slowDetectionText = "no quick detection of its crash: "
+	noSeedText        = "no seed is a member"
+)
+
+func blockedText(call string, d time.Duration) string {
+	return call + " has been running for " + human.Duration(d)
 }
 
 // Two values of Status.NoQuickDetection that are no surprise, so Status.String leaves them out.

@@ -32,11 +32,11 @@ var seed = regexp.MustCompile(`join 10\.0\.0\.[12]:`)
 // Status names the fault in these situations.
 func TestStatusNamesWhatIsWrong(t *testing.T) {
 	for title, want := range map[string]string{
-		"The node has another key":            "web-4 at 10.0.0.4:7946: alone, healthy; failed to join 10.0.0.N: no installed keys could decrypt the message",
-		"The node has another label":          "web-4 at 10.0.0.4:7946: alone, healthy; failed to join 10.0.0.N: EOF: the other end closed",
-		"The node advertises a wrong address": "web-4 at 192.0.2.1:7946: 4 members, healthy; others may not reach it at this address",
-		"The name is taken":                   "web-3 at 10.0.0.4:7946: 3 members, healthy; its name belongs to the node at 10.0.0.3:7946",
-		"A callback blocks":                   "web-4 at 10.0.0.4:7946: 4 members, healthy; NotifyJoin about web-5 has been running for 2m",
+		"The node has another key":            "web-4 at 10.0.0.4:7946: alone; problem join-failed: failed to join 10.0.0.N: no installed keys could decrypt the message",
+		"The node has another label":          "web-4 at 10.0.0.4:7946: alone; problem join-failed: failed to join 10.0.0.N: EOF: the other end closed",
+		"The node advertises a wrong address": "web-4 at 192.0.2.1:7946: 4 members; problem unreachable: others may not reach it at this address",
+		"The name is taken":                   "web-3 at 10.0.0.4:7946: 3 members; problem name-taken: its name belongs to the node at 10.0.0.3:7946",
+		"A callback blocks":                   "web-4 at 10.0.0.4:7946: 4 members; problem slow-program: NotifyJoin about web-5 has been running for 2m",
 	} {
 		i := slices.IndexFunc(situations, func(s situation) bool { return s.title == title })
 		synctest.Test(t, func(t *testing.T) {
@@ -397,7 +397,7 @@ func (l *hourLog) checkRate(t *testing.T, writers int) {
 	}
 }
 
-// docs/troubleshooting.md shows what is logged. Times and the order of lines may differ.
+// testdata/hour_of_logs.txt shows what is logged. Times and the order of lines may differ.
 func TestAnHourOfLogs(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
@@ -424,7 +424,7 @@ func TestAnHourOfLogs(t *testing.T) {
 		})
 	}
 	page.WriteString("\n")
-	script.SectionLike(t, "docs/troubleshooting.md", "hour", page.String(), func(text string) string {
+	script.SectionLike(t, "testdata/hour_of_logs.txt", "hour", page.String(), func(text string) string {
 		lines := strings.Split(text, "\n")
 		for i, line := range lines {
 			if rest, ok := strings.CutPrefix(line, "    "); ok {
@@ -499,3 +499,22 @@ func TestSlowZoneIsLogged(t *testing.T) {
 
 // blockedAfter is from when a callback counts as blocked.
 const blockedAfter = 10 * time.Second
+
+func TestPausedNodeExplainsItsOwnDeath(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHour(t)
+		defer h.end()
+		m := h.start("web-4", nil)
+		time.Sleep(time.Minute)
+		h.network.Pause("web-4")
+		resume := memberlist.StopProcess(m)
+		time.Sleep(12 * time.Second)
+		h.network.Resume("web-4")
+		resume()
+		time.Sleep(5 * time.Second)
+		why, _ := m.Explain("web-4")
+		if text := why.String(); strings.Count(text, "reported as failed by web-") != 1 || !strings.Contains(text, "did not run") || time.Since(why.Since) > 5*time.Second {
+			t.Error(text)
+		}
+	})
+}

@@ -11,6 +11,14 @@ groups:
         annotations:
           summary: "Failed members in {{ $labels.job }}: {{ $value }}. Run: memberlist members -state failed"
 
+      - alert: MemberlistProblem
+        expr: memberlist_problem > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has the problem {{ $labels.code }}. Its log has the remedy, or run there: memberlist info"
+
       # Needs an agent with -map always. The first rule has the hosts that are down.
       - alert: MemberlistTrouble
         expr: max by (job, kind, symptom, where) (memberlist_trouble unless memberlist_trouble{kind="host", symptom="down"})

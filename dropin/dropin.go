@@ -283,6 +283,9 @@ type Probe = real.Probe
 // ProbeResult says how a probe has ended.
 type ProbeResult = real.ProbeResult
 
+// Problem is something that an operator should repair.
+type Problem = real.Problem
+
 // Readiness says whether the cluster is ready for the next step of a change of keys, or of [SealPolicy].
 type Readiness = real.Readiness
 

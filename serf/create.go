@@ -11,6 +11,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/pool"
@@ -53,6 +54,7 @@ func Create(conf *Config) (*Serf, error) {
 		return nil, fmt.Errorf("Failed to create memberlist: %w", err)
 	}
 	s.meter.BelongTo(meter.Of(s.list))
+	s.log.BelongTo(problem.Of(s.list))
 	s.list.GossipSoon() // the delegates are ready, and need no grace period
 	s.callbacks.Enter()
 	go s.maintenanceLoop()

@@ -57,7 +57,7 @@ func sayOnce(same []memberlist.Evidence) string {
 				names = append(names, found.From)
 			}
 		}
-		return "suspected by " + human.Names(names) + " as well"
+		return "suspected by " + human.Names(names) + " as well; then has " + human.Duration(same[len(same)-1].D) + " left"
 	case took < time.Second:
 		return fmt.Sprintf("%v (%d times)", quoted, len(same))
 	}

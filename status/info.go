@@ -38,6 +38,12 @@ type Info struct {
 	NoQuickDetection string `json:"no_quick_detection,omitempty"` // as in memberlist.Status
 }
 
+// InfoWithProblems is the answer to GET /v1/info. The list is no field of Info, so that Info can be compared with ==.
+type InfoWithProblems struct {
+	Info
+	Problems []memberlist.Problem `json:"problems"` // empty on a healthy node
+}
+
 // serveInfo is GET /v1/info.
 func (s *Server) serveInfo(r *http.Request) (any, error) {
 	own := s.list.Status()
@@ -51,7 +57,7 @@ func (s *Server) serveInfo(r *http.Request) (any, error) {
 	}
 	_, pattern := s.mux.Handler(&http.Request{Method: http.MethodGet, URL: &url.URL{Path: "/v1/faults"}})
 	info.Writable, info.Faults = s.hasToken(r), pattern == "GET /v1/faults"
-	return info, nil
+	return InfoWithProblems{info, append([]memberlist.Problem{}, own.Problems()...)}, nil
 }
 
 // Settings has the settings that should be the same on all members.
@@ -61,6 +67,9 @@ type Settings struct {
 
 	// Values has the names of the members by setting and value: Values["ProbeInterval"]["1s"].
 	Values map[string]map[string][]string `json:"values"`
+
+	// ViewHashes has the names of the members by the hash of their member list. Earlier releases do not send theirs.
+	ViewHashes map[string][]string `json:"view_hashes,omitempty"`
 }
 
 // serveSettings is GET /v1/settings. It asks a member every 2 ms, for three seconds at most.
@@ -87,6 +96,8 @@ func (s *Server) serveSettings(r *http.Request) (any, error) {
 		}
 		all.Values[setting] = names
 	}
+	all.ViewHashes = all.Values[probelog.ViewHash]
+	delete(all.Values, probelog.ViewHash)
 	all.Answered = len(slices.DeleteFunc(answers, func(theirs map[string]string) bool { return len(theirs) == 0 }))
 	return all, nil
 }

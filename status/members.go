@@ -331,6 +331,9 @@ func (s *Server) serveExplain(r *http.Request) (any, error) {
 		why = kept.verdict
 	}
 	s.members.mu.Unlock()
+	if m.Name == s.self && why.Since.After(e.Since) {
+		e.Since = why.Since
+	}
 	if m.State == "failed" {
 		e.Cause = why.Cause()
 	}

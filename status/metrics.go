@@ -15,6 +15,8 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/version"
 	"github.com/swimguard/memberlist/linkmap"
 )
@@ -90,6 +92,7 @@ func (s *Server) metrics() *exposition {
 	for _, state := range slices.Sorted(maps.Values(stateWords)) {
 		out.line("", label("state", state), states[state])
 	}
+	s.writeProblems(&out)
 	s.probes.write(&out)
 	if s.o.Map == MapAlways {
 		writeGroups(&out, s.collector.groups())
@@ -99,6 +102,29 @@ func (s *Server) metrics() *exposition {
 		s.o.Metrics.write(&out)
 	}
 	return &out
+}
+
+// The Server writes these two itself, and leaves out those of its sink. So they are current, also without a sink.
+const (
+	problemFamily     = "memberlist_problem"
+	certificateFamily = "memberlist_certificate_seconds_left"
+)
+
+func (s *Server) writeProblems(out *exposition) {
+	current := map[string]float64{}
+	for _, p := range s.list.Status().Problems() {
+		current[p.Code] = 1
+	}
+	out.family(problemFamily, "gauge", meter.Problem.Help)
+	for _, k := range problem.All {
+		out.line("", label("code", k.Code), current[k.Code])
+	}
+	for i, e := range problem.Of(s.list).Expiries() {
+		if i == 0 {
+			out.family(certificateFamily, "gauge", meter.CertificateLeft.Help)
+		}
+		out.line("", label("certificate", e.What), math.Floor(time.Until(e.Until).Seconds()))
+	}
 }
 
 // groups returns the probes between all groups. The matrix is empty before collecting has begun.

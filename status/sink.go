@@ -157,6 +157,8 @@ func (s *MetricSink) write(out *exposition) {
 		}
 	}
 	s.mu.Unlock()
+	delete(families, problemFamily)
+	delete(families, certificateFamily)
 	for _, m := range meter.All {
 		name := string(appendName(nil, m.Name))
 		help[name] = m.Help

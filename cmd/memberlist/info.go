@@ -17,10 +17,10 @@ import (
 
 var infoVerb = verb{
 	name: "info", summary: "show the agent's health and load, and settings that differ", timeout: usualTimeout,
-	help: "Shows the agent's health and load. It also asks the members for the settings that\nshould be the same everywhere, and names those that differ.",
+	help: "Shows the agent's problems, each with a remedy, and its load. It also compares the\nmember list and the settings with other members, and names those that differ.",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, _ []string) error {
-			node, err := call[status.Info](c, "GET /v1/info", nil)
+			node, err := call[status.InfoWithProblems](c, "GET /v1/info", nil)
 			if err != nil {
 				return err
 			}
@@ -33,23 +33,27 @@ var infoVerb = verb{
 			undelivered, _ := strconv.Atoi(own.Serf["event_backlog"])
 			display.Table(c.out, [][]string{
 				{"member", node.Status},
-				{"view", node.ViewHash + ", the same on all members that agree"},
+				{"view", agreement(node.Info, settings)},
 				{"agent", fmt.Sprintf("%s, up %s, map %s", own.Version, human.Duration(node.Now.Sub(node.Started)), node.Map)},
-				{"health", fmt.Sprintf("%d (0 is good), %s", node.Health, isOrNot(node.Doubtful, "in doubt"))},
+				{"health", fmt.Sprintf("%d (0 is good), %s", node.Health, isOrNot(node.Doubtful, "degraded"))},
 				{"packets", fmt.Sprintf("in %s/s, out %s/s, %s", display.Size(own.In), display.Size(own.Out), isOrNot(own.Encrypted, "encrypted"))},
 				{"waiting", fmt.Sprintf("%s for gossip, %s among them, %d for handlers", display.Count(own.Queue, "message"), display.Count(events, "event"), node.EventBacklog+undelivered)},
 				{"settings", fmt.Sprintf("compared on %d of %s", settings.Answered, display.Count(settings.Members, "member"))},
 			})
-			if slices.ContainsFunc(own.Config, func(s agent.Setting) bool { return s.Name == "plaintext" && s.Value != "refuse" }) {
+			for _, p := range node.Problems {
+				c.say("problem %s: %s. %s", p.Code, p.Text, p.Remedy)
+			}
+			older := node.Problems == nil // the agent's release has no such list
+			if older && slices.ContainsFunc(own.Config, func(s agent.Setting) bool { return s.Name == "plaintext" && s.Value != "refuse" }) {
 				c.say(`warning: a stranger can join, because this agent accepts plaintext; "memberlist keys" names the next step`)
 			}
 			if why := node.NoQuickDetection; !strings.Contains(node.Status, why) {
 				c.say("no quick detection of this agent's crash: %s", why)
 			}
-			if node.NoSeed {
+			if older && node.NoSeed {
 				c.say("warning: no seed is a member, so the cluster may have split; check the addresses of -join, and the agents there")
 			}
-			if own.ReloadError != "" {
+			if older && own.ReloadError != "" {
 				c.say("warning: the last reload has failed, and so may a restart: %s", own.ReloadError)
 			}
 			for _, name := range slices.Sorted(maps.Keys(settings.Values)) {
@@ -58,6 +62,25 @@ var infoVerb = verb{
 			return nil
 		}
 	},
+}
+
+// agreement says which other members have answered with the same member list as the agent.
+func agreement(node status.Info, s status.Settings) string {
+	own, same := node.ViewHash, 0
+	var differing []string
+	for hash, names := range s.ViewHashes {
+		if slices.Contains(names, node.Name) {
+			own, same = hash, len(names)-1
+		} else {
+			differing = append(differing, names...)
+		}
+	}
+	if slices.Sort(differing); len(differing) > 0 {
+		return own + ", but the member list differs on " + human.Names(differing)
+	} else if same == 0 {
+		return own + ", not confirmed by another member"
+	}
+	return fmt.Sprintf("%s, the same member list on %d of %s", own, same, display.Count(s.Members-1, "other member"))
 }
 
 func isOrNot(is bool, what string) string {

@@ -39,7 +39,7 @@ func TestTranscriptsOfAHealthyCluster(t *testing.T) {
 		c.section("tags")
 		c.check("members -agent http://c2 -tag role=db -expect 1", exitOK, "  role=db,zone=a", "1 member:")
 
-		view := regexp.MustCompile(`view +[0-9a-f]{16}`).FindString(c.check("info", exitOK, "the same on all members"))
+		view := regexp.MustCompile(`view +[0-9a-f]{16}`).FindString(c.check("info", exitOK, "the same member list on 5 of 5 other members"))
 		c.check("info -agent http://c2", exitOK, view)
 
 		c.start("d1", "-profile=local")

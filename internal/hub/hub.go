@@ -102,6 +102,9 @@ func New(trust *Trust, dial Dialer) *Hub {
 func (h *Hub) Attach(name string, log *logs.Logger, meter *meter.Meter) {
 	h.owner.Store(&owner{name, log, meter})
 	h.bridge.Warn(log)
+	if h.trust != nil {
+		h.trust.reportTo(log.Problems())
+	}
 }
 
 // Log returns the log of the Memberlist, or standard error before Attach.

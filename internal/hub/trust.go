@@ -23,6 +23,7 @@ const maxChain = 8
 type Trust struct {
 	conf   *tls.Config
 	verify func(node string, peer tls.ConnectionState) error // may be nil
+	own    ownChain
 }
 
 // NewTrust refuses a conf that would admit strangers, or that works in one role only.
@@ -49,6 +50,9 @@ func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) 
 	}
 	if t.renews() && len(t.conf.Certificates) > 0 {
 		askCallbackFirst(t.conf)
+	}
+	if t.renews() {
+		t.conf.GetCertificate, t.conf.GetClientCertificate = noting(t, t.conf.GetCertificate), noting(t, t.conf.GetClientCertificate)
 	}
 	return t, nil
 }

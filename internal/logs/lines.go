@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"strings"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/problem"
 )
 
 // Line is one kind of log line: everything that a Logger writes is in the list below.
@@ -26,6 +28,9 @@ type Line struct {
 	attrs  []string      // names of the values
 	parts  []string      // what stands in Text before, between and after the values
 	index  int           // in All
+
+	problem *problem.Kind // see raises
+	lasts   time.Duration
 }
 
 // All lists every line, in the order of docs/logs.md.
@@ -78,10 +83,10 @@ var (
 		"{member} has failed again and again; its return is not reported until it has stayed for {hold}. Check its host, its network and its AdvertiseAddr",
 		"The member is flapping, and is hidden for some time (`FlapHold`).",
 		"Look at its host and its network.")
-	Found = event(warn, "found members",
+	Found = event(info, "found members",
 		"Found members through {addr}: {members}",
 		"This node had lost these members, or had not reached them since `Join`. They are one cluster again.",
-		"If they had been members before, look at the network between them and this node.")
+		"Nothing after a restart. Otherwise look at the network between them and this node.")
 	Merged = event(warn, "two clusters are one now",
 		"Two clusters are one now: this one, and the one of {members}. One was told to join the other",
 		"A member of one cluster has called `Join` with an address of the other.",
@@ -161,7 +166,7 @@ var (
 	SignerFailed = lasting(fault, "this node cannot sign",
 		"This node cannot sign its record, so it cannot refute accusations or announce changes: {err}. Check Identity.Key",
 		"`Identity.Key` has returned an error or a wrong signature. The node tries again each second.",
-		"Repair the signer.")
+		"Repair the signer.").raises(problem.Keys, recurring)
 	CertificateEnds = lasting(warn, "member certificate expires",
 		"The certificate of this node ends at {until}; after that, members that do not know this node refuse it. Get a new one and restart",
 		"`Identity.Certificate` expires within seven days.",
@@ -177,7 +182,7 @@ var (
 	NoAuthorities = lasting(warn, "certificates are not checked",
 		"This node has a certificate but no Authorities, so Require admits every node that has any key. Set Identity.Authorities",
 		"`Identity.Certificate` and `Require` are set, and `Authorities` is empty.",
-		"Give this node the authority's public key, as soon as all members have a certificate.")
+		"Give this node the authority's public key, as soon as all members have a certificate.").raises(problem.WeakProtection, 0)
 	Unencrypted = lasting(warn, "public address without encryption",
 		"Binding to public address without encryption!",
 		"Anybody who can reach the port can join.",
@@ -229,11 +234,11 @@ var (
 	UserDataFull = lasting(warn, "user data dropped",
 		"Dropping {size} bytes of user data, because {waiting} bytes wait for the Delegate already",
 		"`NotifyMsg` or `MergeRemoteState` is too slow, or blocks.",
-		"Let it return sooner.")
+		"Let it return sooner.").raises(problem.SlowProgram, recurring)
 	QueueFull = lasting(warn, "user messages dropped",
 		"handler queue full, dropping message ({type}) from={addr}",
 		"`NotifyMsg` is too slow.",
-		"Let it return sooner, or raise `HandoffQueueDepth`.")
+		"Let it return sooner, or raise `HandoffQueueDepth`.").raises(problem.SlowProgram, recurring)
 )
 
 // Joins, streams and packets.
@@ -281,7 +286,7 @@ var (
 	OldTransport = lasting(warn, "old transport is still open",
 		"Nodes without a certificate can still join, through the old transport",
 		"`Old` is set in the configuration of `tlstransport`.",
-		"Remove `Old` when no member sends with it any more.")
+		"Remove `Old` when no member sends with it any more.").raises(problem.WeakProtection, 0)
 	TooManyStreams = lasting(warn, "too many streams",
 		"Too many streams in progress from={addr} (limit {limit})",
 		"The TCP connection was closed at once.",
@@ -317,11 +322,11 @@ var (
 	AcceptFailed = lasting(fault, "streams cannot be accepted",
 		"failed to accept TCP connection: {err}",
 		"This node cannot accept TCP connections at the moment.",
-		"Look at the error, for example too many open files.")
+		"Look at the error, for example too many open files.").raises(problem.Socket, recurring)
 	ReceiveFailed = lasting(fault, "packets cannot be received",
 		"failed to read UDP packet: {err}",
 		"This node cannot read packets at the moment.",
-		"Look at the error.")
+		"Look at the error.").raises(problem.Socket, recurring)
 	ShutdownFailed = event(fault, "transport not shut down",
 		"Failed to shutdown transport: {err}",
 		"The program's `Transport` returned an error.",

@@ -130,7 +130,7 @@ func TestEveryLineIsWritten(t *testing.T) {
 // the same order.
 func variables(t *testing.T) (names []string) {
 	var decls []ast.Decl
-	for _, file := range []string{"lines.go", "own_address.go", "serf.go"} {
+	for _, file := range []string{"lines.go", "own_address.go", "problems.go", "serf.go"} {
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
 		if err != nil {
 			t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/problem"
 )
 
 // valueMax bounds a value of a line in bytes, because names and errors may come from the
@@ -42,12 +43,15 @@ type Logger struct {
 	ration ration
 
 	waiting atomic.Int32 // lines that the program's log has not taken yet
+
+	problems atomic.Pointer[problem.List]
 }
 
 // New returns a logger that writes to the first argument that is not nil, and to
 // standard error if all are.
 func New(structured *slog.Logger, lines *log.Logger, output io.Writer) *Logger {
 	l := &Logger{Layer: "memberlist", ration: newRation()}
+	l.BelongTo(new(problem.List))
 	switch {
 	case structured != nil:
 		l.slog = structured.Handler()
@@ -67,6 +71,9 @@ func New(structured *slog.Logger, lines *log.Logger, output io.Writer) *Logger {
 // nil stands for what is not known. A fmt.Stringer that is a slog.LogValuer too can have
 // another text in records than in lines.
 func (l *Logger) Write(line *Line, values ...any) {
+	if line.problem != nil {
+		l.Problems().Raise(line.Message, line.problem, line.text(line.attributes(values)), line.lasts)
+	}
 	if l.slog != nil && !l.slog.Enabled(context.Background(), line.Level) {
 		return
 	}
@@ -89,16 +96,21 @@ func (l *Logger) FlushSuppressed(final bool) {
 // Output, then write, then Write.
 const callers = 3
 
-// write writes a line or record that names the code which called Write.
-func (l *Logger) write(level slog.Level, line *Line, values []any) {
-	attrs := make([]slog.Attr, len(line.attrs))
-	for i, name := range line.attrs {
+func (l *Line) attributes(values []any) []slog.Attr {
+	attrs := make([]slog.Attr, len(l.attrs))
+	for i, name := range l.attrs {
 		var v any
 		if i < len(values) {
 			v = values[i]
 		}
 		attrs[i] = slog.Attr{Key: name, Value: printable(v)}
 	}
+	return attrs
+}
+
+// write writes a line or record that names the code which called Write.
+func (l *Logger) write(level slog.Level, line *Line, values []any) {
+	attrs := line.attributes(values)
 	if l.slog == nil {
 		text := prefix(level) + l.Layer + ": " + line.text(attrs)
 		if l.out.Flags()&(log.Lshortfile|log.Llongfile) != 0 {

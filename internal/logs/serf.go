@@ -1,5 +1,7 @@
 package logs
 
+import "github.com/swimguard/memberlist/internal/problem"
+
 // The lines of package serf.
 var (
 	SerfMember = event(info, "member event",
@@ -13,7 +15,7 @@ var (
 	SerfStalled = lasting(warn, "program takes no events",
 		"The program has taken no event for {duration}, and later ones wait. Check that it reads EventCh, and that its handlers return",
 		"The node goes on. If too many user events and queries pile up, it drops them.",
-		"Look at the program's goroutines.")
+		"Look at the program's goroutines.").raises(problem.SlowProgram, recurring)
 	SerfQueueDeep = lasting(warn, "serf queue is deep",
 		"{queue} queue depth: {count}. Gossip is behind; if that lasts, send fewer events and queries",
 		"At least `QueueDepthWarning` messages wait for gossip.",
@@ -51,7 +53,7 @@ var (
 	SerfSnapshotFailed = lasting(fault, "snapshot not written",
 		"Failed to write the snapshot {path}: {err}. Writing is tried again; until then a restart may not find the cluster",
 		"The node goes on, and writes the whole file as soon as it can.",
-		"Look at the error: free space on the disk, or correct the permissions.")
+		"Look at the error: free space on the disk, or correct the permissions.").raises(problem.Storage, recurring)
 	SerfSnapshotShared = lasting(warn, "snapshot has another writer",
 		"Another writer has changed the snapshot {path}. Each node needs a file of its own",
 		"This node has written the whole file again. After a restart it may read the members and clocks of the other node.",

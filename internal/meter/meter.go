@@ -117,6 +117,16 @@ func (m *Meter) ReportReason(metric *Metric, n int, why string) {
 	}
 }
 
+// ReportLabelled sets a gauge that has one label of its own.
+func (m *Meter) ReportLabelled(gauge *Metric, value float32, label string) {
+	if to := destination(); to != nil {
+		to.SetGaugeWithLabels(gauge.key, value, m.with(metrics.Label{Name: gauge.Labels, Value: label}))
+	}
+	if to := m.NodeSink(); to != nil {
+		to.SetGaugeWithLabels(gauge.key, value, []metrics.Label{{Name: gauge.Labels, Value: label}})
+	}
+}
+
 // ReportSealed counts messages for KeySealed.
 func (m *Meter) ReportSealed(id [4]byte, n int) {
 	if m.listening() {

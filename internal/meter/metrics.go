@@ -27,6 +27,10 @@ const (
 var All []*Metric
 
 var (
+	Problem = define(Gauge, "problem", "0 or 1",
+		"1 while the node has the problem with this code. A healthy node has none.", "code")
+	CertificateLeft = define(Gauge, "certificate.seconds_left", "s",
+		"Time until a certificate of this node expires: identity, tls or tls-authority.", "certificate")
 	HealthScore = define(Gauge, "health.score", "score",
 		"How unhealthy this node believes itself to be: 0 is healthy, AwarenessMaxMultiplier-1 (7) is worst. Reported only when it changes. Worth an alert when it stays above 0 for minutes.")
 	ProbeNode = define(Sample, "probeNode", "ms",

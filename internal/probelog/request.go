@@ -46,7 +46,13 @@ const (
 
 	// Settings asks for the settings that should be the same on all members, as lines of a name, a space and a value.
 	Settings
+
+	// NoStream asks for nothing. It says that its sender cannot open a stream to the member.
+	NoStream
 )
+
+// ViewHash names the line in the answer to Settings that has the hash of the member list.
+const ViewHash = "ViewHash"
 
 // ErrMalformed means that a request or an answer cannot be decoded.
 var ErrMalformed = errors.New("malformed probe log")
@@ -58,7 +64,7 @@ func (r Request) Encode() []byte {
 
 // DecodeRequest ignores bytes after the request, so that later versions can add some.
 func DecodeRequest(b []byte) (Request, error) {
-	if len(b) < requestLen || Kind(b[0]) < Tail || Kind(b[0]) > Settings {
+	if len(b) < requestLen || Kind(b[0]) < Tail || Kind(b[0]) > NoStream {
 		return Request{}, ErrMalformed
 	}
 	return Request{Kind(b[0]), binary.BigEndian.Uint64(b[1:]), duration(b[9:]), duration(b[13:])}, nil

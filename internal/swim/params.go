@@ -135,6 +135,7 @@ func (p *Params) PortOf(port uint16) uint16 {
 type Zoning struct {
 	Preferred int    // members of this node's zone, itself included, if it prefers them
 	Warning   string // why it does not, or how many members have no zone
+	Missing   bool   // this node has none
 }
 
 // Flags returns the flags that the settings ask for.

@@ -97,6 +97,8 @@ const (
 	TraceGossip
 	// A message was not used, for Reason.
 	TraceDropped
+	// Node says that it cannot open a stream to this node.
+	TraceNoStream
 )
 
 // Violation is an invariant of the core that does not hold.

@@ -55,6 +55,7 @@ type Outputs struct {
 	// the periodic work of the other parts.
 	Gossiping func(busy map[swim.Endpoint]bool)
 	Check     func()
+	Problems  func() // brings the log and the metrics up to date with the node's problems
 }
 
 // Driver owns the protocol of one node.

@@ -23,6 +23,8 @@ type Program interface {
 	Backlog(laneAcks []uint32) transmit.Backlog
 }
 
+const problemInterval = 5 * time.Second
+
 // Run runs a step whenever the protocol's next deadline has come. Once in each
 // CheckInterval it also reports metrics, and calls Outputs.Check. Create starts it as a loop. It ends with
 // Shutdown. timer takes the place of Go's timer, unless it is nil.
@@ -32,12 +34,17 @@ func (d *Driver) Run(p Program, timer wait.Timer) {
 		d.Wake()
 	}
 	defer d.Suspend()
-	reported := time.Now()
+	reported, examined := time.Now(), time.Now()
 	sel := selection{survey: d.survey}
 	busy := map[swim.Endpoint]bool{}
 	for d.wakeup.timer.Wait() {
 		queued := d.expire(p, &sel, busy)
-		if now := time.Now(); now.Sub(reported) >= d.settings.CheckInterval() {
+		now := time.Now()
+		if now.Sub(examined) >= problemInterval {
+			examined = now
+			d.out.Problems()
+		}
+		if now.Sub(reported) >= d.settings.CheckInterval() {
 			reported = now
 			d.report.Meter.Report(meter.QueueBroadcasts, queued)
 			d.out.Check()

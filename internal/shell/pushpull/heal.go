@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -194,6 +195,10 @@ func (e *Exchanger) notFound(d swim.Dial, at any, err error) {
 		e.report.Log.Write(logs.JoinFailed, at, err)
 	default:
 		e.NoteJoin([]error{&Failure{Address: d.To.Host, Unresolved: at == nil, Err: err}})
+		if e.report.HasJoined() && (at == nil || isDown(err)) { // seeds restart; Status tells if none is left
+			e.report.Log.Write(logs.JoinFailed, at, err)
+			return
+		}
 		text, advice := e.report.Explain(err)
 		if known, ok := backport.AsType[*reason.Error](err); ok { // of tlstransport or quictransport
 			advice = known.Reason.Advice()
@@ -205,6 +210,11 @@ func (e *Exchanger) notFound(d swim.Dial, at any, err error) {
 		}
 		e.report.Log.Write(logs.NotJoined, d.To.Host, text, advice, at)
 	}
+}
+
+// isDown reports whether the error comes from the network, and not from a node with other settings.
+func isDown(err error) bool {
+	return errors.As(err, new(net.Error)) && !errors.As(err, new(*reason.Error)) && !errors.Is(err, reason.ErrLabelMismatch)
 }
 
 // seedOutcome is what Join has found at the addresses of one argument.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/life"
 )
@@ -27,7 +28,9 @@ type Reporter struct {
 	settings Settings
 	life     *life.Life
 	created  time.Time
+	problems []problem.Sign // at the last call of Problems
 
+	joined    atomic.Bool
 	joinError atomic.Pointer[string] // see Status.JoinError
 	refused   atomic.Pointer[string] // the member whose identity was refused last
 
@@ -57,7 +60,13 @@ func (r *Reporter) RefusedIdentity() (name string, ok bool) {
 func (r *Reporter) JoinFailed(text string) { r.joinError.Store(&text) }
 
 // Joined forgets the text of JoinFailed.
-func (r *Reporter) Joined() { r.joinError.Store(nil) }
+func (r *Reporter) Joined() {
+	r.joinError.Store(nil)
+	r.joined.Store(true)
+}
+
+// HasJoined reports whether this node has ever had another member.
+func (r *Reporter) HasJoined() bool { return r.joined.Load() }
 
 // JoinError returns the text of JoinFailed, or "".
 func (r *Reporter) JoinError() string {

@@ -7,8 +7,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
 )
@@ -94,6 +96,8 @@ func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
 	case swim.TraceOtherNode:
 		r.Meter.ReportDropped(reason.OtherNode)
 		r.Log.Write(logs.OtherNode, e.Node, e.From)
+	case swim.TraceNoStream:
+		r.Log.Problems().Raise(InboundStreams, problem.TCPBlocked, human.Name(e.Node)+" cannot open a TCP connection to it, although UDP works", 0)
 	case swim.TraceHealth:
 		r.reportHealth(t)
 	case swim.TraceAlive:

@@ -13,6 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -110,6 +111,7 @@ func (s *Streams) serveRequest(conn net.Conn, answer PushPull) (notifyUser func(
 		}
 		return nil
 	}
+	s.report.Log.Problems().Clear(report.InboundStreams)
 	switch kind {
 	case wire.TypePing:
 		err = s.answerPing(c)

@@ -127,6 +127,7 @@ func (s *Streams) openStream(ctx context.Context, to swim.Endpoint, request wire
 	if r.conn == nil && r.err == nil {
 		r.err = errNoConnection
 	}
+	s.noteDial(to, request, r.err)
 	select {
 	case results <- r:
 	case <-ctx.Done():

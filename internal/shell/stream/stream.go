@@ -12,6 +12,7 @@ package stream
 import (
 	"context"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/shell/driver"
@@ -49,6 +50,8 @@ type Streams struct {
 	inbox     *inbox.Inbox
 	report    *report.Reporter
 	life      *life.Life
+
+	diagnosing atomic.Bool
 
 	limits streamLimits
 	wires  map[swim.DialID]context.CancelFunc // each makes an open wire say farewell; guarded by the driver's lock

@@ -95,6 +95,9 @@ func (c *Core) checkPause(now time.Time) {
 		return
 	}
 	c.trace(swim.TraceEvent{Kind: swim.TracePaused, D: late})
+	if c.self != nil {
+		c.note(now, c.self, swim.Evidence{Kind: swim.EvidencePaused, D: late})
+	}
 	c.adjustHealth(1)
 	c.health.Paused(late)
 	c.giveBack(now, late)

@@ -124,6 +124,11 @@ func (c *Core) Explain(now time.Time, name string) (swim.Explanation, bool) {
 		return swim.Explanation{}, false
 	}
 	why := c.explanation(now, m)
+	for _, e := range why.Evidence {
+		if m == c.self && !c.leaving && e.Kind == swim.EvidenceDeclared { // for the others it has been alive only since then
+			why.Since = e.At
+		}
+	}
 	why.HeldUntil, why.Penalty = c.damping.HeldUntil(name), c.damping.Penalty(now, name)
 	return why, true
 }

@@ -383,6 +383,7 @@ func (p *probe) countNack(now time.Time, from swim.Endpoint) bool {
 // probeAcked ends a probe whose target has answered, directly or through a helper.
 func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint, m *wire.Ack) {
 	c.health.Answered(now)
+	c.health.CountAck(m.Unknown)
 	sent := p.sent
 	if m.SeqNo == p.again {
 		sent = p.sentAgain
@@ -439,6 +440,7 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 		}
 		c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceStreamOK})
 		c.logProbe(now, p, probelog.Stream, 0)
+		c.health.CountStreamAck()
 		c.endAnswered(now, p)
 		return
 	}

@@ -83,6 +83,9 @@ func (c *Core) handleLogRequest(now time.Time, from *swim.Endpoint, ping *wire.P
 	fromItsHost := !from.Addr.IsValid() || from.Addr.Addr() == to.Addr.Addr()
 	if m != nil && !m.Gone() && c.heard(now, m) && fromItsHost && c.log.mayCollect(now, m) {
 		ack.Got = c.ReadLog(now, ping.Want, c.p.PacketRoom-ackOverhead)
+		if ack.Got != nil && probelog.Kind(ping.Want[0]) == probelog.NoStream {
+			c.trace(swim.TraceEvent{Kind: swim.TraceNoStream, Node: m.Name()})
+		}
 	}
 	if ack.Got == nil {
 		c.dropped(reason.LogRequest)
@@ -121,6 +124,7 @@ func (c *Core) ReadLog(now time.Time, want []byte, room int) []byte {
 	case r.Kind == probelog.Settings:
 		a.Data = fmt.Appendf(nil, "ProbeInterval %v\nProbeTimeout %v\nSuspicionMult %d\nPauseTolerance %v\nRestartTolerance %v\nGossipInterval %v\nRetransmitMult %d\nPushPullInterval %v\n",
 			p.ProbeInterval, p.ProbeTimeout, p.SuspicionMult, p.PauseTolerance, p.RestartTolerance, p.GossipInterval, p.RetransmitMult, p.PushPullInterval)
+		a.Data = fmt.Appendf(a.Data, "%s %016x\n", probelog.ViewHash, c.ViewHash())
 	}
 	if got := a.Encode(); len(got) <= room {
 		return got

@@ -400,6 +400,9 @@ func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort
 		}
 		return
 	}
+	if m == c.self {
+		c.noteOwnDeath(now, d.Incarnation, string(d.From))
+	}
 	if d.Incarnation < m.Incarnation() {
 		c.oldAccusation(now, m, d.From)
 		return

@@ -51,7 +51,7 @@ func (c *Core) Zoning() swim.Zoning {
 	near := c.table.Near()
 	switch own, without := c.table.Zones(); {
 	case !own:
-		return swim.Zoning{Warning: "Zone has no effect: it returns no zone for this node"}
+		return swim.Zoning{Warning: "Zone has no effect: it returns no zone for this node", Missing: true}
 	case near < smallestZone:
 		return swim.Zoning{Warning: fmt.Sprintf("its zone is too small to be preferred: it has %d of the %d members needed", near, smallestZone)}
 	case !c.prefersZone():

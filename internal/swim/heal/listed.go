@@ -73,3 +73,6 @@ func (h *Search) NoSeed() bool {
 	}
 	return true
 }
+
+// HasList reports whether this node follows a standing list of seeds.
+func (h *Search) HasList() bool { return len(h.listed) > 0 }

@@ -18,6 +18,8 @@ import (
 
 // Health is what one node knows about its own condition.
 type Health struct {
+	streaks streaks
+
 	p     *swim.Params
 	table *table.Summary
 	score int // 0 is healthy; below Params.AwarenessMax

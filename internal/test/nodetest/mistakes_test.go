@@ -25,10 +25,10 @@ func withIdentity(id *memberlist.Identity) func(*memberlist.Config) {
 	return func(c *memberlist.Config) { c.Identity = id }
 }
 
-// wantLines checks how often each text is in the log, without its DEBUG lines.
+// wantLines checks how often each text is in the log, without its DEBUG lines and the list of problems, which repeats others.
 func wantLines(t *testing.T, lines *LogLines, counts map[string]int) {
 	t.Helper()
-	log := regexp.MustCompile(`(?m)^\[DEBUG\].*\n`).ReplaceAllString(lines.Text(), "")
+	log := regexp.MustCompile(`(?m)^(\[DEBUG\]|\[WARN\] memberlist: Problem ).*\n`).ReplaceAllString(lines.Text(), "")
 	for text, want := range counts {
 		if got := strings.Count(log, text); got != want {
 			t.Errorf("%q is %d times in the log, want %d:\n%s", text, got, want, log)
@@ -129,7 +129,7 @@ func TestStatusNamesTroubleWithKeysAndIdentities(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		want := func(m *memberlist.Memberlist, text string) {
 			t.Helper()
-			if s := m.Status(); s.SecurityWarning != text || !strings.HasSuffix(s.String(), text) {
+			if s := m.Status(); s.SecurityWarning != text || !strings.Contains(s.ProblemLines, text) {
 				t.Errorf("%v; want %q", s, text)
 			}
 		}

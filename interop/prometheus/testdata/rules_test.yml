@@ -19,7 +19,14 @@ tests:
       - {series: 'memberlist_probes_total{job="prod", instance="b", result="none"}', values: 0+20x20}
       - {series: 'memberlist_health_score{job="prod", instance="a"}', values: 0x14 2 0x5}
       - {series: 'memberlist_health_score{job="prod", instance="c"}', values: 7x20}
+      - {series: 'memberlist_problem{job="prod", instance="a", code="no-seed"}', values: 0x18 1 1}
+      - {series: 'memberlist_problem{job="prod", instance="c", code="isolated"}', values: 1x20}
     alert_rule_test:
+      - alertname: MemberlistProblem
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: prod, instance: c, code: isolated, severity: warning}
+            exp_annotations: {summary: "c has the problem isolated. Its log has the remedy, or run there: memberlist info"}
       - alertname: MemberlistMembersFailed
         eval_time: 20m
         exp_alerts:

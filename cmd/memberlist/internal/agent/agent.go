@@ -43,6 +43,7 @@ import (
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfrpc"
 	"github.com/swimguard/memberlist/internal/backport"
+	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 )
@@ -158,6 +159,7 @@ func (a *Agent) start() error {
 	if err := a.createMember(in); err != nil {
 		return err
 	}
+	a.checkExposure()
 	a.server = status.New(a.list, status.Options{
 		Title: a.o.label, GroupBy: a.o.group, Serf: a.node, Map: status.MapMode(a.o.mapMode), MapRate: a.o.mapRate,
 		SlowLinks: true, Token: web.token, Hosts: a.o.httpHosts, Metrics: metrics,
@@ -228,8 +230,11 @@ func (a *Agent) run() error {
 		if r.waiting, r.err = a.reload(); r.err != nil {
 			a.log.Error("reloading has failed", "err", r.err)
 			a.reloads.failure.Store(backport.New(r.err.Error()))
+			problem.Of(a.list).Raise("reload", problem.Reload, "the last reload has failed: "+r.err.Error(), 0)
 		} else {
 			a.reloads.failure.Store(nil)
+			problem.Of(a.list).Clear("reload")
+			a.checkExposure()
 			a.server.Publish(status.Event{Event: "reloaded"})
 		}
 		return r

@@ -14,6 +14,7 @@ import (
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/keyfile"
 )
 
 // Setting is the value of a flag, without secrets, and where it came from.
@@ -258,6 +259,9 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 			l.o.warnf("%s: %s and %s are the same setting, and differ; %[2]s counts", path, keyOf[name], key)
 		default:
 			keyOf[name], valuesOf[name] = key, values
+		}
+		if holdsSecret(name, values) && keyfile.OpenToAll(path) {
+			l.o.warnf("%s has a secret (%s), and is open to all users; use chmod 600", path, key)
 		}
 		for i, value := range values {
 			values[i] = d.ownValue(typed, value)

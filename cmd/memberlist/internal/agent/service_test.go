@@ -89,7 +89,7 @@ func TestAgentsKeepJoiningTheirSeeds(t *testing.T) {
 		first.node.Shutdown()
 		time.Sleep(11 * time.Minute)
 		b.answers("GET /v1/info", 200, `"no_seed"`)
-		b.answers("GET /v1/info", 200, "2 members, healthy; no seed is a member")
+		b.answers("GET /v1/info", 200, "2 members; problem no-seed: no seed is a member")
 		b.answers("GET /readyz", 200, "ready")
 		open("d", "")
 		time.Sleep(30 * time.Second)

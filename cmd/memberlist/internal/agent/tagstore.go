@@ -12,6 +12,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/keyfile/safefile"
+	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/serf"
 )
@@ -171,9 +172,11 @@ func (s *tagStore) save(tags Tags) {
 	if err == nil && (damaged || !maps.Equal(s.saved.base, s.configured)) {
 		err = write(s.path+baseSuffix, &s.saved.base, s.configured)
 	}
-	if err == nil {
+	if problems := problem.Of(s.node.Memberlist()); err == nil {
 		s.saved.faults = nil
+		problems.Clear("tags")
 	} else {
+		problems.Raise("tags", problem.Storage, "the tags are not saved: "+err.Error(), 0)
 		warnOfUnsavedTags(s.log, err)
 	}
 }

@@ -1,0 +1,86 @@
+package hub
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/problem"
+)
+
+// ownChain is the certificate that this node has shown last, followed by its authorities.
+type ownChain struct {
+	mu       sync.Mutex
+	chain    []*x509.Certificate
+	problems *problem.List // nil before reportTo
+}
+
+// reportTo tells the node when its certificates expire. One that a callback supplies is known after the first handshake.
+func (t *Trust) reportTo(problems *problem.List) {
+	t.own.mu.Lock()
+	t.own.problems = problems
+	t.own.mu.Unlock()
+	if !t.renews() {
+		t.noteOwn(&t.conf.Certificates[0])
+	}
+}
+
+// noting wraps a callback that supplies this node's certificate.
+func noting[Request any](t *Trust, get func(Request) (*tls.Certificate, error)) func(Request) (*tls.Certificate, error) {
+	return func(r Request) (*tls.Certificate, error) {
+		cert, err := get(r)
+		t.noteOwn(cert)
+		return cert, err
+	}
+}
+
+func (t *Trust) noteOwn(cert *tls.Certificate) {
+	now, own := t.conf.Time(), &t.own
+	own.mu.Lock()
+	defer own.mu.Unlock()
+	if cert == nil || len(cert.Certificate) == 0 || own.problems == nil {
+		return
+	}
+	if len(own.chain) == 0 || !bytes.Equal(own.chain[0].Raw, cert.Certificate[0]) {
+		own.chain = t.chainOf(cert, now)
+	}
+	note := func(what string, c *x509.Certificate) {
+		e := problem.Expiry{What: what, Until: c.NotAfter, Notice: logs.CertificateWarning}
+		// Programs renew with a third or half of the lifetime left. Only the next handshake shows whether they have.
+		if t.renews() && c.NotAfter.Sub(now) > min(e.Notice, c.NotAfter.Sub(c.NotBefore)/6) {
+			e.Notice = 0
+		}
+		own.problems.SetExpiry(e)
+	}
+	if len(own.chain) > 0 {
+		note(problem.TLS, own.chain[0])
+	}
+	if len(own.chain) > 1 {
+		note(problem.TLSAuthority, firstToExpire(own.chain[1:]))
+	}
+}
+
+// chainOf returns the verified chain that lasts longest, or the certificates as they are shown.
+func (t *Trust) chainOf(cert *tls.Certificate, now time.Time) []*x509.Certificate {
+	shown, _ := x509.ParseCertificates(slices.Concat(cert.Certificate...))
+	roots := cmp.Or(t.conf.RootCAs, t.conf.ClientCAs)
+	if len(shown) == 0 || roots == nil {
+		return shown
+	}
+	chains, _ := verifyFromRoots(shown, x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+	if len(chains) == 0 {
+		return shown
+	}
+	return slices.MaxFunc(chains, func(a, b []*x509.Certificate) int { return byExpiry(firstToExpire(a), firstToExpire(b)) })
+}
+
+func firstToExpire(chain []*x509.Certificate) *x509.Certificate {
+	return slices.MinFunc(chain, byExpiry)
+}
+
+func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }

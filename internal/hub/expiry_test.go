@@ -1,0 +1,42 @@
+package hub_test
+
+import (
+	"crypto/tls"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/hub"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/test/hubtest"
+)
+
+func TestCertificatesThatExpireSoonAreAProblem(t *testing.T) {
+	authority := hubtest.NewAuthority() // lasts a day
+	withoutLeaf := authority.Issue("a", time.Hour)
+	withoutLeaf.Leaf = nil
+	for name, tt := range map[string]struct {
+		conf *tls.Config
+		want string
+	}{
+		"fixed":            {authority.With(withoutLeaf), "its TLS certificate expires at"},
+		"authority":        {authority.With(authority.Issue("a", 30*hubtest.Day)), "the certificate of its TLS authority expires at"},
+		"renewed in time":  {authority.Renewing("a", hubtest.Day/2), ""},
+		"renewal is stuck": {authority.Renewing("a", time.Hour), "its TLS certificate expires at"},
+	} {
+		trust, log := hubtest.Must(hub.NewTrust(tt.conf, nil)), logs.New(nil, nil, io.Discard)
+		hub.New(trust, nil).Attach("a", log, meter.New(nil))
+		if get := trust.Server().GetCertificate; get != nil {
+			hubtest.Must(get(nil))
+		}
+		got := ""
+		for _, p := range log.Problems().Update(nil) {
+			got += p.Text
+		}
+		if !strings.HasPrefix(got, tt.want) || tt.want == "" && got != "" || len(log.Problems().Expiries()) != 2 {
+			t.Errorf("%s: %q, %v", name, got, log.Problems().Expiries())
+		}
+	}
+}

@@ -1,0 +1,93 @@
+// Package problem has the list of a node's current problems. Status, the log, the metrics, the status page and
+// `memberlist info` all show that list.
+package problem
+
+import "slices"
+
+// Kind is one kind of problem. `make golden` writes a section of docs/troubleshooting.md for each.
+type Kind struct {
+	Code    string // programs and alerts match it, so it never changes
+	Meaning string // for the manual
+	Remedy  string
+}
+
+// All lists the kinds, the most serious first.
+var All []*Kind
+
+// The kinds.
+var (
+	NotMember = define("not-member",
+		"The node's own settings refuse it as a member.",
+		"Let CIDRsAllowed and the AliveDelegate permit this node.")
+	NameTaken = define("name-taken",
+		"The members know another running node under this name.",
+		"Give this node another name.")
+	JoinFailed = define("join-failed",
+		"The node is still alone after an attempt to [join](#a-node-cannot-join). It keeps trying.",
+		"Check that a seed runs, and fix the cause that the error names. A cluster of one needs no seed.")
+	Isolated = define("isolated",
+		"The node hears no member, or all others have failed.",
+		"Check the network and the keys of this node, and that the other members run.")
+	NotListed = define("not-listed",
+		"The members answer the node's pings, but refuse it as a member.",
+		"Read the log of another member. Check this node's certificate and clock, and the members' CIDRsAllowed and AliveDelegate.")
+	Unreachable = define("unreachable",
+		"The node reaches the members, but they do not reach it. So it joins and fails repeatedly.",
+		"Check the advertised address and port, and open the port for UDP and TCP. If the host's address has changed, restart the node.")
+	UDPBlocked = define("udp-blocked",
+		"The node stays a member through TCP pings, but misses gossip and user events.",
+		"Open the port for UDP, in both directions.")
+	TCPBlocked = define("tcp-blocked",
+		"Joins, member-list syncs and reliable messages fail. A node learns of a blocked inbound port from the next member that tries to connect, "+
+			"which takes one push/pull interval on average, and so does the end of the problem. That member must run this release or a later one.",
+		"Open the port for TCP, in both directions.")
+	Socket = define("socket-error",
+		"The node cannot accept connections or read packets.",
+		"Fix the cause that the error names, such as the limit on open files.")
+	NoSeed = define("no-seed",
+		"The cluster may have [split](#members-disagree-or-the-cluster-has-split). Addresses that were only given to `Join` count while a member is lost.",
+		"Check the addresses of the seeds, and that they run and are reachable.")
+	Degraded = define("degraded",
+		"The node's probes keep failing or are late, so it is slower to suspect others.",
+		"Check this host for CPU throttling, swapping and packet loss.")
+	SlowProgram = define("slow-program",
+		"A callback has blocked for 10 s, or the program takes events or messages too slowly.",
+		"Let callbacks return at once, and keep reading event channels.")
+	SlowDetection = define("slow-crash-detection",
+		"A crash of this node would be [detected slowly](#a-crash-is-detected-slowly), because of the network.",
+		"Let members open direct TCP connections to each other, without a proxy or a minimum MSS. Or accept this, and set Wires to -1.")
+	Certificate = define("certificate-expiry",
+		"An identity or TLS certificate of this node, or its TLS authority, expires within a week. One that the program renews by callback counts only in the last sixth of its lifetime.",
+		"Install a new certificate. If the date is unexpected, check this host's clock.")
+	Keys = define("key-error",
+		"The node cannot reload its encryption keys, or cannot sign with its identity key.",
+		"Repair the source of the key before a rotation or a restart.")
+	MemberRefused = define("member-refused",
+		"This node refuses another one because of its identity or its version of the encryption.",
+		"Read this node's log for the reason. Give that member a valid certificate, or use SealPreferred until all members have it.")
+	WeakProtection = define("weak-protection",
+		"A protection is configured but has no effect, as in the middle of [enabling encryption](encryption.md). Or an agent lets any host run its handlers.",
+		"Finish the setup: give all members a key, refuse plaintext, and set an authority where certificates are used.")
+	NoZone = define("no-zone",
+		"[Zones](scale.md) are configured, but this node has none.",
+		"Put the zone into this node's metadata or tags.")
+	Storage = define("storage-error",
+		"The snapshot or the agent's tags file cannot be written, so a restart would load older state.",
+		"Free disk space, or correct the path and its permissions.")
+	Reload = define("reload-failed",
+		"The agent keeps its previous settings, and a restart may fail.",
+		"Correct the settings, and reload again.")
+)
+
+func define(code, meaning, remedy string) *Kind {
+	All = append(All, &Kind{code, meaning, remedy})
+	return All[len(All)-1]
+}
+
+// Remedy returns the remedy for a code, or "".
+func Remedy(code string) string {
+	if i := slices.IndexFunc(All, func(k *Kind) bool { return k.Code == code }); i >= 0 {
+		return All[i].Remedy
+	}
+	return ""
+}

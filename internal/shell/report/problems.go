@@ -1,0 +1,35 @@
+package report
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/problem"
+)
+
+// Sources of problem.TCPBlocked. Package stream clears each when a stream in that direction works.
+const (
+	InboundStreams  = "inbound streams"
+	OutboundStreams = "outbound streams"
+)
+
+// Problems logs the problems that have begun or ended since the last call, and sets the gauges. Calls must not overlap.
+func (r *Reporter) Problems(current []problem.Sign) {
+	for _, p := range r.problems {
+		if !problem.Has(current, p.Kind) {
+			r.Log.Write(logs.ProblemEnded, p.Code)
+			r.Meter.ReportLabelled(meter.Problem, 0, p.Code)
+		}
+	}
+	for _, p := range current {
+		if !problem.Has(r.problems, p.Kind) {
+			r.Log.Write(logs.Problem, p.Code, p.Text, p.Remedy)
+		}
+		r.Meter.ReportLabelled(meter.Problem, 1, p.Code)
+	}
+	r.problems = current
+	for _, e := range r.Log.Problems().Expiries() {
+		r.Meter.ReportLabelled(meter.CertificateLeft, float32(time.Until(e.Until).Seconds()), e.What)
+	}
+}

@@ -1,0 +1,64 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// Condition is what the protocol contributes to the status of its node.
+type Condition struct {
+	Refused, Leaving bool
+	NameOwner        *swim.Node
+
+	Deaf, Doubtful bool
+	OnlyStreams    bool // several probes in a row were answered only over a stream
+	Unlisted       bool // several members in a row have answered that they do not know this node
+
+	NoSeed, FollowsSeeds bool
+	HasLost              bool // this node searches for a failed member; known only if it is alone or has NoSeed
+
+	Witnessing swim.Witnessing
+	Zoning     swim.Zoning
+}
+
+// Condition changes nothing.
+func (c *Core) Condition(now time.Time) Condition {
+	k := Condition{
+		Refused: c.self == nil, Leaving: c.leaving, NameOwner: c.NameOwner(),
+		Deaf: c.health.Deaf(), Doubtful: c.Doubtful(now), OnlyStreams: c.health.OnlyStreamsAnswer(), Unlisted: c.health.Unlisted(),
+		NoSeed: c.heal.NoSeed(), FollowsSeeds: c.heal.HasList(), Witnessing: c.Witnessing(now), Zoning: c.Zoning(),
+	}
+	k.HasLost = (k.NoSeed || c.Alone()) && len(c.LostNames()) > 0
+	return k
+}
+
+// noteOwnDeath keeps for Explain that a member has declared this node dead, once for each incarnation. This node may
+// have refuted already, if the suspicion waited in the same socket buffer.
+func (c *Core) noteOwnDeath(now time.Time, incarnation uint32, from string) {
+	known := func(e swim.Evidence) bool { return e.Kind == swim.EvidenceDeclared && uint32(e.N) == incarnation }
+	if !c.leaving && from != c.p.Name && len(from) <= swim.MaxNameLen && !slices.ContainsFunc(historyOf(c.self).evidence, known) {
+		c.note(now, c.self, swim.Evidence{Kind: swim.EvidenceDeclared, From: from, N: int(incarnation)})
+	}
+}
+
+// Reachable returns the member with that name if it should answer both packets and streams, or else nil.
+func (c *Core) Reachable(now time.Time, name string) *swim.Node {
+	if m := c.table.Named(name); m != nil && c.shouldAnswer(now, m) {
+		return &m.Record().Node
+	}
+	return nil
+}
+
+// ReachableBesides returns up to n other such members, at random.
+func (c *Core) ReachableBesides(now time.Time, name string, n int) (some []*swim.Node) {
+	for _, m := range c.choose(n, func(m *member) bool { return m.Name() != name && c.shouldAnswer(now, m) }) {
+		some = append(some, &m.Record().Node)
+	}
+	return some
+}
+
+func (c *Core) shouldAnswer(now time.Time, m *member) bool {
+	return !c.leaving && !c.health.Overloaded() && c.isPartner(now, m) && c.p.PingsOverStream(&m.Record().Node)
+}

@@ -1,0 +1,278 @@
+package clustertest
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/seeds"
+	"github.com/swimguard/memberlist/status"
+)
+
+// site is a cluster whose members keep their addresses, and follow all of them as seeds. The faults hit m0.
+type site struct {
+	*testing.T
+	network *memberlisttest.Network
+	lists   []*memberlist.Memberlist
+	logs    []*nodetest.LogLines
+	addrs   []string
+	keys    atomic.Pointer[[][]byte]
+
+	dropsInbound, dropsOutbound, refused, keysFail atomic.Bool
+}
+
+// firewall drops new TCP connections in one direction, and keeps the established ones.
+type firewall struct {
+	*memberlisttest.Transport
+	site  *site
+	index int
+}
+
+func (f firewall) DialAddressTimeout(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	if s := f.site; s.dropsInbound.Load() && to.Addr == s.addrs[0] || s.dropsOutbound.Load() && f.index == 0 {
+		time.Sleep(timeout)
+		return nil, os.ErrDeadlineExceeded
+	}
+	return f.Transport.DialAddressTimeout(to, timeout)
+}
+
+func (f firewall) NotifyAlive(n *memberlist.Node) error {
+	if f.site.refused.Load() && f.index > 0 && n.Name == "m0" {
+		return os.ErrPermission
+	}
+	return nil
+}
+
+func inSite(t *testing.T, n int, f func(*site)) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{T: t, lists: make([]*memberlist.Memberlist, n)}
+		s.network = memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: time.Millisecond}})
+		t.Cleanup(func() { s.network.Close(); time.Sleep(time.Minute) })
+		s.keys.Store(&[][]byte{[]byte("0123456789abcdef")})
+		for i := range n {
+			s.addrs, s.logs = append(s.addrs, fmt.Sprintf("10.1.0.%d:7946", i+1)), append(s.logs, new(nodetest.LogLines))
+		}
+		for i := range n {
+			s.create(i, nil)
+		}
+		for i := range n {
+			s.follow(i)
+		}
+		s.staysHealthy(time.Minute, s.lists...)
+		f(s)
+	})
+}
+
+func (s *site) must(err error) {
+	if s.Helper(); err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *site) create(i int, change func(*memberlist.Config)) {
+	c := memberlist.DefaultLANConfig()
+	c.Name, c.LogOutput, c.Wires = fmt.Sprint("m", i), s.logs[i], 2
+	transport, err := s.network.TransportAt(c.Name, netip.MustParseAddrPort(s.addrs[i]))
+	s.must(err)
+	c.Transport, c.Alive = firewall{transport, s, i}, firewall{transport, s, i}
+	c.KeySource = func(context.Context) ([][]byte, error) {
+		if i == 0 && s.keysFail.Load() {
+			return nil, os.ErrNotExist
+		}
+		return *s.keys.Load(), nil
+	}
+	if change != nil {
+		change(c)
+	}
+	m, err := memberlist.Create(c)
+	s.must(err)
+	s.lists[i] = m
+	s.Cleanup(func() { m.Shutdown() })
+}
+
+func (s *site) follow(i int) {
+	go seeds.Follow(s.Context(), s.lists[i], func(context.Context) ([]string, error) { return s.addrs, nil })
+	time.Sleep(time.Second)
+}
+
+func (s *site) restart(i int, down time.Duration, change func(*memberlist.Config)) {
+	s.must(s.lists[i].Leave(time.Minute))
+	s.must(s.lists[i].Shutdown())
+	s.staysHealthy(down, s.lists...)
+	s.create(i, change)
+	s.follow(i)
+}
+
+func codes(m *memberlist.Memberlist) string {
+	var all []string
+	for _, p := range m.Status().Problems() {
+		all = append(all, p.Code)
+	}
+	return strings.Join(all, " ")
+}
+
+func (s *site) staysHealthy(d time.Duration, lists ...*memberlist.Memberlist) {
+	s.Helper()
+	for range d / time.Second {
+		time.Sleep(time.Second)
+		for _, m := range lists {
+			if codes(m) != "" {
+				s.Fatal(m.Status())
+			}
+		}
+	}
+}
+
+// await waits until m0 has exactly these problems. The others must stay healthy.
+func (s *site) await(want string, within time.Duration) {
+	s.Helper()
+	began := time.Now()
+	for ; codes(s.lists[0]) != want; s.staysHealthy(time.Second, s.lists[1:]...) {
+		if time.Since(began) > within {
+			s.Fatalf("want %q: %v", want, s.lists[0].Status())
+		}
+	}
+	s.Logf("%q after %v", want, time.Since(began))
+}
+
+func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
+	const anyone = memberlisttest.Any
+	link := func(from, to string, f memberlisttest.Faults) func(*site, bool) {
+		return func(s *site, on bool) {
+			if s.network.ResetLink(from, to); on {
+				s.network.SetLink(from, to, f)
+			}
+		}
+	}
+	setting := func(change func(*memberlist.Config)) func(*site, bool) {
+		return func(s *site, on bool) {
+			s.restart(0, time.Second, func(c *memberlist.Config) {
+				if on {
+					change(c)
+				}
+			})
+		}
+	}
+	// Members choose the partner of a push/pull at random. None chooses m0 in this time in one run of 10⁹.
+	const nextInbound = 10 * time.Minute
+	for _, tt := range []struct {
+		name, code string
+		within     time.Duration
+		set        func(s *site, on bool)
+	}{
+		{"inbound UDP", "udp-blocked", time.Minute, link(anyone, "m0", memberlisttest.Faults{Loss: 1})},
+		{"outbound UDP", "udp-blocked", time.Minute, link("m0", anyone, memberlisttest.Faults{Loss: 1})},
+		{"outbound TCP", "tcp-blocked", time.Minute, func(s *site, on bool) { s.dropsOutbound.Store(on) }},
+		{"inbound TCP", "tcp-blocked", nextInbound, func(s *site, on bool) { s.dropsInbound.Store(on) }},
+		{"key source", "key-error", time.Minute, func(s *site, on bool) { s.keysFail.Store(on) }},
+		{"partition", "isolated", time.Minute, func(s *site, on bool) {
+			if s.network.Heal(); on {
+				s.network.Partition([]string{"m0"})
+			}
+		}},
+		{"refused by the others", "not-listed", time.Minute, func(s *site, on bool) {
+			if s.refused.Store(on); on {
+				s.restart(0, 2*time.Minute, nil)
+			}
+		}},
+		{"label", "join-failed", time.Minute, setting(func(c *memberlist.Config) { c.Label = "green" })},
+		{"plaintext", "weak-protection", 0, setting(func(c *memberlist.Config) { c.GossipVerifyIncoming = false })},
+		{"zone", "no-zone", time.Minute, setting(func(c *memberlist.Config) { c.Zone = func(*memberlist.Node) string { return "" } })},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			inSite(t, 5, func(s *site) {
+				tt.set(s, true)
+				m := s.lists[0]
+				sink, page := status.NodeMetrics(m), status.New(m, status.Options{})
+				defer page.Close()
+				s.await(tt.code, tt.within)
+				s.staysHealthy(3*time.Minute, s.lists[1:]...)
+				s.await(tt.code, 0)
+				var scrape strings.Builder
+				s.must(page.WriteMetrics(&scrape))
+				if own := m.Status(); strings.Contains(own.String(), "healthy") || own.Problems()[0].Remedy == "" || sink.Value("memberlist.problem") != 1 ||
+					!strings.Contains(scrape.String(), `memberlist_problem{code="`+tt.code+`"} 1`) || strings.Count(s.logs[0].Text(), "Problem "+tt.code+":") != 1 {
+					s.Errorf("%v\n%s\n%s", own, &scrape, s.logs[0].Text())
+				}
+				tt.set(s, false)
+				s.await("", tt.within)
+				if s.staysHealthy(2*time.Minute, s.lists...); m == s.lists[0] && sink.Value("memberlist.problem") != 0 {
+					s.Error("the gauge stays")
+				}
+			})
+		})
+	}
+}
+
+func TestRoutineOperationsRaiseNoProblemAndNoWarning(t *testing.T) {
+	for _, n := range []int{2, 3, 6} {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			inSite(t, n, func(s *site) {
+				for _, down := range []time.Duration{0, 3 * time.Second, 30 * time.Second} {
+					for i := range n {
+						s.restart(i, down, nil)
+						s.staysHealthy(5*time.Second, s.lists...)
+					}
+				}
+				old, next := (*s.keys.Load())[0], []byte("the following 16")
+				for _, keys := range [][][]byte{{old, next}, {next, old}, {next}} {
+					s.keys.Store(&keys)
+					s.staysHealthy(70*time.Second, s.lists...)
+				}
+				for _, log := range s.logs {
+					for line := range strings.Lines(log.Text()) {
+						if strings.Contains(line, "[WARN]") || strings.Contains(line, "[ERR]") {
+							s.Error(line)
+						}
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestPacketLossAndACrashElsewhereAreNoProblem(t *testing.T) {
+	inSite(t, 6, func(s *site) {
+		s.network.SetFaults(memberlisttest.Faults{Latency: time.Millisecond, Loss: 0.1})
+		s.network.Partition([]string{"m0"})
+		s.staysHealthy(10*time.Minute, s.lists[1:]...)
+	})
+}
+
+func TestIdentityCertificateWarnsInItsLastWeek(t *testing.T) {
+	inSite(t, 2, func(s *site) {
+		const week = 7 * 24 * time.Hour
+		id := &memberlist.Identity{Key: nodetest.OwnKey(1)}
+		id.Certificate, _ = memberlist.SignMember(nodetest.OwnKey(0), "", "m0", nodetest.PublicKeyOf(id.Key), time.Now().Add(week+2*time.Minute))
+		s.restart(0, 0, func(c *memberlist.Config) { c.Identity = id })
+		sink := status.NodeMetrics(s.lists[0])
+		s.staysHealthy(time.Minute, s.lists...)
+		s.await("certificate-expiry", time.Minute)
+		if left := time.Duration(sink.Value("memberlist.certificate.seconds_left")) * time.Second; (left - week).Abs() > 10*time.Second {
+			s.Errorf("the gauge has %v", left)
+		}
+	})
+}
+
+func TestStartNamesTheProtection(t *testing.T) {
+	inSite(t, 2, func(s *site) {
+		s.restart(0, 0, func(c *memberlist.Config) {
+			c.KeySource, c.Identity = nil, &memberlist.Identity{Key: nodetest.OwnKey(1), Require: true}
+		})
+		for _, want := range []string{"Encryption: on, without replay protection; identities: off", "Encryption: off; identities: required", "Problem weak-protection: it requires identities"} {
+			if !strings.Contains(s.logs[0].Text(), want) {
+				s.Errorf("no %q in\n%s", want, s.logs[0].Text())
+			}
+		}
+	})
+}

@@ -1,0 +1,179 @@
+package memberlist
+
+import (
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/problem"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/identity"
+	"github.com/swimguard/memberlist/internal/shell/inbox"
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/shell/pushpull"
+	"github.com/swimguard/memberlist/internal/shell/report"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+)
+
+// Problem is something that an operator should repair. docs/troubleshooting.md has a heading for each code.
+type Problem struct {
+	Code   string `json:"code"`   // such as "udp-blocked"; it never changes, and later releases may add codes
+	Text   string `json:"text"`   // what this node has observed
+	Remedy string `json:"remedy"` // what to do
+}
+
+// Problems returns what is wrong with the node, the most serious first, and each code once. A node is healthy if
+// the list is empty. The log, the status page and the metric memberlist.problem show the same list.
+//
+// What restarts and rollouts cause too is listed only when it has lasted for 40 s, whereas the other fields of Status
+// show it at once. A node that has left or was shut down has no problems.
+func (s Status) Problems() (all []Problem) {
+	for line := range strings.Lines(s.ProblemLines) {
+		code, text, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ": ")
+		all = append(all, Problem{code, text, problem.Remedy(code)})
+	}
+	return all
+}
+
+func init() {
+	problem.Of = func(m any) *problem.List { return m.(*Memberlist).report.Log.Problems() }
+}
+
+// examination reads the parts of a node once, for the fields of its Status and the signs of problems.
+type examination struct {
+	life     *life.Life
+	report   *report.Reporter
+	driver   *driver.Driver
+	inbox    *inbox.Inbox
+	keys     *seal.Source       // may be nil
+	identity *identity.Identity // may be nil
+
+	status Status
+	signs  []problem.Sign
+}
+
+func (m *Memberlist) examination() examination {
+	return examination{life: m.life, report: m.report, driver: m.driver, inbox: m.inbox, keys: m.keySource, identity: m.identity}
+}
+
+// run returns the problems, and the fields of Status that tell of them. It changes only its copy of e.
+func (e examination) run() (Status, []problem.Sign) {
+	var c core.Condition
+	e.driver.Read(func(s *core.Core) { c = s.Condition(time.Now()) })
+	refused := e.driver.CutOffBySealing()
+	e.status.Alone, e.status.Health = e.inbox.Alone(), e.driver.Health()
+	e.membership(&c)
+	e.network(&c, len(refused) > 0)
+	e.security(refused)
+	if call, began, ok := e.life.Longest(); ok && time.Since(began) >= life.BlockedAfter {
+		e.status.Blocked, e.status.BlockedFor = call, time.Since(began)
+		e.add(problem.SlowProgram, blockedText(call, e.status.BlockedFor))
+	}
+	if c.Leaving || e.life.Closing() {
+		return e.status, nil
+	}
+	problems := e.report.Log.Problems().Update(e.signs)
+	for _, p := range problems {
+		e.status.ProblemLines += p.Code + ": " + logs.Escape(p.Text) + "\n"
+	}
+	return e.status, problems
+}
+
+// publish brings the log and the metrics up to date.
+func (e examination) publish() {
+	_, problems := e.run()
+	e.report.Problems(problems)
+}
+
+func (e *examination) add(k *problem.Kind, text string) { e.addAfter(0, k, text) }
+
+func (e *examination) addAfter(patience time.Duration, k *problem.Kind, text string) {
+	e.signs = append(e.signs, problem.Sign{Kind: k, Text: text, Patience: patience})
+}
+
+func (e *examination) membership(c *core.Condition) {
+	s := &e.status
+	switch {
+	case c.Refused:
+		e.add(problem.NotMember, strings.TrimPrefix(ErrNotMember.Error(), "memberlist: "))
+	case c.NameOwner != nil:
+		s.NameTakenBy = c.NameOwner.Address()
+		e.add(problem.NameTaken, nameTakenText+s.NameTakenBy)
+	case c.Unlisted && !s.Alone:
+		e.addAfter(problem.Restart, problem.NotListed, "the members answer its pings, but do not list it")
+	}
+	if s.NoSeed = c.NoSeed; s.Alone {
+		s.JoinError = e.report.JoinError()
+	}
+	switch {
+	case s.Alone && c.HasLost: // see network
+	case s.JoinError == pushpull.ErrNobodyElse.Error(), s.JoinError != "" && e.report.HasJoined(): // as while a seed restarts
+		e.addAfter(problem.Restart, problem.JoinFailed, s.JoinError)
+	case s.JoinError != "":
+		e.add(problem.JoinFailed, s.JoinError)
+	case c.NoSeed && (c.FollowsSeeds || c.HasLost): // the addresses of a single Join leave in the next rollout
+		e.addAfter(problem.Restart, problem.NoSeed, noSeedText)
+	}
+	if s.ZoneMembers, s.ZoneWarning = c.Zoning.Preferred, c.Zoning.Warning; c.Zoning.Missing {
+		e.addAfter(problem.Restart, problem.NoZone, s.ZoneWarning)
+	}
+}
+
+// network names one cause, because each of them has the signs of those below it.
+func (e *examination) network(c *core.Condition, refusesPackets bool) {
+	s := &e.status
+	s.Doubtful, s.NoQuickDetection = c.Doubtful, noQuickDetection(c.Witnessing, runtime.GOOS)
+	s.Unreachable = !s.Alone && c.OnlyStreams && e.report.Unreachable()
+	switch {
+	case s.Alone && c.HasLost:
+		e.addAfter(problem.Restart, problem.Isolated, "all other members have failed, or are out of reach")
+	case s.Alone, refusesPackets, c.NameOwner != nil:
+	case c.Deaf:
+		e.addAfter(problem.Glitch, problem.Isolated, "it receives nothing from any member")
+	case s.Unreachable:
+		e.add(problem.Unreachable, unreachableText)
+	case c.OnlyStreams:
+		e.addAfter(problem.Glitch, problem.UDPBlocked, "the members answer its pings over TCP, but not over UDP")
+	case c.Doubtful:
+		e.add(problem.Degraded, doubtfulText)
+	case s.Health > 0:
+		e.addAfter(problem.Restart, problem.Degraded, "its health score stays above 0")
+	case c.Unlisted:
+	case c.Witnessing == swim.WiresNotOpen:
+		e.addAfter(problem.Restart, problem.SlowDetection, slowDetectionText+"the TCP connections for that cannot be opened")
+	case c.Witnessing == swim.WiresProxied, c.Witnessing == swim.WiresFromElsewhere:
+		e.addAfter(problem.Restart, problem.SlowDetection, slowDetectionText+s.NoQuickDetection)
+	}
+}
+
+// security takes the members whose version of the encryption this node refuses.
+func (e *examination) security(refused []string) {
+	var warnings []string
+	warn := func(k *problem.Kind, text string) {
+		warnings = append(warnings, text)
+		e.add(k, text)
+	}
+	if e.keys != nil {
+		if text := e.keys.Failure(); text != "" {
+			warn(problem.Keys, "its keys were not reloaded: "+text)
+		}
+	}
+	if len(refused) > 0 {
+		warn(problem.MemberRefused, "it has SealRequired, and refuses what "+human.Name(slices.Min(refused))+" sends")
+	}
+	if e.identity != nil {
+		if e.identity.Expired() {
+			warnings = append(warnings, "its certificate has expired") // problem.List has the date
+		}
+		name, ok := e.report.RefusedIdentity()
+		if ok && !slices.ContainsFunc(e.inbox.Members(), func(n *swim.Node) bool { return n.Name == name }) {
+			warn(problem.MemberRefused, "it refuses the identity of "+human.Name(name))
+		}
+	}
+	e.status.SecurityWarning = strings.Join(warnings, "; ")
+}
