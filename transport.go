@@ -193,10 +193,10 @@ func packetTransport(t Transport) packet.Transport {
 func streamTransport(t Transport) stream.Transport {
 	own, _ := t.(*NetTransport)
 	aware, _ := t.(NodeAwareTransport)
-	return stream.Transport{Sockets: own != nil, Dial: func(to swim.Endpoint, forWire bool, timeout time.Duration) (net.Conn, error) {
+	return stream.Transport{Sockets: own != nil, Dial: func(to swim.Endpoint, mark int, timeout time.Duration) (net.Conn, error) {
 		switch {
-		case forWire && own != nil:
-			return own.dialWith(sockets.DialMarked, to.String(), timeout)
+		case mark != 0 && own != nil:
+			return own.dialWith(sockets.DialMarked(mark), to.String(), timeout)
 		case aware != nil:
 			return aware.DialAddressTimeout(Address{Addr: to.String(), Name: to.Name}, timeout)
 		}

@@ -21,9 +21,11 @@ func Dial(ctx context.Context, bound netip.Addr, addr string) (net.Conn, error) 
 	return dial(ctx, bound, addr, func(syscall.RawConn) error { return nil })
 }
 
-// DialMarked is Dial for a connection that carries few bytes, and whose other end wants to know whether it has passed a proxy: see Marked.
-func DialMarked(ctx context.Context, bound netip.Addr, addr string) (net.Conn, error) {
-	return dial(ctx, bound, addr, mark)
+// DialMarked returns a Dial for a connection that carries few bytes, and whose other end wants to know whether it has passed a proxy: see Marked.
+func DialMarked(size int) func(context.Context, netip.Addr, string) (net.Conn, error) {
+	return func(ctx context.Context, bound netip.Addr, addr string) (net.Conn, error) {
+		return dial(ctx, bound, addr, func(c syscall.RawConn) error { return mark(c, size) })
+	}
 }
 
 func dial(ctx context.Context, bound netip.Addr, addr string, prepare func(syscall.RawConn) error) (net.Conn, error) {

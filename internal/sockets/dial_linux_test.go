@@ -34,7 +34,7 @@ func TestBothEndsSeeTheMark(t *testing.T) {
 	}
 	defer l.Close()
 	for _, bound := range []netip.Addr{{}, netip.MustParseAddr("127.0.0.2")} {
-		for want, dial := range map[bool]func(context.Context, netip.Addr, string) (net.Conn, error){false: Dial, true: DialMarked} {
+		for want, dial := range map[bool]func(context.Context, netip.Addr, string) (net.Conn, error){false: Dial, true: DialMarked(Mark)} {
 			near, err := dial(t.Context(), bound, l.Addr().String())
 			if err != nil {
 				t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-func mark(syscall.RawConn) error { return nil }
+func mark(syscall.RawConn, int) error { return nil }
 
 // Marked knows nothing, because only Linux is known to announce the segment size that a program sets.
 func Marked(*net.TCPConn) (marked, known bool) { return false, false }

@@ -57,8 +57,11 @@ const (
 	PathProxied
 )
 
-// Answer returns Ack.Got for the ack of a wire.
-func (p WirePath) Answer() []byte { return []byte{byte(p)} }
+// Answer returns Ack.Got for the ack of a wire: the path, and a byte that members of b868bd8 neither send nor read.
+func (p WirePath) Answer() []byte { return []byte{byte(p), 1} }
+
+// MayHaveMissedMark reports whether a member of b868bd8, which sees only smaller marks, has answered PathProxied.
+func MayHaveMissedMark(got []byte) bool { return len(got) == 1 && WirePath(got[0]) == PathProxied }
 
 // PathOfAnswer reads what Answer has returned.
 func PathOfAnswer(got []byte) WirePath {

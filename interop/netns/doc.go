@@ -9,9 +9,9 @@
 //	go test -v . -netns=quick -run KillTimes -kills 5    a measurement, for a quiet machine
 //	go test -v . -netns=quick -run ViewHistory -timeout 0 -view.seed 2 -view.for 5m
 //
-// TestOutages, TestProxyReload and TestKillTimes compare libraries. In place of the agent they run
+// TestOutages, TestProxyReload, TestMarks and TestKillTimes compare libraries. In place of the agent they run
 // ../member, built on this library, on hashicorp/memberlist v0.7.0 and, in the full form, on the
-// release 7efac4d, which they take from the history of the repository. Their deployments are in
+// releases 7efac4d and b868bd8, which they take from the history of the repository. Their deployments are in
 // sites_linux_test.go, and their faults in faults_linux_test.go.
 //
 // TestViewHistory runs five processes of the module view, which write to a store with fencing tokens

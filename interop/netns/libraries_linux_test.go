@@ -15,12 +15,13 @@ import (
 type library string
 
 const (
-	ours     library = "ours"
-	original library = "v0.7.0"
-	release  library = "7efac4d" // a released commit, which takes the end of any wire for evidence
+	ours      library = "ours"
+	original  library = "v0.7.0"
+	release   library = "7efac4d" // a released commit, which takes the end of any wire for evidence
+	smallMark library = "b868bd8" // a released commit, which marks its wires with a segment size of 500
 )
 
-// buildMembers builds ../member into dir. Only the full form builds the release.
+// buildMembers builds ../member into dir. Only the full form builds the releases.
 func buildMembers(dir string) error {
 	source, err := os.ReadFile("../member/main.go")
 	if err != nil {
@@ -36,11 +37,13 @@ func buildMembers(dir string) error {
 	}
 	steps := []*exec.Cmd{build(ours, "../..", moved), build(original, "..", "./member")}
 	if *mode == modeFull {
-		archive := filepath.Join(dir, "release.tar")
-		steps = append(steps,
-			exec.Command("git", "-C", "../..", "archive", "--prefix=release/", "-o", archive, string(release)),
-			exec.Command("tar", "-C", dir, "-xf", archive),
-			build(release, filepath.Join(dir, "release"), moved))
+		for _, l := range []library{release, smallMark} {
+			archive, tree := filepath.Join(dir, "release.tar"), "source-"+string(l)
+			steps = append(steps,
+				exec.Command("git", "-C", "../..", "archive", "--prefix="+tree+"/", "-o", archive, string(l)),
+				exec.Command("tar", "-C", dir, "-xf", archive),
+				build(l, filepath.Join(dir, tree), moved))
+		}
 	}
 	for _, step := range steps {
 		if _, err := output(step); err != nil {

@@ -18,7 +18,12 @@ import (
 
 // Connect opens a stream for a request of that type. The caller must release the Conn and close its stream.
 func (s *Streams) Connect(ctx context.Context, to swim.Endpoint, sealing swim.Sealing, request wire.Type, timeout time.Duration) (*Conn, error) {
-	conn, err := s.dial(ctx, to, request, timeout)
+	return s.connect(ctx, to, sealing, request, 0, timeout)
+}
+
+// connect is Connect with the mark of Transport.Dial.
+func (s *Streams) connect(ctx context.Context, to swim.Endpoint, sealing swim.Sealing, request wire.Type, mark int, timeout time.Duration) (*Conn, error) {
+	conn, err := s.dial(ctx, to, request, mark, timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +45,7 @@ func (s *Streams) Connect(ctx context.Context, to swim.Endpoint, sealing swim.Se
 	c.Release()
 	conn.Close()
 	if errors.Is(err, reason.ErrSealPolicy) && s.driver.Policy() != seal.Required {
-		return s.Connect(ctx, to, swim.SealOld, request, timeout) // v0.7.0 has taken the member's place
+		return s.connect(ctx, to, swim.SealOld, request, mark, timeout) // v0.7.0 has taken the member's place
 	}
 	return nil, err
 }
@@ -82,7 +87,7 @@ func (s *Streams) sendPayload(ctx context.Context, to swim.Endpoint, sealing swi
 
 // dial opens a stream and sends the label header. It gives up after timeout, or when ctx
 // ends. The caller must close the stream.
-func (s *Streams) dial(ctx context.Context, to swim.Endpoint, request wire.Type, timeout time.Duration) (net.Conn, error) {
+func (s *Streams) dial(ctx context.Context, to swim.Endpoint, request wire.Type, mark int, timeout time.Duration) (net.Conn, error) {
 	if err := s.settings.CheckName(to.Name); err != nil {
 		return nil, err
 	}
@@ -90,7 +95,7 @@ func (s *Streams) dial(ctx context.Context, to swim.Endpoint, request wire.Type,
 		return nil, context.Cause(ctx)
 	}
 	results := make(chan dialResult)
-	if !s.life.Work(func() { s.openStream(ctx, to, request, timeout, results) }) {
+	if !s.life.Work(func() { s.openStream(ctx, to, request, mark, timeout, results) }) {
 		return nil, reason.ErrShutdown
 	}
 	var r dialResult
@@ -120,10 +125,10 @@ type dialResult struct {
 // openStream lets the transport open a stream, which cannot be cancelled. dial starts it,
 // and waits for the result until ctx ends. openStream ends when the transport returns.
 // Shutdown waits for it, but only life.Grace.
-func (s *Streams) openStream(ctx context.Context, to swim.Endpoint, request wire.Type, timeout time.Duration, results chan<- dialResult) {
+func (s *Streams) openStream(ctx context.Context, to swim.Endpoint, request wire.Type, mark int, timeout time.Duration, results chan<- dialResult) {
 	life.GrowStack()
 	var r dialResult
-	r.conn, r.err = s.transport.Dial(to, request == wire.TypeWire, timeout)
+	r.conn, r.err = s.transport.Dial(to, mark, timeout)
 	if r.conn == nil && r.err == nil {
 		r.err = errNoConnection
 	}

@@ -31,7 +31,7 @@ func (s *Streams) TakeUserMessage(c *Conn) (func(), error) {
 	return s.takeUserMessage(c, wire.TypeUser)
 }
 func (s *Streams) DialPing(d swim.Dial) error                       { return s.dialPing(d) }
-func (s *Streams) DialForAck(d swim.Dial) (net.Conn, []byte, error) { return s.dialForAck(d) }
+func (s *Streams) DialForAck(d swim.Dial) (net.Conn, []byte, error) { return s.dialWire(d) }
 
 // Inbound, PushPulls and LargeFrames count what is in progress on the streams that others opened.
 func (s *Streams) Inbound() int     { return int(s.limits.inbound.Load()) }

@@ -36,7 +36,7 @@ func (s *Streams) Ping(d swim.Dial) {
 }
 
 func (s *Streams) dialPing(d swim.Dial) error {
-	conn, _, err := s.dialForAck(d)
+	conn, _, err := s.dialForAck(d, 0)
 	if err == nil {
 		conn.Close()
 	}
@@ -44,7 +44,7 @@ func (s *Streams) dialPing(d swim.Dial) error {
 }
 
 // dialForAck opens a stream for a ping or a wire, and returns it when the ack has arrived, with Ack.Got.
-func (s *Streams) dialForAck(d swim.Dial) (_ net.Conn, got []byte, err error) {
+func (s *Streams) dialForAck(d swim.Dial, mark int) (_ net.Conn, got []byte, err error) {
 	if s.settings.NoPings(d.To.Name) {
 		return nil, nil, errNoStreamPing
 	}
@@ -56,7 +56,7 @@ func (s *Streams) dialForAck(d swim.Dial) (_ net.Conn, got []byte, err error) {
 	if d.Kind == swim.DialWire {
 		request = wire.TypeWire
 	}
-	c, err := s.Connect(s.life.Context(), d.To, s.driver.SealingFor(d.To), request, timeout)
+	c, err := s.connect(s.life.Context(), d.To, s.driver.SealingFor(d.To), request, mark, timeout)
 	if err != nil {
 		return nil, nil, err // not logged, because probes report a member that does not answer
 	}

@@ -34,8 +34,8 @@ type Settings struct {
 
 // Transport opens streams.
 type Transport struct {
-	// Dial opens a stream, and gives up after timeout. forWire says that it is to be a wire.
-	Dial func(to swim.Endpoint, forWire bool, timeout time.Duration) (net.Conn, error)
+	// Dial opens a stream, and gives up after timeout. mark is for sockets.DialMarked, and 0 unless the stream is to be a wire.
+	Dial func(to swim.Endpoint, mark int, timeout time.Duration) (net.Conn, error)
 
 	// Sockets says that it is a NetTransport.
 	Sockets bool

@@ -40,7 +40,7 @@ var errWireRefused = errors.New("the wire is not from a member, or this node tak
 // OpenWire opens the wire that the protocol asks for.
 func (s *Streams) OpenWire(d swim.Dial) {
 	d.Deadline = time.Now().Add(s.settings.Timeout())
-	conn, got, err := s.dialForAck(d)
+	conn, got, err := s.dialWire(d)
 	if err != nil {
 		s.driver.Step(func(core *core.Core, now time.Time) { core.WireEnded(now, d.ID, swim.WireLapsed) })
 		return
@@ -52,6 +52,20 @@ func (s *Streams) OpenWire(d swim.Dial) {
 		}
 	})
 	s.keepWire(ctx, d.ID, conn, wireKeepAlive)
+}
+
+// dialWire returns the stream of a wire, and Ack.Got. A member of b868bd8 takes sockets.Mark for a proxy's segment size, so
+// it is asked again with the marks that it sees. Comparing ports instead would miss a proxy that keeps them.
+func (s *Streams) dialWire(d swim.Dial) (net.Conn, []byte, error) {
+	conn, got, err := s.dialForAck(d, sockets.Mark)
+	for _, mark := range []int{sockets.FormerMarkWithTimestamps, sockets.FormerMark} {
+		if err != nil || !swim.MayHaveMissedMark(got) {
+			break
+		}
+		sayFarewell(conn)
+		conn, got, err = s.dialForAck(d, mark)
+	}
+	return conn, got, err
 }
 
 // acceptWire answers the request for a wire. If kept is true, the caller must not close the stream.
