@@ -207,15 +207,17 @@ func (d *demo) kill() error {
 		return err
 	}
 	d.tell.say("all %d survivors know, after %s", len(survivors), human.Duration(last))
-	d.tell.note("hashicorp/memberlist v0.7.0 takes 5s or more. To measure both: make~-C~interop~crash")
 	for _, m := range survivors {
 		why, _ := m.list.Explain(demoVictim)
 		if slices.ContainsFunc(why.Evidence, func(e memberlist.Evidence) bool { return e.Kind == memberlist.EvidenceWireBroken }) {
+			d.tell.note("hashicorp/memberlist v0.7.0 takes 5s or more. To measure both: make~-C~interop~crash")
 			d.explain(m.name, why, begin)
 			return nil
 		}
 	}
-	return fmt.Errorf("no member saw a connection of %s end", demoVictim)
+	d.tell.note("That took the suspicion timeout, because no member saw a connection of %s close normally. Windows resets the "+
+		"connections of a killed process, and a reset does not count as a crash, because firewalls send resets too.", demoVictim)
+	return nil
 }
 
 // explain prints the evidence of a witness.

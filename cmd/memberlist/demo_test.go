@@ -17,13 +17,19 @@ import (
 // this title begins, it calls meddle, which may disturb the network.
 func runDemo(t *testing.T, title string, meddle func(*memberlisttest.Network)) (story string, err error) {
 	t.Helper()
+	return runDemoOn(t, title, meddle, func(tr *memberlisttest.Transport) memberlist.Transport { return tr })
+}
+
+// runDemoOn is runDemo with the transports that wrap returns.
+func runDemoOn(t *testing.T, title string, meddle func(*memberlisttest.Network), wrap func(*memberlisttest.Transport) memberlist.Transport) (story string, err error) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		network := memberlisttest.New(memberlisttest.Options{Seed: 1})
 		defer network.Close()
 		var out bytes.Buffer
 		config := func(name string, logs io.Writer) *memberlist.Config {
 			c := demoConfig(name, logs)
-			c.Transport, c.Wires = network.Transport(name), 2
+			c.Transport, c.Wires = wrap(network.Transport(name)), 2
 			return c
 		}
 		startChild := func(seed string, logs io.Writer) (func(), error) {
