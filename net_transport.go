@@ -245,7 +245,7 @@ func (t *NetTransport) hostAddr() (netip.Addr, error) {
 // "0.0.0.0". For other texts it advertises "::", which serves a cluster on one host.
 func (t *NetTransport) loopbackOr(err error) (netip.Addr, error) {
 	if t.bindText == defaultBindAddr {
-		return netip.Addr{}, err
+		return netip.Addr{}, fmt.Errorf("%w; %s", err, hostaddr.Advice("AdvertiseAddr (-advertise)"))
 	}
 	addr := netip.IPv6Loopback()
 	if t.sockets[0].Sends4 {

@@ -258,7 +258,7 @@ func TestFinalAdvertiseAddrIsNeverUnspecified(t *testing.T) {
 		ip, port, err := tr.FinalAdvertiseAddr("", 0)
 		if err != nil {
 			// This machine may have only public addresses, or only loopback.
-			if !strings.HasSuffix(err.Error(), "no private IP address found, and explicit IP not provided") {
+			if !strings.Contains(err.Error(), "no private IP address found, and explicit IP not provided") {
 				t.Errorf("bound to %s: %v", bind, err)
 			}
 		} else if ip.IsUnspecified() || ip.IsLoopback() && bind == "0.0.0.0" || len(ip) != 16 || port != tr.GetAutoBindPort() {

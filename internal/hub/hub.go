@@ -137,6 +137,8 @@ func (h *Hub) Advertise(bound netip.AddrPort, ip string, port int) (net.IP, int,
 			ip = ""
 			if private, _ := hostaddr.Private(); len(private) > 0 {
 				chosen, ip = private[0], private[0].String()
+			} else {
+				return nil, 0, fmt.Errorf("no private IP address found; %s", hostaddr.Advice("AdvertiseAddr (-advertise)"))
 			}
 		}
 	}

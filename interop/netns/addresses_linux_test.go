@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,6 +28,7 @@ func TestAddresses(t *testing.T) {
 		{"source", 2, onlyIPv4, streamsPassAFirewallForBoundAddresses},
 		{"noway", 2, onlyIPv4, joinPassesWhereTheBoundAddressDoesNot},
 		{"linklocal", 3, 0, linkLocalMembersTalk},
+		{"public", 1, 0, publicAddressIsNamed},
 		{"bridge", 2, 0, containerBridgeIsNamed},
 		{"containers", 2, 0, bridgeToTheSeedIsAdvertised},
 		{"fragments4", 3, onlyIPv4, func(t *testing.T, nw *network) { messagesCrossANarrowPath(t, nw, (*host).addresses) }},
@@ -139,6 +141,19 @@ func linkLocalMembersTalk(_ *testing.T, nw *network) {
 	}
 	for _, a := range agents {
 		a.await(joinedEvent, 2)
+	}
+}
+
+// The addresses must be outside the ranges for documentation, which do not count as public. The host has no peer and no router.
+func publicAddressIsNamed(_ *testing.T, nw *network) {
+	h := nw.hosts[0]
+	for _, c := range []struct{ addr, options, bind string }{{"2fff::7", "nodad", "0.0.0.0"}, {"198.20.0.7", "", "0.0.0.0"}, {"198.20.0.7", "", "::"}} {
+		h.run("ip addr flush dev eth0")
+		h.run("ip addr add " + c.addr + " dev eth0 " + c.options)
+		p := h.spawn(os.Getenv(agentVar), "agent", "-bind", net.JoinHostPort(c.bind, "0"))
+		for _, text := range []string{"no private IP address found", c.addr, "-advertise"} {
+			p.await(text, 1)
+		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/hostaddr"
 	"github.com/swimguard/memberlist/internal/resolve"
 )
 
@@ -48,7 +49,7 @@ func (o *Options) addresses(c *memberlist.Config) (err error) {
 // address must fail, so that it is started again.
 func checkAdvertised(c *memberlist.Config, advertised net.IP) error {
 	if c.Transport == nil && c.AdvertiseAddr == "" && net.ParseIP(c.BindAddr).IsUnspecified() && advertised.IsLoopback() {
-		return fmt.Errorf("-bind %q: no private IP address found, and explicit IP not provided; set -advertise", c.BindAddr)
+		return fmt.Errorf("-bind %q: no private IP address found, and explicit IP not provided; %s", c.BindAddr, hostaddr.Advice("-advertise"))
 	}
 	return nil
 }
