@@ -12,6 +12,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/identity"
 	"github.com/swimguard/memberlist/internal/shell/packet"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -125,6 +126,8 @@ func (v *validator) sealing() {
 	switch c := v.c; {
 	case c.SealPolicy > SealRequired:
 		v.complain("SealPolicy", c.SealPolicy, "%v is none of SealCompatible, SealPreferred and SealRequired", c.SealPolicy)
+	case c.SealPolicy != SealCompatible && seal.FIPSOnly:
+		v.complain("SealPolicy", c.SealPolicy, "the seal policy must be compatible, not %v: %s", c.SealPolicy, seal.FIPSForbids)
 	case c.SealPolicy < SealRequired:
 	case !c.willHaveKeys():
 		v.complain("SealPolicy", c.SealPolicy, "SealRequired needs a key")

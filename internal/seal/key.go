@@ -53,7 +53,7 @@ func NewRingKey(secret []byte) (*RingKey, error) {
 	k := &RingKey{secret: bytes.Clone(secret), added: time.Now()}
 	block, err := aes.NewCipher(secret)
 	if err == nil {
-		k.gcm, err = cipher.NewGCM(block)
+		k.gcm, err = newGCM(block)
 	}
 	if err == nil {
 		k.Key, err = NewKey(secret)

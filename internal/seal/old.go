@@ -45,7 +45,7 @@ func (k *RingKey) SealOld(dst []byte, version uint8, plaintext, aad []byte) ([]b
 }
 
 // SealWithNonce is SealOld with a given nonce. Only SealOld and tests may call it, because two
-// messages with the same key and nonce reveal both.
+// messages with the same key and nonce reveal both. With FIPSOnly the cipher chooses another nonce.
 func (k *RingKey) SealWithNonce(dst []byte, version uint8, nonce *[sealNonceSize]byte, plaintext, aad []byte) ([]byte, error) {
 	if k == nil {
 		return dst, ErrNoKeys
@@ -62,7 +62,8 @@ func (k *RingKey) SealWithNonce(dst []byte, version uint8, nonce *[sealNonceSize
 
 	// The plaintext is moved before the header is written, because it may lie where the
 	// header goes.
-	body := dst[start+OldHeaderLen : start+OldHeaderLen+n+padding]
+	bodyAt := start + 1 + k.gcm.NonceSize()
+	body := dst[bodyAt : bodyAt+n+padding]
 	if n > 0 && &body[0] != &plaintext[0] {
 		copy(body, plaintext)
 	}
@@ -70,8 +71,8 @@ func (k *RingKey) SealWithNonce(dst []byte, version uint8, nonce *[sealNonceSize
 		body[i] = byte(padding)
 	}
 	dst[start] = version
-	copy(dst[start+1:], nonce[:])
-	k.gcm.Seal(body[:0], dst[start+1:start+OldHeaderLen], body, aad)
+	copy(dst[start+1:bodyAt], nonce[:])
+	k.gcm.Seal(body[:0], dst[start+1:bodyAt], body, aad)
 	return dst, nil
 }
 
@@ -103,6 +104,9 @@ func (k *Ring) Open(b, aad []byte) (plaintext []byte, key *RingKey, err error) {
 	}
 	ring := k.Keys()
 	nonce, sealed := b[1:OldHeaderLen], b[OldHeaderLen:]
+	if FIPSOnly {
+		nonce, sealed = nil, b[1:]
+	}
 
 	// AEAD.Open clears its output when it fails. In place, this would destroy the message for the next key,
 	// and for a transport that delivers one buffer twice. So only a long message with one key is opened in place.

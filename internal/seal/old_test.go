@@ -450,3 +450,26 @@ func BenchmarkNonce(b *testing.B) {
 		}
 	})
 }
+
+func TestFIPSOnlyHasTheSameFormat(t *testing.T) {
+	if !testkit.FIPSOnly(t) {
+		return
+	}
+	for _, v := range cryptoVectors(t) {
+		if !v.whole() || v.Plaintext == "" {
+			continue
+		}
+		ring, aad, want := v.ring(t), unhex(t, v.AAD), unhex(t, v.Plaintext)
+		own, _ := ring.Primary().SealOld(nil, v.sealed(t)[0], want, aad)
+		for _, sealed := range [][]byte{v.sealed(t), own} {
+			if got, _, err := ring.Open(sealed, aad); err != nil || !bytes.Equal(got, want) {
+				t.Errorf("%s: %x, %v", v.Name, got, err)
+			}
+		}
+	}
+	ring, long := testRing(t, filledKey('k', 16)), bytes.Repeat([]byte("opened in place"), MaxIntact)
+	sealed, _ := ring.Primary().SealOld(nil, Unpadded, long, nil)
+	if got, _, err := ring.Open(sealed, nil); err != nil || !bytes.Equal(got, long) {
+		t.Errorf("a long message: %v", err)
+	}
+}

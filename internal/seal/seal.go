@@ -60,11 +60,14 @@ type Key struct {
 	aead cipher.AEAD
 }
 
-// NewKey derives a Key.
+// NewKey derives a Key. With FIPSOnly it has only its ID.
 func NewKey(secret []byte) (Key, error) {
 	id, err := hkdf.Key(sha256.New, secret, nil, "memberlist key id", 4)
 	if err != nil {
 		return Key{}, err
+	}
+	if FIPSOnly {
+		return Key{ID: [4]byte(id)}, nil
 	}
 	derived, err := hkdf.Key(sha256.New, secret, nil, "memberlist seal 2", chacha20poly1305.KeySize)
 	if err != nil {

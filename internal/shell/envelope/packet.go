@@ -191,6 +191,9 @@ func (c *Codec) openNew(p *Buffers, o *Opened, ring *seal.Ring, b, label []byte)
 	if len(b) <= seal.Overhead {
 		return nil, nil, fmt.Errorf("%w: %d bytes", seal.ErrShort, len(b))
 	}
+	if seal.FIPSOnly {
+		return nil, nil, seal.ErrFIPSOnly
+	}
 	o.Header = seal.Header(b)
 	key := ring.WithID(o.Header.KeyID())
 	if key == nil {

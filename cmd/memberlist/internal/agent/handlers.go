@@ -8,6 +8,7 @@ import (
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
@@ -50,6 +51,10 @@ func (o *handlerOptions) check() (err error) {
 		}
 	})
 	o.WebhookKey, err = readSecret("webhook-key-file", o.keyFile)
+	const fipsKeyLen = 112 / 8 // crypto/hmac panics with a shorter key
+	if n := len(o.WebhookKey); seal.FIPSOnly && 0 < n && n < fipsKeyLen {
+		return fmt.Errorf("-webhook-key-file: GODEBUG=fips140=only needs a key of %d bytes or more; memberlist keygen makes one", fipsKeyLen)
+	}
 	return err
 }
 
