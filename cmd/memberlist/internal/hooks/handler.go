@@ -73,7 +73,9 @@ func Parse(text string) (h Handler, err error) {
 	switch words := strings.Fields(line); {
 	case len(words) == 0 && !h.ofSerf:
 		err = errors.New("a program, sh:COMMAND or a URL is missing")
-	case forShell || h.ofSerf:
+	case h.ofSerf:
+		h.command, h.line = serfShell(line), line
+	case forShell:
 		h.command, h.line = shell(line), line
 	case strings.Contains(words[0], "://") || formatPrefix.MatchString(target):
 		if h.webhook, err = parseWebhook(target); err != nil {
@@ -83,11 +85,8 @@ func Parse(text string) (h Handler, err error) {
 		if h.webhook.format == "alertmanager" && !h.filter.raisesAlerts() {
 			err = errors.New("an alert for Alertmanager begins with member-failed, trouble or link-slow; name one of these events, or none")
 		}
-	case strings.ContainsAny(line, "|;<>$`'\"") || slices.Contains(words, "&&"):
-		err = errors.New("quotes, pipes and variables need a shell; write sh: before the command")
 	default:
-		h.command = words
-		err = checkProgram(words[0], false)
+		h.command, err = parseCommand(line)
 	}
 	return h, err
 }

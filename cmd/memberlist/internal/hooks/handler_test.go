@@ -2,11 +2,13 @@ package hooks
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 )
 
 func TestParse(t *testing.T) {
+	t.Setenv("PATH", filepath.Dir(writeRecorder(t, t.TempDir()+"/go")))
 	for text, want := range map[string]string{
 		"go env A=SECRET":                        "*=go",
 		"member-failed,trouble=go SECRET":        "member-failed,trouble=go",
@@ -14,7 +16,7 @@ func TestParse(t *testing.T) {
 		"https://SECRET/x?a,b=SECRET":            "*=webhook",
 		"trouble=http://u:SECRET@h/?a=b":         "trouble=webhook",
 		"sh:A=SECRET env | cat":                  "*=" + shell("")[0],
-		OfSerf("query:load=uptime | cut SECRET"): "query:load=" + shell("")[0],
+		OfSerf("query:load=uptime | cut SECRET"): "query:load=" + serfShell("")[0],
 		OfSerf("echo a=SECRET"):                  "member-join,member-leave,member-failed,member-update,member-reap,user,query=",
 		"member-dead=https://SECRET":             `unknown event "member-dead"; use member-join,`,
 		"user,trouble:x=go":                      `unknown event "trouble:x"`,

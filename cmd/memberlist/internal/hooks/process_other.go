@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// shell needs an sh in the PATH. cmd.exe is not used, because it runs what it finds in the value of a variable.
+// shell needs an sh in the PATH.
 func shell(line string) []string { return []string{"sh", "-c", line} }
 
 // Without signals and process groups, the script itself is killed at its timeout, and its children are not.

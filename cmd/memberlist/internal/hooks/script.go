@@ -34,6 +34,7 @@ func (r *Runner) run(h Handler, e *Event, s Settings) (output []byte, err error)
 	var terminated time.Time
 	cmd := exec.CommandContext(ctx, h.command[0], h.command[1:]...)
 	cmd.Env, cmd.SysProcAttr, cmd.WaitDelay = append(e.environment(), s.Env...), ownGroup(), r.grace
+	adaptToCmd(cmd, h)
 	cmd.Cancel = func() error {
 		terminated = time.Now()
 		return terminateGroup(cmd.Process)
