@@ -57,7 +57,7 @@ func ReadSecret(path string) (string, error) {
 }
 
 func readBytes(path string) ([]byte, error) {
-	f, err := os.OpenFile(path, os.O_RDONLY|noWait, 0)
+	f, err := open(path)
 	if err != nil && LooksLikeKey(path) {
 		return nil, fmt.Errorf("the path looks like a key, and is not shown: %w", errors.Unwrap(err))
 	} else if err != nil {

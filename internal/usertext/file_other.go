@@ -1,5 +1,7 @@
-//go:build !unix
+//go:build !unix && !windows
 
 package usertext
 
-const noWait = 0
+import "os"
+
+func open(path string) (*os.File, error) { return os.Open(path) }

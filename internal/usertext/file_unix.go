@@ -2,7 +2,10 @@
 
 package usertext
 
-import "syscall"
+import (
+	"os"
+	"syscall"
+)
 
-// noWait keeps os.OpenFile from waiting for ever at a named pipe without a writer.
-const noWait = syscall.O_NONBLOCK
+// open does not wait for ever at a named pipe without a writer, as os.Open does.
+func open(path string) (*os.File, error) { return os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) }
