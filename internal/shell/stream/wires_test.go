@@ -78,10 +78,14 @@ func TestNoWireStaysInAProxy(t *testing.T) {
 		nodes, proxies = append(nodes, m), append(proxies, p)
 	}
 	nodetest.Join(t, nodes[1], nodes[0])
+	cause := "a proxy"
+	if runtime.GOOS == "windows" {
+		cause = "Windows" // which would remain without the proxy
+	}
 	for i, m := range nodes {
 		testkit.Await(t, "a status that names the proxy, and no stream in it", 5*time.Millisecond, time.Minute, func() (any, bool) {
 			s := m.Status()
-			return s, strings.Contains(s.String(), "no quick detection of its crash: a proxy") && proxies[i].open.Load() == 0
+			return s, strings.Contains(s.String(), "no quick detection of its crash: "+cause) && proxies[i].open.Load() == 0
 		})
 	}
 	awaitWires(t, 0, nodes...)
