@@ -4,6 +4,7 @@ name: release
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch: # gh workflow run release --ref TAG
 
 permissions:
   contents: write
@@ -13,6 +14,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
+      - if: ${{ !startsWith(github.ref, 'refs/tags/v') }}
+        run: echo "::error::Start this workflow on the tag of a version." && exit 1
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0

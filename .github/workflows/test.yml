@@ -1,4 +1,4 @@
-# The short tests on three systems, four gates of .ci/run, and the image. All other checks are in .ci/run.
+# The demo and the short tests on three systems, four gates of .ci/run, and the image. All other checks are in .ci/run.
 name: test
 
 on:
@@ -24,6 +24,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: view/go.mod
+      - run: go run ./cmd/memberlist demo
       - run: go test -short ./...
       - run: go test -C view -short ./...
 
