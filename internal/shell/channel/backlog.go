@@ -12,7 +12,7 @@ const (
 	// maxBacklog bounds the bytes that wait for streams. Half of it, enough for 60 KB to each of 2,000 members, is
 	// only for members for which nothing waits. So unreachable members cannot fill it.
 	maxBacklog       = 256 << 20
-	maxMemberBacklog = 2 * maxMessage
+	maxMemberBacklog = 2 * (1 + maxMessage + messageCost) // a byte names the layer
 
 	// maxStreams bounds the streams in progress. A member has one at a time, so a silent tenth of 2,000 leaves some free.
 	maxStreams = 256

@@ -273,3 +273,18 @@ func stacks() string {
 	buf := make([]byte, 4<<20)
 	return string(buf[:runtime.Stack(buf, true)])
 }
+
+func TestTwoLargestMessagesCanWaitForAMember(t *testing.T) {
+	testkit.Slow(t)
+	synctest.Test(t, func(t *testing.T) {
+		start := starter(t, memberlisttest.Options{Faults: memberlisttest.Faults{Latency: time.Millisecond}}, nodetest.Quiet)
+		a := start("a").open()
+		b := start("b").open().join(a)
+		for range 3 {
+			a.send("b", make([]byte, 8<<20), nil)
+		}
+		if time.Sleep(time.Minute); len(b.got) != 2 {
+			t.Errorf("%d of 3 messages have arrived, want 2", len(b.got))
+		}
+	})
+}
