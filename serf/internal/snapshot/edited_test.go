@@ -15,6 +15,7 @@ func TestEditedFileSaysTheSame(t *testing.T) {
 	windows := strings.ReplaceAll(clean, "\n", "\r\n")
 	path := filepath.Join(t.TempDir(), "snapshot")
 	for _, text := range []string{
+		strings.Replace(clean, "\n", "\r\n", 1), strings.Replace(clean, "\n", " \n", 2),
 		windows, "\ufeff" + clean,
 		"\xff\xfe" + strings.Join(strings.Split(windows, ""), "\x00") + "\x00",
 	} {

@@ -73,6 +73,7 @@ func (s *State) apply(line string, rejoinAfterLeave bool) bool {
 
 // move puts a member, written as "NAME IP:PORT", into one map and takes it out of another.
 func move(member string, from, to map[string]string) bool {
+	member = strings.TrimRight(member, " \t\r") // an editor may leave these, and no address ends in them
 	i := strings.LastIndexByte(member, ' ')
 	if i >= 0 {
 		delete(from, member[:i])
