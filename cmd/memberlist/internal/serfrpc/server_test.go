@@ -255,3 +255,13 @@ func TestLimitsOfClientsAndQueriesAreLogged(t *testing.T) {
 		login(t.Context(), t, s)
 	})
 }
+
+func TestClientKeepsOnlyTheQueriesThatItWasSent(t *testing.T) {
+	withServer(t, func(t *testing.T, s *Server) {
+		p := login(t.Context(), t, s)
+		p.call("stream", fields{"Type": "user"}, "")
+		s.Publish(&serf.Query{})
+		synctest.Wait()
+		p.call("respond", fields{"ID": 1}, "no query has the ID")
+	})
+}

@@ -98,6 +98,9 @@ func (c *client) sendEvent(e serf.Event) (err error) {
 	case serf.UserEvent:
 		topic, body = e.Name, fields{"Event": kind, "LTime": e.LTime, "Name": e.Name, "Payload": e.Payload, "Coalesce": e.Coalesce}
 	case *serf.Query:
+		if !c.wants(kind, e.Name) {
+			return nil
+		}
 		c.lastID++
 		c.queries[c.lastID] = e
 		delete(c.queries, c.lastID-maxBacklog)
@@ -109,6 +112,16 @@ func (c *client) sendEvent(e serf.Event) (err error) {
 		}
 	}
 	return err
+}
+
+// wants reports whether a stream of c selects an event.
+func (c *client) wants(kind, topic string) bool {
+	for _, s := range c.streams {
+		if s.filter.Matches(kind, topic) {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *client) respond(r request) (any, error) {
