@@ -49,8 +49,8 @@ func TestVerbsReachAProcess(t *testing.T) {
 	})
 	c.show("info", exitOK, "is 5s on a3")
 	c.section("info", `\nmember .*`, `[0-9a-f]{16}`, `agent .*, up \S+`, `[\d.]+( K?B)?`, `(message|event)s?`)
-	c.show("debug -for 1s -o a1.tar.gz", exitOK)
-	c.section("debug", `[\d.]+ KB`)
+	c.check("debug -for 1s -o a1.tar.gz", exitOK, "left out: keys",
+		"agent.json cpu.pprof explanations.json goroutine.pprof heap.pprof history.json info.json map.json members.json metrics.txt probes.json settings.json")
 	unpacked, err := exec.Command("tar", "-xzOf", "a1.tar.gz").Output()
 	if err != nil || !bytes.Contains(unpacked, []byte("memberlist_members")) {
 		t.Errorf("the archive has no metrics: %v", err)
