@@ -112,7 +112,7 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 	}
 	m.driver.Step(func(s *core.Core, now time.Time) { s.Start(now, (*swim.Node)(member)) })
 	m.inbox.AwaitEvents(context.Background(), 0, 0) // for as long as NotifyJoin takes
-	log.Write(logs.Protection, conf.encryptionText(m.channel.MutualTLS), conf.identityText())
+	log.Write(logs.Protection, conf.protection(m.channel.MutualTLS))
 	conf.checkProtection(log, m.channel.MutualTLS)
 	m.examination().publish()
 	// The loops begin after Start, because before it this node could not answer.

@@ -128,15 +128,15 @@ func (e *examination) membership(c *core.Condition) {
 func (e *examination) network(c *core.Condition, refusesPackets bool) {
 	s := &e.status
 	s.Doubtful, s.NoQuickDetection = c.Doubtful, noQuickDetection(c.Witnessing, runtime.GOOS)
-	s.Unreachable = !s.Alone && c.OnlyStreams && e.report.Unreachable()
 	switch {
 	case s.Alone && c.HasLost:
 		e.addAfter(problem.Restart, problem.Isolated, "all other members have failed, or are out of reach")
 	case s.Alone, refusesPackets, c.NameOwner != nil:
 	case c.Deaf:
 		e.addAfter(problem.Glitch, problem.Isolated, "it receives nothing from any member")
-	case s.Unreachable:
-		e.add(problem.Unreachable, unreachableText)
+	case c.OnlyStreams && !e.report.ReachedLately():
+		s.Unreachable = true
+		e.addAfter(problem.Glitch, problem.Unreachable, unreachableText)
 	case c.OnlyStreams:
 		e.addAfter(problem.Glitch, problem.UDPBlocked, "the members answer its pings over TCP, but not over UDP")
 	case c.Doubtful:

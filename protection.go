@@ -5,11 +5,16 @@ import (
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
+// protection returns Status.Protection.
+func (c *Config) protection(mutualTLS bool) string {
+	return "encryption " + c.encryptionText(mutualTLS) + "; identities " + c.identityText()
+}
+
 // encryptionText says which encryption is in force.
 func (c *Config) encryptionText(mutualTLS bool) string {
 	switch {
 	case mutualTLS:
-		return "mTLS"
+		return "by mTLS"
 	case !c.EncryptionEnabled():
 		return "off"
 	case !c.GossipVerifyOutgoing:

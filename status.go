@@ -82,6 +82,9 @@ type Status struct {
 	// would tell them. That takes 0.2 s, or about 2 s if a proxy or a firewall keeps its port from refusing.
 	NoQuickDetection string
 
+	// Protection says what is in force, such as "encryption on, with replay protection; identities off".
+	Protection string
+
 	// ProblemLines has a line for each of [Status.Problems], and is empty on a healthy node. It is text so that
 	// two values of Status can be compared with ==.
 	ProblemLines string
@@ -92,6 +95,7 @@ type Status struct {
 func (m *Memberlist) Status() Status {
 	s, _ := m.examination().run()
 	s.Name, s.Address, s.Members, s.EventBacklog = m.name, m.inbox.Self().Address(), m.NumMembers(), m.inbox.Backlog()
+	s.Protection = m.config.protection(m.channel.MutualTLS)
 	if err := m.usableAsMember(); err != nil {
 		s.NotMember = strings.TrimPrefix(err.Error(), "memberlist: ")
 	}

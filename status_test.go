@@ -62,10 +62,13 @@ func TestStatusOfNodeThatJoinedItself(t *testing.T) {
 		defer h.end()
 		h.network.Partition([]string{"web-4"})
 		m := h.start("web-4", nil)
+		if got := m.Status(); len(got.Problems()) != 1 {
+			t.Errorf("without its seeds: %v", got)
+		}
 		if n, err := m.Join([]string{m.LocalNode().Address()}); n != 1 || err != nil {
 			t.Fatal(n, err)
 		}
-		if got, want := m.Status().String(), "web-4 at 10.0.0.4:7946: alone, healthy; joining has found no other member"; got != want {
+		if got, want := m.Status().String(), "web-4 at 10.0.0.4:7946: alone; problem join-failed: joining has found no other member"; got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 		// Once another member has joined the node, the status no longer shows the earlier failure.
@@ -364,11 +367,15 @@ var passing = regexp.MustCompile(`\b\d+(\.\d+)?(ms|[smh])(\d+[sm])?\b|:\d{5}\b|\
 
 func kind(line string) string { return passing.ReplaceAllString(line[len("15:04:05 "):], "#") }
 
+// problemText depends on which seed was tried last.
+var problemText = regexp.MustCompile(`(Problem [a-z-]+):.*`)
+
 // transcript returns the first line of each kind from WARN on. It leaves out push/pulls that
 // failed, because a member chooses the partner of a push/pull at random.
 func (l *hourLog) transcript() (lines []string) {
 	seen := map[string]bool{}
 	for _, line := range l.lines {
+		line = problemText.ReplaceAllString(line, "$1")
 		if k := kind(line); !seen[k] && !strings.Contains(k, "[INFO]") && !strings.Contains(k, "Push/Pull with") {
 			seen[k] = true
 			lines = append(lines, line)

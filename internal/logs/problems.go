@@ -17,7 +17,7 @@ var (
 		"The code is no longer in the status.",
 		"Nothing.")
 	Protection = event(info, "protection",
-		"Encryption: {encryption}; identities: {identities}",
+		"Protection: {protection}",
 		"The protection that is in force at the start.",
 		"Nothing, if that is what you have configured.")
 )

@@ -35,18 +35,15 @@ type Reporter struct {
 	refused   atomic.Pointer[string] // the member whose identity was refused last
 
 	// In Unix nanoseconds.
-	refusedAt   atomic.Int64
-	accused     atomic.Int64 // when this node last refuted an accusation
-	unreachable atomic.Int64 // when others last seemed not to reach this node at its address
+	refusedAt atomic.Int64
+	accused   atomic.Int64 // when this node last refuted an accusation
+	reached   atomic.Int64 // see Reached
 }
 
 // New returns the Reporter of a node that starts now.
 func New(settings Settings, log *logs.Logger, meter *meter.Meter, l *life.Life) *Reporter {
 	return &Reporter{Log: log, Meter: meter, settings: settings, life: l, created: time.Now()}
 }
-
-// Unreachable reports whether others have lately seemed not to reach this node at its address.
-func (r *Reporter) Unreachable() bool { return r.recently(&r.unreachable, time.Now()) }
 
 // RefusedIdentity returns the member whose identity was refused last, if that was lately.
 func (r *Reporter) RefusedIdentity() (name string, ok bool) {

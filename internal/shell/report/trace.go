@@ -97,7 +97,7 @@ func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
 		r.Meter.ReportDropped(reason.OtherNode)
 		r.Log.Write(logs.OtherNode, e.Node, e.From)
 	case swim.TraceNoStream:
-		r.Log.Problems().Raise(InboundStreams, problem.TCPBlocked, human.Name(e.Node)+" cannot open a TCP connection to it, although UDP works", 0)
+		r.Log.Problems().Raise(inboundStreams, problem.TCPBlocked, human.Name(e.Node)+" cannot open a TCP connection to it, although UDP works", 0)
 	case swim.TraceHealth:
 		r.reportHealth(t)
 	case swim.TraceAlive:
@@ -136,8 +136,7 @@ func (s oldState) LogValue() slog.Value { return slog.StringValue(swim.State(s).
 func (r *Reporter) reportLostPackets(member string, now time.Time, t Table) {
 	if slices.Contains(t.CutOffBySealing(), member) {
 		r.Log.Write(logs.OldSealingMember, member)
-	} else if r.recently(&r.accused, now) {
-		r.unreachable.Store(now.UnixNano())
+	} else if r.recently(&r.accused, now) && !r.ReachedLately() {
 		r.Log.Write(logs.Unreachable, r.settings.Address())
 	} else if now.Sub(r.created) > 3*r.settings.PushPullInterval()/2 { // before that it cannot have heard of them
 		r.Log.Write(logs.NoPackets, member)

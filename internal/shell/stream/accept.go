@@ -13,7 +13,6 @@ import (
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
-	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -111,7 +110,7 @@ func (s *Streams) serveRequest(conn net.Conn, answer PushPull) (notifyUser func(
 		}
 		return nil
 	}
-	s.report.Log.Problems().Clear(report.InboundStreams)
+	s.report.Reached()
 	switch kind {
 	case wire.TypePing:
 		err = s.answerPing(c)

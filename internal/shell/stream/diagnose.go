@@ -8,7 +8,6 @@ import (
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/shell/driver"
-	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wait"
@@ -24,11 +23,13 @@ const (
 	controls         = 3 // how many other members are tried
 )
 
+const outboundStreams = "outbound streams" // a source of problem.TCPBlocked
+
 // noteDial follows each attempt to open a stream. The failure of a ping is left out, because its member does not answer packets either.
 func (s *Streams) noteDial(to swim.Endpoint, request wire.Type, err error) {
 	switch {
 	case err == nil:
-		s.report.Log.Problems().Clear(report.OutboundStreams)
+		s.report.Log.Problems().Clear(outboundStreams)
 	case request != wire.TypePing && to.Name != "" && s.diagnosing.CompareAndSwap(false, true):
 		s.life.Work(func() {
 			defer s.diagnosing.Store(false)
@@ -53,7 +54,7 @@ func (s *Streams) diagnose(name string) bool {
 	ownWork := slices.ContainsFunc(others, s.takesStreams)
 	if !ownWork && s.takesPackets(n, nil) {
 		text := "it cannot open TCP connections to " + human.Name(name) + " or any other member, although UDP works"
-		s.report.Log.Problems().Raise(report.OutboundStreams, problem.TCPBlocked, text, 0)
+		s.report.Log.Problems().Raise(outboundStreams, problem.TCPBlocked, text, 0)
 	}
 	if ownWork || len(others) == 0 {
 		s.takesPackets(n, probelog.Request{Kind: probelog.NoStream}.Encode())

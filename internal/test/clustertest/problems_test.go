@@ -28,7 +28,7 @@ type site struct {
 	addrs   []string
 	keys    atomic.Pointer[[][]byte]
 
-	dropsInbound, dropsOutbound, refused, keysFail atomic.Bool
+	dropsInbound, dropsOutbound, dropsWires, refused, keysFail atomic.Bool
 }
 
 // firewall drops new TCP connections in one direction, and keeps the established ones.
@@ -85,6 +85,7 @@ func (s *site) create(i int, change func(*memberlist.Config)) {
 	transport, err := s.network.TransportAt(c.Name, netip.MustParseAddrPort(s.addrs[i]))
 	s.must(err)
 	c.Transport, c.Alive = firewall{transport, s, i}, firewall{transport, s, i}
+	c.DisableTcpPingsForNode = func(name string) bool { return s.dropsWires.Load() && (i == 0 || name == "m0") }
 	c.KeySource = func(context.Context) ([][]byte, error) {
 		if i == 0 && s.keysFail.Load() {
 			return nil, os.ErrNotExist
@@ -171,9 +172,21 @@ func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
 		set        func(s *site, on bool)
 	}{
 		{"inbound UDP", "udp-blocked", time.Minute, link(anyone, "m0", memberlisttest.Faults{Loss: 1})},
+		{"UDP after a restart", "udp-blocked", time.Minute, func(s *site, on bool) {
+			if on {
+				s.restart(0, 5*time.Second, nil)
+				time.Sleep(10 * time.Second)
+			}
+			link(anyone, "m0", memberlisttest.Faults{Loss: 1})(s, on)
+		}},
 		{"outbound UDP", "udp-blocked", time.Minute, link("m0", anyone, memberlisttest.Faults{Loss: 1})},
 		{"outbound TCP", "tcp-blocked", time.Minute, func(s *site, on bool) { s.dropsOutbound.Store(on) }},
 		{"inbound TCP", "tcp-blocked", nextInbound, func(s *site, on bool) { s.dropsInbound.Store(on) }},
+		{"crash detection", "slow-crash-detection", time.Minute, func(s *site, on bool) {
+			if s.dropsWires.Store(on); on {
+				s.restart(0, time.Second, nil)
+			}
+		}},
 		{"key source", "key-error", time.Minute, func(s *site, on bool) { s.keysFail.Store(on) }},
 		{"partition", "isolated", time.Minute, func(s *site, on bool) {
 			if s.network.Heal(); on {
@@ -269,7 +282,7 @@ func TestStartNamesTheProtection(t *testing.T) {
 		s.restart(0, 0, func(c *memberlist.Config) {
 			c.KeySource, c.Identity = nil, &memberlist.Identity{Key: nodetest.OwnKey(1), Require: true}
 		})
-		for _, want := range []string{"Encryption: on, without replay protection; identities: off", "Encryption: off; identities: required", "Problem weak-protection: it requires identities"} {
+		for _, want := range []string{"encryption on, without replay protection; identities off", "encryption off; identities required", "Problem weak-protection: it requires identities"} {
 			if !strings.Contains(s.logs[0].Text(), want) {
 				s.Errorf("no %q in\n%s", want, s.logs[0].Text())
 			}

@@ -20,6 +20,8 @@ type Line struct {
 	Missing []string `json:"missing,omitempty"` // the members that have not answered a query
 	Acked   []string `json:"acked,omitempty"`   // those of Missing that have confirmed the query; sorted
 	Page    string   `json:"page,omitempty"`    // the address of -http, in the line "started"
+
+	Protection string `json:"protection,omitempty"` // memberlist.Status.Protection, in the line "started"
 }
 
 // Silent returns the members that have neither answered a query nor confirmed it.
@@ -63,6 +65,7 @@ func (l Line) Format(layout string) string {
 	add(l.Text, text)
 	addNames("missing ", l.Silent())
 	addNames("no answer from ", l.Acked)
+	add(l.Protection, l.Protection)
 	add(l.Page, "page "+l.Page)
 	return human.Text(strings.TrimRight(strings.Join(parts, "  "), " "))
 }
@@ -99,7 +102,7 @@ func (a *Agent) printStart(page string) (printed map[string]bool) {
 		if printed[m.Name] = true; m.Self {
 			e.Event = "started"
 			if !a.o.followed { // the agent has printed that line before it became plain
-				a.print(Line{Event: e, Page: page})
+				a.print(Line{Event: e, Page: page, Protection: a.list.Status().Protection})
 			}
 		} else {
 			lines = append(lines, Line{Event: e})

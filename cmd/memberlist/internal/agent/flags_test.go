@@ -14,7 +14,7 @@ func TestEventsSetsTheFormOfTheEventsButNotOfTheLog(t *testing.T) {
 		if screen := b.text(); !strings.Contains(screen, "level=INFO msg=joined") {
 			t.Errorf("the log is not text:\n%s", screen)
 		}
-		b.shows(`"event":"started","name":"b","addr":"10.0.0.2:7946"}`, `"event":"joined","name":"a"`)
+		b.shows(`"event":"started","name":"b","addr":"10.0.0.2:7946","protection":"encryption off; identities off"}`, `"event":"joined","name":"a"`)
 	})
 	if _, _, err := parseAgent(t, "-events", "xml"); err == nil || !strings.Contains(err.Error(), "must be text or json") {
 		t.Errorf("-events xml: %v", err)
