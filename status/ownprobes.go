@@ -105,7 +105,7 @@ func (s *Server) repeat(c *recheck) (over bool) {
 }
 
 func (s *Server) publishLink(event, state string, r *record, f *linkmap.Finding) {
-	f.Text = fmt.Sprintf("the way from %s to %s %s: %s, usually %v", human.Name(s.self), human.Name(r.Name), state, human.Duration(f.RTT), f.Usual)
+	f.Text = fmt.Sprintf("the path from %s to %s %s: %s, usually %v", human.Name(s.self), human.Name(r.Name), state, human.Duration(f.RTT), f.Usual)
 	s.Publish(Event{Event: event, Name: r.Name, Addr: r.Addr, Text: f.Text, Finding: f})
 }
 

@@ -103,7 +103,7 @@ func TestSlowWayToOneMember(t *testing.T) {
 		slow(memberlisttest.Any, time.Second) // too short
 		slow("b2", time.Minute)
 		got := c.events("link-slow", "link-ok")
-		if len(got) != 2 || !strings.HasPrefix(got[0], "link-slow: the way from a1 to b2 is slow: 10ms, usually") || !strings.HasPrefix(got[1], "link-ok") {
+		if len(got) != 2 || !strings.HasPrefix(got[0], "link-slow: the path from a1 to b2 is slow: 10ms, usually") || !strings.HasPrefix(got[1], "link-ok") {
 			t.Errorf("%q", got)
 		}
 		pair := read[status.Pair](c, "/v1/pair?from=b2&to=a1")
