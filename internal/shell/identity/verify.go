@@ -144,8 +144,12 @@ func (id *Identity) CheckJoin(a *wire.Alive) (err error) {
 			}
 		})
 	}
-	if err != nil {
-		err = fmt.Errorf("%s refuses %s: %w", human.Name(id.driver.Name()), human.Name(string(a.Node)), err)
+	if err == nil {
+		return nil
 	}
-	return err
+	refuser := human.Name(id.driver.Name())
+	if err == reason.IdentityError(reason.Expired) {
+		refuser += ", whose clock shows " + time.Now().UTC().Format(time.DateOnly) + ","
+	}
+	return fmt.Errorf("%s refuses %s: %w", refuser, human.Name(string(a.Node)), err)
 }

@@ -190,6 +190,16 @@ func (k credential) needsNoClock(id swim.IdentityPolicy) bool {
 	return k.until > 0 || k.key != nil && id.Require
 }
 
+// recordReachable is reachable for a record. It names a refused member with a key, because a wrong clock is the likely cause:
+// in earlier releases such a member starts at its Unix time, and its later processes continue from there.
+func (c *Core) recordReachable(now time.Time, a *wire.Alive, room int64) bool {
+	if wire.HasIdentity(a.Vsn) && roomAbove(now, a.Incarnation) < room {
+		c.trace(swim.TraceEvent{Kind: swim.TraceIdentity, Node: string(a.Node), Reason: reason.Incarnation})
+		return false
+	}
+	return c.reachable(now, a.Incarnation, room)
+}
+
 // accusedIncarnation returns the incarnation at which an accusation of m counts. Accusations are not signed, so
 // they cannot raise the incarnation of a member with a key.
 func (c *Core) accusedIncarnation(m *member, incarnation uint32) uint32 {

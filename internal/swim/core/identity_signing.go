@@ -62,12 +62,19 @@ func (s *Statement) versions() []byte {
 	return s.shown().Into(s.entry.Node.Versions(new(swim.Versions)))
 }
 
-// Introduce gives this node its key and certificate, and returns its first record. The shell must sign that before
-// Start. The first incarnation is the Unix time, so that the records of a former process are usually older.
+// incarnationCycle is the number of seconds after which first incarnations repeat: 24 days. It is below maxJump, so every
+// node believes a first incarnation, whatever the two clocks show.
+const incarnationCycle = maxJump / 2
+
+// Introduce gives this node its key and certificate, and returns its first record. The shell must sign that before Start.
+//
+// The first incarnation follows the clock, so that it differs from the last one of the former process. With an equal one, members
+// would keep the former start and certificate. If it is lower, this node refutes. Started, not the incarnation, exposes replays.
 func (c *Core) Introduce(now time.Time, self *swim.Node, own wire.Credential) *Statement {
 	r := swim.Record{Node: *self, Flags: c.p.Flags()}
 	own.Started = uint32(max(1, now.Unix()))
-	c.signing = signing{own: own, first: &Statement{entry: swim.Entry{Node: r.Copy(), Incarnation: own.Started}, own: own}}
+	incarnation := c.p.FirstIncarnation() + own.Started%incarnationCycle
+	c.signing = signing{own: own, first: &Statement{entry: swim.Entry{Node: r.Copy(), Incarnation: incarnation}, own: own}}
 	return c.signing.first
 }
 

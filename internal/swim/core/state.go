@@ -70,7 +70,7 @@ func (c *Core) plausible(now time.Time, m *member, a *wire.Alive) bool {
 		c.dropped(reason.BadRecord)
 		return false
 	}
-	return m != c.self && c.credentialOf(a.Vsn).needsNoClock(c.p.Identity) || c.reachable(now, a.Incarnation, c.roomFor(m, 0))
+	return m != c.self && c.credentialOf(a.Vsn).needsNoClock(c.p.Identity) || c.recordReachable(now, a, c.roomFor(m, 0))
 }
 
 func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
@@ -85,7 +85,7 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 	case a.Incarnation == 0 || !swim.AddrPort(a.Addr, 0).IsValid() || len(a.Meta) > swim.MaxMeta || len(a.Node) == 0 || len(a.Node) > swim.MaxNameLen:
 		c.dropped(reason.BadRecord)
 		return
-	case !c.credentialOf(a.Vsn).needsNoClock(c.p.Identity) && !c.reachable(now, a.Incarnation, 0):
+	case !c.credentialOf(a.Vsn).needsNoClock(c.p.Identity) && !c.recordReachable(now, a, 0):
 		return
 	case c.table.Len() >= swim.MaxMembers:
 		c.dropped(reason.TableFull)
@@ -595,9 +595,20 @@ func (c *Core) roomFor(m *member, room int64) int64 {
 	return room
 }
 
+// A clock before earliestClock has not been set, and says nothing about the members that count in seconds. Its limit is
+// unsetClockLead higher, so it lies between the years 2038 and 2094, and still rises.
+const (
+	earliestClock  = 1_767_225_600 // 2026-01-01, before the first release
+	unsetClockLead = 1 << 31
+)
+
 // roomAbove returns how far an incarnation is below the limit.
 func roomAbove(now time.Time, incarnation uint32) int64 {
-	return now.Unix() + maxJump - int64(incarnation)
+	seconds := now.Unix()
+	if seconds < earliestClock {
+		seconds += unsetClockLead
+	}
+	return seconds + maxJump - int64(incarnation)
 }
 
 // reachable reports whether a member can have reached an incarnation, with room for further

@@ -145,7 +145,7 @@ func goodbyeOf(m *member, incarnation uint32) wire.Dead {
 // highIncarnations returns incarnations above that of any member: a little above, just below the limit, at the
 // limit, and beyond it.
 func highIncarnations() []uint32 {
-	now := uint32(time.Now().Unix())
+	now := uint32(time.Now().Unix()) + 1<<31 // the year 2000 counts as a clock that has not been set
 	return []uint32{now + 1000, now + 1<<22 - 61, now + 1<<22 - 31, now + 1<<22, math.MaxUint32 - 1, math.MaxUint32}
 }
 
@@ -286,6 +286,18 @@ func TestJoinSaysWhyAnIdentityIsRefused(t *testing.T) {
 	}
 }
 
+func TestRefusalOfAnExpiredCertificateShowsTheClock(t *testing.T) {
+	inCluster(t, 1, authorityRequired.edit, func(t *testing.T, c *cluster) {
+		c.settle(2 * time.Second)
+		key := keyOf("new", 0)
+		id := &memberlist.Identity{Key: key, Certificate: certify("authority", "new", key, time.Second)}
+		err := c.startWith("new", id, c.network.Transport("new")).join(c.members[0])
+		if !strings.Contains(fmt.Sprint(err), "m00, whose clock shows 2000-01-01, refuses new") {
+			t.Errorf("Join: %v", err)
+		}
+	})
+}
+
 func TestExpiredCertificateThrowsNobodyOut(t *testing.T) {
 	var logged lines
 	inCluster(t, 3, func(conf *memberlist.Config) {
@@ -307,6 +319,22 @@ func TestExpiredCertificateThrowsNobodyOut(t *testing.T) {
 func TestRestartWithAnIdentity(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
+	restartWithAnIdentity(t, func(*cluster) {})
+}
+
+// The former process had its Unix time as its incarnation, as in earlier releases.
+func TestRestartBelowTheFormerIncarnation(t *testing.T) {
+	testkit.Long(t)
+	testkit.Heavy(t)
+	restartWithAnIdentity(t, func(c *cluster) {
+		accuser := &liar{c: c, transport: c.network.Transport("accuser")}
+		defer accuser.transport.Shutdown()
+		accuser.say(wire.Suspect{Incarnation: uint32(time.Now().Unix()), Node: []byte("m03"), From: []byte("m00")})
+		c.settle(repairTime)
+	})
+}
+
+func restartWithAnIdentity(t *testing.T, before func(*cluster)) {
 	for _, key := range []string{"same key", "new key", "no key"} {
 		for _, how := range []string{"leaves", "crashes", "leaves and moves", "crashes and moves"} {
 			t.Run(key+"/"+how, func(t *testing.T) {
@@ -317,6 +345,7 @@ func TestRestartWithAnIdentity(t *testing.T) {
 							return // see TestJoinSaysWhyAnIdentityIsRefused
 						}
 					}
+					before(c)
 					old := c.remove(3)
 					if strings.HasPrefix(how, "leaves") {
 						old.Leave(0)

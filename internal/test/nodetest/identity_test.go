@@ -135,6 +135,7 @@ func TestSignedRecordsNeedNoRightClock(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
+				time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))) // the year 2000 counts as a clock that has not been set
 				c, _ := TapConfig("self")
 				c.Identity = identity(t, "self", OwnKey(1))
 				m, id, high := Start(t, c), identity(t, "friend", OwnKey(2)), uint32(time.Now().AddDate(0, 2, 0).Unix())
