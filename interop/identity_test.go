@@ -115,3 +115,42 @@ func TestIdentitiesAmongUnmodifiedMembers(t *testing.T) {
 		c.eventually(3*c.unit, "agreement with v0.7.0", agree(c.nodes))
 	})
 }
+
+// v0.7.0 takes the place of one member after the other. It can neither sign nor read version 2 of the encryption.
+func TestRollbackFromSealPreferredWithIdentities(t *testing.T) {
+	protected := mode{configure: func(s *setup, migrated bool) {
+		encrypted(5, key32)(s, migrated)
+		s.certified, s.policy = true, memberlist.SealPreferred
+	}}
+	for _, how := range []string{"leaves", "restarts", "restarts and keeps updating"} {
+		t.Run(how, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				c := newCluster(t, newMemory(), protected, fakePace, proportion{4, 0, ours})
+				defer c.close()
+				c.startCertified()
+				for _, old := range c.of(ours) {
+					c.wait(c.unit)
+					if c.remove(old); how == "leaves" {
+						if err := old.leave(c.unit); err != nil {
+							t.Fatal(err)
+						}
+					}
+					old.shutdown()
+					s := c.setup(old.name(), false)
+					s.meta = "rolled back"
+					n := c.add(theirs, s)
+					if err := n.join(c.nodes[0].addr()); err != nil {
+						t.Fatal(err)
+					}
+					c.eventually(3*c.unit, "the new metadata", func() string {
+						if how == "restarts and keeps updating" {
+							n.updateNode(time.Millisecond)
+						}
+						return agree(c.nodes)()
+					})
+					c.liveOn(true)
+				}
+			})
+		})
+	}
+}

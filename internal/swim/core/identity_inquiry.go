@@ -25,6 +25,7 @@ type inquiry struct {
 	ping
 	member   *member
 	pings    int         // how many are still to be sent, unless an ack comes
+	missed   int         // how many have got no ack
 	hearsay  *wire.Alive // the last record which says that the member has no key, or nil
 	answered bool        // see TakeAnswer
 	doubted  bool        // the last answer lacked the member's key
@@ -75,9 +76,15 @@ func (c *Core) inquiryDue(now time.Time, q *inquiry) {
 	}
 	if c.awaited[q.seq] != any(q) {
 		c.begin(&q.ping, q)
+	} else {
+		q.missed++
 	}
 	q.answered = false
-	c.sendTo(m, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: q.seq, Node: wire.Bytes(m.Name()), Ask: true}))
+	d := c.sendTo(m, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: q.seq, Node: wire.Bytes(m.Name()), Ask: true}))
+	// v0.7.0 may have taken the member's place. q.pings cannot choose this ping, because further hearsay resets it.
+	if q.missed%inquiryPings == inquiryPings-1 {
+		d.Sealing = swim.SealFallback
+	}
 }
 
 // TakeAnswer reports whether an ack with that number is the first answer to the last ping of an inquiry. So the
