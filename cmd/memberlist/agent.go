@@ -54,7 +54,9 @@ func runAgent(c *client, fs *flag.FlagSet, load func([]string, func(string) (str
 	o, err := load(c.words, os.LookupEnv)
 	if errors.Is(err, flag.ErrHelp) {
 		return err
-	} else if err = cmp.Or(agent.CheckVariables(fs, os.Environ()), err); err != nil {
+	} else if err = cmp.Or(agent.CheckVariables(fs, os.Environ()), err); agent.DependsOnHost(err) && fs.Lookup("print-config").Value.String() != "true" {
+		return err // the systemd unit does not restart after exitUsage
+	} else if err != nil {
 		return usagef("%v", err)
 	}
 	if o.PrintConfig {

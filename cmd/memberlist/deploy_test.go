@@ -4,7 +4,9 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -97,6 +99,31 @@ func TestUnitRestartsAnAbortedAgentButNotAWrongOne(t *testing.T) {
 	a.exit()
 	if end := a.cmd.ProcessState.Sys().(syscall.WaitStatus); !end.Signaled() {
 		t.Errorf("the agent ended with status %d, and not by the signal", end.ExitStatus())
+	}
+}
+
+func TestUnitRestartsAnAgentWhoseHostIsNotReady(t *testing.T) {
+	if !strings.Contains(shipped(t, "deploy/memberlist.service"), "\nStartLimitIntervalSec=0\n") {
+		t.Error("the unit may give up")
+	}
+	defer func(r *net.Resolver) { net.DefaultResolver = r }(net.DefaultResolver)
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		return nil, syscall.ENETUNREACH
+	}}
+	t.Chdir(t.TempDir())
+	for want, lines := range map[int][]string{
+		exitFailed: {
+			"-iface late0", "-bind late.invalid", "-advertise late.invalid", "-config late/a.json", "-config .", "-key-file late/keys",
+			"-snapshot late/snapshot", "-identity late/id", "-identity id -certificate 00", "-on late/page.sh", "-socket-group late-group",
+			"-webhook-key-file late/key", "-http 127.0.0.1:0 -token-file late/token",
+		},
+		exitUsage: {"-bind 127.0.0.256", "-advertise 127.0.0.1:x", "-key x", "-on a|b", "-iface late0 -print-config"},
+	} {
+		for _, line := range lines {
+			if status, _, text := runCaptured(strings.Fields("agent -socket off -bind 127.0.0.1:0 " + line)...); status != want {
+				t.Errorf("%s: status %d, want %d: %s", line, status, want, text)
+			}
+		}
 	}
 }
 

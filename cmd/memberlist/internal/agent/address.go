@@ -25,7 +25,7 @@ func (o *Options) addresses(c *memberlist.Config) (err error) {
 	}
 	if o.serf.iface != "" {
 		if c.BindAddr, err = addressOn(o.serf.iface, c.BindAddr); err != nil {
-			return fmt.Errorf("-iface %q: %w", o.serf.iface, err)
+			return fmt.Errorf("-iface %q: %w", o.serf.iface, hostError{err})
 		}
 	}
 	if c.AdvertisePort = c.BindPort; !o.serf.named {

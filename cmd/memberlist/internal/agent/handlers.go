@@ -40,6 +40,9 @@ func (o *handlerOptions) programs() (paths []string) {
 func (o *handlerOptions) check() (err error) {
 	for i, text := range o.texts {
 		h, err := hooks.Parse(text)
+		if err != nil && h.Program() != "" { // the text is right, but the program cannot run
+			err = hostError{err}
+		}
 		if err != nil {
 			return fmt.Errorf("-on #%d: %w", i+1, err)
 		}

@@ -67,7 +67,7 @@ func (o *identityOptions) read(checkOnly bool) (*memberlist.Identity, error) {
 	switch _, err := os.Stat(o.file); {
 	case !errors.Is(err, os.ErrNotExist), usertext.LooksLikeKey(o.file):
 	case o.certificate != "":
-		return nil, fmt.Errorf(`%s is missing, and -certificate fits no other key; restore the file, or make a new one with "memberlist identity" and have it signed`, o.file)
+		return nil, hostError{fmt.Errorf(`%s is missing, and -certificate fits no other key; restore the file, or make a new one with "memberlist identity" and have it signed`, o.file)}
 	case checkOnly:
 		_, key, err := ed25519.GenerateKey(nil)
 		return &memberlist.Identity{Key: key}, err
