@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 	"unicode/utf8"
 
 	"golang.org/x/crypto/argon2"
 
+	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/wait"
@@ -214,7 +216,13 @@ func (m *Memberlist) ReloadKeys(ctx context.Context) error {
 	}
 	ctx, cancel := m.life.Bind(ctx)
 	defer cancel()
-	return m.keySource.Load(ctx, m.life.Work)
+	before := m.config.Keyring.keys().IDs()
+	err := m.keySource.Load(ctx, m.life.Work)
+	if !slices.Equal(before, m.config.Keyring.keys().IDs()) {
+		r, _ := m.readinessByTable()
+		keyfile.LogAbsent(m.report.Log, slices.Concat(r.Lost, r.Left))
+	}
+	return err
 }
 
 // keyLoop reloads the keys each minute. Create starts it if there is a KeySource. It ends

@@ -2,6 +2,7 @@ package memberlist
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"slices"
@@ -46,6 +47,19 @@ type Readiness struct {
 	// Unsigned members have shown no key of their own, or no certificate if this node has Identity.Authorities. When
 	// none is left, Identity.Require may be set. If this node has no [Identity], the list is empty.
 	Unsigned []string
+
+	// Left members have called Leave, perhaps for a reboot, and may come back with the keys that they had. MayUse and MayRemove
+	// ignore them. A node lists the last 256 that it has seen leave, each for 24 hours or until [Memberlist.Forget].
+	Left []string
+
+	// Authorities has an entry for each of this node's Identity.Authorities, in their order.
+	Authorities []AuthorityReadiness
+}
+
+// AuthorityReadiness says which members depend on an authority. Members do not advertise which authorities they trust.
+type AuthorityReadiness struct {
+	Key       ed25519.PublicKey
+	Certified []string // these members are alive or suspect, and have their certificate from it
 }
 
 // KeyReadiness says how far one key has spread.
@@ -80,12 +94,13 @@ const (
 // Readiness sends 200 pings a second, and repeats a ping without an answer twice. With 1,000 members and two
 // keys it takes 10 s, or 20 s if the others lack one of the keys.
 // Lost packets can make a step look unsafe. They make it look safe only if a member is declared dead because of
-// them, so check [Readiness.Lost] too. Errors match ErrShutdown or the cause of ctx.
+// them, so check [Readiness.Lost] and [Readiness.Left] too. Errors match ErrShutdown or the cause of ctx.
 func (m *Memberlist) Readiness(ctx context.Context) (*Readiness, error) {
 	if m.life.Closing() {
 		return nil, ErrShutdown
 	}
 	r, members := m.readinessByTable()
+	r.Authorities = m.authorityReadiness(members)
 	for _, key := range m.config.Keyring.keys().Keys() {
 		r.Keys = append(r.Keys, KeyReadiness{ID: key.ID})
 	}
@@ -106,7 +121,7 @@ func (m *Memberlist) Readiness(ctx context.Context) (*Readiness, error) {
 func (m *Memberlist) readinessByTable() (r *Readiness, members []*swim.Node) {
 	r = new(Readiness)
 	m.driver.Read(func(s *core.Core) {
-		r.Lost = s.LostNames()
+		r.Lost, r.Left = s.LostNames(), s.Search().Left(time.Now())
 		for member := range s.Members {
 			if member.State == swim.Dead {
 				r.Lost = append(r.Lost, member.Name)
@@ -126,9 +141,26 @@ func (m *Memberlist) readinessByTable() (r *Readiness, members []*swim.Node) {
 	slices.SortFunc(members, func(a, b *swim.Node) int { return strings.Compare(a.Name, b.Name) })
 	slices.Sort(r.OldSealing)
 	slices.Sort(r.Unsigned)
+	slices.Sort(r.Left)
 	slices.Sort(r.Lost)
 	r.Lost = slices.Compact(r.Lost)
 	return r, members
+}
+
+func (m *Memberlist) authorityReadiness(members []*swim.Node) (all []AuthorityReadiness) {
+	if m.identity == nil {
+		return nil
+	}
+	for _, key := range m.identity.Authorities() {
+		a := AuthorityReadiness{Key: slices.Clone(key)}
+		for _, n := range members {
+			if m.identity.HasCertified(key, n.Name) {
+				a.Certified = append(a.Certified, n.Name)
+			}
+		}
+		all = append(all, a)
+	}
+	return all
 }
 
 // pingUnderKeys returns the answers of the first member under each key, then those of the second, and so on.

@@ -289,6 +289,8 @@ type Problem = real.Problem
 // Readiness says whether the cluster is ready for the next step of a change of keys, or of [SealPolicy].
 type Readiness = real.Readiness
 
+type AuthorityReadiness = real.AuthorityReadiness
+
 // KeyReadiness says how far one key has spread.
 type KeyReadiness = real.KeyReadiness
 

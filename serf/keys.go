@@ -12,6 +12,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
@@ -24,7 +25,8 @@ import (
 // sends plaintext sends no request and refuses all, because a stranger could have sent them, or could read them.
 //
 // Each method waits until all members have answered, or for Serf.DefaultQueryTimeout. It fails if a
-// member has refused or was silent. The KeyResponse is never nil, and names these members.
+// member has refused or was silent. The KeyResponse is never nil, and names these members. After a change its Messages
+// also name the members that have failed or left. These are not asked, and cause no error.
 type KeyManager struct {
 	s    *Serf
 	turn turn // one change at a time
@@ -178,7 +180,23 @@ func (k *KeyManager) change(ctx context.Context, query, key string, opts *KeyReq
 		return summarize(nil, err)
 	}
 	defer k.turn.release()
-	return summarize(k.ask(ctx, query, raw, opts))
+	answers, err := k.ask(ctx, query, raw, opts)
+	sum, err := summarize(answers, err)
+	if sum.NumResp > sum.NumErr {
+		k.nameAbsent(sum, answers)
+	}
+	return sum, err
+}
+
+// nameAbsent adds the members that a change has not asked. It also logs them, because Serf's command prints Messages only after an error.
+func (k *KeyManager) nameAbsent(sum *KeyResponse, answers keyAnswers) {
+	var absent []string
+	for _, m := range k.s.Members() {
+		if _, asked := answers[m.Name]; !asked {
+			sum.Messages[m.Name], absent = keyfile.NotAsked, append(absent, m.Name)
+		}
+	}
+	keyfile.LogAbsent(k.s.log, absent)
 }
 
 func (k *KeyManager) ask(ctx context.Context, query string, key []byte, opts *KeyRequestOptions) (keyAnswers, error) {

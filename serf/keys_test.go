@@ -6,6 +6,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -67,6 +69,23 @@ func TestKeyRotationNamesWhoIsNotReady(t *testing.T) {
 			t.Error("the old key still joins")
 		}
 		c.join(c.start("new", withKeys("a new key of 16B")), nodes[1])
+	})
+}
+
+func TestChangeOfKeysNamesAbsentMembers(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(4, withOldKey)
+		c.must(nodes[2].Leave())
+		nodes[2].Shutdown()
+		nodes[3].Shutdown()
+		pass(5 * time.Minute)
+		keys := nodes[0].KeyManager()
+		named := func(r *KeyResponse, err error) {
+			c.equal("the response", fmt.Sprint(slices.Sorted(maps.Keys(r.Messages)), r.NumNodes, r.NumResp, r.NumErr, err), "[n2 n3] 2 2 0 <nil>")
+		}
+		named(keys.InstallKey(newKey))
+		named(keys.UseKey(newKey))
+		named(keys.RemoveKey(oldKey))
 	})
 }
 

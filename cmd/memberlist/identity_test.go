@@ -26,7 +26,9 @@ func TestAgentsMoveToRequiredCertificates(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.check("keys", exitOK, "identity: Before -require-identity, restart b with -identity and -certificate.")
 		c.check("leave -agent http://b", exitOK)
-		start("b", "-require-identity")
+		next := printed("identity next.key")
+		start("b", "-require-identity", "-authority", next)
+		c.check("keys -agent http://b", exitOK, authority[:8]+" has certified a, b.", next[:8]+" has certified no running member.")
 		c.check("keys", exitOK, "identity: All members are ready for -require-identity.")
 		c.check("keys -agent http://b", exitOK, "identity: This agent refuses members without -identity and -certificate.")
 

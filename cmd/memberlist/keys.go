@@ -64,6 +64,9 @@ func (c *client) printKeys(all agent.Keys) {
 	for _, member := range slices.Sorted(maps.Keys(all.Problems)) {
 		c.say("%s: %s", human.Name(member), all.Problems[member])
 	}
+	if len(all.Left) > 0 {
+		c.say("left: %s. A member that has left misses changes of keys; update its key file before it returns.", human.Names(all.Left))
+	}
 	for _, step := range all.Next {
 		c.say("next: %s", step)
 	}

@@ -183,6 +183,21 @@ func TestKeysAdvisesNoStepWithoutTheOthers(t *testing.T) {
 	})
 }
 
+func TestKeysNamesAMemberThatReboots(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.check("leave -agent http://c2", exitOK)
+		time.Sleep(5 * time.Minute)
+		for _, line := range []string{"keys", "keys install " + testKeys[1], "keys use 83eea98a", "keys remove 8659c6c6"} {
+			c.check(line, exitOK, "left: c2.")
+		}
+		c.check("forget -prune c2", exitOK)
+		time.Sleep(time.Minute)
+		if out := c.check("keys", exitOK); strings.Contains(out, "c2") {
+			t.Errorf("a pruned member is still named:\n%s", out)
+		}
+	})
+}
+
 func TestKeysNamesTheNextStep(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		restart := func(name string, keys ...string) {

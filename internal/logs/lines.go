@@ -191,6 +191,10 @@ var (
 		"Keys loaded: encrypting with {primary}, accepting {keys}",
 		"`KeySource` has returned other keys than the node had. The line has their ids.",
 		"Nothing.").aboutAny()
+	KeysMissed = event(warn, "members absent during a change of keys",
+		"Absent during this change of keys: {members}. Give them the new keys before they return",
+		"These members have failed or left. With only their old keys they cannot rejoin after the rotation.",
+		"Update their key files, unless they are gone for good.").aboutAny()
 	KeyStepSkipped = event(warn, "the change of keys skips a step",
 		"The change of keys from {old} to {new} skips a step, and may cut this node off. If members fail now, list both keys, with the one that the others use first",
 		"This node has begun to encrypt with a key that it did not accept before, or has dropped the key that it encrypted with. That is harmless if it only catches up with the others.",

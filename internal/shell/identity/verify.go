@@ -153,3 +153,12 @@ func (id *Identity) CheckJoin(a *wire.Alive) (err error) {
 	}
 	return fmt.Errorf("%s refuses %s: %w", refuser, human.Name(string(a.Node)), err)
 }
+
+// Authorities returns the keys that this node trusts. The caller must not modify them.
+func (id *Identity) Authorities() []ed25519.PublicKey { return id.authorities }
+
+// HasCertified reports whether authority has signed the present certificate of a member.
+func (id *Identity) HasCertified(authority ed25519.PublicKey, name string) bool {
+	c := driver.Get(id.driver, func(s *core.Core) wire.Credential { return s.Shown(name) })
+	return c.Certificate != nil && Certified([]ed25519.PublicKey{authority}, id.label, []byte(name), c)
+}

@@ -161,6 +161,7 @@ type Search interface {
 	SeedRefused(arg string)
 	ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool
 	NoSeed() bool
+	Left(now time.Time) []string
 	Forget(name string) bool
 	Found(name string) bool // leaves the seeds alone, because they are tried also when their members have left
 }

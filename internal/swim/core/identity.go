@@ -55,6 +55,14 @@ func (c *Core) KeyOf(name string) []byte {
 	return nil
 }
 
+// Shown returns the credential of a member, or a zero one. The caller must not modify its bytes.
+func (c *Core) Shown(name string) (shown wire.Credential) {
+	if m := c.table.Named(name); m != nil {
+		shown, _ = wire.CredentialOf(foreignVersions(m))
+	}
+	return shown
+}
+
 // FallsShort reports whether a member of the table lacks the key or the certificate that Require asks for.
 func (c *Core) FallsShort(name string) bool {
 	return c.p.Identity.On && c.credentialOf(foreignVersions(c.table.Named(name))).fallsShort(c.p.Identity)

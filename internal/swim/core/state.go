@@ -520,6 +520,7 @@ func (c *Core) deadAgain(now time.Time, m *member, incarnation uint32, from stri
 		n := m.Record().Copy()
 		n.State = swim.Left
 		was := c.table.Correct(m, n)
+		c.heal.NoteLeaver(now, m)
 		c.forgive(n.Name)
 		c.notify(swim.NoticeChanged, m, was)
 	}

@@ -62,6 +62,7 @@ type Search struct {
 	rng   *rand.Rand
 
 	lost     []lost
+	left     []leaver // the oldest first
 	seeds    []seed
 	listed   []netip.AddrPort // see ListSeeds
 	due      time.Time        // of the next ping to a lost member, or zero
@@ -156,6 +157,7 @@ func (h *Search) Found(name string) bool {
 func (h *Search) Forget(name string) bool {
 	seed, resident := h.seedOf(name) != nil, h.ForgetResident(name)
 	h.dropSeed(name)
+	h.forgetLeaver(name)
 	return h.Found(name) || seed || resident
 }
 

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -104,4 +105,15 @@ func nextSealStep(own memberlist.SealPolicy, r *memberlist.Readiness, members in
 		return "All members are ready for -seal required."
 	}
 	return "This agent refuses recordings. Each other member needs -seal required too."
+}
+
+// authoritiesInUse says whose certificates come from which authority, while there are several. Each sentence begins with a blank.
+func authoritiesInUse(r *memberlist.Readiness) (text string) {
+	if len(r.Authorities) < 2 {
+		return ""
+	}
+	for _, a := range r.Authorities {
+		text += fmt.Sprintf(" Authority %.4x has certified %s.", a.Key, cmp.Or(human.Names(a.Certified), "no running member"))
+	}
+	return text
 }

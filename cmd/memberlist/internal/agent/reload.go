@@ -10,8 +10,6 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
-	"github.com/swimguard/memberlist/internal/keyfile"
-	"github.com/swimguard/memberlist/internal/logs"
 )
 
 // reloads passes the requests for a reload to the goroutine of Wait.
@@ -79,7 +77,7 @@ func (a *Agent) reload() (waiting []string, _ error) {
 		if err := a.o.Config.Keyring.SetKeys(next.Config.Keyring.GetKeys()); err != nil {
 			return nil, err
 		}
-		keyfile.LogChange(logs.New(a.log, nil, nil), old, keyIDs(next.Config.Keyring))
+		a.logKeyChange(old, keyIDs(next.Config.Keyring))
 	}
 	if !a.o.plain { // after the keys, because this can take seconds, in which a member may change the keys
 		if err := a.tags.reconfigure(a.ctx, next.tags); err != nil {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
+	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/serf"
 )
@@ -30,6 +32,7 @@ type Keys struct {
 	Members   int               `json:"members"`
 	Keys      []KeyCount        `json:"keys"`           // those of this agent first, beginning with its primary key
 	Lost      []string          `json:"lost,omitempty"` // failed members, which may return with old keys
+	Left      []string          `json:"left,omitempty"` // members that have left, and may do so too
 	Next      []string          `json:"next"`           // the next safe step of a rotation, in sentences
 	Seal      Seal              `json:"seal"`
 	Plaintext string            `json:"plaintext,omitempty"` // the next step of the move to -plaintext refuse
@@ -85,6 +88,7 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 		if changed == nil || changed.NumNodes == 0 {
 			return nil, err
 		}
+		maps.DeleteFunc(changed.Messages, func(_, text string) bool { return text == keyfile.NotAsked }) // see Lost and Left
 		if all.Problems = changed.Messages; a.o.keyFile == "" && all.Warning == "" {
 			all.Warning = "this agent has -key, so a restart undoes the change; use -key-file"
 		}
@@ -94,6 +98,8 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 		return nil, err
 	}
 	all.count(ready)
+	absent := a.absentMembers() // without those that "forget -prune" has removed
+	all.Left = slices.DeleteFunc(ready.Left, func(name string) bool { return !slices.Contains(absent, name) })
 	if a.o.takesKeyRequests() && a.o.Config.GossipVerifyIncoming {
 		listed, err := a.node.KeyManager().ListKeysContext(ctx, nil)
 		if listed.NumNodes == 0 {
@@ -106,7 +112,7 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 	if !a.o.Config.GossipVerifyIncoming {
 		all.Next, all.Plaintext = []string{}, nextPlaintextStep(ready)
 	}
-	all.Identity = a.o.identity.nextStep(ready)
+	all.Identity = a.o.identity.nextStep(ready) + authoritiesInUse(ready)
 	return all, nil
 }
 
@@ -189,4 +195,23 @@ func (a *Agent) findKey(ctx context.Context, r KeysRequest) (string, error) {
 		return "", errKeyIsGone
 	}
 	return "", badRequest(fmt.Errorf("that is not the id of an installed key, and %w", err))
+}
+
+// absentMembers returns the names of the members that are listed as failed or left.
+func (a *Agent) absentMembers() (names []string) {
+	for _, m := range a.server.Members() {
+		if m.State == "failed" || m.State == "left" {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// logKeyChange logs what a reload has done to the keys.
+func (a *Agent) logKeyChange(before, after []memberlist.KeyID) {
+	if !slices.Equal(before, after) {
+		log := logs.New(a.log, nil, nil)
+		keyfile.LogChange(log, before, after)
+		keyfile.LogAbsent(log, a.absentMembers())
+	}
 }

@@ -7,7 +7,9 @@ import (
 	"encoding/base64"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 )
 
 func TestRemovalOfAKeyCanBeRepeatedForAFileThatWasNotWritten(t *testing.T) {
@@ -24,5 +26,20 @@ func TestRemovalOfAKeyCanBeRepeatedForAFileThatWasNotWritten(t *testing.T) {
 		if text, _ := os.ReadFile("keys"); strings.TrimSpace(string(text)) != next {
 			t.Errorf("the file has %q", text)
 		}
+	})
+}
+
+func TestReloadOfKeysNamesAbsentMembers(t *testing.T) {
+	old, next := strings.Repeat("0a", 16)+"\n", strings.Repeat("0b", 16)+"\n"
+	t.Chdir(t.TempDir())
+	writeIn(t, ".", "keys", old)
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		a, b := open("a", "-key-file keys"), open("b", "-key-file keys -join 10.0.0.1")
+		time.Sleep(time.Minute)
+		b.answers("POST /v1/agent/leave {}", 200, "")
+		time.Sleep(5 * time.Minute)
+		writeIn(t, ".", "keys", old+next)
+		a.hangUp <- syscall.SIGHUP
+		a.shows("absent during a change of keys", "members=b")
 	})
 }

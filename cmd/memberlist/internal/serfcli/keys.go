@@ -45,8 +45,7 @@ var keysVerb = verb{
 			case len(chosen) > 1 || *list:
 				return refusal("Only one of -install, -use, -remove, or -list allowed")
 			}
-			_, err := s.askForKeys(chosen[0], chosen[0].flag+"-key", fields{"Key": *keys[chosen[0]]})
-			return err
+			return s.changeKey(chosen[0], *keys[chosen[0]])
 		}
 	},
 }
@@ -57,12 +56,24 @@ func (s *session) askForKeys(step keyStep, command string, body fields) (reply k
 	}
 	s.say("==> %s", step.before)
 	if err = s.call(command, body, &reply, step.ifFailed); err != nil {
-		if rows := byKey(reply.Messages, func(name, text string) []string { return []string{"failed:", name, text} }); len(rows) > 0 {
-			s.say("%s", columns(rows))
-		}
+		s.sayMessages("failed:", reply)
 		s.say("")
 	}
 	return reply, s.sayIfDone(err, "==> %s", step.after)
+}
+
+func (s *session) sayMessages(prefix string, reply keyReply) {
+	if rows := byKey(reply.Messages, func(name, text string) []string { return []string{prefix, name, text} }); len(rows) > 0 {
+		s.say("%s", columns(rows))
+	}
+}
+
+func (s *session) changeKey(step keyStep, key string) error {
+	reply, err := s.askForKeys(step, step.flag+"-key", fields{"Key": key})
+	if err == nil {
+		s.sayMessages("warning:", reply)
+	}
+	return err
 }
 
 func (s *session) listKeys() error {

@@ -109,6 +109,8 @@ func TestOutputAndStatus(t *testing.T) {
 
 		{"keys -list", replies{"list-keys": {"", fields{"Keys": fields{"new": 1, "older": 2}, "NumNodes": 2}}}, 0,
 			"==> Asking all members for installed keys...\n==> Keys gathered, listing cluster keys...\n\nnew    [1/2]\nolder  [2/2]\n"},
+		{"keys -install k", replies{"install-key": {"", fields{"Messages": fields{"a": "was absent"}}}}, 0,
+			"==> Installing key on all members...\n==> Successfully installed key!\nwarning:  a  was absent\n"},
 		{"keys -use k", replies{"use-key": {"2/2 failed", fields{"Messages": fields{"a": "no", "bb": "never"}}}}, 1,
 			"==> Changing primary key on all members...\nfailed:  a   no\nfailed:  bb  never\n\nError changing primary key: 2/2 failed\n"},
 

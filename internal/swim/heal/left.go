@@ -1,0 +1,54 @@
+package heal
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
+)
+
+// leaver is a member that has left. This node does not look for it, but its host may only be rebooting, which
+// takes longer than the table keeps the member.
+type leaver struct {
+	name string
+	at   time.Time
+}
+
+// The last maxLeavers count, each for leaverTime. Package serf lists a member that has left for as long.
+const (
+	maxLeavers = 256
+	leaverTime = 24 * time.Hour
+)
+
+// NoteLeaver remembers m, which is gone, if it has left.
+func (h *Search) NoteLeaver(now time.Time, m *table.Member) {
+	h.forgetLeaver(m.Name())
+	if m.State() != swim.Left {
+		return
+	}
+	if len(h.left) == maxLeavers { // in a rolling restart, those that are back must not displace one that is not
+		back := slices.IndexFunc(h.left, h.isBack)
+		h.forgetLeaver(h.left[max(0, back)].name)
+	}
+	h.left = append(h.left, leaver{m.Name(), now})
+}
+
+func (h *Search) forgetLeaver(name string) {
+	h.left = slices.DeleteFunc(h.left, func(l leaver) bool { return l.name == name })
+}
+
+func (h *Search) isBack(l leaver) bool {
+	m := h.table.Peek(l.name)
+	return m != nil && !m.Gone()
+}
+
+// Left returns the names of the members that have left lately, and are not back.
+func (h *Search) Left(now time.Time) (names []string) {
+	for _, l := range h.left {
+		if now.Sub(l.at) < leaverTime && !h.isBack(l) {
+			names = append(names, l.name)
+		}
+	}
+	return names
+}
