@@ -115,6 +115,9 @@ func SignMember(authority crypto.Signer, label, name string, member ed25519.Publ
 // MemberKey returns the public key of an alive or suspect member, so that the program can check data that the
 // member has signed. ok is false if the member has shown no key, or if this node has no [Identity]. Until
 // Identity.Require is set, the key may lack a certificate. MemberKey never waits.
+//
+// Begin such data with a fixed prefix of your own, such as "myapp order\x00". The key also signs the member's records, which
+// begin with "memberlist ". Without a prefix, an attacker who chooses the data can get a forged record signed.
 func (m *Memberlist) MemberKey(name string) (key ed25519.PublicKey, ok bool) {
 	m.driver.Read(func(s *core.Core) {
 		if !s.Member(name).Gone() {

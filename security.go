@@ -215,6 +215,8 @@ func (r *Readiness) add(name string, answers []swim.Completion) {
 
 // SealPolicy says which versions of the encryption a node uses. Version 1 is that of v0.7.0. Version 2
 // refuses recorded packets and streams, and its keys do not wear out. Both use the same keys.
+// With version 2, never restore a memory snapshot of a running node: even one revert of a VM repeats
+// nonces, which lets an attacker read and forge messages.
 //
 // A new cluster can begin with SealRequired. A running cluster takes one step at a time, on all members,
 // in either direction: SealPreferred works with each of the other two policies.
