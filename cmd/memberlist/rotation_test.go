@@ -94,13 +94,12 @@ func TestRotationAndMigrationOfProcesses(t *testing.T) {
 
 	const seal, eachSeal = "memberlist keys | grep seal:", each + " | grep seal:"
 	s.do(`echo '{"seal": "preferred"}' > agent.json; kill -HUP $a $b`)
-	s.show(seal, 1, "set -seal preferred on c.")
+	s.await(seal, 1, "set -seal preferred on c.")
 	s.do("kill -HUP $c")
-	s.show(eachSeal, 3, "All members are ready")
+	s.await(eachSeal, 3, "All members are ready")
 	s.do(`echo '{"seal": "required"}' > agent.json; kill -HUP $a $b $c`)
-	s.show(eachSeal, 3, "required here. This agent refuses")
+	s.await(eachSeal, 3, "required here. This agent refuses")
 	s.await(each, 3, "83eea98a  3 of 3     3 of 3")
-	s.section("migration")
 
 	s.do(`echo '{"seal": "preferred"}' > agent.json; kill -HUP $a $b $c`)
 	s.await(eachSeal, 3, "preferred here. All members")
