@@ -24,7 +24,7 @@ func TestSummaryHasNoRepeats(t *testing.T) {
 		got = append(got, line.At.UTC().Format("5 ")+line.Text)
 	}
 	want := []string{
-		"0 no ack within 1.0s (2 times in 3.0s)", "0 a helper got no answer either (2 times)",
+		"0 no ack within 1.0s (2 times in 3.0s)", "0 an indirect ping got no answer either (2 times)",
 		"1 suspected by a; has 1.0s to refute", "2 suspected by b, c as well; then has 1.0s left", "5 failed",
 		"7 alive at incarnation 2 (2 times in 2.0s)", "8 no ack within 1.0s", "10 no ack within 1.0s",
 	}

@@ -83,11 +83,11 @@ func (e Evidence) String() string {
 	case EvidenceHelpers:
 		return fmt.Sprintf("asked %d other members to ping it", e.N)
 	case EvidenceNack:
-		return "a helper got no answer either"
+		return "an indirect ping got no answer either"
 	case EvidenceStreamFailed:
-		return "no answer over a stream"
+		return "no answer over TCP"
 	case EvidenceStreamOK:
-		return "answered over a stream"
+		return "answered over TCP"
 	case EvidenceProbeFailed:
 		return fmt.Sprintf("probe failed after %s; own health score %d", d, e.N)
 	case EvidenceAck:
@@ -121,7 +121,7 @@ func (e Evidence) String() string {
 	case EvidenceShown:
 		return "reported as a member"
 	case EvidenceWireBroken:
-		return "its connection to this node ended without a farewell"
+		return "its connection to this node ended without a close notification"
 	case EvidenceRefused:
 		return "its port refuses connections, " + seenBy(e.N)
 	case EvidenceVanished:

@@ -83,7 +83,7 @@ func (o *Options) config() (*memberlist.Config, error) {
 	if o.savedTags, err = readTagFiles(o.serf.tagsFile); errors.Is(err, os.ErrPermission) {
 		return nil, fmt.Errorf("-tags-file: %w; use the agent's user, or let this one read the file", err)
 	} else if err != nil {
-		return nil, fmt.Errorf("-tags-file: %w; mend the file, or delete it to start with the configured tags", err)
+		return nil, fmt.Errorf("-tags-file: %w; repair the file, or delete it to start with the configured tags", err)
 	} else if o.serf.named && o.serf.tagsFile != "" && len(o.tags) > 0 {
 		return nil, errors.New("-tags-file excludes -tag, -role and tags in the settings; put these tags into the file")
 	} else if o.serf.named { // the file is all there is, so a tag that is no longer configured stays
@@ -144,7 +144,7 @@ func (o *Options) warnOfMistakes(warn warnFunc, mapMode string) {
 		warn(text)
 	}
 	if !o.Config.GossipVerifyIncoming {
-		warn("through this agent a stranger can join, and send events and queries to all members", "plaintext", o.plaintext, "advice", "Finish the move to -plaintext refuse; the verb keys names the next step.")
+		warn("through this agent a stranger can join, and send events and queries to all members", "plaintext", o.plaintext, "advice", "Finish the move to -plaintext refuse; the subcommand keys names the next step.")
 	}
 	if o.rpc.open {
 		warn("every host that reaches the RPC port controls this agent and can read its keys", "addr", o.rpc.addr, "advice", "Set rpc_auth, or use 127.0.0.1.")

@@ -48,7 +48,7 @@ func (o *identityOptions) apply(c *memberlist.Config, checkOnly bool) error {
 		return fmt.Errorf("-identity: %w", err)
 	}
 	if id.Certificate, err = hex.DecodeString(usertext.Value(o.certificate)); err != nil {
-		return errors.New("-certificate: give the hexadecimal digits that the verb authority has printed, not a file")
+		return errors.New("-certificate: give the hexadecimal digits that the subcommand authority has printed, not a file")
 	}
 	for _, text := range o.authorities {
 		key, err := ParsePublicKey(text)

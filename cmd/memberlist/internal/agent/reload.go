@@ -56,7 +56,7 @@ func (a *Agent) reload() (waiting []string, _ error) {
 	}
 	if !a.o.plain { // only this goroutine changes the configured tags
 		if size := rebase(a.node.LocalMember().Tags, a.tags.configured, next.tags).size(); size > memberlist.MetaMaxSize {
-			return nil, fmt.Errorf("-tag: with those that the verb tags has set, the tags take %d bytes, and may take %d", size, memberlist.MetaMaxSize)
+			return nil, fmt.Errorf("-tag: with those that the subcommand tags has set, the tags take %d bytes, and may take %d", size, memberlist.MetaMaxSize)
 		}
 	}
 	if err := a.list.SetSealPolicy(next.seal); err != nil {

@@ -98,7 +98,7 @@ func TestNameSerfDecidesWhatContradicts(t *testing.T) {
 		"-snapshot s -tags-file ./s":      {"a file of its own", "a file of its own"},
 		"-snapshot cut -keyring-file cut": {"a file of its own", "a file of its own"},
 		"-tags-file long":                 {"take some out of long", "take some out of long"},
-		"-tags-file cut":                  {"mend the file, or delete it", "mend the file, or delete it"},
+		"-tags-file cut":                  {"repair the file, or delete it", "repair the file, or delete it"},
 
 		"-config-file key.json -snapshot key.json":                              {"a file of its own", "a file of its own"},
 		"-config-file key.json -config-file label.json -config-file blank.json": {"key=(hidden) label=prod", "key=(hidden) label=prod"},

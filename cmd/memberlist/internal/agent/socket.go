@@ -114,7 +114,7 @@ func (a *Agent) listenSocket() (l net.Listener, err error) {
 	return l, nil
 }
 
-const noSocket = "the agent has no socket, so other verbs reach it only through -http; give a path with -socket"
+const noSocket = "the agent has no socket, so other subcommands reach it only through -http; give a path with -socket"
 
 func socketGroupError(err error) error {
 	return fmt.Errorf("-socket-group: %w; give a path with -socket", err)

@@ -182,5 +182,5 @@ func (s *tagStore) save(tags Tags) {
 }
 
 func warnOfUnsavedTags(log *slog.Logger, err error) {
-	log.Warn("the tags are not saved, so a restart may bring older ones back", "err", err, "advice", "Mend the disk or the path of -tags-file, and reload the agent.")
+	log.Warn("the tags are not saved, so a restart may bring older ones back", "err", err, "advice", "Repair the disk or the path of -tags-file, and reload the agent.")
 }
