@@ -93,7 +93,7 @@ func TestDemoTellsTheWholeStory(t *testing.T) {
 		`all 7 survivors know, after [\d.]+m?s`,
 		`v0\.7\.0 takes 5s or more.* make -C interop crash`,
 		`What Explain\("hazel"\) says on \w+`,
-		`\dm?s its connection to this node ended without a farewell`,
+		`\dm?s its connection to this node ended without a close notification`,
 		`\dm?s failed`,
 		`alder 10\.0\.0\.1:7946 alive role=worker 7 of 7`,
 		`elm 10\.0\.0\.4:7946 alive role=leader 7 of 7`,
