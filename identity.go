@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/keyfile/safefile"
 	"github.com/swimguard/memberlist/internal/shell/identity"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
@@ -151,7 +152,7 @@ func IdentityFile(path string) (*Identity, error) {
 	return &Identity{Key: key}, nil
 }
 
-// createIdentityFile writes a temporary file, and then links it to path. So a crash leaves no
+// createIdentityFile writes a temporary file, and then moves it to path. So a crash leaves no
 // incomplete file, and two processes that start together read the same key.
 func createIdentityFile(path string) error {
 	_, key, err := ed25519.GenerateKey(nil)
@@ -170,8 +171,5 @@ func createIdentityFile(path string) error {
 	if err := errors.Join(pem.Encode(f, &pem.Block{Type: "PRIVATE KEY", Bytes: der}), f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err := os.Link(f.Name(), path); err == nil || errors.Is(err, fs.ErrExist) {
-		return nil
-	}
-	return os.Rename(f.Name(), path) // the file system has no links
+	return safefile.MoveUnlessExists(f.Name(), path)
 }

@@ -1,21 +1,25 @@
 package usertext
 
 import (
+	"errors"
 	"os"
 	"syscall"
+	"time"
 )
 
-// open lets others rename or remove the file meanwhile. With os.Open, either the reader or the writer fails if a file
-// is read at the moment when it loses its temporary name.
+const (
+	sharingViolation = syscall.Errno(32)
+	sharingTimeout   = 2 * time.Second
+	sharingPoll      = 10 * time.Millisecond
+)
+
+// open waits while another program has the file for itself, as one does that is just giving the file its name.
+// Windows has no call that waits for this.
 func open(path string) (*os.File, error) {
-	const share = syscall.FILE_SHARE_READ | syscall.FILE_SHARE_WRITE | syscall.FILE_SHARE_DELETE
-	var handle syscall.Handle
-	name, err := syscall.UTF16PtrFromString(path)
-	if err == nil {
-		handle, err = syscall.CreateFile(name, syscall.GENERIC_READ, share, nil, syscall.OPEN_EXISTING, syscall.FILE_ATTRIBUTE_NORMAL, 0)
+	for start := time.Now(); ; time.Sleep(sharingPoll) {
+		f, err := os.Open(path)
+		if !errors.Is(err, sharingViolation) || time.Since(start) >= sharingTimeout {
+			return f, err
+		}
 	}
-	if err != nil {
-		return os.Open(path) // for its errors, and for long paths on older systems
-	}
-	return os.NewFile(uintptr(handle), path), nil
 }
