@@ -12,6 +12,8 @@
 #                   for MINUTES=5 each; SEED=n starts there, and without MINUTES repeats only that run
 # make fuzz         every fuzz target; FUZZTIME=100000x each, FUZZ=regexp
 # make netns        agents in Linux network namespaces: lossy links, firewalls, proxies, pauses, kills (six minutes; root)
+# make platforms    the demo and the tests that touch the system, on 386, on arm64 under qemu-user, and for Windows
+#                   under wine (minutes; .ci/platforms says what it needs); ON='386 arm64' chooses some
 #
 # make measure      the tables of docs/measurements.md and of the README (an hour or more, on a quiet machine);
 #                   PARTS='healing news' chooses some
@@ -51,7 +53,7 @@ STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # The packages whose tests have recorded outputs.
 SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/internal/test/script"}}{{$$.ImportPath}} {{end}}{{end}}{{range .XTestImports}}{{if eq . "github.com/swimguard/memberlist/internal/test/script"}}{{$$.ImportPath}} {{end}}{{end}}'
 
-.PHONY: help quick lifeguard scale test long race norace check fmt vet staticcheck demo sim netns fuzz bench bench-vs measure golden
+.PHONY: help quick lifeguard scale test long race norace check fmt vet staticcheck demo sim netns platforms fuzz bench bench-vs measure golden
 .PHONY: test-root test-nested page page-build page-test page-bench page-images
 
 # The default target prints the comment at the top of this file.
@@ -145,6 +147,9 @@ scale:
 
 netns:
 	cd interop/netns && $(GO) test -count=1 -timeout 15m -parallel 6 -v . -netns=full
+
+platforms:
+	.ci/platforms $(ON)
 
 fuzz:
 	FUZZTIME=$(FUZZTIME) FUZZ='$(FUZZ)' GO='$(GO)' sh .ci/fuzz
