@@ -51,7 +51,7 @@ spec:
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             # Empty without the feature gate PodTopologyLabelsAdmission.
             - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
-            - {name: XDG_RUNTIME_DIR, value: /run/agent}
+            - {name: XDG_RUNTIME_DIR, value: /run/agent} # a writable directory for the agent's socket
           ports:
             - {name: gossip, containerPort: 7946}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}

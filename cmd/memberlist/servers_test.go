@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-var servers = flag.Bool("servers", false, "run the 200 agents of docs/servers.md, and print the transcript")
+var servers = flag.Bool("servers", false, "run 200 agents in eight racks, and print the transcript")
 
 func TestTwoHundredServers(t *testing.T) {
 	if !*servers {

@@ -1,5 +1,3 @@
-// Package sim runs a whole cluster of the protocol core in one goroutine, on a virtual
-// network and clock. Begin with New and Cluster.Run, or with ParseCase and Case.Run.
 package sim
 
 import (

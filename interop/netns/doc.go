@@ -8,6 +8,7 @@
 //	go test -v . -netns=full -run Outages/docker/ours
 //	go test -v . -netns=quick -run KillTimes -kills 5    a measurement, for a quiet machine
 //	go test -v . -netns=quick -run ViewHistory -timeout 0 -view.seed 2 -view.for 5m
+//	go test -v . -netns=quick -run 'TestDay$' -timeout 0 -day.seed 1 -day.for 1h
 //
 // TestOutages, TestProxyReload, TestMarks and TestKillTimes compare libraries. In place of the agent they run
 // ../member, built on this library, on hashicorp/memberlist v0.7.0 and, in the full form, on the
@@ -18,8 +19,11 @@
 // under kills, stops and partitions. Porcupine checks their history against view_model_test.go. A seed
 // repeats the faults, and not the run.
 //
+// TestDay takes seven agents through random deployments, restarts, key rotations, full disks and outages. No running
+// member may be reported as gone, and 30 s after each operation the cluster must have converged.
+//
 // It needs Linux with namespaces (root, or user namespaces for everybody), ip, ss and nft; some
-// scenarios need haproxy or conntrack. If one of these is missing, the tests say so and skip.
+// scenarios need haproxy, conntrack or dnsmasq. If one of these is missing, the tests say so and skip.
 // The kernel makes loss, delay, reordering and duplication (tc netem). Without netem, a simulated
 // link makes them, see line_linux_test.go. The output says so.
 //

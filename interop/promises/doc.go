@@ -4,6 +4,9 @@
 //	go test -C interop ./promises                         all checks
 //	go test -C interop ./promises -run TestStored -write  stores the files of a release that has none yet
 //
+// They do not check defaults, printed text, the arguments of subcommands, the effect of URL parameters, labels of
+// metrics, whether a listed metric is still reported, Serf's RPC, or mixed clusters with faults or over TLS and QUIC.
+//
 // The tests take each release from git, so they need the whole history. They keep these trees in
 // the folder memberlist-promises of the user's cache, which may be deleted at any time.
 //

@@ -1,0 +1,24 @@
+// Package sim runs a whole cluster of the protocol core in one goroutine, on a virtual
+// network and clock. Begin with New and Cluster.Run, or with ParseCase and Case.Run.
+//
+// # Faults
+//
+//   - Of the network: latency, loss, duplication, reordering, one-way cuts, partitions, little bandwidth.
+//   - Of nodes: kills, shutdowns, loss of power, restarts at any address, pauses, clock jumps, TCP resets,
+//     firewalls, a shared CPU, name conflicts.
+//   - Of attackers: a non-member that forges messages, and a member that also lies in push/pulls.
+//
+// Package clustertest adds slow callbacks, failing transports and late DNS, and has no clock jumps.
+//
+// # Rules
+//
+// Rules are checked after every step: for example, incarnations do not fall, every suspect has one deadline, and
+// queues are bounded. When the faults end, the members must agree with the truth within 20 push/pull intervals,
+// partitioned members must find each other within 10 heal intervals, and gossip must stop.
+//
+// The next rules hold in package clustertest too. A member is well if no fault concerns it.
+//
+//   - No event comes twice or is missing, and Members is what the events add up to.
+//   - No member that is well is reported as gone by one that is well, loses its name, or stays missing from a list.
+//   - Clusters that nobody has joined stay apart, and members with the same seeds end in one cluster.
+package sim
