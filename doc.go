@@ -173,7 +173,8 @@
 // SecretKey or a [Keyring] can take the place of the file. Keys can be changed while the
 // cluster runs: add the new key on all members, then use it on all, then remove the old
 // one. A running cluster can also move to [SealRequired] and to an [Identity], one member
-// at a time. [Memberlist.Readiness] says when the next step is safe.
+// at a time. [Memberlist.Readiness] says when the next step is safe. With SealRequired, never
+// restore a memory snapshot of a running node: that repeats nonces, and permits forgery.
 //
 // A Label separates clusters that could meet by mistake. It is no secret. Package
 // [github.com/swimguard/memberlist/tlstransport] carries a cluster over TLS where UDP does not pass.

@@ -135,7 +135,7 @@ func (e *examination) network(c *core.Condition, refusesPackets bool) {
 	case c.Deaf:
 		e.addAfter(problem.Glitch, problem.Isolated, "it receives nothing from any member")
 	case c.OnlyStreams && !e.report.ReachedLately():
-		s.Unreachable = true
+		s.Unreachable = e.report.AccusedLately() // readiness probes use this field, so it needs more evidence
 		e.addAfter(problem.Glitch, problem.Unreachable, unreachableText)
 	case c.OnlyStreams:
 		e.addAfter(problem.Glitch, problem.UDPBlocked, "the members answer its pings over TCP, but not over UDP")

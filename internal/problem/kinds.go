@@ -64,7 +64,7 @@ var (
 		"Repair the source of the key before a rotation or a restart.")
 	MemberRefused = define("member-refused",
 		"This node refuses another one because of its identity or its version of the encryption.",
-		"Read this node's log for the reason. Give that member a valid certificate, or use SealPreferred until all members have it.")
+		"Read this node's log for the reason. Check both clocks and that member's certificate, or use SealPreferred until all members have it.")
 	WeakProtection = define("weak-protection",
 		"A protection is configured but has no effect, as in the middle of [enabling encryption](encryption.md). Or an agent lets any host run its handlers.",
 		"Finish the setup: give all members a key, refuse plaintext, and set an authority where certificates are used.")

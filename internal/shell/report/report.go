@@ -45,6 +45,9 @@ func New(settings Settings, log *logs.Logger, meter *meter.Meter, l *life.Life) 
 	return &Reporter{Log: log, Meter: meter, settings: settings, life: l, created: time.Now()}
 }
 
+// AccusedLately reports whether this node has lately refuted an accusation.
+func (r *Reporter) AccusedLately() bool { return r.recently(&r.accused, time.Now()) }
+
 // RefusedIdentity returns the member whose identity was refused last, if that was lately.
 func (r *Reporter) RefusedIdentity() (name string, ok bool) {
 	if name := r.refused.Load(); name != nil && r.recently(&r.refusedAt, time.Now()) {
