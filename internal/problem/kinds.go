@@ -20,7 +20,8 @@ var (
 		"The node's own settings refuse it as a member.",
 		"Let CIDRsAllowed and the AliveDelegate permit this node.")
 	NameTaken = define("name-taken",
-		"The members know another running node under this name.",
+		"Two nodes have the same name. The first keeps it, and both log the conflict. The duplicate keeps running, "+
+			"but shuts down with `serf.DefaultConfig`, `serf agent` or `-disable-name-resolution=false`.",
 		"Give this node another name.")
 	JoinFailed = define("join-failed",
 		"The node is still alone after an attempt to [join](#a-node-cannot-join). It keeps trying.",
@@ -72,7 +73,7 @@ var (
 		"[Zones](scale.md) are configured, but this node has none.",
 		"Put the zone into this node's metadata or tags.")
 	Storage = define("storage-error",
-		"The snapshot or the agent's tags file cannot be written, so a restart would load older state.",
+		"The snapshot or the agent's tags file cannot be written (disk full, or read-only). The node keeps running, but a restart would load older state.",
 		"Free disk space, or correct the path and its permissions.")
 	Reload = define("reload-failed",
 		"The agent keeps its previous settings, and a restart may fail.",
