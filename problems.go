@@ -67,12 +67,18 @@ func (e examination) run() (Status, []problem.Sign) {
 	e.driver.Read(func(s *core.Core) { c = s.Condition(time.Now()) })
 	refused := e.driver.CutOffBySealing()
 	e.status.Alone, e.status.Health = e.inbox.Alone(), e.driver.Health()
+	e.status.Doubtful, e.status.NoQuickDetection = c.Doubtful, noQuickDetection(c.Witnessing, runtime.GOOS)
 	e.membership(&c)
-	e.network(&c, len(refused) > 0)
 	e.security(refused)
 	if call, began, ok := e.life.Longest(); ok && time.Since(began) >= life.BlockedAfter {
 		e.status.Blocked, e.status.BlockedFor = call, time.Since(began)
 		e.add(problem.SlowProgram, blockedText(call, e.status.BlockedFor))
+	}
+	// Refused or unread packets, and answers that go to the owner of the name, look like faults of the network.
+	if e.status.Alone || len(refused) > 0 || e.status.Blocked != "" || c.NameOwner != nil || e.packets(&c) {
+		e.report.Connections.Forget()
+	} else {
+		e.streams(&c)
 	}
 	if c.Leaving || e.life.Closing() {
 		return e.status, nil
@@ -111,12 +117,14 @@ func (e *examination) membership(c *core.Condition) {
 		s.JoinError = e.report.JoinError()
 	}
 	switch {
-	case s.Alone && c.HasLost: // see network
+	case s.Alone && c.HasLost && e.report.LastFailed.Load():
+		e.addAfter(problem.Restart, problem.Isolated, "all other members have failed, or are out of reach")
+	case e.report.HasJoined() && !c.FollowsSeeds && !c.LostSeed: // the addresses of a single Join leave in the next rollout
 	case s.JoinError == pushpull.ErrNobodyElse.Error(), s.JoinError != "" && e.report.HasJoined(): // as while a seed restarts
 		e.addAfter(problem.Restart, problem.JoinFailed, s.JoinError)
 	case s.JoinError != "":
 		e.add(problem.JoinFailed, s.JoinError)
-	case c.NoSeed && (c.FollowsSeeds || c.HasLost): // the addresses of a single Join leave in the next rollout
+	case c.NoSeed:
 		e.addAfter(problem.Restart, problem.NoSeed, noSeedText)
 	}
 	if s.ZoneMembers, s.ZoneWarning = c.Zoning.Preferred, c.Zoning.Warning; c.Zoning.Missing {
@@ -124,30 +132,38 @@ func (e *examination) membership(c *core.Condition) {
 	}
 }
 
-// network names one cause, because each of them has the signs of those below it.
-func (e *examination) network(c *core.Condition, refusesPackets bool) {
+// packets names one cause, because each of them has the signs of those below it. It reports whether that cause
+// would explain faults of streams too.
+func (e *examination) packets(c *core.Condition) (explainsStreams bool) {
 	s := &e.status
-	s.Doubtful, s.NoQuickDetection = c.Doubtful, noQuickDetection(c.Witnessing, runtime.GOOS)
 	switch {
-	case s.Alone && c.HasLost:
-		e.addAfter(problem.Restart, problem.Isolated, "all other members have failed, or are out of reach")
-	case s.Alone, refusesPackets, c.NameOwner != nil:
 	case c.Deaf:
 		e.addAfter(problem.Glitch, problem.Isolated, "it receives nothing from any member")
-	case c.OnlyStreams && !e.report.ReachedLately():
+		return true
+	case c.OnlyStreams && !e.report.Connections.ReachedWithin(max(30*time.Second, 10*c.ProbeInterval)):
 		s.Unreachable = e.report.AccusedLately() // readiness probes use this field, so it needs more evidence
 		e.addAfter(problem.Glitch, problem.Unreachable, unreachableText)
+		return true
 	case c.OnlyStreams:
-		e.addAfter(problem.Glitch, problem.UDPBlocked, "the members answer its pings over TCP, but not over UDP")
+		e.addAfter(problem.Glitch, problem.UDPBlocked, "the members answer its pings over TCP, but few or none over UDP")
 	case c.Doubtful:
 		e.add(problem.Degraded, doubtfulText)
 	case s.Health > 0:
 		e.addAfter(problem.Restart, problem.Degraded, "its health score stays above 0")
-	case c.Unlisted:
+	}
+	return c.Unlisted
+}
+
+func (e *examination) streams(c *core.Condition) {
+	switch blocked, syncs := e.report.Connections.Findings(); {
+	case blocked != "":
+		e.add(problem.TCPBlocked, blocked)
+	case syncs != "":
+		e.addAfter(problem.Restart, problem.SyncFailed, syncs)
 	case c.Witnessing == swim.WiresNotOpen:
 		e.addAfter(problem.Restart, problem.SlowDetection, slowDetectionText+"the TCP connections for that cannot be opened")
 	case c.Witnessing == swim.WiresProxied, c.Witnessing == swim.WiresFromElsewhere:
-		e.addAfter(problem.Restart, problem.SlowDetection, slowDetectionText+s.NoQuickDetection)
+		e.addAfter(problem.Restart, problem.SlowDetection, slowDetectionText+e.status.NoQuickDetection)
 	}
 }
 

@@ -30,27 +30,30 @@ var (
 		"The node hears no member, or all others have failed.",
 		"Check the network and the keys of this node, and that the other members run.")
 	NotListed = define("not-listed",
-		"The members answer the node's pings, but refuse it as a member.",
-		"Read the log of another member. Check this node's certificate and clock, and the members' CIDRsAllowed and AliveDelegate.")
+		"The members answer the node's pings, but refuse it as a member, or hide it because it [flaps](#a-member-is-flapping).",
+		"Read the log of another member. After repeated failures, wait. Otherwise check this node's certificate and clock, and the members' CIDRsAllowed and AliveDelegate.")
 	Unreachable = define("unreachable",
 		"The node reaches the members, but they do not reach it. So it joins and fails repeatedly.",
 		"Check the advertised address and port, and open the port for UDP and TCP. If the host's address has changed, restart the node.")
 	UDPBlocked = define("udp-blocked",
 		"The node stays a member through TCP pings, but misses gossip and user events.",
-		"Open the port for UDP, in both directions.")
+		"Open the port for UDP, in both directions, and check for heavy packet loss.")
 	TCPBlocked = define("tcp-blocked",
 		"Joins, member-list syncs and reliable messages fail. A node learns of a blocked inbound port from the next member that tries to connect, "+
 			"which takes one push/pull interval on average, and so does the end of the problem. That member must run this release or a later one.",
 		"Open the port for TCP, in both directions.")
+	SyncFailed = define("sync-failed",
+		"Push/pulls with different members fail in a row, so the member list and the shared state can go stale. It shows after about two minutes.",
+		"Fix the cause that the error names. For timeouts, check firewalls, the MTU and TCPTimeout.")
 	Socket = define("socket-error",
 		"The node cannot accept connections or read packets.",
 		"Fix the cause that the error names, such as the limit on open files.")
 	NoSeed = define("no-seed",
-		"The cluster may have [split](#members-disagree-or-the-cluster-has-split). Addresses that were only given to `Join` count while a member is lost.",
+		"The cluster may have [split](#members-disagree-or-the-cluster-has-split). Addresses that were only given to `Join` count if a member there has failed.",
 		"Check the addresses of the seeds, and that they run and are reachable.")
 	Degraded = define("degraded",
 		"The node's probes keep failing or are late, so it is slower to suspect others.",
-		"Check this host for CPU throttling, swapping and packet loss.")
+		"Check this host for CPU throttling, swapping, packet loss and blocked UDP.")
 	SlowProgram = define("slow-program",
 		"A callback has blocked for 10 s, or the program takes events or messages too slowly.",
 		"Let callbacks return at once, and keep reading event channels.")
@@ -74,7 +77,7 @@ var (
 		"Put the zone into this node's metadata or tags.")
 	Storage = define("storage-error",
 		"The snapshot or the agent's tags file cannot be written (disk full, or read-only). The node keeps running, but a restart would load older state.",
-		"Free disk space, or correct the path and its permissions.")
+		"Free disk space, or correct the path and its permissions. For the tags file, then reload the agent.")
 	Reload = define("reload-failed",
 		"The agent keeps its previous settings, and a restart may fail.",
 		"Correct the settings, and reload again.")

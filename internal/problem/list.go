@@ -26,6 +26,7 @@ type List struct {
 	mu       sync.Mutex // leaf
 	raised   []raised
 	since    map[*Kind]time.Time
+	packets  packetFault
 	expiries []Expiry
 }
 
@@ -76,6 +77,7 @@ func (l *List) Update(signs []Sign) (problems []Sign) {
 			signs = append(signs, Sign{Kind: Certificate, Text: text})
 		}
 	}
+	signs = l.packets.steady(now, signs)
 	before := l.since
 	if l.since = nil; len(signs) == 0 {
 		return nil

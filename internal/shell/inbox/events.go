@@ -77,6 +77,8 @@ func (b *Inbox) publish(n *swim.Notice) {
 		b.self.Store(&n.Node.Node)
 	} else if n.Kind == swim.NoticeJoin {
 		b.report.Joined()
+	} else if n.Node.Gone() {
+		b.report.LastFailed.Store(n.Node.State == swim.Dead)
 	}
 	b.view.publish(n)
 	b.tellSubscriptions(n)

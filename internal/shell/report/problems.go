@@ -8,19 +8,6 @@ import (
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
-const inboundStreams = "inbound streams" // a source of problem.TCPBlocked
-
-// Reached says that a request has arrived over a stream.
-func (r *Reporter) Reached() {
-	r.reached.Store(time.Now().UnixNano())
-	r.Log.Problems().Clear(inboundStreams)
-}
-
-// ReachedLately tells blocked UDP from a wrong address. Only in the first case do the members' pings arrive over streams.
-func (r *Reporter) ReachedLately() bool {
-	return time.Now().UnixNano()-r.reached.Load() < int64(30*time.Second)
-}
-
 // Problems logs the problems that have begun or ended since the last call, and sets the gauges. Calls must not overlap.
 func (r *Reporter) Problems(current []problem.Sign) {
 	for _, p := range r.problems {

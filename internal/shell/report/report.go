@@ -22,8 +22,12 @@ type Settings struct {
 
 // Reporter has the log and the metrics of one node, and remembers what its Status warns of.
 type Reporter struct {
-	Log   *logs.Logger
-	Meter *meter.Meter
+	Log         *logs.Logger
+	Meter       *meter.Meter
+	Connections Connections
+
+	// LastFailed says that the member that went last has failed, and not left.
+	LastFailed atomic.Bool
 
 	settings Settings
 	life     *life.Life
@@ -37,7 +41,6 @@ type Reporter struct {
 	// In Unix nanoseconds.
 	refusedAt atomic.Int64
 	accused   atomic.Int64 // when this node last refuted an accusation
-	reached   atomic.Int64 // see Reached
 }
 
 // New returns the Reporter of a node that starts now.

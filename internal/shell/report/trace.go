@@ -7,10 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
-	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
 )
@@ -97,7 +95,7 @@ func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
 		r.Meter.ReportDropped(reason.OtherNode)
 		r.Log.Write(logs.OtherNode, e.Node, e.From)
 	case swim.TraceNoStream:
-		r.Log.Problems().Raise(inboundStreams, problem.TCPBlocked, human.Name(e.Node)+" cannot open a TCP connection to it, although UDP works", 0)
+		r.Connections.notReachedBy(e.Node)
 	case swim.TraceHealth:
 		r.reportHealth(t)
 	case swim.TraceAlive:
@@ -136,7 +134,7 @@ func (s oldState) LogValue() slog.Value { return slog.StringValue(swim.State(s).
 func (r *Reporter) reportLostPackets(member string, now time.Time, t Table) {
 	if slices.Contains(t.CutOffBySealing(), member) {
 		r.Log.Write(logs.OldSealingMember, member)
-	} else if r.recently(&r.accused, now) && !r.ReachedLately() {
+	} else if r.recently(&r.accused, now) && !r.Connections.ReachedWithin(r.settings.PushPullInterval()) {
 		r.Log.Write(logs.Unreachable, r.settings.Address())
 	} else if now.Sub(r.created) > 3*r.settings.PushPullInterval()/2 { // before that it cannot have heard of them
 		r.Log.Write(logs.NoPackets, member)

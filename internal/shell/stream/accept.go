@@ -110,7 +110,7 @@ func (s *Streams) serveRequest(conn net.Conn, answer PushPull) (notifyUser func(
 		}
 		return nil
 	}
-	s.report.Reached()
+	s.report.Connections.Reached()
 	switch kind {
 	case wire.TypePing:
 		err = s.answerPing(c)

@@ -4,9 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/probelog"
-	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
@@ -23,13 +21,11 @@ const (
 	controls         = 3 // how many other members are tried
 )
 
-const outboundStreams = "outbound streams" // a source of problem.TCPBlocked
-
 // noteDial follows each attempt to open a stream. The failure of a ping is left out, because its member does not answer packets either.
 func (s *Streams) noteDial(to swim.Endpoint, request wire.Type, err error) {
 	switch {
 	case err == nil:
-		s.report.Log.Problems().Clear(outboundStreams)
+		s.report.Connections.Opened()
 	case request != wire.TypePing && to.Name != "" && s.diagnosing.CompareAndSwap(false, true):
 		s.life.Work(func() {
 			defer s.diagnosing.Store(false)
@@ -53,8 +49,7 @@ func (s *Streams) diagnose(name string) bool {
 	others = slices.DeleteFunc(others, func(other *swim.Node) bool { return s.settings.NoPings(other.Name) })
 	ownWork := slices.ContainsFunc(others, s.takesStreams)
 	if !ownWork && s.takesPackets(n, nil) {
-		text := "it cannot open TCP connections to " + human.Name(name) + " or any other member, although UDP works"
-		s.report.Log.Problems().Raise(outboundStreams, problem.TCPBlocked, text, 0)
+		s.report.Connections.CannotOpen(name)
 	}
 	if ownWork || len(others) == 0 {
 		s.takesPackets(n, probelog.Request{Kind: probelog.NoStream}.Encode())

@@ -12,12 +12,13 @@ type Condition struct {
 	Refused, Leaving bool
 	NameOwner        *swim.Node
 
+	ProbeInterval  time.Duration
 	Deaf, Doubtful bool
-	OnlyStreams    bool // several probes in a row were answered only over a stream
-	Unlisted       bool // several members in a row have answered that they do not know this node
+	OnlyStreams    bool // most probes are answered only over a stream
+	Unlisted       bool // several members in a row have answered that they do not list this node
 
 	NoSeed, FollowsSeeds bool
-	HasLost              bool // this node searches for a failed member; known only if it is alone or has NoSeed
+	HasLost, LostSeed    bool // this node searches for a failed member, or for one that is a seed; known only if it is alone or has NoSeed
 
 	Witnessing swim.Witnessing
 	Zoning     swim.Zoning
@@ -26,11 +27,14 @@ type Condition struct {
 // Condition changes nothing.
 func (c *Core) Condition(now time.Time) Condition {
 	k := Condition{
-		Refused: c.self == nil, Leaving: c.leaving, NameOwner: c.NameOwner(),
+		Refused: c.self == nil, Leaving: c.leaving, NameOwner: c.NameOwner(), ProbeInterval: c.p.ProbeInterval,
 		Deaf: c.health.Deaf(), Doubtful: c.Doubtful(now), OnlyStreams: c.health.OnlyStreamsAnswer(), Unlisted: c.health.Unlisted(),
 		NoSeed: c.heal.NoSeed(), FollowsSeeds: c.heal.HasList(), Witnessing: c.Witnessing(now), Zoning: c.Zoning(),
 	}
-	k.HasLost = (k.NoSeed || c.Alone()) && len(c.LostNames()) > 0
+	if k.NoSeed || c.Alone() {
+		lost := c.LostNames()
+		k.HasLost, k.LostSeed = len(lost) > 0, slices.ContainsFunc(lost, c.heal.AnsweredAtSeed)
+	}
 	return k
 }
 

@@ -383,7 +383,7 @@ func (p *probe) countNack(now time.Time, from swim.Endpoint) bool {
 // probeAcked ends a probe whose target has answered, directly or through a helper.
 func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint, m *wire.Ack) {
 	c.health.Answered(now)
-	c.health.CountAck(m.Unknown)
+	c.health.CountAck(m.Unknown || string(m.Got) == gotHidden)
 	sent := p.sent
 	if m.SeqNo == p.again {
 		sent = p.sentAgain
@@ -482,6 +482,9 @@ func (c *Core) endProbe(now time.Time, p *probe, healthDelta int) {
 	c.adjustHealth(healthDelta)
 }
 
+// gotHidden is Ack.Got for a member that flap damping hides. It only goes into the status of that member.
+const gotHidden = "hidden"
+
 // handlePing answers a ping. from is where the packet came from.
 func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackPayload []byte) {
 	if len(m.Node) > 0 && string(m.Node) != c.p.Name {
@@ -498,11 +501,14 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 	}
 	listed := c.table.Find(m.SourceNode)
 	forgotten := listed == nil && len(m.Node) > 0 && len(m.SourceNode) > 0 // the sender knows this node by name, but not the reverse
-	var ack []byte
-	if ackPayload == nil && !c.leaving && !forgotten {
+	var ack, got []byte
+	if listed != nil && detailsOf(listed).hidden && !c.awaitsAnswer(listed) {
+		got = wire.Bytes(gotHidden)
+	}
+	if ackPayload == nil && got == nil && !c.leaving && !forgotten {
 		ack = wire.AppendBareAck(c.fx.Buf, m.SeqNo)
 	} else {
-		ack = wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: forgotten}.Append(c.fx.Buf)
+		ack = wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: forgotten, Got: got}.Append(c.fx.Buf)
 	}
 	d := c.fx.Emit(ack)
 	if c.unheard > 0 {

@@ -4,20 +4,21 @@ package health
 const streak = 3
 
 // streaks count answers to probes, for the status. No decision of the protocol depends on them.
-type streaks struct{ overStream, unknown uint8 }
+type streaks struct{ overStream, unknown int8 }
 
 // CountAck counts an ack in a packet. unknown says that its sender does not list this node.
 func (h *Health) CountAck(unknown bool) {
-	if h.streaks = (streaks{unknown: min(streak, h.streaks.unknown+1)}); !unknown {
+	h.streaks.overStream = max(0, h.streaks.overStream-1) // one packet that gets through does not end heavy loss
+	if h.streaks.unknown = min(streak, h.streaks.unknown+1); !unknown {
 		h.streaks.unknown = 0
 	}
 }
 
 // CountStreamAck counts a probe that was answered only over a stream.
-func (h *Health) CountStreamAck() { h.streaks.overStream = min(streak, h.streaks.overStream+1) }
+func (h *Health) CountStreamAck() { h.streaks.overStream = min(3*streak, h.streaks.overStream+1) }
 
-// OnlyStreamsAnswer reports whether the last answers have all come over streams.
-func (h *Health) OnlyStreamsAnswer() bool { return h.streaks.overStream == streak }
+// OnlyStreamsAnswer reports whether most of the last answers have come over streams.
+func (h *Health) OnlyStreamsAnswer() bool { return h.streaks.overStream >= streak }
 
 // Unlisted reports whether the last acks have all come from members that do not list this node.
 func (h *Health) Unlisted() bool { return h.streaks.unknown == streak }

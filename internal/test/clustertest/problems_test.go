@@ -179,6 +179,7 @@ func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
 			}
 			link(anyone, "m0", memberlisttest.Faults{Loss: 1})(s, on)
 		}},
+		{"heavy loss", "udp-blocked", time.Minute, link(anyone, "m0", memberlisttest.Faults{Loss: 0.98})},
 		{"outbound UDP", "udp-blocked", time.Minute, link("m0", anyone, memberlisttest.Faults{Loss: 1})},
 		{"outbound TCP", "tcp-blocked", time.Minute, func(s *site, on bool) { s.dropsOutbound.Store(on) }},
 		{"inbound TCP", "tcp-blocked", nextInbound, func(s *site, on bool) { s.dropsInbound.Store(on) }},
@@ -287,5 +288,66 @@ func TestStartNamesTheProtection(t *testing.T) {
 				s.Errorf("no %q in\n%s", want, s.logs[0].Text())
 			}
 		}
+	})
+}
+
+func TestHiddenMemberSaysSo(t *testing.T) {
+	inSite(t, 4, func(s *site) {
+		for range 6 {
+			s.must(s.lists[0].Shutdown())
+			time.Sleep(10 * time.Second)
+			s.create(0, nil)
+			s.follow(0)
+			time.Sleep(5 * time.Second)
+		}
+		s.await("not-listed", time.Minute)
+		for s.lists[1].NumMembers() < 4 {
+			time.Sleep(time.Second)
+		}
+		s.await("", time.Minute)
+	})
+}
+
+// slowState makes the push/pulls of its node time out, as a wrong MTU would, while pings work.
+type slowState struct {
+	memberlist.NopDelegate
+	slow atomic.Bool
+}
+
+func (d *slowState) LocalState(bool) []byte {
+	if d.slow.Load() {
+		time.Sleep(3 * time.Second)
+	}
+	return nil
+}
+
+func TestFailingSyncsAreAProblem(t *testing.T) {
+	inSite(t, 2, func(s *site) {
+		d := new(slowState)
+		s.restart(0, 0, func(c *memberlist.Config) { c.TCPTimeout = time.Second })
+		s.restart(1, 0, func(c *memberlist.Config) { c.Delegate = d })
+		s.lists = s.lists[:1] // in a pair both have the problem
+		d.slow.Store(true)
+		s.await("sync-failed", 2*time.Minute)
+		d.slow.Store(false)
+		s.await("", time.Minute)
+	})
+}
+
+func TestScaleDownAfterAnOldCrashIsNoProblem(t *testing.T) {
+	inSite(t, 4, func(s *site) {
+		s.must(s.lists[0].Leave(time.Minute))
+		s.must(s.lists[0].Shutdown())
+		s.create(0, nil)
+		_, err := s.lists[0].Join(s.addrs[1:2])
+		s.must(err)
+		s.staysHealthy(time.Minute, s.lists[0])
+		s.must(s.lists[3].Shutdown())
+		for _, m := range s.lists[1:3] {
+			s.staysHealthy(2*time.Minute, s.lists[0])
+			s.must(m.Leave(time.Minute))
+			s.must(m.Shutdown())
+		}
+		s.staysHealthy(5*time.Minute, s.lists[0])
 	})
 }
