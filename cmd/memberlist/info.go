@@ -53,7 +53,7 @@ var infoVerb = verb{
 			if older && node.NoSeed {
 				c.say("warning: no seed is a member, so the cluster may have split; check the addresses of -join, and the agents there")
 			}
-			if older && own.ReloadError != "" {
+			if own.ReloadError != "" {
 				c.say("warning: the last reload has failed, and so may a restart: %s", own.ReloadError)
 			}
 			for _, name := range slices.Sorted(maps.Keys(settings.Values)) {

@@ -3,7 +3,11 @@ package identity_test
 import (
 	"bytes"
 	"crypto/ed25519"
+	"math/rand/v2"
 	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim/core"
 
 	"github.com/swimguard/memberlist/internal/shell/identity"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -21,5 +25,12 @@ func TestSignedRecordVector(t *testing.T) {
 	want := nodetest.Unhex(t, "2d62f84a53d493e9ff73ffa1922175fa9017a87740be720d0f6380181d3ecd10582ac5bcf7633f51b6d32d734137f31b08b644934986fbb9ebfceafeac4f3102")
 	if got, err := identity.Sign(key, wire.AliveStatement([]byte("blue"), record, own)); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("signature %x, %v", got, err)
+	}
+	params := swim.Params{Seal2: true}
+	self := &swim.Node{Name: "n1", Addr: record.Addr, Port: 7946, Meta: record.Meta, PMin: 1, PMax: 5, PCur: 2}
+	first := core.New(params, rand.New(rand.NewPCG(1, 1))).Introduce(time.Unix(1800000000, 0), self, wire.Credential{Key: own.Key})
+	record.Incarnation = params.FirstIncarnation() + 1800000000%(1<<21)
+	if !bytes.Equal(first.Bytes([]byte("blue")), wire.AliveStatement([]byte("blue"), record, own)) {
+		t.Error("a node signs other bytes than those of its first record")
 	}
 }

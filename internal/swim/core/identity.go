@@ -118,6 +118,9 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 	have, got := c.credentialOf(foreignVersions(m)), c.credentialOf(a.Vsn)
 	sameKey, newer := have.sameKey(got), a.Incarnation > m.Incarnation()
 	former := formerAt(m, swim.AddrPort(a.Addr, a.Port))
+	if sameKey && got.signed && !newer && !moved && got.started > knownStart(m, have) {
+		c.noteLaterStart(m, got.started)
+	}
 	switch {
 	case sameKey && have.signed && !newer && !(moved && got.signed && got.started > have.started):
 		return false // old news
@@ -160,11 +163,22 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 func (c *Core) latestStart(m *member, have credential) uint32 {
 	if cl := c.claims.of(m); cl != nil {
 		if k := c.credentialOf(cl.alive.Vsn); k.signedBy(have.key) {
-			return max(have.started, k.started)
+			return max(knownStart(m, have), k.started)
 		}
 	}
-	return have.started
+	return knownStart(m, have)
 }
+
+// noteLaterStart handles a new process of m whose incarnation is not above that of the former one. From now on replays of
+// the former process do not count. An accusation makes the new one raise its incarnation.
+func (c *Core) noteLaterStart(m *member, started uint32) {
+	if editHistory(m).laterStart = started; !m.Gone() {
+		c.sendTo(m, appendSuspect(c.fx.Buf, m, c.p.Name))
+	}
+}
+
+// knownStart returns the start of the newest process at m's address.
+func knownStart(m *member, have credential) uint32 { return max(have.started, historyOf(m).laterStart) }
 
 // outlasts reports whether this node's certificate wins against the one in a record with its name.
 func (c *Core) outlasts(vsn []byte) bool {
@@ -181,8 +195,9 @@ func (c *Core) noteKey(m *member, vsn []byte) {
 	if have := c.credentialOf(foreignVersions(m)); have.key != nil && !have.sameKey(c.credentialOf(vsn)) && m.State() != swim.Left {
 		c.trace(swim.TraceEvent{Kind: swim.TraceNewKey, Node: m.Name()})
 	}
-	if signedOf(m) != nil {
-		editHistory(m).signed = nil
+	if signedOf(m) != nil || historyOf(m).laterStart != 0 {
+		h := editHistory(m)
+		h.signed, h.laterStart = nil, 0
 	}
 }
 
@@ -198,9 +213,19 @@ func (k credential) needsNoClock(id swim.IdentityPolicy) bool {
 	return k.until > 0 || k.key != nil && id.Require
 }
 
+// A clock before earliestClock has not been set, and says nothing about members that count in seconds. It believes their records
+// up to unsetClockLead beyond its limit. This node's own incarnation keeps the limit, or correct clocks would refuse it later.
+const (
+	earliestClock  = 1_767_225_600 // 2026-01-01, before the first release
+	unsetClockLead = 1 << 31
+)
+
 // recordReachable is reachable for a record. It names a refused member with a key, because a wrong clock is the likely cause:
 // in earlier releases such a member starts at its Unix time, and its later processes continue from there.
 func (c *Core) recordReachable(now time.Time, a *wire.Alive, room int64) bool {
+	if wire.HasIdentity(a.Vsn) && now.Unix() < earliestClock && string(a.Node) != c.p.Name {
+		room -= unsetClockLead
+	}
 	if wire.HasIdentity(a.Vsn) && roomAbove(now, a.Incarnation) < room {
 		c.trace(swim.TraceEvent{Kind: swim.TraceIdentity, Node: string(a.Node), Reason: reason.Incarnation})
 		return false
@@ -220,7 +245,7 @@ func (c *Core) accusedIncarnation(m *member, incarnation uint32) uint32 {
 // hasSigned reports whether the signature of a goodbye is by m's key, and not from a former process.
 func (c *Core) hasSigned(m *member, d *wire.Dead) bool {
 	have, got := c.credentialOf(foreignVersions(m)), d.Credential()
-	return bytes.Equal(got.Key, have.key) && got.Started >= have.started
+	return bytes.Equal(got.Key, have.key) && got.Started >= knownStart(m, have)
 }
 
 // signedGoodbye makes m left at once.

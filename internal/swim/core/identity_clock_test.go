@@ -73,8 +73,11 @@ func TestUnsetClockBelievesEarlierReleases(t *testing.T) {
 		if v.hear(recordOfEarlierRelease(1)); v.Member("m1").Gone() {
 			t.Errorf("%d: the member is refused", now.Year())
 		}
-		if v.hear(former); v.incarnation <= former.Incarnation {
-			t.Errorf("%d: the node does not refute its former process", now.Year())
+		former.Incarnation = 1 << 31
+		v.hear(former)
+		v.handleSuspect(now, &wire.Suspect{Node: former.Node, Incarnation: 1 << 31, From: []byte("m1")})
+		if roomAbove(rightClock, v.incarnation) < 0 {
+			t.Errorf("%d: a forged message takes the node beyond the limit of correct clocks", now.Year())
 		}
 		if v.hear(memberNumber(2, math.MaxUint32-1, "")); !v.Member("m2").Gone() {
 			t.Errorf("%d: incarnations have no limit", now.Year())
@@ -96,13 +99,20 @@ func TestMemberThatAClockRefusesIsNamed(t *testing.T) {
 
 // The new process does not join, so it never sees the former record.
 func TestRestartEndsTheRecordsOfTheFormerProcess(t *testing.T) {
-	peer, former := startKeyed(1, rightClock, true), startKeyed(0, rightClock, true)
-	peer.hear(former.signedRecord())
-	peer.hear(startKeyed(0, rightClock.Add(time.Minute), true).signedRecord())
-	for range 100 {
-		former.UpdateMeta(rightClock, []byte("replayed"))
-	}
-	if peer.hear(former.signedRecord()); len(peer.Member("m0").Meta) > 0 {
-		t.Error("a record of the former process counts")
+	for _, uptime := range []time.Duration{time.Minute, 7 * 24 * time.Hour} { // after the second, the first incarnation is lower
+		now := rightClock.Add(uptime)
+		peer, former := startKeyed(1, now, true), startKeyed(0, rightClock, true)
+		peer.hear(former.signedRecord())
+		peer.hear(startKeyed(0, now, true).signedRecord())
+		for range 100 {
+			former.UpdateMeta(rightClock, []byte("replayed"))
+		}
+		peer.hear(former.signedRecord())
+		own, name := former.signing.own, []byte("m0")
+		own.Signature = make([]byte, wire.SignatureLen)
+		peer.handleDead(now, &wire.Dead{Node: name, From: name, Incarnation: former.incarnation, Sig: own.Goodbye()})
+		if m := peer.Member("m0"); len(m.Meta) > 0 || m.Gone() {
+			t.Errorf("after %v the former process counts: %q, %v", uptime, m.Meta, m.State)
+		}
 	}
 }

@@ -79,6 +79,8 @@ type history struct {
 	evidence []swim.Evidence // the last maxEvidence pieces
 	versions []byte          // read with foreignVersions
 	signed   *signed         // read with signedOf
+
+	laterStart uint32 // see noteLaterStart
 }
 
 // historyOf returns a copy of m's history.

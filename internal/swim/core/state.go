@@ -596,20 +596,9 @@ func (c *Core) roomFor(m *member, room int64) int64 {
 	return room
 }
 
-// A clock before earliestClock has not been set, and says nothing about the members that count in seconds. Its limit is
-// unsetClockLead higher, so it lies between the years 2038 and 2094, and still rises.
-const (
-	earliestClock  = 1_767_225_600 // 2026-01-01, before the first release
-	unsetClockLead = 1 << 31
-)
-
 // roomAbove returns how far an incarnation is below the limit.
 func roomAbove(now time.Time, incarnation uint32) int64 {
-	seconds := now.Unix()
-	if seconds < earliestClock {
-		seconds += unsetClockLead
-	}
-	return seconds + maxJump - int64(incarnation)
+	return now.Unix() + maxJump - int64(incarnation)
 }
 
 // reachable reports whether a member can have reached an incarnation, with room for further

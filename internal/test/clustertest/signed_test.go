@@ -145,7 +145,7 @@ func goodbyeOf(m *member, incarnation uint32) wire.Dead {
 // highIncarnations returns incarnations above that of any member: a little above, just below the limit, at the
 // limit, and beyond it.
 func highIncarnations() []uint32 {
-	now := uint32(time.Now().Unix()) + 1<<31 // the year 2000 counts as a clock that has not been set
+	now := uint32(time.Now().Unix())
 	return []uint32{now + 1000, now + 1<<22 - 61, now + 1<<22 - 31, now + 1<<22, math.MaxUint32 - 1, math.MaxUint32}
 }
 

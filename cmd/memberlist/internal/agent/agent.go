@@ -230,7 +230,7 @@ func (a *Agent) run() error {
 		if r.waiting, r.err = a.reload(); r.err != nil {
 			a.log.Error("reloading has failed", "err", r.err)
 			a.reloads.failure.Store(backport.New(r.err.Error()))
-			problem.Of(a.list).Raise("reload", problem.Reload, "the last reload has failed: "+r.err.Error(), 0)
+			problem.Of(a.list).Raise("reload", problem.Reload, "the last reload has failed, and the log says why", 0) // the error may quote a secret
 		} else {
 			a.reloads.failure.Store(nil)
 			problem.Of(a.list).Clear("reload")
