@@ -144,6 +144,9 @@ func (m *Memberlist) LookupSeeds(ctx context.Context, existing []string) (isMemb
 // never waits.
 func (m *Memberlist) Forget(name string) (found bool) {
 	m.driver.Step(func(s *core.Core, now time.Time) { found = s.Search().Forget(name) })
+	if found {
+		m.report.JoinFailed("") // the next attempt says what still fails
+	}
 	return found
 }
 

@@ -59,7 +59,8 @@ func (m *Memberlist) SendToUDP(to *Node, msg []byte) error { return m.SendBestEf
 //
 // The program may make the Node itself: only Name, Addr and Port are used. A message of
 // more than 20 MiB gives ErrMessageTooLarge, because no member would accept it. Other
-// errors: ErrNodeNameRequired, ErrShutdown, and those of the transport.
+// errors: ErrNodeNameRequired, ErrShutdown, and those of the transport. With a key, hashicorp/memberlist
+// and earlier releases count headers too, so stay 1 KiB below the limit for them.
 func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
 	return m.SendReliableContext(context.Background(), to, msg)
 }

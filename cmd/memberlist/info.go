@@ -37,11 +37,11 @@ var infoVerb = verb{
 				{"agent", fmt.Sprintf("%s, up %s, map %s", own.Version, human.Duration(node.Now.Sub(node.Started)), node.Map)},
 				{"health", fmt.Sprintf("%d (0 is good), %s", node.Health, isOrNot(node.Doubtful, "degraded"))},
 				{"packets", fmt.Sprintf("in %s/s, out %s/s, %s", display.Size(own.In), display.Size(own.Out), isOrNot(own.Encrypted, "encrypted"))},
-				{"waiting", fmt.Sprintf("%s for gossip, %s among them, %d for handlers", display.Count(own.Queue, "message"), display.Count(events, "event"), node.EventBacklog+undelivered)},
+				{"waiting", fmt.Sprintf("%s for gossip, %s among them, %d for handlers", display.Count(own.Queue, "message"), display.Count(events, "event"), node.EventBacklog+undelivered+own.HandlerBacklog)},
 				{"settings", fmt.Sprintf("compared on %d of %s", settings.Answered, display.Count(settings.Members, "member"))},
 			})
 			for _, p := range node.Problems {
-				c.say("problem %s: %s. %s", p.Code, p.Text, p.Remedy)
+				c.say("remedy for %s: %s", p.Code, p.Remedy)
 			}
 			older := node.Problems == nil // the agent's release has no such list
 			if older && slices.ContainsFunc(own.Config, func(s agent.Setting) bool { return s.Name == "plaintext" && s.Value != "refuse" }) {

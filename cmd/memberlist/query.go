@@ -68,6 +68,6 @@ func (c *client) printResult(l agent.Line) {
 	}
 	c.say("%s", l.Text)
 	if len(l.Acked) > 0 {
-		c.say("%s got the query, but no answer came. The log there says if a handler failed, was late, or exceeded -query-response-size-limit.", human.Names(l.Acked))
+		c.say("%s got the query, but no answer came. Either no handler answers it, or the log there says that one failed, was late, or exceeded -query-response-size-limit.", human.Names(l.Acked))
 	}
 }

@@ -29,6 +29,9 @@ var (
 	Isolated = define("isolated",
 		"The node hears no member, or all others have failed.",
 		"Check the network and the keys of this node, and that the other members run.")
+	Certificate = define("certificate-expiry",
+		"An identity or TLS certificate of this node, or its TLS authority, expires within a week. One that the program renews by callback counts only in the last sixth of its lifetime.",
+		"Install a new certificate, and restart the node unless a callback supplies it. If the date is unexpected, check this host's clock.")
 	NotListed = define("not-listed",
 		"The members answer the node's pings, but refuse it as a member, or hide it because it [flaps](#a-member-is-flapping).",
 		"Read the log of another member. After repeated failures, wait. Otherwise check this node's certificate and clock, and the members' CIDRsAllowed and AliveDelegate.")
@@ -55,20 +58,17 @@ var (
 		"The node's probes keep failing or are late, so it is slower to suspect others.",
 		"Check this host for CPU throttling, swapping, packet loss and blocked UDP.")
 	SlowProgram = define("slow-program",
-		"A callback has blocked for 10 s, or the program takes events or messages too slowly.",
-		"Let callbacks return at once, and keep reading event channels.")
+		"A callback has blocked for 10 s, or the program or an agent's handler takes events or messages too slowly.",
+		"Let callbacks and handlers return quickly, and keep reading event channels.")
 	SlowDetection = define("slow-crash-detection",
 		"A crash of this node would be [detected slowly](#a-crash-is-detected-slowly), because of the network.",
 		"Let members open direct TCP connections to each other, without a proxy or a minimum MSS. Or accept this, and set Wires to -1.")
-	Certificate = define("certificate-expiry",
-		"An identity or TLS certificate of this node, or its TLS authority, expires within a week. One that the program renews by callback counts only in the last sixth of its lifetime.",
-		"Install a new certificate. If the date is unexpected, check this host's clock.")
 	Keys = define("key-error",
 		"The node cannot reload its encryption keys, or cannot sign with its identity key.",
 		"Repair the source of the key before a rotation or a restart.")
 	MemberRefused = define("member-refused",
 		"This node refuses another one because of its identity or its version of the encryption.",
-		"Read this node's log for the reason. Check both clocks and that member's certificate, or use SealPreferred until all members have it.")
+		"Read this node's log for the reason. Check both clocks and that member's certificate. If its encryption is older, use SealPreferred until all members have it.")
 	WeakProtection = define("weak-protection",
 		"A protection is configured but has no effect, as in the middle of [enabling encryption](encryption.md). Or an agent lets any host run its handlers.",
 		"Finish the setup: give all members a key, refuse plaintext, and set an authority where certificates are used.")

@@ -193,6 +193,9 @@ func TestNamesAndValuesAreThoseOfTheSinkOfGoMetrics(t *testing.T) {
 		meter.Counter: both.IncrCounterWithLabels, meter.Gauge: both.SetGaugeWithLabels, meter.Sample: both.AddSampleWithLabels,
 	}
 	for _, m := range meter.All {
+		if m == meter.Problem || m == meter.CertificateLeft {
+			continue // the Server takes these from its node, and not from the sink
+		}
 		for _, value := range []float32{3, 1, 2} {
 			report[m.Type](strings.Split(m.Name, "."), value, []metrics.Label{{Name: "network", Value: "\"a\\\n"}})
 		}

@@ -25,6 +25,9 @@ type State struct {
 	Clocks        message.Times
 }
 
+// maxAlive is above the size of the largest cluster. Further members count as damage, which bounds the memory for a file.
+const maxAlive = 300_000
+
 // maxFailed bounds the failed members. They matter if this node was cut off before its restart.
 const maxFailed = 64
 
@@ -50,7 +53,7 @@ func (s *State) apply(line string, rejoinAfterLeave bool) bool {
 	}
 	switch key, value, _ := strings.Cut(line, ": "); key {
 	case keyAlive:
-		return move(value, s.Failed, s.Alive)
+		return len(s.Alive) < maxAlive && move(value, s.Failed, s.Alive)
 	case keyFailed:
 		if len(s.Failed) == maxFailed {
 			delete(s.Failed, slices.Min(slices.Collect(maps.Keys(s.Failed)))) // any one, but the same in each replay

@@ -177,6 +177,7 @@ func (a *Agent) start() error {
 	a.loops.Go(a.joinLoop)
 	a.loops.Go(a.watchdogLoop)
 	a.loops.Go(a.trafficLoop)
+	a.loops.Go(a.backlogLoop)
 	if a.o.stdin {
 		if a.input == nil {
 			a.input = readInput(a.process.In)

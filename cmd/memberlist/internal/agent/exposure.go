@@ -2,10 +2,12 @@ package agent
 
 import (
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/swimguard/memberlist/internal/problem"
+	"github.com/swimguard/memberlist/internal/usertext"
 )
 
 // checkExposure raises a problem while any host can make this agent act.
@@ -28,4 +30,21 @@ func holdsSecret(flag string, values []string) bool {
 	return slices.Contains(secretFlags, flag) && slices.ContainsFunc(values, func(v string) bool {
 		return v != "" && (flag != "on" || strings.Contains(v, "https://"))
 	})
+}
+
+var (
+	templatePath = regexp.MustCompile(`template:(.+?) +https?://`)
+	secretField  = regexp.MustCompile(`(?i)(key|token|secret|password)" *: *"[^"{]`)
+)
+
+// secretTemplates returns the templates of webhooks that have a constant key, such as PagerDuty's routing_key.
+func (o *Options) secretTemplates() (paths []string) {
+	for _, handler := range o.on.texts {
+		if m := templatePath.FindStringSubmatch(handler); m != nil {
+			if text, _ := usertext.ReadFile(m[1]); secretField.MatchString(text) {
+				paths = append(paths, m[1])
+			}
+		}
+	}
+	return paths
 }

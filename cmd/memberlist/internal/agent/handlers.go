@@ -8,8 +8,11 @@ import (
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/usertext"
+	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 )
@@ -123,5 +126,16 @@ func (a *Agent) callHandlersForSerf(event serf.Event) {
 func (a *Agent) callHandlersForStatus(event status.Event) {
 	if e, ok := hooks.FromStatus(event); ok && (a.o.plain || e.Finding != nil) {
 		a.handlers.Handle(e, a.o.Config.Name, serf.TagsOf(a.list.LocalNode()))
+	}
+}
+
+// backlogLoop raises a problem while a handler takes no events, until the agent stops.
+func (a *Agent) backlogLoop() {
+	for wait.Sleep(a.ctx, 15*time.Second) {
+		if _, stalled := a.handlers.Backlog(); stalled > problem.Restart {
+			problem.Of(a.list).Raise("handlers", problem.SlowProgram, "events wait for a handler that has taken none for "+human.Duration(stalled), 0)
+		} else {
+			problem.Of(a.list).Clear("handlers")
+		}
 	}
 }

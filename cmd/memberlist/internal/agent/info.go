@@ -24,6 +24,8 @@ type Info struct {
 	Serf        map[string]string `json:"serf,omitempty"` // serf.Serf.Stats
 	Config      []Setting         `json:"config"`
 	ReloadError string            `json:"reload_error,omitempty"` // why the last SIGHUP has failed
+
+	HandlerBacklog int `json:"handler_backlog"` // events that wait for handlers
 }
 
 func (a *Agent) serveInfo(*http.Request) (any, error) {
@@ -37,6 +39,7 @@ func (a *Agent) serveInfo(*http.Request) (any, error) {
 	if text := a.reloads.failure.Load(); text != nil {
 		info.ReloadError = *text
 	}
+	info.HandlerBacklog, _ = a.handlers.Backlog()
 	before, now := a.earlierTraffic.Load(), trafficNow()
 	seconds := max(1, now.at.Sub(before.at).Seconds())
 	info.In, info.Out = (now.in-before.in)/seconds, (now.out-before.out)/seconds

@@ -53,7 +53,7 @@ func (o *Options) secretFiles() []string {
 
 // warnOfOpenSecrets warns of secret files that all users may read. That is no error, because the directory may keep other users out.
 func (o *Options) warnOfOpenSecrets(warn warnFunc) {
-	for _, path := range o.secretFiles() {
+	for _, path := range append(o.secretFiles(), o.secretTemplates()...) {
 		if keyfile.OpenToAll(path) {
 			warn("a file with a secret is open to all users; use chmod 600", "file", path)
 		}

@@ -75,6 +75,9 @@ func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*O
 		} else {
 			l.sources[f.Name] = []string{"flag"}
 		}
+		if f.Name == "key" && f.Value.String() != "" && !asSerf {
+			o.warnf("all users of this host can read -key in the list of processes; use -key-file or MEMBERLIST_KEY")
+		}
 	})
 	if err := cmp.Or(l.readEnvironment(), l.readFiles(), l.checkBlanks()); err != nil {
 		return nil, err

@@ -1,9 +1,12 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/problem"
 )
 
 // liveSeeds is -join, which a reload can change.
@@ -29,7 +32,16 @@ func (a *Agent) hasSeeds() bool { return len(a.current.Load().join) > 0 }
 func (a *Agent) currentSeeds(ctx context.Context) ([]string, error) {
 	o, s := a.current.Load(), &a.reloads.seeds
 	addrs, err := o.seeds(ctx)
+	if problems := problem.Of(a.list); len(o.join) > 0 && len(addrs) == 0 && a.list.NumMembers() == 1 {
+		problems.Raise("seeds", problem.JoinFailed, "-join gives no address: "+cmp.Or(err, errNoSeeds).Error(), time.Minute)
+	} else {
+		problems.Clear("seeds")
+	}
 	if !slices.Equal(s.flag, o.join) {
+		if err != nil && s.named != nil {
+			a.log.Warn("cannot read the addresses to join", "err", err)
+			err = nil // after an error, seeds.Follow would keep the former addresses
+		}
 		for _, addr := range s.named {
 			if !slices.Contains(addrs, addr) {
 				a.list.Forget(addr)

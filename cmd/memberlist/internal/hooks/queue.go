@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 const (
@@ -31,6 +32,7 @@ type queue struct {
 	usual   []*Event
 	alerts  int // waiting events other than user events and queries
 	closed  bool
+	movedAt time.Time // when an event was last taken, or came into the empty queue
 }
 
 func newQueue(size int) *queue {
@@ -51,6 +53,9 @@ func (q *queue) close() {
 func (q *queue) push(e *Event) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if len(q.urgent)+len(q.usual) == 0 {
+		q.movedAt = time.Now()
+	}
 	size := q.size
 	if q.alertsFirst && !e.isMessage() {
 		size = maxSerfQueue
@@ -93,6 +98,7 @@ func (q *queue) next() *Event {
 	defer q.mu.Unlock()
 	for {
 		if e := q.shift(&q.urgent, &q.usual); e != nil || q.closed {
+			q.movedAt = time.Now()
 			return e
 		}
 		q.changed.Wait()

@@ -54,6 +54,7 @@ type Runner struct {
 	loops   sync.WaitGroup // callLoop, serfLoop and alertLoop
 
 	stopReaping func()
+	undelivered atomic.Int64 // calls that Close has cut off
 
 	mu       sync.Mutex
 	settings Settings
@@ -206,6 +207,7 @@ func (r *Runner) logOf(h Handler, number int64) *slog.Logger {
 // deliver makes one call for an event from q, and counts and logs the result.
 func (r *Runner) deliver(h Handler, number int64, e *Event, q *queue) {
 	if r.ctx.Err() != nil {
+		r.undelivered.Add(1)
 		count("dropped", 1)
 		return
 	}
@@ -275,4 +277,7 @@ func (r *Runner) Close(patience time.Duration) {
 	defer r.stopReaping()
 	defer time.AfterFunc(patience, r.cancel).Stop()
 	r.loops.Wait()
+	if n := r.undelivered.Swap(0); n > 0 {
+		r.log.Warn("the agent stops, and handlers miss the events that waited for them", "events", n)
+	}
 }
