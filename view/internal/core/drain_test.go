@@ -152,7 +152,7 @@ func TestStandbyHandsOverAndMayVote(t *testing.T) {
 			w.sleep(second)
 			w.within(10*second, "all jobs run", w.allRun)
 			want := slices.DeleteFunc(slices.Clone(before), func(key string) bool { return standby || key == state.Leadership })
-			if got := w.keysOf(h); !slices.Equal(got, want) || !isVoter(h) || w.overlaps+w.notes[Lapsed] > 0 {
+			if got := w.keysOf(h); !slices.Equal(got, want) || !isVoter(h) || w.overlaps+w.notes[Lapsed] > 0 || w.notes[Switched] != len(w.hosts) {
 				t.Errorf("standby %v: keys %q, want %q\n%s", standby, got, want, w.dump())
 			}
 		}

@@ -185,6 +185,9 @@ func (m *member) install(s *state.State, c *state.Change) {
 	if s.Number == old.Number {
 		return
 	}
+	if s.Rules > old.Rules {
+		m.note(Note{Kind: Switched})
+	}
 	m.viewAt = m.clock()
 	if s.Offset > m.offset {
 		m.offset, m.dirty = s.Offset, true

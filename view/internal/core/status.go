@@ -38,6 +38,7 @@ const (
 	SlowWrite                    // Took
 	RaftFailed                   // Err, which is a *Panic; Restored
 	TooOld                       // Name: that member does not know the rules of this group
+	Switched                     // to state.StandbyRules
 )
 
 // Notes returns what has happened since the last call, and how many messages were dropped.

@@ -171,7 +171,7 @@ func (a *Agent) changeKey(ctx context.Context, r KeysRequest) (*serf.KeyResponse
 	}
 	if check != nil && !r.Force {
 		if err := check(ctx, key); errors.Is(err, serf.ErrKeysNotReady) {
-			return nil, httpapi.Errorf(StatusRefused, "%s; first run %s, forget failed members, or use -force", strings.TrimPrefix(err.Error(), "serf: "), stepBefore[r.Action])
+			return nil, httpapi.Errorf(StatusRefused, "%s; first run %s if you have not, and bring back or forget failed members; or use -force", strings.TrimPrefix(err.Error(), "serf: "), stepBefore[r.Action])
 		} else if err != nil {
 			return nil, err
 		}
