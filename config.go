@@ -434,7 +434,7 @@ type ConfigAdditions struct {
 
 	// Wires is the number of members to which this node keeps an idle stream; about as many keep
 	// one to this node. When a process dies, its host ends these streams and refuses new ones. So
-	// all members know of the crash after about 0.15 s with the LAN defaults, instead of 5 to 10 s.
+	// all members know of the crash within 0.2 s with the LAN defaults, instead of 5 to 10 s.
 	// A host that loses power or its network ends no stream, and takes the longer time. So does a
 	// member in a service mesh or on Windows: see Status.NoQuickDetection.
 	//

@@ -141,7 +141,7 @@ var (
 var (
 	Paused = event(warn, "this process did not run",
 		"This process did not run for {duration}; what it missed is not held against others. Check the load of this host, and whether it was suspended",
-		"The process was paused or CPU-throttled, or its clock has jumped.",
+		"The process was paused or CPU-throttled, or its virtual machine was.",
 		"Look at the load of this host, and whether the machine was suspended.")
 	Deaf = event(warn, "nothing is received",
 		"No member is heard any more; suspecting this node's own network, not the others",
@@ -274,11 +274,11 @@ var (
 	StreamFailed = lasting(warn, "stream failed",
 		"stream from={addr} failed: {err}. {advice}",
 		"An inbound TCP connection could not be answered.",
-		"As the line says. Streams that do not speak this protocol come from strangers, such as port scanners.")
+		"As the line says. Connections that do not speak this protocol often come from port scanners.")
 	HandshakeFailed = lasting(warn, "handshake failed",
 		"No connection with {addr}: {err}",
 		"The other end does not use `tlstransport` or `quictransport` as this node does, has just stopped, or opens too many connections.",
-		"Give all members the same transport. Other addresses are strangers, such as port scanners.")
+		"Give all members the same transport. Other addresses may be port scanners.")
 	CertificateRefused = lasting(warn, "TLS certificate refused",
 		"No trust between this node and {addr}: {err}",
 		"One end of a TLS or QUIC connection does not accept the other's certificate.",

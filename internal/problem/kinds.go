@@ -43,7 +43,7 @@ var (
 		"Open the port for UDP, in both directions, and check for heavy packet loss.")
 	TCPBlocked = define("tcp-blocked",
 		"Joins, member-list syncs and reliable messages fail. A node learns of a blocked inbound port from the next member that tries to connect, "+
-			"which takes one push/pull interval on average, and so does the end of the problem. That member must run this release or a later one.",
+			"which takes one push/pull interval on average. Members of `hashicorp/memberlist` and of releases without this code do not tell it.",
 		"Open the port for TCP, in both directions.")
 	SyncFailed = define("sync-failed",
 		"Push/pulls with different members fail in a row, so the member list and the shared state can go stale. It shows after about two minutes.",
@@ -73,7 +73,7 @@ var (
 		"A protection is configured but has no effect, as in the middle of [enabling encryption](encryption.md). Or an agent lets any host run its handlers.",
 		"Finish the setup: give all members a key, refuse plaintext, and set an authority where certificates are used.")
 	NoZone = define("no-zone",
-		"[Zones](scale.md) are configured, but this node has none.",
+		"[Zones](scale.md#zones) are configured, but this node has none.",
 		"Put the zone into this node's metadata or tags.")
 	Storage = define("storage-error",
 		"The snapshot or the agent's tags file cannot be written (disk full, or read-only). The node keeps running, but a restart would load older state.",
