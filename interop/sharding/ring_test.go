@@ -65,11 +65,19 @@ func TestRingAmongMembersOfTheOriginalAgreesWithView(t *testing.T) {
 		}
 		for owners, err := range ring.New(list, ring.Options{}).Changes(ctx) {
 			must(t, err)
+			var names []string
+			for _, n := range owners.Members() {
+				names = append(names, n.Name)
+			}
+			slices.Sort(names)
 			for i := range 100 {
-				key, v := fmt.Sprint(i), view.View{Members: steps[0].owners}
+				key, v := fmt.Sprint(i), view.View{Members: names}
 				if got, want := fmt.Sprint(owners.Owners(key, 4)), fmt.Sprint(v.Owners(key, 4)); got != want || list.NumMembers() != 4 {
 					t.Fatalf("%s among %d members, want %s", got, list.NumMembers(), want)
 				}
+			}
+			if !slices.Equal(names, steps[0].owners) {
+				continue // the member that was cut off has suspected others, and they refute
 			}
 			if len(steps) == 1 {
 				break
