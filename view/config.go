@@ -25,8 +25,8 @@ type Config struct {
 	Roster func(ctx context.Context) ([]string, error)
 
 	// Expect is how many members must meet to found the group. Set it to the number of replicas. With a lower
-	// value, that many new members found a second group if they start while they cannot reach the first: see
-	// Status.Exposed. With 0 this member joins a group, and only [Group.Found] begins one.
+	// value, that many members without state (new, or restarted without Dir) found a second group if they cannot reach
+	// the first: see Status.Exposed. With 0 this member joins a group, and only [Group.Found] begins one.
 	Expect int
 
 	// Dir is a folder for this member alone, which Start makes. With it the group survives a restart of most voters

@@ -20,8 +20,8 @@ var (
 		"The node's own settings refuse it as a member.",
 		"Let CIDRsAllowed and the AliveDelegate permit this node.")
 	NameTaken = define("name-taken",
-		"Two nodes have the same name. The first keeps it, and both log the conflict. The duplicate keeps running, "+
-			"but shuts down with `serf.DefaultConfig`, `serf agent` or `-disable-name-resolution=false`.",
+		"Two nodes have the same name. The first keeps it, and both log the conflict. The duplicate's `Join` succeeds, but the others ignore it. "+
+			"It keeps running, except that with `serf.DefaultConfig`, `serf agent` or `-disable-name-resolution=false` it shuts down if it notices within a minute of joining.",
 		"Give this node another name.")
 	JoinFailed = define("join-failed",
 		"The node is still alone after an attempt to [join](#a-node-cannot-join). It keeps trying.",
@@ -62,7 +62,7 @@ var (
 		"Let callbacks and handlers return quickly, and keep reading event channels.")
 	SlowDetection = define("slow-crash-detection",
 		"A crash of this node would be [detected slowly](#a-crash-is-detected-slowly), because of the network.",
-		"Let members open direct TCP connections to each other, without a proxy or a minimum MSS. Or accept this, and set Wires to -1.")
+		"Let members open direct TCP connections to each other, without a proxy or a rule against an MSS of 600. Or accept this, and set Wires to -1.")
 	Keys = define("key-error",
 		"The node cannot reload its encryption keys, or cannot sign with its identity key.",
 		"Repair the source of the key before a rotation or a restart.")
