@@ -247,12 +247,19 @@ func TestLivingNodeKeepsLittle(t *testing.T) {
 		t.Skip("the race detector changes what a node keeps")
 	}
 	const nodes = 64
+	// The runtime never frees the record of a goroutine. With too few spare ones, a burst of timers would count as memory of the nodes.
+	synctest.Test(t, func(*testing.T) {
+		for range 16 * nodes {
+			go time.Sleep(time.Second)
+		}
+		time.Sleep(time.Minute)
+	})
 	for _, test := range []struct {
 		size int
 		age  time.Duration
 		most int64
 	}{
-		{64, 2 * time.Minute, 33 << 10},
+		{64, 2 * time.Minute, 30 << 10},
 		{8, 12 * time.Minute, 26 << 10},
 	} {
 		synctest.Test(t, func(t *testing.T) {

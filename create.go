@@ -114,7 +114,7 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 	m.inbox.AwaitEvents(context.Background(), 0, 0) // for as long as NotifyJoin takes
 	log.Write(logs.Protection, conf.protection(m.channel.MutualTLS))
 	conf.checkProtection(log, m.channel.MutualTLS)
-	m.examination().publish()
+	m.examiner().publish()
 	// The loops begin after Start, because before it this node could not answer.
 	m.life.Loop(func() { packet.Serve(m.reader, transport.PacketCh()) })
 	m.life.Loop(func() { m.streams.Serve(transport.StreamCh(), m.pushPull.Answer) })
@@ -205,7 +205,7 @@ func (m *Memberlist) outputs() driver.Outputs {
 	c, l, r, d, b, id := m.config, m.life, m.report, m.driver, m.inbox, m.identity
 	sender, streams, pushPull, watches, slot := m.sender, m.streams, m.pushPull, m.own.watches, m.channel
 	return driver.Outputs{
-		Problems:  m.examination().publish,
+		Problems:  m.examiner().publish,
 		Farewell:  streams.Farewell,
 		Watch:     func(w swim.Watch, e swim.WatchEvent) { watches[w].queue.Push(e) },
 		Notices:   b.Notices,

@@ -44,25 +44,30 @@ func init() {
 	problem.Of = func(m any) *problem.List { return m.(*Memberlist).report.Log.Problems() }
 }
 
-// examination reads the parts of a node once, for the fields of its Status and the signs of problems.
-type examination struct {
+// examiner has the parts of a node that know of its problems.
+type examiner struct {
 	life     *life.Life
 	report   *report.Reporter
 	driver   *driver.Driver
 	inbox    *inbox.Inbox
 	keys     *seal.Source       // may be nil
 	identity *identity.Identity // may be nil
+}
 
+// examination reads them once, for the fields of Status and the signs of problems.
+type examination struct {
+	examiner
 	status Status
 	signs  []problem.Sign
 }
 
-func (m *Memberlist) examination() examination {
-	return examination{life: m.life, report: m.report, driver: m.driver, inbox: m.inbox, keys: m.keySource, identity: m.identity}
+func (m *Memberlist) examiner() examiner {
+	return examiner{life: m.life, report: m.report, driver: m.driver, inbox: m.inbox, keys: m.keySource, identity: m.identity}
 }
 
-// run returns the problems, and the fields of Status that tell of them. It changes only its copy of e.
-func (e examination) run() (Status, []problem.Sign) {
+// run returns the problems, and the fields of Status that tell of them.
+func (parts examiner) run() (Status, []problem.Sign) {
+	e := examination{examiner: parts}
 	var c core.Condition
 	e.driver.Read(func(s *core.Core) { c = s.Condition(time.Now()) })
 	refused := e.driver.CutOffBySealing()
@@ -91,9 +96,9 @@ func (e examination) run() (Status, []problem.Sign) {
 }
 
 // publish brings the log and the metrics up to date.
-func (e examination) publish() {
-	_, problems := e.run()
-	e.report.Problems(problems)
+func (parts examiner) publish() {
+	_, problems := parts.run()
+	parts.report.Problems(problems)
 }
 
 func (e *examination) add(k *problem.Kind, text string) { e.addAfter(0, k, text) }
@@ -140,7 +145,7 @@ func (e *examination) packets(c *core.Condition) (explainsStreams bool) {
 	case c.Deaf:
 		e.addAfter(problem.Glitch, problem.Isolated, "it receives nothing from any member")
 		return true
-	case c.OnlyStreams && !e.report.Connections.ReachedWithin(max(30*time.Second, 10*c.ProbeInterval)):
+	case c.OnlyStreams && !e.report.Connections.ReachedWithin(12*c.ProbeInterval):
 		s.Unreachable = e.report.AccusedLately() // readiness probes use this field, so it needs more evidence
 		e.addAfter(problem.Glitch, problem.Unreachable, unreachableText)
 		return true

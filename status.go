@@ -93,7 +93,7 @@ type Status struct {
 // Status returns what this node knows about itself. It never waits for the network or for
 // callbacks.
 func (m *Memberlist) Status() Status {
-	s, _ := m.examination().run()
+	s, _ := m.examiner().run()
 	s.Name, s.Address, s.Members, s.EventBacklog = m.name, m.inbox.Self().Address(), m.NumMembers(), m.inbox.Backlog()
 	s.Protection = m.config.protection(m.channel.MutualTLS)
 	if err := m.usableAsMember(); err != nil {

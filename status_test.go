@@ -48,6 +48,11 @@ func TestStatusNamesWhatIsWrong(t *testing.T) {
 			if text := seed.ReplaceAllString(got.String(), "join 10.0.0.N:"); !strings.HasPrefix(text, want) {
 				t.Errorf("%s:\ngot  %s\nwant %s", title, got, want)
 			}
+			h.node.mu.Lock()
+			if log := strings.Join(h.node.lines, "\n"); strings.Count(log, "[WARN] memberlist: Problem ") != 1 {
+				t.Errorf("%s: want one cause:\n%s", title, log)
+			}
+			h.node.mu.Unlock()
 			if got := h.members[0].Status(); got.Alone || got.JoinError != "" || got.Blocked != "" || got.NameTakenBy != "" || got.Doubtful {
 				t.Errorf("%s: a healthy member: %+v", title, got)
 			}
@@ -367,16 +372,12 @@ var passing = regexp.MustCompile(`\b\d+(\.\d+)?(ms|[smh])(\d+[sm])?\b|:\d{5}\b|\
 
 func kind(line string) string { return passing.ReplaceAllString(line[len("15:04:05 "):], "#") }
 
-// problemText depends on which seed was tried last.
-var problemText = regexp.MustCompile(`(Problem [a-z-]+):.*`)
-
 // transcript returns the first line of each kind from WARN on. It leaves out push/pulls that
-// failed, because a member chooses the partner of a push/pull at random.
+// failed, because a member chooses the partner of a push/pull at random. The list of problems has its own tests.
 func (l *hourLog) transcript() (lines []string) {
 	seen := map[string]bool{}
 	for _, line := range l.lines {
-		line = problemText.ReplaceAllString(line, "$1")
-		if k := kind(line); !seen[k] && !strings.Contains(k, "[INFO]") && !strings.Contains(k, "Push/Pull with") {
+		if k := kind(line); !seen[k] && !strings.Contains(k, "[INFO]") && !strings.Contains(k, "Push/Pull with") && !strings.Contains(k, ": Problem ") {
 			seen[k] = true
 			lines = append(lines, line)
 		}

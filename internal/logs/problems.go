@@ -19,7 +19,7 @@ var (
 	Protection = event(info, "protection",
 		"Protection: {protection}",
 		"The protection that is in force at the start.",
-		"Nothing, if that is what you have configured.")
+		"Nothing, if that is what you have configured.").aboutAny()
 )
 
 // recurring is how long a problem outlasts the last line of a fault that is logged each time it happens.

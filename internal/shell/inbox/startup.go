@@ -19,8 +19,12 @@ type Startup struct {
 	duration func() time.Duration
 	expired  func()
 
-	once     sync.Once
-	running  atomic.Bool
+	once    sync.Once
+	running atomic.Bool
+	signals atomic.Pointer[signals] // nil after End, which frees their memory
+}
+
+type signals struct {
 	period   context.Context // ends with the period
 	messages context.Context // ends with the period, or with AllowMessages
 	end      func()
@@ -30,21 +34,23 @@ type Startup struct {
 // NewStartup returns a period that has not begun. expired is called if the period runs for its whole duration.
 func NewStartup(l *life.Life, duration func() time.Duration, expired func()) *Startup {
 	s := &Startup{life: l, duration: duration, expired: expired}
-	s.period, s.end = context.WithCancel(l.Context())
-	s.messages, s.allow = context.WithCancel(s.period)
+	on := new(signals)
+	on.period, on.end = context.WithCancel(l.Context())
+	on.messages, on.allow = context.WithCancel(on.period)
+	s.signals.Store(on)
 	return s
 }
 
 // begin starts the period, once. Its goroutine ends with the period, and so with Shutdown at the latest.
 func (s *Startup) begin() {
 	s.once.Do(func() {
-		d := s.duration()
+		d, period := s.duration(), s.signals.Load().period // End waits for this function
 		if d <= 0 {
 			return
 		}
 		s.running.Store(true)
 		s.life.Loop(func() {
-			expired := wait.Sleep(s.period, d)
+			expired := wait.Sleep(period, d)
 			if s.End(); expired {
 				s.expired()
 			}
@@ -56,7 +62,9 @@ func (s *Startup) begin() {
 func (s *Startup) End() {
 	s.once.Do(func() {})
 	s.running.Store(false)
-	s.end()
+	if on := s.signals.Swap(nil); on != nil {
+		on.end()
+	}
 }
 
 // Running reports whether the period has begun and not ended.
@@ -64,8 +72,8 @@ func (s *Startup) Running() bool { return s.running.Load() }
 
 // AwaitStartup waits while the period runs, if there is a Delegate.
 func (b *Inbox) AwaitStartup() {
-	if b.Startup.Running() && b.program.HasDelegate() {
-		<-b.Startup.period.Done()
+	if on := b.Startup.signals.Load(); on != nil && b.Startup.Running() && b.program.HasDelegate() {
+		<-on.period.Done()
 	}
 }
 
@@ -73,13 +81,13 @@ func (b *Inbox) AwaitStartup() {
 // that may come from SendBestEffort, and hashicorp/memberlist delivers it at once too. It is also for messages that would
 // be dropped or overtaken by a leave event otherwise.
 func (s *Startup) AllowMessages() {
-	if s.messages.Err() == nil {
-		s.allow()
+	if on := s.signals.Load(); on != nil && on.messages.Err() == nil {
+		on.allow()
 	}
 }
 
 func (s *Startup) awaitMessages() {
-	if s.Running() {
-		<-s.messages.Done()
+	if on := s.signals.Load(); on != nil && s.Running() {
+		<-on.messages.Done()
 	}
 }
