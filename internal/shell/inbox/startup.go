@@ -29,6 +29,7 @@ type signals struct {
 	messages context.Context // ends with the period, or with AllowMessages
 	end      func()
 	allow    func()
+	allowed  atomic.Bool // messages.Err would take a lock for each packet
 }
 
 // NewStartup returns a period that has not begun. expired is called if the period runs for its whole duration.
@@ -81,7 +82,8 @@ func (b *Inbox) AwaitStartup() {
 // that may come from SendBestEffort, and hashicorp/memberlist delivers it at once too. It is also for messages that would
 // be dropped or overtaken by a leave event otherwise.
 func (s *Startup) AllowMessages() {
-	if on := s.signals.Load(); on != nil && on.messages.Err() == nil {
+	if on := s.signals.Load(); on != nil && !on.allowed.Load() {
+		on.allowed.Store(true)
 		on.allow()
 	}
 }
