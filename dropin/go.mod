@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.25.0
 
-require github.com/swimguard/memberlist v0.0.0-20261229001855-964e4fb2201a
+require github.com/swimguard/memberlist v0.0.0-20261229011632-898cff9588af
 
 require (
 	github.com/armon/go-metrics v0.3.6 // indirect
