@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
-	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/rate"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/shell/life"
@@ -61,9 +60,6 @@ func (id *Identity) Expired() bool {
 
 // WarnIfCertificateEnds logs that the certificate has expired, or will soon.
 func (id *Identity) WarnIfCertificateEnds() {
-	if len(id.certificate) > 0 {
-		id.report.Log.Problems().SetExpiry(problem.Expiry{What: problem.Identity, Until: Until(id.certificate), Notice: logs.CertificateWarning})
-	}
 	switch {
 	case id.Expired():
 		id.report.Log.Write(logs.CertificateExpired, Until(id.certificate).Format(time.RFC3339))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -37,6 +38,9 @@ func (id *Identity) Introduce(self *swim.Node) error {
 	first := driver.Get(id.driver, func(s *core.Core) *core.Statement { return s.Introduce(time.Now(), self, own) })
 	if err := id.signStatement(first); err != nil {
 		return fmt.Errorf("memberlist: Identity.Key cannot sign: %w", err)
+	}
+	if len(id.certificate) > 0 {
+		id.report.Log.Problems().SetExpiry(problem.Expiry{What: problem.Identity, Until: Until(id.certificate), Notice: logs.CertificateWarning})
 	}
 	id.WarnIfCertificateEnds()
 	if id.require && len(id.certificate) > 0 && len(id.authorities) == 0 {

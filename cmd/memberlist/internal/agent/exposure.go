@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/usertext"
 )
@@ -32,17 +33,14 @@ func holdsSecret(flag string, values []string) bool {
 	})
 }
 
-var (
-	templatePath = regexp.MustCompile(`template:(.+?) +https?://`)
-	secretField  = regexp.MustCompile(`(?i)(key|token|secret|password)" *: *"[^"{]`)
-)
+var secretField = regexp.MustCompile(`(?i)(key|token|secret|password)" *: *"[^"{]`)
 
 // secretTemplates returns the templates of webhooks that have a constant key, such as PagerDuty's routing_key.
 func (o *Options) secretTemplates() (paths []string) {
 	for _, handler := range o.on.texts {
-		if m := templatePath.FindStringSubmatch(handler); m != nil {
-			if text, _ := usertext.ReadFile(m[1]); secretField.MatchString(text) {
-				paths = append(paths, m[1])
+		if path := hooks.TemplateFile(handler); path != "" {
+			if text, _ := usertext.ReadFile(path); secretField.MatchString(text) {
+				paths = append(paths, path)
 			}
 		}
 	}
