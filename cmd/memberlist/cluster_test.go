@@ -122,6 +122,14 @@ func (c *cluster) check(line string, want int, parts ...string) string {
 	return out
 }
 
+// checkWhole runs a command line, and compares its whole output with these lines.
+func (c *cluster) checkWhole(line string, want int, lines ...string) {
+	c.t.Helper()
+	if out := c.check(line, want); out != strings.Join(lines, "\n")+"\n" {
+		c.t.Errorf("memberlist %s prints %q, want the lines %q", line, out, lines)
+	}
+}
+
 // show calls check, and adds the command line and its output to the transcript.
 func (c *cluster) show(line string, want int, parts ...string) {
 	c.t.Helper()

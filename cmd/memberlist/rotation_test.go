@@ -94,11 +94,11 @@ func TestRotationAndMigrationOfProcesses(t *testing.T) {
 
 	const seal, eachSeal = "memberlist keys | grep seal:", each + " | grep seal:"
 	s.do(`echo '{"seal": "preferred"}' > agent.json; kill -HUP $a $b`)
-	s.await(seal, 1, "set -seal preferred on c.")
+	s.await(seal, 1, "seal: preferred here. Before -seal required, set -seal preferred on c. hashicorp/memberlist cannot do that.\n")
 	s.do("kill -HUP $c")
-	s.await(eachSeal, 3, "All members are ready")
+	s.await(eachSeal, 3, "seal: preferred here. All members are ready for -seal required.\n")
 	s.do(`echo '{"seal": "required"}' > agent.json; kill -HUP $a $b $c`)
-	s.await(eachSeal, 3, "required here. This agent refuses")
+	s.await(eachSeal, 3, "seal: required here. This agent refuses recordings. Each other member needs -seal required too.\n")
 	s.await(each, 3, "83eea98a  3 of 3     3 of 3")
 
 	s.do(`echo '{"seal": "preferred"}' > agent.json; kill -HUP $a $b $c`)

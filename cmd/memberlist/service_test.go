@@ -49,7 +49,7 @@ func TestVerbsReachAProcess(t *testing.T) {
 	})
 	c.show("info", exitOK, "is 5s on a3")
 	c.section("info", `\nmember .*`, `[0-9a-f]{16}`, `agent .*, up \S+`, `[\d.]+( K?B)?`, `(message|event)s?`)
-	c.check("debug -for 1s -o a1.tar.gz", exitOK, "left out: keys",
+	c.check("debug -for 1s -o a1.tar.gz", exitOK, "wrote a1.tar.gz, ", "\nleft out: keys, tokens, handlers, webhook addresses, payloads\n",
 		"agent.json cpu.pprof explanations.json goroutine.pprof heap.pprof history.json info.json map.json members.json metrics.txt probes.json settings.json")
 	unpacked, err := exec.Command("tar", "-xzOf", "a1.tar.gz").Output()
 	if err != nil || !bytes.Contains(unpacked, []byte("memberlist_members")) {

@@ -34,20 +34,20 @@ func TestTranscriptsOfAHealthyCluster(t *testing.T) {
 		c.show("query load -member b1 -timeout 2s", exitNo, "b1 got the query", "-query-response-size-limit")
 		c.section("event and query", anyDuration)
 
-		c.check("tags -set role=db -set disk=ssd", exitOK, "disk=ssd,role=db,zone=a")
-		c.check("tags -delete disk", exitOK, "role=db,zone=a")
+		c.checkWhole("tags -set role=db -set disk=ssd", exitOK, "disk=ssd,role=db,zone=a")
+		c.checkWhole("tags -delete disk", exitOK, "role=db,zone=a")
 		c.check("members -agent http://c2 -tag role=db -expect 1", exitOK, "  role=db,zone=a", "1 member:")
 
 		view := regexp.MustCompile(`view +[0-9a-f]{16}`).FindString(c.check("info", exitOK, "the same member list on 5 of 5 other members"))
 		c.check("info -agent http://c2", exitOK, view)
 
 		c.start("d1", "-profile=local")
-		c.check("join 10.0.0.7", exitOK, "7 members")
+		c.checkWhole("join 10.0.0.7", exitOK, "joined through 1 member; the cluster has 7 members")
 		if strings.Contains(c.check("info", exitOK, "configuration differs: ProbeTimeout is 200ms on d1, but 500ms on 6 others"), view) {
 			t.Errorf("%q before and after a join", view)
 		}
 		time.Sleep(5 * time.Second)
-		c.check("leave", exitOK, "a1 has left")
+		c.checkWhole("leave", exitOK, "a1 has left, and its agent stops")
 		time.Sleep(time.Second)
 		c.check("members -agent http://c2 -state left", exitOK, "a1 ")
 	})
@@ -55,7 +55,13 @@ func TestTranscriptsOfAHealthyCluster(t *testing.T) {
 
 func TestTranscriptsOfAFailure(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
-		c.check("map", exitOK, "a        0.20ms  2.03ms  2.03ms", "no fault found")
+		c.check("map", exitOK, "P50 in the 10m until ", ` probes a cell
+from\to  a       b       c
+a        0.20ms  2.03ms  2.03ms
+b        2.03ms  0.20ms  2.03ms
+c        2.03ms  2.03ms  0.20ms
+no fault found; read the probe logs of 6 of 6 living members
+`)
 
 		time.AfterFunc(1050*time.Millisecond, func() { c.isolate("c2") })
 		c.show("watch c2 -for 2s", exitNo, "DOWN  silent 540ms")
@@ -85,10 +91,10 @@ func TestTranscriptsOfAFailure(t *testing.T) {
 		c.check("watch c2", exitFailed, `"c2" is listed as failed`)
 		c.check("watch a1", exitFailed, "cannot watch itself")
 
-		c.check("forget b1", exitNo, "b1 is alive")
-		c.check("forget c2 -dry-run", exitOK, "c2 would be forgotten")
+		c.checkWhole("forget b1", exitNo, "memberlist forget: b1 is alive; stop it first, or use -force")
+		c.checkWhole("forget c2 -dry-run", exitOK, "c2 would be forgotten")
 		c.check("members", exitOK, "1 failed")
-		c.check("forget c2", exitOK, "c2 has left")
+		c.checkWhole("forget c2", exitOK, "all members are told that c2 has left")
 		time.Sleep(time.Second)
 		c.check("watch -agent http://b2 -past -for 1s", exitOK, "left      c2")
 		c.check("map", exitOK)
@@ -100,7 +106,9 @@ func TestTranscriptsOfAFailure(t *testing.T) {
 
 func TestKeysAreRotatedAndSurviveARestart(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
-		c.check("keygen", exitOK, "=\n")
+		if key := c.check("keygen", exitOK); !regexp.MustCompile(`^[\w+/]{43}=\n$`).MatchString(key) {
+			t.Errorf("keygen prints %q, want 32 bytes in base64", key)
+		}
 		if first := c.check("keygen", exitOK); first == c.check("keygen", exitOK) {
 			t.Error("keygen repeats its key")
 		}
@@ -264,9 +272,9 @@ func TestVerbsOnTheirEdges(t *testing.T) {
 		c.check("event -json -- x -1", exitOK, `{"text":`)
 		c.check("watch -past -log debug -for 1m", exitOK, `x  "-1"`, "log       DEBUG")
 
-		c.check("completion -- ma", exitOK, "map")
-		c.check("completion -- map -show p9", exitOK, "p90\np99")
-		c.check("completion -- explain b", exitOK, "b1\nb2")
+		c.checkWhole("completion -- ma", exitOK, "map")
+		c.checkWhole("completion -- map -show p9", exitOK, "p90", "p99")
+		c.checkWhole("completion -- explain b", exitOK, "b1", "b2")
 		c.check("completion -- rtt -agent http://plain p", exitOK, "plain")
 
 		const hostile = "e\x1b[2J$(x)"
