@@ -2,6 +2,7 @@ package interop
 
 import (
 	"net/netip"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -62,7 +63,15 @@ func (n *theirNode) join(addr netip.AddrPort) error {
 func (n *theirNode) leave(d time.Duration) error { return n.list.Leave(d) }
 func (n *theirNode) shutdown()                   { n.list.Shutdown() }
 
-func (n *theirNode) updateNode(d time.Duration) error { return n.list.UpdateNode(d) }
+// updateNode lets the timers of this instant run first. The incumbent's UpdateNode times out if the
+// update has been sent often enough before the call begins to wait. On a fake clock, a round of
+// gossip and a probe come at the same instant, and together they send it that often.
+func (n *theirNode) updateNode(d time.Duration) error {
+	if n.setup.pace.exact() {
+		synctest.Wait()
+	}
+	return n.list.UpdateNode(d)
+}
 
 func (n *theirNode) members() map[string]string {
 	view := map[string]string{}

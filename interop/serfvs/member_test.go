@@ -5,6 +5,7 @@ import (
 	"flag"
 	"sync"
 	"sync/atomic"
+	"testing/synctest"
 	"time"
 
 	"github.com/swimguard/memberlist/memberlisttest"
@@ -88,6 +89,13 @@ type member struct {
 
 	mu    sync.Mutex
 	notes map[string]int
+}
+
+// SetTags lets the timers of this instant run first. The incumbent's SetTags times out if they
+// finish the broadcast before the call begins to wait for it.
+func (m *member) SetTags(tags map[string]string) error {
+	synctest.Wait()
+	return m.library.SetTags(tags)
 }
 
 // eventRoom is the capacity of the event channel, as in Serf's agent.
