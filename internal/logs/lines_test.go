@@ -7,6 +7,7 @@ import (
 	"go/token"
 	"log/slog"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -54,25 +55,19 @@ func TestDocumentedLines(t *testing.T) {
 	script.Section(t, "../../docs/logs.md", "lines", b.String())
 }
 
-// entry returns the item of docs/logs.md for l. It leaves out the message and the sentences of the advice
-// that the line itself contains, and advice that only points to the line.
+// entry returns the item of docs/logs.md for l. It quotes only the line's first sentence, because the others
+// repeat the advice. It leaves out advice that only points to the line.
 func entry(l *Line) string {
-	text := "- `" + strings.NewReplacer("{", "‹", "}", "›").Replace(l.Text) + "`"
-	if !strings.Contains(l.Text, l.Message) {
+	start := regexp.MustCompile(`[.;] [^{].*`).ReplaceAllString(l.Text, " …")
+	text := "- `" + strings.NewReplacer("{", "‹", "}", "›").Replace(start) + "`"
+	if !strings.Contains(strings.ToLower(start), strings.ToLower(l.Message)) {
 		text += " (`" + l.Message + "`)"
 	}
-	text += "\\\n  " + l.Meaning
-	known := strings.ToLower(l.Text) + ". look at the error. as the line says. follow the advice in the line."
-	for sentence := range strings.SplitAfterSeq(l.Advice, ". ") {
-		sentence = strings.TrimSpace(sentence)
-		if rest, idle := strings.CutPrefix(sentence, "Nothing"); idle {
-			sentence = "Harmless" + rest // there is no heading "what to do" for "Nothing" to answer
-		}
-		if !strings.Contains(known, strings.ToLower(strings.ReplaceAll(sentence, "`", ""))) {
-			text += " " + sentence
-		}
+	advice := regexp.MustCompile(`^(Look at the error|As the line says|Follow the advice in the line)\. ?`).ReplaceAllString(l.Advice, "")
+	if rest, idle := strings.CutPrefix(advice, "Nothing"); idle {
+		advice = "Harmless" + rest // there is no heading "what to do" for "Nothing" to answer
 	}
-	return text + "\n"
+	return text + "\\\n  " + strings.TrimSpace(l.Meaning+" "+advice) + "\n"
 }
 
 // TestEveryLineIsWritten finds the calls of Write in the packages that log, and counts their
