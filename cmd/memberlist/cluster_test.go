@@ -23,7 +23,7 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// testKeys have the ids that docs/command.md shows.
+// testKeys have the ids that docs/operations.md shows.
 var testKeys = []string{strings.Repeat("0a", 32), strings.Repeat("0b", 32)}
 
 // A cluster runs agents on an in-memory network in virtual time. The verbs reach the agent NAME at http://NAME.
@@ -141,18 +141,23 @@ func (c *cluster) show(line string, want int, parts ...string) {
 
 var manual, _ = filepath.Abs("../../docs")
 
+var furtherTranscripts, _ = filepath.Abs("testdata/transcripts.md")
+
 // pageOf returns the page that has the transcript with this name.
 func pageOf(section string) string {
-	page := "command.md"
 	switch section {
+	case "help", "members", "rtt", "map with a fault", "watch", "info", "view", "event and query":
+		return filepath.Join(manual, "command.md")
+	case "install a key":
+		return filepath.Join(manual, "operations.md")
 	case "explain":
-		page = "troubleshooting.md"
+		return filepath.Join(manual, "troubleshooting.md")
 	case "configuration":
-		page = "agent.md"
+		return filepath.Join(manual, "agent.md")
 	case "faster", "pause", "slower":
-		page = "tuning.md"
+		return filepath.Join(manual, "tuning.md")
 	}
-	return filepath.Join(manual, page)
+	return furtherTranscripts
 }
 
 // section compares the transcript with a section of the manual, and then empties the transcript. It

@@ -6,7 +6,7 @@
 //	memberlist help     list all verbs
 //
 // The exit status is 0 on success, 1 if something failed, 2 if the command line is wrong, 3 if
-// no agent answers, and 4 if the answer is "no". docs/command.md has an example of each verb.
+// no agent answers, and 4 if the answer is "no". docs/command.md has examples.
 //
 // Called by the name serf, through a link, the command has the verbs of Serf instead: see docs/serf.md.
 package main

@@ -98,13 +98,13 @@ func TestRotationAndMigrationOfProcesses(t *testing.T) {
 	s.do("kill -HUP $c")
 	s.await(eachSeal, 3, "seal: preferred here. All members are ready for -seal required.\n")
 	s.do(`echo '{"seal": "required"}' > agent.json; kill -HUP $a $b $c`)
-	s.await(eachSeal, 3, "seal: required here. This agent refuses recordings. Each other member needs -seal required too.\n")
+	s.await(eachSeal, 3, "seal: required here. This agent refuses replayed packets. Each other member needs -seal required too.\n")
 	s.await(each, 3, "83eea98a  3 of 3     3 of 3")
 
 	s.do(`echo '{"seal": "preferred"}' > agent.json; kill -HUP $a $b $c`)
 	s.await(eachSeal, 3, "preferred here. All members")
 	s.do(`echo '{"seal": "compatible"}' > agent.json; kill -HUP $a $b $c`)
-	s.await(eachSeal, 3, "compatible here. Recordings")
+	s.await(eachSeal, 3, "compatible here. Replay protection is off")
 
 	for _, p := range agents {
 		p.signal(syscall.SIGTERM)

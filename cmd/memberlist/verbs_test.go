@@ -18,11 +18,13 @@ const anyDuration = `(\d[\d.]*(ms|s|m))+`
 func TestTranscriptsOfAHealthyCluster(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.show("rtt", exitOK, "a2    0.20ms")
+		c.section("rtt to all", `\S+ ago`)
 		c.show("rtt b1 c1", exitOK, "b1 reaches c1 in 2.00ms")
+		c.section("rtt", `[\d.]+%.*`)
 		c.Cut("b1", "c1")
 		c.show("rtt b1 c1", exitNo, "b1 cannot reach c1")
 		c.Heal()
-		c.section("rtt", `\S+ ago`, `[\d.]+%.*`)
+		c.section("rtt over a cut link", `[\d.]+%.*`)
 
 		begin := time.Now()
 		if c.check("rtt c2 -rounds 3 b2", exitOK, "in 2.00ms; 30 of 30"); time.Since(begin) > time.Second {
@@ -31,8 +33,9 @@ func TestTranscriptsOfAHealthyCluster(t *testing.T) {
 
 		c.show("event deploy v42", exitOK)
 		c.show("query uptime -tag zone=a", exitOK, "2 of 2")
-		c.show("query load -member b1 -timeout 2s", exitNo, "b1 got the query", "-query-response-size-limit")
 		c.section("event and query", anyDuration)
+		c.show("query load -member b1 -timeout 2s", exitNo, "b1 got the query", "-query-response-size-limit")
+		c.section("query without an answer", anyDuration)
 
 		c.checkWhole("tags -set role=db -set disk=ssd", exitOK, "disk=ssd,role=db,zone=a")
 		c.checkWhole("tags -delete disk", exitOK, "role=db,zone=a")
@@ -65,21 +68,24 @@ no fault found; read the probe logs of 6 of 6 living members
 
 		time.AfterFunc(1050*time.Millisecond, func() { c.isolate("c2") })
 		c.show("watch c2 -for 2s", exitNo, "DOWN  silent 540ms")
+		c.section("watch a member")
 		time.AfterFunc(40*time.Second, func() { c.exec("event deploy v43 -agent http://b1") })
 		c.show("watch -for 1m", exitOK, "failed    c2")
 		c.section("watch", `zone=c  ".*`)
 
 		c.show("members", exitOK)
 		c.show("members -state failed -names", exitOK)
+		c.section("members", `failed +\S+`)
 		c.show("members -tag zone=c -expect 2 -json", exitNo)
-		c.section("members", `failed +\S+`, `,"health":\d`)
+		c.section("members as JSON", `,"health":\d`)
 
 		c.show("explain c2", exitOK, "cause: ", "suspected by")
 		c.section("explain", `\(.* ago\)`, `cause: .*`, `\n  \d.*`)
 
 		c.show("map -by member", exitNo)
-		c.show("map -show loss -png map.png", exitNo)
 		c.section("map with a fault", `\d+ to \d+`)
+		c.show("map -show loss -png map.png", exitNo)
+		c.section("map as a picture", `\d+ to \d+`)
 		file, _ := os.ReadFile("map.png")
 		if _, err := png.Decode(bytes.NewReader(file)); err != nil {
 			t.Error(err)
@@ -116,11 +122,13 @@ func TestKeysAreRotatedAndSurviveARestart(t *testing.T) {
 		os.WriteFile("new.key", []byte(testKeys[1]+"\n"), 0o600)
 		c.check("keys use - < new.key", exitNo, "a1 lacks it", `first run "keys install"`)
 		c.show("keys", exitOK)
+		c.section("keys before a rotation")
 		c.show("keys install - < new.key", exitOK)
+		c.section("install a key")
 		c.show("keys remove 8659c6c6", exitNo)
 		c.show("keys use 83eea98a", exitOK)
 		c.show("keys remove 8659c6c6", exitOK)
-		c.section("keys")
+		c.section("finish a rotation")
 
 		c.check("leave -agent http://c2", exitOK)
 		c.start("c2", "-join=10.0.0.1")

@@ -93,9 +93,9 @@ func (r Reason) Advice() string { return list[r].advice }
 
 const (
 	sameKeys  = "Give all members the same keys: add a key everywhere before it is used anywhere."
-	probably  = "Probably a stranger, or a program that is not a memberlist. Check who can reach the port."
-	harmless  = "Nothing, unless it goes on: the cluster repeats its news."
-	wrongNode = "Nothing, if a member has just moved. Otherwise two members announce one address: check AdvertiseAddr."
+	probably  = "Probably a non-member, or a program that is not a memberlist. Check who can reach the port."
+	harmless  = "Nothing, unless it goes on: the cluster repeats its messages."
+	wrongNode = "Nothing, if a member has just moved. Otherwise two members advertise one address: check AdvertiseAddr."
 )
 
 var list = [count]struct{ name, meaning, advice string }{
@@ -182,7 +182,7 @@ var list = [count]struct{ name, meaning, advice string }{
 		"Nothing, if thousands of members are starting: the next push/pulls bring the rest. Otherwise look for a node that floods this one."},
 	Hearsay: {"hearsay",
 		"The record would change a member that has a key, and that key has not signed it. This node asks the member.",
-		"Nothing, if it is rare or v0.7.0 is among the members. Otherwise look for a node that speaks for others."},
+		"Nothing, if it is rare or some members run hashicorp/memberlist. Otherwise look for a node that speaks for others."},
 	Channel: {"channel",
 		"A message of the Channel found too many others waiting, or the transport has failed to send it.",
 		"Nothing, if a member has just failed. Otherwise read the log line, which has the cause."},

@@ -18,7 +18,7 @@ type dayKeys struct {
 	Problems map[string]string     // by member
 }
 
-// rotateKey takes the three steps of docs/command.md. Then each key file must have the new key only.
+// rotateKey takes the three steps of docs/operations.md. Then each key file must have the new key only.
 func (d *day) rotateKey(step func(action, key string) dayKeys) {
 	key := d.newKey()
 	all := step("install", key)

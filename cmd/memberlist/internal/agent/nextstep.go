@@ -96,7 +96,7 @@ func nextPlaintextStep(r *memberlist.Readiness) string {
 func nextSealStep(own memberlist.SealPolicy, r *memberlist.Readiness, members int) string {
 	switch old := human.Names(r.OldSealing); {
 	case len(r.OldSealing) == members:
-		return "Recordings are accepted. The first step against that is -seal preferred on all members."
+		return "Replay protection is off. The first step to enable it is -seal preferred on all members."
 	case len(r.OldSealing) > 0:
 		return fmt.Sprintf("Before -seal required, set -seal preferred on %s. hashicorp/memberlist cannot do that.", old)
 	case len(r.Lost) > 0 && own != memberlist.SealRequired:
@@ -104,7 +104,7 @@ func nextSealStep(own memberlist.SealPolicy, r *memberlist.Readiness, members in
 	case own != memberlist.SealRequired:
 		return "All members are ready for -seal required."
 	}
-	return "This agent refuses recordings. Each other member needs -seal required too."
+	return "This agent refuses replayed packets. Each other member needs -seal required too."
 }
 
 // authoritiesInUse says whose certificates come from which authority, while there are several. Each sentence begins with a blank.
