@@ -66,11 +66,14 @@ func (s *Serf) mayJoin(to core.Contact, members []*memberlist.Node) bool {
 	if found := read(s, func(c *core.Core) core.Recognition { return c.Recognize(to, table) }); found != core.Estranged {
 		return found == core.Recognized
 	}
+	m, _ := s.member(to.Name)
 	// New nodes may have joined a restarted seed first. Memberlist's own search takes them for another cluster.
-	if m, _ := s.member(to.Name); m.Status == core.Failed && s.isSeed(to.Addr) {
+	if m.Status == core.Failed && s.isSeed(to.Addr) {
 		return true
 	}
-	s.log.Write(logs.SerfEstranged, to.Name, to.Addr)
+	if m.Status != core.Alive { // another dial may have found the member meanwhile
+		s.log.Write(logs.SerfEstranged, to.Name, to.Addr)
+	}
 	return false
 }
 

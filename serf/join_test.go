@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
@@ -141,6 +142,29 @@ func TestPartitionHealsAfterTheReap(t *testing.T) {
 		c.Heal()
 		pass(10 * time.Minute)
 		c.allSee(nodes, "n0", StatusAlive)
+	})
+}
+
+// A restarted node dials several members of its snapshot at once. The slow one answers when the node has already
+// joined through the other, and has learned that most members have left.
+func TestRejoinDoesNotWarnOfAMemberThatItHasFound(t *testing.T) {
+	run(t, func(c cluster) {
+		files := withSnapshots(t)
+		nodes := c.form(3, files, noHealing)
+		pass(time.Minute)
+		c.kill(nodes[2])
+		pass(2 * time.Minute)
+		for i := range 4 {
+			visitor := c.start(fmt.Sprint("visitor", i))
+			c.join(visitor, nodes[0])
+			c.must(visitor.Leave())
+			visitor.Shutdown()
+		}
+		c.SetLink("n1", "n2", memberlisttest.Faults{Latency: 100 * time.Millisecond})
+		again := c.start("n2", files)
+		pass(time.Minute)
+		c.allSee([]*node{again}, "n1", StatusAlive)
+		c.equal("warnings", again.logged("among unknown members"), 0)
 	})
 }
 

@@ -31,7 +31,7 @@ var (
 	SerfEstranged = lasting(warn, "former member is among strangers",
 		"The former member {member} runs again at {addr}, among unknown members, and is not joined. If that is this cluster, call Join with this address; otherwise ForceLeave",
 		"Its name and address may belong to another cluster now.",
-		"Follow the advice in the line.")
+		"If that is this cluster, `Join` the address. Otherwise call `ForceLeave`, or run `memberlist forget`.")
 	SerfNotRejoined = event(debug, "former member not joined",
 		"Could not join the former member {member} at {addr}: {err}")
 	SerfLeaveUnheard = event(warn, "leave not confirmed",
