@@ -105,7 +105,7 @@ var (
 		"Nothing. If it repeats, two nodes have this name.")
 	Conflict = lasting(fault, "two nodes have one name",
 		"Conflicting address for {member}. Mine: {known} Theirs: {claimed} Old state: {state}",
-		"Two running nodes have this name. The one at the first address keeps it.",
+		"Two running nodes have this name. The one that joined first keeps it.",
 		"Give one of them another name.")
 	NameTaken = lasting(fault, "this node has another member's name",
 		"The name {member} belongs to the node at {addr}. The members do not list this node; give it another name",
@@ -169,7 +169,7 @@ var (
 		"Repair the signer.").raises(problem.Keys, recurring)
 	CertificateEnds = lasting(warn, "member certificate expires",
 		"The certificate of this node ends at {until}; after that, members that do not know this node refuse it. Get a new one and restart",
-		"`Identity.Certificate` expires within seven days.",
+		"`Identity.Certificate` expires within seven days. New members will then refuse this node.",
 		"Let the authority sign a new certificate, and restart the node with it.").every(certificateRepeat)
 	CertificateExpired = lasting(fault, "member certificate has expired",
 		"The certificate of this node has expired at {until}; members that do not know this node refuse it. Get a new one and restart",
@@ -213,7 +213,7 @@ var (
 		"Use `SealPreferred` on this node until all members have it.")
 	KeyWorn = lasting(warn, "key wears out",
 		"The cluster has encrypted about {messages} messages with key {key}; it is safe up to 4294967296. Replace the key, or move to SealRequired",
-		"Version 1 of the encryption draws random nonces, and two equal ones allow forgeries. The number is this node's count since its start, times the members. The line comes once a day.",
+		"Version 1 of the encryption draws random nonces, so a key is safe for only 2³² messages. The number is this node's count since its start, times the members. The line comes once a day.",
 		"Replace the key, or move to `SealRequired`.").every(24 * time.Hour)
 	SettingTolerated = event(warn, "invalid setting",
 		"Invalid setting: {problem} ({effect})",
@@ -285,7 +285,7 @@ var (
 		"As the line says, if the address is a member's.")
 	TLSCertificateEnds = lasting(warn, "TLS certificate expires",
 		"The TLS certificate of this node ends at {until}; after that, no member talks to it. Get a new one and restart",
-		"The certificate in `tls.Config.Certificates` expires within seven days and a third of its lifetime, or has expired.",
+		"The certificate in `tls.Config.Certificates` expires within seven days and a third of its lifetime, or has expired. Members refuse an expired one.",
 		"Restart the node with a new certificate, or renew it through `GetCertificate` and `GetClientCertificate`.").every(certificateRepeat)
 	OldTransport = lasting(warn, "old transport is still open",
 		"Nodes without a certificate can still join, through the old transport",

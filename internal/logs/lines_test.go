@@ -55,8 +55,8 @@ func TestDocumentedLines(t *testing.T) {
 	script.Section(t, "../../docs/logs.md", "lines", b.String())
 }
 
-// entry returns the item of docs/logs.md for l. It quotes only the line's first sentence, because the others
-// repeat the advice. It leaves out advice that only points to the line.
+// entry returns the item of docs/logs.md for l. It quotes only the line's first sentence, which is enough
+// for a search. It leaves out advice that only points to the line.
 func entry(l *Line) string {
 	start := regexp.MustCompile(`[.;] [^{].*`).ReplaceAllString(l.Text, " …")
 	text := "- `" + strings.NewReplacer("{", "‹", "}", "›").Replace(start) + "`"

@@ -60,10 +60,10 @@ var (
 		"Give each node its own `SnapshotPath`.")
 	SerfSnapshotDamaged = event(warn, "snapshot has bad lines",
 		"Skipped lines of the snapshot {path} that cannot be read: {count}. A copy of the old file has the suffix .bad",
-		"The other lines were used.",
+		"The other lines were used. A copy of the old file has the suffix `.bad`.",
 		"Check that `SnapshotPath` names the right file, and the disk.")
 	SerfSnapshotNotCopied = event(warn, "snapshot has bad lines and no copy",
 		"Skipped lines of the snapshot {path} that cannot be read: {count}. The old file could not be copied: {err}",
-		"The other lines were used. The skipped ones are lost when the file is written again.",
+		"The old file could not be copied, so the skipped lines will be lost.",
 		"Look at the error: free space on the disk, or correct the permissions.")
 )

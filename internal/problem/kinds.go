@@ -52,7 +52,7 @@ var (
 		"The node cannot accept connections or read packets.",
 		"Fix the cause that the error names, such as the limit on open files.")
 	NoSeed = define("no-seed",
-		"The cluster may have [split](#members-disagree-or-the-cluster-has-split). Addresses that were only given to `Join` count if a member there has failed.",
+		"None of this node's seeds is a member, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). Without `seeds.Follow`, this is reported only if a seed has failed.",
 		"Check the addresses of the seeds, and that they run and are reachable.")
 	Degraded = define("degraded",
 		"The node's probes keep failing or are late, so it is slower to suspect others.",
