@@ -240,9 +240,12 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 	if sp.witnessedAt.IsZero() && len(sp.witnesses) >= c.witnessesNeeded() {
 		sp.witnessedAt = now
 	}
-	if a := c.alarms.about(m); a != nil {
+	a := c.alarms.about(m)
+	if a != nil {
 		c.scheduleAlarm(now, a)
-	} else if len(sp.witnesses) == 1 && sp.look == nil && sp.mayLook(&c.p) {
+	}
+	// Without a broken wire of its own, this node may depend on another's verdict: see declareCrashed.
+	if (a == nil || !a.broken) && len(sp.witnesses) == 1 && sp.look == nil && sp.mayLook(&c.p) {
 		sp.askVerdictAt = now.Add(max(c.ackTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
 		c.awaitEnd(now, m)
 	}

@@ -40,3 +40,16 @@ func TestWhichNewMetadataResumesAnAlarm(t *testing.T) {
 		}
 	}
 }
+
+// A node that only looks at a new neighbour cannot declare it dead. If gossip misses that node, it must ask.
+func TestNodeWithoutABrokenWireAsksForTheVerdict(t *testing.T) {
+	for _, broken := range []bool{false, true} {
+		b := newLoadBench(t, 8, 0, nil)
+		m := b.table.Named("m1")
+		b.raiseAlarm(b.now, m, broken)
+		b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
+		if asks := !detailsOf(m).suspicion.askVerdictAt.IsZero(); asks == broken {
+			t.Errorf("broken wire: %v, plans to ask: %v", broken, asks)
+		}
+	}
+}
