@@ -71,13 +71,24 @@ type event struct {
 type cluster struct {
 	t      *testing.T
 	agents []*agent
+
+	theirFlags []string // for each agent of the incumbent
 }
 
 // newCluster starts one agent for each argument, and lets the cluster settle.
 func newCluster(t *testing.T, libraries ...library) *cluster {
-	c := &cluster{t: t}
+	return (&cluster{t: t}).form(libraries)
+}
+
+// newMixedCluster is newCluster with incumbents that pass each update on to all members. With their
+// defaults, gossip misses one of them now and then, which then finds a crash only by its own probes.
+func newMixedCluster(t *testing.T, libraries ...library) *cluster {
+	return (&cluster{t: t, theirFlags: []string{"-gossip-nodes", "8", "-retransmit-mult", "12"}}).form(libraries)
+}
+
+func (c *cluster) form(libraries []library) *cluster {
 	for i, l := range libraries {
-		c.start(l, fmt.Sprint("n", i), freeAddress(t))
+		c.start(l, fmt.Sprint("n", i), freeAddress(c.t))
 	}
 	c.settle()
 	return c
@@ -90,6 +101,8 @@ func (c *cluster) start(l library, name, addr string) *agent {
 	args := []string{"-name", name, "-bind", addr}
 	if l == ours {
 		args = append([]string{"agent", "-plain", "-json"}, args...) // the incumbent is plain too
+	} else {
+		args = append(args, c.theirFlags...)
 	}
 	if len(c.agents) > 0 {
 		args = append(args, "-join", c.agents[0].addr)

@@ -54,7 +54,7 @@ func TestMixedCluster(t *testing.T) {
 	for _, libraries := range [][]library{half(ours, theirs), half(theirs, ours)} {
 		t.Run("seed "+string(libraries[0]), func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, libraries...)
+			c := newMixedCluster(t, libraries...)
 			c.crashEarly(c.last(ours)) // only a verdict of this library can tell v0.7.0 this early
 			c.checkTheirLogs()
 			if took, reports := c.crash(c.last(theirs)); took < early {
@@ -69,7 +69,7 @@ func TestMixedCluster(t *testing.T) {
 // learns of the earlier members only from a push/pull with v0.7.0, as in a rolling upgrade.
 func TestLateJoinsThroughTheIncumbent(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, theirs, theirs, theirs, theirs)
+	c := newMixedCluster(t, theirs, theirs, theirs, theirs)
 	for _, name := range []string{"a", "b", "c", "d"} {
 		c.start(ours, name, freeAddress(t))
 		c.settle()
@@ -84,7 +84,7 @@ func TestRestartWithTheOtherLibrary(t *testing.T) {
 	for name, pause := range map[string]time.Duration{"at once": 0, "after a second": time.Second} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, half(theirs, ours)...)
+			c := newMixedCluster(t, half(theirs, ours)...)
 			a := c.last(ours)
 			for _, l := range []library{theirs, ours} {
 				c.kill(a)

@@ -28,6 +28,8 @@ func main() {
 	flag.StringVar(&c.Name, "name", c.Name, "`name` of this member")
 	bind := flag.String("bind", "127.0.0.1:7946", "listen on this `ip:port`")
 	join := flag.String("join", "", "`address` of a member to join")
+	flag.IntVar(&c.GossipNodes, "gossip-nodes", c.GossipNodes, "`number` of members that get each round of gossip")
+	flag.IntVar(&c.RetransmitMult, "retransmit-mult", c.RetransmitMult, "`number` that scales how often an update is sent")
 	flag.Parse()
 	addr := netip.MustParseAddrPort(*bind)
 	c.BindAddr, c.BindPort, c.Events = addr.Addr().String(), int(addr.Port()), events{}
