@@ -41,6 +41,13 @@ func (r *Reader) Held() (packets, bytes int) {
 	return len(r.guard.held), r.guard.heldBytes
 }
 
+// InLine returns how many packets wait for a writer.
+func (s *Sender) InLine() int {
+	s.outbox.mu.Lock()
+	defer s.outbox.mu.Unlock()
+	return s.outbox.line.len()
+}
+
 // Push queues a packet that is no gossip.
 func (s *Sender) Push(to swim.Endpoint, buf []byte) error {
 	return s.pushPacket(&outPacket{route: route{to: to}, buf: buf})

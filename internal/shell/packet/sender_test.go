@@ -36,7 +36,13 @@ func TestPeerThatBlocksTheTransportHoldsUpNobodyElse(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := nodetest.PartOf[packet.Sender](a).Push(swim.Endpoint{Host: "new"}, make([]byte, packet.OutboxBytes+1)); err != nil {
+		// A packet of this size needs an empty line, and a probe may just be waiting there for a writer.
+		sender := nodetest.PartOf[packet.Sender](a)
+		testkit.Await(t, "an empty line", time.Millisecond, 20*time.Millisecond, func() (any, bool) {
+			synctest.Wait()
+			return sender.InLine(), sender.InLine() == 0
+		})
+		if err := sender.Push(swim.Endpoint{Host: "new"}, make([]byte, packet.OutboxBytes+1)); err != nil {
 			t.Error("the first packet to a destination was refused:", err)
 		}
 		if nodetest.Find(c, "a") == nil {

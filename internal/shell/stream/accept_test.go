@@ -93,8 +93,8 @@ func TestSlowCallbacksKeepNobodyOut(t *testing.T) {
 				if b, err := io.ReadAll(conn); err != nil || len(b) == 0 || wire.Type(b[0]) != wire.TypePushPull {
 					t.Fatalf("callbacks take %v: newcomer %d got %x, %v", slow, i, b, err)
 				}
+				synctest.Wait() // the node frees the place after its answer; no callback ends meanwhile
 			}
-			synctest.Wait()
 			if n, all := streamsOf(m).PushPulls(), streamsOf(m).Inbound(); n != 0 || all != 0 {
 				t.Errorf("callbacks take %v: %d push/pulls and %d streams are in progress", slow, n, all)
 			}
