@@ -54,7 +54,7 @@ func (e Explanation) Cause() string {
 		switch found.Kind {
 		case EvidenceLeft:
 			return ""
-		case EvidenceRefused, EvidenceVanished, EvidenceExpired, EvidenceDeclared:
+		case EvidenceRefused, EvidenceVanished, EvidenceExpired, EvidenceDeclared, EvidenceMoved:
 			return found.String()
 		}
 	}
@@ -105,6 +105,7 @@ const (
 	EvidenceWireBroken   // its idle stream to this node (Config.Wires) ended without a farewell
 	EvidenceRefused      // its port refuses connections; N members have found it gone
 	EvidenceVanished     // its wires ended and it has been silent since; N members have found it gone
+	EvidenceMoved        // its name has gone to a process at another address
 )
 
 // VerdictDelegate may be implemented by Config.Events in addition. NotifyVerdict is then

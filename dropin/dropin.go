@@ -163,6 +163,9 @@ const EvidenceRefused = real.EvidenceRefused
 // The kinds of Evidence.
 const EvidenceVanished = real.EvidenceVanished
 
+// The kinds of Evidence.
+const EvidenceMoved = real.EvidenceMoved
+
 // Path is what [Memberlist.Between] has found out about the way from one member to another and back.
 type Path = real.Path
 

@@ -23,7 +23,7 @@ const (
 	EventMemberJoin   EventType = iota // members have joined or come back; they are leaving if that news came first
 	EventMemberLeave                   // members have left, or were forced to leave after a failure
 	EventMemberFailed                  // members have failed
-	EventMemberUpdate                  // members have new tags or a new address
+	EventMemberUpdate                  // members have new tags
 	EventMemberReap                    // members that were gone are no longer in Members
 	EventUser                          // a UserEvent
 	EventQuery                         // a *Query

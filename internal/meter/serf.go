@@ -5,7 +5,7 @@ var (
 	SerfJoin = defineSerf(Counter, "member.join", "members",
 		"Members that joined or came back.")
 	SerfUpdate = defineSerf(Counter, "member.update", "members",
-		"Changes of a member's tags or address.")
+		"Changes of a member's tags.")
 	SerfLeft = defineSerf(Counter, "member.left", "members",
 		"Members that left.")
 	SerfFailed = defineSerf(Counter, "member.failed", "members",

@@ -69,6 +69,8 @@ const (
 	EvidenceRefused
 	// Its wires broke, and it has been silent since. N members have found it gone.
 	EvidenceVanished
+	// Its name has gone to a process at another address.
+	EvidenceMoved
 )
 
 // String returns the evidence as a sentence without the time. Durations are rounded.
@@ -126,6 +128,8 @@ func (e Evidence) String() string {
 		return "its port refuses connections, " + seenBy(e.N)
 	case EvidenceVanished:
 		return "silent since its connections ended, " + seenBy(e.N)
+	case EvidenceMoved:
+		return "its name has moved to another address"
 	}
 	return fmt.Sprintf("evidence %d", e.Kind)
 }

@@ -89,6 +89,23 @@ func (c *Core) show(m *member) {
 	c.notify(swim.NoticeJoin, m, nil)
 }
 
+// notifyLeave tells users that gone replaces was, unless m is hidden: then they were never told that m had joined.
+func (c *Core) notifyLeave(now time.Time, m *member, gone, was *swim.Record) {
+	if detailsOf(m).hidden {
+		return
+	}
+	why := c.explanation(now, m)
+	why.State, why.Since = gone.State, now
+	c.fx.Notices = append(c.fx.Notices, swim.Notice{Kind: swim.NoticeLeave, Node: gone, Was: was, Why: &why})
+}
+
+// asDead returns the record for the leave event of a member that stays in the table.
+func asDead(r *swim.Record) *swim.Record {
+	dead := r.Copy()
+	dead.State = swim.Dead
+	return dead
+}
+
 // note adds a piece of evidence about m.
 func (c *Core) note(now time.Time, m *member, e swim.Evidence) {
 	e.At = now

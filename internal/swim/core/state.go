@@ -156,7 +156,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	switch {
 	case m.Gone():
 		kind, was = swim.NoticeJoin, nil // old is not in the users' list, and may be c.unknown
-	case metaChanged || moved:
+	case metaChanged:
 		kind = swim.NoticeUpdate
 	}
 	if kind == swim.NoticeJoin {
@@ -183,6 +183,12 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		c.queueUpdate(now, m)
 	default:
 		c.queueAlive(now, m)
+	}
+	if moved && was != nil {
+		// Many programs ignore updates, because in hashicorp/memberlist an address changes only between a leave and a join.
+		c.note(now, m, swim.Evidence{Kind: swim.EvidenceMoved})
+		c.notifyLeave(now, m, asDead(was), was)
+		kind, was = swim.NoticeJoin, nil
 	}
 	c.notify(kind, m, was)
 	c.askNewcomer(now, m)
@@ -488,10 +494,7 @@ func (c *Core) markGone(now time.Time, m *member, state swim.State) {
 		kind = swim.EvidenceLeft
 	}
 	c.note(now, m, swim.Evidence{Kind: kind})
-	if !detailsOf(m).hidden { // otherwise users were never told that m had joined
-		why := c.explanation(now, m)
-		c.fx.Notices = append(c.fx.Notices, swim.Notice{Kind: swim.NoticeLeave, Node: n, Was: was, Why: &why})
-	}
+	c.notifyLeave(now, m, n, was)
 	editDetails(m, func(r details) details { r.hidden = false; return r })
 	c.trace(swim.TraceEvent{Kind: swim.TraceDead})
 	if state == swim.Left {
