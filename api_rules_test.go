@@ -46,29 +46,21 @@ func TestChangesBecomeVisibleWhenTheirEventHasBeenDelivered(t *testing.T) {
 		c := nodetest.MockConfig(&network, "a")
 		c.Events = d
 		a, b := nodetest.Start(t, c), nodetest.Start(t, nodetest.MockConfig(&network, "b"))
-		release := make(chan struct{})
-		d.SetOn(func(string) { <-release })
+		entered := make(chan int)
+		var delivered atomic.Int64
+		d.SetOn(func(string) {
+			entered <- a.NumMembers()
+			time.Sleep(90 * time.Millisecond)
+			delivered.Add(1)
+		})
 		nodetest.Join(t, b, a)
-		synctest.Wait() // a is inside NotifyJoin
-		if a.NumMembers() != 1 || len(a.Members()) != 1 || a.Status().EventBacklog != 0 {
-			t.Errorf("before delivery: %d members, backlog %d", a.NumMembers(), a.Status().EventBacklog)
+		if inside, outside := <-entered, a.NumMembers(); inside != 1 || outside != 2 || delivered.Load() != 1 {
+			t.Errorf("NotifyJoin sees %d members, others see %d after %d events", inside, outside, delivered.Load())
 		}
 		b.UpdateNode(0)
-		synctest.Wait()
 		b.Leave(0)
-		time.Sleep(time.Second)
-		if a.NumMembers() != 1 || a.Status().EventBacklog == 0 {
-			t.Errorf("still before delivery: %d members, backlog %d", a.NumMembers(), a.Status().EventBacklog)
-		}
-		release <- struct{}{} // NotifyJoin returns; a is now inside NotifyLeave
-		synctest.Wait()
-		if a.NumMembers() != 2 {
-			t.Errorf("after the join was delivered: %d members", a.NumMembers())
-		}
-		close(release)
-		synctest.Wait()
-		if a.NumMembers() != 1 || a.Status().EventBacklog != 0 {
-			t.Errorf("in the end: %d members, backlog %d", a.NumMembers(), a.Status().EventBacklog)
+		if inside, outside := <-entered, len(a.Members()); inside != 2 || outside != 1 || delivered.Load() != 2 {
+			t.Errorf("NotifyLeave sees %d members, others see %d after %d events", inside, outside, delivered.Load())
 		}
 		if calls := d.Take(); !slices.Equal(calls, []string{"NotifyJoin a", "NotifyJoin b", "NotifyLeave b"}) {
 			t.Errorf("calls %q", calls)

@@ -111,9 +111,11 @@ func (NopDelegate) NotifyPingComplete(other *Node, rtt time.Duration, payload []
 // EventDelegate is told when members join, leave and change, one event at a time and in
 // order.
 //
-// Members, NumMembers and LocalNode show a change only after its event has been
-// delivered. So NotifyJoin has returned for every member that Members contains, and
-// inside NotifyJoin(n) Members does not contain n yet. Create, Join, Leave and UpdateNode
+// Inside NotifyJoin(n), Members does not contain n yet. Other goroutines that call Members,
+// NumMembers or LocalNode meanwhile wait for the callback, for 100 ms at most, and then see
+// the change. So a callback may wake a worker that rebuilds its list from Members.
+//
+// Create, Join, Leave and UpdateNode
 // return after the events that they caused have been delivered, with exceptions when they
 // are called from one of these methods, or when one of these methods takes more than ten
 // seconds: see the package documentation.
@@ -131,8 +133,12 @@ type EventDelegate interface {
 	// call for this node. There is no call when a dead node is finally forgotten.
 	NotifyLeave(n *Node)
 
-	// NotifyUpdate is called when the metadata or the address of a member changes. A
-	// new version or a suspicion alone is no event.
+	// NotifyUpdate is called when the metadata of a member changes. A new address is a
+	// NotifyLeave and a NotifyJoin. A new version or a suspicion alone is no event.
+	//
+	// NotifyUpdate is also called when a suspect is alive again, if the program has seen it as
+	// suspect in an event, or in Members after an event. So a program that keeps only the
+	// members with StateAlive gets the member back.
 	NotifyUpdate(n *Node)
 }
 
@@ -173,7 +179,7 @@ type MergeDelegate interface {
 // ConflictDelegate is told when a node claims the name of a member that has another
 // address and still answers there. The newcomer is ignored, and its Join does not fail.
 // If the member does not answer, its name moves to the address of the newcomer instead,
-// which NotifyUpdate reports, or NotifyJoin if the member was dead.
+// which NotifyLeave and NotifyJoin report.
 type ConflictDelegate interface {
 	// NotifyConflict receives the member and the newcomer, of which only Name, Addr, Port
 	// and Meta are known. It is not called if the member has left, because its name is free

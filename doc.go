@@ -121,7 +121,7 @@
 // Readiness, ReloadKeys, SendReliable, Shutdown, and their forms with a context. SendBestEffort
 // and SendToAddress wait only for the transport; a NetTransport waits for DNS if the address has a
 // host name. Deprecated methods wait like their successors. The other methods, and those of
-// TransmitLimitedQueue, do not wait.
+// TransmitLimitedQueue, do not wait when a delegate calls them.
 //
 // A slow "tell" delays only the calls behind it: the node goes on answering pings,
 // probing and refuting. The log names a callback that runs for more than ten seconds.
@@ -131,9 +131,13 @@
 // dropped and counted.
 //
 // Members, NumMembers and LocalNode show a change as soon as its event has been
-// delivered. So a program that finds a new member there knows that NotifyJoin has
-// returned for it, and inside NotifyJoin(n) the list does not contain n yet. At every
-// moment the list is what the delivered events add up to. With a [ChannelEventDelegate],
+// delivered. Inside NotifyJoin(n) the list does not contain n yet: for all delegates the list
+// is what the delivered events add up to, and their calls never wait. Any other goroutine waits
+// for the event callback in progress. So a worker that the callback wakes sees the change, and
+// a program that finds a new member knows that NotifyJoin has returned for it.
+//
+// That wait ends after 100 ms, because the callback may be waiting for the reader. From then until
+// no more events wait, readers see each change while its callback runs. With a [ChannelEventDelegate],
 // or a type that embeds one, the list changes first, and then the event is sent: a program
 // that receives the event finds the change in the list.
 //

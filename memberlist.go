@@ -62,22 +62,25 @@ type ownState struct {
 // caller. The nodes are shared and must not be modified. They never change, so call
 // Members again to see changes.
 //
-// A change appears here only after the EventDelegate has been told of it. Members never
-// waits and costs one allocation.
-func (m *Memberlist) Members() []*Node { return asNodes(m.inbox.Members()) }
+// A change appears here when the EventDelegate has been told of it. While an event callback
+// runs, Members waits for it, for 100 ms at most, and then shows its change. So a goroutine
+// that the callback wakes never gets the list from before the event. A call from a delegate
+// does not wait. Members costs one allocation.
+func (m *Memberlist) Members() []*Node { return asNodes(m.inbox.ReadMembers()) }
 
-// NumMembers returns len(Members()), in constant time and without a lock.
-func (m *Memberlist) NumMembers() int { return m.inbox.NumMembers() }
+// NumMembers returns len(Members()), in constant time. It takes no lock unless an event callback runs.
+func (m *Memberlist) NumMembers() int { return m.inbox.ReadNumMembers() }
 
 // LocalNode returns this node as others know it, never nil. If this node was refused as a
 // member (see Create), the result is built from the Config. After Leave its State is
 // StateLeft. The result is shared and must not be modified. It never changes, so call
-// LocalNode again to see changes. LocalNode takes constant time and no lock.
+// LocalNode again to see changes. LocalNode takes constant time. Like Members, it waits for an event
+// callback, but only for one about this node.
 func (m *Memberlist) LocalNode() *Node {
 	if m.life == nil { // a zero Memberlist
 		return nil
 	}
-	return (*Node)(m.inbox.Self())
+	return (*Node)(m.inbox.ReadSelf())
 }
 
 // Format prints the name of this node for every verb, because package fmt would print the
@@ -117,7 +120,7 @@ func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		next := *m.LocalNode()
+		next := Node(*m.inbox.Self())
 		next.Meta, next.State = meta, StateAlive
 		if err := p.approveSelf(&next); err != nil {
 			return fmt.Errorf("memberlist: update refused: %w", err)

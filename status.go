@@ -94,7 +94,7 @@ type Status struct {
 // callbacks.
 func (m *Memberlist) Status() Status {
 	s, _ := m.examiner().run()
-	s.Name, s.Address, s.Members, s.EventBacklog = m.name, m.inbox.Self().Address(), m.NumMembers(), m.inbox.Backlog()
+	s.Name, s.Address, s.Members, s.EventBacklog = m.name, m.inbox.Self().Address(), m.inbox.NumMembers(), m.inbox.Backlog()
 	s.Protection = m.config.protection(m.channel.MutualTLS)
 	if err := m.usableAsMember(); err != nil {
 		s.NotMember = strings.TrimPrefix(err.Error(), "memberlist: ")

@@ -41,7 +41,8 @@
 // The network must be made inside the bubble, and each Memberlist must be shut down
 // before the bubble ends. Outside a bubble the same network runs in real time.
 // With -race, also pass -cpu 1: the race detector of Go 1.26 can crash if two goroutines
-// of a bubble find their timers due at the same time.
+// of a bubble find their timers due at the same time. Virtual time stands still while a goroutine
+// waits for a mutex. So do not hold a contended mutex around Members while an event callback sleeps.
 //
 // # What a test can do
 //

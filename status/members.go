@@ -98,10 +98,11 @@ func (s *Server) memberLoop(events iter.Seq2[memberlist.NodeEvent, error]) {
 	defer s.cancel()
 	for {
 		for e, err := range events {
-			if err == nil {
-				s.Publish(s.note(e.Node))
-			} else if !errors.Is(err, memberlist.ErrFellBehind) {
+			if err != nil && !errors.Is(err, memberlist.ErrFellBehind) {
 				return
+			}
+			if err == nil && !s.isRefutation(e) {
+				s.Publish(s.note(e.Node))
 			}
 		}
 		var nodes []*memberlist.Node
@@ -109,6 +110,14 @@ func (s *Server) memberLoop(events iter.Seq2[memberlist.NodeEvent, error]) {
 		s.Publish(Event{Event: "lost", Text: "members have changed too fast to follow"})
 		s.catchUp(nodes)
 	}
+}
+
+// isRefutation reports whether an event changes nothing but a suspicion.
+func (s *Server) isRefutation(e memberlist.NodeEvent) bool {
+	s.members.mu.Lock()
+	defer s.members.mu.Unlock()
+	r := s.members.byName[e.Node.Name]
+	return e.Event == memberlist.NodeUpdate && r != nil && slices.Equal(e.Node.Meta, r.node.Meta)
 }
 
 // catchUp records the present members. All others have failed or left since the last event.

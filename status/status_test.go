@@ -11,9 +11,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/linkmap"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/status"
@@ -330,4 +333,21 @@ func TestMembersGetRowsIfTheirGroupsSayLittle(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRefutationIsNoUpdate(t *testing.T) {
+	inRacks(t, status.Options{}, func(t *testing.T, c *racks) {
+		list := c.nodes["a1"].Memberlist()
+		told := nodetest.Follow(t.Context(), list)
+		c.Pause("b1")
+		testkit.Await(t, "b1 is suspect", 50*time.Millisecond, 4*time.Second, func() (any, bool) {
+			return nil, nodetest.Find(list, "b1").State == memberlist.StateSuspect
+		})
+		c.Resume("b1")
+		time.Sleep(10 * time.Second)
+		synctest.Wait()
+		if updates := c.events("updated"); len(updates) != 0 || !slices.Contains(*told, "=b1") {
+			t.Errorf("the page got %q, a subscription %q", updates, *told)
+		}
+	})
 }

@@ -3,6 +3,7 @@ package inbox
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/shell/life"
@@ -18,9 +19,13 @@ type eventQueue struct {
 	backlog  swim.Backlog
 	active   bool           // deliverNext runs or is about to start
 	stopped  bool           // nothing is delivered any more
-	unseen   bool           // the notice in progress changes the list of members, and is not published yet
 	callback life.Goroutine // the goroutine of the callback in progress, 0 if there is none
 	progress wait.Progress  // counts the notices that were queued and delivered
+
+	// unseen is the member that the notice in progress changes, until that is published. Readers load it without mu.
+	unseen  atomic.Pointer[swim.Record]
+	growth  int  // what unseen adds to the number of members
+	overdue bool // a reader has waited in vain since the queue was last empty: see read.go
 
 	subscriptions []*subscription // see Subscribe
 }
@@ -43,11 +48,15 @@ func (b *Inbox) Notices(notices []swim.Notice) (start bool) {
 		if n.Kind == swim.NoticeJoin && n.Node.Name != b.name {
 			b.Startup.begin()
 		}
+		idle := q.unseen.Load() == nil && q.backlog.Changes() == 0
+		if idle && b.publishQuietly(n) {
+			continue
+		}
 		if !b.program.Wants(n.Kind) {
 			if !n.Kind.ChangesList() {
 				continue
 			}
-			if !q.unseen && q.backlog.Changes() == 0 {
+			if idle {
 				b.publish(n) // there is nothing to wait for
 				continue
 			}
@@ -68,11 +77,21 @@ func (b *Inbox) Notices(notices []swim.Notice) (start bool) {
 	return start
 }
 
-// publish shows the change to readers and subscriptions. The caller must hold events.mu.
-func (b *Inbox) publish(n *swim.Notice) {
-	if !n.Kind.ChangesList() {
-		return
+// publishQuietly publishes a notice that is no event, and reports whether it has. A refutation that the program must
+// be told of becomes an update instead: see suspects. The caller must hold events.mu.
+func (b *Inbox) publishQuietly(n *swim.Notice) bool {
+	if n.Kind != swim.NoticeChanged {
+		return false
 	}
+	if b.publish(n) {
+		return true
+	}
+	n.Kind = swim.NoticeUpdate
+	return false
+}
+
+// publish shows a change to readers and subscriptions, unless view.publish refuses it. The caller must hold events.mu.
+func (b *Inbox) publish(n *swim.Notice) bool {
 	if n.Node.Name == b.name {
 		b.self.Store(&n.Node.Node)
 	} else if n.Kind == swim.NoticeJoin {
@@ -80,8 +99,11 @@ func (b *Inbox) publish(n *swim.Notice) {
 	} else if n.Node.Gone() {
 		b.report.LastFailed.Store(n.Node.State == swim.Dead)
 	}
-	b.view.publish(n)
+	if !b.view.publish(n) {
+		return false
+	}
 	b.tellSubscriptions(n)
+	return true
 }
 
 // Deliver starts to deliver the notices. It may be called only if Notices has asked for it.
@@ -121,7 +143,7 @@ func (b *Inbox) deliverNext() {
 // its goroutine, as testing.T.FailNow does.
 func (b *Inbox) deliver(self life.Goroutine, more *bool) {
 	b.messages.progress.AwaitBriefly(b.events.nextAfter())
-	n, ok := b.events.next(self)
+	n, ok := b.next(self)
 	if *more = false; !ok {
 		return
 	}
@@ -149,7 +171,8 @@ func (q *eventQueue) nextAfter() uint64 {
 
 // next takes the oldest notice out of the queue, for a callback on the given goroutine. ok is
 // false if there is none: the next notice starts deliverNext again.
-func (q *eventQueue) next(callback life.Goroutine) (n swim.Notice, ok bool) {
+func (b *Inbox) next(callback life.Goroutine) (n swim.Notice, ok bool) {
+	q := &b.events
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if !q.stopped {
@@ -159,20 +182,26 @@ func (q *eventQueue) next(callback life.Goroutine) (n swim.Notice, ok bool) {
 		q.advance() // the last notice may have been merged away since finish
 		return n, false
 	}
-	q.unseen = n.Kind.ChangesList()
+	if n.Kind.ChangesList() && !b.publishQuietly(&n) {
+		q.unseen.Store(n.Node)
+		q.growth = growthOf[n.Kind]
+	}
 	q.callback = callback
 	return n, true
 }
+
+var growthOf = [...]int{swim.NoticeJoin: 1, swim.NoticeLeave: -1, swim.NoticeUpdate: 0}
 
 // show publishes the notice in progress, unless it has been published.
 func (b *Inbox) show(n *swim.Notice) {
 	q := &b.events
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.unseen && !q.stopped {
+	if q.unseen.Load() != nil && !q.stopped {
 		b.publish(n)
 	}
-	q.unseen = false
+	q.unseen.Store(nil)
+	q.growth = 0
 }
 
 // finish ends the notice in progress, and the waits for it. It reports whether another
@@ -192,6 +221,8 @@ func (q *eventQueue) advance() {
 	done := q.progress.Last()
 	if next, ok := q.backlog.Oldest(); ok {
 		done = next.Number - 1
+	} else {
+		q.overdue = false
 	}
 	q.progress.FinishTo(done)
 }

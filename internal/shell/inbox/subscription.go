@@ -21,7 +21,7 @@ type Event struct {
 func (b *Inbox) Subscribe(ctx context.Context) (members []*swim.Node, events iter.Seq2[Event, error]) {
 	s := &subscription{events: &b.events, ctx: ctx, wake: make(chan struct{}, 1)}
 	b.events.mu.Lock()
-	members = b.Members() // no change can come between, because publish needs the same lock
+	members = b.view.subscribed() // no change can come between, because publish needs the same lock
 	if b.events.stopped {
 		s.err = reason.ErrShutdown
 	} else {

@@ -14,21 +14,36 @@ import (
 type view struct {
 	count atomic.Int64 // len(roster.Nodes)
 
-	mu      sync.Mutex // leaf; held for one copy of the list at most
-	roster  swim.Roster
-	changed chan struct{} // see nextChange; nil while no loop waits
+	mu       sync.Mutex // leaf; held for one copy of the list at most
+	roster   swim.Roster
+	suspects suspects
+	changed  chan struct{} // see nextChange; nil while no loop waits
 }
 
-// publish lets a notice change the list: see swim.Roster.Publish.
-func (v *view) publish(n *swim.Notice) {
+// publish lets a notice change the list: see swim.Roster.Publish. It refuses a refutation that needs an event. One lock
+// covers the decision and the change, so that no read comes between them.
+func (v *view) publish(n *swim.Notice) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	if v.suspects.needsEvent(n) {
+		return false
+	}
+	v.suspects.note(n)
 	v.roster.Publish(n.Was, n.Node, rand.IntN)
 	v.count.Store(int64(len(v.roster.Nodes)))
 	if v.changed != nil {
 		close(v.changed)
 		v.changed = nil
 	}
+	return true
+}
+
+// subscribed returns the members with which a subscription begins. The program takes them as it takes events.
+func (v *view) subscribed() []*swim.Node {
+	v.mu.Lock()
+	v.suspects.noteEvent()
+	v.mu.Unlock()
+	return v.members(true)
 }
 
 // Reserve allocates room for a list of n nodes.
@@ -39,9 +54,10 @@ func (b *Inbox) Reserve(n int) {
 	v.roster.Reserve(n)
 }
 
-// Members returns a slice that belongs to the caller.
-func (b *Inbox) Members() []*swim.Node {
-	v := &b.view
+// Members returns the published list, in a slice that belongs to the caller. It never waits.
+func (b *Inbox) Members() []*swim.Node { return b.view.members(false) }
+
+func (v *view) members(forProgram bool) []*swim.Node {
 	for {
 		// Allocate before locking, so that a reader never makes the protocol
 		// wait for the garbage collector.
@@ -49,6 +65,9 @@ func (b *Inbox) Members() []*swim.Node {
 		v.mu.Lock()
 		if n := len(v.roster.Nodes); n <= len(out) {
 			copy(out, v.roster.Nodes)
+			if forProgram {
+				v.suspects.reads++
+			}
 			v.mu.Unlock()
 			return out[:n:n]
 		}

@@ -24,6 +24,7 @@
 //	world_test.go      the network, its nodes and their processes; what happens when
 //	fault_test.go      what can go wrong; custom transports; a stranger who forges packets
 //	witness_test.go    what a process is told, compared with the list of members
+//	programs_test.go   the usual ways in which programs keep a list of their own
 //	rules_test.go      the rules that hold in every case
 //	dns_test.go        host names for Join
 package clustertest

@@ -19,6 +19,7 @@ import (
 //	missing  no member that is well is missing from the list of another for longer than reunion
 //	agree    after all faults, each list shows exactly the members of the cluster that run
 //	lasting  the lists still agree a minute later
+//	program  by then, the list that each program keeps for itself is the same
 //
 // A process is well if no fault troubles it. Faults of others are no excuse.
 
@@ -104,7 +105,7 @@ func (w *world) check() {
 	for _, p := range observers {
 		p.witness.checkRest()
 		listed := map[string]bool{}
-		for _, m := range p.list.Members() {
+		for _, m := range published(p.list) {
 			id := idOf(m.Meta)
 			listed[id] = true
 			w.mu.Lock()
@@ -179,6 +180,11 @@ func (w *world) play() (r result) {
 	if wrong := w.disagreement(); wrong != "" {
 		w.broken("lasting", "agreement did not last: "+wrong)
 	}
+	for _, p := range w.observers() {
+		if wrong := p.witness.program.differs(p.list.Members()); wrong != "" {
+			p.witness.broken("program", wrong)
+		}
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r.longest = w.longest
@@ -190,7 +196,7 @@ func (w *world) disagreement() string {
 	observers := w.observers()
 	for _, p := range observers {
 		listed := map[string]bool{}
-		for _, m := range p.list.Members() {
+		for _, m := range published(p.list) {
 			listed[idOf(m.Meta)] = true
 		}
 		want := 0

@@ -17,9 +17,10 @@ import (
 // compares the sum with Members at the beginning and at the end of every callback. A list
 // shows a change when its callback has returned, so both must be equal until then.
 type witness struct {
-	members func() []*memberlist.Node // nil until Create has returned
-	left    func(*memberlist.Node)    // called with each member that failed, left, or lost its name
+	list    *memberlist.Memberlist // nil until Create has returned
+	left    func(*memberlist.Node) // called with each member that failed, left, or lost its name
 	broken  func(rule, text string)
+	program *program
 
 	mu      sync.Mutex
 	sum     map[string]*memberlist.Node // by name
@@ -47,6 +48,7 @@ func (w *witness) event(kind memberlist.NodeEventType, n *memberlist.Node) {
 	if before != nil && (kind == memberlist.NodeLeave || n.Address() != before.Address()) {
 		w.left(before)
 	}
+	w.program.notify(kind, n)
 	if blocked != nil {
 		<-blocked
 	} else {
@@ -63,23 +65,25 @@ func (w *witness) event(kind memberlist.NodeEventType, n *memberlist.Node) {
 }
 
 // check compares Members with the sum of the events.
-func (w *witness) check(when string) { w.compare(when, "the events add", w.sum) }
+func (w *witness) check(when string) {
+	w.compare(when, "the events add", w.sum, (*memberlist.Memberlist).Members)
+}
 
 // checkRest is check when all goroutines wait. Then the subscription has been read too.
 func (w *witness) checkRest() {
-	w.check("at rest")
-	w.compare("at rest", "the subscription adds", w.read)
+	w.compare("at rest", "the events add", w.sum, published)
+	w.compare("at rest", "the subscription adds", w.read, published)
 }
 
-func (w *witness) compare(when, what string, sum map[string]*memberlist.Node) {
+func (w *witness) compare(when, what string, sum map[string]*memberlist.Node, read func(*memberlist.Memberlist) []*memberlist.Node) {
 	w.mu.Lock()
-	members := w.members
+	list := w.list
 	want := texts(maps.Values(sum))
 	w.mu.Unlock()
-	if members == nil {
+	if list == nil {
 		return
 	}
-	if got := texts(slices.Values(members())); !slices.Equal(got, want) {
+	if got := texts(slices.Values(read(list))); !slices.Equal(got, want) {
 		w.broken("sum", fmt.Sprintf("%s Members() is\n\t%s\n%s up to\n\t%s", when, strings.Join(got, ", "), what, strings.Join(want, ", ")))
 	}
 }

@@ -217,6 +217,7 @@ func (w *world) start(n *node, at netip.AddrPort, rival bool) *process {
 	w.mu.Unlock()
 	p.meta.Store(p.id)
 	p.witness = &witness{sum: map[string]*memberlist.Node{}, read: map[string]*memberlist.Node{}}
+	p.witness.program = newProgram(w.run.Seed + uint64(n.i))
 	p.witness.broken = func(rule, text string) {
 		w.broken(rule, fmt.Sprintf("%s %s\nits last events:\n\t%s", p.id, text, p.witness.report()))
 	}
@@ -247,9 +248,10 @@ func (w *world) live(p *process) {
 		return
 	}
 	p.witness.mu.Lock()
-	p.witness.members = list.Members
+	p.witness.list = list
 	p.witness.mu.Unlock()
 	w.calls.Go(func() { p.witness.follow(list) })
+	w.calls.Go(func() { p.witness.program.run(list, w.over) })
 	if seeds := w.seedsOf(p); len(seeds) > 0 {
 		before := w.processesAt(seeds)
 		answered, err := list.Join(seeds)

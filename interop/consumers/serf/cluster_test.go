@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/serf/serf"
-	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // TestCluster is a Serf cluster's life: three nodes join, send events, ask
@@ -234,8 +233,6 @@ func TestKeysRotate(t *testing.T) {
 	all := []*node{a, b, c}
 	b.meet(a, a, b)
 	c.meet(b, all...)
-	// Serf waits for NumMembers answers. It sends its event from inside NotifyJoin, before the member counts.
-	testkit.Await(t, "a counts all members", time.Millisecond, patience, func() (any, bool) { return nil, a.Memberlist().NumMembers() == len(all) })
 
 	first, second := base64.StdEncoding.EncodeToString(firstKey), base64.StdEncoding.EncodeToString(secondKey)
 	keys := a.KeyManager()

@@ -44,6 +44,9 @@ func (s *story) do(verb, name string, n uint64) {
 	case "join":
 		s.HandleJoin(s.now, node)
 	case "update":
+		if m := s.members[name]; m != nil {
+			node.Meta = append([]byte("+"), m.Meta...)
+		}
 		s.HandleUpdate(s.now, node)
 	case "goodbye":
 		node.State = swim.Left
@@ -208,4 +211,14 @@ func TestWindowIsBoundedAndCountsGaps(t *testing.T) {
 	check(7, "0 [{too old the user event e 1}] 29 16384 512")
 	s.do("wait", "", 120)
 	check(20_007, "0 [{too old the user event e 1}] 29 512 512")
+}
+
+func TestRefutationIsNoEvent(t *testing.T) {
+	s := newStory()
+	s.do("join", "a", 0)
+	s.show()
+	s.HandleUpdate(s.now, &Node{Name: "a", Addr: net.IP{10, 0, 0, 1}, Port: 7946})
+	if shown := s.show(); strings.Contains(shown, "event") {
+		t.Error(shown)
+	}
 }

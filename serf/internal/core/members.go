@@ -99,10 +99,15 @@ func (c *Core) HandleJoin(now time.Time, n *Node) {
 	c.sendHeldReplies(now, n.Name)
 }
 
-// HandleUpdate handles NotifyUpdate.
+// HandleUpdate handles NotifyUpdate. A call without new tags reports a refutation, which is no event here.
 func (c *Core) HandleUpdate(now time.Time, n *Node) {
-	if m := c.members[n.Name]; m != nil {
-		m.Node = n
+	m := c.members[n.Name]
+	if m == nil {
+		return
+	}
+	was := m.Node
+	m.Node = n
+	if !slices.Equal(n.Meta, was.Meta) {
 		c.report(now, Change{Kind: KindUpdate, Member: m.Member})
 	}
 }

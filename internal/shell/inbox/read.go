@@ -1,0 +1,98 @@
+package inbox
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+// A change is published when its event callback has returned. But the callback may wake a goroutine that reads the
+// list at once, and keeps the result until the next event. So while a callback runs, the result depends on the reader:
+//
+//	code that the library has called   the published list, at once, because acks or the callback may wait for that code
+//	any other goroutine                waits for the callback, and gets the list with the change
+//
+// The callback may be waiting for the reader, on a channel or a lock. So the wait ends after wait.MaxDelay, and the
+// reader gets the change before it is published. Then no reader waits again until the queue of events is empty,
+// because each event of a burst would cost the same time.
+
+// ReadMembers is Members for the program.
+func (b *Inbox) ReadMembers() []*swim.Node {
+	if b.events.unseen.Load() == nil || !b.readsAhead() {
+		return b.view.members(true)
+	}
+	b.events.mu.Lock()
+	defer b.events.mu.Unlock()
+	return withChange(b.view.members(true), b.events.unseen.Load())
+}
+
+// ReadNumMembers is NumMembers for the program.
+func (b *Inbox) ReadNumMembers() int {
+	if b.events.unseen.Load() == nil {
+		return b.NumMembers()
+	}
+	return b.countDuringCallback()
+}
+
+func (b *Inbox) countDuringCallback() int {
+	if !b.readsAhead() {
+		return b.NumMembers()
+	}
+	b.events.mu.Lock()
+	defer b.events.mu.Unlock()
+	return b.NumMembers() + b.events.growth
+}
+
+// ReadSelf is Self for the program.
+func (b *Inbox) ReadSelf() *swim.Node {
+	if n := b.events.unseen.Load(); n != nil && n.Name == b.name && b.readsAhead() {
+		return &n.Node
+	}
+	return b.Self()
+}
+
+// readsAhead waits for the event callback in progress, if the caller may wait. It reports whether the caller must see
+// a change that is still not published.
+func (b *Inbox) readsAhead() bool {
+	if life.CalledByShell() {
+		return false
+	}
+	q := &b.events
+	q.mu.Lock()
+	unseen, overdue, callback := q.unseen.Load(), q.overdue, q.callback
+	published := b.view.nextChange()
+	q.mu.Unlock()
+	if unseen == nil || overdue {
+		return unseen != nil
+	}
+	if !life.StopsVirtualClock(callback, published) {
+		select {
+		case <-published:
+			return false
+		case <-b.life.Context().Done():
+		case <-time.After(wait.MaxDelay):
+		}
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.unseen.Load() != unseen {
+		return false
+	}
+	q.overdue = true
+	return true
+}
+
+// withChange edits nodes as publishing the record would. changed may be nil.
+func withChange(nodes []*swim.Node, changed *swim.Record) []*swim.Node {
+	if changed == nil {
+		return nodes
+	}
+	nodes = slices.DeleteFunc(nodes, func(n *swim.Node) bool { return n.Name == changed.Name })
+	if changed.Gone() {
+		return nodes
+	}
+	return append(nodes, &changed.Node)
+}

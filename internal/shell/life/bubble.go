@@ -1,0 +1,54 @@
+package life
+
+import (
+	"bytes"
+	"fmt"
+	"runtime"
+	"time"
+)
+
+// StopsVirtualClock reports whether a timeout of a wait for g would never come. That happens only in tests: the clock
+// of testing/synctest stands still while a goroutine waits for a mutex, and the caller may hold that mutex. There,
+// StopsVirtualClock lets g run until it blocks, or until done is closed.
+func StopsVirtualClock(g Goroutine, done <-chan struct{}) bool {
+	if now := time.Now(); now != now.Round(0) {
+		return false // only the real clock has a monotonic reading
+	}
+	for locked := 0; locked < lockedLooks; {
+		for range yieldsPerLook {
+			select {
+			case <-done:
+				return false
+			default:
+				runtime.Gosched()
+			}
+		}
+		switch state := stateOf(g); {
+		case !bytes.Contains(state, []byte("synctest")), bytes.Contains(state, []byte("durable")):
+			return false
+		case bytes.Contains(state, []byte("Mutex")):
+			locked++
+		}
+	}
+	return true
+}
+
+const (
+	// yieldsPerLook is enough for most callbacks to end. A look at a goroutine costs the stack traces of all.
+	yieldsPerLook = 1000
+
+	// lockedLooks is how often a goroutine must be found at a mutex. Other goroutines hold a mutex only briefly.
+	lockedLooks = 3
+)
+
+// stateOf returns the state in the stack trace of g, such as "sleep (durable), synctest bubble 1", or nil if g has ended.
+func stateOf(g Goroutine) []byte {
+	for size := 256 << 10; ; size *= 4 {
+		buf := make([]byte, size)
+		if n := runtime.Stack(buf, true); n < size {
+			_, rest, _ := bytes.Cut(buf[:n], fmt.Appendf(nil, "\n%s%d [", header, g))
+			state, _, _ := bytes.Cut(rest, []byte("]"))
+			return state
+		}
+	}
+}
