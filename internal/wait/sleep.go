@@ -46,7 +46,7 @@ type goTimer struct {
 func NewTimer(end <-chan struct{}) Timer {
 	t := goTimer{time.NewTimer(time.Hour), end}
 	t.Stop()
-	return t
+	return forThisGo(t)
 }
 
 func (t goTimer) Stop() { t.timer.Stop() }
@@ -54,7 +54,7 @@ func (t goTimer) Stop() { t.timer.Stop() }
 func (t goTimer) Set(d time.Duration, rests bool) {
 	if rests && t.timer.Stop() {
 		// Go moves a timer in its heap only when the earlier of its two times has come, and wakes two threads for that.
-		t.timer.Reset(0)
+		t.timer.Reset(time.Nanosecond) // not 0: see timer_go125.go
 	}
 	t.timer.Reset(d)
 }

@@ -33,3 +33,23 @@ func TestBackoffDoublesUpToItsMaximum(t *testing.T) {
 		}
 	})
 }
+
+// With a plain time.Timer, Go 1.25 hangs in this test.
+func TestTimerThatIsDueWakesItsWaiterAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		timer, start, woken := NewTimer(t.Context().Done()), time.Now(), make(chan bool)
+		for _, d := range []time.Duration{0, -time.Second} {
+			go func() { woken <- timer.Wait() }()
+			synctest.Wait()
+			timer.Set(d, false)
+			if !<-woken || time.Since(start) != 0 {
+				t.Errorf("set to %v, the timer has ended, or fired after %v", d, time.Since(start))
+			}
+		}
+		timer.Set(0, false)
+		timer.Set(time.Second, true)
+		if !timer.Wait() || time.Since(start) != time.Second {
+			t.Errorf("set again, the timer fired after %v, want 1s", time.Since(start))
+		}
+	})
+}
