@@ -1,4 +1,4 @@
-# The demo and the short tests on three systems, four gates of .ci/run, and the image. All other checks are in .ci/run.
+# The demo and the short tests on three systems, the oldest Go, four gates of .ci/run, and the image. All other checks are in .ci/run.
 name: test
 
 on:
@@ -27,6 +27,24 @@ jobs:
       - run: go run ./cmd/memberlist demo
       - run: go test -short ./...
       - run: go test -C view -short ./...
+
+  oldest-go:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    env:
+      GOTOOLCHAIN: local # fail if a module asks for a newer Go
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.25"
+      - run: |
+          for module in . dropin dropin/serf promcollector; do
+            go vet -C "$module" ./...
+            go test -C "$module" -short ./...
+          done
 
   gates:
     strategy:

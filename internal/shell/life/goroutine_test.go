@@ -1,6 +1,10 @@
 package life
 
-import "testing"
+import (
+	"go/build"
+	"slices"
+	"testing"
+)
 
 func TestGoroutinesHaveNumbers(t *testing.T) {
 	self, _ := CurrentAndStarter()
@@ -27,7 +31,14 @@ func TestStartedCountsAGoroutineThatHasEnded(t *testing.T) {
 	before, ended := Started(), make(chan struct{})
 	go close(ended)
 	<-ended
-	if after := Started(); before == 0 || after <= before {
+	after := Started()
+	if !slices.Contains(build.Default.ReleaseTags, "go1.26") {
+		if before != 0 || after != 0 {
+			t.Errorf("Go 1.25 does not count goroutines, but Started says %d and %d", before, after)
+		}
+		return
+	}
+	if before == 0 || after <= before {
 		t.Errorf("%d goroutines were started, and then %d", before, after)
 	}
 }
