@@ -4,6 +4,13 @@
 version: 2
 project_name: memberlist
 
+# The tags of the nested modules, such as view/v0.2.0, are no versions of the command.
+git:
+  # On a later commit, this leaves them out.
+  ignore_tags: ["*/*"]
+  # On the tagged commit GoReleaser applies no pattern, and takes the first tag. This sorts the tags by their folder.
+  tag_sort: "refname:rstrip=1"
+
 before:
   hooks:
     - sh deploy/prepare.sh bin/package
