@@ -2,7 +2,8 @@ module github.com/swimguard/memberlist
 
 go 1.25.0
 
-// These are the lowest versions that work and have no security advisory with a fix. See "Dependencies" in CONTRIBUTING.md.
+// These are the lowest versions that work and have no security advisory with a fix for Go 1.25.
+// See "Dependencies" in CONTRIBUTING.md.
 require (
 	github.com/armon/go-metrics v0.3.6
 	github.com/hashicorp/go-metrics v0.5.2

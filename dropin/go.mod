@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.25.0
 
-require github.com/swimguard/memberlist v0.0.0-20261229011632-898cff9588af
+require github.com/swimguard/memberlist v0.0.0-20261229085643-f62aea8da251
 
 require (
 	github.com/armon/go-metrics v0.3.6 // indirect

@@ -5,9 +5,9 @@ go 1.26.0
 require (
 	github.com/gofrs/flock v0.13.0
 	github.com/hashicorp/go-metrics v0.6.0
-	github.com/swimguard/memberlist v0.0.0-20261229011632-898cff9588af
+	github.com/swimguard/memberlist v0.0.0-20261229085643-f62aea8da251
 	go.etcd.io/raft/v3 v3.7.0
-	golang.org/x/sys v0.47.0
+	golang.org/x/sys v0.50.0
 	google.golang.org/protobuf v1.36.12
 )
 
@@ -15,7 +15,7 @@ require (
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
 	github.com/hashicorp/go-sockaddr v1.0.7 // indirect
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
-	golang.org/x/crypto v0.55.0 // indirect
+	golang.org/x/crypto v0.59.0 // indirect
 )
 
 replace github.com/swimguard/memberlist => ../

@@ -1,0 +1,20 @@
+version: 2
+updates:
+  - package-ecosystem: github-actions
+    directory: /
+    schedule:
+      interval: monthly
+    groups:
+      actions:
+        patterns: ["*"]
+
+  # Only security updates, to which the limit does not apply: see "Dependencies" in CONTRIBUTING.md.
+  - package-ecosystem: gomod
+    directories: [/, /dropin, /dropin/serf, /promcollector, /quictransport, /view]
+    schedule:
+      interval: weekly
+    open-pull-requests-limit: 0
+    groups:
+      security: # one pull request, because the nested modules must follow the root
+        applies-to: security-updates
+        patterns: ["*"]
