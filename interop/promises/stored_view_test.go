@@ -39,6 +39,10 @@ func TestStoredViewsOpenWhole(t *testing.T) {
 		t.Errorf("today's format has no files in %s. Write them once, and commit them:\n\tgo test -C interop ./promises -run TestStored -write", newest)
 	}
 
+	for _, release := range releases(t) {
+		requireViews(t, release, fresh)
+	}
+
 	dirs, err := filepath.Glob("testdata/view-*")
 	must(t, err)
 	ofReleases, err := filepath.Glob("testdata/*/view")
@@ -56,6 +60,26 @@ func TestStoredViewsOpenWhole(t *testing.T) {
 			})
 		}
 	}
+}
+
+// requireViews checks that a release with the module view has a group's files in testdata. With -write it stores
+// those in fresh, which today's module has written, provided that this module is the release's.
+func requireViews(t *testing.T, release *tree, fresh string) {
+	if _, err := os.Stat(filepath.Join(release.dir, "view")); err != nil {
+		return
+	}
+	dir := filepath.Join("testdata", release.name, "view")
+	if _, err := os.Stat(dir); err == nil {
+		return
+	}
+	if !*write {
+		t.Fatalf("the release has no files in %s. Write them once, and commit them:\n\tgo test -C interop ./promises -run TestStored -write", dir)
+	}
+	if _, err := git("diff", "--quiet", release.name, "--", "view/*.go"); err != nil {
+		t.Fatalf("the module view has changed since %s, so write %s in a checkout of that commit: %v", release.name, dir, err)
+	}
+	must(t, os.Mkdir(dir, 0o755)) // fails until TestStoredFilesOpenWhole has written the release's folder
+	must(t, os.CopyFS(dir, os.DirFS(fresh)))
 }
 
 func writeViews(t *testing.T, dir string, now time.Time) {
