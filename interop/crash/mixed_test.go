@@ -65,6 +65,22 @@ func TestMixedCluster(t *testing.T) {
 	}
 }
 
+// With its default settings the gossip of v0.7.0 can miss one of its own members, which then needs a whole
+// suspicion. So all must report the crash, but only the members of this library must do so early.
+func TestMixedClusterWithTheDefaultsOfTheIncumbent(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, half(ours, theirs)...)
+	began := time.Now()
+	_, reports := c.crash(c.last(ours))
+	for i, a := range c.agents {
+		if took := reports[i].Time.Sub(began); a.library == ours && took > early {
+			t.Errorf("%s knows after %v, want %v at most", a.name, took, early)
+		}
+	}
+	c.await(c.agents, "started", "joined", "updated")
+	c.checkTheirLogs()
+}
+
 // The gossip about each member of this library is over when the next member joins. So the newcomer
 // learns of the earlier members only from a push/pull with v0.7.0, as in a rolling upgrade.
 func TestLateJoinsThroughTheIncumbent(t *testing.T) {
