@@ -229,7 +229,7 @@ func (k *checker) bounds() {
 	if c.Queued() > c.table.Len() {
 		k.broken.Add("%d messages queued about %d members", c.Queued(), c.table.Len())
 	}
-	if len(c.dials) > w.probes+w.looks+len(c.alarms.active)+maxStreams {
+	if len(c.dials) > w.probes+w.looks+w.departures+len(c.alarms.active)+maxStreams {
 		k.broken.Add("%d streams for %d probes and %d last looks", len(c.dials), w.probes, w.looks)
 	}
 	if len(c.claims) > maxClaims {

@@ -12,7 +12,7 @@ type pendingDial struct {
 	to    swim.Endpoint
 	peek  bool
 	began time.Time
-	asker any // for DialPing: the *probe, *lastLook or *alarm that needs the answer; for DialPushPull: a *suspicion or nil
+	asker any // for DialPing: the *probe, *lastLook, *alarm or *departure that needs the answer; for DialPushPull: a *suspicion or nil
 }
 
 // dials holds the streams that have not ended.
@@ -109,5 +109,7 @@ func (c *Core) Refused(now time.Time, id swim.DialID) {
 		c.shortenLastLook(now, sp)
 	case *alarm:
 		c.alarmRefused(now, what)
+	case *departure:
+		what.exit.refused = true
 	}
 }

@@ -116,7 +116,8 @@ func (c *Core) LeaveConfirmed() bool { return c.goodbye != nil && c.goodbye.unan
 // For an exception see mayAskUnheard.
 //
 // An ack is no refutation, because a node that has left answers until its process ends. It
-// says in the ack that it has left, and then the asker waits no longer.
+// says in the ack that it has left, and then the asker waits no longer. For a member
+// of hashicorp/memberlist, which does not say so, see exitCheck.
 //
 // A member with a key signs its goodbye: see signedGoodbye. A goodbye without the signature may have come
 // through v0.7.0. This node then asks the member as above, with two differences. An ack without Left shows that
@@ -135,6 +136,7 @@ type departure struct {
 	member  *member
 	expires time.Time
 	listed  bool // it comes from another node's table
+	exit    exitCheck
 }
 
 // departureAskers is how many members, on average, ask at once. So the answers to a forged
@@ -173,6 +175,7 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32, sender 
 		f.expires = f.expires.Add(c.p.GossipInterval)
 	}
 	c.timers.Set(now, &f.timer, f.expires.Add(-half))
+	c.startExitCheck(now, f)
 }
 
 // askLeaver sends the member its goodbye with a ping, so that the ack can carry the
@@ -185,6 +188,7 @@ func (c *Core) askLeaver(f *departure) {
 
 // leaverAnswered handles the ack of a member that is said to leave. left is what the ack says.
 func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
+	detailsOf(m).departure.exit.answered = true
 	if left {
 		c.believeGoodbye(now, m)
 		c.heal.Found(m.Name())
@@ -199,6 +203,10 @@ func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
 
 // departureDue asks the member for the last time, or believes its goodbye.
 func (c *Core) departureDue(now time.Time, f *departure) {
+	if now.Before(f.exit.until) {
+		c.checkExit(now, f)
+		return
+	}
 	if now.Before(f.expires) {
 		c.timers.Set(now, &f.timer, f.expires)
 		if f.seq != 0 || c.heard(now, f.member) || c.mayAskUnheard(now, f.member) {

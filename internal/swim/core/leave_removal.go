@@ -56,10 +56,10 @@ func (c *Core) askIfDirect(now time.Time, from *swim.Endpoint, d *wire.Dead) {
 	}
 }
 
-// passGoodbyeOn gossips a goodbye that came from sender. A member that tells this node directly tells all others too.
+// passGoodbyeOn gossips a goodbye that came from sender. A member of this library that tells this node directly tells all others too.
 // The gossip then only makes up for loss, so it waits for packets that are sent anyway.
 func (c *Core) passGoodbyeOn(now time.Time, m *member, sender netip.AddrPort) {
-	if sender != m.Addr() || c.table.Live() > goodbyeDirect {
+	if sender != m.Addr() || mayRunOriginal(m) || c.table.Live() > goodbyeDirect {
 		c.queueDead(now, m, m.Name())
 		return
 	}
