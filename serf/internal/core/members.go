@@ -99,7 +99,7 @@ func (c *Core) HandleJoin(now time.Time, n *Node) {
 	c.sendHeldReplies(now, n.Name)
 }
 
-// HandleUpdate handles NotifyUpdate. A call without new tags reports a refutation, which is no event here.
+// HandleUpdate handles NotifyUpdate. A call that changes nothing reports a refutation, which is no event here.
 func (c *Core) HandleUpdate(now time.Time, n *Node) {
 	m := c.members[n.Name]
 	if m == nil {
@@ -107,7 +107,7 @@ func (c *Core) HandleUpdate(now time.Time, n *Node) {
 	}
 	was := m.Node
 	m.Node = n
-	if !slices.Equal(n.Meta, was.Meta) {
+	if !slices.Equal(n.Meta, was.Meta) || !n.Addr.Equal(was.Addr) || n.Port != was.Port {
 		c.report(now, Change{Kind: KindUpdate, Member: m.Member})
 	}
 }
