@@ -32,10 +32,13 @@ func (c *Core) extend(now time.Time, p *period, how Coalescing) {
 //	update, update          becomes  update
 //	failed, join, failed    becomes  failed
 //	join of a new member, ..., reap  becomes  nothing
+//
+// The last rule needs another held change. The program may have seen the new member in Members, and
+// may read that list again only after an event.
 func (b *backlog) holdChange(change Change) {
 	name := change.Member.Name
 	held := b.heldChanges[name]
-	if change.Kind == KindReap && len(held) > 0 && held[0].New {
+	if change.Kind == KindReap && len(held) > 0 && held[0].New && len(b.heldChanges) > 1 {
 		delete(b.heldChanges, name)
 		return
 	}
