@@ -35,6 +35,11 @@ func (k *clock) tick() uint64 {
 	return uint64(*k) - 1
 }
 
+// skip moves k ahead by n, but not beyond the times that other members accept.
+func (k *clock) skip(now time.Time, n clock) {
+	*k = max(*k, min(*k+n, clock(highestTime(now))))
+}
+
 func (c *Core) Times() message.Times {
 	return message.Times{Member: uint64(c.memberClock) - 1, Event: uint64(c.events.clock) - 1, Query: uint64(c.queries.clock) - 1}
 }

@@ -57,6 +57,8 @@ func (s *story) do(verb, name string, n uint64) {
 		s.HandleMessage(s.now, (&message.Intent{Leave: verb != "join-intent", Prune: verb == "prune-intent", Node: name, LTime: n}).Encode())
 	case "left-in-push/pull":
 		s.Merge(s.now, NewMerge(&message.State{LeftMembers: []string{name}, StatusLTimes: map[string]uint64{name: n}}, false))
+	case "listed-in-push/pull":
+		s.Merge(s.now, NewMerge(&message.State{StatusLTimes: map[string]uint64{name: n}}, false))
 	case "event":
 		s.HandleMessage(s.now, (&message.Event{Name: []byte(name), LTime: n, Coalesce: true}).Encode())
 	case "leave":

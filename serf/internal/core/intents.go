@@ -56,6 +56,10 @@ func (c *Core) applyIntent(now time.Time, in message.Intent, from source) bool {
 	if m == nil {
 		return c.keepEarlyIntent(now, in, guessed)
 	}
+	if from == byPushPull && in.Node == c.p.Name && !c.leaving {
+		c.checkOwnStatus(now, m, in)
+		return false
+	}
 	// At equal times, an intent from gossip replaces a guessed leave. A repeated guess counts only for a
 	// failed member, and marks it as left.
 	winsTie := m.guessed && (from == byGossip || guessed && m.Status == Failed)
@@ -156,11 +160,36 @@ func (c *Core) applyEarlyIntent(now time.Time, m *member) {
 	}
 }
 
+// checkOwnStatus sends a new join intent if a push/pull shows that the last one does not count everywhere.
+// A member of hashicorp/serf that has guessed a leave lists this node as leaving until a later intent comes.
+// Its state does not show that status, only a time that this node has never sent.
+//
+// The first answer has the next Lamport time, as in Serf, so a guess can equal it. One that skips
+// returnLead times follows: at the end of a Join, or when a push/pull has the time of the first.
+func (c *Core) checkOwnStatus(now time.Time, self *member, in message.Intent) {
+	j := &c.joining
+	mayBeGuess := in.Leave || j.returned && !j.skipped
+	if in.LTime > self.statusTime || in.LTime == self.statusTime && mayBeGuess {
+		c.announce(now)
+		j.returned = true
+	}
+}
+
+// returnLead is how many Lamport times the join intent of a returned node skips. Members of hashicorp/serf
+// raise the time of an earlier leave by one with each push/pull. If that guess equalled the time
+// of the join intent, they would drop the intent, and checkOwnStatus could not notice.
+const returnLead = 1024
+
 // announce sends a join intent, unless this node is leaving.
 func (c *Core) announce(now time.Time) {
-	if !c.leaving {
-		c.sendIntent(now, message.Intent{Node: c.p.Name})
+	if c.leaving {
+		return
 	}
+	if c.joining.returned {
+		c.memberClock.skip(now, returnLead)
+		c.joining.skipped = true
+	}
+	c.sendIntent(now, message.Intent{Node: c.p.Name})
 }
 
 // toldOfLeave is how many members get this node's leave directly too, because a member of
