@@ -162,6 +162,9 @@ func lostValues(path string, old, now any, optional map[string]bool) (lost []str
 			return lostValues(path+"[]", old[0], now[0], optional)
 		}
 	case map[string]any:
+		if path == ".view_hashes" { // its keys are no fields but hashes, which differ between two clusters
+			return lostValues(path, slices.Collect(maps.Values(old)), slices.Collect(maps.Values(now.(map[string]any))), optional)
+		}
 		for _, name := range slices.Sorted(maps.Keys(old)) {
 			value, ok := now.(map[string]any)[name]
 			if !ok && !optional[name] {
