@@ -137,7 +137,8 @@
 // a program that finds a new member knows that NotifyJoin has returned for it.
 //
 // That wait ends after 100 ms, because the callback may be waiting for the reader. From then until
-// no more events wait, readers see each change while its callback runs. With a [ChannelEventDelegate],
+// no more events wait, or for a minute if it happens twice, readers see each change while its
+// callback runs. With a [ChannelEventDelegate],
 // or a type that embeds one, the list changes first, and then the event is sent: a program
 // that receives the event finds the change in the list.
 //

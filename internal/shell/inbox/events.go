@@ -23,9 +23,9 @@ type eventQueue struct {
 	progress wait.Progress  // counts the notices that were queued and delivered
 
 	// unseen is the member that the notice in progress changes, until that is published. Readers load it without mu.
-	unseen  atomic.Pointer[swim.Record]
-	growth  int  // what unseen adds to the number of members
-	overdue bool // a reader has waited in vain since the queue was last empty: see read.go
+	unseen    atomic.Pointer[swim.Record]
+	growth    int // what unseen adds to the number of members
+	vainWaits vainWaits
 
 	subscriptions []*subscription // see Subscribe
 }
@@ -222,7 +222,7 @@ func (q *eventQueue) advance() {
 	if next, ok := q.backlog.Oldest(); ok {
 		done = next.Number - 1
 	} else {
-		q.overdue = false
+		q.vainWaits.inBurst = false
 	}
 	q.progress.FinishTo(done)
 }

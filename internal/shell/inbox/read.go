@@ -17,7 +17,25 @@ import (
 //
 // The callback may be waiting for the reader, on a channel or a lock. So the wait ends after wait.MaxDelay, and the
 // reader gets the change before it is published. Then no reader waits again until the queue of events is empty,
-// because each event of a burst would cost the same time.
+// because each event of a burst would cost the same time. After two such waits within waitPause, no reader waits for
+// that long, because the program's callbacks and readers probably share a lock.
+
+const waitPause = time.Minute
+
+// vainWaits remembers the waits that a callback has outlasted. events.mu guards it.
+type vainWaits struct {
+	inBurst bool // there was one since the queue was last empty
+	last    time.Time
+	twice   bool // the one before it was less than waitPause earlier
+}
+
+func (w *vainWaits) note() {
+	if !w.inBurst {
+		*w = vainWaits{inBurst: true, last: time.Now(), twice: time.Since(w.last) < waitPause}
+	}
+}
+
+func (w *vainWaits) likely() bool { return w.inBurst || w.twice && time.Since(w.last) < waitPause }
 
 // ReadMembers is Members for the program.
 func (b *Inbox) ReadMembers() []*swim.Node {
@@ -62,10 +80,10 @@ func (b *Inbox) readsAhead() bool {
 	}
 	q := &b.events
 	q.mu.Lock()
-	unseen, overdue, callback := q.unseen.Load(), q.overdue, q.callback
+	unseen, inVain, callback := q.unseen.Load(), q.vainWaits.likely(), q.callback
 	published := b.view.nextChange()
 	q.mu.Unlock()
-	if unseen == nil || overdue {
+	if unseen == nil || inVain {
 		return unseen != nil
 	}
 	if !life.StopsVirtualClock(callback, published) {
@@ -81,7 +99,7 @@ func (b *Inbox) readsAhead() bool {
 	if q.unseen.Load() != unseen {
 		return false
 	}
-	q.overdue = true
+	q.vainWaits.note()
 	return true
 }
 

@@ -104,7 +104,8 @@ func TestBlockedCallbacksDelayReadersOncePerBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wake := make(chan *memberlist.Node)
 		a := startWith(t, func(n *memberlist.Node) { wake <- n })
-		for burst := range 2 {
+		for burst, want := range []time.Duration{100, 100, 0, 0, 100} {
+			time.Sleep(25 * time.Second)
 			for i := range 20 {
 				Feed(a, Alive(CrowdMember(20*burst+i, 1)))
 			}
@@ -116,7 +117,7 @@ func TestBlockedCallbacksDelayReadersOncePerBurst(t *testing.T) {
 					t.Fatalf("after the join of %s: %d members, %v", n, a.NumMembers(), a.Members())
 				}
 			}
-			if took := time.Since(began); took != 100*time.Millisecond {
+			if took := time.Since(began); took != want*time.Millisecond {
 				t.Errorf("burst %d took %v", burst, took)
 			}
 		}
