@@ -50,7 +50,7 @@ func (e *Events) NotifyJoin(n *memberlist.Node) { e.add(memberlist.NodeJoin, n) 
 // NotifyLeave records that a member left or was declared dead.
 func (e *Events) NotifyLeave(n *memberlist.Node) { e.add(memberlist.NodeLeave, n) }
 
-// NotifyUpdate records that a member's metadata changed.
+// NotifyUpdate records that a member's metadata changed, or that a suspect is alive again.
 func (e *Events) NotifyUpdate(n *memberlist.Node) { e.add(memberlist.NodeUpdate, n) }
 
 func (e *Events) add(kind memberlist.NodeEventType, n *memberlist.Node) {

@@ -140,7 +140,7 @@ type departure struct {
 }
 
 // departureAskers is how many members, on average, ask at once. So the answers to a forged
-// goodbye cost the same in a cluster of any size.
+// goodbye cost the same in a cluster of any size. The exception is exitCheck, in which all members ask.
 const departureAskers = 4
 
 // departureMost is how long a member can have to refute, besides the GossipInterval. A process
