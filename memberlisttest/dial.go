@@ -19,8 +19,8 @@ func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 
 // DialAddressTimeout opens a stream to a.Addr, which has the form "ip:port". It ignores
 // a.Name. It blocks for one round trip, and longer while the link is cut or blocked in
-// either direction or one of the two nodes is paused. A timeout of zero means no timeout;
-// a negative one has already passed.
+// either direction or one of the two nodes is paused, or with [Faults.StreamLoss].
+// A timeout of zero means no timeout; a negative one has already passed.
 //
 // The error is a *net.OpError. It wraps syscall.ECONNREFUSED if no node has the address
 // or the node's accept queue is full, os.ErrDeadlineExceeded after the timeout, and
@@ -69,11 +69,13 @@ func (t *Transport) dial(out *link, to netip.AddrPort, deadline time.Time) (*con
 	return c, nil
 }
 
-// travel waits until one segment has crossed a link. If the link is blocked, the segment
-// is lost and sent again later. n.mu is held, except while travel waits.
+// travel waits until one segment has crossed a link. If the link is blocked or loses the
+// segment, it is sent again later. n.mu is held, except while travel waits.
 func (t *Transport) travel(l *link, deadline time.Time) error {
 	n := t.network
-	var due time.Time // zero: not sent, or lost
+	var due time.Time // zero: not sent, or blocked
+	lost := false     // due is the time of the next attempt, and not of the arrival
+	timeout := handshakeTimeout
 	for {
 		now := time.Now()
 		blocked := n.topology.streamBlocked(l.from, l.to)
@@ -84,9 +86,14 @@ func (t *Transport) travel(l *link, deadline time.Time) error {
 			return os.ErrDeadlineExceeded
 		case blocked:
 			due = time.Time{}
-		case due.IsZero():
+		case due.IsZero(), lost && !due.After(now):
 			f := n.topology.on(l.from, l.to)
 			due = l.arrival(now, &f, 0)
+			lost = l.lost(&f, 1) > 0
+			if lost {
+				due = now.Add(timeout)
+				timeout = backOff(timeout)
+			}
 		}
 		if !blocked && !due.After(now) {
 			return nil

@@ -62,7 +62,8 @@
 // the transport does what the library needs.
 //
 // Packets behave as with UDP: a packet that cannot be delivered is dropped without an
-// error. Streams behave as with TCP: they lose nothing, but cuts and pauses delay them.
+// error. Streams behave as with TCP: they lose no bytes, but cuts, pauses and
+// [Faults.StreamLoss] delay them.
 //
 // # Repeating a run
 //

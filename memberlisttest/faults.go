@@ -17,7 +17,7 @@ type Faults struct {
 	// of a stream cannot.
 	Jitter time.Duration
 
-	// Loss is the chance, from 0 to 1, that a packet is lost. Streams lose nothing. So
+	// Loss is the chance, from 0 to 1, that a packet is lost. It spares streams. So
 	// Loss 1 in both directions is like a firewall that blocks UDP and lets TCP through.
 	Loss float64
 
@@ -39,6 +39,13 @@ type Faults struct {
 
 	// BlockStreams stops streams in the same way as [Network.Cut], but packets pass.
 	BlockStreams bool
+
+	// StreamLoss is the chance, from 0 to 1, that a segment of a stream is lost. As with TCP,
+	// the segment is sent again: after 1 s in a dial, otherwise after 200 ms, and after twice
+	// as long each further time. So dials are slow or time out, and streams stall, but no byte
+	// is missing. Stalled bytes are sent again at once when StreamLoss changes. 1 is the same
+	// as BlockStreams. For a bad cable, set Loss and StreamLoss to the same value.
+	StreamLoss float64
 }
 
 const defaultReorderBy = 10 * time.Millisecond
@@ -47,6 +54,8 @@ func (f Faults) valid() Faults {
 	f.Latency = max(f.Latency, 0)
 	f.Jitter = max(f.Jitter, 0)
 	f.Loss = chance(f.Loss)
+	f.StreamLoss = chance(f.StreamLoss)
+	f.BlockStreams = f.BlockStreams || f.StreamLoss == 1
 	f.Duplicate = chance(f.Duplicate)
 	f.Reorder = chance(f.Reorder)
 	if f.ReorderBy <= 0 {

@@ -16,6 +16,7 @@ type pipe struct {
 	arrived bytes.Buffer // arrived and not yet read
 	waiting int          // bytes in flight and arrived
 	lastDue time.Time    // when the last segment of flight arrives
+	loss    float64      // the StreamLoss with which flight was sent
 	held    bool         // the link is blocked: flight does not move
 	ended   bool         // the end has arrived: Read returns io.EOF after arrived
 	dead    bool         // the reading end is closed: send drops everything
@@ -46,7 +47,7 @@ func (p *pipe) send(now time.Time, s segment) {
 // overtake earlier bytes.
 func (p *pipe) due(now time.Time, size int) time.Time {
 	f := p.network.topology.on(p.link.from, p.link.to)
-	due := p.link.arrival(now, &f, size)
+	due := p.link.arrival(now, &f, size).Add(p.link.stall(&f, size))
 	if due.Before(p.lastDue) {
 		due = p.lastDue
 	}
@@ -69,18 +70,19 @@ func (p *pipe) land(now time.Time) {
 }
 
 // settle must be called whenever the topology changes. Segments that were due before the
-// link was blocked have arrived; the others are sent again when the link is open again.
-// Network.mu is held.
+// link was blocked have arrived; the others are sent again when the link is open again,
+// or when its StreamLoss changes. Network.mu is held.
 func (p *pipe) settle(now time.Time) {
 	p.land(now)
 	blocked := p.network.topology.streamBlocked(p.link.from, p.link.to)
-	if p.held && !blocked {
+	loss := p.network.topology.on(p.link.from, p.link.to).StreamLoss
+	if !blocked && (p.held || loss != p.loss) {
 		p.lastDue = time.Time{}
 		for i := range p.flight {
 			p.flight[i].due = p.due(now, len(p.flight[i].data))
 		}
 	}
-	p.held = blocked
+	p.held, p.loss = blocked, loss
 	p.land(now)
 }
 
