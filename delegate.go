@@ -138,7 +138,8 @@ type EventDelegate interface {
 	//
 	// NotifyUpdate is also called when a suspect is alive again, if the program has seen it as
 	// suspect in an event, or in Members after an event. So a program that keeps only the
-	// members with StateAlive gets the member back.
+	// members with StateAlive gets the member back. That covers the first call of Members after
+	// an event, and all calls within 5 s. A slower program must keep suspects, or use FollowMembers.
 	NotifyUpdate(n *Node)
 }
 
