@@ -12,7 +12,7 @@ func TestFieldsOfCentralStructs(t *testing.T) {
 		limit     int
 	}{
 		{".", "Memberlist", 17},
-		{"internal/swim/core", "Core", 45},
+		{"internal/swim/core", "Core", 46},
 		{"serf", "Serf", 35},
 		{"status", "Server", 16},
 		{"cmd/memberlist/internal/agent", "Agent", 34},
