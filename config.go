@@ -476,6 +476,13 @@ type ConfigAdditions struct {
 	// (ProbeInterval 0) it has no effect. Read live.
 	ConfirmNewcomers bool
 
+	// KeepLossyMembers switches off the detection of gray failures. By default, a member that loses
+	// about two thirds of its pings or more, and fails pings over TCP too, is hidden from Members
+	// with a NotifyLeave. It returns with a NotifyJoin when it has been well for 25 ProbeIntervals.
+	// At most one member in eight is hidden for this reason, or one in a smaller cluster. The setting
+	// concerns only the list of this node, so give all members the same value. Read live.
+	KeepLossyMembers bool
+
 	// KeySource returns all keys, the primary key first: see KeyFile. Create, ReloadKeys and a timer each
 	// minute call it, one call at a time. Its keys replace those of Keyring, which undoes other changes
 	// of the Keyring. SecretKey must not be set too. The context of a call ends after 10 s.

@@ -194,6 +194,7 @@ func (c *Config) coreParams() swim.Params {
 		PauseTolerance:   period(c.PauseTolerance),
 		FlapHold:         period(unlessOff(c.FlapHold, defaultFlapHold)),
 		ConfirmNewcomers: c.ConfirmNewcomers,
+		KeepLossy:        c.KeepLossyMembers,
 
 		Wires:              c.wires(),
 		RestartTolerance:   c.restartTolerance(),

@@ -89,7 +89,8 @@
 // A node pings failed members for days, so the two halves of a partition find each other
 // again. It also tries the addresses of a failed Join again, so a node may start before its
 // seeds. Only Join makes one cluster of two that were never one. A member that fails again
-// and again is hidden until it stays. See HealInterval and FlapHold in [ConfigAdditions].
+// and again is hidden until it stays. So is one that loses most of its packets. See HealInterval,
+// FlapHold and KeepLossyMembers in [ConfigAdditions].
 //
 // # Delegates
 //

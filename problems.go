@@ -141,12 +141,16 @@ func (e *examination) membership(c *core.Condition) {
 // would explain faults of streams too.
 func (e *examination) packets(c *core.Condition) (explainsStreams bool) {
 	s := &e.status
+	unreached := !c.Deaf && c.OnlyStreams && !e.report.Connections.ReachedWithin(12*c.ProbeInterval)
+	s.Unreachable = unreached && e.report.AccusedLately() // readiness probes use this field, so it needs more evidence
 	switch {
+	case c.Loss.Percent > 0:
+		e.add(problem.PacketLoss, "it "+Evidence{Kind: EvidenceLossy, From: human.Name(c.Loss.By), N: c.Loss.Percent}.String())
+		return true
 	case c.Deaf:
 		e.addAfter(problem.Glitch, problem.Isolated, "it receives nothing from any member")
 		return true
-	case c.OnlyStreams && !e.report.Connections.ReachedWithin(12*c.ProbeInterval):
-		s.Unreachable = e.report.AccusedLately() // readiness probes use this field, so it needs more evidence
+	case unreached:
 		e.addAfter(problem.Glitch, problem.Unreachable, unreachableText)
 		return true
 	case c.OnlyStreams:

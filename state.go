@@ -101,7 +101,7 @@ var (
 //
 // The hash also covers protocol versions. It does not cover suspicions, keys or the user state. It can differ from
 // what Members shows: it is ahead while events wait, and it includes members that Config.FlapHold or
-// Config.ConfirmNewcomers hides.
+// Config.ConfirmNewcomers hides, or that lose most packets.
 //
 // The hash is the same on every platform. It is not cryptographic: a member can make two different views hash alike.
 // ViewHash never waits for the network or for callbacks.

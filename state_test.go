@@ -100,8 +100,8 @@ func TestEvidenceKindsAreThoseOfTheProtocol(t *testing.T) {
 		return names
 	}
 	users, protocol := kinds("suspicion.go"), kinds("internal/swim/explain.go")
-	if len(users) != int(memberlist.EvidenceMoved)+1 || !slices.Equal(users, protocol) {
-		t.Errorf("users have %d kinds\n%v\nthe protocol has\n%v", memberlist.EvidenceMoved+1, users, protocol)
+	if len(users) != int(memberlist.EvidenceLossy)+1 || !slices.Equal(users, protocol) {
+		t.Errorf("users have %d kinds\n%v\nthe protocol has\n%v", memberlist.EvidenceLossy+1, users, protocol)
 	}
 }
 

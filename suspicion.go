@@ -31,6 +31,11 @@ type Explanation struct {
 	// oldest first. It is empty for a member that never was in doubt. This node keeps
 	// evidence about 4096 members at most, and forgets the oldest.
 	Evidence []Evidence
+	// LossPercent is zero unless the member is missing from Members because it loses most of
+	// its packets: see Config.KeepLossyMembers. Then it is the share of pings without an ack, as
+	// the member LossMeasuredBy has measured it.
+	LossPercent    int
+	LossMeasuredBy string
 }
 
 // String returns the state in one line, and each piece of evidence in a line of its own.
@@ -41,6 +46,9 @@ func (e Explanation) String() string {
 	if !e.HeldUntil.IsZero() {
 		fmt.Fprintf(&b, ", but hidden until %s (FlapHold)", e.HeldUntil.Format(clock))
 	}
+	if e.LossPercent > 0 {
+		fmt.Fprintf(&b, ", hidden because it %s", e.Cause())
+	}
 	for _, found := range e.Evidence {
 		fmt.Fprintf(&b, "\n%s %v", found.At.Format(clock), found)
 	}
@@ -50,11 +58,14 @@ func (e Explanation) String() string {
 // Cause returns the piece of evidence that decided the member's last failure, as a sentence. It is empty if the
 // member has not failed, or has left since.
 func (e Explanation) Cause() string {
+	if e.LossPercent > 0 { // the suspicions of such a member soon displace that piece
+		return Evidence{Kind: EvidenceLossy, From: e.LossMeasuredBy, N: e.LossPercent}.String()
+	}
 	for _, found := range slices.Backward(e.Evidence) {
 		switch found.Kind {
 		case EvidenceLeft:
 			return ""
-		case EvidenceRefused, EvidenceVanished, EvidenceExpired, EvidenceDeclared, EvidenceMoved:
+		case EvidenceRefused, EvidenceVanished, EvidenceExpired, EvidenceDeclared, EvidenceMoved, EvidenceLossy:
 			return found.String()
 		}
 	}
@@ -106,6 +117,7 @@ const (
 	EvidenceRefused      // its port refuses connections; N members have found it gone
 	EvidenceVanished     // its wires ended and it has been silent since; N members have found it gone
 	EvidenceMoved        // its name has gone to a process at another address
+	EvidenceLossy        // From has measured that it loses N percent of its pings; users do not see it
 )
 
 // VerdictDelegate may be implemented by Config.Events in addition. NotifyVerdict is then
@@ -127,6 +139,7 @@ func (m *Memberlist) Explain(name string) (why Explanation, ok bool) {
 func explained(why *swim.Explanation) Explanation {
 	e := Explanation{
 		Node: why.Node, State: why.State, Since: why.Since, RTT: why.RTT, HeldUntil: why.HeldUntil, Penalty: why.Penalty,
+		LossPercent: why.LossPercent, LossMeasuredBy: why.LossMeasuredBy,
 		Evidence: make([]Evidence, len(why.Evidence)),
 	}
 	for i, found := range why.Evidence {

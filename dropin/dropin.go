@@ -166,6 +166,9 @@ const EvidenceVanished = real.EvidenceVanished
 // The kinds of Evidence.
 const EvidenceMoved = real.EvidenceMoved
 
+// The kinds of Evidence.
+const EvidenceLossy = real.EvidenceLossy
+
 // Path is what [Memberlist.Between] has found out about the way from one member to another and back.
 type Path = real.Path
 

@@ -83,6 +83,14 @@ var (
 		"{member} has failed again and again; its return is not reported until it has stayed for {hold}. Check its host, its network and its AdvertiseAddr",
 		"The member is flapping, and is hidden for some time (`FlapHold`).",
 		"Look at its host and its network.")
+	Lossy = event(warn, "member loses packets",
+		"{member} loses {percent} percent of its pings, measured by {by}; it is reported as failed until it has recovered. Check its host and its network",
+		"The member has a gray failure, and is hidden (`KeepLossyMembers`).",
+		"Look at its network interface, its link and its conntrack table.")
+	LossEnded = event(info, "member no longer hidden for loss",
+		"{member} is no longer hidden because of packet loss",
+		"The member has recovered, or too many members lose packets to hide them all.",
+		"Nothing.")
 	Found = event(info, "found members",
 		"Found members through {addr}: {members}",
 		"This node had lost these members, or had not reached them since `Join`. They are one cluster again.",

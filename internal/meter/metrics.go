@@ -49,6 +49,8 @@ var (
 		"Members known, by state (alive, suspect, dead, left), at the last push/pull.", "node_state")
 	Held = define(Counter, "held", "returns",
 		"Returns of flapping members, which are hidden for a while. See Config.FlapHold.")
+	Lossy = define(Counter, "lossy", "members",
+		"Members that this node has hidden because they lose most packets. See Config.KeepLossyMembers.")
 	Withheld = define(Counter, "withheld", "members",
 		"Members that this node did not suspect though their probes failed, because its local health is degraded. See Status.Doubtful.")
 	Wires = define(Gauge, "wires", "streams",

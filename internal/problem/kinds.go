@@ -26,6 +26,9 @@ var (
 	JoinFailed = define("join-failed",
 		"The node is still alone after an attempt to [join](#a-node-cannot-join). It keeps trying.",
 		"Check that a seed runs, and fix the cause that the error names. A cluster of one needs no seed.")
+	PacketLoss = define("packet-loss",
+		"The node loses most of its packets, so the members [hide it](#gray-failures) until it has recovered.",
+		"Check this host's network interface, its link, and its conntrack table.")
 	Isolated = define("isolated",
 		"The node hears no member, or all others have failed.",
 		"Check the network and the keys of this node, and that the other members run.")

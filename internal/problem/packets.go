@@ -7,7 +7,7 @@ import (
 )
 
 // A node that loses its packets goes through the signs of these kinds in turn, with pauses. They count as one fault.
-var packetKinds = []*Kind{Isolated, Unreachable, UDPBlocked, Degraded} // the most serious first
+var packetKinds = []*Kind{PacketLoss, Isolated, Unreachable, UDPBlocked, Degraded} // the most serious first
 
 // linger is how long such a problem outlasts its last sign, so that alerts do not flap.
 const linger = 30 * time.Second

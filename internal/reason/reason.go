@@ -166,7 +166,7 @@ var list = [count]struct{ name, meaning, advice string }{
 	BadRecord: {"bad record",
 		"The alive message has incarnation 0, an invalid address, no name, or a name or metadata that is too long.", probably},
 	BadAccusation: {"bad accusation",
-		"The suspect or dead message does not name the member, or the name of its sender is too long.", probably},
+		"The suspect or dead message does not name the member, or the name of its sender is too long. Or too many members are reported to lose packets.", probably},
 	Incarnation: {"incarnation",
 		"The message gives a member an incarnation that it cannot have reached, or at which it could not refute.",
 		"If the log names a member, set the clocks of both hosts; if that member's clock was ahead, stop it for a minute. Otherwise check who can reach the port."},

@@ -48,6 +48,11 @@ func (c *Cluster) disagreement(nodes []*Node) string {
 			case m.Incarnation != other.Core.Incarnation() || !bytes.Equal(m.Meta, other.Core.Self().Meta):
 				return fmt.Sprintf("%s knows %s at incarnation %d, which is at %d", n.Name, other.Name, m.Incarnation, other.Core.Incarnation())
 			}
+			if !m.Shown {
+				if why, _ := n.Core.Explain(c.now(n), m.Name); why.LossPercent > 0 {
+					return fmt.Sprintf("%s hides %s because of loss", n.Name, other.Name)
+				}
+			}
 			seen++
 		}
 		if seen != len(nodes) {

@@ -21,7 +21,7 @@ type Case struct{ scenario.Case }
 
 // ParseCase reads a case as text.
 func ParseCase(text string) (*Case, error) {
-	language := scenario.Language{Verbs: faultVerbs, Words: []string{"moved", "recycled", "stopped", "dead", "goodbye", "unseen"}, Settings: map[string]func(string) error{}}
+	language := scenario.Language{Verbs: faultVerbs, Words: []string{"moved", "recycled", "stopped", "dead", "goodbye", "unseen", "in", "out", "udp"}, Settings: map[string]func(string) error{}}
 	for name, set := range settings {
 		language.Settings[name] = func(v string) error { return set(new(swim.Params), v) }
 	}
@@ -58,6 +58,7 @@ var settings = map[string]func(p *swim.Params, v string) error{
 	"wires":        func(p *swim.Params, v string) error { return parseInto(&p.Wires, v, strconv.Atoi) },
 	"streampings":  func(p *swim.Params, v string) error { return parseInto(&p.StreamPings, v, strconv.ParseBool) },
 	"usermessages": func(p *swim.Params, v string) error { return parseInto(&p.UserGossip, v, strconv.ParseBool) },
+	"keeplossy":    func(p *swim.Params, v string) error { return parseInto(&p.KeepLossy, v, strconv.ParseBool) },
 	"confirm":      func(p *swim.Params, v string) error { return parseInto(&p.ConfirmNewcomers, v, strconv.ParseBool) },
 	"compare":      func(p *swim.Params, v string) error { return parseInto(&p.AlwaysCompare, v, strconv.ParseBool) },
 	"zones":        func(_ *swim.Params, v string) error { return parseInto(new(int), v, strconv.Atoi) }, // see Case.zone

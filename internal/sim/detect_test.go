@@ -443,8 +443,8 @@ func TestDetectHalfDeaf(t *testing.T) {
 			t.Errorf("%s: %d transitions about healthy members at healthy ones", what, healthy)
 		}
 		// hashicorp/memberlist declares the member dead and alive again in each period of 40 s.
-		if periods := runsOf(1, 5) * fewOrFull(3, 7); what == "one-way flip-flop" && 20*sick > 2*periods*(n-1) {
-			t.Errorf("%s: %d transitions about the sick one, more than a twentieth of %d", what, sick, 2*periods*(n-1))
+		if want := runsOf(1, 5) * (n - 1); what != "one-way cut between two groups" && sick != want {
+			t.Errorf("%s: %d transitions about the sick one, want one at each member: %d", what, sick, want)
 		}
 	}
 }

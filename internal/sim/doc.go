@@ -5,7 +5,7 @@
 //
 //   - Of the network: latency, loss, duplication, reordering, one-way cuts, partitions, little bandwidth.
 //   - Of nodes: kills, shutdowns, loss of power, restarts at any address, pauses, clock jumps, TCP resets,
-//     firewalls, a shared CPU, name conflicts.
+//     firewalls, heavy packet loss, a shared CPU, name conflicts.
 //   - Of attackers: a non-member that forges messages, and a member that also lies in push/pulls.
 //
 // Package clustertest adds slow callbacks, failing transports and late DNS, and has no clock jumps.

@@ -31,6 +31,8 @@ type Fault = scenario.Fault
 //	12s proxy n3 for=9s              a proxy takes its incoming streams, and then dies
 //	12s backlog n3 for=5s            its accept queue is full
 //	12s starve n3 share=2000 for=5s  its host sends at most 2,000 bytes per second
+//	12s lossy n3 share=0.8 for=9s    its host loses a share of all packets; in, out: only in that direction;
+//	                                 udp: its streams lose nothing
 //	12s cut n3 n4 for=5s             nothing passes from n3 to n4
 //	12s partition n3 n4 for=5s       nothing passes between these nodes and the others
 //	12s loss share=0.2 for=5s        a share of all packets is lost; also: duplicate, reorder
@@ -43,12 +45,13 @@ type Fault = scenario.Fault
 //	                                 that is 5 above the true one; no member has said so
 //	12s forge n3 share=5 for=9s      a stranger sends n3 five forged messages a second
 //	12s lie n3 n4 share=5 for=9s     n3 does that to n4, and lies about all members in push/pulls
+//	12s report n3 n4 for=9s          each second, n3 tells all nodes that n4 loses packets
 //	12s ping n3 n4                   a user pings
 //	12s watch n3 n4 for=9s           a user watches n4, with phi 8
 //	12s join n3 n4                   a user joins
 var faultVerbs = map[string]int{
 	"crash": 1, "leave": 1, "pause": 1, "slow": 1, "clock": 1, "mute": 1, "starve": 1, "meta": 1, "forge": 1,
-	"kill": 1, "halt": 1, "shutdown": 1, "reset": 1, "reject": 1, "backlog": 1, "firewall": 1, "proxy": 1, "limit": 0,
+	"kill": 1, "halt": 1, "shutdown": 1, "reset": 1, "reject": 1, "backlog": 1, "firewall": 1, "proxy": 1, "limit": 0, "lossy": 1, "report": 2,
 	"rival": 2, "lie": 2, "cut": 2, "accuse": 2, "ping": 2, "watch": 2, "join": 2, "partition": -1, "loss": 0, "duplicate": 0, "reorder": 0, "latency": 0,
 }
 
@@ -137,6 +140,12 @@ func (c *Cluster) apply(f Fault) (undo func()) {
 	case "starve":
 		c.Net.SetBandwidth(n.i, f.Share, time.Second)
 		return func() { c.Net.SetBandwidth(n.i, 0, 0) }
+	case "lossy":
+		in, out := f.Directions()
+		c.Net.SetLoss(n.i, simnet.NodeLoss{In: in, Out: out, OnlyPackets: f.Word == "udp"})
+		return func() { c.Net.SetLoss(n.i, simnet.NodeLoss{}) }
+	case "report":
+		return c.forgeReports(n, to)
 	case "limit":
 		c.limitProcessor(f.Share / 1000 * float64(len(c.Nodes)))
 		return func() { c.limitProcessor(0) }
@@ -207,6 +216,7 @@ func (c *Cluster) calm() {
 	c.Net.SetDefault(LocalLink)
 	for _, n := range c.Nodes {
 		n.mute = false
+		c.Net.SetLoss(n.i, simnet.NodeLoss{})
 		c.Net.SetBandwidth(n.i, 0, 0)
 		c.Net.Slow(n.i, simnet.Delay{})
 		if n.up {

@@ -76,3 +76,23 @@ func (c *Cluster) forge(n *Node, from netip.AddrPort, name string, perSecond flo
 	next()
 	return func() { stopped = true }
 }
+
+// forgeReports lets a member tell all nodes each second that the victim loses packets, until the returned function is called.
+func (c *Cluster) forgeReports(liar, victim *Node) (stop func()) {
+	stopped := false
+	var next func()
+	next = func() {
+		if stopped {
+			return
+		}
+		c.After(time.Second, next)
+		for _, n := range c.Nodes {
+			if n.up && n.cluster == liar.cluster && !c.Net.Paused(n.i) {
+				c.handle(n, liar.addr(), scenario.ForgeReport(victim.Name, liar.Name, liar.addr()))
+				c.perform(n)
+			}
+		}
+	}
+	next()
+	return func() { stopped = true }
+}

@@ -137,8 +137,10 @@ func randomFault(rng *rand.Rand, c *Case) Fault {
 		f.Lasts = until(20 * time.Second)
 	case "starve":
 		f.Share, f.Lasts = float64(200+rng.IntN(5000)), until(time.Minute)
-	case "cut", "partition", "watch":
+	case "cut", "partition", "watch", "report":
 		f.Lasts = until(time.Minute)
+	case "lossy":
+		f.Share, f.Lasts, f.Word = float64(20+rng.IntN(81))/100, until(time.Minute), []string{"", "in", "out", "udp"}[rng.IntN(4)]
 	case "loss":
 		f.Share, f.Lasts = float64(rng.IntN(100))/100, until(30*time.Second)
 	case "duplicate", "reorder":

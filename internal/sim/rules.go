@@ -195,7 +195,7 @@ const joinTime = 15 * time.Second
 // harmless reports whether a fault must not hurt the nodes that it names. A rival restarts its node, but
 // checkDeath sees that in Node.began.
 func harmless(f *Fault) bool {
-	return slices.Contains([]string{"meta", "ping", "join", "accuse", "forge", "lie", "rival", "reset"}, f.Verb)
+	return slices.Contains([]string{"meta", "ping", "join", "accuse", "forge", "lie", "report", "rival", "reset"}, f.Verb)
 }
 
 // harmlessSettings are the settings that do not make the detection of failures less accurate.

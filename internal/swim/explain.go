@@ -71,6 +71,8 @@ const (
 	EvidenceVanished
 	// Its name has gone to a process at another address.
 	EvidenceMoved
+	// From has measured that it loses N percent of the pings. It is not shown to users.
+	EvidenceLossy
 )
 
 // String returns the evidence as a sentence without the time. Durations are rounded.
@@ -130,6 +132,8 @@ func (e Evidence) String() string {
 		return "silent since its connections ended, " + seenBy(e.N)
 	case EvidenceMoved:
 		return "its name has moved to another address"
+	case EvidenceLossy:
+		return fmt.Sprintf("loses %d %% of its pings, measured by %s", e.N, e.From)
 	}
 	return fmt.Sprintf("evidence %d", e.Kind)
 }
@@ -150,6 +154,9 @@ type Explanation struct {
 	// HeldUntil is not zero if the member is alive but hidden from users, because it has
 	// failed repeatedly. Its return is reported at this time if it stays alive.
 	HeldUntil time.Time
+	// LossPercent is not zero if the member is hidden because it loses packets, as LossMeasuredBy has found.
+	LossPercent    int
+	LossMeasuredBy string
 	// Penalty is one point for each failure, and halves every five minutes. Above 2.2 the
 	// next return is not reported at once.
 	Penalty float64

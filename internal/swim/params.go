@@ -61,6 +61,7 @@ type Params struct {
 	FlapHold time.Duration // how long a member that keeps failing is held after its return, the first time; 0: never
 
 	ConfirmNewcomers bool // a newcomer is reported when it has answered
+	KeepLossy        bool // no member is hidden because it loses packets
 
 	HealInterval time.Duration // longest pause between attempts to reach lost members; 0: no attempts
 	HealFor      time.Duration // how long a lost member is looked for

@@ -99,6 +99,10 @@ const (
 	TraceDropped
 	// Node says that it cannot open a stream to this node.
 	TraceNoStream
+	// Node is hidden from users, because From has measured that it loses N percent of the pings.
+	TraceLossy
+	// Node is no longer hidden for that reason.
+	TraceLossEnded
 )
 
 // Violation is an invariant of the core that does not hold.

@@ -11,8 +11,8 @@ func fullMessages() []message {
 	name, addr := []byte("node-a.example"), []byte{192, 0, 2, 7}
 	vsn := []byte{1, 5, 2, 0, 0, 0}
 	return []message{
-		&Ping{70000, name, addr, 7946, name, nil, false, false},
-		&Ping{70000, name, addr, 7946, name, nil, true, true},
+		&Ping{70000, name, addr, 7946, name, nil, false, false, nil},
+		&Ping{70000, name, addr, 7946, name, nil, true, true, nil},
 		&IndirectPing{70000, addr, 7946, name, true, addr, 7946, name},
 		&Ack{SeqNo: 70000, Payload: []byte("payload")},
 		&Ack{SeqNo: 70000, Left: true, Unknown: true, Alive: name},

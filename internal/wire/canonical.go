@@ -68,7 +68,7 @@ func (c cursor) bytes() ([]byte, cursor) {
 
 func (m *Ping) decodeCanonical(b []byte) (rest []byte, ok bool) {
 	c := cursor{b: b}
-	m.Want, m.Ask, m.Bare = nil, false, false
+	m.Want, m.Loss, m.Ask, m.Bare = nil, nil, false, false
 	m.Node, c = c.key("\x85\xa4Node").bytes()
 	m.SeqNo, c = c.key("\xa5SeqNo").uint32()
 	m.SourceAddr, c = c.key("\xaaSourceAddr").bytes()

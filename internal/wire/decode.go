@@ -5,7 +5,7 @@ import "slices"
 // Field names in the order of the protocol: a struct that arrives as an array has its
 // values in this order. The order of the fields in message.go does not matter.
 var (
-	pingFields         = []string{"SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode", "Want", "Ask", "Bare"}
+	pingFields         = []string{"SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode", "Want", "Ask", "Bare", "Loss"}
 	indirectPingFields = []string{"SeqNo", "Target", "Port", "Node", "Nack", "SourceAddr", "SourcePort", "SourceNode"}
 	ackFields          = []string{"SeqNo", "Payload", "Left", "Got", "Alive", "Unknown"}
 	nackFields         = []string{"SeqNo"}
@@ -66,7 +66,7 @@ func (m *Ping) Decode(b []byte) (rest []byte, err error) {
 		return rest, nil
 	}
 	*m = Ping{}
-	return decodeStruct(b, "ping", pingFields, &m.SeqNo, (*text)(&m.Node), &m.SourceAddr, &m.SourcePort, (*text)(&m.SourceNode), (*extension)(&m.Want), (*extensionFlag)(&m.Ask), (*extensionFlag)(&m.Bare))
+	return decodeStruct(b, "ping", pingFields, &m.SeqNo, (*text)(&m.Node), &m.SourceAddr, &m.SourcePort, (*text)(&m.SourceNode), (*extension)(&m.Want), (*extensionFlag)(&m.Ask), (*extensionFlag)(&m.Bare), (*extension)(&m.Loss))
 }
 
 func (m *IndirectPing) Decode(b []byte) (rest []byte, err error) {

@@ -6,7 +6,7 @@ import "unsafe"
 // implementation sends them. Receivers accept any order.
 
 func (m Ping) Append(dst []byte) []byte {
-	fields := 2 + sourceFields(m.SourceAddr, m.SourcePort, m.SourceNode) + min(1, len(m.Want))
+	fields := 2 + sourceFields(m.SourceAddr, m.SourcePort, m.SourceNode) + min(1, len(m.Want)) + min(1, len(m.Loss))
 	dst = append(dst, byte(TypePing), fixMap|byte(fields))
 	header := len(dst) - 1
 	if m.Ask {
@@ -16,6 +16,9 @@ func (m Ping) Append(dst []byte) []byte {
 	if m.Bare {
 		dst[header]++
 		dst = appendBool(append(dst, "\xa4Bare"...), true)
+	}
+	if len(m.Loss) > 0 {
+		dst = appendBytes(append(dst, "\xa4Loss"...), m.Loss)
 	}
 	dst = appendString(append(dst, "\xa4Node"...), m.Node)
 	dst = appendUint(append(dst, "\xa5SeqNo"...), m.SeqNo)

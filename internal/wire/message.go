@@ -74,6 +74,7 @@ type Ping struct {
 	Want       []byte // a probelog.Request, or for a wire what its opener sees of its end; omitted when empty; v0.7.0 does not know it
 	Ask        bool   // the sender wants Ack.Alive; omitted when false; v0.7.0 does not know it
 	Bare       bool   // the sender has no use for Ack.Payload; omitted and ignored like Ask
+	Loss       []byte // a LossReport; omitted and ignored like Want
 }
 
 // IndirectPing asks the receiver to ping Target for the sender.

@@ -21,6 +21,7 @@ type oraclePing struct {
 	Want       []byte `codec:",omitempty"`
 	Ask        bool   `codec:",omitempty"`
 	Bare       bool   `codec:",omitempty"`
+	Loss       []byte `codec:",omitempty"`
 }
 
 type oracleIndirectPing struct {
@@ -158,6 +159,7 @@ func oracleDecode(v any, b []byte) (rest []byte, err error) {
 			Want       []byte `codec:"-"`
 			Ask        bool   `codec:"-"`
 			Bare       bool   `codec:"-"`
+			Loss       []byte `codec:"-"`
 		})(p)
 	}
 	if h, ok := v.(*oraclePushPull); ok && isArray {

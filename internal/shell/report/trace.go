@@ -86,6 +86,11 @@ func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
 	case swim.TraceHeld:
 		r.Meter.Report(meter.Held, 1)
 		r.Log.Write(logs.Held, e.Node, e.D)
+	case swim.TraceLossy:
+		r.Meter.Report(meter.Lossy, 1)
+		r.Log.Write(logs.Lossy, e.Node, e.N, e.From)
+	case swim.TraceLossEnded:
+		r.Log.Write(logs.LossEnded, e.Node)
 	case swim.TraceFound:
 		r.Log.Write(logs.Found, e.From, e.Node)
 	case swim.TraceOtherCluster:

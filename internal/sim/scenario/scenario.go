@@ -39,6 +39,17 @@ type Fault struct {
 	Word  string        // one of Language.Words, or empty
 }
 
+// Directions returns the shares of inbound and outbound packets that a lossy node loses.
+func (f Fault) Directions() (in, out float64) {
+	switch f.Word {
+	case "in":
+		return f.Share, 0
+	case "out":
+		return 0, f.Share
+	}
+	return f.Share, f.Share
+}
+
 // Language says which cases a package can run.
 type Language struct {
 	Verbs    map[string]int                      // how many nodes each verb names; -1: any number

@@ -49,6 +49,8 @@ type Link struct {
 	Duplicate float64       // share of packets that arrive twice, with separate delays
 	Reorder   float64       // share of packets that take up to ReorderBy longer
 	ReorderBy time.Duration // 0: ten times the typical latency
+
+	packetLoss float64 // further loss that spares streams
 }
 
 func (l *Link) reorderBy() int64 {
@@ -79,7 +81,33 @@ func (n *Network) Default() Link { return n.link }
 
 type pair struct{ from, to int32 }
 
+// NodeLoss is the share of its packets that one host loses, in addition to the loss of its links.
+type NodeLoss struct {
+	In, Out     float64
+	OnlyPackets bool // streams lose nothing
+}
+
+// SetLoss makes the host of a node lose packets. The zero value ends that.
+func (n *Network) SetLoss(node int, l NodeLoss) { n.nodes[node].loss = l }
+
+func (n *Network) loses(share float64) bool { return share > 0 && n.rng.Float64() < share }
+
+func (l *Link) addLoss(share float64, onlyPackets bool) {
+	if onlyPackets {
+		l.packetLoss += share * (1 - l.packetLoss)
+	} else {
+		l.Loss += share * (1 - l.Loss)
+	}
+}
+
 func (n *Network) linkOf(from, to int32) Link {
+	l, sender, receiver := n.plainLink(from, to), &n.nodes[from].loss, &n.nodes[to].loss
+	l.addLoss(sender.Out, sender.OnlyPackets)
+	l.addLoss(receiver.In, receiver.OnlyPackets)
+	return l
+}
+
+func (n *Network) plainLink(from, to int32) Link {
 	if n.links != nil {
 		if l, ok := n.links[pair{from, to}]; ok {
 			return l

@@ -68,6 +68,7 @@ type node struct {
 	life    uint32 // increased by Crash
 	group   int32
 	zone    int32
+	loss    NodeLoss
 
 	wake       int64 // when to wake the node
 	wakeQueued int64 // the earliest wake-up in the heap; others are stale
@@ -194,7 +195,7 @@ func (n *Network) transmit(slot int32) {
 		return
 	}
 	link := n.linkOf(b.from, b.node)
-	if n.severed(b.from, b.node) || link.NoPackets || link.Loss > 0 && n.rng.Float64() < link.Loss {
+	if n.severed(b.from, b.node) || link.NoPackets || n.loses(link.Loss) || n.loses(link.packetLoss) {
 		n.stats.Lost++
 		n.queue.release(slot)
 		return

@@ -75,7 +75,10 @@ func (k *checker) members() {
 		if r.probe != nil {
 			k.probed++
 		}
-		if r.hidden {
+		if c.isLossy(m) && !r.hidden && !m.Gone() {
+			k.broken.Add("%q loses packets and is not hidden", n.Name)
+		}
+		if r.hidden && (!c.isLossy(m) || !c.damping.HeldUntil(n.Name).IsZero()) {
 			k.hidden++
 		}
 		if r.departure != nil {
@@ -229,7 +232,7 @@ func (k *checker) bounds() {
 	if c.Queued() > c.table.Len() {
 		k.broken.Add("%d messages queued about %d members", c.Queued(), c.table.Len())
 	}
-	if len(c.dials) > w.probes+w.looks+w.departures+len(c.alarms.active)+maxStreams {
+	if len(c.dials) > w.probes+w.looks+w.departures+len(c.alarms.active)+c.loss.Len()+maxStreams {
 		k.broken.Add("%d streams for %d probes and %d last looks", len(c.dials), w.probes, w.looks)
 	}
 	if len(c.claims) > maxClaims {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // Condition is what the protocol contributes to the status of its node.
@@ -14,8 +15,9 @@ type Condition struct {
 
 	ProbeInterval  time.Duration
 	Deaf, Doubtful bool
-	OnlyStreams    bool // most probes are answered only over a stream
-	Unlisted       bool // several members in a row have answered that they do not list this node
+	OnlyStreams    bool            // most probes are answered only over a stream
+	Unlisted       bool            // several members in a row have answered that they do not list this node
+	Loss           wire.LossReport // about this node, or zero
 
 	NoSeed, FollowsSeeds bool
 	HasLost, LostSeed    bool // this node searches for a failed member, or for one that is a seed; known only if it is alone or has NoSeed
@@ -30,6 +32,7 @@ func (c *Core) Condition(now time.Time) Condition {
 		Refused: c.self == nil, Leaving: c.leaving, NameOwner: c.NameOwner(), ProbeInterval: c.p.ProbeInterval,
 		Deaf: c.health.Deaf(), Doubtful: c.Doubtful(now), OnlyStreams: c.health.OnlyStreamsAnswer(), Unlisted: c.health.Unlisted(),
 		NoSeed: c.heal.NoSeed(), FollowsSeeds: c.heal.HasList(), Witnessing: c.Witnessing(now), Zoning: c.Zoning(),
+		Loss: c.loss.Own(now),
 	}
 	if k.NoSeed || c.Alone() {
 		lost := c.LostNames()

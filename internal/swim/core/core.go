@@ -19,7 +19,7 @@
 //	stranger                 news from unknown hosts, and members that may be invented
 //	identity*, sealing       members with keys of their own; encryption version 2
 //	notice                   which members users see, and why a member is in its state
-//	health, heal, watch      the actions for the parts of these names
+//	health, heal, loss, watch the actions for the parts of these names
 //	userping                 pings that the program asks for
 //	inspect, check           what a core believes, and its invariants
 //
@@ -33,6 +33,7 @@
 //	health                   how far this node can trust what it observes
 //	heal                     which lost members and seeds are tried, and when
 //	damping                  how long a member that keeps failing is hidden
+//	loss                     which members are hidden because they lose most packets
 //	watch                    whether a watched member is up
 //
 // [Core] has three kinds of methods:
@@ -56,6 +57,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/gossip"
 	"github.com/swimguard/memberlist/internal/swim/heal"
 	"github.com/swimguard/memberlist/internal/swim/health"
+	"github.com/swimguard/memberlist/internal/swim/loss"
 	"github.com/swimguard/memberlist/internal/swim/reconcile"
 	"github.com/swimguard/memberlist/internal/swim/table"
 	"github.com/swimguard/memberlist/internal/swim/watch"
@@ -77,6 +79,7 @@ type Core struct {
 	health     health.Health
 	heal       heal.Search
 	damping    damping.Penalties
+	loss       loss.Detector
 	heartbeats watch.Heartbeats
 
 	// The other members.
@@ -143,6 +146,7 @@ func New(p swim.Params, rng *rand.Rand) *Core {
 	}
 	c.health = health.New(&c.p, &c.table.Summary)
 	c.damping = damping.New(&c.p, &c.table)
+	c.loss = loss.New(&c.p, &c.table, rng, c.isListedPartner)
 	c.gate = admit.New(&c.p, &c.table)
 	c.reconcile = reconcile.New(&c.p, &c.table, rng)
 	c.pacer = gossip.NewPacer(&c.p, &c.table.Summary)
@@ -253,6 +257,7 @@ const (
 	roundReap
 	roundHeal
 	roundCallOut
+	roundLoss
 	roundKinds
 )
 
@@ -274,6 +279,8 @@ func (c *Core) runRound(now, due time.Time, r round) {
 		c.healRound(now)
 	case roundCallOut:
 		c.callOutToNeighbours(now)
+	case roundLoss:
+		c.lossRound(now)
 	}
 }
 

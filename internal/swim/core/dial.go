@@ -12,7 +12,7 @@ type pendingDial struct {
 	to    swim.Endpoint
 	peek  bool
 	began time.Time
-	asker any // for DialPing: the *probe, *lastLook, *alarm or *departure that needs the answer; for DialPushPull: a *suspicion or nil
+	asker any // for DialPing: the lossStream, *probe, *lastLook, *alarm or *departure that needs the answer; for DialPushPull: a *suspicion or nil
 }
 
 // dials holds the streams that have not ended.
@@ -73,6 +73,8 @@ func (c *Core) streamPinged(now time.Time, asker any, ok bool) {
 		c.noteReception(now)
 	}
 	switch what := asker.(type) {
+	case lossStream:
+		c.loss.Dialed(now, uint32(what), ok)
 	case *probe:
 		what.streamAnswered = ok
 		if !ok {
@@ -103,6 +105,8 @@ func (c *Core) Refused(now time.Time, id swim.DialID) {
 	}
 	c.Dialed(now, id, false)
 	switch what := d.asker.(type) {
+	case lossStream:
+		c.loss.Refused(uint32(what))
 	case *lastLook:
 		sp := detailsOf(what.member).suspicion
 		sp.refused = true

@@ -118,6 +118,7 @@ func (c *Core) checkPause(now time.Time) {
 // may still arrive. Alarms end.
 func (c *Core) giveBack(now time.Time, lost time.Duration) {
 	c.endAlarms()
+	c.loss.Distrust()
 	for _, m := range c.table.All() {
 		r := detailsOf(m)
 		if r.probe != nil || r.suspicion != nil {

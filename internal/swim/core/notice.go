@@ -10,10 +10,11 @@ import (
 
 // Some members are hidden from users: events and the list of members leave them out. The
 // protocol treats a hidden member like any other: it is probed and gets gossip. There are
-// two reasons to hide a member:
+// three reasons to hide a member:
 //
 //	held         the member failed several times within minutes. After its return it is
 //	             hidden until it has stayed for some time: see package damping.
+//	lossy        the member loses most of its packets: see package loss.
 //	newcomer     Config.ConfirmNewcomers is set, and the member has not answered a ping
 //	             of this node yet.
 
@@ -21,6 +22,7 @@ import (
 func (c *Core) forgive(name string) {
 	c.endHold(name)
 	c.damping.Forgive(name)
+	c.loss.Forget(name)
 }
 
 func (c *Core) endHold(name string) {
@@ -32,7 +34,10 @@ func (c *Core) endHold(name string) {
 // countDeath raises the penalty of a member that has just died.
 func (c *Core) countDeath(now time.Time, name string, crashed bool) {
 	c.endHold(name) // a dead member is not shown
-	c.damping.Died(now, name, crashed, c.health.Deaf())
+	// Users have seen no flap of a lossy member, and a hold would outlast its repair.
+	if c.loss.Hides(name).Percent == 0 {
+		c.damping.Died(now, name, crashed, c.health.Deaf())
+	}
 }
 
 // hideIfUnproven hides a member that has just joined or returned, if there is a reason to.
@@ -50,7 +55,7 @@ func (c *Core) hideIfUnproven(now time.Time, m *member) {
 			return
 		}
 	}
-	if c.p.ConfirmNewcomers && c.p.ProbeInterval > 0 { // without probes, one lost ping would hide m for ever
+	if c.isLossy(m) || c.p.ConfirmNewcomers && c.p.ProbeInterval > 0 { // without probes, one lost ping would hide m for ever
 		editDetails(m, func(r details) details { r.hidden = true; return r })
 	}
 }
@@ -59,7 +64,7 @@ func (c *Core) hideIfUnproven(now time.Time, m *member) {
 // moment, it is held for as long again.
 func (c *Core) holdEnded(now time.Time, f *damping.Flap) {
 	m := c.table.Named(f.Name)
-	if m == nil || !detailsOf(m).hidden {
+	if m == nil || !detailsOf(m).hidden || c.isLossy(m) {
 		return
 	}
 	if m.State() != swim.Alive && c.p.FlapHold > 0 {
@@ -72,7 +77,7 @@ func (c *Core) holdEnded(now time.Time, f *damping.Flap) {
 
 // awaitsAnswer reports whether users will see m as soon as m answers a ping of this node.
 func (c *Core) awaitsAnswer(m *member) bool {
-	return detailsOf(m).hidden && !m.Gone() && c.damping.HeldUntil(m.Name()).IsZero()
+	return detailsOf(m).hidden && !m.Gone() && c.damping.HeldUntil(m.Name()).IsZero() && !c.isLossy(m)
 }
 
 // askNewcomer probes m if m is hidden until it answers. Otherwise m would wait for its
@@ -152,7 +157,9 @@ func (c *Core) Explain(now time.Time, name string) (swim.Explanation, bool) {
 
 // explanation returns what Explain does, without HeldUntil and Penalty.
 func (c *Core) explanation(now time.Time, m *member) swim.Explanation {
+	report := c.loss.Hides(m.Name())
 	return swim.Explanation{
+		LossPercent: report.Percent, LossMeasuredBy: report.By,
 		Node: m.Name(), State: m.State(), Since: now.Add(-c.table.StateAge(now, m)),
 		RTT: m.RTT.Average(), Evidence: append([]swim.Evidence(nil), historyOf(m).evidence...),
 	}

@@ -257,7 +257,7 @@ func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
 			d.Sealing = swim.SealFallback // v0.7.0 may have taken the member's place
 		}
 	default:
-		c.sendPiggyback(m.Endpoint(), c.appendPing(c.fx.Buf, seq, m.Name()), seq)
+		c.sendPiggyback(m.Endpoint(), c.appendReport(wire.Ping{SeqNo: seq}, m, c.loss.NextReport()), seq)
 	}
 }
 
@@ -347,6 +347,7 @@ func (c *Core) handleNack(now time.Time, from swim.Endpoint, m *wire.Nack) {
 	if u, ok := c.awaited[m.SeqNo].(*userPing); ok {
 		u.nacked = true // a late ack still counts
 	}
+	c.loss.Nacked(m.SeqNo)
 	p, _ := c.awaited[m.SeqNo].(*probe)
 	if p == nil || p.nacks == len(p.helpers) || !p.countNack(now, from) {
 		return
@@ -502,7 +503,7 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 	listed := c.table.Find(m.SourceNode)
 	forgotten := listed == nil && len(m.Node) > 0 && len(m.SourceNode) > 0 // the sender knows this node by name, but not the reverse
 	var ack, got []byte
-	if listed != nil && detailsOf(listed).hidden && !c.awaitsAnswer(listed) {
+	if listed != nil && detailsOf(listed).hidden && !c.damping.HeldUntil(listed.Name()).IsZero() {
 		got = wire.Bytes(gotHidden)
 	}
 	if ackPayload == nil && got == nil && !c.leaving && !forgotten {
@@ -519,8 +520,13 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 		d.Checksum = member.Record().ReadsChecksum()
 		c.gate.NoteHost(now, from, d.To.Addr)
 		c.pingedByMember(now)
-		c.logPing(now, member, m.SeqNo)
+		if !m.Bare { // otherwise it is no probe, and would displace probes in the log
+			c.logPing(now, member, m.SeqNo)
+		}
 		c.signOfLife(now, member)
+		if len(m.Loss) > 0 {
+			c.handleLossReport(now, m.Loss)
+		}
 		c.accuse(member)
 		c.tellVerdict(now, member)
 		if c.goodbye != nil {

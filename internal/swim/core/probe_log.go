@@ -53,6 +53,7 @@ func (l *probeLog) start(p *swim.Params, now time.Time) {
 
 // logProbe logs the end of a probe. rtt counts only for probelog.First.
 func (c *Core) logProbe(now time.Time, p *probe, result probelog.Result, rtt time.Duration) {
+	c.countLoss(now, p, result)
 	value := uint8(p.seq)
 	if result == probelog.First {
 		value = probelog.Code(rtt)

@@ -132,6 +132,8 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		c.note(now, m, swim.Evidence{Kind: swim.EvidenceRefuted, From: m.Name(), N: int(a.Incarnation)})
 	}
 	c.trace(swim.TraceEvent{Kind: swim.TraceAlive})
+	c.loss.Refuted(now, m)
+	c.setLossTimer(now)
 	c.noteKey(m, a.Vsn)
 	keepForeignVersions(m, a.Vsn)
 	if old.Wired() && (old.State != swim.Alive || !metaChanged) {
@@ -160,6 +162,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		kind = swim.NoticeUpdate
 	}
 	if kind == swim.NoticeJoin {
+		c.loss.Joins(n.Name, n.AddrPort())
 		c.hideIfUnproven(now, m)
 	}
 	if moved || m.Gone() { // another process, or another path to it

@@ -1,0 +1,238 @@
+package loss
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// Detector holds the checks of one node, and the members that it hides. After an input, the core must call Run at
+// the time that Next returns.
+type Detector struct {
+	p         *swim.Params
+	table     *table.Table // only read
+	rng       *rand.Rand
+	isPartner func(time.Time, *table.Member) bool
+
+	subjects  []*subject
+	probes    [10]lostProbe // the last ones, the oldest first; zero if the first ping was answered
+	restUntil time.Time     // no measurement begins sooner
+	turn      int           // which report the next probe carries
+
+	own   wire.LossReport // the last report about this node
+	ownAt time.Time
+}
+
+// subject is a member that is being checked, is hidden, or has just disproved a report.
+type subject struct {
+	report    wire.LossReport // only Node is set during a measurement
+	addr      netip.AddrPort
+	check     *check // may be nil
+	due       time.Time
+	hidden    bool
+	recovered bool      // another member has reported that
+	attempts  int       // of a recovery
+	present   time.Time // when it was last alive or suspect
+}
+
+// lostProbe is a probe whose first ping has got no ack.
+type lostProbe struct {
+	name   string
+	failed time.Time // when it began, if it has got no answer at all and no measurement has followed
+}
+
+const (
+	// At most one member in hiddenShare is hidden, or one in a smaller cluster.
+	hiddenShare = 8
+
+	// maxReports bounds the reports that are being confirmed or have just been disproved.
+	maxReports = 32
+
+	// A node with more than ownLosses lost probes of other members among its last ten has a bad network itself.
+	ownLosses = 2
+
+	// ownReportLasts is for how many intervals a report about this node counts.
+	ownReportLasts = 30
+)
+
+// New returns a Detector that hides no member. isPartner says which members may be asked for indirect pings.
+func New(p *swim.Params, members *table.Table, rng *rand.Rand, isPartner func(time.Time, *table.Member) bool) Detector {
+	return Detector{p: p, table: members, rng: rng, isPartner: isPartner}
+}
+
+// interval is the unit of all times. Its lower limit keeps a busy machine from looking like a lossy one.
+func (d *Detector) interval() time.Duration {
+	return max(d.p.ProbeInterval, d.p.ProbeTimeout, 100*time.Millisecond)
+}
+
+func (d *Detector) find(name string) *subject {
+	if i := slices.IndexFunc(d.subjects, func(s *subject) bool { return s.report.Node == name }); i >= 0 {
+		return d.subjects[i]
+	}
+	return nil
+}
+
+// Hides returns the report because of which a member is hidden. The report is zero if there is none.
+func (d *Detector) Hides(name string) wire.LossReport {
+	if s := d.find(name); s != nil && s.hidden {
+		return s.report
+	}
+	return wire.LossReport{}
+}
+
+// limit returns how many members may be hidden.
+func (d *Detector) limit() int {
+	if d.p.KeepLossy || d.p.ProbeInterval <= 0 {
+		return 0
+	}
+	return max(1, d.table.Live()/hiddenShare)
+}
+
+// hidden returns the subjects that are hidden although they are alive or suspect.
+func (d *Detector) hidden() (found []*subject) {
+	for _, s := range d.subjects {
+		if m := d.table.Peek(s.report.Node); s.hidden && m != nil && !m.Gone() {
+			found = append(found, s)
+		}
+	}
+	return found
+}
+
+// hasRoomFor reports whether the limit allows to hide that member. The first names have precedence, so that all nodes
+// hide the same members if too many were reported at once.
+func (d *Detector) hasRoomFor(name string) bool {
+	return len(slices.DeleteFunc(d.hidden(), func(s *subject) bool { return s.report.Node >= name })) < d.limit()
+}
+
+// reachesOthers reports whether the probes of all members but that one show a good network.
+func (d *Detector) reachesOthers(name string) bool {
+	lost := 0
+	for _, p := range d.probes {
+		if p.name != "" && p.name != name {
+			lost++
+		}
+	}
+	return lost <= ownLosses
+}
+
+// Outcome says how a probe has ended.
+type Outcome uint8
+
+// The outcomes.
+const (
+	FirstPing  Outcome = iota // was answered
+	LaterPing                 // or an indirect one was answered
+	OnlyStream                // was answered
+	NoAnswer
+)
+
+// Probed notes the end of a probe that began at sent. A member that does not answer at all has usually crashed, so
+// it is measured only when it refutes.
+func (d *Detector) Probed(now, sent time.Time, m *table.Member, how Outcome) {
+	var probe lostProbe
+	if how != FirstPing {
+		if d.Hides(m.Name()).Percent > 0 {
+			return
+		}
+		probe.name = m.Name()
+	}
+	if how == NoAnswer {
+		probe.failed = sent
+	}
+	d.probes[copy(d.probes[:], d.probes[1:])] = probe
+	if how == LaterPing {
+		d.measure(now, sent, m)
+	}
+}
+
+// Refuted notes that m has announced a new incarnation, so its process runs.
+func (d *Detector) Refuted(now time.Time, m *table.Member) {
+	if s := d.find(m.Name()); s != nil && s.check != nil && len(s.check.pings) > 0 {
+		s.check.pings[len(s.check.pings)-1].refuted = true
+	}
+	for i := len(d.probes) - 1; i >= 0; i-- {
+		if p := &d.probes[i]; p.name == m.Name() && !p.failed.IsZero() {
+			d.measure(now, p.failed, m)
+			p.failed = time.Time{}
+		}
+	}
+}
+
+// measure begins a measurement, unless one is in progress or could not succeed.
+func (d *Detector) measure(now, since time.Time, m *table.Member) {
+	busy := slices.ContainsFunc(d.subjects, func(s *subject) bool { return s.check != nil && s.check.kind == measurement })
+	if busy || now.Before(d.restUntil) || d.find(m.Name()) != nil || len(d.hidden()) >= d.limit() {
+		return
+	}
+	if d.table.Live() > 2 && d.p.IndirectChecks > 0 && d.reachesOthers(m.Name()) {
+		s := &subject{report: wire.LossReport{Node: m.Name()}, addr: m.Addr(), due: now}
+		s.check = d.newCheck(measurement, since, m)
+		d.subjects = append(d.subjects, s)
+	}
+}
+
+func (d *Detector) newCheck(k kind, since time.Time, m *table.Member) *check {
+	// hashicorp/memberlist sends its nack after a whole ProbeTimeout.
+	wait := max(d.p.ProbeTimeout, d.interval()/2, 4*m.RTT.Average()) * 5 / 4
+	return &check{kind: k, first: d.rng.Uint32(), since: since, wait: wait}
+}
+
+// Reported handles a report about m. It returns false if too many reports wait.
+func (d *Detector) Reported(now time.Time, m *table.Member, r wire.LossReport) bool {
+	s := d.find(r.Node)
+	switch {
+	case r.Node == d.p.Name:
+		d.own, d.ownAt = r, now
+	case r.Percent == 0:
+		if s != nil && s.hidden {
+			s.recovered, s.due = true, now
+		}
+	case s != nil && s.report.Percent > 0, !d.reachesOthers(r.Node), !d.hasRoomFor(r.Node):
+	case s != nil: // a confirmation is quicker than the rest of the measurement
+		s.report, s.check = r, d.newCheck(confirmation, now, m)
+	case len(d.subjects)-len(d.hidden()) >= maxReports:
+		return false
+	default:
+		d.subjects = append(d.subjects, &subject{report: r, addr: m.Addr(), due: now, check: d.newCheck(confirmation, now, m)})
+	}
+	return true
+}
+
+// Own returns a recent report about this node, if its own probes bear it out. Otherwise the report is zero.
+func (d *Detector) Own(now time.Time) wire.LossReport {
+	if now.Sub(d.ownAt) >= ownReportLasts*d.interval() || d.reachesOthers("") {
+		return wire.LossReport{}
+	}
+	return d.own
+}
+
+// NextReport returns a report for a probe to carry, so that it reaches members which have joined since, or missed it.
+// The report is zero if no member is hidden.
+func (d *Detector) NextReport() wire.LossReport {
+	hidden := d.hidden()
+	if len(hidden) == 0 {
+		return wire.LossReport{}
+	}
+	d.turn = (d.turn + 1) % len(hidden)
+	return hidden[d.turn].report
+}
+
+// Joins notes the address at which a member joins. The loss at another address says nothing about it.
+func (d *Detector) Joins(name string, at netip.AddrPort) {
+	if s := d.find(name); s != nil && s.addr != at {
+		d.Forget(name)
+	}
+}
+
+// Forget ends all that concerns a member which has left.
+func (d *Detector) Forget(name string) {
+	d.subjects = slices.DeleteFunc(d.subjects, func(s *subject) bool { return s.report.Node == name })
+}
+
+// Len returns the number of members that the Detector has to do with. Each has one stream at most.
+func (d *Detector) Len() int { return len(d.subjects) }

@@ -1,0 +1,224 @@
+package loss
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// node is the Detector of m00. Unless answer is changed, each member that it checks loses five pings of six, and all streams.
+type node struct {
+	Detector
+	now    time.Time
+	answer func(Action) bool
+	done   map[Verb]int
+}
+
+func newNode(members int) *node {
+	p, all := swim.LAN(), new(table.Table)
+	p.Name = "m00"
+	for i := range members {
+		all.Insert(&swim.Record{Node: swim.Node{Name: fmt.Sprintf("m%02d", i), PMax: 5}}, 1, start)
+	}
+	others := func(_ time.Time, m *table.Member) bool { return m.Name() != p.Name }
+	return &node{
+		Detector: New(&p, all, rand.New(rand.NewPCG(1, 2)), others), now: start, done: map[Verb]int{},
+		answer: func(a Action) bool { return a.Verb != PingOverStream && a.Seq%6 == 0 },
+	}
+}
+
+func (n *node) probe(how Outcome, names ...string) {
+	for _, name := range names {
+		n.Probed(n.now, n.now, n.table.Named(name), how)
+	}
+}
+
+func (n *node) report(name string, percent int) bool {
+	return n.Reported(n.now, n.table.Named(name), wire.LossReport{Node: name, By: "m07", Percent: percent})
+}
+
+func (n *node) run(d time.Duration) {
+	end := n.now.Add(d)
+	for next := n.Next(); !next.IsZero() && !next.After(end); next = n.Next() {
+		n.now = next
+		for _, a := range n.Run(n.now) {
+			n.done[a.Verb]++
+			switch {
+			case a.Verb > PingOverStream:
+			case a.Verb == PingOverStream:
+				n.Dialed(n.now, a.Seq, n.answer(a))
+			case n.answer(a):
+				n.Acked(n.now, a.Seq)
+			default:
+				n.Nacked(a.Seq)
+			}
+		}
+	}
+	n.now = end
+}
+
+func (n *node) expectHidden(t *testing.T, want ...string) {
+	t.Helper()
+	var names []string
+	for _, s := range n.hidden() {
+		names = append(names, s.report.Node)
+	}
+	if !slices.Equal(names, want) || n.done[Hide]-n.done[Show] != len(want) {
+		t.Errorf("hidden: %q, want %q; actions %v", names, want, n.done)
+	}
+}
+
+func TestMeasurementReportsTheLoss(t *testing.T) {
+	for _, streams := range []bool{true, false} {
+		n := newNode(8)
+		n.p.StreamPings = streams
+		n.probe(LaterPing, "m01", "m02") // one at a time
+		n.run(time.Second)
+		if n.Len() != 1 {
+			t.Errorf("%d measurements", n.Len())
+		}
+		n.run(4 * time.Second)
+		n.expectHidden(t, "m01")
+		if r := n.NextReport(); r.Node != "m01" || r.By != "m00" || r.Percent < 82 || r.Percent > 85 || n.done[Tell] != 1 {
+			t.Errorf("%+v; actions %v", r, n.done)
+		}
+	}
+}
+
+func TestWhatBeginsNoCheck(t *testing.T) {
+	for name, input := range map[string]func(n *node){
+		"a crash":            func(n *node) { n.probe(NoAnswer, "m01") },
+		"a stream answers":   func(n *node) { n.probe(OnlyStream, "m01") },
+		"a mere refutation":  func(n *node) { n.Refuted(n.now, n.table.Named("m01")) },
+		"a report of itself": func(n *node) { n.report("m00", 90) },
+		"a bad network of its own": func(n *node) {
+			n.probe(NoAnswer, "m02", "m03", "m04")
+			n.probe(LaterPing, "m01")
+			n.report("m01", 90)
+		},
+		"switched off": func(n *node) {
+			n.p.KeepLossy = true
+			n.probe(LaterPing, "m01")
+			n.report("m01", 90)
+		},
+		"no indirect pings": func(n *node) {
+			n.p.IndirectChecks = 0
+			n.probe(LaterPing, "m01")
+		},
+	} {
+		n := newNode(8)
+		input(n)
+		if n.Len() > 0 {
+			t.Errorf("%s begins a check", name)
+		}
+	}
+}
+
+func TestRefutationAfterAFailedProbeBeginsAMeasurement(t *testing.T) {
+	n := newNode(8)
+	n.probe(NoAnswer, "m01")
+	n.Refuted(n.now, n.table.Named("m01"))
+	n.run(5 * time.Second)
+	n.expectHidden(t, "m01")
+}
+
+func TestWhatEndsAMeasurement(t *testing.T) {
+	for name, input := range map[string]func(n *node, seq uint32){
+		"a late ack":           func(n *node, seq uint32) { n.Acked(n.now, seq|1) },
+		"a refused stream":     func(n *node, seq uint32) { n.Refused(seq) },
+		"a pause of this node": func(n *node, _ uint32) { n.Distrust() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(8)
+			n.probe(LaterPing, "m01")
+			n.run(time.Second)
+			input(n, n.subjects[0].check.first)
+			n.run(5 * time.Second)
+			n.probe(LaterPing, "m01") // the node rests
+			n.run(5 * time.Second)
+			n.expectHidden(t)
+			n.probe(LaterPing, "m01")
+			n.run(5 * time.Second)
+			n.expectHidden(t, "m01")
+		})
+	}
+}
+
+func TestOneGoodPathShowsThatLinksAreAtFault(t *testing.T) {
+	n := newNode(8)
+	n.answer = func(a Action) bool { return a.Via == "m05" }
+	n.probe(LaterPing, "m01")
+	n.run(time.Minute)
+	if n.done[Hide] > 0 {
+		t.Errorf("actions %v", n.done)
+	}
+}
+
+func TestForgedReportsCostLittleAndDoNotSpread(t *testing.T) {
+	n := newNode(100)
+	n.answer = func(Action) bool { return true }
+	for range 5 {
+		for i := 1; i < 100; i++ {
+			if taken := n.report(fmt.Sprintf("m%02d", i), 90); taken != (i <= maxReports) {
+				t.Fatalf("report %d taken: %v", i, taken)
+			}
+		}
+		n.run(time.Second)
+	}
+	n.run(time.Second)
+	if len(n.done) != 1 || n.done[Ping] != 8*maxReports || n.Len() != 0 {
+		t.Errorf("actions %v, %d subjects", n.done, n.Len())
+	}
+}
+
+func TestOneInEightIsHiddenAndTheFirstNamesWin(t *testing.T) {
+	n := newNode(23)
+	for _, name := range []string{"m05", "m03", "m06", "m01"} {
+		n.report(name, 90)
+		n.run(3 * time.Second)
+	}
+	n.expectHidden(t, "m03", "m01")
+	if first, second := n.NextReport(), n.NextReport(); n.done[Hide] != 3 || n.done[Tell] != 3 || first == second {
+		t.Errorf("actions %v", n.done)
+	}
+	n.p.KeepLossy = true
+	n.run(15 * time.Second)
+	n.expectHidden(t)
+}
+
+func TestRecovery(t *testing.T) {
+	for name, repair := range map[string]func(n *node){
+		"packets":  func(n *node) { n.answer = func(a Action) bool { return a.Verb == Ping } },
+		"streams":  func(n *node) { n.answer = func(a Action) bool { return a.Verb == PingOverStream } },
+		"a report": func(n *node) { n.report("m01", 0) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(8)
+			n.report("m01", 90)
+			n.run(time.Minute)
+			n.expectHidden(t, "m01")
+			repair(n)
+			n.run(time.Minute)
+			n.expectHidden(t)
+			if n.done[Tell] != 2 || n.Len() != 0 {
+				t.Errorf("actions %v, %d subjects", n.done, n.Len())
+			}
+		})
+	}
+}
+
+func TestOwnLossNeedsAReportAndOwnEvidence(t *testing.T) {
+	n := newNode(8)
+	n.report("m00", 90)
+	alone := n.Own(n.now)
+	n.probe(NoAnswer, "m01", "m02", "m03")
+	if both, later := n.Own(n.now), n.Own(n.now.Add(time.Minute)); alone.Percent != 0 || both.Percent != 90 || later.Percent != 0 {
+		t.Errorf("%+v, then %+v, then %+v", alone, both, later)
+	}
+}

@@ -1,0 +1,16 @@
+// Package loss decides which members are hidden from users because they lose most of their packets: a gray failure.
+// Such a member refutes each suspicion in time, but most requests to it fail.
+//
+// Each decision follows a check, which is a series of pings. There are three kinds:
+//
+//	a probe loses a ping ─► measurement ──┐
+//	                                      ├─► hidden ─► recovery, here or at another node ─► shown
+//	a report arrives ─────► confirmation ─┘
+//
+// A measurement is long, and goes through other members, so that it tells the member's loss from that of one link or
+// of this node. Only the few nodes whose probes have met the loss make one. Its result travels as a report in pings.
+// A report may be forged or out of date, so each node confirms it with a few pings of its own. The nodes that hide a
+// member take turns to try a recovery, and the first that succeeds tells the others.
+//
+// Times are given for a ProbeInterval of 1 s, and scale with it.
+package loss

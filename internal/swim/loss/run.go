@@ -1,0 +1,215 @@
+package loss
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/table"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// Action is what the core must do about the member Report.Node, which is in the table.
+type Action struct {
+	Verb     Verb
+	Report   wire.LossReport
+	Seq      uint32    // of a ping
+	Via      string    // the member that PingIndirectly asks
+	Deadline time.Time // of PingOverStream
+}
+
+// Verb says what an Action does.
+type Verb uint8
+
+// The verbs.
+const (
+	Ping Verb = iota // with the report, if that has a Percent
+	PingIndirectly
+	PingOverStream
+	Tell // the report to several members
+	Hide
+	Show
+)
+
+const (
+	// A measurement begins with directPings, which are enough for a member that is well. Then one ping in
+	// directShare is direct, because only those show late acks.
+	directPings = 8
+	directShare = 4
+
+	// After silentPings without any ack, a measurement goes on slowly.
+	silentPings = 128
+
+	// A check opens streams, and passes its report on, only when it has missed that many acks. So a forged report
+	// about a healthy member does not spread.
+	firstLosses = 3
+
+	// A disproved report is ignored for that many intervals.
+	disprovedFor = 5
+
+	// A hidden member that has died stays hidden if it returns within that many intervals.
+	rememberedFor = 300
+
+	// One attempt of a recovery in streamAttempts uses streams.
+	streamAttempts = 8
+)
+
+// Next returns when Run is due, or zero.
+func (d *Detector) Next() (next time.Time) {
+	for _, s := range d.subjects {
+		if next.IsZero() || s.due.Before(next) {
+			next = s.due
+		}
+	}
+	return next
+}
+
+// Run continues the checks that are due, and returns what is to be done.
+func (d *Detector) Run(now time.Time) (actions []Action) {
+	for _, s := range slices.Clone(d.subjects) {
+		if !s.due.After(now) {
+			actions = append(actions, d.advance(now, s)...)
+		}
+	}
+	if hidden := d.hidden(); len(hidden) > d.limit() {
+		for _, s := range hidden {
+			if !d.hasRoomFor(s.report.Node) {
+				d.Forget(s.report.Node)
+				actions = append(actions, Action{Verb: Show, Report: s.report})
+			}
+		}
+	}
+	return actions
+}
+
+func (d *Detector) advance(now time.Time, s *subject) []Action {
+	m := d.table.Peek(s.report.Node)
+	gone := m == nil || m.Gone()
+	switch {
+	case s.hidden && gone && now.Sub(s.present) < rememberedFor*d.interval():
+		s.check, s.due = nil, now.Add(d.attemptPause())
+	case s.hidden && !gone:
+		return d.tryRecovery(now, s, m)
+	case !s.hidden && s.check != nil && m != nil:
+		return d.judge(now, s, m)
+	default:
+		d.Forget(s.report.Node)
+	}
+	return nil
+}
+
+// judge continues a measurement or a confirmation.
+func (d *Detector) judge(now time.Time, s *subject, m *table.Member) (actions []Action) {
+	c := s.check
+	result := c.verdict(now, d.interval())
+	switch {
+	case result == undecided:
+		return d.pingAgain(now, s, m)
+	case result == lossy && d.hasRoomFor(m.Name()):
+		if c.kind == measurement {
+			s.report.By, s.report.Percent = d.p.Name, c.percent(now)
+			actions = append(actions, Action{Verb: Tell, Report: s.report})
+		}
+		s.hidden, s.present = true, now
+		s.check, s.due = nil, now.Add(d.attemptPause())
+		return append(actions, Action{Verb: Hide, Report: s.report})
+	case c.kind == confirmation:
+		s.check, s.due = nil, now.Add(disprovedFor*d.interval())
+	default:
+		// The rest keeps measurements in vain at about four pings an interval.
+		d.restUntil = now.Add(min(time.Duration(len(c.pings)/4), longestCheck) * d.interval())
+		d.Forget(m.Name())
+	}
+	return nil
+}
+
+// pingAgain sends the next ping of a measurement or a confirmation.
+func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Action {
+	c, n := s.check, len(s.check.pings)
+	next := Action{Verb: Ping, Report: s.report, Seq: c.first + uint32(n)}
+	if c.kind == measurement && n >= directPings && n%directShare != 0 {
+		next.Via = d.chooseHelper(now, c, m)
+	}
+	if next.Via != "" {
+		next.Verb = PingIndirectly
+	}
+	c.pings = append(c.pings, ping{sent: now, via: next.Via})
+	s.due = now.Add(d.pingPause(c))
+	actions := []Action{next}
+	if overdue := c.overdue(now); len(overdue)-countAcks(overdue) < firstLosses {
+		return actions
+	}
+	if c.kind == confirmation && !c.told {
+		c.told = true
+		actions = append(actions, Action{Verb: Tell, Report: s.report})
+	}
+	switch {
+	case !d.p.PingsOverStream(&m.Record().Node):
+		c.streamsFailed = failedStreams // packets alone decide, as they do in probes
+	case !c.dialing && (c.kind == measurement || c.streamsFailed == 0):
+		c.dialing = true
+		actions = append(actions, Action{Verb: PingOverStream, Report: s.report, Seq: next.Seq, Deadline: now.Add(c.wait)})
+	}
+	return actions
+}
+
+// chooseHelper returns the name of the member that is to ping m, or "" if there is none.
+func (d *Detector) chooseHelper(now time.Time, c *check, m *table.Member) string {
+	mayHelp := func(h *table.Member) bool { return h != nil && h.Name() != m.Name() && d.isPartner(now, h) }
+	if via := c.goodPath(now); via != "" && mayHelp(d.table.Peek(via)) {
+		return via
+	}
+	for _, h := range d.table.Pick(1, d.rng, mayHelp) {
+		return h.Name()
+	}
+	return ""
+}
+
+func (d *Detector) pingPause(c *check) time.Duration {
+	switch {
+	case c.kind == streamRecovery:
+		return max(d.interval(), c.wait)
+	case c.kind == recovery && c.acks == 0:
+		return c.wait
+	case c.kind == recovery, c.acks == 0 && len(c.pings) >= silentPings:
+		return d.interval() / 4
+	case c.kind == confirmation: // all members confirm at once, and must not cause loss themselves
+		return d.interval() / 32 * time.Duration(min(max(1, d.table.Live()/swim.ManyMembers), 8))
+	}
+	return d.interval() / 32
+}
+
+// tryRecovery begins or continues a recovery.
+func (d *Detector) tryRecovery(now time.Time, s *subject, m *table.Member) []Action {
+	s.present = now
+	if s.check == nil {
+		s.attempts++
+		s.check = d.newCheck(recovery, now, m)
+		if s.attempts%streamAttempts == 0 && d.p.PingsOverStream(&m.Record().Node) {
+			s.check.kind = streamRecovery
+		}
+	}
+	c := s.check
+	switch result := c.verdict(now, d.interval()); {
+	case result == notLossy, s.recovered:
+		d.Forget(m.Name())
+		well := wire.LossReport{Node: m.Name(), By: d.p.Name}
+		return []Action{{Verb: Tell, Report: well}, {Verb: Show, Report: well}}
+	case result == lossy:
+		s.check, s.due = nil, now.Add(d.attemptPause())
+		return nil
+	}
+	next := Action{Verb: Ping, Report: s.report, Seq: c.first + uint32(len(c.pings))}
+	if c.kind == streamRecovery {
+		next.Verb, next.Deadline = PingOverStream, now.Add(c.wait)
+	}
+	c.pings = append(c.pings, ping{sent: now})
+	s.due = now.Add(d.pingPause(c))
+	return []Action{next}
+}
+
+// attemptPause returns the time until this node's next attempt of a recovery. All nodes together make about four
+// in an interval. Each makes one in five minutes at least, because it may miss the report of the others.
+func (d *Detector) attemptPause() time.Duration {
+	return d.interval()/4 + swim.RandomUpTo(d.rng, time.Duration(min(d.table.Live()/2, rememberedFor))*d.interval())
+}

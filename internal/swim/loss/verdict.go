@@ -1,0 +1,119 @@
+package loss
+
+import "time"
+
+// A measurement is a sequential probability ratio test (Wald 1945). A member must go if 80 % of the round trips are lost,
+// and stay if 50 % are. A lost ping speaks for the first by ln(0.8/0.5) = 0.47, and an ack against it by
+// ln(0.5/0.2) = 0.92. So they score 1 and -2, and at 50 % fewer than one measurement in e^(0.47·32) = 3 million reaches 32.
+const (
+	ackWeight  = 2
+	lossyScore = 32
+	wellScore  = 6 // below zero, so three acks end a measurement
+
+	// Pings count as lost only when a later ack or a refutation shows that the process runs, and only maxGap of
+	// them at a time. So a crash, a pause or one outage never adds up to lossyScore.
+	maxGap = 12
+
+	// The loss must last for shortestLoss intervals. Without any ack it must last for shortestSilence, because a
+	// member that receives nothing for ten seconds stays.
+	shortestLoss    = 3
+	shortestSilence = 11
+
+	// longestCheck, in intervals, ends a measurement or a confirmation without a result.
+	longestCheck = 20
+
+	// failedStreams is how many more pings over streams must fail than succeed.
+	failedStreams = 4
+)
+
+// measured judges a measurement.
+func (c *check) measured(now time.Time, interval time.Duration) verdict {
+	var score, gap, indirect, unknown int
+	var ranFor time.Duration // from c.since to the last sign of the process
+	settled := c.settled(now)
+	for _, p := range settled {
+		if p.via != "" {
+			indirect++
+		}
+		switch {
+		case p.unknown():
+			unknown++
+		case p.acked:
+			score -= ackWeight
+		default:
+			gap++
+		}
+		if p.acked || p.refuted {
+			score += min(gap, maxGap)
+			gap, ranFor = 0, p.sent.Sub(c.since)
+		}
+	}
+	lasting := score >= lossyScore && ranFor >= shortestLoss*interval && countAcks(settled) > 0
+	silent := c.acks == 0 && ranFor >= shortestSilence*interval
+	switch {
+	case c.provesWell(ackWeight, wellScore), unknown > 4+indirect/3: // this node, or the whole network, loses packets
+		return notLossy
+	case (lasting || silent) && unknown < indirect/3 && c.streamsFailed-c.streamsAnswered >= failedStreams:
+		return lossy
+	}
+	return undecided
+}
+
+// confirmingLosses is how many more pings must be lost than answered before a node believes a report.
+// As many more acks disprove it.
+const confirmingLosses = 8
+
+// confirmed judges a confirmation.
+func (c *check) confirmed(now time.Time) verdict {
+	settled := c.settled(now)
+	switch {
+	case c.provesWell(1, confirmingLosses):
+		return notLossy
+	case len(settled)-2*countAcks(settled) >= confirmingLosses && c.streamsFailed > 0:
+		return lossy
+	}
+	return undecided
+}
+
+const (
+	// A recovery takes recoveryTime intervals, so that a link which works for 20 s at a time does not pass.
+	recoveryTime = 25
+
+	// In a recovery a lost ping adds two points, and an ack takes one away. So it needs less than a third of loss,
+	// whereas a member is hidden from two thirds on. Between these a member does not flap.
+	relapseScore = 12
+)
+
+// recovered judges a recovery.
+func (c *check) recovered(now time.Time, interval time.Duration) verdict {
+	score := 0
+	for i, p := range c.settled(now) {
+		if p.acked {
+			score = max(0, score-1)
+		} else {
+			score += 2
+		}
+		if score >= relapseScore || score > 0 && i < 2 { // most attempts end at once
+			return lossy
+		}
+	}
+	if score == 0 && c.acks >= recoveryTime/2 && now.Sub(c.since) >= recoveryTime*interval {
+		return notLossy
+	}
+	return undecided
+}
+
+func (c *check) verdict(now time.Time, interval time.Duration) verdict {
+	full := len(c.pings) == maxPings
+	switch {
+	case c.recovers() && full:
+		return lossy
+	case c.recovers():
+		return c.recovered(now, interval)
+	case full, c.void, c.streamsWork(), now.Sub(c.since) > longestCheck*interval:
+		return notLossy
+	case c.kind == confirmation:
+		return c.confirmed(now)
+	}
+	return c.measured(now, interval)
+}

@@ -1,0 +1,75 @@
+package loss
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+var start = time.Unix(1_800_000_000, 0)
+
+// judged plays pings until the check has a verdict. A ping is answered (a), lost (.), lost before a refutation (r), or
+// gets not even a nack (?). All streams fail.
+func judged(k kind, pause time.Duration, pings string, edit func(*check)) verdict {
+	c := &check{kind: k, since: start, wait: 625 * time.Millisecond, streamsFailed: failedStreams}
+	if edit != nil {
+		edit(c)
+	}
+	now := start
+	for _, p := range pings {
+		c.pings = append(c.pings, ping{sent: now, via: "helper", acked: p == 'a', nacked: p != '?', refuted: p == 'r'})
+		c.acks = countAcks(c.pings)
+		now = now.Add(pause)
+		if v := c.verdict(now, time.Second); v != undecided {
+			return v
+		}
+	}
+	return undecided
+}
+
+func TestVerdicts(t *testing.T) {
+	const quick, slow = time.Second / 32, time.Second / 4
+	n := strings.Repeat
+	sick := n("....a", 30)
+	for _, tt := range []struct {
+		name  string
+		kind  kind
+		pause time.Duration
+		pings string
+		edit  func(*check)
+		want  verdict
+	}{
+		{"80 % loss", measurement, quick, sick, nil, lossy},
+		{"three acks", measurement, quick, "aaa", nil, notLossy},
+		{"50 % loss", measurement, quick, n(".a", 6), nil, notLossy},
+		{"on the border", measurement, quick, n("..a", 86), nil, notLossy},
+		{"for 2 s only", measurement, quick, n(".........a", 9), nil, undecided},
+		{"a crash", measurement, quick, ".a" + n(".", 200), nil, undecided},
+		{"one outage, and some loss", measurement, quick, n(".", 100) + n("a.", 30), nil, undecided},
+		{"the end of an outage", measurement, quick, n(n(".", 30)+"r", 4) + n("a", 8), nil, notLossy},
+		{"one ack, and refutations", measurement, quick, ".a" + n(n(".", 30)+"r", 5), nil, lossy},
+		{"silent for 10 s", measurement, slow, n(".......r", 5) + "....", nil, undecided},
+		{"silent for 12 s", measurement, slow, n(".......r", 6) + "....", nil, lossy},
+		{"silent without a refutation", measurement, slow, n(".", 81), nil, notLossy},
+		{"helpers do not answer", measurement, quick, n("?", 30), nil, notLossy},
+		{"a third of them does not", measurement, quick, n("?..?..?.a", 25), nil, undecided},
+		{"streams work", measurement, quick, ".", func(c *check) { c.streamsFailed, c.streamsAnswered = 0, 5 }, notLossy},
+		{"half of the streams work", measurement, quick, sick, func(c *check) { c.streamsAnswered = 4 }, undecided},
+
+		{"a true report", confirmation, quick, sick[:40], nil, lossy},
+		{"a false report", confirmation, quick, n("aaa.", 4), nil, notLossy},
+		{"acks may still come", confirmation, quick, n(".", 26), nil, undecided},
+		{"no stream has failed", confirmation, quick, sick, func(c *check) { c.streamsFailed = 0 }, undecided},
+
+		{"well", recovery, slow, n("a", 100), nil, notLossy},
+		{"20 % loss", recovery, slow, n("aaaa.", 22), nil, notLossy},
+		{"50 % loss is not well", recovery, slow, n("aa..", 10), nil, lossy},
+		{"still sick", recovery, slow, "...", nil, lossy},
+		{"well for 20 s", recovery, slow, n("a", 80) + n(".", 20), nil, lossy},
+		{"the same over streams", streamRecovery, time.Second, n("a", 21) + n(".", 9), nil, lossy},
+	} {
+		if got := judged(tt.kind, tt.pause, tt.pings, tt.edit); got != tt.want {
+			t.Errorf("%s: verdict %d, want %d", tt.name, got, tt.want)
+		}
+	}
+}

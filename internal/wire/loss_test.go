@@ -1,0 +1,27 @@
+package wire
+
+import (
+	"bytes"
+	"testing"
+)
+
+func TestLossReport(t *testing.T) {
+	const encoded = "\x58\x00\x03web\x00\x02db"
+	want := LossReport{Node: "web", By: "db", Percent: 88}
+	var ping Ping
+	if _, err := ping.Decode(Ping{Loss: want.Encode()}.Append(nil)[1:]); err != nil || !bytes.Equal(ping.Loss, []byte(encoded)) {
+		t.Errorf("%q, %v", ping.Loss, err)
+	}
+	if got, ok := DecodeLossReport([]byte(encoded+"a later field"), 3); !ok || got != want {
+		t.Errorf("%+v, %v", got, ok)
+	}
+	bad := []string{"\x65" + encoded[1:], "\x58\x00\x00\x00\x02db", "\x58\x00\x04long\x00\x02db"}
+	for n := range len(encoded) {
+		bad = append(bad, encoded[:n])
+	}
+	for _, b := range bad {
+		if got, ok := DecodeLossReport([]byte(b), 3); ok {
+			t.Errorf("%q gives %+v", b, got)
+		}
+	}
+}
