@@ -12,6 +12,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/backport"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -76,7 +77,7 @@ type Settings struct {
 func (s *Server) serveSettings(r *http.Request) (any, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), defaultWait)
 	defer cancel()
-	members := s.list.Members()
+	members := peek.Members(s.list)
 	answers := make([]map[string]string, len(members))
 	var asks sync.WaitGroup
 	for i := 0; i < len(members) && wait.Sleep(ctx, 2*time.Millisecond); i++ {

@@ -1,0 +1,24 @@
+// Package peek reads the member list for the library's own layers. A call of Members counts as a read by the program,
+// which may then get a NotifyUpdate when a suspect refutes. FollowMembers does not count.
+package peek
+
+import (
+	"context"
+	"iter"
+)
+
+// List is a Memberlist.
+type List[Node any] interface {
+	Members() []Node
+	FollowMembers(context.Context) iter.Seq2[[]Node, error]
+}
+
+// Members returns what list.Members does, and causes no event.
+func Members[Node any](list List[Node]) []Node {
+	for members, err := range list.FollowMembers(context.Background()) {
+		if err == nil {
+			return members
+		}
+	}
+	return list.Members() // after Shutdown
+}
