@@ -10,7 +10,8 @@
 // but the empty one to the same name.
 //
 // The list is eventually consistent, so just after a change, and during a partition, two members can own one key.
-// That also holds while Config.FlapHold hides a flapping member, which still lists itself.
+// That also holds while Config.FlapHold hides a flapping member, or the others avoid one that loses packets or
+// keeps pausing. Such a member still lists itself.
 // A cache tolerates that. For a single writer use module view.
 //
 // With package serf, pass Serf.Memberlist(), and read tags with serf.TagsOf. The other members may run hashicorp/memberlist.
@@ -21,8 +22,10 @@ import (
 	"iter"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/peek"
 )
 
 // Options are the settings of a Ring. The zero value works. All members should have the same.
@@ -36,6 +39,10 @@ type Options struct {
 	// Otherwise its keys go to other members until it refutes. There are two exceptions: if most members are suspect,
 	// because the fault is then probably this node's, and if Filter admits only suspects. One of two members is
 	// not most, so a pair fails over at once.
+	//
+	// A member that is suspected again within 10 s of a refutation, and for 2 s in all, gets its keys back only
+	// after 10 s without a suspicion. That applies while at most one member in eight,
+	// or one in a smaller cluster, was suspect in that time.
 	KeepSuspects bool
 }
 
@@ -53,22 +60,45 @@ type state struct {
 	changed chan struct{} // closed when a state with other owners follows
 }
 
-// New returns a ring of the present members. It follows list on a goroutine, until Close or the Shutdown of list.
+// New returns a ring of the present members. It follows list in the background, until Close or the Shutdown of list.
 // After that it keeps its last owners.
 func New(list *memberlist.Memberlist, o Options) *Ring {
 	r := new(Ring)
 	r.ended, r.end = context.WithCancelCause(context.Background())
-	r.now.Store(&state{NewSnapshot(o.choose(list.Members())), make(chan struct{})})
+	r.now.Store(&state{NewSnapshot(o.choose(peek.Members(list))), make(chan struct{})})
+	lists := make(chan []*memberlist.Node)
+	go r.follow(lists, o)
 	go func() {
+		defer close(lists)
 		for members, err := range list.FollowMembers(r.ended) {
 			if err != nil {
 				r.end(err)
 				return
 			}
-			r.publish(NewSnapshot(o.choose(members)))
+			lists <- members
 		}
 	}()
 	return r
+}
+
+// follow publishes the owners after each list, and when a past suspicion stops counting.
+func (r *Ring) follow(lists <-chan []*memberlist.Node, o Options) {
+	var members []*memberlist.Node
+	var recent suspicions
+	for {
+		select {
+		case next, ok := <-lists:
+			if !ok {
+				return
+			}
+			members = next
+		case <-recent.nextExpiry():
+		}
+		if !o.KeepSuspects {
+			recent = recent.after(time.Now(), members)
+		}
+		r.publish(NewSnapshot(recent.withoutRelapsed(o.choose(slices.Clone(members)), len(members))))
+	}
 }
 
 // choose returns the members that take keys. It modifies the slice.
