@@ -222,3 +222,58 @@ func TestOwnLossNeedsAReportAndOwnEvidence(t *testing.T) {
 		t.Errorf("%+v, then %+v, then %+v", alone, both, later)
 	}
 }
+
+func TestSilentMemberIsPingedSlowlyUntilItRefutes(t *testing.T) {
+	n := newNode(8)
+	n.answer = func(Action) bool { return false }
+	n.probe(LaterPing, "m01")
+	n.run(12 * time.Second)
+	if direct, indirect := n.done[Ping], n.done[PingIndirectly]; direct != 46 || indirect != 114 {
+		t.Errorf("%d direct and %d indirect pings", direct, indirect)
+	}
+	n.expectHidden(t)
+	n.Refuted(n.now, n.table.Named("m01"))
+	n.run(time.Second)
+	n.expectHidden(t, "m01")
+}
+
+func TestLargeClusterConfirmsMoreSlowly(t *testing.T) {
+	n := newNode(4000)
+	n.report("m01", 90)
+	n.run(time.Second)
+	if n.done[Ping] != 9 {
+		t.Errorf("actions %v", n.done)
+	}
+}
+
+func TestPairMeasuresNothing(t *testing.T) {
+	n := newNode(2)
+	n.probe(LaterPing, "m01")
+	if n.Len() > 0 {
+		t.Error("a measurement has begun")
+	}
+}
+
+func TestReportOvertakesAMeasurement(t *testing.T) {
+	for _, measured := range []string{"m01", "m02"} {
+		n := newNode(8)
+		n.probe(LaterPing, measured)
+		n.report("m01", 90)
+		n.run(2 * time.Second)
+		n.expectHidden(t, "m01")
+		n.run(10 * time.Second)
+		if n.done[Hide] != 1 {
+			t.Errorf("while measuring %s: actions %v", measured, n.done)
+		}
+	}
+}
+
+func TestHiddenMemberIsNoFaultOfThisNode(t *testing.T) {
+	n := newNode(16)
+	for _, name := range []string{"m01", "m02"} {
+		n.report(name, 90)
+		n.run(2 * time.Second)
+		n.probe(NoAnswer, name, name, name)
+	}
+	n.expectHidden(t, "m01", "m02")
+}

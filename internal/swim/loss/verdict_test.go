@@ -64,6 +64,8 @@ func TestVerdicts(t *testing.T) {
 		{"well", recovery, slow, n("a", 100), nil, notLossy},
 		{"20 % loss", recovery, slow, n("aaaa.", 22), nil, notLossy},
 		{"50 % loss is not well", recovery, slow, n("aa..", 10), nil, lossy},
+		{"this node has paused", recovery, 30 * time.Second, "aa", nil, undecided},
+		{"on the border of well", recovery, slow, "aa.." + n(".aa", 84), nil, lossy},
 		{"still sick", recovery, slow, "...", nil, lossy},
 		{"well for 20 s", recovery, slow, n("a", 80) + n(".", 20), nil, lossy},
 		{"the same over streams", streamRecovery, time.Second, n("a", 21) + n(".", 9), nil, lossy},
