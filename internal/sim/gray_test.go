@@ -154,6 +154,16 @@ func TestUsefulMemberStays(t *testing.T) {
 			}
 			r.Run(2 * time.Minute)
 		},
+		"forged reports, a cut link and pauses": func(r *grayRun) {
+			r.Net.Cut(0, 2)
+			r.forgeReports(r.Nodes[1], r.Nodes[0])
+			for range 5 {
+				r.Run(4 * time.Second)
+				r.Net.Pause(0, true)
+				r.Run(2 * time.Second)
+				r.Net.Resume(0)
+			}
+		},
 		"outages of 3 s": func(r *grayRun) {
 			for range 8 {
 				r.lose(bothWays(1), 3*time.Second)
@@ -189,11 +199,23 @@ func TestUsefulMemberStays(t *testing.T) {
 
 func TestFaultOfAllHidesNobody(t *testing.T) {
 	testkit.Long(t)
+	faults := map[string]func(*grayRun){"loss between two racks": func(r *grayRun) {
+		link := &simnet.Link{Latency: LocalLink.Latency, Loss: 0.7}
+		for i := range len(r.Nodes) / 2 {
+			for j := len(r.Nodes) / 2; j < len(r.Nodes); j++ {
+				r.Net.SetLink(i, j, link)
+				r.Net.SetLink(j, i, link)
+			}
+		}
+	}}
 	for _, f := range []Fault{{Verb: "loss", Share: 0.2}, {Verb: "loss", Share: 0.4}, {Verb: "loss", Share: 0.65}, {Verb: "limit", Share: 0.2}, {Verb: "latency", By: time.Second}} {
-		eachGraySize(t, f.String(), func(t *testing.T, nodes int, seeds uint64) {
+		faults[f.String()] = func(r *grayRun) { r.Schedule(f) }
+	}
+	for name, fault := range faults {
+		eachGraySize(t, name, func(t *testing.T, nodes int, seeds uint64) {
 			for seed := range seeds {
 				r := newGrayRun(nodes, 0, seed, nil)
-				r.Schedule(f)
+				fault(r)
 				r.Run(30 * time.Second)
 				r.must(t)
 				if r.hidings > 0 {

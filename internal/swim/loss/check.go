@@ -74,7 +74,7 @@ func (c *check) settled(now time.Time) []ping { return c.sentBy(now.Add(-c.wait)
 // overdue returns the pings that a healthy member has usually answered by now.
 func (c *check) overdue(now time.Time) []ping { return c.sentBy(now.Add(-c.wait / 4)) }
 
-// goodPath returns a member through which pings were answered and none was lost, or "". A measurement keeps to that
+// goodPath returns a member through which pings were answered and none was lost, or "". A check keeps to that
 // path, so that it does not take a member with some broken links for one that loses packets at random.
 func (c *check) goodPath(now time.Time) string {
 	overdue := c.overdue(now)
@@ -98,7 +98,7 @@ func countAcks(pings []ping) (acks int) {
 // provesWell reports whether the acks so far end the check. Each ack scores weight points, and each earlier ping
 // without one costs a point. A run of acks ends the check too, because it shows that an outage is over.
 func (c *check) provesWell(weight, wellScore int) bool {
-	const wellRun = 8
+	const wellRun = 12
 	score, run := 0, 0
 	for _, p := range c.pings {
 		if p.acked {
@@ -106,6 +106,8 @@ func (c *check) provesWell(weight, wellScore int) bool {
 			run++
 		} else {
 			score--
+		}
+		if !p.acked && p.via != "" { // direct pings may be lost on a broken link
 			run = 0
 		}
 		if score >= wellScore || run >= wellRun {

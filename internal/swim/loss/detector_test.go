@@ -130,7 +130,13 @@ func TestRefutationAfterAFailedProbeBeginsAMeasurement(t *testing.T) {
 
 func TestWhatEndsAMeasurement(t *testing.T) {
 	for name, input := range map[string]func(n *node, seq uint32){
-		"a late ack":           func(n *node, seq uint32) { n.Acked(n.now, seq|1) },
+		"a late ack": func(n *node, seq uint32) { n.Acked(n.now, seq|1) },
+		"loss to other members": func(n *node, _ uint32) {
+			n.probe(NoAnswer, "m02", "m03", "m04")
+			n.run(4 * time.Second)
+			n.probe(FirstPing, slices.Repeat([]string{"m02"}, 10)...)
+			n.run(12 * time.Second)
+		},
 		"a refused stream":     func(n *node, seq uint32) { n.Refused(seq) },
 		"a pause of this node": func(n *node, _ uint32) { n.Distrust() },
 	} {
@@ -241,7 +247,7 @@ func TestLargeClusterConfirmsMoreSlowly(t *testing.T) {
 	n := newNode(4000)
 	n.report("m01", 90)
 	n.run(time.Second)
-	if n.done[Ping] != 9 {
+	if n.done[Ping]+n.done[PingIndirectly] != 9 {
 		t.Errorf("actions %v", n.done)
 	}
 }

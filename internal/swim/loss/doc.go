@@ -7,8 +7,8 @@
 //	                                      ├─► hidden ─► recovery, here or at another node ─► shown
 //	a report arrives ─────► confirmation ─┘
 //
-// A measurement is long, and goes through other members, so that it tells the member's loss from that of one link or
-// of this node. Only the few nodes whose probes have met the loss make one. Its result travels as a report in pings.
+// The first two ping through other members too, so that they tell the member's loss from that of one link or of this node.
+// A measurement is long, and only the few nodes whose probes have met the loss make one. Its result travels as a report in pings.
 // A report may be forged or out of date, so each node confirms it with a few pings of its own. The nodes that hide a
 // member take turns to try a recovery, and the first that succeeds tells the others.
 //

@@ -32,7 +32,7 @@ const (
 )
 
 const (
-	// A measurement begins with directPings, which are enough for a member that is well. Then one ping in
+	// A check begins with directPings, which are enough for a member that is well. Then one ping in
 	// directShare is direct, because only those show late acks.
 	directPings = 8
 	directShare = 4
@@ -105,7 +105,7 @@ func (d *Detector) judge(now time.Time, s *subject, m *table.Member) (actions []
 	switch {
 	case result == undecided:
 		return d.pingAgain(now, s, m)
-	case result == lossy && d.hasRoomFor(m.Name()):
+	case result == lossy && d.hasRoomFor(m.Name()) && d.reachesOthers(m.Name()):
 		if c.kind == measurement {
 			s.report.By, s.report.Percent = d.p.Name, c.percent(now)
 			actions = append(actions, Action{Verb: Tell, Report: s.report})
@@ -127,7 +127,7 @@ func (d *Detector) judge(now time.Time, s *subject, m *table.Member) (actions []
 func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Action {
 	c, n := s.check, len(s.check.pings)
 	next := Action{Verb: Ping, Report: s.report, Seq: c.first + uint32(n)}
-	if c.kind == measurement && n >= directPings && n%directShare != 0 {
+	if n >= directPings && n%directShare != 0 {
 		next.Via = d.chooseHelper(now, c, m)
 	}
 	if next.Via != "" {
@@ -159,8 +159,13 @@ func (d *Detector) chooseHelper(now time.Time, c *check, m *table.Member) string
 	if via := c.goodPath(now); via != "" && mayHelp(d.table.Peek(via)) {
 		return via
 	}
-	for _, h := range d.table.Pick(1, d.rng, mayHelp) {
-		return h.Name()
+	notAsked := func(h *table.Member) bool {
+		return mayHelp(h) && !slices.ContainsFunc(c.pings, func(p ping) bool { return p.via == h.Name() })
+	}
+	for _, eligible := range []func(*table.Member) bool{notAsked, mayHelp} { // so a good path is found soon
+		for _, h := range d.table.Pick(1, d.rng, eligible) {
+			return h.Name()
+		}
 	}
 	return ""
 }

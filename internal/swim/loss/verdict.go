@@ -14,6 +14,11 @@ const (
 	// them at a time. So a crash, a pause or one outage never adds up to lossyScore.
 	maxGap = 12
 
+	// The same kind of test shows that this node reaches the others. An answer to an indirect ping, ack or nack,
+	// scores 1, and no answer -3. With heavy loss to half of the cluster, one measurement in 100,000 reaches 24.
+	unknownWeight = 3
+	enoughTrust   = 24
+
 	// The loss must last for shortestLoss intervals. Without any ack it must last for shortestSilence, because a
 	// member that receives nothing for ten seconds stays.
 	shortestLoss    = 3
@@ -28,16 +33,16 @@ const (
 
 // measured judges a measurement.
 func (c *check) measured(now time.Time, interval time.Duration) verdict {
-	var score, gap, indirect, unknown int
+	var score, gap, trust int
 	var ranFor time.Duration // from c.since to the last sign of the process
 	settled := c.settled(now)
 	for _, p := range settled {
-		if p.via != "" {
-			indirect++
+		if p.via != "" && !p.unknown() {
+			trust++
 		}
 		switch {
 		case p.unknown():
-			unknown++
+			trust -= unknownWeight
 		case p.acked:
 			score -= ackWeight
 		default:
@@ -51,9 +56,9 @@ func (c *check) measured(now time.Time, interval time.Duration) verdict {
 	lasting := score >= lossyScore && ranFor >= shortestLoss*interval && countAcks(settled) > 0
 	silent := c.acks == 0 && ranFor >= shortestSilence*interval
 	switch {
-	case c.provesWell(ackWeight, wellScore), unknown > 4+indirect/3: // this node, or the whole network, loses packets
+	case c.provesWell(ackWeight, wellScore), trust <= -enoughTrust/2: // this node, or the whole network, loses packets
 		return notLossy
-	case (lasting || silent) && unknown < indirect/3 && c.streamsFailed-c.streamsAnswered >= failedStreams:
+	case (lasting || silent) && trust >= enoughTrust && c.streamsFailed-c.streamsAnswered >= failedStreams:
 		return lossy
 	}
 	return undecided
@@ -63,13 +68,22 @@ func (c *check) measured(now time.Time, interval time.Duration) verdict {
 // As many more acks disprove it.
 const confirmingLosses = 8
 
-// confirmed judges a confirmation.
-func (c *check) confirmed(now time.Time) verdict {
-	settled := c.settled(now)
+// confirmed judges a confirmation. The pings behind the last sign of life count only when a short pause would be over.
+func (c *check) confirmed(now time.Time, interval time.Duration) verdict {
+	noPause := now.Sub(c.since) > shortestLoss*interval+c.wait/2
+	unanswered, lost := 0, 0
+	for _, p := range c.settled(now) {
+		if !p.acked && !p.unknown() {
+			unanswered++
+		}
+		if p.acked || p.refuted || noPause {
+			lost = unanswered
+		}
+	}
 	switch {
 	case c.provesWell(1, confirmingLosses):
 		return notLossy
-	case len(settled)-2*countAcks(settled) >= confirmingLosses && c.streamsFailed > 0:
+	case lost-c.acks >= confirmingLosses && c.streamsFailed > 0:
 		return lossy
 	}
 	return undecided
@@ -113,7 +127,7 @@ func (c *check) verdict(now time.Time, interval time.Duration) verdict {
 	case full, c.void, c.streamsWork(), now.Sub(c.since) > longestCheck*interval:
 		return notLossy
 	case c.kind == confirmation:
-		return c.confirmed(now)
+		return c.confirmed(now, interval)
 	}
 	return c.measured(now, interval)
 }
