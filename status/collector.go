@@ -137,7 +137,22 @@ func (s *Server) judgeLocked(now time.Time, force bool) {
 	}
 }
 
+// mapMembers returns the members for the map. One that is hidden for its packet loss still runs and is probed, so the
+// map gets it as a suspect, and reports its loss.
 func (s *Server) mapMembers() []linkmap.Member {
+	all := s.recordedMembers()
+	for i, m := range all {
+		if m.State != memberlist.StateDead {
+			continue
+		}
+		if why, _ := s.list.Explain(m.Name); why.LossPercent > 0 && why.State != memberlist.StateDead {
+			all[i].State = memberlist.StateSuspect
+		}
+	}
+	return all
+}
+
+func (s *Server) recordedMembers() []linkmap.Member {
 	suspects := s.suspects()
 	s.members.mu.Lock()
 	defer s.members.mu.Unlock()

@@ -81,6 +81,9 @@ func (r *record) gone() bool { return r.last().state != memberlist.StateAlive }
 
 // crashed reports whether the member's last verdict was that its port refuses connections.
 func (r *record) crashed() bool {
+	if r.verdict.LossPercent > 0 { // a death in the evidence is an earlier one
+		return false
+	}
 	found := r.verdict.Evidence
 	for i := len(found) - 1; i > 0; i-- { // a probe that was under way may add evidence after the death
 		if found[i].Kind == memberlist.EvidenceDead {
@@ -320,6 +323,10 @@ type Explanation struct {
 	Evidence  []Evidence        `json:"evidence"`            // the oldest first
 	Summary   []Evidence        `json:"summary"`             // Evidence without repeats
 	Findings  []linkmap.Finding `json:"findings,omitempty"`  // that concern it, while the map is collected
+
+	// These are set while the member is hidden because it loses most packets: see Config.KeepLossyMembers.
+	LossPercent    int    `json:"loss_percent,omitempty"`
+	LossMeasuredBy string `json:"loss_measured_by,omitempty"`
 }
 
 // Evidence is a memberlist.Evidence as a sentence.
@@ -335,9 +342,9 @@ func (s *Server) serveExplain(r *http.Request) (any, error) {
 		return nil, err
 	}
 	why, _ := s.list.Explain(m.Name)
-	e := Explanation{Member: m, HeldUntil: why.HeldUntil, Evidence: []Evidence{}}
+	e := Explanation{Member: m, HeldUntil: why.HeldUntil, Evidence: []Evidence{}, LossPercent: why.LossPercent, LossMeasuredBy: why.LossMeasuredBy}
 	s.members.mu.Lock()
-	if kept := s.members.byName[m.Name]; kept != nil && len(why.Evidence) == 0 {
+	if kept := s.members.byName[m.Name]; kept != nil && len(why.Evidence) == 0 && why.LossPercent == 0 {
 		why = kept.verdict
 	}
 	s.members.mu.Unlock()

@@ -28,6 +28,9 @@ var explainVerb = verb{
 			if e.Cause != "" {
 				c.say("cause: %s", e.Cause)
 			}
+			if e.LossPercent > 0 {
+				c.say("it is hidden until it has recovered; check its host and its network")
+			}
 			if !e.HeldUntil.IsZero() {
 				c.say("it is back, but hidden until %s because it has failed again and again", e.HeldUntil.Format(time.TimeOnly))
 			}

@@ -16,7 +16,7 @@ type flagGroup struct{ title, names string }
 var agentFlagGroups = []flagGroup{
 	{"Common flags", "name bind advertise join label key-file tag http config print-config"},
 	{"Joining and leaving", "iface join-once start-join retry-interval retry-max plain meta leave-timeout leave-on-terminate skip-leave-on-interrupt"},
-	{"Tuning failure detection", "profile pause-tolerance restart-tolerance suspicion-mult probe-interval wires"},
+	{"Tuning failure detection", "profile pause-tolerance restart-tolerance suspicion-mult probe-interval wires keep-lossy-members"},
 	{"Restarts and failed members", "snapshot rejoin replay tags-file reclaim reconnect-interval reconnect-timeout tombstone-timeout"},
 	{"Encryption and identities", "key seal plaintext lock-keys identity certificate authority require-identity"},
 	{"Events, handlers and webhooks", "on on-timeout webhook-key-file stdin user-event-size-limit query-size-limit query-response-size-limit"},

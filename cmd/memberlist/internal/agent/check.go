@@ -72,6 +72,7 @@ var validName = regexp.MustCompile(`^[a-zA-Z0-9.-]{1,128}$`)
 // config returns the Config for the flags, without delegates. Its errors name the flag.
 func (o *Options) config() (*memberlist.Config, error) {
 	c := o.timing.config()
+	c.KeepLossyMembers = o.keepLossy
 	o.plain = o.plain || o.meta != ""
 	if o.plain && len(o.tags) > 0 {
 		return nil, errors.New("-plain and -meta exclude -tag: a plain member has no tags, events or queries")

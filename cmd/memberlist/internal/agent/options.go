@@ -52,11 +52,12 @@ type Options struct {
 	leaveTimeout time.Duration
 	reclaim      time.Duration
 
-	timing   timingOptions
-	identity identityOptions
-	on       handlerOptions
-	rpc      rpcOptions
-	serf     serfOptions
+	timing    timingOptions
+	keepLossy bool
+	identity  identityOptions
+	on        handlerOptions
+	rpc       rpcOptions
+	serf      serfOptions
 
 	level               slog.Level // of log
 	socket, socketGroup string
@@ -128,6 +129,7 @@ func (o *Options) AddFlags(fs *flag.FlagSet) {
 	option.Time(fs, &o.history, "history", 6*time.Hour, 0, option.Day, "keep this member's probes for this `time`, at most 1d; 0 keeps none")
 	option.Number(fs, &o.expect, "expect", 2, 1, option.Any, "/readyz answers 200 once the cluster has had this `number` of members")
 	o.timing.addFlags(fs)
+	fs.BoolVar(&o.keepLossy, "keep-lossy-members", false, "keep listing a member that loses most of its packets;\ngive all members the same")
 	o.identity.addFlags(fs)
 	o.on.addFlags(fs)
 	o.rpc.addFlags(fs)

@@ -1,0 +1,33 @@
+package status_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/linkmap"
+	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/status"
+)
+
+func TestLossIsExplainedWhileTheMemberIsHidden(t *testing.T) {
+	inRacks(t, status.Options{Map: status.MapAlways}, func(t *testing.T, c *racks) {
+		c.SetLink(memberlisttest.Any, "b2", memberlisttest.Faults{Latency: time.Millisecond, Loss: 0.8, StreamLoss: 0.8})
+		for range 3 {
+			time.Sleep(2 * time.Minute)
+			e := read[status.Explanation](c, "/v1/explain?member=b2")
+			cause := fmt.Sprintf("loses %d %% of its pings, measured by %s", e.LossPercent, e.LossMeasuredBy)
+			if e.State != "failed" || e.LossPercent < 65 || c.nodes[e.LossMeasuredBy] == nil || e.Cause != cause {
+				t.Fatalf("%s, cause %q, loss %d by %q", e.State, e.Cause, e.LossPercent, e.LossMeasuredBy)
+			}
+			if len(e.Findings) != 1 || e.Findings[0].Symptom == linkmap.Down {
+				t.Fatalf("findings: %v", e.Findings)
+			}
+		}
+		c.ResetLink(memberlisttest.Any, "b2")
+		time.Sleep(time.Minute)
+		if e := read[status.Explanation](c, "/v1/explain?member=b2"); e.State != "alive" || e.LossPercent > 0 || e.Cause != "" {
+			t.Errorf("after the repair: %+v", e)
+		}
+	})
+}
