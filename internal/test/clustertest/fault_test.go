@@ -28,6 +28,8 @@ import (
 //	12s cut n3 n4 for=5s               nothing passes from n3 to n4
 //	12s partition n3 n4 for=5s         nothing passes between these nodes and the others
 //	12s loss share=0.2 for=5s          a share of all packets is lost
+//	12s lossy n3 share=0.8 for=9s      its host loses a share of all packets; in, out: only in that direction;
+//	                                   udp: its streams lose nothing
 //	12s latency by=50ms for=5s         all packets take up to 50 ms longer
 //	12s callbacks n3 by=1s for=9s      each event callback takes a second; blocked: none returns
 //	12s writes n3 by=90ms share=0.1 for=9s  its transport takes 90 ms for each packet, and fails
@@ -35,10 +37,11 @@ import (
 //	12s rival n3 for=9s goodbye        a second process has the name of n3; goodbye: it leaves in the end
 //	12s forge n3 share=5 for=9s        a stranger sends n3 five forged packets a second
 //	12s lie n3 n4 share=5 for=9s       the same from n3 to n4
+//	12s report n3 n4 for=9s            each second, n3 tells its cluster that n4 loses packets
 //	12s meta n3                        new metadata
 var verbs = map[string]int{
 	"crash": 1, "kill": 1, "leave": 1, "pause": 1, "callbacks": 1, "writes": 1, "rival": 1, "forge": 1, "meta": 1,
-	"lie": 2, "cut": 2, "partition": -1, "seeds": -1, "loss": 0, "latency": 0,
+	"lossy": 1, "report": 2, "lie": 2, "cut": 2, "partition": -1, "seeds": -1, "loss": 0, "latency": 0,
 }
 
 // apply makes a fault happen and returns the function that ends it.
@@ -103,6 +106,11 @@ func (w *world) apply(f scenario.Fault) (undo func()) {
 		}
 		stop := w.forge(n, t, f.Share)
 		return func() { stop(); t.Shutdown() }
+	case "report":
+		if p == nil {
+			return nil
+		}
+		return w.forgeReports(p, w.nodes[f.Nodes[1]])
 	case "lie":
 		if to := w.nodes[f.Nodes[1]]; p != nil && to.letter == n.letter {
 			return w.forge(to, p.link.Transport, f.Share)
@@ -117,6 +125,15 @@ func (w *world) apply(f scenario.Fault) (undo func()) {
 	case "pause":
 		w.network.Pause(names[0])
 		return func() { w.network.Resume(names[0]) }
+	case "lossy":
+		in, out := w.goodLink(), w.goodLink()
+		in.Loss, out.Loss = f.Directions()
+		if f.Word != "udp" {
+			in.StreamLoss, out.StreamLoss = f.Directions()
+		}
+		w.network.SetLink(memberlisttest.Any, names[0], in)
+		w.network.SetLink(names[0], memberlisttest.Any, out)
+		return func() { endLoss(w.network, names[0]) }
 	case "cut":
 		w.network.Cut(names[0], names[1])
 		return func() { w.network.Mend(names[0], names[1]) }
@@ -251,6 +268,31 @@ func (w *world) listens(addr string) bool {
 // cluster, and about a member that does not exist.
 func (w *world) forge(n *node, t *memberlisttest.Transport, perSecond float64) (stop func()) {
 	rng := simnet.NewRand(w.run.Seed, 6<<60+uint64(n.i))
+	return w.repeat(time.Duration(float64(time.Second)/max(perSecond, 0.1)), func() {
+		w.mu.Lock()
+		to := w.addresses[n]
+		claims := wire.Alive{Node: []byte("nobody"), Addr: to.Addr().AsSlice(), Port: to.Port(), Vsn: []byte{1, 5, 2, 0, 0, 0}}
+		if victim := w.nodes[rng.IntN(len(w.nodes))]; victim.letter == n.letter {
+			claims.Node, claims.Addr, claims.Port = []byte(victim.name), w.addresses[victim].Addr().AsSlice(), w.addresses[victim].Port()
+		}
+		w.mu.Unlock()
+		t.WriteTo(scenario.Forge(rng, claims, "web-"+strconv.Itoa(rng.IntN(9)), t.AddrPort()), to.String())
+	})
+}
+
+// forgeReports lets a process tell its cluster each second that the victim loses packets, until stop is called.
+func (w *world) forgeReports(liar *process, victim *node) (stop func()) {
+	return w.repeat(time.Second, func() {
+		for _, p := range w.observers() {
+			if p.node.letter == liar.node.letter {
+				liar.link.Transport.WriteTo(scenario.ForgeReport(victim.name, liar.node.name, liar.link.AddrPort()), p.link.Addr())
+			}
+		}
+	})
+}
+
+// repeat calls do after each period, until stop is called.
+func (w *world) repeat(period time.Duration, do func()) (stop func()) {
 	over := make(chan struct{})
 	w.calls.Go(func() {
 		for {
@@ -259,19 +301,17 @@ func (w *world) forge(n *node, t *memberlisttest.Transport, perSecond float64) (
 				return
 			case <-w.over:
 				return
-			case <-time.After(time.Duration(float64(time.Second) / max(perSecond, 0.1))):
+			case <-time.After(period):
 			}
-			w.mu.Lock()
-			to := w.addresses[n]
-			claims := wire.Alive{Node: []byte("nobody"), Addr: to.Addr().AsSlice(), Port: to.Port(), Vsn: []byte{1, 5, 2, 0, 0, 0}}
-			if victim := w.nodes[rng.IntN(len(w.nodes))]; victim.letter == n.letter {
-				claims.Node, claims.Addr, claims.Port = []byte(victim.name), w.addresses[victim].Addr().AsSlice(), w.addresses[victim].Port()
-			}
-			w.mu.Unlock()
-			t.WriteTo(scenario.Forge(rng, claims, "web-"+strconv.Itoa(rng.IntN(9)), t.AddrPort()), to.String())
+			do()
 		}
 	})
 	return sync.OnceFunc(func() { close(over) })
+}
+
+func endLoss(network *memberlisttest.Network, name string) {
+	network.ResetLink(name, memberlisttest.Any)
+	network.ResetLink(memberlisttest.Any, name)
 }
 
 // idOf returns the id of the process that metadata names.

@@ -124,7 +124,7 @@ func (w *world) reunion() time.Duration {
 
 // parse reads a case as text.
 func parse(text string) (*scenario.Case, error) {
-	l := scenario.Language{Verbs: verbs, Words: []string{"moved", "recycled", "blocked", "goodbye"}, Settings: map[string]func(string) error{}}
+	l := scenario.Language{Verbs: verbs, Words: []string{"moved", "recycled", "blocked", "goodbye", "in", "out", "udp"}, Settings: map[string]func(string) error{}}
 	for name, set := range setters {
 		l.Settings[name] = func(v string) error { return set(new(settings), v) }
 	}
@@ -194,6 +194,8 @@ func randomFault(rng *rand.Rand, c *scenario.Case, verb string) scenario.Fault {
 		f.Share = float64(1 + rng.IntN(20))
 	case "loss":
 		f.Share = float64(rng.IntN(60)) / 100
+	case "lossy":
+		f.Share, f.Word = float64(20+rng.IntN(81))/100, one("", "in", "out", "udp")
 	case "latency":
 		f.By = time.Duration(rng.IntN(800)) * time.Millisecond
 	case "meta":

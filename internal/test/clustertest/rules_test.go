@@ -36,7 +36,7 @@ func (w *world) oldNews() time.Duration {
 // harmless reports whether a fault must not hurt the nodes that it names. A transport that is
 // quicker than half a ProbeTimeout and loses little is no excuse.
 func harmless(f *scenario.Fault) bool {
-	return slices.Contains([]string{"callbacks", "rival", "forge", "lie", "meta"}, f.Verb) ||
+	return slices.Contains([]string{"callbacks", "rival", "forge", "lie", "report", "meta"}, f.Verb) ||
 		f.Verb == "writes" && f.By <= 200*time.Millisecond && f.Share <= 0.05
 }
 
@@ -224,6 +224,7 @@ func (w *world) calm() {
 	defer w.mu.Unlock()
 	for _, n := range w.nodes {
 		w.network.Resume("n" + fmt.Sprint(n.i))
+		endLoss(w.network, "n"+fmt.Sprint(n.i))
 	}
 	for _, p := range w.processes {
 		p.witness.slow(0, nil)
