@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/view/internal/core"
 	"github.com/swimguard/memberlist/view/internal/disk"
 	"github.com/swimguard/memberlist/view/internal/wire"
@@ -26,9 +27,16 @@ type link struct {
 func (l *link) receive(b []byte) {
 	if m, err := wire.Decode(b); err != nil {
 		l.dropped.Add(1)
-	} else {
+	} else if !l.isLossy(m.From) || !core.ClaimsRole(m) {
 		l.driver.step(func(c *core.Core) { c.Handle(m) })
 	}
+}
+
+// isLossy reports whether memberlist hides a member because it loses most packets. Enough of its repeated renewals
+// would arrive for it to keep its keys, or to lose and regain them in turn.
+func (l *link) isLossy(name string) bool {
+	why, _ := l.list.Explain(name)
+	return why.LossPercent > 0
 }
 
 // sendLoop writes the file, and then sends the messages that rely on it.
@@ -81,7 +89,7 @@ func (l *link) peerLoop() {
 
 func (l *link) findPeers() (lease time.Duration) {
 	names, suspects := []string{l.name}, map[string]bool{}
-	for _, n := range l.list.Members() {
+	for _, n := range peek.Members(l.list) {
 		if n.Name != l.name && l.channel.Reaches(n.Name) {
 			if names = append(names, n.Name); n.State == memberlist.StateSuspect {
 				suspects[n.Name] = true
