@@ -9,6 +9,7 @@
 //	go test -v . -netns=quick -run KillTimes -kills 5    a measurement, for a quiet machine
 //	go test -v . -netns=quick -run ViewHistory -timeout 0 -view.seed 2 -view.for 5m
 //	go test -v . -netns=quick -run 'TestDay$' -timeout 0 -day.seed 1 -day.for 1h
+//	go test -v . -netns=quick -run GrayFailures -gray.for 1m    a measurement, for a quiet machine
 //
 // TestOutages, TestProxyReload, TestMarks and TestKillTimes compare libraries. In place of the agent they run
 // ../member, built on this library, on hashicorp/memberlist v0.7.0 and, in the full form, on the
@@ -21,6 +22,9 @@
 //
 // TestDay takes seven agents through random deployments, restarts, key rotations, full disks and outages. No running
 // member may be reported as gone, and 30 s after each operation the cluster must have converged.
+//
+// TestGrayFailures measures how long a member that loses packets, or pauses, stays in the lists and rings of the
+// others. TestStreamLossModels compares lossy streams in memory and in the simulator with the kernel's TCP.
 //
 // It needs Linux with namespaces (root, or user namespaces for everybody), ip, ss and nft; some
 // scenarios need haproxy, conntrack or dnsmasq. If one of these is missing, the tests say so and skip.

@@ -27,6 +27,8 @@ func TestMain(m *testing.M) {
 	switch {
 	case *viewMemberFlag != "":
 		runViewMember(*viewMemberFlag)
+	case *grayMemberFlag != 0:
+		runGrayMember(*grayMemberFlag)
 	case os.Getenv(agentVar) != "":
 		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), maxForks+2))
 		skip = missing()
