@@ -9,8 +9,8 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// withoutStreams marks a scenario with DisableTcpPings. Streams lose nothing in this network,
-// so loss leads to accusations only without them.
+// withoutStreams marks a scenario with DisableTcpPings. Faults.Loss spares streams,
+// so it leads to accusations only without them.
 const withoutStreams = ", no TCP pings"
 
 // TestLoss counts members that are declared dead because packets get lost.
@@ -42,20 +42,24 @@ func TestLoss(t *testing.T) {
 	}
 }
 
-// TestHalfDeaf has members that lose most of what they receive, or send.
+// TestHalfDeaf has members that lose most of what they receive, or send. It counts both errors: events about
+// healthy members, and the time for which a useless member stays listed.
 func TestHalfDeaf(t *testing.T) {
 	n, lasts := sized(50, 100), sized(time.Minute, 3*time.Minute)
 	const sick = "n7"
-	lossy := memberlisttest.Faults{Latency: latency, Loss: 0.8}
+	lossy := memberlisttest.Faults{Latency: latency, Loss: 0.8, StreamLoss: 0.8}
+	lossyUDP := memberlisttest.Faults{Latency: latency, Loss: 0.8}
 	sideBySide(t)
 	for _, tt := range []struct {
 		what      string
 		sick      string // the name of the member with the fault, if there is one
 		noStreams bool
+		useless   bool // the sick member must go
 		begin     func(c *cluster)
 	}{
-		{what: "one of %d loses 80 %% of what it receives", sick: sick, begin: func(c *cluster) { c.network.SetLink(memberlisttest.Any, sick, lossy) }},
-		{what: "one of %d loses 80 %% of what it sends" + withoutStreams, sick: sick, noStreams: true, begin: func(c *cluster) { c.network.SetLink(sick, memberlisttest.Any, lossy) }},
+		{what: "one of %d loses 80 %% of the UDP that it receives", sick: sick, begin: func(c *cluster) { c.network.SetLink(memberlisttest.Any, sick, lossyUDP) }},
+		{what: "one of %d loses 80 %% of what it receives", sick: sick, useless: true, begin: func(c *cluster) { c.network.SetLink(memberlisttest.Any, sick, lossy) }},
+		{what: "one of %d loses 80 %% of what it sends" + withoutStreams, sick: sick, useless: true, noStreams: true, begin: func(c *cluster) { c.network.SetLink(sick, memberlisttest.Any, lossy) }},
 		{what: "10 of %d cannot send to 10 others", begin: func(c *cluster) {
 			for _, from := range c.nodes[:10] {
 				for _, to := range c.nodes[10:20] {
@@ -65,7 +69,8 @@ func TestHalfDeaf(t *testing.T) {
 		}},
 	} {
 		type result struct {
-			healthy, sick int // joins and leaves that healthy members report about healthy ones, and about the sick one
+			healthy, sick int     // joins and leaves that healthy members report about healthy ones, and about the sick one
+			listed        float64 // the share of the time for which they list the sick one
 			loads         loads
 		}
 		us, them := both(t, options{nodes: n, noStreams: tt.noStreams}, runs(1, 1), func(c *cluster, r *result) {
@@ -79,17 +84,41 @@ func TestHalfDeaf(t *testing.T) {
 			})
 			defer c.measure(&r.loads, lasts)()
 			tt.begin(c)
+			r.listed = c.listedShare(c.byName[sick], lasts)
 		})
 		what := fmt.Sprintf(tt.what, n)
 		row(t, what+": events about healthy members / about the sick one", pair(us.healthy, us.sick), pair(them.healthy, them.sick))
+		if tt.sick != "" {
+			row(t, what+": listed, of the time", fmt.Sprintf("%.0f %%", 100*us.listed), fmt.Sprintf("%.0f %%", 100*them.listed))
+		}
 		compareTraffic(t, what, us.loads, them.loads)
-		if us.healthy > 0 || 20*us.sick > them.sick && them.sick > 0 {
+		if us.healthy > 0 || !tt.useless && us.sick > 0 {
 			t.Errorf("%s: too many events", what)
+		}
+		if tt.useless && (us.sick != n-1 || us.listed*lasts.Seconds() > 10) {
+			t.Errorf("%s: the target is one event at each member, within 10 s", what)
 		}
 	}
 }
 
-// TestDeafHalfOfTheTime has a member that receives nothing for 20 s of every 40 s.
+// listedShare waits for some time, and returns the mean share of it for which the other members list sick.
+func (c *cluster) listedShare(sick *node, lasts time.Duration) float64 {
+	const step = 100 * time.Millisecond
+	listed := 0
+	for range lasts / step {
+		time.Sleep(step)
+		c.mu.Lock()
+		for _, n := range c.nodes {
+			if n != sick && n.sees[sick] {
+				listed++
+			}
+		}
+		c.mu.Unlock()
+	}
+	return float64(listed) / float64(lasts/step) / float64(len(c.nodes)-1)
+}
+
+// TestDeafHalfOfTheTime has a member that receives nothing for 20 s of every 40 s. It must go once, and stay out.
 func TestDeafHalfOfTheTime(t *testing.T) {
 	const n, sick, half = 64, "n7", 20 * time.Second
 	periods := sized(1, 5)
@@ -112,8 +141,8 @@ func TestDeafHalfOfTheTime(t *testing.T) {
 	head(t, fmt.Sprintf("one of %d receives nothing for 20 s of every 40 s", n), current.name, incumbent.name)
 	row(t, fmt.Sprintf("joins and leaves in %d s: our worst run, their best", 40*periods), slices.Max(us.events), slices.Min(them.events))
 	compareTraffic(t, "meanwhile", us.loads, them.loads)
-	if 20*slices.Max(us.events) > slices.Min(them.events) {
-		t.Error("the target is a twentieth of the joins and leaves of v0.7.0")
+	if slices.Min(us.events) != n-1 || slices.Max(us.events) != n-1 {
+		t.Errorf("%v events; the target is one at each other member", us.events)
 	}
 }
 

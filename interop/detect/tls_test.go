@@ -74,8 +74,8 @@ func TestDetectionOverTLSAndQUIC(t *testing.T) {
 	}
 }
 
-// loseAFifth loses packets for a minute, and counts the leave events. Streams lose nothing in this
-// network. So for TCP a fifth of the links stall, chosen anew in each retransmission timeout of Linux.
+// loseAFifth loses packets for a minute, and counts the leave events. Faults.Loss spares
+// streams. So for TCP a fifth of the links stall, chosen anew in each retransmission timeout of Linux.
 func (c *cluster) loseAFifth(tcp bool) (deaths int) {
 	const retransmission = 200 * time.Millisecond
 	c.watch(func(e event) {
