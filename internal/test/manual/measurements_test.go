@@ -29,6 +29,7 @@ func TestReadmeFigures(t *testing.T) {
 		{"all of 128 members detect a killed process", "a process is killed: all of 128 members know"},
 		{"the same for a host that loses power", "a host loses power: all of 128 members know"},
 		{"false positives while 16 of 128 are overloaded for two minutes", "16 of 128 overloaded: false positives"},
+		{"gray failure: share of a minute for which a member with 65 % packet loss stays listed", "one loses 65 % both ways"},
 		{"recovery after a network partition of ten minutes", "16 of 32 partitioned for 600 s: reconverged"},
 	} {
 		ours, theirs := medians(r.row)
