@@ -100,7 +100,7 @@ func (m *Memberlist) Between(ctx context.Context, a, b string) (Path, error) {
 
 // whoReaches asks three members to ping target, and returns one that got an answer, or "".
 func (m *Memberlist) whoReaches(ctx context.Context, target *swim.Node) (string, error) {
-	helpers := slices.DeleteFunc(m.Members(), func(n *Node) bool { return n.Name == m.name || n.Name == target.Name })
+	helpers := slices.DeleteFunc(asNodes(m.inbox.Members()), func(n *Node) bool { return n.Name == m.name || n.Name == target.Name })
 	var pings []driver.Operation
 	for _, n := range helpers[:min(3, len(helpers))] {
 		pings = append(pings, pingThrough((*swim.Node)(n), target))

@@ -21,9 +21,8 @@ type grayRun struct {
 	sick                int
 	leaves, joins       int // about sick members
 	lastLeave, lastJoin time.Duration
-	innocent            int  // leave events about healthy members
-	hidings             int  // at any node, because of loss
-	diedFirst           bool // a leave event has come before the first hiding
+	innocent            int // leave events about healthy members
+	hidings             int // at any node, because of loss
 }
 
 func newGrayRun(nodes, sick int, seed uint64, params func(*swim.Params)) *grayRun {
@@ -37,7 +36,6 @@ func newGrayRun(nodes, sick int, seed uint64, params func(*swim.Params)) *grayRu
 			r.innocent++
 		case x.Kind == swim.NoticeLeave:
 			r.leaves++
-			r.diedFirst = r.diedFirst || r.hidings == 0 && x.Why.LossPercent == 0
 			r.lastLeave = r.Net.Now()
 		case x.Kind == swim.NoticeJoin && about.i < sick:
 			r.joins++
@@ -77,7 +75,7 @@ func bothWays(share float64) simnet.NodeLoss { return simnet.NodeLoss{In: share,
 
 // eachGraySize runs f with 8 members and several seeds, and with 128 members and fewer seeds.
 func eachGraySize(t *testing.T, name string, f func(t *testing.T, nodes int, seeds uint64)) {
-	t.Run(name+"/8", func(t *testing.T) { f(t, 8, cmp.Or(*graySeeds, 5)) })
+	t.Run(name+"/8", func(t *testing.T) { f(t, 8, cmp.Or(*graySeeds, 6)) })
 	t.Run(name+"/128", func(t *testing.T) { f(t, 128, max(*graySeeds/10, 1)) })
 }
 
@@ -86,16 +84,11 @@ func TestLossyMemberGoesOnceAndReturns(t *testing.T) {
 	for _, loss := range []simnet.NodeLoss{bothWays(0.65), bothWays(0.8), {In: 0.8}, {Out: 0.8}} {
 		eachGraySize(t, fmt.Sprintf("in %v, out %v", loss.In, loss.Out), func(t *testing.T, nodes int, seeds uint64) {
 			var out, back []time.Duration
-			var died uint64
 			for seed := range seeds {
 				r := newGrayRun(nodes, 1, seed, nil)
 				began := r.lose(loss, time.Minute)
 				repaired := r.lose(simnet.NodeLoss{}, time.Minute)
-				if r.diedFirst {
-					died++
-				} else {
-					r.expect(t, 1, 1)
-				}
+				r.expect(t, 1, 1)
 				out, back = append(out, r.lastLeave-began), append(back, r.lastJoin-repaired)
 			}
 			slices.Sort(out)
@@ -104,10 +97,6 @@ func TestLossyMemberGoesOnceAndReturns(t *testing.T) {
 				seeds, out[seeds/2].Seconds(), out[seeds-1].Seconds(), back[seeds/2].Seconds(), back[seeds-1].Seconds())
 			if out[seeds-1] > 10*time.Second || back[seeds-1] > 30*time.Second {
 				t.Error("too slow")
-			}
-			// If no refutation gets through in time, the member looks crashed, and may return before it is hidden.
-			if died > seeds/30 {
-				t.Errorf("declared dead before any measurement in %d runs", died)
 			}
 		})
 	}

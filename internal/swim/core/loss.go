@@ -79,6 +79,9 @@ func (c *Core) lossRound(now time.Time) {
 		case loss.Hide:
 			c.hideLossy(now, m, a.Report)
 		case loss.Show:
+			c.trace(swim.TraceEvent{Kind: swim.TraceLossEnded, Node: m.Name()})
+			c.showRecovered(now, m)
+		case loss.Release:
 			c.showRecovered(now, m)
 		}
 	}
@@ -102,7 +105,7 @@ func (c *Core) isListedPartner(now time.Time, m *member) bool {
 	return c.isPartner(now, m) && !detailsOf(m).hidden
 }
 
-func (c *Core) isLossy(m *member) bool { return c.loss.Hides(m.Name()).Percent > 0 }
+func (c *Core) isLossy(m *member) bool { return c.loss.Holds(m.Name()) }
 
 func (c *Core) hideLossy(now time.Time, m *member, r wire.LossReport) {
 	c.trace(swim.TraceEvent{Kind: swim.TraceLossy, Node: r.Node, From: r.By, N: r.Percent})
@@ -114,7 +117,6 @@ func (c *Core) hideLossy(now time.Time, m *member, r wire.LossReport) {
 }
 
 func (c *Core) showRecovered(now time.Time, m *member) {
-	c.trace(swim.TraceEvent{Kind: swim.TraceLossEnded, Node: m.Name()})
 	if c.awaitsAnswer(m) { // otherwise flap damping holds m too
 		c.note(now, m, swim.Evidence{Kind: swim.EvidenceShown})
 		c.show(m)

@@ -162,7 +162,8 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		kind = swim.NoticeUpdate
 	}
 	if kind == swim.NoticeJoin {
-		c.loss.Joins(n.Name, n.AddrPort())
+		c.loss.Joins(now, m, n.AddrPort(), c.merge.running)
+		c.setLossTimer(now)
 		c.hideIfUnproven(now, m)
 	}
 	if moved || m.Gone() { // another process, or another path to it
@@ -392,6 +393,9 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 	c.countDeath(now, m.Name(), crashed && sp.refused)
 	if (len(sp.witnesses) > 0 || sp.refused) && now.Sub(sp.start) < sp.min {
 		c.damping.QuickVerdict(now, m.Name(), m.Incarnation())
+	}
+	if !crashed && !sp.refused {
+		c.loss.TimedOut(now, m.Name())
 	}
 	c.heal.Crashed(m.Name(), crashed)
 	c.nameIsFree(now, m)

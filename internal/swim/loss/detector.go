@@ -24,6 +24,9 @@ type Detector struct {
 	restUntil time.Time     // no measurement begins sooner
 	turn      int           // which report the next probe carries
 
+	dead   string // the last member whose suspicion has run out
+	deadAt time.Time
+
 	own   wire.LossReport // the last report about this node
 	ownAt time.Time
 }
@@ -35,6 +38,7 @@ type subject struct {
 	check     *check // may be nil
 	due       time.Time
 	hidden    bool
+	held      bool      // it has returned, and is not shown before its check ends
 	recovered bool      // another member has reported that
 	attempts  int       // of a recovery
 	present   time.Time // when it was last alive or suspect
@@ -55,6 +59,9 @@ const (
 
 	// A node with more than ownLosses lost probes of other members among its last ten has a bad network itself.
 	ownLosses = 2
+
+	// quickReturn is for how many intervals after its death a member that returns is measured.
+	quickReturn = 10
 
 	// ownReportLasts is for how many intervals a report about this node counts.
 	ownReportLasts = 30
@@ -222,11 +229,29 @@ func (d *Detector) NextReport() wire.LossReport {
 	return hidden[d.turn].report
 }
 
-// Joins notes the address at which a member joins. The loss at another address says nothing about it.
-func (d *Detector) Joins(name string, at netip.AddrPort) {
-	if s := d.find(name); s != nil && s.addr != at {
-		d.Forget(name)
+// TimedOut notes that a member was declared dead without a sign of a crash.
+func (d *Detector) TimedOut(now time.Time, name string) { d.dead, d.deadAt = name, now }
+
+// Joins notes that m, which is still dead in the table, joins at that address. A member that returns right after its
+// suspicion has run out may have lost its refutations. It is measured before it is shown, or users would see it leave twice.
+// That does not apply in a push/pull, because Join promises that its members are listed.
+func (d *Detector) Joins(now time.Time, m *table.Member, at netip.AddrPort, byPushPull bool) {
+	if s := d.find(m.Name()); s != nil && s.addr != at {
+		d.Forget(m.Name()) // the loss at another address says nothing about it
 	}
+	if byPushPull || m.Name() != d.dead || now.Sub(d.deadAt) > quickReturn*d.interval() || m.Addr() != at {
+		return
+	}
+	d.measure(now, now, m)
+	if s := d.find(m.Name()); s != nil && s.check != nil {
+		s.held = true
+	}
+}
+
+// Holds reports whether a member must not be shown.
+func (d *Detector) Holds(name string) bool {
+	s := d.find(name)
+	return s != nil && (s.hidden || s.held)
 }
 
 // Forget ends all that concerns a member which has left.

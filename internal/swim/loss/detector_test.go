@@ -283,3 +283,30 @@ func TestHiddenMemberIsNoFaultOfThisNode(t *testing.T) {
 	}
 	n.expectHidden(t, "m01", "m02")
 }
+
+func TestQuickReturnIsHeldForAMeasurement(t *testing.T) {
+	for _, tt := range []struct {
+		after            time.Duration
+		well, byPushPull bool
+		hides, releases  int
+	}{
+		{after: time.Second, hides: 1},
+		{after: time.Second, well: true, releases: 1},
+		{after: time.Second, byPushPull: true},
+		{after: 11 * time.Second},
+	} {
+		n := newNode(8)
+		if tt.well {
+			n.answer = func(Action) bool { return true }
+		}
+		m := n.table.Named("m01")
+		n.TimedOut(n.now, "m01")
+		n.run(tt.after)
+		n.Joins(n.now, m, m.Addr(), tt.byPushPull)
+		held := n.Holds("m01")
+		n.run(5 * time.Second)
+		if held != (tt.hides+tt.releases > 0) || n.done[Hide] != tt.hides || n.done[Release] != tt.releases || n.Holds("m01") != (tt.hides > 0) {
+			t.Errorf("%+v: held %v, actions %v", tt, held, n.done)
+		}
+	}
+}

@@ -29,6 +29,7 @@ const (
 	Tell // the report to several members
 	Hide
 	Show
+	Release // show a member that was only held for its check
 )
 
 const (
@@ -120,7 +121,11 @@ func (d *Detector) judge(now time.Time, s *subject, m *table.Member) (actions []
 		d.restUntil = now.Add(min(time.Duration(len(c.pings)/4), longestCheck) * d.interval())
 		d.Forget(m.Name())
 	}
-	return nil
+	if s.held {
+		s.held = false
+		actions = append(actions, Action{Verb: Release, Report: s.report})
+	}
+	return actions
 }
 
 // pingAgain sends the next ping of a measurement or a confirmation.
