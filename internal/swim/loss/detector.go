@@ -23,6 +23,7 @@ type Detector struct {
 	probes    [10]lostProbe // the last ones, the oldest first; zero if the first ping was answered
 	restUntil time.Time     // no measurement begins sooner
 	turn      int           // which report the next probe carries
+	changed   time.Time     // when a subject may have moved or returned; zero after Run
 
 	dead   string // the last member whose suspicion has run out
 	deadAt time.Time
@@ -159,7 +160,11 @@ func (d *Detector) Probed(now, sent time.Time, m *table.Member, how Outcome) {
 
 // Refuted notes that m has announced a new incarnation, so its process runs.
 func (d *Detector) Refuted(now time.Time, m *table.Member) {
-	if s := d.find(m.Name()); s != nil && s.check != nil && len(s.check.pings) > 0 {
+	s := d.find(m.Name())
+	if s != nil {
+		d.changed = now
+	}
+	if s != nil && s.check != nil && len(s.check.pings) > 0 {
 		s.check.pings[len(s.check.pings)-1].refuted = true
 	}
 	for i := len(d.probes) - 1; i >= 0; i-- {

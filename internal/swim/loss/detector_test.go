@@ -310,3 +310,41 @@ func TestQuickReturnIsHeldForAMeasurement(t *testing.T) {
 		}
 	}
 }
+
+// announce changes the record of a member in the order in which the core handles an alive message.
+func (n *node) announce(name string, edit func(*swim.Record)) {
+	m := n.table.Named(name)
+	n.Refuted(n.now, m)
+	r := m.Record().Copy()
+	edit(r)
+	n.table.Set(m, r, n.now)
+	n.run(0)
+}
+
+func TestLossAtTheOldAddressDoesNotCount(t *testing.T) {
+	for name, tt := range map[string]struct {
+		after time.Duration
+		want  Verb
+	}{"held": {time.Second, Release}, "hidden": {5 * time.Second, Show}} {
+		n := newNode(8)
+		m := n.table.Named("m01")
+		n.TimedOut(n.now, "m01")
+		n.Joins(n.now, m, m.Addr(), false)
+		n.run(tt.after)
+		n.announce("m01", func(r *swim.Record) { r.Addr, r.Port = []byte{10, 0, 0, 9}, 7946 })
+		if n.Len() != 0 || n.done[tt.want] != 1 {
+			t.Errorf("%s: actions %v, %d subjects", name, n.done, n.Len())
+		}
+	}
+}
+
+func TestLimitHoldsWhenAHiddenMemberReturns(t *testing.T) {
+	n := newNode(8)
+	n.report("m02", 90)
+	n.run(3 * time.Second)
+	n.announce("m02", func(r *swim.Record) { r.State = swim.Dead })
+	n.report("m01", 90)
+	n.run(3 * time.Second)
+	n.announce("m02", func(r *swim.Record) { r.State = swim.Alive })
+	n.expectHidden(t, "m01")
+}

@@ -56,7 +56,8 @@ const (
 )
 
 // Next returns when Run is due, or zero.
-func (d *Detector) Next() (next time.Time) {
+func (d *Detector) Next() time.Time {
+	next := d.changed
 	for _, s := range d.subjects {
 		if next.IsZero() || s.due.Before(next) {
 			next = s.due
@@ -67,8 +68,11 @@ func (d *Detector) Next() (next time.Time) {
 
 // Run continues the checks that are due, and returns what is to be done.
 func (d *Detector) Run(now time.Time) (actions []Action) {
+	d.changed = time.Time{}
 	for _, s := range slices.Clone(d.subjects) {
-		if !s.due.After(now) {
+		if m := d.table.Peek(s.report.Node); m != nil && m.Addr() != s.addr {
+			actions = append(actions, d.moved(s)...)
+		} else if !s.due.After(now) {
 			actions = append(actions, d.advance(now, s)...)
 		}
 	}
@@ -81,6 +85,18 @@ func (d *Detector) Run(now time.Time) (actions []Action) {
 		}
 	}
 	return actions
+}
+
+// moved forgets a member whose name has gone to another address without a death in between.
+func (d *Detector) moved(s *subject) []Action {
+	d.Forget(s.report.Node)
+	switch {
+	case s.hidden:
+		return []Action{{Verb: Show, Report: s.report}}
+	case s.held:
+		return []Action{{Verb: Release, Report: s.report}}
+	}
+	return nil
 }
 
 func (d *Detector) advance(now time.Time, s *subject) []Action {
