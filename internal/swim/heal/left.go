@@ -28,8 +28,7 @@ func (h *Search) NoteLeaver(now time.Time, m *table.Member) {
 		return
 	}
 	if len(h.left) == maxLeavers { // in a rolling restart, those that are back must not displace one that is not
-		back := slices.IndexFunc(h.left, h.isBack)
-		h.forgetLeaver(h.left[max(0, back)].name)
+		h.left = dropOldest(h.left, h.isBack)
 	}
 	h.left = append(h.left, leaver{m.Name(), now})
 }

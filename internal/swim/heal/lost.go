@@ -26,8 +26,8 @@ import (
 )
 
 const (
-	// maxLost is how many lost members are remembered. When there are more, a new one
-	// replaces a random one, if it has ever answered this node. Otherwise it may be invented.
+	// maxLost is how many lost members are remembered. When there are more, the oldest goes. But those
+	// that have never answered this node go first, because they may be invented.
 	maxLost = 256
 
 	// The first attempt comes about healFirst·ProbeInterval after a loss. Each further
@@ -50,6 +50,7 @@ type lost struct {
 	node    *swim.Node
 	since   time.Time
 	cluster swim.ClusterIDs // this node's when it lost the member, whatever it merges later
+	unheard bool            // it has never answered this node
 	reached bool            // tables were exchanged, and the member is still not alive here
 	crashed bool            // witnesses have seen its process end
 	alone   bool            // soon after that, a node with its name and address was found alone
@@ -61,11 +62,12 @@ type Search struct {
 	table *table.Table // only read
 	rng   *rand.Rand
 
-	lost     []lost
+	lost     []lost   // the oldest first
 	left     []leaver // the oldest first
 	seeds    []seed
 	listed   []netip.AddrPort // see ListSeeds
-	due      time.Time        // of the next ping to a lost member, or zero
+	due      time.Time        // of the next ping to a recent loss, or zero
+	olderDue time.Time        // the same for the older losses: see swim.SplitLosses
 	interval time.Duration    // the last pause, before the random part; 0 after a loss
 	leaving  bool
 }
@@ -82,10 +84,24 @@ func (h *Search) alone() bool { return h.table.Alone(h.self()) }
 
 // Next returns when the next ping to a lost member, or the next attempt at a seed, is due. It is zero if none is.
 func (h *Search) Next() time.Time {
-	if s := h.nextSeed(); s != nil && (h.due.IsZero() || s.due.Before(h.due)) {
+	ping := h.nextPing()
+	if s := h.nextSeed(); s != nil && (ping.IsZero() || s.due.Before(ping)) {
 		return s.due
 	}
+	return ping
+}
+
+func (h *Search) nextPing() time.Time {
+	if h.olderIsNext() {
+		return h.olderDue
+	}
 	return h.due
+}
+
+func (h *Search) olderIsNext() bool { return !h.olderDue.IsZero() && h.olderDue.Before(h.due) }
+
+func (h *Search) losses() (older, recent []lost) {
+	return swim.SplitLosses(h.lost, func(l lost) time.Time { return l.since })
 }
 
 // Stop ends the search, because this node leaves. The plans for seeds end with the next PlanSeeds.
@@ -95,13 +111,17 @@ func (h *Search) Stop() { h.leaving, h.due = true, time.Time{} }
 func (h *Search) Lost(now time.Time, m *table.Member, cluster swim.ClusterIDs) {
 	n := &m.Record().Node
 	h.Found(n.Name)
-	l := lost{node: n, since: now, cluster: cluster}
-	if len(h.lost) < maxLost {
-		h.lost = append(h.lost, l)
-	} else if m.RTT.Mean > 0 {
-		h.lost[h.rng.IntN(maxLost)] = l
+	h.lost = append(h.lost, lost{node: n, since: now, cluster: cluster, unheard: m.RTT.Mean == 0})
+	if len(h.lost) > maxLost {
+		h.lost = dropOldest(h.lost, func(l lost) bool { return l.unheard })
 	}
 	h.hurry(now)
+}
+
+// dropOldest removes the first entry that is expendable, or else the first one.
+func dropOldest[T any](list []T, expendable func(T) bool) []T {
+	i := max(0, slices.IndexFunc(list, expendable))
+	return slices.Delete(list, i, i+1)
 }
 
 // Crashed says whether witnesses have seen the process of a lost member end.
@@ -187,10 +207,21 @@ func (h *Search) schedule(now time.Time) {
 			h.due = due
 		}
 	}
+	h.scheduleOlder(now)
+}
+
+// scheduleOlder plans a ping to one of the older losses. These always have the longest pause.
+func (h *Search) scheduleOlder(now time.Time) {
+	if older, _ := h.losses(); len(older) == 0 || h.due.IsZero() {
+		h.olderDue = time.Time{}
+	} else if h.olderDue.IsZero() {
+		pause := h.longestPause()
+		h.olderDue = now.Add(pause/2 + swim.RandomUpTo(h.rng, pause))
+	}
 }
 
 // PingIsDue reports whether it is time to call NextLost.
-func (h *Search) PingIsDue(now time.Time) bool { return !h.due.IsZero() && !h.due.After(now) }
+func (h *Search) PingIsDue(now time.Time) bool { return !h.due.IsZero() && !h.nextPing().After(now) }
 
 // NextLost returns the lost member to ping, or nil. The caller must call Pinged afterwards.
 func (h *Search) NextLost(now time.Time) *swim.Node {
@@ -198,11 +229,20 @@ func (h *Search) NextLost(now time.Time) *swim.Node {
 	if len(h.lost) == 0 {
 		return nil
 	}
-	return h.lost[h.rng.IntN(len(h.lost))].node
+	older, recent := h.losses()
+	if h.olderIsNext() && len(older) > 0 {
+		return swim.PickOlder(h.rng, older).node
+	}
+	return recent[h.rng.IntN(len(recent))].node
 }
 
 // Pinged plans the next ping.
 func (h *Search) Pinged(now time.Time) {
+	if h.olderIsNext() {
+		h.olderDue = time.Time{}
+		h.scheduleOlder(now)
+		return
+	}
 	h.due = time.Time{}
 	h.schedule(now)
 }

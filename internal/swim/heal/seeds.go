@@ -30,7 +30,7 @@ const (
 	// after which Kubernetes calls a deployment failed.
 	joinTime = 10 * time.Minute
 
-	// maxSeeds is how many seeds are remembered. A new one replaces the oldest.
+	// maxSeeds is how many seeds are remembered. A new one replaces the oldest, if possible one whose members are gone.
 	maxSeeds = 256
 
 	// maxResidents is how many members are remembered for one host name.
@@ -42,6 +42,9 @@ const (
 
 	// seedsTogether is how many seeds are tried at a time. With more seeds to try, the pauses grow.
 	seedsTogether = 8
+
+	// After joinTime, the pause of the seed that was lost last is the time since then divided by seedFade.
+	seedFade = 60
 )
 
 type seed struct {
@@ -71,13 +74,14 @@ func (h *Search) RememberSeeds(now time.Time, seeds []swim.Seed) {
 	for _, s := range seeds {
 		var next seed
 		if old := h.seedOf(s.Arg); old != nil {
-			if next = *old; old.occupied {
+			next = *old
+			if old.occupied || old.fades(now) {
 				next.due, next.pause = time.Time{}, 0
 			}
 			h.dropSeed(s.Arg)
 		}
 		if len(h.seeds) == maxSeeds {
-			h.seeds = slices.Delete(h.seeds, 0, 1)
+			h.seeds = dropOldest(h.seeds, h.isDeserted)
 		}
 		next.Seed, next.active, next.since, next.occupied = swim.Seed{Arg: s.Arg, Addr: s.Addr}, now, now, s.Answered
 		if s.Answered {
@@ -111,17 +115,25 @@ func (h *Search) SeedRefused(arg string) {
 	}
 }
 
-// settleAt makes a node the resident at an address of s. If there is no room, it takes the place of one that is gone.
+// settleAt makes a node the resident at an address of s. If there is no room, it takes the place of the oldest that is gone.
 func (h *Search) settleAt(s *seed, at netip.AddrPort, name string) {
 	m := h.table.Named(name)
 	r := resident{at, name, m != nil && m.Addr() == at}
 	s.residents = slices.DeleteFunc(s.residents, func(old resident) bool { return old.at == r.at })
 	if len(s.residents) < maxResidents {
 		s.residents = append(s.residents, r)
-	} else if i := slices.IndexFunc(s.residents, h.isAway); i >= 0 {
-		s.residents[i] = r
+	} else if slices.ContainsFunc(s.residents, h.isAway) {
+		s.residents = append(dropOldest(s.residents, h.isAway), r)
 	}
 }
+
+func (h *Search) isDeserted(s seed) bool {
+	return !slices.ContainsFunc(s.residents, func(r resident) bool { return !h.isAway(r) })
+}
+
+func (s *seed) fades(now time.Time) bool { return now.Sub(s.since) > joinTime }
+
+func (s *seed) olderThan(other *seed) bool { return other.since.Sub(s.since) >= swim.LostTogether }
 
 func (s *seed) residentAt(at netip.AddrPort) *resident {
 	if i := slices.IndexFunc(s.residents, func(r resident) bool { return r.at == at }); i >= 0 {
@@ -210,13 +222,43 @@ func (h *Search) PlanSeeds(now time.Time) {
 		if s.dialing || !s.due.IsZero() {
 			continue
 		}
-		longest := h.longestPause() * time.Duration(1+(len(worth)-1)/seedsTogether)
-		if !s.occupied {
-			longest /= seedHaste
-		}
-		s.pause = min(max(2*s.pause, h.firstPause()), longest)
+		s.pause = min(max(2*s.pause, h.firstPause()), h.longestSeedPause(now, s, worth))
 		s.due = now.Add(s.pause/2 + swim.RandomUpTo(h.rng, s.pause))
 	}
+}
+
+// longestSeedPause grows with the number of seeds to try that are not older than s. After joinTime it also grows with
+// the age of s, until all seeds together get about one attempt in longestPause. A single seed does not fade.
+func (h *Search) longestSeedPause(now time.Time, s *seed, worth []*seed) time.Duration {
+	rank := 0
+	for _, other := range worth {
+		if !other.olderThan(s) {
+			rank++
+		}
+	}
+	pause := h.longestPause() * time.Duration(1+(rank-1)/seedsTogether)
+	if !s.occupied {
+		pause /= seedHaste
+	}
+	if !s.fades(now) {
+		return pause
+	}
+	faded := now.Sub(s.since) / seedFade * time.Duration(rank)
+	return max(pause, min(faded, h.longestPause()*time.Duration(len(worth)-1)))
+}
+
+// dueSeed returns the most recent of the seeds that can be tried now, or nil.
+func (h *Search) dueSeed(now time.Time) *seed {
+	next := h.nextSeed()
+	if next == nil || next.due.After(now) {
+		return nil
+	}
+	for i := range h.seeds {
+		if s := &h.seeds[i]; !s.dialing && !s.due.IsZero() && !s.due.After(now) && next.olderThan(s) {
+			next = s
+		}
+	}
+	return next
 }
 
 // nextSeed returns the seed whose attempt is due first. It returns nil if there is none, or if seedsTogether
@@ -238,7 +280,7 @@ func (h *Search) nextSeed() (next *seed) {
 
 // TrySeeds returns the attempts that are due. Each must end with SeedTried.
 func (h *Search) TrySeeds(now time.Time) (dials []swim.Dial) {
-	for s := h.nextSeed(); s != nil && !s.due.After(now); s = h.nextSeed() {
+	for s := h.dueSeed(now); s != nil; s = h.dueSeed(now) {
 		if s.due = (time.Time{}); h.alone() {
 			s.active = now
 		}

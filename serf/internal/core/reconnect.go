@@ -55,13 +55,18 @@ const (
 	newcomerTime = time.Minute
 )
 
-// reconnect tries a failed member. All members together try each one about once in an interval.
+// reconnect tries a member that has failed recently, and an older one. All members together try each one
+// about once in an interval, if there are enough of them.
 func (c *Core) reconnect(now time.Time) {
 	s := &c.search
 	c.timers.Set(now, &s.reconnect, now.Add(c.p.ReconnectInterval))
-	failed, live := c.failed(), max(1, c.NumLive())
-	if c.rng.IntN(live) < len(failed) {
-		c.fx.Dials = append(c.fx.Dials, contactOf(failed[c.rng.IntN(len(failed))].Node))
+	live := max(1, c.NumLive())
+	older, recent := swim.SplitLosses(c.failed(), func(m Member) time.Time { return m.GoneAt })
+	if c.rng.IntN(live) < len(recent) {
+		c.fx.Dials = append(c.fx.Dials, contactOf(recent[c.rng.IntN(len(recent))].Node))
+	}
+	if len(older) > 0 && c.rng.IntN(live) < len(older) {
+		c.fx.Dials = append(c.fx.Dials, contactOf(swim.PickOlder(c.rng, older).Node))
 	}
 	if len(s.reaped) > 0 && c.rng.IntN(live*reapedIntervals) == 0 {
 		c.fx.Dials = append(c.fx.Dials, s.reaped[c.rng.IntN(len(s.reaped))])

@@ -23,12 +23,14 @@ import (
 type State struct {
 	Alive, Failed map[string]string // addresses by name
 	Clocks        message.Times
+
+	failures []string // the names in Failed, the oldest first, among some that have left it since the last failure
 }
 
 // maxAlive is above the size of the largest cluster. Further members count as damage, which bounds the memory for a file.
 const maxAlive = 300_000
 
-// maxFailed bounds the failed members. They matter if this node was cut off before its restart.
+// maxFailed bounds the failed members: the oldest goes. They matter if this node was cut off before its restart.
 const maxFailed = 64
 
 const (
@@ -53,12 +55,17 @@ func (s *State) apply(line string, rejoinAfterLeave bool) bool {
 	}
 	switch key, value, _ := strings.Cut(line, ": "); key {
 	case keyAlive:
-		return len(s.Alive) < maxAlive && move(value, s.Failed, s.Alive)
-	case keyFailed:
-		if len(s.Failed) == maxFailed {
-			delete(s.Failed, slices.Min(slices.Collect(maps.Keys(s.Failed)))) // any one, but the same in each replay
+		if len(s.Alive) >= maxAlive {
+			return false
 		}
-		return move(value, s.Alive, s.Failed)
+		_, ok := move(value, s.Failed, s.Alive)
+		return ok
+	case keyFailed:
+		name, ok := move(value, s.Alive, s.Failed)
+		if ok {
+			s.noteFailure(name)
+		}
+		return ok
 	case keyNotAlive:
 		delete(s.Alive, value)
 		delete(s.Failed, value)
@@ -74,15 +81,37 @@ func (s *State) apply(line string, rejoinAfterLeave bool) bool {
 	}
 }
 
+// failedNames returns the names in Failed, the oldest first.
+func (s *State) failedNames() (names []string) {
+	for _, name := range s.failures {
+		if _, ok := s.Failed[name]; ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// noteFailure makes name the newest of the failed members.
+func (s *State) noteFailure(name string) {
+	s.failures = slices.DeleteFunc(s.failedNames(), func(old string) bool { return old == name })
+	s.failures = append(s.failures, name)
+	if len(s.failures) > maxFailed {
+		delete(s.Failed, s.failures[0])
+		s.failures = slices.Delete(s.failures, 0, 1)
+	}
+}
+
 // move puts a member, written as "NAME IP:PORT", into one map and takes it out of another.
-func move(member string, from, to map[string]string) bool {
+func move(member string, from, to map[string]string) (name string, ok bool) {
 	member = strings.TrimRight(member, " \t\r") // an editor may leave these, and no address ends in them
 	i := strings.LastIndexByte(member, ' ')
-	if i >= 0 {
-		delete(from, member[:i])
-		to[member[:i]] = member[i+1:]
+	if i < 0 {
+		return "", false
 	}
-	return i >= 0
+	name = member[:i]
+	delete(from, name)
+	to[name] = member[i+1:]
+	return name, true
 }
 
 func parseClock(text string, clock *uint64) bool {
@@ -98,10 +127,12 @@ func (s *State) compacted() (b []byte) {
 	for _, name := range slices.Sorted(maps.Keys(s.Alive)) {
 		b = fmt.Appendf(b, "%s: %s %s\n", keyAlive, name, s.Alive[name])
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.Failed)) {
+	for _, name := range s.failedNames() {
 		b = fmt.Appendf(b, "%s: %s %s\n", keyFailed, name, s.Failed[name])
 	}
 	return fmt.Appendf(b, "%s: %d\n%s: %d\n%s: %d\n", keyClock, s.Clocks.Member, keyEventClock, s.Clocks.Event, keyQueryClock, s.Clocks.Query)
 }
 
-func (s *State) clone() State { return State{maps.Clone(s.Alive), maps.Clone(s.Failed), s.Clocks} }
+func (s *State) clone() State {
+	return State{maps.Clone(s.Alive), maps.Clone(s.Failed), s.Clocks, s.failedNames()}
+}

@@ -1,0 +1,25 @@
+package core
+
+import (
+	"strconv"
+	"testing"
+)
+
+func TestReconnectPrefersRecentFailures(t *testing.T) {
+	const pods, rounds = 72, 2000
+	s := newStory()
+	for i := range pods {
+		s.do("wait", "", 600)
+		s.do("join", strconv.Itoa(i), 0)
+		s.do("fail", strconv.Itoa(i), 0)
+	}
+	s.Take()
+	s.do("wait", "", 30*rounds)
+	dials := map[string]int{}
+	for _, to := range s.Take().Dials {
+		dials[to.Name]++
+	}
+	if last := dials[strconv.Itoa(pods-1)]; last < rounds/5 || len(dials) != pods {
+		t.Errorf("the last failure has %d dials in %d rounds, and %d members have any", last, rounds, len(dials))
+	}
+}
