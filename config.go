@@ -478,7 +478,7 @@ type ConfigAdditions struct {
 
 	// KeepLossyMembers switches off the detection of gray failures. By default, a member that loses
 	// about two thirds of its pings or more, and fails pings over TCP too, is hidden from Members
-	// with a NotifyLeave. It returns with a NotifyJoin when it has been well for 25 ProbeIntervals.
+	// with a NotifyLeave. It returns with a NotifyJoin when it has been well for 23 ProbeIntervals.
 	// At most one member in eight is hidden for this reason, or one in a smaller cluster. The setting
 	// concerns only the list of this node, so give all members the same value. Read live.
 	KeepLossyMembers bool

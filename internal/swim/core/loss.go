@@ -32,9 +32,13 @@ func (c *Core) countLoss(now time.Time, p *probe, result probelog.Result) {
 	}
 }
 
-// handleLossReport handles the report in the ping of a member.
-func (c *Core) handleLossReport(now time.Time, encoded []byte) {
-	r, ok := wire.DecodeLossReport(encoded, swim.MaxNameLen)
+// handleLossReport handles the report in a ping.
+func (c *Core) handleLossReport(now time.Time, from *swim.Endpoint, ping *wire.Ping) {
+	var sender swim.Endpoint
+	if c.replyTo(&sender, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode) == nil {
+		return // only members report
+	}
+	r, ok := wire.DecodeLossReport(ping.Loss, swim.MaxNameLen)
 	if !ok {
 		c.dropped(reason.Malformed)
 		return
@@ -74,7 +78,7 @@ func (c *Core) lossRound(now time.Time) {
 		case loss.Tell:
 			other := func(o *member) bool { return o != m && c.isListedPartner(now, o) }
 			for _, to := range c.table.Pick(c.pacer.TransmitLimit(), c.rng, other) {
-				c.sendTo(to, c.appendReport(wire.Ping{SeqNo: c.pings.newSeq(), Bare: true}, to, a.Report))
+				c.sendTo(to, c.appendReport(wire.Ping{Bare: true}, to, a.Report))
 			}
 		case loss.Hide:
 			c.hideLossy(now, m, a.Report)

@@ -492,6 +492,12 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 		c.trace(swim.TraceEvent{Kind: swim.TraceOtherNode, Node: string(m.Node[:min(len(m.Node), swim.MaxNameLen)]), From: from.String()})
 		return
 	}
+	if len(m.Loss) > 0 {
+		c.handleLossReport(now, from, m)
+		if m.SeqNo == 0 {
+			return // the ping only carries the report
+		}
+	}
 	if len(m.Want) > 0 {
 		c.handleLogRequest(now, from, m)
 		return
@@ -524,9 +530,6 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 			c.logPing(now, member, m.SeqNo)
 		}
 		c.signOfLife(now, member)
-		if len(m.Loss) > 0 {
-			c.handleLossReport(now, m.Loss)
-		}
 		c.accuse(member)
 		c.tellVerdict(now, member)
 		if c.goodbye != nil {

@@ -97,8 +97,7 @@ func countAcks(pings []ping) (acks int) {
 
 // provesWell reports whether the acks so far end the check. Each ack scores weight points, and each earlier ping
 // without one costs a point. A run of acks ends the check too, because it shows that an outage is over.
-func (c *check) provesWell(weight, wellScore int) bool {
-	const wellRun = 12
+func (c *check) provesWell(weight, wellScore, wellRun int) bool {
 	score, run := 0, 0
 	for _, p := range c.pings {
 		if p.acked {
@@ -106,8 +105,6 @@ func (c *check) provesWell(weight, wellScore int) bool {
 			run++
 		} else {
 			score--
-		}
-		if !p.acked && p.via != "" { // direct pings may be lost on a broken link
 			run = 0
 		}
 		if score >= wellScore || run >= wellRun {

@@ -147,7 +147,7 @@ func TestWhatEndsAMeasurement(t *testing.T) {
 			input(n, n.subjects[0].check.first)
 			n.run(5 * time.Second)
 			n.probe(LaterPing, "m01") // the node rests
-			n.run(5 * time.Second)
+			n.run(20 * time.Second)
 			n.expectHidden(t)
 			n.probe(LaterPing, "m01")
 			n.run(5 * time.Second)
@@ -200,9 +200,10 @@ func TestOneInEightIsHiddenAndTheFirstNamesWin(t *testing.T) {
 
 func TestRecovery(t *testing.T) {
 	for name, repair := range map[string]func(n *node){
-		"packets":  func(n *node) { n.answer = func(a Action) bool { return a.Verb == Ping } },
-		"streams":  func(n *node) { n.answer = func(a Action) bool { return a.Verb == PingOverStream } },
-		"a report": func(n *node) { n.report("m01", 0) },
+		"packets":     func(n *node) { n.answer = func(a Action) bool { return a.Verb == Ping } },
+		"streams":     func(n *node) { n.answer = func(a Action) bool { return a.Verb == PingOverStream } },
+		"other links": func(n *node) { n.answer = func(a Action) bool { return a.Verb == PingIndirectly } },
+		"a report":    func(n *node) { n.report("m01", 0) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(8)
@@ -234,7 +235,7 @@ func TestSilentMemberIsPingedSlowlyUntilItRefutes(t *testing.T) {
 	n.answer = func(Action) bool { return false }
 	n.probe(LaterPing, "m01")
 	n.run(12 * time.Second)
-	if direct, indirect := n.done[Ping], n.done[PingIndirectly]; direct != 46 || indirect != 114 {
+	if direct, indirect := n.done[Ping], n.done[PingIndirectly]; direct != 68 || indirect != 46 {
 		t.Errorf("%d direct and %d indirect pings", direct, indirect)
 	}
 	n.expectHidden(t)

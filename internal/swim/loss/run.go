@@ -33,14 +33,6 @@ const (
 )
 
 const (
-	// A check begins with directPings, which are enough for a member that is well. Then one ping in
-	// directShare is direct, because only those show late acks.
-	directPings = 8
-	directShare = 4
-
-	// After silentPings without any ack, a measurement goes on slowly.
-	silentPings = 128
-
 	// A check opens streams, and passes its report on, only when it has missed that many acks. So a forged report
 	// about a healthy member does not spread.
 	firstLosses = 3
@@ -51,8 +43,9 @@ const (
 	// A hidden member that has died stays hidden if it returns within that many intervals.
 	rememberedFor = 300
 
-	// One attempt of a recovery in streamAttempts uses streams.
-	streamAttempts = 8
+	// One attempt of a recovery in streamAttempts uses streams, and another one indirect pings, because this node's own link
+	// to the member may be broken.
+	streamAttempts = 4
 )
 
 // Next returns when Run is due, or zero.
@@ -133,8 +126,8 @@ func (d *Detector) judge(now time.Time, s *subject, m *table.Member) (actions []
 	case c.kind == confirmation:
 		s.check, s.due = nil, now.Add(disprovedFor*d.interval())
 	default:
-		// The rest keeps measurements in vain at about four pings an interval.
-		d.restUntil = now.Add(min(time.Duration(len(c.pings)/4), longestCheck) * d.interval())
+		// The rest keeps measurements in vain at about one ping an interval.
+		d.restUntil = now.Add(min(time.Duration(len(c.pings)), longestCheck) * d.interval())
 		d.Forget(m.Name())
 	}
 	if s.held {
@@ -148,14 +141,14 @@ func (d *Detector) judge(now time.Time, s *subject, m *table.Member) (actions []
 func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Action {
 	c, n := s.check, len(s.check.pings)
 	next := Action{Verb: Ping, Report: s.report, Seq: c.first + uint32(n)}
-	if n >= directPings && n%directShare != 0 {
+	if c.nextIsIndirect(now) {
 		next.Via = d.chooseHelper(now, c, m)
 	}
 	if next.Via != "" {
 		next.Verb = PingIndirectly
 	}
 	c.pings = append(c.pings, ping{sent: now, via: next.Via})
-	s.due = now.Add(d.pingPause(c))
+	s.due = now.Add(d.pingPause(now, c))
 	actions := []Action{next}
 	if overdue := c.overdue(now); len(overdue)-countAcks(overdue) < firstLosses {
 		return actions
@@ -191,20 +184,6 @@ func (d *Detector) chooseHelper(now time.Time, c *check, m *table.Member) string
 	return ""
 }
 
-func (d *Detector) pingPause(c *check) time.Duration {
-	switch {
-	case c.kind == streamRecovery:
-		return max(d.interval(), c.wait)
-	case c.kind == recovery && c.acks == 0:
-		return c.wait
-	case c.kind == recovery, c.acks == 0 && len(c.pings) >= silentPings:
-		return d.interval() / 4
-	case c.kind == confirmation: // all members confirm at once, and must not cause loss themselves
-		return d.interval() / 32 * time.Duration(min(max(1, d.table.Live()/swim.ManyMembers), 8))
-	}
-	return d.interval() / 32
-}
-
 // tryRecovery begins or continues a recovery.
 func (d *Detector) tryRecovery(now time.Time, s *subject, m *table.Member) []Action {
 	s.present = now
@@ -228,14 +207,19 @@ func (d *Detector) tryRecovery(now time.Time, s *subject, m *table.Member) []Act
 	next := Action{Verb: Ping, Report: s.report, Seq: c.first + uint32(len(c.pings))}
 	if c.kind == streamRecovery {
 		next.Verb, next.Deadline = PingOverStream, now.Add(c.wait)
+	} else if s.attempts%streamAttempts == streamAttempts/2 {
+		next.Via = d.chooseHelper(now, c, m)
 	}
-	c.pings = append(c.pings, ping{sent: now})
-	s.due = now.Add(d.pingPause(c))
+	if next.Via != "" {
+		next.Verb = PingIndirectly
+	}
+	c.pings = append(c.pings, ping{sent: now, via: next.Via})
+	s.due = now.Add(d.pingPause(now, c))
 	return []Action{next}
 }
 
-// attemptPause returns the time until this node's next attempt of a recovery. All nodes together make about four
+// attemptPause returns the time until this node's next attempt of a recovery. All nodes together make about two
 // in an interval. Each makes one in five minutes at least, because it may miss the report of the others.
 func (d *Detector) attemptPause() time.Duration {
-	return d.interval()/4 + swim.RandomUpTo(d.rng, time.Duration(min(d.table.Live()/2, rememberedFor))*d.interval())
+	return d.interval()/4 + swim.RandomUpTo(d.rng, time.Duration(min(d.table.Live(), rememberedFor))*d.interval())
 }

@@ -8,7 +8,7 @@ import "time"
 const (
 	ackWeight  = 2
 	lossyScore = 32
-	wellScore  = 6 // below zero, so three acks end a measurement
+	wellScore  = 6 // below zero
 
 	// Pings count as lost only when a later ack or a refutation shows that the process runs, and only maxGap of
 	// them at a time. So a crash, a pause or one outage never adds up to lossyScore.
@@ -56,7 +56,9 @@ func (c *check) measured(now time.Time, interval time.Duration) verdict {
 	lasting := score >= lossyScore && ranFor >= shortestLoss*interval && countAcks(settled) > 0
 	silent := c.acks == 0 && ranFor >= shortestSilence*interval
 	switch {
-	case c.provesWell(ackWeight, wellScore), trust <= -enoughTrust/2: // this node, or the whole network, loses packets
+	case c.provesWell(ackWeight, wellScore, 6), c.acks == 2 && len(c.pings) == 2: // the usual end
+		return notLossy
+	case trust <= -enoughTrust/2: // this node, or the whole network, loses packets
 		return notLossy
 	case (lasting || silent) && trust >= enoughTrust && c.streamsFailed-c.streamsAnswered >= failedStreams:
 		return lossy
@@ -68,22 +70,30 @@ func (c *check) measured(now time.Time, interval time.Duration) verdict {
 // As many more acks disprove it.
 const confirmingLosses = 8
 
-// confirmed judges a confirmation. The pings behind the last sign of life count only when a short pause would be over.
+// shortPause is how many intervals of silence confirm nothing.
+const shortPause = 2
+
+// confirmed judges a confirmation.
 func (c *check) confirmed(now time.Time, interval time.Duration) verdict {
-	noPause := now.Sub(c.since) > shortestLoss*interval+c.wait/2
-	unanswered, lost := 0, 0
+	var lost, lostIndirectly int
+	lastAck, noPause := c.since, false
 	for _, p := range c.settled(now) {
-		if !p.acked && !p.unknown() {
-			unanswered++
-		}
-		if p.acked || p.refuted || noPause {
-			lost = unanswered
+		switch {
+		case p.acked: // after a loss that this node's own link does not explain, it shows that the member runs
+			lastAck = p.sent
+			noPause = noPause || lostIndirectly > 0 || lost > 0 && p.via == ""
+		case p.via == "":
+			lost++
+		case p.nacked:
+			lost++
+			lostIndirectly++
 		}
 	}
+	noPause = noPause || now.Sub(lastAck) > shortPause*interval+c.wait/2
 	switch {
-	case c.provesWell(1, confirmingLosses):
+	case c.provesWell(1, confirmingLosses, 12):
 		return notLossy
-	case lost-c.acks >= confirmingLosses && c.streamsFailed > 0:
+	case lost-c.acks >= confirmingLosses && c.streamsFailed > 0 && noPause && c.goodPath(now) == "":
 		return lossy
 	}
 	return undecided
@@ -91,7 +101,7 @@ func (c *check) confirmed(now time.Time, interval time.Duration) verdict {
 
 const (
 	// A recovery takes recoveryTime intervals, so that a link which works for 20 s at a time does not pass.
-	recoveryTime = 25
+	recoveryTime = 23
 
 	// In a recovery a lost ping adds two points, and an ack takes one away. So it needs less than a third of loss,
 	// whereas a member is hidden from two thirds on. Between these a member does not flap.

@@ -17,7 +17,11 @@ func judged(k kind, pause time.Duration, pings string, edit func(*check)) verdic
 	}
 	now := start
 	for _, p := range pings {
-		c.pings = append(c.pings, ping{sent: now, via: "helper", acked: p == 'a', nacked: p != '?', refuted: p == 'r'})
+		via := "helper"
+		if k != measurement && p != '?' {
+			via = ""
+		}
+		c.pings = append(c.pings, ping{sent: now, via: via, acked: p == 'a', nacked: p != '?', refuted: p == 'r'})
 		c.acks = countAcks(c.pings)
 		now = now.Add(pause)
 		if v := c.verdict(now, time.Second); v != undecided {
@@ -40,13 +44,13 @@ func TestVerdicts(t *testing.T) {
 		want  verdict
 	}{
 		{"80 % loss", measurement, quick, sick, nil, lossy},
-		{"three acks", measurement, quick, "aaa", nil, notLossy},
+		{"two acks", measurement, quick, "aa", nil, notLossy},
 		{"50 % loss", measurement, quick, n(".a", 6), nil, notLossy},
 		{"on the border", measurement, quick, n("..a", 86), nil, notLossy},
 		{"for 2 s only", measurement, quick, n(".........a", 9), nil, undecided},
 		{"a crash", measurement, quick, ".a" + n(".", 200), nil, undecided},
 		{"one outage, and some loss", measurement, quick, n(".", 100) + n("a.", 30), nil, undecided},
-		{"the end of an outage", measurement, quick, n(n(".", 30)+"r", 4) + n("a", 12), nil, notLossy},
+		{"the end of an outage", measurement, quick, n(n(".", 30)+"r", 4) + n("a", 6), nil, notLossy},
 		{"one ack, and refutations", measurement, quick, ".a" + n(n(".", 30)+"r", 5), nil, lossy},
 		{"silent for 10 s", measurement, slow, n(".......r", 5) + "....", nil, undecided},
 		{"silent for 12 s", measurement, slow, n(".......r", 6) + "....", nil, lossy},
@@ -58,7 +62,7 @@ func TestVerdicts(t *testing.T) {
 
 		{"a true report", confirmation, quick, sick[:50], nil, lossy},
 		{"a false report", confirmation, quick, n("aaa.", 4), nil, notLossy},
-		{"a pause of 3 s", confirmation, quick, "a" + n(".", 96), nil, undecided},
+		{"a pause of 2 s", confirmation, quick, "a" + n(".", 64), nil, undecided},
 		{"a longer silence", confirmation, quick, n(".", 110), nil, lossy},
 		{"this node loses the pings", confirmation, quick, n("?", 110), nil, undecided},
 		{"no stream has failed", confirmation, quick, sick, func(c *check) { c.streamsFailed = 0 }, undecided},
