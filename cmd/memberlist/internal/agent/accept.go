@@ -1,0 +1,43 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"syscall"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+// patientListener waits while the process has no file descriptors, because servers would log each attempt.
+// Only one goroutine may call Accept.
+type patientListener struct {
+	net.Listener
+	ctx    context.Context
+	log    *slog.Logger
+	logged time.Time
+}
+
+func (a *Agent) patient(l net.Listener) net.Listener {
+	return &patientListener{Listener: l, ctx: a.ctx, log: a.log}
+}
+
+func (l *patientListener) Accept() (net.Conn, error) {
+	var pause wait.Backoff
+	for {
+		conn, err := l.Listener.Accept()
+		if !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE) {
+			return conn, err
+		}
+		if time.Since(l.logged) >= logs.Repeat {
+			l.logged = time.Now()
+			l.log.Warn("cannot accept a client; raise the limit on open files", "err", err)
+		}
+		if !pause.Wait(l.ctx) {
+			return nil, err
+		}
+	}
+}
