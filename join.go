@@ -129,7 +129,8 @@ func (m *Memberlist) joinFrom(ctx context.Context, addresses func(context.Contex
 // stand for, in a form that Join takes, and says whether a member is there. That includes this node, and a member that
 // has answered a join there, for example through a balancer. An argument that cannot be looked up stands for itself.
 //
-// Until the next call, these addresses count as seeds for [Status.NoSeed]. Package seeds has the loop that most
+// Until the next call, these addresses count as seeds for [Status.NoSeed], and one that stays outside the cluster
+// is among [Status.Problems]. Package seeds has the loop that most
 // programs want. Errors match ErrLeft, ErrShutdown or the cause of ctx.
 func (m *Memberlist) LookupSeeds(ctx context.Context, existing []string) (isMember map[string]bool, err error) {
 	if err := m.usable(); err != nil {

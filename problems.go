@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"cmp"
 	"runtime"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/driver"
@@ -30,7 +32,7 @@ type Problem struct {
 // Problems returns what is wrong with the node, the most serious first, and each code once. A node is healthy if
 // the list is empty. The log, the status page and the metric memberlist.problem show the same list.
 //
-// What restarts and rollouts cause too is listed only when it has lasted for 40 s, whereas the other fields of Status
+// What restarts and rollouts cause too is listed only when it has lasted for 40 s or more, whereas the other fields of Status
 // show it at once. A node that has left or was shut down has no problems.
 func (s Status) Problems() (all []Problem) {
 	for line := range strings.Lines(s.ProblemLines) {
@@ -74,13 +76,14 @@ func (parts examiner) run() (Status, []problem.Sign) {
 	e.status.Alone, e.status.Health = e.inbox.Alone(), e.driver.Health()
 	e.status.Doubtful, e.status.NoQuickDetection = c.Doubtful, noQuickDetection(c.Witnessing, runtime.GOOS)
 	e.membership(&c)
+	e.seeds(&c)
 	e.security(refused)
 	if call, began, ok := e.life.Longest(); ok && time.Since(began) >= life.BlockedAfter {
 		e.status.Blocked, e.status.BlockedFor = call, time.Since(began)
 		e.add(problem.SlowProgram, blockedText(call, e.status.BlockedFor))
 	}
-	// Refused or unread packets, and answers that go to the owner of the name, look like faults of the network.
-	if e.status.Alone || len(refused) > 0 || e.status.Blocked != "" || c.NameOwner != nil || e.packets(&c) {
+	// Refused or unread packets, answers that go to the owner of the name, and a lack of sockets look like faults of the network.
+	if e.status.Alone || len(refused) > 0 || e.status.Blocked != "" || c.NameOwner != nil || e.packets(&c) || e.report.Log.Problems().IsRaised(problem.Socket) {
 		e.report.Connections.Forget()
 	} else {
 		e.streams(&c)
@@ -97,7 +100,10 @@ func (parts examiner) run() (Status, []problem.Sign) {
 
 // publish brings the log and the metrics up to date.
 func (parts examiner) publish() {
-	_, problems := parts.run()
+	status, problems := parts.run()
+	if status.Health > 0 && parts.life.Closing() { // the global sink outlives the node
+		parts.report.Meter.Report(meter.HealthScore, 0)
+	}
 	parts.report.Problems(problems)
 }
 
@@ -118,22 +124,39 @@ func (e *examination) membership(c *core.Condition) {
 	case c.Unlisted && !s.Alone:
 		e.addAfter(problem.Restart, problem.NotListed, "the members answer its pings, but do not list it")
 	}
-	if s.NoSeed = c.NoSeed; s.Alone {
-		s.JoinError = e.report.JoinError()
-	}
-	switch {
-	case s.Alone && c.HasLost && e.report.LastFailed.Load():
-		e.addAfter(problem.Restart, problem.Isolated, "all other members have failed, or are out of reach")
-	case e.report.HasJoined() && !c.FollowsSeeds && !c.LostSeed: // the addresses of a single Join leave in the next rollout
-	case s.JoinError == pushpull.ErrNobodyElse.Error(), s.JoinError != "" && e.report.HasJoined(): // as while a seed restarts
-		e.addAfter(problem.Restart, problem.JoinFailed, s.JoinError)
-	case s.JoinError != "":
-		e.add(problem.JoinFailed, s.JoinError)
-	case c.NoSeed:
-		e.addAfter(problem.Restart, problem.NoSeed, noSeedText)
-	}
 	if s.ZoneMembers, s.ZoneWarning = c.Zoning.Preferred, c.Zoning.Warning; c.Zoning.Missing {
 		e.addAfter(problem.Restart, problem.NoZone, s.ZoneWarning)
+	}
+}
+
+// seeds compares the cluster with the seeds, which say who should be in it now. A member that they do not name is
+// history. So are the addresses of a single Join once it has succeeded, because the next rollout replaces them.
+func (e *examination) seeds(c *core.Condition) {
+	s := &e.status
+	s.NoSeed = c.NoSeed
+	if s.Alone {
+		s.JoinError = e.report.JoinError()
+	}
+	absent := e.report.Seeds.Absence(c.Listed)
+	failed := s.JoinError != "" && s.JoinError != pushpull.ErrNobodyElse.Error()
+	hasList, isNew := len(c.Listed) > 0, !e.report.HasJoined()
+	missesOthers := s.Alone && (failed || !c.OnlySeed)
+	if hasList {
+		missesOthers = absent.Text != ""
+	}
+	switch {
+	case !missesOthers:
+	case s.Alone && c.HasLost && e.report.LastFailed.Load():
+		e.addAfter(problem.Restart, problem.Isolated, "all other members have failed, or are out of reach")
+	case hasList && !c.NoSeed && !absent.Split && !absent.Overdue: // the seeds that are outside may be starting or ending
+	case isNew && failed:
+		e.add(problem.JoinFailed, s.JoinError)
+	case s.Alone && (hasList || isNew && s.JoinError != ""):
+		e.addAfter(problem.Restart, problem.JoinFailed, cmp.Or(absent.Text, s.JoinError))
+	case hasList && c.NoSeed:
+		e.addAfter(problem.Restart, problem.NoSeed, noSeedText+": "+absent.Text)
+	case absent.Overdue:
+		e.add(problem.SeedMissing, absent.Text)
 	}
 }
 

@@ -51,6 +51,8 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // When source no longer names an address, the node stops trying it. A source that fails removes nothing,
 // and Follow never removes a member. The context of each call of source ends after a minute.
 //
+// An address that source keeps naming, and that stays outside the cluster, is among [memberlist.Status.Problems].
+//
 // Follow returns the cause of ctx when that ends, and otherwise ErrLeft or ErrShutdown within one round. Run one
 // Follow for a node, with [All] for several sources.
 func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, options ...Option) error {

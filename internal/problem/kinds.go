@@ -24,13 +24,13 @@ var (
 			"It keeps running, except that with `serf.DefaultConfig`, `serf agent` or `-disable-name-resolution=false` it shuts down if it notices within a minute of joining.",
 		"Give this node another name.")
 	JoinFailed = define("join-failed",
-		"The node is still alone after an attempt to [join](#a-node-cannot-join). It keeps trying.",
+		"The node is still alone after an attempt to [join](#a-node-cannot-join). It keeps trying. A node whose seeds name only itself is healthy.",
 		"Check that a seed runs, and fix the cause that the error names. A cluster of one needs no seed.")
 	PacketLoss = define("packet-loss",
 		"The node loses most of its packets, so the members [hide it](#gray-failures) until it has recovered.",
 		"Check this host's network interface, its link, and its conntrack table.")
 	Isolated = define("isolated",
-		"The node hears no member, or all others have failed.",
+		"The node hears no member, or all others have failed. A node whose seeds name only itself is healthy.",
 		"Check the network and the keys of this node, and that the other members run.")
 	Certificate = define("certificate-expiry",
 		"An identity or TLS certificate of this node, or its TLS authority, expires within a week. One that the program renews by callback counts only in the last sixth of its lifetime.",
@@ -52,11 +52,15 @@ var (
 		"Push/pulls with different members fail in a row, so the member list and the shared state can go stale. It shows after about two minutes.",
 		"Fix the cause that the error names. For timeouts, check firewalls, the MTU and TCPTimeout.")
 	Socket = define("socket-error",
-		"The node cannot accept connections or read packets.",
+		"The node cannot open or accept connections, or read packets.",
 		"Fix the cause that the error names, such as the limit on open files.")
 	NoSeed = define("no-seed",
-		"None of this node's seeds is a member, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). Without `seeds.Follow`, this is reported only if a seed has failed.",
+		"None of this node's seeds is a member, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). This needs a current list of seeds, as `seeds.Follow` and `memberlist agent` have.",
 		"Check the addresses of the seeds, and that they run and are reachable.")
+	SeedMissing = define("seed-missing",
+		"The source of `seeds.Follow`, or `-join` of `memberlist agent`, names an address that stays outside the cluster. That node is down, or the cluster has [split](#members-disagree-or-the-cluster-has-split). "+
+			"This shows after 90 s. It takes ten minutes if the process may be starting or ending: its port is closed, its name is unknown, or it answers without becoming a member.",
+		"Fix the cause that the error names, such as different keys or a firewall. If that node is gone for good, take it out of the seeds.")
 	Degraded = define("degraded",
 		"The node's probes keep failing or are late, so it is slower to suspect others.",
 		"Check this host for CPU throttling, swapping, packet loss and blocked UDP.")

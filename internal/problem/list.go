@@ -62,13 +62,22 @@ func (l *List) Clear(source string) {
 	l.raised = slices.DeleteFunc(l.raised, func(r raised) bool { return r.source == source })
 }
 
+// IsRaised reports whether a problem of that kind was raised, and has not ended.
+func (l *List) IsRaised(k *Kind) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.raised, func(r raised) bool { return r.Kind == k && r.holds(time.Now()) })
+}
+
+func (r raised) holds(now time.Time) bool { return r.until.IsZero() || now.Before(r.until) }
+
 // Update takes the signs that hold now. It returns the problems, one for each kind, in the order of All.
 func (l *List) Update(signs []Sign) (problems []Sign) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
 	for _, r := range l.raised {
-		if r.until.IsZero() || now.Before(r.until) {
+		if r.holds(now) {
 			signs = append(signs, r.Sign)
 		}
 	}

@@ -34,6 +34,7 @@ func (d *Driver) Run(p Program, timer wait.Timer) {
 		d.Wake()
 	}
 	defer d.Suspend()
+	defer d.out.Problems() // resets the gauges, which outlive the node
 	reported, examined := time.Now(), time.Now()
 	sel := selection{survey: d.survey}
 	busy := map[swim.Endpoint]bool{}

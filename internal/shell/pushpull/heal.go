@@ -47,7 +47,7 @@ func (e *Exchanger) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 		return nil, false
 	}
 	others, members := e.withoutMembers(d.To, found)
-	if members {
+	if members || len(others) == 0 && driver.Get(e.driver, (*core.Core).IsOnlySeed) {
 		e.NoteJoin(nil)
 	}
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })

@@ -58,6 +58,7 @@ func (e *Exchanger) Join(ctx context.Context, existing []string) (joined int, fa
 			if err = e.judgeAndMerge(r.remote); err == nil {
 				within = e.inbox.TellJoined(ctx, within, r.remote.user)
 				joined++
+				e.report.Seeds.Tried(r.task.to.Addr, "")
 				outcome.residents = append(outcome.residents, resident)
 				// Programs expect that Join counts this node's own address. But that address has brought no member.
 				if r.task.to.Addr != driver.NodeEndpoint(e.inbox.Self()).Addr {
@@ -140,6 +141,7 @@ func (e *Exchanger) LookupSeeds(ctx context.Context, existing []string) (isMembe
 	}
 	var occupied map[netip.AddrPort]bool
 	e.driver.Step(func(s *core.Core, _ time.Time) { occupied = s.Search().ListSeeds(addrs) })
+	e.report.Seeds.List(occupied)
 	isMember = make(map[string]bool, len(args))
 	for i, arg := range args {
 		isMember[arg] = occupied[addrs[i]]
@@ -254,6 +256,7 @@ func (j *joining) fail(task joinTask, err error) {
 	} else {
 		j.e.report.Log.Write(logs.ResolveFailed, f.Address, err)
 	}
+	j.e.report.Seeds.Tried(task.to.Addr, f.Error())
 	j.failures = append(j.failures, f)
 }
 

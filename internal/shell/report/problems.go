@@ -12,7 +12,9 @@ import (
 func (r *Reporter) Problems(current []problem.Sign) {
 	for _, p := range r.problems {
 		if !problem.Has(current, p.Kind) {
-			r.Log.Write(logs.ProblemEnded, p.Code)
+			if !r.life.Closing() {
+				r.Log.Write(logs.ProblemEnded, p.Code)
+			}
 			r.Meter.ReportLabelled(meter.Problem, 0, p.Code)
 		}
 	}

@@ -25,6 +25,7 @@ type Reporter struct {
 	Log         *logs.Logger
 	Meter       *meter.Meter
 	Connections Connections
+	Seeds       Seeds
 
 	// LastFailed says that the member that went last has failed, and not left.
 	LastFailed atomic.Bool

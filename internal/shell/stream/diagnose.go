@@ -1,10 +1,13 @@
 package stream
 
 import (
+	"errors"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/probelog"
+	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
@@ -18,7 +21,8 @@ import (
 const (
 	diagnosisTimeout = 3 * time.Second // allows for one lost SYN
 	diagnosisPause   = 10 * time.Second
-	controls         = 3 // how many other members are tried
+	noSocketsFor     = 2 * time.Minute // spans the pause between two push/pulls
+	controls         = 3               // how many other members are tried
 )
 
 // noteDial follows each attempt to open a stream. The failure of a ping is left out, because its member does not answer packets either.
@@ -26,6 +30,9 @@ func (s *Streams) noteDial(to swim.Endpoint, request wire.Type, err error) {
 	switch {
 	case err == nil:
 		s.report.Connections.Opened()
+		s.report.Log.Problems().Clear("dial")
+	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
+		s.report.Log.Problems().Raise("dial", problem.Socket, "it cannot open connections: "+err.Error(), noSocketsFor)
 	case request != wire.TypePing && to.Name != "" && s.diagnosing.CompareAndSwap(false, true):
 		s.life.Work(func() {
 			defer s.diagnosing.Store(false)

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -19,8 +20,10 @@ type Condition struct {
 	Unlisted       bool            // several members in a row have answered that they do not list this node
 	Loss           wire.LossReport // about this node, or zero
 
-	NoSeed, FollowsSeeds bool
-	HasLost, LostSeed    bool // this node searches for a failed member, or for one that is a seed; known only if it is alone or has NoSeed
+	Listed   map[netip.AddrPort]bool // the program's list of seeds, and whether a member is at each
+	NoSeed   bool
+	OnlySeed bool // see IsOnlySeed
+	HasLost  bool // this node is alone, and searches for a failed member
 
 	Witnessing swim.Witnessing
 	Zoning     swim.Zoning
@@ -28,18 +31,16 @@ type Condition struct {
 
 // Condition changes nothing.
 func (c *Core) Condition(now time.Time) Condition {
-	k := Condition{
+	return Condition{
 		Refused: c.self == nil, Leaving: c.leaving, NameOwner: c.NameOwner(), ProbeInterval: c.p.ProbeInterval,
 		Deaf: c.health.Deaf(), Doubtful: c.Doubtful(now), OnlyStreams: c.health.OnlyStreamsAnswer(), Unlisted: c.health.Unlisted(),
-		NoSeed: c.heal.NoSeed(), FollowsSeeds: c.heal.HasList(), Witnessing: c.Witnessing(now), Zoning: c.Zoning(),
-		Loss: c.loss.Own(now),
+		NoSeed: c.heal.NoSeed(), Listed: c.heal.Listed(), Witnessing: c.Witnessing(now), Zoning: c.Zoning(),
+		Loss: c.loss.Own(now), OnlySeed: c.IsOnlySeed(), HasLost: c.Alone() && len(c.LostNames()) > 0,
 	}
-	if k.NoSeed || c.Alone() {
-		lost := c.LostNames()
-		k.HasLost, k.LostSeed = len(lost) > 0, slices.ContainsFunc(lost, c.heal.AnsweredAtSeed)
-	}
-	return k
 }
+
+// IsOnlySeed reports whether this node is alone, and each of its seeds stands for itself: a cluster of one.
+func (c *Core) IsOnlySeed() bool { return c.Alone() && c.heal.OnlyOwnSeeds() }
 
 // noteOwnDeath keeps for Explain that a member has declared this node dead, once for each incarnation. This node may
 // have refuted already, if the suspicion waited in the same socket buffer.

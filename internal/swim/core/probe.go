@@ -60,6 +60,9 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.passOn(now)
 	c.callOut(now)
 	c.extraStarted = 0
+	if c.health.Score() > 0 && c.IsOnlySeed() { // no ack will lower the score
+		c.adjustHealth(-1)
+	}
 	if c.awaitsLastRound(now) || c.health.SkipsRound(due) {
 		return
 	}

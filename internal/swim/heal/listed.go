@@ -74,5 +74,19 @@ func (h *Search) NoSeed() bool {
 	return true
 }
 
-// HasList reports whether this node follows a standing list of seeds.
-func (h *Search) HasList() bool { return len(h.listed) > 0 }
+// OnlyOwnSeeds reports whether a node that is alone has seeds, and is at each of them. The program's list
+// overrules the arguments of Join.
+func (h *Search) OnlyOwnSeeds() bool {
+	if isMember := h.Listed(); isMember != nil {
+		return !slices.ContainsFunc(h.listed, func(at netip.AddrPort) bool { return !isMember[at] })
+	}
+	return len(h.seeds) > 0 && !slices.ContainsFunc(h.seeds, func(s seed) bool { return !s.had(h.p.Name) })
+}
+
+// Listed returns for each address of the program's list whether a member is there. A hidden member counts too.
+func (h *Search) Listed() map[netip.AddrPort]bool {
+	if len(h.listed) == 0 {
+		return nil
+	}
+	return h.occupied(h.listed)
+}

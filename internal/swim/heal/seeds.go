@@ -334,13 +334,3 @@ func (h *Search) hurrySeed(s *seed) {
 		s.due, s.pause, s.occupied = time.Time{}, 0, false
 	}
 }
-
-// AnsweredAtSeed reports whether the member with that name has answered at an address that Join was given.
-func (h *Search) AnsweredAtSeed(name string) bool {
-	for i := range h.seeds {
-		if slices.ContainsFunc(h.seeds[i].residents, func(r resident) bool { return r.name == name }) {
-			return true
-		}
-	}
-	return false
-}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,7 +29,10 @@ type site struct {
 	addrs   []string
 	keys    atomic.Pointer[[][]byte]
 
-	dropsInbound, dropsOutbound, dropsWires, refused, keysFail atomic.Bool
+	dropsInbound, dropsOutbound, dropsWires, refused, keysFail, noFiles atomic.Bool
+
+	listed    atomic.Pointer[[]string] // the seeds; at first addrs
+	m0Outside bool                     // so the others may have seed-missing about m0
 }
 
 // firewall drops new TCP connections in one direction, and keeps the established ones.
@@ -39,6 +43,9 @@ type firewall struct {
 }
 
 func (f firewall) DialAddressTimeout(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	if f.site.noFiles.Load() && f.index == 0 {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("socket", syscall.EMFILE)}
+	}
 	if s := f.site; s.dropsInbound.Load() && to.Addr == s.addrs[0] || s.dropsOutbound.Load() && f.index == 0 {
 		time.Sleep(timeout)
 		return nil, os.ErrDeadlineExceeded
@@ -58,6 +65,7 @@ func inSite(t *testing.T, n int, f func(*site)) {
 		s := &site{T: t, lists: make([]*memberlist.Memberlist, n)}
 		s.network = memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: time.Millisecond}})
 		t.Cleanup(func() { s.network.Close(); time.Sleep(time.Minute) })
+		s.listed.Store(&s.addrs)
 		s.keys.Store(&[][]byte{[]byte("0123456789abcdef")})
 		for i := range n {
 			s.addrs, s.logs = append(s.addrs, fmt.Sprintf("10.1.0.%d:7946", i+1)), append(s.logs, new(nodetest.LogLines))
@@ -102,7 +110,7 @@ func (s *site) create(i int, change func(*memberlist.Config)) {
 }
 
 func (s *site) follow(i int) {
-	go seeds.Follow(s.Context(), s.lists[i], func(context.Context) ([]string, error) { return s.addrs, nil })
+	go seeds.Follow(s.Context(), s.lists[i], func(context.Context) ([]string, error) { return *s.listed.Load(), nil })
 	time.Sleep(time.Second)
 }
 
@@ -127,7 +135,8 @@ func (s *site) staysHealthy(d time.Duration, lists ...*memberlist.Memberlist) {
 	for range d / time.Second {
 		time.Sleep(time.Second)
 		for _, m := range lists {
-			if codes(m) != "" {
+			missesM0 := s.m0Outside && codes(m) == "seed-missing" && strings.Contains(m.Status().ProblemLines, s.addrs[0])
+			if codes(m) != "" && !missesM0 {
 				s.Fatal(m.Status())
 			}
 		}
@@ -182,6 +191,10 @@ func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
 		{"heavy loss", "udp-blocked", time.Minute, link(anyone, "m0", memberlisttest.Faults{Loss: 0.98})},
 		{"outbound UDP", "udp-blocked", time.Minute, link("m0", anyone, memberlisttest.Faults{Loss: 1})},
 		{"outbound TCP", "tcp-blocked", time.Minute, func(s *site, on bool) { s.dropsOutbound.Store(on) }},
+		{"no file descriptors", "socket-error", time.Minute, func(s *site, on bool) {
+			s.noFiles.Store(on)
+			s.dropsInbound.Store(on)
+		}},
 		{"inbound TCP", "tcp-blocked", nextInbound, func(s *site, on bool) { s.dropsInbound.Store(on) }},
 		{"crash detection", "slow-crash-detection", time.Minute, func(s *site, on bool) {
 			if s.dropsWires.Store(on); on {
@@ -205,6 +218,7 @@ func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			inSite(t, 5, func(s *site) {
+				s.m0Outside = tt.code == "isolated" || tt.code == "join-failed"
 				tt.set(s, true)
 				m := s.lists[0]
 				sink, page := status.NodeMetrics(m), status.New(m, status.Options{})
@@ -220,6 +234,7 @@ func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
 				}
 				tt.set(s, false)
 				s.await("", tt.within)
+				s.m0Outside = false
 				if s.staysHealthy(2*time.Minute, s.lists...); m == s.lists[0] && sink.Value("memberlist.problem") != 0 {
 					s.Error("the gauge stays")
 				}
@@ -259,6 +274,7 @@ func TestPacketLossAndACrashElsewhereAreNoProblem(t *testing.T) {
 	inSite(t, 6, func(s *site) {
 		s.network.SetFaults(memberlisttest.Faults{Latency: time.Millisecond, Loss: 0.1})
 		s.network.Partition([]string{"m0"})
+		s.list(s.addrs[1:])
 		s.staysHealthy(10*time.Minute, s.lists[1:]...)
 	})
 }

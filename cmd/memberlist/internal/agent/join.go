@@ -25,6 +25,7 @@ func (a *Agent) joinLoop() {
 		return
 	}
 	for a.o.serf.named || !a.hasSeeds() {
+		a.joinWhileAlone()
 		if !a.awaitSeeds(nil) || !a.retryJoin(a.joinAgain(), 0) { // -retry-max must not end an agent that has started well
 			return
 		}
@@ -45,6 +46,32 @@ func (a *Agent) joinLoop() {
 	}
 	report := func(err error) { a.log.Debug("cannot join all seeds", "err", err) } // the Memberlist logs an address that keeps failing
 	seeds.Follow(a.ctx, a.list, a.currentSeeds, seeds.JoinWith(join), seeds.OnError(report))
+}
+
+// joinWhileAlone goes on after a join that only this agent has answered, until there is another member or a reload
+// changes -join. These attempts do not count for -retry-max, because a cluster of one is no failure.
+func (a *Agent) joinWhileAlone() {
+	var addrs []string
+	forget := func() {
+		for _, addr := range addrs {
+			a.list.Forget(addr)
+		}
+	}
+	defer forget()
+	var next time.Time
+	for a.hasSeeds() && len(a.reloads.seeds.changed) == 0 && a.list.NumMembers() == 1 {
+		if time.Now().After(next) {
+			found, _ := a.currentSeeds(a.ctx) // the status has the errors of the source and of the join
+			addrs = slices.DeleteFunc(addrs, func(addr string) bool { return slices.Contains(found, addr) })
+			forget()
+			addrs = slices.Clone(found)
+			a.list.JoinContext(a.ctx, addrs)
+			next = time.Now().Add(a.o.serf.retryPause())
+		}
+		if !wait.Sleep(a.ctx, rereadAlone) {
+			return
+		}
+	}
 }
 
 // joinFirst returns the result of noticePlainCluster, and the error of -join.

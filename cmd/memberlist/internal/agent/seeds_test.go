@@ -54,3 +54,18 @@ func TestWrongSeedOfAReloadEndsNoMember(t *testing.T) {
 		}
 	})
 }
+
+func TestSerfAgentAmongItsOwnSeedsKeepsJoining(t *testing.T) {
+	withSerfs(t, func(t *testing.T, open openFunc) {
+		a := open("a", "-retry-max 1 -retry-join "+firstAgent+" -retry-join 10.0.0.2:7946")
+		time.Sleep(3 * time.Minute)
+		if s := a.list.Status(); !strings.Contains(s.ProblemLines, "join-failed: failed to join 10.0.0.2") {
+			t.Error(s)
+		}
+		open("b", "")
+		time.Sleep(40 * time.Second)
+		if s := a.list.Status(); s.Members != 2 || s.ProblemLines != "" || a.list.Forget("10.0.0.2:7946") {
+			t.Errorf("want two healthy members, and no further search: %v", s)
+		}
+	})
+}

@@ -93,7 +93,7 @@ func TestAgentsKeepJoiningTheirSeeds(t *testing.T) {
 		b.answers("GET /readyz", 200, "ready")
 		open("d", "")
 		time.Sleep(30 * time.Second)
-		b.answers("GET /v1/info", 200, `3 members, healthy"`)
+		b.answers("GET /v1/info", 200, "3 members; problem seed-missing: failed to join 10.0.0.1:7946")
 	})
 }
 

@@ -1,0 +1,104 @@
+package report
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"sync"
+	"time"
+)
+
+// How long a listed address may stay outside the cluster.
+const (
+	// splitAfter is for an address that is silent, or whose node cannot be joined. It allows for cached DNS answers.
+	splitAfter = 90 * time.Second
+
+	// absentAfter is for one whose process may be starting or ending. Kubernetes gives a rollout as long.
+	absentAfter = 10 * time.Minute
+)
+
+// Seeds remembers which of the listed seeds are outside the cluster, since when, and why.
+type Seeds struct {
+	mu      sync.Mutex                  // leaf
+	outside map[netip.AddrPort]outsider // the invalid address stands for the names that cannot be looked up
+}
+
+type outsider struct {
+	since   time.Time
+	failure string // of the last join
+	split   bool   // a process that starts or ends would not cause that failure
+}
+
+// List takes the listed addresses, and whether a member is at each. It forgets all others.
+func (s *Seeds) List(isMember map[netip.AddrPort]bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	outside := map[netip.AddrPort]outsider{}
+	for at, member := range isMember {
+		if member {
+			continue
+		}
+		o, known := s.outside[at]
+		if !known {
+			o.since = time.Now()
+		}
+		outside[at] = o
+	}
+	s.outside = outside
+}
+
+// Tried takes the result of a join. failure is empty if the node there has answered.
+func (s *Seeds) Tried(at netip.AddrPort, failure string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if o, listed := s.outside[at]; listed {
+		// Platforms and transports have different errors for a closed port, and some keep only the text.
+		closed := strings.Contains(failure, "connection refused") || strings.Contains(failure, "actively refused")
+		s.outside[at] = outsider{o.since, failure, at.IsValid() && failure != "" && !closed}
+	}
+}
+
+// Absence describes the listed addresses that are outside the cluster.
+type Absence struct {
+	Text    string // about the one that is overdue first; empty if there is none
+	Split   bool   // it does not look like a process that starts or ends
+	Overdue bool
+}
+
+// Absence leaves out the addresses at which a member has appeared since List.
+func (s *Seeds) Absence(isMember map[netip.AddrPort]bool) (a Absence) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var first netip.AddrPort
+	var due time.Time
+	count := 0
+	for at, o := range s.outside {
+		if isMember[at] {
+			delete(s.outside, at)
+			continue
+		}
+		count++
+		end := o.since.Add(absentAfter)
+		if o.split {
+			end = o.since.Add(splitAfter)
+		}
+		if count == 1 || end.Before(due) || end.Equal(due) && at.Compare(first) < 0 {
+			first, due = at, end
+		}
+	}
+	if count == 0 {
+		return a
+	}
+	a = Absence{Text: s.outside[first].failure, Split: s.outside[first].split, Overdue: time.Now().After(due)}
+	switch {
+	case a.Text != "":
+	case first.IsValid():
+		a.Text = "no member is at " + first.String()
+	default:
+		a.Text = "the name of a seed cannot be looked up"
+	}
+	if count > 1 {
+		a.Text += fmt.Sprintf(" (%d seeds are outside the cluster)", count)
+	}
+	return a
+}
