@@ -2,9 +2,15 @@
 groups:
   - name: memberlist
     rules:
-      # The median, so that one member that is cut off cannot report all others.
+      # The median, so that one member that is cut off cannot report all others. A member counts as failed for a day,
+      # also a pod that was replaced. So the alert needs one of three signs that somebody is missing now: the failure
+      # is recent, a target stays down, or more targets run than the cluster has members.
       - alert: MemberlistMembersFailed
-        expr: floor(quantile by (job) (0.5, memberlist_members{state="failed"})) > 0
+        expr: >
+          floor(quantile by (job) (0.5, memberlist_members{state="failed"})) > 0 and on (job) (
+          quantile by (job) (0.5, memberlist_members{state="failed"} - min_over_time(memberlist_members{state="failed"}[10m])) > 0
+          or (up and up offset 5m and max_over_time(up[5m]) == 0)
+          or count by (job) (memberlist_members{state="alive"} and on (job, instance) up offset 5m) > quantile by (job) (0.5, memberlist_members{state="alive"}))
         for: 2m
         labels:
           severity: warning

@@ -8,6 +8,9 @@ tests:
       - {series: 'memberlist_members{job="prod", instance="a", state="failed"}', values: 1x20}
       - {series: 'memberlist_members{job="prod", instance="b", state="failed"}', values: 1x20}
       - {series: 'memberlist_members{job="prod", instance="c", state="failed"}', values: 2x20}
+      - {series: 'up{job="prod", instance="c"}', values: 0x20}
+      - {series: 'memberlist_members{job="replaced", instance="a", state="failed"}', values: 0 1x19}
+      - {series: 'up{job="replaced", instance="starting"}', values: _x17 0x3}
       - {series: 'memberlist_members{job="recent", instance="a", state="failed"}', values: 0x18 1 1}
       - {series: 'memberlist_trouble{job="prod", instance="a", kind="link", symptom="slow", where="eu | us"}', values: 1x20}
       - {series: 'memberlist_trouble{job="prod", instance="b", kind="link", symptom="slow", where="eu | us"}', values: 1x20}
