@@ -34,6 +34,7 @@ type alert struct {
 
 // Judge names what is broken now, and returns the new alerts.
 func (m *Map) Judge(now time.Time) (alerts []Alert) {
+	m.pruneGone(now)
 	m.matchLegs(now)
 	m.learnUsual(now)
 	down, others := m.findDown(now, m.evidence(now))

@@ -68,6 +68,8 @@ type Map struct {
 	turn   int          // index in sources of the next one to ask
 	roster []uint32     // the sorted hashes of the members that are not gone
 
+	prunedGone time.Time
+
 	usual    usualRanges
 	findings []Finding
 	alerts   map[string]*alert // by Finding.ID
@@ -269,6 +271,25 @@ func (m *Map) prune(now time.Time, s *source) {
 	s.sent = s.sent[max(firstAfter(s.sent, m.tick(now.Add(-keptThin))), len(s.sent)-most-2*share):]
 	s.heardFrom = max(s.heardFrom, m.tick(now.Add(-keptWhole)))
 	s.received = s.received[max(firstAfter(s.received, s.heardFrom), len(s.received)-most):]
+}
+
+// pruneGone prunes the members that have failed or left, once a minute. The others are pruned when they answer.
+func (m *Map) pruneGone(now time.Time) {
+	if now.Sub(m.prunedGone) < time.Minute {
+		return
+	}
+	m.prunedGone = now
+	for _, s := range m.sources {
+		if !s.gone() || now.Sub(s.Since) <= keptWhole {
+			continue
+		}
+		before := len(s.sent)
+		m.prune(now, s)
+		if len(s.sent) < before {
+			s.sent = append([]probe(nil), s.sent...) // frees the larger array
+		}
+		s.received, s.row, s.rowRoster = nil, nil, nil
+	}
 }
 
 // Health returns a member's health score, as of its last answer. ok is false if the map has none.
