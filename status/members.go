@@ -15,7 +15,6 @@ import (
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/linkmap"
-	"github.com/swimguard/memberlist/serf"
 )
 
 // Member is a member as this node sees it.
@@ -56,6 +55,8 @@ type members struct {
 	mu      sync.Mutex // only eventLog.mu is taken under it
 	byName  map[string]*record
 	version int // rises with each change
+
+	tags sharedTags
 
 	wentAway chan struct{} // has a value if a member has failed or left since the last reap
 }
@@ -149,7 +150,7 @@ func (s *Server) catchUp(nodes []*memberlist.Node) {
 
 // note records a member's new state or metadata, and returns the event for it.
 func (s *Server) note(n *memberlist.Node) Event {
-	m := Member{Name: n.Name, Addr: n.Address(), Self: n.Name == s.self, Tags: serf.TagsOf(n)}
+	m := Member{Name: n.Name, Addr: n.Address(), Self: n.Name == s.self, Tags: s.members.tags.of(n)}
 	m.Group = s.groupOf(n, m.Tags)
 	if m.Tags == nil {
 		m.Meta, m.MetaBase64 = httpapi.TextOrBase64(n.Meta)

@@ -14,6 +14,9 @@ const (
 	// keptPlaces bounds Where in a past finding. Thousands of failed members in each period would take a gigabyte.
 	keptPlaces = 128
 
+	// keptBytes bounds the findings of all periods. It lasts for a day in which one finding always has keptPlaces.
+	keptBytes = 7 << 20
+
 	// judgedFor is how long findings stay valid without a newer judgement. It is above the longest pause of judgeLocked.
 	judgedFor = 20 * time.Second
 )
@@ -40,6 +43,22 @@ func (p *pastFindings) add(now time.Time, findings []linkmap.Finding) {
 		}
 	}
 	*p = append((*p)[max(0, len(*p)+1-keptPeriods):], period{now, now, findings})
+	p.trim()
+}
+
+// trim drops the oldest periods beyond keptBytes.
+func (p *pastFindings) trim() {
+	const findingBytes, placeBytes = 400, 32 // roughly
+	size := 0
+	for i := len(*p) - 1; i >= 0; i-- {
+		for _, f := range (*p)[i].findings {
+			size += findingBytes + placeBytes*(len(f.Where)+len(f.Other))
+		}
+		if size > keptBytes {
+			*p = slices.Delete(*p, 0, i+1)
+			return
+		}
+	}
 }
 
 // at returns the findings of that time, never nil, and whether the map was not collected then.

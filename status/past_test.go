@@ -38,3 +38,16 @@ func TestPastFindingsTellNoFaultFromNotCollected(t *testing.T) {
 		t.Errorf("%d periods are kept", len(past))
 	}
 }
+
+func TestPastFindingsAboutManyLostMembersLastADay(t *testing.T) {
+	var past pastFindings
+	lost := []linkmap.Finding{{ID: "hosts", Where: make([]linkmap.Place, keptPlaces)}}
+	for minute := range int64(keptPeriods) {
+		past.add(time.Unix(60*minute, 0), lost)
+	}
+	for age, want := range map[int64]int{1: 1, 24 * 60: 1, 36 * 60: 0} {
+		if found, _ := past.at(time.Unix(60*(keptPeriods-age), 0)); len(found) != want {
+			t.Errorf("%d minutes ago: %d findings, want %d", age, len(found), want)
+		}
+	}
+}
