@@ -15,7 +15,7 @@ const (
 	// alertLease is how long Alertmanager keeps an alert firing after the agent has last sent it.
 	alertLease = 5 * time.Minute
 
-	// maxAlerts is how many alerts one handler keeps. A further one is dropped.
+	// maxAlerts is how many alerts one handler keeps. A further one replaces the oldest.
 	maxAlerts = 16384
 
 	// plainFailure is how long the failure of a plain member fires, because no member-reap ends it.
@@ -77,7 +77,9 @@ func (s *alertSet) update(e *Event, filter Filter) {
 	}
 	if begins && len(s.firing) == maxAlerts {
 		count("dropped", 1)
-	} else if begins {
+		delete(s.firing, s.oldest()) // its lease ends it
+	}
+	if begins {
 		a := newAlert(e, now)
 		s.firing[key], changed = a, true
 		s.ended = slices.DeleteFunc(s.ended, func(old *alert) bool { return maps.Equal(old.Labels, a.Labels) })
@@ -89,6 +91,17 @@ func (s *alertSet) update(e *Event, filter Filter) {
 		default:
 		}
 	}
+}
+
+// oldest returns the key of the alert that has been firing for longest. It expects the lock.
+func (s *alertSet) oldest() (key string) {
+	var first *alert
+	for k, a := range s.firing {
+		if first == nil || a.StartsAt.Before(first.StartsAt) {
+			key, first = k, a
+		}
+	}
+	return key
 }
 
 // end reports whether the alert was firing. It expects the lock.
