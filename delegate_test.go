@@ -196,7 +196,7 @@ func TestSlowQueriesAreCounted(t *testing.T) {
 		if n := nodetest.Total(sink, "memberlist.slow_callback"); n != 1 {
 			t.Errorf("%d counted", n)
 		}
-		if all := w.Text(); !strings.Contains(all, "GetBroadcasts took 200ms") {
+		if all := w.Text(); !strings.Contains(all, "GetBroadcasts took 200ms") || !strings.Contains(all, "CPU-throttled during the call") {
 			t.Errorf("log:\n%s", all)
 		}
 	})

@@ -232,9 +232,9 @@ var (
 		"The suspicion timeout ends the wait for a restart. The limit in the line is for up to ten members; with 100 it is up to twice as long.",
 		"Raise `SuspicionMult`, and `PauseTolerance` if it is set.")
 	SlowCallback = lasting(warn, "callback blocks packets",
-		"{callback} took {duration}; it must not block, because packets wait for it",
-		"The program's code delays this node.",
-		"Let the callback return at once.").with("calls")
+		"{callback} took {duration}; it must not block, because packets wait for it. Or this process was paused or CPU-throttled during the call: check its CPU limit first",
+		"The callback is slow, or the process did not get the CPU. The time is wall-clock time, so under a CPU limit even an empty callback is reported.",
+		"If the container is throttled, raise or remove its CPU limit. Otherwise let the callback return at once.").with("calls")
 	Blocked = event(warn, "callback blocks",
 		"{callback} has been running for {duration}. {consequence}",
 		"The program's code has not returned.",

@@ -31,9 +31,10 @@ var (
 
 // Errors that have a Reason or an advice of their own.
 var (
-	ErrNotForUs     = fmt.Errorf("%w: the key is right, but the message was changed, or is for another name or label", ErrDecrypt)
-	ErrOtherStream  = fmt.Errorf("%w: the frame was recorded on another stream, or was changed", ErrDecrypt)
-	ErrOtherCluster = errors.New("the node at this address belongs to another cluster")
+	ErrNotForUs      = fmt.Errorf("%w: the key is right, but the message was changed, or is for another name or label", ErrDecrypt)
+	ErrOtherStream   = fmt.Errorf("%w: the frame was recorded on another stream, or was changed", ErrDecrypt)
+	ErrOtherCluster  = errors.New("the node at this address belongs to another cluster")
+	ErrOtherProtocol = errors.New("the client speaks another protocol")
 )
 
 // TimeoutError is an error that matches ErrTimeout. Its text names the goal of the wait.

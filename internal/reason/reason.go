@@ -22,6 +22,7 @@ const (
 	Checksum
 	Truncated
 	Malformed
+	OtherProtocol
 	Decompression
 	Stream
 	TooManyStreams
@@ -131,6 +132,9 @@ var list = [count]struct{ name, meaning, advice string }{
 	Malformed: {"malformed",
 		"The bytes are not what the protocol allows. To a node without keys, encrypted packets look like this too.",
 		"If the sender is a member, give both the same keys. Otherwise check who can reach the port."},
+	OtherProtocol: {"other protocol",
+		"The TCP connection carries another protocol, such as HTTP or TLS.",
+		"Point metrics scrapes and health checks at an HTTP port, not at the gossip port. If the sender is a member, give both the same transport."},
 	Decompression: {"decompress",
 		"The packet would decompress to more than this node has time for at the moment.",
 		"Members do not send such packets. Check who can reach the port."},

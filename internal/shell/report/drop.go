@@ -91,6 +91,8 @@ func (r *Reporter) ReasonOf(err error) reason.Reason {
 		return reason.Truncated
 	case errors.Is(err, reason.ErrMalformed):
 		return reason.Malformed
+	case errors.Is(err, reason.ErrOtherProtocol):
+		return reason.OtherProtocol
 	case errors.Is(err, reason.ErrOtherCluster):
 		return reason.OtherCluster
 	case r.settings.IsVersionError(err), errors.Is(err, reason.ErrRemoteVersion):

@@ -88,7 +88,16 @@ func (s *Streams) serveRequest(conn net.Conn, answer PushPull) (notifyUser func(
 
 	label, err := c.readLabel()
 	own, skip := s.codec.Label()
+	if err == nil && label == "" {
+		err = otherProtocol(c.buf)
+	}
 	switch {
+	case errors.Is(err, reason.ErrOtherProtocol):
+		s.report.StreamFailed(conn, err)
+		if own == "" || skip { // a node with a label answers nobody who lacks it
+			c.AnswerError(fmt.Errorf("%w: %w", reason.ErrMalformed, err))
+		}
+		return nil
 	case err == io.EOF && own == "":
 		return nil // opened and closed again, as health checks do
 	case err == nil && !skip && label != own,

@@ -1,0 +1,33 @@
+package stream_test
+
+import (
+	"net"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
+)
+
+func TestAdviceForOtherProtocolsBlamesNoKeyOrLabel(t *testing.T) {
+	for _, request := range []string{"GET /metrics HTTP/1.1\r\n\r\n", "PRI * HTTP/2.0\r\n", "\x16\x03\x01\x02\x00\x01", "SSH-2.0-x\r\n", "*1\r\n$4\r\nPING\r\n"} {
+		for _, set := range []func(*memberlist.Config){func(*memberlist.Config) {}, nodetest.Keyed(1), func(c *memberlist.Config) { c.Label = "blue" }} {
+			synctest.Test(t, func(t *testing.T) {
+				c, tap := nodetest.TapConfig("a")
+				set(c)
+				nodetest.Start(t, c)
+				w := &nodetest.LogLines{}
+				c.Logger.SetOutput(w)
+				near, far := net.Pipe()
+				tap.Streams <- far
+				near.Write([]byte(request))
+				near.Close()
+				synctest.Wait()
+				if log := w.Text(); !strings.Contains(log, "scrape") || strings.Contains(log, "key") || strings.Contains(log, "label") {
+					t.Errorf("%q: %s", request, log)
+				}
+			})
+		}
+	}
+}
