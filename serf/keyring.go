@@ -66,7 +66,7 @@ func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
 		s.drop(core.Plaintext, "a key request")
 		return &message.KeyResponse{Message: "this member accepts or sends plaintext; set GossipVerifyIncoming and GossipVerifyOutgoing there"}
 	case s.conf.KeyManagers != nil && !slices.Contains(s.conf.KeyManagers, q.SourceNode()):
-		return &message.KeyResponse{Message: "the member that asks is not among the KeyManagers"}
+		return &message.KeyResponse{Message: keyfile.Locked}
 	case ring == nil && q.Name == queryListKeys:
 		return &message.KeyResponse{Message: "Keyring is empty (encryption not enabled)"}
 	case q.Name == queryListKeys:

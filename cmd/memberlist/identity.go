@@ -11,6 +11,8 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
+	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/keyfile"
 )
 
 var identityVerb = verb{
@@ -19,7 +21,7 @@ var identityVerb = verb{
 The file is for the -identity of an agent, or for the -private-key of memberlist authority.`,
 	define: func(*flag.FlagSet) action {
 		return func(c *client, args []string) error {
-			id, err := memberlist.IdentityFile(args[0])
+			id, err := c.privateKey(args[0])
 			if err == nil {
 				c.printValue("public_key", hex.EncodeToString(id.Key.Public().(ed25519.PublicKey)))
 			}
@@ -47,7 +49,7 @@ on that member. If two keys have a certificate for one name, the one that expire
 			if _, err := os.Stat(*keyFile); err != nil { // a mistyped path must not make a second authority
 				return fmt.Errorf(`%w; "memberlist identity FILE" makes the key of a new authority`, err)
 			}
-			authority, err := memberlist.IdentityFile(*keyFile)
+			authority, err := c.privateKey(*keyFile)
 			if err != nil {
 				return err
 			}
@@ -58,4 +60,13 @@ on that member. If two keys have a certificate for one name, the one that expire
 			return err
 		}
 	},
+}
+
+// privateKey reads or makes a key file, and warns if all users may read it.
+func (c *client) privateKey(path string) (*memberlist.Identity, error) {
+	id, err := memberlist.IdentityFile(path)
+	if err == nil && keyfile.OpenToAll(path) {
+		fmt.Fprintf(c.err, "warning: %s has a private key, and is open to all users; use chmod 600\n", human.Text(path))
+	}
+	return id, err
 }

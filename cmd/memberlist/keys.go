@@ -44,7 +44,7 @@ might cut a member off, or if a member was silent or has refused.`,
 				c.printKeys(all)
 			}
 			if len(all.Problems) > 0 {
-				return exitError{exitNo, fmt.Sprintf("%d of %d members were silent or have refused; mend that and run this again", len(all.Problems), all.Members)}
+				return exitError{exitNo, fmt.Sprintf("%d of %d members were silent or have refused; the output has their reasons and the next step", len(all.Problems), all.Members)}
 			}
 			return err
 		}

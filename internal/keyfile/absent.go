@@ -7,6 +7,9 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 )
 
+// Locked is the entry in serf.KeyResponse.Messages for a member that takes no key requests from this one.
+const Locked = "the member that asks is not among the KeyManagers"
+
 // NotAsked is the entry in serf.KeyResponse.Messages for a member that was absent during a change of keys.
 const NotAsked = "was absent and keeps its old keys; give it the new ones before it returns"
 

@@ -111,7 +111,9 @@ func (a *Agent) serveForget(ctx context.Context, r ForgetRequest) (_ any, err er
 		return nil, badRequest(errors.New("name another member; to stop this one, use leave"))
 	case r.Force:
 	case i < 0:
-		return nil, httpapi.Errorf(http.StatusNotFound, "no member has the name %.100q; if only other members list it, use -force", r.Member)
+		if err := a.checkLost(ctx, r.Member); err != nil {
+			return nil, err
+		}
 	default:
 		if sign := a.signOfLife(ctx, members[i]); sign != "" {
 			return nil, httpapi.Errorf(StatusRefused, "%s %s; stop it first, or use -force", name, sign)
@@ -129,7 +131,17 @@ func (a *Agent) serveForget(ctx context.Context, r ForgetRequest) (_ any, err er
 	default:
 		err = a.node.RemoveFailedNode(r.Member)
 	}
+	a.list.ForgetMember(r.Member) // the Memberlist remembers more lost members than Serf
 	return Done{"all members are told that " + name + " has left"}, err
+}
+
+// checkLost returns an error unless "keys" names this member as failed, which it does for longer than the member is listed.
+func (a *Agent) checkLost(ctx context.Context, name string) error {
+	ready, err := a.list.Readiness(ctx)
+	if err == nil && !slices.Contains(ready.Lost, name) {
+		return httpapi.Errorf(http.StatusNotFound, "no member has the name %.100q; if only other members list it, use -force", name)
+	}
+	return err
 }
 
 // signOfLife returns why m counts as running, or "". If any member reaches m, then m is alive or suspect here, because

@@ -9,16 +9,24 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/keyfile"
 )
+
+// rotateByFile is the advice for a cluster in which a member takes no key requests.
+const rotateByFile = `rotate by file: edit the key file of each member, and run "reload" there. A member with -lock-keys or KeyManagers refuses key requests`
 
 // nextKeyStep returns the next step of a rotation, in sentences. all also has the keys that only other members have.
 func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string) {
-	var unsaved []string
+	var unsaved, locked []string
 	for _, name := range slices.Sorted(maps.Keys(all.Problems)) {
 		if strings.HasPrefix(all.Problems[name], "Failed to write keyring file") {
 			unsaved = append(unsaved, name)
 		}
+		if all.Problems[name] == keyfile.Locked {
+			locked = append(locked, name)
+		}
 	}
+	byFile := !a.o.takesKeyRequests() || len(locked) > 0
 	switch newest, known := a.newestKey(r); {
 	case len(unsaved) > 0:
 		return []string{fmt.Sprintf("change no key yet: a restart would bring old keys back on %s. Make the key file writable there, or write the present keys into it.", human.Names(unsaved))}
@@ -31,11 +39,14 @@ func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string)
 	case len(r.Keys) == 1:
 		lines = []string{"no rotation is under way. To begin one, install a new key on all members."}
 	case known:
-		lines = []string{a.stepTowards(newest, r)}
+		lines = []string{stepTowards(newest, r, byFile)}
 	default:
 		for _, k := range []memberlist.KeyReadiness{r.Keys[0], r.Keys[len(r.Keys)-1]} {
-			lines = append(lines, fmt.Sprintf("if %v is the new key, %s", k.ID, a.stepTowards(k, r)))
+			lines = append(lines, fmt.Sprintf("if %v is the new key, %s", k.ID, stepTowards(k, r, byFile)))
 		}
+	}
+	if len(locked) > 0 {
+		lines = append(lines, fmt.Sprintf("because of %s, %s.", human.Names(locked), rotateByFile))
 	}
 	if len(r.Lost) > 0 {
 		lines = slices.Insert(lines, 0, fmt.Sprintf("first start or forget what has failed, because it would return with its old keys: %s.", human.Names(r.Lost)))
@@ -59,9 +70,9 @@ func (a *Agent) newestKey(r *memberlist.Readiness) (newest memberlist.KeyReadine
 }
 
 // stepTowards returns the next safe step that makes key the only one. r has at least two keys, and no silent member.
-func (a *Agent) stepTowards(key memberlist.KeyReadiness, r *memberlist.Readiness) string {
+func stepTowards(key memberlist.KeyReadiness, r *memberlist.Readiness, byFile bool) string {
 	how := func(verb, inFiles string) string {
-		if !a.o.takesKeyRequests() {
+		if byFile {
 			return inFiles + "."
 		}
 		return fmt.Sprintf("run \"keys %s\", or %s.", verb, inFiles)

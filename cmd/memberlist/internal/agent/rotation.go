@@ -171,12 +171,20 @@ func (a *Agent) changeKey(ctx context.Context, r KeysRequest) (*serf.KeyResponse
 	}
 	if check != nil && !r.Force {
 		if err := check(ctx, key); errors.Is(err, serf.ErrKeysNotReady) {
-			return nil, httpapi.Errorf(StatusRefused, "%s; first run %s if you have not, and bring back or forget failed members; or use -force", strings.TrimPrefix(err.Error(), "serf: "), stepBefore[r.Action])
+			return nil, httpapi.Errorf(StatusRefused, "%s; %s", strings.TrimPrefix(err.Error(), "serf: "), adviceOnRefusal(err, r.Action))
 		} else if err != nil {
 			return nil, err
 		}
 	}
 	return change(ctx, key, nil)
+}
+
+// adviceOnRefusal says what to do if not all members are ready for an action.
+func adviceOnRefusal(refusal error, action string) string {
+	if strings.Contains(refusal.Error(), keyfile.Locked) {
+		return rotateByFile
+	}
+	return fmt.Sprintf("first run %s if you have not, and bring back or forget failed members; or use -force", stepBefore[action])
 }
 
 // findKey takes a key or the id of an installed key, and returns the key in base64.
