@@ -9,16 +9,13 @@ import (
 	"math"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/version"
-	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // Not every platform has names for these signals.
@@ -91,14 +88,6 @@ func runAgent(c *client, fs *flag.FlagSet, load func([]string, func(string) (str
 	defer cancel()
 	go keepSmall(ctx)
 	return a.Wait()
-}
-
-// keepSmall returns garbage to the system until ctx ends. Otherwise an idle agent keeps 4 MB for a heap that needs less than one.
-// The pause is a little shorter than the two minutes after which Go would collect anyway.
-func keepSmall(ctx context.Context) {
-	for pause := 10 * time.Second; wait.Sleep(ctx, pause); pause = 110 * time.Second { // the start leaves most
-		debug.FreeOSMemory()
-	}
 }
 
 // serfAgent runs "serf agent ARGS", and returns the exit status. As Serf's agent does, it prints its errors on
