@@ -5,6 +5,8 @@
 //	member/    this library, also under package serf; with the build tag incumbent, hashicorp/memberlist v0.7.0
 //	agents     cmd/memberlist, and that of hashicorp/serf v0.11.0
 //
-// The package has nothing but a test, which runs only on Linux and with the flag -members. It needs a machine that
+// With the flag -pods it measures the memory of the agents after that many members have joined and left.
+//
+// The package has nothing but tests, which run only on Linux and with -members or -pods. They need a machine that
 // does nothing else: starved clusters of v0.7.0 and Serf declare members dead, and then use every processor.
 package idle

@@ -144,18 +144,24 @@ func measure(t *testing.T, clusters map[place]cluster) map[place]usage {
 
 // buildAll returns the program of each kind.
 func buildAll(t *testing.T) map[string]string {
-	build := func(pkg string, flags ...string) string {
-		path := filepath.Join(t.TempDir(), "program")
-		if out, err := exec.Command("go", slices.Concat([]string{"build"}, flags, []string{"-o", path, pkg})...).CombinedOutput(); err != nil {
-			t.Fatalf("building %s: %v\n%s", pkg, err, out)
-		}
-		return path
-	}
-	member := build("./member")
+	member := build(t, "./member")
+	ours, serfs := buildAgents(t)
 	return map[string]string{
-		floor: build("./floor"), library: member, underSerf: member, original: build("./member", "-tags=incumbent"),
-		ourAgent: build("./cmd/memberlist", "-C", "../.."), serfAgent: build("github.com/hashicorp/serf/cmd/serf"),
+		floor: build(t, "./floor"), library: member, underSerf: member, original: build(t, "./member", "-tags=incumbent"),
+		ourAgent: ours, serfAgent: serfs,
 	}
+}
+
+func buildAgents(t *testing.T) (ours, serfs string) {
+	return build(t, "./cmd/memberlist", "-C", "../.."), build(t, "github.com/hashicorp/serf/cmd/serf")
+}
+
+func build(t *testing.T, pkg string, flags ...string) string {
+	path := filepath.Join(t.TempDir(), "program")
+	if out, err := exec.Command("go", slices.Concat([]string{"build"}, flags, []string{"-o", path, pkg})...).CombinedOutput(); err != nil {
+		t.Fatalf("building %s: %v\n%s", pkg, err, out)
+	}
+	return path
 }
 
 func startFloor(t *testing.T, program string, n int) (c cluster) {
