@@ -64,6 +64,11 @@ func (d *driver) step(f func(*core.Core)) {
 		d.core.Advance(now)
 		f(d.core)
 		d.timer.Reset(d.core.Run() - now.Mono)
+		for _, key := range d.core.Unleased() {
+			if j := d.jobs[key]; j != nil {
+				lost = append(lost, j)
+			}
+		}
 		for _, key := range d.core.Revoked() {
 			if j := d.jobs[key]; j != nil && d.core.Planned(key) {
 				handedOver = append(handedOver, j)
@@ -75,7 +80,7 @@ func (d *driver) step(f func(*core.Core)) {
 	}
 	d.mu.Unlock()
 	for _, j := range lost {
-		j.cancel(ErrLost)
+		j.abort(ErrLost)
 	}
 	for _, j := range handedOver {
 		j.cancel(ErrHandover)
@@ -160,6 +165,6 @@ func (d *driver) stop() {
 	d.rights.Store(new(core.Rights))
 	d.mu.Unlock()
 	for _, j := range d.jobs { // no step changes them any more
-		j.cancel(memberlist.ErrShutdown)
+		j.abort(memberlist.ErrShutdown)
 	}
 }

@@ -23,7 +23,7 @@ var (
 	// may start the job a tenth of a lease later.
 	ErrLost = errors.New("view: this member no longer holds the key")
 	// ErrHandover is that cause in a planned handover. The next holder waits, for Config.Drain at least, unless this
-	// member loses its lease meanwhile. ErrHandover matches ErrLost.
+	// member loses its lease meanwhile: see [Lease]. ErrHandover matches ErrLost.
 	ErrHandover = fmt.Errorf("%w: planned handover", ErrLost)
 	// ErrRunning is why Found refuses. Nothing has changed.
 	ErrRunning = errors.New("view: the group may be running")

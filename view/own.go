@@ -30,6 +30,7 @@ func (g *Group) Lead(ctx context.Context, f func(ctx context.Context, token uint
 //
 // The context of f ends with the cause [ErrHandover] when the key is to move. f then has Config.Drain to return, and the
 // next holder waits. It ends with [ErrLost] itself a tenth of a lease before the lease ends. f must then return at once.
+// The lease can also end during a handover, so work that goes on after the context has ended must obey [Lease].
 //
 // Own returns the error of f, unless the key was lost before: that error is only logged. If f returns nil early, the member keeps
 // the key. Own also returns when ctx ends, and after Leave and Shutdown. Calls for the same key take turns.
@@ -46,12 +47,34 @@ func (g *Group) Own(ctx context.Context, key string, f func(ctx context.Context,
 	}
 }
 
+// Lease returns the context for work that a job finishes after it was cancelled, such as its current batch. ctx is the
+// context of a function of Lead or Own, or is derived from it. Any other context is returned unchanged.
+//
+// The result has the values of the job's context. It outlasts a handover, and the context that was passed to Lead or Own.
+// It ends with the cause [ErrLost] a tenth of a lease before another member may start the job, with memberlist.ErrShutdown
+// at Shutdown, and when the job has returned and given up its key. Jobs that stop within that tenth never overlap, unless
+// their process is paused: only the fencing token covers that.
+func Lease(ctx context.Context) context.Context {
+	if j, ok := ctx.Value(jobKey{}).(*job); ok {
+		return j.lease
+	}
+	return ctx
+}
+
 // job is one call of a function of Own.
 type job struct {
-	cancel context.CancelCauseFunc
-	done   chan struct{}
-	key    string
-	token  uint64
+	cancel   context.CancelCauseFunc
+	lease    context.Context
+	endLease context.CancelCauseFunc
+	done     chan struct{}
+	key      string
+	token    uint64
+}
+
+// abort ends both contexts of the job. The lease goes first, so that the job does not begin a drain.
+func (j *job) abort(cause error) {
+	j.endLease(cause)
+	j.cancel(cause)
 }
 
 // jobKey finds the job in the context of its function.
@@ -77,6 +100,8 @@ func (g *Group) ownOnce(ctx context.Context, key string, f func(context.Context,
 	defer cancel(nil)
 	d, mine := g.driver, &job{cancel: cancel, done: make(chan struct{}), key: key}
 	defer close(mine.done)
+	held = context.WithValue(held, jobKey{}, mine)
+	mine.lease, mine.endLease = context.WithCancelCause(context.WithoutCancel(held))
 	var running *job
 	err := d.await(ctx, func(c *core.Core) (ok bool) {
 		if mine.token, ok = c.Acquire(key); ok {
@@ -102,8 +127,13 @@ func (g *Group) ownOnce(ctx context.Context, key string, f func(context.Context,
 		c.Release(key)
 		delete(d.jobs, key)
 	})
+	defer mine.endLease(nil) // before the key is released
 	defer context.AfterFunc(ctx, func() { d.cancelJob(mine) })()
-	if err = f(context.WithValue(held, jobKey{}, mine), mine.token); err == nil || errors.Is(err, held.Err()) || errors.Is(err, context.Cause(held)) {
+	err = f(held, mine.token)
+	if mine.lease.Err() != nil { // f may have returned between the two halves of abort
+		<-held.Done()
+	}
+	if err == nil || errors.Is(err, held.Err()) || errors.Is(err, context.Cause(held)) {
 		<-held.Done()
 		return nil
 	}

@@ -27,6 +27,8 @@ type member struct {
 	standbyAt time.Duration    // when standby last changed, or Leave was called
 	holds     map[string]*hold // by key; one for each running job of the program
 	revoked   []string
+	relied    bool     // a job has begun since the lease last ran short
+	unleased  []string // see Core.Unleased
 }
 
 // standing is a member's place in one epoch.

@@ -67,6 +67,7 @@ func (c *Core) Acquire(key string) (token uint64, ok bool) {
 		return 0, false
 	}
 	m.holds[key] = &hold{view: m.newest().Number, offset: m.newest().Offset}
+	m.relied = true
 	return m.newest().Token(c.epoch), true
 }
 
@@ -91,6 +92,13 @@ func (c *Core) Planned(key string) bool { return c.member.holds[key].planned }
 // Revoked returns the keys whose jobs must end, each once.
 func (c *Core) Revoked() (keys []string) {
 	keys, c.member.revoked = c.member.revoked, nil
+	return keys
+}
+
+// Unleased returns the keys whose jobs must end at once, even in a drain, because the lease is ending. A later grant
+// does not undo that: another member may have got the key meanwhile.
+func (c *Core) Unleased() (keys []string) {
+	keys, c.member.unleased = c.member.unleased, nil
 	return keys
 }
 
@@ -140,8 +148,17 @@ func (m *member) mayRun(key string) bool {
 	return m.mayWork() && m.overdue == 0 && ownsInAll(m.inUse(), key, m.self.Boot)
 }
 
+// checkLease lists all jobs for Unleased when the lease runs short, or is given up.
+func (m *member) checkLease() {
+	if m.relied && !m.mayWork() {
+		m.relied = false
+		m.unleased = slices.Collect(maps.Keys(m.holds))
+	}
+}
+
 // expire ends the jobs and the lease when their time is up.
 func (m *member) expire() {
+	m.checkLease()
 	if !m.leased() || m.mayWork() && !m.resigned() {
 		return
 	}
@@ -158,6 +175,7 @@ func (m *member) expire() {
 
 // review carries each job over to the newest view, or revokes it. After Raise a job starts again, to get a new token.
 func (m *member) review() {
+	m.checkLease()
 	for key, h := range m.holds {
 		if h.revoked == 0 && h.offset == m.newest().Offset && m.mayRun(key) {
 			h.view = m.newest().Number
