@@ -107,7 +107,7 @@ func TestOldestResidentGoes(t *testing.T) {
 		h.SeedReached("service", netip.AddrPortFrom(netip.IPv6Loopback(), uint16(i)), fmt.Sprint(i))
 	}
 	for i := range 2 * maxResidents {
-		if kept := h.AnsweredAtSeed(fmt.Sprint(i)); kept != (i >= maxResidents) {
+		if kept := h.seedOf("service").had(fmt.Sprint(i)); kept != (i >= maxResidents) {
 			t.Errorf("resident %d is remembered: %v", i, kept)
 		}
 	}
