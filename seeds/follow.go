@@ -57,6 +57,7 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // Follow for a node, with [All] for several sources.
 func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, options ...Option) error {
 	f := &follower{list: list, source: source, join: list.JoinContext, report: func(error) {}, known: map[string]time.Time{}}
+	f.readiness.since = time.Now()
 	for _, option := range options {
 		option(f)
 	}
@@ -78,6 +79,8 @@ type follower struct {
 	source Source
 	join   func(context.Context, []string) (int, error)
 	report func(error)
+
+	readiness readiness
 
 	whole  []string             // the last answer of source that had no error
 	listed []string             // that, and the addresses of the last answer since then that had any
@@ -110,8 +113,10 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 		}
 		if _, err := f.join(ctx, batch); err != nil && ctx.Err() == nil {
 			f.report(err)
+			f.readiness.joinFailed(err)
 		}
 	}
+	f.readiness.update(f.list.NumMembers(), isMember, failure == nil)
 	pause = usualPause + rand.N(usualPause/2)
 	if len(due) > atOnce && f.known[due[atOnce]].IsZero() || f.list.NumMembers() <= 1 {
 		pause = shortPause

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -107,5 +108,33 @@ func TestPartitionGivesAKeyTwoOwners(t *testing.T) {
 		if network.Heal(); !agree() {
 			t.Error("two owners after the partition")
 		}
+	})
+}
+
+func TestReplicaIsReadyWhenItHasJoined(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memberlisttest.New(memberlisttest.Options{})
+		defer network.Close()
+		launch := func(name string) *replica {
+			conf, _, _ := parse([]string{"-name", name})
+			conf.Transport = network.Transport(name)
+			return must(start(t.Context(), conf, "10.0.0.3", listener{network.Transport(name + "-http"), make(chan struct{})}))
+		}
+		expect := func(r *replica, want int) {
+			t.Helper()
+			time.Sleep(20 * time.Second)
+			w := httptest.NewRecorder()
+			r.ready(w, nil)
+			if w.Code != want {
+				t.Errorf("status %d, want %d: %s", w.Code, want, w.Body)
+			}
+		}
+		early := launch("early")
+		defer early.stop()
+		expect(early, http.StatusServiceUnavailable)
+		seed := launch("seed")
+		expect(early, http.StatusOK)
+		must(0, seed.stop())
+		expect(early, http.StatusOK)
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -73,6 +74,7 @@ func (m metadata) NodeMeta(limit int) []byte { return []byte(m.httpAddr) }
 type replica struct {
 	list   *memberlist.Memberlist
 	server *http.Server
+	joined atomic.Bool
 }
 
 func start(ctx context.Context, conf *memberlist.Config, join string, listener net.Listener) (*replica, error) {
@@ -85,10 +87,10 @@ func start(ctx context.Context, conf *memberlist.Config, join string, listener n
 	if err != nil {
 		return nil, err
 	}
-	go seeds.Follow(ctx, list, source)
-
 	c, mux := shard(ctx, list), http.NewServeMux()
-	r := &replica{list, &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 8 << 10}}
+	r := &replica{list: list, server: &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 8 << 10}}
+	go seeds.Follow(ctx, list, source, seeds.OnReady(func() { r.joined.Store(true) }))
+
 	mux.Handle("GET /cache/{key}", c)
 	mux.Handle("PUT /cache/{key}", c)
 	mux.HandleFunc("GET /readyz", r.ready)
@@ -118,9 +120,9 @@ func shard(ctx context.Context, list *memberlist.Memberlist) *cache {
 	return c
 }
 
-// ready answers the readiness probe. A replica that is alone is ready, because it may be the first.
+// ready answers the readiness probe. A replica that has not joined yet would own every key.
 func (r *replica) ready(w http.ResponseWriter, _ *http.Request) {
-	if s := r.list.Status(); s.NotMember != "" || s.NameTakenBy != "" || s.Unreachable {
+	if s := r.list.Status(); !r.joined.Load() || s.NotMember != "" || s.NameTakenBy != "" || s.Unreachable {
 		http.Error(w, s.String(), http.StatusServiceUnavailable)
 	}
 }

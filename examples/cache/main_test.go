@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 func must[T any](value T, err error) T {
@@ -40,6 +42,7 @@ func TestArgumentsAndProbesOfTheManifest(t *testing.T) {
 			t.Errorf("%s: status %d, want %d: %s", probe, got, want, body)
 		}
 	}
+	testkit.Await(t, "the seeds were read", time.Millisecond, time.Minute, func() (any, bool) { return nil, r.joined.Load() })
 	check("readiness", http.StatusOK)
 	must(0, r.list.Leave(time.Minute))
 	check("readiness", http.StatusServiceUnavailable)
