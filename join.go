@@ -130,7 +130,7 @@ func (m *Memberlist) joinFrom(ctx context.Context, addresses func(context.Contex
 // has answered a join there, for example through a balancer. An argument that cannot be looked up stands for itself.
 //
 // Until the next call, these addresses count as seeds for [Status.NoSeed], and one that stays outside the cluster
-// is among [Status.Problems]. Package seeds has the loop that most
+// is among [Status.Problems], for ten minutes after the last call at most. Package seeds has the loop that most
 // programs want. Errors match ErrLeft, ErrShutdown or the cause of ctx.
 func (m *Memberlist) LookupSeeds(ctx context.Context, existing []string) (isMember map[string]bool, err error) {
 	if err := m.usable(); err != nil {

@@ -139,7 +139,7 @@ func (e *examination) seeds(c *core.Condition) {
 	}
 	absent := e.report.Seeds.Absence(c.Listed)
 	failed := s.JoinError != "" && s.JoinError != pushpull.ErrNobodyElse.Error()
-	hasList, isNew := len(c.Listed) > 0, !e.report.HasJoined()
+	hasList, isNew := len(c.Listed) > 0 && e.report.Seeds.Current(), !e.report.HasJoined()
 	missesOthers := s.Alone && (failed || !c.OnlySeed)
 	if hasList {
 		missesOthers = absent.Text != ""
@@ -155,7 +155,7 @@ func (e *examination) seeds(c *core.Condition) {
 		e.addAfter(problem.Restart, problem.JoinFailed, cmp.Or(absent.Text, s.JoinError))
 	case hasList && c.NoSeed:
 		e.addAfter(problem.Restart, problem.NoSeed, noSeedText+": "+absent.Text)
-	case absent.Overdue:
+	case hasList && absent.Overdue:
 		e.add(problem.SeedMissing, absent.Text)
 	}
 }

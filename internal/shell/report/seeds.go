@@ -21,18 +21,29 @@ const (
 type Seeds struct {
 	mu      sync.Mutex                  // leaf
 	outside map[netip.AddrPort]outsider // the invalid address stands for the names that cannot be looked up
+	listed  time.Time                   // the last call of List
 }
 
 type outsider struct {
 	since   time.Time
-	failure string // of the last join
-	split   bool   // a process that starts or ends would not cause that failure
+	excused time.Time // when it last looked like a process that starts or ends; at first since
+	failure string    // of the last join
+	split   bool      // a process that starts or ends would not cause that failure
+}
+
+// due returns when the absence becomes a problem.
+func (o outsider) due() time.Time {
+	if !o.split {
+		return o.since.Add(absentAfter)
+	}
+	return o.since.Add(min(absentAfter, o.excused.Sub(o.since)+splitAfter))
 }
 
 // List takes the listed addresses, and whether a member is at each. It forgets all others.
 func (s *Seeds) List(isMember map[netip.AddrPort]bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.listed = time.Now()
 	outside := map[netip.AddrPort]outsider{}
 	for at, member := range isMember {
 		if member {
@@ -40,11 +51,18 @@ func (s *Seeds) List(isMember map[netip.AddrPort]bool) {
 		}
 		o, known := s.outside[at]
 		if !known {
-			o.since = time.Now()
+			o.since, o.excused = s.listed, s.listed
 		}
 		outside[at] = o
 	}
 	s.outside = outside
+}
+
+// Current reports whether the program still renews its list. An old list does not say who should be a member now.
+func (s *Seeds) Current() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.listed) < absentAfter
 }
 
 // Tried takes the result of a join. failure is empty if the node there has answered.
@@ -54,7 +72,11 @@ func (s *Seeds) Tried(at netip.AddrPort, failure string) {
 	if o, listed := s.outside[at]; listed {
 		// Platforms and transports have different errors for a closed port, and some keep only the text.
 		closed := strings.Contains(failure, "connection refused") || strings.Contains(failure, "actively refused")
-		s.outside[at] = outsider{o.since, failure, at.IsValid() && failure != "" && !closed}
+		o.failure, o.split = failure, at.IsValid() && failure != "" && !closed
+		if !o.split {
+			o.excused = time.Now()
+		}
+		s.outside[at] = o
 	}
 }
 
@@ -78,10 +100,7 @@ func (s *Seeds) Absence(isMember map[netip.AddrPort]bool) (a Absence) {
 			continue
 		}
 		count++
-		end := o.since.Add(absentAfter)
-		if o.split {
-			end = o.since.Add(splitAfter)
-		}
+		end := o.due()
 		if count == 1 || end.Before(due) || end.Equal(due) && at.Compare(first) < 0 {
 			first, due = at, end
 		}

@@ -123,3 +123,28 @@ func TestSeedThatEndsSlowlyIsNoProblemForTenMinutes(t *testing.T) {
 		s.staysHealthy(time.Minute, s.lists...)
 	})
 }
+
+// After seeds.Follow has ended, nothing takes a departed member out of its last list.
+func TestListThatIsNotRenewedIsHistory(t *testing.T) {
+	inSite(t, 3, func(s *site) {
+		s.joinOnce(0, s.addrs[1])
+		s.must(s.lists[2].Leave(time.Minute))
+		s.must(s.lists[2].Shutdown())
+		s.list(s.addrs[:2])
+		time.Sleep(time.Minute)
+		_, err := s.lists[0].LookupSeeds(s.Context(), s.addrs)
+		s.must(err)
+		s.staysHealthy(12*time.Minute, s.lists[0])
+	})
+}
+
+func TestListThatIsNotRenewedDoesNotHideIsolation(t *testing.T) {
+	inSite(t, 2, func(s *site) {
+		s.joinOnce(0, s.addrs[1])
+		_, err := s.lists[0].LookupSeeds(s.Context(), s.addrs)
+		s.must(err)
+		time.Sleep(10 * time.Minute)
+		s.must(s.lists[1].Shutdown())
+		s.await("isolated", 2*time.Minute)
+	})
+}
