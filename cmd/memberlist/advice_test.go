@@ -20,7 +20,7 @@ func withAgents(t *testing.T, test func(t *testing.T, c *cluster)) {
 }
 
 func TestAdviceToForgetWorksAfter30Hours(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for _, mode := range []string{"-plain=false", "-plain"} {
 		withAgents(t, func(t *testing.T, c *cluster) {
 			c.start("a", mode)

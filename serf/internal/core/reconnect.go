@@ -138,12 +138,10 @@ func (c *Core) found(now time.Time, name string) {
 	}
 }
 
-// abandon ends the search for a name that is no member.
+// abandon ends the search for a name that is no member, also in the Memberlist, which remembers more names.
 func (c *Core) abandon(name string) {
-	if c.Seeks(name) {
-		c.search.forget(name)
-		c.fx.Abandoned = append(c.fx.Abandoned, name)
-	}
+	c.search.forget(name)
+	c.fx.Abandoned = append(c.fx.Abandoned, name)
 }
 
 func (s *search) forget(name string) {

@@ -23,3 +23,14 @@ func TestReconnectPrefersRecentFailures(t *testing.T) {
 		t.Errorf("the last failure has %d dials in %d rounds, and %d members have any", last, rounds, len(dials))
 	}
 }
+
+func TestForcedLeaveEndsTheSearchForAnyName(t *testing.T) {
+	for verb, want := range map[string]int{"leave-intent": 1, "prune-intent": 1, "join-intent": 0, "left-in-push/pull": 0} {
+		s := newStory()
+		s.do(verb, "reaped long ago", 5)
+		s.do(verb, "reaped long ago", 5)
+		if got := s.Take().Abandoned; len(got) != want {
+			t.Errorf("%s: abandons %q, want %d names", verb, got, want)
+		}
+	}
+}

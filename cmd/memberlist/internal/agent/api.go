@@ -131,7 +131,7 @@ func (a *Agent) serveForget(ctx context.Context, r ForgetRequest) (_ any, err er
 	default:
 		err = a.node.RemoveFailedNode(r.Member)
 	}
-	a.list.ForgetMember(r.Member) // the Memberlist remembers more lost members than Serf
+	a.list.ForgetMember(r.Member) // Serf does so too, but perhaps after the answer
 	return Done{"all members are told that " + name + " has left"}, err
 }
 
