@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // lose loses a member that has answered, and lets time pass. It returns the pings by name.
@@ -86,6 +87,36 @@ func TestFixedSeedIsTriedAfterADay(t *testing.T) {
 	h.failToJoin(&now, "seed", 24*time.Hour)
 	if got := h.failDials(&now, 15*time.Second)["seed"]; got == 0 {
 		t.Error("no attempt in 15 s")
+	}
+}
+
+func TestLongLivedSeedIsTriedAmongDeadPods(t *testing.T) {
+	testkit.Slow(t)
+	for _, pods := range []int{100, 300} {
+		h, now := loneSearch()
+		h.join(now, "b", 2)
+		live := func(name string, lifetime time.Duration) {
+			m := h.join(now, name, 3)
+			h.RememberSeeds(now, []swim.Seed{{Arg: name, Addr: m.Addr(), Answered: true}})
+			h.SeedReached(name, m.Addr(), name)
+			now = now.Add(lifetime)
+			h.die(now, m)
+		}
+		live("seed", 24*time.Hour)
+		for i := range pods {
+			live(fmt.Sprint(i), 5*time.Minute)
+		}
+		h.due = time.Time{} // no pings
+		for i := range h.seeds {
+			h.seeds[i].due, h.seeds[i].pause = time.Time{}, time.Hour // as after many attempts
+		}
+		h.PlanSeeds(now)
+		h.failDials(&now, 2*time.Hour)
+		dials := h.failDials(&now, time.Hour)
+		t.Logf("%d pods: %d dials in an hour, %d of them to the seed", pods, dials[""], dials["seed"])
+		if dials["seed"] < 50 || dials[""] > 300 {
+			t.Error("want about one a minute to the seed, and 300 in all at most")
+		}
 	}
 }
 

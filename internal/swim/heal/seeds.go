@@ -30,7 +30,8 @@ const (
 	// after which Kubernetes calls a deployment failed.
 	joinTime = 10 * time.Minute
 
-	// maxSeeds is how many seeds are remembered. A new one replaces the oldest, if possible one whose members are gone.
+	// maxSeeds is how many seeds are remembered. A new one replaces the oldest, if possible one whose members are gone
+	// and have not stayed unusually long.
 	maxSeeds = 256
 
 	// maxResidents is how many members are remembered for one host name.
@@ -53,6 +54,9 @@ type seed struct {
 	active    time.Time // joinTime begins here: when Join ended, or this node was alone last
 	since     time.Time // HealFor begins here: when Join ended, or a resident went. Zero: the search has ended
 
+	given  time.Time     // to Join, for the first time
+	served time.Duration // from then until a resident last went: long for a fixed server, short for a pod
+
 	due      time.Time     // of the next attempt; zero if none is planned
 	pause    time.Duration // before that attempt, without the random part
 	forgot   string        // a resident that is alive here and does not know this node: see Forgotten
@@ -72,7 +76,7 @@ type resident struct {
 // RememberSeeds takes the addresses that a call of Join was given.
 func (h *Search) RememberSeeds(now time.Time, seeds []swim.Seed) {
 	for _, s := range seeds {
-		var next seed
+		next := seed{given: now}
 		if old := h.seedOf(s.Arg); old != nil {
 			next = *old
 			if old.occupied || old.fades(now) {
@@ -81,7 +85,7 @@ func (h *Search) RememberSeeds(now time.Time, seeds []swim.Seed) {
 			h.dropSeed(s.Arg)
 		}
 		if len(h.seeds) == maxSeeds {
-			h.seeds = dropOldest(h.seeds, h.isDeserted)
+			h.dropOldestSeed()
 		}
 		next.Seed, next.active, next.since, next.occupied = swim.Seed{Arg: s.Arg, Addr: s.Addr}, now, now, s.Answered
 		if s.Answered {
@@ -90,6 +94,14 @@ func (h *Search) RememberSeeds(now time.Time, seeds []swim.Seed) {
 		h.seeds = append(h.seeds, next)
 	}
 	h.PlanSeeds(now)
+}
+
+func (h *Search) dropOldestSeed() {
+	var mean time.Duration
+	for i := range h.seeds {
+		mean += h.seeds[i].served / maxSeeds
+	}
+	h.seeds = dropOldest(h.seeds, func(s seed) bool { return s.served <= 2*mean && h.isDeserted(s) })
 }
 
 // SeedReached says that the node of that name has answered at an address of the seed arg.
@@ -229,9 +241,11 @@ func (h *Search) PlanSeeds(now time.Time) {
 
 // longestSeedPause grows with the number of seeds to try that are not older than s. After joinTime it also grows with
 // the age of s, until all seeds together get about one attempt in longestPause. A single seed does not fade.
+// But s keeps a share of the attempts in proportion to how long it has served.
 func (h *Search) longestSeedPause(now time.Time, s *seed, worth []*seed) time.Duration {
-	rank := 0
+	rank, served := 0, 0.0
 	for _, other := range worth {
+		served += other.served.Seconds()
 		if !other.olderThan(s) {
 			rank++
 		}
@@ -244,7 +258,12 @@ func (h *Search) longestSeedPause(now time.Time, s *seed, worth []*seed) time.Du
 		return pause
 	}
 	faded := now.Sub(s.since) / seedFade * time.Duration(rank)
-	return max(pause, min(faded, h.longestPause()*time.Duration(len(worth)-1)))
+	pause = max(pause, min(faded, h.longestPause()*time.Duration(len(worth)-1)))
+	if s.served > 0 {
+		byShare := float64(h.longestPause()) * served / s.served.Seconds()
+		pause = time.Duration(min(float64(pause), byShare))
+	}
+	return pause
 }
 
 // dueSeed returns the most recent of the seeds that can be tried now, or nil.
@@ -318,6 +337,9 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 			h.settleAt(s, at, m.Name())
 		}
 		went := s.had(m.Name())
+		if went {
+			s.served = now.Sub(s.given)
+		}
 		if s.Answered && (went || alone && !s.Addr.IsValid()) {
 			s.since, s.stranger = now, false
 		}
