@@ -219,8 +219,7 @@ func (m *Memberlist) ReloadKeys(ctx context.Context) error {
 	before := m.config.Keyring.keys().IDs()
 	err := m.keySource.Load(ctx, m.life.Work)
 	if !slices.Equal(before, m.config.Keyring.keys().IDs()) {
-		r, _ := m.readinessByTable()
-		keyfile.LogAbsent(m.report.Log, slices.Concat(r.Lost, r.Left))
+		keyfile.LogAbsent(m.report.Log, m.absentMembers())
 	}
 	return err
 }

@@ -147,6 +147,18 @@ func (m *Memberlist) readinessByTable() (r *Readiness, members []*swim.Node) {
 	return r, members
 }
 
+// absentMembers returns when each member of Readiness.Lost and Readiness.Left went.
+func (m *Memberlist) absentMembers() map[string]time.Time {
+	r, _ := m.readinessByTable()
+	goneAt := map[string]time.Time{}
+	m.driver.Read(func(s *core.Core) {
+		for _, name := range slices.Concat(r.Lost, r.Left) {
+			goneAt[name] = s.Search().GoneAt(name)
+		}
+	})
+	return goneAt
+}
+
 func (m *Memberlist) authorityReadiness(members []*swim.Node) (all []AuthorityReadiness) {
 	if m.identity == nil {
 		return nil

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
@@ -190,10 +191,10 @@ func (k *KeyManager) change(ctx context.Context, query, key string, opts *KeyReq
 
 // nameAbsent adds the members that a change has not asked. It also logs them, because Serf's command prints Messages only after an error.
 func (k *KeyManager) nameAbsent(sum *KeyResponse, answers keyAnswers) {
-	var absent []string
-	for _, m := range k.s.Members() {
+	absent := map[string]time.Time{}
+	for _, m := range read(k.s, (*core.Core).Members) {
 		if _, asked := answers[m.Name]; !asked {
-			sum.Messages[m.Name], absent = keyfile.NotAsked, append(absent, m.Name)
+			sum.Messages[m.Name], absent[m.Name] = keyfile.NotAsked, m.GoneAt
 		}
 	}
 	keyfile.LogAbsent(k.s.log, absent)

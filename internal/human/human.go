@@ -59,19 +59,21 @@ func Name(name string) string {
 	return name
 }
 
+// MostNames is how many names a list shows.
+const MostNames = 5
+
 // Names returns the first five names, and says how many more there are.
 func Names(names []string) string { return List(names, Name) }
 
 // List is Names with another way to write each name.
 func List(names []string, write func(string) string) string {
-	const most = 5
 	var shown []string
-	for _, name := range names[:min(most, len(names))] {
+	for _, name := range names[:min(MostNames, len(names))] {
 		shown = append(shown, write(name))
 	}
 	text := strings.Join(shown, ", ")
-	if len(names) > most {
-		text += fmt.Sprintf(" and %d more", len(names)-most)
+	if len(names) > MostNames {
+		text += fmt.Sprintf(" and %d more", len(names)-MostNames)
 	}
 	return text
 }

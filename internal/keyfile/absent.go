@@ -1,7 +1,9 @@
 package keyfile
 
 import (
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/logs"
@@ -14,8 +16,13 @@ const Locked = "the member that asks is not among the KeyManagers"
 const NotAsked = "was absent and keeps its old keys; give it the new ones before it returns"
 
 // LogAbsent names the members that have failed or left, if there are any, after a change of keys.
-func LogAbsent(log *logs.Logger, names []string) {
-	if len(names) > 0 {
-		log.Write(logs.KeysMissed, human.Names(slices.Compact(slices.Sorted(slices.Values(names)))))
+// Of many it names those that went last, which are the most likely to return.
+func LogAbsent(log *logs.Logger, goneAt map[string]time.Time) {
+	if len(goneAt) == 0 {
+		return
 	}
+	names := slices.Sorted(maps.Keys(goneAt))
+	slices.SortStableFunc(names, func(a, b string) int { return goneAt[b].Compare(goneAt[a]) })
+	slices.Sort(names[:min(len(names), human.MostNames)])
+	log.Write(logs.KeysMissed, human.Names(names))
 }

@@ -162,6 +162,7 @@ type Search interface {
 	ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool
 	NoSeed() bool
 	Left(now time.Time) []string
+	GoneAt(name string) time.Time
 	Forget(name string) bool
 	Found(name string) bool // leaves the seeds alone, because they are tried also when their members have left
 }

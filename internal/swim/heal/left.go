@@ -51,3 +51,14 @@ func (h *Search) Left(now time.Time) (names []string) {
 	}
 	return names
 }
+
+// GoneAt returns when a member has left or was lost. It is zero if this node does not remember that.
+func (h *Search) GoneAt(name string) time.Time {
+	if i := slices.IndexFunc(h.left, func(l leaver) bool { return l.name == name }); i >= 0 {
+		return h.left[i].at
+	}
+	if l := h.named(name); l != nil {
+		return l.since
+	}
+	return time.Time{}
+}

@@ -77,3 +77,28 @@ func TestReadinessFollowsAChangeOfAuthority(t *testing.T) {
 		}
 	})
 }
+
+func TestRotationNamesTheLatestAbsentMembers(t *testing.T) {
+	var logged lines
+	var added atomic.Int32
+	inCluster(t, 9, func(conf *memberlist.Config) {
+		conf.Logger = log.New(&logged, "", 0)
+		conf.KeySource = func(context.Context) ([][]byte, error) {
+			return [][]byte{[]byte("an old key of 16"), []byte("a new key of 16B")}[:1+added.Load()], nil
+		}
+	}, func(t *testing.T, c *cluster) {
+		for range 6 {
+			m := c.remove(2)
+			m.Leave(0)
+			m.Shutdown()
+			c.settle(5 * time.Second)
+		}
+		c.crash(2)
+		c.settle(2 * time.Minute)
+		added.Store(1)
+		c.settle(2 * time.Minute)
+	})
+	if text := strings.Join(logged.text, ""); !strings.Contains(text, "keys: m04, m05, m06, m07, m08 and 2 more.") {
+		t.Errorf("the last five are not named:\n%s", text)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
@@ -99,7 +100,10 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 	}
 	all.count(ready)
 	absent := a.absentMembers() // without those that "forget -prune" has removed
-	all.Left = slices.DeleteFunc(ready.Left, func(name string) bool { return !slices.Contains(absent, name) })
+	all.Left = slices.DeleteFunc(ready.Left, func(name string) bool {
+		_, listed := absent[name]
+		return !listed
+	})
 	if a.o.takesKeyRequests() && a.o.Config.GossipVerifyIncoming {
 		listed, err := a.node.KeyManager().ListKeysContext(ctx, nil)
 		if listed.NumNodes == 0 {
@@ -205,14 +209,15 @@ func (a *Agent) findKey(ctx context.Context, r KeysRequest) (string, error) {
 	return "", badRequest(fmt.Errorf("that is not the id of an installed key, and %w", err))
 }
 
-// absentMembers returns the names of the members that are listed as failed or left.
-func (a *Agent) absentMembers() (names []string) {
+// absentMembers returns the members that are listed as failed or left, and since when.
+func (a *Agent) absentMembers() map[string]time.Time {
+	since := map[string]time.Time{}
 	for _, m := range a.server.Members() {
 		if m.State == "failed" || m.State == "left" {
-			names = append(names, m.Name)
+			since[m.Name] = m.Since
 		}
 	}
-	return names
+	return since
 }
 
 // logKeyChange logs what a reload has done to the keys.
