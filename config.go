@@ -483,6 +483,11 @@ type ConfigAdditions struct {
 	// concerns only the list of this node, so give all members the same value. Read live.
 	KeepLossyMembers bool
 
+	// NoBroadcasts says that the Delegate has no broadcasts, as one that only supplies metadata or shared
+	// state. GetBroadcasts is then never called, and an idle node does not wake up for it in each
+	// GossipInterval. Read live.
+	NoBroadcasts bool
+
 	// KeySource returns all keys, the primary key first: see KeyFile. Create, ReloadKeys and a timer each
 	// minute call it, one call at a time. Its keys replace those of Keyring, which undoes other changes
 	// of the Keyring. SecretKey must not be set too. The context of a call ends after 10 s.

@@ -23,6 +23,7 @@ type delegate struct{ *Serf }
 const floodHandoff = 8192
 
 func (s *Serf) installDelegates() {
+	s.conf.MemberlistConfig.NoBroadcasts = false // events and intents are broadcasts
 	c, d := s.conf.MemberlistConfig, delegate{s}
 	c.Name, c.MetricLabels = s.conf.NodeName, s.conf.MetricLabels
 	c.ProtocolVersion = ProtocolVersionMap[s.conf.ProtocolVersion]

@@ -83,6 +83,7 @@ func start(ctx context.Context, conf *memberlist.Config, join string, listener n
 		return nil, err
 	}
 	conf.Delegate, conf.Slog = metadata{httpAddr: listener.Addr().String()}, slog.Default()
+	conf.NoBroadcasts = true // the Delegate has only metadata
 	list, err := memberlist.Create(conf)
 	if err != nil {
 		return nil, err

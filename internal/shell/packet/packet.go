@@ -55,8 +55,9 @@ type Program interface {
 	AddsToAcks() bool
 	AckPayload(dst []byte) []byte
 
-	// HasDelegate reports whether the program takes and gives user messages.
+	// HasDelegate reports whether the program takes user messages, and HasBroadcasts whether it may give any.
 	HasDelegate() bool
+	HasBroadcasts() bool
 
 	// Broadcasts returns user messages to fill a packet. They belong to the program. It is called inside a life.Call.
 	Broadcasts(room int, lane uint8, seq uint32) [][]byte

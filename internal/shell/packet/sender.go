@@ -122,7 +122,7 @@ func (s *Sender) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]byte,
 		return nil // the broadcasts wait for pings, acks and later rounds
 	}
 	p.underHalfFull, p.repeats = false, false
-	if d.Room <= UserOverhead || !s.program.HasDelegate() || !direct && d.Lane == 0 && !s.goesOutNow(d) {
+	if d.Room <= UserOverhead || !s.program.HasBroadcasts() || !direct && d.Lane == 0 && !s.goesOutNow(d) {
 		return s.sendParts(p, d, msgs, direct)
 	}
 	defer p.reset()

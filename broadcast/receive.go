@@ -1,0 +1,119 @@
+package broadcast
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/swimguard/memberlist"
+)
+
+// delegate takes the packets of the Bus out of the program's messages.
+type delegate struct {
+	memberlist.Delegate
+	bus *Bus
+}
+
+func wrap(given memberlist.Delegate, b *Bus) delegate {
+	switch d := given.(type) {
+	case nil:
+		return delegate{memberlist.NopDelegate{}, b}
+	case delegate: // the Config has served an earlier node
+		return delegate{d.Delegate, b}
+	}
+	return delegate{given, b}
+}
+
+func (d delegate) StateDigest() []byte {
+	if digester, ok := d.Delegate.(memberlist.StateDigester); ok {
+		return digester.StateDigest()
+	}
+	return nil
+}
+
+func (d delegate) NotifyMsg(msg []byte) {
+	records, ours := bytes.CutPrefix(msg, []byte(magic))
+	if !ours {
+		d.Delegate.NotifyMsg(msg)
+		return
+	}
+	for _, r := range d.bus.handle(records) {
+		if receive := d.bus.options.Receive; receive != nil {
+			receive(r.name, bytes.Clone(r.payload))
+		}
+	}
+}
+
+// handle forwards the new records of a packet, and returns the messages among them.
+func (b *Bus) handle(records []byte) (messages []record) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	for len(records) > 0 {
+		r, rest, ok := decode(records)
+		if !ok {
+			b.stats.Malformed++
+			break
+		}
+		records = rest
+		if r.sender == b.own.sender {
+			continue
+		}
+		isNew, awaits := b.history.note(now, r)
+		if awaits {
+			wake(b.awaited)
+		}
+		if isNew && r.hops > 0 {
+			b.forward(r)
+		}
+		if isNew && r.kind == kindMessage {
+			b.stats.Received++
+			messages = append(messages, r)
+		}
+	}
+	return messages
+}
+
+// forward queues the record of another member. The caller must hold mu.
+func (b *Bus) forward(r record) {
+	if b.outbox.bytes >= maxBacklog {
+		b.stats.NotForwarded++
+		return
+	}
+	r.hops--
+	b.outbox.push(r.encode())
+	wake(b.queued)
+}
+
+// missLoop calls Options.Missed. It has no timer while no message is awaited.
+func (b *Bus) missLoop() {
+	const step = patience / 4
+	var timer <-chan time.Time
+	for {
+		select {
+		case <-b.ended:
+			return
+		case <-b.awaited:
+			if timer == nil {
+				timer = time.After(step)
+			}
+		case <-timer:
+			timer = nil
+			if b.reportMissed() {
+				timer = time.After(step)
+			}
+		}
+	}
+}
+
+func (b *Bus) reportMissed() (more bool) {
+	b.mu.Lock()
+	names, more := b.history.expire(time.Now())
+	b.stats.Missed += uint64(len(names))
+	b.mu.Unlock()
+	for _, name := range names {
+		if b.options.Missed != nil && !b.isShutDown() {
+			b.options.Missed(name)
+		}
+	}
+	return more
+}
