@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -52,6 +53,7 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // and Follow never removes a member. The context of each call of source ends after a minute.
 //
 // An address that source keeps naming, and that stays outside the cluster, is among [memberlist.Status.Problems].
+// So is a source that keeps failing: after 40 s if the node is alone, and otherwise after ten minutes.
 //
 // Follow returns the cause of ctx when that ends, and otherwise ErrLeft or ErrShutdown within one round. Run one
 // Follow for a node, with [All] for several sources.
@@ -81,6 +83,7 @@ type follower struct {
 	report func(error)
 
 	readiness readiness
+	failure   sourceFailure
 
 	whole  []string             // the last answer of source that had no error
 	listed []string             // that, and the addresses of the last answer since then that had any
@@ -104,6 +107,7 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
+	f.failure.note(problem.Of(f.list), failure, f.list.NumMembers() <= 1)
 	f.remember(isMember)
 	due := f.due(isMember)
 	batch := due[:min(len(due), atOnce)]

@@ -301,3 +301,24 @@ func TestAddressesOfAHostNameOutlastAFailedLookUp(t *testing.T) {
 		}
 	})
 }
+
+func TestSourceThatKeepsFailingIsAProblem(t *testing.T) {
+	inWorld(t, func(w *world) {
+		list, source := w.start(0), new(changing).set(nil, errors.New("access denied"))
+		w.follow(list, source.source)
+		expect := func(after time.Duration, want string) {
+			t.Helper()
+			time.Sleep(after)
+			if got := list.Status().ProblemLines; got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+		expect(30*time.Second, "")
+		expect(15*time.Second, "join-failed: its source of seeds keeps failing: access denied\n")
+		w.start(1).Join(addresses(0, 1))
+		expect(time.Minute, "")
+		expect(10*time.Minute, "no-seed: its source of seeds keeps failing: access denied\n")
+		source.set(addresses(0, 2), nil)
+		expect(20*time.Second, "")
+	})
+}

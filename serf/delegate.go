@@ -23,12 +23,12 @@ type delegate struct{ *Serf }
 const floodHandoff = 8192
 
 func (s *Serf) installDelegates() {
-	s.conf.MemberlistConfig.NoBroadcasts = false // events and intents are broadcasts
 	c, d := s.conf.MemberlistConfig, delegate{s}
 	c.Name, c.MetricLabels = s.conf.NodeName, s.conf.MetricLabels
 	c.ProtocolVersion = ProtocolVersionMap[s.conf.ProtocolVersion]
 	c.DelegateProtocolMin, c.DelegateProtocolMax, c.DelegateProtocolVersion = ProtocolVersionMin, ProtocolVersionMax, s.conf.ProtocolVersion
 	c.Delegate, c.Events, c.Conflict = d, d, d
+	c.NoBroadcasts = false // events and intents are broadcasts
 	if s.coordinates != nil {
 		c.Ping = d
 	} else if _, stale := c.Ping.(delegate); stale {

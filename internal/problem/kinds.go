@@ -52,10 +52,10 @@ var (
 		"Push/pulls with different members fail in a row, so the member list and the shared state can go stale. It shows after about two minutes.",
 		"Fix the cause that the error names. For timeouts, check firewalls, the MTU and TCPTimeout.")
 	Socket = define("socket-error",
-		"The node cannot open or accept connections, or read packets.",
-		"Fix the cause that the error names, such as the limit on open files.")
+		"The node cannot open or accept connections, or read packets. An agent without free file descriptors cannot answer `memberlist info`, so read its log.",
+		"Fix the cause that the error names, such as the limit on open files (ulimit -n, or LimitNOFILE with systemd).")
 	NoSeed = define("no-seed",
-		"None of this node's seeds is a member, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). This needs a current list of seeds, as `seeds.Follow` and `memberlist agent` have.",
+		"None of this node's seeds is a member, or their source keeps failing, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). This needs a current list of seeds, as `seeds.Follow` and `memberlist agent` have.",
 		"Check the addresses of the seeds, and that they run and are reachable.")
 	SeedMissing = define("seed-missing",
 		"The source of `seeds.Follow`, or `-join` of `memberlist agent`, names an address that stays outside the cluster. That node is down, or the cluster has [split](#members-disagree-or-the-cluster-has-split). "+

@@ -2,10 +2,12 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"log"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -75,6 +77,9 @@ func (a *Agent) createMember(in inbox) (err error) {
 const noSnapshot = "the agent runs without its snapshot, so a restart may not find the cluster"
 
 func bindError(err error) error {
+	if errors.Is(err, syscall.EMFILE) {
+		return fmt.Errorf("-bind: %w; raise the limit on open files", err)
+	}
 	return fmt.Errorf("-bind: %w; each agent needs a port of its own, on an address of this host", err)
 }
 

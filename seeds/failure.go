@@ -1,0 +1,37 @@
+package seeds
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/problem"
+)
+
+// sourceFailure makes a problem of a source that keeps failing, because without it a split stays unnoticed.
+type sourceFailure struct{ since time.Time }
+
+const (
+	// A node with members can do without its source for a while, as during the maintenance of an API.
+	sourcePatience = 10 * time.Minute
+
+	// A problem outlasts the longest round, and ends some time after Follow does.
+	problemLasts = 2 * sourceTime
+)
+
+// note takes the error of one call of the source, or nil.
+func (s *sourceFailure) note(problems *problem.List, err error, alone bool) {
+	const origin = "source of seeds"
+	s.since = cmp.Or(s.since, time.Now())
+	kind, patience := problem.NoSeed, sourcePatience
+	if alone {
+		kind, patience = problem.JoinFailed, problem.Restart
+	}
+	if err == nil {
+		s.since = time.Time{}
+	}
+	if err == nil || time.Since(s.since) < patience {
+		problems.Clear(origin)
+		return
+	}
+	problems.Raise(origin, kind, "its source of seeds keeps failing: "+err.Error(), problemLasts)
+}
