@@ -81,8 +81,12 @@ var otherGrayRows = []grayRow{
 	{"cpu", "all run for 10 ms in every 0.5 s", stopInTurn(grayMembers, 490*time.Millisecond, 10*time.Millisecond), noFurtherEvent},
 	{"all40", "all lose 40 %", allLose(40), noFurtherEvent},
 	{"all20", "all lose 20 %", allLose(20), noFurtherEvent},
-	{"all1", "all lose 1 %", allLose(1), packetsUpTo(1.1)},
 	{"none", "no loss", allLose(0), packetsUpTo(1.02)}, // each member may have one probe more in a minute
+}
+
+// rareLossRows last four times as long, beside the others, because a cluster loses only about ten packets in a minute.
+var rareLossRows = []grayRow{
+	{"all1", "all lose 1 %", allLose(1), packetsUpTo(1.1)},
 }
 
 // TestGrayFailures measures both errors of failure detection: a useless member that stays, and a healthy one
@@ -91,14 +95,18 @@ func TestGrayFailures(t *testing.T) {
 	if skip != "" || *grayFor == 0 {
 		t.Skip("needs namespaces and -gray.for")
 	}
-	lines := playGrayRows(t, lossOfOneRows, ours, original) + playGrayRows(t, otherGrayRows, ours, original, keepsLossy)
+	rare := make(chan string)
+	go func() { rare <- playGrayRows(t, rareLossRows, *grayFor*4, ours, original, keepsLossy) }()
+	lines := playGrayRows(t, lossOfOneRows, *grayFor, ours, original)
+	lines += playGrayRows(t, otherGrayRows, *grayFor, ours, original, keepsLossy)
+	lines += <-rare
 	fmt.Println("\n| fault | listed | by v0.7.0 | in `ring` | out after | back after | leaves + joins | false positives | packets |")
 	fmt.Println("|---|--:|--:|--:|--:|--:|--:|--:|--:|")
 	fmt.Println(lines)
 }
 
 // playGrayRows runs a cluster for each row and library, all at the same time, and returns the lines of the table.
-func playGrayRows(t *testing.T, grayRows []grayRow, libraries ...library) string {
+func playGrayRows(t *testing.T, grayRows []grayRow, lasts time.Duration, libraries ...library) string {
 	lines := make([]string, len(grayRows))
 	var rows sync.WaitGroup
 	for i, row := range grayRows {
@@ -108,7 +116,7 @@ func playGrayRows(t *testing.T, grayRows []grayRow, libraries ...library) string
 				var clusters sync.WaitGroup
 				records := map[library]*grayRecord{ours: &us, original: &them, keepsLossy: &kept}
 				for _, l := range libraries {
-					clusters.Go(func() { t.Run(string(l), func(t *testing.T) { *records[l] = playGray(t, l, row.fault) }) })
+					clusters.Go(func() { t.Run(string(l), func(t *testing.T) { *records[l] = playGray(t, l, row.fault, lasts) }) })
 				}
 				clusters.Wait()
 				if goal := row.goal(us, kept); goal != "" {
@@ -142,7 +150,7 @@ func grayLine(what string, us, them, kept grayRecord) string {
 var grayStarting atomic.Int32
 
 // playGray takes a new cluster through a fault and its repair.
-func playGray(t *testing.T, l library, begin grayFault) (r grayRecord) {
+func playGray(t *testing.T, l library, begin grayFault, lasts time.Duration) (r grayRecord) {
 	nw := newGrayCluster(t, l)
 	for grayStarting.Load() > 0 {
 		time.Sleep(time.Second)
@@ -151,7 +159,7 @@ func playGray(t *testing.T, l library, begin grayFault) (r grayRecord) {
 	mark := nw.log.mark()
 	repair := begin(nw)
 	began, sent := time.Now(), nw.datagrams()
-	nw.watch(mark, *grayFor)
+	nw.watch(mark, lasts)
 	r.packets = float64(nw.datagrams()-sent) / grayMembers / time.Since(began).Seconds()
 	repair()
 	repaired := time.Now()
