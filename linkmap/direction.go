@@ -84,7 +84,7 @@ func (m *Map) direction(f *Finding, probes []observed) Direction {
 		return Inbound
 	case min(out, in) >= max(fewestBad, known/5):
 		return Both
-	case f.Symptom == Lossy && f.Loss < cutLoss:
+	case f.Symptom == Lossy && (f.Loss < cutLoss || f.letsAcksThrough(probes)):
 		return ""
 	case m.stillHeard(fromInside):
 		return Outbound
@@ -92,6 +92,16 @@ func (m *Map) direction(f *Finding, probes []observed) Direction {
 		return Inbound
 	}
 	return ""
+}
+
+// letsAcksThrough reports whether one of the newest probes has made a round trip across the fault over UDP. Then
+// neither direction is cut, and pings that still arrive do not show that their direction is free of loss.
+func (f *Finding) letsAcksThrough(probes []observed) bool {
+	return slices.ContainsFunc(probes[max(0, len(probes)-2*fewestLegs):], func(o observed) bool {
+		crosses := anyHas(f.Where, o.prober) != anyHas(f.Where, o.target)
+		indirectly := o.result == probelog.Helper && f.Kind != Link // an indirect ping avoids a link
+		return crosses && (o.result < probelog.Helper || indirectly)
+	})
 }
 
 // stillHeard reports whether the probers go on receiving pings from the targets that do not answer them. Then
