@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/linkmap"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/status"
@@ -20,14 +21,31 @@ func TestLossIsExplainedWhileTheMemberIsHidden(t *testing.T) {
 			if e.State != "failed" || e.LossPercent < 65 || c.nodes[e.LossMeasuredBy] == nil || e.Cause != cause {
 				t.Fatalf("%s, cause %q, loss %d by %q", e.State, e.Cause, e.LossPercent, e.LossMeasuredBy)
 			}
+			if e.Loss != float64(e.LossPercent)/100 {
+				t.Errorf("the member's loss is %v, and %d %% were measured", e.Loss, e.LossPercent)
+			}
 			if len(e.Findings) != 1 || e.Findings[0].Symptom == linkmap.Down {
 				t.Fatalf("findings: %v", e.Findings)
 			}
 		}
 		c.ResetLink(memberlisttest.Any, "b2")
+		repaired := time.Now()
 		time.Sleep(time.Minute)
+		if e := read[status.Explanation](c, "/v1/explain?member=b2"); e.Since.Sub(repaired) < 15*time.Second {
+			t.Errorf("alive since %v after the repair, when it was still hidden", e.Since.Sub(repaired))
+		}
 		if e := read[status.Explanation](c, "/v1/explain?member=b2"); e.State != "alive" || e.LossPercent > 0 || e.Cause != "" {
 			t.Errorf("after the repair: %+v", e)
+		}
+	})
+}
+
+func TestSettingsShowWhoKeepsLossyMembers(t *testing.T) {
+	inRacks(t, status.Options{}, func(t *testing.T, c *racks) {
+		c.start("d1", func(conf *memberlist.Config) { conf.KeepLossyMembers = true })
+		time.Sleep(time.Minute)
+		if names := read[status.Settings](c, "/v1/settings").Values["KeepLossyMembers"]; fmt.Sprint(names["true"]) != "[d1]" || len(names["false"]) != 9 {
+			t.Error(names)
 		}
 	})
 }

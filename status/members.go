@@ -30,7 +30,8 @@ type Member struct {
 	Meta       string `json:"meta,omitempty"` // as in Event
 	MetaBase64 string `json:"meta_base64,omitempty"`
 
-	// These come from this node's own last probes of the member.
+	// These come from this node's own last probes of the member. A member that has failed because it loses most
+	// packets has only Loss, as it was measured then.
 	RTT      time.Duration `json:"rtt_ns,omitempty"`
 	Loss     float64       `json:"loss"` // from 0 to 1
 	Probes   int           `json:"probes"`
@@ -167,9 +168,12 @@ func (s *Server) note(n *memberlist.Node) Event {
 		e.Event, e.Text, r.verdict = stateWords[n.State], why.Cause(), why
 		r.change(n.State, time.Now())
 		signal(s.members.wentAway)
-	case r.changes == nil || r.gone():
-		e.Event, r.way = "joined", linkmap.Peer{}
+	case r.changes == nil:
+		e.Event = "joined"
 		r.change(memberlist.StateAlive, cmp.Or(why.Since, time.Now()))
+	case r.gone(): // why.Since is too early if the member was hidden
+		e.Event, r.way = "joined", linkmap.Peer{}
+		r.change(memberlist.StateAlive, time.Now())
 	}
 	return e
 }
@@ -261,6 +265,7 @@ func (s *Server) Members() []Member {
 	return s.members.list(func(r *record, m *Member) bool {
 		m.State, m.Since = stateWords[r.last().state], r.last().at
 		if r.gone() {
+			m.Loss = float64(r.verdict.LossPercent) / 100
 			return true
 		}
 		if since, ok := suspects[r.Name]; ok {

@@ -100,6 +100,8 @@ func (c *client) printMembers(members []status.Member, states map[string]int) {
 			rtt = "(self)"
 		} else if m.Probes > 0 {
 			loss = fmt.Sprintf("%s of %d", human.Percent(m.Loss), m.Probes)
+		} else if m.Loss > 0 {
+			loss = human.Percent(m.Loss)
 		}
 		if m.Meta != "" {
 			tags = "meta " + strconv.Quote(m.Meta)

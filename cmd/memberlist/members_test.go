@@ -70,3 +70,12 @@ func TestTheNameSerf(t *testing.T) {
 		}
 	}
 }
+
+func TestMembersShowsTheLossOfAHiddenMember(t *testing.T) {
+	var out strings.Builder
+	c := &client{streams: streams{out: &out}}
+	c.printMembers([]status.Member{{Name: "n4", State: "failed", Loss: 0.91}}, nil)
+	if !strings.Contains(out.String(), "91%") {
+		t.Error(out.String())
+	}
+}

@@ -125,6 +125,7 @@ func (c *Core) ReadLog(now time.Time, want []byte, room int) []byte {
 	case r.Kind == probelog.Settings:
 		a.Data = fmt.Appendf(nil, "ProbeInterval %v\nProbeTimeout %v\nSuspicionMult %d\nPauseTolerance %v\nRestartTolerance %v\nGossipInterval %v\nRetransmitMult %d\nPushPullInterval %v\n",
 			p.ProbeInterval, p.ProbeTimeout, p.SuspicionMult, p.PauseTolerance, p.RestartTolerance, p.GossipInterval, p.RetransmitMult, p.PushPullInterval)
+		a.Data = fmt.Appendf(a.Data, "KeepLossyMembers %t\n", p.KeepLossy)
 		a.Data = fmt.Appendf(a.Data, "%s %016x\n", probelog.ViewHash, c.ViewHash())
 	}
 	if got := a.Encode(); len(got) <= room {
