@@ -168,7 +168,7 @@ func (e *examination) packets(c *core.Condition) (explainsStreams bool) {
 	s.Unreachable = unreached && e.report.AccusedLately() // readiness probes use this field, so it needs more evidence
 	switch {
 	case c.Loss.Percent > 0:
-		e.add(problem.PacketLoss, "it "+Evidence{Kind: EvidenceLossy, From: human.Name(c.Loss.By), N: c.Loss.Percent}.String())
+		e.add(problem.PacketLoss, "it "+Evidence{Kind: EvidenceLossy, From: human.Name(c.Loss.By), N: c.Loss.Percent}.String()+", so other members list it as failed")
 		return true
 	case c.Deaf:
 		e.addAfter(problem.Glitch, problem.Isolated, "it receives nothing from any member")
@@ -178,7 +178,7 @@ func (e *examination) packets(c *core.Condition) (explainsStreams bool) {
 		return true
 	case c.OnlyStreams:
 		e.addAfter(problem.Glitch, problem.UDPBlocked, "the members answer its pings over TCP, but few or none over UDP")
-	case c.Doubtful:
+	case c.Doubtful && s.Health > 0: // doubt outlasts its cause by up to a minute
 		e.add(problem.Degraded, doubtfulText)
 	case s.Health > 0:
 		e.addAfter(problem.Restart, problem.Degraded, "its health score stays above 0")

@@ -258,7 +258,7 @@ var (
 	PushPullFailed = lasting(warn, "push/pull failed",
 		"Push/Pull with {member} failed: {err}",
 		"The member lists could not be synced over TCP.",
-		"Look at the error. If the connection was refused or timed out, open the TCP port.").with("addr")
+		"Look at the error. If the connection was refused or timed out, check for packet loss, and that the TCP port is open.").with("addr")
 	ReferralFailed = event(info, "referral failed",
 		"The seed has referred this node to {member}, which has not sent a usable table: {err}",
 		"A busy seed of a large cluster lets another member send the member list. This node now asks the seed for it.",

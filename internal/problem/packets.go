@@ -35,3 +35,10 @@ func (f *packetFault) steady(now time.Time, signs []Sign) []Sign {
 	}
 	return signs
 }
+
+// LosesPackets reports whether PacketLoss is listed.
+func (l *List) LosesPackets() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.packets.listed.Kind == PacketLoss && time.Now().Before(l.packets.until)
+}

@@ -140,7 +140,7 @@ var list = [count]struct{ name, meaning, advice string }{
 		"Members do not send such packets. Check who can reach the port."},
 	Stream: {"stream",
 		"The stream failed for another reason, which the log names.",
-		"Check the other host, and that the port is open for TCP."},
+		"Check the other host, packet loss, and that the port is open for TCP."},
 	TooManyStreams: {"too many streams",
 		"The TCP connection was closed at once, because too many are in progress, in all or from its host.",
 		"Look for a host that opens streams and does not use them."},

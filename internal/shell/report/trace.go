@@ -137,6 +137,9 @@ func (s oldState) LogValue() slog.Value { return slog.StringValue(swim.State(s).
 // second case other members accuse this node, and it hears of that in push/pulls. A node with
 // SealRequired may also have refused the packet.
 func (r *Reporter) reportLostPackets(member string, now time.Time, t Table) {
+	if r.Log.Problems().LosesPackets() {
+		return // the cause is known, and is none of these
+	}
 	if slices.Contains(t.CutOffBySealing(), member) {
 		r.Log.Write(logs.OldSealingMember, member)
 	} else if r.recently(&r.accused, now) && !r.Connections.ReachedWithin(r.settings.PushPullInterval()) {

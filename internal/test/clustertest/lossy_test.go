@@ -54,6 +54,32 @@ func TestLossyMemberLeavesAndJoinsOnce(t *testing.T) {
 	})
 }
 
+func TestLossyMemberBlamesOnlyItsLoss(t *testing.T) {
+	for _, lasts := range []time.Duration{10 * time.Second, 20 * time.Second, 40 * time.Second, 2 * time.Minute} {
+		inSite(t, 5, func(s *site) {
+			time.Sleep(time.Minute)
+			loseMostPackets(s.network, "m0")
+			for began := time.Now(); !strings.Contains(codes(s.lists[0]), "packet-loss"); time.Sleep(time.Second) {
+				if time.Since(began) > 2*time.Minute {
+					s.Fatal(s.lists[0].Status())
+				}
+			}
+			before := len(s.logs[0].Text())
+			if text := s.lists[0].Status().ProblemLines; !strings.Contains(text, "list it as failed") {
+				s.Errorf("the problem lacks its consequence: %s", text)
+			}
+			time.Sleep(lasts)
+			endLoss(s.network, "m0")
+			time.Sleep(2 * time.Minute)
+			for _, wrong := range []string{"Problem degraded:", "UDP probes failed"} {
+				if text := s.logs[0].Text()[before:]; strings.Contains(text, wrong) {
+					s.Errorf("after %v of loss the log has %q:\n%s", lasts, wrong, text)
+				}
+			}
+		})
+	}
+}
+
 func TestLossyMemberOfSerfFailsAndJoinsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memberlisttest.New(memberlisttest.Options{Faults: faults{Latency: time.Millisecond}})
