@@ -67,7 +67,7 @@ export function Members({ members, group, error, at, explain }) {
                 <td class="number wide quiet">{age(m.since, at)}</td>
                 <td class={m.health ? 'wide warn' : 'wide quiet'}>{Number.isInteger(m.health) ? `score ${m.health}` : NONE}</td>
                 <td class="number" title={measured(m)}>{m.self ? 'self' : duration(m.rtt_ns)}</td>
-                <td class={m.loss ? 'number warn' : 'number quiet'} title={measured(m)}>{m.probes ? percent(m.loss) : NONE}</td>
+                <td class={m.loss ? 'number warn' : 'number quiet'} title={measured(m)}>{m.probes || m.loss ? percent(m.loss) : NONE}</td>
                 <td class="tags quiet">{tags(m)}</td>
               </tr>
             ))}
