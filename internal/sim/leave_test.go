@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"fmt"
 	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // R67 (ml#370, al8n#200): a forged goodbye does not last. The member pings others, learns
@@ -150,5 +152,57 @@ func TestGoodbyeMayOvertakeTheJoin(t *testing.T) {
 		}
 		c.leave(visitor)
 		c.Run(time.Minute)
+	}
+}
+
+// In a rollout, nodes join while others leave, and get member lists with nodes that do not know them.
+func TestJoiningNodesRemoveALeaverBeforeItsProcessEnds(t *testing.T) {
+	const size, replaced = 32, 8
+	for seed := range uint64(5) {
+		c := New(Options{Nodes: size + replaced, Absent: replaced, Seed: seed, Link: LocalLink, Warm: true})
+		c.Run(15 * time.Second)
+		soon := func(f func()) { c.After(time.Duration(c.rng.Int64N(int64(20*time.Millisecond))), f) }
+		listed := 0
+		for i, old := range c.Nodes[:replaced] {
+			soon(func() {
+				c.start(c.Nodes[size+i])
+				c.join(c.Nodes[size+i], c.Nodes[replaced+i])
+			})
+			soon(func() {
+				old.leaving = true
+				old.Core.Leave(c.now(old))
+				c.perform(old)
+				c.After(old.Core.DeliveryTime(), func() { // Memberlist.Leave waits at least this long
+					c.shutDown(old)
+					for _, n := range c.live() {
+						if n.joined[old.i] {
+							listed++
+						}
+					}
+				})
+			})
+		}
+		c.Run(time.Second)
+		c.must(t)
+		if listed > 0 {
+			t.Errorf("seed %d: a process that has ended was listed %d times", seed, listed)
+		}
+	}
+}
+
+// A leaving node tells the members that it learns of, but these may be invented.
+func TestLeaverTellsALimitedNumberOfInventedMembers(t *testing.T) {
+	c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true})
+	c.Run(15 * time.Second)
+	leaver, packets := c.Nodes[0], 0
+	c.OnStray = func(netip.AddrPort, int) { packets++ }
+	c.leave(leaver)
+	for i := range 500 {
+		alive := wire.Alive{Incarnation: 1, Node: fmt.Append(nil, "invented", i), Addr: []byte{192, 0, 2, 1}, Port: firstPort, Vsn: []byte{1, 5, 2, 0, 0, 0}}
+		leaver.Core.Handle(c.now(leaver), &swim.Message{Type: wire.TypeAlive, From: swim.Endpoint{Addr: c.Nodes[1].addr()}, Alive: alive})
+		c.perform(leaver)
+	}
+	if packets == 0 || packets > 128 {
+		t.Errorf("%d packets went to the invented members, want 1 to 128", packets)
 	}
 }

@@ -192,6 +192,7 @@ func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
 	if left {
 		c.believeGoodbye(now, m)
 		c.heal.Found(m.Name())
+		c.introduceNewcomers(now, m)
 	} else if c.keyed(m) {
 		c.endDeparture(m)
 		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})

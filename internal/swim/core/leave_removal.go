@@ -37,9 +37,58 @@ func (c *Core) RepeatGoodbye(time.Time) { c.tellListers(nil) }
 
 func (c *Core) tellListers(except []*member) {
 	for _, m := range c.goodbye.listers {
-		if !slices.Contains(except, m) && c.selection.Allows(m.Name()) && (!c.p.Identity.On || c.keyed(m)) {
-			c.sendTo(m, c.appendGoodbye(c.fx.Buf))
+		if !slices.Contains(except, m) {
+			c.tellLister(m)
 		}
+	}
+}
+
+func (c *Core) tellLister(m *member) {
+	if c.selection.Allows(m.Name()) && (!c.p.Identity.On || c.keyed(m)) {
+		c.sendTo(m, c.appendGoodbye(c.fx.Buf))
+	}
+}
+
+// A node that has just joined lists the leaving node, which may not know it yet, and gets no more gossip. So the
+// members introduce the two, in the DeliveryTime for which Leave still waits:
+//
+//	leaving node                member          newcomer
+//	ack with Left ────────────►
+//	     ◄───────────────────── alive newcomer
+//	dead ─────────────────────────────────────► asks at once, as above
+
+// introducedFor is the number of gossip intervals after which all members usually know a newcomer.
+const introducedFor = 10
+
+// introduceNewcomers sends the latest members, in one packet at most, to a member that has confirmed its goodbye.
+// Any earlier moment would miss a node that gets this node's table before the confirmation.
+func (c *Core) introduceNewcomers(now time.Time, leaver *member) {
+	if c.table.Live() > goodbyeDirect || !c.selection.Allows(leaver.Name()) {
+		return
+	}
+	begun := false
+	for _, m := range slices.Backward(c.table.All()) {
+		if m == c.self || m.State() != swim.Alive || c.table.StateAge(now, m) >= introducedFor*c.p.GossipInterval {
+			continue
+		}
+		buf := appendNews(c.fx.Buf, &news{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()})
+		switch {
+		case !begun:
+			c.sendTo(leaver, buf)
+			begun = true
+		case len(buf)-len(c.fx.Buf)+wire.CompoundPartLen <= c.room():
+			c.fx.Attach(buf)
+		default:
+			return
+		}
+	}
+}
+
+// tellNewcomer sends the goodbye to a member that this node has learned of after tellRest.
+func (c *Core) tellNewcomer(m *member) {
+	if f := c.goodbye; f.listers != nil && len(f.listers) < goodbyeDirect {
+		f.listers = append(f.listers, m)
+		c.tellLister(m)
 	}
 }
 

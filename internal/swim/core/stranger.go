@@ -211,7 +211,11 @@ func (c *Core) askStranger(now time.Time, to swim.Endpoint) {
 
 // handleGossip handles an alive message that came in a packet.
 func (c *Core) handleGossip(now time.Time, from *swim.Endpoint, a *wire.Alive) {
+	before := c.table.Live()
 	c.gate.SetSender(from.Addr)
 	c.handleAlive(now, a)
 	c.gate.SetSender(netip.AddrPort{})
+	if c.goodbye != nil && c.table.Live() > before {
+		c.tellNewcomer(c.table.Find(a.Node))
+	}
 }
