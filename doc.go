@@ -77,7 +77,8 @@
 //
 // Delegate.GetBroadcasts puts user messages into the same packets; a [TransmitLimitedQueue]
 // can hold them. The library does not pass on the user messages that it receives. If a
-// message must reach all members, queue it again when it arrives for the first time.
+// message must reach all members, queue it again when it arrives for the first time, or
+// use package [github.com/swimguard/memberlist/broadcast].
 //
 // Every PushPullInterval (30 s) a node exchanges its table with a random member over a
 // stream, together with the program's state (Delegate.LocalState). This push/pull repairs
@@ -212,6 +213,7 @@
 // # Other packages
 //
 // Package [github.com/swimguard/memberlist/ring] shards keys over the members.
+// Package [github.com/swimguard/memberlist/broadcast] sends a message to every member.
 // Package [github.com/swimguard/memberlist/serf] adds events, queries and tags. Package
 // [github.com/swimguard/memberlist/status] serves a page that says which host, rack or link
 // is broken. Package [github.com/swimguard/memberlist/memberlisttest] has a network in memory

@@ -3,6 +3,7 @@ package memberlist_test
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -226,7 +228,7 @@ type mailbox struct {
 	memberlist.NopDelegate
 	list     atomic.Pointer[memberlist.Memberlist]
 	queue    memberlist.TransmitLimitedQueue
-	seen     sync.Map // the messages seen so far; a real program forgets old ones
+	seen     sync.Map // the IDs seen so far; a real program forgets old ones
 	received chan string
 }
 
@@ -238,19 +240,24 @@ func (m *mailbox) members() int {
 	return 1
 }
 
-// say sends a message to all members, this one included.
-func (m *mailbox) say(text string) {
-	if _, again := m.seen.LoadOrStore(text, true); !again {
-		m.queue.QueueBroadcast(note(text))
+// say sends a message to all members, this one included. A random ID tells it from
+// other messages with the same text.
+func (m *mailbox) say(text string) { m.NotifyMsg([]byte(rand.Text() + " " + text)) }
+
+// NotifyMsg passes on each message that is new here, because the library does not.
+func (m *mailbox) NotifyMsg(msg []byte) {
+	id, text, ok := strings.Cut(string(msg), " ")
+	if !ok {
+		return
+	}
+	if _, again := m.seen.LoadOrStore(id, true); !again {
+		m.queue.QueueBroadcast(note(msg))
 		if list := m.list.Load(); list != nil {
 			list.GossipSoon() // otherwise the message waits for the next GossipInterval
 		}
 		m.received <- text
 	}
 }
-
-// NotifyMsg passes on each message that is new here, because the library does not.
-func (m *mailbox) NotifyMsg(msg []byte) { m.say(string(msg)) }
 
 func (m *mailbox) GetBroadcasts(overhead, limit int) [][]byte {
 	return m.queue.GetBroadcasts(overhead, limit)
@@ -264,12 +271,12 @@ func (n note) Invalidates(b memberlist.Broadcast) bool { return n == b }
 func (n note) Finished()                               {}
 
 // Gossip brings a message to all members if each member that receives it for the first
-// time queues it again.
+// time queues it again. Package broadcast does all this for you.
 func ExampleTransmitLimitedQueue() {
 	var boxes []*mailbox
 	var lists []*memberlist.Memberlist
 	for i := range 5 {
-		box := &mailbox{received: make(chan string, 1)}
+		box := &mailbox{received: make(chan string, 2)}
 		box.queue.NumNodes = box.members
 		box.queue.RetransmitMult = 12 // each member sends each message 12 · log10(members) times
 		conf := exampleConfig(fmt.Sprint("member-", i))
@@ -280,16 +287,17 @@ func ExampleTransmitLimitedQueue() {
 		boxes, lists = append(boxes, box), append(lists, list)
 	}
 
-	boxes[0].say("the cache is stale")
+	boxes[0].say("drop apples")
+	boxes[0].say("drop apples")
 	for _, box := range boxes {
-		fmt.Println(<-box.received)
+		fmt.Println(<-box.received, "and", <-box.received)
 	}
 	// Output:
-	// the cache is stale
-	// the cache is stale
-	// the cache is stale
-	// the cache is stale
-	// the cache is stale
+	// drop apples and drop apples
+	// drop apples and drop apples
+	// drop apples and drop apples
+	// drop apples and drop apples
+	// drop apples and drop apples
 }
 
 // Keys are replaced while the cluster runs, in three steps. Every member takes a step
