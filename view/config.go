@@ -41,9 +41,10 @@ type Config struct {
 	// The group takes a new Lease or Voters when all members have the same.
 	Lease time.Duration
 
-	// Drain is how long a cancelled function of Lead or Own may take to return: 30 s by default. In a planned handover
-	// its member keeps its lease and its other keys meanwhile, and the next holder waits. After that time the member
-	// logs an error, drains its other jobs and is expelled, so the late job may run twice. When that job returns, the member
+	// Drain is how long a function of Lead or Own may take to return once the group has cancelled it:
+	// 30 s by default. In a planned handover its member keeps its lease and its other keys meanwhile,
+	// and the next holder waits. After that time the member logs an error, drains its other jobs and is expelled,
+	// so the late job may run twice unless it obeys [Lease]. When that job returns, the member
 	// allows twice its time for a while, so that expulsions do not repeat.
 	Drain time.Duration
 

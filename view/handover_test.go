@@ -201,14 +201,38 @@ func TestJobAdvancesTheTokensAndStartsAgain(t *testing.T) {
 	})
 }
 
-func TestDrainAlsoLimitsAJobThatTheProgramCancels(t *testing.T) {
+func TestSlowJobsThatTheProgramCancelsDisturbNoOtherKey(t *testing.T) {
+	inBubble(t, 3, func(c *cluster) {
+		c.boot(3)
+		b := c.runBatches(0)
+		ctx, cancel := context.WithTimeout(c.Context(), time.Second)
+		defer cancel()
+		for _, m := range c.members {
+			for i := range 20 {
+				go m.Own(ctx, fmt.Sprint("tenant", i), func(context.Context, uint64) error {
+					<-c.Context().Done()
+					return nil
+				})
+			}
+		}
+		time.Sleep(time.Minute)
+		if !b.allRun() || len(b.causes) > 0 {
+			c.Errorf("%d other jobs were cancelled", len(b.causes))
+		}
+	})
+}
+
+func TestDrainLimitsAJobThatTheProgramCancelsOnceItsKeyIsToMove(t *testing.T) {
 	inBubble(t, 3, func(c *cluster) {
 		c.boot(3)
 		ctx, cancel := context.WithTimeout(c.Context(), time.Second)
 		defer cancel()
 		first := c.holder(view.Leadership)
 		go first.Lead(ctx, func(context.Context, uint64) error { <-c.Context().Done(); return nil })
-		if time.Sleep(time.Minute); first.Status().Overdue != 1 || first.View().Leader == first.name {
+		time.Sleep(lease)
+		first.SetStandby(true)
+		time.Sleep(time.Minute)
+		if leader := c.holder(view.Leadership); first.Status().Overdue != 1 || leader == nil || leader == first {
 			c.Errorf("%+v", first.Status())
 		}
 	})

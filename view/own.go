@@ -34,6 +34,7 @@ func (g *Group) Lead(ctx context.Context, f func(ctx context.Context, token uint
 //
 // Own returns the error of f, unless the key was lost before: that error is only logged. If f returns nil early, the member keeps
 // the key. Own also returns when ctx ends, and after Leave and Shutdown. Calls for the same key take turns.
+// The end of ctx cancels f but moves no key, so Config.Drain does not count from it.
 func (g *Group) Own(ctx context.Context, key string, f func(ctx context.Context, token uint64) error) error {
 	if f == nil {
 		return errors.New("view: no function to run")
@@ -83,16 +84,12 @@ type jobKey struct{}
 // restartIfBelow hands over the job to which ctx belongs, if there is one and it has a lower token.
 func (d *driver) restartIfBelow(ctx context.Context, token uint64) {
 	if j, ok := ctx.Value(jobKey{}).(*job); ok && j.token < token {
-		d.cancelJob(j)
+		d.step(func(c *core.Core) {
+			if d.jobs[j.key] == j {
+				c.Cancel(j.key)
+			}
+		})
 	}
-}
-
-func (d *driver) cancelJob(j *job) {
-	d.step(func(c *core.Core) {
-		if d.jobs[j.key] == j {
-			c.Cancel(j.key)
-		}
-	})
 }
 
 func (g *Group) ownOnce(ctx context.Context, key string, f func(context.Context, uint64) error) error {
@@ -128,7 +125,6 @@ func (g *Group) ownOnce(ctx context.Context, key string, f func(context.Context,
 		delete(d.jobs, key)
 	})
 	defer mine.endLease(nil) // before the key is released
-	defer context.AfterFunc(ctx, func() { d.cancelJob(mine) })()
 	err = f(held, mine.token)
 	if mine.lease.Err() != nil { // f may have returned between the two halves of abort
 		<-held.Done()

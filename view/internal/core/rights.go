@@ -80,7 +80,7 @@ func (c *Core) Release(key string) {
 	delete(m.holds, key)
 }
 
-// Cancel begins the drain of a job that the program itself has cancelled.
+// Cancel begins the drain of a job that must start again with a new token.
 func (c *Core) Cancel(key string) { c.member.revoke(key, c.member.holds[key]) }
 
 // Lost reports whether the job for this key is revoked.
