@@ -6,7 +6,7 @@ FUZZTIME ?= 2000x
 test:
 	$(GO) vet ./...
 	model/check
-	$(GO) test -count=1 ./internal/core -run TestRandomSchedules -seed 1000 -schedules 200
+	$(GO) test -count=1 ./internal/core -run RandomSchedules -seed 1000 -schedules 200
 	FUZZTIME=$(FUZZTIME) GO='$(GO)' sh ../.ci/fuzz
 	CGO_ENABLED=1 $(GO) test -race -cpu 1 -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 .
 

@@ -12,6 +12,7 @@ const (
 	twoViews   = "two views with one number"
 	viewFell   = "a member's view fell"
 	twoHolders = "two holders"
+	twoJobs    = "two jobs that obey their lease"
 	tokenFell  = "a new holder's token did not rise"
 	twoEpochs  = "holders of two epochs"
 	unwilling  = "a holder on standby"
@@ -24,12 +25,13 @@ type checker struct {
 	strict   bool // a breach fails the test at once
 	breaches map[string]int
 
-	views    map[[2]uint64]*state.State // by epoch and number
-	holders  map[string][]*host         // all that have held the key
-	last     map[keyOfEpoch]holder
-	notes    map[NoteKind]int
-	leaders  int
-	overlaps int // jobs that began beside another one, also beside one without a lease
+	views     map[[2]uint64]*state.State // by epoch and number
+	holders   map[string][]*host         // all that have held the key
+	last      map[keyOfEpoch]holder
+	notes     map[NoteKind]int
+	leaders   int
+	cutDrains int // jobs whose lease ended during a planned handover
+	overlaps  int // jobs that began beside another one, also beside one without a lease
 }
 
 type keyOfEpoch struct {
@@ -90,6 +92,7 @@ func (w *world) checkHolder(h *host, key string, token uint64) {
 	if w.jobs {
 		if _, ok := h.Acquire(key); ok {
 			h.working[key] = true
+			w.beginJob(h, key)
 			w.overlaps += count(w.hosts, func(other *host) bool { return other != h && other.member.holds[key] != nil })
 		}
 	}

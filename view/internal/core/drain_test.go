@@ -198,3 +198,104 @@ func TestManyViewsDuringALargeDrainCancelNoOtherJob(t *testing.T) {
 		t.Error(w.dump())
 	}
 }
+
+func TestDrainingMembersGiveUpTheQuorum(t *testing.T) {
+	for _, zones := range []int{1, 3} {
+		seeds(t, fmt.Sprint(zones), 20, func(t *testing.T, seed int) {
+			w := newWorld(t, seed, 3).withJobs(64)
+			w.zones = zones
+			old := slices.Clone(w.boot(3).hosts)
+			w.startAll(6)
+			w.sleep(5 * second)
+			for _, h := range old {
+				h.stubborn = true
+			}
+			w.leave(old...)
+			w.sleep(15 * second)
+			w.kill(old...)
+			w.within(4500*ms, "all jobs run", w.allRun)
+		})
+	}
+}
+
+func TestSeatOfADrainingMemberGoesToTheYoungest(t *testing.T) {
+	w := newWorld(t, 1, 8).withJobs(64).boot(8)
+	young := w.start(8)
+	w.sleep(second)
+	leaver := w.where(isFollower)[0]
+	leaver.stubborn = true
+	w.leave(leaver)
+	w.within(lease, "the new voter", func() bool { return isVoter(young) })
+}
+
+func TestStandbyMembersWithDirKeepTheirSeats(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	w.conf.Durable, w.conf.Standby = true, true
+	gateways := slices.Clone(w.boot(3).hosts)
+	w.conf.Durable, w.conf.Standby = false, false
+	w.startAll(9)
+	w.sleep(3 * lease)
+	if !w.whole() || count(gateways, isVoter) != len(gateways) {
+		t.Error(w.dump())
+	}
+}
+
+func TestLongDrainDoesNotHoldUpLaterViews(t *testing.T) {
+	w := newWorld(t, 1, 4).withJobs(64)
+	w.conf.Drain = 10 * time.Minute
+	w.boot(4)
+	slow, other := w.hosts[1], w.hosts[2]
+	slow.stubborn = true
+	w.leave(slow)
+	w.sleep(lease)
+	for i := range maxViews + 1 {
+		w.step(other, func() { other.SetStandby(i%2 == 0) })
+		w.sleep(2 * second)
+		if idle := len(w.keys) - count(w.keys, w.runs); idle != slow.member.ending || w.overlaps > 0 {
+			t.Fatalf("change %d: %d jobs drain, %d keys are idle, %d overlaps", i, slow.member.ending, idle, w.overlaps)
+		}
+		if other.member.record.Standby != other.member.standby {
+			t.Fatalf("change %d is in no view", i)
+		}
+	}
+}
+
+// switchRules makes the group use state.StandbyRules.
+func (w *world) switchRules() *world {
+	for _, standby := range []bool{true, false} {
+		w.step(w.hosts[0], func() { w.hosts[0].SetStandby(standby) })
+		w.sleep(lease)
+	}
+	return w
+}
+
+func TestKeysOfAnOverdueMemberMoveOneByOne(t *testing.T) {
+	seeds(t, "", 20, func(t *testing.T, seed int) {
+		w := newWorld(t, seed, 3).withJobs(64).boot(3).switchRules()
+		h := w.hosts[1]
+		keys := w.keysOf(h)
+		h.stubborn = true
+		w.step(h, func() { h.Cancel(keys[0]) })
+		w.within(drain+lease, "the overdue job", func() bool { return h.member.overdue > 0 })
+		for _, key := range keys[2:] {
+			w.release(h, key, h.obedient[key])
+		}
+		w.within(second, "the other jobs", func() bool { return count(w.keys, w.runs) == len(w.keys)-2 })
+		h.stubborn = false
+		w.within(lease, "the return of its keys", func() bool { return w.allRun() && len(w.keysOf(h)) > 2 })
+	})
+}
+
+func TestStandbyOfOverdueMembersCausesNoLoop(t *testing.T) {
+	for _, stopping := range []time.Duration{3 * drain / 2, 3 * drain} {
+		seeds(t, stopping.String(), 20, func(t *testing.T, seed int) {
+			w := newWorld(t, seed, 3).withJobs(25).boot(3).switchRules()
+			w.stopping, w.obeys = stopping, seed%2 == 1
+			w.start(3)
+			w.sleep(20 * drain)
+			if views, _ := w.changes(func() { w.sleep(2 * stopping) }); views > 0 || !w.whole() || !w.allRun() {
+				t.Errorf("%d more views\n%s", views, w.dump())
+			}
+		})
+	}
+}

@@ -125,7 +125,7 @@ func (m *member) renewThrough(to string) {
 		r.Member = new(m.self)
 		r.Set(ready, r.Rev > 0 && len(m.holds) == 0 && m.tries <= 3 && now-m.goodSince >= m.probation)
 	}
-	r.Set(wire.Standby, m.standby || m.leavesSlowly())
+	r.Set(wire.Standby, m.standby || m.leavesSlowly() || m.shedsKeys())
 	r.Set(wire.Abstains, m.abstains())
 	r.Set(wire.Leaving, m.resigned())
 	r.Set(wire.Unfit, m.writeErr != nil || m.record != nil && m.record.Disk != m.self.Disk)

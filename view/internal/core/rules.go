@@ -24,6 +24,10 @@ func (c *Core) SetStandby(standby bool) {
 // keys moves on its own, and it is given no further ones. The older release could not hand such jobs over anyway.
 func (m *member) leavesSlowly() bool { return m.leaving && m.clock()-m.standbyAt > m.outline.Lease/2 }
 
+// shedsKeys reports whether this member goes on standby for an overdue job. It starts no job meanwhile, so its other
+// keys would be idle until the slowest has drained. A late job alone does not switch the rules, because that prevents a rollback.
+func (m *member) shedsKeys() bool { return m.overdue > 0 && m.newest().Rules >= state.StandbyRules }
+
 // withdraws reports whether this member is on standby, and the group cannot switch its rules. Then only an expulsion
 // moves its keys. It follows the views from outside.
 func (m *member) withdraws() bool {

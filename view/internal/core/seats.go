@@ -28,7 +28,7 @@ func (c *coordinator) reseat() bool {
 		}
 	}
 	voterLeaves := slices.ContainsFunc(c.processes, func(p *process) bool { return p.leaving && p.record != nil && s.Seated(p.record.Disk) })
-	if voterLeaves {
+	if voterLeaves || slices.ContainsFunc(candidates, func(m *state.Member) bool { return m.Standby && s.Seated(m.Disk) }) {
 		slices.Reverse(candidates) // a rolling restart replaces the youngest last
 	}
 	size := (min(s.Voters, fit) - 1) | 1
@@ -50,12 +50,16 @@ func (c *coordinator) lively(p *process) bool {
 	return c.now-min(p.spoke, p.heard) < c.lease()/3
 }
 
-// choose fills the seats beside the first: from the emptiest zone, then with stored state, then with the present voters.
+// choose fills the seats beside the first: from the emptiest zone, then with stored state, then with active members,
+// then with the present voters. A member on standby may be draining, and be killed before it has left.
 func choose(s *state.State, first *state.Member, candidates []*state.Member, size int) []*state.Member {
 	chosen := []*state.Member{first}
 	cost := func(m *state.Member) int {
-		n := 4 * count(chosen, func(other *state.Member) bool { return other.Zone == m.Zone })
+		n := 8 * count(chosen, func(other *state.Member) bool { return other.Zone == m.Zone })
 		if !m.Durable {
+			n += 4
+		}
+		if m.Standby {
 			n += 2
 		}
 		if !s.Seated(m.Disk) {

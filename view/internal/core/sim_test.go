@@ -37,6 +37,7 @@ type world struct {
 	write, stopping time.Duration // the longest that a write takes, and a job to end; the shortest is half of it
 	batch           time.Duration // a job takes up to this much longer to end, also after heal
 	jobs            bool          // members run jobs for their keys
+	obeys           bool          // a job returns when its lease ends
 	tamper          func(*host)   // breaks a rule in each step
 
 	hosts  []*host // running, by name
@@ -73,7 +74,9 @@ type host struct {
 	stubborn  bool // its jobs do not end
 	published Rights
 	working   map[string]bool
-	sent      int // bytes
+	obedient  map[string]*obedientJob
+	stepped   time.Duration // the last step
+	sent      int           // bytes
 }
 
 type event struct {
@@ -144,7 +147,7 @@ func (w *world) clock(h *host) Time {
 func name(i int) string { return fmt.Sprintf("m%04d", i) }
 
 func (w *world) start(i int) *host {
-	h := &host{name: name(i), index: i, began: w.now, rate: 1 + w.drift*float64(2*w.rand.IntN(2)-1), working: map[string]bool{}}
+	h := &host{name: name(i), index: i, began: w.now, rate: 1 + w.drift*float64(2*w.rand.IntN(2)-1), working: map[string]bool{}, obedient: map[string]*obedientJob{}}
 	conf := w.conf
 	conf.Name, conf.Rand = h.name, w.rand
 	if w.zones > 1 {
@@ -267,8 +270,9 @@ func (w *world) step(h *host, f func()) {
 		})
 	}
 	for _, key := range slices.Sorted(slices.Values(h.Revoked())) {
-		w.endJob(h, key)
+		w.endJob(h, key, h.obedient[key])
 	}
+	w.endLeases(h)
 	if h.TakeRosterRequest() {
 		w.readRoster(h)
 	}
@@ -276,12 +280,12 @@ func (w *world) step(h *host, f func()) {
 	w.flush(h)
 }
 
-func (w *world) endJob(h *host, key string) {
+func (w *world) endJob(h *host, key string, j *obedientJob) {
 	w.after(w.stopping/2+w.upTo(w.stopping/2)+w.upTo(w.batch), func() {
 		if h.stubborn && !h.dead {
-			w.endJob(h, key)
+			w.endJob(h, key, j)
 		} else {
-			w.step(h, func() { h.Release(key); delete(h.working, key) })
+			w.release(h, key, j)
 		}
 	})
 }

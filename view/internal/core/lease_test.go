@@ -1,0 +1,135 @@
+package core
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/view/internal/wire"
+)
+
+// obedientJob is a job as its program sees it. It works until it returns or is told that its lease ends, whatever
+// its member's state says.
+type obedientJob struct {
+	epoch     uint64
+	stopsAt   time.Duration // 0 until it is told
+	overtaken bool          // another job has begun while its process was paused
+}
+
+// beginJob checks that no job that obeys view.Lease still works on the key.
+func (w *world) beginJob(h *host, key string) {
+	for _, other := range w.hosts {
+		switch j := other.obedient[key]; {
+		case j == nil, 0 < j.stopsAt && j.stopsAt <= w.now:
+		case j.epoch != h.epoch && !other.paused():
+			w.breach(twoEpochs)
+		case other.paused():
+			j.overtaken = j.overtaken || j.epoch == h.epoch
+		default:
+			w.breach(twoJobs)
+		}
+	}
+	h.obedient[key] = &obedientJob{epoch: h.epoch}
+}
+
+// paused holds until the end of the first step after a pause.
+func (h *host) paused() bool { return h.stepped < h.frozen }
+
+// endLeases gives each job whose lease ends the promised tenth to stop. After a pause that time may be used up, and
+// the first step must tell the job.
+func (w *world) endLeases(h *host) {
+	grace := short(h.member.newest().Lease / 10)
+	if h.paused() {
+		grace = 0
+	}
+	for _, key := range slices.Sorted(slices.Values(h.Unleased())) {
+		if j := h.obedient[key]; j != nil && j.stopsAt == 0 {
+			j.stopsAt = w.now + grace
+			if h.Planned(key) {
+				w.cutDrains++
+			}
+			if w.obeys {
+				w.after(grace, func() { w.release(h, key, j) })
+			}
+		}
+	}
+	if h.paused() {
+		for _, j := range h.obedient {
+			if j.overtaken && j.stopsAt == 0 {
+				w.breach(twoJobs)
+			}
+		}
+	}
+	h.stepped = w.now
+}
+
+// release lets a job return, unless it has returned already.
+func (w *world) release(h *host, key string, j *obedientJob) {
+	w.step(h, func() {
+		if h.obedient[key] == j {
+			h.Release(key)
+			delete(h.working, key)
+			delete(h.obedient, key)
+		}
+	})
+}
+
+// withLongDrains makes most faults hit a drain, and many jobs overdue. The jobs return when their lease ends.
+func withLongDrains(w *world) {
+	w.obeys, w.batch, w.conf.Drain = true, 25*second, 5*second+w.upTo(25*second)
+	for i := range 20 {
+		w.after(time.Duration(i)*3*second, func() {
+			for _, h := range w.pick(isLeased, 1) {
+				w.step(h, func() { h.SetStandby(true) })
+				w.after(w.upTo(5*second), func() { w.step(h, func() { h.SetStandby(false) }) })
+			}
+		})
+	}
+}
+
+func TestLongDrainsInRandomSchedules(t *testing.T) {
+	cut := 0
+	for seed := *firstSeed; seed < *firstSeed+*schedules/2; seed++ {
+		w := schedule(t, seed, withLongDrains)
+		if !w.until(5*time.Minute, func() bool { return w.whole() && w.allRun() }) {
+			t.Errorf("-seed %d: no view of all in which each job runs\n%s", seed, w.dump())
+		}
+		if kind := groupKinds[seed%len(groupKinds)]; kind.majority && !kind.durable {
+			delete(w.breaches, twoEpochs)
+		}
+		if len(w.breaches) > 0 {
+			t.Errorf("-seed %d: %v", seed, w.breaches)
+		}
+		cut += w.cutDrains
+	}
+	t.Log(cut, "jobs lost their lease during a drain")
+}
+
+func TestCheckerNoticesADrainThatOutlastsItsLease(t *testing.T) {
+	for seed := range 20 {
+		w := schedule(t, seed, func(w *world) {
+			withLongDrains(w)
+			w.tamper = func(h *host) {
+				h.member.unleased = slices.DeleteFunc(h.member.unleased, func(key string) bool { return h.member.holds[key] != nil && h.Planned(key) })
+			}
+		})
+		if w.breaches[twoJobs] > 0 {
+			return
+		}
+	}
+	t.Error("no schedule gives two jobs")
+}
+
+// The step that ends a pause may also bring a grant, so the lease looks unbroken at its end.
+func TestLateGrantDoesNotHideTheEndOfALease(t *testing.T) {
+	w := newWorld(t, 1, 3).withJobs(25).boot(3)
+	h := w.where(isFollower)[0]
+	h.SetStandby(true)
+	now := w.clock(h)
+	h.Advance(Time{now.Mono + lease, now.Wall + lease})
+	h.member.handleGrant(&wire.Message{Sent: h.member.clock() - lease/2, Lease: lease})
+	h.Run()
+	if told := len(h.Unleased()); !h.member.mayWork() || told == 0 || told != len(h.member.holds) {
+		t.Errorf("%d of %d jobs are told\n%s", told, len(h.member.holds), w.dump())
+	}
+}
