@@ -23,7 +23,8 @@ type Options struct {
 
 	// Missed says that at least one message has not arrived which that member has sent since this node's Create. The
 	// call comes about two seconds after a later message, or within 30 s after the end of an outage, unless the sender
-	// has stopped by then. A message that is very late counts as missed, and may still arrive.
+	// has stopped by then. A message that is very late counts as missed, and may still arrive. If this node stays a member
+	// but takes no packets for 38 s, because UDP or Receive is blocked, the call may need the sender's next message.
 	Missed func(from string)
 }
 
@@ -57,7 +58,8 @@ type Stats struct {
 //
 // It wraps conf.Delegate, which goes on working: metadata, shared state, direct messages and broadcasts of its own. If
 // there is no Delegate, Create sets conf.NoBroadcasts, so that an idle node polls nothing. Set that yourself if your
-// Delegate has no use for GetBroadcasts.
+// Delegate has no use for GetBroadcasts. The node goes on reading conf: while it runs, do not replace conf.Delegate, and
+// give another node a Config of its own.
 func Create(conf *memberlist.Config, o Options) (*Bus, error) {
 	if conf == nil {
 		return nil, errors.New("broadcast: the Config is nil")

@@ -17,7 +17,7 @@ const (
 	// spareSenders is how many senders are remembered beyond two for each member. The one that was silent longest goes.
 	spareSenders = 256
 
-	// windowSize is by how many records of its sender a copy may be overtaken. A later one counts as seen.
+	// windowSize is by how many records of its sender a copy may be overtaken. A later one is dropped.
 	windowSize = 4096
 
 	// patience is how long a message may take after a record that points to it.
@@ -43,9 +43,12 @@ func (w *window) bit(number uint64) (word *uint64, mask uint64) {
 	return &w.seen[number%windowSize/64], 1 << (number % 64)
 }
 
+// hasPassed reports whether a record is too old to tell if it has arrived.
+func (w *window) hasPassed(number uint64) bool { return number+windowSize <= w.highest }
+
 func (w *window) has(number uint64) bool {
 	word, mask := w.bit(number)
-	return number+windowSize <= w.highest || number <= w.highest && *word&mask != 0
+	return !w.hasPassed(number) && number <= w.highest && *word&mask != 0
 }
 
 func (w *window) add(number uint64) {
@@ -63,7 +66,7 @@ func (w *window) add(number uint64) {
 func (h *history) note(now time.Time, r record) (isNew, awaits bool) {
 	w := h.windowOf(r.sender)
 	w.used = now
-	if w.has(r.number) {
+	if w.hasPassed(r.number) || w.has(r.number) {
 		return false, false
 	}
 	if r.kind != kindMark || r.hops > 0 { // see greeting
