@@ -120,9 +120,10 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 			f.readiness.joinFailed(err)
 		}
 	}
-	f.readiness.update(f.list.NumMembers(), isMember, failure == nil)
+	untried := len(due) > atOnce && f.known[due[atOnce]].IsZero()
+	f.readiness.update(f.list.NumMembers(), isMember, failure == nil, untried)
 	pause = usualPause + rand.N(usualPause/2)
-	if len(due) > atOnce && f.known[due[atOnce]].IsZero() || f.list.NumMembers() <= 1 {
+	if untried || f.list.NumMembers() <= 1 {
 		pause = shortPause
 	}
 	names := slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool { return !isHostName(arg) })

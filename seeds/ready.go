@@ -16,7 +16,7 @@ import (
 //   - when the source names no address but the node's own;
 //   - when no other address has accepted a connection for a minute, if the source also names the node itself, or
 //     has no address at all. So neither a first start nor the loss of all members hangs, even if the others start only
-//     after this node is ready. The minute outlasts a DNS cache of 30 s.
+//     after this node is ready. The minute outlasts a DNS cache of 30 s, and is extended until each address has been tried.
 //
 // A node that is not among its seeds, or that a seed refuses, stays unready until it has joined. ready runs on the
 // goroutine of Follow.
@@ -45,7 +45,8 @@ func hasConnected(f memberlist.JoinFailure) bool {
 }
 
 // update follows a round. isMember is the result of LookupSeeds, and complete says that the source has not failed.
-func (r *readiness) update(members int, isMember map[string]bool, complete bool) {
+// untried says that addresses wait for their first attempt.
+func (r *readiness) update(members int, isMember map[string]bool, complete, untried bool) {
 	var own, others, unresolved int
 	for address, member := range isMember {
 		switch {
@@ -58,7 +59,7 @@ func (r *readiness) update(members int, isMember map[string]bool, complete bool)
 		}
 	}
 	onlyOne := complete && others+unresolved == 0
-	mayBeFirst := (own > 0 || others == 0) && time.Since(r.since) >= aloneFor
+	mayBeFirst := (own > 0 || others == 0) && !untried && time.Since(r.since) >= aloneFor
 	if r.ready != nil && (members > 1 || onlyOne || mayBeFirst) {
 		r.ready()
 		r.ready = nil

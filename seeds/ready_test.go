@@ -1,12 +1,14 @@
 package seeds
 
 import (
+	"context"
 	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/wait"
 )
 
 func TestOnReady(t *testing.T) {
@@ -63,4 +65,27 @@ func TestOnReady(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOnReadyTriesEachAddressFirst(t *testing.T) {
+	inWorld(t, func(w *world) {
+		const others = 100
+		var seeds changing
+		seeds.set(addresses(0, 1+others), nil)
+		tried := map[string]bool{}
+		timeOut := func(ctx context.Context, addresses []string) (int, error) {
+			for _, address := range addresses {
+				tried[address] = true
+			}
+			wait.Sleep(ctx, 10*time.Second)
+			return 0, context.DeadlineExceeded
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+		defer cancel()
+		got := 0
+		Follow(ctx, w.start(0), seeds.source, JoinWith(timeOut), OnReady(func() { got = len(tried) }))
+		if got != others {
+			t.Errorf("ready after %d of %d addresses", got, others)
+		}
+	})
 }
