@@ -24,7 +24,8 @@ type Options struct {
 	// Missed says that at least one message has not arrived which that member has sent since this node's Create. The
 	// call comes about two seconds after a later message, or within 30 s after the end of an outage, unless the sender
 	// has stopped by then. A message that is very late counts as missed, and may still arrive. If this node stays a member
-	// but takes no packets for 38 s, because UDP or Receive is blocked, the call may need the sender's next message.
+	// but takes no packets for minutes, because UDP or Receive is blocked, the call comes later: up to an hour after the
+	// message, or with the sender's next one.
 	Missed func(from string)
 }
 
@@ -149,6 +150,9 @@ func (b *Bus) Flush(ctx context.Context) error {
 			return memberlist.ErrShutdown
 		case <-time.After(fullPause):
 		}
+	}
+	if b.isShutDown() { // then the writes may have failed
+		return memberlist.ErrShutdown
 	}
 	return nil
 }

@@ -121,6 +121,7 @@ func TestEqualPayloadsAreDifferentMessages(t *testing.T) {
 		c.expect(c.members[0], "m1: m2:x m2:x m2:x", "")
 		c.expect(sender, "", "") // the message of m1 is older than this process
 
+		time.Sleep(time.Hour)
 		before := c.packets.Load()
 		time.Sleep(10 * time.Minute)
 		if after := c.packets.Load(); before == 0 || after != before {
@@ -179,6 +180,17 @@ func TestReceiverLearnsOfAMissedLastMessage(t *testing.T) {
 	}
 }
 
+func TestMemberWithoutUDPLearnsOfAMissedMessage(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		c.SetLink(memberlisttest.Any, "m2", memberlisttest.Faults{Loss: 1})
+		c.must(c.members[1].Send([]byte("x")))
+		time.Sleep(time.Minute)
+		c.SetLink(memberlisttest.Any, "m2", link)
+		time.Sleep(2 * time.Minute)
+		c.expect(c.members[2], "", "m1")
+	})
+}
+
 func TestMessageBeforeJoinCountsAsMissed(t *testing.T) {
 	inCluster(t, 2, func(c *cluster) {
 		late := c.create("late", nil)
@@ -208,7 +220,7 @@ func TestErrorsOfSend(t *testing.T) {
 		}
 		c.must(m.Flush(c.t.Context()))
 		m.Memberlist().Shutdown()
-		if err := m.Send(nil); !errors.Is(err, memberlist.ErrShutdown) {
+		if err := m.Send(nil); !errors.Is(err, memberlist.ErrShutdown) || m.Flush(c.t.Context()) == nil {
 			t.Error("after Shutdown:", err)
 		}
 		time.Sleep(time.Second)

@@ -12,9 +12,9 @@ type numbering struct {
 	marks    int // since then
 }
 
-// markTimes are the times of the marks after a message. A member whose outage lasts longer is declared dead, and gets
-// a mark when it joins again.
-var markTimes = [...]time.Duration{2 * time.Second, 12 * time.Second, 38 * time.Second}
+// markTimes are the times of the marks after a message. The late ones are for a member that takes no packets without
+// being declared dead. Otherwise it gets a mark when it joins again.
+var markTimes = [...]time.Duration{2 * time.Second, 12 * time.Second, 38 * time.Second, 2 * time.Minute, 10 * time.Minute, time.Hour}
 
 func (n *numbering) next(now time.Time, kind, hops uint8) record {
 	n.records++
