@@ -2,6 +2,7 @@ package view_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -80,4 +81,42 @@ func TestLeaseOutlastsTheCallersContextButNotTheJob(t *testing.T) {
 			c.Errorf("Lead returns %v, and the lease has %v", err, leased.Err())
 		}
 	})
+}
+
+func TestAJobThatReturnsTheCauseOfItsLeaseHasNotFailed(t *testing.T) {
+	for _, drain := range []string{"handover", "deadline"} {
+		for _, end := range []string{"partition", "Shutdown"} {
+			for name, result := range map[string]func(context.Context) error{"Err": context.Context.Err, "Cause": context.Cause} {
+				t.Run(drain+"/"+end+"/"+name, func(t *testing.T) {
+					inBubble(t, 3, func(c *cluster) {
+						c.boot(3)
+						m := c.holder(view.Leadership)
+						limit, want := lease/3, context.DeadlineExceeded
+						if drain == "handover" {
+							time.AfterFunc(limit, func() { m.SetStandby(true) })
+							limit = 4 * lease
+							if end == "Shutdown" {
+								want = memberlist.ErrShutdown
+							}
+						}
+						ctx, cancel := context.WithTimeout(c.Context(), limit)
+						defer cancel()
+						err := m.Lead(ctx, func(ctx context.Context, _ uint64) error {
+							<-ctx.Done()
+							if end == "Shutdown" {
+								m.Shutdown()
+							} else {
+								c.network.Partition([]string{m.name})
+							}
+							next(c, view.Lease(ctx).Done())
+							return fmt.Errorf("batch: %w", result(view.Lease(ctx)))
+						})
+						if failed := c.logged("a job has failed"); err != want || failed {
+							c.Errorf("Lead returns %v, want %v; a failure is logged: %v", err, want, failed)
+						}
+					})
+				})
+			}
+		}
+	}
 }

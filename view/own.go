@@ -129,7 +129,7 @@ func (g *Group) ownOnce(ctx context.Context, key string, f func(context.Context,
 	if mine.lease.Err() != nil { // f may have returned between the two halves of abort
 		<-held.Done()
 	}
-	if err == nil || errors.Is(err, held.Err()) || errors.Is(err, context.Cause(held)) {
+	if err == nil || reportsEnd(held, err) || reportsEnd(mine.lease, err) {
 		<-held.Done()
 		return nil
 	}
@@ -140,4 +140,9 @@ func (g *Group) ownOnce(ctx context.Context, key string, f func(context.Context,
 	}
 	g.reporter.log.Warn("view: a job has failed; no other member runs it while this one holds its key", "key", key, "error", err)
 	return err
+}
+
+// reportsEnd reports whether ctx has ended, and err, which is not nil, says so.
+func reportsEnd(ctx context.Context, err error) bool {
+	return errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))
 }
