@@ -34,9 +34,9 @@ const (
 // measured judges a measurement.
 func (c *check) measured(now time.Time, interval time.Duration) verdict {
 	var score, gap, trust int
+	answered, lostSince := false, 0 // an outage that is over has no loss after its first ack
 	var ranFor time.Duration // from c.since to the last sign of the process
-	settled := c.settled(now)
-	for _, p := range settled {
+	for _, p := range c.settled(now) {
 		if p.via != "" && !p.unknown() {
 			trust++
 		}
@@ -45,15 +45,19 @@ func (c *check) measured(now time.Time, interval time.Duration) verdict {
 			trust -= unknownWeight
 		case p.acked:
 			score -= ackWeight
+			answered = true
 		default:
 			gap++
+			if answered {
+				lostSince++
+			}
 		}
 		if p.acked || p.refuted {
 			score += min(gap, maxGap)
 			gap, ranFor = 0, p.sent.Sub(c.since)
 		}
 	}
-	lasting := score >= lossyScore && ranFor >= shortestLoss*interval && countAcks(settled) > 0
+	lasting := score >= lossyScore && ranFor >= shortestLoss*interval && lostSince >= maxGap
 	silent := c.acks == 0 && ranFor >= shortestSilence*interval
 	switch {
 	case c.provesWell(ackWeight, wellScore, 6), c.acks == 2 && len(c.pings) == 2: // the usual end

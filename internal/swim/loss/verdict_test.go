@@ -51,6 +51,7 @@ func TestVerdicts(t *testing.T) {
 		{"a crash", measurement, quick, ".a" + n(".", 200), nil, undecided},
 		{"one outage, and some loss", measurement, quick, n(".", 100) + n("a.", 30), nil, undecided},
 		{"the end of an outage", measurement, quick, n(n(".", 30)+"r", 4) + n("a", 6), nil, notLossy},
+		{"the same, with slow pings", measurement, slow, n(n(".", 12)+"r", 3) + n("a", 6), nil, notLossy},
 		{"one ack, and refutations", measurement, quick, ".a" + n(n(".", 30)+"r", 5), nil, lossy},
 		{"silent for 10 s", measurement, slow, n(".......r", 5) + "....", nil, undecided},
 		{"silent for 12 s", measurement, slow, n(".......r", 6) + "....", nil, lossy},
