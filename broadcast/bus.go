@@ -68,7 +68,7 @@ func Create(conf *memberlist.Config, o Options) (*Bus, error) {
 	b := &Bus{
 		options: o,
 		queued:  make(chan struct{}, 1), awaited: make(chan struct{}, 1), ended: make(chan struct{}),
-		own: numbering{sender: sender{session: rand.Uint64()}}, history: newHistory(time.Now()),
+		own: numbering{sender: sender{name: conf.Name, session: rand.Uint64()}}, history: newHistory(time.Now()),
 	}
 	given, noBroadcasts := conf.Delegate, conf.NoBroadcasts
 	conf.Delegate, conf.NoBroadcasts = wrap(given, b), noBroadcasts || given == nil

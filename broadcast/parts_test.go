@@ -99,3 +99,10 @@ func TestEachMemberGetsNineCopies(t *testing.T) {
 		}
 	}
 }
+
+func TestMessagesOfTheFormerProcessAreNotReceived(t *testing.T) {
+	b := &Bus{history: newHistory(start), own: numbering{sender: sender{"web", 10}}}
+	if got := b.handle([]byte(golden)); len(got) > 0 {
+		t.Errorf("got %v", got)
+	}
+}

@@ -55,7 +55,7 @@ func (b *Bus) handle(records []byte) (messages []record) {
 			break
 		}
 		records = rest
-		if r.sender == b.own.sender {
+		if r.name == b.own.name { // also from the process before this one
 			continue
 		}
 		isNew, awaits := b.history.note(now, r)
