@@ -13,7 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// Path is what [Memberlist.Between] has found out about the way from one member to another and back.
+// Path describes the network path from one member to another and back. [Memberlist.Between] measures it.
 type Path struct {
 	From, To string
 
@@ -54,8 +54,8 @@ const (
 )
 
 // Between measures the round trip from member a to member b, now. It asks a ten times to ping b, as a probe
-// asks its helpers, and subtracts its own round trip to a. So it works with members of any implementation. One
-// of the two may be this node. No member is suspected because of these pings.
+// asks peers for indirect pings, and subtracts its own round trip to a. So it works with members of any
+// implementation. One of the two may be this node. No member is suspected because of these pings.
 //
 // Between takes 0.1 s and a round trip, and up to four times Config.ProbeTimeout longer if pings are lost. A member
 // that cannot be reached is not an error: see [Path]. Errors match ErrUnknownMember, ErrShutdown or the cause of ctx.

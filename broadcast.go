@@ -84,8 +84,8 @@ type TransmitLimitedQueue struct {
 	// A larger value takes more bandwidth in proportion, and makes it more likely that all
 	// members get a message. With 12 practically all do if each member queues a message when
 	// it receives it for the first time. With 4, the default of Config.RetransmitMult, two in a
-	// hundred messages miss one of nine members. The library's own news does not, because it
-	// is sent more often than this formula says, and push/pulls repeat it.
+	// hundred messages miss one of nine members. The library's own membership updates do not, because they
+	// are sent more often than this formula says, and push/pulls repeat them.
 	RetransmitMult int
 
 	mu    sync.Mutex

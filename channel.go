@@ -18,7 +18,7 @@ type Channel struct {
 	mutualTLS bool
 }
 
-// OpenChannel opens the channel of this node, before or after Join, and announces it by gossip. It does not
+// OpenChannel opens the channel of this node, before or after Join, and advertises it by gossip. It does not
 // wait for that, and causes no event on any member.
 //
 // receive gets one message at a time, on a goroutine of its own and under no lock, and owns msg. No delegate
@@ -42,10 +42,10 @@ func (m *Memberlist) OpenChannel(receive func(msg []byte)) (*Channel, error) {
 
 // Send sends a copy of msg to the member named to.Name, at the address that this node knows; no other field of to is
 // used. The member may be this node, or be suspect, hidden by FlapHold, or gone for up to GossipToTheDeadTime.
-// A message that fits goes in a packet, and a longer one over a stream.
+// A message that fits goes in a UDP packet, and a longer one over TCP.
 //
 // Send never waits, so nil does not mean that msg has left. A message is dropped and counted if the transport
-// fails, or if too many wait for streams: 16 MiB for the member, or 256 MiB in all.
+// fails, or if too many wait for TCP connections: 16 MiB for the member, or 256 MiB in all.
 //
 // The errors are ErrUnknownMember, ErrNoChannel, ErrMessageTooLarge above 8 MiB, ErrChannelClosed and ErrShutdown.
 func (c *Channel) Send(to *Node, msg []byte) error {
@@ -55,7 +55,7 @@ func (c *Channel) Send(to *Node, msg []byte) error {
 	return c.part.Send(to.Name, msg)
 }
 
-// Reaches reports whether the newest record of the member, which may be this node, announces a channel. It does not
+// Reaches reports whether the newest record of the member, which may be this node, advertises a channel. It does not
 // say that the member is alive, and no event tells of a change. It takes constant time, and is false after Close.
 func (c *Channel) Reaches(name string) bool { return c.part.Reaches(name) }
 
@@ -66,7 +66,7 @@ func (c *Channel) Encrypted() bool {
 	return c.mutualTLS || in.Verify || in.Policy == seal.Required
 }
 
-// Close withdraws the announcement, drops the messages that wait, and always returns nil. No call of receive starts
+// Close stops advertising the channel, drops the messages that wait, and always returns nil. No call of receive starts
 // afterwards. Like Shutdown, Close waits only 10 ms for one that is in progress, and cannot interrupt a dial of the
 // transport. It may be called more than once, and need not be called before Shutdown.
 func (c *Channel) Close() error {

@@ -89,22 +89,22 @@ type Config struct {
 	// Read at Create.
 	Transport Transport
 
-	// Label separates clusters that could reach each other. It precedes every packet and
-	// stream, and this node refuses those with another label or with none. With encryption
+	// Label separates clusters that could reach each other. It precedes every UDP packet and
+	// TCP connection, and this node refuses those with another label or with none. With encryption
 	// the label is authenticated too; without, it protects against mistakes but not against
 	// attackers. It has 0 to LabelMaxSize bytes; empty means no label. This node sends the
 	// label read at Create, and compares the labels that it receives with the field read
 	// live.
 	Label string
 
-	// SkipInboundLabelCheck accepts packets and streams with any label or none. It is for
+	// SkipInboundLabelCheck accepts UDP packets and TCP connections with any label or none. It is for
 	// the time in which the label of a cluster is introduced or changed, and for nodes
 	// behind something that strips labels. With encryption, which authenticates the label, a
 	// message is accepted if it is authenticated with the label that it carries or with
-	// Label. Answers on a stream use the same label as the request. Read live.
+	// Label. Answers on a TCP connection use the same label as the request. Read live.
 	SkipInboundLabelCheck bool
 
-	// BindAddr is the IP address to listen on, for packets and streams. Empty means
+	// BindAddr is the IP address to listen on, for UDP and TCP. Empty means
 	// "0.0.0.0". Both "0.0.0.0" and "::" mean all interfaces, of both families where the
 	// system supports it; they differ in the address that is advertised. BindAddr is only
 	// used when Transport is nil. Read at Create.
@@ -114,7 +114,7 @@ type Config struct {
 	// says which address is advertised.
 	BindAddr string
 
-	// BindPort is the port to listen on for both packets and streams, 0 to 65535. With 0 the
+	// BindPort is the port to listen on for both UDP and TCP, 0 to 65535. With 0 the
 	// system chooses a port, and Create writes it back here. Create writes it into
 	// AdvertisePort too, unless AdvertiseAddr is set and AdvertisePort is neither 0 nor 7946.
 	//
@@ -136,11 +136,11 @@ type Config struct {
 	// ProtocolVersion is the version to speak, ProtocolVersionMin to ProtocolVersionMax; 0
 	// is an error. Use 2, unless the cluster has members that need version 1. Such members
 	// assume that all members use the same port. With 3 to 5 this node sends the same as
-	// with 2, because it sees in each member's announcement what that member understands.
+	// with 2, because each member advertises what it understands.
 	// Read live.
 	ProtocolVersion uint8
 
-	// TCPTimeout limits each step of a stream: connecting, then sending, then receiving.
+	// TCPTimeout limits each step of a TCP exchange: connecting, then sending, then receiving.
 	// Zero means 10 s. A longer timeout survives slow links and large states. With a shorter
 	// one, Join gives up earlier on addresses that do not answer. Read live.
 	TCPTimeout time.Duration
@@ -157,9 +157,9 @@ type Config struct {
 	//	transmissions = RetransmitMult × (1 + log10(n))
 	//
 	// rounded up. 0 means once. More transmissions make it more likely that all members hear
-	// the news before the next push/pull, and take more bandwidth. While members keep changing,
-	// joins and updates may be sent only max(6, 1.5 × RetransmitMult) times, or half as often
-	// if more than 1,000 pieces of news wait. Read live.
+	// a membership update before the next push/pull, and take more bandwidth. While members keep changing,
+	// joins and metadata changes may be sent only max(6, 1.5 × RetransmitMult) times, or half as often
+	// if more than 1,000 updates wait. Read live.
 	RetransmitMult int
 
 	// SuspicionMult scales how long a member stays suspect, and so has time to
@@ -185,26 +185,27 @@ type Config struct {
 	//
 	// With 1, maximum and minimum are the same. Zero means 6. A larger value protects others
 	// from a node that is slow or receives badly itself. It prolongs suspicions with
-	// fewer than k confirmations, and all those of a node that lacks processor time. Read live.
+	// fewer than k confirmations, and all those of a node that lacks CPU time. Read live.
 	SuspicionMaxTimeoutMult int
 
 	// PushPullInterval is the time between complete exchanges of state with a random member,
-	// over a stream. 0 means none. With more than 32 nodes the interval is longer, to keep
+	// over TCP. 0 means none. With more than 32 nodes the interval is longer, to keep
 	// the load of the cluster constant:
 	//
 	//	interval = PushPullInterval × (1 + ⌈log2(n/32)⌉)    for n > 32
 	//
 	// A shorter interval repairs missed gossip sooner. The bandwidth grows with the size of
-	// Delegate.LocalState. It grows with n only up to 32 nodes, or with members of v0.7.0, because
-	// larger tables are compared and not sent. With more than 1,000 nodes, or while members keep
-	// changing, tables are also compared three times in each PushPullInterval, without the user state.
-	// Create decides whether there are exchanges at all; the interval is read live.
+	// Delegate.LocalState. It grows with n only up to 32 nodes, or with members of hashicorp/memberlist, because
+	// larger member lists are synced by sending only their differences. With more than 1,000 nodes, or
+	// while members keep changing, this anti-entropy sync also runs three times in each PushPullInterval,
+	// without the user state. Create decides whether there are exchanges at all; the interval is read
+	// live.
 	PushPullInterval time.Duration
 
 	// ProbeInterval is the time between two probes, each of another member, and the time by
 	// which a probe must have succeeded (the protocol period T in SWIM, section 3.1). 0
-	// means no probing: this node then learns of crashes only from others. While this node
-	// doubts its own health, its probes get more time:
+	// means no probing: this node then learns of crashes only from others. While this node's
+	// local health is degraded, its probes get more time:
 	//
 	//	time = ProbeInterval × (1 + health score)
 	//
@@ -222,39 +223,39 @@ type Config struct {
 	// wait the ping is sent once more, unless this member may need longer to answer. A node
 	// that probes for another one reports after 80 % of its own wait that it got no ack.
 	// On a custom transport that is slow, a probe sends one ping and may wait twice as long.
-	// While acks come late or this process is starved, the wait follows the round trips, and
+	// While acks come late or this process is overloaded, the wait follows the round trips, and
 	// probes become rarer.
 	// Ping waits for ProbeTimeout too. Read live.
 	ProbeTimeout time.Duration
 
-	// DisableTcpPings switches off the last attempt of a failing probe, a ping over a
-	// stream. That ping shows that a member is alive although packets do not reach it. Set
-	// DisableTcpPings if a stream says nothing about packets, or costs too much. Read live.
+	// DisableTcpPings switches off the last attempt of a failing probe, a ping over
+	// TCP. That ping shows that a member is alive although UDP packets do not reach it. Set
+	// DisableTcpPings if TCP says nothing about UDP in your network, or costs too much. Read live.
 	// If it is set at Create, it also switches off Wires.
 	DisableTcpPings bool
 
 	// DisableTcpPingsForNode does the same for single members: it returns true for those
-	// that must not be pinged over a stream. This node opens no wire to them, but accepts
-	// theirs. Nil means none. It is called while a probe
-	// waits, so it must not block, and it may be called concurrently with itself. Read live.
+	// that must not be pinged over TCP. This node opens no crash-detection connection (see Wires) to them,
+	// but accepts theirs. Nil means none. It is called while a probe waits, so it must not block, and it
+	// may be called concurrently with itself. Read live.
 	DisableTcpPingsForNode func(nodeName string) bool
 
-	// AwarenessMaxMultiplier bounds the factor by which probes take longer while this node
-	// doubts its own health (Lifeguard, Local Health Aware Probe). The score that
+	// AwarenessMaxMultiplier bounds the factor by which probes take longer while this node's
+	// local health is degraded (Lifeguard, Local Health Aware Probe). The score that
 	// GetHealthScore returns stays below it. 1 means that probes never take longer. Zero
-	// means 8. With a larger value a struggling node accuses others less, and finds real
+	// means 8. With a larger value a struggling node suspects others less often, and finds real
 	// crashes later. Read live.
 	AwarenessMaxMultiplier int
 
 	// GossipInterval is the shortest average time between two rounds of gossip, each to GossipNodes
 	// other members. 0 means that gossip only travels along with probes. A shorter interval
-	// spreads news faster. A busy node uses a bandwidth of GossipNodes × UDPBufferSize /
+	// spreads membership updates faster. A busy node uses a bandwidth of GossipNodes × UDPBufferSize /
 	// GossipInterval, a quiet one uses none. While members keep changing, a node may spread
 	// that bandwidth over up to eight smaller rounds in each interval. Read live.
 	GossipInterval time.Duration
 
 	// GossipNodes is the number of members that get gossip in each GossipInterval. 0 means
-	// none, as if GossipInterval were 0. News reaches all members after about
+	// none, as if GossipInterval were 0. A membership update reaches all members after about
 	// log(n)/log(1+GossipNodes) intervals. A custom transport that is slow or fails gets fewer and
 	// fuller packets. Read live.
 	GossipNodes int
@@ -274,8 +275,8 @@ type Config struct {
 	// for the first step of a move to encryption. Read live.
 	GossipVerifyOutgoing bool
 
-	// EnableCompression compresses packets and streams where that makes them smaller. It
-	// takes processor time and saves bandwidth, most of all in packets with user data. This
+	// EnableCompression compresses UDP packets and TCP messages where that makes them smaller. It
+	// takes CPU time and saves bandwidth, most of all in packets with user data. This
 	// node always decompresses what it receives. Read live.
 	EnableCompression bool
 
@@ -340,7 +341,7 @@ type Config struct {
 
 	// UDPBufferSize is the size in bytes, with all framing, of the largest packet that this
 	// node fills with gossip. It should be below the MTU of the path, because a fragmented
-	// packet is lost when one fragment is. Zero means 1400. Larger packets spread more news.
+	// packet is lost when one fragment is. Zero means 1400. Larger packets carry more membership updates.
 	// On the Transport that Create opens, values above 65507 count as 65507, the most that
 	// UDP carries. The size of single user messages is not limited by it. With 1400 or less, the
 	// messages of a packet above 1232 bytes leave in two packets, which pass tunnels. Read live.
@@ -428,23 +429,24 @@ type ConfigAdditions struct {
 	// soon as SuspicionMult-2 of them have confirmed the suspicion and PauseTolerance has
 	// passed. A shorter time notices silent members sooner, but also takes a process for dead that
 	// only paused. Use at least three times the longest pause of a healthy process. Set it
-	// on all members, because a node without it delays such early verdicts, as does one that lacks
-	// processor time. Read live.
+	// on all members, because a node without it is slower to accept such an early dead message, as is one
+	// that lacks CPU time. Read live.
 	PauseTolerance time.Duration
 
-	// Wires is the number of members to which this node keeps an idle stream; about as many keep
-	// one to this node. When a process dies, its host ends these streams and refuses new ones. So
-	// all members know of the crash within 0.2 s with the LAN defaults, instead of 5 to 10 s.
-	// A host that loses power or its network ends no stream, and takes the longer time. So does a
-	// member in a service mesh or on Windows: see Status.NoQuickDetection.
+	// Wires is the number of members to which this node keeps an idle TCP connection for crash detection;
+	// about as many keep one to this node. When a process dies, its host closes these connections and
+	// refuses new ones. So all members know of the crash within 0.2 s with the LAN defaults, instead of 5
+	// to 10 s. A host that loses power or its network closes nothing, and is detected after the suspicion
+	// timeout. So is a member in a service mesh or on Windows: see Status.NoQuickDetection.
 	//
 	// Zero means 2 with the NetTransport, and none with any other Transport. Set it for another
 	// Transport only if a fault of its streams does not stop its packets too. A negative
 	// value means none, as do DisableTcpPings and ProbeInterval 0. Values above 4 count as 4. Read
 	// at Create.
 	//
-	// A node with no wires, no Identity and SealCompatible announces itself as v0.7.0 does. The
-	// other members then also send it the longer gossip of v0.7.0.
+	// A node with SealCompatible, no Identity and none of these connections advertises itself as
+	// hashicorp/memberlist does. The other members then also send it the longer gossip messages of that
+	// library.
 	Wires int
 
 	// RestartTolerance is how long a process that ended without Leave or Shutdown has to come back,
@@ -469,9 +471,9 @@ type ConfigAdditions struct {
 	ProbeHistory time.Duration
 
 	// ConfirmNewcomers hides a node that joins, or returns after a failure, from Members and
-	// the events until it has answered a ping of this node: directly, through a helper, or
-	// over a stream. So a node that announces itself but cannot be reached is never shown.
-	// Each node pings each newcomer at once, and again until it answers or is declared dead.
+	// the events until it has answered a ping of this node: directly, through another member, or
+	// over TCP. So a node that advertises itself but cannot be reached is never shown.
+	// Each node pings each joining node at once, and again until it answers or is declared dead.
 	// NotifyJoin comes one round trip later, and Join may return before it. Without probing
 	// (ProbeInterval 0) it has no effect. Read live.
 	ConfirmNewcomers bool
@@ -496,8 +498,8 @@ type ConfigAdditions struct {
 	// fails in that case, unless Keyring has keys already. Nil means none. Read at Create.
 	KeySource func(context.Context) ([][]byte, error)
 
-	// SealPolicy says which versions of the encryption this node uses. SealRequired refuses recorded
-	// packets and streams. It needs a key, GossipVerifyIncoming and GossipVerifyOutgoing. Zero means
+	// SealPolicy says which versions of the encryption this node uses. SealRequired prevents
+	// replay attacks. It needs a key, GossipVerifyIncoming and GossipVerifyOutgoing. Zero means
 	// SealCompatible. Read live; Memberlist.SetSealPolicy changes it without a data race.
 	SealPolicy SealPolicy
 
@@ -511,9 +513,10 @@ type ConfigAdditions struct {
 
 	// Zone returns the zone of a member, such as an availability zone, or "" if it has none. Two thirds of the gossip
 	// and of the push/pulls then stay in the zone of this node, if that has five members or more. Probes still go to all
-	// members. A probe of another zone asks a member of a third zone for help, so a cut between two of three similar
-	// zones causes no suspicions. Nodes with and without Zone work together. With a NodeSelection, only the helpers
-	// follow Zone. Nil means no zones. Status.ZoneMembers and Status.ZoneWarning show whether Zone has an effect.
+	// members. A probe of another zone asks a member of a third zone for an indirect ping, so a cut between two of three similar
+	// zones causes no suspicions. Nodes with and without Zone work together. With a NodeSelection, only the peers asked
+	// for indirect pings follow Zone. Nil means no zones. Status.ZoneMembers and Status.ZoneWarning show whether Zone
+	// has an effect.
 	//
 	// Zone is called once for each member, this node included, and again when its address or metadata has changed.
 	// The node must not be modified. Zone runs on a goroutine that the protocol needs: it must not block, and may call
@@ -521,7 +524,7 @@ type ConfigAdditions struct {
 	Zone func(*Node) string
 }
 
-// Format prints the Config for every verb, with a 0 in place of each byte of SecretKey. A
+// Format prints the Config for every formatting verb, with a 0 in place of each byte of SecretKey. A
 // Config in an unexported field of another struct is printed by package fmt without asking
 // this method, and shows the key.
 func (c Config) Format(f fmt.State, verb rune) {
@@ -559,7 +562,7 @@ func (c Config) LogValue() slog.Value {
 	return slog.GroupValue(attrs...)
 }
 
-// BuildVsnArray returns the six version bytes that this node announces: the
+// BuildVsnArray returns the six version bytes that this node advertises: the
 // oldest and newest protocol it understands and the one it speaks, then the
 // same for the delegate. The slice is new.
 func (c *Config) BuildVsnArray() []uint8 {

@@ -22,12 +22,12 @@ type Delegate interface {
 	//
 	// One goroutine delivers the messages from packets. Of the messages in one packet it
 	// delivers the last one first, because senders put the newest message first. Each
-	// message from a stream has a goroutine of its own.
+	// message that arrives over TCP has a goroutine of its own.
 	//
 	// A message from a packet comes after the events of earlier packets and after the joins
 	// of its own packet. It comes before the deaths of its own packet and of later ones.
 	// This order is given up when a callback takes more than 100 ms. Empty messages from
-	// packets are delivered, those from streams are not.
+	// UDP packets are delivered, those from TCP connections are not.
 	NotifyMsg(msg []byte)
 
 	// GetBroadcasts returns user messages to send along in a packet: gossip, a ping or an
@@ -55,7 +55,8 @@ type Delegate interface {
 
 // StateDigester is a Delegate that can tell cheaply whether two nodes have the same user state. When their
 // digests are equal, a periodic push/pull calls neither LocalState nor MergeRemoteState. That holds in clusters of any
-// size. The states are still sent in a join, when the tables of members differ widely, and when a member runs v0.7.0.
+// size. The states are still sent in a join, when the member lists differ widely, and when a member runs
+// hashicorp/memberlist.
 type StateDigester interface {
 	Delegate
 
@@ -143,11 +144,11 @@ type EventDelegate interface {
 	NotifyUpdate(n *Node)
 }
 
-// AliveDelegate may refuse members one by one. It does not see the table of members:
+// AliveDelegate may refuse members one by one. It does not see the member list:
 // use a MergeDelegate to judge a whole cluster.
 type AliveDelegate interface {
 	// NotifyAlive is called for every claim that a node is alive, whether it comes by packet
-	// or push/pull and whether it is news or not. A push/pull that compares tables carries
+	// or push/pull and whether it changes anything or not. In a large cluster, a push/pull may carry
 	// only the members that differ. Create and UpdateNode call it about this
 	// node itself. peer is private to the call, and its State is always StateAlive.
 	//
@@ -178,11 +179,11 @@ type MergeDelegate interface {
 }
 
 // ConflictDelegate is told when a node claims the name of a member that has another
-// address and still answers there. The newcomer is ignored, and its Join does not fail.
-// If the member does not answer, its name moves to the address of the newcomer instead,
+// address and still answers there. The joining node is ignored, and its Join does not fail.
+// If the member does not answer, its name moves to the address of the joining node instead,
 // which NotifyLeave and NotifyJoin report.
 type ConflictDelegate interface {
-	// NotifyConflict receives the member and the newcomer, of which only Name, Addr, Port
+	// NotifyConflict receives the member and the joining node, of which only Name, Addr, Port
 	// and Meta are known. It is not called if the member has left, because its name is free
 	// then. If Config.DeadNodeReclaimTime is set, the name of a dead member is free after
 	// that time; before it, NotifyConflict is called without a ping.
@@ -199,8 +200,8 @@ type PingDelegate interface {
 	AckPayload() []byte
 
 	// NotifyPingComplete is called when a member has acked a probe directly by packet,
-	// before this node has asked others for help. It is not called for indirect probes,
-	// pings over a stream and Memberlist.Ping. rtt is the round trip time. payload is what
+	// before this node has asked for indirect pings. It is not called for indirect probes,
+	// pings over TCP and Memberlist.Ping. rtt is the round trip time. payload is what
 	// AckPayload of the other node returned, nil if nothing; it may be kept.
 	NotifyPingComplete(other *Node, rtt time.Duration, payload []byte)
 }
@@ -228,7 +229,7 @@ type NodeSelectionDelegate interface {
 // call and does not change afterwards.
 type NodeState struct {
 	Node // its State is not filled in here: see the field below
-	// Incarnation is the number under which the node last announced itself.
+	// Incarnation is the number under which the node last advertised itself.
 	Incarnation uint32
 	// State is what this node believes about that node.
 	State NodeStateType

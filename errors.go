@@ -62,7 +62,7 @@ var (
 	// reason is a wrong key, a wrong label or a modified message. Nothing was merged.
 	ErrDecrypt = reason.ErrDecrypt
 
-	// ErrSealPolicy is returned when one end of a stream has SealRequired, and the other has
+	// ErrSealPolicy is returned when one end of a TCP connection has SealRequired, and the other has
 	// SealCompatible or does not know version 2 of the encryption. Nothing was merged.
 	ErrSealPolicy = reason.ErrSealPolicy
 
@@ -84,7 +84,7 @@ var (
 	ErrMetaTooLarge = reason.ErrMetaTooLarge
 
 	// ErrMessageTooLarge is returned when a message can never be delivered, because
-	// it is larger than a packet can be, or than receivers accept on a stream.
+	// it is larger than a UDP packet can be, or than receivers accept over TCP.
 	// Nothing was sent.
 	ErrMessageTooLarge = reason.ErrMessageTooLarge
 
@@ -98,7 +98,7 @@ var (
 	// ErrChannelClosed is returned by Channel.Send after Close. Nothing was sent.
 	ErrChannelClosed = reason.ErrChannelClosed
 
-	// ErrNoChannel is returned by Channel.Send for a member that has announced no channel. Nothing was sent.
+	// ErrNoChannel is returned by Channel.Send for a member that advertises no channel. Nothing was sent.
 	ErrNoChannel = reason.ErrNoChannel
 )
 
@@ -157,7 +157,7 @@ type VersionError struct {
 // Error names the node, its version and the range.
 func (e *VersionError) Error() string { return (*swim.Mismatch)(e).String() }
 
-// RemoteError is an error that the other end of a stream sent instead of an answer. It is
+// RemoteError is an error that the other end of a TCP connection sent instead of an answer. It is
 // part of the error of Join. Nothing was merged here; what the other end did is not
 // known. The other end wrote Text: treat it as untrusted.
 //

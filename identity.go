@@ -26,15 +26,15 @@ import (
 )
 
 // Identity is a member's own key, and its rules for the keys of other members. A member signs its address,
-// its metadata and its goodbye. Members with an Identity let no other node change these, even if
-// that node has the cluster's key. Members without one, and those of v0.7.0, can stay in the
+// its metadata and its leave message. Members with an Identity let no other node change these, even if
+// that node has the cluster's key. Members without one, and those of hashicorp/memberlist, can stay in the
 // cluster until Require is set.
 //
 // Without Authorities, a node trusts the first key that it sees for a name, until that member has failed or left.
 // That protects living members, but any holder of the cluster's key can take a free name. With Authorities and
 // Require, only certified members get in.
 //
-// Accusations and user messages are not signed. Printing an Identity, also with log/slog, shows no secret.
+// Suspect, dead and user messages are not signed. Printing an Identity, also with log/slog, shows no secret.
 type Identity struct {
 	// Key is an Ed25519 key, such as an ed25519.PrivateKey. It signs once for each change of this node and each
 	// refutation, 20 times a second at most. A slow signer delays only these and Leave.
@@ -61,7 +61,7 @@ func (id Identity) String() string {
 	return fmt.Sprintf("%s, %d authorities, require %t", text, len(id.Authorities), id.Require)
 }
 
-// Format writes String for every verb.
+// Format writes String for every formatting verb.
 func (id Identity) Format(f fmt.State, _ rune) { fmt.Fprint(f, id.String()) }
 
 // LogValue returns String.

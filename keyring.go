@@ -55,7 +55,7 @@ type KeyUsage struct {
 	Added      time.Time
 	LastOpened time.Time // zero if Opened is 0
 
-	// Sealed and Opened count the packets and the frames on streams that were encrypted and
+	// Sealed and Opened count the UDP packets and the frames on TCP connections that were encrypted and
 	// decrypted. The pings of [Memberlist.Readiness] count too.
 	Sealed, Opened uint64
 }
@@ -70,7 +70,7 @@ type KeyUsage struct {
 //
 // The zero value is an empty ring. All methods may be called from any goroutine, also
 // while the ring is in use, and none blocks. A change applies to the next packet. Methods
-// copy the keys that they take and return. Printing a ring with any verb of package fmt
+// copy the keys that they take and return. Printing a ring with any formatting verb
 // shows only how many keys it holds. A Keyring must not be copied after first use.
 type Keyring struct {
 	ring seal.Ring
@@ -141,7 +141,7 @@ func (k *Keyring) String() string {
 	return fmt.Sprintf("keyring of %d keys", len(k.ring.Keys()))
 }
 
-// Format writes String for every verb, because others, such as %x, would print the keys.
+// Format writes String for every formatting verb, because others, such as %x, would print the keys.
 func (k *Keyring) Format(f fmt.State, _ rune) { io.WriteString(f, k.String()) }
 
 // ids returns the ids of all keys, the primary key first.
@@ -154,7 +154,7 @@ func (k *Keyring) ids() (ids []KeyID) {
 
 // GoString returns what String returns, and never shows a key.
 //
-// Deprecated: use [Keyring.String]. The verb %#v hides the keys without this method.
+// Deprecated: use [Keyring.String]. The formatting verb %#v hides the keys without this method.
 func (k *Keyring) GoString() string { return k.String() }
 
 // keys returns the ring. k may be nil, and then the ring is nil too.

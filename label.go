@@ -54,12 +54,12 @@ func AddLabelHeaderToStream(conn net.Conn, label string) error {
 }
 
 // RemoveLabelHeaderFromStream reads the label header, if there is one, from the beginning
-// of a stream. It returns the label, which is empty without a header, and a connection
+// of a TCP connection. It returns the label, which is empty without a header, and a connection
 // that the caller must use instead of conn: it first delivers what was read beyond the
 // header. The function blocks until it has read the header, or one byte that shows that
 // there is none. A deadline of conn ends the wait.
 //
-// A stream that ends before its first byte has no label and is no error. If the header is
+// A connection that ends before its first byte has no label and is no error. If the header is
 // cut off, says that the label is empty, or cannot be read, the returned connection is
 // nil and the caller must still close conn.
 func RemoveLabelHeaderFromStream(conn net.Conn) (net.Conn, string, error) {

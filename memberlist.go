@@ -83,18 +83,18 @@ func (m *Memberlist) LocalNode() *Node {
 	return (*Node)(m.inbox.ReadSelf())
 }
 
-// Format prints the name of this node for every verb, because package fmt would print the
+// Format prints the name of this node for every formatting verb, because package fmt would print the
 // Config with its SecretKey for some of them.
 func (m *Memberlist) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "memberlist %q", m.name) }
 
 // ProtocolVersion returns the present value of Config.ProtocolVersion.
 func (m *Memberlist) ProtocolVersion() uint8 { return m.config.ProtocolVersion }
 
-// UpdateNode asks Delegate.NodeMeta for new metadata and announces it. It returns when
-// the announcement has been sent as often as Config.RetransmitMult demands and the members have
+// UpdateNode asks Delegate.NodeMeta for new metadata and advertises it. It returns when
+// the update has been sent as often as Config.RetransmitMult demands and the members have
 // had time to pass it on, or at once if no other member lives.
 //
-// It returns after timeout at the latest; zero or less means no limit. If the announcement has not been
+// It returns after timeout at the latest; zero or less means no limit. If the update has not been
 // sent often enough by then, the error matches ErrTimeout.
 // The record of this node has changed in that case too, and the cluster
 // is still being told. The other errors mean that nothing has changed: ErrMetaTooLarge,
@@ -148,13 +148,13 @@ func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
 	}
 }
 
-// Leave announces that this node leaves the cluster, so that others do not take its
+// Leave tells the cluster that this node is leaving, so that others do not take its
 // silence for a failure. In a healthy cluster it returns when no member lists this node any more, so
 // the program can then stop serving requests. That takes about half a second at most with DefaultLANConfig.
 // Queued broadcasts are gossiped meanwhile. It returns at once if no other member lives.
 //
 // It returns after timeout at the latest; zero or less means no limit. The error matches ErrTimeout if by then the
-// announcement has neither been confirmed by a few members, nor been sent as often as Config.RetransmitMult demands.
+// leave message has neither been confirmed by a few members, nor been sent as often as Config.RetransmitMult demands.
 // This node has left in that case too, and the cluster is still being
 // told. Other errors are ErrNotMember and ErrShutdown.
 //
@@ -246,7 +246,7 @@ func (m *Memberlist) linger(ctx context.Context, duration func(*core.Core) time.
 // closed, its address is free again, and the goroutines of this Memberlist have ended,
 // except for calls of the program's code that are still in progress. Shutdown waits only
 // 10 ms for these, because one of them may have called it, and 0.1 s more if one of them
-// holds up packets, streams or timers. It may be called more than once,
+// holds up packets, connections or timers. It may be called more than once,
 // and from callbacks (see the package documentation).
 //
 // Call Leave first, or others take the silence for a failure after some seconds. A program that
@@ -254,7 +254,7 @@ func (m *Memberlist) linger(ctx context.Context, duration func(*core.Core) time.
 // and is reported at once: see Config.RestartTolerance.
 //
 // No callback starts after Shutdown has returned. Other methods that are waiting return
-// ErrShutdown, except a Leave or UpdateNode that has sent its announcement.
+// ErrShutdown, except a Leave or UpdateNode that has sent its message.
 func (m *Memberlist) Shutdown() error {
 	end := life.Ending{StopQueues: m.inbox.Stop}
 	if t, ok := m.transport.(*NetTransport); ok {

@@ -21,7 +21,7 @@ import (
 // PMax 5 or more a checksum is added. In version 2 of the encryption ([SealPolicy]) Name must
 // be the receiver's, or empty. A message that does not fit into a packet of the
 // NetTransport (about 64 KiB) gives ErrMessageTooLarge. One that is larger than
-// Config.UDPBufferSize may be fragmented or lost on the way. Other errors:
+// Config.UDPBufferSize may be fragmented or lost in transit. Other errors:
 // ErrNodeNameRequired, ErrShutdown, and those of the transport.
 func (m *Memberlist) SendBestEffort(to *Node, msg []byte) error {
 	if to == nil {
@@ -51,9 +51,9 @@ func (m *Memberlist) SendTo(to net.Addr, msg []byte) error {
 // Deprecated: use SendBestEffort.
 func (m *Memberlist) SendToUDP(to *Node, msg []byte) error { return m.SendBestEffort(to, msg) }
 
-// SendReliable sends msg to a node over a stream of its own. It returns when the local
-// end of the stream has taken msg; nil does not mean that the receiver got or accepted
-// it. Opening the stream and writing may take Config.TCPTimeout each. msg may be reused
+// SendReliable sends msg to a node over a TCP connection of its own. It returns when the local
+// end of the connection has taken msg; nil does not mean that the receiver got or accepted
+// it. Connecting and writing may take Config.TCPTimeout each. msg may be reused
 // afterwards. An empty message is not delivered. In version 2 of the encryption ([SealPolicy]) it
 // also waits that long for a handshake with the receiver, whose Name must be right or empty.
 //

@@ -39,7 +39,7 @@ type NetTransportConfig struct {
 	// too, as in hashicorp/memberlist. NewNetTransport logs a warning about it.
 	BindAddrs []string
 
-	// BindPort is the port to listen on for both packets and streams, 0 to 65535. With 0
+	// BindPort is the port to listen on for both UDP and TCP, 0 to 65535. With 0
 	// the system chooses one port for all addresses.
 	BindPort int
 

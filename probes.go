@@ -31,8 +31,8 @@ type ProbeResult = probelog.Result
 const (
 	ProbeFirst    ProbeResult = probelog.First    // the first ping was answered
 	ProbeAgain    ProbeResult = probelog.Again    // only a repeated ping was answered
-	ProbeHelper   ProbeResult = probelog.Helper   // only the ping of a helper was answered
-	ProbeStream   ProbeResult = probelog.Stream   // only a ping over a stream was answered
+	ProbeHelper   ProbeResult = probelog.Helper   // only an indirect ping was answered
+	ProbeStream   ProbeResult = probelog.Stream   // only a TCP ping was answered
 	ProbeNone     ProbeResult = probelog.None     // no ping was answered
 	ProbeNotSent  ProbeResult = probelog.NotSent  // the transport has refused the first ping
 	ProbeReceived ProbeResult = probelog.Received // not a probe: the member has pinged this node

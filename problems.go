@@ -22,7 +22,9 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// Problem is something that an operator should repair. docs/troubleshooting.md has a heading for each code.
+// Problem is something that an operator should repair. The manual explains each of the [problem codes].
+//
+// [problem codes]: https://github.com/swimguard/memberlist/blob/main/docs/troubleshooting.md#problem-codes
 type Problem struct {
 	Code   string `json:"code"`   // such as "udp-blocked"; it never changes, and later releases may add codes
 	Text   string `json:"text"`   // what this node has observed

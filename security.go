@@ -225,21 +225,21 @@ func (r *Readiness) add(name string, answers []swim.Completion) {
 	}
 }
 
-// SealPolicy says which versions of the encryption a node uses. Version 1 is that of v0.7.0. Version 2
-// refuses recorded packets and streams, and its keys do not wear out. Both use the same keys.
-// With version 2, never restore a memory snapshot of a running node: even one revert of a VM repeats
-// nonces, which lets an attacker read and forge messages.
+// SealPolicy says which versions of the encryption a node uses. Version 1 is that of
+// hashicorp/memberlist. Version 2 prevents replay attacks, and its keys do not wear out. Both use the
+// same keys. With version 2, never restore a memory snapshot of a running node: even one revert of a VM
+// repeats nonces, which lets an attacker read and forge messages.
 //
 // A new cluster can begin with SealRequired. A running cluster takes one step at a time, on all members,
 // in either direction: SealPreferred works with each of the other two policies.
 type SealPolicy uint32
 
 const (
-	// SealCompatible sends version 1, as v0.7.0 does, and accepts all versions.
+	// SealCompatible sends version 1, as hashicorp/memberlist does, and accepts all versions.
 	SealCompatible SealPolicy = iota
 
 	// SealPreferred sends version 2 to members with SealPreferred or SealRequired, and accepts all
-	// versions. It does not protect from recordings. Take the next step when [Readiness.OldSealing] is
+	// versions. It does not protect against replay attacks. Take the next step when [Readiness.OldSealing] is
 	// empty.
 	SealPreferred
 

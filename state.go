@@ -20,7 +20,7 @@ import (
 type Node struct {
 	Name string // unique in the cluster, compared byte by byte
 	Addr net.IP // 4 or 16 bytes; both forms of an IPv4 address are the same address
-	Port uint16 // of packets and streams
+	Port uint16 // of UDP and TCP
 	Meta []byte // what Delegate.NodeMeta returned there; nil or empty if nothing
 
 	// State is what this node believes: StateAlive or StateSuspect for members, and
@@ -62,7 +62,7 @@ const (
 	StateLeft
 )
 
-// Address says where to send a packet or stream, and to which node.
+// Address says where a Transport sends a packet or opens a stream, and to which node.
 type Address struct {
 	// Addr is a host and port in the form of net.JoinHostPort, or another text
 	// that the Transport understands.
@@ -97,7 +97,8 @@ var (
 
 // ViewHash returns a hash of the members that are alive or suspect for this node. Nodes with the same hash
 // have the same members, with the same addresses, metadata and incarnations. So a cluster in which all
-// nodes report one hash agrees on its members. After a change the hashes differ for as long as the news travels.
+// nodes report one hash agrees on its members. After a change the hashes differ until the update has reached every
+// member.
 //
 // The hash also covers protocol versions. It does not cover suspicions, keys or the user state. It can differ from
 // what Members shows: it is ahead while events wait, and it includes members that Config.FlapHold or

@@ -77,9 +77,10 @@ type Status struct {
 	// the next probe.
 	ZoneWarning string
 
-	// NoQuickDetection is why the members would need a whole suspicion to notice that this process
-	// has died: a proxy, Windows, or too few open wires (see Config.Wires). It is empty if its wires
-	// would tell them. That takes 0.2 s, or about 2 s if a proxy or a firewall keeps its port from refusing.
+	// NoQuickDetection is why the members would need the whole suspicion timeout to notice that this process
+	// has died: a proxy, Windows, or too few open crash-detection connections (see Config.Wires). It is
+	// empty if these connections would tell them. That takes 0.2 s, or about 2 s if a proxy or a firewall
+	// keeps its port from refusing.
 	NoQuickDetection string
 
 	// Protection says what is in force, such as "encryption on, with replay protection; identities off".
@@ -182,7 +183,7 @@ func noQuickDetection(w swim.Witnessing, goos string) string {
 	return ""
 }
 
-// Doubtful reports whether this node doubts its own judgement, and keeps most suspicions to
+// Doubtful reports whether this node's local health is degraded, so that it keeps most suspicions to
 // itself. It never waits for the network or for callbacks.
 //
 // Deprecated: use the field Doubtful of [Memberlist.Status].

@@ -27,8 +27,8 @@ type Explanation struct {
 	// halves every five minutes. Above 2.2 the next return of the member is held back.
 	// In NotifyVerdict it is always zero.
 	Penalty float64
-	// Evidence is what this node learned while the member was in doubt: the last 32 pieces,
-	// oldest first. It is empty for a member that never was in doubt. This node keeps
+	// Evidence is what this node learned while the member was slow to answer or suspect: the last 32 pieces,
+	// oldest first. It is empty for a member that was never late or suspect. This node keeps
 	// evidence about 4096 members at most, and forgets the oldest.
 	Evidence []Evidence
 	// LossPercent is zero unless the member is missing from Members because it loses most of
@@ -94,28 +94,28 @@ const (
 	EvidenceAckLate EvidenceKind = iota // no ack within D; RTT is its usual round trip time
 
 	EvidenceHelpers      // this node asked N other members to ping it
-	EvidenceNack         // a helper got no answer from it either
-	EvidenceStreamFailed // it did not answer a ping over a stream either
-	EvidenceStreamOK     // it answered over a stream, though not by packet
+	EvidenceNack         // an indirect ping got no answer either
+	EvidenceStreamFailed // it did not answer a TCP ping either
+	EvidenceStreamOK     // it answered over TCP, though not over UDP
 	EvidenceProbeFailed  // the probe failed after D; N is this node's health score
-	EvidenceAck          // it answered after D, late or through a helper
+	EvidenceAck          // it answered after D, late or to an indirect ping
 	EvidenceAccused      // From suspects it; it has D to refute
 	EvidenceConfirmed    // From suspects it too, as confirmation N; it has D left
 	EvidenceHearsay      // a push/pull called it suspect or dead; it has D to refute
 	EvidenceDeclared     // From declared it dead
 	EvidenceExpired      // it did not refute in time; there were N confirmations
 	EvidenceLastLook     // it is pinged a last time, for D, before it is declared dead
-	EvidenceSpared       // it has answered a ping since it was accused
+	EvidenceSpared       // it has answered a ping since it became suspect
 	EvidenceDead         // this node considers it dead
 	EvidenceLeft         // it said that it leaves
 	EvidenceRefuted      // it is alive, with incarnation N
 	EvidencePaused       // this node itself did not run, or received nothing, for D
-	EvidenceWithheld     // its probe failed, but this node accused nobody: see Status.Doubtful
+	EvidenceWithheld     // its probe failed, but this node sent no suspect message: see Status.Doubtful
 	EvidenceHeld         // it returned after repeated failures; users do not see it for D
 	EvidenceShown        // users see it again
-	EvidenceWireBroken   // its idle stream to this node (Config.Wires) ended without a farewell
+	EvidenceWireBroken   // its idle TCP connection to this node (Config.Wires) ended without a close notification
 	EvidenceRefused      // its port refuses connections; N members have found it gone
-	EvidenceVanished     // its wires ended and it has been silent since; N members have found it gone
+	EvidenceVanished     // its idle TCP connections ended and it has been silent since; N members have found it gone
 	EvidenceMoved        // its name has gone to a process at another address
 	EvidenceLossy        // From has measured that it loses N percent of its pings; users do not see it
 )

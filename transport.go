@@ -35,10 +35,11 @@ type Packet struct {
 // Transport carries packets and streams between members. Packets may be lost,
 // duplicated and reordered, but must arrive whole; streams are reliable, like
 // TCP. Set Config.Transport to replace the NetTransport that Create otherwise
-// makes. Any other type, even one that wraps a NetTransport, has no wires by default, so a killed
-// process is noticed only after seconds. The comment of Config.Wires says when to set them.
+// makes. Any other type, even one that wraps a NetTransport, has no fast crash detection by default,
+// so a killed process is noticed only after seconds. The comment of Config.Wires says when to turn it
+// on.
 //
-// Members announce an IP address and a port, and the library passes them as "host:port". A
+// Members advertise an IP address and a port, and the library passes them as "host:port". A
 // transport with other addresses, such as paths of Unix sockets, makes up an IP address and
 // a port for each node, and translates in both directions, also in Packet.From.
 //
@@ -55,7 +56,7 @@ type Packet struct {
 //   - Of a stream, the library only uses SetDeadline, Read, Write, Close and RemoteAddr,
 //     and CloseWrite if the stream has it.
 //     An exchange takes at most Config.TCPTimeout for each direction.
-//     A wire (Config.Wires) stays open, without a deadline.
+//     A stream for crash detection (Config.Wires) stays open, without a deadline.
 //   - Shutdown is called once by the library.
 //
 // What is expected of it:
@@ -80,7 +81,7 @@ type Packet struct {
 // adds and removes the header with Config.Label, so a transport carries it like any other
 // bytes.
 type Transport interface {
-	// FinalAdvertiseAddr returns the address and port to announce to the
+	// FinalAdvertiseAddr returns the address and port to advertise to the
 	// cluster, given Config.AdvertiseAddr, which may be empty, and
 	// Config.AdvertisePort. An error makes Create fail.
 	FinalAdvertiseAddr(ip string, port int) (net.IP, int, error)

@@ -46,8 +46,8 @@ type Kind string
 const (
 	Host    Kind = "host"
 	Group   Kind = "group"   // such as a rack or a zone
-	Link    Kind = "link"    // the way between two groups or two members
-	Split   Kind = "split"   // all ways between two sets of groups
+	Link    Kind = "link"    // the network path between two groups or two members
+	Split   Kind = "split"   // all network paths between two sets of groups
 	Network Kind = "network" // all links are equally affected
 )
 

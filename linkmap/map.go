@@ -1,22 +1,14 @@
 // Package linkmap puts the probe logs of all members together: it tells the latency and the loss between any two
 // of them, and names what is broken.
 //
-// A [Map] has no goroutine, lock, clock or socket. Package status runs one, and most programs need only that. To
+// A [Map] has no goroutine, lock, clock or socket. Package [github.com/swimguard/memberlist/status] runs one, and most programs need only that. To
 // run one yourself:
 //
 //	SetMembers                                   whenever they change
 //	Requests ► Memberlist.PeerProbes ► Handle    ten times a second
 //	Judge                                        every few seconds
 //
-// Then read Matrix, Series and Findings. The files follow the data:
-//
-//	map.go, collect.go   the members' probes, and how they are fetched
-//	cell.go, matrix.go   percentiles and loss; by pair and by time
-//	finding.go, alert.go what is broken, in words; alerts
-//	down.go, blame.go    failed members; the likeliest cause of lost pings
-//	direction.go         whether pings or acks are lost
-//	slow.go              usual ranges, and links that leave them
-//	peer.go              what a node's own probes say about one member
+// Then read [Map.Matrix], [Map.Series] and [Map.Findings].
 package linkmap
 
 import (

@@ -7,7 +7,7 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// Peer is what a node's own probes say about the way to one member. The zero value knows nothing.
+// Peer is what a node's own probes say about the network path to one member. The zero value knows nothing.
 type Peer struct {
 	RTT      time.Duration // the smoothed round trip, without those that were slow
 	Measured time.Time     // of the last sample

@@ -13,7 +13,9 @@
 //	})
 //
 // The package is a module of its own, so that other programs do not depend on quic-go. Use it with
-// the same version of the library. docs/encryption.md has the costs and the limits.
+// the same version of the library. The manual has the [costs and limits].
+//
+// [costs and limits]: https://github.com/swimguard/memberlist/blob/main/docs/encryption.md#transports
 package quictransport
 
 import (

@@ -55,7 +55,7 @@ func quicConfig(peer net.Addr) *quic.Config {
 	}
 }
 
-// New starts a transport. It refuses a TLS configuration that would admit strangers. After an
+// New starts a transport. It refuses a TLS configuration that would admit non-members. After an
 // error, Conn still belongs to the caller.
 func New(conf Config) (*Transport, error) {
 	if conf.Conn == nil {

@@ -48,7 +48,7 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // every 2 s while the node is alone, and otherwise every 13 to 20 s. It asks less often if source names more than
 // 31 host names, and tries an address less often in a cluster of more than 31 members.
 //
-// Follow merges whatever cluster it finds at these addresses. Only a label, keys and a MergeDelegate keep strangers out.
+// Follow merges whatever cluster it finds at these addresses. Only a label, keys and a MergeDelegate keep other clusters out.
 // When source no longer names an address, the node stops trying it. A source that fails removes nothing,
 // and Follow never removes a member. The context of each call of source ends after a minute.
 //

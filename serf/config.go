@@ -64,7 +64,7 @@ type Config struct {
 	// ProtocolVersion is 2 to 5, by default 4. Tags other than "role" need 3, and Query needs 4.
 	ProtocolVersion uint8
 
-	// BroadcastTimeout (5 s) is how long Leave, SetTags and RemoveFailedNode wait for an announcement to be sent.
+	// BroadcastTimeout (5 s) is how long Leave, SetTags and RemoveFailedNode wait for their message to be sent.
 	BroadcastTimeout time.Duration
 
 	// LeavePropagateDelay is how long Leave goes on answering pings at its end. DefaultConfig sets 1 s.
@@ -210,7 +210,7 @@ type ConfigAdditions struct {
 // MergeDelegate decides which nodes may be members.
 type MergeDelegate interface {
 	// NotifyMerge returns an error to refuse the members. In a join it gets all members of the other side.
-	// It also gets each member that is announced, this node included. Packets wait for it, so it must be
+	// It also gets the member of each alive message, this node included. Packets wait for it, so it must be
 	// quick.
 	NotifyMerge([]*Member) error
 }

@@ -25,7 +25,7 @@
 // # Events
 //
 // Every member passes a new event on by gossip. A member that gossip has missed gets the event with
-// the next push/pull, if it is among the last 512 (EventBuffer). So does a newcomer, unless it joins
+// the next push/pull, if it is among the last 512 (EventBuffer). So does a joining node, unless it joins
 // with ignoreOld. A process gets no event twice.
 //
 // This is no message queue. By default a cluster carries about 2,000 small events a second, and then UserEvent
@@ -63,18 +63,4 @@
 //     events, the node takes that for a new cluster. It may then get old events again.
 //   - Call Join before the first UserEvent or Query, with a file or without. Until then the node's
 //     Lamport time is old, and other members may ignore its messages as old ones.
-//
-// # Reading the source
-//
-// The protocol is the struct Core in internal/core, without goroutines, locks, clocks or sockets.
-// This package is the shell around it:
-//
-//	create.go, serf.go     start, leave and stop
-//	member.go, join.go     the API about members; joining
-//	delegate.go, step.go   the calls of memberlist; how a step of the protocol is carried out
-//	event.go, deliver.go   events, and their way to the program
-//	ask.go, query.go       asking; answering
-//	keys.go, keyring.go    the same for keys
-//	internal/message       messages as bytes
-//	internal/snapshot      the file
 package serf

@@ -16,7 +16,7 @@ var (
 
 	// ErrBacklog means that an event or query was not sent, because nearly MaxQueueDepth earlier ones
 	// have not left this node yet. UserEvent also returns it if all members together have sent that many events
-	// beyond 18 full packets in each GossipInterval. Try again later. ForceLeave returns it if its announcement was dropped
+	// beyond 18 full packets in each GossipInterval. Try again later. ForceLeave returns it if its leave message was dropped
 	// from the queue, and LeaveContext if user events were not sent.
 	ErrBacklog = errors.New("serf: too many messages wait for gossip")
 

@@ -20,7 +20,7 @@ type EventType int
 
 // The kinds of events.
 const (
-	EventMemberJoin   EventType = iota // members have joined or come back; they are leaving if that news came first
+	EventMemberJoin   EventType = iota // members have joined or come back; they are leaving if their leave message came first
 	EventMemberLeave                   // members have left, or were forced to leave after a failure
 	EventMemberFailed                  // members have failed
 	EventMemberUpdate                  // members have new tags

@@ -43,7 +43,7 @@ func relaysKeys(b []byte) bool {
 		len(reply.Payload) > 0 && reply.Payload[0] == message.TypeKeyResponse && list.Decode(reply.Payload) == nil && len(list.Keys) > 0
 }
 
-// Format prints the name of this node for every verb, because package fmt would print the
+// Format prints the name of this node for every formatting verb, because package fmt would print the
 // SecretKey of memberlist for some of them.
 func (s *Serf) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "serf %q", s.conf.NodeName) }
 

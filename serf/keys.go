@@ -23,7 +23,7 @@ import (
 // RemoveKey with the old one. Repeat each step until it succeeds. A member that was down during
 // InstallKey cannot return after UseKey, unless you give it the new key by hand. A member with a
 // memberlist.Config.KeySource refuses every request that would change its keys. A member that accepts or
-// sends plaintext sends no request and refuses all, because a stranger could have sent them, or could read them.
+// sends plaintext sends no request and refuses all, because a non-member could have sent them, or could read them.
 //
 // Each method waits until all members have answered, or for Serf.DefaultQueryTimeout. It fails if a
 // member has refused or was silent. The KeyResponse is never nil, and names these members. After a change its Messages

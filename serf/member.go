@@ -45,7 +45,7 @@ type MemberStatus int
 const (
 	StatusNone    MemberStatus = iota // not a member yet
 	StatusAlive                       // it is there
-	StatusLeaving                     // it still runs, and its leave has been announced
+	StatusLeaving                     // it still runs, but has said that it leaves
 	StatusLeft                        // it is gone on purpose
 	StatusFailed                      // it has stopped answering without a leave
 )
@@ -140,7 +140,7 @@ func encodeTags(tags map[string]string, version uint8) ([]byte, error) {
 // With prune they also remove it from Members. The member may join again.
 //
 // After ErrUnknownMember and ErrMemberAlive nothing has changed. Otherwise ForceLeave waits until
-// the announcement has been sent, or until ctx ends. It does not wait if no other member is alive.
+// the message has been sent, or until ctx ends. It does not wait if no other member is alive.
 func (s *Serf) ForceLeave(ctx context.Context, name string, prune bool) error {
 	if m, ok := s.member(name); !ok && !read(s, func(c *core.Core) bool { return c.Seeks(name) }) {
 		return fmt.Errorf("%w: %q", ErrUnknownMember, name)

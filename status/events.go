@@ -21,8 +21,8 @@ type Event struct {
 	Time time.Time `json:"time"`
 
 	// Event is joined, updated, left or failed for a member; trouble or recovered for a Finding of the map; link-slow or
-	// link-ok for the way from this node to a member; or lost for events that a slow reader has missed. A program may
-	// publish other kinds.
+	// link-ok for the network path from this node to a member; or lost for events that a slow reader has missed. A
+	// program may publish other kinds.
 	Event string `json:"event"`
 
 	Name string            `json:"name,omitempty"` // of a member

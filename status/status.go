@@ -9,20 +9,6 @@
 //
 // Without an [Options.Token] the handler is read-only, and anybody who reaches it can read the names, addresses
 // and metadata of all members. A slow client never delays the member.
-//
-// The files:
-//
-//	status.go, guard.go    the Server and its paths; access control
-//	limits.go              how much clients may ask for
-//	members.go, events.go  the members, also failed ones; what has happened to them
-//	ownprobes.go           this node's own probes
-//	collector.go           fetches the probes of the others for a linkmap.Map
-//	past.go                what the map has found earlier
-//	map.go, pair.go        the map as JSON; the way between two members
-//	watch.go, info.go      watched members; this node and its settings
-//	view.go                the group with agreed views, if the program has one
-//	metrics.go, sink.go    the series for Prometheus; those that come from go-metrics
-//	page.go, web/          the page
 package status
 
 import (
@@ -166,7 +152,7 @@ func New(list *memberlist.Memberlist, o Options) *Server {
 // protection as the Server's own, and every method but GET and HEAD counts as writing.
 func (s *Server) Handle(pattern string, h http.Handler) { s.mux.Handle(pattern, h) }
 
-// Close ends the streams of all clients, and waits for the Server's goroutines. The member runs on.
+// Close ends the event streams of all clients, and waits for the Server's goroutines. The member runs on.
 func (s *Server) Close() {
 	s.cancel()
 	s.loops.Wait()

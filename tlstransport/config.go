@@ -12,8 +12,10 @@
 //
 // The transport can share a port with HTTPS ([Transport.ConfigureServer]), and a running cluster
 // can move to it and back ([Config.Old]). Refused connections appear in the log and the metrics of
-// the Memberlist. docs/encryption.md has the costs and the limits, and says when to set
+// the Memberlist. The manual has the [costs and limits], and says when to set
 // memberlist.Config.Wires.
+//
+// [costs and limits]: https://github.com/swimguard/memberlist/blob/main/docs/encryption.md#transports
 package tlstransport
 
 import (
@@ -77,7 +79,7 @@ type Config struct {
 	// Old is the other transport while a cluster moves to this one or back. Its packets and streams
 	// are accepted without a certificate. Connections of this transport are accepted on its port too.
 	// So with a memberlist.NetTransport the port stays the same, and Listener stays nil. Shutdown shuts
-	// Old down. Finish each step on all members before the next; the way back is the reverse:
+	// Old down. Finish each step on all members before the next; for a rollback, reverse the order:
 	//
 	//  1. Set Old, and let SendOld return true.
 	//  2. Let SendOld return false.

@@ -29,7 +29,7 @@ type Transport struct {
 
 var _ memberlist.NodeAwareTransport = (*Transport)(nil)
 
-// New starts a transport. It refuses a TLS configuration that would admit strangers. After an
+// New starts a transport. It refuses a TLS configuration that would admit non-members. After an
 // error, Listener and Old still belong to the caller.
 func New(conf Config) (*Transport, error) {
 	t := &Transport{conf: conf, oldDown: make(chan struct{})}

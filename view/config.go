@@ -24,13 +24,13 @@ type Config struct {
 	// at a time, and ctx ends after 10 s. A member with a Roster does not use Expect.
 	Roster func(ctx context.Context) ([]string, error)
 
-	// Expect is how many members must meet to found the group. Set it to the number of replicas. With a lower
-	// value, that many members without state (new, or restarted without Dir) found a second group if they cannot reach
+	// Expect is how many members must meet to bootstrap the group. Set it to the number of replicas. With a lower
+	// value, that many members without state (new, or restarted without Dir) bootstrap a second group if they cannot reach
 	// the first: see Status.Exposed. With 0 this member joins a group, and only [Group.Found] begins one.
 	Expect int
 
-	// Dir is a folder for this member alone, which Start makes. With it the group survives a restart of most voters
-	// while others are missing. Never copy it, or restore it from a backup. Empty keeps no state.
+	// Dir is a folder for this member alone, which Start makes. With it the group survives a restart of a quorum of the
+	// voters while others are missing. Never copy it, or restore it from a backup. Empty keeps no state.
 	Dir string
 
 	// Zone is a rack or a site that may fail as a whole. The voters are spread over the zones.

@@ -13,10 +13,12 @@
 //
 // Up to five members, the voters, run Raft. Their coordinator numbers the views and grants each member a lease. A
 // key moves when its owner has let go of it, or when that owner's lease has ended. So a key never has two holders,
-// and has none for about one lease after a failure, or while the voters have no majority.
+// and has none for about one lease after a failure, or while the voters have no quorum.
 //
 // That holds within one group. Read [Config.Roster] and [Config.Expect] for how a second one could begin. A process can also stop
-// between a check and its action, so pass the token to the store, and let the store refuse lower ones.
+// between a check and its action, so pass the fencing token to the store, and let the store refuse lower ones.
 //
-// docs/view.md has the guarantees, and what operators must know.
+// The manual has the [guarantees], and what operators must know.
+//
+// [guarantees]: https://github.com/swimguard/memberlist/blob/main/docs/view.md#guarantees
 package view

@@ -2,6 +2,10 @@ package view_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,6 +14,42 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/view"
 )
+
+// Every replica calls Lead, and one at a time runs the job. This group has one replica, on a network in memory.
+func Example() {
+	network := memberlisttest.New(memberlisttest.Options{})
+	defer network.Close()
+	conf := memberlist.DefaultLANConfig()
+	conf.Name, conf.Transport, conf.LogOutput = "a", network.Transport("a"), io.Discard
+	list, err := memberlist.Create(conf) // with more replicas, call list.Join too
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer list.Shutdown()
+
+	group, err := view.Start(list, view.Config{
+		Expect: 1,                      // the number of replicas
+		Lease:  300 * time.Millisecond, // for a quick example; keep the default in production
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer group.Shutdown()
+	defer group.Leave(context.Background())
+
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	err = group.Lead(ctx, func(ctx context.Context, token uint64) error {
+		// A real job works until ctx ends, and passes the fencing token to its store with each write.
+		fmt.Println(conf.Name, "is the leader")
+		stop()
+		return nil
+	})
+	if err != nil && !errors.Is(err, context.Canceled) {
+		log.Print(err)
+	}
+	// Output: a is the leader
+}
 
 // This is how a program tests its singleton: on a network in memory, and in virtual time.
 func TestSingletonInVirtualTime(t *testing.T) {

@@ -30,7 +30,7 @@ var (
 )
 
 // Status is what a member knows about its group: its role, its lease or why it has none, and the voters in reach.
-// For the fields, run go doc github.com/swimguard/memberlist/status/viewstatus.Status.
+// For the fields, see [viewstatus.Status].
 type Status = viewstatus.Status
 
 // Group is this member's part in a group. All methods may be called from any goroutine.
@@ -42,7 +42,7 @@ type Group struct {
 	shutdown func() error
 }
 
-// Start makes list a member of the group that its cluster carries, or of one that is still to be founded. It does
+// Start makes list a member of the group that its cluster carries, or of one that has yet to bootstrap. It does
 // not wait, and may come before or after list.Join. With package serf, pass s.Memberlist().
 //
 // Start fails for a wrong setting, for a Dir that is locked, damaged or not writable, and if list has a group already.
@@ -131,10 +131,10 @@ func (g *Group) SetStandby(standby bool) { g.driver.step(func(c *core.Core) { c.
 // maxAdvance leaves room for 2⁴⁰ views below state.MaxToken.
 const maxAdvance = state.MaxToken - 1<<40
 
-// Advance raises all later tokens above token. Call it with the highest token that your store has seen, if the store
-// refuses those of the group, as after a bootstrap on a clock that was fast. If token is above that of the view, all running
-// jobs of the group are handed over and start again with a new token. A job may call Advance with its own context. It then starts
-// again whenever token is above its own.
+// Advance raises all later fencing tokens above token. Call it with the highest token that your store has seen, if the
+// store refuses those of the group, as after a bootstrap on a clock that was fast. If token is above that of the view,
+// all running jobs of the group are handed over and start again with a new token. A job may call Advance with its own
+// context. It then starts again whenever token is above its own.
 //
 // After three leases Advance gives up with an error that matches memberlist.ErrTimeout, and this member goes on asking.
 func (g *Group) Advance(ctx context.Context, token uint64) error {
@@ -158,8 +158,8 @@ func (g *Group) Advance(ctx context.Context, token uint64) error {
 	return err
 }
 
-// Found begins a new epoch with the members in reach, and returns when this member is in its view. Keys have holders
-// one lease later. Use it when a majority of the voters is lost for good, or to begin a group whose Expect is 0.
+// Found bootstraps a new epoch with the members in reach, and returns when this member is in its view. Keys have holders
+// one lease later. Use it when the quorum is lost for good, or to begin a group whose Expect is 0.
 //
 // First make sure that the missing voters are down. If they are only cut off, or return with their Dir while
 // they are, there will be two leaders. So never call Found as a part of each start. Found

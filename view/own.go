@@ -12,9 +12,9 @@ import (
 // Leadership is the key that the leader owns: the empty one.
 const Leadership = state.Leadership
 
-// Owns reports whether this member, and no other, holds the key at this instant. The token is that of the newest
-// view, and may be above that of a running function of Own: give a store only one of the two.
-// Owns takes no lock and allocates nothing.
+// Owns reports whether this member, and no other, holds the key at this instant. The fencing token is that of the
+// newest view, and may be above that of a running function of Own: give a store only one of the two. Owns takes no
+// lock and allocates nothing.
 func (g *Group) Owns(key string) (token uint64, ok bool) {
 	return g.driver.rights.Load().Holds(key, g.driver.now())
 }
@@ -24,9 +24,10 @@ func (g *Group) Lead(ctx context.Context, f func(ctx context.Context, token uint
 	return g.Own(ctx, Leadership, f)
 }
 
-// Own calls f each time this member gains the key, with a token above those of all other members that have held it. Every member that is
-// not on standby must call it, because the view chooses the owner without asking. If Own returns and this member keeps
-// the key, no member runs the job: see Status.IdleKeys. So call Own again, SetStandby or Leave.
+// Own calls f each time this member gains the key, with a fencing token above those of all other members that have
+// held it. Every member that is not on standby must call it, because the view chooses the owner without asking. If Own
+// returns and this member keeps the key, no member runs the job: see Status.IdleKeys. So call Own again, SetStandby or
+// Leave.
 //
 // The context of f ends with the cause [ErrHandover] when the key is to move. f then has Config.Drain to return, and the
 // next holder waits. It ends with [ErrLost] itself a tenth of a lease before the lease ends. f must then return at once.

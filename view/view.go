@@ -16,7 +16,7 @@ type View struct {
 	Members       []string // oldest first
 	Leader        string   // empty if all members are on standby
 	Standby       []string // those of Members that own nothing, sorted
-	Offset        uint64   // by how much [Group.Advance] has raised the tokens of this epoch
+	Offset        uint64   // by how much [Group.Advance] has raised the fencing tokens of this epoch
 }
 
 func newView(r *core.Rights) *View {

@@ -3,12 +3,15 @@
 //	memberlist demo     run a cluster on loopback and watch joins, an event, a query and a crash
 //	memberlist agent    run one member: it prints events and leaves on SIGTERM
 //	memberlist members  ask the agent on this host; so do rtt, map, explain, watch and others
-//	memberlist help     list all verbs
+//	memberlist help     list all subcommands
 //
 // The exit status is 0 on success, 1 if something failed, 2 if the command line is wrong, 3 if
-// no agent answers, and 4 if the answer is "no". docs/command.md has examples.
+// no agent answers, and 4 if the answer is "no". The [command reference] has examples.
 //
-// Called by the name serf, through a link, the command has the verbs of Serf instead: see docs/serf.md.
+// Called by the name serf, through a link, the command has the [subcommands of Serf] instead.
+//
+// [command reference]: https://github.com/swimguard/memberlist/blob/main/docs/command.md
+// [subcommands of Serf]: https://github.com/swimguard/memberlist/blob/main/docs/serf.md
 package main
 
 import (

@@ -20,7 +20,7 @@ type Status struct {
 	Number  uint64 `json:"number"`
 	Members int    `json:"members"`
 	Leader  string `json:"leader"`
-	Offset  uint64 `json:"offset,omitempty"` // the view's token is Epoch + Number + Offset
+	Offset  uint64 `json:"offset,omitempty"` // the view's fencing token is Epoch + Number + Offset
 
 	// Standby says that this member has asked to own no key and not to lead.
 	Standby bool `json:"standby,omitempty"`
