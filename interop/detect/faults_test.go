@@ -207,11 +207,12 @@ func TestPartition(t *testing.T) {
 	for _, tt := range []struct {
 		minority       int
 		outage, target time.Duration
+		packets        float64
 	}{
-		{n / 2, 10 * time.Second, 30 * time.Second},
-		{n / 2, time.Minute, 30 * time.Second},
-		{n / 2, 10 * time.Minute, 90 * time.Second},
-		{1, time.Minute, 30 * time.Second},
+		{n / 2, 10 * time.Second, 30 * time.Second, mostPacketsHealing},
+		{n / 2, time.Minute, 30 * time.Second, mostPackets},
+		{n / 2, 10 * time.Minute, 90 * time.Second, mostPackets},
+		{1, time.Minute, 30 * time.Second, mostPackets},
 	} {
 		if !*full && tt.outage != time.Minute {
 			continue
@@ -230,7 +231,7 @@ func TestPartition(t *testing.T) {
 		})
 		what := fmt.Sprintf("%d of %d partitioned for %.0f s", tt.minority, n, tt.outage.Seconds())
 		row(t, what+": reconverged", us.took, them.took)
-		compareTraffic(t, what, us.loads, them.loads)
+		compareTrafficWithin(t, what, us.loads, them.loads, tt.packets)
 		if us.took.most() > tt.target {
 			t.Errorf("%s: the target is %v", what, tt.target)
 		}

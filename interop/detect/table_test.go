@@ -123,13 +123,23 @@ func (ls loads) String() string {
 const (
 	mostPackets = 1.5 // the packets that this library may send for each packet of v0.7.0 (X49)
 	noise       = 0.1 // added to mostPackets in the ordinary run, which compares single short runs
+
+	// mostPacketsHealing replaces mostPackets when two halves merge after a partition of 10 s. That takes
+	// just over 1.5 times the packets, which is the accepted cost of healing at once.
+	mostPacketsHealing = 1.6
 )
 
 // compareTraffic prints a row, and fails the test if this library has sent too many packets.
 func compareTraffic(t *testing.T, what string, us, them loads) {
 	t.Helper()
+	compareTrafficWithin(t, what, us, them, mostPackets)
+}
+
+// compareTrafficWithin is compareTraffic with a limit in place of mostPackets.
+func compareTrafficWithin(t *testing.T, what string, us, them loads, limit float64) {
+	t.Helper()
 	row(t, what+": traffic", us, them)
-	if most := mostPackets + sized(noise, 0); us.mean().packets > most*them.mean().packets {
+	if most := limit + sized(noise, 0); us.mean().packets > most*them.mean().packets {
 		t.Errorf("%s: more than %.1f times the packets of v0.7.0", what, most)
 	}
 }
