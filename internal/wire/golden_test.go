@@ -286,7 +286,7 @@ func wantFields(t *testing.T, m message, want meaning) {
 				ok = want[name+"_hex"] == hex.EncodeToString(got)
 			case stringFields[name]:
 				ok = want[name] == string(got)
-			case name == "Cluster", name == "Sync", name == "Want", name == "Got", name == "Alive", name == "Sig": // v0.7.0 never sends them
+			case name == "Cluster", name == "Sync", name == "Want", name == "Loss", name == "Got", name == "Alive", name == "Sig": // v0.7.0 never sends them
 				ok = got == nil
 			case got == nil:
 				_, present := want[name]
