@@ -50,6 +50,7 @@ type process struct {
 
 	member, ready, leaving, unfit bool
 	standby, abstains             bool
+	departs                       bool // it has called Leave, and may still drain
 	old                           bool // it does not know state.StandbyRules
 	floor                         uint64
 	accused                       bool // memberlist, or a process with its name, says that it is gone
@@ -139,6 +140,7 @@ func (c *coordinator) handleRenew(m *wire.Message) {
 	if m.Sent >= p.sent {
 		p.sent, p.standby, p.abstains = m.Sent, m.Has(wire.Standby), m.Has(wire.Abstains)
 	}
+	p.departs = p.departs || m.Has(wire.Abstains) && m.Acked > 0 // a stuck member acknowledges no view
 	if p.old && s.Rules > state.FirstRules {
 		c.note(Note{Kind: TooOld, Name: p.name})
 	}

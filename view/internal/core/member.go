@@ -88,6 +88,7 @@ func (m *member) run() {
 		m.renew()
 		m.reached(m.renewAt)
 	}
+	m.planSlowLeave()
 }
 
 // renew asks for a lease. Every second try goes through another voter, so that one bad link expels nobody.
@@ -126,7 +127,7 @@ func (m *member) renewThrough(to string) {
 		r.Set(ready, r.Rev > 0 && len(m.holds) == 0 && m.tries <= 3 && now-m.goodSince >= m.probation)
 	}
 	r.Set(wire.Standby, m.standby || m.leavesSlowly() || m.shedsKeys())
-	r.Set(wire.Abstains, m.abstains())
+	r.Set(wire.Abstains, m.abstains() || m.leavesSlowly() && r.Acked > 0)
 	r.Set(wire.Leaving, m.resigned())
 	r.Set(wire.Unfit, m.writeErr != nil || m.record != nil && m.record.Disk != m.self.Disk)
 	r.Set(wire.Retry, m.tries > 1)

@@ -2,6 +2,7 @@ package core
 
 import (
 	"slices"
+	"time"
 
 	"github.com/swimguard/memberlist/view/internal/state"
 )
@@ -22,7 +23,16 @@ func (c *Core) SetStandby(standby bool) {
 
 // leavesSlowly reports whether Leave has waited for half a lease. The member then goes on standby, so that each of its
 // keys moves on its own, and it is given no further ones. The older release could not hand such jobs over anyway.
-func (m *member) leavesSlowly() bool { return m.leaving && m.clock()-m.standbyAt > m.outline.Lease/2 }
+func (m *member) leavesSlowly() bool { return m.leaving && m.clock() >= m.slowAt() }
+
+func (m *member) slowAt() time.Duration { return m.standbyAt + m.outline.Lease/2 }
+
+// planSlowLeave makes a renewal due as soon as leavesSlowly holds, because the process may be killed soon.
+func (m *member) planSlowLeave() {
+	if m.leaving && !m.reached(m.slowAt()) {
+		m.renewAt = min(m.renewAt, m.slowAt())
+	}
+}
 
 // shedsKeys reports whether this member goes on standby for an overdue job. It starts no job meanwhile, so its other
 // keys would be idle until the slowest has drained. A late job alone does not switch the rules, because that prevents a rollback.

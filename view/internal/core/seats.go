@@ -17,9 +17,9 @@ func (c *coordinator) reseat() bool {
 		return true
 	}
 	var candidates []*state.Member
-	fit, selfFit := 0, false
+	fit, selfFit, retiring := 0, false, c.retiring()
 	for _, m := range s.Members {
-		if p := c.byBoot[m.Boot]; !p.unfit {
+		if p := c.byBoot[m.Boot]; !p.unfit && !retiring[p] {
 			if fit++; m.Disk == c.self.Disk {
 				selfFit = true
 			} else if s.Seated(m.Disk) || c.lively(p) {
@@ -27,7 +27,9 @@ func (c *coordinator) reseat() bool {
 			}
 		}
 	}
-	voterLeaves := slices.ContainsFunc(c.processes, func(p *process) bool { return p.leaving && p.record != nil && s.Seated(p.record.Disk) })
+	voterLeaves := slices.ContainsFunc(c.processes, func(p *process) bool {
+		return (p.leaving || retiring[p]) && p.record != nil && s.Seated(p.record.Disk)
+	})
 	if voterLeaves || slices.ContainsFunc(candidates, func(m *state.Member) bool { return m.Standby && s.Seated(m.Disk) }) {
 		slices.Reverse(candidates) // a rolling restart replaces the youngest last
 	}
@@ -44,6 +46,34 @@ func (c *coordinator) reseat() bool {
 		size = max(2, size) // a successor first
 	}
 	return size <= 1+len(candidates) && c.seat(choose(s, &c.self, candidates, size))
+}
+
+// retiring returns the members that get no seat because they drain after Leave, and may be killed before they have left.
+// One keeps its seat if that makes a larger odd committee, and all do if nobody could succeed them.
+func (c *coordinator) retiring() map[*process]bool {
+	s, retiring := c.state(), map[*process]bool{}
+	var spare *process
+	staying, successor := 0, false
+	for _, p := range c.processes {
+		switch {
+		case !p.member || p.unfit:
+		case p.departs:
+			retiring[p] = true
+			if s.Seated(p.record.Disk) && (spare == nil || p.boot == c.self.Boot) {
+				spare = p
+			}
+		default:
+			staying++
+			successor = successor || c.lively(p)
+		}
+	}
+	if !successor {
+		return nil
+	}
+	if staying%2 == 0 && staying < s.Voters {
+		delete(retiring, spare)
+	}
+	return retiring
 }
 
 func (c *coordinator) lively(p *process) bool {
@@ -108,9 +138,10 @@ func (c *coordinator) proposeSeats(cc *pb.ConfChangeV2, change *state.Change) {
 
 // handOver asks another voter of the view to become the coordinator. It reports whether there is one.
 func (c *coordinator) handOver() bool {
+	retiring := c.retiring()
 	heirs := slices.DeleteFunc(slices.Clone(c.state().Seats), func(s state.Seat) bool {
 		return s.Disk == c.self.Disk || !slices.ContainsFunc(c.processes, func(p *process) bool {
-			return p.member && p.record.Disk == s.Disk && !p.unfit && c.lively(p)
+			return p.member && p.record.Disk == s.Disk && !p.unfit && !retiring[p] && c.lively(p)
 		})
 	})
 	if len(heirs) > 0 && c.raft.BasicStatus().LeadTransferee == 0 {

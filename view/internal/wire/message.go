@@ -37,7 +37,7 @@ const (
 	KnowsStandby                     // the sender knows state.StandbyRules
 	Standby                          // the sender wants no keys
 	ReadyOnStandby                   // Ready, but only for a view with state.StandbyRules
-	Abstains                         // the sender has left, or has only overdue jobs, so it will not ask for a place
+	Abstains                         // the sender has left, leaves slowly, or has only overdue jobs, so it will not ask for a place
 	Probation                        // the receiver's name has failed repeatedly, and must wait for its place
 )
 
