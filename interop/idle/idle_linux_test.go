@@ -31,9 +31,13 @@ const (
 	original  = "v0.7.0"
 	ourAgent  = "our agent"
 	serfAgent = "Serf's agent"
+
+	polled         = "with a `Delegate`"
+	notPolled      = "with a `Delegate` and `NoBroadcasts`"
+	originalPolled = "v0.7.0 with a `Delegate`"
 )
 
-var kinds = []string{floor, library, underSerf, original, ourAgent, serfAgent}
+var kinds = []string{floor, library, polled, notPolled, underSerf, original, originalPolled, ourAgent, serfAgent}
 
 const (
 	crowd    = 40 // nodes with a key that share one process
@@ -90,6 +94,8 @@ func TestIdle(t *testing.T) {
 	}
 	for _, n := range members {
 		atMost(library, 1.5, floor, n)
+		atMost(polled, 1, originalPolled, n)
+		atMost(notPolled, 0.4, originalPolled, n)
 		atMost(underSerf, 1.5, floor, n)
 		atMost(ourAgent, 2, floor, n)
 		atMost(ourAgent, 1.0/3, serfAgent, n)
@@ -144,10 +150,11 @@ func measure(t *testing.T, clusters map[place]cluster) map[place]usage {
 
 // buildAll returns the program of each kind.
 func buildAll(t *testing.T) map[string]string {
-	member := build(t, "./member")
+	member, incumbent := build(t, "./member"), build(t, "./member", "-tags=incumbent")
 	ours, serfs := buildAgents(t)
 	return map[string]string{
-		floor: build(t, "./floor"), library: member, underSerf: member, original: build(t, "./member", "-tags=incumbent"),
+		floor: build(t, "./floor"), library: member, underSerf: member, original: incumbent,
+		polled: member, notPolled: member, originalPolled: incumbent,
 		ourAgent: ours, serfAgent: serfs,
 	}
 }
@@ -184,6 +191,10 @@ func startCluster(t *testing.T, kind, program string, n int) (c cluster) {
 	for i := range n {
 		args := []string{"-name", name(i)}
 		switch kind {
+		case polled, originalPolled:
+			args = append(args, "-delegate")
+		case notPolled:
+			args = append(args, "-delegate", "-no-broadcasts")
 		case underSerf:
 			args = append(args, "-serf")
 		case ourAgent:

@@ -4,6 +4,7 @@ package main
 
 import (
 	"errors"
+	"log"
 
 	"github.com/hashicorp/memberlist"
 )
@@ -14,5 +15,7 @@ type (
 )
 
 var create, defaultConfig = memberlist.Create, memberlist.DefaultLANConfig
+
+func setNoBroadcasts(*config) { log.Fatal("v0.7.0 has no NoBroadcasts") }
 
 func startSerf(*config, string) error { return errors.ErrUnsupported }

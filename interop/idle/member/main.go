@@ -16,11 +16,22 @@ func (events) NotifyJoin(n *node)  { fmt.Println("joined", n.Name) }
 func (events) NotifyLeave(n *node) { fmt.Println("failed", n.Name) }
 func (events) NotifyUpdate(*node)  {}
 
+// delegate has nothing to send.
+type delegate struct{}
+
+func (delegate) NodeMeta(int) []byte             { return nil }
+func (delegate) NotifyMsg([]byte)                {}
+func (delegate) GetBroadcasts(int, int) [][]byte { return nil }
+func (delegate) LocalState(bool) []byte          { return nil }
+func (delegate) MergeRemoteState([]byte, bool)   {}
+
 func main() {
 	name := flag.String("name", "", "`name` of the first member")
 	bind := flag.String("bind", "", "`ip:port` of the first member")
 	join := flag.String("join", "", "`address` of a member to join")
 	underSerf := flag.Bool("serf", false, "use package serf")
+	withDelegate := flag.Bool("delegate", false, "set a Delegate that has nothing to send")
+	noBroadcasts := flag.Bool("no-broadcasts", false, "set NoBroadcasts")
 	more := flag.Int("more", 0, "run this many further members, and give all a key")
 	flag.Parse()
 
@@ -30,6 +41,12 @@ func main() {
 		c.Name, c.BindAddr, c.BindPort, c.LogOutput = name, first.Addr().String(), int(port), io.Discard
 		if *more > 0 {
 			c.SecretKey = []byte("a key of thirty-two bytes, or so")
+		}
+		if *withDelegate {
+			c.Delegate = delegate{}
+		}
+		if *noBroadcasts {
+			setNoBroadcasts(c)
 		}
 		return c
 	}

@@ -16,6 +16,8 @@ type (
 
 var create, defaultConfig = memberlist.Create, memberlist.DefaultLANConfig
 
+func setNoBroadcasts(c *config) { c.NoBroadcasts = true }
+
 func startSerf(list *config, seed string) error {
 	c := serf.DefaultConfig()
 	c.MemberlistConfig, c.NodeName, c.LogOutput = list, list.Name, list.LogOutput
