@@ -59,9 +59,9 @@ func (d *Driver) Run(p Program, timer wait.Timer) {
 // It renews sel if that is stale, and fills busy with the members for which gossip still waits in the outbox.
 func (d *Driver) expire(p Program, sel *selection, busy map[swim.Endpoint]bool) (queued int) {
 	d.mu.Lock()
-	d.wakeup.rests = time.Since(d.clock.base) >= restsAfter
+	last := d.clock.base
 	d.clock.base = time.Now()
-	d.wakeup.due = time.Time{} // the timer has fired, so the next step must set it
+	d.wakeup.fired(last, d.clock.base)
 	woken, counts, laneAcks := d.clock.base, d.swim.Counts(), d.swim.TakeLaneAcks()
 	d.mu.Unlock()
 	params := d.settings.Params()
@@ -102,13 +102,26 @@ func (c *clock) now() time.Time { return c.base.Add(time.Since(c.base)) }
 // time too: an ack usually removes the next deadline, and resetting the timer costs less
 // than waking Run for nothing.
 type wakeup struct {
-	timer wait.Timer
-	due   time.Time // when timer fires; zero for never
-	rests bool      // timer had not fired for restsAfter when it last did
+	timer  wait.Timer
+	due    time.Time // when timer fires; zero for never
+	paused bool      // timer had not fired for restsAfter when it last did
+	rests  bool      // see wait.Timer
 }
 
 // restsAfter is below the default GossipInterval. A deadline within a quarter of it is urgent, such as that of a refutation.
 const restsAfter = 100 * time.Millisecond
+
+// lateAfter is the delay of the timer that shows a busy process.
+const lateAfter = time.Millisecond
+
+// fired says that the timer has fired now, and before that at last. The node rests after a pause. One short gap does not
+// end that unless the process is busy, because on an idle node each probe falls between two polls of the Delegate.
+func (a *wakeup) fired(last, now time.Time) {
+	paused := now.Sub(last) >= restsAfter
+	a.rests = paused || a.paused && now.Sub(a.due) < lateAfter
+	a.paused = paused
+	a.due = time.Time{} // the next step must set the timer
+}
 
 func (a *wakeup) set(now, due time.Time) {
 	switch {

@@ -100,7 +100,7 @@ func (l *Life) enterCall(method, about string, began time.Time) (place int, ok b
 	if !c.Enter() {
 		return 0, false
 	}
-	sockets.Rouse()
+	sockets.Rouse() // or a call that computes keeps the whole process from reading its sockets
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if last := len(c.free) - 1; last >= 0 {
