@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -136,5 +137,37 @@ func TestReplicaIsReadyWhenItHasJoined(t *testing.T) {
 		expect(early, http.StatusOK)
 		must(0, seed.stop())
 		expect(early, http.StatusOK)
+	})
+}
+
+// pollCounter counts the calls of GetBroadcasts.
+type pollCounter struct {
+	memberlist.Delegate
+	polls *atomic.Int32
+}
+
+func (c pollCounter) GetBroadcasts(overhead, limit int) [][]byte {
+	c.polls.Add(1)
+	return c.Delegate.GetBroadcasts(overhead, limit)
+}
+
+func TestIdleReplicaPollsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memberlisttest.New(memberlisttest.Options{})
+		defer network.Close()
+		var polls atomic.Int32
+		for _, name := range []string{"a", "b"} {
+			conf, _, _ := parse([]string{"-name", name})
+			conf.Transport = network.Transport(name)
+			r := must(start(t.Context(), conf, "", listener{network.Transport(name + "-http"), make(chan struct{})}))
+			defer r.stop()
+			synctest.Wait()
+			conf.Delegate = pollCounter{conf.Delegate, &polls} // the node reads this field at each call
+			must(r.list.Join([]string{"10.0.0.1:7946"}))
+		}
+		time.Sleep(time.Minute)
+		if n := polls.Load(); n > 0 {
+			t.Errorf("%d calls of GetBroadcasts", n)
+		}
 	})
 }
