@@ -35,6 +35,20 @@ func TestReadmeFigures(t *testing.T) {
 		ours, theirs := medians(r.row)
 		table += fmt.Sprintf("| %s | %s | %s |\n", r.inReadme, ours, theirs)
 	}
+	idle := func(row string) string {
+		m := regexp.MustCompile(`(?ms)^<!-- idle: .*?^\| ` + regexp.QuoteMeta(row) + ` \| ([\d,]+);`).FindStringSubmatch(page)
+		if m == nil {
+			t.Fatalf("docs/measurements.md has no idle row %q", row)
+		}
+		return m[1] + " µs"
+	}
+	for _, r := range []struct{ inReadme, ours, theirs string }{
+		{"idle member: mean CPU time in a second", "this library", "v0.7.0"},
+		{"the same with a `Delegate`", "with a `Delegate`", "v0.7.0 with a `Delegate`"},
+		{"the same with a `Delegate` and our `NoBroadcasts`", "with a `Delegate` and `NoBroadcasts`", "v0.7.0 with a `Delegate`"},
+	} {
+		table += fmt.Sprintf("| %s | %s | %s |\n", r.inReadme, idle(r.ours), idle(r.theirs))
+	}
 	script.Section(t, "README.md", "figures", table)
 
 	seconds := func(cell string) float64 {
