@@ -91,9 +91,12 @@ func (m *Memberlist) Between(ctx context.Context, a, b string) (Path, error) {
 	if len(toA) == 0 {
 		p.Unreachable = true
 		p.ReachedBy, err = m.whoReaches(ctx, from)
-	} else if p.Answered = len(toB); p.Answered > 0 {
-		slices.Sort(toB)
-		p.RTT, p.Spread = max(time.Microsecond, toB[0]-slices.Min(toA)), toB[len(toB)/2]-toB[0]
+	} else {
+		p.Answered = len(toB)
+		if p.Answered > 0 {
+			slices.Sort(toB)
+			p.RTT, p.Spread = max(time.Microsecond, toB[0]-slices.Min(toA)), toB[len(toB)/2]-toB[0]
+		}
 	}
 	return p, err
 }

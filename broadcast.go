@@ -128,7 +128,8 @@ func (q *TransmitLimitedQueue) QueueBroadcast(b Broadcast) {
 	}
 	list := q.plain
 	older := list.entries
-	if compares = compares && len(older) > 0; compares {
+	compares = compares && len(older) > 0
+	if compares {
 		list.comparing++
 	}
 	e := q.names[name] // nil without a name, because names never has ""

@@ -341,7 +341,8 @@ func (m *Memberlist) warnIfPublic(n *Node) {
 func (m *Memberlist) warnIfToleranceIsCut() {
 	p := m.config.coreParams()
 	_, shortest, _ := p.SuspicionTimes(1)
-	if shortest = min(shortest, positive(p.PauseTolerance, shortest)); p.Wires > 0 && p.RestartTolerance > shortest && m.config.toleranceIsChosen() {
+	shortest = min(shortest, positive(p.PauseTolerance, shortest))
+	if p.Wires > 0 && p.RestartTolerance > shortest && m.config.toleranceIsChosen() {
 		m.report.Log.Write(logs.ToleranceCut, p.RestartTolerance, shortest)
 	}
 }

@@ -128,7 +128,8 @@ func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
 		current, began := false, time.Now()
 		t, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
 			// If another call has announced metadata meanwhile, meta may be out of date.
-			if current = m.own.metaUpdates == asked; !current {
+			current = m.own.metaUpdates == asked
+			if !current {
 				return 0
 			}
 			m.own.metaUpdates++
@@ -141,7 +142,8 @@ func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
 			m.inbox.Startup.End()
 		}
 		m.inbox.AwaitEvents(ctx, within, inbox.CallersPatience)
-		if _, err = m.driver.Await(ctx, t, done); err == nil && t != 0 {
+		_, err = m.driver.Await(ctx, t, done)
+		if err == nil && t != 0 {
 			m.linger(ctx, func(s *core.Core) time.Duration { return s.SpreadTime(time.Since(began)) })
 		}
 		return waitError(err, errUpdateTimeout)
@@ -179,10 +181,12 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 	member, over := false, make(chan struct{})
 	var earlier chan struct{}
 	t, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
-		if member = s.Self() != nil; !member {
+		member = s.Self() != nil
+		if !member {
 			return 0
 		}
-		if earlier = m.own.left; earlier != nil {
+		earlier = m.own.left
+		if earlier != nil {
 			return 0
 		}
 		m.own.left = over

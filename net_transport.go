@@ -388,7 +388,8 @@ func (t *NetTransport) dialWith(dial func(context.Context, netip.Addr, string) (
 	}
 	bound := t.sockets[0].Addr // for a host name
 	if to, err := netip.ParseAddrPort(addr); err == nil {
-		if bound = t.addr6; to.Addr().Unmap().Is4() {
+		bound = t.addr6
+		if to.Addr().Unmap().Is4() {
 			bound = t.addr4
 		}
 	}
@@ -533,7 +534,8 @@ func (t *NetTransport) resolve(hostPort string) (netip.AddrPort, error) {
 		return netip.AddrPort{}, fmt.Errorf("failed to resolve %q: %w", host, err)
 	}
 	for _, addr := range addrs {
-		if addr = addr.Unmap(); addr.Is4() && t.udp4 != nil || addr.Is6() && t.udp6 != nil {
+		addr = addr.Unmap()
+		if addr.Is4() && t.udp4 != nil || addr.Is6() && t.udp6 != nil {
 			return netip.AddrPortFrom(addr, uint16(port)), nil
 		}
 	}

@@ -126,7 +126,8 @@ func (e *examination) membership(c *core.Condition) {
 	case c.Unlisted && !s.Alone:
 		e.addAfter(problem.Restart, problem.NotListed, "the members answer its pings, but do not list it")
 	}
-	if s.ZoneMembers, s.ZoneWarning = c.Zoning.Preferred, c.Zoning.Warning; c.Zoning.Missing {
+	s.ZoneMembers, s.ZoneWarning = c.Zoning.Preferred, c.Zoning.Warning
+	if c.Zoning.Missing {
 		e.addAfter(problem.Restart, problem.NoZone, s.ZoneWarning)
 	}
 }

@@ -149,7 +149,8 @@ func (r *transportRun) start(name string) (*peer, error) {
 
 // pair starts two transports.
 func (r *transportRun) pair() (a, b *peer, err error) {
-	if a, err = r.start("a"); err == nil {
+	a, err = r.start("a")
+	if err == nil {
 		b, err = r.start("b")
 	}
 	return a, b, err
@@ -423,7 +424,8 @@ func (r *transportRun) otherPeers() error {
 	for _, to := range []*peer{gone, stuck} {
 		r.async(func() error { // writes until the check ends
 			for range 2000 {
-				if a.write(to, make([]byte, packetSize)); enough.Load() {
+				a.write(to, make([]byte, packetSize))
+				if enough.Load() {
 					break
 				}
 			}
@@ -437,7 +439,8 @@ func (r *transportRun) otherPeers() error {
 		if _, err := r.deliver(a, b, payload(100)); err != nil {
 			return fmt.Errorf("while one peer is gone and another does not read: %w", err)
 		}
-		if fastest = min(fastest, time.Since(began)); fastest <= mostDelay {
+		fastest = min(fastest, time.Since(began))
+		if fastest <= mostDelay {
 			return nil
 		}
 	}

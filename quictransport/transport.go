@@ -77,7 +77,8 @@ func New(conf Config) (*Transport, error) {
 	// An early listener returns connections during their handshake, so they can be closed then. 0-RTT stays off.
 	listening := quicConfig(t.socket.Conn.LocalAddr())
 	listening.GetConfigForClient = func(c *quic.ClientInfo) (*quic.Config, error) { return quicConfig(c.RemoteAddr), nil }
-	if t.listener, err = t.socket.ListenEarly(trust.Server(), listening); err != nil {
+	t.listener, err = t.socket.ListenEarly(trust.Server(), listening)
+	if err != nil {
 		return nil, fmt.Errorf("quictransport: %w", err)
 	}
 	t.hub.Go(t.acceptLoop)
@@ -157,7 +158,8 @@ func (t *Transport) dial(ctx context.Context, addr string, conf *tls.Config) (ne
 		return nil, err
 	}
 	c := &connection{quic: qc, addresses: addresses{qc.LocalAddr(), tcpAddr(to)}}
-	if c.Stream, err = qc.OpenStream(); err != nil {
+	c.Stream, err = qc.OpenStream()
+	if err != nil {
 		c.Close()
 		return nil, hub.HandshakeError(err)
 	}

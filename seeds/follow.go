@@ -138,7 +138,8 @@ func (f *follower) remember(isMember map[string]bool) {
 		now[arg] = time.Time{}
 	}
 	for address, member := range isMember {
-		if now[address] = f.known[address]; member {
+		now[address] = f.known[address]
+		if member {
 			now[address] = time.Time{}
 		}
 	}

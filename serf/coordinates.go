@@ -86,7 +86,8 @@ func (s *Serf) GetCachedCoordinate(name string) (coord *coordinate.Coordinate, o
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if coord, ok = c.others[name]; ok {
+	coord, ok = c.others[name]
+	if ok {
 		coord = coord.Clone()
 	}
 	return coord, ok

@@ -49,7 +49,8 @@ func Create(conf *Config) (*Serf, error) {
 		s.step(func(c *core.Core, _ time.Time) { c.ExpectRestart() })
 	}
 	s.installDelegates()
-	if s.list, err = memberlist.Create(conf.MemberlistConfig); err != nil {
+	s.list, err = memberlist.Create(conf.MemberlistConfig)
+	if err != nil {
 		s.stop()
 		return nil, fmt.Errorf("Failed to create memberlist: %w", err)
 	}

@@ -28,7 +28,8 @@ func (s *Serf) deliverLoop() {
 func (s *Serf) nextEvent() (e core.Event, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.delivering = s.core.HasEvent(); s.delivering {
+	s.delivering = s.core.HasEvent()
+	if s.delivering {
 		e, s.takenAt = s.core.NextEvent(), time.Now()
 	}
 	return e, s.delivering

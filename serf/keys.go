@@ -139,7 +139,8 @@ func (k *KeyManager) CheckRemoveKey(ctx context.Context, key string) error {
 // check lists the keys of all members. objection says why the member with the answer a is not ready, if it is not.
 func (k *KeyManager) check(ctx context.Context, key string, objection func(key string, a *message.KeyResponse, inUse []string) string) error {
 	raw, err := base64.StdEncoding.DecodeString(key)
-	if err = cmp.Or(err, memberlist.ValidateKey(raw)); err != nil {
+	err = cmp.Or(err, memberlist.ValidateKey(raw))
+	if err != nil {
 		return err
 	}
 	answers, err := k.ask(ctx, queryListKeys, []byte{}, nil)
@@ -163,7 +164,8 @@ func (k *KeyManager) check(ctx context.Context, key string, objection func(key s
 			reasons = append(reasons, human.Name(m.Name)+" has failed")
 		}
 	}
-	if slices.Sort(reasons); len(reasons) > 0 {
+	slices.Sort(reasons)
+	if len(reasons) > 0 {
 		return fmt.Errorf("%w: %s", ErrKeysNotReady, strings.Join(reasons, ", "))
 	}
 	return nil

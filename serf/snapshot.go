@@ -21,7 +21,8 @@ func (s *Serf) openSnapshot() (state snapshot.State, err error) {
 	if s.conf.SnapshotPath == "" {
 		return state, nil
 	}
-	if s.snapshot, err = openFile(s.conf.SnapshotPath, compactSize, s.conf.RejoinAfterLeave, s.log); err != nil {
+	s.snapshot, err = openFile(s.conf.SnapshotPath, compactSize, s.conf.RejoinAfterLeave, s.log)
+	if err != nil {
 		return state, err
 	}
 	state = s.snapshot.State()
@@ -86,7 +87,8 @@ func keepFlushed(f *snapshot.File, longest time.Duration, stop <-chan struct{}, 
 		began = time.Now()
 		f.SetClocks(clocks())
 		written, err := f.Flush()
-		if pause = min(2*pause, longest); err != nil || written != snapshot.Nothing {
+		pause = min(2*pause, longest)
+		if err != nil || written != snapshot.Nothing {
 			pause = flushInterval
 		}
 		due, changed = time.After(pause-time.Since(began)), f.Changed()

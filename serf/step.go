@@ -110,7 +110,8 @@ func (s *Serf) expire() {
 // spawn lets a pool run a job, but not before Create has returned. It returns false if the pool is full.
 func (s *Serf) spawn(p *pool.Pool, job func()) bool {
 	return p.Go(func() {
-		if <-s.created; s.ctx.Err() == nil {
+		<-s.created
+		if s.ctx.Err() == nil {
 			job()
 		}
 	})

@@ -192,7 +192,8 @@ func placeNames(places []linkmap.Place) string {
 func labelValue(name string) string {
 	for inner := name; utf8.ValidString(inner); {
 		var err error
-		if inner, err = strconv.Unquote(inner); err != nil {
+		inner, err = strconv.Unquote(inner)
+		if err != nil {
 			return name
 		}
 	}

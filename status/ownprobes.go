@@ -42,7 +42,8 @@ func (s *Server) probeLoop(ended <-chan probelog.Ended) {
 				check, repeat = slow, time.After(time.Second)
 			}
 		case <-repeat:
-			if repeat = time.After(time.Second); s.repeat(check) {
+			repeat = time.After(time.Second)
+			if s.repeat(check) {
 				check, repeat = nil, nil
 			}
 		case <-wentAway:

@@ -61,7 +61,8 @@ func (s *Server) servePair(r *http.Request) (any, error) {
 	p := httpapi.ParamsOf(r)
 	since := p.Duration("since", 6*time.Hour, maxHistory)
 	from, to, err := s.ends(r)
-	if err = cmp.Or(p.Err, err); err != nil {
+	err = cmp.Or(p.Err, err)
+	if err != nil {
 		return nil, err
 	}
 	read := func(prober, target Member) *linkmap.Cell {

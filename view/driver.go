@@ -117,7 +117,8 @@ func (d *driver) await(ctx context.Context, done func(*core.Core) bool) error {
 	for ctx.Err() == nil {
 		var ok bool
 		var changed chan struct{}
-		if d.step(func(c *core.Core) { ok, changed = done(c), d.changed }); ok {
+		d.step(func(c *core.Core) { ok, changed = done(c), d.changed })
+		if ok {
 			return nil
 		}
 		select {
@@ -151,7 +152,8 @@ func (d *driver) rosterLoop(read func(context.Context) ([]string, error)) {
 	for d.sleep(d.toReadRoster, nil) {
 		ctx, cancel := context.WithTimeout(d.ctx, core.RosterTimeout)
 		names, err := read(ctx)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			err = errors.New(err.Error()) // no code of the program runs under the lock
 		}
 		d.step(func(c *core.Core) { c.SetRoster(names, err) })

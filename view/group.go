@@ -67,7 +67,8 @@ func Start(list *memberlist.Memberlist, conf Config) (*Group, error) {
 	if err := g.restore(cc, conf.Dir); err != nil {
 		return nil, errors.Join(fmt.Errorf("view: Dir: %w", err), g.shutdown())
 	}
-	if g.link.channel, err = list.OpenChannel(g.link.receive); err != nil {
+	g.link.channel, err = list.OpenChannel(g.link.receive)
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("view: %w", err), g.shutdown())
 	}
 	g.link.findPeers()
@@ -85,14 +86,17 @@ func Start(list *memberlist.Memberlist, conf Config) (*Group, error) {
 func (g *Group) restore(conf core.Config, folder string) (err error) {
 	d, l := g.driver, g.link
 	if folder != "" {
-		if l.dir, err = disk.Open(folder); err != nil {
+		l.dir, err = disk.Open(folder)
+		if err != nil {
 			return err
 		}
-		if conf.Stored, err = l.dir.Read(conf.Name); err != nil {
+		conf.Stored, err = l.dir.Read(conf.Name)
+		if err != nil {
 			return err
 		}
 	}
-	if d.core, err = core.New(conf, d.wallAtStart()); err != nil {
+	d.core, err = core.New(conf, d.wallAtStart())
+	if err != nil {
 		return l.dir.Refuse(fmt.Errorf("%w (%w)", wire.ErrDamaged, err))
 	}
 	if file, _ := d.core.Take(); file != nil {
@@ -151,7 +155,8 @@ func (g *Group) Advance(ctx context.Context, token uint64) error {
 		return everywhere
 	})
 	// The new view cancels the job that has called, and waits for other jobs if very many drain.
-	if g.driver.step(func(c *core.Core) { raised, _ = c.Raised(token) }); raised {
+	g.driver.step(func(c *core.Core) { raised, _ = c.Raised(token) })
+	if raised {
 		g.driver.restartIfBelow(ctx, token)
 		return nil
 	}
@@ -191,7 +196,8 @@ func (g *Group) Found(ctx context.Context) error {
 // awaitBriefly waits for three leases and the extra time at most.
 func (g *Group) awaitBriefly(ctx context.Context, extra time.Duration, late string, done func(*core.Core) bool) error {
 	var lease time.Duration
-	if g.driver.step(func(c *core.Core) { lease = c.Lease() }); g.driver.ctx.Err() != nil {
+	g.driver.step(func(c *core.Core) { lease = c.Lease() })
+	if g.driver.ctx.Err() != nil {
 		return memberlist.ErrShutdown
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, 3*lease+extra, fmt.Errorf("view: %s: %w", late, memberlist.ErrTimeout))

@@ -28,7 +28,8 @@ func (c *calls) begin(key string) {
 func (c *calls) end(key string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.running[key]--; c.running[key] > 0 {
+	c.running[key]--
+	if c.running[key] > 0 {
 		return
 	}
 	delete(c.running, key)

@@ -47,7 +47,8 @@ func (l *link) sendLoop() {
 		l.driver.step(func(c *core.Core) { file, messages = c.Take() })
 		if file != nil {
 			err := l.dir.Write(file)
-			if l.driver.step(func(c *core.Core) { c.Wrote(err) }); err != nil {
+			l.driver.step(func(c *core.Core) { c.Wrote(err) })
+			if err != nil {
 				continue
 			}
 		}
@@ -70,7 +71,8 @@ func (l *link) eventLoop() {
 	for l.driver.ctx.Err() == nil {
 		_, events := l.list.Subscribe(l.driver.ctx)
 		for _, err := range events {
-			if l.news.raise(); errors.Is(err, memberlist.ErrShutdown) {
+			l.news.raise()
+			if errors.Is(err, memberlist.ErrShutdown) {
 				l.driver.stop()
 			}
 		}
@@ -91,7 +93,8 @@ func (l *link) findPeers() (lease time.Duration) {
 	names, suspects := []string{l.name}, map[string]bool{}
 	for _, n := range peek.Members(l.list) {
 		if n.Name != l.name && l.channel.Reaches(n.Name) {
-			if names = append(names, n.Name); n.State == memberlist.StateSuspect {
+			names = append(names, n.Name)
+			if n.State == memberlist.StateSuspect {
 				suspects[n.Name] = true
 			}
 		}

@@ -102,7 +102,8 @@ func (g *Group) ownOnce(ctx context.Context, key string, f func(context.Context,
 	mine.lease, mine.endLease = context.WithCancelCause(context.WithoutCancel(held))
 	var running *job
 	err := d.await(ctx, func(c *core.Core) (ok bool) {
-		if mine.token, ok = c.Acquire(key); ok {
+		mine.token, ok = c.Acquire(key)
+		if ok {
 			d.jobs[key] = mine
 		}
 		running = d.jobs[key]
@@ -135,7 +136,8 @@ func (g *Group) ownOnce(ctx context.Context, key string, f func(context.Context,
 		return nil
 	}
 	lost := false // after a pause, a store may refuse the token before the timer has cancelled f
-	if d.step(func(c *core.Core) { lost = c.Lost(key) }); lost && ctx.Err() == nil {
+	d.step(func(c *core.Core) { lost = c.Lost(key) })
+	if lost && ctx.Err() == nil {
 		g.reporter.log.Warn("view: a job has failed after its key was lost", "key", key, "error", err)
 		return nil
 	}

@@ -99,7 +99,8 @@ func (r *reporter) loop() {
 		for _, n := range notes {
 			r.note(n)
 		}
-		if dropped += int(r.dropped.Swap(0)); dropped > 0 {
+		dropped += int(r.dropped.Swap(0))
+		if dropped > 0 {
 			r.count("dropped", dropped, "")
 			r.seldom(slog.LevelWarn, "view: dropped messages that are damaged, from a later release, or too many", "messages", dropped)
 		}
@@ -166,7 +167,8 @@ func (r *reporter) report(s Status) {
 	if s.Number != r.number {
 		r.number, r.exposed = s.Number, condition{}
 	}
-	if r.warnedExposed = r.warnedExposed && s.Exposed != ""; r.exposed.lasts(s.Exposed != "", rolloutStep) && !r.warnedExposed {
+	r.warnedExposed = r.warnedExposed && s.Exposed != ""
+	if r.exposed.lasts(s.Exposed != "", rolloutStep) && !r.warnedExposed {
 		r.warnedExposed = true
 		r.log.Warn("view: the settings allow a second leader", "why", s.Exposed)
 	}

@@ -74,7 +74,8 @@ func (g *Group) Views(ctx context.Context) iter.Seq2[*View, error] {
 				yield(nil, err)
 				return
 			}
-			if last = g.View(); !yield(last, nil) {
+			last = g.View()
+			if !yield(last, nil) {
 				return
 			}
 		}

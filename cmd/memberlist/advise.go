@@ -59,7 +59,8 @@ func (c *client) advise(given whatif.Cluster, detect time.Duration, check bool) 
 		return exitError{exitNo, fmt.Sprintf("no setting is that fast; the best takes up to %s. For a few members, use memberlist watch MEMBER", human.Duration(a.Advised.Latest))}
 	}
 	if check {
-		if a.Checked, err = advised.Check(); err != nil {
+		a.Checked, err = advised.Check()
+		if err != nil {
 			return err
 		}
 	}

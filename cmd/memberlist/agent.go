@@ -51,9 +51,12 @@ func runAgent(c *client, fs *flag.FlagSet, load func([]string, func(string) (str
 	o, err := load(c.words, os.LookupEnv)
 	if errors.Is(err, flag.ErrHelp) {
 		return err
-	} else if err = cmp.Or(agent.CheckVariables(fs, os.Environ()), err); agent.DependsOnHost(err) && fs.Lookup("print-config").Value.String() != "true" {
+	}
+	err = cmp.Or(agent.CheckVariables(fs, os.Environ()), err)
+	if agent.DependsOnHost(err) && fs.Lookup("print-config").Value.String() != "true" {
 		return err // the systemd unit does not restart after exitUsage
-	} else if err != nil {
+	}
+	if err != nil {
 		return usagef("%v", err)
 	}
 	if o.PrintConfig {
@@ -68,7 +71,8 @@ func runAgent(c *client, fs *flag.FlagSet, load func([]string, func(string) (str
 		for _, s := range o.Settings {
 			rows = append(rows, []string{s.Name, cmp.Or(s.Value, noValue), s.Source})
 		}
-		if c.json = o.JSON; !c.printedJSON(map[string]any{"config": o.Settings}) {
+		c.json = o.JSON
+		if !c.printedJSON(map[string]any{"config": o.Settings}) {
 			display.Table(c.out, rows)
 		}
 		return nil

@@ -46,7 +46,8 @@ func (c *client) connect() (err error) {
 	}
 	if !filepath.IsAbs(c.agent) && !strings.HasPrefix(c.agent, "./") && filepath.Ext(c.agent) != ".sock" {
 		name := c.agent
-		if c.agent, err = agent.FindSocket(name, os.Getenv); err != nil {
+		c.agent, err = agent.FindSocket(name, os.Getenv)
+		if err != nil {
 			if _, _, notAddress := net.SplitHostPort(name); notAddress == nil {
 				err = fmt.Errorf("no agent here has the name %s; if that is an agent's -http address, write -agent http://%[1]s", name)
 			}
@@ -88,7 +89,8 @@ func (c *client) open(ctx context.Context, request string, body any) (io.ReadClo
 	if err != nil {
 		return nil, usagef("-agent: %v", err)
 	}
-	if r.Close = true; c.token != "" {
+	r.Close = true
+	if c.token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.token)
 	}
 	answer, err := c.transport.RoundTrip(r)
@@ -99,7 +101,8 @@ func (c *client) open(ctx context.Context, request string, body any) (io.ReadClo
 	}
 	defer answer.Body.Close()
 	var refusal httpapi.Error
-	switch json.NewDecoder(io.LimitReader(answer.Body, maxAnswer)).Decode(&refusal); {
+	json.NewDecoder(io.LimitReader(answer.Body, maxAnswer)).Decode(&refusal)
+	switch {
 	case refusal.Text == "":
 		return nil, c.notAnAgent(answer.Status)
 	case answer.StatusCode == http.StatusUnauthorized:
@@ -147,7 +150,8 @@ func follow[T any](ctx context.Context, c *client, request string, body any, pau
 	defer cancel(nil)
 	timer := time.AfterFunc(c.timeout, func() { cancel(errTimeout) })
 	answer, err := c.open(stream, request, body)
-	if timer.Stop(); err != nil {
+	timer.Stop()
+	if err != nil {
 		return err
 	}
 	defer answer.Close()

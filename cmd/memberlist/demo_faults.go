@@ -54,7 +54,8 @@ func (n *demoNetwork) way(from, addr string) (loss float64, delay time.Duration)
 	if !ok || to == from {
 		return 0, 0
 	}
-	if delay = time.Millisecond; from[0] != to[0] {
+	delay = time.Millisecond
+	if from[0] != to[0] {
 		delay = 4 * time.Millisecond
 	}
 	for _, f := range n.faults {

@@ -50,7 +50,8 @@ func startMember(list *memberlist.Config) (m *demoMember, err error) {
 	c := agent.SerfConfig(list, demoTags)
 	c.OnMemberEvent, c.OnUserEvent = m.handleMemberEvent, m.handleUserEvent
 	c.OnQuery = func(q *serf.Query) { q.Respond([]byte(demoLoad(m.name))) } // the step notices a missing answer
-	if m.node, err = serf.Create(c); err != nil {
+	m.node, err = serf.Create(c)
+	if err != nil {
 		return nil, fmt.Errorf("%s could not start: %w", m.name, err)
 	}
 	m.list = m.node.Memberlist()

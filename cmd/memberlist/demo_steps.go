@@ -177,7 +177,8 @@ func (d *demo) leave() error {
 
 func (d *demo) spawn() (err error) {
 	seed := d.members[demoSeed]
-	if d.killChild, err = d.startChild(seed.list.LocalNode().Address(), d.logs); err != nil {
+	d.killChild, err = d.startChild(seed.list.LocalNode().Address(), d.logs)
+	if err != nil {
 		return fmt.Errorf("%s could not start: %w", demoVictim, err)
 	}
 	if _, _, err := all(d.running(), time.Now(), demoPatience, "learn about "+demoVictim, func(m *demoMember) (time.Time, bool) {

@@ -38,7 +38,8 @@ func report(verb string, err error, std streams) int {
 		fmt.Fprintf(std.err, "memberlist%s: %s\n", verb, human.Text(strings.Join(strings.Fields(text), " ")))
 	}
 	e := exitError{status: exitFailed}
-	if errors.As(err, &e); e.status == exitUsage {
+	errors.As(err, &e)
+	if e.status == exitUsage {
 		fmt.Fprintf(std.err, "See: memberlist help%s\n", verb)
 	}
 	return e.status

@@ -26,7 +26,8 @@ var infoVerb = verb{
 			}
 			own, errOwn := call[agent.Info](c, "GET /v1/agent/info", nil)
 			settings, err := call[status.Settings](c, "GET /v1/settings", nil)
-			if err = cmp.Or(errOwn, err); err != nil || c.printedJSON(map[string]any{"node": node, "agent": own, "settings": settings}) {
+			err = cmp.Or(errOwn, err)
+			if err != nil || c.printedJSON(map[string]any{"node": node, "agent": own, "settings": settings}) {
 				return err
 			}
 			events, _ := strconv.Atoi(own.Serf["event_queue"]) // a plain agent has no such numbers
@@ -75,7 +76,8 @@ func agreement(node status.Info, s status.Settings) string {
 			differing = append(differing, names...)
 		}
 	}
-	if slices.Sort(differing); len(differing) > 0 {
+	slices.Sort(differing)
+	if len(differing) > 0 {
 		return own + ", but the member list differs on " + human.Names(differing)
 	} else if same == 0 {
 		return own + ", not confirmed by another member"

@@ -53,7 +53,8 @@ var membersVerb = verb{
 			slices.SortStableFunc(members, memberOrders[order])
 			states := map[string]int{}
 			for _, m := range members {
-				if states[m.State]++; !c.printedJSON(m) && *onlyNames {
+				states[m.State]++
+				if !c.printedJSON(m) && *onlyNames {
 					c.say("%s", asArgument(m.Name))
 				}
 			}

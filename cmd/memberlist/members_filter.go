@@ -24,7 +24,8 @@ type memberFilter struct {
 func (f *memberFilter) addFlags(fs *flag.FlagSet) {
 	pattern := func(into **regexp.Regexp) func(string) error {
 		return func(text string) (err error) {
-			if *into = nil; text != "" {
+			*into = nil
+			if text != "" {
 				*into, err = serfrpc.Whole(text)
 			}
 			return err
@@ -52,7 +53,8 @@ func (f *memberFilter) apply(all []status.Member, warnings io.Writer) []status.M
 			continue
 		}
 		var err error
-		if patterns[key], err = serfrpc.Whole(value); err != nil { // no error, because a member may have the value c++ tomorrow
+		patterns[key], err = serfrpc.Whole(value)
+		if err != nil { // no error, because a member may have the value c++ tomorrow
 			fmt.Fprintln(warnings, human.Text(fmt.Sprintf("memberlist members: no member has the tag %s=%s, and the value is no regular expression (%v)", key, value, err)))
 		}
 	}

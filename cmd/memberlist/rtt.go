@@ -58,7 +58,8 @@ func (c *client) measure(ends string, rounds int) (status.Path, error) {
 	sum, err := call[status.Path](c, "GET /v1/between?"+ends, nil)
 	for ; err == nil && sum.Answered > 0 && rounds > 1; rounds-- {
 		var p status.Path
-		if p, err = call[status.Path](c, "GET /v1/between?"+ends, nil); p.Answered > 0 {
+		p, err = call[status.Path](c, "GET /v1/between?"+ends, nil)
+		if p.Answered > 0 {
 			sum.RTT, sum.Spread = min(sum.RTT, p.RTT), max(sum.Spread, p.Spread)
 		}
 		sum.Sent, sum.Answered, sum.Lost = sum.Sent+p.Sent, sum.Answered+p.Answered, sum.Lost+p.Lost

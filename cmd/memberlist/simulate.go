@@ -30,7 +30,8 @@ reported as failed, or a failure was not known to all at the end.
 		option.Number(fs, &seed, "seed", 1, 0, option.Any, "random seed; the same `number` repeats a run")
 		return func(c *client, _ []string) error {
 			given, err := cluster()
-			switch r.Seed = uint64(seed); {
+			r.Seed = uint64(seed)
+			switch {
 			case err != nil:
 				return err
 			case r.Kill+r.Silence+r.Pause >= given.Members:

@@ -35,7 +35,8 @@ func (v verb) flags(c *client) (*flag.FlagSet, action) {
 	fs := new(flag.FlagSet)
 	if v.timeout > 0 {
 		fs.Func("agent", "`name`, socket or URL of the agent (default: $MEMBERLIST_AGENT, or the only one here);\nthe token for a URL is $MEMBERLIST_TOKEN", func(text string) error {
-			if c.agent = text; text == "" { // a variable that a script has failed to set must not choose another agent
+			c.agent = text
+			if text == "" { // a variable that a script has failed to set must not choose another agent
 				return errors.New("must not be empty")
 			}
 			return nil

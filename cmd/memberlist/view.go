@@ -179,7 +179,8 @@ func (c *client) foundEpoch(yes bool) error {
 		c.printedJSON(s)
 		return exitError{exitNo, "if voters still run behind a partition, a new epoch makes two leaders; make sure that they are down and never start with their old Dir, then add -yes"}
 	}
-	if s, err = call[viewstatus.Status](c, "POST /v1/view/found", nil); err == nil && !c.printedJSON(s) {
+	s, err = call[viewstatus.Status](c, "POST /v1/view/found", nil)
+	if err == nil && !c.printedJSON(s) {
 		c.say(`%s has founded a new epoch; "memberlist view" shows when it has a lease`, human.Name(s.Name))
 	}
 	return err

@@ -99,12 +99,14 @@ func (c *client) watchMember(ctx context.Context, params url.Values) error {
 	repaints, erase, up := isTerminal(c.out), "", true
 	err := follow(ctx, c, "POST /v1/watch?"+params.Encode(), nil, 100*time.Millisecond, func(w status.Watched) bool {
 		kept := w.By != "" || w.Up && w.Phi >= 0.05
-		if up = w.Up; c.printedJSON(w) || !kept && !repaints && w.Time.Sub(shown) < time.Second {
+		up = w.Up
+		if c.printedJSON(w) || !kept && !repaints && w.Time.Sub(shown) < time.Second {
 			return true
 		}
 		fmt.Fprint(c.out, erase)
 		c.say("%s", watchLine(w))
-		if shown, erase = w.Time, ""; repaints && !kept {
+		shown, erase = w.Time, ""
+		if repaints && !kept {
 			erase = clearLine
 		}
 		return true

@@ -20,7 +20,8 @@ func clusterFlags(fs *flag.FlagSet, mostMembers int) (cluster func() (whatif.Clu
 	fs.Func("loss", "`share` of the packets that are lost, such as 1%", func(text string) error {
 		number, hasUnit := strings.CutSuffix(text, "%")
 		percent, err := strconv.ParseFloat(number, 64)
-		if c.Loss = percent / 100; err == nil && (percent == 0 || hasUnit && 0 < percent && percent <= 100) {
+		c.Loss = percent / 100
+		if err == nil && (percent == 0 || hasUnit && 0 < percent && percent <= 100) {
 			return nil
 		}
 		return errors.New("must be from 0% to 100%, with the percent sign")

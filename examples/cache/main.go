@@ -53,7 +53,8 @@ func parse(args []string) (conf *memberlist.Config, join, httpAddr string) {
 	port := fs.String("http", "8080", "HTTP port")
 	keys := fs.String("key-file", "", "file with the encryption keys")
 	hide := fs.Bool("hide-restarts", false, "do not report a killed replica that is back within seconds")
-	if fs.Parse(args); *keys != "" {
+	fs.Parse(args)
+	if *keys != "" {
 		conf.KeySource = memberlist.KeyFile(*keys)
 	}
 	if *hide {

@@ -112,8 +112,11 @@ func (g *Guest) Receive(conn net.Conn) {
 		var b []byte
 		if n := int(binary.BigEndian.Uint16(length)); n == 0 {
 			_, err = conn.Write(receipt)
-		} else if b, err = readPacket(r, n); err == nil {
-			g.Deliver(b)
+		} else {
+			b, err = readPacket(r, n)
+			if err == nil {
+				g.Deliver(b)
+			}
 		}
 		if err != nil {
 			break

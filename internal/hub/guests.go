@@ -101,7 +101,8 @@ func (r *room) add(g *Guest) {
 func (r *room) remove(g *Guest) {
 	i := slices.Index(r.guests, g)
 	g.room, r.guests = nil, slices.Delete(r.guests, i, i+1)
-	if r.byHost[g.host]--; r.byHost[g.host] == 0 {
+	r.byHost[g.host]--
+	if r.byHost[g.host] == 0 {
 		delete(r.byHost, g.host)
 	}
 }

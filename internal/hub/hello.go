@@ -90,7 +90,8 @@ func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (co
 		conf = h.trust.client(to.Name, &valid)
 		h.trust.warnIfEnding(h.Log())
 	}
-	if conn, err = h.dial(ctx, to.Addr, conf); err == nil {
+	conn, err = h.dial(ctx, to.Addr, conf)
+	if err == nil {
 		a, err = h.sayHello(ctx, conn, kind)
 	}
 	switch {
@@ -109,7 +110,8 @@ func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (co
 func (h *Hub) sayHello(ctx context.Context, conn net.Conn, kind Kind) (a answer, err error) {
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	name := h.owner.Load().name
-	if err = writeHeader(conn, hello{kind, h.process, uint16(h.port.Load()), uint16(len(name))}, name); err == nil {
+	err = writeHeader(conn, hello{kind, h.process, uint16(h.port.Load()), uint16(len(name))}, name)
+	if err == nil {
 		err = readHeader(conn, &a)
 	}
 	if !stop() {

@@ -140,7 +140,8 @@ func (l *link) send(packets [][]byte) error {
 func (l *link) expectReceipt() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.missing++; l.missing == 1 {
+	l.missing++
+	if l.missing == 1 {
 		l.busy.Enter()
 		l.conn.SetReadDeadline(time.Now().Add(receiptTimeout))
 	}
@@ -161,7 +162,8 @@ func (l *link) countReceipts(n int) (expected bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	deadline := time.Now().Add(receiptTimeout)
-	if l.missing -= n; l.missing == 0 {
+	l.missing -= n
+	if l.missing == 0 {
 		l.busy.Leave()
 		deadline = time.Time{}
 	}

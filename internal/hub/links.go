@@ -134,7 +134,8 @@ func (all *links) retire(l *link) {
 	if all.byAddress[l.to] == l {
 		delete(all.byAddress, l.to)
 	}
-	if l.wake(); l.retired {
+	l.wake()
+	if l.retired {
 		return
 	}
 	if len(all.retired) >= maxLinks { // the other end decides how soon a link retires, and how long it waits then
@@ -160,7 +161,8 @@ func (all *links) retireAll() (sending []*link) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, l := range all.byAddress {
-		if all.retire(l); l.err == nil {
+		all.retire(l)
+		if l.err == nil {
 			sending = append(sending, l)
 		}
 	}

@@ -23,7 +23,8 @@ func Duration(d time.Duration) string {
 	case ms < 9950:
 		return fmt.Sprintf("%.1fs", d.Seconds())
 	}
-	switch d = d.Round(time.Second); {
+	d = d.Round(time.Second)
+	switch {
 	case d < time.Minute:
 		return d.String()
 	case d < time.Hour:

@@ -30,7 +30,8 @@ func read(path string, parseEntry func(string) ([]byte, error)) (keys [][]byte, 
 	}
 	items, parse, unit := usertext.Items(usertext.CutComments(text)), usertext.ParseKey, "line"
 	if isJSON(text) {
-		if items, err = entries(text); err != nil {
+		items, err = entries(text)
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 		parse, unit = parseEntry, "entry"
@@ -39,7 +40,9 @@ func read(path string, parseEntry func(string) ([]byte, error)) (keys [][]byte, 
 		key, err := parse(item.Text)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %s %d: %w", path, unit, item.Line, err)
-		} else if keys = append(keys, key); len(keys) > maxKeys {
+		}
+		keys = append(keys, key)
+		if len(keys) > maxKeys {
 			return nil, fmt.Errorf("%s: more than %d keys", path, maxKeys)
 		}
 	}
@@ -55,7 +58,8 @@ func entries(text string) (items []usertext.Item, err error) {
 	list, ok := value.([]any)
 	for i, entry := range list {
 		s, isText := entry.(string)
-		if s, _, _ = strings.Cut(s, "#"); usertext.Trim(s) != "" || !isText && entry != nil {
+		s, _, _ = strings.Cut(s, "#")
+		if usertext.Trim(s) != "" || !isText && entry != nil {
 			items = append(items, usertext.Item{Text: s, Line: i + 1})
 		}
 	}

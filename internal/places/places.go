@@ -175,7 +175,8 @@ func (p *Places) Len() int {
 // HostOf returns the address by which limits count a host: its IPv4 address, or the /64 of its
 // IPv6 address, because a host may use any address in that.
 func HostOf(a netip.Addr) netip.Addr {
-	if a = a.Unmap(); a.Is6() {
+	a = a.Unmap()
+	if a.Is6() {
 		p, _ := a.Prefix(64) // removes the zone; cannot fail
 		a = p.Addr()
 	}

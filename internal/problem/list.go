@@ -88,7 +88,8 @@ func (l *List) Update(signs []Sign) (problems []Sign) {
 	}
 	signs = l.packets.steady(now, signs)
 	before := l.since
-	if l.since = nil; len(signs) == 0 {
+	l.since = nil
+	if len(signs) == 0 {
 		return nil
 	}
 	l.since = map[*Kind]time.Time{}
@@ -98,7 +99,8 @@ func (l *List) Update(signs []Sign) (problems []Sign) {
 		if !known {
 			since = now
 		}
-		if l.since[s.Kind] = since; now.Sub(since) < s.Patience {
+		l.since[s.Kind] = since
+		if now.Sub(since) < s.Patience {
 			continue
 		}
 		s.Text = strings.TrimSuffix(s.Text, ".")

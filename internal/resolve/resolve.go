@@ -89,7 +89,8 @@ func (r *Resolver) Resolve(ctx context.Context, arg string) (name string, found 
 	}
 	seen := make(map[netip.Addr]bool)
 	for _, ip := range ips {
-		if ip = ip.Unmap(); !seen[ip] && len(found) < maxAddresses {
+		ip = ip.Unmap()
+		if !seen[ip] && len(found) < maxAddresses {
 			seen[ip] = true
 			found = append(found, netip.AddrPortFrom(ip, port))
 		}
@@ -117,7 +118,8 @@ func trimBrackets(arg string) string {
 func split(arg string, defaultPort uint16) (name, host string, port uint16, err error) {
 	host, port = arg, defaultPort
 	if before, after, ok := strings.Cut(arg, "/"); ok {
-		if name, host = before, after; name == "" {
+		name, host = before, after
+		if name == "" {
 			return "", "", 0, errors.New("empty node name provided")
 		}
 		if strings.Contains(host, "/") {
@@ -128,10 +130,12 @@ func split(arg string, defaultPort uint16) (name, host string, port uint16, err 
 	hasPort := false
 	if inner, ok := strings.CutPrefix(host, "["); ok {
 		var rest string
-		if host, rest, ok = strings.Cut(inner, "]"); !ok {
+		host, rest, ok = strings.Cut(inner, "]")
+		if !ok {
 			return "", "", 0, errors.New("missing ] in address")
 		}
-		if portText, hasPort = strings.CutPrefix(rest, ":"); !hasPort && rest != "" {
+		portText, hasPort = strings.CutPrefix(rest, ":")
+		if !hasPort && rest != "" {
 			return "", "", 0, errors.New("unexpected text after ] in address")
 		}
 	} else if strings.Count(host, ":") == 1 {

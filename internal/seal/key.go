@@ -81,7 +81,8 @@ type Usage struct {
 // Usage returns the counters of k.
 func (k *RingKey) Usage() Usage {
 	u := Usage{Added: k.added, SealedOld: k.sealedOld.Load(), Opened: k.opened.Load()}
-	if u.Sealed = u.SealedOld + k.sealedNew.Load(); u.Opened > 0 {
+	u.Sealed = u.SealedOld + k.sealedNew.Load()
+	if u.Opened > 0 {
 		u.LastOpened = time.Unix(0, k.lastOpened.Load())
 	}
 	return u

@@ -123,7 +123,8 @@ func (k *Ring) Open(b, aad []byte) (plaintext []byte, key *RingKey, err error) {
 		if err != nil {
 			continue
 		}
-		if opened, err = unpad(version, opened); err != nil {
+		opened, err = unpad(version, opened)
+		if err != nil {
 			return nil, nil, err
 		}
 		return sealed[:copy(sealed, opened)], ring[i], nil

@@ -36,10 +36,14 @@ func (k *Ring) Set(keys [][]byte) error {
 			var key *RingKey
 			if i := indexKey(old, secret); i >= 0 {
 				key = old[i]
-			} else if key, err = NewRingKey(secret); err != nil {
-				return nil, fmt.Errorf("key %d of %d: %w", n+1, len(keys), err)
+			} else {
+				key, err = NewRingKey(secret)
+				if err != nil {
+					return nil, fmt.Errorf("key %d of %d: %w", n+1, len(keys), err)
+				}
 			}
-			if ring, err = appendKey(ring, key); err != nil {
+			ring, err = appendKey(ring, key)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -46,7 +46,8 @@ func (s *Sender) Next(now Time, key *Key, addressed bool) (h Header) {
 	}
 	s.seq++
 	s.left--
-	if h[0] = Unaddressed; addressed {
+	h[0] = Unaddressed
+	if addressed {
 		h[0] = Addressed
 	}
 	copy(h[1:], key.ID[:])

@@ -131,7 +131,8 @@ func (s *Sessions) evict() {
 		if n == 0 || from.heard < s.known[oldest].heard {
 			oldest = id
 		}
-		if n++; n == sample {
+		n++
+		if n == sample {
 			break
 		}
 	}

@@ -32,7 +32,8 @@ func (s *stream) say(turn swim.Turn) int {
 func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
 	x, in := s.comparison, s.comparison.turn
 	side, from, at := &x.dialer, s.to.Addr(), s.to
-	if s.answered = !s.answered; s.answered {
+	s.answered = !s.answered
+	if s.answered {
 		side, from, at = &x.listener, s.opener.addr().Addr(), netip.AddrPort{}
 		if in.Sync.Kind == wire.SyncHello {
 			x.listenerLife = n.life

@@ -74,7 +74,8 @@ func (c *Cluster) start(n *Node) {
 	n.life++
 	n.began = c.Net.Now()
 	n.up, n.leaving, n.mute = true, false, false
-	if n.loan = nil; !c.options.Borrowed {
+	n.loan = nil
+	if !c.options.Borrowed {
 		n.joined = make([]bool, len(c.Nodes))
 	}
 	if c.options.Check {

@@ -60,7 +60,8 @@ func (c *Cluster) receive(n, from *Node, packet []byte) {
 	body, err := wire.CutChecksum(packet)
 	if err == nil && len(body) > 0 && wire.Type(body[0]) == wire.TypeCompound {
 		var parts wire.PartIter
-		if parts, err = wire.Parts(body[1:]); err == nil {
+		parts, err = wire.Parts(body[1:])
+		if err == nil {
 			for part, ok := parts.Next(); ok; part, ok = parts.Next() {
 				c.handle(n, from.addr(), part)
 			}

@@ -30,7 +30,8 @@ func RandomCase(seed uint64) *Case {
 	if rng.IntN(3) == 0 {
 		c.Loss = float64(rng.IntN(30)) / 100
 	}
-	if c.Clusters = 1; c.Nodes >= 4 && rng.IntN(4) == 0 {
+	c.Clusters = 1
+	if c.Nodes >= 4 && rng.IntN(4) == 0 {
 		c.Clusters = 2
 	}
 	usual := rng.IntN(3) == 0 // the settings are those that most users have

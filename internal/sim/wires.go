@@ -37,7 +37,8 @@ func (c *Cluster) acceptWire(n *Node, opener *wireEnd) bool {
 	}
 	req := wireRequest(from, n)
 	id, path := n.Core.AcceptWire(c.now(n), swim.Opener{Host: from.addr().Addr(), Marked: !n.proxied, SeesMarks: true}, &req)
-	if opener.path = path; id != 0 {
+	opener.path = path
+	if id != 0 {
 		opener.other = c.newWire(n, id)
 		opener.other.other, opener.other.proxy = opener, n.proxied
 	}
@@ -91,7 +92,8 @@ func (c *Cluster) firewallResets(n *Node, share float64, unseen bool) {
 		if w.other == nil || c.rng.Float64() >= share {
 			continue
 		}
-		if c.tellEnd(w.other, swim.WireReset); unseen {
+		c.tellEnd(w.other, swim.WireReset)
+		if unseen {
 			c.keepAliveFails(w)
 		} else {
 			c.tellEnd(w, swim.WireReset)
@@ -117,7 +119,8 @@ func (c *Cluster) startProxy(n *Node) (die func()) {
 
 // tellEnd sends the node of w the news that its wire has ended.
 func (c *Cluster) tellEnd(w *wireEnd, how swim.WireEnding) {
-	if w.ending = how; !c.Net.Close(w.other.node.i, w.node.i, w.key) {
+	w.ending = how
+	if !c.Net.Close(w.other.node.i, w.node.i, w.key) {
 		c.keepAliveFails(w)
 	}
 }
@@ -129,7 +132,8 @@ func (c *Cluster) keepAliveFails(w *wireEnd) {
 		return
 	}
 	c.After(time.Duration(c.rng.Int64N(int64(time.Minute))), func() {
-		if w.ending = swim.WireLapsed; w.other.node.up {
+		w.ending = swim.WireLapsed
+		if w.other.node.up {
 			w.ending = swim.WireReset
 		}
 		if !c.Net.Close(w.other.node.i, w.node.i, w.key) {

@@ -30,7 +30,8 @@ func DialMarked(size int) func(context.Context, netip.Addr, string) (net.Conn, e
 
 func dial(ctx context.Context, bound netip.Addr, addr string, prepare func(syscall.RawConn) error) (net.Conn, error) {
 	to, _ := netip.ParseAddrPort(addr) // invalid for a host name
-	if to = InZoneOf(bound, to); to.IsValid() {
+	to = InZoneOf(bound, to)
+	if to.IsValid() {
 		addr = to.String()
 	}
 	system := net.Dialer{Control: func(_, _ string, c syscall.RawConn) error { return prepare(c) }}
@@ -74,7 +75,8 @@ func prefer(ctx context.Context, first, second dialFunc) (net.Conn, error) {
 		case <-ctx.Done():
 			return
 		}
-		if other, otherErr = second(ctx); otherErr == nil {
+		other, otherErr = second(ctx)
+		if otherErr == nil {
 			cancel()
 		}
 	}()
@@ -82,8 +84,11 @@ func prefer(ctx context.Context, first, second dialFunc) (net.Conn, error) {
 	refused := Refused(err)
 	if err == nil {
 		cancel()
-	} else if close(failed); refused {
-		defer time.AfterFunc(headStart, cancel).Stop()
+	} else {
+		close(failed)
+		if refused {
+			defer time.AfterFunc(headStart, cancel).Stop()
+		}
 	}
 	<-done
 	switch {

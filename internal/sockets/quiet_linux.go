@@ -68,7 +68,8 @@ func (u *UDP) recvfrom(fd uintptr) (done bool) {
 	c.size = syscall.SizeofSockaddrInet6
 	c.n, _, c.errno = syscall.RawSyscall6(syscall.SYS_RECVFROM, fd, uintptr(unsafe.Pointer(unsafe.SliceData(c.buf))), uintptr(len(c.buf)), 0,
 		uintptr(unsafe.Pointer(&c.addr)), uintptr(unsafe.Pointer(&c.size)))
-	if done = c.errno != syscall.EAGAIN; done && u.reading {
+	done = c.errno != syscall.EAGAIN
+	if done && u.reading {
 		Rouse() // a flood may follow
 	} else if done {
 		unwatched.Store(true)
@@ -87,7 +88,8 @@ func (u *UDP) sendto(fd uintptr) (done bool) {
 // ReadFromUDPAddrPort waits for a packet.
 func (u *UDP) ReadFromUDPAddrPort(b []byte) (n int, from netip.AddrPort, err error) {
 	c := &u.in
-	if c.buf = b; u.zoned || u.raw.Read(c.try) != nil { // package net has the usual error
+	c.buf = b
+	if u.zoned || u.raw.Read(c.try) != nil { // package net has the usual error
 		return u.UDPConn.ReadFromUDPAddrPort(b)
 	} else if c.errno != 0 {
 		return 0, from, &net.OpError{Op: "read", Net: "udp", Source: u.LocalAddr(), Err: c.errno}
@@ -95,10 +97,13 @@ func (u *UDP) ReadFromUDPAddrPort(b []byte) (n int, from netip.AddrPort, err err
 	addr := netip.AddrFrom16(c.addr.Addr)
 	if u.is4 {
 		addr = netip.AddrFrom4(*c.addr4())
-	} else if u.zoned = c.addr.Scope_id != 0; u.zoned {
-		addr = addr.WithZone(strconv.Itoa(int(c.addr.Scope_id)))
-		if link, err := net.InterfaceByIndex(int(c.addr.Scope_id)); err == nil {
-			addr = addr.WithZone(link.Name)
+	} else {
+		u.zoned = c.addr.Scope_id != 0
+		if u.zoned {
+			addr = addr.WithZone(strconv.Itoa(int(c.addr.Scope_id)))
+			if link, err := net.InterfaceByIndex(int(c.addr.Scope_id)); err == nil {
+				addr = addr.WithZone(link.Name)
+			}
 		}
 	}
 	return int(c.n), netip.AddrPortFrom(addr, bits.ReverseBytes16(c.addr.Port)), nil
@@ -114,7 +119,8 @@ func (u *UDP) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (n int, err error)
 		}
 		sent := u.raw.Write(c.try) == nil && c.errno == 0
 		c.buf = nil
-		if u.writing.Unlock(); sent {
+		u.writing.Unlock()
+		if sent {
 			return len(b), nil
 		}
 	}
@@ -160,7 +166,8 @@ func NewTimer(ctx context.Context) wait.Timer {
 }
 
 func (t *timerFile) Set(d time.Duration, rests bool) {
-	if d = max(d, 1); rests { // 0 would stop the timerfd
+	d = max(d, 1) // 0 would stop the timerfd
+	if rests {
 		t.arm(d, time.Time{})
 	} else {
 		t.arm(0, time.Now().Add(d))

@@ -65,7 +65,8 @@ func Open(addrs []netip.Addr, port uint16, listenUDP ListenUDP) ([]Pair, error) 
 		}
 		chosen := len(sockets) > 0 && sockets[0].TCP != nil
 		Close(sockets)
-		if attempts--; attempts == 0 || !chosen {
+		attempts--
+		if attempts == 0 || !chosen {
 			return nil, err
 		}
 	}
@@ -89,7 +90,8 @@ func openOnce(addrs []netip.Addr, port uint16, listenUDP ListenUDP) ([]Pair, err
 		sockets = append(sockets, Pair{Addr: addr})
 		s := &sockets[len(sockets)-1]
 		var err error
-		if s.TCP, err = net.ListenTCP("tcp"+family, net.TCPAddrFromAddrPort(netip.AddrPortFrom(addr, port))); err != nil {
+		s.TCP, err = net.ListenTCP("tcp"+family, net.TCPAddrFromAddrPort(netip.AddrPortFrom(addr, port)))
+		if err != nil {
 			return sockets, fmt.Errorf("failed to start TCP listener on %q port %d: %w", addr, port, err)
 		}
 		port = s.Port()
@@ -98,7 +100,8 @@ func openOnce(addrs []netip.Addr, port uint16, listenUDP ListenUDP) ([]Pair, err
 			return sockets, fmt.Errorf("failed to start UDP listener on %q port %d: %w", addr, port, err)
 		}
 		s.UDP = NewUDP(conn)
-		if err = growBuffers(s.UDP, runtime.GOOS); err != nil {
+		err = growBuffers(s.UDP, runtime.GOOS)
+		if err != nil {
 			return sockets, fmt.Errorf("failed to resize UDP buffer: %w", err)
 		}
 		local := s.UDP.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
@@ -125,7 +128,8 @@ func growBuffers(conn buffered, system string) error {
 // grow asks for a buffer of size bytes, and for half as much each time the system refuses.
 func grow(set func(bytes int) error, size int) (err error) {
 	for ; size > 0; size /= 2 {
-		if err = set(size); err == nil {
+		err = set(size)
+		if err == nil {
 			return nil
 		}
 	}

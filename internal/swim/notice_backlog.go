@@ -68,7 +68,8 @@ func (b *Backlog) Push(n *Notice, at Place) bool {
 		return false
 	}
 	if c := b.changes[n.Node.Name]; c != nil {
-		if c.add(n); c.seen == nil && c.now == nil {
+		c.add(n)
+		if c.seen == nil && c.now == nil {
 			b.remove(c) // it came and went, and users know nothing of it
 		}
 		return false
@@ -77,7 +78,8 @@ func (b *Backlog) Push(n *Notice, at Place) bool {
 	if n.Was != nil && n.Was.State < Dead {
 		c.seen = n.Was
 	}
-	if c.add(n); c.seen == nil && c.now == nil {
+	c.add(n)
+	if c.seen == nil && c.now == nil {
 		return false
 	}
 	b.insert(c)
@@ -126,7 +128,8 @@ func (b *Backlog) Next() (n Notice, ok bool) {
 		n = Notice{Kind: NoticeJoin, Node: c.now}
 	case c.left != nil:
 		n = Notice{Kind: NoticeLeave, Node: c.left, Was: c.seen, Why: c.why}
-		if c.seen = nil; c.now != nil {
+		c.seen = nil
+		if c.now != nil {
 			return n, true // the same change now tells that the member joined
 		}
 	case c.updated:
@@ -158,7 +161,8 @@ func (b *Backlog) insert(c *change) {
 		b.changes = make(map[string]*change)
 	}
 	b.changes[c.name] = c
-	if c.prev = b.last; c.prev == nil {
+	c.prev = b.last
+	if c.prev == nil {
 		b.first = c
 	} else {
 		c.prev.next = c
@@ -167,7 +171,8 @@ func (b *Backlog) insert(c *change) {
 }
 
 func (b *Backlog) remove(c *change) {
-	if delete(b.changes, c.name); len(b.changes) == 0 {
+	delete(b.changes, c.name)
+	if len(b.changes) == 0 {
 		b.changes = nil // a map keeps the memory of all entries that it ever had
 	}
 	if c.prev == nil {

@@ -90,7 +90,8 @@ type NameList struct {
 const maxNames = 5
 
 func (l *NameList) Add(name string) {
-	if l.n++; l.n == 1 {
+	l.n++
+	if l.n == 1 {
 		l.first = name
 	} else if l.n <= maxNames {
 		l.first += ", " + name

@@ -16,7 +16,8 @@ import (
 // The comment of Config.SuspicionMult repeats the formula. The shell's suspicionRoom keeps the product from
 // overflowing.
 func (p *Params) SuspicionTimes(n int) (k int, shortest, longest time.Duration) {
-	if k = p.SuspicionMult - 2; n-2 < k || k < 0 {
+	k = p.SuspicionMult - 2
+	if n-2 < k || k < 0 {
 		k = 0
 	}
 	probeInterval := p.ProbeInterval

@@ -24,7 +24,8 @@ func List(text string) (list []string) {
 // with # before a word, with // and a space, or with a semicolon at the start of a line. The brackets of a JSON list and the dashes of a YAML list are skipped.
 func Items(text string) (items []Item) {
 	for i, line := range strings.Split(lineEnds.Replace(text), "\n") {
-		if line = strings.TrimPrefix(Trim(line), "- "); line == "---" || strings.HasPrefix(line, ";") {
+		line = strings.TrimPrefix(Trim(line), "- ")
+		if line == "---" || strings.HasPrefix(line, ";") {
 			continue
 		}
 		if rest, ok := strings.CutPrefix(line, "["); ok && !beginsWithAddress(line) {

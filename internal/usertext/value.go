@@ -41,7 +41,8 @@ func cutQuoted(text string) (inner, rest string, ok bool) {
 // Lines returns the lines of text that are not blank, each as [Trim] does.
 func Lines(text string) (lines []string) {
 	for line := range strings.SplitSeq(lineEnds.Replace(text), "\n") {
-		if line = Trim(line); line != "" {
+		line = Trim(line)
+		if line != "" {
 			lines = append(lines, line)
 		}
 	}

@@ -35,7 +35,8 @@ func (q *Queue[T]) PopInto(item *T) {
 	first := q.First()
 	*item = *first
 	*first = *new(T)
-	if q.head++; q.head == len(q.items) {
+	q.head++
+	if q.head == len(q.items) {
 		q.items, q.head = q.items[:0], 0
 	}
 }

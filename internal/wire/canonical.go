@@ -60,7 +60,8 @@ func (c cursor) bytes() ([]byte, cursor) {
 	default:
 		return nil, cursor{lost: true}
 	}
-	if n += at; n > len(b) {
+	n += at
+	if n > len(b) {
 		return nil, cursor{lost: true}
 	}
 	return b[at:n:n], cursor{b[n:], c.lost}

@@ -65,7 +65,8 @@ func CredentialOf(vsn []byte) (c Credential, ok bool) {
 // cutCredential splits b, which must end with a whole part.
 func cutCredential(b []byte) Credential {
 	c := Credential{Key: b[:KeyLen], Started: binary.BigEndian.Uint32(b[KeyLen:])}
-	if b = b[holderLen:]; len(b) > 0 {
+	b = b[holderLen:]
+	if len(b) > 0 {
 		c.Signature = b[:SignatureLen]
 	}
 	if len(b) > SignatureLen {
@@ -98,7 +99,8 @@ func (c Credential) Into(vsn []byte) []byte {
 	for i, part := range [][]byte{c.Key, c.Signature, c.Certificate} {
 		if part != nil {
 			into[flagsAt] |= flagKey << i
-			if into = append(into, part...); i == 0 {
+			into = append(into, part...)
+			if i == 0 {
 				into = binary.BigEndian.AppendUint32(into, c.Started)
 			}
 		}

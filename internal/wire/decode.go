@@ -89,11 +89,13 @@ func (m *Nack) Decode(b []byte) (rest []byte, err error) {
 
 func (m *Suspect) Decode(b []byte) (rest []byte, err error) {
 	c := cursor{b: b}.key("\x83")
-	if m.Ended = c.lost; m.Ended {
+	m.Ended = c.lost
+	if m.Ended {
 		c = cursor{b: b}.key(endedHeader)
 	}
 	var ok bool
-	if m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(c); ok {
+	m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(c)
+	if ok {
 		return rest, nil
 	}
 	*m = Suspect{}
@@ -102,7 +104,8 @@ func (m *Suspect) Decode(b []byte) (rest []byte, err error) {
 
 func (m *Dead) Decode(b []byte) (rest []byte, err error) {
 	var ok bool
-	if m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(cursor{b: b}.key("\x83")); ok {
+	m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(cursor{b: b}.key("\x83"))
+	if ok {
 		m.Sig = nil
 		return rest, nil
 	}

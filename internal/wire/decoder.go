@@ -113,7 +113,8 @@ func (d *decoder) readKey(fields []string) {
 	d.key = nil
 	c := d.readByte()
 	if n, ok := d.stringLen(c); ok {
-		if d.key = d.take(uint64(n)); n == 0 {
+		d.key = d.take(uint64(n))
+		if n == 0 {
 			d.fail("empty key")
 		}
 		return

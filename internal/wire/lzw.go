@@ -79,7 +79,8 @@ bytes:
 			at = (at + 1) & mask
 		}
 		e.w.put(code)
-		if e.last = e.w.count(e.last); e.last == lzwEnd {
+		e.last = e.w.count(e.last)
+		if e.last == lzwEnd {
 			clear(table[:mask+1])
 		} else {
 			table[at] = phrase<<lzwMaxWidth | e.last
@@ -110,7 +111,8 @@ type lzwWriter struct {
 
 func (w *lzwWriter) put(code uint32) {
 	w.bits |= uint64(code) << w.n
-	if w.n += w.width; w.n >= 32 {
+	w.n += w.width
+	if w.n >= 32 {
 		w.out = binary.LittleEndian.AppendUint32(w.out, uint32(w.bits))
 		w.bits >>= 32
 		w.n -= 32

@@ -80,7 +80,8 @@ func (m *Offer) Decode(b []byte) error {
 		return ErrShort
 	}
 	for n, rest := 0, records; len(rest) > 0; n++ {
-		if _, _, rest, ok = CutOffered(rest); !ok || n == MaxOffered {
+		_, _, rest, ok = CutOffered(rest)
+		if !ok || n == MaxOffered {
 			return &MalformedError{Message: "offer", Field: "Records", Reason: "not up to 64 whole records"}
 		}
 	}

@@ -60,7 +60,8 @@ func (m *Alive) DecodeShort(b []byte) error {
 	if n < 0 || incarnation > math.MaxUint32 {
 		return &MalformedError{Message: "short record", Field: "Incarnation", Reason: "more than 32 bits"}
 	}
-	if b = b[1+n:]; n == 0 || len(b) == 0 {
+	b = b[1+n:]
+	if n == 0 || len(b) == 0 {
 		return ErrShort
 	}
 	nameLen, addrLen, portLen, vsnLen := int(b[0]), net.IPv4len, 0, 0
@@ -73,7 +74,8 @@ func (m *Alive) DecodeShort(b []byte) error {
 	if form&formVersions != 0 {
 		vsnLen = len(usualVersions)
 	}
-	if b = b[1:]; len(b) < nameLen+addrLen+portLen+vsnLen {
+	b = b[1:]
+	if len(b) < nameLen+addrLen+portLen+vsnLen {
 		return ErrShort
 	}
 	cut := func(size int) (field []byte) {

@@ -70,7 +70,8 @@ var (
 // Append appends the encoded message.
 func (m *Sync) Append(dst []byte) []byte {
 	be := binary.BigEndian
-	if dst = append(dst, syncVersion, byte(m.Kind)); m.User {
+	dst = append(dst, syncVersion, byte(m.Kind))
+	if m.User {
 		dst[len(dst)-1] |= syncUser
 	}
 	switch m.Kind {
@@ -94,7 +95,8 @@ func (m *Sync) Append(dst []byte) []byte {
 
 // Decode decodes all of b. Digest borrows from b.
 func (m *Sync) Decode(b []byte) error {
-	if *m = (Sync{}); len(b) < 2 || b[0] != syncVersion {
+	*m = (Sync{})
+	if len(b) < 2 || b[0] != syncVersion {
 		return ErrSyncVersion
 	}
 	m.Kind, m.User, b = SyncKind(b[1]&^syncUser), b[1]&syncUser != 0, b[2:]
@@ -112,7 +114,8 @@ func (m *Sync) Decode(b []byte) error {
 	case m.Kind == SyncGive && n%4 == 0 && n/4 <= MaxSymbols:
 		m.Ranks = make([]uint32, n/4)
 		for i := range m.Ranks {
-			if m.Ranks[i] = be.Uint32(b[4*i:]); i > 0 && m.Ranks[i] <= m.Ranks[i-1] {
+			m.Ranks[i] = be.Uint32(b[4*i:])
+			if i > 0 && m.Ranks[i] <= m.Ranks[i-1] {
 				return ErrSync
 			}
 		}

@@ -87,7 +87,8 @@ func ReadMap[T any](r *Reader, value func(*Reader) T) map[string]T {
 
 // count checks the length of a list or map before memory is allocated for it.
 func (r *Reader) count(n uint32, ok bool) int {
-	switch r.elements += uint64(n); {
+	r.elements += uint64(n)
+	switch {
 	case !ok:
 		r.d.fail("not a list or map")
 	case r.elements > MaxElements:

@@ -22,7 +22,8 @@ func tinyBroadcasts() string {
 	offer := new(atomic.Bool)
 	tiny := func(overhead, limit int) (msgs [][]byte) {
 		for range 300 {
-			if limit -= overhead + 1; !offer.Load() || limit < 0 {
+			limit -= overhead + 1
+			if !offer.Load() || limit < 0 {
 				break
 			}
 			msgs = append(msgs, []byte{'.'})

@@ -11,7 +11,8 @@ import (
 func GenerateClients(nodes int, config *Config) (clients []*Client, err error) {
 	clients = make([]*Client, nodes)
 	for i := range clients {
-		if clients[i], err = NewClient(config); err != nil {
+		clients[i], err = NewClient(config)
+		if err != nil {
 			return nil, err
 		}
 		clients[i].random = seeded(i).Float64

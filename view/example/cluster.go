@@ -65,7 +65,8 @@ func (c *cluster) start(ctx context.Context, name string, port int) error {
 	var log bytes.Buffer
 	cmd := exec.CommandContext(ctx, self)
 	cmd.Env, cmd.Stderr = append(os.Environ(), childVar+"="+string(encoded)), &log
-	if p.input, err = cmd.StdinPipe(); err != nil {
+	p.input, err = cmd.StdinPipe()
+	if err != nil {
 		return err
 	}
 	output, err := cmd.StdoutPipe()
@@ -88,7 +89,8 @@ func (c *cluster) start(ctx context.Context, name string, port int) error {
 			fmt.Sscan(lines.Text(), &l.word, &l.x, &l.y)
 			send(l)
 		}
-		if cmd.Wait(); ctx.Err() == nil {
+		cmd.Wait()
+		if ctx.Err() == nil {
 			send(line{err: fmt.Errorf("%s has ended with %v:\n%s", name, cmd.ProcessState, &log)})
 		}
 	})

@@ -88,7 +88,8 @@ func readAccount(dir string) (*account, error) {
 		if err != nil {
 			return nil, fmt.Errorf("kubernetes: %w; the pod needs automountServiceAccountToken", err)
 		}
-		if texts[i] = strings.TrimSpace(string(b)); texts[i] == "" {
+		texts[i] = strings.TrimSpace(string(b))
+		if texts[i] == "" {
 			return nil, fmt.Errorf("kubernetes: %s is empty", path)
 		}
 	}

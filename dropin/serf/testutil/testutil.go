@@ -34,7 +34,8 @@ func TakeIP() (ip net.IP, returnFn func()) {
 	for range hosts {
 		ip = net.IPv4(127, 0, 0, byte(firstHost+(turn.Add(1)-1)%hosts))
 		var claim net.Listener
-		if claim, err = net.ListenTCP("tcp4", &net.TCPAddr{IP: ip, Port: claimPort}); err == nil {
+		claim, err = net.ListenTCP("tcp4", &net.TCPAddr{IP: ip, Port: claimPort})
+		if err == nil {
 			return ip, func() { claim.Close() }
 		}
 	}

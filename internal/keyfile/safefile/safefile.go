@@ -32,7 +32,8 @@ func ReplaceFrom(path string, text io.ReadSeeker, mode os.FileMode) error {
 	fixed := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS)
 	if err == nil {
 		_, err = io.Copy(f, text)
-		if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		err = errors.Join(err, f.Sync(), f.Close())
+		if err == nil {
 			err = os.Rename(next, path)
 		}
 	}

@@ -77,7 +77,8 @@ func (c *Channel) streamLoop() {
 			delete(b.members, name)
 		}
 	}
-	if b.loops--; b.loops == 0 {
+	b.loops--
+	if b.loops == 0 {
 		b.last = nil
 	}
 }

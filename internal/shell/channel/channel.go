@@ -74,7 +74,8 @@ func (s *Slot) Open(receive func([]byte)) (*Channel, error) {
 
 func (s *Slot) replace(old, next *Channel) (ok bool) {
 	s.Driver.Step(func(protocol *core.Core, now time.Time) {
-		if ok = s.open.CompareAndSwap(old, next); ok && !s.Life.Closing() {
+		ok = s.open.CompareAndSwap(old, next)
+		if ok && !s.Life.Closing() {
 			protocol.AnnounceFlag(now, swim.FlagChannel, next != nil)
 		}
 	})
@@ -98,7 +99,8 @@ func (c *Channel) start(loop func()) (ok bool) {
 	if !c.goroutines.Enter() {
 		return false
 	}
-	if ok = c.slot.Life.Work(func() { defer c.goroutines.Leave(); loop() }); !ok {
+	ok = c.slot.Life.Work(func() { defer c.goroutines.Leave(); loop() })
+	if !ok {
 		c.goroutines.Leave()
 	}
 	return ok
@@ -139,7 +141,8 @@ func (c *Channel) receiveLoop() {
 func (c *Channel) takeReceived() (msg []byte, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.receiving = c.received.Len() > 0; c.receiving {
+	c.receiving = c.received.Len() > 0
+	if c.receiving {
 		msg = c.received.pop()
 	}
 	return msg, c.receiving

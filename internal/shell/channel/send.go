@@ -96,7 +96,8 @@ func (in *introductions) take(protocol *core.Core, now time.Time, name string) (
 		*in = introductions{make(map[string]uint32), now}
 	}
 	if incarnation := protocol.Member(name).Incarnation; in.incarnations[name] != incarnation {
-		if record = protocol.OwnRecord(); record != nil {
+		record = protocol.OwnRecord()
+		if record != nil {
 			in.incarnations[name] = incarnation
 		}
 	}

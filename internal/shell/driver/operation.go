@@ -25,7 +25,8 @@ func (d *Driver) Begin(f Operation) (t swim.Ticket, done <-chan swim.Completion)
 
 // BeginDirect is Begin, but waits for the transport. After an error of sending there is nothing to wait for.
 func (d *Driver) BeginDirect(f Operation) (t swim.Ticket, done <-chan swim.Completion, err error) {
-	if t, done, err = d.start(f, true); err != nil {
+	t, done, err = d.start(f, true)
+	if err != nil {
 		d.forget(t)
 	}
 	return t, done, err
@@ -34,7 +35,8 @@ func (d *Driver) BeginDirect(f Operation) (t swim.Ticket, done <-chan swim.Compl
 func (d *Driver) start(f Operation, direct bool) (t swim.Ticket, done <-chan swim.Completion, err error) {
 	ch := make(chan swim.Completion, 1)
 	err = d.run(func(s *core.Core, now time.Time) {
-		if t = f(s, now); t != 0 {
+		t = f(s, now)
+		if t != 0 {
 			d.waits[t] = ch
 		}
 	}, direct)

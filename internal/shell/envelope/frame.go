@@ -227,7 +227,8 @@ func (f *Frames) OpenParts(ring *seal.Ring, n int, take func(n int) ([]byte, err
 	c := f.chain
 	scope := c.next(f.label(), f.codec.name)
 	c.last = seal.Header(header) // also if the frame is refused, so that the other node can open the error
-	if key = ring.WithID(c.last.KeyID()); key == nil {
+	key = ring.WithID(c.last.KeyID())
+	if key == nil {
 		return nil, nil, seal.UnknownKeyError(c.last.KeyID())
 	}
 	n -= seal.HeaderLen

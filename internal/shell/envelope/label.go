@@ -21,14 +21,16 @@ func PeekLabel(peek func(n int) ([]byte, error)) (label string, size int, err er
 	if err != nil || wire.Type(b[0]) != wire.TypeLabel {
 		return "", 0, err
 	}
-	if b, err = peek(wire.LabelHeaderLen); err != nil {
+	b, err = peek(wire.LabelHeaderLen)
+	if err != nil {
 		return "", 0, err
 	}
 	if b[1] == 0 {
 		return "", 0, reason.AsMalformed(wire.ErrLabelEmpty)
 	}
 	size = wire.LabelHeaderLen + int(b[1])
-	if b, err = peek(size); err != nil {
+	b, err = peek(size)
+	if err != nil {
 		return "", 0, err
 	}
 	return string(b[wire.LabelHeaderLen:size]), size, nil

@@ -65,7 +65,8 @@ func (c *Codec) WrapPacket(p *Buffers, buf []byte, parts [][]byte, d *swim.Datag
 	// The receiver looks for a challenge before it decompresses.
 	if msg := buf[body:]; wire.MayShrink(msg) && !HasType(msg, wire.TypeChallenge) {
 		if algo := c.settings.Compression(); algo != "" {
-			if p.compressed = c.compress(p.compressed[:0], msg, algo); len(p.compressed) < len(msg) {
+			p.compressed = c.compress(p.compressed[:0], msg, algo)
+			if len(p.compressed) < len(msg) {
 				buf = append(buf[:body], p.compressed...)
 			}
 		}
@@ -117,7 +118,8 @@ func (c *Codec) packetOverhead(parts int, checksum bool) int {
 func (out Outgoing) packetKey(d *swim.Datagram) (key *seal.RingKey, version2 bool, err error) {
 	switch {
 	case d.Key != seal.KeyID{}:
-		if key = out.Keys.WithID(d.Key); key == nil {
+		key = out.Keys.WithID(d.Key)
+		if key == nil {
 			return nil, false, seal.ErrNotInRing
 		}
 	case out.Encrypt || d.Sealing == swim.SealNew:
@@ -162,7 +164,8 @@ func (c *Codec) UnwrapPacket(p *Buffers, o *Opened, b []byte, received time.Time
 		default: // b may be in plaintext
 		}
 	}
-	if b, err = wire.CutChecksum(b); err != nil {
+	b, err = wire.CutChecksum(b)
+	if err != nil {
 		return nil, reason.Checksum, err
 	}
 	return b, 0, nil

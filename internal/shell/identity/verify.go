@@ -137,7 +137,8 @@ func (id *Identity) CheckGoodbye(d *wire.Dead) {
 
 // CheckJoin returns an error if this node would refuse the other node of a join. a is its record.
 func (id *Identity) CheckJoin(a *wire.Alive) (err error) {
-	if err = id.check(a); err == nil {
+	err = id.check(a)
+	if err == nil {
 		id.driver.Read(func(s *core.Core) {
 			if why, refused := s.Refusal(time.Now(), a); refused {
 				err = reason.IdentityError(why)

@@ -144,7 +144,8 @@ func (b *Inbox) deliverNext() {
 func (b *Inbox) deliver(self life.Goroutine, more *bool) {
 	b.messages.progress.AwaitBriefly(b.events.nextAfter())
 	n, ok := b.next(self)
-	if *more = false; !ok {
+	*more = false
+	if !ok {
 		return
 	}
 	defer func() {
@@ -178,7 +179,8 @@ func (b *Inbox) next(callback life.Goroutine) (n swim.Notice, ok bool) {
 	if !q.stopped {
 		n, ok = q.backlog.Next()
 	}
-	if q.active = ok; !ok {
+	q.active = ok
+	if !ok {
 		q.advance() // the last notice may have been merged away since finish
 		return n, false
 	}

@@ -52,7 +52,8 @@ func (s *Startup) begin() {
 		s.running.Store(true)
 		s.life.Loop(func() {
 			expired := wait.Sleep(period, d)
-			if s.End(); expired {
+			s.End()
+			if expired {
 				s.expired()
 			}
 		})

@@ -113,7 +113,8 @@ func (s *subscription) end(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.subscriptions = slices.DeleteFunc(q.subscriptions, func(other *subscription) bool { return other == s })
-	if s.queue.Clear(); s.err == nil {
+	s.queue.Clear()
+	if s.err == nil {
 		s.err = err
 	}
 }

@@ -36,7 +36,8 @@ func CurrentAndStarter() (self, starter Goroutine) {
 // quicker than Current.
 func Started() uint64 {
 	count := []metrics.Sample{{Name: "/sched/goroutines-created:goroutines"}}
-	if metrics.Read(count); count[0].Value.Kind() != metrics.KindUint64 {
+	metrics.Read(count)
+	if count[0].Value.Kind() != metrics.KindUint64 {
 		return 0
 	}
 	return count[0].Value.Uint64()

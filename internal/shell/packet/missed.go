@@ -79,7 +79,8 @@ func (s *Sender) sendMissed(w *writer) {
 		p.reset()
 		for room := s.settings.Room(); len(msgs) > 0 && len(p.parts) < wire.MaxCompoundParts; msgs = msgs[1:] {
 			part := append([]byte{byte(wire.TypeUser)}, msgs[0]...)
-			if room -= len(part) + wire.CompoundPartLen; room < 0 && len(p.parts) > 0 {
+			room -= len(part) + wire.CompoundPartLen
+			if room < 0 && len(p.parts) > 0 {
 				break
 			}
 			p.parts = append(p.parts, part)

@@ -148,7 +148,8 @@ func (s *Sender) addWriters() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	waiting := o.line.len()
-	if o.ticking = waiting > 0 && !s.life.Closing(); !o.ticking {
+	o.ticking = waiting > 0 && !s.life.Closing()
+	if !o.ticking {
 		return
 	}
 	if o.line.first().tick != o.tick {

@@ -144,7 +144,8 @@ func receiveBurst[P channelled](r *Reader, p *P, behind <-chan *P) {
 	}
 	for r.given = true; p != nil && !r.life.Closing(); more-- {
 		r.take(backport.New(Packet(*p)))
-		if p = nil; more > 0 && r.life.SlowQueries() == slow {
+		p = nil
+		if more > 0 && r.life.SlowQueries() == slow {
 			select {
 			case p = <-behind:
 			default:
@@ -193,8 +194,11 @@ func (r *Reader) sender() *swim.Endpoint {
 		r.hasFrom = true
 		if udp, ok := r.source.(*net.UDPAddr); ok && udp != nil && udp.Zone == "" {
 			r.from.Addr, r.from.Host = swim.AddrPort(udp.IP, uint16(udp.Port)), "" // the usual case, in a third of the time
-		} else if r.from = driver.SourceEndpoint(r.source); r.from.Addr.Addr().Zone() != "" && r.inbox.Self().Addr.IsLinkLocalUnicast() {
-			r.from.Addr = driver.WithoutZone(r.from.Addr) // the transport adds the zone of its own address to an answer
+		} else {
+			r.from = driver.SourceEndpoint(r.source)
+			if r.from.Addr.Addr().Zone() != "" && r.inbox.Self().Addr.IsLinkLocalUnicast() {
+				r.from.Addr = driver.WithoutZone(r.from.Addr) // the transport adds the zone of its own address to an answer
+			}
 		}
 	}
 	return &r.from
@@ -242,7 +246,8 @@ var (
 
 // dispatch handles one message and the messages in it.
 func (r *Reader) dispatch(b []byte, depth int) {
-	if r.messages++; r.messages > packetMessages {
+	r.messages++
+	if r.messages > packetMessages {
 		r.malformed(errTooMany)
 		return
 	}
@@ -263,7 +268,8 @@ func (r *Reader) dispatch(b []byte, depth int) {
 	case r.doubtful:
 		r.dispatchDoubtful(kind, body)
 	case kind == wire.TypeUser:
-		if r.userMsgs = append(r.userMsgs, body); !r.compound {
+		r.userMsgs = append(r.userMsgs, body)
+		if !r.compound {
 			r.inbox.Startup.AllowMessages()
 		}
 	case kind == wire.TypeDead, kind == wire.TypePing && len(r.lastMsgs) > 0:
@@ -349,7 +355,8 @@ func (r *Reader) addToBatch(kind wire.Type, body []byte) (err error) {
 		in.Sealing = r.Sealing // answer in the ping's version, because the table may be out of date
 	}
 	keep := true
-	if err = in.Decode(kind, body); err == nil {
+	err = in.Decode(kind, body)
+	if err == nil {
 		keep, err = r.prepare(in)
 	}
 	if err != nil || !keep {
@@ -365,12 +372,14 @@ func (r *Reader) addToBatch(kind wire.Type, body []byte) (err error) {
 func (r *Reader) prepare(in *swim.Message) (keep bool, err error) {
 	switch in.Type {
 	case wire.TypePing, wire.TypeIndirectPing, wire.TypeShortAlive: // the last is an offer or a request
-		if r.pings++; r.pings > packetPings {
+		r.pings++
+		if r.pings > packetPings {
 			return false, errTooManyPings
 		}
 		if in.Type == wire.TypePing && !in.Ping.Bare && r.program.AddsToAcks() && r.driver.IsForUs(in.Ping.Node) {
 			from := len(r.payloads)
-			if r.payloads = r.program.AckPayload(r.payloads); len(r.payloads) > from {
+			r.payloads = r.program.AckPayload(r.payloads)
+			if len(r.payloads) > from {
 				in.AckPayload = r.payloads[from:]
 			}
 		}

@@ -195,7 +195,8 @@ func (r *Reader) takeProof(now seal.Time, quoted []byte) {
 		g.heldBytes -= len(p.body)
 		p.Policy = r.Policy // it may have changed since
 		r.begin(&Packet{Buf: p.body, From: p.source, Timestamp: p.received})
-		if r.Opened = p.Opened; g.sessions.Judge(now, &p.Header) == seal.Fresh {
+		r.Opened = p.Opened
+		if g.sessions.Judge(now, &p.Header) == seal.Fresh {
 			r.use(p.body)
 		} else {
 			r.drop(reason.Replay, errReplay)

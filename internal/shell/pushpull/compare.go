@@ -34,7 +34,8 @@ func (e *Exchanger) dialComparison(d swim.Dial) (notifyUser func(), err error) {
 	hello := func() envelope.Message {
 		var user []byte
 		if d.User {
-			if digest = e.program.StateDigest(); digest == nil {
+			digest = e.program.StateDigest()
+			if digest == nil {
 				user = e.program.LocalState(false)
 			}
 		}
@@ -97,7 +98,8 @@ func (e *Exchanger) converse(c *stream.Conn, x *core.Comparison, first *Remote) 
 		if err != nil {
 			return err
 		}
-		if in, err = e.readTurn(c, kind); err != nil {
+		in, err = e.readTurn(c, kind)
+		if err != nil {
 			return err
 		}
 	}

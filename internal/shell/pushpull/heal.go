@@ -57,7 +57,8 @@ func (e *Exchanger) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 		remote, err := e.exchange(e.life.Context(), to, true)
 		if err == nil {
 			resident := remote.residentAt(to)
-			if err = e.judgeAndMerge(remote); err == nil {
+			err = e.judgeAndMerge(remote)
+			if err == nil {
 				e.driver.Step(func(s *core.Core, _ time.Time) { resident.tell(s, d.To.Host) })
 				e.NoteJoin(nil)
 				return e.inbox.UserState(remote.user, true), true

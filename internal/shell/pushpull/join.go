@@ -55,7 +55,8 @@ func (e *Exchanger) Join(ctx context.Context, existing []string) (joined int, fa
 		err, outcome := r.err, &outcomes[r.task.position[0]]
 		if err == nil && r.task.resolved {
 			resident := r.remote.residentAt(r.task.to)
-			if err = e.judgeAndMerge(r.remote); err == nil {
+			err = e.judgeAndMerge(r.remote)
+			if err == nil {
 				within = e.inbox.TellJoined(ctx, within, r.remote.user)
 				joined++
 				e.report.Seeds.Tried(r.task.to.Addr, "")
@@ -68,7 +69,8 @@ func (e *Exchanger) Join(ctx context.Context, existing []string) (joined int, fa
 			}
 		}
 		if err != nil {
-			if j.fail(r.task, err); errors.Is(err, reason.ErrMergeRejected) {
+			j.fail(r.task, err)
+			if errors.Is(err, reason.ErrMergeRejected) {
 				outcome.refused = true
 			} else {
 				outcome.failed = true
@@ -103,7 +105,8 @@ func (e *Exchanger) JoinIf(ctx context.Context, to swim.Endpoint, ours func(memb
 	if !ours(e.asNodes(remote)) {
 		return reason.ErrMergeRejected
 	}
-	if remote, err = e.exchange(ctx, to, true); err != nil {
+	remote, err = e.exchange(ctx, to, true)
+	if err != nil {
 		return err
 	}
 	if err := e.judgeAndMerge(remote); err != nil {

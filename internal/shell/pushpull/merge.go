@@ -98,7 +98,8 @@ func (e *Exchanger) Merge(remote *Remote) {
 	var ownPart []swim.Endpoint
 	e.driver.Step(func(s *core.Core, now time.Time) {
 		origin, members = s.BeginMerge(remote.host, remote.Asked && remote.Join, remote.sample, remote.count())
-		if two = s.Reconciler().MergeClusterIDs(remote.cluster, remote.count()); two {
+		two = s.Reconciler().MergeClusterIDs(remote.cluster, remote.count())
+		if two {
 			ownPart = s.OwnPart(now)
 		}
 	})

@@ -38,7 +38,8 @@ func (e *Exchanger) followReferral(ctx context.Context, answer *Remote) *Remote 
 		return nil
 	}
 	var table *Remote
-	if err = e.settings.AllowIP(referral.Member.Addr.Addr().AsSlice()); err == nil {
+	err = e.settings.AllowIP(referral.Member.Addr.Addr().AsSlice())
+	if err == nil {
 		table, err = e.readTable(ctx, referral.Member)
 	}
 	if err == nil {

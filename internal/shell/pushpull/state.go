@@ -54,7 +54,8 @@ func (s *tableState) header() wire.PushPullHeader {
 func (s *tableState) pieces(yield func([]byte) bool) {
 	b := s.header().Append(make([]byte, 0, min(s.size, pieceSize+1024)))
 	for i := range s.records {
-		if b = s.state(i, new(swim.Versions)).Append(b); len(b) >= pieceSize {
+		b = s.state(i, new(swim.Versions)).Append(b)
+		if len(b) >= pieceSize {
 			if !yield(b) {
 				return
 			}
@@ -154,7 +155,8 @@ func ReadState(c *stream.Conn) (_ *Remote, err error) {
 			return nil, err
 		}
 	}
-	if err = readStates(c, h.Nodes, s); err != nil {
+	err = readStates(c, h.Nodes, s)
+	if err != nil {
 		return nil, err
 	}
 	user, err := c.Take(h.UserStateLen)

@@ -34,7 +34,8 @@ func (f *finding) current() string {
 func (c *Connections) set(f **finding, text string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if *f = nil; text != "" {
+	*f = nil
+	if text != "" {
 		*f = &finding{text, time.Now()}
 	}
 }

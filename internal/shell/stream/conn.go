@@ -141,7 +141,8 @@ func (c *Conn) decrypt(in envelope.Incoming) error {
 	switch {
 	case err != nil:
 	case seal.IsVersion2(c.buf):
-		if plain, key, err = c.frames.OpenParts(in.Keys, int(n), c.Take); err == nil {
+		plain, key, err = c.frames.OpenParts(in.Keys, int(n), c.Take)
+		if err == nil {
 			c.behind = c.buf
 		}
 	case c.frames.Chained() || in.Policy == seal.Required:
@@ -149,7 +150,8 @@ func (c *Conn) decrypt(in envelope.Incoming) error {
 	default:
 		c.limit = largeSealed
 		var sealed []byte
-		if sealed, err = c.Take(int(n)); err == nil {
+		sealed, err = c.Take(int(n))
+		if err == nil {
 			plain, key, err = c.frames.OpenWhole(in.Keys, header, sealed)
 		}
 	}

@@ -39,7 +39,8 @@ func (s *Streams) connect(ctx context.Context, to swim.Endpoint, sealing swim.Se
 	if request == wire.TypePing {
 		return c, nil
 	}
-	if err = c.shakeHands(ctx, timeout); err == nil {
+	err = c.shakeHands(ctx, timeout)
+	if err == nil {
 		return c, nil
 	}
 	c.Release()

@@ -86,7 +86,8 @@ func (s *sourceLimit) enter(source netip.Addr) bool {
 func (s *sourceLimit) leave(source netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.count[source]--; s.count[source] <= 0 {
+	s.count[source]--
+	if s.count[source] <= 0 {
 		delete(s.count, source)
 	}
 	if len(s.count) == 0 {

@@ -80,7 +80,8 @@ func (s *Streams) dialForAck(d swim.Dial, mark int) (_ net.Conn, got []byte, err
 	case kind != wire.TypeAck:
 		err = fmt.Errorf("unexpected msgType (%d) from ping %s", kind, logs.From(conn.RemoteAddr()))
 	default:
-		if err = c.Decode(ack.Decode); err == nil && ack.SeqNo != d.Seq {
+		err = c.Decode(ack.Decode)
+		if err == nil && ack.SeqNo != d.Seq {
 			err = fmt.Errorf("sequence number from ack (%d) doesn't match ping (%d)", ack.SeqNo, d.Seq)
 		}
 	}

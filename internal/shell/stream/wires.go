@@ -47,7 +47,8 @@ func (s *Streams) OpenWire(d swim.Dial) {
 	}
 	ctx, cancel := context.WithCancel(s.life.Context())
 	s.driver.Step(func(core *core.Core, now time.Time) {
-		if s.wires[d.ID] = cancel; !core.WireOpened(now, d.ID, swim.PathOfAnswer(got)) {
+		s.wires[d.ID] = cancel
+		if !core.WireOpened(now, d.ID, swim.PathOfAnswer(got)) {
 			cancel()
 		}
 	})
@@ -79,7 +80,8 @@ func (s *Streams) acceptWire(c *Conn) (kept bool, err error) {
 	var path swim.WirePath
 	var ctx context.Context
 	s.driver.Step(func(core *core.Core, now time.Time) {
-		if id, path = core.AcceptWire(now, from, &req); id != 0 {
+		id, path = core.AcceptWire(now, from, &req)
+		if id != 0 {
 			ctx, s.wires[id] = context.WithCancel(s.life.Context())
 		}
 	})
@@ -132,7 +134,8 @@ func (s *Streams) wireLoop(ctx context.Context, id swim.DialID, conn net.Conn) (
 	stop := context.AfterFunc(ctx, func() { sayFarewell(conn) })
 	n, err := conn.Read(make([]byte, 1))
 	how := endingOf(err)
-	if stop(); n > 0 || ctx.Err() != nil {
+	stop()
+	if n > 0 || ctx.Err() != nil {
 		how = swim.WireLapsed
 	}
 	conn.Close()

@@ -131,7 +131,8 @@ func (l *Language) set(c *Case, name, v string) (err error) {
 	case "nodes":
 		c.Nodes, err = strconv.Atoi(v)
 	case "clusters":
-		if c.Clusters, err = strconv.Atoi(v); err == nil && c.Clusters < 1 {
+		c.Clusters, err = strconv.Atoi(v)
+		if err == nil && c.Clusters < 1 {
 			err = errors.New("must be at least 1")
 		}
 	case "seed":
@@ -156,7 +157,8 @@ func (l *Language) ParseFault(line string) (f Fault, err error) {
 	if len(words) < 2 {
 		return f, fmt.Errorf("%q is no fault", line)
 	}
-	if f.At, err = time.ParseDuration(words[0]); err != nil {
+	f.At, err = time.ParseDuration(words[0])
+	if err != nil {
 		return f, err
 	}
 	f.Verb = words[1]
@@ -173,7 +175,8 @@ func (l *Language) ParseFault(line string) (f Fault, err error) {
 		case slices.Contains(l.Words, w):
 			f.Word = w
 		case strings.HasPrefix(w, "n"):
-			if i, err = strconv.Atoi(w[1:]); err == nil {
+			i, err = strconv.Atoi(w[1:])
+			if err == nil {
 				f.Nodes = append(f.Nodes, i)
 			}
 		default:

@@ -141,7 +141,8 @@ func (n *Network) retransmits(packets int, timeout int64, loss float64) (lost in
 				missing++
 			}
 		}
-		if packets = missing; missing == 0 {
+		packets = missing
+		if missing == 0 {
 			return lost
 		}
 		lost += timeout

@@ -121,12 +121,14 @@ func (g *Gate) SentByMember(now time.Time) bool {
 	}
 	if h.read.Count < maxHostReads {
 		found, read := g.table.FindByTag(sender.Addr(), isSender)
-		if h.read.Count += read; found {
+		h.read.Count += read
+		if found {
 			h.lastSender, h.isMember = sender, true
 			return true
 		}
 	}
-	if h.read.Count += g.table.Len(); h.read.Count > maxHostReads {
+	h.read.Count += g.table.Len()
+	if h.read.Count > maxHostReads {
 		return false
 	}
 	h.lastSender, h.isMember = sender, slices.ContainsFunc(g.table.All(), isSender)

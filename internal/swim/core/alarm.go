@@ -181,7 +181,8 @@ func (c *Core) alarmDue(now time.Time, a *alarm) {
 
 func (c *Core) alarmRefused(now time.Time, a *alarm) {
 	c.testify(now, a)
-	if a.refusals++; a.refusals > 1 {
+	a.refusals++
+	if a.refusals > 1 {
 		c.declareCrashed(now, a)
 	}
 }
@@ -269,7 +270,8 @@ const verdictAsked = 2
 // tellVerdict adds a verdict to an ack if the packet of the ping has asked for one.
 func (c *Core) tellVerdict(now time.Time, to *member) {
 	m := c.alarms.askedAbout
-	if c.alarms.askedAbout = nil; m != nil && c.alarms.askedAt.Equal(now) && m.State() == swim.Dead {
+	c.alarms.askedAbout = nil
+	if m != nil && c.alarms.askedAt.Equal(now) && m.State() == swim.Dead {
 		c.attachOrSend(to, appendDead(c.fx.Buf, m, c.p.Name))
 	}
 }

@@ -214,7 +214,8 @@ func (k *checker) deadlines() {
 	if held != k.hidden && !c.p.ConfirmNewcomers {
 		k.broken.Add("%d members are held down, %d are hidden", held, k.hidden)
 	}
-	if reasons += held; reasons != c.timers.Len() {
+	reasons += held
+	if reasons != c.timers.Len() {
 		k.broken.Add("%d deadlines for %d reasons", c.timers.Len(), reasons)
 	}
 	if c.Queued() > 0 && c.p.GossipInterval > 0 && c.p.GossipNodes > 0 && !c.rounds[roundLoad].Scheduled() && (c.pacer.Loaded() || !c.rounds[roundGossip].Scheduled()) {

@@ -32,7 +32,8 @@ func (c *Core) endLoadIfOver(now time.Time) {
 		return
 	}
 	c.timers.Remove(&c.rounds[roundLoad])
-	if c.gossip.Unite(); c.gossip.Len() > 0 {
+	c.gossip.Unite()
+	if c.gossip.Len() > 0 {
 		c.wakeGossip(now)
 	}
 }
@@ -49,7 +50,8 @@ func (c *Core) cutHeadStart(now time.Time, class table.Class) int {
 // cutShort returns cutHeadStart for news that is being queued under load. If that cuts the news short, it also
 // asks for extra rounds.
 func (c *Core) cutShort(now time.Time, class table.Class) (headStart int) {
-	switch headStart = c.cutHeadStart(now, class); {
+	headStart = c.cutHeadStart(now, class)
+	switch {
 	case headStart == 0:
 	case class == gossip.Join:
 		c.hurry(now, reconcile.Hasty)
@@ -173,7 +175,8 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 		}
 		for taken != nil {
 			e := taken
-			if taken = e.Next; queue.Sent(e, limit) {
+			taken = e.Next
+			if queue.Sent(e, limit) {
 				c.freeNews(e)
 			}
 		}

@@ -172,7 +172,8 @@ func (c *Core) latestStart(m *member, have credential) uint32 {
 // noteLaterStart handles a new process of m whose incarnation is not above that of the former one. From now on replays of
 // the former process do not count. An accusation makes the new one raise its incarnation.
 func (c *Core) noteLaterStart(m *member, started uint32) {
-	if editHistory(m).laterStart = started; !m.Gone() {
+	editHistory(m).laterStart = started
+	if !m.Gone() {
 		c.sendTo(m, appendSuspect(c.fx.Buf, m, c.p.Name))
 	}
 }

@@ -91,7 +91,8 @@ func (c *Core) inquiryDue(now time.Time, q *inquiry) {
 // shell checks one signature for each ping at most.
 func (c *Core) TakeAnswer(seq uint32) bool {
 	q, ok := c.awaited[seq].(*inquiry)
-	if ok = ok && !q.answered; ok {
+	ok = ok && !q.answered
+	if ok {
 		q.answered = true
 	}
 	return ok

@@ -114,7 +114,8 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 		c.fx.Send(to, c.appendSelf(c.fx.Buf))
 	}
 	c.signing.waiting = nil
-	if c.fx.Sign = c.awaitsSignature(); c.signing.ticket == 0 || c.fx.Sign && c.self.Record() != s.entry.Node {
+	c.fx.Sign = c.awaitsSignature()
+	if c.signing.ticket == 0 || c.fx.Sign && c.self.Record() != s.entry.Node {
 		return // the ticket waits for newer metadata
 	}
 	c.gossip.Await(c.self.News, c.signing.ticket)

@@ -82,7 +82,8 @@ func (c *Core) SpreadPushPulls(now time.Time) {
 		return
 	}
 	c.pushPullAt(now, now.Add(swim.RandomUpTo(c.rng, c.reconcile.Pause())))
-	if c.planSooner(now); c.reconcile.Extra() {
+	c.planSooner(now)
+	if c.reconcile.Extra() {
 		c.timers.Set(now, t, now.Add(swim.RandomUpTo(c.rng, t.At().Sub(now))))
 	}
 }

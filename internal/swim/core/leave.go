@@ -95,7 +95,8 @@ func (c *Core) sayGoodbye(now time.Time, wait swim.Ticket) {
 
 // answered handles the answer of a member that sayGoodbye has told.
 func (f *goodbye) answered(fx *swim.Effects) {
-	if f.unanswered--; f.unanswered == 0 {
+	f.unanswered--
+	if f.unanswered == 0 {
 		fx.Completed = append(fx.Completed, swim.Completion{Ticket: f.wait, OK: true})
 	}
 }

@@ -16,7 +16,8 @@ func (c *Core) Handle(now time.Time, m *swim.Message) {
 	switch m.Type {
 	case wire.TypePing:
 		ack := len(c.fx.Datagrams)
-		if c.handlePing(now, &m.From, &m.Ping, m.AckPayload); m.Sealing != swim.SealAny && ack < len(c.fx.Datagrams) {
+		c.handlePing(now, &m.From, &m.Ping, m.AckPayload)
+		if m.Sealing != swim.SealAny && ack < len(c.fx.Datagrams) {
 			c.fx.Datagrams[ack].Sealing = m.Sealing
 		}
 	case wire.TypeIndirectPing:

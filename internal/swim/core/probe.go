@@ -256,7 +256,8 @@ func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
 		c.sendWithPing(m, appendSuspect(c.fx.Buf, m, c.p.Name), seq).Seq = seq
 	case seq != p.seq || c.awaitsAnswer(m) || !c.heard(now, m):
 		d := c.fx.Send(m.Endpoint(), c.appendPing(c.fx.Buf, seq, m.Name()))
-		if d.Seq = seq; seq != p.seq {
+		d.Seq = seq
+		if seq != p.seq {
 			d.Sealing = swim.SealFallback // v0.7.0 may have taken the member's place
 		}
 	default:
@@ -399,7 +400,8 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint
 		p.member.RTT.Observe(received.Sub(sent))
 		c.rtt.Observe(received.Sub(sent))
 		c.health.NoteLag(received.Sub(sent))
-		if result = probelog.Again; m.SeqNo == p.seq {
+		result = probelog.Again
+		if m.SeqNo == p.seq {
 			result = probelog.First
 		}
 	}

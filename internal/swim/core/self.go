@@ -20,7 +20,8 @@ type ownNews struct {
 
 // announce gossips that this node is alive, or asks for the signature that it needs for that.
 func (c *Core) announce(now time.Time) {
-	if c.own.announced, c.own.meta = now, c.self.Record().Meta; c.awaitsSignature() {
+	c.own.announced, c.own.meta = now, c.self.Record().Meta
+	if c.awaitsSignature() {
 		c.fx.Sign = true
 		return
 	}

@@ -131,7 +131,8 @@ func (c *Core) tendWires(now time.Time) {
 		if w.pause == 0 && !c.health.Starved() {
 			w.pauseLeft = 0
 		}
-		if w.pauseLeft = max(0, w.pauseLeft-1); w.id == 0 && w.pauseLeft == 0 && missing == nil {
+		w.pauseLeft = max(0, w.pauseLeft-1)
+		if w.id == 0 && w.pauseLeft == 0 && missing == nil {
 			missing = w
 		}
 	}
@@ -166,7 +167,8 @@ func (c *Core) WireOpened(now time.Time, id swim.DialID, path swim.WirePath) (ke
 	if w == nil {
 		return false
 	}
-	if w.path = path; path != swim.PathProxied {
+	w.path = path
+	if path != swim.PathProxied {
 		w.since = now
 	}
 	return path != swim.PathProxied
@@ -185,7 +187,8 @@ func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim
 	if !c.keepsWires() || string(req.Node) != c.p.Name || m == nil || m == c.self || !w.current() {
 		return 0, swim.PathUnchecked
 	}
-	switch w.path = swim.PathOf(from, req); w.path {
+	w.path = swim.PathOf(from, req)
+	switch w.path {
 	case swim.PathProxied:
 		return 0, w.path
 	case swim.PathDirect:

@@ -134,7 +134,8 @@ func (d *Penalties) Died(now time.Time, name string, crashed, deaf bool) {
 	}
 	f := d.flaps[name]
 	before := d.burst.half
-	if d.burst.half = d.lostHalf(deaf); d.burst.half {
+	d.burst.half = d.lostHalf(deaf)
+	if d.burst.half {
 		if !before {
 			d.excuse()
 		}

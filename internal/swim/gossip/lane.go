@@ -101,7 +101,8 @@ func (p *Pacer) LaneAck(received time.Time, seq uint32) {
 			continue
 		}
 		ping := l.pings[lost]
-		switch l.quickest = min(l.quickest, received.Sub(ping.at)); {
+		l.quickest = min(l.quickest, received.Sub(ping.at))
+		switch {
 		case received.Sub(ping.at) > l.quickest+p.params.ProbeTimeout/2:
 			l.window /= 2
 		case l.pings[0].at.Before(ping.at): // a ping of the same tick may just have been overtaken

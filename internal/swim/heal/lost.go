@@ -257,7 +257,8 @@ func (h *Search) Unreached(name string) bool {
 // short again. But a delegate may refuse this member each time. Then the pauses go on growing.
 func (h *Search) Reached(now time.Time, name string) (hurried bool) {
 	l := h.named(name)
-	if hurried = l == nil || !l.reached; hurried {
+	hurried = l == nil || !l.reached
+	if hurried {
 		h.hurry(now)
 	}
 	if l != nil {

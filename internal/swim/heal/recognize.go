@@ -62,7 +62,8 @@ func (h *Search) foundStranger(to swim.Endpoint, seen *swim.Sighting, seeds []*s
 	h.lost = slices.DeleteFunc(h.lost, func(l lost) bool { return l.node.AddrPort() == seen.At.Addr || l.node.Name == to.Name })
 	reported := false
 	for _, s := range seeds {
-		if reported, s.stranger = reported || s.stranger, true; !s.Answered {
+		reported, s.stranger = reported || s.stranger, true
+		if !s.Answered {
 			s.since = time.Time{}
 		}
 	}

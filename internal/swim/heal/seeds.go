@@ -195,7 +195,8 @@ func (h *Search) ForgetResident(name string) (found bool) {
 	for i := range h.seeds {
 		if s := &h.seeds[i]; s.Answered && s.had(name) {
 			found = true
-			if s.residents = slices.DeleteFunc(s.residents, func(r resident) bool { return r.name == name }); s.Addr.IsValid() {
+			s.residents = slices.DeleteFunc(s.residents, func(r resident) bool { return r.name == name })
+			if s.Addr.IsValid() {
 				s.since = time.Time{}
 			}
 		}
@@ -300,7 +301,8 @@ func (h *Search) nextSeed() (next *seed) {
 // TrySeeds returns the attempts that are due. Each must end with SeedTried.
 func (h *Search) TrySeeds(now time.Time) (dials []swim.Dial) {
 	for s := h.dueSeed(now); s != nil; s = h.dueSeed(now) {
-		if s.due = (time.Time{}); h.alone() {
+		s.due = (time.Time{})
+		if h.alone() {
 			s.active = now
 		}
 		if try, peek := h.howToTry(now, s); try {

@@ -52,7 +52,8 @@ func (h *Health) DeafSince() time.Time { return h.deafSince }
 // Received notes that a message has arrived. If this node was deaf, lost says for how long.
 func (h *Health) Received(now time.Time) (lost time.Duration, wasDeaf bool) {
 	h.lastReceived = now
-	if wasDeaf = h.Deaf(); wasDeaf {
+	wasDeaf = h.Deaf()
+	if wasDeaf {
 		lost, h.deafSince = now.Sub(h.deafSince), time.Time{}
 	}
 	return lost, wasDeaf
@@ -73,7 +74,8 @@ func (h *Health) FindsDeaf(now, sent time.Time) (deaf, begins bool) {
 	if now.Sub(h.lastStream) <= h.shortestSuspicion() {
 		return false, false // packets do not get through, but the others answer over streams
 	}
-	if begins = !h.Deaf(); begins {
+	begins = !h.Deaf()
+	if begins {
 		h.deafSince = sent
 	}
 	return true, begins

@@ -62,7 +62,8 @@ func (h *Health) Doubts(now time.Time) (doubts, begins bool) {
 		d.since = time.Time{}
 		return false, false
 	}
-	if begins = d.since.IsZero(); begins {
+	begins = d.since.IsZero()
+	if begins {
 		d.since = now
 	}
 	return true, begins

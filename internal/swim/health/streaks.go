@@ -9,7 +9,8 @@ type streaks struct{ overStream, unknown int8 }
 // CountAck counts an ack in a packet. unknown says that its sender does not list this node.
 func (h *Health) CountAck(unknown bool) {
 	h.streaks.overStream = max(0, h.streaks.overStream-1) // one packet that gets through does not end heavy loss
-	if h.streaks.unknown = min(streak, h.streaks.unknown+1); !unknown {
+	h.streaks.unknown = min(streak, h.streaks.unknown+1)
+	if !unknown {
 		h.streaks.unknown = 0
 	}
 }

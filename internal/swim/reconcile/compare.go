@@ -94,7 +94,8 @@ func (r *Reconciler) Respond(x *Comparison, in *wire.Sync, cluster []byte) (out 
 		out = r.findDifference(x, in)
 	case said == wire.SyncSymbols && in.Kind == wire.SyncMore:
 		ask := int(in.Ask)
-		if x.mores++; x.mores > maxMores || ask == 0 || ask > wire.MaxSymbols || x.symbols+ask > x.share {
+		x.mores++
+		if x.mores > maxMores || ask == 0 || ask > wire.MaxSymbols || x.symbols+ask > x.share {
 			return out, wire.ErrSync
 		}
 		out = r.symbolsTurn(x, ask)
@@ -158,7 +159,8 @@ func (r *Reconciler) findDifference(x *Comparison, in *wire.Sync) (out swim.Turn
 		return swim.Turn{Sync: wire.Sync{Kind: wire.SyncGive, Ranks: ranks}, Entries: r.entriesAt(ranks)}
 	}
 	ask := min(max(sketch.Needed(about), 2*len(difference)), x.share-x.symbols, wire.MaxSymbols)
-	if x.mores++; x.mores > maxMores || len(difference) == 0 || ask <= max(len(difference), about+about/4) {
+	x.mores++
+	if x.mores > maxMores || len(difference) == 0 || ask <= max(len(difference), about+about/4) {
 		x.Ended = swim.TooDifferent
 		return out
 	}

@@ -182,7 +182,8 @@ func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
 	if r.wants(Hasty) {
 		pause /= haste
 	}
-	if due = swim.MaxTime(now.Add(pause), r.table.Epoch().Add(r.rested)); !due.Before(next) {
+	due = swim.MaxTime(now.Add(pause), r.table.Epoch().Add(r.rested))
+	if !due.Before(next) {
 		return due, false
 	}
 	if !r.extra {

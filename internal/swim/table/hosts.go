@@ -31,7 +31,8 @@ func (t *Table) FindByTag(host netip.Addr, matches func(*Member) bool) (found bo
 			return false, read
 		}
 		read++
-		if index += i; matches(all[index]) {
+		index += i
+		if matches(all[index]) {
 			return true, read
 		}
 	}

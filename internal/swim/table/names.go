@@ -122,7 +122,8 @@ func (x *nameIndex) home(hash uint32) int {
 }
 
 func (x *nameIndex) next(at int) int {
-	if at++; at == len(x.slots) {
+	at++
+	if at == len(x.slots) {
 		return 0
 	}
 	return at

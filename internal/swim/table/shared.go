@@ -93,7 +93,8 @@ func (cr *Crowd) EndStep(stream bool) {
 	if stream && len(cr.copies) > crowdRoom {
 		for _, c := range cr.copies {
 			unchanged := *c.from
-			if unchanged.Local = nil; *c.own == unchanged && *c.slot == c.own {
+			unchanged.Local = nil
+			if *c.own == unchanged && *c.slot == c.own {
 				*c.slot = c.from
 			}
 		}

@@ -212,14 +212,16 @@ func (t *Table) RemoveGone(drop func(*Member) bool) {
 func (t *Table) Pick(k int, rng *rand.Rand, eligible func(*Member) bool) []*Member {
 	t.picked = t.picked[:0]
 	n := len(t.all)
-	if k = min(k, n); k <= 0 {
+	k = min(k, n)
+	if k <= 0 {
 		return t.picked
 	}
 	if n > 4*k {
 		for range max(3*k, n/32) {
 			m := t.all[rng.IntN(n)]
 			if eligible(m) && !slices.Contains(t.picked, m) {
-				if t.picked = append(t.picked, t.Own(m)); len(t.picked) == k {
+				t.picked = append(t.picked, t.Own(m))
+				if len(t.picked) == k {
 					return t.picked
 				}
 			}

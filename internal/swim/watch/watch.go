@@ -82,7 +82,8 @@ func (all Heartbeats) Remove(w *Watch) (last bool) {
 	h := w.beat
 	w.up = false
 	h.watches = slices.DeleteFunc(h.watches, func(other *Watch) bool { return other == w })
-	if last = len(h.watches) == 0; last {
+	last = len(h.watches) == 0
+	if last {
 		delete(all, h.to.Name)
 	}
 	return last
@@ -102,7 +103,8 @@ func (h *Heartbeat) Forget(n int) { h.pings = slices.Delete(h.pings, 0, n) }
 func (h *Heartbeat) PingIsDue(now time.Time, members int) (due bool) {
 	h.excused = now.Sub(h.answered) - h.silence(now)
 	h.pace(now, members)
-	if due = now.Sub(h.pinged) >= h.interval; due {
+	due = now.Sub(h.pinged) >= h.interval
+	if due {
 		h.pinged = now
 	}
 	return due
@@ -161,7 +163,8 @@ func (h *Heartbeat) Gone(now time.Time, state swim.State, changes *[]swim.WatchC
 
 // MayProbe reports whether the silence of the member may cause a probe now, which it may once in that pause.
 func (h *Heartbeat) MayProbe(now time.Time, pause time.Duration) (may bool) {
-	if may = now.Sub(h.probed) >= pause; may {
+	may = now.Sub(h.probed) >= pause
+	if may {
 		h.probed = now
 	}
 	return may
@@ -228,7 +231,8 @@ func (w *Watch) limit() (limit time.Duration, by string) {
 	timeout := max(cmp.Or(w.p.Timeout, 10*w.interval()+w.p.Pause), 3*w.interval())
 	if w.p.Phi > 0 {
 		mean, deviation := w.expected()
-		if limit = time.Duration(mean + w.deviations*deviation); w.p.Timeout < 0 || limit < timeout {
+		limit = time.Duration(mean + w.deviations*deviation)
+		if w.p.Timeout < 0 || limit < timeout {
 			return limit, "phi"
 		}
 	}

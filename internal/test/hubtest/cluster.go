@@ -85,7 +85,8 @@ func (c *Cluster) Grow(n int, trust func(name string) *tls.Config) {
 	for range n {
 		name := fmt.Sprint("n", len(c.Members))
 		m := c.Start(name, trust(name))
-		if c.Members = append(c.Members, m); len(c.Members) > 1 {
+		c.Members = append(c.Members, m)
+		if len(c.Members) > 1 {
 			c.Join(m, c.Members[0])
 		}
 	}

@@ -81,7 +81,8 @@ func (q *Queue[T]) TransmitOversize(overhead, room, limit int) (msgs [][]byte, d
 func (q *Queue[T]) sent(taken []Entry[T], limit int) (msgs [][]byte, done []T) {
 	for _, e := range taken {
 		msgs = append(msgs, e.Msg)
-		if e.transmits++; e.transmits < limit {
+		e.transmits++
+		if e.transmits < limit {
 			q.Entries = append(q.Entries, e)
 		} else {
 			done = append(done, e.Value)

@@ -105,7 +105,8 @@ func (w *BusySeed) Join() (own, seeds []string, log string) {
 	if seed := Find(m, w.Seed.LocalNode().Name); m.NumMembers() < 1003 || seed == nil || !bytes.Equal(seed.Meta, w.Seed.LocalNode().Meta) {
 		w.T.Errorf("%s has %d members, and the seed as %#v", m.LocalNode().Name, m.NumMembers(), seed)
 	}
-	if synctest.Wait(); Find(w.Seed, m.LocalNode().Name) == nil || Find(w.Member, m.LocalNode().Name) != nil {
+	synctest.Wait()
+	if Find(w.Seed, m.LocalNode().Name) == nil || Find(w.Member, m.LocalNode().Name) != nil {
 		w.T.Errorf("%s has not joined the seed, or has joined the member", m.LocalNode().Name)
 	}
 	return user.Take(), w.Users[0].Take(), lines.Text()

@@ -14,7 +14,8 @@ import (
 func FieldOf[T any](part any, path ...string) *T {
 	v := reflect.ValueOf(part).Elem()
 	for _, name := range path {
-		if v = v.FieldByName(name); !v.IsValid() {
+		v = v.FieldByName(name)
+		if !v.IsValid() {
 			panic(fmt.Sprintf("%T has no field %v", part, path))
 		}
 	}

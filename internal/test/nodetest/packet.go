@@ -98,7 +98,8 @@ func IncarnationOf(m *memberlist.Memberlist, name string) uint32 {
 	for range h.Nodes {
 		var n wire.NodeState
 		b, err = n.Decode(b)
-		if must(err); string(n.Name) == name {
+		must(err)
+		if string(n.Name) == name {
 			return n.Incarnation
 		}
 	}

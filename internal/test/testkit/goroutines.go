@@ -42,7 +42,8 @@ func waitForGoroutines(timeout time.Duration) string {
 // the processor and looks again, up to a thousand times.
 func Goroutines() (stacks string) {
 	for range 1000 {
-		if stacks = memberlistStacks(); stacks == "" {
+		stacks = memberlistStacks()
+		if stacks == "" {
 			return ""
 		}
 		runtime.Gosched()

@@ -24,7 +24,8 @@ func Long(t *testing.T) {
 	if !strings.HasSuffix(runtime.FuncForPC(caller).Name(), "."+t.Name()) {
 		t.Fatal("testkit.Long is called by a helper or a subtest, where make long does not find it")
 	}
-	if Slow(t); !RaceEnabled && flag.Lookup("test.run").Value.String() == "" {
+	Slow(t)
+	if !RaceEnabled && flag.Lookup("test.run").Value.String() == "" {
 		t.Skip("make long runs it")
 	}
 }
@@ -32,7 +33,8 @@ func Long(t *testing.T) {
 // Heavy skips a test in make quick and in make race. It is for a slow test whose concurrent code other
 // tests already run under the race detector.
 func Heavy(t *testing.T) {
-	if Slow(t); RaceEnabled {
+	Slow(t)
+	if RaceEnabled {
 		t.Skip("too slow with the race detector")
 	}
 }

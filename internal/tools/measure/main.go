@@ -97,7 +97,8 @@ func choose(text string, names []string) ([]part, error) {
 		inPage = append(inPage, p)
 	}
 	for _, p := range slices.Concat(inPage, checks) {
-		switch all = append(all, p.name); {
+		all = append(all, p.name)
+		switch {
 		case !slices.Contains(names, p.name) && (len(names) > 0 || p.kind == "on request"):
 		case p.kind == "quiet":
 			quiet = append(quiet, p)

@@ -51,7 +51,8 @@ func main() {
 		return c
 	}
 	c, run := newConfig(*name, first.Port()), start
-	if c.Events = (events{}); *underSerf {
+	c.Events = (events{})
+	if *underSerf {
 		run = startSerf
 	}
 	err := run(c, *join)

@@ -19,7 +19,8 @@ func twoMembers() {
 		must(err)
 		defer list.Leave(time.Second)
 		_, err = list.Join(seeds)
-		if must(err); list.NumMembers() != i+1 {
+		must(err)
+		if list.NumMembers() != i+1 {
 			log.Fatalf("%s lists %v", name, list.Members())
 		}
 		seeds = []string{list.LocalNode().Address()}

@@ -20,7 +20,8 @@ func twoAgents() {
 		must(err)
 		defer s.Shutdown()
 		_, err = s.Join(seeds, false)
-		if must(err); len(s.Members()) != i+1 {
+		must(err)
+		if len(s.Members()) != i+1 {
 			log.Fatalf("%s lists %v", name, s.Members())
 		}
 		seeds = []string{s.Memberlist().LocalNode().Address()}

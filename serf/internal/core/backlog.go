@@ -84,10 +84,12 @@ func (c *Core) NextEvent() Event {
 	b := &c.backlog
 	e := b.events[0]
 	b.events[0] = Event{}
-	if b.events = b.events[1:]; len(b.events) == 0 {
+	b.events = b.events[1:]
+	if len(b.events) == 0 {
 		b.events = nil
 	}
-	if b.changes -= len(e.Members); e.Members == nil {
+	b.changes -= len(e.Members)
+	if e.Members == nil {
 		b.bytes -= e.size()
 	}
 	if !b.memberPeriod.timer.Scheduled() {

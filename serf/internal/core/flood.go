@@ -151,7 +151,8 @@ func (c *Core) endStalledLanes(now time.Time) {
 
 func (f *flood) pop(lane int) *broadcast {
 	b := f.lanes[lane][0]
-	if f.lanes[lane] = f.lanes[lane][1:]; len(f.lanes[lane]) == 0 {
+	f.lanes[lane] = f.lanes[lane][1:]
+	if len(f.lanes[lane]) == 0 {
 		f.lanes[lane] = nil
 	}
 	f.bytes[lane] -= len(b.Value.msg) + messageOverhead
@@ -171,7 +172,8 @@ func (c *Core) TakeLane(now time.Time, lane int, seq uint32, overhead, room int)
 			continue
 		}
 		msgs, room = append(msgs, b.Value.msg), room-len(b.Value.msg)-overhead
-		if b.Value.carried++; b.Value.carried > transmit.Lanes/2 && q.Remove(b) {
+		b.Value.carried++
+		if b.Value.carried > transmit.Lanes/2 && q.Remove(b) {
 			c.retire(q, b, true)
 			f.roundsRest = extend(f.roundsRest, now, c.packetShare(b.Value.msg)/2, restIntervals*c.p.GossipInterval)
 		}

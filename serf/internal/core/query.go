@@ -109,7 +109,8 @@ func (c *Core) queryDue(now time.Time, a *openQuery) {
 	switch {
 	case a.look >= earlyLooks:
 		c.remind(now, a)
-		if step = earlyLooks; inVain {
+		step = earlyLooks
+		if inVain {
 			step *= reminders - 1
 		}
 	case inVain, a.answers >= len(a.expected) && !a.wantsAck:
@@ -119,7 +120,8 @@ func (c *Core) queryDue(now time.Time, a *openQuery) {
 		a.early++
 	}
 	next := now.Add(a.pause * time.Duration(step) / earlyLooks)
-	if a.look += step; a.look > reminders*earlyLooks || next.After(a.deadline) {
+	a.look += step
+	if a.look > reminders*earlyLooks || next.After(a.deadline) {
 		next = a.deadline
 	}
 	c.timers.Set(now, &a.timer, next)

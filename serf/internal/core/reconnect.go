@@ -80,7 +80,8 @@ func (s *search) rememberReaped(n *Node) {
 // Rejoin begins to look for the members of the snapshot. It owns both maps from now on.
 // The failed ones count only if no other was alive: then this node was probably the one that was cut off.
 func (c *Core) Rejoin(now time.Time, previous, failed map[string]string) {
-	if delete(previous, c.p.Name); len(previous) == 0 {
+	delete(previous, c.p.Name)
+	if len(previous) == 0 {
 		previous = failed
 	}
 	c.search.previous = previous

@@ -113,7 +113,8 @@ func (c *Core) sendReply(r *Request, reply []byte) {
 		return
 	}
 	asker := c.memberAt(r.SourceNode, r.Addr, r.Port)
-	if r.held = asker == nil; r.held {
+	r.held = asker == nil
+	if r.held {
 		return
 	}
 	c.sendResponse(asker, reply)

@@ -92,14 +92,16 @@ func (m *Matcher) add(filter []byte) error {
 			text = r.Text()
 		}
 	}
-	if m.steps += classSteps * largeClasses(text); m.steps > maxSteps {
+	m.steps += classSteps * largeClasses(text)
+	if m.steps > maxSteps {
 		return ErrComplex
 	}
 	parsed, err := syntax.Parse(text, syntax.Perl)
 	if err != nil {
 		return err
 	}
-	if m.steps += steps(parsed); m.steps > maxSteps {
+	m.steps += steps(parsed)
+	if m.steps > maxSteps {
 		return ErrComplex
 	}
 	expr, err := regexp.Compile(text)

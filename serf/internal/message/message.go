@@ -53,7 +53,8 @@ func (m *Intent) Encode() []byte {
 
 func (m *Intent) Decode(b []byte) error {
 	r, fields := body(b), intentFields
-	if m.Leave = len(b) > 0 && b[0] == TypeLeave; !m.Leave {
+	m.Leave = len(b) > 0 && b[0] == TypeLeave
+	if !m.Leave {
 		fields = fields[:2]
 	}
 	for field := range r.Fields(fields) {

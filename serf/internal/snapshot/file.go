@@ -58,7 +58,8 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 	in, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
 	if safefile.IsDiskFault(err) { // Flush reports that, until the disk works again
 		f.unwritable = true
-		if in, err = os.Open(path); errors.Is(err, os.ErrNotExist) {
+		in, err = os.Open(path)
+		if errors.Is(err, os.ErrNotExist) {
 			return f, bad, nil
 		}
 	}
@@ -73,11 +74,13 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 	if limit := max(safefile.MaxSnapshot, 2*int64(min(compactAt, 1<<29))); info.Size() > limit {
 		return nil, bad, fmt.Errorf("failed to read snapshot: %s is larger than %d bytes; check the path, or delete the file", path, limit)
 	}
-	if bad.Lines, err = f.read(in, info.Size()); err != nil {
+	bad.Lines, err = f.read(in, info.Size())
+	if err != nil {
 		return nil, bad, fmt.Errorf("failed to read snapshot: %w", err)
 	}
 	if bad.Lines > 0 { // the path may name another program's file
-		if bad.CopyErr = safefile.ReplaceFrom(path+".bad", io.NewSectionReader(in, 0, info.Size()), 0o600); bad.CopyErr != nil && len(f.state.Alive) == 0 {
+		bad.CopyErr = safefile.ReplaceFrom(path+".bad", io.NewSectionReader(in, 0, info.Size()), 0o600)
+		if bad.CopyErr != nil && len(f.state.Alive) == 0 {
 			return nil, bad, fmt.Errorf("%s is no snapshot, and could not be copied: %w", path, bad.CopyErr)
 		}
 		f.rewrite = true
@@ -150,7 +153,8 @@ func (f *File) Leave() {
 func (f *File) note(line string) {
 	f.state.apply(line, f.rejoinAfterLeave)
 	f.touch()
-	if f.pending = append(append(f.pending, line...), '\n'); len(f.pending) > maxPending {
+	f.pending = append(append(f.pending, line...), '\n')
+	if len(f.pending) > maxPending {
 		f.pending, f.rewrite = nil, true
 	}
 }
@@ -201,7 +205,8 @@ func (f *File) Flush() (Written, error) {
 
 	if long || !intact {
 		text := state.compacted()
-		if err = safefile.Replace(f.path, text, fileMode); err == nil {
+		err = safefile.Replace(f.path, text, fileMode)
+		if err == nil {
 			f.size = int64(len(text))
 			if foreign {
 				return Reclaimed, nil

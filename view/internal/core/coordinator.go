@@ -107,7 +107,8 @@ func (c *coordinator) process(boot uint64, name string) *process {
 func (c *coordinator) enrol() {
 	for _, m := range c.state().Members {
 		p := c.process(m.Boot, m.Name)
-		if p.record = m; !p.member {
+		p.record = m
+		if !p.member {
 			p.heard, p.accused = c.now, false
 		}
 	}
@@ -155,7 +156,8 @@ func (c *coordinator) handleRenew(m *wire.Message) {
 	if m.Has(wire.Leaving) {
 		p.leaving, p.leaseEnd = true, 0
 	}
-	if p.renewals++; m.Has(wire.Retry) {
+	p.renewals++
+	if m.Has(wire.Retry) {
 		p.retries++
 	}
 	// A push is repeated later in a large group, where it may wait behind many streams.
@@ -194,7 +196,8 @@ func (c *coordinator) push(p *process) {
 func (c *coordinator) applied(before *state.State) {
 	s := c.state()
 	if s.Number > before.Number {
-		if c.viewAt = c.now; before.Number == 0 {
+		c.viewAt = c.now
+		if before.Number == 0 {
 			c.settleAfter = c.now + long(c.log.machine.Wait)
 		}
 		c.enrol()
@@ -246,14 +249,16 @@ func (c *coordinator) grant(r renewal) {
 		a.Lease, p.granted, p.leaseEnd = c.lease(), r.knows, max(p.leaseEnd, c.now+long(c.lease()))
 	}
 	a.Set(wire.Probation, !p.member && c.onProbation(p.name, false))
-	if c.answer(p, a); p.member && c.draining() {
+	c.answer(p, a)
+	if p.member && c.draining() {
 		c.tellSettled(p) // the last one may have been lost
 	}
 }
 
 func (c *coordinator) run() {
 	if c.every(&c.readAt, c.lease()/20) {
-		if *c.reads++; c.timedRead == 0 {
+		*c.reads++
+		if c.timedRead == 0 {
 			c.timedRead, c.timedAt = *c.reads, c.now
 		}
 		c.raft.ReadIndex(binary.BigEndian.AppendUint64(nil, *c.reads))

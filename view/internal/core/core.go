@@ -62,7 +62,8 @@ func New(conf Config, wall time.Duration) (c *Core, err error) {
 	c.founder = founder{node: &c.node, expect: conf.Expect, reports: map[string]report{}}
 	if f := conf.Stored; f != nil {
 		c.offset, c.floor, c.restored = f.Offset, f.Floor, f.Seat > 0
-		if c.self.Disk = f.Disk; f.Epoch > 0 {
+		c.self.Disk = f.Disk
+		if f.Epoch > 0 {
 			c.epoch, c.outline = f.Epoch, f.Outline
 		}
 		if f.Seat > 0 {
@@ -126,11 +127,14 @@ func (c *Core) Wrote(err error) {
 	if (err == nil) != (c.writeErr == nil) {
 		c.note(Note{Kind: Wrote, Err: err})
 	}
-	if c.writeTook = min(c.now-c.writeAt, c.outline.Lease/4); c.writeTook > c.outline.Lease/10 {
+	c.writeTook = min(c.now-c.writeAt, c.outline.Lease/4)
+	if c.writeTook > c.outline.Lease/10 {
 		c.note(Note{Kind: SlowWrite, Took: c.now - c.writeAt})
 	}
-	if c.writeErr = err; err != nil {
-		if c.outbox = nil; c.voter != nil {
+	c.writeErr = err
+	if err != nil {
+		c.outbox = nil
+		if c.voter != nil {
 			c.voter.coordinator = nil
 		}
 	}

@@ -70,7 +70,8 @@ func (m *member) returned(h *hold) {
 		m.resetAt = m.clock() + m.limit + relapse
 	}
 	m.renewAt = min(m.renewAt, m.clock()+m.outline.Lease/12) // other members wait for this news
-	if m.ending--; m.ending == 0 {
+	m.ending--
+	if m.ending == 0 {
 		m.renewNow()
 	}
 }

@@ -49,7 +49,8 @@ func (f *founder) handleReport(m *wire.Message) {
 	}
 	f.judgeAt = min(f.judgeAt, f.now+f.outline.Lease/60)
 	if m.Has(wire.Leased) {
-		if f.stuckSince = 0; f.order != nil {
+		f.stuckSince = 0
+		if f.order != nil {
 			f.endOrder(fmt.Sprintf("%q has a lease", m.From))
 		}
 	}
@@ -98,7 +99,8 @@ func (f *founder) runOrder(hello func() *wire.Message) (size int) {
 	}
 	for _, name := range f.peers {
 		if _, answered := f.reports[name]; !answered {
-			if f.ask(name, hello()); !f.suspects[name] {
+			f.ask(name, hello())
+			if !f.suspects[name] {
 				silent = name
 			}
 		}
@@ -119,7 +121,8 @@ func (f *founder) endOrder(refusal string) {
 
 // judge is the rule for founding without an operator.
 func (f *founder) judge() (size int) {
-	if size = f.gathered(); size == 0 {
+	size = f.gathered()
+	if size == 0 {
 		f.stuckSince = 0
 		return 0
 	}

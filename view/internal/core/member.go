@@ -83,7 +83,8 @@ func (m *member) reset() {
 
 func (m *member) run() {
 	m.left() // Progress may change with time
-	if m.expire(); m.epoch > 0 && m.reached(m.renewAt) {
+	m.expire()
+	if m.epoch > 0 && m.reached(m.renewAt) {
 		m.markOverdue()
 		m.renew()
 		m.reached(m.renewAt)
@@ -100,10 +101,12 @@ func (m *member) renew() {
 			to = others[m.rand.IntN(len(others))].Name
 		}
 	}
-	if m.tries++; m.tries > 3 {
+	m.tries++
+	if m.tries > 3 {
 		m.goodSince = m.clock()
 	}
-	if m.renewAt = m.clock() + m.outline.Lease/12; m.tries > 2 && m.leased() {
+	m.renewAt = m.clock() + m.outline.Lease/12
+	if m.tries > 2 && m.leased() {
 		m.renewAt = m.clock() + m.outline.Lease/40
 	}
 	m.renewThrough(cmp.Or(to, m.self.Name))
@@ -115,7 +118,8 @@ func (m *member) renewNow() { m.renewAt, m.tries = 0, 0 }
 func (m *member) renewThrough(to string) {
 	now, lease := m.clock(), m.outline.Lease
 	r := &wire.Message{Kind: wire.Renew, Flags: wire.KnowsStandby, Boot: m.self.Boot, Sent: now, Rev: m.newest().Rev, Age: min(now-m.answered, 2*lease)}
-	if r.Acked, r.Partial = m.acked(); m.floor >= m.newest().Token(m.epoch) {
+	r.Acked, r.Partial = m.acked()
+	if m.floor >= m.newest().Token(m.epoch) {
 		r.Floor = m.floor
 	}
 	if m.record == nil {
@@ -199,8 +203,10 @@ func (m *member) install(s *state.State, c *state.Change) {
 	m.note(Note{Kind: NewView, Change: described})
 	m.noteFailures(described.Failed)
 	m.leaseEnd = min(m.leaseEnd, m.clock()+short(s.Lease)) // the setting may have become shorter
-	if m.record = s.Find(m.self.Boot); was != nil && m.record == nil {
-		if m.probation = s.Lease; m.clock()-m.expelledAt < relapse {
+	m.record = s.Find(m.self.Boot)
+	if was != nil && m.record == nil {
+		m.probation = s.Lease
+		if m.clock()-m.expelledAt < relapse {
 			m.probation *= 10
 		}
 		m.expelledAt, m.goodSince, m.leaseEnd = m.clock(), m.clock(), min(m.leaseEnd, m.clock())

@@ -84,7 +84,8 @@ func (l *raftLog) save(snapshot *pb.Snapshot, entries []*pb.Entry, hard *pb.Hard
 		l.machine, l.recent = *must(wire.DecodeMachine(snapshot.GetData())), nil
 		l.conf, l.applied, l.appliedTerm = meta.GetConfState(), meta.GetIndex(), meta.GetTerm()
 	}
-	if check(l.Append(entries)); l.unapplied() > wire.MaxEntries {
+	check(l.Append(entries))
+	if l.unapplied() > wire.MaxEntries {
 		panic("too many entries")
 	}
 	if !raft.IsEmptyHardState(hard) {
@@ -102,7 +103,8 @@ func (l *raftLog) apply(e *pb.Entry, r *raft.RawNode) {
 	}
 	if len(data) > 0 {
 		entry := must(wire.DecodeEntry(data))
-		if l.machine.Apply(entry); entry.Change != nil {
+		l.machine.Apply(entry)
+		if entry.Change != nil {
 			entry.Change.Rev = l.machine.State.Rev
 			l.recent = append(l.recent[max(0, len(l.recent)+1-wire.MaxChanges):], entry.Change)
 		}

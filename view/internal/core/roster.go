@@ -46,7 +46,8 @@ func (c *Core) TakeRosterRequest() bool {
 func (c *Core) SetRoster(names []string, err error) {
 	r := roster{began: c.roster.reading, ended: c.now}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	switch names = slices.DeleteFunc(names, func(name string) bool { return name == "" }); { // as after the last line of a file
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "" }) // as after the last line of a file
+	switch {
 	case err != nil:
 		r.problem = "the roster cannot be read: " + err.Error()
 	case len(names) == 0:
@@ -174,7 +175,8 @@ func (c *Core) whyNoBootstrap() (names []string, why string) {
 	if c.roster.names == nil {
 		return nil, "no group answers, and " + cmp.Or(c.roster.problem, "the roster has not been read yet")
 	}
-	if names, why = c.founder.awaited(); len(names) == 0 && c.voter != nil && c.voter.coordinator != nil {
+	names, why = c.founder.awaited()
+	if len(names) == 0 && c.voter != nil && c.voter.coordinator != nil {
 		names, why = c.voter.coordinator.absent(c.now, c.now-c.outline.Lease), "they have not joined the new epoch, so this member's messages may not reach them"
 	}
 	if len(names) == 0 {

@@ -20,7 +20,8 @@ func (c *coordinator) reseat() bool {
 	fit, selfFit, retiring := 0, false, c.retiring()
 	for _, m := range s.Members {
 		if p := c.byBoot[m.Boot]; !p.unfit && !retiring[p] {
-			if fit++; m.Disk == c.self.Disk {
+			fit++
+			if m.Disk == c.self.Disk {
 				selfFit = true
 			} else if s.Seated(m.Disk) || c.lively(p) {
 				candidates = append(candidates, m)

@@ -43,7 +43,8 @@ func (c *coordinator) settle() {
 		return
 	}
 	news := oldest > c.settled
-	if c.settled = max(c.settled, oldest); news && oldest == c.state().Number && c.viewAt > 0 {
+	c.settled = max(c.settled, oldest)
+	if news && oldest == c.state().Number && c.viewAt > 0 {
 		c.note(Note{Kind: Settled, Took: c.now - c.viewAt})
 	}
 	if c.settlePartly() || news {
@@ -72,7 +73,8 @@ func (c *coordinator) settlePartly() bool {
 		}
 	}
 	slices.Sort(s.Draining)
-	if s = c.partial.Merge(s); s.View <= c.settled || s.View == c.partial.View && len(s.Draining) == len(c.partial.Draining) {
+	s = c.partial.Merge(s)
+	if s.View <= c.settled || s.View == c.partial.View && len(s.Draining) == len(c.partial.Draining) {
 		return false
 	}
 	c.partial, c.partialAt = s, c.now

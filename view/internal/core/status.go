@@ -80,7 +80,8 @@ func (c *Core) Status() viewstatus.Status {
 	var missing []string
 	for _, seat := range c.outline.Seats {
 		r, inReach := c.founder.reports[seat.Name]
-		if inReach = inReach && r.Disk == seat.Disk; m.leased() || answered && s.Number > 0 {
+		inReach = inReach && r.Disk == seat.Disk
+		if m.leased() || answered && s.Number > 0 {
 			inReach = slices.ContainsFunc(s.Members, func(m *state.Member) bool { return m.Disk == seat.Disk })
 		}
 		if seat.Name == c.self.Name {
@@ -91,7 +92,8 @@ func (c *Core) Status() viewstatus.Status {
 		}
 		status.Voters = append(status.Voters, viewstatus.Voter{Name: seat.Name, Zone: seat.Zone, InReach: inReach, Coordinator: answered && seat.Name == m.coordinator})
 	}
-	if status.Spare = (len(status.Voters)-1)/2 - len(missing); !m.leased() {
+	status.Spare = (len(status.Voters)-1)/2 - len(missing)
+	if !m.leased() {
 		status.NoLease = c.whyNoLease(answered, status.Spare, missing)
 		if c.roster != nil && !m.inRunningGroup() && !m.leaving && !c.refusesEpoch() {
 			status.WaitsFor, status.NoLease = c.whyNoBootstrap()

@@ -146,11 +146,13 @@ func (v *voter) run(leased bool) {
 		v.raft.Campaign()
 		v.electLater()
 	}
-	if v.drain(); v.coordinator != nil {
+	v.drain()
+	if v.coordinator != nil {
 		v.coordinator.run()
 		v.drain()
 	}
-	if v.due(v.electAt); v.coordinator != nil {
+	v.due(v.electAt)
+	if v.coordinator != nil {
 		v.due(v.coordinator.runAt)
 	}
 }
@@ -167,7 +169,8 @@ func (v *voter) drain() {
 		}
 		for _, e := range ready.CommittedEntries {
 			before := v.state()
-			if v.log.apply(e, v.raft); v.coordinator != nil {
+			v.log.apply(e, v.raft)
+			if v.coordinator != nil {
 				v.coordinator.applied(before)
 			}
 		}

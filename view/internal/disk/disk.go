@@ -80,7 +80,8 @@ func (d *Dir) Write(f *wire.File) error {
 		return err
 	}
 	_, err = out.Write(f.Encode())
-	if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
+	err = errors.Join(err, out.Sync(), out.Close())
+	if err != nil {
 		return err
 	}
 	return replace(next, d.Path)

@@ -120,7 +120,8 @@ type Change struct {
 // Apply returns the State after c.
 func (s *State) Apply(c *Change) *State {
 	next := *s
-	if next.Rev++; len(c.Seats) > 0 {
+	next.Rev++
+	if len(c.Seats) > 0 {
 		next.Seats, next.Outgoing = c.Seats, c.Outgoing
 		return &next
 	}
@@ -193,7 +194,8 @@ func (m *Machine) Apply(e *Entry) {
 		m.Wait = 0
 	}
 	if c, old := e.Change, m.State; c != nil {
-		if m.State = old.Apply(c); len(c.Failed) > 0 || m.State.Lease < old.Lease {
+		m.State = old.Apply(c)
+		if len(c.Failed) > 0 || m.State.Lease < old.Lease {
 			m.Wait, m.WaitFor = max(m.Wait, old.Lease), m.State.Number
 		}
 		for _, s := range c.Seats {

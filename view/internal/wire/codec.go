@@ -39,7 +39,8 @@ func encode[T any](head []byte, rules state.Rules, format func(*codec, *T), v *T
 func decode[T any](b []byte, rules state.Rules, format func(*codec, *T)) (*T, error) {
 	c, v := codec{b: b, reading: true, rules: rules}, new(T)
 	c.require(len(b) <= MaxSize)
-	if format(&c, v); c.bad {
+	format(&c, v)
+	if c.bad {
 		return nil, ErrDamaged
 	}
 	return v, nil
@@ -82,7 +83,8 @@ func (c *codec) block(fields func(*codec)) {
 	if !c.reading {
 		fields(&inner)
 	}
-	if text(c, &inner.b, MaxSize); c.reading {
+	text(c, &inner.b, MaxSize)
+	if c.reading {
 		fields(&inner)
 		c.require(!inner.bad)
 	}
@@ -120,7 +122,8 @@ func (c *codec) boolean(v *bool) {
 	if *v {
 		n = 1
 	}
-	if number(c, &n, 1); c.reading {
+	number(c, &n, 1)
+	if c.reading {
 		*v = n == 1
 	}
 }
@@ -128,14 +131,16 @@ func (c *codec) boolean(v *bool) {
 // millis rounds down, which only shortens a lease.
 func (c *codec) millis(d *time.Duration, limit time.Duration) {
 	n := d.Milliseconds()
-	if number(c, &n, limit.Milliseconds()); c.reading {
+	number(c, &n, limit.Milliseconds())
+	if c.reading {
 		*d = time.Duration(n) * time.Millisecond
 	}
 }
 
 func text[T string | []byte](c *codec, s *T, limit int) {
 	n := len(*s)
-	if number(c, &n, limit); !c.reading {
+	number(c, &n, limit)
+	if !c.reading {
 		c.b = append(c.b, *s...)
 	} else if c.require(n <= len(c.b)) {
 		*s, c.b = T(c.b[:n:n]), c.b[n:]
@@ -166,7 +171,8 @@ func pointer[T any](format func(*codec, *T)) func(*codec, **T) {
 
 func optional[T any](c *codec, p **T, format func(*codec, *T)) {
 	present := *p != nil
-	if c.boolean(&present); present {
+	c.boolean(&present)
+	if present {
 		pointer(format)(c, p)
 	}
 }

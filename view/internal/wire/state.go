@@ -65,7 +65,8 @@ func (c *codec) member(m *state.Member) {
 	c.id(&m.Boot)
 	c.id(&m.Disk)
 	c.boolean(&m.Durable)
-	if c.settings(&m.Wants); c.reading {
+	c.settings(&m.Wants)
+	if c.reading {
 		m.Hash = state.Hash(m.Name)
 	}
 	c.block(func(c *codec) { c.boolean(&m.Standby) })

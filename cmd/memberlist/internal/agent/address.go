@@ -19,20 +19,24 @@ import (
 func (o *Options) addresses(c *memberlist.Config) (err error) {
 	usualPort := c.BindPort
 	if o.bind != "" {
-		if c.BindAddr, c.BindPort, err = splitAddress(o.bind, c.BindAddr, c.BindPort); err != nil {
+		c.BindAddr, c.BindPort, err = splitAddress(o.bind, c.BindAddr, c.BindPort)
+		if err != nil {
 			return fmt.Errorf("-bind %q: %w", o.bind, err)
 		}
 	}
 	if o.serf.iface != "" {
-		if c.BindAddr, err = addressOn(o.serf.iface, c.BindAddr); err != nil {
+		c.BindAddr, err = addressOn(o.serf.iface, c.BindAddr)
+		if err != nil {
 			return fmt.Errorf("-iface %q: %w", o.serf.iface, hostError{err})
 		}
 	}
-	if c.AdvertisePort = c.BindPort; !o.serf.named {
+	c.AdvertisePort = c.BindPort
+	if !o.serf.named {
 		usualPort = c.BindPort
 	}
 	if o.advertise != "" {
-		if c.AdvertiseAddr, c.AdvertisePort, err = splitAddress(o.advertise, "", usualPort); err != nil {
+		c.AdvertiseAddr, c.AdvertisePort, err = splitAddress(o.advertise, "", usualPort)
+		if err != nil {
 			return fmt.Errorf("-advertise %q: %w", o.advertise, err)
 		}
 		if c.AdvertiseAddr == "" || net.ParseIP(c.AdvertiseAddr).IsUnspecified() {

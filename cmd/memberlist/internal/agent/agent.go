@@ -120,7 +120,8 @@ func startAgent(o *Options, p Process, in *input) (*Agent, error) {
 	a.earlierTraffic.Store(trafficNow())
 	a.openOutput()
 	err := a.openLog()
-	if a.onClose(a.loops.Wait); err == nil {
+	a.onClose(a.loops.Wait)
+	if err == nil {
 		a.onClose(a.console.flow) // the log of a start that has failed
 		err = a.start()
 	}
@@ -228,7 +229,8 @@ func (a *Agent) run() error {
 	}
 	reload := func() (r reloadResult) {
 		a.console.say("==> Reloading configuration...")
-		if r.waiting, r.err = a.reload(); r.err != nil {
+		r.waiting, r.err = a.reload()
+		if r.err != nil {
 			a.log.Error("reloading has failed", "err", r.err)
 			a.reloads.failure.Store(backport.New(r.err.Error()))
 			problem.Of(a.list).Raise("reload", problem.Reload, "the last reload has failed, and the log says why", 0) // the error may quote a secret

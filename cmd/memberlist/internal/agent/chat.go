@@ -51,7 +51,8 @@ func (m chatMessage) encode() []byte {
 
 // parseChat reports false unless b is a chat message within the limits.
 func parseChat(b []byte) (m chatMessage, ok bool) {
-	if b, ok = bytes.CutPrefix(b, []byte(chatMagic)); !ok || len(b) < len(m.id) {
+	b, ok = bytes.CutPrefix(b, []byte(chatMagic))
+	if !ok || len(b) < len(m.id) {
 		return m, false
 	}
 	b = b[copy(m.id[:], b):]
@@ -59,7 +60,8 @@ func parseChat(b []byte) (m chatMessage, ok bool) {
 	if used <= 0 {
 		return m, false
 	}
-	if b = b[used:]; n > uint64(min(len(b), chatNameMax)) || len(b[n:]) > chatTextMax {
+	b = b[used:]
+	if n > uint64(min(len(b), chatNameMax)) || len(b[n:]) > chatTextMax {
 		return m, false
 	}
 	m.from, m.text = string(b[:n]), string(b[n:])
@@ -119,7 +121,8 @@ func (d *plainDelegate) passOn(m chatMessage) bool {
 		return false
 	}
 	d.seen[m.id] = true
-	if d.recent = append(d.recent, m.id); len(d.recent) > chatMemory {
+	d.recent = append(d.recent, m.id)
+	if len(d.recent) > chatMemory {
 		delete(d.seen, d.recent[0])
 		d.recent = d.recent[1:]
 	}

@@ -22,7 +22,8 @@ func (o *Options) check() error {
 	o.level, errLevel = parseLevel(o.log)
 	o.gid, errGroup = groupID(o.socketGroup)
 	errOn := o.on.check()
-	if errConfig = cmp.Or(o.serf.check(), o.checkRoles()); errConfig == nil {
+	errConfig = cmp.Or(o.serf.check(), o.checkRoles())
+	if errConfig == nil {
 		o.Config, errConfig = o.config()
 	}
 	_, _, errHTTP := net.SplitHostPort(o.http)
@@ -81,7 +82,8 @@ func (o *Options) config() (*memberlist.Config, error) {
 		return nil, errors.New("-tag: encrypt_key is among the tags, where it would be published and encrypt nothing; move it out of their braces")
 	}
 	var err error
-	if o.savedTags, err = readTagFiles(o.serf.tagsFile); errors.Is(err, os.ErrPermission) {
+	o.savedTags, err = readTagFiles(o.serf.tagsFile)
+	if errors.Is(err, os.ErrPermission) {
 		return nil, fmt.Errorf("-tags-file: %w; use the agent's user, or let this one read the file", err)
 	} else if err != nil {
 		return nil, fmt.Errorf("-tags-file: %w; repair the file, or delete it to start with the configured tags", err)
@@ -101,10 +103,12 @@ func (o *Options) config() (*memberlist.Config, error) {
 			return nil, fmt.Errorf("-%s: the tags take %d bytes, and may take %d%s", from.flag, size, memberlist.MetaMaxSize, from.advice)
 		}
 	}
-	if o.startSeeds, err = seeds.Parse(o.serf.startJoin...); err != nil {
+	o.startSeeds, err = seeds.Parse(o.serf.startJoin...)
+	if err != nil {
 		return nil, fmt.Errorf("-start-join %w", err)
 	}
-	if o.seeds, err = seeds.Parse(o.join...); err != nil {
+	o.seeds, err = seeds.Parse(o.join...)
+	if err != nil {
 		return nil, fmt.Errorf("-join %w", err)
 	}
 	if o.joinOnce && len(o.join) == 0 {
@@ -130,7 +134,8 @@ func (o *Options) config() (*memberlist.Config, error) {
 	if !c.GossipVerifyIncoming && (!c.EncryptionEnabled() || o.seal != memberlist.SealCompatible) {
 		return nil, fmt.Errorf("-plaintext %s needs -key-file or -key, and -seal compatible", o.plaintext)
 	}
-	if c.SealPolicy = o.seal; o.seal != memberlist.SealCompatible && !c.EncryptionEnabled() {
+	c.SealPolicy = o.seal
+	if o.seal != memberlist.SealCompatible && !c.EncryptionEnabled() {
 		return nil, fmt.Errorf("-seal %v needs -key-file or -key", o.seal)
 	}
 	return c, c.Validate()

@@ -30,7 +30,8 @@ func configFiles(values []string) (files []string, err error) {
 			}
 			for _, file := range found {
 				files = slices.DeleteFunc(files, func(f string) bool { return filepath.Clean(f) == filepath.Clean(file) })
-				if files = append(files, file); len(files) > maxConfigFiles {
+				files = append(files, file)
+				if len(files) > maxConfigFiles {
 					return nil, fmt.Errorf("%s: more than %d files", path, maxConfigFiles)
 				}
 			}

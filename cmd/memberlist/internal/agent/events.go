@@ -81,11 +81,13 @@ func (a *Agent) openOutput() {
 // print writes a line to standard output. It never waits.
 func (a *Agent) print(l Line) {
 	if a.o.hidePayloads {
-		if l.Payload, l.PayloadBase64 = "", ""; l.Event.Event == "message" {
+		l.Payload, l.PayloadBase64 = "", ""
+		if l.Event.Event == "message" {
 			l.Text = ""
 		}
 	}
-	if l.ID, l.Time = 0, cmp.Or(l.Time, time.Now()); a.o.JSON || a.o.events == "json" {
+	l.ID, l.Time = 0, cmp.Or(l.Time, time.Now())
+	if a.o.JSON || a.o.events == "json" {
 		display.JSON(a.process.Out, l)
 	} else if !a.o.serf.named || a.o.stdin || a.o.events != "" { // Serf's agent has its events in the log
 		fmt.Fprintln(a.process.Out, l.Format(timeLayout))
@@ -99,7 +101,8 @@ func (a *Agent) printStart(page string) (printed map[string]bool) {
 	var lines []Line
 	for _, m := range a.server.Members() {
 		e := status.Event{Event: "joined", Name: m.Name, Addr: m.Addr, Tags: m.Tags, Meta: m.Meta, MetaBase64: m.MetaBase64}
-		if printed[m.Name] = true; m.Self {
+		printed[m.Name] = true
+		if m.Self {
 			e.Event = "started"
 			if !a.o.followed { // the agent has printed that line before it became plain
 				a.print(Line{Event: e, Page: page, Protection: a.list.Status().Protection})

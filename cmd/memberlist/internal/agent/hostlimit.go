@@ -35,7 +35,8 @@ func (l *hostLimit) Accept() (net.Conn, error) {
 		if l.add(host, 1) <= l.most {
 			return conn, nil
 		}
-		if conn.Close(); l.refused != nil {
+		conn.Close()
+		if l.refused != nil {
 			l.refused(from)
 		}
 	}
@@ -45,7 +46,8 @@ func (l *hostLimit) Accept() (net.Conn, error) {
 func (l *hostLimit) add(host string, n int) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.open[host] += n; l.open[host] == 0 {
+	l.open[host] += n
+	if l.open[host] == 0 {
 		delete(l.open, host)
 	}
 	return l.open[host]

@@ -33,7 +33,8 @@ func (a *Agent) listenHTTP() (w website, err error) {
 	if a.o.http == "" {
 		return w, nil
 	}
-	if w.listener, err = net.Listen("tcp", a.o.http); err != nil {
+	w.listener, err = net.Listen("tcp", a.o.http)
+	if err != nil {
 		return w, fmt.Errorf("-http: %w", err)
 	}
 	a.onClose(func() { w.listener.Close() })
@@ -45,8 +46,11 @@ func (a *Agent) listenHTTP() (w website, err error) {
 	if a.o.tokenFile == "" { // only a token that ends with the process is printed, because output often goes to a shared log
 		w.token = rand.Text()
 		w.page += "#token=" + w.token
-	} else if w.token, err = loadToken(a.o.tokenFile); err != nil {
-		return w, fmt.Errorf("-token-file: %w", err)
+	} else {
+		w.token, err = loadToken(a.o.tokenFile)
+		if err != nil {
+			return w, fmt.Errorf("-token-file: %w", err)
+		}
 	}
 	return w, nil
 }
@@ -76,7 +80,8 @@ func loadToken(path string) (string, error) {
 	}
 	token := rand.Text()
 	_, err = fmt.Fprintln(f, token)
-	if err = errors.Join(err, f.Close()); err != nil {
+	err = errors.Join(err, f.Close())
+	if err != nil {
 		os.Remove(path) // an empty file would stop each later start, also when the disk has room again
 	}
 	return token, err

@@ -47,7 +47,8 @@ func (o *identityOptions) apply(c *memberlist.Config, checkOnly bool) error {
 	if err != nil {
 		return fmt.Errorf("-identity: %w", err)
 	}
-	if id.Certificate, err = hex.DecodeString(usertext.Value(o.certificate)); err != nil {
+	id.Certificate, err = hex.DecodeString(usertext.Value(o.certificate))
+	if err != nil {
 		return errors.New("-certificate: give the hexadecimal digits that the subcommand authority has printed, not a file")
 	}
 	for _, text := range o.authorities {

@@ -86,7 +86,8 @@ func (a *Agent) joinFirst() (plain bool, err error) {
 		}
 		a.console.say("    "+joinCompleted, answered)
 	}
-	if a.console.flow(); len(a.o.join) == 0 {
+	a.console.flow()
+	if len(a.o.join) == 0 {
 		return false, nil
 	}
 	answered, err := a.joinSeeds(a.currentSeeds)

@@ -30,7 +30,8 @@ func (o *Options) keys(c *memberlist.Config) error {
 		if err == nil {
 			o.keyVersion = info.ModTime().String()
 		}
-		if keys, err = read(o.keyFile); err != nil {
+		keys, err = read(o.keyFile)
+		if err != nil {
 			return fmt.Errorf("-key-file: %w", err)
 		}
 	default:

@@ -59,9 +59,12 @@ func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*O
 	words, err := o.serf.translate(l.flags, args)
 	if err != nil {
 		return nil, err
-	} else if o.ignored, err = option.Parse(l.flags, words); err != nil {
+	}
+	o.ignored, err = option.Parse(l.flags, words)
+	if err != nil {
 		return nil, err
-	} else if len(o.ignored) > 0 && !asSerf {
+	}
+	if len(o.ignored) > 0 && !asSerf {
 		return nil, fmt.Errorf("unexpected argument %q", o.ignored[0])
 	}
 	for _, dir := range o.serf.skipped {

@@ -55,7 +55,8 @@ func (a *Agent) openLog() error {
 		}})
 	}
 	a.log = slog.New(kindAdviser{fanout(all), a.o.plain})
-	if a.console.steps = slog.New(slog.DiscardHandler); a.o.serf.named {
+	a.console.steps = slog.New(slog.DiscardHandler)
+	if a.o.serf.named {
 		a.console.steps = a.log
 	}
 	return nil

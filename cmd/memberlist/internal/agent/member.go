@@ -31,7 +31,8 @@ func SerfConfig(list *memberlist.Config, tags map[string]string) *serf.Config {
 // createMember sets list, and without -plain also node.
 func (a *Agent) createMember(in inbox) (err error) {
 	conf := a.o.Config
-	if conf.Slog = a.log; a.console.out != nil {
+	conf.Slog = a.log
+	if a.console.out != nil {
 		conf.Slog, conf.LogOutput, conf.Logger = nil, nil, log.New(libraryLog{a.log}, "", 0)
 	}
 	if a.o.plain {
@@ -137,7 +138,8 @@ func (a *Agent) eventLoop(in inbox) {
 		case e := <-in.events:
 			a.handleSerfEvent(e)
 		case e := <-in.conflicts:
-			if e.Time = time.Now(); e.Text != lastConflict.Text || e.Time.Sub(lastConflict.Time) >= conflictPause {
+			e.Time = time.Now()
+			if e.Text != lastConflict.Text || e.Time.Sub(lastConflict.Time) >= conflictPause {
 				lastConflict = e
 				a.server.Publish(e)
 			}

@@ -93,7 +93,8 @@ func (a *Agent) ask(ctx context.Context, m Message) (iter.Seq[Line], error) {
 		defer response.Close()
 		answers := 0
 		for answer := range response.Answers(ctx) {
-			if answers++; !yield(Line{Event: messageEvent("answer", answer.From, m.Topic, answer.Payload)}) {
+			answers++
+			if !yield(Line{Event: messageEvent("answer", answer.From, m.Topic, answer.Payload)}) {
 				return
 			}
 		}

@@ -86,7 +86,8 @@ func stepTowards(key memberlist.KeyReadiness, r *memberlist.Readiness, byFile bo
 			others, behind = append(others, k.ID.String()), append(behind, k.Using...)
 		}
 	}
-	if slices.Sort(behind); len(behind) > 0 {
+	slices.Sort(behind)
+	if len(behind) > 0 {
 		return fmt.Sprintf("use %v on %s: %s", key.ID, human.Names(slices.Compact(behind)), how("use "+key.ID.String(), "put it first in the key files"))
 	}
 	return fmt.Sprintf("remove %s everywhere: %s", others[0], how("remove "+others[0], "delete it from the key files"))

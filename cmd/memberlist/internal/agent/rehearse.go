@@ -31,7 +31,8 @@ func (o *Options) Rehearse() (warnings []string, err error) {
 	r := rehearsal{o, slog.New(lineHandler{level: slog.LevelWarn, write: func(_ time.Time, _ slog.Level, text string) {
 		mu.Lock()
 		defer mu.Unlock()
-		if text = strings.TrimPrefix(text, "agent: "); o.serf.named {
+		text = strings.TrimPrefix(text, "agent: ")
+		if o.serf.named {
 			text = InSerfsWords(text)
 		}
 		if !slices.Contains(warnings, text) {
@@ -101,7 +102,8 @@ func tryPort(addr string, udpToo bool) error {
 	if err != nil {
 		return err
 	}
-	if tcp.Close(); !udpToo {
+	tcp.Close()
+	if !udpToo {
 		return nil
 	}
 	udp, err := net.ListenPacket("udp", addr)

@@ -90,7 +90,8 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 			return nil, err
 		}
 		maps.DeleteFunc(changed.Messages, func(_, text string) bool { return text == keyfile.NotAsked }) // see Lost and Left
-		if all.Problems = changed.Messages; a.o.keyFile == "" && all.Warning == "" {
+		all.Problems = changed.Messages
+		if a.o.keyFile == "" && all.Warning == "" {
 			all.Warning = "this agent has -key, so a restart undoes the change; use -key-file"
 		}
 	}

@@ -30,12 +30,14 @@ func (o *rpcOptions) addFlags(fs *flag.FlagSet) {
 
 func (o *rpcOptions) check(plain, asSerf bool) error {
 	key, err := readSecret("serf-rpc-key-file", o.keyFile)
-	if o.authKey = cmp.Or(o.key, string(key)); err != nil || o.addr == "" {
+	o.authKey = cmp.Or(o.key, string(key))
+	if err != nil || o.addr == "" {
 		return err
 	}
 	host, _, err := net.SplitHostPort(o.addr)
 	ip, _ := netip.ParseAddr(host)
-	switch o.open = o.authKey == "" && !ip.IsLoopback() && host != "localhost"; {
+	o.open = o.authKey == "" && !ip.IsLoopback() && host != "localhost"
+	switch {
 	case err != nil:
 		return fmt.Errorf("-serf-rpc %q: must be ip:port, such as 127.0.0.1:7373", o.addr)
 	case plain:

@@ -48,7 +48,8 @@ func (a *Agent) currentSeeds(ctx context.Context) ([]string, error) {
 			}
 		}
 	}
-	if s.flag = o.join; len(addrs) > 0 {
+	s.flag = o.join
+	if len(addrs) > 0 {
 		s.named = addrs
 	}
 	return addrs, err

@@ -95,15 +95,18 @@ func (a *Agent) listenSocket() (l net.Listener, err error) {
 	switch dirs := socketDirs(a.o.getenv); {
 	case a.o.socket == "off":
 	case a.o.socket != "":
-		if l, err = listenAt(a.o.socket, a.o.gid); err != nil {
+		l, err = listenAt(a.o.socket, a.o.gid)
+		if err != nil {
 			return nil, fmt.Errorf("-socket %s: %w", a.o.socket, err)
 		}
 	case a.o.socketGroup != "": // other users do not reach the other directories
-		if l, err = listenIn([]string{systemDir}, a.o.Config.Name, a.o.gid); err != nil {
+		l, err = listenIn([]string{systemDir}, a.o.Config.Name, a.o.gid)
+		if err != nil {
 			return nil, socketGroupError(err)
 		}
 	default:
-		if l, err = listenIn(dirs, a.o.Config.Name, noGroup); err != nil {
+		l, err = listenIn(dirs, a.o.Config.Name, noGroup)
+		if err != nil {
 			a.log.Warn(noSocket, "err", err)
 		}
 	}
@@ -173,7 +176,8 @@ func listenAt(path string, gid int) (net.Listener, error) {
 		}
 		return nil, cmp.Or(checkDirectoryOf(path), mayMake(path), err) // in the words of -print-config
 	}
-	if err = os.Chmod(path, 0o600); err == nil && gid != noGroup {
+	err = os.Chmod(path, 0o600)
+	if err == nil && gid != noGroup {
 		err = share(path, gid, 0o660)
 	}
 	if err != nil {

@@ -52,12 +52,14 @@ func parseOrder(line string) (o order, err error) {
 		}
 		line = tagOption.ReplaceAllString(line, "")
 	}
-	switch o.verb, o.payload = cutWord(line); o.verb {
+	o.verb, o.payload = cutWord(line)
+	switch o.verb {
 	case "event", "query":
 		if tagOption.MatchString(line) {
 			return o, errors.New("-tag is for queries; an event goes to all members")
 		}
-		if o.topic, o.payload = cutWord(o.payload); o.topic == "" || o.topic[0] == '-' {
+		o.topic, o.payload = cutWord(o.payload)
+		if o.topic == "" || o.topic[0] == '-' {
 			return o, fmt.Errorf("%s needs a name", o.verb)
 		}
 	case "answer":

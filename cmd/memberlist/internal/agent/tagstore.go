@@ -75,12 +75,14 @@ func readTagFiles(path string) (f tagFiles, err error) {
 	if path == "" {
 		return f, nil
 	}
-	if f.tags, err = readTags(path); errors.Is(err, errEmptyFile) {
+	f.tags, err = readTags(path)
+	if errors.Is(err, errEmptyFile) {
 		f.faults = append(f.faults, fmt.Sprintf("%v, so no saved tags are read", err))
 	} else if err != nil {
 		return f, err
 	}
-	if f.base, err = readTags(path + baseSuffix); err != nil {
+	f.base, err = readTags(path + baseSuffix)
+	if err != nil {
 		f.faults = append(f.faults, fmt.Sprintf("the configured tags may replace saved ones: %v", err))
 	}
 	return f, nil
@@ -119,7 +121,8 @@ func (s *tagStore) serve(ctx context.Context, r TagsRequest) (any, error) {
 func (s *tagStore) reconfigure(ctx context.Context, configured Tags) error {
 	var now tagFiles
 	_, err := s.change(ctx, func(tags Tags) Tags {
-		if now, _ = readTagFiles(s.path); now.tags != nil { // read anew, because a change may have been saved since Load
+		now, _ = readTagFiles(s.path) // read anew, because a change may have been saved since Load
+		if now.tags != nil {
 			tags = rebase(tags, s.saved.tags, now.tags)
 		}
 		return rebase(tags, s.configured, configured)

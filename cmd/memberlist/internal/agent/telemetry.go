@@ -69,7 +69,8 @@ func (o *telemetryOptions) export(own *status.MetricSink) {
 		sinks = append(sinks, sink)
 	}
 	naming := metrics.DefaultConfig("serf-agent")
-	if naming.EnableHostname = len(sinks) > 0; o.dump {
+	naming.EnableHostname = len(sinks) > 0
+	if o.dump {
 		const interval = 10 * time.Second
 		if len(sinks) == 0 {
 			naming.ProfileInterval = interval // the dump has one value of Go's runtime for each interval, and each reading stops the process

@@ -62,7 +62,8 @@ func edits(a, b string) int {
 	for i := range len(a) {
 		above := slices.Clone(common)
 		for j := range len(b) {
-			if common[j+1] = max(above[j+1], common[j]); a[i] == b[j] {
+			common[j+1] = max(above[j+1], common[j])
+			if a[i] == b[j] {
 				common[j+1] = above[j] + 1
 			}
 		}

@@ -122,7 +122,8 @@ func (c canvas) cell(left, top, side int, cell Cell) {
 		return
 	}
 	for i := 1; i < side-1 && (cell.Broken || cell.Guessed); i++ {
-		if c.SetRGBA(left+i, top+side-1-i, ink); cell.Broken {
+		c.SetRGBA(left+i, top+side-1-i, ink)
+		if cell.Broken {
 			c.SetRGBA(left+i, top+i, ink)
 		}
 	}

@@ -62,7 +62,8 @@ func cutFilter(text string) (filter, target string) {
 // webhook. The error does not repeat a URL or an argument, because these often hold a secret.
 func Parse(text string) (h Handler, err error) {
 	filter, target := cutFilter(text)
-	if h.filter, err = ParseFilter(filter); err != nil {
+	h.filter, err = ParseFilter(filter)
+	if err != nil {
 		return h, err
 	}
 	h.text = text
@@ -78,7 +79,8 @@ func Parse(text string) (h Handler, err error) {
 	case forShell:
 		h.command, h.line = shell(line), line
 	case strings.Contains(words[0], "://") || formatPrefix.MatchString(target):
-		if h.webhook, err = parseWebhook(target); err != nil {
+		h.webhook, err = parseWebhook(target)
+		if err != nil {
 			return h, err
 		}
 		h.text += h.webhook.source // an edited template makes another handler

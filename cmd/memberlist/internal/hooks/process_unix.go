@@ -54,7 +54,8 @@ func release(pipe *os.File, copied <-chan struct{}, out io.Writer) {
 		if err != nil {
 			io.Copy(io.Discard, pipe)
 		}
-		if pipe.Close(); err == nil {
+		pipe.Close()
+		if err == nil {
 			children.wait(cat)
 		}
 	}()

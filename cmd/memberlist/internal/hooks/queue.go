@@ -61,7 +61,8 @@ func (q *queue) push(e *Event) {
 		size = maxSerfQueue
 	}
 	if len(q.urgent)+len(q.usual) >= size {
-		if q.countDrop(); e.isMessage() && q.alerts > 0 {
+		q.countDrop()
+		if e.isMessage() && q.alerts > 0 {
 			return
 		}
 		q.shift(&q.usual, &q.urgent)

@@ -97,7 +97,8 @@ func (r *Runner) Set(s Settings) {
 	r.settings = s
 	numbers := map[string]int64{}
 	for i, h := range s.Handlers {
-		switch numbers[h.text] = int64(i + 1); {
+		numbers[h.text] = int64(i + 1)
+		switch {
 		case h.ofSerf && r.serf == nil:
 			r.serf = newQueue(maxSerfQueue)
 			r.loops.Go(r.serfLoop)
@@ -106,7 +107,8 @@ func (r *Runner) Set(s Settings) {
 		}
 	}
 	for text, w := range r.workers {
-		if w.number.Store(numbers[text]); numbers[text] == 0 {
+		w.number.Store(numbers[text])
+		if numbers[text] == 0 {
 			w.close()
 			delete(r.workers, text)
 		}
@@ -240,7 +242,8 @@ func (r *Runner) call(h Handler, e *Event, log *slog.Logger) (output []byte, err
 		}
 		return nil, r.post(h.webhook, content{body, e.isPrivate()}, s.WebhookKey, log)
 	}
-	if output, err = r.run(h, e, s); err == nil && e.query != nil && len(output) > 0 {
+	output, err = r.run(h, e, s)
+	if err == nil && e.query != nil && len(output) > 0 {
 		err = answer(h, e.query, output)
 	}
 	return output, err

@@ -60,7 +60,8 @@ func fill(template string, e *Event) (body []byte, err error) {
 		quoted, _ := json.Marshal(value) // JSON refuses no string
 		return string(quoted[1 : len(quoted)-1])
 	})
-	if body = []byte(strings.TrimSpace(text)); err != nil || len(body) == 0 {
+	body = []byte(strings.TrimSpace(text))
+	if err != nil || len(body) == 0 {
 		return nil, err
 	} else if err := json.Unmarshal(body, new(json.RawMessage)); err != nil {
 		return nil, fmt.Errorf(`it makes no JSON for %s: %w; a field stands between quotes, as in "{{.Name}}"`, e.Kind, err)

@@ -45,7 +45,8 @@ func parseWebhook(target string) (w *webhook, err error) {
 	w, target = &webhook{format: strings.TrimSuffix(prefix, ":")}, strings.TrimSpace(target[len(prefix):])
 	var file string
 	if w.format == "template" {
-		if file, target = cutTemplate(target); file == "" || strings.Contains(file, "://") {
+		file, target = cutTemplate(target)
+		if file == "" || strings.Contains(file, "://") {
 			return nil, errors.New("write template:FILE URL, with a blank between the two")
 		}
 	}
@@ -53,13 +54,15 @@ func parseWebhook(target string) (w *webhook, err error) {
 	if err != nil || w.url.Hostname() == "" || w.url.Scheme != "http" && w.url.Scheme != "https" {
 		return nil, errors.New("a webhook must be a URL that begins with http:// or https://; alertmanager:, slack:, discord:, json: or template:FILE may stand before it")
 	}
-	switch w.format = cmp.Or(w.format, formatOf(w.url)); w.format {
+	w.format = cmp.Or(w.format, formatOf(w.url))
+	switch w.format {
 	case "alertmanager":
 		w.url.Path = strings.TrimSuffix(strings.TrimSuffix(w.url.Path, "/"), alertsPath) + alertsPath
 	case "slack":
 		w.body, w.pace = slackBody, slackPace
 	case "discord":
-		if w.body, w.userAgent = discordBody, discordUserAgent(); !w.url.Query().Has("wait") { // without it, Discord does not report a lost message
+		w.body, w.userAgent = discordBody, discordUserAgent()
+		if !w.url.Query().Has("wait") { // without it, Discord does not report a lost message
 			w.url.RawQuery = strings.TrimPrefix(w.url.RawQuery+"&wait=true", "&")
 		}
 	case "template":

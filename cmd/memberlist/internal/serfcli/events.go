@@ -148,10 +148,12 @@ func (s *session) reachability(verbose bool) error {
 	began := time.Now()
 	if s.followQuery(func(r queryRecord) {
 		if name := human.Text(r.From); r.Type == "ack" {
-			if last = time.Since(began); verbose {
+			last = time.Since(began)
+			if verbose {
 				s.say("\tAck from '%s'", name)
 			}
-			if acks[name]++; acks[name] > 1 {
+			acks[name]++
+			if acks[name] > 1 {
 				s.say("Duplicate response from '%s'", name)
 			}
 		}

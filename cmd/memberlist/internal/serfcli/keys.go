@@ -55,7 +55,8 @@ func (s *session) askForKeys(step keyStep, command string, body fields) (reply k
 		return reply, err
 	}
 	s.say("==> %s", step.before)
-	if err = s.call(command, body, &reply, step.ifFailed); err != nil {
+	err = s.call(command, body, &reply, step.ifFailed)
+	if err != nil {
 		s.sayMessages("failed:", reply)
 		s.say("")
 	}

@@ -71,7 +71,8 @@ func (c *Conn) Call(command string, body map[string]any, result any) error {
 	var header replyHeader
 	err := c.read(&header)
 	for err == nil && header.Seq != c.seq {
-		if err = c.read(new(struct{})); err == nil {
+		err = c.read(new(struct{}))
+		if err == nil {
 			err = c.read(&header)
 		}
 	}

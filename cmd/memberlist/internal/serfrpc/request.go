@@ -33,7 +33,8 @@ func readRequest(in io.Reader) (r request, err error) {
 		Command string
 		Seq     uint64
 	}
-	if err = decode(in, maxValue, &header); err == nil && commands[header.Command].hasBody {
+	err = decode(in, maxValue, &header)
+	if err == nil && commands[header.Command].hasBody {
 		err = decode(in, maxValue, &r)
 	}
 	r.command, r.seq = header.Command, header.Seq

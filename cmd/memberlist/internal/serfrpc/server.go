@@ -117,7 +117,8 @@ func (s *Server) serveConn(ctx context.Context, conn net.Conn) {
 		delete(s.clients, c)
 		s.mu.Unlock()
 	}
-	if conn.Close(); err != io.EOF && ctx.Err() == nil {
+	conn.Close()
+	if err != io.EOF && ctx.Err() == nil {
 		s.Log.Debug("RPC client is disconnected", "client", conn.RemoteAddr(), "err", err)
 	}
 }
@@ -165,7 +166,8 @@ func (s *Server) Publish(e serf.Event) {
 		select {
 		case c.events <- e:
 		default:
-			if s.clients[c]++; s.clients[c]%maxBacklog == 1 {
+			s.clients[c]++
+			if s.clients[c]%maxBacklog == 1 {
 				s.Log.Warn("RPC client is too slow, and misses events", "client", c.conn.RemoteAddr(), "events", s.clients[c])
 			}
 		}

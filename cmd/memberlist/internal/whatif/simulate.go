@@ -138,7 +138,8 @@ func follow(s *sim.Cluster, lasts time.Duration, failures []failure, healthy []*
 	began, heap := time.Now(), []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	for passed := resolution; passed <= lasts; passed += resolution {
 		s.Run(resolution)
-		if metrics.Read(heap); heap[0].Value.Uint64() > maxHeap || time.Since(began) > maxTime {
+		metrics.Read(heap)
+		if heap[0].Value.Uint64() > maxHeap || time.Since(began) > maxTime {
 			return fmt.Errorf("given up after %s of virtual time, which took %s and %d MB; try fewer members, minutes or faults",
 				human.Duration(passed), human.Duration(time.Since(began)), heap[0].Value.Uint64()>>20)
 		}
@@ -159,7 +160,8 @@ func detection(failures []failure) Detection {
 		}
 	}
 	d := Detection{Members: len(failures), Missed: len(failures) - len(took)}
-	if slices.Sort(took); len(took) > 0 {
+	slices.Sort(took)
+	if len(took) > 0 {
 		d.Median, d.Longest = took[len(took)/2], took[len(took)-1]
 	}
 	return d

@@ -105,7 +105,8 @@ type Counter struct {
 
 // NextOr implements [Retryer].
 func (c *Counter) NextOr(fail func()) bool {
-	switch c.made++; {
+	c.made++
+	switch {
 	case c.made > c.Count:
 		fail()
 		return false
