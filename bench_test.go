@@ -90,7 +90,8 @@ func (n *idle) sealed(msg []byte) []byte {
 	b := append(n.out[:0], n.m.codec.LabelHeader()...)
 	if ring := n.m.config.Keyring.keys(); ring.Enabled() {
 		var err error
-		if b, err = ring.Primary().SealOld(b, seal.Unpadded, msg, []byte(n.m.config.Label)); err != nil {
+		b, err = ring.Primary().SealOld(b, seal.Unpadded, msg, []byte(n.m.config.Label))
+		if err != nil {
 			panic(err)
 		}
 	} else {

@@ -83,7 +83,8 @@ func TestBindAddrThatIsNoIPAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if tr.Shutdown(); !strings.Contains(out.String(), "listens on all interfaces") {
+		tr.Shutdown()
+		if !strings.Contains(out.String(), "listens on all interfaces") {
 			t.Errorf("%q: NewNetTransport logs %q", bind, &out)
 		}
 	}

@@ -93,7 +93,8 @@ func ExampleMemberlist_JoinUntil() {
 	attempts := 0
 	addresses := func(context.Context) ([]string, error) {
 		// A real program asks a cloud API, or reads a file.
-		if attempts++; attempts == 1 {
+		attempts++
+		if attempts == 1 {
 			return nil, errors.New("nothing is known yet")
 		}
 		return []string{other.LocalNode().Address()}, nil

@@ -64,7 +64,8 @@ func TestEveryFlippedBitOfASignedRecordIsHarmless(t *testing.T) {
 		if nodetest.IncarnationOf(m, "friend") != 1 || !slices.Contains(sink.Reasons(), "signature") {
 			t.Errorf("incarnation %d; dropped for %v", nodetest.IncarnationOf(m, "friend"), slices.Compact(sink.Reasons()))
 		}
-		if nodetest.Deliver(m, nodetest.PacketOf(record)); nodetest.IncarnationOf(m, "friend") != 2 {
+		nodetest.Deliver(m, nodetest.PacketOf(record))
+		if nodetest.IncarnationOf(m, "friend") != 2 {
 			t.Error("the true record is not used")
 		}
 	})
@@ -121,7 +122,8 @@ func TestOnlyMembersGetTheSignedRecord(t *testing.T) {
 		m, tap, _, _ := startCertified(t)
 		for name, want := range map[string]int{"stranger": 0, "friend": 1} {
 			nodetest.Deliver(m, nodetest.PacketOf(wire.Ping{SeqNo: 1, Ask: true, SourceAddr: nodetest.Friend.Addr, SourcePort: nodetest.Friend.Port, SourceNode: []byte(name)}.Append(nil)))
-			if synctest.Wait(); len(tap.Take()) != want {
+			synctest.Wait()
+			if len(tap.Take()) != want {
 				t.Errorf("%s has not got %d answers", name, want)
 			}
 		}

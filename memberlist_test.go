@@ -30,7 +30,8 @@ func TestIdleNodeHasFewGoroutines(t *testing.T) {
 	defer tick.Stop()
 	var ours string
 	for range 400 {
-		if ours = testkit.Goroutines(); strings.Count(ours, "\ngoroutine ")+1 <= 5 {
+		ours = testkit.Goroutines()
+		if strings.Count(ours, "\ngoroutine ")+1 <= 5 {
 			return
 		}
 		<-tick.C

@@ -68,7 +68,8 @@ func newRecordedCluster(t *testing.T, n int, edit func(*memberlist.Config), befo
 		node.list, err = memberlist.Create(conf)
 		c.must(err)
 		t.Cleanup(func() { node.list.Shutdown() })
-		if c.nodes = append(c.nodes, node); before != nil {
+		c.nodes = append(c.nodes, node)
+		if before != nil {
 			before(i, node.list)
 		}
 		_, err = node.list.Join([]string{"n0/" + c.nodes[0].Addr()})
@@ -205,7 +206,8 @@ func TestReplay(t *testing.T) {
 					for _, why := range sink.Reasons() {
 						counts[why]++
 					}
-					if t.Logf("after %v: %d recordings: %v", pause, sent, counts); counts["replay"]+counts["unproven"]+counts["decrypt"] != sent {
+					t.Logf("after %v: %d recordings: %v", pause, sent, counts)
+					if counts["replay"]+counts["unproven"]+counts["decrypt"] != sent {
 						t.Errorf("after %v: of %d recordings were counted: %v", pause, sent, counts)
 					}
 				}
@@ -247,7 +249,8 @@ func (c *recordedCluster) forgeSessions(lie func() []byte) {
 			binary.BigEndian.PutUint32(h[17:], binary.BigEndian.Uint32(h[17:])+1<<30+round)
 			send(h, []byte{byte(wire.TypeUser)})
 		}
-		if time.Sleep(time.Second); lie != nil {
+		time.Sleep(time.Second)
+		if lie != nil {
 			send(own.Next(seal.Time{Unix: time.Now().Unix()}, &key, false), lie())
 		}
 		time.Sleep(9 * time.Second)
@@ -260,7 +263,8 @@ func TestForgedSessionsBuryNobody(t *testing.T) {
 	for _, accuses := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newRecordedCluster(t, 4, func(conf *memberlist.Config) {
-				if conf.DisableTcpPings = true; accuses {
+				conf.DisableTcpPings = true
+				if accuses {
 					_, key, _ := ed25519.GenerateKey(nil)
 					conf.Identity, conf.PushPullInterval = &memberlist.Identity{Key: key}, 0 // a push/pull would bring the refutation
 				}
@@ -351,7 +355,8 @@ func TestClocks(t *testing.T) {
 					return c.timesTold(to, news) != 1 ||
 						!slices.ContainsFunc(to.list.Members(), func(m *memberlist.Node) bool { return string(m.Meta) == news })
 				}) {
-					if time.Sleep(time.Millisecond); time.Since(began) > time.Second {
+					time.Sleep(time.Millisecond)
+					if time.Since(began) > time.Second {
 						t.Fatalf("the news of %s is not known to all after a second", news)
 					}
 				}

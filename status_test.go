@@ -126,7 +126,8 @@ func TestStatusHasNoJoinErrorWithoutAPresentFailure(t *testing.T) {
 			t.Errorf("Join without an address returned %d, %v: %v", n, err, first.Status())
 		}
 		addr := []string{first.LocalNode().Address()}
-		if first.Join(addr); first.Status().JoinError == "" {
+		first.Join(addr)
+		if first.Status().JoinError == "" {
 			t.Fatalf("after it has joined only itself: %v", first.Status())
 		}
 		if _, err := second.Join(addr); err != nil {

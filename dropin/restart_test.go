@@ -75,7 +75,8 @@ func TestKilledMemberThatIsBackSoonIsNotReported(t *testing.T) {
 				if n := events.leaves.Load(); (n > 0) != tt.reported {
 					t.Errorf("NotifyLeave was called %d times", n)
 				}
-				if seed.Shutdown(); strings.Contains(log.String(), "RestartTolerance") {
+				seed.Shutdown()
+				if strings.Contains(log.String(), "RestartTolerance") {
 					t.Errorf("the log names a setting that the program does not know:\n%s", &log)
 				}
 			})

@@ -32,7 +32,8 @@ func TestBetweenUnmodifiedMembers(t *testing.T) {
 			t.Errorf("the request for a log: %x, %v; want a bare ack", got, err)
 		}
 		medium.cut(a, b)
-		if p, err = we.list.Between(t.Context(), a.name(), b.name()); err != nil || p.Lost != p.Sent {
+		p, err = we.list.Between(t.Context(), a.name(), b.name())
+		if err != nil || p.Lost != p.Sent {
 			t.Errorf("after a cut: %#v, %v", p, err)
 		}
 	})

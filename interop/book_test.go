@@ -56,7 +56,8 @@ func (b *book) GetBroadcasts(overhead, limit int) (msgs [][]byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, text := range b.gossip {
-		if limit -= overhead + len(text); limit < 0 {
+		limit -= overhead + len(text)
+		if limit < 0 {
 			break
 		}
 		if b.sent[text] < gossipLimit {

@@ -130,7 +130,8 @@ func TestRollbackFromSealPreferredWithIdentities(t *testing.T) {
 				c.startCertified()
 				for _, old := range c.of(ours) {
 					c.wait(c.unit)
-					if c.remove(old); how == "leaves" {
+					c.remove(old)
+					if how == "leaves" {
 						if err := old.leave(c.unit); err != nil {
 							t.Fatal(err)
 						}

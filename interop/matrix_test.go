@@ -137,7 +137,8 @@ func live(t *testing.T, row *tallyRow, m medium, md mode, pc pace, p proportion)
 			continue
 		}
 		held := results.try(row, ck.name, p)
-		if ck.run(c); t.Failed() {
+		ck.run(c)
+		if t.Failed() {
 			t.Fatalf("%s: %s", ck.name, p)
 		}
 		held()

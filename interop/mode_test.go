@@ -38,7 +38,8 @@ func encrypted(protocol uint8, keys ...[]byte) func(*setup, bool) {
 var modes = []mode{
 	{name: "plain", configure: func(*setup, bool) {}},
 	{name: "plain, versions 3 and 5", configure: func(s *setup, odd bool) {
-		if s.protocol = 3; odd {
+		s.protocol = 3
+		if odd {
 			s.protocol = 5
 		}
 	}},
@@ -57,12 +58,14 @@ var modes = []mode{
 	{name: "AES-256, version 1", configure: encrypted(1, key32)},
 	{name: "AES-256, 1 beside 2", configure: func(s *setup, m bool) {
 		// Version 1 pads what it encrypts, version 2 does not.
-		if encrypted(2, key32)(s, m); m {
+		encrypted(2, key32)(s, m)
+		if m {
 			s.protocol = 1
 		}
 	}},
 	{name: "key rotation", configure: func(s *setup, migrated bool) {
-		if encrypted(2, key16, key24)(s, migrated); migrated {
+		encrypted(2, key16, key24)(s, migrated)
+		if migrated {
 			s.keys = [][]byte{key24, key16}
 		}
 	}, migrate: migrateKeys},
@@ -77,7 +80,8 @@ var modes = []mode{
 		s.verifyIn, s.verifyOut = false, migrated
 	}, migrate: migrateEncryption},
 	{name: "unlabelled to label", configure: func(s *setup, migrated bool) {
-		if s.skipLabel = true; migrated {
+		s.skipLabel = true
+		if migrated {
 			s.label = "blue"
 		}
 	}, migrate: migrateLabel},

@@ -32,7 +32,8 @@ func TestReadiness(t *testing.T) {
 		}
 		behind := []string{"ours-1", "ours-4", "theirs-0", "theirs-3"}
 		c := newCluster(t, newMemory(), mode{configure: func(s *setup, _ bool) {
-			if encrypted(2, former, fresh)(s, false); slices.Contains(behind, s.name) {
+			encrypted(2, former, fresh)(s, false)
+			if slices.Contains(behind, s.name) {
 				s.keys = s.keys[:1]
 			}
 			s.keyFile = filepath.Join(dir, s.name)

@@ -45,8 +45,11 @@ func createWith(t *testing.T, k kind, name string, transport memberlist.NodeAwar
 	values := configValues{"Name": name, "LogOutput": io.Discard, "EnableCompression": false}
 	if transport == nil {
 		maps.Copy(values, configValues{"BindAddr": "127.0.0.1", "BindPort": 0, "ProbeTimeout": 30 * time.Second, "ProbeInterval": time.Minute})
-	} else if values["Transport"] = transport; k == theirs {
-		values["Transport"] = theirnet.Adapt(transport)
+	} else {
+		values["Transport"] = transport
+		if k == theirs {
+			values["Transport"] = theirnet.Adapt(transport)
+		}
 	}
 	maps.Copy(values, changes)
 	if k == ours {
@@ -104,7 +107,8 @@ func pairInMemory(t *testing.T, seed, joiner kind, values configValues) (err err
 		t.Cleanup(network.Close)
 		a, errA := createWith(t, seed, "a", network.Transport("a"), values)
 		b, errB := createWith(t, joiner, "b", network.Transport("b"), nil)
-		if err = errors.Join(errA, errB); err == nil {
+		err = errors.Join(errA, errB)
+		if err == nil {
 			err = staysTogether(a, b, a.addr.String())
 		}
 	})
@@ -166,7 +170,8 @@ func TestValidationOfATransportsAddress(t *testing.T) {
 				var network memberlist.MockNetwork
 				a, errA := createWith(t, seed, "a", routedByName{network.NewTransport("a"), addr.IP, addr.Port}, nil)
 				b, errB := createWith(t, joiner, "b", routedByName{network.NewTransport("b"), addr.IP, addr.Port}, nil)
-				if err = errors.Join(errA, errB); err == nil {
+				err = errors.Join(errA, errB)
+				if err == nil {
 					err = staysTogether(a, b, "a/127.0.0.1:1")
 				}
 			})

@@ -48,7 +48,8 @@ func TestFailedMembersAreNamedByTheirLargestPlace(t *testing.T) {
 			members[i].State, members[i].Since = memberlist.StateDead, start
 		}
 		m := mapOf(members)
-		if m.Judge(start); len(m.Findings()) != 1 || m.Findings()[0].Text != want {
+		m.Judge(start)
+		if len(m.Findings()) != 1 || m.Findings()[0].Text != want {
 			t.Errorf("%v: %+v", failed, m.Findings())
 		}
 	}

@@ -16,7 +16,8 @@ func Example() {
 		conf := memberlist.DefaultLANConfig()
 		conf.Name, conf.BindAddr, conf.BindPort, conf.LogOutput = name, "127.0.0.1", 0, io.Discard
 		var err error
-		if list, err = memberlist.Create(conf); err != nil {
+		list, err = memberlist.Create(conf)
+		if err != nil {
 			log.Fatal(err)
 		}
 		defer list.Shutdown()

@@ -29,7 +29,8 @@ type cluster struct {
 }
 
 func check(t *testing.T, err error) {
-	if t.Helper(); err != nil {
+	t.Helper()
+	if err != nil {
 		t.Fatal(err)
 	}
 }
@@ -76,7 +77,8 @@ func run(t *testing.T, members int, o Options, scenario func(*cluster)) {
 func (c *cluster) untilOthersHave(owners int) time.Duration {
 	began := time.Now()
 	for slices.ContainsFunc(c.rings[1:], func(r *Ring) bool { return len(r.Snapshot().members) != owners }) {
-		if time.Sleep(10 * time.Millisecond); time.Since(began) > 2*time.Minute {
+		time.Sleep(10 * time.Millisecond)
+		if time.Since(began) > 2*time.Minute {
 			c.Fatalf("a ring does not have %d owners", owners)
 		}
 	}
@@ -99,7 +101,8 @@ func TestKeepSuspectsMovesNoKeyInAPause(t *testing.T) {
 		c.network.Pause("0")
 		time.Sleep(3 * time.Second)
 		c.network.Resume("0")
-		if time.Sleep(time.Minute); c.changes.Load() > 0 {
+		time.Sleep(time.Minute)
+		if c.changes.Load() > 0 {
 			c.Errorf("%d changes", c.changes.Load())
 		}
 	})
@@ -109,7 +112,8 @@ func TestIsolatedNodeDoesNotTakeTheKeysOfItsSuspects(t *testing.T) {
 	run(t, 3, Options{}, func(c *cluster) {
 		c.network.Partition([]string{"0"})
 		for countSuspects(c.rings[0].Snapshot().members) < 2 {
-			if time.Sleep(10 * time.Millisecond); len(c.rings[0].Snapshot().members) == 1 {
+			time.Sleep(10 * time.Millisecond)
+			if len(c.rings[0].Snapshot().members) == 1 {
 				c.Fatal("it has taken all keys")
 			}
 		}
@@ -139,7 +143,8 @@ func TestFaultTable(t *testing.T) {
 				})
 			}
 			slices.Sort(took)
-			if row += fmt.Sprintf(" %.2f s (%.2f s) |", took[*runs/2], took[*runs-1]); took[*runs/2] > 2 || members == 128 && took[*runs-1] > 2 {
+			row += fmt.Sprintf(" %.2f s (%.2f s) |", took[*runs/2], took[*runs-1])
+			if took[*runs/2] > 2 || members == 128 && took[*runs-1] > 2 {
 				t.Errorf("%s among %d: %v", fault.name, members, took)
 			}
 		}
@@ -151,12 +156,14 @@ func TestFaultTable(t *testing.T) {
 		for range size.runs {
 			run(t, size.members, Options{}, func(c *cluster) {
 				c.network.SetFaults(lan(0.1))
-				if time.Sleep(30 * time.Minute); c.changes.Load() > 0 {
+				time.Sleep(30 * time.Minute)
+				if c.changes.Load() > 0 {
 					moved++
 				}
 			})
 		}
-		if row += fmt.Sprintf(" %d of %d |", moved, size.runs); moved > 0 {
+		row += fmt.Sprintf(" %d of %d |", moved, size.runs)
+		if moved > 0 {
 			t.Errorf("keys have moved among %d", size.members)
 		}
 	}

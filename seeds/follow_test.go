@@ -176,7 +176,8 @@ func TestAFailingSourceRemovesNothing(t *testing.T) {
 			c.set(test.found, test.err)
 			time.Sleep(time.Minute)
 			w.start(1)
-			if w.expect(30*time.Second, test.members, list); reported.Load() != (test.err != nil) {
+			w.expect(30*time.Second, test.members, list)
+			if reported.Load() != (test.err != nil) {
 				t.Errorf("after %v, %v: reported is %v", test.found, test.err, reported.Load())
 			}
 		})
@@ -193,13 +194,15 @@ func TestFollowMergesWhateverItNamesButForALabel(t *testing.T) {
 			w.expect(5*time.Second, 3, a, b)
 			seed.Leave(time.Second)
 			seed.Shutdown()
-			if w.expect(time.Minute, 2, a, b); !a.Status().NoSeed {
+			w.expect(time.Minute, 2, a, b)
+			if !a.Status().NoSeed {
 				t.Errorf("without its seed: %v", a.Status())
 			}
 			other := func(c *memberlist.Config) { c.Name, c.Label = "other "+c.Name, label }
 			w.start(0, other)
 			w.start(3, other).Join(addresses(0, 1))
-			if w.expect(30*time.Second, members, a, b); a.Status().NoSeed != (members == 2) {
+			w.expect(30*time.Second, members, a, b)
+			if a.Status().NoSeed != (members == 2) {
 				t.Errorf("label %q: %v", label, a.Status())
 			}
 		})
@@ -212,7 +215,8 @@ func TestAMemberBehindAnotherAddressIsNotJoinedAgain(t *testing.T) {
 		w.start(0)
 		list := w.start(1, func(c *memberlist.Config) { c.Transport = translated{c.Transport.(*memberlisttest.Transport)} })
 		w.follow(list, new(changing).set(addresses(9, 10), nil).source)
-		if w.expect(2*time.Minute, 2, list); w.joins.Load() != 1 || list.Status().NoSeed {
+		w.expect(2*time.Minute, 2, list)
+		if w.joins.Load() != 1 || list.Status().NoSeed {
 			t.Errorf("%d joins: %v", w.joins.Load(), list.Status())
 		}
 	})
@@ -258,7 +262,8 @@ func TestASourceThatHangsIsAskedAgain(t *testing.T) {
 		w.start(1)
 		list, calls := w.start(0), 0
 		w.follow(list, func(ctx context.Context) ([]string, error) {
-			if calls++; calls == 1 {
+			calls++
+			if calls == 1 {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}

@@ -29,7 +29,8 @@ func TestNodeWorksWithToleratedMistakes(t *testing.T) {
 				for r := range q.ResponseCh() {
 					from = append(from, r.From)
 				}
-				if slices.Sort(from); !slices.Equal(from, []string{"b", name}) {
+				slices.Sort(from)
+				if !slices.Equal(from, []string{"b", name}) {
 					c.Errorf("%s: %s has answers from %q", name, n.name, from)
 				}
 			}

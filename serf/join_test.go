@@ -290,7 +290,8 @@ func TestForceLeaveEndsTheSearchAtAnyTime(t *testing.T) {
 		run(t, func(c cluster) {
 			nodes := c.form(3, func(conf *Config) { conf.ReconnectTimeout, conf.ReconnectInterval = time.Minute, time.Second })
 			nodes[2].Shutdown()
-			if pass(after); after == 0 {
+			pass(after)
+			if after == 0 {
 				c.must(nodes[0].RemoveFailedNode("n2"))
 			} else {
 				c.must(nodes[0].ForceLeave(c.Context(), "n2", false))

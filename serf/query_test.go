@@ -168,7 +168,8 @@ func TestRelaysAreFewAndCanRelay(t *testing.T) {
 		for i := range 60 {
 			n := invented(fmt.Sprint("unfit", i), 2)
 			n.DMax = uint8(4 + i%2)
-			if o.below().NotifyJoin(n); n.DMax == 5 {
+			o.below().NotifyJoin(n)
+			if n.DMax == 5 {
 				o.below().NotifyLeave(n)
 			}
 			o.below().NotifyJoin(invented(fmt.Sprint("fit", i), 3))

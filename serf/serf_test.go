@@ -202,7 +202,8 @@ func TestSlogGetsBothLayers(t *testing.T) {
 
 func TestLamportClockDoesNotWrap(t *testing.T) {
 	var clock LamportClock
-	if clock.Witness(math.MaxUint64); clock.Increment() != math.MaxUint64 {
+	clock.Witness(math.MaxUint64)
+	if clock.Increment() != math.MaxUint64 {
 		t.Error(clock.Time())
 	}
 }

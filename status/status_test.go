@@ -26,7 +26,8 @@ func TestMapIsCollectedOnlyWhileSomebodyLooks(t *testing.T) {
 	inRacks(t, status.Options{}, func(t *testing.T, c *racks) {
 		for range 2 {
 			read[[]status.Member](c, "/v1/members")
-			if time.Sleep(time.Minute); c.wants.Load() > 0 {
+			time.Sleep(time.Minute)
+			if c.wants.Load() > 0 {
 				t.Fatalf("%d requests while nobody looks", c.wants.Load())
 			}
 			began := time.Now()
@@ -222,7 +223,8 @@ func TestWhoMayReadAndWrite(t *testing.T) {
 				r.Header.Set(key, value)
 				r.RemoteAddr = cmp.Or(r.Header.Get("From"), "127.0.0.1:1")
 				w := httptest.NewRecorder()
-				if mux.ServeHTTP(w, r); w.Code != tt.want {
+				mux.ServeHTTP(w, r)
+				if w.Code != tt.want {
 					t.Errorf("%+v: %d %s", tt, w.Code, w.Body)
 				}
 			}

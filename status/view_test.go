@@ -52,7 +52,8 @@ func TestViewIsFoundedOnlyWithTheTokenAndOnce(t *testing.T) {
 	found := func(c *racks, method, token, origin string, want int) {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(method, "http://localhost/v1/view/found", nil)
 		r.Header = http.Header{"Authorization": {"Bearer " + token}, "Origin": {origin}}
-		if c.server.ServeHTTP(w, r); w.Code != want {
+		c.server.ServeHTTP(w, r)
+		if w.Code != want {
 			c.t.Errorf("%s with token %q from %q: %d %s, want %d", method, token, origin, w.Code, w.Body, want)
 		}
 	}

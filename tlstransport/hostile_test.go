@@ -100,7 +100,8 @@ func TestStrangersGetNothingThrough(t *testing.T) {
 			conn := dialAs(c, tt.conf, m)
 			io.WriteString(conn, tt.says+userMessage)
 			io.Copy(io.Discard, conn)
-			if c.Reported(m, tt.reason, tt.logged); m.TakeMessages() > 0 {
+			c.Reported(m, tt.reason, tt.logged)
+			if m.TakeMessages() > 0 {
 				c.Errorf("%s: the message arrived", tt.logged)
 			}
 		}
@@ -159,13 +160,15 @@ func TestIdleConnectionsLockNobodyOut(t *testing.T) {
 					io.Copy(io.Discard, conn)
 				}()
 			}
-			if time.Sleep(time.Second); held.Load() != tt.most {
+			time.Sleep(time.Second)
+			if held.Load() != tt.most {
 				c.Errorf("the stranger holds %d connections, want %d", held.Load(), tt.most)
 			}
 			c.Members = []*hubtest.Member{m, c.Start("n", c.Authority.Config("n"))}
 			c.Talk(1)
 			c.Reported(m, "too many streams", "too many connections")
-			if time.Sleep(tt.lasts); held.Load() > 0 {
+			time.Sleep(tt.lasts)
+			if held.Load() > 0 {
 				c.Errorf("%d connections are left", held.Load())
 			}
 		})

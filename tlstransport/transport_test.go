@@ -137,7 +137,8 @@ func TestRejectingFirewallLooksLikeACrashOnlyWithWires(t *testing.T) {
 			c.AllSee(c.Members[:tt.members])
 			rejects.Store(false)
 			time.Sleep(10 * time.Second)
-			if c.AllSee(c.Members); tt.members == 5 {
+			c.AllSee(c.Members)
+			if tt.members == 5 {
 				c.NoneLeft()
 			}
 		})

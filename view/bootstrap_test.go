@@ -43,7 +43,8 @@ func TestOneReplicaWithARoster(t *testing.T) {
 		sameEpoch()
 
 		c.silence(old)
-		if time.Sleep(time.Minute); !slices.Equal(m.Status().WaitsFor, []string{"old"}) {
+		time.Sleep(time.Minute)
+		if !slices.Equal(m.Status().WaitsFor, []string{"old"}) {
 			c.Errorf("%+v", m.Status())
 		}
 		pods.Store([]string{"new"})
@@ -58,7 +59,8 @@ func TestBrokenRosterShowsAndDisturbsNothing(t *testing.T) {
 		failing := c.start("failing")
 		c.conf.Roster = func(context.Context) ([]string, error) { <-c.Context().Done(); return nil, nil }
 		hanging := c.start("hanging")
-		if time.Sleep(time.Minute); !c.whole() || failing.Status().RosterError == "" || hanging.Status().RosterError == "" || !c.logged("forbidden") {
+		time.Sleep(time.Minute)
+		if !c.whole() || failing.Status().RosterError == "" || hanging.Status().RosterError == "" || !c.logged("forbidden") {
 			c.Errorf("%+v\n%+v", failing.Status(), hanging.Status())
 		}
 		c.check(hanging.Shutdown())

@@ -69,7 +69,8 @@ func TestFailover(t *testing.T) {
 				c.within(f.holders, f.name, c.agree)
 				views = append(views, time.Since(began))
 				c.within(f.holders-time.Since(began), f.name, func() bool { return c.holder(key) != nil })
-				if holders = append(holders, time.Since(began)); c.members[0].View().Number != before.Number+1 {
+				holders = append(holders, time.Since(began))
+				if c.members[0].View().Number != before.Number+1 {
 					c.Errorf("%s: more than one view", f.name)
 				}
 				for ; len(c.members) < *members; started++ {
@@ -78,7 +79,8 @@ func TestFailover(t *testing.T) {
 				time.Sleep(15*time.Second + rand.N(time.Second)) // memberlist limits its quick verdicts
 			}
 			slices.Sort(views)
-			if c.Logf("%s: the view after %v (%v), a holder after %v at worst", f.name, views[*runs/2], slices.Max(views), slices.Max(holders)); views[*runs/2] > f.view {
+			c.Logf("%s: the view after %v (%v), a holder after %v at worst", f.name, views[*runs/2], slices.Max(views), slices.Max(holders))
+			if views[*runs/2] > f.view {
 				c.Fail()
 			}
 		}
@@ -101,7 +103,8 @@ func TestPartitions(t *testing.T) {
 			}
 			defer c.keepsEpoch()()
 			c.network.Partition(names)
-			if time.Sleep(lease); slices.ContainsFunc(off, func(m *member) bool { return m.Status().LeaseLeft > 0 }) {
+			time.Sleep(lease)
+			if slices.ContainsFunc(off, func(m *member) bool { return m.Status().LeaseLeft > 0 }) {
 				c.Fatal("a lease without a majority")
 			}
 			c.within(1500*ms, "holders", c.whole)
@@ -148,7 +151,8 @@ func TestMassJoinTakesFewViews(t *testing.T) {
 		began := time.Now()
 		c.within(time.Minute, "one view", c.whole)
 		views := c.members[0].View().Number - before
-		if c.Logf("%d members join in %v and %d views", len(c.members), time.Since(began), views); views > 10 {
+		c.Logf("%d members join in %v and %d views", len(c.members), time.Since(began), views)
+		if views > 10 {
 			c.Error("more than ten views")
 		}
 		if c.logged("lost its lease") {

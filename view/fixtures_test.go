@@ -67,7 +67,8 @@ func inBubble(t *testing.T, expect int, f func(*cluster)) {
 }
 
 func (c *cluster) check(err error) {
-	if c.Helper(); err != nil {
+	c.Helper()
+	if err != nil {
 		c.Fatal(err)
 	}
 }
@@ -137,7 +138,8 @@ func (c *cluster) kill(members ...*member) {
 func (c *cluster) within(limit time.Duration, what string, ok func() bool) {
 	c.Helper()
 	for end := time.Now().Add(limit); ; time.Sleep(10 * ms) {
-		if synctest.Wait(); ok() {
+		synctest.Wait()
+		if ok() {
 			return
 		}
 		if !time.Now().Before(end) {

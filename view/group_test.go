@@ -31,10 +31,13 @@ func TestViewsComeInOrder(t *testing.T) {
 		for v, err := range m.Views(c.Context()) {
 			if err != nil {
 				got += err.Error()
-			} else if got += fmt.Sprint(v.Number, v.Members, " "); v.Number < 3 {
-				c.start(fmt.Sprint("m", v.Number))
 			} else {
-				m.Shutdown()
+				got += fmt.Sprint(v.Number, v.Members, " ")
+				if v.Number < 3 {
+					c.start(fmt.Sprint("m", v.Number))
+				} else {
+					m.Shutdown()
+				}
 			}
 		}
 		if want := "1 [m0] 2 [m0 m1] 3 [m0 m1 m2] " + memberlist.ErrShutdown.Error(); got != want {
@@ -139,7 +142,8 @@ func TestNineLeaveAtOnce(t *testing.T) {
 				})
 			}
 			all.Wait()
-			if time.Sleep(2 * lease); n < 9 && !c.whole() || c.logged("lost its lease") {
+			time.Sleep(2 * lease)
+			if n < 9 && !c.whole() || c.logged("lost its lease") {
 				c.Error(c.log.String())
 			}
 		})
@@ -155,10 +159,12 @@ func TestIslandsThatMeetSaySo(t *testing.T) {
 		_, err := b.list.Join([]string{a.transport.Addr()})
 		c.check(err)
 		time.Sleep(2 * lease)
-		if c.members = append(c.members, a); !c.whole() || !c.logged(`ERROR msg="view: two groups have met`) {
+		c.members = append(c.members, a)
+		if !c.whole() || !c.logged(`ERROR msg="view: two groups have met`) {
 			c.Error(c.log.String())
 		}
-		if time.Sleep(5 * time.Minute); !c.logged("Expect is 1, but 2 members run") {
+		time.Sleep(5 * time.Minute)
+		if !c.logged("Expect is 1, but 2 members run") {
 			c.Error(c.log.String())
 		}
 	})
@@ -200,7 +206,8 @@ func TestGroupRunsBesideAStuckDelegateAndABystander(t *testing.T) {
 		c.check(err)
 		c.within(4500*ms, "a leader", c.whole)
 		c.check(c.members[0].list.SendBestEffort(m.list.LocalNode(), []byte("block")))
-		if time.Sleep(time.Minute); next(c, stuck.got) != "block" || !c.whole() || m.View().Number != 1 || c.logged("lost its lease") {
+		time.Sleep(time.Minute)
+		if next(c, stuck.got) != "block" || !c.whole() || m.View().Number != 1 || c.logged("lost its lease") {
 			c.Error(c.log.String())
 		}
 	})

@@ -86,7 +86,8 @@ func TestJoinMovesAFewSlowJobsOnce(t *testing.T) {
 		b := c.runBatches(5 * time.Second)
 		b.runOn(c.start("new"))
 		c.within(6*time.Second, "the handover", b.allRun)
-		if time.Sleep(time.Minute); !b.allRun() || c.members[0].View().Number != 2 || len(b.causes) == 0 || len(b.causes) > batchKeys/2 {
+		time.Sleep(time.Minute)
+		if !b.allRun() || c.members[0].View().Number != 2 || len(b.causes) == 0 || len(b.causes) > batchKeys/2 {
 			c.Errorf("view %d, and %d jobs have moved", c.members[0].View().Number, len(b.causes))
 		}
 		if slices.ContainsFunc(b.causes, func(err error) bool { return err != view.ErrHandover || !errors.Is(err, view.ErrLost) }) {
@@ -119,7 +120,8 @@ func TestHungJobCostsOneExpulsionAndOneError(t *testing.T) {
 		hung, joiner := next(c, turns), c.start("new")
 		b.runOn(joiner)
 		turns, _ = c.own(key, joiner)
-		if time.Sleep(c.conf.Drain); len(turns) > 0 || hung.Status().LeaseLeft == 0 {
+		time.Sleep(c.conf.Drain)
+		if len(turns) > 0 || hung.Status().LeaseLeft == 0 {
 			c.Fatal("the job has not had its time")
 		}
 		next(c, turns)
@@ -154,7 +156,8 @@ func TestStandbyMemberGetsNoWorkUntilItAsks(t *testing.T) {
 		for _, m := range c.members {
 			m.SetStandby(true)
 		}
-		if time.Sleep(2 * time.Minute); gateway.Owners(view.Leadership, 1) != nil || !c.logged("all members are on standby") {
+		time.Sleep(2 * time.Minute)
+		if gateway.Owners(view.Leadership, 1) != nil || !c.logged("all members are on standby") {
 			c.Errorf("%+v", gateway.View())
 		}
 	})

@@ -35,7 +35,8 @@ func TestLeaveWaitsForTheJobAndThenHandsOver(t *testing.T) {
 		turns, results := c.own(view.Leadership, c.members...)
 		first, left := next(c, turns), make(chan error, 1)
 		go func() { left <- first.Leave(c.Context()) }()
-		if time.Sleep(lease + time.Second); first.ctx.Err() == nil || len(turns)+len(left) > 0 {
+		time.Sleep(lease + time.Second)
+		if first.ctx.Err() == nil || len(turns)+len(left) > 0 {
 			c.Fatal("the job is not cancelled, or not waited for")
 		}
 		first.result <- nil
@@ -43,7 +44,8 @@ func TestLeaveWaitsForTheJobAndThenHandsOver(t *testing.T) {
 		if took := next(c, turns).began.Sub(returned); took > 200*ms {
 			c.Errorf("the next leader begins after %v", took)
 		}
-		if c.check(next(c, left)); next(c, results) != memberlist.ErrLeft {
+		c.check(next(c, left))
+		if next(c, results) != memberlist.ErrLeft {
 			c.Error("Own does not return ErrLeft")
 		}
 	})
@@ -67,7 +69,8 @@ func TestKeyMovesWhenItsJobReturnsOrItsLeaseEnds(t *testing.T) {
 			first := next(c, turns)
 			turns, _ = c.own(key, c.start("new"))
 			next(c, first.ctx.Done())
-			if time.Sleep(time.Second); len(turns) > 0 {
+			time.Sleep(time.Second)
+			if len(turns) > 0 {
 				c.Fatal("two jobs run")
 			}
 			if returns {
@@ -75,10 +78,12 @@ func TestKeyMovesWhenItsJobReturnsOrItsLeaseEnds(t *testing.T) {
 				c.within(20*ms, "the move", func() bool { return len(turns) > 0 && c.whole() })
 				return
 			}
-			if next(c, turns); first.Status().LeaseLeft > 0 {
+			next(c, turns)
+			if first.Status().LeaseLeft > 0 {
 				c.Fatal("the key has moved within the lease")
 			}
-			if time.Sleep(time.Minute); slices.Contains(first.View().Members, first.name) || !c.logged("has not returned") {
+			time.Sleep(time.Minute)
+			if slices.Contains(first.View().Members, first.name) || !c.logged("has not returned") {
 				c.Fatalf("%+v", first.Status())
 			}
 			first.result <- nil
@@ -94,7 +99,8 @@ func TestJobThatOutlastsALapseCostsTheLeadership(t *testing.T) {
 		first := next(c, turns)
 		c.network.Partition([]string{"m0"}, []string{"m1"}) // no side can make a view
 		time.Sleep(lease)
-		if c.network.Heal(); next(c, turns).member == first.member || first.ctx.Err() == nil {
+		c.network.Heal()
+		if next(c, turns).member == first.member || first.ctx.Err() == nil {
 			c.Error("the job runs twice")
 		}
 	})
@@ -105,17 +111,21 @@ func TestCallsForOneKeyTakeTurns(t *testing.T) {
 		m := c.start("only")
 		turns, results := c.own("key", m, m)
 		first, failure := next(c, turns), errors.New("failure")
-		if time.Sleep(lease); len(turns) > 0 {
+		time.Sleep(lease)
+		if len(turns) > 0 {
 			c.Fatal("two jobs run")
 		}
-		if first.result <- failure; next(c, results) != failure {
+		first.result <- failure
+		if next(c, results) != failure {
 			c.Error("Own does not return the error")
 		}
 		next(c, turns).result <- nil
-		if time.Sleep(lease); len(turns)+len(results) > 0 {
+		time.Sleep(lease)
+		if len(turns)+len(results) > 0 {
 			c.Error("a job that is done is called again, or ends Own")
 		}
-		if m.list.Shutdown(); next(c, results) != memberlist.ErrShutdown || m.Leave(c.Context()) != memberlist.ErrShutdown || c.holder("key") != nil {
+		m.list.Shutdown()
+		if next(c, results) != memberlist.ErrShutdown || m.Leave(c.Context()) != memberlist.ErrShutdown || c.holder("key") != nil {
 			c.Error("the group outlives its Memberlist")
 		}
 	})

@@ -39,7 +39,8 @@ func TestStartWarnsWithoutAKey(t *testing.T) {
 	for _, key := range [][]byte{nil, bytes.Repeat([]byte("k"), 32)} {
 		inBubble(t, 2, func(c *cluster) {
 			c.adjust = func(lc *memberlist.Config, _ *view.Config) { lc.SecretKey = key }
-			if c.boot(2); c.logged("WARN") != (key == nil) {
+			c.boot(2)
+			if c.logged("WARN") != (key == nil) {
 				c.Error(c.log.String())
 			}
 		})
@@ -73,7 +74,8 @@ func TestStartRefusesAFileThatItCannotTrust(t *testing.T) {
 		m.Group, err = view.Start(m.list, c.conf)
 		c.check(err)
 		defer m.Shutdown()
-		if c.within(4500*ms, "a leader", c.whole); m.View().Epoch != before.Epoch {
+		c.within(4500*ms, "a leader", c.whole)
+		if m.View().Epoch != before.Epoch {
 			c.Error("the state is lost")
 		}
 	})
@@ -88,7 +90,8 @@ func TestVoterThatCannotWriteDecidesNothing(t *testing.T) {
 		c.check(os.MkdirAll(filepath.Join(obstacle, "x"), 0o700))
 		c.conf.Dir = ""
 		c.start("new")
-		if time.Sleep(3 * lease); m.View().Number != 1 || m.Status().StoreError == "" || !c.logged("cannot write") {
+		time.Sleep(3 * lease)
+		if m.View().Number != 1 || m.Status().StoreError == "" || !c.logged("cannot write") {
 			c.Fatalf("%+v", m.Status())
 		}
 		c.check(os.RemoveAll(obstacle))

@@ -29,7 +29,8 @@ func TestGroupNeedsNeitherUDPNorAKeyOverMutualTLS(t *testing.T) {
 				group = hubtest.Must(view.Start(m.Memberlist, view.Config{Expect: 3, Slog: slog.New(slog.NewTextHandler(&log, nil))}))
 				defer group.Shutdown()
 			}
-			if time.Sleep(2 * lease); group.Status().LeaseLeft == 0 || strings.Contains(log.String(), "anybody") != plain {
+			time.Sleep(2 * lease)
+			if group.Status().LeaseLeft == 0 || strings.Contains(log.String(), "anybody") != plain {
 				c.Errorf("plain %v: %s", plain, &log)
 			}
 		})

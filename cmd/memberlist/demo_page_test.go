@@ -37,7 +37,8 @@ func TestPageDemoFaultsComeAndGo(t *testing.T) {
 		}
 		post := func(query string, want int) {
 			w := httptest.NewRecorder()
-			if d.page.Unguarded().ServeHTTP(w, httptest.NewRequest("POST", "/v1/faults?"+query, nil)); w.Code != want {
+			d.page.Unguarded().ServeHTTP(w, httptest.NewRequest("POST", "/v1/faults?"+query, nil))
+			if w.Code != want {
 				t.Fatalf("%s: status %d, want %d: %s", query, w.Code, want, w.Body)
 			}
 		}

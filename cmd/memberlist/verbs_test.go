@@ -27,7 +27,8 @@ func TestTranscriptsOfAHealthyCluster(t *testing.T) {
 		c.section("rtt over a cut link", `[\d.]+%.*`)
 
 		begin := time.Now()
-		if c.check("rtt c2 -rounds 3 b2", exitOK, "in 2.00ms; 30 of 30"); time.Since(begin) > time.Second {
+		c.check("rtt c2 -rounds 3 b2", exitOK, "in 2.00ms; 30 of 30")
+		if time.Since(begin) > time.Second {
 			t.Errorf("rtt took %v", time.Since(begin))
 		}
 

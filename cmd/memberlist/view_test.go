@@ -92,7 +92,8 @@ func TestViewWhenTheVotersAreLost(t *testing.T) {
 		g.refusal = errors.New("view: web-4 has a lease")
 		c.check("view found -yes", exitNo, "memberlist view: web-4 has a lease")
 		g.refusal = nil
-		if c.check("view found -yes", exitOK, "has founded"); g.founded != 1 {
+		c.check("view found -yes", exitOK, "has founded")
+		if g.founded != 1 {
 			t.Errorf("%d epochs were founded", g.founded)
 		}
 

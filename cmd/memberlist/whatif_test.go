@@ -24,7 +24,8 @@ func TestTranscriptsOfAdviseAndSimulate(t *testing.T) {
 		transcript := "```console\n"
 		for _, command := range commands {
 			status, out, errOut := runCaptured(strings.Fields(command)...)
-			if transcript += "$ memberlist " + command + "\n" + out; status != exitOK {
+			transcript += "$ memberlist " + command + "\n" + out
+			if status != exitOK {
 				t.Errorf("%s: status %d, %s", command, status, errOut)
 			}
 		}

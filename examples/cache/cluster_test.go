@@ -103,10 +103,12 @@ func TestPartitionGivesAKeyTwoOwners(t *testing.T) {
 			time.Sleep(2 * time.Minute) // virtual time
 			return rings[0].Owner("figs").Name == rings[3].Owner("figs").Name
 		}
-		if network.Partition([]string{"a", "b"}, []string{"c", "d"}); agree() {
+		network.Partition([]string{"a", "b"}, []string{"c", "d"})
+		if agree() {
 			t.Error("one owner during the partition")
 		}
-		if network.Heal(); !agree() {
+		network.Heal()
+		if !agree() {
 			t.Error("two owners after the partition")
 		}
 	})

@@ -101,7 +101,8 @@ func TestSchedulingDoesNotAllocate(t *testing.T) {
 func TestNothingIsDueBeforeItWasSet(t *testing.T) {
 	var q Queue[int]
 	var it Item[int]
-	if q.Set(at(50), &it, at(10)); q.Next() != at(50) {
+	q.Set(at(50), &it, at(10))
+	if q.Next() != at(50) {
 		t.Errorf("due at %v, set at %v", q.Next(), at(50))
 	}
 }

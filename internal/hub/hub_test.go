@@ -49,7 +49,8 @@ func TestQueuesAndLinksAreBounded(t *testing.T) {
 		}
 		h.links.mu.Unlock()
 		time.Sleep(HandshakeTimeout + redialPause)
-		if synctest.Wait(); len(h.links.byAddress) > 0 || h.links.queued > 0 {
+		synctest.Wait()
+		if len(h.links.byAddress) > 0 || h.links.queued > 0 {
 			t.Errorf("%d links and %d bytes are left", len(h.links.byAddress), h.links.queued)
 		}
 	})
@@ -80,7 +81,8 @@ func TestRetiredLinksAreBounded(t *testing.T) {
 			t.Errorf("%d connections are open, want %d", n, maxLinks)
 		}
 		time.Sleep(receiptTimeout)
-		if synctest.Wait(); open.Load() > 0 || len(h.links.retired) > 0 {
+		synctest.Wait()
+		if open.Load() > 0 || len(h.links.retired) > 0 {
 			t.Errorf("%d connections and %d links are left", open.Load(), len(h.links.retired))
 		}
 	})

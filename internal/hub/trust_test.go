@@ -120,7 +120,8 @@ func TestRenewalInOneRoleIsWarnedOf(t *testing.T) {
 			t.Fatal(err)
 		}
 		var log strings.Builder
-		if trust.warnIfEnding(logs.New(nil, nil, &log)); !strings.Contains(log.String(), cert.NotAfter.UTC().Format(time.RFC3339)) {
+		trust.warnIfEnding(logs.New(nil, nil, &log))
+		if !strings.Contains(log.String(), cert.NotAfter.UTC().Format(time.RFC3339)) {
 			t.Errorf("the log has %q", &log)
 		}
 	}

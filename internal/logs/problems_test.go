@@ -21,7 +21,8 @@ func TestRecurringFaultOfALayerIsAProblemEvenWithoutALog(t *testing.T) {
 				t.Fatal(got)
 			}
 		}
-		if time.Sleep(30 * time.Second); node.Update(nil) != nil {
+		time.Sleep(30 * time.Second)
+		if node.Update(nil) != nil {
 			t.Error("the problem outlasts its fault")
 		}
 	})

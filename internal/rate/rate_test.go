@@ -33,7 +33,8 @@ func TestWindowLastsItsLength(t *testing.T) {
 		want int
 	}{{0, 1}, {time.Second - 1, 2}, {time.Second, 1}, {2500 * time.Millisecond, 1}, {3 * time.Second, 2}} {
 		w.Renew(start.Add(step.at), time.Second)
-		if w.Count++; w.Count != step.want {
+		w.Count++
+		if w.Count != step.want {
 			t.Errorf("at %v: %d, want %d", step.at, w.Count, step.want)
 		}
 	}

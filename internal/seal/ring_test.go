@@ -41,7 +41,8 @@ func TestKeyringRotatesWhileInUse(t *testing.T) {
 					t.Errorf("open = %q, %v", got, err)
 					return
 				}
-				if b, err = k.Primary().SealOld(b[:0], Padded, []byte("hello"), nil); err != nil || len(b) == 0 {
+				b, err = k.Primary().SealOld(b[:0], Padded, []byte("hello"), nil)
+				if err != nil || len(b) == 0 {
 					t.Error(err)
 					return
 				}

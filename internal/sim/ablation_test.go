@@ -57,7 +57,8 @@ func (e experiment) mean(t *testing.T, off ...string) float64 {
 	var figures []float64
 	for seed := range uint64(e.seeds) {
 		c := warmCluster(e.nodes, seed, fixedLink, func(p *swim.Params) {
-			if *p = p.Without(off...); e.params != nil {
+			*p = p.Without(off...)
+			if e.params != nil {
 				e.params(p)
 			}
 		})

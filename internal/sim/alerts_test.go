@@ -76,7 +76,8 @@ func TestMapCallsNoDistantHostSlow(t *testing.T) {
 	m := newMapped(10, 1, 1, 0)
 	m.bothWays([]int{1}, nil, m.delay(20*time.Millisecond))
 	m.collect(5 * time.Second)
-	if m.Run(10 * time.Minute); len(m.alerts) > 0 {
+	m.Run(10 * time.Minute)
+	if len(m.alerts) > 0 {
 		t.Error(m.alerts)
 	}
 }

@@ -67,7 +67,8 @@ func TestRepairedMemberIsShownAfterFlapHold(t *testing.T) {
 	if n.Core.Member("n1").Shown {
 		t.Error("the member is not held")
 	}
-	if c.Run(n.Params.FlapHold); !n.Core.Member("n1").Shown {
+	c.Run(n.Params.FlapHold)
+	if !n.Core.Member("n1").Shown {
 		t.Error("the member is still held")
 	}
 }

@@ -80,7 +80,8 @@ func TestFitIsCheckedWithFiguresThatItHasNotSeen(t *testing.T) {
 		{false, []float64{3, 5, 3.4}, 4, false},
 	} {
 		f := fitted{trend: trend{grows: tt.grows}, sizes: []float64{1000, fitUpTo, checkAt}, values: tt.values}
-		if f.fit(); math.Abs(f.at(million)-tt.million) > 1e-9 || f.holds() != tt.holds {
+		f.fit()
+		if math.Abs(f.at(million)-tt.million) > 1e-9 || f.holds() != tt.holds {
 			t.Errorf("%+v: %v at a million, holds: %v", tt, f.at(million), f.holds())
 		}
 	}
@@ -174,7 +175,8 @@ func drawTrends(fits []fitted) string {
 				continue
 			}
 			color, end := colors[0], float64(checkAt)
-			if colors = colors[1:]; f.holds() {
+			colors = colors[1:]
+			if f.holds() {
 				end = million
 			}
 			y := func(n float64) float64 { return py(f.scale * f.at(n)) }

@@ -146,7 +146,8 @@ func (k *coreIntruder) act() {
 	case 8:
 		b := time.Duration(k.next())
 		d := b * b * time.Millisecond / 2 // up to 32 s
-		if k.spent += d; k.spent < time.Minute {
+		k.spent += d
+		if k.spent < time.Minute {
 			c.Run(d)
 		}
 	case 9:

@@ -33,7 +33,8 @@ func TestNewcomerThatHasPingedGetsALastLook(t *testing.T) {
 	c.accuse(n, newcomer, 1, "n0", false)
 	c.handle(n, newcomer.addr(), wire.Ping{SeqNo: 1, SourceNode: []byte(newcomer.Name)}.Append(nil))
 	c.accuse(n, newcomer, 1, "n0", true)
-	if c.Run(time.Minute); len(left) > 0 {
+	c.Run(time.Minute)
+	if len(left) > 0 {
 		t.Errorf("reported as gone: %v", left)
 	}
 }
@@ -50,7 +51,8 @@ func TestVerdictWithoutSuspicionBuriesNoDistantMember(t *testing.T) {
 	c.Run(10 * time.Second)
 	c.accuse(c.Nodes[1], victim, victim.Core.Incarnation(), "n0", true)
 	c.Run(5 * time.Second)
-	if c.must(t); len(left) > 0 {
+	c.must(t)
+	if len(left) > 0 {
 		t.Errorf("reported as gone: %v", left)
 	}
 }
@@ -160,7 +162,8 @@ func TestInventedMembersSlowNoWatch(t *testing.T) {
 	c.Run(3 * time.Second)
 	c.OnWatch = func(swim.WatchChange) { down = true }
 	c.crash(watched)
-	if c.Run(700 * time.Millisecond); !down {
+	c.Run(700 * time.Millisecond)
+	if !down {
 		t.Error("the watch is still up")
 	}
 }
@@ -178,7 +181,8 @@ func TestMemberAtTheLimitReturnsAtOnce(t *testing.T) {
 	c := warmCluster(16, 1, LocalLink, nil)
 	c.forgeAlive(c.Nodes[1], c.Nodes[2], c.incarnationLimit(c.Nodes[1]))
 	c.Run(time.Second)
-	if c.crashLoop(c.Nodes[2], 1); c.Disagreement() != "" {
+	c.crashLoop(c.Nodes[2], 1)
+	if c.Disagreement() != "" {
 		t.Error(c.Disagreement())
 	}
 }
@@ -262,7 +266,8 @@ func TestHastyVerdictConvincesNobody(t *testing.T) {
 	c.Net.Pause(3, true)
 	c.Run(2500 * time.Millisecond)
 	c.Net.Resume(3)
-	if c.Run(10 * time.Second); left["n3"] != 1 || c.Disagreement() != "" {
+	c.Run(10 * time.Second)
+	if left["n3"] != 1 || c.Disagreement() != "" {
 		t.Errorf("reported as gone: %v, want n3 by n0 alone. %s", left, c.Disagreement())
 	}
 }
@@ -274,7 +279,8 @@ func TestWitnessBehindTheVerdictEndsItsWait(t *testing.T) {
 	c.accuse(n, victim, 1, "n0", true)
 	c.handle(n, c.Nodes[0].addr(), wire.Suspect{Incarnation: 1, Node: []byte(victim.Name), From: []byte("n0"), Ended: true}.Append(nil))
 	c.perform(n)
-	if c.Run(time.Second); !n.Core.Member(victim.Name).Gone() {
+	c.Run(time.Second)
+	if !n.Core.Member(victim.Name).Gone() {
 		t.Error("the verdict still waits")
 	}
 }

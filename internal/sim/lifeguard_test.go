@@ -157,7 +157,8 @@ func (v variant) threshold(nodes int, seed uint64) (first, full float64, err err
 		if x.Kind != swim.NoticeLeave || x.Node.Name != sick.Name || n == sick {
 			return
 		}
-		if told++; told == 1 {
+		told++
+		if told == 1 {
 			first = (c.Net.Now() - start).Seconds()
 		}
 		full = (c.Net.Now() - start).Seconds()

@@ -61,7 +61,8 @@ func (m *mapped) collect(pause time.Duration) {
 	m.OnNotice = func(at *Node, x swim.Notice) {
 		if at == n && x.Kind.ChangesList() {
 			member := &m.members[m.named(n, x.Node.Name).i]
-			if member.State = x.Node.State; x.Kind != swim.NoticeChanged {
+			member.State = x.Node.State
+			if x.Kind != swim.NoticeChanged {
 				member.Since = m.time()
 			}
 		}
@@ -165,7 +166,8 @@ func TestMapShowsKnownDelays(t *testing.T) {
 				}
 			}
 		}
-		if t.Logf("%+v: the worst cell is %.1f %% off", tt, 100*worst); worst > 0.06 || len(x.Places) != tt.nodes {
+		t.Logf("%+v: the worst cell is %.1f %% off", tt, 100*worst)
+		if worst > 0.06 || len(x.Places) != tt.nodes {
 			t.Fail()
 		}
 	}
@@ -202,17 +204,20 @@ func TestMapNamesTheFault(t *testing.T) {
 				m.Run(10*time.Second + time.Millisecond)
 				tt.fault(m)
 				for i := range right {
-					if m.Run(10 * time.Second); m.found() == tt.want {
+					m.Run(10 * time.Second)
+					if m.found() == tt.want {
 						right[i]++
 					}
 				}
-				if alerts += len(m.alerts); m.found() != tt.want {
+				alerts += len(m.alerts)
+				if m.found() != tt.want {
 					t.Logf("seed %d: %s", seed, m.found())
 				} else if seed == 0 {
 					t.Log(m.links.Findings()[0].Text)
 				}
 			}
-			if t.Logf("right of %d, every 10 s: %v; %d alerts", seeds, right, alerts); right[5] < seeds-seeds/40 {
+			t.Logf("right of %d, every 10 s: %v; %d alerts", seeds, right, alerts)
+			if right[5] < seeds-seeds/40 {
 				t.Fail()
 			}
 		})
@@ -305,7 +310,8 @@ func TestMapOfAThousandMembers(t *testing.T) {
 	for _, bytes := range extra[1:] {
 		in += bytes
 	}
-	if t.Logf("bytes a second: %.0f to the collector, %.0f from it, at most %.1f from a member", in, extra[0], most); in > 20_000 || most > 25 {
+	t.Logf("bytes a second: %.0f to the collector, %.0f from it, at most %.1f from a member", in, extra[0], most)
+	if in > 20_000 || most > 25 {
 		t.Fail()
 	}
 }

@@ -76,7 +76,8 @@ func (l steadyLoad) run() (r loadResult) {
 				continue
 			}
 			ch.knows[n.i] = true
-			switch ch.known++; ch.known {
+			ch.known++
+			switch ch.known {
 			case l.members:
 				ch.all = c.Net.Now() - ch.began
 			case l.members * 99 / 100:

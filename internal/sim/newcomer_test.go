@@ -29,7 +29,8 @@ func TestOldMemberReportsAKilledNewcomerAfterASuspicion(t *testing.T) {
 			if x.Kind != swim.NoticeLeave {
 				return
 			}
-			if missing--; n == first {
+			missing--
+			if n == first {
 				seed = c.Net.Now() - start
 			} else {
 				others = c.Net.Now() - start

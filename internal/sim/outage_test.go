@@ -53,7 +53,8 @@ func TestShortOutagesBuryNobody(t *testing.T) {
 					c.Run(10 * time.Second)
 				}
 				// A call-out during the outage is lost, and a push/pull brings its incarnation.
-				if c.Run(time.Minute); len(left) > 0 || c.Disagreement() != "" {
+				c.Run(time.Minute)
+				if len(left) > 0 || c.Disagreement() != "" {
 					t.Errorf("%s, %d members, seed %d: reported as gone: %v. %s", name, size, seed, left, c.Disagreement())
 				}
 			}
@@ -66,7 +67,8 @@ func TestCrashBehindAProxyIsWitnessed(t *testing.T) {
 	c := warmCluster(8, 0, fixedLink, nil)
 	n := c.Nodes[1]
 	c.startProxy(n)
-	if c.Run(10 * time.Second); len(n.wires) != 2 || n.Core.Witnessing(c.now(n)) != swim.Witnessed {
+	c.Run(10 * time.Second)
+	if len(n.wires) != 2 || n.Core.Witnessing(c.now(n)) != swim.Witnessed {
 		t.Errorf("%d wires, witnessing %v", len(n.wires), n.Core.Witnessing(c.now(n)))
 	}
 	if took := c.untilAllKnow(t, killBehindProxy, []*Node{n}); took > 2200*time.Millisecond {

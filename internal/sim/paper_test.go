@@ -408,7 +408,8 @@ func crashLatency(t *testing.T, seed uint64, nodes int, set func(p *swim.Params)
 		if x.Node.Name != victim.Name {
 			t.Errorf("seed %d: %s, which is healthy, was declared dead", seed, x.Node.Name)
 		}
-		if told++; told == 1 {
+		told++
+		if told == 1 {
 			first = (c.Net.Now() - crash).Seconds()
 		}
 		full = (c.Net.Now() - crash).Seconds()

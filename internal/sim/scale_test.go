@@ -277,7 +277,8 @@ func (s *scale) heap() {
 	state := n.Core.AppendEntries(nil)[0].Wire(new(swim.Versions))
 	for i, other := range c.Nodes[1:] {
 		state.Name, state.Addr = []byte(other.Name), other.addr().Addr().AsSlice()
-		if states = append(states, state); i%core.SampleStep == 0 {
+		states = append(states, state)
+		if i%core.SampleStep == 0 {
 			sample = append(sample, state.Append(nil))
 		}
 	}
@@ -378,7 +379,8 @@ func (s *scale) changeInTurn(c *Cluster, nodes []*Node, before func(i int)) (cha
 		if ch == nil || x.Kind != swim.NoticeUpdate || string(x.Node.Meta) != string(about.Core.Self().Meta) {
 			return
 		}
-		switch ch.known++; ch.known {
+		ch.known++
+		switch ch.known {
 		case s.members / 2:
 			ch.half = (c.Net.Now() - ch.began).Seconds()
 		case s.members * 99 / 100:
@@ -493,7 +495,8 @@ func (s *scale) massStart() {
 	s.listen(c, nil)
 	seeds, last := c.Nodes[:3], time.Duration(0)
 	for i, n := range seeds {
-		if c.start(n); i > 0 {
+		c.start(n)
+		if i > 0 {
 			c.join(n, seeds[0])
 		}
 	}

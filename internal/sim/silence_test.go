@@ -142,7 +142,8 @@ func TestDeafOneOfThreeStaysAMember(t *testing.T) {
 		c.Net.Cut(2, 0)
 		c.Run(10 * time.Second)
 		c.Net.Heal()
-		if c.Run(time.Minute); left["n0"] > 0 || c.Disagreement() != "" {
+		c.Run(time.Minute)
+		if left["n0"] > 0 || c.Disagreement() != "" {
 			t.Errorf("seed %d: reported as gone: %v. %s", seed, left, c.Disagreement())
 		}
 	}

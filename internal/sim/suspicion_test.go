@@ -64,7 +64,8 @@ func TestManySuspectsLiftTheCap(t *testing.T) {
 		for _, n := range c.randomNodes(silent) {
 			c.crash(n)
 		}
-		if c.Run(uncapped); (len(left) > 0) != capped {
+		c.Run(uncapped)
+		if (len(left) > 0) != capped {
 			t.Errorf("%d of 300 hosts are silent: %d are dead after %v", silent, len(left), uncapped)
 		}
 	}

@@ -158,7 +158,8 @@ func TestForgedVerdictAfterManyCrashesBuriesNobody(t *testing.T) {
 		c.Schedule(Fault{At: c.Net.Now(), Verb: "reject", Nodes: []int{1}, Lasts: 40 * time.Millisecond})
 		c.Run(time.Millisecond)
 		c.accuse(c.Nodes[2], c.Nodes[1], 1, "n3", true)
-		if c.Run(6 * time.Second); left["n1"] > 0 {
+		c.Run(6 * time.Second)
+		if left["n1"] > 0 {
 			t.Errorf("%v after the crashes: %d reports", after, left["n1"])
 		}
 	}
@@ -228,7 +229,8 @@ func TestLivingMembersAreNotBuried(t *testing.T) {
 				c := warmCluster(n, seed, LocalLink, nil)
 				left := c.countLeaves()
 				fault(c)
-				if c.Run(30 * time.Second); len(left) > 0 {
+				c.Run(30 * time.Second)
+				if len(left) > 0 {
 					t.Errorf("%s, %d members, seed %d: reported as gone: %v", name, n, seed, left)
 				}
 			}
@@ -271,7 +273,8 @@ func TestResetWiresCauseNoFalseDeath(t *testing.T) {
 			for seed := range uint64(runsOf(1, 20)) {
 				c := warmCluster(64, seed, fixedLink, nil)
 				left := c.countLeaves()
-				if run(c); len(left) > 0 {
+				run(c)
+				if len(left) > 0 {
 					t.Errorf("seed %d: reported as gone: %v", seed, left)
 				}
 			}
@@ -305,7 +308,8 @@ func TestRollingRestart(t *testing.T) {
 			c.restart(node, false)
 			c.Run(time.Second)
 		}
-		if c.Run(time.Minute); len(left) > 0 || c.Disagreement() != "" {
+		c.Run(time.Minute)
+		if len(left) > 0 || c.Disagreement() != "" {
 			t.Errorf("%s: reported while they ran: %v. %s", tt.name, left, c.Disagreement())
 		}
 	}
@@ -323,7 +327,8 @@ func TestSuccessorIsNotBuried(t *testing.T) {
 		left := c.countLeaves()
 		c.Run(time.Second)
 		wrong := c.Disagreement()
-		if c.Run(30 * time.Second); len(left) > 0 || wrong != "" {
+		c.Run(30 * time.Second)
+		if len(left) > 0 || wrong != "" {
 			t.Errorf("back after %v: reported as gone: %v. %s", after, left, wrong)
 		}
 	}
@@ -348,7 +353,8 @@ func TestSuccessorWithNewMetadataMayStall(t *testing.T) {
 				}
 				fault.At, fault.Nodes = c.Net.Now()+runs, []int{1}
 				c.Schedule(fault)
-				if c.Run(5 * time.Second); len(reported) > 0 {
+				c.Run(5 * time.Second)
+				if len(reported) > 0 {
 					t.Errorf("back after %v, %s %v later: %d members report the new process", after, fault.Verb, runs, len(reported))
 				}
 			}
@@ -365,7 +371,8 @@ func TestSuccessorWithoutJoinIsNotBuried(t *testing.T) {
 			c.kill(c.Nodes[1])
 			c.Run(50*time.Millisecond + tolerance/2)
 			c.start(c.Nodes[1])
-			if c.Run(time.Minute); len(left) > 0 || c.Disagreement() != "" {
+			c.Run(time.Minute)
+			if len(left) > 0 || c.Disagreement() != "" {
 				t.Errorf("%d members, tolerance %v: reported as gone: %v. %s", n, tolerance, left, c.Disagreement())
 			}
 		}
@@ -380,7 +387,8 @@ func TestRestartToleranceHoldsToItsEnd(t *testing.T) {
 	c.kill(c.Nodes[1])
 	c.Run(tolerance - 10*time.Millisecond)
 	c.start(c.Nodes[1])
-	if c.Run(time.Second); len(left) > 0 {
+	c.Run(time.Second)
+	if len(left) > 0 {
 		t.Errorf("reported as gone: %v", left)
 	}
 }
@@ -394,7 +402,8 @@ func TestSuccessorWithoutJoinIsTakenBack(t *testing.T) {
 			c.kill(c.Nodes[1])
 			c.Run(down)
 			c.start(c.Nodes[1])
-			if c.Run(35 * time.Second); (c.Disagreement() == "") != taken {
+			c.Run(35 * time.Second)
+			if (c.Disagreement() == "") != taken {
 				t.Errorf("%d members, back after %v: taken back: %v", n, down, !taken)
 			}
 		}
@@ -409,7 +418,8 @@ func TestCrashDoesNotBuryANeighbourThatRestarts(t *testing.T) {
 			left := c.countLeaves()
 			c.shutDown(c.Nodes[0])
 			c.kill(c.Nodes[killed])
-			if c.Run(3 * time.Second); left["n0"] > 0 || len(left) != 1 {
+			c.Run(3 * time.Second)
+			if left["n0"] > 0 || len(left) != 1 {
 				t.Errorf("n%d of %d is killed: reported as gone: %v", killed, n, left)
 			}
 		}
@@ -426,7 +436,8 @@ func TestTwoCrashesBuryNoBystander(t *testing.T) {
 			stop(c, c.Nodes[0])
 			c.kill(c.Nodes[killed-1])
 			c.kill(c.Nodes[killed])
-			if c.Run(3 * time.Second); left["n0"] > 0 || len(left) != 2 {
+			c.Run(3 * time.Second)
+			if left["n0"] > 0 || len(left) != 2 {
 				t.Errorf("n0 is %s, n%d and n%d are killed: reported as gone: %v", how, killed-1, killed, left)
 			}
 		}
@@ -442,7 +453,8 @@ func TestOneResetWireBuriesNobody(t *testing.T) {
 		for i := 1; i <= 3; i++ {
 			c.Schedule(Fault{At: c.Net.Now(), Verb: "reject", Nodes: []int{i}, Share: 0.5, Lasts: 3 * time.Second})
 		}
-		if c.Run(5 * time.Second); len(left) > 0 {
+		c.Run(5 * time.Second)
+		if len(left) > 0 {
 			t.Errorf("seed %d: reported as gone: %v", seed, left)
 		}
 	}
@@ -455,7 +467,8 @@ func TestCallOutWithAnUpdateBuriesNobody(t *testing.T) {
 		left := c.countLeaves()
 		c.Schedule(Fault{At: c.Net.Now(), Verb: "reject", Nodes: []int{1}, Share: 1, Lasts: 3 * time.Second})
 		c.After(after, func() { c.updateMeta(c.Nodes[1], 8) })
-		if c.Run(5 * time.Second); len(left) > 0 {
+		c.Run(5 * time.Second)
+		if len(left) > 0 {
 			t.Errorf("update after %v: reported as gone: %v", after, left)
 		}
 	}
@@ -468,10 +481,12 @@ func TestManyCrashesTakeTheOrdinaryTime(t *testing.T) {
 	for _, n := range c.randomNodes(16) {
 		c.kill(n)
 	}
-	if c.Run(5 * time.Second); len(left) > 8 {
+	c.Run(5 * time.Second)
+	if len(left) > 8 {
 		t.Errorf("%d of 32 members were declared dead at once", len(left))
 	}
-	if c.Run(10 * time.Second); c.Disagreement() != "" {
+	c.Run(10 * time.Second)
+	if c.Disagreement() != "" {
 		t.Error(c.Disagreement())
 	}
 }
@@ -501,7 +516,8 @@ func TestImitatedCrashIsShortAndRestartToleranceHidesIt(t *testing.T) {
 				c.tellEnd(w.other, swim.WireClosed)
 			}
 			c.Schedule(Fault{At: c.Net.Now(), Verb: "reject", Nodes: []int{1}, Lasts: 300 * time.Millisecond})
-			if c.Run(1500 * time.Millisecond); tolerance > 0 && len(left) > 0 || c.Disagreement() != "" {
+			c.Run(1500 * time.Millisecond)
+			if tolerance > 0 && len(left) > 0 || c.Disagreement() != "" {
 				t.Errorf("tolerance %v, seed %d: reported as gone: %v. %s", tolerance, seed, left, c.Disagreement())
 			}
 		}

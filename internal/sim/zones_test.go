@@ -199,7 +199,8 @@ func TestSilentThird(t *testing.T) {
 			z := (&scale{t: t, members: members, seed: seed}).inZones(tt.layout)
 			c := z.cluster()
 			c.Run(time.Duration(c.rng.Int64N(int64(3 * time.Second))))
-			if took = append(took, z.fallSilent(c, tt.silent(z, c))); z.deaths > 0 {
+			took = append(took, z.fallSilent(c, tt.silent(z, c)))
+			if z.deaths > 0 {
 				t.Errorf("%s, seed %d: %d false positives", tt.name, seed, z.deaths)
 			}
 		}

@@ -65,7 +65,8 @@ func TestNeededSymbolsGiveTheDifference(t *testing.T) {
 		for range trials {
 			s, want := difference(rng, Needed(d), d)
 			got, ok := s.Decode()
-			if slices.Sort(got); !ok {
+			slices.Sort(got)
+			if !ok {
 				failed++
 			} else if !slices.Equal(got, want) {
 				t.Fatalf("got %x, want %x", got, want)
@@ -97,7 +98,8 @@ func TestTooFewSymbolsFailAndTellHowManyAreNeeded(t *testing.T) {
 
 func TestRemoveUndoesAddAndABeginningIsASketch(t *testing.T) {
 	s := of(64, 7, 8, 9)
-	if s.Remove(8); !slices.Equal(s[:20], of(20, 9, 7)) {
+	s.Remove(8)
+	if !slices.Equal(s[:20], of(20, 9, 7)) {
 		t.Errorf("got %x", s[:20])
 	}
 	if _, ok := (Sketch{}).Decode(); ok {
@@ -126,7 +128,8 @@ func FuzzSketch(f *testing.F) {
 		slices.Sort(set)
 		set = slices.Compact(set)
 		got, ok := of(Needed(len(set)), set...).Decode()
-		if slices.Sort(got); ok && !slices.Equal(got, set) {
+		slices.Sort(got)
+		if ok && !slices.Equal(got, set) {
 			t.Errorf("got %x, want %x", got, set)
 		}
 	})

@@ -26,7 +26,8 @@ func (a *attempt) dial(ctx context.Context) (net.Conn, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if a.open = a.err == nil; !a.open {
+	a.open = a.err == nil
+	if !a.open {
 		return nil, a.err
 	}
 	return a, nil

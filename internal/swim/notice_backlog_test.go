@@ -63,7 +63,8 @@ func TestNoticesAddUpToTheMembers(t *testing.T) {
 			if join != (seen == nil) || n.Was != seen {
 				t.Fatalf("seed %d: notice of kind %d replaces %v, users see %v", seed, n.Kind, n.Was, seen)
 			}
-			if told[n.Node.Name] = n.Node; n.Kind == NoticeLeave {
+			told[n.Node.Name] = n.Node
+			if n.Kind == NoticeLeave {
 				delete(told, n.Node.Name)
 			}
 			roster.Publish(n.Was, n.Node, rng.IntN)
@@ -117,7 +118,8 @@ func TestNoticesAreToldOneByOneWhileFewWait(t *testing.T) {
 	for range 10 * BacklogLong {
 		n := member.change(rng, "a")
 		b.Push(&n, Place{})
-		if want = append(want, n); len(want) < BacklogLong && rng.IntN(2) == 0 {
+		want = append(want, n)
+		if len(want) < BacklogLong && rng.IntN(2) == 0 {
 			continue
 		}
 		if got, _ := b.Next(); got.Kind != want[0].Kind || got.Node != want[0].Node {

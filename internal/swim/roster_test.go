@@ -20,7 +20,8 @@ func TestRosterFollowsTheMembers(t *testing.T) {
 		n := &record.Node
 		r.Publish(members[i], record, rng.IntN)
 		members[i] = record
-		if delete(want, n.Name); n.State == Alive || n.State == Suspect {
+		delete(want, n.Name)
+		if n.State == Alive || n.State == Suspect {
 			want[n.Name] = n
 		}
 		if len(r.Nodes) != len(want) {

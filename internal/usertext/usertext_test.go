@@ -20,7 +20,8 @@ type user struct{ *rand.Rand }
 // forSeeds calls check with the same 500 users in every run, until one fails.
 func forSeeds(t *testing.T, check func(user)) {
 	for seed := range uint64(500) {
-		if check(user{rand.New(rand.NewPCG(seed, 0))}); t.Failed() {
+		check(user{rand.New(rand.NewPCG(seed, 0))})
+		if t.Failed() {
 			t.Fatalf("the seed is %d", seed)
 		}
 	}

@@ -35,7 +35,8 @@ func TestQueueKeepsMemoryUntilTrimmed(t *testing.T) {
 	if n := testing.AllocsPerRun(10, func() { q.Push(1); q.Pop(); q.Trim(8) }); n != 0 {
 		t.Errorf("%v allocations for an item", n)
 	}
-	if q.Trim(0); q.items != nil {
+	q.Trim(0)
+	if q.items != nil {
 		t.Errorf("room for %d items after Trim", cap(q.items))
 	}
 }

@@ -98,7 +98,8 @@ func TestLZWWithoutClearCodes(t *testing.T) {
 				code = 'x'
 			}
 			w.put(code)
-			if codes++; lzwEnd+codes == 1<<w.width && w.width < lzwMaxWidth {
+			codes++
+			if lzwEnd+codes == 1<<w.width && w.width < lzwMaxWidth {
 				w.width++
 			}
 		}

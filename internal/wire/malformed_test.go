@@ -61,7 +61,8 @@ func TestMalformed(t *testing.T) {
 			case r.accepted == 0 || want == "silently_ignored": // a higher layer ignores it
 				got = "silently_ignored"
 			}
-			if want = strings.TrimSuffix(want, "_with_error_reply"); got != want {
+			want = strings.TrimSuffix(want, "_with_error_reply")
+			if got != want {
 				t.Errorf("%s, want %s; errors %v", got, want, r.errs)
 			}
 		})
@@ -109,7 +110,8 @@ func (r *reception) packet(b []byte) {
 		r.fail(err)
 		return
 	}
-	if b, err = CutChecksum(b); err != nil {
+	b, err = CutChecksum(b)
+	if err != nil {
 		r.fail(err)
 		return
 	}
@@ -171,7 +173,8 @@ func (r *reception) stream(b []byte) {
 	}
 	if Type(b[0]) == TypeCompress {
 		var ok bool
-		if b, ok = r.decompress(b[1:]); !ok {
+		b, ok = r.decompress(b[1:])
+		if !ok {
 			return
 		}
 	}
@@ -197,7 +200,8 @@ func (r *reception) stream(b []byte) {
 			return
 		}
 		for range h.Nodes {
-			if rest = r.decode(new(NodeState), rest); len(r.errs) > 0 {
+			rest = r.decode(new(NodeState), rest)
+			if len(r.errs) > 0 {
 				r.accepted = 0
 				return
 			}

@@ -67,7 +67,8 @@ func TestUnusualRecordsStayLong(t *testing.T) {
 		"no address": func(a *Alive) { a.Addr = nil },
 	} {
 		a := shortVectors[0].alive
-		if change(&a); !bytes.Equal(a.AppendShort(nil), a.Append(nil)) {
+		change(&a)
+		if !bytes.Equal(a.AppendShort(nil), a.Append(nil)) {
 			t.Errorf("%s: %x", name, a.AppendShort(nil))
 		}
 	}

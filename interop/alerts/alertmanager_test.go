@@ -18,7 +18,8 @@ import (
 func TestFailedMemberFiresAndIsResolved(t *testing.T) {
 	program, err := exec.LookPath("prometheus-alertmanager") // its name in Debian
 	if err != nil {
-		if program, err = exec.LookPath("alertmanager"); err != nil {
+		program, err = exec.LookPath("alertmanager")
+		if err != nil {
 			t.Skip(err)
 		}
 	}
@@ -47,7 +48,8 @@ func TestFailedMemberFiresAndIsResolved(t *testing.T) {
 	// A later alert without an end of its own shows when resolve_timeout has passed.
 	answer, err := http.Post(api, "application/json", strings.NewReader(`[{"labels": {"alertname": "Clock"}}]`))
 	must(t, err)
-	if answer.Body.Close(); answer.StatusCode != http.StatusOK {
+	answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
 		t.Fatal(answer.Status)
 	}
 	awaitFiring(t, api, failed)

@@ -144,7 +144,8 @@ func ackOf(b *testing.B, msg []byte) uint32 {
 			b.Fatal(err)
 		}
 		var err error
-		if msg, err = wire.Decompress(nil, &c, 1<<16); err != nil {
+		msg, err = wire.Decompress(nil, &c, 1<<16)
+		if err != nil {
 			b.Fatal(err)
 		}
 	}

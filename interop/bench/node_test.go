@@ -390,7 +390,8 @@ func decodeStates(b testing.TB, msg []byte) []wire.NodeState {
 	}
 	states := make([]wire.NodeState, h.Nodes)
 	for i := range states {
-		if rest, err = states[i].Decode(rest); err != nil {
+		rest, err = states[i].Decode(rest)
+		if err != nil {
 			b.Fatal(fmt.Errorf("state %d: %w", i, err))
 		}
 	}

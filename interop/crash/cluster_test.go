@@ -42,7 +42,8 @@ var programs string // the folder into which TestMain builds the agents
 
 func TestMain(m *testing.M) {
 	var err error
-	if programs, err = os.MkdirTemp("", "crash"); err != nil {
+	programs, err = os.MkdirTemp("", "crash")
+	if err != nil {
 		log.Fatal(err)
 	}
 	defer os.RemoveAll(programs)

@@ -136,7 +136,8 @@ func churn(c *cluster, lasts time.Duration, r *churned) {
 		drain()
 	}
 	took := c.untilAgreed(stopped, 5*time.Minute)
-	if r.took = append(r.took, took); took == never {
+	r.took = append(r.took, took)
+	if took == never {
 		c.t.Logf("%s, seed %d: after churn,%s", c.sys.name, c.seed, c.disagreement())
 	}
 }

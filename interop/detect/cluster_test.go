@@ -97,7 +97,8 @@ func (c *cluster) start(n *node, moved bool) {
 	var t *memberlisttest.Transport
 	if moved {
 		var err error
-		if t, err = c.network.TransportAt(n.name, netip.AddrPort{}); err != nil {
+		t, err = c.network.TransportAt(n.name, netip.AddrPort{})
+		if err != nil {
 			c.t.Fatal(err)
 		}
 	} else {

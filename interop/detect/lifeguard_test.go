@@ -28,7 +28,8 @@ func TestLifeguardInterval(t *testing.T) {
 		before := r.all
 		c.watch(func(e event) {
 			if !e.join && !sick[e.about] {
-				if r.all++; !sick[e.at] {
+				r.all++
+				if !sick[e.at] {
 					r.atHealthy++
 				}
 			}

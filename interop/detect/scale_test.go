@@ -19,7 +19,8 @@ func TestScale(t *testing.T) {
 	run(t, options{sys: incumbent, nodes: n, seed: 1}, func(c *cluster) { them = scenarios(c) })
 	head(t, fmt.Sprint(n, " members"), current.name, incumbent.name)
 	for i, f := range us {
-		if row(t, f.what, f, them[i]); f.value > f.target {
+		row(t, f.what, f, them[i])
+		if f.value > f.target {
 			t.Errorf("%s: the target is %v", f.what, f.target)
 		}
 	}
@@ -155,7 +156,8 @@ const massSeeds = 3
 // seed. It returns when all have joined, with the time of the last start.
 func massStart(c *cluster, d time.Duration) (last time.Time) {
 	for i, seed := range c.nodes[:massSeeds] {
-		if c.start(seed, false); i > 0 {
+		c.start(seed, false)
+		if i > 0 {
 			c.join(seed, c.nodes[0])
 		}
 	}
@@ -195,7 +197,8 @@ func follow(c *cluster, members int) *changes {
 	defer c.mu.Unlock()
 	c.onMeta = func(at, about *node, meta []byte) {
 		if ch := cs.of[about]; ch != nil && at != about && string(meta) == ch.meta && !ch.known[at] {
-			if ch.known[at] = true; len(ch.known) == members-1 {
+			ch.known[at] = true
+			if len(ch.known) == members-1 {
 				cs.took = append(cs.took, time.Since(ch.began))
 			}
 		}

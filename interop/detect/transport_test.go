@@ -147,7 +147,8 @@ func (kind transportKind) carry(c *cluster, r *carried) {
 	for i, victim := range slices.Backward(c.nodes[n-sized(5, 1):]) {
 		c.crash(victim)
 		took := c.untilAgreed(time.Now(), 5*time.Minute)
-		if r.took = append(r.took, took); took == never {
+		r.took = append(r.took, took)
+		if took == never {
 			r.took = append(r.took, slices.Repeat(times{never}, i)...) // the views stay wrong
 			break
 		}

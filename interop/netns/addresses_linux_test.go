@@ -254,7 +254,8 @@ func searchDomainsComeFirst(t *testing.T, nw *network, dropTCP bool) {
 	seed.spawnAgent(seed.addresses(seed)...)
 	stranger.spawnAgent(stranger.addresses(stranger)...)
 	p := h.joinByName(seed, "members.test")
-	if p.await(joinedEvent, 1); strings.Contains(p.output.String(), stranger.name()) {
+	p.await(joinedEvent, 1)
+	if strings.Contains(p.output.String(), stranger.name()) {
 		t.Errorf("the name without the search domain was joined:\n%s", &p.output)
 	}
 	if rules, err := seed.ns.run("nft list ruleset"); dropTCP && !strings.Contains(rules, "packets 0 ") {

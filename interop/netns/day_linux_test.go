@@ -112,7 +112,8 @@ func TestDay(t *testing.T) {
 		// Even seeds begin after a freeze.
 		before := phase
 		phase = (d.slept + dayFreeze*time.Duration(1-d.seed%2)) % dayCycle
-		if d.free = d.servers; phase < dayFreeze {
+		d.free = d.servers
+		if phase < dayFreeze {
 			d.free = d.seeds()
 		}
 		if before < dayYouth && dayYouth <= phase && phase < dayFreeze {

@@ -83,7 +83,8 @@ func inNamespaces() (status int, err error) {
 	child, rootErr := runAgain(agent, flags)
 	if rootErr != nil {
 		var userErr error
-		if child, userErr = runAgain(agent, flags|syscall.CLONE_NEWUSER); userErr != nil {
+		child, userErr = runAgain(agent, flags|syscall.CLONE_NEWUSER)
+		if userErr != nil {
 			return 0, fmt.Errorf("no new namespaces: %v; with a user namespace: %v", rootErr, userErr)
 		}
 	}
@@ -151,7 +152,8 @@ func missing() string {
 		}
 	}
 	// netem is optional, and IPv6 is not checked here.
-	if _, err = ns.run("tc qdisc add dev left root netem delay 1ms"); err != nil {
+	_, err = ns.run("tc qdisc add dev left root netem delay 1ms")
+	if err != nil {
 		fmt.Println("netns: loss, delay, reordering and duplication are made by the tests' own wire, as there is no netem here:", err)
 	}
 	netem = err == nil

@@ -70,7 +70,8 @@ func (s *site) awaitLastingStreams(n int) {
 		if open == n && before == n {
 			return
 		}
-		if before = open; time.Now().After(deadline) {
+		before = open
+		if time.Now().After(deadline) {
 			s.net.t.Fatalf("%s has %d wires, want %d", s.name(), open, n)
 		}
 	}

@@ -48,7 +48,8 @@ func closeWith(ctx context.Context, c io.Closer) { context.AfterFunc(ctx, func()
 // dial connects to the member until ctx ends.
 func (p *portProxy) dial(ctx context.Context, network string) (conn net.Conn, err error) {
 	err = p.site.ns.do(func() (err error) {
-		if conn, err = new(net.Dialer).DialContext(ctx, network, p.site.bind+":7946"); err == nil {
+		conn, err = new(net.Dialer).DialContext(ctx, network, p.site.bind+":7946")
+		if err == nil {
 			closeWith(ctx, conn)
 		}
 		return err
@@ -90,7 +91,8 @@ func (p *portProxy) packetLoop(ctx context.Context, outer net.PacketConn) {
 		}
 		inner := flows[from.String()]
 		if inner == nil {
-			if inner, err = p.dial(ctx, "udp"); err != nil {
+			inner, err = p.dial(ctx, "udp")
+			if err != nil {
 				continue
 			}
 			flows[from.String()] = inner

@@ -107,7 +107,8 @@ func (m viewMember) job(group *view.Group, key string) func(context.Context, uin
 		} else {
 			time.Sleep(thinkTime)
 		}
-		if idleSince = monotonic(); idleSince < until {
+		idleSince = monotonic()
+		if idleSince < until {
 			store.send(viewOp{Kind: opHolds, Key: key, Token: token, Call: idleSince, Return: idleSince})
 		}
 		return nil

@@ -64,7 +64,8 @@ type tally struct {
 func (t *tally) joined() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.known++; t.known == members*members {
+	t.known++
+	if t.known == members*members {
 		fmt.Println(allKnowAll)
 	}
 }

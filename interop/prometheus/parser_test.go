@@ -65,13 +65,15 @@ func cluster(t *testing.T, names []string, o status.Options) (*status.Server, []
 	var lists []*memberlist.Memberlist
 	for i, name := range names {
 		c := memberlist.DefaultLANConfig()
-		if c.Name, c.Transport, c.LogOutput = name, network.Transport(name), io.Discard; i > 0 && len(names) > 100 {
+		c.Name, c.Transport, c.LogOutput = name, network.Transport(name), io.Discard
+		if i > 0 && len(names) > 100 {
 			c.ProbeInterval, c.GossipInterval, c.PushPullInterval = 0, 0, 0
 		}
 		list, err := memberlist.Create(c)
 		must(t, err)
 		t.Cleanup(func() { list.Shutdown() })
-		if lists = append(lists, list); i > 0 {
+		lists = append(lists, list)
+		if i > 0 {
 			_, err = list.Join([]string{"10.0.0.1:7946"})
 			must(t, err)
 		}
@@ -157,7 +159,8 @@ func TestLabelsHaveTheNamesAsTheyAre(t *testing.T) {
 		}
 		lists[slices.Index(names, "US East")].Shutdown()
 		time.Sleep(time.Minute)
-		if all = scrape(t, s); len(all.with(`where="US East"`)) != 1 {
+		all = scrape(t, s)
+		if len(all.with(`where="US East"`)) != 1 {
 			t.Errorf("got %q", all.with("trouble"))
 		}
 	})

@@ -70,7 +70,8 @@ func (tr *tree) startBare(t *testing.T, dir, name string, flags ...string) *agen
 		close(a.ended)
 	}()
 	t.Cleanup(func() {
-		if <-a.ended; t.Failed() && a.log.String() != "" {
+		<-a.ended
+		if t.Failed() && a.log.String() != "" {
 			t.Logf("the log of %v:\n%s", a, &a.log)
 		}
 	})

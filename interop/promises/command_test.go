@@ -63,7 +63,8 @@ func TestVerbsAndFlagsStay(t *testing.T) {
 				}
 			}
 		}
-		if t.Logf("%d verbs, %d flags", len(verbs), count); count == 0 {
+		t.Logf("%d verbs, %d flags", len(verbs), count)
+		if count == 0 {
 			t.Fatal("found no flag in the help texts")
 		}
 	})
@@ -81,7 +82,8 @@ func usesOf(t *testing.T, release *tree, verb, name, value string) (uses [][]str
 	for _, v := range values {
 		words := []string{verb, "-" + name, v, "-h"}
 		if _, err := release.try(t, "", words...); err == nil {
-			if uses = append(uses, words); !hasChoices {
+			uses = append(uses, words)
+			if !hasChoices {
 				break
 			}
 		}

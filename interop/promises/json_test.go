@@ -62,11 +62,13 @@ func (s shape) add(path string, t types.Type, optional bool, outer []types.Type)
 		s.add(path, u.Elem(), optional, outer)
 		return
 	case *types.Basic:
-		if kind = "number"; u.Info()&types.IsNumeric == 0 {
+		kind = "number"
+		if u.Info()&types.IsNumeric == 0 {
 			kind = u.Name()
 		}
 	case *types.Slice, *types.Array:
-		if kind = "list"; types.Identical(u, types.NewSlice(types.Typ[types.Byte])) {
+		kind = "list"
+		if types.Identical(u, types.NewSlice(types.Typ[types.Byte])) {
 			kind = "string"
 		}
 	case *types.Map, *types.Struct:

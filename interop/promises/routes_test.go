@@ -70,7 +70,8 @@ func TestRoutesStay(t *testing.T) {
 			_, hasRequest := requests[route]
 			switch {
 			case !hasRequest && (want.status == http.StatusNotFound || want.status == http.StatusMethodNotAllowed):
-				if t.Logf("the agent does not serve %s; the source must still have it", route); !slices.Contains(today.routes(t), route) {
+				t.Logf("the agent does not serve %s; the source must still have it", route)
+				if !slices.Contains(today.routes(t), route) {
 					t.Errorf("%s is gone from the source", route)
 				}
 				continue
@@ -88,7 +89,8 @@ func TestRoutesStay(t *testing.T) {
 				t.Errorf("the answer to %s: %s", route, loss)
 			}
 		}
-		if t.Logf("%d routes", served); served == 0 {
+		t.Logf("%d routes", served)
+		if served == 0 {
 			t.Fatal("found no route that the agent serves")
 		}
 	})
@@ -119,7 +121,8 @@ func (s server) ask(t *testing.T, route string) answer {
 	r := s.request(t, route+requests[route].parameters, strings.ReplaceAll(requests[route].body, "ADDRESS", s.peer.addr))
 	defer r.Body.Close()
 	a := answer{status: r.StatusCode}
-	switch a.contentType, _, _ = strings.Cut(r.Header.Get("Content-Type"), ";"); {
+	a.contentType, _, _ = strings.Cut(r.Header.Get("Content-Type"), ";")
+	switch {
 	case a.contentType == "application/json":
 		must(t, json.NewDecoder(r.Body).Decode(&a.value))
 	case a.contentType == "text/event-stream" && route != logRoute:

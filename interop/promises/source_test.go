@@ -99,12 +99,14 @@ func loadModule(dir string) (own []*source, err error) {
 		}
 		s := checked.byDir[key]
 		if s == nil {
-			if s, err = check(p, byPath); err != nil {
+			s, err = check(p, byPath)
+			if err != nil {
 				return nil, err
 			}
 			checked.byDir[key] = s
 		}
-		if byPath[p.ImportPath] = s.pkg; !p.DepOnly && inProject(p.ImportPath) {
+		byPath[p.ImportPath] = s.pkg
+		if !p.DepOnly && inProject(p.ImportPath) {
 			own = append(own, s)
 		}
 	}

@@ -51,12 +51,14 @@ func openSnapshot(t *testing.T, dir, name string, want snapshotContent) {
 		got.Alive[n.Name] = n.Addr
 	}
 	close(stop)
-	if s.Wait(); !reflect.DeepEqual(got, want) {
+	s.Wait()
+	if !reflect.DeepEqual(got, want) {
 		t.Errorf("%s opens as\n%+v, want\n%+v", name, got, want)
 	}
 
 	others := maps.Clone(want.Alive)
-	if delete(others, "self"); len(others) == 0 {
+	delete(others, "self")
+	if len(others) == 0 {
 		others = want.Failed
 	}
 	synctest.Test(t, func(t *testing.T) {

@@ -108,7 +108,8 @@ func readReleases() (trees []*tree, err error) {
 	}
 	for line := range strings.Lines(string(list)) {
 		commit, _, _ := strings.Cut(line, "#")
-		if commit = strings.TrimSpace(commit); commit == "" {
+		commit = strings.TrimSpace(commit)
+		if commit == "" {
 			continue
 		}
 		if !regexp.MustCompile(`^[0-9a-f]{40}$`).MatchString(commit) {

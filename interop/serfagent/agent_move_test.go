@@ -35,7 +35,8 @@ func TestClusterMovesToOurAgentAndBack(t *testing.T) {
 		from.serf("event", "-coalesce=false", name)
 		calls += name + "\n"
 		for _, h := range hosts {
-			if h.awaitIn("calls", name); h.read("calls") != calls {
+			h.awaitIn("calls", name)
+			if h.read("calls") != calls {
 				t.Fatalf("%s has handled %q, want %q", h.name, h.read("calls"), calls)
 			}
 		}
@@ -66,7 +67,8 @@ func TestClusterMovesToOurAgentAndBack(t *testing.T) {
 			h.start(ours, line...)
 			whole(tags)
 			var saved []string
-			if json.Unmarshal([]byte(h.read("keys")), &saved); !slices.Equal(saved, []string{key(round)}) {
+			json.Unmarshal([]byte(h.read("keys")), &saved)
+			if !slices.Equal(saved, []string{key(round)}) {
 				t.Fatalf("the key file of %s has %s", h.name, h.read("keys"))
 			}
 		}

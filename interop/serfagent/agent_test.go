@@ -48,7 +48,8 @@ var binaries string
 func TestMain(m *testing.M) {
 	os.Exit(func() int {
 		var err error
-		if binaries, err = os.MkdirTemp("", "serfagent"); err != nil {
+		binaries, err = os.MkdirTemp("", "serfagent")
+		if err != nil {
 			panic(err)
 		}
 		defer os.RemoveAll(binaries)
@@ -92,7 +93,8 @@ func startEither(t *testing.T, ours bool, name string, settings map[string]any) 
 	data, _ := json.Marshal(config)
 	file := filepath.Join(t.TempDir(), "config.json")
 	must(t, os.WriteFile(file, data, 0o600))
-	if a.process = exec.Command(command, "agent", "-config-file", file); ours {
+	a.process = exec.Command(command, "agent", "-config-file", file)
+	if ours {
 		command, err := ourCommand()
 		must(t, err)
 		a.process = exec.Command(command, "agent", "-config", file, "-socket", "off")

@@ -69,12 +69,14 @@ func TestPingsAreAnsweredUntilAHangingScriptIsKilled(t *testing.T) {
 			rtts = append(rtts, rtt)
 		}
 		text, _ := os.ReadFile(file)
-		if fmt.Sscan(string(text), &pid); time.Since(began) > patience {
+		fmt.Sscan(string(text), &pid)
+		if time.Since(began) > patience {
 			t.Fatalf("the script %d was not killed", pid)
 		}
 	}
 	n, lived := len(rtts), time.Since(began)
-	if slices.Sort(rtts); n < 10 || lived < 6*time.Second {
+	slices.Sort(rtts)
+	if n < 10 || lived < 6*time.Second {
 		t.Fatalf("killed after %v and %d answers", lived, n)
 	}
 	t.Logf("killed after %v; %d pings: P50 %v, P99 %v, longest %v", lived, n, rtts[n/2], rtts[n*99/100], rtts[n-1])

@@ -21,7 +21,8 @@ func compare(t *testing.T, session func(t *testing.T, ours bool) []string) {
 	var both sync.WaitGroup
 	both.Go(func() { t.Run("serf", func(t *testing.T) { want = session(t, false) }) })
 	both.Go(func() { t.Run("ours", func(t *testing.T) { got = session(t, true) }) })
-	if both.Wait(); len(got) != len(want) {
+	both.Wait()
+	if len(got) != len(want) {
 		t.Fatalf("ours: %q\nSerf: %q", got, want)
 	}
 	for i := range want {

@@ -176,7 +176,8 @@ func (c *cluster) expectReplies(asker *member, name string, p params, want ...*m
 		}
 	}
 	for _, a := range r.answers {
-		if answered = append(answered, a.From); string(a.Payload) != "hello "+a.From {
+		answered = append(answered, a.From)
+		if string(a.Payload) != "hello "+a.From {
 			c.t.Errorf("query %s: %s answers %q", name, a.From, a.Payload)
 		}
 	}

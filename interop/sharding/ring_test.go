@@ -27,7 +27,8 @@ import (
 var runs = flag.Int("runs", 0, "how often the tables repeat each measurement")
 
 func must(t *testing.T, err error) {
-	if t.Helper(); err != nil {
+	t.Helper()
+	if err != nil {
 		t.Fatal(err)
 	}
 }

@@ -61,10 +61,12 @@ func TestServiceTable(t *testing.T) {
 	for i, row := range rows {
 		line := "| " + row.name + " |"
 		for j, values := range results[i] {
-			if slices.Sort(values); len(values) < *runs {
+			slices.Sort(values)
+			if len(values) < *runs {
 				t.FailNow()
 			}
-			if line += fmt.Sprintf(" "+row.format+" ("+row.format+") |", values[*runs/2], values[*runs-1]); j == 0 && values[*runs-1] > row.goal {
+			line += fmt.Sprintf(" "+row.format+" ("+row.format+") |", values[*runs/2], values[*runs-1])
+			if j == 0 && values[*runs-1] > row.goal {
 				t.Errorf("%s: %v, and the goal is %v", row.name, values, row.goal)
 			}
 		}

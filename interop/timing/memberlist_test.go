@@ -22,7 +22,8 @@ type member struct {
 func (m *member) NodeMeta(int) []byte { meta, _ := m.meta.Load().([]byte); return meta }
 
 func (m *member) NotifyMsg(msg []byte) {
-	if m.note("NotifyMsg"); !m.has(string(msg)) {
+	m.note("NotifyMsg")
+	if !m.has(string(msg)) {
 		m.broadcast(string(msg))
 	}
 }

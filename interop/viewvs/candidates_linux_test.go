@@ -25,7 +25,8 @@ func runViewCandidate(name, port, dir string, seeds []string) (err error) {
 	defer stop()
 	conf := memberlist.DefaultLANConfig()
 	conf.Name, conf.BindAddr = name, "127.0.0.1"
-	if conf.BindPort, err = strconv.Atoi(port); err != nil {
+	conf.BindPort, err = strconv.Atoi(port)
+	if err != nil {
 		return err
 	}
 	list, err := memberlist.Create(conf)
@@ -126,7 +127,8 @@ func post(url string, timeout time.Duration, request, answer any) error {
 		return err
 	}
 	defer response.Body.Close()
-	if body, err = io.ReadAll(response.Body); err != nil {
+	body, err = io.ReadAll(response.Body)
+	if err != nil {
 		return err
 	}
 	if response.StatusCode != http.StatusOK {

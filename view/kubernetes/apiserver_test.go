@@ -59,7 +59,8 @@ func (c *controlPlane) daemon(program string, args ...string) {
 	cmd.Dir, cmd.Stderr = c.dir, &log
 	check(c.T, cmd.Start())
 	c.Cleanup(func() {
-		if cmd.Wait(); c.Failed() {
+		cmd.Wait()
+		if c.Failed() {
 			c.Logf("%s: %s", program, log.String()[max(0, log.Len()-2000):])
 		}
 	})
@@ -72,7 +73,8 @@ func (c *controlPlane) command(args ...string) *exec.Cmd {
 
 func (c *controlPlane) kubectl(args ...string) string {
 	out, err := c.command(args...).CombinedOutput()
-	if c.Helper(); err != nil {
+	c.Helper()
+	if err != nil {
 		c.Fatalf("kubectl %q: %v\n%s", args, err, out)
 	}
 	return string(out)

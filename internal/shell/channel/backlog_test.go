@@ -65,7 +65,8 @@ func TestBurstPassesSilentMembers(t *testing.T) {
 			t.Errorf("%d packets and %d streams", packets, streams.Load())
 		}
 		a.Close()
-		if synctest.Wait(); strings.Contains(stacks(), "channel.(*Channel)") {
+		synctest.Wait()
+		if strings.Contains(stacks(), "channel.(*Channel)") {
 			t.Error("Close has left goroutines")
 		}
 		time.Sleep(2 * time.Second) // the dials end

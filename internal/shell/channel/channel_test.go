@@ -38,7 +38,8 @@ func (n *node) open() *node {
 func (n *node) openWith(receive func([]byte)) *node {
 	n.t.Helper()
 	var err error
-	if n.Channel, err = n.OpenChannel(receive); err != nil {
+	n.Channel, err = n.OpenChannel(receive)
+	if err != nil {
 		n.t.Fatal(err)
 	}
 	return n
@@ -134,7 +135,8 @@ func TestOpenSendClose(t *testing.T) {
 			b.Close()
 			b.send("a", nil, memberlist.ErrChannelClosed)
 			a.send("b", nil, nil)
-			if time.Sleep(time.Second); len(b.got) > 0 || a.Reaches("b") {
+			time.Sleep(time.Second)
+			if len(b.got) > 0 || a.Reaches("b") {
 				t.Error("the closed channel is in use")
 			}
 		}
@@ -161,7 +163,8 @@ func TestQuickRestart(t *testing.T) {
 				}
 				synctest.Wait()
 				b.join(a)
-				if time.Sleep(500 * time.Millisecond); a.Reaches("b") != open {
+				time.Sleep(500 * time.Millisecond)
+				if a.Reaches("b") != open {
 					t.Errorf("%v: Reaches is not %v", opens, open)
 				}
 				b.Shutdown()
@@ -220,7 +223,8 @@ func TestDeathAndBlockedDelegateDelayNothing(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.network.Cut("a", "b")
 		nodetest.Feed(a.Memberlist, &swim.Message{Type: wire.TypeDead, Dead: wire.Dead{Incarnation: 2, Node: []byte("b"), From: []byte("c")}})
-		if time.Sleep(28 * time.Second); a.NumMembers() != 1 {
+		time.Sleep(28 * time.Second)
+		if a.NumMembers() != 1 {
 			t.Fatal("b is not dead")
 		}
 		a.network.Heal()
@@ -237,7 +241,8 @@ func TestSlowReceiverThatCloses(t *testing.T) {
 		c.MetricLabels = append(c.MetricLabels, sink.Label)
 		a, calls := &node{Memberlist: nodetest.Start(t, c), t: t}, 0
 		a.openWith(func([]byte) {
-			if time.Sleep(time.Millisecond); calls == 2000 {
+			time.Sleep(time.Millisecond)
+			if calls == 2000 {
 				a.Close()
 			}
 			calls++
@@ -252,7 +257,8 @@ func TestSlowReceiverThatCloses(t *testing.T) {
 		}
 		nodetest.WantReasons(t, sink, "channel")
 		time.Sleep(time.Minute)
-		if synctest.Wait(); calls != 2001 || strings.Contains(stacks(), "channel.(*Channel)") {
+		synctest.Wait()
+		if calls != 2001 || strings.Contains(stacks(), "channel.(*Channel)") {
 			t.Errorf("%d calls, and these goroutines:\n%s", calls, stacks())
 		}
 	})
@@ -283,7 +289,8 @@ func TestTwoLargestMessagesCanWaitForAMember(t *testing.T) {
 		for range 3 {
 			a.send("b", make([]byte, 8<<20), nil)
 		}
-		if time.Sleep(time.Minute); len(b.got) != 2 {
+		time.Sleep(time.Minute)
+		if len(b.got) != 2 {
 			t.Errorf("%d of 3 messages have arrived, want 2", len(b.got))
 		}
 	})

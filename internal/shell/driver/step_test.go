@@ -57,7 +57,8 @@ func TestWatchEventFollowsTheChangeOfMembers(t *testing.T) {
 		if err := b.Leave(time.Minute); err != nil {
 			t.Fatal(err)
 		}
-		if <-notified; by != "left" || members != 1 {
+		<-notified
+		if by != "left" || members != 1 {
 			t.Errorf("the watch is down by %q with %d members, want left and 1", by, members)
 		}
 	})

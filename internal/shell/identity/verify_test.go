@@ -40,13 +40,16 @@ func TestFloodOfTablesKeepsNoNewcomerOut(t *testing.T) {
 		record := func(name string) wire.Alive {
 			return nodetest.SignedRecord(name, 1, nodetest.CertifiedIdentity(t, name, nodetest.OwnKey(3)))
 		}
-		if merge(false, true, flood...); !slices.Contains(sink.Reasons(), reason.TooManySignatures.String()) {
+		merge(false, true, flood...)
+		if !slices.Contains(sink.Reasons(), reason.TooManySignatures.String()) {
 			t.Fatal("all records were checked")
 		}
-		if merge(false, true, record("joins")); nodetest.Find(m, "joins") == nil {
+		merge(false, true, record("joins"))
+		if nodetest.Find(m, "joins") == nil {
 			t.Error("a node whose Join has succeeded is no member")
 		}
-		if merge(true, false, record("joins"), record("listed")); nodetest.Find(m, "listed") == nil {
+		merge(true, false, record("joins"), record("listed"))
+		if nodetest.Find(m, "listed") == nil {
 			t.Error("a table that the node has asked for brings no member")
 		}
 	})

@@ -42,7 +42,8 @@ func (e *tally) add(what string, n *memberlist.Node, before, after bool) {
 	if (e.there[n.Name] != nil) != before {
 		e.t.Errorf("%s %s, although it was there: %v", n.Name, what, !before)
 	}
-	if delete(e.there, n.Name); after {
+	delete(e.there, n.Name)
+	if after {
 		e.there[n.Name] = n
 	}
 }

@@ -100,7 +100,8 @@ func TestOnlyANewProofCounts(t *testing.T) {
 		challenge := b.Receives(packet)[0].Buf
 		b.Receives(packet)
 		b.Receives(a.Receives(challenge)[0].Buf)
-		if nodetest.WantReasons(t, sink, "replay"); b.Messages() != 1 {
+		nodetest.WantReasons(t, sink, "replay")
+		if b.Messages() != 1 {
 			t.Error("two copies of the packet have waited, and not exactly one was used")
 		}
 	})
@@ -168,7 +169,8 @@ func TestRecordingsKeepNoLargeMessageOut(t *testing.T) {
 			for range packet.DecompressRate / packet.Expansion {
 				b.Receives(recorded)
 			}
-			if b.Receives(sealAs(a.Memberlist, swim.SealNew, "b", large)); b.Messages() != 1 || slices.Contains(sink.Reasons(), "malformed") {
+			b.Receives(sealAs(a.Memberlist, swim.SealNew, "b", large))
+			if b.Messages() != 1 || slices.Contains(sink.Reasons(), "malformed") {
 				t.Errorf("the new message was not used, or a recording counts as malformed: %q", sink.Reasons())
 			}
 		})
@@ -194,7 +196,8 @@ func startAmong(tb testing.TB, members int, configure func(*memberlist.Config)) 
 	for i := 1; i < members; i++ {
 		others = append(others, wire.Alive{Node: fmt.Append(nil, "member-", i), Addr: at.IP, Port: uint16(at.Port), Incarnation: 1, Vsn: []byte{1, 5, 5, 0, 0, 0}})
 	}
-	if nodetest.MergeTable(tb, m, true, true, others...); m.NumMembers() != members {
+	nodetest.MergeTable(tb, m, true, true, others...)
+	if m.NumMembers() != members {
 		tb.Fatalf("%d members, expected %d", m.NumMembers(), members)
 	}
 	nodetest.PartOf[driver.Driver](m).Read((*core.Core).ForgetNews) // so that packets carry only what the test is about

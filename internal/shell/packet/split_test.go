@@ -46,7 +46,8 @@ func TestLongPacketsAreSplit(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, tap := nodetest.TapConfig("a")
-				if c.EnableCompression = false; tc.change != nil {
+				c.EnableCompression = false
+				if tc.change != nil {
 					tc.change(c)
 				}
 				m := nodetest.Start(t, c)
@@ -62,7 +63,8 @@ func TestLongPacketsAreSplit(t *testing.T) {
 				sent, tooLong := tap.Take(), 0
 				var got [][]byte // the reverse of the order of delivery
 				for i, p := range nodetest.ReadBack(t, c, sent) {
-					if got = append(p.User, got...); len(sent[i].Buf) > packet.SafePacket {
+					got = append(p.User, got...)
+					if len(sent[i].Buf) > packet.SafePacket {
 						tooLong++
 					}
 				}

@@ -218,7 +218,8 @@ func TestComparisonCarriesSignedRecords(t *testing.T) {
 		if _, err := exchangerOf(a).DialComparison(swim.Dial{To: nodetest.EndpointOf(b), Compare: true, User: true}); err != nil {
 			t.Fatal(err)
 		}
-		if synctest.Wait(); nodetest.Find(a, "friend-1") == nil || nodetest.Find(b, "friend-0") == nil || nodetest.Find(a, "forged") != nil {
+		synctest.Wait()
+		if nodetest.Find(a, "friend-1") == nil || nodetest.Find(b, "friend-0") == nil || nodetest.Find(a, "forged") != nil {
 			t.Errorf("a has %v, b has %v", a.Members(), b.Members())
 		}
 	})
@@ -305,7 +306,8 @@ func TestAnswerToAHelloCannotPassForAJoin(t *testing.T) {
 		tap.Dialed = nodetest.AnswerWith(table)
 		m := nodetest.Start(t, conf)
 		_, err := exchangerOf(m).DialComparison(swim.Dial{To: swim.Endpoint{Host: "other"}, Compare: true, User: true})
-		if synctest.Wait(); err != nil || m.NumMembers() != 1+4096 {
+		synctest.Wait()
+		if err != nil || m.NumMembers() != 1+4096 {
 			t.Errorf("%v, %d members", err, m.NumMembers())
 		}
 	})

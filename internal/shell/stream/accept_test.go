@@ -107,7 +107,8 @@ func TestSlowCallbacksKeepNobodyOut(t *testing.T) {
 				if strings.HasPrefix(call, "NotifyJoin") {
 					joined++
 				} else if strings.HasPrefix(call, "MergeRemoteState") {
-					if states++; states >= joined {
+					states++
+					if states >= joined {
 						t.Fatalf("state %d came after %d joins", states, joined)
 					}
 				}
@@ -152,7 +153,8 @@ func TestStrangersGetNoPlace(t *testing.T) {
 			t.Errorf("strangers have %d places for large frames and %d for push/pulls", large, pushPulls)
 		}
 		began := time.Now()
-		if nodetest.Join(t, a.Memberlist, b.Memberlist); time.Since(began) > 0 {
+		nodetest.Join(t, a.Memberlist, b.Memberlist)
+		if time.Since(began) > 0 {
 			t.Errorf("a join took %v", time.Since(began))
 		}
 	})

@@ -148,7 +148,8 @@ func TestManyStatesTakeAPlace(t *testing.T) {
 	if _, err := pushpull.ReadState(r); err != nil || r.Places().Len() != 1 {
 		t.Errorf("%v, %d places", err, r.Places().Len())
 	}
-	if r.Release(); r.Places().Len() != 0 {
+	r.Release()
+	if r.Places().Len() != 0 {
 		t.Error("the place was not given back")
 	}
 }

@@ -15,7 +15,8 @@ func TestAHurriedUpdateKeepsItsIncarnation(t *testing.T) {
 	update := b.update(1, 8)
 	b.suspectByMerge(b.now, b.table.Named("m1"), 3)
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
-	if b.pass(time.Second); b.sent["alive m1 3"] > 0 || b.sent[update] == 0 {
+	b.pass(time.Second)
+	if b.sent["alive m1 3"] > 0 || b.sent[update] == 0 {
 		t.Errorf("sends %v", b.sent)
 	}
 }
@@ -35,7 +36,8 @@ func TestWhichNewMetadataResumesAnAlarm(t *testing.T) {
 		b.raiseAlarm(b.now, m, true)
 		a := b.record(1, tt.incarnation, 8)
 		a.Vsn = a.Vsn[:tt.vsn]
-		if b.handleAlive(b.now, a); b.alarms.about(m) != nil != tt.want {
+		b.handleAlive(b.now, a)
+		if b.alarms.about(m) != nil != tt.want {
 			t.Errorf("%s: the alarm goes on: %v", name, !tt.want)
 		}
 	}

@@ -21,7 +21,8 @@ func TestTableIsBounded(t *testing.T) {
 	for i := s.table.Len(); i < swim.MaxMembers-1; i++ {
 		s.table.Insert(&swim.Record{Node: swim.Node{Name: fmt.Sprint(i)}}, 1, now)
 	}
-	if s.handleAlive(now, testkit.Alive("last", 1, 9)); s.table.Len() != swim.MaxMembers {
+	s.handleAlive(now, testkit.Alive("last", 1, 9))
+	if s.table.Len() != swim.MaxMembers {
 		t.Fatalf("%d members, and the last was refused", s.table.Len())
 	}
 	s.handleAlive(now, testkit.Alive("gossiped", 1, 9))
@@ -31,7 +32,8 @@ func TestTableIsBounded(t *testing.T) {
 	}
 	again := testkit.Alive("last", 1, 9)
 	again.Incarnation = 2
-	if s.handleAlive(now, again); s.table.Named("last").Incarnation() != 2 {
+	s.handleAlive(now, again)
+	if s.table.Named("last").Incarnation() != 2 {
 		t.Error("a full table takes no news of its members")
 	}
 }
@@ -53,7 +55,8 @@ func TestRelaysAreBounded(t *testing.T) {
 		t.Errorf("%d relays", s.awaited.waits().relays)
 	}
 	now = pass(s, now, s.p.ProbeTimeout)
-	if ask(); s.awaited.waits().relays != 1 {
+	ask()
+	if s.awaited.waits().relays != 1 {
 		t.Errorf("%d relays when their time is over and one more has come", s.awaited.waits().relays)
 	}
 }
@@ -75,7 +78,8 @@ func TestSeedsAreTriedOneAtATime(t *testing.T) {
 		t.Fatalf("%d tried in an hour, and none is done", len(tried))
 	}
 	s.Dialed(now, tried[0], false)
-	if observe(s, now, 2*s.p.HealInterval, count); len(tried) != 2 {
+	observe(s, now, 2*s.p.HealInterval, count)
+	if len(tried) != 2 {
 		t.Errorf("%d tried when the first was done", len(tried))
 	}
 }
@@ -128,7 +132,8 @@ func TestStrangersNewsCausesADialWithAName(t *testing.T) {
 		if dials := s.fx.Dials; len(dials) != 1 || dials[0].To.Name != want || !dials[0].Peek {
 			t.Fatalf("news of c from %s: %+v, want a look at %s", from, dials, want)
 		}
-		if s.Dialed(now, s.fx.Dials[0].ID, true); openPushPulls(s) != 0 {
+		s.Dialed(now, s.fx.Dials[0].ID, true)
+		if openPushPulls(s) != 0 {
 			t.Errorf("the look counts as a regular push/pull")
 		}
 	}
@@ -249,7 +254,8 @@ func TestSlowStrangerStopsNoPushPull(t *testing.T) {
 	s.handleGossip(now, &swim.Endpoint{Addr: netip.MustParseAddrPort("203.0.113.1:53")}, testkit.Alive("x", 1, 9))
 	for round := range 3 {
 		last := s.LastDial()
-		if now = pass(s, now, 2*s.p.PushPullInterval); s.LastDial() == last {
+		now = pass(s, now, 2*s.p.PushPullInterval)
+		if s.LastDial() == last {
 			t.Fatalf("no push/pull in round %d", round)
 		}
 		s.Dialed(now, s.LastDial(), true)
@@ -273,7 +279,8 @@ func TestSlowSuspectsStopNoPushPull(t *testing.T) {
 	}
 	s.timers.Remove(&s.rounds[roundPushPull])
 	s.pushPullRound(now)
-	if s.Dialed(now, s.LastDial(), true); !s.rounds[roundPushPull].Scheduled() {
+	s.Dialed(now, s.LastDial(), true)
+	if !s.rounds[roundPushPull].Scheduled() {
 		t.Error("no further round is planned")
 	}
 	for id := range s.dials {

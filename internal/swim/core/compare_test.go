@@ -170,7 +170,8 @@ func TestEqualViewsAgreeOnTheClusterID(t *testing.T) {
 	for id := range uint64(3) {
 		a, b := newViewer(0, 40), newViewer(1, 40)
 		b.Reconciler().SetClusterID(id)
-		if compare(t, a, b); !bytes.Equal(a.Reconciler().ClusterIDs().Present(), b.Reconciler().ClusterIDs().Present()) {
+		compare(t, a, b)
+		if !bytes.Equal(a.Reconciler().ClusterIDs().Present(), b.Reconciler().ClusterIDs().Present()) {
 			t.Errorf("%x and %x", a.Reconciler().ClusterIDs(), b.Reconciler().ClusterIDs())
 		}
 	}
@@ -210,11 +211,13 @@ func TestComparisonDoesNotBringBackTheReaped(t *testing.T) {
 		a.lose("m5", swim.Dead)
 		a.now = a.now.Add(time.Minute)
 		a.reap(a.now)
-		if talk(); a.Member("m5").Record != nil || b.Member("m5").State != swim.Suspect {
+		talk()
+		if a.Member("m5").Record != nil || b.Member("m5").State != swim.Suspect {
 			t.Fatalf("a has %+v, b has %+v", a.Member("m5"), b.Member("m5"))
 		}
 		b.hear(memberNumber(5, 2, "")) // it lives after all
-		if talk(); a.Member("m5").Gone() || b.Member("m5").State != swim.Alive || a.ViewHash() != b.ViewHash() {
+		talk()
+		if a.Member("m5").Gone() || b.Member("m5").State != swim.Alive || a.ViewHash() != b.ViewHash() {
 			t.Errorf("after the refutation a has %+v, b has %+v", a.Member("m5"), b.Member("m5"))
 		}
 	})
@@ -228,7 +231,8 @@ func TestOneReturnOpensAllGraves(t *testing.T) {
 		a.now = a.now.Add(time.Minute)
 		a.reap(a.now)
 		a.hear(memberNumber(10, 1, "")) // the partition has healed
-		if talk(); a.Counts() != [4]int{swim.Alive: 300} || b.Counts() != a.Counts() {
+		talk()
+		if a.Counts() != [4]int{swim.Alive: 300} || b.Counts() != a.Counts() {
 			t.Errorf("a has %v, b has %v", a.Counts(), b.Counts())
 		}
 	})
@@ -242,7 +246,8 @@ func TestNoGravesWithoutPushPulls(t *testing.T) {
 	a.reap(a.now.Add(time.Minute))
 	a.now = a.now.Add(24 * time.Hour)
 	a.Expire(a.now)
-	if compare(t, b, a); a.Member("m5").Record == nil || b.Member("m5").State != swim.Alive {
+	compare(t, b, a)
+	if a.Member("m5").Record == nil || b.Member("m5").State != swim.Alive {
 		t.Errorf("a day later a has %+v, b has %+v", a.Member("m5"), b.Member("m5"))
 	}
 }
@@ -285,7 +290,8 @@ func TestComparisonBringsBackLostFlags(t *testing.T) {
 				flagged.Vsn = append(flagged.Vsn, flag)
 				a.hear(flagged)
 			}
-			if talk(); b.Member(fmt.Sprint("m", 10+i)).Flags != flag || a.table.Fingerprint() != b.table.Fingerprint() {
+			talk()
+			if b.Member(fmt.Sprint("m", 10+i)).Flags != flag || a.table.Fingerprint() != b.table.Fingerprint() {
 				t.Errorf("flag %d is still missing", flag)
 			}
 		}
@@ -343,7 +349,8 @@ func FuzzComparison(f *testing.F) {
 			if err != nil {
 				return
 			}
-			if symbols, states = symbols+len(out.Sync.Symbols), states+len(out.Entries); i == 4 || symbols > 20 || states > 40 {
+			symbols, states = symbols+len(out.Sync.Symbols), states+len(out.Entries)
+			if i == 4 || symbols > 20 || states > 40 {
 				t.Fatalf("%d messages, %d symbols, %d states", i+1, symbols, states)
 			}
 		}
@@ -478,7 +485,8 @@ func TestJoiningALargeClusterIsSilent(t *testing.T) {
 			table = append(table, e.Wire(new(swim.Versions)))
 		}
 		origin, _ := v.BeginMerge(netip.Addr{}, true, nil, members)
-		if v.Merge(v.now, origin, table); v.Queued() != want || v.table.Live() != members {
+		v.Merge(v.now, origin, table)
+		if v.Queued() != want || v.table.Live() != members {
 			t.Errorf("%d of %d members, news about %d", v.table.Live(), members, v.Queued())
 		}
 		if got := v.roundsOf(5*time.Second, Comparison{Ended: swim.Settled}); got != "xxx" {

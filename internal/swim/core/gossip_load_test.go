@@ -34,7 +34,8 @@ type sentOffer struct {
 func newLoadBench(t *testing.T, members, old int, change func(*swim.Params)) *loadBench {
 	b := &loadBench{t: t, members: members, old: old}
 	b.Core, b.now = loneCore(func(p *swim.Params) {
-		if p.ProbeInterval = 24 * time.Hour; change != nil {
+		p.ProbeInterval = 24 * time.Hour
+		if change != nil {
 			change(p)
 		}
 	})
@@ -148,7 +149,8 @@ func TestLoadKeepsToBytesAndPackets(t *testing.T) {
 		b := newLoadBench(t, tt.members, 0, nil)
 		minute := func() {
 			for i := range 6000 {
-				if b.flow(tt.rate, 8, 10*time.Millisecond); tt.accusations && i%4 == 0 {
+				b.flow(tt.rate, 8, 10*time.Millisecond)
+				if tt.accusations && i%4 == 0 {
 					b.handleAlive(b.now, &wire.Alive{Incarnation: b.Member("m1").Incarnation + 1, Node: []byte("m1"), Addr: []byte{10, 1, 0, 1}, Port: 7946})
 				} else if tt.accusations && i%4 == 2 {
 					b.accuse(1)
@@ -157,7 +159,8 @@ func TestLoadKeepsToBytesAndPackets(t *testing.T) {
 		}
 		minute()
 		b.count()
-		if minute(); b.packets/60 > tt.packets || b.bytes/60 > tt.bytes*101/100 || b.bytes/60 < budget/2 {
+		minute()
+		if b.packets/60 > tt.packets || b.bytes/60 > tt.bytes*101/100 || b.bytes/60 < budget/2 {
 			t.Errorf("%s: %d packets and %d bytes a second", tt.name, b.packets/60, b.bytes/60)
 		}
 	}
@@ -169,11 +172,13 @@ func TestLoadTakesSteadyChanges(t *testing.T) {
 		want          bool
 	}{{1100, 2, false}, {1100, 10, true}, {999, 2, false}, {999, 10, true}, {64, 2, false}, {64, 10, true}, {30, 100, false}} {
 		b := newLoadBench(t, tt.members, 0, nil)
-		if b.flow(tt.rate, 8, 30*time.Second); b.pacer.Loaded() != tt.want {
+		b.flow(tt.rate, 8, 30*time.Second)
+		if b.pacer.Loaded() != tt.want {
 			t.Errorf("%+v: the core is under load when it should not be, or the reverse", tt)
 		}
 		b.pass(time.Minute)
-		if b.accuse(1); b.pacer.Loaded() || b.Queued() != 1 {
+		b.accuse(1)
+		if b.pacer.Loaded() || b.Queued() != 1 {
 			t.Errorf("%+v: a minute later %d pieces of news wait, and load is %v", tt, b.Queued(), b.pacer.Loaded())
 		}
 	}
@@ -229,7 +234,8 @@ func TestNewsThatIsCutShortBringsAPushPull(t *testing.T) {
 	for old, want := range map[int]bool{0: true, 300: false} {
 		b := newLoadBench(t, 1100, old, nil)
 		b.timers.Set(b.now, &b.rounds[roundPushPull], b.now.Add(time.Hour))
-		if b.flow(10, 8, 15*time.Second); b.LastDial() > 0 != want {
+		b.flow(10, 8, 15*time.Second)
+		if b.LastDial() > 0 != want {
 			t.Errorf("%d old members: %d streams", old, b.LastDial())
 		}
 	}
@@ -237,7 +243,8 @@ func TestNewsThatIsCutShortBringsAPushPull(t *testing.T) {
 
 func TestShortRecordsGoOnlyToMembersThatReadThem(t *testing.T) {
 	b := newLoadBench(t, 1100, 300, nil)
-	if b.flow(1, 8, 10*time.Second); len(b.short) > 0 {
+	b.flow(1, 8, 10*time.Second)
+	if len(b.short) > 0 {
 		t.Errorf("short records without load: %v", b.short)
 	}
 	b.flow(20, 8, 20*time.Second)
@@ -256,7 +263,8 @@ func TestNoClassStarvesUnderLoad(t *testing.T) {
 	b.flow(500, 100, 10*time.Second)
 	b.count()
 	b.accuse(1)
-	if b.pass(b.p.GossipInterval / 10); b.sent["suspect m1"] == 0 || b.gossipIsBehind() {
+	b.pass(b.p.GossipInterval / 10)
+	if b.sent["suspect m1"] == 0 || b.gossipIsBehind() {
 		t.Errorf("an accusation waits behind %d updates", b.Queued())
 	}
 	for i := 2; i < 290; i++ {
@@ -300,7 +308,8 @@ func TestLoadLeavesTheDelegateItsPace(t *testing.T) {
 	b := newLoadBench(t, 1100, 0, func(p *swim.Params) { p.UserGossip = true })
 	b.flow(100, 8, time.Second)
 	b.count()
-	if b.flow(100, 8, 10*time.Second); b.userRounds < 49 || b.userRounds > 51 {
+	b.flow(100, 8, 10*time.Second)
+	if b.userRounds < 49 || b.userRounds > 51 {
 		t.Errorf("%d rounds in 10 s had room for the Delegate, want 50", b.userRounds)
 	}
 }
@@ -314,7 +323,8 @@ func TestPingsCarryAllNewsWhenGossipIsSwitchedOffUnderLoad(t *testing.T) {
 	b.Expire(b.now)
 	b.sendPiggyback(b.table.Named("m2").Endpoint(), wire.Ack{}.Append(nil), 0)
 	b.count()
-	if b.countPacket("m2", b.fx.Msgs); b.sent[update] != 1 {
+	b.countPacket("m2", b.fx.Msgs)
+	if b.sent[update] != 1 {
 		t.Errorf("the ack carries %v", b.sent)
 	}
 }

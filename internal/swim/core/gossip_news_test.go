@@ -54,7 +54,8 @@ func TestGossipQueueCompletesTickets(t *testing.T) {
 	q.dropNews(b)
 	q.dropNews(b) // the member has no news any more
 	q.push(newsOf(b), 8, 0)
-	if q.ForgetNews(); q.Queued() != 0 || len(q.fx.Msgs) != 0 {
+	q.ForgetNews()
+	if q.Queued() != 0 || len(q.fx.Msgs) != 0 {
 		t.Fatalf("%d queued, %d sent after emptying it", q.Queued(), len(q.fx.Msgs))
 	}
 	completes("emptying it", 3)

@@ -71,7 +71,8 @@ func TestOnlyAnOfferIsAnsweredAndOnlyOnce(t *testing.T) {
 	fx := b.receive(request)
 	b.count()
 	for _, d := range fx.Datagrams {
-		if b.countPacket(d.To.Name, fx.Msgs[d.Lo:d.Hi]); d.To.Name != o.to {
+		b.countPacket(d.To.Name, fx.Msgs[d.Lo:d.Hi])
+		if d.To.Name != o.to {
 			t.Errorf("%s got the offer, and %s the answer", o.to, d.To.Name)
 		}
 	}
@@ -163,7 +164,8 @@ func TestAnUnheardMemberCanOfferFromItsOwnAddress(t *testing.T) {
 	var fx swim.Effects
 	b.Collect(new(swim.Effects))
 	b.Handle(b.now, &m)
-	if take(b.Core, &fx); len(fx.Datagrams) != 1 || fx.Datagrams[0].To != m.From {
+	take(b.Core, &fx)
+	if len(fx.Datagrams) != 1 || fx.Datagrams[0].To != m.From {
 		t.Errorf("sends %v", fx.Datagrams)
 	}
 }

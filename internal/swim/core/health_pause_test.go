@@ -35,7 +35,8 @@ func TestCrashIsNoticedWithIntervalsOfAMillisecond(t *testing.T) {
 	start := now
 	for s.table.Live() > 1 {
 		now = s.NextDeadline().Add(2 * time.Millisecond)
-		if s.Expire(now); now.Sub(start) > time.Second {
+		s.Expire(now)
+		if now.Sub(start) > time.Second {
 			t.Fatalf("b is still %s after %v", s.table.Named("b").State(), now.Sub(start))
 		}
 	}

@@ -44,7 +44,8 @@ func TestMemberWithAKeyJoinsAndRefutesWithAnyClock(t *testing.T) {
 		for _, own := range anyClocks {
 			for _, other := range anyClocks {
 				v, peer := startKeyed(0, own, require), startKeyed(1, other, require)
-				if peer.hear(v.signedRecord()); peer.Member("m0").Gone() {
+				peer.hear(v.signedRecord())
+				if peer.Member("m0").Gone() {
 					t.Errorf("require %v: a node in %d refuses a member in %d", require, other.Year(), own.Year())
 					continue
 				}
@@ -52,7 +53,8 @@ func TestMemberWithAKeyJoinsAndRefutesWithAnyClock(t *testing.T) {
 				accusation := &wire.Suspect{Node: []byte("m0"), Incarnation: v.incarnation, From: []byte("m2")}
 				peer.handleSuspect(peer.now, accusation)
 				v.handleSuspect(v.now, accusation)
-				if peer.hear(v.signedRecord()); peer.Member("m0").State != swim.Alive {
+				peer.hear(v.signedRecord())
+				if peer.Member("m0").State != swim.Alive {
 					t.Errorf("require %v: a member that started in %d cannot refute at a node in %d", require, own.Year(), other.Year())
 				}
 			}
@@ -70,7 +72,8 @@ func recordOfEarlierRelease(i int) *wire.Alive {
 func TestUnsetClockBelievesEarlierReleases(t *testing.T) {
 	for _, now := range unsetClocks {
 		v, former := startKeyed(0, now, false), recordOfEarlierRelease(0)
-		if v.hear(recordOfEarlierRelease(1)); v.Member("m1").Gone() {
+		v.hear(recordOfEarlierRelease(1))
+		if v.Member("m1").Gone() {
 			t.Errorf("%d: the member is refused", now.Year())
 		}
 		former.Incarnation = 1 << 31
@@ -79,7 +82,8 @@ func TestUnsetClockBelievesEarlierReleases(t *testing.T) {
 		if roomAbove(rightClock, v.incarnation) < 0 {
 			t.Errorf("%d: a forged message takes the node beyond the limit of correct clocks", now.Year())
 		}
-		if v.hear(memberNumber(2, math.MaxUint32-1, "")); !v.Member("m2").Gone() {
+		v.hear(memberNumber(2, math.MaxUint32-1, ""))
+		if !v.Member("m2").Gone() {
 			t.Errorf("%d: incarnations have no limit", now.Year())
 		}
 	}

@@ -144,7 +144,8 @@ func (k *keyedCore) record(name []byte) wire.Alive {
 	case 2:
 		a.Vsn = shown.Into(a.Vsn)
 	default:
-		if a.Vsn = shown.Into(a.Vsn); form > 3 {
+		a.Vsn = shown.Into(a.Vsn)
+		if form > 3 {
 			shown.Certificate = k.certificate([]int{-1, 1, 1, 2}[form-4])
 		}
 		shown.Signature = digest(shown.Key, wire.AliveStatement(nil, &a, shown))
@@ -312,7 +313,8 @@ func TestCertifiedNewcomerIsAskedForItsRefutation(t *testing.T) {
 		v.handleSuspect(v.now, &wire.Suspect{Incarnation: 1, Node: a.Node, From: []byte("liar")})
 		v.effects()
 		a.Incarnation, a.Vsn = 2, wire.WithoutSignature(a.Vsn)
-		if v.hear(a); len(v.effects().Datagrams) == 1 != certified {
+		v.hear(a)
+		if len(v.effects().Datagrams) == 1 != certified {
 			t.Errorf("certified %v: asked %v", certified, !certified)
 		}
 	}

@@ -125,7 +125,8 @@ func TestBurstsDoNotHoldUpTheRest(t *testing.T) {
 				last = now
 			}
 		})
-		if longest = max(longest, now.Sub(last)); longest > time.Minute {
+		longest = max(longest, now.Sub(last))
+		if longest > time.Minute {
 			break
 		}
 	}
@@ -255,7 +256,8 @@ func TestEvidenceIsBounded(t *testing.T) {
 			s.table.Set(m, n, now)
 		}
 	}
-	if s.reap(now.Add(time.Hour)); s.table.Len() != 1 || len(s.explained) != 0 {
+	s.reap(now.Add(time.Hour))
+	if s.table.Len() != 1 || len(s.explained) != 0 {
 		t.Errorf("%d members, %d with evidence, when all are forgotten", s.table.Len(), len(s.explained))
 	}
 }

@@ -26,7 +26,8 @@ func TestDeathAmongManyEndsAHold(t *testing.T) {
 		s.countDeath(now, fmt.Sprint(i), false)
 	}
 	penalty := s.damping.Penalty(now, "b")
-	if s.countDeath(now, "b", false); f.Timer.Scheduled() || s.damping.Penalty(now, "b") != penalty {
+	s.countDeath(now, "b", false)
+	if f.Timer.Scheduled() || s.damping.Penalty(now, "b") != penalty {
 		t.Errorf("b died among many: to be shown %v, penalty %v and then %v", f.Timer.Scheduled(), penalty, s.damping.Penalty(now, "b"))
 	}
 }
@@ -40,7 +41,8 @@ func TestNewcomersAreNotConfirmedWithoutProbing(t *testing.T) {
 		if detailsOf(b).hidden != hidden {
 			t.Errorf("ProbeInterval %v: hidden: %v", interval, detailsOf(b).hidden)
 		}
-		if pass(s, now, 2*time.Second); interval == 0 && b.State() != swim.Alive {
+		pass(s, now, 2*time.Second)
+		if interval == 0 && b.State() != swim.Alive {
 			t.Error("it was probed")
 		}
 	}

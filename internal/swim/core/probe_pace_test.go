@@ -86,7 +86,8 @@ func TestLagIsBoundedAndFadesWithoutAcks(t *testing.T) {
 		now = now.Add(time.Minute)
 		s.Expire(now)
 	}
-	if pause(); s.health.BackOff() > s.p.ProbeInterval {
+	pause()
+	if s.health.BackOff() > s.p.ProbeInterval {
 		t.Errorf("the node backs off by %v after one pause", s.health.BackOff())
 	}
 	for range 5 {
@@ -95,7 +96,8 @@ func TestLagIsBoundedAndFadesWithoutAcks(t *testing.T) {
 	if lagOf(s) != maxLag*s.p.ProbeInterval {
 		t.Errorf("the lag is %v after many pauses", lagOf(s))
 	}
-	if pass(s, now, 2*time.Minute); s.health.BackOff() != 0 {
+	pass(s, now, 2*time.Minute)
+	if s.health.BackOff() != 0 {
 		t.Errorf("the node still backs off by %v, although no ack is slow", s.health.BackOff())
 	}
 }
@@ -226,7 +228,8 @@ func TestVerdictCountsWhenStarvationEnds(t *testing.T) {
 		t.Fatalf("a starved node takes the member for %v", m.State())
 	}
 	s.adjustHealth(-8)
-	if answerOthers(s, now, 2*time.Second); m.State() != swim.Dead {
+	answerOthers(s, now, 2*time.Second)
+	if m.State() != swim.Dead {
 		t.Errorf("two seconds after the starvation the member is %v", m.State())
 	}
 }
@@ -236,7 +239,8 @@ func TestLoneNodeAsksStrangersAfterAPause(t *testing.T) {
 	s, now := loneCore(nil)
 	s.adjustHealth(1)
 	s.health.Paused(0)
-	if setLag(s, maxLag*s.p.ProbeInterval); !s.mayAskStranger(now) {
+	setLag(s, maxLag*s.p.ProbeInterval)
+	if !s.mayAskStranger(now) {
 		t.Error("the node may not ask a stranger")
 	}
 }
@@ -246,7 +250,8 @@ func TestPauseStarvesANodeWithTwoMembers(t *testing.T) {
 	for others, want := range []bool{false, false, true} {
 		s, _ := crowdedCore(others, nil)
 		s.adjustHealth(1)
-		if s.health.Paused(0); s.health.Starved() != want {
+		s.health.Paused(0)
+		if s.health.Starved() != want {
 			t.Errorf("%d others: starved is %v", others, !want)
 		}
 	}
@@ -255,10 +260,12 @@ func TestPauseStarvesANodeWithTwoMembers(t *testing.T) {
 // In a mass start, a node may know two members of many, so that no helper and no confirmation can correct it.
 func TestLateAcksStarveANodeThatHasJustStarted(t *testing.T) {
 	s, _ := crowdedCore(2, nil)
-	if s.health.NoteLag(s.p.ProbeTimeout); !s.health.Starved() {
+	s.health.NoteLag(s.p.ProbeTimeout)
+	if !s.health.Starved() {
 		t.Error("the first ack is late, and the node is not starved")
 	}
-	if setLag(s, s.p.ProbeTimeout); s.health.Starved() {
+	setLag(s, s.p.ProbeTimeout)
+	if s.health.Starved() {
 		t.Error("the node is starved on a link that is always slow")
 	}
 }
@@ -369,7 +376,8 @@ func TestHelpersThatAreAskedLateGetMoreTime(t *testing.T) {
 func TestLateAcksStopExtraProbes(t *testing.T) {
 	for lag, want := range map[time.Duration]int{0: 1, time.Second: 0} {
 		s, now := laggingCore(lag, nil)
-		if s.followUp(now); s.extraStarted != want {
+		s.followUp(now)
+		if s.extraStarted != want {
 			t.Errorf("a lag of %v: %d extra probes, want %d", lag, s.extraStarted, want)
 		}
 	}
@@ -377,11 +385,13 @@ func TestLateAcksStopExtraProbes(t *testing.T) {
 
 func TestLagFadesSlowlyWhileAMemberIsSuspect(t *testing.T) {
 	s, now := laggingCore(4*time.Second, nil)
-	if s.health.NoteLag(0); lagOf(s) != 3*time.Second {
+	s.health.NoteLag(0)
+	if lagOf(s) != 3*time.Second {
 		t.Errorf("the lag is %v after a quick ack", lagOf(s))
 	}
 	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
-	if s.health.NoteLag(0); lagOf(s) != 3*time.Second*15/16 {
+	s.health.NoteLag(0)
+	if lagOf(s) != 3*time.Second*15/16 {
 		t.Errorf("the lag is %v after another one, with a suspect", lagOf(s))
 	}
 }

@@ -354,7 +354,8 @@ func (r *protocolRunner) effects(prefix string) {
 		line("done %d ok=%v", done.Ticket, done.OK)
 	}
 	var broken swim.Violations
-	if r.s.table.Check(&broken); broken != nil {
+	r.s.table.Check(&broken)
+	if broken != nil {
 		r.t.Fatal(broken)
 	}
 }
@@ -414,17 +415,20 @@ func (r *protocolRunner) message(msg []byte) (text string) {
 	case wire.TypeIndirectPing:
 		return fmt.Sprintf("indirect seq=%d node=%s nack=%v", m.IndirectPing.SeqNo, m.IndirectPing.Node, m.IndirectPing.Nack)
 	case wire.TypeAck:
-		if text = fmt.Sprintf("ack seq=%d", m.Ack.SeqNo); len(m.Ack.Payload) > 0 {
+		text = fmt.Sprintf("ack seq=%d", m.Ack.SeqNo)
+		if len(m.Ack.Payload) > 0 {
 			text += fmt.Sprintf(" payload=%s", m.Ack.Payload)
 		}
 	case wire.TypeNack:
 		return fmt.Sprintf("nack seq=%d", m.Nack.SeqNo)
 	case wire.TypeAlive:
-		if text = fmt.Sprintf("alive %s inc=%d", m.Alive.Node, m.Alive.Incarnation); len(m.Alive.Meta) > 0 {
+		text = fmt.Sprintf("alive %s inc=%d", m.Alive.Node, m.Alive.Incarnation)
+		if len(m.Alive.Meta) > 0 {
 			text += fmt.Sprintf(" meta=%s", m.Alive.Meta)
 		}
 	case wire.TypeSuspect:
-		if text = fmt.Sprintf("suspect %s inc=%d from %s", m.Suspect.Node, m.Suspect.Incarnation, m.Suspect.From); m.Suspect.Ended {
+		text = fmt.Sprintf("suspect %s inc=%d from %s", m.Suspect.Node, m.Suspect.Incarnation, m.Suspect.From)
+		if m.Suspect.Ended {
 			text += ", a witness"
 		}
 	case wire.TypeDead:

@@ -52,7 +52,8 @@ func TestTailOfVersions(t *testing.T) {
 	if c.Incarnation() != 1 {
 		t.Error("this node has refuted an echo of itself")
 	}
-	if announce("me", 1, "\x01"); c.Incarnation() != 1+swim.SuccessorStep {
+	announce("me", 1, "\x01")
+	if c.Incarnation() != 1+swim.SuccessorStep {
 		t.Error("this node has let a wrong tail stand")
 	}
 }

@@ -118,7 +118,8 @@ func TestFirstTransmissionIgnoresZones(t *testing.T) {
 				}
 			})
 		}
-		if now = now.Add(time.Minute); first[0] != first[1] {
+		now = now.Add(time.Minute)
+		if first[0] != first[1] {
 			t.Fatalf("the first packet goes to %s with zones, and to %s without", first[0].Name, first[1].Name)
 		}
 	}

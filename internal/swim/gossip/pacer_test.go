@@ -78,7 +78,8 @@ func TestPacerKeepsTheAverage(t *testing.T) {
 		if want := int(time.Minute/interval) + Burst; rounds < want-2 || rounds > want {
 			t.Errorf("urgent %v: %d rounds in the first minute, want %d", urgent, rounds, want)
 		}
-		if rounds, _ = pacerRun(&p, now, time.Minute, interval, urgent); rounds < 299 || rounds > 301 {
+		rounds, _ = pacerRun(&p, now, time.Minute, interval, urgent)
+		if rounds < 299 || rounds > 301 {
 			t.Errorf("urgent %v: %d rounds in the second minute, want 300", urgent, rounds)
 		}
 	}

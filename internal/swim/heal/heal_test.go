@@ -90,11 +90,13 @@ func TestSeedThatCannotBeLookedUpStaysListed(t *testing.T) {
 	h, now := loneSearch()
 	h.ListSeeds([]netip.AddrPort{h.join(now, "b", 2).Addr()})
 	for range 3 {
-		if h.ListSeeds([]netip.AddrPort{{}}); h.NoSeed() || len(h.listed) != 2 {
+		h.ListSeeds([]netip.AddrPort{{}})
+		if h.NoSeed() || len(h.listed) != 2 {
 			t.Errorf("while the look-up fails: no seed %v, listed %v", h.NoSeed(), h.listed)
 		}
 	}
-	if h.ListSeeds([]netip.AddrPort{netip.MustParseAddrPort("192.0.2.1:7946")}); !h.NoSeed() {
+	h.ListSeeds([]netip.AddrPort{netip.MustParseAddrPort("192.0.2.1:7946")})
+	if !h.NoSeed() {
 		t.Error("the member still counts after the name has led elsewhere")
 	}
 }

@@ -24,7 +24,8 @@ func TestAwarenessStaysInRange(t *testing.T) {
 func TestAwarenessOfOne(t *testing.T) {
 	for _, limit := range []int{0, 1} {
 		a := New(&swim.Params{AwarenessMax: limit}, nil)
-		if a.Adjust(5); a.Scale(time.Second) != time.Second {
+		a.Adjust(5)
+		if a.Scale(time.Second) != time.Second {
 			t.Errorf("max %d: a second became %v", limit, a.Scale(time.Second))
 		}
 	}

@@ -36,10 +36,12 @@ func TestGravesAreBounded(t *testing.T) {
 	for _, m := range r.table.All() {
 		r.Bury(now.Add(time.Minute), m)
 	}
-	if r.forgetTombstones(now.Add(tombstoneTime)); len(r.tombstones) != maxTombstones {
+	r.forgetTombstones(now.Add(tombstoneTime))
+	if len(r.tombstones) != maxTombstones {
 		t.Errorf("%d tombstones", len(r.tombstones))
 	}
-	if r.Begin(now.Add(2*tombstoneTime), false); r.tombstones != nil {
+	r.Begin(now.Add(2*tombstoneTime), false)
+	if r.tombstones != nil {
 		t.Errorf("%d tombstones after their time", len(r.tombstones))
 	}
 }
@@ -51,7 +53,8 @@ func TestRoundsAfterMovesAreBounded(t *testing.T) {
 	start, rounds := time.Unix(1_800_000_000, 0), 0
 	for now := start; now.Sub(start) < 10*p.PushPullInterval; now = now.Add(3 * time.Second) {
 		if due, ok := r.AfterMove(now, now.Add(p.PushPullInterval)); ok {
-			if rounds++; due.Sub(now) < 2*time.Second || due.Sub(now) > 2500*time.Millisecond {
+			rounds++
+			if due.Sub(now) < 2*time.Second || due.Sub(now) > 2500*time.Millisecond {
 				t.Errorf("a round after %v", due.Sub(now))
 			}
 		}

@@ -24,7 +24,8 @@ func tableOf(n int) *Table {
 func (t *Table) removeIf(drop func(*Member) bool) {
 	dropped := map[*Member]bool{}
 	for _, m := range t.all {
-		if dropped[m] = drop(m); dropped[m] {
+		dropped[m] = drop(m)
+		if dropped[m] {
 			t.become(m, swim.Dead)
 		}
 	}
@@ -156,7 +157,8 @@ func TestReserve(t *testing.T) {
 		t.Error("members are not found by name")
 	}
 	empty := new(Table)
-	if empty.Reserve(10); empty.Named("nobody") != nil {
+	empty.Reserve(10)
+	if empty.Named("nobody") != nil {
 		t.Error("somebody is in an empty table")
 	}
 }
@@ -250,11 +252,13 @@ func TestCheckNotices(t *testing.T) {
 	} {
 		table := tableOf(3)
 		var broken swim.Violations
-		if table.Check(&broken); broken != nil {
+		table.Check(&broken)
+		if broken != nil {
 			t.Fatal(broken)
 		}
 		do(table)
-		if table.Check(&broken); !strings.Contains(fmt.Sprint(broken), want) {
+		table.Check(&broken)
+		if !strings.Contains(fmt.Sprint(broken), want) {
 			t.Errorf("got %v, want something about %q", broken, want)
 		}
 	}

@@ -36,7 +36,8 @@ func checkReviewed(t *testing.T, pkg, list string, programs ...string) {
 	reviewed := make(map[string]string)
 	for line := range strings.Lines(string(text)) {
 		name, reason, ok := strings.Cut(strings.TrimSpace(line), " ")
-		switch reason = strings.TrimSpace(reason); {
+		reason = strings.TrimSpace(reason)
+		switch {
 		case name == "" || name == "#":
 		case !ok || reason == "":
 			t.Errorf("%s: no reason given", name)

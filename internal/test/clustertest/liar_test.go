@@ -257,7 +257,8 @@ func TestLiarCausesNoJoinStorm(t *testing.T) {
 func TestConflictNeedsACertificate(t *testing.T) {
 	var told conflicts
 	inCluster(t, 3, func(conf *memberlist.Config) {
-		if authorityRequired.edit(conf); conf.Name == "m01" {
+		authorityRequired.edit(conf)
+		if conf.Name == "m01" {
 			conf.Conflict = &told
 		}
 	}, func(t *testing.T, c *cluster) {
@@ -281,7 +282,8 @@ func TestCopyOfAnIdentityLearnsThatItsNameIsTaken(t *testing.T) {
 		first.join(c.members[0])
 		c.settle(time.Second)
 		second.join(c.members[0])
-		if c.settle(100 * time.Millisecond); second.Status().NameTakenBy != first.LocalNode().Address() {
+		c.settle(100 * time.Millisecond)
+		if second.Status().NameTakenBy != first.LocalNode().Address() {
 			t.Errorf("status: %v", second.Status())
 		}
 	})
@@ -309,7 +311,8 @@ func TestLiarAtAFormerAddressGetsNoName(t *testing.T) {
 // Acks are not signed. With five members the liar is one of the three helpers of every probe.
 func TestLyingHelperHidesACrashOnlyInASmallCluster(t *testing.T) {
 	edit := func(conf *memberlist.Config) {
-		if authorityRequired.edit(conf); conf.Name == "liar" {
+		authorityRequired.edit(conf)
+		if conf.Name == "liar" {
 			conf.ProbeInterval = 0 // it accuses nobody
 		}
 	}
@@ -382,7 +385,8 @@ func TestRecordingOfAForgottenMemberKeepsNoSuccessorOut(t *testing.T) {
 		// A node that hears the claim late has nobody to confirm its suspicion, which then takes 24 s.
 		for _, record := range records[1:] {
 			l.say(record)
-			if c.settle(3 * time.Second); c.everyone(func(m *member) bool { n := m.lookup(old.name); return n != nil && n.Address() == at }) {
+			c.settle(3 * time.Second)
+			if c.everyone(func(m *member) bool { n := m.lookup(old.name); return n != nil && n.Address() == at }) {
 				return
 			}
 		}

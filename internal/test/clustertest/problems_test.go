@@ -82,7 +82,8 @@ func inSite(t *testing.T, n int, f func(*site)) {
 }
 
 func (s *site) must(err error) {
-	if s.Helper(); err != nil {
+	s.Helper()
+	if err != nil {
 		s.Fatal(err)
 	}
 }
@@ -159,7 +160,8 @@ func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
 	const anyone = memberlisttest.Any
 	link := func(from, to string, f memberlisttest.Faults) func(*site, bool) {
 		return func(s *site, on bool) {
-			if s.network.ResetLink(from, to); on {
+			s.network.ResetLink(from, to)
+			if on {
 				s.network.SetLink(from, to, f)
 			}
 		}
@@ -197,18 +199,21 @@ func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
 		}},
 		{"inbound TCP", "tcp-blocked", nextInbound, func(s *site, on bool) { s.dropsInbound.Store(on) }},
 		{"crash detection", "slow-crash-detection", time.Minute, func(s *site, on bool) {
-			if s.dropsWires.Store(on); on {
+			s.dropsWires.Store(on)
+			if on {
 				s.restart(0, time.Second, nil)
 			}
 		}},
 		{"key source", "key-error", time.Minute, func(s *site, on bool) { s.keysFail.Store(on) }},
 		{"partition", "isolated", time.Minute, func(s *site, on bool) {
-			if s.network.Heal(); on {
+			s.network.Heal()
+			if on {
 				s.network.Partition([]string{"m0"})
 			}
 		}},
 		{"refused by the others", "not-listed", time.Minute, func(s *site, on bool) {
-			if s.refused.Store(on); on {
+			s.refused.Store(on)
+			if on {
 				s.restart(0, 2*time.Minute, nil)
 			}
 		}},
@@ -235,7 +240,8 @@ func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
 				tt.set(s, false)
 				s.await("", tt.within)
 				s.m0Outside = false
-				if s.staysHealthy(2*time.Minute, s.lists...); m == s.lists[0] && sink.Value("memberlist.problem") != 0 {
+				s.staysHealthy(2*time.Minute, s.lists...)
+				if m == s.lists[0] && sink.Value("memberlist.problem") != 0 {
 					s.Error("the gauge stays")
 				}
 			})

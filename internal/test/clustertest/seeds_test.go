@@ -102,7 +102,8 @@ func (f *fleet) start(i int) {
 		at = netip.AddrPort{}
 	}
 	var err error
-	if s.link, err = f.network.TransportAt(name, at); err != nil {
+	s.link, err = f.network.TransportAt(name, at)
+	if err != nil {
 		f.t.Fatal(err)
 	}
 	f.network.Mend(memberlisttest.Any, name)
@@ -125,13 +126,15 @@ func (f *fleet) start(i int) {
 		s.serf, s.list = node, node.Memberlist()
 		join = func(ctx context.Context, to []string) (int, error) { return node.JoinContext(ctx, to, true) }
 	} else {
-		if s.list, err = memberlist.Create(conf); err != nil {
+		s.list, err = memberlist.Create(conf)
+		if err != nil {
 			f.t.Fatal(err)
 		}
 		join = s.list.JoinContext
 	}
 	ctx, abort := context.WithCancel(context.Background())
-	if s.abort = abort; i > 0 || !f.firstIsMute {
+	s.abort = abort
+	if i > 0 || !f.firstIsMute {
 		list, source := s.list, func(context.Context) ([]string, error) { return f.seedList(), nil }
 		f.joins.Go(func() {
 			if f.finds == "source" {
@@ -164,7 +167,8 @@ func (f *fleet) end(i int, leave bool) {
 	default:
 		s.list.Leave(5 * time.Second)
 	}
-	if s.abort(); f.serf {
+	s.abort()
+	if f.serf {
 		s.serf.Shutdown()
 	}
 	s.list.Shutdown()
@@ -192,7 +196,8 @@ func (f *fleet) disagreement() string {
 				got = append(got, m.Name+"@"+m.Address())
 			}
 		}
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			return fmt.Sprintf("%s lists %v, want %v", memberName(i), got, want)
 		}
 	}

@@ -208,7 +208,8 @@ func TestLiarCannotHideACrash(t *testing.T) {
 			if tr.required() {
 				l.say(goodbyeOf(victim, highIncarnations()[2]))
 			}
-			if c.settle(time.Second); time.Since(began) > 15*time.Second {
+			c.settle(time.Second)
+			if time.Since(began) > 15*time.Second {
 				t.Fatal("the crash is still hidden")
 			}
 		}
@@ -341,7 +342,8 @@ func restartWithAnIdentity(t *testing.T, before func(*cluster)) {
 				eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
 					id, limit := tr.identity("m03", map[string]int{"new key": 1}[key]), time.Second
 					if key == "no key" {
-						if id = nil; tr.required() {
+						id = nil
+						if tr.required() {
 							return // see TestJoinSaysWhyAnIdentityIsRefused
 						}
 					}
@@ -403,7 +405,8 @@ func TestLongerCertificateTakesTheNameFromAThief(t *testing.T) {
 		for range 20 {
 			thief.UpdateNode(time.Second)
 			thief.join(c.members[1])
-			if c.settle(5 * time.Second); !c.everyone(owns) {
+			c.settle(5 * time.Second)
+			if !c.everyone(owns) {
 				t.Fatal("the thief has the name again")
 			}
 		}
@@ -420,7 +423,8 @@ type remoteSigner struct {
 
 func (s *remoteSigner) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
 	s.calls.Add(1)
-	if time.Sleep(s.delay); s.broken.Load() {
+	time.Sleep(s.delay)
+	if s.broken.Load() {
 		return nil, errors.New("the signer is down")
 	}
 	return s.PrivateKey.Sign(rand, digest, opts)
@@ -429,7 +433,8 @@ func (s *remoteSigner) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpt
 func withRemoteSigner(t *testing.T, tr trust, delay time.Duration, f func(t *testing.T, c *cluster, victim *member, signer *remoteSigner)) {
 	signer := &remoteSigner{PrivateKey: keyOf("m01", 0), delay: delay}
 	inCluster(t, 4, func(conf *memberlist.Config) {
-		if tr.edit(conf); conf.Name == "m01" {
+		tr.edit(conf)
+		if conf.Name == "m01" {
 			conf.Identity.Key = signer
 		}
 	}, func(t *testing.T, c *cluster) {
@@ -510,7 +515,8 @@ func TestIdleMembersDoNotRepeatTheirKeys(t *testing.T) {
 	}
 	// Each of the two tables in a push/pull has the credential of its sender, and longer incarnations.
 	without, with := idle(noKeys), idle(authorityRequired)
-	if t.Logf("bytes of a member in 30 s: %d without keys, %d with certificates", without, with); with-without > 4*wire.MaxCredentialLen {
+	t.Logf("bytes of a member in 30 s: %d without keys, %d with certificates", without, with)
+	if with-without > 4*wire.MaxCredentialLen {
 		t.Error("that is too much")
 	}
 }

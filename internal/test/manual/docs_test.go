@@ -60,7 +60,8 @@ func TestRegressionTable(t *testing.T) {
 		delete(missing, ref)
 		named := 0
 		for name := range strings.SplitSeq(tests, ",") {
-			if name = strings.Trim(strings.TrimSpace(name), "`"); name == "" {
+			name = strings.Trim(strings.TrimSpace(name), "`")
+			if name == "" {
 				continue
 			}
 			named++

@@ -51,7 +51,8 @@ func TestOneGuessedAckChangesNoKey(t *testing.T) {
 				for range 2 {
 					Tell(m, forged)
 					guessed := wire.Ack{SeqNo: asked(tap, "friend"), Alive: answer}
-					if Tell(m, guessed, guessed); !kept() {
+					Tell(m, guessed, guessed)
+					if !kept() {
 						t.Fatal("the key has changed")
 					}
 					Tell(m, wire.Ack{SeqNo: asked(tap, "friend"), Alive: SignedRecord("friend", 1, id).Append(nil)[1:]})
@@ -110,7 +111,8 @@ func TestNewcomerIsAskedAboutItsGoodbye(t *testing.T) {
 			if Find(m, name) != nil {
 				continue
 			}
-			if left++; !slices.ContainsFunc(sent, func(p TapPacket) bool { return p.To.Name == name }) {
+			left++
+			if !slices.ContainsFunc(sent, func(p TapPacket) bool { return p.To.Name == name }) {
 				t.Errorf("%s has left, and was not asked", name)
 			}
 		}
@@ -145,7 +147,8 @@ func TestSignedRecordsNeedNoRightClock(t *testing.T) {
 				if n := Find(m, "friend"); n == nil || n.State != memberlist.StateAlive || IncarnationOf(m, "friend") != high+1 {
 					t.Errorf("friend is %v", n)
 				}
-				if Tell(m, SignedRecord("self", high, id)); IncarnationOf(m, "self") >= high {
+				Tell(m, SignedRecord("self", high, id))
+				if IncarnationOf(m, "self") >= high {
 					t.Error("the node has gone beyond its own limit")
 				}
 			})
@@ -160,7 +163,8 @@ func TestUnsignedStartIsNotBelieved(t *testing.T) {
 		forged, real := SignedRecord("new", 1000, id), SignedRecord("new", 1, id)
 		forged.Vsn = wire.Credential{Key: PublicKeyOf(id.Key), Started: 1000}.Into(forged.Vsn)
 		Tell(m, forged, real)
-		if Tell(m, wire.Ack{SeqNo: asked(tap, "new"), Alive: real.Append(nil)[1:]}); string(Find(m, "new").Meta) != "1" {
+		Tell(m, wire.Ack{SeqNo: asked(tap, "new"), Alive: real.Append(nil)[1:]})
+		if string(Find(m, "new").Meta) != "1" {
 			t.Errorf("the metadata is %q", Find(m, "new").Meta)
 		}
 	})

@@ -204,7 +204,8 @@ func TestJoinUntil(t *testing.T) {
 		a, b := Start(t, MockConfig(&network, "a")), Start(t, MockConfig(&network, "b"))
 		asked := 0
 		err := a.JoinUntil(t.Context(), func(context.Context) ([]string, error) {
-			switch asked++; asked {
+			asked++
+			switch asked {
 			case 1:
 				return nil, errors.New("the file is missing")
 			case 2:

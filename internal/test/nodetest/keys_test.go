@@ -198,7 +198,8 @@ func TestBadKeySourceChangesNothing(t *testing.T) {
 				t.Errorf("%s: Create without other keys: %v", text, err)
 			}
 			c.Keyring, lines = NewRing(t, FormerKey), RecordLog(c)
-			if WantKeys(t, Start(t, c), "[8659c6c6]"); !strings.Contains(lines.Text(), text) {
+			WantKeys(t, Start(t, c), "[8659c6c6]")
+			if !strings.Contains(lines.Text(), text) {
 				t.Errorf("%s: Create with other keys has logged:\n%s", text, lines.Text())
 			}
 		})

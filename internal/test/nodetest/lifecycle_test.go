@@ -386,7 +386,8 @@ func TestNoNumberIsTooLarge(t *testing.T) {
 		switch f.Type {
 		case reflect.TypeFor[time.Duration]():
 		case reflect.TypeFor[int]():
-			if largest = math.MaxInt; strings.HasSuffix(f.Name, "Port") {
+			largest = math.MaxInt
+			if strings.HasSuffix(f.Name, "Port") {
 				continue
 			}
 		default:

@@ -358,7 +358,8 @@ func TestOneHostMayHaveAllPushPulls(t *testing.T) {
 				tap.Streams <- SourceConn{far, host(i)}
 				near.Write(wire.PushPullHeader{Join: true}.Append(nil))
 				kind := make([]byte, 1) // the rest stays unread, so the place stays taken
-				if near.Read(kind); wire.Type(kind[0]) == wire.TypePushPull {
+				near.Read(kind)
+				if wire.Type(kind[0]) == wire.TypePushPull {
 					n++
 				}
 			}

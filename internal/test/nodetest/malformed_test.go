@@ -294,7 +294,8 @@ func describeState(b []byte) string {
 	var nodes []string
 	for range h.Nodes {
 		var n wire.NodeState
-		if rest, err = n.Decode(rest); err != nil {
+		rest, err = n.Decode(rest)
+		if err != nil {
 			return err.Error()
 		}
 		if string(n.Name) == "node-a" {

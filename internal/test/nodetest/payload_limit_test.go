@@ -51,11 +51,13 @@ func TestRandomPayloadAtItsLimitArrives(t *testing.T) {
 				}
 				a, b := start("a", payload, io.Discard), start("b", nil, &logged)
 				err := a.SendReliable(b.LocalNode(), payload)
-				if synctest.Wait(); err != nil || whole.Swap(0) != 1 || strings.Contains(logged.String(), "approaching the limit") {
+				synctest.Wait()
+				if err != nil || whole.Swap(0) != 1 || strings.Contains(logged.String(), "approaching the limit") {
 					t.Errorf("the message: %v\n%s", err, &logged)
 				}
 				_, err = a.Join([]string{"b/" + b.LocalNode().Address()})
-				if synctest.Wait(); err != nil || whole.Load() != 1 || strings.Contains(logged.String(), "approaching the limit") == (name == "no key") {
+				synctest.Wait()
+				if err != nil || whole.Load() != 1 || strings.Contains(logged.String(), "approaching the limit") == (name == "no key") {
 					t.Errorf("the state: %v\n%s", err, &logged)
 				}
 			})

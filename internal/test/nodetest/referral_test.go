@@ -92,7 +92,8 @@ func TestReferralKeepsToCIDRsAllowed(t *testing.T) {
 		conf.CIDRsAllowed = []net.IPNet{{IP: net.IP{10, 0, 0, 0}, Mask: net.CIDRMask(24, 32)}, {IP: tap.addr.IP, Mask: net.CIDRMask(32, 32)}}
 		var dialed []string
 		tap.Dialed = func(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
-			if dialed = append(dialed, to.Addr); len(dialed) == 1 {
+			dialed = append(dialed, to.Addr)
+			if len(dialed) == 1 {
 				return AnswerWith(referral)(to, timeout)
 			}
 			return AnswerWith(table)(to, timeout)

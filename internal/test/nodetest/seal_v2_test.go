@@ -133,7 +133,8 @@ func TestChangedStreamsAreRefused(t *testing.T) {
 					sink.Forget()
 
 					a.Tap.Dialed = b.Through(func(n int, f []byte) []byte {
-						if this[n] = f; n == target {
+						this[n] = f
+						if n == target {
 							return change(n, &this, &earlier)
 						}
 						return f
@@ -223,10 +224,12 @@ func TestRestartForgetsNoPacket(t *testing.T) {
 			proof := a.Receives(b.Receives(recorded)[0].Buf)[0].Buf
 			time.Sleep(delay)
 			b.Receives(proof)
-			if WantReasons(t, sink, "replay"); b.Messages() > 0 {
+			WantReasons(t, sink, "replay")
+			if b.Messages() > 0 {
 				t.Errorf("with a proof that took %v the recording was used", delay)
 			}
-			if b.Receives(a.Packet(t)); b.Messages() != 1 {
+			b.Receives(a.Packet(t))
+			if b.Messages() != 1 {
 				t.Error("a new packet was not used")
 			}
 		})

@@ -44,10 +44,12 @@ func TestGracePeriodAfterJoin(t *testing.T) {
 			seed.GossipSoon()
 			tc.act(seed, joiner)
 			d := &users[1]
-			if time.Sleep(190 * time.Millisecond); d.asked.Load() != tc.asked || d.told.Load() != tc.told {
+			time.Sleep(190 * time.Millisecond)
+			if d.asked.Load() != tc.asked || d.told.Load() != tc.told {
 				t.Errorf("%s: within the period GetBroadcasts %v, NotifyMsg %v", name, d.asked.Load(), d.told.Load())
 			}
-			if time.Sleep(20 * time.Millisecond); !d.asked.Load() || !d.told.Load() {
+			time.Sleep(20 * time.Millisecond)
+			if !d.asked.Load() || !d.told.Load() {
 				t.Errorf("%s: after the period GetBroadcasts %v, NotifyMsg %v", name, d.asked.Load(), d.told.Load())
 			}
 		})
@@ -115,7 +117,8 @@ func TestGracePeriodLosesNoMessageAndKeepsTheOrder(t *testing.T) {
 			})
 			b.GossipSoon()
 			time.Sleep(40 * time.Millisecond)
-			if b.Leave(0); a.NumMembers() != 1 || users[0].gotAtLeave.Load() != messages {
+			b.Leave(0)
+			if a.NumMembers() != 1 || users[0].gotAtLeave.Load() != messages {
 				t.Errorf("%d members, and %d of %d messages before NotifyLeave", a.NumMembers(), users[0].gotAtLeave.Load(), messages)
 			}
 		})

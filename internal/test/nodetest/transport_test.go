@@ -221,7 +221,8 @@ func TestSkipInboundLabelCheckAcceptsAnyLabelOrNone(t *testing.T) {
 				synctest.Wait()
 				got := slices.DeleteFunc(users[i].Take(), func(call string) bool { return !strings.HasPrefix(call, "NotifyMsg") })
 				slices.Sort(got)
-				if slices.Sort(want); !slices.Equal(got, want) {
+				slices.Sort(want)
+				if !slices.Equal(got, want) {
 					t.Errorf("key %x: %s, with label %q, got %q, want %q", key, to.LocalNode().Name, labels[i], got, want)
 				}
 				if to.NumMembers() != len(nodes) || to.GetHealthScore() != 0 {

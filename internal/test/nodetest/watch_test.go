@@ -57,7 +57,8 @@ func TestWatchWithBlockedNotify(t *testing.T) {
 			var got []bool
 			release := make(chan func())
 			w, err := a.Watch(b.LocalNode().Name, memberlist.WatchConfig{Notify: func(e memberlist.WatchEvent) {
-				if got = append(got, e.Up); len(got) == 1 {
+				got = append(got, e.Up)
+				if len(got) == 1 {
 					(<-release)()
 				}
 			}})
@@ -94,10 +95,12 @@ func TestWatchForgivesItsPause(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		b.Shutdown()
-		if time.Sleep(1800 * time.Millisecond); !w.Up() {
+		time.Sleep(1800 * time.Millisecond)
+		if !w.Up() {
 			t.Error("down before the end of Pause")
 		}
-		if time.Sleep(time.Second); w.Up() {
+		time.Sleep(time.Second)
+		if w.Up() {
 			t.Error("up long after the end of Pause")
 		}
 	})

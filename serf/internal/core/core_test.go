@@ -132,7 +132,8 @@ func FuzzSerfCore(f *testing.F) {
 			if verb != "wait" {
 				n += uint64(i / 8)
 			}
-			if s.do(verb, name, n); verb == "join" || verb == "goodbye" || verb == "fail" {
+			s.do(verb, name, n)
+			if verb == "join" || verb == "goodbye" || verb == "fail" {
 				there[name] = verb == "join"
 			}
 			for name, want := range there {
@@ -170,7 +171,8 @@ func TestThrowAwayNamesAreBoundedBehindASlowProgram(t *testing.T) {
 		e := s.NextEvent()
 		members += map[Kind]int{KindJoin: 1, KindReap: -1}[e.Kind] * len(e.Members)
 	}
-	if s.do("wait", "", 400); members != s.NumMembers() || len(s.early) > 0 {
+	s.do("wait", "", 400)
+	if members != s.NumMembers() || len(s.early) > 0 {
 		t.Errorf("the events add up to %d of %d members; %d intents stay", members, s.NumMembers(), len(s.early))
 	}
 }

@@ -44,7 +44,8 @@ func TestFloodLastsWhileRoundsAreTooFew(t *testing.T) {
 		lasts     time.Duration
 		flood     bool
 	}{{30, time.Minute, false}, {1000, 100 * time.Millisecond, true}, {40, 10 * time.Second, true}, {10, 5 * time.Second, false}} {
-		if s.send(step.perSecond, step.lasts, transmit.Lanes); s.now.Before(s.gossip.flood.ends) != step.flood {
+		s.send(step.perSecond, step.lasts, transmit.Lanes)
+		if s.now.Before(s.gossip.flood.ends) != step.flood {
 			t.Errorf("%+v: the opposite", step)
 		}
 	}

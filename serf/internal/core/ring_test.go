@@ -48,7 +48,8 @@ func TestRingSendsAgainWhatIsLost(t *testing.T) {
 			t.Errorf("after the acks %v: %s, want %s", acks, got, want)
 		}
 		asks := s.Backlog().Lanes[transmit.Ring] > 0
-		if s.LaneAcks([]uint32{5}); !asks || s.Backlog().Lanes[transmit.Ring] != 0 {
+		s.LaneAcks([]uint32{5})
+		if !asks || s.Backlog().Lanes[transmit.Ring] != 0 {
 			t.Errorf("asks for a packet before the last ack: %v; after it: %v", asks, s.Backlog())
 		}
 	}

@@ -87,7 +87,8 @@ func (w *world) notice(n *sim.Node, x swim.Notice) {
 	}
 	switch x.Kind {
 	case swim.NoticeJoin:
-		if p.HandleJoin(w.now(), &x.Node.Node); p.NumMembers() == 2 && w.rng.IntN(2) == 0 { // otherwise it has joined in the background
+		p.HandleJoin(w.now(), &x.Node.Node)
+		if p.NumMembers() == 2 && w.rng.IntN(2) == 0 { // otherwise it has joined in the background
 			w.pushPull(p, w.processes[x.Node.Name])
 			p.Joined(w.now(), w.now())
 		}
@@ -185,7 +186,8 @@ func (w *world) checkEnd() {
 			}
 		}
 		for _, m := range p.Members() {
-			if agreed[m.Name] = cmp.Or(agreed[m.Name], m.Status); m.Status != agreed[m.Name] {
+			agreed[m.Name] = cmp.Or(agreed[m.Name], m.Status)
+			if m.Status != agreed[m.Name] {
 				w.t.Errorf("%s: %s has status %d, elsewhere %d", p.p.Name, m.Name, m.Status, agreed[m.Name])
 			}
 		}

@@ -44,7 +44,8 @@ func checkMessage(t *testing.T, b []byte, fields map[string]any) {
 	}
 	got := m.Encode()
 	if s, ok := m.(*State); ok && len(s.StatusLTimes) > 1 { // a map may be encoded in any order
-		if again.Decode(got); len(got) != len(b) || !reflect.DeepEqual(m, again) {
+		again.Decode(got)
+		if len(got) != len(b) || !reflect.DeepEqual(m, again) {
 			t.Errorf("encoded %x\nwant %x", got, b)
 		}
 	} else if !bytes.Equal(got, b) {

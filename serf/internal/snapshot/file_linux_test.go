@@ -21,7 +21,8 @@ func TestSnapshotSurvivesAFullDisk(t *testing.T) {
 	must(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &usual))
 
 	meanwhile, _, err := Open(f.path, 1, false)
-	if must(t, err); appendErr == nil || rewriteErr == nil || len(meanwhile.State().Alive) != 1 {
+	must(t, err)
+	if appendErr == nil || rewriteErr == nil || len(meanwhile.State().Alive) != 1 {
 		t.Errorf("%v, %v; a restart would find %v", appendErr, rewriteErr, meanwhile.State())
 	}
 	flush(t, f)

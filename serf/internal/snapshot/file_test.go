@@ -34,7 +34,8 @@ func open(t *testing.T, text string, rejoinAfterLeave bool) *File {
 func checkOnDisk(t *testing.T, f *File) {
 	t.Helper()
 	again, bad, err := Open(f.path, 1, f.rejoinAfterLeave)
-	if must(t, err); bad.Lines > 0 || !reflect.DeepEqual(again.State(), f.State()) {
+	must(t, err)
+	if bad.Lines > 0 || !reflect.DeepEqual(again.State(), f.State()) {
 		t.Fatalf("the file has %d bad lines and says %v, want %v", bad.Lines, again.State(), f.State())
 	}
 }
@@ -85,7 +86,8 @@ func TestNameCannotForgeLines(t *testing.T) {
 		f.Alive(name, "10.0.0.2:1")
 		f.Gone(name, true)
 	}
-	if flush(t, f); len(f.State().Alive) != 1 {
+	flush(t, f)
+	if len(f.State().Alive) != 1 {
 		t.Error(f.State())
 	}
 }
@@ -102,12 +104,14 @@ func TestFileStaysShortAndKeepsItsMode(t *testing.T) {
 	f := open(t, "", false)
 	for i := range 2000 {
 		f.Alive(fmt.Sprint(i), "10.0.0.1:1")
-		if f.Gone(fmt.Sprint(i), true); i%100 == 0 {
+		f.Gone(fmt.Sprint(i), true)
+		if i%100 == 0 {
 			flush(t, f)
 		}
 	}
 	info, err := os.Stat(f.path)
-	if must(t, err); info.Size() > 40*maxFailed || runtime.GOOS != "windows" && info.Mode()&^fileMode != 0 {
+	must(t, err)
+	if info.Size() > 40*maxFailed || runtime.GOOS != "windows" && info.Mode()&^fileMode != 0 {
 		t.Errorf("%d bytes with mode %v", info.Size(), info.Mode())
 	}
 }

@@ -37,7 +37,8 @@ func TestFileIsReadInSmallPieces(t *testing.T) {
 		must(t, os.WriteFile(path, []byte(tt.text), fileMode))
 		before := largeAllocations()
 		f, bad, err := Open(path, 1, false)
-		if must(t, err); largeAllocations()-before > uint64(tt.bad) { // io.Copy takes 32 KiB for a damaged file
+		must(t, err)
+		if largeAllocations()-before > uint64(tt.bad) { // io.Copy takes 32 KiB for a damaged file
 			t.Errorf("%s: %d large allocations", name, largeAllocations()-before)
 		}
 		if got := fmt.Sprint(f.State().Alive); got != "map[a😀:10.0.0.1:1]" || bad.Lines != tt.bad {

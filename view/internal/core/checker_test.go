@@ -50,7 +50,8 @@ func newChecker() checker {
 }
 
 func (w *world) breach(what string) {
-	if w.breaches[what]++; w.strict {
+	w.breaches[what]++
+	if w.strict {
 		w.t.Fatalf("%s\n%s", what, w.dump())
 	}
 }
@@ -58,7 +59,8 @@ func (w *world) breach(what string) {
 func (w *world) check(h *host) {
 	notes, _ := h.Notes()
 	for _, n := range notes {
-		if w.notes[n.Kind]++; n.Kind == RaftFailed {
+		w.notes[n.Kind]++
+		if n.Kind == RaftFailed {
 			w.breach(fmt.Sprint(raftFailed, ": ", n.Err))
 		}
 	}
@@ -66,12 +68,14 @@ func (w *world) check(h *host) {
 	if !w.inLease(h) { // no rule can keep these jobs from running twice
 		clear(h.working)
 	}
-	if h.published = r; r.State != old.State && r.State.Number > 0 {
+	h.published = r
+	if r.State != old.State && r.State.Number > 0 {
 		id := [2]uint64{r.Epoch, r.State.Number}
 		if s := w.views[id]; s != nil && (s.LeaderName() != r.State.LeaderName() || !slices.EqualFunc(s.Members, r.State.Members, func(a, b *state.Member) bool { return a.Boot == b.Boot && a.Standby == b.Standby })) {
 			w.breach(twoViews)
 		}
-		if w.views[id] = r.State; r.Epoch == old.Epoch && r.State.Offset < old.State.Offset || r.Epoch+r.State.Number < old.Epoch+old.State.Number {
+		w.views[id] = r.State
+		if r.Epoch == old.Epoch && r.State.Offset < old.State.Offset || r.Epoch+r.State.Number < old.Epoch+old.State.Number {
 			w.breach(viewFell)
 		}
 	}

@@ -52,7 +52,8 @@ func TestCrashDoesNotWaitForADrain(t *testing.T) {
 			t.Fatalf("%d jobs drain, and %d keys wait", slow.member.ending, waiting())
 		}
 		w.kill(victim)
-		if w.within(3500*ms, "the victim's jobs", func() bool { return waiting() == slow.member.ending }); w.overlaps > 0 {
+		w.within(3500*ms, "the victim's jobs", func() bool { return waiting() == slow.member.ending })
+		if w.overlaps > 0 {
 			t.Error("a job runs twice")
 		}
 	})
@@ -64,7 +65,8 @@ func TestJobsThatAlwaysOutlastDrainCauseNoLoop(t *testing.T) {
 			w := newWorld(t, seed, 3).withJobs(25).boot(3)
 			w.stopping = stopping
 			w.start(3)
-			if w.sleep(6 * stopping); !w.whole() || !w.allRun() || w.notes[Lapsed] > len(w.hosts) {
+			w.sleep(6 * stopping)
+			if !w.whole() || !w.allRun() || w.notes[Lapsed] > len(w.hosts) {
 				t.Errorf("%d lapses\n%s", w.notes[Lapsed], w.dump())
 			}
 		})
@@ -77,7 +79,8 @@ func TestSlowJobsOutliveAShortLossOfTheQuorum(t *testing.T) {
 	w.partition(w.hosts[:1], w.hosts[1:2])
 	w.sleep(lease + second)
 	w.heal()
-	if w.within(20*second, "all jobs run", w.allRun); w.overlaps > 0 {
+	w.within(20*second, "all jobs run", w.allRun)
+	if w.overlaps > 0 {
 		t.Error("a job runs twice")
 	}
 }
@@ -104,7 +107,8 @@ func TestCrashLoopCostsTenSecondsAtMost(t *testing.T) {
 				w.boot(n).crashLoop(seed%2, period, int(100*second/period)) // the first is the coordinator
 				var idle time.Duration
 				for range 2000 {
-					if w.sleep(50 * ms); !w.allRun() {
+					w.sleep(50 * ms)
+					if !w.allRun() {
 						idle += 50 * ms
 					}
 				}

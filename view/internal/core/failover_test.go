@@ -121,7 +121,8 @@ func TestPartitions(t *testing.T) {
 			off := slices.Concat(w.where(isCoordinator), w.pick(isFollower, 1), w.pick(isPlain, others))
 			rest := without(w.hosts, off...)
 			w.partition(off)
-			if w.sleep(3 * second); slices.ContainsFunc(off, isLeased) {
+			w.sleep(3 * second)
+			if slices.ContainsFunc(off, isLeased) {
 				t.Fatal("a lease without a majority")
 			}
 			w.within(1500*ms, "holders", func() bool { return holding(rest) })
@@ -134,7 +135,8 @@ func TestPartitions(t *testing.T) {
 	views, _ := w.changes(func() {
 		voters := w.where(isVoter)
 		w.partition(voters[:2], voters[2:4])
-		if w.sleep(time.Minute); len(w.where(isLeased)) > 0 {
+		w.sleep(time.Minute)
+		if len(w.where(isLeased)) > 0 {
 			t.Fatal("a lease without a majority")
 		}
 		w.heal()
@@ -219,7 +221,8 @@ func TestMassJoinTakesFewViews(t *testing.T) {
 		}
 		w.within(lease, "one view", w.whole)
 	})
-	if t.Logf("%d members join in %d views", n, views); views > 10 || lapses > 0 {
+	t.Logf("%d members join in %d views", n, views)
+	if views > 10 || lapses > 0 {
 		t.Errorf("%d views, %d lapses", views, lapses)
 	}
 }

@@ -55,7 +55,8 @@ func TestNineShrinkToOneAndNone(t *testing.T) {
 			w := newWorld(t, seed, 9).boot(9)
 			for len(w.hosts) > 0 {
 				w.leaveAndWait(w.pick(isAny, atOnce)...)
-				if w.sleep(2 * lease); !w.whole() || w.notes[Lapsed] > 0 {
+				w.sleep(2 * lease)
+				if !w.whole() || w.notes[Lapsed] > 0 {
 					t.Fatalf("%d lapses\n%s", w.notes[Lapsed], w.dump())
 				}
 			}
@@ -74,7 +75,8 @@ func TestMajorityRestartsWithoutAnOperator(t *testing.T) {
 				w.kill(w.pick(isAny, killed)...)
 				w.sleep(time.Duration(seed%2) * w.upTo(5*second))
 				w.startAll(3)
-				if w.within(4500*ms, "holders", w.whole); durable != (w.hosts[0].epoch == epoch) {
+				w.within(4500*ms, "holders", w.whole)
+				if durable != (w.hosts[0].epoch == epoch) {
 					t.Error("the epoch must stay exactly if the files do")
 				}
 			})
@@ -90,7 +92,8 @@ func TestFoundRepairsALostMajority(t *testing.T) {
 			h.stubborn = true
 		}
 		w.kill(w.pick(isVoter, 3)...)
-		if w.sleep(time.Minute); len(w.where(isLeased)) > 0 {
+		w.sleep(time.Minute)
+		if len(w.where(isLeased)) > 0 {
 			t.Fatal("a lease without an operator")
 		}
 		h := w.pick(isAny, 1)[0]
@@ -109,7 +112,8 @@ func TestFoundRefusesBesideALease(t *testing.T) {
 	for range 2 { // with a lease of its own, and without
 		var founding *Founding
 		w.step(h, func() { founding = h.Found() })
-		if w.sleep(2 * lease); !founding.Done || !strings.Contains(founding.Refusal, "has a lease") || w.notes[EpochFounded] != 1 {
+		w.sleep(2 * lease)
+		if !founding.Done || !strings.Contains(founding.Refusal, "has a lease") || w.notes[EpochFounded] != 1 {
 			t.Errorf("%+v", founding)
 		}
 	}
@@ -131,11 +135,13 @@ func TestIslandsBecomeOneGroup(t *testing.T) {
 		w.startAll(6)
 		island := w.pick(isAny, 3)
 		w.partition(island)
-		if w.sleep(10*second + w.upTo(second)); !holding(island) || w.breaches[twoEpochs] == 0 {
+		w.sleep(10*second + w.upTo(second))
+		if !holding(island) || w.breaches[twoEpochs] == 0 {
 			t.Fatalf("no two groups\n%s", w.dump())
 		}
 		w.heal()
-		if w.within(2*lease, "one group", w.whole); w.notes[EpochsMet] == 0 || w.hosts[0].Status().Exposed == "" {
+		w.within(2*lease, "one group", w.whole)
+		if w.notes[EpochsMet] == 0 || w.hosts[0].Status().Exposed == "" {
 			t.Error("nobody is told")
 		}
 	})
@@ -153,7 +159,8 @@ func TestMemoryOfALargerGroupPreventsAFounding(t *testing.T) {
 	rest := without(w.hosts, witness)
 	w.partition(rest)
 	w.startAll(9)
-	if w.sleep(time.Minute); w.notes[EpochFounded] != 1 || !holding(rest) {
+	w.sleep(time.Minute)
+	if w.notes[EpochFounded] != 1 || !holding(rest) {
 		t.Fatal(w.dump())
 	}
 }
@@ -163,7 +170,8 @@ func TestEpochFarAheadIsRefused(t *testing.T) {
 	w.start(0).wallOff = 25 * time.Hour
 	w.conf.Expect = 0
 	h := w.start(1)
-	if w.sleep(2 * lease); h.epoch != 0 || w.notes[EpochRefused] == 0 {
+	w.sleep(2 * lease)
+	if h.epoch != 0 || w.notes[EpochRefused] == 0 {
 		t.Error(w.dump())
 	}
 	w.says(h, "a day ahead")
@@ -204,7 +212,8 @@ func TestSettingsChangeWhenAllAgree(t *testing.T) {
 		w.kill(last)
 		w.heal()
 		w.startAll(8)
-		if w.sleep(time.Minute); !w.whole() || len(w.where(isVoter)) != to.Voters || w.notes[Lapsed] != 1 {
+		w.sleep(time.Minute)
+		if !w.whole() || len(w.where(isVoter)) != to.Voters || w.notes[Lapsed] != 1 {
 			t.Errorf("%d lapses\n%s", w.notes[Lapsed], w.dump())
 		}
 	}
@@ -217,7 +226,8 @@ func TestVoterWithAFullDiskIsReplaced(t *testing.T) {
 		h := w.boot(7).where(is)[0]
 		h.diskFull = true
 		w.start(7)
-		if w.sleep(2 * lease); !w.whole() || isVoter(h) || len(w.where(isVoter)) != 5 || h.Status().StoreError == "" || w.notes[Lapsed] > 0 {
+		w.sleep(2 * lease)
+		if !w.whole() || isVoter(h) || len(w.where(isVoter)) != 5 || h.Status().StoreError == "" || w.notes[Lapsed] > 0 {
 			t.Fatal(w.dump())
 		}
 		h.diskFull = false
@@ -235,7 +245,8 @@ func TestRestoredFileCostsTheSeat(t *testing.T) {
 	w.files[name(2)], w.strict = backup, false
 	h := w.start(2)
 	disk := h.self.Disk
-	if w.sleep(3 * lease); w.notes[RaftFailed] != 1 || len(w.breaches) != 1 || h.outline.Seated(disk) || !w.whole() {
+	w.sleep(3 * lease)
+	if w.notes[RaftFailed] != 1 || len(w.breaches) != 1 || h.outline.Seated(disk) || !w.whole() {
 		t.Errorf("%v\n%s", w.breaches, w.dump())
 	}
 }
@@ -244,7 +255,8 @@ func TestSuspendEndsTheLease(t *testing.T) {
 	w := newWorld(t, 1, 3).boot(3)
 	h := w.where(isLeader)[0]
 	w.suspend(h, time.Minute)
-	if w.sleep(time.Minute + ms); w.acts(h, state.Leadership) || w.leaders != 2 {
+	w.sleep(time.Minute + ms)
+	if w.acts(h, state.Leadership) || w.leaders != 2 {
 		t.Error(w.dump())
 	}
 }
@@ -255,7 +267,8 @@ func TestSlowDisksStillElect(t *testing.T) {
 		w.conf.Durable = true
 		w.boot(5).write = 700 * ms
 		w.kill(w.where(isCoordinator)...)
-		if w.within(10*lease, "holders", w.whole); w.notes[SlowWrite] == 0 {
+		w.within(10*lease, "holders", w.whole)
+		if w.notes[SlowWrite] == 0 {
 			t.Error("nobody is told")
 		}
 	})
@@ -268,7 +281,8 @@ func TestSlowJobsKeepTheirLeaseThroughARowOfJoins(t *testing.T) {
 		w.start(3 + i)
 		w.sleep(second)
 	}
-	if w.within(2*lease, "one view", w.whole); w.notes[Lapsed] > 0 {
+	w.within(2*lease, "one view", w.whole)
+	if w.notes[Lapsed] > 0 {
 		t.Errorf("%d lapses", w.notes[Lapsed])
 	}
 }

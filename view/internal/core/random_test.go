@@ -34,17 +34,20 @@ var groupKinds = []struct {
 func schedule(t *testing.T, seed int, prepare func(*world)) *world {
 	w, kind := newWorld(t, seed, 0), groupKinds[seed%len(groupKinds)]
 	n := []int{3, 4, 5, 7, 9}[w.rand.IntN(5)]
-	if w.conf.Expect = n; kind.majority {
+	w.conf.Expect = n
+	if kind.majority {
 		w.conf.Expect = n/2 + 1
 	}
 	w.conf.Durable, w.drift, w.jobs, w.zones = kind.durable, 0.0099, true, 1+w.rand.IntN(3)
-	if w.batch = []time.Duration{0, 5 * second, 20 * second}[w.rand.IntN(3)]; kind.roster {
+	w.batch = []time.Duration{0, 5 * second, 20 * second}[w.rand.IntN(3)]
+	if kind.roster {
 		w.conf.Expect, w.conf.Roster, w.lag, w.latency = 0, true, w.upTo(20*second), w.upTo(second)
 	}
 	prepare(w)
 	w.startAll(n)
 	for range 30 {
-		if w.sleep(w.upTo([]time.Duration{10 * ms, 400 * ms, 8 * second, 8 * second}[w.rand.IntN(4)])); len(w.hosts) == 0 {
+		w.sleep(w.upTo([]time.Duration{10 * ms, 400 * ms, 8 * second, 8 * second}[w.rand.IntN(4)]))
+		if len(w.hosts) == 0 {
 			w.startAll(n)
 		}
 		w.randomFault(n)
@@ -176,11 +179,13 @@ func TestRandomSchedules(t *testing.T) {
 		}
 		sum, kind := &sums[seed%len(sums)], groupKinds[seed%len(sums)]
 		if w.breaches[twoEpochs] > 0 {
-			if sum.overlaps++; kind.durable || !kind.majority {
+			sum.overlaps++
+			if kind.durable || !kind.majority {
 				t.Errorf("-seed %d: %s", seed, twoEpochs)
 			}
 		}
-		if delete(w.breaches, twoEpochs); len(w.breaches) > 0 {
+		delete(w.breaches, twoEpochs)
+		if len(w.breaches) > 0 {
 			sum.breaches++
 			t.Errorf("-seed %d: %v", seed, w.breaches)
 		}
@@ -247,11 +252,13 @@ func TestSeatNeedsItsState(t *testing.T) {
 		w.partition([]*host{b})
 		w.within(2*lease, "a view without b", func() bool { return holding([]*host{a, c}) })
 		w.kill(c)
-		if w.partition([]*host{a}); broken {
+		w.partition([]*host{a})
+		if broken {
 			w.files[c.name] = (&wire.File{Disk: c.self.Disk, Epoch: b.epoch, Outline: b.outline}).Encode()
 		}
 		w.start(2)
-		if w.sleep(time.Minute); broken != (w.breaches[twoViews] > 0) {
+		w.sleep(time.Minute)
+		if broken != (w.breaches[twoViews] > 0) {
 			t.Errorf("with the old seat: %v; breaches: %v", broken, w.breaches)
 		}
 	}

@@ -62,7 +62,8 @@ func TestRosterRecoversWithoutAnOperator(t *testing.T) {
 			began := w.now
 			w.silence(victims...)
 			w.within(14*second, "all jobs run", func() bool { return w.whole() && w.allRun() })
-			if t.Log(w.now - began); w.notes[EpochFounded] != 2 {
+			t.Log(w.now - began)
+			if w.notes[EpochFounded] != 2 {
 				t.Errorf("%d bootstraps", w.notes[EpochFounded])
 			}
 		})
@@ -100,7 +101,8 @@ func TestBadRosterBootstrapsNothing(t *testing.T) {
 		"do not answer":          func(_ *host, names []string) ([]string, error) { return append(names, "z"), nil },
 		"roster": func(h *host, names []string) ([]string, error) { // changes with each read
 			if h.name == name(0) {
-				if reads++; reads%2 == 0 {
+				reads++
+				if reads%2 == 0 {
 					names = append(names, fmt.Sprint("z", reads))
 				}
 			}
@@ -110,7 +112,8 @@ func TestBadRosterBootstrapsNothing(t *testing.T) {
 		w := rosterWorld(t, 1)
 		w.edit = edit
 		w.startAll(3)
-		if w.sleep(time.Minute); w.notes[EpochFounded] > 0 {
+		w.sleep(time.Minute)
+		if w.notes[EpochFounded] > 0 {
 			t.Errorf("%s: %s", why, w.dump())
 		}
 		w.says(w.hosts[0], why)
@@ -124,7 +127,8 @@ func TestFirstViewWaitsIfTheRosterGrowsDuringTheBootstrap(t *testing.T) {
 	w.startAll(3)
 	w.within(lease, "an epoch", func() bool { return w.notes[EpochFounded] > 0 })
 	w.partition([]*host{w.start(3)})
-	if w.sleep(time.Minute); len(w.views) > 0 {
+	w.sleep(time.Minute)
+	if len(w.views) > 0 {
 		t.Fatal(w.dump())
 	}
 	w.heal()
@@ -135,7 +139,8 @@ func TestFlakyRosterAndAMemberThatHasLeftDoNotBlockARecovery(t *testing.T) {
 	for left := range 2 {
 		w, reads := rosterWorld(t, 1).boot(4), map[*host]int{}
 		w.edit = func(h *host, names []string) ([]string, error) {
-			if reads[h]++; reads[h]%3 == 0 {
+			reads[h]++
+			if reads[h]%3 == 0 {
 				return nil, errors.New("throttled")
 			}
 			return names, nil
@@ -153,7 +158,8 @@ func TestFounderNamesAMemberThatItCannotReach(t *testing.T) {
 	w := rosterWorld(t, 1)
 	w.cuts[[2]string{name(0), name(2)}] = true
 	w.startAll(3)
-	if w.sleep(time.Minute); w.notes[EpochFounded] > 1 || !slices.Equal(w.hosts[0].Status().WaitsFor, []string{name(2)}) {
+	w.sleep(time.Minute)
+	if w.notes[EpochFounded] > 1 || !slices.Equal(w.hosts[0].Status().WaitsFor, []string{name(2)}) {
 		t.Errorf("%d bootstraps\n%s", w.notes[EpochFounded], w.dump())
 	}
 }
@@ -162,7 +168,8 @@ func TestSlowRosterBootstrapsOnce(t *testing.T) {
 	w := rosterWorld(t, 1)
 	w.latency = 5 * second
 	w.startAll(3)
-	if w.within(time.Minute, "holders", w.whole); w.notes[EpochFounded] != 1 {
+	w.within(time.Minute, "holders", w.whole)
+	if w.notes[EpochFounded] != 1 {
 		t.Errorf("%d bootstraps", w.notes[EpochFounded])
 	}
 }
@@ -173,7 +180,8 @@ func TestHungJobDelaysARecoveryOnlyForDrain(t *testing.T) {
 		h := w.hosts[hung]
 		h.stubborn = true
 		w.kill(w.hosts[2:]...)
-		if w.sleep(drain); w.overlaps > 0 {
+		w.sleep(drain)
+		if w.overlaps > 0 {
 			t.Error("a job runs twice within its time to return")
 		}
 		w.within(14*second, "all jobs run", w.allRun)
@@ -225,7 +233,8 @@ func TestRosterMayHaveEmptyLines(t *testing.T) {
 	w := newWorld(t, 1, 0)
 	w.conf.Roster = true
 	h := w.boot(1).hosts[0]
-	if h.SetRoster([]string{h.name, ""}, nil); !slices.Equal(h.roster.names, []string{h.name}) {
+	h.SetRoster([]string{h.name, ""}, nil)
+	if !slices.Equal(h.roster.names, []string{h.name}) {
 		t.Errorf("the roster is %q", h.roster.names)
 	}
 }

@@ -182,7 +182,8 @@ func (w *world) stop(noticed time.Duration, hosts ...*host) {
 	for _, h := range slices.Clone(hosts) {
 		if !h.dead {
 			h.dead, w.hosts = true, without(w.hosts, h)
-			if delete(w.byName, h.name); w.lag > 0 {
+			delete(w.byName, h.name)
+			if w.lag > 0 {
 				w.listed[h.name] = w.now + w.upTo(w.lag)
 			}
 			if w.retired[h.index] {
@@ -257,7 +258,8 @@ func (w *world) step(h *host, f func()) {
 	}
 	now := w.clock(h)
 	h.Advance(now)
-	if f(); w.tamper != nil {
+	f()
+	if w.tamper != nil {
 		w.tamper(h)
 	}
 	wait := time.Duration(float64(h.Run()-now.Mono)/h.rate) + time.Microsecond
@@ -303,10 +305,12 @@ func (w *world) flush(h *host) {
 	h.writing = true
 	w.after(w.write/2+w.upTo(w.write/2), func() {
 		w.step(h, func() {
-			if h.dieAt--; h.dieAt != 0 && !h.diskFull || w.rand.IntN(2) == 0 {
+			h.dieAt--
+			if h.dieAt != 0 && !h.diskFull || w.rand.IntN(2) == 0 {
 				w.files[h.name] = file.Encode()
 			}
-			switch h.writing = false; {
+			h.writing = false
+			switch {
 			case h.dieAt == 0:
 				w.kill(h)
 			case h.diskFull:

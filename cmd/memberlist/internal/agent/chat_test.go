@@ -85,7 +85,8 @@ func TestPlainAgentAmongOtherProgramsRepeatsNothing(t *testing.T) {
 		t.Fatal("the message does not look like a chat message")
 	}
 	d := newPlainDelegate("", new(Options).chats(), func(string, string) {})
-	if d.NotifyMsg(lookalike); d.queue.NumQueued() > 0 {
+	d.NotifyMsg(lookalike)
+	if d.queue.NumQueued() > 0 {
 		t.Error("the message is queued for gossip")
 	}
 }

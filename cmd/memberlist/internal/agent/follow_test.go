@@ -33,7 +33,8 @@ func withFollowers(t *testing.T, test func(t *testing.T, open openFunc)) {
 			conf.Transport = keptTransport{network.Transport(name)}
 			in, keyboard := io.Pipe()
 			term := &terminal{t: t, keyboard: keyboard, stop: make(chan os.Signal, 2), hangUp: make(chan os.Signal)}
-			if term.Agent, err = Start(o, Process{In: in, Out: term, Err: term, Stop: term.stop, Reload: term.hangUp}); err != nil {
+			term.Agent, err = Start(o, Process{In: in, Out: term, Err: term, Stop: term.stop, Reload: term.hangUp})
+			if err != nil {
 				t.Fatal(err)
 			}
 			var agent sync.WaitGroup

@@ -86,7 +86,8 @@ func warnsAsTheStartFails(t *testing.T, args string) {
 	o, err := Load(strings.Fields("-bind 127.0.0.1:0 -socket off "+args), environment{}.lookup)
 	if err == nil {
 		var a *Agent
-		if a, err = Start(o, Process{Out: io.Discard, Err: io.Discard}); err == nil {
+		a, err = Start(o, Process{Out: io.Discard, Err: io.Discard})
+		if err == nil {
 			a.close()
 		}
 	}

@@ -25,7 +25,8 @@ func TestUnchangedKeyFileUndoesNoRotation(t *testing.T) {
 		a.answers(`POST /v1/agent/keys {"action":"use","force":true,"key":"`+next+`"}`, 200, "Failed to write keyring file")
 		reload := func(want byte) {
 			a.hangUp <- syscall.SIGHUP
-			if a.text(); a.o.Config.Keyring.GetPrimaryKey()[0] != want {
+			a.text()
+			if a.o.Config.Keyring.GetPrimaryKey()[0] != want {
 				t.Errorf("after SIGHUP the key is %x, want %02x…", a.o.Config.Keyring.GetPrimaryKey(), want)
 			}
 		}
@@ -46,7 +47,8 @@ func TestKeyThatIsRemovedDuringAReloadStaysRemoved(t *testing.T) {
 		a.shows()
 		a.answers(`POST /v1/agent/keys {"action":"remove","key":"`+key+`"}`, 200, "")
 		<-a.tags.turn
-		if a.shows(); len(a.o.Config.Keyring.GetKeys()) != 1 {
+		a.shows()
+		if len(a.o.Config.Keyring.GetKeys()) != 1 {
 			t.Error("the key is back")
 		}
 	})

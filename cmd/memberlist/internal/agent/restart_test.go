@@ -83,7 +83,8 @@ func TestRestartedAgentGetsNoEventTwice(t *testing.T) {
 func TestRetriesEndTheAgentAtTheirLimit(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		a := open("a", "-retry-join 10.9.9.9 -retry-interval 1h -retry-max 2")
-		if time.Sleep(119 * time.Minute); strings.Contains(a.text(), "exit") {
+		time.Sleep(119 * time.Minute)
+		if strings.Contains(a.text(), "exit") {
 			t.Fatalf("too early:\n%s", a.text())
 		}
 		time.Sleep(2 * time.Minute)
@@ -100,7 +101,8 @@ func TestSerfsLimitsAndTimesTakeEffect(t *testing.T) {
 		late.shows("event     x")
 		late.stop <- os.Interrupt
 		for _, want := range []int{2, 1} {
-			if time.Sleep(6 * time.Minute); len(a.node.Members()) != want {
+			time.Sleep(6 * time.Minute)
+			if len(a.node.Members()) != want {
 				t.Errorf("the members are %v, want %d", a.node.Members(), want)
 			}
 		}

@@ -34,7 +34,8 @@ func TestReloadTakesNewSeeds(t *testing.T) {
 					t.Fatal(b.text())
 				}
 				stranger := open("c", "")
-				if time.Sleep(5 * time.Minute); stranger.list.NumMembers() != 1 {
+				time.Sleep(5 * time.Minute)
+				if stranger.list.NumMembers() != 1 {
 					t.Error("the agent has joined the address that was taken out")
 				}
 			})
@@ -49,7 +50,8 @@ func TestWrongSeedOfAReloadEndsNoMember(t *testing.T) {
 		writeIn(t, ".", "c.json", `{"retry_join": ["10.0.0.9"]}`)
 		b.hangUp <- syscall.SIGHUP
 		time.Sleep(5 * time.Minute)
-		if b.shows("joining has failed"); a.list.NumMembers() != 2 {
+		b.shows("joining has failed")
+		if a.list.NumMembers() != 2 {
 			t.Error("the agent has ended")
 		}
 	})

@@ -143,7 +143,8 @@ func TestSpoolDropsAndCounts(t *testing.T) {
 			synctest.Wait()
 		}
 		go io.Copy(io.Discard, r)
-		if s.close(); lost != 3 {
+		s.close()
+		if lost != 3 {
 			t.Errorf("%d lines are reported as lost", lost)
 		}
 	})
@@ -169,7 +170,8 @@ func TestConnectionsAndBodiesAreBounded(t *testing.T) {
 		answer.Body.Close()
 
 		// The timeouts do not end a stream.
-		if answer, err = client.Post("http://a/v1/agent/query", "", strings.NewReader(`{"topic":"x","timeout_ns":300000000000}`+"\n")); err != nil {
+		answer, err = client.Post("http://a/v1/agent/query", "", strings.NewReader(`{"topic":"x","timeout_ns":300000000000}`+"\n"))
+		if err != nil {
 			t.Fatal(err)
 		}
 		if text, err := io.ReadAll(answer.Body); !bytes.Contains(text, []byte("0 of 1 answered in 5m")) {

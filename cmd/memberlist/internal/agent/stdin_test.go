@@ -48,7 +48,8 @@ func withTerminalsOf(t *testing.T, load func([]string, func(string) (string, boo
 			o.Config.Transport = network.Transport(name)
 			in, keyboard := io.Pipe()
 			term := &terminal{t: t, keyboard: keyboard, stop: make(chan os.Signal, 2), hangUp: make(chan os.Signal)}
-			if term.Agent, err = Start(o, Process{In: in, Out: term, Err: term, Stop: term.stop, Reload: term.hangUp}); err != nil {
+			term.Agent, err = Start(o, Process{In: in, Out: term, Err: term, Stop: term.stop, Reload: term.hangUp})
+			if err != nil {
 				t.Fatal(err)
 			}
 			var agent sync.WaitGroup
@@ -93,7 +94,8 @@ func (term *terminal) shows(texts ...string) {
 	defer term.mu.Unlock()
 	rest, ok := term.screen, false
 	for _, text := range texts {
-		if _, rest, ok = strings.Cut(rest, text); !ok {
+		_, rest, ok = strings.Cut(rest, text)
+		if !ok {
 			term.t.Fatalf("%q is missing, or not in its place:\n%s", text, term.screen)
 		}
 	}

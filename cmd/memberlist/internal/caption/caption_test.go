@@ -39,7 +39,8 @@ func TestShortNamesStayDistinct(t *testing.T) {
 	names = slices.Compact(names)
 	for _, width := range []int{0, 8, 16} {
 		short := Shorten(names, width)
-		if slices.Sort(short); len(slices.Compact(short)) != len(names) {
+		slices.Sort(short)
+		if len(slices.Compact(short)) != len(names) {
 			t.Errorf("width %d gives two names the same label", width)
 		}
 	}

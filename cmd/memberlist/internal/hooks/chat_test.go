@@ -56,7 +56,8 @@ func (s *slack) serve(w http.ResponseWriter, request *http.Request) (shown strin
 		fmt.Fprint(w, "ok")
 		block, inBurst := m.Blocks[0].Text, time.Since(s.last) < time.Second
 		rest := strings.NewReplacer("&amp;", "", "&lt;", "", "&gt;", "").Replace(m.Text + block.Text)
-		if s.last = time.Now(); m.Mrkdwn || m.LinkNames || block.Type != "plain_text" || block.Emoji || strings.ContainsAny(rest, "<>&") {
+		s.last = time.Now()
+		if m.Mrkdwn || m.LinkNames || block.Type != "plain_text" || block.Emoji || strings.ContainsAny(rest, "<>&") {
 			return "(markup)"
 		} else if !inBurst {
 			return html.UnescapeString(block.Text)
@@ -79,7 +80,8 @@ func TestSlacksPaceDropsNothingAtAStop(t *testing.T) {
 		for range 10 {
 			r.sendMember(serf.EventMemberFailed, "web-1")
 		}
-		if r.Close(2 * time.Second); requests != 10 {
+		r.Close(2 * time.Second)
+		if requests != 10 {
 			t.Errorf("%d of 10 messages were sent", requests)
 		}
 	})

@@ -20,13 +20,15 @@ func TestAlertOvertakesTheJoinsOfAStart(t *testing.T) {
 			var paged time.Time
 			r.server = func(w http.ResponseWriter, request *http.Request) {
 				minute := time.Now().Unix() / 60
-				if taken[minute]++; taken[minute] > 120 {
+				taken[minute]++
+				if taken[minute] > 120 {
 					w.WriteHeader(http.StatusTooManyRequests)
 					return
 				}
 				var e Event
 				json.NewDecoder(request.Body).Decode(&e)
-				if kinds[e.Name] = append(kinds[e.Name], e.Kind); e.Kind == "member-failed" {
+				kinds[e.Name] = append(kinds[e.Name], e.Kind)
+				if e.Kind == "member-failed" {
 					paged = time.Now()
 				}
 			}

@@ -87,7 +87,8 @@ func (r *rig) RoundTrip(request *http.Request) (_ *http.Response, err error) {
 		return recorder.Result(), nil
 	}
 	if r.answer != nil {
-		if code, err = r.answer(request); err != nil {
+		code, err = r.answer(request)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -186,7 +186,8 @@ func TestScriptAnswersQueriesWithItsOutput(t *testing.T) {
 
 // The link between two of three zones is 50 % slower for 20 minutes.
 func TestSlowLinkCallsScriptAndWebhookOnce(t *testing.T) {
-	if testkit.Slow(t); testkit.RaceEnabled {
+	testkit.Slow(t)
+	if testkit.RaceEnabled {
 		t.Skip("a virtual hour takes too long with the race detector")
 	}
 	synctest.Test(t, func(t *testing.T) {
@@ -221,14 +222,16 @@ func TestSlowLinkCallsScriptAndWebhookOnce(t *testing.T) {
 		phase(usual.Latency, 25*time.Minute)
 		began := phase(2*usual.Latency, 20*time.Minute)
 		ended := phase(usual.Latency, 10*time.Minute)
-		if r.finish(4, 0, 0, ""); t.Failed() {
+		r.finish(4, 0, 0, "")
+		if t.Failed() {
 			t.Fatal(read("input"))
 		}
 		trouble, recovered := r.posts["h"][0], r.posts["h"][1]
 		r.equal("events", []any{trouble.Kind, recovered.Kind, trouble.Finding.Where, trouble.Finding.Other}, "[trouble recovered [a] [b]]")
 		r.equal("the script's input", read("input"), fmt.Sprintf("%s\n%s\n", trouble.json(), recovered.json()))
 		found, cleared := trouble.at.Sub(began), recovered.at.Sub(ended)
-		if t.Logf("trouble after %v, recovered after %v: %s", found, cleared, trouble.json()); min(found, cleared) < 0 || found > 5*time.Minute || cleared > 6*time.Minute {
+		t.Logf("trouble after %v, recovered after %v: %s", found, cleared, trouble.json())
+		if min(found, cleared) < 0 || found > 5*time.Minute || cleared > 6*time.Minute {
 			t.Error("want 5 and 6 minutes at most")
 		}
 	})

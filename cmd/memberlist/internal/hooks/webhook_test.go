@@ -64,7 +64,8 @@ func TestRetryAfterIsObeyed(t *testing.T) {
 			r, began := newRig(t, "http://h"), time.Now()
 			var times []time.Duration
 			r.server = func(w http.ResponseWriter, _ *http.Request) {
-				if times = append(times, time.Since(began)); len(times) <= tt.refusals {
+				times = append(times, time.Since(began))
+				if len(times) <= tt.refusals {
 					w.Header().Set("Date", "Fri, 01 Jan 2027 00:00:00 GMT")
 					w.Header().Set("Retry-After", tt.after)
 					w.WriteHeader(tt.code)
@@ -110,7 +111,8 @@ func showsNames(t *testing.T, handler, logged string, mock func(http.ResponseWri
 	if strings.HasPrefix(handler, "slack:") {
 		time.Sleep(time.Hour) // in virtual time; the pace ends with Close
 	}
-	if r.finish(float32(len(oddNames)), 0, 0, logged); len(shown) != len(oddNames) {
+	r.finish(float32(len(oddNames)), 0, 0, logged)
+	if len(shown) != len(oddNames) {
 		t.Fatalf("%d of %d messages are shown", len(shown), len(oddNames))
 	}
 	r.equal("text", shown[0], "[self] member web-1 (10.0.0.2:7946) has failed")
@@ -197,7 +199,8 @@ type alertmanager struct {
 
 func (m *alertmanager) serve(w http.ResponseWriter, request *http.Request) {
 	var alerts []alert
-	if json.NewDecoder(request.Body).Decode(&alerts); m.down {
+	json.NewDecoder(request.Body).Decode(&alerts)
+	if m.down {
 		http.Error(w, "down", http.StatusBadGateway)
 		return
 	}

@@ -142,7 +142,8 @@ func TestAgentGetsItsArguments(t *testing.T) {
 func TestHelpKeepsTheKeySecret(t *testing.T) {
 	t.Setenv("SERF_RPC_AUTH", "sesame")
 	var out strings.Builder
-	if Run([]string{"members", "-h"}, &out, &out, nil); !strings.Contains(out.String(), "-rpc-auth") || strings.Contains(out.String(), "sesame") {
+	Run([]string{"members", "-h"}, &out, &out, nil)
+	if !strings.Contains(out.String(), "-rpc-auth") || strings.Contains(out.String(), "sesame") {
 		t.Error(&out)
 	}
 }

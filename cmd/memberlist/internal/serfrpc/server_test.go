@@ -228,14 +228,16 @@ func TestLimitsOfClientsAndQueriesAreLogged(t *testing.T) {
 		s.Log = slog.New(slog.NewTextHandler(&logged, nil))
 		warnings := func(want int) {
 			t.Helper()
-			if synctest.Wait(); strings.Count(logged.String(), "level=WARN") != want {
+			synctest.Wait()
+			if strings.Count(logged.String(), "level=WARN") != want {
 				t.Fatalf("want %d warnings in %q", want, &logged)
 			}
 		}
 		dial(t.Context(), t, s) // takes no client's place
 		var p *peer
 		for i := range 1024 {
-			if p = login(t.Context(), t, s); t.Failed() {
+			p = login(t.Context(), t, s)
+			if t.Failed() {
 				t.Fatalf("client %d is refused", i+1)
 			}
 		}

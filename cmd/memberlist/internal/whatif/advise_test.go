@@ -53,7 +53,8 @@ func TestAdviceAgreesWithTheSimulator(t *testing.T) {
 				t.Errorf("%s: a pause of %v was taken for a failure with the seed %d", name, p.Pause, seed)
 			}
 		}
-		if t.Logf("%s: %d of %d runs within %+v", name, within, runs, p); 10*within < 9*runs {
+		t.Logf("%s: %d of %d runs within %+v", name, within, runs, p)
+		if 10*within < 9*runs {
 			t.Errorf("%s: want nine of ten", name)
 		}
 	}

@@ -26,7 +26,8 @@ func TestAttemptsEndWithSuccessOrAtTheLimit(t *testing.T) {
 			var got record
 			attempts := 0
 			RunWith(c.retryer, &got, func(r *R) {
-				if attempts++; attempts <= c.failures {
+				attempts++
+				if attempts <= c.failures {
 					r.Fatal("no")
 					t.Error("Fatal has returned")
 				}

@@ -86,7 +86,8 @@ func run(t *testing.T, size int, durable bool, scenario func(*cluster)) {
 }
 
 func (c *cluster) check(err error) {
-	if c.Helper(); err != nil {
+	c.Helper()
+	if err != nil {
 		c.Fatal(err)
 	}
 }
@@ -146,7 +147,8 @@ func (c *cluster) work(ctx context.Context, key string, mine turn) {
 
 func (c *cluster) stop(i int, leave bool) {
 	m := c.members[i]
-	if delete(c.members, i); leave {
+	delete(c.members, i)
+	if leave {
 		c.check(m.Leave(c.Context()))
 		c.check(m.list.Leave(time.Second))
 	}
@@ -200,7 +202,8 @@ func TestUpgradeAndRollback(t *testing.T) {
 			epoch := c.members[0].Status().Epoch
 			c.roll(today, i&2 == 0)
 			time.Sleep(time.Minute) // a second kill of one name would be a crash loop
-			if c.roll(old, i&2 == 0); c.members[0].Status().Epoch != epoch {
+			c.roll(old, i&2 == 0)
+			if c.members[0].Status().Epoch != epoch {
 				c.Error("a new epoch has begun")
 			}
 		})
