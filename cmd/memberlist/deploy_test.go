@@ -172,3 +172,17 @@ func TestAgentAcceptsTheArgumentsOfTheDockerPage(t *testing.T) {
 		(&cluster{t: t}).check("agent -print-config"+args+" -bind 127.0.0.1:0", exitOK, "join")
 	}
 }
+
+func TestAgentAcceptsTheArgumentsOfTheComposeFile(t *testing.T) {
+	args := captures(t, `command: agent( [^#\n]*)`, shipped(t, "deploy/compose.yml"))[0]
+	(&cluster{t: t}).check("agent -print-config -bind 127.0.0.1:0"+args, exitOK, "join")
+}
+
+func TestDockerAcceptsTheNamesOfTheDockerPage(t *testing.T) {
+	valid := regexp.MustCompile(`^[a-zA-Z0-9][\w.-]+$`)
+	for _, name := range captures(t, `--name (\S+)`, shipped(t, "docs/docker.md")) {
+		if !valid.MatchString(name) {
+			t.Errorf("Docker refuses the container name %q", name)
+		}
+	}
+}
