@@ -14,6 +14,8 @@
 # make netns        agents in Linux network namespaces: lossy links, firewalls, proxies, pauses, kills (six minutes; root)
 # make platforms    the demo and the tests that touch the system, on 386, on arm64 under qemu-user, and for Windows
 #                   under wine (minutes; .ci/platforms says what it needs); ON='386 arm64' chooses some
+# make kubernetes   rollouts and failovers of the manifests, in a new namespace of the cluster that you name (six minutes;
+#                   needs kubectl and docker): CONTEXT=kind-kind LOAD='kind load docker-image'; see docs/kubernetes.md
 #
 # make measure      the tables of docs/measurements.md and of the README (an hour or more, on a quiet machine);
 #                   PARTS='healing news' chooses some
@@ -53,7 +55,7 @@ STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # The packages whose tests have recorded outputs.
 SCRIPTED := '{{range .TestImports}}{{if eq . "github.com/swimguard/memberlist/internal/test/script"}}{{$$.ImportPath}} {{end}}{{end}}{{range .XTestImports}}{{if eq . "github.com/swimguard/memberlist/internal/test/script"}}{{$$.ImportPath}} {{end}}{{end}}'
 
-.PHONY: help quick lifeguard scale test long race norace check fmt vet staticcheck demo sim netns platforms fuzz bench bench-vs measure golden
+.PHONY: help quick lifeguard scale test long race norace check fmt vet staticcheck demo sim netns platforms kubernetes fuzz bench bench-vs measure golden
 .PHONY: test-root test-nested page page-build page-test page-bench page-images
 
 # The default target prints the comment at the top of this file.
@@ -150,6 +152,10 @@ netns:
 
 platforms:
 	.ci/platforms $(ON)
+
+# The context counts only on the command line, so that a variable of the environment never chooses a cluster.
+kubernetes:
+	@GO='$(GO)' internal/test/kubernetes/run $(if $(filter command,$(origin CONTEXT)),"$$CONTEXT",'') $(CASES)
 
 fuzz:
 	FUZZTIME=$(FUZZTIME) FUZZ='$(FUZZ)' GO='$(GO)' sh .ci/fuzz
