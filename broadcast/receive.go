@@ -13,21 +13,26 @@ type delegate struct {
 	bus *Bus
 }
 
-func wrap(given memberlist.Delegate, b *Bus) delegate {
+// digestingDelegate wraps a StateDigester. It is a type of its own, because a node syncs differently as soon as its
+// Delegate has the method.
+type digestingDelegate struct{ delegate }
+
+func (d digestingDelegate) StateDigest() []byte {
+	return d.Delegate.(memberlist.StateDigester).StateDigest()
+}
+
+func wrap(given memberlist.Delegate, b *Bus) memberlist.Delegate {
 	switch d := given.(type) {
 	case nil:
 		return delegate{memberlist.NopDelegate{}, b}
 	case delegate: // the Config has served an earlier node
-		return delegate{d.Delegate, b}
+		return wrap(d.Delegate, b)
+	case digestingDelegate:
+		return wrap(d.Delegate, b)
+	case memberlist.StateDigester:
+		return digestingDelegate{delegate{given, b}}
 	}
 	return delegate{given, b}
-}
-
-func (d delegate) StateDigest() []byte {
-	if digester, ok := d.Delegate.(memberlist.StateDigester); ok {
-		return digester.StateDigest()
-	}
-	return nil
 }
 
 func (d delegate) NotifyMsg(msg []byte) {
