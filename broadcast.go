@@ -60,6 +60,10 @@ type UniqueBroadcast interface {
 // first; among these the longest that fits; among messages of the same length the newest.
 // Programs usually call GetBroadcasts from the method of the same name of their Delegate.
 //
+// The library does not forward the user messages that it receives. If a message must reach
+// all members, queue it again when it first arrives, or use package
+// [github.com/swimguard/memberlist/broadcast].
+//
 // Set the two fields before the first call of GetBroadcasts, which alone reads them.
 // Apart from that the zero value is ready for use. A queue must not be copied after first
 // use. All methods may be called from any goroutine and do not block. NumNodes and the

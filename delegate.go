@@ -35,6 +35,9 @@ type Delegate interface {
 	// than its length. Messages beyond that go into packets of their own.
 	// TransmitLimitedQueue has a method that does all of this.
 	//
+	// Receivers do not forward these messages. If one must reach all members, queue it again
+	// when it first arrives, or use package broadcast.
+	//
 	// The result is not modified, and copied before GetBroadcasts is called again, so it may
 	// be the same every time. GetBroadcasts is called for each packet with a limit above
 	// overhead. It must not block, because the packet waits.

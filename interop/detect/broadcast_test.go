@@ -10,7 +10,7 @@ import (
 )
 
 // TestBroadcastsUnderLoss has members that pass each broadcast on once, while a fifth of the
-// packets are lost (X47). Each member sends each broadcast 8 times.
+// packets are lost. Each member sends each broadcast 8 times.
 func TestBroadcastsUnderLoss(t *testing.T) {
 	const n = 32
 	messages := sized(100, 300)

@@ -121,7 +121,7 @@ func (ls loads) String() string {
 }
 
 const (
-	mostPackets = 1.5 // the packets that this library may send for each packet of v0.7.0 (X49)
+	mostPackets = 1.5 // the packets that this library may send for each packet of v0.7.0
 	noise       = 0.1 // added to mostPackets in the ordinary run, which compares single short runs
 
 	// mostPacketsHealing replaces mostPackets when two halves merge after a partition of 10 s. That takes
