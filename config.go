@@ -370,8 +370,8 @@ type Config struct {
 	MetricLabels []metrics.Label
 
 	// QueueCheckInterval is the time between reports of the metrics memberlist.queue.broadcasts,
-	// memberlist.key.sealed and memberlist.zone.members, and between checks for a worn key or an
-	// expiring certificate. Zero means 30 s. Read live.
+	// memberlist.key.sealed and memberlist.zone.members, and between checks for a key that has encrypted too many messages
+	// or an expiring certificate. Zero means 30 s. Read live.
 	QueueCheckInterval time.Duration
 
 	// MsgpackUseNewTimeFormat has no effect, because no message contains a time. It
@@ -450,10 +450,10 @@ type ConfigAdditions struct {
 	Wires int
 
 	// RestartTolerance is how long a process that ended without Leave or Shutdown has to come back,
-	// with the same name and address, before it is reported as failed. Zero reports it at once. It
-	// only delays what Wires find: the member is dead when an ordinary suspicion ends (see
-	// SuspicionMult), even if that is sooner. Give all members the same value, because the
-	// neighbours of the crashed member decide for all. See also Config.HideRestarts. Read live.
+	// with the same name and address, before it is reported as failed. Zero reports it at once. It only delays fast crash
+	// detection (see Wires): the member is dead when an ordinary suspicion ends (see SuspicionMult), even if that is
+	// sooner. Give all members the same value, because the peers with a crash-detection connection to the member declare
+	// it dead for the whole cluster. See also Config.HideRestarts. Read live.
 	RestartTolerance time.Duration
 
 	// FlapHold is how long a member is hidden when it returns after a third failure within
@@ -520,7 +520,7 @@ type ConfigAdditions struct {
 	//
 	// Zone is called once for each member, this node included, and again when its address or metadata has changed.
 	// The node must not be modified. Zone runs on a goroutine that the protocol needs: it must not block, and may call
-	// only methods that do not wait. Read live, but earlier answers stay.
+	// only methods that do not wait. Read live, but the zones that an earlier function returned stay cached.
 	Zone func(*Node) string
 }
 
@@ -664,7 +664,7 @@ type restartHiding struct {
 //
 // HideRestarts sets RestartTolerance and FlapHold if they are zero. This tolerance follows later changes of
 // ProbeInterval, unless the program sets another RestartTolerance. Call it before Create, and on all
-// members, because the neighbours of a killed process decide for all. A second call does
+// members, because the peers that detect a crash declare the member dead for the whole cluster. A second call does
 // nothing, and neither does a call on a nil Config. The modules in dropin call it for every Config.
 func (c *Config) HideRestarts() {
 	if c == nil || c.hiding.on {

@@ -40,7 +40,7 @@
 // This package has the member list, metadata, messages to one member, and shared state.
 // For other tasks:
 //
-//   - Find seeds in DNS or files: [github.com/swimguard/memberlist/seeds]
+//   - Find seeds in DNS or files, and wait for the join in a readiness probe: [github.com/swimguard/memberlist/seeds]
 //   - Shard keys by consistent hashing: [github.com/swimguard/memberlist/ring]
 //   - Send a message to every member: [github.com/swimguard/memberlist/broadcast]
 //   - Use tags, events and queries: [github.com/swimguard/memberlist/serf]

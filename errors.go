@@ -58,7 +58,7 @@ var (
 	// encrypted and no key is configured here. Nothing was merged.
 	ErrEncryptionNotConfigured = reason.ErrEncryptionNotConfigured
 
-	// ErrDecrypt is returned when no key in the Keyring opens what was received. The
+	// ErrDecrypt is returned when no key in the Keyring decrypts what was received. The
 	// reason is a wrong key, a wrong label or a modified message. Nothing was merged.
 	ErrDecrypt = reason.ErrDecrypt
 

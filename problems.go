@@ -34,8 +34,8 @@ type Problem struct {
 // Problems returns what is wrong with the node, the most serious first, and each code once. A node is healthy if
 // the list is empty. The log, the status page and the metric memberlist.problem show the same list.
 //
-// What restarts and rollouts cause too is listed only when it has lasted for 40 s or more, whereas the other fields of Status
-// show it at once. A node that has left or was shut down has no problems.
+// A condition that also occurs in normal restarts and rollouts is listed only when it has lasted for 40 s or more,
+// whereas the other fields of Status show it at once. A node that has left or was shut down has no problems.
 func (s Status) Problems() (all []Problem) {
 	for line := range strings.Lines(s.ProblemLines) {
 		code, text, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ": ")

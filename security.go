@@ -86,10 +86,10 @@ const (
 	readinessPause = time.Second / 200
 )
 
-// Readiness finds out which keys the members have and use. It pings each member under each key of this node:
-// a member answers if it has that key, and encrypts the answer with its primary key. So it works with members
-// of any implementation. A member that lacks a key logs these pings as packets that it cannot decrypt.
-// No member is suspected because of them.
+// Readiness finds out which encryption keys the members have and use. (For a readiness probe, see [Status].) It pings
+// each member under each key of this node: a member answers if it has that key, and encrypts the answer with its
+// primary key. So it works with members of any implementation. A member that lacks a key logs these pings as packets
+// that it cannot decrypt. No member is suspected because of them.
 //
 // Readiness sends 200 pings a second, and repeats a ping without an answer twice. With 1,000 members and two
 // keys it takes 10 s, or 20 s if the others lack one of the keys.
@@ -226,9 +226,9 @@ func (r *Readiness) add(name string, answers []swim.Completion) {
 }
 
 // SealPolicy says which versions of the encryption a node uses. Version 1 is that of
-// hashicorp/memberlist. Version 2 prevents replay attacks, and its keys do not wear out. Both use the
-// same keys. With version 2, never restore a memory snapshot of a running node: even one revert of a VM
-// repeats nonces, which lets an attacker read and forge messages.
+// hashicorp/memberlist. Version 2 prevents replay attacks, and is not subject to version 1's limit of 2^32 messages for
+// each key. Both use the same keys. With version 2, never restore a memory snapshot of a running node: even one revert
+// of a VM repeats nonces, which lets an attacker read and forge messages.
 //
 // A new cluster can begin with SealRequired. A running cluster takes one step at a time, on all members,
 // in either direction: SealPreferred works with each of the other two policies.

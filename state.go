@@ -159,7 +159,7 @@ func (m *Memberlist) Subscribe(ctx context.Context) (members []*Node, events ite
 //	}
 //
 // A slow loop gets the newest list, so it never falls behind, and may skip a state. Two successive lists may be equal.
-// The last pair has an error: the cause of ctx, or ErrShutdown. An event callback must not wait for the loop.
+// The last iteration yields an error: the cause of ctx, or ErrShutdown. An event callback must not wait for the loop.
 func (m *Memberlist) FollowMembers(ctx context.Context) iter.Seq2[[]*Node, error] {
 	return func(yield func([]*Node, error) bool) {
 		if err := m.inbox.Follow(ctx, func(nodes []*swim.Node) bool { return yield(asNodes(nodes), nil) }); err != nil {

@@ -16,6 +16,9 @@ import (
 // and find it only when it is ready. So it must count as ready although it is Alone, or all nodes
 // wait for each other.
 //
+// Status does not say whether the first join is still to come. To keep a node unready until then, use
+// [github.com/swimguard/memberlist/seeds.OnReady].
+//
 // A liveness probe must not use it, because the other members, the network and the load
 // change every field. Restarting a node for such a reason takes a healthy member out of the
 // cluster, and possibly all of them at once.
@@ -80,7 +83,7 @@ type Status struct {
 	// NoQuickDetection is why the members would need the whole suspicion timeout to notice that this process
 	// has died: a proxy, Windows, or too few open crash-detection connections (see Config.Wires). It is
 	// empty if these connections would tell them. That takes 0.2 s, or about 2 s if a proxy or a firewall
-	// keeps its port from refusing.
+	// keeps its closed port from refusing connections.
 	NoQuickDetection string
 
 	// Protection says what is in force, such as "encryption on, with replay protection; identities off".

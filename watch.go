@@ -36,7 +36,7 @@ type WatchConfig struct {
 	Interval time.Duration
 
 	// Timeout is the silence after which the member is down, at least 10 ms. It is raised to
-	// 3 intervals. Zero means 10 intervals and, if it is not zero, Pause. A negative value leaves
+	// 3 intervals. Zero means 10 × Interval + Pause, where an unset Pause adds nothing. A negative value leaves
 	// the decision to Phi.
 	Timeout time.Duration
 
@@ -44,7 +44,8 @@ type WatchConfig struct {
 	// off. The usual 8 takes 5.4 intervals on a steady network, and longer on a lossy one.
 	Phi float64
 
-	// Pause is the silence that Phi forgives. Zero means 3 intervals.
+	// Pause is added to the mean time between answers when Phi is computed, to tolerate short pauses of the member. Zero
+	// means 3 intervals.
 	Pause time.Duration
 
 	// Notify, if not nil, is told of the changes one at a time: down, up, down and so on. It

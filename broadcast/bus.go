@@ -21,11 +21,11 @@ type Options struct {
 	// blocks, further messages wait and are then dropped.
 	Receive func(from string, msg []byte)
 
-	// Missed says that at least one message has not arrived which that member has sent since this node's Create. The
-	// call comes about two seconds after a later message, or within 30 s after the end of an outage, unless the sender
-	// has stopped by then. A message that is very late counts as missed, and may still arrive. If this node stays a member
-	// but takes no packets for minutes, because UDP or Receive is blocked, the call comes later: up to an hour after the
-	// message, or with the sender's next one.
+	// Missed says that this node has missed at least one message of the member from. Only messages sent after this node's
+	// Create count. The call comes about two seconds after a later message, or within 30 s after the end of an outage,
+	// unless the sender has stopped by then. A message that is very late counts as missed, and may still arrive. If this
+	// node stays a member but takes no packets for minutes, because UDP or Receive is blocked, the call comes later: up to
+	// an hour after the message, or with the sender's next one.
 	Missed func(from string)
 }
 
@@ -49,8 +49,8 @@ type Bus struct {
 // Stats are the counters of a Bus.
 type Stats struct {
 	Sent, Received uint64 // messages
-	Missed         uint64 // reasons to call Options.Missed
-	Malformed      uint64 // packets whose rest was dropped
+	Missed         uint64 // calls of Options.Missed, counted even if it is nil
+	Malformed      uint64 // packets that could not be decoded to their end
 	NotForwarded   uint64 // messages of others that found the queue full
 	NotWritten     uint64 // packets that the transport refused, or was too slow for
 }

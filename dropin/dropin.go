@@ -375,7 +375,7 @@ var ErrNotEncrypted = real.ErrNotEncrypted
 // ErrEncryptionNotConfigured is returned when the other end answers encrypted and no key is configured here.
 var ErrEncryptionNotConfigured = real.ErrEncryptionNotConfigured
 
-// ErrDecrypt is returned when no key in the Keyring opens what was received.
+// ErrDecrypt is returned when no key in the Keyring decrypts what was received.
 var ErrDecrypt = real.ErrDecrypt
 
 // ErrSealPolicy is returned when one end of a TCP connection has SealRequired, and the other has SealCompatible or does not know version 2 of the encryption.

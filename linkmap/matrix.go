@@ -50,7 +50,8 @@ type Matrix struct {
 	// Members counts the members of each place, and Failed those among them that were dead at the end of the View.
 	Members, Failed []int
 
-	// From is earlier than that of the View if members have rows, and need more time to probe each other once.
+	// From is earlier than that of the View if single members have rows, and the View is too short for all of them to
+	// probe each other.
 	From time.Time
 
 	epoch time.Time

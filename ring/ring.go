@@ -6,8 +6,8 @@
 //	}
 //
 // Members with the same list agree on the owners without a message, and a member that joins or goes moves only its own
-// keys. The method is rendezvous hashing over the names. It never changes between releases, and module view gives each key
-// but the empty one to the same name.
+// keys. The method is rendezvous hashing over the names. It never changes between releases, and module view chooses the
+// same owners among the same members, except for the empty key, which is its leader's.
 //
 // The list is eventually consistent, so just after a change, and during a partition, two members can own one key.
 // That also holds while Config.FlapHold hides a flapping member, or the others avoid one that loses packets or
@@ -37,8 +37,8 @@ type Options struct {
 	// KeepSuspects lets a suspect keep its keys until it is declared dead. That suits data that is costly to move.
 	//
 	// Otherwise its keys go to other members until it refutes. There are two exceptions: if most members are suspect,
-	// because the fault is then probably this node's, and if Filter admits only suspects. One of two members is
-	// not most, so a pair fails over at once.
+	// because the fault is then probably this node's, and if Filter admits only suspects. "Most" means more than half, so
+	// a cluster of two fails over at once.
 	//
 	// A member that is suspected again within 10 s of a refutation, and for 2 s in all, gets its keys back only
 	// after 10 s without a suspicion. That applies while at most one member in eight,
@@ -144,7 +144,8 @@ func (r *Ring) Owner(key string) *memberlist.Node { return r.Snapshot().Owner(ke
 func (r *Ring) Owners(key string, n int) []*memberlist.Node { return r.Snapshot().Owners(key, n) }
 
 // Changes yields the present owners, and new ones whenever an owner comes or goes, or changes its address or metadata.
-// A slow loop gets the newest. The last pair has an error: the cause of ctx, or memberlist.ErrShutdown, also after Close.
+// A slow loop gets the newest. The last iteration yields an error: the cause of ctx, or memberlist.ErrShutdown, also
+// after Close.
 func (r *Ring) Changes(ctx context.Context) iter.Seq2[*Snapshot, error] {
 	return func(yield func(*Snapshot, error) bool) {
 		for ctx.Err() == nil {

@@ -55,7 +55,7 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // An address that source keeps naming, and that stays outside the cluster, is among [memberlist.Status.Problems].
 // So is a source that keeps failing: after 40 s if the node is alone, and otherwise after ten minutes.
 //
-// Follow returns the cause of ctx when that ends, and otherwise ErrLeft or ErrShutdown within one round. Run one
+// Follow returns the cause of ctx when that ends, and otherwise ErrLeft or ErrShutdown after it next asks source. Run one
 // Follow for a node, with [All] for several sources.
 func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, options ...Option) error {
 	f := &follower{list: list, source: source, join: list.JoinContext, report: func(error) {}, known: map[string]time.Time{}}

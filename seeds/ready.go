@@ -9,8 +9,8 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// OnReady makes Follow call ready once, when the node may take work, as a readiness probe needs it. A node that
-// has not joined yet would take itself for the whole cluster. It is ready
+// OnReady makes Follow call ready once, when the node has joined or appears to be the first member. Let a readiness
+// probe fail until then, because a node that has not joined lists only itself. The node is ready
 //
 //   - when it has another member;
 //   - when the source names no address but the node's own;
@@ -19,7 +19,12 @@ import (
 //     after this node is ready. The minute outlasts a DNS cache of 30 s, and is extended until each address has been tried.
 //
 // A node that is not among its seeds, or that a seed refuses, stays unready until it has joined. ready runs on the
-// goroutine of Follow.
+// goroutine of Follow, so use an atomic flag:
+//
+//	var joined atomic.Bool // the probe answers 503 while this is false
+//	go seeds.Follow(ctx, list, source, seeds.OnReady(func() { joined.Store(true) }))
+//
+// For faults after the join, the probe can also check [memberlist.Memberlist.Status].
 func OnReady(ready func()) Option { return func(f *follower) { f.readiness.ready = ready } }
 
 // aloneFor is how long a node that may be the first waits for others.

@@ -4,6 +4,8 @@
 // has typed with [Parse]. Any function of that type will do, for example one that asks a cloud API.
 // [memberlist.Memberlist.JoinUntil] asks a source until the node has another member. [Follow] asks it for as long
 // as the node runs, so that the cluster also becomes one again after all its seeds have been replaced.
+//
+// With [OnReady], Follow also tells a readiness probe when the node has joined.
 package seeds
 
 import (
@@ -97,8 +99,8 @@ func All(sources ...Source) Source {
 //	srv:NAME             see [SRV]
 //	file:PATH            see [File]; PATH ends only at a comma or with its line
 //
-// "srv:7946" and "file:7946" are hosts with a port. Empty values name nothing, as the first node of a cluster needs it.
-// Parse looks nothing up. Its error names a malformed address.
+// "srv:7946" and "file:7946" are hosts with a port. Empty values are allowed, because the first node of a cluster has
+// no seeds. Parse looks nothing up. Its error names a malformed address.
 func Parse(values ...string) (Source, error) {
 	var sources []Source
 	for items := usertext.Items(strings.Join(values, "\n")); len(items) > 0; {

@@ -55,7 +55,7 @@ const queryVersion = 4
 // payload, and does not wait for answers.
 //
 // The errors are *SizeError, ErrBacklog, FeatureNotSupported and memberlist.ErrShutdown. Query also
-// fails if FilterTags would take the members too long.
+// fails if the regular expressions in FilterTags are too complex.
 func (s *Serf) Query(name string, payload []byte, params *QueryParam) (r *QueryResponse, err error) {
 	if s.ProtocolVersion() < queryVersion {
 		return nil, FeatureNotSupported

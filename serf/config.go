@@ -199,8 +199,9 @@ type ConfigAdditions struct {
 	// no member can read or change this node's keys.
 	KeyManagers []string
 
-	// NoReplay keeps a restart from delivering a user event again. Each one waits until the snapshot has its time,
-	// for 500 ms at most. Without a snapshot, the node ignores the earlier events of a cluster that still lists its name.
+	// NoReplay keeps a restart from delivering a user event again. Each event is held back until its Lamport time is in
+	// the snapshot, for 500 ms at most. Without a snapshot, the node ignores the earlier events of a cluster that still
+	// lists its name.
 	NoReplay bool
 
 	// Slog receives structured records, also those of memberlist unless MemberlistConfig has a log of its own.

@@ -12,7 +12,7 @@ import (
 	"github.com/swimguard/memberlist/linkmap"
 )
 
-// Path is a memberlist.Path with its sentence.
+// Path is a memberlist.Path with the result of its String method in Text.
 type Path struct {
 	From        string        `json:"from"`
 	To          string        `json:"to"`
@@ -26,7 +26,7 @@ type Path struct {
 	Text        string        `json:"text"`
 }
 
-// Pair is what the logs of two members say about each other. A cell is nil if the log could not be read.
+// Pair is what the probe logs of two members say about each other. A cell is nil if the log could not be read.
 type Pair struct {
 	There *linkmap.Cell `json:"there"` // the probes that the first member has made
 	Back  *linkmap.Cell `json:"back"`

@@ -19,7 +19,7 @@ type Config struct {
 	// those that are starting, terminating or unreachable, and those that may return with their Dir. The group then
 	// bootstraps by itself, also after a lost quorum, when each name has answered and none has a lease.
 	//
-	// A name too many only delays that. A name too few can give two leaders, so the answer must come from a consistent
+	// An extra name only delays that. A missing name can give two leaders, so the answer must come from a consistent
 	// read: not from DNS, a cache or Memberlist.Members. Package kubernetes has a Roster. The calls come one
 	// at a time, and ctx ends after 10 s. A member with a Roster does not use Expect.
 	Roster func(ctx context.Context) ([]string, error)
@@ -45,14 +45,14 @@ type Config struct {
 	// 30 s by default. In a planned handover its member keeps its lease and its other keys meanwhile,
 	// and the next holder waits. After that time the member logs an error, drains its other jobs and is expelled,
 	// so the late job may run twice unless it obeys [Lease]. When that job returns, the member
-	// allows twice its time for a while, so that expulsions do not repeat.
+	// temporarily raises the limit to twice the time that the job took to drain, so that expulsions do not repeat.
 	Drain time.Duration
 
 	// Standby makes this member follow the views and perhaps vote, but own no key and not lead, until
 	// [Group.SetStandby] ends that. It is for gateways, and for a process that warms up.
 	Standby bool
 
-	// Voters is the largest size of the committee: 1, 3, 5 (the default) or 7.
+	// Voters is the maximum number of members that vote in Raft: 1, 3, 5 (the default) or 7.
 	Voters int
 
 	// Slog gets the log. Nil means slog.Default().

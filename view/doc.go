@@ -11,9 +11,12 @@
 //		return work(ctx, token) // one member at a time is here; return when ctx ends
 //	})
 //
-// Up to five members, the voters, run Raft. Their coordinator numbers the views and grants each member a lease. A
-// key moves when its owner has let go of it, or when that owner's lease has ended. So a key never has two holders,
-// and has none for about one lease after a failure, or while the voters have no quorum.
+// Up to five members, the voters, run Raft. Their Raft leader numbers the agreed member lists (views) and grants each
+// member a lease. A key moves when its owner has let go of it, or when that owner's lease has ended. So a key never has
+// two holders, and has none for about one lease after a failure, or while the voters have no quorum.
+//
+// The function passed to [Group.Lead] or [Group.Own] is called a job. When its context ends, it must start no new work.
+// It may finish the work in progress (drain), but must abort that when the context from [Lease] ends.
 //
 // That holds within one group. Read [Config.Roster] and [Config.Expect] for how a second one could begin. A process can also stop
 // between a check and its action, so pass the fencing token to the store, and let the store refuse lower ones.

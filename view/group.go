@@ -19,13 +19,13 @@ import (
 
 // Methods that wait return these errors, the cause of their context, and memberlist's ErrLeft and ErrShutdown.
 var (
-	// ErrLost is the cause of the context of a function of Lead or Own, when this member loses its lease. Another member
-	// may start the job a tenth of a lease later.
+	// ErrLost is the [context.Cause] with which a job of Lead or Own is cancelled when this member loses its lease.
+	// Another member may start the job a tenth of a lease later.
 	ErrLost = errors.New("view: this member no longer holds the key")
 	// ErrHandover is that cause in a planned handover. The next holder waits, for Config.Drain at least, unless this
-	// member loses its lease meanwhile: see [Lease]. ErrHandover matches ErrLost.
+	// member loses its lease meanwhile: see [Lease]. ErrHandover matches ErrLost in [errors.Is], so test for ErrHandover first.
 	ErrHandover = fmt.Errorf("%w: planned handover", ErrLost)
-	// ErrRunning is why Found refuses. Nothing has changed.
+	// ErrRunning is returned by [Group.Found] if the old group may still be running. Nothing has changed.
 	ErrRunning = errors.New("view: the group may be running")
 )
 
@@ -105,10 +105,10 @@ func (g *Group) restore(conf core.Config, folder string) (err error) {
 	return nil
 }
 
-// Status never waits for the network or the disk.
+// Status returns this member's role and lease, and the state of the voters. It never waits for the network or the disk.
 func (g *Group) Status() Status { return g.reporter.status() }
 
-// Leave hands over this member's keys, leadership and seat, so that nobody waits for its lease. It ends the functions
+// Leave hands over this member's keys, leadership and Raft vote, so that nobody waits for its lease. It ends the functions
 // of Lead and Own and waits for them, so they must not call it. Call it before the Leave of memberlist, and then call Shutdown.
 //
 // It waits Config.Drain for these functions and three leases for the voters. Then it gives up with an error that matches memberlist.ErrTimeout.
@@ -163,13 +163,13 @@ func (g *Group) Advance(ctx context.Context, token uint64) error {
 	return err
 }
 
-// Found bootstraps a new epoch with the members in reach, and returns when this member is in its view. Keys have holders
-// one lease later. Use it when the quorum is lost for good, or to begin a group whose Expect is 0.
+// Found bootstraps a new group (an epoch) with the reachable members, and returns when this member is in its view. Keys
+// have holders one lease later. Use it when the quorum is lost for good, or to begin a group whose Expect is 0.
 //
-// First make sure that the missing voters are down. If they are only cut off, or return with their Dir while
-// they are, there will be two leaders. So never call Found as a part of each start. Found
-// returns ErrRunning while a member in reach has a lease, or one that memberlist lists as alive does not answer.
-// It gives up after three leases; if a member went meanwhile, call it again. Once it has begun, the end of ctx does not stop it.
+// First make sure that the missing voters are down. If they are only cut off, or restart with their Dir behind a
+// partition, there will be two leaders. So never call Found as a part of each start. Found returns ErrRunning while a
+// member in reach has a lease, or one that memberlist lists as alive does not answer. It gives up after three leases;
+// if a member went meanwhile, call it again. Once it has begun, the end of ctx does not stop it.
 func (g *Group) Found(ctx context.Context) error {
 	var founding *core.Founding
 	var refusal error

@@ -30,8 +30,9 @@ func (g *Group) Lead(ctx context.Context, f func(ctx context.Context, token uint
 // Leave.
 //
 // The context of f ends with the cause [ErrHandover] when the key is to move. f then has Config.Drain to return, and the
-// next holder waits. It ends with [ErrLost] itself a tenth of a lease before the lease ends. f must then return at once.
-// The lease can also end during a handover, so work that goes on after the context has ended must obey [Lease].
+// next holder waits. If the lease is not renewed, the context ends with the cause [ErrLost], a tenth of [Config.Lease]
+// before the lease expires. f must then return at once. The lease can also end during a handover, so work that goes on after
+// the context has ended must obey [Lease].
 //
 // Own returns the error of f, unless the key was lost before: that error is only logged. If f returns nil early, the member keeps
 // the key. Own also returns when ctx ends, and after Leave and Shutdown. Calls for the same key take turns.
@@ -56,6 +57,16 @@ func (g *Group) Own(ctx context.Context, key string, f func(ctx context.Context,
 // It ends with the cause [ErrLost] a tenth of a lease before another member may start the job, with memberlist.ErrShutdown
 // at Shutdown, and when the job has returned and given up its key. Jobs that stop within that tenth never overlap, unless
 // their process is paused: only the fencing token covers that.
+//
+// The result has no deadline, so watch its Done channel. A job that drains looks like this:
+//
+//	lease := view.Lease(ctx)
+//	for ctx.Err() == nil { // start no batch after ctx has ended
+//		if err := batch(lease, token); err != nil { // batch aborts when lease ends
+//			return err
+//		}
+//	}
+//	return nil
 func Lease(ctx context.Context) context.Context {
 	if j, ok := ctx.Value(jobKey{}).(*job); ok {
 		return j.lease

@@ -10,7 +10,8 @@ import (
 )
 
 // View is a list of members on which the group has agreed. Two views with the same Epoch and Number are equal.
-// A View is shared and must not be modified. It may be out of date, so it gives no right: see [Group.Owns].
+// A View is shared and must not be modified. It may be out of date, so it does not prove that a member holds a key: see
+// [Group.Owns].
 type View struct {
 	Epoch, Number uint64
 	Members       []string // oldest first
@@ -64,8 +65,8 @@ func (g *Group) View() *View { return g.driver.view.Load() }
 // Owners is View().Owners.
 func (g *Group) Owners(key string, n int) []string { return g.View().Owners(key, n) }
 
-// Views yields the present view and later ones, in order. A slow loop skips views. The last pair has an
-// error: the cause of ctx, or memberlist.ErrShutdown.
+// Views yields the present view and later ones, in order. A slow loop skips views. The last iteration yields an error:
+// the cause of ctx, or memberlist.ErrShutdown.
 func (g *Group) Views(ctx context.Context) iter.Seq2[*View, error] {
 	return func(yield func(*View, error) bool) {
 		var last *View
