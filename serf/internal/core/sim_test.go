@@ -161,7 +161,7 @@ func (w *world) checkRules(p *process) {
 	}
 	for _, n := range w.Nodes {
 		m, _ := p.Member(n.Name)
-		if m.Live() == p.list.Member(n.Name).Gone() {
+		if m.Live() != p.list.Member(n.Name).Shown {
 			w.t.Fatalf("%s: %s has status %d, against memberlist", p.p.Name, n.Name, m.Status)
 		}
 		if since, ok := p.leavingSince[n.Name]; m.Status != Leaving || !ok {
