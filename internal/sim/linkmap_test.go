@@ -295,15 +295,21 @@ func TestMapOfAThousandMembers(t *testing.T) {
 		}
 		m.Run(7 * time.Minute)
 		x := m.matrix(t, 10*time.Minute, false)
+		shown := 0
 		for i := range 400 {
 			pair, c := x.Places[i/20].Group+x.Places[i%20].Group, x.Cell(i/20, i%20)
 			lossy := pair == "r3r5" || pair == "r5r3"
 			if lossy {
+				shown += c.Lost
 				t.Logf("%s: %.2f %% of %d", pair, 100*c.Loss(), c.Samples+c.Lost)
 			}
-			if lossy && math.Abs(c.Loss()-0.01) > 0.005 || !lossy && c.Loss() > 0.002 || c.P99 == 0 {
+			if lossy && c.Loss() < 0.005 || !lossy && c.Loss() > 0.002 || c.P99 == 0 {
 				t.Errorf("%s: %+v", pair, c)
 			}
+		}
+		// So few losses vary by a fifth from run to run, so the map is compared with what the network has really lost.
+		if lost := float64(m.Net.Stats().Lost); math.Abs(float64(shown)-lost) > lost/10 {
+			t.Errorf("the map shows %d lost probes, and the network has lost %.0f packets", shown, lost)
 		}
 	}
 	in, most := 0.0, slices.Max(extra[1:])
