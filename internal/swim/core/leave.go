@@ -138,6 +138,8 @@ type departure struct {
 	expires time.Time
 	listed  bool // it comes from another node's table
 	exit    exitCheck
+
+	gossipWaits bool // see passGoodbyeOn
 }
 
 // departureAskers is how many members, on average, ask at once. So the answers to a forged
@@ -162,12 +164,13 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32, sender 
 	c.endAlarm(m)
 	c.table.SetIncarnation(m, incarnation)
 	half := min(c.ackTimeout(m), c.p.ProbeTimeout/2, departureMost/2)
+	gossipWaits := false
 	if c.merge.running {
 		half = departureMost / 2
 	} else if !c.keyed(m) {
-		c.passGoodbyeOn(now, m, sender)
+		gossipWaits = c.passGoodbyeOn(now, m, sender)
 	}
-	f := &departure{member: m, expires: now.Add(2 * half), listed: c.merge.running}
+	f := &departure{member: m, expires: now.Add(2 * half), listed: c.merge.running, gossipWaits: gossipWaits}
 	f.timer.Value = f
 	editDetails(m, func(r details) details { r.departure = f; return r })
 	if mustAsk || c.rng.IntN(c.table.Live()) < departureAskers && c.mayAsk(now, m) {
@@ -200,11 +203,14 @@ func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
 		if sp := detailsOf(m).suspicion; sp != nil && sp.look == nil {
 			c.awaitEnd(now, m) // the suspicion may have waited for the departure: see suspicionExpired
 		}
+	} else {
+		c.hurryGoodbye(now, detailsOf(m).departure)
 	}
 }
 
 // departureDue asks the member for the last time, or believes its goodbye.
 func (c *Core) departureDue(now time.Time, f *departure) {
+	c.hurryGoodbye(now, f)
 	if now.Before(f.exit.until) {
 		c.checkExit(now, f)
 		return

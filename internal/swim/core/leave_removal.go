@@ -106,14 +106,23 @@ func (c *Core) askIfDirect(now time.Time, from *swim.Endpoint, d *wire.Dead) {
 }
 
 // passGoodbyeOn gossips a goodbye that came from sender. A member of this library that tells this node directly tells all others too.
-// The gossip then only makes up for loss, so it waits for packets that are sent anyway.
-func (c *Core) passGoodbyeOn(now time.Time, m *member, sender netip.AddrPort) {
-	if sender != m.Addr() || mayRunOriginal(m) || c.table.Live() > goodbyeDirect {
+// The gossip then only makes up for loss, so it waits for packets that are sent anyway. The result says that it waits.
+func (c *Core) passGoodbyeOn(now time.Time, m *member, sender netip.AddrPort) (waits bool) {
+	if sender != m.Addr() || c.table.Live() > goodbyeDirect {
 		c.queueDead(now, m, m.Name())
-		return
+		return false
 	}
 	c.push(now, deadNews(m, m.Name()), 0)
 	c.wakeGossip(now)
+	return true
+}
+
+// hurryGoodbye ends that wait, because the member has not confirmed its goodbye, and so may have told only a few.
+func (c *Core) hurryGoodbye(now time.Time, f *departure) {
+	if f.gossipWaits && mayRunOriginal(f.member) {
+		f.gossipWaits = false
+		c.queueDead(now, f.member, f.member.Name())
+	}
 }
 
 // pingedBy notes that m has got an ack with Left. That counts if the same packet brought the goodbye.
