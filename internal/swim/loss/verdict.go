@@ -35,7 +35,7 @@ const (
 func (c *check) measured(now time.Time, interval time.Duration) verdict {
 	var score, gap, trust int
 	answered, lostSince := false, 0 // an outage that is over has no loss after its first ack
-	var ranFor time.Duration // from c.since to the last sign of the process
+	var ranFor time.Duration        // from c.since to the last sign of the process
 	for _, p := range c.settled(now) {
 		if p.via != "" && !p.unknown() {
 			trust++
