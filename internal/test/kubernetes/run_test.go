@@ -13,7 +13,11 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
+// fakeKubectl interrupts its caller at each call that has a word of SIGNAL_AT.
 const fakeKubectl = `printf '%s\n' "$*" >>"$TMPDIR/calls"
+for word in $SIGNAL_AT; do
+	case "$*" in *" $word "*) kill -TERM $PPID; exit 1 ;; esac
+done
 case "$*" in
 "config get-contexts -o name") printf 'production\nkind-kind\n' ;;
 *"$FAIL_AT"*) exit 1 ;;
@@ -90,6 +94,22 @@ func TestExistingNamespaceIsLeftAlone(t *testing.T) {
 	_, calls := runTarget(t, "create namespace", "CONTEXT=kind-kind", "LOAD=true")
 	if calls == nil || !strings.Contains(calls[len(calls)-1], "create namespace") {
 		t.Errorf("want no call after the refused one: %q", calls)
+	}
+}
+
+func TestInterruptedRunDeletesItsNamespace(t *testing.T) {
+	for _, at := range []string{"create", "rollout", "rollout describe"} {
+		out, calls := runTarget(t, "rollout status", "CONTEXT=kind-kind", "LOAD=true", "SIGNAL_AT="+at)
+		if !strings.Contains(strings.Join(calls, ""), "delete namespace") || !strings.Contains(out, "FAIL: the logs are in") {
+			t.Errorf("%s: want the namespace deleted and the logs named, got %q and:\n%s", at, calls, out)
+		}
+	}
+}
+
+func TestRemainingNamespaceIsReported(t *testing.T) {
+	out, _ := runTarget(t, "delete namespace", "CONTEXT=kind-kind", "LOAD=true", "SIGNAL_AT=rollout")
+	if !strings.Contains(out, "kubectl --context=kind-kind delete namespace memberlist-check-") {
+		t.Errorf("want the command that deletes the namespace:\n%s", out)
 	}
 }
 
