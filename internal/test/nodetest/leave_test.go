@@ -1,6 +1,8 @@
 package nodetest
 
 import (
+	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,4 +74,17 @@ func TestNoProblemsAfterLeaveOrShutdown(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestReadinessSortsTheMembersThatHaveLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := Group(t, new(memberlist.MockNetwork), 3, nil)
+		time.Sleep(20 * time.Second)
+		if err := errors.Join(nodes[2].Leave(0), nodes[1].Leave(0)); err != nil {
+			t.Fatal(err)
+		}
+		if r, err := nodes[0].Readiness(t.Context()); err != nil || !slices.Equal(r.Left, []string{"b", "c"}) {
+			t.Errorf("%+v, %v", r, err)
+		}
+	})
 }

@@ -1,0 +1,18 @@
+package agent
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestRehearsalFailsIfNoHostCouldCreateTheMember(t *testing.T) {
+	o, err := Load(strings.Fields("-print-config -bind 127.0.0.1:0 -socket off"), environment{}.lookup)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.Config.SecretKey = []byte("short")
+	if warnings, err := o.Rehearse(); !strings.Contains(fmt.Sprint(err), "key") {
+		t.Errorf("error %v, warnings %q", err, warnings)
+	}
+}

@@ -1,0 +1,130 @@
+package core
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+	"github.com/swimguard/memberlist/view/internal/wire"
+)
+
+const testLease = 12 * time.Second
+
+// soleMember returns the only member of view 5. The member has a lease, and a job for each key.
+func soleMember(keys ...string) (*Core, *member) {
+	c := &Core{node: node{now: origin, self: state.Member{Name: "a", Boot: 1}, crashes: crashes{}}}
+	c.outline.Lease, c.outline.Number = testLease, 5
+	c.member = member{node: &c.node, holds: map[string]*hold{}, drainer: drainer{drain: time.Second, limit: time.Second}}
+	m := &c.member
+	m.views, m.record = []*state.State{{Outline: c.outline}}, &c.self
+	m.leaseEnd, m.settled.View = origin+time.Hour, 5
+	for _, key := range keys {
+		m.holds[key] = &hold{view: 5}
+	}
+	return c, m
+}
+
+func TestOnlyAMemberThatWantsNoPlaceAbstains(t *testing.T) {
+	c, m := soleMember("job")
+	expect := func(when string, want bool) {
+		t.Helper()
+		m.renewThrough("a")
+		renewal := c.outbox[len(c.outbox)-1].Message.Has(wire.Abstains)
+		if hello := c.hello().Has(wire.Abstains); hello != want || renewal != want {
+			t.Errorf("%s: abstains in the hello %v, in the renewal %v", when, hello, renewal)
+		}
+	}
+	expect("at work", false)
+	c.Cancel("job")
+	c.now += time.Second
+	m.markOverdue()
+	expect("within Drain", false)
+	c.now++
+	m.markOverdue()
+	expect("with an overdue job", true)
+	c.Release("job")
+	expect("after the job", false)
+	c.Leave()
+	expect("after Leave", true)
+	c.writeErr = io.ErrShortWrite
+	if c.hello().Has(wire.Abstains) {
+		t.Error("a member that cannot write its state abstains")
+	}
+}
+
+func TestRenewalNamesTheKeysThatAreBehind(t *testing.T) {
+	for behind, named := range map[int]int{1: 1, maxNamed: maxNamed, maxNamed + 1: 0} {
+		_, m := soleMember("current")
+		for i := range behind {
+			m.holds[fmt.Sprint(i)] = &hold{view: 4}
+		}
+		if oldest, partial := m.acked(); oldest != 4 || len(partial.Draining) != named || !slices.IsSorted(partial.Draining) {
+			t.Errorf("%d keys: view %d, and %+v", behind, oldest, partial)
+		}
+	}
+}
+
+func TestRosterRulesOutASecondGroup(t *testing.T) {
+	for _, tc := range []struct {
+		roster  *roster
+		expect  int
+		exposed bool
+	}{{nil, 1, true}, {nil, 2, false}, {nil, 0, false}, {new(roster), 1, false}} {
+		c := &Core{node: node{peers: []string{"a", "b"}, roster: tc.roster}, founder: founder{expect: tc.expect}}
+		if got := c.exposed(); (got != "") != tc.exposed {
+			t.Errorf("%+v: %q", tc, got)
+		}
+	}
+}
+
+// coordinatorOfTwo returns a coordinator whose two members have seats, and have just renewed their leases.
+func coordinatorOfTwo() *coordinator {
+	c := &coordinator{node: &node{now: origin}, log: new(raftLog)}
+	s := new(state.State)
+	s.Lease, s.Number = testLease, 5
+	c.log.machine.State = s
+	for _, id := range []uint64{2, 1} {
+		s.Seats = append(s.Seats, state.Seat{Disk: id})
+		c.processes = append(c.processes, &process{boot: id, member: true, spoke: c.now, record: &state.Member{Disk: id}})
+	}
+	return c
+}
+
+func TestWhatKeepsTheRulesFromSwitching(t *testing.T) {
+	for name, change := range map[string]func(*coordinator, *process){
+		"an old member":     func(_ *coordinator, p *process) { p.old = true },
+		"an unheard member": func(_ *coordinator, p *process) { p.spoke = 0 },
+		"an old voter":      func(c *coordinator, _ *process) { c.processes[0].old = true },
+		"a silent voter":    func(c *coordinator, _ *process) { c.processes[0].spoke -= testLease },
+		"an unknown voter":  func(c *coordinator, _ *process) { c.processes[0].record = nil },
+		"a change of seats": func(c *coordinator, _ *process) { c.state().Outgoing = c.state().Seats },
+	} {
+		c, members := coordinatorOfTwo(), []*process{{spoke: origin}}
+		before := c.maySwitch(members)
+		change(c, members[0])
+		if after := c.maySwitch(members); !before || after {
+			t.Errorf("%s: %v without, and %v with it", name, before, after)
+		}
+		c.state().Rules = state.StandbyRules
+		if !c.maySwitch(members) {
+			t.Errorf("%s counts after the switch", name)
+		}
+	}
+}
+
+func TestRaisedTokenNeedsAViewAndPerhapsNewRules(t *testing.T) {
+	for _, tc := range []struct {
+		floor, offset     uint64
+		maySwitch, raises bool
+	}{{4, 0, true, false}, {5, 0, true, true}, {8, 3, true, true}, {5, 0, false, true}, {8, 0, false, false}} {
+		c, change := coordinatorOfTwo(), new(state.Change)
+		c.processes[0].floor = tc.floor
+		raises := c.addWishes(change, c.processes, tc.maySwitch)
+		if raises != tc.raises || change.Offset != tc.offset || (change.Rules == state.StandbyRules) != (tc.offset > 0) {
+			t.Errorf("%+v: %v, %+v", tc, raises, change)
+		}
+	}
+}
