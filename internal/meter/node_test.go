@@ -29,3 +29,12 @@ func TestNodeSinkGetsMilliseconds(t *testing.T) {
 		t.Errorf("got %v, want %v", sink.values, want)
 	}
 }
+
+func TestNodeSinkGetsNumbers(t *testing.T) {
+	node, sink := meter.New(nil), new(sampleSink)
+	node.SetNodeSink(sink)
+	node.Report(meter.QueueBroadcasts, 4)
+	if want := []float32{4}; !slices.Equal(sink.values, want) {
+		t.Errorf("got %v, want %v", sink.values, want)
+	}
+}

@@ -128,3 +128,13 @@ func TestRaisedTokenNeedsAViewAndPerhapsNewRules(t *testing.T) {
 		}
 	}
 }
+
+func TestProbationCountsOnlyWhileAnotherMemberWorks(t *testing.T) {
+	for standby, want := range map[bool]int{false: 0, true: 1} {
+		c := coordinatorOfTwo()
+		c.crashes = crashes{"b": {until: c.now + time.Hour, loops: true}}
+		if got := c.admit([]*process{{name: "a", standby: standby}}, []*process{{name: "b"}}, nil, true); len(got) != want {
+			t.Errorf("standby %v: %d admitted, want %d", standby, len(got), want)
+		}
+	}
+}
