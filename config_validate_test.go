@@ -89,3 +89,25 @@ func TestBindAddrThatIsNoIPAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestBadAdvertisePortIsRefusedOnlyWhereItIsUsed(t *testing.T) {
+	for _, tt := range []struct {
+		config  *memberlist.Config
+		addr    string
+		refused bool
+	}{
+		{nodetest.Loopback("used"), "127.0.0.1", true},
+		{nodetest.Loopback("no-address"), "", false},
+		{nodetest.MockConfig(new(memberlist.MockNetwork), "custom-transport"), "127.0.0.1", false},
+	} {
+		c := tt.config
+		c.AdvertiseAddr, c.AdvertisePort = tt.addr, 70000
+		m, err := memberlist.Create(c)
+		if err == nil {
+			m.Shutdown()
+		}
+		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), "AdvertisePort 70000") {
+			t.Errorf("%s: %v", c.Name, err)
+		}
+	}
+}

@@ -527,3 +527,35 @@ func TestPausedNodeExplainsItsOwnDeath(t *testing.T) {
 		}
 	})
 }
+
+func TestHealthGaugeReturnsToZeroAtShutdown(t *testing.T) {
+	sink := metertest.NewSink(t)
+	synctest.Test(t, func(t *testing.T) {
+		nodes := nodetest.Group(t, new(memberlist.MockNetwork), 3, func(i int, c *memberlist.Config) {
+			c.Wires = 0
+			if i == 0 {
+				c.MetricLabels = []metrics.Label{sink.Label}
+			}
+		})
+		gauge := func() (last string) {
+			synctest.Wait()
+			for _, line := range sink.Lines() {
+				if value, ok := strings.CutPrefix(line, "gauge memberlist.health.score "); ok {
+					last = value
+				}
+			}
+			return last
+		}
+		time.Sleep(time.Minute)
+		nodes[1].Shutdown()
+		nodes[2].Shutdown()
+		time.Sleep(5 * time.Second)
+		if got, score := gauge(), nodes[0].GetHealthScore(); score == 0 || got != fmt.Sprint(score) {
+			t.Errorf("the gauge is %q, and the score %d", got, score)
+		}
+		nodes[0].Shutdown()
+		if got := gauge(); got != "0" {
+			t.Errorf("the gauge is %q after Shutdown", got)
+		}
+	})
+}

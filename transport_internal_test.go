@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/sockets"
+	"github.com/swimguard/memberlist/internal/swim"
 )
 
 // streamConn is a stream that reads from r and records each Write.
@@ -522,6 +523,29 @@ func TestHostWithoutAnAddressAdvertisesLoopback(t *testing.T) {
 		addr, err := tr.loopbackOr(errNoPrivateIP)
 		if warns := strings.Contains(lines.String(), "advertises 127.0.0.1"); (err != nil) != fails || addr.IsLoopback() == fails || warns == fails {
 			t.Errorf("%q: %v, %v, log %q", text, addr, err, &lines)
+		}
+	}
+}
+
+func TestStreamIsMarkedOnlyOnRequest(t *testing.T) {
+	own, err := NewNetTransport(&NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, Logger: log.New(io.Discard, "", 0)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer own.Shutdown()
+	to := &swim.Node{Addr: net.IP{127, 0, 0, 1}, Port: uint16(own.GetAutoBindPort())}
+	for _, mark := range []int{0, sockets.Mark} {
+		conn, err := streamTransport(own).Dial(to.Endpoint(), mark, time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		marked, known := sockets.Marked(conn.(*net.TCPConn))
+		conn.Close()
+		if !known {
+			t.Skip("this system does not report the segment size")
+		}
+		if marked != (mark != 0) {
+			t.Errorf("mark %d: marked %v", mark, marked)
 		}
 	}
 }

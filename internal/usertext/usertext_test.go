@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -240,6 +241,15 @@ func TestFilesThatAreRefused(t *testing.T) {
 		write(t, path, []byte(text))
 		if _, err := ReadFile(path); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%.40q: got %v, want %q in it", text, err, want)
+		}
+	}
+}
+
+func TestReaderKeepsWhatOnlyBeginsLikeUTF16(t *testing.T) {
+	for _, file := range []string{markLittle + "\x00\x00a\x00\x00\x00", markBig + "odd"} {
+		r, converted := UTF8Reader(strings.NewReader(file))
+		if got, err := io.ReadAll(r); err != nil || converted || string(got) != file {
+			t.Errorf("%q: %q, converted %v, %v", file, got, converted, err)
 		}
 	}
 }

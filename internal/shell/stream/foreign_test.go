@@ -1,6 +1,7 @@
 package stream_test
 
 import (
+	"io"
 	"net"
 	"strings"
 	"testing"
@@ -29,5 +30,25 @@ func TestAdviceForOtherProtocolsBlamesNoKeyOrLabel(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestOtherProtocolIsAnsweredUnlessALabelIsRequired(t *testing.T) {
+	for _, tt := range []struct {
+		label          string
+		skip, answered bool
+	}{{"", false, true}, {"blue", false, false}, {"blue", true, true}} {
+		synctest.Test(t, func(t *testing.T) {
+			c, tap := nodetest.TapConfig("a")
+			c.Label, c.SkipInboundLabelCheck = tt.label, tt.skip
+			nodetest.Start(t, c)
+			near, far := net.Pipe()
+			defer near.Close()
+			tap.Streams <- far
+			near.Write([]byte("GET / HTTP/1.1\r\n\r\n"))
+			if got, err := io.ReadAll(near); err != nil || (len(got) > 0) != tt.answered {
+				t.Errorf("%+v: %q, %v", tt, got, err)
+			}
+		})
 	}
 }

@@ -319,3 +319,26 @@ func TestCertifiedNewcomerIsAskedForItsRefutation(t *testing.T) {
 		}
 	}
 }
+
+// An unsigned later start must not make the member's own records look like replays.
+func TestOnlyASignedRecordShowsALaterStart(t *testing.T) {
+	for signed, want := range map[bool]uint32{false: 1, true: 2} {
+		k := &keyedCore{t: t, now: time.Unix(1_800_000_000, 0)}
+		k.start()
+		announce := func(started uint32, sign bool) {
+			shown := wire.Credential{Key: keyNumber(1), Started: started}
+			a := wire.Alive{Node: []byte("b"), Incarnation: 1, Addr: []byte{10, 0, 0, 'b'}, Port: 1, Vsn: shown.Into([]byte{1, 5, 2, 0, 0, 0, 0})}
+			if sign {
+				shown.Signature = digest(shown.Key, wire.AliveStatement(nil, &a, shown))
+				a.Vsn = shown.Into(a.Vsn)
+			}
+			k.handle(swim.Message{Type: wire.TypeAlive, Alive: a})
+		}
+		announce(1, true)
+		announce(2, signed)
+		m := k.c.table.Named("b")
+		if got := knownStart(m, k.c.credentialOf(foreignVersions(m))); got != want {
+			t.Errorf("signed %v: the start is %d, want %d", signed, got, want)
+		}
+	}
+}

@@ -349,3 +349,29 @@ func TestLimitHoldsWhenAHiddenMemberReturns(t *testing.T) {
 	n.announce("m02", func(r *swim.Record) { r.State = swim.Alive })
 	n.expectHidden(t, "m01")
 }
+
+func TestHiddenMemberGetsNoPingsAfterItsDeath(t *testing.T) {
+	n := newNode(8)
+	n.report("m01", 90)
+	n.run(5 * time.Second)
+	n.expectHidden(t, "m01")
+	n.table.Set(n.table.Named("m01"), &swim.Record{Node: swim.Node{Name: "m01", State: swim.Dead}}, n.now)
+	clear(n.done)
+	n.run(6 * time.Minute)
+	if len(n.done) > 0 || n.Holds("m01") {
+		t.Errorf("actions %v, held %v", n.done, n.Holds("m01"))
+	}
+}
+
+func TestDisprovedReportEndsTheHold(t *testing.T) {
+	n := newNode(8)
+	n.answer = func(Action) bool { return true }
+	m := n.table.Named("m01")
+	n.TimedOut(n.now, "m01")
+	n.Joins(n.now, m, m.Addr(), false)
+	n.report("m01", 90)
+	n.run(4 * time.Second)
+	if n.done[Release] != 1 || n.Holds("m01") {
+		t.Errorf("actions %v, held %v", n.done, n.Holds("m01"))
+	}
+}

@@ -82,3 +82,15 @@ func TestVerdicts(t *testing.T) {
 		}
 	}
 }
+
+// A direct ack after losses shows that the member was not paused. A later indirect ack does not undo that.
+func TestConfirmationRemembersThatTheMemberRuns(t *testing.T) {
+	c := &check{kind: confirmation, since: start, wait: time.Second / 2, streamsFailed: 1, acks: 2}
+	c.pings = []ping{{sent: start}, {sent: start, acked: true}, {sent: start, via: "helper", acked: true}}
+	for range 12 {
+		c.pings = append(c.pings, ping{sent: start, via: "helper", nacked: true})
+	}
+	if got := c.verdict(start.Add(time.Second), time.Second); got != lossy {
+		t.Errorf("verdict %d, want %d", got, lossy)
+	}
+}

@@ -226,3 +226,15 @@ func TestRefutationIsNoEvent(t *testing.T) {
 		t.Error(shown)
 	}
 }
+
+func TestNewAddressOrPortIsAnUpdate(t *testing.T) {
+	for _, moved := range []*Node{{Name: "a", Addr: net.IP{10, 0, 0, 2}, Port: 7946}, {Name: "a", Addr: net.IP{10, 0, 0, 1}, Port: 7947}} {
+		s := newStory()
+		s.do("join", "a", 0)
+		s.show()
+		s.HandleUpdate(s.now, moved)
+		if shown := s.show(); !strings.Contains(shown, "event: update a") {
+			t.Errorf("%v, port %d: %s", moved.Addr, moved.Port, shown)
+		}
+	}
+}

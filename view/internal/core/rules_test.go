@@ -138,3 +138,19 @@ func TestProbationCountsOnlyWhileAnotherMemberWorks(t *testing.T) {
 		}
 	}
 }
+
+// With a coarse clock, two renewals can have the same time. Then the second one counts.
+func TestLatestRenewalDecidesOnStandby(t *testing.T) {
+	c := coordinatorOfTwo()
+	p := c.processes[0]
+	c.byBoot, c.reads = map[uint64]*process{p.boot: p}, new(uint64)
+	c.handleRenew(&wire.Message{Boot: p.boot, Sent: 2})
+	c.handleRenew(&wire.Message{Boot: p.boot, Sent: 2, Flags: wire.Standby})
+	if !p.standby {
+		t.Fatal("a renewal with the same time is ignored")
+	}
+	c.handleRenew(&wire.Message{Boot: p.boot, Sent: 1})
+	if !p.standby {
+		t.Error("an older renewal counts")
+	}
+}
