@@ -301,7 +301,7 @@ func (h *Search) nextSeed() (next *seed) {
 // TrySeeds returns the attempts that are due. Each must end with SeedTried.
 func (h *Search) TrySeeds(now time.Time) (dials []swim.Dial) {
 	for s := h.dueSeed(now); s != nil; s = h.dueSeed(now) {
-		s.due = (time.Time{})
+		s.due = time.Time{}
 		if h.alone() {
 			s.active = now
 		}

@@ -51,7 +51,7 @@ func main() {
 		return c
 	}
 	c, run := newConfig(*name, first.Port()), start
-	c.Events = (events{})
+	c.Events = events{}
 	if *underSerf {
 		run = startSerf
 	}
