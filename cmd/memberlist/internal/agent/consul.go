@@ -1,9 +1,8 @@
 package agent
 
 import (
-	"cmp"
 	"net/http"
-	"slices"
+	"sort"
 
 	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/serf"
@@ -24,6 +23,6 @@ func (a *Agent) serveConsulMembers(*http.Request) (any, error) {
 	} else {
 		all = a.node.Members()
 	}
-	slices.SortFunc(all, func(a, b consulMember) int { return cmp.Compare(a.Name, b.Name) })
+	sort.Slice(all, func(i, j int) bool { return all[i].Name < all[j].Name })
 	return all, nil
 }

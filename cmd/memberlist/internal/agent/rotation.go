@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -147,7 +148,8 @@ func (all *Keys) addOthers(listed *serf.KeyResponse) {
 			all.Keys = append(all.Keys, KeyCount{ID: id, Installed: n, Primary: listed.PrimaryKeys[key]})
 		}
 	}
-	slices.SortFunc(all.Keys[own:], func(a, b KeyCount) int { return cmp.Compare(a.ID, b.ID) })
+	foreign := all.Keys[own:]
+	sort.Slice(foreign, func(i, j int) bool { return foreign[i].ID < foreign[j].ID })
 }
 
 var (
