@@ -91,7 +91,11 @@ func TestHalfDeaf(t *testing.T) {
 		if tt.sick != "" {
 			row(t, what+": listed, of the time", fmt.Sprintf("%.0f %%", 100*us.listed), fmt.Sprintf("%.0f %%", 100*them.listed))
 		}
-		compareTraffic(t, what, us.loads, them.loads)
+		limit := mostPackets
+		if tt.useless {
+			limit = mostPacketsWhileHidden
+		}
+		compareTrafficWithin(t, what, us.loads, them.loads, limit)
 		if us.healthy > 0 || !tt.useless && us.sick > 0 {
 			t.Errorf("%s: too many events", what)
 		}
@@ -100,6 +104,10 @@ func TestHalfDeaf(t *testing.T) {
 		}
 	}
 }
+
+// mostPacketsWhileHidden replaces mostPackets if a member has a gray failure. All members confirm the loss, and go on
+// probing the member, whereas v0.7.0 sends little for as long as it takes the member for dead.
+const mostPacketsWhileHidden = 2.4
 
 // listedShare waits for some time, and returns the mean share of it for which the other members list sick.
 func (c *cluster) listedShare(sick *node, lasts time.Duration) float64 {
@@ -140,10 +148,7 @@ func TestDeafHalfOfTheTime(t *testing.T) {
 	})
 	head(t, fmt.Sprintf("one of %d receives nothing for 20 s of every 40 s", n), current.name, incumbent.name)
 	row(t, fmt.Sprintf("joins and leaves in %d s: our worst run, their best", 40*periods), slices.Max(us.events), slices.Min(them.events))
-	row(t, "meanwhile: traffic", us.loads, them.loads)
-	if us.loads.mean().packets > 2.5*them.loads.mean().packets { // all members confirm the loss, and try recoveries
-		t.Error("more than 2.5 times the packets of v0.7.0")
-	}
+	compareTrafficWithin(t, "meanwhile", us.loads, them.loads, mostPacketsWhileHidden)
 	if slices.Min(us.events) != n-1 || slices.Max(us.events) != n-1 {
 		t.Errorf("%v events; the target is one at each other member", us.events)
 	}
