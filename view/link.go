@@ -27,7 +27,9 @@ type link struct {
 func (l *link) receive(b []byte) {
 	if m, err := wire.Decode(b); err != nil {
 		l.dropped.Add(1)
-	} else if !l.isLossy(m.From) || !core.ClaimsRole(m) {
+	} else if l.isLossy(m.From) {
+		l.driver.step(func(c *core.Core) { c.HandleLossy(m) })
+	} else {
 		l.driver.step(func(c *core.Core) { c.Handle(m) })
 	}
 }

@@ -16,6 +16,14 @@ func (c *cluster) setLoss(m *member, in, out float64) {
 	c.network.SetLink(m.name, memberlisttest.Any, memberlisttest.Faults{Latency: ms, Loss: out, StreamLoss: out})
 }
 
+func (c *cluster) checkLeases() {
+	for _, m := range c.members {
+		if c.logged("lost its lease\" member=" + m.name) {
+			c.Fatalf("%s has lost its lease", m.name)
+		}
+	}
+}
+
 func TestKeysOfALossyMemberMoveOnce(t *testing.T) {
 	for role, choose := range map[string]func(*cluster) *member{
 		"member":      func(c *cluster) *member { return c.pick(viewstatus.RoleMember, 1)[0] },
@@ -32,6 +40,7 @@ func TestKeysOfALossyMemberMoveOnce(t *testing.T) {
 					c.setLoss(sick, loss.in, loss.out)
 					c.forget(sick)
 					time.Sleep(time.Minute)
+					c.checkLeases()
 					if v := c.members[0].View(); v.Number != before+1 || slices.Contains(v.Members, sick.name) || !c.whole() {
 						why, _ := c.members[0].list.Explain(sick.name)
 						c.Fatalf("%d views, the last with %v; %s: %q", v.Number-before, v.Members, sick.name, why.Cause())

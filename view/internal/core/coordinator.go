@@ -28,6 +28,7 @@ type coordinator struct {
 	reads       *uint64
 	renewals    []renewal // wait for a confirmation of the term that began after their arrival
 	confirmedAt time.Duration
+	heartbeats  heartbeats
 
 	settling
 	viewAt time.Duration // when the newest view came; 0 in an earlier term
@@ -71,6 +72,7 @@ type process struct {
 
 func newCoordinator(n *node, r *raft.RawNode, l *raftLog, reads *uint64) *coordinator {
 	c := &coordinator{node: n, raft: r, log: l, reads: reads, byBoot: map[uint64]*process{}, confirmedAt: n.now}
+	c.heartbeats.share = 0.5 // neither well nor lossy
 	c.settleAfter, c.callAt, c.runAt = n.now+long(l.machine.Wait), n.now, n.now+1
 	c.enrol()
 	for _, p := range c.processes { // an earlier coordinator may have given each a lease just now

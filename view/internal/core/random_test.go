@@ -140,6 +140,8 @@ func (w *world) randomFault(n int) {
 				w.replace(old, n)
 			}
 		}
+	case 26:
+		w.losePackets(h, w.rand.Float64(), w.rand.Float64(), w.upTo(10*second))
 	default:
 		w.heal()
 	}

@@ -49,6 +49,7 @@ type world struct {
 	loss, late float64
 	jitter     time.Duration
 	looking    bool
+	gray       grayFailure
 
 	checker
 	orchestrator
@@ -222,6 +223,7 @@ func (w *world) partition(sides ...[]*host) {
 func (w *world) heal() {
 	clear(w.side)
 	clear(w.cuts)
+	w.gray = grayFailure{}
 	w.loss, w.late, w.jitter, w.write, w.stopping = 0, 0, ms/2, 4*ms, 200*ms
 	w.lookAround(300 * ms)
 }
@@ -240,7 +242,7 @@ func (w *world) lookAround(after time.Duration) {
 				sides[w.side[h.name]] = append(sides[w.side[h.name]], h.name)
 			}
 			for _, h := range w.hosts {
-				peers := sides[w.side[h.name]]
+				peers := w.gray.listed(h, sides[w.side[h.name]])
 				w.after(w.upTo(20*ms), func() { w.step(h, func() { h.SetPeers(peers, nil) }) })
 			}
 		})
@@ -330,7 +332,9 @@ func (w *world) send(h *host, messages []Outgoing) {
 	for _, out := range messages {
 		b := out.Message.Encode()
 		arrive := func() {
-			if to := w.byName[out.To]; to != nil {
+			if to := w.byName[out.To]; to != nil && w.gray.hides(out.Message.From, to) {
+				w.step(to, func() { to.HandleLossy(must(wire.Decode(b))) })
+			} else if to != nil {
 				w.step(to, func() { to.Handle(must(wire.Decode(b))) })
 			}
 		}
@@ -342,7 +346,7 @@ func (w *world) send(h *host, messages []Outgoing) {
 		if w.side[h.name] != w.side[out.To] || w.cuts[[2]string{h.name, out.To}] || w.cuts[[2]string{h.name, ""}] || w.cuts[[2]string{"", out.To}] {
 			continue
 		}
-		if w.rand.Float64() >= w.loss {
+		if w.rand.Float64() >= max(w.loss, w.gray.loss(h.name, out.To)) {
 			w.after(ms/2+w.upTo(w.jitter), arrive)
 		}
 		if w.rand.Float64() < w.late {

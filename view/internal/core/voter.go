@@ -17,6 +17,10 @@ import (
 // maxStrangers has room for a few committees.
 const maxStrangers = 4 * state.MaxVoters
 
+// electionCopies is how often a transfer of leadership and a request for a vote are sent. Raft repeats neither, and
+// after a lost one the leases may end before the next election.
+const electionCopies = 16
+
 // voter runs Raft for one seat. Only Raft's leader ticks. The others time their elections here, because Raft
 // would draw its timeouts from a source that no test can repeat, and would not know of memberlist's verdicts.
 type voter struct {
@@ -92,6 +96,10 @@ func (v *voter) handleRaft(r *pb.Message, from state.Seat) {
 	term := v.raft.BasicStatus().GetTerm()
 	v.raft.Step(r) // refuses answers of voters that have lost their seats
 	kind := r.GetType()
+	if kind == pb.MsgHeartbeatResp && v.coordinator != nil {
+		v.coordinator.heartbeats.answered++
+		v.coordinator.heartbeats.last = from
+	}
 	if now := v.raft.BasicStatus(); now.Lead == from.ID && (kind == pb.MsgHeartbeat || kind == pb.MsgApp || kind == pb.MsgSnap) {
 		v.electAt = v.now + v.patience()
 	} else if now.GetTerm() > term {
@@ -135,7 +143,10 @@ func (v *voter) peersChanged(before []string) {
 func (v *voter) run(leased bool) {
 	switch status := v.raft.BasicStatus(); {
 	case status.RaftState == raft.StateLeader:
-		if v.every(&v.tickAt, v.outline.Lease/20+v.writeTook) {
+		if tick := v.outline.Lease/20 + v.writeTook; v.every(&v.tickAt, tick) {
+			if v.coordinator != nil {
+				v.coordinator.judgeLoss(tick)
+			}
 			v.raft.Tick()
 			v.electLater()
 		}
@@ -164,8 +175,7 @@ func (v *voter) drain() {
 		ready := v.raft.Ready()
 		v.dirty = v.log.save(ready.Snapshot, ready.Entries, ready.HardState) || v.dirty
 		for _, m := range ready.Messages {
-			to := v.address(m.GetTo())
-			v.send(to.Name, &wire.Message{Rules: v.log.rules(), Kind: wire.Raft, Disk: v.self.Disk, ToDisk: to.Disk, Raft: must(proto.Marshal(m))})
+			v.sendRaft(m)
 		}
 		for _, e := range ready.CommittedEntries {
 			before := v.state()
@@ -185,6 +195,19 @@ func (v *voter) drain() {
 				v.coordinator.confirmed(read)
 			}
 		}
+	}
+}
+
+func (v *voter) sendRaft(m *pb.Message) {
+	to, copies := v.address(m.GetTo()), 1
+	switch kind := m.GetType(); {
+	case kind == pb.MsgTimeoutNow, kind == pb.MsgVote:
+		copies = electionCopies
+	case kind == pb.MsgHeartbeat && v.coordinator != nil:
+		v.coordinator.heartbeats.sent++
+	}
+	for range copies {
+		v.send(to.Name, &wire.Message{Rules: v.log.rules(), Kind: wire.Raft, Disk: v.self.Disk, ToDisk: to.Disk, Raft: must(proto.Marshal(m))})
 	}
 }
 
