@@ -207,7 +207,7 @@ func (c *Config) coreParams() swim.Params {
 		GossipNodes:    max(0, c.GossipNodes),
 		GossipToDead:   period(c.GossipToTheDeadTime),
 		RetransmitMult: max(0, c.RetransmitMult),
-		UserGossip:     c.Delegate != nil && !c.NoBroadcasts,
+		UserGossip:     hasBroadcasts(c),
 		UserPings:      (&program{config: c}).Wants(swim.NoticePong),
 		PacketRoom:     c.packetRoom(),
 		Reclaim:        period(c.DeadNodeReclaimTime),

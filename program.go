@@ -37,7 +37,9 @@ func (p *program) Selects() bool     { return p.config.NodeSelection != nil }
 func (p *program) Vetoes() bool      { return p.config.Alive != nil }
 func (p *program) Screens() bool     { return p.config.IPMustBeChecked() || p.Vetoes() }
 
-func (p *program) HasBroadcasts() bool { return p.HasDelegate() && !p.config.NoBroadcasts }
+func (p *program) HasBroadcasts() bool { return hasBroadcasts(p.config) }
+
+func hasBroadcasts(c *Config) bool { return !c.NoBroadcasts && transmit.MayBroadcast(c.Delegate) }
 
 func (p *program) ToChannel() bool {
 	_, ok := p.config.Events.(channelDelegate)

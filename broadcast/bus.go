@@ -58,7 +58,7 @@ type Stats struct {
 // Create starts a node, as [memberlist.Create] does, and has the same errors.
 //
 // It wraps conf.Delegate, which goes on working: metadata, shared state, direct messages and broadcasts of its own. If
-// there is no Delegate, Create sets conf.NoBroadcasts, so that an idle node polls nothing. Set that yourself if your
+// there is no Delegate, an idle node polls nothing. Set conf.NoBroadcasts for the same saving if your
 // Delegate has no use for GetBroadcasts. The node goes on reading conf: while it runs, do not replace conf.Delegate, and
 // give another node a Config of its own.
 func Create(conf *memberlist.Config, o Options) (*Bus, error) {
@@ -70,11 +70,11 @@ func Create(conf *memberlist.Config, o Options) (*Bus, error) {
 		queued:  make(chan struct{}, 1), awaited: make(chan struct{}, 1), ended: make(chan struct{}),
 		own: numbering{sender: sender{name: conf.Name, session: rand.Uint64()}}, history: newHistory(time.Now()),
 	}
-	given, noBroadcasts := conf.Delegate, conf.NoBroadcasts
-	conf.Delegate, conf.NoBroadcasts = wrap(given, b), noBroadcasts || given == nil
+	given := conf.Delegate
+	conf.Delegate = wrap(given, b)
 	list, err := memberlist.Create(conf)
 	if err != nil {
-		conf.Delegate, conf.NoBroadcasts = given, noBroadcasts
+		conf.Delegate = given
 		return nil, err
 	}
 	name := list.LocalNode().Name

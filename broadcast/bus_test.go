@@ -15,6 +15,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/internal/transmit"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
@@ -269,6 +270,26 @@ func TestProgramKeepsItsDelegate(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestConfigThatIsUsedAgainPollsANewDelegate(t *testing.T) {
+	inCluster(t, 2, func(c *cluster) {
+		var used *memberlist.Config
+		c.create("first", func(conf *memberlist.Config) { used = conf }).Memberlist().Shutdown()
+		if transmit.MayBroadcast(used.Delegate) {
+			t.Error("a node without a Delegate is polled")
+		}
+		p := new(program)
+		c.join(c.create("second", func(conf *memberlist.Config) {
+			name, transport := conf.Name, conf.Transport
+			*conf = *used
+			conf.Name, conf.Transport, conf.Delegate = name, transport, p
+		}))
+		time.Sleep(time.Second)
+		if p.polls.Load() == 0 {
+			t.Error("GetBroadcasts is not called")
+		}
+	})
 }
 
 // stuck is a transport that takes a minute for each packet of this package to m0.

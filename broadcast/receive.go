@@ -5,12 +5,19 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/transmit"
 )
 
 // delegate takes the packets of the Bus out of the program's messages.
 type delegate struct {
 	memberlist.Delegate
 	bus *Bus
+}
+
+// soleDelegate serves a program that has no Delegate.
+type soleDelegate struct {
+	delegate
+	transmit.NoBroadcasts
 }
 
 // digestingDelegate wraps a StateDigester. It is a type of its own, because a node syncs differently as soon as its
@@ -23,8 +30,8 @@ func (d digestingDelegate) StateDigest() []byte {
 
 func wrap(given memberlist.Delegate, b *Bus) memberlist.Delegate {
 	switch d := given.(type) {
-	case nil:
-		return delegate{memberlist.NopDelegate{}, b}
+	case nil, soleDelegate:
+		return soleDelegate{delegate: delegate{memberlist.NopDelegate{}, b}}
 	case delegate: // the Config has served an earlier node
 		return wrap(d.Delegate, b)
 	case digestingDelegate:

@@ -1,0 +1,12 @@
+package transmit
+
+// NoBroadcasts marks a Delegate of this module that embeds it: its GetBroadcasts need not be called.
+type NoBroadcasts struct{}
+
+func (NoBroadcasts) noBroadcasts() {}
+
+// MayBroadcast reports whether there is a delegate, and it does not embed NoBroadcasts.
+func MayBroadcast(delegate any) bool {
+	_, none := delegate.(interface{ noBroadcasts() })
+	return delegate != nil && !none
+}
