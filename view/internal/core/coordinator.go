@@ -72,7 +72,6 @@ type process struct {
 
 func newCoordinator(n *node, r *raft.RawNode, l *raftLog, reads *uint64) *coordinator {
 	c := &coordinator{node: n, raft: r, log: l, reads: reads, byBoot: map[uint64]*process{}, confirmedAt: n.now}
-	c.heartbeats.share = 0.5 // neither well nor lossy
 	c.settleAfter, c.callAt, c.runAt = n.now+long(l.machine.Wait), n.now, n.now+1
 	c.enrol()
 	for _, p := range c.processes { // an earlier coordinator may have given each a lease just now

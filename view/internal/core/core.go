@@ -10,7 +10,7 @@
 //	settle.go       it says which view is settled
 //	cut.go          it proposes views; crashloop.go: without names that keep failing
 //	seats.go        it keeps the committee complete
-//	lossy.go        a member that loses most packets neither coordinates nor gets a lease
+//	lossy.go        it hands over if it loses most packets; members that do get no lease
 //	rules.go        standby members and raised tokens, and how a group switches them on
 //
 // All times are fractions of the lease L. view/model has the rules of leases and settling in Promela.

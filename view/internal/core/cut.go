@@ -85,7 +85,7 @@ func (c *coordinator) news() (change *state.Change, size int, doubt bool) {
 			}
 		case p.leaving:
 			change.Left = append(change.Left, p.boot)
-		case p.accused || silence > lease:
+		case p.accused || silence > c.silenceLimit():
 			change.Failed = append(change.Failed, p.boot)
 		default:
 			staying = append(staying, p)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // grayFailure is one member that loses packets.
@@ -93,29 +95,57 @@ func TestHandOverSurvivesLoss(t *testing.T) {
 		old := w.where(isCoordinator)[0]
 		w.loss = 0.4
 		w.step(old, func() { old.voter.coordinator.handOver() })
-		w.within(20*ms, fmt.Sprint("an election with seed ", seed), func() bool {
-			return slices.ContainsFunc(without(w.hosts, old), func(h *host) bool { return h.voter.leader() == h.name })
-		})
+		w.within(20*ms, fmt.Sprint("a successor with seed ", seed), func() bool { return slices.ContainsFunc(without(w.hosts, old), isCoordinator) })
+	}
+}
+
+func TestLargeEntriesAreSentOnce(t *testing.T) {
+	if n := new(voter).copies(pb.MsgApp, 1000); n != 1 {
+		t.Errorf("%d copies", n)
 	}
 }
 
 func TestFailedVotersDoNotCountAsLoss(t *testing.T) {
-	w := newWorld(t, 1, 5).boot(5)
-	w.silence(w.pick(isFollower, 2)...)
-	w.within(4500*ms, "holders", w.whole)
-	if w.notes[Elected] != 1 {
-		t.Errorf("%d elections", w.notes[Elected])
+	for _, n := range []int{3, 5} {
+		seeds(t, fmt.Sprint(n), 20, func(t *testing.T, seed int) {
+			w := newWorld(t, seed, n).boot(n)
+			w.loss = 0.05
+			w.silence(w.pick(isFollower, n/2)...)
+			w.within(4500*ms, "holders", w.whole)
+			if w.notes[Elected] != 1 {
+				t.Errorf("%d elections", w.notes[Elected])
+			}
+		})
 	}
 }
 
-func TestCoordinatorDoesNotHandOverToAHiddenVoter(t *testing.T) {
-	w := newWorld(t, 1, 3).boot(3)
-	followers := w.where(isFollower)
-	w.losePackets(followers[0], 0, 0.3, 0)
-	w.kill(followers[1])
-	if w.until(3*lease, func() bool { return followers[0].voter.leader() == followers[0].name }) {
-		t.Error(w.dump())
+func TestCoordinatorThatTheMajorityNeedsDoesNotHandOver(t *testing.T) {
+	for name, fail := range map[string]func(*world, *host){
+		"killed": func(w *world, h *host) { w.kill(h) },
+		"mute": func(w *world, h *host) {
+			w.cuts[[2]string{h.name, ""}] = true
+			w.sleep(lease)
+		},
+	} {
+		w := newWorld(t, 1, 3).boot(3)
+		v, followers := w.where(isCoordinator)[0].voter, w.where(isFollower)
+		fail(w, followers[0])
+		w.losePackets(followers[1], 0.8, 0, time.Minute)
+		w.tamper = func(*host) {
+			if v.raft.BasicStatus().LeadTransferee != 0 {
+				t.Fatalf("%s: it hands over to the lossy voter", name)
+			}
+		}
+		w.sleep(lease)
 	}
+}
+
+func TestLossyCoordinatorStillExpelsASilentMember(t *testing.T) {
+	w := newWorld(t, 1, 8).boot(8)
+	h, mute := w.where(isCoordinator)[0], w.where(isPlain)[0]
+	w.tamper = func(*host) { h.voter.coordinator.heartbeats.lossyAt = h.now }
+	w.cuts[[2]string{mute.name, ""}] = true
+	w.within(2*lease+second, "a view without it", func() bool { return agree(without(w.hosts, mute)) })
 }
 
 func TestHiddenVoterPassesOnWhatOnlyItHas(t *testing.T) {

@@ -17,9 +17,12 @@ import (
 // maxStrangers has room for a few committees.
 const maxStrangers = 4 * state.MaxVoters
 
-// electionCopies is how often a transfer of leadership and a request for a vote are sent. Raft repeats neither, and
-// after a lost one the leases may end before the next election.
-const electionCopies = 16
+// The messages of an election are sent several times, because Raft repeats them late or never, and the leases may end meanwhile.
+const (
+	transferCopies = 48 // the sender may lose nine packets in ten
+	electionCopies = 16
+	maxCopied      = 256 // bytes
+)
 
 // voter runs Raft for one seat. Only Raft's leader ticks. The others time their elections here, because Raft
 // would draw its timeouts from a source that no test can repeat, and would not know of memberlist's verdicts.
@@ -97,8 +100,7 @@ func (v *voter) handleRaft(r *pb.Message, from state.Seat) {
 	v.raft.Step(r) // refuses answers of voters that have lost their seats
 	kind := r.GetType()
 	if kind == pb.MsgHeartbeatResp && v.coordinator != nil {
-		v.coordinator.heartbeats.answered++
-		v.coordinator.heartbeats.last = from
+		v.coordinator.heartbeats.answered(v.now, from.ID)
 	}
 	if now := v.raft.BasicStatus(); now.Lead == from.ID && (kind == pb.MsgHeartbeat || kind == pb.MsgApp || kind == pb.MsgSnap) {
 		v.electAt = v.now + v.patience()
@@ -143,9 +145,9 @@ func (v *voter) peersChanged(before []string) {
 func (v *voter) run(leased bool) {
 	switch status := v.raft.BasicStatus(); {
 	case status.RaftState == raft.StateLeader:
-		if tick := v.outline.Lease/20 + v.writeTook; v.every(&v.tickAt, tick) {
+		if v.every(&v.tickAt, v.outline.Lease/20+v.writeTook) {
 			if v.coordinator != nil {
-				v.coordinator.judgeLoss(tick)
+				v.coordinator.judgeLoss()
 			}
 			v.raft.Tick()
 			v.electLater()
@@ -199,16 +201,25 @@ func (v *voter) drain() {
 }
 
 func (v *voter) sendRaft(m *pb.Message) {
-	to, copies := v.address(m.GetTo()), 1
-	switch kind := m.GetType(); {
-	case kind == pb.MsgTimeoutNow, kind == pb.MsgVote:
-		copies = electionCopies
-	case kind == pb.MsgHeartbeat && v.coordinator != nil:
-		v.coordinator.heartbeats.sent++
+	to, b := v.address(m.GetTo()), must(proto.Marshal(m))
+	if m.GetType() == pb.MsgHeartbeat && v.coordinator != nil {
+		v.coordinator.heartbeats.sent(to)
 	}
-	for range copies {
-		v.send(to.Name, &wire.Message{Rules: v.log.rules(), Kind: wire.Raft, Disk: v.self.Disk, ToDisk: to.Disk, Raft: must(proto.Marshal(m))})
+	for range v.copies(m.GetType(), len(b)) {
+		v.send(to.Name, &wire.Message{Rules: v.log.rules(), Kind: wire.Raft, Disk: v.self.Disk, ToDisk: to.Disk, Raft: b})
 	}
+}
+
+// copies returns how often a message is sent. A pre-vote is sent once, so that a voter with a good network passes it first.
+func (v *voter) copies(kind pb.MessageType, size int) int {
+	beginsTerm := kind == pb.MsgApp && v.coordinator == nil
+	switch {
+	case kind == pb.MsgTimeoutNow:
+		return transferCopies
+	case kind == pb.MsgVote, beginsTerm && size <= maxCopied:
+		return electionCopies
+	}
+	return 1
 }
 
 // takeOffice makes Raft's leader the coordinator, once it has applied all that earlier leaders have decided.
