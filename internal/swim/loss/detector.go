@@ -69,8 +69,9 @@ const (
 	ownLosses    = 2
 	recentProbes = 10
 
-	// quickReturn is for how many intervals after its death a member that returns is measured.
-	quickReturn = 10
+	// quickReturn is for how many intervals after its death a member that returns is measured. With 90 % loss,
+	// its refutation can take over half a minute to arrive.
+	quickReturn = 120
 
 	// ownReportLasts is for how many intervals a report about this node counts.
 	ownReportLasts = 30
@@ -246,7 +247,7 @@ func (d *Detector) NextReport() wire.LossReport {
 // TimedOut notes that a member was declared dead without a sign of a crash.
 func (d *Detector) TimedOut(now time.Time, name string) { d.dead, d.deadAt = name, now }
 
-// Joins notes that m, which is still dead in the table, joins at that address. A member that returns right after its
+// Joins notes that m, which is still dead in the table, joins at that address. A member that returns soon after its
 // suspicion has run out may have lost its refutations. It is measured before it is shown, or users would see it leave twice.
 // That does not apply in a push/pull, because Join promises that its members are listed.
 func (d *Detector) Joins(now time.Time, m *table.Member, at netip.AddrPort, byPushPull bool) {

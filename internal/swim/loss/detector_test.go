@@ -294,7 +294,8 @@ func TestQuickReturnIsHeldForAMeasurement(t *testing.T) {
 		{after: time.Second, hides: 1},
 		{after: time.Second, well: true, releases: 1},
 		{after: time.Second, byPushPull: true},
-		{after: 11 * time.Second},
+		{after: 30 * time.Second, hides: 1},
+		{after: 121 * time.Second},
 	} {
 		n := newNode(8)
 		if tt.well {
