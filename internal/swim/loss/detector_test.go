@@ -376,3 +376,29 @@ func TestDisprovedReportEndsTheHold(t *testing.T) {
 		t.Errorf("actions %v, held %v", n.done, n.Holds("m01"))
 	}
 }
+
+func TestBrokenLinkIsMeasuredOnceAMinute(t *testing.T) {
+	n := newNode(8)
+	n.answer = func(a Action) bool { return a.Verb == PingIndirectly }
+	const seconds = 600
+	for range seconds / 5 {
+		n.probe(LaterPing, "m01")
+		n.run(5 * time.Second)
+	}
+	if packets := n.done[Ping] + 4*n.done[PingIndirectly]; packets > seconds {
+		t.Errorf("%d packets in %d s", packets, seconds)
+	}
+	n.expectHidden(t)
+}
+
+func TestBriefOutageIsNoBrokenLink(t *testing.T) {
+	n := newNode(8)
+	lossy := n.answer
+	n.answer = func(Action) bool { return n.done[Ping] >= directPings }
+	n.probe(LaterPing, "m01")
+	n.run(longestCheck * time.Second)
+	n.answer = lossy
+	n.probe(LaterPing, "m01")
+	n.run(5 * time.Second)
+	n.expectHidden(t, "m01")
+}

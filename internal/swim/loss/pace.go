@@ -1,6 +1,7 @@
 package loss
 
 import (
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
@@ -49,4 +50,17 @@ func (d *Detector) pingPause(now time.Time, c *check) time.Duration {
 		return d.interval() / 32 * time.Duration(min(max(1, d.table.Live()/swim.ManyMembers), 8))
 	}
 	return d.interval() / 32
+}
+
+// brokenLinkRest is about the number of packets that it takes to find that only this node's link to a member is broken.
+const brokenLinkRest = 60
+
+// rest returns for how many intervals no measurement follows one that was in vain. That keeps their cost near one packet
+// an interval. A broken link would otherwise be measured again and again, and other nodes are better placed to measure.
+func (c *check) rest(now time.Time) int {
+	ackedDirectly := slices.ContainsFunc(c.pings, func(p ping) bool { return p.acked && p.via == "" })
+	if !ackedDirectly && c.goodPath(now) != "" {
+		return brokenLinkRest
+	}
+	return min(len(c.pings), longestCheck)
 }

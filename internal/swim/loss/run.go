@@ -126,8 +126,7 @@ func (d *Detector) judge(now time.Time, s *subject, m *table.Member) (actions []
 	case c.kind == confirmation:
 		s.check, s.due = nil, now.Add(disprovedFor*d.interval())
 	default:
-		// The rest keeps measurements in vain at about one ping an interval.
-		d.restUntil = now.Add(min(time.Duration(len(c.pings)), longestCheck) * d.interval())
+		d.restUntil = now.Add(time.Duration(c.rest(now)) * d.interval())
 		d.Forget(m.Name())
 	}
 	if s.held {
