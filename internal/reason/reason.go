@@ -175,7 +175,7 @@ var list = [count]struct{ name, meaning, advice string }{
 		"The message gives a member an incarnation that it cannot have reached, or at which it could not refute.",
 		"If the log names a member, set the clocks of both hosts; if that member's clock was ahead, stop it for a minute. Otherwise check who can reach the port."},
 	UnknownParties: {"unknown parties",
-		"The request for an indirect ping is from and about non-members, or its target has no valid address.", harmless},
+		"The request for an indirect ping is from and about non-members, or its target has no valid address. Or a report of packet loss is from or about a node that is not a known member.", harmless},
 	TooManyRelays: {"too many relays",
 		"The request for an indirect ping found too many others in progress.", harmless},
 	Signature: {"signature",

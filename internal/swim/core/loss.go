@@ -36,7 +36,8 @@ func (c *Core) countLoss(now time.Time, p *probe, result probelog.Result) {
 func (c *Core) handleLossReport(now time.Time, from *swim.Endpoint, ping *wire.Ping) {
 	var sender swim.Endpoint
 	if c.replyTo(&sender, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode) == nil {
-		return // only members report
+		c.dropped(reason.UnknownParties)
+		return
 	}
 	r, ok := wire.DecodeLossReport(ping.Loss, swim.MaxNameLen)
 	if !ok {
@@ -45,6 +46,7 @@ func (c *Core) handleLossReport(now time.Time, from *swim.Endpoint, ping *wire.P
 	}
 	m := c.table.Named(r.Node)
 	if m == nil || m.State() == swim.Left || !c.heard(now, m) { // an invented member may have the address of a third party
+		c.dropped(reason.UnknownParties)
 		return
 	}
 	if !c.loss.Reported(now, m, r) {
