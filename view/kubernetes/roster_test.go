@@ -99,3 +99,23 @@ func TestWrongConfigNamesItsCause(t *testing.T) {
 		}
 	}
 }
+
+func TestServerComesFromThePodOrMustBeAURL(t *testing.T) {
+	_, dir := serve(t, http.NotFound)
+	t.Setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
+	for server, ok := range map[string]bool{"": true, "https://": false, "https://[": false} {
+		if _, err := Roster(Config{Selector: "app=a", Server: server, AccountDir: dir}); (err == nil) != ok {
+			t.Errorf("%q: %v", server, err)
+		}
+	}
+}
+
+func TestPodWithANodeMayRunUntilItHasEnded(t *testing.T) {
+	for phase, want := range map[string]bool{"Pending": true, "Succeeded": false} {
+		var p pod
+		p.Spec.NodeName, p.Status.Phase, p.Status.Conditions = "node", phase, []condition{{"PodScheduled", "False"}}
+		if p.mayRun() != want {
+			t.Errorf("%s: %v", phase, !want)
+		}
+	}
+}

@@ -1,0 +1,338 @@
+package core
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+	"github.com/swimguard/memberlist/view/internal/wire"
+)
+
+func standBy(g *group) { g.SetStandby(true) }
+func expel(g *group)   { g.learn(state.Change{Failed: []uint64{1}}) }
+
+func TestWhenAKeyIsHeld(t *testing.T) {
+	cases := map[bool]when{true: {"settled": asItIs}, false: {
+		"draining elsewhere": func(g *group) { g.m.settled.Draining = []uint64{state.Hash(state.Leadership)} },
+		"not settled":        func(g *group) { g.m.settled.View = 4 },
+		"on standby":         standBy,
+		"leaving":            (*group).Leave,
+	}}
+	holdsAt := func(now Time) func(*group) bool {
+		return func(g *group) bool {
+			rights := g.Rights()
+			_, ok := rights.Holds(state.Leadership, now)
+			return ok
+		}
+	}
+	outcomes(t, asItIs, holdsAt(Time{}), cases)
+	outcomes(t, asItIs, holdsAt(Time{Mono: testLease}), map[bool]when{false: {"by the monotonic clock": asItIs}})
+	outcomes(t, asItIs, holdsAt(Time{Wall: testLease}), map[bool]when{false: {"by the wall clock": asItIs}})
+	cases[false]["a hung job"] = (*group).hang
+	outcomes(t, asItIs, func(g *group) bool {
+		_, ok := g.Acquire(state.Leadership)
+		return ok
+	}, cases)
+}
+
+func TestWhatEndsAJob(t *testing.T) {
+	outcomes(t, (*group).lead, func(g *group) string {
+		switch {
+		case len(g.Unleased()) > 0:
+			return "at once"
+		case g.Lost(state.Leadership):
+			return "drains"
+		}
+		return "runs"
+	}, map[string]when{
+		"runs":    {"another view": func(g *group) { g.learn(state.Change{}) }},
+		"drains":  {"standby": standBy, "a hung job": (*group).hang, "a raised token": func(g *group) { g.learn(state.Change{Offset: 1}) }},
+		"at once": {"expelled": expel},
+	})
+	g := newGroup("abc")
+	g.lead()
+	for _, want := range []int{1, 0} {
+		g.Advance(Time{testLease, testLease})
+		if got := g.Unleased(); len(got) != want || !g.noted(Lapsed) || g.DrainLimit() != second {
+			t.Errorf("after the lease: %q, %+v, %v to drain", got, g.notes, g.DrainLimit())
+		}
+	}
+}
+
+func TestWaitersWakeWhenWorkBecomesPossibleOrImpossible(t *testing.T) {
+	var before Progress
+	outcomes(t, func(g *group) { before = g.Progress() }, func(g *group) bool { return g.Progress() != before }, map[bool]when{
+		false: {"nothing": asItIs},
+		true:  {"standby": standBy, "a hung job": (*group).hang, "no lease": func(g *group) { g.now += testLease }},
+	})
+}
+
+func TestSlowJobLengthensTheDrainsForAWhile(t *testing.T) {
+	drain := func(g *group, key string) {
+		g.m.holds[key] = new(hold)
+		g.Cancel(key)
+	}
+	outcomes(t, func(g *group) {
+		g.hang()
+		g.Release("hung")
+	}, func(g *group) time.Duration {
+		drain(g, "next")
+		return g.m.limit
+	}, map[time.Duration]when{
+		4 * second: {
+			"soon": func(g *group) { g.now += relapse + 4*second },
+			"during another drain": func(g *group) {
+				drain(g, "other")
+				g.now += time.Hour
+			},
+		},
+		second: {
+			"at Leave": (*group).Leave,
+			"after timely jobs": func(g *group) {
+				g.now += relapse
+				drain(g, "other")
+				g.now += second
+				g.Release("other")
+				g.now += time.Minute
+			},
+		},
+	})
+}
+
+func TestStatusNamesOnlyOverdueKeys(t *testing.T) {
+	g := newGroup("abc")
+	g.lead()
+	g.hang()
+	g.now += second
+	g.m.markOverdue()
+	g.m.holds["running"] = new(hold)
+	if s := g.Status(); s.Draining != 2 || s.Overdue != 1 || g.m.overdue != 1 || fmt.Sprint(s.OverdueKeys) != "[hung]" {
+		t.Errorf("%+v", s)
+	}
+}
+
+func TestWhenTheNextRenewalIsDue(t *testing.T) {
+	retry := func(tries int, leaseEnd time.Duration) func(*group) {
+		return func(g *group) {
+			g.m.tries, g.m.leaseEnd = tries-1, leaseEnd
+			g.m.renew()
+		}
+	}
+	outcomes(t, (*group).lead, func(g *group) time.Duration { return max(0, g.m.renewAt-g.now) }, map[time.Duration]when{
+		0: {
+			"standby": standBy,
+			"Raise":   func(g *group) { g.Raise(105) },
+			"the last drain ends": func(g *group) {
+				g.Cancel(state.Leadership)
+				g.Release(state.Leadership)
+			},
+		},
+		testLease / 40: {"the third try": retry(3, origin+second)},
+		testLease / 12: {
+			"the second try":                retry(2, origin+second),
+			"the third try without a lease": retry(3, 0),
+			"one of two drains ends": func(g *group) {
+				g.hang()
+				g.Release("hung")
+			},
+		},
+		testLease: {
+			"a job ends by itself": func(g *group) { g.Release(state.Leadership) },
+			"a needless Raise":     func(g *group) { g.Raise(104) },
+			"a repeated Raise": func(g *group) {
+				g.floor = 200
+				g.Raise(200)
+			},
+			"standby has just ended": func(g *group) {
+				g.m.standbyAt = g.now
+				g.m.run()
+			},
+		},
+	})
+}
+
+func TestWhichViewARenewalAcknowledges(t *testing.T) {
+	acked := func(g *group) [2]uint64 {
+		r := g.renewal()
+		return [2]uint64{r.Acked, r.Partial.View}
+	}
+	outcomes(t, asItIs, acked, map[[2]uint64]when{
+		{0, 0}: {"a hung job": (*group).hang, "a job of another epoch": func(g *group) { g.m.holds["old"] = new(hold) }},
+		{5, 6}: {"a cancelled job": func(g *group) {
+			g.lead()
+			g.Cancel(state.Leadership)
+			g.learn(state.Change{})
+		}},
+	})
+	outcomes(t, func(g *group) {
+		standBy(g)
+		g.now += testLease + 1
+	}, acked, map[[2]uint64]when{
+		{0, 0}: {"the rules do not switch": asItIs},
+		{5, 0}: {
+			"they still may": func(g *group) { g.now-- },
+			"a job drains":   func(g *group) { g.m.holds["job"] = &hold{view: 5} },
+			"outside":        func(g *group) { g.m.record = nil },
+		},
+	})
+}
+
+func TestWhatARenewalAsksFor(t *testing.T) {
+	flags := func(g *group) wire.Flags {
+		return g.renewal().Flags & (wire.Ready | wire.ReadyOnStandby | wire.Standby | wire.Abstains)
+	}
+	outcomes(t, func(g *group) {
+		expel(g)
+		g.now += testLease
+	}, flags, map[wire.Flags]when{
+		wire.Ready: {"after three tries": func(g *group) {
+			g.m.tries = 2
+			g.m.renew()
+		}},
+		wire.ReadyOnStandby | wire.Standby: {"on standby": standBy},
+		wire.Ready | wire.Standby:          {"in an empty view": func(g *group) { g.m.standby, g.m.newest().Members = true, nil }},
+		0: {
+			"on probation": func(g *group) { g.now-- },
+			"unanswered":   func(g *group) { g.m.tries = 4 },
+			"a job drains": func(g *group) { g.m.holds["job"] = new(hold) },
+		},
+	})
+	outcomes(t, func(g *group) {
+		g.lead()
+		g.Leave()
+	}, flags, map[wire.Flags]when{
+		0:                            {"a quick leave": asItIs},
+		wire.Abstains:                {"a hung job under the first rules": (*group).hang},
+		wire.Standby | wire.Abstains: {"a slow leave": func(g *group) { g.now += testLease / 2 }},
+		wire.Standby:                 {"with a job of another epoch": func(g *group) { g.now, g.m.holds["old"] = g.now+testLease, new(hold) }},
+	})
+}
+
+func TestRaiseCompletesWhenItsViewIsSettled(t *testing.T) {
+	g := newGroup("abc")
+	expect := func(token uint64, want string) {
+		t.Helper()
+		if got := fmt.Sprint(g.Raised(token)); got != want {
+			t.Errorf("Raised(%d) = %s, want %s", token, got, want)
+		}
+	}
+	g.Raise(105)
+	if r := g.renewal(); r.Floor != 105 {
+		t.Errorf("%+v", r)
+	}
+	expect(105, "false false")
+	g.learn(state.Change{})
+	expect(105, "true false")
+	g.m.handleAnswer(&wire.Message{Settled: 7})
+	expect(105, "true true")
+	g.m.settled.View = 6
+	expect(105, "true true")
+	g.m.settled.View = 5
+	expect(105, "true false")
+	g.m.reset()
+	expect(1, "false false")
+}
+
+func TestNewViewsAreReportedAndBounded(t *testing.T) {
+	g := newGroup("abcde")
+	g.learn(state.Change{Rules: state.StandbyRules, Toggled: []uint64{2, 3}, Failed: []uint64{5}})
+	if !g.noted(Switched) || !g.onProbation("e", true) {
+		t.Errorf("%+v, crashes %v", g.notes, g.crashes)
+	}
+	g.Notes()
+	g.Take()
+	g.learn(state.Change{Toggled: []uint64{3, 4}})
+	if c := g.notes[0].Change; fmt.Sprint(c.Active, c.Standby) != "[c] [d]" || g.dirty {
+		t.Errorf("%+v, writes the file: %v", g.notes, g.dirty)
+	}
+	for range maxViews {
+		g.learn(state.Change{})
+	}
+	if len(g.m.views) != maxViews {
+		t.Errorf("%d views", len(g.m.views))
+	}
+}
+
+func TestNewEpochKeepsOnlyARaisedToken(t *testing.T) {
+	for _, offset := range []uint64{0, 7} {
+		g := newGroup("abc")
+		g.learn(state.Change{Offset: offset, Failed: []uint64{3}})
+		g.adopt(200, &g.s.Outline)
+		if (g.floor > 0) != (offset > 0) || g.offset != 0 || len(g.crashes) > 0 {
+			t.Errorf("offset %d: floor %d, offset %d, crashes %v", offset, g.floor, g.offset, g.crashes)
+		}
+	}
+}
+
+func TestFailedWriteSilencesTheCoordinatorAndASlowOneIsReported(t *testing.T) {
+	for took, err := range map[time.Duration]error{testLease / 10: io.ErrShortWrite, testLease/10 + 1: nil} {
+		g, ok := newGroup("abc"), err == nil
+		g.renewal()
+		g.writeAt = g.now - took
+		g.Wrote(err)
+		if g.noted(SlowWrite) != ok || (len(g.outbox) > 0) != ok || (g.voter.coordinator != nil) != ok {
+			t.Errorf("%v: %+v, %d messages, role %v", err, g.notes, len(g.outbox), g.role())
+		}
+	}
+}
+
+func TestFileIsBlamedForOnePanicOfItsOwnVoter(t *testing.T) {
+	c := must(New(Config{Settings: state.Settings{Lease: second}, Stored: new(wire.File), Rand: newGroup("a").rand}, 0))
+	if c.restored || c.Lease() != second {
+		t.Errorf("a file without an epoch: restored %v, lease %v", c.restored, c.Lease())
+	}
+	c.restored = true
+	for i, want := range []bool{true, false} {
+		c.voter = new(voter)
+		c.withVoter(func(*voter) { panic("contradiction") })
+		if c.notes[i].Restored != want {
+			t.Errorf("panic %d: %+v", i, c.notes[i])
+		}
+	}
+}
+
+func TestHowManyVotersMayStillFail(t *testing.T) {
+	outcomes(t, (*group).loseGroup, func(g *group) int { return g.Status().Spare }, map[int]when{
+		1: {
+			"all report":   asItIs,
+			"with a lease": func(g *group) { g.founder.reports, g.m.leaseEnd = nil, g.now+1 },
+			"answered":     func(g *group) { g.founder.reports, g.m.answered = nil, g.now },
+		},
+		0: {"an empty Dir": func(g *group) { g.founder.reports["b"].Disk = 9 }},
+		-1: {
+			"no answer for half a lease": func(g *group) { g.founder.reports, g.m.answered = nil, g.now-testLease/2 },
+			"before the first view":      func(g *group) { g.founder.reports, g.m.answered, g.s.Number = nil, g.now, 0 },
+		},
+	})
+}
+
+func TestStatusSaysWhyThereIsNoLease(t *testing.T) {
+	for want, change := range (when{
+		"waits for its place": func(g *group) { g.m.answered = g.now },
+		"for its place":       func(g *group) { g.m.answered, g.m.standby, g.s.Rules = g.now, true, state.StandbyRules },
+		"knows Standby":       func(g *group) { g.m.answered, g.m.standby = g.now, true },
+		"failed repeatedly":   func(g *group) { g.m.handleGrant(&wire.Message{Sent: g.now, Flags: wire.Probation}) },
+		"has left":            (*group).Leave,
+		"a day ahead":         func(g *group) { g.handleHello(&wire.Message{Epoch: 1 << 59}) },
+		"all names":           func(g *group) { g.voter.coordinator = nil },
+		`["b"]: the roster`:   func(g *group) { delete(g.founder.reports, "b") },
+		`["c"]: the roster`:   func(g *group) { g.self.Name, g.founder.suspects = "b", map[string]bool{"c": true} },
+	}) {
+		g := newGroup("abc")
+		g.loseGroup()
+		change(g)
+		if got := g.Status().NoLease; !strings.Contains(got, want) {
+			t.Errorf("%q lacks %q", got, want)
+		}
+	}
+}
+
+func TestMemberWithoutAnEpochSendsNoRenewal(t *testing.T) {
+	outcomes(t, func(g *group) { g.m.reset() }, func(g *group) int {
+		g.m.run()
+		return len(g.outbox)
+	}, map[int]when{1: {"an epoch": asItIs}, 0: {"none": func(g *group) { g.epoch = 0 }}})
+}
