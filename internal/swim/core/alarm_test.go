@@ -55,3 +55,17 @@ func TestNodeWithoutABrokenWireAsksForTheVerdict(t *testing.T) {
 		}
 	}
 }
+
+func TestVerdictAnswersOnlyThePacketThatAsked(t *testing.T) {
+	for delay, want := range map[time.Duration]int{0: 1, time.Millisecond: 0} {
+		v, verdicts := gossipingViewer(3), 0
+		v.lose("m1", swim.Dead)
+		v.alarms.askedAbout, v.alarms.askedAt = v.table.Named("m1"), v.now.Add(-delay)
+		for range 2 {
+			verdicts += len(v.pingFrom("m2", wire.Ping{SeqNo: 1}).Msgs) - 1
+		}
+		if verdicts != want {
+			t.Errorf("%v after the question: %d verdicts", delay, verdicts)
+		}
+	}
+}

@@ -34,3 +34,40 @@ func TestUpdateWaitsLongerOnlyForALiveMemberWithoutFlags(t *testing.T) {
 		t.Errorf("%v before, %v with, and %v after such a member", before, with, after)
 	}
 }
+
+func TestAssignedMetadataIsAnnouncedOnlyByAMemberWithCompany(t *testing.T) {
+	for _, tt := range []struct {
+		members           int
+		leaves, announces bool
+	}{{2, false, true}, {1, false, false}, {3, true, false}} {
+		v := gossipingViewer(tt.members)
+		if tt.leaves {
+			v.Leave(v.now)
+			v.ForgetNews()
+		}
+		before := v.incarnation
+		v.self.Record().Meta = []byte("assigned")
+		v.Expire(v.now)
+		if (v.incarnation > before) != tt.announces || (v.self.News != nil) != tt.announces {
+			t.Errorf("%+v: incarnation %d, news %+v", tt, v.incarnation, v.self.News)
+		}
+	}
+}
+
+func TestFirstProbeGivesAPingDelegateAnInterval(t *testing.T) {
+	s, now := loneCore(func(p *swim.Params) { p.UserPings = true })
+	if first := s.rounds[roundProbe].At().Sub(now); first < s.p.ProbeInterval {
+		t.Errorf("after %v", first)
+	}
+}
+
+func TestLeaverDoesNotRepeatItsAnnouncement(t *testing.T) {
+	v := gossipingViewer(2)
+	v.Leave(v.now)
+	v.ForgetNews()
+	v.own.announceAgain = true
+	v.hear(memberNumber(2, 1, ""))
+	if v.self.News != nil {
+		t.Errorf("%+v", v.self.News)
+	}
+}

@@ -84,3 +84,103 @@ func TestAckSaysHiddenOnlyToAFlappingMember(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeIsAliveSinceItWasLastDeclaredDead(t *testing.T) {
+	merge := func(name string, state swim.State) func(*viewer) {
+		return func(v *viewer) {
+			v.Merge(v.now, Origin{}, []wire.NodeState{{Name: []byte(name), Incarnation: 1, State: int(state)}})
+		}
+	}
+	gossip := func(name string) func(*viewer) {
+		return func(v *viewer) {
+			v.handleDead(v.now, &wire.Dead{Node: []byte(name), From: []byte("m2"), Incarnation: 1})
+		}
+	}
+	for name, tt := range map[string]struct {
+		input func(*viewer)
+		died  bool
+	}{
+		"gossip":                    {gossip("m0"), true},
+		"a push/pull":               {merge("m0", swim.Dead), true},
+		"a suspicion":               {merge("m0", swim.Suspect), false},
+		"gossip about another":      {gossip("m1"), false},
+		"a push/pull about another": {merge("m1", swim.Dead), false},
+	} {
+		v := gossipingViewer(3)
+		v.now = v.now.Add(time.Second)
+		v.note(v.now, v.self, swim.Evidence{Kind: swim.EvidenceRefuted, N: 1})
+		tt.input(v)
+		if why, _ := v.Explain(v.now, "m0"); why.Since.Equal(v.now) != tt.died {
+			t.Errorf("%s: %+v", name, why)
+		}
+		v.now = v.now.Add(time.Second)
+		v.Leave(v.now)
+		if why, _ := v.Explain(v.now, "m0"); !why.Since.Equal(v.now) {
+			t.Errorf("%s, and then Leave: %+v", name, why)
+		}
+	}
+}
+
+func TestOnlyALoneNodeWithFailedMembersHasLostThem(t *testing.T) {
+	for others, want := range []bool{false, true, false} {
+		s, now := loggingCore(1 + others)
+		if others > 0 {
+			s.markGone(now, s.table.Named("m2"), swim.Dead)
+		}
+		if s.Condition(now).HasLost != want {
+			t.Errorf("%d other members: HasLost is %v", others, !want)
+		}
+	}
+}
+
+func TestThreeAnswersOverTCPShowThatUDPIsBlocked(t *testing.T) {
+	s, now := loggingCore(2)
+	for i := range 4 {
+		p := untilProbe(s, now)
+		now = p.sent
+		if i < 3 {
+			p.streamAnswered = true
+			s.endUnacked(now, p)
+		} else {
+			now = ackAfter(s, p, time.Millisecond)
+		}
+		if got := s.Condition(now).OnlyStreams; got != (i == 2) {
+			t.Errorf("after probe %d: OnlyStreams is %v", i, got)
+		}
+	}
+}
+
+func TestAckTellsAStrangerThatItIsUnknown(t *testing.T) {
+	v := gossipingViewer(2)
+	v.Handle(v.now, &swim.Message{Type: wire.TypePing, Sealing: swim.SealFallback, Ping: wire.Ping{SeqNo: 1, Node: []byte("other")}})
+	v.Handle(v.now, &swim.Message{Type: wire.TypePing, From: endpointOf("x"), Ping: wire.Ping{SeqNo: 2, Node: []byte("m0"), SourceNode: []byte("x")}})
+	var ack wire.Ack
+	ack.Decode(v.effects().Msgs[0][1:])
+	if ack.SeqNo != 2 || !ack.Unknown {
+		t.Errorf("%+v", ack)
+	}
+}
+
+func TestOverloadedNodeExpectsNoAnswerToAStream(t *testing.T) {
+	s, now := loggingCore(2)
+	setLag(s, time.Second)
+	if s.Reachable(now, "m2") != nil {
+		t.Error("a failed stream would be blamed on the network")
+	}
+}
+
+func TestMoveIsTheCauseOfItsLeaveEvent(t *testing.T) {
+	v := gossipingViewer(2)
+	v.alive(v.now, v.table.Named("m1"), memberNumber(1, 2, ""), 2)
+	if n := v.effects().Notices[0]; !slices.ContainsFunc(n.Why.Evidence, func(e swim.Evidence) bool { return e.Kind == swim.EvidenceMoved }) {
+		t.Errorf("%+v", n.Why)
+	}
+}
+
+func TestSecondPingOfAProbeUsesTheOldEncryption(t *testing.T) {
+	v := gossipingViewer(2)
+	v.pingTarget(v.now, &probe{member: v.table.Named("m1")}, 7)
+	if d := v.effects().Datagrams[0]; d.Seq != 7 || d.Sealing != swim.SealFallback {
+		t.Errorf("%+v", d)
+	}
+}

@@ -2,9 +2,12 @@ package core
 
 import (
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 func TestRemovalIsCompleteWhenTheLastMemberHasAsked(t *testing.T) {
@@ -21,5 +24,204 @@ func TestRemovalIsCompleteWhenTheLastMemberHasAsked(t *testing.T) {
 		if done != (member == 3) {
 			t.Errorf("after the question of m%d: complete is %v", member, done)
 		}
+	}
+}
+
+// goodbyeOf delivers the goodbye of a member in a packet from sender, and returns the effects.
+func (v *viewer) goodbyeOf(name, sender string) *swim.Effects {
+	v.effects()
+	m := v.table.Named(name)
+	dead := wire.Dead{Node: []byte(name), From: []byte(name), Incarnation: m.Incarnation()}
+	v.Handle(v.now, &swim.Message{Type: wire.TypeDead, From: v.table.Named(sender).Endpoint(), Dead: dead})
+	return v.effects()
+}
+
+// pingFrom delivers a ping of a member, and returns the effects.
+func (v *viewer) pingFrom(name string, ping wire.Ping) *swim.Effects {
+	v.effects()
+	m := v.table.Named(name)
+	ping.SourceNode, ping.SourceAddr, ping.SourcePort = []byte(name), m.Record().Addr, m.Record().Port
+	v.Handle(v.now, &swim.Message{Type: wire.TypePing, From: m.Endpoint(), Ping: ping})
+	return v.effects()
+}
+
+func (v *viewer) ack(a wire.Ack) {
+	v.Handle(v.now, &swim.Message{Type: wire.TypeAck, Received: v.now, Ack: a})
+}
+
+// gossipingViewer returns the node m0, which gossips but starts no probes.
+func gossipingViewer(members int) *viewer {
+	v := newViewer(0, members)
+	v.p.GossipInterval, v.p.ProbeInterval = 200*time.Millisecond, time.Second
+	v.effects()
+	return v
+}
+
+func (v *viewer) recipients() string {
+	var names []string
+	for _, d := range v.effects().Datagrams {
+		names = append(names, d.To.Name)
+	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
+}
+
+func TestGoodbyeIsRepeatedToTheMembersThatHaveNotAsked(t *testing.T) {
+	v := gossipingViewer(4)
+	v.Leave(v.now)
+	v.pingFrom("m1", wire.Ping{SeqNo: 1}) // a mere probe
+	v.goodbyeOf("m0", "m2")
+	v.pingFrom("m2", wire.Ping{SeqNo: 1})
+	v.selection.Pool = map[string]bool{"m1": true, "m2": true}
+	v.RepeatGoodbye(v.now)
+	if got := v.recipients(); got != "m1" {
+		t.Errorf("repeated to %q", got)
+	}
+	v.AwaitRemoval()
+	completed := 0
+	for _, name := range []string{"m1", "m3", "m3"} {
+		completed += len(v.pingFrom(name, wire.Ping{SeqNo: 2}).Completed)
+	}
+	if completed != 1 {
+		t.Errorf("%d completions", completed)
+	}
+}
+
+func TestLeaverTellsEachMemberOnlyInASmallCluster(t *testing.T) {
+	for others, want := range map[int]int{goodbyeDirect: goodbyeDirect, goodbyeDirect + 1: goodbyeTold} {
+		v := gossipingViewer(1 + others)
+		v.Leave(v.now)
+		v.tellNewcomer(v.table.Named("m1"))
+		if got := len(v.effects().Datagrams); got != want {
+			t.Errorf("%d of %d members are told, want %d", got, others, want)
+		}
+		ticket, _ := v.AwaitRemoval()
+		v.goodbyeOf("m0", "m1")
+		if ticket == 0 || len(v.pingFrom("m1", wire.Ping{SeqNo: 1}).Completed) > 0 {
+			t.Errorf("%d members: Leave does not wait", others)
+		}
+	}
+}
+
+func TestSlowAckOfAGoodbyeProlongsTheLeave(t *testing.T) {
+	v := gossipingViewer(2)
+	v.Leave(v.now)
+	before := v.DeliveryTime()
+	v.now = v.now.Add(100 * time.Millisecond)
+	for seq := range v.awaited {
+		v.ack(wire.Ack{SeqNo: seq})
+	}
+	if got := v.DeliveryTime(); got < before+100*time.Millisecond {
+		t.Errorf("%v, and before the ack %v", got, before)
+	}
+}
+
+func TestDirectGoodbyeIsCheckedAtOnceAndGossipedLater(t *testing.T) {
+	for _, tt := range []struct {
+		members     int
+		sender      string
+		asks, waits bool
+	}{{goodbyeDirect, "m1", true, true}, {goodbyeDirect + 1, "m1", true, false}, {goodbyeDirect + 1, "m2", false, false}} {
+		v := gossipingViewer(tt.members)
+		v.goodbyeOf("m1", tt.sender)
+		f := detailsOf(v.table.Named("m1")).departure
+		if (f.seq != 0) != tt.asks || f.gossipWaits != tt.waits || v.Queued() != 1 || !v.rounds[roundGossip].Scheduled() {
+			t.Errorf("%+v: %+v, %d queued", tt, f, v.Queued())
+		}
+	}
+}
+
+func TestUnconfirmedGoodbyeOfTheOriginalIsGossipedOnceMore(t *testing.T) {
+	for name, input := range map[string]func(*viewer, *departure){
+		"a plain ack": func(v *viewer, f *departure) { v.ack(wire.Ack{SeqNo: f.seq}) },
+		"no ack":      func(v *viewer, f *departure) { v.departureDue(v.now, f) },
+	} {
+		for flags, want := range map[uint8]int{0: 1, swim.FlagWires: 0} {
+			v, queued := gossipingViewer(4), 0
+			m := v.table.Named("m1")
+			m.Record().Flags = flags
+			v.goodbyeOf("m1", "m1")
+			for range 2 {
+				v.ForgetNews()
+				input(v, detailsOf(m).departure)
+				queued += v.Queued()
+			}
+			if queued != want {
+				t.Errorf("%s, flags %d: queued %d times", name, flags, queued)
+			}
+		}
+	}
+}
+
+func TestWhenALeaverIsWatchedForItsExit(t *testing.T) {
+	for _, tt := range []struct {
+		members          int
+		rtt              time.Duration
+		unheard, watched bool
+	}{
+		{goodbyeDirect, time.Millisecond, false, true},
+		{goodbyeDirect + 1, time.Millisecond, false, false},
+		{4, time.Millisecond, true, false},
+		{4, 0, false, false},
+		{4, time.Second, false, false},
+	} {
+		v := gossipingViewer(tt.members)
+		m := v.table.Named("m1")
+		v.setUnheard(m, tt.unheard)
+		if tt.rtt > 0 {
+			m.RTT.Observe(tt.rtt)
+		}
+		v.goodbyeOf("m1", "m2")
+		f := detailsOf(m).departure
+		if watched := f != nil && !f.exit.began.IsZero() && f.seq != 0; watched != tt.watched {
+			t.Errorf("%+v: %+v", tt, f)
+		}
+	}
+}
+
+func TestLeaverThatAnswersLateIsStillRemoved(t *testing.T) {
+	v := gossipingViewer(4)
+	m := v.table.Named("m1")
+	m.RTT.Observe(time.Millisecond)
+	v.goodbyeOf("m1", "m1")
+	f := detailsOf(m).departure
+	v.now = pass(v.Core, v.now, f.timer.At().Sub(v.now))
+	v.ack(wire.Ack{SeqNo: f.seq})
+	pass(v.Core, v.now, 5*time.Second)
+	if m.State() != swim.Left {
+		t.Errorf("state %v", m.State())
+	}
+}
+
+func TestLeaverLearnsOfNewcomersInOnePacket(t *testing.T) {
+	for name, tt := range map[string]struct {
+		members int
+		age     time.Duration
+		pool    map[string]bool
+		packets int
+	}{
+		"a few":           {4, 0, nil, 1},
+		"many":            {goodbyeDirect + 1, 0, nil, 1},
+		"a large cluster": {goodbyeDirect + 2, 0, nil, 0},
+		"none":            {2, 0, nil, 0},
+		"old members":     {4, 2 * time.Second, nil, 0},
+		"not selected":    {4, 0, map[string]bool{}, 0},
+	} {
+		v := gossipingViewer(tt.members)
+		v.lose("m1", swim.Left)
+		v.selection.Pool = tt.pool
+		v.introduceNewcomers(v.now.Add(tt.age), v.table.Named("m1"))
+		if got := len(v.effects().Datagrams); got != tt.packets {
+			t.Errorf("%s: %d packets", name, got)
+		}
+	}
+}
+
+func TestLateGoodbyeTurnsAFailureIntoALeave(t *testing.T) {
+	v := gossipingViewer(3)
+	v.lose("m1", swim.Dead)
+	v.goodbyeOf("m1", "m2")
+	if got := v.heal.Left(v.now); !slices.Equal(got, []string{"m1"}) {
+		t.Errorf("left: %q", got)
 	}
 }

@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -81,5 +82,16 @@ func TestFloodOfPingsDoesNotFillTheLog(t *testing.T) {
 	}
 	if n := s.log.Next() - before; n != receivedBurst+19 {
 		t.Errorf("%d records in 10 s", n)
+	}
+}
+
+func TestLogRequestsCarryTheViewHashAndTheNewsOfBlockedTCP(t *testing.T) {
+	for _, kind := range []probelog.Kind{probelog.Settings, probelog.NoStream} {
+		s, now := loggingCore(2)
+		ack := pingBy(s, now, 2, 2, probelog.Request{Kind: kind}.Encode())
+		hash := strings.Contains(string(ack.Got), fmt.Sprintf("%016x", s.ViewHash()))
+		if blocked := countTraces(s.fx, swim.TraceNoStream) > 0; hash != (kind == probelog.Settings) || blocked == hash {
+			t.Errorf("kind %v: %q, blocked %v", kind, ack.Got, blocked)
+		}
 	}
 }

@@ -148,3 +148,28 @@ func (h *Search) pingsUntil(end time.Time) (pings int) {
 	}
 	return pings
 }
+
+func TestNewNodeIsNoSeedAndSeeksNobody(t *testing.T) {
+	if h, now := loneSearch(); h.OnlyOwnSeeds() || h.PingIsDue(now) {
+		t.Errorf("its own seed: %v; a ping is due: %v", h.OnlyOwnSeeds(), h.PingIsDue(now))
+	}
+}
+
+func TestNewerSeedGoesFirstIfItCanBeTried(t *testing.T) {
+	h, now := loneSearch()
+	newer := now.Add(swim.LostTogether)
+	for i, second := range []seed{{since: newer, due: now}, {since: now, due: now}, {since: newer}, {since: newer, due: now, dialing: true}} {
+		h.seeds = []seed{{since: now, due: now.Add(-time.Second)}, second}
+		if got := h.dueSeed(now) == &h.seeds[1]; got != (i == 0) {
+			t.Errorf("case %d: goes first: %v", i, got)
+		}
+	}
+}
+
+func TestForgettingOneMemberOfASeedKeepsTheOthers(t *testing.T) {
+	h, _ := loneSearch()
+	h.seeds = []seed{{Seed: swim.Seed{Answered: true}, residents: []resident{{name: "b"}, {name: "c"}}}}
+	if first, again, other := h.ForgetResident("b"), h.ForgetResident("b"), h.ForgetResident("c"); !first || again || !other {
+		t.Errorf("found: %v, again %v, the other member %v", first, again, other)
+	}
+}

@@ -35,3 +35,14 @@ func TestLeaversAreBounded(t *testing.T) {
 		t.Errorf("a day later: %v", got)
 	}
 }
+
+func TestLatestLeaveCounts(t *testing.T) {
+	h, now := loneSearch()
+	m := h.join(now, "b", 2)
+	h.table.Set(m, &swim.Record{Node: swim.Node{Name: "b", State: swim.Left}}, now)
+	h.NoteLeaver(now.Add(-time.Hour), m)
+	h.NoteLeaver(now, m)
+	if at := h.GoneAt("b"); !at.Equal(now) || len(h.Left(now)) != 1 {
+		t.Errorf("%q, at %v", h.Left(now), at)
+	}
+}

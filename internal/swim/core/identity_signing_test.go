@@ -1,0 +1,102 @@
+package core
+
+import (
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// keyedPair returns the node m0, which knows m1. Both have keys.
+func keyedPair() *viewer {
+	v := startKeyed(0, rightClock, false)
+	v.hear(startKeyed(1, rightClock, false).signedRecord())
+	v.effects()
+	return v
+}
+
+func TestSignedGoodbyeIsRepeatedOnlyToMembersWithKeys(t *testing.T) {
+	v := keyedPair()
+	v.hear(memberNumber(2, 1, ""))
+	v.Leave(v.now)
+	v.effects()
+	s := v.Unsigned()
+	s.Signature = make([]byte, wire.SignatureLen)
+	v.Signed(v.now, s)
+	first := v.recipients()
+	v.RepeatGoodbye(v.now)
+	if again := v.recipients(); first != "m1 m2" || again != "m1" {
+		t.Errorf("sent to %q, and again to %q", first, again)
+	}
+}
+
+func TestUpdateWaitsForTheSignatureOfItsOwnMetadata(t *testing.T) {
+	for _, newer := range []bool{false, true} {
+		v := keyedPair()
+		v.UpdateMeta(v.now, []byte("first"))
+		s := v.Unsigned()
+		if newer {
+			v.UpdateMeta(v.now, []byte("second"))
+		} else {
+			v.handleSuspect(v.now, &wire.Suspect{Node: []byte("m0"), From: []byte("m1"), Incarnation: v.incarnation})
+		}
+		v.effects()
+		s.Signature = make([]byte, wire.SignatureLen)
+		v.Signed(v.now, s)
+		if waits := v.signing.ticket != 0; !v.fx.Sign || waits != newer {
+			t.Errorf("newer metadata %v: signs again %v, waits %v", newer, v.fx.Sign, waits)
+		}
+	}
+}
+
+func TestOnlyARestartWithALowIncarnationIsAccused(t *testing.T) {
+	for name, tt := range map[string]struct {
+		key     int
+		later   time.Duration
+		higher  uint32
+		port    uint16
+		accused bool
+	}{
+		"a restart":            {1, time.Minute, 0, 1, true},
+		"the same process":     {1, 0, 0, 1, false},
+		"a higher incarnation": {1, time.Minute, 1, 1, false},
+		"another port":         {1, time.Minute, 0, 2, false},
+		"another key":          {2, time.Minute, 0, 1, false},
+	} {
+		v, a := keyedPair(), startKeyed(tt.key, rightClock.Add(tt.later), false).signedRecord()
+		m := v.table.Named("m1")
+		a.Node, a.Addr, a.Port, a.Incarnation = []byte("m1"), m.Record().Addr, tt.port, m.Incarnation()+tt.higher
+		v.hear(a)
+		if n := countSent(v.Core, wire.TypeSuspect, "m1"); (n > 0) != tt.accused {
+			t.Errorf("%s: %d accusations", name, n)
+		}
+	}
+}
+
+func TestInquiryChecksOneAnswerAPingAndEndsWithTheOldEncryption(t *testing.T) {
+	v := keyedPair()
+	m := v.table.Named("m1")
+	v.hear(memberNumber(1, m.Incarnation()+1, ""))
+	q := v.inquiries[m]
+	if q.hearsay == nil {
+		t.Error("the unsigned record is not kept")
+	}
+	for i := range inquiryPings {
+		if d := v.effects().Datagrams[0]; (d.Sealing == swim.SealFallback) != (i == inquiryPings-1) {
+			t.Errorf("ping %d: %+v", i, d)
+		}
+		if first, second := v.TakeAnswer(q.seq), v.TakeAnswer(q.seq); !first || second {
+			t.Errorf("ping %d: answers taken: %v, %v", i, first, second)
+		}
+		v.inquiryDue(v.now, q)
+	}
+}
+
+func TestUnsetClockAllowsNoHighIncarnationWithoutAKey(t *testing.T) {
+	v := startKeyed(0, time.Unix(1000, 0), false)
+	v.hear(memberNumber(1, uint32(rightClock.Unix()), ""))
+	if fx := v.effects(); !v.Member("m1").Gone() || countTraces(fx, swim.TraceIdentity) > 0 {
+		t.Errorf("%+v", fx.Trace)
+	}
+}
