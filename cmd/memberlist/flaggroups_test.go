@@ -1,6 +1,7 @@
 package main
 
 import (
+	"flag"
 	"strings"
 	"testing"
 
@@ -27,5 +28,14 @@ func TestHelpOfTheAgentHasCommonFlagsFirstAndAliasesLast(t *testing.T) {
 	before, aliases, _ := strings.Cut(out, "\nSerf's aliases:")
 	if strings.Contains(before, "Serf's name for") || strings.Count(aliases, "\n  -") != strings.Count(aliases, "Serf's name for") {
 		t.Errorf("the last group is not exactly the aliases:\n%s", aliases)
+	}
+}
+
+func TestHelpShowsOnlyDefaultsThatAreNotZero(t *testing.T) {
+	flags := flag.NewFlagSet("", flag.ContinueOnError)
+	flags.Int("a", 0, "first")
+	flags.Int("b", 7, "second")
+	if got, want := describeFlags(flags, nil), "\n  -a int\n        first\n  -b int\n        second (default 7)\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

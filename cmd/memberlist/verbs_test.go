@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 )
 
 const anyDuration = `(\d[\d.]*(ms|s|m))+`
@@ -332,4 +334,13 @@ func TestTranscriptOfTheConfiguration(t *testing.T) {
 	c.show("help", exitOK)
 	c.show("version", exitOK)
 	c.section("help", `memberlist .*\(go.*`)
+}
+
+func TestResultOfAQueryNamesSilentMembers(t *testing.T) {
+	var out strings.Builder
+	c := client{streams: streams{out: &out}}
+	c.printResult(agent.Line{Missing: []string{"a", "b"}, Acked: []string{"b"}})
+	if !strings.Contains(out.String(), "missing: a\nb got the query") {
+		t.Error(&out)
+	}
 }

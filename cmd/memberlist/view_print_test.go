@@ -30,3 +30,12 @@ func TestViewShowsEachWarningOnlyWithItsCause(t *testing.T) {
 		}
 	}
 }
+
+func TestChangesNameMembersOnStandby(t *testing.T) {
+	var out strings.Builder
+	c := client{streams: streams{out: &out}}
+	c.printChanges(viewstatus.Status{Changes: []viewstatus.Change{{Standby: []string{"a"}, Active: []string{"b"}}}})
+	if !strings.Contains(out.String(), "; a on standby; b active") {
+		t.Error(&out)
+	}
+}

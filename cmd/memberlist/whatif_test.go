@@ -1,6 +1,7 @@
 package main
 
 import (
+	"flag"
 	"strings"
 	"testing"
 
@@ -60,6 +61,16 @@ func TestAdviseAndSimulateStatuses(t *testing.T) {
 	} {
 		if status, out, errOut := runCaptured(strings.Fields(tc.args)...); status != tc.status || !strings.Contains(out+errOut, tc.want) {
 			t.Errorf("%s: status %d, %s%swant %d, %s", tc.args, status, out, errOut, tc.status, tc.want)
+		}
+	}
+}
+
+func TestLossIsAPercentage(t *testing.T) {
+	for text, ok := range map[string]bool{"0": true, "100%": true, "101%": false, "-1%": false, "much": false} {
+		flags := flag.NewFlagSet("", flag.ContinueOnError)
+		clusterFlags(flags, 100)
+		if err := flags.Set("loss", text); (err == nil) != ok {
+			t.Errorf("%s: %v", text, err)
 		}
 	}
 }

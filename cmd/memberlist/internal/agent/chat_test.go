@@ -99,3 +99,9 @@ func TestLineIsRefusedWhileTheBacklogIsFull(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherProgramsMessagesAreNoChat(t *testing.T) {
+	if m, ok := parseChat(append(make([]byte, len(chatMessage{}.id)), "\x01ahello"...)); ok {
+		t.Errorf("%+v", m)
+	}
+}

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/problem"
 )
 
 func TestAgentNamesWhatIsUnprotected(t *testing.T) {
@@ -57,5 +60,72 @@ func TestSeedsThatAReloadRemovesLeaveNoTrace(t *testing.T) {
 		open("stranger", "")
 		reload(`{}`)
 		a.answers("GET /v1/info", 200, `alone, healthy"`)
+	})
+}
+
+func TestWhichSettingsGetAWarning(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("files have no mode")
+	}
+	key := strings.Repeat("0a", 16)
+	for _, tt := range []struct {
+		settings string
+		mode     os.FileMode
+		want     string
+	}{
+		{`{"label": "blue"}`, 0o644, ""},
+		{`{"on": "user=http://127.0.0.1:1/"}`, 0o644, ""},
+		{`{"on": "user=https://127.0.0.1:1/"}`, 0o644, "has a secret"},
+		{`{"key": "` + key + `"}`, 0o600, ""},
+		{`{"key": "` + key + `", "plaintext": "accept"}`, 0o600, "a stranger can join"},
+	} {
+		path := writeIn(t, t.TempDir(), "a.json", tt.settings)
+		os.Chmod(path, tt.mode)
+		o, _, err := parseAgent(t, "-config", path, "-bind", "127.0.0.1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := ""
+		o.warnOfMistakes(func(text string, _ ...any) { got += text }, "")
+		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+			t.Errorf("%+v: %q", tt, got)
+		}
+	}
+}
+
+func TestHandlersAreExposedUntilAReloadRemovesThem(t *testing.T) {
+	inFolderWith(t, map[string]string{"a.json": `{"on": "user=sh:exit"}`})
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		open("local", "-config a.json -bind 127.0.0.1").answers("GET /v1/info", 200, `"problems":[]`)
+		a := open("a", "-config a.json -bind 0.0.0.0")
+		a.answers("GET /v1/info", 200, "weak-protection")
+		writeIn(t, ".", "a.json", `{}`)
+		a.hangUp <- os.Interrupt
+		a.shows()
+		a.answers("GET /v1/info", 200, `"problems":[]`)
+	})
+}
+
+func TestUnsavedTagsAreAProblemUntilTheyAreSaved(t *testing.T) {
+	t.Chdir(t.TempDir())
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		a := open("a", "")
+		for _, path := range []string{"missing/tags", "tags"} {
+			a.tags.path = path
+			a.tags.save(Tags{"role": "web"})
+			if got := problem.Of(a.list).IsRaised(problem.Storage); got != (path != "tags") {
+				t.Errorf("%s: %v", path, a.list.Status())
+			}
+		}
+	})
+}
+
+func TestOpenRPCPortIsAProblem(t *testing.T) {
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		a := open("a", "")
+		exposed := &Agent{o: &Options{Config: new(memberlist.Config)}, list: a.list} // listens nowhere
+		exposed.o.rpc.open = true
+		exposed.checkExposure()
+		a.answers("GET /v1/info", 200, "no rpc_auth")
 	})
 }

@@ -4,12 +4,17 @@ package agent
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
+	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/serf"
 )
 
 func TestRemovalOfAKeyCanBeRepeatedForAFileThatWasNotWritten(t *testing.T) {
@@ -42,4 +47,16 @@ func TestReloadOfKeysNamesAbsentMembers(t *testing.T) {
 		a.hangUp <- syscall.SIGHUP
 		a.shows("absent during a change of keys", "members=b")
 	})
+}
+
+func TestKeysOfOtherMembersAreSorted(t *testing.T) {
+	var all Keys
+	listed := &serf.KeyResponse{Keys: map[string]int{}}
+	for i := range 12 {
+		listed.Keys[fmt.Sprintf("%032d", i)] = 1
+	}
+	all.addOthers(listed)
+	if len(all.Keys) != 12 || !slices.IsSortedFunc(all.Keys, func(a, b KeyCount) int { return cmp.Compare(a.ID, b.ID) }) {
+		t.Errorf("%+v", all.Keys)
+	}
 }

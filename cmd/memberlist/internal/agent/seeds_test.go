@@ -71,3 +71,31 @@ func TestSerfAgentAmongItsOwnSeedsKeepsJoining(t *testing.T) {
 		}
 	})
 }
+
+func TestUnreadableSeedsAreAProblemOnlyWhileTheAgentIsAlone(t *testing.T) {
+	inFolderWith(t, map[string]string{"c.json": `{"join": "` + firstAgent + `"}`})
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		a := open("a", "-config c.json")
+		time.Sleep(time.Minute)
+		writeIn(t, ".", "c.json", `{"join": "file:missing"}`)
+		a.hangUp <- syscall.SIGHUP
+		time.Sleep(30 * time.Second)
+		a.shows("cannot read the addresses to join")
+		a.answers("GET /v1/info", 200, "-join gives no address")
+		open("b", "-join "+firstAgent)
+		time.Sleep(30 * time.Second)
+		if s := a.list.Status(); strings.Contains(s.ProblemLines, "-join gives no address") {
+			t.Error(s)
+		}
+	})
+}
+
+func TestLateJoinIsLogged(t *testing.T) {
+	withSerfs(t, func(t *testing.T, open openFunc) {
+		a := open("a", "-retry-join 10.0.0.2 -retry-interval 5s")
+		time.Sleep(time.Minute)
+		open("b", "")
+		time.Sleep(time.Minute)
+		a.shows(fmt.Sprintf(joinCompleted, 1))
+	})
+}

@@ -23,3 +23,13 @@ func TestBacklogTellsAStalledHandlerFromABusyOne(t *testing.T) {
 		}
 	})
 }
+
+func TestBacklogCountsEachHandlerButNoEmptyQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &worker{events: newQueue(1), queries: newQueue(1)}
+		w.events.push(new(Event))
+		if events, stalled := (&Runner{workers: map[string]*worker{"": w}}).Backlog(); events != 1 || stalled != 0 {
+			t.Errorf("%d events for %v", events, stalled)
+		}
+	})
+}

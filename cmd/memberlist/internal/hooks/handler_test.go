@@ -61,3 +61,11 @@ func TestFilter(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceForAChainAndForATemplateWithoutAFile(t *testing.T) {
+	for text, want := range map[string]string{"user=one && two": "need a shell", "user=template:http://127.0.0.1:1/ http://127.0.0.1:1/": "write template:FILE URL"} {
+		if _, err := Parse(text); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}

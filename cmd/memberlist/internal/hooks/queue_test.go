@@ -4,10 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/swimguard/memberlist/linkmap"
 	"github.com/swimguard/memberlist/serf"
 )
 
@@ -63,4 +66,41 @@ func TestFullQueueOfAWebhookKeepsItsAlerts(t *testing.T) {
 		r.Close(2 * time.Second)
 		r.equal("second event", r.posts["slow"][1].Kind, "member-failed")
 	})
+}
+
+func TestOrderAndLossesOfAQueue(t *testing.T) {
+	for _, tt := range []struct {
+		size        int
+		alertsFirst bool
+		in, out     string // "take" takes an event
+	}{
+		{9, true, "user:a member-join:a recovered:a member-failed:a", "member-join:a member-failed:a user:a recovered:a"},
+		{9, true, "member-join:a recovered:b recovered:a trouble:a", "recovered:a trouble:a member-join:a recovered:b"},
+		{9, false, "member-join:b member-failed:a", "member-join:b member-failed:a"},
+		{1, false, "member-join:a member-join:b", "member-join:b"},
+		{1, false, "member-failed:a user:b", "member-failed:a"},
+		{1, false, "member-failed:a take user:a user:b", "user:b"},
+	} {
+		q := newQueue(tt.size)
+		q.alertsFirst = tt.alertsFirst
+		for word := range strings.FieldsSeq(tt.in) {
+			e := new(Event)
+			e.Kind, e.Name, _ = strings.Cut(word, ":")
+			if alertOf[e.Kind] == "trouble" {
+				e.Finding = &linkmap.Finding{ID: e.Name}
+			}
+			if word == "take" {
+				q.next()
+			} else {
+				q.push(e)
+			}
+		}
+		var out []string
+		for _, e := range slices.Concat(q.urgent, q.usual) {
+			out = append(out, e.Kind+":"+e.Name)
+		}
+		if strings.Join(out, " ") != tt.out {
+			t.Errorf("%+v: %q", tt, out)
+		}
+	}
 }

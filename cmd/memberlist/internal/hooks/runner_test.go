@@ -247,3 +247,12 @@ func TestFromStatus(t *testing.T) {
 		}
 	}
 }
+
+func TestEventsThatTheStopDropsAreLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.cancel()
+		r.deliver(Handler{}, 1, new(Event), nil)
+		r.finish(0, 0, 1, "handlers miss the events")
+	})
+}
