@@ -3,6 +3,7 @@ package memberlist
 import (
 	"errors"
 	"math"
+	"net"
 	"reflect"
 	"strings"
 	"testing"
@@ -255,6 +256,32 @@ func TestNumberOfWires(t *testing.T) {
 		c.Transport, c.Wires = tc.transport, tc.set
 		if got := c.wires(); got != tc.want {
 			t.Errorf("Wires %d with %T means %d, want %d", tc.set, tc.transport, got, tc.want)
+		}
+	}
+}
+
+func TestMistakesThatCreateTolerates(t *testing.T) {
+	for name, change := range map[string]func(*Config){
+		"an unspecified address": func(c *Config) { c.AdvertiseAddr = "0.0.0.0" },
+		"a negative buffer":      func(c *Config) { c.UDPBufferSize = -1 },
+		"a network without mask": func(c *Config) { c.CIDRsAllowed = []net.IPNet{{IP: net.IPv4(10, 0, 0, 0)}} },
+	} {
+		c := DefaultLANConfig()
+		c.Name = "a"
+		change(c)
+		if v := c.check(); len(v.tolerated) != 1 || len(v.fatal) > 0 {
+			t.Errorf("%s: %v, of which %v are fatal", name, v.errs, v.fatal)
+		}
+	}
+}
+
+func TestSealRequiredAloneProtectsAChannel(t *testing.T) {
+	for policy, want := range map[SealPolicy]bool{SealCompatible: false, SealRequired: true} {
+		c := &Config{GossipVerifyOutgoing: true}
+		c.Keyring, _ = NewKeyring(nil, make([]byte, 16))
+		c.SealPolicy = policy
+		if (&Channel{config: c}).Encrypted() != want {
+			t.Errorf("%v: Encrypted is %v", policy, !want)
 		}
 	}
 }

@@ -139,3 +139,15 @@ func TestCreateWarnsOfARestartToleranceThatIsCutShort(t *testing.T) {
 		}
 	}
 }
+
+func TestPauseToleranceThatCutsRestartToleranceIsLogged(t *testing.T) {
+	for wires, want := range map[int]bool{2: true, -1: false} {
+		c, _ := nodetest.TapConfig("a")
+		c.ProbeInterval, c.Wires, c.RestartTolerance, c.PauseTolerance = time.Second, wires, 3*time.Second, 2*time.Second
+		lines := nodetest.RecordLog(c)
+		nodetest.Start(t, c)
+		if strings.Contains(lines.Text(), "declared dead after 2.0s") != want {
+			t.Errorf("Wires = %d:\n%s", wires, lines.Text())
+		}
+	}
+}

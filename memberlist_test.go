@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -278,4 +279,40 @@ func TestZeroMemberlistAnswersWhatNeedsNoNode(t *testing.T) {
 	if _, err := m.Watch("a", memberlist.WatchConfig{Phi: -1}); !errors.Is(err, memberlist.ErrWatchConfig) {
 		t.Errorf("Watch = %v, want ErrWatchConfig", err)
 	}
+}
+
+func TestUpdateNodeLeavesItsLastPacketTimeToArrive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, tap := nodetest.TapConfig("a")
+		c.GossipInterval = 200 * time.Millisecond
+		var last atomic.Int64
+		tap.Write = func([]byte, memberlist.Address) error {
+			last.Store(time.Now().UnixNano())
+			return nil
+		}
+		m := nodetest.Start(t, c)
+		nodetest.Befriend(m)
+		time.Sleep(time.Minute)
+		err := m.UpdateNode(time.Minute)
+		synctest.Wait()
+		if since := time.Since(time.Unix(0, last.Load())); err != nil || since == 0 || since > 2*c.GossipInterval {
+			t.Errorf("%v, %v after the last packet", err, since)
+		}
+	})
+}
+
+func TestSecondLeaveWaitsForTheFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, _ := nodetest.Pair(t, nil)
+		ends := make(chan time.Time)
+		for range 2 {
+			go func() {
+				a.Leave(time.Minute)
+				ends <- time.Now()
+			}()
+		}
+		if first, second := <-ends, <-ends; !first.Equal(second) {
+			t.Errorf("one call has returned %v before the other", second.Sub(first))
+		}
+	})
 }

@@ -19,6 +19,7 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/test/script"
@@ -556,6 +557,63 @@ func TestHealthGaugeReturnsToZeroAtShutdown(t *testing.T) {
 		nodes[0].Shutdown()
 		if got := gauge(); got != "0" {
 			t.Errorf("the gauge is %q after Shutdown", got)
+		}
+	})
+}
+
+func TestStatusLineMentionsWhatIsNoProblemYet(t *testing.T) {
+	for want, s := range map[string]memberlist.Status{
+		"; health score 2":   {Health: 2},
+		"0 members; refused": {NotMember: "refused"},
+		"10.0.0.9:7946":      {NameTakenBy: "10.0.0.9:7946"},
+		"NotifyJoin":         {Blocked: "NotifyJoin"},
+		"3 events wait":      {EventBacklog: 3},
+		"; expired":          {SecurityWarning: "expired"},
+		"; timeout":          {NoSeed: true, JoinError: "timeout"},
+		"reach":              {Unreachable: true},
+		"healthy; ":          {Doubtful: true},
+	} {
+		if got := s.String(); !strings.Contains(got, want) || strings.Contains(got, "seed") {
+			t.Errorf("got %q, want %q in it", got, want)
+		}
+	}
+}
+
+func TestExplanationNamesLossOnlyForAHiddenMember(t *testing.T) {
+	e := memberlist.Explanation{LossPercent: 80, LossMeasuredBy: "b"}
+	if other := new(memberlist.Explanation).Cause(); other != "" || !strings.Contains(e.String(), "hidden because it loses 80 %") {
+		t.Errorf("%q, and without loss %q", e, other)
+	}
+}
+
+func TestWeakProtectionIsLoggedAtTheStartAndEndsWithAKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.MockConfig(new(memberlist.MockNetwork), "a")
+		c.Identity, c.Keyring = &memberlist.Identity{Key: nodetest.OwnKey(1), Require: true}, nodetest.NewRing(t)
+		lines := nodetest.RecordLog(c)
+		m := nodetest.Start(t, c)
+		if got := lines.Text(); !strings.Contains(got, "identities required") || !strings.Contains(got, "weak-protection") {
+			t.Errorf("after Create:\n%s", got)
+		}
+		if err := c.Keyring.AddKey(nodetest.FilledKey(1, 16)); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if got := lines.Text(); len(m.Status().Problems()) > 0 || len(problem.Of(m).Expiries()) > 0 || strings.Count(got, "weak-protection") != 2 {
+			t.Errorf("%v\n%s", m.Status(), got)
+		}
+	})
+}
+
+func TestForgettingASeedEndsItsJoinError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := nodetest.Start(t, nodetest.MockConfig(new(memberlist.MockNetwork), "a"))
+		m.Join([]string{"127.0.0.1:99"})
+		for _, seed := range []string{"other", "127.0.0.1:99"} {
+			m.Forget(seed)
+			if got := m.Status().JoinError; (got != "") != (seed == "other") {
+				t.Errorf("after Forget(%q): %q", seed, got)
+			}
 		}
 	})
 }

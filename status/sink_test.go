@@ -49,3 +49,11 @@ func BenchmarkSink(b *testing.B) {
 		s.IncrCounter(key, 69)
 	}
 }
+
+func TestTwoNamesNeverShareALabel(t *testing.T) {
+	for name, want := range map[string]string{"a": "a", `"a"`: `"a"`, "\xff": `"\xff"`, `"\xff"`: `"\"\\xff\""`} {
+		if got := labelValue(name); got != want {
+			t.Errorf("%q: %s, want %s", name, got, want)
+		}
+	}
+}

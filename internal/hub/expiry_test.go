@@ -3,6 +3,7 @@ package hub_test
 import (
 	"crypto/tls"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/swimguard/memberlist/internal/hub"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/test/hubtest"
 )
 
@@ -38,5 +40,21 @@ func TestCertificatesThatExpireSoonAreAProblem(t *testing.T) {
 		if !strings.HasPrefix(got, tt.want) || tt.want == "" && got != "" || len(log.Problems().Expiries()) != 2 {
 			t.Errorf("%s: %q, %v", name, got, log.Problems().Expiries())
 		}
+	}
+}
+
+func TestExpiryFollowsWhatTheCallbackReturns(t *testing.T) {
+	authority := hubtest.NewAuthority()
+	first, renewed := authority.Issue("a", time.Hour), authority.Issue("a", 2*time.Hour)
+	current, conf := &first, authority.Renewing("a", time.Hour)
+	conf.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current, nil }
+	trust, log := hubtest.Must(hub.NewTrust(conf, nil)), logs.New(nil, nil, io.Discard)
+	hubtest.Must(trust.Server().GetCertificate(nil)) // a handshake before Create
+	hub.New(trust, nil).Attach("a", log, meter.New(nil))
+	for _, current = range []*tls.Certificate{&first, &renewed, nil, {}, {Certificate: [][]byte{{0}}}} {
+		hubtest.Must(trust.Server().GetCertificate(nil))
+	}
+	if got := log.Problems().Expiries(); !slices.ContainsFunc(got, func(e problem.Expiry) bool { return e.Until.Equal(renewed.Leaf.NotAfter) }) {
+		t.Errorf("%v lacks %v", got, renewed.Leaf.NotAfter)
 	}
 }

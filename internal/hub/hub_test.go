@@ -123,3 +123,24 @@ func TestAdvertise(t *testing.T) {
 		}
 	}
 }
+
+func TestRoomForgetsAHostWithItsLastGuest(t *testing.T) {
+	r, g := room{size: 1, byHost: map[netip.Addr]int{}}, new(Guest)
+	r.add(g)
+	r.remove(g)
+	if len(r.byHost) > 0 {
+		t.Error(r.byHost)
+	}
+}
+
+func TestLinkExpectsOneReceiptForEachBatch(t *testing.T) {
+	conn, _ := net.Pipe()
+	defer conn.Close()
+	l := link{conn: conn, missing: 2}
+	l.busy.Enter()
+	for i, want := range []bool{true, true, false} {
+		if l.countReceipts(1) != want {
+			t.Errorf("receipt %d: expected is %v", i, !want)
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"crypto/x509/pkix"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -145,5 +146,18 @@ func TestCertificatesServeWhenTheCallbackHasNone(t *testing.T) {
 			t.Errorf("got %v, %v, want the %s certificate", got, err, want)
 		}
 		renewed = &tls.Certificate{OCSPStaple: []byte("second")}
+	}
+}
+
+func TestOnlyARemoteAlertAboutTheCertificateBlamesIt(t *testing.T) {
+	for text, want := range map[string]error{
+		"remote error: tls: bad certificate": ErrAlert,
+		"local error: tls: bad certificate":  ErrHandshake,
+		"remote error: tls: internal error":  ErrHandshake,
+	} {
+		op, alert, _ := strings.Cut(text, ": ")
+		if got := HandshakeError(&net.OpError{Op: op, Err: errors.New(alert)}); !errors.Is(got, want) {
+			t.Errorf("%s: %v", text, got)
+		}
 	}
 }

@@ -38,3 +38,12 @@ func TestNodeSinkGetsNumbers(t *testing.T) {
 		t.Errorf("got %v, want %v", sink.values, want)
 	}
 }
+
+func TestNodeSinkGetsReasonsWithoutAGlobalSink(t *testing.T) {
+	node, sink := meter.New(nil), new(sampleSink)
+	node.SetNodeSink(sink)
+	node.ReportReason(meter.QueueBroadcasts, 4, "why")
+	if want := []float32{4}; !slices.Equal(sink.values, want) {
+		t.Errorf("got %v, want %v", sink.values, want)
+	}
+}

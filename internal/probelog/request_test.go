@@ -12,3 +12,12 @@ func TestRequestOfAnUnknownKindIsMalformed(t *testing.T) {
 		}
 	}
 }
+
+func TestCutRequestIsMalformed(t *testing.T) {
+	b := Request{Kind: Tail}.Encode()
+	for n := range requestLen {
+		if _, err := DecodeRequest(b[:n:n]); !errors.Is(err, ErrMalformed) {
+			t.Errorf("%d bytes: %v", n, err)
+		}
+	}
+}

@@ -89,3 +89,14 @@ func TestCertificateIsAProblemWithinItsNotice(t *testing.T) {
 		}
 	})
 }
+
+func TestEachCodeHasItsOwnRemedy(t *testing.T) {
+	for i, k := range All {
+		if Remedy(k.Code) != k.Remedy || Has([]Sign{{Kind: All[0]}}, k) != (i == 0) {
+			t.Errorf("%s is taken for another code: %q", k.Code, Remedy(k.Code))
+		}
+	}
+	if got := Remedy("of-a-later-release"); got != "" {
+		t.Errorf("an unknown code: %q", got)
+	}
+}

@@ -253,3 +253,11 @@ func TestReaderKeepsWhatOnlyBeginsLikeUTF16(t *testing.T) {
 		}
 	}
 }
+
+func TestMarksAtTheStartOfAFileAreNoItems(t *testing.T) {
+	r, converted := UTF8Reader(strings.NewReader(byteOrderMark + "---\n- a\n"))
+	text, err := io.ReadAll(r)
+	if got := Items(string(text)); err != nil || !converted || len(got) != 1 || got[0].Text != "a" {
+		t.Errorf("%v, converted %v, %v", got, converted, err)
+	}
+}

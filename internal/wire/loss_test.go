@@ -25,3 +25,10 @@ func TestLossReport(t *testing.T) {
 		}
 	}
 }
+
+func TestTotalLossCanBeReported(t *testing.T) {
+	want := LossReport{Node: "a", By: "b", Percent: 100}
+	if got, ok := DecodeLossReport(want.Encode(), 1); !ok || got != want {
+		t.Errorf("%+v, %v", got, ok)
+	}
+}

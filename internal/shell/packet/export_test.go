@@ -57,3 +57,16 @@ func (s *Sender) Push(to swim.Endpoint, buf []byte) error {
 func (s *Sender) SendParts(d *swim.Datagram, parts [][]byte) error {
 	return s.sendParts(new(packetBuffers), d, parts, false)
 }
+
+// SendMissed sends these broadcasts as after a blocked write.
+func (s *Sender) SendMissed(to swim.Endpoint, msgs [][]byte) {
+	s.outbox.mu.Lock()
+	s.outbox.missed.add(time.Now(), msgs)
+	s.outbox.mu.Unlock()
+	w := new(writer)
+	w.to = to
+	s.sendMissed(w)
+}
+
+// Room returns how many bytes of messages fit into a packet.
+func (s *Sender) Room() int { return s.settings.Room() }

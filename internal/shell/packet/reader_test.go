@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -92,4 +93,16 @@ func TestWhichUserMessagesAreCopied(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyAProbeAsksThePingDelegate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int32
+		c, _ := nodetest.TapConfig("a")
+		c.Ping = nodetest.AckFunc(func() []byte { return []byte{byte(calls.Add(1))} })
+		nodetest.Tell(nodetest.Start(t, c), wire.Ping{SeqNo: 1}, wire.IndirectPing{SeqNo: 2}, wire.Ping{SeqNo: 3, Bare: true})
+		if calls.Load() != 1 {
+			t.Errorf("%d calls", calls.Load())
+		}
+	})
 }

@@ -78,3 +78,19 @@ func TestLongPacketsAreSplit(t *testing.T) {
 		})
 	}
 }
+
+func TestMissedBroadcastsSharePacketsThatFit(t *testing.T) {
+	for excess, packets := range map[int]int{0: 1, 1: 2, 500: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			c, tap := nodetest.TapConfig("a")
+			c.UDPBufferSize = 512 // too small to be split for a tunnel
+			m := nodetest.Start(t, c)
+			s := nodetest.PartOf[packet.Sender](m)
+			s.SendMissed(nodetest.EndpointOf(m), [][]byte{make([]byte, 100), make([]byte, s.Room()-100-2*(1+wire.CompoundPartLen)+excess)})
+			synctest.Wait()
+			if got := len(tap.Take()); got != packets {
+				t.Errorf("%d bytes too many: %d packets", excess, got)
+			}
+		})
+	}
+}

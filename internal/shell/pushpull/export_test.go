@@ -34,3 +34,7 @@ func (s *Remote) Names() (names []string) {
 	})
 	return names
 }
+
+func (e *Exchanger) SeedFailed(at any, err error) {
+	e.notFound(swim.Dial{Kind: swim.DialSeed}, at, err)
+}

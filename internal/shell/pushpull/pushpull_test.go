@@ -1,6 +1,8 @@
 package pushpull_test
 
 import (
+	"io"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -8,7 +10,10 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/pushpull"
+	"github.com/swimguard/memberlist/internal/shell/report"
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -85,6 +90,68 @@ func TestUserDataWaitsBrieflyForTheFirstJoin(t *testing.T) {
 			})
 			if len(calls) != 3 || calls[want] != "MergeRemoteState 01" {
 				t.Errorf("Join took %v: want its state at index %d of %q", delay, want, calls)
+			}
+		})
+	}
+}
+
+func TestFailingSyncsWithTheOnlyOtherMemberAreAFinding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := nodetest.Pair(t, func(int, *memberlist.Config) {})
+		synctest.Wait()
+		b.Shutdown()
+		for range 2 {
+			exchangerOf(a).Dial(swim.Dial{Kind: swim.DialPushPull, To: nodetest.EndpointOf(b)})
+		}
+		if _, syncs := nodetest.PartOf[report.Reporter](a).Connections.Findings(); !strings.Contains(syncs, "keep failing") {
+			t.Errorf("got %q", syncs)
+		}
+	})
+}
+
+func TestOnlyAnEarlierReleasesReadWaitsForTheGracePeriod(t *testing.T) {
+	id := []byte("12345678")
+	for i, header := range []wire.PushPullHeader{{Cluster: id}, {}, {Cluster: id, Join: true}, {Cluster: id, Bare: true}, {Cluster: id, UserStateLen: 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			c, tap := nodetest.TapConfig("a")
+			c.GossipInterval, c.Delegate = 200*time.Millisecond, new(nodetest.UserDelegate)
+			nodetest.Befriend(nodetest.Start(t, c))
+			near, far := net.Pipe()
+			defer near.Close()
+			tap.Streams <- far
+			began := time.Now()
+			near.Write(append(header.Append(nil), make([]byte, header.UserStateLen)...))
+			if _, err := near.Read(make([]byte, 1)); err != nil || (time.Since(began) > 0) != (i == 0) {
+				t.Errorf("%+v: %v after %v", header, err, time.Since(began))
+			}
+		})
+	}
+}
+
+func TestJoinIfReturnsWithTheMembersListed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := new(memberlist.MockNetwork)
+		a, b := nodetest.Start(t, nodetest.MockConfig(network, "a")), nodetest.Start(t, nodetest.MockConfig(network, "b"))
+		if err := a.JoinIf(t.Context(), b.LocalNode().FullAddress(), func([]*memberlist.Node) bool { return true }); err != nil || a.NumMembers() != 2 {
+			t.Errorf("%v, %d members", err, a.NumMembers())
+		}
+	})
+}
+
+func TestMemberWarnsOnlyOfASeedThatRefusesIt(t *testing.T) {
+	for _, tt := range []struct {
+		at       any
+		err      error
+		warnings int
+	}{{nil, io.EOF, 0}, {"10.0.0.9", &net.OpError{Err: io.EOF}, 0}, {"10.0.0.9", reason.ErrMergeRejected, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			c, _ := nodetest.TapConfig("a")
+			lines := nodetest.RecordLog(c)
+			m := nodetest.Start(t, c)
+			nodetest.Befriend(m)
+			exchangerOf(m).SeedFailed(tt.at, tt.err)
+			if strings.Count(lines.Text(), "[WARN]") != tt.warnings || !strings.Contains(lines.Text(), "join") {
+				t.Errorf("%+v:\n%s", tt, lines.Text())
 			}
 		})
 	}

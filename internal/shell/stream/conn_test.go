@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/swimguard/memberlist"
@@ -12,6 +14,7 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/pushpull"
 	"github.com/swimguard/memberlist/internal/shell/stream"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -167,5 +170,39 @@ func TestFewLongStatesAreALargeFrame(t *testing.T) {
 	defer r.Release()
 	if _, err := pushpull.ReadState(r); err != nil || r.Place() == nil {
 		t.Errorf("%d bytes were read: error %v, place %v", r.BytesRead(), err, r.Place())
+	}
+}
+
+func TestIncompressibleMessageIsSentAsItIsOnlyIfItIsLarge(t *testing.T) {
+	c, _ := nodetest.TapConfig("a")
+	c.EnableCompression = true
+	m, noise := nodetest.Start(t, c), make([]byte, 32<<10+1)
+	rand.NewChaCha8([32]byte{}).Read(noise)
+	for i, msg := range [][]byte{noise, noise[1:], make([]byte, len(noise))} {
+		if plain := bytes.Equal(frameOf(t, m, msg), msg); plain != (i == 0) {
+			t.Errorf("message %d: sent as it is: %v", i, plain)
+		}
+	}
+}
+
+func TestOnlyAStateNearTheLimitIsLogged(t *testing.T) {
+	testkit.Heavy(t)
+	const large = wire.MaxUserState / 10 * 6
+	c, _ := nodetest.TapConfig("a")
+	nodetest.Keyed(1)(c)
+	lines := nodetest.RecordLog(c)
+	m, msg := nodetest.Start(t, c), make([]byte, large)
+	for _, tt := range []struct {
+		kind   wire.Type
+		size   int
+		logged bool
+	}{{wire.TypePushPull, 100, false}, {wire.TypeUser, large, false}, {wire.TypePushPull, large, true}} {
+		msg[0] = byte(tt.kind)
+		conn := reader(m, frameOf(t, m, msg[:tt.size]), large)
+		_, err := conn.ReadType()
+		conn.Release()
+		if err != nil || strings.Contains(lines.Text(), "[WARN]") != tt.logged {
+			t.Errorf("%+v: %v\n%s", tt, err, lines.Text())
+		}
 	}
 }

@@ -3,12 +3,16 @@ package stream_test
 import (
 	"errors"
 	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/problem"
+	"github.com/swimguard/memberlist/internal/shell/report"
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 )
 
@@ -42,6 +46,43 @@ func TestDiagnosesAreTenSecondsApart(t *testing.T) {
 			if got := dials.Load(); got != want {
 				t.Errorf("%d dials follow the failure at %d s, want %d", got, 4*i, want)
 			}
+		}
+	})
+}
+
+func TestBlockedTCPIsReportedAtBothEndsOfAPair(t *testing.T) {
+	for _, pings := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			network := new(memberlist.MockNetwork)
+			ca, cb := nodetest.MockConfig(network, "a"), nodetest.MockConfig(network, "b")
+			ca.Wires, ca.PushPullInterval, cb.Wires, cb.PushPullInterval = -1, 0, -1, 0
+			ca.Transport = undialable{ca.Transport.(*memberlist.MockTransport), new(atomic.Int32)}
+			ca.DisableTcpPingsForNode = func(string) bool { return !pings }
+			a, b := nodetest.Start(t, ca), nodetest.Start(t, cb)
+			nodetest.Join(t, b, a)
+			time.Sleep(time.Minute)
+			a.SendReliable(b.LocalNode(), []byte("x"))
+			time.Sleep(4 * time.Second)
+			for _, m := range []*memberlist.Memberlist{a, b} {
+				if s := m.Status(); strings.Contains(s.ProblemLines, "tcp-blocked") != pings {
+					t.Errorf("TCP pings %v: %v", pings, s)
+				}
+			}
+		})
+	}
+}
+
+func TestWorkingStreamEndsTheProblemsOfBothEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := nodetest.Pair(t, func(int, *memberlist.Config) {})
+		synctest.Wait()
+		nodetest.PartOf[report.Reporter](a).Connections.CannotOpen("b")
+		problem.Of(a).Raise("dial", problem.Socket, "too many open files", 0)
+		nodetest.PartOf[report.Reporter](b).Trace(&swim.TraceEvent{Kind: swim.TraceNoStream}, time.Now(), nil)
+		err := a.SendReliable(b.LocalNode(), []byte("x"))
+		synctest.Wait()
+		if got := a.Status().ProblemLines + b.Status().ProblemLines; err != nil || got != "" {
+			t.Errorf("%v, %s", err, got)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package stream_test
 
 import (
+	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 func TestFallbackPingOverAStream(t *testing.T) {
@@ -60,6 +62,27 @@ func TestUnansweredPingBlamesNoLabel(t *testing.T) {
 		streamsOf(nodetest.Start(t, c)).DialForAck(swim.Dial{Kind: swim.DialPing, To: swim.Endpoint{Name: "b"}, Deadline: time.Now().Add(time.Minute)})
 		if !strings.Contains(w.Text(), "Failed fallback TCP ping: EOF\n") {
 			t.Errorf("the log: %q", w.Text())
+		}
+	})
+}
+
+func TestAckOfAnotherPingIsNoAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, tap := nodetest.TapConfig("a")
+		tap.Dialed = func(memberlist.Address, time.Duration) (net.Conn, error) {
+			near, far := net.Pipe()
+			go func() {
+				far.Read(make([]byte, 1024))
+				far.Write(wire.Ack{SeqNo: 1}.Append(nil))
+			}()
+			return near, nil
+		}
+		m := nodetest.Start(t, c)
+		for _, seq := range []uint32{1, 2} {
+			d := swim.Dial{Kind: swim.DialPing, To: nodetest.EndpointOf(m), Seq: seq, Deadline: time.Now().Add(time.Second)}
+			if err := streamsOf(m).DialPing(d); (err == nil) != (seq == 1) {
+				t.Errorf("ping %d: %v", seq, err)
+			}
 		}
 	})
 }

@@ -34,3 +34,18 @@ func TestForcedLeaveEndsTheSearchForAnyName(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeClusterSharesTheDialsOfOlderFailures(t *testing.T) {
+	const members, failed, rounds = 200, 10, 200
+	s := among(members)
+	for i := range failed {
+		s.do("wait", "", 600)
+		s.do("join", "pod"+strconv.Itoa(i), 0)
+		s.do("fail", "pod"+strconv.Itoa(i), 0)
+	}
+	s.Take()
+	s.do("wait", "", 30*rounds)
+	if dials := len(s.Take().Dials); dials == 0 || dials > 3*rounds*failed/members {
+		t.Errorf("%d dials in %d rounds", dials, rounds)
+	}
+}
