@@ -177,8 +177,10 @@ func TestWhichProtectionIsWeak(t *testing.T) {
 }
 
 func TestProblemsOfTheTransportAreThoseOfTheNode(t *testing.T) {
-	m := start(t, loopback("a"))
-	m.transport.(*NetTransport).log.Problems().Raise("test", problem.Socket, "no sockets", 0)
+	c, transport := loopback("a"), newTestTransport(t, "127.0.0.1")
+	c.Transport = transport
+	m := start(t, c)
+	transport.log.Problems().Raise("test", problem.Socket, "no sockets", 0)
 	if s := m.Status(); !strings.Contains(s.ProblemLines, "no sockets") {
 		t.Error(s)
 	}
