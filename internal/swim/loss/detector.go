@@ -29,7 +29,7 @@ type Detector struct {
 	dead   string // the last member whose suspicion has run out
 	deadAt time.Time
 
-	own *ownReport // nil if there was none
+	own *ownReport // nil if there was none, or probes have disproved it
 }
 
 // ownReport is the last report about this node.
@@ -162,6 +162,8 @@ func (d *Detector) Probed(now, sent time.Time, m *table.Member, how Outcome) {
 	}
 	if how != FirstPing {
 		d.probes = append(d.probes, probe)
+	} else if d.reachesOthers("") {
+		d.own = nil // or the next fault of another member would seem to confirm it
 	}
 	if how == LaterPing {
 		d.measure(now, sent, m)

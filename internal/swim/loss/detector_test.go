@@ -402,3 +402,22 @@ func TestBriefOutageIsNoBrokenLink(t *testing.T) {
 	n.run(5 * time.Second)
 	n.expectHidden(t, "m01")
 }
+
+// The last pings of a recovery still carry the report.
+func TestRecoveredNodeDoesNotTakeAnotherFaultForItsOwn(t *testing.T) {
+	n := newNode(3)
+	n.probe(NoAnswer, "m01", "m02", "m01")
+	n.report("m00", 90)
+	n.probe(FirstPing, "m02")
+	if n.Own(n.now).Percent != 90 {
+		t.Error("a single answer has ended the report")
+	}
+	for range recentProbes {
+		n.report("m00", 90)
+		n.probe(FirstPing, "m01")
+	}
+	n.probe(NoAnswer, "m02", "m02", "m02")
+	if r := n.Own(n.now); r.Percent != 0 {
+		t.Errorf("after the failure of m02: %+v", r)
+	}
+}
