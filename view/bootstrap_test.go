@@ -63,6 +63,9 @@ func TestBrokenRosterShowsAndDisturbsNothing(t *testing.T) {
 		if !c.whole() || failing.Status().RosterError == "" || hanging.Status().RosterError == "" || !c.logged("forbidden") {
 			c.Errorf("%+v\n%+v", failing.Status(), hanging.Status())
 		}
+		if !c.logged("does not mean that the quorum is lost") {
+			c.Error("the warning reads like a lost quorum")
+		}
 		c.check(hanging.Shutdown())
 	})
 }

@@ -186,7 +186,7 @@ func (r *reporter) report(s Status) {
 	}
 	r.overdue = s.Overdue > 0 || r.overdue && s.Draining > 0
 	if s.RosterError != "" {
-		r.seldom(slog.LevelWarn, "view: the group cannot bootstrap or recover from a lost quorum", "why", s.RosterError)
+		r.seldom(slog.LevelWarn, "view: the group cannot bootstrap or recover from a lost quorum until this member's roster works; this does not mean that the quorum is lost", "why", s.RosterError)
 	}
 	r.gauges(s)
 }
