@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -169,7 +168,7 @@ func (s *MetricSink) write(out *exposition) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(families)) {
 		family := families[name]
-		sort.Slice(family, func(i, j int) bool { return family[i].labels < family[j].labels })
+		slices.SortFunc(family, func(a, b series) int { return strings.Compare(a.labels, b.labels) })
 		out.family(name, strings.Replace(string(family[0].kind), string(meter.Sample), "summary", 1), cmp.Or(help[name], "Reported to go-metrics."))
 		for _, x := range family {
 			x.write(out)

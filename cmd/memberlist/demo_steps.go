@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
+	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -244,7 +244,7 @@ func (d *demo) agree() error {
 	d.tell.line("")
 	rows := [][]string{{"MEMBER", "ADDRESS", "STATE", "TAGS", "LISTED ALIVE BY"}}
 	members := seed.node.Members()
-	sort.Slice(members, func(i, j int) bool { return members[i].Name < members[j].Name })
+	slices.SortFunc(members, func(a, b serf.Member) int { return strings.Compare(a.Name, b.Name) })
 	for _, m := range members {
 		rows = append(rows, []string{m.Name, m.Address(), m.Status.String(), agent.Tags(m.Tags).String(), count(d.listedBy(m.Name), len(running))})
 	}

@@ -15,8 +15,8 @@ const staleAfter = 10 * time.Minute
 type Connections struct {
 	mu                      sync.Mutex // leaf
 	reached                 time.Time
-	inbound, outbound, sync *finding // nil for none
-	failedSync              string   // the partner of the last push/pull, if that has failed
+	inbound, outbound, sync finding
+	failedSync              string // the partner of the last push/pull, if that has failed
 }
 
 type finding struct {
@@ -24,27 +24,24 @@ type finding struct {
 	at   time.Time
 }
 
-func (f *finding) current() string {
-	if f == nil || time.Since(f.at) > staleAfter {
+func (f finding) current() string {
+	if time.Since(f.at) > staleAfter {
 		return ""
 	}
 	return f.text
 }
 
-func (c *Connections) set(f **finding, text string) {
+func (c *Connections) set(f *finding, text string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	*f = nil
-	if text != "" {
-		*f = &finding{text, time.Now()}
-	}
+	*f = finding{text, time.Now()}
 }
 
 // Reached says that a request has arrived over a stream.
 func (c *Connections) Reached() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.reached, c.inbound = time.Now(), nil
+	c.reached, c.inbound = time.Now(), finding{}
 }
 
 // ReachedWithin tells blocked UDP from a wrong address. Only in the first case do the members' pings arrive over streams.
@@ -71,11 +68,11 @@ func (c *Connections) Synced(member string, only bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err == nil {
-		c.sync, c.failedSync = nil, ""
+		c.sync, c.failedSync = finding{}, ""
 		return
 	}
 	if c.failedSync != "" && (c.failedSync != member || only) {
-		c.sync = &finding{"its member-list syncs keep failing, the last with " + human.Name(member) + ": " + err.Error(), time.Now()}
+		c.sync = finding{"its member-list syncs keep failing, the last with " + human.Name(member) + ": " + err.Error(), time.Now()}
 	}
 	c.failedSync = member
 }
@@ -84,7 +81,7 @@ func (c *Connections) Synced(member string, only bool, err error) {
 func (c *Connections) Forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.inbound, c.outbound, c.sync, c.failedSync = nil, nil, nil, ""
+	c.inbound, c.outbound, c.sync, c.failedSync = finding{}, finding{}, finding{}, ""
 }
 
 // Findings says why TCP seems blocked, and why push/pulls fail. Each may be empty.

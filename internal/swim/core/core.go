@@ -50,7 +50,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/admit"
@@ -71,17 +70,16 @@ type Core struct {
 	p   swim.Params
 	rng *rand.Rand // makes all random choices
 
-	// The parts. They keep pointers to p and table, so a Core must not be copied. Two are allocated apart, because
-	// above 4 KiB the allocator would round a Core up by 768 bytes.
+	// The parts. They keep pointers to p and table, so a Core must not be copied.
 	table      table.Table
 	gossip     gossip.Queue
 	pacer      gossip.Pacer
-	reconcile  *reconcile.Reconciler
+	reconcile  reconcile.Reconciler
 	gate       admit.Gate
 	health     health.Health
 	heal       heal.Search
 	damping    damping.Penalties
-	loss       *loss.Detector
+	loss       loss.Detector
 	heartbeats watch.Heartbeats
 
 	// The other members.
@@ -148,9 +146,9 @@ func New(p swim.Params, rng *rand.Rand) *Core {
 	}
 	c.health = health.New(&c.p, &c.table.Summary)
 	c.damping = damping.New(&c.p, &c.table)
-	c.loss = backport.New(loss.New(&c.p, &c.table, rng, c.isListedPartner))
+	c.loss = loss.New(&c.p, &c.table, rng, c.isListedPartner)
 	c.gate = admit.New(&c.p, &c.table)
-	c.reconcile = backport.New(reconcile.New(&c.p, &c.table, rng))
+	c.reconcile = reconcile.New(&c.p, &c.table, rng)
 	c.pacer = gossip.NewPacer(&c.p, &c.table.Summary)
 	c.heal = heal.New(&c.p, &c.table, rng)
 	for r := range roundKinds {

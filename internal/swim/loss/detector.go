@@ -20,22 +20,16 @@ type Detector struct {
 	isPartner func(time.Time, *table.Member) bool
 
 	subjects  []*subject
-	probes    []lostProbe // among the last recentProbes, the oldest first
-	probed    int         // all probes so far
-	restUntil time.Time   // no measurement begins sooner
-	turn      int         // which report the next probe carries
-	changed   time.Time   // when a subject may have moved or returned; zero after Run
+	probes    [recentProbes]lostProbe // the last ones, the oldest first; zero if the first ping was answered
+	restUntil time.Time               // no measurement begins sooner
+	turn      int                     // which report the next probe carries
+	changed   time.Time               // when a subject may have moved or returned; zero after Run
 
 	dead   string // the last member whose suspicion has run out
 	deadAt time.Time
 
-	own *ownReport // nil if there was none, or probes have disproved it
-}
-
-// ownReport is the last report about this node.
-type ownReport struct {
-	wire.LossReport
-	at time.Time
+	own   wire.LossReport // the last report about this node; zero if probes have disproved it
+	ownAt time.Time
 }
 
 // subject is a member that is being checked, is hidden, or has just disproved a report.
@@ -53,7 +47,6 @@ type subject struct {
 
 // lostProbe is a probe whose first ping has got no ack.
 type lostProbe struct {
-	number int
 	name   string
 	failed time.Time // when it began, if it has got no answer at all and no measurement has followed
 }
@@ -130,7 +123,7 @@ func (d *Detector) hasRoomFor(name string) bool {
 func (d *Detector) reachesOthers(name string) bool {
 	lost := 0
 	for _, p := range d.probes {
-		if p.name != name {
+		if p.name != "" && p.name != name {
 			lost++
 		}
 	}
@@ -151,19 +144,20 @@ const (
 // Probed notes the end of a probe that began at sent. A member that does not answer at all has usually crashed, so
 // it is measured only when it refutes.
 func (d *Detector) Probed(now, sent time.Time, m *table.Member, how Outcome) {
-	if how != FirstPing && d.Hides(m.Name()).Percent > 0 {
-		return
+	var probe lostProbe
+	if how != FirstPing {
+		if d.Hides(m.Name()).Percent > 0 {
+			return
+		}
+		probe.name = m.Name()
 	}
-	d.probed++
-	d.probes = slices.DeleteFunc(d.probes, func(p lostProbe) bool { return d.probed-p.number >= recentProbes })
-	probe := lostProbe{number: d.probed, name: m.Name()}
 	if how == NoAnswer {
 		probe.failed = sent
 	}
-	if how != FirstPing {
-		d.probes = append(d.probes, probe)
-	} else if d.reachesOthers("") {
-		d.own = nil // or the next fault of another member would seem to confirm it
+	copy(d.probes[:], d.probes[1:])
+	d.probes[recentProbes-1] = probe
+	if how == FirstPing && d.reachesOthers("") {
+		d.own = wire.LossReport{} // or the next fault of another member would seem to confirm it
 	}
 	if how == LaterPing {
 		d.measure(now, sent, m)
@@ -211,7 +205,7 @@ func (d *Detector) Reported(now time.Time, m *table.Member, r wire.LossReport) b
 	s := d.find(r.Node)
 	switch {
 	case r.Node == d.p.Name:
-		d.own = &ownReport{r, now}
+		d.own, d.ownAt = r, now
 	case r.Percent == 0:
 		if s != nil && s.hidden {
 			s.recovered, s.due = true, now
@@ -229,10 +223,10 @@ func (d *Detector) Reported(now time.Time, m *table.Member, r wire.LossReport) b
 
 // Own returns a recent report about this node, if its own probes bear it out. Otherwise the report is zero.
 func (d *Detector) Own(now time.Time) wire.LossReport {
-	if d.own == nil || now.Sub(d.own.at) >= ownReportLasts*d.interval() || d.reachesOthers("") {
+	if now.Sub(d.ownAt) >= ownReportLasts*d.interval() || d.reachesOthers("") {
 		return wire.LossReport{}
 	}
-	return d.own.LossReport
+	return d.own
 }
 
 // NextReport returns a report for a probe to carry, so that it reaches members which have joined since, or missed it.

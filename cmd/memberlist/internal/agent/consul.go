@@ -1,8 +1,9 @@
 package agent
 
 import (
+	"cmp"
 	"net/http"
-	"sort"
+	"slices"
 
 	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/serf"
@@ -23,6 +24,6 @@ func (a *Agent) serveConsulMembers(*http.Request) (any, error) {
 	} else {
 		all = a.node.Members()
 	}
-	sort.Slice(all, func(i, j int) bool { return all[i].Name < all[j].Name })
+	slices.SortFunc(all, func(a, b consulMember) int { return cmp.Compare(a.Name, b.Name) })
 	return all, nil
 }

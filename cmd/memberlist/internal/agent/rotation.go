@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -148,8 +147,7 @@ func (all *Keys) addOthers(listed *serf.KeyResponse) {
 			all.Keys = append(all.Keys, KeyCount{ID: id, Installed: n, Primary: listed.PrimaryKeys[key]})
 		}
 	}
-	foreign := all.Keys[own:]
-	sort.Slice(foreign, func(i, j int) bool { return foreign[i].ID < foreign[j].ID })
+	slices.SortFunc(all.Keys[own:], func(a, b KeyCount) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 var (

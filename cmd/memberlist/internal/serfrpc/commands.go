@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
-	"sort"
 	"strconv"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
@@ -103,7 +102,7 @@ func (c *client) members(r request) (_ any, err error) {
 	for tag, pattern := range r.Tags {
 		keep(pattern, func(m serf.Member) string { return m.Tags[tag] })
 	}
-	sort.Slice(all, func(i, j int) bool { return all[i].Name < all[j].Name })
+	slices.SortFunc(all, func(a, b serf.Member) int { return cmp.Compare(a.Name, b.Name) })
 	return fields{"Members": memberFields(all)}, err
 }
 
