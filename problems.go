@@ -10,6 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/driver"
@@ -46,6 +47,7 @@ func (s Status) Problems() (all []Problem) {
 
 func init() {
 	problem.Of = func(m any) *problem.List { return m.(*Memberlist).report.Log.Problems() }
+	peek.SeedsOf = func(m any) peek.Seeds { return m.(*Memberlist).pushPull }
 }
 
 // examiner has the parts of a node that know of its problems.
@@ -133,7 +135,8 @@ func (e *examination) membership(c *core.Condition) {
 }
 
 // seeds compares the cluster with the seeds, which say who should be in it now. A member that they do not name is
-// history. So are the addresses of a single Join once it has succeeded, because the next rollout replaces them.
+// history. So are the addresses of a single Join once it has succeeded, because the next rollout replaces them,
+// unless all of them have fallen silent.
 func (e *examination) seeds(c *core.Condition) {
 	s := &e.status
 	s.NoSeed = c.NoSeed
@@ -148,6 +151,8 @@ func (e *examination) seeds(c *core.Condition) {
 		missesOthers = absent.Text != ""
 	}
 	switch {
+	case !hasList && !s.Alone && c.NoSeed && c.SeedsCutOff:
+		e.addAfter(problem.Restart, problem.NoSeed, noSeedText)
 	case !missesOthers:
 	case s.Alone && c.HasLost && e.report.LastFailed.Load():
 		e.addAfter(problem.Restart, problem.Isolated, "all other members have failed, or are out of reach")

@@ -2,12 +2,11 @@ package seeds
 
 import (
 	"io"
-	"net"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
@@ -25,22 +24,14 @@ func TestOneAnswerOfTheSourceRestartsThePatience(t *testing.T) {
 	})
 }
 
-func TestOnlyAFailureAfterTheDialShowsThatANodeRuns(t *testing.T) {
-	for i, f := range []memberlist.JoinFailure{{Err: &net.OpError{Op: "read"}}, {Err: &net.OpError{Op: "dial"}}, {Unresolved: true}} {
-		if got := hasConnected(f); got != (i == 0) {
-			t.Errorf("case %d: %v", i, got)
-		}
-	}
-}
-
 func TestUnresolvedNameDelaysReadiness(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inWorld(t, func(w *world) {
 		ready := false
-		r := readiness{ready: func() { ready = true }, since: time.Now()}
+		r := readiness{ready: func() { ready = true }, node: peek.SeedsOf(w.start(0)), began: time.Now()}
 		for _, want := range []bool{false, true} {
 			r.update(1, map[string]bool{"seeds.invalid": false}, true, false)
 			if ready != want {
-				t.Errorf("after %v: ready is %v", time.Since(r.since), ready)
+				t.Errorf("after %v: ready is %v", time.Since(r.began), ready)
 			}
 			time.Sleep(aloneFor)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/wait"
@@ -59,7 +60,7 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // Follow for a node, with [All] for several sources.
 func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, options ...Option) error {
 	f := &follower{list: list, source: source, join: list.JoinContext, report: func(error) {}, known: map[string]time.Time{}}
-	f.readiness.since = time.Now()
+	f.readiness = readiness{node: peek.SeedsOf(list), began: time.Now()}
 	for _, option := range options {
 		option(f)
 	}
@@ -110,14 +111,14 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 	f.failure.note(problem.Of(f.list), failure, f.list.NumMembers() <= 1)
 	f.remember(isMember)
 	due := f.due(isMember)
-	batch := due[:min(len(due), atOnce)]
+	batch := slices.Concat(due, f.readiness.balancers(f.list.NumMembers(), isMember))
+	batch = batch[:min(len(batch), atOnce)]
 	if len(batch) > 0 {
 		for _, address := range batch {
 			f.known[address] = time.Now()
 		}
 		if _, err := f.join(ctx, batch); err != nil && ctx.Err() == nil {
 			f.report(err)
-			f.readiness.joinFailed(err)
 		}
 	}
 	untried := len(due) > atOnce && f.known[due[atOnce]].IsZero()

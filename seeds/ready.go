@@ -1,12 +1,9 @@
 package seeds
 
 import (
-	"errors"
-	"net"
-	"slices"
 	"time"
 
-	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/peek"
 )
 
 // OnReady makes Follow call ready once, when the node has joined or appears to be the first member. Let a readiness
@@ -18,8 +15,11 @@ import (
 //     has no address at all. So neither a first start nor the loss of all members hangs, even if the others start only
 //     after this node is ready. The minute outlasts a DNS cache of 30 s, and is extended until each address has been tried.
 //
-// A node that is not among its seeds, or that a seed refuses, stays unready until it has joined. ready runs on the
-// goroutine of Follow, so use an atomic flag:
+// A load balancer that leads to the node itself may lead to others next time, so the node tries it for that minute.
+// A node that is not among its seeds, or that a seed refuses, stays unready until it has joined. So in Kubernetes the
+// seed must be a headless Service: a cluster IP leads only to ready pods.
+//
+// ready runs on the goroutine of Follow, so use an atomic flag:
 //
 //	var joined atomic.Bool // the probe answers 503 while this is false
 //	go seeds.Follow(ctx, list, source, seeds.OnReady(func() { joined.Store(true) }))
@@ -32,41 +32,52 @@ const aloneFor = time.Minute
 
 // readiness decides when OnReady's function is called.
 type readiness struct {
-	ready func()    // nil once it has been called
-	since time.Time // of the start, or of the last sign that another node runs
+	ready  func() // nil once it has been called
+	node   peek.Seeds
+	began  time.Time
+	warned bool
 }
 
-// joinFailed notes whether one of the addresses has accepted a connection.
-func (r *readiness) joinFailed(err error) {
-	var join *memberlist.JoinError
-	if errors.As(err, &join) && slices.ContainsFunc(join.Failures, hasConnected) {
-		r.since = time.Now()
+// balancers returns the addresses that have led a waiting node to itself, and may lead to another node next time.
+func (r *readiness) balancers(members int, isMember map[string]bool) (found []string) {
+	if r.ready == nil || members > 1 {
+		return nil
 	}
-}
-
-func hasConnected(f memberlist.JoinFailure) bool {
-	var op *net.OpError
-	return !f.Unresolved && (!errors.As(f.Err, &op) || op.Op != "dial")
+	for address, member := range isMember {
+		if member && !r.node.IsOwnAddress(address) {
+			found = append(found, address)
+		}
+	}
+	return found
 }
 
 // update follows a round. isMember is the result of LookupSeeds, and complete says that the source has not failed.
 // untried says that addresses wait for their first attempt.
 func (r *readiness) update(members int, isMember map[string]bool, complete, untried bool) {
-	var own, others, unresolved int
+	if r.ready == nil {
+		return
+	}
+	var own, perhapsOwn, others int
 	for address, member := range isMember {
-		switch {
-		case member:
+		switch isOwn := r.node.IsOwnAddress(address); {
+		case member && isOwn:
 			own++
-		case isHostName(address):
-			unresolved++
-		default:
+		case member || isOwn: // a balancer, or a loopback address at which this node does not listen
+			perhapsOwn++
+		case !isHostName(address):
 			others++
 		}
 	}
-	onlyOne := complete && others+unresolved == 0
-	mayBeFirst := (own > 0 || others == 0) && !untried && time.Since(r.since) >= aloneFor
-	if r.ready != nil && (members > 1 || onlyOne || mayBeFirst) {
+	onlyOne := complete && own == len(isMember)
+	mayBeFirst := own+perhapsOwn > 0 || others == 0
+	hasWaited := !untried && time.Since(r.began) >= aloneFor
+	nobodyRuns := hasWaited && time.Since(r.node.LastRefusal()) >= aloneFor
+	switch {
+	case members > 1, onlyOne, mayBeFirst && nobodyRuns:
 		r.ready()
 		r.ready = nil
+	case hasWaited && !mayBeFirst && !r.warned:
+		r.warned = true
+		r.node.WarnNotReady()
 	}
 }

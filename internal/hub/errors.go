@@ -1,6 +1,7 @@
 package hub
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -88,6 +89,9 @@ func HandshakeError(err error) error {
 	}
 	if errors.Is(err, ErrOwnCertificate) || errors.Is(err, ErrCrowded) {
 		return err
+	}
+	if record, ok := backport.AsType[tls.RecordHeaderError](err); ok && string(record.RecordHeader[:]) == "HTTP/" {
+		err = fmt.Errorf("an HTTP server has answered at this port (%w)", err)
 	}
 	return fmt.Errorf("%w: %w; check that a member with the same transport runs at the other end", ErrHandshake, err)
 }

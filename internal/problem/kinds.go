@@ -30,7 +30,7 @@ var (
 		"The node loses most of its packets, so the members [hide it](#gray-failures) until it has recovered.",
 		"Check this host's network interface, its link, and its conntrack table.")
 	Isolated = define("isolated",
-		"The node hears no member, or all others have failed. A node whose seeds name only itself is healthy.",
+		"The node hears no member, or all others have failed. A node is healthy if its current list of seeds, or a host name given to `Join`, names only itself.",
 		"Check the network and the keys of this node, and that the other members run.")
 	Certificate = define("certificate-expiry",
 		"An identity or TLS certificate of this node, or its TLS authority, expires within a week. One that the program renews by callback counts only in the last sixth of its lifetime.",
@@ -55,11 +55,12 @@ var (
 		"The node cannot open or accept connections, or read packets. An agent without free file descriptors cannot answer `memberlist info`, so read its log.",
 		"Fix the cause that the error names, such as the limit on open files (ulimit -n, or LimitNOFILE with systemd).")
 	NoSeed = define("no-seed",
-		"None of this node's seeds is a member, or their source keeps failing, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). This needs a current list of seeds, as `seeds.Follow` and `memberlist agent` have.",
+		"None of this node's seeds is a member, or their source keeps failing, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). Without `seeds.Follow` or `memberlist agent`, this shows only if all seeds are IP addresses of failed members, and none has a closed port; `Forget` ends it.",
 		"Check the addresses of the seeds, and that they run and are reachable.")
 	SeedMissing = define("seed-missing",
 		"The source of `seeds.Follow`, or `-join` of `memberlist agent`, names an address that stays outside the cluster. That node is down, or the cluster has [split](#members-disagree-or-the-cluster-has-split). "+
-			"This shows after 90 s. It takes ten minutes if the process may be starting or ending: its port is closed, its name is unknown, or it answers without becoming a member.",
+			"This shows after 90 s. It takes ten minutes if the process may be starting or ending: its port is closed, its name is unknown, or it answers without becoming a member. "+
+			"A loopback address stands for this host, and addresses of an IP version that no member uses do not count.",
 		"Fix the cause that the error names, such as different keys or a firewall. If that node is gone for good, take it out of the seeds.")
 	Degraded = define("degraded",
 		"The node's probes keep failing or are late, so it is slower to suspect others.",

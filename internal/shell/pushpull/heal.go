@@ -17,6 +17,7 @@ import (
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
@@ -135,8 +136,9 @@ func (e *Exchanger) worthJoining(d swim.Dial, all []swim.Endpoint) iter.Seq[swim
 
 // resident is the node that has answered a join at an address. Its name is empty if the answer does not show it.
 type resident struct {
-	at   netip.AddrPort
-	name string
+	at      netip.AddrPort
+	name    string
+	inTable bool // an entry of the answer has that address, perhaps that of a member that has left
 }
 
 // residentAt returns the node that has sent s from that address. It must be called before s is merged.
@@ -147,6 +149,8 @@ func (s *Remote) residentAt(at swim.Endpoint) resident {
 		if itself := seen.Itself(); itself != nil && r.name == "" {
 			r.name = string(itself.Name)
 		}
+		hasAddress := func(s wire.NodeState) bool { return swim.AddrPort(s.Addr, s.Port) == at.Addr }
+		r.inTable = r.inTable || slices.ContainsFunc(states, hasAddress)
 		return r.name == ""
 	})
 	return r
@@ -155,6 +159,8 @@ func (s *Remote) residentAt(at swim.Endpoint) resident {
 func (r resident) tell(s *core.Core, seed string) {
 	if r.name != "" && len(r.name) <= swim.MaxNameLen {
 		s.Search().SeedReached(seed, r.at, r.name)
+	} else if r.name == "" && !r.inTable {
+		s.Search().SeedReachedUnnamed(seed, r.at)
 	}
 }
 
@@ -188,8 +194,12 @@ func (e *Exchanger) isOurs(d swim.Dial, at swim.Endpoint, remote *Remote) (ours 
 	return ours
 }
 
-// notFound logs why an attempt has failed. at is the address, or nil if there is none.
+// notFound records why an attempt has failed. at is the address, or nil if there is none.
 func (e *Exchanger) notFound(d swim.Dial, at any, err error) {
+	if d.Kind == swim.DialSeed {
+		closed := report.PortClosed(err.Error())
+		e.driver.Step(func(s *core.Core, _ time.Time) { s.Search().SeedFailed(d.To.Host, closed) })
+	}
 	switch {
 	case e.life.Closing():
 	case d.Kind != swim.DialSeed, d.Peek && !e.inbox.Alone(): // a node that has members does not need an old seed
@@ -206,6 +216,8 @@ func (e *Exchanger) notFound(d swim.Dial, at any, err error) {
 		}
 		if at == nil {
 			advice = "Check the name and DNS."
+		} else if errors.Is(err, reason.ErrOtherProtocol) {
+			advice = "Join the gossip port of a member that has the same transport."
 		} else if errors.Is(err, reason.ErrMergeRejected) {
 			advice = "A MergeDelegate has decided that. Call Join again when it would accept."
 		}

@@ -22,6 +22,9 @@ type Seeds struct {
 	mu      sync.Mutex                  // leaf
 	outside map[netip.AddrPort]outsider // the invalid address stands for the names that cannot be looked up
 	listed  time.Time                   // the last call of List
+
+	unreached map[netip.AddrPort]bool // for each listed IP address, whether the last dial has found nothing there
+	refused   time.Time               // see LastRefusal
 }
 
 type outsider struct {
@@ -45,7 +48,11 @@ func (s *Seeds) List(isMember map[netip.AddrPort]bool) {
 	defer s.mu.Unlock()
 	s.listed = time.Now()
 	outside := map[netip.AddrPort]outsider{}
+	unreached := map[netip.AddrPort]bool{}
 	for at, member := range isMember {
+		if at.IsValid() {
+			unreached[at] = s.unreached[at]
+		}
 		if member {
 			continue
 		}
@@ -55,7 +62,7 @@ func (s *Seeds) List(isMember map[netip.AddrPort]bool) {
 		}
 		outside[at] = o
 	}
-	s.outside = outside
+	s.outside, s.unreached = outside, unreached
 }
 
 // Current reports whether the program still renews its list. An old list does not say who should be a member now.
@@ -65,19 +72,42 @@ func (s *Seeds) Current() bool {
 	return time.Since(s.listed) < absentAfter
 }
 
+// Dialed takes the result of the transport's attempt to connect.
+func (s *Seeds) Dialed(at netip.AddrPort, reached bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, listed := s.unreached[at]; listed {
+		s.unreached[at] = !reached
+	}
+}
+
+// LastRefusal returns when a join of a listed address last failed for another reason than its dial.
+func (s *Seeds) LastRefusal() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.refused
+}
+
 // Tried takes the result of a join. failure is empty if the node there has answered.
 func (s *Seeds) Tried(at netip.AddrPort, failure string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if unreached, listed := s.unreached[at]; listed && !unreached && failure != "" {
+		s.refused = time.Now()
+	}
 	if o, listed := s.outside[at]; listed {
-		// Platforms and transports have different errors for a closed port, and some keep only the text.
-		closed := strings.Contains(failure, "connection refused") || strings.Contains(failure, "actively refused")
-		o.failure, o.split = failure, at.IsValid() && failure != "" && !closed
+		o.failure, o.split = failure, at.IsValid() && failure != "" && !PortClosed(failure)
 		if !o.split {
 			o.excused = time.Now()
 		}
 		s.outside[at] = o
 	}
+}
+
+// PortClosed takes the text of an error, because platforms and transports have different errors for a closed port,
+// and some keep only the text.
+func PortClosed(failure string) bool {
+	return strings.Contains(failure, "connection refused") || strings.Contains(failure, "actively refused")
 }
 
 // Absence describes the listed addresses that are outside the cluster.

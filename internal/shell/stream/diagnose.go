@@ -8,6 +8,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/problem"
+	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
@@ -27,6 +28,8 @@ const (
 
 // noteDial follows each attempt to open a stream. The failure of a ping is left out, because its member does not answer packets either.
 func (s *Streams) noteDial(to swim.Endpoint, request wire.Type, err error) {
+	reached := err == nil || errors.As(err, new(*reason.Error)) // the dial of TLS and QUIC includes a handshake, which may fail
+	s.report.Seeds.Dialed(to.Addr, reached)
 	switch {
 	case err == nil:
 		s.report.Connections.Opened()

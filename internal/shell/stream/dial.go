@@ -152,7 +152,7 @@ func (c *Conn) Request(ctx context.Context, msg envelope.Message, timeout time.D
 	}
 	// If the other end closed the stream early, it may have sent an answer that says why.
 	c.conn.SetDeadline(time.Now().Add(timeout))
-	kind, err := c.ReadType()
+	kind, err := c.readAnswerType()
 	if err != nil {
 		if c.read > 0 {
 			return 0, err

@@ -2,10 +2,12 @@ package stream
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // otherProtocol returns an error if a stream without a label begins like TLS or with text, which no message does.
@@ -23,3 +25,37 @@ func otherProtocol(start []byte) error {
 	}
 	return fmt.Errorf("received invalid msgType (%d): %w, %s", start[0], reason.ErrOtherProtocol, like)
 }
+
+// otherServers has the first bytes of the answers of other services. No message begins like one of them.
+var otherServers = []struct{ start, name string }{
+	{"HTTP/", "an HTTP server"},
+	{"SSH-", "an SSH server"},
+	{"\x15\x03", "a TLS server"},
+}
+
+// readAnswerType is ReadType for the dialer. Its error names another service that has answered.
+func (c *Conn) readAnswerType() (wire.Type, error) {
+	if err := c.need(1); err != nil {
+		return 0, err
+	}
+	for _, server := range otherServers {
+		if c.buf[0] != server.start[0] {
+			continue
+		}
+		if err := c.need(len(server.start)); err == nil && bytes.HasPrefix(c.buf, []byte(server.start)) {
+			_, err := c.ReadType()
+			return 0, &otherServerError{server.name, cmp.Or(err, reason.ErrMalformed)}
+		}
+	}
+	return c.ReadType()
+}
+
+// otherServerError matches what any unreadable answer would, but leaves out that text, which may blame the keys.
+type otherServerError struct {
+	name  string
+	cause error
+}
+
+func (e *otherServerError) Error() string { return e.name + " has answered at this port" }
+
+func (e *otherServerError) Unwrap() []error { return []error{e.cause, reason.ErrOtherProtocol} }

@@ -20,10 +20,12 @@ type Condition struct {
 	Unlisted       bool            // several members in a row have answered that they do not list this node
 	Loss           wire.LossReport // about this node, or zero
 
-	Listed   map[netip.AddrPort]bool // the program's list of seeds, and whether a member is at each
+	Listed   map[netip.AddrPort]bool // the program's list of seeds, and whether no member is missing at each
 	NoSeed   bool
 	OnlySeed bool // see IsOnlySeed
 	HasLost  bool // this node is alone, and searches for a failed member
+
+	SeedsCutOff bool // see heal.Search.SeedsCutOff
 
 	Witnessing swim.Witnessing
 	Zoning     swim.Zoning
@@ -36,6 +38,7 @@ func (c *Core) Condition(now time.Time) Condition {
 		Deaf: c.health.Deaf(), Doubtful: c.Doubtful(now), OnlyStreams: c.health.OnlyStreamsAnswer(), Unlisted: c.health.Unlisted(),
 		NoSeed: c.heal.NoSeed(), Listed: c.heal.Listed(), Witnessing: c.Witnessing(now), Zoning: c.Zoning(),
 		Loss: c.loss.Own(now), OnlySeed: c.IsOnlySeed(), HasLost: c.Alone() && len(c.LostNames()) > 0,
+		SeedsCutOff: c.heal.SeedsCutOff(),
 	}
 }
 

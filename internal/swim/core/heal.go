@@ -158,7 +158,10 @@ func (c *Core) RememberSeeds(now time.Time, seeds []swim.Seed) {
 type Search interface {
 	SeedReached(arg string, at netip.AddrPort, name string)
 	SeedIsMember(arg string, at netip.AddrPort, name string)
+	SeedReachedUnnamed(arg string, at netip.AddrPort)
+	SeedFailed(arg string, portClosed bool)
 	SeedRefused(arg string)
+	IsOwnAddress(at netip.AddrPort) bool
 	ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool
 	NoSeed() bool
 	Left(now time.Time) []string

@@ -42,7 +42,9 @@ func (h *Search) occupied(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 	for i := range h.seeds {
 		s := &h.seeds[i]
 		for _, r := range s.residents {
-			if !r.advertised && !h.isAway(r) {
+			// A balancer that once led to this node does not show that the lost members are gone for good.
+			outdated := r.name == h.p.Name && !s.occupied && len(h.lost) > 0 && h.alone()
+			if !r.advertised && !h.isAway(r) && !outdated {
 				mark(r.at)
 			}
 		}
@@ -58,7 +60,7 @@ func (h *Search) NoSeed() bool {
 		isThere := func(r resident) bool { // a member that has moved is still behind its host name
 			return !h.isAway(r) && (!s.Addr.IsValid() || !r.advertised || h.table.Named(r.name).Addr() == r.at)
 		}
-		if slices.ContainsFunc(s.residents, isThere) {
+		if slices.ContainsFunc(s.residents, isThere) || h.leadsToCluster(s) {
 			return false
 		}
 		addrs = append(addrs, s.Addr)
@@ -66,7 +68,7 @@ func (h *Search) NoSeed() bool {
 	if len(addrs) == 0 || h.leaving {
 		return false
 	}
-	for _, isMember := range h.occupied(addrs) {
+	for _, isMember := range h.accountedFor(addrs) {
 		if isMember {
 			return false
 		}
@@ -80,13 +82,37 @@ func (h *Search) OnlyOwnSeeds() bool {
 	if isMember := h.Listed(); isMember != nil {
 		return !slices.ContainsFunc(h.listed, func(at netip.AddrPort) bool { return !isMember[at] })
 	}
-	return len(h.seeds) > 0 && !slices.ContainsFunc(h.seeds, func(s seed) bool { return !s.had(h.p.Name) })
+	expectsOthers := func(s seed) bool {
+		silentAboutLost := s.Addr.IsValid() && len(h.lost) > 0 // only a host name can say that the others are gone for good
+		return !s.had(h.p.Name) || silentAboutLost
+	}
+	return len(h.seeds) > 0 && !slices.ContainsFunc(h.seeds, expectsOthers)
 }
 
-// Listed returns for each address of the program's list whether a member is there. A hidden member counts too.
+// SeedFailed says why an attempt at the seed arg has failed. A closed port shows that the process there has ended.
+func (h *Search) SeedFailed(arg string, portClosed bool) {
+	if s := h.seedOf(arg); s != nil {
+		s.mayRun = !portClosed
+	}
+}
+
+// SeedsCutOff reports whether each argument of Join is the IP address of a lost member whose process may still run.
+func (h *Search) SeedsCutOff() bool {
+	for i := range h.seeds {
+		isCutOff := func(l lost) bool { return l.node.AddrPort() == h.seeds[i].Addr }
+		if !h.seeds[i].mayRun || !slices.ContainsFunc(h.lost, isCutOff) {
+			return false
+		}
+	}
+	return len(h.seeds) > 0
+}
+
+// Listed returns for each address of the program's list whether no member is missing there. A hidden member is not missing.
 func (h *Search) Listed() map[netip.AddrPort]bool {
 	if len(h.listed) == 0 {
 		return nil
 	}
-	return h.occupied(h.listed)
+	found := h.accountedFor(h.listed)
+	h.excuseOtherNetworks(found)
+	return found
 }

@@ -51,8 +51,9 @@ const (
 type seed struct {
 	swim.Seed
 	residents []resident
-	active    time.Time // joinTime begins here: when Join ended, or this node was alone last
-	since     time.Time // HealFor begins here: when Join ended, or a resident went. Zero: the search has ended
+	unnamed   netip.AddrPort // see SeedReachedUnnamed
+	active    time.Time      // joinTime begins here: when Join ended, or this node was alone last
+	since     time.Time      // HealFor begins here: when Join ended, or a resident went. Zero: the search has ended
 
 	given  time.Time     // to Join, for the first time
 	served time.Duration // from then until a resident last went: long for a fixed server, short for a pod
@@ -62,6 +63,7 @@ type seed struct {
 	forgot   string        // a resident that is alive here and does not know this node: see Forgotten
 	dialing  bool
 	occupied bool // the last attempt has found a member
+	mayRun   bool // the last attempt since a resident went has failed, and not at a closed port
 	stranger bool // a stranger has been reported since a resident went
 }
 
@@ -76,6 +78,7 @@ type resident struct {
 // RememberSeeds takes the addresses that a call of Join was given.
 func (h *Search) RememberSeeds(now time.Time, seeds []swim.Seed) {
 	for _, s := range seeds {
+		h.forgetUnnamed(s.Arg, s.Addr)
 		next := seed{given: now}
 		if old := h.seedOf(s.Arg); old != nil {
 			next = *old
@@ -319,6 +322,9 @@ func (h *Search) TrySeeds(now time.Time) (dials []swim.Dial) {
 func (h *Search) SeedTried(now time.Time, arg string, ok bool) {
 	if s := h.seedOf(arg); s != nil {
 		s.dialing, s.occupied, s.forgot = false, ok, ""
+		if !ok {
+			s.unnamed = netip.AddrPort{}
+		}
 		silent := func(m *table.Member) bool { return m.RTT.Mean == 0 && m.Addr() == s.Addr }
 		if ok && !slices.ContainsFunc(h.table.All(), silent) {
 			h.seedAnswered(s)
@@ -340,7 +346,7 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 		}
 		went := s.had(m.Name())
 		if went {
-			s.served = now.Sub(s.given)
+			s.served, s.mayRun = now.Sub(s.given), false
 		}
 		if s.Answered && (went || alone && !s.Addr.IsValid()) {
 			s.since, s.stranger = now, false

@@ -1,0 +1,22 @@
+package pushpull
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/swim/core"
+)
+
+// IsOwnAddress implements peek.Seeds.
+func (e *Exchanger) IsOwnAddress(address string) bool {
+	at, _ := resolve.IPAddress(address, e.settings.Port()) // Join reports the error
+	return driver.Get(e.driver, func(s *core.Core) bool { return s.Search().IsOwnAddress(at) })
+}
+
+// LastRefusal implements peek.Seeds.
+func (e *Exchanger) LastRefusal() time.Time { return e.report.Seeds.LastRefusal() }
+
+// WarnNotReady implements peek.Seeds.
+func (e *Exchanger) WarnNotReady() { e.report.Log.Write(logs.NotReady) }
