@@ -1,7 +1,6 @@
 package memberlist
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -380,6 +379,7 @@ type Config struct {
 
 	extraConfig
 	hiding restartHiding
+	dropIn bool // UseDropInDefaults has been called
 }
 
 // extraConfig gives the embedded field an unexported name, because some programs walk the
@@ -489,6 +489,20 @@ type ConfigAdditions struct {
 	// state. GetBroadcasts is then never called, and an idle node does not wake up for it in each
 	// GossipInterval. Read live.
 	NoBroadcasts bool
+
+	// MembersWait is how long Members, NumMembers and LocalNode wait for an event callback in progress, before
+	// they show its change early. Zero means 1 s, and 100 ms once a callback has outlasted that. Raise it if
+	// NotifyJoin takes longer to set a member up.
+	//
+	// With a negative value no reader waits, and none sees a change before its callback has returned. That is for
+	// programs that hold a lock around Members which their callbacks take too. A goroutine that a callback wakes may
+	// then read the list from before the event, unless the callback is a ChannelEventDelegate. Read live.
+	MembersWait time.Duration
+
+	// HideSuspicions makes Members, Subscribe and the Events, Conflict and Ping delegates show a suspect with StateAlive, as
+	// hashicorp/memberlist does. A refutation is then never a NotifyUpdate. FollowMembers, Explain and package ring still
+	// see suspicions. Set it if the program filters on Node.State. Read live.
+	HideSuspicions bool
 
 	// KeySource returns all keys, the primary key first: see KeyFile. Create, ReloadKeys and a timer each
 	// minute call it, one call at a time. Its keys replace those of Keyring, which undoes other changes
@@ -647,45 +661,4 @@ func ParseCIDRs(v []string) ([]net.IPNet, error) {
 		return networks, bad
 	}
 	return networks, nil
-}
-
-// restartIntervals is the shortest suspicion of hashicorp/memberlist with its LAN defaults, in ProbeIntervals.
-const restartIntervals = 4
-
-// restartHiding is what HideRestarts leaves in a Config.
-type restartHiding struct {
-	on        bool
-	tolerance time.Duration // the default that it has computed for RestartTolerance
-}
-
-// HideRestarts makes this node treat restarts as hashicorp/memberlist does, for programs that give up locks
-// or move data when a member fails. A killed process that is back within four ProbeIntervals is not reported,
-// and a member that returns is shown at once. A crash is then known after four ProbeIntervals.
-//
-// HideRestarts sets RestartTolerance and FlapHold if they are zero. This tolerance follows later changes of
-// ProbeInterval, unless the program sets another RestartTolerance. Call it before Create, and on all
-// members, because the peers that detect a crash declare the member dead for the whole cluster. A second call does
-// nothing, and neither does a call on a nil Config. The modules in dropin call it for every Config.
-func (c *Config) HideRestarts() {
-	if c == nil || c.hiding.on {
-		return
-	}
-	c.hiding = restartHiding{on: true, tolerance: c.usualRestart()}
-	c.RestartTolerance, c.FlapHold = cmp.Or(c.RestartTolerance, c.hiding.tolerance), cmp.Or(c.FlapHold, -1)
-}
-
-func (c *Config) usualRestart() time.Duration {
-	return restartIntervals * min(period(c.ProbeInterval), longestProbe)
-}
-
-// toleranceIsChosen reports whether RestartTolerance is the program's value, and not that of HideRestarts.
-func (c *Config) toleranceIsChosen() bool {
-	return !c.hiding.on || c.RestartTolerance != c.hiding.tolerance
-}
-
-func (c *Config) restartTolerance() time.Duration {
-	if c.toleranceIsChosen() {
-		return period(c.RestartTolerance)
-	}
-	return c.usualRestart()
 }

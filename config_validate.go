@@ -261,6 +261,7 @@ func (v *validator) timing() {
 		{"ProbeHistory", &c.ProbeHistory, off, refused},
 		{"FlapHold", &c.FlapHold, off, refused},
 		{"HealInterval", &c.HealInterval, off, refused},
+		{"MembersWait", &c.MembersWait, off, refused},
 	} {
 		if d := *f.value; d < 0 && f.negative != off {
 			v.complain(f.field, d, "%s %v is negative: must be 0 or more", f.field, d)

@@ -158,7 +158,11 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 		Plain:       func() bool { return !c.EnableCompression && !c.Keyring.keys().Enabled() },
 	}, m.name, c.Label, metrics)
 	p.startup = inbox.NewStartup(l, c.startupGrace, func() { d.Step(afterStartup) })
-	b = inbox.New(c.handoffQueueDepth, p, p.startup, self, l, r)
+	b = inbox.New(inbox.Settings{
+		Depth:          c.handoffQueueDepth,
+		MembersWait:    func() time.Duration { return c.MembersWait },
+		HideSuspicions: func() bool { return c.HideSuspicions },
+	}, p, p.startup, self, l, r)
 	m.report, m.driver, m.inbox = r, d, b
 	m.channel = &channel.Slot{Driver: d, Report: r, Life: l}
 

@@ -116,7 +116,7 @@ func (NopDelegate) NotifyPingComplete(other *Node, rtt time.Duration, payload []
 // order.
 //
 // Inside NotifyJoin(n), Members does not contain n yet. Other goroutines that call Members,
-// NumMembers or LocalNode meanwhile wait for the callback, for 100 ms at most, and then see
+// NumMembers or LocalNode meanwhile wait for the callback, for Config.MembersWait at most, and then see
 // the change. So a callback may wake a worker that rebuilds its list from Members.
 //
 // Create, Join, Leave and UpdateNode
@@ -144,6 +144,7 @@ type EventDelegate interface {
 	// suspect in an event, or in Members after an event. So a program that keeps only the
 	// members with StateAlive gets the member back. That covers the first call of Members after
 	// an event, and all calls within 5 s. A slower program must keep suspects, or use FollowMembers.
+	// With Config.HideSuspicions a refutation is no event.
 	NotifyUpdate(n *Node)
 }
 

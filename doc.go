@@ -118,9 +118,10 @@
 // for the event callback in progress. So a worker that the callback wakes sees the change, and
 // a program that finds a new member knows that NotifyJoin has returned for it.
 //
-// That wait ends after 100 ms, because the callback may be waiting for the reader. From then until
+// That wait ends after 1 s, because the callback may be waiting for the reader. From then until
 // no more events wait, or for a minute if it happens twice, readers see each change while its
-// callback runs. With a [ChannelEventDelegate],
+// callback runs. The node logs one warning, and later waits end after 100 ms.
+// [ConfigAdditions.MembersWait] sets another limit, or switches the wait off. With a [ChannelEventDelegate],
 // or a type that embeds one, the list changes first, and then the event is sent: a program
 // that receives the event finds the change in the list.
 //

@@ -63,7 +63,7 @@ type ownState struct {
 // Members again to see changes.
 //
 // A change appears here when the EventDelegate has been told of it. While an event callback
-// runs, Members waits for it, for 100 ms at most, and then shows its change. So a goroutine
+// runs, Members waits for it, for Config.MembersWait at most, and then shows its change. So a goroutine
 // that the callback wakes never gets the list from before the event. A call from a delegate
 // does not wait. Members costs one allocation.
 func (m *Memberlist) Members() []*Node { return asNodes(m.inbox.ReadMembers()) }

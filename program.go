@@ -63,7 +63,7 @@ func (p *program) Wants(kind swim.NoticeKind) bool {
 
 // Notify tells the delegate that is configured now.
 func (p *program) Notify(n swim.Notice) {
-	node := published(n.Node)
+	node := p.shown(n.Node)
 	p.life.Call(noticeMethods[n.Kind], node.Name, time.Now(), func() {
 		events := p.config.Events
 		switch {
@@ -89,10 +89,18 @@ func (p *program) Notify(n swim.Notice) {
 	})
 }
 
+// shown returns a member as callbacks see it.
+func (p *program) shown(r *swim.Record) *Node {
+	if p.config.HideSuspicions {
+		return (*Node)(inbox.WithoutSuspicion(&r.Node))
+	}
+	return published(r)
+}
+
 // Pong tells a PingDelegate that needs no goroutine of its own.
 func (p *program) Pong(n *swim.Notice) {
 	if d := p.config.Ping; d != nil && !p.Wants(n.Kind) {
-		d.NotifyPingComplete((*Node)(&n.Node.Node), n.RTT, n.Payload)
+		d.NotifyPingComplete(p.shown(n.Node), n.RTT, n.Payload)
 	}
 }
 

@@ -26,6 +26,7 @@ type Node struct {
 	// State is what this node believes: StateAlive or StateSuspect for members, and
 	// StateDead or StateLeft in EventDelegate.NotifyLeave. In MergeDelegate.NotifyMerge it
 	// is what the other side believes. In AliveDelegate.NotifyAlive it is always StateAlive.
+	// See also Config.HideSuspicions.
 	State NodeStateType
 
 	PMin uint8 // oldest protocol version that the node understands

@@ -425,33 +425,33 @@ func AddLabelHeaderToStream(conn net.Conn, label string) error {
 }
 
 // Create starts a node.
-// It hides restarts as hashicorp/memberlist does: see HideRestarts of memberlist's Config.
+// It hides restarts and suspicions as hashicorp/memberlist does: see UseDropInDefaults of memberlist's Config.
 func Create(conf *Config) (*Memberlist, error) {
-	conf.HideRestarts()
+	conf.UseDropInDefaults()
 	return real.Create(conf)
 }
 
 // DefaultLANConfig returns a new Config for members that share a local network.
-// It hides restarts as hashicorp/memberlist does: see HideRestarts of memberlist's Config.
+// It hides restarts and suspicions as hashicorp/memberlist does: see UseDropInDefaults of memberlist's Config.
 func DefaultLANConfig() *Config {
 	c := real.DefaultLANConfig()
-	c.HideRestarts()
+	c.UseDropInDefaults()
 	return c
 }
 
 // DefaultLocalConfig returns a new Config for members on one machine.
-// It hides restarts as hashicorp/memberlist does: see HideRestarts of memberlist's Config.
+// It hides restarts and suspicions as hashicorp/memberlist does: see UseDropInDefaults of memberlist's Config.
 func DefaultLocalConfig() *Config {
 	c := real.DefaultLocalConfig()
-	c.HideRestarts()
+	c.UseDropInDefaults()
 	return c
 }
 
 // DefaultWANConfig returns a new Config for members that reach each other over the Internet.
-// It hides restarts as hashicorp/memberlist does: see HideRestarts of memberlist's Config.
+// It hides restarts and suspicions as hashicorp/memberlist does: see UseDropInDefaults of memberlist's Config.
 func DefaultWANConfig() *Config {
 	c := real.DefaultWANConfig()
-	c.HideRestarts()
+	c.UseDropInDefaults()
 	return c
 }
 

@@ -182,19 +182,19 @@ var ErrTooLate = real.ErrTooLate
 var ErrKeysNotReady = real.ErrKeysNotReady
 
 // Create starts a node.
-// It hides restarts as hashicorp/memberlist does: see HideRestarts of memberlist's Config.
+// It hides restarts and suspicions as hashicorp/memberlist does: see UseDropInDefaults of memberlist's Config.
 func Create(conf *Config) (*Serf, error) {
 	if conf != nil {
-		conf.MemberlistConfig.HideRestarts()
+		conf.MemberlistConfig.UseDropInDefaults()
 	}
 	return real.Create(conf)
 }
 
 // DefaultConfig returns the settings for a local network.
-// It hides restarts as hashicorp/memberlist does: see HideRestarts of memberlist's Config.
+// It hides restarts and suspicions as hashicorp/memberlist does: see UseDropInDefaults of memberlist's Config.
 func DefaultConfig() *Config {
 	c := real.DefaultConfig()
-	c.MemberlistConfig.HideRestarts()
+	c.MemberlistConfig.UseDropInDefaults()
 	return c
 }
 

@@ -99,7 +99,7 @@ func (b *Inbox) publish(n *swim.Notice) bool {
 	} else if n.Node.Gone() {
 		b.report.LastFailed.Store(n.Node.State == swim.Dead)
 	}
-	if !b.view.publish(n) {
+	if !b.view.publish(n, b.settings.HideSuspicions()) {
 		return false
 	}
 	b.tellSubscriptions(n)

@@ -6,6 +6,7 @@ package inbox
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/swimguard/memberlist/internal/shell/life"
 	"github.com/swimguard/memberlist/internal/shell/report"
@@ -29,15 +30,22 @@ type Program interface {
 	NotifyMsg(msg []byte)
 }
 
+// Settings read the Config.
+type Settings struct {
+	Depth          func() int           // how many user messages from packets may wait
+	MembersWait    func() time.Duration // see read.go
+	HideSuspicions func() bool          // see suspects.go
+}
+
 // Inbox holds what waits for the program, and the members that the program knows of.
 type Inbox struct {
 	Startup *Startup
 
-	name    string
-	depth   func() int
-	program Program
-	life    *life.Life
-	report  *report.Reporter
+	name     string
+	settings Settings
+	program  Program
+	life     *life.Life
+	report   *report.Reporter
 
 	self      atomic.Pointer[swim.Node] // never nil
 	view      view
@@ -47,9 +55,9 @@ type Inbox struct {
 	firstJoin firstJoin
 }
 
-// New returns the Inbox of the node self. depth returns how many user messages from packets may wait.
-func New(depth func() int, p Program, startup *Startup, self *swim.Node, l *life.Life, r *report.Reporter) *Inbox {
-	b := &Inbox{Startup: startup, name: self.Name, depth: depth, program: p, life: l, report: r}
+// New returns the Inbox of the node self.
+func New(s Settings, p Program, startup *Startup, self *swim.Node, l *life.Life, r *report.Reporter) *Inbox {
+	b := &Inbox{Startup: startup, name: self.Name, settings: s, program: p, life: l, report: r}
 	b.self.Store(self)
 	return b
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/shell/life"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
@@ -15,12 +16,20 @@ import (
 //	code that the library has called   the published list, at once, because acks or the callback may wait for that code
 //	any other goroutine                waits for the callback, and gets the list with the change
 //
-// The callback may be waiting for the reader, on a channel or a lock. So the wait ends after wait.MaxDelay, and the
+// The callback may be waiting for the reader, on a channel or a lock. So the wait has a limit, after which the
 // reader gets the change before it is published. Then no reader waits again until the queue of events is empty,
 // because each event of a burst would cost the same time. After two such waits within waitPause, no reader waits for
 // that long, because the program's callbacks and readers probably share a lock.
+//
+// With a negative Settings.MembersWait, every reader gets the published list at once.
 
-const waitPause = time.Minute
+const (
+	// firstLimit is enough for a callback that dials the new member. It holds until a callback has outlasted it, so
+	// a program whose callbacks wait for its readers stalls that long only once.
+	firstLimit = time.Second
+
+	waitPause = time.Minute
+)
 
 // vainWaits remembers the waits that a callback has outlasted. events.mu guards it.
 type vainWaits struct {
@@ -35,16 +44,30 @@ func (w *vainWaits) note() {
 	}
 }
 
-func (w *vainWaits) likely() bool { return w.inBurst || w.twice && time.Since(w.last) < waitPause }
+func (w *vainWaits) none() bool { return w.last.IsZero() }
+
+func (w *vainWaits) likely() bool { return w.inBurst || (w.twice && time.Since(w.last) < waitPause) }
+
+// limit returns how long the next reader waits.
+func (w *vainWaits) limit(configured time.Duration) time.Duration {
+	switch {
+	case configured > 0:
+		return configured
+	case w.none():
+		return firstLimit
+	default:
+		return wait.MaxDelay
+	}
+}
 
 // ReadMembers is Members for the program.
 func (b *Inbox) ReadMembers() []*swim.Node {
 	if b.events.unseen.Load() == nil || !b.readsAhead() {
-		return b.view.members(true)
+		return b.membersForProgram()
 	}
 	b.events.mu.Lock()
 	defer b.events.mu.Unlock()
-	return withChange(b.view.members(true), b.events.unseen.Load())
+	return b.withChange(b.membersForProgram(), b.events.unseen.Load())
 }
 
 // ReadNumMembers is NumMembers for the program.
@@ -75,12 +98,14 @@ func (b *Inbox) ReadSelf() *swim.Node {
 // readsAhead waits for the event callback in progress, if the caller may wait. It reports whether the caller must see
 // a change that is still not published.
 func (b *Inbox) readsAhead() bool {
-	if life.CalledByShell() {
+	configured := b.settings.MembersWait()
+	if configured < 0 || life.CalledByShell() {
 		return false
 	}
 	q := &b.events
 	q.mu.Lock()
 	unseen, inVain, callback := q.unseen.Load(), q.vainWaits.likely(), q.callback
+	limit := q.vainWaits.limit(configured)
 	published := b.view.nextChange()
 	q.mu.Unlock()
 	if unseen == nil || inVain {
@@ -91,7 +116,7 @@ func (b *Inbox) readsAhead() bool {
 		case <-published:
 			return false
 		case <-b.life.Context().Done():
-		case <-time.After(wait.MaxDelay):
+		case <-time.After(limit):
 		}
 	}
 	q.mu.Lock()
@@ -99,12 +124,16 @@ func (b *Inbox) readsAhead() bool {
 	if q.unseen.Load() != unseen {
 		return false
 	}
+	if q.vainWaits.none() {
+		// On a goroutine of its own, because the reader may hold a lock that the program's logger needs.
+		b.life.Work(func() { b.report.Log.Write(logs.MembersWaited, limit, unseen.Name) })
+	}
 	q.vainWaits.note()
 	return true
 }
 
 // withChange edits nodes as publishing the record would. changed may be nil.
-func withChange(nodes []*swim.Node, changed *swim.Record) []*swim.Node {
+func (b *Inbox) withChange(nodes []*swim.Node, changed *swim.Record) []*swim.Node {
 	if changed == nil {
 		return nodes
 	}
@@ -112,5 +141,5 @@ func withChange(nodes []*swim.Node, changed *swim.Record) []*swim.Node {
 	if changed.Gone() {
 		return nodes
 	}
-	return append(nodes, &changed.Node)
+	return append(nodes, b.shown(&changed.Node))
 }

@@ -29,7 +29,8 @@ func newInbox(t *testing.T, delegate bool) *Inbox {
 	l := life.New(logs.New(nil, nil, io.Discard), meter.New(nil), nil)
 	startup := NewStartup(l, func() time.Duration { return time.Second }, func() {})
 	t.Cleanup(startup.End)
-	return New(func() int { return 100 }, idleProgram{delegate: delegate}, startup, &swim.Node{Name: "a"}, l, new(report.Reporter))
+	settings := Settings{Depth: func() int { return 100 }, HideSuspicions: func() bool { return false }}
+	return New(settings, idleProgram{delegate: delegate}, startup, &swim.Node{Name: "a"}, l, new(report.Reporter))
 }
 
 func notice(kind swim.NoticeKind, name string, state swim.State) swim.Notice {

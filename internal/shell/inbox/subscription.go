@@ -21,7 +21,8 @@ type Event struct {
 func (b *Inbox) Subscribe(ctx context.Context) (members []*swim.Node, events iter.Seq2[Event, error]) {
 	s := &subscription{events: &b.events, ctx: ctx, wake: make(chan struct{}, 1)}
 	b.events.mu.Lock()
-	members = b.view.subscribed() // no change can come between, because publish needs the same lock
+	b.view.subscribed()
+	members = b.membersForProgram() // no change can come between, because publish needs the same lock
 	if b.events.stopped {
 		s.err = reason.ErrShutdown
 	} else {
@@ -132,7 +133,7 @@ func (b *Inbox) tellSubscriptions(n *swim.Notice) {
 	if len(b.events.subscriptions) == 0 || n.Kind == swim.NoticeChanged {
 		return
 	}
-	event := Event{n.Kind, &n.Node.Node}
+	event := Event{n.Kind, b.shown(&n.Node.Node)}
 	members := b.NumMembers()
 	b.events.subscriptions = slices.DeleteFunc(b.events.subscriptions, func(s *subscription) bool {
 		s.push(event, members)

@@ -9,6 +9,7 @@ import (
 // suspects decides which refutations are events. Many programs read the list after each event, and keep the members
 // whose State is alive. Such a program drops a suspect, and needs an event to take it back. So a refutation is an
 // update if the program has read the list during the suspicion, and an event may have caused that read.
+// With Settings.HideSuspicions the program sees no suspect, and needs no such event.
 type suspects struct {
 	byName map[string]suspect
 
@@ -58,4 +59,22 @@ func (s *suspects) needsEvent(n *swim.Notice) bool {
 	}
 	began, ok := s.byName[n.Node.Name]
 	return ok && s.reads > began.reads && (began.woken || s.events > began.events)
+}
+
+// WithoutSuspicion returns n, or for a suspect a copy that is alive.
+func WithoutSuspicion(n *swim.Node) *swim.Node {
+	if n.State != swim.Suspect {
+		return n
+	}
+	alive := *n
+	alive.State = swim.Alive
+	return &alive
+}
+
+// shown returns a node as the program sees it.
+func (b *Inbox) shown(n *swim.Node) *swim.Node {
+	if b.settings.HideSuspicions() {
+		return WithoutSuspicion(n)
+	}
+	return n
 }

@@ -30,6 +30,7 @@ func TestWhichRefutationsAreEvents(t *testing.T) {
 					v.members(true)
 				case "subscribe":
 					v.subscribed()
+					v.members(true)
 				case "wait":
 					time.Sleep(reactionTime)
 				default:

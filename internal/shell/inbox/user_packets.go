@@ -43,7 +43,7 @@ const handoffSlack = 2048
 // Messages queues user messages. It copies them, unless given says that each
 // has memory of its own, which nobody uses again. sender has sent the last one.
 func (b *Inbox) Messages(msgs [][]byte, given bool, sender swim.Endpoint) {
-	depth, q, after := b.depth(), &b.messages, b.events.progress.Last()
+	depth, q, after := b.settings.Depth(), &b.messages, b.events.progress.Last()
 	queued := 0
 	q.mu.Lock()
 	if q.stopped {

@@ -22,10 +22,10 @@ type view struct {
 
 // publish lets a notice change the list: see swim.Roster.Publish. It refuses a refutation that needs an event. One lock
 // covers the decision and the change, so that no read comes between them.
-func (v *view) publish(n *swim.Notice) bool {
+func (v *view) publish(n *swim.Notice, hideSuspicions bool) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.suspects.needsEvent(n) {
+	if !hideSuspicions && v.suspects.needsEvent(n) {
 		return false
 	}
 	v.suspects.note(n)
@@ -38,12 +38,11 @@ func (v *view) publish(n *swim.Notice) bool {
 	return true
 }
 
-// subscribed returns the members with which a subscription begins. The program takes them as it takes events.
-func (v *view) subscribed() []*swim.Node {
+// subscribed notes that a subscription begins. The program takes its first members as it takes events.
+func (v *view) subscribed() {
 	v.mu.Lock()
+	defer v.mu.Unlock()
 	v.suspects.noteEvent()
-	v.mu.Unlock()
-	return v.members(true)
 }
 
 // Reserve allocates room for a list of n nodes.
@@ -55,9 +54,23 @@ func (b *Inbox) Reserve(n int) {
 }
 
 // Members returns the published list, in a slice that belongs to the caller. It never waits.
-func (b *Inbox) Members() []*swim.Node { return b.view.members(false) }
+func (b *Inbox) Members() []*swim.Node {
+	nodes, _ := b.view.members(false)
+	return nodes
+}
 
-func (v *view) members(forProgram bool) []*swim.Node {
+// membersForProgram returns the published list as the program sees it.
+func (b *Inbox) membersForProgram() []*swim.Node {
+	nodes, suspects := b.view.members(true)
+	if suspects > 0 && b.settings.HideSuspicions() {
+		for i, n := range nodes {
+			nodes[i] = WithoutSuspicion(n)
+		}
+	}
+	return nodes
+}
+
+func (v *view) members(forProgram bool) (nodes []*swim.Node, suspects int) {
 	for {
 		// Allocate before locking, so that a reader never makes the protocol
 		// wait for the garbage collector.
@@ -68,8 +81,9 @@ func (v *view) members(forProgram bool) []*swim.Node {
 			if forProgram {
 				v.suspects.reads++
 			}
+			suspects = len(v.suspects.byName)
 			v.mu.Unlock()
-			return out[:n:n]
+			return out[:n:n], suspects
 		}
 		v.mu.Unlock()
 	}

@@ -104,7 +104,7 @@ func TestBlockedCallbacksDelayReadersOncePerBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wake := make(chan *memberlist.Node)
 		a := startWith(t, func(n *memberlist.Node) { wake <- n })
-		for burst, want := range []time.Duration{100, 100, 0, 0, 100} {
+		for burst, want := range []time.Duration{1000, 100, 0, 0, 100} {
 			time.Sleep(25 * time.Second)
 			for i := range 20 {
 				Feed(a, Alive(CrowdMember(20*burst+i, 1)))
@@ -228,6 +228,32 @@ func TestRefutationIsAnUpdateIfAWorkerMayHaveDroppedTheSuspect(t *testing.T) {
 			}
 			if !slices.Equal(told, want) || slices.Contains(*subscribed, "=friend") != update || Find(a, "friend").State != memberlist.StateAlive {
 				t.Errorf("%s: the callbacks got %q, the subscription %q", steps, told, *subscribed)
+			}
+		})
+	}
+}
+
+// Behind a long queue of events, the join and the suspicion are merged into one event.
+func TestCallbacksSeeASuspectAsAliveWithHideSuspicions(t *testing.T) {
+	for hide, want := range map[bool]memberlist.NodeStateType{false: memberlist.StateSuspect, true: memberlist.StateAlive} {
+		synctest.Test(t, func(t *testing.T) {
+			var told []memberlist.NodeStateType
+			a := startWith(t, func(n *memberlist.Node) {
+				if n.Name == "friend" {
+					told = append(told, n.State)
+				}
+				time.Sleep(time.Microsecond)
+			})
+			ConfigOf(a).HideSuspicions = hide
+			for i := range 1100 {
+				Feed(a, Alive(CrowdMember(i, 1)))
+			}
+			Feed(a, Alive(Friend))
+			Tell(a, wire.Suspect{Incarnation: 1, Node: Friend.Node, From: []byte("accuser")})
+			time.Sleep(time.Second)
+			synctest.Wait()
+			if !slices.Equal(told, []memberlist.NodeStateType{want}) {
+				t.Errorf("HideSuspicions %v: the callbacks got %v", hide, told)
 			}
 		})
 	}

@@ -1,0 +1,59 @@
+package memberlist
+
+import (
+	"cmp"
+	"time"
+)
+
+// UseDropInDefaults gives c the defaults of the modules in dropin, which call it for every Config: it calls
+// HideRestarts, and sets HideSuspicions. A second call does nothing, so the program can change these settings
+// afterwards. Neither does a call on a nil Config.
+func (c *Config) UseDropInDefaults() {
+	if c == nil || c.dropIn {
+		return
+	}
+	c.dropIn = true
+	c.HideSuspicions = true
+	c.HideRestarts()
+}
+
+// restartIntervals is the shortest suspicion of hashicorp/memberlist with its LAN defaults, in ProbeIntervals.
+const restartIntervals = 4
+
+// restartHiding is what HideRestarts leaves in a Config.
+type restartHiding struct {
+	on        bool
+	tolerance time.Duration // the default that it has computed for RestartTolerance
+}
+
+// HideRestarts makes this node treat restarts as hashicorp/memberlist does, for programs that give up locks
+// or move data when a member fails. A killed process that is back within four ProbeIntervals is not reported,
+// and a member that returns is shown at once. A crash is then known after four ProbeIntervals.
+//
+// HideRestarts sets RestartTolerance and FlapHold if they are zero. This tolerance follows later changes of
+// ProbeInterval, unless the program sets another RestartTolerance. Call it before Create, and on all
+// members, because the peers that detect a crash declare the member dead for the whole cluster. A second call does
+// nothing, and neither does a call on a nil Config.
+func (c *Config) HideRestarts() {
+	if c == nil || c.hiding.on {
+		return
+	}
+	c.hiding = restartHiding{on: true, tolerance: c.usualRestart()}
+	c.RestartTolerance, c.FlapHold = cmp.Or(c.RestartTolerance, c.hiding.tolerance), cmp.Or(c.FlapHold, -1)
+}
+
+func (c *Config) usualRestart() time.Duration {
+	return restartIntervals * min(period(c.ProbeInterval), longestProbe)
+}
+
+// toleranceIsChosen reports whether RestartTolerance is the program's value, and not that of HideRestarts.
+func (c *Config) toleranceIsChosen() bool {
+	return !c.hiding.on || c.RestartTolerance != c.hiding.tolerance
+}
+
+func (c *Config) restartTolerance() time.Duration {
+	if c.toleranceIsChosen() {
+		return period(c.RestartTolerance)
+	}
+	return c.usualRestart()
+}
