@@ -36,12 +36,33 @@ func JSON(text string) (any, error) {
 	value, err := d.value(0)
 	// Only Unmarshal knows the place of a wrong character, and sees text behind the value.
 	if syntax, ok := backport.AsType[*json.SyntaxError](json.Unmarshal(data, new(json.RawMessage))); ok && !d.refused {
-		at := max(syntax.Offset-1, 0)
+		at := wrongCharacter(data, syntax)
 		return fail(at, explain(syntax, data[at:]))
 	} else if err != nil {
 		return fail(d.InputOffset(), err)
 	}
 	return value, nil
+}
+
+// wrongCharacter returns where the first wrong character of data begins. Up to Go 1.26 the error's offset is behind
+// the first wrong byte. Since Go 1.27 it is behind the whole character or escape sequence, which may end on a later line.
+func wrongCharacter(data []byte, err *json.SyntaxError) int64 {
+	end := err.Offset
+	if strings.Contains(err.Error(), "unexpected end") {
+		end = int64(len(data)) // Go 1.27 points before a number that is cut off
+	}
+	at := max(end-1, 0)
+	for at > 0 && (!utf8.RuneStart(data[at]) || !beginsValue(data[:at])) {
+		at--
+	}
+	return at
+}
+
+// beginsValue reports whether the first value of data is right as far as it goes.
+func beginsValue(data []byte) bool {
+	err := json.NewDecoder(bytes.NewReader(data)).Decode(new(json.RawMessage))
+	_, wrong := backport.AsType[*json.SyntaxError](err)
+	return !wrong
 }
 
 // explain adds the likely cause to a syntax error. rest begins with the wrong character.

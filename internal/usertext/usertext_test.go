@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -259,5 +260,33 @@ func TestMarksAtTheStartOfAFileAreNoItems(t *testing.T) {
 	text, err := io.ReadAll(r)
 	if got := Items(string(text)); err != nil || !converted || len(got) != 1 || got[0].Text != "a" {
 		t.Errorf("%v, converted %v, %v", got, converted, err)
+	}
+}
+
+// Go's versions differ in the offset of a syntax error.
+func TestJSONErrorsNameTheLineAndTheCharacter(t *testing.T) {
+	for text, want := range map[string]string{
+		"x":                       "line 1: invalid character 'x'; the text",
+		"{\nx: 1}":                "line 2: invalid character 'x'; the text",
+		"[\nü]":                   "line 2: invalid character 'ü'; the text",
+		"[\n“a”]":                 "line 2: invalid character “; JSON needs",
+		"[1,\n\n日]":               "line 3: invalid character '日'; the text",
+		"[\ntrüe]":                "line 2: invalid character 'ü'; the text",
+		"[\nnope]":                "line 2: invalid character 'o'; the text",
+		"[\"a\n]":                 "line 1: .*a quote is not closed",
+		"{\"a\"\n\"b\"}":          "line 2: .*a comma or a colon is missing",
+		"{\"a\":\n}":              "line 2: invalid character '}'; the text",
+		"[1,\n,2]":                "line 2: invalid character ','; the text",
+		"[1\n}":                   "line 2: invalid character '}'",
+		"{}\n{}":                  "line 2: .*one pair of brackets",
+		"[\n-":                    "line 2: ",
+		"[\n\"C:\\u\"\n\n]":       "line 2: .*write each",
+		"[\n\"C:\\Users\"\n]":     "line 2: .*write each",
+		"[\n1,\n2\n":              "line 3: unexpected end",
+		"{\"a\": 1,\n\"a\": 2\n}": "line 2: the key",
+	} {
+		if _, err := JSON(text); !regexp.MustCompile(want).MatchString(fmt.Sprint(err)) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
 	}
 }
