@@ -2,11 +2,18 @@ package agent
 
 import "fmt"
 
-// keyFlags bring a key. An empty one replaces no other value, and is an error if no key results.
+// keyFlags bring a key. An empty one replaces no other value, and is left to checkBlanks if no key results.
 var keyFlags = []string{"key", "key-file", "serf-rpc-key", "serf-rpc-key-file"}
 
+// serfBlanks has a warning for each protection that Serf takes for unset if it is empty. Templates for Serf rely on that.
+var serfBlanks = map[string]string{
+	"key":          "encrypt_key is empty, so nothing is encrypted",
+	"key-file":     "keyring_file is empty, so nothing is encrypted",
+	"serf-rpc-key": "rpc_auth is empty, so RPC clients need no key",
+}
+
 // checkBlanks refuses a protection that is named but has no value. A value that a script or a template has failed to
-// fetch must not switch the protection off, or rename the member.
+// fetch must not switch the protection off, or rename the member. Under the name serf, those of serfBlanks only get a warning.
 func (l layers) checkBlanks() error {
 	o := l.o
 	given := func(name string) bool { return l.sources[name] != nil }
@@ -35,8 +42,12 @@ func (l layers) checkBlanks() error {
 		{"label", given("label") || l.blanks["label"] == "", "a label"}, // "" is a label, and null is none
 		{"name", o.name != "", "a name other than the host's"},
 	} {
-		switch _, isSet := o.lookupEnv(variableOf(s.name)); {
+		_, isSet := o.lookupEnv(variableOf(s.name))
+		serfWouldStart := o.serf.named && serfBlanks[s.name] != "" && !isSet // Serf has no variables
+		switch {
 		case s.ok:
+		case l.blanks[s.name] != "" && serfWouldStart:
+			o.warnf("%s: %s; give it a value, or leave it out", l.blanks[s.name], serfBlanks[s.name])
 		case l.blanks[s.name] != "":
 			return fmt.Errorf("%s: -%s is empty or null; to run without %s, leave it out", l.blanks[s.name], s.name, s.without)
 		case isSet || given(s.name):

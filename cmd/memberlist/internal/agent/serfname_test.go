@@ -73,3 +73,42 @@ func TestSerfLogsTheEndOfARetriedJoin(t *testing.T) {
 		open("b", "-retry-join "+firstAgent).shows("agent: Join completed. Synced with 1 initial agents")
 	})
 }
+
+func TestSerfStartsWithAnEmptyKeyAndWarns(t *testing.T) {
+	inFolderWith(t, map[string]string{
+		"empty": `{"encrypt_key": ""}`, "null": `{"encrypt_key": null}`, "ring": `{"keyring_file": ""}`, "rpc": `{"rpc_auth": ""}`,
+	})
+	for args, want := range map[string]string{
+		"-config-file empty": "empty: encrypt_key is empty, so nothing is encrypted",
+		"-config-file null":  "null: encrypt_key is empty, so nothing is encrypted",
+		"-config-file ring":  "ring: keyring_file is empty, so nothing is encrypted",
+		"-config-file rpc":   "rpc: rpc_auth is empty, so RPC clients need no key",
+		"-encrypt=":          "the command line: encrypt_key is empty, so nothing is encrypted",
+	} {
+		withSerfs(t, func(t *testing.T, open openFunc) { open("a", args).shows(want) })
+		if _, err := Load(strings.Fields(args), environment{}.lookup); err == nil {
+			t.Errorf("%s is accepted under the name memberlist", args)
+		}
+	}
+}
+
+func TestSerfRefusesEmptyProtectionsThatTheOriginalLacks(t *testing.T) {
+	inFolderWith(t, map[string]string{"empty": `{"encrypt_key": ""}`, "identity": `{"identity": ""}`})
+	for file, env := range map[string]environment{"empty": {"MEMBERLIST_KEY": ""}, "identity": nil} {
+		if _, err := LoadAsSerf([]string{"-config-file", file}, env.lookup); err == nil || !strings.Contains(err.Error(), "is empty") {
+			t.Errorf("%s, %v: got %v", file, env, err)
+		}
+	}
+}
+
+func TestSerfRefusesAReloadThatEmptiesTheKey(t *testing.T) {
+	inFolderWith(t, map[string]string{"a.json": `{"encrypt_key": "` + someKey + `", "keyring_file": ""}`})
+	withSerfs(t, func(t *testing.T, open openFunc) {
+		a := open("a", "-config-file a.json")
+		writeIn(t, ".", "a.json", `{"encrypt_key": ""}`)
+		a.answers("POST /v1/agent/reload", 409, "takes a restart")
+		if strings.Contains(a.text(), "nothing is encrypted") {
+			t.Errorf("a false warning:\n%s", a.text())
+		}
+	})
+}
