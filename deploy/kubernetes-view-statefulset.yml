@@ -51,6 +51,10 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+          readinessProbe: # needs no other pod, so it cannot block a first start
+            tcpSocket: {port: 7946}
+            periodSeconds: 5
+            successThreshold: 3 # 10 s to join: before Kubernetes 1.34, Parallel rollouts ignore minReadySeconds
           volumeMounts:
             - {name: keys, mountPath: /etc/worker, readOnly: true}
             - {name: state, mountPath: /var/lib/worker}

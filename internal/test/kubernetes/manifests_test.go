@@ -23,6 +23,8 @@ func TestManifestsKeepTheSettingsThatAClusterNeeds(t *testing.T) {
 	}{
 		{"preStop:", "a rollout fails requests", []string{cache}},
 		{"minReadySeconds:", "old pods leave before new ones have joined", []string{cache, deployment, stateful}},
+		{"tcpSocket: {port: 7946}", "a pod counts as ready before its program has started", []string{deployment, stateful}},
+		{"successThreshold:", "before Kubernetes 1.34 the next pod leaves before this one has joined", []string{stateful}},
 		{"DoNotSchedule", "two voters may share a node", []string{deployment, stateful}},
 		{"matchLabelKeys: [pod-template-hash]", "a rollout may put two voters on a node", []string{deployment}},
 		{"mountPath: /var/lib/worker", "the program cannot keep its vote", []string{deployment, stateful}},
