@@ -1,4 +1,4 @@
-# The demo and the short tests on three systems, the oldest Go, four gates of .ci/run, and the image. All other checks are in .ci/run.
+# The demo and the short tests on three systems, the oldest and the newest Go, four gates of .ci/run, and the image. All other checks are in .ci/run.
 name: test
 
 on:
@@ -43,6 +43,21 @@ jobs:
       - run: |
           for module in . dropin dropin/serf promcollector; do
             go vet -C "$module" ./...
+            go test -C "$module" -short ./...
+          done
+
+  newest-go:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable # as for the released binaries
+      - run: |
+          for module in . dropin dropin/serf promcollector quictransport view; do
             go test -C "$module" -short ./...
           done
 
