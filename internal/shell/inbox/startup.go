@@ -19,12 +19,8 @@ type Startup struct {
 	duration func() time.Duration
 	expired  func()
 
-	once    sync.Once
-	running atomic.Bool
-	signals atomic.Pointer[signals] // nil after End, which frees their memory
-}
-
-type signals struct {
+	once     sync.Once
+	running  atomic.Bool
 	period   context.Context // ends with the period
 	messages context.Context // ends with the period, or with AllowMessages
 	end      func()
@@ -35,23 +31,21 @@ type signals struct {
 // NewStartup returns a period that has not begun. expired is called if the period runs for its whole duration.
 func NewStartup(l *life.Life, duration func() time.Duration, expired func()) *Startup {
 	s := &Startup{life: l, duration: duration, expired: expired}
-	on := new(signals)
-	on.period, on.end = context.WithCancel(l.Context())
-	on.messages, on.allow = context.WithCancel(on.period)
-	s.signals.Store(on)
+	s.period, s.end = context.WithCancel(l.Context())
+	s.messages, s.allow = context.WithCancel(s.period)
 	return s
 }
 
 // begin starts the period, once. Its goroutine ends with the period, and so with Shutdown at the latest.
 func (s *Startup) begin() {
 	s.once.Do(func() {
-		d, period := s.duration(), s.signals.Load().period // End waits for this function
+		d := s.duration()
 		if d <= 0 {
 			return
 		}
 		s.running.Store(true)
 		s.life.Loop(func() {
-			expired := wait.Sleep(period, d)
+			expired := wait.Sleep(s.period, d)
 			s.End()
 			if expired {
 				s.expired()
@@ -64,9 +58,7 @@ func (s *Startup) begin() {
 func (s *Startup) End() {
 	s.once.Do(func() {})
 	s.running.Store(false)
-	if on := s.signals.Swap(nil); on != nil {
-		on.end()
-	}
+	s.end()
 }
 
 // Running reports whether the period has begun and not ended.
@@ -74,8 +66,8 @@ func (s *Startup) Running() bool { return s.running.Load() }
 
 // AwaitStartup waits while the period runs, if there is a Delegate.
 func (b *Inbox) AwaitStartup() {
-	if on := b.Startup.signals.Load(); on != nil && b.Startup.Running() && b.program.HasDelegate() {
-		<-on.period.Done()
+	if b.Startup.Running() && b.program.HasDelegate() {
+		<-b.Startup.period.Done()
 	}
 }
 
@@ -83,14 +75,14 @@ func (b *Inbox) AwaitStartup() {
 // that may come from SendBestEffort, and hashicorp/memberlist delivers it at once too. It is also for messages that would
 // be dropped or overtaken by a leave event otherwise.
 func (s *Startup) AllowMessages() {
-	if on := s.signals.Load(); on != nil && !on.allowed.Load() {
-		on.allowed.Store(true)
-		on.allow()
+	if !s.allowed.Load() {
+		s.allowed.Store(true)
+		s.allow()
 	}
 }
 
 func (s *Startup) awaitMessages() {
-	if on := s.signals.Load(); on != nil && s.Running() {
-		<-on.messages.Done()
+	if s.Running() {
+		<-s.messages.Done()
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -266,7 +265,7 @@ func (j *joining) fail(task joinTask, err error) {
 
 // sortedFailures lists the failures in the order of the arguments.
 func (j *joining) sortedFailures() []Failure {
-	sort.Slice(j.failures, func(a, b int) bool { return slices.Compare(j.failures[a].order, j.failures[b].order) < 0 })
+	slices.SortFunc(j.failures, func(a, b joinFailure) int { return slices.Compare(a.order, b.order) })
 	all := make([]Failure, len(j.failures))
 	for i, f := range j.failures {
 		all[i] = f.Failure
