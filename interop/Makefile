@@ -18,6 +18,11 @@ full:
 promises:
 	CGO_ENABLED=0 $(GO) test -count=1 -timeout 30m $(TESTFLAGS) ./promises
 
+# One part of the promises: the newest release's own tests on today's code. PKGS='. ring view' chooses folders.
+# RUN=regexp chooses tests, including the long ones.
+released:
+	CGO_ENABLED=0 $(GO) test -count=1 -timeout 1h -v -run '^TestReleasedTests$$' $(TESTFLAGS) ./promises -released.pkgs='$(PKGS)' -released.run='$(value RUN)'
+
 # Runs the tests in memory, with the commit REV of this library in the place of v0.7.0.
 previous:
 	GO='$(GO)' sh previous.sh '$(REV)' $(TESTFLAGS)
@@ -27,4 +32,4 @@ RUNS ?= 5
 crash:
 	$(GO) test -count=1 -timeout 2h -v -run Table $(TESTFLAGS) ./crash -runs $(RUNS)
 
-.PHONY: test full promises previous crash
+.PHONY: test full promises released previous crash

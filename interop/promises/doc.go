@@ -4,13 +4,14 @@
 //	go test -C interop ./promises                         all checks
 //	go test -C interop ./promises -run TestStored -write  stores the files of a release that has none yet
 //
-// They do not check defaults, printed text, the arguments of subcommands, the effect of URL parameters, labels of
-// metrics, whether a listed metric is still reported, Serf's RPC, or mixed clusters with faults or over TLS and QUIC.
+// The library's behaviour is checked as far as the newest release's own tests go, without the long ones. The checks
+// leave out the command's defaults, printed text and arguments, Serf's RPC, and mixed clusters with faults or over TLS and QUIC.
 //
 // The tests take each release from git, so they need the whole history. They keep these trees in
 // the folder memberlist-promises of the user's cache, which may be deleted at any time.
 //
 //	api_test.go       exported names, by apidiff; flatten_test.go lets apidiff follow aliases
+//	suite_test.go     the newest release's tests on today's code, apart from exceptions.txt
 //	command_test.go   verbs and flags
 //	routes_test.go    HTTP routes, and the answers of real agents
 //	json_test.go      the JSON fields of all types, optional ones too

@@ -50,6 +50,7 @@ var formats = []format{
 	{"seeds", "config", writeSeeds, openSeeds}, // -join file:PATH is as old as -config
 	{"tags file", "tags-file", writeTags, openTags},
 	{"settings", "config", writeSettings, openSettings},
+	{"broadcast packets", "keep-lossy-members", writeBroadcasts, openBroadcasts}, // the flag is as old as the package
 }
 
 func TestStoredFilesOpenWhole(t *testing.T) {

@@ -161,7 +161,7 @@ func unpack(commit string) (string, error) {
 	return dir, err
 }
 
-// goBuild runs go build or go run in the tree. A release is compiled without optimisation, which is cheaper.
+// goBuild runs go build, run or test in the tree. A release is compiled without optimisation, which is cheaper.
 // Today's code keeps the usual flags, so that it shares the build cache with other tests.
 func (tr *tree) goBuild(verb string, args ...string) (string, error) {
 	flags := []string{verb, "-buildvcs=false", "-ldflags=-s -w"}
@@ -175,11 +175,23 @@ func (tr *tree) goBuild(verb string, args ...string) (string, error) {
 func (tr *tree) runProgram(t *testing.T, dir, program string, args ...string) string {
 	t.Helper()
 	tmp, file := t.TempDir(), filepath.Join(dir, "promisesprogram", "main.go")
-	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{file: writeFile(t, tmp, "main.go", program)}})
-	must(t, err)
-	out, err := tr.goBuild("run", append([]string{"-overlay", writeFile(t, tmp, "overlay.json", string(overlay)), file}, args...)...)
+	overlay := writeOverlay(t, map[string]string{file: writeFile(t, tmp, "main.go", program)})
+	out, err := tr.goBuild("run", append([]string{"-overlay", overlay, file}, args...)...)
 	must(t, err)
 	return out
+}
+
+// writeOverlay returns a file for the flag -overlay. An empty replacement hides a file.
+func writeOverlay(t *testing.T, replace map[string]string) string {
+	t.Helper()
+	text, err := json.Marshal(map[string]any{"Replace": replace})
+	must(t, err)
+	return writeFile(t, t.TempDir(), "overlay.json", string(text))
+}
+
+func (tr *tree) has(path string) bool {
+	_, err := os.Stat(filepath.Join(tr.dir, path))
+	return err == nil
 }
 
 // command returns the tree's command, which will run in dir.

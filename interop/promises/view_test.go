@@ -1,7 +1,6 @@
 package promises
 
 import (
-	"encoding/json"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -24,9 +23,7 @@ func TestViewRollsFromItsFirstRelease(t *testing.T) {
 		}
 		return err
 	}))
-	overlay, err := json.Marshal(map[string]any{"Replace": replace})
-	must(t, err)
-	out, err := output(command(t.Context(), ".", "go", "test", "-count=1", "-vet=off", "-overlay", writeFile(t, tmp, "overlay.json", string(overlay)), "./testdata/roll"))
+	out, err := output(command(t.Context(), ".", "go", "test", "-count=1", "-vet=off", "-overlay", writeOverlay(t, replace), "./testdata/roll"))
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
