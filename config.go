@@ -492,7 +492,7 @@ type ConfigAdditions struct {
 
 	// MembersWait is how long Members, NumMembers and LocalNode wait for an event callback in progress, before
 	// they show its change early. Zero means 1 s, and 100 ms once a callback has outlasted that. Raise it if
-	// NotifyJoin takes longer to set a member up.
+	// NotifyJoin takes longer to set a member up. After a wait in vain, readers do not wait for a while: see the package documentation.
 	//
 	// With a negative value no reader waits, and none sees a change before its callback has returned. That is for
 	// programs that hold a lock around Members which their callbacks take too. A goroutine that a callback wakes may

@@ -7,7 +7,7 @@ import (
 
 // UseDropInDefaults gives c the defaults of the modules in dropin, which call it for every Config: it calls
 // HideRestarts, and sets HideSuspicions. A second call does nothing, so the program can change these settings
-// afterwards. Neither does a call on a nil Config.
+// afterwards. A nil Config is ignored.
 func (c *Config) UseDropInDefaults() {
 	if c == nil || c.dropIn {
 		return

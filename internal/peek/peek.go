@@ -13,7 +13,7 @@ type List[Node any] interface {
 	FollowMembers(context.Context) iter.Seq2[[]Node, error]
 }
 
-// Members returns what list.Members does, and causes no event.
+// Members returns the members that list.Members does. It causes no event, and shows suspects in spite of HideSuspicions.
 func Members[Node any](list List[Node]) []Node {
 	for members, err := range list.FollowMembers(context.Background()) {
 		if err == nil {
