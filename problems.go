@@ -134,6 +134,9 @@ func (e *examination) membership(c *core.Condition) {
 	}
 }
 
+// refusalCounts is shorter than problem.Restart, so that a single refused join is no problem.
+const refusalCounts = 30 * time.Second
+
 // seeds compares the cluster with the seeds, which say who should be in it now. A member that they do not name is
 // history. So are the addresses of a single Join once it has succeeded, because the next rollout replaces them,
 // unless all of them have fallen silent.
@@ -150,7 +153,10 @@ func (e *examination) seeds(c *core.Condition) {
 	if hasList {
 		missesOthers = absent.Text != ""
 	}
+	isRefused := time.Since(e.report.Seeds.LastRefusal()) < refusalCounts
 	switch {
+	case s.Alone && isRefused && !missesOthers: // a balancer that has also led to this node is not absent
+		e.addAfter(problem.Restart, problem.JoinFailed, "a seed accepts connections, but joins through it keep failing")
 	case !hasList && !s.Alone && c.NoSeed && c.SeedsCutOff:
 		e.addAfter(problem.Restart, problem.NoSeed, noSeedText)
 	case !missesOthers:

@@ -271,3 +271,30 @@ func TestJoinNamesTheProtocolThatHasAnswered(t *testing.T) {
 		}
 	}
 }
+
+func TestSeedThatNeverAnsweredDoesNotHideASplit(t *testing.T) {
+	inWorld(t, func(w *world) {
+		lists := []*memberlist.Memberlist{w.start(0), w.start(1), w.start(2)}
+		for _, list := range lists {
+			list.Join([]string{addressOf(0), addressOf(8), "[2001:db8::1]:7946"})
+		}
+		w.expectProblem(time.Minute, "", lists...)
+		w.network.Partition([]string{"n0"})
+		w.expectProblem(5*time.Minute, "no-seed", lists[1:]...)
+		w.network.Heal()
+		w.expectProblem(3*time.Minute, "", lists...)
+	})
+}
+
+func TestBalancerThatAlsoLeadsToTheCallerDoesNotHideRefusals(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start(1, func(c *memberlist.Config) { c.Label = "other" })
+		var dials, replicas atomic.Int64
+		replicas.Store(2)
+		list := w.start(0, withBalancer(func() (int, error) { return int(dials.Add(1) % replicas.Load()), nil }))
+		w.followUntilReady(list, balancer)
+		w.expectProblem(3*time.Minute, "join-failed", list)
+		replicas.Store(1)
+		w.expectProblem(2*time.Minute, "", list)
+	})
+}

@@ -55,7 +55,7 @@ var (
 		"The node cannot open or accept connections, or read packets. An agent without free file descriptors cannot answer `memberlist info`, so read its log.",
 		"Fix the cause that the error names, such as the limit on open files (ulimit -n, or LimitNOFILE with systemd).")
 	NoSeed = define("no-seed",
-		"None of this node's seeds is a member, or their source keeps failing, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). Without `seeds.Follow` or `memberlist agent`, this shows only if all seeds are IP addresses of failed members, and none has a closed port; `Forget` ends it.",
+		"None of this node's seeds is a member, or their source keeps failing, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). Without `seeds.Follow` or `memberlist agent`, this shows only if all seeds are IP addresses of failed members, and none has a closed port. Addresses that never answered do not count. `Forget` ends it.",
 		"Check the addresses of the seeds, and that they run and are reachable.")
 	SeedMissing = define("seed-missing",
 		"The source of `seeds.Follow`, or `-join` of `memberlist agent`, names an address that stays outside the cluster. That node is down, or the cluster has [split](#members-disagree-or-the-cluster-has-split). "+

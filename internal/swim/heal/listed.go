@@ -97,14 +97,19 @@ func (h *Search) SeedFailed(arg string, portClosed bool) {
 }
 
 // SeedsCutOff reports whether each argument of Join is the IP address of a lost member whose process may still run.
-func (h *Search) SeedsCutOff() bool {
+// An address that has never answered does not count, because it is no sign that a rollout has replaced the seeds.
+func (h *Search) SeedsCutOff() (cutOff bool) {
 	for i := range h.seeds {
-		isCutOff := func(l lost) bool { return l.node.AddrPort() == h.seeds[i].Addr }
-		if !h.seeds[i].mayRun || !slices.ContainsFunc(h.lost, isCutOff) {
+		s := &h.seeds[i]
+		wasThere := func(l lost) bool { return l.node.AddrPort() == s.Addr }
+		switch {
+		case s.mayRun && slices.ContainsFunc(h.lost, wasThere):
+			cutOff = true
+		case s.Answered || !s.Addr.IsValid():
 			return false
 		}
 	}
-	return len(h.seeds) > 0
+	return cutOff
 }
 
 // Listed returns for each address of the program's list whether no member is missing there. A hidden member is not missing.
