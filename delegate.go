@@ -117,7 +117,8 @@ func (NopDelegate) NotifyPingComplete(other *Node, rtt time.Duration, payload []
 //
 // Inside NotifyJoin(n), Members does not contain n yet. Other goroutines that call Members,
 // NumMembers or LocalNode meanwhile wait for the callback, for Config.MembersWait at most, and then see
-// the change. So a callback may wake a worker that rebuilds its list from Members.
+// the change. So a callback may wake a worker that rebuilds its list from Members, unless
+// MembersWait is negative.
 //
 // Create, Join, Leave and UpdateNode
 // return after the events that they caused have been delivered, with exceptions when they

@@ -64,8 +64,9 @@ type ownState struct {
 //
 // A change appears here when the EventDelegate has been told of it. While an event callback
 // runs, Members waits for it, for Config.MembersWait at most, and then shows its change. So a goroutine
-// that the callback wakes never gets the list from before the event. A call from a delegate
-// does not wait. Members costs one allocation.
+// that the callback wakes never gets the list from before the event, unless MembersWait is negative.
+// A call from a delegate does not wait. Members costs one allocation. With Config.HideSuspicions, it
+// shows suspects as alive, which costs one more for each.
 func (m *Memberlist) Members() []*Node { return asNodes(m.inbox.ReadMembers()) }
 
 // NumMembers returns len(Members()), in constant time. It takes no lock unless an event callback runs.

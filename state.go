@@ -150,7 +150,7 @@ func (m *Memberlist) Subscribe(ctx context.Context) (members []*Node, events ite
 }
 
 // FollowMembers yields the result of Members now, and again after each change. Unlike the events of Subscribe, that
-// includes a member that becomes suspect, and one that refutes:
+// includes a member that becomes suspect, and one that refutes, also with Config.HideSuspicions:
 //
 //	for members, err := range list.FollowMembers(ctx) {
 //		if err != nil {

@@ -237,8 +237,8 @@ var (
 		"If the container is throttled, raise or remove its CPU limit. Otherwise let the callback return at once.").with("calls")
 	MembersWaited = event(warn, "Members has waited in vain for a callback",
 		"Members has waited {limit} for the event callback about {node}, and now shows its change early. If the callback needs a lock that is held around Members, release it first or set MembersWait to -1; if the callback is slow, raise MembersWait",
-		"The callback probably waits for the caller of `Members`, on a mutex or a channel. A listed member's `NotifyJoin` may now be still running. The line is written once.",
-		"Call `Members` outside the lock, give the channel a buffer, or set `MembersWait`.")
+		"The callback is slow, or waits for the caller of `Members` on a mutex or a channel. A listed member's `NotifyJoin` may now be still running. The line is written once.",
+		"Call `Members` outside the lock, give the channel a buffer, or set `MembersWait` to -1. For a slow callback, raise it.")
 	Blocked = event(warn, "callback blocks",
 		"{callback} has been running for {duration}. {consequence}",
 		"The program's code has not returned.",
