@@ -96,6 +96,17 @@ var (
 	_ [0]struct{} = [StateLeft - swim.Left]struct{}{}
 )
 
+// RunningMembers returns the members that are alive or suspect for this node, in no order. Unlike Members, it includes
+// those that are hidden: by Config.FlapHold, by Config.ConfirmNewcomers, or because they lose most packets. Use Members
+// to assign work, and RunningMembers for what must reach every process, such as a key or a message.
+//
+// RunningMembers never waits for the network or for callbacks, so it can be ahead of the events. It causes no event, and
+// shows suspects in spite of Config.HideSuspicions. The slice belongs to the caller, but the nodes must not be modified.
+//
+// A hidden member changes without an event. To notice that cheaply, call ViewHash first, and keep the list while the hash
+// stays the same. Only the State of its nodes can then be out of date.
+func (m *Memberlist) RunningMembers() []*Node { return asNodes(m.driver.Running()) }
+
 // ViewHash returns a hash of the members that are alive or suspect for this node. Nodes with the same hash
 // have the same members, with the same addresses, metadata and incarnations. So a cluster in which all
 // nodes report one hash agrees on its members. After a change the hashes differ until the update has reached every

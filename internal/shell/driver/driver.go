@@ -118,6 +118,9 @@ func Get[T any](d *Driver, f func(s *core.Core) T) T {
 	return f(d.swim)
 }
 
+// Running returns the members that are alive or suspect, hidden or not.
+func (d *Driver) Running() []*swim.Node { return Get(d, (*core.Core).Running) }
+
 // Follow is probelog.Follow.
 func (d *Driver) Follow(ctx context.Context, to chan<- probelog.Ended) {
 	d.Read(func(*core.Core) { d.followers = append(d.followers, to) })

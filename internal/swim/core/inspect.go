@@ -62,6 +62,17 @@ func (c *Core) Members(yield func(Member) bool) {
 	}
 }
 
+// Running returns the members that are alive or suspect, hidden or not, in a new slice.
+func (c *Core) Running() []*swim.Node {
+	nodes := make([]*swim.Node, 0, c.table.Live())
+	for _, m := range c.table.All() {
+		if !m.Gone() {
+			nodes = append(nodes, &m.Record().Node)
+		}
+	}
+	return nodes
+}
+
 // Know adds members that are alive at incarnation 1, as if the core had known them for a
 // long time: it tells neither users nor other members. It drops all other news, too.
 func (c *Core) Know(now time.Time, members []*swim.Record) {
