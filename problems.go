@@ -146,6 +146,9 @@ func (e *examination) seeds(c *core.Condition) {
 	if s.Alone {
 		s.JoinError = e.report.JoinError()
 	}
+	for _, at := range c.OnOtherNetworks {
+		c.Listed[at] = !e.report.Seeds.Refuses(at)
+	}
 	absent := e.report.Seeds.Absence(c.Listed)
 	failed := s.JoinError != "" && s.JoinError != pushpull.ErrNobodyElse.Error()
 	hasList, isNew := len(c.Listed) > 0 && e.report.Seeds.Current(), !e.report.HasJoined()

@@ -180,7 +180,7 @@ func TestBalancerThatLeadsToTheCallerIsNotItsOwnAddress(t *testing.T) {
 	} {
 		inWorld(t, func(w *world) {
 			w.start(1)
-			w.start(2, func(c *memberlist.Config) { c.Label = "other" })
+			w.start(2, nodetest.Keyed(2))
 			var target atomic.Int64
 			list := w.start(0, withBalancer(func() (int, error) { return int(target.Load()), nil }))
 			ready := w.followUntilReady(list, balancer)
@@ -288,7 +288,7 @@ func TestSeedThatNeverAnsweredDoesNotHideASplit(t *testing.T) {
 
 func TestBalancerThatAlsoLeadsToTheCallerDoesNotHideRefusals(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.start(1, func(c *memberlist.Config) { c.Label = "other" })
+		w.start(1, nodetest.Keyed(2))
 		var dials, replicas atomic.Int64
 		replicas.Store(2)
 		list := w.start(0, withBalancer(func() (int, error) { return int(dials.Add(1) % replicas.Load()), nil }))

@@ -76,7 +76,7 @@ func (r *readiness) update(members int, isMember map[string]bool, complete, untr
 	case members > 1, onlyOne, mayBeFirst && nobodyRuns:
 		r.ready()
 		r.ready = nil
-	case hasWaited && !mayBeFirst && !r.warned:
+	case nobodyRuns && !r.warned:
 		r.warned = true
 		r.node.WarnNotReady()
 	}

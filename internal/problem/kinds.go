@@ -55,12 +55,12 @@ var (
 		"The node cannot open or accept connections, or read packets. An agent without free file descriptors cannot answer `memberlist info`, so read its log.",
 		"Fix the cause that the error names, such as the limit on open files (ulimit -n, or LimitNOFILE with systemd).")
 	NoSeed = define("no-seed",
-		"None of this node's seeds is a member, or their source keeps failing, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). Without `seeds.Follow` or `memberlist agent`, this shows only if all seeds are IP addresses of failed members, and none has a closed port. Addresses that never answered do not count. `Forget` ends it.",
+		"None of this node's seeds is a member, or their source keeps failing, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). Without `seeds.Follow` or `memberlist agent`, this shows only if all seeds lead to members that fell silent and were [not replaced](limits.md#seeds). Addresses that never answered do not count. `Forget` ends it.",
 		"Check the addresses of the seeds, and that they run and are reachable.")
 	SeedMissing = define("seed-missing",
 		"The source of `seeds.Follow`, or `-join` of `memberlist agent`, names an address that stays outside the cluster. That node is down, or the cluster has [split](#members-disagree-or-the-cluster-has-split). "+
 			"This shows after 90 s. It takes ten minutes if the process may be starting or ending: its port is closed, its name is unknown, or it answers without becoming a member. "+
-			"A loopback address stands for this host, and addresses of an IP version that no member uses do not count.",
+			"A loopback address stands for this host, and addresses of an IP version that no member uses count only if they refuse a join.",
 		"Fix the cause that the error names, such as different keys or a firewall. If that node is gone for good, take it out of the seeds.")
 	Degraded = define("degraded",
 		"The node's probes keep failing or are late, so it is slower to suspect others.",

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -23,8 +24,14 @@ type Seeds struct {
 	outside map[netip.AddrPort]outsider // the invalid address stands for the names that cannot be looked up
 	listed  time.Time                   // the last call of List
 
-	unreached map[netip.AddrPort]bool // for each listed IP address, whether the last dial has found nothing there
-	refused   time.Time               // see LastRefusal
+	contacts map[netip.AddrPort]contact // for each listed IP address
+	refused  time.Time                  // see LastRefusal
+}
+
+type contact struct {
+	member    bool // it leads to a member, which may be this node
+	unreached bool // the last dial has found nothing there
+	refuses   bool // the last join has failed although a node seems to run there
 }
 
 type outsider struct {
@@ -48,10 +55,12 @@ func (s *Seeds) List(isMember map[netip.AddrPort]bool) {
 	defer s.mu.Unlock()
 	s.listed = time.Now()
 	outside := map[netip.AddrPort]outsider{}
-	unreached := map[netip.AddrPort]bool{}
+	contacts := map[netip.AddrPort]contact{}
 	for at, member := range isMember {
 		if at.IsValid() {
-			unreached[at] = s.unreached[at]
+			c := s.contacts[at]
+			c.member = member
+			contacts[at] = c
 		}
 		if member {
 			continue
@@ -62,7 +71,7 @@ func (s *Seeds) List(isMember map[netip.AddrPort]bool) {
 		}
 		outside[at] = o
 	}
-	s.outside, s.unreached = outside, unreached
+	s.outside, s.contacts = outside, contacts
 }
 
 // Current reports whether the program still renews its list. An old list does not say who should be a member now.
@@ -76,12 +85,20 @@ func (s *Seeds) Current() bool {
 func (s *Seeds) Dialed(at netip.AddrPort, reached bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, listed := s.unreached[at]; listed {
-		s.unreached[at] = !reached
+	if c, listed := s.contacts[at]; listed {
+		c.unreached = !reached
+		s.contacts[at] = c
 	}
 }
 
-// LastRefusal returns when a join of a listed address last failed for another reason than its dial.
+// Refuses reports whether the last join of a listed address has failed although a node seems to run there.
+func (s *Seeds) Refuses(at netip.AddrPort) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.contacts[at].refuses
+}
+
+// LastRefusal returns when a join last failed in that way.
 func (s *Seeds) LastRefusal() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,8 +109,13 @@ func (s *Seeds) LastRefusal() time.Time {
 func (s *Seeds) Tried(at netip.AddrPort, failure string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if unreached, listed := s.unreached[at]; listed && !unreached && failure != "" {
-		s.refused = time.Now()
+	if c, listed := s.contacts[at]; listed {
+		noBackend := c.member && hungUp(failure) // a proxy accepts before it knows whether the replica runs
+		c.refuses = failure != "" && !c.unreached && !noBackend
+		s.contacts[at] = c
+		if c.refuses {
+			s.refused = time.Now()
+		}
 	}
 	if o, listed := s.outside[at]; listed {
 		o.failure, o.split = failure, at.IsValid() && failure != "" && !PortClosed(failure)
@@ -108,6 +130,12 @@ func (s *Seeds) Tried(at netip.AddrPort, failure string) {
 // and some keep only the text.
 func PortClosed(failure string) bool {
 	return strings.Contains(failure, "connection refused") || strings.Contains(failure, "actively refused")
+}
+
+// hungUp is like PortClosed, for a connection that was closed without an answer.
+func hungUp(failure string) bool {
+	signs := []string{"EOF", "connection reset", "broken pipe", "closed pipe", "forcibly closed"}
+	return slices.ContainsFunc(signs, func(sign string) bool { return strings.Contains(failure, sign) })
 }
 
 // Absence describes the listed addresses that are outside the cluster.

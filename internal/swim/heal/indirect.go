@@ -1,6 +1,9 @@
 package heal
 
-import "net/netip"
+import (
+	"net/netip"
+	"slices"
+)
 
 // An address that no member has is not always a missing member. The rules of this file are for problems and readiness
 // only. Such an address is still tried, because it may be a tunnel to another part of the cluster.
@@ -67,12 +70,12 @@ func networkOf(at netip.AddrPort) network {
 	return network{at.Addr().Is4(), at.Addr().IsLinkLocalUnicast()}
 }
 
-// excuseOtherNetworks marks the addresses of a kind that no known or lost member has, such as the AAAA records of
+// OnOtherNetworks returns the listed addresses of a kind that no known or lost member has, such as the AAAA records of
 // hosts whose members listen on IPv4. That needs other members and a seed among them, or the addresses may be the only way in.
-func (h *Search) excuseOtherNetworks(found map[netip.AddrPort]bool) {
+func (h *Search) OnOtherNetworks() []netip.AddrPort {
 	used := map[network]bool{}
 	var missing []netip.AddrPort
-	for at, isMember := range found {
+	for at, isMember := range h.Listed() {
 		if isMember {
 			used[networkOf(h.asAdvertised(at))] = true
 		} else if at.IsValid() {
@@ -80,7 +83,7 @@ func (h *Search) excuseOtherNetworks(found map[netip.AddrPort]bool) {
 		}
 	}
 	if len(missing) == 0 || len(used) == 0 || h.alone() {
-		return
+		return nil
 	}
 	for _, m := range h.table.All() {
 		used[networkOf(m.Addr())] = true
@@ -88,7 +91,5 @@ func (h *Search) excuseOtherNetworks(found map[netip.AddrPort]bool) {
 	for _, l := range h.lost {
 		used[networkOf(l.node.AddrPort())] = true
 	}
-	for _, at := range missing {
-		found[at] = !used[networkOf(h.asAdvertised(at))]
-	}
+	return slices.DeleteFunc(missing, func(at netip.AddrPort) bool { return used[networkOf(h.asAdvertised(at))] })
 }

@@ -89,35 +89,10 @@ func (h *Search) OnlyOwnSeeds() bool {
 	return len(h.seeds) > 0 && !slices.ContainsFunc(h.seeds, expectsOthers)
 }
 
-// SeedFailed says why an attempt at the seed arg has failed. A closed port shows that the process there has ended.
-func (h *Search) SeedFailed(arg string, portClosed bool) {
-	if s := h.seedOf(arg); s != nil {
-		s.mayRun = !portClosed
-	}
-}
-
-// SeedsCutOff reports whether each argument of Join is the IP address of a lost member whose process may still run.
-// An address that has never answered does not count, because it is no sign that a rollout has replaced the seeds.
-func (h *Search) SeedsCutOff() (cutOff bool) {
-	for i := range h.seeds {
-		s := &h.seeds[i]
-		wasThere := func(l lost) bool { return l.node.AddrPort() == s.Addr }
-		switch {
-		case s.mayRun && slices.ContainsFunc(h.lost, wasThere):
-			cutOff = true
-		case s.Answered || !s.Addr.IsValid():
-			return false
-		}
-	}
-	return cutOff
-}
-
 // Listed returns for each address of the program's list whether no member is missing there. A hidden member is not missing.
 func (h *Search) Listed() map[netip.AddrPort]bool {
 	if len(h.listed) == 0 {
 		return nil
 	}
-	found := h.accountedFor(h.listed)
-	h.excuseOtherNetworks(found)
-	return found
+	return h.accountedFor(h.listed)
 }

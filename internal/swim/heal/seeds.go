@@ -58,6 +58,8 @@ type seed struct {
 	given  time.Time     // to Join, for the first time
 	served time.Duration // from then until a resident last went: long for a fixed server, short for a pod
 
+	fullSize int // with that many members, the resident that went last has been replaced
+
 	due      time.Time     // of the next attempt; zero if none is planned
 	pause    time.Duration // before that attempt, without the random part
 	forgot   string        // a resident that is alive here and does not know this node: see Forgotten
@@ -347,6 +349,9 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 		went := s.had(m.Name())
 		if went {
 			s.served, s.mayRun = now.Sub(s.given), false
+			s.fullSize = h.established(now) + 1
+		} else if h.table.Live()+1 >= s.fullSize {
+			s.fullSize = 0 // the loss of m does not undo the replacement
 		}
 		if s.Answered && (went || alone && !s.Addr.IsValid()) {
 			s.since, s.stranger = now, false

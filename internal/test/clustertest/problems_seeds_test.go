@@ -148,3 +148,16 @@ func TestListThatIsNotRenewedDoesNotHideIsolation(t *testing.T) {
 		s.await("isolated", 2*time.Minute)
 	})
 }
+
+func TestOnlySeedBehindAHostNameIsCutOff(t *testing.T) {
+	useDirectory()
+	inSite(t, 3, func(s *site) {
+		defer publish("h1", func() []netip.Addr { return []netip.Addr{netip.MustParseAddrPort(s.addrs[2]).Addr()} })()
+		s.joinOnce(0, "h1")
+		s.network.Partition([]string{"m2"})
+		time.Sleep(3 * time.Minute)
+		if codes(s.lists[0]) != "no-seed" {
+			s.Errorf("want no-seed: %v", s.lists[0].Status())
+		}
+	})
+}
