@@ -116,10 +116,10 @@ func (s *Serf) queryMessage(name string, payload []byte, params *QueryParam) mes
 	return q
 }
 
-// matching returns the living members that match the filters of a query.
+// matching returns the living and the hidden members that match the filters of a query.
 func (s *Serf) matching(matcher *message.Matcher) (names []string) {
-	for _, m := range read(s, (*core.Core).Members) {
-		if m.Live() && matcher.Matches(m.Name, m.Meta) {
+	for _, m := range read(s, (*core.Core).Recipients) {
+		if matcher.Matches(m.Name, m.Meta) {
 			names = append(names, m.Name)
 		}
 	}
@@ -221,7 +221,7 @@ func (r *QueryResponse) Answers(ctx context.Context) iter.Seq[Answer] {
 	}
 }
 
-// Missing returns the sorted names of the members that have not answered, although they were alive
+// Missing returns the sorted names of the members that have not answered, although they were running
 // and matched the filters when the query was sent.
 func (r *QueryResponse) Missing() []string {
 	r.s.mu.Lock()

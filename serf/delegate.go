@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -102,21 +101,18 @@ func (d delegate) countSent(msgs [][]byte) [][]byte {
 func (d delegate) Backlog() transmit.Backlog { return read(d.Serf, (*core.Core).Backlog) }
 
 func (d delegate) LocalState(bool) []byte {
-	state := read(d.Serf, (*core.Core).State)
-	state.LeftMembers = slices.DeleteFunc(state.LeftMembers, d.runsAgain)
-	return state.Encode()
+	return read(d.Serf, (*core.Core).State).Encode()
 }
 
-// runsAgain reports whether a member that is gone has returned, although memberlist has not said so yet: see FlapHold
-// and ConfirmNewcomers. If it were sent as left, hashicorp/serf would take it for leaving, for good.
-func (s *Serf) runsAgain(name string) bool {
-	select {
-	case <-s.created:
-		why, known := s.list.Explain(name)
-		return known && (why.State == memberlist.StateAlive || why.State == memberlist.StateSuspect)
-	default:
-		return false
+// running is RunningMembers for the protocol.
+func (s *Serf) running() []*core.Node { return coreNodes(s.list.RunningMembers()) }
+
+func coreNodes(members []*memberlist.Node) []*core.Node {
+	nodes := make([]*core.Node, len(members))
+	for i, n := range members {
+		nodes[i] = (*core.Node)(n)
 	}
+	return nodes
 }
 
 func (d delegate) MergeRemoteState(b []byte, join bool) {

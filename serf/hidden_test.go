@@ -1,10 +1,13 @@
 package serf
 
 import (
+	"errors"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/serf/internal/core"
 )
 
 // hideForLoss lets the last node lose most inbound packets, until the first one hides it.
@@ -40,6 +43,14 @@ func (c cluster) formWithHeld(size int, changes ...func(*Config)) (others []*nod
 	return nil, nil
 }
 
+// pairWithHeld is formWithHeld for two nodes. It begins with three, because a node that hears nobody holds nobody.
+func (c cluster) pairWithHeld(changes ...func(*Config)) (others []*node, held *node) {
+	others, held = c.formWithHeld(3, changes...)
+	c.must(others[1].Leave())
+	others[1].Shutdown()
+	return others[:1], held
+}
+
 func TestRunningMembersIncludeHiddenOnes(t *testing.T) {
 	run(t, func(c cluster) {
 		others, held := c.formWithHeld(3)
@@ -57,5 +68,89 @@ func TestRunningMembersIncludeHiddenOnes(t *testing.T) {
 		c.hideForLoss(nodes)
 		c.equal("shown", nodes[0].list.NumMembers(), 7)
 		c.equal("running", len(nodes[0].list.RunningMembers()), 8)
+	})
+}
+
+func TestKeyRequestsNeedTheAnswerOfAHiddenMember(t *testing.T) {
+	run(t, func(c cluster) {
+		others, held := c.formWithHeld(3, withOldKey)
+		keys := others[0].KeyManager()
+		c.SetLink(held.name, "n0", memberlisttest.Faults{Latency: 300 * time.Millisecond})
+		counts := func(r *KeyResponse, err error) string { return fmt.Sprint(r.NumResp, r.NumNodes, r.Messages, err) }
+		const complete = "3 3 map[] <nil>"
+		c.equal("install", counts(keys.InstallKey(newKey)), complete)
+		c.equal("check", keys.CheckUseKey(c.Context(), newKey), nil)
+		c.equal("use", counts(keys.UseKey(newKey)), complete)
+		c.equal("remove", counts(keys.RemoveKey(oldKey)), complete)
+		c.equal("list", counts(keys.ListKeys()), complete)
+		c.Cut(held.name, "n0")
+		c.equal("silent", counts(keys.InstallKey(oldKey)), "2 3 map[n2:no answer] 2/3 nodes reported success")
+	})
+}
+
+// Now and then the lossy member is declared dead, and refutes that.
+func TestInstalledKeyHasReachedALossyMember(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(8, withOldKey)
+		sick := c.hideForLoss(nodes)
+		install := func() {
+			r, err := nodes[0].KeyManager().InstallKey(newKey)
+			if r.NumNodes != 8 || (err == nil) != (r.NumResp == 8) {
+				c.Fatalf("%+v, %v", r, err)
+			}
+		}
+		for range 10 {
+			install()
+		}
+		c.isolate(sick, nodes[:7])
+		for i := 0; i < 120 && len(nodes[0].list.RunningMembers()) == 8; i++ {
+			pass(time.Second)
+		}
+		c.equal("running", len(nodes[0].list.RunningMembers()), 7)
+		install()
+		c.must(nodes[0].ForceLeave(c.Context(), sick.name, false))
+		r, _ := nodes[0].KeyManager().InstallKey(newKey)
+		c.equal("asked after ForceLeave", r.NumNodes, 7)
+	})
+}
+
+func TestHiddenMemberIsNotGivenUp(t *testing.T) {
+	run(t, func(c cluster) {
+		others, held := c.pairWithHeld(func(conf *Config) {
+			conf.ReconnectTimeout, conf.ReconnectInterval = 30*time.Second, 5*time.Second
+		})
+		n := others[0]
+		joins := read(n.Serf, (*core.Core).Stats).MemberTime
+		pass(time.Minute)
+		c.allSee(others, held.name, StatusFailed)
+		c.equal("member time, which each reconnect raises", read(n.Serf, (*core.Core).Stats).MemberTime, joins)
+		c.equal("ForceLeave refuses", errors.Is(n.ForceLeave(c.Context(), held.name, true), ErrMemberAlive), true)
+	})
+}
+
+func TestMessagesReachTheOnlyOtherMemberWhileItIsHidden(t *testing.T) {
+	run(t, func(c cluster) {
+		others, held := c.pairWithHeld()
+		pass(10 * time.Second)
+		c.must(others[0].UserEvent("deploy", nil, false))
+		pass(time.Second)
+		c.equal("events", held.told("user"), "[user deploy]")
+		fx := others[0].decide(func(protocol *core.Core, now time.Time) {
+			c.equal("a leave waits", protocol.Leave(now) != 0, true)
+		})
+		c.equal("members that are told directly", len(fx.Packets), 1)
+	})
+}
+
+func TestHiddenMemberThatIsNotListedAsksAndIsReminded(t *testing.T) {
+	run(t, func(c cluster) {
+		others, held := c.pairWithHeld(withOldKey)
+		c.must(others[0].RemoveFailedNodePrune(held.name))
+		c.allSee(others, held.name, StatusNone)
+		c.equal("its request", errorOf(held.KeyManager().ListKeys()), nil)
+		c.Cut(held.name, "n0")
+		time.AfterFunc(500*time.Millisecond, c.Heal)
+		r, _ := others[0].KeyManager().ListKeys()
+		c.equal("answers after a lost one", r.NumResp, 2)
 	})
 }

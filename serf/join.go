@@ -59,10 +59,7 @@ func (s *Serf) dial(to core.Contact) {
 }
 
 func (s *Serf) mayJoin(to core.Contact, members []*memberlist.Node) bool {
-	table := make([]*core.Node, len(members))
-	for i, n := range members {
-		table[i] = (*core.Node)(n)
-	}
+	table := coreNodes(members)
 	if found := read(s, func(c *core.Core) core.Recognition { return c.Recognize(to, table) }); found != core.Estranged {
 		return found == core.Recognized
 	}

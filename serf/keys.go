@@ -27,7 +27,8 @@ import (
 //
 // Each method waits until all members have answered, or for Serf.DefaultQueryTimeout. It fails if a
 // member has refused or was silent. The KeyResponse is never nil, and names these members. After a change its Messages
-// also name the members that have failed or left. These are not asked, and cause no error.
+// also name the members that have failed or left. These are not asked, and cause no error. But a member that is only
+// hidden must answer, although it is listed as failed: see [memberlist.Memberlist.RunningMembers].
 type KeyManager struct {
 	s    *Serf
 	turn turn // one change at a time
@@ -160,7 +161,7 @@ func (k *KeyManager) check(ctx context.Context, key string, objection func(key s
 		}
 	}
 	for _, m := range read(k.s, (*core.Core).Gone) {
-		if m.Status == core.Failed {
+		if _, asked := answers[m.Name]; !asked && m.Status == core.Failed {
 			reasons = append(reasons, human.Name(m.Name)+" has failed")
 		}
 	}
@@ -216,7 +217,7 @@ func (k *KeyManager) ask(ctx context.Context, query string, key []byte, opts *Ke
 	}
 	defer r.Close()
 	all := keyAnswers{}
-	for _, name := range r.Missing() {
+	for _, name := range slices.Concat(r.Missing(), k.lossyMembers()) {
 		all[name] = nil
 	}
 	for a := range r.Answers(ctx) {
@@ -226,6 +227,17 @@ func (k *KeyManager) ask(ctx context.Context, query string, key []byte, opts *Ke
 		}
 	}
 	return all, context.Cause(ctx)
+}
+
+// lossyMembers returns the members that have failed because they lose most packets. Such a member is declared dead
+// now and then although it runs, and a change of keys must not succeed in that moment.
+func (k *KeyManager) lossyMembers() (names []string) {
+	for _, m := range read(k.s, (*core.Core).Gone) {
+		if why, _ := k.s.list.Explain(m.Name); m.Status == core.Failed && why.LossPercent > 0 {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // summarize counts the answers. Its error is err, and what is wrong with them.

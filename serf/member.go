@@ -142,10 +142,12 @@ func encodeTags(tags map[string]string, version uint8) ([]byte, error) {
 // After ErrUnknownMember and ErrMemberAlive nothing has changed. Otherwise ForceLeave waits until
 // the message has been sent, or until ctx ends. It does not wait if no other member is alive.
 func (s *Serf) ForceLeave(ctx context.Context, name string, prune bool) error {
-	if m, ok := s.member(name); !ok && !read(s, func(c *core.Core) bool { return c.Seeks(name) }) {
-		return fmt.Errorf("%w: %q", ErrUnknownMember, name)
-	} else if m.Live() {
+	m, known := s.member(name)
+	if m.Live() || read(s, (*core.Core).Hidden)[name] != nil {
 		return fmt.Errorf("%w: %q", ErrMemberAlive, name)
+	}
+	if !known && !read(s, func(c *core.Core) bool { return c.Seeks(name) }) {
+		return fmt.Errorf("%w: %q", ErrUnknownMember, name)
 	}
 	return s.forceLeave(ctx, name, prune)
 }
@@ -169,7 +171,7 @@ func (s *Serf) forceLeave(ctx context.Context, name string, prune bool) error {
 
 // reap erases the members that have been gone for long enough.
 func (s *Serf) reap() {
-	for _, m := range read(s, (*core.Core).Gone) {
+	for _, m := range read(s, (*core.Core).Stopped) {
 		conf := s.live()
 		timeout := setting(conf.TombstoneTimeout, defaults.TombstoneTimeout)
 		if m.Status == core.Failed {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/backport"
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -77,7 +76,7 @@ type Settings struct {
 func (s *Server) serveSettings(r *http.Request) (any, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), defaultWait)
 	defer cancel()
-	members := peek.Members(s.list)
+	members := s.list.RunningMembers()
 	answers := make([]map[string]string, len(members))
 	var asks sync.WaitGroup
 	for i := 0; i < len(members) && wait.Sleep(ctx, 2*time.Millisecond); i++ {

@@ -49,3 +49,23 @@ func TestSettingsShowWhoKeepsLossyMembers(t *testing.T) {
 		}
 	})
 }
+
+func TestHiddenMemberIsAskedForSettingsAndSeenToLeave(t *testing.T) {
+	inRacks(t, status.Options{}, func(t *testing.T, c *racks) {
+		c.SetLink(memberlisttest.Any, "b2", memberlisttest.Faults{Latency: time.Millisecond, Loss: 0.8, StreamLoss: 0.8})
+		time.Sleep(2 * time.Minute)
+		c.ResetLink(memberlisttest.Any, "b2")
+		time.Sleep(5 * time.Second)
+		if shown := c.nodes["a1"].Memberlist().NumMembers(); shown != 8 {
+			t.Fatalf("%d members are shown", shown)
+		}
+		if asked := read[status.Settings](c, "/v1/settings").Members; asked != 9 {
+			t.Errorf("%d members were asked", asked)
+		}
+		c.nodes["b2"].Leave()
+		time.Sleep(5 * time.Second)
+		if left := c.events("left"); len(left) != 1 {
+			t.Errorf("leaves: %q", left)
+		}
+	})
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/linkmap"
 )
 
@@ -168,6 +169,9 @@ func (s *Server) note(n *memberlist.Node) Event {
 		e.Event, e.Text, r.verdict = stateWords[n.State], why.Cause(), why
 		r.change(n.State, time.Now())
 		signal(s.members.wentAway)
+		if why.LossPercent > 0 {
+			s.loops.Go(func() { s.awaitLeave(n.Name) })
+		}
 	case r.changes == nil:
 		e.Event = "joined"
 		r.change(memberlist.StateAlive, cmp.Or(why.Since, time.Now()))
@@ -176,6 +180,19 @@ func (s *Server) note(n *memberlist.Node) Event {
 		r.change(memberlist.StateAlive, time.Now())
 	}
 	return e
+}
+
+// awaitLeave follows a member while it is hidden for its packet loss, because its leave would cause no event.
+func (s *Server) awaitLeave(name string) {
+	for wait.Sleep(s.ctx, time.Second) {
+		why, _ := s.list.Explain(name)
+		if why.State == memberlist.StateLeft {
+			s.Forget(name, false)
+		}
+		if why.LossPercent == 0 {
+			return
+		}
+	}
 }
 
 func (s *Server) groupOf(n *memberlist.Node, tags map[string]string) string {

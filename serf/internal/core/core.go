@@ -6,6 +6,7 @@
 //	core.go                  the state, its inputs and its effects
 //	clock.go, window.go      Lamport times; which messages have been seen
 //	members.go, intents.go   the status of each member: alive, leaving, left or failed
+//	hidden.go                members that run, although memberlist does not list them
 //	events.go                user events
 //	query.go, reply.go       asking; answering and relaying
 //	gossip.go, pushpull.go   how messages travel
@@ -67,6 +68,7 @@ type Core struct {
 	order       []*member // the same members; chooseRelays shuffles them
 	gone        []*member // failed and left members, the oldest first
 	mostLive    int
+	running     func() []*Node // see AskForRunning
 	early       map[string]earlyIntent
 
 	events, queries  window

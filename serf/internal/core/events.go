@@ -37,7 +37,7 @@ func (c *Core) SendEvent(now time.Time, e message.Event) bool {
 // UnsentEvents returns how many events of this node were in no packet yet, although there are other members.
 func (c *Core) UnsentEvents() (n int) {
 	for _, b := range c.gossip.events.All() {
-		if b.Value.own && b.Transmits() == 0 && !c.alone() {
+		if b.Value.own && b.Transmits() == 0 && !c.nobodyListens() {
 			n++
 		}
 	}

@@ -52,7 +52,7 @@ const (
 func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
 	f, q := &c.gossip.flood, &c.gossip.events
 	b := c.enqueue(q, msg)
-	if c.alone() {
+	if c.nobodyListens() {
 		return b
 	}
 	cost, most := c.packetShare(msg), floodAfter*c.p.GossipInterval

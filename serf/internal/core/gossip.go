@@ -28,7 +28,7 @@ type queue struct {
 func (c *Core) Backlog() transmit.Backlog {
 	g := &c.gossip
 	b := transmit.Backlog{Lanes: g.flood.bytes}
-	b.Empty = g.ownIntent.Len()+g.intents.Len()+g.queries.Len() == 0 && (g.events.Len() == 0 || c.alone())
+	b.Empty = g.ownIntent.Len()+g.intents.Len()+g.queries.Len() == 0 && (g.events.Len() == 0 || c.nobodyListens())
 	if _, unconfirmed := g.flood.ring.oldest(); unconfirmed {
 		b.Lanes[transmit.Ring]++ // for one more packet: see ring
 	}
@@ -42,7 +42,7 @@ type payload struct {
 	about   string // the member, if msg is an intent
 	ticket  Ticket
 	own     bool      // a user event of this node
-	alone   bool      // no other member was live when it was queued
+	alone   bool      // no other member ran when it was queued
 	inLanes bool      // see flood
 	carried uint8     // by how many lanes
 	expires time.Time // then it is no longer sent; zero for user events
@@ -81,7 +81,7 @@ func (c *Core) queueDepth() int {
 func (c *Core) keptDepth() int { return c.queueDepth() - max(1, c.queueDepth()/16) }
 
 // congested reports whether one more message could push out one that no member has got.
-func (c *Core) congested(q *queue) bool { return q.unsent > c.keptDepth() && !c.alone() }
+func (c *Core) congested(q *queue) bool { return q.unsent > c.keptDepth() && !c.nobodyListens() }
 
 // enqueue adds a message. A full queue drops those that were sent most often.
 func (c *Core) enqueue(q *queue, msg []byte) *broadcast {
@@ -93,7 +93,7 @@ func (c *Core) enqueue(q *queue, msg []byte) *broadcast {
 			c.giveUp(q, b)
 		}
 	}
-	b := &broadcast{Value: payload{msg: msg, alone: c.alone()}}
+	b := &broadcast{Value: payload{msg: msg, alone: c.nobodyListens()}}
 	q.Add(b, len(msg), 0)
 	q.unsent++
 	return b
@@ -118,7 +118,7 @@ func (c *Core) queueIntent(now time.Time, name string, msg []byte) *broadcast {
 // giveUp ends a broadcast that has left q before it was sent often enough.
 func (c *Core) giveUp(q *queue, b *broadcast) {
 	c.retire(q, b, false)
-	if !b.Value.alone && !c.alone() {
+	if !b.Value.alone && !c.nobodyListens() {
 		c.Drop(QueueFull, "a broadcast before its last transmission, so some members may miss it")
 	}
 }
@@ -135,7 +135,7 @@ func (c *Core) retire(q *queue, b *broadcast, sent bool) {
 }
 
 func (c *Core) await(b *broadcast) Ticket {
-	if !c.alone() {
+	if !c.nobodyListens() {
 		c.gossip.lastTicket++
 		b.Value.ticket = c.gossip.lastTicket
 	}

@@ -202,9 +202,9 @@ func (c *Core) Leave(now time.Time) Ticket {
 	c.timers.Remove(&c.search.reconnect)
 	c.timers.Remove(&c.search.rejoin)
 	b := c.sendIntent(now, message.Intent{Leave: true, Node: c.p.Name})
-	others := slices.DeleteFunc(c.Members(), func(m Member) bool { return !m.Live() || m.Name == c.p.Name })
-	for _, m := range pick(c.rng, others, toldOfLeave) {
-		c.fx.Packets = append(c.fx.Packets, Packet{m.Node, b.Value.msg})
+	others := slices.DeleteFunc(c.Recipients(), func(n *Node) bool { return n.Name == c.p.Name })
+	for _, n := range pick(c.rng, others, toldOfLeave) {
+		c.fx.Packets = append(c.fx.Packets, Packet{n, b.Value.msg})
 	}
 	return c.await(b)
 }

@@ -137,7 +137,7 @@ func (c *Core) HandleLeave(now time.Time, n *Node) {
 	if len(c.gone) > max(maxGone, c.mostLive) {
 		c.erase(now, c.gone[0], false)
 	}
-	if c.alone() {
+	if c.nobodyListens() {
 		c.endAllWaits()
 	}
 }
@@ -224,6 +224,17 @@ func (c *Core) memberAt(name string, ip net.IP, port uint16) *member {
 				return m
 			}
 		}
+	}
+	return nil
+}
+
+// askerAt is memberAt, but also finds a hidden member that is unknown here or has moved.
+func (c *Core) askerAt(name string, ip net.IP, port uint16) *member {
+	if m := c.memberAt(name, ip, port); m != nil {
+		return m
+	}
+	if n := c.Hidden()[name]; n != nil && n.Port == port && n.Addr.Equal(ip) {
+		return &member{Member: Member{Node: n, Status: Failed}}
 	}
 	return nil
 }

@@ -129,9 +129,21 @@ func (c *Core) queryDue(now time.Time, a *openQuery) {
 
 func (c *Core) remind(now time.Time, a *openQuery) {
 	var silent []*Node
+	var hidden map[string]*Node
 	for _, name := range a.expected {
-		if m, _ := c.Member(name); m.Live() && name != c.p.Name && (!a.answered[name] || a.wantsAck && !a.acked[name]) {
+		replied := a.answered[name] && (a.acked[name] || !a.wantsAck)
+		if replied || name == c.p.Name {
+			continue
+		}
+		if m, _ := c.Member(name); m.Live() {
 			silent = append(silent, m.Node)
+			continue
+		}
+		if hidden == nil {
+			hidden = c.Hidden()
+		}
+		if n := hidden[name]; n != nil {
+			silent = append(silent, n)
 		}
 	}
 	for _, n := range pick(c.rng, silent, maxReminded) {

@@ -61,7 +61,8 @@ func (c *Core) reconnect(now time.Time) {
 	s := &c.search
 	c.timers.Set(now, &s.reconnect, now.Add(c.p.ReconnectInterval))
 	live := max(1, c.NumLive())
-	older, recent := swim.SplitLosses(c.failed(), func(m Member) time.Time { return m.GoneAt })
+	lost := slices.DeleteFunc(c.Stopped(), func(m Member) bool { return m.Status != Failed })
+	older, recent := swim.SplitLosses(lost, func(m Member) time.Time { return m.GoneAt })
 	if c.rng.IntN(live) < len(recent) {
 		c.fx.Dials = append(c.fx.Dials, contactOf(recent[c.rng.IntN(len(recent))].Node))
 	}

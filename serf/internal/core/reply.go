@@ -112,13 +112,16 @@ func (c *Core) sendReply(r *Request, reply []byte) {
 	if reply == nil {
 		return
 	}
-	asker := c.memberAt(r.SourceNode, r.Addr, r.Port)
+	asker := c.askerAt(r.SourceNode, r.Addr, r.Port)
 	r.held = asker == nil
 	if r.held {
 		return
 	}
 	c.sendResponse(asker, reply)
-	if r.RelayFactor == 0 || asker.Name == c.p.Name || !asker.Live() {
+	if r.RelayFactor == 0 || asker.Name == c.p.Name {
+		return
+	}
+	if !asker.Live() && c.Hidden()[asker.Name] == nil {
 		return
 	}
 	relay := (&message.Relay{IP: r.Addr, Port: r.Port, DestName: r.SourceNode, Response: reply}).Encode()
@@ -194,7 +197,7 @@ func (c *Core) handleRelay(now time.Time, b []byte) error {
 	}
 	if !allowsPacket(&c.relays, now) {
 		c.Drop(TooManyRelays, "a reply for "+r.DestName)
-	} else if to := c.memberAt(r.DestName, r.IP, r.Port); to == nil {
+	} else if to := c.askerAt(r.DestName, r.IP, r.Port); to == nil {
 		c.Drop(NotMember, "a reply for "+r.DestName)
 	} else {
 		c.sendResponse(to, bytes.Clone(r.Response))

@@ -150,6 +150,11 @@ func (a *Agent) signOfLife(ctx context.Context, m status.Member) string {
 	if m.State == "alive" || m.State == "suspect" {
 		return "is " + m.State
 	}
+	for _, n := range a.list.RunningMembers() {
+		if n.Name == m.Name {
+			return "is hidden, but still runs"
+		}
+	}
 	addr, _ := netip.ParseAddrPort(m.Addr)
 	if _, err := a.list.PingContext(ctx, m.Name, net.UDPAddrFromAddrPort(addr)); err == nil {
 		return "answers pings at " + m.Addr

@@ -75,7 +75,7 @@ func (a *Agent) serveEvent(_ context.Context, m Message) (any, error) {
 	if len(m.Tags)+len(m.Members) > 0 {
 		return nil, badRequest(errors.New("tags and members are for queries; an event goes to all members"))
 	}
-	return Done{"on its way to " + display.Count(a.list.NumMembers(), "member")}, sendError(a.node.UserEvent(m.Topic, payload, false))
+	return Done{"on its way to " + display.Count(len(a.list.RunningMembers()), "member")}, sendError(a.node.UserEvent(m.Topic, payload, false))
 }
 
 // ask sends a query. The sequence has a line for each answer, and the result unless ctx has ended.

@@ -210,13 +210,16 @@ func (a *Agent) findKey(ctx context.Context, r KeysRequest) (string, error) {
 	return "", badRequest(fmt.Errorf("that is not the id of an installed key, and %w", err))
 }
 
-// absentMembers returns the members that are listed as failed or left, and since when.
+// absentMembers returns the members that have failed or left, and since when. A hidden member is not absent.
 func (a *Agent) absentMembers() map[string]time.Time {
 	since := map[string]time.Time{}
 	for _, m := range a.server.Members() {
 		if m.State == "failed" || m.State == "left" {
 			since[m.Name] = m.Since
 		}
+	}
+	for _, n := range a.list.RunningMembers() {
+		delete(since, n.Name)
 	}
 	return since
 }
