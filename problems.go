@@ -236,7 +236,7 @@ func (e *examination) security(refused []string) {
 			warnings = append(warnings, "its certificate has expired") // problem.List has the date
 		}
 		name, ok := e.report.RefusedIdentity()
-		if ok && !slices.ContainsFunc(e.inbox.Members(), func(n *swim.Node) bool { return n.Name == name }) {
+		if ok && !slices.ContainsFunc(e.driver.Running(), func(n *swim.Node) bool { return n.Name == name }) {
 			warn(problem.MemberRefused, "it refuses the identity of "+human.Name(name))
 		}
 	}

@@ -84,7 +84,7 @@ const seedTries = 8
 // does not count, because it has forgotten this node.
 func (e *Exchanger) withoutMembers(seed swim.Endpoint, found []swim.Endpoint) (others []swim.Endpoint, members bool) {
 	names := map[netip.AddrPort]string{}
-	for _, n := range e.inbox.Members() {
+	for _, n := range e.driver.Running() {
 		names[driver.NodeEndpoint(n).Addr] = n.Name
 	}
 	names[driver.NodeEndpoint(e.inbox.Self()).Addr] = e.driver.Name()

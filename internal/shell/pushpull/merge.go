@@ -72,7 +72,7 @@ func (e *Exchanger) checkCluster(remote *Remote) error {
 // or both nodes have joined through v0.7.0, which passes on no cluster id.
 func (e *Exchanger) reportMerger(remote *Remote) {
 	members := make(map[string]*swim.Node)
-	for _, n := range e.inbox.Members() {
+	for _, n := range e.driver.Running() {
 		members[n.Name] = n
 	}
 	common := func(s wire.NodeState) bool {
