@@ -223,14 +223,15 @@ type Config struct {
 	// that probes for another one reports after 80 % of its own wait that it got no ack.
 	// On a custom transport that is slow, a probe sends one ping and may wait twice as long.
 	// While acks come late or this process is overloaded, the wait follows the round trips, and
-	// probes become rarer.
+	// probes become rarer. A member whose round trip is longer, but below ProbeInterval, still passes its probes.
 	// Ping waits for ProbeTimeout too. Read live.
 	ProbeTimeout time.Duration
 
 	// DisableTcpPings switches off the last attempt of a failing probe, a ping over
 	// TCP. That ping shows that a member is alive although UDP packets do not reach it. Set
 	// DisableTcpPings if TCP says nothing about UDP in your network, or costs too much. Read live.
-	// If it is set at Create, it also switches off Wires.
+	// If it is set at Create, it also switches off Wires. Without TCP pings no member is hidden for
+	// packet loss: see KeepLossyMembers.
 	DisableTcpPings bool
 
 	// DisableTcpPingsForNode does the same for single members: it returns true for those
@@ -480,8 +481,8 @@ type ConfigAdditions struct {
 
 	// KeepLossyMembers switches off the detection of gray failures. By default, a member that loses
 	// about two thirds of its pings or more, and fails pings over TCP too, is hidden from Members
-	// with a NotifyLeave. It returns with a NotifyJoin when it has been well for 23 ProbeIntervals.
-	// At most one member in eight is hidden for this reason, or one in a smaller cluster. The setting
+	// with a NotifyLeave. It returns with a NotifyJoin when it has been well for 23 ProbeIntervals, or 23 s if that is less.
+	// At most one member in four is hidden for this reason, or one in a smaller cluster, and none with DisableTcpPings. The setting
 	// concerns only the list of this node, so give all members the same value. Read live.
 	KeepLossyMembers bool
 

@@ -59,7 +59,8 @@ func TestHalfDeaf(t *testing.T) {
 	}{
 		{what: "one of %d loses 80 %% of the UDP that it receives", sick: sick, begin: func(c *cluster) { c.network.SetLink(memberlisttest.Any, sick, lossyUDP) }},
 		{what: "one of %d loses 80 %% of what it receives", sick: sick, useless: true, begin: func(c *cluster) { c.network.SetLink(memberlisttest.Any, sick, lossy) }},
-		{what: "one of %d loses 80 %% of what it sends" + withoutStreams, sick: sick, useless: true, noStreams: true, begin: func(c *cluster) { c.network.SetLink(sick, memberlisttest.Any, lossy) }},
+		{what: "one of %d loses 80 %% of what it sends", sick: sick, useless: true, begin: func(c *cluster) { c.network.SetLink(sick, memberlisttest.Any, lossy) }},
+		{what: "one of %d loses 80 %% of what it sends" + withoutStreams, sick: sick, noStreams: true, begin: func(c *cluster) { c.network.SetLink(sick, memberlisttest.Any, lossy) }},
 		{what: "10 of %d cannot send to 10 others", begin: func(c *cluster) {
 			for _, from := range c.nodes[:10] {
 				for _, to := range c.nodes[10:20] {

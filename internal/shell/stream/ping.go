@@ -27,9 +27,12 @@ func (s *Streams) Ping(d swim.Dial) {
 	s.limits.pings.Add(-1)
 	refused := sockets.Refused(err)
 	s.driver.Step(func(core *core.Core, now time.Time) {
-		if refused {
+		switch {
+		case refused:
 			core.Refused(now, d.ID)
-		} else {
+		case err == errNoStreamPing:
+			core.NotDialed(now, d.ID)
+		default:
 			core.Dialed(now, d.ID, err == nil)
 		}
 	})

@@ -247,7 +247,7 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 	}
 	// Without a broken wire of its own, this node may depend on another's verdict: see declareCrashed.
 	if (a == nil || !a.broken) && len(sp.witnesses) == 1 && sp.look == nil && sp.mayLook(&c.p) {
-		sp.askVerdictAt = now.Add(max(c.ackTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
+		sp.askVerdictAt = now.Add(max(c.lookTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
 		c.awaitEnd(now, m)
 	}
 }

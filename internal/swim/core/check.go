@@ -125,7 +125,7 @@ func (k *checker) endsInTime(sp *suspicion) bool {
 	if ends.Before(due) {
 		// The last look begins an ack timeout earlier. That timeout may have been longer
 		// when the deadline was set.
-		return ends.Equal(sp.start) || !sp.askVerdictAt.IsZero() || sp.mayRemind(&c.p) && !ends.Before(sp.remindAt) || sp.mayLook(&c.p) && due.Sub(ends) <= max(c.p.ProbeTimeout, c.health.MostBackOff())
+		return ends.Equal(sp.start) || !sp.askVerdictAt.IsZero() || sp.mayRemind(&c.p) && !ends.Before(sp.remindAt) || sp.mayLook(&c.p) && due.Sub(ends) <= max(c.p.ProbeTimeout, c.p.ProbeInterval, c.health.MostBackOff())
 	}
 	// A late accuser may move the deadline into the past: then the suspicion ends now. A
 	// deaf node puts the end off by an interval, again and again.

@@ -117,3 +117,15 @@ func (c *Core) Refused(now time.Time, id swim.DialID) {
 		what.exit.refused = true
 	}
 }
+
+// NotDialed takes the place of Dialed for a DialPing that the shell has not tried, as with DisableTcpPingsForNode.
+func (c *Core) NotDialed(now time.Time, id swim.DialID) {
+	d := c.dials[id]
+	if d == nil {
+		return
+	}
+	c.Dialed(now, id, false)
+	if seq, ok := d.asker.(lossStream); ok {
+		c.loss.NotDialed(now, uint32(seq))
+	}
+}

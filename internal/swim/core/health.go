@@ -68,6 +68,7 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 func (c *Core) accusationEnded(now time.Time, m *member, died bool) {
 	sp := detailsOf(m).suspicion
 	if sp != nil && !died && len(sp.witnesses) == 0 { // with witnesses it is a restart
+		c.doubtRoundTrip(now, m, sp)
 		c.health.Refuted(now)
 	}
 	switch {

@@ -34,6 +34,7 @@ type probe struct {
 	asked          time.Time // when the helpers were asked
 	helpers        []helper  // those asked for a nack
 	nacks          int
+	firstNack      time.Duration // after asked
 	streamAnswered bool
 	notSent        bool // the first ping never left this host
 }
@@ -188,10 +189,13 @@ func (c *Core) startProbe(now time.Time, m *member) {
 		timeout = min(max(c.p.ProbeTimeout, 2*c.roundTripOf(m).Average()), 2*c.p.ProbeTimeout)
 		p.deadline = swim.MaxTime(p.deadline, now.Add(2*timeout))
 	}
-	timeout = max(timeout, c.health.Patience())
+	timeout = max(timeout, c.health.Patience(), min(c.slowestAck(m), c.p.ProbeTimeout))
 	p.late = now.Add(timeout)
 	if timeout > c.p.ProbeTimeout { // the path may be quick again, so helpers and the stream get some time
 		p.deadline = swim.MaxTime(p.deadline, p.late.Add(max(2*c.p.ShortestAckTimeout(), c.health.BackOff()/2)))
+	}
+	if c.claims.of(m) == nil { // see probeTime
+		p.deadline = swim.MaxTime(p.deadline, p.late.Add(c.longestWait(m))) // for an ack through a helper
 	}
 	c.timers.Set(now, &p.timer, now.Add(c.pingAgainAfter(now, m, timeout)))
 	c.pingTarget(now, p, p.seq)
@@ -301,7 +305,7 @@ func (c *Core) askHelpers(now time.Time, p *probe) {
 		checks = min(checks, 1) // one nack is enough to end deafness
 	}
 	mayHelp := func(m *member) bool { return m != p.member && c.isPartner(now, m) }
-	helpers := c.table.Pick(checks, c.rng, mayHelp)
+	helpers := c.pickQuick(checks, c.ackWait(p), mayHelp)
 	c.preferThirdZone(helpers, p.member, mayHelp)
 	for _, h := range helpers {
 		nack := h.Record().PMax >= 4 && c.p.Has(swim.MechAwareness)
@@ -332,7 +336,7 @@ func (c *Core) helpersLate(now time.Time, p *probe) time.Time {
 	if !c.p.Has(swim.MechAdaptiveTimeout) || len(p.helpers) == 0 {
 		return p.deadline
 	}
-	wait := 2 * c.ackTimeout(p.member)
+	wait := c.ackWait(p)
 	for _, h := range p.helpers {
 		nackTime := detailsOf(h.member).nackTime
 		if nackTime.Mean == 0 {
@@ -356,11 +360,18 @@ func (c *Core) handleNack(now time.Time, from swim.Endpoint, m *wire.Nack) {
 	if p == nil || p.nacks == len(p.helpers) || !p.countNack(now, from) {
 		return
 	}
+	if p.nacks == 0 {
+		p.firstNack = now.Sub(p.asked)
+	}
 	p.nacks++
 	c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceNack})
 	if p.nacks == len(p.helpers) && c.p.Has(swim.MechAdaptiveTimeout) {
 		// No more nacks will come. Wait only for an ack and for the stream.
-		if due := p.asked.Add(2 * c.ackTimeout(p.member)); due.Before(p.timer.At()) {
+		wait := c.ackWait(p)
+		if p.member.RTT.Mean == 0 { // the helpers may know that the target is slow, and then send their nacks late
+			wait = max(wait, time.Duration(2*float64(p.firstNack)/nackShare))
+		}
+		if due := p.asked.Add(wait); due.Before(p.timer.At()) {
 			c.timers.Set(now, &p.timer, due)
 		}
 	}
@@ -397,9 +408,7 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint
 	if !p.indirect || from.Addr == p.member.Addr() {
 		// Late acks count too. Otherwise, when the path becomes slower than ackTimeout, each
 		// probe would ask the helpers from then on.
-		p.member.RTT.Observe(received.Sub(sent))
-		c.rtt.Observe(received.Sub(sent))
-		c.health.NoteLag(received.Sub(sent))
+		c.observeRoundTrip(p.member, received.Sub(sent))
 		result = probelog.Again
 		if m.SeqNo == p.seq {
 			result = probelog.First

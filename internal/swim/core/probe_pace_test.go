@@ -48,9 +48,9 @@ func TestProbesFollowTheRoundTrips(t *testing.T) {
 	setLag(s, 0)
 	p := untilProbe(s, now)
 	for _, tt := range []struct{ rtt, next, late, lasts time.Duration }{
-		{600 * ms, 1000 * ms, 900 * ms, 1100 * ms},
-		{880 * ms, 1000 * ms, 1320 * ms, 1640 * ms},
-		{1200 * ms, 2000 * ms, 1800 * ms, 2600 * ms}, // one round is left out
+		{600 * ms, 1000 * ms, 900 * ms, 1800 * ms}, // an ack through a helper takes as long again
+		{880 * ms, 1000 * ms, 1320 * ms, 2320 * ms},
+		{1200 * ms, 2000 * ms, 1800 * ms, 2800 * ms}, // one round is left out
 		{2000 * ms, 4000 * ms, 4000 * ms, 6000 * ms}, // the node backs off
 		{ms, 3000 * ms, 2500 * ms, 3750 * ms},        // one quick ack does not end that
 	} {

@@ -40,6 +40,9 @@ func (c *Core) handleIndirectPing(now time.Time, from *swim.Endpoint, m *wire.In
 		return
 	}
 	r := &relay{theirSeq: m.SeqNo, to: to, gossip: c.mayTell(now, member), nack: m.Nack, expiry: now.Add(c.p.ProbeTimeout)}
+	if there {
+		r.expiry = swim.MaxTime(r.expiry, now.Add(c.longestWait(known)))
+	}
 	c.pings.relaying++
 	c.begin(&r.ping, r)
 	due := r.expiry
@@ -77,5 +80,5 @@ func (c *Core) endRelay(r *relay) {
 // so that the nack arrives in time (Lifeguard, section IV-A, also uses 80 %).
 const nackShare = 0.8
 
-// maxRelays bounds the indirect pings in progress for others. Each lasts one ProbeTimeout.
+// maxRelays bounds the indirect pings in progress for others. Each lasts one ProbeTimeout, or a ProbeInterval for a slow target.
 const maxRelays = 1024

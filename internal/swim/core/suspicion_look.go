@@ -25,6 +25,7 @@ func (c *Core) startLook(now time.Time, l *look, m *member, owner any, crashed b
 	if crashed {
 		l.timeout = c.usualAckTimeout(m)
 	}
+	l.timeout = max(l.timeout, c.slowestAck(m))
 	c.begin(&l.ping, owner)
 	c.pingAccused(m, l.seq)
 }
@@ -92,7 +93,7 @@ func (c *Core) lookDue(m *member) time.Time {
 	sp := detailsOf(m).suspicion
 	due := sp.deadline()
 	if sp.mayLook(&c.p) {
-		due = due.Add(-c.ackTimeout(m))
+		due = due.Add(-c.lookTimeout(m))
 	}
 	return swim.MaxTime(sp.start, due)
 }

@@ -57,6 +57,10 @@ func (h *Health) NoteLag(d time.Duration) {
 	h.pace.most = max(h.pace.most, h.BackOff())
 }
 
+// NoteExpectedLag is NoteLag for an ack that has taken no longer than its sender usually does. It does not raise the
+// lag, because one distant member is no overload, and must not delay the probes of the others.
+func (h *Health) NoteExpectedLag(d time.Duration) { h.NoteLag(min(d, h.pace.lag)) }
+
 // Patience returns how long any ack may take at present.
 func (h *Health) Patience() time.Duration {
 	if !h.p.Has(swim.MechAdaptiveTimeout) {

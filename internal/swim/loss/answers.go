@@ -46,6 +46,15 @@ func (d *Detector) Dialed(now time.Time, seq uint32, ok bool) {
 	}
 }
 
+// NotDialed follows Dialed if this node has not tried the stream, so the check cannot tell: see limit. The next
+// measurement would probably end in the same way.
+func (d *Detector) NotDialed(now time.Time, seq uint32) {
+	if c, _ := d.sent(seq); c != nil {
+		c.void = true
+		d.restUntil = now.Add(brokenLinkRest * d.interval())
+	}
+}
+
 // Refused follows Dialed if the member's host has refused the stream: the host is reachable, and the process has ended.
 func (d *Detector) Refused(seq uint32) {
 	if c, _ := d.sent(seq); c != nil {

@@ -15,7 +15,7 @@ type check struct {
 	acks  int
 	told  bool // this node has passed the report on
 
-	// void says that the member is slow or has no process, which is not loss.
+	// void says that the member is slow or has no process, which is not loss, or that it cannot be pinged over a stream.
 	void bool
 
 	dialing                        bool // a ping over a stream is under way
@@ -47,7 +47,7 @@ const (
 	notLossy // or the check cannot tell
 )
 
-// maxPings bounds a check.
+// maxPings bounds a measurement or a confirmation.
 const maxPings = 256
 
 func (c *check) recovers() bool { return c.kind == recovery || c.kind == streamRecovery }

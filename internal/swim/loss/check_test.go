@@ -71,13 +71,30 @@ func TestPaceAndPathOfTheNextPing(t *testing.T) {
 		{measurement, silentPings, 1, quick, false},
 		{confirmation, confirmingLosses + 3, 0, quick, false},
 		{confirmation, confirmingLosses + 4, 0, slow, true},
-		{recovery, 1, 0, time.Minute, false},
-		{recovery, 1, 1, slow, false},
-		{streamRecovery, 1, 1, time.Minute, false},
 	} {
 		c := &check{kind: tc.kind, wait: time.Minute, pings: make([]ping, tc.pings), acks: tc.acks}
 		if pause, indirect := n.pingPause(start, c), c.nextIsIndirect(start); pause != tc.pause || indirect != tc.indirect {
 			t.Errorf("%+v: pause %v, indirect %v", tc, pause, indirect)
+		}
+	}
+}
+
+func TestOnlyARecoveryNearTheBorderPingsQuickly(t *testing.T) {
+	for _, tt := range []struct {
+		kind  kind
+		pings string
+		pause time.Duration
+	}{
+		{recovery, ".", 2 * time.Second},
+		{recovery, "a..", time.Second / 2},
+		{recovery, "aaa.", time.Second / 2},
+		{recovery, "aaa..", time.Second / 16},
+		{streamRecovery, "aaa..", 2 * time.Second},
+	} {
+		c := settledCheck(tt.kind, 0, tt.pings)
+		c.wait = 2 * time.Second
+		if got := c.recoveryPause(start.Add(time.Minute), time.Second); got != tt.pause {
+			t.Errorf("%+v: %v", tt, got)
 		}
 	}
 }

@@ -32,7 +32,7 @@ type Detector struct {
 	ownAt time.Time
 }
 
-// subject is a member that is being checked, is hidden, or has just disproved a report.
+// subject is a member that is being checked, is hidden, or has just recovered or disproved a report.
 type subject struct {
 	report    wire.LossReport // only Node is set during a measurement
 	addr      netip.AddrPort
@@ -43,6 +43,9 @@ type subject struct {
 	recovered bool      // another member has reported that
 	attempts  int       // of a recovery
 	present   time.Time // when it was last alive or suspect
+
+	shownAt       time.Time // when it has recovered, or zero
+	reportedAgain bool      // since then: see correctReports
 }
 
 // lostProbe is a probe whose first ping has got no ack.
@@ -53,7 +56,7 @@ type lostProbe struct {
 
 const (
 	// At most one member in hiddenShare is hidden, or one in a smaller cluster.
-	hiddenShare = 8
+	hiddenShare = 4
 
 	// maxReports bounds the reports that are being confirmed or have just been disproved.
 	maxReports = 32
@@ -75,7 +78,7 @@ func New(p *swim.Params, members *table.Table, rng *rand.Rand, isPartner func(ti
 	return Detector{p: p, table: members, rng: rng, isPartner: isPartner}
 }
 
-// interval is the unit of all times. Its lower limit keeps a busy machine from looking like a lossy one.
+// interval is the unit of all times but those of a recovery. Its lower limit keeps a busy machine from looking like a lossy one.
 func (d *Detector) interval() time.Duration {
 	return max(d.p.ProbeInterval, d.p.ProbeTimeout, 100*time.Millisecond)
 }
@@ -95,12 +98,20 @@ func (d *Detector) Hides(name string) wire.LossReport {
 	return wire.LossReport{}
 }
 
-// limit returns how many members may be hidden.
-func (d *Detector) limit() int {
-	if d.p.KeepLossy || d.p.ProbeInterval <= 0 {
+// limit returns how many members may be hidden. The candidate, which may be nil, counts as a member even if it is
+// dead, because a lossy member soon returns.
+//
+// Without pings over streams that is none, because a member that loses
+// only UDP packets, and answers every request, looks the same as one with a bad cable.
+func (d *Detector) limit(candidate *table.Member) int {
+	if d.p.KeepLossy || !d.p.StreamPings || d.p.ProbeInterval <= 0 {
 		return 0
 	}
-	return max(1, d.table.Live()/hiddenShare)
+	members := d.table.Live()
+	if candidate != nil && candidate.Gone() {
+		members++
+	}
+	return max(1, members/hiddenShare)
 }
 
 // hidden returns the subjects that are hidden although they are alive or suspect.
@@ -116,7 +127,7 @@ func (d *Detector) hidden() (found []*subject) {
 // hasRoomFor reports whether the limit allows to hide that member. The first names have precedence, so that all nodes
 // hide the same members if too many were reported at once.
 func (d *Detector) hasRoomFor(name string) bool {
-	return len(slices.DeleteFunc(d.hidden(), func(s *subject) bool { return s.report.Node >= name })) < d.limit()
+	return len(slices.DeleteFunc(d.hidden(), func(s *subject) bool { return s.report.Node >= name })) < d.limit(d.table.Peek(name))
 }
 
 // reachesOthers reports whether the probes of all members but that one show a good network.
@@ -184,7 +195,7 @@ func (d *Detector) Refuted(now time.Time, m *table.Member) {
 // measure begins a measurement, unless one is in progress or could not succeed.
 func (d *Detector) measure(now, since time.Time, m *table.Member) {
 	busy := slices.ContainsFunc(d.subjects, func(s *subject) bool { return s.check != nil && s.check.kind == measurement })
-	if busy || now.Before(d.restUntil) || d.find(m.Name()) != nil || len(d.hidden()) >= d.limit() {
+	if busy || now.Before(d.restUntil) || d.find(m.Name()) != nil || len(d.hidden()) >= d.limit(m) {
 		return
 	}
 	if d.table.Live() > 2 && d.p.IndirectChecks > 0 && d.reachesOthers(m.Name()) {
@@ -210,7 +221,9 @@ func (d *Detector) Reported(now time.Time, m *table.Member, r wire.LossReport) b
 		if s != nil && s.hidden {
 			s.recovered, s.due = true, now
 		}
-	case s != nil && s.report.Percent > 0, !d.reachesOthers(r.Node), !d.hasRoomFor(r.Node):
+	case s != nil && s.report.Percent > 0:
+		s.reportedAgain = true
+	case !d.reachesOthers(r.Node), !d.hasRoomFor(r.Node):
 	case s != nil: // a confirmation is quicker than the rest of the measurement
 		s.report, s.check = r, d.newCheck(confirmation, now, m)
 	case len(d.subjects)-len(d.hidden()) >= maxReports:

@@ -75,19 +75,16 @@ func (n *node) expectHidden(t *testing.T, want ...string) {
 }
 
 func TestMeasurementReportsTheLoss(t *testing.T) {
-	for _, streams := range []bool{true, false} {
-		n := newNode(8)
-		n.p.StreamPings = streams
-		n.probe(LaterPing, "m01", "m02") // one at a time
-		n.run(time.Second)
-		if n.Len() != 1 {
-			t.Errorf("%d measurements", n.Len())
-		}
-		n.run(4 * time.Second)
-		n.expectHidden(t, "m01")
-		if r := n.NextReport(); r.Node != "m01" || r.By != "m00" || r.Percent < 82 || r.Percent > 85 || n.done[Tell] != 1 {
-			t.Errorf("%+v; actions %v", r, n.done)
-		}
+	n := newNode(8)
+	n.probe(LaterPing, "m01", "m02") // one at a time
+	n.run(time.Second)
+	if n.Len() != 1 {
+		t.Errorf("%d measurements", n.Len())
+	}
+	n.run(4 * time.Second)
+	n.expectHidden(t, "m01")
+	if r := n.NextReport(); r.Node != "m01" || r.By != "m00" || r.Percent < 82 || r.Percent > 85 || n.done[Tell] != 1 {
+		t.Errorf("%+v; actions %v", r, n.done)
 	}
 }
 
@@ -104,6 +101,11 @@ func TestWhatBeginsNoCheck(t *testing.T) {
 		},
 		"switched off": func(n *node) {
 			n.p.KeepLossy = true
+			n.probe(LaterPing, "m01")
+			n.report("m01", 90)
+		},
+		"no pings over streams": func(n *node) {
+			n.p.StreamPings = false
 			n.probe(LaterPing, "m01")
 			n.report("m01", 90)
 		},
@@ -183,8 +185,8 @@ func TestForgedReportsCostLittleAndDoNotSpread(t *testing.T) {
 	}
 }
 
-func TestOneInEightIsHiddenAndTheFirstNamesWin(t *testing.T) {
-	n := newNode(23)
+func TestOneInFourIsHiddenAndTheFirstNamesWin(t *testing.T) {
+	n := newNode(11)
 	for _, name := range []string{"m05", "m03", "m06", "m01"} {
 		n.report(name, 90)
 		n.run(3 * time.Second)
@@ -263,7 +265,7 @@ func TestPairMeasuresNothing(t *testing.T) {
 
 func TestReportOvertakesAMeasurement(t *testing.T) {
 	for _, measured := range []string{"m01", "m02"} {
-		n := newNode(8)
+		n := newNode(7)
 		n.probe(LaterPing, measured)
 		n.report("m01", 90)
 		n.run(2 * time.Second)
@@ -341,7 +343,7 @@ func TestLossAtTheOldAddressDoesNotCount(t *testing.T) {
 }
 
 func TestLimitHoldsWhenAHiddenMemberReturns(t *testing.T) {
-	n := newNode(8)
+	n := newNode(7)
 	n.report("m02", 90)
 	n.run(3 * time.Second)
 	n.announce("m02", func(r *swim.Record) { r.State = swim.Dead })

@@ -12,5 +12,5 @@
 // A report may be forged or out of date, so each node confirms it with a few pings of its own. The nodes that hide a
 // member take turns to try a recovery, and the first that succeeds tells the others.
 //
-// Times are given for a ProbeInterval of 1 s, and scale with it.
+// Times are given for a ProbeInterval of 1 s, and scale with it. Those of a recovery do not grow beyond that.
 package loss

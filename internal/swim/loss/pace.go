@@ -37,14 +37,10 @@ func (c *check) nextIsIndirect(now time.Time) bool {
 	return c.kind == measurement && n >= directPings && n%directShare != 0 && (c.acks > 0 || n < trustPings)
 }
 
-// pingPause returns the time until the next ping.
+// pingPause returns the time until the next ping of a measurement or a confirmation.
 func (d *Detector) pingPause(now time.Time, c *check) time.Duration {
 	switch {
-	case c.kind == streamRecovery:
-		return max(d.interval(), c.wait)
-	case c.kind == recovery && c.acks == 0:
-		return c.wait
-	case c.kind == recovery, c.waits(now):
+	case c.waits(now):
 		return d.interval() / 2
 	case c.kind == confirmation: // all members confirm at once, and must not cause loss themselves
 		return d.interval() / 32 * time.Duration(min(max(1, d.table.Live()/swim.ManyMembers), 8))

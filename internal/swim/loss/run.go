@@ -42,10 +42,6 @@ const (
 
 	// A hidden member that has died stays hidden if it returns within that many intervals.
 	rememberedFor = 300
-
-	// One attempt of a recovery in streamAttempts uses streams, and another one indirect pings, because this node's own link
-	// to the member may be broken.
-	streamAttempts = 4
 )
 
 // Next returns when Run is due, or zero.
@@ -69,7 +65,7 @@ func (d *Detector) Run(now time.Time) (actions []Action) {
 			actions = append(actions, d.advance(now, s)...)
 		}
 	}
-	if hidden := d.hidden(); len(hidden) > d.limit() {
+	if hidden := d.hidden(); len(hidden) > d.limit(nil) {
 		for _, s := range hidden {
 			if !d.hasRoomFor(s.report.Node) {
 				d.Forget(s.report.Node)
@@ -100,6 +96,8 @@ func (d *Detector) advance(now time.Time, s *subject) []Action {
 		s.check, s.due = nil, now.Add(d.attemptPause())
 	case s.hidden && !gone:
 		return d.tryRecovery(now, s, m)
+	case !s.shownAt.IsZero() && !gone:
+		return d.correctReports(now, s)
 	case !s.hidden && s.check != nil && m != nil:
 		return d.judge(now, s, m)
 	default:
@@ -126,7 +124,7 @@ func (d *Detector) judge(now time.Time, s *subject, m *table.Member) (actions []
 	case c.kind == confirmation:
 		s.check, s.due = nil, now.Add(disprovedFor*d.interval())
 	default:
-		d.restUntil = now.Add(time.Duration(c.rest(now)) * d.interval())
+		d.restUntil = swim.MaxTime(d.restUntil, now.Add(time.Duration(c.rest(now))*d.interval()))
 		d.Forget(m.Name())
 	}
 	if s.held {
@@ -158,7 +156,7 @@ func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Actio
 	}
 	switch {
 	case !d.p.PingsOverStream(&m.Record().Node):
-		c.streamsFailed = failedStreams // packets alone decide, as they do in probes
+		c.void = true // see limit
 	case !c.dialing && (c.kind == measurement || c.streamsFailed == 0):
 		c.dialing = true
 		actions = append(actions, Action{Verb: PingOverStream, Report: s.report, Seq: next.Seq, Deadline: now.Add(c.wait)})
@@ -181,44 +179,4 @@ func (d *Detector) chooseHelper(now time.Time, c *check, m *table.Member) string
 		}
 	}
 	return ""
-}
-
-// tryRecovery begins or continues a recovery.
-func (d *Detector) tryRecovery(now time.Time, s *subject, m *table.Member) []Action {
-	s.present = now
-	if s.check == nil {
-		s.attempts++
-		s.check = d.newCheck(recovery, now, m)
-		if s.attempts%streamAttempts == 0 && d.p.PingsOverStream(&m.Record().Node) {
-			s.check.kind = streamRecovery
-		}
-	}
-	c := s.check
-	switch result := c.verdict(now, d.interval()); {
-	case result == notLossy, s.recovered:
-		d.Forget(m.Name())
-		well := wire.LossReport{Node: m.Name(), By: d.p.Name}
-		return []Action{{Verb: Tell, Report: well}, {Verb: Show, Report: well}}
-	case result == lossy:
-		s.check, s.due = nil, now.Add(d.attemptPause())
-		return nil
-	}
-	next := Action{Verb: Ping, Report: s.report, Seq: c.first + uint32(len(c.pings))}
-	if c.kind == streamRecovery {
-		next.Verb, next.Deadline = PingOverStream, now.Add(c.wait)
-	} else if s.attempts%streamAttempts == streamAttempts/2 {
-		next.Via = d.chooseHelper(now, c, m)
-	}
-	if next.Via != "" {
-		next.Verb = PingIndirectly
-	}
-	c.pings = append(c.pings, ping{sent: now, via: next.Via})
-	s.due = now.Add(d.pingPause(now, c))
-	return []Action{next}
-}
-
-// attemptPause returns the time until this node's next attempt of a recovery. All nodes together make about two
-// in an interval. Each makes one in five minutes at least, because it may miss the report of the others.
-func (d *Detector) attemptPause() time.Duration {
-	return d.interval()/4 + swim.RandomUpTo(d.rng, time.Duration(min(d.table.Live(), rememberedFor))*d.interval())
 }

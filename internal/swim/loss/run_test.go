@@ -140,12 +140,30 @@ func TestChecksOpenFewStreams(t *testing.T) {
 
 func TestRecoveryPingsMostlyDirectlyAndObeysTheStreamSetting(t *testing.T) {
 	n := hidingOne(t, 8)
-	n.p.StreamPings = false
 	n.answer = func(Action) bool { return false }
 	clear(n.done)
 	n.run(5 * time.Minute)
-	if n.done[PingOverStream] > 0 || n.done[PingIndirectly] == 0 || n.done[Ping] < 2*n.done[PingIndirectly] {
+	if n.done[PingIndirectly] == 0 || n.done[Ping] < 2*(n.done[PingIndirectly]-1) {
 		t.Errorf("actions %v", n.done)
+	}
+	n.p.StreamPings = false
+	clear(n.done)
+	n.run(time.Minute)
+	if n.done[PingOverStream] > 0 || n.done[Show] != 1 {
+		t.Errorf("without streams: actions %v", n.done)
+	}
+}
+
+func TestOldReportAfterARecoveryIsCorrected(t *testing.T) {
+	n := hidingOne(t, 8)
+	n.report("m01", 0)
+	n.run(2 * time.Second)
+	clear(n.done)
+	n.report("m01", 90)
+	n.report("m01", 90)
+	n.run(4 * time.Second)
+	if len(n.done) != 1 || n.done[Tell] != 1 || n.Len() != 0 {
+		t.Errorf("actions %v, %d subjects", n.done, n.Len())
 	}
 }
 
@@ -199,10 +217,10 @@ func TestLeastEvidenceForAVerdict(t *testing.T) {
 		{confirmation, s, s, n(".", 8) + "NG", undecided},
 		{confirmation, s, 3 * s, "a" + n(".", 9), undecided},
 		{confirmation, s, 4 * s, "a" + n(".", 9), lossy},
-		{recovery, s, s, "aa.....", undecided},
-		{recovery, s, s, "aa......", lossy},
-		{recovery, s, 23 * s, n("a", 11), notLossy},
-		{recovery, s, 23 * s, n("a", 10), undecided},
+		{recovery, s, s, "aa......", undecided},
+		{recovery, s, s, "aa.......", lossy},
+		{recovery, s, 23 * s, n("a", 22), notLossy},
+		{recovery, s, 23 * s, n("a", 21), undecided},
 	} {
 		if got := settledCheck(tt.kind, tt.sent, tt.pings).verdict(start.Add(tt.now), s); got != tt.want {
 			t.Errorf("%+v: verdict %d", tt, got)

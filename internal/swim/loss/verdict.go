@@ -103,39 +103,9 @@ func (c *check) confirmed(now time.Time, interval time.Duration) verdict {
 	return undecided
 }
 
-const (
-	// A recovery takes recoveryTime intervals, so that a link which works for 20 s at a time does not pass.
-	recoveryTime = 23
-
-	// In a recovery a lost ping adds two points, and an ack takes one away. So it needs less than a third of loss,
-	// whereas a member is hidden from two thirds on. Between these a member does not flap.
-	relapseScore = 12
-)
-
-// recovered judges a recovery.
-func (c *check) recovered(now time.Time, interval time.Duration) verdict {
-	score := 0
-	for i, p := range c.settled(now) {
-		if p.acked {
-			score = max(0, score-1)
-		} else {
-			score += 2
-		}
-		if score >= relapseScore || score > 0 && i < 2 { // most attempts end at once
-			return lossy
-		}
-	}
-	if score == 0 && c.acks >= recoveryTime/2 && now.Sub(c.since) >= recoveryTime*interval {
-		return notLossy
-	}
-	return undecided
-}
-
 func (c *check) verdict(now time.Time, interval time.Duration) verdict {
 	full := len(c.pings) == maxPings
 	switch {
-	case c.recovers() && full:
-		return lossy
 	case c.recovers():
 		return c.recovered(now, interval)
 	case full, c.void, c.streamsWork(), now.Sub(c.since) > longestCheck*interval:

@@ -70,12 +70,14 @@ func TestVerdicts(t *testing.T) {
 
 		{"well", recovery, slow, n("a", 100), nil, notLossy},
 		{"20 % loss", recovery, slow, n("aaaa.", 22), nil, notLossy},
-		{"50 % loss is not well", recovery, slow, n("aa..", 10), nil, lossy},
+		{"50 % loss is well", recovery, slow, n("aa..", 50), nil, notLossy},
+		{"67 % loss is not", recovery, slow, n("aa....", 10), nil, lossy},
 		{"this node has paused", recovery, 30 * time.Second, "aa", nil, undecided},
-		{"on the border of well", recovery, slow, "aa.." + n(".aa", 84), nil, lossy},
+		{"on the border of well", recovery, slow, n("aaa....", 74), nil, lossy},
 		{"still sick", recovery, slow, "...", nil, lossy},
 		{"well for 20 s", recovery, slow, n("a", 80) + n(".", 20), nil, lossy},
-		{"the same over streams", streamRecovery, time.Second, n("a", 21) + n(".", 9), nil, lossy},
+		{"the same after a stray ack", recovery, 2 * slow, "a....." + n("a", 41) + n(".", 20), nil, lossy},
+		{"the same over streams", streamRecovery, time.Second, n("a", 21) + n(".", 17), nil, lossy},
 	} {
 		if got := judged(tt.kind, tt.pause, tt.pings, tt.edit); got != tt.want {
 			t.Errorf("%s: verdict %d, want %d", tt.name, got, tt.want)

@@ -1,0 +1,79 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// A probe usually ends long before its interval does, so that a silent host is suspected soon. But delay is not loss:
+// a member whose round trip stays below ProbeInterval must pass its probes, also if it used to be quicker.
+
+// doubtRoundTrip follows a refutation of m, which may show that probes end before its acks arrive. The next probe of m
+// then takes its whole time, and measures the round trip. From the second refutation on, the nodes that have not accused m
+// do the same. Otherwise each node of a large cluster would suspect m once.
+func (c *Core) doubtRoundTrip(now time.Time, m *member, sp *suspicion) {
+	refutedLately := slices.ContainsFunc(historyOf(m).evidence, func(e swim.Evidence) bool {
+		return e.Kind == swim.EvidenceRefuted && now.Sub(e.At) < refutationsApart*c.p.ProbeInterval
+	})
+	if sp.accusedBy(c.p.Name) || refutedLately {
+		editDetails(m, func(r details) details { r.mayBeSlow = true; return r })
+	}
+}
+
+// refutationsApart is how many intervals may lie between two refutations that have one cause.
+const refutationsApart = 10
+
+// lookTimeout returns how long a last look at m takes.
+func (c *Core) lookTimeout(m *member) time.Duration { return max(c.ackTimeout(m), c.slowestAck(m)) }
+
+// slowestAck returns how long an ack of m may take by its measured round trips, or 0 if there are none.
+// The deviation alone is no margin, because it falls to zero on a steady path.
+func (c *Core) slowestAck(m *member) time.Duration {
+	return min(max(m.RTT.Timeout(), m.RTT.Average()*5/4), c.p.ProbeInterval)
+}
+
+// longestWait returns how long a ping that must not miss the ack of m waits at least.
+func (c *Core) longestWait(m *member) time.Duration {
+	if detailsOf(m).mayBeSlow {
+		return c.p.ProbeInterval
+	}
+	ownLink := min(c.health.Patience(), c.p.ProbeInterval) // it may have become slow since m was measured
+	return max(c.slowestAck(m), ownLink)
+}
+
+// observeRoundTrip notes how long a direct ack of m has taken.
+func (c *Core) observeRoundTrip(m *member, rtt time.Duration) {
+	if rtt <= c.slowestAck(m) {
+		c.health.NoteExpectedLag(rtt)
+	} else {
+		c.health.NoteLag(rtt)
+	}
+	m.RTT.Observe(rtt)
+	c.rtt.Observe(rtt)
+	editDetails(m, func(r details) details { r.mayBeSlow = false; return r })
+}
+
+// ackWait returns how long p waits for an ack after it has asked the helpers, whatever their nacks say.
+func (c *Core) ackWait(p *probe) time.Duration {
+	return max(2*c.ackTimeout(p.member), c.longestWait(p.member))
+}
+
+// pickQuick returns n random eligible members, and if there are enough, only those that answer within wait. A probe
+// waits for all of its helpers, so a slow one would delay the suspicion of a silent host.
+func (c *Core) pickQuick(n int, wait time.Duration, eligible func(*member) bool) []*member {
+	skipped := false
+	picked := c.table.Pick(n, c.rng, func(m *member) bool {
+		if !eligible(m) {
+			return false
+		}
+		slow := c.slowestAck(m) > wait
+		skipped = skipped || slow
+		return !slow
+	})
+	if skipped && len(picked) < n {
+		return c.table.Pick(n, c.rng, eligible)
+	}
+	return picked
+}
