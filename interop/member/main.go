@@ -32,6 +32,7 @@ func main() {
 	flag.StringVar(&c.Name, "name", c.Name, "`name` of this member")
 	flag.StringVar(&c.BindAddr, "bind", "127.0.0.1", "listen on this `ip`")
 	flag.StringVar(&c.AdvertiseAddr, "advertise", "", "`ip` at which the others reach this member")
+	flag.BoolVar(&c.DisableTcpPings, "no-tcp-pings", false, "set DisableTcpPings")
 	mebibytes := flag.Int("memory", 0, "fill this many `MiB` of memory")
 	flag.Parse()
 

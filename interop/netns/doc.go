@@ -23,7 +23,7 @@
 // TestDay takes seven agents through random deployments, restarts, key rotations, full disks and outages. No running
 // member may be reported as gone, and 30 s after each operation the cluster must have converged.
 //
-// TestGrayFailures measures how long a member that loses packets, or pauses, stays in the lists and rings of the
+// TestGrayFailures measures how long a member that loses packets, is slow or pauses stays in the lists and rings of the
 // others. TestStreamLossModels compares lossy streams in memory and in the simulator with the kernel's TCP.
 //
 // It needs Linux with namespaces (root, or user namespaces for everybody), ip, ss and nft; some

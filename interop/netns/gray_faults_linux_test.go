@@ -3,6 +3,7 @@ package netns
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync"
 	"syscall"
 	"time"
@@ -30,6 +31,82 @@ func oneLoses(protocols string, in, out int) grayFault {
 	return func(nw *network) func() {
 		nw.last().lose(protocols, in, out)
 		return nw.last().pass
+	}
+}
+
+func twoLose(percent int) grayFault {
+	return func(nw *network) func() {
+		second := nw.hosts[len(nw.hosts)-2]
+		second.lose(udpAndTCP, percent, percent)
+		nw.last().lose(udpAndTCP, percent, percent)
+		return func() {
+			second.pass()
+			nw.last().pass()
+		}
+	}
+}
+
+// oneIsLimited applies a loss and a limit on UDP packets to each direction.
+func oneIsLimited(percent, perSecond int) grayFault {
+	return func(nw *network) func() {
+		h := nw.last()
+		h.lose(udpAndTCP, percent, percent)
+		excess := fmt.Sprintf("meta l4proto udp limit rate over %d/second", perSecond)
+		h.dropIn(excess)
+		h.dropOut(excess)
+		return h.pass
+	}
+}
+
+func oneIsFar(roundTrip time.Duration, loss int) grayFault {
+	return func(nw *network) func() {
+		return nw.last().impair(quality{delay: roundTrip / 2, loss: loss})
+	}
+}
+
+// oneIsBehindQueue slows the line to a host, and fills its queue with a transfer that has a fixed window.
+// The hub sends the transfer, so that it does not count as packets of a member.
+func oneIsBehindQueue(wait time.Duration) grayFault {
+	const (
+		payload   = 1208                  // a frame of 1,250 bytes
+		frameTime = 10 * time.Millisecond // at 1 Mbit/s
+	)
+	return func(nw *network) func() {
+		h := nw.last()
+		nw.must(nw.hub, "ip addr add "+ip4(200)+"/16 dev br0")
+		nw.must(nw.hub, "tc qdisc add dev "+h.port+" root tbf rate 1mbit burst 1600 latency 2s")
+		var from net.Conn
+		var to net.PacketConn
+		h.do(func() (err error) {
+			to, err = net.ListenPacket("udp", ip4(h.number)+":0")
+			return err
+		})
+		err := nw.hub.do(func() (err error) {
+			from, err = net.Dial("udp", to.LocalAddr().String())
+			return err
+		})
+		if err != nil {
+			nw.t.Fatal(err)
+		}
+		go func() {
+			defer from.Close()
+			data := make([]byte, payload)
+			for range wait / frameTime {
+				from.Write(data)
+			}
+			for {
+				if _, _, err := to.ReadFrom(data); err != nil {
+					return
+				}
+				from.Write(data)
+			}
+		}()
+		return func() {
+			queue, _ := nw.hub.run("tc -s qdisc show dev " + h.port)
+			nw.t.Log(queue)
+			to.Close()
+			nw.must(nw.hub, "tc qdisc del dev "+h.port+" root")
+		}
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 var (
 	grayMemberFlag = flag.Int("gray.member", 0, "internal: run the member of TestGrayFailures on the host with this number")
 	grayKeepFlag   = flag.Bool("gray.keep", false, "internal: that member sets KeepLossyMembers")
+	grayNoTCPFlag  = flag.Bool("gray.no-tcp-pings", false, "internal: that member sets DisableTcpPings")
 )
 
 // printedEvents prints events as ../member does.
@@ -29,6 +30,20 @@ func printEvent(kind, name, addr string) {
 	json.NewEncoder(os.Stdout).Encode(event{Event: kind, Name: name, Addr: addr})
 }
 
+// printHidden prints "hidden" in every second about each member that runs and is not listed.
+func printHidden(list *memberlist.Memberlist) {
+	for range time.Tick(time.Second) {
+		before := list.Members()
+		running := list.RunningMembers()
+		listed := slices.Concat(before, list.Members()) // a member may join or fail between the calls
+		for _, n := range running {
+			if !slices.ContainsFunc(listed, func(l *memberlist.Node) bool { return l.Name == n.Name }) {
+				printEvent("hidden", n.Name, "")
+			}
+		}
+	}
+}
+
 // runGrayMember is ../member with a ring. After each change of the ring it prints "routed" or "avoided"
 // about the last host. It never returns.
 func runGrayMember(number int) {
@@ -36,6 +51,7 @@ func runGrayMember(number int) {
 	c.Name, c.BindAddr = (&host{number: number}).name(), ip4(number)
 	c.Events = printedEvents{}
 	c.KeepLossyMembers = *grayKeepFlag
+	c.DisableTcpPings = *grayNoTCPFlag
 	list, err := memberlist.Create(c)
 	if err != nil {
 		log.Fatal(err)
@@ -48,6 +64,7 @@ func runGrayMember(number int) {
 			time.Sleep(50 * time.Millisecond)
 		}
 	}
+	go printHidden(list)
 	sick := (&host{number: grayMembers}).name()
 	for shards, err := range ring.New(list, ring.Options{}).Changes(context.Background()) {
 		if err != nil {

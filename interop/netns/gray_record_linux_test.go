@@ -9,15 +9,19 @@ import (
 	"time"
 )
 
-// grayRecord is what the other members saw of the last one, and of each other.
+// grayRecord is what the healthy members saw of the sick ones, and of each other.
 type grayRecord struct {
 	listed, routed presence
-	leaves, joins  int     // about the last member, also after the repair
+	leaves, joins  int     // about sick members, also after the repair
 	others         int     // leaves about other members
+	learned        float64 // routed.share without the first grayLearning
+	hidden         bool    // some member has hidden another
 	packets        float64 // UDP packets that a member sends in a second of the fault
 }
 
-// presence says when the last member was in the lists, or in the rings, of the others.
+func (r grayRecord) events() int { return r.leaves + r.others }
+
+// presence says when a sick member was in the lists, or in the rings, of the others.
 type presence struct {
 	share float64       // of the time of the fault, as a mean of the others
 	out   time.Duration // from the fault until nobody has it; 0: never
@@ -25,17 +29,16 @@ type presence struct {
 	stays bool          // all have it in the end
 }
 
-// presenceOf evaluates the events of the kinds in and out. At the time began, all have the last member.
-func (nw *network) presenceOf(mark int, in, out string, began, repaired time.Time) presence {
-	sick := nw.last()
-	names := []string{sick.name()}
-	events := slices.Concat(nw.log.since(mark, in, names, sick), nw.log.since(mark, out, names, sick))
+// presenceOf evaluates the events of the kinds in and out about one of the sick hosts. At mark, all have it.
+func (nw *network) presenceOf(about *host, sick []*host, mark int, in, out string, began, repaired time.Time) presence {
+	names := []string{about.name()}
+	events := slices.Concat(nw.log.since(mark, in, names, sick...), nw.log.since(mark, out, names, sick...))
 	slices.SortFunc(events, func(a, b event) int { return a.read.Compare(b.read) })
 	p := presence{share: 1}
-	observers := len(nw.hosts) - 1
+	observers := len(nw.hosts) - len(sick)
 	without := map[string]bool{}
 	for _, e := range events {
-		rest := max(0, repaired.Sub(e.read).Seconds()) / repaired.Sub(began).Seconds() / float64(observers)
+		rest := min(1, max(0, repaired.Sub(e.read).Seconds())/repaired.Sub(began).Seconds()) / float64(observers)
 		switch {
 		case e.Event == out && !without[e.on]:
 			without[e.on] = true
@@ -51,6 +54,15 @@ func (nw *network) presenceOf(mark int, in, out string, began, repaired time.Tim
 	}
 	p.stays = len(without) == 0
 	return p
+}
+
+// worse combines the presences of two members that should go and return.
+func (p presence) worse(o presence) presence {
+	w := presence{share: max(p.share, o.share), back: max(p.back, o.back), stays: p.stays && o.stays}
+	if p.out > 0 && o.out > 0 {
+		w.out = max(p.out, o.out)
+	}
+	return w
 }
 
 func (p presence) String() string { return fmt.Sprintf("%.0f %%", 100*p.share) }

@@ -39,12 +39,15 @@ func (q quality) netem() string {
 }
 
 // impair makes the host's cable a bad line.
-func (h *host) impair(q quality) {
+func (h *host) impair(q quality) (repair func()) {
 	h.net.t.Helper()
 	if netem {
 		h.run("tc qdisc replace dev eth0 root " + q.netem())
 		h.net.must(h.net.hub, "tc qdisc replace dev "+h.port+" root "+q.netem())
-		return
+		return func() {
+			h.run("tc qdisc del dev eth0 root")
+			h.net.must(h.net.hub, "tc qdisc del dev "+h.port+" root")
+		}
 	}
 	// Take the cable off the bridge, and put this process in between:
 	// eth0 - port - this process - cutN - endN - bridge.
@@ -54,9 +57,16 @@ func (h *host) impair(q quality) {
 	h.net.must(h.net.hub, "ip link set "+end+" master br0 up")
 	h.net.must(h.net.hub, "ip link set "+cut+" up")
 	near, far := h.net.tap(h.port), h.net.tap(cut)
+	port := h.port
 	h.port = end
 	go q.carry(near, far)
 	go q.carry(far, near)
+	return func() {
+		h.port = port
+		if err := h.net.hub.ip([]string{"link set " + end + " nomaster", "link set " + port + " master br0"}); err != nil {
+			h.net.t.Fatal(err)
+		}
+	}
 }
 
 // tap opens an interface of the hub for whole frames.
