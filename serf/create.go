@@ -54,7 +54,7 @@ func Create(conf *Config) (*Serf, error) {
 		s.stop()
 		return nil, fmt.Errorf("Failed to create memberlist: %w", err)
 	}
-	s.step(func(c *core.Core, _ time.Time) { c.AskForRunning(s.running) })
+	s.step(func(c *core.Core, _ time.Time) { c.AskForRunning(s.running, s.runs) })
 	s.meter.BelongTo(meter.Of(s.list))
 	s.log.BelongTo(problem.Of(s.list))
 	s.list.GossipSoon() // the delegates are ready, and need no grace period

@@ -1,8 +1,10 @@
 package serf
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -108,6 +110,8 @@ func TestInstalledKeyHasReachedALossyMember(t *testing.T) {
 		}
 		c.equal("running", len(nodes[0].list.RunningMembers()), 7)
 		install()
+		listed, _ := nodes[0].KeyManager().ListKeys()
+		c.equal("names the remedy", strings.Contains(listed.Messages[sick.name], "ForceLeave"), true)
 		c.must(nodes[0].ForceLeave(c.Context(), sick.name, false))
 		r, _ := nodes[0].KeyManager().InstallKey(newKey)
 		c.equal("asked after ForceLeave", r.NumNodes, 7)
@@ -152,5 +156,57 @@ func TestHiddenMemberThatIsNotListedAsksAndIsReminded(t *testing.T) {
 		time.AfterFunc(500*time.Millisecond, c.Heal)
 		r, _ := others[0].KeyManager().ListKeys()
 		c.equal("answers after a lost one", r.NumResp, 2)
+	})
+}
+
+func TestWaitEndsWhenTheLastHiddenMemberDies(t *testing.T) {
+	run(t, func(c cluster) {
+		others, held := c.pairWithHeld(func(conf *Config) {
+			conf.MemberlistConfig.RetransmitMult = 10000 // the intent outlasts the member
+		})
+		held.Shutdown()
+		ctx, cancel := context.WithTimeout(c.Context(), 2*time.Minute)
+		defer cancel()
+		began := time.Now()
+		c.must(others[0].broadcast(ctx, (*core.Core).Leave))
+		if took := time.Since(began); took == 0 || took > time.Minute {
+			c.Errorf("it has waited for %v", took)
+		}
+	})
+}
+
+func TestKeysRotateWhileANewcomerIsUnconfirmed(t *testing.T) {
+	run(t, func(c cluster) {
+		confirm := func(conf *Config) { conf.MemberlistConfig.ConfirmNewcomers = true }
+		nodes := c.form(3, withOldKey, confirm)
+		newcomer := c.start("new", withOldKey, confirm)
+		c.SetLink("new", "n0", memberlisttest.Faults{Latency: 900 * time.Millisecond})
+		c.must(errorOf(newcomer.Join([]string{nodes[1].list.LocalNode().Address()}, false)))
+		pass(500 * time.Millisecond)
+		c.allSee(nodes[:1], "new", StatusNone)
+		keys := nodes[0].KeyManager()
+		r, err := keys.InstallKey(newKey)
+		c.must(err)
+		c.equal("answers", r.NumResp, 4)
+		c.must(errorOf(keys.UseKey(newKey)))
+		c.must(errorOf(keys.RemoveKey(oldKey)))
+		pass(time.Minute)
+		c.allSee(nodes, "new", StatusAlive)
+	})
+}
+
+func TestReplyToAnUnknownAskerCopiesNoTable(t *testing.T) {
+	run(t, func(c cluster) {
+		n := c.form(2)[0]
+		copies := 0
+		n.decide(func(protocol *core.Core, now time.Time) {
+			protocol.AskForRunning(func() []*core.Node { copies++; return n.Serf.running() }, n.runs)
+			for _, name := range []string{"unknown", "n1"} { // the address is not that of n1
+				r := &core.Request{Deadline: now}
+				r.SourceNode = name
+				c.equal("error", protocol.Respond(now, r, []byte{0}), nil)
+			}
+			c.equal("copies", copies, 0)
+		})
 	})
 }

@@ -28,7 +28,8 @@ import (
 // Each method waits until all members have answered, or for Serf.DefaultQueryTimeout. It fails if a
 // member has refused or was silent. The KeyResponse is never nil, and names these members. After a change its Messages
 // also name the members that have failed or left. These are not asked, and cause no error. But a member that is only
-// hidden must answer, although it is listed as failed: see [memberlist.Memberlist.RunningMembers].
+// hidden must answer, although it is listed as failed: see [memberlist.Memberlist.RunningMembers]. So must a member
+// that was declared dead while it lost most packets, because it may still run. If it has stopped, call [Serf.ForceLeave].
 type KeyManager struct {
 	s    *Serf
 	turn turn // one change at a time
@@ -107,7 +108,7 @@ func (k *KeyManager) ListKeysWithOptions(opts *KeyRequestOptions) (*KeyResponse,
 
 // ListKeysContext is ListKeysWithOptions limited by ctx.
 func (k *KeyManager) ListKeysContext(ctx context.Context, opts *KeyRequestOptions) (*KeyResponse, error) {
-	return summarize(k.ask(ctx, queryListKeys, []byte{}, opts))
+	return k.summarize(k.ask(ctx, queryListKeys, []byte{}, opts))
 }
 
 // CheckUseKey returns nil if UseKey would cut no member off. If it might, the error is ErrKeysNotReady,
@@ -148,7 +149,7 @@ func (k *KeyManager) check(ctx context.Context, key string, objection func(key s
 	if err != nil {
 		return err
 	}
-	sum, _ := summarize(answers, nil)
+	sum, _ := k.summarize(answers, nil)
 	key, inUse := base64.StdEncoding.EncodeToString(raw), slices.Collect(maps.Keys(sum.PrimaryKeys))
 	var reasons []string
 	for name, a := range answers {
@@ -178,14 +179,14 @@ type keyAnswers map[string]*message.KeyResponse
 func (k *KeyManager) change(ctx context.Context, query, key string, opts *KeyRequestOptions) (*KeyResponse, error) {
 	raw, err := base64.StdEncoding.DecodeString(key)
 	if err != nil {
-		return summarize(nil, err)
+		return k.summarize(nil, err)
 	}
 	if err := k.turn.take(ctx); err != nil {
-		return summarize(nil, err)
+		return k.summarize(nil, err)
 	}
 	defer k.turn.release()
 	answers, err := k.ask(ctx, query, raw, opts)
-	sum, err := summarize(answers, err)
+	sum, err := k.summarize(answers, err)
 	if sum.NumResp > sum.NumErr {
 		k.nameAbsent(sum, answers)
 	}
@@ -241,7 +242,7 @@ func (k *KeyManager) lossyMembers() (names []string) {
 }
 
 // summarize counts the answers. Its error is err, and what is wrong with them.
-func summarize(all keyAnswers, err error) (*KeyResponse, error) {
+func (k *KeyManager) summarize(all keyAnswers, err error) (*KeyResponse, error) {
 	sum := &KeyResponse{NumNodes: len(all), Messages: map[string]string{}, Keys: map[string]int{}, PrimaryKeys: map[string]int{}}
 	for name, a := range all {
 		if a == nil {
@@ -260,6 +261,11 @@ func summarize(all keyAnswers, err error) (*KeyResponse, error) {
 		}
 		if a.PrimaryKey != "" {
 			sum.PrimaryKeys[a.PrimaryKey]++
+		}
+	}
+	for _, name := range k.lossyMembers() {
+		if a, asked := all[name]; asked && a == nil {
+			sum.Messages[name] += "; it lost most packets and may still run; if it has stopped, remove it with ForceLeave"
 		}
 	}
 	switch {

@@ -143,7 +143,7 @@ func encodeTags(tags map[string]string, version uint8) ([]byte, error) {
 // the message has been sent, or until ctx ends. It does not wait if no other member is alive.
 func (s *Serf) ForceLeave(ctx context.Context, name string, prune bool) error {
 	m, known := s.member(name)
-	if m.Live() || read(s, (*core.Core).Hidden)[name] != nil {
+	if m.Live() || read(s, func(c *core.Core) bool { return c.IsHidden(name) }) {
 		return fmt.Errorf("%w: %q", ErrMemberAlive, name)
 	}
 	if !known && !read(s, func(c *core.Core) bool { return c.Seeks(name) }) {

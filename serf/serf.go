@@ -33,7 +33,7 @@ type Serf struct {
 	created chan struct{}
 
 	// mu guards this group of fields. A goroutine that holds it does no I/O, does not wait, and calls
-	// neither the program nor memberlist, except for RunningMembers, whose lock is never held during a callback.
+	// neither the program nor memberlist, except for RunningMembers and Explain, whose lock is never held during a callback.
 	mu          sync.Mutex
 	core        *core.Core
 	state       SerfState

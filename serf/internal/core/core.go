@@ -69,6 +69,7 @@ type Core struct {
 	gone        []*member // failed and left members, the oldest first
 	mostLive    int
 	running     func() []*Node // see AskForRunning
+	runs        func(name string) bool
 	early       map[string]earlyIntent
 
 	events, queries  window
@@ -174,6 +175,8 @@ func (c *Core) Expire(now time.Time) {
 			c.queryDue(now, owner)
 		}
 		switch timer {
+		case &c.gossip.waitCheck:
+			c.checkWaits(now)
 		case &c.sweep:
 			c.freeMemory(now)
 		case &c.search.reconnect:

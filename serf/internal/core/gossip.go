@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
@@ -15,6 +16,7 @@ type gossip struct {
 
 	intentOf   map[string]*broadcast // each member has one intent at most
 	lastTicket Ticket
+	waitCheck  deadline.Item[any] // see checkWaits
 	turn       int
 	flood      flood
 }
@@ -134,10 +136,11 @@ func (c *Core) retire(q *queue, b *broadcast, sent bool) {
 	c.endWait(b, sent)
 }
 
-func (c *Core) await(b *broadcast) Ticket {
+func (c *Core) await(now time.Time, b *broadcast) Ticket {
 	if !c.nobodyListens() {
 		c.gossip.lastTicket++
 		b.Value.ticket = c.gossip.lastTicket
+		c.timers.Set(now, &c.gossip.waitCheck, now.Add(waitCheckInterval))
 	}
 	return b.Value.ticket
 }
@@ -149,10 +152,21 @@ func (c *Core) endWait(b *broadcast, sent bool) {
 	}
 }
 
-// endAllWaits ends all waits, because no member is left to tell.
-func (c *Core) endAllWaits() {
+const waitCheckInterval = time.Second
+
+// checkWaits ends all waits if no member is left to tell. It repeats while only hidden members are left,
+// because their death causes no event.
+func (c *Core) checkWaits(now time.Time) {
+	if !c.alone() {
+		return
+	}
+	nobodyListens := c.nobodyListens()
 	for _, b := range c.gossip.intentOf {
-		c.endWait(b, true)
+		if nobodyListens {
+			c.endWait(b, true)
+		} else if b.Value.ticket != 0 {
+			c.timers.Set(now, &c.gossip.waitCheck, now.Add(waitCheckInterval))
+		}
 	}
 }
 

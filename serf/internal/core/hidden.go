@@ -6,8 +6,18 @@ import "slices"
 // unknown, so that programs give it no work. But it runs, so messages must reach it.
 
 // AskForRunning sets the source of the members that run, hidden or not. The Core has to ask, because a hidden member
-// causes no events. running must not wait, and must return a new slice.
-func (c *Core) AskForRunning(running func() []*Node) { c.running = running }
+// causes no events. running returns a new slice, and runs answers for one name. Neither may wait.
+func (c *Core) AskForRunning(running func() []*Node, runs func(name string) bool) {
+	c.running, c.runs = running, runs
+}
+
+// IsHidden reports whether the member with that name is hidden. It does not read the whole table.
+func (c *Core) IsHidden(name string) bool {
+	if m, _ := c.Member(name); m.Live() || name == c.p.Name {
+		return false
+	}
+	return c.runs != nil && c.runs(name)
+}
 
 // hidden returns the other members that run, but are not live. It reads the whole table of memberlist.
 func (c *Core) hidden() []*Node {

@@ -206,7 +206,7 @@ func (c *Core) Leave(now time.Time) Ticket {
 	for _, n := range pick(c.rng, others, toldOfLeave) {
 		c.fx.Packets = append(c.fx.Packets, Packet{n, b.Value.msg})
 	}
-	return c.await(b)
+	return c.await(now, b)
 }
 
 // ForceLeave tells all members that another one has left. The caller waits only if another member is
@@ -219,7 +219,7 @@ func (c *Core) ForceLeave(now time.Time, name string, prune bool) Ticket {
 	if !slices.ContainsFunc(c.order, func(m *member) bool { return m.Status == Alive && m.Name != c.p.Name }) {
 		return 0
 	}
-	return c.await(b)
+	return c.await(now, b)
 }
 
 func (c *Core) sendIntent(now time.Time, in message.Intent) *broadcast {

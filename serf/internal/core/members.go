@@ -137,9 +137,7 @@ func (c *Core) HandleLeave(now time.Time, n *Node) {
 	if len(c.gone) > max(maxGone, c.mostLive) {
 		c.erase(now, c.gone[0], false)
 	}
-	if c.nobodyListens() {
-		c.endAllWaits()
-	}
+	c.checkWaits(now)
 }
 
 // Reap erases a member that Gone has returned, unless it has changed since.
@@ -232,6 +230,9 @@ func (c *Core) memberAt(name string, ip net.IP, port uint16) *member {
 func (c *Core) askerAt(name string, ip net.IP, port uint16) *member {
 	if m := c.memberAt(name, ip, port); m != nil {
 		return m
+	}
+	if !c.IsHidden(name) {
+		return nil
 	}
 	if n := c.Hidden()[name]; n != nil && n.Port == port && n.Addr.Equal(ip) {
 		return &member{Member: Member{Node: n, Status: Failed}}

@@ -121,7 +121,7 @@ func (c *Core) sendReply(r *Request, reply []byte) {
 	if r.RelayFactor == 0 || asker.Name == c.p.Name {
 		return
 	}
-	if !asker.Live() && c.Hidden()[asker.Name] == nil {
+	if !asker.Live() && !c.IsHidden(asker.Name) {
 		return
 	}
 	relay := (&message.Relay{IP: r.Addr, Port: r.Port, DestName: r.SourceNode, Response: reply}).Encode()
