@@ -113,6 +113,10 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 	if first := wire.Type(msgs[0][0]); (first == wire.TypeSuspect || first == wire.TypeDead) && !d.Gossip && d.Room == 0 {
 		return // passed on
 	}
+	directRecords := wire.Type(msgs[0][0]) == wire.TypeAlive && !d.Gossip && d.Room == 0
+	if to := n.Core.Member(d.To.Name); directRecords && to.Record != nil && to.State == swim.Left {
+		return // newcomers, introduced to a member that leaves
+	}
 	for i, msg := range msgs {
 		msg = longForm(msg)
 		about, err := subject(msg)
