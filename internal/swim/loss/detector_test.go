@@ -423,3 +423,21 @@ func TestRecoveredNodeDoesNotTakeAnotherFaultForItsOwn(t *testing.T) {
 		t.Errorf("after the failure of m02: %+v", r)
 	}
 }
+
+func TestStreamThatIsNotDialedEndsTheMeasurements(t *testing.T) {
+	n := newNode(8)
+	answer := n.answer
+	n.answer = func(a Action) bool {
+		if a.Verb == PingOverStream {
+			n.NotDialed(n.now, a.Seq)
+		}
+		return answer(a)
+	}
+	n.probe(LaterPing, "m01")
+	n.run(10 * time.Second)
+	n.expectHidden(t)
+	n.probe(LaterPing, "m01")
+	if n.Len() != 0 {
+		t.Error("the next measurement has begun without a rest")
+	}
+}

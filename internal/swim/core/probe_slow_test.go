@@ -1,0 +1,149 @@
+package core
+
+import (
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// The round trip of a slow member, and how long its ack may take.
+const slowRoundTrip, slowAck = 720 * time.Millisecond, 900 * time.Millisecond
+
+func setRoundTrip(m *member, d time.Duration) {
+	for range 200 {
+		m.RTT.Observe(d)
+	}
+}
+
+// withSlowMember returns a quick cluster, and its one slow member, which is not being probed.
+func withSlowMember() (*Core, time.Time, *member) {
+	s, now := crowdedCore(8, nil)
+	now = ackAfter(s, s.roundsProbe, now.Sub(s.roundsProbe.sent))
+	setLag(s, 0)
+	for range 200 {
+		s.rtt.Observe(time.Millisecond)
+	}
+	m := s.table.Named("m1")
+	m.RTT = s.self.RTT // never measured
+	setRoundTrip(m, slowRoundTrip)
+	return s, now, m
+}
+
+func TestLookWaitsForASlowMember(t *testing.T) {
+	s, now, m := withSlowMember()
+	accuseAll(s, now, 1)
+	if lead := detailsOf(m).suspicion.deadline().Sub(s.lookDue(m)); lead != slowAck {
+		t.Errorf("the look begins %v before the deadline", lead)
+	}
+	var l look
+	s.startLook(now, &l, m, &l, true)
+	if l.timeout != slowAck {
+		t.Errorf("the look takes %v", l.timeout)
+	}
+}
+
+func TestRelayWaitsForASlowMember(t *testing.T) {
+	s, now, m := withSlowMember()
+	from := s.table.Named("m2").Endpoint()
+	s.handleIndirectPing(now, &from, &wire.IndirectPing{Node: []byte(m.Name()), Target: m.Record().Addr, Port: m.Addr().Port()})
+	pass(s, now, slowRoundTrip)
+	if s.pings.relaying != 1 {
+		t.Error("the relay has ended before the ack")
+	}
+}
+
+func TestProbeWaitsForASlowMember(t *testing.T) {
+	s, now, m := withSlowMember()
+	setRoundTrip(m, 380*time.Millisecond)
+	s.startProbe(now, m)
+	if late := detailsOf(m).probe.late.Sub(now); late < 470*time.Millisecond {
+		t.Errorf("the ack is late after %v", late)
+	}
+}
+
+func TestOnlyAnUnexpectedRoundTripProlongsOtherPings(t *testing.T) {
+	s, _, m := withSlowMember()
+	other := s.table.Named("m2")
+	setRoundTrip(other, time.Millisecond)
+	s.observeRoundTrip(m, slowRoundTrip)
+	if wait := s.longestWait(other); wait > s.p.ProbeTimeout {
+		t.Errorf("%v after a usual round trip", wait)
+	}
+	s.observeRoundTrip(m, time.Second)
+	if wait := s.longestWait(other); wait != s.p.ProbeInterval {
+		t.Errorf("%v after a longer one", wait)
+	}
+}
+
+func TestRefutationsProlongProbesUntilTheNextAck(t *testing.T) {
+	for name, tt := range map[string]struct {
+		own, want   bool
+		refutations uint32
+		apart       time.Duration
+	}{
+		"own accusation": {own: true, refutations: 1, want: true},
+		"one":            {refutations: 1},
+		"two":            {refutations: 2, want: true},
+		"two, far apart": {refutations: 2, apart: time.Minute},
+	} {
+		s, now, m := withSlowMember()
+		setRoundTrip(m, time.Millisecond)
+		accuser := "m2"
+		if tt.own {
+			accuser = s.p.Name
+		}
+		for i := range tt.refutations {
+			now = now.Add(tt.apart)
+			s.handleSuspect(now, &wire.Suspect{Incarnation: i + 1, Node: []byte("m1"), From: []byte(accuser)})
+			s.handleAlive(now, testkit.Alive("m1", i+2, 1))
+		}
+		prolonged := func() bool { return s.ackWait(&probe{member: m}) == s.p.ProbeInterval }
+		if prolonged() != tt.want {
+			t.Errorf("%s: prolonged is %v", name, !tt.want)
+		}
+		s.observeRoundTrip(m, time.Millisecond)
+		if prolonged() {
+			t.Errorf("%s: still prolonged after an ack", name)
+		}
+	}
+}
+
+func TestSlowMemberHelpsOnlyIfOthersAreTooFew(t *testing.T) {
+	s, _, slow := withSlowMember()
+	quick := s.table.Named("m2")
+	setRoundTrip(quick, time.Millisecond)
+	either := func(m *member) bool { return m == slow || m == quick }
+	for range 20 {
+		if s.pickQuick(1, s.p.ProbeTimeout, either)[0] != quick {
+			t.Fatal("the slow member helps")
+		}
+	}
+	if n := len(s.pickQuick(2, s.p.ProbeTimeout, either)); n != 2 {
+		t.Errorf("%d helpers, want 2", n)
+	}
+}
+
+func TestLateNacksProlongTheProbeOfAnUnmeasuredMember(t *testing.T) {
+	s, now, m := withSlowMember()
+	m.RTT = s.self.RTT
+	s.startProbe(now, m)
+	p := detailsOf(m).probe
+	pass(s, now, p.late.Sub(now))
+	for _, h := range p.helpers {
+		s.handleNack(p.asked.Add(200*time.Millisecond), h.member.Endpoint(), &wire.Nack{SeqNo: p.seq})
+	}
+	if wait := p.timer.At().Sub(p.asked); wait != 500*time.Millisecond {
+		t.Errorf("the probe waits for %v", wait)
+	}
+}
+
+func TestVerdictAboutASlowMemberIsRequestedAfterTheLook(t *testing.T) {
+	s, now, m := withSlowMember()
+	accuseAll(s, now, 1)
+	s.addWitness(now, m, "m2")
+	if wait := detailsOf(m).suspicion.askVerdictAt.Sub(now); wait <= slowAck {
+		t.Errorf("it is requested after %v", wait)
+	}
+}
