@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -17,15 +18,13 @@ var ErrQueueFull = errors.New("broadcast: the queue is full")
 // Options has the program's functions. Each may be nil, and may call any method. Like delegates, they may be called
 // before Create has returned, and at the same time as each other.
 type Options struct {
-	// Receive gets a message of another member, and may keep it. It runs where Delegate.NotifyMsg does, so while it
-	// blocks, further messages wait and are then dropped.
+	// Receive gets a message of another member, and may keep it. The calls come one at a time, where those of
+	// Delegate.NotifyMsg do. While one blocks, further messages wait, or are dropped and repaired later.
 	Receive func(from string, msg []byte)
 
-	// Missed says that this node has missed at least one message of the member from. Only messages sent after this node's
-	// Create count. The call comes about two seconds after a later message, or within 30 s after the end of an outage,
-	// unless the sender has stopped by then. A message that is very late counts as missed, and may still arrive. If this
-	// node stays a member but takes no packets for minutes, because UDP or Receive is blocked, the call comes later: up to
-	// an hour after the message, or with the sender's next one.
+	// Missed says that at least one message of the member from cannot be repaired, usually because this node or the sender was cut
+	// off for over a minute. Only messages sent after this node's Create count. The call comes within 30 s after the
+	// members reach each other again, also if the sender has stopped by then.
 	Missed func(from string)
 }
 
@@ -34,16 +33,15 @@ type Options struct {
 type Bus struct {
 	list    *memberlist.Memberlist
 	options Options
-	room    int // for the records of a packet
 
-	queued, awaited chan struct{} // wake sendLoop and missLoop
-	ended           chan struct{} // closed after Shutdown
+	input, missed chan struct{} // wake sendLoop and missLoop
+	ended         chan struct{} // closed after Shutdown
+	receiving     chan struct{} // full during a call of Receive
+	hasEvent      atomic.Bool   // since sendLoop has read the members
 
-	mu      sync.Mutex // leaf
-	own     numbering
-	history history
-	outbox  outbox
-	stats   Stats
+	mu     sync.Mutex // leaf
+	core   core
+	writes writes
 }
 
 // Stats are the counters of a Bus.
@@ -53,6 +51,10 @@ type Stats struct {
 	Malformed      uint64 // packets that could not be decoded to their end
 	NotForwarded   uint64 // messages of others that found the queue full
 	NotWritten     uint64 // packets that the transport refused, or was too slow for
+	Repaired       uint64 // received messages that this node had to ask for
+	Refused        uint64 // calls of Send that returned ErrQueueFull
+	NotAnswered    uint64 // requests for a repair that came from no member, or too often
+	Queued         int    // bytes that wait to be sent or forwarded now
 }
 
 // Create starts a node, as [memberlist.Create] does, and has the same errors.
@@ -66,9 +68,12 @@ func Create(conf *memberlist.Config, o Options) (*Bus, error) {
 		return nil, errors.New("broadcast: the Config is nil")
 	}
 	b := &Bus{
-		options: o,
-		queued:  make(chan struct{}, 1), awaited: make(chan struct{}, 1), ended: make(chan struct{}),
-		own: numbering{sender: sender{name: conf.Name, session: rand.Uint64()}}, history: newHistory(time.Now()),
+		options:   o,
+		input:     make(chan struct{}, 1),
+		missed:    make(chan struct{}, 1),
+		ended:     make(chan struct{}),
+		receiving: make(chan struct{}, 1),
+		core:      newCore(time.Now(), sender{name: conf.Name, session: rand.Uint64()}, rand.IntN),
 	}
 	given := conf.Delegate
 	conf.Delegate = wrap(given, b)
@@ -79,7 +84,7 @@ func Create(conf *memberlist.Config, o Options) (*Bus, error) {
 	}
 	name := list.LocalNode().Name
 	b.mu.Lock()
-	b.list, b.own.name, b.room = list, name, roomFor(conf)
+	b.list, b.core.own.name, b.core.room = list, name, roomFor(conf)
 	b.mu.Unlock()
 	_, events := list.Subscribe(context.Background())
 	// These goroutines end after Shutdown.
@@ -104,10 +109,10 @@ func (b *Bus) Memberlist() *memberlist.Memberlist { return b.list }
 
 // MaxSize returns the length of the longest message: 1,124 bytes less this node's name and the label, or less with a
 // small UDPBufferSize.
-func (b *Bus) MaxSize() int { return b.room - recordOverhead - len(b.own.name) }
+func (b *Bus) MaxSize() int { return b.core.room - recordOverhead - len(b.core.own.name) }
 
 // Send queues a copy of msg for all other members, and never waits. The sender's own Receive is not called. A node that
-// is alone reaches nobody, and the members that it joins later count the message as missed.
+// is alone keeps the message for a minute. Members that it joins later than that count the message as missed.
 //
 // The error matches ErrQueueFull, memberlist.ErrMessageTooLarge or memberlist.ErrShutdown, and then nothing is sent.
 func (b *Bus) Send(msg []byte) error {
@@ -119,12 +124,10 @@ func (b *Bus) Send(msg []byte) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.outbox.bytes >= ownBacklog {
+	if !b.core.send(time.Now(), msg) {
 		return ErrQueueFull
 	}
-	b.outbox.push(b.own.message(time.Now(), msg).encode())
-	b.stats.Sent++
-	wake(b.queued)
+	wake(b.input)
 	return nil
 }
 
@@ -136,38 +139,13 @@ func (b *Bus) isShutDown() bool {
 	return true
 }
 
-// Flush waits until the messages of all earlier calls of Send have been given to the transport. Call it before Leave
-// or Shutdown. The error is the cause of ctx, or memberlist.ErrShutdown.
-func (b *Bus) Flush(ctx context.Context) error {
-	b.mu.Lock()
-	last := b.outbox.pushed
-	b.mu.Unlock()
-	for !b.hasWritten(last) {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-b.ended:
-			return memberlist.ErrShutdown
-		case <-time.After(fullPause):
-		}
-	}
-	if b.isShutDown() { // then the writes may have failed
-		return memberlist.ErrShutdown
-	}
-	return nil
-}
-
-func (b *Bus) hasWritten(records uint64) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.outbox.hasWritten(records)
-}
-
 // Stats returns the counters.
 func (b *Bus) Stats() Stats {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.stats
+	stats := b.core.stats
+	stats.Queued = b.core.outbox.waiting.all
+	return stats
 }
 
 func wake(loop chan<- struct{}) {

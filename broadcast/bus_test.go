@@ -164,7 +164,7 @@ func TestNoneIsMissedWithLoss(t *testing.T) {
 	}
 }
 
-func TestReceiverLearnsOfAMissedLastMessage(t *testing.T) {
+func TestLastMessageIsRepairedOrMissed(t *testing.T) {
 	for _, outage := range []time.Duration{time.Second, 3 * time.Second, 5 * time.Minute} {
 		inCluster(t, 4, func(c *cluster) {
 			c.Partition([]string{"m3"})
@@ -172,24 +172,17 @@ func TestReceiverLearnsOfAMissedLastMessage(t *testing.T) {
 			time.Sleep(outage)
 			c.Heal()
 			time.Sleep(2 * time.Minute)
-			c.expect(c.members[3], "", "m1")
+			if outage < keepTime {
+				c.expect(c.members[3], "m1:x", "")
+			} else {
+				c.expect(c.members[3], "", "m1")
+			}
 			c.must(c.members[1].Send([]byte("y")))
 			time.Sleep(time.Minute)
 			c.expect(c.members[3], "m1:y", "")
 			c.expect(c.members[2], "m1:x m1:y", "")
 		})
 	}
-}
-
-func TestMemberWithoutUDPLearnsOfAMissedMessage(t *testing.T) {
-	inCluster(t, 3, func(c *cluster) {
-		c.SetLink(memberlisttest.Any, "m2", memberlisttest.Faults{Loss: 1})
-		c.must(c.members[1].Send([]byte("x")))
-		time.Sleep(time.Minute)
-		c.SetLink(memberlisttest.Any, "m2", link)
-		time.Sleep(2 * time.Minute)
-		c.expect(c.members[2], "", "m1")
-	})
 }
 
 func TestMessageBeforeJoinCountsAsMissed(t *testing.T) {

@@ -9,11 +9,12 @@
 //	...
 //	err = bus.Send([]byte("apples"))
 //
-// Delivery is best effort. A member gets each message at most once, in any order. Nothing is stored or replayed, so a
-// member that is cut off misses messages, and learns of that afterwards. Equal payloads are different messages, also
-// after a restart under the same name, and the members' clocks may differ.
+// Once a message has reached one other member, every running member gets it once, in any order, or a call of Missed. That
+// includes members that are hidden for packet loss or flapping. Each member keeps the messages of the last minute in memory,
+// up to 16 MiB, and asks the others for what it lacks, over TCP if UDP fails. A node gets nothing from before its Create.
+// Equal payloads are different messages, also after a restart under the same name, and the members' clocks may differ.
 //
-// Each member forwards a new message over UDP to nine others, which are chosen so that each member gets nine copies.
+// A node uses either this package or package serf, because both create the Memberlist.
 // All members should use this package: one that does not forwards nothing, and its Delegate gets the packets in
 // NotifyMsg. They begin with the bytes "\xc1mlb". The messages have the cluster's encryption, but are not signed, so any
 // member can send in the name of another.

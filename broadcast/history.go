@@ -1,116 +1,199 @@
 package broadcast
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 )
 
-// history knows which records have arrived, and which messages should have.
+// history knows which messages exist, and which of them this node lacks.
 type history struct {
-	began   time.Time
-	members int
-	senders map[sender]*window
+	began   time.Time // older messages are not for this node
+	senders map[sender]*series
+	version uint64 // counts how often the newest message of a sender has changed
+
+	incomplete map[sender]*series // those with gaps
+	gaps       int                // of all senders
+	missed     map[string]bool    // the names of the senders whose gaps were given up, until the program is told
+}
+
+// series is what this node knows of one sender. Each number up to highest is in a gap, or is done with.
+type series struct {
+	sender
+	highest uint64
+	gaps    []gap // ascending
+
+	last     uint64 // the newest message
+	lastMade time.Time
+	version  uint64 // of the history, when last changed
+
+	witness  string // the last member that has named this sender in a digest
+	requests int    // since a gap has last shrunk
+}
+
+// gap is the numbers above after, and up to last, which is that of a message.
+type gap struct {
+	after, last uint64
+	made        time.Time // of the message last
+	noticed     time.Time
 }
 
 const (
-	// spareSenders is how many senders are remembered beyond two for each member. The one that was silent longest goes.
-	spareSenders = 256
+	// A gap is given up after repairTime, which leaves 10 s of the promised 30 s to notice it. If its messages are
+	// older than keepTime, it is given up after patience, which is how long a copy may still be on its way.
+	repairTime = 20 * time.Second
+	patience   = 2 * time.Second
 
-	// windowSize is by how many records of its sender a copy may be overtaken. A later one is dropped.
-	windowSize = 4096
+	// maxGaps bounds the gaps of all senders. A sender that exceeds it has its gaps given up at once.
+	maxGaps = 1 << 14
 
-	// patience is how long a message may take after a record that points to it.
-	patience = 2 * time.Second
-
-	// maxAwaited bounds the messages of one sender that are waited for. One more counts as missed at once.
-	maxAwaited = 128
+	// A node remembers spareSenders beyond two for each member, and forgets an eighth of them at a time. Digests name
+	// only half as many, or a member would take a sender that it has forgotten for one that it has missed.
+	spareSenders = 4096
 )
 
-// window has the last records of one sender.
-type window struct {
-	highest  uint64
-	seen     [windowSize / 64]uint64 // a bit for each number, modulo windowSize
-	used     time.Time
-	awaited  map[uint64]time.Time // until when
-	overflow bool
-	reported uint64 // the highest number that has counted as missed, so that marks do not repeat it
+func newHistory(now time.Time) history {
+	return history{began: now, senders: map[sender]*series{}, incomplete: map[sender]*series{}, missed: map[string]bool{}}
 }
 
-func newHistory(now time.Time) history { return history{began: now, senders: map[sender]*window{}} }
-
-func (w *window) bit(number uint64) (word *uint64, mask uint64) {
-	return &w.seen[number%windowSize/64], 1 << (number % 64)
+func (h *history) of(from sender) *series {
+	if h.senders[from] == nil {
+		h.senders[from] = &series{sender: from}
+	}
+	return h.senders[from]
 }
 
-// hasPassed reports whether a record is too old to tell if it has arrived.
-func (w *window) hasPassed(number uint64) bool { return number+windowSize <= w.highest }
-
-func (w *window) has(number uint64) bool {
-	word, mask := w.bit(number)
-	return !w.hasPassed(number) && number <= w.highest && *word&mask != 0
+// learn notes that a message exists.
+func (h *history) learn(now time.Time, s *series, number uint64, made time.Time) {
+	if number <= s.highest {
+		return
+	}
+	if !made.Before(h.began) {
+		h.setGaps(s, append(s.gaps, gap{s.highest, number, made, now}))
+	}
+	h.setLast(s, number, made)
 }
 
-func (w *window) add(number uint64) {
-	for n := number; n > w.highest && n+windowSize > number; n-- {
-		word, mask := w.bit(n)
-		*word &^= mask
-	}
-	w.highest = max(w.highest, number)
-	word, mask := w.bit(number)
-	*word |= mask
-	delete(w.awaited, number)
+func (h *history) setLast(s *series, number uint64, made time.Time) {
+	h.version++
+	s.highest, s.last, s.lastMade, s.version = number, number, made, h.version
 }
 
-// note reports whether a record is new, and whether it points to a message that is now awaited.
-func (h *history) note(now time.Time, r record) (isNew, awaits bool) {
-	w := h.windowOf(r.sender)
-	w.used = now
-	if w.hasPassed(r.number) || w.has(r.number) {
-		return false, false
+// note reports whether a record is new. A record also stands for the marks between it and the previous message.
+func (h *history) note(now time.Time, r *record) (isNew bool) {
+	s := h.of(r.sender)
+	h.learn(now, s, r.previous, r.previousMade())
+	switch {
+	case r.isDirect():
+		return false
+	case r.number <= s.highest:
+		return h.fill(s, r)
+	case r.kind == kindMessage:
+		h.setLast(s, r.number, r.made)
+	default:
+		s.highest = r.number
 	}
-	if r.kind != kindMark || r.hops > 0 { // see greeting
-		w.add(r.number)
-	}
-	_, known := w.awaited[r.previous]
-	if known || r.previous == 0 || r.previous == w.reported || w.has(r.previous) || r.previousAge > now.Sub(h.began) {
-		return true, false
-	}
-	if len(w.awaited) == maxAwaited {
-		w.overflow = true
-	} else {
-		w.awaited[r.previous] = now.Add(patience)
-	}
-	return true, true
+	return true
 }
 
-func (h *history) windowOf(s sender) *window {
-	if w := h.senders[s]; w != nil {
-		return w
+// fill takes a record out of its gap, and reports whether it was in one.
+func (h *history) fill(s *series, r *record) bool {
+	i, _ := slices.BinarySearchFunc(s.gaps, r.number, func(g gap, n uint64) int { return cmp.Compare(g.last, n) })
+	if i == len(s.gaps) || r.number <= s.gaps[i].after {
+		return false
 	}
-	if len(h.senders) >= spareSenders+2*h.members {
-		byUse := func(a, b sender) int { return h.senders[a].used.Compare(h.senders[b].used) }
-		delete(h.senders, slices.MinFunc(slices.Collect(maps.Keys(h.senders)), byUse))
+	g := s.gaps[i]
+	var rest []gap
+	if r.previous > g.after && !r.previousMade().Before(h.began) {
+		rest = append(rest, gap{g.after, r.previous, r.previousMade(), g.noticed})
 	}
-	h.senders[s] = &window{awaited: map[uint64]time.Time{}}
-	return h.senders[s]
+	if r.number < g.last {
+		rest = append(rest, gap{r.number, g.last, g.made, g.noticed})
+	}
+	h.setGaps(s, slices.Replace(s.gaps, i, i+1, rest...))
+	s.requests = 0
+	return true
 }
 
-// expire returns the names of the senders whose messages are overdue. more says that others are still awaited.
-func (h *history) expire(now time.Time) (names []string, more bool) {
-	for s, w := range h.senders {
-		missed := w.overflow
-		for number, until := range w.awaited {
-			if !until.After(now) {
-				delete(w.awaited, number)
-				missed, w.reported = true, max(w.reported, number)
+func (h *history) setGaps(s *series, gaps []gap) {
+	h.gaps += len(gaps) - len(s.gaps)
+	s.gaps = gaps
+	switch {
+	case len(gaps) == 0:
+		s.gaps, s.requests = nil, 0
+		delete(h.incomplete, s.sender)
+	case h.gaps > maxGaps:
+		h.giveUp(s, nil)
+	default:
+		h.incomplete[s.sender] = s
+	}
+}
+
+// giveUp counts the gaps of s as missed, except for those that are kept.
+func (h *history) giveUp(s *series, kept []gap) {
+	// While the program's callback blocks, the calls that wait stand for further senders too.
+	if len(kept) < len(s.gaps) && len(h.missed) < spareSenders {
+		h.missed[s.name] = true
+	}
+	h.setGaps(s, kept)
+}
+
+// expire gives up the gaps that cannot be repaired.
+func (h *history) expire(now time.Time) {
+	for _, s := range h.incomplete {
+		h.giveUp(s, slices.DeleteFunc(s.gaps, func(g gap) bool {
+			if now.Sub(g.made) >= keepTime {
+				return now.Sub(g.noticed) >= patience
 			}
-		}
-		if missed {
-			names = append(names, s.name)
-		}
-		w.overflow = false
-		more = more || len(w.awaited) > 0
+			return now.Sub(g.noticed) >= repairTime
+		}))
 	}
-	return names, more
+}
+
+// completeUpTo returns the number up to which this node lacks nothing of a sender.
+func (h *history) completeUpTo(from sender) uint64 {
+	switch s := h.senders[from]; {
+	case s == nil:
+		return 0
+	case len(s.gaps) > 0:
+		return s.gaps[0].after
+	default:
+		return s.highest
+	}
+}
+
+func (h *history) newestFirst() []*series {
+	return slices.SortedFunc(maps.Values(h.senders), func(a, b *series) int { return b.lastMade.Compare(a.lastMade) })
+}
+
+// changedAfter returns the senders for a digest, in the order of their versions.
+func (h *history) changedAfter(version uint64, members int) []*series {
+	var changed []*series
+	if limit := spareSenders/2 + members; len(h.senders) > limit {
+		changed = h.newestFirst()[:limit]
+	} else {
+		changed = slices.Collect(maps.Values(h.senders))
+	}
+	changed = slices.DeleteFunc(changed, func(s *series) bool { return s.version <= version })
+	slices.SortFunc(changed, func(a, b *series) int { return cmp.Compare(a.version, b.version) })
+	return changed
+}
+
+// prune forgets the senders that were silent longest, if there are too many. It keeps the newest process of each member,
+// whose next message would look like the end of a gap.
+func (h *history) prune(members *roster) {
+	if len(h.senders) <= spareSenders+2*len(members.running) {
+		return
+	}
+	seen := map[string]bool{}
+	for i, s := range h.newestFirst() {
+		isRecent := i < spareSenders/8*7+len(members.running)
+		maySendAgain := !seen[s.name] && members.running[s.name] != nil
+		seen[s.name] = true
+		if !isRecent && !maySendAgain {
+			h.giveUp(s, nil)
+			delete(h.senders, s.sender)
+		}
+	}
 }

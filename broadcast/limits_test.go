@@ -4,24 +4,25 @@ import (
 	"math"
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/swimguard/memberlist"
 )
 
+func recordOfSize(n int) *record { return &record{made: start, payload: make([]byte, n-16)} }
+
 func TestPacketsAreFilledUpToTheirRoom(t *testing.T) {
 	var o outbox
-	for _, size := range []int{60, 40, 1, 200} {
-		o.push(make([]byte, size))
+	for _, size := range []int{60, 40, 20, 120} {
+		o.push(start, recordOfSize(size), true)
 	}
-	for _, want := range []int{100, 1, 200} { // another member may have more room
+	for _, want := range []int{100, 20, 120} { // another member may have more room
 		if got := len(o.take(start, 100)) - len(magic); got != want {
 			t.Errorf("%d bytes, want %d", got, want)
 		}
 	}
-	if o.bytes != 0 {
-		t.Errorf("a backlog of %d bytes remains", o.bytes)
+	if o.waiting != (cost{}) {
+		t.Errorf("a backlog of %v bytes remains", o.waiting)
 	}
 	for buffer, want := range map[int]int{0: 1166, 500: 396, 9000: 1166} {
 		if got := roomFor(&memberlist.Config{UDPBufferSize: buffer}); got != want {
@@ -37,10 +38,10 @@ func TestOnlyFullPacketsStayQuickAfterABurst(t *testing.T) {
 	}{{1, 99, fullPause}, {burst, 99, batchPause}, {burst, 100, fullPause}} {
 		var o outbox
 		for range tt.sent {
-			o.push([]byte{0})
+			o.push(start, recordOfSize(20), false)
 			o.take(start, 100)
 		}
-		o.push(make([]byte, tt.waiting))
+		o.push(start, recordOfSize(tt.waiting), false)
 		if due, _ := o.due(100); due.Sub(start) != tt.pause {
 			t.Errorf("%+v: due after %v", tt, due.Sub(start))
 		}
@@ -48,21 +49,19 @@ func TestOnlyFullPacketsStayQuickAfterABurst(t *testing.T) {
 }
 
 func TestFlushWaitsOnlyForEarlierRecords(t *testing.T) {
-	var o outbox
-	o.push([]byte{0})
-	o.take(start, 100)
-	o.begin(write{"a", 0})
-	o.begin(write{"a", 1})
-	during := o.hasWritten(1)
-	o.end(write{"a", 0})
-	if during || !o.hasWritten(1) {
-		t.Errorf("written: %v during the write, and %v after it", during, o.hasWritten(1))
+	var all writes
+	all.begin(write{to: "a", after: 0})
+	all.begin(write{to: "a", after: 1})
+	during := all.holds(1)
+	all.end(write{to: "a", after: 0})
+	if !during || all.holds(1) {
+		t.Errorf("unfinished: %v during the write, and %v after it", during, all.holds(1))
 	}
 }
 
 func TestUnfinishedWritesAreBounded(t *testing.T) {
 	for members, want := range map[int]int{1: maxWrites, 100: 4 * copies * maxWrites} {
-		var o outbox
+		var o writes
 		for i := range want + 1 {
 			if o.begin(write{to: strconv.Itoa(i % members)}) != (i < want) {
 				t.Fatalf("%d members: wrong answer for write %d", members, i)
@@ -73,22 +72,24 @@ func TestUnfinishedWritesAreBounded(t *testing.T) {
 
 func TestWhichRecordsAreMalformed(t *testing.T) {
 	from := sender{name: "a"}
-	good := record{sender: from, number: 1, payload: []byte("x")}.encode()
-	sized := func(n int) []byte { return record{sender: from, number: 1, payload: make([]byte, n-17)}.encode() }
+	good := record{sender: from, number: 1, payload: []byte("x")}.encode(time.Time{})
+	sized := func(n int) []byte {
+		return record{sender: from, number: 1, payload: make([]byte, n-17)}.encode(time.Time{})
+	}
 	for name, tt := range map[string]struct {
 		b  []byte
 		ok bool
 	}{
 		"the largest":        {sized(maxPacket), true},
 		"too large":          {sized(maxPacket + 1), false},
-		"the highest number": {record{sender: from, number: math.MaxInt64}.encode(), true},
-		"a higher number":    {record{sender: from, number: math.MaxInt64 + 1}.encode(), false},
-		"points to itself":   {record{sender: from, number: 1, previous: 1}.encode(), false},
-		"no sender":          {record{number: 1}.encode(), false},
+		"the highest number": {record{sender: from, number: math.MaxInt64}.encode(time.Time{}), true},
+		"a higher number":    {record{sender: from, number: math.MaxInt64 + 1}.encode(time.Time{}), false},
+		"points to itself":   {record{sender: from, number: 1, previous: 1}.encode(time.Time{}), false},
+		"no sender":          {record{number: 1}.encode(time.Time{}), false},
 		"a short payload":    {appendField(nil, good[1:len(good)-1]), false},
 		"no payload length":  {appendField(nil, good[1:len(good)-2]), false},
 	} {
-		if _, _, ok := decode(tt.b); ok != tt.ok {
+		if _, _, ok := decode(start, tt.b); ok != tt.ok {
 			t.Errorf("%s: ok = %v", name, ok)
 		}
 	}
@@ -111,31 +112,6 @@ func TestMarksFollowAMessageAndEnd(t *testing.T) {
 	}
 }
 
-func TestTooManyGapsAreReportedAtOnce(t *testing.T) {
-	h := newHistory(start)
-	for i := range uint64(maxAwaited + 1) {
-		h.note(start, record{sender: sender{name: "a"}, number: 2*i + 2, previous: 2*i + 1})
-		h.note(start, record{sender: sender{name: "b", session: i}, number: 1})
-	}
-	for _, tt := range []struct {
-		after  time.Duration
-		missed int
-		more   bool
-	}{{0, 1, true}, {0, 0, true}, {patience, 1, false}} {
-		if names, more := h.expire(start.Add(tt.after)); len(names) != tt.missed || more != tt.more {
-			t.Errorf("%+v: %q, %v", tt, names, more)
-		}
-	}
-}
-
-func TestNumberAWindowAheadIsNew(t *testing.T) {
-	h := newHistory(start)
-	h.note(start, record{number: 1})
-	if isNew, _ := h.note(start, record{number: 1 + windowSize}); !isNew {
-		t.Error("dropped as a copy")
-	}
-}
-
 func TestFailedCreateRestoresTheDelegate(t *testing.T) {
 	conf := memberlist.DefaultLANConfig()
 	conf.BindAddr, conf.BindPort, conf.SecretKey = "127.0.0.1", 0, []byte("short")
@@ -146,23 +122,20 @@ func TestFailedCreateRestoresTheDelegate(t *testing.T) {
 
 func TestGapIsCountedWithoutACallback(t *testing.T) {
 	inCluster(t, 2, func(c *cluster) {
-		c.members[0].options.Missed = nil
-		c.must(c.members[1].list.Shutdown())
-		for _, m := range c.members {
-			m.handle(record{sender: sender{name: "a"}, number: 2, previous: 1}.encode())
-			time.Sleep(2 * patience)
-			m.reportMissed()
-			c.expect(m, "", "")
-			if got := m.Stats(); got.Missed != 1 {
-				c.t.Errorf("%+v", got)
-			}
+		m := c.members[0]
+		m.options.Missed = nil
+		m.handle(record{sender: sender{name: "a"}, hops: 1, number: 2, previous: 1}.encode(time.Time{}))
+		time.Sleep(30 * time.Second)
+		c.expect(m, "", "")
+		if got := m.Stats(); got != (Stats{Received: 1, Missed: 1}) {
+			c.t.Errorf("%+v", got)
 		}
 	})
 }
 
-func TestOnlyAJoinAfterAMessageCostsExtraPackets(t *testing.T) {
+func TestIdleClusterSendsNothing(t *testing.T) {
 	inCluster(t, 2, func(c *cluster) {
-		m, other := c.members[0], c.members[1].list.LocalNode()
+		m := c.members[0]
 		if n := c.packets.Load(); n != 0 {
 			c.t.Errorf("%d packets before the first message", n)
 		}
@@ -174,12 +147,9 @@ func TestOnlyAJoinAfterAMessageCostsExtraPackets(t *testing.T) {
 		if n := c.packets.Load(); n != 0 {
 			c.t.Errorf("%d packets after a leave", n)
 		}
-		c.must(m.list.Shutdown())
-		m.greet(m.list.LocalNode())
-		m.greet(other)
-		synctest.Wait()
-		if got := m.Stats(); got.NotWritten != 4 {
-			c.t.Errorf("after four refused packets: %+v", got)
+		time.Sleep(time.Hour)
+		if due, ok := m.step(); ok {
+			c.t.Errorf("a timer remains for %v", time.Until(due))
 		}
 	})
 }

@@ -1,54 +1,60 @@
 package broadcast
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 const (
-	// Send is refused from ownBacklog bytes on, which take a second. The messages of others have more room, because
+	// Send is refused from busyBacklog bytes on, which take a second, unless fewer than ownRoom of them are this node's.
+	// So the senders that fill the queues are slowed down, and no others. Forwarded messages have more room, because
 	// their senders get no error.
-	ownBacklog = 256 << 10
-	maxBacklog = 8 * ownBacklog
+	busyBacklog = 256 << 10
+	ownRoom     = 32 << 10
+	maxBacklog  = 8 * busyBacklog
 
 	// A full packet may leave every fullPause. Others leave at once after a quiet time, up to burst of them, and then
 	// every batchPause, so that steady messages share packets.
 	fullPause  = 5 * time.Millisecond
 	batchPause = 200 * time.Millisecond
 	burst      = 8
-
-	// maxWrites bounds the packets to one member that a slow transport has not finished.
-	maxWrites = 32
 )
 
-// outbox has the records that wait for a packet, and the packets that wait for the transport.
+// outbox has the records that wait for a batch.
 type outbox struct {
-	records [][]byte
-	bytes   int
+	records []*record
+	costs   []cost    // of each record
+	waiting cost      // of all
 	pushed  uint64    // records so far
+	urgent  uint64    // that many of the first records do not wait for others
 	last    time.Time // of the last packet
 	paid    time.Time // moves on by batchPause with each packet
-	writes  []write
 }
 
-// write is a packet on its way to the transport.
-type write struct {
-	to    string
-	after uint64 // how many records were pushed before those of the packet
-}
+// cost counts bytes.
+type cost struct{ all, own int }
 
-func (o *outbox) push(record []byte) {
-	o.records = append(o.records, record)
-	o.bytes += len(record)
+func (o *outbox) push(now time.Time, r *record, isOwn bool) {
+	c := cost{all: len(r.encode(now))}
+	if isOwn {
+		c.own = c.all
+	}
+	o.records = append(o.records, r)
+	o.costs = append(o.costs, c)
+	o.waiting.all += c.all
+	o.waiting.own += c.own
 	o.pushed++
 }
 
+func (o *outbox) refusesOwn() bool { return o.waiting.all >= busyBacklog && o.waiting.own >= ownRoom }
+
 func (o *outbox) taken() uint64 { return o.pushed - uint64(len(o.records)) }
+
+// hurry lets the records that wait leave as soon as full packets would.
+func (o *outbox) hurry() { o.urgent = o.pushed }
 
 // due returns when the next packet may leave, if there are records.
 func (o *outbox) due(room int) (time.Time, bool) {
 	due := o.last.Add(fullPause)
-	if affordable := o.paid.Add(-(burst - 1) * batchPause); o.bytes < room && affordable.After(due) {
+	mayWait := o.waiting.all < room && o.taken() >= o.urgent
+	if affordable := o.paid.Add(-(burst - 1) * batchPause); mayWait && affordable.After(due) {
 		due = affordable
 	}
 	return due, len(o.records) > 0
@@ -56,40 +62,14 @@ func (o *outbox) due(room int) (time.Time, bool) {
 
 // take returns a packet with the oldest records, and at least one.
 func (o *outbox) take(now time.Time, room int) []byte {
-	packet, size := []byte(magic), 0
-	for len(o.records) > 0 && (size == 0 || size+len(o.records[0]) <= room) {
-		packet = append(packet, o.records[0]...)
-		size += len(o.records[0])
-		o.records[0] = nil
-		o.records = o.records[1:]
+	packet, n := pack(now, o.records, room)
+	for _, c := range o.costs[:n] {
+		o.waiting.all -= c.all
+		o.waiting.own -= c.own
 	}
-	o.bytes -= size
+	clear(o.records[:n])
+	o.records, o.costs = o.records[n:], o.costs[n:]
 	o.last = now
 	o.paid = now.Add(min(max(0, o.paid.Sub(now))+batchPause, burst*batchPause))
 	return packet
-}
-
-// begin notes a write, unless too many to that member are unfinished.
-func (o *outbox) begin(w write) bool {
-	unfinished := 0
-	for _, other := range o.writes {
-		if other.to == w.to {
-			unfinished++
-		}
-	}
-	if unfinished >= maxWrites || len(o.writes) >= 4*copies*maxWrites {
-		return false
-	}
-	o.writes = append(o.writes, w)
-	return true
-}
-
-func (o *outbox) end(w write) {
-	i := slices.Index(o.writes, w)
-	o.writes = slices.Delete(o.writes, i, i+1)
-}
-
-// hasWritten reports whether the transport has got that many of the first records.
-func (o *outbox) hasWritten(records uint64) bool {
-	return o.taken() >= records && !slices.ContainsFunc(o.writes, func(w write) bool { return w.after < records })
 }

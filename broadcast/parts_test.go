@@ -3,6 +3,7 @@ package broadcast
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -11,18 +12,42 @@ import (
 
 var start = time.Unix(1_800_000_000, 0)
 
+// golden is 110 ms old, and has the later fields "ew".
 const golden = "\x17\x00\x40\x00\x00\x00\x00\x00\x00\x00\x09\x03\x02\xe8\x07\x03web\x01x" + "new"
 
+func nodesNamed(names ...string) (nodes []*memberlist.Node) {
+	for _, name := range names {
+		nodes = append(nodes, &memberlist.Node{Name: name})
+	}
+	return nodes
+}
+
+// coreAmong returns the core of the first member. It was created an hour before start.
+func coreAmong(names ...string) *core {
+	c := newCore(start.Add(-time.Hour), sender{names[0], 1}, rand.New(rand.NewPCG(1, 2)).IntN)
+	c.room = maxPacket - len(magic)
+	c.setMembers(start, nodesNamed(names...), nodesNamed(names...))
+	return &c
+}
+
+func messageOf(from sender, number uint64) []byte {
+	return record{sender: from, hops: maxHops, number: number, previous: number - 1, made: start}.encode(start)
+}
+
 func TestForwardingKeepsLaterFieldsAndEnds(t *testing.T) {
-	packet := []byte(golden)
-	want := record{sender{"web", 9}, kindMessage, maxHops, 3, 2, time.Second, []byte("x"), []byte("new")}
-	for hops := maxHops; hops >= 0; hops-- {
-		b := &Bus{history: newHistory(start)} // a member that has forgotten the message
-		want.hops = uint8(hops)
-		if got := b.handle(packet); fmt.Sprint(got) != fmt.Sprint([]record{want}) {
-			t.Fatalf("got %v, want %v", got, want)
+	packet, now := []byte(golden), start
+	for range maxHops + 1 {
+		c := coreAmong("me") // a member that has forgotten the message
+		got := c.handle(now, packet)
+		if len(got) != 1 {
+			t.Fatalf("got %v", got)
 		}
-		packet = bytes.Join(b.outbox.records, nil)
+		want := record{sender{"web", 9}, kindMessage, got[0].hops, 3, 2, time.Second, []byte("x"), start.Add(-110 * time.Millisecond), []byte("ew")}
+		if fmt.Sprint(*got[0]) != fmt.Sprint(want) {
+			t.Fatalf("got %v, want %v", *got[0], want)
+		}
+		now = now.Add(batchPause)
+		packet = c.outbox.take(now, c.room)[len(magic):]
 	}
 	if len(packet) > 0 {
 		t.Error("the copy travels on")
@@ -33,76 +58,157 @@ func FuzzRecords(f *testing.F) {
 	for n := range len(golden) + 1 {
 		f.Add([]byte(golden + golden[:n]))
 	}
+	for verb := range uint64(4) {
+		c := control{sender: sender{"web", 9}, verb: verb, overTCP: verb == verbDigest, uptime: time.Minute, to: 1}
+		for _, about := range []sender{{"me", 1}, {"web", 9}} {
+			c.spans = []span{{sender: about, last: 3}}
+			f.Add(append([]byte(golden), c.packet()[len(magic):]...))
+		}
+	}
 	f.Fuzz(func(t *testing.T, packet []byte) {
-		b := &Bus{history: newHistory(start)}
-		b.handle(packet)
-		for _, encoded := range b.outbox.records {
-			if r, rest, ok := decode(encoded); !ok || len(rest) > 0 || !bytes.Equal(r.encode(), encoded) {
-				t.Errorf("forwards %x", encoded)
+		c := coreAmong("me", "web")
+		for range 3 {
+			c.send(start, nil)
+		}
+		c.handle(start, packet)
+		for _, after := range []time.Duration{0, time.Second, repairTime} {
+			for _, s := range c.step(start.Add(after)) {
+				if s.to != "web" || !bytes.HasPrefix(s.packets[0], []byte(magic)) {
+					t.Errorf("sends %+v", s)
+				}
 			}
 		}
-		if again := b.handle(packet); len(again) > 0 && len(b.history.senders) < spareSenders {
+		if c.history.gaps != 0 || len(c.history.incomplete) > 0 {
+			t.Errorf("%d gaps remain", c.history.gaps)
+		}
+		if again := c.handle(start, packet); len(again) > 0 && len(c.history.senders) < spareSenders/2 {
 			t.Errorf("delivers %v twice", again)
 		}
 	})
 }
 
-func TestWindow(t *testing.T) {
-	h := newHistory(start)
-	for _, step := range []struct {
-		number uint64
-		isNew  bool
-	}{{2, true}, {1, true}, {2, false}, {windowSize + 3, true}, {windowSize + 2, true}, {3, false}, {4, true}, {1 << 60, true}, {1<<60 - 1, true}} {
-		if isNew, _ := h.note(start, record{number: step.number}); isNew != step.isNew {
-			t.Errorf("record %d is new: %v", step.number, isNew)
+func TestEachMessageIsNewOnceInAnyOrder(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for run := range 200 {
+		own := numbering{sender: sender{name: "a"}}
+		var records []*record
+		lost, arriving := 0, 0
+		for range 30 {
+			r := own.message(start, nil)
+			if run%2 == 0 && rng.IntN(30) == 0 {
+				lost++
+			} else {
+				arriving++
+				records = append(records, r, r)
+			}
+			if mark := own.mark(start); rng.IntN(2) == 0 {
+				records = append(records, mark)
+			}
+		}
+		records = append(records, own.greeting(start))
+		c := coreAmong("me")
+		for _, i := range rng.Perm(len(records)) {
+			c.handle(start, records[i].encode(start))
+		}
+		c.history.expire(start.Add(repairTime))
+		if int(c.stats.Received) != arriving || c.history.missed["a"] != (lost > 0) {
+			t.Fatalf("%d arrive and %d are lost: %+v, missed %v", arriving, lost, c.stats, c.history.missed)
 		}
 	}
 }
 
-func TestOvertakenMessageIsNotMissed(t *testing.T) {
-	h := newHistory(start)
-	h.note(start, record{number: 2, previous: 1})
-	early, more := h.expire(start.Add(time.Second))
-	h.note(start.Add(time.Second), record{number: 1})
-	if late, _ := h.expire(start.Add(time.Hour)); len(early)+len(late) > 0 || !more {
-		t.Errorf("missed %q and %q", early, late)
+func TestWhenAGapIsGivenUp(t *testing.T) {
+	for _, tt := range []struct {
+		age, after time.Duration
+		missed     bool
+	}{
+		{0, repairTime - 1, false},
+		{0, repairTime, true},
+		{keepTime, patience - 1, false},
+		{keepTime, patience, true},
+		{time.Hour + time.Second, repairTime, false}, // older than the node
+	} {
+		c := coreAmong("me")
+		c.history.note(start, &record{number: 2, previous: 1, previousAge: tt.age, made: start})
+		c.history.expire(start.Add(tt.after))
+		if got := len(c.history.missed) > 0; got != tt.missed {
+			t.Errorf("%+v: %v", tt, got)
+		}
 	}
 }
 
 func TestMemoryIsBounded(t *testing.T) {
-	b := &Bus{history: newHistory(time.Now().Add(-time.Hour))}
-	steady := sender{name: "steady"}
-	for i := range uint64(3000) {
-		b.handle(record{sender: sender{"pod", i}, hops: 1, number: 1, payload: make([]byte, 1000)}.encode())
-		b.handle(record{sender: steady, number: 2*i + 2, previous: 2*i + 1}.encode())
+	c := coreAmong("me", "quiet")
+	quiet, digest := sender{name: "quiet"}, control{sender: sender{name: "quiet"}}
+	c.handle(start.Add(-time.Minute), messageOf(quiet, 1))
+	for i := range uint64(20_000) {
+		now := start.Add(time.Duration(i))
+		c.handle(now, record{sender: sender{"pod", i}, hops: 1, number: 1, payload: make([]byte, 1000), made: now}.encode(now))
+		c.handle(now, messageOf(sender{name: "gaps"}, 2*i+2))
+		c.handle(now, digest.packet()[len(magic):])
 	}
-	awaited := len(b.history.senders[steady].awaited)
-	if len(b.history.senders) != spareSenders || awaited != maxAwaited || b.outbox.bytes > maxBacklog+maxPacket || b.stats.NotForwarded == 0 {
-		t.Errorf("%d senders, %d awaited messages, %d bytes queued; %+v", len(b.history.senders), awaited, b.outbox.bytes, b.stats)
+	c.handle(start, messageOf(quiet, 2))
+	for what, exceeds := range map[string]bool{
+		"senders":               len(c.history.senders) > spareSenders+4,
+		"senders in digests":    len(c.history.changedAfter(0, 2)) > spareSenders/2+2,
+		"gaps":                  c.history.gaps > maxGaps || !c.history.missed["gaps"],
+		"kept messages":         c.store.bytes > keepBytes || len(c.store.byID) != len(c.store.queue),
+		"queued messages":       c.outbox.waiting.all > maxBacklog+maxPacket || c.stats.NotForwarded == 0,
+		"messages for the tree": len(c.tree.waiting) > maxWaiting,
+		"controls":              len(c.controls) > maxControls,
+		"forgotten members":     c.history.incomplete[quiet] != nil,
+	} {
+		if exceeds {
+			t.Error("too many", what)
+		}
 	}
 }
 
-func TestEachMemberGetsNineCopies(t *testing.T) {
-	members := []*memberlist.Node{{Name: "first"}}
+func TestAnswersGoOnlyToMembersAtABoundedRate(t *testing.T) {
+	for name, most := range map[string]int{"member": answerBurst + maxAnswer, "other": 0} {
+		c := coreAmong("me", "member")
+		for range 100 {
+			c.send(start, make([]byte, 1000))
+		}
+		request := control{sender: sender{name: name}, uptime: time.Hour, spans: []span{{sender: c.own.sender, last: 100}}}
+		for range 100 {
+			c.handleRequest(start, &request)
+		}
+		packets := 0
+		for _, s := range c.sends {
+			packets += len(s.packets)
+		}
+		if packets != most || c.stats.NotAnswered == 0 {
+			t.Errorf("%s gets %d packets, want %d; %+v", name, packets, most, c.stats)
+		}
+	}
+}
+
+func TestEachMemberGetsEquallyManyCopies(t *testing.T) {
+	members := nodesNamed("first")
 	for i := range 40 {
 		members = append(members, &memberlist.Node{Name: fmt.Sprint("m", i)})
-		got := map[*memberlist.Node]int{}
+		o := newOrder(members)
+		all, few, byTree := map[string]int{}, map[string]int{}, map[string]int{"first": 1}
 		for _, n := range members {
-			for _, to := range targetsOf(n.Name, members) {
-				got[to.node] += to.copies
+			for _, to := range o.targetsOf(n.Name) {
+				all[to.node.Name] += to.copies
+				few[to.node.Name] += to.fewCopies
+			}
+			for _, child := range o.childrenOf(n.Name, "first") {
+				byTree[child.Name]++
 			}
 		}
 		for _, n := range members {
-			if got[n] != 9 {
-				t.Errorf("among %d, %s gets %d copies", len(members), n, got[n])
+			if got := [3]int{all[n.Name], few[n.Name], byTree[n.Name]}; got != [3]int{9, 3, 1} {
+				t.Errorf("among %d, %s gets %d copies", len(members), n, got)
 			}
 		}
 	}
 }
 
 func TestMessagesOfTheFormerProcessAreNotReceived(t *testing.T) {
-	b := &Bus{history: newHistory(start), own: numbering{sender: sender{"web", 10}}}
-	if got := b.handle([]byte(golden)); len(got) > 0 {
+	if got := coreAmong("web").handle(start, []byte(golden)); len(got) > 0 {
 		t.Errorf("got %v", got)
 	}
 }

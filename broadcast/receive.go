@@ -2,6 +2,8 @@ package broadcast
 
 import (
 	"bytes"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -48,84 +50,58 @@ func (d delegate) NotifyMsg(msg []byte) {
 		d.Delegate.NotifyMsg(msg)
 		return
 	}
-	for _, r := range d.bus.handle(records) {
-		if receive := d.bus.options.Receive; receive != nil {
-			receive(r.name, bytes.Clone(r.payload))
-		}
-	}
+	d.bus.deliver(d.bus.handle(records))
 }
 
-// handle forwards the new records of a packet, and returns the messages among them.
-func (b *Bus) handle(records []byte) (messages []record) {
+func (b *Bus) handle(records []byte) (messages []*record) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	now := time.Now()
-	for len(records) > 0 {
-		r, rest, ok := decode(records)
-		if !ok {
-			b.stats.Malformed++
-			break
-		}
-		records = rest
-		if r.name == b.own.name { // also from the process before this one
-			continue
-		}
-		isNew, awaits := b.history.note(now, r)
-		if awaits {
-			wake(b.awaited)
-		}
-		if isNew && r.hops > 0 {
-			b.forward(r)
-		}
-		if isNew && r.kind == kindMessage {
-			b.stats.Received++
-			messages = append(messages, r)
-		}
+	pushed, version := b.core.outbox.pushed, b.core.history.version
+	messages = b.core.handle(time.Now(), records)
+	onlyCopies := b.core.outbox.pushed == pushed && b.core.history.version == version && len(b.core.controls) == 0
+	if !onlyCopies {
+		wake(b.input)
 	}
 	return messages
 }
 
-// forward queues the record of another member. The caller must hold mu.
-func (b *Bus) forward(r record) {
-	if b.outbox.bytes >= maxBacklog {
-		b.stats.NotForwarded++
+// deliver makes one call of Receive at a time, although each repair over TCP has a goroutine of its own.
+func (b *Bus) deliver(messages []*record) {
+	if len(messages) == 0 || b.options.Receive == nil {
 		return
 	}
-	r.hops--
-	b.outbox.push(r.encode())
-	wake(b.queued)
+	select {
+	case b.receiving <- struct{}{}:
+	case <-b.ended:
+		return
+	}
+	defer func() { <-b.receiving }()
+	for _, r := range messages {
+		b.options.Receive(r.name, bytes.Clone(r.payload))
+	}
 }
 
-// missLoop calls Options.Missed. It has no timer while no message is awaited.
+// missLoop calls Options.Missed.
 func (b *Bus) missLoop() {
-	const step = patience / 4
-	var timer <-chan time.Time
 	for {
 		select {
 		case <-b.ended:
 			return
-		case <-b.awaited:
-			if timer == nil {
-				timer = time.After(step)
-			}
-		case <-timer:
-			timer = nil
-			if b.reportMissed() {
-				timer = time.After(step)
+		case <-b.missed:
+		}
+		for _, name := range b.takeMissed() {
+			if b.options.Missed != nil && !b.isShutDown() {
+				b.options.Missed(name)
 			}
 		}
 	}
 }
 
-func (b *Bus) reportMissed() (more bool) {
+func (b *Bus) takeMissed() (names []string) {
 	b.mu.Lock()
-	names, more := b.history.expire(time.Now())
-	b.stats.Missed += uint64(len(names))
-	b.mu.Unlock()
-	for _, name := range names {
-		if b.options.Missed != nil && !b.isShutDown() {
-			b.options.Missed(name)
-		}
-	}
-	return more
+	defer b.mu.Unlock()
+	names = slices.Sorted(maps.Keys(b.core.history.missed))
+	clear(b.core.history.missed)
+	b.core.stats.Missed += uint64(len(names))
+	return names
 }

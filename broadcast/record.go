@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"time"
@@ -12,8 +13,8 @@ const (
 
 	maxPacket = 1170 // fits into an MTU of 1,280 bytes
 
-	// recordOverhead bounds a record without its name and payload: three lengths, kind, hops, session and three numbers.
-	recordOverhead = 3*2 + 1 + 1 + 8 + 10 + 10 + 6
+	// recordOverhead bounds a record without its name and payload: three lengths, kind, hops, session and four numbers.
+	recordOverhead = 3*2 + 1 + 1 + 8 + 7 + 7 + 6 + 6
 
 	// maxHops ends the travel of a copy even if the members have forgotten it. 100,000 members need about 20.
 	maxHops = 64
@@ -24,7 +25,7 @@ const (
 // The kinds of records. A member forwards kinds that it does not know.
 const (
 	kindMessage = 0
-	kindMark    = 1 // has no payload, and only points to the sender's last message
+	kindMark    = 1 // only points to the sender's last message; with a payload it is a control
 )
 
 // sender is one process of a member.
@@ -40,16 +41,56 @@ type record struct {
 	previous    uint64 // the number of the sender's last message before this record, or 0
 	previousAge time.Duration
 	payload     []byte
-	extension   []byte // fields of a later release
+	made        time.Time // by this node's clock. The time on the network is unknown, so the true time is never later.
+	extension   []byte    // fields of a later release
 }
 
-func (r record) encode() []byte {
-	b := binary.BigEndian.AppendUint64([]byte{r.kind, r.hops}, r.session)
-	for _, n := range []uint64{r.number, r.previous, uint64(min(r.previousAge, maxAge).Milliseconds())} {
-		b = binary.AppendUvarint(b, n)
-	}
+// isDirect reports whether r is a greeting or a control. These go to one member, and do not use their number up.
+func (r *record) isDirect() bool { return r.kind == kindMark && r.hops == 0 }
+
+func (r *record) previousMade() time.Time { return r.made.Add(-r.previousAge) }
+
+// size bounds the length of the encoded record.
+func (r *record) size() int { return recordOverhead + len(r.name) + len(r.payload) + len(r.extension) }
+
+// clone returns a copy that borrows nothing.
+func (r record) clone() *record {
+	r.payload, r.extension = bytes.Clone(r.payload), bytes.Clone(r.extension)
+	return &r
+}
+
+func (r record) encode(now time.Time) []byte {
+	b := append(make([]byte, 0, r.size()), r.kind, r.hops)
+	b = binary.BigEndian.AppendUint64(b, r.session)
+	b = appendNumbers(b, r.number, r.previous, milliseconds(r.previousAge))
 	b = appendField(appendField(b, []byte(r.name)), r.payload)
-	return appendField(nil, append(b, r.extension...))
+	if age := milliseconds(now.Sub(r.made)); age > 0 || len(r.extension) > 0 {
+		b = append(appendNumbers(b, age), r.extension...)
+	}
+	return appendField(make([]byte, 0, 2+len(b)), b)
+}
+
+// pack returns a packet with as many of the first records as fit into room, and at least one, and their number.
+func pack(now time.Time, records []*record, room int) (packet []byte, n int) {
+	packet = []byte(magic)
+	for _, r := range records {
+		encoded := r.encode(now)
+		if n > 0 && len(packet)-len(magic)+len(encoded) > room {
+			break
+		}
+		packet = append(packet, encoded...)
+		n++
+	}
+	return packet, n
+}
+
+func milliseconds(d time.Duration) uint64 { return uint64(min(max(0, d), maxAge).Milliseconds()) }
+
+func appendNumbers(dst []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	return dst
 }
 
 func appendField(dst, field []byte) []byte {
@@ -57,7 +98,7 @@ func appendField(dst, field []byte) []byte {
 }
 
 // decode reads the first record, which borrows from b.
-func decode(b []byte) (r record, rest []byte, ok bool) {
+func decode(now time.Time, b []byte) (r record, rest []byte, ok bool) {
 	const fixed = 10
 	packet := reader{b: b}
 	body := packet.field()
@@ -68,9 +109,13 @@ func decode(b []byte) (r record, rest []byte, ok bool) {
 	in := reader{b: body[fixed:]}
 	r.number = in.number()
 	r.previous = in.number()
-	r.previousAge = time.Duration(min(in.number(), uint64(maxAge.Milliseconds()))) * time.Millisecond
+	r.previousAge = in.duration()
 	r.name = string(in.field())
 	r.payload = in.field()
+	r.made = now
+	if len(in.b) > 0 {
+		r.made = now.Add(-in.duration())
+	}
 	r.extension = in.b
 	return r, packet.b, !in.short && r.name != "" && r.previous < r.number && r.number <= math.MaxInt64
 }
@@ -89,6 +134,10 @@ func (r *reader) number() uint64 {
 	}
 	r.b = r.b[size:]
 	return n
+}
+
+func (r *reader) duration() time.Duration {
+	return time.Duration(min(r.number(), milliseconds(maxAge))) * time.Millisecond
 }
 
 func (r *reader) field() []byte {

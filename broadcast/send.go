@@ -4,113 +4,112 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"math"
-	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/peek"
 )
 
-// sendLoop sends the packets of the outbox. It has no timer while nothing is to be sent.
+// sendLoop runs the steps of the core. It has no timer while nothing is due.
 func (b *Bus) sendLoop() {
-	var members []*memberlist.Node
-	var targets []target
+	var viewHash uint64
 	for {
-		due, ok := b.nextPacket()
-		if ok && time.Until(due) <= 0 {
-			if now := peek.Members(b.list); !slices.Equal(now, members) {
-				members, targets = now, targetsOf(b.own.name, now)
-			}
-			b.sendPacket(targets, len(members))
-			continue
-		}
 		var timer <-chan time.Time
-		if ok {
-			timer = time.After(time.Until(due))
+		if !b.isUnused() {
+			hasEvent := b.hasEvent.Swap(false)
+			if hash := b.list.ViewHash(); hasEvent || hash != viewHash {
+				viewHash = hash
+				b.setMembers(peek.Members(b.list), b.list.RunningMembers())
+			}
+			if due, ok := b.step(); ok {
+				timer = time.After(time.Until(due))
+			}
 		}
 		select {
 		case <-b.ended:
 			return
-		case <-b.queued:
+		case <-b.input:
 		case <-timer:
 		}
 	}
 }
 
-// nextPacket returns when the next packet or mark is due, if there is one.
-func (b *Bus) nextPacket() (time.Time, bool) {
+func (b *Bus) isUnused() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if due, ok := b.outbox.due(b.room); ok {
-		return due, true
-	}
-	return b.own.markDue()
+	return b.core.isUnused()
 }
 
-func (b *Bus) sendPacket(targets []target, members int) {
+func (b *Bus) setMembers(listed, running []*memberlist.Node) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	now := time.Now()
-	if due, ok := b.own.markDue(); ok && !due.After(now) {
-		b.outbox.push(b.own.mark(now).encode())
-	}
-	b.history.members = members
-	after := b.outbox.taken()
-	packet := b.outbox.take(now, b.room)
-	for _, to := range targets {
-		b.startWrite(to, packet, after)
-	}
+	b.core.setMembers(time.Now(), listed, running)
 }
 
-// startWrite gives each write a goroutine, because a custom transport may block for one member. The caller must hold mu.
-func (b *Bus) startWrite(to target, packet []byte, after uint64) {
-	w := write{to.node.Name, after}
-	if !b.outbox.begin(w) {
-		b.stats.NotWritten += uint64(to.copies)
-		return
-	}
-	go func() {
-		var failed uint64
-		for range to.copies {
-			if b.list.SendBestEffort(to.node, packet) != nil {
-				failed++
-			}
+// step carries out one step, and returns when the next one is due, if ever.
+func (b *Bus) step() (time.Time, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, s := range b.core.step(time.Now()) {
+		if b.writes.begin(s.write) {
+			go b.write(s)
+		} else {
+			b.core.stats.NotWritten += uint64(len(s.packets))
 		}
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.outbox.end(w)
-		b.stats.NotWritten += failed
-	}()
+	}
+	if len(b.core.history.missed) > 0 {
+		wake(b.missed)
+	}
+	return b.core.next()
 }
 
-// memberLoop greets the members that join, and ends the other loops after Shutdown.
+// write has a goroutine of its own, because a dial or a custom transport may block for one member.
+func (b *Bus) write(s send) {
+	transmit := b.list.SendBestEffort
+	if s.overTCP {
+		transmit = b.list.SendReliable
+	}
+	var failed uint64
+	for _, packet := range s.packets {
+		if transmit(s.node, packet) != nil {
+			failed++
+		}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.writes.end(s.write)
+	b.core.stats.NotWritten += failed
+	if s.isDigest && s.overTCP && failed == 0 {
+		b.core.digestTaken(s.to)
+	}
+}
+
+// memberLoop follows the events, and ends the other loops after Shutdown.
 func (b *Bus) memberLoop(events iter.Seq2[memberlist.NodeEvent, error]) {
 	defer close(b.ended)
 	for {
 		for e, err := range events {
-			if errors.Is(err, memberlist.ErrShutdown) {
+			switch {
+			case errors.Is(err, memberlist.ErrShutdown):
 				return
-			}
-			if err == nil && e.Event == memberlist.NodeJoin {
-				b.greet(e.Node)
+			case err == nil && e.Event == memberlist.NodeJoin:
+				b.membersChanged(e.Node)
+			default:
+				b.membersChanged()
 			}
 		}
 		var members []*memberlist.Node
 		members, events = b.list.Subscribe(context.Background()) // the loop has fallen behind
-		for _, n := range members {
-			b.greet(n)
-		}
+		b.membersChanged(members...)
 	}
 }
 
-// greet tells a member which message was the last, because the member may be back from a long outage.
-func (b *Bus) greet(n *memberlist.Node) {
-	const greetings = 4
+func (b *Bus) membersChanged(joined ...*memberlist.Node) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.own.last > 0 && n.Name != b.own.name {
-		packet := append([]byte(magic), b.own.greeting(time.Now()).encode()...)
-		b.startWrite(target{n, greetings}, packet, math.MaxUint64)
+	for _, n := range joined {
+		b.core.greet(time.Now(), n)
 	}
+	b.hasEvent.Store(true)
+	wake(b.input)
 }

@@ -145,6 +145,9 @@ func TestRecord(t *testing.T) {
 		}
 		must(t, m.Flush(t.Context()))
 		r.Messages = p.takeAfter(time.Millisecond)
+		for _, packet := range r.Messages { // as a member with the package does, or the sender would repeat them
+			must(t, p.list.SendBestEffort(m.Memberlist().LocalNode(), packet))
+		}
 		r.Marks = p.takeAfter(time.Minute)
 		r.Greetings = m.addPeer(t, "late").takeAfter(5 * time.Second)
 	})

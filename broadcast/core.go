@@ -1,0 +1,267 @@
+package broadcast
+
+import (
+	"bytes"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/rate"
+)
+
+// core is the protocol. It has no clock, goroutine or lock. A message reaches a member in up to three ways:
+//
+//	tree.go     one copy, at once
+//	outbox.go   several copies, in batches to fixed targets (roster.go)
+//	repair.go   on request from any member's store, when a later message or a digest (digest.go) shows a gap
+type core struct {
+	room   int // for the records of a packet
+	random func(int) int
+
+	own         numbering
+	unconfirmed unconfirmed
+	history     history
+	store       store
+	roster      roster
+	peers       []*peer
+	tree        tree
+	outbox      outbox
+
+	controls      []control // wait for step, which has the present members
+	acks, answers rate.Limiter
+	ticked        tick
+	sends         []send
+	stats         Stats
+}
+
+// tick is a run of the digests, the requests and the expiries.
+type tick struct {
+	at      time.Time
+	version uint64 // of the history
+}
+
+// send is packets for one member.
+type send struct {
+	write
+	node     *memberlist.Node
+	packets  [][]byte
+	isDigest bool
+}
+
+const (
+	// tickPause is the time between two ticks while something is missing or unacknowledged.
+	tickPause = 250 * time.Millisecond
+
+	// A member that returns as a hidden one causes no event. So ticks go on every idlePause while a member is hidden,
+	// and for watchTime after a change, which is as long as a failure can hide its member.
+	idlePause = 5 * time.Second
+	watchTime = 30 * time.Minute
+
+	maxControls = 256
+)
+
+func newCore(now time.Time, self sender, random func(int) int) core {
+	return core{
+		random:      random,
+		own:         numbering{sender: self},
+		unconfirmed: unconfirmed{made: map[uint64]time.Time{}},
+		history:     newHistory(now),
+		roster:      roster{departed: map[string]departure{}},
+	}
+}
+
+// isUnused reports whether this node has neither sent nor received anything. It needs no members then.
+func (c *core) isUnused() bool { return len(c.history.senders) == 0 && len(c.controls) == 0 }
+
+func (c *core) setMembers(now time.Time, listed, running []*memberlist.Node) {
+	c.roster.update(now, c.own.name, listed, running)
+	c.updatePeers()
+}
+
+// hasOwnBacklog reports whether the messages of this node wait for several batches. None may overtake those then,
+// because a member of commit d042068 drops a message that is overtaken by too many.
+func (c *core) hasOwnBacklog() bool { return c.outbox.waiting.own >= 4*c.room }
+
+// send queues a message of this node, and reports whether there was room.
+func (c *core) send(now time.Time, payload []byte) bool {
+	if c.outbox.refusesOwn() {
+		c.stats.Refused++
+		return false
+	}
+	r := c.own.message(now, bytes.Clone(payload))
+	c.history.setLast(c.history.of(r.sender), r.number, now)
+	c.store.add(now, r)
+	c.unconfirmed.made[r.number] = now
+	c.outbox.push(now, r, true)
+	if c.hasOwnBacklog() || !c.tree.push(r, true) {
+		c.outbox.hurry()
+	}
+	c.stats.Sent++
+	return true
+}
+
+// hurry lets the messages so far leave, and be confirmed, as soon as possible.
+func (c *core) hurry() {
+	c.outbox.hurry()
+	c.unconfirmed.urgent = c.own.last
+}
+
+// handle takes the records of a packet, and returns the messages for the program.
+func (c *core) handle(now time.Time, records []byte) (messages []*record) {
+	for len(records) > 0 {
+		r, rest, ok := decode(now, records)
+		records = rest
+		switch {
+		case !ok:
+			c.stats.Malformed++
+			return messages
+		case r.sender == c.own.sender:
+			delete(c.unconfirmed.made, r.number)
+		case r.name == c.own.name: // from the process before this one
+		case r.isDirect() && len(r.payload) > 0:
+			c.queueControl(&r)
+		case c.history.note(now, &r):
+			messages = c.accept(now, r.clone(), messages)
+		}
+		c.history.prune(&c.roster)
+	}
+	return messages
+}
+
+func (c *core) queueControl(r *record) {
+	switch control, ok := decodeControl(r); {
+	case !ok:
+		c.stats.Malformed++
+	case len(c.controls) == maxControls:
+		c.stats.NotAnswered++
+	default:
+		c.controls = append(c.controls, control)
+	}
+}
+
+// accept forwards and keeps a new record, and appends it to messages if it is for the program.
+func (c *core) accept(now time.Time, r *record, messages []*record) []*record {
+	isRepair := r.kind == kindMessage && r.hops == 0
+	if isRepair && now.Sub(r.made) < patience {
+		r.hops = 2 // the targets count on a copy from this node, and 0 would look like a repair to them
+	}
+	if r.hops > 0 {
+		c.forward(now, r)
+	}
+	if r.kind != kindMessage {
+		return messages
+	}
+	c.store.add(now, r)
+	if r.made.Before(c.history.began) {
+		return messages
+	}
+	c.stats.Received++
+	if isRepair {
+		c.stats.Repaired++
+	}
+	return append(messages, r)
+}
+
+func (c *core) forward(now time.Time, r *record) {
+	if c.outbox.waiting.all >= maxBacklog {
+		c.stats.NotForwarded++
+		return
+	}
+	r.hops--
+	c.outbox.push(now, r, false)
+	if r.kind == kindMessage && c.outbox.waiting.all < busyBacklog {
+		c.tree.push(r, false)
+	}
+}
+
+// greet tells a member that has joined which message was the last: see numbering.
+func (c *core) greet(now time.Time, n *memberlist.Node) {
+	const greetings = 4
+	if c.own.last > 0 && n.Name != c.own.name {
+		packet, _ := pack(now, []*record{c.own.greeting(now)}, c.room)
+		c.emit(n, false, repeat(packet, greetings)...)
+	}
+}
+
+// step does what is due, and returns what is to be sent.
+func (c *core) step(now time.Time) []send {
+	c.sendAlongTree(now)
+	if due, ok := c.own.markDue(); ok && !due.After(now) {
+		c.outbox.push(now, c.own.mark(now), true)
+	}
+	if due, ok := c.outbox.due(c.room); ok && !due.After(now) {
+		c.sendBatch(now)
+	}
+	c.handleControls(now)
+	if due, ok := c.tickDue(); ok && !due.After(now) {
+		c.store.expire(now)
+		c.history.expire(now)
+		c.resend(now)
+		c.sendDigests(now)
+		c.sendRequests(now)
+		c.ticked = tick{now, c.history.version}
+	}
+	sends := c.sends
+	c.sends = nil
+	return sends
+}
+
+// next returns when step is due without a further input, if ever.
+func (c *core) next() (next time.Time, ok bool) {
+	consider := func(due time.Time, isDue bool) {
+		if isDue && (!ok || due.Before(next)) {
+			next, ok = due, true
+		}
+	}
+	consider(c.tree.pace.Next(), len(c.tree.waiting) > 0)
+	consider(c.own.markDue())
+	consider(c.outbox.due(c.room))
+	consider(c.tickDue())
+	return next, ok
+}
+
+func (c *core) tickDue() (time.Time, bool) {
+	if len(c.history.incomplete) > 0 || len(c.unconfirmed.made) > 0 || slices.ContainsFunc(c.peers, c.isBehind) {
+		return c.ticked.at.Add(tickPause), true
+	}
+	hidesMembers := len(c.roster.running) > len(c.roster.listed)
+	changedLately := c.ticked.at.Sub(c.roster.changed) < watchTime
+	return c.ticked.at.Add(idlePause), hidesMembers || changedLately || c.store.bytes > 0
+}
+
+func (c *core) sendBatch(now time.Time) {
+	after := c.outbox.taken()
+	packet := c.outbox.take(now, c.room)
+	for _, p := range c.peers {
+		if n := p.copiesAt(now); n > 0 {
+			c.emit(p.node, false, repeat(packet, n)...).after = after
+		}
+	}
+}
+
+func (c *core) handleControls(now time.Time) {
+	for i := range c.controls {
+		switch control := &c.controls[i]; control.verb {
+		case verbDigest:
+			c.handleDigest(now, control)
+		case verbAck:
+			c.handleAck(now, control)
+		case verbRequest:
+			c.handleRequest(now, control)
+		}
+	}
+	c.controls = nil
+}
+
+func (c *core) newControl(now time.Time, verb uint64, overTCP bool) *control {
+	return &control{sender: c.own.sender, verb: verb, overTCP: overTCP, uptime: now.Sub(c.history.began)}
+}
+
+// emit adds a send. The result is valid until the next call.
+func (c *core) emit(to *memberlist.Node, overTCP bool, packets ...[]byte) *send {
+	c.sends = append(c.sends, send{write: write{to.Name, overTCP, math.MaxUint64}, node: to, packets: packets})
+	return &c.sends[len(c.sends)-1]
+}
+
+func repeat(packet []byte, n int) [][]byte { return slices.Repeat([][]byte{packet}, n) }

@@ -1,0 +1,171 @@
+package broadcast
+
+import (
+	"slices"
+	"time"
+)
+
+// A later message shows that an earlier one is missing, but nothing follows the last one, and its sender may have stopped.
+// So each node tells its targets the newest message of each sender, in digests, until they have acknowledged that.
+// Then it is silent.
+//
+// A neighbour gets the whole history, if need be over TCP. Neighbours form a circle, so every member learns of every
+// message, however long it was cut off. The other targets only make that quick. They change with most changes of the
+// member list, so they get only what is new.
+
+// peer is the state of the digests to one target.
+type peer struct {
+	target
+	knows      uint64 // the version of the history that it needs no digest for
+	session    uint64 // of its last ack
+	acked      time.Time
+	due        time.Time // of the next digest
+	hasMore    bool      // the last digest was full, so the next one follows its ack at once
+	unanswered int
+	ignored    int  // digests that it has taken over TCP without an ack
+	skipped    bool // knows has risen without an ack
+}
+
+const (
+	// digestPause is the time between two digests to a neighbour. Other targets get half as many.
+	digestPause = time.Second
+
+	// After digestTries without an ack, a neighbour gets a digest over TCP, and another target is skipped. A neighbour is
+	// skipped when it has ignored as many over TCP, as members of commit d042068 do.
+	digestTries = 3
+
+	// ackLasts is how long an ack shows that a member repairs. A rollback may replace the member without an event.
+	ackLasts = 5 * time.Second
+)
+
+// copiesAt returns how often the peer gets a batch.
+func (p *peer) copiesAt(now time.Time) int {
+	if now.Sub(p.acked) < ackLasts {
+		return p.fewCopies
+	}
+	return p.copies
+}
+
+func (p *peer) skip(version uint64) {
+	p.knows, p.unanswered, p.ignored, p.skipped = version, 0, 0, true
+}
+
+func (c *core) peerNamed(name string) *peer {
+	if i := slices.IndexFunc(c.peers, func(p *peer) bool { return p.node.Name == name }); i >= 0 {
+		return c.peers[i]
+	}
+	return nil
+}
+
+// updatePeers follows a change of the roster. Until their next ack the peers get all copies, because the nodes may
+// disagree about the members for a moment.
+func (c *core) updatePeers() {
+	var peers []*peer
+	for _, t := range c.roster.targets {
+		p := c.peerNamed(t.node.Name)
+		if p == nil {
+			p = &peer{knows: c.ticked.version}
+		}
+		if t.isNeighbour && !p.isNeighbour {
+			p.knows = 0
+		}
+		p.target, p.acked = t, time.Time{}
+		peers = append(peers, p)
+	}
+	c.peers = peers
+}
+
+func (c *core) isBehind(p *peer) bool { return p.knows < c.history.version }
+
+func (c *core) sendDigests(now time.Time) {
+	for _, p := range c.peers {
+		switch {
+		case !c.isBehind(p) || now.Before(p.due):
+		case p.isNeighbour:
+			c.sendDigest(now, p, p.unanswered%(digestTries+1) == digestTries)
+		case p.unanswered < digestTries:
+			c.sendDigest(now, p, false)
+		default:
+			p.skip(c.history.version)
+		}
+	}
+}
+
+// sendDigest sends the oldest changes that p lacks.
+func (c *core) sendDigest(now time.Time, p *peer, overTCP bool) {
+	changed := c.history.changedAfter(p.knows, len(c.roster.running))
+	spans := make([]span, len(changed))
+	for i, s := range changed {
+		spans[i] = span{sender: s.sender, last: s.last, age: now.Sub(s.lastMade)}
+	}
+	digest := c.newControl(now, verbDigest, overTCP)
+	digest.from, digest.to = p.knows, c.history.version
+	n := digest.fill(spans, c.room)
+	p.hasMore = n < len(spans)
+	if p.hasMore {
+		digest.to = changed[n-1].version
+	}
+	c.emit(p.node, overTCP, digest.packet()).isDigest = true
+	p.unanswered++
+	p.due = now.Add(digestPause)
+	if !p.isNeighbour {
+		p.due = p.due.Add(digestPause)
+	}
+}
+
+// digestTaken notes that a member's host has taken a digest over TCP.
+func (c *core) digestTaken(name string) {
+	p := c.peerNamed(name)
+	if p == nil || p.unanswered == 0 {
+		return
+	}
+	p.ignored++
+	if p.ignored >= digestTries {
+		p.skip(c.history.version)
+	}
+}
+
+// handleDigest believes any sender, as a message does, because a member that was cut off is not listed yet.
+func (c *core) handleDigest(now time.Time, digest *control) {
+	for _, newest := range digest.spans {
+		if newest.name == c.own.name {
+			continue
+		}
+		s := c.history.of(newest.sender)
+		s.witness = digest.name
+		c.history.learn(now, s, newest.last, now.Add(-newest.age))
+	}
+	c.history.prune(&c.roster)
+	to := c.roster.find(now, digest.name)
+	if to == nil || !c.acks.Take(now, answerPause, answerBurst*answerPause) {
+		return
+	}
+	ack := c.newControl(now, verbAck, digest.overTCP)
+	ack.from, ack.to = digest.from, digest.to
+	ack.fill([]span{{sender: digest.sender, last: c.history.completeUpTo(digest.sender)}}, c.room)
+	c.emit(to, digest.overTCP, ack.packet())
+}
+
+func (c *core) handleAck(now time.Time, ack *control) {
+	p := c.peerNamed(ack.name)
+	isForThisProcess := len(ack.spans) == 1 && ack.spans[0].sender == c.own.sender
+	if p == nil || !isForThisProcess || ack.to > c.history.version {
+		return
+	}
+	c.unconfirmed.confirmUpTo(ack.spans[0].last, now.Add(-ack.uptime))
+	hasRestarted := p.session != 0 && p.session != ack.session
+	if p.isNeighbour && (hasRestarted || p.skipped) {
+		p.knows = 0
+	}
+	p.session, p.skipped = ack.session, false
+	if !ack.overTCP { // otherwise the peer loses packets, and needs all copies
+		p.acked = now
+	}
+	if ack.from > p.knows || ack.to <= p.knows {
+		return
+	}
+	p.knows, p.unanswered, p.ignored = ack.to, 0, 0
+	if p.hasMore {
+		c.sendDigest(now, p, ack.overTCP)
+	}
+}

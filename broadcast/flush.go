@@ -1,0 +1,55 @@
+package broadcast
+
+import (
+	"context"
+	"time"
+
+	"github.com/swimguard/memberlist"
+)
+
+// confirmTime is enough for eight repeats of nine copies each.
+const confirmTime = 2 * time.Second
+
+// Flush waits until the messages of all earlier calls of Send have been given to the transport. If that fails, the
+// error is the cause of ctx, or memberlist.ErrShutdown. Then it waits until another member has confirmed them, but
+// only for 2 s, and without an error.
+//
+// Call Flush after the last Send, directly before Shutdown. Send and Flush also work after Leave.
+func (b *Bus) Flush(ctx context.Context) error {
+	b.mu.Lock()
+	records, last := b.core.outbox.pushed, b.core.own.last
+	b.core.hurry()
+	b.mu.Unlock()
+	wake(b.input)
+	err := b.await(ctx, func() bool { return b.core.outbox.taken() >= records && !b.writes.holds(records) })
+	if err != nil {
+		return err
+	}
+	if b.isShutDown() { // then the writes may have failed
+		return memberlist.ErrShutdown
+	}
+	ctx, cancel := context.WithTimeout(ctx, confirmTime)
+	defer cancel()
+	// Members of commit d042068 confirm nothing after Leave, so the end of this wait shows no loss.
+	_ = b.await(ctx, func() bool { return len(b.core.peers) == 0 || !b.core.unconfirmed.hasUpTo(last) })
+	return nil
+}
+
+// await waits for a condition, which it calls under mu.
+func (b *Bus) await(ctx context.Context, condition func() bool) error {
+	for {
+		b.mu.Lock()
+		holds := condition()
+		b.mu.Unlock()
+		if holds {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-b.ended:
+			return memberlist.ErrShutdown
+		case <-time.After(fullPause):
+		}
+	}
+}

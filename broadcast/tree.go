@@ -1,0 +1,94 @@
+package broadcast
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/rate"
+)
+
+// tree has the messages that wait for their quick copy. Batches are cheap and redundant, but slow. So one more copy
+// travels at once, along a spanning tree whose root is the message's sender, as in Plumtree (Leitão and others, 2007).
+// That costs one packet for each delivery. The tree may drop what it likes, because the batches have it too.
+type tree struct {
+	waiting []*record
+	pace    rate.Limiter
+}
+
+const (
+	children = 4
+
+	// The messages of one sender leave together every treePause, and after a quiet time for treeBurst senders at once.
+	treePause = 10 * time.Millisecond
+	treeBurst = 32
+
+	// maxWaiting is small, because at a higher rate the batches are full, and leave as quickly.
+	maxWaiting = 32
+)
+
+// childrenOf returns the members to which self passes the messages of root.
+func (o order) childrenOf(self, root string) (nodes []*memberlist.Node) {
+	first, others := o.behind(root)
+	rank := 0
+	if self != root {
+		i, found := o.find(self)
+		if !found {
+			return nil
+		}
+		rank = 1 + (i-first+len(o))%len(o)
+	}
+	for i := rank * children; i < min((rank+1)*children, others); i++ {
+		nodes = append(nodes, o.at(first+i))
+	}
+	return nodes
+}
+
+// push reports whether there is room for r. The messages of this node have room of their own.
+func (t *tree) push(r *record, isOwn bool) bool {
+	limit := maxWaiting
+	if isOwn {
+		limit *= 2
+	}
+	if len(t.waiting) >= limit {
+		return false
+	}
+	t.waiting = append(t.waiting, r)
+	return true
+}
+
+// take returns the messages of one sender. This node goes first, because no other member has its messages yet.
+func (t *tree) take(self sender) (records []*record) {
+	root := t.waiting[0].sender
+	if slices.ContainsFunc(t.waiting, func(r *record) bool { return r.sender == self }) {
+		root = self
+	}
+	var rest []*record
+	for _, r := range t.waiting {
+		if r.sender == root {
+			records = append(records, r)
+		} else {
+			rest = append(rest, r)
+		}
+	}
+	t.waiting = rest
+	return records
+}
+
+func (c *core) sendAlongTree(now time.Time) {
+	for len(c.tree.waiting) > 0 && c.tree.pace.Allows(now, treeBurst*treePause) {
+		records := c.tree.take(c.own.sender)
+		nodes := c.roster.listed.childrenOf(c.own.name, records[0].name)
+		if len(nodes) == 0 {
+			continue
+		}
+		c.tree.pace.Spend(treePause)
+		packet, n := pack(now, records, c.room)
+		if n < len(records) && records[0].sender == c.own.sender {
+			c.outbox.hurry()
+		}
+		for _, to := range nodes {
+			c.emit(to, false, packet)
+		}
+	}
+}
