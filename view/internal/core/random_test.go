@@ -43,6 +43,9 @@ func schedule(t *testing.T, seed int, prepare func(*world)) *world {
 	if kind.roster {
 		w.conf.Expect, w.conf.Roster, w.lag, w.latency = 0, true, w.upTo(20*second), w.upTo(second)
 	}
+	if w.rand.IntN(4) == 0 {
+		w.roundTrips = threeRegions
+	}
 	prepare(w)
 	w.startAll(n)
 	for range 30 {
@@ -86,7 +89,7 @@ func (w *world) randomFault(n int) {
 		}
 		return w.pick(isAny, count)
 	}
-	switch h := some(1)[0]; w.rand.IntN(35) {
+	switch h := some(1)[0]; w.rand.IntN(37) {
 	case 0:
 		w.kill(some(2)...)
 	case 1:
@@ -142,6 +145,8 @@ func (w *world) randomFault(n int) {
 		}
 	case 26:
 		w.losePackets(h, w.rand.Float64(), w.rand.Float64(), w.upTo(10*second))
+	case 27, 28:
+		w.stallWrites(2+w.rand.IntN(19), w.upTo(2*lease))
 	default:
 		w.heal()
 	}

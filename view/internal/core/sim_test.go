@@ -40,6 +40,9 @@ type world struct {
 	obeys           bool          // a job returns when its lease ends
 	tamper          func(*host)   // breaks a rule in each step
 
+	writeTime  func(*host) time.Duration // if set, it replaces write
+	roundTrips [3]time.Duration          // between the two other regions. A member's region is its index modulo 3
+
 	hosts  []*host // running, by name
 	byName map[string]*host
 	files  map[string][]byte
@@ -223,7 +226,7 @@ func (w *world) partition(sides ...[]*host) {
 func (w *world) heal() {
 	clear(w.side)
 	clear(w.cuts)
-	w.gray = grayFailure{}
+	w.gray, w.writeTime = grayFailure{}, nil
 	w.loss, w.late, w.jitter, w.write, w.stopping = 0, 0, ms/2, 4*ms, 200*ms
 	w.lookAround(300 * ms)
 }
@@ -294,6 +297,39 @@ func (w *world) endJob(h *host, key string, j *obedientJob) {
 	})
 }
 
+// threeRegions is a value for world.roundTrips.
+var threeRegions = [3]time.Duration{70 * ms, 160 * ms, 250 * ms}
+
+// distance returns the time that a message spends between regions.
+func (w *world) distance(from, to *host) time.Duration {
+	if to == nil || from.index%3 == to.index%3 {
+		return 0
+	}
+	return w.roundTrips[3-from.index%3-to.index%3] / 2
+}
+
+func (w *world) nextWrite(h *host) time.Duration {
+	if w.writeTime != nil {
+		return w.writeTime(h)
+	}
+	return w.write/2 + w.upTo(w.write/2)
+}
+
+// slowWrites gives each write a time between these two, until heal.
+func (w *world) slowWrites(least, most time.Duration) {
+	w.writeTime = func(*host) time.Duration { return least + w.upTo(most-least) }
+}
+
+// stallWrites makes one write in n take that long, until heal.
+func (w *world) stallWrites(n int, stall time.Duration) {
+	w.writeTime = func(*host) time.Duration {
+		if w.rand.IntN(n) == 0 {
+			return stall
+		}
+		return w.write/2 + w.upTo(w.write/2)
+	}
+}
+
 // flush writes the file, which takes time, and then sends. The process may die before or after the rename.
 func (w *world) flush(h *host) {
 	if h.writing {
@@ -305,7 +341,7 @@ func (w *world) flush(h *host) {
 		return
 	}
 	h.writing = true
-	w.after(w.write/2+w.upTo(w.write/2), func() {
+	w.after(w.nextWrite(h), func() {
 		w.step(h, func() {
 			h.dieAt--
 			if h.dieAt != 0 && !h.diskFull || w.rand.IntN(2) == 0 {
@@ -347,7 +383,7 @@ func (w *world) send(h *host, messages []Outgoing) {
 			continue
 		}
 		if w.rand.Float64() >= max(w.loss, w.gray.loss(h.name, out.To)) {
-			w.after(ms/2+w.upTo(w.jitter), arrive)
+			w.after(ms/2+w.distance(h, w.byName[out.To])+w.upTo(w.jitter), arrive)
 		}
 		if w.rand.Float64() < w.late {
 			w.after(w.upTo(4*second), arrive)
