@@ -144,7 +144,7 @@ func (c *core) queueControl(r *record) {
 func (c *core) accept(now time.Time, r *record, messages []*record) []*record {
 	isRepair := r.kind == kindMessage && r.hops == 0
 	if isRepair && now.Sub(r.made) < patience {
-		r.hops = 2 // the targets count on a copy from this node, and 0 would look like a repair to them
+		r.hops = maxHops / 2 // the targets count on a copy from this node, and 0 would look like a repair to them
 	}
 	if r.hops > 0 {
 		c.forward(now, r)

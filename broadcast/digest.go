@@ -34,6 +34,10 @@ const (
 	// skipped when it has ignored as many over TCP, as members of commit d042068 do.
 	digestTries = 3
 
+	// A neighbour that has once sent an ack may ignore digests for ten minutes. A rollback may have replaced it, but
+	// a proxy also takes digests during an outage.
+	triesAfterAck = 150
+
 	// ackLasts is how long an ack shows that a member repairs. A rollback may replace the member without an event.
 	ackLasts = 5 * time.Second
 )
@@ -120,7 +124,12 @@ func (c *core) digestTaken(name string) {
 		return
 	}
 	p.ignored++
-	if p.ignored >= digestTries {
+	limit := digestTries
+	if p.session != 0 {
+		limit = triesAfterAck
+	}
+	if p.ignored >= limit {
+		p.session = 0
 		p.skip(c.history.version)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -102,5 +103,21 @@ func TestPausedMemberCatchesUp(t *testing.T) {
 		c.Resume("m3")
 		time.Sleep(30 * time.Second)
 		c.expectAll(sent, c.members...)
+	})
+}
+
+func TestFlushWaitsBeforeTheCoreHasSeenAJoin(t *testing.T) {
+	inCluster(t, 2, func(c *cluster) {
+		job := c.create("job", nil)
+		c.must(job.Send(nil))
+		time.Sleep(100 * time.Millisecond)
+		c.join(job)
+		synctest.Wait()
+		job.setMembers(nil, nil) // as if sendLoop had not run yet
+		job.hasEvent.Store(true)
+		c.must(job.Flush(c.t.Context()))
+		c.must(job.Memberlist().Shutdown())
+		time.Sleep(30 * time.Second)
+		c.expectAll([]string{"job:"}, c.members...)
 	})
 }

@@ -2,6 +2,7 @@ package broadcast
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -28,10 +29,15 @@ func (b *Bus) Flush(ctx context.Context) error {
 	if b.isShutDown() { // then the writes may have failed
 		return memberlist.ErrShutdown
 	}
+	self := b.list.LocalNode().Name
+	isOther := func(n *memberlist.Node) bool { return n.Name != self }
+	if !slices.ContainsFunc(b.list.RunningMembers(), isOther) { // the core may not have seen a join yet
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
 	// Members of commit d042068 confirm nothing after Leave, so the end of this wait shows no loss.
-	_ = b.await(ctx, func() bool { return len(b.core.peers) == 0 || !b.core.unconfirmed.hasUpTo(last) })
+	_ = b.await(ctx, func() bool { return !b.core.unconfirmed.hasUpTo(last) })
 	return nil
 }
 

@@ -29,7 +29,8 @@ type series struct {
 	version  uint64 // of the history, when last changed
 
 	witness  string // the last member that has named this sender in a digest
-	requests int    // since a gap has last shrunk
+	requests int    // that brought no repair, which selects the source of the next one
+	asked    int    // the value of requests at the last one
 }
 
 // gap is the numbers above after, and up to last, which is that of a message.
@@ -112,7 +113,9 @@ func (h *history) fill(s *series, r *record) bool {
 		rest = append(rest, gap{r.number, g.last, g.made, g.noticed})
 	}
 	h.setGaps(s, slices.Replace(s.gaps, i, i+1, rest...))
-	s.requests = 0
+	if r.hops == 0 { // a repair, so the last request went the right way
+		s.requests = s.asked
+	}
 	return true
 }
 
@@ -121,7 +124,7 @@ func (h *history) setGaps(s *series, gaps []gap) {
 	s.gaps = gaps
 	switch {
 	case len(gaps) == 0:
-		s.gaps, s.requests = nil, 0
+		s.gaps, s.requests, s.asked = nil, 0, 0
 		delete(h.incomplete, s.sender)
 	case h.gaps > maxGaps:
 		h.giveUp(s, nil)

@@ -49,6 +49,7 @@ func (c *core) sendRequests(now time.Time) {
 			from.node = n
 		}
 		wanted[from] = append(wanted[from], spans...)
+		s.asked = s.requests
 		s.requests++
 	}
 	for from, spans := range wanted {

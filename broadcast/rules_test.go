@@ -150,3 +150,37 @@ func TestRulesOfRequests(t *testing.T) {
 		t.Errorf("asked %v, want a peer, the sender and the witness, over UDP and TCP", ways)
 	}
 }
+
+func TestRulesAfterARepair(t *testing.T) {
+	c, now := coreThatSent()
+	origin := sender{name: c.peers[1].node.Name}
+	c.history.learn(now, c.history.of(origin), 9, now)
+	now = now.Add(askAfter)
+	for range 2 * tcpShare {
+		c.sendRequests(now)
+	}
+	worked := c.sends[len(c.sends)-1].write
+	got := c.handle(now, record{sender: origin, number: 9, previous: 8, made: now}.encode(now))
+	if got[0].hops < 20 {
+		t.Errorf("the repair replaces the true copy, but has only %d hops", got[0].hops)
+	}
+	c.sendRequests(now)
+	if next := c.sends[len(c.sends)-1].write; next != worked {
+		t.Errorf("asked %v, although %v has answered", next, worked)
+	}
+}
+
+func TestProxyThatTakesDigestsHidesNoOutage(t *testing.T) {
+	c, now := coreThatSent()
+	p := c.peers[0]
+	c.handleAck(now, fullAck(c, p))
+	c.send(now, nil)
+	c.sendDigests(now)
+	taken := 0
+	for ; c.isBehind(p) && taken < 1000; taken++ {
+		c.digestTaken(p.node.Name)
+	}
+	if d := time.Duration(taken) * (digestTries + 1) * digestPause; d != 10*time.Minute {
+		t.Errorf("the neighbour is skipped after %v", d)
+	}
+}
