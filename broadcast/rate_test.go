@@ -19,8 +19,9 @@ var rateMembers = flag.Int("rate.members", 0, "run TestHighestRate among this ma
 
 // inbox has the messages that one member has sent or received.
 type inbox struct {
-	mu   sync.Mutex
-	seen map[string]bool
+	mu    sync.Mutex
+	seen  map[string]bool
+	onNew func(msg []byte) // may be nil; called under mu
 }
 
 func (in *inbox) add(msg []byte) (isNew bool) {
@@ -28,6 +29,9 @@ func (in *inbox) add(msg []byte) (isNew bool) {
 	defer in.mu.Unlock()
 	isNew = !in.seen[string(msg)]
 	in.seen[string(msg)] = true
+	if isNew && in.onNew != nil {
+		in.onNew(msg)
+	}
 	return isNew
 }
 
@@ -139,6 +143,10 @@ func TestHighestRate(t *testing.T) {
 	if *rateMembers < 2 {
 		t.Skip("needs -rate.members, 2 or more")
 	}
+	goal := 20
+	if *rateMembers <= 8 {
+		goal = 5000
+	}
 	fmt.Printf("| | highest rate among %d | missed at the next rate among %[1]d |\n|---|--:|--:|\n", *rateMembers)
 	for _, m := range []struct {
 		name    string
@@ -148,8 +156,9 @@ func TestHighestRate(t *testing.T) {
 		{"queue, factor 4, no forwarding", byQueue(4, false), 0},
 		{"queue, factor 4", byQueue(4, true), 0},
 		{"queue, factor 12", byQueue(12, true), 0},
-		{"package broadcast", byBus, 20},
+		{"package broadcast", byBus, goal},
 		{"package serf", bySerf, 0},
+		{"SendBestEffort to all", byBestEffort, 0},
 	} {
 		t.Run(m.name, func(t *testing.T) {
 			highest, missed := 0, 0.0
