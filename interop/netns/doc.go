@@ -23,6 +23,8 @@
 // TestDay takes seven agents through random deployments, restarts, key rotations, full disks and outages. No running
 // member may be reported as gone, and 30 s after each operation the cluster must have converged.
 //
+// TestBroadcastRollout replaces 16 caches under load, one of them with 70 % loss. No other may be flushed, or be stale for 10 s.
+//
 // TestGrayFailures measures how long a member that loses packets, is slow or pauses stays in the lists and rings of the
 // others. TestStreamLossModels compares lossy streams in memory and in the simulator with the kernel's TCP.
 //

@@ -27,6 +27,8 @@ func TestMain(m *testing.M) {
 	switch {
 	case *viewMemberFlag != "":
 		runViewMember(*viewMemberFlag)
+	case *cacheMemberFlag != 0:
+		runCacheMember(*cacheMemberFlag)
 	case *grayMemberFlag != 0:
 		runGrayMember(*grayMemberFlag)
 	case os.Getenv(agentVar) != "":
