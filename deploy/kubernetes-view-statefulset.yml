@@ -26,7 +26,7 @@ spec:
   serviceName: worker
   replicas: 3 # the same as Expect
   podManagementPolicy: Parallel # no pod waits for one that cannot start
-  minReadySeconds: 10 # a restarted pod is in the view before the next one leaves
+  minReadySeconds: 10 # over three times Lease: a restarted pod is in the view before the next one leaves
   selector:
     matchLabels: {app: worker}
   template:
@@ -35,7 +35,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       securityContext: {runAsUser: 65532, fsGroup: 65532}
-      terminationGracePeriodSeconds: 60 # Drain, and the time to leave
+      terminationGracePeriodSeconds: 60 # Drain plus ten times Lease
       topologySpreadConstraints: # the loss of one node then leaves a quorum
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname

@@ -37,7 +37,8 @@ type Config struct {
 	Zone string
 
 	// Lease is how long a failed member's keys have no holder: 3 s by default, from 0.3 s to 5 minutes. It must be
-	// above twice the longest pause of the process, thirty round trips, and ten writes to Dir.
+	// above the sum of twice the longest pause of the process, thirty round trips, and thirty writes to Dir.
+	// In a rollout, allow three leases between two members, and Drain plus ten leases for Leave.
 	// The group takes a new Lease or Voters when all members have the same.
 	Lease time.Duration
 

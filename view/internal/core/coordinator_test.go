@@ -34,7 +34,7 @@ func TestEffectsOfARenewal(t *testing.T) {
 		var all []string
 		for effect, holds := range map[string]bool{
 			"lease": answer.Lease > 0, "probation": answer.Has(wire.Probation), "settlement": len(g.outbox) > 1,
-			"ready": p.ready, "departs": p.departs, "run": g.co.runAt < g.now+second, "warning": g.noted(TooOld), "retry": p.retries == p.renewals,
+			"ready": p.ready, "departs": p.departs, "run": g.co.runAt < g.now+second, "warning": g.noted(TooOld),
 		} {
 			if holds {
 				all = append(all, effect)
@@ -65,7 +65,6 @@ func TestEffectsOfARenewal(t *testing.T) {
 			"overtaken by that": func(g *group) { g.p["b"].departs = true },
 		},
 		"run":              {"a leave": func(*group) { r.Flags = wire.Leaving }},
-		"lease retry":      {"a retry": func(*group) { r.Flags = wire.Retry }},
 		"lease warning":    {"an old release": func(g *group) { r.Flags, g.s.Rules = 0, state.StandbyRules }},
 		"lease settlement": {"keys drain": func(g *group) { g.co.partial.View = 6 }},
 	})

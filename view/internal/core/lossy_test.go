@@ -83,7 +83,7 @@ func TestLossEverywhereCausesFewElections(t *testing.T) {
 		w := newWorld(t, seed, 8).boot(8)
 		w.loss = 0.4
 		w.sleep(40 * lease)
-		if w.notes[Elected] > 15 { // judgeSelf causes one in four leases
+		if w.notes[Elected] > 15 {
 			t.Errorf("%d elections", w.notes[Elected])
 		}
 	})

@@ -130,9 +130,9 @@ func TestWhenTheNextRenewalIsDue(t *testing.T) {
 				g.Release(state.Leadership)
 			},
 		},
-		testLease / 40: {"the third try": retry(3, origin+second)},
+		testLease / 300: {"the lease runs short": retry(1, origin+testLease*3/5-1)},
 		testLease / 12: {
-			"the second try":                retry(2, origin+second),
+			"much of the lease is left":     retry(3, origin+testLease*3/5),
 			"the third try without a lease": retry(3, 0),
 			"one of two drains ends": func(g *group) {
 				g.hang()

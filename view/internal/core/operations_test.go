@@ -308,14 +308,18 @@ func TestMembersWithDifferentLeasesFound(t *testing.T) {
 	w.within(10*second, "holders", w.whole)
 }
 
-func TestCoordinatorWithABadLinkHandsOver(t *testing.T) {
+func TestCoordinatorWithABadLinkServesThroughOtherVoters(t *testing.T) {
 	w := newWorld(t, 1, 16).boot(16)
 	h := w.where(isCoordinator)[0]
 	for _, plain := range w.where(isPlain) {
 		w.cuts[[2]string{h.name, plain.name}] = true
 	}
-	if views, _ := w.changes(func() { w.sleep(9 * lease) }); views > 0 || isCoordinator(h) {
+	if views, lapses := w.changes(func() { w.sleep(9 * lease) }); views > 0 || lapses > 0 {
 		t.Error(w.dump())
+	}
+	w.kill(w.pick(isFollower, 1)...)
+	if views, lapses := w.changes(func() { w.within(4500*ms, "holders", w.whole) }); views != 1 || lapses > 0 {
+		t.Errorf("a failover takes %d views and %d lapses", views, lapses)
 	}
 }
 
