@@ -47,6 +47,7 @@ func (s Status) Problems() (all []Problem) {
 
 func init() {
 	problem.Of = func(m any) *problem.List { return m.(*Memberlist).report.Log.Problems() }
+	logs.Of = func(m any) *logs.Logger { return m.(*Memberlist).report.Log }
 	peek.SeedsOf = func(m any) peek.Seeds { return m.(*Memberlist).pushPull }
 }
 

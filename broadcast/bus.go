@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/meter"
 )
 
 // ErrQueueFull says that messages are sent faster than the cluster can carry them. Try again later.
@@ -35,6 +36,7 @@ type Bus struct {
 	options Options
 
 	input, missed chan struct{} // wake sendLoop and missLoop
+	counted       chan struct{} // wakes reportLoop
 	ended         chan struct{} // closed after Shutdown
 	receiving     chan struct{} // full during a call of Receive
 	hasEvent      atomic.Bool   // since sendLoop has read the members
@@ -44,7 +46,8 @@ type Bus struct {
 	writes writes
 }
 
-// Stats are the counters of a Bus.
+// Stats are the counters of a Bus. Sent, Received, Repaired, Missed, Refused and Queued are also metrics of the node,
+// such as memberlist.broadcast.sent.
 type Stats struct {
 	Sent, Received uint64 // messages
 	Missed         uint64 // calls of Options.Missed, counted even if it is nil
@@ -71,6 +74,7 @@ func Create(conf *memberlist.Config, o Options) (*Bus, error) {
 		options:   o,
 		input:     make(chan struct{}, 1),
 		missed:    make(chan struct{}, 1),
+		counted:   make(chan struct{}, 1),
 		ended:     make(chan struct{}),
 		receiving: make(chan struct{}, 1),
 		core:      newCore(time.Now(), sender{name: conf.Name, session: rand.Uint64()}, rand.IntN),
@@ -87,10 +91,12 @@ func Create(conf *memberlist.Config, o Options) (*Bus, error) {
 	b.list, b.core.own.name, b.core.room = list, name, roomFor(conf)
 	b.mu.Unlock()
 	_, events := list.Subscribe(context.Background())
+	meter.Of(list).HasBus.Store(true)
 	// These goroutines end after Shutdown.
 	go b.memberLoop(events)
 	go b.sendLoop()
 	go b.missLoop()
+	go b.reportLoop(meter.Of(list))
 	return b, nil
 }
 
@@ -125,6 +131,7 @@ func (b *Bus) Send(msg []byte) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.core.send(time.Now(), msg) {
+		wake(b.counted)
 		return ErrQueueFull
 	}
 	wake(b.input)

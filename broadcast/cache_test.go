@@ -1,6 +1,8 @@
 package broadcast_test
 
 import (
+	"context"
+	"errors"
 	"io"
 	"testing"
 	"testing/synctest"
@@ -29,7 +31,7 @@ func TestCacheOfTheExampleKeepsNothingStale(t *testing.T) {
 		defer network.Close()
 		reader, err := open(config(network, "reader"), nil)
 		must(t, err)
-		defer reader.stop()
+		defer reader.stop(noRequests)
 		writer, err := open(config(network, "writer"), []string{"10.0.0.1"})
 		must(t, err)
 		defer writer.bus.Memberlist().Shutdown()
@@ -53,11 +55,17 @@ func TestCacheOfTheExampleKeepsNothingStale(t *testing.T) {
 		network.Heal()
 		expectLoad("during an outage")
 
-		for range 200 {
-			must(t, writer.invalidate(string(make([]byte, 1000))))
+		err = writer.stop(func(ctx context.Context) error {
+			<-ctx.Done() // the last request uses up the time of the drain
+			for range 200 {
+				must(t, writer.invalidate(string(make([]byte, 1000))))
+			}
+			must(t, writer.invalidate("key"))
+			return ctx.Err()
+		})
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Error("stop hides the error of the drain:", err)
 		}
-		must(t, writer.invalidate("key"))
-		must(t, writer.stop())
-		expectLoad("at the end of a long queue, just before the stop")
+		expectLoad("at the end of a long queue, during the drain")
 	})
 }

@@ -47,12 +47,23 @@ func (c *cache) invalidate(key string) error {
 	return c.bus.Send([]byte(key))
 }
 
-func (c *cache) stop() error {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
+func (c *cache) stop(drain func(context.Context) error) error {
+	within := func(limit time.Duration, step func(context.Context) error) error {
+		ctx, cancel := context.WithTimeout(context.Background(), limit)
+		defer cancel()
+		return step(ctx)
+	}
 	list := c.bus.Memberlist()
-	return errors.Join(c.bus.Flush(ctx), list.Leave(5*time.Second), list.Shutdown())
+	return errors.Join(
+		list.Leave(5*time.Second),          // peers stop sending work here
+		within(15*time.Second, drain),      // requests in flight finish, and may still send
+		within(5*time.Second, c.bus.Flush), // only with package broadcast
+		list.Shutdown(),                    // the gossip port closes
+	)
 }
+
+// noRequests stands for the Shutdown method of an http.Server.
+func noRequests(context.Context) error { return nil }
 
 // Two replicas cache a row of a database. One changes it twice, and invalidates it each time.
 func Example() {
@@ -65,7 +76,7 @@ func Example() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		defer c.stop()
+		defer c.stop(noRequests)
 		caches, seeds = append(caches, c), append(seeds, c.bus.Memberlist().LocalNode().Address())
 	}
 	reader, writer := caches[0], caches[1]

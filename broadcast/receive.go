@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
@@ -59,7 +60,7 @@ func (b *Bus) handle(records []byte) (messages []*record) {
 	pushed, version := b.core.outbox.pushed, b.core.history.version
 	messages = b.core.handle(time.Now(), records)
 	onlyCopies := b.core.outbox.pushed == pushed && b.core.history.version == version && len(b.core.controls) == 0
-	if !onlyCopies {
+	if len(messages) > 0 || !onlyCopies {
 		wake(b.input)
 	}
 	return messages
@@ -90,6 +91,7 @@ func (b *Bus) missLoop() {
 		case <-b.missed:
 		}
 		for _, name := range b.takeMissed() {
+			logs.Of(b.list).Write(logs.BroadcastMissed, name)
 			if b.options.Missed != nil && !b.isShutDown() {
 				b.options.Missed(name)
 			}
@@ -103,5 +105,6 @@ func (b *Bus) takeMissed() (names []string) {
 	names = slices.Sorted(maps.Keys(b.core.history.missed))
 	clear(b.core.history.missed)
 	b.core.stats.Missed += uint64(len(names))
+	wake(b.counted)
 	return names
 }

@@ -60,6 +60,7 @@ func (b *Bus) step() (time.Time, bool) {
 	if len(b.core.history.missed) > 0 {
 		wake(b.missed)
 	}
+	wake(b.counted) // every sent or received message leads to a step
 	return b.core.next()
 }
 

@@ -3,7 +3,7 @@
 //	registry.MustRegister(promcollector.New(list))
 //
 // The series are those of the agent's /metrics, so the alert rules and the dashboard in the folder deploy work on
-// them. They include those of package serf and module view, which are 0 or absent unless these run on the list.
+// them. They include those of serf, broadcast and view, which are 0 or absent unless these run on the list.
 // No global state is used.
 //
 // For several lists in one registry, give each a label with prometheus.WrapRegistererWith. Config.MetricLabels does

@@ -56,11 +56,14 @@ var globalMetrics = sync.OnceValue(func() *MetricSink {
 	return s
 })
 
-// NodeMetrics returns a sink that gets the metrics of this member from now on, with those of package serf and module view
+// NodeMetrics returns a sink that gets the metrics of this member from now on, with those of serf, broadcast and view
 // on top of it, and without Config.MetricLabels. Later calls return the same one. The global sink gets what it got before.
 func NodeMetrics(list *memberlist.Memberlist) *MetricSink {
 	m, sink := meter.Of(list), new(MetricSink)
 	sink.SetGauge([]string{meter.HealthScore.Name}, float32(list.GetHealthScore())) // it is reported only when it changes
+	if m.HasBus.Load() {
+		sink.SetGauge([]string{meter.BroadcastQueued.Name}, 0)
+	}
 	m.SetNodeSink(sink)
 	return m.NodeSink().(*MetricSink)
 }
@@ -159,9 +162,13 @@ func (s *MetricSink) write(out *exposition) {
 	s.mu.Unlock()
 	delete(families, problemFamily)
 	delete(families, certificateFamily)
+	hasBus := families[string(appendName(nil, meter.BroadcastQueued.Name))] != nil
 	for _, m := range meter.All {
 		name := string(appendName(nil, m.Name))
 		help[name] = m.Help
+		if m.OfBroadcast() && !hasBus {
+			continue
+		}
 		if families[name] == nil && m.Labels == "" && !m.OfView() { // without a group, a lease of 0 would raise an alert
 			families[name] = []series{{kind: m.Type}}
 		}

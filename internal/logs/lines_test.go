@@ -79,7 +79,7 @@ func TestEveryLineIsWritten(t *testing.T) {
 	}
 	written := map[string]bool{"suppressed": true}
 	var files []string
-	for _, folder := range []string{"../..", "../shell/*", "../seal", "../../serf", "../../tlstransport", "../hub", "../keyfile", "../sockets"} {
+	for _, folder := range []string{"../..", "../shell/*", "../seal", "../../serf", "../../broadcast", "../../tlstransport", "../hub", "../keyfile", "../sockets"} {
 		found, _ := filepath.Glob(folder + "/*.go")
 		files = append(files, found...)
 	}
@@ -125,7 +125,7 @@ func TestEveryLineIsWritten(t *testing.T) {
 // the same order.
 func variables(t *testing.T) (names []string) {
 	var decls []ast.Decl
-	for _, file := range []string{"lines.go", "own_address.go", "problems.go", "serf.go"} {
+	for _, file := range []string{"lines.go", "own_address.go", "package_broadcast.go", "problems.go", "serf.go"} {
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
 		if err != nil {
 			t.Fatal(err)

@@ -31,14 +31,14 @@ func TestDocumentedMetrics(t *testing.T) {
 }
 
 // TestEveryMetricIsReported looks for each variable of the list in the source of the
-// root package, of its shell and of package serf.
+// root package, of its shell and of the packages serf and broadcast.
 func TestEveryMetricIsReported(t *testing.T) {
 	var sources strings.Builder
 	files, _ := filepath.Glob("../../*.go")
 	shell, _ := filepath.Glob("../shell/*/*.go")
 	files = append(files, shell...)
 	serf, _ := filepath.Glob("../../serf/*.go")
-	for _, file := range append(append(files, serf...), "meter.go", "metrics.go", "serf.go", "../../serf/coordinate/client.go") {
+	for _, file := range append(append(files, serf...), "meter.go", "metrics.go", "serf.go", "package_broadcast.go", "../../broadcast/report.go", "../../serf/coordinate/client.go") {
 		if b, err := os.ReadFile(file); err == nil && !strings.HasSuffix(file, "_test.go") {
 			sources.WriteString(strings.ReplaceAll(string(b), "report(", "meter."))
 		}

@@ -22,6 +22,8 @@ type Meter struct {
 	*labelSets
 	sink atomic.Pointer[Sink]  // see NodeSink
 	node atomic.Pointer[Meter] // see BelongTo
+
+	HasBus atomic.Bool // the node uses package broadcast
 }
 
 type labelSets struct {

@@ -1,0 +1,39 @@
+package broadcast
+
+import "github.com/swimguard/memberlist/internal/meter"
+
+// reportLoop passes the changes of Stats to the node's metrics. It has a goroutine of its own, because a sink is the
+// program's code: it may be slow, or call the Bus.
+func (b *Bus) reportLoop(m *meter.Meter) {
+	m.Report(meter.BroadcastQueued, 0) // a global sink learns that there is a Bus
+	var reported Stats
+	for running := true; running; {
+		select {
+		case <-b.ended:
+			running = false
+		case <-b.counted:
+		}
+		stats := b.Stats()
+		if !running {
+			stats.Queued = 0 // a sink may outlive the node
+		}
+		reportChanges(m, reported, stats)
+		reported = stats
+	}
+}
+
+func reportChanges(m *meter.Meter, before, now Stats) {
+	count := func(counter *meter.Metric, increase uint64) {
+		if increase > 0 {
+			m.Report(counter, int(increase))
+		}
+	}
+	count(meter.BroadcastSent, now.Sent-before.Sent)
+	count(meter.BroadcastReceived, now.Received-before.Received)
+	count(meter.BroadcastRepaired, now.Repaired-before.Repaired)
+	count(meter.BroadcastMissed, now.Missed-before.Missed)
+	count(meter.BroadcastRefused, now.Refused-before.Refused)
+	if now.Queued != before.Queued {
+		m.Report(meter.BroadcastQueued, now.Queued)
+	}
+}
