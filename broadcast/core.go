@@ -170,7 +170,7 @@ func (c *core) forward(now time.Time, r *record) {
 	}
 	r.hops--
 	c.outbox.push(now, r, false)
-	if r.kind == kindMessage && c.outbox.waiting.all < busyBacklog {
+	if r.kind == kindMessage && c.outbox.waiting.all < ownRoom { // or it could overtake an earlier one by seconds
 		c.tree.push(r, false)
 	}
 }

@@ -110,6 +110,12 @@ func (c *core) sendDigest(now time.Time, p *peer, overTCP bool) {
 		digest.to = changed[n-1].version
 	}
 	c.emit(p.node, overTCP, digest.packet()).isDigest = true
+	if p.hasMore && p.knows == 0 { // a long history takes seconds, and its end matters most
+		slices.Reverse(spans)
+		newest := c.newControl(now, verbDigest, overTCP)
+		newest.fill(spans, c.room)
+		c.emit(p.node, overTCP, newest.packet())
+	}
 	p.unanswered++
 	p.due = now.Add(digestPause)
 	if !p.isNeighbour {

@@ -42,7 +42,7 @@ func TestForwardingKeepsLaterFieldsAndEnds(t *testing.T) {
 		if len(got) != 1 {
 			t.Fatalf("got %v", got)
 		}
-		want := record{sender{"web", 9}, kindMessage, got[0].hops, 3, 2, time.Second, []byte("x"), start.Add(-110 * time.Millisecond), []byte("ew")}
+		want := record{sender{"web", 9}, kindMessage, got[0].hops, 3, 2, 890 * time.Millisecond, []byte("x"), start.Add(-110 * time.Millisecond), []byte("ew")}
 		if fmt.Sprint(*got[0]) != fmt.Sprint(want) {
 			t.Fatalf("got %v, want %v", *got[0], want)
 		}
@@ -210,5 +210,20 @@ func TestEachMemberGetsEquallyManyCopies(t *testing.T) {
 func TestMessagesOfTheFormerProcessAreNotReceived(t *testing.T) {
 	if got := coreAmong("web").handle(start, []byte(golden)); len(got) > 0 {
 		t.Errorf("got %v", got)
+	}
+}
+
+func TestNewNeighbourLearnsOfTheNewestMessageFirst(t *testing.T) {
+	c, neighbour := coreAmong("me", "new"), coreAmong("new", "me")
+	for i := range uint64(500) {
+		c.handle(start, messageOf(sender{"pod", i}, 1))
+	}
+	c.sendDigests(start)
+	for _, s := range c.sends {
+		neighbour.handle(start, s.packets[0][len(magic):])
+	}
+	neighbour.step(start)
+	if neighbour.history.incomplete[sender{"pod", 499}] == nil {
+		t.Errorf("it is not among the first %d", len(neighbour.history.incomplete))
 	}
 }

@@ -36,10 +36,10 @@ type sender struct {
 
 type record struct {
 	sender
-	kind, hops  uint8  // hops is how often the record may still be forwarded
-	number      uint64 // counts the sender's records from 1
-	previous    uint64 // the number of the sender's last message before this record, or 0
-	previousAge time.Duration
+	kind, hops  uint8         // hops is how often the record may still be forwarded
+	number      uint64        // counts the sender's records from 1
+	previous    uint64        // the number of the sender's last message before this record, or 0
+	previousAge time.Duration // when this record was made; on the wire, when it was sent
 	payload     []byte
 	made        time.Time // by this node's clock. The time on the network is unknown, so the true time is never later.
 	extension   []byte    // fields of a later release
@@ -62,9 +62,10 @@ func (r record) clone() *record {
 func (r record) encode(now time.Time) []byte {
 	b := append(make([]byte, 0, r.size()), r.kind, r.hops)
 	b = binary.BigEndian.AppendUint64(b, r.session)
-	b = appendNumbers(b, r.number, r.previous, milliseconds(r.previousAge))
+	age := milliseconds(now.Sub(r.made))
+	b = appendNumbers(b, r.number, r.previous, milliseconds(r.previousAge)+age)
 	b = appendField(appendField(b, []byte(r.name)), r.payload)
-	if age := milliseconds(now.Sub(r.made)); age > 0 || len(r.extension) > 0 {
+	if age > 0 || len(r.extension) > 0 {
 		b = append(appendNumbers(b, age), r.extension...)
 	}
 	return appendField(make([]byte, 0, 2+len(b)), b)
@@ -114,7 +115,9 @@ func decode(now time.Time, b []byte) (r record, rest []byte, ok bool) {
 	r.payload = in.field()
 	r.made = now
 	if len(in.b) > 0 {
-		r.made = now.Add(-in.duration())
+		age := in.duration()
+		r.made = now.Add(-age)
+		r.previousAge = max(0, r.previousAge-age)
 	}
 	r.extension = in.b
 	return r, packet.b, !in.short && r.name != "" && r.previous < r.number && r.number <= math.MaxInt64

@@ -209,3 +209,26 @@ func TestDeliveryStaysQuickUnderLoad(t *testing.T) {
 		c.expectAll(c.traffic(3*time.Second, c.members...), c.members...) // 20 ms after the last message
 	})
 }
+
+func TestMemberWithoutUDPHandsItsLastMessagesOver(t *testing.T) {
+	inCluster(t, 4, func(c *cluster) {
+		m := c.members[0]
+		c.SetLink("m0", memberlisttest.Any, memberlisttest.Faults{Loss: 1})
+		sent := c.traffic(time.Second/2, m)
+		c.must(m.Flush(c.t.Context()))
+		c.must(m.Memberlist().Shutdown())
+		time.Sleep(30 * time.Second)
+		c.expectAll(sent, c.members[1:]...)
+	})
+}
+
+func TestMessagesForABlockedReceiveAreRepaired(t *testing.T) {
+	testkit.Slow(t)
+	inCluster(t, 3, func(c *cluster) {
+		c.members[0].receiving <- struct{}{}
+		sent := c.traffic(40*time.Second, c.members[1:]...)
+		<-c.members[0].receiving
+		time.Sleep(30 * time.Second)
+		c.expectAll(sent, c.members...)
+	})
+}

@@ -10,9 +10,10 @@ import (
 // both cross a bad link, and if the sender stops, all members miss such a message. So the sender repeats it, until a
 // copy comes back or an ack covers it.
 type unconfirmed struct {
-	made   map[uint64]time.Time // by number
-	urgent uint64               // messages up to this number do not wait for resendAfter
-	resent uint64               // the last message that was repeated
+	made    map[uint64]time.Time // by number
+	urgent  uint64               // messages up to this number do not wait for resendAfter
+	repeats int
+	resent  uint64 // the last message that was repeated
 }
 
 // resendAfter is how long a copy may take to come back in the batches of others.
@@ -64,5 +65,11 @@ func (c *core) resend(now time.Time) {
 	digest := c.newControl(now, verbDigest, false).packet()
 	for _, p := range c.peers {
 		c.emit(p.node, false, append(repeat(packet, p.copies), digest)...)
+	}
+	u.repeats++
+	if u.repeats%tcpShare == 0 && len(c.peers) > 0 { // UDP may be blocked
+		digest = c.newControl(now, verbDigest, true).packet()
+		all, _ := pack(now, records, maxAnswer*c.room)
+		c.emit(c.peers[c.random(len(c.peers))].node, true, append(all, digest[len(magic):]...))
 	}
 }
