@@ -3,6 +3,7 @@ package view
 import (
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,7 +20,8 @@ type link struct {
 	name    string
 	list    *memberlist.Memberlist
 	channel *memberlist.Channel
-	dir     *disk.Dir // nil without Config.Dir
+	dir     *disk.Dir              // nil without Config.Dir
+	write   func(*wire.File) error // dir.Write, which a test may delay
 	dropped *atomic.Int64
 	news    signal // the members of list have changed
 }
@@ -41,18 +43,19 @@ func (l *link) isLossy(name string) bool {
 	return why.LossPercent > 0
 }
 
-// sendLoop writes the file, and then sends the messages that rely on it.
+// sendLoop sends messages and starts writes. The core asks for one write at a time, and keeps the messages that rely on it.
 func (l *link) sendLoop() {
+	var writes sync.WaitGroup
+	defer writes.Wait()
 	for l.driver.sleep(l.driver.toSend, nil) {
 		var file *wire.File
 		var messages []core.Outgoing
 		l.driver.step(func(c *core.Core) { file, messages = c.Take() })
 		if file != nil {
-			err := l.dir.Write(file)
-			l.driver.step(func(c *core.Core) { c.Wrote(err) })
-			if err != nil {
-				continue
-			}
+			writes.Go(func() {
+				err := l.write(file)
+				l.driver.step(func(c *core.Core) { c.Wrote(err) })
+			})
 		}
 		var own [][]byte // come last, because they can let Leave return
 		for _, out := range messages {

@@ -33,7 +33,8 @@
  * - With one key, acked and settled are those of that key: a Settlement that does not name the key counts for it.
  * - With STANDBY, member 0 goes on and off standby at any time, and a view may have it on standby at any time.
  *
- * Left out: founding and other epochs, changes of the committee or of L, stored state, raised tokens, and all liveness.
+ * Left out: founding and other epochs, changes of the committee or of L, raised tokens, and all liveness.
+ * write.pml has the stored state.
  */
 
 /*

@@ -30,6 +30,7 @@ type checker struct {
 	last      map[keyOfEpoch]holder
 	notes     map[NoteKind]int
 	leaders   int
+	unleased  int // jobs whose lease ended
 	cutDrains int // jobs whose lease ended during a planned handover
 	overlaps  int // jobs that began beside another one, also beside one without a lease
 }

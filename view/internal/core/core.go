@@ -11,6 +11,7 @@
 //	cut.go          it proposes views; crashloop.go: without names that keep failing
 //	seats.go        it keeps the committee complete
 //	lossy.go        it hands over if it loses most packets; members that do get no lease
+//	gate.go         which messages wait for a write
 //	rules.go        standby members and raised tokens, and how a group switches them on
 //
 // All times are fractions of the lease L. view/model has the rules of leases and settling in Promela.
@@ -46,6 +47,7 @@ type Core struct {
 	node
 	member   member
 	founder  founder
+	gate     gate
 	voter    *voter        // nil unless this member has had a seat in this epoch
 	writeAt  time.Duration // when the last write began
 	restored bool          // the voter has begun with stored state
@@ -101,11 +103,12 @@ func (c *Core) Run() time.Duration {
 	return c.wake - origin
 }
 
-// Take returns the file, if it has changed, and the messages. The caller must write the file and call
-// Wrote before it sends any of these or of later messages. If the write fails, it must drop these messages.
+// Take returns the messages to send now, and the file if it has changed and no write is under way. The caller must write
+// the file and then call Wrote. It goes on calling Take meanwhile.
 func (c *Core) Take() (file *wire.File, messages []Outgoing) {
-	if c.dirty && c.self.Durable {
-		c.writeAt = c.now
+	c.dirty = c.dirty && c.self.Durable
+	if c.needsWrite() {
+		c.writeAt, c.dirty, c.gate.writing = c.now, false, new(c.summary())
 		file = &wire.File{Name: c.self.Name, Disk: c.self.Disk, Epoch: c.epoch, Outline: c.outline, Offset: c.offset, Floor: c.floor}
 		if c.voter != nil {
 			file.Seat = c.voter.seat
@@ -115,12 +118,15 @@ func (c *Core) Take() (file *wire.File, messages []Outgoing) {
 	if c.writeErr != nil && c.outline.Rev == 1 && c.outline.Seated(c.self.Disk) {
 		c.outbox = nil // nobody may learn of an epoch that its founder could forget
 	}
-	messages, c.outbox, c.dirty = c.outbox, nil, false
-	return file, messages
+	return file, c.release()
 }
 
+func (c *Core) needsWrite() bool { return c.dirty && c.gate.writing == nil }
+
 // Pending reports whether Take and Notes have something to return.
-func (c *Core) Pending() (take, notes bool) { return c.dirty || len(c.outbox) > 0, len(c.notes) > 0 }
+func (c *Core) Pending() (take, notes bool) {
+	return c.needsWrite() || len(c.outbox)+len(c.gate.freed) > 0, len(c.notes) > 0
+}
 
 // Wrote takes the result of a write. After an error the voter stands still until a write succeeds, so no other
 // member learns what the file lacks.
@@ -133,12 +139,14 @@ func (c *Core) Wrote(err error) {
 		c.note(Note{Kind: SlowWrite, Took: c.now - c.writeAt})
 	}
 	c.writeErr = err
+	c.outbox = append(c.gate.wrote(err), c.outbox...)
 	if err != nil {
 		c.outbox = nil
 		if c.voter != nil {
 			c.voter.coordinator = nil
 		}
 	}
+	c.withVoter(func(v *voter) { v.acknowledge(&c.gate.stored) })
 }
 
 // NeedsPeers reports whether SetPeers matters now. A member with a lease and without a seat needs only the committee.
@@ -190,6 +198,7 @@ func (c *Core) withVoter(f func(*voter)) {
 	}
 	if err := guard(func() { f(c.voter) }); err != nil {
 		c.voter, c.self.Disk, c.dirty, c.outbox = nil, c.rand.Uint64(), true, nil
+		c.gate.later = nil
 		c.note(Note{Kind: RaftFailed, Err: err, Restored: c.restored && !errors.As(err, new(runtime.Error))})
 		c.restored = false
 	}

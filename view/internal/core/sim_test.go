@@ -40,6 +40,7 @@ type world struct {
 	obeys           bool          // a job returns when its lease ends
 	tamper          func(*host)   // breaks a rule in each step
 
+	leaks      func(*wire.Message) bool  // breaks a rule: these messages wait for no write
 	writeTime  func(*host) time.Duration // if set, it replaces write
 	roundTrips [3]time.Duration          // between the two other regions. A member's region is its index modulo 3
 
@@ -279,6 +280,7 @@ func (w *world) step(h *host, f func()) {
 	for _, key := range slices.Sorted(slices.Values(h.Revoked())) {
 		w.endJob(h, key, h.obedient[key])
 	}
+	w.unleased += len(h.member.unleased)
 	w.endLeases(h)
 	if h.TakeRosterRequest() {
 		w.readRoster(h)
@@ -330,17 +332,14 @@ func (w *world) stallWrites(n int, stall time.Duration) {
 	}
 }
 
-// flush writes the file, which takes time, and then sends. The process may die before or after the rename.
+// flush sends, and begins a write, which takes time. The write may fail, or the process die, before or after the rename.
 func (w *world) flush(h *host) {
-	if h.writing {
-		return
-	}
 	file, messages := h.Take()
+	h.writing = h.writing || file != nil
+	w.send(h, append(messages, w.leak(h)...))
 	if file == nil {
-		w.send(h, messages)
 		return
 	}
-	h.writing = true
 	w.after(w.nextWrite(h), func() {
 		w.step(h, func() {
 			h.dieAt--
@@ -355,7 +354,6 @@ func (w *world) flush(h *host) {
 				h.Wrote(errors.New("no space left on device"))
 			default:
 				h.Wrote(nil)
-				w.send(h, messages)
 			}
 		})
 	})
@@ -366,6 +364,7 @@ func (w *world) send(h *host, messages []Outgoing) {
 		return
 	}
 	for _, out := range messages {
+		w.checkPromise(h, out.Message)
 		b := out.Message.Encode()
 		arrive := func() {
 			if to := w.byName[out.To]; to != nil && w.gray.hides(out.Message.From, to) {

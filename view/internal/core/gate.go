@@ -1,0 +1,155 @@
+package core
+
+import (
+	"slices"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/swimguard/memberlist/view/internal/state"
+	"github.com/swimguard/memberlist/view/internal/wire"
+)
+
+// A message waits until the state in which it was made is on disk, unless it stays true when a crash undoes the write.
+// Only the messages that keep leases alive make use of that exception:
+//
+//   - A renewal speaks for a process, which a crash ends. The seats and the size of the group need not be stored:
+//     a member that forgets them is like one that never heard of them, and no founder may assume that all have.
+//   - The answer to a heartbeat says that the voter has not voted in a later term. The term on disk is never the
+//     higher one, so that stays true. It acknowledges no entry.
+//   - The coordinator's heartbeats and answers tell of its term and of committed entries, so they need both on disk.
+//     Votes, entries and their acknowledgements wait, so a majority has stored both. That an entry is committed need
+//     not be stored, because each later coordinator finds it in its log, and assumes that all members have leases.
+//
+// Three limits remain. Nothing passes a change of the basis. A State that lets a voter's Leave return waits, because
+// a coordinator that forgot it would need that voter again. And nothing passes a write that has taken a whole lease,
+// so that a member whose disk hangs loses its office and its seat.
+//
+// view/model/write.pml has the part of this rule that concerns Raft.
+
+// gate holds the messages that wait for the disk.
+type gate struct {
+	stored  summary    // of the last write that succeeded
+	writing *summary   // of the write under way, or nil
+	covered []Outgoing // wait for that write
+	later   []Outgoing // wait for the one after it
+	freed   []Outgoing // their write has succeeded
+}
+
+// basis is what a later epoch relies on: who is bound to this one, which tokens it must exceed, and how long leases last.
+type basis struct {
+	disk, epoch, offset, floor uint64
+	settings                   state.Settings
+}
+
+// summary is what the rule needs to know of a file, or of the state in memory.
+type summary struct {
+	basis
+	seat, term   uint64
+	last, commit uint64 // indexes in Raft's log
+	applied      *state.State
+}
+
+func (c *Core) summary() summary {
+	s := summary{basis: basis{c.self.Disk, c.epoch, c.offset, c.floor, c.outline.Settings}, applied: noState}
+	if v := c.voter; v != nil {
+		hard, _, _ := v.log.InitialState()
+		s.seat, s.term, s.applied = v.seat, hard.GetTerm(), v.state()
+		s.last, s.commit = must(v.log.LastIndex()), hard.GetCommit()
+	}
+	return s
+}
+
+// passes reports whether m may leave during a write. now may be newer than m, which can only hold m back.
+func (c *Core) passes(m *wire.Message, now *summary) bool {
+	stored := &c.gate.stored
+	hangs := c.now-c.writeAt >= c.outline.Lease
+	if hangs || c.writeErr != nil || now.basis != stored.basis {
+		return false
+	}
+	switch {
+	case m.Kind == wire.Renew, m.From != c.self.Name: // the latter is only passed on
+		return true
+	case m.Kind == wire.Answer:
+		hasState := m.State != nil || len(m.Changes) > 0
+		endsLeave := hasState && dismisses(stored.applied, now.applied)
+		return stored.backs(now) && !endsLeave
+	case m.Kind == wire.Raft:
+		kind := decodeRaft(m.Raft).GetType()
+		return kind == pb.MsgHeartbeatResp || (kind == pb.MsgHeartbeat && stored.backs(now))
+	}
+	return false
+}
+
+// backs reports whether the file s has all that a coordinator has decided. In its own term, its log only grows.
+func (s *summary) backs(now *summary) bool {
+	sameTerm := s.seat == now.seat && s.term == now.term
+	sameBasis := s.applied.Offset == now.applied.Offset && s.applied.Settings == now.applied.Settings
+	return sameTerm && sameBasis && now.commit <= s.last
+}
+
+// dismisses reports whether a voter of the State before may go once it knows the State after, see member.left.
+func dismisses(before, after *state.State) bool {
+	unseated := func(s state.Seat) bool { return !after.Seated(s.Disk) }
+	return len(after.Members) == 0 || slices.ContainsFunc(before.Seats, unseated) || slices.ContainsFunc(before.Outgoing, unseated)
+}
+
+// release empties the outbox, and returns the messages that may leave now.
+func (c *Core) release() []Outgoing {
+	g := &c.gate
+	free, fresh := g.freed, c.outbox
+	g.freed, c.outbox = nil, nil
+	if g.writing == nil {
+		return append(free, fresh...)
+	}
+	now := c.summary()
+	for _, out := range fresh {
+		switch {
+		case c.passes(out.Message, &now):
+			free = append(free, out)
+		case len(g.covered)+len(g.later) >= maxOutbox:
+			c.dropped++
+		case c.dirty:
+			g.later = append(g.later, out)
+		default:
+			g.covered = append(g.covered, out)
+		}
+	}
+	return free
+}
+
+// wrote ends the write under way, and returns the messages that must be judged again. A failure drops all that wait.
+func (g *gate) wrote(err error) (again []Outgoing) {
+	if err == nil && g.writing != nil {
+		g.stored, g.freed, again = *g.writing, g.covered, g.later
+	}
+	g.writing, g.covered, g.later = nil, nil, nil
+	return again
+}
+
+// route unpacks Raft's orders to store and to apply, which drain carries out in memory. It leaves out a leader's
+// acknowledgement of its own entries: a sole voter would commit them at once, and could grant no lease during the write.
+func (v *voter) route(messages []*pb.Message) (toOthers, toSelf []*pb.Message) {
+	for _, m := range messages {
+		if !raft.IsLocalMsgTarget(m.GetTo()) {
+			toOthers = append(toOthers, m)
+		}
+		for _, r := range m.Responses {
+			if r.GetTo() != v.seat {
+				toOthers = append(toOthers, r)
+			} else if r.GetType() != pb.MsgAppResp || !v.self.Durable {
+				toSelf = append(toSelf, r)
+			}
+		}
+	}
+	return toOthers, toSelf
+}
+
+// acknowledge tells Raft which entries are stored. Only the leader of the file's term heeds it.
+func (v *voter) acknowledge(s *summary) {
+	sameVoter := s.disk == v.self.Disk && s.epoch == v.epoch && s.seat == v.seat
+	if sameVoter && s.term == v.raft.BasicStatus().GetTerm() {
+		v.raft.Step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: new(s.seat), To: new(s.seat), Term: new(s.term), Index: new(s.last)})
+		v.drain()
+	}
+}
