@@ -1,17 +1,17 @@
 package view
 
 import (
-	"time"
-
 	"github.com/swimguard/memberlist/view/internal/core"
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// DelayWrites makes each write of a group take that long. No write may be under way.
-func DelayWrites(g *Group, delay time.Duration) {
+// BeforeWrites lets fault delay each write of a group, or make it fail. No write may be under way.
+func BeforeWrites(g *Group, fault func() error) {
 	g.driver.step(func(*core.Core) {
 		g.link.write = func(f *wire.File) error {
-			time.Sleep(delay)
+			if err := fault(); err != nil {
+				return err
+			}
 			return g.link.dir.Write(f)
 		}
 	})

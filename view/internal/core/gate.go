@@ -3,7 +3,6 @@ package core
 import (
 	"slices"
 
-	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/swimguard/memberlist/view/internal/state"
@@ -21,9 +20,10 @@ import (
 //     Votes, entries and their acknowledgements wait, so a majority has stored both. That an entry is committed need
 //     not be stored, because each later coordinator finds it in its log, and assumes that all members have leases.
 //
-// Three limits remain. Nothing passes a change of the basis. A State that lets a voter's Leave return waits, because
-// a coordinator that forgot it would need that voter again. And nothing passes a write that has taken a whole lease,
-// so that a member whose disk hangs loses its office and its seat.
+// Four limits remain. Nothing passes a change of the basis. A State that lets a voter's Leave return waits, because
+// a coordinator that forgot it would need that voter again. Nothing passes the write after a failed one, because the
+// file is unknown. And nothing passes a write that has taken a whole lease, so that a member whose disk hangs loses
+// its office and its seat.
 //
 // view/model/write.pml has the part of this rule that concerns Raft.
 
@@ -84,8 +84,8 @@ func (c *Core) passes(m *wire.Message, now *summary) bool {
 // backs reports whether the file s has all that a coordinator has decided. In its own term, its log only grows.
 func (s *summary) backs(now *summary) bool {
 	sameTerm := s.seat == now.seat && s.term == now.term
-	sameBasis := s.applied.Offset == now.applied.Offset && s.applied.Settings == now.applied.Settings
-	return sameTerm && sameBasis && now.commit <= s.last
+	sameTokensAndSettings := s.applied.Offset == now.applied.Offset && s.applied.Settings == now.applied.Settings
+	return sameTerm && sameTokensAndSettings && now.commit <= s.last
 }
 
 // dismisses reports whether a voter of the State before may go once it knows the State after, see member.left.
@@ -125,31 +125,4 @@ func (g *gate) wrote(err error) (again []Outgoing) {
 	}
 	g.writing, g.covered, g.later = nil, nil, nil
 	return again
-}
-
-// route unpacks Raft's orders to store and to apply, which drain carries out in memory. It leaves out a leader's
-// acknowledgement of its own entries: a sole voter would commit them at once, and could grant no lease during the write.
-func (v *voter) route(messages []*pb.Message) (toOthers, toSelf []*pb.Message) {
-	for _, m := range messages {
-		if !raft.IsLocalMsgTarget(m.GetTo()) {
-			toOthers = append(toOthers, m)
-		}
-		for _, r := range m.Responses {
-			if r.GetTo() != v.seat {
-				toOthers = append(toOthers, r)
-			} else if r.GetType() != pb.MsgAppResp || !v.self.Durable {
-				toSelf = append(toSelf, r)
-			}
-		}
-	}
-	return toOthers, toSelf
-}
-
-// acknowledge tells Raft which entries are stored. Only the leader of the file's term heeds it.
-func (v *voter) acknowledge(s *summary) {
-	sameVoter := s.disk == v.self.Disk && s.epoch == v.epoch && s.seat == v.seat
-	if sameVoter && s.term == v.raft.BasicStatus().GetTerm() {
-		v.raft.Step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: new(s.seat), To: new(s.seat), Term: new(s.term), Index: new(s.last)})
-		v.drain()
-	}
 }

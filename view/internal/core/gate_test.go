@@ -312,3 +312,43 @@ func TestBadDisksInRandomSchedules(t *testing.T) {
 		}
 	}
 }
+
+// The State without the seat waits for that write, so all members lack the newest revision.
+func TestDrainingMemberKeepsItsLeaseWhileADismissalIsWritten(t *testing.T) {
+	site{}.try(t, 0, func(r *trial) {
+		stalls := 0
+		r.batch = 20 * second
+		r.writeTime = func(h *host) time.Duration {
+			if isCoordinator(h) && dismisses(h.gate.stored.applied, h.voter.state()) {
+				stalls++
+				return lease * 9 / 10
+			}
+			return r.write
+		}
+		r.rollOut()
+		if stalls == 0 {
+			t.Error("no write has stalled")
+		}
+	})
+}
+
+func TestDrainingMemberNeedsTheRevisionOfTheNewestView(t *testing.T) {
+	g := newGroup("abcde")
+	knows := func(rev uint64) uint64 {
+		g.co.handleRenew(&wire.Message{From: "b", Boot: 2, Acked: 4, Rev: rev})
+		return g.co.renewals[len(g.co.renewals)-1].knows
+	}
+	if knows(4) != 4 || knows(5) != 5 {
+		t.Error("a new coordinator misjudges who knows its view")
+	}
+	for _, change := range []*state.Change{{Left: []uint64{5}}, {Seats: g.s.Seats}} {
+		before := g.co.state()
+		g.co.log.machine.Apply(&state.Entry{Change: change})
+		g.co.applied(before)
+	}
+	for rev, want := range map[uint64]uint64{5: 4, 6: 6, 7: 6, 8: 4} {
+		if got := knows(rev); got != want {
+			t.Errorf("revision %d counts as view %d, want %d", rev, got, want)
+		}
+	}
+}

@@ -336,3 +336,18 @@ func TestMemberWithoutAnEpochSendsNoRenewal(t *testing.T) {
 		return len(g.outbox)
 	}, map[int]when{1: {"an epoch": asItIs}, 0: {"none": func(g *group) { g.epoch = 0 }}})
 }
+
+func TestQuickRetriesAreNotMarked(t *testing.T) {
+	retrying := func(g *group) { g.m.tries, g.m.leaseEnd = 2, g.now+testLease }
+	outcomes(t, retrying, func(g *group) bool { return g.renewal().Has(wire.Retry) }, map[bool]when{
+		true:  {"a long lease": asItIs, "no lease": func(g *group) { g.m.leaseEnd = 0 }},
+		false: {"a short lease": func(g *group) { g.m.leaseEnd = g.now + testLease/2 }},
+	})
+}
+
+func TestEmptyViewNeedsNoVote(t *testing.T) {
+	outcomes(t, asItIs, (*group).HoldsVote, map[bool]when{
+		true:  {"a voter": asItIs, "a restarted voter": func(g *group) { g.m.reset() }},
+		false: {"all have left": func(g *group) { g.learn(state.Change{Left: []uint64{1, 2, 3, 4, 5}}) }},
+	})
+}

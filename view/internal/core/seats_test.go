@@ -87,3 +87,32 @@ func TestSlowLeaveIsAnnouncedAfterHalfALease(t *testing.T) {
 	w.step(h, h.member.renewNow)
 	w.within(300*ms, "standby", func() bool { return h.member.record.Standby })
 }
+
+func TestHandoverWaitsForTheLeasesOfANewView(t *testing.T) {
+	owing := func(g *group) {
+		g.p["a"].unfit, g.p["d"].granted = true, 4
+		g.co.viewAt, g.co.readAt = g.now, g.now+testLease
+	}
+	action := func(g *group) string {
+		g.co.reseat()
+		switch {
+		case g.co.raft.BasicStatus().LeadTransferee != 0:
+			return "hands over"
+		case max(g.co.readAt, g.co.runAt) <= g.now+testLease/600:
+			return "grants soon"
+		}
+		return "neither"
+	}
+	outcomes(t, owing, action, map[string]when{
+		"grants soon": {
+			"a member waits":        asItIs,
+			"the time is nearly up": func(g *group) { g.now += testLease/20 - 1 },
+		},
+		"hands over": {
+			"all have their leases": func(g *group) { g.p["d"].granted = 5 },
+			"a former member waits": func(g *group) { g.p["d"].member = false },
+			"the time is up":        func(g *group) { g.now += testLease / 20 },
+		},
+		"neither": {"the coordinator stays": func(g *group) { g.p["a"].unfit = false }},
+	})
+}
