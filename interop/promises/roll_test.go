@@ -10,16 +10,21 @@ import (
 )
 
 func TestViewRollsFromItsFirstRelease(t *testing.T) {
-	runBeside(t, "b868bd8", "view", "testdata/roll")
+	runBeside(t, "b868bd8", "view", "testdata/roll", ".")
+}
+
+// In that release, all messages wait for a write, and elections have other times.
+func TestViewRollsFromTheReleaseThatWaitsForEachWrite(t *testing.T) {
+	runBeside(t, "d042068", "view", "testdata/roll", "^TestUpgradeAndRollback$")
 }
 
 func TestBroadcastRollsFromItsFirstRelease(t *testing.T) {
-	runBeside(t, "d042068", "broadcast", "testdata/rollbus")
+	runBeside(t, "d042068", "broadcast", "testdata/rollbus", ".")
 }
 
 // runBeside runs tests that have members of two releases in one process, in virtual time. An overlay gives them a
 // folder of the release under another import path.
-func runBeside(t *testing.T, release, folder, tests string) {
+func runBeside(t *testing.T, release, folder, tests, pattern string) {
 	all := releases(t)
 	module := filepath.Join(all[slices.IndexFunc(all, func(tr *tree) bool { return tr.name == release })].dir, folder)
 	moved := tests + "/released"
@@ -31,7 +36,7 @@ func runBeside(t *testing.T, release, folder, tests string) {
 		}
 		return err
 	}))
-	out, err := output(command(t.Context(), ".", "go", "test", "-count=1", "-vet=off", "-overlay", writeOverlay(t, replace), "./"+tests))
+	out, err := output(command(t.Context(), ".", "go", "test", "-count=1", "-vet=off", "-run", pattern, "-overlay", writeOverlay(t, replace), "./"+tests))
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

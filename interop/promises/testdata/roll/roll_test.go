@@ -1,4 +1,4 @@
-// Package roll is run by TestViewRollsFromItsFirstRelease, which supplies the package released.
+// Package roll is run by runBeside, which supplies the package released.
 package roll
 
 import (
