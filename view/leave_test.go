@@ -41,17 +41,19 @@ func TestLeaveOfAVoterWaitsWhileTheGroupMakesProgress(t *testing.T) {
 }
 
 func TestErrorOfLeaveSaysWhetherAVoteIsLeftBehind(t *testing.T) {
+	const advice = "still holds a vote"
 	inBubble(t, 4, func(c *cluster) {
 		c.boot(4)
 		voter, plain := c.pick(viewstatus.RoleCoordinator, 1)[0], c.pick(viewstatus.RoleMember, 1)[0]
 		c.kill(c.pick(viewstatus.RoleVoter, 2)...)
-		for _, m := range []*member{voter, plain} {
+		for _, m := range []*member{plain, voter} {
 			ctx, cancel := context.WithTimeout(c.Context(), time.Second)
 			defer cancel()
-			for want, err := range map[error]error{context.DeadlineExceeded: m.Leave(ctx), memberlist.ErrTimeout: m.Leave(c.Context())} {
-				if !errors.Is(err, want) || strings.Contains(err.Error(), "still holds a vote") != (m == voter) {
-					c.Errorf("%s: %v, want %v", m.Status().Role, err, want)
-				}
+			if err := m.Leave(ctx); err != context.DeadlineExceeded || c.logged(advice) != (m == voter) {
+				c.Errorf("%s: %v; the log has the advice: %v", m.Status().Role, err, c.logged(advice))
+			}
+			if err := m.Leave(c.Context()); !errors.Is(err, memberlist.ErrTimeout) || strings.Contains(err.Error(), advice) != (m == voter) {
+				c.Errorf("%s: %v", m.Status().Role, err)
 			}
 		}
 	})
