@@ -232,3 +232,16 @@ func TestMessagesForABlockedReceiveAreRepaired(t *testing.T) {
 		c.expectAll(sent, c.members...)
 	})
 }
+
+func TestFirstMessageAfterLeaveIsConfirmed(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		m := c.members[0]
+		c.must(m.Memberlist().Leave(time.Second))
+		c.must(m.Send(nil))
+		began := time.Now()
+		c.must(m.Flush(c.t.Context()))
+		if took := time.Since(began); took > time.Second {
+			c.t.Errorf("Flush took %v", took)
+		}
+	})
+}

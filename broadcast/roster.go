@@ -16,6 +16,7 @@ type roster struct {
 	listed   order // hidden members are left out, because they would forward little
 	running  map[string]*memberlist.Node
 	departed map[string]departure // within keepTime: a program sends its last messages after Leave
+	pruned   time.Time            // departed
 	targets  []target
 	changed  time.Time
 }
@@ -46,16 +47,16 @@ type target struct {
 }
 
 func (r *roster) update(now time.Time, self string, listed, running []*memberlist.Node) {
+	r.prune(now)
 	before := r.running
 	r.changed, r.listed = now, newOrder(listed)
 	r.running = make(map[string]*memberlist.Node, len(running))
 	for _, n := range running {
 		r.running[n.Name] = n
 	}
-	maps.DeleteFunc(r.departed, func(_ string, d departure) bool { return now.Sub(d.at) >= keepTime })
 	for name, n := range before {
 		if r.running[name] == nil {
-			r.departed[name] = departure{n, now}
+			r.depart(now, n)
 		}
 	}
 	r.targets = r.listed.targetsOf(self)
@@ -63,6 +64,18 @@ func (r *roster) update(now time.Time, self string, listed, running []*memberlis
 		if _, isListed := r.listed.find(t.node.Name); !isListed {
 			r.targets = append(r.targets, t)
 		}
+	}
+}
+
+func (r *roster) depart(now time.Time, n *memberlist.Node) {
+	r.prune(now)
+	r.departed[n.Name] = departure{n, now}
+}
+
+func (r *roster) prune(now time.Time) {
+	if now.Sub(r.pruned) >= keepTime {
+		r.pruned = now
+		maps.DeleteFunc(r.departed, func(_ string, d departure) bool { return now.Sub(d.at) >= keepTime })
 	}
 }
 

@@ -95,6 +95,9 @@ func (b *Bus) memberLoop(events iter.Seq2[memberlist.NodeEvent, error]) {
 				return
 			case err == nil && e.Event == memberlist.NodeJoin:
 				b.membersChanged(e.Node)
+			case err == nil && e.Event == memberlist.NodeLeave:
+				b.noteDeparture(e.Node)
+				b.membersChanged()
 			default:
 				b.membersChanged()
 			}
@@ -113,4 +116,11 @@ func (b *Bus) membersChanged(joined ...*memberlist.Node) {
 	}
 	b.hasEvent.Store(true)
 	wake(b.input)
+}
+
+// noteDeparture is needed while the core has no members yet, because the first message may come from one that has left.
+func (b *Bus) noteDeparture(n *memberlist.Node) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.core.roster.depart(time.Now(), n)
 }
