@@ -8,7 +8,7 @@
 # make demo         a real cluster on loopback: members join, talk and leave, and one is killed (15 s)
 # make page         24 members in four racks and their status page, with faults to switch on (until Ctrl-C)
 #
-# make sim          random faults from new seeds, in the simulated protocol and then in whole clusters,
+# make sim          random faults from new seeds, in the simulated protocol, in whole clusters and in a whole service,
 #                   for MINUTES=5 each; SEED=n starts there, and without MINUTES repeats only that run
 # make fuzz         every fuzz target; FUZZTIME=100000x each, FUZZ=regexp
 # make netns        agents in Linux network namespaces: lossy links, firewalls, proxies, pauses, kills (six minutes; root)
@@ -140,6 +140,8 @@ sim:
 		$(if $(MINUTES),-sim.minutes=$(MINUTES),$(if $(SEED),-sim.v,-sim.minutes=5))
 	$(GO) test -count=1 -timeout 24h -run '^TestRandomClusters$$' -v ./internal/test/clustertest -cluster.seed=$(or $(SEED),$$(date +%s)00000) \
 		$(if $(MINUTES),-cluster.minutes=$(MINUTES),$(if $(SEED),,-cluster.minutes=5))
+	$(GO) test -C interop -count=1 -timeout 24h -v ./service -seed=$(or $(SEED),$$(date +%s)00000) \
+		$(if $(MINUTES),-minutes=$(MINUTES),$(if $(SEED),,-minutes=5))
 
 lifeguard:
 	$(GO) test -count=1 -timeout 0 -run '^TestLifeguardExperiments$$' -v ./internal/sim -sim.lifeguard=$(GRID)

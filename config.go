@@ -366,7 +366,7 @@ type Config struct {
 	// separately. Nil and empty both allow everything. See ParseCIDRs. Read live.
 	CIDRsAllowed []net.IPNet
 
-	// MetricLabels are added to every metric. Read at Create.
+	// MetricLabels are added to every metric in the global sink. Read at Create.
 	MetricLabels []metrics.Label
 
 	// QueueCheckInterval is the time between reports of the metrics memberlist.queue.broadcasts,

@@ -1,0 +1,15 @@
+// Package service runs a whole service through a random day in virtual time, and checks docs/guarantees.md. The checks
+// use what the service and its operator see, and know no exception that the page lacks.
+//
+//	replica_test.go     the service, on the public API
+//	day_test.go         what a seed draws
+//	world_test.go       the hosts, and their faults
+//	operator_test.go    rollouts, scaling and key rotation
+//	requests_test.go    which replicas are healthy, by the requests that they answer
+//	guarantees_test.go  the checks
+//
+// A failure prints its seed and a shrunk day. Goroutines do not run in the same order twice, so the day may pass when
+// it is repeated. The failure counts all the same. To run a day with all logs:
+//
+//	go test -C interop ./service -run TestRandomDays -v -day="$(cat day.txt)"
+package service

@@ -1,0 +1,162 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist"
+)
+
+func addressOf(number int) netip.AddrPort {
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 1, byte(number / 250), byte(1 + number%250)}), 7946)
+}
+
+// running returns the replicas that serve requests. The caller must hold mu.
+func (w *world) running() []*replica {
+	return slices.DeleteFunc(slices.Clone(w.replicas), func(r *replica) bool { return r.stopping != never })
+}
+
+func (w *world) lockedRunning() []*replica {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.running()
+}
+
+func (w *world) seeds(context.Context) (addresses []string, err error) {
+	fixed := map[string]int{"first": 1, "list": min(3, w.day.Nodes)}[w.day.Settings["seeds"]]
+	for host := range fixed {
+		addresses = append(addresses, addressOf(host).String())
+	}
+	if fixed == 0 {
+		for _, r := range w.lockedRunning() {
+			addresses = append(addresses, r.address.String())
+		}
+	}
+	return addresses, nil
+}
+
+func (w *world) roster(context.Context) (names []string, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, r := range w.replicas {
+		if r.ended == never {
+			names = append(names, r.name)
+		}
+	}
+	return names, nil
+}
+
+func (w *world) start(host int) *replica {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r := &replica{world: w, host: host, name: hostName(host), address: addressOf(host), started: w.now()}
+	r.ready, r.stopping, r.ended = never, never, never
+	r.stale, r.failures = map[*write]bool{}, map[string]int{}
+	if w.has("seeds", "") {
+		r.name, r.address = fmt.Sprint(r.name, "-", len(w.replicas)), addressOf(len(w.replicas))
+	}
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.gossip = must(w.network.TransportAt(hostName(host), r.address))
+	r.server = must(w.network.TransportAt(hostName(host), r.serverAddress()))
+	r.create()
+	w.replicas = append(w.replicas, r)
+	w.log.Warn("starts", "on", r.name)
+	r.run()
+	return r
+}
+
+// replace ends the replica of a host, and starts another one after some time.
+func (w *world) replace(host int, graceful bool, down time.Duration) *replica {
+	w.hostBusy[host] <- struct{}{}
+	defer func() { <-w.hostBusy[host] }()
+	all := w.lockedRunning()
+	old := all[slices.IndexFunc(all, func(r *replica) bool { return r.host == host })]
+	w.stamp(&old.stopping)
+	w.log.Warn("stops", "on", old.name)
+	if graceful {
+		old.leave()
+	}
+	old.exit()
+	w.stamp(&old.ended)
+	w.sleep(down)
+	return w.start(host)
+}
+
+// rollOut waits for the readiness of each replica, as Kubernetes does.
+func (w *world) rollOut() {
+	for host := range w.day.Nodes {
+		r := w.replace(host, true, time.Second)
+		for waits := true; waits; {
+			if !w.sleep(5 * time.Second) {
+				return
+			}
+			w.mu.Lock()
+			waits = r.ready == never && r.stopping == never
+			w.mu.Unlock()
+		}
+	}
+}
+
+func keyOf(at time.Duration) []byte { return fmt.Appendf(nil, "%016d", at.Milliseconds()) }
+
+// rotate installs a key, uses it, and removes the old one. It repeats each step until that reports success.
+func (w *world) rotate(key []byte) {
+	w.rotating <- struct{}{}
+	defer func() { <-w.rotating }()
+	old := (*w.secret.Load())[0]
+	if bytes.Equal(old, key) {
+		return
+	}
+	for step, keys := range [][][]byte{{old, key}, {key, old}, {key}} {
+		began := w.now()
+		w.secret.Store(&keys)
+		for try := 0; ; try++ {
+			if all := w.lockedRunning(); len(all) > 0 && w.rotationStep(all[try%len(all)], step, old, key) {
+				w.checkKeys(all[try%len(all)], began, keys)
+				break
+			}
+			if !w.sleep(5 * time.Second) {
+				return
+			}
+		}
+	}
+}
+
+func (w *world) rotationStep(r *replica, step int, old, key []byte) bool {
+	if r.serf == nil { // each replica reads the secret once a minute
+		found, err := r.list.Readiness(r.ctx)
+		return err == nil && []bool{found.MayUse(must(memberlist.IDOfKey(key))), found.MayRemove(must(memberlist.IDOfKey(old))), true}[step]
+	}
+	var err error
+	switch manager := r.serf.KeyManager(); step {
+	case 0:
+		_, err = manager.InstallKey(base64.StdEncoding.EncodeToString(key))
+	case 1:
+		_, err = manager.UseKey(base64.StdEncoding.EncodeToString(key))
+	default:
+		_, err = manager.RemoveKey(base64.StdEncoding.EncodeToString(old))
+	}
+	return err == nil
+}
+
+// hasKeys reports whether a replica can go on with the next step.
+func (r *replica) hasKeys(keys [][]byte) bool {
+	own := r.conf.Keyring.GetKeys()
+	lacks := func(key []byte) bool {
+		return !slices.ContainsFunc(own, func(k []byte) bool { return bytes.Equal(k, key) })
+	}
+	return bytes.Equal(own[0], keys[0]) && !slices.ContainsFunc(keys, lacks)
+}
+
+// giveKeys is what the operator must do by hand for a replica that has missed a step.
+func (r *replica) giveKeys(keys [][]byte) {
+	for _, key := range keys {
+		must(0, r.conf.Keyring.AddKey(key))
+	}
+	must(0, r.conf.Keyring.UseKey(keys[0]))
+}

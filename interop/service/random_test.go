@@ -1,0 +1,85 @@
+package service
+
+import (
+	"flag"
+	"log/slog"
+	"os"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/sim/scenario"
+)
+
+var (
+	seedFlag    = flag.Uint64("seed", 0, "run the day of this seed; with -minutes or -runs, begin with it")
+	minutesFlag = flag.Float64("minutes", 0, "for how many minutes to run random days")
+	runsFlag    = flag.Uint64("runs", 0, "how many days to run")
+	dayFlag     = flag.String("day", "", "run the day with this text, and print all logs")
+	shrinkFlag  = flag.Duration("shrink", time.Minute, "for how long to shrink a day that fails; with 0, failures do not end the run")
+)
+
+func inBubble(t *testing.T, day *scenario.Case, log slog.Handler) (v violations) {
+	synctest.Test(t, func(*testing.T) { v = play(day, log) })
+	return v
+}
+
+// timeOfDay writes the times of the log as those of the day's events.
+func timeOfDay(_ []string, a slog.Attr) slog.Attr {
+	switch a.Key {
+	case slog.TimeKey:
+		bubbleBegan := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+		return slog.Duration("at", (a.Value.Time().Sub(bubbleBegan) - morning).Round(time.Millisecond))
+	case "advice":
+		return slog.Attr{}
+	}
+	return a
+}
+
+func TestRandomDays(t *testing.T) {
+	if *dayFlag != "" {
+		day, err := parse(*dayFlag)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for rule, text := range inBubble(t, day, slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{ReplaceAttr: timeOfDay})) {
+			t.Errorf("%s: %s", rule, text)
+		}
+		return
+	}
+	var failed atomic.Int64
+	seeds := scenario.SeedsFor(*seedFlag, *minutesFlag, *runsFlag, 3)
+	seeds.Run(runtime.GOMAXPROCS(0), func(seed uint64) {
+		day := randomDay(seed)
+		v := inBubble(t, day, slog.DiscardHandler)
+		if len(v) == 0 {
+			return
+		}
+		failed.Add(1)
+		if *shrinkFlag > 0 {
+			seeds.Failed()
+		}
+		for rule, text := range v {
+			small, text := shrink(t, day, rule, text)
+			t.Errorf("seed %d: %s: %s\n%v", seed, rule, text, small)
+		}
+	})
+	t.Logf("%d of %d days have failed, from seed %d on", failed.Load(), seeds.Begun(), seeds.First)
+}
+
+// shrink returns the smallest day that it finds to violate the same rule.
+func shrink(t *testing.T, day *scenario.Case, rule, text string) (*scenario.Case, string) {
+	end := time.Now().Add(*shrinkFlag)
+	day = day.Minimise(func(smaller *scenario.Case) bool {
+		for try := 0; try < 2 && time.Now().Before(end); try++ {
+			if again := inBubble(t, smaller, slog.DiscardHandler); again[rule] != "" {
+				text = again[rule]
+				return true
+			}
+		}
+		return false
+	})
+	return day, text
+}

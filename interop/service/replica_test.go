@@ -1,0 +1,172 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/broadcast"
+	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/ring"
+	"github.com/swimguard/memberlist/seeds"
+	"github.com/swimguard/memberlist/serf"
+	"github.com/swimguard/memberlist/view"
+)
+
+// replica is one process of the service. It caches rows of a database, owns some keys, and may lead.
+type replica struct {
+	world   *world
+	host    int
+	name    string
+	address netip.AddrPort
+	started time.Duration
+
+	ctx            context.Context
+	cancel         func()
+	gossip, server *memberlisttest.Transport
+	conf           *memberlist.Config
+	list           *memberlist.Memberlist
+	bus            *broadcast.Bus // or
+	serf           *serf.Serf
+	shards         *ring.Ring
+	group          *view.Group
+
+	// Guarded by world.mu.
+	ready, stopping, ended time.Duration   // since when; never if not yet
+	stale                  map[*write]bool // the cached rows that have changed
+	failures               map[string]int  // how often each member was reported as failed
+}
+
+func (r *replica) String() string { return r.name }
+
+func (r *replica) config() *memberlist.Config {
+	w, conf := r.world, memberlist.DefaultLANConfig()
+	if w.has("timing", "wan") {
+		conf = memberlist.DefaultWANConfig()
+	}
+	if w.has("defaults", "dropin") {
+		conf.UseDropInDefaults()
+	}
+	conf.Name, conf.Transport, conf.Slog = r.name, r.gossip, w.log.With("on", r.name)
+	conf.Wires = 2 // as on real sockets
+	conf.EnableCompression = false
+	conf.DisableTcpPings = w.has("tcppings", "off")
+	keys := *w.secret.Load()
+	conf.Keyring = must(memberlist.NewKeyring(keys, keys[0]))
+	return conf
+}
+
+func (r *replica) create() {
+	w := r.world
+	r.conf = r.config()
+	if w.has("messages", "serf") {
+		conf := serf.DefaultConfig()
+		conf.NodeName, conf.MemberlistConfig = r.name, r.conf
+		conf.Logger = slog.NewLogLogger(r.conf.Slog.Handler(), slog.LevelInfo)
+		conf.OnUserEvent = func(e serf.UserEvent) { w.invalidated(r, e.Payload) }
+		r.serf = must(serf.Create(conf))
+		r.list = r.serf.Memberlist()
+	} else {
+		r.conf.KeySource = func(context.Context) ([][]byte, error) { return *w.secret.Load(), nil }
+		r.bus = must(broadcast.Create(r.conf, broadcast.Options{
+			Receive: func(_ string, row []byte) { w.invalidated(r, row) },
+			Missed:  func(from string) { w.flushed(r, from) },
+		}))
+		r.list = r.bus.Memberlist()
+	}
+	r.shards = ring.New(r.list, ring.Options{})
+	conf := view.Config{Roster: w.roster, Slog: r.conf.Slog}
+	if w.has("lease", "10s") {
+		conf.Lease = 10 * time.Second
+	}
+	r.group = must(view.Start(r.list, conf))
+}
+
+func (r *replica) run() {
+	go r.join()
+	go r.serve()
+	go r.countFailures()
+	go r.group.Lead(r.ctx, func(ctx context.Context, _ uint64) error {
+		defer r.world.leads(r)()
+		<-ctx.Done()
+		return nil
+	})
+}
+
+func (r *replica) join() {
+	w, join := r.world, r.list.JoinContext
+	if r.serf != nil {
+		join = func(ctx context.Context, addresses []string) (int, error) {
+			return r.serf.JoinContext(ctx, addresses, false)
+		}
+	}
+	ready := func() { w.stamp(&r.ready) }
+	if !w.has("seeds", "first") {
+		seeds.Follow(r.ctx, r.list, w.seeds, seeds.JoinWith(join), seeds.OnReady(ready))
+		return
+	}
+	join(r.ctx, must(w.seeds(r.ctx))) // after an error the node keeps trying
+	for members := range r.list.FollowMembers(r.ctx) {
+		if len(members) > 1 {
+			ready()
+			return
+		}
+	}
+}
+
+func (r *replica) countFailures() {
+	_, events := r.list.Subscribe(r.ctx)
+	for e, err := range events {
+		if err == nil && e.Node.State == memberlist.StateDead {
+			r.world.mu.Lock()
+			r.failures[e.Node.Name]++
+			r.world.mu.Unlock()
+		}
+	}
+}
+
+// invalidate tells the other replicas that a row has changed.
+func (r *replica) invalidate(row int) error {
+	if r.serf != nil {
+		return r.serf.UserEvent("changed", fmt.Append(nil, row), false)
+	}
+	return r.bus.Send(fmt.Append(nil, row))
+}
+
+// leave is what the replica does on SIGTERM. It ignores errors, because it must end within its grace period anyway.
+func (r *replica) leave() {
+	ctx, cancel := context.WithTimeout(r.ctx, 20*time.Second)
+	defer cancel()
+	r.group.Leave(ctx)
+	r.group.Shutdown()
+	if r.serf != nil {
+		r.serf.Leave()
+		r.serf.Shutdown()
+		return
+	}
+	r.list.Leave(5 * time.Second)
+	r.bus.Flush(r.ctx)
+	r.list.Shutdown()
+}
+
+// exit closes the sockets first, as the end of a process does.
+func (r *replica) exit() {
+	r.gossip.Shutdown()
+	r.server.Shutdown()
+	r.cancel()
+	r.group.Shutdown()
+	if r.serf != nil {
+		r.serf.Shutdown()
+	}
+	r.list.Shutdown()
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}

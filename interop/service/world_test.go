@@ -1,0 +1,203 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/sim/scenario"
+	"github.com/swimguard/memberlist/memberlisttest"
+)
+
+// world is the hosts of one day, and what the checks have seen. Times count from the beginning of the day.
+type world struct {
+	day     *scenario.Case
+	began   time.Time
+	log     *slog.Logger
+	network *memberlisttest.Network
+	ctx     context.Context // ends with the day
+	cancel  func()
+	secret  atomic.Pointer[[][]byte] // the keys for a replica, the primary one first
+
+	hostBusy []chan struct{} // full while the operator stops or starts a replica there
+	rotating chan struct{}
+	tasks    sync.WaitGroup
+	working  atomic.Int32 // the tasks that have not ended
+
+	mu         sync.Mutex
+	replicas   []*replica // all so far
+	requests   []request  // of the last minute
+	writes     []*write
+	leader     *replica
+	lastWork   time.Duration // of the operator
+	strikes    map[any]int   // see lasts
+	violations violations
+}
+
+// violations has the first violation of each rule. The day goes on, so that a frequent fault does not hide a rare one.
+type violations map[string]string
+
+const (
+	never = 1000 * time.Hour
+
+	// The cluster starts that long before its day.
+	morning = 30 * time.Second
+)
+
+func (w *world) now() time.Duration { return time.Since(w.began) }
+
+func (w *world) has(setting, value string) bool { return w.day.Settings[setting] == value }
+
+func (w *world) stamp(at *time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	*at = w.now()
+}
+
+// sleep reports whether the day goes on.
+func (w *world) sleep(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-w.ctx.Done():
+		return false
+	}
+}
+
+func hostName(host int) string { return fmt.Sprint("n", host) }
+
+// play runs a day in a synctest bubble.
+func play(day *scenario.Case, log slog.Handler) violations {
+	w := &world{day: day, began: time.Now().Add(morning), log: slog.New(log), rotating: make(chan struct{}, 1), strikes: map[any]int{}}
+	w.violations = violations{}
+	w.ctx, w.cancel = context.WithCancel(context.Background())
+	w.network = memberlisttest.New(memberlisttest.Options{Seed: day.Seed})
+	w.secret.Store(&[][]byte{keyOf(0)})
+	w.applyFaults()
+	for host := range day.Nodes {
+		w.hostBusy = append(w.hostBusy, make(chan struct{}, 1))
+		w.start(host)
+	}
+	for _, f := range day.Faults {
+		w.working.Add(1)
+		w.tasks.Go(func() {
+			defer w.working.Add(-1)
+			if w.sleep(f.At - w.now()) {
+				w.log.Warn("event: " + f.String())
+				w.carryOut(f)
+			}
+		})
+	}
+	rng := rand.New(rand.NewPCG(day.Seed, 1))
+	for !w.isOver() && w.sleep(time.Second) {
+		w.sendRequests(rng)
+		w.write(rng)
+		w.check()
+	}
+	w.cancel()
+	w.tasks.Wait()
+	for _, r := range w.replicas {
+		r.exit()
+	}
+	w.network.Close()
+	time.Sleep(time.Minute) // dials and requests time out
+	return w.violations
+}
+
+// isOver reports whether each check has had its time after the last event.
+func (w *world) isOver() bool {
+	if w.working.Load() > 0 {
+		w.lastWork = w.now()
+	}
+	if w.lastWork > w.day.Ends+time.Hour {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.violate("stuck", "a rollout or a rotation has not ended an hour after the last fault")
+		return true
+	}
+	return w.now() > w.lastWork+w.problemTime()+10*time.Second
+}
+
+func (w *world) carryOut(f scenario.Fault) {
+	switch f.Verb {
+	case "rollout":
+		w.rollOut()
+	case "rotate":
+		w.rotate(keyOf(f.At))
+	case "scale", "kill":
+		var all sync.WaitGroup
+		for _, host := range f.Nodes {
+			all.Go(func() { w.replace(host, f.Verb == "scale", f.Lasts) })
+		}
+		all.Wait()
+	default:
+		w.applyFaults()
+		w.sleep(f.Lasts)
+		w.applyFaults()
+	}
+}
+
+// faults returns the faults of the network that have lasted at some time since then.
+func (w *world) faults(since time.Duration) []scenario.Fault {
+	return slices.DeleteFunc(slices.Clone(w.day.Faults), func(f scenario.Fault) bool {
+		byOperator := slices.Contains([]string{"rollout", "rotate", "scale", "kill"}, f.Verb)
+		return byOperator || f.At > w.now() || f.At+f.Lasts <= since
+	})
+}
+
+// faultsOf returns those of them that concern a host. A partition concerns all.
+func (w *world) faultsOf(host int, since time.Duration) []scenario.Fault {
+	return slices.DeleteFunc(w.faults(since), func(f scenario.Fault) bool {
+		return f.Verb != "partition" && f.Nodes[0] != host
+	})
+}
+
+func (w *world) applyFaults() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	active := w.faults(w.now())
+	for from := range w.day.Nodes {
+		if slices.ContainsFunc(w.faultsOf(from, w.now()), func(f scenario.Fault) bool { return f.Verb == "pause" }) {
+			w.network.Pause(hostName(from))
+		} else {
+			w.network.Resume(hostName(from))
+		}
+		for to := range w.day.Nodes {
+			if from != to {
+				w.network.SetLink(hostName(from), hostName(to), w.link(from, to, active))
+			}
+		}
+	}
+}
+
+// link returns what these faults make of one direction between two hosts. Of several faults the worst counts.
+func (w *world) link(from, to int, faults []scenario.Fault) memberlisttest.Faults {
+	link := memberlisttest.Faults{Latency: time.Millisecond, Jitter: time.Millisecond}
+	if w.has("timing", "wan") {
+		link.Latency = 20 * time.Millisecond
+	}
+	for _, f := range faults {
+		sends, receives := slices.Contains(f.Nodes, from), slices.Contains(f.Nodes, to)
+		if sends == receives {
+			continue
+		}
+		loss, out := f.Directions()
+		if sends {
+			loss = out
+		}
+		if f.Verb == "partition" {
+			loss = 1
+		}
+		link.Latency = max(link.Latency, f.By/2)
+		link.Loss = max(link.Loss, loss)
+		if f.Verb != "udp" {
+			link.StreamLoss = max(link.StreamLoss, loss)
+		}
+	}
+	return link
+}
