@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -41,12 +42,25 @@ func parse(text string) (*scenario.Case, error) {
 	for name, values := range settings {
 		l.Settings[name] = func(v string) error {
 			if !slices.Contains(values, v) {
-				return fmt.Errorf("not one of %q", values)
+				return fmt.Errorf("want one of %q, or no such setting", slices.Compact(slices.Clone(values))[1:])
 			}
 			return nil
 		}
 	}
-	return l.Parse(text)
+	day, err := l.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	if day.Nodes < 2 || day.Clusters > 1 || day.Loss > 0 {
+		return nil, errors.New("a day needs two nodes or more, and has neither clusters= nor loss=")
+	}
+	for _, f := range day.Faults {
+		lacksDuration := verbs[f.Verb] != 0 && f.Lasts <= 0
+		if lacksDuration || f.At < 0 || f.At > day.Ends || f.Share > 1 {
+			return nil, fmt.Errorf("%v: needs for=, a time up to ends=, and a share up to 1", f)
+		}
+	}
+	return day, nil
 }
 
 func oneOf[T any](rng *rand.Rand, values ...T) T { return values[rng.IntN(len(values))] }

@@ -1,5 +1,5 @@
 // Package service runs a whole service through a random day in virtual time, and checks docs/guarantees.md. The checks
-// use what the service and its operator see, and know no exception that the page lacks.
+// use what the service and its operator see, which includes the keys of each replica, and know no exception that the page lacks.
 //
 //	replica_test.go     the service, on the public API
 //	day_test.go         what a seed draws
@@ -9,7 +9,9 @@
 //	guarantees_test.go  the checks
 //
 // A failure prints its seed and a shrunk day. Goroutines do not run in the same order twice, so the day may pass when
-// it is repeated. The failure counts all the same. To run a day with all logs:
+// it is repeated. The failure counts all the same. In a day, n1 is a host, and n1-7 a replica on it. The line
+// "53s udp n1 share=0.7 for=2m in" drops 70 % of that host's inbound UDP from second 53 on. To run a day with all logs,
+// paste it into day.txt:
 //
 //	go test -C interop ./service -run TestRandomDays -v -day="$(cat day.txt)"
 package service

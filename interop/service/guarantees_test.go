@@ -74,15 +74,23 @@ func (w *world) isOftenSuspected(r *replica) bool {
 	return w.has("tcppings", "off") && w.losesOver(0.3, r, w.now()-time.Minute)
 }
 
-// flaps reports whether flap damping may hide a replica from another.
-func (w *world) flaps(r, at *replica) bool {
+// hasFlapped reports whether one replica has seen another fail often enough for flap damping.
+func (w *world) hasFlapped(r, at *replica) bool {
 	return !w.has("defaults", "dropin") && at.failures[r.name] >= 3
+}
+
+// flaps reports whether flap damping also says that it hides the replica now.
+func (w *world) flaps(r, at *replica) bool {
+	if !w.hasFlapped(r, at) {
+		return false
+	}
+	why, _ := at.list.Explain(r.name)
+	return !why.HeldUntil.IsZero()
 }
 
 // hasSeed reports whether one of the replicas is a seed.
 func (w *world) hasSeed(replicas []*replica) bool {
-	hosts := map[string]int{"first": 1, "list": 3, "": w.day.Nodes}[w.day.Settings["seeds"]]
-	return slices.ContainsFunc(replicas, func(r *replica) bool { return r.host < hosts })
+	return w.fixedSeeds() == 0 || slices.ContainsFunc(replicas, func(r *replica) bool { return r.host < w.fixedSeeds() })
 }
 
 func (w *world) checkReadiness(healthy []*replica) {
@@ -100,7 +108,7 @@ func (w *world) checkLists(healthy []*replica) {
 			isIt := func(n *memberlist.Node) bool { return n.Name == r.name }
 			isListed, hasKeys := slices.ContainsFunc(listed, isIt), slices.ContainsFunc(owners, isIt)
 			mayLackKeys := w.isOftenSuspected(r) || w.isOftenSuspected(at)
-			isRight := hasKeys || (isListed && mayLackKeys)
+			isRight := isListed && (hasKeys || mayLackKeys)
 			if w.flaps(r, at) || !w.lasts([2]*replica{at, r}, !isRight) {
 				continue
 			}
@@ -152,17 +160,19 @@ func (w *world) checkCaches(healthy []*replica) {
 	for _, r := range w.running() {
 		faults := w.faultsOf(r.host, w.now()-2*time.Minute)
 		onlySendsBadly := len(faults) == 1 && faults[0].Verb == "lossy" && faults[0].Word == "out" && r.ready < faults[0].At
-		var oldest *write
+		var overdue *write
 		for changed := range r.stale {
 			if r.serf != nil && len(w.faults(changed.at-w.problemTime())) > 0 {
-				delete(r.stale, changed) // serf does not repair
+				delete(r.stale, changed) // serf repairs only recent events, and tells of no loss
 			} else if slices.ContainsFunc(changed.knownBy, isHealthy) && w.now()-changed.at > 30*time.Second {
-				oldest = changed
+				overdue = changed
 			}
 		}
 		mustKnow := isHealthy(r) || (onlySendsBadly && !w.isOftenSuspected(r))
-		if w.lasts(&r.stale, mustKnow && oldest != nil) {
-			w.violate("stale", "%v still caches the row that %v changed at %v", r, oldest.knownBy[0], oldest.at)
+		isStale := mustKnow && overdue != nil
+		isCalm := len(w.faults(w.now()-w.problemTime())) == 0
+		if w.lasts(&r.stale, isStale) || (isStale && isCalm && r.bus != nil) {
+			w.violate("stale", "%v still caches the row that %v changed at %v", r, overdue.knownBy[0], overdue.at)
 		}
 	}
 }
@@ -171,7 +181,7 @@ func (w *world) flushed(r *replica, from string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	clear(r.stale)
-	mayFlush := r.stopping != never || w.wasOutOfReach(r) || w.losesOver(0.3, r, r.started)
+	mayFlush := r.stopping != never || w.wasOutOfReach(r) || w.losesOver(0.3, r, w.now()-w.problemTime())
 	for _, sender := range w.replicas {
 		if sender.name == from {
 			endedInAFault := slices.ContainsFunc(w.faultsOf(sender.host, sender.stopping-time.Minute), func(f scenario.Fault) bool {
@@ -185,16 +195,19 @@ func (w *world) flushed(r *replica, from string) {
 	}
 }
 
-// wasOutOfReach reports whether a replica was cut off for more than seconds, or took long to join.
+// wasOutOfReach reports whether a replica was lately cut off for more than seconds, or took long to join.
 func (w *world) wasOutOfReach(r *replica) bool {
+	since, end := w.now()-w.problemTime(), min(r.ended, w.now())
 	var outage time.Duration
-	for _, f := range w.faultsOf(r.host, r.started) {
+	for _, f := range w.faultsOf(r.host, since) {
 		if isOutage(f) {
-			outage += f.Lasts
+			outage += max(0, min(f.At+f.Lasts, end)-max(f.At, r.started))
 		}
 	}
-	takenForDead := w.has("tcppings", "off") && w.losesOver(0.7, r, r.started)
-	return outage > 10*time.Second || takenForDead || min(r.ready, w.now())-r.started > 30*time.Second
+	takenForDead := w.has("tcppings", "off") && w.losesOver(0.7, r, since)
+	joined := min(r.ready, end)
+	joinedSlowly := joined > since && joined-r.started > 30*time.Second
+	return outage > 10*time.Second || takenForDead || joinedSlowly
 }
 
 // leads notes that the leader's job runs, until the call of end.
@@ -214,7 +227,6 @@ func (w *world) leads(r *replica) (end func()) {
 
 // checkLeader does not know the voters. So it requires that a quorum is left whichever replicas they are.
 func (w *world) checkLeader() {
-	faults := w.faults(w.now() - time.Minute)
 	since, lost := w.now()-time.Minute, map[int]bool{}
 	for range w.day.Faults { // back to the beginning of the faults that overlap
 		for _, f := range w.faults(since) {
@@ -236,7 +248,7 @@ func (w *world) checkLeader() {
 			lost[r.host] = true
 		}
 	}
-	hasQuorum := 2*len(lost) < min(members, 5) && (len(faults) == 0 || members > 2)
+	hasQuorum := 2*len(lost) < min(members, 5)
 	if w.lasts("leader", hasQuorum && w.leader == nil) {
 		w.violate("no leader", "%d of %d replicas have no fault, and none leads", members-len(lost), members)
 	}
@@ -258,6 +270,7 @@ func (w *world) checkKeys(at *replica, began time.Duration, keys [][]byte) {
 		if !mayHaveFailed(r) && !mayHaveFailed(at) {
 			w.violate("locked out", "a step of the rotation has succeeded on %v, and has not reached %v", at, r)
 		}
+		w.log.Warn("has missed a step of the rotation, and gets its keys by hand", "on", r.name)
 		r.giveKeys(keys)
 	}
 }
@@ -278,19 +291,24 @@ func (w *world) checkProblems() {
 		return
 	}
 	var problems []string
+	namesSplit := false
 	for _, r := range all {
+		hasFlapped := slices.ContainsFunc(all, func(at *replica) bool { return w.hasFlapped(r, at) })
 		for _, p := range r.list.Status().Problems() {
-			problems = append(problems, fmt.Sprintf("%v has %v", r, p))
-		}
-		if slices.ContainsFunc(all, func(at *replica) bool { return w.flaps(r, at) }) {
-			isWhole = false
+			namesSplit = namesSplit || slices.Contains([]string{"isolated", "join-failed", "no-seed", "seed-missing"}, p.Code)
+			if p.Code != "not-listed" || !hasFlapped {
+				problems = append(problems, fmt.Sprintf("%v has %v", r, p))
+			}
 		}
 	}
 	if isWhole && len(problems) > 0 {
 		w.violate("false problem", "the cluster is whole, and %s", problems[0])
 	}
-	if w.lasts("split", isSplit && len(problems) == 0) {
-		w.violate("silent split", "the cluster is split, and no replica has a problem")
+	if isWhole && len(w.healthy()) < len(all) { // or the other checks would pass for no reason
+		w.violate("requests", "requests fail without a fault")
+	}
+	if w.lasts("split", isSplit && !namesSplit) {
+		w.violate("silent split", "the cluster is split, and no replica says so")
 	}
 }
 

@@ -27,8 +27,13 @@ func (w *world) lockedRunning() []*replica {
 	return w.running()
 }
 
+// fixedSeeds returns how many of the first hosts are the seeds, or 0 if DNS names all replicas.
+func (w *world) fixedSeeds() int {
+	return map[string]int{"first": 1, "list": min(3, w.day.Nodes)}[w.day.Settings["seeds"]]
+}
+
 func (w *world) seeds(context.Context) (addresses []string, err error) {
-	fixed := map[string]int{"first": 1, "list": min(3, w.day.Nodes)}[w.day.Settings["seeds"]]
+	fixed := w.fixedSeeds()
 	for host := range fixed {
 		addresses = append(addresses, addressOf(host).String())
 	}
@@ -113,9 +118,9 @@ func (w *world) rotate(key []byte) {
 		return
 	}
 	for step, keys := range [][][]byte{{old, key}, {key, old}, {key}} {
-		began := w.now()
 		w.secret.Store(&keys)
 		for try := 0; ; try++ {
+			began := w.now()
 			if all := w.lockedRunning(); len(all) > 0 && w.rotationStep(all[try%len(all)], step, old, key) {
 				w.checkKeys(all[try%len(all)], began, keys)
 				break
@@ -130,7 +135,15 @@ func (w *world) rotate(key []byte) {
 func (w *world) rotationStep(r *replica, step int, old, key []byte) bool {
 	if r.serf == nil { // each replica reads the secret once a minute
 		found, err := r.list.Readiness(r.ctx)
-		return err == nil && []bool{found.MayUse(must(memberlist.IDOfKey(key))), found.MayRemove(must(memberlist.IDOfKey(old))), true}[step]
+		switch {
+		case err != nil:
+			return false
+		case step == 0:
+			return found.MayUse(must(memberlist.IDOfKey(key)))
+		case step == 1:
+			return found.MayRemove(must(memberlist.IDOfKey(old)))
+		}
+		return len(found.Keys) == 1
 	}
 	var err error
 	switch manager := r.serf.KeyManager(); step {

@@ -52,6 +52,7 @@ func TestRandomDays(t *testing.T) {
 	var failed atomic.Int64
 	seeds := scenario.SeedsFor(*seedFlag, *minutesFlag, *runsFlag, 3)
 	seeds.Run(runtime.GOMAXPROCS(0), func(seed uint64) {
+		t.Log("day", seed) // with -v, a panic shows its seed
 		day := randomDay(seed)
 		v := inBubble(t, day, slog.DiscardHandler)
 		if len(v) == 0 {

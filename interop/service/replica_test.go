@@ -51,8 +51,8 @@ func (r *replica) config() *memberlist.Config {
 		conf.UseDropInDefaults()
 	}
 	conf.Name, conf.Transport, conf.Slog = r.name, r.gossip, w.log.With("on", r.name)
-	conf.Wires = 2 // as on real sockets
-	conf.EnableCompression = false
+	conf.Wires = 2                 // as on real sockets
+	conf.EnableCompression = false // saves CPU time
 	conf.DisableTcpPings = w.has("tcppings", "off")
 	keys := *w.secret.Load()
 	conf.Keyring = must(memberlist.NewKeyring(keys, keys[0]))
