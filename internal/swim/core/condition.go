@@ -39,7 +39,7 @@ func (c *Core) Condition(now time.Time) Condition {
 		Deaf: c.health.Deaf(), Doubtful: c.Doubtful(now), OnlyStreams: c.health.OnlyStreamsAnswer(), Unlisted: c.health.Unlisted(),
 		NoSeed: c.heal.NoSeed(), Listed: c.heal.Listed(), Witnessing: c.Witnessing(now), Zoning: c.Zoning(),
 		Loss: c.loss.Own(now), OnlySeed: c.IsOnlySeed(), HasLost: c.Alone() && len(c.LostNames()) > 0,
-		SeedsCutOff: c.heal.SeedsCutOff(), OnOtherNetworks: c.heal.OnOtherNetworks(),
+		SeedsCutOff: c.heal.SeedsCutOff(now), OnOtherNetworks: c.heal.OnOtherNetworks(),
 	}
 }
 
