@@ -133,7 +133,7 @@ page-bench: page-build
 
 page-images: page-build
 	cd status/web && node test/screenshots.js
-	pngquant --force --nofs --ext .png docs/images/page-*.png
+	pngquant --force --nofs --speed 1 --ext .png 48 docs/images/page-*.png
 
 sim:
 	$(GO) test -count=1 -timeout 24h -run '^TestSimRandom$$' -v ./internal/sim -sim.seed=$(or $(SEED),$$(date +%s)00000) \
