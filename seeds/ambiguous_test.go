@@ -133,3 +133,20 @@ func TestRefusedNodeGetsNoAdviceAboutServices(t *testing.T) {
 		}
 	})
 }
+
+func TestMemberThatHasRefutedDoesNotReplaceASeed(t *testing.T) {
+	inWorld(t, func(w *world) {
+		var lists []*memberlist.Memberlist
+		for i := range 5 {
+			lists = append(lists, w.start(i))
+			lists[i].Join([]string{addressOf(0)})
+		}
+		w.expectProblem(time.Minute, "", lists...)
+		w.network.Pause("n4")
+		time.Sleep(3 * time.Second)
+		w.network.Resume("n4")
+		time.Sleep(5 * time.Second)
+		w.network.Partition([]string{"n0"})
+		w.expectProblem(3*time.Minute, "no-seed", lists[1:]...)
+	})
+}

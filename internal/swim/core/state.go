@@ -162,6 +162,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		kind = swim.NoticeUpdate
 	}
 	if kind == swim.NoticeJoin {
+		c.heal.Joined(now, n.Name)
 		c.loss.Joins(now, m, n.AddrPort(), c.merge.running)
 		c.setLossTimer(now)
 		c.hideIfUnproven(now, m)

@@ -3,8 +3,6 @@ package heal
 import (
 	"slices"
 	"time"
-
-	"github.com/swimguard/memberlist/internal/swim"
 )
 
 // newcomerTime is how long before a member's loss its successor may have joined. Kubernetes kills a pod after 30 s.
@@ -37,11 +35,29 @@ func (h *Search) SeedsCutOff(now time.Time) (cutOff bool) {
 	return cutOff
 }
 
+// maxArrivals bounds the joins that are remembered. One is enough to replace a seed.
+const maxArrivals = 16
+
+// arrival is the join of a member. The table cannot tell it from a refutation.
+type arrival struct {
+	name string
+	at   time.Time
+}
+
+// Joined notes that a member has joined or returned.
+func (h *Search) Joined(now time.Time, name string) {
+	h.arrivals = slices.DeleteFunc(h.arrivals, func(a arrival) bool { return a.name == name })
+	if len(h.arrivals) == maxArrivals {
+		h.arrivals = slices.Delete(h.arrivals, 0, 1)
+	}
+	h.arrivals = append(h.arrivals, arrival{name, now})
+}
+
 // established counts the living members that are no newcomers.
 func (h *Search) established(now time.Time) int {
 	count := h.table.Live()
-	for _, m := range h.table.All() {
-		if m.State() == swim.Alive && h.table.StateAge(now, m) < newcomerTime {
+	for _, a := range h.arrivals {
+		if m := h.table.Peek(a.name); m != nil && !m.Gone() && now.Sub(a.at) < newcomerTime {
 			count--
 		}
 	}

@@ -62,8 +62,9 @@ type Search struct {
 	table *table.Table // only read
 	rng   *rand.Rand
 
-	lost     []lost   // the oldest first
-	left     []leaver // the oldest first
+	lost     []lost    // the oldest first
+	left     []leaver  // the oldest first
+	arrivals []arrival // the oldest first
 	seeds    []seed
 	listed   []netip.AddrPort // see ListSeeds
 	due      time.Time        // of the next ping to a recent loss, or zero
