@@ -207,7 +207,9 @@ func (w *world) wasOutOfReach(r *replica) bool {
 	takenForDead := w.has("tcppings", "off") && w.losesOver(0.7, r, since)
 	joined := min(r.ready, end)
 	joinedSlowly := joined > since && joined-r.started > 30*time.Second
-	return outage > 10*time.Second || takenForDead || joinedSlowly
+	hasBadTCP := slices.ContainsFunc(w.faultsOf(r.host, since), func(f scenario.Fault) bool { return f.Verb == "lossy" && f.Share > 0.3 })
+	hasNoPath := hasBadTCP && w.losesOver(0.99, r, since)
+	return outage > 10*time.Second || takenForDead || joinedSlowly || hasNoPath
 }
 
 // leads notes that the leader's job runs, until the call of end.
