@@ -81,7 +81,7 @@ func TestKeyRequestsNeedTheAnswerOfAHiddenMember(t *testing.T) {
 		counts := func(r *KeyResponse, err error) string { return fmt.Sprint(r.NumResp, r.NumNodes, r.Messages, err) }
 		const complete = "3 3 map[] <nil>"
 		c.equal("install", counts(keys.InstallKey(newKey)), complete)
-		c.equal("check", keys.CheckUseKey(c.Context(), newKey), nil)
+		c.equal("the check refuses while a member is listed as failed", keys.CheckUseKey(c.Context(), newKey) != nil, true)
 		c.equal("use", counts(keys.UseKey(newKey)), complete)
 		c.equal("remove", counts(keys.RemoveKey(oldKey)), complete)
 		c.equal("list", counts(keys.ListKeys()), complete)

@@ -162,7 +162,7 @@ func (k *KeyManager) check(ctx context.Context, key string, objection func(key s
 		}
 	}
 	for _, m := range read(k.s, (*core.Core).Gone) {
-		if _, asked := answers[m.Name]; !asked && m.Status == core.Failed {
+		if m.Status == core.Failed {
 			reasons = append(reasons, human.Name(m.Name)+" has failed")
 		}
 	}
