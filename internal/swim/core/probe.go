@@ -370,6 +370,9 @@ func (c *Core) handleNack(now time.Time, from swim.Endpoint, m *wire.Nack) {
 		wait := c.ackWait(p)
 		if p.member.RTT.Mean == 0 { // the helpers may know that the target is slow, and then send their nacks late
 			wait = max(wait, time.Duration(2*float64(p.firstNack)/nackShare))
+			if now.Sub(p.asked) > wait { // only the last helper knows it
+				wait = c.p.ProbeInterval
+			}
 		}
 		if due := p.asked.Add(wait); due.Before(p.timer.At()) {
 			c.timers.Set(now, &p.timer, due)
