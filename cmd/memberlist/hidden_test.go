@@ -20,7 +20,8 @@ func TestHiddenMemberTakesPartInARotation(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		c.check("keys install "+testKeys[1], 0, "6 of 6")
-		c.check("keys use "+testKeys[1], 0, "6 of 6     6 of 6")
+		c.check("keys use "+testKeys[1], exitNo, "c2 has failed")
+		c.check("keys use -force "+testKeys[1], 0, "6 of 6     6 of 6")
 		if out, status := c.exec("forget c2"); status == 0 || !strings.Contains(out, "is hidden, but still runs") {
 			t.Errorf("forget: status %d, %s", status, out)
 		}
