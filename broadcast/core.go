@@ -44,9 +44,8 @@ type tick struct {
 // send is packets for one member.
 type send struct {
 	write
-	node     *memberlist.Node
-	packets  [][]byte
-	isDigest bool
+	node    *memberlist.Node
+	packets [][]byte
 }
 
 const (
@@ -222,12 +221,19 @@ func (c *core) next() (next time.Time, ok bool) {
 }
 
 func (c *core) tickDue() (time.Time, bool) {
-	if len(c.history.incomplete) > 0 || len(c.unconfirmed.made) > 0 || slices.ContainsFunc(c.peers, c.isBehind) {
+	if len(c.history.incomplete) > 0 || len(c.unconfirmed.made) > 0 {
 		return c.ticked.at.Add(tickPause), true
+	}
+	pause, owesDigests := idlePause, false
+	for _, p := range c.peers {
+		if c.isBehind(p) {
+			pause = min(pause, max(tickPause, p.due.Sub(c.ticked.at)))
+			owesDigests = true
+		}
 	}
 	hidesMembers := len(c.roster.running) > len(c.roster.listed)
 	changedLately := c.ticked.at.Sub(c.roster.changed) < watchTime
-	return c.ticked.at.Add(idlePause), hidesMembers || changedLately || c.store.bytes > 0
+	return c.ticked.at.Add(pause), owesDigests || hidesMembers || changedLately || c.store.bytes > 0
 }
 
 func (c *core) sendBatch(now time.Time) {

@@ -22,21 +22,18 @@ type peer struct {
 	due        time.Time // of the next digest
 	hasMore    bool      // the last digest was full, so the next one follows its ack at once
 	unanswered int
-	ignored    int  // digests that it has taken over TCP without an ack
-	skipped    bool // knows has risen without an ack
 }
 
 const (
 	// digestPause is the time between two digests to a neighbour. Other targets get half as many.
 	digestPause = time.Second
 
-	// After digestTries without an ack, a neighbour gets a digest over TCP, and another target is skipped. A neighbour is
-	// skipped when it has ignored as many over TCP, as members of commit d042068 do.
+	// After digestTries without an ack, a neighbour gets a digest over TCP, and another target is skipped.
 	digestTries = 3
 
-	// A neighbour that has once sent an ack may ignore digests for ten minutes. A rollback may have replaced it, but
-	// a proxy also takes digests during an outage.
-	triesAfterAck = 150
+	// After quickTries, a neighbour gets a digest only every idlePause. It is never skipped, because a member that ignores
+	// digests, as those of commit d042068 do, looks like one that is cut off behind a proxy.
+	quickTries = 30
 
 	// ackLasts is how long an ack shows that a member repairs. A rollback may replace the member without an event.
 	ackLasts = 5 * time.Second
@@ -50,8 +47,15 @@ func (p *peer) copiesAt(now time.Time) int {
 	return p.copies
 }
 
-func (p *peer) skip(version uint64) {
-	p.knows, p.unanswered, p.ignored, p.skipped = version, 0, 0, true
+// pause returns the time until the peer's next digest.
+func (p *peer) pause() time.Duration {
+	switch {
+	case !p.isNeighbour:
+		return 2 * digestPause
+	case p.unanswered < quickTries:
+		return digestPause
+	}
+	return idlePause
 }
 
 func (c *core) peerNamed(name string) *peer {
@@ -90,7 +94,7 @@ func (c *core) sendDigests(now time.Time) {
 		case p.unanswered < digestTries:
 			c.sendDigest(now, p, false)
 		default:
-			p.skip(c.history.version)
+			p.knows, p.unanswered = c.history.version, 0
 		}
 	}
 }
@@ -109,7 +113,7 @@ func (c *core) sendDigest(now time.Time, p *peer, overTCP bool) {
 	if p.hasMore {
 		digest.to = changed[n-1].version
 	}
-	c.emit(p.node, overTCP, digest.packet()).isDigest = true
+	c.emit(p.node, overTCP, digest.packet())
 	if p.hasMore && p.knows == 0 { // a long history takes seconds, and its end matters most
 		slices.Reverse(spans)
 		newest := c.newControl(now, verbDigest, overTCP)
@@ -117,27 +121,7 @@ func (c *core) sendDigest(now time.Time, p *peer, overTCP bool) {
 		c.emit(p.node, overTCP, newest.packet())
 	}
 	p.unanswered++
-	p.due = now.Add(digestPause)
-	if !p.isNeighbour {
-		p.due = p.due.Add(digestPause)
-	}
-}
-
-// digestTaken notes that a member's host has taken a digest over TCP.
-func (c *core) digestTaken(name string) {
-	p := c.peerNamed(name)
-	if p == nil || p.unanswered == 0 {
-		return
-	}
-	p.ignored++
-	limit := digestTries
-	if p.session != 0 {
-		limit = triesAfterAck
-	}
-	if p.ignored >= limit {
-		p.session = 0
-		p.skip(c.history.version)
-	}
+	p.due = now.Add(p.pause())
 }
 
 // handleDigest believes any sender, as a message does, because a member that was cut off is not listed yet.
@@ -169,17 +153,17 @@ func (c *core) handleAck(now time.Time, ack *control) {
 	}
 	c.unconfirmed.confirmUpTo(ack.spans[0].last, now.Add(-ack.uptime))
 	hasRestarted := p.session != 0 && p.session != ack.session
-	if p.isNeighbour && (hasRestarted || p.skipped) {
+	if p.isNeighbour && hasRestarted {
 		p.knows = 0
 	}
-	p.session, p.skipped = ack.session, false
+	p.session = ack.session
 	if !ack.overTCP { // otherwise the peer loses packets, and needs all copies
 		p.acked = now
 	}
 	if ack.from > p.knows || ack.to <= p.knows {
 		return
 	}
-	p.knows, p.unanswered, p.ignored = ack.to, 0, 0
+	p.knows, p.unanswered = ack.to, 0
 	if p.hasMore {
 		c.sendDigest(now, p, ack.overTCP)
 	}

@@ -40,7 +40,6 @@ func TestRulesOfAnAck(t *testing.T) {
 		"of a younger member": {func(_ *peer, a *control) { a.uptime = 0 }, result{isUnconfirmed: true}},
 		"with a gap":          {func(_ *peer, a *control) { a.spans[0].last = 0 }, result{isUnconfirmed: true}},
 		"after a restart":     {func(p *peer, a *control) { p.knows, p.session, a.from = 1, 6, 1 }, result{isBehind: true}},
-		"after a skip":        {func(p *peer, a *control) { p.knows, p.skipped, a.from = 1, true, 1 }, result{isBehind: true}},
 	} {
 		c, now := coreThatSent()
 		now = now.Add(time.Second)
@@ -93,12 +92,6 @@ func TestRulesForSilentPeers(t *testing.T) {
 	for i, p := range c.peers {
 		if c.isBehind(p) != p.isNeighbour {
 			t.Errorf("peer %d cannot be reached: %+v", i, p)
-		}
-		for range digestTries {
-			c.digestTaken(p.node.Name)
-		}
-		if c.isBehind(p) {
-			t.Errorf("peer %d ignores digests, and still gets them", i)
 		}
 	}
 }
@@ -170,17 +163,29 @@ func TestRulesAfterARepair(t *testing.T) {
 	}
 }
 
-func TestProxyThatTakesDigestsHidesNoOutage(t *testing.T) {
-	c, now := coreThatSent()
-	p := c.peers[0]
-	c.handleAck(now, fullAck(c, p))
-	c.send(now, nil)
-	c.sendDigests(now)
-	taken := 0
-	for ; c.isBehind(p) && taken < 1000; taken++ {
-		c.digestTaken(p.node.Name)
+// A proxy takes digests while the member behind it is cut off, so a successful write proves nothing.
+func TestSilentNeighbourGetsDigestsForGoodButSeldom(t *testing.T) {
+	c, start := coreThatSent()
+	name := c.peers[0].node.Name
+	c.step(start)
+	var steps, overUDP, overTCP int
+	for now, ok := c.next(); ok && now.Sub(start) < 2*time.Hour+time.Minute; now, ok = c.next() {
+		sends := c.step(now)
+		if now.Sub(start) < 2*time.Hour { // the last mark goes out after one hour
+			continue
+		}
+		steps++
+		for _, s := range sends {
+			switch {
+			case s.to != name:
+			case s.overTCP:
+				overTCP++
+			default:
+				overUDP++
+			}
+		}
 	}
-	if d := time.Duration(taken) * (digestTries + 1) * digestPause; d != 10*time.Minute {
-		t.Errorf("the neighbour is skipped after %v", d)
+	if steps != 12 || overUDP != 9 || overTCP != 3 {
+		t.Errorf("in a minute: %d steps, %d digests over UDP and %d over TCP", steps, overUDP, overTCP)
 	}
 }

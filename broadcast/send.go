@@ -80,9 +80,6 @@ func (b *Bus) write(s send) {
 	defer b.mu.Unlock()
 	b.writes.end(s.write)
 	b.core.stats.NotWritten += failed
-	if s.isDigest && s.overTCP && failed == 0 {
-		b.core.digestTaken(s.to)
-	}
 }
 
 // memberLoop follows the events, and ends the other loops after Shutdown.
