@@ -64,9 +64,11 @@ func (w *world) cannotProbe(r *replica) bool {
 	if w.has("tcppings", "off") {
 		return w.losesOver(0.7, r, since)
 	}
-	// A TCP ping takes two round trips, and without UDP a refutation waits for a push/pull.
-	hasSecondFault := len(w.faults(since-time.Minute)) > 1
-	return hasSecondFault && w.losesOver(0.3, r, since)
+	// A TCP ping takes two round trips, and the search for lost members uses UDP.
+	needsUDP := slices.ContainsFunc(w.faults(since-time.Minute), func(f scenario.Fault) bool {
+		return f.By > 400*time.Millisecond || f.Verb == "partition" || f.Verb == "pause"
+	})
+	return needsUDP && w.losesOver(0.3, r, since)
 }
 
 // isOftenSuspected reports whether ring may avoid a replica that stays listed.

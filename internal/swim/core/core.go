@@ -122,7 +122,7 @@ type Core struct {
 	dials        dials
 	lastDial     swim.DialID
 	merge        merge
-	suspectPulls int // push/pulls with suspects in progress: see startAnew
+	suspectPulls int // push/pulls with suspects in progress: see suspectSync
 
 	timers deadline.Queue[any]
 	rounds [roundKinds]deadline.Item[any] // the timer of each round

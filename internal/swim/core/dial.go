@@ -12,7 +12,7 @@ type pendingDial struct {
 	to    swim.Endpoint
 	peek  bool
 	began time.Time
-	asker any // for DialPing: the lossStream, *probe, *lastLook, *alarm or *departure that needs the answer; for DialPushPull: a *suspicion or nil
+	asker any // for DialPing: the lossStream, *probe, *lastLook, *alarm or *departure that needs the answer; for DialPushPull: a suspectSync or nil
 }
 
 // dials holds the streams that have not ended.
@@ -45,8 +45,8 @@ func (c *Core) Dialed(now time.Time, id swim.DialID, ok bool) {
 		if d.peek {
 			return // not part of a round, because rounds must not wait for a stranger: see strangersNews
 		}
-		if d.asker != nil {
-			c.suspectPulls--
+		if s, withSuspect := d.asker.(suspectSync); withSuspect {
+			c.syncedWithSuspect(now, s, ok)
 			return // nor must they wait for a suspect, which may be a liar
 		}
 		if c.reconcile.Closed() == 0 && c.p.PushPullInterval > 0 && !c.rounds[roundPushPull].Scheduled() {

@@ -26,7 +26,7 @@ type details struct {
 	shared    bool            // other members have these details too: see setUnheard
 	wireBroke bool            // a wire had broken when this node declared the member dead: see brokenWireCounts
 	greeted   bool            // the member is unheard and has got a ping: see greet
-	mayBeSlow bool            // the member has refuted since its round trip was measured: see doubtRoundTrip
+	mayBeSlow bool            // its last ack took over ProbeTimeout, or it has refuted since: see doubtRoundTrip
 }
 
 // newLocal returns a member's Local with these details, in one allocation.

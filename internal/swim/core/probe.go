@@ -183,19 +183,19 @@ func (c *Core) startProbe(now time.Time, m *member) {
 	c.begin(&p.ping, p)
 	p.again, p.sentAgain = p.seq, now
 	editDetails(m, func(r details) details { r.probe = p; return r })
-	timeout := c.ackTimeout(m)
+	timeout := c.directWait(m)
 	if c.pacer.Slow(now) {
 		// The ping and the ack may each wait behind another packet, and helpers would make the queues longer.
 		timeout = min(max(c.p.ProbeTimeout, 2*c.roundTripOf(m).Average()), 2*c.p.ProbeTimeout)
 		p.deadline = swim.MaxTime(p.deadline, now.Add(2*timeout))
 	}
-	timeout = max(timeout, c.health.Patience(), min(c.slowestAck(m), c.p.ProbeTimeout))
+	timeout = max(timeout, c.health.Patience())
 	p.late = now.Add(timeout)
 	if timeout > c.p.ProbeTimeout { // the path may be quick again, so helpers and the stream get some time
 		p.deadline = swim.MaxTime(p.deadline, p.late.Add(max(2*c.p.ShortestAckTimeout(), c.health.BackOff()/2)))
 	}
 	if c.claims.of(m) == nil { // see probeTime
-		p.deadline = swim.MaxTime(p.deadline, p.late.Add(c.longestWait(m))) // for an ack through a helper
+		p.deadline = swim.MaxTime(p.deadline, p.late.Add(c.indirectWait(m)))
 	}
 	c.timers.Set(now, &p.timer, now.Add(c.pingAgainAfter(now, m, timeout)))
 	c.pingTarget(now, p, p.seq)
@@ -416,6 +416,8 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint
 		if m.SeqNo == p.seq {
 			result = probelog.First
 		}
+	} else if received.Sub(p.sent) <= c.ackTimeout(p.member) {
+		setMayBeSlow(p.member, false) // otherwise a helper with a shorter path would overtake every direct ack
 	}
 	c.logProbe(now, p, result, received.Sub(sent))
 	if !p.indirect {
@@ -460,6 +462,7 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 		c.logProbe(now, p, probelog.Stream, 0)
 		c.health.CountStreamAck()
 		c.endAnswered(now, p)
+		c.fetchRefutation(now, p.member)
 		return
 	}
 	c.logProbe(now, p, probelog.None, 0)

@@ -8,7 +8,7 @@ import (
 )
 
 // A probe usually ends long before its interval does, so that a silent host is suspected soon. But delay is not loss:
-// a member whose round trip stays below ProbeInterval must pass its probes, also if it used to be quicker.
+// a member whose round trip stays below ProbeInterval must pass its probes, whatever was measured before.
 
 // doubtRoundTrip follows a refutation of m, which may show that probes end before its acks arrive. The next probe of m
 // then takes its whole time, and measures the round trip. From the second refutation on, the nodes that have not accused m
@@ -18,12 +18,39 @@ func (c *Core) doubtRoundTrip(now time.Time, m *member, sp *suspicion) {
 		return e.Kind == swim.EvidenceRefuted && now.Sub(e.At) < refutationsApart*c.p.ProbeInterval
 	})
 	if sp.accusedBy(c.p.Name) || refutedLately {
-		editDetails(m, func(r details) details { r.mayBeSlow = true; return r })
+		setMayBeSlow(m, true)
 	}
+}
+
+func setMayBeSlow(m *member, slow bool) {
+	editDetails(m, func(r details) details { r.mayBeSlow = slow; return r })
 }
 
 // refutationsApart is how many intervals may lie between two refutations that have one cause.
 const refutationsApart = 10
+
+// directWait returns how long a probe of m waits before it asks other members for indirect pings. If m may be slow, it
+// hardly waits, because their acks need most of the interval too. A longer probe would miss a member that keeps pausing.
+func (c *Core) directWait(m *member) time.Duration {
+	hasOneInterval := c.health.Score() == 0 && c.p.Has(swim.MechAdaptiveTimeout)
+	if detailsOf(m).mayBeSlow && hasOneInterval {
+		return max(c.p.ShortestAckTimeout()/4, c.health.BackOff())
+	}
+	return max(c.ackTimeout(m), min(c.slowestAck(m), c.p.ProbeTimeout))
+}
+
+// indirectWait returns how much time a probe of m leaves for the indirect pings, even beyond its interval.
+// Unlike longestWait it ignores the deviation, which pauses raise.
+func (c *Core) indirectWait(m *member) time.Duration {
+	if detailsOf(m).mayBeSlow {
+		return c.p.ProbeInterval
+	}
+	wait := m.RTT.Average() * 5 / 4
+	if !lastStreamAck(m).IsZero() { // m may need the TCP ping again, which takes two round trips
+		wait *= 2
+	}
+	return min(max(wait, c.health.Patience()), c.p.ProbeInterval)
+}
 
 // lookTimeout returns how long a last look at m takes.
 func (c *Core) lookTimeout(m *member) time.Duration { return max(c.ackTimeout(m), c.slowestAck(m)) }
@@ -52,7 +79,7 @@ func (c *Core) observeRoundTrip(m *member, rtt time.Duration) {
 	}
 	m.RTT.Observe(rtt)
 	c.rtt.Observe(rtt)
-	editDetails(m, func(r details) details { r.mayBeSlow = false; return r })
+	setMayBeSlow(m, rtt > c.p.ProbeTimeout)
 }
 
 // ackWait returns how long p waits for an ack after it has asked the helpers, whatever their nacks say.

@@ -147,3 +147,34 @@ func TestVerdictAboutASlowMemberIsRequestedAfterTheLook(t *testing.T) {
 		t.Errorf("it is requested after %v", wait)
 	}
 }
+
+func TestProbeOfASlowMemberTakesAboutOneInterval(t *testing.T) {
+	for _, last := range []time.Duration{time.Millisecond, 950 * time.Millisecond} {
+		s, now, m := withSlowMember()
+		setRoundTrip(m, time.Millisecond)
+		s.observeRoundTrip(m, 950*time.Millisecond)
+		s.observeRoundTrip(m, last)
+		setLag(s, 0)
+		s.startProbe(now, m)
+		p := detailsOf(m).probe
+		if whole, indirect := p.deadline.Sub(now), p.deadline.Sub(p.late); whole > 1025*time.Millisecond || indirect < last {
+			t.Errorf("after an ack of %v the probe takes %v, and its indirect pings get %v", last, whole, indirect)
+		}
+	}
+}
+
+func TestOnlyAQuickIndirectAckShowsThatAMemberIsNotSlow(t *testing.T) {
+	for took, want := range map[time.Duration]bool{50 * time.Millisecond: false, 400 * time.Millisecond: true} {
+		s, now, m := withSlowMember()
+		setRoundTrip(m, time.Millisecond)
+		setMayBeSlow(m, true)
+		s.startProbe(now, m)
+		p := detailsOf(m).probe
+		pass(s, now, took)
+		helper := p.helpers[0].member.Endpoint()
+		s.probeAcked(now.Add(took), now.Add(took), p, &helper, &wire.Ack{SeqNo: p.seq})
+		if detailsOf(m).mayBeSlow != want {
+			t.Errorf("after %v, mayBeSlow is %v", took, !want)
+		}
+	}
+}

@@ -342,6 +342,7 @@ func (c *Core) beginSuspicion(now time.Time, m *member, accuser string) *suspici
 	c.note(now, m, swim.Evidence{Kind: kind, From: accuser, D: sp.deadline().Sub(now)})
 	if !detailsOf(m).unheard {
 		c.followUp(now)
+		c.fetchRefutation(now, m)
 	}
 	return sp
 }

@@ -194,9 +194,6 @@ func (c *Core) postpone(now time.Time, l *lastLook) {
 	c.startAnew(now, l.member, now)
 }
 
-// maxSuspectPulls bounds the push/pulls with suspects that are in progress, because invented members can leave them open.
-const maxSuspectPulls = 128
-
 // startAnew lets m's suspicion begin again at the time of m's answer. So m gets the whole
 // timeout to refute.
 func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
@@ -213,10 +210,9 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 	// regular push/pulls leave suspects out. The first answer does not count, because a node of another
 	// cluster needs time to join its own. A member with a key gets the push/pull too, because a liar can
 	// stop its packets and use up the signature checks for gossip. The record of m in the answer is always checked.
-	if sp.spared > 1 && (sp.declaredDead || slices.Contains(sp.witnesses, c.p.Name) || c.keyed(m)) && c.p.PushPullInterval > 0 && !c.leaving &&
-		c.suspectPulls < maxSuspectPulls {
-		c.suspectPulls++
-		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: m.Endpoint()}, sp)
+	mayBeNewProcess := sp.declaredDead || slices.Contains(sp.witnesses, c.p.Name)
+	if sp.spared > 1 && (mayBeNewProcess || c.keyed(m)) {
+		c.syncWithSuspect(now, m, false)
 	}
 }
 

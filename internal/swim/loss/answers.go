@@ -18,6 +18,7 @@ func (d *Detector) Acked(now time.Time, seq uint32) {
 	if c, p := d.sent(seq); p != nil && !p.acked {
 		p.acked = true
 		c.acks++
+		c.slowestAck = max(c.slowestAck, now.Sub(p.sent))
 		c.void = c.void || now.Sub(p.sent) > c.wait
 	}
 }

@@ -13,7 +13,9 @@ type check struct {
 	wait  time.Duration // for each ack
 	pings []ping
 	acks  int
-	told  bool // this node has passed the report on
+
+	slowestAck time.Duration
+	told       bool // this node has passed the report on
 
 	// void says that the member is slow or has no process, which is not loss, or that it cannot be pinged over a stream.
 	void bool
@@ -113,6 +115,9 @@ func (c *check) provesWell(weight, wellScore, wellRun int) bool {
 	}
 	return false
 }
+
+// streamWait returns how long a TCP ping may take. It needs two round trips, which may be longer than the probes have measured.
+func (c *check) streamWait() time.Duration { return max(c.wait, c.slowestAck*5/2) }
 
 // streamsWork reports whether the member loses only UDP packets. Requests to it succeed then.
 func (c *check) streamsWork() bool { return c.streamsAnswered >= 5+c.streamsFailed }

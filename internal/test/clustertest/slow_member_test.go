@@ -3,6 +3,7 @@ package clustertest
 import (
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -119,4 +120,32 @@ func TestSlowMemberKeepsItsKeysWhileOthersJoin(t *testing.T) {
 			c.Errorf("m0 has its keys for %.3f of the time", share)
 		}
 	})
+}
+
+// keyShareInPauses returns for which share of its pauses a member has its keys, if it runs for about 0.2 s between them.
+// That depends on when in each second the others probe, so it is the mean of several clusters.
+func keyShareInPauses(t *testing.T, pause time.Duration) (share float64) {
+	const clusters, pauses = 16, 100
+	for range clusters {
+		inShardedCluster(t, pause.String(), 8, nil, func(c *shardedCluster) {
+			for range pauses {
+				c.network.Pause("m0")
+				share += c.keyShare(pause) / (clusters * pauses)
+				c.network.Resume("m0")
+				time.Sleep(100*time.Millisecond + rand.N(200*time.Millisecond))
+			}
+		})
+	}
+	t.Logf("m0 has its keys for %.2f of its pauses of %v", share, pause)
+	return share
+}
+
+func TestOnlyPausesOfOverAnIntervalCostAMemberItsKeys(t *testing.T) {
+	testkit.Long(t)
+	if keyShareInPauses(t, 800*time.Millisecond) < 0.95 {
+		t.Error("want 0.95 at least")
+	}
+	if keyShareInPauses(t, 1500*time.Millisecond) > 0.5 {
+		t.Error("want 0.5 at most")
+	}
 }

@@ -1,0 +1,31 @@
+package service
+
+import (
+	"log/slog"
+	"testing"
+)
+
+// These are shrunk days that have violated a guarantee.
+func TestFoundDays(t *testing.T) {
+	for name, text := range map[string]string{
+		"a lossy member suspects one that sends no UDP": `cluster nodes=5 seed=1 ends=3m lease=10s
+			5s udp n1 share=1 for=3m out
+			26s lossy n4 share=0.7 for=150s`,
+		"a lossy member suspects one that receives no UDP": `cluster nodes=5 seed=1 ends=3m lease=10s
+			5s udp n1 share=1 for=3m in
+			26s lossy n4 share=0.7 for=150s`,
+		"a member that loses only UDP becomes slow": `cluster nodes=12 seed=82 ends=2m seeds=list
+			10s udp n1 share=0.7 for=2m out
+			22s delay n1 by=318ms for=100s`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			day, err := parse(text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for rule, text := range inBubble(t, day, slog.DiscardHandler) {
+				t.Errorf("%s: %s", rule, text)
+			}
+		})
+	}
+}
