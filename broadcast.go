@@ -121,7 +121,8 @@ func (q *TransmitLimitedQueue) QueueBroadcast(b Broadcast) {
 		name = named.Name()
 	}
 	plain := !isNamed && !isUnique
-	compares := plain || isNamed && name == ""
+	hasEmptyName := isNamed && name == ""
+	compares := plain || hasEmptyName
 	msg := b.Message()
 
 	// The list of plain broadcasts is taken under the same lock under which b is queued. So

@@ -535,7 +535,8 @@ func (t *NetTransport) resolve(hostPort string) (netip.AddrPort, error) {
 	}
 	for _, addr := range addrs {
 		addr = addr.Unmap()
-		if addr.Is4() && t.udp4 != nil || addr.Is6() && t.udp6 != nil {
+		hasSocket := (addr.Is4() && t.udp4 != nil) || (addr.Is6() && t.udp6 != nil)
+		if hasSocket {
 			return netip.AddrPortFrom(addr, uint16(port)), nil
 		}
 	}

@@ -158,6 +158,7 @@ func (e *examination) seeds(c *core.Condition) {
 		missesOthers = absent.Text != ""
 	}
 	isRefused := time.Since(e.report.Seeds.LastRefusal()) < refusalCounts
+	triedInVain := isNew && s.JoinError != ""
 	switch {
 	case s.Alone && isRefused && !missesOthers: // a balancer that has also led to this node is not absent
 		e.addAfter(problem.Restart, problem.JoinFailed, "a seed accepts connections, but joins through it keep failing")
@@ -169,7 +170,7 @@ func (e *examination) seeds(c *core.Condition) {
 	case hasList && !c.NoSeed && !absent.Split && !absent.Overdue: // the seeds that are outside may be starting or ending
 	case isNew && failed:
 		e.add(problem.JoinFailed, s.JoinError)
-	case s.Alone && (hasList || isNew && s.JoinError != ""):
+	case s.Alone && (hasList || triedInVain):
 		e.addAfter(problem.Restart, problem.JoinFailed, cmp.Or(absent.Text, s.JoinError))
 	case hasList && c.NoSeed:
 		e.addAfter(problem.Restart, problem.NoSeed, noSeedText+": "+absent.Text)

@@ -182,7 +182,8 @@ func (m *Map) likeliest(probes []observed) (best Finding, ok bool) {
 		if -caution/2 < score && score <= 0 && m.alerts[f.id()] != nil {
 			score = math.SmallestNonzeroFloat64
 		}
-		if score > highest || ok && score == highest && names(f.Where)+names(f.Other) < names(best.Where)+names(best.Other) {
+		winsTie := ok && score == highest && names(f.Where)+names(f.Other) < names(best.Where)+names(best.Other)
+		if score > highest || winsTie {
 			best, highest, ok = f, score, true
 		}
 	}
@@ -208,7 +209,8 @@ func (f *Finding) touches(o observed) bool {
 	if f.Other == nil {
 		return f.Kind == Network || anyHas(f.Where, o.prober) || anyHas(f.Where, o.target)
 	}
-	return anyHas(f.Where, o.prober) && anyHas(f.Other, o.target) || anyHas(f.Other, o.prober) && anyHas(f.Where, o.target)
+	goes := func(from, to []Place) bool { return anyHas(from, o.prober) && anyHas(to, o.target) }
+	return goes(f.Where, f.Other) || goes(f.Other, f.Where)
 }
 
 // divide returns the probes that f touches while it lasts, and the others. during is empty if the fault has ended.

@@ -81,7 +81,10 @@ func (m *Map) answering(probes []observed) []*source {
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(m.sources), func(s *source) bool {
-		return s.State != memberlist.StateAlive || s.silent() && !answered[s.index]
+		if s.State != memberlist.StateAlive {
+			return true
+		}
+		return s.silent() && !answered[s.index]
 	})
 }
 

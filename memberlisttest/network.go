@@ -159,7 +159,9 @@ func (n *Network) unusedAddr() netip.AddrPort {
 		var ip [4]byte
 		binary.BigEndian.PutUint32(ip[:], 10<<24|uint32(i/254)<<8|uint32(i%254+1))
 		addr := netip.AddrPortFrom(netip.AddrFrom4(ip), Port)
-		if _, used := n.names[addr]; !used || !fresh && n.live[addr] == nil {
+		_, used := n.names[addr]
+		reusable := !fresh && n.live[addr] == nil
+		if !used || reusable {
 			return addr
 		}
 	}
@@ -236,7 +238,7 @@ func (b *broadcast) signal() {
 
 // earliest returns the earlier of two deadlines. A zero deadline never passes.
 func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

@@ -135,10 +135,11 @@ func (r *transportRun) start(name string) (*peer, error) {
 	r.peers = append(r.peers, p)
 	var err error
 	p.ip, p.port, err = p.FinalAdvertiseAddr("", 0)
+	isIP := len(p.ip) == net.IPv4len || len(p.ip) == net.IPv6len
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("FinalAdvertiseAddr(\"\", 0): %w", err)
-	case len(p.ip) != net.IPv4len && len(p.ip) != net.IPv6len || p.ip.IsUnspecified():
+	case !isIP || p.ip.IsUnspecified():
 		return nil, fmt.Errorf("FinalAdvertiseAddr(\"\", 0) returned the IP address %v", p.ip)
 	case p.port <= 0 || p.port > 65535:
 		return nil, fmt.Errorf("FinalAdvertiseAddr(\"\", 0) returned the port %d", p.port)

@@ -37,7 +37,9 @@ func (t *Transport) arrive(ctx context.Context, client *quic.ClientInfo) (contex
 		fail(guest, context.Cause(ctx))
 		guest.Leave()
 	})
-	if n := t.opening.Add(1); n > maxOpening || n > maxOpening/2 && !guest.Known() {
+	n := t.opening.Add(1)
+	hasPlace := n <= maxOpening && (n <= maxOpening/2 || guest.Known())
+	if !hasPlace {
 		return nil, hub.ErrCrowded
 	}
 	return context.WithValue(ctx, arrivalKey{}, arrival{guest, client.RemoteAddr, takeOver}), guest.Pace()

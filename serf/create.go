@@ -45,7 +45,8 @@ func Create(conf *Config) (*Serf, error) {
 		s.stop()
 		return nil, fmt.Errorf("Failed to setup snapshot: %w", err)
 	}
-	if settings.NoReplay && (len(previous.Alive) == 0 && previous.Clocks.Event == 0 || s.snapshot.MayBeStale()) {
+	remembersNothing := len(previous.Alive) == 0 && previous.Clocks.Event == 0
+	if settings.NoReplay && (remembersNothing || s.snapshot.MayBeStale()) {
 		s.step(func(c *core.Core, _ time.Time) { c.ExpectRestart() })
 	}
 	s.installDelegates()

@@ -160,7 +160,8 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error { return d.NotifyMerge([
 func (d delegate) NotifyMerge(nodes []*memberlist.Node) error {
 	members := make([]*Member, len(nodes))
 	for i, n := range nodes {
-		if len(n.Addr) != net.IPv4len && len(n.Addr) != net.IPv6len || len(n.Meta) > memberlist.MetaMaxSize {
+		isIP := len(n.Addr) == net.IPv4len || len(n.Addr) == net.IPv6len
+		if !isIP || len(n.Meta) > memberlist.MetaMaxSize {
 			return fmt.Errorf("serf: %q has an address of %d bytes and tags of %d bytes", n.Name, len(n.Addr), len(n.Meta))
 		}
 		if err := d.live().validateName(n.Name); err != nil {

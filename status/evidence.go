@@ -30,7 +30,8 @@ func summarize(evidence []memberlist.Evidence) []Evidence {
 		}
 		line[found.Kind], repeats[i] = i, append(repeats[i], found)
 		dead = found.Kind == memberlist.EvidenceDead
-		if dead || found.Kind == memberlist.EvidenceLeft || refutes(found) && !slices.ContainsFunc(evidence[at+1:], refutes) {
+		isLastRefutation := refutes(found) && !slices.ContainsFunc(evidence[at+1:], refutes)
+		if dead || found.Kind == memberlist.EvidenceLeft || isLastRefutation {
 			clear(line)
 		}
 	}

@@ -52,6 +52,8 @@ func (s *Server) admit(answer http.Header, r *http.Request) error {
 	hasToken := s.hasToken(r)
 	writes := r.Method != http.MethodGet && r.Method != http.MethodHead
 	hasData := strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/metrics"
+	exposesData := hasData && !onLoopback(r)
+	needsToken := s.o.Token != "" && (writes || exposesData)
 	switch host := (&url.URL{Host: r.Host}).Hostname(); {
 	case !hasToken && !s.knowsHost(host):
 		return httpapi.Errorf(http.StatusForbidden, "the name %.100q is not allowed; use an IP address, or allow it with Options.Hosts or the agent's -http-host", host)
@@ -59,7 +61,7 @@ func (s *Server) admit(answer http.Header, r *http.Request) error {
 		return httpapi.Errorf(http.StatusForbidden, "requests from other sites are refused")
 	case writes && s.o.Token == "":
 		return httpapi.Errorf(http.StatusForbidden, "this server is read-only, because it has no Options.Token")
-	case !hasToken && s.o.Token != "" && (writes || hasData && !onLoopback(r)):
+	case !hasToken && needsToken:
 		answer.Set("WWW-Authenticate", "Bearer")
 		return httpapi.Errorf(http.StatusUnauthorized, "the token is missing or wrong; send the header Authorization: Bearer TOKEN, or open the page with #token=TOKEN")
 	}

@@ -95,7 +95,9 @@ func (s *Server) serveMap(r *http.Request) (any, error) {
 	if p.Err != nil {
 		return nil, p.Err
 	}
-	v.OpenAll = v.OpenAll || fit > 0 && s.members.groupsSayLittle(&s.o, fit)
+	if !v.OpenAll && fit > 0 {
+		v.OpenAll = s.members.groupsSayLittle(&s.o, fit)
+	}
 	if p.Has("at") {
 		v.Failed = map[string]bool{}
 		for _, then := range s.members.asOf(v.Until) {
@@ -126,7 +128,8 @@ func (m *members) groupsSayLittle(o *Options, fit int) bool {
 	all := m.list(func(r *record, _ *Member) bool { return r.last().state != memberlist.StateLeft })
 	oneGroup := !slices.ContainsFunc(all, func(one Member) bool { return one.Group != all[0].Group })
 	placed := o.Group != nil || slices.ContainsFunc(all, func(one Member) bool { return pathOf(o.GroupBy, one.Tags) != "" })
-	return len(all) <= fit && (oneGroup || !placed && len(all) <= fewMembers)
+	fewByNetwork := !placed && len(all) <= fewMembers
+	return len(all) <= fit && (oneGroup || fewByNetwork)
 }
 
 func (m *Map) fill(x *linkmap.Matrix, detailed bool) {

@@ -114,7 +114,9 @@ func (s *MetricSink) add(kind meter.Type, key []string, v float32, labels []metr
 
 // createLocked returns nil if the series cannot be kept.
 func (s *MetricSink) createLocked(kind meter.Type, name, labels string) *series {
-	if other, ok := s.kinds[name]; ok && other != kind || name == "" || len(s.series) == maxSeries {
+	other, ok := s.kinds[name]
+	kindsClash := ok && other != kind
+	if kindsClash || name == "" || len(s.series) == maxSeries {
 		return nil
 	}
 	if s.series == nil {
@@ -248,7 +250,9 @@ func appendName(b []byte, parts ...string) []byte {
 			b = append(b, '_')
 		}
 		for j, c := range []byte(part) {
-			if allowed := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' && i+j > 0; !allowed {
+			isLetter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
+			isLaterDigit := '0' <= c && c <= '9' && i+j > 0 // a name must not begin with a digit
+			if allowed := isLetter || isLaterDigit; !allowed {
 				c = '_'
 			}
 			b = append(b, c)

@@ -64,8 +64,12 @@ func (f *memberFilter) apply(all []status.Member, warnings io.Writer) []status.M
 				return true
 			}
 		}
-		return f.state != "any" && m.State != f.state ||
-			f.name != nil && !f.name.MatchString(m.Name) ||
-			f.status != nil && !f.status.MatchString(m.State) && !f.status.MatchString(serfStatus(m))
+		if f.state != "any" && m.State != f.state {
+			return true
+		}
+		if f.name != nil && !f.name.MatchString(m.Name) {
+			return true
+		}
+		return f.status != nil && !f.status.MatchString(m.State) && !f.status.MatchString(serfStatus(m))
 	})
 }

@@ -98,9 +98,11 @@ func (c *client) watchMember(ctx context.Context, params url.Values) error {
 	var shown time.Time
 	repaints, erase, up := isTerminal(c.out), "", true
 	err := follow(ctx, c, "POST /v1/watch?"+params.Encode(), nil, 100*time.Millisecond, func(w status.Watched) bool {
-		kept := w.By != "" || w.Up && w.Phi >= 0.05
+		phiGrows := w.Up && w.Phi >= 0.05
+		kept := w.By != "" || phiGrows
 		up = w.Up
-		if c.printedJSON(w) || !kept && !repaints && w.Time.Sub(shown) < time.Second {
+		tooSoonForPipe := !kept && !repaints && w.Time.Sub(shown) < time.Second
+		if c.printedJSON(w) || tooSoonForPipe {
 			return true
 		}
 		fmt.Fprint(c.out, erase)

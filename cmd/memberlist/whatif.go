@@ -21,7 +21,8 @@ func clusterFlags(fs *flag.FlagSet, mostMembers int) (cluster func() (whatif.Clu
 		number, hasUnit := strings.CutSuffix(text, "%")
 		percent, err := strconv.ParseFloat(number, 64)
 		c.Loss = percent / 100
-		if err == nil && (percent == 0 || hasUnit && 0 < percent && percent <= 100) {
+		isPercentage := hasUnit && 0 < percent && percent <= 100
+		if err == nil && (percent == 0 || isPercentage) { // 0 needs no unit
 			return nil
 		}
 		return errors.New("must be from 0% to 100%, with the percent sign")

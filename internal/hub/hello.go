@@ -64,7 +64,8 @@ func readHello(r io.Reader) (h hello, name string, err error) {
 	if err := readHeader(r, &h); err != nil {
 		return h, "", err
 	}
-	if h.Kind != KindPackets && h.Kind != KindStream || h.NameLen > swim.MaxNameLen {
+	knownKind := h.Kind == KindPackets || h.Kind == KindStream
+	if !knownKind || h.NameLen > swim.MaxNameLen {
 		return h, "", errNoHello
 	}
 	b := make([]byte, h.NameLen)

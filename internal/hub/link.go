@@ -152,7 +152,11 @@ func (l *link) receiptLoop() {
 	defer l.cancel()
 	b := make([]byte, 16)
 	for {
-		if n, err := l.conn.Read(b); err != nil || n > 0 && !l.countReceipts(n) {
+		n, err := l.conn.Read(b)
+		if err != nil {
+			return
+		}
+		if n > 0 && !l.countReceipts(n) {
 			return
 		}
 	}

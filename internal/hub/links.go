@@ -175,7 +175,11 @@ func (all *links) heardFrom(addr string, process uint64) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for to, l := range all.byAddress {
-		if to.Addr == addr && (l.err != nil || l.conn != nil && l.process != process) {
+		if to.Addr != addr {
+			continue
+		}
+		toEarlierProcess := l.conn != nil && l.process != process
+		if l.err != nil || toEarlierProcess {
 			all.retire(l)
 		}
 	}

@@ -59,7 +59,8 @@ func entries(text string) (items []usertext.Item, err error) {
 	for i, entry := range list {
 		s, isText := entry.(string)
 		s, _, _ = strings.Cut(s, "#")
-		if usertext.Trim(s) != "" || !isText && entry != nil {
+		wrongType := !isText && entry != nil // kept, so that it is reported as a bad key
+		if usertext.Trim(s) != "" || wrongType {
 			items = append(items, usertext.Item{Text: s, Line: i + 1})
 		}
 	}

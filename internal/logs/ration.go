@@ -49,7 +49,10 @@ type quota struct {
 }
 
 func (q *quota) limiter(topic string) *rate.Limiter {
-	if topic == "" || q.topics[topic] == nil && len(q.topics) >= maxTopics {
+	if topic == "" {
+		return &q.plain
+	}
+	if q.topics[topic] == nil && len(q.topics) >= maxTopics { // no room for another topic
 		return &q.plain
 	}
 	if q.topics == nil {

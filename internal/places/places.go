@@ -43,7 +43,9 @@ const (
 // nothing has arrived for a second or longer.
 func (t *Place) slow(now time.Time) bool {
 	counted := now.Sub(t.received.Since)
-	return counted >= placeLasts && t.received.Count < placeBytes || counted >= 2*placeLasts
+	trickles := counted >= placeLasts && t.received.Count < placeBytes
+	silent := counted >= 2*placeLasts
+	return trickles || silent
 }
 
 // TryTake returns a place, or nil if there is none. In that case it closes a slow stream, so

@@ -118,7 +118,8 @@ func DecodeAnswer(kind Kind, b []byte) (Answer, error) {
 	a.Entries = make([]Entry, 0, len(b)/entryLen)
 	for e := range slices.Chunk(b, entryLen) {
 		r := Record{Peer: binary.BigEndian.Uint32(e), Value: e[7], how: e[8]}
-		if r.Result() >= filler || r.Result() == First && r.Value > MaxCode {
+		badRoundTrip := r.Result() == First && r.Value > MaxCode
+		if r.Result() >= filler || badRoundTrip {
 			return Answer{}, ErrMalformed
 		}
 		a.Entries = append(a.Entries, Entry{r, time.Duration(binary.BigEndian.Uint32(e[4:])>>8) * Tick})

@@ -26,7 +26,9 @@ func (f *packetFault) steady(now time.Time, signs []Sign) []Sign {
 	} else {
 		s, lingers := signs[i], now.Before(f.until)
 		signs, f.since = slices.Delete(signs, i, i+1), cmp.Or(f.since, now)
-		if lingers && rank(s) <= rank(f.listed) || !lingers && now.Sub(f.since) >= s.Patience {
+		renews := lingers && rank(s) <= rank(f.listed) // by a sign that is at least as serious
+		begins := !lingers && now.Sub(f.since) >= s.Patience
+		if renews || begins {
 			f.listed, f.until = Sign{Kind: s.Kind, Text: s.Text}, now.Add(linger)
 		}
 	}

@@ -107,7 +107,8 @@ func trimBrackets(arg string) string {
 	at := strings.Index(arg, "/") + 1
 	host := strings.Trim(arg[at:], "[]")
 	colons := strings.Count(host, ":")
-	if strings.ContainsAny(host, "[]") || colons == 1 || colons > 1 && !strings.HasSuffix(arg, "]") {
+	unclosedIPv6 := colons > 1 && !strings.HasSuffix(arg, "]")
+	if strings.ContainsAny(host, "[]") || colons == 1 || unclosedIPv6 {
 		return arg // it may end in a port
 	}
 	return arg[:at] + host

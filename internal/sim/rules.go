@@ -51,7 +51,8 @@ func (c *Cluster) checkNode(n *Node) {
 			c.broken(n, "%s is %s but the last event said joined=%v", m.Name, m.State, n.joined[other.i])
 		}
 		place := m.Place()
-		if place > len(n.roster.Nodes) || place > 0 && n.roster.Nodes[place-1] != &m.Node {
+		inRoster := 0 < place && place <= len(n.roster.Nodes) && n.roster.Nodes[place-1] == &m.Node
+		if place > 0 && !inRoster {
 			c.broken(n, "%s is not where it believes to be listed", m.Name)
 		}
 		if place > 0 {
@@ -124,8 +125,12 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 			c.broken(n, "sends an unreadable message: %v", err)
 		}
 		goodbye := about == n.Name && n.leaving && wire.Type(msgs[0][0]) == wire.TypePing
-		answer := wire.Type(msgs[0][0]) == wire.TypeAck && (about == n.Name && d.Room == 0 || i <= 2 && wire.Type(msg[0]) == wire.TypeDead)
-		if about == "" || about == d.To.Name || goodbye || answer || len(msgs) == 1 && !d.Gossip {
+		inAck := wire.Type(msgs[0][0]) == wire.TypeAck
+		refutes := inAck && about == n.Name && d.Room == 0
+		verdict := inAck && i <= 2 && wire.Type(msg[0]) == wire.TypeDead
+		answer := refutes || verdict
+		toldDirectly := len(msgs) == 1 && !d.Gossip
+		if about == "" || about == d.To.Name || goodbye || answer || toldDirectly {
 			continue
 		}
 		s := n.timesSent[string(msg)]

@@ -69,7 +69,10 @@ func (b *Bridge) Check(addr string) error {
 // leadsTo is Check for a destination to which the system sends from source. all are the addresses of this host.
 func (a hostAddr) leadsTo(to, source netip.Addr, all []hostAddr) error {
 	near := func(own hostAddr) bool {
-		return own.addr == to.WithZone("") || own.addr == source.WithZone("") && own.onBridge()
+		if own.addr == to.WithZone("") {
+			return true // the destination is this host
+		}
+		return own.addr == source.WithZone("") && own.onBridge()
 	}
 	if !source.IsValid() || to.IsLoopback() || to.IsUnspecified() || slices.ContainsFunc(all, near) {
 		return nil

@@ -91,10 +91,11 @@ func prefer(ctx context.Context, first, second dialFunc) (net.Conn, error) {
 		}
 	}
 	<-done
+	otherErrCounts := otherErr != errNotTried && !refused
 	switch {
 	case err == nil && otherErr == nil:
 		other.Close()
-	case err != nil && (otherErr == nil || otherErr != errNotTried && !refused):
+	case err != nil && (otherErr == nil || otherErrCounts):
 		return other, otherErr
 	}
 	return conn, err

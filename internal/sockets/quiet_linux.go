@@ -111,7 +111,10 @@ func (u *UDP) ReadFromUDPAddrPort(b []byte) (n int, from netip.AddrPort, err err
 
 // WriteToUDPAddrPort sends a packet. It leaves zones, a full buffer and all errors to package net.
 func (u *UDP) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (n int, err error) {
-	if addr := to.Addr(); addr.Zone() == "" && (addr.Is4() || !u.is4 && addr.Is6()) && u.writing.TryLock() {
+	addr := to.Addr()
+	bothIPv6 := !u.is4 && addr.Is6()
+	fitsSocket := addr.Zone() == "" && (addr.Is4() || bothIPv6)
+	if fitsSocket && u.writing.TryLock() {
 		c := &u.out
 		c.buf, c.addr = b, syscall.RawSockaddrInet6{Family: syscall.AF_INET6, Port: bits.ReverseBytes16(to.Port()), Addr: addr.As16()}
 		if u.is4 {
@@ -187,5 +190,8 @@ func (t *timerFile) arm(d time.Duration, deadline time.Time) {
 func (t *timerFile) Wait() bool {
 	err := t.raw.Read(t.read)
 	unwatched.Store(true)
-	return err == nil || os.IsTimeout(err) && t.file.SetReadDeadline(time.Time{}) == nil
+	if err == nil {
+		return true // the timerfd has fired, not the deadline
+	}
+	return os.IsTimeout(err) && t.file.SetReadDeadline(time.Time{}) == nil
 }

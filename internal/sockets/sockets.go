@@ -106,7 +106,8 @@ func openOnce(addrs []netip.Addr, port uint16, listenUDP ListenUDP) ([]Pair, err
 		}
 		local := s.UDP.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
 		s.Sends6 = local.Is6()
-		s.Sends4 = local.Is4() || local.IsUnspecified() && family == ""
+		dualStack := local.IsUnspecified() && family == ""
+		s.Sends4 = local.Is4() || dualStack
 	}
 	return sockets, nil
 }

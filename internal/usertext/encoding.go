@@ -73,7 +73,9 @@ func utf16Order(data []byte) binary.ByteOrder {
 
 // isRandom reports whether data looks like the output of /dev/urandom, which may begin with a mark by chance.
 func isRandom(data []byte) bool {
-	if zeros := bytes.Count(data, []byte{0}); zeros > len(data)/4 || len(data) == 2 && utf16Order(data) != nil {
+	zeros := bytes.Count(data, []byte{0})
+	tinyUTF16 := len(data) == 2 && utf16Order(data) != nil // such as an empty file with its mark
+	if zeros > len(data)/4 || tinyUTF16 {
 		return false
 	}
 	data = bytes.TrimSuffix(data, []byte(endOfFile))

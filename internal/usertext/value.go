@@ -54,7 +54,8 @@ func Secret(text string) string {
 	all := Lines(text)
 	var lines []string
 	for _, line := range all {
-		if !strings.HasPrefix(line, "#") || len(all) == 1 && !strings.Contains(line, " ") { // a password may begin with #
+		isOnlyWord := len(all) == 1 && !strings.Contains(line, " ")
+		if !strings.HasPrefix(line, "#") || isOnlyWord { // a password may begin with #
 			lines = append(lines, line)
 		}
 	}

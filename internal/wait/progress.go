@@ -138,7 +138,8 @@ func (p *Progress) waiter(number uint64, impatient bool) <-chan struct{} {
 	defer p.mu.Unlock()
 	p.waiting.Store(int64(len(p.waiters) + 1)) // before done is read, see FinishTo
 	done := p.done.Load()
-	if p.stopped || done >= number || impatient && p.late == done+1 {
+	gaveUpBefore := impatient && p.late == done+1 // on the callback that still runs
+	if p.stopped || done >= number || gaveUpBefore {
 		p.waiting.Store(int64(len(p.waiters)))
 		return nil
 	}

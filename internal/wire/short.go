@@ -26,7 +26,8 @@ const (
 // AppendShort appends m as a short record. If m does not have exactly seven version bytes, for example because it has a
 // Credential, or if its name is longer than 255 bytes, AppendShort is Append.
 func (m Alive) AppendShort(dst []byte) []byte {
-	if len(m.Vsn) != len(usualVersions) || len(m.Node) > math.MaxUint8 || len(m.Addr) != net.IPv4len && len(m.Addr) != net.IPv6len {
+	isIP := len(m.Addr) == net.IPv4len || len(m.Addr) == net.IPv6len
+	if len(m.Vsn) != len(usualVersions) || len(m.Node) > math.MaxUint8 || !isIP {
 		return m.Append(dst)
 	}
 	form := len(dst) + 1

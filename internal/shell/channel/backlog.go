@@ -37,7 +37,8 @@ func (c *Channel) pushStream(name string, body []byte) error {
 	defer c.mu.Unlock()
 	b := &c.backlog
 	q, total := b.members[name], b.bytes+cost(body)
-	if total > maxBacklog || q != nil && (total > maxBacklog/2 || q.bytes+cost(body) > maxMemberBacklog) {
+	exceedsShare := q != nil && (total > maxBacklog/2 || q.bytes+cost(body) > maxMemberBacklog)
+	if total > maxBacklog || exceedsShare {
 		return errBacklogFull
 	}
 	if q == nil {

@@ -38,7 +38,9 @@ func (c *Channel) route(name string) (d swim.Datagram, err error) {
 		return d, fmt.Errorf("%w: %q", reason.ErrNoChannel, name)
 	}
 	d = swim.Datagram{To: m.Endpoint(), Checksum: m.ReadsChecksum(), Sealing: swim.SealOld}
-	if policy := c.slot.Driver.Policy(); policy == seal.Required || policy == seal.Preferred && m.Seal2() {
+	policy := c.slot.Driver.Policy()
+	canUpgrade := policy == seal.Preferred && m.Seal2()
+	if policy == seal.Required || canUpgrade {
 		d.Sealing = swim.SealNew
 	}
 	return d, nil

@@ -118,7 +118,8 @@ const lateAfter = time.Millisecond
 // end that unless the process is busy, because on an idle node each probe falls between two polls of the Delegate.
 func (a *wakeup) fired(last, now time.Time) {
 	paused := now.Sub(last) >= restsAfter
-	a.rests = paused || a.paused && now.Sub(a.due) < lateAfter
+	oneShortGap := a.paused && now.Sub(a.due) < lateAfter // in a busy process the timer is late
+	a.rests = paused || oneShortGap
 	a.paused = paused
 	a.due = time.Time{} // the next step must set the timer
 }

@@ -125,7 +125,9 @@ func (out Outgoing) packetKey(d *swim.Datagram) (key *seal.RingKey, version2 boo
 	case out.Encrypt || d.Sealing == swim.SealNew:
 		key = out.Keys.Primary()
 	}
-	return key, key != nil && (d.Sealing == swim.SealNew || d.Sealing != swim.SealOld && out.Required), nil
+	newByPolicy := d.Sealing != swim.SealOld && out.Required
+	version2 = key != nil && (d.Sealing == swim.SealNew || newByPolicy)
+	return key, version2, nil
 }
 
 // Opened says how a packet was encrypted. Key, Sealing and Header are zero for plaintext.

@@ -17,7 +17,9 @@ import (
 
 // PublicKeyOf returns nil unless key is an Ed25519 key.
 func PublicKeyOf(key crypto.Signer) ed25519.PublicKey {
-	if private, ok := key.(ed25519.PrivateKey); key == nil || ok && len(private) != ed25519.PrivateKeySize {
+	private, ok := key.(ed25519.PrivateKey)
+	wrongSize := ok && len(private) != ed25519.PrivateKeySize // Public may panic then
+	if key == nil || wrongSize {
 		return nil
 	}
 	if public, _ := key.Public().(ed25519.PublicKey); len(public) == ed25519.PublicKeySize {

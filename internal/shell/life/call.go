@@ -168,7 +168,9 @@ func (c *callGate) blocked(now time.Time) (found []call) {
 			continue
 		}
 		c.watched = true
-		if last, ok := c.named[r.method]; now.Sub(r.began) < BlockedAfter || ok && now.Sub(last) < blockedAgain {
+		last, ok := c.named[r.method]
+		namedLately := ok && now.Sub(last) < blockedAgain
+		if now.Sub(r.began) < BlockedAfter || namedLately {
 			continue
 		}
 		if c.named == nil {

@@ -100,7 +100,8 @@ func (r *Reader) dispatchDoubtful(kind wire.Type, body []byte) {
 	if kind == wire.TypeDead {
 		r.noteGoodbye(body)
 	}
-	if kind != wire.TypePing && kind != wire.TypeAck || r.pings >= packetPings {
+	isProbe := kind == wire.TypePing || kind == wire.TypeAck
+	if !isProbe || r.pings >= packetPings {
 		return
 	}
 	r.pings++

@@ -118,11 +118,14 @@ func (s *Sender) Post(d *swim.Datagram, msgs ...[]byte) error {
 // asks the Delegate for broadcasts to fill it. p must be empty, and is empty afterwards.
 // watch times the Delegate. direct says that the caller may wait for the transport.
 func (s *Sender) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]byte, watch *stopwatch, direct bool) error {
-	if p.underHalfFull && (d.OnlyIfHalfFull || d.Optional && p.repeats) {
+	wouldOnlyRepeat := d.Optional && p.repeats
+	if p.underHalfFull && (d.OnlyIfHalfFull || wouldOnlyRepeat) {
 		return nil // the broadcasts wait for pings, acks and later rounds
 	}
 	p.underHalfFull, p.repeats = false, false
-	if d.Room <= UserOverhead || !s.program.HasBroadcasts() || !direct && d.Lane == 0 && !s.goesOutNow(d) {
+	canFill := d.Room > UserOverhead && s.program.HasBroadcasts()
+	asksDelegate := canFill && (direct || d.Lane != 0 || s.goesOutNow(d))
+	if !asksDelegate {
 		return s.sendParts(p, d, msgs, direct)
 	}
 	defer p.reset()

@@ -48,7 +48,8 @@ func (e *Exchanger) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 		return nil, false
 	}
 	others, members := e.withoutMembers(d.To, found)
-	if members || len(others) == 0 && driver.Get(e.driver, (*core.Core).IsOnlySeed) {
+	clusterOfOne := !members && len(others) == 0 && driver.Get(e.driver, (*core.Core).IsOnlySeed)
+	if members || clusterOfOne {
 		e.NoteJoin(nil)
 	}
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })

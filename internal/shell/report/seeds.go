@@ -159,7 +159,8 @@ func (s *Seeds) Absence(isMember map[netip.AddrPort]bool) (a Absence) {
 		}
 		count++
 		end := o.due()
-		if count == 1 || end.Before(due) || end.Equal(due) && at.Compare(first) < 0 {
+		winsTie := end.Equal(due) && at.Compare(first) < 0 // so that the order of the map does not matter
+		if count == 1 || end.Before(due) || winsTie {
 			first, due = at, end
 		}
 	}

@@ -186,10 +186,13 @@ func (l *Language) ParseFault(line string) (f Fault, err error) {
 			return f, fmt.Errorf("%q: %q: %v", line, w, err)
 		}
 	}
-	if f.Share < 0 || len(f.Nodes) > 0 && slices.Min(f.Nodes) < 0 {
+	negativeNode := len(f.Nodes) > 0 && slices.Min(f.Nodes) < 0
+	if f.Share < 0 || negativeNode {
 		return f, fmt.Errorf("%q: a negative number", line)
 	}
-	if want, ok := l.Verbs[f.Verb]; !ok || want >= 0 && len(f.Nodes) != want {
+	want, ok := l.Verbs[f.Verb]
+	wrongCount := want >= 0 && len(f.Nodes) != want
+	if !ok || wrongCount {
 		return f, fmt.Errorf("%q: no such fault of %d nodes", line, len(f.Nodes))
 	}
 	return f, nil

@@ -52,7 +52,9 @@ func (s *Seeds) Run(workers int, try func(seed uint64)) {
 func (s *Seeds) next() (seed uint64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.failures >= maxFailures || s.Most > 0 && s.begun == s.Most || !s.Until.IsZero() && time.Now().After(s.Until) {
+	allBegun := s.Most > 0 && s.begun == s.Most
+	timeIsUp := !s.Until.IsZero() && time.Now().After(s.Until)
+	if s.failures >= maxFailures || allBegun || timeIsUp {
 		return 0, false
 	}
 	s.begun++

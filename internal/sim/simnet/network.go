@@ -331,7 +331,8 @@ func (n *Network) arriveWake(i int32, due int64) bool {
 		return false // an earlier wake-up has replaced this one
 	}
 	nd.wakeQueued = never
-	if nd.down || nd.paused && nd.timersStop {
+	frozen := nd.paused && nd.timersStop
+	if nd.down || frozen {
 		return false
 	}
 	if nd.wake > n.now {

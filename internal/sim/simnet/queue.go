@@ -34,7 +34,7 @@ const (
 
 func (k key) slot() int32 { return int32(k.order & maxPending) }
 
-func (k key) before(o key) bool { return k.at < o.at || k.at == o.at && k.order < o.order }
+func (k key) before(o key) bool { return k.at < o.at || (k.at == o.at && k.order < o.order) }
 
 // queue is a 4-ary min-heap of small keys, with the bodies in a slice of their own. It
 // touches a quarter of the cache lines that a binary heap of whole events would.

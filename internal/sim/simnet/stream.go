@@ -110,7 +110,9 @@ func (n *Network) carry(slot int32) {
 		at += n.retransmits(1, handshakeTimeout, there.Loss) + there.Latency.draw(n.rng)
 		at += n.retransmits(1, handshakeTimeout, back.Loss) + back.Latency.draw(n.rng)
 		nd := &n.nodes[b.node]
-		if refused := nd.port == Rejects || nd.port == Plain && nd.down; refused || nd.port == Silent {
+		nobodyListens := nd.port == Plain && nd.down
+		refused := nd.port == Rejects || nobodyListens
+		if refused || nd.port == Silent {
 			id := b.id
 			n.queue.release(slot)
 			if refused {

@@ -22,7 +22,8 @@ func (f JoinFunc) NotifyUpdate(*memberlist.Node) {}
 // Warnings returns the lines about callbacks that block, and that have returned.
 func Warnings(w *LogLines) (lines []string) {
 	for line := range strings.Lines(w.Text()) {
-		if strings.Contains(line, "has been running") && !strings.Contains(line, "Problem slow-program") || strings.Contains(line, "has returned") {
+		blocks := strings.Contains(line, "has been running") && !strings.Contains(line, "Problem slow-program")
+		if blocks || strings.Contains(line, "has returned") {
 			lines = append(lines, strings.TrimSpace(line))
 		}
 	}

@@ -98,7 +98,8 @@ func parse(file, data string) ([]step, error) {
 	lines := strings.Split(strings.TrimRight(data, "\n"), "\n")
 	for i := 0; i < len(lines); i++ {
 		line := lines[i]
-		if strings.HasPrefix(line, "#") || strings.TrimSpace(line) == "" && cur.cmd.Name == "" {
+		blankBetweenSteps := strings.TrimSpace(line) == "" && cur.cmd.Name == ""
+		if strings.HasPrefix(line, "#") || blankBetweenSteps {
 			cur.text += line + "\n"
 			continue
 		}

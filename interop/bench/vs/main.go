@@ -71,7 +71,9 @@ func run(rounds int, pattern string) error {
 			for i := range 2 * runs {
 				l := both[(i+round)%2]
 				// Several rows share a benchmark. Memory hardly varies, and takes minutes to measure.
-				if done := len(l.of(r)); done >= (round+1)*runs || done > 0 && strings.HasPrefix(r.benchmark, "Living") {
+				done := len(l.of(r))
+				memoryIsMeasured := done > 0 && strings.HasPrefix(r.benchmark, "Living")
+				if done >= (round+1)*runs || memoryIsMeasured {
 					continue
 				}
 				if err := l.measure(r); err != nil {

@@ -84,7 +84,8 @@ func (h *history) add(e message.Event, size int) {
 	h.events = slices.Insert(h.events, i, e)
 	h.bytes += Event{User: e}.size()
 	newest := h.events[len(h.events)-1].LTime
-	for h.bytes > maxHistory || len(h.events) > size && newest-h.events[0].LTime >= uint64(size) {
+	oldestIsSpare := func() bool { return len(h.events) > size && newest-h.events[0].LTime >= uint64(size) }
+	for h.bytes > maxHistory || oldestIsSpare() {
 		h.bytes -= Event{User: h.events[0]}.size()
 		h.events[0] = message.Event{}
 		h.events = h.events[1:]

@@ -177,7 +177,10 @@ func (c *Core) Broadcasts(now time.Time, overhead, room int) (msgs [][]byte) {
 	g.turn = (g.turn + 1) % 3
 	others := []*queue{&g.intents, &g.queries, &g.events, &g.intents, &g.queries}[g.turn:]
 	for _, q := range []*queue{&g.ownIntent, others[0], others[1], others[2]} {
-		if q.Len() == 0 || room <= 0 || q == &g.events && now.Before(g.flood.roundsRest) {
+		if q.Len() == 0 || room <= 0 {
+			continue
+		}
+		if q == &g.events && now.Before(g.flood.roundsRest) { // in a flood, events travel by lanes
 			continue
 		}
 		first, used := q.Next(overhead, room, room > c.p.PacketSize/2)

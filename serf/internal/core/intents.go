@@ -62,8 +62,10 @@ func (c *Core) applyIntent(now time.Time, in message.Intent, from source) bool {
 	}
 	// At equal times, an intent from gossip replaces a guessed leave. A repeated guess counts only for a
 	// failed member, and marks it as left.
-	winsTie := m.guessed && (from == byGossip || guessed && m.Status == Failed)
-	if in.LTime < m.statusTime || in.LTime == m.statusTime && !winsTie {
+	guessAboutFailed := guessed && m.Status == Failed
+	winsTie := m.guessed && (from == byGossip || guessAboutFailed)
+	losesTie := in.LTime == m.statusTime && !winsTie
+	if in.LTime < m.statusTime || losesTie {
 		return false
 	}
 	if in.Node == c.p.Name && in.Leave != c.leaving {
@@ -127,8 +129,9 @@ func (c *Core) endDeparture(m *member) {
 // keepEarlyIntent remembers an intent about an unknown name, and reports whether it is new.
 func (c *Core) keepEarlyIntent(now time.Time, in message.Intent, guessed bool) bool {
 	old, known := c.early[in.Node]
+	losesTie := in.LTime == old.time && (guessed || !old.guessed) // only a real intent wins, and only over a guess
 	switch {
-	case known && (in.LTime < old.time || in.LTime == old.time && (guessed || !old.guessed)):
+	case known && (in.LTime < old.time || losesTie):
 		old.heard = now
 		c.early[in.Node] = old
 		return false
@@ -168,8 +171,10 @@ func (c *Core) applyEarlyIntent(now time.Time, m *member) {
 // returnLead times follows: at the end of a Join, or when a push/pull has the time of the first.
 func (c *Core) checkOwnStatus(now time.Time, self *member, in message.Intent) {
 	j := &c.joining
-	mayBeGuess := in.Leave || j.returned && !j.skipped
-	if in.LTime > self.statusTime || in.LTime == self.statusTime && mayBeGuess {
+	onlyFirstAnswerSent := j.returned && !j.skipped
+	mayBeGuess := in.Leave || onlyFirstAnswerSent
+	tiesWithGuess := in.LTime == self.statusTime && mayBeGuess
+	if in.LTime > self.statusTime || tiesWithGuess {
 		c.announce(now)
 		j.returned = true
 	}

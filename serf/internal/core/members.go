@@ -78,7 +78,9 @@ const maxGone = 4096
 
 // HandleJoin handles NotifyJoin of memberlist.
 func (c *Core) HandleJoin(now time.Time, n *Node) {
-	c.fx.Gossip = c.fx.Gossip || c.alone() && c.gossip.events.Len() > 0 // see Backlog
+	if c.alone() && c.gossip.events.Len() > 0 {
+		c.fx.Gossip = true // the events have waited for a first receiver: see Backlog
+	}
 	m, known := c.members[n.Name]
 	if !known {
 		m = new(member)
@@ -121,7 +123,8 @@ func (c *Core) HandleLeave(now time.Time, n *Node) {
 	}
 	m.GoneAt = now
 	c.gone = append(c.gone, m)
-	if n.State == swim.Left || m.Status == Leaving && !m.guessed {
+	announcedLeave := m.Status == Leaving && !m.guessed
+	if n.State == swim.Left || announcedLeave {
 		m.Status = Left
 		if n.State != swim.Left { // then memberlist looks for it
 			c.fx.Abandoned = append(c.fx.Abandoned, m.Name)
@@ -204,7 +207,8 @@ func (c *Core) NumLive() int    { return len(c.members) - len(c.gone) }
 // alone reports whether no other member is live.
 func (c *Core) alone() bool {
 	self, _ := c.Member(c.p.Name)
-	return c.NumLive() == 0 || c.NumLive() == 1 && self.Live()
+	onlySelf := c.NumLive() == 1 && self.Live()
+	return c.NumLive() == 0 || onlySelf
 }
 
 // memberAt returns the member that has this name and this address, or nil. Old versions of Serf send no

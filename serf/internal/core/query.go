@@ -104,7 +104,8 @@ func (c *Core) queryDue(now time.Time, a *openQuery) {
 		return
 	}
 	stopped, step := a.answers == a.answersAtLook, 1
-	a.answersAtLook, a.lossy = a.answers, a.lossy || a.early > 0 && !stopped
+	reminderHelped := a.early > 0 && !stopped
+	a.answersAtLook, a.lossy = a.answers, a.lossy || reminderHelped
 	inVain := a.early >= 2 && !a.lossy
 	switch {
 	case a.look >= earlyLooks:

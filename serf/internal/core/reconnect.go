@@ -186,10 +186,12 @@ func (c *Core) Recognize(dialed Contact, table []*Node) Recognition {
 	s := &c.search
 	there, known, strangers := false, 0, 0
 	for _, n := range table {
-		switch at, m := contactOf(n), c.memberAt(n.Name, n.Addr, n.Port); {
+		at, m := contactOf(n), c.memberAt(n.Name, n.Addr, n.Port)
+		isMember := m != nil && m.Status != Left
+		switch {
 		case at == dialed:
 			there = n.State == swim.Alive
-		case m != nil && m.Status != Left || s.previous[at.Name] == at.Addr || slices.Contains(s.reaped, at):
+		case isMember || s.previous[at.Name] == at.Addr || slices.Contains(s.reaped, at):
 			known++
 		default:
 			strangers++

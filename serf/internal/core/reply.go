@@ -170,7 +170,8 @@ func (c *Core) handleReminder(q *message.Query) {
 	for _, r := range c.requests {
 		if r.LTime == q.LTime && r.ID|reminderBit == q.ID && r.reminded < 2*reminders {
 			wantsAck := q.Flags&message.FlagAck != 0
-			if wantsAck && r.ack != nil || r.answer != nil { // a handler that still works keeps its share
+			repeatsAck := wantsAck && r.ack != nil
+			if repeatsAck || r.answer != nil { // a handler that still works keeps its share
 				r.reminded++
 			}
 			if wantsAck {

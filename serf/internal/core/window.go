@@ -52,7 +52,8 @@ func (w *window) add(s sighting) (fresh, passOn, tooOld bool) {
 	if seen || s.time < w.start {
 		return false, false, false
 	}
-	if s.time < w.floor || w.size < DefaultBuffer && s.time+uint64(w.size) < uint64(w.clock) {
+	lateForSmallBuffer := w.size < DefaultBuffer && s.time+uint64(w.size) < uint64(w.clock)
+	if s.time < w.floor || lateForSmallBuffer {
 		return false, false, true
 	}
 	if w.distinct == 0 || s.time < w.first {

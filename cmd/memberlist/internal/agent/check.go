@@ -46,7 +46,8 @@ func (o *Options) checkRoles() error {
 	}
 	others := slices.Concat(o.secretFiles(), o.configFiles, o.on.programs(), seedFilesOf(o.join), seedFilesOf(o.serf.startJoin))
 	for _, own := range []struct{ flag, path string }{{"tags-file", o.serf.tagsFile}, {"snapshot", o.serf.conf.SnapshotPath}, {"socket", o.socket}} {
-		if own.path == "" || own.flag == "socket" && own.path == "off" {
+		socketIsOff := own.flag == "socket" && own.path == "off"
+		if own.path == "" || socketIsOff {
 			continue
 		} else if slices.ContainsFunc(others, func(other string) bool { return other != "" && isSameFile(own.path, other) }) {
 			return fmt.Errorf("-%s: %s also holds keys, tags, settings, seeds or a handler, which would be overwritten; name a file of its own", own.flag, own.path)

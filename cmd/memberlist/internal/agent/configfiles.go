@@ -50,7 +50,10 @@ func splitPaths(value string) (paths []string) {
 			paths = append(paths, filepath.SplitList(item)...)
 		}
 	}
-	if exists(value) || len(paths) > 0 && !exists(paths[0]) {
+	if exists(value) {
+		return []string{value}
+	}
+	if len(paths) > 0 && !exists(paths[0]) { // probably one mistyped path
 		return []string{value}
 	}
 	return paths

@@ -61,7 +61,9 @@ func (a *Agent) notifySystemd(state string) {
 // watchdogLoop tells systemd three times in each WatchdogSec that the agent works, until it stops.
 func (a *Agent) watchdogLoop() {
 	micros, _ := strconv.ParseInt(a.o.getenv("WATCHDOG_USEC"), 10, 48)
-	if pid := a.o.getenv("WATCHDOG_PID"); micros <= 0 || pid != "" && pid != strconv.Itoa(os.Getpid()) {
+	pid := a.o.getenv("WATCHDOG_PID")
+	forOtherProcess := pid != "" && pid != strconv.Itoa(os.Getpid())
+	if micros <= 0 || forOtherProcess {
 		return
 	}
 	for wait.Sleep(a.ctx, time.Duration(micros)*time.Microsecond/3) {

@@ -235,7 +235,8 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 		name := d.ownFlag(typed)
 		f := l.flags.Lookup(name)
 		values := slices.DeleteFunc(flagValues(key, object[key]), func(v string) bool {
-			return d.isUnset(typed, v) || v == "" && slices.Contains(keyFlags, name)
+			isEmptyKey := v == "" && slices.Contains(keyFlags, name)
+			return d.isUnset(typed, v) || isEmptyKey
 		})
 		switch {
 		case name == "config" || name == "print-config":
@@ -272,8 +273,10 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 		for i, value := range values {
 			values[i] = d.ownValue(typed, value)
 		}
-		overridden := stronger[name] != nil || isSingle(f) && l.sources[name] != nil
-		if d.merges && (!isSingle(f) || stronger[name] == nil && option.IsSwitch(f) && slices.Equal(values, []string{"true"})) {
+		hasItsOneValue := isSingle(f) && l.sources[name] != nil
+		overridden := stronger[name] != nil || hasItsOneValue
+		switchesOn := stronger[name] == nil && option.IsSwitch(f) && slices.Equal(values, []string{"true"})
+		if d.merges && (!isSingle(f) || switchesOn) {
 			overridden = false // Serf adds lists up, and keeps a switch on that any file has switched on
 		}
 		if err := l.set(name, values, path, overridden); err != nil {

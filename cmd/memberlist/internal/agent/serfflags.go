@@ -82,9 +82,10 @@ func (d dialect) isUnset(name, value string) bool {
 	own := d.ownFlag(name)
 	span, err := time.ParseDuration(value)
 	isJoin := d.named && (own == "start-join" || own == "join") // Serf fails to join the empty address
-	return d.merges && (value == "" && own != "config" && !isJoin && !slices.Contains(keyFlags, own) ||
-		err == nil && span == 0 && slices.Contains(serfTimes, own) ||
-		value == "0" && (own == "protocol" || own == "retry-max" || strings.HasSuffix(own, "-size-limit")))
+	noText := value == "" && own != "config" && !isJoin && !slices.Contains(keyFlags, own)
+	noTime := err == nil && span == 0 && slices.Contains(serfTimes, own)
+	noNumber := value == "0" && (own == "protocol" || own == "retry-max" || strings.HasSuffix(own, "-size-limit"))
+	return d.merges && (noText || noTime || noNumber)
 }
 
 // translate returns args with our names in place of Serf's, and sets the tags. It leaves most mistakes to option.Parse.
@@ -106,7 +107,10 @@ func (d *dialect) translate(fs *flag.FlagSet, args []string) (words []string, er
 				continue
 			}
 			return nil, fmt.Errorf("-%s: %w", name, errMDNS)
-		} else if !isFlag || f == nil || option.IsSwitch(f) || !hasValue && i+1 == len(args) {
+		}
+		takesValue := isFlag && f != nil && !option.IsSwitch(f)
+		lacksValue := !hasValue && i+1 == len(args)
+		if !takesValue || lacksValue {
 			words = append(words, args[i])
 			continue
 		} else if !hasValue {

@@ -16,7 +16,8 @@ var keyFlag = regexp.MustCompile(`(?i)(?:^|[\pZ\pC])["']?[\p{Pd}−]+(encrypt(?:
 func checkValue(flag, own, value string, attached bool) error {
 	for _, m := range keyFlag.FindAllStringSubmatchIndex(value, -1) {
 		lost, isFirst := value[m[2]:m[3]], usertext.Trim(value[:m[0]]) == ""
-		isText := own == "on" || own == "meta" || own == "tag" && strings.HasPrefix(lost, "config") // may be a command line
+		configInTag := own == "tag" && strings.HasPrefix(lost, "config")
+		isText := own == "on" || own == "meta" || configInTag // may be a command line
 		if isFirst && !(attached && own == "meta") {
 			return fmt.Errorf("-%s has no value, and would take the flag %q for one", flag, lost)
 		} else if !isText {

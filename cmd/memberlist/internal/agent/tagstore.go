@@ -156,7 +156,8 @@ func (s *tagStore) change(ctx context.Context, edit func(Tags) Tags, done func()
 // save writes the files that differ. The base comes last, because rebase may be repeated after a power cut between the two.
 func (s *tagStore) save(tags Tags) {
 	damaged := s.saved.faults != nil
-	if s.path == "" || !damaged && s.saved.tags == nil && maps.Equal(tags, s.configured) {
+	needsNoFile := !damaged && s.saved.tags == nil && maps.Equal(tags, s.configured)
+	if s.path == "" || needsNoFile {
 		return
 	}
 	write := func(path string, saved *Tags, tags Tags) error {

@@ -84,7 +84,8 @@ func checkScriptOfShell(words []string) error {
 // checkProgram says why the system cannot run a program. A shell also runs a script without #!.
 func checkProgram(name string, byShell bool) error {
 	path, err := exec.LookPath(name)
-	if runtime.GOOS == "windows" && byShell || errors.Is(err, exec.ErrDot) && byShell {
+	shellMayFindIt := runtime.GOOS == "windows" || errors.Is(err, exec.ErrDot)
+	if byShell && shellMayFindIt {
 		return nil // the shell finds other programs than LookPath does
 	} else if err != nil {
 		return notRunnable(name, err)
@@ -104,7 +105,8 @@ func checkProgram(name string, byShell bool) error {
 	}
 	// Some interpreters, such as perl, ignore a carriage return behind an option.
 	viaEnv := filepath.Base(words[0]) == "env" && len(words) > 1 && !strings.HasPrefix(words[1], "-")
-	if len(words) == 1 && !strings.HasSuffix(line, " \r") || viaEnv || isShell(words[0]) {
+	endsInInterpreter := len(words) == 1 && !strings.HasSuffix(line, " \r")
+	if endsInInterpreter || viaEnv || isShell(words[0]) {
 		if err := checkText(name, head); err != nil {
 			return err
 		}

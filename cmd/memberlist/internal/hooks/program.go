@@ -51,7 +51,8 @@ func parseCommand(command string) ([]string, error) {
 	const ofShell = "|;<>$`'\""
 	program, arguments, certain := cutProgram(command)
 	words := append([]string{program}, strings.Fields(arguments)...)
-	if !certain && strings.ContainsAny(program, ofShell) || strings.ContainsAny(arguments, ofShell) || slices.Contains(words, "&&") {
+	programNeedsShell := !certain && strings.ContainsAny(program, ofShell)
+	if programNeedsShell || strings.ContainsAny(arguments, ofShell) || slices.Contains(words, "&&") {
 		return nil, errors.New("quotes, pipes and variables need a shell; write sh: before the command")
 	}
 	return words, checkProgram(program, false)

@@ -175,7 +175,10 @@ func (r *Runner) Handle(e Event, self string, tags map[string]string) {
 // callLoop ends when its queue is closed and empty.
 func (r *Runner) callLoop(w *worker, q *queue) {
 	for e := range q.all {
-		if number := w.number.Load(); number == 0 || q == w.queries && expired(e.query.Deadline()) {
+		number := w.number.Load()
+		removed := number == 0
+		tooLate := !removed && q == w.queries && expired(e.query.Deadline())
+		if removed || tooLate {
 			count("dropped", 1)
 		} else {
 			r.deliver(w.Handler, number, e, q)

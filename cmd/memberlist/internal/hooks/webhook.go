@@ -51,7 +51,8 @@ func parseWebhook(target string) (w *webhook, err error) {
 		}
 	}
 	w.url, err = url.Parse(target)
-	if err != nil || w.url.Hostname() == "" || w.url.Scheme != "http" && w.url.Scheme != "https" {
+	isWebURL := err == nil && w.url.Hostname() != "" && (w.url.Scheme == "http" || w.url.Scheme == "https")
+	if !isWebURL {
 		return nil, errors.New("a webhook must be a URL that begins with http:// or https://; alertmanager:, slack:, discord:, json: or template:FILE may stand before it")
 	}
 	w.format = cmp.Or(w.format, formatOf(w.url))
@@ -118,8 +119,9 @@ func (r *Runner) post(to *webhook, c content, key []byte, log *slog.Logger) erro
 		if pause == 0 && len(left) == 0 && errors.Is(err, statusError(http.StatusTooManyRequests)) {
 			pause = pauses[len(pauses)-1]
 		}
+		outOfTries := pause == 0 && len(left) == 0
 		switch {
-		case !again || !time.Now().Before(deadline) || pause == 0 && len(left) == 0:
+		case !again || !time.Now().Before(deadline) || outOfTries:
 			return err
 		case pause == 0:
 			pause, left = left[0], left[1:]

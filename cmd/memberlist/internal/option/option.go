@@ -118,8 +118,9 @@ func Number(fs *flag.FlagSet, value *int, name string, byDefault, least, most in
 		if f, errFloat := strconv.ParseFloat(text, 64); err != nil && errFloat == nil && f == math.Trunc(f) && math.Abs(f) <= Any {
 			n, err = int(f), nil // programs that write JSON may write 3.0 or 1e6
 		}
+		inRange := least <= n && n <= most
 		switch {
-		case err == nil && (n == byDefault || least <= n && n <= most):
+		case err == nil && (n == byDefault || inRange):
 			return n, nil
 		case most == Any:
 			return 0, fmt.Errorf("must be a whole number, at least %d", least)
@@ -144,10 +145,11 @@ func Time(fs *flag.FlagSet, value *time.Duration, name string, byDefault, least,
 	*value = byDefault
 	fs.Var(single[time.Duration]{value, func(text string) (time.Duration, error) {
 		d, err := parseTime(text)
+		inRange := least <= d && d <= most
 		switch {
 		case err != nil:
 			return 0, errors.New("must be a time with its unit, such as 500ms, 10s, 2h or 90d")
-		case d == byDefault || least <= d && d <= most:
+		case d == byDefault || inRange:
 			return d, nil
 		case most >= Ever && d < least:
 			return 0, fmt.Errorf("must be at least %s", formatTime(least))

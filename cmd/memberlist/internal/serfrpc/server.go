@@ -198,7 +198,9 @@ func (c *client) serve(ctx context.Context) (err error) {
 		case <-ctx.Done():
 		}
 	}
-	if _, refused := err.(refusal); refused || err == nil && lastCommand == "leave" {
+	_, refused := err.(refusal)
+	answeredLeave := err == nil && lastCommand == "leave"
+	if refused || answeredLeave {
 		select {
 		case <-readErr:
 		case <-time.After(linger):
