@@ -43,7 +43,10 @@ func FlagsOf(vsn []byte) uint8 {
 // HasForeignTail reports whether a Record cannot hold the tail. It holds one byte with some of the KnownFlags.
 func HasForeignTail(vsn []byte) bool {
 	tail := tailOf(vsn)
-	return len(tail) > 1 || len(tail) == 1 && (tail[0] == 0 || tail[0] != FlagsOf(vsn))
+	if len(tail) == 0 {
+		return false
+	}
+	return len(tail) > 1 || tail[0] == 0 || tail[0] != FlagsOf(vsn)
 }
 
 func (r *Record) Wired() bool { return r.Flags&FlagWires != 0 }

@@ -105,7 +105,11 @@ func (g *Gate) MemberRemoved() { g.hosts.lastSender = netip.AddrPort{} }
 // SentByMember reports whether the message that is being handled came from a member, or may have.
 func (g *Gate) SentByMember(now time.Time) bool {
 	h, sender := &g.hosts, g.hosts.sender
-	if !sender.IsValid() || g.pingIsRecent(now, h.translated) || sender.Addr() == h.alias && g.pingIsRecent(now, h.aliasSeen) {
+	cannotTell := !sender.IsValid() || g.pingIsRecent(now, h.translated)
+	if cannotTell {
+		return true
+	}
+	if sender.Addr() == h.alias && g.pingIsRecent(now, h.aliasSeen) { // a member sends from a host that it does not announce
 		return true
 	}
 	anyPort := !g.portCounts(now, sender.Addr())

@@ -42,7 +42,8 @@ func (g *Gate) MayAskHost(now time.Time, host netip.Addr, needed bool) bool {
 func (g *Gate) MayAsk(now time.Time, heard bool) bool {
 	q := &g.questions
 	q.Renew(now, time.Second)
-	if q.Count >= MaxQuestions || q.Count >= MaxUnheardQuestions && !heard {
+	restIsForHeard := q.Count >= MaxUnheardQuestions
+	if q.Count >= MaxQuestions || (restIsForHeard && !heard) {
 		return false
 	}
 	q.Count++

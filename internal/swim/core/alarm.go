@@ -103,8 +103,10 @@ func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bo
 	if incarnation <= m.Incarnation() || incarnation-m.Incarnation() >= swim.CallOutStep {
 		return false
 	}
-	a := c.alarms.about(m)
-	return a != nil && a.broken || detailsOf(m).wireBroke && c.table.StateAge(now, m) < c.p.AlarmTime()
+	if a := c.alarms.about(m); a != nil && a.broken {
+		return true
+	}
+	return detailsOf(m).wireBroke && c.table.StateAge(now, m) < c.p.AlarmTime()
 }
 
 // resumeAlarm raises an alarm about the new incarnation of m. The evidence against the old one does not count,
@@ -214,7 +216,9 @@ func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
 	for _, direction := range []int{following, preceding} {
 		found := 0
 		for i, m := range c.neighbours(nil, now, direction, c.p.Wires+maxAlarms) {
-			if a := c.alarms.about(m); a != nil && a.witness || found == c.p.Wires {
+			a := c.alarms.about(m)
+			accused := a != nil && a.witness
+			if accused || found == c.p.Wires {
 				continue
 			}
 			found++

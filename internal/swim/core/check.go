@@ -123,9 +123,14 @@ func (k *checker) suspicion(m *member, sp *suspicion) {
 func (k *checker) endsInTime(sp *suspicion) bool {
 	c, ends, due := k.c, sp.timer.At(), sp.deadline()
 	if ends.Before(due) {
+		asksForVerdict := !sp.askVerdictAt.IsZero()
+		reminds := sp.mayRemind(&c.p) && !ends.Before(sp.remindAt)
+		if ends.Equal(sp.start) || asksForVerdict || reminds {
+			return true
+		}
 		// The last look begins an ack timeout earlier. That timeout may have been longer
 		// when the deadline was set.
-		return ends.Equal(sp.start) || !sp.askVerdictAt.IsZero() || sp.mayRemind(&c.p) && !ends.Before(sp.remindAt) || sp.mayLook(&c.p) && due.Sub(ends) <= max(c.p.ProbeTimeout, c.p.ProbeInterval, c.health.MostBackOff())
+		return sp.mayLook(&c.p) && due.Sub(ends) <= max(c.p.ProbeTimeout, c.p.ProbeInterval, c.health.MostBackOff())
 	}
 	// A late accuser may move the deadline into the past: then the suspicion ends now. A
 	// deaf node puts the end off by an interval, again and again.
@@ -144,7 +149,8 @@ func (k *checker) probes() {
 		if !ok {
 			continue
 		}
-		if seq != p.seq && seq != p.again || c.awaited[p.seq] != any(p) {
+		ownsNumber := seq == p.seq || seq == p.again
+		if !ownsNumber || c.awaited[p.seq] != any(p) {
 			k.broken.Add("a probe of %q has lost its number", p.member.Name())
 		}
 		if seq != p.seq {

@@ -135,7 +135,9 @@ func (c *Core) loadTarget(now time.Time, first table.Class, limit int) *member {
 func (c *Core) leadingClass(first table.Class) table.Class {
 	ownUpdate := c.self != nil && c.self.News != nil && c.announcedUpdate()
 	for _, class := range gossip.InOrder(first) {
-		if n := c.gossip.Of(class).Len(); n > 1 || n == 1 && !(class == gossip.Accusation && ownUpdate) {
+		n := c.gossip.Of(class).Len()
+		onlyOwnUpdate := n == 1 && class == gossip.Accusation && ownUpdate
+		if n > 0 && !onlyOwnUpdate {
 			return class
 		}
 	}
@@ -192,7 +194,8 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 // its class, because the update must now refute the accusation at all members.
 func (c *Core) classOf(n *news) table.Class {
 	e := n.About.News
-	if n.About == c.self || n.Class == gossip.Update && e != nil && e.Value.Class == gossip.Accusation && e.Value.Kind == wire.TypeAlive {
+	replacesRefutation := n.Class == gossip.Update && e != nil && e.Value.Class == gossip.Accusation && e.Value.Kind == wire.TypeAlive
+	if n.About == c.self || replacesRefutation {
 		return gossip.Accusation
 	}
 	return n.Class
@@ -221,7 +224,10 @@ func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) 
 		incarnation, name, after, _ := wire.CutOffered(rest)
 		// A member that is gone may come back at another address with a lower incarnation. A record of this
 		// node with the same incarnation may differ from the true one, and then needs a refutation.
-		if m := c.table.Find(name); m == nil || m.Gone() || incarnation > m.Incarnation() || m == c.self && incarnation == m.Incarnation() {
+		m := c.table.Find(name)
+		mayBeNewer := m == nil || m.Gone() || incarnation > m.Incarnation()
+		mayNeedRefutation := !mayBeNewer && m == c.self && incarnation == m.Incarnation()
+		if mayBeNewer || mayNeedRefutation {
 			request.Wanted |= bit
 		}
 		rest = after

@@ -52,10 +52,18 @@ func addNews(fx *swim.Effects, n *news, short bool) int {
 // queueUrgent queues news that is not about a newcomer. Such news has a burst of rounds
 // of its own: see gossip.Pacer.Urge. Under load an update has none.
 func (c *Core) queueUrgent(now time.Time, n news, headStart int) {
-	if !c.pacer.Loaded() || c.classOf(&n) != gossip.Update && !(n.About == c.self && c.announcedUpdate()) {
+	if !c.pacer.Loaded() || !c.isUpdate(&n) {
 		c.pacer.Urge()
 	}
 	c.queue(now, n, headStart)
+}
+
+// isUpdate reports whether n is an ordinary update. One of this node counts too, although it is queued with the accusations.
+func (c *Core) isUpdate(n *news) bool {
+	if c.classOf(n) == gossip.Update {
+		return true
+	}
+	return n.About == c.self && c.announcedUpdate()
 }
 
 // queue adds news to the gossip, in place of older news about the same member, and

@@ -31,7 +31,9 @@ func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 // listens reports whether m should get gossip now.
 func (c *Core) listens(now time.Time, m *member) bool {
 	switch {
-	case m == c.self || m.State() == swim.Left || len(c.busy) > 0 && c.busy[m.Endpoint()]:
+	case m == c.self || m.State() == swim.Left:
+		return false
+	case len(c.busy) > 0 && c.busy[m.Endpoint()]: // earlier gossip to m is still under way
 		return false
 	case c.health.BelievesAllGone(now) && !c.leaving:
 		return false // if this node can still send, it would accuse every healthy member
@@ -116,7 +118,11 @@ func (c *Core) followsPattern() bool {
 // a broadcast would then go to some members twice and to others never. So the members take turns, in the order
 // of ranks.
 func (c *Core) turnTarget(now time.Time, i int) *member {
-	if !c.followsPattern() || i%anywhereEvery != 0 && c.prefersZone() {
+	if !c.followsPattern() {
+		return nil
+	}
+	staysInZone := i%anywhereEvery != 0 && c.prefersZone()
+	if staysInZone {
 		return nil
 	}
 	m := c.table.PresentAfter(c.self, c.pacer.Turn(c.rng))

@@ -55,8 +55,13 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 	if begins {
 		c.trace(swim.TraceEvent{Kind: swim.TraceDoubtful})
 	}
+	if !doubts {
+		return false
+	}
 	// If m is accused already, this must not use up the next accusation.
-	if sp := detailsOf(m).suspicion; !doubts || sp != nil && sp.accusedBy(c.p.Name) || c.health.MayAccuse(now) {
+	sp := detailsOf(m).suspicion
+	accusedAlready := sp != nil && sp.accusedBy(c.p.Name)
+	if accusedAlready || c.health.MayAccuse(now) {
 		return false
 	}
 	c.trace(swim.TraceEvent{Kind: swim.TraceWithheld, Node: m.Name()})

@@ -69,7 +69,8 @@ func (c *Core) FallsShort(name string) bool {
 }
 
 func (k credential) fallsShort(id swim.IdentityPolicy) bool {
-	return k.key == nil || id.Authority && k.until == 0
+	lacksCertificate := id.Authority && k.until == 0
+	return k.key == nil || lacksCertificate
 }
 
 // Compare tells the shell whether a signature is worth checking. known says that the record is about a member
@@ -121,10 +122,14 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 	if sameKey && got.signed && !newer && !moved && got.started > knownStart(m, have) {
 		c.noteLaterStart(m, got.started)
 	}
+	provenKey := sameKey && have.signed
+	otherKey := got.key != nil && !sameKey
+	restartedElsewhere := moved && got.signed && got.started > have.started
+	claimsKeyedName := moved && have.key != nil
 	switch {
-	case sameKey && have.signed && !newer && !(moved && got.signed && got.started > have.started):
+	case provenKey && !newer && !restartedElsewhere:
 		return false // old news
-	case got.until > have.until && !(sameKey && have.signed) && (newer || moved && have.key != nil):
+	case got.until > have.until && !provenKey && (newer || claimsKeyedName):
 		// The certificate that lasts longer wins, even against a thief who answers with the former key.
 		if c.accepts(now, a) {
 			c.replace(now, m, a, a.Port)
@@ -152,7 +157,7 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 			c.inquire(now, m)
 		}
 		return true
-	case newer || got.key != nil && !sameKey || !have.signed && !isAsIn(m, a):
+	case newer || otherKey || (!have.signed && !isAsIn(m, a)):
 		c.hearsay(now, m, a)
 	}
 	return false
@@ -204,14 +209,19 @@ func (c *Core) noteKey(m *member, vsn []byte) {
 
 // supersedes reports whether a record is newer than m's. Incarnations under different keys cannot be compared.
 func (c *Core) supersedes(a *wire.Alive, m *member) bool {
-	return a.Incarnation > m.Incarnation() || c.keyed(m) && !c.credentialOf(foreignVersions(m)).sameKey(c.credentialOf(a.Vsn))
+	if a.Incarnation > m.Incarnation() {
+		return true
+	}
+	return c.keyed(m) && !c.credentialOf(foreignVersions(m)).sameKey(c.credentialOf(a.Vsn))
 }
 
 // needsNoClock reports whether a record may have an incarnation beyond the limit. A liar can take a member to the limit of
 // the member's own clock, and nodes whose clocks are behind must still believe its refutations. The limit stays where
 // the name can pass to a member without a key, because that member could not refute.
 func (k credential) needsNoClock(id swim.IdentityPolicy) bool {
-	return k.until > 0 || k.key != nil && id.Require
+	certified := k.until > 0
+	staysKeyed := k.key != nil && id.Require
+	return certified || staysKeyed
 }
 
 // A clock before earliestClock has not been set, and says nothing about members that count in seconds. It believes their records

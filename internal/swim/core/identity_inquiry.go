@@ -126,7 +126,9 @@ func (c *Core) inquiryAnswered(now time.Time, q *inquiry, in *swim.Message) {
 func (c *Core) ownRecordShown(now time.Time, m *member, a *wire.Alive) {
 	have, got := c.credentialOf(foreignVersions(m)), c.credentialOf(a.Vsn)
 	switch {
-	case !got.signed || have.signed && have.sameKey(got) && a.Incarnation <= m.Incarnation() || !c.accepts(now, a):
+	case !got.signed: // it proves nothing
+	case have.signed && have.sameKey(got) && a.Incarnation <= m.Incarnation(): // the signed record here is as new
+	case !c.accepts(now, a):
 	case isAsIn(m, a) && (have.key == nil || have.sameKey(got)):
 		c.addFlags(now, m, swim.FlagsOf(a.Vsn))
 		c.setVersions(now, m, a.Vsn) // no news for others

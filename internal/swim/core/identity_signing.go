@@ -115,7 +115,10 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 	}
 	c.signing.waiting = nil
 	c.fx.Sign = c.awaitsSignature()
-	if c.signing.ticket == 0 || c.fx.Sign && c.self.Record() != s.entry.Node {
+	if c.signing.ticket == 0 {
+		return
+	}
+	if c.fx.Sign && c.self.Record() != s.entry.Node {
 		return // the ticket waits for newer metadata
 	}
 	c.gossip.Await(c.self.News, c.signing.ticket)

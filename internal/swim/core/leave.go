@@ -173,7 +173,8 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32, sender 
 	f := &departure{member: m, expires: now.Add(2 * half), listed: c.merge.running, gossipWaits: gossipWaits}
 	f.timer.Value = f
 	editDetails(m, func(r details) details { r.departure = f; return r })
-	if mustAsk || c.rng.IntN(c.table.Live()) < departureAskers && c.mayAsk(now, m) {
+	drawnToAsk := !mustAsk && c.rng.IntN(c.table.Live()) < departureAskers
+	if mustAsk || (drawnToAsk && c.mayAsk(now, m)) {
 		c.askLeaver(f)
 	} else {
 		f.expires = f.expires.Add(c.p.GossipInterval)
@@ -232,7 +233,8 @@ func (c *Core) believeGoodbye(now time.Time, m *member) {
 	f := detailsOf(m).departure
 	c.endDeparture(m)
 	c.endSuspicion(m)
-	if c.keyed(m) || f != nil && f.listed {
+	fromTable := f != nil && f.listed
+	if c.keyed(m) || fromTable {
 		c.queueDead(now, m, m.Name())
 	}
 	c.markGone(now, m, swim.Left)

@@ -141,7 +141,11 @@ func (f *goodbye) pingedBy(now time.Time, m *member, fx *swim.Effects) {
 // have. After limit each member that has heard the goodbye has asked, or needs no answer.
 func (c *Core) AwaitRemoval() (t swim.Ticket, limit time.Duration) {
 	f := c.goodbye
-	if f == nil || f.listers != nil && len(f.listers) == 0 {
+	if f == nil {
+		return 0, 0
+	}
+	allHaveAsked := f.listers != nil && len(f.listers) == 0
+	if allHaveAsked {
 		return 0, 0
 	}
 	f.removal = c.newTicket()

@@ -88,8 +88,10 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 // reclaimable reports whether m's name is free for any incarnation: if m has left, or if
 // Reclaim is set and m has been dead for longer.
 func (c *Core) reclaimable(now time.Time, m *member) bool {
-	return m.State() == swim.Left ||
-		m.State() == swim.Dead && c.p.Reclaim > 0 && c.table.StateAge(now, m) > c.p.Reclaim
+	if m.State() == swim.Left {
+		return true
+	}
+	return m.State() == swim.Dead && c.p.Reclaim > 0 && c.table.StateAge(now, m) > c.p.Reclaim
 }
 
 // rememberClaim returns the claim to m's name, which is a new one or has been updated. It
@@ -436,7 +438,11 @@ func (c *Core) ReadOwnName(now time.Time, from netip.AddrPort, table []wire.Node
 	}
 	for i := range table {
 		r := &table[i]
-		if string(r.Name) != c.p.Name || c.credentialOf(r.Vsn).signed && c.outlasts(r.Vsn) {
+		if string(r.Name) != c.p.Name {
+			continue
+		}
+		ownCertificateWins := c.credentialOf(r.Vsn).signed && c.outlasts(r.Vsn)
+		if ownCertificateWins {
 			continue
 		}
 		at := swim.AddrPort(r.Addr, c.p.PortOf(r.Port))

@@ -55,7 +55,8 @@ func (c *Core) hideIfUnproven(now time.Time, m *member) {
 			return
 		}
 	}
-	if c.isLossy(m) || c.p.ConfirmNewcomers && c.p.ProbeInterval > 0 { // without probes, one lost ping would hide m for ever
+	mustAnswerFirst := c.p.ConfirmNewcomers && c.p.ProbeInterval > 0 // without probes, one lost ping would hide m for ever
+	if c.isLossy(m) || mustAnswerFirst {
 		editDetails(m, func(r details) details { r.hidden = true; return r })
 	}
 }

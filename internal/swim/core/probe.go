@@ -216,7 +216,8 @@ func (c *Core) probeTime(now time.Time, m *member) time.Duration {
 // suspect, if this node receives no packets, or if its transport is slow.
 func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) time.Duration {
 	noPackets := c.health.Deaf() || c.health.StreamsOnly() || c.health.ProbesInVain(now)
-	if m.State() == swim.Suspect && detailsOf(m).unheard || noPackets || c.pacer.Slow(now) {
+	unheardSuspect := m.State() == swim.Suspect && detailsOf(m).unheard
+	if unheardSuspect || noPackets || c.pacer.Slow(now) {
 		return timeout
 	}
 	if again := timeout / 2; c.p.Has(swim.MechPingAgain) && max(c.health.Scale(c.roundTripOf(m).Timeout()), c.health.Patience()) <= again {
@@ -488,7 +489,8 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 	deaf := c.deafTo(now, p)
 	c.endProbe(now, p, delta)
 	// A claim to the name explains the silence, so this node need not look for the fault in itself.
-	if c.claims.of(p.member) != nil || !deaf && !c.withhold(now, p.member) {
+	claimed := c.claims.of(p.member) != nil
+	if claimed || (!deaf && !c.withhold(now, p.member)) {
 		c.suspect(now, p.member, accusation{incarnation: p.incarnation, from: c.p.Name, ownProbe: true})
 	}
 	c.askNewcomer(now, p.member)

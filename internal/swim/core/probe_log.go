@@ -67,7 +67,11 @@ func (c *Core) logProbe(now time.Time, p *probe, result probelog.Result, rtt tim
 // logPing logs a ping from m, unless it follows the last one so closely that it is a repeat.
 func (c *Core) logPing(now time.Time, m *member, seq uint32) {
 	l, half := &c.log, c.p.ProbeInterval/2
-	if !l.On() || m == l.lastPinger && now.Sub(l.lastPing) < half || !l.received.Take(now, half, (receivedBurst-1)*half) {
+	if !l.On() {
+		return
+	}
+	repeat := m == l.lastPinger && now.Sub(l.lastPing) < half
+	if repeat || !l.received.Take(now, half, (receivedBurst-1)*half) {
 		return
 	}
 	l.lastPinger, l.lastPing = m, now

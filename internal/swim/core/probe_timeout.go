@@ -38,8 +38,12 @@ func (c *Core) awaitsLastRound(now time.Time) bool {
 	if p == nil || !c.p.Has(swim.MechAdaptiveTimeout) {
 		return false
 	}
+	if now.Sub(p.sent) < backOff {
+		return true
+	}
 	inFlight := p == detailsOf(p.member).probe
-	return now.Sub(p.sent) < backOff || inFlight && (now.Before(p.late) || backOff > 0 && p.nacks == 0)
+	backsOffUnanswered := backOff > 0 && p.nacks == 0
+	return inFlight && (now.Before(p.late) || backsOffUnanswered)
 }
 
 // giveUp remembers a probe that ends without an ack. After a nack it does not, because then only the target is slow.

@@ -49,7 +49,11 @@ func (c *Core) HandleDoubtful(now time.Time, m *swim.Message) (sender swim.Endpo
 		c.Handle(now, m)
 	}
 	ping := &m.Ping
-	if m.Type != wire.TypePing || len(ping.Node) > 0 && string(ping.Node) != c.p.Name {
+	if m.Type != wire.TypePing {
+		return m.From
+	}
+	forAnotherNode := len(ping.Node) > 0 && string(ping.Node) != c.p.Name
+	if forAnotherNode {
 		return m.From
 	}
 	member := c.replyTo(&sender, &m.From, ping.SourceAddr, ping.SourcePort, ping.SourceNode)

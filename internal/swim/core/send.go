@@ -94,7 +94,9 @@ func replyToListed(m *member, dst, from *swim.Endpoint, addr []byte, port uint16
 	}
 	if m != nil {
 		dst.Name = m.Name()
-		if known := m.Addr(); claimed == known || !claimed.IsValid() && from.Addr == known {
+		known := m.Addr()
+		impliesKnown := !claimed.IsValid() && from.Addr == known // without a claim, the packet's source counts
+		if claimed == known || impliesKnown {
 			dst.Addr = known
 			return m
 		}

@@ -50,7 +50,8 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 		c.claimedElsewhere(now, m, a, port)
 	case m == c.self:
 		same := slices.Equal(a.Meta, m.Record().Meta) && c.areOwnVersions(a.Vsn)
-		if a.Incarnation > m.Incarnation() || a.Incarnation == m.Incarnation() && !same {
+		contradicts := a.Incarnation == m.Incarnation() && !same
+		if a.Incarnation > m.Incarnation() || contradicts {
 			c.refute(now, a.Incarnation, "alive", m.Name())
 		}
 	case a.Incarnation > m.Incarnation():
@@ -70,7 +71,8 @@ func (c *Core) plausible(now time.Time, m *member, a *wire.Alive) bool {
 		c.dropped(reason.BadRecord)
 		return false
 	}
-	return m != c.self && c.credentialOf(a.Vsn).needsNoClock(c.p.Identity) || c.recordReachable(now, a, c.roomFor(m, 0))
+	exemptFromLimit := m != c.self && c.credentialOf(a.Vsn).needsNoClock(c.p.Identity)
+	return exemptFromLimit || c.recordReachable(now, a, c.roomFor(m, 0))
 }
 
 func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {

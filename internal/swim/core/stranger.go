@@ -78,8 +78,14 @@ func (c *Core) justStarted(now time.Time) bool {
 // has asked for the table in order to join, or the member is on the host at the other
 // end of the stream. Some transports do not know that host. Then every member counts.
 func (c *Core) vouchedFor(now time.Time, n *swim.Record) bool {
+	if !c.merge.running {
+		return false
+	}
 	o := &c.merge.origin
-	return c.merge.running && (o.asked || !o.host.IsValid() || o.host == n.AddrPort().Addr() && c.takesOnTrust(now, n.Name))
+	if o.asked || !o.host.IsValid() {
+		return true
+	}
+	return o.host == n.AddrPort().Addr() && c.takesOnTrust(now, n.Name)
 }
 
 // takesOnTrust reports whether a member counts as heard because its own host has announced it, and counts that

@@ -120,7 +120,10 @@ func (c *Core) tendWires(now time.Time) {
 	}
 	c.wires.callOuts = 0
 	wanted := c.neighbours(make([]*member, 0, swim.MaxWires), now, following, c.p.Wires)
-	c.wires.close(c.fx, func(w *wireEnd) bool { return !w.current() || !w.accepted && !slices.Contains(wanted, w.member) })
+	c.wires.close(c.fx, func(w *wireEnd) bool {
+		toFormerNeighbour := !w.accepted && !slices.Contains(wanted, w.member)
+		return !w.current() || toFormerNeighbour
+	})
 	var missing *wireEnd
 	for _, m := range wanted {
 		w := c.wires.find(func(w *wireEnd) bool { return w.member == m && !w.accepted })
@@ -193,7 +196,11 @@ func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim
 		return 0, w.path
 	case swim.PathDirect:
 		full := c.wires.accepted() == maxAccepted
-		c.wires.close(c.fx, func(old *wireEnd) bool { return old.accepted && old.member == m || full && old.unproven() })
+		c.wires.close(c.fx, func(old *wireEnd) bool {
+			replaced := old.accepted && old.member == m
+			makesRoom := full && old.unproven()
+			return replaced || makesRoom
+		})
 		c.heardFrom(now, backport.New(m.Endpoint()), req.SourceNode)
 	}
 	if c.wires.accepted() == maxAccepted {
@@ -228,8 +235,11 @@ func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
 	w.pause = min(max(1, 2*w.pause), maxWirePause)
 	w.id, w.since, w.pauseLeft = 0, time.Time{}, w.pause
 	c.wires.close(c.fx, func(other *wireEnd) bool { return other == w && w.accepted })
-	if how == swim.WireLapsed || !established || !w.current() || w.unproven() && !c.missesWireOf(now, w.member) {
+	if how == swim.WireLapsed || !established || !w.current() {
 		return
+	}
+	if w.unproven() && !c.missesWireOf(now, w.member) {
+		return // probably somebody else opened it in the member's name
 	}
 	c.countBrokenWire(now, w.member)
 	// After a pause, this node may read a new process's refutation just before it sees the old

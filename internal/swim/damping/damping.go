@@ -200,7 +200,7 @@ func (d *Penalties) forgiveOne(now time.Time) bool {
 		if f.Timer.Scheduled() {
 			continue
 		}
-		if least == nil || f.penaltyAt(now) < least.penaltyAt(now) || f.penaltyAt(now) == least.penaltyAt(now) && f.Name < least.Name {
+		if least == nil || f.forgivenBefore(now, least) {
 			least = f
 		}
 	}
@@ -209,6 +209,15 @@ func (d *Penalties) forgiveOne(now time.Time) bool {
 	}
 	delete(d.flaps, least.Name)
 	return true
+}
+
+// forgivenBefore orders by penalty. The name breaks a tie, so that the order of a map decides nothing.
+func (f *Flap) forgivenBefore(now time.Time, other *Flap) bool {
+	own, others := f.penaltyAt(now), other.penaltyAt(now)
+	if own == others {
+		return f.Name < other.Name
+	}
+	return own < others
 }
 
 // holdFor returns how long a member with this penalty is held after its return.

@@ -40,7 +40,8 @@ func (q *Queue) MayAnswer(m *table.Member, at, pause time.Duration) bool {
 			return false
 		}
 	}
-	if n := len(a.last); n == 0 || n < answeredLast && a.last[a.next].at > lately {
+	noFreeSlot := len(a.last) == 0 || a.last[a.next].at > lately // the oldest answer still counts
+	if noFreeSlot && len(a.last) < answeredLast {
 		a.last = slices.Insert(a.last, a.next, answer{})
 	}
 	a.last[a.next] = answer{m, at, newest}

@@ -72,7 +72,9 @@ func (p *Pacer) LanePacket(now time.Time, i int, m *table.Member, rng *rand.Rand
 	case m.State() != swim.Alive:
 		l.window = min(l.window, 1)
 	}
-	due := *bytes >= p.params.PacketRoom || *bytes > 0 && pause >= interval/2
+	full := *bytes >= p.params.PacketRoom
+	waitedEnough := *bytes > 0 && pause >= interval/2
+	due := full || waitedEnough
 	if !due || l.sent-l.acked >= l.window || !l.pace.Take(now, interval/time.Duration(l.window), interval/LaneTicks) {
 		return 0, false
 	}

@@ -134,7 +134,10 @@ func (p *Pacer) freshRounds(unsettled bool) int {
 // expectsNews reports whether more accusations, refutations or verdicts are likely to follow soon.
 // unsettled says that a suspect has refuted lately.
 func (p *Pacer) expectsNews(unsettled bool) bool {
-	return unsettled || p.table.Count(swim.Suspect) >= ManySuspects && p.news.crashRounds == 0
+	if unsettled {
+		return true
+	}
+	return p.table.Count(swim.Suspect) >= ManySuspects && p.news.crashRounds == 0
 }
 
 // ManySuspects is the number of suspects from which on confirmations and verdicts come so often that

@@ -29,14 +29,18 @@ import (
 func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, s *swim.Sighting, cluster swim.ClusterIDs) (ours, report bool) {
 	ids, alone := swim.ReceivedIDs(s.Cluster), s.Members == 1
 	l, seeds := h.named(to.Name), h.seedsAt(kind, to, s.At.Addr)
-	ours = cluster.Intersects(ids) || l != nil && l.cluster.Intersects(ids)
+	hasFormerID := l != nil && l.cluster.Intersects(ids)
+	ours = cluster.Intersects(ids) || hasFormerID
 	if itself := s.Itself(); itself != nil && kind != swim.DialPushPull {
 		if kind == swim.DialSeed && swim.State(itself.State) == swim.Left {
 			return false, false // its process has not ended yet
 		}
 		ours = ours || slices.ContainsFunc(seeds, func(s *seed) bool { return s.had(string(itself.Name)) })
 	}
-	if !ours && (len(ids) == 0 || alone && (len(seeds) > 0 || l != nil && l.alone && now.Sub(l.since) <= 3*restartIntervals*h.p.ProbeInterval)) {
+	justCrashed := l != nil && l.alone && now.Sub(l.since) <= 3*restartIntervals*h.p.ProbeInterval
+	mayHaveRestarted := alone && (len(seeds) > 0 || justCrashed) // then it has a new cluster id
+	namesSuffice := len(ids) == 0 || mayHaveRestarted
+	if !ours && namesSuffice {
 		ours = slices.ContainsFunc(s.States, func(r wire.NodeState) bool {
 			at := swim.AddrPort(r.Addr, h.p.PortOf(r.Port))
 			itself := at == s.At.Addr || string(r.Name) == to.Name
@@ -73,7 +77,10 @@ func (h *Search) foundStranger(to swim.Endpoint, seen *swim.Sighting, seeds []*s
 // seedsAt returns the seeds through which a dial has reached that address, or that are that address.
 func (h *Search) seedsAt(kind swim.DialKind, to swim.Endpoint, at netip.AddrPort) (found []*seed) {
 	for i := range h.seeds {
-		if s := &h.seeds[i]; kind == swim.DialSeed && s.Arg == to.Host || at.IsValid() && s.Addr == at {
+		s := &h.seeds[i]
+		dialed := kind == swim.DialSeed && s.Arg == to.Host
+		sameAddress := at.IsValid() && s.Addr == at
+		if dialed || sameAddress {
 			found = append(found, s)
 		}
 	}

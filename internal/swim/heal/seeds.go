@@ -353,7 +353,8 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 		} else if h.table.Live()+1 >= s.fullSize {
 			s.fullSize = 0 // the loss of m does not undo the replacement
 		}
-		if s.Answered && (went || alone && !s.Addr.IsValid()) {
+		mayLeadToOthers := alone && !s.Addr.IsValid() // a host name or a balancer
+		if s.Answered && (went || mayLeadToOthers) {
 			s.since, s.stranger = now, false
 		}
 		if went || alone {

@@ -42,7 +42,8 @@ type doubt struct {
 
 // doubtful reports whether there is a reason to doubt.
 func (d *doubt) doubtful(now time.Time) bool {
-	return d.failed >= doubtFailures || d.refutations >= doubtRefutations && now.Sub(d.lastRefuted) < doubtWindow
+	oftenAccused := d.refutations >= doubtRefutations && now.Sub(d.lastRefuted) < doubtWindow
+	return d.failed >= doubtFailures || oftenAccused
 }
 
 // ProbeFailed counts a probe without any answer, and ProbeAnswered one with an answer.

@@ -76,7 +76,8 @@ func (h *Health) Overloaded() bool { return h.Patience() > h.p.ProbeTimeout }
 // Only answered probes end that state. So a lone node is never starved, and a pause does not count with one other
 // member, which may be gone.
 func (h *Health) Starved() bool {
-	return h.table.Live() > 2 && h.score > 0 && h.pace.paused || h.fallsBehind()
+	recoversFromPause := h.table.Live() > 2 && h.score > 0 && h.pace.paused
+	return recoversFromPause || h.fallsBehind()
 }
 
 // fallsBehind reports whether acks come late, and not just because a link is slow: they take two intervals, health is worse

@@ -85,7 +85,8 @@ func (c *check) confirmed(now time.Time, interval time.Duration) verdict {
 		switch {
 		case p.acked: // after a loss that this node's own link does not explain, it shows that the member runs
 			lastAck = p.sent
-			noPause = noPause || lostIndirectly > 0 || lost > 0 && p.via == ""
+			directAckAfterLoss := lost > 0 && p.via == ""
+			noPause = noPause || lostIndirectly > 0 || directAckAfterLoss
 		case p.via == "":
 			lost++
 		case p.nacked:

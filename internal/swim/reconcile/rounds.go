@@ -175,7 +175,11 @@ func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
 		r.Regular(due)
 		return due, true
 	}
-	if r.wholes > 0 || !r.compares() || !r.wants(Steady) && !r.wants(Hasty) && r.table.Live() <= swim.ManyMembers {
+	if r.wholes > 0 || !r.compares() {
+		return due, false
+	}
+	wanted := r.wants(Steady) || r.wants(Hasty) || r.table.Live() > swim.ManyMembers
+	if !wanted {
 		return due, false
 	}
 	pause := r.p.PushPullInterval / extraRounds
@@ -246,7 +250,8 @@ const (
 // Storm reports whether many members join at once. If so, it asks for push/pulls. waiting is the length of the gossip queue.
 func (r *Reconciler) Storm(now time.Time, waiting int) bool {
 	lasts := r.hurried[stormy] == stormPulls // until the first push/pull, even if the queue is short for a moment
-	if r.p.PushPullInterval <= 0 || !lasts && waiting < max(stormNews, r.table.Len()/stormShare) {
+	storm := lasts || waiting >= max(stormNews, r.table.Len()/stormShare)
+	if r.p.PushPullInterval <= 0 || !storm {
 		return false
 	}
 	r.Hurry(now, stormy)

@@ -30,7 +30,9 @@ func (t *Table) Check(broken *swim.Violations) {
 		broken.Add("%d members are listed as gone, of %v by state", len(gone), counts)
 	}
 	for i, index := range t.gone {
-		if m := t.all[index]; !m.Gone() || i > 0 && compareRanks(t.all[t.gone[i-1]], m) >= 0 {
+		m := t.all[index]
+		outOfOrder := i > 0 && compareRanks(t.all[t.gone[i-1]], m) >= 0
+		if !m.Gone() || outOfOrder {
 			broken.Add("%q is wrong in the list of members that are gone", m.Name())
 		}
 	}
