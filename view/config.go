@@ -73,7 +73,7 @@ func (c *Config) forCore(name string) (conf core.Config, err error) {
 		err = fmt.Errorf("view: Expect is %d, and must be from 0 to %d", c.Expect, state.MaxMembers)
 	case s.Lease < state.MinLease || s.Lease > state.MaxLease:
 		err = fmt.Errorf("view: Lease is %v, and must be from %v to %v", c.Lease, state.MinLease, state.MaxLease)
-	case c.Drain < 0 || 0 < c.Drain && c.Drain < time.Millisecond:
+	case c.Drain != 0 && c.Drain < time.Millisecond:
 		err = fmt.Errorf("view: Drain is %v, and must be 1ms or more, or 0 for the default", c.Drain)
 	case s.Voters%2 != 1 || s.Voters > state.MaxVoters:
 		err = fmt.Errorf("view: Voters is %d, and must be 1, 3, 5 or 7", c.Voters)

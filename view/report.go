@@ -184,7 +184,8 @@ func (r *reporter) report(s Status) {
 	if s.Overdue > 0 && !r.overdue {
 		r.log.Error("view: a cancelled job has outlasted Drain, and may run twice; raise Drain, or make the job return sooner", "keys", fmt.Sprintf("%q", s.OverdueKeys))
 	}
-	r.overdue = s.Overdue > 0 || r.overdue && s.Draining > 0
+	reportedForThisDrain := r.overdue && s.Draining > 0
+	r.overdue = s.Overdue > 0 || reportedForThisDrain
 	if s.RosterError != "" {
 		r.seldom(slog.LevelWarn, "view: the group cannot bootstrap or recover from a lost quorum until this member's roster works; this does not mean that the quorum is lost", "why", s.RosterError)
 	}

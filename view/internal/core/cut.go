@@ -48,7 +48,8 @@ func (c *coordinator) cut() bool {
 	lease := c.lease()
 	// A drain of too many keys to name keeps views from settling, and members keep only maxViews. The second half is for departures.
 	crowded := c.settled > 0 && c.state().Number-max(c.settled, c.partial.View) >= maxViews/2 && len(change.Failed)+len(change.Left) == 0
-	if size == 0 || crowded || c.state().Number == 0 && !c.mayBegin(change) {
+	firstView := c.state().Number == 0
+	if size == 0 || crowded || (firstView && !c.mayBegin(change)) {
 		c.size, c.failed = 0, 0
 		return false
 	}

@@ -31,7 +31,8 @@ type drainer struct {
 
 func (m *member) revoke(key string, h *hold) {
 	if h.revoked == 0 {
-		if m.ending == 0 && m.clock() > m.resetAt || m.leaving {
+		extensionOver := m.ending == 0 && m.clock() > m.resetAt // a slow job may have raised the limit: see returned
+		if extensionOver || m.leaving {
 			m.limit = m.drain
 		}
 		h.revoked, h.planned = m.clock(), m.mayWork()

@@ -23,7 +23,8 @@ func (c *Core) hello() *wire.Message {
 	}
 	m := &wire.Message{Kind: wire.Hello, Disk: c.self.Disk, Expect: c.founder.expect, Outline: &o}
 	m.Set(wire.Leased, c.member.leased())
-	m.Set(wire.Unfit, c.writeErr != nil || c.member.ending > 0 && !c.member.leased())
+	drainsWithoutLease := c.member.ending > 0 && !c.member.leased()
+	m.Set(wire.Unfit, c.writeErr != nil || drainsWithoutLease)
 	m.Set(wire.Abstains, c.member.abstains() && c.writeErr == nil)
 	m.Set(wire.Leaving, c.member.leaving)
 	return m
@@ -38,7 +39,9 @@ func (c *Core) handleHello(m *wire.Message) {
 	if m.Epoch != c.epoch && m.Has(wire.Leaving) && m.Outline.Size == 0 {
 		return // all have left that group, and its voters are about to go
 	}
-	if (m.Epoch > c.epoch || m.Epoch < c.epoch && m.Has(wire.Call|wire.Leased)) && m.Outline.Number > 0 && c.member.served() {
+	olderStillRuns := m.Epoch < c.epoch && m.Has(wire.Call|wire.Leased)
+	rivalEpoch := m.Epoch > c.epoch || olderStillRuns
+	if rivalEpoch && m.Outline.Number > 0 && c.member.served() {
 		c.note(Note{Kind: EpochsMet, Epoch: m.Epoch, Name: m.From})
 	}
 	if m.Epoch > c.epoch {

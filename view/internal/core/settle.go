@@ -23,7 +23,11 @@ type settling struct {
 // mayHaveLease counts a member's lease as ended only once a majority has confirmed this term after that end. Otherwise
 // a later coordinator may have renewed it for a job that drains. None renews the lease of an expelled process.
 func (c *coordinator) mayHaveLease(p *process) bool {
-	return !c.runBy(p.leaseEnd) || p.member && !p.leaving && c.soleAt < max(p.leaseEnd, c.settleAfter)
+	if !c.runBy(p.leaseEnd) {
+		return true
+	}
+	renewable := p.member && !p.leaving
+	return renewable && c.soleAt < max(p.leaseEnd, c.settleAfter)
 }
 
 // settle finds the oldest view that a process with a lease may still use, and tells the members.
@@ -74,7 +78,8 @@ func (c *coordinator) settlePartly() bool {
 	}
 	slices.Sort(s.Draining)
 	s = c.partial.Merge(s)
-	if s.View <= c.settled || s.View == c.partial.View && len(s.Draining) == len(c.partial.Draining) {
+	unchanged := s.View == c.partial.View && len(s.Draining) == len(c.partial.Draining)
+	if s.View <= c.settled || unchanged {
 		return false
 	}
 	c.partial, c.partialAt = s, c.now

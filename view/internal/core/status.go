@@ -81,7 +81,8 @@ func (c *Core) Status() viewstatus.Status {
 	for _, seat := range c.outline.Seats {
 		r, inReach := c.founder.reports[seat.Name]
 		inReach = inReach && r.Disk == seat.Disk
-		if m.leased() || answered && s.Number > 0 {
+		followsViews := answered && s.Number > 0
+		if m.leased() || followsViews {
 			inReach = slices.ContainsFunc(s.Members, func(m *state.Member) bool { return m.Disk == seat.Disk })
 		}
 		if seat.Name == c.self.Name {
