@@ -26,6 +26,7 @@ var positions = token.NewFileSet()
 type tree struct {
 	packages map[string]*pkg // of the root module, by folder
 	modules  []string        // the folders with a go.mod
+	files    []*ast.File     // of all modules, without tests
 }
 
 // pkg is the Go files of one folder, for all systems.
@@ -72,10 +73,11 @@ var readTree = sync.OnceValues(func() (*tree, error) {
 })
 
 func (tr *tree) add(dir, file string) error {
-	f, err := parser.ParseFile(positions, file, nil, parser.SkipObjectResolution)
+	f, err := parser.ParseFile(positions, file, nil, parser.SkipObjectResolution|parser.ParseComments)
 	if err != nil {
 		return err
 	}
+	tr.files = append(tr.files, f)
 	if tr.packages[dir] == nil {
 		tr.packages[dir] = &pkg{dir: dir}
 	}
