@@ -3,6 +3,7 @@
 package armonmetrics
 
 import (
+	"maps"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +13,40 @@ import (
 
 	"github.com/swimguard/memberlist/internal/meter"
 )
+
+func TestEachKindOfMetricKeepsItsLabelsAndValue(t *testing.T) {
+	defer armon.NewGlobal(new(armon.Config), new(armon.BlackholeSink))
+	synctest.Test(t, func(t *testing.T) { // the sink stays in one interval
+		sink := armon.NewInmemSink(time.Hour, time.Hour)
+		armon.NewGlobal(&armon.Config{FilterDefault: true, TimerGranularity: time.Millisecond}, sink)
+		m := meter.New([]metrics.Label{{Name: "pool", Value: "lan"}, {Name: "zone", Value: "a"}})
+		m.Report(meter.TCPAccept, 2)
+		m.Report(meter.SizeLocal, 7)
+		m.Report(meter.QueueBroadcasts, 3)
+		m.ReportTime(meter.PushPullNode, time.Second)
+
+		data := sink.Data()[0]
+		got := map[string]float64{}
+		for key, counter := range data.Counters {
+			got["counter "+key] = counter.Sum
+		}
+		for key, gauge := range data.Gauges {
+			got["gauge "+key] = float64(gauge.Value)
+		}
+		for key, sample := range data.Samples {
+			got["sample "+key] = sample.Sum
+		}
+		want := map[string]float64{
+			"counter memberlist.tcp.accept;pool=lan;zone=a":      2,
+			"gauge memberlist.size.local;pool=lan;zone=a":        7,
+			"sample memberlist.queue.broadcasts;pool=lan;zone=a": 3,
+			"sample memberlist.pushPullNode;pool=lan;zone=a":     1000,
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("the sink has %v, want %v", got, want)
+		}
+	})
+}
 
 func TestEachReportReachesOneSink(t *testing.T) {
 	m := meter.New([]metrics.Label{{Name: "pool", Value: "lan"}})

@@ -18,7 +18,8 @@ func TestGarbageIsReturnedAfterABurstOrAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		go keepSmall(t.Context())
 		time.Sleep(11 * time.Second)
-		for garbage, pause := range map[int]time.Duration{0: releaseAfter, 2 * releaseBytes: 10 * time.Second} {
+		// The figures do not follow from the constants, so that a wrong constant fails.
+		for garbage, pause := range map[int]time.Duration{0: 110 * time.Second, 4 << 20: 10 * time.Second} {
 			before := collections()
 			runtime.KeepAlive(make([]byte, garbage))
 			time.Sleep(pause)
