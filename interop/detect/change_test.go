@@ -7,10 +7,11 @@ import (
 	"time"
 )
 
-// TestJoinStorm lets all members join through one seed within 100 ms.
+// TestJoinStorm lets all members join through one seed within 100 ms. The traffic of both libraries counts for
+// the same 10 s, because v0.7.0 converges by chance after a second or after a minute, and idles meanwhile.
 func TestJoinStorm(t *testing.T) {
 	n := sized(64, 128)
-	us, them := both(t, options{nodes: n}, runs(1, 3), func(c *cluster, r *outcome) {
+	storm := func(c *cluster, r *outcome) {
 		c.start(c.nodes[0], false)
 		time.Sleep(time.Second)
 		wait := make([]time.Duration, n)
@@ -27,15 +28,18 @@ func TestJoinStorm(t *testing.T) {
 			})
 		}
 		all.Wait()
-		r.took = append(r.took, c.untilAgreed(start, 10*time.Minute))
 		time.Sleep(time.Until(start.Add(10 * time.Second)))
 		s := c.network.Stats()
 		r.loads = append(r.loads, load{packets: float64(s.Sent) / float64(n), bytes: float64(s.SentBytes+s.StreamBytes) / float64(n)})
-	})
+		r.took = append(r.took, c.untilAgreed(start, 10*time.Minute))
+	}
+	// From run to run, the packets of this library vary by 4 %, and those of v0.7.0 by 0.2 %.
+	us := repeat(t, current, options{nodes: n}, runs(8, 8), storm)
+	them := repeat(t, incumbent, options{nodes: n}, runs(1, 3), storm)
 	what := fmt.Sprintf("%d join within 0.1 s", n)
 	sideBySide(t)
 	row(t, what+": converged", us.took, them.took)
-	compareTraffic(t, what+", summed until then and for 10 s at least", us.loads, them.loads)
+	compareTraffic(t, what+", summed for 10 s", us.loads, them.loads)
 	if us.took.median() > 2*time.Second {
 		t.Errorf("%s: the target is 2s", what)
 	}
