@@ -1,4 +1,4 @@
-package report_test
+package nodetest_test
 
 import (
 	"fmt"
