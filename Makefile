@@ -1,6 +1,6 @@
 # make quick        after an edit: the library's tests, without the slow ones (half a minute)
 # make test         the tests of the six released modules, each once (four to six minutes with an empty build cache)
-# make long         the largest sizes and the long simulations, which make test leaves out (five minutes)
+# make long         the largest sizes and the long simulations, which make test leaves out (six minutes)
 # make race         the tests with goroutines, under the race detector and at smaller sizes (five minutes; needs a C compiler)
 # make check        before a commit: gofmt, vet, staticcheck and make test
 # make golden       writes the generated files anew: outputs in testdata and docs, and dropin; review the diff
@@ -79,11 +79,18 @@ test-root:
 test-nested:
 	@printf '%s\n' $(NESTED) | $(TESTENV) xargs -I MODULE $(GO) test -C MODULE -vet=off -count=1 $(TESTFLAGS) ./...
 
-# The long tests are those that call testkit.Long.
+# The long tests are those that call testkit.Long or testkit.Sample. Each released module is searched for them.
+LONG := testkit[.](Long|Sample)[(]t[,)]
 long:
-	@files=$$(grep -rl --include='*_test.go' 'testkit[.]Long(t)' .); \
-	names=$$(awk -F '[ (]' '/^func /{ name = $$2 } /testkit[.]Long[(]t[)]/{ printf "%s%s", bar, name; bar = "|" }' $$files); \
-	$(TESTENV) $(GO) run ./internal/tools/testrun -vet=off -count=1 -timeout 1h -run "^($$names)$$" $(TESTFLAGS) $$(for f in $$files; do dirname $$f; done | sort -u)
+	@bad=0; for module in . $(NESTED); do \
+		dirs=$$($(GO) list -C $$module ./... | sed "s|^$$($(GO) list -C $$module -m)|.|"); \
+		[ -n "$$dirs" ] || exit 1; \
+		files=$$(cd $$module && for d in $$dirs; do grep -lsE '$(LONG)' $$d/*_test.go; done); \
+		[ -n "$$files" ] || continue; \
+		names=$$(cd $$module && awk -F '[ (]' '/^func /{ name = $$2 } /$(LONG)/{ printf "%s%s", bar, name; bar = "|" }' $$files); \
+		$(TESTENV) $(GO) run -C $$module github.com/swimguard/memberlist/internal/tools/testrun -vet=off -count=1 -timeout 1h \
+			-run "^($$names)$$" $(TESTFLAGS) $$(for f in $$files; do dirname $$f; done | sort -u) || bad=1; \
+	done; exit $$bad
 
 # The race detector leaves out the arithmetic of Ed25519, because it would double the time of tests with signatures.
 # By default, each program with the detector sleeps for a second before it ends. The programs that tests build

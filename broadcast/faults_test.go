@@ -13,7 +13,7 @@ import (
 )
 
 func TestCutIsRepairedInEachSetting(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for name, row := range map[string]struct {
 		size, seconds int
 		in, out       float64
@@ -49,7 +49,8 @@ func TestCutIsRepairedInEachSetting(t *testing.T) {
 
 func TestLongPartitionIsReportedWithin30s(t *testing.T) {
 	testkit.Slow(t)
-	for _, outage := range []time.Duration{3 * time.Minute, 17 * time.Minute, time.Hour} {
+	outages := []time.Duration{3 * time.Minute, 17 * time.Minute, time.Hour}
+	for _, outage := range testkit.Sample(t, outages, outages[:1]) {
 		t.Run(outage.String(), func(t *testing.T) {
 			inCluster(t, 4, func(c *cluster) {
 				c.Partition([]string{"m0", "m1"})
@@ -66,7 +67,7 @@ func TestLongPartitionIsReportedWithin30s(t *testing.T) {
 }
 
 func TestFlappingMemberCausesNoFlush(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	inCluster(t, 4, func(c *cluster) {
 		var sent []string
 		for range 6 {

@@ -44,7 +44,8 @@ func (c *cluster) lose(name string, in, out float64) {
 
 func TestBadLinkFlushesNoHealthyMember(t *testing.T) {
 	testkit.Slow(t)
-	for _, size := range testkit.Size([]int{3, 10}, []int{3}) {
+	sizes := testkit.Size([]int{3, 10}, []int{3})
+	for _, size := range testkit.Sample(t, sizes, sizes[:1]) {
 		inCluster(t, size, func(c *cluster) {
 			c.lose("m0", 0.7, 0.7)
 			sent := c.traffic(2*time.Minute, c.members...)
@@ -138,7 +139,7 @@ func TestSenderThatWasCutOffTellsWithin30s(t *testing.T) {
 }
 
 func TestMemberWithoutUDPSendsAndReceives(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	inCluster(t, 6, func(c *cluster) {
 		time.Sleep(30 * time.Second)
 		c.SetLink(memberlisttest.Any, "m2", memberlisttest.Faults{Loss: 1})
@@ -165,7 +166,7 @@ func TestSenderLeavesWhileAReceiverIsCutOff(t *testing.T) {
 }
 
 func TestBurstsOfOthersLeaveRoomForAQuietMember(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	inCluster(t, 10, func(c *cluster) {
 		for range 100 {
 			for _, m := range c.members[1:4] {

@@ -15,7 +15,7 @@ import (
 // Seven members take each step of the move, one member after the other, and keep their addresses. They
 // exchange messages after each change. Certificates last 10 s, and the move takes about a minute.
 func TestMoveFromUDPToTLSAndBack(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	udp := func(s *hubtest.Socket, _ *tls.Config) memberlist.NodeAwareTransport { return s.Node }
 	hubtest.Run(t, udp, func(c *hubtest.Cluster) {
 		renewing := func(name string) *tls.Config { return c.Authority.Renewing(name, 10*time.Second) }

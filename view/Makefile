@@ -1,4 +1,4 @@
-# "make test" is this module's gate in CI, beside the make test of the root. It needs spin and a C compiler.
+# "make test" is this module's gate in CI, beside the make test and make long of the root. It needs spin and a C compiler.
 GO ?= go
 FUZZTIME ?= 2000x
 
@@ -13,7 +13,7 @@ test:
 # Takes over an hour. On a virtual clock, one thread needs half the processor time of two.
 full:
 	model/check full
-	$(GO) test -count=1 -timeout 0 -v ./internal/core -full -schedules 5000
+	$(GO) test -count=1 -timeout 0 -v ./internal/core -run . -full -schedules 5000
 	for n in 8 32 128; do $(GO) test -count=1 -timeout 0 -v . -run 'TestFailover|TestPartitions' -runs 20 -members $$n || exit; done
 	$(GO) test -count=1 -timeout 0 -v . -run TestAnyOfThreeZonesMayFail -runs 100
 	GOMAXPROCS=1 $(GO) test -count=1 -timeout 0 -v . -run TestMassJoin -members 2000

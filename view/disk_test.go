@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/status/viewstatus"
 	"github.com/swimguard/memberlist/view"
 )
@@ -118,6 +119,7 @@ func TestGroupGoesOnWithoutAVoterWhoseWriteHangs(t *testing.T) {
 }
 
 func TestShutdownWaitsForItsWrite(t *testing.T) {
+	testkit.Long(t)
 	for _, result := range []error{nil, io.ErrShortWrite} {
 		duringWrite(t, stall(time.Second, result), func(c *cluster, m *member) {
 			began := time.Now()
@@ -132,6 +134,7 @@ func TestShutdownWaitsForItsWrite(t *testing.T) {
 }
 
 func TestLeaveDuringAWrite(t *testing.T) {
+	testkit.Long(t)
 	for _, result := range []error{nil, io.ErrShortWrite} {
 		duringWrite(t, stall(time.Second, result), func(c *cluster, m *member) {
 			c.check(m.Leave(c.Context()))

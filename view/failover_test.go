@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/status/viewstatus"
 )
 
@@ -42,6 +43,7 @@ func (c *cluster) keepsEpoch() func() {
 // The core's tests of these names have a stand-in for memberlist. These have the real verdicts.
 
 func TestFailover(t *testing.T) {
+	testkit.Long(t)
 	inBubble(t, *members, func(c *cluster) {
 		c.boot(*members)
 		time.Sleep(time.Minute)

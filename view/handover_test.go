@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/status"
 	"github.com/swimguard/memberlist/view"
 )
@@ -112,6 +113,7 @@ func TestSurgeRolloutWithSlowJobsHasNoOverlapAndNoWarning(t *testing.T) {
 }
 
 func TestHungJobCostsOneExpulsionAndOneError(t *testing.T) {
+	testkit.Long(t)
 	inBubble(t, 3, func(c *cluster) {
 		c.conf.Drain = 10 * time.Second
 		c.boot(3)

@@ -2,10 +2,12 @@ package view_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/status/viewstatus"
 	"github.com/swimguard/memberlist/view"
@@ -25,18 +27,20 @@ func (c *cluster) checkLeases() {
 }
 
 func TestKeysOfALossyMemberMoveOnce(t *testing.T) {
-	for role, choose := range map[string]func(*cluster) *member{
+	roles := map[string]func(*cluster) *member{
 		"member":      func(c *cluster) *member { return c.pick(viewstatus.RoleMember, 1)[0] },
 		"coordinator": func(c *cluster) *member { return c.pick(viewstatus.RoleCoordinator, 1)[0] },
 		"leader":      func(c *cluster) *member { return c.holder(view.Leadership) },
-	} {
-		for _, loss := range []struct{ in, out float64 }{{0.65, 0.65}, {0.8, 0}, {0, 0.8}} {
+	}
+	losses := []struct{ in, out float64 }{{0.65, 0.65}, {0.8, 0}, {0, 0.8}}
+	for _, role := range testkit.Sample(t, slices.Sorted(maps.Keys(roles)), []string{"coordinator"}) {
+		for _, loss := range testkit.Sample(t, losses, losses[:1]) {
 			t.Run(fmt.Sprint(role, loss), func(t *testing.T) {
 				inBubble(t, 8, func(c *cluster) {
 					c.boot(8)
 					time.Sleep(15 * time.Second)
 					defer c.keepsEpoch()()
-					sick, before := choose(c), c.members[0].View().Number
+					sick, before := roles[role](c), c.members[0].View().Number
 					c.setLoss(sick, loss.in, loss.out)
 					c.forget(sick)
 					time.Sleep(time.Minute)

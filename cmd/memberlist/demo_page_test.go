@@ -15,7 +15,7 @@ import (
 )
 
 func TestPageDemoFaultsComeAndGo(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	if testkit.RaceEnabled {
 		t.Skip("four minutes of 24 members take half a minute with the race detector")
 	}

@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // Accusations of a fifth of the members take several packets, and still travel at the pace of
 // the network.
 func TestDetectManyAccusations(t *testing.T) {
+	testkit.Long(t)
 	for _, n := range []int{128, fewOrFull(256, 1000)} {
 		var took []time.Duration
 		for seed := range runsOf(5, 5) {

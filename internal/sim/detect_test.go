@@ -541,6 +541,7 @@ func (c *Cluster) updateIsMissed(from *Node) bool {
 
 // TestDetectMissed counts updates that gossip alone does not bring to every member.
 func TestDetectMissed(t *testing.T) {
+	testkit.Long(t)
 	sizes := []int{3, 9, 10, 30, 64, 99, 100, 200}
 	if *detectFlag {
 		sizes = sizes[:0]

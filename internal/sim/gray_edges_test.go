@@ -80,7 +80,7 @@ func wanTiming(p *swim.Params) {
 }
 
 func TestHiddenMemberReturnsWhenItIsUseful(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for name, tt := range map[string]struct {
 		nodes        int
 		params       func(*swim.Params)

@@ -227,7 +227,7 @@ func TestFaultOfAllHidesNobody(t *testing.T) {
 }
 
 func TestLossChecksCostFewPackets(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for loss, most := range map[float64]float64{0: 1, 0.01: 1.1} {
 		eachGraySize(t, fmt.Sprint(loss), func(t *testing.T, nodes int, _ uint64) {
 			packets := func(off bool) float64 {

@@ -140,7 +140,7 @@ func TestLoadAddsNoPackets(t *testing.T) {
 
 // Each member receives large metadata about once, also if offers, requests and answers are lost.
 func TestLargeMetadataUnderLoad(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	r := steadyLoad{members: 200, rate: 10, meta: 500, loss: 0.05, settle: 10 * time.Second, lasts: 5 * time.Second}.run()
 	if r.all > time.Second || r.missed > r.changes/10 || r.bytes > 1.5*10*500 {
 		t.Error(r)

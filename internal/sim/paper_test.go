@@ -292,6 +292,7 @@ func TestPaperSuspicionLowersFalsePositives(t *testing.T) {
 // TestPaperLocalHealth: Lifeguard, section IV-A. A member that reads all packets late
 // accuses fewer others when it knows its own health.
 func TestPaperLocalHealth(t *testing.T) {
+	testkit.Long(t)
 	suspicions := func(off []string) (n int) {
 		for seed := range uint64(3) {
 			c := New(Options{Nodes: 32, Seed: seed, Link: LocalLink, Warm: true, Params: paperParams(off)})

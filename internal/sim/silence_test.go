@@ -76,6 +76,7 @@ func TestLastMemberNoticesInSpiteOfStrayPackets(t *testing.T) {
 // TestBlockedProcessDeclaresNobodyDead: X50. The timers of the process run, but it neither
 // sends nor receives.
 func TestBlockedProcessDeclaresNobodyDead(t *testing.T) {
+	testkit.Long(t)
 	for n, blockedFor := range map[int]time.Duration{5: 25 * time.Second, 10: 55 * time.Second, 32: 3 * time.Minute, 64: 6 * time.Minute} {
 		for seed := range runsOf(2, 20) {
 			c := warmCluster(n, uint64(seed), fixedLink, nil)

@@ -57,6 +57,7 @@ func TestDetectFrozenHundredth(t *testing.T) {
 
 // While more than one member in a hundred is suspect, suspicions last as long as SWIM says.
 func TestManySuspectsLiftTheCap(t *testing.T) {
+	testkit.Long(t)
 	for silent, capped := range map[int]bool{3: true, 4: false} {
 		c := warmCluster(300, 0, fixedLink, nil)
 		_, uncapped, _ := c.Nodes[0].Params.SuspicionTimes(300)

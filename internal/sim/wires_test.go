@@ -167,6 +167,7 @@ func TestForgedVerdictAfterManyCrashesBuriesNobody(t *testing.T) {
 
 // After a false accusation gossip sends fewer packets for a while. That must not delay the news of a crash.
 func TestCrashAfterARefutationIsKnownAsSoon(t *testing.T) {
+	testkit.Long(t)
 	for seed := range uint64(10) {
 		c := warmCluster(64, seed, fixedLink, nil)
 		c.accuse(c.Nodes[0], c.Nodes[1], 1, "n2", false)

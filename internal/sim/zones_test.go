@@ -181,7 +181,7 @@ func (z *zoned) fallSilent(c *Cluster, silent []int) float64 {
 
 // TestSilentThird lets a third of the members fall silent at a random moment.
 func TestSilentThird(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	const members = 90
 	runs := uint64(runsOf(4, 200))
 	anyThird := func(_ *zoned, c *Cluster) []int { return c.rng.Perm(members)[:members/3] }

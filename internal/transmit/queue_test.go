@@ -59,7 +59,7 @@ func (q *testQueue) fill(overhead, room, limit int, alone bool) (msgs [][]byte, 
 
 func TestQueueAgreesWithModel(t *testing.T) {
 	testkit.Slow(t)
-	for seed := range uint64(30) {
+	for seed := range testkit.Sample(t, uint64(30), 3) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		var q testQueue
 		var slow model.Queue[int]

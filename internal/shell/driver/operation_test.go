@@ -14,6 +14,7 @@ import (
 
 // R89 (am#5182, weave#1329).
 func TestJoiningDeadPeersForDaysLeavesNothingBehind(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		var network memberlist.MockNetwork

@@ -89,7 +89,7 @@ func (e *tally) check(m *memberlist.Memberlist) {
 // X1: members join, change and leave while callbacks are fast, slow or blocked.
 func TestEventsAddUpToMembersWhateverTheSpeedOfCallbacks(t *testing.T) {
 	testkit.Slow(t)
-	for seed := range testkit.Size[uint64](6, 2) {
+	for seed := range testkit.Sample(t, testkit.Size[uint64](6, 2), 1) {
 		synctest.Test(t, func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 1))
 			c, _ := nodetest.TapConfig("self")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -132,6 +133,7 @@ func (b *loadBench) accuse(i int) {
 }
 
 func TestLoadKeepsToBytesAndPackets(t *testing.T) {
+	testkit.Long(t)
 	const budget = 5 * 3 * 1393 // bytes a second
 	for _, tt := range []struct {
 		name           string

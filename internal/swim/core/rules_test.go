@@ -120,6 +120,7 @@ func TestRestartBelowItsOldIncarnation(t *testing.T) {
 // R6 (ml#253, consul#11970): ten thousand members come and go, and nothing of
 // them stays. R41 (am#5186) and R7 are the same case with members that fail.
 func TestMembersThatCameAndWentLeaveNothingBehind(t *testing.T) {
+	testkit.Long(t)
 	for _, how := range []string{"left", "failed"} {
 		s, now := loneCore(nil)
 		for i := range 10000 {

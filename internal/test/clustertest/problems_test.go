@@ -15,6 +15,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/seeds"
 	"github.com/swimguard/memberlist/status"
@@ -157,6 +158,7 @@ func (s *site) await(want string, within time.Duration) {
 }
 
 func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
+	testkit.Long(t)
 	const anyone = memberlisttest.Any
 	link := func(from, to string, f memberlisttest.Faults) func(*site, bool) {
 		return func(s *site, on bool) {

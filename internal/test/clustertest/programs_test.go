@@ -155,7 +155,7 @@ func published(list *memberlist.Memberlist) []*memberlist.Node {
 
 // Each case has eight nodes, so that every way of following the members meets its faults.
 func TestProgramsKeepTheRightList(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	for name, faults := range map[string]string{
 		"an event during a suspicion": "20s pause n0 for=3500ms\n23s meta n1",
 		"a slow callback":             "10s callbacks n2 by=50ms for=30s\n10s callbacks n3 by=2s for=30s\n20s meta n1",

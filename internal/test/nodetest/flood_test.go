@@ -41,7 +41,7 @@ func TestFloodsChangeNoVerdict(t *testing.T) {
 	rand.Read(junk)
 	zeros := append([]byte{byte(wire.TypeUser)}, make([]byte, 39<<20)...)
 	bomb, smallBomb := wire.AppendCompressed(nil, zeros), wire.AppendCompressed(nil, zeros[:560<<10])
-	for _, flood := range []struct {
+	floods := []struct {
 		name   string
 		attack func(ctx context.Context, to *net.TCPAddr)
 	}{
@@ -60,7 +60,8 @@ func TestFloodsChangeNoVerdict(t *testing.T) {
 		{"streams that are closed at once", streamFlood([]byte("\x00"), true)},
 		{"exchanges that stop before their user state", streamFlood(wire.PushPullHeader{UserStateLen: 1 << 20}.Append(nil), false)},
 		{"exchanges that come byte by byte", tricklingFlood},
-	} {
+	}
+	for _, flood := range testkit.Sample(t, floods, floods[:1]) {
 		t.Run(flood.name, func(t *testing.T) {
 			if testkit.RaceEnabled && strings.Contains(flood.name, "bombs") {
 				t.Skip("the race detector slows decompression far below decompressRate")

@@ -20,14 +20,31 @@ func Slow(t *testing.T) {
 // make long finds these tests in the source, so the test function itself must call Long.
 func Long(t *testing.T) {
 	t.Helper()
-	caller, _, _, _ := runtime.Caller(1)
-	if !strings.HasSuffix(runtime.FuncForPC(caller).Name(), "."+t.Name()) {
-		t.Fatal("testkit.Long is called by a helper or a subtest, where make long does not find it")
-	}
+	whole := runsWhole(t)
 	Slow(t)
-	if !RaceEnabled && flag.Lookup("test.run").Value.String() == "" {
+	if !whole {
 		t.Skip("make long runs it")
 	}
+}
+
+// Sample is Long for a test with many seeds or cases, of which make test keeps a few. Sample returns
+// all where a long test runs, and few elsewhere. The test function itself must call Sample.
+func Sample[T any](t *testing.T, all, few T) T {
+	t.Helper()
+	if runsWhole(t) {
+		return all
+	}
+	return few
+}
+
+// runsWhole reports whether long tests run. Only Long and Sample call it.
+func runsWhole(t *testing.T) bool {
+	t.Helper()
+	caller, _, _, _ := runtime.Caller(2)
+	if !strings.HasSuffix(runtime.FuncForPC(caller).Name(), "."+t.Name()) {
+		t.Fatal("testkit.Long or Sample is called by a helper or a subtest, where make long does not find it")
+	}
+	return RaceEnabled || flag.Lookup("test.run").Value.String() != ""
 }
 
 // Heavy skips a test in make quick and in make race. It is for a slow test whose concurrent code other

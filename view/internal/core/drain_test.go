@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/view/internal/state"
 )
 
@@ -60,6 +61,7 @@ func TestCrashDoesNotWaitForADrain(t *testing.T) {
 }
 
 func TestJobsThatAlwaysOutlastDrainCauseNoLoop(t *testing.T) {
+	testkit.Long(t)
 	for _, stopping := range []time.Duration{3 * drain, 10 * drain} {
 		seeds(t, stopping.String(), 20, func(t *testing.T, seed int) {
 			w := newWorld(t, seed, 3).withJobs(25).boot(3)
@@ -98,7 +100,8 @@ func (w *world) crashLoop(i int, period time.Duration, times int) {
 }
 
 func TestCrashLoopCostsTenSecondsAtMost(t *testing.T) {
-	for _, period := range []time.Duration{400 * ms, second, 2300 * ms, 4 * second, 20 * second} {
+	periods := []time.Duration{400 * ms, second, 2300 * ms, 4 * second, 20 * second}
+	for _, period := range testkit.Sample(t, periods, periods[2:3]) {
 		for _, durable := range []bool{false, true} {
 			seeds(t, fmt.Sprint(period, durable), 20, func(t *testing.T, seed int) {
 				n := 5 - 2*(seed/2%2)
@@ -291,6 +294,7 @@ func TestKeysOfAnOverdueMemberMoveOneByOne(t *testing.T) {
 }
 
 func TestStandbyOfOverdueMembersCausesNoLoop(t *testing.T) {
+	testkit.Long(t)
 	for _, stopping := range []time.Duration{3 * drain / 2, 3 * drain} {
 		seeds(t, stopping.String(), 20, func(t *testing.T, seed int) {
 			w := newWorld(t, seed, 3).withJobs(25).boot(3).switchRules()

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 var full = flag.Bool("full", false, "run all sizes, seeds and minutes")
@@ -163,6 +165,7 @@ func TestAnyOfThreeZonesMayFail(t *testing.T) {
 }
 
 func TestBadPathsChangeNoView(t *testing.T) {
+	testkit.Long(t)
 	for _, x := range []struct {
 		name  string
 		fault func(w *world, round int) // every 20 s

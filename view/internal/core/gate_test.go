@@ -9,6 +9,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/view/internal/state"
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
@@ -255,6 +256,7 @@ func abortsInRollout(t *testing.T, seed int, newNames bool, disks func(*world)) 
 }
 
 func TestRolloutOnSlowDisksKeepsItsJobs(t *testing.T) {
+	testkit.Long(t)
 	for name, disks := range map[string]func(*world){
 		"writes of 230 to 290 ms":   func(w *world) { w.slowWrites(230*ms, 290*ms) },
 		"one write in 20 takes 2 s": func(w *world) { w.stallWrites(20, 2*second) },
@@ -315,6 +317,7 @@ func TestBadDisksInRandomSchedules(t *testing.T) {
 
 // The State without the seat waits for that write, so all members lack the newest revision.
 func TestDrainingMemberKeepsItsLeaseWhileADismissalIsWritten(t *testing.T) {
+	testkit.Long(t)
 	site{}.try(t, 0, func(r *trial) {
 		stalls := 0
 		r.batch = 20 * second

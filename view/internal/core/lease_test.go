@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
@@ -88,6 +89,7 @@ func withLongDrains(w *world) {
 }
 
 func TestLongDrainsInRandomSchedules(t *testing.T) {
+	testkit.Long(t)
 	cut := 0
 	for seed := *firstSeed; seed < *firstSeed+*schedules/2; seed++ {
 		w := schedule(t, seed, withLongDrains)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // grayFailure is one member that loses packets.
@@ -50,7 +52,7 @@ func wasExpelled(h *host) bool { return h.member.expelledAt > 0 }
 
 func TestLossyCoordinatorCostsNoOtherMemberItsLease(t *testing.T) {
 	for _, loss := range []struct{ in, out float64 }{{0.65, 0.65}, {0.8, 0}, {0, 0.8}, {0.9, 0}, {0, 0.9}} {
-		for seed := range size(15, 1000) {
+		for seed := range testkit.Sample(t, size(15, 1000), 2) {
 			n := []int{3, 8, 16}[seed%3]
 			w := newWorld(t, seed, n).boot(n)
 			sick := w.where(isCoordinator)[0]
@@ -64,7 +66,7 @@ func TestLossyCoordinatorCostsNoOtherMemberItsLease(t *testing.T) {
 }
 
 func TestCoordinatorThatIsLossyFromTheStartExpelsNobody(t *testing.T) {
-	for seed := range size(20, 200) {
+	for seed := range testkit.Sample(t, size(20, 200), 2) {
 		w := newWorld(t, seed, 32).boot(32)
 		w.kill(w.where(isCoordinator)...)
 		w.within(second, "a successor", func() bool { return agree(w.hosts) })

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/view/internal/state"
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
@@ -212,6 +213,7 @@ func TestASeedRepeatsItsRun(t *testing.T) {
 }
 
 func TestCheckerNoticesBrokenRules(t *testing.T) {
+	testkit.Long(t)
 	inOffice := func(f func(*coordinator)) func(*world) {
 		return func(w *world) {
 			w.tamper = func(h *host) {

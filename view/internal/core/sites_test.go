@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // site is where a group of three with Dir and Expect runs.
@@ -116,6 +118,7 @@ func TestSurvivorsKeepTheirJobsWithoutTheCoordinator(t *testing.T) {
 }
 
 func TestSiteKeepsItsJobsInBurstsOfLoss(t *testing.T) {
+	testkit.Long(t)
 	alone := func(r *trial) {
 		r.loseInBursts()
 		r.sleep(time.Minute)
@@ -131,12 +134,14 @@ func TestSiteKeepsItsJobsInBurstsOfLoss(t *testing.T) {
 }
 
 func TestSiteWithSlowDisksKeepsItsQuorumInARollout(t *testing.T) {
+	testkit.Long(t)
 	site{write: 500 * ms}.try(t, 100, (*trial).rollOut)
 	site{write: 800 * ms}.try(t, 100, (*trial).rollOut)
 }
 
 // The advice is that of "Tuning the lease" in docs/view.md.
 func TestSiteThatFollowsTheAdviceOnTuning(t *testing.T) {
+	testkit.Long(t)
 	for _, s := range []site{
 		{pause: 1500 * ms}, {write: 100 * ms}, {write: 1700 * ms}, {trips: evenTrips},
 		{pause: 2 * second, trips: threeRegions, write: 500 * ms},

@@ -186,7 +186,7 @@ func TestScriptAnswersQueriesWithItsOutput(t *testing.T) {
 
 // The link between two of three zones is 50 % slower for 20 minutes.
 func TestSlowLinkCallsScriptAndWebhookOnce(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	if testkit.RaceEnabled {
 		t.Skip("a virtual hour takes too long with the race detector")
 	}

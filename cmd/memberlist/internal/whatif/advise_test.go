@@ -15,7 +15,7 @@ var full = flag.Bool("full", false, "compare the advice with the simulator in up
 func TestAdviceAgreesWithTheSimulator(t *testing.T) {
 	const ms = time.Millisecond
 	lan, wan, local := *memberlist.DefaultLANConfig(), *memberlist.DefaultWANConfig(), *memberlist.DefaultLocalConfig()
-	for _, tt := range []struct {
+	cases := []struct {
 		Cluster
 		detect time.Duration
 		want   string // ProbeInterval, SuspicionMult, PauseTolerance
@@ -31,7 +31,8 @@ func TestAdviceAgreesWithTheSimulator(t *testing.T) {
 		{Cluster{200, 0, ms, lan}, time.Minute, "1s 4 0s"},
 		{Cluster{1000, 0.01, ms, lan}, time.Minute, "1s 4 0s"},
 		{Cluster{1000, 0.01, ms, lan}, 8000 * ms, "1s 4 5.8s"},
-	} {
+	}
+	for _, tt := range testkit.Sample(t, cases, cases[:3]) {
 		c, ok := tt.Advise(tt.detect)
 		p, got := c.Predict(), fmt.Sprint(c.Config.ProbeInterval, c.Config.SuspicionMult, c.Config.PauseTolerance)
 		name := fmt.Sprintf("%d members, loss %v, within %v", c.Members, c.Loss, tt.detect)
