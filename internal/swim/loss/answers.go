@@ -18,6 +18,9 @@ func (d *Detector) Acked(now time.Time, seq uint32) {
 	if c, p := d.sent(seq); p != nil && !p.acked {
 		p.acked = true
 		c.acks++
+		if 2*now.Sub(p.sent) > c.streamWait() {
+			c.streamsFailed = 0 // they had too little time
+		}
 		c.slowestAck = max(c.slowestAck, now.Sub(p.sent))
 		c.void = c.void || now.Sub(p.sent) > c.wait
 	}
