@@ -121,10 +121,10 @@ func (c *Core) resumeAlarm(now time.Time, m *member) {
 	}
 }
 
-// hurryUpdate lets a queued update of m travel like the news of a crash, because a witness has accused an older
+// hurryMetaChange lets a queued update of m travel like the news of a crash, because a witness has accused an older
 // incarnation. Members that have the update ignore the accusation, so the witness needs the update quickly.
-func (c *Core) hurryUpdate(now time.Time, m *member) {
-	if m.News != nil && m.News.Value.Class == gossip.Update {
+func (c *Core) hurryMetaChange(now time.Time, m *member) {
+	if m.News != nil && m.News.Value.Class == gossip.MetaChange {
 		c.pacer.Hurry(c.health.Unsettled(now))
 		// A push/pull may have raised m.incarnation without bringing the record.
 		c.queueUrgent(now, news{Kind: wire.TypeAlive, About: m, Incarnation: m.News.Value.Incarnation}, 0)

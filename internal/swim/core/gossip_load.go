@@ -133,20 +133,20 @@ func (c *Core) loadTarget(now time.Time, first table.Class, limit int) *member {
 // leadingClass returns the earliest class of InOrder(first) that has news. That news decides about the target of
 // the packet. A class that has only an update of this node is skipped, because the update takes little of the packet.
 func (c *Core) leadingClass(first table.Class) table.Class {
-	ownUpdate := c.self != nil && c.self.News != nil && c.announcedUpdate()
+	ownMetaChange := c.self != nil && c.self.News != nil && c.announcedMetaChange()
 	for _, class := range gossip.InOrder(first) {
 		n := c.gossip.Of(class).Len()
-		onlyOwnUpdate := n == 1 && class == gossip.Accusation && ownUpdate
-		if n > 0 && !onlyOwnUpdate {
+		onlyOwnMetaChange := n == 1 && class == gossip.Accusation && ownMetaChange
+		if n > 0 && !onlyOwnMetaChange {
 			return class
 		}
 	}
 	return gossip.Accusation
 }
 
-// announcedUpdate reports whether the last news about this node is an ordinary update. It is not
+// announcedMetaChange reports whether the last news about this node is an ordinary update. It is not
 // if the node is leaving, or was accused less than a ProbeInterval before.
-func (c *Core) announcedUpdate() bool {
+func (c *Core) announcedMetaChange() bool {
 	return !c.leaving && c.own.announced.Sub(c.own.accusedAt) > c.p.ProbeInterval
 }
 
@@ -194,7 +194,7 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 // its class, because the update must now refute the accusation at all members.
 func (c *Core) classOf(n *news) table.Class {
 	e := n.About.News
-	replacesRefutation := n.Class == gossip.Update && e != nil && e.Value.Class == gossip.Accusation && e.Value.Kind == wire.TypeAlive
+	replacesRefutation := n.Class == gossip.MetaChange && e != nil && e.Value.Class == gossip.Accusation && e.Value.Kind == wire.TypeAlive
 	if n.About == c.self || replacesRefutation {
 		return gossip.Accusation
 	}

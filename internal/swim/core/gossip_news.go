@@ -52,18 +52,18 @@ func addNews(fx *swim.Effects, n *news, short bool) int {
 // queueUrgent queues news that is not about a newcomer. Such news has a burst of rounds
 // of its own: see gossip.Pacer.Urge. Under load an update has none.
 func (c *Core) queueUrgent(now time.Time, n news, headStart int) {
-	if !c.pacer.Loaded() || !c.isUpdate(&n) {
+	if !c.pacer.Loaded() || !c.isMetaChange(&n) {
 		c.pacer.Urge()
 	}
 	c.queue(now, n, headStart)
 }
 
-// isUpdate reports whether n is an ordinary update. One of this node counts too, although it is queued with the accusations.
-func (c *Core) isUpdate(n *news) bool {
-	if c.classOf(n) == gossip.Update {
+// isMetaChange reports whether n is an ordinary update. One of this node counts too, although it is queued with the accusations.
+func (c *Core) isMetaChange(n *news) bool {
+	if c.classOf(n) == gossip.MetaChange {
 		return true
 	}
-	return n.About == c.self && c.announcedUpdate()
+	return n.About == c.self && c.announcedMetaChange()
 }
 
 // queue adds news to the gossip, in place of older news about the same member, and
@@ -100,10 +100,10 @@ func (c *Core) queueAlive(now time.Time, m *member) {
 	c.queueUrgent(now, news{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()}, 0)
 }
 
-// queueUpdate queues the news that m, which was alive, has new metadata.
-func (c *Core) queueUpdate(now time.Time, m *member) {
+// queueMetaChange queues the news that m, which was alive, has new metadata.
+func (c *Core) queueMetaChange(now time.Time, m *member) {
 	c.noteChange(now)
-	c.queueUrgent(now, news{Kind: wire.TypeAlive, Class: gossip.Update, About: m, Incarnation: m.Incarnation()}, 0)
+	c.queueUrgent(now, news{Kind: wire.TypeAlive, Class: gossip.MetaChange, About: m, Incarnation: m.Incarnation()}, 0)
 }
 
 // queueUnknown queues the news of m, whose name was not in the table. Above ManyMembers, gossip cannot
@@ -201,7 +201,7 @@ func (c *Core) takeNews(room, limit int, empty bool) (used int) {
 
 // removeNews removes the news from the class first on that has been sent this often, and reports whether there was any.
 func (c *Core) removeNews(first table.Class, sent int) (some bool) {
-	for class := first; class <= gossip.Update; class++ {
+	for class := first; class <= gossip.MetaChange; class++ {
 		for _, e := range c.gossip.Of(class).RemoveSent(sent) {
 			c.freeNews(e)
 			some = true

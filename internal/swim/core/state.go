@@ -187,7 +187,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	case kind == swim.NoticeJoin:
 		c.queueNewcomer(now, m, gossip.Accusation, false)
 	case old.State == swim.Alive && metaChanged:
-		c.queueUpdate(now, m)
+		c.queueMetaChange(now, m)
 	default:
 		c.queueAlive(now, m)
 	}
@@ -220,7 +220,7 @@ func (c *Core) handleSuspect(now time.Time, s *wire.Suspect) {
 	}
 	if s.Incarnation < m.Incarnation() {
 		if s.Ended {
-			c.hurryUpdate(now, m)
+			c.hurryMetaChange(now, m)
 		}
 		c.oldAccusation(now, m, s.From)
 		return

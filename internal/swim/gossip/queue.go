@@ -13,13 +13,13 @@ const (
 	Accusation table.Class = iota // also refutations, and all news about this node
 	Death                         // also leaves
 	Join
-	Update
+	MetaChange
 	classes
 )
 
 // InOrder returns all classes, beginning with first. The others follow in their order.
 func InOrder(first table.Class) [classes]table.Class {
-	order := [classes]table.Class{Accusation, Death, Join, Update}
+	order := [classes]table.Class{Accusation, Death, Join, MetaChange}
 	copy(order[1:], order[:first])
 	order[0] = first
 	return order
@@ -28,7 +28,7 @@ func InOrder(first table.Class) [classes]table.Class {
 // FirstClass returns the class that fills the next packet first. That is Accusation for half of the
 // packets, and each other class for a sixth. So no class starves, however long its messages are.
 func FirstClass(rng *rand.Rand) table.Class {
-	if first := table.Class(rng.IntN(6)); first <= Update {
+	if first := table.Class(rng.IntN(6)); first <= MetaChange {
 		return first
 	}
 	return Accusation
