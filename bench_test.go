@@ -54,7 +54,7 @@ func newIdle(tb testing.TB, members int, set ...func(*Config)) *idle {
 	if got := m.NumMembers(); got != members {
 		tb.Fatalf("%d members, expected %d", got, members)
 	}
-	m.driver.Read((*core.Core).ForgetNews) // so that packets carry only what the test is about
+	m.driver.Read((*core.Core).ForgetUpdates) // so that packets carry only what the test is about
 	return n
 }
 

@@ -201,7 +201,7 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 // afterStartup gossips what the program has prepared during inbox.Startup.
 func afterStartup(s *core.Core, now time.Time) {
 	s.AnnounceWrittenMeta(now)
-	s.UserNews(now)
+	s.ExpectBroadcasts(now)
 }
 
 // outputs says which part carries out which effect of a step.

@@ -88,7 +88,7 @@ func (m *Memberlist) GossipSoon() {
 	backlog := (&program{config: m.config}).Backlog(nil)
 	m.driver.Step(func(s *core.Core, now time.Time) {
 		s.SetBacklog(now, backlog)
-		s.UserNews(now)
+		s.ExpectBroadcasts(now)
 	})
 }
 

@@ -346,18 +346,18 @@ func TestClocks(t *testing.T) {
 					c.network.Resume(sleeper.Name())
 					resume()
 				}
-				from, news, began := awake[minute%len(awake)], fmt.Sprint("minute ", minute), time.Now()
-				from.announce(news)
+				from, meta, began := awake[minute%len(awake)], fmt.Sprint("minute ", minute), time.Now()
+				from.announce(meta)
 				for _, to := range awake {
-					c.must(from.list.SendBestEffort(to.list.LocalNode(), []byte(news)))
+					c.must(from.list.SendBestEffort(to.list.LocalNode(), []byte(meta)))
 				}
 				for slices.ContainsFunc(awake, func(to *recordedNode) bool {
-					return c.timesTold(to, news) != 1 ||
-						!slices.ContainsFunc(to.list.Members(), func(m *memberlist.Node) bool { return string(m.Meta) == news })
+					return c.timesTold(to, meta) != 1 ||
+						!slices.ContainsFunc(to.list.Members(), func(m *memberlist.Node) bool { return string(m.Meta) == meta })
 				}) {
 					time.Sleep(time.Millisecond)
 					if time.Since(began) > time.Second {
-						t.Fatalf("the news of %s is not known to all after a second", news)
+						t.Fatalf("the news of %s is not known to all after a second", meta)
 					}
 				}
 				slowest = max(slowest, time.Since(began))

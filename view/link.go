@@ -23,7 +23,7 @@ type link struct {
 	dir     *disk.Dir              // nil without Config.Dir
 	write   func(*wire.File) error // dir.Write, which a test may delay
 	dropped *atomic.Int64
-	news    signal // the members of list have changed
+	changed signal // the members of list have changed
 }
 
 func (l *link) receive(b []byte) {
@@ -76,7 +76,7 @@ func (l *link) eventLoop() {
 	for l.driver.ctx.Err() == nil {
 		_, events := l.list.Subscribe(l.driver.ctx)
 		for _, err := range events {
-			l.news.raise()
+			l.changed.raise()
 			if errors.Is(err, memberlist.ErrShutdown) {
 				l.driver.stop()
 			}
@@ -90,7 +90,7 @@ func (l *link) peerLoop() {
 	for l.driver.sleep(l.driver.toFindPeers, nil) {
 		lease := l.findPeers()
 		l.driver.sleep(nil, time.After(lease/300))
-		l.driver.sleep(l.news, time.After(lease/10))
+		l.driver.sleep(l.changed, time.After(lease/10))
 	}
 }
 

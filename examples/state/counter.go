@@ -59,7 +59,7 @@ func (c *counter) raise(name string, n int) {
 		return
 	}
 	c.counts[name] = n
-	c.queue.QueueBroadcast(news{name, encode(map[string]int{name: n})})
+	c.queue.QueueBroadcast(update{name, encode(map[string]int{name: n})})
 	select {
 	case c.changed <- struct{}{}:
 	default:
@@ -99,13 +99,13 @@ func encode(counts map[string]int) []byte {
 	return data
 }
 
-// news is a NamedBroadcast, so it replaces the queued count of the same node.
-type news struct {
+// update is a NamedBroadcast, so it replaces the queued count of the same node.
+type update struct {
 	name    string
 	message []byte
 }
 
-func (n news) Name() string                        { return n.name }
-func (n news) Message() []byte                     { return n.message }
-func (news) Invalidates(memberlist.Broadcast) bool { return false }
-func (news) Finished()                             {}
+func (n update) Name() string                        { return n.name }
+func (n update) Message() []byte                     { return n.message }
+func (update) Invalidates(memberlist.Broadcast) bool { return false }
+func (update) Finished()                             {}

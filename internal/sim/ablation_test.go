@@ -240,7 +240,7 @@ func untilRefuted(c *Cluster) float64 {
 	for _, n := range c.Nodes {
 		if n != accused {
 			c.accuse(n, accused, 1, "n0", false)
-			n.Core.ForgetNews()
+			n.Core.ForgetUpdates()
 		}
 	}
 	return c.secondsUntilAll(func(*Node) bool { return accused.Core.Incarnation() > 1 })

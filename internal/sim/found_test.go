@@ -124,7 +124,7 @@ func TestVerdictIsPassedOnOnce(t *testing.T) {
 	c.Net.Partition(1, 2, 3) // only this test sends copies
 	incarnation := accused.Core.Incarnation()
 	c.accuse(n, accused, incarnation, "n2", true)
-	first, _ := n.Core.Member(accused.Name).News()
+	first, _ := n.Core.Member(accused.Name).Update()
 
 	spared := false
 	c.OnTrace = func(at *Node, e swim.TraceEvent) { spared = spared || at == n && e.Kind == swim.TraceSpared }
@@ -137,7 +137,7 @@ func TestVerdictIsPassedOnOnce(t *testing.T) {
 	}
 	c.accuse(n, accused, incarnation, "n2", true)
 	c.must(t)
-	if again, _ := n.Core.Member(accused.Name).News(); again > first {
+	if again, _ := n.Core.Member(accused.Name).Update(); again > first {
 		t.Error("a copy of the verdict is queued as new")
 	}
 }
@@ -202,7 +202,7 @@ func TestRepetitionHasItsOwnLimit(t *testing.T) {
 	n := c.Nodes[0]
 	c.repeatWithLastCopy(t, n, false)
 	n.Core.Expire(c.now(n))
-	if _, transmits := n.Core.Member(n.Name).News(); transmits == 0 {
+	if _, transmits := n.Core.Member(n.Name).Update(); transmits == 0 {
 		t.Fatal("the repetition is not sent in the same step: this test shows nothing")
 	}
 	c.perform(n)

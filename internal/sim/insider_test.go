@@ -168,7 +168,7 @@ func TestInventedMembersSlowNoWatch(t *testing.T) {
 	}
 }
 
-func TestNewsAtTheLimitHidesNoCrash(t *testing.T) {
+func TestUpdateAtTheLimitHidesNoCrash(t *testing.T) {
 	c := warmCluster(32, 1, LocalLink, nil)
 	c.forgeAlive(c.Nodes[1], c.Nodes[2], c.incarnationLimit(c.Nodes[1]))
 	c.Run(time.Second)
@@ -187,7 +187,7 @@ func TestMemberAtTheLimitReturnsAtOnce(t *testing.T) {
 	}
 }
 
-func TestMemberAtTheLimitSurvivesForgedNews(t *testing.T) {
+func TestMemberAtTheLimitSurvivesForgedUpdates(t *testing.T) {
 	for _, from := range []string{"n0", "n2"} { // verdicts, goodbyes
 		c := warmCluster(8, 1, LocalLink, nil)
 		c.failOnLeave(t)

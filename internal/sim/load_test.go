@@ -178,13 +178,13 @@ func TestBurstUnderLoad(t *testing.T) {
 		c.updateMeta(n, 20)
 	}
 	c.Run(300 * time.Millisecond)
-	if missed := c.missedNews(); missed > 0 || c.messages[wire.TypeShortAlive] == 0 {
+	if missed := c.missedUpdates(); missed > 0 || c.messages[wire.TypeShortAlive] == 0 {
 		t.Errorf("%d updates were missed; %d short records", missed, c.messages[wire.TypeShortAlive])
 	}
 }
 
-// missedNews returns how often a live node does not know the present incarnation of another live node.
-func (c *Cluster) missedNews() (missed int) {
+// missedUpdates returns how often a live node does not know the present incarnation of another live node.
+func (c *Cluster) missedUpdates() (missed int) {
 	live := c.live()
 	for _, n := range live {
 		for _, other := range live {
@@ -220,7 +220,7 @@ func testFaultsUnderLoad(t *testing.T, meta int) {
 	if c.Err() != nil || c.messages[wire.TypeShortAlive] == 0 {
 		t.Fatalf("%d short records, %v", c.messages[wire.TypeShortAlive], c.Err())
 	}
-	if missed := c.missedNews(); missed > 0 {
+	if missed := c.missedUpdates(); missed > 0 {
 		t.Errorf("%d pieces of news are missing after a minute", missed)
 	}
 }

@@ -36,11 +36,11 @@ type Node struct {
 	loan      *core.Loan // of Core, with Options.Borrowed
 
 	// With Options.Check:
-	views     []view              // of all nodes, by number
-	steps     uint32              // how many steps have been checked
-	roster    swim.Roster         // the members that users see
-	timesSent map[string]sentNews // by message
-	largest   int                 // the most members that it has known
+	views     []view                // of all nodes, by number
+	steps     uint32                // how many steps have been checked
+	roster    swim.Roster           // the members that users see
+	timesSent map[string]sentUpdate // by message
+	largest   int                   // the most members that it has known
 }
 
 // firstPort is where all nodes listen until one moves.
@@ -81,7 +81,7 @@ func (c *Cluster) start(n *Node) {
 	if c.options.Check {
 		n.views, n.roster = make([]view, len(c.Nodes)), swim.Roster{}
 	}
-	n.timesSent, n.largest = map[string]sentNews{}, 1
+	n.timesSent, n.largest = map[string]sentUpdate{}, 1
 	n.Params, n.Core = p, core.New(p, simnet.NewRand(c.options.Seed, uint64(n.i)<<20|uint64(n.life)))
 	n.Core.CountPings()
 	n.Core.Reconciler().SetClusterID(simnet.NewRand(c.options.Seed, 5<<60|uint64(n.i)<<20|uint64(n.life)).Uint64())

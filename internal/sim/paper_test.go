@@ -370,7 +370,7 @@ func TestPaperBuddy(t *testing.T) {
 			for _, n := range c.Nodes {
 				if n != accused {
 					c.accuse(n, accused, 1, "n0", false)
-					n.Core.ForgetNews() // all know the accusation already
+					n.Core.ForgetUpdates() // all know the accusation already
 				}
 			}
 			start, over := c.Net.Now(), 0.0

@@ -61,7 +61,7 @@ func (c *Cluster) checkNode(n *Node) {
 		if (place > 0) != m.Shown {
 			c.broken(n, "the record of %s is not what is listed", m.Name)
 		}
-		if _, transmits := m.News(); transmits >= limit {
+		if _, transmits := m.Update(); transmits >= limit {
 			c.broken(n, "news about %s stays queued after %d of %d transmissions", m.Name, transmits, limit)
 		}
 		members++
@@ -95,9 +95,9 @@ func (n *Node) transmitLimit() int {
 	return transmit.Limit(n.Params.RetransmitMult, n.largest)
 }
 
-// sentNews is how often a message has been sent while it was the queued news about a
+// sentUpdate is how often a message has been sent while it was the queued news about a
 // member.
-type sentNews struct {
+type sentUpdate struct {
 	about  string
 	number uint64 // of the news in the queue; 0 until the end of the step
 	times  int
@@ -138,7 +138,7 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 		s.times++
 		n.timesSent[string(msg)] = s
 		limit, m := n.transmitLimit(), n.Core.Member(about)
-		if number, transmits := m.News(); s.number != 0 && s.number != number && c.isNews(m, string(msg)) {
+		if number, transmits := m.Update(); s.number != 0 && s.number != number && c.isQueuedUpdate(m, string(msg)) {
 			limit += transmits // in this step it was sent for the last time, and queued again
 		}
 		if s.times > limit {
@@ -147,9 +147,9 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 	}
 }
 
-// isNews reports whether msg is the queued news about m.
-func (c *Cluster) isNews(m core.Member, msg string) bool {
-	c.text = m.AppendNews(c.text[:0])
+// isQueuedUpdate reports whether msg is the queued news about m.
+func (c *Cluster) isQueuedUpdate(m core.Member, msg string) bool {
+	c.text = m.AppendUpdate(c.text[:0])
 	return string(c.text) == msg
 }
 
@@ -158,13 +158,13 @@ func (c *Cluster) isNews(m core.Member, msg string) bool {
 func (c *Cluster) forgetSent(n *Node) {
 	for msg, s := range n.timesSent {
 		m := n.Core.Member(s.about)
-		if !c.isNews(m, msg) {
+		if !c.isQueuedUpdate(m, msg) {
 			delete(n.timesSent, msg)
 			continue
 		}
-		if number, transmits := m.News(); s.number != number {
+		if number, transmits := m.Update(); s.number != number {
 			// Some of the transmissions in this step may belong to the news before.
-			n.timesSent[msg] = sentNews{s.about, number, min(s.times, transmits)}
+			n.timesSent[msg] = sentUpdate{s.about, number, min(s.times, transmits)}
 		}
 	}
 }
@@ -221,7 +221,7 @@ func (c *Cluster) checkDeath(run *Case, n, other *Node, reported *swim.Record) {
 	}
 	now := c.Net.Now()
 	calm := run.CalmSince(now, harmless, n.i, other.i)
-	old := calm > 0 && now-calm <= oldNewsTime(&n.Params, len(c.Nodes))
+	old := calm > 0 && now-calm <= oldUpdateTime(&n.Params, len(c.Nodes))
 	if old || now-max(n.began, other.began) <= joinTime || other.Name != reported.Name || other.addr() != addrPort(&reported.Node) {
 		return
 	}

@@ -70,7 +70,7 @@ func (c *Case) settle(cluster *Cluster, p *swim.Params, r *Result) (rule string,
 	agree := func(limit time.Duration) bool {
 		return cluster.RunUntil(limit, p.ProbeInterval, func() bool { return cluster.Disagreement() == "" })
 	}
-	old := oldNewsTime(p, c.Nodes)
+	old := oldUpdateTime(p, c.Nodes)
 	limit := agreeLimit*p.PushPullInterval + old
 	for _, calm := range []time.Duration{0, old} {
 		cluster.Run(calm)
@@ -116,9 +116,9 @@ func (c *Case) settle(cluster *Cluster, p *swim.Params, r *Result) (rule string,
 	return "quiet", cluster.checkRest()
 }
 
-// oldNewsTime returns how long suspicions, last looks and old addresses from before the
+// oldUpdateTime returns how long suspicions, last looks and old addresses from before the
 // end of the faults can still matter.
-func oldNewsTime(p *swim.Params, nodes int) time.Duration {
+func oldUpdateTime(p *swim.Params, nodes int) time.Duration {
 	_, _, longest := p.SuspicionTimes(nodes)
 	return longest*(1+core.MaxSpared) + time.Duration(p.AwarenessMax)*p.ProbeInterval + p.GossipToDead + 10*time.Second
 }

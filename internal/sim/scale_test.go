@@ -298,7 +298,7 @@ func (s *scale) heap() {
 		for _, x := range n.Core.Collect(new(swim.Effects)).Notices {
 			n.roster.Publish(x.Was, x.Node, c.places.IntN)
 		}
-		n.Core.ForgetNews()
+		n.Core.ForgetUpdates()
 	}
 	s.report(heapPerMember, (inUse()-before)/float64(cores*len(joiners[0].roster.Nodes)))
 	runtime.KeepAlive([]any{c, joiners, states, sample})

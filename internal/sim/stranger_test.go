@@ -202,7 +202,7 @@ func TestInventedMembersHideNoCrash(t *testing.T) {
 
 // During a partition, forged news that the lost members are alive, also at another address, or have
 // left, must not end the search for them, or the two sides would stay apart.
-func TestForgedNewsKeepsNoPartitionApart(t *testing.T) {
+func TestForgedUpdatesKeepNoPartitionApart(t *testing.T) {
 	for _, tt := range []struct {
 		claim string
 		after time.Duration

@@ -65,7 +65,7 @@ func TestZoneFigures(t *testing.T) {
 	}
 	for _, l := range []layout{withoutZone, withZone, unevenZones} {
 		z := (&scale{t: t, members: *membersFlag, seed: *seedFlag}).inZones(l)
-		z.news()
+		z.measureUpdates()
 		z.crashes()
 		z.cutLink()
 		fmt.Fprintf(t.Output(), "| %d members | %s |\n|---|--:|\n", z.members, l.name)
@@ -130,8 +130,8 @@ func crossing(c *Cluster, f func()) float64 {
 	return 100 * (far - farBefore) / (all - allBefore)
 }
 
-// news measures an idle cluster. Then it measures how updates spread.
-func (z *zoned) news() {
+// measureUpdates measures an idle cluster. Then it measures how updates spread.
+func (z *zoned) measureUpdates() {
 	c := z.cluster()
 	z.figures[zonesIdle] = crossing(c, func() { c.Run(16 * time.Second) })
 	for _, n := range z.someMembers(c, 10) {
@@ -252,7 +252,7 @@ func TestZones(t *testing.T) {
 	s := &scale{t: t, members: 90, seed: 1}
 	measure := func(l layout) map[string]float64 {
 		z := s.inZones(l)
-		z.news()
+		z.measureUpdates()
 		z.crashes()
 		z.silentZone()
 		z.cutOff()
@@ -286,7 +286,7 @@ func TestZones(t *testing.T) {
 
 // This is the worst effect of lies about zones: each node believes that only the liars share its zone. So the
 // liars get two thirds of all gossip. They answer pings, and have no gossip rounds.
-func TestNewsPassesLiarsAboutZones(t *testing.T) {
+func TestUpdatesPassLiarsAboutZones(t *testing.T) {
 	const members, liars = 200, 5
 	isLiar := func(name string) bool { i, _ := strconv.Atoi(name[1:]); return i < liars }
 	c := New(Options{

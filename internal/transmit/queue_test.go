@@ -13,11 +13,11 @@ import (
 // In a testQueue, a message replaces an older message with the same name. A message
 // may have a ticket, like news for which a caller waits.
 type testQueue struct {
-	queue Queue[testNews]
-	names map[string]*Entry[testNews]
+	queue Queue[testUpdate]
+	names map[string]*Entry[testUpdate]
 }
 
-type testNews struct {
+type testUpdate struct {
 	name string // replaces nothing when empty
 	msg  []byte
 	wait int // its ticket; 0: none
@@ -26,15 +26,15 @@ type testNews struct {
 func (q *testQueue) push(name string, msg []byte, wait int) (replaced int) {
 	e := q.names[name]
 	if e == nil {
-		e = new(Entry[testNews])
+		e = new(Entry[testUpdate])
 		if q.names == nil {
-			q.names = map[string]*Entry[testNews]{}
+			q.names = map[string]*Entry[testUpdate]{}
 		}
 		if name != "" {
 			q.names[name] = e
 		}
 	}
-	replaced, e.Value = e.Value.wait, testNews{name, msg, wait}
+	replaced, e.Value = e.Value.wait, testUpdate{name, msg, wait}
 	q.queue.Add(e, len(msg), 0)
 	return replaced
 }

@@ -113,34 +113,34 @@ func scenarios(c *cluster) (fs figures) {
 		c.crash(x)
 	}
 	time.Sleep(5 * time.Second)
-	news := follow(c, n)
+	tracked := follow(c, n)
 	var joins sync.WaitGroup
 	for _, x := range victims {
-		news.expect(x)
+		tracked.expect(x)
 		c.start(x, false)
 		via := next()
 		joins.Go(func() { c.join(x, via) })
 	}
-	c.until(limit, func() bool { return news.unfinished() == 0 })
-	took = news.quantile(1)
+	c.until(limit, func() bool { return tracked.unfinished() == 0 })
+	took = tracked.quantile(1)
 	fs.add("1 % are killed, and back after 5 s with new metadata: converged after, s", took.Seconds(), 1)
 	l := sent()
 	fs.add("from the kill until then, KB a second", (l.bytes+l.streamBytes)/1000, 12)
 	joins.Wait()
 	time.Sleep(rest)
 
-	news, sent = follow(c, n), c.load(n)
+	tracked, sent = follow(c, n), c.load(n)
 	var updates sync.WaitGroup
 	for _, i := range c.rng.Perm(n) {
-		news.expect(c.nodes[i])
+		tracked.expect(c.nodes[i])
 		updates.Go(func() { c.nodes[i].m.UpdateNode(time.Minute) })
 		time.Sleep(10 * time.Millisecond)
 	}
 	l = sent()
-	c.until(10*time.Second, func() bool { return news.unfinished() == 0 })
-	took = news.quantile(0.5)
+	c.until(10*time.Second, func() bool { return tracked.unfinished() == 0 })
+	took = tracked.quantile(0.5)
 	fs.add("100 changes a second, one of each member: all know one after, s (median)", took.Seconds(), 2)
-	fs.add("of these, not known to all 10 s after the last, %", 100*float64(news.unfinished())/float64(n), 0)
+	fs.add("of these, not known to all 10 s after the last, %", 100*float64(tracked.unfinished())/float64(n), 0)
 	fs.add("meanwhile, KB a second", (l.bytes+l.streamBytes)/1000, 100)
 	fs.add("meanwhile, packets a second", l.packets, 400)
 	updates.Wait()

@@ -72,7 +72,7 @@ func (d *day) restartAndWait(r dayRestart) {
 	d.restart(r, func() {})
 	d.ended = time.Now()
 	if r.kill {
-		d.sleep(d.limits.news)
+		d.sleep(d.limits.update)
 	}
 	d.awaitWhole()
 }

@@ -27,16 +27,16 @@ var (
 
 // dayLimits are the times that the agents have.
 type dayLimits struct {
-	whole time.Duration // from the end of an operation until all know all
-	news  time.Duration // from the start of a process until the last report about the former one at that address
+	whole  time.Duration // from the end of an operation until all know all
+	update time.Duration // from the start of a process until the last report about the former one at that address
 }
 
 var (
 	// News of an end takes a second. The longest wait is that for a verdict that came too early, 3 s.
-	dayPromised = dayLimits{whole: 30 * time.Second, news: 5 * time.Second}
+	dayPromised = dayLimits{whole: 30 * time.Second, update: 5 * time.Second}
 
 	// The short form shares its machine with compilers. A split that lasts exceeds these limits too.
-	dayPatient = dayLimits{whole: 60 * time.Second, news: 30 * time.Second}
+	dayPatient = dayLimits{whole: 60 * time.Second, update: 30 * time.Second}
 )
 
 // day is one run. All its methods must be called by the test's goroutine, see enterMountNamespace.
@@ -218,7 +218,7 @@ func (d *day) awaitWhole() {
 		} else if late {
 			d.t.Fatalf("%v after the last operation: %s", round(time.Since(d.ended)), missing)
 		}
-		d.record.awaitNews(min(time.Second, time.Until(deadline)))
+		d.record.awaitUpdate(min(time.Second, time.Until(deadline)))
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 type dayRecord struct {
 	began  time.Time
 	limits dayLimits
-	news   chan struct{} // has a value after a change
+	update chan struct{} // has a value after a change
 
 	mu      sync.Mutex
 	agents  map[string][]*dayAgent // all processes of a member, the oldest first
@@ -47,7 +47,7 @@ type dayEvent struct {
 
 func newDayRecord(limits dayLimits) *dayRecord {
 	return &dayRecord{
-		began: time.Now(), limits: limits, news: make(chan struct{}, 1),
+		began: time.Now(), limits: limits, update: make(chan struct{}, 1),
 		agents: map[string][]*dayAgent{}, counts: map[string]int{},
 	}
 }
@@ -58,21 +58,21 @@ func (r *dayRecord) change(f func()) {
 	defer r.mu.Unlock()
 	f()
 	select {
-	case r.news <- struct{}{}:
+	case r.update <- struct{}{}:
 	default:
 	}
 }
 
-func (r *dayRecord) awaitNews(most time.Duration) {
+func (r *dayRecord) awaitUpdate(most time.Duration) {
 	select {
-	case <-r.news:
+	case <-r.update:
 	case <-time.After(most):
 	}
 }
 
 // await reports whether a condition, which it checks with the lock held, holds within the timeout.
 func (r *dayRecord) await(timeout time.Duration, holds func() bool) bool {
-	for deadline := time.Now().Add(timeout); ; r.awaitNews(time.Until(deadline)) {
+	for deadline := time.Now().Add(timeout); ; r.awaitUpdate(time.Until(deadline)) {
 		r.mu.Lock()
 		ok := holds()
 		r.mu.Unlock()
@@ -171,7 +171,7 @@ func (r *dayRecord) subject(on *dayAgent, e dayEvent) *dayAgent {
 	if !running.stopped.IsZero() && !running.stopped.After(e.Time) {
 		return running
 	}
-	limit := r.limits.news
+	limit := r.limits.update
 	if e.Addr != running.addr {
 		limit = r.limits.whole // the former address is silent, which takes a suspicion to find
 	}

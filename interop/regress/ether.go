@@ -77,9 +77,9 @@ func (p *port) inject(from string, packet []byte) {
 // introduce delivers news of an unknown member twice. The news must come first from the host of a
 // member, here the port's own host. Then it must come from the new member, whose address is
 // stranger.
-func (p *port) introduce(news []byte) {
-	p.inject(p.addr, news)
-	p.inject(stranger, news)
+func (p *port) introduce(update []byte) {
+	p.inject(p.addr, update)
+	p.inject(stranger, update)
 }
 
 // stranger is an address where no node listens.

@@ -182,7 +182,7 @@ func allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-func newsSpentOnStrangers() string {
+func updatesSpentOnNonMembers() string {
 	e := new(ether)
 	a, b, portA, _ := pair(e, func(c *memberlist.Config) { c.GossipInterval = time.Second }, nil)
 	portA.introduce(alive("x", 1, "").Append(nil))

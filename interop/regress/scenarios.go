@@ -38,7 +38,7 @@ var scenarios = []scenario{
 	{"size", "R48, H10", "packets full of broadcasts", "UDPBufferSize", packetSize},
 	{"churn", "R50, H31", "user messages during churn", "user messages got through", starvedUsers},
 	{"prune", "R52, H28", "Prune on a queue that was never used", "panic:", pruneUnused},
-	{"acks", "H47", "strangers ping while there is news", "has not heard", newsSpentOnStrangers},
+	{"acks", "H47", "strangers ping while there is news", "has not heard", updatesSpentOnNonMembers},
 	{"pinned", "R55", "a thousand small messages wait for a callback", "MB for", pinnedBuffers},
 	{"lzw", "R53, H42", "acks with compression on", "bytes for a ping", compressedAcks},
 

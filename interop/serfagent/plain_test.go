@@ -115,11 +115,11 @@ func (p *plain) event(kind memberlist.NodeEventType, n *memberlist.Node) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.events = append(p.events, memberlist.NodeEvent{Event: kind, Node: n})
-	p.news()
+	p.wake()
 }
 
-// news wakes the goroutines that wait on p.more. It expects the lock.
-func (p *plain) news() {
+// wake wakes the goroutines that wait on p.more. It expects the lock.
+func (p *plain) wake() {
 	close(p.more)
 	p.more = make(chan struct{})
 }
@@ -132,7 +132,7 @@ func (p *plain) NotifyMsg(b []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.messages = append(p.messages, bytes.Clone(b))
-	p.news()
+	p.wake()
 }
 
 func (p *plain) NodeMeta(int) []byte {

@@ -41,7 +41,7 @@ func TestGossipPrefersTheZone(t *testing.T) {
 		check := func(zone string, calls int64) {
 			t.Helper()
 			time.Sleep(time.Second)
-			nodetest.PartOf[driver.Driver](m).Step(func(s *core.Core, _ time.Time) { s.ForgetNews() }) // only the Delegate's broadcasts remain
+			nodetest.PartOf[driver.Driver](m).Step(func(s *core.Core, _ time.Time) { s.ForgetUpdates() }) // only the Delegate's broadcasts remain
 			tap.Take()
 			time.Sleep(30 * time.Second)
 			packets := tap.Take()

@@ -48,18 +48,18 @@ type Reader struct {
 
 	turn sync.Mutex // held while a packet is handled, also during calls of delegates; guards all that follows
 	present
-	buffers      envelope.Buffers
-	guard        *replayGuard
-	batch        *batch          // decoded, for the next step; nil if there are none
-	payloads     []byte          // memory of the AckPayload of the messages in batch
-	userMsgs     [][]byte        // for the next flush
-	userSource   net.Addr        // sender of the last one
-	userGiven    bool            // each is the whole of a packet from the channel, and needs no copy
-	given        bool            // the packets come from the channel, so their memory belongs to the library
-	lastMsgs     [][]byte        // dead messages, and the pings behind them
-	doubted      []*swim.Message // the pings and acks of a doubtful packet
-	nextUserNews time.Time       // until then UserNews need not be called again
-	budget       decompressionBudget
+	buffers              envelope.Buffers
+	guard                *replayGuard
+	batch                *batch          // decoded, for the next step; nil if there are none
+	payloads             []byte          // memory of the AckPayload of the messages in batch
+	userMsgs             [][]byte        // for the next flush
+	userSource           net.Addr        // sender of the last one
+	userGiven            bool            // each is the whole of a packet from the channel, and needs no copy
+	given                bool            // the packets come from the channel, so their memory belongs to the library
+	lastMsgs             [][]byte        // dead messages, and the pings behind them
+	doubted              []*swim.Message // the pings and acks of a doubtful packet
+	nextExpectBroadcasts time.Time       // until then ExpectBroadcasts need not be called again
+	budget               decompressionBudget
 }
 
 // present is what a Reader knows of the packet that it is handling.
@@ -434,8 +434,8 @@ func (r *Reader) flush() {
 		fresh := r.inbox.WaitingMessages()+len(r.userMsgs) > 4*recentLen || r.recent.received(r.userMsgs)
 		r.inbox.Messages(r.userMsgs, r.userGiven, driver.SourceEndpoint(r.userSource))
 		// The Delegate may pass new ones on, so it should be asked for broadcasts soon.
-		if fresh && !r.received.Before(r.nextUserNews) {
-			r.driver.Step(func(s *core.Core, now time.Time) { r.nextUserNews = s.UserNews(now) })
+		if fresh && !r.received.Before(r.nextExpectBroadcasts) {
+			r.driver.Step(func(s *core.Core, now time.Time) { r.nextExpectBroadcasts = s.ExpectBroadcasts(now) })
 		}
 	}
 	swim.Empty(&r.userMsgs)

@@ -128,8 +128,8 @@ func (r *Reader) noteGoodbye(body []byte) {
 
 // isTimeless reports whether news in a doubtful packet may be used: see core.Core.IsTimeless.
 func (r *Reader) isTimeless(kind wire.Type, body []byte) bool {
-	news := kind == wire.TypeAlive || kind == wire.TypeSuspect || kind == wire.TypeDead
-	if !news || r.verifier == nil || r.Sealing != swim.SealNew {
+	isUpdate := kind == wire.TypeAlive || kind == wire.TypeSuspect || kind == wire.TypeDead
+	if !isUpdate || r.verifier == nil || r.Sealing != swim.SealNew {
 		return false
 	}
 	var in swim.Message

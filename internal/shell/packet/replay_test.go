@@ -200,7 +200,7 @@ func startAmong(tb testing.TB, members int, configure func(*memberlist.Config)) 
 	if m.NumMembers() != members {
 		tb.Fatalf("%d members, expected %d", m.NumMembers(), members)
 	}
-	nodetest.PartOf[driver.Driver](m).Read((*core.Core).ForgetNews) // so that packets carry only what the test is about
+	nodetest.PartOf[driver.Driver](m).Read((*core.Core).ForgetUpdates) // so that packets carry only what the test is about
 	return m, peer
 }
 

@@ -30,7 +30,7 @@ func TestAnswersOfDelegatesAreCopied(t *testing.T) {
 		answer := func() []byte { buf[0]++; return buf }
 		c.Ping = nodetest.AckFunc(answer)
 		m := nodetest.Start(t, c)
-		nodetest.ForgetNews(m)
+		nodetest.ForgetUpdates(m)
 		// Two pings in one packet are answered in one step.
 		ping := func(seq uint32) []byte { return nodetest.PingPacket("a", seq).Buf }
 		tap.Packets <- nodetest.PacketOf(wire.AppendCompound(nil, [][]byte{ping(1), ping(2)}))

@@ -31,7 +31,7 @@ func (g *Gate) believesHost(now time.Time, i int) bool {
 }
 
 // When many nodes join a large cluster, the news comes from thousands of members in a second.
-func TestNewsFromEveryMemberOfALargeTableCounts(t *testing.T) {
+func TestUpdatesFromEveryMemberOfALargeTableCount(t *testing.T) {
 	const n = 10_000
 	now := time.Unix(1e9, 0)
 	g := gateWithHosts(n, now)

@@ -124,10 +124,10 @@ func (c *Core) resumeAlarm(now time.Time, m *member) {
 // hurryMetaChange lets a queued update of m travel like the news of a crash, because a witness has accused an older
 // incarnation. Members that have the update ignore the accusation, so the witness needs the update quickly.
 func (c *Core) hurryMetaChange(now time.Time, m *member) {
-	if m.News != nil && m.News.Value.Class == gossip.MetaChange {
+	if m.Update != nil && m.Update.Value.Class == gossip.MetaChange {
 		c.pacer.Hurry(c.health.Unsettled(now))
 		// A push/pull may have raised m.incarnation without bringing the record.
-		c.queueUrgent(now, news{Kind: wire.TypeAlive, About: m, Incarnation: m.News.Value.Incarnation}, 0)
+		c.queueUrgent(now, update{Kind: wire.TypeAlive, About: m, Incarnation: m.Update.Value.Incarnation}, 0)
 	}
 }
 

@@ -15,10 +15,10 @@ func TestUnsentAnnouncementIsRepeatedOnlyOnce(t *testing.T) {
 	s.dropGossip()
 	for i, want := range []bool{true, false} {
 		s.handleAlive(now, testkit.Alive(fmt.Sprint("m", i), 1, byte(i+2)))
-		if got := s.self.News != nil; got != want {
+		if got := s.self.Update != nil; got != want {
 			t.Errorf("after member %d an announcement is queued: %v", i, got)
 		}
-		s.ForgetNews()
+		s.ForgetUpdates()
 	}
 }
 
@@ -43,13 +43,13 @@ func TestAssignedMetadataIsAnnouncedOnlyByAMemberWithCompany(t *testing.T) {
 		v := gossipingViewer(tt.members)
 		if tt.leaves {
 			v.Leave(v.now)
-			v.ForgetNews()
+			v.ForgetUpdates()
 		}
 		before := v.incarnation
 		v.self.Record().Meta = []byte("assigned")
 		v.Expire(v.now)
-		if (v.incarnation > before) != tt.announces || (v.self.News != nil) != tt.announces {
-			t.Errorf("%+v: incarnation %d, news %+v", tt, v.incarnation, v.self.News)
+		if (v.incarnation > before) != tt.announces || (v.self.Update != nil) != tt.announces {
+			t.Errorf("%+v: incarnation %d, news %+v", tt, v.incarnation, v.self.Update)
 		}
 	}
 }
@@ -64,10 +64,10 @@ func TestFirstProbeGivesAPingDelegateAnInterval(t *testing.T) {
 func TestLeaverDoesNotRepeatItsAnnouncement(t *testing.T) {
 	v := gossipingViewer(2)
 	v.Leave(v.now)
-	v.ForgetNews()
+	v.ForgetUpdates()
 	v.own.announceAgain = true
 	v.hear(memberNumber(2, 1, ""))
-	if v.self.News != nil {
-		t.Errorf("%+v", v.self.News)
+	if v.self.Update != nil {
+		t.Errorf("%+v", v.self.Update)
 	}
 }

@@ -86,28 +86,28 @@ func TestSeedsAreTriedOneAtATime(t *testing.T) {
 
 // Members of another cluster may gossip to this node, because it has the address of a crashed member of their
 // cluster.
-func TestNewsFromStrangersIsIgnored(t *testing.T) {
+func TestUpdatesFromNonMembersAreIgnored(t *testing.T) {
 	const b, otherPort, stranger, second, third = "10.0.0.2:7946", "10.0.0.2:1", "10.0.0.7:1", "10.0.0.8:1", "10.0.0.9:1"
 	for _, tt := range []struct {
 		pings    []string // where pings in the name of b have come from
 		ago      time.Duration
-		news     string // where the news comes from
+		sender   string // where the news comes from
 		custom   bool   // the transport
 		believed bool
 	}{
-		{news: b, believed: true},
-		{news: stranger},
-		{news: "10.0.0.1:1"}, // the host of this node
-		{news: otherPort, believed: true},
-		{pings: []string{b}, news: otherPort},
-		{pings: []string{b}, news: otherPort, custom: true, believed: true},
-		{pings: []string{b, otherPort}, news: "10.0.0.2:2", believed: true},
-		{pings: []string{otherPort}, news: stranger},
-		{pings: []string{stranger}, news: stranger, believed: true},
-		{pings: []string{stranger, stranger}, news: third},
-		{pings: []string{stranger, second}, news: third, believed: true},
-		{pings: []string{stranger, second}, ago: time.Minute, news: second},
-		{pings: []string{b, otherPort}, ago: time.Minute, news: otherPort},
+		{sender: b, believed: true},
+		{sender: stranger},
+		{sender: "10.0.0.1:1"}, // the host of this node
+		{sender: otherPort, believed: true},
+		{pings: []string{b}, sender: otherPort},
+		{pings: []string{b}, sender: otherPort, custom: true, believed: true},
+		{pings: []string{b, otherPort}, sender: "10.0.0.2:2", believed: true},
+		{pings: []string{otherPort}, sender: stranger},
+		{pings: []string{stranger}, sender: stranger, believed: true},
+		{pings: []string{stranger, stranger}, sender: third},
+		{pings: []string{stranger, second}, sender: third, believed: true},
+		{pings: []string{stranger, second}, ago: time.Minute, sender: second},
+		{pings: []string{b, otherPort}, ago: time.Minute, sender: otherPort},
 	} {
 		s, now := loneCore(func(p *swim.Params) { p.SendsFromOwnPort = !tt.custom })
 		s.handleAlive(now, testkit.Alive("b", 1, 2))
@@ -116,7 +116,7 @@ func TestNewsFromStrangersIsIgnored(t *testing.T) {
 				Ping: wire.Ping{SeqNo: 1, SourceAddr: []byte{10, 0, 0, 2}, SourcePort: 7946, SourceNode: []byte("b")}})
 		}
 		for _, name := range []string{"b", "c"} {
-			s.Handle(now.Add(tt.ago), &swim.Message{Type: wire.TypeAlive, Alive: *testkit.Alive(name, 7, 3), From: swim.Endpoint{Addr: netip.MustParseAddrPort(tt.news)}})
+			s.Handle(now.Add(tt.ago), &swim.Message{Type: wire.TypeAlive, Alive: *testkit.Alive(name, 7, 3), From: swim.Endpoint{Addr: netip.MustParseAddrPort(tt.sender)}})
 		}
 		if newcomer, claim := s.table.Named("c") != nil, len(s.claims) > 0; newcomer != tt.believed || claim != tt.believed {
 			t.Errorf("%+v: believes a newcomer: %v, a new address: %v", tt, newcomer, claim)
@@ -124,7 +124,7 @@ func TestNewsFromStrangersIsIgnored(t *testing.T) {
 	}
 }
 
-func TestStrangersNewsCausesADialWithAName(t *testing.T) {
+func TestUpdateFromANonMemberCausesADialWithAName(t *testing.T) {
 	for from, want := range map[string]string{"10.0.0.3:7946": "c", "10.0.0.9:7946": "b"} {
 		s, now := loneCore(func(p *swim.Params) { p.RequiresNames = true })
 		s.handleAlive(now, testkit.Alive("b", 1, 2))
@@ -140,7 +140,7 @@ func TestStrangersNewsCausesADialWithAName(t *testing.T) {
 }
 
 // News from an unknown host is believed as soon as a member has reported a newcomer on that host.
-func TestNewsFromANewcomerIsBelieved(t *testing.T) {
+func TestUpdateFromANewcomerIsBelieved(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
 	believes := func(from string, a *wire.Alive) bool {
@@ -158,7 +158,7 @@ func TestNewsFromANewcomerIsBelieved(t *testing.T) {
 
 // This node reads the table of a host that sends it news of unknown members. Forged packets can
 // cause that only now and then, do not keep this node from doing it later, and end no search.
-func TestForgedNewsHasNoLastingEffect(t *testing.T) {
+func TestForgedUpdatesHaveNoLastingEffect(t *testing.T) {
 	s, now := loneCore(nil)
 	s.Reconciler().SetClusterID(1)
 	at := netip.MustParseAddrPort("10.0.0.9:7946")
@@ -206,7 +206,7 @@ func countSent(s *Core, kind wire.Type, name string) (n int) {
 
 // Most members ask only once whether a goodbye is true. They must get the refutation, even if
 // longer news about invented members fills the ack.
-func TestOtherNewsDoesNotCrowdOutARefutation(t *testing.T) {
+func TestOtherUpdatesDoNotCrowdOutARefutation(t *testing.T) {
 	for meta := range 100 {
 		s, now := loneCore(nil)
 		s.handleAlive(now, testkit.Alive("b", 1, 2))

@@ -99,7 +99,7 @@ func TestCheckRestNotices(t *testing.T) {
 	if err := s.CheckRest(); err == nil {
 		t.Error("CheckRest passes although news waits to be gossiped")
 	}
-	s.ForgetNews()
+	s.ForgetUpdates()
 	if err := s.CheckRest(); err != nil {
 		t.Error(err)
 	}

@@ -506,7 +506,7 @@ func TestMassStartHastensComparisons(t *testing.T) {
 	for i := range swim.ManyMembers {
 		join(1 + i)
 	}
-	v.ForgetNews()
+	v.ForgetUpdates()
 	equal, during := Comparison{Ended: swim.Settled}, ""
 	for i := range 500 { // for ten seconds
 		join(2000 + i)

@@ -96,7 +96,7 @@ type Core struct {
 	self        *member // nil if the shell refused this node as a member
 	rival       rival   // another node with the same name
 	incarnation uint32
-	own         ownNews
+	own         ownUpdates
 	leaving     bool
 	goodbye     *goodbye // nil until this node has told others that it leaves
 	signing     signing

@@ -13,7 +13,7 @@ import (
 // tick, and a node without news does not wake up. A starved node lets the news about others gather, because
 // a packet costs it much the same whether it is full or not. Its own news may be a refutation, and does not wait.
 func (c *Core) wakeGossip(now time.Time) {
-	own, gather := c.self != nil && c.self.News != nil, time.Duration(0)
+	own, gather := c.self != nil && c.self.Update != nil, time.Duration(0)
 	if !own && c.health.Starved() {
 		gather = c.health.Patience()
 	}
@@ -92,7 +92,7 @@ func (c *Core) roundTarget(now time.Time, r *roundPlan, i int) *member {
 			m = c.turnTarget(now, i)
 		}
 	case !r.Routine || i == 0:
-		m = c.patternTarget(now, i, r.Limit, r.News)
+		m = c.patternTarget(now, i, r.Limit, r.HasUpdates)
 	}
 	if m != nil {
 		switch at := slices.Index(r.targets, m); {
@@ -110,12 +110,12 @@ func (c *Core) sendGossip(now time.Time, r *roundPlan, i int, m *member) bool {
 	d := c.fx.Begin(&m.Record().Node)
 	d.Gossip, d.Room = true, c.p.PacketRoom
 	d.Optional, d.OnlyIfHalfFull = r.Routine && i > 0, i >= r.Needed
-	if r.News {
+	if r.HasUpdates {
 		room, waiting := d.Room, c.gossip.Len()
 		if r.Share && i == 0 {
 			room /= 2
 		}
-		d.Room = max(0, d.Room-c.takeNews(room, r.Limit, true))
+		d.Room = max(0, d.Room-c.takeUpdates(room, r.Limit, true))
 		d.Hi = len(c.fx.Msgs)
 		c.pacer.Filled(d.Hi-d.Lo < waiting)
 	}
@@ -151,10 +151,10 @@ func (c *Core) gossipIsBehind() bool { return c.pacer.IsBehind(c.gossip.Of(gossi
 // node joins would know about it, and a NodeSelectionDelegate may keep that member
 // from telling others.
 func (c *Core) dropGossip() {
-	if c.self != nil && c.self.News != nil && c.self.News.Transmits() == 0 {
+	if c.self != nil && c.self.Update != nil && c.self.Update.Transmits() == 0 {
 		c.own.announceAgain = true
 	}
-	c.ForgetNews()
+	c.ForgetUpdates()
 }
 
 // WriteFailed says that the transport has failed to write gossip.
@@ -170,14 +170,14 @@ func (c *Core) wakeForUser(now time.Time) {
 	}
 }
 
-// UserNews lets the broadcasts of the Delegate travel as fast as other news. The shell
+// ExpectBroadcasts lets the broadcasts of the Delegate travel as fast as other news. The shell
 // calls it after new user messages have arrived, because the Delegate may pass them on. The
 // shell need not call it again before the returned time.
-func (c *Core) UserNews(now time.Time) (until time.Time) {
+func (c *Core) ExpectBroadcasts(now time.Time) (until time.Time) {
 	if !c.p.UserGossip || c.p.GossipInterval <= 0 {
 		return now.Add(time.Second) // gossip may be switched on
 	}
-	c.pacer.UserNews(now)
+	c.pacer.ExpectBroadcasts(now)
 	c.wakeForUser(now)
 	return c.rounds[roundGossip].At()
 }

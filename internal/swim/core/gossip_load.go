@@ -92,7 +92,7 @@ func (c *Core) loadRound(now time.Time) {
 		}
 		return
 	}
-	if c.gossip.Len() > gossip.ShedAbove && c.missesAreRepaired(now) && c.removeNews(gossip.Join, limit-min(limit, c.pacer.CutLimit())/2) {
+	if c.gossip.Len() > gossip.ShedAbove && c.missesAreRepaired(now) && c.removeUpdates(gossip.Join, limit-min(limit, c.pacer.CutLimit())/2) {
 		c.hurry(now, reconcile.Steady)
 	}
 	bytes := 0
@@ -133,7 +133,7 @@ func (c *Core) loadTarget(now time.Time, first table.Class, limit int) *member {
 // leadingClass returns the earliest class of InOrder(first) that has news. That news decides about the target of
 // the packet. A class that has only an update of this node is skipped, because the update takes little of the packet.
 func (c *Core) leadingClass(first table.Class) table.Class {
-	ownMetaChange := c.self != nil && c.self.News != nil && c.announcedMetaChange()
+	ownMetaChange := c.self != nil && c.self.Update != nil && c.announcedMetaChange()
 	for _, class := range gossip.InOrder(first) {
 		n := c.gossip.Of(class).Len()
 		onlyOwnMetaChange := n == 1 && class == gossip.Accusation && ownMetaChange
@@ -150,7 +150,7 @@ func (c *Core) announcedMetaChange() bool {
 	return !c.leaving && c.own.announced.Sub(c.own.accusedAt) > c.p.ProbeInterval
 }
 
-// fillByClass takes the place of takeNews under load. It fills the last datagram, which is empty and goes to m, with news
+// fillByClass takes the place of takeUpdates under load. It fills the last datagram, which is empty and goes to m, with news
 // from the classes of InOrder(first), one after the other. If m reads short records, m gets joins and updates in that
 // form, or an offer of them. fillByClass returns the bytes that it has used, and whether some news had no room.
 func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, full bool) {
@@ -159,7 +159,7 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 	for _, class := range gossip.InOrder(first) {
 		queue, short := c.gossip.Of(class), class >= gossip.Join && m.Record().ReadsShort()
 		// The queue knows the length of the long form. So it chooses again for the room that shorter forms leave.
-		var taken *transmit.Entry[news]
+		var taken *transmit.Entry[update]
 		for used == 0 || used < room {
 			chosen, _ := queue.Next(wire.CompoundPartLen, room-used, used == 0)
 			if chosen == nil {
@@ -171,7 +171,7 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 				if short && c.mayOffer(e.Value.About) {
 					used += offers.Add(&e.Value, e.Value.About.Name(), c.p.Name)
 				} else {
-					used += wire.CompoundPartLen + addNews(c.fx, &e.Value, short)
+					used += wire.CompoundPartLen + addUpdate(c.fx, &e.Value, short)
 				}
 			}
 		}
@@ -179,7 +179,7 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 			e := taken
 			taken = e.Next
 			if queue.Sent(e, limit) {
-				c.freeNews(e)
+				c.freeUpdate(e)
 			}
 		}
 	}
@@ -192,8 +192,8 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 
 // classOf returns the class in which n is queued. An update that replaces a queued refutation takes over
 // its class, because the update must now refute the accusation at all members.
-func (c *Core) classOf(n *news) table.Class {
-	e := n.About.News
+func (c *Core) classOf(n *update) table.Class {
+	e := n.About.Update
 	replacesRefutation := n.Class == gossip.MetaChange && e != nil && e.Value.Class == gossip.Accusation && e.Value.Kind == wire.TypeAlive
 	if n.About == c.self || replacesRefutation {
 		return gossip.Accusation
@@ -253,7 +253,7 @@ func (c *Core) handleRequest(now time.Time, r *wire.Request) {
 		if r.Wanted>>bit&1 == 0 || m.State() != swim.Alive || detailsOf(m).departure != nil {
 			continue
 		}
-		n := news{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()}
+		n := update{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()}
 		buf := recordOf(&n, new(swim.Versions)).AppendShort(c.fx.Buf)
 		size := len(buf) - len(c.fx.Buf) + wire.CompoundPartLen
 		if bytes == 0 {

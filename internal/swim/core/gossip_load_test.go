@@ -43,7 +43,7 @@ func newLoadBench(t *testing.T, members, old int, change func(*swim.Params)) *lo
 	for i := range members {
 		b.handleAlive(b.now, b.record(i, 1, 8))
 	}
-	b.ForgetNews()
+	b.ForgetUpdates()
 	b.count()
 	return b
 }
@@ -232,7 +232,7 @@ func TestOnlyRepairedJoinsAndUpdatesAreCutShort(t *testing.T) {
 	}
 }
 
-func TestNewsThatIsCutShortBringsAPushPull(t *testing.T) {
+func TestUpdateThatIsCutShortBringsAPushPull(t *testing.T) {
 	for old, want := range map[int]bool{0: true, 300: false} {
 		b := newLoadBench(t, 1100, old, nil)
 		b.timers.Set(b.now, &b.rounds[roundPushPull], b.now.Add(time.Hour))
@@ -316,7 +316,7 @@ func TestLoadLeavesTheDelegateItsPace(t *testing.T) {
 	}
 }
 
-func TestPingsCarryAllNewsWhenGossipIsSwitchedOffUnderLoad(t *testing.T) {
+func TestPingsCarryAllUpdatesWhenGossipIsSwitchedOffUnderLoad(t *testing.T) {
 	b := newLoadBench(t, 1100, 0, nil)
 	b.flow(100, 8, time.Second)
 	update, p := b.update(1, 8), b.p

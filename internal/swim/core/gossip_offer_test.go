@@ -87,7 +87,7 @@ func TestOnlyAnOfferIsAnsweredAndOnlyOnce(t *testing.T) {
 	}
 }
 
-func TestOffersCauseRequestsForNewsAtMembersOnly(t *testing.T) {
+func TestOffersCauseRequestsForUpdatesAtMembersOnly(t *testing.T) {
 	b := newLoadBench(t, 10, 1, func(p *swim.Params) { p.Off = 0 })
 	b.markGone(b.now, b.table.Named("m3"), swim.Dead)
 	b.now = b.now.Add(2 * heardAfter * b.p.ProbeInterval)

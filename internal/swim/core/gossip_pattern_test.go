@@ -97,7 +97,7 @@ func TestUserBroadcastsMeetTheWholePattern(t *testing.T) {
 	const pairs = 5
 	told := map[swim.Endpoint]int{}
 	for range pairs {
-		s.UserNews(now)
+		s.ExpectBroadcasts(now)
 		now = observe(s, now, s.p.GossipInterval/10, func(fx *swim.Effects) {
 			for _, d := range fx.Datagrams {
 				told[d.To]++
@@ -116,7 +116,7 @@ func TestUserBroadcastsMeetTheWholePattern(t *testing.T) {
 
 // X49: only the first transmissions of news get packets of their own at once, and fewer of them
 // after a refutation. Rounds that ask the Delegate do not hurry the rest.
-func TestRepeatsOfNewsWait(t *testing.T) {
+func TestRepeatsOfUpdatesWait(t *testing.T) {
 	for unsettled, want := range map[bool]int{false: gossip.FreshPackets, true: gossip.FreshPackets / 2} {
 		s, now := crowdedCore(40, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = time.Hour, 0, true })
 		now = pass(s, now, time.Minute)

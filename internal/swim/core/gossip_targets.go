@@ -78,17 +78,17 @@ func (c *Core) choose(k int, eligible func(*member) bool) []*member {
 // the same transmission, and change it every PatternLasts. So each member is the target
 // of equally many nodes, and misses the news only if all of them miss it. If the new news
 // does not fit into one packet, the rest goes to the same member.
-func (c *Core) patternTarget(now time.Time, i, limit int, news bool) *member {
+func (c *Core) patternTarget(now time.Time, i, limit int, hasUpdates bool) *member {
 	if !c.followsPattern() {
 		return nil
 	}
 	var step int
 	switch sent := c.gossip.LeastSent(); {
-	case news && sent >= 0 && sent%gossip.PatternStep == 0:
+	case hasUpdates && sent >= 0 && sent%gossip.PatternStep == 0:
 		step = sent / gossip.PatternStep
-	case news && sent == anywhereEvery && c.prefersZone():
+	case hasUpdates && sent == anywhereEvery && c.prefersZone():
 		step = anywhereEvery // patternMember takes this step among all members, like step 0: see zones.go
-	case (!news || sent < 0) && c.p.UserGossip && i%gossip.PatternStep == 0:
+	case (!hasUpdates || sent < 0) && c.p.UserGossip && i%gossip.PatternStep == 0:
 		step = c.pacer.UserStep()
 	default:
 		return nil

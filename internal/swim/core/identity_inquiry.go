@@ -140,7 +140,7 @@ func (c *Core) ownRecordShown(now time.Time, m *member, a *wire.Alive) {
 // setVersions replaces m's foreign version bytes. The queue must know the new length of news about m.
 func (c *Core) setVersions(now time.Time, m *member, vsn []byte) {
 	keepForeignVersions(m, vsn)
-	if e := m.News; e != nil {
+	if e := m.Update; e != nil {
 		n := e.Value
 		if n.Kind == wire.TypeAlive {
 			n.Incarnation = m.Incarnation() // a signature is for this one, and a push/pull may have raised it

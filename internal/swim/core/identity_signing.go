@@ -121,7 +121,7 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 	if c.fx.Sign && c.self.Record() != s.entry.Node {
 		return // the ticket waits for newer metadata
 	}
-	c.gossip.Await(c.self.News, c.signing.ticket)
+	c.gossip.Await(c.self.Update, c.signing.ticket)
 	if s.Goodbye {
 		c.sayGoodbye(now, c.signing.ticket)
 	}

@@ -18,31 +18,31 @@ type Member struct {
 	*swim.Record
 	Incarnation uint32
 	Shown       bool // users see the member
-	news        *transmit.Entry[news]
+	update      *transmit.Entry[update]
 }
 
 // Gone reports whether the node is dead, has left or is not known.
 func (m Member) Gone() bool { return m.Record == nil || m.State >= swim.Dead }
 
-// News returns the number of the news about the member that waits to be gossiped, and how
+// Update returns the number of the news about the member that waits to be gossiped, and how
 // often that news has been sent. Later news has a higher number. No news has the number 0.
-func (m Member) News() (number uint64, transmits int) {
-	if m.news == nil {
+func (m Member) Update() (number uint64, transmits int) {
+	if m.update == nil {
 		return 0, 0
 	}
-	return m.news.ID(), m.news.Transmits()
+	return m.update.ID(), m.update.Transmits()
 }
 
-// AppendNews appends the message with that news. It appends nothing if there is no news.
-func (m Member) AppendNews(dst []byte) []byte {
-	if m.news == nil {
+// AppendUpdate appends the message with that news. It appends nothing if there is no news.
+func (m Member) AppendUpdate(dst []byte) []byte {
+	if m.update == nil {
 		return dst
 	}
-	return appendNews(dst, &m.news.Value)
+	return appendUpdate(dst, &m.update.Value)
 }
 
 func inspect(m *member) Member {
-	return Member{Record: m.Record(), Incarnation: m.Incarnation(), Shown: !m.Gone() && !detailsOf(m).hidden, news: m.News}
+	return Member{Record: m.Record(), Incarnation: m.Incarnation(), Shown: !m.Gone() && !detailsOf(m).hidden, update: m.Update}
 }
 
 // Member returns what the core believes about the node of that name.
@@ -81,7 +81,7 @@ func (c *Core) Know(now time.Time, members []*swim.Record) {
 		c.table.Insert(r, 1, now)
 	}
 	c.merge.ever = true
-	c.ForgetNews()
+	c.ForgetUpdates()
 	c.timers.Remove(&c.rounds[roundGossip])
 }
 
@@ -99,9 +99,9 @@ func (c *Core) SpreadPushPulls(now time.Time) {
 	}
 }
 
-// ForgetNews drops all news that waits to be gossiped.
-func (c *Core) ForgetNews() {
-	c.removeNews(gossip.Accusation, 0)
+// ForgetUpdates drops all news that waits to be gossiped.
+func (c *Core) ForgetUpdates() {
+	c.removeUpdates(gossip.Accusation, 0)
 	c.gossip.Trim() // the queue was empty before the last entries were freed
 }
 

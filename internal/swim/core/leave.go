@@ -40,7 +40,7 @@ func (c *Core) Leave(now time.Time) swim.Ticket {
 	}
 	c.queueDead(now, c.self, c.p.Name)
 	c.signing.goodbye, c.fx.Sign = c.p.Identity.On, c.p.Identity.On
-	wait := c.awaitNews()
+	wait := c.awaitOwnUpdate()
 	if wait != 0 && !c.signing.goodbye {
 		c.sayGoodbye(now, wait)
 	}

@@ -71,7 +71,7 @@ func (c *Core) introduceNewcomers(now time.Time, leaver *member) {
 		if m == c.self || m.State() != swim.Alive || c.table.StateAge(now, m) >= introducedFor*c.p.GossipInterval {
 			continue
 		}
-		buf := appendNews(c.fx.Buf, &news{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()})
+		buf := appendUpdate(c.fx.Buf, &update{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()})
 		switch {
 		case !begun:
 			c.sendTo(leaver, buf)
@@ -93,7 +93,7 @@ func (c *Core) tellNewcomer(m *member) {
 }
 
 func (c *Core) appendGoodbye(dst []byte) []byte {
-	return appendNews(dst, &news{Kind: wire.TypeDead, About: c.self, Incarnation: c.incarnation, From: &c.p.Name})
+	return appendUpdate(dst, &update{Kind: wire.TypeDead, About: c.self, Incarnation: c.incarnation, From: &c.p.Name})
 }
 
 // askIfDirect asks a member at once whether it leaves, if d is its goodbye and comes from its own address.
@@ -112,7 +112,7 @@ func (c *Core) passGoodbyeOn(now time.Time, m *member, sender netip.AddrPort) (w
 		c.queueDead(now, m, m.Name())
 		return false
 	}
-	c.push(now, deadNews(m, m.Name()), 0)
+	c.push(now, deadUpdate(m, m.Name()), 0)
 	c.wakeGossip(now)
 	return true
 }

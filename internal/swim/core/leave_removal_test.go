@@ -142,7 +142,7 @@ func TestUnconfirmedGoodbyeOfTheOriginalIsGossipedOnceMore(t *testing.T) {
 			m.Record().Flags = flags
 			v.goodbyeOf("m1", "m1")
 			for range 2 {
-				v.ForgetNews()
+				v.ForgetUpdates()
 				input(v, detailsOf(m).departure)
 				queued += v.Queued()
 			}

@@ -167,7 +167,7 @@ func TestTellingTheAccusedIsOneMessage(t *testing.T) {
 		n := b.Record().Copy()
 		n.State = state
 		s.table.Set(b, n, now)
-		s.ForgetNews()
+		s.ForgetUpdates()
 		s.fx.Reset()
 		source := b.Endpoint()
 		s.handlePing(now, &source, &wire.Ping{SeqNo: 1, Node: []byte("me"), SourceAddr: n.Addr, SourcePort: n.Port, SourceNode: []byte("m1")}, nil)
@@ -276,8 +276,8 @@ func TestConfirmationsAreQuiet(t *testing.T) {
 		made int // transmissions that count as made
 	}{{"first", 0}, {"second", 0}, {"third", limit / 2}} {
 		s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte(c.from)})
-		if m.News == nil || *m.News.Value.From != c.from || m.News.Transmits() != c.made {
-			t.Errorf("%s accuser: %+v, want %d of %d transmissions made", c.from, m.News, c.made, limit)
+		if m.Update == nil || *m.Update.Value.From != c.from || m.Update.Transmits() != c.made {
+			t.Errorf("%s accuser: %+v, want %d of %d transmissions made", c.from, m.Update, c.made, limit)
 		}
 		if c.from == "second" {
 			now = pass(s, now, time.Minute)

@@ -147,7 +147,7 @@ func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
 	n := m.Record().Copy()
 	n.Flags |= flags
 	c.notify(swim.NoticeChanged, m, c.table.Set(m, n, now))
-	if !c.merge.running || m.News != nil { // the queue must know the new length of the news
+	if !c.merge.running || m.Update != nil { // the queue must know the new length of the news
 		c.queueNewcomer(now, m, gossip.Accusation, false)
 	}
 }

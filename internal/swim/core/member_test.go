@@ -17,7 +17,7 @@ func TestMemberIsSmall(t *testing.T) {
 	if got := unsafe.Sizeof(swim.Record{}); got > 96 {
 		t.Errorf("a record takes %d bytes", got)
 	}
-	if got := unsafe.Sizeof(transmit.Entry[news]{}); got > 64 {
+	if got := unsafe.Sizeof(transmit.Entry[update]{}); got > 64 {
 		t.Errorf("news about a member takes %d bytes", got)
 	}
 }

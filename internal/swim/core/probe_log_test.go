@@ -85,7 +85,7 @@ func TestFloodOfPingsDoesNotFillTheLog(t *testing.T) {
 	}
 }
 
-func TestLogRequestsCarryTheViewHashAndTheNewsOfBlockedTCP(t *testing.T) {
+func TestLogRequestsCarryTheViewHashAndTheReportOfBlockedTCP(t *testing.T) {
 	for _, kind := range []probelog.Kind{probelog.Settings, probelog.NoStream} {
 		s, now := loggingCore(2)
 		ack := pingBy(s, now, 2, 2, probelog.Request{Kind: kind}.Encode())

@@ -306,13 +306,13 @@ func TestStarvedNodeProbesAThirdAsOften(t *testing.T) {
 // laggingCore returns a core without news whose acks take lag.
 func laggingCore(lag time.Duration, change func(*swim.Params)) (*Core, time.Time) {
 	s, now := crowdedCore(20, change)
-	s.ForgetNews()
+	s.ForgetUpdates()
 	s.timers.Remove(&s.rounds[roundGossip])
 	setLag(s, lag)
 	return s, now
 }
 
-func TestStarvedNodeLetsNewsGather(t *testing.T) {
+func TestStarvedNodeLetsUpdatesGather(t *testing.T) {
 	for _, tt := range []struct {
 		about       string
 		lag         time.Duration
@@ -331,7 +331,7 @@ func TestStarvedNodeLetsNewsGather(t *testing.T) {
 }
 
 // The rounds that ask a Delegate for broadcasts go on, and do not take the news along.
-func TestStarvedNodeWithADelegateLetsNewsGather(t *testing.T) {
+func TestStarvedNodeWithADelegateLetsUpdatesGather(t *testing.T) {
 	s, now := laggingCore(4*time.Second, func(p *swim.Params) { p.UserGossip = true })
 	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
 	for after := time.Duration(0); after <= 6*time.Second; after += s.p.GossipInterval {
@@ -340,9 +340,9 @@ func TestStarvedNodeWithADelegateLetsNewsGather(t *testing.T) {
 		s.gossipRound(now.Add(after))
 		fx.Reset()
 		take(s, &fx)
-		news := slices.ContainsFunc(fx.Datagrams, func(d swim.Datagram) bool { return d.Lo < d.Hi })
-		if len(fx.Datagrams) == 0 || news != (after == 6*time.Second) {
-			t.Errorf("after %v: %d packets, with news: %v", after, len(fx.Datagrams), news)
+		hasUpdates := slices.ContainsFunc(fx.Datagrams, func(d swim.Datagram) bool { return d.Lo < d.Hi })
+		if len(fx.Datagrams) == 0 || hasUpdates != (after == 6*time.Second) {
+			t.Errorf("after %v: %d packets, with news: %v", after, len(fx.Datagrams), hasUpdates)
 		}
 	}
 }

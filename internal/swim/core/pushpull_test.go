@@ -35,11 +35,11 @@ func TestJoiningIsQuiet(t *testing.T) {
 		case i < 99:
 			want = limit * 2 / 3
 		}
-		if got := s.table.Named(fmt.Sprint("n", i)).News.Transmits(); got != want {
+		if got := s.table.Named(fmt.Sprint("n", i)).Update.Transmits(); got != want {
 			t.Errorf("n%d: %d of %d transmissions count as made, want %d", i, got, limit, want)
 		}
 	}
-	if got := s.self.News.Transmits(); got != 0 {
+	if got := s.self.Update.Transmits(); got != 0 {
 		t.Errorf("the joiner itself: %d", got)
 	}
 }
@@ -49,7 +49,7 @@ func TestJoiningAnotherThatIsAloneIsNotQuiet(t *testing.T) {
 	s, now := loneCore(nil)
 	origin, _ := s.BeginMerge(netip.Addr{}, true, nil, 1)
 	s.Merge(now, origin, []wire.NodeState{{Name: []byte("b"), Addr: []byte{10, 0, 0, 2}, Port: 7946, Incarnation: 1, Vsn: []byte{1, 5, 2, 0, 0, 0}}})
-	if got := s.table.Named("b").News.Transmits(); got != 0 {
+	if got := s.table.Named("b").Update.Transmits(); got != 0 {
 		t.Errorf("%d transmissions count as made", got)
 	}
 }

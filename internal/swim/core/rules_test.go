@@ -31,11 +31,11 @@ func loneCore(change func(p *swim.Params)) (*Core, time.Time) {
 
 // X27: pings in the name of this node, or again and again in the name of one member, do not
 // use up the news for others.
-func TestForgedPingsDoNotUseUpNews(t *testing.T) {
+func TestForgedPingsDoNotUseUpUpdates(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
 	s.handleAlive(now, testkit.Alive("c", 1, 3))
-	before := s.table.Named("c").News.Transmits()
+	before := s.table.Named("c").Update.Transmits()
 	from := swim.Endpoint{Addr: netip.MustParseAddrPort("203.0.113.1:53")}
 	for i := range uint32(100) {
 		for name, addr := range map[string][]byte{"me": {10, 0, 0, 1}, "b": {10, 0, 0, 2}} {
@@ -43,9 +43,9 @@ func TestForgedPingsDoNotUseUpNews(t *testing.T) {
 			s.handleIndirectPing(now, &from, &wire.IndirectPing{SeqNo: i, Node: []byte(name), Target: addr, Port: 7946})
 		}
 	}
-	news := s.table.Named("c").News
-	if news == nil || news.Transmits() > before+1 {
-		t.Errorf("b was told more than once: %+v", news)
+	queued := s.table.Named("c").Update
+	if queued == nil || queued.Transmits() > before+1 {
+		t.Errorf("b was told more than once: %+v", queued)
 	}
 }
 
@@ -185,7 +185,7 @@ func TestNamelessVerdictIsPassedOnOnce(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
 	for i := range 5 {
-		s.ForgetNews()
+		s.ForgetUpdates()
 		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("b")})
 		if want := min(1, 1-i); s.Queued() != max(0, want) {
 			t.Errorf("time %d: %d messages queued", i, s.Queued())

@@ -9,8 +9,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// ownNews is what was said about this node lately.
-type ownNews struct {
+// ownUpdates is what was said about this node lately.
+type ownUpdates struct {
 	announced     time.Time // when this node last gossiped about itself
 	accusedAt     time.Time // when this node last heard an accusation of itself
 	toldSealing   time.Time // when an ack in version 1 last carried the record of this node
@@ -30,8 +30,8 @@ func (c *Core) announce(now time.Time) {
 
 // appendSelf appends the message that this node is alive.
 func (c *Core) appendSelf(dst []byte) []byte {
-	self := news{Kind: wire.TypeAlive, About: c.self, Incarnation: c.incarnation}
-	return appendNews(dst, &self)
+	self := update{Kind: wire.TypeAlive, About: c.self, Incarnation: c.incarnation}
+	return appendUpdate(dst, &self)
 }
 
 // OwnRecord returns the message that this node is alive, or nil if it is no member, leaves, or waits for a signature.
@@ -99,7 +99,7 @@ func (c *Core) oldAccusation(now time.Time, m *member, accuser []byte) {
 		return
 	}
 	c.own.accusedAt = now
-	if m.News != nil || now.Sub(c.own.announced) < c.p.ProbeInterval {
+	if m.Update != nil || now.Sub(c.own.announced) < c.p.ProbeInterval {
 		return
 	}
 	c.announce(now)
@@ -123,7 +123,7 @@ func (c *Core) UpdateMeta(now time.Time, meta []byte) swim.Ticket {
 		c.notify(swim.NoticeUpdate, c.self, c.table.Set(c.self, n, now))
 	}
 	c.announce(now)
-	return c.awaitNews()
+	return c.awaitOwnUpdate()
 }
 
 // AnnounceWrittenMeta announces metadata that the program has assigned to the record of this node. The API
@@ -136,9 +136,9 @@ func (c *Core) AnnounceWrittenMeta(now time.Time) {
 	}
 }
 
-// awaitNews returns a ticket that completes when the news about this node has been sent
+// awaitOwnUpdate returns a ticket that completes when the news about this node has been sent
 // often enough, or zero if no other member is alive or suspect.
-func (c *Core) awaitNews() swim.Ticket {
+func (c *Core) awaitOwnUpdate() swim.Ticket {
 	if c.Alone() {
 		return 0
 	}
@@ -146,7 +146,7 @@ func (c *Core) awaitNews() swim.Ticket {
 	if c.awaitsSignature() {
 		c.signing.afterSignature(c.fx, wait)
 	} else {
-		c.gossip.Await(c.self.News, wait)
+		c.gossip.Await(c.self.Update, wait)
 	}
 	return wait
 }

@@ -68,7 +68,7 @@ func (c *Core) fill() {
 	d := &c.fx.Datagrams[len(c.fx.Datagrams)-1]
 	d.Room = c.room()
 	if c.gossip.Len() > 0 { // because TransmitLimit takes a logarithm
-		d.Room -= c.takeNews(d.Room, c.pacer.TransmitLimit(), false)
+		d.Room -= c.takeUpdates(d.Room, c.pacer.TransmitLimit(), false)
 	}
 	d.Hi = len(c.fx.Msgs)
 	if c.pacer.UserIsEmpty() {

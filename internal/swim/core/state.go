@@ -44,7 +44,7 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	port := c.p.PortOf(a.Port)
 	switch moved := swim.AddrPort(a.Addr, port) != m.Addr(); {
 	case moved && !c.gate.SentByMember(now) && !c.sentByClaimant(m, swim.AddrPort(a.Addr, port)):
-		c.strangersNews(now, a)
+		c.updateFromNonMember(now, a)
 	case c.p.Identity.On && m != c.self && !c.screen(now, m, a, moved):
 	case moved:
 		c.claimedElsewhere(now, m, a, port)
@@ -93,7 +93,7 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 		c.dropped(reason.TableFull)
 		return
 	case !c.gate.SentByMember(now):
-		c.strangersNews(now, a)
+		c.updateFromNonMember(now, a)
 		return
 	case c.p.Identity.On && !c.accepts(now, a):
 		return
@@ -555,7 +555,7 @@ func (c *Core) reap(now time.Time) {
 		}
 		age := c.table.StateAge(now, m)
 		if age > c.p.GossipToDead && c.claims.of(m) == nil { // a claim to the name is due as well
-			c.dropNews(m) // if the name returns, it is another member
+			c.dropUpdate(m) // if the name returns, it is another member
 			c.gate.MemberRemoved()
 			c.forgetFormer(m)
 			if !detailsOf(m).unheard { // otherwise it may have been invented

@@ -170,7 +170,7 @@ func (c *Core) mayAskUnheard(now time.Time, m *member) bool {
 // mayAsk reports whether m may get a question now, and counts it.
 func (c *Core) mayAsk(now time.Time, m *member) bool { return c.gate.MayAsk(now, c.heard(now, m)) }
 
-// strangersNews counts news that is not believed because of the host that it came from.
+// updateFromNonMember counts news that is not believed because of the host that it came from.
 // That host may be a member too, which this node does not know yet: when many nodes join at
 // the same moment, or when this node has lost all others. So this node reads the other table,
 // and exchanges tables if it is that of its own cluster. It tells the host nothing before that,
@@ -178,7 +178,7 @@ func (c *Core) mayAsk(now time.Time, m *member) bool { return c.gate.MayAsk(now,
 //
 // A packet does not name its sender. So with RequiresNames this node can dial the sender only if the news
 // is about the sender itself. Otherwise it reads the table of a member, which may know the sender.
-func (c *Core) strangersNews(now time.Time, a *wire.Alive) {
+func (c *Core) updateFromNonMember(now time.Time, a *wire.Alive) {
 	c.dropped(reason.NotMember)
 	if !c.mayAskStranger(now) {
 		return

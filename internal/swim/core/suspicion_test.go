@@ -36,11 +36,11 @@ func TestSuspicionDeadlines(t *testing.T) {
 func TestSuspicionCountsEachAccuserOnce(t *testing.T) {
 	s := &suspicion{start: time.Unix(0, 0), accuser: "a", k: 2, min: time.Second, max: 6 * time.Second}
 	for _, tt := range []struct {
-		from string
-		news bool
+		from  string
+		isNew bool
 	}{{"a", false}, {"b", true}, {"b", false}, {"a", false}, {"c", true}, {"d", false}} {
-		if got := s.confirm(tt.from); got != tt.news {
-			t.Errorf("confirm(%s) = %v, want %v", tt.from, got, tt.news)
+		if got := s.confirm(tt.from); got != tt.isNew {
+			t.Errorf("confirm(%s) = %v, want %v", tt.from, got, tt.isNew)
 		}
 	}
 	if len(s.confirmers) != 2 {

@@ -39,11 +39,11 @@ func TestTailOfVersions(t *testing.T) {
 		{5, "\x20", "\x20", "\x20"}, // after a downgrade
 	} {
 		announce("b", tt.incarnation, tt.tail)
-		var news wire.Alive
-		news.Decode(c.Member("b").AppendNews(nil)[1:])
+		var gossiped wire.Alive
+		gossiped.Decode(c.Member("b").AppendUpdate(nil)[1:])
 		entry := c.AppendEntries(nil)[1].Wire(new(swim.Versions))
-		if string(news.Vsn) != six+tt.gossip || string(entry.Vsn) != six+tt.pushPull {
-			t.Errorf("step %d: %x in gossip, %x in a push/pull", i, news.Vsn, entry.Vsn)
+		if string(gossiped.Vsn) != six+tt.gossip || string(entry.Vsn) != six+tt.pushPull {
+			t.Errorf("step %d: %x in gossip, %x in a push/pull", i, gossiped.Vsn, entry.Vsn)
 		}
 	}
 

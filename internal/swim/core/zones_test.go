@@ -46,7 +46,7 @@ func unzonedCore(zones []string, change func(*swim.Params)) (*Core, time.Time) {
 	for i := range 90 {
 		s.handleAlive(now, aliveIn(i, 1, zones[i%len(zones)]))
 	}
-	s.ForgetNews()
+	s.ForgetUpdates()
 	return s, now
 }
 

@@ -68,10 +68,10 @@ func (p *Pacer) Loaded() bool { return p.load != nil }
 func (p *Pacer) Changed(now time.Time) (begins bool) {
 	interval, at := p.params.GossipInterval, now.Sub(p.table.Epoch())
 	p.changes = min(max(p.changes, at)+changeWeight*interval, at+2*loadBegins*interval)
-	if p.load != nil || !p.mayBeLoaded() || p.changes-at < loadBegins*interval || p.news.paid.Sub(now) < loadBegins*interval {
+	if p.load != nil || !p.mayBeLoaded() || p.changes-at < loadBegins*interval || p.updates.paid.Sub(now) < loadBegins*interval {
 		return false
 	}
-	p.load, p.news.full = &load{last: p.news.last}, false
+	p.load, p.updates.full = &load{last: p.updates.last}, false
 	return true
 }
 
@@ -81,12 +81,12 @@ func (p *Pacer) LoadEnds(now time.Time) bool {
 	if p.load == nil {
 		return false
 	}
-	used := swim.MaxTime(p.news.paid, p.news.urgentPaid).Sub(now)
+	used := swim.MaxTime(p.updates.paid, p.updates.urgentPaid).Sub(now)
 	if p.mayBeLoaded() && (p.changes > now.Sub(p.table.Epoch()) || used >= loadBegins*p.params.GossipInterval) {
 		return false
 	}
-	p.news.last, p.load = swim.MaxTime(p.news.last, p.load.last), nil
-	p.news.forgive(now.Add(Burst * p.params.GossipInterval))
+	p.updates.last, p.load = swim.MaxTime(p.updates.last, p.load.last), nil
+	p.updates.forgive(now.Add(Burst * p.params.GossipInterval))
 	return true
 }
 
@@ -139,8 +139,8 @@ func (p *Pacer) LoadStep() (sent int, ok bool) {
 func (p *Pacer) SentUnderLoad(now time.Time, bytes int) {
 	l, interval := p.load, p.params.GossipInterval
 	l.last, l.packetsPaid = now, swim.MaxTime(l.packetsPaid, now).Add(interval/loadRounds)
-	p.news.pay(now, min(interval, p.CostOf(bytes)), (loadBurst-1+Overdraft)*interval)
-	p.news.countRound(p.TransmitLimit() / p.params.GossipNodes)
+	p.updates.pay(now, min(interval, p.CostOf(bytes)), (loadBurst-1+Overdraft)*interval)
+	p.updates.countRound(p.TransmitLimit() / p.params.GossipNodes)
 }
 
 // CostOf returns what some bytes take from the budget, in which GossipNodes full packets cost one GossipInterval.

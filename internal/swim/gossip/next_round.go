@@ -27,7 +27,7 @@ type Pacer struct {
 	params *swim.Params
 	table  *table.Summary
 
-	news       newsPacer
+	updates    updatePacer
 	user       userPacer
 	backlog    transmit.Backlog
 	lanes      *[transmit.Lanes]lane // nil before the first flood
@@ -43,33 +43,33 @@ func NewPacer(p *swim.Params, members *table.Summary) Pacer { return Pacer{param
 // Next returns when the next round with news about members is due without load. own says that some of the news is
 // about this node.
 func (p *Pacer) Next(now time.Time, own bool) time.Time {
-	due := p.news.nextTick(now, p.params.GossipInterval)
+	due := p.updates.nextTick(now, p.params.GossipInterval)
 	if p.params.Has(swim.MechEagerGossip) {
 		due = p.afterLast(now, own)
 	}
-	if p.news.due.Before(now) || due.Before(p.news.due) {
-		p.news.due = due
+	if p.updates.due.Before(now) || due.Before(p.updates.due) {
+		p.updates.due = due
 	}
-	return p.news.due
+	return p.updates.due
 }
 
 // afterLast returns when the budget allows the next round.
 func (p *Pacer) afterLast(now time.Time, own bool) time.Time {
-	if p.news.full || p.news.crashRounds > 0 || own { // UpdateNode and Leave wait for this node's news
-		return p.news.nextFull(now, p.params.GossipInterval)
+	if p.updates.full || p.updates.crashRounds > 0 || own { // UpdateNode and Leave wait for this node's news
+		return p.updates.nextFull(now, p.params.GossipInterval)
 	}
-	return p.news.next(now, p.news.last, p.params.GossipInterval)
+	return p.updates.next(now, p.updates.last, p.params.GossipInterval)
 }
 
 // Gather keeps the news about members out of the rounds for that long, and returns the end of the wait. Only a round
 // with new broadcasts takes the news along. The wait does not grow before a round has had news, and 0 ends it.
 func (p *Pacer) Gather(now time.Time, wait time.Duration) (until time.Time) {
 	if wait == 0 {
-		p.news.gatherUntil = time.Time{}
-	} else if p.news.gatherUntil.IsZero() {
-		p.news.gatherUntil = now.Add(wait)
+		p.updates.gatherUntil = time.Time{}
+	} else if p.updates.gatherUntil.IsZero() {
+		p.updates.gatherUntil = now.Add(wait)
 	}
-	return p.news.gatherUntil
+	return p.updates.gatherUntil
 }
 
 // NextUnderLoad is Next under load. accusation says that one waits which has never been sent.
@@ -77,67 +77,67 @@ func (p *Pacer) NextUnderLoad(now time.Time, own, accusation bool) time.Time {
 	l, interval := p.load, p.params.GossipInterval
 	pause := interval // for repeats, which later news is likely to take along
 	switch {
-	case p.news.crashRounds > 0, accusation:
+	case p.updates.crashRounds > 0, accusation:
 		pause = 0
 	case p.Congested(now):
 		// More packets would make the transport worse.
 	case l.full:
 		pause = 0
-	case p.news.fresh > 0, own: // UpdateNode and Leave wait for this node's news
+	case p.updates.fresh > 0, own: // UpdateNode and Leave wait for this node's news
 		pause = p.loadPause()
 	}
 	due := swim.MaxTime(l.last.Add(pause), now.Add(interval/batchShare))
-	due = swim.MaxTime(due, p.news.budget().Add(-(loadBurst-1)*interval))
+	due = swim.MaxTime(due, p.updates.budget().Add(-(loadBurst-1)*interval))
 	return swim.MaxTime(due, l.packetsPaid.Add(-Burst*interval/loadRounds))
 }
 
 // NextForUser returns when the Delegate is asked for broadcasts next, if it may have any.
 func (p *Pacer) NextForUser(now time.Time) (due time.Time, ok bool) {
-	return p.user.next(now, p.news.last, p.params.GossipInterval), p.params.UserGossip && !p.user.empty
+	return p.user.next(now, p.updates.last, p.params.GossipInterval), p.params.UserGossip && !p.user.empty
 }
 
 // UserIsEmpty reports whether the Delegate is known to have no broadcasts.
 func (p *Pacer) UserIsEmpty() bool { return p.user.empty }
 
 // SetLast counts a round without packets at that time.
-func (p *Pacer) SetLast(last time.Time) { p.news.last = last }
+func (p *Pacer) SetLast(last time.Time) { p.updates.last = last }
 
 // Urge says that there is news which is not about newcomers. Such news has a burst of rounds of its own.
-func (p *Pacer) Urge() { p.news.urge() }
+func (p *Pacer) Urge() { p.updates.urge() }
 
 // Queued says that news was queued. crash says that witnesses have seen its member crash.
 func (p *Pacer) Queued(unsettled, crash bool) {
 	if p.load != nil {
 		p.load.fresh = true
 	}
-	p.news.fresh = p.freshRounds(unsettled)
+	p.updates.fresh = p.freshRounds(unsettled)
 	if crash {
-		p.news.crashRounds = p.TransmitLimit()/max(1, p.params.GossipNodes) + 1
+		p.updates.crashRounds = p.TransmitLimit()/max(1, p.params.GossipNodes) + 1
 	}
 }
 
 // Hurry lets the next rounds follow as quickly as those with the news of a crash.
 func (p *Pacer) Hurry(unsettled bool) {
-	p.news.crashRounds = max(p.news.crashRounds, p.freshRounds(unsettled))
+	p.updates.crashRounds = max(p.updates.crashRounds, p.freshRounds(unsettled))
 }
 
 // freshRounds returns how many rounds follow quickly on fresh news. While news keeps coming
 // there are half as many, because the rounds for the next news will carry this news too.
 func (p *Pacer) freshRounds(unsettled bool) int {
 	packets := FreshPackets
-	if p.expectsNews(unsettled) {
+	if p.expectsUpdates(unsettled) {
 		packets /= 2
 	}
 	return 1 + (packets-1)/max(1, p.params.GossipNodes)
 }
 
-// expectsNews reports whether more accusations, refutations or verdicts are likely to follow soon.
+// expectsUpdates reports whether more accusations, refutations or verdicts are likely to follow soon.
 // unsettled says that a suspect has refuted lately.
-func (p *Pacer) expectsNews(unsettled bool) bool {
+func (p *Pacer) expectsUpdates(unsettled bool) bool {
 	if unsettled {
 		return true
 	}
-	return p.table.Count(swim.Suspect) >= ManySuspects && p.news.crashRounds == 0
+	return p.table.Count(swim.Suspect) >= ManySuspects && p.updates.crashRounds == 0
 }
 
 // ManySuspects is the number of suspects from which on confirmations and verdicts come so often that

@@ -54,7 +54,7 @@ type Offers struct {
 func (o *Offers) Len() int { return len(o.about) }
 
 // Add adds a record to that offer, and returns how many bytes that takes. from is the name of this node.
-func (o *Offers) Add(n *table.News, name, from string) (size int) {
+func (o *Offers) Add(n *table.Update, name, from string) (size int) {
 	if len(o.about) == 0 {
 		size = wire.CompoundPartLen + wire.OfferHeaderLen + len(from)
 	}
@@ -89,7 +89,7 @@ func (o *Offers) Take(number uint32) (to *table.Member, at netip.AddrPort, about
 
 // MayOffer reports whether a record with that much metadata may be offered in place of being sent.
 // Urgent rounds offer nothing, because they do not wait for the budget that pays for answers.
-func (p *Pacer) MayOffer(meta int) bool { return meta > OfferAbove && p.news.urgentRounds == 0 }
+func (p *Pacer) MayOffer(meta int) bool { return meta > OfferAbove && p.updates.urgentRounds == 0 }
 
 // MayAnswerRequest reports whether the budget allows the answer to a request.
 func (p *Pacer) MayAnswerRequest(now time.Time) bool {
@@ -98,5 +98,5 @@ func (p *Pacer) MayAnswerRequest(now time.Time) bool {
 
 // AnsweredRequest takes the bytes of an answer from the budget.
 func (p *Pacer) AnsweredRequest(now time.Time, bytes int) {
-	p.news.paid = swim.MaxTime(p.news.paid, now).Add(p.CostOf(bytes))
+	p.updates.paid = swim.MaxTime(p.updates.paid, now).Add(p.CostOf(bytes))
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // pacerRun sends each round when it is due, until lasts has passed, and counts the rounds.
-func pacerRun(p *newsPacer, now time.Time, lasts, interval time.Duration, urgent bool) (rounds int, end time.Time) {
+func pacerRun(p *updatePacer, now time.Time, lasts, interval time.Duration, urgent bool) (rounds int, end time.Time) {
 	for end = now.Add(lasts); ; rounds++ {
 		if urgent {
 			p.urge()
@@ -26,28 +26,28 @@ func TestPacer(t *testing.T) {
 	start := time.Unix(1_000_000, 0)
 	tests := []struct {
 		name   string
-		before func(p *newsPacer)
+		before func(p *updatePacer)
 		due    time.Duration // of the next round, after start
 	}{
-		{"news after a quiet time waits for more news only", func(*newsPacer) {}, batch},
-		{"so does news after one round", func(p *newsPacer) { p.sent(start, interval, true, 4) }, batch},
-		{"news after a burst waits for an interval", func(p *newsPacer) {
+		{"news after a quiet time waits for more news only", func(*updatePacer) {}, batch},
+		{"so does news after one round", func(p *updatePacer) { p.sent(start, interval, true, 4) }, batch},
+		{"news after a burst waits for an interval", func(p *updatePacer) {
 			for range Burst {
 				p.sent(start, interval, true, 4)
 			}
 		}, interval},
-		{"rounds without news are free", func(p *newsPacer) {
+		{"rounds without news are free", func(p *updatePacer) {
 			for range 2 * Burst {
 				p.sent(start, interval, false, 4)
 			}
 		}, batch},
-		{"newcomers leave other news its burst", func(p *newsPacer) {
+		{"newcomers leave other news its burst", func(p *updatePacer) {
 			for range Burst {
 				p.sent(start, interval, true, 4)
 			}
 			p.urge()
 		}, batch},
-		{"other news delays newcomers by few intervals", func(p *newsPacer) {
+		{"other news delays newcomers by few intervals", func(p *updatePacer) {
 			for range Burst {
 				p.sent(start, interval, true, 4)
 			}
@@ -59,7 +59,7 @@ func TestPacer(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			var p newsPacer
+			var p updatePacer
 			tt.before(&p)
 			if got := p.nextFull(start, interval).Sub(start); got != tt.due {
 				t.Errorf("the next round is due after %v, want %v", got, tt.due)
@@ -72,7 +72,7 @@ func TestPacer(t *testing.T) {
 func TestPacerKeepsTheAverage(t *testing.T) {
 	const interval = 200 * time.Millisecond
 	for _, urgent := range []bool{false, true} {
-		var p newsPacer
+		var p updatePacer
 		now := time.Unix(1_000_000, 0)
 		rounds, now := pacerRun(&p, now, time.Minute, interval, urgent)
 		if want := int(time.Minute/interval) + Burst; rounds < want-2 || rounds > want {
@@ -88,7 +88,7 @@ func TestPacerKeepsTheAverage(t *testing.T) {
 func TestPacerTicks(t *testing.T) {
 	const interval = 200 * time.Millisecond
 	start := time.Unix(1_000_000, 0)
-	p := newsPacer{last: start}
+	p := updatePacer{last: start}
 	for after, want := range map[time.Duration]time.Duration{
 		0: interval, interval / 2: interval, interval + 1: 2 * interval, 10*interval + interval/2: 11 * interval,
 	} {

@@ -28,16 +28,16 @@ func (p *userPacer) next(now, last time.Time, interval time.Duration) time.Time 
 	return swim.MaxTime(last.Add(freshPause(p.paid.Sub(last), interval, userBurst)), now.Add(interval/batchShare))
 }
 
-// UserNews says that the Delegate may have new broadcasts. If they follow closely on others,
+// ExpectBroadcasts says that the Delegate may have new broadcasts. If they follow closely on others,
 // they get one quick round and not two, because further rounds are likely to carry them too.
-func (p *Pacer) UserNews(now time.Time) {
+func (p *Pacer) ExpectBroadcasts(now time.Time) {
 	p.user.fresh, p.user.empty = 2, false
 	if p.user.paid.After(now) {
 		p.user.fresh = 1
 	}
 }
 
-// SetBacklog says what waits in the Delegate. Empty does not count after UserNews, which may be the later of the two.
+// SetBacklog says what waits in the Delegate. Empty does not count after ExpectBroadcasts, which may be the later of the two.
 func (p *Pacer) SetBacklog(b transmit.Backlog) {
 	p.backlog, p.user.empty = b, b.Empty && p.user.fresh == 0
 }

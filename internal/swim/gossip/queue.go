@@ -37,18 +37,18 @@ func FirstClass(rng *rand.Rand) table.Class {
 // Queue holds the news that a node still has to send. The zero value is ready. Its user keeps the entry of each
 // member, so that newer news can replace older news, and calls Free for each entry that has left the queue.
 type Queue struct {
-	queue       transmit.Queue[table.News]   // all news; under load only Accusation
-	later       []transmit.Queue[table.News] // the other classes; nil without load
-	offers      *Offers                      // nil without load
-	free        *transmit.Entry[table.News]  // unused entries, chained by Next
-	made        int                          // number of entries, in queue and in free
-	ticketEntry *transmit.Entry[table.News]  // the entry that ticket waits for, or nil
+	queue       transmit.Queue[table.Update]   // all news; under load only Accusation
+	later       []transmit.Queue[table.Update] // the other classes; nil without load
+	offers      *Offers                        // nil without load
+	free        *transmit.Entry[table.Update]  // unused entries, chained by Next
+	made        int                            // number of entries, in queue and in free
+	ticketEntry *transmit.Entry[table.Update]  // the entry that ticket waits for, or nil
 	ticket      swim.Ticket
 	answered    answered
 }
 
 // Of returns the queue that holds the news of a class.
-func (q *Queue) Of(class table.Class) *transmit.Queue[table.News] {
+func (q *Queue) Of(class table.Class) *transmit.Queue[table.Update] {
 	if q.later == nil || class == Accusation {
 		return &q.queue
 	}
@@ -59,8 +59,8 @@ func (q *Queue) Of(class table.Class) *transmit.Queue[table.News] {
 func (q *Queue) Offers() *Offers { return q.offers }
 
 // Divide gives each class its own queue, because a load begins. It returns all entries.
-func (q *Queue) Divide() []*transmit.Entry[table.News] {
-	q.later, q.offers = make([]transmit.Queue[table.News], classes-1), new(Offers)
+func (q *Queue) Divide() []*transmit.Entry[table.Update] {
+	q.later, q.offers = make([]transmit.Queue[table.Update], classes-1), new(Offers)
 	all := q.queue.All()
 	for _, e := range all {
 		q.queue.Move(e, q.Of(e.Value.Class))
@@ -81,7 +81,7 @@ func (q *Queue) Unite() {
 // Push queues n, and returns its entry. e is the entry of older news about the same member, or nil. size is the
 // length of the message. The news starts as if it had been sent headStart times; headStart must be below the
 // transmit limit. If a ticket has waited for the older news, it completes in fx.
-func (q *Queue) Push(fx *swim.Effects, e *transmit.Entry[table.News], n table.News, size, headStart int) *transmit.Entry[table.News] {
+func (q *Queue) Push(fx *swim.Effects, e *transmit.Entry[table.Update], n table.Update, size, headStart int) *transmit.Entry[table.Update] {
 	if e == nil {
 		e = q.new()
 	}
@@ -96,11 +96,11 @@ func (q *Queue) Push(fx *swim.Effects, e *transmit.Entry[table.News], n table.Ne
 
 // Await makes ticket wait until e has been sent often enough. One ticket can wait at a time, which
 // suffices because only news about this node is waited for.
-func (q *Queue) Await(e *transmit.Entry[table.News], ticket swim.Ticket) {
+func (q *Queue) Await(e *transmit.Entry[table.Update], ticket swim.Ticket) {
 	q.ticketEntry, q.ticket = e, ticket
 }
 
-func (q *Queue) complete(fx *swim.Effects, e *transmit.Entry[table.News]) {
+func (q *Queue) complete(fx *swim.Effects, e *transmit.Entry[table.Update]) {
 	if e == q.ticketEntry {
 		fx.Completed = append(fx.Completed, swim.Completion{Ticket: q.ticket, OK: true})
 		q.ticketEntry, q.ticket = nil, 0
@@ -109,7 +109,7 @@ func (q *Queue) complete(fx *swim.Effects, e *transmit.Entry[table.News]) {
 
 // GiveHeadStart lets e, which may be nil, continue as if it had been sent headStart times. It never lowers
 // that number. headStart must be below the transmit limit.
-func (q *Queue) GiveHeadStart(e *transmit.Entry[table.News], headStart int) {
+func (q *Queue) GiveHeadStart(e *transmit.Entry[table.Update], headStart int) {
 	if e != nil {
 		q.Of(e.Value.Class).Raise(e, headStart)
 	}
@@ -127,18 +127,18 @@ func (q *Queue) Len() int {
 	return n
 }
 
-// newsBlock is the number of entries that are allocated together. With what the allocator
+// updateBlock is the number of entries that are allocated together. With what the allocator
 // adds they fill 2,048 bytes.
-const newsBlock = 31
+const updateBlock = 31
 
 // new returns an unused entry.
-func (q *Queue) new() *transmit.Entry[table.News] {
+func (q *Queue) new() *transmit.Entry[table.Update] {
 	if q.free == nil {
-		block := make([]transmit.Entry[table.News], newsBlock)
+		block := make([]transmit.Entry[table.Update], updateBlock)
 		for i := range block {
 			block[i].Next, q.free = q.free, &block[i]
 		}
-		q.made += newsBlock
+		q.made += updateBlock
 	}
 	e := q.free
 	q.free, e.Next = e.Next, nil
@@ -147,11 +147,11 @@ func (q *Queue) new() *transmit.Entry[table.News] {
 
 // Free takes back an entry that has left the queue, and completes its ticket in fx. When the queue is empty,
 // the memory of a past flood of news is freed.
-func (q *Queue) Free(fx *swim.Effects, e *transmit.Entry[table.News]) {
+func (q *Queue) Free(fx *swim.Effects, e *transmit.Entry[table.Update]) {
 	q.complete(fx, e)
-	*e = transmit.Entry[table.News]{Next: q.free}
+	*e = transmit.Entry[table.Update]{Next: q.free}
 	q.free = e
-	if q.made > newsBlock {
+	if q.made > updateBlock {
 		q.Trim()
 	}
 }

@@ -10,25 +10,25 @@ import (
 
 // push queues news about m.
 func push(m *table.Member, q *Queue, size int) {
-	m.News = q.Push(nil, m.News, table.News{About: m}, size, 0)
+	m.Update = q.Push(nil, m.Update, table.Update{About: m}, size, 0)
 }
 
 // drop removes the news about m.
 func drop(m *table.Member, q *Queue) {
-	q.Of(Accusation).Remove(m.News)
-	q.Free(nil, m.News)
-	m.News = nil
+	q.Of(Accusation).Remove(m.Update)
+	q.Free(nil, m.Update)
+	m.Update = nil
 }
 
 // A node without members to send to keeps only the latest news about each member. The empty queue takes no memory.
 func TestGossipQueueWithoutPeersIsBounded(t *testing.T) {
 	var q Queue
-	members := make([]table.Member, newsBlock+1)
+	members := make([]table.Member, updateBlock+1)
 	for i := range 10_000 {
 		push(&members[i%len(members)], &q, 20+i%50)
 	}
-	if q.Len() != len(members) || q.made != 2*newsBlock {
-		t.Errorf("%d messages queued, %d entries made, want %d, %d", q.Len(), q.made, len(members), 2*newsBlock)
+	if q.Len() != len(members) || q.made != 2*updateBlock {
+		t.Errorf("%d messages queued, %d entries made, want %d, %d", q.Len(), q.made, len(members), 2*updateBlock)
 	}
 	testkit.CheckQueue(&q.queue)
 	for i := range members {
@@ -44,7 +44,7 @@ func TestOffersRememberedAreBounded(t *testing.T) {
 	var o Offers
 	m := new(table.Member)
 	for number := range uint32(2 * maxOffers) {
-		o.Add(&table.News{About: m}, "b", "me")
+		o.Add(&table.Update{About: m}, "b", "me")
 		o.Append(nil, number, "me", m, netip.AddrPort{})
 	}
 	forgotten, _, _ := o.Take(maxOffers - 1)

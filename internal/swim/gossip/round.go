@@ -9,11 +9,11 @@ import (
 
 // Round is what all packets of a round have in common.
 type Round struct {
-	Limit   int  // the transmit limit
-	News    bool // the round carries news about members
-	Routine bool // the round has neither news nor new broadcasts, and only asks the Delegate
-	Share   bool // half of the first packet is kept for broadcasts, except within a burst of news
-	Needed  int  // packets that are sent even if they are not full: see congestion
+	Limit      int  // the transmit limit
+	HasUpdates bool // the round carries news about members
+	Routine    bool // the round has neither news nor new broadcasts, and only asks the Delegate
+	Share      bool // half of the first packet is kept for broadcasts, except within a burst of news
+	Needed     int  // packets that are sent even if they are not full: see congestion
 }
 
 // Begin decides what a round of that many packets carries, and takes its cost from the budgets. waiting is the length
@@ -21,11 +21,11 @@ type Round struct {
 func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
 	interval, userFresh := p.params.GossipInterval, p.user.fresh > 0
 	r := Round{Limit: p.TransmitLimit(), Needed: packets}
-	r.News = p.load == nil && p.news.takesNews(now, waiting, userFresh)
-	r.Routine = !r.News && !userFresh
-	r.Share = p.params.UserGossip && (userFresh || now.Sub(p.news.last) >= interval/2)
+	r.HasUpdates = p.load == nil && p.updates.takesUpdates(now, waiting, userFresh)
+	r.Routine = !r.HasUpdates && !userFresh
+	r.Share = p.params.UserGossip && (userFresh || now.Sub(p.updates.last) >= interval/2)
 	switch {
-	case r.News:
+	case r.HasUpdates:
 	case p.Slow(now):
 		r.Needed = min(1, packets)
 	case p.Congested(now): // a failing transport gets two, because one may be lost
@@ -37,7 +37,7 @@ func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
 			p.user.paid = swim.MaxTime(p.user.paid, now).Add(2 * interval) // for the repeats too
 		}
 	}
-	p.news.sent(now, interval, r.News, r.Limit/max(1, p.params.GossipNodes))
+	p.updates.sent(now, interval, r.HasUpdates, r.Limit/max(1, p.params.GossipNodes))
 	return r
 }
 
@@ -46,25 +46,25 @@ func (p *Pacer) Filled(full bool) {
 	if p.load != nil {
 		p.load.full, p.load.fresh = full, false
 	} else {
-		p.news.full = full
+		p.updates.full = full
 	}
 }
 
 // Full reports whether the last packet of a Round had no room for all news.
-func (p *Pacer) Full() bool { return p.news.full }
+func (p *Pacer) Full() bool { return p.updates.full }
 
 // End follows the last packet of r.
 func (p *Pacer) End(r Round, unsettled bool) {
-	if p.news.full {
-		p.news.fresh = p.freshRounds(unsettled) // for the news that had no room
-	} else if r.News && p.expectsNews(unsettled) {
+	if p.updates.full {
+		p.updates.fresh = p.freshRounds(unsettled) // for the news that had no room
+	} else if r.HasUpdates && p.expectsUpdates(unsettled) {
 		// The round costs a quarter more. So a steady flow of accusations and refutations travels in fewer and fuller packets.
-		p.news.urgentPaid = p.news.urgentPaid.Add(p.params.GossipInterval / 4)
+		p.updates.urgentPaid = p.updates.urgentPaid.Add(p.params.GossipInterval / 4)
 	}
 }
 
 // Debt returns for how long the budget for news about members is used up.
-func (p *Pacer) Debt(now time.Time) time.Duration { return max(0, p.news.paid.Sub(now)) }
+func (p *Pacer) Debt(now time.Time) time.Duration { return max(0, p.updates.paid.Sub(now)) }
 
 // TransmitLimit returns how often each piece of news is sent.
 func (p *Pacer) TransmitLimit() int { return transmit.Limit(p.params.RetransmitMult, p.table.Len()) }
@@ -74,15 +74,15 @@ func (p *Pacer) TransmitLimit() int { return transmit.Limit(p.params.RetransmitM
 // living. An accused member that lives is told by the pings of witnesses and of last looks.
 func (p *Pacer) ManyHaveCrashed() bool {
 	accused := p.table.Count(swim.Suspect) + p.table.Count(swim.Dead)
-	return p.news.crashRounds > 0 && ManySuspects <= accused && accused < p.table.Count(swim.Alive)
+	return p.updates.crashRounds > 0 && ManySuspects <= accused && accused < p.table.Count(swim.Alive)
 }
 
 // IsBehind reports whether more news waits than gossip sends in a ProbeInterval.
 func (p *Pacer) IsBehind(waiting int) bool {
-	const newsSize = 64 // bytes, roughly
+	const updateSize = 64 // bytes, roughly
 	if p.params.GossipInterval <= 0 {
 		return true
 	}
 	rounds := float64(p.params.ProbeInterval) / float64(p.params.GossipInterval)
-	return float64(waiting)*float64(p.TransmitLimit())*newsSize > rounds*float64(p.params.GossipNodes)*float64(p.params.PacketRoom)
+	return float64(waiting)*float64(p.TransmitLimit())*updateSize > rounds*float64(p.params.GossipNodes)*float64(p.params.PacketRoom)
 }

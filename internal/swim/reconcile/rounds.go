@@ -233,10 +233,10 @@ const newcomerSync = time.Second
 // gossip sends that news only a few times, and push/pulls fetch the rest: they carry just the keys that are missing.
 
 const (
-	// A storm begins when the gossip queue has news about 1/stormShare of the members, and about stormNews
+	// A storm begins when the gossip queue has news about 1/stormShare of the members, and about stormUpdates
 	// members or more. Below that, a push/pull would cost more than it saves.
-	stormShare = 8
-	stormNews  = 8
+	stormShare   = 8
+	stormUpdates = 8
 
 	// StormTransmits is how often the news about a newcomer is sent in a storm.
 	StormTransmits = 3
@@ -250,7 +250,7 @@ const (
 // Storm reports whether many members join at once. If so, it asks for push/pulls. waiting is the length of the gossip queue.
 func (r *Reconciler) Storm(now time.Time, waiting int) bool {
 	lasts := r.hurried[stormy] == stormPulls // until the first push/pull, even if the queue is short for a moment
-	storm := lasts || waiting >= max(stormNews, r.table.Len()/stormShare)
+	storm := lasts || waiting >= max(stormUpdates, r.table.Len()/stormShare)
 	if r.p.PushPullInterval <= 0 || !storm {
 		return false
 	}

@@ -18,17 +18,17 @@ type Member struct {
 	rank        uint32        // ShortRank of its name
 	since       time.Duration // from the epoch to the last change of its state
 	RTT         RoundTrip
-	News        *transmit.Entry[News] // what waits to be gossiped about the member, or nil
-	Local       *Local                // nil for most members
+	Update      *transmit.Entry[Update] // what waits to be gossiped about the member, or nil
+	Local       *Local                  // nil for most members
 }
 
 // Local holds what only the user of the table understands, such as a probe or a suspicion.
 type Local struct{ Value any }
 
-// News is one statement about a member. The message is encoded when it is sent. That
+// Update is one statement about a member. The message is encoded when it is sent. That
 // takes some ten nanoseconds, and the encoded message would take three times the memory
-// for as long as it waits. A queue entry with News takes 64 bytes.
-type News struct {
+// for as long as it waits. A queue entry with an Update takes 64 bytes.
+type Update struct {
 	About       *Member // its record is encoded when the news is sent
 	From        *string // the accuser, for suspect and dead
 	Incarnation uint32

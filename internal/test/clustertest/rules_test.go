@@ -27,8 +27,8 @@ import (
 // them, without any fault.
 const joinTime = 15 * time.Second
 
-// oldNews returns for how long a fault that is over can still cause a wrong verdict.
-func (w *world) oldNews() time.Duration {
+// oldUpdateTime returns for how long a fault that is over can still cause a wrong verdict.
+func (w *world) oldUpdateTime() time.Duration {
 	_, longest := suspicionBounds(len(w.nodes))
 	return 4*longest + 40*time.Second
 }
@@ -56,7 +56,7 @@ func (w *world) wellTogether(p, q *process, now time.Time) (lasts time.Duration,
 	calm := w.calmSince(p.node, q.node)
 	lasts = min(now.Sub(calm), now.Sub(p.began), now.Sub(q.began))
 	if calm.After(epoch) {
-		return lasts, lasts > w.oldNews()
+		return lasts, lasts > w.oldUpdateTime()
 	}
 	return lasts, lasts > joinTime
 }
@@ -65,7 +65,7 @@ func (w *world) wellTogether(p, q *process, now time.Time) (lasts time.Duration,
 // the rival started first, or ran while a fault troubled p. w.mu is held.
 func (w *world) overtaken(p *process) bool {
 	r := p.node.rival
-	return r != nil && (r.ended.IsZero() || time.Since(r.ended) < w.oldNews()) &&
+	return r != nil && (r.ended.IsZero() || time.Since(r.ended) < w.oldUpdateTime()) &&
 		(p.began.After(r.began) || w.calmSince(p.node).After(r.began))
 }
 

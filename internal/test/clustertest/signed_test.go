@@ -462,7 +462,7 @@ func TestAccuserCannotOutrunTheSigner(t *testing.T) {
 	}
 }
 
-func TestBrokenSignerDelaysOnlyItsOwnNews(t *testing.T) {
+func TestBrokenSignerDelaysOnlyItsOwnUpdates(t *testing.T) {
 	withRemoteSigner(t, authorityRequired, 0, func(t *testing.T, c *cluster, victim *member, signer *remoteSigner) {
 		signer.broken.Store(true)
 		victim.user.setMeta("new")

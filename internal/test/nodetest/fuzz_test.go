@@ -96,7 +96,7 @@ func withFuzzNode(t *testing.T, w fuzzWrap, f func(t *testing.T, m *memberlist.M
 				}
 				s.Handle(now, Alive(a))
 			}
-			s.ForgetNews()
+			s.ForgetUpdates()
 		})
 		synctest.Wait()
 		tap.Take()

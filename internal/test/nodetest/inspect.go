@@ -30,5 +30,7 @@ func EndpointOf(m *memberlist.Memberlist) swim.Endpoint {
 	return driver.NodeEndpoint((*swim.Node)(m.LocalNode()))
 }
 
-// ForgetNews drops the news that waits for gossip, so that packets carry only what the test is about.
-func ForgetNews(m *memberlist.Memberlist) { PartOf[driver.Driver](m).Read((*core.Core).ForgetNews) }
+// ForgetUpdates drops the news that waits for gossip, so that packets carry only what the test is about.
+func ForgetUpdates(m *memberlist.Memberlist) {
+	PartOf[driver.Driver](m).Read((*core.Core).ForgetUpdates)
+}

@@ -109,7 +109,7 @@ func runVector(t *testing.T, v vector) {
 	if c.IPAllowed(known.Addr) == nil {
 		Feed(m, Alive(known))
 	}
-	protocol.Read((*core.Core).ForgetNews) // so that packets carry only what the vector causes
+	protocol.Read((*core.Core).ForgetUpdates) // so that packets carry only what the vector causes
 	before := entriesOf(m)
 	b := Unhex(t, v.Hex)
 

@@ -85,7 +85,7 @@ func TestEffectsOfARenewal(t *testing.T) {
 
 func TestWhoIsAdmitted(t *testing.T) {
 	outcomes(t, (*group).addApplicant, func(g *group) bool {
-		change, _, _ := g.co.news()
+		change, _, _ := g.co.pendingChange()
 		return len(change.Joined) == 1
 	}, map[bool]when{
 		true: {
@@ -152,7 +152,7 @@ func TestOnlyDeparturesPassALongRowOfUnsettledViews(t *testing.T) {
 
 func TestJoinWaitsUntilAllHaveALeaseForTheLastView(t *testing.T) {
 	outcomes(t, func(g *group) { g.p["b"].granted = 4 }, func(g *group) bool {
-		_, _, doubt := g.co.news()
+		_, _, doubt := g.co.pendingChange()
 		return doubt
 	}, map[bool]when{true: {"a join": (*group).addApplicant}, false: {"a leave": func(g *group) { g.p["e"].leaving = true }}})
 }
@@ -173,7 +173,7 @@ func TestWhoseStandbyIsToggled(t *testing.T) {
 	outcomes(t, (*group).addApplicant, func(g *group) string {
 		slices.Reverse(g.co.processes)
 		g.s.Rules, g.s.Offset = state.StandbyRules, 7
-		change, _, _ := g.co.news()
+		change, _, _ := g.co.pendingChange()
 		if change.Offset != 7 {
 			t.Errorf("the offset has become %d", change.Offset)
 		}
@@ -378,7 +378,7 @@ func TestCoordinatorHandsOverWhenItsHeartbeatsBeginToGetLost(t *testing.T) {
 func TestHiddenMemberCanLeave(t *testing.T) {
 	g := newGroup("abc")
 	g.HandleLossy(&wire.Message{Kind: wire.Renew, Epoch: g.epoch, Boot: 2, Flags: wire.Leaving})
-	if change, _, _ := g.co.news(); len(change.Left) != 1 {
+	if change, _, _ := g.co.pendingChange(); len(change.Left) != 1 {
 		t.Errorf("%+v", change)
 	}
 }

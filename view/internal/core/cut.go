@@ -44,7 +44,7 @@ func (c *coordinator) rollCall() {
 
 // cut proposes the next view when its time has come. It reports whether there is news for one.
 func (c *coordinator) cut() bool {
-	change, size, doubt := c.news()
+	change, size, doubt := c.pendingChange()
 	lease := c.lease()
 	// A drain of too many keys to name keeps views from settling, and members keep only maxViews. The second half is for departures.
 	crowded := c.settled > 0 && c.state().Number-max(c.settled, c.partial.View) >= maxViews/2 && len(change.Failed)+len(change.Left) == 0
@@ -71,8 +71,8 @@ func (c *coordinator) cut() bool {
 	return true
 }
 
-// news returns how the view should change, how many changes that is, and whether a further member may be about to fail.
-func (c *coordinator) news() (change *state.Change, size int, doubt bool) {
+// pendingChange returns how the view should change, how many changes that is, and whether a further member may be about to fail.
+func (c *coordinator) pendingChange() (change *state.Change, size int, doubt bool) {
 	change = new(state.Change)
 	lease, first := c.lease(), c.state().Number == 0
 	var staying, asking []*process

@@ -46,12 +46,12 @@ func (c *coordinator) settle() {
 	if !c.runBy(c.settleAfter) {
 		return
 	}
-	news := oldest > c.settled
+	advanced := oldest > c.settled
 	c.settled = max(c.settled, oldest)
-	if news && oldest == c.state().Number && c.viewAt > 0 {
+	if advanced && oldest == c.state().Number && c.viewAt > 0 {
 		c.note(Note{Kind: Settled, Took: c.now - c.viewAt})
 	}
-	if c.settlePartly() || news {
+	if c.settlePartly() || advanced {
 		for _, p := range c.processes {
 			if p.member {
 				c.tellSettled(p)

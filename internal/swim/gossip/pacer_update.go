@@ -7,7 +7,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// newsPacer decides when the next round with news about members is due. On average there is at most one round
+// updatePacer decides when the next round with news about members is due. On average there is at most one round
 // per GossipInterval. Fresh news gets FreshPackets packets at once, so that it travels at the
 // pace of the network. These reach nearly all members. The other transmissions only make up
 // for loss, so they wait, and share packets with pings, acks and later news:
@@ -27,7 +27,7 @@ import (
 // those with other news, are counted a second time by themselves.
 //
 // While members keep changing, other rules apply: see load.go. For the broadcasts of the Delegate see userPacer.
-type newsPacer struct {
+type updatePacer struct {
 	last         time.Time // when the last round was sent
 	paid         time.Time // moves on by one interval with each round that has news about members
 	urgentPaid   time.Time // the same for urgent rounds alone
@@ -63,15 +63,15 @@ const (
 
 // urge says that there is news which is not about newcomers. The next round decides in
 // how many rounds that news is sent.
-func (p *newsPacer) urge() { p.urgentRounds = math.MaxInt }
+func (p *updatePacer) urge() { p.urgentRounds = math.MaxInt }
 
 // nextFull returns when the next round is due if waiting would save no packets.
-func (p *newsPacer) nextFull(now time.Time, interval time.Duration) time.Time {
+func (p *updatePacer) nextFull(now time.Time, interval time.Duration) time.Time {
 	return swim.MaxTime(p.budget().Add(-(Burst-1)*interval), now.Add(interval/batchShare))
 }
 
 // next returns when the next round with news about members is due, after the one at last.
-func (p *newsPacer) next(now, last time.Time, interval time.Duration) time.Time {
+func (p *updatePacer) next(now, last time.Time, interval time.Duration) time.Time {
 	due := last.Add(repeatPause * interval)
 	if p.fresh > 0 {
 		due = last.Add(freshPause(p.budget().Sub(last), interval, freshBurst))
@@ -80,7 +80,7 @@ func (p *newsPacer) next(now, last time.Time, interval time.Duration) time.Time 
 }
 
 // budget returns until when the budget for the waiting news is used up.
-func (p *newsPacer) budget() time.Time {
+func (p *updatePacer) budget() time.Time {
 	if p.urgentRounds > 0 {
 		return p.urgentPaid
 	}
@@ -97,7 +97,7 @@ func freshPause(used, interval time.Duration, burst float64) time.Duration {
 
 // nextTick returns when the next round is due if there are no bursts: one interval after
 // the last one, or after a multiple of it.
-func (p *newsPacer) nextTick(now time.Time, interval time.Duration) time.Time {
+func (p *updatePacer) nextTick(now time.Time, interval time.Duration) time.Time {
 	due := p.last.Add(interval)
 	if missed := now.Sub(due); missed > 0 {
 		due = due.Add(missed.Truncate(interval) + interval)
@@ -105,9 +105,9 @@ func (p *newsPacer) nextTick(now time.Time, interval time.Duration) time.Time {
 	return swim.MaxTime(due, now.Add(interval/batchShare))
 }
 
-// takesNews reports whether the round that begins now carries the waiting news. A round that
+// takesUpdates reports whether the round that begins now carries the waiting news. A round that
 // only asks a silent Delegate does not, because repeats would then cost packets of their own.
-func (p *newsPacer) takesNews(now time.Time, waiting int, userFresh bool) bool {
+func (p *updatePacer) takesUpdates(now time.Time, waiting int, userFresh bool) bool {
 	early := now.Before(p.due) && p.fresh == 0
 	if !p.gatherUntil.IsZero() {
 		early = now.Before(p.gatherUntil)
@@ -119,11 +119,11 @@ func (p *newsPacer) takesNews(now time.Time, waiting int, userFresh bool) bool {
 	return waiting > 0
 }
 
-// sent records that a round is being sent. news says whether there was any about members, and
+// sent records that a round is being sent. hasUpdates says whether there were any about members, and
 // rounds is how many rounds it takes to send each piece of news often enough.
-func (p *newsPacer) sent(now time.Time, interval time.Duration, news bool, rounds int) {
+func (p *updatePacer) sent(now time.Time, interval time.Duration, hasUpdates bool, rounds int) {
 	p.last = now
-	if news {
+	if hasUpdates {
 		p.pay(now, interval, (Burst-1+Overdraft)*interval)
 	}
 	p.countRound(rounds)
@@ -131,7 +131,7 @@ func (p *newsPacer) sent(now time.Time, interval time.Duration, news bool, round
 
 // pay takes cost from the budget. An urgent round is paid from both budgets, but it leaves p.paid at
 // most maxDebt ahead of now.
-func (p *newsPacer) pay(now time.Time, cost, maxDebt time.Duration) {
+func (p *updatePacer) pay(now time.Time, cost, maxDebt time.Duration) {
 	p.paid, p.gatherUntil = swim.MaxTime(p.paid, now).Add(cost), time.Time{}
 	if p.urgentRounds > 0 {
 		p.urgentPaid = swim.MaxTime(p.urgentPaid, now).Add(cost)
@@ -142,7 +142,7 @@ func (p *newsPacer) pay(now time.Time, cost, maxDebt time.Duration) {
 }
 
 // forgive drops the part of both debts that lies after until.
-func (p *newsPacer) forgive(until time.Time) {
+func (p *updatePacer) forgive(until time.Time) {
 	if p.paid.After(until) {
 		p.paid = until
 	}
@@ -152,7 +152,7 @@ func (p *newsPacer) forgive(until time.Time) {
 }
 
 // countRound takes one off the rounds that are still to come. rounds is as in sent.
-func (p *newsPacer) countRound(rounds int) {
+func (p *updatePacer) countRound(rounds int) {
 	p.fresh, p.crashRounds = max(0, p.fresh-1), max(0, p.crashRounds-1)
 	p.urgentRounds = max(0, min(p.urgentRounds, rounds)-1)
 }

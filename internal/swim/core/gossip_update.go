@@ -12,8 +12,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// appendNews appends the message of n.
-func appendNews(dst []byte, n *news) []byte {
+// appendUpdate appends the message of n.
+func appendUpdate(dst []byte, n *update) []byte {
 	m := n.About.Record()
 	switch n.Kind {
 	case wire.TypeSuspect:
@@ -29,7 +29,7 @@ func appendNews(dst []byte, n *news) []byte {
 }
 
 // recordOf returns the message of news of the kind alive. Its version bytes may be in room.
-func recordOf(n *news, room *swim.Versions) wire.Alive {
+func recordOf(n *update, room *swim.Versions) wire.Alive {
 	m, incarnation, vsn := n.About.Record(), n.Incarnation, versionsOf(n.About, room)
 	if s := signedOf(n.About); s != nil && s.entry.Node != nil {
 		m, incarnation = s.entry.Node, s.entry.Incarnation
@@ -40,18 +40,18 @@ func recordOf(n *news, room *swim.Versions) wire.Alive {
 	return m.AliveMessage(incarnation, vsn)
 }
 
-// addNews appends the message of n to fx.Msgs, and returns its length. short asks for a short record, and n must
+// addUpdate appends the message of n to fx.Msgs, and returns its length. short asks for a short record, and n must
 // then be of the kind alive.
-func addNews(fx *swim.Effects, n *news, short bool) int {
+func addUpdate(fx *swim.Effects, n *update, short bool) int {
 	if short {
 		return fx.Keep(recordOf(n, new(swim.Versions)).AppendShort(fx.Buf))
 	}
-	return fx.Keep(appendNews(fx.Buf, n))
+	return fx.Keep(appendUpdate(fx.Buf, n))
 }
 
 // queueUrgent queues news that is not about a newcomer. Such news has a burst of rounds
 // of its own: see gossip.Pacer.Urge. Under load an update has none.
-func (c *Core) queueUrgent(now time.Time, n news, headStart int) {
+func (c *Core) queueUrgent(now time.Time, n update, headStart int) {
 	if !c.pacer.Loaded() || !c.isMetaChange(&n) {
 		c.pacer.Urge()
 	}
@@ -59,7 +59,7 @@ func (c *Core) queueUrgent(now time.Time, n news, headStart int) {
 }
 
 // isMetaChange reports whether n is an ordinary update. One of this node counts too, although it is queued with the accusations.
-func (c *Core) isMetaChange(n *news) bool {
+func (c *Core) isMetaChange(n *update) bool {
 	if c.classOf(n) == gossip.MetaChange {
 		return true
 	}
@@ -69,7 +69,7 @@ func (c *Core) isMetaChange(n *news) bool {
 // queue adds news to the gossip, in place of older news about the same member, and
 // schedules a round. The news starts as if it had been sent headStart times; headStart
 // must be below the transmit limit.
-func (c *Core) queue(now time.Time, n news, headStart int) {
+func (c *Core) queue(now time.Time, n update, headStart int) {
 	c.push(now, n, headStart)
 	sp := detailsOf(n.About).suspicion
 	c.pacer.Queued(c.health.Unsettled(now), sp != nil && len(sp.witnesses) > 0)
@@ -82,7 +82,7 @@ func (c *Core) queue(now time.Time, n news, headStart int) {
 }
 
 // push is queue without a round.
-func (c *Core) push(now time.Time, n news, headStart int) {
+func (c *Core) push(now time.Time, n update, headStart int) {
 	c.endLoadIfOver(now)
 	n.Class = c.classOf(&n)
 	if c.pacer.Loaded() {
@@ -90,20 +90,20 @@ func (c *Core) push(now time.Time, n news, headStart int) {
 	}
 	// Encode the message to learn its length, which decides about its place in the queue.
 	from := len(c.fx.Buf)
-	c.fx.Buf = appendNews(c.fx.Buf, &n)
+	c.fx.Buf = appendUpdate(c.fx.Buf, &n)
 	size := len(c.fx.Buf) - from
 	c.fx.Buf = c.fx.Buf[:from]
-	n.About.News = c.gossip.Push(c.fx, n.About.News, n, size, headStart)
+	n.About.Update = c.gossip.Push(c.fx, n.About.Update, n, size, headStart)
 }
 
 func (c *Core) queueAlive(now time.Time, m *member) {
-	c.queueUrgent(now, news{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()}, 0)
+	c.queueUrgent(now, update{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()}, 0)
 }
 
 // queueMetaChange queues the news that m, which was alive, has new metadata.
 func (c *Core) queueMetaChange(now time.Time, m *member) {
 	c.noteChange(now)
-	c.queueUrgent(now, news{Kind: wire.TypeAlive, Class: gossip.MetaChange, About: m, Incarnation: m.Incarnation()}, 0)
+	c.queueUrgent(now, update{Kind: wire.TypeAlive, Class: gossip.MetaChange, About: m, Incarnation: m.Incarnation()}, 0)
 }
 
 // queueUnknown queues the news of m, whose name was not in the table. Above ManyMembers, gossip cannot
@@ -128,7 +128,7 @@ func (c *Core) queueUnknown(now time.Time, m *member) {
 // misses it learns of m from a push/pull, and newcomers begin one soon. unknown says that m's name
 // was not in the table. class is Join, or Accusation if the news may refute a verdict.
 func (c *Core) queueNewcomer(now time.Time, m *member, class table.Class, unknown bool) {
-	n := news{Kind: wire.TypeAlive, Class: class, About: m, Incarnation: m.Incarnation(), ForNewcomer: unknown && c.p.Identity.On}
+	n := update{Kind: wire.TypeAlive, Class: class, About: m, Incarnation: m.Incarnation(), ForNewcomer: unknown && c.p.Identity.On}
 	headStart := min(2, c.pacer.TransmitLimit()/newcomerSaving)
 	if unknown && c.keyed(m) && c.reconcile.Storm(now, c.gossip.Len()) {
 		c.planSooner(now)
@@ -143,7 +143,7 @@ func (c *Core) queueNewcomer(now time.Time, m *member, class table.Class, unknow
 const newcomerSaving = 7
 
 func (c *Core) queueSuspect(now time.Time, m *member, a accusation, headStart int) {
-	c.queueUrgent(now, news{Kind: wire.TypeSuspect, About: m, Incarnation: a.incarnation, From: backport.New(a.from), Witness: a.witness}, headStart)
+	c.queueUrgent(now, update{Kind: wire.TypeSuspect, About: m, Incarnation: a.incarnation, From: backport.New(a.from), Witness: a.witness}, headStart)
 }
 
 // queueConfirmation queues another member's confirmation of m's suspicion. It is sent
@@ -155,8 +155,8 @@ func (c *Core) queueConfirmation(now time.Time, m *member, a accusation) {
 	headStart := 0
 	if c.p.Has(swim.MechQuietConfirm) {
 		headStart = c.pacer.TransmitLimit() / 2
-		if m.News != nil {
-			headStart = min(headStart, m.News.Transmits())
+		if m.Update != nil {
+			headStart = min(headStart, m.Update.Transmits())
 		}
 	}
 	c.queueSuspect(now, m, a, headStart)
@@ -165,7 +165,7 @@ func (c *Core) queueConfirmation(now time.Time, m *member, a accusation) {
 // markWitness queues the accusation of m again as news of a crash, if from is its accuser. The first
 // copy may have come through v0.7.0, which drops the witness flag.
 func (c *Core) markWitness(now time.Time, m *member, from string) {
-	if e := m.News; e != nil && e.Value.Kind == wire.TypeSuspect && *e.Value.From == from {
+	if e := m.Update; e != nil && e.Value.Kind == wire.TypeSuspect && *e.Value.From == from {
 		n := e.Value
 		n.Witness = true
 		c.queue(now, n, e.Transmits())
@@ -173,56 +173,56 @@ func (c *Core) markWitness(now time.Time, m *member, from string) {
 }
 
 func (c *Core) queueDead(now time.Time, m *member, from string) {
-	c.queueUrgent(now, deadNews(m, from), 0)
+	c.queueUrgent(now, deadUpdate(m, from), 0)
 }
 
-func deadNews(m *member, from string) news {
-	return news{Kind: wire.TypeDead, Class: gossip.Death, About: m, Incarnation: m.Incarnation(), From: &from}
+func deadUpdate(m *member, from string) update {
+	return update{Kind: wire.TypeDead, Class: gossip.Death, About: m, Incarnation: m.Incarnation(), From: &from}
 }
 
-// takeNews appends to fx.Msgs the messages for the last datagram, and returns how many of its room
+// takeUpdates appends to fx.Msgs the messages for the last datagram, and returns how many of its room
 // bytes they take. News that has now been sent limit times leaves the queue, and its ticket
-// completes. For empty see transmit.Queue.Next. Under load takeNews takes only accusations.
-func (c *Core) takeNews(room, limit int, empty bool) (used int) {
+// completes. For empty see transmit.Queue.Next. Under load takeUpdates takes only accusations.
+func (c *Core) takeUpdates(room, limit int, empty bool) (used int) {
 	queue := c.gossip.Of(gossip.Accusation)
 	chosen, _ := queue.Next(wire.CompoundPartLen, room, empty)
 	for e := chosen; e != nil; e = e.Next {
-		used += wire.CompoundPartLen + addNews(c.fx, &e.Value, false)
+		used += wire.CompoundPartLen + addUpdate(c.fx, &e.Value, false)
 	}
 	for chosen != nil {
 		e := chosen
 		chosen = e.Next
 		if queue.Sent(e, limit) {
-			c.freeNews(e)
+			c.freeUpdate(e)
 		}
 	}
 	return used
 }
 
-// removeNews removes the news from the class first on that has been sent this often, and reports whether there was any.
-func (c *Core) removeNews(first table.Class, sent int) (some bool) {
+// removeUpdates removes the news from the class first on that has been sent this often, and reports whether there was any.
+func (c *Core) removeUpdates(first table.Class, sent int) (some bool) {
 	for class := first; class <= gossip.MetaChange; class++ {
 		for _, e := range c.gossip.Of(class).RemoveSent(sent) {
-			c.freeNews(e)
+			c.freeUpdate(e)
 			some = true
 		}
 	}
 	return some
 }
 
-// dropNews removes the news about m.
-func (c *Core) dropNews(m *member) {
-	if e := m.News; e != nil {
+// dropUpdate removes the news about m.
+func (c *Core) dropUpdate(m *member) {
+	if e := m.Update; e != nil {
 		c.gossip.Of(e.Value.Class).Remove(e)
-		c.freeNews(e)
+		c.freeUpdate(e)
 	}
 }
 
-// freeNews follows the removal of e from the queue.
-func (c *Core) freeNews(e *transmit.Entry[news]) {
-	e.Value.About.News = nil
+// freeUpdate follows the removal of e from the queue.
+func (c *Core) freeUpdate(e *transmit.Entry[update]) {
+	e.Value.About.Update = nil
 	c.gossip.Free(c.fx, e)
 }
 
-// news is a statement about a member that waits to be gossiped.
-type news = table.News
+// update is a statement about a member that waits to be gossiped.
+type update = table.Update
