@@ -234,7 +234,7 @@ func (m *Memberlist) awaitRemoval(ctx context.Context) {
 	if t == 0 {
 		return
 	}
-	defer time.AfterFunc(limit/2, func() { m.driver.Step((*core.Core).RepeatGoodbye) }).Stop()
+	defer time.AfterFunc(limit/2, func() { m.driver.Step((*core.Core).RepeatLeave) }).Stop()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	m.driver.Await(ctx, t, done)

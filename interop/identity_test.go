@@ -46,7 +46,7 @@ func (c *cluster) keysKnown() string {
 }
 
 // A program may end as soon as Leave returns. By then a member that reads the signature has the goodbye.
-func TestSignedGoodbyeGoesToMembersWithKeys(t *testing.T) {
+func TestSignedLeaveMessageGoesToMembersWithKeys(t *testing.T) {
 	for range 10 {
 		bubble(t, func(t *testing.T) {
 			c := newCluster(t, newMemory(), certifiedMode, fakePace, proportion{2, 12, ours})

@@ -151,9 +151,9 @@ func (s *Serf) LeaveContext(ctx context.Context) error {
 	defer cancel()
 	s.broadcast(intent, (*core.Core).Leave) // a timeout cuts off only repeats; the goodbye shows whether members hear this node
 	err := s.awaitOwnEvents(intent)
-	goodbye, cancel := context.WithTimeout(ctx, s.broadcastTimeout())
+	leaveCtx, cancel := context.WithTimeout(ctx, s.broadcastTimeout())
 	defer cancel()
-	err = errors.Join(err, s.list.LeaveContext(goodbye))
+	err = errors.Join(err, s.list.LeaveContext(leaveCtx))
 	s.sleep(ctx, s.live().LeavePropagateDelay)
 	if err != nil {
 		return unheardError{err}

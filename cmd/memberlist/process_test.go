@@ -152,7 +152,7 @@ func (p *process) exit() (status int, kinds []string) {
 	}
 }
 
-func TestAgentsTellACrashFromAGoodbye(t *testing.T) {
+func TestAgentsTellACrashFromALeave(t *testing.T) {
 	testkit.Slow(t)
 	a := launchMember(t, "a")
 	b := launchMember(t, "b", "-join", a.addr, "-tag", "role=db")

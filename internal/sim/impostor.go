@@ -13,7 +13,7 @@ import (
 var strangerAddr = netip.MustParseAddrPort("192.0.2.1:7946")
 
 // rival restarts n with the name of another member, until the returned function is called.
-func (c *Cluster) rival(n, of *Node, goodbye bool) (over func()) {
+func (c *Cluster) rival(n, of *Node, leaves bool) (over func()) {
 	own := newNode(n.i, &c.options).Name
 	if !n.up || n.leaving || n.Name != own || n.cluster != of.cluster {
 		return nil
@@ -30,7 +30,7 @@ func (c *Cluster) rival(n, of *Node, goodbye bool) (over func()) {
 		switch {
 		case !n.up: // because of another fault, which also says when it restarts
 			n.Name = own
-		case goodbye && !n.leaving:
+		case leaves && !n.leaving:
 			c.leave(n)
 			c.After(leaveTimeout, back)
 		default:

@@ -101,7 +101,7 @@ func TestMemberAtTheLimitSurvivesAPause(t *testing.T) {
 
 // A push/pull uses up the questions that a node may ask. So the members that it accuses do not learn that they are
 // suspect at this node. A forged goodbye for each of them comes just before the node would remind them.
-func TestGoodbyeBeforeAReminderRemovesNobody(t *testing.T) {
+func TestLeaveMessageBeforeAReminderRemovesNobody(t *testing.T) {
 	c := New(Options{Nodes: 32, Seed: 1, Link: LocalLink, Warm: true})
 	c.failOnLeave(t)
 	n, victims := c.Nodes[1], c.Nodes[2:8]

@@ -13,7 +13,7 @@ import (
 
 // R67 (ml#370, al8n#200): a forged goodbye does not last. The member pings others, learns
 // in their answers that it is believed to have left, and refutes.
-func TestForgedGoodbyeIsRefuted(t *testing.T) {
+func TestForgedLeaveMessageIsRefuted(t *testing.T) {
 	c := New(Options{Nodes: 5, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	c.Run(2 * time.Second)
 	victim := c.Nodes[3]
@@ -30,7 +30,7 @@ func TestForgedGoodbyeIsRefuted(t *testing.T) {
 }
 
 // X28: forged goodbyes keep no healthy member out, however often they come.
-func TestForgedGoodbyesKeepNobodyOut(t *testing.T) {
+func TestForgedLeaveMessagesKeepNobodyOut(t *testing.T) {
 	testkit.Long(t)
 	for _, loss := range []float64{0, 0.05} {
 		left := 0
@@ -59,7 +59,7 @@ func TestForgedGoodbyesKeepNobodyOut(t *testing.T) {
 
 // A malicious member says in its push/pulls, again and again, that all others have left. The others have
 // refuted that before, and must repeat the refutation to each member that asks.
-func TestRepeatedGoodbyesRemoveNobody(t *testing.T) {
+func TestRepeatedLeaveMessagesRemoveNobody(t *testing.T) {
 	testkit.Long(t)
 	c := New(Options{Nodes: 30, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	left := 0
@@ -88,7 +88,7 @@ func TestRepeatedGoodbyesRemoveNobody(t *testing.T) {
 
 // R36: Leave ends when three members have confirmed the news, and the process may end at
 // once. The other members learn it from these three, even if packets are lost.
-func TestGoodbyeReachesAllAfterImmediateExit(t *testing.T) {
+func TestLeaveMessageReachesAllAfterImmediateExit(t *testing.T) {
 	for seed := range uint64(20) {
 		link := LocalLink
 		link.Loss = 0.2
@@ -135,7 +135,7 @@ func TestLeaveIsKnownQuickly(t *testing.T) {
 }
 
 // A node leaves as soon as Join returns, when only the member that it has joined knows it.
-func TestGoodbyeMayOvertakeTheJoin(t *testing.T) {
+func TestLeaveMessageMayOvertakeTheJoin(t *testing.T) {
 	for seed := range uint64(50) {
 		c := New(Options{Nodes: 16, Seed: seed, Link: LocalLink, Warm: true})
 		visitor := c.Nodes[3]

@@ -124,13 +124,13 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 		if err != nil {
 			c.broken(n, "sends an unreadable message: %v", err)
 		}
-		goodbye := about == n.Name && n.leaving && wire.Type(msgs[0][0]) == wire.TypePing
+		isLeave := about == n.Name && n.leaving && wire.Type(msgs[0][0]) == wire.TypePing
 		inAck := wire.Type(msgs[0][0]) == wire.TypeAck
 		refutes := inAck && about == n.Name && d.Room == 0
 		verdict := inAck && i <= 2 && wire.Type(msg[0]) == wire.TypeDead
 		answer := refutes || verdict
 		toldDirectly := len(msgs) == 1 && !d.Gossip
-		if about == "" || about == d.To.Name || goodbye || answer || toldDirectly {
+		if about == "" || about == d.To.Name || isLeave || answer || toldDirectly {
 			continue
 		}
 		s := n.timesSent[string(msg)]

@@ -129,13 +129,13 @@ func TestAccusationsAtTheLimitExpelNobody(t *testing.T) {
 // believe at once that it is dead or has left, or forged messages could keep it out.
 func TestForgedDeathsKeepNoNewcomerOut(t *testing.T) {
 	testkit.Long(t)
-	for _, goodbye := range []bool{false, true} {
+	for _, leaves := range []bool{false, true} {
 		c := New(Options{Nodes: 60, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 		newcomer := c.Nodes[3]
 		c.crash(newcomer)
 		c.Run(time.Minute)
 		left, from := 0, "x"
-		if goodbye {
+		if leaves {
 			from = newcomer.Name
 		}
 		c.OnNotice = func(_ *Node, x swim.Notice) {
@@ -153,7 +153,7 @@ func TestForgedDeathsKeepNoNewcomerOut(t *testing.T) {
 		c.Run(time.Minute)
 		c.must(t)
 		if d := c.disagreement(c.Nodes); d != "" || left > 0 {
-			t.Errorf("goodbyes %v: the newcomer was removed %d times; a minute later: %s", goodbye, left, d)
+			t.Errorf("goodbyes %v: the newcomer was removed %d times; a minute later: %s", leaves, left, d)
 		}
 	}
 }
@@ -321,7 +321,7 @@ func TestWiresOfStrangersCauseNoGossip(t *testing.T) {
 
 // Each goodbye names a higher incarnation than the refutation that is on its way. A suspicion from
 // before them must not run out meanwhile.
-func TestRisingGoodbyesRemoveNobody(t *testing.T) {
+func TestRisingLeaveMessagesRemoveNobody(t *testing.T) {
 	c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	c.failOnLeave(t)
 	n, victim := c.Nodes[0], c.Nodes[3]

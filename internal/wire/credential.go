@@ -38,7 +38,7 @@ const (
 type Credential struct {
 	Key         []byte
 	Started     uint32 // when the member's process began, in Unix seconds; it travels with Key
-	Signature   []byte // of AliveStatement or GoodbyeStatement
+	Signature   []byte // of AliveStatement or LeaveStatement
 	Certificate []byte
 }
 
@@ -83,8 +83,8 @@ func (d *Dead) Credential() Credential {
 	return cutCredential(d.Sig)
 }
 
-// Goodbye returns c as the Sig of a Dead, or nil if c has no signature.
-func (c Credential) Goodbye() []byte {
+// LeaveSig returns c as the Sig of a Dead, or nil if c has no signature.
+func (c Credential) LeaveSig() []byte {
 	if c.Signature == nil {
 		return nil
 	}
@@ -144,8 +144,8 @@ func AliveStatement(label []byte, a *Alive, c Credential) []byte {
 	return append(binary.BigEndian.AppendUint32(append(b, a.Vsn[flagsAt]&signedFlags), c.Started), c.Certificate...)
 }
 
-// GoodbyeStatement returns what a member signs when it leaves.
-func GoodbyeStatement(label, name []byte, incarnation, started uint32) []byte {
+// LeaveStatement returns what a member signs when it leaves.
+func LeaveStatement(label, name []byte, incarnation, started uint32) []byte {
 	b := binary.BigEndian.AppendUint32(statement("memberlist left\x00", label, name), incarnation)
 	return binary.BigEndian.AppendUint32(b, started)
 }

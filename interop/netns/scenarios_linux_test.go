@@ -65,7 +65,7 @@ var scenarios = []scenario{
 			together := nw.gather()
 			mark := nw.log.mark()
 			left := nw.hosts[7]
-			took := nw.goodbye(left)
+			took := nw.leaveAndWait(left)
 			nw.none(nw.log.since(mark, "failed", nil))
 			return fmt.Sprintf("together after %s; left after %s", round(together), round(took))
 		},
@@ -79,7 +79,7 @@ var scenarios = []scenario{
 			mark := nw.log.mark()
 			failed := nw.none(nw.watch(mark, 30*time.Second))
 			left := nw.hosts[3]
-			took := nw.goodbye(left)
+			took := nw.leaveAndWait(left)
 			nw.none(nw.log.since(mark, "failed", nil))
 			return fmt.Sprintf("%s; left after %s", failed, round(took))
 		},
@@ -241,7 +241,7 @@ var scenarios = []scenario{
 		run: func(t *testing.T, nw *network) string {
 			nw.gather()
 			moved := nw.hosts[3]
-			nw.goodbye(moved)
+			nw.leaveAndWait(moved)
 			return "known there after " + moved.renumber(joinTime)
 		},
 	},
@@ -427,8 +427,8 @@ func (nw *network) lose(gone ...*host) time.Duration {
 	})
 }
 
-// goodbye makes an agent leave, and waits until all others have noticed.
-func (nw *network) goodbye(gone *host) time.Duration {
+// leaveAndWait makes an agent leave, and waits until all others have noticed.
+func (nw *network) leaveAndWait(gone *host) time.Duration {
 	nw.t.Helper()
 	began := time.Now()
 	gone.leave()

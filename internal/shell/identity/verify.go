@@ -117,8 +117,8 @@ func (id *Identity) CheckAnswer(in *swim.Message) (bool, error) {
 	return id.passes(&in.Alive, id.check(&in.Alive)), nil
 }
 
-// CheckGoodbye removes the signature of a dead message, unless it is right.
-func (id *Identity) CheckGoodbye(d *wire.Dead) {
+// CheckLeave removes the signature of a dead message, unless it is right.
+func (id *Identity) CheckLeave(d *wire.Dead) {
 	if len(d.Sig) == 0 {
 		return
 	}
@@ -129,7 +129,7 @@ func (id *Identity) CheckGoodbye(d *wire.Dead) {
 	})
 	if c := d.Credential(); old || c.Key == nil || !id.mayCheck(&id.gossip) {
 		d.Sig = nil
-	} else if !ed25519.Verify(c.Key, wire.GoodbyeStatement(id.label, d.Node, d.Incarnation, c.Started), c.Signature) {
+	} else if !ed25519.Verify(c.Key, wire.LeaveStatement(id.label, d.Node, d.Incarnation, c.Started), c.Signature) {
 		id.report.Meter.ReportDropped(reason.Signature)
 		d.Sig = nil
 	}

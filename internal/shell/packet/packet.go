@@ -67,7 +67,7 @@ type Program interface {
 type Verifier interface {
 	CheckGossip(a *wire.Alive) bool
 	CheckAnswer(in *swim.Message) (bool, error)
-	CheckGoodbye(d *wire.Dead)
+	CheckLeave(d *wire.Dead)
 }
 
 // Transport carries packets away. One of its fields is set.

@@ -397,7 +397,7 @@ func (r *Reader) prepare(in *swim.Message) (keep bool, err error) {
 		}
 	case wire.TypeDead:
 		if r.verifier != nil {
-			r.verifier.CheckGoodbye(&in.Dead)
+			r.verifier.CheckLeave(&in.Dead)
 		}
 	}
 	return true, nil

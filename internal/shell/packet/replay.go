@@ -98,7 +98,7 @@ func (r *Reader) dispatchDoubtful(kind wire.Type, body []byte) {
 		r.addToBatch(kind, body) // cannot fail: isTimeless has decoded it
 	}
 	if kind == wire.TypeDead {
-		r.noteGoodbye(body)
+		r.noteLeave(body)
 	}
 	isProbe := kind == wire.TypePing || kind == wire.TypeAck
 	if !isProbe || r.pings >= packetPings {
@@ -113,8 +113,8 @@ func (r *Reader) dispatchDoubtful(kind wire.Type, body []byte) {
 	r.doubted = append(r.doubted, in)
 }
 
-// noteGoodbye adds a dead message to the pings before it, if it is the goodbye of their sender.
-func (r *Reader) noteGoodbye(body []byte) {
+// noteLeave adds a dead message to the pings before it, if it is the goodbye of their sender.
+func (r *Reader) noteLeave(body []byte) {
 	var d wire.Dead
 	if _, err := d.Decode(body); err != nil || !bytes.Equal(d.Node, d.From) {
 		return

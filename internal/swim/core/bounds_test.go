@@ -292,7 +292,7 @@ func TestSlowSuspectsStopNoPushPull(t *testing.T) {
 }
 
 // In a large cluster, two members may exchange no packet for minutes.
-func TestMemberThatHasStayedIsAskedAboutItsGoodbye(t *testing.T) {
+func TestMemberThatHasStayedIsAskedAboutItsLeaveMessage(t *testing.T) {
 	s, now := loneCore(nil)
 	for i := range 1000 {
 		s.handleAlive(now, testkit.Alive(fmt.Sprint("n", i), 1, 2))
@@ -300,7 +300,7 @@ func TestMemberThatHasStayedIsAskedAboutItsGoodbye(t *testing.T) {
 	m := s.table.Named("n1")
 	s.setUnheard(m, true)
 	now = now.Add(time.Minute)
-	s.hearGoodbye(now, m, 1, netip.AddrPort{})
+	s.hearLeave(now, m, 1, netip.AddrPort{})
 	s.departureDue(now, detailsOf(m).departure)
 	if countSent(s, wire.TypeDead, "n1") == 0 {
 		t.Error("the member is not asked")

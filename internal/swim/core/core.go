@@ -83,14 +83,14 @@ type Core struct {
 	heartbeats watch.Heartbeats
 
 	// The other members.
-	explained     []*member    // those with evidence, in the order of their first piece
-	newcomer      *table.Local // shared by the unheard members that have no other details
-	unheard       int          // members that have not answered anybody: see heard
-	census        census
-	unknown       swim.Record // the record of a newcomer until alive makes a real one
-	claims        claims
-	earlyGoodbyes earlyGoodbyes
-	inquiries     map[*member]*inquiry
+	explained   []*member    // those with evidence, in the order of their first piece
+	newcomer    *table.Local // shared by the unheard members that have no other details
+	unheard     int          // members that have not answered anybody: see heard
+	census      census
+	unknown     swim.Record // the record of a newcomer until alive makes a real one
+	claims      claims
+	earlyLeaves earlyLeaves
+	inquiries   map[*member]*inquiry
 
 	// This node.
 	self        *member // nil if the shell refused this node as a member
@@ -98,7 +98,7 @@ type Core struct {
 	incarnation uint32
 	own         ownUpdates
 	leaving     bool
-	goodbye     *goodbye // nil until this node has told others that it leaves
+	ownLeave    *ownLeave // nil until this node has told others that it leaves
 	signing     signing
 
 	// Probes and other pings.

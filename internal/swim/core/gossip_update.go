@@ -21,7 +21,7 @@ func appendUpdate(dst []byte, n *update) []byte {
 	case wire.TypeDead:
 		dead := wire.Dead{Incarnation: n.Incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.From)}
 		if s := signedOf(n.About); s != nil && *n.From == m.Name {
-			dead.Sig = s.goodbye
+			dead.Sig = s.leaveSig
 		}
 		return dead.Append(dst)
 	}

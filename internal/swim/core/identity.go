@@ -259,19 +259,19 @@ func (c *Core) hasSigned(m *member, d *wire.Dead) bool {
 	return bytes.Equal(got.Key, have.key) && got.Started >= knownStart(m, have)
 }
 
-// signedGoodbye makes m left at once.
-func (c *Core) signedGoodbye(now time.Time, m *member, d *wire.Dead) {
+// signedLeave makes m left at once.
+func (c *Core) signedLeave(now time.Time, m *member, d *wire.Dead) {
 	if m.State() == swim.Left {
 		return
 	}
-	editHistory(m).signed = &signed{goodbye: bytes.Clone(d.Sig)}
+	editHistory(m).signed = &signed{leaveSig: bytes.Clone(d.Sig)}
 	if m.Gone() {
 		c.deadAgain(now, m, d.Incarnation, m.Name())
 		return
 	}
 	c.endAlarm(m)
 	c.table.SetIncarnation(m, d.Incarnation)
-	c.believeGoodbye(now, m)
+	c.believeLeave(now, m)
 	c.heal.Found(m.Name())
 }
 

@@ -114,7 +114,7 @@ func TestRestartEndsTheRecordsOfTheFormerProcess(t *testing.T) {
 		peer.hear(former.signedRecord())
 		own, name := former.signing.own, []byte("m0")
 		own.Signature = make([]byte, wire.SignatureLen)
-		peer.handleDead(now, &wire.Dead{Node: name, From: name, Incarnation: former.incarnation, Sig: own.Goodbye()})
+		peer.handleDead(now, &wire.Dead{Node: name, From: name, Incarnation: former.incarnation, Sig: own.LeaveSig()})
 		if m := peer.Member("m0"); len(m.Meta) > 0 || m.Gone() {
 			t.Errorf("after %v the former process counts: %q, %v", uptime, m.Meta, m.State)
 		}

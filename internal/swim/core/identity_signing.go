@@ -16,8 +16,8 @@ import (
 
 // signed holds the signed data of a member that its version bytes have no room for.
 type signed struct {
-	entry   swim.Entry // for this node only: the record that the version bytes sign
-	goodbye []byte     // the Sig of the goodbye, or nil
+	entry    swim.Entry // for this node only: the record that the version bytes sign
+	leaveSig []byte     // the Sig of the goodbye, or nil
 }
 
 // signedOf returns nil for most members.
@@ -25,11 +25,11 @@ func signedOf(m *member) *signed { return historyOf(m).signed }
 
 // signing is what waits for this node's next signature.
 type signing struct {
-	own     wire.Credential // without a signature
-	first   *Statement      // from Introduce until Start
-	goodbye bool            // Leave has queued a goodbye
-	ticket  swim.Ticket     // of UpdateMeta or Leave
-	waiting []swim.Endpoint // these nodes get the signed record directly
+	own         wire.Credential // without a signature
+	first       *Statement      // from Introduce until Start
+	leaveQueued bool            // Leave has queued a goodbye
+	ticket      swim.Ticket     // of UpdateMeta or Leave
+	waiting     []swim.Endpoint // these nodes get the signed record directly
 }
 
 // maxWaiting is above the number of members that watch one suspect.
@@ -39,15 +39,15 @@ const maxWaiting = 16
 type Statement struct {
 	entry     swim.Entry
 	own       wire.Credential
-	Goodbye   bool
+	IsLeave   bool
 	Signature []byte // the shell sets it; it may stay nil for a goodbye
 }
 
 // Bytes returns what is to be signed.
 func (s *Statement) Bytes(label []byte) []byte {
 	n := s.entry.Node
-	if s.Goodbye {
-		return wire.GoodbyeStatement(label, wire.Bytes(n.Name), s.entry.Incarnation, s.own.Started)
+	if s.IsLeave {
+		return wire.LeaveStatement(label, wire.Bytes(n.Name), s.entry.Incarnation, s.own.Started)
 	}
 	return wire.AliveStatement(label, backport.New(n.AliveMessage(s.entry.Incarnation, s.versions())), s.own)
 }
@@ -83,7 +83,7 @@ func (c *Core) Unsigned() *Statement {
 	if !c.awaitsSignature() {
 		return nil
 	}
-	return &Statement{entry: swim.Entry{Node: c.self.Record(), Incarnation: c.incarnation}, own: c.signing.own, Goodbye: c.leaving}
+	return &Statement{entry: swim.Entry{Node: c.self.Record(), Incarnation: c.incarnation}, own: c.signing.own, IsLeave: c.leaving}
 }
 
 func (c *Core) awaitsSignature() bool {
@@ -91,7 +91,7 @@ func (c *Core) awaitsSignature() bool {
 		return false
 	}
 	if c.leaving {
-		return c.signing.goodbye
+		return c.signing.leaveQueued
 	}
 	return signedOf(c.self).entry.Incarnation != c.incarnation
 }
@@ -99,12 +99,12 @@ func (c *Core) awaitsSignature() bool {
 // Signed sends what Unsigned has returned. The node may have changed again meanwhile. The record is sent all the
 // same, because otherwise an accuser could keep every signature out of date.
 func (c *Core) Signed(now time.Time, s *Statement) {
-	if s.Goodbye != c.leaving {
+	if s.IsLeave != c.leaving {
 		c.fx.Sign = true
 		return
 	}
-	if s.Goodbye {
-		signedOf(c.self).goodbye, c.signing.goodbye = s.shown().Goodbye(), false
+	if s.IsLeave {
+		signedOf(c.self).leaveSig, c.signing.leaveQueued = s.shown().LeaveSig(), false
 		c.queueDead(now, c.self, c.p.Name)
 	} else {
 		keepSigned(c.self, s)
@@ -122,8 +122,8 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 		return // the ticket waits for newer metadata
 	}
 	c.gossip.Await(c.self.Update, c.signing.ticket)
-	if s.Goodbye {
-		c.sayGoodbye(now, c.signing.ticket)
+	if s.IsLeave {
+		c.sendLeave(now, c.signing.ticket)
 	}
 	c.signing.ticket = 0
 }

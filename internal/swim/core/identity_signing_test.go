@@ -16,7 +16,7 @@ func keyedPair() *viewer {
 	return v
 }
 
-func TestSignedGoodbyeIsRepeatedOnlyToMembersWithKeys(t *testing.T) {
+func TestSignedLeaveMessageIsRepeatedOnlyToMembersWithKeys(t *testing.T) {
 	v := keyedPair()
 	v.hear(memberNumber(2, 1, ""))
 	v.Leave(v.now)
@@ -25,7 +25,7 @@ func TestSignedGoodbyeIsRepeatedOnlyToMembersWithKeys(t *testing.T) {
 	s.Signature = make([]byte, wire.SignatureLen)
 	v.Signed(v.now, s)
 	first := v.recipients()
-	v.RepeatGoodbye(v.now)
+	v.RepeatLeave(v.now)
 	if again := v.recipients(); first != "m1 m2" || again != "m1" {
 		t.Errorf("sent to %q, and again to %q", first, again)
 	}

@@ -45,7 +45,7 @@ func FuzzIdentities(f *testing.F) {
 
 // A suspicion that runs out while a forged goodbye is being checked waits for the result. It must
 // go on when the member answers that it stays.
-func TestSuspicionGoesOnAfterAForgedGoodbye(t *testing.T) {
+func TestSuspicionGoesOnAfterAForgedLeaveMessage(t *testing.T) {
 	k := &keyedCore{t: t, now: time.Unix(1_800_000_000, 0)}
 	k.start()
 	b := []byte("b")
@@ -177,8 +177,8 @@ func (k *keyedCore) act() {
 		if how := k.next(3); how == 0 {
 			d.From = k.name()
 		} else if shown := k.credential(); how == 1 {
-			shown.Signature = digest(shown.Key, wire.GoodbyeStatement(nil, name, d.Incarnation, shown.Started))
-			d.Sig = shown.Goodbye()
+			shown.Signature = digest(shown.Key, wire.LeaveStatement(nil, name, d.Incarnation, shown.Started))
+			d.Sig = shown.LeaveSig()
 		}
 		k.handle(swim.Message{Type: wire.TypeDead, Dead: d})
 	case 8, 9, 10:
@@ -270,7 +270,7 @@ func (k *keyedCore) settle() {
 			m.Alive.Decode(m.Ack.Alive)
 		}
 		k.checkSignature(&m.Alive)
-		if s := m.Dead.Credential(); s.Key != nil && !bytes.Equal(s.Signature, digest(s.Key, wire.GoodbyeStatement(nil, m.Dead.Node, m.Dead.Incarnation, s.Started))) {
+		if s := m.Dead.Credential(); s.Key != nil && !bytes.Equal(s.Signature, digest(s.Key, wire.LeaveStatement(nil, m.Dead.Node, m.Dead.Incarnation, s.Started))) {
 			k.t.Fatalf("sends %+v with a wrong signature", m.Dead)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // of it: how this node leaves, and when this node believes that another member leaves.
 
 // Leave announces that this node leaves. The ticket completes when the news has been sent
-// as often as the retransmit limit says, or when all members that sayGoodbye has told
+// as often as the retransmit limit says, or when all members that sendLeave has told
 // have answered.
 //
 // A node whose name belongs to another node sends no goodbye: the others would take its goodbye
@@ -39,16 +39,16 @@ func (c *Core) Leave(now time.Time) swim.Ticket {
 		return 0
 	}
 	c.queueDead(now, c.self, c.p.Name)
-	c.signing.goodbye, c.fx.Sign = c.p.Identity.On, c.p.Identity.On
+	c.signing.leaveQueued, c.fx.Sign = c.p.Identity.On, c.p.Identity.On
 	wait := c.awaitOwnUpdate()
-	if wait != 0 && !c.signing.goodbye {
-		c.sayGoodbye(now, wait)
+	if wait != 0 && !c.signing.leaveQueued {
+		c.sendLeave(now, wait)
 	}
 	return wait
 }
 
-// goodbye is the wait for the members that were told directly that this node leaves.
-type goodbye struct {
+// ownLeave is the wait for the members that were told directly that this node leaves.
+type ownLeave struct {
 	wait       swim.Ticket
 	sent       time.Time
 	unanswered int // pings
@@ -59,32 +59,32 @@ type goodbye struct {
 	listers    []*member // the members that may still list this node; nil if they are too many to track
 }
 
-// goodbyeTold is how many members are told directly that this node leaves. If all of them
+// leaveTold is how many members are told directly that this node leaves. If all of them
 // confirm it, the news reaches every member without further help from this node.
-const goodbyeTold = 3
+const leaveTold = 3
 
-// sayGoodbye pings a few members with the news that this node leaves, because their acks
+// sendLeave pings a few members with the news that this node leaves, because their acks
 // show that it has arrived. A program often ends as soon as Leave returns, and then no member would repeat
 // news that the network has lost.
 //
 // If this node has only just joined, these members may not know it yet, and would ignore
 // its goodbye. So the packet first says that this node is alive, if there is room.
-func (c *Core) sayGoodbye(now time.Time, wait swim.Ticket) {
+func (c *Core) sendLeave(now time.Time, wait swim.Ticket) {
 	var told []*member
 	lives := func(m *member) bool { return m != c.self && m.State() == swim.Alive }
 	if c.p.Identity.On {
 		// Members with a key come first, because v0.7.0 would pass the goodbye on without its signature.
-		told = slices.Clone(c.choose(goodbyeTold, func(m *member) bool { return lives(m) && c.keyed(m) }))
+		told = slices.Clone(c.choose(leaveTold, func(m *member) bool { return lives(m) && c.keyed(m) }))
 	}
-	told = append(told, c.choose(goodbyeTold-len(told), func(m *member) bool { return lives(m) && !c.keyed(m) })...)
+	told = append(told, c.choose(leaveTold-len(told), func(m *member) bool { return lives(m) && !c.keyed(m) })...)
 	if len(told) == 0 {
 		return
 	}
-	c.goodbye = &goodbye{wait: wait, sent: now, unanswered: len(told)}
+	c.ownLeave = &ownLeave{wait: wait, sent: now, unanswered: len(told)}
 	alive := c.appendSelf(nil)
-	dead := c.appendGoodbye(nil)
+	dead := c.appendLeave(nil)
 	for _, m := range told {
-		c.sendPing(&m.Record().Node, c.awaitAck(c.goodbye))
+		c.sendPing(&m.Record().Node, c.awaitAck(c.ownLeave))
 		if len(alive)+len(dead)+2*wire.CompoundPartLen <= c.room() {
 			c.fx.Attach(append(c.fx.Buf, alive...))
 		}
@@ -93,16 +93,16 @@ func (c *Core) sayGoodbye(now time.Time, wait swim.Ticket) {
 	c.tellRest(told)
 }
 
-// answered handles the answer of a member that sayGoodbye has told.
-func (f *goodbye) answered(fx *swim.Effects) {
+// answered handles the answer of a member that sendLeave has told.
+func (f *ownLeave) answered(fx *swim.Effects) {
 	f.unanswered--
 	if f.unanswered == 0 {
 		fx.Completed = append(fx.Completed, swim.Completion{Ticket: f.wait, OK: true})
 	}
 }
 
-// LeaveConfirmed reports whether all members that sayGoodbye has told have answered.
-func (c *Core) LeaveConfirmed() bool { return c.goodbye != nil && c.goodbye.unanswered == 0 }
+// LeaveConfirmed reports whether all members that sendLeave has told have answered.
+func (c *Core) LeaveConfirmed() bool { return c.ownLeave != nil && c.ownLeave.unanswered == 0 }
 
 // Anybody can send a goodbye in the name of a member. So this node passes a goodbye on at
 // once, but believes it a little later, and only after it has asked the member:
@@ -120,7 +120,7 @@ func (c *Core) LeaveConfirmed() bool { return c.goodbye != nil && c.goodbye.unan
 // says in the ack that it has left, and then the asker waits no longer. For a member
 // of hashicorp/memberlist, which does not say so, see exitCheck.
 //
-// A member with a key signs its goodbye: see signedGoodbye. A goodbye without the signature may have come
+// A member with a key signs its goodbye: see signedLeave. A goodbye without the signature may have come
 // through v0.7.0. This node then asks the member as above, with two differences. An ack without Left shows that
 // the member stays. And this node gossips the goodbye only when it believes it.
 //
@@ -139,7 +139,7 @@ type departure struct {
 	listed  bool // it comes from another node's table
 	exit    exitCheck
 
-	gossipWaits bool // see passGoodbyeOn
+	gossipWaits bool // see passLeaveOn
 }
 
 // departureAskers is how many members, on average, ask at once. So the answers to a forged
@@ -150,8 +150,8 @@ const departureAskers = 4
 // often ends at once, and the program should not see it for long after that.
 const departureMost = time.Second
 
-// hearGoodbye handles the news that m, alive or suspect here, says that it leaves.
-func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32, sender netip.AddrPort) {
+// hearLeave handles the news that m, alive or suspect here, says that it leaves.
+func (c *Core) hearLeave(now time.Time, m *member, incarnation uint32, sender netip.AddrPort) {
 	mustAsk := c.keyed(m) && !c.heard(now, m) // neither gossip nor departureDue would tell m
 	if mustAsk && !c.mayAsk(now, m) {
 		return
@@ -168,7 +168,7 @@ func (c *Core) hearGoodbye(now time.Time, m *member, incarnation uint32, sender 
 	if c.merge.running {
 		half = departureMost / 2
 	} else if !c.keyed(m) {
-		gossipWaits = c.passGoodbyeOn(now, m, sender)
+		gossipWaits = c.passLeaveOn(now, m, sender)
 	}
 	f := &departure{member: m, expires: now.Add(2 * half), listed: c.merge.running, gossipWaits: gossipWaits}
 	f.timer.Value = f
@@ -195,7 +195,7 @@ func (c *Core) askLeaver(f *departure) {
 func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
 	detailsOf(m).departure.exit.answered = true
 	if left {
-		c.believeGoodbye(now, m)
+		c.believeLeave(now, m)
 		c.heal.Found(m.Name())
 		c.introduceNewcomers(now, m)
 	} else if c.keyed(m) {
@@ -205,13 +205,13 @@ func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
 			c.awaitEnd(now, m) // the suspicion may have waited for the departure: see suspicionExpired
 		}
 	} else {
-		c.hurryGoodbye(now, detailsOf(m).departure)
+		c.hurryLeave(now, detailsOf(m).departure)
 	}
 }
 
 // departureDue asks the member for the last time, or believes its goodbye.
 func (c *Core) departureDue(now time.Time, f *departure) {
-	c.hurryGoodbye(now, f)
+	c.hurryLeave(now, f)
 	if now.Before(f.exit.until) {
 		c.checkExit(now, f)
 		return
@@ -223,13 +223,13 @@ func (c *Core) departureDue(now time.Time, f *departure) {
 		}
 		return
 	}
-	c.believeGoodbye(now, f.member)
+	c.believeLeave(now, f.member)
 }
 
-// believeGoodbye makes m left. If half of the members are gone, this may be a partition in which an attacker
+// believeLeave makes m left. If half of the members are gone, this may be a partition in which an attacker
 // forges goodbyes. So this node looks for m, unless m has answered that it has left. At least one side of each
 // partition loses half of the members.
-func (c *Core) believeGoodbye(now time.Time, m *member) {
+func (c *Core) believeLeave(now time.Time, m *member) {
 	f := detailsOf(m).departure
 	c.endDeparture(m)
 	c.endSuspicion(m)
@@ -255,29 +255,29 @@ func (c *Core) endDeparture(m *member) bool {
 	return true
 }
 
-// earlyGoodbye is the goodbye of an unknown node. A node that leaves right after Join is often
+// earlyLeave is the goodbye of an unknown node. A node that leaves right after Join is often
 // faster than the news that it has joined, and would be reported as failed.
-type earlyGoodbye struct {
+type earlyLeave struct {
 	rank        uint64 // stands for the name, which may be long
 	incarnation uint32
 	at          time.Time
 }
 
-// This node keeps the last maxEarlyGoodbyes, each for departureMost.
-const maxEarlyGoodbyes = 16
+// This node keeps the last maxEarlyLeaves, each for departureMost.
+const maxEarlyLeaves = 16
 
-type earlyGoodbyes []earlyGoodbye
+type earlyLeaves []earlyLeave
 
-func (all *earlyGoodbyes) keep(now time.Time, d *wire.Dead) {
-	g := earlyGoodbye{table.RankOf(string(d.Node)), d.Incarnation, now}
-	kept := slices.DeleteFunc(*all, func(old earlyGoodbye) bool { return old.rank == g.rank })
-	*all = append(kept[max(0, len(kept)+1-maxEarlyGoodbyes):], g)
+func (all *earlyLeaves) keep(now time.Time, d *wire.Dead) {
+	g := earlyLeave{table.RankOf(string(d.Node)), d.Incarnation, now}
+	kept := slices.DeleteFunc(*all, func(old earlyLeave) bool { return old.rank == g.rank })
+	*all = append(kept[max(0, len(kept)+1-maxEarlyLeaves):], g)
 }
 
-// applyEarlyGoodbye handles the goodbye of the newcomer m, if that has come first.
-func (c *Core) applyEarlyGoodbye(now time.Time, m *member) {
-	c.earlyGoodbyes = slices.DeleteFunc(c.earlyGoodbyes, func(g earlyGoodbye) bool { return now.Sub(g.at) > departureMost })
-	for _, g := range c.earlyGoodbyes {
+// applyEarlyLeave handles the goodbye of the newcomer m, if that has come first.
+func (c *Core) applyEarlyLeave(now time.Time, m *member) {
+	c.earlyLeaves = slices.DeleteFunc(c.earlyLeaves, func(g earlyLeave) bool { return now.Sub(g.at) > departureMost })
+	for _, g := range c.earlyLeaves {
 		if g.rank == table.RankOf(m.Name()) {
 			name := wire.Bytes(m.Name())
 			c.handleDead(now, &wire.Dead{Incarnation: g.incarnation, Node: name, From: name})

@@ -26,10 +26,10 @@ type exitCheck struct {
 func mayRunOriginal(m *member) bool { return m.Record().Flags == 0 }
 
 // startExitCheck begins the check, if it suits the member. The timer of f must be set.
-// All members ask at the same moment, so the cluster must be small: see goodbyeDirect.
+// All members ask at the same moment, so the cluster must be small: see leaveDirect.
 func (c *Core) startExitCheck(now time.Time, f *departure) {
 	m := f.member
-	if !mayRunOriginal(m) || f.listed || c.table.Live() > goodbyeDirect || !c.heard(now, m) {
+	if !mayRunOriginal(m) || f.listed || c.table.Live() > leaveDirect || !c.heard(now, m) {
 		return
 	}
 	rtt := c.roundTripOf(m)
@@ -52,7 +52,7 @@ func (c *Core) checkExit(now time.Time, f *departure) {
 		c.timers.Set(now, &f.timer, e.until)
 		return
 	case e.refused:
-		c.believeGoodbye(now, m)
+		c.believeLeave(now, m)
 		return
 	case !e.answered && f.stream == 0:
 		f.stream = c.dial(now, swim.Dial{Kind: swim.DialPing, To: m.Endpoint(), Seq: f.seq, Deadline: e.until}, f)

@@ -10,7 +10,7 @@ import (
 )
 
 // A program stops serving when Leave returns, so by then no member may list its node. A member removes the node when
-// the node has confirmed its goodbye: see hearGoodbye. So the node tells each member directly, and counts their questions:
+// the node has confirmed its goodbye: see hearLeave. So the node tells each member directly, and counts their questions:
 //
 //	leaving node                member
 //	dead ─────────────────────► comes from the node's own address, so the member asks at once
@@ -20,23 +20,23 @@ import (
 // Members of earlier releases ask later. Those of hashicorp/memberlist, and those that can check a signature,
 // remove the node without asking. So the wait also has a limit.
 
-// goodbyeDirect is the largest cluster in which each member is told directly. All members ask at the same moment,
+// leaveDirect is the largest cluster in which each member is told directly. All members ask at the same moment,
 // and their packets must fit into the buffer of a socket.
-const goodbyeDirect = 128
+const leaveDirect = 128
 
-// tellRest sends the goodbye to the members that sayGoodbye has not told.
+// tellRest sends the goodbye to the members that sendLeave has not told.
 func (c *Core) tellRest(told []*member) {
-	if c.table.Live() <= goodbyeDirect {
-		c.goodbye.listers = slices.DeleteFunc(slices.Clone(c.table.All()), (*member).Gone)
+	if c.table.Live() <= leaveDirect {
+		c.ownLeave.listers = slices.DeleteFunc(slices.Clone(c.table.All()), (*member).Gone)
 		c.tellListers(told)
 	}
 }
 
-// RepeatGoodbye tells the members that have not asked yet once more, because a packet may have been lost.
-func (c *Core) RepeatGoodbye(time.Time) { c.tellListers(nil) }
+// RepeatLeave tells the members that have not asked yet once more, because a packet may have been lost.
+func (c *Core) RepeatLeave(time.Time) { c.tellListers(nil) }
 
 func (c *Core) tellListers(except []*member) {
-	for _, m := range c.goodbye.listers {
+	for _, m := range c.ownLeave.listers {
 		if !slices.Contains(except, m) {
 			c.tellLister(m)
 		}
@@ -45,7 +45,7 @@ func (c *Core) tellListers(except []*member) {
 
 func (c *Core) tellLister(m *member) {
 	if c.selection.Allows(m.Name()) && (!c.p.Identity.On || c.keyed(m)) {
-		c.sendTo(m, c.appendGoodbye(c.fx.Buf))
+		c.sendTo(m, c.appendLeave(c.fx.Buf))
 	}
 }
 
@@ -63,7 +63,7 @@ const introducedFor = 10
 // introduceNewcomers sends the latest members, in one packet at most, to a member that has confirmed its goodbye.
 // Any earlier moment would miss a node that gets this node's table before the confirmation.
 func (c *Core) introduceNewcomers(now time.Time, leaver *member) {
-	if c.table.Live() > goodbyeDirect || !c.selection.Allows(leaver.Name()) {
+	if c.table.Live() > leaveDirect || !c.selection.Allows(leaver.Name()) {
 		return
 	}
 	begun := false
@@ -86,13 +86,13 @@ func (c *Core) introduceNewcomers(now time.Time, leaver *member) {
 
 // tellNewcomer sends the goodbye to a member that this node has learned of after tellRest.
 func (c *Core) tellNewcomer(m *member) {
-	if f := c.goodbye; f.listers != nil && len(f.listers) < goodbyeDirect {
+	if f := c.ownLeave; f.listers != nil && len(f.listers) < leaveDirect {
 		f.listers = append(f.listers, m)
 		c.tellLister(m)
 	}
 }
 
-func (c *Core) appendGoodbye(dst []byte) []byte {
+func (c *Core) appendLeave(dst []byte) []byte {
 	return appendUpdate(dst, &update{Kind: wire.TypeDead, About: c.self, Incarnation: c.incarnation, From: &c.p.Name})
 }
 
@@ -105,10 +105,10 @@ func (c *Core) askIfDirect(now time.Time, from *swim.Endpoint, d *wire.Dead) {
 	}
 }
 
-// passGoodbyeOn gossips a goodbye that came from sender. A member of this library that tells this node directly tells all others too.
+// passLeaveOn gossips a goodbye that came from sender. A member of this library that tells this node directly tells all others too.
 // The gossip then only makes up for loss, so it waits for packets that are sent anyway. The result says that it waits.
-func (c *Core) passGoodbyeOn(now time.Time, m *member, sender netip.AddrPort) (waits bool) {
-	if sender != m.Addr() || c.table.Live() > goodbyeDirect {
+func (c *Core) passLeaveOn(now time.Time, m *member, sender netip.AddrPort) (waits bool) {
+	if sender != m.Addr() || c.table.Live() > leaveDirect {
 		c.queueDead(now, m, m.Name())
 		return false
 	}
@@ -117,8 +117,8 @@ func (c *Core) passGoodbyeOn(now time.Time, m *member, sender netip.AddrPort) (w
 	return true
 }
 
-// hurryGoodbye ends that wait, because the member has not confirmed its goodbye, and so may have told only a few.
-func (c *Core) hurryGoodbye(now time.Time, f *departure) {
+// hurryLeave ends that wait, because the member has not confirmed its goodbye, and so may have told only a few.
+func (c *Core) hurryLeave(now time.Time, f *departure) {
 	if f.gossipWaits && mayRunOriginal(f.member) {
 		f.gossipWaits = false
 		c.queueDead(now, f.member, f.member.Name())
@@ -126,7 +126,7 @@ func (c *Core) hurryGoodbye(now time.Time, f *departure) {
 }
 
 // pingedBy notes that m has got an ack with Left. That counts if the same packet brought the goodbye.
-func (f *goodbye) pingedBy(now time.Time, m *member, fx *swim.Effects) {
+func (f *ownLeave) pingedBy(now time.Time, m *member, fx *swim.Effects) {
 	if !f.questioned.Equal(now) || f.listers == nil {
 		return
 	}
@@ -140,7 +140,7 @@ func (f *goodbye) pingedBy(now time.Time, m *member, fx *swim.Effects) {
 // AwaitRemoval returns a ticket that completes when each member has asked whether this node leaves, or zero if all
 // have. After limit each member that has heard the goodbye has asked, or needs no answer.
 func (c *Core) AwaitRemoval() (t swim.Ticket, limit time.Duration) {
-	f := c.goodbye
+	f := c.ownLeave
 	if f == nil {
 		return 0, 0
 	}

@@ -17,7 +17,7 @@ func TestRemovalIsCompleteWhenTheLastMemberHasAsked(t *testing.T) {
 	}
 	s.Leave(now)
 	ticket, _ := s.AwaitRemoval()
-	s.goodbye.questioned = now
+	s.ownLeave.questioned = now
 	for _, member := range []byte{2, 2, 3} {
 		pingBy(s, now, member, member, nil)
 		done := slices.ContainsFunc(s.fx.Completed, func(c swim.Completion) bool { return c.Ticket == ticket && c.OK })
@@ -27,8 +27,8 @@ func TestRemovalIsCompleteWhenTheLastMemberHasAsked(t *testing.T) {
 	}
 }
 
-// goodbyeOf delivers the goodbye of a member in a packet from sender, and returns the effects.
-func (v *viewer) goodbyeOf(name, sender string) *swim.Effects {
+// leaveMessageOf delivers the goodbye of a member in a packet from sender, and returns the effects.
+func (v *viewer) leaveMessageOf(name, sender string) *swim.Effects {
 	v.effects()
 	m := v.table.Named(name)
 	dead := wire.Dead{Node: []byte(name), From: []byte(name), Incarnation: m.Incarnation()}
@@ -66,14 +66,14 @@ func (v *viewer) recipients() string {
 	return strings.Join(names, " ")
 }
 
-func TestGoodbyeIsRepeatedToTheMembersThatHaveNotAsked(t *testing.T) {
+func TestLeaveMessageIsRepeatedToTheMembersThatHaveNotAsked(t *testing.T) {
 	v := gossipingViewer(4)
 	v.Leave(v.now)
 	v.pingFrom("m1", wire.Ping{SeqNo: 1}) // a mere probe
-	v.goodbyeOf("m0", "m2")
+	v.leaveMessageOf("m0", "m2")
 	v.pingFrom("m2", wire.Ping{SeqNo: 1})
 	v.selection.Pool = map[string]bool{"m1": true, "m2": true}
-	v.RepeatGoodbye(v.now)
+	v.RepeatLeave(v.now)
 	if got := v.recipients(); got != "m1" {
 		t.Errorf("repeated to %q", got)
 	}
@@ -88,7 +88,7 @@ func TestGoodbyeIsRepeatedToTheMembersThatHaveNotAsked(t *testing.T) {
 }
 
 func TestLeaverTellsEachMemberOnlyInASmallCluster(t *testing.T) {
-	for others, want := range map[int]int{goodbyeDirect: goodbyeDirect, goodbyeDirect + 1: goodbyeTold} {
+	for others, want := range map[int]int{leaveDirect: leaveDirect, leaveDirect + 1: leaveTold} {
 		v := gossipingViewer(1 + others)
 		v.Leave(v.now)
 		v.tellNewcomer(v.table.Named("m1"))
@@ -96,14 +96,14 @@ func TestLeaverTellsEachMemberOnlyInASmallCluster(t *testing.T) {
 			t.Errorf("%d of %d members are told, want %d", got, others, want)
 		}
 		ticket, _ := v.AwaitRemoval()
-		v.goodbyeOf("m0", "m1")
+		v.leaveMessageOf("m0", "m1")
 		if ticket == 0 || len(v.pingFrom("m1", wire.Ping{SeqNo: 1}).Completed) > 0 {
 			t.Errorf("%d members: Leave does not wait", others)
 		}
 	}
 }
 
-func TestSlowAckOfAGoodbyeProlongsTheLeave(t *testing.T) {
+func TestSlowAckOfALeaveMessageProlongsTheLeave(t *testing.T) {
 	v := gossipingViewer(2)
 	v.Leave(v.now)
 	before := v.DeliveryTime()
@@ -116,14 +116,14 @@ func TestSlowAckOfAGoodbyeProlongsTheLeave(t *testing.T) {
 	}
 }
 
-func TestDirectGoodbyeIsCheckedAtOnceAndGossipedLater(t *testing.T) {
+func TestDirectLeaveMessageIsCheckedAtOnceAndGossipedLater(t *testing.T) {
 	for _, tt := range []struct {
 		members     int
 		sender      string
 		asks, waits bool
-	}{{goodbyeDirect, "m1", true, true}, {goodbyeDirect + 1, "m1", true, false}, {goodbyeDirect + 1, "m2", false, false}} {
+	}{{leaveDirect, "m1", true, true}, {leaveDirect + 1, "m1", true, false}, {leaveDirect + 1, "m2", false, false}} {
 		v := gossipingViewer(tt.members)
-		v.goodbyeOf("m1", tt.sender)
+		v.leaveMessageOf("m1", tt.sender)
 		f := detailsOf(v.table.Named("m1")).departure
 		if (f.seq != 0) != tt.asks || f.gossipWaits != tt.waits || v.Queued() != 1 || !v.rounds[roundGossip].Scheduled() {
 			t.Errorf("%+v: %+v, %d queued", tt, f, v.Queued())
@@ -131,7 +131,7 @@ func TestDirectGoodbyeIsCheckedAtOnceAndGossipedLater(t *testing.T) {
 	}
 }
 
-func TestUnconfirmedGoodbyeOfTheOriginalIsGossipedOnceMore(t *testing.T) {
+func TestUnconfirmedLeaveMessageOfTheOriginalIsGossipedOnceMore(t *testing.T) {
 	for name, input := range map[string]func(*viewer, *departure){
 		"a plain ack": func(v *viewer, f *departure) { v.ack(wire.Ack{SeqNo: f.seq}) },
 		"no ack":      func(v *viewer, f *departure) { v.departureDue(v.now, f) },
@@ -140,7 +140,7 @@ func TestUnconfirmedGoodbyeOfTheOriginalIsGossipedOnceMore(t *testing.T) {
 			v, queued := gossipingViewer(4), 0
 			m := v.table.Named("m1")
 			m.Record().Flags = flags
-			v.goodbyeOf("m1", "m1")
+			v.leaveMessageOf("m1", "m1")
 			for range 2 {
 				v.ForgetUpdates()
 				input(v, detailsOf(m).departure)
@@ -159,8 +159,8 @@ func TestWhenALeaverIsWatchedForItsExit(t *testing.T) {
 		rtt              time.Duration
 		unheard, watched bool
 	}{
-		{goodbyeDirect, time.Millisecond, false, true},
-		{goodbyeDirect + 1, time.Millisecond, false, false},
+		{leaveDirect, time.Millisecond, false, true},
+		{leaveDirect + 1, time.Millisecond, false, false},
 		{4, time.Millisecond, true, false},
 		{4, 0, false, false},
 		{4, time.Second, false, false},
@@ -171,7 +171,7 @@ func TestWhenALeaverIsWatchedForItsExit(t *testing.T) {
 		if tt.rtt > 0 {
 			m.RTT.Observe(tt.rtt)
 		}
-		v.goodbyeOf("m1", "m2")
+		v.leaveMessageOf("m1", "m2")
 		f := detailsOf(m).departure
 		if watched := f != nil && !f.exit.began.IsZero() && f.seq != 0; watched != tt.watched {
 			t.Errorf("%+v: %+v", tt, f)
@@ -183,7 +183,7 @@ func TestLeaverThatAnswersLateIsStillRemoved(t *testing.T) {
 	v := gossipingViewer(4)
 	m := v.table.Named("m1")
 	m.RTT.Observe(time.Millisecond)
-	v.goodbyeOf("m1", "m1")
+	v.leaveMessageOf("m1", "m1")
 	f := detailsOf(m).departure
 	v.now = pass(v.Core, v.now, f.timer.At().Sub(v.now))
 	v.ack(wire.Ack{SeqNo: f.seq})
@@ -201,8 +201,8 @@ func TestLeaverLearnsOfNewcomersInOnePacket(t *testing.T) {
 		packets int
 	}{
 		"a few":           {4, 0, nil, 1},
-		"many":            {goodbyeDirect + 1, 0, nil, 1},
-		"a large cluster": {goodbyeDirect + 2, 0, nil, 0},
+		"many":            {leaveDirect + 1, 0, nil, 1},
+		"a large cluster": {leaveDirect + 2, 0, nil, 0},
 		"none":            {2, 0, nil, 0},
 		"old members":     {4, 2 * time.Second, nil, 0},
 		"not selected":    {4, 0, map[string]bool{}, 0},
@@ -217,10 +217,10 @@ func TestLeaverLearnsOfNewcomersInOnePacket(t *testing.T) {
 	}
 }
 
-func TestLateGoodbyeTurnsAFailureIntoALeave(t *testing.T) {
+func TestLateLeaveMessageTurnsAFailureIntoALeave(t *testing.T) {
 	v := gossipingViewer(3)
 	v.lose("m1", swim.Dead)
-	v.goodbyeOf("m1", "m2")
+	v.leaveMessageOf("m1", "m2")
 	if got := v.heal.Left(v.now); !slices.Equal(got, []string{"m1"}) {
 		t.Errorf("left: %q", got)
 	}

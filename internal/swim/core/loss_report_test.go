@@ -116,7 +116,7 @@ func TestWhatKeepsAReportedMemberFromBeingHidden(t *testing.T) {
 		"this node has paused":  func(v *viewer) { v.giveBack(v.now, time.Second) },
 		"it has left": func(v *viewer) {
 			v.lose("m1", swim.Dead)
-			v.goodbyeOf("m1", "m1")
+			v.leaveMessageOf("m1", "m1")
 		},
 	} {
 		v := gossipingViewer(4)

@@ -69,7 +69,7 @@ type pings struct {
 //	*watch.Heartbeat a ping to a watched member
 //	*lostPing  a ping to a lost member
 //	*greeting  a ping to a newcomer before it gets gossip
-//	*goodbye   a ping which says that this node leaves
+//	*ownLeave  a ping which says that this node leaves
 //
 // The number is random, because an attacker who guessed it could answer for a member that has
 // crashed. No other ping in flight has it, and it is not 0, which stands for no ping. The
@@ -155,7 +155,7 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 	case *greeting:
 		c.end(&what.ping)
 		c.answeredUs(what.member)
-	case *goodbye:
+	case *ownLeave:
 		delete(c.awaited, m.SeqNo)
 		c.rtt.Observe(received.Sub(what.sent)) // for DeliveryTime, in a node that has not probed yet
 		what.answered(c.fx)

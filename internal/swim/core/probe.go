@@ -554,8 +554,8 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 		c.signOfLife(now, member)
 		c.accuse(member)
 		c.tellVerdict(now, member)
-		if c.goodbye != nil {
-			c.goodbye.pingedBy(now, member, c.fx)
+		if c.ownLeave != nil {
+			c.ownLeave.pingedBy(now, member, c.fx)
 		}
 		if c.own.accusedAt.Equal(now) && !c.leaving && !c.tellLater(member.Endpoint()) { // the same packet brought an accusation
 			c.attachOrSend(member, c.appendSelf(c.fx.Buf))

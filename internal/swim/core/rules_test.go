@@ -62,7 +62,7 @@ func TestGossipIsNotWastedOnTheGone(t *testing.T) {
 		s.handleAlive(now, testkit.Alive("c", 1, 3))
 		if gone {
 			s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("b"), From: []byte("b")})
-			s.believeGoodbye(now, s.table.Named("b"))
+			s.believeLeave(now, s.table.Named("b"))
 		}
 		var fx swim.Effects
 		take(s, &fx)
@@ -361,7 +361,7 @@ func TestUsersGetTheirShareOfGossip(t *testing.T) {
 }
 
 // A goodbye leaves out the alive message if both would not fit into one packet.
-func TestGoodbyesFitIntoAPacket(t *testing.T) {
+func TestLeaveMessagesFitIntoAPacket(t *testing.T) {
 	for length, told := range map[int]bool{100: true, 800: false} {
 		s, now := loneCore(nil)
 		s.handleAlive(now, testkit.Alive("b", 1, 9))

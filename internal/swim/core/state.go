@@ -107,7 +107,7 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 	c.unknown = swim.Record{Node: swim.Node{Name: string(a.Node), State: swim.Dead}}
 	m := c.table.Insert(&c.unknown, 0, now)
 	c.alive(now, m, a, c.p.PortOf(a.Port))
-	c.applyEarlyGoodbye(now, m)
+	c.applyEarlyLeave(now, m)
 	if c.p.Identity.On && wire.HasIdentity(a.Vsn) && !c.keyed(m) {
 		c.inquire(now, m)
 	}
@@ -413,7 +413,7 @@ func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort
 	m := c.accused(d.Node)
 	if m == nil {
 		if slices.Equal(d.From, d.Node) && !c.merge.running {
-			c.earlyGoodbyes.keep(now, d)
+			c.earlyLeaves.keep(now, d)
 		}
 		return
 	}
@@ -432,10 +432,10 @@ func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort
 		c.dropped(reason.BadAccusation)
 		return
 	}
-	switch goodbye := c.keyed(m) && slices.Equal(d.From, d.Node); {
-	case goodbye && c.hasSigned(m, d):
-		c.signedGoodbye(now, m, d)
-	case goodbye && c.p.Identity.Require:
+	switch isLeave := c.keyed(m) && slices.Equal(d.From, d.Node); {
+	case isLeave && c.hasSigned(m, d):
+		c.signedLeave(now, m, d)
+	case isLeave && c.p.Identity.Require:
 		c.suspectByMerge(now, m, d.Incarnation) // m may have crashed, and a liar says that it has left
 	case c.accusable(now, m, d.Incarnation):
 		c.dead(now, m, c.accusedIncarnation(m, d.Incarnation), string(d.From), sender)
@@ -448,8 +448,8 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string, s
 	if m == c.self {
 		if !c.leaving {
 			c.refute(now, incarnation, "dead", from)
-		} else if c.goodbye != nil {
-			c.goodbye.questioned = now
+		} else if c.ownLeave != nil {
+			c.ownLeave.questioned = now
 		}
 		return
 	}
@@ -461,7 +461,7 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string, s
 	case detailsOf(m).departure != nil && incarnation <= m.Incarnation():
 		// m is leaving, and this is no news.
 	case from == m.Name():
-		c.hearGoodbye(now, m, incarnation, sender)
+		c.hearLeave(now, m, incarnation, sender)
 	case now.Sub(historyOf(m).lookedAt) < c.p.ShortestAckTimeout():
 		// No honest member declares m dead twice in that time, and each verdict costs the member a ping.
 	default:

@@ -221,7 +221,7 @@ func (c *Core) handleGossip(now time.Time, from *swim.Endpoint, a *wire.Alive) {
 	c.gate.SetSender(from.Addr)
 	c.handleAlive(now, a)
 	c.gate.SetSender(netip.AddrPort{})
-	if c.goodbye != nil && c.table.Live() > before {
+	if c.ownLeave != nil && c.table.Live() > before {
 		c.tellNewcomer(c.table.Find(a.Node))
 	}
 }

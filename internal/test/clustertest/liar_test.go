@@ -80,14 +80,14 @@ func (c *cluster) startListeningLiar(hear func(l *listener, in *swim.Message)) *
 
 // recording holds what one member has signed.
 type recording struct {
-	mu      sync.Mutex
-	records []wire.Alive // the oldest first
-	goodbye wire.Dead
+	mu           sync.Mutex
+	records      []wire.Alive // the oldest first
+	leaveMessage wire.Dead
 }
 
 // recordALife lets a liar drive the incarnation of m01 ahead of the clock, and record what m01 signs until it
 // leaves. It returns when all have forgotten m01.
-func (c *cluster) recordALife() (l *liar, old *member, records []wire.Alive, goodbye wire.Dead) {
+func (c *cluster) recordALife() (l *liar, old *member, records []wire.Alive, leaveMessage wire.Dead) {
 	var r recording
 	l = c.startListeningLiar(func(_ *listener, in *swim.Message) {
 		r.mu.Lock()
@@ -95,7 +95,7 @@ func (c *cluster) recordALife() (l *liar, old *member, records []wire.Alive, goo
 		if string(in.Alive.Node) == "m01" && string(in.Alive.Meta) == "former" {
 			r.records = append(r.records, in.Alive)
 		} else if len(in.Dead.Sig) > 0 {
-			r.goodbye = in.Dead
+			r.leaveMessage = in.Dead
 		}
 	})
 	old = c.members[1]
@@ -112,10 +112,10 @@ func (c *cluster) recordALife() (l *liar, old *member, records []wire.Alive, goo
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	records = slices.CompactFunc(slices.Clone(r.records), func(a, b wire.Alive) bool { return a.Incarnation == b.Incarnation })
-	if len(records) < 20 || r.goodbye.Sig == nil {
-		c.t.Fatalf("recorded %d records and the goodbye %v", len(records), r.goodbye)
+	if len(records) < 20 || r.leaveMessage.Sig == nil {
+		c.t.Fatalf("recorded %d records and the goodbye %v", len(records), r.leaveMessage)
 	}
-	return l, old, records, r.goodbye
+	return l, old, records, r.leaveMessage
 }
 
 func TestRecordingOfAFormerProcessCountsForNothing(t *testing.T) {
@@ -125,7 +125,7 @@ func TestRecordingOfAFormerProcessCountsForNothing(t *testing.T) {
 		for _, attack := range []string{"record", "goodbye", "refutation"} {
 			t.Run(where+"/"+attack, func(t *testing.T) {
 				eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
-					l, old, records, goodbye := c.recordALife()
+					l, old, records, leaveMessage := c.recordALife()
 					var at netip.AddrPort
 					if where == "same address" {
 						at = netip.MustParseAddrPort(old.LocalNode().Address())
@@ -138,7 +138,7 @@ func TestRecordingOfAFormerProcessCountsForNothing(t *testing.T) {
 					case "record":
 						l.say(records[len(records)-1])
 					case "goodbye":
-						l.say(goodbye)
+						l.say(leaveMessage)
 					case "refutation":
 						want = "fail"
 						c.crash(4)
@@ -238,11 +238,11 @@ func TestLiarCausesNoJoinStorm(t *testing.T) {
 			for _, m := range c.members[:10] {
 				l.say(wire.Suspect{Incarnation: incarnation, Node: []byte(m.name), From: []byte("liar")})
 			}
-			goodbye := goodbyeOf(l.member, incarnation)
-			goodbye.Sig = wire.Credential{
-				Key: public(key), Started: math.MaxUint32, Signature: ed25519.Sign(key, wire.GoodbyeStatement(nil, goodbye.Node, incarnation, math.MaxUint32)),
-			}.Goodbye()
-			l.say(goodbye, signedAs(recordOf(l.member, incarnation+5, ""), authorityRequired.identity("liar", 0), key))
+			leaveMessage := leaveMessageOf(l.member, incarnation)
+			leaveMessage.Sig = wire.Credential{
+				Key: public(key), Started: math.MaxUint32, Signature: ed25519.Sign(key, wire.LeaveStatement(nil, leaveMessage.Node, incarnation, math.MaxUint32)),
+			}.LeaveSig()
+			l.say(leaveMessage, signedAs(recordOf(l.member, incarnation+5, ""), authorityRequired.identity("liar", 0), key))
 			c.settle(100 * time.Millisecond)
 		}
 		// A push/pull has 5 KB at most, and each member begins one in 30 s.

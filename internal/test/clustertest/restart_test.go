@@ -129,7 +129,7 @@ func (c *cluster) newAddress(name string) *memberlisttest.Transport {
 	return transport
 }
 
-func TestGossipBringsTheGoodbyeAcrossABrokenLink(t *testing.T) {
+func TestGossipBringsTheLeaveMessageAcrossABrokenLink(t *testing.T) {
 	inCluster(t, 32, nil, func(t *testing.T, c *cluster) {
 		for n := 31; n > 21; n-- {
 			c.settle(10 * time.Second)

@@ -138,7 +138,7 @@ func forgeries(tr trust, a wire.Alive) (all []wire.Alive) {
 	}
 }
 
-func goodbyeOf(m *member, incarnation uint32) wire.Dead {
+func leaveMessageOf(m *member, incarnation uint32) wire.Dead {
 	return wire.Dead{Incarnation: incarnation, Node: []byte(m.name), From: []byte(m.name)}
 }
 
@@ -158,12 +158,12 @@ func TestMemberCannotSpeakForAnother(t *testing.T) {
 		for _, incarnation := range highIncarnations() {
 			moved := recordOf(victim, incarnation, "forged")
 			moved.Addr = l.LocalNode().Addr
-			wrong := goodbyeOf(victim, incarnation)
-			signature := ed25519.Sign(keyOf("liar", 0), wire.GoodbyeStatement(nil, wrong.Node, incarnation, math.MaxUint32))
+			wrong := leaveMessageOf(victim, incarnation)
+			signature := ed25519.Sign(keyOf("liar", 0), wire.LeaveStatement(nil, wrong.Node, incarnation, math.MaxUint32))
 			for i, forged := range forgeries(tr, recordOf(victim, incarnation, "forged")) {
 				shown := public(keyOf([]string{"liar", victim.name}[i%2], 0))
-				wrong.Sig = wire.Credential{Key: shown, Started: math.MaxUint32, Signature: signature}.Goodbye()
-				l.say(forged, goodbyeOf(victim, incarnation), wrong, forgeries(tr, moved)[i])
+				wrong.Sig = wire.Credential{Key: shown, Started: math.MaxUint32, Signature: signature}.LeaveSig()
+				l.say(forged, leaveMessageOf(victim, incarnation), wrong, forgeries(tr, moved)[i])
 				l.say(wire.Dead{Incarnation: incarnation, Node: []byte(victim.name), From: []byte("liar")})
 				c.settle(2 * time.Second)
 			}
@@ -206,7 +206,7 @@ func TestLiarCannotHideACrash(t *testing.T) {
 				l.say(refutation)
 			}
 			if tr.required() {
-				l.say(goodbyeOf(victim, highIncarnations()[2]))
+				l.say(leaveMessageOf(victim, highIncarnations()[2]))
 			}
 			c.settle(time.Second)
 			if time.Since(began) > 15*time.Second {
@@ -450,7 +450,7 @@ func TestAccuserCannotOutrunTheSigner(t *testing.T) {
 		withRemoteSigner(t, firstUse, delay, func(t *testing.T, c *cluster, victim *member, signer *remoteSigner) {
 			l, began := c.startLiar(), time.Now()
 			for incarnation := highIncarnations()[0]; time.Since(began) < 30*time.Second; incarnation += 2 {
-				l.say(wire.Dead{Incarnation: incarnation, Node: []byte(victim.name), From: []byte("liar")}, goodbyeOf(victim, incarnation+1))
+				l.say(wire.Dead{Incarnation: incarnation, Node: []byte(victim.name), From: []byte("liar")}, leaveMessageOf(victim, incarnation+1))
 			}
 			c.settle(gossipTime)
 			c.all(5)

@@ -309,9 +309,9 @@ type metadata struct {
 
 func (m metadata) NodeMeta(int) []byte { return []byte(m.p.meta.Load().(string)) }
 
-// end ends the process of a node. With goodbye it leaves first; without, the others do not
+// end ends the process of a node. If leaves is set, it leaves first; otherwise the others do not
 // even see its streams end.
-func (w *world) end(p *process, goodbye bool) {
+func (w *world) end(p *process, leaves bool) {
 	w.mu.Lock()
 	list, already := p.list, p.leaving || !p.ended.IsZero()
 	p.leaving = true
@@ -320,20 +320,20 @@ func (w *world) end(p *process, goodbye bool) {
 		return
 	}
 	name := p.link.Name()
-	if !goodbye {
+	if !leaves {
 		w.network.Cut(name, memberlisttest.Any)
 		w.network.Cut(memberlisttest.Any, name)
 		w.bury(p)
 	}
 	w.calls.Go(func() {
 		if list != nil {
-			if goodbye {
+			if leaves {
 				list.Leave(5 * time.Second)
 			}
 			list.Shutdown()
 		}
 		p.link.Shutdown()
-		if goodbye {
+		if leaves {
 			w.bury(p)
 		} else {
 			w.network.Mend(name, memberlisttest.Any)

@@ -136,8 +136,8 @@ func signedInputs() (packets [][]byte, pushPull []byte) {
 		packets = append(packets, a.Append(nil), wire.Ack{Alive: a.Append(nil)[1:]}.Append(nil))
 		pushPull = StateOf(a).Append(pushPull)
 	}
-	goodbye := wire.Credential{Key: PublicKeyOf(OwnKey('c')), Signature: ed25519.Sign(OwnKey('c'), wire.GoodbyeStatement(nil, []byte("c"), 5, 0))}
-	return append(packets, wire.Dead{Incarnation: 5, Node: []byte("c"), From: []byte("c"), Sig: goodbye.Goodbye()}.Append(nil)), pushPull
+	leaveMessage := wire.Credential{Key: PublicKeyOf(OwnKey('c')), Signature: ed25519.Sign(OwnKey('c'), wire.LeaveStatement(nil, []byte("c"), 5, 0))}
+	return append(packets, wire.Dead{Incarnation: 5, Node: []byte("c"), From: []byte("c"), Sig: leaveMessage.LeaveSig()}.Append(nil)), pushPull
 }
 
 var certifiedWay = byte(slices.IndexFunc(fuzzWraps, func(w fuzzWrap) bool { return w.certified }))

@@ -90,7 +90,7 @@ func TestFloodOfQuestionsHidesNoRefutation(t *testing.T) {
 
 // The node does not gossip an unsigned goodbye of a member with a key. So the member can refute the
 // goodbye only if the node asks it.
-func TestNewcomerIsAskedAboutItsGoodbye(t *testing.T) {
+func TestNewcomerIsAskedAboutItsLeaveMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, tap, id := startFirstUse(t)
 		time.Sleep(time.Second)

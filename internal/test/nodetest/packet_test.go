@@ -174,9 +174,9 @@ func TestQuestionsAboutALeaveGetTheRefutation(t *testing.T) {
 		m := Start(t, c)
 		Befriend(m)
 		silence(t, m, tap)
-		goodbye := wire.Dead{Incarnation: 1, Node: []byte("a"), From: []byte("a")}.Append(nil)
+		leaveMessage := wire.Dead{Incarnation: 1, Node: []byte("a"), From: []byte("a")}.Append(nil)
 		for seq := range uint32(40) {
-			tap.Packets <- PacketOf(wire.AppendCompound(nil, [][]byte{goodbye, PingPacket("a", seq).Buf}))
+			tap.Packets <- PacketOf(wire.AppendCompound(nil, [][]byte{leaveMessage, PingPacket("a", seq).Buf}))
 			synctest.Wait()
 			sent := ReadBack(t, c, tap.Take())
 			if !slices.ContainsFunc(sent, func(r Received) bool { return slices.Contains(r.Alive, 2) }) {

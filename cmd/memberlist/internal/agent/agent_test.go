@@ -85,7 +85,7 @@ func TestAgentTakesAnEchoForOneSignal(t *testing.T) {
 	}
 }
 
-func TestAgentGivesUpOnItsGoodbye(t *testing.T) {
+func TestAgentGivesUpOnItsLeaveMessage(t *testing.T) {
 	s := time.Second
 	took, events, errOut := stopAgent(t, true, 10*s)
 	if took.Round(s) != 15*s || !strings.Contains(errOut, "timeout waiting for leave broadcast") {
