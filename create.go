@@ -210,7 +210,7 @@ func (m *Memberlist) outputs() driver.Outputs {
 	sender, streams, pushPull, watches, slot := m.sender, m.streams, m.pushPull, m.own.watches, m.channel
 	return driver.Outputs{
 		Problems:  m.examiner().publish,
-		Farewell:  streams.Farewell,
+		CloseWire: streams.CloseWire,
 		Watch:     func(w swim.Watch, e swim.WatchEvent) { watches[w].queue.Push(e) },
 		Notices:   b.Notices,
 		Deliver:   b.Deliver,

@@ -298,7 +298,7 @@ func (c *Cluster) perform(n *Node) {
 		for _, d := range fx.Dials {
 			c.dial(n, d)
 		}
-		for _, id := range fx.Farewells {
+		for _, id := range fx.WiresToClose {
 			c.closeWires(n, false, func(w *wireEnd) bool { return w.id == id })
 		}
 		for _, done := range fx.Completed {

@@ -54,9 +54,9 @@ const (
 // LayerChannel begins a payload of TypeLayer that is for the channel. The other values are free, and receivers ignore them.
 const LayerChannel = 0
 
-// Farewell is the byte that a member sends before it closes a stream of TypeWire. It is never
+// CloseNotification is the byte that a member sends before it closes a stream of TypeWire. It is never
 // encrypted, because a forged one only makes a crash take the time of a suspicion.
-const Farewell = 0
+const CloseNotification = 0
 
 // Names and texts are strings in the protocol, but []byte here. For them nil and empty
 // are the same. In the fields marked "may be nil" nil and empty are different values,

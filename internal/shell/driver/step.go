@@ -56,8 +56,8 @@ func (d *Driver) settle(o *outcome) (start bool) {
 			o.ends = append(o.ends, ended{done, c})
 		}
 	}
-	for _, id := range o.fx.Farewells {
-		d.out.Farewell(id)
+	for _, id := range o.fx.WiresToClose {
+		d.out.CloseWire(id)
 	}
 	start = len(o.fx.Notices) > 0 && d.out.Notices(o.fx.Notices)
 	// After the notices, because a watch's Notify may run at once and read the list of members.

@@ -47,7 +47,7 @@ func (s *Streams) Wires() int {
 func (s *Streams) EndWires() {
 	s.driver.Step(func(*core.Core, time.Time) {
 		for id := range s.wires {
-			s.Farewell(id)
+			s.CloseWire(id)
 		}
 	})
 }

@@ -31,8 +31,8 @@ const (
 	// waits twice as long, so it sends keepalives only when none arrive.
 	wireKeepAlive = time.Minute
 
-	// farewellTimeout limits the wait for a custom transport to take a farewell. TCP takes it at once.
-	farewellTimeout = 100 * time.Millisecond
+	// closeNotificationTimeout limits the wait for a custom transport to take a farewell. TCP takes it at once.
+	closeNotificationTimeout = 100 * time.Millisecond
 )
 
 var errWireRefused = errors.New("the wire is not from a member, or this node takes no more wires")
@@ -63,7 +63,7 @@ func (s *Streams) dialWire(d swim.Dial) (net.Conn, []byte, error) {
 		if err != nil || !swim.MayHaveMissedMark(got) {
 			break
 		}
-		sayFarewell(conn)
+		notifyAndClose(conn)
 		conn, got, err = s.dialForAck(d, mark)
 	}
 	return conn, got, err
@@ -88,7 +88,7 @@ func (s *Streams) acceptWire(c *Conn) (kept bool, err error) {
 	ack := envelope.Whole(wire.Ack{SeqNo: req.SeqNo, Got: path.Answer()}.Append(nil))
 	if path == swim.PathProxied {
 		c.Send(ack)
-		sayFarewell(c.conn) // for an opener that does not read the path
+		notifyAndClose(c.conn) // for an opener that does not read the path
 		return false, nil
 	}
 	if id == 0 {
@@ -123,7 +123,7 @@ func (s *Streams) keepWire(ctx context.Context, id swim.DialID, conn net.Conn, k
 	}
 	conn.SetDeadline(time.Time{})
 	if !s.life.WireThenWork(func() func() { return s.wireLoop(ctx, id, conn) }) {
-		sayFarewell(conn)
+		notifyAndClose(conn)
 	}
 }
 
@@ -131,7 +131,7 @@ func (s *Streams) keepWire(ctx context.Context, id swim.DialID, conn net.Conn, k
 // ends too; Shutdown waits for it as a wire.
 func (s *Streams) wireLoop(ctx context.Context, id swim.DialID, conn net.Conn) (work func()) {
 	s.reportWires()
-	stop := context.AfterFunc(ctx, func() { sayFarewell(conn) })
+	stop := context.AfterFunc(ctx, func() { notifyAndClose(conn) })
 	n, err := conn.Read(make([]byte, 1))
 	how := endingOf(err)
 	stop()
@@ -157,13 +157,13 @@ func (s *Streams) reportWires() {
 	s.report.Meter.Report(meter.Wires, open)
 }
 
-// Farewell lets a wire say farewell and end. The caller must hold the driver's lock.
-func (s *Streams) Farewell(id swim.DialID) { s.wires[id]() }
+// CloseWire lets a wire say farewell and end. The caller must hold the driver's lock.
+func (s *Streams) CloseWire(id swim.DialID) { s.wires[id]() }
 
-// sayFarewell closes a wire so that the other end does not take it for a crash.
-func sayFarewell(conn net.Conn) {
-	conn.SetDeadline(time.Now().Add(farewellTimeout))
-	conn.Write([]byte{wire.Farewell})
+// notifyAndClose closes a wire so that the other end does not take it for a crash.
+func notifyAndClose(conn net.Conn) {
+	conn.SetDeadline(time.Now().Add(closeNotificationTimeout))
+	conn.Write([]byte{wire.CloseNotification})
 	conn.Close()
 }
 
@@ -173,7 +173,7 @@ func abandonWire(conn net.Conn) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		tcp.SetLinger(0)
 	}
-	sayFarewell(conn)
+	notifyAndClose(conn)
 }
 
 // endingOf says what the error of a read means for a wire.

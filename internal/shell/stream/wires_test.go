@@ -265,7 +265,7 @@ func TestOnlyTheEndOfTheStreamBreaksAWire(t *testing.T) {
 }
 
 // The member may accept the wire after the opener has given up, and must not take its end for a crash.
-func TestOpenerThatGivesUpSaysFarewell(t *testing.T) {
+func TestOpenerThatGivesUpSendsACloseNotification(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var slow atomic.Bool
 		w := newWiredCluster(t, func(c *memberlist.Config) { c.Transport = slowAnswers{c.Transport.(wiredTransport), &slow} })
@@ -302,9 +302,9 @@ func (c unansweredConn) Read([]byte) (int, error) {
 	return 0, cmp.Or(err, io.EOF)
 }
 
-func TestWireSaysFarewellBeforeItIsDialedAgain(t *testing.T) {
+func TestWireSendsACloseNotificationBeforeItIsDialedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var farewells atomic.Int32
+		var notifications atomic.Int32
 		c, tap := nodetest.TapConfig("a")
 		tap.Dialed = func(memberlist.Address, time.Duration) (net.Conn, error) {
 			near, far := net.Pipe()
@@ -312,8 +312,8 @@ func TestWireSaysFarewellBeforeItIsDialedAgain(t *testing.T) {
 			go func() {
 				far.Read(make([]byte, 1024))
 				far.Write(wire.Ack{SeqNo: 1, Got: []byte{byte(swim.PathProxied)}}.Append(nil))
-				if rest, _ := io.ReadAll(far); slices.Equal(rest, []byte{wire.Farewell}) {
-					farewells.Add(1)
+				if rest, _ := io.ReadAll(far); slices.Equal(rest, []byte{wire.CloseNotification}) {
+					notifications.Add(1)
 				}
 			}()
 			return near, nil
@@ -322,7 +322,7 @@ func TestWireSaysFarewellBeforeItIsDialedAgain(t *testing.T) {
 		to := &swim.Node{Name: "b", Addr: net.IP{127, 0, 0, 1}, Port: 1}
 		_, _, err := streamsOf(m).DialForAck(swim.Dial{Kind: swim.DialWire, Seq: 1, To: to.Endpoint(), Deadline: time.Now().Add(time.Second)})
 		synctest.Wait()
-		if got := farewells.Load(); err != nil || got != 2 {
+		if got := notifications.Load(); err != nil || got != 2 {
 			t.Errorf("%d farewells, want 2; %v", got, err)
 		}
 	})

@@ -347,7 +347,7 @@ func (r *protocolRunner) effects(prefix string) {
 			line("stream %d to %s: %s", d.ID, d.To.Name+d.To.Host, kind)
 		}
 	}
-	for _, id := range fx.Farewells {
+	for _, id := range fx.WiresToClose {
 		line("farewell on wire %d", id)
 	}
 	for _, done := range fx.Completed {

@@ -157,7 +157,7 @@ func (ws *wiring) close(fx *swim.Effects, matches func(*wireEnd) bool) {
 	ws.ends = slices.DeleteFunc(ws.ends, func(w *wireEnd) bool {
 		unwanted := matches(w)
 		if unwanted && !w.since.IsZero() {
-			fx.Farewells = append(fx.Farewells, w.id)
+			fx.WiresToClose = append(fx.WiresToClose, w.id)
 		}
 		return unwanted
 	})

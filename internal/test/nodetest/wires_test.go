@@ -40,11 +40,11 @@ func TestWireOfAStrangerIsRefusedAndNoWireHoldsUpShutdown(t *testing.T) {
 		synctest.Wait()
 		began := time.Now()
 		m.Shutdown() // friend does not read the farewell
-		if took := time.Since(began); took != farewellTimeout {
+		if took := time.Since(began); took != closeNotificationTimeout {
 			t.Errorf("Shutdown took %v", took)
 		}
 	})
 }
 
-// farewellTimeout is how long Shutdown tries to say farewell on a wire.
-const farewellTimeout = 100 * time.Millisecond
+// closeNotificationTimeout is how long Shutdown tries to say farewell on a wire.
+const closeNotificationTimeout = 100 * time.Millisecond
