@@ -246,7 +246,7 @@ func (m *Memberlist) outputs() driver.Outputs {
 // attachable is a transport of package tlstransport or quictransport. These report the connections
 // that they refuse in the log and the metrics of the node.
 type attachable interface {
-	Attach(name string, log *logs.Logger, meter *meter.Meter) (keepsStrangersOut bool)
+	Attach(name string, log *logs.Logger, meter *meter.Meter) (keepsNonMembersOut bool)
 }
 
 // unpredictable returns a source of random numbers that an attacker cannot predict from the

@@ -32,16 +32,16 @@ func ExampleSignMember() {
 		}
 		return list
 	}
-	a, b, stranger := start("a", true), start("b", true), start("stranger", false)
+	a, b, nonMember := start("a", true), start("b", true), start("stranger", false)
 	defer a.Shutdown()
 	defer b.Shutdown()
-	defer stranger.Shutdown()
+	defer nonMember.Shutdown()
 
 	seed := []string{a.LocalNode().Address()}
 	_, err := b.Join(seed)
 	_, known := b.MemberKey("a")
 	fmt.Println("b has joined:", err == nil, "and knows the key of a:", known)
-	_, err = stranger.Join(seed)
+	_, err = nonMember.Join(seed)
 	fmt.Println("the stranger is refused:", errors.Is(err, memberlist.ErrIdentity))
 	// Output:
 	// b has joined: true and knows the key of a: true

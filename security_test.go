@@ -288,11 +288,11 @@ func TestForgedSessionsBuryNobody(t *testing.T) {
 
 // replay sends the recordings to all nodes. It returns how many it has sent.
 func (c *recordedCluster) replay(packets, streams [][]byte) (sent int) {
-	stranger := c.network.Transport("stranger")
-	defer stranger.Shutdown()
+	nonMember := c.network.Transport("stranger")
+	defer nonMember.Shutdown()
 	for i, p := range packets {
 		for _, n := range c.nodes {
-			stranger.WriteTo(bytes.Clone(p), n.Addr())
+			nonMember.WriteTo(bytes.Clone(p), n.Addr())
 			sent++
 		}
 		if i%100 == 0 {
@@ -304,7 +304,7 @@ func (c *recordedCluster) replay(packets, streams [][]byte) (sent int) {
 			continue // one frame in version 2 is a ping, which gets an ack and is not counted
 		}
 		for _, n := range c.nodes {
-			conn, err := stranger.DialTimeout(n.Addr(), time.Second)
+			conn, err := nonMember.DialTimeout(n.Addr(), time.Second)
 			c.must(err)
 			defer conn.Close()
 			conn.Write(data)
@@ -400,7 +400,7 @@ func TestLeaverWithAWrongClockDoesNotFail(t *testing.T) {
 }
 
 // A stranger cuts off the member that lacks the new key, and sends recorded acks in its place.
-func TestStrangerCannotHideWhoIsNotReady(t *testing.T) {
+func TestNonMemberCannotHideWhoIsNotReady(t *testing.T) {
 	fresh := []byte("fedcba9876543210")
 	id, _ := memberlist.IDOfKey(fresh)
 	for _, policy := range []memberlist.SealPolicy{memberlist.SealCompatible, memberlist.SealRequired} {
@@ -422,11 +422,11 @@ func TestStrangerCannotHideWhoIsNotReady(t *testing.T) {
 			c.locked(func() { recorded = slices.Clone(c.packets[len(c.packets)-20:]) })
 			c.must(rings[2].RemoveKey(fresh))
 			c.network.Partition([]string{"n2"})
-			stranger := c.network.Transport("stranger")
+			nonMember := c.network.Transport("stranger")
 			for range 30 {
 				time.AfterFunc(100*time.Millisecond, func() {
 					for _, p := range recorded {
-						stranger.WriteTo(bytes.Clone(p), c.nodes[0].Addr())
+						nonMember.WriteTo(bytes.Clone(p), c.nodes[0].Addr())
 					}
 				})
 				if r := ask(); r.MayUse(id) && !slices.Contains(r.Lost, "n2") {

@@ -57,7 +57,7 @@ func TestShutdownSendsWhatWaits(t *testing.T) { hubtest.Run(t, open, hubtest.Las
 
 func TestShutdownBreaksNoWire(t *testing.T) { hubtest.Run(t, open, hubtest.Restart) }
 
-func TestHandshakesOfStrangersArePaced(t *testing.T) { hubtest.Run(t, open, hubtest.Pace) }
+func TestHandshakesOfNonMembersArePaced(t *testing.T) { hubtest.Run(t, open, hubtest.Pace) }
 
 func TestKilledProcessIsFoundBySilence(t *testing.T) {
 	hubtest.Run(t, open, func(c *hubtest.Cluster) {
@@ -70,14 +70,14 @@ func TestKilledProcessIsFoundBySilence(t *testing.T) {
 	})
 }
 
-func TestDatagramsOfStrangersAreNotRead(t *testing.T) {
+func TestDatagramsOfNonMembersAreNotRead(t *testing.T) {
 	hubtest.Run(t, open, func(c *hubtest.Cluster) {
 		m := c.Start("m", c.Authority.Config("m"))
-		stranger := &quic.Transport{Conn: hubtest.NewSocket(c.Network.Transport("stranger"))}
-		defer stranger.Close()
+		nonMember := &quic.Transport{Conn: hubtest.NewSocket(c.Network.Transport("stranger"))}
+		defer nonMember.Close()
 		conf := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{hub.Protocol}}
 		for _, hello := range []string{"", hub.Magic + "P12345678\x00\x01\x00\x00"} {
-			qc := hubtest.Must(stranger.Dial(c.Context(), m.Socket.LocalAddr(), conf, quicConfig(m.Socket.LocalAddr())))
+			qc := hubtest.Must(nonMember.Dial(c.Context(), m.Socket.LocalAddr(), conf, quicConfig(m.Socket.LocalAddr())))
 			hubtest.Must(qc.OpenStream()).Write([]byte(hello))
 			qc.SendDatagram([]byte{byte(wire.TypeUser), 'x'})
 			time.Sleep(hub.HandshakeTimeout + time.Second)

@@ -8,7 +8,7 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/core"
 )
 
-func TestOnlyAFailedSeedIsJoinedAmongStrangers(t *testing.T) {
+func TestOnlyAFailedSeedIsJoinedAmongNonMembers(t *testing.T) {
 	run(t, func(c cluster) {
 		seed, other, n := c.start("seed"), c.start("other"), c.start("n")
 		c.join(other, seed)

@@ -127,15 +127,15 @@ func TestEmptyKeyManagersKeepANewKeyFromAThief(t *testing.T) {
 	})
 }
 
-func TestStrangerChangesNoKeyThroughAMemberThatAcceptsPlaintext(t *testing.T) {
+func TestNonMemberChangesNoKeyThroughAMemberThatAcceptsPlaintext(t *testing.T) {
 	run(t, func(c cluster) {
 		strict := c.start("strict", withOldKey)
 		lenient := c.start("lenient", withOldKey, func(conf *Config) { conf.MemberlistConfig.GossipVerifyIncoming = false })
 		c.join(lenient, strict)
-		stranger, to := c.start("stranger").Memberlist(), lenient.Memberlist().LocalNode()
+		nonMember, to := c.start("stranger").Memberlist(), lenient.Memberlist().LocalNode()
 		for i, name := range []string{"harmless", queryInstallKey, queryUseKey} {
 			q := message.Query{LTime: uint64(1 + i), Timeout: time.Second, Name: name, Payload: (&message.KeyRequest{Key: []byte("a new key of 16B")}).Encode()}
-			c.must(stranger.SendBestEffort(to, q.Encode()))
+			c.must(nonMember.SendBestEffort(to, q.Encode()))
 			pass(time.Second)
 		}
 		for _, n := range []*node{strict, lenient} {

@@ -22,7 +22,7 @@ const (
 	userMessage = "\x00\x02\x08x"
 )
 
-func TestNewRefusesWhatWouldAdmitStrangers(t *testing.T) {
+func TestNewRefusesWhatWouldAdmitNonMembers(t *testing.T) {
 	authority := hubtest.NewAuthority()
 	certs := authority.Config("a").Certificates
 	for _, tt := range []struct {
@@ -81,7 +81,7 @@ func dialAs(c *hubtest.Cluster, conf *tls.Config, to *hubtest.Member) net.Conn {
 	return tls.Client(conn, conf)
 }
 
-func TestStrangersGetNothingThrough(t *testing.T) {
+func TestNonMembersGetNothingThrough(t *testing.T) {
 	hubtest.Run(t, open, func(c *hubtest.Cluster) {
 		m := c.Start("m", c.Authority.Config("m"))
 		old, stolen := c.Authority.Config("x"), c.Authority.Config("x")
@@ -149,10 +149,10 @@ func TestIdleConnectionsLockNobodyOut(t *testing.T) {
 		lasts time.Duration
 	}{{open, "", 512, hub.HandshakeTimeout}, {openPlain, hello, 4096, hub.IdleTimeout + hub.Grace}} {
 		hubtest.Run(t, tt.open, func(c *hubtest.Cluster) {
-			m, stranger := c.Start("m", c.Authority.Config("m")), c.Network.Transport("stranger")
+			m, nonMember := c.Start("m", c.Authority.Config("m")), c.Network.Transport("stranger")
 			var held atomic.Int32
 			for range tt.most + 100 {
-				conn := hubtest.Must(stranger.DialTimeout(m.Socket.Node.Addr(), 0))
+				conn := hubtest.Must(nonMember.DialTimeout(m.Socket.Node.Addr(), 0))
 				held.Add(1)
 				go func() {
 					defer held.Add(-1)
@@ -177,10 +177,10 @@ func TestIdleConnectionsLockNobodyOut(t *testing.T) {
 
 func TestAnnouncedPacketsTakeNoMemory(t *testing.T) {
 	hubtest.Run(t, openPlain, func(c *hubtest.Cluster) {
-		m, stranger := c.Start("m", nil), c.Network.Transport("stranger")
+		m, nonMember := c.Start("m", nil), c.Network.Transport("stranger")
 		var conns []net.Conn
 		for range 200 {
-			conn := hubtest.Must(stranger.DialTimeout(m.Socket.Node.Addr(), 0))
+			conn := hubtest.Must(nonMember.DialTimeout(m.Socket.Node.Addr(), 0))
 			io.WriteString(conn, hello)
 			conns = append(conns, conn)
 		}

@@ -64,7 +64,7 @@ func New(conf Config) (*Transport, error) {
 
 // Attach is for memberlist.Create, which passes the node's name, log and metrics. A type that wraps
 // a Transport should embed it. Otherwise refused connections are logged to standard error.
-func (t *Transport) Attach(name string, log *logs.Logger, meter *meter.Meter) (keepsStrangersOut bool) {
+func (t *Transport) Attach(name string, log *logs.Logger, meter *meter.Meter) (keepsNonMembersOut bool) {
 	t.hub.Attach(name, log, meter)
 	if t.server != nil && t.conf.Old != nil {
 		log.Write(logs.OldTransport)

@@ -81,7 +81,7 @@ func TestShutdownSendsWhatWaits(t *testing.T) { hubtest.Run(t, open, hubtest.Las
 
 func TestShutdownBreaksNoWire(t *testing.T) { hubtest.Run(t, open, hubtest.Restart) }
 
-func TestHandshakesOfStrangersArePaced(t *testing.T) { hubtest.Run(t, open, hubtest.Pace) }
+func TestHandshakesOfNonMembersArePaced(t *testing.T) { hubtest.Run(t, open, hubtest.Pace) }
 
 func TestWiresFindAKilledProcessOverTCP(t *testing.T) {
 	for _, open := range []hubtest.Open{open, openPlain} {

@@ -219,10 +219,10 @@ func TestMetricsAreThoseOfTheManual(t *testing.T) {
 	defer metrics.NewGlobal(&metrics.Config{}, &metrics.BlackholeSink{})
 	inBubble(t, 1, func(c *cluster) {
 		c.boot(1)
-		stranger := c.create(c.listConfig("stranger"))
-		channel, err := stranger.OpenChannel(func([]byte) {})
+		nonMember := c.create(c.listConfig("stranger"))
+		channel, err := nonMember.OpenChannel(func([]byte) {})
 		c.check(err)
-		_, err = stranger.Join([]string{c.members[0].transport.Addr()})
+		_, err = nonMember.Join([]string{c.members[0].transport.Addr()})
 		c.check(errors.Join(err, channel.Send(c.members[0].list.LocalNode(), []byte{1, 99})))
 		time.Sleep(2 * time.Second)
 		data := sink.Data()[0]

@@ -91,7 +91,7 @@ func TestIntermediateAuthorities(t *testing.T) {
 
 // Certificates that sign each other make package x509 check a hundred signatures, with keys that the stranger
 // has chosen. In this test, any use of such a key panics.
-func TestKeysOfAStrangersChainAreNotUsed(t *testing.T) {
+func TestKeysOfANonMembersChainAreNotUsed(t *testing.T) {
 	root := issuer{}.issue(t, "root", nil, time.Hour)
 	chain := []issuer{issuer{}.issue(t, "x", nil, time.Hour)}
 	for range 5 {

@@ -52,7 +52,7 @@ func TestForgedClusterIDsSeparateNobody(t *testing.T) {
 			if known {
 				ids = append(ids, n.Core.Reconciler().ClusterIDs()[:8]...)
 			}
-			c.merge(n, strangerAddr.Addr(), netip.AddrPort{}, c.statesOf(n), ids, true)
+			c.merge(n, nonMemberAddr.Addr(), netip.AddrPort{}, c.statesOf(n), ids, true)
 		}
 		c.OnTrace = func(n *Node, e swim.TraceEvent) {
 			if e.Kind == swim.TraceSuspect {

@@ -174,7 +174,7 @@ func (c *Cluster) apply(f Fault) (undo func()) {
 	case "rival":
 		return c.rival(n, to, f.Word == "goodbye")
 	case "forge":
-		return c.forge(n, strangerAddr, "n0", f.Share)
+		return c.forge(n, nonMemberAddr, "n0", f.Share)
 	case "lie":
 		if n.cluster == to.cluster {
 			return c.forge(to, n.addr(), n.Name, f.Share)

@@ -9,8 +9,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// strangerAddr belongs to no node.
-var strangerAddr = netip.MustParseAddrPort("192.0.2.1:7946")
+// nonMemberAddr belongs to no node.
+var nonMemberAddr = netip.MustParseAddrPort("192.0.2.1:7946")
 
 // rival restarts n with the name of another member, until the returned function is called.
 func (c *Cluster) rival(n, of *Node, leaves bool) (over func()) {
@@ -68,7 +68,7 @@ func (c *Cluster) forge(n *Node, from netip.AddrPort, name string, perSecond flo
 				c.handle(n, from, scenario.Forge(c.rng, a, name, from))
 			}
 		}
-		if from != strangerAddr && c.rng.IntN(8) == 0 {
+		if from != nonMemberAddr && c.rng.IntN(8) == 0 {
 			c.merge(n, from.Addr(), netip.AddrPort{}, lies, nil, true)
 		}
 		c.perform(n)

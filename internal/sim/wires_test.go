@@ -219,7 +219,7 @@ func TestLivingMembersAreNotBuried(t *testing.T) {
 			faults("0s reject n1 for=3s")(c)
 			for _, n := range c.Nodes[2:] {
 				for _, witness := range []string{"n0", "n2", "n3", n.Name} {
-					c.handle(n, strangerAddr, wire.Suspect{Incarnation: 1, Node: []byte("n1"), From: []byte(witness), Ended: true}.Append(nil))
+					c.handle(n, nonMemberAddr, wire.Suspect{Incarnation: 1, Node: []byte("n1"), From: []byte(witness), Ended: true}.Append(nil))
 					c.perform(n)
 				}
 			}

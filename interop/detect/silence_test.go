@@ -53,12 +53,12 @@ func lastOne(c *cluster, every time.Duration) time.Duration {
 		c.crash(n)
 	}
 	start := time.Now()
-	stranger := c.network.Transport("stranger")
+	nonMember := c.network.Transport("stranger")
 	if every > 0 {
 		go func() {
 			for range time.Tick(every) {
 				nack := append([]byte{11, 0x81, 0xa5}, "SeqNo\x00"...)
-				if _, err := stranger.WriteTo(nack, c.nodes[0].addr); err != nil {
+				if _, err := nonMember.WriteTo(nack, c.nodes[0].addr); err != nil {
 					return
 				}
 			}

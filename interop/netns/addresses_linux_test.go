@@ -246,16 +246,16 @@ func writeTemporary(t *testing.T, text string) string {
 }
 
 func searchDomainsComeFirst(t *testing.T, nw *network, dropTCP bool) {
-	seed, stranger, h := nw.hosts[0], nw.hosts[1], nw.hosts[2]
+	seed, nonMember, h := nw.hosts[0], nw.hosts[1], nw.hosts[2]
 	seed.serveNames(ip4(1) + " members.test.svc.test\n" + ip4(2) + " members.test\n")
 	if dropTCP {
 		seed.filterIn("tcp dport 53 counter drop")
 	}
 	seed.spawnAgent(seed.addresses(seed)...)
-	stranger.spawnAgent(stranger.addresses(stranger)...)
+	nonMember.spawnAgent(nonMember.addresses(nonMember)...)
 	p := h.joinByName(seed, "members.test")
 	p.await(joinedEvent, 1)
-	if strings.Contains(p.output.String(), stranger.name()) {
+	if strings.Contains(p.output.String(), nonMember.name()) {
 		t.Errorf("the name without the search domain was joined:\n%s", &p.output)
 	}
 	if rules, err := seed.ns.run("nft list ruleset"); dropTCP && !strings.Contains(rules, "packets 0 ") {

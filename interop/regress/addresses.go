@@ -32,7 +32,7 @@ func zeroMultiplier() string {
 	if !soon(func() bool { return has(m, "x") }) {
 		fail("x is not listed as a member")
 	}
-	p.inject(stranger, suspect("x", 1))
+	p.inject(nonMember, suspect("x", 1))
 	if within(500*time.Millisecond, func() bool { return !has(m, "x") }) {
 		return "who is suspected is declared dead at once"
 	}

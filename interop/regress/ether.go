@@ -76,14 +76,14 @@ func (p *port) inject(from string, packet []byte) {
 
 // introduce delivers news of an unknown member twice. The news must come first from the host of a
 // member, here the port's own host. Then it must come from the new member, whose address is
-// stranger.
+// nonMember.
 func (p *port) introduce(update []byte) {
 	p.inject(p.addr, update)
-	p.inject(stranger, update)
+	p.inject(nonMember, update)
 }
 
-// stranger is an address where no node listens.
-const stranger = "198.18.9.9:7946"
+// nonMember is an address where no node listens.
+const nonMember = "198.18.9.9:7946"
 
 func (p *port) FinalAdvertiseAddr(string, int) (net.IP, int, error) { return p.ip, portNumber, nil }
 

@@ -47,7 +47,7 @@ func bomb() string {
 	m := create(config("a", p, nil))
 	packet := compressedZeros(39)
 	took := allocated(func() {
-		p.inject(stranger, packet)
+		p.inject(nonMember, packet)
 		p.introduce(alive("marker", 1, "").Append(nil))
 		if !soon(func() bool { return has(m, "marker") }) {
 			fail("the marker is not listed as a member")
@@ -102,7 +102,7 @@ func longPadding() string {
 	m := create(c)
 	plain := make([]byte, 32)
 	plain[0], plain[31] = byte(wire.TypeUser), 255
-	p.inject(stranger, sealed(0, plain, nil))
+	p.inject(nonMember, sealed(0, plain, nil))
 	p.introduce(sealed(1, alive("marker", 1, "").Append(nil), nil))
 	if !soon(func() bool { return has(m, "marker") }) {
 		fail("the marker is not listed as a member")
@@ -127,7 +127,7 @@ func reflection() string {
 	for i := range 255 {
 		pings = append(pings, wire.Ping{SeqNo: uint32(i + 1), Node: []byte("a"), SourceAddr: net.ParseIP("198.18.7.7").To4(), SourcePort: portNumber, SourceNode: []byte("z")}.Append(nil))
 	}
-	p.inject(stranger, wire.AppendCompound(nil, pings))
+	p.inject(nonMember, wire.AppendCompound(nil, pings))
 	p.introduce(alive("marker", 1, "").Append(nil))
 	if !soon(func() bool { return has(m, "marker") }) {
 		fail("the marker is not listed as a member")

@@ -74,7 +74,7 @@ func poisoned(vsn []byte) string {
 	a, b := create(config("a", portA, nil)), create(config("b", portB, nil))
 	x := alive("x", 1, "")
 	x.Vsn = vsn
-	portA.inject(stranger, x.Append(nil))
+	portA.inject(nonMember, x.Append(nil))
 	portA.introduce(alive("marker", 1, "").Append(nil))
 	if !soon(func() bool { return has(a, "marker") }) {
 		fail("the marker is not listed as a member")

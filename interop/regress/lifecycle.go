@@ -88,7 +88,7 @@ func lateCallback() string {
 	if !soon(func() bool { return has(m, "x") }) {
 		fail("x is not listed as a member")
 	}
-	p.inject(stranger, suspect("x", 1))
+	p.inject(nonMember, suspect("x", 1))
 	p.introduce(alive("marker", 1, "").Append(nil))
 	if !soon(func() bool { return has(m, "marker") }) {
 		fail("the marker is not listed as a member")
@@ -239,7 +239,7 @@ func stalledPeer() string {
 func earlyCallback() string {
 	e := new(ether)
 	p := e.newPort()
-	p.inject(stranger, []byte{byte(wire.TypeUser), '.'})
+	p.inject(nonMember, []byte{byte(wire.TypeUser), '.'})
 	creating := new(atomic.Bool) // true until NodeMeta returns
 	creating.Store(true)
 	early := make(chan struct{}, 1)

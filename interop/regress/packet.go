@@ -190,7 +190,7 @@ func updatesSpentOnNonMembers() string {
 		fail("x is not listed as a member")
 	}
 	for i := range uint32(200) {
-		portA.inject(stranger, wire.Ping{SeqNo: i, Node: []byte("a")}.Append(nil))
+		portA.inject(nonMember, wire.Ping{SeqNo: i, Node: []byte("a")}.Append(nil))
 	}
 	if !soon(func() bool { return has(b, "x") }) {
 		return "b has not heard of x: the news went out with answers to a stranger"

@@ -50,8 +50,8 @@ func suspectAtTheMaximum() string {
 	both := func(c *memberlist.Config) { probing(c) }
 	_, b, portA, portB := pair(e, both, both)
 	message := suspect("a", 1<<32-1)
-	portB.inject(stranger, message)
-	portA.inject(stranger, append([]byte(nil), message...))
+	portB.inject(nonMember, message)
+	portA.inject(nonMember, append([]byte(nil), message...))
 	if within(4*time.Second, func() bool { return !has(b, "a") }) {
 		time.Sleep(time.Second) // it may come back
 		if !has(b, "a") {
@@ -74,7 +74,7 @@ func staleAlive() string {
 	in(alive("x", 1, "").Append(nil), func() bool { return has(m, "x") })
 	in(dead("x", 1, "y"), func() bool { return !has(m, "x") })
 	// Wait until the node has handled this message, so that the alive comes after it.
-	p.inject(stranger, dead("x", 10, "y"))
+	p.inject(nonMember, dead("x", 10, "y"))
 	in(suspect("marker", 1), func() bool { time.Sleep(200 * time.Millisecond); return true })
 	p.introduce(alive("x", 2, "").Append(nil))
 	in(alive("marker", 1, "").Append(nil), func() bool { return has(m, "marker") })
@@ -94,7 +94,7 @@ func twoFormsOfAnAddress() string {
 	}
 	long := alive("x", 2, "new")
 	long.Addr = []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 198, 18, 9, 9}
-	p.inject(stranger, long.Append(nil))
+	p.inject(nonMember, long.Append(nil))
 	if !within(time.Second, func() bool { return string(find(m, "x").Meta) == "new" }) {
 		return "x is not updated: the same address counts as another"
 	}
@@ -114,7 +114,7 @@ func takeover() string {
 	if !soon(all) {
 		fail("b is not known")
 	}
-	portA.inject(stranger, dead("b", 5, "b"))
+	portA.inject(nonMember, dead("b", 5, "b"))
 	if !soon(func() bool { return !has(a, "b") }) {
 		return "" // a has ignored the forged leave
 	}
@@ -185,7 +185,7 @@ func hearsay() string {
 	if !soon(func() bool { return m.NumMembers() == 7 }) {
 		fail("%d members", m.NumMembers())
 	}
-	portA.inject(stranger, wire.Suspect{Incarnation: 1, Node: []byte("x0"), From: []byte("x1")}.Append(nil))
+	portA.inject(nonMember, wire.Suspect{Incarnation: 1, Node: []byte("x0"), From: []byte("x1")}.Append(nil))
 	const suspected = 1
 	states[0].State = suspected
 	for range 3 {

@@ -142,23 +142,23 @@ func (g *Gate) SentByMember(now time.Time) bool {
 	return h.isMember
 }
 
-// MayReadStranger reports whether this node may read the table of a stranger now.
-func (g *Gate) MayReadStranger(now time.Time) bool {
+// MayReadNonMember reports whether this node may read the table of a stranger now.
+func (g *Gate) MayReadNonMember(now time.Time) bool {
 	return !now.Before(g.hosts.askAgain) && g.p.PushPullInterval > 0
 }
 
-// ReadsStranger notes that it does.
-func (g *Gate) ReadsStranger(now time.Time) {
+// ReadsNonMember notes that it does.
+func (g *Gate) ReadsNonMember(now time.Time) {
 	h := &g.hosts
-	if !g.MetStrangers(now) {
+	if !g.MetNonMembers(now) {
 		h.askPause = 0
 	}
 	h.askPause = min(max(2*h.askPause, firstAskPause), g.p.PushPullInterval)
 	h.askAgain = now.Add(h.askPause)
 }
 
-// MetStrangers reports whether this node has read the table of a stranger lately.
-func (g *Gate) MetStrangers(now time.Time) bool {
+// MetNonMembers reports whether this node has read the table of a stranger lately.
+func (g *Gate) MetNonMembers(now time.Time) bool {
 	return now.Sub(g.hosts.askAgain) < g.p.PushPullInterval
 }
 

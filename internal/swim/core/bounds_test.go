@@ -87,7 +87,7 @@ func TestSeedsAreTriedOneAtATime(t *testing.T) {
 // Members of another cluster may gossip to this node, because it has the address of a crashed member of their
 // cluster.
 func TestUpdatesFromNonMembersAreIgnored(t *testing.T) {
-	const b, otherPort, stranger, second, third = "10.0.0.2:7946", "10.0.0.2:1", "10.0.0.7:1", "10.0.0.8:1", "10.0.0.9:1"
+	const b, otherPort, nonMember, second, third = "10.0.0.2:7946", "10.0.0.2:1", "10.0.0.7:1", "10.0.0.8:1", "10.0.0.9:1"
 	for _, tt := range []struct {
 		pings    []string // where pings in the name of b have come from
 		ago      time.Duration
@@ -96,17 +96,17 @@ func TestUpdatesFromNonMembersAreIgnored(t *testing.T) {
 		believed bool
 	}{
 		{sender: b, believed: true},
-		{sender: stranger},
+		{sender: nonMember},
 		{sender: "10.0.0.1:1"}, // the host of this node
 		{sender: otherPort, believed: true},
 		{pings: []string{b}, sender: otherPort},
 		{pings: []string{b}, sender: otherPort, custom: true, believed: true},
 		{pings: []string{b, otherPort}, sender: "10.0.0.2:2", believed: true},
-		{pings: []string{otherPort}, sender: stranger},
-		{pings: []string{stranger}, sender: stranger, believed: true},
-		{pings: []string{stranger, stranger}, sender: third},
-		{pings: []string{stranger, second}, sender: third, believed: true},
-		{pings: []string{stranger, second}, ago: time.Minute, sender: second},
+		{pings: []string{otherPort}, sender: nonMember},
+		{pings: []string{nonMember}, sender: nonMember, believed: true},
+		{pings: []string{nonMember, nonMember}, sender: third},
+		{pings: []string{nonMember, second}, sender: third, believed: true},
+		{pings: []string{nonMember, second}, ago: time.Minute, sender: second},
 		{pings: []string{b, otherPort}, ago: time.Minute, sender: otherPort},
 	} {
 		s, now := loneCore(func(p *swim.Params) { p.SendsFromOwnPort = !tt.custom })
@@ -248,7 +248,7 @@ func TestQuestionsAreBounded(t *testing.T) {
 }
 
 // A stranger can answer so slowly that this node is always reading one of its tables.
-func TestSlowStrangerStopsNoPushPull(t *testing.T) {
+func TestSlowNonMemberStopsNoPushPull(t *testing.T) {
 	s, now := loneCore(func(p *swim.Params) { p.ProbeInterval = 0 })
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
 	s.handleGossip(now, &swim.Endpoint{Addr: netip.MustParseAddrPort("203.0.113.1:53")}, testkit.Alive("x", 1, 9))

@@ -150,7 +150,7 @@ func TestThreeAnswersOverTCPShowThatUDPIsBlocked(t *testing.T) {
 	}
 }
 
-func TestAckTellsAStrangerThatItIsUnknown(t *testing.T) {
+func TestAckTellsANonMemberThatItIsUnknown(t *testing.T) {
 	v := gossipingViewer(2)
 	v.Handle(v.now, &swim.Message{Type: wire.TypePing, Sealing: swim.SealFallback, Ping: wire.Ping{SeqNo: 1, Node: []byte("other")}})
 	v.Handle(v.now, &swim.Message{Type: wire.TypePing, From: endpointOf("x"), Ping: wire.Ping{SeqNo: 2, Node: []byte("m0"), SourceNode: []byte("x")}})

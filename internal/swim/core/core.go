@@ -16,7 +16,7 @@
 //
 //	wires, alarm             idle streams to neighbours; the quick verdict when they break
 //	name                     two addresses claim one name
-//	stranger                 news from unknown hosts, and members that may be invented
+//	nonmember                news from unknown hosts, and members that may be invented
 //	identity*, sealing       members with keys of their own; encryption version 2
 //	notice                   which members users see, and why a member is in its state
 //	health, heal, loss, watch the actions for the parts of these names

@@ -238,7 +238,7 @@ func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
 	c.timers.Set(now, &f.timer, now.Add(formerPause))
 	// The members that are still missing may have moved too. Their news came from strangers then, and was dropped.
 	missing := c.table.Count(swim.Suspect)+c.table.Count(swim.Dead) > 0
-	if round := &c.rounds[roundPushPull]; missing && c.gate.MetStrangers(now) && !c.health.Overloaded() && round.Scheduled() {
+	if round := &c.rounds[roundPushPull]; missing && c.gate.MetNonMembers(now) && !c.health.Overloaded() && round.Scheduled() {
 		if due, ok := c.reconcile.AfterMove(now, round.At()); ok {
 			c.pushPullAt(now, due)
 		}

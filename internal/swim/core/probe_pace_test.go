@@ -235,12 +235,12 @@ func TestVerdictCountsWhenStarvationEnds(t *testing.T) {
 }
 
 // A node without members has no probe that could restore its health.
-func TestLoneNodeAsksStrangersAfterAPause(t *testing.T) {
+func TestLoneNodeAsksNonMembersAfterAPause(t *testing.T) {
 	s, now := loneCore(nil)
 	s.adjustHealth(1)
 	s.health.Paused(0)
 	setLag(s, maxLag*s.p.ProbeInterval)
-	if !s.mayAskStranger(now) {
+	if !s.mayAskNonMember(now) {
 		t.Error("the node may not ask a stranger")
 	}
 }

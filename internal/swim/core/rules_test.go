@@ -497,10 +497,10 @@ func TestSuspectsGetUserMessages(t *testing.T) {
 func TestOverlappingMergesKeepTheirOrigins(t *testing.T) {
 	s, now := loneCore(func(p *swim.Params) { p.Off = 0 })
 	now = now.Add(time.Minute)
-	stranger, _ := s.BeginMerge(netip.MustParseAddr("192.0.2.1"), false, nil, 2)
+	nonMember, _ := s.BeginMerge(netip.MustParseAddr("192.0.2.1"), false, nil, 2)
 	s.BeginMerge(netip.MustParseAddr("10.0.0.2"), true, nil, 2)
 	a := testkit.Alive("invented", 1, 9)
-	s.Merge(now, stranger, []wire.NodeState{{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn}})
+	s.Merge(now, nonMember, []wire.NodeState{{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn}})
 	if s.heard(now, s.table.Named("invented")) {
 		t.Error("the invented member counts as heard")
 	}

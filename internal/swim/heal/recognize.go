@@ -57,16 +57,16 @@ func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, 
 		l.alone = true
 		return false, false
 	}
-	return false, h.foundStranger(to, s, seeds)
+	return false, h.foundNonMember(to, s, seeds)
 }
 
-// foundStranger ends the search at an address where a dial has found another cluster. A seed that has answered is
+// foundNonMember ends the search at an address where a dial has found another cluster. A seed that has answered is
 // tried on, because its member may get the address back.
-func (h *Search) foundStranger(to swim.Endpoint, seen *swim.Sighting, seeds []*seed) (report bool) {
+func (h *Search) foundNonMember(to swim.Endpoint, seen *swim.Sighting, seeds []*seed) (report bool) {
 	h.lost = slices.DeleteFunc(h.lost, func(l lost) bool { return l.node.AddrPort() == seen.At.Addr || l.node.Name == to.Name })
 	reported := false
 	for _, s := range seeds {
-		reported, s.stranger = reported || s.stranger, true
+		reported, s.nonMember = reported || s.nonMember, true
 		if !s.Answered {
 			s.since = time.Time{}
 		}

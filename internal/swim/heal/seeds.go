@@ -60,13 +60,13 @@ type seed struct {
 
 	fullSize int // with that many members, the resident that went last has been replaced
 
-	due      time.Time     // of the next attempt; zero if none is planned
-	pause    time.Duration // before that attempt, without the random part
-	forgot   string        // a resident that is alive here and does not know this node: see Forgotten
-	dialing  bool
-	occupied bool // the last attempt has found a member
-	mayRun   bool // the last attempt since a resident went has failed, and not at a closed port
-	stranger bool // a stranger has been reported since a resident went
+	due       time.Time     // of the next attempt; zero if none is planned
+	pause     time.Duration // before that attempt, without the random part
+	forgot    string        // a resident that is alive here and does not know this node: see Forgotten
+	dialing   bool
+	occupied  bool // the last attempt has found a member
+	mayRun    bool // the last attempt since a resident went has failed, and not at a closed port
+	nonMember bool // a stranger has been reported since a resident went
 }
 
 // resident is the node that was last found at one address of a seed. It may be this node. It
@@ -355,7 +355,7 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 		}
 		mayLeadToOthers := alone && !s.Addr.IsValid() // a host name or a balancer
 		if s.Answered && (went || mayLeadToOthers) {
-			s.since, s.stranger = now, false
+			s.since, s.nonMember = now, false
 		}
 		if went || alone {
 			h.hurrySeed(s)

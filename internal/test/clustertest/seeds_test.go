@@ -281,7 +281,7 @@ func TestSeedsThatLeaveAndReturnAreFound(t *testing.T) {
 }
 
 // A member of another cluster has the address of a seed for some time. Then the seed gets it back.
-func TestStrangerAtTheAddressOfASeedIsNotJoined(t *testing.T) {
+func TestNonMemberAtTheAddressOfASeedIsNotJoined(t *testing.T) {
 	inTwoClusters(t, func(t *testing.T, c, other *cluster) {
 		seed := c.remove(0)
 		at := netip.MustParseAddrPort(seed.LocalNode().Address())
@@ -296,15 +296,15 @@ func TestStrangerAtTheAddressOfASeedIsNotJoined(t *testing.T) {
 		c.settle(time.Minute) // its process runs on
 		c.all(2)
 		seed.Shutdown()
-		stranger := other.create("x3", transportFor("x3"))
+		nonMember := other.create("x3", transportFor("x3"))
 		c.settle(time.Minute)
-		if _, err := stranger.Join([]string{other.members[0].LocalNode().Address()}); err != nil {
+		if _, err := nonMember.Join([]string{other.members[0].LocalNode().Address()}); err != nil {
 			t.Fatal(err)
 		}
 		c.settle(time.Minute)
 		c.all(2)
 		other.all(4)
-		stranger.Leave(time.Second)
+		nonMember.Leave(time.Second)
 		other.remove(3).Shutdown()
 		c.create(seed.name, transportFor(seed.name))
 		c.untilAllSee(30*time.Second, 3)

@@ -253,9 +253,9 @@ func Restart(c *Cluster) {
 // Pace checks that a stranger's handshakes are limited, and that members can still join.
 func Pace(c *Cluster) {
 	c.Grow(1, c.Authority.Config)
-	stranger := c.Start("stranger", NewAuthority().Config("stranger"))
+	nonMember := c.Start("stranger", NewAuthority().Config("stranger"))
 	for i := 0; ; i++ {
-		err := stranger.SendReliable(c.Members[0].LocalNode(), nil)
+		err := nonMember.SendReliable(c.Members[0].LocalNode(), nil)
 		if i >= 256 && errors.Is(err, hub.ErrHandshake) {
 			break
 		}

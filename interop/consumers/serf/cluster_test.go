@@ -248,8 +248,8 @@ func TestKeysRotate(t *testing.T) {
 	}
 
 	eventsReachAllOnce(t, all)
-	stranger := start(t, "stranger", nil, withKey(firstKey))
-	if _, err := stranger.Join([]string{a.address()}, false); err == nil {
+	nonMember := start(t, "stranger", nil, withKey(firstKey))
+	if _, err := nonMember.Join([]string{a.address()}, false); err == nil {
 		t.Error("a node with the removed key can join")
 	}
 	d := start(t, "d", nil, withKey(secondKey))

@@ -184,7 +184,7 @@ const (
 // member yet trusts the name alone.
 func (c *Core) Recognize(dialed Contact, table []*Node) Recognition {
 	s := &c.search
-	there, known, strangers := false, 0, 0
+	there, known, unknown := false, 0, 0
 	for _, n := range table {
 		at, m := contactOf(n), c.memberAt(n.Name, n.Addr, n.Port)
 		isMember := m != nil && m.Status != Left
@@ -194,13 +194,13 @@ func (c *Core) Recognize(dialed Contact, table []*Node) Recognition {
 		case isMember || s.previous[at.Name] == at.Addr || slices.Contains(s.reaped, at):
 			known++
 		default:
-			strangers++
+			unknown++
 		}
 	}
 	switch restarted := s.joinedAt.IsZero() && s.previous[dialed.Name] == dialed.Addr; {
 	case !there || c.leaving:
 		return Absent
-	case restarted || strangers == 0 || known > strangers || known >= enoughKnown:
+	case restarted || unknown == 0 || known > unknown || known >= enoughKnown:
 		return Recognized
 	}
 	return Estranged

@@ -33,9 +33,9 @@ func TestReloadTakesNewSeeds(t *testing.T) {
 				if b.list.NumMembers() != 2 || strings.Contains(b.text(), "takes a restart") {
 					t.Fatal(b.text())
 				}
-				stranger := open("c", "")
+				nonMember := open("c", "")
 				time.Sleep(5 * time.Minute)
-				if stranger.list.NumMembers() != 1 {
+				if nonMember.list.NumMembers() != 1 {
 					t.Error("the agent has joined the address that was taken out")
 				}
 			})

@@ -180,7 +180,7 @@ func (c *Core) mayAsk(now time.Time, m *member) bool { return c.gate.MayAsk(now,
 // is about the sender itself. Otherwise it reads the table of a member, which may know the sender.
 func (c *Core) updateFromNonMember(now time.Time, a *wire.Alive) {
 	c.dropped(reason.NotMember)
-	if !c.mayAskStranger(now) {
+	if !c.mayAskNonMember(now) {
 		return
 	}
 	to := swim.Endpoint{Addr: c.gate.Sender()}
@@ -193,25 +193,25 @@ func (c *Core) updateFromNonMember(now time.Time, a *wire.Alive) {
 		}
 		to = members[0].Endpoint()
 	}
-	c.askStranger(now, to)
+	c.askNonMember(now, to)
 }
 
 // pingedFromElsewhere handles a ping in the name of a member that is not at the known address. If that member is
 // suspect or dead, it has probably moved, and this node has missed the news.
 func (c *Core) pingedFromElsewhere(now time.Time, from *swim.Endpoint, name []byte) {
 	m := c.table.Find(name)
-	if m != nil && (m.State() == swim.Suspect || m.State() == swim.Dead) && from.Addr.IsValid() && c.claims.of(m) == nil && c.mayAskStranger(now) {
-		c.askStranger(now, swim.Endpoint{Addr: from.Addr, Name: m.Name()})
+	if m != nil && (m.State() == swim.Suspect || m.State() == swim.Dead) && from.Addr.IsValid() && c.claims.of(m) == nil && c.mayAskNonMember(now) {
+		c.askNonMember(now, swim.Endpoint{Addr: from.Addr, Name: m.Name()})
 	}
 }
 
-func (c *Core) mayAskStranger(now time.Time) bool {
-	return c.gate.MayReadStranger(now) && !c.leaving && !c.health.Starved()
+func (c *Core) mayAskNonMember(now time.Time) bool {
+	return c.gate.MayReadNonMember(now) && !c.leaving && !c.health.Starved()
 }
 
-// askStranger reads the table of a node, and exchanges tables if it is that of this node's cluster.
-func (c *Core) askStranger(now time.Time, to swim.Endpoint) {
-	c.gate.ReadsStranger(now)
+// askNonMember reads the table of a node, and exchanges tables if it is that of this node's cluster.
+func (c *Core) askNonMember(now time.Time, to swim.Endpoint) {
+	c.gate.ReadsNonMember(now)
 	c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to, Peek: true}, nil)
 }
 

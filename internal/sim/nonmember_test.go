@@ -54,7 +54,7 @@ func TestInventedMembersFloodNobody(t *testing.T) {
 			c.perform(n)
 		}
 		if table != nil {
-			c.merge(c.Nodes[0], strangerAddr.Addr(), netip.AddrPort{}, table, nil, true)
+			c.merge(c.Nodes[0], nonMemberAddr.Addr(), netip.AddrPort{}, table, nil, true)
 			c.perform(c.Nodes[0])
 		}
 		if tt.how == "goodbye" {
@@ -219,9 +219,9 @@ func TestForgedUpdatesKeepNoPartitionApart(t *testing.T) {
 				if tt.claim == "left" {
 					c.accuse(n, lost, lost.Core.Incarnation(), lost.Name, true)
 				} else if tt.claim == "merged" {
-					moved := wire.NodeState{Incarnation: 9, Name: []byte(lost.Name), Addr: strangerAddr.Addr().AsSlice(), Port: 1, Vsn: []byte{1, 5, 2, 0, 0, 0}}
+					moved := wire.NodeState{Incarnation: 9, Name: []byte(lost.Name), Addr: nonMemberAddr.Addr().AsSlice(), Port: 1, Vsn: []byte{1, 5, 2, 0, 0, 0}}
 					for _, n := range c.Nodes[(1-i/4)*4:][:4] {
-						c.merge(n, strangerAddr.Addr(), netip.AddrPort{}, []wire.NodeState{moved}, nil, true)
+						c.merge(n, nonMemberAddr.Addr(), netip.AddrPort{}, []wire.NodeState{moved}, nil, true)
 						c.perform(n)
 					}
 				} else if m, ok := n.Core.Explain(c.now(n), lost.Name); ok && m.State == swim.Dead {
@@ -229,7 +229,7 @@ func TestForgedUpdatesKeepNoPartitionApart(t *testing.T) {
 						Incarnation: lost.Core.Incarnation() + 9, Node: []byte(lost.Name), Addr: lost.addr().Addr().AsSlice(), Port: lost.port, Vsn: []byte{1, 5, 2, 0, 0, 0},
 					}
 					if tt.claim == "moved" {
-						a.Addr = strangerAddr.Addr().AsSlice()
+						a.Addr = nonMemberAddr.Addr().AsSlice()
 					}
 					n.Core.Handle(c.now(n), &swim.Message{Type: wire.TypeAlive, Alive: a})
 					c.perform(n)
@@ -270,7 +270,7 @@ func TestRefutationsAtTheLimitAreBelieved(t *testing.T) {
 			c.Net.JumpClock(victim.i, max(0, -skew))
 			c.Run(10 * time.Second)
 			c.failOnLeave(t)
-			c.handle(victim, strangerAddr, wire.Alive{
+			c.handle(victim, nonMemberAddr, wire.Alive{
 				Incarnation: c.incarnationLimit(victim) - below, Node: []byte(victim.Name), Addr: victim.addr().Addr().AsSlice(), Port: victim.port,
 			}.Append(nil))
 			c.perform(victim)
@@ -306,11 +306,11 @@ func TestBrokenWiresTakeNobodyBeyondTheLimit(t *testing.T) {
 }
 
 // A recorded request for a wire stays valid, so this attack needs no key.
-func TestWiresOfStrangersCauseNoGossip(t *testing.T) {
+func TestWiresOfNonMembersCauseNoGossip(t *testing.T) {
 	c := New(Options{Nodes: 8, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	c.Run(5 * time.Second)
 	for _, as := range c.Nodes[1:] {
-		c.forgeWires(c.Nodes[0], strangerAddr.Addr(), as)
+		c.forgeWires(c.Nodes[0], nonMemberAddr.Addr(), as)
 	}
 	c.Run(time.Second)
 	c.must(t)
