@@ -76,7 +76,7 @@ func TestChangeBudget(t *testing.T) {
 }
 
 // A new member costs three allocations: its name, its record and its entry in the table.
-// Growing the tables and the blocks of news adds only a fraction of an allocation.
+// Growing the tables and the blocks of updates adds only a fraction of an allocation.
 func TestJoinBudget(t *testing.T) {
 	n := newIdle(t, 100)
 	next, runs := 1000, 500

@@ -7,7 +7,7 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// The protocol queues its own news in internal/swim/core/gossip_update.go.
+// The protocol queues its own updates in internal/swim/core/gossip_update.go.
 
 // Broadcast is a message that a TransmitLimitedQueue hands out. The queue calls its
 // methods on the goroutines that use the queue, and holds no lock meanwhile, so they may

@@ -176,7 +176,7 @@ func TestQueueConcurrentInvalidation(t *testing.T) {
 var benchSizes = []int{100, 1_000, 10_000, 100_000}
 
 // benchBroadcasts returns n broadcasts with names and with messages of 20 to 119 bytes,
-// like news about members.
+// like updates about members.
 func benchBroadcasts(n int) []*namedBroadcast {
 	bs := make([]*namedBroadcast, n)
 	for i := range bs {

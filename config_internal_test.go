@@ -164,7 +164,7 @@ func TestGossipMayBeSwitchedOffWhileRunning(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				network := new(MockNetwork)
 				c := testConfig(network, "a")
-				c.Delegate = msgFunc(func([]byte) {}) // makes gossip go on without news
+				c.Delegate = msgFunc(func([]byte) {}) // makes gossip go on without updates
 				a, b := start(t, c), start(t, testConfig(network, "b"))
 				join(t, a, b)
 				time.Sleep(time.Second)

@@ -146,7 +146,7 @@ func (n *recordedNode) announce(meta string) {
 	go n.list.UpdateNode(time.Minute)
 }
 
-// A stranger records all packets and streams, and sends them again to all nodes: at once, and after five minutes.
+// A non-member records all packets and streams, and sends them again to all nodes: at once, and after five minutes.
 // The case with SealCompatible shows that the attack is a real one.
 func TestReplay(t *testing.T) {
 	testkit.Long(t)
@@ -357,7 +357,7 @@ func TestClocks(t *testing.T) {
 				}) {
 					time.Sleep(time.Millisecond)
 					if time.Since(began) > time.Second {
-						t.Fatalf("the news of %s is not known to all after a second", meta)
+						t.Fatalf("the update of %s is not known to all after a second", meta)
 					}
 				}
 				slowest = max(slowest, time.Since(began))
@@ -374,7 +374,7 @@ func TestClocks(t *testing.T) {
 				}
 			}
 			c.locked(func() { packets[wrong] = len(c.packets) })
-			t.Logf("wrong clocks: %v: %d packets, news known to all within %v", wrong, packets[wrong], slowest)
+			t.Logf("wrong clocks: %v: %d packets, updates known to all within %v", wrong, packets[wrong], slowest)
 		})
 	}
 	if packets[true] > packets[false]*102/100 {
@@ -382,7 +382,7 @@ func TestClocks(t *testing.T) {
 	}
 }
 
-// The packet with the goodbye is unproven. An ack to it would let the leaving process end
+// The packet with the leave message is unproven. An ack to it would let the leaving process end
 // before that process has sent the proof.
 func TestLeaverWithAWrongClockDoesNotFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -399,7 +399,7 @@ func TestLeaverWithAWrongClockDoesNotFail(t *testing.T) {
 	})
 }
 
-// A stranger cuts off the member that lacks the new key, and sends recorded acks in its place.
+// A non-member cuts off the member that lacks the new key, and sends recorded acks in its place.
 func TestNonMemberCannotHideWhoIsNotReady(t *testing.T) {
 	fresh := []byte("fedcba9876543210")
 	id, _ := memberlist.IDOfKey(fresh)

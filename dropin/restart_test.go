@@ -67,7 +67,7 @@ func TestKilledMemberThatIsBackSoonIsNotReported(t *testing.T) {
 				start("b", io.Discard, seed)
 				killed, transport := start("c", io.Discard, seed)
 				time.Sleep(30 * time.Second)
-				transport.Shutdown() // first, so that no farewell leaves the node
+				transport.Shutdown() // first, so that no close notification leaves the node
 				killed.Shutdown()
 				time.Sleep(tt.down)
 				start("c", io.Discard, seed)

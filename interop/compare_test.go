@@ -86,7 +86,7 @@ func TestMixedCrowdKeepsChanging(t *testing.T) {
 			for i := range 1000 { // 100 changes a second
 				n := c.nodes[i%crowd]
 				n.book().setMeta(fmt.Sprint("change ", i))
-				n.updateNode(10 * time.Millisecond) // times out, but the news still spreads
+				n.updateNode(10 * time.Millisecond) // times out, but the update still spreads
 			}
 			c.eventually(3*c.unit, "metadata", agree(c.nodes))
 			c.nobodyComplained(since, p)

@@ -45,7 +45,7 @@ func (c *cluster) keysKnown() string {
 	return ""
 }
 
-// A program may end as soon as Leave returns. By then a member that reads the signature has the goodbye.
+// A program may end as soon as Leave returns. By then a member that reads the signature has the leave message.
 func TestSignedLeaveMessageGoesToMembersWithKeys(t *testing.T) {
 	for range 10 {
 		bubble(t, func(t *testing.T) {

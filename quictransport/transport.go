@@ -49,7 +49,7 @@ func quicConfig(peer net.Addr) *quic.Config {
 		MaxIncomingUniStreams: -1,
 		InitialPacketSize:     firstDatagram(peer),
 
-		// A stranger can fill these before it is refused. They grow when a stream is read.
+		// A non-member can fill these before it is refused. They grow when a stream is read.
 		InitialStreamReceiveWindow:     32 << 10,
 		InitialConnectionReceiveWindow: 256 << 10,
 	}

@@ -26,7 +26,7 @@ func (s *Serf) usesPlaintext() bool {
 }
 
 // keptFromGossip returns b. If b is a key request, the result is marked so that this node does not pass it on,
-// because gossip would encrypt the request of a stranger.
+// because gossip would encrypt the request of a non-member.
 func keptFromGossip(b []byte) []byte {
 	var q message.Query
 	if len(b) == 0 || b[0] != message.TypeQuery || q.Decode(b) != nil || !slices.Contains(keyQueries, q.Name) {

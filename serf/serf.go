@@ -142,14 +142,14 @@ func (s *Serf) LeaveContext(ctx context.Context) error {
 	if s.snapshot != nil {
 		s.snapshot.Leave()
 	}
-	// The intent goes first, because members of hashicorp/serf take a goodbye without it for a failure.
+	// The intent goes first, because members of hashicorp/serf take a leave message without it for a failure.
 	timeout := s.broadcastTimeout()
 	if end, ok := ctx.Deadline(); ok {
-		timeout = min(timeout, time.Until(end)/2) // leaves time for the goodbye
+		timeout = min(timeout, time.Until(end)/2) // leaves time for the leave message
 	}
 	intent, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	s.broadcast(intent, (*core.Core).Leave) // a timeout cuts off only repeats; the goodbye shows whether members hear this node
+	s.broadcast(intent, (*core.Core).Leave) // a timeout cuts off only repeats; the leave message shows whether members hear this node
 	err := s.awaitOwnEvents(intent)
 	leaveCtx, cancel := context.WithTimeout(ctx, s.broadcastTimeout())
 	defer cancel()

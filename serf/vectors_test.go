@@ -149,7 +149,7 @@ func TestTraces(t *testing.T) {
 			o := c.observe()
 			for i, step := range vectors.Parse[[]traceStep](t, v.Result) {
 				// In these two recordings Serf sends to a node that is no member. That is a defect (D6, D7), so
-				// they are not replayed as they are. TestRepliesGoOnlyToMembers covers the stranger.
+				// they are not replayed as they are. TestRepliesGoOnlyToMembers covers the non-member.
 				if v.Name == "trace_query_window" && i > 0 {
 					o.below().NotifyJoin(invented("asker", 9))
 					drain(o.events)

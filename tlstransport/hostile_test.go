@@ -162,7 +162,7 @@ func TestIdleConnectionsLockNobodyOut(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 			if held.Load() != tt.most {
-				c.Errorf("the stranger holds %d connections, want %d", held.Load(), tt.most)
+				c.Errorf("the non-member holds %d connections, want %d", held.Load(), tt.most)
 			}
 			c.Members = []*hubtest.Member{m, c.Start("n", c.Authority.Config("n"))}
 			c.Talk(1)

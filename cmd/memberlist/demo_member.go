@@ -36,8 +36,8 @@ func demoConfig(name string, logs io.Writer) *memberlist.Config {
 	c := memberlist.DefaultLANConfig()
 	c.Name = name
 	c.BindAddr, c.BindPort, c.AdvertisePort = "127.0.0.1", 0, 0
-	// With eight members and the LAN configuration, some member misses about one piece of
-	// news in a thousand, until the next push/pull. The demo does not wait for a
+	// With eight members and the LAN configuration, some member misses about one
+	// update in a thousand, until the next push/pull. The demo does not wait for a
 	// push/pull, so it makes this less likely.
 	c.RetransmitMult *= 2
 	c.LogOutput = logs

@@ -39,7 +39,7 @@ func runDemoOn(t *testing.T, title string, meddle func(*memberlisttest.Network),
 				return nil, err
 			}
 			return func() {
-				c.Transport.Shutdown() // first, so that no farewell is sent
+				c.Transport.Shutdown() // first, so that no close notification is sent
 				list.Shutdown()
 			}, nil
 		}
@@ -139,7 +139,7 @@ func TestDemoFailsWhenAStepDoesNotHappen(t *testing.T) {
 		{"an answer does not arrive", "one asks",
 			func(n *memberlisttest.Network) { n.Cut("holly", memberlisttest.Any) },
 			"holly did not answer"},
-		{"a goodbye does not arrive", "one leaves",
+		{"a leave message does not arrive", "one leaves",
 			func(n *memberlisttest.Network) { n.Cut("fir", memberlisttest.Any) },
 			"not that it left|did not learn that it left|could not leave"},
 		{"a survivor does not notice the crash", "that process is killed",

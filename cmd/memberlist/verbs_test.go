@@ -180,7 +180,7 @@ func TestAgentsMoveFromPlaintextToEncryption(t *testing.T) {
 		restart("b", "accept")
 		c.check("keys", exitOK, "All members are ready for -plaintext refuse.")
 		restart("a", "refuse")
-		c.check("keys", exitNo, "b: this member accepts or sends plaintext") // b refuses key requests, because a stranger could send them
+		c.check("keys", exitNo, "b: this member accepts or sends plaintext") // b refuses key requests, because a non-member could send them
 		restart("b", "refuse")
 		c.check("keys", exitOK, "8659c6c6  2 of 2     2 of 2")
 	})

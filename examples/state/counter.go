@@ -52,7 +52,7 @@ func (c *counter) Read() (counts map[string]int, total int) {
 	return maps.Clone(c.counts), total
 }
 
-// raise stores a count if it is news, and then gossips it, because the library passes on no user message.
+// raise stores a count if it is new, and then gossips it, because the library passes on no user message.
 // The caller holds mu, so an older count cannot replace a newer one in the queue.
 func (c *counter) raise(name string, n int) {
 	if n <= c.counts[name] {

@@ -71,7 +71,7 @@ type refusal struct {
 	cause   error
 }
 
-// Error cuts the cause short, because it may quote a stranger's certificate.
+// Error cuts the cause short, because it may quote a non-member's certificate.
 func (r *refusal) Error() string {
 	return fmt.Sprintf("%v: %v (%.200v)", ErrCertificate, r.verdict, r.cause)
 }

@@ -127,7 +127,7 @@ func (g *Guest) Receive(conn net.Conn) {
 	}
 }
 
-// readPacket reads n bytes. Its memory grows with the bytes that have arrived, because without TLS a stranger chooses n.
+// readPacket reads n bytes. Its memory grows with the bytes that have arrived, because without TLS a non-member chooses n.
 func readPacket(r io.Reader, n int) (b []byte, err error) {
 	const first = 2 << 10 // holds an ordinary packet
 	for len(b) < n && err == nil {

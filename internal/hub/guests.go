@@ -20,7 +20,7 @@ const (
 	fewGuests = 8
 
 	// A host from which no packets come may begin a handshake every handshakePause, and
-	// handshakeBurst at once. So a stranger's host takes about 2 % of a processor, and ten times as much with P-521.
+	// handshakeBurst at once. So a non-member's host takes about 2 % of a processor, and ten times as much with P-521.
 	handshakePause = 50 * time.Millisecond
 	handshakeBurst = 256
 

@@ -42,7 +42,7 @@ const (
 	// Grace is how long a connection stays open after its time is over, so that packets and streams can finish.
 	Grace = 10 * time.Second
 
-	// flushTimeout is how long Shutdown waits for the last packets, which often hold a goodbye.
+	// flushTimeout is how long Shutdown waits for the last packets, which often hold a leave message.
 	flushTimeout = 500 * time.Millisecond
 
 	// packetQueue is how many received packets wait for the library. When it is full, connections are not read.

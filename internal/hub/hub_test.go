@@ -56,7 +56,7 @@ func TestQueuesAndLinksAreBounded(t *testing.T) {
 	})
 }
 
-// A stranger answers each hello with a lifetime of zero, and sends no receipt. So each packet to the stranger leaves
+// A non-member answers each hello with a lifetime of zero, and sends no receipt. So each packet to the non-member leaves
 // a retired link that waits for the receipt.
 func TestRetiredLinksAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -97,7 +97,7 @@ func TestFloodDisplacesOnlyItself(t *testing.T) {
 			arrive(fmt.Sprintf("fd00:2::%x", i))
 		}
 		if member.Context.Err() != nil || context.Cause(first.Context) != ErrCrowded {
-			t.Errorf("the member: %v; the stranger: %v", member.Context.Err(), first.Context.Err())
+			t.Errorf("the member: %v; the non-member: %v", member.Context.Err(), first.Context.Err())
 		}
 	})
 }

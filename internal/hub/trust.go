@@ -26,7 +26,7 @@ type Trust struct {
 	own    ownChain
 }
 
-// NewTrust refuses a conf that would admit strangers, or that works in one role only.
+// NewTrust refuses a conf that would admit non-members, or that works in one role only.
 func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) (*Trust, error) {
 	if conf == nil {
 		return nil, errors.New("Config.TLS is nil")
@@ -163,7 +163,7 @@ func (t *Trust) checkChain(peer *tls.ConnectionState, role x509.ExtKeyUsage) (er
 
 // verifyFromRoots verifies shown[0]. It uses the key of an intermediate certificate only when that certificate
 // is verified itself. Package x509 begins at the leaf, and would check up to a hundred signatures
-// with keys that a stranger has chosen, which takes a third of a second.
+// with keys that a non-member has chosen, which takes a third of a second.
 func verifyFromRoots(shown []*x509.Certificate, opts x509.VerifyOptions) ([][]*x509.Certificate, error) {
 	opts.Intermediates = x509.NewCertPool()
 	anyUse := opts

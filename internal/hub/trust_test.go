@@ -89,7 +89,7 @@ func TestIntermediateAuthorities(t *testing.T) {
 	}
 }
 
-// Certificates that sign each other make package x509 check a hundred signatures, with keys that the stranger
+// Certificates that sign each other make package x509 check a hundred signatures, with keys that the non-member
 // has chosen. In this test, any use of such a key panics.
 func TestKeysOfANonMembersChainAreNotUsed(t *testing.T) {
 	root := issuer{}.issue(t, "root", nil, time.Hour)

@@ -71,7 +71,7 @@ func (c *Cluster) ownerOf(m core.Member) *Node {
 	return nil
 }
 
-// components returns the live nodes in groups between which no news can travel: no node lists a node of another
+// components returns the live nodes in groups between which no updates can travel: no node lists a node of another
 // group at its true address.
 func (c *Cluster) components() [][]*Node {
 	nodes := c.live()

@@ -38,10 +38,10 @@ func TestPartitionHealsInSpiteOfForgedClusterIDs(t *testing.T) {
 	}
 }
 
-// A stranger gives a member of a small cluster one invented id after the other. The members must
+// A non-member gives a member of a small cluster one invented id after the other. The members must
 // still exchange tables, and find each other after a partition.
 func TestForgedClusterIDsSeparateNobody(t *testing.T) {
-	for _, known := range []bool{false, true} { // the stranger has read the id of the cluster
+	for _, known := range []bool{false, true} { // the non-member has read the id of the cluster
 		c := New(Options{Nodes: 2, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 		for _, n := range c.Nodes {
 			n.Core.Reconciler().SetClusterID(1 << 40)

@@ -632,7 +632,7 @@ func TestDetectChurn(t *testing.T) {
 }
 
 // TestGossipCreditReturnsWithADelegate shows that rounds in which the Delegate has
-// nothing to send cost no credit: later news is as fast as the first.
+// nothing to send cost no credit: later updates are as fast as the first.
 func TestGossipCreditReturnsWithADelegate(t *testing.T) {
 	const n = 64
 	c := warmCluster(n, 1, fixedLink, func(p *swim.Params) { p.UserGossip = true })

@@ -43,7 +43,7 @@ type Fault = scenario.Fault
 //	12s meta n3 share=100            new metadata of 100 bytes
 //	12s accuse n3 n4 share=5 dead    n3 hears that n4 is suspect, or dead, at an incarnation
 //	                                 that is 5 above the true one; no member has said so
-//	12s forge n3 share=5 for=9s      a stranger sends n3 five forged messages a second
+//	12s forge n3 share=5 for=9s      a non-member sends n3 five forged messages a second
 //	12s lie n3 n4 share=5 for=9s     n3 does that to n4, and lies about all members in push/pulls
 //	12s report n3 n4 for=9s          each second, n3 tells all nodes that n4 loses packets
 //	12s ping n3 n4                   a user pings

@@ -100,7 +100,7 @@ func TestRefutationsAreRepeatedSparingly(t *testing.T) {
 
 // The tests below stand for faults of testdata/found.txt that no case reaches reliably.
 
-// settledCluster returns four nodes that know each other and have no news to send.
+// settledCluster returns four nodes that know each other and have no updates to send.
 func settledCluster() *Cluster {
 	c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	c.Run(10 * time.Second)
@@ -147,7 +147,7 @@ func TestIncarnationZeroClaimsNoName(t *testing.T) {
 	c := settledCluster()
 	n, owner := c.Nodes[0], c.Nodes[1]
 	c.shutDown(owner)
-	c.accuse(n, owner, owner.Core.Incarnation(), owner.Name, true) // its goodbye
+	c.accuse(n, owner, owner.Core.Incarnation(), owner.Name, true) // its leave message
 	c.claimName(n, c.Nodes[2], owner, 0)
 	c.Run(2 * time.Second)
 	c.must(t)
@@ -162,7 +162,7 @@ func TestNameMayMoveDuringAFault(t *testing.T) {
 	n, owner := c.Nodes[0], c.Nodes[1]
 	c.Schedule(Fault{At: c.Net.Now(), Verb: "partition", Nodes: []int{owner.i}})
 	c.Run(time.Millisecond)
-	c.accuse(n, owner, owner.Core.Incarnation(), owner.Name, true) // a forged goodbye
+	c.accuse(n, owner, owner.Core.Incarnation(), owner.Name, true) // a forged leave message
 	c.claimName(n, c.Nodes[2], owner, owner.Core.Incarnation()+1)
 	c.Run(2 * time.Second)
 	c.must(t)

@@ -86,7 +86,7 @@ func TestLostMemberCannotFillTheTable(t *testing.T) {
 	}
 }
 
-// After forged news at the limit of incarnations, a member cannot refute for a while.
+// After forged updates at the limit of incarnations, a member cannot refute for a while.
 func TestMemberAtTheLimitSurvivesAPause(t *testing.T) {
 	c := warmCluster(3, 1, LocalLink, nil)
 	c.failOnLeave(t)
@@ -100,7 +100,7 @@ func TestMemberAtTheLimitSurvivesAPause(t *testing.T) {
 }
 
 // A push/pull uses up the questions that a node may ask. So the members that it accuses do not learn that they are
-// suspect at this node. A forged goodbye for each of them comes just before the node would remind them.
+// suspect at this node. A forged leave message for each of them comes just before the node would remind them.
 func TestLeaveMessageBeforeAReminderRemovesNobody(t *testing.T) {
 	c := New(Options{Nodes: 32, Seed: 1, Link: LocalLink, Warm: true})
 	c.failOnLeave(t)
@@ -188,7 +188,7 @@ func TestMemberAtTheLimitReturnsAtOnce(t *testing.T) {
 }
 
 func TestMemberAtTheLimitSurvivesForgedUpdates(t *testing.T) {
-	for _, from := range []string{"n0", "n2"} { // verdicts, goodbyes
+	for _, from := range []string{"n0", "n2"} { // verdicts, leave messages
 		c := warmCluster(8, 1, LocalLink, nil)
 		c.failOnLeave(t)
 		n, victim := c.Nodes[1], c.Nodes[2]
@@ -204,7 +204,7 @@ func TestMemberAtTheLimitSurvivesForgedUpdates(t *testing.T) {
 // Invented members fill the gossip of n1, so the newcomer n3 does not hear that it is accused. The test
 // cuts the links from n1 to n0 and n2, because the short accusation would still fit into their packets.
 func TestFloodOfGossipRemovesNoNewcomer(t *testing.T) {
-	for _, from := range []string{"n0", "n3"} { // a verdict, a goodbye
+	for _, from := range []string{"n0", "n3"} { // a verdict, a leave message
 		c := warmCluster(4, 1, LocalLink, func(p *swim.Params) {
 			p.ProbeInterval, p.PushPullInterval = 0, 0 // in a large cluster two members rarely meet
 		})

@@ -11,7 +11,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// R67 (ml#370, al8n#200): a forged goodbye does not last. The member pings others, learns
+// R67 (ml#370, al8n#200): a forged leave message does not last. The member pings others, learns
 // in their answers that it is believed to have left, and refutes.
 func TestForgedLeaveMessageIsRefuted(t *testing.T) {
 	c := New(Options{Nodes: 5, Seed: 1, Link: LocalLink, Warm: true, Check: true})
@@ -29,7 +29,7 @@ func TestForgedLeaveMessageIsRefuted(t *testing.T) {
 	}
 }
 
-// X28: forged goodbyes keep no healthy member out, however often they come.
+// X28: forged leave messages keep no healthy member out, however often they come.
 func TestForgedLeaveMessagesKeepNobodyOut(t *testing.T) {
 	testkit.Long(t)
 	for _, loss := range []float64{0, 0.05} {
@@ -50,7 +50,7 @@ func TestForgedLeaveMessagesKeepNobodyOut(t *testing.T) {
 			}
 			c.must(t)
 		}
-		t.Logf("loss %v: %d leaves at 31 members after 120 forged goodbyes", loss, left)
+		t.Logf("loss %v: %d leaves at 31 members after 120 forged leave messages", loss, left)
 		if left > 0 {
 			t.Errorf("loss %v: the victim left %d times", loss, left)
 		}
@@ -86,7 +86,7 @@ func TestRepeatedLeaveMessagesRemoveNobody(t *testing.T) {
 	}
 }
 
-// R36: Leave ends when three members have confirmed the news, and the process may end at
+// R36: Leave ends when three members have confirmed the leave message, and the process may end at
 // once. The other members learn it from these three, even if packets are lost.
 func TestLeaveMessageReachesAllAfterImmediateExit(t *testing.T) {
 	for seed := range uint64(20) {

@@ -221,7 +221,7 @@ func testFaultsUnderLoad(t *testing.T, meta int) {
 		t.Fatalf("%d short records, %v", c.messages[wire.TypeShortAlive], c.Err())
 	}
 	if missed := c.missedUpdates(); missed > 0 {
-		t.Errorf("%d pieces of news are missing after a minute", missed)
+		t.Errorf("%d updates are missing after a minute", missed)
 	}
 }
 

@@ -96,7 +96,7 @@ func (c *Cluster) start(n *Node) {
 // A process can end in four ways:
 //
 //	           its wires          new streams
-//	shutDown   say farewell       are refused
+//	shutDown   notify the peer    are refused
 //	kill       break              are refused
 //	halt       break              get no answer: the host shuts down too
 //	crash      time out later     get no answer: the host has lost power

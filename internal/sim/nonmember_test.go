@@ -11,7 +11,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// X32: a stranger who invents members at somebody else's address cannot make a cluster flood
+// X32: a non-member that invents members at somebody else's address cannot make a cluster flood
 // that address. The 28 bytes of UDP and IP headers count for both sides. Nothing is compressed.
 func TestInventedMembersFloodNobody(t *testing.T) {
 	testkit.Long(t)
@@ -19,8 +19,8 @@ func TestInventedMembersFloodNobody(t *testing.T) {
 	victim := netip.MustParseAddrPort("203.0.113.7:53")
 	for _, tt := range []struct {
 		nodes, invented int
-		how             string  // "table": in a push/pull; "goodbye": the stranger also says that they leave
-		most            float64 // bytes that the victim gets for each byte of the stranger
+		how             string  // "table": in a push/pull; "goodbye": the non-member also says that they leave
+		most            float64 // bytes that the victim gets for each byte of the non-member
 	}{{30, 1, "", 60}, {30, 15, "", 60}, {30, 300, "", 60}, {30, 300, "table", 60}, {150, 15, "", 140}, {150, 15, "goodbye", 70}} {
 		c := New(Options{Nodes: tt.nodes, Seed: 1, Link: LocalLink, Warm: true})
 		sent, received, packets, streams := 0, 0, 0, 0
@@ -71,7 +71,7 @@ func TestInventedMembersFloodNobody(t *testing.T) {
 		c.Run(2 * time.Minute)
 		t.Logf("%d nodes, %d invented members %s: %d bytes sent, %d received in %d packets, %d streams: %.1f times", tt.nodes, tt.invented, tt.how, sent, received, packets, streams, float64(received)/float64(sent))
 		if x := float64(received) / float64(sent); x > tt.most {
-			t.Errorf("%d nodes, %d invented members %s: the victim received %.0f times what the stranger sent", tt.nodes, tt.invented, tt.how, x)
+			t.Errorf("%d nodes, %d invented members %s: the victim received %.0f times what the non-member sent", tt.nodes, tt.invented, tt.how, x)
 		}
 	}
 }
@@ -98,7 +98,7 @@ func TestForgedIncarnationsExpelNobody(t *testing.T) {
 	}
 }
 
-// Accusations and goodbyes at the highest incarnation that is believed, again and again, must not
+// Accusations and leave messages at the highest incarnation that is believed, again and again, must not
 // keep a member out: the others have to believe its refutations at once.
 func TestAccusationsAtTheLimitExpelNobody(t *testing.T) {
 	c := New(Options{Nodes: 8, Seed: 1, Link: LocalLink, Warm: true, Check: true})
@@ -153,7 +153,7 @@ func TestForgedDeathsKeepNoNewcomerOut(t *testing.T) {
 		c.Run(time.Minute)
 		c.must(t)
 		if d := c.disagreement(c.Nodes); d != "" || left > 0 {
-			t.Errorf("goodbyes %v: the newcomer was removed %d times; a minute later: %s", leaves, left, d)
+			t.Errorf("leave messages %v: the newcomer was removed %d times; a minute later: %s", leaves, left, d)
 		}
 	}
 }
@@ -200,7 +200,7 @@ func TestInventedMembersHideNoCrash(t *testing.T) {
 	}
 }
 
-// During a partition, forged news that the lost members are alive, also at another address, or have
+// During a partition, forged messages that the lost members are alive, also at another address, or have
 // left, must not end the search for them, or the two sides would stay apart.
 func TestForgedUpdatesKeepNoPartitionApart(t *testing.T) {
 	for _, tt := range []struct {
@@ -259,8 +259,8 @@ func (c *Cluster) failOnLeave(t *testing.T) {
 // incarnationLimit returns the highest incarnation that n believes now.
 func (c *Cluster) incarnationLimit(n *Node) uint32 { return uint32(c.now(n).Unix()) + 1<<22 }
 
-// A member refutes each goodbye that another member believes, and the refutation is believed. This holds
-// after forged news that the member is alive at the limit, and if clocks differ.
+// A member refutes each leave message that another member believes, and the refutation is believed. This holds
+// after a forged message that the member is alive at the limit, and if clocks differ.
 func TestRefutationsAtTheLimitAreBelieved(t *testing.T) {
 	for _, skew := range []time.Duration{0, -25 * time.Second, 25 * time.Second} {
 		for _, below := range []uint32{0, 30, 60} {
@@ -319,7 +319,7 @@ func TestWiresOfNonMembersCauseNoGossip(t *testing.T) {
 	}
 }
 
-// Each goodbye names a higher incarnation than the refutation that is on its way. A suspicion from
+// Each leave message names a higher incarnation than the refutation that is on its way. A suspicion from
 // before them must not run out meanwhile.
 func TestRisingLeaveMessagesRemoveNobody(t *testing.T) {
 	c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true, Check: true})
@@ -336,7 +336,7 @@ func TestRisingLeaveMessagesRemoveNobody(t *testing.T) {
 	c.must(t)
 }
 
-// A stranger first fills the list of ids with large ones, and then sends a small one.
+// A non-member first fills the list of ids with large ones, and then sends a small one.
 func TestFullListOfClusterIDsKeepsTheCommonOne(t *testing.T) {
 	c := New(Options{Nodes: 4, Seed: 100, Link: LocalLink, Warm: true, Check: true})
 	c.Run(10 * time.Second)

@@ -95,7 +95,7 @@ func TestOverloadEndsByItself(t *testing.T) {
 				break
 			}
 			took = append(took, d)
-			// News that gossip has missed comes with a push/pull.
+			// Updates that gossip has missed come with a push/pull.
 			if !c.RunUntil(5*time.Minute, time.Second, func() bool { return c.Disagreement() == "" }) {
 				t.Errorf("%s, %d members, margin %v, seed %d: %s", tt.what, tt.nodes, tt.margin, seed, c.Disagreement())
 			}

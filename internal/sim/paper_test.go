@@ -166,13 +166,13 @@ func TestCoordinatedProbesAreOneForEach(t *testing.T) {
 	}
 }
 
-// infection updates one member, and returns for each member how many gossip intervals the news took to reach it.
+// infection updates one member, and returns for each member how many gossip intervals the update took to reach it.
 func infection(t *testing.T, seed uint64, nodes int, off ...string) []float64 {
 	c := New(Options{
 		Nodes: nodes, Seed: seed, Link: simnet.Link{Latency: simnet.Delay{Min: time.Millisecond}}, Warm: true,
 		Params: func(p *swim.Params) {
 			switchOff(off...)(p)
-			p.ProbeInterval, p.PushPullInterval = 0, 0 // only gossip carries news
+			p.ProbeInterval, p.PushPullInterval = 0, 0 // only gossip carries updates
 		},
 	})
 	c.Run(time.Second)
@@ -185,13 +185,13 @@ func infection(t *testing.T, seed uint64, nodes int, off ...string) []float64 {
 	}
 	c.updateMeta(c.Nodes[0], 16)
 	if !c.RunUntil(time.Minute, 100*time.Millisecond, func() bool { return len(times) == nodes }) {
-		t.Fatalf("seed %d: %d of %d members heard the news: %v", seed, len(times), nodes, c.err)
+		t.Fatalf("seed %d: %d of %d members heard the update: %v", seed, len(times), nodes, c.err)
 	}
 	return times
 }
 
 // TestPaperDisseminationIsLogarithmic: SWIM, section 4.1. With k random targets, the
-// number of members that know the news grows by e^k per gossip interval. So half of them
+// number of members that know the update grows by e^k per gossip interval. So half of them
 // know it after ln(n)/k intervals, and all after about 2·ln(n)/k.
 func TestPaperDisseminationIsLogarithmic(t *testing.T) {
 	const fanout, seeds = 3, 8
@@ -213,7 +213,7 @@ func TestPaperDisseminationIsLogarithmic(t *testing.T) {
 	within(t, "intervals per e-fold of members until all know", (all[2]-all[0])/grow, 2.0/fanout, 0.2)
 }
 
-// TestEagerGossipIsFaster: news that does not wait for the next interval spreads at the
+// TestEagerGossipIsFaster: updates that do not wait for the next interval spread at the
 // speed of the network.
 func TestEagerGossipIsFaster(t *testing.T) {
 	const n, seeds = 128, 8

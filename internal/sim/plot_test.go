@@ -96,7 +96,7 @@ func plotDissemination(t *testing.T, nodes int, seeds uint64) plot {
 	return p
 }
 
-// infectedInTheory returns how many of n members know the news after t intervals, if each
+// infectedInTheory returns how many of n members know the update after t intervals, if each
 // tells fanout others per interval: the equation x' = βx(n-x) of SWIM, section 4.1.
 func infectedInTheory(n int, fanout, t float64) float64 {
 	return float64(n) / (1 + float64(n-1)*math.Exp(-fanout*t))

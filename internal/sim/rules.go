@@ -84,8 +84,8 @@ func (c *Cluster) merged(n *Node, m *swim.Record) bool {
 	return true
 }
 
-// transmitLimit returns how often n may send a piece of news. A node that has known more
-// members than now may still be sending older news more often.
+// transmitLimit returns how often n may send an update. A node that has known more
+// members than now may still be sending older updates more often.
 func (n *Node) transmitLimit() int {
 	members := 0
 	for _, count := range n.Core.Counts() {
@@ -95,16 +95,16 @@ func (n *Node) transmitLimit() int {
 	return transmit.Limit(n.Params.RetransmitMult, n.largest)
 }
 
-// sentUpdate is how often a message has been sent while it was the queued news about a
+// sentUpdate is how often a message has been sent while it was the queued update about a
 // member.
 type sentUpdate struct {
 	about  string
-	number uint64 // of the news in the queue; 0 until the end of the step
+	number uint64 // of the update in the queue; 0 until the end of the step
 	times  int
 }
 
-// checkDatagram checks that no news is sent more often than the limit. News that a node tells a member directly
-// does not count. That is news about the receiver in a ping or an answer (the buddy system), and news about the
+// checkDatagram checks that no update is sent more often than the limit. An update that a node sends a member directly
+// does not count. That is an update about the receiver in a ping or an answer (the buddy system), and one about the
 // sender when it has found a lost member, refutes or leaves. Questions do not count either, nor do the verdicts at
 // the beginning of the acks that answer them, nor what a node passes on to the next member.
 func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
@@ -147,7 +147,7 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 	}
 }
 
-// isQueuedUpdate reports whether msg is the queued news about m.
+// isQueuedUpdate reports whether msg is the queued update about m.
 func (c *Cluster) isQueuedUpdate(m core.Member, msg string) bool {
 	c.text = m.AppendUpdate(c.text[:0])
 	return string(c.text) == msg
@@ -163,7 +163,7 @@ func (c *Cluster) forgetSent(n *Node) {
 			continue
 		}
 		if number, transmits := m.Update(); s.number != number {
-			// Some of the transmissions in this step may belong to the news before.
+			// Some of the transmissions in this step may belong to the update before.
 			n.timesSent[msg] = sentUpdate{s.about, number, min(s.times, transmits)}
 		}
 	}
@@ -178,7 +178,7 @@ func longForm(msg []byte) []byte {
 	return m.Append(nil)
 }
 
-// subject returns the name of the member that a piece of news is about. It is empty for
+// subject returns the name of the member that an update is about. It is empty for
 // other messages.
 func subject(msg []byte) (string, error) {
 	switch body := msg[1:]; wire.Type(msg[0]) {

@@ -124,7 +124,7 @@ func oldUpdateTime(p *swim.Params, nodes int) time.Duration {
 }
 
 // heals reports whether components must find each other without a join: nodes look for lost
-// members, and none has forgotten them. A forged goodbye that cannot be refuted during a
+// members, and none has forgotten them. A forged leave message that cannot be refuted during a
 // partition looks like a real one, and members that have left are not looked for.
 func (c *Case) heals(p *swim.Params) bool {
 	return p.HealInterval > 0 && c.Settings["healfor"] == "" &&

@@ -261,7 +261,7 @@ func (s *scale) someMembers(c *Cluster, k int) (nodes []*Node) {
 	return nodes
 }
 
-// heap measures cores that have joined, with the list that users see, when their news has been sent. They
+// heap measures cores that have joined, with the list that users see, when their updates have been sent. They
 // have about 200,000 members together, so that the runtime's own allocations do not count.
 func (s *scale) heap() {
 	cores := max(1, 200_000/s.members)

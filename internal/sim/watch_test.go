@@ -134,6 +134,6 @@ func TestWatchLeavesGossipAndHealthAlone(t *testing.T) {
 	c.crash(c.Nodes[0])
 	c.Run(5 * time.Second)
 	if n := c.messages[wire.TypeAlive]; n > 1 {
-		t.Errorf("news was sent %d times, want it in one ack at most", n)
+		t.Errorf("the update was sent %d times, want it in one ack at most", n)
 	}
 }

@@ -61,7 +61,7 @@ func (c *Cluster) wireAnswered(w *wireEnd, answered bool) {
 	}
 }
 
-// closeWires closes the wires of n that match. broken says that n sends no farewell.
+// closeWires closes the wires of n that match. broken says that n sends no close notification.
 func (c *Cluster) closeWires(n *Node, broken bool, matches func(*wireEnd) bool) {
 	how := swim.WireLapsed
 	if broken {
@@ -117,7 +117,7 @@ func (c *Cluster) startProxy(n *Node) (die func()) {
 	}
 }
 
-// tellEnd sends the node of w the news that its wire has ended.
+// tellEnd tells the node of w that its wire has ended.
 func (c *Cluster) tellEnd(w *wireEnd, how swim.WireEnding) {
 	w.ending = how
 	if !c.Net.Close(w.other.node.i, w.node.i, w.key) {

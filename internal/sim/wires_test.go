@@ -165,7 +165,7 @@ func TestForgedVerdictAfterManyCrashesBuriesNobody(t *testing.T) {
 	}
 }
 
-// After a false accusation gossip sends fewer packets for a while. That must not delay the news of a crash.
+// After a false accusation gossip sends fewer packets for a while. That must not delay the update about a crash.
 func TestCrashAfterARefutationIsKnownAsSoon(t *testing.T) {
 	testkit.Long(t)
 	for seed := range uint64(10) {
@@ -411,7 +411,7 @@ func TestSuccessorWithoutJoinIsTakenBack(t *testing.T) {
 	}
 }
 
-// A member that has said farewell on its wires gets the time of an ordinary suspicion, also when its neighbour crashes meanwhile.
+// A member that has sent a close notification on its wires gets the time of an ordinary suspicion, also when its neighbour crashes meanwhile.
 func TestCrashDoesNotBuryANeighbourThatRestarts(t *testing.T) {
 	for _, n := range []int{4, 5, 6, 7, 16} {
 		for killed := 1; killed < n; killed++ {

@@ -61,7 +61,7 @@ func listIDs(parts ...[]byte) (ids ClusterIDs) {
 
 // Adopt puts an id before the others, as the present one. If there are too many, it replaces the
 // last present one. The oldest ids stay, because all members have them in common. Otherwise a
-// stranger who invents one id after the other could make a node forget them.
+// non-member that invents one id after the other could make a node forget them.
 func (ids ClusterIDs) Adopt(id []byte) ClusterIDs {
 	if len(ids) == MaxClusterIDs*ClusterIDLen && !ids.contains(id) {
 		ids = ids[ClusterIDLen:]

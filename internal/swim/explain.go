@@ -63,7 +63,7 @@ const (
 	EvidenceHeld
 	// It is shown to users again.
 	EvidenceShown
-	// Its wire to this node ended without a farewell.
+	// Its wire to this node ended without a close notification.
 	EvidenceWireBroken
 	// Its port refuses streams. N members, this node among them, have found it gone.
 	EvidenceRefused

@@ -10,7 +10,7 @@ const (
 	MechAwareness       Mechanism = 1 << iota // Lifeguard, LHA-Probe: a node in bad health probes more slowly
 	MechConfirmations                         // Lifeguard, LHA-Suspicion: a suspicion is long until others confirm it
 	MechBuddy                                 // Lifeguard, buddy system: a ping to a suspect carries the accusation
-	MechEagerGossip                           // news is sent at once, not at the next tick
+	MechEagerGossip                           // updates are sent at once, not at the next tick
 	MechPauseCheck                            // a node whose process was stopped gives the others the lost time back
 	MechVerify                                // a suspect gets a last ping before it is declared dead
 	MechAdaptiveTimeout                       // helpers are asked when an ack is late for this member

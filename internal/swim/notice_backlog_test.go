@@ -21,7 +21,7 @@ func (l *life) change(rng *rand.Rand, name string) Notice {
 		l.listed = true
 		return Notice{Kind: NoticeJoin, Node: l.now}
 	case !l.listed:
-		l.now.State = Left // the goodbye of a member that counted as dead
+		l.now.State = Left // the leave message of a member that counted as dead
 		return Notice{Kind: NoticeChanged, Node: l.now, Was: was}
 	case rng.IntN(3) == 0:
 		l.now.State, l.listed = Dead, false

@@ -50,7 +50,7 @@ type Params struct {
 	GossipToDead   time.Duration // Config.GossipToTheDeadTime: how long dead members get gossip
 	RetransmitMult int
 	UserPings      bool          // probes call a PingDelegate of the program
-	UserGossip     bool          // a Delegate may have broadcasts, so rounds are sent without news too
+	UserGossip     bool          // a Delegate may have broadcasts, so rounds are sent without updates too
 	PacketRoom     int           // bytes of messages, each with its length prefix, that fit into one datagram
 	Reclaim        time.Duration // Config.DeadNodeReclaimTime: how long a dead member keeps its name for its old address
 

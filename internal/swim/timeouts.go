@@ -62,7 +62,7 @@ func (p *Params) ConfirmedSuspicion(n int) time.Duration {
 }
 
 // cappedSize is the number of members above which a confirmed suspicion stops growing. SWIM
-// lets it grow because news needs more intervals in a larger cluster, but here a refutation is
+// lets it grow because updates need more intervals in a larger cluster, but here a refutation is
 // everywhere within a fraction of an interval. But a larger cluster has more members that could be accused
 // wrongly. So each factor of ten takes one more confirmation.
 const cappedSize = 100

@@ -87,7 +87,7 @@ const (
 	TraceOtherNode
 	// This node's health score has changed to N.
 	TraceHealth
-	// News that a member is alive was accepted, or this node started or has new metadata.
+	// A message that a member is alive was accepted, or this node started or has new metadata.
 	TraceAlive
 	// A suspicion began.
 	TraceSuspect

@@ -10,9 +10,9 @@ import (
 type WireEnding uint8
 
 const (
-	WireLapsed WireEnding = iota // after a farewell, or by a timeout, which a host that is only cut off causes too
+	WireLapsed WireEnding = iota // after a close notification, or by a timeout, which a host that is only cut off causes too
 	WireReset                    // by a reset: the work of a firewall, of Windows, or of a host that has forgotten the wire
-	WireClosed                   // closed without a farewell, as the kernel does for a process that has died
+	WireClosed                   // closed without a close notification, as the kernel does for a process that has died
 )
 
 // The end of a wire tells of a process only if the wire leads to that process. A proxy ends its streams
@@ -106,7 +106,7 @@ const (
 )
 
 const (
-	// A call-out raises the incarnation by CallOutStep. So a witness can tell a call-out from an update, even if
+	// A call-out raises the incarnation by CallOutStep. So a witness can tell a call-out from a metadata change, even if
 	// the call-out brings new metadata too.
 	CallOutStep = 16
 

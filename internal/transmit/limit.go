@@ -2,13 +2,13 @@ package transmit
 
 import "math"
 
-// Limit returns how often each of n members sends one piece of news:
+// Limit returns how often each of n members sends one update:
 // mult * (1 + log10(n)), rounded up, and at least once.
 //
-// When every member sends a piece of news λ times, to members chosen at random, each
+// When every member sends an update λ times, to members chosen at random, each
 // member misses it with probability e^-λ, so all n are reached with
 // probability exp(-n e^-λ). λ must therefore grow with log(n) (SWIM, section
-// 4.1). SteppedLimit grows in steps: with mult = 4, 99 members send the news 8
+// 4.1). SteppedLimit grows in steps: with mult = 4, 99 members send the update 8
 // times, and with a probability of 3.3 % some member does not hear it before the
 // next push/pull; 100 members send it 12 times, and the probability is 0.06 %.
 // Limit is the smooth curve through the upper corner of each step, at 1, 10, 100

@@ -56,7 +56,7 @@ func TestTransmitLimitIsSmoothAndNeverBelowTheSteps(t *testing.T) {
 }
 
 // SWIM, section 4.1: λ log n transmissions reach all members with high
-// probability. The test wants 99 % for each piece of news, at any cluster size.
+// probability. The test wants 99 % for each update, at any cluster size.
 func TestTransmitLimitReachesEverybody(t *testing.T) {
 	reached := func(n, limit int) float64 { return math.Exp(-float64(n) * math.Exp(-float64(limit))) }
 	for n := 2; n <= 100_000; n++ {

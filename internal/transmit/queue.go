@@ -1,5 +1,5 @@
 // Package transmit decides which messages go into the next packet of gossip, and
-// how often each message is sent. The protocol's own news and the
+// how often each message is sent. The protocol's own updates and the
 // TransmitLimitedQueue of users are queued here.
 package transmit
 
@@ -23,7 +23,7 @@ import (
 //
 // Tiers and buckets are sorted slices, because there are few of them: no more tiers
 // than transmissions allowed, and seldom more than a hundred buckets in a tier,
-// since membership news has about a hundred different lengths. A heap may hold all
+// since membership updates have about a hundred different lengths. A heap may hold all
 // messages, so it is a pairing heap whose links lie in the entries: adding is
 // O(1), removing O(log n) amortized, and O(1) when the newest entry leaves first,
 // as it usually does. A B-tree of all messages takes several times as long for each
@@ -80,8 +80,8 @@ func (q *Queue[T]) Add(e *Entry[T], size, transmits int) {
 // room. Otherwise a message longer than any datagram would stay queued for ever. Every
 // second empty datagram is for an oversize message, and so is each one for which there is
 // no other message. If oversize messages had to wait for an empty queue, a cluster with
-// steady news would never send them. If they always came first, they would delay all
-// other news.
+// steady updates would never send them. If they always came first, they would delay all
+// other updates.
 func (q *Queue[T]) Next(overhead, room int, empty bool) (first *Entry[T], used int) {
 	if empty && q.owed {
 		first, used = q.chooseOversize(overhead, room)

@@ -11,7 +11,7 @@ import (
 )
 
 // In a testQueue, a message replaces an older message with the same name. A message
-// may have a ticket, like news for which a caller waits.
+// may have a ticket, like an update for which a caller waits.
 type testQueue struct {
 	queue Queue[testUpdate]
 	names map[string]*Entry[testUpdate]
@@ -166,7 +166,7 @@ func TestQueueNext(t *testing.T) {
 			push: []push{{"a", 8}, {"b", 8}}, room: 8, limit: -3, fills: [][]int{{1}, {0}, {}},
 		},
 		{
-			what: "newer news replaces older of that name",
+			what: "a newer update replaces an older one of that name",
 			push: []push{{"a", 8}, {"b", 6}, {"a", 4}}, room: 99, limit: 1, fills: [][]int{{1, 2}, {}},
 		},
 		{
@@ -217,7 +217,7 @@ func TestQueueNext(t *testing.T) {
 	}
 }
 
-// With news arriving all the time, a message that is too long for a datagram
+// With updates arriving all the time, a message that is too long for a datagram
 // still gets its turn.
 func TestOversizeMessageIsNotStarved(t *testing.T) {
 	var q testQueue

@@ -141,7 +141,7 @@ func newTestNode(b testing.TB, f framing, more ...func(*Config)) *testNode {
 	c.Delegate = n.delegate
 	c.ProbeInterval, c.GossipInterval, c.PushPullInterval = time.Hour, 0, 0
 	c.HandoffQueueDepth = 1 << 16
-	c.RetransmitMult = 0 // each piece of news is sent once, so that the queue drains quickly
+	c.RetransmitMult = 0 // each update is sent once, so that the queue drains quickly
 	c.Logger = log.New(complaints{b: b, allowed: []string{"Binding to public", "approaching the limit", "did not run for", "must not block"}}, "", 0)
 	f.configure(c)
 	for _, set := range more {

@@ -242,7 +242,7 @@ func benchSuspectRefute(b *testing.B, n *testNode) {
 	}
 }
 
-// benchCompound: a gossip packet with 20 messages, of which two are news. The incumbent handles
+// benchCompound: a gossip packet with 20 messages, of which two are new. The incumbent handles
 // messages that are not urgent in reverse order. So it handles the user message at the front last.
 func benchCompound(b *testing.B, n *testNode) {
 	ps := make([]*Packet, window/4)

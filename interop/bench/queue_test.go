@@ -19,7 +19,7 @@ func (n *named) Name() string    { return n.name }
 func (n *named) Message() []byte { return n.msg }
 func (n *named) Finished()       {}
 
-// namedBroadcasts returns n broadcasts of 20 to 119 bytes, the sizes of membership news.
+// namedBroadcasts returns n broadcasts of 20 to 119 bytes, the sizes of membership updates.
 func namedBroadcasts(n int) []*named {
 	bs := make([]*named, n)
 	for i := range bs {

@@ -47,7 +47,7 @@ func crashWithoutUDP(c *cluster) time.Duration {
 }
 
 // lastOne returns how long the last of all members takes to know that the others have
-// crashed. A stranger sends it a packet now and then, if every is not zero.
+// crashed. A non-member sends it a packet now and then, if every is not zero.
 func lastOne(c *cluster, every time.Duration) time.Duration {
 	for _, n := range c.nodes[1:] {
 		c.crash(n)

@@ -32,7 +32,7 @@ type dayLimits struct {
 }
 
 var (
-	// News of an end takes a second. The longest wait is that for a verdict that came too early, 3 s.
+	// An update about an end takes a second. The longest wait is that for a verdict that came too early, 3 s.
 	dayPromised = dayLimits{whole: 30 * time.Second, update: 5 * time.Second}
 
 	// The short form shares its machine with compilers. A split that lasts exceeds these limits too.

@@ -432,7 +432,7 @@ func (nw *network) leaveAndWait(gone *host) time.Duration {
 	nw.t.Helper()
 	began := time.Now()
 	gone.leave()
-	nw.within(joinTime, "all hear the goodbye", func() string {
+	nw.within(joinTime, "all hear the leave message", func() string {
 		return lacking(nw.except(gone), func(h *host) bool { return h.agent.knows[gone.name()] == "" })
 	})
 	return time.Since(began)

@@ -74,7 +74,7 @@ func (p *port) inject(from string, packet []byte) {
 	p.packets <- &memberlist.Packet{Buf: packet, From: addr, Timestamp: time.Now()}
 }
 
-// introduce delivers news of an unknown member twice. The news must come first from the host of a
+// introduce delivers an update about an unknown member twice. The update must come first from the host of a
 // member, here the port's own host. Then it must come from the new member, whose address is
 // nonMember.
 func (p *port) introduce(update []byte) {

@@ -123,7 +123,7 @@ func starvedUsers() string {
 	}, func(c *memberlist.Config) {
 		c.Delegate = &user{heard: func([]byte) { heard.Add(1) }}
 	})
-	// The news could fill every packet. All these members have the address of b, so all gossip goes to b.
+	// The updates could fill every packet. All these members have the address of b, so all gossip goes to b.
 	flood := func(round uint32) {
 		for i := range 40 {
 			m := alive(fmt.Sprint("x", i), round, string(make([]byte, 400)))

@@ -35,13 +35,13 @@ func (d *Driver) run(f func(s *core.Core, now time.Time), direct bool) error {
 	}
 	if !pending {
 		outcomes.Put(o)
-		return nil // the usual case, because most news is known already
+		return nil // the usual case, because most updates are known already
 	}
 	return d.perform(o, now, direct)
 }
 
 // settle publishes the health score, chooses the encryption of packets, collects the waits that are over, lets
-// wires say farewell, and queues the notices. The caller must hold d.mu. settle reports whether the
+// wires send a close notification, and queues the notices. The caller must hold d.mu. settle reports whether the
 // caller must call Outputs.Deliver.
 func (d *Driver) settle(o *outcome) (start bool) {
 	if score := d.swim.Health(); score != d.Health() {

@@ -203,7 +203,7 @@ func (f *Frames) open(ring *seal.Ring, header, sealed []byte) ([]byte, *seal.Rin
 }
 
 // OpenParts decrypts a frame in version 2, whose n bytes it gets from take. It opens each part as soon as the part has
-// arrived. So the node reads one part of a stranger's frame at most, and that takes none of the places for large frames.
+// arrived. So the node reads one part of a non-member's frame at most, and that takes none of the places for large frames.
 func (f *Frames) OpenParts(ring *seal.Ring, n int, take func(n int) ([]byte, error)) (plain []byte, key *seal.RingKey, err error) {
 	if seal.FIPSOnly {
 		return nil, nil, seal.ErrFIPSOnly // without a chain the answer is in version 1, to which SealPreferred falls back

@@ -81,7 +81,7 @@ func (id *Identity) signNext() time.Duration {
 	if err != nil && !id.life.Closing() {
 		id.report.Log.Write(logs.SignerFailed, err)
 	}
-	if err != nil && !statement.IsLeave { // a goodbye without a signature is better than none
+	if err != nil && !statement.IsLeave { // a leave message without a signature is better than none
 		id.Wake()
 		return signRetry
 	}

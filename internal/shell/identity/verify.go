@@ -62,7 +62,7 @@ func (id *Identity) CheckStates(o core.Origin, states []wire.NodeState, asked, o
 	return kept
 }
 
-// verify reports whether a record may go to the protocol. It does not check old news, and most copies are old.
+// verify reports whether a record may go to the protocol. It does not check old updates, and most copies are old.
 // Beyond the limit, it removes the signature from a known member's record. The protocol then asks that member,
 // so a flood of records hides no refutation.
 func (id *Identity) verify(a *wire.Alive, limit *rate.Limiter) bool {

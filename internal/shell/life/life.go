@@ -54,7 +54,7 @@ type Life struct {
 
 	callbacks callGate    // calls of user code in progress
 	loops     wait.Gate   // goroutines that end soon after stop is closed
-	wireLoops wait.Gate   // goroutines that end when their wires have said farewell
+	wireLoops wait.Gate   // goroutines that end when their wires have sent a close notification
 	workers   wait.Gate   // goroutines that may be inside user code
 	closing   atomic.Bool // Shutdown has been called
 	ctx       context.Context
@@ -142,7 +142,7 @@ func (l *Life) startThenWork(g *wait.Gate, f func() (work func())) bool {
 // Ending has what Stop does for the other parts, in this order.
 type Ending struct {
 	StopQueues     func() // no call of the program can begin any more
-	CloseTransport func() // the wires have said farewell
+	CloseTransport func() // the wires have sent a close notification
 	AwaitTransport func() // the loops have ended; may be nil
 }
 
@@ -156,7 +156,7 @@ func (l *Life) Stop(e Ending) {
 	e.StopQueues()
 	l.cancel(reason.ErrShutdown)
 	l.wireLoops.Close()
-	<-l.wireLoops.Empty() // the farewells need the transport
+	<-l.wireLoops.Empty() // the close notifications need the transport
 	// Until the transport is closed, the loops read and drop what arrives, because the
 	// transport may wait for a reader.
 	e.CloseTransport()

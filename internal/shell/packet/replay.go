@@ -113,7 +113,7 @@ func (r *Reader) dispatchDoubtful(kind wire.Type, body []byte) {
 	r.doubted = append(r.doubted, in)
 }
 
-// noteLeave adds a dead message to the pings before it, if it is the goodbye of their sender.
+// noteLeave adds a dead message to the pings before it, if it is the leave message of their sender.
 func (r *Reader) noteLeave(body []byte) {
 	var d wire.Dead
 	if _, err := d.Decode(body); err != nil || !bytes.Equal(d.Node, d.From) {
@@ -126,7 +126,7 @@ func (r *Reader) noteLeave(body []byte) {
 	}
 }
 
-// isTimeless reports whether news in a doubtful packet may be used: see core.Core.IsTimeless.
+// isTimeless reports whether an update in a doubtful packet may be used: see core.Core.IsTimeless.
 func (r *Reader) isTimeless(kind wire.Type, body []byte) bool {
 	isUpdate := kind == wire.TypeAlive || kind == wire.TypeSuspect || kind == wire.TypeDead
 	if !isUpdate || r.verifier == nil || r.Sealing != swim.SealNew {

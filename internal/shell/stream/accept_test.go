@@ -121,7 +121,7 @@ func TestSlowCallbacksKeepNobodyOut(t *testing.T) {
 	}
 }
 
-// X25 and X26 with SealRequired: a stranger gets no place at all, even with many hosts and a recording.
+// X25 and X26 with SealRequired: a non-member gets no place at all, even with many hosts and a recording.
 func TestNonMembersGetNoPlace(t *testing.T) {
 	sink := metertest.NewSink(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -150,7 +150,7 @@ func TestNonMembersGetNoPlace(t *testing.T) {
 		}
 		synctest.Wait()
 		if large, pushPulls := streamsOf(b.Memberlist).LargeFrames(), streamsOf(b.Memberlist).PushPulls(); large+pushPulls > 0 {
-			t.Errorf("strangers have %d places for large frames and %d for push/pulls", large, pushPulls)
+			t.Errorf("non-members have %d places for large frames and %d for push/pulls", large, pushPulls)
 		}
 		began := time.Now()
 		nodetest.Join(t, a.Memberlist, b.Memberlist)

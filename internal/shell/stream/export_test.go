@@ -43,7 +43,7 @@ func (s *Streams) Wires() int {
 	return driver.Get(s.driver, func(*core.Core) int { return len(s.wires) })
 }
 
-// EndWires lets every wire say farewell.
+// EndWires lets every wire send a close notification.
 func (s *Streams) EndWires() {
 	s.driver.Step(func(*core.Core, time.Time) {
 		for id := range s.wires {

@@ -54,7 +54,7 @@ type Streams struct {
 	diagnosing atomic.Bool
 
 	limits streamLimits
-	wires  map[swim.DialID]context.CancelFunc // each makes an open wire say farewell; guarded by the driver's lock
+	wires  map[swim.DialID]context.CancelFunc // each makes an open wire send a close notification; guarded by the driver's lock
 }
 
 // New returns the Streams of a node.

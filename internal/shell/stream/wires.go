@@ -23,7 +23,7 @@ import (
 //
 //	OpenWire ── ping, as wire.TypeWire ──► acceptWire
 //	         ◄───── ack, with the path ───
-//	wireLoop ◄──── farewell, or nothing ─► wireLoop
+//	wireLoop ◄─── notification, or none ─► wireLoop
 
 const (
 	// wireKeepAlive is the time between the TCP keepalives of the node that has opened a wire.
@@ -31,7 +31,7 @@ const (
 	// waits twice as long, so it sends keepalives only when none arrive.
 	wireKeepAlive = time.Minute
 
-	// closeNotificationTimeout limits the wait for a custom transport to take a farewell. TCP takes it at once.
+	// closeNotificationTimeout limits the wait for a custom transport to take a close notification. TCP takes it at once.
 	closeNotificationTimeout = 100 * time.Millisecond
 )
 
@@ -127,7 +127,7 @@ func (s *Streams) keepWire(ctx context.Context, id swim.DialID, conn net.Conn, k
 	}
 }
 
-// wireLoop waits for the end of a wire. keepWire starts it. When ctx ends, it says farewell and
+// wireLoop waits for the end of a wire. keepWire starts it. When ctx ends, it sends a close notification and
 // ends too; Shutdown waits for it as a wire.
 func (s *Streams) wireLoop(ctx context.Context, id swim.DialID, conn net.Conn) (work func()) {
 	s.reportWires()
@@ -157,7 +157,7 @@ func (s *Streams) reportWires() {
 	s.report.Meter.Report(meter.Wires, open)
 }
 
-// CloseWire lets a wire say farewell and end. The caller must hold the driver's lock.
+// CloseWire lets a wire send a close notification and end. The caller must hold the driver's lock.
 func (s *Streams) CloseWire(id swim.DialID) { s.wires[id]() }
 
 // notifyAndClose closes a wire so that the other end does not take it for a crash.
@@ -167,7 +167,7 @@ func notifyAndClose(conn net.Conn) {
 	conn.Close()
 }
 
-// abandonWire closes a wire that a slow member may still accept. That member may read the farewell together with
+// abandonWire closes a wire that a slow member may still accept. That member may read the close notification together with
 // the request, and overlook it. So a TCP stream ends with a reset, which is no sign of a crash.
 func abandonWire(conn net.Conn) {
 	if tcp, ok := conn.(*net.TCPConn); ok {

@@ -118,7 +118,7 @@ func newWiredCluster(t *testing.T, change func(*memberlist.Config)) *wiredCluste
 	return w
 }
 
-// reset ends the streams of m without a farewell.
+// reset ends the streams of m without a close notification.
 func (w *wiredCluster) reset(m *memberlist.Memberlist) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -227,7 +227,7 @@ func TestResetWiresAreOpenedAgain(t *testing.T) {
 	})
 }
 
-// plannedStops are the calls that say farewell on wires.
+// plannedStops are the calls that send a close notification on wires.
 var plannedStops = map[string]func(*memberlist.Memberlist) error{
 	"Shutdown": (*memberlist.Memberlist).Shutdown,
 	"Leave":    func(m *memberlist.Memberlist) error { return m.Leave(time.Minute) },
@@ -323,7 +323,7 @@ func TestWireSendsACloseNotificationBeforeItIsDialedAgain(t *testing.T) {
 		_, _, err := streamsOf(m).DialForAck(swim.Dial{Kind: swim.DialWire, Seq: 1, To: to.Endpoint(), Deadline: time.Now().Add(time.Second)})
 		synctest.Wait()
 		if got := notifications.Load(); err != nil || got != 2 {
-			t.Errorf("%d farewells, want 2; %v", got, err)
+			t.Errorf("%d close notifications, want 2; %v", got, err)
 		}
 	})
 }

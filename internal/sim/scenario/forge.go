@@ -8,7 +8,7 @@ import (
 )
 
 // Forge returns a random message that claims something false about a member: it accuses
-// the member in the name of from, says goodbye for it, takes its name to the address of the
+// the member in the name of from, forges its leave message, takes its name to the address of the
 // forger, changes its metadata, or answers a ping that was meant for it.
 func Forge(rng *rand.Rand, victim wire.Alive, from string, forger netip.AddrPort) []byte {
 	victim.Incarnation = []uint32{1, 2, 3, 10, 1 << 20}[rng.IntN(5)]

@@ -1,4 +1,4 @@
-// Package admit bounds how much a stranger may make a node believe and send. A stranger is a host at which the
+// Package admit bounds how much a non-member may make a node believe and send. A non-member is a host at which the
 // node knows no member. A newcomer is a member whose name is not in the table. A member is unheard while no member
 // is known to have had an answer from it, so it may be invented. A question is a packet that the node sends at once
 // because of what another node has said about a member.
@@ -44,7 +44,7 @@ func (g *Gate) Newcomer(now time.Time, byPushPull bool) bool {
 func (g *Gate) PushPullBegins() { g.merged.left = max(g.merged.left, 1) }
 
 // maxTrusted is how many members count as heard in NewcomerTime only because their own host has
-// announced them. A stranger can invent any number on its own host. Further ones have to answer.
+// announced them. A non-member can invent any number on its own host. Further ones have to answer.
 const maxTrusted = 16
 
 // Trusts reports whether one more member may count as heard because its own host has announced it, and counts it.

@@ -12,12 +12,12 @@ import (
 
 // The address of a member that has crashed may belong to a node of another cluster within
 // seconds. Until the members notice the crash, and for some time after it, they gossip to
-// that address. So a node believes news of members that it does not know, or of new addresses,
-// only if it comes from the host of a member, and with UDP from its port, because clusters can share
-// a host. Push/pulls bring the same news with the id of the cluster.
+// that address. So a node believes updates about members that it does not know, or about new addresses,
+// only if they come from the host of a member, and with UDP from its port, because clusters can share
+// a host. Push/pulls bring the same updates with the id of the cluster.
 //
 // Some networks translate addresses, and some transports do not know them. There a host proves
-// nothing, so the node believes all news.
+// nothing, so the node believes all updates.
 
 // hosts knows whether a message came from a member.
 type hosts struct {
@@ -31,27 +31,27 @@ type hosts struct {
 	portsTranslated time.Time // a member has sent from another port than its own
 	portsKept       bool      // a member on another host has sent from its own port
 
-	// The last result of SentByMember, because one packet often brings news of many newcomers. Port 0
+	// The last result of SentByMember, because one packet often brings updates about many newcomers. Port 0
 	// means any port.
 	lastSender netip.AddrPort
 	isMember   bool
 
 	read rate.Window // entries of the table that were read in this second
 
-	// No stranger's table is read before askAgain, which is askPause after the last one.
+	// No non-member's table is read before askAgain, which is askPause after the last one.
 	askAgain time.Time
 	askPause time.Duration
 }
 
 // maxHostReads bounds the entries that a node reads in a second to find hosts, because
 // forged packets can come from a new host each time. It takes 2 to 13 percent of the time of a
-// processor, more in a larger table. Beyond that, news that needs a search waits for a
+// processor, more in a larger table. Beyond that, updates that need a search wait for a
 // push/pull.
 const maxHostReads = 1 << 23
 
 // NoteHost learns from the ping of the member at known whether addresses are translated. Anybody can forge
 // such a ping. So one other host is only accepted as a member's. After a second one, this node
-// accepts news from all hosts.
+// accepts updates from all hosts.
 func (g *Gate) NoteHost(now time.Time, from *swim.Endpoint, known netip.AddrPort) {
 	h := &g.hosts
 	switch host := from.Addr.Addr(); {
@@ -92,7 +92,7 @@ func (g *Gate) SetSender(sender netip.AddrPort) { g.hosts.sender = sender }
 // Sender returns what SetSender was told.
 func (g *Gate) Sender() netip.AddrPort { return g.hosts.sender }
 
-// AddressAdded says that a member has a new address, so a stranger may be a member now.
+// AddressAdded says that a member has a new address, so a non-member may be a member now.
 func (g *Gate) AddressAdded() {
 	if !g.hosts.isMember {
 		g.hosts.lastSender = netip.AddrPort{}
@@ -142,7 +142,7 @@ func (g *Gate) SentByMember(now time.Time) bool {
 	return h.isMember
 }
 
-// MayReadNonMember reports whether this node may read the table of a stranger now.
+// MayReadNonMember reports whether this node may read the table of a non-member now.
 func (g *Gate) MayReadNonMember(now time.Time) bool {
 	return !now.Before(g.hosts.askAgain) && g.p.PushPullInterval > 0
 }
@@ -157,12 +157,12 @@ func (g *Gate) ReadsNonMember(now time.Time) {
 	h.askAgain = now.Add(h.askPause)
 }
 
-// MetNonMembers reports whether this node has read the table of a stranger lately.
+// MetNonMembers reports whether this node has read the table of a non-member lately.
 func (g *Gate) MetNonMembers(now time.Time) bool {
 	return now.Sub(g.hosts.askAgain) < g.p.PushPullInterval
 }
 
-// firstAskPause is the time between the first two tables of strangers that a node reads. Each further
-// pause is twice as long, up to PushPullInterval, so strangers can cause only a few. After a
-// PushPullInterval without such news the pauses are short again.
+// firstAskPause is the time between the first two tables of non-members that a node reads. Each further
+// pause is twice as long, up to PushPullInterval, so non-members can cause only a few. After a
+// PushPullInterval without such updates the pauses are short again.
 const firstAskPause = 100 * time.Millisecond

@@ -30,7 +30,7 @@ func (g *Gate) believesHost(now time.Time, i int) bool {
 	return g.SentByMember(now)
 }
 
-// When many nodes join a large cluster, the news comes from thousands of members in a second.
+// When many nodes join a large cluster, the updates come from thousands of members in a second.
 func TestUpdatesFromEveryMemberOfALargeTableCount(t *testing.T) {
 	const n = 10_000
 	now := time.Unix(1e9, 0)
@@ -38,7 +38,7 @@ func TestUpdatesFromEveryMemberOfALargeTableCount(t *testing.T) {
 	everyMember := func(when string) {
 		for i := 2; i < n; i++ {
 			if !g.believesHost(now, i) {
-				t.Fatalf("%s: the news of member %d does not count", when, i)
+				t.Fatalf("%s: the update from member %d does not count", when, i)
 			}
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A goodbye, or an accusation in a push/pull, makes this node send the member a packet at once: a
+// A leave message, or an accusation in a push/pull, makes this node send the member a packet at once: a
 // question. One compressed message can hold thousands of them. So this node sends MaxQuestions in
 // a second, and only the first MaxUnheardQuestions may go to unheard members. A member that is heard
 // is asked later in any case.

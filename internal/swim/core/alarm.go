@@ -96,8 +96,8 @@ func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
 	c.scheduleAlarm(now, a)
 }
 
-// brokenWireCounts reports whether a broken wire to m still counts when news brings this incarnation of m. The wire
-// counts during the alarm and for AlarmTime after the verdict, if updates can explain the higher incarnation.
+// brokenWireCounts reports whether a broken wire to m still counts when an update brings this incarnation of m. The wire
+// counts during the alarm and for AlarmTime after the verdict, if metadata changes can explain the higher incarnation.
 // An incarnation that is CallOutStep or more ahead comes from a call-out or a new process, and shows that m lives.
 func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bool {
 	if incarnation <= m.Incarnation() || incarnation-m.Incarnation() >= swim.CallOutStep {
@@ -110,7 +110,7 @@ func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bo
 }
 
 // resumeAlarm raises an alarm about the new incarnation of m. The evidence against the old one does not count,
-// because the news may come from a new process.
+// because the update may come from a new process.
 func (c *Core) resumeAlarm(now time.Time, m *member) {
 	if !c.mayAsk(now, m) {
 		return
@@ -121,8 +121,8 @@ func (c *Core) resumeAlarm(now time.Time, m *member) {
 	}
 }
 
-// hurryMetaChange lets a queued update of m travel like the news of a crash, because a witness has accused an older
-// incarnation. Members that have the update ignore the accusation, so the witness needs the update quickly.
+// hurryMetaChange lets a queued metadata change of m travel like the update about a crash, because a witness has accused an older
+// incarnation. Members that have the change ignore the accusation, so the witness needs the change quickly.
 func (c *Core) hurryMetaChange(now time.Time, m *member) {
 	if m.Update != nil && m.Update.Value.Class == gossip.MetaChange {
 		c.pacer.Hurry(c.health.Unsettled(now))
@@ -286,7 +286,7 @@ func (c *Core) declareCrashed(now time.Time, a *alarm) bool {
 		return false
 	}
 	if !a.broken && c.hasLivingNeighbour(now, a.member) {
-		return false // only the neighbour can tell a crash from a pause or a farewell
+		return false // only the neighbour can tell a crash from a pause or a close notification
 	}
 	detailsOf(a.member).suspicion.refused = a.refusals > 0
 	c.bury(now, a.member, true)

@@ -49,7 +49,7 @@ func TestAssignedMetadataIsAnnouncedOnlyByAMemberWithCompany(t *testing.T) {
 		v.self.Record().Meta = []byte("assigned")
 		v.Expire(v.now)
 		if (v.incarnation > before) != tt.announces || (v.self.Update != nil) != tt.announces {
-			t.Errorf("%+v: incarnation %d, news %+v", tt, v.incarnation, v.self.Update)
+			t.Errorf("%+v: incarnation %d, updates %+v", tt, v.incarnation, v.self.Update)
 		}
 	}
 }

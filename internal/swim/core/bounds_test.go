@@ -34,7 +34,7 @@ func TestTableIsBounded(t *testing.T) {
 	again.Incarnation = 2
 	s.handleAlive(now, again)
 	if s.table.Named("last").Incarnation() != 2 {
-		t.Error("a full table takes no news of its members")
+		t.Error("a full table takes no updates about its members")
 	}
 }
 
@@ -91,7 +91,7 @@ func TestUpdatesFromNonMembersAreIgnored(t *testing.T) {
 	for _, tt := range []struct {
 		pings    []string // where pings in the name of b have come from
 		ago      time.Duration
-		sender   string // where the news comes from
+		sender   string // where the update comes from
 		custom   bool   // the transport
 		believed bool
 	}{
@@ -130,7 +130,7 @@ func TestUpdateFromANonMemberCausesADialWithAName(t *testing.T) {
 		s.handleAlive(now, testkit.Alive("b", 1, 2))
 		s.Handle(now, &swim.Message{Type: wire.TypeAlive, Alive: *testkit.Alive("c", 1, 3), From: swim.Endpoint{Addr: netip.MustParseAddrPort(from)}})
 		if dials := s.fx.Dials; len(dials) != 1 || dials[0].To.Name != want || !dials[0].Peek {
-			t.Fatalf("news of c from %s: %+v, want a look at %s", from, dials, want)
+			t.Fatalf("updates about c from %s: %+v, want a look at %s", from, dials, want)
 		}
 		s.Dialed(now, s.fx.Dials[0].ID, true)
 		if openPushPulls(s) != 0 {
@@ -139,7 +139,7 @@ func TestUpdateFromANonMemberCausesADialWithAName(t *testing.T) {
 	}
 }
 
-// News from an unknown host is believed as soon as a member has reported a newcomer on that host.
+// Updates from an unknown host are believed as soon as a member has reported a newcomer on that host.
 func TestUpdateFromANewcomerIsBelieved(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
@@ -156,7 +156,7 @@ func TestUpdateFromANewcomerIsBelieved(t *testing.T) {
 	}
 }
 
-// This node reads the table of a host that sends it news of unknown members. Forged packets can
+// This node reads the table of a host that sends it updates about unknown members. Forged packets can
 // cause that only now and then, do not keep this node from doing it later, and end no search.
 func TestForgedUpdatesHaveNoLastingEffect(t *testing.T) {
 	s, now := loneCore(nil)
@@ -204,8 +204,8 @@ func countSent(s *Core, kind wire.Type, name string) (n int) {
 	return n
 }
 
-// Most members ask only once whether a goodbye is true. They must get the refutation, even if
-// longer news about invented members fills the ack.
+// Most members ask only once whether a leave message is true. They must get the refutation, even if
+// longer updates about invented members fill the ack.
 func TestOtherUpdatesDoNotCrowdOutARefutation(t *testing.T) {
 	for meta := range 100 {
 		s, now := loneCore(nil)
@@ -225,7 +225,7 @@ func TestOtherUpdatesDoNotCrowdOutARefutation(t *testing.T) {
 	}
 }
 
-// A compressed packet or push/pull holds very many goodbyes or accusations. Each can name a higher
+// A compressed packet or push/pull holds very many leave messages or accusations. Each can name a higher
 // incarnation of the same member, which may be invented at a third party's address.
 func TestQuestionsAreBounded(t *testing.T) {
 	for heard, want := range map[bool]int{true: admit.MaxQuestions, false: admit.MaxUnheardQuestions} {
@@ -247,7 +247,7 @@ func TestQuestionsAreBounded(t *testing.T) {
 	}
 }
 
-// A stranger can answer so slowly that this node is always reading one of its tables.
+// A non-member can answer so slowly that this node is always reading one of its tables.
 func TestSlowNonMemberStopsNoPushPull(t *testing.T) {
 	s, now := loneCore(func(p *swim.Params) { p.ProbeInterval = 0 })
 	s.handleAlive(now, testkit.Alive("b", 1, 2))

@@ -199,7 +199,7 @@ func (k *checker) watches() {
 	}
 }
 
-// deadlines checks that every deadline has a reason, and that there is one for the news.
+// deadlines checks that every deadline has a reason, and that there is one for the queued updates.
 func (k *checker) deadlines() {
 	c, w := k.c, k.waits
 	reasons := k.suspicions + w.probes + w.relays + w.pings + w.greetings + k.departures + k.formers + len(c.claims) + w.lateLooks
@@ -292,7 +292,7 @@ func (a awaited) waits() (w waits) {
 }
 
 // CheckRest returns an error while the core does more than probing and regular push/pulls.
-// In a healthy cluster without news it must stop that. CheckRest is for tests.
+// In a healthy cluster without updates it must stop that. CheckRest is for tests.
 func (c *Core) CheckRest() error {
 	// Only answers of others can improve a health score.
 	unwell := c.health.Score() > 0 && c.table.Live() > 1

@@ -97,7 +97,7 @@ func TestCheckNotices(t *testing.T) {
 func TestCheckRestNotices(t *testing.T) {
 	s, now := loneCore(nil)
 	if err := s.CheckRest(); err == nil {
-		t.Error("CheckRest passes although news waits to be gossiped")
+		t.Error("CheckRest passes although updates wait to be gossiped")
 	}
 	s.ForgetUpdates()
 	if err := s.CheckRest(); err != nil {

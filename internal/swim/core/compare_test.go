@@ -418,7 +418,7 @@ func TestRoundsOfPushPull(t *testing.T) {
 	v.roundsOf(61*time.Second, equal)
 	v.hurry(v.now, reconcile.Steady)
 	if got := v.roundsOf(200*time.Second, equal); got != "xxxC" {
-		t.Errorf("after gossip has cut news short: %s", got)
+		t.Errorf("after gossip has cut updates short: %s", got)
 	}
 }
 
@@ -487,7 +487,7 @@ func TestJoiningALargeClusterIsSilent(t *testing.T) {
 		origin, _ := v.BeginMerge(netip.Addr{}, true, nil, members)
 		v.Merge(v.now, origin, table)
 		if v.Queued() != want || v.table.Live() != members {
-			t.Errorf("%d of %d members, news about %d", v.table.Live(), members, v.Queued())
+			t.Errorf("%d of %d members, updates about %d", v.table.Live(), members, v.Queued())
 		}
 		if got := v.roundsOf(5*time.Second, Comparison{Ended: swim.Settled}); got != "xxx" {
 			t.Errorf("%d members: rounds %s", members, got)

@@ -6,17 +6,17 @@
 //
 //	core, member             the state of the protocol, and what it keeps of one member
 //	message, dial, send      what comes in: messages, acks, and the ends of streams; what goes out
-//	state, self, leave*      which state a member is in; this node; goodbyes
+//	state, self, leave*      which state a member is in; this node; leave messages
 //	probe*                   the failure detector
 //	suspicion*               how long a suspicion lasts; the last ping before a death
-//	gossip*, zones           which news is queued, and which members get it
+//	gossip*, zones           which updates are queued, and which members get it
 //	pushpull*                the exchange of tables
 //
 // What this library adds to it, in any order:
 //
 //	wires, alarm             idle streams to neighbours; the quick verdict when they break
 //	name                     two addresses claim one name
-//	nonmember                news from unknown hosts, and members that may be invented
+//	nonmember                updates from unknown hosts, and members that may be invented
 //	identity*, sealing       members with keys of their own; encryption version 2
 //	notice                   which members users see, and why a member is in its state
 //	health, heal, loss, watch the actions for the parts of these names
@@ -27,9 +27,9 @@
 // reads the settings and the table, gets the time, and returns a decision. It sends nothing and sets no timer.
 //
 //	table                    all members, by name, by rank and by zone
-//	gossip                   which news waits, and when the next round is due
+//	gossip                   which updates wait, and when the next round is due
 //	reconcile                when tables are exchanged, and how two of them are compared
-//	admit                    how much a stranger may make this node believe and send
+//	admit                    how much a non-member may make this node believe and send
 //	health                   how far this node can trust what it observes
 //	heal                     which lost members and seeds are tried, and when
 //	damping                  how long a member that keeps failing is hidden
@@ -309,7 +309,7 @@ func (c *Core) Self() *swim.Node {
 // Counts returns the number of members in each State.
 func (c *Core) Counts() [4]int { return c.table.Counts() }
 
-// Queued returns the number of members about which there is news to gossip.
+// Queued returns the number of members about which there is an update to gossip.
 func (c *Core) Queued() int { return c.gossip.Len() }
 
 // Health returns the health score of this node.

@@ -9,9 +9,9 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// wakeGossip schedules a round because there is news. So news does not wait for a fixed
-// tick, and a node without news does not wake up. A starved node lets the news about others gather, because
-// a packet costs it much the same whether it is full or not. Its own news may be a refutation, and does not wait.
+// wakeGossip schedules a round because there are updates. So updates do not wait for a fixed
+// tick, and a node without updates does not wake up. A starved node lets the updates about others gather, because
+// a packet costs it much the same whether it is full or not. Its own update may be a refutation, and does not wait.
 func (c *Core) wakeGossip(now time.Time) {
 	own, gather := c.self != nil && c.self.Update != nil, time.Duration(0)
 	if !own && c.health.Starved() {
@@ -39,7 +39,7 @@ func (c *Core) gossipAt(now, due time.Time) {
 	}
 }
 
-// gossipRound sends a packet to each of GossipNodes members. The queue chooses the news for each packet anew,
+// gossipRound sends a packet to each of GossipNodes members. The queue chooses the updates for each packet anew,
 // and the shell adds the broadcasts of the Delegate. Under load the round carries only those
 // broadcasts: see loadRound.
 func (c *Core) gossipRound(now time.Time) {
@@ -98,7 +98,7 @@ func (c *Core) roundTarget(now time.Time, r *roundPlan, i int) *member {
 		switch at := slices.Index(r.targets, m); {
 		case at > i:
 			r.targets[at], r.targets[i] = r.targets[i], m
-		case at < 0, c.gossip.LeastSent() == 0: // m gets a second packet only for new news that did not fit into the first
+		case at < 0, c.gossip.LeastSent() == 0: // m gets a second packet only for new updates that did not fit into the first
 			r.targets[i] = m
 		}
 	}
@@ -137,17 +137,17 @@ func (c *Core) sendGossip(now time.Time, r *roundPlan, i int, m *member) bool {
 const busyRetries = 4
 
 // SetBusy names the endpoints to which the transport is still sending gossip. Rounds leave
-// them out until the next call, because news that waits behind other news is late, and counts
+// them out until the next call, because an update that waits behind others is late, and counts
 // as sent. Pings and acks carry gossip to them all the same. The core keeps the map.
 func (c *Core) SetBusy(endpoints map[swim.Endpoint]bool) { c.busy = endpoints }
 
-// gossipIsBehind reports whether more news waits than gossip sends in a ProbeInterval. Under load
+// gossipIsBehind reports whether more updates wait than gossip sends in a ProbeInterval. Under load
 // only accusations and refutations count, because they go first.
 func (c *Core) gossipIsBehind() bool { return c.pacer.IsBehind(c.gossip.Of(gossip.Accusation).Len()) }
 
 // dropGossip empties the queue, because there is no member to send to. A node that
 // joins later gets the whole table by push/pull. An announcement of this node that
-// was never sent is repeated with the next news. Otherwise only the member that this
+// was never sent is repeated with the next update. Otherwise only the member that this
 // node joins would know about it, and a NodeSelectionDelegate may keep that member
 // from telling others.
 func (c *Core) dropGossip() {
@@ -170,7 +170,7 @@ func (c *Core) wakeForUser(now time.Time) {
 	}
 }
 
-// ExpectBroadcasts lets the broadcasts of the Delegate travel as fast as other news. The shell
+// ExpectBroadcasts lets the broadcasts of the Delegate travel as fast as other updates. The shell
 // calls it after new user messages have arrived, because the Delegate may pass them on. The
 // shell need not call it again before the returned time.
 func (c *Core) ExpectBroadcasts(now time.Time) (until time.Time) {

@@ -47,9 +47,9 @@ func TestShortRoundsTellTheDead(t *testing.T) {
 	s, now := crowdedCore(3, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = 0, 0, true })
 	now = pass(s, now, time.Minute)
 	s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
-	now = pass(s, now, 10*time.Second) // until the news has been sent
+	now = pass(s, now, 10*time.Second) // until the updates have been sent
 	if state := s.table.Named("m0").State(); state != swim.Dead || s.Queued() > 0 {
-		t.Fatalf("m0 is %v, and %d pieces of news wait", state, s.Queued())
+		t.Fatalf("m0 is %v, and %d updates wait", state, s.Queued())
 	}
 	s.WriteWasSlow(now, time.Minute)
 	told := 0

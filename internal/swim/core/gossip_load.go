@@ -13,7 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// noteChange counts an update or a return of a known member, and begins the load if it is time. For unknown members
+// noteChange counts a metadata change or a return of a known member, and begins the load if it is time. For unknown members
 // see queueUnknown.
 func (c *Core) noteChange(now time.Time) {
 	c.endLoadIfOver(now)
@@ -38,7 +38,7 @@ func (c *Core) endLoadIfOver(now time.Time) {
 	}
 }
 
-// cutHeadStart returns the head start with which news of a class is sent CutLimit times, or 0 if that news
+// cutHeadStart returns the head start with which an update of a class is sent CutLimit times, or 0 if that update
 // needs the whole transmit limit.
 func (c *Core) cutHeadStart(now time.Time, class table.Class) int {
 	if class < gossip.Join || !c.missesAreRepaired(now) {
@@ -47,7 +47,7 @@ func (c *Core) cutHeadStart(now time.Time, class table.Class) int {
 	return max(0, c.pacer.TransmitLimit()-c.pacer.CutLimit())
 }
 
-// cutShort returns cutHeadStart for news that is being queued under load. If that cuts the news short, it also
+// cutShort returns cutHeadStart for an update that is being queued under load. If that cuts the update short, it also
 // asks for extra rounds.
 func (c *Core) cutShort(now time.Time, class table.Class) (headStart int) {
 	headStart = c.cutHeadStart(now, class)
@@ -76,7 +76,7 @@ func (c *Core) missesAreRepaired(now time.Time) bool {
 	return c.pacer.Repaired()
 }
 
-// loadRound sends a round of news about members under load.
+// loadRound sends a round of updates about members under load.
 func (c *Core) loadRound(now time.Time) {
 	if c.gossip.Len() == 0 {
 		return
@@ -116,7 +116,7 @@ func (c *Core) loadRound(now time.Time) {
 }
 
 // loadTarget is patternTarget under load, for a packet that begins with the class first. It returns nil for a
-// random member. Joins and updates never travel with a ping here, so zones need no second step among all
+// random member. Joins and metadata changes never travel with a ping here, so zones need no second step among all
 // members, as they do in patternTarget.
 func (c *Core) loadTarget(now time.Time, first table.Class, limit int) *member {
 	sent, ok := c.pacer.LoadStep()
@@ -130,8 +130,8 @@ func (c *Core) loadTarget(now time.Time, first table.Class, limit int) *member {
 	return c.memberAtStep(now, sent/gossip.PatternStep, limit)
 }
 
-// leadingClass returns the earliest class of InOrder(first) that has news. That news decides about the target of
-// the packet. A class that has only an update of this node is skipped, because the update takes little of the packet.
+// leadingClass returns the earliest class of InOrder(first) that has updates. That class decides about the target of
+// the packet. A class that has only a metadata change of this node is skipped, because that takes little of the packet.
 func (c *Core) leadingClass(first table.Class) table.Class {
 	ownMetaChange := c.self != nil && c.self.Update != nil && c.announcedMetaChange()
 	for _, class := range gossip.InOrder(first) {
@@ -144,15 +144,15 @@ func (c *Core) leadingClass(first table.Class) table.Class {
 	return gossip.Accusation
 }
 
-// announcedMetaChange reports whether the last news about this node is an ordinary update. It is not
+// announcedMetaChange reports whether the last update about this node is an ordinary metadata change. It is not
 // if the node is leaving, or was accused less than a ProbeInterval before.
 func (c *Core) announcedMetaChange() bool {
 	return !c.leaving && c.own.announced.Sub(c.own.accusedAt) > c.p.ProbeInterval
 }
 
-// fillByClass takes the place of takeUpdates under load. It fills the last datagram, which is empty and goes to m, with news
-// from the classes of InOrder(first), one after the other. If m reads short records, m gets joins and updates in that
-// form, or an offer of them. fillByClass returns the bytes that it has used, and whether some news had no room.
+// fillByClass takes the place of takeUpdates under load. It fills the last datagram, which is empty and goes to m, with updates
+// from the classes of InOrder(first), one after the other. If m reads short records, m gets joins and metadata changes in that
+// form, or an offer of them. fillByClass returns the bytes that it has used, and whether some updates had no room.
 func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, full bool) {
 	room, offers := c.p.PacketRoom, c.gossip.Offers()
 	waiting := c.gossip.Len()
@@ -190,8 +190,8 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 	return min(room, used), waiting > 0
 }
 
-// classOf returns the class in which n is queued. An update that replaces a queued refutation takes over
-// its class, because the update must now refute the accusation at all members.
+// classOf returns the class in which n is queued. A metadata change that replaces a queued refutation takes over
+// its class, because the change must now refute the accusation at all members.
 func (c *Core) classOf(n *update) table.Class {
 	e := n.About.Update
 	replacesRefutation := n.Class == gossip.MetaChange && e != nil && e.Value.Class == gossip.Accusation && e.Value.Kind == wire.TypeAlive
@@ -208,7 +208,7 @@ func (c *Core) mayOffer(m *member) bool {
 		len(c.p.Name) <= gossip.OfferAbove && len(m.Name()) <= math.MaxUint8 && !c.p.Identity.On && foreignVersions(m) == nil
 }
 
-// handleOffer asks for the offered records that may be news. The request goes to the known address of a member
+// handleOffer asks for the offered records that may be new. The request goes to the known address of a member
 // that has been heard, or that has sent the offer from there. It is no longer than the offer. So a forged offer reaches
 // no third party that the ack of a forged ping would not reach.
 func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) {

@@ -59,7 +59,7 @@ func (b *loadBench) record(i int, incarnation uint32, meta int) *wire.Alive {
 	return a
 }
 
-// update changes the metadata of member i, and returns the key of that news in sent.
+// update changes the metadata of member i, and returns the key of that update in sent.
 func (b *loadBench) update(i, meta int) string {
 	incarnation := b.Member(fmt.Sprint("m", i)).Incarnation + 1
 	b.handleAlive(b.now, b.record(i, incarnation, meta))
@@ -181,7 +181,7 @@ func TestLoadTakesSteadyChanges(t *testing.T) {
 		b.pass(time.Minute)
 		b.accuse(1)
 		if b.pacer.Loaded() || b.Queued() != 1 {
-			t.Errorf("%+v: a minute later %d pieces of news wait, and load is %v", tt, b.Queued(), b.pacer.Loaded())
+			t.Errorf("%+v: a minute later %d updates wait, and load is %v", tt, b.Queued(), b.pacer.Loaded())
 		}
 	}
 }
@@ -302,7 +302,7 @@ func TestLongQueuesLoseWhatWasSentThreeTimes(t *testing.T) {
 		times[n]++
 	}
 	if len(b.sent) != 1500 || times[1]+times[2] > 0 || times[3] < 1500-gossip.ShedAbove || times[gossip.CutTransmits] < gossip.ShedAbove-200 {
-		t.Errorf("pieces of news by their transmissions: %v", times)
+		t.Errorf("updates by their transmissions: %v", times)
 	}
 }
 

@@ -102,7 +102,7 @@ func TestOffersCauseRequestsForUpdatesAtMembersOnly(t *testing.T) {
 	}
 	for what, o := range map[string]wire.Offer{
 		"of known records":         {From: []byte("m5"), Records: wire.AppendOffered(nil, 1, "m1")},
-		"from a stranger":          {From: []byte("stranger"), Records: records},
+		"from a non-member":        {From: []byte("stranger"), Records: records},
 		"from v0.7.0":              {From: []byte("m0"), Records: records},
 		"from a dead member":       {From: []byte("m3"), Records: records},
 		"from an unheard member":   {From: []byte("m10"), Records: records},

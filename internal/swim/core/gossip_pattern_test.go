@@ -11,7 +11,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// While all fresh news fits into one packet, no member gets two packets of a round.
+// While all fresh updates fit into one packet, no member gets two packets of a round.
 func TestRoundTellsEachOnce(t *testing.T) {
 	s, now := crowdedCore(3, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
 	for i := range 100 {
@@ -31,7 +31,7 @@ func TestRoundTellsEachOnce(t *testing.T) {
 	}
 }
 
-// The first transmission of each piece of news goes to the same member of the pattern, even if the news takes
+// The first transmission of each update goes to the same member of the pattern, even if the updates take
 // several packets.
 func TestFirstTransmissionsFollowThePattern(t *testing.T) {
 	s, now := crowdedCore(100, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
@@ -114,7 +114,7 @@ func TestUserBroadcastsMeetTheWholePattern(t *testing.T) {
 	}
 }
 
-// X49: only the first transmissions of news get packets of their own at once, and fewer of them
+// X49: only the first transmissions of updates get packets of their own at once, and fewer of them
 // after a refutation. Rounds that ask the Delegate do not hurry the rest.
 func TestRepeatsOfUpdatesWait(t *testing.T) {
 	for unsettled, want := range map[bool]int{false: gossip.FreshPackets, true: gossip.FreshPackets / 2} {

@@ -8,8 +8,8 @@ import (
 )
 
 // gossipTargets returns random members for a round. Members dead for less than GossipToTheDeadTime
-// get news too, because they may still refute. Unheard members get no gossip, and one of them gets a greeting.
-// full says that the last packet had no room for all news.
+// get updates too, because they may still refute. Unheard members get no gossip, and one of them gets a greeting.
+// full says that the last packet had no room for all updates.
 func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 	greeted, packets := false, c.p.GossipNodes
 	if full && c.pacer.ManyHaveCrashed() {
@@ -71,12 +71,12 @@ func (c *Core) choose(k int, eligible func(*member) bool) []*member {
 // patternTarget returns the member that gets packet i of a round, or nil if a
 // random one gets it.
 //
-// If all targets were random, and each node sent a piece of news λ times, the news would
+// If all targets were random, and each node sent an update λ times, the update would
 // miss a member with probability e^-λ. So every second transmission, from the first on,
 // follows a pattern: its target is the member at a fixed distance behind this node in the
 // order of ranks. Members that are gone do not count. All nodes use the same distance for
 // the same transmission, and change it every PatternLasts. So each member is the target
-// of equally many nodes, and misses the news only if all of them miss it. If the new news
+// of equally many nodes, and misses the update only if all of them miss it. If what is new
 // does not fit into one packet, the rest goes to the same member.
 func (c *Core) patternTarget(now time.Time, i, limit int, hasUpdates bool) *member {
 	if !c.followsPattern() {

@@ -28,7 +28,7 @@ func appendUpdate(dst []byte, n *update) []byte {
 	return recordOf(n, new(swim.Versions)).Append(dst)
 }
 
-// recordOf returns the message of news of the kind alive. Its version bytes may be in room.
+// recordOf returns the message of an update of the kind alive. Its version bytes may be in room.
 func recordOf(n *update, room *swim.Versions) wire.Alive {
 	m, incarnation, vsn := n.About.Record(), n.Incarnation, versionsOf(n.About, room)
 	if s := signedOf(n.About); s != nil && s.entry.Node != nil {
@@ -49,8 +49,8 @@ func addUpdate(fx *swim.Effects, n *update, short bool) int {
 	return fx.Keep(appendUpdate(fx.Buf, n))
 }
 
-// queueUrgent queues news that is not about a newcomer. Such news has a burst of rounds
-// of its own: see gossip.Pacer.Urge. Under load an update has none.
+// queueUrgent queues an update that is not about a newcomer. Such an update has a burst of rounds
+// of its own: see gossip.Pacer.Urge. Under load a metadata change has none.
 func (c *Core) queueUrgent(now time.Time, n update, headStart int) {
 	if !c.pacer.Loaded() || !c.isMetaChange(&n) {
 		c.pacer.Urge()
@@ -58,7 +58,7 @@ func (c *Core) queueUrgent(now time.Time, n update, headStart int) {
 	c.queue(now, n, headStart)
 }
 
-// isMetaChange reports whether n is an ordinary update. One of this node counts too, although it is queued with the accusations.
+// isMetaChange reports whether n is an ordinary metadata change. One of this node counts too, although it is queued with the accusations.
 func (c *Core) isMetaChange(n *update) bool {
 	if c.classOf(n) == gossip.MetaChange {
 		return true
@@ -66,8 +66,8 @@ func (c *Core) isMetaChange(n *update) bool {
 	return n.About == c.self && c.announcedMetaChange()
 }
 
-// queue adds news to the gossip, in place of older news about the same member, and
-// schedules a round. The news starts as if it had been sent headStart times; headStart
+// queue adds an update to the gossip, in place of an older one about the same member, and
+// schedules a round. The update starts as if it had been sent headStart times; headStart
 // must be below the transmit limit.
 func (c *Core) queue(now time.Time, n update, headStart int) {
 	c.push(now, n, headStart)
@@ -100,14 +100,14 @@ func (c *Core) queueAlive(now time.Time, m *member) {
 	c.queueUrgent(now, update{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()}, 0)
 }
 
-// queueMetaChange queues the news that m, which was alive, has new metadata.
+// queueMetaChange queues the message that m, which was alive, has new metadata.
 func (c *Core) queueMetaChange(now time.Time, m *member) {
 	c.noteChange(now)
 	c.queueUrgent(now, update{Kind: wire.TypeAlive, Class: gossip.MetaChange, About: m, Incarnation: m.Incarnation()}, 0)
 }
 
-// queueUnknown queues the news of m, whose name was not in the table. Above ManyMembers, gossip cannot
-// send each newcomer of a mass start as often as other news. So there a newcomer counts as a change: see noteChange.
+// queueUnknown queues the update about m, whose name was not in the table. Above ManyMembers, gossip cannot
+// send each newcomer of a mass start as often as other updates. So there a newcomer counts as a change: see noteChange.
 // And a node that joins gossips none of the table, because that would take minutes. Comparisons bring what a member misses.
 func (c *Core) queueUnknown(now time.Time, m *member) {
 	if c.merge.running && c.merge.origin.silent {
@@ -123,10 +123,10 @@ func (c *Core) queueUnknown(now time.Time, m *member) {
 	c.queueNewcomer(now, m, gossip.Join, true)
 }
 
-// queueNewcomer queues the news that m is new. When hundreds of members join, this is
-// most of what is sent, so it is sent a little less often than other news. A member that
+// queueNewcomer queues the message that m is new. When hundreds of members join, this is
+// most of what is sent, so it is sent a little less often than other updates. A member that
 // misses it learns of m from a push/pull, and newcomers begin one soon. unknown says that m's name
-// was not in the table. class is Join, or Accusation if the news may refute a verdict.
+// was not in the table. class is Join, or Accusation if the update may refute a verdict.
 func (c *Core) queueNewcomer(now time.Time, m *member, class table.Class, unknown bool) {
 	n := update{Kind: wire.TypeAlive, Class: class, About: m, Incarnation: m.Incarnation(), ForNewcomer: unknown && c.p.Identity.On}
 	headStart := min(2, c.pacer.TransmitLimit()/newcomerSaving)
@@ -137,7 +137,7 @@ func (c *Core) queueNewcomer(now time.Time, m *member, class table.Class, unknow
 	c.queue(now, n, headStart)
 }
 
-// News about a newcomer starts as if it had been sent limit/newcomerSaving times, 2 at
+// An update about a newcomer starts as if it had been sent limit/newcomerSaving times, 2 at
 // most, where limit is the transmit limit. After a join storm all members know each other
 // as soon as without this saving. With limit/3 it takes a second longer.
 const newcomerSaving = 7
@@ -162,7 +162,7 @@ func (c *Core) queueConfirmation(now time.Time, m *member, a accusation) {
 	c.queueSuspect(now, m, a, headStart)
 }
 
-// markWitness queues the accusation of m again as news of a crash, if from is its accuser. The first
+// markWitness queues the accusation of m again as an update about a crash, if from is its accuser. The first
 // copy may have come through v0.7.0, which drops the witness flag.
 func (c *Core) markWitness(now time.Time, m *member, from string) {
 	if e := m.Update; e != nil && e.Value.Kind == wire.TypeSuspect && *e.Value.From == from {
@@ -181,7 +181,7 @@ func deadUpdate(m *member, from string) update {
 }
 
 // takeUpdates appends to fx.Msgs the messages for the last datagram, and returns how many of its room
-// bytes they take. News that has now been sent limit times leaves the queue, and its ticket
+// bytes they take. An update that has now been sent limit times leaves the queue, and its ticket
 // completes. For empty see transmit.Queue.Next. Under load takeUpdates takes only accusations.
 func (c *Core) takeUpdates(room, limit int, empty bool) (used int) {
 	queue := c.gossip.Of(gossip.Accusation)
@@ -199,7 +199,7 @@ func (c *Core) takeUpdates(room, limit int, empty bool) (used int) {
 	return used
 }
 
-// removeUpdates removes the news from the class first on that has been sent this often, and reports whether there was any.
+// removeUpdates removes the updates from the class first on that have been sent this often, and reports whether there were any.
 func (c *Core) removeUpdates(first table.Class, sent int) (some bool) {
 	for class := first; class <= gossip.MetaChange; class++ {
 		for _, e := range c.gossip.Of(class).RemoveSent(sent) {
@@ -210,7 +210,7 @@ func (c *Core) removeUpdates(first table.Class, sent int) (some bool) {
 	return some
 }
 
-// dropUpdate removes the news about m.
+// dropUpdate removes the update about m.
 func (c *Core) dropUpdate(m *member) {
 	if e := m.Update; e != nil {
 		c.gossip.Of(e.Value.Class).Remove(e)

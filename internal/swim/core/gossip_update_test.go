@@ -39,7 +39,7 @@ func TestGossipQueueCompletesTickets(t *testing.T) {
 	completes("the first push")
 	q.gossip.Await(a.Update, 1)
 	q.push(updateOf(b), 8, 0)
-	completes("news about another")
+	completes("an update about another")
 	q.push(updateOf(a), 8, 0)
 	completes("the second push", 1)
 	q.gossip.Await(a.Update, 2)
@@ -52,7 +52,7 @@ func TestGossipQueueCompletesTickets(t *testing.T) {
 	q.gossip.Await(a.Update, 3)
 	q.push(updateOf(b), 8, 0)
 	q.dropUpdate(b)
-	q.dropUpdate(b) // the member has no news any more
+	q.dropUpdate(b) // the member has no update any more
 	q.push(updateOf(b), 8, 0)
 	q.ForgetUpdates()
 	if q.Queued() != 0 || len(q.fx.Msgs) != 0 {
@@ -61,7 +61,7 @@ func TestGossipQueueCompletesTickets(t *testing.T) {
 	completes("emptying it", 3)
 }
 
-// A later change of a member does not change the news that is queued about it.
+// A later change of a member does not change the update that is queued about it.
 func TestUpdateIsOfItsTime(t *testing.T) {
 	var members table.Table
 	m := members.Insert(&swim.Record{Node: swim.Node{Name: "a", Addr: []byte{1, 2, 3, 4}, Port: 5, Meta: []byte("meta"), PMin: 1, PMax: 5, PCur: 2}}, 7, protocolStart)
@@ -78,7 +78,7 @@ func TestUpdateIsOfItsTime(t *testing.T) {
 		t.Errorf("sends %q, want %q", fx.Msgs, want)
 	}
 	if m.Update != nil {
-		t.Error("the member still has news")
+		t.Error("the member still has an update")
 	}
 }
 
@@ -111,7 +111,7 @@ func TestFillDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// One operation fills a datagram, and then queues as many pieces of news as have left the queue.
+// One operation fills a datagram, and then queues as many updates as have left the queue.
 func BenchmarkGossipQueueFill(b *testing.B) {
 	for _, n := range []int{100, 1_000, 10_000, 100_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

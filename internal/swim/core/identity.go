@@ -128,7 +128,7 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 	claimsKeyedName := moved && have.key != nil
 	switch {
 	case provenKey && !newer && !restartedElsewhere:
-		return false // old news
+		return false // old updates
 	case got.until > have.until && !provenKey && (newer || claimsKeyedName):
 		// The certificate that lasts longer wins, even against a thief who answers with the former key.
 		if c.accepts(now, a) {
@@ -196,7 +196,7 @@ func isAsIn(m *member, a *wire.Alive) bool {
 	return a.Incarnation == m.Incarnation() && bytes.Equal(a.Meta, m.Record().Meta) && bytes.HasPrefix(a.Vsn, m.Record().Vsn())
 }
 
-// noteKey is called before a record of m is stored. It reports a change of m's key, and forgets m's goodbye.
+// noteKey is called before a record of m is stored. It reports a change of m's key, and forgets m's leave message.
 func (c *Core) noteKey(m *member, vsn []byte) {
 	if have := c.credentialOf(foreignVersions(m)); have.key != nil && !have.sameKey(c.credentialOf(vsn)) && m.State() != swim.Left {
 		c.trace(swim.TraceEvent{Kind: swim.TraceNewKey, Node: m.Name()})
@@ -253,7 +253,7 @@ func (c *Core) accusedIncarnation(m *member, incarnation uint32) uint32 {
 	return incarnation
 }
 
-// hasSigned reports whether the signature of a goodbye is by m's key, and not from a former process.
+// hasSigned reports whether the signature of a leave message is by m's key, and not from a former process.
 func (c *Core) hasSigned(m *member, d *wire.Dead) bool {
 	have, got := c.credentialOf(foreignVersions(m)), d.Credential()
 	return bytes.Equal(got.Key, have.key) && got.Started >= knownStart(m, have)

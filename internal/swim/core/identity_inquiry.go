@@ -131,13 +131,13 @@ func (c *Core) ownRecordShown(now time.Time, m *member, a *wire.Alive) {
 	case !c.accepts(now, a):
 	case isAsIn(m, a) && (have.key == nil || have.sameKey(got)):
 		c.addFlags(now, m, swim.FlagsOf(a.Vsn))
-		c.setVersions(now, m, a.Vsn) // no news for others
+		c.setVersions(now, m, a.Vsn) // nothing new for others
 	default:
 		c.alive(now, m, a, a.Port)
 	}
 }
 
-// setVersions replaces m's foreign version bytes. The queue must know the new length of news about m.
+// setVersions replaces m's foreign version bytes. The queue must know the new length of the update about m.
 func (c *Core) setVersions(now time.Time, m *member, vsn []byte) {
 	keepForeignVersions(m, vsn)
 	if e := m.Update; e != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A node with a key signs each of its records, and its goodbye. The signer is the program's code, and may be slow.
+// A node with a key signs each of its records, and its leave message. The signer is the program's code, and may be slow.
 // So the core changes its record at once, but goes on sending the last signed one until the signature is there:
 //
 //	refute, UpdateMeta, Leave ► Effects.Sign ► the shell: Unsigned, sign, Signed ► gossip
@@ -17,7 +17,7 @@ import (
 // signed holds the signed data of a member that its version bytes have no room for.
 type signed struct {
 	entry    swim.Entry // for this node only: the record that the version bytes sign
-	leaveSig []byte     // the Sig of the goodbye, or nil
+	leaveSig []byte     // the Sig of the leave message, or nil
 }
 
 // signedOf returns nil for most members.
@@ -27,7 +27,7 @@ func signedOf(m *member) *signed { return historyOf(m).signed }
 type signing struct {
 	own         wire.Credential // without a signature
 	first       *Statement      // from Introduce until Start
-	leaveQueued bool            // Leave has queued a goodbye
+	leaveQueued bool            // Leave has queued a leave message
 	ticket      swim.Ticket     // of UpdateMeta or Leave
 	waiting     []swim.Endpoint // these nodes get the signed record directly
 }
@@ -40,7 +40,7 @@ type Statement struct {
 	entry     swim.Entry
 	own       wire.Credential
 	IsLeave   bool
-	Signature []byte // the shell sets it; it may stay nil for a goodbye
+	Signature []byte // the shell sets it; it may stay nil for a leave message
 }
 
 // Bytes returns what is to be signed.
@@ -134,7 +134,7 @@ func keepSigned(m *member, s *Statement) {
 }
 
 // afterSignature makes ticket wait for the signature, and then for the gossip. An older ticket that waits for a
-// signature completes, as it does in the gossip queue when newer news replaces its news.
+// signature completes, as it does in the gossip queue when a newer update replaces the one that it waits for.
 func (s *signing) afterSignature(fx *swim.Effects, ticket swim.Ticket) {
 	if older := s.ticket; older != 0 {
 		fx.Completed = append(fx.Completed, swim.Completion{Ticket: older, OK: true})

@@ -43,7 +43,7 @@ func FuzzIdentities(f *testing.F) {
 	})
 }
 
-// A suspicion that runs out while a forged goodbye is being checked waits for the result. It must
+// A suspicion that runs out while a forged leave message is being checked waits for the result. It must
 // go on when the member answers that it stays.
 func TestSuspicionGoesOnAfterAForgedLeaveMessage(t *testing.T) {
 	k := &keyedCore{t: t, now: time.Unix(1_800_000_000, 0)}
@@ -258,7 +258,7 @@ func (k *keyedCore) settle() {
 	}
 	k.wake = k.wake || fx.Sign
 	for _, done := range fx.Completed {
-		if !k.tickets[done.Ticket] && !c.LeaveConfirmed() { // the acks and the gossip of a goodbye both complete its ticket
+		if !k.tickets[done.Ticket] && !c.LeaveConfirmed() { // the acks and the gossip of a leave message both complete its ticket
 			k.t.Fatalf("ticket %d completes again", done.Ticket)
 		}
 		delete(k.tickets, done.Ticket)

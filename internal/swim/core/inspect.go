@@ -24,8 +24,8 @@ type Member struct {
 // Gone reports whether the node is dead, has left or is not known.
 func (m Member) Gone() bool { return m.Record == nil || m.State >= swim.Dead }
 
-// Update returns the number of the news about the member that waits to be gossiped, and how
-// often that news has been sent. Later news has a higher number. No news has the number 0.
+// Update returns the number of the update about the member that waits to be gossiped, and how
+// often that update has been sent. A later update has a higher number. The number is 0 if none waits.
 func (m Member) Update() (number uint64, transmits int) {
 	if m.update == nil {
 		return 0, 0
@@ -33,7 +33,7 @@ func (m Member) Update() (number uint64, transmits int) {
 	return m.update.ID(), m.update.Transmits()
 }
 
-// AppendUpdate appends the message with that news. It appends nothing if there is no news.
+// AppendUpdate appends the message with that update. It appends nothing if there is no update.
 func (m Member) AppendUpdate(dst []byte) []byte {
 	if m.update == nil {
 		return dst
@@ -74,7 +74,7 @@ func (c *Core) Running() []*swim.Node {
 }
 
 // Know adds members that are alive at incarnation 1, as if the core had known them for a
-// long time: it tells neither users nor other members. It drops all other news, too.
+// long time: it tells neither users nor other members. It drops all other updates, too.
 func (c *Core) Know(now time.Time, members []*swim.Record) {
 	c.table.Reserve(1 + len(members))
 	for _, r := range members {
@@ -99,7 +99,7 @@ func (c *Core) SpreadPushPulls(now time.Time) {
 	}
 }
 
-// ForgetUpdates drops all news that waits to be gossiped.
+// ForgetUpdates drops all updates that wait to be gossiped.
 func (c *Core) ForgetUpdates() {
 	c.removeUpdates(gossip.Accusation, 0)
 	c.gossip.Trim() // the queue was empty before the last entries were freed

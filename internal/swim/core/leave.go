@@ -10,14 +10,14 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A goodbye is a dead message that a member sends about itself. This file has both sides
+// A leave message is a dead message that a member sends about itself. This file has both sides
 // of it: how this node leaves, and when this node believes that another member leaves.
 
-// Leave announces that this node leaves. The ticket completes when the news has been sent
+// Leave announces that this node leaves. The ticket completes when the leave message has been sent
 // as often as the retransmit limit says, or when all members that sendLeave has told
 // have answered.
 //
-// A node whose name belongs to another node sends no goodbye: the others would take its goodbye
+// A node whose name belongs to another node sends no leave message: the others would take its leave message
 // for that of the owner.
 func (c *Core) Leave(now time.Time) swim.Ticket {
 	if c.leaving {
@@ -55,25 +55,25 @@ type ownLeave struct {
 
 	// See AwaitRemoval.
 	removal    swim.Ticket
-	questioned time.Time // when a packet last brought this node its own goodbye
+	questioned time.Time // when a packet last brought this node its own leave message
 	listers    []*member // the members that may still list this node; nil if they are too many to track
 }
 
 // leaveTold is how many members are told directly that this node leaves. If all of them
-// confirm it, the news reaches every member without further help from this node.
+// confirm it, the update reaches every member without further help from this node.
 const leaveTold = 3
 
-// sendLeave pings a few members with the news that this node leaves, because their acks
+// sendLeave pings a few members with the message that this node leaves, because their acks
 // show that it has arrived. A program often ends as soon as Leave returns, and then no member would repeat
-// news that the network has lost.
+// a message that the network has lost.
 //
 // If this node has only just joined, these members may not know it yet, and would ignore
-// its goodbye. So the packet first says that this node is alive, if there is room.
+// its leave message. So the packet first says that this node is alive, if there is room.
 func (c *Core) sendLeave(now time.Time, wait swim.Ticket) {
 	var told []*member
 	lives := func(m *member) bool { return m != c.self && m.State() == swim.Alive }
 	if c.p.Identity.On {
-		// Members with a key come first, because v0.7.0 would pass the goodbye on without its signature.
+		// Members with a key come first, because v0.7.0 would pass the leave message on without its signature.
 		told = slices.Clone(c.choose(leaveTold, func(m *member) bool { return lives(m) && c.keyed(m) }))
 	}
 	told = append(told, c.choose(leaveTold-len(told), func(m *member) bool { return lives(m) && !c.keyed(m) })...)
@@ -104,7 +104,7 @@ func (f *ownLeave) answered(fx *swim.Effects) {
 // LeaveConfirmed reports whether all members that sendLeave has told have answered.
 func (c *Core) LeaveConfirmed() bool { return c.ownLeave != nil && c.ownLeave.unanswered == 0 }
 
-// Anybody can send a goodbye in the name of a member. So this node passes a goodbye on at
+// Anybody can send a leave message in the name of a member. So this node passes a leave message on at
 // once, but believes it a little later, and only after it has asked the member:
 //
 //	dead b, from b                            b has left
@@ -113,25 +113,25 @@ func (c *Core) LeaveConfirmed() bool { return c.ownLeave != nil && c.ownLeave.un
 //
 // Only a few nodes send the first ping. The others wait one GossipInterval longer, and
 // usually hear the refutation before they would ask. They do not ask an unheard member at all,
-// because a stranger could invent members that say goodbye, and make all nodes ping one address.
+// because a non-member could invent members that leave, and make all nodes ping one address.
 // For an exception see mayAskUnheard.
 //
 // An ack is no refutation, because a node that has left answers until its process ends. It
 // says in the ack that it has left, and then the asker waits no longer. For a member
 // of hashicorp/memberlist, which does not say so, see exitCheck.
 //
-// A member with a key signs its goodbye: see signedLeave. A goodbye without the signature may have come
+// A member with a key signs its leave message: see signedLeave. A leave message without the signature may have come
 // through v0.7.0. This node then asks the member as above, with two differences. An ack without Left shows that
-// the member stays. And this node gossips the goodbye only when it believes it.
+// the member stays. And this node gossips the leave message only when it believes it.
 //
-// A goodbye in another node's table may be that of a former process, and minutes old. This node gossips
+// A leave message in another node's table may be that of a former process, and minutes old. This node gossips
 // it only when it believes it, and gives the member the longest time. Otherwise a member that has restarted
 // would have to refute at all nodes within two ack timeouts.
 //
-// A member that says goodbye never counts as failed, even if its process ends at once:
+// A member that sends a leave message never counts as failed, even if its process ends at once:
 // accusations of the same incarnation are ignored from now on.
 
-// departure is another member's goodbye that this node does not believe yet.
+// departure is another member's leave message that this node does not believe yet.
 type departure struct {
 	ping
 	member  *member
@@ -143,14 +143,14 @@ type departure struct {
 }
 
 // departureAskers is how many members, on average, ask at once. So the answers to a forged
-// goodbye cost the same in a cluster of any size. The exception is exitCheck, in which all members ask.
+// leave message cost the same in a cluster of any size. The exception is exitCheck, in which all members ask.
 const departureAskers = 4
 
 // departureMost is how long a member can have to refute, besides the GossipInterval. A process
 // often ends at once, and the program should not see it for long after that.
 const departureMost = time.Second
 
-// hearLeave handles the news that m, alive or suspect here, says that it leaves.
+// hearLeave handles the leave message of m, which is alive or suspect here.
 func (c *Core) hearLeave(now time.Time, m *member, incarnation uint32, sender netip.AddrPort) {
 	mustAsk := c.keyed(m) && !c.heard(now, m) // neither gossip nor departureDue would tell m
 	if mustAsk && !c.mayAsk(now, m) {
@@ -183,7 +183,7 @@ func (c *Core) hearLeave(now time.Time, m *member, incarnation uint32, sender ne
 	c.startExitCheck(now, f)
 }
 
-// askLeaver sends the member its goodbye with a ping, so that the ack can carry the
+// askLeaver sends the member its leave message with a ping, so that the ack can carry the
 // refutation.
 func (c *Core) askLeaver(f *departure) {
 	m := f.member
@@ -209,7 +209,7 @@ func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
 	}
 }
 
-// departureDue asks the member for the last time, or believes its goodbye.
+// departureDue asks the member for the last time, or believes its leave message.
 func (c *Core) departureDue(now time.Time, f *departure) {
 	c.hurryLeave(now, f)
 	if now.Before(f.exit.until) {
@@ -227,7 +227,7 @@ func (c *Core) departureDue(now time.Time, f *departure) {
 }
 
 // believeLeave makes m left. If half of the members are gone, this may be a partition in which an attacker
-// forges goodbyes. So this node looks for m, unless m has answered that it has left. At least one side of each
+// forges leave messages. So this node looks for m, unless m has answered that it has left. At least one side of each
 // partition loses half of the members.
 func (c *Core) believeLeave(now time.Time, m *member) {
 	f := detailsOf(m).departure
@@ -244,7 +244,7 @@ func (c *Core) believeLeave(now time.Time, m *member) {
 	c.nameIsFree(now, m)
 }
 
-// endDeparture forgets m's goodbye, and reports whether there was one.
+// endDeparture forgets m's leave message, and reports whether there was one.
 func (c *Core) endDeparture(m *member) bool {
 	f := detailsOf(m).departure
 	if f == nil {
@@ -255,8 +255,8 @@ func (c *Core) endDeparture(m *member) bool {
 	return true
 }
 
-// earlyLeave is the goodbye of an unknown node. A node that leaves right after Join is often
-// faster than the news that it has joined, and would be reported as failed.
+// earlyLeave is the leave message of an unknown node. A node that leaves right after Join is often
+// faster than the message that it has joined, and would be reported as failed.
 type earlyLeave struct {
 	rank        uint64 // stands for the name, which may be long
 	incarnation uint32
@@ -274,7 +274,7 @@ func (all *earlyLeaves) keep(now time.Time, d *wire.Dead) {
 	*all = append(kept[max(0, len(kept)+1-maxEarlyLeaves):], g)
 }
 
-// applyEarlyLeave handles the goodbye of the newcomer m, if that has come first.
+// applyEarlyLeave handles the leave message of the newcomer m, if that has come first.
 func (c *Core) applyEarlyLeave(now time.Time, m *member) {
 	c.earlyLeaves = slices.DeleteFunc(c.earlyLeaves, func(g earlyLeave) bool { return now.Sub(g.at) > departureMost })
 	for _, g := range c.earlyLeaves {

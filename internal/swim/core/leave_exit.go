@@ -6,7 +6,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// A member of hashicorp/memberlist never confirms its goodbye, and its process usually ends at once. Requests to it
+// A member of hashicorp/memberlist never confirms its leave message, and its process usually ends at once. Requests to it
 // would fail for the whole wait of a departure. So this node checks whether the process has ended, with pauses that double:
 //
 //	dead b, from b     6 ms                          12 ms
@@ -44,7 +44,7 @@ func (c *Core) startExitCheck(now time.Time, f *departure) {
 	c.timers.Set(now, &f.timer, first)
 }
 
-// checkExit believes the goodbye, or asks again. All pings have one number, so that a late ack counts.
+// checkExit believes the leave message, or asks again. All pings have one number, so that a late ack counts.
 func (c *Core) checkExit(now time.Time, f *departure) {
 	m, e := f.member, &f.exit
 	switch {

@@ -10,7 +10,7 @@ import (
 )
 
 // A program stops serving when Leave returns, so by then no member may list its node. A member removes the node when
-// the node has confirmed its goodbye: see hearLeave. So the node tells each member directly, and counts their questions:
+// the node has confirmed its leave message: see hearLeave. So the node tells each member directly, and counts their questions:
 //
 //	leaving node                member
 //	dead ─────────────────────► comes from the node's own address, so the member asks at once
@@ -24,7 +24,7 @@ import (
 // and their packets must fit into the buffer of a socket.
 const leaveDirect = 128
 
-// tellRest sends the goodbye to the members that sendLeave has not told.
+// tellRest sends the leave message to the members that sendLeave has not told.
 func (c *Core) tellRest(told []*member) {
 	if c.table.Live() <= leaveDirect {
 		c.ownLeave.listers = slices.DeleteFunc(slices.Clone(c.table.All()), (*member).Gone)
@@ -60,7 +60,7 @@ func (c *Core) tellLister(m *member) {
 // introducedFor is the number of gossip intervals after which all members usually know a newcomer.
 const introducedFor = 10
 
-// introduceNewcomers sends the latest members, in one packet at most, to a member that has confirmed its goodbye.
+// introduceNewcomers sends the latest members, in one packet at most, to a member that has confirmed its leave message.
 // Any earlier moment would miss a node that gets this node's table before the confirmation.
 func (c *Core) introduceNewcomers(now time.Time, leaver *member) {
 	if c.table.Live() > leaveDirect || !c.selection.Allows(leaver.Name()) {
@@ -84,7 +84,7 @@ func (c *Core) introduceNewcomers(now time.Time, leaver *member) {
 	}
 }
 
-// tellNewcomer sends the goodbye to a member that this node has learned of after tellRest.
+// tellNewcomer sends the leave message to a member that this node has learned of after tellRest.
 func (c *Core) tellNewcomer(m *member) {
 	if f := c.ownLeave; f.listers != nil && len(f.listers) < leaveDirect {
 		f.listers = append(f.listers, m)
@@ -96,7 +96,7 @@ func (c *Core) appendLeave(dst []byte) []byte {
 	return appendUpdate(dst, &update{Kind: wire.TypeDead, About: c.self, Incarnation: c.incarnation, From: &c.p.Name})
 }
 
-// askIfDirect asks a member at once whether it leaves, if d is its goodbye and comes from its own address.
+// askIfDirect asks a member at once whether it leaves, if d is its leave message and comes from its own address.
 func (c *Core) askIfDirect(now time.Time, from *swim.Endpoint, d *wire.Dead) {
 	if m := c.table.Find(d.Node); m != nil && m.Addr() == from.Addr {
 		if f := detailsOf(m).departure; f != nil && f.seq == 0 && c.mayAsk(now, m) {
@@ -105,7 +105,7 @@ func (c *Core) askIfDirect(now time.Time, from *swim.Endpoint, d *wire.Dead) {
 	}
 }
 
-// passLeaveOn gossips a goodbye that came from sender. A member of this library that tells this node directly tells all others too.
+// passLeaveOn gossips a leave message that came from sender. A member of this library that tells this node directly tells all others too.
 // The gossip then only makes up for loss, so it waits for packets that are sent anyway. The result says that it waits.
 func (c *Core) passLeaveOn(now time.Time, m *member, sender netip.AddrPort) (waits bool) {
 	if sender != m.Addr() || c.table.Live() > leaveDirect {
@@ -117,7 +117,7 @@ func (c *Core) passLeaveOn(now time.Time, m *member, sender netip.AddrPort) (wai
 	return true
 }
 
-// hurryLeave ends that wait, because the member has not confirmed its goodbye, and so may have told only a few.
+// hurryLeave ends that wait, because the member has not confirmed its leave message, and so may have told only a few.
 func (c *Core) hurryLeave(now time.Time, f *departure) {
 	if f.gossipWaits && mayRunOriginal(f.member) {
 		f.gossipWaits = false
@@ -125,7 +125,7 @@ func (c *Core) hurryLeave(now time.Time, f *departure) {
 	}
 }
 
-// pingedBy notes that m has got an ack with Left. That counts if the same packet brought the goodbye.
+// pingedBy notes that m has got an ack with Left. That counts if the same packet brought the leave message.
 func (f *ownLeave) pingedBy(now time.Time, m *member, fx *swim.Effects) {
 	if !f.questioned.Equal(now) || f.listers == nil {
 		return
@@ -138,7 +138,7 @@ func (f *ownLeave) pingedBy(now time.Time, m *member, fx *swim.Effects) {
 }
 
 // AwaitRemoval returns a ticket that completes when each member has asked whether this node leaves, or zero if all
-// have. After limit each member that has heard the goodbye has asked, or needs no answer.
+// have. After limit each member that has heard the leave message has asked, or needs no answer.
 func (c *Core) AwaitRemoval() (t swim.Ticket, limit time.Duration) {
 	f := c.ownLeave
 	if f == nil {

@@ -27,7 +27,7 @@ func TestRemovalIsCompleteWhenTheLastMemberHasAsked(t *testing.T) {
 	}
 }
 
-// leaveMessageOf delivers the goodbye of a member in a packet from sender, and returns the effects.
+// leaveMessageOf delivers the leave message of a member in a packet from sender, and returns the effects.
 func (v *viewer) leaveMessageOf(name, sender string) *swim.Effects {
 	v.effects()
 	m := v.table.Named(name)

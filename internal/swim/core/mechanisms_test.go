@@ -66,7 +66,7 @@ func countTraces(fx *swim.Effects, kind swim.TraceKind) (n int) {
 	return n
 }
 
-// A node sends one round per GossipInterval on average, however fast members join. Newcomers and other news
+// A node sends one round per GossipInterval on average, however fast members join. Newcomers and other updates
 // each get a burst of Burst rounds beyond that. A round has GossipNodes packets.
 func TestGossipBurstsAreBounded(t *testing.T) {
 	s, now := crowdedCore(40, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
@@ -105,7 +105,7 @@ func TestGossipBurstsAreBounded(t *testing.T) {
 	}
 }
 
-// After a burst for newcomers and a burst for other news, the remaining news does not wait until both budgets
+// After a burst for newcomers and a burst for other updates, the remaining updates do not wait until both budgets
 // have recovered.
 func TestBurstsDoNotHoldUpTheRest(t *testing.T) {
 	s, now := crowdedCore(300, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
@@ -131,7 +131,7 @@ func TestBurstsDoNotHoldUpTheRest(t *testing.T) {
 		}
 	}
 	if most := (gossip.Overdraft + 1) * s.p.GossipInterval; rest < 100 || longest > most {
-		t.Errorf("%d pieces of news left to send; a round came after %v, want %v at most", rest, longest, most)
+		t.Errorf("%d updates left to send; a round came after %v, want %v at most", rest, longest, most)
 	}
 }
 

@@ -18,7 +18,7 @@ type member = table.Member
 type details struct {
 	probe     *probe          // in flight
 	suspicion *suspicion      // not nil exactly while the state is Suspect
-	departure *departure      // the member's goodbye, which this node does not believe yet
+	departure *departure      // the member's leave message, which this node does not believe yet
 	history   *history        // read with historyOf, write with editHistory
 	nackTime  table.RoundTrip // how long the member, as a helper, takes to send a nack
 	hidden    bool            // users are not told about the member
@@ -139,7 +139,7 @@ func (c *Core) areOwnVersions(vsn []byte) bool {
 }
 
 // addFlags notes that m has these flags, although its incarnation is the known one: the first
-// copy of the news had lost its tail, or m has restarted with this library in place of v0.7.0.
+// copy of the update had lost its tail, or m has restarted with this library in place of v0.7.0.
 func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
 	if flags&^m.Record().Flags == 0 || m.State() != swim.Alive || detailsOf(m).departure != nil {
 		return
@@ -147,7 +147,7 @@ func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
 	n := m.Record().Copy()
 	n.Flags |= flags
 	c.notify(swim.NoticeChanged, m, c.table.Set(m, n, now))
-	if !c.merge.running || m.Update != nil { // the queue must know the new length of the news
+	if !c.merge.running || m.Update != nil { // the queue must know the new length of the update
 		c.queueNewcomer(now, m, gossip.Accusation, false)
 	}
 }

@@ -18,7 +18,7 @@ func TestMemberIsSmall(t *testing.T) {
 		t.Errorf("a record takes %d bytes", got)
 	}
 	if got := unsafe.Sizeof(transmit.Entry[update]{}); got > 64 {
-		t.Errorf("news about a member takes %d bytes", got)
+		t.Errorf("an update about a member takes %d bytes", got)
 	}
 }
 

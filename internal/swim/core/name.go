@@ -21,7 +21,7 @@ import (
 // So a member that only pauses keeps its name, and a claimant waits as long as a death takes. Then two steps
 // follow, each one GossipInterval long:
 //
-//   - The news of the death spreads. Otherwise the news that the name has moved would replace
+//   - The update about the death spreads. Otherwise the message that the name has moved would replace
 //     it in the gossip, and would not convince members that still believe the owner alive.
 //   - The claimant is told of the death, and announces itself again. So the name goes to a
 //     claimant that lives, and not to one that has crashed meanwhile.
@@ -62,7 +62,7 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 	case m == c.self:
 		c.ownNameClaimed(now, a, port)
 	case byFormer && !c.supersedes(a, m):
-		// old news from the time before the name moved
+		// an old update from the time before the name moved
 	case byFormer && !former.left && (former.key == nil || c.credentialOf(a.Vsn).signedBy(former.key)):
 		c.formerClaims(now, former, a, port)
 	case c.reclaimable(now, m):
@@ -113,7 +113,7 @@ func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint1
 	return cl
 }
 
-// checkOwner probes m, whose name is claimed, unless a probe, this node's accusation or a goodbye will decide anyway.
+// checkOwner probes m, whose name is claimed, unless a probe, this node's accusation or a leave message will decide anyway.
 // The first claim begins an unanswered probe anew if poor health has made it long.
 func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16, first bool) {
 	switch r := detailsOf(m); {
@@ -210,7 +210,7 @@ func (c *Core) ownerAnswered(now time.Time, m *member) {
 }
 
 // nameIsFree gives the name of m, which has just died or left, to the node that claims it. If
-// m has died, the news of that has to spread first. A node whose claim has failed earlier is told, so
+// m has died, the update about that has to spread first. A node whose claim has failed earlier is told, so
 // that it claims the name again: it may be the replacement of m.
 func (c *Core) nameIsFree(now time.Time, m *member) {
 	cl := c.claims.of(m)
@@ -236,7 +236,7 @@ func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
 	h := editHistory(m)
 	h.former, h.answered, h.claimant = f, time.Time{}, netip.AddrPort{}
 	c.timers.Set(now, &f.timer, now.Add(formerPause))
-	// The members that are still missing may have moved too. Their news came from strangers then, and was dropped.
+	// The members that are still missing may have moved too. Their updates came from non-members then, and were dropped.
 	missing := c.table.Count(swim.Suspect)+c.table.Count(swim.Dead) > 0
 	if round := &c.rounds[roundPushPull]; missing && c.gate.MetNonMembers(now) && !c.health.Overloaded() && round.Scheduled() {
 		if due, ok := c.reconcile.AfterMove(now, round.At()); ok {

@@ -18,9 +18,9 @@ import (
 //
 //   - The member answers this node. When this node would send it gossip for the first time,
 //     it sends a ping instead, and the gossip as soon as the ack arrives. So a newcomer gets
-//     its news one round trip later.
+//     its updates one round trip later.
 //   - A packet about the member comes from the member's own address. To forge that, a
-//     stranger has to send a packet to each node that is to believe it. See takesOnTrust.
+//     non-member has to send a packet to each node that is to believe it. See takesOnTrust.
 //   - The member stays alive for heardAfter rounds of probes, because other members would
 //     have accused it if it did not answer them.
 //
@@ -170,13 +170,13 @@ func (c *Core) mayAskUnheard(now time.Time, m *member) bool {
 // mayAsk reports whether m may get a question now, and counts it.
 func (c *Core) mayAsk(now time.Time, m *member) bool { return c.gate.MayAsk(now, c.heard(now, m)) }
 
-// updateFromNonMember counts news that is not believed because of the host that it came from.
+// updateFromNonMember counts an update that is not believed because of the host that it came from.
 // That host may be a member too, which this node does not know yet: when many nodes join at
 // the same moment, or when this node has lost all others. So this node reads the other table,
 // and exchanges tables if it is that of its own cluster. It tells the host nothing before that,
 // because the sender of a packet can be forged.
 //
-// A packet does not name its sender. So with RequiresNames this node can dial the sender only if the news
+// A packet does not name its sender. So with RequiresNames this node can dial the sender only if the update
 // is about the sender itself. Otherwise it reads the table of a member, which may know the sender.
 func (c *Core) updateFromNonMember(now time.Time, a *wire.Alive) {
 	c.dropped(reason.NotMember)
@@ -197,7 +197,7 @@ func (c *Core) updateFromNonMember(now time.Time, a *wire.Alive) {
 }
 
 // pingedFromElsewhere handles a ping in the name of a member that is not at the known address. If that member is
-// suspect or dead, it has probably moved, and this node has missed the news.
+// suspect or dead, it has probably moved, and this node has missed the update.
 func (c *Core) pingedFromElsewhere(now time.Time, from *swim.Endpoint, name []byte) {
 	m := c.table.Find(name)
 	if m != nil && (m.State() == swim.Suspect || m.State() == swim.Dead) && from.Addr.IsValid() && c.claims.of(m) == nil && c.mayAskNonMember(now) {

@@ -251,7 +251,7 @@ func (c *Core) pingAgain(now time.Time, p *probe) {
 // pingTarget sends one of the pings. To a suspect it carries the accusation.
 // Otherwise the first one carries gossip. The second one does not, because a member that
 // answers makes better use of that transmission. Nor do pings to hidden or unheard newcomers: when many join
-// at once, these pings would use up the news about them.
+// at once, these pings would use up the updates about them.
 func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
 	m := p.member
 	switch {
@@ -482,7 +482,7 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 	} else {
 		c.health.ProbeFailed()
 	}
-	if !p.member.Gone() { // the news of its death may have come first
+	if !p.member.Gone() { // the update about its death may have come first
 		c.trace(swim.TraceEvent{Kind: swim.TraceProbeFailed, Node: name})
 	}
 	c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceProbeFailed, D: now.Sub(p.sent), N: c.health.Score()})
@@ -568,13 +568,13 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 }
 
 // accuse adds to the ack for m what this node believes about m, unless m is alive here.
-// So m can refute at once, even when the news of its death is no longer gossiped.
+// So m can refute at once, even when the update about its death is no longer gossiped.
 func (c *Core) accuse(m *member) {
 	if !c.p.Has(swim.MechTellAccused) {
 		return
 	}
 	switch m.State() {
-	case swim.Left: // m receives no gossip, so a forged goodbye would stand
+	case swim.Left: // m receives no gossip, so a forged leave message would stand
 		c.fx.Attach(appendDead(c.fx.Buf, m, m.Name()))
 	case swim.Suspect:
 		c.fx.Attach(appendSuspect(c.fx.Buf, m, c.p.Name))

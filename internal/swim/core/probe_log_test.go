@@ -57,7 +57,7 @@ func TestProbeLogIsNoAmplifier(t *testing.T) {
 	s, now := loggingCore(10)
 	want := probelog.Request{Kind: probelog.Tail, MaxAge: time.Hour}.Encode()
 	if pingBy(s, now, 2, 99, want).Got != nil || pingBy(s, now, 99, 99, want).Got != nil {
-		t.Error("a forged ping or a stranger gets the log")
+		t.Error("a forged ping or a non-member gets the log")
 	}
 	answers := map[byte]int{}
 	for i := range 10_000 {

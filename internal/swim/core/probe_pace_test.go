@@ -241,7 +241,7 @@ func TestLoneNodeAsksNonMembersAfterAPause(t *testing.T) {
 	s.health.Paused(0)
 	setLag(s, maxLag*s.p.ProbeInterval)
 	if !s.mayAskNonMember(now) {
-		t.Error("the node may not ask a stranger")
+		t.Error("the node may not ask a non-member")
 	}
 }
 
@@ -303,7 +303,7 @@ func TestStarvedNodeProbesAThirdAsOften(t *testing.T) {
 	}
 }
 
-// laggingCore returns a core without news whose acks take lag.
+// laggingCore returns a core without updates whose acks take lag.
 func laggingCore(lag time.Duration, change func(*swim.Params)) (*Core, time.Time) {
 	s, now := crowdedCore(20, change)
 	s.ForgetUpdates()
@@ -330,7 +330,7 @@ func TestStarvedNodeLetsUpdatesGather(t *testing.T) {
 	}
 }
 
-// The rounds that ask a Delegate for broadcasts go on, and do not take the news along.
+// The rounds that ask a Delegate for broadcasts go on, and do not take the update along.
 func TestStarvedNodeWithADelegateLetsUpdatesGather(t *testing.T) {
 	s, now := laggingCore(4*time.Second, func(p *swim.Params) { p.UserGossip = true })
 	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
@@ -342,7 +342,7 @@ func TestStarvedNodeWithADelegateLetsUpdatesGather(t *testing.T) {
 		take(s, &fx)
 		hasUpdates := slices.ContainsFunc(fx.Datagrams, func(d swim.Datagram) bool { return d.Lo < d.Hi })
 		if len(fx.Datagrams) == 0 || hasUpdates != (after == 6*time.Second) {
-			t.Errorf("after %v: %d packets, with news: %v", after, len(fx.Datagrams), hasUpdates)
+			t.Errorf("after %v: %d packets, with updates: %v", after, len(fx.Datagrams), hasUpdates)
 		}
 	}
 }

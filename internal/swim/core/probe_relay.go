@@ -19,7 +19,7 @@ type relay struct {
 }
 
 // handleIndirectPing pings a target on behalf of another node. One of the two must be in
-// the table, so that strangers cannot use this node to reach strangers.
+// the table, so that non-members cannot use this node to reach non-members.
 func (c *Core) handleIndirectPing(now time.Time, from *swim.Endpoint, m *wire.IndirectPing) {
 	var to swim.Endpoint
 	member := c.replyTo(&to, from, m.SourceAddr, m.SourcePort, m.SourceNode)

@@ -9,8 +9,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// News about members that a node has learned from its join gets a third of the usual transmissions. News about
-// later newcomers gets six sevenths, and news about the node itself gets all.
+// Updates about members that a node has learned from its join get a third of the usual transmissions. Updates about
+// later newcomers get six sevenths, and updates about the node itself get all.
 func TestJoiningIsQuiet(t *testing.T) {
 	s, now := loneCore(nil)
 	states := func(from, to int) (remote []wire.NodeState) {
@@ -44,7 +44,7 @@ func TestJoiningIsQuiet(t *testing.T) {
 	}
 }
 
-// A node that joins a lone node gossips in full, because no third member spreads the news.
+// A node that joins a lone node gossips in full, because no third member spreads the updates.
 func TestJoiningAnotherThatIsAloneIsNotQuiet(t *testing.T) {
 	s, now := loneCore(nil)
 	origin, _ := s.BeginMerge(netip.Addr{}, true, nil, 1)

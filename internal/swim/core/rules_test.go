@@ -30,7 +30,7 @@ func loneCore(change func(p *swim.Params)) (*Core, time.Time) {
 }
 
 // X27: pings in the name of this node, or again and again in the name of one member, do not
-// use up the news for others.
+// use up the updates for others.
 func TestForgedPingsDoNotUseUpUpdates(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
@@ -104,10 +104,10 @@ func TestRestartBelowItsOldIncarnation(t *testing.T) {
 	if reborn.incarnation != 451 || reborn.self.Gone() {
 		t.Errorf("at incarnation %d after its old death, state %d", reborn.incarnation, reborn.self.State())
 	}
-	// R71: the node also refutes the goodbye of its former process.
+	// R71: the node also refutes the leave message of its former process.
 	reborn.handleDead(now, &wire.Dead{Incarnation: 500, Node: []byte("me"), From: []byte("me")})
 	if reborn.incarnation != 501 || reborn.self.Gone() {
-		t.Errorf("at incarnation %d after its old goodbye, state %d", reborn.incarnation, reborn.self.State())
+		t.Errorf("at incarnation %d after its old leave message, state %d", reborn.incarnation, reborn.self.State())
 	}
 	// R18 (scylladb#5164): a node may count in seconds since 1970, and its clock may be wrong.
 	seconds := uint32(now.Unix()) + maxJump - refuteRoom
@@ -287,7 +287,7 @@ func TestNewcomersByGossipAreBounded(t *testing.T) {
 	}
 }
 
-// In a mass start more newcomers come than a stranger may invent. Their answers show that they are real.
+// In a mass start more newcomers come than a non-member may invent. Their answers show that they are real.
 func TestNewcomersThatAnswerMakeRoom(t *testing.T) {
 	for _, test := range []struct{ answerEvery, want int }{
 		{0, admit.MaxNewcomers},
@@ -312,7 +312,7 @@ func TestNewcomersThatAnswerMakeRoom(t *testing.T) {
 	}
 }
 
-// One push/pull of a stranger must not fill the table for hours. A node that joins this one is admitted all
+// One push/pull of a non-member must not fill the table for hours. A node that joins this one is admitted all
 // the same, and a join of this node has no limit.
 func TestNewcomersByPushPullAreBounded(t *testing.T) {
 	s, now := loneCore(nil)
@@ -338,7 +338,7 @@ func TestNewcomersByPushPullAreBounded(t *testing.T) {
 	}
 }
 
-// R50 (ml#299): user broadcasts get their share of packets, however much news about members waits.
+// R50 (ml#299): user broadcasts get their share of packets, however many updates about members wait.
 func TestUsersGetTheirShareOfGossip(t *testing.T) {
 	s, now := loneCore(func(p *swim.Params) { p.UserGossip = true })
 	var fx swim.Effects
@@ -360,7 +360,7 @@ func TestUsersGetTheirShareOfGossip(t *testing.T) {
 	}
 }
 
-// A goodbye leaves out the alive message if both would not fit into one packet.
+// The alive message before a leave message is omitted if both would not fit into one packet.
 func TestLeaveMessagesFitIntoAPacket(t *testing.T) {
 	for length, told := range map[int]bool{100: true, 800: false} {
 		s, now := loneCore(nil)
@@ -434,7 +434,7 @@ func TestBroadcastsWaitForANewcomer(t *testing.T) {
 }
 
 // X19: while the transport is still sending gossip to a member, the core makes no more gossip for that member. The
-// news waits for a member that is not busy.
+// updates wait for a member that is not busy.
 func TestGossipLeavesOutBusyMembers(t *testing.T) {
 	for _, busy := range [][]string{nil, {"b"}, {"b", "c"}} {
 		s, now := loneCore(func(p *swim.Params) { p.UserGossip = true })
@@ -462,7 +462,7 @@ func TestGossipLeavesOutBusyMembers(t *testing.T) {
 			}
 		}
 		if len(busy) == 2 && s.Queued() != queued {
-			t.Errorf("all are busy, and %d of %d pieces of news are left", s.Queued(), queued)
+			t.Errorf("all are busy, and %d of %d updates are left", s.Queued(), queued)
 		}
 		if len(busy) < 2 && told["c"] == 0 {
 			t.Errorf("busy %v: c got nothing", busy)
@@ -493,7 +493,7 @@ func TestSuspectsGetUserMessages(t *testing.T) {
 	}
 }
 
-// A Join that begins while a stranger's table is being merged does not make that table trusted.
+// A Join that begins while a non-member's table is being merged does not make that table trusted.
 func TestOverlappingMergesKeepTheirOrigins(t *testing.T) {
 	s, now := loneCore(func(p *swim.Params) { p.Off = 0 })
 	now = now.Add(time.Minute)

@@ -43,7 +43,7 @@ const tellSealingPause = 100 * time.Millisecond
 
 // HandleDoubtful handles a ping or an ack that may be a recording, and returns where its sender can be
 // reached. A ping gets an ack, and changes nothing. An ack in version 2 counts if this node waits for
-// its number, which is random. m.Dead is set if the sender's goodbye follows the ping.
+// its number, which is random. m.Dead is set if the sender's leave message follows the ping.
 func (c *Core) HandleDoubtful(now time.Time, m *swim.Message) (sender swim.Endpoint) {
 	if m.Type == wire.TypeAck && m.Sealing == swim.SealNew && m.Ack.Alive == nil && c.awaited[m.Ack.SeqNo] != nil {
 		c.Handle(now, m)
@@ -61,7 +61,7 @@ func (c *Core) HandleDoubtful(now time.Time, m *swim.Message) (sender swim.Endpo
 		return sender // a bare ack would say that this node keeps no log, or has no key
 	}
 	if len(m.Dead.Node) > 0 {
-		return sender // an ack would say that this node has used the goodbye, and the sender would end before its proof
+		return sender // an ack would say that this node has used the leave message, and the sender would end before its proof
 	}
 	c.fx.Send(sender, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving}.Append(c.fx.Buf)).Sealing = m.Sealing
 	if m.Sealing == swim.SealOld && member != nil && c.self != nil && !c.leaving && now.Sub(c.own.toldSealing) >= tellSealingPause {

@@ -109,7 +109,7 @@ func (c *Core) oldAccusation(now time.Time, m *member, accuser []byte) {
 }
 
 // UpdateMeta announces new metadata. The caller must not modify meta afterwards. The
-// ticket completes when the news has been sent as often as the retransmit limit says. It
+// ticket completes when the update has been sent as often as the retransmit limit says. It
 // is zero if no other member lives, or if this node was refused or is leaving.
 func (c *Core) UpdateMeta(now time.Time, meta []byte) swim.Ticket {
 	if c.self == nil || c.leaving {
@@ -136,7 +136,7 @@ func (c *Core) AnnounceWrittenMeta(now time.Time) {
 	}
 }
 
-// awaitOwnUpdate returns a ticket that completes when the news about this node has been sent
+// awaitOwnUpdate returns a ticket that completes when the update about this node has been sent
 // often enough, or zero if no other member is alive or suspect.
 func (c *Core) awaitOwnUpdate() swim.Ticket {
 	if c.Alone() {

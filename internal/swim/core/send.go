@@ -24,7 +24,7 @@ func (c *Core) sendPing(n *swim.Node, seq uint32) *swim.Datagram {
 	return c.fx.SendToNode(n, c.appendPing(c.fx.Buf, seq, n.Name))
 }
 
-// sendWithPing sends m an accusation, a verdict or a goodbye, and a ping behind it in the same packet. So
+// sendWithPing sends m an accusation, a verdict or a leave message, and a ping behind it in the same packet. So
 // the ack can carry m's answer to that message.
 func (c *Core) sendWithPing(m *member, buf []byte, seq uint32) *swim.Datagram {
 	d := c.sendTo(m, buf)
@@ -122,10 +122,10 @@ func (c *Core) reply(to swim.Endpoint, gossip bool, buf []byte) {
 }
 
 // mayTell reports whether an answer to m may carry gossip, and notes that it does. m may be
-// nil. Each piece of news is sent a limited number of times, and a forged ping could waste a
+// nil. Each update is sent a limited number of times, and a forged ping could waste a
 // transmission on this node itself, on a member that is gone, or on a member that has just
-// got the news. So in half a ProbeInterval a member gets gossip with one answer, unless there
-// is newer news.
+// got the update. So in half a ProbeInterval a member gets gossip with one answer, unless there
+// is a newer update.
 func (c *Core) mayTell(now time.Time, m *member) bool {
 	if m == nil || m == c.self || m.Gone() || !c.heard(now, m) {
 		return false
@@ -166,7 +166,7 @@ func appendSuspect(dst []byte, m *member, from string) []byte {
 }
 
 // appendDead appends the message in which from says that m is dead, at its present incarnation. If from is m's
-// name, the message is m's goodbye.
+// name, the message is m's leave message.
 func appendDead(dst []byte, m *member, from string) []byte {
 	return wire.Dead{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(from)}.Append(dst)
 }

@@ -25,7 +25,7 @@ import (
 //	            └──────────┴──────────────────┘
 //	             dead, from the member itself
 
-// handleAlive handles the news that a member is alive at an incarnation.
+// handleAlive handles the message that a member is alive at an incarnation.
 func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	m := c.table.Find(a.Node)
 	if m == nil {
@@ -174,7 +174,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		editDetails(m, func(r details) details { r.nackTime = table.RoundTrip{}; return r })
 		c.setUnheard(m, c.p.Has(swim.MechHeard) && !returned && !c.justStarted(now) && !c.vouchedFor(now, n))
 	}
-	if !detailsOf(m).unheard { // otherwise the news may be forged: see healRound
+	if !detailsOf(m).unheard { // otherwise the update may be forged: see healRound
 		c.heal.Found(n.Name)
 	}
 	c.table.Set(m, n, now)
@@ -275,7 +275,7 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 			c.awaitEnd(now, m)
 		}
 		c.note(now, m, swim.Evidence{Kind: swim.EvidenceConfirmed, From: a.from, N: len(sp.confirmers), D: max(0, sp.deadline().Sub(now))})
-		if !sp.declaredDead { // the confirmation would replace the news that m is dead
+		if !sp.declaredDead { // the confirmation would replace the message that m is dead
 			c.queueConfirmation(now, m, a)
 		}
 	}
@@ -349,7 +349,7 @@ func (c *Core) beginSuspicion(now time.Time, m *member, accuser string) *suspici
 	return sp
 }
 
-// endOldSuspicion ends m's suspicion and its goodbye if a message names a higher
+// endOldSuspicion ends m's suspicion and its leave message if a message names a higher
 // incarnation: m has refuted, and this node has missed it. An accusation of the new
 // incarnation then begins a new suspicion. It must not confirm the old one, which may be
 // almost over.
@@ -405,7 +405,7 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 	c.nameIsFree(now, m)
 }
 
-// handleDead handles the news that a member is dead, or has left if it says so itself.
+// handleDead handles the message that a member is dead, or has left if it says so itself.
 func (c *Core) handleDead(now time.Time, d *wire.Dead) { c.handleDeadFrom(now, d, netip.AddrPort{}) }
 
 // handleDeadFrom is handleDead for a message in a packet.
@@ -442,8 +442,8 @@ func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort
 	}
 }
 
-// dead handles the news that m is dead, or has left if m itself says so. A live member
-// is asked first. This node refutes news about itself.
+// dead handles the message that m is dead, or has left if m itself says so. A live member
+// is asked first. This node refutes updates about itself.
 func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string, sender netip.AddrPort) {
 	if m == c.self {
 		if !c.leaving {
@@ -459,7 +459,7 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string, s
 	}
 	switch {
 	case detailsOf(m).departure != nil && incarnation <= m.Incarnation():
-		// m is leaving, and this is no news.
+		// m is leaving, and this is nothing new.
 	case from == m.Name():
 		c.hearLeave(now, m, incarnation, sender)
 	case now.Sub(historyOf(m).lookedAt) < c.p.ShortestAckTimeout():
@@ -521,7 +521,7 @@ func (c *Core) markGone(now time.Time, m *member, state swim.State) {
 	}
 }
 
-// deadAgain handles further news about a member that is gone. It keeps the higher
+// deadAgain handles further updates about a member that is gone. It keeps the higher
 // incarnation, so that older alive messages cannot bring m back, and corrects dead to
 // left. The time of death does not change.
 func (c *Core) deadAgain(now time.Time, m *member, incarnation uint32, from string) {
@@ -593,7 +593,7 @@ func (c *Core) dropped(why reason.Reason) {
 // For accusations the limit is refuteRoom lower. Otherwise the others would believe the
 // refutation of an accusation at the limit a second late, and by then there may be a new one.
 //
-// For all news about this node the limit lies between the two. So this node refutes each accusation
+// For all updates about this node the limit lies between the two. So this node refutes each accusation
 // that another member believes, and that member believes the refutation, even if their clocks
 // differ by almost ownRoom seconds.
 const (

@@ -17,8 +17,8 @@ import (
 //	   ┌───────────┐ ┌───────────┐
 //	   a     b ───► c ───► d     e
 //
-// A member that closes a wire on purpose sends a farewell first. A wire that is closed without a
-// farewell is broken, and raises an alarm: see alarm.go. A reset raises none, because firewalls send
+// A member that closes a wire on purpose sends a close notification first. A wire that is closed without a
+// close notification is broken, and raises an alarm: see alarm.go. A reset raises none, because firewalls send
 // resets, and neither does a wire through a proxy: see swim.PathOf.
 
 const (
@@ -152,7 +152,7 @@ func (ws *wiring) find(matches func(*wireEnd) bool) *wireEnd {
 	return nil
 }
 
-// close forgets the wires that match, and asks the shell to say farewell on the open ones.
+// close forgets the wires that match, and asks the shell for a close notification on the open ones.
 func (ws *wiring) close(fx *swim.Effects, matches func(*wireEnd) bool) {
 	ws.ends = slices.DeleteFunc(ws.ends, func(w *wireEnd) bool {
 		unwanted := matches(w)
@@ -164,7 +164,7 @@ func (ws *wiring) close(fx *swim.Effects, matches func(*wireEnd) bool) {
 }
 
 // WireOpened says that the member has answered the request of a DialWire. If it returns false, the
-// wire is of no use, and the shell must say farewell.
+// wire is of no use, and the shell must send a close notification.
 func (c *Core) WireOpened(now time.Time, id swim.DialID, path swim.WirePath) (keep bool) {
 	w := c.wires.find(func(w *wireEnd) bool { return w.id == id })
 	if w == nil {
@@ -260,7 +260,7 @@ func (ws *wiring) noteRefutation(now time.Time, m *member) {
 }
 
 // missesWireOf reports whether m should have opened a wire to this node, and none is open. Otherwise
-// an unproven wire that has ended was probably a stranger's, and is no reason to call out.
+// an unproven wire that has ended was probably a non-member's, and is no reason to call out.
 func (c *Core) missesWireOf(now time.Time, m *member) bool {
 	return c.wires.find(func(w *wireEnd) bool { return w.accepted && w.member == m }) == nil &&
 		slices.Contains(c.neighbours(nil, now, preceding, c.p.Wires), m)

@@ -14,7 +14,7 @@ import (
 //	target         pattern   random   pattern   pattern  pattern   random   pattern
 //	among          all       zone     zone      all      zone      zone     all
 //
-// The first transmission follows the pattern through all members. So news also reaches a member that is alone in
+// The first transmission follows the pattern through all members. So an update also reaches a member that is alone in
 // its zone, or about whose zone the nodes disagree. Transmission 3 follows a pattern through all members too,
 // because the first one may travel with a ping or an ack, and then misses its target in the pattern.
 //
@@ -26,7 +26,7 @@ const (
 	anywhereEvery = 3
 
 	// smallestZone is how many members the zone of this node must have to be preferred. In a smaller one,
-	// the same members would get the same news again and again.
+	// the same members would get the same update again and again.
 	smallestZone = 5
 
 	// nearTries is how many members of its zone this node tries for one target.

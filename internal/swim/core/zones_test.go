@@ -103,7 +103,7 @@ func TestTwoOfThreeTargetsAreInTheZone(t *testing.T) {
 	}
 }
 
-// The first transmission ignores zones, so news reaches every member even if the nodes disagree about zones.
+// The first transmission ignores zones, so updates reach every member even if the nodes disagree about zones.
 func TestFirstTransmissionIgnoresZones(t *testing.T) {
 	quiet := func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 }
 	with, now := zonedCore([]string{"a", "b", "c"}, quiet)

@@ -18,15 +18,15 @@ type answered struct {
 type answer struct {
 	member *table.Member
 	at     time.Duration // since the first member was inserted
-	newest uint64        // the newest news at that time
+	newest uint64        // the newest update at that time
 }
 
 // answeredLast is above the transmit limit of any cluster with default settings. So forged pings in the names
-// of many members still spread the news among these members.
+// of many members still spread the updates among these members.
 const answeredLast = 32
 
 // MayAnswer reports whether an answer to m may carry gossip, and notes that it does. It may not if m has got
-// the newest news with an answer within pause. at is the present time, from any fixed moment on.
+// the newest update with an answer within pause. at is the present time, from any fixed moment on.
 func (q *Queue) MayAnswer(m *table.Member, at, pause time.Duration) bool {
 	a := &q.answered
 	newest := q.queue.Newest()

@@ -6,12 +6,12 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// The pacer counts rounds, and each piece of news takes two. That suits a quiet cluster, but a few changes a
+// The pacer counts rounds, and each update takes two. That suits a quiet cluster, but a few changes a
 // second would use up the budget with packets that are nearly empty. So a node is under load while members
-// keep changing, and its rounds with news about members follow other rules:
+// keep changing, and its rounds with updates about members follow other rules:
 //
-//   - Each class of news has a queue of its own: see Queue.Divide.
-//   - Joins and updates are sent less often, and as short records, to members that have announced FlagShort.
+//   - Each class of updates has a queue of its own: see Queue.Divide.
+//   - Joins and metadata changes are sent less often, and as short records, to members that have announced FlagShort.
 //     Large ones are only offered: see offer.go.
 //   - A round costs only the bytes that it sends, and a pause between rounds bounds the number
 //     of packets. The budget is still GossipNodes full packets per GossipInterval.
@@ -23,8 +23,8 @@ type load struct {
 	last        time.Time // when the last round was sent
 	packetsPaid time.Time // moves on by GossipInterval/loadRounds with each round
 	turn        int       // see LoadStep
-	fresh       bool      // news was queued after the last packet
-	full        bool      // the last packet had no room for all news
+	fresh       bool      // an update was queued after the last packet
+	full        bool      // the last packet had no room for all updates
 
 	counted  time.Time // when repaired was set
 	repaired bool      // nearly all members have announced FlagShort
@@ -32,7 +32,7 @@ type load struct {
 
 const (
 	// Load begins when loadBegins intervals of the budget are used up, and Pacer.changes is as far ahead of the
-	// time. Fresh news waits an eighth of an interval by then: see freshPause.
+	// time. Fresh updates wait an eighth of an interval by then: see freshPause.
 	loadBegins = freshBurst / 2
 
 	// Each change of a member adds changeWeight intervals to Pacer.changes, up to twice loadBegins. So load
@@ -50,11 +50,11 @@ const (
 	pauseMembers     = 200 // among n members the pause is pauseMembers/n - 0.05 intervals
 	loadRounds       = 8
 
-	// CutTransmits is how often a join or an update is sent, if Repaired: see CutLimit.
+	// CutTransmits is how often a join or a metadata change is sent, if Repaired: see CutLimit.
 	// With six transmissions and 5 % of the packets lost, none of 2,000 updates missed one of 1,000 members.
 	CutTransmits = 6
 
-	// When more than ShedAbove pieces of news wait, joins and updates are dropped after half of their transmissions.
+	// When more than ShedAbove updates wait, joins and metadata changes are dropped after half of their transmissions.
 	ShedAbove = 1000
 
 	// recountPause is the time between two counts of the members with FlagShort, which read the whole table.
@@ -95,8 +95,8 @@ func (p *Pacer) mayBeLoaded() bool {
 	return p.params.GossipInterval > 0 && p.params.GossipNodes > 0 && p.params.Has(swim.MechEagerGossip) && p.table.Len() > swim.FewMembers
 }
 
-// loadPause returns the time between two rounds of fresh joins and updates. The more members there are, the more
-// rounds news takes to reach them all. So the pause is a whole interval up to 190 members, and shortest from 1,000 on.
+// loadPause returns the time between two rounds of fresh joins and metadata changes. The more members there are, the more
+// rounds an update takes to reach them all. So the pause is a whole interval up to 190 members, and shortest from 1,000 on.
 func (p *Pacer) loadPause() time.Duration {
 	percent := min(100, max(loadPausePercent, 100*pauseMembers/float64(max(1, p.table.Live()))-5))
 	return time.Duration(float64(p.params.GossipInterval) * percent / 100)
@@ -115,17 +115,17 @@ func (p *Pacer) Recounted(now time.Time, others int) {
 	p.load.counted, p.load.repaired = now, 100*others <= p.table.Live()
 }
 
-// Repaired reports whether extra push/pulls bring the members the news that they miss under load.
+// Repaired reports whether extra push/pulls bring the members the updates that they miss under load.
 func (p *Pacer) Repaired() bool { return p.load.repaired && p.params.PushPullInterval > 0 }
 
-// LoadFull reports whether the last packet under load had no room for all news.
+// LoadFull reports whether the last packet under load had no room for all updates.
 func (p *Pacer) LoadFull() bool { return p.load.full }
 
 // LoadStep says which transmission the next packet under load counts as, for the choice of its target:
 //
-//   - Fresh news goes to the pattern's first step. So a member misses it only if the member before it does.
-//   - If the last packet was full, ok is false: it depends on how often the leading news has been sent.
-//   - Otherwise each packet has all the news, and the next two steps take turns with random members.
+//   - A fresh update goes to the pattern's first step. So a member misses it only if the member before it does.
+//   - If the last packet was full, ok is false: it depends on how often the leading update has been sent.
+//   - Otherwise each packet has all the updates, and the next two steps take turns with random members.
 func (p *Pacer) LoadStep() (sent int, ok bool) {
 	l := p.load
 	if l.fresh || l.full {

@@ -1,12 +1,12 @@
-// Package gossip decides which news waits to be gossiped, and when the next round of gossip is due.
+// Package gossip decides which updates wait to be gossiped, and when the next round of gossip is due.
 //
-// News is one statement about a member. A round is one packet to each of GossipNodes members. The budget is one
+// An update is one statement about a member. A round is one packet to each of GossipNodes members. The budget is one
 // round in each GossipInterval, and a quiet node saves it up for a burst. A node is under load while members keep
 // changing, and other rules apply then. Broadcasts are the messages of the Delegate, which have a budget of their own.
 //
 //	next_round, pacer_*      when the next round is due
 //	round                    what it may carry
-//	queue, answered          the news that waits; which answers may carry it
+//	queue, answered          the updates that wait; which answers may carry them
 //	load, offer              the rules under load
 //	lane                     a flood of broadcasts
 //	congestion, pattern      a slow transport; the distances of targets
@@ -40,7 +40,7 @@ type Pacer struct {
 // NewPacer returns a Pacer with its whole budget.
 func NewPacer(p *swim.Params, members *table.Summary) Pacer { return Pacer{params: p, table: members} }
 
-// Next returns when the next round with news about members is due without load. own says that some of the news is
+// Next returns when the next round with updates about members is due without load. own says that one of the updates is
 // about this node.
 func (p *Pacer) Next(now time.Time, own bool) time.Time {
 	due := p.updates.nextTick(now, p.params.GossipInterval)
@@ -55,14 +55,14 @@ func (p *Pacer) Next(now time.Time, own bool) time.Time {
 
 // afterLast returns when the budget allows the next round.
 func (p *Pacer) afterLast(now time.Time, own bool) time.Time {
-	if p.updates.full || p.updates.crashRounds > 0 || own { // UpdateNode and Leave wait for this node's news
+	if p.updates.full || p.updates.crashRounds > 0 || own { // UpdateNode and Leave wait for this node's update
 		return p.updates.nextFull(now, p.params.GossipInterval)
 	}
 	return p.updates.next(now, p.updates.last, p.params.GossipInterval)
 }
 
-// Gather keeps the news about members out of the rounds for that long, and returns the end of the wait. Only a round
-// with new broadcasts takes the news along. The wait does not grow before a round has had news, and 0 ends it.
+// Gather keeps the updates about members out of the rounds for that long, and returns the end of the wait. Only a round
+// with new broadcasts takes the updates along. The wait does not grow before a round has had updates, and 0 ends it.
 func (p *Pacer) Gather(now time.Time, wait time.Duration) (until time.Time) {
 	if wait == 0 {
 		p.updates.gatherUntil = time.Time{}
@@ -75,7 +75,7 @@ func (p *Pacer) Gather(now time.Time, wait time.Duration) (until time.Time) {
 // NextUnderLoad is Next under load. accusation says that one waits which has never been sent.
 func (p *Pacer) NextUnderLoad(now time.Time, own, accusation bool) time.Time {
 	l, interval := p.load, p.params.GossipInterval
-	pause := interval // for repeats, which later news is likely to take along
+	pause := interval // for repeats, which later updates are likely to take along
 	switch {
 	case p.updates.crashRounds > 0, accusation:
 		pause = 0
@@ -83,7 +83,7 @@ func (p *Pacer) NextUnderLoad(now time.Time, own, accusation bool) time.Time {
 		// More packets would make the transport worse.
 	case l.full:
 		pause = 0
-	case p.updates.fresh > 0, own: // UpdateNode and Leave wait for this node's news
+	case p.updates.fresh > 0, own: // UpdateNode and Leave wait for this node's update
 		pause = p.loadPause()
 	}
 	due := swim.MaxTime(l.last.Add(pause), now.Add(interval/batchShare))
@@ -102,10 +102,10 @@ func (p *Pacer) UserIsEmpty() bool { return p.user.empty }
 // SetLast counts a round without packets at that time.
 func (p *Pacer) SetLast(last time.Time) { p.updates.last = last }
 
-// Urge says that there is news which is not about newcomers. Such news has a burst of rounds of its own.
+// Urge says that there are updates which are not about newcomers. They have a burst of rounds of their own.
 func (p *Pacer) Urge() { p.updates.urge() }
 
-// Queued says that news was queued. crash says that witnesses have seen its member crash.
+// Queued says that an update was queued. crash says that witnesses have seen its member crash.
 func (p *Pacer) Queued(unsettled, crash bool) {
 	if p.load != nil {
 		p.load.fresh = true
@@ -116,13 +116,13 @@ func (p *Pacer) Queued(unsettled, crash bool) {
 	}
 }
 
-// Hurry lets the next rounds follow as quickly as those with the news of a crash.
+// Hurry lets the next rounds follow as quickly as those with the update about a crash.
 func (p *Pacer) Hurry(unsettled bool) {
 	p.updates.crashRounds = max(p.updates.crashRounds, p.freshRounds(unsettled))
 }
 
-// freshRounds returns how many rounds follow quickly on fresh news. While news keeps coming
-// there are half as many, because the rounds for the next news will carry this news too.
+// freshRounds returns how many rounds follow quickly on fresh updates. While updates keep coming
+// there are half as many, because the rounds for the next update will carry this update too.
 func (p *Pacer) freshRounds(unsettled bool) int {
 	packets := FreshPackets
 	if p.expectsUpdates(unsettled) {
@@ -141,5 +141,5 @@ func (p *Pacer) expectsUpdates(unsettled bool) bool {
 }
 
 // ManySuspects is the number of suspects from which on confirmations and verdicts come so often that
-// their packets can carry the repeats of older news.
+// their packets can carry the repeats of older updates.
 const ManySuspects = 4

@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Gossip brings each member each piece of news several times. Under load that is too expensive for large
+// Gossip brings each member each update several times. Under load that is too expensive for large
 // metadata. So a packet only offers such a record, and a member that lacks it sends a request:
 //
 //	── offer: names and incarnations ──►
@@ -18,7 +18,7 @@ import (
 //
 // An offer counts as a transmission. The receiver remembers nothing: if its request or the answer is lost, it asks
 // again when the next offer comes. A request has to repeat the random number of an offer. The answer goes to the address
-// that got the offer, and only once. So a stranger cannot make a node send a record.
+// that got the offer, and only once. So a non-member cannot make a node send a record.
 
 const (
 	// Metadata of up to OfferAbove bytes is never offered, because a request and its answer cost about as much in headers.

@@ -29,25 +29,25 @@ func TestPacer(t *testing.T) {
 		before func(p *updatePacer)
 		due    time.Duration // of the next round, after start
 	}{
-		{"news after a quiet time waits for more news only", func(*updatePacer) {}, batch},
-		{"so does news after one round", func(p *updatePacer) { p.sent(start, interval, true, 4) }, batch},
-		{"news after a burst waits for an interval", func(p *updatePacer) {
+		{"an update after a quiet time waits for more updates only", func(*updatePacer) {}, batch},
+		{"so does an update after one round", func(p *updatePacer) { p.sent(start, interval, true, 4) }, batch},
+		{"an update after a burst waits for an interval", func(p *updatePacer) {
 			for range Burst {
 				p.sent(start, interval, true, 4)
 			}
 		}, interval},
-		{"rounds without news are free", func(p *updatePacer) {
+		{"rounds without updates are free", func(p *updatePacer) {
 			for range 2 * Burst {
 				p.sent(start, interval, false, 4)
 			}
 		}, batch},
-		{"newcomers leave other news its burst", func(p *updatePacer) {
+		{"newcomers leave other updates their burst", func(p *updatePacer) {
 			for range Burst {
 				p.sent(start, interval, true, 4)
 			}
 			p.urge()
 		}, batch},
-		{"other news delays newcomers by few intervals", func(p *updatePacer) {
+		{"other updates delay newcomers by few intervals", func(p *updatePacer) {
 			for range Burst {
 				p.sent(start, interval, true, 4)
 			}
@@ -68,7 +68,7 @@ func TestPacer(t *testing.T) {
 	}
 }
 
-// In the long run there is one round per interval, however much news there is.
+// In the long run there is one round per interval, however many updates there are.
 func TestPacerKeepsTheAverage(t *testing.T) {
 	const interval = 200 * time.Millisecond
 	for _, urgent := range []bool{false, true} {

@@ -7,62 +7,62 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// updatePacer decides when the next round with news about members is due. On average there is at most one round
-// per GossipInterval. Fresh news gets FreshPackets packets at once, so that it travels at the
+// updatePacer decides when the next round with updates about members is due. On average there is at most one round
+// per GossipInterval. A fresh update gets FreshPackets packets at once, so that it travels at the
 // pace of the network. These reach nearly all members. The other transmissions only make up
-// for loss, so they wait, and share packets with pings, acks and later news:
+// for loss, so they wait, and share packets with pings, acks and later updates:
 //
-//	news     ▼                   ▼
+//	updates  ▼                   ▼
 //	rounds   ││           │      ││           │           │
 //
-// The more of the budget is used up, the longer fresh news waits for more news. Waiting saves
+// The more of the budget is used up, the longer fresh updates wait for more updates. Waiting saves
 // nothing when packets are full, so then up to Burst rounds follow one another quickly.
 //
-// Each round with news uses up one interval of the budget. A round that only asks the
+// Each round with updates uses up one interval of the budget. A round that only asks the
 // Delegate, and gets nothing, is free: otherwise a program with a Delegate would never
 // regain its credit.
 //
-// News about newcomers has a budget of its own. When hundreds of members join, that news
-// fills every round for a minute, and other news must not wait for it. So urgent rounds,
-// those with other news, are counted a second time by themselves.
+// Updates about newcomers have a budget of their own. When hundreds of members join, they
+// fill every round for a minute, and other updates must not wait for them. So urgent rounds,
+// those with other updates, are counted a second time by themselves.
 //
 // While members keep changing, other rules apply: see load.go. For the broadcasts of the Delegate see userPacer.
 type updatePacer struct {
 	last         time.Time // when the last round was sent
-	paid         time.Time // moves on by one interval with each round that has news about members
+	paid         time.Time // moves on by one interval with each round that has updates about members
 	urgentPaid   time.Time // the same for urgent rounds alone
 	urgentRounds int       // rounds still to come that are urgent
-	due          time.Time // when the news about members needs its next round, or zero
+	due          time.Time // when the updates about members need their next round, or zero
 	gatherUntil  time.Time // see Gather
-	full         bool      // the last packet had no room for all news
-	fresh        int       // rounds still to come for fresh news about members
-	crashRounds  int       // rounds still to come for news about a crash, which never waits
+	full         bool      // the last packet had no room for all updates
+	fresh        int       // rounds still to come for fresh updates about members
+	crashRounds  int       // rounds still to come for updates about a crash, which never wait
 }
 
 const (
-	// Fresh news waits GossipInterval/batchShare for more news, so that one packet can
-	// carry a burst of it.
+	// Fresh updates wait GossipInterval/batchShare for more updates, so that one packet can
+	// carry a burst of them.
 	batchShare = 40
 
-	// FreshPackets is how many packets follow quickly on fresh news: two rounds by default.
+	// FreshPackets is how many packets follow quickly on fresh updates: two rounds by default.
 	FreshPackets = 6
 
-	// repeatPause is how many intervals lie between rounds that only repeat news.
+	// repeatPause is how many intervals lie between rounds that only repeat updates.
 	repeatPause = 10
 
-	// Fresh news waits a whole interval when freshBurst rounds of the budget are used up.
+	// Fresh updates wait a whole interval when freshBurst rounds of the budget are used up.
 	freshBurst = 32
 
 	// Burst is how many rounds of full packets may follow one another after a quiet time.
 	Burst = 64
 
-	// Overdraft is how many intervals news about newcomers waits at most for its
-	// next round, after other news has used up the budget too.
+	// Overdraft is how many intervals updates about newcomers wait at most for their
+	// next round, after other updates have used up the budget too.
 	Overdraft = 5
 )
 
-// urge says that there is news which is not about newcomers. The next round decides in
-// how many rounds that news is sent.
+// urge says that there are updates which are not about newcomers. The next round decides in
+// how many rounds they are sent.
 func (p *updatePacer) urge() { p.urgentRounds = math.MaxInt }
 
 // nextFull returns when the next round is due if waiting would save no packets.
@@ -70,7 +70,7 @@ func (p *updatePacer) nextFull(now time.Time, interval time.Duration) time.Time 
 	return swim.MaxTime(p.budget().Add(-(Burst-1)*interval), now.Add(interval/batchShare))
 }
 
-// next returns when the next round with news about members is due, after the one at last.
+// next returns when the next round with updates about members is due, after the one at last.
 func (p *updatePacer) next(now, last time.Time, interval time.Duration) time.Time {
 	due := last.Add(repeatPause * interval)
 	if p.fresh > 0 {
@@ -79,7 +79,7 @@ func (p *updatePacer) next(now, last time.Time, interval time.Duration) time.Tim
 	return swim.MaxTime(due, p.nextFull(now, interval))
 }
 
-// budget returns until when the budget for the waiting news is used up.
+// budget returns until when the budget for the waiting updates is used up.
 func (p *updatePacer) budget() time.Time {
 	if p.urgentRounds > 0 {
 		return p.urgentPaid
@@ -87,7 +87,7 @@ func (p *updatePacer) budget() time.Time {
 	return p.paid
 }
 
-// freshPause returns the time between two rounds with fresh news. It grows with the third
+// freshPause returns the time between two rounds with fresh updates. It grows with the third
 // power of the budget that is used: an eighth of an interval after half of a burst, and
 // four thirds at most.
 func freshPause(used, interval time.Duration, burst float64) time.Duration {
@@ -105,7 +105,7 @@ func (p *updatePacer) nextTick(now time.Time, interval time.Duration) time.Time 
 	return swim.MaxTime(due, now.Add(interval/batchShare))
 }
 
-// takesUpdates reports whether the round that begins now carries the waiting news. A round that
+// takesUpdates reports whether the round that begins now carries the waiting updates. A round that
 // only asks a silent Delegate does not, because repeats would then cost packets of their own.
 func (p *updatePacer) takesUpdates(now time.Time, waiting int, userFresh bool) bool {
 	early := now.Before(p.due) && p.fresh == 0
@@ -120,7 +120,7 @@ func (p *updatePacer) takesUpdates(now time.Time, waiting int, userFresh bool) b
 }
 
 // sent records that a round is being sent. hasUpdates says whether there were any about members, and
-// rounds is how many rounds it takes to send each piece of news often enough.
+// rounds is how many rounds it takes to send each update often enough.
 func (p *updatePacer) sent(now time.Time, interval time.Duration, hasUpdates bool, rounds int) {
 	p.last = now
 	if hasUpdates {

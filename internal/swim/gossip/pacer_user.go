@@ -8,7 +8,7 @@ import (
 )
 
 // userPacer decides when the Delegate is asked for broadcasts. These have a budget of their own, because some
-// programs always have broadcasts, and news about members must not wait for them.
+// programs always have broadcasts, and updates about members must not wait for them.
 type userPacer struct {
 	paid  time.Time // moves on by two intervals with each quick round
 	fresh int       // quick rounds still to come for new broadcasts

@@ -19,13 +19,13 @@ func PatternDistance(now time.Time, step, steps, members int) int {
 }
 
 // PatternStep is how many transmissions there are for each one that follows the pattern.
-// Random ones are faster, because fewer of them reach members that know the news.
+// Random ones are faster, because fewer of them reach members that know the update.
 const PatternStep = 2
 
 // MinUserSteps keeps two rounds in a row from having the same targets.
 const MinUserSteps = 4
 
-// PatternLasts is how long all nodes use the same distances. News spreads in much less
+// PatternLasts is how long all nodes use the same distances. Updates spread in much less
 // time, and a bad pattern does not last long enough to do harm.
 const PatternLasts = 10 * time.Second
 
@@ -38,7 +38,7 @@ func (p *Pacer) UserStep() int {
 }
 
 // Turn returns the distance of the member whose turn it is in a shortened round. Each node begins at a random
-// distance, or news would only creep from neighbour to neighbour.
+// distance, or updates would only creep from neighbour to neighbour.
 func (p *Pacer) Turn(rng *rand.Rand) int {
 	if p.user.turn == 0 {
 		p.user.turn = rng.Int()

@@ -8,9 +8,9 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// The classes of news. Without load all share one queue.
+// The classes of updates. Without load all share one queue.
 const (
-	Accusation table.Class = iota // also refutations, and all news about this node
+	Accusation table.Class = iota // also refutations, and all updates about this node
 	Death                         // also leaves
 	Join
 	MetaChange
@@ -34,10 +34,10 @@ func FirstClass(rng *rand.Rand) table.Class {
 	return Accusation
 }
 
-// Queue holds the news that a node still has to send. The zero value is ready. Its user keeps the entry of each
-// member, so that newer news can replace older news, and calls Free for each entry that has left the queue.
+// Queue holds the updates that a node still has to send. The zero value is ready. Its user keeps the entry of each
+// member, so that a newer update can replace an older one, and calls Free for each entry that has left the queue.
 type Queue struct {
-	queue       transmit.Queue[table.Update]   // all news; under load only Accusation
+	queue       transmit.Queue[table.Update]   // all updates; under load only Accusation
 	later       []transmit.Queue[table.Update] // the other classes; nil without load
 	offers      *Offers                        // nil without load
 	free        *transmit.Entry[table.Update]  // unused entries, chained by Next
@@ -47,7 +47,7 @@ type Queue struct {
 	answered    answered
 }
 
-// Of returns the queue that holds the news of a class.
+// Of returns the queue that holds the updates of a class.
 func (q *Queue) Of(class table.Class) *transmit.Queue[table.Update] {
 	if q.later == nil || class == Accusation {
 		return &q.queue
@@ -78,9 +78,9 @@ func (q *Queue) Unite() {
 	q.later, q.offers = nil, nil
 }
 
-// Push queues n, and returns its entry. e is the entry of older news about the same member, or nil. size is the
-// length of the message. The news starts as if it had been sent headStart times; headStart must be below the
-// transmit limit. If a ticket has waited for the older news, it completes in fx.
+// Push queues n, and returns its entry. e is the entry of an older update about the same member, or nil. size is the
+// length of the message. The update starts as if it had been sent headStart times; headStart must be below the
+// transmit limit. If a ticket has waited for the older update, it completes in fx.
 func (q *Queue) Push(fx *swim.Effects, e *transmit.Entry[table.Update], n table.Update, size, headStart int) *transmit.Entry[table.Update] {
 	if e == nil {
 		e = q.new()
@@ -95,7 +95,7 @@ func (q *Queue) Push(fx *swim.Effects, e *transmit.Entry[table.Update], n table.
 }
 
 // Await makes ticket wait until e has been sent often enough. One ticket can wait at a time, which
-// suffices because only news about this node is waited for.
+// suffices because only the update about this node is waited for.
 func (q *Queue) Await(e *transmit.Entry[table.Update], ticket swim.Ticket) {
 	q.ticketEntry, q.ticket = e, ticket
 }
@@ -115,10 +115,10 @@ func (q *Queue) GiveHeadStart(e *transmit.Entry[table.Update], headStart int) {
 	}
 }
 
-// LeastSent returns how often the news that is next has been sent, or -1 without news.
+// LeastSent returns how often the update that is next has been sent, or -1 without updates.
 func (q *Queue) LeastSent() int { return q.queue.LeastSent() }
 
-// Len returns the number of members about which news waits.
+// Len returns the number of members about which updates wait.
 func (q *Queue) Len() int {
 	n := q.queue.Len()
 	for i := range q.later {
@@ -146,7 +146,7 @@ func (q *Queue) new() *transmit.Entry[table.Update] {
 }
 
 // Free takes back an entry that has left the queue, and completes its ticket in fx. When the queue is empty,
-// the memory of a past flood of news is freed.
+// the memory of a past flood of updates is freed.
 func (q *Queue) Free(fx *swim.Effects, e *transmit.Entry[table.Update]) {
 	q.complete(fx, e)
 	*e = transmit.Entry[table.Update]{Next: q.free}
@@ -156,7 +156,7 @@ func (q *Queue) Free(fx *swim.Effects, e *transmit.Entry[table.Update]) {
 	}
 }
 
-// Trim frees the unused entries if no news waits.
+// Trim frees the unused entries if no updates wait.
 func (q *Queue) Trim() {
 	if q.Len() == 0 {
 		q.free, q.made = nil, 0

@@ -8,19 +8,19 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
-// push queues news about m.
+// push queues an update about m.
 func push(m *table.Member, q *Queue, size int) {
 	m.Update = q.Push(nil, m.Update, table.Update{About: m}, size, 0)
 }
 
-// drop removes the news about m.
+// drop removes the update about m.
 func drop(m *table.Member, q *Queue) {
 	q.Of(Accusation).Remove(m.Update)
 	q.Free(nil, m.Update)
 	m.Update = nil
 }
 
-// A node without members to send to keeps only the latest news about each member. The empty queue takes no memory.
+// A node without members to send to keeps only the latest update about each member. The empty queue takes no memory.
 func TestGossipQueueWithoutPeersIsBounded(t *testing.T) {
 	var q Queue
 	members := make([]table.Member, updateBlock+1)

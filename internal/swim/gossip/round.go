@@ -10,9 +10,9 @@ import (
 // Round is what all packets of a round have in common.
 type Round struct {
 	Limit      int  // the transmit limit
-	HasUpdates bool // the round carries news about members
-	Routine    bool // the round has neither news nor new broadcasts, and only asks the Delegate
-	Share      bool // half of the first packet is kept for broadcasts, except within a burst of news
+	HasUpdates bool // the round carries updates about members
+	Routine    bool // the round has neither updates nor new broadcasts, and only asks the Delegate
+	Share      bool // half of the first packet is kept for broadcasts, except within a burst of updates
 	Needed     int  // packets that are sent even if they are not full: see congestion
 }
 
@@ -33,7 +33,7 @@ func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
 	}
 	if userFresh {
 		p.user.fresh--
-		if p.user.paid.Sub(now) < userBurst*interval { // rounds for other news must not run up a debt
+		if p.user.paid.Sub(now) < userBurst*interval { // rounds for other updates must not run up a debt
 			p.user.paid = swim.MaxTime(p.user.paid, now).Add(2 * interval) // for the repeats too
 		}
 	}
@@ -41,7 +41,7 @@ func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
 	return r
 }
 
-// Filled follows a packet with news. full says that it had no room for all news.
+// Filled follows a packet with updates. full says that it had no room for all updates.
 func (p *Pacer) Filled(full bool) {
 	if p.load != nil {
 		p.load.full, p.load.fresh = full, false
@@ -50,26 +50,26 @@ func (p *Pacer) Filled(full bool) {
 	}
 }
 
-// Full reports whether the last packet of a Round had no room for all news.
+// Full reports whether the last packet of a Round had no room for all updates.
 func (p *Pacer) Full() bool { return p.updates.full }
 
 // End follows the last packet of r.
 func (p *Pacer) End(r Round, unsettled bool) {
 	if p.updates.full {
-		p.updates.fresh = p.freshRounds(unsettled) // for the news that had no room
+		p.updates.fresh = p.freshRounds(unsettled) // for the updates that had no room
 	} else if r.HasUpdates && p.expectsUpdates(unsettled) {
 		// The round costs a quarter more. So a steady flow of accusations and refutations travels in fewer and fuller packets.
 		p.updates.urgentPaid = p.updates.urgentPaid.Add(p.params.GossipInterval / 4)
 	}
 }
 
-// Debt returns for how long the budget for news about members is used up.
+// Debt returns for how long the budget for updates about members is used up.
 func (p *Pacer) Debt(now time.Time) time.Duration { return max(0, p.updates.paid.Sub(now)) }
 
-// TransmitLimit returns how often each piece of news is sent.
+// TransmitLimit returns how often each update is sent.
 func (p *Pacer) TransmitLimit() int { return transmit.Limit(p.params.RetransmitMult, p.table.Len()) }
 
-// ManyHaveCrashed reports whether this node is spreading the news of a crash that has hit many members,
+// ManyHaveCrashed reports whether this node is spreading the update about a crash that has hit many members,
 // but fewer than half. Then gossip leaves out the accused, because it would otherwise miss some of the
 // living. An accused member that lives is told by the pings of witnesses and of last looks.
 func (p *Pacer) ManyHaveCrashed() bool {
@@ -77,7 +77,7 @@ func (p *Pacer) ManyHaveCrashed() bool {
 	return p.updates.crashRounds > 0 && ManySuspects <= accused && accused < p.table.Count(swim.Alive)
 }
 
-// IsBehind reports whether more news waits than gossip sends in a ProbeInterval.
+// IsBehind reports whether more updates wait than gossip sends in a ProbeInterval.
 func (p *Pacer) IsBehind(waiting int) bool {
 	const updateSize = 64 // bytes, roughly
 	if p.params.GossipInterval <= 0 {

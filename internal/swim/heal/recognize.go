@@ -11,7 +11,7 @@ import (
 
 // Recognize decides whether the node that a dial with Peek has found belongs to this
 // node's cluster. If it does not, this node forgets the address, unless it is a seed where a member
-// has been. report says that this stranger has not been reported yet.
+// has been. report says that this non-member has not been reported yet.
 //
 // At a seed, the name that was there before is enough. A seed that restarts has a new id, and may have found
 // other nodes that have restarted, or that are new.

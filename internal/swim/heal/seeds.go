@@ -66,7 +66,7 @@ type seed struct {
 	dialing   bool
 	occupied  bool // the last attempt has found a member
 	mayRun    bool // the last attempt since a resident went has failed, and not at a closed port
-	nonMember bool // a stranger has been reported since a resident went
+	nonMember bool // a non-member has been reported since a resident went
 }
 
 // resident is the node that was last found at one address of a seed. It may be this node. It

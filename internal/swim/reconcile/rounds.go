@@ -11,7 +11,7 @@ import (
 //
 // Regular rounds come as often as in v0.7.0, and carry the user state. A small table is sent whole in them, and a
 // larger one is compared. Extra rounds lie between them, and only compare. They take place in a large cluster, and
-// after gossip has cut news short:
+// after gossip has cut updates short:
 //
 //	regular   ●                                   ●
 //	extra           ○     ○     ○           ○           ○
@@ -45,7 +45,7 @@ type rounds struct {
 type Pace uint8
 
 const (
-	Steady Pace = iota // extra rounds, because gossip has cut news short and some members may miss it
+	Steady Pace = iota // extra rounds, because gossip has cut updates short and some members may miss it
 	Hasty              // extra rounds haste times as often, because programs wait until all members know each other
 	stormy             // regular rounds at once, with whole tables, which bring keys too: see Storm
 	paces
@@ -193,14 +193,14 @@ func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
 	if !r.extra {
 		r.regular, r.extra = next.Sub(r.table.Epoch()), true
 	}
-	// Members that want a round because of the same news must not all begin together.
+	// Members that want a round because of the same update must not all begin together.
 	return due.Add(-swim.RandomUpTo(r.rng, pause/4)), true
 }
 
 // AfterJoin returns the time for a second exchange, with any member, soon after the first one that
-// brought members. News that was spreading during the join was not sent to this node, and
-// its gossip ends long before the next regular exchange. If the table is compared, two hasty rounds follow,
-// because the first member may lack the same news. ok is true only once, until Rejoin.
+// brought members. Updates that were spreading during the join were not sent to this node, and
+// their gossip ends long before the next regular exchange. If the table is compared, two hasty rounds follow,
+// because the first member may lack the same updates. ok is true only once, until Rejoin.
 func (r *Reconciler) AfterJoin(now time.Time) (due time.Time, ok bool) {
 	if r.joined {
 		return due, false
@@ -223,26 +223,26 @@ func (r *Reconciler) AfterMove(now, next time.Time) (due time.Time, ok bool) {
 // Storming reports whether the rounds that Storm has asked for are still to come.
 func (r *Reconciler) Storming() bool { return r.wants(stormy) }
 
-// Rejoin says that this node has missed as much news as one that joins.
+// Rejoin says that this node has missed as many updates as one that joins.
 func (r *Reconciler) Rejoin() { r.joined = false }
 
 // newcomerSync is the shortest time between the two exchanges. The longest is twice that.
 const newcomerSync = time.Second
 
-// Keys make the news about a newcomer two to four times as long, and they do not compress. So in a join storm
-// gossip sends that news only a few times, and push/pulls fetch the rest: they carry just the keys that are missing.
+// Keys make the update about a newcomer two to four times as long, and they do not compress. So in a join storm
+// gossip sends that update only a few times, and push/pulls fetch the rest: they carry just the keys that are missing.
 
 const (
-	// A storm begins when the gossip queue has news about 1/stormShare of the members, and about stormUpdates
+	// A storm begins when the gossip queue has updates about 1/stormShare of the members, and about stormUpdates
 	// members or more. Below that, a push/pull would cost more than it saves.
 	stormShare   = 8
 	stormUpdates = 8
 
-	// StormTransmits is how often the news about a newcomer is sent in a storm.
+	// StormTransmits is how often the update about a newcomer is sent in a storm.
 	StormTransmits = 3
 
 	// stormPulls push/pulls follow a storm, each after stormPause to twice that. One is not enough, because
-	// the other member may have missed the same news.
+	// the other member may have missed the same updates.
 	stormPulls = 2
 	stormPause = 100 * time.Millisecond
 )

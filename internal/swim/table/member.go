@@ -29,7 +29,7 @@ type Local struct{ Value any }
 // takes some ten nanoseconds, and the encoded message would take three times the memory
 // for as long as it waits. A queue entry with an Update takes 64 bytes.
 type Update struct {
-	About       *Member // its record is encoded when the news is sent
+	About       *Member // its record is encoded when the update is sent
 	From        *string // the accuser, for suspect and dead
 	Incarnation uint32
 	Kind        wire.Type // alive, suspect or dead
@@ -38,7 +38,7 @@ type Update struct {
 	Class       Class
 }
 
-// Class says which news goes first under load. Package gossip has the values.
+// Class says which updates go first under load. Package gossip has the values.
 type Class uint8
 
 // Record returns the present record. It is replaced with every change, and never modified.

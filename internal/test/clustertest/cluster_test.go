@@ -37,8 +37,8 @@ type member struct {
 }
 
 const (
-	// gossipTime is enough for gossip to end. A member sends a piece of news about a dozen
-	// times, up to three times per 200 ms, and news reaches everybody in a few hops.
+	// gossipTime is enough for gossip to end. A member sends each update roughly a dozen
+	// times, up to three times per 200 ms, and updates reach everybody in a few hops.
 	gossipTime = 5 * time.Second
 
 	// repairTime is enough for a push/pull of every member. The interval of 30 s doubles
@@ -71,7 +71,7 @@ func inCluster(t *testing.T, n int, edit func(*memberlist.Config), f func(t *tes
 		for i := range n {
 			c.start(memberName(i), c.network.Transport(memberName(i)))
 		}
-		// Gossip carries n·n pieces of news here, one about each member to each member. A
+		// Gossip carries n·n updates here, one about each member to each member. A
 		// few may miss their addressee, although each is sent more than ten times.
 		const strays = 4
 		c.settle(gossipTime)
@@ -139,7 +139,7 @@ func (c *cluster) remove(i int) *member {
 	return m
 }
 
-// crash ends a member without a goodbye. The others do not even see its streams end.
+// crash ends a member without a leave message. The others do not even see its streams end.
 func (c *cluster) crash(i int) *member {
 	m := c.remove(i)
 	c.network.Cut(m.name, memberlisttest.Any)
@@ -154,7 +154,7 @@ func (c *cluster) settle(d time.Duration) {
 	synctest.Wait()
 }
 
-// calm returns how long a test checks that nothing changes after news has spread. The time is shorter for 64
+// calm returns how long a test checks that nothing changes after updates have spread. The time is shorter for 64
 // members, because a minute of them takes a second of processor time. It is always longer than the 30 s for which
 // nodes remember dead and left members.
 func (c *cluster) calm() time.Duration {
@@ -197,7 +197,7 @@ func (c *cluster) untilGone(limit time.Duration, name string) {
 	})
 }
 
-// spread requires that news reaches every member by gossip. In a cluster of eight or more
+// spread requires that updates reach every member by gossip. In a cluster of eight or more
 // gossip may miss one member, which then needs a push/pull.
 func (c *cluster) spread(what string, knows func(m *member) bool) {
 	c.t.Helper()

@@ -6,7 +6,7 @@
 // protocol are tested in internal/swim.
 //
 //	cluster_test.go    the cluster that all tests use
-//	healthy_test.go    nothing fails; joins, metadata and goodbyes reach every member
+//	healthy_test.go    nothing fails; joins, metadata and leave messages reach every member
 //	failure_test.go    members crash, or are suspected and refute
 //	restart_test.go    a member comes back under its old name
 //	link_test.go       links lose packets, or carry them in one direction only
@@ -22,7 +22,7 @@
 //
 //	random_test.go     the cases, their settings, and the search for one that fails
 //	world_test.go      the network, its nodes and their processes; what happens when
-//	fault_test.go      what can go wrong; custom transports; a stranger who forges packets
+//	fault_test.go      what can go wrong; custom transports; a non-member that forges packets
 //	witness_test.go    what a process is told, compared with the list of members
 //	programs_test.go   the usual ways in which programs keep a list of their own
 //	rules_test.go      the rules that hold in every case

@@ -35,7 +35,7 @@ import (
 //	12s writes n3 by=90ms share=0.1 for=9s  its transport takes 90 ms for each packet, and fails
 //	                                   with a tenth of them
 //	12s rival n3 for=9s goodbye        a second process has the name of n3; goodbye: it leaves in the end
-//	12s forge n3 share=5 for=9s        a stranger sends n3 five forged packets a second
+//	12s forge n3 share=5 for=9s        a non-member sends n3 five forged packets a second
 //	12s lie n3 n4 share=5 for=9s       the same from n3 to n4
 //	12s report n3 n4 for=9s            each second, n3 tells its cluster that n4 loses packets
 //	12s meta n3                        new metadata

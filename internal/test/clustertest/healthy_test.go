@@ -77,7 +77,7 @@ func (c *cluster) announce(m *member, meta string) {
 	})
 }
 
-// Many nodes join in the same instant, so most news comes from members that the receiver
+// Many nodes join in the same instant, so most updates come from members that the receiver
 // does not know yet.
 func TestClusterOfOneInstant(t *testing.T) {
 	testkit.Long(t)

@@ -37,7 +37,7 @@ func TestClustersStayApartWhenAnAddressIsRecycled(t *testing.T) {
 	})
 }
 
-// The address goes to another cluster before the crash is noticed, and while there is news. So the members gossip
+// The address goes to another cluster before the crash is noticed, and while there are updates. So the members gossip
 // to the other cluster, and the two clusters begin push/pulls with each other.
 func TestClustersStayApartWhenAnAddressIsRecycledAtOnce(t *testing.T) {
 	testkit.Heavy(t)

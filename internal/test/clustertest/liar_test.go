@@ -113,7 +113,7 @@ func (c *cluster) recordALife() (l *liar, old *member, records []wire.Alive, lea
 	defer r.mu.Unlock()
 	records = slices.CompactFunc(slices.Clone(r.records), func(a, b wire.Alive) bool { return a.Incarnation == b.Incarnation })
 	if len(records) < 20 || r.leaveMessage.Sig == nil {
-		c.t.Fatalf("recorded %d records and the goodbye %v", len(records), r.leaveMessage)
+		c.t.Fatalf("recorded %d records and the leave message %v", len(records), r.leaveMessage)
 	}
 	return l, old, records, r.leaveMessage
 }

@@ -107,7 +107,7 @@ func TestFormerOwnerGetsItsNameBack(t *testing.T) {
 }
 
 // X8, X9: a second node gets the name of a member by mistake. The operators of both learn
-// it, and the goodbye of the second one changes nothing for the first.
+// it, and the leave message of the second one changes nothing for the first.
 func TestSecondNodeOfANameIsToldAndLeavesNoTrace(t *testing.T) {
 	for _, n := range []int{1, 8} {
 		told := map[string]*conflicts{}

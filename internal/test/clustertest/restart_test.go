@@ -104,7 +104,7 @@ func leaveAndRestart(t *testing.T, c *cluster, pause time.Duration) {
 	c.told(again.name, "join leave join")
 }
 
-// In a small cluster every member asks the leaving member whether its goodbye is true. So programs that look at
+// In a small cluster every member asks the leaving member whether its leave message is true. So programs that look at
 // Members a moment after Leave, as tests do, find that the member has left.
 func TestLeaveShowsAtOnceInASmallCluster(t *testing.T) {
 	for n := 2; n <= 4; n++ {

@@ -51,7 +51,7 @@ func (w *world) calmSince(nodes ...*node) time.Time {
 }
 
 // wellTogether returns for how long nothing has troubled either process, and whether that
-// is long enough for no old news to matter.
+// is long enough for no old updates to matter.
 func (w *world) wellTogether(p, q *process, now time.Time) (lasts time.Duration, settled bool) {
 	calm := w.calmSince(p.node, q.node)
 	lasts = min(now.Sub(calm), now.Sub(p.began), now.Sub(q.began))

@@ -560,7 +560,7 @@ func TestJoinStormWithIdentities(t *testing.T) {
 		time  time.Duration
 	}{{firstUse, 65, 500 * time.Millisecond}, {authorityRequired, 180, 2 * time.Second}} {
 		took, bytes := joinStorm(t, want.trust, 1)
-		if took > want.time { // by chance, gossip and both push/pulls can miss the same news
+		if took > want.time { // by chance, gossip and both push/pulls can miss the same update
 			took, bytes = joinStorm(t, want.trust, 2)
 		}
 		if bytes > 1000*want.kB || took > want.time {

@@ -24,7 +24,7 @@ func (s *stateCounter) MergeRemoteState(_ []byte, join bool) {
 	}
 }
 
-// Joins cause further push/pulls: a second one, those after news from strangers, and with identities those of a storm.
+// Joins cause further push/pulls: a second one, those after updates from non-members, and with identities those of a storm.
 // As with v0.7.0, the user state travels only in the join itself, and then once in a PushPullInterval.
 func TestUserStateTravelsNoMoreOftenThanInTheOriginal(t *testing.T) {
 	testkit.Long(t)

@@ -250,7 +250,7 @@ func Restart(c *Cluster) {
 	c.NoneLeft()
 }
 
-// Pace checks that a stranger's handshakes are limited, and that members can still join.
+// Pace checks that a non-member's handshakes are limited, and that members can still join.
 func Pace(c *Cluster) {
 	c.Grow(1, c.Authority.Config)
 	nonMember := c.Start("stranger", NewAuthority().Config("stranger"))

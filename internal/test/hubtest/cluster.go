@@ -154,7 +154,7 @@ func (c *Cluster) Reported(m *Member, reason, text string) {
 	}
 }
 
-// Kill ends the process without a farewell.
+// Kill ends the process without a close notification.
 func (m *Member) Kill() {
 	m.Socket.Node.Shutdown()
 	go m.Shutdown()

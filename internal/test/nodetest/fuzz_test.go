@@ -128,7 +128,7 @@ func fuzzRecord(name string, incarnation uint32) wire.Alive {
 }
 
 // signedInputs returns messages for a certified node, as packets and as a push/pull: an update,
-// a newcomer, the node's own record and a goodbye.
+// a newcomer, the node's own record and a leave message.
 func signedInputs() (packets [][]byte, pushPull []byte) {
 	pushPull = wire.PushPullHeader{Nodes: 3, Join: true}.Append(nil)
 	for _, name := range []string{"b", "d", "a"} {

@@ -88,8 +88,8 @@ func TestFloodOfQuestionsHidesNoRefutation(t *testing.T) {
 	})
 }
 
-// The node does not gossip an unsigned goodbye of a member with a key. So the member can refute the
-// goodbye only if the node asks it.
+// The node does not gossip an unsigned leave message of a member with a key. So the member can refute the
+// leave message only if the node asks it.
 func TestNewcomerIsAskedAboutItsLeaveMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, tap, id := startFirstUse(t)

@@ -30,7 +30,7 @@ func EndpointOf(m *memberlist.Memberlist) swim.Endpoint {
 	return driver.NodeEndpoint((*swim.Node)(m.LocalNode()))
 }
 
-// ForgetUpdates drops the news that waits for gossip, so that packets carry only what the test is about.
+// ForgetUpdates drops the updates that wait for gossip, so that packets carry only what the test is about.
 func ForgetUpdates(m *memberlist.Memberlist) {
 	PartOf[driver.Driver](m).Read((*core.Core).ForgetUpdates)
 }

@@ -75,14 +75,14 @@ func TestPingAnswers(t *testing.T) {
 
 func TestContextsEndWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		// mute returns a node that sends no news, so that its calls wait for ever.
+		// mute returns a node that sends no updates, so that its calls wait for ever.
 		mute := func() *memberlist.Memberlist {
 			var network memberlist.MockNetwork
 			c := MockConfig(&network, "a")
 			c.GossipInterval, c.ProbeInterval = 0, 0
 			a, b := Start(t, c), Start(t, MockConfig(&network, "b"))
 			Join(t, a, b)
-			b.Shutdown() // because Leave returns when b confirms the goodbye
+			b.Shutdown() // because Leave returns when b confirms the leave message
 			return a
 		}
 		for name, call := range map[string]func(*memberlist.Memberlist, context.Context) error{
@@ -120,7 +120,7 @@ func TestLeaveAndUpdateWaitWithoutLimitUnlessAlone(t *testing.T) {
 		c.GossipInterval = time.Minute // the first rounds are a fortieth of this interval apart
 		cb := MockConfig(&network, "b")
 		Quiet(cb)
-		c.ProbeInterval = 0 // because acks carry news too
+		c.ProbeInterval = 0 // because acks carry updates too
 		a, b := Start(t, c), Start(t, cb)
 		began := time.Now()
 		if err := a.UpdateNode(0); err != nil || time.Since(began) > 0 {
@@ -130,7 +130,7 @@ func TestLeaveAndUpdateWaitWithoutLimitUnlessAlone(t *testing.T) {
 		if err := a.UpdateNode(0); err != nil || time.Since(began) < 5*time.Second {
 			t.Errorf("UpdateNode: %v after %v", err, time.Since(began))
 		}
-		b.Shutdown() // because Leave returns when b confirms the goodbye
+		b.Shutdown() // because Leave returns when b confirms the leave message
 		began = time.Now()
 		if err := a.Leave(0); err != nil || time.Since(began) < 5*time.Second {
 			t.Errorf("Leave: %v after %v", err, time.Since(began))
@@ -200,7 +200,7 @@ func TestLeaveIsOutWhenItReturns(t *testing.T) {
 	})
 }
 
-// The members that receive the goodbye may not know the new member yet.
+// The members that receive the leave message may not know the new member yet.
 func TestLeaveRightAfterJoinIsNoFailure(t *testing.T) {
 	for _, members := range []int{1, 3, 10} {
 		synctest.Test(t, func(t *testing.T) {
@@ -223,7 +223,7 @@ func TestLeaveRightAfterJoinIsNoFailure(t *testing.T) {
 	}
 }
 
-// Leave returns when another member confirms the goodbye, although other packets still
+// Leave returns when another member confirms the leave message, although other packets still
 // wait for the transport, such as gossip to a dead member.
 func TestConfirmedLeaveDoesNotWaitForTheTransport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -84,8 +84,8 @@ var alsoSends = map[string]string{
 	"s_pp_dead_known": "packet sent to node-b@192.0.2.7:7946: 0c7031d5d60383a446726f6da66e6f64652d61ab496e6361726e6174696f6e05a44e6f6465a66e6f64652d62",
 }
 
-// asksFirst lists the inputs that say goodbye in the name of a member. This node sends the
-// goodbye to that member, and believes the goodbye a moment later.
+// asksFirst lists the inputs that send a leave message in the name of a member. This node sends the
+// leave message to that member, and believes the leave message a moment later.
 var asksFirst = []string{"dead_leave", "s_pp_left_known"}
 
 func TestForeignBytesHaveTheEffectOfTheReference(t *testing.T) {
@@ -143,7 +143,7 @@ func runVector(t *testing.T, v vector) {
 	}
 	synctest.Wait()
 	if slices.Contains(asksFirst, v.Name) {
-		time.Sleep(time.Second) // the longest wait for a goodbye
+		time.Sleep(time.Second) // the longest wait for a leave message
 		synctest.Wait()
 		if asked := tap.Take(); len(asked) == 0 || asked[0].To.Name != "node-b" {
 			t.Errorf("the member was not asked: %v", asked)

@@ -23,7 +23,7 @@ func dead(name string, incarnation uint32) wire.Dead {
 // Friend is the node from which PacketOf and PingPacket come.
 var Friend = wire.Alive{Incarnation: 1, Node: []byte("friend"), Addr: []byte{127, 0, 0, 1}, Port: 1, Vsn: []byte{1, 5, 2, 0, 0, 0}}
 
-// Befriend makes Friend a member, because acks to strangers carry no gossip.
+// Befriend makes Friend a member, because acks to non-members carry no gossip.
 func Befriend(m *memberlist.Memberlist) { Tell(m, Friend) }
 
 func PacketOf(buf []byte) *memberlist.Packet {
@@ -35,7 +35,7 @@ func PingPacket(name string, seq uint32) *memberlist.Packet {
 	return PacketOf(wire.Ping{SeqNo: seq, Node: []byte(name), SourceAddr: Friend.Addr, SourcePort: Friend.Port, SourceNode: Friend.Node}.Append(nil))
 }
 
-// AliveMessage returns the news that a member lives at 10.0.0.x.
+// AliveMessage returns the message that a member lives at 10.0.0.x.
 func AliveMessage(name string, x byte) []byte { return testkit.Alive(name, 1, x).Append(nil) }
 
 // FriendAddr is the address of Friend.

@@ -166,7 +166,7 @@ func TestPacketsThatWaitKeepTheirOrder(t *testing.T) {
 	})
 }
 
-// A member checks a goodbye by sending it to the node together with a ping. A node that is not leaving
+// A member checks a leave message by sending it to the node together with a ping. A node that is not leaving
 // answers each such packet at once with its refutation, even if many members ask.
 func TestQuestionsAboutALeaveGetTheRefutation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -324,7 +324,7 @@ func TestMessagesKeepTheirPlaceAmongEvents(t *testing.T) {
 				for _, parts := range test.packets {
 					tap.Packets <- PacketOf(wire.AppendCompound(nil, parts))
 					if wire.Type(parts[0][0]) == wire.TypeDead {
-						time.Sleep(time.Second) // until the goodbye is believed
+						time.Sleep(time.Second) // until the leave message is believed
 					}
 				}
 				time.Sleep(time.Minute + time.Second) // all must be delivered by then
@@ -455,7 +455,7 @@ func TestEmptyUserMessagesArriveInPacketsOnly(t *testing.T) {
 	})
 }
 
-// silence pings m as Friend until the acks have used up the news that waits for gossip, so
+// silence pings m as Friend until the acks have used up the updates that wait for gossip, so
 // that later packets carry only what the test is about.
 func silence(t *testing.T, m *memberlist.Memberlist, tap *TapTransport) {
 	t.Helper()
@@ -466,7 +466,7 @@ func silence(t *testing.T, m *memberlist.Memberlist, tap *TapTransport) {
 			return
 		}
 	}
-	t.Fatal("the news does not end")
+	t.Fatal("the updates do not end")
 }
 
 // packetBatch is how many messages one step handles.

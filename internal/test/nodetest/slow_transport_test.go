@@ -57,7 +57,7 @@ func TestSlowTransportKillsNobody(t *testing.T) {
 			}
 			for range 300 {
 				time.Sleep(time.Second)
-				for _, m := range nodes { // news all the time
+				for _, m := range nodes { // updates all the time
 					unwell += min(1, m.GetHealthScore())
 					if err := m.UpdateNode(time.Minute); err != nil {
 						t.Fatal(err)

@@ -31,7 +31,7 @@ func TestWireOfANonMemberIsRefusedAndNoWireHoldsUpShutdown(t *testing.T) {
 		c.Wires, c.ProbeInterval = 2, time.Second
 		m := Start(t, c)
 		if got := askForWire(t, m, tap); got != wire.TypeError {
-			t.Errorf("a stranger gets %v", got)
+			t.Errorf("a non-member gets %v", got)
 		}
 		Befriend(m)
 		if got := askForWire(t, m, tap); got != wire.TypeAck {
@@ -39,12 +39,12 @@ func TestWireOfANonMemberIsRefusedAndNoWireHoldsUpShutdown(t *testing.T) {
 		}
 		synctest.Wait()
 		began := time.Now()
-		m.Shutdown() // friend does not read the farewell
+		m.Shutdown() // friend does not read the close notification
 		if took := time.Since(began); took != closeNotificationTimeout {
 			t.Errorf("Shutdown took %v", took)
 		}
 	})
 }
 
-// closeNotificationTimeout is how long Shutdown tries to say farewell on a wire.
+// closeNotificationTimeout is how long Shutdown tries to send a close notification on a wire.
 const closeNotificationTimeout = 100 * time.Millisecond

@@ -231,7 +231,7 @@ func (c *Core) dropExpired(now time.Time) {
 //	events, queries    6   8    8    8    11    11
 //	hashicorp/serf     4   4    8    8    12    12
 //
-// Intents are rare, and get the limit of other news about members. Events and queries make most of
+// Intents are rare, and get the limit of other updates about members. Events and queries make most of
 // the traffic. From 10 members on, they are sent no more often than in Serf. They still miss fewer
 // members, because memberlist picks half of its targets by a pattern. From 100 members on they are sent
 // once less, which saves the bytes that reminders cost. With fewer than 8 the pattern loses much of its

@@ -47,7 +47,7 @@ func (c *Core) handleIntent(now time.Time, b []byte) error {
 	return err
 }
 
-// applyIntent applies an intent, and reports whether it is news for others.
+// applyIntent applies an intent, and reports whether it is new to others.
 func (c *Core) applyIntent(now time.Time, in message.Intent, from source) bool {
 	if !c.witness(now, &c.memberClock, in.LTime) {
 		return false

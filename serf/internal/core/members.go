@@ -114,7 +114,7 @@ func (c *Core) HandleUpdate(now time.Time, n *Node) {
 	}
 }
 
-// HandleLeave handles NotifyLeave. A member that has said goodbye to memberlist has left, even if
+// HandleLeave handles NotifyLeave. A member that has sent memberlist's leave message has left, even if
 // its intent has not arrived.
 func (c *Core) HandleLeave(now time.Time, n *Node) {
 	m := c.members[n.Name]

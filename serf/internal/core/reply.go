@@ -149,7 +149,7 @@ func (c *Core) sendResponse(to *member, response []byte) {
 	}
 }
 
-// sendHeldReplies answers a newcomer whose query was faster than the news that it has joined.
+// sendHeldReplies answers a newcomer whose query was faster than the message that it has joined.
 func (c *Core) sendHeldReplies(now time.Time, name string) {
 	for _, r := range c.requests {
 		if r.held && r.SourceNode == name && now.Before(r.Deadline) {

@@ -278,10 +278,10 @@ func TestWhoGetsASeat(t *testing.T) {
 	outcomes(t, asItIs, (*group).nextCommittee, map[string]when{
 		"": {"all is well": asItIs, "all leave": depart("abcde"), "a leaving voter completes three": depart("bde")},
 		"acd": {
-			"an unfit voter":         func(g *group) { g.p["b"].unfit = true },
-			"and a member leaves":    func(g *group) { g.p["b"].unfit, g.p["e"].leaving = true, true },
-			"and a stranger leaves":  func(g *group) { g.p["b"].unfit, g.co.process(9, "x").leaving = true, true },
-			"the youngest is silent": func(g *group) { g.p["b"].departs, g.p["e"].spoke = true, 0 },
+			"an unfit voter":          func(g *group) { g.p["b"].unfit = true },
+			"and a member leaves":     func(g *group) { g.p["b"].unfit, g.p["e"].leaving = true, true },
+			"and a non-member leaves": func(g *group) { g.p["b"].unfit, g.co.process(9, "x").leaving = true, true },
+			"the youngest is silent":  func(g *group) { g.p["b"].departs, g.p["e"].spoke = true, 0 },
 		},
 		"ace": {"a voter leaves": depart("b"), "a voter on standby": func(g *group) { g.p["b"].record.Standby = true }},
 		"abe": {"another zone": func(g *group) { g.p["e"].record.Zone = "z" }},
@@ -297,7 +297,7 @@ func TestWhoGetsASeat(t *testing.T) {
 	outcomes(t, depart("b"), (*group).nextCommittee, map[string]when{
 		"": {
 			"two others are unfit": func(g *group) { g.p["d"].unfit, g.p["e"].unfit = true, true },
-			"a stranger waits": func(g *group) {
+			"a non-member waits": func(g *group) {
 				depart("de")(g)
 				g.addApplicant()
 				slices.Reverse(g.co.processes)

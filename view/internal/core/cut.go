@@ -9,8 +9,8 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// burst is the news that waits for the next view. That view waits until no member is in doubt, and until no more
-// news comes. These are the two watermarks of Rapid (Suresh and others, ATC 2018), in time instead of counts.
+// burst is the changes that wait for the next view. That view waits until no member is in doubt, and until no more
+// changes come. These are the two watermarks of Rapid (Suresh and others, ATC 2018), in time instead of counts.
 type burst struct {
 	beganAt, grewAt  time.Duration
 	size, failed     int
@@ -42,7 +42,7 @@ func (c *coordinator) rollCall() {
 	c.runBy(next())
 }
 
-// cut proposes the next view when its time has come. It reports whether there is news for one.
+// cut proposes the next view when its time has come. It reports whether there are changes for one.
 func (c *coordinator) cut() bool {
 	change, size, doubt := c.pendingChange()
 	lease := c.lease()

@@ -70,7 +70,7 @@ func (m *member) returned(h *hold) {
 	if m.clock()-h.revoked > m.drain {
 		m.resetAt = m.clock() + m.limit + relapse
 	}
-	m.renewAt = min(m.renewAt, m.clock()+m.outline.Lease/12) // other members wait for this news
+	m.renewAt = min(m.renewAt, m.clock()+m.outline.Lease/12) // other members wait for this update
 	m.ending--
 	if m.ending == 0 {
 		m.renewNow()

@@ -174,7 +174,7 @@ type Machine struct {
 	WaitFor uint64
 }
 
-// Entry is an entry in Raft's log: a change, or the news that a view is settled.
+// Entry is an entry in Raft's log: a change, or the message that a view is settled.
 type Entry struct {
 	Change  *Change
 	Settled uint64

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// hostLimit is a listener that limits the open connections of each remote host. Otherwise one stranger
+// hostLimit is a listener that limits the open connections of each remote host. Otherwise one non-member
 // could take all connections, and Kubernetes would kill an agent whose /healthz does not answer.
 type hostLimit struct {
 	net.Listener

@@ -71,7 +71,7 @@ type Detection struct {
 	Longest time.Duration `json:"longest_ns"`
 }
 
-// failure follows the news about one member.
+// failure follows the updates about one member.
 type failure struct {
 	name    string
 	unaware []*sim.Node // the healthy members, from the first that does not know of the failure yet
