@@ -18,7 +18,7 @@
 #                   needs kubectl and docker): CONTEXT=kind-kind LOAD='kind load docker-image'; see docs/kubernetes.md
 #
 # make measure      the tables of docs/measurements.md and of the README (an hour or more, on a quiet machine);
-#                   PARTS='healing news' chooses some
+#                   PARTS='healing idle' chooses some, and PARTS=tables leaves out the further experiments
 # make bench        the benchmarks; BENCH=regexp, COUNT=10
 # make bench-vs     the same work done by hashicorp/memberlist v0.7.0 and by this library, with ratios (minutes);
 #                   ROUNDS=10, BENCH_VS='-bench regexp'

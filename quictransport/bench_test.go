@@ -13,7 +13,7 @@ import (
 	"github.com/swimguard/memberlist/tlstransport"
 )
 
-// BenchmarkTransports measures the costs in docs/measurements.md: on loopback, both ends together.
+// BenchmarkTransports measures the costs of each transport: on loopback, both ends together.
 func BenchmarkTransports(b *testing.B) {
 	for _, kind := range []string{"UDP", "plain", "TLS", "QUIC"} {
 		measure := func(what string, op func(from, to memberlist.NodeAwareTransport, at memberlist.Address)) {

@@ -120,7 +120,7 @@ func TestIsolatedNodeDoesNotTakeTheKeysOfItsSuspects(t *testing.T) {
 	})
 }
 
-// TestFaultTable prints a table of docs/measurements.md.
+// TestFaultTable prints how soon all rings avoid a faulty member.
 func TestFaultTable(t *testing.T) {
 	if *runs == 0 {
 		t.Skip("needs -runs")

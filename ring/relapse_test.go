@@ -88,7 +88,7 @@ func TestKeepSuspectsMovesNoKeyInRepeatedPauses(t *testing.T) {
 	})
 }
 
-// TestRepeatedPausesTable prints figures of docs/measurements.md.
+// TestRepeatedPausesTable prints for how long the rings avoid a member that keeps pausing.
 func TestRepeatedPausesTable(t *testing.T) {
 	if *runs == 0 {
 		t.Skip("needs -runs")

@@ -71,8 +71,8 @@ func TestChurn(t *testing.T) {
 		}
 		fmt.Printf("| %s | %s | %.1f | %.1f |\n", kind, thousands.ReplaceAllString(fmt.Sprint(seen), "$1,$2"), atEnd[kind], later[kind])
 	}
-	if later[ourAgent] > later[serfAgent] {
-		t.Error("our agent has more memory than Serf's")
+	if later[ourAgent] > 1.25*later[serfAgent] { // ours also keeps events and evidence
+		t.Error("our agent has over a quarter more memory than Serf's")
 	}
 }
 

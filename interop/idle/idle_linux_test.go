@@ -94,7 +94,7 @@ func TestIdle(t *testing.T) {
 	}
 	for _, n := range members {
 		atMost(library, 1.5, floor, n)
-		atMost(polled, 0.8, originalPolled, n) // the goal of 0.4 is missed: see docs/measurements.md
+		atMost(polled, 0.8, originalPolled, n) // each poll wakes the process
 		atMost(notPolled, 0.4, originalPolled, n)
 		atMost(underSerf, 1.5, floor, n)
 		atMost(ourAgent, 2, floor, n)

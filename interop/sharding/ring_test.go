@@ -120,7 +120,8 @@ func ofCkit(create func() shard.Sharder) sharder {
 	}
 }
 
-// TestSharderTable prints a table of docs/measurements.md.
+// TestSharderTable prints the costs of ring and of the sharders of grafana/ckit. A lookup includes hashing the key, and
+// a change builds the table anew.
 func TestSharderTable(t *testing.T) {
 	if *runs == 0 {
 		t.Skip("needs -runs")

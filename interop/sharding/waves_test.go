@@ -104,7 +104,7 @@ func replaceInWaves(t *testing.T, l library, spread time.Duration, seed uint64) 
 	return failed
 }
 
-// TestWavesFailNoMoreRequestsThanTheOriginal logs the figures for a table of docs/measurements.md.
+// TestWavesFailNoMoreRequestsThanTheOriginal logs the failed requests of both libraries.
 func TestWavesFailNoMoreRequestsThanTheOriginal(t *testing.T) {
 	if *runs == 0 {
 		t.Skip("needs -runs")

@@ -23,4 +23,18 @@ var checks = []part{
 	{"view-failover", "computes", "go test -C view ./internal/core -v -full -run TestFailover", 2},
 	// Transports that are slow, block or fail, without TCP pings.
 	{"custom-transports", "computes", "go test -C interop/detect -timeout 1h -full -v -run 'TestTransports'", 4},
+	// The models of TCP under packet loss, beside Linux behind nftables. It needs root.
+	{"lossy-tcp", "quiet", "go test -C interop/netns -v . -netns=quick -run StreamLossModels -models", 1},
+	// How soon every ring avoids a silent host, and whether packet loss moves a key.
+	{"ring-faults", "computes", "go test ./ring -v -run TestFaultTable -runs 21", 2},
+	// Package ring beside the sharders of grafana/ckit.
+	{"sharders", "quiet", "go test -C interop/sharding -timeout 1h -v -run SharderTable -runs 3 -benchtime 100ms", 5},
+	// Random faults in the core of module view.
+	{"view-schedules", "computes", "go test -C view ./internal/core -timeout 1h -v -run TestRandomSchedules -schedules 5000", 5},
+	// The CPU time for one packet, in both versions of the encryption.
+	{"encryption", "quiet", "go test -run '^$' -bench BenchmarkSealing -cpu 1 ./internal/shell/packet", 1},
+	// A mass start with and without identities.
+	{"identities", "computes", "go test ./internal/test/clustertest -v -run TestJoinStormWithIdentities", 1},
+	// The costs of UDP, TCP, TLS and QUIC on loopback.
+	{"connections", "quiet", "go test -C quictransport -run '^$' -bench . -benchtime 2000x", 1},
 }

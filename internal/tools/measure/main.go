@@ -12,7 +12,8 @@
 //
 // Parts of the kind "quiet" run first and alone, because other load changes their figures. The others
 // run two at a time, the longest first, each on half of the processors. A part of the kind "on request"
-// runs only if it is named. checks.go has further parts, which write no table.
+// runs only if it is named. checks.go has further parts, which write no table. The name "tables" stands
+// for the default parts without those.
 package main
 
 import (
@@ -90,11 +91,14 @@ func run(names []string) error {
 // choose returns the named parts, or the default ones, in the order in which run starts them.
 func choose(text string, names []string) ([]part, error) {
 	var inPage, quiet, others []part
-	var all []string
+	all := []string{"tables"}
 	for _, m := range partPattern.FindAllStringSubmatch(text, -1) {
 		p := part{name: m[1], kind: m[2], command: m[4]}
 		p.minutes, _ = strconv.Atoi(m[3])
 		inPage = append(inPage, p)
+		if slices.Contains(names, "tables") && p.kind != "on request" {
+			names = append(names, p.name)
+		}
 	}
 	for _, p := range slices.Concat(inPage, checks) {
 		all = append(all, p.name)

@@ -35,6 +35,9 @@ func TestEachPartOfThePageIsFound(t *testing.T) {
 	if want := len(checks) + strings.Count(string(text), "<!-- end of ") - strings.Count(string(text), "(on request,"); len(parts) != want || err != nil {
 		t.Errorf("%d parts, want %d (%v)", len(parts), want, err)
 	}
+	if tables, err := choose(string(text), []string{"tables"}); len(tables) != len(parts)-len(checks) || err != nil {
+		t.Errorf("%d of them write a table (%v)", len(tables), err)
+	}
 }
 
 func TestCheckFailsWithItsCommandAndNeedsNoPage(t *testing.T) {
