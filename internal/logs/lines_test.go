@@ -56,7 +56,7 @@ func TestDocumentedLines(t *testing.T) {
 }
 
 // entry returns the item of docs/logs.md for l. It quotes only the line's first sentence, which is enough
-// for a search. It leaves out advice that only points to the line.
+// for a search. It leaves out advice that only points to the line, and advice for a line that gives its own.
 func entry(l *Line) string {
 	start := regexp.MustCompile(`[.;] [^{].*`).ReplaceAllString(l.Text, " …")
 	text := "- `" + strings.NewReplacer("{", "‹", "}", "›").Replace(start) + "`"
@@ -66,6 +66,9 @@ func entry(l *Line) string {
 	advice := regexp.MustCompile(`^(Look at the error|As the line says|Follow the advice in the line)\. ?`).ReplaceAllString(l.Advice, "")
 	if rest, idle := strings.CutPrefix(advice, "Nothing"); idle {
 		advice = "Harmless" + rest // there is no heading "what to do" for "Nothing" to answer
+	}
+	if regexp.MustCompile(`(?i)[.;] (check|give|let|open|raise|repair|replace|restart|run|send|set|start|update|use) `).MatchString(l.Text) {
+		advice = ""
 	}
 	return text + "\\\n  " + strings.TrimSpace(l.Meaning+" "+advice) + "\n"
 }
