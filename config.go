@@ -221,6 +221,7 @@ type Config struct {
 	// The wait is shorter for a member that is known to answer faster. After half of the
 	// wait the ping is sent once more, unless this member may need longer to answer. A node
 	// that probes for another one reports after 80 % of its own wait that it got no ack.
+	// For a member that may be slower than ProbeTimeout, the others are asked almost at once.
 	// On a custom transport that is slow, a probe sends one ping and may wait twice as long.
 	// While acks come late or this process is overloaded, the wait follows the round trips, and
 	// probes become rarer. A member whose round trip is longer, but below ProbeInterval, still passes its probes.

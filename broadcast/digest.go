@@ -58,6 +58,14 @@ func (p *peer) pause() time.Duration {
 	return idlePause
 }
 
+// needsTCP reports whether a neighbour's next digest goes over TCP. One does at least every 10 s.
+func (p *peer) needsTCP() bool {
+	if p.unanswered >= quickTries {
+		return p.unanswered%2 == 0
+	}
+	return p.unanswered%(digestTries+1) == digestTries
+}
+
 func (c *core) peerNamed(name string) *peer {
 	if i := slices.IndexFunc(c.peers, func(p *peer) bool { return p.node.Name == name }); i >= 0 {
 		return c.peers[i]
@@ -90,7 +98,7 @@ func (c *core) sendDigests(now time.Time) {
 		switch {
 		case !c.isBehind(p) || now.Before(p.due):
 		case p.isNeighbour:
-			c.sendDigest(now, p, p.unanswered%(digestTries+1) == digestTries)
+			c.sendDigest(now, p, p.needsTCP())
 		case p.unanswered < digestTries:
 			c.sendDigest(now, p, false)
 		default:

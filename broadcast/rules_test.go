@@ -185,7 +185,7 @@ func TestSilentNeighbourGetsDigestsForGoodButSeldom(t *testing.T) {
 			}
 		}
 	}
-	if steps != 12 || overUDP != 9 || overTCP != 3 {
+	if steps != 12 || overUDP != 6 || overTCP != 6 {
 		t.Errorf("in a minute: %d steps, %d digests over UDP and %d over TCP", steps, overUDP, overTCP)
 	}
 }

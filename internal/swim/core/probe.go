@@ -408,23 +408,28 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint
 	if m.SeqNo == p.again {
 		sent = p.sentAgain
 	}
+	took := received.Sub(sent)
+	direct := !p.indirect || from.Addr == p.member.Addr()
+	inTime := !p.indirect || received.Sub(p.sent) < c.ackTimeout(p.member)
 	result := probelog.Helper
-	if !p.indirect || from.Addr == p.member.Addr() {
+	if direct {
 		// Late acks count too. Otherwise, when the path becomes slower than ackTimeout, each
 		// probe would ask the helpers from then on.
-		c.observeRoundTrip(p.member, received.Sub(sent))
+		c.observeRoundTrip(p.member, took)
 		result = probelog.Again
 		if m.SeqNo == p.seq {
 			result = probelog.First
 		}
-	} else if received.Sub(p.sent) <= c.ackTimeout(p.member) {
+	} else if inTime {
 		setMayBeSlow(p.member, false) // otherwise a helper with a shorter path would overtake every direct ack
 	}
-	c.logProbe(now, p, result, received.Sub(sent))
-	if !p.indirect {
+	if direct || !c.directAckMayFollow(p, received) {
+		c.logProbe(now, p, result, took)
+	}
+	if direct && inTime {
 		if !detailsOf(p.member).hidden {
 			c.fx.Notices = append(c.fx.Notices, swim.Notice{
-				Kind: swim.NoticePong, Node: p.member.Record(), RTT: received.Sub(sent), Payload: slices.Clone(m.Payload),
+				Kind: swim.NoticePong, Node: p.member.Record(), RTT: took, Payload: slices.Clone(m.Payload),
 			})
 		}
 	} else {

@@ -39,6 +39,12 @@ func (c *Core) directWait(m *member) time.Duration {
 	return max(c.ackTimeout(m), min(c.slowestAck(m), c.p.ProbeTimeout))
 }
 
+// directAckMayFollow reports whether an indirect ack may merely have overtaken the direct one, which is no sign of loss.
+func (c *Core) directAckMayFollow(p *probe, received time.Time) bool {
+	askedEarly := p.late.Sub(p.sent) < c.ackTimeout(p.member)
+	return askedEarly && received.Sub(p.sent) <= c.slowestAck(p.member)
+}
+
 // indirectWait returns how much time a probe of m leaves for the indirect pings, even beyond its interval.
 // Unlike longestWait it ignores the deviation, which pauses raise.
 func (c *Core) indirectWait(m *member) time.Duration {
@@ -84,7 +90,7 @@ func (c *Core) observeRoundTrip(m *member, rtt time.Duration) {
 
 // ackWait returns how long p waits for an ack after it has asked the helpers, whatever their nacks say.
 func (c *Core) ackWait(p *probe) time.Duration {
-	return max(2*c.ackTimeout(p.member), c.longestWait(p.member))
+	return max(2*c.ackTimeout(p.member), c.longestWait(p.member), c.indirectWait(p.member))
 }
 
 // pickQuick returns n random eligible members, and if there are enough, only those that answer within wait. A probe

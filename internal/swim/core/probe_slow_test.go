@@ -178,3 +178,31 @@ func TestOnlyAQuickIndirectAckShowsThatAMemberIsNotSlow(t *testing.T) {
 		}
 	}
 }
+
+func TestEarlyIndirectPingsChangeNoResult(t *testing.T) {
+	for name, tt := range map[string]struct {
+		direct        bool
+		took          time.Duration
+		logged, pongs int
+	}{
+		"a direct ack within ProbeTimeout": {true, 400 * time.Millisecond, 1, 1},
+		"a later direct ack":               {true, slowRoundTrip, 1, 0},
+		"an indirect ack overtakes it":     {false, slowRoundTrip, 0, 0},
+		"the direct ack is overdue":        {false, slowAck + time.Millisecond, 1, 0},
+	} {
+		s, now, m := withSlowMember()
+		setMayBeSlow(m, true)
+		s.startProbe(now, m)
+		p := detailsOf(m).probe
+		s.continueProbe(p.late, p)
+		from := p.helpers[0].member.Endpoint()
+		if tt.direct {
+			from = m.Endpoint()
+		}
+		s.fx.Reset()
+		s.probeAcked(now.Add(tt.took), now.Add(tt.took), p, &from, &wire.Ack{SeqNo: p.seq})
+		if len(s.fx.Probes) != tt.logged || len(s.fx.Notices) != tt.pongs {
+			t.Errorf("%s: results %v, notices %v", name, s.fx.Probes, s.fx.Notices)
+		}
+	}
+}

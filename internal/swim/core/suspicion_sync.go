@@ -38,7 +38,8 @@ const streamAckLasts = 3
 // fetchRefutation lets a suspect refute that answers only over TCP, and so cannot use gossip. One push/pull tells it of
 // the suspicion, and a second one brings the refutation. It counts as the reminder of this interval.
 func (c *Core) fetchRefutation(now time.Time, m *member) {
-	if m.State() != swim.Suspect || now.Sub(c.reminded) < c.p.ProbeInterval {
+	maySync := c.p.PushPullInterval > 0 && !c.health.Starved()
+	if m.State() != swim.Suspect || !maySync || now.Sub(c.reminded) < c.p.ProbeInterval {
 		return
 	}
 	if now.Sub(lastStreamAck(m)) < streamAckLasts*c.p.ProbeInterval {

@@ -57,7 +57,19 @@ func TestProbeThatOnlyTCPAnswersFetchesTheRefutationAndProlongsTheNext(t *testin
 	if s.suspectPulls != 1 {
 		t.Errorf("%d push/pulls, want 1", s.suspectPulls)
 	}
-	if wait := s.indirectWait(m); wait < 760*time.Millisecond {
+	if wait := min(s.indirectWait(m), s.ackWait(p)); wait < 900*time.Millisecond {
 		t.Errorf("the next TCP ping gets %v", wait)
+	}
+}
+
+func TestOverloadedNodeFetchesNoRefutation(t *testing.T) {
+	s, now, m := withSlowMember()
+	s.p.PushPullInterval = time.Minute
+	s.note(now, m, swim.Evidence{Kind: swim.EvidenceStreamOK})
+	s.adjustHealth(1)
+	s.health.Paused(2 * time.Second)
+	accuseAll(s, now, 1)
+	if s.suspectPulls != 0 {
+		t.Errorf("%d push/pulls", s.suspectPulls)
 	}
 }

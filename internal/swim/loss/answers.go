@@ -20,6 +20,7 @@ func (d *Detector) Acked(now time.Time, seq uint32) {
 		c.acks++
 		if 2*now.Sub(p.sent) > c.streamWait() {
 			c.streamsFailed = 0 // they had too little time
+			c.dialTooShort = c.dialing
 		}
 		c.slowestAck = max(c.slowestAck, now.Sub(p.sent))
 		c.void = c.void || now.Sub(p.sent) > c.wait
@@ -39,8 +40,10 @@ func (d *Detector) Dialed(now time.Time, seq uint32, ok bool) {
 	if c == nil {
 		return
 	}
-	c.dialing = false
+	tooShort := c.dialTooShort
+	c.dialing, c.dialTooShort = false, false
 	switch {
+	case !ok && tooShort:
 	case !ok:
 		c.streamsFailed++
 	case c.kind == streamRecovery:

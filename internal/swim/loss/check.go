@@ -21,6 +21,7 @@ type check struct {
 	void bool
 
 	dialing                        bool // a ping over a stream is under way
+	dialTooShort                   bool // its deadline allows less than two round trips
 	streamsFailed, streamsAnswered int
 }
 
