@@ -74,6 +74,21 @@ func TestSlowMemberDoesNotProlongTheProbesOfASilentHost(t *testing.T) {
 	}
 }
 
+func TestSlowMemberThatBecomesLossyIsHidden(t *testing.T) {
+	testkit.Slow(t)
+	for _, roundTrip := range []time.Duration{450 * time.Millisecond, 600 * time.Millisecond, 900 * time.Millisecond} {
+		t.Run(roundTrip.String(), func(t *testing.T) {
+			for seed := range uint64(4) {
+				r := newGrayRun(8, 1, seed, nil)
+				r.delay(roundTrip)
+				r.Run(2 * time.Minute)
+				r.lose(bothWays(0.7), 3*time.Minute)
+				r.expect(t, 1, 0)
+			}
+		})
+	}
+}
+
 func wanTiming(p *swim.Params) {
 	p.ProbeInterval, p.ProbeTimeout, p.SuspicionMult = 5*time.Second, 3*time.Second, 6
 	p.GossipInterval, p.GossipNodes = 500*time.Millisecond, 4

@@ -17,11 +17,11 @@ func (d *Detector) sent(seq uint32) (*check, *ping) {
 func (d *Detector) Acked(now time.Time, seq uint32) {
 	if c, p := d.sent(seq); p != nil && !p.acked {
 		p.acked = true
-		c.acks++
-		if 2*now.Sub(p.sent) > c.streamWait() {
+		if 2*now.Sub(p.sent) > d.streamWait(c) {
 			c.streamsFailed = 0 // they had too little time
 			c.dialTooShort = c.dialing
 		}
+		c.acks++
 		c.slowestAck = max(c.slowestAck, now.Sub(p.sent))
 		c.void = c.void || now.Sub(p.sent) > c.wait
 	}

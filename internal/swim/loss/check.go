@@ -117,9 +117,6 @@ func (c *check) provesWell(weight, wellScore, wellRun int) bool {
 	return false
 }
 
-// streamWait returns how long a TCP ping may take. It needs two round trips, which may be longer than the probes have measured.
-func (c *check) streamWait() time.Duration { return max(c.wait, c.slowestAck*5/2) }
-
 // streamsWork reports whether the member loses only UDP packets. Requests to it succeed then.
 func (c *check) streamsWork() bool { return c.streamsAnswered >= 5+c.streamsFailed }
 

@@ -206,9 +206,19 @@ func (d *Detector) measure(now, since time.Time, m *table.Member) {
 }
 
 func (d *Detector) newCheck(k kind, since time.Time, m *table.Member) *check {
-	// hashicorp/memberlist sends its nack after a whole ProbeTimeout.
-	wait := max(d.p.ProbeTimeout, d.interval()/2, 4*m.RTT.Average()) * 5 / 4
+	wait := max(d.shortestWait(), 5*m.RTT.Average())
 	return &check{kind: k, first: d.rng.Uint32(), since: since, wait: wait}
+}
+
+// shortestWait allows for hashicorp/memberlist, which sends its nack after a whole ProbeTimeout.
+func (d *Detector) shortestWait() time.Duration { return max(d.p.ProbeTimeout, d.interval()/2) * 5 / 4 }
+
+// streamWait returns how long a TCP ping of c may take. It needs two round trips, and the acks of c tell best how long those are.
+func (d *Detector) streamWait(c *check) time.Duration {
+	if c.acks == 0 {
+		return c.wait
+	}
+	return max(d.shortestWait(), c.slowestAck*5/2)
 }
 
 // Reported handles a report about m. It returns false if too many reports wait.

@@ -45,7 +45,7 @@ func (d *Detector) pingPause(now time.Time, c *check) time.Duration {
 	case c.kind == confirmation: // all members confirm at once, and must not cause loss themselves
 		return d.interval() / 32 * time.Duration(min(max(1, d.table.Live()/swim.ManyMembers), 8))
 	}
-	return d.interval() / 32
+	return max(d.interval()/32, c.slowestAck/16) // several TCP pings to a slow member must fit into maxPings
 }
 
 // brokenLinkRest is about the number of packets that it takes to find that only this node's link to a member is broken.

@@ -159,7 +159,7 @@ func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Actio
 		c.void = true // see limit
 	case !c.dialing && (c.kind == measurement || c.streamsFailed == 0):
 		c.dialing = true
-		actions = append(actions, Action{Verb: PingOverStream, Report: s.report, Seq: next.Seq, Deadline: now.Add(c.streamWait())})
+		actions = append(actions, Action{Verb: PingOverStream, Report: s.report, Seq: next.Seq, Deadline: now.Add(d.streamWait(c))})
 	}
 	return actions
 }
