@@ -5,7 +5,7 @@ go 1.25.0
 require (
 	github.com/hashicorp/go-msgpack/v2 v2.1.1
 	github.com/hashicorp/logutils v1.0.0
-	github.com/swimguard/memberlist v0.0.0-20261230114541-37c3c432fe59
+	github.com/swimguard/memberlist v0.0.0-20261230115013-b636321d0f57
 )
 
 require (
