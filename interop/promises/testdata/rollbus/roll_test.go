@@ -114,12 +114,22 @@ func (c *cluster) replaceOldest(suffix string, isOld bool) {
 	c.start(m.name+suffix, isOld)
 }
 
-func (c *cluster) expectSilence() {
+// expectIdle checks that only the digests to old neighbours go on, which never acknowledge one. Without such a pair, nothing does.
+func (c *cluster) expectIdle() {
+	const neighbours, udpDigestPause, watched = 3, 10 * time.Second, 2 * time.Minute
+	old := 0
+	for _, m := range c.members {
+		if _, isOld := m.bus.(*released.Bus); isOld {
+			old++
+		}
+	}
+	pairs := neighbours * min(old, len(c.members)-old)
+	most := int64(pairs) * int64(watched/udpDigestPause)
 	time.Sleep(30 * time.Minute)
 	before := c.packets.Load()
-	time.Sleep(2 * time.Minute)
-	if after := c.packets.Load(); before == 0 || after != before {
-		c.Errorf("%d packets, and %d after an idle time", before, after)
+	time.Sleep(watched)
+	if sent := c.packets.Load() - before; before == 0 || sent > most {
+		c.Errorf("%d packets, and then %d in an idle time; want %d at most", before, sent, most)
 	}
 }
 
@@ -146,8 +156,8 @@ func TestRolloutAndBackWithLoss(t *testing.T) {
 				}
 				for i := range 2 * size {
 					c.replaceOldest(row.suffix, row.onlyOld || i >= size)
-					if i == size/2 {
-						c.expectSilence()
+					if i == size/2 || i == size-1 { // mixed, and all new
+						c.expectIdle()
 					}
 				}
 				c.traffic()
