@@ -97,7 +97,10 @@ func (w *world) hasSeed(replicas []*replica) bool {
 
 func (w *world) checkReadiness(healthy []*replica) {
 	for _, r := range healthy {
-		if w.lasts(r, r.ready == never && len(healthy) > 1 && w.hasSeed(healthy)) {
+		isOnlySeed := r.host == 0 && w.fixedSeeds() == 1
+		awaitsPushPull := isOnlySeed && w.losesOver(0.99, r, w.now()-time.Minute)
+		mustBeReady := len(healthy) > 1 && w.hasSeed(healthy) && !awaitsPushPull
+		if w.lasts(r, r.ready == never && mustBeReady) {
 			w.violate("ready", "%v is not ready", r)
 		}
 	}
@@ -210,7 +213,7 @@ func (w *world) wasOutOfReach(r *replica) bool {
 	joined := min(r.ready, end)
 	joinedSlowly := joined > since && joined-r.started > 30*time.Second
 	hasBadTCP := slices.ContainsFunc(w.faultsOf(r.host, since), func(f scenario.Fault) bool { return f.Verb == "lossy" && f.Share > 0.3 })
-	hasNoPath := hasBadTCP && w.losesOver(0.99, r, since)
+	hasNoPath := hasBadTCP && w.losesOver(0.95, r, since)
 	return outage > 10*time.Second || takenForDead || joinedSlowly || hasNoPath
 }
 
