@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.25.0
 
-require github.com/swimguard/memberlist v0.0.0-20261230115013-b636321d0f57
+require github.com/swimguard/memberlist v0.0.0-20261230131150-c4965b78cd4e
 
 require (
 	github.com/armon/go-metrics v0.3.6 // indirect
