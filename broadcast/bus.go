@@ -118,8 +118,7 @@ func (b *Bus) Memberlist() *memberlist.Memberlist { return b.list }
 func (b *Bus) MaxSize() int { return b.core.room - recordOverhead - len(b.core.own.name) }
 
 // Send queues a copy of msg for all other members, and never waits. The sender's own Receive is not called. A node that
-// is alone keeps the message for a minute, and sends it to failed members that still answer. Otherwise members that it
-// joins later than that count the message as missed.
+// is alone keeps the message for a minute. Members that it joins later than that count the message as missed.
 //
 // The error matches ErrQueueFull, memberlist.ErrMessageTooLarge or memberlist.ErrShutdown, and then nothing is sent.
 func (b *Bus) Send(msg []byte) error {

@@ -21,7 +21,7 @@ type control struct {
 // The verbs. A member ignores those that it does not know.
 const (
 	verbDigest  = iota // each span ends with the newest known message of a sender
-	verbAck            // the spans are of the digest's sender, and nothing in them is missing
+	verbAck            // the span says up to which message of the digest's sender nothing is missing
 	verbRequest        // the spans are missing
 )
 

@@ -24,7 +24,6 @@ type core struct {
 	history     history
 	store       store
 	roster      roster
-	lost        lostMembers
 	peers       []*peer
 	tree        tree
 	outbox      outbox
@@ -76,7 +75,7 @@ func (c *core) isUnused() bool { return len(c.history.senders) == 0 && len(c.con
 
 func (c *core) setMembers(now time.Time, listed, running []*memberlist.Node) {
 	c.roster.update(now, c.own.name, listed, running)
-	c.updatePeers(c.roster.targets)
+	c.updatePeers()
 }
 
 // hasOwnBacklog reports whether the messages of this node wait for several batches. None may overtake those then,
@@ -186,7 +185,6 @@ func (c *core) greet(now time.Time, n *memberlist.Node) {
 
 // step does what is due, and returns what is to be sent.
 func (c *core) step(now time.Time) []send {
-	c.targetLostMembers(now)
 	c.sendAlongTree(now)
 	if due, ok := c.own.markDue(); ok && !due.After(now) {
 		c.outbox.push(now, c.own.mark(now), true)
@@ -199,7 +197,6 @@ func (c *core) step(now time.Time) []send {
 		c.store.expire(now)
 		c.history.expire(now)
 		c.resend(now)
-		c.searchLostMembers(now)
 		c.sendDigests(now)
 		c.sendRequests(now)
 		c.ticked = tick{now, c.history.version}

@@ -73,11 +73,11 @@ func (c *core) peerNamed(name string) *peer {
 	return nil
 }
 
-// updatePeers follows a change of the targets. Until their next ack the peers get all copies, because the nodes may
+// updatePeers follows a change of the roster. Until their next ack the peers get all copies, because the nodes may
 // disagree about the members for a moment.
-func (c *core) updatePeers(targets []target) {
+func (c *core) updatePeers() {
 	var peers []*peer
-	for _, t := range targets {
+	for _, t := range c.roster.targets {
 		p := c.peerNamed(t.node.Name)
 		if p == nil {
 			p = &peer{knows: c.ticked.version}
@@ -144,29 +144,22 @@ func (c *core) handleDigest(now time.Time, digest *control) {
 	}
 	c.history.prune(&c.roster)
 	to := c.roster.find(now, digest.name)
-	if to == nil {
-		to = c.lost.find(digest.name)
-	}
 	if to == nil || !c.acks.Take(now, answerPause, answerBurst*answerPause) {
 		return
 	}
 	ack := c.newControl(now, verbAck, digest.overTCP)
 	ack.from, ack.to = digest.from, digest.to
-	ack.fill(c.history.complete(digest.sender), c.room)
+	ack.fill([]span{{sender: digest.sender, last: c.history.completeUpTo(digest.sender)}}, c.room)
 	c.emit(to, digest.overTCP, ack.packet())
 }
 
 func (c *core) handleAck(now time.Time, ack *control) {
-	isForThisProcess := len(ack.spans) > 0 && ack.spans[0].sender == c.own.sender
-	if !isForThisProcess || ack.to > c.history.version {
-		return
-	}
-	c.lost.noteAck(now, ack.name)
 	p := c.peerNamed(ack.name)
-	if p == nil {
+	isForThisProcess := len(ack.spans) == 1 && ack.spans[0].sender == c.own.sender
+	if p == nil || !isForThisProcess || ack.to > c.history.version {
 		return
 	}
-	c.unconfirmed.confirm(ack.spans, now.Add(-ack.uptime))
+	c.unconfirmed.confirmUpTo(ack.spans[0].last, now.Add(-ack.uptime))
 	hasRestarted := p.session != 0 && p.session != ack.session
 	if p.isNeighbour && hasRestarted {
 		p.knows = 0

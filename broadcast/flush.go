@@ -29,7 +29,9 @@ func (b *Bus) Flush(ctx context.Context) error {
 	if b.isShutDown() { // then the writes may have failed
 		return memberlist.ErrShutdown
 	}
-	if !b.hasReceivers() {
+	self := b.list.LocalNode().Name
+	isOther := func(n *memberlist.Node) bool { return n.Name != self }
+	if !slices.ContainsFunc(b.list.RunningMembers(), isOther) { // the core may not have seen a join yet
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
@@ -37,18 +39,6 @@ func (b *Bus) Flush(ctx context.Context) error {
 	// Members of commit d042068 confirm nothing after Leave, so the end of this wait shows no loss.
 	_ = b.await(ctx, func() bool { return !b.core.unconfirmed.hasUpTo(last) })
 	return nil
-}
-
-// hasReceivers reports whether another member may confirm a message.
-func (b *Bus) hasReceivers() bool {
-	self := b.list.LocalNode().Name
-	isOther := func(n *memberlist.Node) bool { return n.Name != self }
-	if slices.ContainsFunc(b.list.RunningMembers(), isOther) { // the core may not have seen a join yet
-		return true
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return len(b.core.lost.answering(time.Now())) > 0
 }
 
 // await waits for a condition, which it calls under mu.

@@ -154,21 +154,16 @@ func (h *history) expire(now time.Time) {
 	}
 }
 
-// complete returns the first spans of a sender in which this node lacks nothing: at least one, which may be empty.
-func (h *history) complete(from sender) (spans []span) {
-	s := h.senders[from]
-	if s == nil {
-		return []span{{sender: from}}
+// completeUpTo returns the number up to which this node lacks nothing of a sender.
+func (h *history) completeUpTo(from sender) uint64 {
+	switch s := h.senders[from]; {
+	case s == nil:
+		return 0
+	case len(s.gaps) > 0:
+		return s.gaps[0].after
+	default:
+		return s.highest
 	}
-	var after uint64
-	for _, g := range s.gaps {
-		spans = append(spans, span{sender: from, after: after, last: g.after})
-		if len(spans) == maxAskedGaps {
-			return spans
-		}
-		after = g.last
-	}
-	return append(spans, span{sender: from, after: after, last: s.highest})
 }
 
 func (h *history) newestFirst() []*series {

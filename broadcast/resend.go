@@ -19,12 +19,9 @@ type unconfirmed struct {
 // resendAfter is how long a copy may take to come back in the batches of others.
 const resendAfter = time.Second
 
-// confirm handles the ack of a member that lacks nothing in those spans since its Create.
-func (u *unconfirmed) confirm(spans []span, created time.Time) {
-	maps.DeleteFunc(u.made, func(number uint64, made time.Time) bool {
-		covers := func(s span) bool { return s.after < number && number <= s.last }
-		return !made.Before(created) && slices.ContainsFunc(spans, covers)
-	})
+// confirmUpTo handles the ack of a member that lacks nothing up to that number, and since its Create.
+func (u *unconfirmed) confirmUpTo(last uint64, created time.Time) {
+	maps.DeleteFunc(u.made, func(number uint64, made time.Time) bool { return number <= last && !made.Before(created) })
 }
 
 // hasUpTo reports whether a message up to that number is unconfirmed.

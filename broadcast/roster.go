@@ -67,8 +67,6 @@ func (r *roster) update(now time.Time, self string, listed, running []*memberlis
 	}
 }
 
-func (r *roster) isAlone() bool { return len(r.targets) == 0 }
-
 func (r *roster) depart(now time.Time, n *memberlist.Node) {
 	r.prune(now)
 	r.departed[n.Name] = departure{n, now}

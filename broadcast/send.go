@@ -13,7 +13,6 @@ import (
 // sendLoop runs the steps of the core. It has no timer while nothing is due.
 func (b *Bus) sendLoop() {
 	var viewHash uint64
-	var lostRead time.Time
 	for {
 		var timer <-chan time.Time
 		if !b.isUnused() {
@@ -21,10 +20,6 @@ func (b *Bus) sendLoop() {
 			if hash := b.list.ViewHash(); hasEvent || hash != viewHash {
 				viewHash = hash
 				b.setMembers(peek.Members(b.list), b.list.RunningMembers())
-			}
-			if time.Since(lostRead) >= tickPause { // Forget and HealTimeout change neither the hash nor the events
-				lostRead = time.Now()
-				b.setLost(peek.LostMembers(b.list).([]*memberlist.Node))
 			}
 			if due, ok := b.step(); ok {
 				timer = time.After(time.Until(due))
@@ -49,12 +44,6 @@ func (b *Bus) setMembers(listed, running []*memberlist.Node) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.core.setMembers(time.Now(), listed, running)
-}
-
-func (b *Bus) setLost(nodes []*memberlist.Node) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.core.lost.nodes = nodes
 }
 
 // step carries out one step, and returns when the next one is due, if ever.

@@ -145,16 +145,3 @@ func TestQueueThatOthersHaveFilledHasRoomForOwnMessages(t *testing.T) {
 		t.Errorf("%d bytes were accepted, want about %d", own, ownRoom)
 	}
 }
-
-func TestAckConfirmsTheMessagesBehindAGap(t *testing.T) {
-	c, peer := coreWithLargeMessages(7), coreAmong("peer", "me")
-	for _, number := range []uint64{1, 3, 6} {
-		peer.handle(start, messageOf(c.own.sender, number))
-	}
-	peer.handleDigest(start, c.newControl(start, verbDigest, false))
-	c.handle(start, peer.sends[0].packets[0][len(magic):])
-	c.handleControls(start)
-	if got := c.unconfirmed.overdue(start.Add(resendAfter)); !slices.Equal(got, []uint64{2, 4, 5, 7}) {
-		t.Errorf("repeats %v", got)
-	}
-}

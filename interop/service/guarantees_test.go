@@ -209,11 +209,12 @@ func (w *world) wasOutOfReach(r *replica) bool {
 			outage += max(0, min(f.At+f.Lasts, end)-max(f.At, r.started))
 		}
 	}
+	takenForDead := w.has("tcppings", "off") && w.losesOver(0.7, r, since)
 	joined := min(r.ready, end)
 	joinedSlowly := joined > since && joined-r.started > 30*time.Second
 	hasBadTCP := slices.ContainsFunc(w.faultsOf(r.host, since), func(f scenario.Fault) bool { return f.Verb == "lossy" && f.Share > 0.3 })
-	hasNoPath := w.losesOver(0.96, r, since) && (hasBadTCP || w.has("tcppings", "off"))
-	return outage > 10*time.Second || joinedSlowly || hasNoPath
+	hasNoPath := hasBadTCP && w.losesOver(0.95, r, since)
+	return outage > 10*time.Second || takenForDead || joinedSlowly || hasNoPath
 }
 
 // leads notes that the leader's job runs, until the call of end.

@@ -10,20 +10,12 @@ import (
 
 // This file sends the pings and opens the streams that package heal asks for.
 
-// LostMembers returns the failed members that this node looks for, the oldest loss first.
-func (c *Core) LostMembers() (nodes []*swim.Node) {
+// LostNames returns the names of the members that this node looks for.
+func (c *Core) LostNames() (names []string) {
 	for _, n := range c.heal.Members() {
 		if n.State != swim.Left && c.Member(n.Name).Gone() {
-			nodes = append(nodes, n)
+			names = append(names, n.Name)
 		}
-	}
-	return nodes
-}
-
-// LostNames returns the names of LostMembers.
-func (c *Core) LostNames() (names []string) {
-	for _, n := range c.LostMembers() {
-		names = append(names, n.Name)
 	}
 	return names
 }
