@@ -25,7 +25,8 @@ type suspect struct {
 }
 
 // reactionTime is how long after an event any read counts as its result. The first read counts at any time.
-const reactionTime = 5 * time.Second
+// A worker that debounces by 5 s reads twice if it is woken again meanwhile, the second time up to 10 s after that event.
+const reactionTime = 10 * time.Second
 
 func (s *suspects) noteEvent() {
 	s.events++

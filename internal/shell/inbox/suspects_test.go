@@ -45,3 +45,25 @@ func TestWhichRefutationsAreEvents(t *testing.T) {
 		})
 	}
 }
+
+// The second event comes while the worker waits to read for the first. So its read comes after twice the delay.
+func TestDebouncedWorkerGetsASuspectBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const delay = 5 * time.Second
+		var v view
+		publish := func(kind swim.NoticeKind, name string, state swim.State) {
+			n := notice(kind, name, state)
+			v.suspects.note(&n)
+		}
+		publish(swim.NoticeJoin, "b", swim.Alive)
+		publish(swim.NoticeJoin, "c", swim.Alive)
+		time.Sleep(delay)
+		v.members(true)
+		time.Sleep(delay - time.Millisecond)
+		publish(swim.NoticeChanged, "b", swim.Suspect)
+		v.members(true)
+		if refutation := notice(swim.NoticeChanged, "b", swim.Alive); !v.suspects.needsEvent(&refutation) {
+			t.Error("the refutation is no event")
+		}
+	})
+}
