@@ -1,8 +1,11 @@
 package broadcast
 
 import (
+	"bytes"
 	"math"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
 )
 
 // control is what two members say to each other to find and repair losses. It travels as the payload of a mark that
@@ -14,7 +17,10 @@ type control struct {
 	uptime  time.Duration // since the sender's Create
 
 	// A digest has the changes of its sender's history after version from, and up to version to. Its ack repeats both.
+	// An offer has a random token in from, and its sender's last message in to. Its claim repeats the token, and has in
+	// to the message up to which nothing is missing.
 	from, to uint64
+	cluster  swim.ClusterIDs // only in an offer
 	spans    []span
 }
 
@@ -23,6 +29,8 @@ const (
 	verbDigest  = iota // each span ends with the newest known message of a sender
 	verbAck            // the span says up to which message of the digest's sender nothing is missing
 	verbRequest        // the spans are missing
+	verbOffer          // the sender may have messages that no other member has: see offer.go
+	verbClaim          // answers an offer: the spans are missing
 )
 
 // span is the messages of one sender that have a number above after, and up to last.
@@ -63,6 +71,9 @@ func (c *control) packet() []byte {
 		flags = 1
 	}
 	payload := appendNumbers(nil, c.verb, flags, milliseconds(c.uptime), c.from, c.to)
+	if c.verb == verbOffer {
+		payload = appendField(payload, c.cluster)
+	}
 	for _, s := range c.spans {
 		payload = s.append(payload)
 	}
@@ -74,13 +85,16 @@ func decodeControl(r *record) (c control, ok bool) {
 	in := reader{b: r.payload}
 	c.sender = r.sender
 	c.verb = in.number()
-	if c.verb > verbRequest {
+	if c.verb > verbClaim {
 		return c, true
 	}
 	c.overTCP = in.number()&1 != 0
 	c.uptime = in.duration()
 	c.from = in.number()
 	c.to = in.number()
+	if c.verb == verbOffer {
+		c.cluster = bytes.Clone(swim.ReceivedIDs(in.field()))
+	}
 	for len(in.b) > 0 {
 		var s span
 		s.name = string(in.field())

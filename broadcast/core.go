@@ -15,6 +15,8 @@ import (
 //	tree.go     one copy, at once
 //	outbox.go   several copies, in batches to fixed targets (roster.go)
 //	repair.go   on request from any member's store, when a later message or a digest (digest.go) shows a gap
+//
+// A node that has lost all members has none of these ways, and uses offer.go.
 type core struct {
 	room   int // for the records of a packet
 	random func(int) int
@@ -27,6 +29,8 @@ type core struct {
 	peers       []*peer
 	tree        tree
 	outbox      outbox
+	lost        lostMembers
+	offers      offers
 
 	controls      []control // wait for step, which has the present members
 	acks, answers rate.Limiter
@@ -76,6 +80,9 @@ func (c *core) isUnused() bool { return len(c.history.senders) == 0 && len(c.con
 func (c *core) setMembers(now time.Time, listed, running []*memberlist.Node) {
 	c.roster.update(now, c.own.name, listed, running)
 	c.updatePeers()
+	if len(c.peers) > 0 {
+		c.offers = offers{}
+	}
 }
 
 // hasOwnBacklog reports whether the messages of this node wait for several batches. None may overtake those then,
@@ -197,6 +204,7 @@ func (c *core) step(now time.Time) []send {
 		c.store.expire(now)
 		c.history.expire(now)
 		c.resend(now)
+		c.sendOffers(now)
 		c.sendDigests(now)
 		c.sendRequests(now)
 		c.ticked = tick{now, c.history.version}
@@ -221,7 +229,7 @@ func (c *core) next() (next time.Time, ok bool) {
 }
 
 func (c *core) tickDue() (time.Time, bool) {
-	if len(c.history.incomplete) > 0 || len(c.unconfirmed.made) > 0 {
+	if len(c.history.incomplete) > 0 || len(c.unconfirmed.made) > 0 || c.hasOffer(c.ticked.at) {
 		return c.ticked.at.Add(tickPause), true
 	}
 	pause, owesDigests := idlePause, false
@@ -255,6 +263,10 @@ func (c *core) handleControls(now time.Time) {
 			c.handleAck(now, control)
 		case verbRequest:
 			c.handleRequest(now, control)
+		case verbOffer:
+			c.handleOffer(now, control)
+		case verbClaim:
+			c.handleClaim(now, control)
 		}
 	}
 	c.controls = nil

@@ -31,13 +31,14 @@ func (b *Bus) Flush(ctx context.Context) error {
 	}
 	self := b.list.LocalNode().Name
 	isOther := func(n *memberlist.Node) bool { return n.Name != self }
-	if !slices.ContainsFunc(b.list.RunningMembers(), isOther) { // the core may not have seen a join yet
-		return nil
-	}
+	hasMembers := slices.ContainsFunc(b.list.RunningMembers(), isOther) // the core may not have seen a join yet
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
 	// Members of commit d042068 confirm nothing after Leave, so the end of this wait shows no loss.
-	_ = b.await(ctx, func() bool { return !b.core.unconfirmed.hasUpTo(last) })
+	_ = b.await(ctx, func() bool {
+		mayBeConfirmed := hasMembers || b.core.expectsClaim()
+		return !mayBeConfirmed || !b.core.unconfirmed.hasUpTo(last)
+	})
 	return nil
 }
 

@@ -166,6 +166,21 @@ func (h *history) completeUpTo(from sender) uint64 {
 	}
 }
 
+// missing returns the first spans that this node lacks of a sender whose newest message is last.
+func (h *history) missing(from sender, last uint64) (spans []span) {
+	var highest uint64
+	if s := h.senders[from]; s != nil {
+		highest = s.highest
+		for _, g := range s.gaps[:min(len(s.gaps), maxAskedGaps)] {
+			spans = append(spans, span{sender: from, after: g.after, last: g.last})
+		}
+	}
+	if highest < last && len(spans) < maxAskedGaps {
+		spans = append(spans, span{sender: from, after: highest, last: last})
+	}
+	return spans
+}
+
 func (h *history) newestFirst() []*series {
 	return slices.SortedFunc(maps.Values(h.senders), func(a, b *series) int { return b.lastMade.Compare(a.lastMade) })
 }

@@ -58,7 +58,7 @@ func FuzzRecords(f *testing.F) {
 	for n := range len(golden) + 1 {
 		f.Add([]byte(golden + golden[:n]))
 	}
-	for verb := range uint64(4) {
+	for verb := range uint64(verbClaim + 2) {
 		c := control{sender: sender{"web", 9}, verb: verb, overTCP: verb == verbDigest, uptime: time.Minute, to: 1}
 		for _, about := range []sender{{"me", 1}, {"web", 9}} {
 			c.spans = []span{{sender: about, last: 3}}

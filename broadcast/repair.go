@@ -78,16 +78,11 @@ func (c *core) handleRequest(now time.Time, request *control) {
 		c.stats.NotAnswered++
 		return
 	}
-	records := c.store.answer(now, request, maxAnswer*c.room)
-	var packets [][]byte
-	for len(records) > 0 && len(packets) < maxAnswer {
-		packet, n := pack(now, records, c.room)
-		packets, records = append(packets, packet), records[n:]
-		c.answers.Spend(answerPause)
-	}
+	packets := packAnswer(now, c.store.answer(now, request, maxAnswer*c.room), c.room)
 	if len(packets) == 0 {
 		return
 	}
+	c.answers.Spend(time.Duration(len(packets)) * answerPause)
 	if request.overTCP {
 		for i := 1; i < len(packets); i++ {
 			packets[i] = packets[i][len(magic):]
@@ -95,6 +90,15 @@ func (c *core) handleRequest(now time.Time, request *control) {
 		packets = [][]byte{slices.Concat(packets...)}
 	}
 	c.emit(to, request.overTCP, packets...)
+}
+
+// packAnswer returns up to maxAnswer packets with the first records.
+func packAnswer(now time.Time, records []*record, room int) (packets [][]byte) {
+	for len(records) > 0 && len(packets) < maxAnswer {
+		packet, n := pack(now, records, room)
+		packets, records = append(packets, packet), records[n:]
+	}
+	return packets
 }
 
 // answer returns copies of the requested messages, up to about room bytes. They have no hops, which marks a repair.

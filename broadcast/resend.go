@@ -57,7 +57,7 @@ func (c *core) resend(now time.Time) {
 			delete(u.made, number)
 		}
 	}
-	if len(records) == 0 || c.hasOwnBacklog() {
+	if len(records) == 0 || len(c.peers) == 0 || c.hasOwnBacklog() {
 		return
 	}
 	packet, n := pack(now, records, c.room)
@@ -66,10 +66,14 @@ func (c *core) resend(now time.Time) {
 	for _, p := range c.peers {
 		c.emit(p.node, false, append(repeat(packet, p.copies), digest)...)
 	}
+	anyPeer := c.peers[c.random(len(c.peers))].node
+	if n < len(records) { // one packet in a tick may not keep up, so ask which messages are really missing
+		c.sendOffer(now, anyPeer, copies)
+	}
 	u.repeats++
-	if u.repeats%tcpShare == 0 && len(c.peers) > 0 { // UDP may be blocked
+	if u.repeats%tcpShare == 0 { // UDP may be blocked
 		digest = c.newControl(now, verbDigest, true).packet()
 		all, _ := pack(now, records, maxAnswer*c.room)
-		c.emit(c.peers[c.random(len(c.peers))].node, true, append(all, digest[len(magic):]...))
+		c.emit(anyPeer, true, append(all, digest[len(magic):]...))
 	}
 }

@@ -13,13 +13,20 @@ import (
 // sendLoop runs the steps of the core. It has no timer while nothing is due.
 func (b *Bus) sendLoop() {
 	var viewHash uint64
+	var lostRead time.Time
 	for {
 		var timer <-chan time.Time
 		if !b.isUnused() {
 			hasEvent := b.hasEvent.Swap(false)
-			if hash := b.list.ViewHash(); hasEvent || hash != viewHash {
+			hash := b.list.ViewHash()
+			hasChanged := hasEvent || hash != viewHash
+			if hasChanged {
 				viewHash = hash
 				b.setMembers(peek.Members(b.list), b.list.RunningMembers())
+			}
+			if hasChanged || time.Since(lostRead) >= tickPause { // Forget and HealTimeout cause no change
+				lostRead = time.Now()
+				b.readLost()
 			}
 			if due, ok := b.step(); ok {
 				timer = time.After(time.Until(due))
@@ -44,6 +51,13 @@ func (b *Bus) setMembers(listed, running []*memberlist.Node) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.core.setMembers(time.Now(), listed, running)
+}
+
+func (b *Bus) readLost() {
+	nodes, cluster := peek.LostMembers(b.list)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.core.lost = lostMembers{nodes.([]*memberlist.Node), cluster}
 }
 
 // step carries out one step, and returns when the next one is due, if ever.

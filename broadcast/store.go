@@ -41,6 +41,26 @@ func (s *store) get(now time.Time, from sender, number uint64) *record {
 	return r
 }
 
+// oldest returns the first messages of a sender that are in the spans, which ascend, up to about room bytes.
+func (s *store) oldest(from sender, spans []span, room int) (records []*record) {
+	for _, r := range s.queue {
+		if r.sender != from {
+			continue
+		}
+		for len(spans) > 0 && spans[0].last < r.number {
+			spans = spans[1:]
+		}
+		if len(spans) == 0 || room <= 0 {
+			break
+		}
+		if r.number > spans[0].after {
+			records = append(records, r)
+			room -= r.size()
+		}
+	}
+	return records
+}
+
 func (s *store) expire(now time.Time) {
 	for len(s.queue) > 0 {
 		r := s.queue[0]

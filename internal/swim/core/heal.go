@@ -10,15 +10,26 @@ import (
 
 // This file sends the pings and opens the streams that package heal asks for.
 
-// LostNames returns the names of the members that this node looks for.
-func (c *Core) LostNames() (names []string) {
+// LostMembers returns the failed members that this node looks for, the oldest loss first.
+func (c *Core) LostMembers() (nodes []*swim.Node) {
 	for _, n := range c.heal.Members() {
 		if n.State != swim.Left && c.Member(n.Name).Gone() {
-			names = append(names, n.Name)
+			nodes = append(nodes, n)
 		}
+	}
+	return nodes
+}
+
+// LostNames returns the names of LostMembers.
+func (c *Core) LostNames() (names []string) {
+	for _, n := range c.LostMembers() {
+		names = append(names, n.Name)
 	}
 	return names
 }
+
+// ClusterIDs returns the ids by which a lost member can tell that this node belongs to its cluster.
+func (c *Core) ClusterIDs() swim.ClusterIDs { return c.reconcile.ClusterIDs() }
 
 // lostPing is a ping to a lost member.
 type lostPing struct{ to swim.Endpoint }

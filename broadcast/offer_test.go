@@ -1,0 +1,143 @@
+package broadcast
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/memberlisttest"
+)
+
+// isolate lets m0 and the others declare each other dead. Then UDP works with that loss, but a join does not.
+func (c *cluster) isolate(loss float64) *member {
+	c.lose("m0", 1, 1)
+	time.Sleep(3 * time.Minute)
+	c.onlyUDP(loss)
+	c.expectAlone(c.members[0])
+	return c.members[0]
+}
+
+func (c *cluster) onlyUDP(loss float64) {
+	faults := memberlisttest.Faults{Latency: link.Latency, Loss: loss, BlockStreams: true}
+	c.SetLink(memberlisttest.Any, "m0", faults)
+	c.SetLink("m0", memberlisttest.Any, faults)
+}
+
+func (c *cluster) expectAlone(m *member) {
+	c.t.Helper()
+	if running := m.Memberlist().RunningMembers(); len(running) != 1 {
+		c.t.Fatalf("%s has the members %v", m.name(), running)
+	}
+}
+
+func TestLossyNodeThatIsAloneFlushesNoHealthyMember(t *testing.T) {
+	for _, size := range []int{2, 3} {
+		inCluster(t, size, func(c *cluster) {
+			m := c.isolate(0.7)
+			sent := c.traffic(40*time.Second, m)
+			time.Sleep(2 * time.Minute) // the offers end
+			sent = append(sent, c.traffic(20*time.Millisecond, m)...)
+			time.Sleep(30 * time.Second)
+			c.expectAlone(m)
+			c.expectAll(sent, c.members[1:]...)
+
+			c.lose("m0", 0, 0)
+			time.Sleep(2 * time.Minute)
+			c.expectAll(nil, c.members...)
+		})
+	}
+}
+
+func TestTwoNodesThatAreAloneReachTheThird(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		c.SetFaults(memberlisttest.Faults{Loss: 1, BlockStreams: true})
+		time.Sleep(3 * time.Minute)
+		c.SetFaults(memberlisttest.Faults{Latency: link.Latency, Loss: 0.5, BlockStreams: true})
+		sent := c.traffic(10*time.Second, c.members[:2]...)
+		time.Sleep(30 * time.Second)
+		c.expectAlone(c.members[2])
+		c.expectAll(sent, c.members...)
+	})
+}
+
+func TestBurstOfANodeThatIsAloneArrives(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		m := c.isolate(0.7)
+		var sent []string
+		for i := range 200 {
+			text := fmt.Sprintf("%0*d", m.MaxSize(), i)
+			c.must(m.Send([]byte(text)))
+			sent = append(sent, "m0:"+text)
+		}
+		time.Sleep(keepTime)
+		c.expectAll(sent, c.members[1:]...)
+	})
+}
+
+func TestOtherClusterAtTheAddressOfALostMemberGetsNoMessage(t *testing.T) {
+	inCluster(t, 2, func(c *cluster) {
+		m := c.isolate(0)
+		sent := c.traffic(2*time.Second, m)
+		time.Sleep(time.Second)
+		c.expectAll(sent, c.members[1])
+		c.must(c.members[1].Memberlist().Shutdown())
+
+		// The other cluster has the same names.
+		heir := c.create("m1", nil)
+		namesake := c.create("elsewhere", func(conf *memberlist.Config) { conf.Name = "m0" })
+		_, err := namesake.Memberlist().Join([]string{heir.Memberlist().LocalNode().Address()})
+		c.must(err)
+		c.traffic(5*time.Second, m)
+		time.Sleep(time.Minute)
+		if heir.Stats().NotAnswered == 0 {
+			c.t.Error("no offer was refused")
+		}
+		c.expectAll(nil, heir, namesake)
+	})
+}
+
+func TestForgetOnEitherSideEndsTheMessagesWithinASecond(t *testing.T) {
+	for side := range 2 {
+		inCluster(t, 2, func(c *cluster) {
+			m := c.isolate(0)
+			sent := c.traffic(2*time.Second, m)
+			time.Sleep(time.Second)
+			c.members[side].Memberlist().Forget(c.members[1-side].name())
+			time.Sleep(time.Second)
+			c.traffic(2*time.Second, m)
+			time.Sleep(30 * time.Second)
+			c.expectAll(sent, c.members[1])
+		})
+	}
+}
+
+func TestFlushWaitsForALostMember(t *testing.T) {
+	inCluster(t, 2, func(c *cluster) {
+		m := c.isolate(1)
+		began := time.Now()
+		time.AfterFunc(time.Second, func() { c.onlyUDP(0) })
+		c.must(m.Send(nil))
+		c.must(m.Flush(c.t.Context()))
+		if took := time.Since(began); took >= confirmTime {
+			c.t.Errorf("Flush took %v", took)
+		}
+		c.must(m.Memberlist().Shutdown())
+		time.Sleep(30 * time.Second)
+		c.expect(c.members[1], "m0:", "")
+	})
+}
+
+func TestFlushWaitsOnlyOnceForSilentLostMembers(t *testing.T) {
+	inCluster(t, 2, func(c *cluster) {
+		m := c.isolate(1)
+		began := time.Now()
+		for range 5 {
+			c.must(m.Send(nil))
+			c.must(m.Flush(c.t.Context()))
+		}
+		if took := time.Since(began); took > confirmTime {
+			c.t.Errorf("the calls of Flush took %v", took)
+		}
+	})
+}
