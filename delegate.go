@@ -144,7 +144,7 @@ type EventDelegate interface {
 	// NotifyUpdate is also called when a suspect is alive again, if the program has seen it as
 	// suspect in an event, or in Members after an event. So a program that keeps only the
 	// members with StateAlive gets the member back. That covers the first call of Members after
-	// an event, and all calls within 10 s, which is enough for a worker that debounces by up to 5 s.
+	// an event, and all calls within 10 s, which is enough for a worker that debounces by less than 5 s.
 	// A slower program must keep suspects, or use FollowMembers.
 	// With Config.HideSuspicions a refutation is no event.
 	NotifyUpdate(n *Node)

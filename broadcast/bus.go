@@ -53,8 +53,8 @@ type Stats struct {
 	Missed         uint64 // calls of Options.Missed, counted even if it is nil
 	Malformed      uint64 // packets that could not be decoded to their end
 	NotForwarded   uint64 // messages of others that found the queue full
-	NotWritten     uint64 // packets that the transport refused, or was too slow for
-	Repaired       uint64 // received messages that this node had to ask for
+	NotWritten     uint64 // packets that the transport refused or was too slow for, or whose TCP connection failed
+	Repaired       uint64 // received messages that this node had to ask for, without those that a lossy sender repeated by itself
 	Refused        uint64 // calls of Send that returned ErrQueueFull
 	NotAnswered    uint64 // requests and offers of a repair that came from no member, or too often
 	Queued         int    // bytes that wait to be sent or forwarded now
@@ -118,8 +118,8 @@ func (b *Bus) Memberlist() *memberlist.Memberlist { return b.list }
 func (b *Bus) MaxSize() int { return b.core.room - recordOverhead - len(b.core.own.name) }
 
 // Send queues a copy of msg for all other members, and never waits. The sender's own Receive is not called. A node that
-// is alone keeps the message for a minute, and tries to reach the members that it has declared dead. If it reaches or
-// joins none in that time, they count the message as missed later.
+// is alone keeps the message for a minute, and tries to reach the members that it has declared dead. If no member gets
+// the message in that time, those that the node joins later count it as missed.
 //
 // The error matches ErrQueueFull, memberlist.ErrMessageTooLarge or memberlist.ErrShutdown, and then nothing is sent.
 func (b *Bus) Send(msg []byte) error {

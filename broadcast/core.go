@@ -71,6 +71,7 @@ func newCore(now time.Time, self sender, random func(int) int) core {
 		unconfirmed: unconfirmed{made: map[uint64]time.Time{}},
 		history:     newHistory(now),
 		roster:      roster{departed: map[string]departure{}},
+		offers:      newOffers(),
 	}
 }
 
@@ -79,10 +80,10 @@ func (c *core) isUnused() bool { return len(c.history.senders) == 0 && len(c.con
 
 func (c *core) setMembers(now time.Time, listed, running []*memberlist.Node) {
 	c.roster.update(now, c.own.name, listed, running)
-	c.updatePeers()
-	if len(c.peers) > 0 {
-		c.offers = offers{}
+	if len(c.peers) > 0 { // so a node that becomes alone starts afresh
+		c.offers = newOffers()
 	}
+	c.updatePeers()
 }
 
 // hasOwnBacklog reports whether the messages of this node wait for several batches. None may overtake those then,
@@ -94,6 +95,9 @@ func (c *core) send(now time.Time, payload []byte) bool {
 	if c.outbox.refusesOwn() {
 		c.stats.Refused++
 		return false
+	}
+	if !c.hasOffer(now) {
+		c.offers.unclaimed = 0
 	}
 	r := c.own.message(now, bytes.Clone(payload))
 	c.history.setLast(c.history.of(r.sender), r.number, now)

@@ -13,6 +13,8 @@
 // includes members that are hidden for packet loss or flapping. Each member keeps the messages of the last minute in memory,
 // up to 16 MiB, and asks the others for what it lacks, over TCP if UDP fails. A node gets nothing from before its Create.
 // Equal payloads are different messages, also after a restart under the same name, and the members' clocks may differ.
+// A member that the others have declared dead gets neither messages nor Missed until it rejoins, which heavy packet loss
+// can delay for hours.
 //
 // A node uses either this package or package serf, because both create the Memberlist.
 // All members should use this package: one that does not forwards nothing, and its Delegate gets the packets in

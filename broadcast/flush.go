@@ -12,8 +12,9 @@ import (
 const confirmTime = 2 * time.Second
 
 // Flush waits until the messages of all earlier calls of Send have been given to the transport. If that fails, the
-// error is the cause of ctx, or memberlist.ErrShutdown. Then it waits until another member has confirmed them, but
-// only for 2 s, and without an error.
+// error is the cause of ctx, or memberlist.ErrShutdown. Then it waits until another member has confirmed them. After
+// 2 s it returns nil even if none has. A node that is alone waits for the members that it has declared dead, unless they
+// have not answered its recent messages either.
 //
 // Call Flush after the last Send, directly before Shutdown. Send and Flush also work after Leave.
 func (b *Bus) Flush(ctx context.Context) error {

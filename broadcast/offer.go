@@ -32,9 +32,10 @@ type lostMembers struct {
 // offers has the offers that wait for a claim, and the pace of the rounds to lost members.
 type offers struct {
 	open      []offer
-	claimant  string    // the member that has claimed last
-	unclaimed int       // rounds since then
-	sent      time.Time // the last round
+	complete  map[string]uint64 // by member: the message up to which its last claim has lacked nothing
+	claimant  string            // the member that has claimed last
+	unclaimed int               // rounds since then, or since the first message after a minute without any
+	sent      time.Time         // the last round
 }
 
 type offer struct {
@@ -52,6 +53,8 @@ const (
 	// Each tick has a round. After quickRounds without a claim, there is one in each idlePause.
 	quickRounds = int(repairTime / tickPause)
 )
+
+func newOffers() offers { return offers{complete: map[string]uint64{}} }
 
 // find returns a lost member, or nil.
 func (l *lostMembers) find(name string) *memberlist.Node {
@@ -103,9 +106,14 @@ func (c *core) hasOffer(now time.Time) bool {
 	return hasLostAll && now.Sub(c.own.lastSent) < keepTime
 }
 
-// expectsClaim reports whether Flush should wait for a lost member. If they are really dead, only one call waits.
+// expectsClaim reports whether Flush should wait for a lost member. They may really be dead, and then a program that
+// flushes each message must not wait each time.
 func (c *core) expectsClaim() bool {
-	return len(c.lost.nodes) > 0 && c.offers.unclaimed < int(confirmTime/tickPause)
+	rounds := int(confirmTime / tickPause)
+	if c.offers.claimant != "" {
+		rounds = quickRounds
+	}
+	return len(c.lost.nodes) > 0 && c.offers.unclaimed < rounds
 }
 
 func (c *core) sendOffers(now time.Time) {
@@ -115,12 +123,16 @@ func (c *core) sendOffers(now time.Time) {
 		return
 	}
 	o.sent = now
-	o.unclaimed++
+	if o.complete[o.claimant] < c.own.last { // otherwise only dead members may be left to ask
+		o.unclaimed++
+	}
 	recent := c.lost.pick(recentLosses, c.random)
 	anyLost := c.lost.pick(len(c.lost.nodes), c.random)
 	claimant := cmp.Or(c.lost.find(o.claimant), recent)
 	for _, to := range []*memberlist.Node{claimant, recent, anyLost} {
-		c.sendOffer(now, to, offerCopies)
+		if o.complete[to.Name] < c.own.last {
+			c.sendOffer(now, to, offerCopies)
+		}
 	}
 }
 
@@ -154,6 +166,7 @@ func (c *core) handleClaim(now time.Time, claim *control) {
 	if to == nil {
 		return
 	}
+	c.offers.complete[to.Name] = min(claim.to, c.own.last)
 	c.unconfirmed.confirmUpTo(claim.to, now.Add(-claim.uptime))
 	packets := packAnswer(now, c.store.oldest(c.own.sender, claim.spans, maxAnswer*c.room), c.room)
 	if len(packets) > 0 {

@@ -69,6 +69,65 @@ func TestOffersGoOnAfterAConfirmation(t *testing.T) {
 	}
 }
 
+func TestMemberThatLacksNothingGetsNoOffer(t *testing.T) {
+	c, peer := coreThatHasLost("me", "peer"), coreThatHasLost("peer", "me")
+	c.send(start, nil)
+	var packets []int
+	for at := time.Duration(0); at < keepTime; at += tickPause {
+		now := start.Add(at)
+		c.sendOffers(now)
+		if len(c.sends) == 0 {
+			continue
+		}
+		pass(now, c, peer)
+		pass(now, peer, c)
+		packets = append(packets, 0)
+		for _, s := range c.sends {
+			packets[len(packets)-1] += len(s.packets)
+		}
+		pass(now, c, peer)
+	}
+	if !slices.Equal(packets, []int{copies, 0}) || !c.expectsClaim() {
+		t.Errorf("packets with messages in each round: %v; a claim is expected: %v", packets, c.expectsClaim())
+	}
+}
+
+func TestClaimIsExpectedForLongerOnceALostMemberHasAnswered(t *testing.T) {
+	for wasListed, want := range map[bool]time.Duration{true: confirmTime, false: repairTime} {
+		c := coreThatHasLost("me", "peer")
+		if wasListed {
+			c.setMembers(start, nodesNamed("me", "peer"), nodesNamed("me", "peer"))
+		}
+		c.offers.claim(start, c.offers.tokenFor(start, c.lost.nodes[0], c.random))
+		c.setMembers(start, nodesNamed("me"), nodesNamed("me"))
+		c.send(start, nil)
+		var waited time.Duration
+		for ; c.expectsClaim() && waited < keepTime; waited += tickPause {
+			c.sendOffers(start.Add(waited))
+		}
+		if waited != want {
+			t.Errorf("listed at its claim: %v; expected for %v", wasListed, waited)
+		}
+	}
+}
+
+func TestClaimConfirmsNothingFromBeforeItsMembersStart(t *testing.T) {
+	c, now := coreThatHasLost("me", "peer"), start.Add(2*time.Second)
+	c.send(start, nil)
+	c.handleClaim(now, &control{from: c.offers.tokenFor(now, c.lost.nodes[0], c.random), to: 1, uptime: time.Second})
+	if !c.unconfirmed.hasUpTo(1) {
+		t.Error("the message is confirmed")
+	}
+}
+
+func TestRepeatThatFitsIntoAPacketNeedsNoOffer(t *testing.T) {
+	c := coreWithLargeMessages(1)
+	c.resend(start.Add(resendAfter))
+	if len(c.sends) != 1 || len(c.offers.open) > 0 {
+		t.Errorf("%d sends, and %d offers", len(c.sends), len(c.offers.open))
+	}
+}
+
 func TestOffersPreferTheLastClaimantAndRecentLosses(t *testing.T) {
 	var names []string
 	for i := range 100 {
@@ -92,12 +151,14 @@ func TestWhoseOfferIsClaimed(t *testing.T) {
 		want          bool
 	}{
 		"a lost member":   {"lost", "cluster1", true},
+		"a listed member": {"listed", "cluster1", true},
 		"a former id":     {"lost", "cluster2cluster1", true},
 		"another cluster": {"lost", "cluster2", false},
 		"half an id":      {"lost", "clus", false},
 		"an unknown node": {"unknown", "cluster1", false},
 	} {
 		c, from := coreThatHasLost("me", "lost"), coreThatHasLost(row.from, "me")
+		c.setMembers(start, nodesNamed("me", "listed"), nodesNamed("me", "listed"))
 		from.lost.cluster = []byte(row.cluster)
 		from.send(start, nil)
 		from.sendOffers(start)
@@ -146,7 +207,7 @@ func TestClaimBringsJustTheMissingMessages(t *testing.T) {
 	listed.lost.cluster = alone.lost.cluster
 	for _, c := range []*core{alone, listed} {
 		peer := coreThatHasLost("peer", "me")
-		c.handle(start, messageOf(sender{name: "other"}, 2))
+		c.handle(start, messageOf(sender{name: "other"}, 5))
 		for range 7 {
 			c.send(start, make([]byte, 600))
 		}

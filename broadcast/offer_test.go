@@ -61,6 +61,21 @@ func TestTwoNodesThatAreAloneReachTheThird(t *testing.T) {
 	})
 }
 
+func TestNewMemberGetsTheMessagesOfANodeThatIsAlone(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		m, old, stays := c.isolate(0.7), c.members[1], c.members[2]
+		pod := c.create("pod", nil)
+		_, err := pod.Memberlist().Join([]string{stays.Memberlist().LocalNode().Address()})
+		c.must(err)
+		sent := c.traffic(5*time.Second, m)
+		c.must(old.Memberlist().Leave(time.Minute))
+		c.must(old.Memberlist().Shutdown())
+		sent = append(sent, c.traffic(5*time.Second, m)...)
+		time.Sleep(30 * time.Second)
+		c.expectAll(sent, stays, pod)
+	})
+}
+
 func TestBurstOfANodeThatIsAloneArrives(t *testing.T) {
 	inCluster(t, 3, func(c *cluster) {
 		m := c.isolate(0.7)
@@ -97,7 +112,7 @@ func TestOtherClusterAtTheAddressOfALostMemberGetsNoMessage(t *testing.T) {
 	})
 }
 
-func TestForgetOnEitherSideEndsTheMessagesWithinASecond(t *testing.T) {
+func TestForgetOnEitherSideEndsTheMessages(t *testing.T) {
 	for side := range 2 {
 		inCluster(t, 2, func(c *cluster) {
 			m := c.isolate(0)
@@ -112,19 +127,34 @@ func TestForgetOnEitherSideEndsTheMessagesWithinASecond(t *testing.T) {
 	}
 }
 
+func TestFlushEndsWhenALostMemberHasTheMessage(t *testing.T) {
+	inCluster(t, 2, func(c *cluster) {
+		m := c.isolate(0)
+		began := time.Now()
+		c.must(m.Send(nil))
+		c.must(m.Flush(c.t.Context()))
+		if took := time.Since(began); took > 2*tickPause {
+			c.t.Errorf("Flush took %v", took)
+		}
+		c.expect(c.members[1], "m0:", "")
+	})
+}
+
 func TestFlushWaitsForALostMember(t *testing.T) {
 	inCluster(t, 2, func(c *cluster) {
 		m := c.isolate(1)
+		c.must(m.Send([]byte("expires")))
+		time.Sleep(2 * keepTime)
 		began := time.Now()
 		time.AfterFunc(time.Second, func() { c.onlyUDP(0) })
 		c.must(m.Send(nil))
 		c.must(m.Flush(c.t.Context()))
-		if took := time.Since(began); took >= confirmTime {
+		if took := time.Since(began); took < time.Second {
 			c.t.Errorf("Flush took %v", took)
 		}
 		c.must(m.Memberlist().Shutdown())
 		time.Sleep(30 * time.Second)
-		c.expect(c.members[1], "m0:", "")
+		c.expect(c.members[1], "m0:", "m0")
 	})
 }
 
