@@ -13,7 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// internal/swim/core/state.go decides which state a member is in.
+// internal/swim/core/state.go and the files beside it decide which state a member is in.
 
 // Node describes a node as it was at one moment. A Node that the library has handed out
 // never changes: it may be kept, and read from any goroutine. Programs must not write to

@@ -6,8 +6,8 @@
 //
 //	core, member             the state of the protocol, and what it keeps of one member
 //	message, dial, send      what comes in: messages, acks, and the ends of streams; what goes out
-//	state, self, leave*      which state a member is in; this node; leave messages
-//	probe*                   the failure detector
+//	state*, self, leave*     which state a member is in; this node; leave messages
+//	probe*                   the failure detector: running a probe, choosing its target, answering pings
 //	suspicion*               how long a suspicion lasts; the last ping before a death
 //	gossip*, zones           which updates are queued, and which members get it
 //	pushpull*                the exchange of tables
@@ -51,6 +51,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/admit"
 	"github.com/swimguard/memberlist/internal/swim/damping"
@@ -334,4 +335,8 @@ func (c *Core) notify(kind swim.NoticeKind, m *member, was *swim.Record) {
 func (c *Core) newTicket() swim.Ticket {
 	c.lastTicket++
 	return c.lastTicket
+}
+
+func (c *Core) dropped(why reason.Reason) {
+	c.trace(swim.TraceEvent{Kind: swim.TraceDropped, Reason: why})
 }

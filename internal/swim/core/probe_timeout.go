@@ -32,20 +32,6 @@ func (c *Core) usualAckTimeout(m *member) time.Duration {
 	return min(longest, max(c.p.ShortestAckTimeout(), c.health.Scale(rtt.Timeout())))
 }
 
-// awaitsLastRound reports whether this round must start no probe, because of that of the last round.
-func (c *Core) awaitsLastRound(now time.Time) bool {
-	p, backOff := c.roundsProbe, c.health.BackOff()
-	if p == nil || !c.p.Has(swim.MechAdaptiveTimeout) {
-		return false
-	}
-	if now.Sub(p.sent) < backOff {
-		return true
-	}
-	inFlight := p == detailsOf(p.member).probe
-	backsOffUnanswered := backOff > 0 && p.nacks == 0
-	return inFlight && (now.Before(p.late) || backsOffUnanswered)
-}
-
 // giveUp remembers a probe that ends without an ack. After a nack it does not, because then only the target is slow.
 func (c *Core) giveUp(p *probe) {
 	if p.nacks == 0 {

@@ -1,0 +1,88 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// This file answers the pings of other members. probe_relay.go answers their requests for indirect pings.
+
+// gotHidden is Ack.Got for a member that flap damping hides. It only goes into the status of that member.
+const gotHidden = "hidden"
+
+// handlePing answers a ping. from is where the packet came from.
+func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackPayload []byte) {
+	if len(m.Node) > 0 && string(m.Node) != c.p.Name {
+		c.trace(swim.TraceEvent{Kind: swim.TraceOtherNode, Node: string(m.Node[:min(len(m.Node), swim.MaxNameLen)]), From: from.String()})
+		return
+	}
+	if len(m.Loss) > 0 {
+		c.handleLossReport(now, from, m)
+		if m.SeqNo == 0 {
+			return // the ping only carries the report
+		}
+	}
+	if len(m.Want) > 0 {
+		c.handleLogRequest(now, from, m)
+		return
+	}
+	if m.Ask && c.p.Identity.On {
+		c.answerInquiry(from, m)
+		return
+	}
+	listed := c.table.Find(m.SourceNode)
+	forgotten := listed == nil && len(m.Node) > 0 && len(m.SourceNode) > 0 // the sender knows this node by name, but not the reverse
+	var ack, got []byte
+	if listed != nil && detailsOf(listed).hidden && !c.damping.HeldUntil(listed.Name()).IsZero() {
+		got = wire.Bytes(gotHidden)
+	}
+	if ackPayload == nil && got == nil && !c.leaving && !forgotten {
+		ack = wire.AppendBareAck(c.fx.Buf, m.SeqNo)
+	} else {
+		ack = wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: forgotten, Got: got}.Append(c.fx.Buf)
+	}
+	d := c.fx.Emit(ack)
+	if c.unheard > 0 {
+		c.heardFrom(now, from, m.SourceNode)
+	}
+	member := replyToListed(listed, &d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
+	if member != nil {
+		d.Checksum = member.Record().ReadsChecksum()
+		c.gate.NoteHost(now, from, d.To.Addr)
+		c.pingedByMember(now)
+		if !m.Bare { // otherwise it is no probe, and would displace probes in the log
+			c.logPing(now, member, m.SeqNo)
+		}
+		c.signOfLife(now, member)
+		c.accuse(member)
+		c.tellVerdict(now, member)
+		if c.ownLeave != nil {
+			c.ownLeave.pingedBy(now, member, c.fx)
+		}
+		if c.own.accusedAt.Equal(now) && !c.leaving && !c.tellLater(member.Endpoint()) { // the same packet brought an accusation
+			c.attachOrSend(member, c.appendSelf(c.fx.Buf))
+		} else if (c.gossip.Len() > 0 || c.p.UserGossip) && c.mayTell(now, member) {
+			c.fill()
+		}
+	} else {
+		c.pingedFromElsewhere(now, from, m.SourceNode)
+	}
+}
+
+// accuse adds to the ack for m what this node believes about m, unless m is alive here.
+// So m can refute at once, even when the update about its death is no longer gossiped.
+func (c *Core) accuse(m *member) {
+	if !c.p.Has(swim.MechTellAccused) {
+		return
+	}
+	switch m.State() {
+	case swim.Left: // m receives no gossip, so a forged leave message would stand
+		c.fx.Attach(appendDead(c.fx.Buf, m, m.Name()))
+	case swim.Suspect:
+		c.fx.Attach(appendSuspect(c.fx.Buf, m, c.p.Name))
+	case swim.Dead:
+		c.fx.Attach(appendDead(c.fx.Buf, m, c.p.Name))
+	}
+}

@@ -1,0 +1,193 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
+	"github.com/swimguard/memberlist/internal/swim/table"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// This file handles the message that a member is alive.
+
+// handleAlive handles the message that a member is alive at an incarnation.
+func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
+	m := c.table.Find(a.Node)
+	if m == nil {
+		c.addNewcomer(now, a)
+		return
+	}
+	if m == c.self && c.leaving {
+		return
+	}
+	if !c.plausible(now, m, a) {
+		return
+	}
+	if m != c.self {
+		c.keepAccusable(now, a)
+	}
+	port := c.p.PortOf(a.Port)
+	switch moved := swim.AddrPort(a.Addr, port) != m.Addr(); {
+	case moved && !c.gate.SentByMember(now) && !c.sentByClaimant(m, swim.AddrPort(a.Addr, port)):
+		c.updateFromNonMember(now, a)
+	case c.p.Identity.On && m != c.self && !c.screen(now, m, a, moved):
+	case moved:
+		c.claimedElsewhere(now, m, a, port)
+	case m == c.self:
+		same := slices.Equal(a.Meta, m.Record().Meta) && c.areOwnVersions(a.Vsn)
+		contradicts := a.Incarnation == m.Incarnation() && !same
+		if a.Incarnation > m.Incarnation() || contradicts {
+			c.refute(now, a.Incarnation, "alive", m.Name())
+		}
+	case a.Incarnation > m.Incarnation():
+		c.alive(now, m, a, port)
+	case a.Incarnation == m.Incarnation() && swim.FlagsOf(a.Vsn) != 0:
+		c.addFlags(now, m, swim.FlagsOf(a.Vsn))
+	}
+}
+
+// plausible reports whether m can have announced a record. If not, it counts the message as dropped.
+func (c *Core) plausible(now time.Time, m *member, a *wire.Alive) bool {
+	if swim.BadVersions(a.Vsn) {
+		c.trace(swim.TraceEvent{Kind: swim.TraceVersion, Node: m.Name()})
+		return false
+	}
+	if !swim.AddrPort(a.Addr, 0).IsValid() || a.Incarnation == 0 || len(a.Meta) > swim.MaxMeta {
+		c.dropped(reason.BadRecord)
+		return false
+	}
+	exemptFromLimit := m != c.self && c.credentialOf(a.Vsn).needsNoClock(c.p.Identity)
+	return exemptFromLimit || c.recordReachable(now, a, c.roomFor(m, 0))
+}
+
+func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
+	switch {
+	case string(a.Node) == c.p.Name:
+		return // this node was refused as a member
+	case len(a.Vsn) < 6 || swim.BadVersions(a.Vsn):
+		// Without versions the member could not take part in a push/pull. Other
+		// implementations would even refuse this node's table because of it.
+		c.trace(swim.TraceEvent{Kind: swim.TraceVersion, Node: string(a.Node[:min(len(a.Node), swim.MaxNameLen)])})
+		return
+	case a.Incarnation == 0 || !swim.AddrPort(a.Addr, 0).IsValid() || len(a.Meta) > swim.MaxMeta || len(a.Node) == 0 || len(a.Node) > swim.MaxNameLen:
+		c.dropped(reason.BadRecord)
+		return
+	case !c.credentialOf(a.Vsn).needsNoClock(c.p.Identity) && !c.recordReachable(now, a, 0):
+		return
+	case c.table.Len() >= swim.MaxMembers:
+		c.dropped(reason.TableFull)
+		return
+	case !c.gate.SentByMember(now):
+		c.updateFromNonMember(now, a)
+		return
+	case c.p.Identity.On && !c.accepts(now, a):
+		return
+	case !(c.merge.running && c.merge.origin.asked) && !c.gate.Newcomer(now, c.merge.running):
+		c.dropped(reason.TooManyNewcomers)
+		return
+	}
+	c.keepAccusable(now, a)
+	c.reconcile.NoteReturn(a)
+	// c.unknown can serve every newcomer, because alive replaces it at once.
+	c.unknown = swim.Record{Node: swim.Node{Name: string(a.Node), State: swim.Dead}}
+	m := c.table.Insert(&c.unknown, 0, now)
+	c.alive(now, m, a, c.p.PortOf(a.Port))
+	c.applyEarlyLeave(now, m)
+	if c.p.Identity.On && wire.HasIdentity(a.Vsn) && !c.keyed(m) {
+		c.inquire(now, m)
+	}
+}
+
+// alive makes m alive, or updates it, as the message says. The caller has checked that
+// the message is valid and new.
+func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
+	old, flags := m.Record(), swim.FlagsOf(a.Vsn)
+	metaChanged := !slices.Equal(a.Meta, old.Meta)
+	resume := metaChanged && flags&swim.FlagWires != 0 && c.brokenWireCounts(now, m, a.Incarnation)
+	if detailsOf(m).wireBroke {
+		editDetails(m, func(r details) details { r.wireBroke = false; return r })
+	}
+	c.endAlarm(m)
+	c.accusationEnded(now, m, false)
+	c.endSuspicion(m)
+	if c.endDeparture(m) {
+		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})
+	}
+	returned := c.heal.SeeksAt(a.Node, swim.AddrPort(a.Addr, port)) // then it has answered before
+	c.table.SetIncarnation(m, a.Incarnation)
+	if m.State() != swim.Alive && historyOf(m).evidence != nil {
+		c.note(now, m, swim.Evidence{Kind: swim.EvidenceRefuted, From: m.Name(), N: int(a.Incarnation)})
+	}
+	c.trace(swim.TraceEvent{Kind: swim.TraceAlive})
+	c.loss.Refuted(now, m)
+	c.setLossTimer(now)
+	c.noteKey(m, a.Vsn)
+	keepForeignVersions(m, a.Vsn)
+	if old.Wired() && (old.State != swim.Alive || !metaChanged) {
+		c.wires.noteRefutation(now, m)
+	}
+	if old.State == swim.Alive && !metaChanged && flags == old.Flags && port == old.Port && slices.Equal(a.Addr, old.Addr) &&
+		(len(a.Vsn) < 6 || slices.Equal(a.Vsn[:6], old.Vsn())) {
+		c.queueAlive(now, m)
+		return // only the incarnation is new, which users do not see
+	}
+	n := old.WithAddr(a.Addr)
+	n.State, n.Port, n.Flags = swim.Alive, port, flags
+	if metaChanged {
+		n.Meta = slices.Clone(a.Meta)
+	}
+	n.SetVersions(a.Vsn)
+	moved := n.AddrPort() != old.AddrPort()
+	if moved {
+		c.gate.AddressAdded()
+	}
+	kind, was := swim.NoticeChanged, old
+	switch {
+	case m.Gone():
+		kind, was = swim.NoticeJoin, nil // old is not in the users' list, and may be c.unknown
+	case metaChanged:
+		kind = swim.NoticeUpdate
+	}
+	if kind == swim.NoticeJoin {
+		c.heal.Joined(now, n.Name)
+		c.loss.Joins(now, m, n.AddrPort(), c.merge.running)
+		c.setLossTimer(now)
+		c.hideIfUnproven(now, m)
+	}
+	if moved || m.Gone() { // another process, or another path to it
+		m.RTT = table.RoundTrip{}
+		editDetails(m, func(r details) details { r.nackTime = table.RoundTrip{}; return r })
+		c.setUnheard(m, c.p.Has(swim.MechHeard) && !returned && !c.justStarted(now) && !c.vouchedFor(now, n))
+	}
+	if !detailsOf(m).unheard { // otherwise the update may be forged: see healRound
+		c.heal.Found(n.Name)
+	}
+	c.table.Set(m, n, now)
+	switch {
+	case old == &c.unknown:
+		c.queueUnknown(now, m)
+	case kind == swim.NoticeJoin && (old.State == swim.Left || metaChanged):
+		c.noteChange(now)
+		c.queueNewcomer(now, m, gossip.Join, false)
+	case kind == swim.NoticeJoin:
+		c.queueNewcomer(now, m, gossip.Accusation, false)
+	case old.State == swim.Alive && metaChanged:
+		c.queueMetaChange(now, m)
+	default:
+		c.queueAlive(now, m)
+	}
+	if moved && was != nil {
+		// Many programs ignore updates, because in hashicorp/memberlist an address changes only between a leave and a join.
+		c.note(now, m, swim.Evidence{Kind: swim.EvidenceMoved})
+		c.notifyLeave(now, m, asDead(was), was)
+		kind, was = swim.NoticeJoin, nil
+	}
+	c.notify(kind, m, was)
+	c.askNewcomer(now, m)
+	if resume && !moved {
+		c.resumeAlarm(now, m)
+	}
+}

@@ -1,0 +1,183 @@
+package core
+
+import (
+	"math"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// This file declares members dead, and handles the message that a member is dead or has left.
+
+// bury declares m dead, which is suspect. crashed says that witnesses have seen its process end.
+func (c *Core) bury(now time.Time, m *member, crashed bool) {
+	sp := detailsOf(m).suspicion
+	if crashed {
+		c.reportCrash(now, m)
+	} else if !sp.declaredDead {
+		c.note(now, m, swim.Evidence{Kind: swim.EvidenceExpired, N: len(sp.confirmers)})
+		c.trace(swim.TraceEvent{Kind: swim.TraceSuspicionFail, Node: m.Name(), N: len(sp.confirmers), Wanted: sp.k})
+	}
+	if !sp.declaredDead {
+		c.queueDead(now, m, c.p.Name)
+	}
+	if a := c.alarms.about(m); a != nil && a.broken {
+		editDetails(m, func(r details) details { r.wireBroke = true; return r })
+	}
+	c.endAlarm(m)
+	c.accusationEnded(now, m, true)
+	c.endSuspicion(m)
+	c.markGone(now, m, swim.Dead)
+	c.countDeath(now, m.Name(), crashed && sp.refused)
+	if (len(sp.witnesses) > 0 || sp.refused) && now.Sub(sp.start) < sp.min {
+		c.damping.QuickVerdict(now, m.Name(), m.Incarnation())
+	}
+	if !crashed && !sp.refused {
+		c.loss.TimedOut(now, m.Name())
+	}
+	c.heal.Crashed(m.Name(), crashed)
+	c.nameIsFree(now, m)
+}
+
+// handleDead handles the message that a member is dead, or has left if it says so itself.
+func (c *Core) handleDead(now time.Time, d *wire.Dead) { c.handleDeadFrom(now, d, netip.AddrPort{}) }
+
+// handleDeadFrom is handleDead for a message in a packet.
+func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort) {
+	m := c.accused(d.Node)
+	if m == nil {
+		if slices.Equal(d.From, d.Node) && !c.merge.running {
+			c.earlyLeaves.keep(now, d)
+		}
+		return
+	}
+	if m == c.self {
+		c.noteOwnDeath(now, d.Incarnation, string(d.From))
+	}
+	if d.Incarnation < m.Incarnation() {
+		c.oldAccusation(now, m, d.From)
+		return
+	}
+	if d.Incarnation == math.MaxUint32 && m.Incarnation() != math.MaxUint32 {
+		c.dropped(reason.Incarnation)
+		return
+	}
+	if len(d.From) > swim.MaxNameLen {
+		c.dropped(reason.BadAccusation)
+		return
+	}
+	switch isLeave := c.keyed(m) && slices.Equal(d.From, d.Node); {
+	case isLeave && c.hasSigned(m, d):
+		c.signedLeave(now, m, d)
+	case isLeave && c.p.Identity.Require:
+		c.suspectByMerge(now, m, d.Incarnation) // m may have crashed, and a liar says that it has left
+	case c.accusable(now, m, d.Incarnation):
+		c.dead(now, m, c.accusedIncarnation(m, d.Incarnation), string(d.From), sender)
+	}
+}
+
+// dead handles the message that m is dead, or has left if m itself says so. A live member
+// is asked first. This node refutes updates about itself.
+func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string, sender netip.AddrPort) {
+	if m == c.self {
+		if !c.leaving {
+			c.refute(now, incarnation, "dead", from)
+		} else if c.ownLeave != nil {
+			c.ownLeave.questioned = now
+		}
+		return
+	}
+	if m.Gone() {
+		c.deadAgain(now, m, incarnation, from)
+		return
+	}
+	switch {
+	case detailsOf(m).departure != nil && incarnation <= m.Incarnation():
+		// m is leaving, and this is nothing new.
+	case from == m.Name():
+		c.hearLeave(now, m, incarnation, sender)
+	case now.Sub(historyOf(m).lookedAt) < c.p.ShortestAckTimeout():
+		// No honest member declares m dead twice in that time, and each verdict costs the member a ping.
+	default:
+		c.endOldSuspicion(now, m, incarnation)
+		c.declaredDead(now, m, incarnation, from)
+	}
+}
+
+// declaredDead handles another member's verdict that m, alive or suspect here, is dead.
+// It passes the verdict on and gives m a last look. An unheard member gets none, but it may
+// be a newcomer, and has the shortest suspicion timeout to refute. declaredDead ignores the
+// copies that arrive while the verdict spreads: each would begin another look, and m is
+// spared only MaxSpared times.
+func (c *Core) declaredDead(now time.Time, m *member, incarnation uint32, from string) {
+	sp := detailsOf(m).suspicion
+	if sp != nil && sp.declaredDead && incarnation <= m.Incarnation() {
+		return
+	}
+	c.table.SetIncarnation(m, incarnation)
+	c.queueDead(now, m, from)
+	if sp == nil {
+		sp = c.beginSuspicion(now, m, from)
+	}
+	sp.declaredDead, sp.declaredBy = true, from
+	c.note(now, m, swim.Evidence{Kind: swim.EvidenceDeclared, From: from})
+	if detailsOf(m).unheard {
+		sp.max = sp.min
+		c.awaitEnd(now, m)
+	} else if !c.startLastLook(now, m) {
+		c.bury(now, m, false)
+	}
+}
+
+// markGone makes m, which was alive or suspect, dead or left.
+func (c *Core) markGone(now time.Time, m *member, state swim.State) {
+	n := m.Record().Copy()
+	n.State = state
+	was := c.table.Set(m, n, now)
+	kind := swim.EvidenceDead
+	if state == swim.Left {
+		kind = swim.EvidenceLeft
+	}
+	c.note(now, m, swim.Evidence{Kind: kind})
+	c.notifyLeave(now, m, n, was)
+	editDetails(m, func(r details) details { r.hidden = false; return r })
+	c.trace(swim.TraceEvent{Kind: swim.TraceDead})
+	if state == swim.Left {
+		c.forgive(n.Name)
+	} else if !detailsOf(m).unheard {
+		c.seek(now, m)
+	}
+	c.watchedGone(now, m)
+	c.heal.MemberGone(now, m)
+	c.setHealTimer(now)
+	if !c.rounds[roundReap].Scheduled() {
+		c.timers.Set(now, &c.rounds[roundReap], now.Add(c.p.GossipToDead+time.Nanosecond))
+	}
+}
+
+// deadAgain handles further updates about a member that is gone. It keeps the higher
+// incarnation, so that older alive messages cannot bring m back, and corrects dead to
+// left. The time of death does not change.
+func (c *Core) deadAgain(now time.Time, m *member, incarnation uint32, from string) {
+	upgraded := from == m.Name() && m.State() == swim.Dead
+	if !upgraded && incarnation == m.Incarnation() {
+		return
+	}
+	c.table.SetIncarnation(m, incarnation)
+	if upgraded {
+		n := m.Record().Copy()
+		n.State = swim.Left
+		was := c.table.Correct(m, n)
+		c.heal.NoteLeaver(now, m)
+		c.forgive(n.Name)
+		c.notify(swim.NoticeChanged, m, was)
+	}
+	c.queueDead(now, m, from)
+	if upgraded {
+		c.nameIsFree(now, m)
+	}
+}
