@@ -1,0 +1,152 @@
+package large
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+var (
+	ours   = flag.String("ours", "", "print a table for these `sizes` of this library, such as 300,1000")
+	theirs = flag.String("theirs", "", "the same for hashicorp/memberlist v0.7.0")
+	logs   = flag.String("logs", "", "write the members' logs into this `folder`")
+)
+
+// timing says how long the test lets the cluster rest.
+type timing struct {
+	rest    time.Duration // before the first fault; its second half is measured
+	between time.Duration // from one fault to the next, at least
+}
+
+// patience is how long the test waits for the last member.
+const patience = 2 * time.Minute
+
+var faults = []struct {
+	name    string
+	signal  syscall.Signal
+	victims func(size int) int
+}{
+	{"one is killed", syscall.SIGKILL, one},
+	{"one leaves", syscall.SIGTERM, one},
+	{"one is frozen", syscall.SIGSTOP, one},
+	{"one in twenty is killed", syscall.SIGKILL, func(size int) int { return max(2, size/20) }},
+}
+
+func one(int) int { return 1 }
+
+func TestEveryMemberRemovesTheStoppedOnes(t *testing.T) {
+	if *ours != "" || *theirs != "" {
+		t.Skip("the table needs the whole machine")
+	}
+	c := startCluster(t, build(t), 24)
+	runFaults(c, timing{rest: 3 * time.Second})
+	for _, report := range c.reportedFalsely() {
+		t.Error("false positive:", report)
+	}
+}
+
+func TestTable(t *testing.T) {
+	if *ours == "" && *theirs == "" {
+		t.Skip("needs -ours or -theirs")
+	}
+	for _, library := range []struct{ name, sizes, tags string }{{"this library", *ours, ""}, {"v0.7.0", *theirs, "incumbent"}} {
+		for _, size := range parseSizes(t, library.sizes) {
+			column := fmt.Sprintf("%s, %d members", library.name, size)
+			t.Run(column, func(t *testing.T) {
+				c := startCluster(t, build(t, "-tags", library.tags), size)
+				rows := runFaults(c, timing{rest: 30 * time.Second, between: 10 * time.Second})
+				reports := c.reportedFalsely()
+				rows = append(rows, row{"false positives", strconv.Itoa(len(reports))})
+				fmt.Printf("\n| | %s |\n|---|--:|\n", column)
+				for _, r := range rows {
+					fmt.Printf("| %s | %s |\n", r.name, r.cell)
+				}
+				if len(reports) > 0 && library.tags == "" {
+					t.Errorf("%d false positives; the first: %s", len(reports), reports[0])
+				}
+			})
+		}
+	}
+}
+
+type row struct{ name, cell string }
+
+// runFaults takes a cluster that has just started through all faults. It fails the test if a stopped member stays listed.
+func runFaults(c *cluster, pauses timing) (rows []row) {
+	t := c.t
+	add := func(name, format string, args ...any) {
+		rows = append(rows, row{name, fmt.Sprintf(format, args...)})
+		t.Logf("%s: %s", name, rows[len(rows)-1].cell)
+	}
+	started := time.Now()
+	converged, missing := c.await(patience, func(m *member) time.Time { return m.converged })
+	if missing > 0 {
+		t.Fatalf("%d members do not list all others after %v", missing, patience)
+	}
+	add("converged after the last start", "%.1f s", converged.Sub(started).Seconds())
+
+	time.Sleep(pauses.rest / 2)
+	before := readUsage(t)
+	time.Sleep(pauses.rest / 2)
+	rest := readUsage(t).since(before)
+	add("cores at rest", "%.2f", rest.cpu/rest.seconds)
+
+	var stopped []*member
+	for _, fault := range faults {
+		victims := c.running()
+		rand.Shuffle(len(victims), func(i, j int) { victims[i], victims[j] = victims[j], victims[i] })
+		victims = victims[:fault.victims(c.size)]
+		stopped = append(stopped, victims...)
+
+		before, began := readUsage(t), time.Now()
+		c.signal(victims, fault.signal)
+		known, missing := c.await(patience, func(m *member) time.Time { return m.removedAll(victims) })
+		if missing > 0 {
+			t.Errorf("%s: %d members still list a victim after %v", fault.name, missing, patience)
+			add(fault.name+": all know", "over %.0f s", patience.Seconds())
+			return rows
+		}
+		add(fault.name+": all know", "%.2f s", known.Sub(began).Seconds())
+		time.Sleep(time.Until(began.Add(pauses.between)))
+		cost, members := readUsage(t).since(before).beyond(rest), float64(c.size)
+		add(fault.name+": UDP packets and TCP connections for each member", "%.0f and %.2f", cost.packets/members, cost.connections/members)
+	}
+	if n := c.listsOf(stopped); n > 0 {
+		t.Errorf("%d members list a stopped member again", n)
+	}
+	return rows
+}
+
+func (c *cluster) reportedFalsely() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.falsePositives
+}
+
+func parseSizes(t *testing.T, list string) (sizes []int) {
+	const least, most = 8, 10000
+	for _, field := range strings.FieldsFunc(list, func(r rune) bool { return r == ',' }) {
+		size, err := strconv.Atoi(field)
+		if err != nil || size < least || size > most {
+			t.Fatalf("%q is no number of members from %d to %d", field, least, most)
+		}
+		sizes = append(sizes, size)
+	}
+	return sizes
+}
+
+func build(t *testing.T, flags ...string) string {
+	program := filepath.Join(t.TempDir(), "member")
+	args := append(append([]string{"build"}, flags...), "-o", program, "./member")
+	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return program
+}

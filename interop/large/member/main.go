@@ -1,0 +1,82 @@
+// Command member runs one member with the default settings, and joins its arguments. It leaves after SIGTERM. With the build tag
+// incumbent it runs hashicorp/memberlist. It prints these lines, with the time in nanoseconds since 1970:
+//
+//	TIME address ADDRESS   the member has started
+//	TIME converged         it lists -size members
+//	TIME gone NAME         NotifyLeave
+//	TIME back NAME         NotifyJoin of a member that was gone
+package main
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+// events needs no lock, because both libraries make one call at a time.
+type events struct {
+	size   int
+	listed int
+	gone   map[string]bool
+}
+
+func (e *events) NotifyJoin(n *node) {
+	e.listed++
+	if e.gone[n.Name] {
+		delete(e.gone, n.Name)
+		say("back " + n.Name)
+	}
+	if e.listed == e.size {
+		say("converged")
+	}
+}
+
+func (e *events) NotifyLeave(n *node) {
+	e.listed--
+	e.gone[n.Name] = true
+	say("gone " + n.Name)
+}
+
+func (*events) NotifyUpdate(*node) {}
+
+func say(line string) { fmt.Println(time.Now().UnixNano(), line) }
+
+func main() {
+	name := flag.String("name", "", "`name` of the member")
+	bind := flag.String("bind", "127.0.0.1", "its `address`")
+	size := flag.Int("size", 1, "`number` of members in the whole cluster")
+	logs := flag.Bool("log", false, "write the library's log to the standard error")
+	flag.Parse()
+
+	terminated := make(chan os.Signal, 1)
+	signal.Notify(terminated, syscall.SIGTERM)
+	conf := defaultConfig()
+	conf.Name = *name
+	conf.BindAddr, conf.BindPort = *bind, 0
+	conf.Events = &events{size: *size, gone: map[string]bool{}}
+	if !*logs {
+		conf.LogOutput = io.Discard
+	}
+	list, err := create(conf)
+	if err != nil {
+		log.Fatal(err)
+	}
+	say("address " + list.LocalNode().Address())
+	for flag.NArg() > 0 {
+		if _, err := list.Join(flag.Args()); err == nil {
+			break
+		}
+		time.Sleep(time.Second)
+	}
+
+	<-terminated
+	if err := list.Leave(10 * time.Second); err != nil {
+		log.Print(err)
+	}
+	list.Shutdown()
+}
