@@ -172,7 +172,8 @@ func (c *Core) alarmDue(now time.Time, a *alarm) {
 	if due, _ := a.verdictDue(&c.p); a.refusals > 0 && now.Sub(due) >= a.timeout && c.declareCrashed(now, a) {
 		return
 	}
-	if silenceCounts && silent >= a.timeout {
+	grace := c.health.Grace(now.Sub(a.timer.At())) // if this process runs late, the ack is probably late too
+	if silenceCounts && silent >= a.timeout+grace {
 		c.testify(now, a)
 	}
 	a.tried = now
@@ -259,8 +260,15 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 // askForVerdict asks some members whether m is dead, because a witness has accused m and the
 // verdict is overdue. When many members crash together, gossip misses a node now and then. The
 // question is the witness's accusation with a ping behind it, and the ack brings the verdict.
+//
+// A process that runs late asks only when it is on time again. The verdict is probably just as late, and if all
+// members of a busy cluster asked about each crash, the questions would cost more than the gossip.
 func (c *Core) askForVerdict(now time.Time, m *member) {
 	sp := detailsOf(m).suspicion
+	if grace := c.health.Grace(now.Sub(sp.askVerdictAt)); grace > 0 {
+		sp.askVerdictAt = now.Add(grace)
+		return
+	}
 	sp.askVerdictAt = time.Time{}
 	question := wire.Suspect{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(sp.witnesses[0]), Ended: true}
 	for _, to := range c.table.Pick(verdictAsked, c.rng, func(o *member) bool { return o.Record().Wired() && c.isPartner(now, o) }) {
@@ -371,6 +379,17 @@ func (c *Core) endAlarm(m *member) {
 	if a := c.alarms.about(m); a != nil {
 		c.end(&a.ping)
 		c.alarms.active = slices.DeleteFunc(c.alarms.active, func(other *alarm) bool { return other == a })
+	}
+}
+
+// restartAlarms follows a pause of this process. The evidence from before the pause does not count, because a new process may
+// have started since. But without alarms, a crash that makes all members busy would wait for the suspicion timeout.
+func (c *Core) restartAlarms(now time.Time) {
+	for _, a := range c.alarms.active {
+		c.end(&a.ping)
+		a.refusals, a.resumed, a.tried = 0, true, now
+		c.startLook(now, &a.look, a.member, a, a.broken)
+		c.scheduleAlarm(now, a)
 	}
 }
 

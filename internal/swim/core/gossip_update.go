@@ -142,8 +142,8 @@ func (c *Core) queueNewcomer(now time.Time, m *member, class table.Class, unknow
 // as soon as without this saving. With limit/3 it takes a second longer.
 const newcomerSaving = 7
 
-func (c *Core) queueSuspect(now time.Time, m *member, a accusation, headStart int) {
-	c.queueUrgent(now, update{Kind: wire.TypeSuspect, About: m, Incarnation: a.incarnation, From: backport.New(a.from), Witness: a.witness}, headStart)
+func suspectUpdate(m *member, a accusation) update {
+	return update{Kind: wire.TypeSuspect, About: m, Incarnation: a.incarnation, From: backport.New(a.from), Witness: a.witness}
 }
 
 // queueConfirmation queues another member's confirmation of m's suspicion. It is sent
@@ -151,6 +151,8 @@ func (c *Core) queueSuspect(now time.Time, m *member, a accusation, headStart in
 // refutation to all. A member that misses the confirmation still hears from others that m
 // is dead. If the previous accusation is still queued, the confirmation takes its place,
 // and starts with its number of transmissions if that is lower.
+//
+// A further witness gets no quick rounds. It has told the other witnesses directly, and their verdict is about to follow.
 func (c *Core) queueConfirmation(now time.Time, m *member, a accusation) {
 	headStart := 0
 	if c.p.Has(swim.MechQuietConfirm) {
@@ -159,16 +161,26 @@ func (c *Core) queueConfirmation(now time.Time, m *member, a accusation) {
 			headStart = min(headStart, m.Update.Transmits())
 		}
 	}
-	c.queueSuspect(now, m, a, headStart)
+	if a.witness && len(detailsOf(m).suspicion.witnesses) > 0 {
+		c.push(now, suspectUpdate(m, a), headStart)
+		c.wakeGossip(now)
+		return
+	}
+	c.queueUrgent(now, suspectUpdate(m, a), headStart)
 }
 
 // markWitness queues the accusation of m again as an update about a crash, if from is its accuser. The first
 // copy may have come through v0.7.0, which drops the witness flag.
 func (c *Core) markWitness(now time.Time, m *member, from string) {
-	if e := m.Update; e != nil && e.Value.Kind == wire.TypeSuspect && *e.Value.From == from {
-		n := e.Value
-		n.Witness = true
-		c.queue(now, n, e.Transmits())
+	e := m.Update
+	if e == nil || e.Value.Kind != wire.TypeSuspect || *e.Value.From != from {
+		return
+	}
+	e.Value.Witness = true
+	if len(detailsOf(m).suspicion.witnesses) == 1 {
+		c.queue(now, e.Value, e.Transmits())
+	} else {
+		c.push(now, e.Value, e.Transmits()) // see queueConfirmation
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 // other members the lost time back.
 func (c *Core) noteReception(now time.Time) {
 	if lost, wasDeaf := c.health.Received(now); wasDeaf {
+		c.endAlarms()
 		c.giveBack(now, lost)
 	}
 }
@@ -106,6 +107,7 @@ func (c *Core) checkPause(now time.Time) {
 	}
 	c.adjustHealth(1)
 	c.health.Paused(late)
+	c.restartAlarms(now)
 	c.giveBack(now, late)
 	// The next round waits for the probe that has begun anew. Otherwise each round would add one to
 	// the probes that a starved process begins again and again.
@@ -119,11 +121,30 @@ func (c *Core) checkPause(now time.Time) {
 	}
 }
 
+// catchUp ends the waits that an overload has made long, because it is over. A last look with a long timeout
+// begins anew, so that the member gets a ping and a stream from a node that can read the answer.
+func (c *Core) catchUp(now time.Time) {
+	if c.gossip.Len() > 0 {
+		c.wakeGossip(now)
+	}
+	for _, m := range c.table.All() {
+		sp := detailsOf(m).suspicion
+		if sp == nil || sp.look == nil || sp.look.timeout <= max(c.p.ProbeInterval, c.p.ProbeTimeout) {
+			continue
+		}
+		c.endLastLook(sp.look)
+		if sp.declaredDead {
+			c.startLastLook(now, m)
+		} else {
+			c.awaitEnd(now, m)
+		}
+	}
+}
+
 // giveBack makes up for the time lost, in which this node did not run or received nothing. That time must not
 // count against other members. So probes in flight begin anew, and suspicions are put off, because refutations
-// may still arrive. Alarms end.
+// may still arrive.
 func (c *Core) giveBack(now time.Time, lost time.Duration) {
-	c.endAlarms()
 	c.loss.Distrust()
 	for _, m := range c.table.All() {
 		r := detailsOf(m)
@@ -137,7 +158,8 @@ func (c *Core) giveBack(now time.Time, lost time.Duration) {
 				c.startProbe(now, m)
 			}
 		}
-		if f := r.departure; f != nil {
+		if f := r.departure; f != nil && f.putOff < maxPutOff {
+			f.putOff++
 			f.expires = now.Add(c.p.ProbeTimeout)
 			c.timers.Set(now, &f.timer, f.expires)
 		}

@@ -137,6 +137,7 @@ type departure struct {
 	member  *member
 	expires time.Time
 	listed  bool // it comes from another node's table
+	putOff  int  // how often giveBack has moved expires; a process that keeps pausing must still believe the message
 	exit    exitCheck
 
 	gossipWaits bool // see passLeaveOn

@@ -45,11 +45,15 @@ type helper struct {
 	nacked bool
 }
 
-func (c *Core) startProbe(now time.Time, m *member) {
+func (c *Core) startProbe(now time.Time, m *member) { c.startPatientProbe(now, m, 0) }
+
+// startPatientProbe starts a probe that waits grace longer for the direct ack. A process that begins its round late will
+// probably read the ack late too. Indirect pings and a stream would then only add to the load.
+func (c *Core) startPatientProbe(now time.Time, m *member, grace time.Duration) {
 	c.trace(swim.TraceEvent{Kind: swim.TraceProbeStart, Node: m.Name(), N: c.health.Score()})
 	p := &probe{
 		member: m, incarnation: m.Incarnation(),
-		sent: now, deadline: now.Add(c.probeTime(now, m)),
+		sent: now, deadline: now.Add(c.probeTime(now, m) + grace),
 	}
 	c.begin(&p.ping, p)
 	p.again, p.sentAgain = p.seq, now
@@ -60,7 +64,7 @@ func (c *Core) startProbe(now time.Time, m *member) {
 		timeout = min(max(c.p.ProbeTimeout, 2*c.roundTripOf(m).Average()), 2*c.p.ProbeTimeout)
 		p.deadline = swim.MaxTime(p.deadline, now.Add(2*timeout))
 	}
-	timeout = max(timeout, c.health.Patience())
+	timeout = max(timeout+grace, c.health.Patience())
 	p.late = now.Add(timeout)
 	if timeout > c.p.ProbeTimeout { // the path may be quick again, so helpers and the stream get some time
 		p.deadline = swim.MaxTime(p.deadline, p.late.Add(max(2*c.p.ShortestAckTimeout(), c.health.BackOff()/2)))

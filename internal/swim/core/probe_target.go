@@ -35,7 +35,7 @@ func (c *Core) probeRound(now, due time.Time) {
 		m = c.randomTarget()
 	}
 	if m != nil {
-		c.startProbe(now, m)
+		c.startPatientProbe(now, m, c.health.Grace(now.Sub(due)))
 		c.roundsProbe = detailsOf(m).probe
 		if !c.heard(now, m) {
 			// Invented members could use up the probes, and crashes would be noticed minutes late.
@@ -126,7 +126,7 @@ const standInSteps = 8
 
 // followUp probes one more member because another has just become suspect. What takes
 // one member down (a rack, a switch, a bad release) often takes others too, and this
-// finds them sooner.
+// finds them sooner. See beginSuspicion for the exceptions.
 func (c *Core) followUp(now time.Time) {
 	if !c.p.Has(swim.MechFollowUp) || c.p.ProbeInterval <= 0 || !c.mayProbeMore(now) {
 		return
@@ -140,7 +140,7 @@ func (c *Core) followUp(now time.Time) {
 // awaitsLastRound reports whether this round must start no probe, because of that of the last round.
 func (c *Core) awaitsLastRound(now time.Time) bool {
 	p, backOff := c.roundsProbe, c.health.BackOff()
-	if p == nil || !c.p.Has(swim.MechAdaptiveTimeout) {
+	if p == nil || !c.p.Has(swim.MechAdaptiveTimeout) || now.Sub(p.sent) >= c.health.LongestProbeGap() {
 		return false
 	}
 	if now.Sub(p.sent) < backOff {

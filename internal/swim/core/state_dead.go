@@ -121,7 +121,7 @@ func (c *Core) declaredDead(now time.Time, m *member, incarnation uint32, from s
 	c.table.SetIncarnation(m, incarnation)
 	c.queueDead(now, m, from)
 	if sp == nil {
-		sp = c.beginSuspicion(now, m, from)
+		sp = c.beginSuspicion(now, m, from, false)
 	}
 	sp.declaredDead, sp.declaredBy = true, from
 	c.note(now, m, swim.Evidence{Kind: swim.EvidenceDeclared, From: from})

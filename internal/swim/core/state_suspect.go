@@ -75,8 +75,8 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 	}
 	if sp := detailsOf(m).suspicion; sp == nil {
 		c.table.SetIncarnation(m, a.incarnation)
-		c.queueSuspect(now, m, a, 0)
-		c.beginSuspicion(now, m, a.from).ownProbe = a.ownProbe
+		c.queueUrgent(now, suspectUpdate(m, a), 0)
+		c.beginSuspicion(now, m, a.from, !a.witness).ownProbe = a.ownProbe
 	} else if sp.confirm(a.from) {
 		if sp.look == nil {
 			c.awaitEnd(now, m)
@@ -115,14 +115,15 @@ func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
 	}
 	c.endOldSuspicion(now, m, incarnation)
 	c.table.SetIncarnation(m, incarnation)
-	c.beginSuspicion(now, m, "")
+	c.beginSuspicion(now, m, "", true)
 	if ask {
 		c.sendTo(m, appendSuspect(c.fx.Buf, m, c.p.Name))
 	}
 }
 
-// beginSuspicion makes m suspect. accuser may be empty.
-func (c *Core) beginSuspicion(now time.Time, m *member, accuser string) *suspicion {
+// beginSuspicion makes m suspect. accuser may be empty. followUp is false after a crash with witnesses, because
+// other members that have crashed with m have witnesses too, and after a verdict, which comes too late for that.
+func (c *Core) beginSuspicion(now time.Time, m *member, accuser string, followUp bool) *suspicion {
 	c.setUnheard(m, !c.heard(now, m)) // the time without an accusation ends here
 	n := m.Record().Copy()
 	n.State = swim.Suspect
@@ -150,7 +151,9 @@ func (c *Core) beginSuspicion(now time.Time, m *member, accuser string) *suspici
 	}
 	c.note(now, m, swim.Evidence{Kind: kind, From: accuser, D: sp.deadline().Sub(now)})
 	if !detailsOf(m).unheard {
-		c.followUp(now)
+		if followUp {
+			c.followUp(now)
+		}
 		c.fetchRefutation(now, m)
 	}
 	return sp

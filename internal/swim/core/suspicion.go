@@ -91,7 +91,7 @@ const remindIntervals = 2
 
 // maxPutOff limits by how much a suspicion can be put off in all, in shortest timeouts.
 // Without it, a node that hears one stray packet now and then would never notice that all
-// others have crashed.
+// others have crashed. A leave message is put off that many times.
 const maxPutOff = 2
 
 // putOff returns the new end of a suspicion that was to end at the time end. This node
@@ -203,6 +203,7 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 		// The refutation may wait in a queue. Those who confirmed may be starved too, so only the longest timeout binds.
 		if sp.look != nil && sp.declaredDead { // the verdict comes only once, so its look must go on
 			c.timers.Set(now, &sp.timer, now.Add(min(left, c.p.ProbeInterval)))
+			c.lookOverStream(now, &sp.look.look, now.Add(min(left, sp.min))) // a refusal ends the wait
 			return
 		}
 		if sp.look != nil {

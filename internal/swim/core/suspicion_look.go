@@ -21,13 +21,17 @@ type look struct {
 // startLook sends the first ping. owner contains l, and gets its acks, streams and timer.
 // crashed says that a wire to m has broken, here or at a witness.
 func (c *Core) startLook(now time.Time, l *look, m *member, owner any, crashed bool) {
-	*l = look{member: m, began: now, timeout: c.ackTimeout(m)}
-	if crashed {
-		l.timeout = c.usualAckTimeout(m)
-	}
-	l.timeout = max(l.timeout, c.slowestAck(m))
+	*l = look{member: m, began: now, timeout: c.lookTimeoutFor(m, crashed)}
 	c.begin(&l.ping, owner)
 	c.pingAccused(m, l.seq)
+}
+
+// lookTimeoutFor returns the timeout of a look that begins now. An overload does not explain a broken wire, and does not count then.
+func (c *Core) lookTimeoutFor(m *member, crashed bool) time.Duration {
+	if crashed {
+		return max(c.usualAckTimeout(m), c.slowestAck(m))
+	}
+	return c.lookTimeout(m)
 }
 
 // pingAccused pings m. If m is suspect, the ping carries the accusation or the verdict.
@@ -69,7 +73,7 @@ func (c *Core) lookOverStream(now time.Time, l *look, deadline time.Time) {
 // verdict takes effect one ack timeout later, and not before earliestVerdict. It can do so
 // sooner if the member's port refuses the stream. A starved node waits longer: see suspicionExpired.
 //
-// A dead member costs each node two pings and a stream, rarely a third ping. A healthy member
+// A dead member costs each node two pings and a stream, rarely a third ping. A starved node repeats the stream. A healthy member
 // that a sick node has accused is spared if it answers. An answer to any probe since the
 // suspicion began counts as much.
 
@@ -113,7 +117,10 @@ func (c *Core) spareIfAnswered(now time.Time, m *member) bool {
 // It returns false if m is to be declared dead without a look.
 func (c *Core) startLastLook(now time.Time, m *member) bool {
 	sp := detailsOf(m).suspicion
-	if sp.look != nil {
+	if l := sp.look; l != nil {
+		if l.stream == 0 && l.timer.Scheduled() { // a verdict has come, which may let the stream begin sooner
+			c.timers.Set(now, &l.timer, l.began.Add(c.streamAfter(l)))
+		}
 		return true
 	}
 	if !sp.mayLook(&c.p) {
@@ -129,12 +136,16 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	}
 	c.note(now, m, swim.Evidence{Kind: swim.EvidenceLastLook, D: end.Sub(now)})
 	c.timers.Set(now, &sp.timer, end)
-	late := l.timeout / 2
-	if sp.declaredDead && m.Record().Wired() {
-		late = c.earlyStream(&l.look)
-	}
-	c.timers.Set(now, &l.timer, now.Add(late))
+	c.timers.Set(now, &l.timer, now.Add(c.streamAfter(l)))
 	return true
+}
+
+// streamAfter returns how long a last look waits for an ack before it tries a stream.
+func (c *Core) streamAfter(l *lastLook) time.Duration {
+	if detailsOf(l.member).suspicion.declaredDead && l.member.Record().Wired() {
+		return c.earlyStream(&l.look)
+	}
+	return l.timeout / 2
 }
 
 // earliestVerdict returns the earliest time at which this node believes another member's verdict.
@@ -176,13 +187,17 @@ func (c *Core) lookLate(now time.Time, l *lastLook) {
 // crash. A host may refuse streams and still take packets, so the member has at least one ack timeout
 // after the accusation to refute.
 func (c *Core) shortenLastLook(now time.Time, sp *suspicion) {
-	switch l := sp.look; {
-	case l == nil || !sp.declaredDead:
-	case sp.refused && l.member.Record().Wired():
-		c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout))
-	default:
-		c.timers.Set(now, &sp.timer, swim.MaxTime(l.began.Add(l.timeout), sp.earliestVerdict(&c.p)))
+	l := sp.look
+	if l == nil || !sp.declaredDead {
+		return
 	}
+	l.timeout = min(l.timeout, c.lookTimeoutFor(l.member, len(sp.witnesses) > 0))
+	if !sp.refused || !l.member.Record().Wired() {
+		c.timers.Set(now, &sp.timer, swim.MaxTime(l.began.Add(l.timeout), sp.earliestVerdict(&c.p)))
+		return
+	}
+	c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout))
+	sp.putOffLeft = min(sp.putOffLeft, c.p.ProbeInterval) // enough to read a refutation that waits in the socket
 }
 
 // postpone ends a last look because the member has answered a ping, and lets its

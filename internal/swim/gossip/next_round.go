@@ -111,7 +111,11 @@ func (p *Pacer) Queued(unsettled, crash bool) {
 		p.load.fresh = true
 	}
 	p.updates.fresh = p.freshRounds(unsettled)
-	if crash {
+	switch {
+	case !crash:
+	case p.accused() < ManySuspects:
+		p.Hurry(unsettled)
+	default: // much of the gossip goes to members that have crashed, so the repeats cannot wait
 		p.updates.crashRounds = p.TransmitLimit()/max(1, p.params.GossipNodes) + 1
 	}
 }

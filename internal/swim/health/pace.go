@@ -1,6 +1,7 @@
 package health
 
 import (
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
@@ -14,6 +15,7 @@ import (
 //   - A round starts no probe while that of the last round waits for an ack which is not late yet.
 //   - If the patience exceeds ProbeInterval, the node backs off: probes are further apart, and helpers and
 //     looks get more time.
+//   - Three timely acks in a row end all of that: see NoteAck.
 //
 //	rounds   │     │     │     │     │     │
 //	probes   ├──────ack  ├─────────ack     ├─ack
@@ -27,7 +29,11 @@ type pace struct {
 	most time.Duration // the highest BackOff so far; for the checks of simulations
 
 	samples uint8 // calls of NoteLag, firstSamples at most
-	paused  bool  // this process has paused since its health score last fell to 0
+	paused  bool  // this process has paused, and has not recovered yet: see Starved
+
+	// The round trips of the last direct acks, the newest first. acks says how many came after the last pause.
+	recent [recoveryAcks]time.Duration
+	acks   uint8
 
 	// The last probes that have ended without any answer, the oldest first. If their acks still come, round
 	// trips take longer than probes last, and nothing else would show that.
@@ -42,6 +48,8 @@ type sentPing struct {
 const (
 	maxLag       = 6  // bounds pace.lag, in ProbeIntervals
 	firstSamples = 10 // probes that a node needs to tell a slow link from a lack of processor time
+	recoveryAcks = 3  // see NoteAck
+	skipCycle    = 3  // see SkipsRound
 )
 
 // NoteLag notes how long an ack has taken, or this process has not run; d is 0 for a probe without an ack. The lag falls by
@@ -57,9 +65,28 @@ func (h *Health) NoteLag(d time.Duration) {
 	h.pace.most = max(h.pace.most, h.BackOff())
 }
 
-// NoteExpectedLag is NoteLag for an ack that has taken no longer than its sender usually does. It does not raise the
-// lag, because one distant member is no overload, and must not delay the probes of the others.
-func (h *Health) NoteExpectedLag(d time.Duration) { h.NoteLag(min(d, h.pace.lag)) }
+// NoteAck notes the round trip of a direct ack. expected says that its sender usually takes as long. Such an ack does not
+// raise the lag, because one distant member is no overload, and must not delay the probes of the others.
+//
+// After recoveryAcks acks without a pause between them, the pause is over, and only these acks can show an overload.
+// The gradual fall of NoteLag alone would take minutes, because a node with a long lag probes rarely.
+func (h *Health) NoteAck(rtt time.Duration, expected bool) {
+	p := &h.pace
+	if expected {
+		rtt = min(rtt, p.lag)
+	}
+	h.NoteLag(rtt)
+	copy(p.recent[1:], p.recent[:])
+	p.recent[0] = rtt
+	p.acks = min(p.acks+1, recoveryAcks)
+	if p.acks == recoveryAcks {
+		p.paused = false
+		p.lag = min(p.lag, max(slices.Max(p.recent[:]), h.timelyLag()))
+	}
+}
+
+// timelyLag returns the longest lag that is no overload.
+func (h *Health) timelyLag() time.Duration { return h.p.ProbeTimeout * 2 / 3 }
 
 // Patience returns how long any ack may take at present.
 func (h *Health) Patience() time.Duration {
@@ -89,12 +116,22 @@ func (h *Health) fallsBehind() bool {
 // SkipsRound reports whether the round that is due starts no probe. A node probes a third as often while its probes
 // are in vain, or take the processor time that it needs to catch up.
 func (h *Health) SkipsRound(now time.Time) bool {
-	return (h.ProbesInVain(now) || h.fallsBehind()) && now.UnixNano()/int64(h.p.ProbeInterval)%3 != 0
+	return (h.ProbesInVain(now) || h.fallsBehind()) && now.UnixNano()/int64(h.p.ProbeInterval)%skipCycle != 0
 }
 
-// BackOff returns twice the time by which the patience exceeds ProbeInterval. It is the least time between two probes,
-// and the least ack timeout.
+// BackOff returns twice the time by which the patience exceeds ProbeInterval. It is the least ack timeout,
+// and up to LongestProbeGap the least time between two probes.
 func (h *Health) BackOff() time.Duration { return 2 * max(0, h.Patience()-h.p.ProbeInterval) }
+
+// LongestProbeGap bounds the time for which the probe of one round holds up those of the next rounds, because only probes
+// can show that an overload has ended. The node probes in every second cycle of SkipsRound, and in every cycle after a timely ack.
+func (h *Health) LongestProbeGap() time.Duration {
+	rounds := time.Duration(2 * skipCycle)
+	if h.pace.acks > 0 && h.pace.recent[0] <= h.timelyLag() {
+		rounds = skipCycle
+	}
+	return rounds*h.p.ProbeInterval - h.p.ProbeInterval/2 // rounds are never exactly an interval apart
+}
 
 // MostBackOff returns the highest BackOff so far.
 func (h *Health) MostBackOff() time.Duration { return h.pace.most }
@@ -110,7 +147,7 @@ func (h *Health) StrayAck(received time.Time, seq uint32) {
 	for i, ping := range h.pace.unanswered {
 		if ping.seq == seq && seq != 0 {
 			h.pace.unanswered[i] = sentPing{}
-			h.NoteLag(received.Sub(ping.sent))
+			h.NoteAck(received.Sub(ping.sent), false)
 		}
 	}
 }
@@ -144,4 +181,5 @@ func (h *Health) Paused(d time.Duration) {
 	h.lastAnswer = h.lastAnswer.Add(d) // the pause is no silence of the others
 	h.NoteLag(d)
 	h.pace.paused, h.pace.samples = true, firstSamples // the pause explains the lag
+	h.pace.acks = 0
 }

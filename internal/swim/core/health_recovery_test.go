@@ -1,0 +1,206 @@
+package core
+
+import (
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// starvedCore returns a core with the worst health, in which m0 is suspect.
+func starvedCore() (*Core, time.Time) {
+	s, now := crowdedCore(20, nil)
+	now = answerOthers(s, now, 10*time.Second)
+	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
+	s.adjustHealth(s.p.AwarenessMax)
+	setLag(s, maxLag*s.p.ProbeInterval)
+	s.health.Paused(maxLag * s.p.ProbeInterval)
+	return s, now
+}
+
+func declareDead(s *Core, now time.Time) *suspicion {
+	s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
+	return detailsOf(s.table.Named("m0")).suspicion
+}
+
+func TestOverloadEndsWithinSecondsOfTimelyAcks(t *testing.T) {
+	s, began := starvedCore()
+	s.handleSuspect(began, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m2")})
+	answerOthers(s, began, 12*time.Second)
+	if s.health.Starved() || s.health.Overloaded() {
+		t.Errorf("starved: %v; the lag is %v", s.health.Starved(), lagOf(s))
+	}
+}
+
+func TestProbeOfASilentMemberHoldsUpFewRounds(t *testing.T) {
+	s, now := starvedCore()
+	first := untilProbe(s, now)
+	second := untilProbe(s, first.sent)
+	if gap := second.sent.Sub(first.sent); gap != 6*s.p.ProbeInterval {
+		t.Errorf("the next probe begins after %v", gap)
+	}
+}
+
+func TestRecoveryTakesThreeTimelyAcksInARow(t *testing.T) {
+	const quick, slow, pause = time.Millisecond, 3 * time.Second, time.Duration(0)
+	for _, tt := range []struct {
+		events  []time.Duration
+		starved bool
+	}{
+		{[]time.Duration{quick, quick}, true},
+		{[]time.Duration{quick, quick, quick}, false},
+		{[]time.Duration{quick, slow, quick, quick}, true},
+		{[]time.Duration{quick, quick, pause, quick, quick}, true},
+	} {
+		s, _ := starvedCore()
+		for _, rtt := range tt.events {
+			if rtt == pause {
+				s.health.Paused(time.Second)
+			} else {
+				s.health.NoteAck(rtt, false)
+			}
+		}
+		if s.health.Starved() != tt.starved {
+			t.Errorf("%v: starved is %v", tt.events, !tt.starved)
+		}
+	}
+}
+
+func TestRecoveryEndsTheLongWaits(t *testing.T) {
+	s, now := starvedCore()
+	s.startProbe(now, s.table.Named("m5"))
+	p := detailsOf(s.table.Named("m5")).probe
+	s.health.NoteAck(time.Millisecond, false)
+	s.health.NoteAck(time.Millisecond, false)
+	sp := declareDead(s, p.sent)
+	s.timers.Remove(&s.rounds[roundGossip])
+	s.wakeGossip(p.sent)
+	if sp.look.timeout < 10*time.Second || s.rounds[roundGossip].At().Sub(p.sent) < 5*time.Second {
+		t.Fatalf("a starved node looks for %v, and gossips after %v", sp.look.timeout, s.rounds[roundGossip].At().Sub(p.sent))
+	}
+	now = ackAfter(s, p, time.Millisecond)
+	if sp.look.timeout > s.p.ProbeInterval || s.rounds[roundGossip].At().Sub(now) > time.Second {
+		t.Errorf("a node that has recovered looks for %v, and gossips after %v", sp.look.timeout, s.rounds[roundGossip].At().Sub(now))
+	}
+}
+
+// A busy process can miss the deadline of a stream before it has tried it.
+func TestStarvedNodeRepeatsTheStreamOfALastLook(t *testing.T) {
+	s, now := crowdedCore(20, nil)
+	sp := declareDead(s, now)
+	for i := 0; i < 10 && s.table.Named("m0").State() == swim.Suspect; i++ {
+		s.adjustHealth(3)
+		s.health.Paused(0)
+		now = answerOthers(s, now, time.Second)
+		switch {
+		case sp.look == nil:
+		case i < 6:
+			s.NotDialed(now, sp.look.stream)
+		default:
+			s.Refused(now, sp.look.stream)
+		}
+	}
+	if state := s.table.Named("m0").State(); state != swim.Dead {
+		t.Errorf("the member is %v, although its port refuses", state)
+	}
+}
+
+// runLate runs each timer a second late, until done or for a minute. It returns how long that took.
+func runLate(s *Core, began time.Time, done func() bool) time.Duration {
+	now := began
+	for !done() && now.Sub(began) < time.Minute {
+		now = s.NextDeadline().Add(time.Second)
+		s.noteReception(now)
+		s.Expire(now)
+	}
+	return now.Sub(began)
+}
+
+func TestLeaveIsBelievedInAProcessThatKeepsPausing(t *testing.T) {
+	s, now := crowdedCore(20, nil)
+	s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("m0"), From: []byte("m0")})
+	took := runLate(s, now, s.table.Named("m0").Gone)
+	if took < 3*time.Second || took > 6*time.Second {
+		t.Errorf("the leave message is believed after %v, want after two pauses have put it off", took)
+	}
+}
+
+func TestRefusedLookEndsInAProcessThatKeepsPausing(t *testing.T) {
+	b := newLoadBench(t, 20, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
+	sp := declareDead(b.Core, b.now)
+	b.pass(b.streamAfter(sp.look))
+	b.Refused(b.now, sp.look.stream)
+	if took := runLate(b.Core, b.now, b.table.Named("m0").Gone); took < 2*time.Second || took > 4*time.Second {
+		t.Errorf("the member is dead after %v, want after one pause has put that off", took)
+	}
+}
+
+func TestAlarmBeginsAnewAfterAPause(t *testing.T) {
+	b := newLoadBench(t, 8, 0, nil)
+	m := b.table.Named("m1")
+	b.raiseAlarm(b.now, m, true)
+	a := b.alarms.about(m)
+	b.alarmRefused(b.now, a)
+	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
+	b.now = b.now.Add(10 * time.Second)
+	b.Expire(b.now)
+	b.pass(a.timeout)
+	b.alarmRefused(b.now, a)
+	if m.Gone() || b.alarms.about(m) != a {
+		t.Fatalf("after the pause and one refusal the member is %v; the alarm goes on: %v", m.State(), b.alarms.about(m) == a)
+	}
+	b.alarmRefused(b.now, a)
+	if !m.Gone() {
+		t.Errorf("after two refusals the member is %v", m.State())
+	}
+}
+
+func TestProcessThatRunsLateAddsNoLoad(t *testing.T) {
+	for _, late := range []time.Duration{0, 200 * time.Millisecond} {
+		onTime := late == 0
+
+		b := newLoadBench(t, 8, 0, nil)
+		b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
+		sp := detailsOf(b.table.Named("m1")).suspicion
+		b.askForVerdict(sp.askVerdictAt.Add(late), b.table.Named("m1"))
+		if asked := sp.askVerdictAt.IsZero(); asked != onTime {
+			t.Errorf("%v late: asks for the verdict: %v", late, asked)
+		}
+
+		b.raiseAlarm(b.now, b.table.Named("m2"), false)
+		a := b.alarms.about(b.table.Named("m2"))
+		b.timers.Set(b.now, &a.timer, a.began.Add(a.timeout))
+		b.alarmDue(a.timer.At().Add(late), a)
+		if a.witness != onTime {
+			t.Errorf("%v late: accuses a silent neighbour: %v", late, a.witness)
+		}
+
+		s, now := crowdedCore(20, nil)
+		answerOthers(s, now, time.Minute)
+		due := s.rounds[roundProbe].At()
+		s.probeRound(due.Add(late), due)
+		if wait := s.roundsProbe.late.Sub(s.roundsProbe.sent); wait < 4*late || wait > 4*late+s.p.ProbeTimeout {
+			t.Errorf("%v late: asks for indirect pings after %v", late, wait)
+		}
+	}
+}
+
+func TestWitnessShortensALookThatAnOverloadHasMadeLong(t *testing.T) {
+	s, now := starvedCore()
+	sp := declareDead(s, now)
+	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m2"), Ended: true})
+	if lasts := sp.timer.At().Sub(now); lasts > s.p.ProbeInterval {
+		t.Errorf("the look lasts %v", lasts)
+	}
+}
+
+func TestVerdictHurriesTheStreamOfALookInProgress(t *testing.T) {
+	b := newLoadBench(t, 20, 0, nil)
+	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
+	b.startLastLook(b.now, b.table.Named("m0"))
+	l := declareDead(b.Core, b.now).look
+	if wait := l.timer.At().Sub(b.now); wait != b.earlyStream(&l.look) || wait >= l.timeout/2 {
+		t.Errorf("the stream begins after %v of %v", wait, l.timeout)
+	}
+}
