@@ -39,6 +39,22 @@ func TestProtectionEndsWithTheOverload(t *testing.T) {
 	}
 }
 
+// With heavy loss, the few packets that are enough for a crash on a good network would miss some members.
+func TestCrashIsKnownAsSoonWithLoss(t *testing.T) {
+	testkit.Slow(t)
+	link := LocalLink
+	link.Loss = 0.2
+	var took []time.Duration
+	for seed := range uint64(10) {
+		c := warmCluster(64, seed, link, nil)
+		c.Run(time.Minute)
+		took = append(took, c.untilAllKnow(t, (*Cluster).kill, c.randomNodes(2)))
+	}
+	if median := durationQuantile(took, 0.5); median > 700*time.Millisecond {
+		t.Errorf("all know after %v", took)
+	}
+}
+
 // cost ends one member, and returns the packets that this costs each member in ten seconds.
 func (c *Cluster) cost(end func(*Cluster, *Node)) float64 {
 	const lasts, idleRate = 10 * time.Second, 2

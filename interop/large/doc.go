@@ -2,7 +2,7 @@
 // DefaultLANConfig and a loopback address of its own. Twenty start each second, and join two of three seeds. After a rest,
 // one member is killed, one leaves, one is frozen, and then one in twenty is killed. Times go to the last NotifyLeave.
 //
-//	go test -C interop/large                                           24 members, for CI; asserts no time
+//	go test -C interop/large                                           40 members, for CI; asserts no time
 //	go test -C interop/large -v -timeout 1h -ours 1000 -theirs 300     a table; theirs is hashicorp/memberlist v0.7.0
 //
 // The package has nothing but a test, which runs only on Linux. A table needs 6 MB for each member, and a machine that does

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	ours   = flag.String("ours", "", "print a table for these `sizes` of this library, such as 300,1000")
+	ours   = flag.String("ours", "", "print a table for these `sizes` of this library, from 20 up, such as 300,1000")
 	theirs = flag.String("theirs", "", "the same for hashicorp/memberlist v0.7.0")
 	logs   = flag.String("logs", "", "write the members' logs into this `folder`")
 )
@@ -36,7 +36,7 @@ var faults = []struct {
 	{"one is killed", syscall.SIGKILL, one},
 	{"one leaves", syscall.SIGTERM, one},
 	{"one is frozen", syscall.SIGSTOP, one},
-	{"one in twenty is killed", syscall.SIGKILL, func(size int) int { return max(2, size/20) }},
+	{"one in twenty is killed", syscall.SIGKILL, func(size int) int { return size / 20 }},
 }
 
 func one(int) int { return 1 }
@@ -45,7 +45,7 @@ func TestEveryMemberRemovesTheStoppedOnes(t *testing.T) {
 	if *ours != "" || *theirs != "" {
 		t.Skip("the table needs the whole machine")
 	}
-	c := startCluster(t, build(t), 24)
+	c := startCluster(t, build(t), 40)
 	runFaults(c, timing{rest: 3 * time.Second})
 	for _, report := range c.reportedFalsely() {
 		t.Error("false positive:", report)
@@ -56,8 +56,14 @@ func TestTable(t *testing.T) {
 	if *ours == "" && *theirs == "" {
 		t.Skip("needs -ours or -theirs")
 	}
-	for _, library := range []struct{ name, sizes, tags string }{{"this library", *ours, ""}, {"v0.7.0", *theirs, "incumbent"}} {
-		for _, size := range parseSizes(t, library.sizes) {
+	for _, library := range []struct {
+		name, tags string
+		sizes      []int
+	}{
+		{"this library", "", parseSizes(t, "-ours", *ours)},
+		{"v0.7.0", "incumbent", parseSizes(t, "-theirs", *theirs)},
+	} {
+		for _, size := range library.sizes {
 			column := fmt.Sprintf("%s, %d members", library.name, size)
 			t.Run(column, func(t *testing.T) {
 				c := startCluster(t, build(t, "-tags", library.tags), size)
@@ -116,7 +122,8 @@ func runFaults(c *cluster, pauses timing) (rows []row) {
 		add(fault.name+": all know", "%.2f s", known.Sub(began).Seconds())
 		time.Sleep(time.Until(began.Add(pauses.between)))
 		cost, members := readUsage(t).since(before).beyond(rest), float64(c.size)
-		add(fault.name+": UDP packets and TCP connections for each member", "%.0f and %.2f", cost.packets/members, cost.connections/members)
+		add(fault.name+": extra UDP packets for each member", "%.0f", cost.packets/members)
+		add(fault.name+": extra TCP connections for each member", "%.2f", cost.connections/members)
 	}
 	if n := c.listsOf(stopped); n > 0 {
 		t.Errorf("%d members list a stopped member again", n)
@@ -130,12 +137,15 @@ func (c *cluster) reportedFalsely() []string {
 	return c.falsePositives
 }
 
-func parseSizes(t *testing.T, list string) (sizes []int) {
-	const least, most = 8, 10000
-	for _, field := range strings.FieldsFunc(list, func(r rune) bool { return r == ',' }) {
+func parseSizes(t *testing.T, flagName, list string) (sizes []int) {
+	const least, most = 20, 10000
+	if list == "" {
+		return nil
+	}
+	for field := range strings.SplitSeq(list, ",") {
 		size, err := strconv.Atoi(field)
 		if err != nil || size < least || size > most {
-			t.Fatalf("%q is no number of members from %d to %d", field, least, most)
+			t.Fatalf("%s: %q is not a number from %d to %d", flagName, field, least, most)
 		}
 		sizes = append(sizes, size)
 	}

@@ -51,6 +51,7 @@ type alarm struct {
 	incarnation uint32    // the member's when the alarm began; the accusation names it
 	broken      bool      // a wire to the member broke; false if testify raised the alarm
 	resumed     bool      // resumeAlarm has raised this alarm
+	paused      bool      // see restartAlarms
 	witness     bool      // this node has accused the member
 	refusals    int       // streams that were refused
 	tried       time.Time // when the last ping was sent
@@ -161,7 +162,8 @@ func (a *alarm) verdictDue(p *swim.Params) (due time.Time, ok bool) {
 // the alarm lasts, it pings the member again.
 func (c *Core) alarmDue(now time.Time, a *alarm) {
 	silent := now.Sub(a.began)
-	silenceCounts := a.refusals > 0 || !c.alarms.wiresAreReset(now)
+	silenceMisleads := a.paused || c.health.Starved() || c.alarms.wiresAreReset(now)
+	silenceCounts := a.refusals > 0 || !silenceMisleads
 	if silent >= max(c.p.AlarmTime(), 4*a.timeout) || c.health.WaitsToHear(now) {
 		if !silenceCounts || !c.declareCrashed(now, a) {
 			c.endAlarm(a.member)
@@ -351,14 +353,14 @@ func (c *Core) signOfLife(now time.Time, m *member) {
 }
 
 // alarmAnswered ends an alarm because the member lives. The alarm does not count as false after a refusal,
-// or if it was resumed, because then a new process has probably started.
+// a pause, or if it was resumed, because then a new process has probably started.
 func (c *Core) alarmAnswered(now time.Time, a *alarm) {
 	c.endAlarm(a.member)
 	if !a.broken {
 		return
 	}
 	c.note(now, a.member, swim.Evidence{Kind: swim.EvidenceAck, D: now.Sub(a.began)})
-	if a.refusals > 0 || a.resumed {
+	if a.refusals > 0 || a.resumed || a.paused {
 		return
 	}
 	at := c.alarms.falseAt[:]
@@ -382,12 +384,17 @@ func (c *Core) endAlarm(m *member) {
 	}
 }
 
-// restartAlarms follows a pause of this process. The evidence from before the pause does not count, because a new process may
-// have started since. But without alarms, a crash that makes all members busy would wait for the suspicion timeout.
+// restartAlarms follows a pause of this process. Without alarms, a crash that makes all members busy would wait for the
+// suspicion timeout. But only refusals after the pause count towards a verdict, because a new process may have started, and
+// whatever has paused this process may keep the member silent. An alarm that has accused nobody ends with its second pause.
 func (c *Core) restartAlarms(now time.Time) {
-	for _, a := range c.alarms.active {
+	for _, a := range slices.Clone(c.alarms.active) {
+		if a.paused && !a.witness {
+			c.endAlarm(a.member)
+			continue
+		}
 		c.end(&a.ping)
-		a.refusals, a.resumed, a.tried = 0, true, now
+		a.refusals, a.paused, a.tried = 0, true, now
 		c.startLook(now, &a.look, a.member, a, a.broken)
 		c.scheduleAlarm(now, a)
 	}

@@ -121,9 +121,13 @@ func (c *Core) checkPause(now time.Time) {
 	}
 }
 
-// catchUp ends the waits that an overload has made long, because it is over. A last look with a long timeout
+// catchUp ends the waits that an overload has made long, if it has just ended. A last look with a long timeout
 // begins anew, so that the member gets a ping and a stream from a node that can read the answer.
 func (c *Core) catchUp(now time.Time) {
+	recovered := c.health.TakeRecovery()
+	if !recovered {
+		return
+	}
 	if c.gossip.Len() > 0 {
 		c.wakeGossip(now)
 	}
@@ -151,7 +155,7 @@ func (c *Core) giveBack(now time.Time, lost time.Duration) {
 		if r.probe != nil || r.suspicion != nil {
 			c.note(now, m, swim.Evidence{Kind: swim.EvidencePaused, D: lost})
 		}
-		if p := r.probe; p != nil {
+		if p := r.probe; p != nil && !c.health.PausesInVain() {
 			c.giveUp(p)
 			c.endProbe(now, p, 0)
 			if !m.Gone() {

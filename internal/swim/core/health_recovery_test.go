@@ -33,12 +33,23 @@ func TestOverloadEndsWithinSecondsOfTimelyAcks(t *testing.T) {
 	}
 }
 
-func TestProbeOfASilentMemberHoldsUpFewRounds(t *testing.T) {
+func TestProbeOfASuspectHoldsUpFewRounds(t *testing.T) {
 	s, now := starvedCore()
 	first := untilProbe(s, now)
+	s.handleSuspect(first.sent, &wire.Suspect{Incarnation: 1, Node: []byte(first.member.Name()), From: []byte("m1")})
 	second := untilProbe(s, first.sent)
 	if gap := second.sent.Sub(first.sent); gap != 6*s.p.ProbeInterval {
 		t.Errorf("the next probe begins after %v", gap)
+	}
+}
+
+func TestFailedProbesLowerTheLagOnceInABackOff(t *testing.T) {
+	s, now := starvedCore()
+	s.health.NoteNoAck(now)
+	once := lagOf(s)
+	s.health.NoteNoAck(now.Add(s.health.BackOff() - 1))
+	if once >= maxLag*s.p.ProbeInterval || lagOf(s) != once {
+		t.Errorf("the lag is %v after one failed probe, and %v after two", once, lagOf(s))
 	}
 }
 
@@ -51,6 +62,7 @@ func TestRecoveryTakesThreeTimelyAcksInARow(t *testing.T) {
 		{[]time.Duration{quick, quick}, true},
 		{[]time.Duration{quick, quick, quick}, false},
 		{[]time.Duration{quick, slow, quick, quick}, true},
+		{[]time.Duration{slow / 2, slow / 2, slow / 2}, true},
 		{[]time.Duration{quick, quick, pause, quick, quick}, true},
 	} {
 		s, _ := starvedCore()
@@ -79,7 +91,7 @@ func TestRecoveryEndsTheLongWaits(t *testing.T) {
 	if sp.look.timeout < 10*time.Second || s.rounds[roundGossip].At().Sub(p.sent) < 5*time.Second {
 		t.Fatalf("a starved node looks for %v, and gossips after %v", sp.look.timeout, s.rounds[roundGossip].At().Sub(p.sent))
 	}
-	now = ackAfter(s, p, time.Millisecond)
+	now = pass(s, ackAfter(s, p, time.Millisecond), s.rounds[roundProbe].At().Sub(p.sent))
 	if sp.look.timeout > s.p.ProbeInterval || s.rounds[roundGossip].At().Sub(now) > time.Second {
 		t.Errorf("a node that has recovered looks for %v, and gossips after %v", sp.look.timeout, s.rounds[roundGossip].At().Sub(now))
 	}
@@ -186,12 +198,44 @@ func TestProcessThatRunsLateAddsNoLoad(t *testing.T) {
 	}
 }
 
-func TestWitnessShortensALookThatAnOverloadHasMadeLong(t *testing.T) {
+// A proxy may have closed the wire, and whatever has paused this process may have paused the member too.
+func TestSilenceProvesNoCrashAfterAPause(t *testing.T) {
+	b := newLoadBench(t, 8, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
+	m := b.table.Named("m1")
+	b.raiseAlarm(b.now, m, true)
+	b.testify(b.now, b.alarms.about(m))
+	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
+	b.raiseAlarm(b.now, b.table.Named("m2"), true)
+	for range 2 {
+		b.now = b.now.Add(time.Second)
+		b.Expire(b.now)
+	}
+	if b.alarms.about(b.table.Named("m2")) != nil {
+		t.Error("an alarm without evidence has outlasted two pauses")
+	}
+	for range 30 {
+		b.noteReception(b.now)
+		b.pass(100 * time.Millisecond)
+	}
+	if m.Gone() || b.alarms.about(m) != nil {
+		t.Errorf("the member is %v; the alarm goes on: %v", m.State(), b.alarms.about(m) != nil)
+	}
+}
+
+func TestSilenceProvesNoCrashToAStarvedNode(t *testing.T) {
 	s, now := starvedCore()
-	sp := declareDead(s, now)
-	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m2"), Ended: true})
-	if lasts := sp.timer.At().Sub(now); lasts > s.p.ProbeInterval {
-		t.Errorf("the look lasts %v", lasts)
+	s.raiseAlarm(now, s.table.Named("m2"), true)
+	pass(s, now, time.Second)
+	if state := s.table.Named("m2").State(); state != swim.Alive {
+		t.Errorf("the member is %v", state)
+	}
+}
+
+// No other member could accuse the silent one.
+func TestProcessThatKeepsPausingFindsItsOnlyPeerDead(t *testing.T) {
+	s, now := crowdedCore(1, nil)
+	if took := runLate(s, now, s.table.Named("m0").Gone); took < 10*time.Second || took >= time.Minute {
+		t.Errorf("the member is %v after %v", s.table.Named("m0").State(), took)
 	}
 }
 

@@ -121,7 +121,6 @@ func (c *Core) end(p *ping) {
 
 func (c *Core) handleAck(now time.Time, in *swim.Message) {
 	m, received := &in.Ack, in.Received
-	backedOff := c.health.BackOff() > 0
 	switch what := c.awaited[m.SeqNo].(type) {
 	case nil:
 		c.health.StrayAck(received, m.SeqNo)
@@ -160,9 +159,6 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 		delete(c.awaited, m.SeqNo)
 		c.rtt.Observe(received.Sub(what.sent)) // for DeliveryTime, in a node that has not probed yet
 		what.answered(c.fx)
-	}
-	if backedOff && c.health.BackOff() == 0 {
-		c.catchUp(now)
 	}
 }
 

@@ -334,7 +334,7 @@ func (c *Core) endAnswered(now time.Time, p *probe) {
 // endUnacked ends a probe without an ack.
 func (c *Core) endUnacked(now time.Time, p *probe) {
 	name := p.member.Name()
-	c.health.NoteLag(0) // or slow acks would delay all probes of a node that gets no further one
+	c.health.NoteNoAck(now) // or slow acks would delay all probes of a node that gets no further one
 	if p.streamAnswered {
 		if p.incarnation == p.member.Incarnation() { // otherwise it may have restarted after the packets
 			c.trace(swim.TraceEvent{Kind: swim.TraceStreamSaved, Node: name})

@@ -20,6 +20,7 @@ func (c *Core) probeRound(now, due time.Time) {
 		next = next.Add(missed.Truncate(c.p.ProbeInterval) + c.p.ProbeInterval)
 	}
 	c.timers.Set(now, &c.rounds[roundProbe], next)
+	c.catchUp(now)
 	c.tendWires(now)
 	c.passOn(now)
 	c.callOut(now)
@@ -49,7 +50,7 @@ func (c *Core) probeRound(now, due time.Time) {
 
 // coordinatedTarget returns the member that prober has to probe in this interval, or nil
 // if there is none. In one interval all probers use the same distance: each
-// probes the member that far behind it in the order of ranks. So together they probe each
+// probes the member that far after it in the order of ranks. So together they probe each
 // member once. The distance follows from the wall clock.
 //
 //	           rank  0   1   2   3   4   5
@@ -140,13 +141,17 @@ func (c *Core) followUp(now time.Time) {
 // awaitsLastRound reports whether this round must start no probe, because of that of the last round.
 func (c *Core) awaitsLastRound(now time.Time) bool {
 	p, backOff := c.roundsProbe, c.health.BackOff()
-	if p == nil || !c.p.Has(swim.MechAdaptiveTimeout) || now.Sub(p.sent) >= c.health.LongestProbeGap() {
+	if p == nil || !c.p.Has(swim.MechAdaptiveTimeout) {
+		return false
+	}
+	inFlight := p == detailsOf(p.member).probe
+	mayBeAnswered := inFlight && p.member.State() == swim.Alive
+	if !mayBeAnswered && now.Sub(p.sent) >= c.health.LongestProbeGap() {
 		return false
 	}
 	if now.Sub(p.sent) < backOff {
 		return true
 	}
-	inFlight := p == detailsOf(p.member).probe
 	backsOffUnanswered := backOff > 0 && p.nacks == 0
 	return inFlight && (now.Before(p.late) || backsOffUnanswered)
 }

@@ -21,17 +21,13 @@ type look struct {
 // startLook sends the first ping. owner contains l, and gets its acks, streams and timer.
 // crashed says that a wire to m has broken, here or at a witness.
 func (c *Core) startLook(now time.Time, l *look, m *member, owner any, crashed bool) {
-	*l = look{member: m, began: now, timeout: c.lookTimeoutFor(m, crashed)}
+	*l = look{member: m, began: now, timeout: c.ackTimeout(m)}
+	if crashed {
+		l.timeout = c.usualAckTimeout(m)
+	}
+	l.timeout = max(l.timeout, c.slowestAck(m))
 	c.begin(&l.ping, owner)
 	c.pingAccused(m, l.seq)
-}
-
-// lookTimeoutFor returns the timeout of a look that begins now. An overload does not explain a broken wire, and does not count then.
-func (c *Core) lookTimeoutFor(m *member, crashed bool) time.Duration {
-	if crashed {
-		return max(c.usualAckTimeout(m), c.slowestAck(m))
-	}
-	return c.lookTimeout(m)
 }
 
 // pingAccused pings m. If m is suspect, the ping carries the accusation or the verdict.
@@ -191,7 +187,6 @@ func (c *Core) shortenLastLook(now time.Time, sp *suspicion) {
 	if l == nil || !sp.declaredDead {
 		return
 	}
-	l.timeout = min(l.timeout, c.lookTimeoutFor(l.member, len(sp.witnesses) > 0))
 	if !sp.refused || !l.member.Record().Wired() {
 		c.timers.Set(now, &sp.timer, swim.MaxTime(l.began.Add(l.timeout), sp.earliestVerdict(&c.p)))
 		return
@@ -217,6 +212,9 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 	c.note(now, m, swim.Evidence{Kind: swim.EvidenceSpared})
 	if roomAbove(now, m.Incarnation()) >= refuteRoom { // otherwise m may be unable to refute yet
 		sp.spared++
+	}
+	if sp.refused {
+		sp.putOffLeft = maxPutOff * sp.min // see shortenLastLook
 	}
 	sp.start, sp.refused = answered, false
 	c.awaitEnd(now, m)

@@ -113,9 +113,9 @@ func (p *Pacer) Queued(unsettled, crash bool) {
 	p.updates.fresh = p.freshRounds(unsettled)
 	switch {
 	case !crash:
-	case p.accused() < ManySuspects:
+	case p.accused() < ManySuspects && !unsettled:
 		p.Hurry(unsettled)
-	default: // much of the gossip goes to members that have crashed, so the repeats cannot wait
+	default: // much of the gossip is lost, or goes to members that have crashed, so the repeats cannot wait
 		p.updates.crashRounds = p.TransmitLimit()/max(1, p.params.GossipNodes) + 1
 	}
 }

@@ -1,43 +1,49 @@
 // Package health decides how far a node can trust what it observes. A probe that fails may be the prober's fault,
 // and the table has the signs of that. The core reports what happens, and asks before it accuses a member or declares it dead.
 //
-// Times are those of the LAN settings. The "shortest" and "longest" timeouts are those of a suspicion: 4 and 24 s among 10
-// members, 12 and 72 s among 1,000. A recovery is three direct acks without a pause between them. If they are timely, it
-// takes 12 s at most, and 3 s more for each probe of a failed member.
+// Times are for the LAN settings. The shortest and the longest timeout are those of a suspicion: 4 and 24 s among 10 members,
+// 12 and 72 s among 1,000. A last look is the ping before a member is declared dead, and an alarm is the check after a broken
+// crash-detection connection. A node recovers with three acks in a row that take at most 333 ms, without a pause between them.
+// After an overload that takes 12 s at most. A probe of a failed member adds 6 s, or its whole time if nobody suspects that member yet.
 //
-//	condition      begins with                  changes                                  ends at the latest
+//	condition      what begins it               what it changes                        what ends it at the latest
 //
-//	Score > 0      a missing nack, a pause,     a probe lasts score+1 intervals; no      after seven answered probes
-//	(health.go)    a refutation                 fixed forwarding peers
+//	Score > 0      A missing nack, a pause,     A probe lasts score+1 intervals.       Seven answered probes.
+//	(health.go)    or being accused.            Floods of broadcasts travel slower.
 //
-//	Grace          a timer that runs over       that step of a probe or an alarm waits   after 2 s; the question for a verdict
-//	(pace.go)      50 ms late                   longer; no question for a verdict        with the first timer that is on time
+//	Grace          A timer runs over 50 ms      A probe or an alarm waits longer.      The wait ends after 2 s. Without the
+//	(pace.go)      late.                        The node asks nobody for a verdict.    verdict, the suspicion runs out.
 //
-//	IsPause        a timer that runs over       probes and alarms begin anew;            suspicions after two shortest timeouts in
-//	(pace.go)      500 ms late                  suspicions and leaves are put off        all, or 1 s if the port refuses; leaves
-//	                                                                                     after two pauses
+//	IsPause        A timer runs over 500 ms     Probes begin anew.                     Eight pauses without an answer.
+//	(pace.go)      late.                        Alarms begin anew, and then need       The end of the suspicion; without
+//	                                            a refused connection.                  one, the second pause.
+//	                                            Suspicions end later.                  Two shortest timeouts in all.
+//	                                            Leave messages take effect later.      Two pauses.
 //
-//	Overloaded     acks or pauses that take     no extra probes or push/pulls; nobody    with a recovery
-//	(pace.go)      over 333 ms                  is hidden for packet loss
+//	Overloaded     Acks or pauses take over     No extra probes or push/pulls.         Recovery.
+//	(pace.go)      333 ms.                      Nobody is hidden for packet loss.
 //
-//	BackOff > 0    the same over 667 ms         probes are up to 6 s apart; probes and   with a recovery, after which long
-//	(pace.go)                                   last looks wait longer for an ack        last looks begin anew
+//	BackOff > 0    Acks or pauses take over     Probes are further apart. Probes       Recovery. Long last looks then
+//	(pace.go)      667 ms.                      and last looks wait up to 16 s.        begin anew.
 //
-//	Starved        a pause; an overload with    nobody is declared dead unless its port  with a recovery; each suspicion after its
-//	(pace.go)      acks of 2 s, a bad score     refuses; gossip gathers; a third of the  longest timeout, each wait of gossip
-//	               or under ten probes          probes; wires and non-members wait       after 9 s, of a wire after 6 s
+//	Starved        A pause. Or Overloaded,      A suspect stays listed, unless its     Recovery, or the longest timeout and
+//	(pace.go)      with acks of 2 s, a score    port refuses connections.              one last look.
+//	               above 3, or fewer than       Gossip waits for further updates.      Recovery, or 9 s.
+//	               ten probes so far.           Crash-detection connections wait.      Recovery, or 6 s.
+//	                                            If Overloaded, two of three probes     Recovery.
+//	                                            are skipped. Non-members are ignored.
 //
-//	Deaf           a failed probe during        nobody is accused or declared dead;      with any message; the wait after 6 s for
-//	(deaf.go)      which nothing arrived        this node refutes in advance             each member, or 10 minutes
+//	Deaf           A probe fails, and nothing   The node accuses nobody, declares      Any message. Or 6 s for each member,
+//	(deaf.go)      has arrived meanwhile.       nobody dead, and refutes in advance.   but at most 10 minutes; 4 s among three.
 //
-//	ProbesInVain   no answered probe for two    a third of the probes, with one ping     with an answered probe, or with the
-//	(deaf.go)      shortest timeouts            and one helper each                      wait of Deaf
+//	ProbesInVain   No probe is answered for     Two of three probes are skipped. The   An answered probe, or the same time
+//	(deaf.go)      two shortest timeouts.       others have one indirect ping.         as for Deaf.
 //
-//	Doubtful       seven failed probes or       one accusation in 8 s                    after a minute
-//	(doubt.go)     three refutations in a row
+//	Doubtful       Seven failed probes or       The node accuses one member in 8 s.    A minute.
+//	(doubt.go)     three refutations in a row.
 //
-//	Unsettled      a refutation by any member   no extra probes; more pings in a probe;  30 s after the last refutation
-//	(doubt.go)                                  fewer quick rounds of gossip
+//	Unsettled      Any suspect refutes.         No extra probes, more pings in each    30 s without a refutation.
+//	(doubt.go)                                  probe, and slower gossip.
 package health
 
 import (

@@ -35,6 +35,10 @@ type pace struct {
 	recent [recoveryAcks]time.Duration
 	acks   uint8
 
+	pauses    uint8     // since the last answer to a probe, however late: see PausesInVain
+	backedOff bool      // see TakeRecovery
+	lowered   time.Time // see NoteNoAck
+
 	// The last probes that have ended without any answer, the oldest first. If their acks still come, round
 	// trips take longer than probes last, and nothing else would show that.
 	unanswered [maxLag]sentPing
@@ -49,6 +53,7 @@ const (
 	maxLag       = 6  // bounds pace.lag, in ProbeIntervals
 	firstSamples = 10 // probes that a node needs to tell a slow link from a lack of processor time
 	recoveryAcks = 3  // see NoteAck
+	maxRestarts  = 8  // see PausesInVain
 	skipCycle    = 3  // see SkipsRound
 )
 
@@ -63,12 +68,13 @@ func (h *Health) NoteLag(d time.Duration) {
 	h.pace.lag = min(max(d, lag-fall), 2*lag+h.p.ProbeInterval, maxLag*h.p.ProbeInterval)
 	h.pace.samples = min(h.pace.samples+1, firstSamples)
 	h.pace.most = max(h.pace.most, h.BackOff())
+	h.pace.backedOff = h.pace.backedOff || h.BackOff() > 0
 }
 
 // NoteAck notes the round trip of a direct ack. expected says that its sender usually takes as long. Such an ack does not
 // raise the lag, because one distant member is no overload, and must not delay the probes of the others.
 //
-// After recoveryAcks acks without a pause between them, the pause is over, and only these acks can show an overload.
+// An overload ends with recoveryAcks timely acks in a row, without a pause between them.
 // The gradual fall of NoteLag alone would take minutes, because a node with a long lag probes rarely.
 func (h *Health) NoteAck(rtt time.Duration, expected bool) {
 	p := &h.pace
@@ -79,9 +85,35 @@ func (h *Health) NoteAck(rtt time.Duration, expected bool) {
 	copy(p.recent[1:], p.recent[:])
 	p.recent[0] = rtt
 	p.acks = min(p.acks+1, recoveryAcks)
-	if p.acks == recoveryAcks {
-		p.paused = false
-		p.lag = min(p.lag, max(slices.Max(p.recent[:]), h.timelyLag()))
+	p.pauses = 0
+	if p.acks < recoveryAcks {
+		return
+	}
+	slowest := slices.Max(p.recent[:])
+	if slowest <= h.timelyLag() {
+		p.lag, p.paused = min(p.lag, h.timelyLag()), false
+	}
+}
+
+// TakeRecovery reports, once, that BackOff has fallen to 0.
+func (h *Health) TakeRecovery() bool {
+	recovered := h.pace.backedOff && h.BackOff() == 0
+	if recovered {
+		h.pace.backedOff = false
+	}
+	return recovered
+}
+
+// PausesInVain reports whether probes have begun anew after so many pauses, without any answer, that they must now run
+// to their end. Otherwise a process that keeps pausing would never accuse a silent member.
+func (h *Health) PausesInVain() bool { return h.pace.pauses > maxRestarts }
+
+// NoteNoAck lowers the lag after a probe without an ack, but only once in each BackOff. Such a probe
+// does not show that an overload has ended, so probing more often must not end the protection sooner.
+func (h *Health) NoteNoAck(now time.Time) {
+	if now.Sub(h.pace.lowered) >= h.BackOff() {
+		h.pace.lowered = now
+		h.NoteLag(0)
 	}
 }
 
@@ -123,8 +155,8 @@ func (h *Health) SkipsRound(now time.Time) bool {
 // and up to LongestProbeGap the least time between two probes.
 func (h *Health) BackOff() time.Duration { return 2 * max(0, h.Patience()-h.p.ProbeInterval) }
 
-// LongestProbeGap bounds the time for which the probe of one round holds up those of the next rounds, because only probes
-// can show that an overload has ended. The node probes in every second cycle of SkipsRound, and in every cycle after a timely ack.
+// LongestProbeGap bounds the time for which the probe of one round holds up those of the next rounds, unless an ack may
+// still come. Only probes can show that an overload has ended. The node probes in every second cycle of SkipsRound, and in every cycle after a timely ack.
 func (h *Health) LongestProbeGap() time.Duration {
 	rounds := time.Duration(2 * skipCycle)
 	if h.pace.acks > 0 && h.pace.recent[0] <= h.timelyLag() {
@@ -167,7 +199,7 @@ func (h *Health) IsPause(late time.Duration) bool {
 	return h.p.Has(swim.MechPauseCheck) && late > max(h.p.ProbeTimeout, pauseFloor)
 }
 
-// Grace returns how much longer a probe lasts if this process asks the helpers so late. A throttled process is
+// Grace returns how much longer this process waits for an answer if it handles a timer so late. A throttled process is
 // late at each step, although never by a whole pause, and an ack through a helper takes four steps.
 func (h *Health) Grace(late time.Duration) time.Duration {
 	if !h.p.Has(swim.MechPauseCheck) || late <= pauseFloor {
@@ -181,5 +213,5 @@ func (h *Health) Paused(d time.Duration) {
 	h.lastAnswer = h.lastAnswer.Add(d) // the pause is no silence of the others
 	h.NoteLag(d)
 	h.pace.paused, h.pace.samples = true, firstSamples // the pause explains the lag
-	h.pace.acks = 0
+	h.pace.acks, h.pace.pauses = 0, min(h.pace.pauses+1, maxRestarts+1)
 }
