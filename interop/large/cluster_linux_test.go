@@ -14,18 +14,21 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 const (
 	seeds           = 3
 	startsPerSecond = 20
+
+	// maxJoining is how many members may have started and not joined, as in a rollout that waits for readiness. On a busy
+	// machine a seed gets no more CPU time than any other process. With more joins it falls silent, and is declared dead.
+	maxJoining = 10
 )
 
 // member is one process. The lock of its cluster guards the fields behind process.
 type member struct {
 	name    string
+	joined  chan struct{} // closed when address is set
 	process *os.Process
 
 	address   string
@@ -46,7 +49,7 @@ type cluster struct {
 	log            bytes.Buffer // in memory, because writers of one file block each other
 }
 
-// startCluster returns when the last process has started.
+// startCluster returns when the last member has joined.
 func startCluster(t *testing.T, program string, size int) *cluster {
 	c := &cluster{t: t, program: program, size: size, named: map[string]*member{}}
 	var readers sync.WaitGroup
@@ -55,24 +58,36 @@ func startCluster(t *testing.T, program string, size int) *cluster {
 		readers.Wait()
 		c.saveLog()
 	})
-	var seedAddresses []string
-	pace := time.Tick(time.Second / startsPerSecond)
-	for i := range size {
+	var addresses []string
+	for i := range seeds {
+		m, err := c.start(i, addresses, &readers)
+		if err != nil {
+			t.Fatal(err)
+		}
+		addresses = append(addresses, m.address)
+	}
+	var starts sync.WaitGroup
+	pace, joining := time.Tick(time.Second/startsPerSecond), make(chan struct{}, maxJoining)
+	for i := seeds; i < size && !t.Failed(); i++ {
 		<-pace
-		join := seedAddresses
-		if len(join) == seeds {
-			join = []string{join[i%seeds], join[(i+1)%seeds]}
-		}
-		m := c.start(i, join, &readers)
-		if i < seeds {
-			seedAddresses = append(seedAddresses, c.addressOf(m))
-		}
+		joining <- struct{}{}
+		starts.Go(func() {
+			defer func() { <-joining }()
+			if _, err := c.start(i, []string{addresses[i%seeds], addresses[(i+1)%seeds]}, &readers); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	starts.Wait()
+	if t.Failed() {
+		t.FailNow()
 	}
 	return c
 }
 
-func (c *cluster) start(i int, join []string, readers *sync.WaitGroup) *member {
-	m := &member{name: fmt.Sprintf("node-%04d", i), gone: map[string]time.Time{}}
+// start returns when the member has joined.
+func (c *cluster) start(i int, join []string, readers *sync.WaitGroup) (*member, error) {
+	m := &member{name: fmt.Sprintf("node-%04d", i), joined: make(chan struct{}), gone: map[string]time.Time{}}
 	host := fmt.Sprintf("127.1.%d.%d", i/250, 1+i%250)
 	args := []string{"-name", m.name, "-bind", host, "-size", strconv.Itoa(c.size), "-log=" + strconv.FormatBool(*logs != "")}
 	cmd := exec.Command(c.program, append(args, join...)...)
@@ -84,11 +99,11 @@ func (c *cluster) start(i int, join []string, readers *sync.WaitGroup) *member {
 	}
 	output, err := cmd.StdoutPipe()
 	if err != nil {
-		c.t.Fatal(err)
+		return nil, err
 	}
 	cmd.Stderr = cmd.Stdout
 	if err := cmd.Start(); err != nil {
-		c.t.Fatal(err)
+		return nil, err
 	}
 	m.process = cmd.Process
 	c.mu.Lock()
@@ -104,7 +119,12 @@ func (c *cluster) start(i int, join []string, readers *sync.WaitGroup) *member {
 			c.t.Errorf("%s has ended by itself: %v; the flag -logs keeps its output", m.name, err)
 		}
 	})
-	return m
+	select {
+	case <-m.joined:
+		return m, nil
+	case <-time.After(patience):
+		return nil, fmt.Errorf("%s has not joined after %v", m.name, patience)
+	}
 }
 
 func (c *cluster) read(m *member, output io.Reader) {
@@ -126,8 +146,9 @@ func (c *cluster) handleLine(m *member, line string) {
 	}
 	at := time.Unix(0, nanos)
 	switch event, subject, _ := strings.Cut(rest, " "); event {
-	case "address":
+	case "joined":
 		m.address = subject
+		close(m.joined)
 	case "converged":
 		m.converged = at
 	case "back":
@@ -135,7 +156,7 @@ func (c *cluster) handleLine(m *member, line string) {
 	case "gone":
 		m.gone[subject] = at
 		if other := c.named[subject]; other != nil && !other.stopped {
-			c.falsePositives = append(c.falsePositives, m.name+" has removed "+subject)
+			c.falsePositives = append(c.falsePositives, fmt.Sprintf("%s has removed %s at %s", m.name, subject, at.Format(time.TimeOnly)))
 		}
 	}
 }
@@ -148,16 +169,6 @@ func (c *cluster) saveLog() {
 	if err := os.WriteFile(filepath.Join(*logs, name), c.log.Bytes(), 0o644); err != nil {
 		c.t.Error(err)
 	}
-}
-
-func (c *cluster) addressOf(m *member) (address string) {
-	testkit.Await(c.t, "the start of "+m.name, 10*time.Millisecond, time.Minute, func() (any, bool) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		address = m.address
-		return nil, address != ""
-	})
-	return address
 }
 
 // signal sends a signal to members, which from then on count as stopped.
@@ -180,6 +191,8 @@ func (c *cluster) markStopped(victims []*member) {
 
 // group returns the process group of all members, or 0 before the first one has started.
 func (c *cluster) group() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if len(c.members) == 0 {
 		return 0
 	}

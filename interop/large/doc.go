@@ -1,5 +1,5 @@
 // Package large measures how soon a cluster of real processes knows of a crash. Each member is a process with
-// DefaultLANConfig and a loopback address of its own. Twenty start each second, and join two of three seeds. After a rest,
+// DefaultLANConfig and a loopback address of its own. Up to twenty start each second, and join two of three seeds. After a rest,
 // one member is killed, one leaves, one is frozen, and then one in twenty is killed. Times go to the last NotifyLeave.
 //
 //	go test -C interop/large                                           40 members, for CI; asserts no time

@@ -75,7 +75,7 @@ func TestTable(t *testing.T) {
 					fmt.Printf("| %s | %s |\n", r.name, r.cell)
 				}
 				if len(reports) > 0 && library.tags == "" {
-					t.Errorf("%d false positives; the first: %s", len(reports), reports[0])
+					t.Errorf("%d false positives; the first: %s; the last: %s", len(reports), reports[0], reports[len(reports)-1])
 				}
 			})
 		}
@@ -89,14 +89,14 @@ func runFaults(c *cluster, pauses timing) (rows []row) {
 	t := c.t
 	add := func(name, format string, args ...any) {
 		rows = append(rows, row{name, fmt.Sprintf(format, args...)})
-		t.Logf("%s: %s", name, rows[len(rows)-1].cell)
+		t.Logf("%s %s: %s", time.Now().Format(time.TimeOnly), name, rows[len(rows)-1].cell)
 	}
 	started := time.Now()
 	converged, missing := c.await(patience, func(m *member) time.Time { return m.converged })
 	if missing > 0 {
 		t.Fatalf("%d members do not list all others after %v", missing, patience)
 	}
-	add("converged after the last start", "%.1f s", converged.Sub(started).Seconds())
+	add("converged after the last join", "%.1f s", max(0, converged.Sub(started).Seconds()))
 
 	time.Sleep(pauses.rest / 2)
 	before := readUsage(t)

@@ -1,7 +1,7 @@
 // Command member runs one member with the default settings, and joins its arguments. It leaves after SIGTERM. With the build tag
 // incumbent it runs hashicorp/memberlist. It prints these lines, with the time in nanoseconds since 1970:
 //
-//	TIME address ADDRESS   the member has started
+//	TIME joined ADDRESS    Join has succeeded; the address is that of this member
 //	TIME converged         it lists -size members
 //	TIME gone NAME         NotifyLeave
 //	TIME back NAME         NotifyJoin of a member that was gone
@@ -66,13 +66,13 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	say("address " + list.LocalNode().Address())
 	for flag.NArg() > 0 {
 		if _, err := list.Join(flag.Args()); err == nil {
 			break
 		}
 		time.Sleep(time.Second)
 	}
+	say("joined " + list.LocalNode().Address())
 
 	<-terminated
 	if err := list.Leave(10 * time.Second); err != nil {
