@@ -10,7 +10,7 @@ var (
 	ackFields          = []string{"SeqNo", "Payload", "Left", "Got", "Alive", "Unknown"}
 	nackFields         = []string{"SeqNo"}
 	suspectFields      = []string{"Incarnation", "Node", "From", "Ended"}
-	deadFields         = []string{"Incarnation", "Node", "From", "Sig"}
+	deadFields         = []string{"Incarnation", "Node", "From", "Sig", "Ended"}
 	aliveFields        = []string{"Incarnation", "Node", "Addr", "Port", "Meta", "Vsn"}
 	nodeStateFields    = []string{"Name", "Addr", "Port", "Meta", "Incarnation", "State", "Vsn"}
 	pushPullFields     = []string{"Nodes", "UserStateLen", "Join", "Cluster", "Sync", "Bare"}
@@ -103,14 +103,19 @@ func (m *Suspect) Decode(b []byte) (rest []byte, err error) {
 }
 
 func (m *Dead) Decode(b []byte) (rest []byte, err error) {
+	c := cursor{b: b}.key("\x83")
+	m.Ended = c.lost
+	if m.Ended {
+		c = cursor{b: b}.key(endedHeader)
+	}
 	var ok bool
-	m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(cursor{b: b}.key("\x83"))
+	m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(c)
 	if ok {
 		m.Sig = nil
 		return rest, nil
 	}
 	*m = Dead{}
-	return decodeStruct(b, "dead", deadFields, &m.Incarnation, (*text)(&m.Node), (*text)(&m.From), (*extension)(&m.Sig))
+	return decodeStruct(b, "dead", deadFields, &m.Incarnation, (*text)(&m.Node), (*text)(&m.From), (*extension)(&m.Sig), (*extensionFlag)(&m.Ended))
 }
 
 func (m *Alive) Decode(b []byte) (rest []byte, err error) {

@@ -87,7 +87,13 @@ func (m Suspect) Append(dst []byte) []byte {
 }
 
 func (m Dead) Append(dst []byte) []byte {
-	dst = appendAccusation(append(dst, byte(TypeDead), fixMap|byte(3+min(1, len(m.Sig)))), m.Incarnation, m.Node, m.From)
+	fields := byte(3 + min(1, len(m.Sig)))
+	if m.Ended {
+		dst = append(append(dst, byte(TypeDead), fixMap|(fields+1)), endedHeader[1:]...)
+	} else {
+		dst = append(dst, byte(TypeDead), fixMap|fields)
+	}
+	dst = appendAccusation(dst, m.Incarnation, m.Node, m.From)
 	if len(m.Sig) > 0 {
 		dst = appendBytes(append(dst, "\xa3Sig"...), m.Sig)
 	}

@@ -117,6 +117,9 @@ type Dead struct {
 	Incarnation uint32
 	Node, From  []byte
 	Sig         []byte // read with Credential; omitted when empty; v0.7.0 passes the message on without it
+
+	// Ended is that of Suspect. On a busy network the verdict replaces the accusation before that has reached all members.
+	Ended bool
 }
 
 // Alive announces a member.

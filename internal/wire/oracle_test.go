@@ -58,6 +58,7 @@ type oracleAccusation struct {
 	Node        string
 	From        string
 	Sig         []byte `codec:",omitempty"`
+	Ended       bool   `codec:",omitempty"`
 }
 
 type oracleAlive struct {
@@ -147,6 +148,7 @@ func oracleDecode(v any, b []byte) (rest []byte, err error) {
 			Incarnation uint32
 			Node, From  string
 			Sig         []byte `codec:"-"`
+			Ended       bool   `codec:"-"`
 		})(d)
 	}
 	if p, ok := v.(*oraclePing); ok && isArray {

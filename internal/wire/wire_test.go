@@ -84,8 +84,18 @@ func TestAccusationOfAWitness(t *testing.T) {
 		t.Errorf("decoded as %+v, %v", ours, err)
 	}
 	var old oracleAccusation
-	if _, err := oracleDecode(&old, []byte(golden[1:])); err != nil || difference(&Dead{7, []byte("b"), []byte("a"), nil}, &old) != "" {
-		t.Errorf("without the field Ended it is decoded as %+v, %v", old, err)
+	if _, err := oracleDecode(&old, []byte(golden[1:])); err != nil || difference(&Dead{7, []byte("b"), []byte("a"), nil, true}, &old) != "" {
+		t.Errorf("as a verdict it is decoded as %+v, %v", old, err)
+	}
+	if got := (Dead{Incarnation: 7, Node: []byte("b"), From: []byte("a"), Ended: true}).Append(nil); string(got[1:]) != golden[1:] {
+		t.Errorf("the verdict is encoded as %q", got)
+	}
+	var original struct {
+		Incarnation uint32
+		Node, From  string
+	}
+	if _, err := oracleDecode(&original, []byte(golden[1:])); err != nil || original.Node != "b" {
+		t.Errorf("without the field Ended it is decoded as %+v, %v", original, err)
 	}
 }
 

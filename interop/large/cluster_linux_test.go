@@ -17,12 +17,11 @@ import (
 )
 
 const (
-	seeds           = 3
-	startsPerSecond = 20
+	seeds = 3
 
 	// maxJoining is how many members may have started and not joined, as in a rollout that waits for readiness. On a busy
 	// machine a seed gets no more CPU time than any other process. With more joins it falls silent, and is declared dead.
-	maxJoining = 10
+	maxJoining = 20
 )
 
 // member is one process. The lock of its cluster guards the fields behind process.
@@ -50,7 +49,7 @@ type cluster struct {
 }
 
 // startCluster returns when the last member has joined.
-func startCluster(t *testing.T, program string, size int) *cluster {
+func startCluster(t *testing.T, program string, size int, startPause time.Duration) *cluster {
 	c := &cluster{t: t, program: program, size: size, named: map[string]*member{}}
 	var readers sync.WaitGroup
 	t.Cleanup(func() {
@@ -67,7 +66,7 @@ func startCluster(t *testing.T, program string, size int) *cluster {
 		addresses = append(addresses, m.address)
 	}
 	var starts sync.WaitGroup
-	pace, joining := time.Tick(time.Second/startsPerSecond), make(chan struct{}, maxJoining)
+	pace, joining := time.Tick(startPause), make(chan struct{}, maxJoining)
 	for i := seeds; i < size && !t.Failed(); i++ {
 		<-pace
 		joining <- struct{}{}

@@ -45,7 +45,7 @@ func TestEveryMemberRemovesTheStoppedOnes(t *testing.T) {
 	if *ours != "" || *theirs != "" {
 		t.Skip("the table needs the whole machine")
 	}
-	c := startCluster(t, build(t), 40)
+	c := startCluster(t, build(t), 40, time.Second/20)
 	runFaults(c, timing{rest: 3 * time.Second})
 	for _, report := range c.reportedFalsely() {
 		t.Error("false positive:", report)
@@ -59,14 +59,15 @@ func TestTable(t *testing.T) {
 	for _, library := range []struct {
 		name, tags string
 		sizes      []int
+		startPause time.Duration
 	}{
-		{"this library", "", parseSizes(t, "-ours", *ours)},
-		{"v0.7.0", "incumbent", parseSizes(t, "-theirs", *theirs)},
+		{"this library", "", parseSizes(t, "-ours", *ours), time.Second / 20},
+		{"v0.7.0", "incumbent", parseSizes(t, "-theirs", *theirs), time.Second / 4}, // a quicker start can overload it for good
 	} {
 		for _, size := range library.sizes {
 			column := fmt.Sprintf("%s, %d members", library.name, size)
 			t.Run(column, func(t *testing.T) {
-				c := startCluster(t, build(t, "-tags", library.tags), size)
+				c := startCluster(t, build(t, "-tags", library.tags), size, library.startPause)
 				rows := runFaults(c, timing{rest: 30 * time.Second, between: 10 * time.Second})
 				reports := c.reportedFalsely()
 				rows = append(rows, row{"false positives", strconv.Itoa(len(reports))})

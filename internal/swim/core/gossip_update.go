@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/backport"
@@ -19,7 +20,7 @@ func appendUpdate(dst []byte, n *update) []byte {
 	case wire.TypeSuspect:
 		return wire.Suspect{Incarnation: n.Incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.From), Ended: n.Witness}.Append(dst)
 	case wire.TypeDead:
-		dead := wire.Dead{Incarnation: n.Incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.From)}
+		dead := wire.Dead{Incarnation: n.Incarnation, Node: wire.Bytes(m.Name), From: wire.Bytes(*n.From), Ended: n.Witness}
 		if s := signedOf(n.About); s != nil && *n.From == m.Name {
 			dead.Sig = s.leaveSig
 		}
@@ -189,7 +190,9 @@ func (c *Core) queueDead(now time.Time, m *member, from string) {
 }
 
 func deadUpdate(m *member, from string) update {
-	return update{Kind: wire.TypeDead, Class: gossip.Death, About: m, Incarnation: m.Incarnation(), From: &from}
+	sp := detailsOf(m).suspicion
+	witness := sp != nil && from != m.Name() && slices.Contains(sp.witnesses, from)
+	return update{Kind: wire.TypeDead, Class: gossip.Death, About: m, Incarnation: m.Incarnation(), From: &from, Witness: witness}
 }
 
 // takeUpdates appends to fx.Msgs the messages for the last datagram, and returns how many of its room

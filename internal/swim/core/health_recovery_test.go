@@ -239,6 +239,22 @@ func TestProcessThatKeepsPausingFindsItsOnlyPeerDead(t *testing.T) {
 	}
 }
 
+// On a busy network the verdict overtakes the accusation.
+func TestVerdictOfAWitnessCountsAsItsAccusation(t *testing.T) {
+	for _, witness := range []bool{false, true} {
+		s, now := starvedCore()
+		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("m2"), From: []byte("m1"), Ended: witness})
+		m := s.table.Named("m2")
+		if lasts := detailsOf(m).suspicion.timer.At().Sub(now); (lasts <= s.p.ProbeInterval) != witness {
+			t.Errorf("witness %v: the last look lasts %v", witness, lasts)
+		}
+		var passedOn wire.Dead
+		if _, err := passedOn.Decode(appendUpdate(nil, &m.Update.Value)[1:]); err != nil || passedOn.Ended != witness {
+			t.Errorf("witness %v: passes on %+v, %v", witness, passedOn, err)
+		}
+	}
+}
+
 func TestVerdictHurriesTheStreamOfALookInProgress(t *testing.T) {
 	b := newLoadBench(t, 20, 0, nil)
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})

@@ -113,10 +113,12 @@ func (p *Pacer) Queued(unsettled, crash bool) {
 	p.updates.fresh = p.freshRounds(unsettled)
 	switch {
 	case !crash:
-	case p.accused() < ManySuspects && !unsettled:
-		p.Hurry(unsettled)
-	default: // much of the gossip is lost, or goes to members that have crashed, so the repeats cannot wait
+	case p.accused() >= ManySuspects: // much of the gossip goes to members that have crashed, so the repeats cannot wait
 		p.updates.crashRounds = p.TransmitLimit()/max(1, p.params.GossipNodes) + 1
+	case unsettled: // packets are being lost
+		p.updates.crashRounds = max(p.updates.crashRounds, p.freshRounds(false)+1)
+	default:
+		p.Hurry(false)
 	}
 }
 

@@ -33,7 +33,7 @@ type Update struct {
 	From        *string // the accuser, for suspect and dead
 	Incarnation uint32
 	Kind        wire.Type // alive, suspect or dead
-	Witness     bool      // for suspect: the accuser is a witness of a crash
+	Witness     bool      // for suspect and dead: the accuser is a witness of a crash
 	ForNewcomer bool      // for alive: see wire.ForNewcomer
 	Class       Class
 }
