@@ -21,7 +21,7 @@ const (
 
 	// maxJoining is how many members may have started and not joined, as in a rollout that waits for readiness. On a busy
 	// machine a seed gets no more CPU time than any other process. With more joins it falls silent, and is declared dead.
-	maxJoining = 20
+	maxJoining = 10
 )
 
 // member is one process. The lock of its cluster guards the fields behind process.
