@@ -2,36 +2,28 @@ package sim
 
 import (
 	"cmp"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/swimguard/memberlist/internal/test/unmend"
 )
 
 var unmendFlag = flag.Bool("sim.unmend", false, "check that each case of found.txt fails without its mend; with -sim.runs, count how many seeds do")
 
-const (
-	foundFile = "testdata/found.txt"
-
-	// unmendVariable is the environment variable that names the fault whose mend is switched off.
-	unmendVariable = "SIM_UNMEND"
-)
+const foundFile = "testdata/found.txt"
 
 // foundFault is a fault of foundFile. The head of that file describes the format.
 type foundFault struct {
 	name  string
 	rule  string // without the mend: the Result.Rule of each case, or a part of the failure of test
 	test  string // stands in for cases; may be empty
-	edits []edit
+	edits []unmend.Edit
 	cases []*Case
 }
-
-// edit replaces a text in a Go file. In the new text, the word "unmended" is true while the mend is switched off.
-type edit struct{ file, old, new string }
 
 // TestFoundCasesFailUnmended checks that the cases of foundFile still reach their faults. Each change of the
 // protocol shifts the random choices of a run, and a case that misses its fault passes for no reason.
@@ -43,7 +35,7 @@ func TestFoundCasesFailUnmended(t *testing.T) {
 		t.Skip("needs -sim.unmend")
 	}
 	faults := readFound(t)
-	if name := os.Getenv(unmendVariable); name != "" {
+	if name := os.Getenv(unmend.Variable); name != "" {
 		for _, f := range faults {
 			if f.name == name {
 				f.provoke(t)
@@ -52,11 +44,15 @@ func TestFoundCasesFailUnmended(t *testing.T) {
 		}
 		t.Fatalf("%s has no fault %q", foundFile, name)
 	}
-	program, self := buildUnmended(t, faults), t.Name()
+	var edits []unmend.Edit
+	for _, f := range faults {
+		edits = append(edits, f.edits...)
+	}
+	program, self := unmend.Build(t, "../..", edits), t.Name()
 	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), program, "-test.run=^"+cmp.Or(f.test, self)+"$", "-sim.unmend", fmt.Sprint("-sim.runs=", *runsFlag))
-			cmd.Env = append(os.Environ(), unmendVariable+"="+f.name)
+			cmd.Env = append(os.Environ(), unmend.Variable+"="+f.name)
 			out, err := cmd.CombinedOutput()
 			t.Logf("%s", out)
 			if f.test == "" && err != nil {
@@ -103,59 +99,6 @@ func runRecovering(c *Case) (r Result) {
 	return c.Run(nil)
 }
 
-// buildUnmended builds the tests of this package with the edits of all faults, and returns the path of the
-// program. An overlay holds the edited files, so the source stays as it is.
-func buildUnmended(t *testing.T, faults []*foundFault) string {
-	root, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	sources := map[string]string{} // by path
-	for _, f := range faults {
-		for _, e := range f.edits {
-			path := filepath.Join(root, e.file)
-			if sources[path] == "" {
-				data, err := os.ReadFile(path)
-				if err != nil {
-					t.Fatalf("fault %s: %v\nFind the mend, and correct \"file:\" in %s.", f.name, err, foundFile)
-				}
-				sources[path] = string(data)
-			}
-			if n := strings.Count(sources[path], e.old); n != 1 {
-				t.Fatalf("fault %s: %s has %q %d times, want once.\nFind the mend, and correct \"old:\" and \"new:\" in %s. "+
-					"If the fault cannot arise any more, remove it there.", f.name, e.file, e.old, n, foundFile)
-			}
-			switched := strings.ReplaceAll(e.new, "unmended", fmt.Sprintf("(unmendedFault == %q)", f.name))
-			sources[path] = strings.Replace(sources[path], e.old, switched, 1)
-			dir := filepath.Dir(path)
-			sources[filepath.Join(dir, "unmended.go")] = fmt.Sprintf("package %s\nimport \"os\"\nvar unmendedFault = os.Getenv(%q)\n", filepath.Base(dir), unmendVariable)
-		}
-	}
-
-	dir := t.TempDir()
-	write := func(name string, data []byte) string {
-		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, data, 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
-	replace := map[string]string{}
-	for path, source := range sources {
-		replace[path] = write(fmt.Sprint(len(replace), "_", filepath.Base(path)), []byte(source))
-	}
-	overlay, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		t.Fatal(err)
-	}
-	program := filepath.Join(dir, "unmended.exe") // Windows needs the suffix
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-overlay", write("overlay.json", overlay), "-o", program)
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("building with the edits: %v\n%sCorrect \"new:\" in %s.", err, out, foundFile)
-	}
-	return program
-}
-
 // readFound returns the faults of foundFile.
 func readFound(t *testing.T) (faults []*foundFault) {
 	data, err := os.ReadFile(foundFile)
@@ -163,7 +106,7 @@ func readFound(t *testing.T) (faults []*foundFault) {
 		t.Fatal(err)
 	}
 	f := new(foundFault) // takes what precedes the first fault
-	var e edit
+	var e unmend.Edit
 	var script string
 	for line := range strings.Lines(string(data)) {
 		line = strings.TrimSpace(line)
@@ -176,11 +119,11 @@ func readFound(t *testing.T) (faults []*foundFault) {
 		case key == "# test":
 			f.test = value
 		case key == "# file":
-			e.file = value
+			e.File = value
 		case key == "# old":
-			e.old = value
+			e.Old = value
 		case key == "# new":
-			e.new = value
+			e.Fault, e.New = f.name, value
 			f.edits = append(f.edits, e)
 		case strings.HasPrefix(line, "#"):
 		case line == "----":

@@ -33,6 +33,7 @@ var settings = map[string][]string{
 	"defaults": {"", "", "dropin"},
 	"tcppings": {"", "", "", "off"},
 	"seeds":    {"", "list", "first"}, // or DNS, with a new name and address for each replica
+	"state":    {"", "", "dir"},       // of view
 	"writes":   {"", "rare"},
 	"lease":    {"", "10s", "10s", "10s"}, // of view, whose heartbeats take half of the CPU time by default
 }
@@ -81,6 +82,11 @@ func randomDay(seed uint64) *scenario.Case {
 	for i := range len(kinds) + rng.IntN(3) {
 		day.Faults = append(day.Faults, randomEvent(rng, day, kinds[i%len(kinds)]))
 	}
+	if day.Nodes > 2 && rng.IntN(4) == 0 { // a rotation while a member is hidden is too rare by chance
+		host := 1 + rng.IntN(day.Nodes-1) // the operator tries host 0 first
+		lossy := scenario.Fault{At: 10 * time.Second, Verb: "lossy", Nodes: []int{host}, Share: 0.8, Word: "in", Lasts: 2 * time.Minute}
+		day.Faults = append(day.Faults, lossy, scenario.Fault{At: 50 * time.Second, Verb: "rotate"})
+	}
 	slices.SortStableFunc(day.Faults, func(a, b scenario.Fault) int { return cmp.Compare(a.At, b.At) })
 	return day
 }
@@ -108,6 +114,11 @@ func randomEvent(rng *rand.Rand, day *scenario.Case, verb string) scenario.Fault
 		f.Share, f.Word = oneOf(rng, 0.7, 1), oneOf(rng, "", "in", "out")
 	case "pause":
 		f.Lasts = upTo(oneOf(rng, 5*time.Second, time.Minute))
+	case "partition":
+		if rng.IntN(2) == 0 { // long enough to be reported
+			f.At = upTo(30 * time.Second)
+			f.Lasts = day.Ends - f.At
+		}
 	}
 	return f
 }

@@ -1,12 +1,18 @@
 // Package service runs a whole service through a random day in virtual time, and checks docs/guarantees.md. The checks
-// use what the service and its operator see, which includes the keys of each replica, and know no exception that the page lacks.
+// use what the service and its operator see, which includes the keys of each replica, and take health from the injected faults.
+// Finer checks beside them ask for more than the page promises, and have exceptions of their own.
 //
 //	replica_test.go     the service, on the public API
 //	day_test.go         what a seed draws
 //	world_test.go       the hosts, and their faults
 //	operator_test.go    rollouts, scaling and key rotation
-//	requests_test.go    which replicas are healthy, by the requests that they answer
-//	guarantees_test.go  the checks
+//	events_test.go      what the replicas tell the checks
+//	health_test.go      which replicas are healthy, by the page's definition
+//	page_test.go        the checks of the page
+//	requests_test.go    which replicas answer requests
+//	finer_test.go       the finer checks, for those replicas
+//	shares_test.go      for what share of the time each check was in force, which each run prints
+//	planted_test.go     faults of the product that the checks must find; the flag -unmend plants them
 //
 // A failure prints its seed and a shrunk day. Goroutines do not run in the same order twice, so the day may pass when
 // it is repeated. The failure counts all the same. In a day, n1 is a host, and n1-7 a replica on it. The line

@@ -23,7 +23,7 @@ func TestFoundDays(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for rule, text := range inBubble(t, day, slog.DiscardHandler) {
+			for rule, text := range inBubble(t, day, slog.DiscardHandler).violations {
 				t.Errorf("%s: %s", rule, text)
 			}
 		})

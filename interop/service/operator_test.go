@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/netip"
+	"os"
 	"slices"
 	"time"
 
@@ -49,7 +50,7 @@ func (w *world) roster(context.Context) (names []string, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range w.replicas {
-		if r.ended == never {
+		if r.ended == never || r.mayReturn() {
 			names = append(names, r.name)
 		}
 	}
@@ -61,7 +62,7 @@ func (w *world) start(host int) *replica {
 	defer w.mu.Unlock()
 	r := &replica{world: w, host: host, name: hostName(host), address: addressOf(host), started: w.now()}
 	r.ready, r.stopping, r.ended = never, never, never
-	r.stale, r.failures = map[*write]bool{}, map[string]int{}
+	r.stale, r.failures, r.listsHealthy = map[*write]bool{}, map[string]int{}, map[*replica]bool{}
 	if w.has("seeds", "") {
 		r.name, r.address = fmt.Sprint(r.name, "-", len(w.replicas)), addressOf(len(w.replicas))
 	}
@@ -81,12 +82,20 @@ func (w *world) replace(host int, graceful bool, down time.Duration) *replica {
 	defer func() { <-w.hostBusy[host] }()
 	all := w.lockedRunning()
 	old := all[slices.IndexFunc(all, func(r *replica) bool { return r.host == host })]
-	w.stamp(&old.stopping)
+	w.mu.Lock()
+	old.stopping, old.graceful = w.now(), graceful
+	if graceful {
+		w.shares.count(cleanLeave, w.leftCleanly(old))
+	}
+	w.mu.Unlock()
 	w.log.Warn("stops", "on", old.name)
 	if graceful {
 		old.leave()
 	}
 	old.exit()
+	if graceful { // a new pod has an empty Dir
+		must(0, os.RemoveAll(old.dir()))
+	}
 	w.stamp(&old.ended)
 	w.sleep(down)
 	return w.start(host)

@@ -2,9 +2,11 @@ package service
 
 import (
 	"flag"
+	"fmt"
 	"log/slog"
 	"os"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -21,9 +23,14 @@ var (
 	shrinkFlag  = flag.Duration("shrink", time.Minute, "for how long to shrink a day that fails; with 0, failures do not end the run")
 )
 
-func inBubble(t *testing.T, day *scenario.Case, log slog.Handler) (v violations) {
-	synctest.Test(t, func(*testing.T) { v = play(day, log) })
-	return v
+// ciDays is the number of seeds that CI runs, from 1 on.
+const ciDays = 40
+
+func inBubble(t *testing.T, day *scenario.Case, log slog.Handler) (r result) {
+	folder := must(os.MkdirTemp("", "service"))
+	defer os.RemoveAll(folder)
+	synctest.Test(t, func(*testing.T) { r = play(day, log, folder) })
+	return r
 }
 
 // timeOfDay writes the times of the log as those of the day's events.
@@ -44,30 +51,43 @@ func TestRandomDays(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for rule, text := range inBubble(t, day, slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{ReplaceAttr: timeOfDay})) {
+		r := inBubble(t, day, slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{ReplaceAttr: timeOfDay}))
+		for rule, text := range r.violations {
 			t.Errorf("%s: %s", rule, text)
 		}
+		fmt.Print(r.shares)
 		return
 	}
 	var failed atomic.Int64
+	var mu sync.Mutex // guards total
+	total := shares{}
 	seeds := scenario.SeedsFor(*seedFlag, *minutesFlag, *runsFlag, 3)
 	seeds.Run(runtime.GOMAXPROCS(0), func(seed uint64) {
 		t.Log("day", seed) // with -v, a panic shows its seed
 		day := randomDay(seed)
-		v := inBubble(t, day, slog.DiscardHandler)
-		if len(v) == 0 {
+		r := inBubble(t, day, slog.DiscardHandler)
+		mu.Lock()
+		for check, one := range r.shares {
+			total.add(check, one)
+		}
+		mu.Unlock()
+		if len(r.violations) == 0 {
 			return
 		}
 		failed.Add(1)
 		if *shrinkFlag > 0 {
 			seeds.Failed()
 		}
-		for rule, text := range v {
+		for rule, text := range r.violations {
 			small, text := shrink(t, day, rule, text)
 			t.Errorf("seed %d: %s: %s\n%v", seed, rule, text, small)
 		}
 	})
 	t.Logf("%d of %d days have failed, from seed %d on", failed.Load(), seeds.Begun(), seeds.First)
+	fmt.Print(total)
+	if idle := total.idle(); len(idle) > 0 && seeds.Begun() >= ciDays {
+		t.Errorf("these checks were never in force: %q", idle)
+	}
 }
 
 // shrink returns the smallest day that it finds to violate the same rule.
@@ -75,7 +95,7 @@ func shrink(t *testing.T, day *scenario.Case, rule, text string) (*scenario.Case
 	end := time.Now().Add(*shrinkFlag)
 	day = day.Minimise(func(smaller *scenario.Case) bool {
 		for try := 0; try < 2 && time.Now().Before(end); try++ {
-			if again := inBubble(t, smaller, slog.DiscardHandler); again[rule] != "" {
+			if again := inBubble(t, smaller, slog.DiscardHandler).violations; again[rule] != "" {
 				text = again[rule]
 				return true
 			}

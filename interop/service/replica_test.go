@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"path/filepath"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -35,12 +36,24 @@ type replica struct {
 	group          *view.Group
 
 	// Guarded by world.mu.
-	ready, stopping, ended time.Duration   // since when; never if not yet
-	stale                  map[*write]bool // the cached rows that have changed
-	failures               map[string]int  // how often each member was reported as failed
+	ready, stopping, ended time.Duration     // since when; never if not yet
+	graceful               bool              // it stops with Leave
+	listsHealthy           map[*replica]bool // both were healthy at the last check, and the other one was listed
+	stale                  map[*write]bool   // the cached rows that have changed
+	failures               map[string]int    // how often each member was reported as failed
 }
 
 func (r *replica) String() string { return r.name }
+
+func (r *replica) dir() string { return filepath.Join(r.world.folder, r.name) }
+
+// mayReturn reports whether a killed replica will start again with its Dir, as a container does in its pod.
+// The caller must hold world.mu.
+func (r *replica) mayReturn() bool {
+	w := r.world
+	keepsDir := w.has("state", "dir") && w.fixedSeeds() > 0 && !r.graceful
+	return keepsDir && r.ended != never && w.newest(r.name) == r
+}
 
 func (r *replica) config() *memberlist.Config {
 	w, conf := r.world, memberlist.DefaultLANConfig()
@@ -78,9 +91,9 @@ func (r *replica) create() {
 		r.list = r.bus.Memberlist()
 	}
 	r.shards = ring.New(r.list, ring.Options{})
-	conf := view.Config{Roster: w.roster, Slog: r.conf.Slog}
-	if w.has("lease", "10s") {
-		conf.Lease = 10 * time.Second
+	conf := view.Config{Roster: w.roster, Slog: r.conf.Slog, Lease: w.lease()}
+	if w.has("state", "dir") {
+		conf.Dir = r.dir()
 	}
 	r.group = must(view.Start(r.list, conf))
 }
@@ -88,9 +101,9 @@ func (r *replica) create() {
 func (r *replica) run() {
 	go r.join()
 	go r.serve()
-	go r.countFailures()
-	go r.group.Lead(r.ctx, func(ctx context.Context, _ uint64) error {
-		defer r.world.leads(r)()
+	go r.followRemovals()
+	go r.group.Lead(r.ctx, func(ctx context.Context, token uint64) error {
+		defer r.world.leads(r, token)()
 		<-ctx.Done()
 		return nil
 	})
@@ -103,7 +116,7 @@ func (r *replica) join() {
 			return r.serf.JoinContext(ctx, addresses, false)
 		}
 	}
-	ready := func() { w.stamp(&r.ready) }
+	ready := func() { w.readied(r) }
 	if !w.has("seeds", "first") {
 		seeds.Follow(r.ctx, r.list, w.seeds, seeds.JoinWith(join), seeds.OnReady(ready))
 		return
@@ -117,13 +130,11 @@ func (r *replica) join() {
 	}
 }
 
-func (r *replica) countFailures() {
+func (r *replica) followRemovals() {
 	_, events := r.list.Subscribe(r.ctx)
 	for e, err := range events {
-		if err == nil && e.Node.State == memberlist.StateDead {
-			r.world.mu.Lock()
-			r.failures[e.Node.Name]++
-			r.world.mu.Unlock()
+		if err == nil && e.Event == memberlist.NodeLeave {
+			r.world.lost(r, e.Node)
 		}
 	}
 }

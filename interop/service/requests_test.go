@@ -65,9 +65,9 @@ func (w *world) sendRequests(rng *rand.Rand) {
 	}
 }
 
-// healthy returns the replicas that have run for a minute, and have answered 98 % of each other's requests in that time.
+// answering returns the replicas that have run for a minute, and have answered 98 % of each other's requests in that time.
 // They must be a majority. The caller must hold mu.
-func (w *world) healthy() []*replica {
+func (w *world) answering() []*replica {
 	since := w.now() - time.Minute
 	w.requests = slices.DeleteFunc(w.requests, func(q request) bool { return q.at < since })
 	all := w.running()

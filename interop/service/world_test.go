@@ -18,6 +18,7 @@ import (
 type world struct {
 	day     *scenario.Case
 	began   time.Time
+	folder  string // for the state of view
 	log     *slog.Logger
 	network *memberlisttest.Network
 	ctx     context.Context // ends with the day
@@ -29,14 +30,21 @@ type world struct {
 	tasks    sync.WaitGroup
 	working  atomic.Int32 // the tasks that have not ended
 
-	mu         sync.Mutex
-	replicas   []*replica // all so far
-	requests   []request  // of the last minute
-	writes     []*write
-	leader     *replica
-	lastWork   time.Duration // of the operator
-	strikes    map[any]int   // see lasts
+	mu       sync.Mutex
+	replicas []*replica // all so far
+	requests []request  // of the last minute
+	writes   []*write
+	leader   *replica
+	lastWork time.Duration // of the operator
+	strikes  map[any]int   // see lasts
+	ledger   ledger
+	result
+}
+
+// result is what the checks have found in a day.
+type result struct {
 	violations violations
+	shares     shares
 }
 
 // violations has the first violation of each rule. The day goes on, so that a frequent fault does not hide a rare one.
@@ -52,6 +60,21 @@ const (
 func (w *world) now() time.Duration { return time.Since(w.began) }
 
 func (w *world) has(setting, value string) bool { return w.day.Settings[setting] == value }
+
+// violate notes a violation. The caller must hold mu.
+func (w *world) violate(rule, format string, args ...any) {
+	if w.ctx.Err() == nil && w.violations[rule] == "" {
+		w.violations[rule] = fmt.Sprintf("at %v: %s", w.now().Round(time.Second), fmt.Sprintf(format, args...))
+		w.log.Error("violation: " + w.violations[rule])
+	}
+}
+
+func (w *world) lease() time.Duration {
+	if w.has("lease", "10s") {
+		return 10 * time.Second
+	}
+	return 3 * time.Second
+}
 
 func (w *world) stamp(at *time.Duration) {
 	w.mu.Lock()
@@ -72,9 +95,9 @@ func (w *world) sleep(d time.Duration) bool {
 func hostName(host int) string { return fmt.Sprint("n", host) }
 
 // play runs a day in a synctest bubble.
-func play(day *scenario.Case, log slog.Handler) violations {
+func play(day *scenario.Case, log slog.Handler, folder string) result {
 	w := &world{day: day, began: time.Now().Add(morning), log: slog.New(log), rotating: make(chan struct{}, 1), strikes: map[any]int{}}
-	w.violations = violations{}
+	w.folder, w.ledger, w.result = folder, newLedger(), result{violations{}, shares{}}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.network = memberlisttest.New(memberlisttest.Options{Seed: day.Seed})
 	w.secret.Store(&[][]byte{keyOf(0)})
@@ -106,7 +129,15 @@ func play(day *scenario.Case, log slog.Handler) violations {
 	}
 	w.network.Close()
 	time.Sleep(time.Minute) // dials and requests time out
-	return w.violations
+	return w.result
+}
+
+func (w *world) check() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.checkPage()
+	w.checkProblems()
+	w.checkFiner()
 }
 
 // isOver reports whether each check has had its time after the last event.
@@ -120,7 +151,7 @@ func (w *world) isOver() bool {
 		w.violate("stuck", "a rollout or a rotation has not ended an hour after the last fault")
 		return true
 	}
-	return w.now() > w.lastWork+w.problemTime()+10*time.Second
+	return w.now() > max(w.lastWork+w.problemTime(), w.ledger.hidden)+10*time.Second
 }
 
 func (w *world) carryOut(f scenario.Fault) {

@@ -1,23 +1,25 @@
 package service
 
 import (
-	"fmt"
-	"math/rand/v2"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/sim/scenario"
 )
 
-// violate notes a violation. The caller must hold mu.
-func (w *world) violate(rule, format string, args ...any) {
-	if w.ctx.Err() == nil && w.violations[rule] == "" {
-		w.violations[rule] = fmt.Sprintf("at %v: %s", w.now().Round(time.Second), fmt.Sprintf(format, args...))
-		w.log.Error("violation: " + w.violations[rule])
-	}
-}
+// This file checks more than the page promises, for each replica that answers requests. Its exceptions are only here.
+
+const (
+	answerersReady  = "finer: ready"
+	answerersListed = "finer: listed"
+	staleCache      = "finer: stale"
+	needlessFlush   = "finer: flush"
+	quorumLeads     = "finer: no leader"
+	lockedOut       = "finer: locked out"
+	silentSplit     = "finer: silent split"
+	cleanLeave      = "finer: leave"
+)
 
 // lasts is called each second. It reports whether something has been wrong for 30 s more than it has been right.
 func (w *world) lasts(what any, wrong bool) bool {
@@ -29,16 +31,18 @@ func (w *world) lasts(what any, wrong bool) bool {
 	return wrong && w.strikes[what] > 30
 }
 
-func (w *world) check() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	healthy := slices.DeleteFunc(w.healthy(), w.cannotProbe)
-	w.checkReadiness(healthy)
-	healthy = slices.DeleteFunc(healthy, func(r *replica) bool { return r.ready == never })
-	w.checkLists(healthy)
-	w.checkCaches(healthy)
+func (w *world) checkFiner() {
+	answering := slices.DeleteFunc(w.answering(), w.cannotProbe)
+	ready := slices.DeleteFunc(slices.Clone(answering), func(r *replica) bool { return r.ready == never })
+	for _, r := range w.running() {
+		w.shares.count(answerersReady, slices.Contains(answering, r))
+		w.shares.count(answerersListed, slices.Contains(ready, r))
+	}
+	w.checkReadiness(answering)
+	w.checkLists(ready)
+	w.checkCaches(ready)
 	w.checkLeader()
-	w.checkProblems()
+	w.checkLeavers()
 }
 
 func isOutage(f scenario.Fault) bool { return f.Verb == "partition" || f.Verb == "pause" }
@@ -92,24 +96,24 @@ func (w *world) flaps(r, at *replica) bool {
 
 // hasSeed reports whether one of the replicas is a seed.
 func (w *world) hasSeed(replicas []*replica) bool {
-	return w.fixedSeeds() == 0 || slices.ContainsFunc(replicas, func(r *replica) bool { return r.host < w.fixedSeeds() })
+	return w.fixedSeeds() == 0 || slices.ContainsFunc(replicas, w.isSeed)
 }
 
-func (w *world) checkReadiness(healthy []*replica) {
-	for _, r := range healthy {
+func (w *world) checkReadiness(answering []*replica) {
+	for _, r := range answering {
 		isOnlySeed := r.host == 0 && w.fixedSeeds() == 1
 		awaitsPushPull := isOnlySeed && w.losesOver(0.99, r, w.now()-time.Minute)
-		mustBeReady := len(healthy) > 1 && w.hasSeed(healthy) && !awaitsPushPull
+		mustBeReady := len(answering) > 1 && w.hasSeed(answering) && !awaitsPushPull
 		if w.lasts(r, r.ready == never && mustBeReady) {
-			w.violate("ready", "%v is not ready", r)
+			w.violate(answerersReady, "%v is not ready", r)
 		}
 	}
 }
 
-func (w *world) checkLists(healthy []*replica) {
-	for _, at := range healthy {
+func (w *world) checkLists(answering []*replica) {
+	for _, at := range answering {
 		listed, owners := at.list.Members(), at.shards.Snapshot().Members()
-		for _, r := range healthy {
+		for _, r := range answering {
 			isIt := func(n *memberlist.Node) bool { return n.Name == r.name }
 			isListed, hasKeys := slices.ContainsFunc(listed, isIt), slices.ContainsFunc(owners, isIt)
 			mayLackKeys := w.isOftenSuspected(r) || w.isOftenSuspected(at)
@@ -118,50 +122,16 @@ func (w *world) checkLists(healthy []*replica) {
 				continue
 			}
 			if isListed {
-				w.violate("keys", "%v answers requests, and %v gives it no keys", r, at)
+				w.violate(answerersListed, "%v answers requests, and %v gives it no keys", r, at)
 			} else {
-				w.violate("listed", "%v answers requests, and %v does not list it", r, at)
+				w.violate(answerersListed, "%v answers requests, and %v does not list it", r, at)
 			}
 		}
 	}
 }
 
-// write is a change of a row that all replicas have cached.
-type write struct {
-	at      time.Duration
-	knownBy []*replica // the writer first
-}
-
-func (w *world) write(rng *rand.Rand) {
-	w.mu.Lock()
-	all := w.running()
-	writers := slices.DeleteFunc(slices.Clone(all), func(r *replica) bool { return r.ready == never })
-	skips := w.has("writes", "rare") && rng.IntN(20) > 0
-	if skips || len(writers) == 0 || w.working.Load() == 0 {
-		w.mu.Unlock()
-		return
-	}
-	writer, row := oneOf(rng, writers...), len(w.writes)
-	w.writes = append(w.writes, &write{w.now(), []*replica{writer}})
-	for _, r := range writers {
-		if r != writer {
-			r.stale[w.writes[row]] = true
-		}
-	}
-	w.mu.Unlock()
-	writer.invalidate(row) // an error leaves the caches stale
-}
-
-func (w *world) invalidated(r *replica, row []byte) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	changed := w.writes[must(strconv.Atoi(string(row)))]
-	changed.knownBy = append(changed.knownBy, r)
-	delete(r.stale, changed)
-}
-
-func (w *world) checkCaches(healthy []*replica) {
-	isHealthy := func(r *replica) bool { return slices.Contains(healthy, r) }
+func (w *world) checkCaches(answering []*replica) {
+	answers := func(r *replica) bool { return slices.Contains(answering, r) }
 	for _, r := range w.running() {
 		faults := w.faultsOf(r.host, w.now()-2*time.Minute)
 		onlySendsBadly := len(faults) == 1 && faults[0].Verb == "lossy" && faults[0].Word == "out" && r.ready < faults[0].At
@@ -169,24 +139,30 @@ func (w *world) checkCaches(healthy []*replica) {
 		for changed := range r.stale {
 			if r.serf != nil && len(w.faults(changed.at-w.problemTime())) > 0 {
 				delete(r.stale, changed) // serf repairs only recent events, and tells of no loss
-			} else if slices.ContainsFunc(changed.knownBy, isHealthy) && w.now()-changed.at > 30*time.Second {
+			} else if slices.ContainsFunc(changed.knownBy, answers) && w.now()-changed.at > 30*time.Second {
 				overdue = changed
 			}
 		}
-		mustKnow := isHealthy(r) || (onlySendsBadly && !w.isOftenSuspected(r))
+		mustKnow := answers(r) || (onlySendsBadly && !w.isOftenSuspected(r))
+		w.shares.count(staleCache, mustKnow)
+		if r.bus != nil {
+			w.shares.count(needlessFlush, !w.mayFlush(r))
+		}
 		isStale := mustKnow && overdue != nil
 		isCalm := len(w.faults(w.now()-w.problemTime())) == 0
 		if w.lasts(&r.stale, isStale) || (isStale && isCalm && r.bus != nil) {
-			w.violate("stale", "%v still caches the row that %v changed at %v", r, overdue.knownBy[0], overdue.at)
+			w.violate(staleCache, "%v still caches the row that %v changed at %v", r, overdue.knownBy[0], overdue.at)
 		}
 	}
 }
 
-func (w *world) flushed(r *replica, from string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	clear(r.stale)
-	mayFlush := r.stopping != never || w.wasOutOfReach(r) || w.losesOver(0.3, r, w.now()-w.problemTime())
+// mayFlush reports whether a receiver's own faults explain a call of Missed.
+func (w *world) mayFlush(r *replica) bool {
+	return r.stopping != never || w.wasOutOfReach(r) || w.losesOver(0.3, r, w.now()-w.problemTime())
+}
+
+func (w *world) checkFlush(r *replica, from string) {
+	mayFlush := w.mayFlush(r)
 	for _, sender := range w.replicas {
 		if sender.name == from {
 			endedInAFault := slices.ContainsFunc(w.faultsOf(sender.host, sender.stopping-time.Minute), func(f scenario.Fault) bool {
@@ -196,7 +172,7 @@ func (w *world) flushed(r *replica, from string) {
 		}
 	}
 	if !mayFlush {
-		w.violate("flush", "%v has flushed its cache because of %s", r, from)
+		w.violate(needlessFlush, "%v has flushed its cache because of %s", r, from)
 	}
 }
 
@@ -217,21 +193,6 @@ func (w *world) wasOutOfReach(r *replica) bool {
 	return outage > 10*time.Second || takenForDead || joinedSlowly || hasNoPath
 }
 
-// leads notes that the leader's job runs, until the call of end.
-func (w *world) leads(r *replica) (end func()) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.leader != nil {
-		w.violate("two leaders", "%v and %v lead", w.leader, r)
-	}
-	w.leader = r
-	return func() {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.leader = nil
-	}
-}
-
 // checkLeader does not know the voters. So it requires that a quorum is left whichever replicas they are.
 func (w *world) checkLeader() {
 	since, lost := w.now()-time.Minute, map[int]bool{}
@@ -245,7 +206,7 @@ func (w *world) checkLeader() {
 	}
 	members := 0
 	for _, r := range w.replicas {
-		if r.ended < since {
+		if r.ended < since && !r.mayReturn() {
 			continue
 		}
 		if r.ready <= since {
@@ -256,8 +217,9 @@ func (w *world) checkLeader() {
 		}
 	}
 	hasQuorum := 2*len(lost) < min(members, 5)
+	w.shares.count(quorumLeads, hasQuorum)
 	if w.lasts("leader", hasQuorum && w.leader == nil) {
-		w.violate("no leader", "%d of %d replicas have no fault, and none leads", members-len(lost), members)
+		w.violate(quorumLeads, "%d of %d replicas have no fault, and none leads", members-len(lost), members)
 	}
 }
 
@@ -265,58 +227,58 @@ func (w *world) checkLeader() {
 func (w *world) checkKeys(at *replica, began time.Duration, keys [][]byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.checkKeyStep(at, began, keys)
 	mayHaveFailed := func(r *replica) bool {
 		since := began - 2*time.Minute
 		tooLossy := w.losesOver(0.8, r, since) || (w.has("tcppings", "off") && w.losesOver(0.7, r, since))
 		return r.ready > began-10*time.Second || tooLossy || slices.ContainsFunc(w.faultsOf(r.host, since), isOutage)
 	}
 	for _, r := range w.running() {
+		mustHave := !mayHaveFailed(r) && !mayHaveFailed(at)
+		w.shares.count(lockedOut, mustHave)
 		if r.hasKeys(keys) {
 			continue
 		}
-		if !mayHaveFailed(r) && !mayHaveFailed(at) {
-			w.violate("locked out", "a step of the rotation has succeeded on %v, and has not reached %v", at, r)
+		if mustHave {
+			w.violate(lockedOut, "a step of the rotation has succeeded on %v, and has not reached %v", at, r)
 		}
 		w.log.Warn("has missed a step of the rotation, and gets its keys by hand", "on", r.name)
 		r.giveKeys(keys)
 	}
 }
 
-// problemTime is how long a problem code may take to begin or to end.
-func (w *world) problemTime() time.Duration {
-	if w.has("timing", "wan") {
-		return 5 * time.Minute
-	}
-	return 3 * time.Minute
+// leftCleanly reports whether a replica has called Leave after its join, on a network that has had no fault since a minute before.
+func (w *world) leftCleanly(r *replica) bool {
+	return r.graceful && r.ready < r.stopping && len(w.faults(r.stopping-time.Minute)) == 0
 }
 
-func (w *world) checkProblems() {
-	since, all := w.now()-w.problemTime(), w.running()
-	isWhole := w.lastWork < since
-	isSplit := slices.ContainsFunc(w.faults(w.now()), func(f scenario.Fault) bool { return f.At < since && w.splits(f, since) })
-	if !isWhole && !isSplit {
-		return
-	}
-	var problems []string
-	namesSplit := false
-	for _, r := range all {
-		hasFlapped := slices.ContainsFunc(all, func(at *replica) bool { return w.hasFlapped(r, at) })
-		for _, p := range r.list.Status().Problems() {
-			namesSplit = namesSplit || slices.Contains([]string{"isolated", "join-failed", "no-seed", "seed-missing"}, p.Code)
-			if p.Code != "not-listed" || !hasFlapped {
-				problems = append(problems, fmt.Sprintf("%v has %v", r, p))
+// checkLeavers requires that a clean leave shows everywhere in seconds, also on replicas that join meanwhile.
+func (w *world) checkLeavers() {
+	const leaveTime = 5 * time.Second
+	for _, r := range w.replicas {
+		if w.now()-r.ended < leaveTime || w.newest(r.name) != r || !w.leftCleanly(r) {
+			continue
+		}
+		for _, at := range w.running() {
+			if names(at.list.Members())[r.name] {
+				w.violate(cleanLeave, "%v has left at %v, and %v lists it", r, r.ended, at)
 			}
 		}
 	}
-	if isWhole && len(problems) > 0 {
-		w.violate("false problem", "the cluster is whole, and %s", problems[0])
+}
+
+// checkFailure follows the event that a member has failed.
+func (w *world) checkFailure(at *replica, name string) {
+	// With fixed names, the event may be about an earlier process.
+	hasExcuse := func(r *replica) bool { return r.name == name && r.stopping != never && !w.leftCleanly(r) }
+	if r := w.newest(name); w.leftCleanly(r) && !slices.ContainsFunc(w.replicas, hasExcuse) {
+		w.violate(cleanLeave, "%v has left at %v, and %v reports a failure", r, r.stopping, at)
 	}
-	if isWhole && len(w.healthy()) < len(all) { // or the other checks would pass for no reason
-		w.violate("requests", "requests fail without a fault")
-	}
-	if w.lasts("split", isSplit && !namesSplit) {
-		w.violate("silent split", "the cluster is split, and no replica says so")
-	}
+}
+
+// isSplit reports whether a partition has lasted since then.
+func (w *world) isSplit(since time.Duration) bool {
+	return slices.ContainsFunc(w.faults(w.now()), func(f scenario.Fault) bool { return f.At < since && w.splits(f, since) })
 }
 
 // splits reports whether a fault has had replicas on both sides since then.

@@ -1,0 +1,91 @@
+package service
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/swimguard/memberlist"
+)
+
+// This file takes what happens in the replicas to the checks.
+
+// write is a change of a row that all replicas have cached.
+type write struct {
+	at      time.Duration
+	knownBy []*replica // the writer first
+}
+
+func (w *world) write(rng *rand.Rand) {
+	w.mu.Lock()
+	all := w.running()
+	writers := slices.DeleteFunc(slices.Clone(all), func(r *replica) bool { return r.ready == never })
+	skips := w.has("writes", "rare") && rng.IntN(20) > 0
+	if skips || len(writers) == 0 || w.working.Load() == 0 {
+		w.mu.Unlock()
+		return
+	}
+	writer, row := oneOf(rng, writers...), len(w.writes)
+	w.writes = append(w.writes, &write{w.now(), []*replica{writer}})
+	w.owe(w.writes[row], writers)
+	for _, r := range writers {
+		if r != writer {
+			r.stale[w.writes[row]] = true
+		}
+	}
+	w.mu.Unlock()
+	writer.invalidate(row) // an error leaves the caches stale
+}
+
+func (w *world) invalidated(r *replica, row []byte) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	changed := w.writes[must(strconv.Atoi(string(row)))]
+	w.checkReceipt(delivery{changed, r})
+	changed.knownBy = append(changed.knownBy, r)
+	delete(r.stale, changed)
+}
+
+func (w *world) flushed(r *replica, from string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	clear(r.stale)
+	w.checkMissed(r, from)
+	w.checkFlush(r, from)
+}
+
+// leads notes that the leader's job runs, until the call of end.
+func (w *world) leads(r *replica, token uint64) (end func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.leader != nil {
+		w.violate(oneLeader, "%v and %v lead", w.leader, r)
+	}
+	w.checkToken(r, token)
+	w.leader = r
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.leader = nil
+	}
+}
+
+func (w *world) readied(r *replica) {
+	members := r.list.NumMembers()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r.ready = w.now()
+	w.checkJoined(r, members)
+}
+
+// lost notes that the replica at has removed a member.
+func (w *world) lost(at *replica, n *memberlist.Node) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.checkRemoval(at, n.Name)
+	if n.State == memberlist.StateDead {
+		at.failures[n.Name]++
+		w.checkFailure(at, n.Name)
+	}
+}

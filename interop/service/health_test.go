@@ -1,0 +1,74 @@
+package service
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/sim/scenario"
+)
+
+// This file has the page's definition of a healthy member. It reads only the faults that the day injects.
+
+// hits reports whether an event is a fault of a host.
+func (w *world) hits(f scenario.Fault, host int) bool {
+	named := slices.Contains(f.Nodes, host)
+	switch f.Verb {
+	case "partition":
+		return !w.staysWithMajority(f, named)
+	case "lossy", "udp":
+		return named && f.Share > 0.02
+	case "delay":
+		return named && f.By > 300*time.Millisecond
+	case "pause":
+		return named
+	}
+	return false
+}
+
+// staysWithMajority reports whether one side of a partition has most hosts, and most of the processes that run.
+func (w *world) staysWithMajority(f scenario.Fault, named bool) bool {
+	hosts := len(f.Nodes)
+	if !named {
+		hosts = w.day.Nodes - hosts
+	}
+	at, here, all := min(w.now(), f.At+f.Lasts), 0, 0
+	for _, r := range w.replicas {
+		if r.started > at || r.ended <= at {
+			continue
+		}
+		all++
+		if slices.Contains(f.Nodes, r.host) == named {
+			here++
+		}
+	}
+	return 2*hosts > w.day.Nodes && 2*here > all
+}
+
+// hadFault reports whether the host of a replica has had a fault since then.
+func (w *world) hadFault(r *replica, since time.Duration) bool {
+	return slices.ContainsFunc(w.day.Faults, func(f scenario.Fault) bool {
+		return f.At <= w.now() && f.At+f.Lasts > since && w.hits(f, r.host)
+	})
+}
+
+// staysHealthy reports whether a replica was healthy at that time, and has had no fault since.
+func (w *world) staysHealthy(r *replica, since time.Duration) bool {
+	return r.ready <= since && !w.hadFault(r, since-time.Minute)
+}
+
+// healthy returns the healthy replicas, or none unless most replicas have had no fault for a minute.
+func (w *world) healthy() []*replica {
+	all := w.running()
+	faultless := slices.DeleteFunc(slices.Clone(all), func(r *replica) bool { return w.hadFault(r, w.now()-time.Minute) })
+	if 2*len(faultless) <= len(all) {
+		return nil
+	}
+	return slices.DeleteFunc(faultless, func(r *replica) bool { return r.ready == never })
+}
+
+// isCutOff reports whether a replica is frozen or cut off now, as seen from a healthy one.
+func (w *world) isCutOff(r, from *replica) bool {
+	return slices.ContainsFunc(w.faults(w.now()), func(f scenario.Fault) bool {
+		return isOutage(f) && slices.Contains(f.Nodes, r.host) != slices.Contains(f.Nodes, from.host)
+	})
+}

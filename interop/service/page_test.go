@@ -1,0 +1,334 @@
+package service
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/view"
+)
+
+// This file checks docs/guarantees.md, line by line, and knows no exception that the page lacks.
+// The caller of each method must hold mu.
+
+// The lines of the page.
+const (
+	oneLeader    = "page: never two leaders"
+	higherToken  = "page: a higher token"
+	atMostOnce   = "page: at most once"
+	removed      = "page: a failed member is removed"
+	listed       = "page: a healthy member is listed"
+	neverRemoved = "page: a healthy member stays"
+	delivered    = "page: a message arrives"
+	neverMissed  = "page: no call of Missed"
+	newLeader    = "page: a new leader"
+	keyStep      = "page: a key step is taken"
+	becomesReady = "page: a new member is ready"
+	joinsFirst   = "page: not ready before the join"
+	noProblem    = "page: no problem"
+	splitShows   = "page: a partition is reported"
+)
+
+const (
+	deliveryTime = 30 * time.Second
+	flapTime     = 10 * time.Minute
+)
+
+// ledger is what the page's checks remember.
+type ledger struct {
+	waiting  map[promise]time.Duration // since when
+	owed     map[delivery]bool
+	received map[delivery]bool
+	token    uint64
+	holder   *replica      // of token
+	ledAt    time.Duration // when there was a leader last
+	hidden   time.Duration // when flap damping last hid a healthy replica
+}
+
+// promise is a line of the page, as it applies to one replica or to two.
+type promise struct {
+	line      string
+	at, about *replica
+}
+
+type delivery struct {
+	*write
+	to *replica
+}
+
+func newLedger() ledger {
+	return ledger{waiting: map[promise]time.Duration{}, owed: map[delivery]bool{}, received: map[delivery]bool{}}
+}
+
+// limit chooses between the two times of a line.
+func (w *world) limit(lan, wan time.Duration) time.Duration {
+	if w.has("timing", "wan") {
+		return wan
+	}
+	return lan
+}
+
+// overdue is called each second. It reports whether a promise has been open for its limit, without a break.
+func (w *world) overdue(p promise, open bool, limit time.Duration) bool {
+	if !open {
+		delete(w.ledger.waiting, p)
+		return false
+	}
+	if _, waits := w.ledger.waiting[p]; !waits {
+		w.ledger.waiting[p] = w.now()
+	}
+	return w.now()-w.ledger.waiting[p] >= limit
+}
+
+// newest returns the last replica with that name, or nil.
+func (w *world) newest(name string) *replica {
+	for _, r := range slices.Backward(w.replicas) {
+		if r.name == name {
+			return r
+		}
+	}
+	return nil
+}
+
+func (w *world) checkPage() {
+	healthy := w.healthy()
+	for _, at := range w.running() {
+		w.checkMembers(at, healthy)
+		w.checkReady(at, healthy)
+	}
+	w.checkDeliveries(healthy)
+	w.checkNewLeader(healthy)
+}
+
+func names(nodes []*memberlist.Node) map[string]bool {
+	all := map[string]bool{}
+	for _, n := range nodes {
+		all[n.Name] = true
+	}
+	return all
+}
+
+// checkMembers checks Members and ring of the replica at.
+func (w *world) checkMembers(at *replica, healthy []*replica) {
+	relies := slices.Contains(healthy, at)
+	members, owners := names(at.list.Members()), names(at.shards.Snapshot().Members())
+	for _, r := range w.replicas {
+		if r == at || w.newest(r.name) != r {
+			continue
+		}
+		if r.ended != never || w.isCutOff(r, at) {
+			w.shares.count(removed, relies)
+		}
+		mustGo := relies && (r.ended != never || w.isCutOff(r, at))
+		lingers := members[r.name] || owners[r.name]
+		if w.overdue(promise{removed, at, r}, mustGo && lingers, w.limit(40*time.Second, 5*time.Minute)) {
+			w.violate(removed, "%v has stopped or is cut off, and %v still has it: in Members %v, in ring %v", r, at, members[r.name], owners[r.name])
+		}
+
+		mustShow := relies && slices.Contains(healthy, r)
+		if r.stopping == never {
+			w.shares.count(listed, mustShow)
+			w.shares.count(neverRemoved, mustShow && members[r.name])
+		}
+		isMissing := mustShow && !(members[r.name] && owners[r.name])
+		limit := w.limit(30*time.Second, time.Minute)
+		if at.failures[r.name] >= 3 {
+			limit = flapTime
+		}
+		if w.overdue(promise{listed, at, r}, isMissing, limit) {
+			w.violate(listed, "%v is healthy, and %v has it: in Members %v, in ring %v", r, at, members[r.name], owners[r.name])
+		} else if isMissing {
+			w.ledger.hidden = w.now()
+		}
+		at.listsHealthy[r] = mustShow && members[r.name]
+	}
+}
+
+// checkRemoval follows the event that the replica at has removed a member.
+func (w *world) checkRemoval(at *replica, name string) {
+	r, healthy := w.newest(name), w.healthy()
+	if at.listsHealthy[r] && slices.Contains(healthy, at) && slices.Contains(healthy, r) {
+		w.violate(neverRemoved, "%v has removed %v", at, r)
+	}
+}
+
+func (w *world) isSeed(r *replica) bool { return w.fixedSeeds() == 0 || r.host < w.fixedSeeds() }
+
+func (w *world) checkReady(r *replica, healthy []*replica) {
+	if r.ready != never {
+		return
+	}
+	mustBeReady := slices.ContainsFunc(healthy, w.isSeed) && !w.hadFault(r, max(r.started, w.now()-time.Minute))
+	if w.overdue(promise{line: becomesReady, at: r}, mustBeReady, w.limit(30*time.Second, time.Minute)) {
+		w.violate(becomesReady, "%v is not ready", r)
+	}
+}
+
+// checkJoined follows the call of OnReady. members is how many the replica has listed then.
+func (w *world) checkJoined(r *replica, members int) {
+	hadSeed := slices.ContainsFunc(w.healthy(), func(s *replica) bool { return w.isSeed(s) && s != r && w.staysHealthy(s, r.started) })
+	mustJoin := hadSeed && !w.hadFault(r, r.started)
+	w.shares.count(becomesReady, mustJoin)
+	w.shares.count(joinsFirst, mustJoin)
+	if mustJoin && members < 2 {
+		w.violate(joinsFirst, "%v is ready, and lists only itself", r)
+	}
+}
+
+// owe notes that the first of changed.knownBy sends a message now.
+func (w *world) owe(changed *write, receivers []*replica) {
+	healthy, sender := w.healthy(), changed.knownBy[0]
+	for _, r := range receivers {
+		if r == sender {
+			continue
+		}
+		if slices.Contains(healthy, sender) && slices.Contains(healthy, r) {
+			w.ledger.owed[delivery{changed, r}] = true
+		} else {
+			w.shares.count(delivered, false)
+		}
+	}
+}
+
+func (w *world) checkReceipt(d delivery) {
+	w.shares.count(atMostOnce, true)
+	if w.ledger.received[d] {
+		w.violate(atMostOnce, "%v has got the message of %v at %v twice", d.to, d.knownBy[0], d.at)
+	}
+	w.ledger.received[d] = true
+	if w.ledger.owed[d] {
+		w.shares.count(delivered, true)
+		delete(w.ledger.owed, d)
+	}
+}
+
+// checkDeliveries is stricter than the page: a sender that leaves gracefully still counts as healthy.
+func (w *world) checkDeliveries(healthy []*replica) {
+	for d := range w.ledger.owed {
+		sender := d.knownBy[0]
+		wasKilled := sender.stopping != never && !sender.graceful
+		switch {
+		case wasKilled || !w.staysHealthy(sender, d.at) || !slices.Contains(healthy, d.to):
+			w.shares.count(delivered, false)
+			delete(w.ledger.owed, d)
+		case w.now()-d.at >= deliveryTime:
+			w.violate(delivered, "%v lacks the message of %v at %v", d.to, sender, d.at)
+		}
+	}
+	if w.has("messages", "") {
+		for _, r := range w.running() {
+			w.shares.count(neverMissed, slices.Contains(healthy, r))
+		}
+	}
+}
+
+// checkMissed follows a call of Missed, which does not say which process of the sender it means.
+func (w *world) checkMissed(r *replica, from string) {
+	healthy := w.healthy()
+	mayHaveLost := slices.ContainsFunc(w.replicas, func(s *replica) bool {
+		stoppedLately := s.stopping != never && s.ended > w.now()-time.Minute
+		return s.name == from && stoppedLately
+	})
+	if slices.Contains(healthy, r) && slices.Contains(healthy, w.newest(from)) && !mayHaveLost {
+		w.violate(neverMissed, "%v has missed a message of %s", r, from)
+	}
+}
+
+// checkToken follows the start of the leader's job.
+func (w *world) checkToken(r *replica, token uint64) {
+	l := &w.ledger
+	w.shares.count(higherToken, true)
+	isReused := token == l.token && r != l.holder
+	if token < l.token || isReused {
+		w.violate(higherToken, "%v leads with the token %d, after %v with %d", r, token, l.holder, l.token)
+	}
+	l.token, l.holder = token, r
+}
+
+func (w *world) checkNewLeader(healthy []*replica) {
+	if w.leader != nil {
+		w.ledger.ledAt = w.now()
+	}
+	var newest view.Status
+	for _, r := range healthy {
+		s := r.group.Status()
+		isLaterView := s.Epoch == newest.Epoch && s.Number > newest.Number
+		if s.Epoch > newest.Epoch || isLaterView {
+			newest = s
+		}
+	}
+	voters := 0
+	for _, v := range newest.Voters {
+		// A new process with the name of a voter is not that voter.
+		r := w.newest(v.Name)
+		if slices.Contains(healthy, r) && r.started < w.ledger.ledAt && r.group.Status().Role != "outside" {
+			voters++
+		}
+	}
+	allHealthy := len(healthy) > 0 && len(healthy) == len(w.running()) && !slices.ContainsFunc(w.replicas, (*replica).mayReturn)
+	mustLead := 2*voters > len(newest.Voters) || allHealthy
+	w.shares.count(oneLeader, true)
+	w.shares.count(newLeader, mustLead)
+	if w.overdue(promise{line: newLeader}, mustLead && w.leader == nil, 5*w.lease()) {
+		w.violate(newLeader, "%d of %d voters are healthy, and none leads", voters, len(newest.Voters))
+	}
+}
+
+// checkKeyStep follows a step of a rotation that has reported success on the replica at.
+func (w *world) checkKeyStep(at *replica, began time.Duration, keys [][]byte) {
+	healthy := slices.DeleteFunc(w.healthy(), func(r *replica) bool { return !w.staysHealthy(r, began) })
+	for _, r := range w.running() {
+		mustHave := slices.Contains(healthy, at) && slices.Contains(healthy, r)
+		w.shares.count(keyStep, mustHave)
+		if mustHave && !r.hasKeys(keys) {
+			w.violate(keyStep, "a step has succeeded on %v, and has not reached %v", at, r)
+		}
+	}
+}
+
+// problemTime is how long a problem code may take to begin or to end.
+func (w *world) problemTime() time.Duration { return w.limit(3*time.Minute, 5*time.Minute) }
+
+// mayReportHiding reports whether a replica may still report that flap damping hides it. It is healthy a minute after
+// the last fault.
+func (w *world) mayReportHiding(r *replica) bool {
+	hasFlapped := slices.ContainsFunc(w.running(), func(at *replica) bool { return w.hasFlapped(r, at) })
+	return hasFlapped && w.now() < w.lastWork+time.Minute+flapTime
+}
+
+// checkProblems also has the finer checks that need the problems.
+func (w *world) checkProblems() {
+	since, all := w.now()-w.problemTime(), w.running()
+	isWhole := w.lastWork < since
+	isSplit := w.isSplit(since)
+	mustShow := isSplit && !w.has("seeds", "first")
+	w.shares.count(noProblem, isWhole)
+	w.shares.count(splitShows, mustShow)
+	w.shares.count(silentSplit, isSplit)
+	if !isWhole && !isSplit {
+		return
+	}
+	var problems []string
+	namesSplit := false
+	for _, r := range all {
+		for _, p := range r.list.Status().Problems() {
+			namesSplit = namesSplit || slices.Contains([]string{"isolated", "join-failed", "no-seed", "seed-missing"}, p.Code)
+			if p.Code != "not-listed" || !w.mayReportHiding(r) {
+				problems = append(problems, fmt.Sprintf("%v has %v", r, p))
+			}
+		}
+	}
+	if isWhole && len(problems) > 0 {
+		w.violate(noProblem, "the cluster is whole, and %s", problems[0])
+	}
+	if mustShow && !namesSplit {
+		w.violate(splitShows, "the cluster is split, and no replica says so")
+	}
+	if isWhole && len(w.answering()) < len(all) { // or the finer checks would pass for no reason
+		w.violate("requests", "requests fail without a fault")
+	}
+	if w.lasts("split", isSplit && !namesSplit) {
+		w.violate(silentSplit, "the cluster is split, and no replica says so")
+	}
+}
