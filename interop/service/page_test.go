@@ -223,14 +223,15 @@ func (w *world) checkDeliveries(healthy []*replica) {
 	}
 }
 
-// checkMissed follows a call of Missed, which does not say which process of the sender it means.
+// checkMissed follows a call of Missed, which does not name the message. So a lost message that the page
+// does not promise explains it.
 func (w *world) checkMissed(r *replica, from string) {
-	healthy := w.healthy()
-	mayHaveLost := slices.ContainsFunc(w.replicas, func(s *replica) bool {
-		stoppedLately := s.stopping != never && s.ended > w.now()-time.Minute
-		return s.name == from && stoppedLately
+	isExplained := slices.ContainsFunc(w.writes, func(changed *write) bool {
+		d := delivery{changed, r}
+		isForIt := changed.knownBy[0].name == from && changed.at >= r.started-time.Second
+		return isForIt && !w.ledger.received[d] && !w.ledger.owed[d]
 	})
-	if slices.Contains(healthy, r) && slices.Contains(healthy, w.newest(from)) && !mayHaveLost {
+	if !isExplained && slices.Contains(w.healthy(), r) {
 		w.violate(neverMissed, "%v has missed a message of %s", r, from)
 	}
 }
