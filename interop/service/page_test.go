@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/sim/scenario"
 	"github.com/swimguard/memberlist/view"
 )
 
@@ -43,6 +44,7 @@ type ledger struct {
 	token    uint64
 	holder   *replica      // of token
 	ledAt    time.Duration // when there was a leader last
+	reported bool          // the present partition
 	hidden   time.Duration // when flap damping last hid a healthy replica
 }
 
@@ -307,7 +309,9 @@ func (w *world) checkProblems() {
 	w.shares.count(noProblem, isWhole)
 	w.shares.count(splitShows, mustShow)
 	w.shares.count(silentSplit, isSplit)
-	if !isWhole && !isSplit {
+	hasPartition := slices.ContainsFunc(w.faults(w.now()), func(f scenario.Fault) bool { return f.Verb == "partition" })
+	if !isWhole && !hasPartition {
+		w.ledger.reported = false
 		return
 	}
 	var problems []string
@@ -323,8 +327,9 @@ func (w *world) checkProblems() {
 	if isWhole && len(problems) > 0 {
 		w.violate(noProblem, "the cluster is whole, and %s", problems[0])
 	}
-	if mustShow && !namesSplit {
-		w.violate(splitShows, "the cluster is split, and no replica says so")
+	w.ledger.reported = w.ledger.reported || namesSplit
+	if mustShow && !w.ledger.reported {
+		w.violate(splitShows, "the cluster is split, and no replica has said so")
 	}
 	if isWhole && len(w.answering()) < len(all) { // or the finer checks would pass for no reason
 		w.violate("requests", "requests fail without a fault")
