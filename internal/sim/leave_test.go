@@ -206,3 +206,34 @@ func TestLeaverTellsALimitedNumberOfInventedMembers(t *testing.T) {
 		t.Errorf("%d packets went to the invented members, want 1 to 128", packets)
 	}
 }
+
+// A seed that has no confirmation from the leaving member still lists it for a moment, and the gossip is over by then.
+func TestJoiningNodeListsNoMemberThatHasLeft(t *testing.T) {
+	const size, joining = 6, 6
+	link := LocalLink
+	link.Loss = 0.02
+	for seed := range uint64(runsOf(300, 3000)) {
+		c := New(Options{Nodes: size + joining, Absent: joining, Seed: seed, Link: link, Warm: true})
+		c.Run(12 * time.Second)
+		within := func(d time.Duration, f func()) { c.After(time.Duration(c.rng.Int64N(int64(d))), f) }
+		for _, n := range c.Nodes[size:] {
+			within(500*time.Millisecond, func() {
+				c.start(n)
+				c.join(n, c.Nodes[1+c.rng.IntN(size-1)])
+			})
+		}
+		old := c.Nodes[0]
+		within(200*time.Millisecond, func() {
+			old.leaving = true
+			old.Core.Leave(c.now(old))
+			c.perform(old)
+			c.After(old.Core.DeliveryTime(), func() { c.shutDown(old) })
+		})
+		c.Run(3 * time.Second)
+		for _, n := range c.live() {
+			if n.joined[old.i] {
+				t.Errorf("seed %d: %s lists the member seconds after it has left", seed, n)
+			}
+		}
+	}
+}
