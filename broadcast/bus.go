@@ -20,11 +20,12 @@ var ErrQueueFull = errors.New("broadcast: the queue is full")
 // before Create has returned, and at the same time as each other.
 type Options struct {
 	// Receive gets a message of another member, and may keep it. The calls come one at a time, where those of
-	// Delegate.NotifyMsg do. While one blocks, further messages wait, or are dropped and repaired later.
+	// Delegate.NotifyMsg do. While one blocks, UDP packets wait or are dropped, and their messages are repaired. Messages
+	// that have arrived wait in Stats.Backlog. Beyond 16 MiB, counting 240 bytes and the sender's name with each, they cause Missed.
 	Receive func(from string, msg []byte)
 
 	// Missed says that at least one message of the member from cannot be repaired, usually because this node or the sender was cut
-	// off for over a minute. Only messages sent after this node's Create count. The call comes within 30 s after the
+	// off for over a minute, or because Receive is too slow. Only messages sent after this node's Create count. The call comes within 30 s after the
 	// members reach each other again, also if the sender has stopped by then.
 	Missed func(from string)
 }
@@ -41,12 +42,13 @@ type Bus struct {
 	receiving     chan struct{} // full during a call of Receive
 	hasEvent      atomic.Bool   // since sendLoop has read the members
 
-	mu     sync.Mutex // leaf
-	core   core
-	writes writes
+	mu      sync.Mutex // leaf
+	core    core
+	writes  writes
+	backlog backlog
 }
 
-// Stats are the counters of a Bus. Sent, Received, Repaired, Missed, Refused and Queued are also metrics of the node,
+// Stats are the counters of a Bus. Sent, Received, Repaired, Missed, Refused, Queued and Backlog are also metrics of the node,
 // such as memberlist.broadcast.sent.
 type Stats struct {
 	Sent, Received uint64 // messages
@@ -58,6 +60,7 @@ type Stats struct {
 	Refused        uint64 // calls of Send that returned ErrQueueFull
 	NotAnswered    uint64 // requests and offers of a repair that came from no member, or too often
 	Queued         int    // bytes that wait to be sent or forwarded now
+	Backlog        int    // messages that wait for Options.Receive now
 }
 
 // Create starts a node, as [memberlist.Create] does, and has the same errors.
@@ -153,6 +156,7 @@ func (b *Bus) Stats() Stats {
 	defer b.mu.Unlock()
 	stats := b.core.stats
 	stats.Queued = b.core.outbox.waiting.all
+	stats.Backlog = len(b.backlog.records)
 	return stats
 }
 

@@ -3,6 +3,7 @@ package broadcast
 import (
 	"bytes"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
@@ -43,6 +44,9 @@ type span struct {
 // controlOverhead bounds a control without the name of its sender, and without spans.
 const controlOverhead = recordOverhead + 1 + 1 + 6 + 2*10
 
+// shortestSpan is the least size of a span without its name.
+const shortestSpan = 5
+
 func (s span) append(dst []byte) []byte {
 	dst = appendField(dst, []byte(s.name))
 	return appendNumbers(dst, s.session, s.after, s.last, milliseconds(s.age))
@@ -52,8 +56,11 @@ func (s span) append(dst []byte) []byte {
 // because two names are very long, counts but is left out.
 func (c *control) fill(spans []span, room int) (n int) {
 	size := controlOverhead + len(c.name)
+	var scratch []byte
+	c.spans = slices.Grow(c.spans, len(spans))
 	for _, s := range spans {
-		size += len(s.append(nil))
+		scratch = s.append(scratch[:0])
+		size += len(scratch)
 		if n > 0 && size > room {
 			break
 		}

@@ -110,7 +110,7 @@ func missedAt(t *testing.T, start method, rate int) float64 {
 	inboxes, senders := make([]inbox, size), make([]func([]byte) error, size)
 	for i := range size {
 		inboxes[i].seen = map[string]bool{}
-		conf := config(network, fmt.Sprint("m", i))
+		conf := config(network, podName(i))
 		conf.PushPullInterval, conf.EnableCompression = 0, false
 		list, send := start(t, conf, &inboxes[i])
 		_, err := list.Join([]string{"10.0.0.1"})
@@ -123,7 +123,7 @@ func missedAt(t *testing.T, start method, rate int) float64 {
 
 	messages, refused, missed := seconds*rate, 0, 0
 	for i := range messages {
-		msg := fmt.Appendf(nil, "products/%011d", i)
+		msg := fmt.Appendf(nil, "products/%023d", i)
 		inboxes[i%size].add(msg)
 		if senders[i%size](msg) != nil {
 			refused++
@@ -145,7 +145,7 @@ func TestHighestRate(t *testing.T) {
 	}
 	goal := 20
 	if *rateMembers <= 8 {
-		goal = 5000
+		goal = 2000
 	}
 	fmt.Printf("| | highest rate among %d | missed at the next rate among %[1]d |\n|---|--:|--:|\n", *rateMembers)
 	for _, m := range []struct {

@@ -66,20 +66,61 @@ func (b *Bus) handle(records []byte) (messages []*record) {
 	return messages
 }
 
-// deliver makes one call of Receive at a time, although each repair over TCP has a goroutine of its own.
+// deliver adds messages to the backlog, and calls Receive until the backlog is empty, unless another goroutine does. So there is one call at a time, and
+// no repair over TCP waits on a goroutine of its own.
 func (b *Bus) deliver(messages []*record) {
-	if len(messages) == 0 || b.options.Receive == nil {
+	if b.options.Receive == nil {
 		return
 	}
+	for waits := b.enqueue(messages); waits && b.takeTurn(); waits = b.enqueue(nil) {
+		b.receiveAll()
+	}
+}
+
+// enqueue reports whether any message waits.
+func (b *Bus) enqueue(messages []*record) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, r := range messages {
+		if !b.backlog.push(r) {
+			b.core.history.miss(r.name)
+			wake(b.missed)
+		}
+	}
+	return len(b.backlog.records) > 0
+}
+
+func (b *Bus) takeTurn() bool {
 	select {
 	case b.receiving <- struct{}{}:
-	case <-b.ended:
-		return
+		return true
+	default:
+		return false
 	}
+}
+
+// receiveAll must follow takeTurn.
+func (b *Bus) receiveAll() {
 	defer func() { <-b.receiving }()
-	for _, r := range messages {
+	for r := b.nextMessage(); r != nil; r = b.nextMessage() {
 		b.options.Receive(r.name, bytes.Clone(r.payload))
 	}
+}
+
+// nextMessage returns nil if no message waits, or after Shutdown.
+func (b *Bus) nextMessage() *record {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	select {
+	case <-b.ended:
+		b.backlog = backlog{}
+	default:
+	}
+	r := b.backlog.pop()
+	if r == nil {
+		wake(b.counted)
+	}
+	return r
 }
 
 // missLoop calls Options.Missed.

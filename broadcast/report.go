@@ -6,6 +6,7 @@ import "github.com/swimguard/memberlist/internal/meter"
 // program's code: it may be slow, or call the Bus.
 func (b *Bus) reportLoop(m *meter.Meter) {
 	m.Report(meter.BroadcastQueued, 0) // a global sink learns that there is a Bus
+	m.Report(meter.BroadcastBacklog, 0)
 	var reported Stats
 	for running := true; running; {
 		select {
@@ -15,7 +16,7 @@ func (b *Bus) reportLoop(m *meter.Meter) {
 		}
 		stats := b.Stats()
 		if !running {
-			stats.Queued = 0 // a sink may outlive the node
+			stats.Queued, stats.Backlog = 0, 0 // a sink may outlive the node
 		}
 		reportChanges(m, reported, stats)
 		reported = stats
@@ -35,5 +36,8 @@ func reportChanges(m *meter.Meter, before, now Stats) {
 	count(meter.BroadcastRefused, now.Refused-before.Refused)
 	if now.Queued != before.Queued {
 		m.Report(meter.BroadcastQueued, now.Queued)
+	}
+	if now.Backlog != before.Backlog {
+		m.Report(meter.BroadcastBacklog, now.Backlog)
 	}
 }

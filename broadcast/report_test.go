@@ -82,7 +82,7 @@ func TestOnlyABusHasTheSeriesOfTheDashboard(t *testing.T) {
 	dashboard, err := os.ReadFile("../deploy/grafana-dashboard.json")
 	must(t, err)
 	names := regexp.MustCompile(`memberlist_broadcast_\w+`).FindAllString(string(dashboard), -1)
-	if len(names) != 6 {
+	if len(names) != 7 {
 		t.Fatal("the dashboard has", names)
 	}
 	synctest.Test(t, func(t *testing.T) {

@@ -57,16 +57,17 @@ func (c *core) resend(now time.Time) {
 			delete(u.made, number)
 		}
 	}
-	if len(records) == 0 || len(c.peers) == 0 || c.hasOwnBacklog() {
+	peers := slices.DeleteFunc(slices.Clone(c.peers), (*peer).ignores)
+	if len(records) == 0 || len(peers) == 0 || c.hasOwnBacklog() {
 		return
 	}
 	packet, n := pack(now, records, c.room)
 	u.resent = records[n-1].number
 	digest := c.newControl(now, verbDigest, false).packet()
-	for _, p := range c.peers {
+	for _, p := range peers {
 		c.emit(p.node, false, append(repeat(packet, p.copies), digest)...)
 	}
-	anyPeer := c.peers[c.random(len(c.peers))].node
+	anyPeer := peers[c.random(len(peers))].node
 	if n < len(records) { // one packet in a tick may not keep up, so ask which messages are really missing
 		c.sendOffer(now, anyPeer, copies)
 	}

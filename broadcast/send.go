@@ -94,6 +94,9 @@ func (b *Bus) write(s send) {
 	defer b.mu.Unlock()
 	b.writes.end(s.write)
 	b.core.stats.NotWritten += failed
+	if s.overTCP {
+		b.core.wroteOverTCP(time.Now(), s.to, failed == 0)
+	}
 }
 
 // memberLoop follows the events, and ends the other loops after Shutdown.

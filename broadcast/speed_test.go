@@ -24,7 +24,13 @@ var (
 	speedMember = flag.String("speed.member", "", "internal: be a process of TestSpeed, with this name")
 )
 
-const speedSeconds = 5
+const (
+	speedSeconds = 5
+	headers      = 28 // of IPv4 and UDP
+)
+
+// podName returns a name of 22 bytes.
+func podName(i int) string { return fmt.Sprintf("cache-7d4b9c6f58-%05d", i) }
 
 func byBestEffort(t *testing.T, conf *memberlist.Config, in *inbox) (*memberlist.Memberlist, func([]byte) error) {
 	list, _ := byQueue(0, false)(t, conf, in)
@@ -76,12 +82,12 @@ func inVirtualTime(t *testing.T, start method, size, rate int) (delays []time.Du
 		var sent atomic.Int64
 		network := memberlisttest.New(memberlisttest.Options{
 			Faults: memberlisttest.Faults{Latency: time.Millisecond},
-			Tap:    func(_, _ string, packet []byte) { sent.Add(int64(len(packet))) },
+			Tap:    func(_, _ string, packet []byte) { sent.Add(int64(headers + len(packet))) },
 		})
 		t.Cleanup(network.Close)
 		var senders []func()
 		for i := range size {
-			list, send, result := timedMember(t, start, config(network, fmt.Sprint("m", i)))
+			list, send, result := timedMember(t, start, config(network, podName(i)))
 			defer func() { delays = append(delays, result()...) }()
 			_, err := list.Join([]string{"10.0.0.1"})
 			must(t, err)
@@ -117,7 +123,7 @@ func inProcesses(t *testing.T, size, rate int) (delays []time.Duration, due int)
 	var seeds []string
 	var senders []func()
 	for i := range size {
-		args := []string{"-test.run=" + t.Name(), "-speed", fmt.Sprint("-speed.member=m", i)}
+		args := []string{"-test.run=" + t.Name(), "-speed", "-speed.member=" + podName(i)}
 		cmd := exec.Command(os.Args[0], append(args, seeds...)...)
 		in, err := cmd.StdinPipe()
 		must(t, err)
@@ -167,9 +173,9 @@ func TestSpeed(t *testing.T) {
 			fmt.Println("| | ms among 16 processes | ms among 128 | bytes for a delivery | missed |\n|---|--:|--:|--:|--:|")
 			fmt.Printf("| %s | %.1f (%.1f) | %.0f (%.0f) | %d | %d |\n", name,
 				percentile(small, 50), percentile(small, 99), percentile(large, 50), percentile(large, 99), bytes, missed)
-			isGood := percentile(small, 50) <= 5 && percentile(large, 50) <= 40 && bytes <= 300 && missed == 0
+			isGood := percentile(small, 50) <= 5 && percentile(large, 50) <= 40 && bytes <= 450 && missed == 0
 			if hasGoals && !isGood {
-				t.Error("want at most 5 ms, 40 ms, 300 bytes and no miss")
+				t.Error("want at most 5 ms, 40 ms, 450 bytes and no miss")
 			}
 		})
 	}

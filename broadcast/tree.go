@@ -88,7 +88,9 @@ func (c *core) sendAlongTree(now time.Time) {
 			c.outbox.hurry()
 		}
 		for _, to := range nodes {
-			c.emit(to, false, packet)
+			if p := c.peerNamed(to.Name); p == nil || !p.ignores() {
+				c.emit(to, false, packet)
+			}
 		}
 	}
 }

@@ -63,6 +63,7 @@ func NodeMetrics(list *memberlist.Memberlist) *MetricSink {
 	sink.SetGauge([]string{meter.HealthScore.Name}, float32(list.GetHealthScore())) // it is reported only when it changes
 	if m.HasBus.Load() {
 		sink.SetGauge([]string{meter.BroadcastQueued.Name}, 0)
+		sink.SetGauge([]string{meter.BroadcastBacklog.Name}, 0)
 	}
 	m.SetNodeSink(sink)
 	return m.NodeSink().(*MetricSink)

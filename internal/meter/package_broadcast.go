@@ -16,6 +16,8 @@ var (
 		"Calls of Bus.Send that returned ErrQueueFull.")
 	BroadcastQueued = define(Gauge, "broadcast.queued", "bytes",
 		"Bytes of broadcasts that wait to be sent or forwarded.")
+	BroadcastBacklog = define(Gauge, "broadcast.backlog", "messages",
+		"Broadcasts that wait for Options.Receive. It rises while that function is too slow.")
 )
 
 // OfBroadcast reports whether only a node of package broadcast has this metric.

@@ -22,6 +22,10 @@ func TestBroadcastRollsFromItsFirstRelease(t *testing.T) {
 	runBeside(t, "d042068", "broadcast", "testdata/rollbus", ".")
 }
 
+func TestBroadcastRollsFromItsFirstReleaseWithRepair(t *testing.T) {
+	runBeside(t, "2b42d07", "broadcast", "testdata/rollbus", "TestRolloutAndBackWithLoss/names")
+}
+
 // runBeside runs tests that have members of two releases in one process, in virtual time. An overlay gives them a
 // folder of the release under another import path.
 func runBeside(t *testing.T, release, folder, tests, pattern string) {

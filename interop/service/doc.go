@@ -15,7 +15,8 @@
 //	planted_test.go     faults of the product that the checks must find; the flag -unmend plants them
 //
 // A failure prints its seed and a shrunk day. Goroutines do not run in the same order twice, so the day may pass when
-// it is repeated. The failure counts all the same. In a day, n1 is a host, and n1-7 a replica on it. The line
+// it is repeated. The failure counts all the same. A day begins with a line such as "cluster nodes=3 ends=2m state=dir".
+// In it, n1 is a host, and n1-7 a replica on it. The line
 // "53s udp n1 share=0.7 for=2m in" drops 70 % of that host's inbound UDP from second 53 on. To run a day with all logs,
 // paste it into day.txt:
 //

@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/view"
 )
 
-// This file checks docs/guarantees.md, line by line, and knows no exception that the page lacks.
+// This file checks docs/guarantees.md, line by line. An exception that the page lacks belongs into finer_test.go.
 // The caller of each method must hold mu.
 
 // The lines of the page.

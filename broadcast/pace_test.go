@@ -1,0 +1,65 @@
+package broadcast
+
+import (
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/memberlisttest"
+)
+
+// offerLoad lets the members try to send 1,000 bytes in each millisecond, and returns how many messages they have sent.
+func (c *cluster) offerLoad(d time.Duration, senders ...*member) (sent int) {
+	for i := range int(d / time.Millisecond) {
+		if senders[i%len(senders)].Send(make([]byte, 1000)) == nil {
+			sent++
+		}
+		time.Sleep(time.Millisecond)
+	}
+	return sent
+}
+
+func TestPaceIsQuickWhileThePeersKeepUp(t *testing.T) {
+	testkit.Heavy(t)
+	inCluster(t, 4, func(c *cluster) {
+		if sent := c.offerLoad(3*time.Second, c.members...); sent != 3000 {
+			c.t.Errorf("%d of 3,000 messages were accepted", sent)
+		}
+	})
+}
+
+func TestQuickPaceNeedsARecentAckOfEachPeer(t *testing.T) {
+	c, now := coreThatSent()
+	isQuick := func(at time.Time) bool {
+		c.setPace(at)
+		return c.outbox.isQuick
+	}
+	c.sendDigests(now)
+	for _, p := range c.peers {
+		if isQuick(now) {
+			t.Errorf("the pace is quick before the ack of %s", p.node.Name)
+		}
+		c.handleAck(now.Add(quickFor/2), fullAck(c, p))
+	}
+	if !isQuick(now.Add(quickFor-1)) || isQuick(now.Add(quickFor)) {
+		t.Error("the quick pace does not end quickFor after the digests were sent")
+	}
+}
+
+// The links carry the slow pace, and not the quick one.
+func TestSlowLinksLoseNothing(t *testing.T) {
+	testkit.Long(t)
+	for _, bandwidth := range []int{300_000, 500_000, 750_000} {
+		inCluster(t, 4, func(c *cluster) {
+			c.SetFaults(memberlisttest.Faults{Latency: link.Latency, Bandwidth: bandwidth})
+			sent := c.offerLoad(20*time.Second, c.members...)
+			time.Sleep(time.Minute)
+			for _, m := range c.members {
+				s := m.Stats()
+				if int(s.Sent+s.Received) != sent || s.Missed > 0 || m.Memberlist().NumMembers() != 4 {
+					c.t.Errorf("%d bytes a second: %s has %+v of %d messages", bandwidth, m.name(), s, sent)
+				}
+			}
+		})
+	}
+}
