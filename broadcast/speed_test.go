@@ -173,9 +173,9 @@ func TestSpeed(t *testing.T) {
 			fmt.Println("| | ms among 16 processes | ms among 128 | bytes for a delivery | missed |\n|---|--:|--:|--:|--:|")
 			fmt.Printf("| %s | %.1f (%.1f) | %.0f (%.0f) | %d | %d |\n", name,
 				percentile(small, 50), percentile(small, 99), percentile(large, 50), percentile(large, 99), bytes, missed)
-			isGood := percentile(small, 50) <= 5 && percentile(large, 50) <= 40 && bytes <= 450 && missed == 0
+			isGood := percentile(small, 50) <= 5 && percentile(large, 50) <= 40 && bytes <= 350 && missed == 0
 			if hasGoals && !isGood {
-				t.Error("want at most 5 ms, 40 ms, 450 bytes and no miss")
+				t.Error("want at most 5 ms, 40 ms, 350 bytes and no miss")
 			}
 		})
 	}
