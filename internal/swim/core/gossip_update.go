@@ -73,7 +73,11 @@ func (c *Core) isMetaChange(n *update) bool {
 func (c *Core) queue(now time.Time, n update, headStart int) {
 	c.push(now, n, headStart)
 	sp := detailsOf(n.About).suspicion
-	c.pacer.Queued(c.health.Unsettled(now), sp != nil && len(sp.witnesses) > 0)
+	crash := sp != nil && len(sp.witnesses) > 0
+	c.pacer.Queued(c.health.Unsettled(now), crash)
+	if crash && c.prefersZone() { // most packets stay in the zone, so a few would miss members elsewhere
+		c.pacer.HurryRepeats()
+	}
 	c.wakeGossip(now)
 	if n.About == c.self {
 		c.own.announceAgain = false

@@ -114,12 +114,17 @@ func (p *Pacer) Queued(unsettled, crash bool) {
 	switch {
 	case !crash:
 	case p.accused() >= ManySuspects: // much of the gossip goes to members that have crashed, so the repeats cannot wait
-		p.updates.crashRounds = p.TransmitLimit()/max(1, p.params.GossipNodes) + 1
+		p.HurryRepeats()
 	case unsettled: // packets are being lost
 		p.updates.crashRounds = max(p.updates.crashRounds, p.freshRounds(false)+1)
 	default:
 		p.Hurry(false)
 	}
+}
+
+// HurryRepeats lets all transmissions of the update about a crash follow quickly, and not only the first ones.
+func (p *Pacer) HurryRepeats() {
+	p.updates.crashRounds = p.TransmitLimit()/max(1, p.params.GossipNodes) + 1
 }
 
 // Hurry lets the next rounds follow as quickly as those with the update about a crash.
