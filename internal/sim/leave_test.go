@@ -212,7 +212,7 @@ func TestJoiningNodeListsNoMemberThatHasLeft(t *testing.T) {
 	const size, joining = 6, 6
 	link := LocalLink
 	link.Loss = 0.02
-	for seed := range uint64(runsOf(300, 3000)) {
+	for seed := range uint64(testkit.Size(300, 50)) {
 		c := New(Options{Nodes: size + joining, Absent: joining, Seed: seed, Link: link, Warm: true})
 		c.Run(12 * time.Second)
 		within := func(d time.Duration, f func()) { c.After(time.Duration(c.rng.Int64N(int64(d))), f) }
