@@ -49,6 +49,7 @@ func init() {
 	problem.Of = func(m any) *problem.List { return m.(*Memberlist).report.Log.Problems() }
 	logs.Of = func(m any) *logs.Logger { return m.(*Memberlist).report.Log }
 	peek.SeedsOf = func(m any) peek.Seeds { return m.(*Memberlist).pushPull }
+	peek.ShareState = func(m any) { m.(*Memberlist).pushPull.ShareState() }
 }
 
 // examiner has the parts of a node that know of its problems.

@@ -9,6 +9,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/transmit"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
@@ -131,6 +132,9 @@ func (d delegate) MergeRemoteState(b []byte, join bool) {
 	for more := true; more; {
 		more = false // after Shutdown, step does nothing
 		d.step(func(c *core.Core, now time.Time) { more = c.Merge(now, merge) })
+	}
+	if merge.BroughtEvents {
+		d.spawn(&d.sends, func() { peek.ShareState(d.list) })
 	}
 }
 

@@ -403,3 +403,20 @@ func TestLeaveOfANamesakeEndsNoSearchForASeed(t *testing.T) {
 		c.equal("the seed", n.status("seed"), StatusAlive)
 	})
 }
+
+func TestEventsOfTwoClustersReachAllMembersWhenTheyBecomeOne(t *testing.T) {
+	run(t, func(c cluster) {
+		old := c.form(12)
+		young := []*node{c.start("a"), c.start("b"), c.start("c")}
+		c.join(young[1], young[0])
+		c.join(young[2], young[0])
+		c.must(old[5].UserEvent("old", nil, false))
+		c.must(young[2].UserEvent("young", nil, false))
+		pass(10 * time.Second) // their gossip ends
+		c.join(old[3], young[0])
+		pass(time.Second)
+		for _, n := range append(old, young...) {
+			c.equal("events at "+n.name, len(n.told("user")), 2)
+		}
+	})
+}

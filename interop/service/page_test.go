@@ -41,6 +41,7 @@ type ledger struct {
 	waiting  map[promise]time.Duration // since when
 	owed     map[delivery]bool
 	received map[delivery]bool
+	missed   map[delivery]bool // has explained a call of Missed
 	token    uint64
 	holder   *replica      // of token
 	ledAt    time.Duration // when there was a leader last
@@ -60,7 +61,7 @@ type delivery struct {
 }
 
 func newLedger() ledger {
-	return ledger{waiting: map[promise]time.Duration{}, owed: map[delivery]bool{}, received: map[delivery]bool{}}
+	return ledger{waiting: map[promise]time.Duration{}, owed: map[delivery]bool{}, received: map[delivery]bool{}, missed: map[delivery]bool{}}
 }
 
 // limit chooses between the two times of a line.
@@ -124,7 +125,8 @@ func (w *world) checkMembers(at *replica, healthy []*replica) {
 		}
 		mustGo := relies && (r.ended != never || w.isCutOff(r, at))
 		lingers := members[r.name] || owners[r.name]
-		if w.overdue(promise{removed, at, r}, mustGo && lingers, w.limit(40*time.Second, 5*time.Minute)) {
+		isDue := w.overdue(promise{removed, at, r}, mustGo, w.limit(40*time.Second, 5*time.Minute))
+		if isDue && lingers {
 			w.violate(removed, "%v has stopped or is cut off, and %v still has it: in Members %v, in ring %v", r, at, members[r.name], owners[r.name])
 		}
 
@@ -226,14 +228,16 @@ func (w *world) checkDeliveries(healthy []*replica) {
 }
 
 // checkMissed follows a call of Missed, which does not name the message. So a lost message that the page
-// does not promise explains it.
+// does not promise explains one call.
 func (w *world) checkMissed(r *replica, from string) {
-	isExplained := slices.ContainsFunc(w.writes, func(changed *write) bool {
+	lost := slices.IndexFunc(w.writes, func(changed *write) bool {
 		d := delivery{changed, r}
 		isForIt := changed.knownBy[0].name == from && changed.at >= r.started-time.Second
-		return isForIt && !w.ledger.received[d] && !w.ledger.owed[d]
+		return isForIt && !w.ledger.received[d] && !w.ledger.owed[d] && !w.ledger.missed[d]
 	})
-	if !isExplained && slices.Contains(w.healthy(), r) {
+	if lost >= 0 {
+		w.ledger.missed[delivery{w.writes[lost], r}] = true
+	} else if slices.Contains(w.healthy(), r) {
 		w.violate(neverMissed, "%v has missed a message of %s", r, from)
 	}
 }

@@ -111,3 +111,15 @@ func (c *Core) TellOfMerger(now time.Time, members []swim.Endpoint) {
 		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to, Peek: true}, nil)
 	}
 }
+
+// ShareState begins a push/pull with the user state, with each of these members that can still be asked.
+func (c *Core) ShareState(now time.Time, names []string) {
+	if c.p.PushPullInterval <= 0 || c.leaving {
+		return
+	}
+	for _, name := range names {
+		if m := c.table.Named(name); m != nil && c.isPartner(now, m) {
+			c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: m.Endpoint(), Peek: true, User: true}, nil)
+		}
+	}
+}
