@@ -13,7 +13,7 @@ func TestFieldsOfCentralStructs(t *testing.T) {
 	}{
 		{".", "Memberlist", 17},
 		{"internal/swim/core", "Core", 46},
-		{"serf", "Serf", 35},
+		{"serf", "Serf", 36},
 		{"status", "Server", 16},
 		{"cmd/memberlist/internal/agent", "Agent", 34},
 	} {
