@@ -120,7 +120,7 @@
 //
 // That wait ends after 1 s, because the callback may be waiting for the reader. From then until
 // no more events wait, or for a minute if it happens twice, readers see each change while its
-// callback runs. The node logs one warning, and later waits end after 100 ms.
+// callback runs. The node logs one warning, and the waits of the next minute end after 100 ms.
 // [ConfigAdditions.MembersWait] sets another limit, or switches the wait off. With a [ChannelEventDelegate],
 // or a type that embeds one, the list changes first, and then the event is sent: a program
 // that receives the event finds the change in the list.

@@ -2,6 +2,7 @@ package memberlist
 
 import (
 	"cmp"
+	"errors"
 	"runtime"
 	"slices"
 	"strings"
@@ -145,14 +146,15 @@ const refusalCounts = 30 * time.Second
 func (e *examination) seeds(c *core.Condition) {
 	s := &e.status
 	s.NoSeed = c.NoSeed
-	if s.Alone {
-		s.JoinError = e.report.JoinError()
+	joinErr := e.report.JoinError()
+	if s.Alone && joinErr != nil {
+		s.JoinError = strings.ReplaceAll(joinErr.Error(), "\n", "; ")
 	}
 	for _, at := range c.OnOtherNetworks {
 		c.Listed[at] = !e.report.Seeds.Refuses(at)
 	}
 	absent := e.report.Seeds.Absence(c.Listed)
-	failed := s.JoinError != "" && s.JoinError != pushpull.ErrNobodyElse.Error()
+	failed := s.JoinError != "" && !errors.Is(joinErr, pushpull.ErrNobodyElse)
 	hasList, isNew := len(c.Listed) > 0 && e.report.Seeds.Current(), !e.report.HasJoined()
 	missesOthers := s.Alone && (failed || !c.OnlySeed)
 	if hasList {

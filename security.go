@@ -39,6 +39,7 @@ type Readiness struct {
 
 	// Lost members have failed, and may come back with the keys that they had. MayUse and MayRemove ignore them.
 	// They are listed for Config.HealTimeout. If healing is off, they are listed for about GossipToTheDeadTime.
+	// [Memberlist.Forget] takes one out at once.
 	Lost []string
 
 	// OldSealing members have SealCompatible, or do not know version 2 of the encryption.
@@ -123,7 +124,7 @@ func (m *Memberlist) readinessByTable() (r *Readiness, members []*swim.Node) {
 	m.driver.Read(func(s *core.Core) {
 		r.Lost, r.Left = s.LostNames(), s.Search().Left(time.Now())
 		for member := range s.Members {
-			if member.State == swim.Dead {
+			if member.State == swim.Dead && !member.Forgotten {
 				r.Lost = append(r.Lost, member.Name)
 			}
 			if member.Gone() {

@@ -11,6 +11,7 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/inbox"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // internal/swim/core/state.go and the files beside it decide which state a member is in.
@@ -115,6 +116,11 @@ func init() {
 			clusterIDs = c.ClusterIDs()
 		})
 		return nodes, clusterIDs
+	}
+	peek.Records = func(ctx context.Context, list any) any {
+		records := wait.NewLatest[*Node]()
+		list.(*Memberlist).driver.FollowRecords(ctx, func(n *swim.Node) { records.Put(n.Name, (*Node)(n)) })
+		return records
 	}
 }
 

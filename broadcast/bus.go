@@ -40,7 +40,7 @@ type Bus struct {
 	counted       chan struct{} // wakes reportLoop
 	ended         chan struct{} // closed after Shutdown
 	receiving     chan struct{} // full during a call of Receive
-	hasEvent      atomic.Bool   // since sendLoop has read the members
+	hasEvent      atomic.Bool   // a member has changed since sendLoop has read the members
 
 	mu      sync.Mutex // leaf
 	core    core

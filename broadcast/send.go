@@ -12,16 +12,18 @@ import (
 
 // sendLoop runs the steps of the core. It has no timer while nothing is due.
 func (b *Bus) sendLoop() {
-	var viewHash uint64
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	records := peek.FollowRecords(ctx, b.list)
 	var lostRead time.Time
 	for {
 		var timer <-chan time.Time
+		if len(records.Take()) > 0 {
+			b.hasEvent.Store(true)
+		}
 		if !b.isUnused() {
-			hasEvent := b.hasEvent.Swap(false)
-			hash := b.list.ViewHash()
-			hasChanged := hasEvent || hash != viewHash
+			hasChanged := b.hasEvent.Swap(false)
 			if hasChanged {
-				viewHash = hash
 				b.setMembers(peek.Members(b.list), b.list.RunningMembers())
 			}
 			if hasChanged || time.Since(lostRead) >= tickPause { // Forget and HealTimeout cause no change
@@ -36,6 +38,7 @@ func (b *Bus) sendLoop() {
 		case <-b.ended:
 			return
 		case <-b.input:
+		case <-records.Ready():
 		case <-timer:
 		}
 	}

@@ -1,30 +1,23 @@
 package quictransport
 
 import (
-	"context"
+	"fmt"
+	"net"
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/test/hubtest"
-	"github.com/swimguard/memberlist/seeds"
 )
 
-func TestFirstNodeIsReadyUnlessASeedRefusesIt(t *testing.T) {
-	for _, runs := range []bool{false, true} {
-		hubtest.Run(t, open, func(c *hubtest.Cluster) {
-			first := c.Start("first", c.Authority.Config("first"))
-			other := c.Start("other", hubtest.NewAuthority().Config("other"))
-			source := hubtest.Must(seeds.Parse(append(first.Seed(), other.Seed()...)...))
-			if !runs {
-				other.Shutdown()
-			}
-			ctx, cancel := context.WithTimeout(c.Context(), 75*time.Second)
-			defer cancel()
-			ready := false
-			seeds.Follow(ctx, first.Memberlist, source, seeds.OnReady(func() { ready = true }))
-			if ready == runs {
-				c.Errorf("the other seed runs: %v; ready: %v", runs, ready)
-			}
-		})
+func TestFirstNodeIsReadyUnlessASeedRefusesIt(t *testing.T) { hubtest.FirstNodeIsReady(t, open) }
+
+func TestIPv6SeedOnAnIPv4SocketIsNobody(t *testing.T) {
+	socket := hubtest.Must(net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)}))
+	transport := hubtest.Must(New(Config{Conn: socket, TLS: hubtest.NewAuthority().Config("first")}))
+	defer transport.Shutdown()
+	_, err := transport.DialTimeout(fmt.Sprintf("[::1]:%d", socket.LocalAddr().(*net.UDPAddr).Port), time.Minute)
+	if !sockets.FoundNobody(err) {
+		t.Errorf("%v counts as an answer", err)
 	}
 }

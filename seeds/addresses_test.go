@@ -250,7 +250,6 @@ func TestJoinNamesTheProtocolThatHasAnswered(t *testing.T) {
 	for answer, want := range map[string]string{
 		"HTTP/1.1 400 Bad Request\r\n\r\n": "an HTTP server has answered",
 		"SSH-2.0-x\r\n":                    "an SSH server has answered",
-		"\x15\x03\x01\x00\x02\x02\x46":     "a TLS server has answered",
 	} {
 		for kind, change := range map[error]func(*memberlist.Config){
 			memberlist.ErrMalformed:    func(*memberlist.Config) {},

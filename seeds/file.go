@@ -67,6 +67,9 @@ func check(word string) error {
 	if strings.Contains(word, "://") || strings.HasPrefix(word, "//") {
 		return errors.New("write host[:port], not a URL; # begins a comment")
 	}
+	if err := resolve.RefuseDiscoveryPrefix(word); err != nil {
+		return err
+	}
 	for _, r := range word[strings.IndexByte(word, '/')+1:] {
 		if !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune(".-_:[]%/", r) {
 			return fmt.Errorf("%q cannot be part of host[:port]", r)

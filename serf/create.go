@@ -11,6 +11,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/serf/internal/core"
@@ -55,7 +56,8 @@ func Create(conf *Config) (*Serf, error) {
 		s.stop()
 		return nil, fmt.Errorf("Failed to create memberlist: %w", err)
 	}
-	s.step(func(c *core.Core, _ time.Time) { c.AskForRunning(s.running, s.runs) })
+	records := peek.FollowRecords(s.ctx, s.list)
+	s.step(func(*core.Core, time.Time) { s.records = records })
 	s.meter.BelongTo(meter.Of(s.list))
 	s.log.BelongTo(problem.Of(s.list))
 	s.list.GossipSoon() // the delegates are ready, and need no grace period
@@ -106,7 +108,7 @@ func newSerf(original *Config, conf Config) *Serf {
 	return s
 }
 
-// maintenanceLoop reaps members and measures the queues, from Create to Shutdown.
+// maintenanceLoop reaps members, measures the queues, and starts a step when a hidden member changes, from Create to Shutdown.
 func (s *Serf) maintenanceLoop() {
 	defer s.callbacks.Leave()
 	<-s.created
@@ -117,6 +119,8 @@ func (s *Serf) maintenanceLoop() {
 			s.renewParams()
 			s.reap()
 			reap = time.After(setting(s.live().ReapInterval, defaults.ReapInterval))
+		case <-s.records.Ready():
+			s.step(func(*core.Core, time.Time) {})
 		case <-measure:
 			s.renewParams()
 			s.measureQueues()

@@ -105,15 +105,6 @@ func (d delegate) LocalState(bool) []byte {
 	return read(d.Serf, (*core.Core).State).Encode()
 }
 
-// running is RunningMembers for the protocol.
-func (s *Serf) running() []*core.Node { return coreNodes(s.list.RunningMembers()) }
-
-// runs reports whether RunningMembers has that name.
-func (s *Serf) runs(name string) bool {
-	why, known := s.list.Explain(name)
-	return known && (why.State == memberlist.StateAlive || why.State == memberlist.StateSuspect)
-}
-
 func coreNodes(members []*memberlist.Node) []*core.Node {
 	nodes := make([]*core.Node, len(members))
 	for i, n := range members {

@@ -195,18 +195,11 @@ func TestKeysRotateWhileANewcomerIsUnconfirmed(t *testing.T) {
 	})
 }
 
-func TestReplyToAnUnknownAskerCopiesNoTable(t *testing.T) {
+func TestHiddenMemberThatLeavesWithoutAnIntentHasLeft(t *testing.T) {
 	run(t, func(c cluster) {
-		n := c.form(2)[0]
-		copies := 0
-		n.decide(func(protocol *core.Core, now time.Time) {
-			protocol.AskForRunning(func() []*core.Node { copies++; return n.Serf.running() }, n.runs)
-			for _, name := range []string{"unknown", "n1"} { // the address is not that of n1
-				r := &core.Request{Deadline: now}
-				r.SourceNode = name
-				c.equal("error", protocol.Respond(now, r, []byte{0}), nil)
-			}
-			c.equal("copies", copies, 0)
-		})
+		others, held := c.formWithHeld(3)
+		c.must(held.list.Leave(time.Second))
+		pass(2 * time.Second)
+		c.allSee(others, held.name, StatusLeft)
 	})
 }

@@ -105,7 +105,7 @@ func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
 }
 
 // notSaved begins the message of a member whose KeyringFile lacks its present keys.
-const notSaved = "Failed to write keyring file: "
+const notSaved = keyfile.NotSaved
 
 // save writes Config.KeyringFile, if there is one.
 func (k *KeyManager) save(ring *memberlist.Keyring) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
@@ -155,7 +156,7 @@ func (k *KeyManager) check(ctx context.Context, key string, objection func(key s
 	for name, a := range answers {
 		if a == nil || !a.Result {
 			reasons = append(reasons, fmt.Sprintf("%s has not listed its keys (%s)", human.Name(name), human.Text(sum.Messages[name])))
-		} else if cause, ok := strings.CutPrefix(a.Message, notSaved); ok {
+		} else if cause, ok := keyfile.Unsaved(a.Message); ok {
 			reasons = append(reasons, fmt.Sprintf("%s cannot save its keys (%s)", human.Name(name), human.Text(cause)))
 		} else if why := objection(key, a, inUse); why != "" {
 			reasons = append(reasons, human.Name(name)+" "+why)
@@ -167,10 +168,14 @@ func (k *KeyManager) check(ctx context.Context, key string, objection func(key s
 		}
 	}
 	slices.Sort(reasons)
-	if len(reasons) > 0 {
-		return fmt.Errorf("%w: %s", ErrKeysNotReady, strings.Join(reasons, ", "))
+	if len(reasons) == 0 {
+		return nil
 	}
-	return nil
+	err = fmt.Errorf("%w: %s", ErrKeysNotReady, strings.Join(reasons, ", "))
+	if slices.Contains(slices.Collect(maps.Values(sum.Messages)), keyfile.Locked) {
+		return reason.Tag(err, keyfile.ErrLocked)
+	}
+	return err
 }
 
 // keyAnswers has the answer of each member that was asked, or nil if it was silent.

@@ -33,9 +33,10 @@ type Serf struct {
 	created chan struct{}
 
 	// mu guards this group of fields. A goroutine that holds it does no I/O, does not wait, and calls
-	// neither the program nor memberlist, except for RunningMembers and Explain, whose lock is never held during a callback.
+	// neither the program nor memberlist.
 	mu          sync.Mutex
 	core        *core.Core
+	records     *wait.Latest[*memberlist.Node] // see peek.FollowRecords; Create sets it once
 	state       SerfState
 	meta        []byte   // this node's tags
 	callersConf *Config  // programs read the present tags there

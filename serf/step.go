@@ -24,11 +24,22 @@ func (s *Serf) decide(input func(c *core.Core, now time.Time)) (fx core.Effects)
 	defer s.mu.Unlock()
 	if s.state != SerfShutdown {
 		now := time.Now()
+		s.takeRecords(now)
 		input(s.core, now)
 		fx = s.core.Take()
 		s.settle(now, &fx)
 	}
 	return fx
+}
+
+// takeRecords precedes each input, so that a member is known to be hidden before its leave event. s.mu must be held.
+func (s *Serf) takeRecords(now time.Time) {
+	if s.records == nil { // Create has not set it yet
+		return
+	}
+	for _, n := range s.records.Take() {
+		s.core.HandleRecord(now, (*core.Node)(n))
+	}
 }
 
 // read asks the protocol something, also after Shutdown.

@@ -69,3 +69,20 @@ func TestHiddenMemberIsAskedForSettingsAndSeenToLeave(t *testing.T) {
 		}
 	})
 }
+
+func TestMemberThatFlapDampingHidesIsSeenToLeave(t *testing.T) {
+	inRacks(t, status.Options{}, func(t *testing.T, c *racks) {
+		list := c.nodes["a1"].Memberlist()
+		for why, _ := list.Explain("b2"); why.HeldUntil.IsZero(); why, _ = list.Explain("b2") {
+			c.nodes["b2"].Shutdown()
+			time.Sleep(15 * time.Second)
+			c.start("b2", func(*memberlist.Config) {})
+			time.Sleep(3 * time.Second)
+		}
+		c.nodes["b2"].Memberlist().Leave(time.Second)
+		time.Sleep(2 * time.Second)
+		if e := read[status.Explanation](c, "/v1/explain?member=b2"); e.State != "left" {
+			t.Errorf("b2 is %s", e.State)
+		}
+	})
+}

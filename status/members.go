@@ -141,11 +141,8 @@ func (s *Server) catchUp(nodes []*memberlist.Node) {
 		delete(missing, n.Name)
 		s.note(n)
 	}
-	for name, n := range missing {
+	for _, n := range missing {
 		n.State = memberlist.StateDead
-		if why, _ := s.list.Explain(name); why.State == memberlist.StateLeft {
-			n.State = why.State
-		}
 		s.Publish(s.note(&n))
 	}
 }
@@ -166,12 +163,13 @@ func (s *Server) note(n *memberlist.Node) Event {
 	s.members.version++
 	switch {
 	case n.State == memberlist.StateDead, n.State == memberlist.StateLeft:
-		e.Event, e.Text, r.verdict = stateWords[n.State], why.Cause(), why
-		r.change(n.State, time.Now())
-		signal(s.members.wentAway)
-		if why.LossPercent > 0 {
-			s.loops.Go(func() { s.awaitLeave(n.Name) })
+		state := n.State
+		if why.State == memberlist.StateLeft { // this event may be late, and none follows the leave of a hidden member
+			state = why.State
 		}
+		e.Event, e.Text, r.verdict = stateWords[state], why.Cause(), why
+		r.change(state, time.Now())
+		signal(s.members.wentAway)
 	case r.changes == nil:
 		e.Event = "joined"
 		r.change(memberlist.StateAlive, cmp.Or(why.Since, time.Now()))
@@ -182,15 +180,18 @@ func (s *Server) note(n *memberlist.Node) Event {
 	return e
 }
 
-// awaitLeave follows a member while it is hidden for its packet loss, because its leave would cause no event.
-func (s *Server) awaitLeave(name string) {
-	for wait.Sleep(s.ctx, time.Second) {
-		why, _ := s.list.Explain(name)
-		if why.State == memberlist.StateLeft {
-			s.Forget(name, false)
-		}
-		if why.LossPercent == 0 {
+// recordLoop shows a failed member as left if it leaves while it is hidden, which causes no event.
+func (s *Server) recordLoop(records *wait.Latest[*memberlist.Node]) {
+	for {
+		select {
+		case <-s.ctx.Done():
 			return
+		case <-records.Ready():
+		}
+		for _, n := range records.Take() {
+			if n.State == memberlist.StateLeft {
+				s.Forget(n.Name, false)
+			}
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/serf"
 )
@@ -134,6 +135,8 @@ func New(list *memberlist.Memberlist, o Options) *Server {
 	s.Handle("GET /v1/view/owners", view.needsGroup(view.serveOwners))
 	s.Handle("POST /v1/view/found", view.needsGroup(view.serveFound))
 
+	records := peek.FollowRecords(s.ctx, list)
+	s.loops.Go(func() { s.recordLoop(records) })
 	nodes, events := list.Subscribe(s.ctx)
 	s.catchUp(nodes)
 	s.loops.Go(func() { s.memberLoop(events) })

@@ -9,7 +9,6 @@ import (
 	"math"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
@@ -103,7 +102,7 @@ func serfAgent(args []string, std streams) int {
 	case errors.Is(err, flag.ErrHelp):
 		fmt.Fprint(std.err, serfAgentUsage)
 	case err != nil:
-		c.say("==> %s", agent.InSerfsWords(strings.Join(strings.Fields(err.Error()), " ")))
+		c.say("==> %s", agent.InSerfsWords(err))
 		return exitFailed
 	}
 	return exitOK

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -103,6 +104,8 @@ func (c *client) open(ctx context.Context, request string, body any) (io.ReadClo
 	var refusal httpapi.Error
 	json.NewDecoder(io.LimitReader(answer.Body, maxAnswer)).Decode(&refusal)
 	switch {
+	case c.needsAnAgent(ctx, request, answer.StatusCode, refusal):
+		return nil, errProgram
 	case refusal.Text == "":
 		return nil, c.notAnAgent(answer.Status)
 	case answer.StatusCode == http.StatusUnauthorized:
@@ -113,6 +116,27 @@ func (c *client) open(ctx context.Context, request string, body any) (io.ReadClo
 		return nil, exitError{exitNo, refusal.Text}
 	}
 	return nil, &refusal
+}
+
+// agentInfo is a request that every agent answers, and no program that serves package status.
+const agentInfo = "GET /v1/agent/info"
+
+var errProgram = errors.New("that needs an agent, and -agent is the status page of a program; these work there: info, members, explain, map, rtt, watch, view, debug")
+
+// needsAnAgent reports whether a request has failed because it is for agents only.
+func (c *client) needsAnAgent(ctx context.Context, request string, code int, refusal httpapi.Error) bool {
+	if request == agentInfo {
+		return code == http.StatusNotFound && refusal.Text != ""
+	}
+	mayLackPath := slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed}, code)
+	if !mayLackPath || !strings.Contains(request, " /v1/agent/") {
+		return false
+	}
+	answer, err := c.open(ctx, agentInfo, nil)
+	if err == nil {
+		answer.Close()
+	}
+	return errors.Is(err, errProgram)
 }
 
 // maxAnswer is in bytes. The largest answer is a full probe log, with about 30 MB.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -17,52 +18,104 @@ import (
 
 var infoVerb = verb{
 	name: "info", summary: "show the agent's health and load, and settings that differ", timeout: usualTimeout,
-	help: "Shows the agent's problems, each with a remedy, and its load. It also compares the\nmember list and the settings with other members, and names those that differ.",
-	define: func(*flag.FlagSet) action {
-		return func(c *client, _ []string) error {
-			node, err := call[status.InfoWithProblems](c, "GET /v1/info", nil)
-			if err != nil {
-				return err
-			}
-			own, errOwn := call[agent.Info](c, "GET /v1/agent/info", nil)
-			settings, err := call[status.Settings](c, "GET /v1/settings", nil)
-			err = cmp.Or(errOwn, err)
-			if err != nil || c.printedJSON(map[string]any{"node": node, "agent": own, "settings": settings}) {
-				return err
-			}
-			events, _ := strconv.Atoi(own.Serf["event_queue"]) // a plain agent has no such numbers
-			undelivered, _ := strconv.Atoi(own.Serf["event_backlog"])
-			display.Table(c.out, [][]string{
-				{"member", node.Status},
-				{"view", agreement(node.Info, settings)},
-				{"agent", fmt.Sprintf("%s, up %s, map %s", own.Version, human.Duration(node.Now.Sub(node.Started)), node.Map)},
-				{"health", fmt.Sprintf("%d (0 is good), %s", node.Health, isOrNot(node.Doubtful, "degraded"))},
-				{"packets", fmt.Sprintf("in %s/s, out %s/s, %s", display.Size(own.In), display.Size(own.Out), isOrNot(own.Encrypted, "encrypted"))},
-				{"waiting", fmt.Sprintf("%s for gossip, %s among them, %d for handlers", display.Count(own.Queue, "message"), display.Count(events, "event"), node.EventBacklog+undelivered+own.HandlerBacklog)},
-				{"settings", fmt.Sprintf("compared on %d of %s", settings.Answered, display.Count(settings.Members, "member"))},
-			})
-			for _, p := range node.Problems {
-				c.say("remedy for %s: %s", p.Code, p.Remedy)
-			}
-			older := node.Problems == nil // the agent's release has no such list
-			if older && slices.ContainsFunc(own.Config, func(s agent.Setting) bool { return s.Name == "plaintext" && s.Value != "refuse" }) {
-				c.say(`warning: a stranger can join, because this agent accepts plaintext; "memberlist keys" names the next step`)
-			}
-			if why := node.NoQuickDetection; !strings.Contains(node.Status, why) {
-				c.say("no quick detection of this agent's crash: %s", why)
-			}
-			if older && node.NoSeed {
-				c.say("warning: no seed is a member, so the cluster may have split; check the addresses of -join, and the agents there")
-			}
-			if own.ReloadError != "" {
-				c.say("warning: the last reload has failed, and so may a restart: %s", own.ReloadError)
-			}
-			for _, name := range slices.Sorted(maps.Keys(settings.Values)) {
-				c.printDifferences(name, settings.Values[name])
-			}
-			return nil
+	help:   "Shows the agent's problems, each with a remedy, its load, and the failed members.\nIt also compares the member list and the settings with other members, and names those\nthat differ.",
+	define: func(*flag.FlagSet) action { return runInfo },
+}
+
+func runInfo(c *client, _ []string) error {
+	node, err := call[status.InfoWithProblems](c, "GET /v1/info", nil)
+	if err != nil {
+		return err
+	}
+	own, errOwn := call[agent.Info](c, agentInfo, nil)
+	isAgent := !errors.Is(errOwn, errProgram)
+	if !isAgent {
+		errOwn = nil
+	}
+	settings, errSettings := call[status.Settings](c, "GET /v1/settings", nil)
+	members, errMembers := call[[]status.Member](c, "GET /v1/members", nil)
+	if err := cmp.Or(errOwn, errSettings, errMembers); err != nil {
+		return err
+	}
+	failed := []string{}
+	for _, m := range members {
+		if m.State == "failed" {
+			failed = append(failed, m.Name)
 		}
-	},
+	}
+	all := map[string]any{"node": node, "settings": settings, "failed": failed}
+	if isAgent {
+		all["agent"] = own
+	}
+	if c.printedJSON(all) {
+		return nil
+	}
+
+	rows := [][]string{{"member", node.Status}}
+	if len(failed) > 0 {
+		rows = append(rows, []string{"failed", display.Count(len(failed), "other member") + ": " + human.Names(failed)})
+	}
+	rows = append(rows, []string{"view", agreement(node.Info, settings)})
+	if isAgent {
+		rows = append(rows, agentRows(node.Info, own)...)
+	} else {
+		rows = append(rows, programRows(node.Info)...)
+	}
+	rows = append(rows, []string{"settings", fmt.Sprintf("compared on %d of %s", settings.Answered, display.Count(settings.Members, "member"))})
+	display.Table(c.out, rows)
+	c.printRemedies(node, own)
+	for _, name := range slices.Sorted(maps.Keys(settings.Values)) {
+		c.printDifferences(name, settings.Values[name])
+	}
+	return nil
+}
+
+func agentRows(node status.Info, own agent.Info) [][]string {
+	events, _ := strconv.Atoi(own.Serf["event_queue"]) // a plain agent has no such numbers
+	undelivered, _ := strconv.Atoi(own.Serf["event_backlog"])
+	return [][]string{
+		{"agent", own.Version + ", " + uptimeAndMap(node)},
+		healthRow(node),
+		{"packets", fmt.Sprintf("in %s/s, out %s/s, %s", display.Size(own.In), display.Size(own.Out), isOrNot(own.Encrypted, "encrypted"))},
+		{"waiting", fmt.Sprintf("%s for gossip, %s among them, %d for handlers", display.Count(own.Queue, "message"), display.Count(events, "event"), node.EventBacklog+undelivered+own.HandlerBacklog)},
+	}
+}
+
+// programRows is agentRows for a program that serves package status.
+func programRows(node status.Info) [][]string {
+	return [][]string{
+		{"program", uptimeAndMap(node)},
+		healthRow(node),
+		{"waiting", display.Count(node.EventBacklog, "event") + " for callbacks"},
+	}
+}
+
+func uptimeAndMap(node status.Info) string {
+	return fmt.Sprintf("up %s, map %s", human.Duration(node.Now.Sub(node.Started)), node.Map)
+}
+
+func healthRow(node status.Info) []string {
+	return []string{"health", fmt.Sprintf("%d (0 is good), %s", node.Health, isOrNot(node.Doubtful, "degraded"))}
+}
+
+// printRemedies prints the remedies and the warnings.
+func (c *client) printRemedies(node status.InfoWithProblems, own agent.Info) {
+	for _, p := range node.Problems {
+		c.say("remedy for %s: %s", p.Code, p.Remedy)
+	}
+	older := node.Problems == nil // the agent's release has no such list
+	if older && slices.ContainsFunc(own.Config, func(s agent.Setting) bool { return s.Name == "plaintext" && s.Value != "refuse" }) {
+		c.say(`warning: a stranger can join, because this agent accepts plaintext; "memberlist keys" names the next step`)
+	}
+	if why := node.NoQuickDetection; !strings.Contains(node.Status, why) {
+		c.say("no quick detection of this agent's crash: %s", why)
+	}
+	if older && node.NoSeed {
+		c.say("warning: no seed is a member, so the cluster may have split; check the addresses of -join, and the agents there")
+	}
+	if own.ReloadError != "" {
+		c.say("warning: the last reload has failed, and so may a restart: %s", own.ReloadError)
+	}
 }
 
 // agreement says which other members have answered with the same member list as the agent.

@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/human"
 )
 
@@ -40,6 +42,9 @@ might cut a member off, or if a member was silent or has refused.`,
 				return usagef("give list, or one of install, use and remove with one KEY")
 			}
 			all, err := call[agent.Keys](c, "POST /v1/agent/keys", r)
+			if refusal, ok := backport.AsType[exitError](err); ok && refusal.status == exitUsage && len(args) == 2 {
+				return adviseKeyFile(err, args[0], args[1])
+			}
 			if err == nil && !c.printedJSON(all) {
 				c.printKeys(all)
 			}
@@ -49,6 +54,19 @@ might cut a member off, or if a member was silent or has refused.`,
 			return err
 		}
 	},
+}
+
+// adviseKeyFile adds to the refusal of an argument how to give a file. It repeats the argument only if that is a file,
+// because it may be a key with a typing mistake.
+func adviseKeyFile(refusal error, action, arg string) error {
+	if arg == "-" || !slices.Contains([]string{"install", "use", "remove"}, action) {
+		return refusal
+	}
+	file := "FILE"
+	if _, err := os.Stat(arg); err == nil && shellSafe.MatchString(arg) {
+		file = arg
+	}
+	return usagef("%v; for a key in a file, write: keys %s - < %s", refusal, action, file)
 }
 
 func (c *client) printKeys(all agent.Keys) {

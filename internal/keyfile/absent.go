@@ -1,8 +1,10 @@
 package keyfile
 
 import (
+	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/human"
@@ -11,6 +13,15 @@ import (
 
 // Locked is the entry in serf.KeyResponse.Messages for a member that takes no key requests from this one.
 const Locked = "the member that asks is not among the KeyManagers"
+
+// ErrLocked matches the error of a check of keys that such a member has refused.
+var ErrLocked = errors.New(Locked)
+
+// NotSaved begins the entry in serf.KeyResponse.Messages for a member whose KeyringFile lacks its present keys.
+const NotSaved = "Failed to write keyring file: "
+
+// Unsaved returns the cause if a member's message is of that kind. An answer of Serf's protocol has no code, only text.
+func Unsaved(message string) (cause string, ok bool) { return strings.CutPrefix(message, NotSaved) }
 
 // NotAsked is the entry in serf.KeyResponse.Messages for a member that was absent during a change of keys.
 const NotAsked = "was absent and keeps its old keys; give it the new ones before it returns"

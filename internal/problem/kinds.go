@@ -64,7 +64,7 @@ var (
 		"Fix the cause that the error names, such as different keys or a firewall. If that node is gone for good, take it out of the seeds.")
 	Degraded = define("degraded",
 		"The node's probes keep failing or are late, so it is slower to suspect others.",
-		"Check this host for CPU throttling, swapping, packet loss and blocked UDP.")
+		"Check this host for CPU throttling, swapping, packet loss and blocked UDP. Also check that no other host has this node's advertised address, as all Vagrant machines have 10.0.2.15.")
 	SlowProgram = define("slow-program",
 		"A callback has blocked for 10 s, or the program or an agent's handler takes events or messages too slowly.",
 		"Let callbacks and handlers return quickly, and keep reading event channels.")

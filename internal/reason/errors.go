@@ -83,3 +83,12 @@ func (e IdentityError) Error() string {
 }
 
 func (e IdentityError) Unwrap() error { return ErrIdentity }
+
+// Tag returns an error with the text of err, which also matches kind.
+func Tag(err, kind error) error { return &tagged{err, kind} }
+
+type tagged struct{ err, kind error }
+
+func (t *tagged) Error() string { return t.err.Error() }
+
+func (t *tagged) Unwrap() []error { return []error{t.err, t.kind} }

@@ -3,6 +3,7 @@ package reason
 import (
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/swimguard/memberlist/internal/wire"
@@ -17,6 +18,9 @@ func Says(text string, target error) bool {
 	}
 	if refused := strings.HasPrefix(text, ErrMergeRejected.Error()); refused || target == ErrMergeRejected {
 		return refused && target == ErrMergeRejected // the rest is the text of a delegate
+	}
+	if target == ErrPlainAndSerf {
+		return plainAndSerf.MatchString(text)
 	}
 	for _, r := range remoteReasons {
 		if target == r.err && strings.Contains(text, r.text) {
@@ -33,6 +37,7 @@ var remoteReasons = []struct {
 }{
 	{"decrypt", ErrDecrypt},
 	{") is incompatible: [", ErrRemoteVersion},
+	{"' delegate protocol version (", ErrDelegateVersion},
 	{"encryption version", ErrDecrypt},
 	{ErrNotEncrypted.Error(), ErrNotEncrypted},
 	{ErrEncryptionNotConfigured.Error(), ErrEncryptionNotConfigured},
@@ -45,5 +50,12 @@ var remoteReasons = []struct {
 	{"larger than limit", ErrMalformed},
 }
 
-// ErrRemoteVersion matches a RemoteError with the text of a VersionError.
-var ErrRemoteVersion = errors.New("no common protocol version")
+// These match a RemoteError with the text of a VersionError: of any, of one about the delegates, and of one between a
+// delegate with the version 0 and another.
+var (
+	ErrRemoteVersion   = errors.New("no common protocol version")
+	ErrDelegateVersion = errors.New("no common version of the delegates")
+	ErrPlainAndSerf    = errors.New("only one delegate has a version")
+)
+
+var plainAndSerf = regexp.MustCompile(`delegate protocol version \((0\)|\d+\) is incompatible: \[0, 0\])`)

@@ -127,6 +127,9 @@ func split(arg string, defaultPort uint16) (name, host string, port uint16, err 
 			return "", "", 0, errors.New("a second slash: an address is [name/]host[:port], not a URL")
 		}
 	}
+	if err := RefuseDiscoveryPrefix(host); err != nil {
+		return "", "", 0, err
+	}
 	var portText string
 	hasPort := false
 	if inner, ok := strings.CutPrefix(host, "["); ok {
@@ -153,6 +156,17 @@ func split(arg string, defaultPort uint16) (name, host string, port uint16, err 
 		return "", "", 0, errors.New("missing host in address")
 	}
 	return name, host, port, nil
+}
+
+// RefuseDiscoveryPrefix returns an error with this library's spelling if an address has a prefix of Loki, Alloy or Thanos.
+func RefuseDiscoveryPrefix(address string) error {
+	switch prefix, rest, ok := strings.Cut(address, "+"); {
+	case ok && prefix == "dns":
+		return fmt.Errorf("leave out dns+, because a host name stands for all its addresses: write %.253q", rest)
+	case ok && (prefix == "dnssrv" || prefix == "dnssrvnoa"):
+		return fmt.Errorf("for SRV records write %.257q in -join or seeds.Parse", "srv:"+rest)
+	}
+	return nil
 }
 
 // lookup asks DNS for a host name. The system knows its search domains and servers, and asks again over TCP

@@ -37,7 +37,7 @@ type UDP struct {
 	*net.UDPConn
 	raw     syscall.RawConn
 	is4     bool
-	zoned   bool // a link-local sender was seen. Package net reads from then on, because it knows the names of zones.
+	zoned   bool // the last sender was link-local. Package net reads the next packet, because it knows the names of zones.
 	reading bool // the last recvfrom has not found the socket empty
 	in, out call
 	writing sync.Mutex // guards out
@@ -90,7 +90,9 @@ func (u *UDP) ReadFromUDPAddrPort(b []byte) (n int, from netip.AddrPort, err err
 	c := &u.in
 	c.buf = b
 	if u.zoned || u.raw.Read(c.try) != nil { // package net has the usual error
-		return u.UDPConn.ReadFromUDPAddrPort(b)
+		n, from, err = u.UDPConn.ReadFromUDPAddrPort(b)
+		u.zoned = from.Addr().Zone() != ""
+		return n, from, err
 	} else if c.errno != 0 {
 		return 0, from, &net.OpError{Op: "read", Net: "udp", Source: u.LocalAddr(), Err: c.errno}
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"reflect"
 	"strings"
 	"unicode/utf8"
@@ -48,7 +49,7 @@ func JSON(text string) (any, error) {
 // the first wrong byte. Since Go 1.27 it is behind the whole character or escape sequence, which may end on a later line.
 func wrongCharacter(data []byte, err *json.SyntaxError) int64 {
 	end := err.Offset
-	if strings.Contains(err.Error(), "unexpected end") {
+	if endsEarly(data) {
 		end = int64(len(data)) // Go 1.27 points before a number that is cut off
 	}
 	at := max(end-1, 0)
@@ -56,6 +57,12 @@ func wrongCharacter(data []byte, err *json.SyntaxError) int64 {
 		at--
 	}
 	return at
+}
+
+// endsEarly reports whether data ends before its first value does.
+func endsEarly(data []byte) bool {
+	err := json.NewDecoder(bytes.NewReader(data)).Decode(new(json.RawMessage))
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 // beginsValue reports whether the first value of data is right as far as it goes.
@@ -66,6 +73,7 @@ func beginsValue(data []byte) bool {
 }
 
 // explain adds the likely cause to a syntax error. rest begins with the wrong character.
+// Package json tells the kinds of syntax errors apart only in their text.
 func explain(err error, rest []byte) error {
 	r, _ := utf8.DecodeRune(rest)
 	switch message := err.Error(); {

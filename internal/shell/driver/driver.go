@@ -68,14 +68,15 @@ type Driver struct {
 	health   atomic.Int64
 
 	// mu guards this group of fields, and what other parts touch only inside Step and Read. A goroutine that holds
-	// mu does no I/O, calls no callback, does not wait, and takes no other locks than those of package inbox.
+	// mu does no I/O, calls no callback, does not wait, and takes no other locks than those of packages inbox and wait.
 	mu     sync.Mutex
 	swim   *core.Core
 	clock  clock
 	wakeup wakeup
 	waits  map[swim.Ticket]chan<- swim.Completion
 
-	followers []chan<- probelog.Ended
+	followers       []chan<- probelog.Ended
+	recordFollowers []*recordFollower
 }
 
 // New returns the Driver of core, which belongs to the node with that name.

@@ -24,8 +24,8 @@ import (
 // With a negative Settings.MembersWait, every reader gets the published list at once.
 
 const (
-	// firstLimit is enough for a callback that dials the new member. It holds until a callback has outlasted it, so
-	// a program whose callbacks wait for its readers stalls that long only once.
+	// firstLimit is enough for a callback that dials the new member. After a callback has outlasted it, a shorter
+	// limit holds for waitPause. So a program whose callbacks wait for its readers stalls that long once in a minute at most.
 	firstLimit = time.Second
 
 	waitPause = time.Minute
@@ -40,23 +40,25 @@ type vainWaits struct {
 
 func (w *vainWaits) note() {
 	if !w.inBurst {
-		*w = vainWaits{inBurst: true, last: time.Now(), twice: time.Since(w.last) < waitPause}
+		*w = vainWaits{inBurst: true, last: time.Now(), twice: w.recent()}
 	}
 }
 
 func (w *vainWaits) none() bool { return w.last.IsZero() }
 
-func (w *vainWaits) likely() bool { return w.inBurst || (w.twice && time.Since(w.last) < waitPause) }
+func (w *vainWaits) recent() bool { return time.Since(w.last) < waitPause }
+
+func (w *vainWaits) likely() bool { return w.inBurst || (w.twice && w.recent()) }
 
 // limit returns how long the next reader waits.
 func (w *vainWaits) limit(configured time.Duration) time.Duration {
 	switch {
 	case configured > 0:
 		return configured
-	case w.none():
-		return firstLimit
-	default:
+	case w.recent():
 		return wait.MaxDelay
+	default:
+		return firstLimit
 	}
 }
 

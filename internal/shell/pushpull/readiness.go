@@ -18,5 +18,8 @@ func (e *Exchanger) IsOwnAddress(address string) bool {
 // LastRefusal implements peek.Seeds.
 func (e *Exchanger) LastRefusal() time.Time { return e.report.Seeds.LastRefusal() }
 
+// JoinError implements peek.Seeds.
+func (e *Exchanger) JoinError() error { return e.report.JoinError() }
+
 // WarnNotReady implements peek.Seeds.
 func (e *Exchanger) WarnNotReady() { e.report.Log.Write(logs.NotReady) }

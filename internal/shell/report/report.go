@@ -36,7 +36,7 @@ type Reporter struct {
 	problems []problem.Sign // at the last call of Problems
 
 	joined    atomic.Bool
-	joinError atomic.Pointer[string] // see Status.JoinError
+	joinError atomic.Pointer[error]  // see Status.JoinError
 	refused   atomic.Pointer[string] // the member whose identity was refused last
 
 	// In Unix nanoseconds.
@@ -61,9 +61,9 @@ func (r *Reporter) RefusedIdentity() (name string, ok bool) {
 }
 
 // JoinFailed keeps why this node is still alone.
-func (r *Reporter) JoinFailed(text string) { r.joinError.Store(&text) }
+func (r *Reporter) JoinFailed(err error) { r.joinError.Store(&err) }
 
-// Joined forgets the text of JoinFailed.
+// Joined forgets the error of JoinFailed.
 func (r *Reporter) Joined() {
 	r.joinError.Store(nil)
 	r.joined.Store(true)
@@ -72,12 +72,12 @@ func (r *Reporter) Joined() {
 // HasJoined reports whether this node has ever had another member.
 func (r *Reporter) HasJoined() bool { return r.joined.Load() }
 
-// JoinError returns the text of JoinFailed, or "".
-func (r *Reporter) JoinError() string {
-	if text := r.joinError.Load(); text != nil {
-		return *text
+// JoinError returns the error of JoinFailed, or nil.
+func (r *Reporter) JoinError() error {
+	if err := r.joinError.Load(); err != nil {
+		return *err
 	}
-	return ""
+	return nil
 }
 
 // recently reports whether at, in Unix nanoseconds, is less than four push/pulls ago.

@@ -133,6 +133,7 @@ func (s *Streams) openStream(ctx context.Context, to swim.Endpoint, request wire
 	if r.conn == nil && r.err == nil {
 		r.err = errNoConnection
 	}
+	r.err = sockets.TypeDialError(r.err)
 	s.noteDial(to, request, r.err)
 	select {
 	case results <- r:
@@ -188,11 +189,11 @@ func dialerError(ctx context.Context, err error) error {
 var errNoConnection = errors.New("the transport returned neither a connection nor an error")
 
 // noAnswerError says that the other end closed the stream instead of answering. Members
-// do that when labels differ or only they use tlstransport, and hardly ever otherwise.
+// do that when labels differ or only they use tlstransport, and so do TLS servers.
 type noAnswerError struct{ cause error }
 
 func (e *noAnswerError) Error() string {
-	return e.cause.Error() + ": the other end closed the stream without an answer; most likely its label or its transport is a different one"
+	return e.cause.Error() + ": the other end closed the stream without an answer; most likely its label or its transport is a different one, or the port belongs to another service, such as HTTPS"
 }
 
 func (e *noAnswerError) Unwrap() error { return e.cause }

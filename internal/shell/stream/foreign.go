@@ -30,7 +30,6 @@ func otherProtocol(start []byte) error {
 var otherServers = []struct{ start, name string }{
 	{"HTTP/", "an HTTP server"},
 	{"SSH-", "an SSH server"},
-	{"\x15\x03", "a TLS server"},
 }
 
 // readAnswerType is ReadType for the dialer. Its error names another service that has answered.

@@ -327,6 +327,7 @@ func (c *Core) trace(e swim.TraceEvent) { c.fx.Trace = append(c.fx.Trace, e) }
 // notify tells users about a change of m, unless m is hidden. was is the record that the
 // change replaces, or nil if users do not see one.
 func (c *Core) notify(kind swim.NoticeKind, m *member, was *swim.Record) {
+	c.fx.Records = append(c.fx.Records, m.Record())
 	if !detailsOf(m).hidden {
 		c.fx.Notices = append(c.fx.Notices, swim.Notice{Kind: kind, Node: m.Record(), Was: was})
 	}

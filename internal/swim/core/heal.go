@@ -51,6 +51,13 @@ func (c *Core) seek(now time.Time, m *member) {
 	}
 }
 
+// MarkForgotten notes that the program does not expect a dead member back. The table keeps it for a while all the same.
+func (c *Core) MarkForgotten(name string) {
+	if m := c.table.Named(name); m != nil && m.State() == swim.Dead {
+		editHistory(m).forgotten = true
+	}
+}
+
 // healRound does what is due of the search.
 func (c *Core) healRound(now time.Time) {
 	if c.heal.PingIsDue(now) {

@@ -18,6 +18,7 @@ type Member struct {
 	*swim.Record
 	Incarnation uint32
 	Shown       bool // users see the member
+	Forgotten   bool // it is dead, and MarkForgotten has been called since
 	update      *transmit.Entry[update]
 }
 
@@ -42,7 +43,7 @@ func (m Member) AppendUpdate(dst []byte) []byte {
 }
 
 func inspect(m *member) Member {
-	return Member{Record: m.Record(), Incarnation: m.Incarnation(), Shown: !m.Gone() && !detailsOf(m).hidden, update: m.Update}
+	return Member{Record: m.Record(), Incarnation: m.Incarnation(), Shown: !m.Gone() && !detailsOf(m).hidden, Forgotten: historyOf(m).forgotten, update: m.Update}
 }
 
 // Member returns what the core believes about the node of that name.

@@ -82,6 +82,7 @@ type history struct {
 	signed   *signed         // read with signedOf
 
 	laterStart uint32 // see noteLaterStart
+	forgotten  bool   // the program has forgotten the member since it died
 }
 
 // historyOf returns a copy of m's history.

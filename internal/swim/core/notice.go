@@ -97,6 +97,7 @@ func (c *Core) show(m *member) {
 
 // notifyLeave tells users that gone replaces was, unless m is hidden: then they were never told that m had joined.
 func (c *Core) notifyLeave(now time.Time, m *member, gone, was *swim.Record) {
+	c.fx.Records = append(c.fx.Records, m.Record())
 	if detailsOf(m).hidden {
 		return
 	}

@@ -147,6 +147,7 @@ func (c *Core) markGone(now time.Time, m *member, state swim.State) {
 		kind = swim.EvidenceLeft
 	}
 	c.note(now, m, swim.Evidence{Kind: kind})
+	editHistory(m).forgotten = false
 	c.notifyLeave(now, m, n, was)
 	editDetails(m, func(r details) details { r.hidden = false; return r })
 	c.trace(swim.TraceEvent{Kind: swim.TraceDead})

@@ -15,6 +15,9 @@ import (
 // of them, to the members at fixed distances behind it in the order of ranks. So each member gets each broadcast from
 // that many others. The distances never change, because a broadcast that is under way would miss members then.
 //
+// forgetPathAfter is the pause after which a lane measures its round trip anew, because the path may have become longer.
+const forgetPathAfter = time.Minute
+
 // A lane sends one window of packets in each GossipInterval, and as many beyond the last ping that has its ack. Some
 // packets begin with such a ping. Its ack widens the window. If that ack is lost, or half of ProbeTimeout later than the
 // quickest, a link or the member may be full, and the window shrinks, down to 0. So a lane gives way before probes fail.
@@ -63,7 +66,7 @@ func (p *Pacer) LanePacket(now time.Time, i int, m *table.Member, rng *rand.Rand
 	l, bytes, interval := &p.lanes[i], &p.backlog.Lanes[i], p.params.GossipInterval
 	pause := now.Sub(l.lastSent)
 	switch silent := pause >= 4*p.params.ProbeTimeout; {
-	case l.to != m:
+	case l.to != m, pause >= forgetPathAfter:
 		*l = lane{to: m, window: firstWindow, quickest: p.params.ProbeTimeout / 2}
 	case silent && l.sent-l.acked >= l.window:
 		*l = lane{to: m, window: 1, quickest: l.quickest}

@@ -6,10 +6,14 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/swimguard/memberlist/memberlisttest"
 )
+
+// NoRoute is an address to which no Socket can send.
+const NoRoute = "192.0.2.1:7946"
 
 // Socket is a net.Listener and a net.PacketConn on the network in memory.
 type Socket struct {
@@ -31,6 +35,9 @@ func NewSocket(node *memberlisttest.Transport) *Socket {
 
 // Dial is a tlstransport.Config.Dial.
 func (s *Socket) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
+	if addr == NoRoute {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ENETUNREACH}
+	}
 	var timeout time.Duration
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = max(1, time.Until(deadline))
@@ -73,6 +80,9 @@ func (s *Socket) ReadFrom(b []byte) (int, net.Addr, error) {
 }
 
 func (s *Socket) WriteTo(b []byte, to net.Addr) (int, error) {
+	if to.String() == NoRoute {
+		return 0, &net.OpError{Op: "write", Net: "udp", Err: syscall.ENETUNREACH}
+	}
 	_, err := s.Node.WriteTo(bytes.Clone(b), to.String())
 	return len(b), err
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -106,7 +107,7 @@ func TestListedMembersAreSetUp(t *testing.T) {
 
 func TestFirstWaitInVainIsLoggedOnce(t *testing.T) {
 	for configured, limits := range map[time.Duration][]time.Duration{
-		0:               {time.Second, 100 * time.Millisecond, 100 * time.Millisecond},
+		0:               {time.Second, time.Second, time.Second},
 		3 * time.Second: {3 * time.Second, 3 * time.Second, 3 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -132,4 +133,29 @@ func TestFirstWaitInVainIsLoggedOnce(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOneSlowCallbackShortensTheWaitOnlyForAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dialing atomic.Int64
+		c := MockConfig(new(memberlist.MockNetwork), "a")
+		Quiet(c)
+		c.Events = JoinFunc(func(*memberlist.Node) { time.Sleep(time.Duration(dialing.Load())) })
+		a := Start(t, c)
+		for i, step := range []struct{ callback, wait, pause time.Duration }{
+			{2 * time.Second, time.Second, 30 * time.Second},
+			{300 * time.Millisecond, 100 * time.Millisecond, 61 * time.Second},
+			{300 * time.Millisecond, 300 * time.Millisecond, 0},
+		} {
+			dialing.Store(int64(step.callback))
+			Feed(a, Alive(CrowdMember(i, 1)))
+			synctest.Wait()
+			began := time.Now()
+			a.Members()
+			if time.Since(began) != step.wait {
+				t.Errorf("join %d: Members has waited %v, want %v", i, time.Since(began), step.wait)
+			}
+			time.Sleep(step.pause)
+		}
+	})
 }

@@ -68,8 +68,7 @@ type Core struct {
 	order       []*member // the same members; chooseRelays shuffles them
 	gone        []*member // failed and left members, the oldest first
 	mostLive    int
-	running     func() []*Node // see AskForRunning
-	runs        func(name string) bool
+	running     map[string]*Node // by memberlist's records, so also the hidden members
 	early       map[string]earlyIntent
 
 	events, queries  window
@@ -87,7 +86,7 @@ type Core struct {
 func New(now time.Time, p Params, rng *rand.Rand) *Core {
 	c := &Core{
 		p: p, rng: rng, memberClock: 1,
-		members: map[string]*member{}, early: map[string]earlyIntent{}, open: map[QueryID]*openQuery{},
+		members: map[string]*member{}, running: map[string]*Node{}, early: map[string]earlyIntent{}, open: map[QueryID]*openQuery{},
 		events: window{clock: 1, size: p.EventBuffer}, queries: window{clock: 1, size: p.QueryBuffer},
 	}
 	c.history.seed = maphash.MakeSeed()

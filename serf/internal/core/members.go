@@ -235,10 +235,7 @@ func (c *Core) askerAt(name string, ip net.IP, port uint16) *member {
 	if m := c.memberAt(name, ip, port); m != nil {
 		return m
 	}
-	if !c.IsHidden(name) {
-		return nil
-	}
-	if n := c.Hidden()[name]; n != nil && n.Port == port && n.Addr.Equal(ip) {
+	if n := c.running[name]; c.IsHidden(name) && n.Port == port && n.Addr.Equal(ip) {
 		return &member{Member: Member{Node: n, Status: Failed}}
 	}
 	return nil

@@ -130,7 +130,6 @@ func (c *Core) queryDue(now time.Time, a *openQuery) {
 
 func (c *Core) remind(now time.Time, a *openQuery) {
 	var silent []*Node
-	var hidden map[string]*Node
 	for _, name := range a.expected {
 		replied := a.answered[name] && (a.acked[name] || !a.wantsAck)
 		if replied || name == c.p.Name {
@@ -140,10 +139,7 @@ func (c *Core) remind(now time.Time, a *openQuery) {
 			silent = append(silent, m.Node)
 			continue
 		}
-		if hidden == nil {
-			hidden = c.Hidden()
-		}
-		if n := hidden[name]; n != nil {
+		if n := c.running[name]; n != nil {
 			silent = append(silent, n)
 		}
 	}

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/backport"
+	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -22,9 +25,15 @@ var plainFlags = []string{
 	"profile", "reclaim", "socket", "stdin", "snapshot", "rejoin", "tags-file", "hide-payloads",
 }
 
-// otherKind matches the text of a memberlist.VersionError between a plain member, whose delegate has the version 0,
-// and one that is not plain. A seed sends only that text.
-var otherKind = regexp.MustCompile(`delegate protocol version \((0\)|\d+\) is incompatible: \[0, 0\])`)
+// metOtherKind reports whether a join has failed between a plain member, whose delegate has the version 0, and one
+// that is not plain. Either side may have noticed that.
+func metOtherKind(err error) bool {
+	own, ok := backport.AsType[*memberlist.VersionError](err)
+	if ok && own.Delegate {
+		return own.Version == 0 || own.Max == 0
+	}
+	return errors.Is(err, reason.ErrPlainAndSerf)
+}
 
 var errPlainCluster = errors.New("the cluster is plain")
 
@@ -36,7 +45,7 @@ func (o *Options) mayFollow() bool {
 
 // noticePlainCluster closes a.plainCluster and reports true if the agent is to start again as a plain member.
 func (a *Agent) noticePlainCluster() bool {
-	if !a.o.mayFollow() || a.ready.Load() || !otherKind.MatchString(a.list.Status().JoinError) {
+	if !a.o.mayFollow() || a.ready.Load() || !metOtherKind(peek.SeedsOf(a.list).JoinError()) {
 		return false
 	}
 	close(a.plainCluster)
@@ -64,6 +73,7 @@ func (a *Agent) startPlain() (*Agent, error) {
 }
 
 // kindAdviser is a slog.Handler that adds the cause and the remedy to a line about a member of the other kind.
+// A handler gets errors only as text.
 type kindAdviser struct {
 	slog.Handler
 	plain bool // the kind of this agent
@@ -73,7 +83,7 @@ func (h kindAdviser) Handle(ctx context.Context, r slog.Record) error {
 	found := false
 	r.Attrs(func(attr slog.Attr) bool {
 		text := attr.Value.String()
-		found = otherKind.MatchString(text) && !strings.Contains(text, "start this agent") // join has added that
+		found = reason.Says(text, reason.ErrPlainAndSerf) && !strings.Contains(text, "start this agent") // join has added that
 		return !found
 	})
 	if found {

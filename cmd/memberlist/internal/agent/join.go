@@ -11,6 +11,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/backport"
+	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/seeds"
 )
@@ -187,8 +188,8 @@ func (o *Options) explainJoin(err error) error {
 	if errors.Is(err, memberlist.ErrDecrypt) || errors.Is(err, memberlist.ErrNotEncrypted) || errors.Is(err, memberlist.ErrEncryptionNotConfigured) {
 		err = fmt.Errorf("%w; check that both have the same keys in -key-file, and that this is the port of -bind, not of -http", err)
 	}
-	// A seed of this library refuses by a RemoteError, which has only the text of its VersionError.
-	if err != nil && strings.Contains(err.Error(), "delegate protocol version") {
+	own, ok := backport.AsType[*memberlist.VersionError](err)
+	if (ok && own.Delegate) || errors.Is(err, reason.ErrDelegateVersion) {
 		err = fmt.Errorf("%w; that cluster %s", err, hint)
 	}
 	return err

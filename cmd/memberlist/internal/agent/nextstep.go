@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
@@ -19,7 +18,7 @@ const rotateByFile = `rotate by file: edit the key file of each member, and run 
 func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string) {
 	var unsaved, locked []string
 	for _, name := range slices.Sorted(maps.Keys(all.Problems)) {
-		if strings.HasPrefix(all.Problems[name], "Failed to write keyring file") {
+		if _, ok := keyfile.Unsaved(all.Problems[name]); ok {
 			unsaved = append(unsaved, name)
 		}
 		if all.Problems[name] == keyfile.Locked {

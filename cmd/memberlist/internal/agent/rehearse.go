@@ -33,7 +33,7 @@ func (o *Options) Rehearse() (warnings []string, err error) {
 		defer mu.Unlock()
 		text = strings.TrimPrefix(text, "agent: ")
 		if o.serf.named {
-			text = InSerfsWords(text)
+			text = withSerfsFlags(text)
 		}
 		if !slices.Contains(warnings, text) {
 			warnings = append(warnings, text)
@@ -145,10 +145,17 @@ func (r rehearsal) seedFiles(flag string, source seeds.Source, mustJoin bool) er
 	} else if err == nil {
 		return nil
 	}
-	for line := range strings.SplitSeq(err.Error(), "\n") {
-		if !strings.HasPrefix(line, "lookup ") {
-			r.log.Warn("-" + flag + ": " + line)
-		}
-	}
+	r.warnUnlessDNS(flag, err)
 	return nil
+}
+
+// warnUnlessDNS logs each of the joined errors of a source of seeds, except for the lookups, which a rehearsal does not make.
+func (r rehearsal) warnUnlessDNS(flag string, err error) {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		for _, part := range joined.Unwrap() {
+			r.warnUnlessDNS(flag, part)
+		}
+	} else if !errors.As(err, new(*net.DNSError)) {
+		r.log.Warn("-" + flag + ": " + err.Error())
+	}
 }

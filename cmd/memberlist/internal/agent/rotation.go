@@ -186,7 +186,7 @@ func (a *Agent) changeKey(ctx context.Context, r KeysRequest) (*serf.KeyResponse
 
 // adviceOnRefusal says what to do if not all members are ready for an action.
 func adviceOnRefusal(refusal error, action string) string {
-	if strings.Contains(refusal.Error(), keyfile.Locked) {
+	if errors.Is(refusal, keyfile.ErrLocked) {
 		return rotateByFile
 	}
 	return fmt.Sprintf("first run %s if you have not, and bring back or forget failed members; or use -force", stepBefore[action])

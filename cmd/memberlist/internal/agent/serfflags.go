@@ -152,16 +152,21 @@ func cleanTag(text string) string {
 
 var flagInText = regexp.MustCompile(`(^|\s)-[a-z-]+`)
 
-// InSerfsWords returns an error text with Serf's names for the flags in it.
-func InSerfsWords(text string) string {
+// InSerfsWords returns the text of an error in one line, with Serf's names for the flags in it.
+func InSerfsWords(err error) string {
+	text := strings.Join(strings.Fields(err.Error()), " ")
+	if errors.Is(err, option.ErrUnknown) { // it quotes the flag as the user has typed it
+		return text
+	}
+	return withSerfsFlags(text)
+}
+
+func withSerfsFlags(text string) string {
 	names := map[string]string{"start-join": "join"}
 	for name, own := range serfFlags {
 		names[own] = name
 	}
 	names["tag"], names["config"] = "tag", "config-file"
-	if strings.Contains(text, "unknown flag") {
-		return text
-	}
 	return flagInText.ReplaceAllStringFunc(text, func(word string) string {
 		space, name, _ := strings.Cut(word, "-")
 		return space + "-" + cmp.Or(names[name], name)

@@ -16,6 +16,9 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
+// ErrUnknown matches the error of Parse for a flag that does not exist.
+var ErrUnknown = errors.New("unknown flag")
+
 // Parse sets the flags among words, and returns the other words. All words after -- are arguments.
 // The error for -h is flag.ErrHelp.
 func Parse(fs *flag.FlagSet, words []string) (args []string, err error) {
@@ -32,9 +35,9 @@ func Parse(fs *flag.FlagSet, words []string) (args []string, err error) {
 			return nil, flag.ErrHelp
 		case strings.Contains(name, " "): // a secret may follow
 			name, _, _ = strings.Cut(name, " ")
-			return nil, fmt.Errorf("unknown flag: -%s and what follows it are one word; leave out the quotes around both", name)
+			return nil, fmt.Errorf("%w: -%s and what follows it are one word; leave out the quotes around both", ErrUnknown, name)
 		case f == nil:
-			return nil, fmt.Errorf("unknown flag -%s%s", name, display.Hint("-%s", name, Names(fs)))
+			return nil, fmt.Errorf("%w -%s%s", ErrUnknown, name, display.Hint("-%s", name, Names(fs)))
 		case hasText:
 		case IsSwitch(f):
 			text = "true"
