@@ -29,8 +29,10 @@ func (w *world) write(rng *rand.Rand) {
 	writer, row := oneOf(rng, writers...), len(w.writes)
 	w.writes = append(w.writes, &write{w.now(), []*replica{writer}})
 	w.owe(w.writes[row], writers)
+	// The clock of a new cluster is behind that of the old one, whose members drop events that are an EventBuffer too old.
+	mayBeTooOld := w.has("messages", "serf") && writer.joined == never
 	for _, r := range writers {
-		if r != writer {
+		if r != writer && !mayBeTooOld {
 			r.stale[w.writes[row]] = true
 		}
 	}
@@ -72,11 +74,12 @@ func (w *world) leads(r *replica, token uint64) (end func()) {
 }
 
 func (w *world) readied(r *replica) {
-	members := r.list.NumMembers()
+	members := names(r.list.Members())
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r.ready = w.now()
-	w.checkJoined(r, members)
+	w.checkJoined(r, len(members))
+	w.noteJoin(r, members)
 }
 
 // lost notes that the replica at has removed a member.

@@ -33,7 +33,7 @@ func (w *world) lasts(what any, wrong bool) bool {
 
 func (w *world) checkFiner() {
 	answering := slices.DeleteFunc(w.answering(), w.cannotProbe)
-	ready := slices.DeleteFunc(slices.Clone(answering), func(r *replica) bool { return r.ready == never })
+	ready := slices.DeleteFunc(slices.Clone(answering), func(r *replica) bool { return r.joined == never })
 	for _, r := range w.running() {
 		w.shares.count(answerersReady, slices.Contains(answering, r))
 		w.shares.count(answerersListed, slices.Contains(ready, r))
@@ -196,6 +196,11 @@ func (w *world) wasOutOfReach(r *replica) bool {
 // checkLeader does not know the voters. So it requires that a quorum is left whichever replicas they are.
 func (w *world) checkLeader() {
 	since, lost := w.now()-time.Minute, map[int]bool{}
+	for _, r := range w.replicas {
+		if r.mayReturn() { // the group must wait for it if it has taken the quorum along
+			since = min(since, r.ended-10*time.Second)
+		}
+	}
 	for range w.day.Faults { // back to the beginning of the faults that overlap
 		for _, f := range w.faults(since) {
 			since = min(since, f.At-10*time.Second)

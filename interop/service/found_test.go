@@ -17,10 +17,9 @@ func TestFoundDays(t *testing.T) {
 		"a member that loses only UDP becomes slow": `cluster nodes=12 seed=82 ends=2m seeds=list
 			10s udp n1 share=0.7 for=2m out
 			22s delay n1 by=318ms for=100s`,
-		"new members form a cluster of their own around a restarted seed": `cluster nodes=13 seed=4000166 ends=3m lease=10s messages=serf seeds=first state=dir timing=wan
-			11.139s lossy n2 share=0.5 for=20.324s in
-			1m6.818s scale n3 n4 n11 n10 n0 n7 n8 n9 n2 for=3.494s
-			1m17.536s lossy n8 share=0.7 for=1m42.464s in`,
+		"the only seed runs for a moment, and introduces new members to each other": `cluster nodes=5 seed=5000149 ends=8m messages=serf seeds=first writes=rare
+			24.388s scale n1 n0 n4 for=7m35.612s
+			53.239s scale n0 n3 for=3m43.317s`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			day, err := parse(text)

@@ -7,7 +7,7 @@ import (
 	"github.com/swimguard/memberlist/internal/sim/scenario"
 )
 
-// This file has the page's definition of a healthy member. It reads only the faults that the day injects.
+// This file has the page's definition of a healthy member. It takes the faults only from the events that the day injects.
 
 // hits reports whether an event is a fault of a host.
 func (w *world) hits(f scenario.Fault, host int) bool {
@@ -51,9 +51,27 @@ func (w *world) hadFault(r *replica, since time.Duration) bool {
 	})
 }
 
+// noteJoin decides whether a ready replica has joined the cluster. A seed that has restarted cannot know that a cluster
+// exists, so the replicas that start with it first form one of their own. They have joined when they list a member of
+// the old one, and at the latest when a seed has run for as long as the page allows a join to take.
+func (w *world) noteJoin(r *replica, members map[string]bool) {
+	if r.ready == never || r.joined != never {
+		return
+	}
+	all := w.running()
+	cluster := slices.DeleteFunc(slices.Clone(all), func(old *replica) bool { return old.joined == never })
+	listsOne := slices.ContainsFunc(cluster, func(old *replica) bool { return members[old.name] })
+	seedHasRun := slices.ContainsFunc(all, func(s *replica) bool {
+		return w.isSeed(s) && w.now()-s.started >= w.limit(30*time.Second, time.Minute)
+	})
+	if len(cluster) == 0 || listsOne || seedHasRun {
+		r.joined = w.now()
+	}
+}
+
 // staysHealthy reports whether a replica was healthy at that time, and has had no fault since.
 func (w *world) staysHealthy(r *replica, since time.Duration) bool {
-	return r.ready <= since && !w.hadFault(r, since-time.Minute)
+	return r.joined <= since && !w.hadFault(r, since-time.Minute)
 }
 
 // healthy returns the healthy replicas, or none unless most replicas have had no fault for a minute.
@@ -63,7 +81,7 @@ func (w *world) healthy() []*replica {
 	if 2*len(faultless) <= len(all) {
 		return nil
 	}
-	return slices.DeleteFunc(faultless, func(r *replica) bool { return r.ready == never })
+	return slices.DeleteFunc(faultless, func(r *replica) bool { return r.joined == never })
 }
 
 // isCutOff reports whether a replica is frozen or cut off now, as seen from a healthy one.

@@ -61,7 +61,7 @@ func (w *world) start(host int) *replica {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := &replica{world: w, host: host, name: hostName(host), address: addressOf(host), started: w.now()}
-	r.ready, r.stopping, r.ended = never, never, never
+	r.ready, r.joined, r.stopping, r.ended = never, never, never, never
 	r.stale, r.failures, r.listsHealthy = map[*write]bool{}, map[string]int{}, map[*replica]bool{}
 	if w.has("seeds", "") {
 		r.name, r.address = fmt.Sprint(r.name, "-", len(w.replicas)), addressOf(len(w.replicas))

@@ -95,6 +95,11 @@ func (w *world) newest(name string) *replica {
 }
 
 func (w *world) checkPage() {
+	for _, r := range w.running() {
+		if r.joined == never {
+			w.noteJoin(r, names(r.list.Members()))
+		}
+	}
 	healthy := w.healthy()
 	for _, at := range w.running() {
 		w.checkMembers(at, healthy)

@@ -37,6 +37,7 @@ type replica struct {
 
 	// Guarded by world.mu.
 	ready, stopping, ended time.Duration     // since when; never if not yet
+	joined                 time.Duration     // see noteJoin
 	graceful               bool              // it stops with Leave
 	listsHealthy           map[*replica]bool // both were healthy at the last check, and the other one was listed
 	stale                  map[*write]bool   // the cached rows that have changed
