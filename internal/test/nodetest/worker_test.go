@@ -104,7 +104,7 @@ func TestBlockedCallbacksDelayReadersOncePerBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wake := make(chan *memberlist.Node)
 		a := startWith(t, func(n *memberlist.Node) { wake <- n })
-		for burst, want := range []time.Duration{1000, 100, 0, 0, 100} {
+		for burst, want := range []time.Duration{1000, 100, 0, 0, 1000} {
 			time.Sleep(25 * time.Second)
 			for i := range 20 {
 				Feed(a, Alive(CrowdMember(20*burst+i, 1)))
