@@ -10,7 +10,7 @@ import (
 )
 
 // control is what two members say to each other to find and repair losses. It travels as the payload of a mark that
-// points to nothing, which members of commit d042068 ignore.
+// points to nothing, which members with this package's first release ignore.
 type control struct {
 	sender
 	verb    uint64

@@ -35,7 +35,7 @@ func (b *Bus) Flush(ctx context.Context) error {
 	hasMembers := slices.ContainsFunc(b.list.RunningMembers(), isOther) // the core may not have seen a join yet
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
-	// Members of commit d042068 confirm nothing after Leave, so the end of this wait shows no loss.
+	// Members with this package's first release confirm nothing after Leave, so the end of this wait shows no loss.
 	_ = b.await(ctx, func() bool {
 		mayBeConfirmed := hasMembers || b.core.expectsClaim()
 		return !mayBeConfirmed || !b.core.unconfirmed.hasUpTo(last)

@@ -3,8 +3,8 @@ package broadcast
 import "time"
 
 // numbering makes the records of this node. Each points to the last message before it, so a receiver can tell that it
-// lacks that one. After the last message, marks and greetings do the same for members of commit d042068, which read
-// no digests.
+// lacks that one. After the last message, marks and greetings do the same for members with this package's first
+// release, which read no digests.
 type numbering struct {
 	sender
 	records  uint64

@@ -6,7 +6,7 @@ const (
 	// Mark passes the firewalls that drop small sizes: up to 500 against "SACK Panic", or all below defaultSegment.
 	Mark = 600
 
-	// Members of b868bd8 see a mark only if the system reports FormerMark or less. With TCP timestamps, it does so
+	// An older release sees a mark only if the system reports FormerMark or less. With TCP timestamps, it does so
 	// for FormerMarkWithTimestamps too, which passes the rule against "SACK Panic".
 	FormerMark               = 500
 	FormerMarkWithTimestamps = FormerMark + timestampsLen

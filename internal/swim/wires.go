@@ -57,10 +57,10 @@ const (
 	PathProxied
 )
 
-// Answer returns Ack.Got for the ack of a wire: the path, and a byte that members of b868bd8 neither send nor read.
+// Answer returns Ack.Got for the ack of a wire: the path, and a byte that older releases neither send nor read.
 func (p WirePath) Answer() []byte { return []byte{byte(p), 1} }
 
-// MayHaveMissedMark reports whether a member of b868bd8, which sees only smaller marks, has answered PathProxied.
+// MayHaveMissedMark reports whether an older release, which sees only smaller marks, has answered PathProxied.
 func MayHaveMissedMark(got []byte) bool { return len(got) == 1 && WirePath(got[0]) == PathProxied }
 
 // PathOfAnswer reads what Answer has returned.

@@ -55,8 +55,8 @@ func (s *Streams) OpenWire(d swim.Dial) {
 	s.keepWire(ctx, d.ID, conn, wireKeepAlive)
 }
 
-// dialWire returns the stream of a wire, and Ack.Got. A member of b868bd8 takes sockets.Mark for a proxy's segment size, so
-// it is asked again with the marks that it sees. Comparing ports instead would miss a proxy that keeps them.
+// dialWire returns the stream of a wire, and Ack.Got. A member of an older release takes sockets.Mark for a proxy's segment
+// size, so it is asked again with the marks that it sees. Comparing ports instead would miss a proxy that keeps them.
 func (s *Streams) dialWire(d swim.Dial) (net.Conn, []byte, error) {
 	conn, got, err := s.dialForAck(d, sockets.Mark)
 	for _, mark := range []int{sockets.FormerMarkWithTimestamps, sockets.FormerMark} {

@@ -7,7 +7,7 @@ import (
 	"github.com/swimguard/memberlist/view/internal/state"
 )
 
-// Standby members and raised tokens need state.StandbyRules, which the release b868bd8 lacks. The first view that needs
+// Standby members and raised tokens need state.StandbyRules, which this module's first release lacks. The first view that needs
 // these rules switches them on for the rest of the epoch, and only if all its members know them. From then on, what
 // carries the State has a format that the older release refuses. So two rules of ownership never run together, and a
 // group that has not needed them can be rolled back.

@@ -15,7 +15,7 @@ import (
 )
 
 // A member is plain or uses package serf from its start to its end, and the two kinds refuse each other. The agents of
-// commit 1c384ea are plain, and their command lines do not say so. So an agent with such a command line follows its
+// the first release are plain, and their command lines do not say so. So an agent with such a command line follows its
 // cluster: if it has never had another member, and an address of -join turns out to be plain, it starts again as a
 // plain member. A member that calls this agent has no such effect, because any non-member could do that.
 
