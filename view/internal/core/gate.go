@@ -20,6 +20,11 @@ import (
 //     Votes, entries and their acknowledgements wait, so a majority has stored both. That an entry is committed need
 //     not be stored, because each later coordinator finds it in its log, and assumes that all members have leases.
 //
+// Changes of the committee need one more reason. Raft changes the committee when it applies the entry, and so a voter
+// that forgot a commit would restart with an older committee. That is safe only while it is at most one change behind
+// its log. The log and the commit index are in one file, and entries wait for that file. So a voter that has stored or
+// sent the entry of a change has also stored that the change before it is committed.
+//
 // Four limits remain. Nothing passes a change of the basis. A State that lets a voter's Leave return waits, because
 // a coordinator that forgot it would need that voter again. Nothing passes the write after a failed one, because the
 // file is unknown. And nothing passes a write that has taken a whole lease, so that a member whose disk hangs loses
