@@ -21,6 +21,9 @@ import (
 // The address of a lost member may belong to another cluster by now. So only a member of the same cluster claims, and
 // messages go only to the address that has just returned its token. Tokens also bound their rate.
 //
+// Offers cost up to 36 small packets a second, and each gets three answers. After 20 s without an answer, the rate falls
+// to about two a second. Offers fail if a round trip takes over 2 s, or if names have over 500 bytes.
+//
 // A node that still has members makes offers only if its repeats fall behind: see resend.
 
 // lostMembers has the members that were declared dead, and that the Memberlist still looks for.

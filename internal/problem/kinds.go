@@ -21,19 +21,19 @@ var (
 		"Let CIDRsAllowed and the AliveDelegate permit this node.")
 	NameTaken = define("name-taken",
 		"Two nodes have the same name. The first keeps it, and both log the conflict. The duplicate's `Join` succeeds, but the others ignore it. "+
-			"It keeps running, except that with `serf.DefaultConfig`, `serf agent` or `-disable-name-resolution=false` it shuts down if it notices within a minute of joining.",
+			"The duplicate keeps running. With `serf.DefaultConfig`, `serf agent` or `-disable-name-resolution=false`, it shuts down if it notices the conflict within a minute of joining.",
 		"Give this node another name.")
 	JoinFailed = define("join-failed",
-		"The node is still alone after an attempt to [join](#a-node-cannot-join). It keeps trying. A node whose seeds name only itself is healthy.",
+		"The node is still alone after an attempt to [join](#a-node-cannot-join). It keeps trying. A node that is its own only seed does not report this.",
 		"Check that a seed runs, and fix the cause that the error names. A cluster of one needs no seed.")
 	PacketLoss = define("packet-loss",
 		"The node loses most of its packets, so the members [hide it](#gray-failures) until it has recovered.",
 		"Check this host's network interface, its link, and its conntrack table.")
 	Isolated = define("isolated",
-		"The node hears no member, or all others have failed. A node is healthy if its current list of seeds, or a host name given to `Join`, names only itself.",
+		"The node hears no member, or all others have failed. A node does not report this if its current list of seeds, or a host name given to `Join`, leads only to itself.",
 		"Check the network and the keys of this node, and that the other members run.")
 	Certificate = define("certificate-expiry",
-		"An identity or TLS certificate of this node, or its TLS authority, expires within a week. One that the program renews by callback counts only in the last sixth of its lifetime.",
+		"An identity or TLS certificate of this node, or its TLS authority, expires within a week. If a callback supplies the certificate, this shows only in the last sixth of its lifetime.",
 		"Install a new certificate, and restart the node unless a callback supplies it. If the date is unexpected, check this host's clock.")
 	NotListed = define("not-listed",
 		"The members answer the node's pings, but refuse it as a member, or hide it because it [flaps](#a-member-is-flapping).",
@@ -46,7 +46,7 @@ var (
 		"Open the port for UDP, in both directions, and check for heavy packet loss.")
 	TCPBlocked = define("tcp-blocked",
 		"Joins, member-list syncs and reliable messages fail. A node learns of a blocked inbound port from the next member that tries to connect, "+
-			"which takes one push/pull interval on average. Members of `hashicorp/memberlist` do not tell it.",
+			"which takes one push/pull interval on average. `hashicorp/memberlist` and early releases of this library do not tell it.",
 		"Open the port for TCP, in both directions.")
 	SyncFailed = define("sync-failed",
 		"Push/pulls with different members fail in a row, so the member list and the shared state can go stale. It shows after about two minutes.",
@@ -55,12 +55,10 @@ var (
 		"The node cannot open or accept connections, or read packets. An agent without free file descriptors cannot answer `memberlist info`, so read its log.",
 		"Fix the cause that the error names, such as the limit on open files (ulimit -n, or LimitNOFILE with systemd).")
 	NoSeed = define("no-seed",
-		"None of this node's seeds is a member, or their source keeps failing, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). Without `seeds.Follow` or `memberlist agent`, this shows only if all seeds lead to members that fell silent and were [not replaced](limits.md#seeds). Addresses that never answered do not count. `Forget` ends it.",
+		"None of this node's seeds is a member, or their source keeps failing, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). Without `seeds.Follow` or `memberlist agent`, the report [can be wrong](limits.md#seeds), and `Forget` clears it.",
 		"Check the addresses of the seeds, and that they run and are reachable.")
 	SeedMissing = define("seed-missing",
-		"The source of `seeds.Follow`, or `-join` of `memberlist agent`, names an address that stays outside the cluster. That node is down, or the cluster has [split](#members-disagree-or-the-cluster-has-split). "+
-			"This shows after 90 s. It takes ten minutes if the process may be starting or ending: its port is closed, its name is unknown, or it answers without becoming a member. "+
-			"A loopback address stands for this host, and addresses of an IP version that no member uses count only if they refuse a join.",
+		"A seed of `seeds.Follow` or `memberlist agent -join` has been outside the cluster for [90 s or more](limits.md#seeds). That node is down, or the cluster has [split](#members-disagree-or-the-cluster-has-split).",
 		"Fix the cause that the error names, such as different keys or a firewall. If that node is gone for good, take it out of the seeds.")
 	Degraded = define("degraded",
 		"The node's probes keep failing or are late, so it is slower to suspect others.",

@@ -72,7 +72,8 @@ func (p *Pacer) Gather(now time.Time, wait time.Duration) (until time.Time) {
 	return p.updates.gatherUntil
 }
 
-// NextUnderLoad is Next under load. accusation says that one waits which has never been sent.
+// NextUnderLoad is Next under load. accusation is true while an update of class Accusation has never been sent.
+// That class has suspect messages, refutations and the updates about this node, but no dead messages about others.
 func (p *Pacer) NextUnderLoad(now time.Time, own, accusation bool) time.Time {
 	l, interval := p.load, p.params.GossipInterval
 	pause := interval // for repeats, which later updates are likely to take along

@@ -12,5 +12,10 @@
 // A report may be forged or out of date, so each node confirms it with a few pings of its own. The nodes that hide a
 // member take turns to try a recovery, and the first that succeeds tells the others.
 //
+// Borderline cases: a member that loses 40 to 50 % in both directions can be hidden up to three times in half an hour. One
+// that loses nearly everything may be declared dead and return once before it is hidden. A hidden member returns within about
+// 40 s if its loss falls to 30 % in both directions, 50 % in one, or UDP only. A link that is slower than 2 KB a second loses
+// the pings of a measurement, so its member is hidden too.
+//
 // Times are given for a ProbeInterval of 1 s, and scale with it. Those of a recovery do not grow beyond that.
 package loss
