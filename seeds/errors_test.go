@@ -17,14 +17,17 @@ import (
 
 func TestReadinessFollowsTheKindOfADialError(t *testing.T) {
 	for err, want := range map[error]bool{
-		&net.OpError{Op: "dial", Err: syscall.ENETUNREACH}:               true,
-		fmt.Errorf("relay: %w", syscall.ECONNREFUSED):                    true,
-		&net.OpError{Op: "read", Err: errors.New("host timeout-1 quit")}: false,
-		errors.New("the handshake has failed"):                           false,
+		&net.OpError{Op: "dial", Err: syscall.ENETUNREACH}: true,
+		fmt.Errorf("relay: %w", syscall.ECONNREFUSED):      true,
+		fmt.Errorf("relay: %w", syscall.ENETUNREACH):       true,
+		fmt.Errorf("handshake with timeout-1: %w", io.EOF): false,
+		errors.New("the handshake has failed"):             false,
 
 		// A program's own transport may keep only the text.
-		errors.New("dial tcp: i/o timeout"):        true,
-		errors.New("dial tcp: connection refused"): true,
+		&net.OpError{Op: "socks connect", Err: errors.New("unknown error connection refused")}: true,
+		errors.New("connect: no route to host"):                                                true,
+		errors.New("dial tcp: i/o timeout"):                                                    true,
+		errors.New("dial tcp: connection refused"):                                             true,
 	} {
 		inWorld(t, func(w *world) {
 			list := w.start(0, withBalancer(func() (int, error) { return 0, err }))

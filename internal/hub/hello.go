@@ -4,12 +4,14 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
@@ -92,6 +94,7 @@ func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (co
 		h.trust.warnIfEnding(h.Log())
 	}
 	conn, err = h.dial(ctx, to.Addr, conf)
+	isOpen := err == nil || errors.Is(err, ErrHandshake)
 	if err == nil {
 		a, err = h.sayHello(ctx, conn, kind)
 	}
@@ -99,6 +102,8 @@ func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (co
 	case err == nil:
 		a.Seconds = min(a.Seconds, seconds(valid))
 		return conn, a, nil
+	case ctx.Err() != nil && isOpen:
+		err = fmt.Errorf("no connection to %s, which %w: %w", to.Addr, sockets.ErrAccepted, ctx.Err())
 	case ctx.Err() != nil:
 		err = fmt.Errorf("no connection to %s: %w", to.Addr, ctx.Err())
 	default:

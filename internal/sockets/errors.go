@@ -39,7 +39,7 @@ func PortClosed(err error) bool { return Refused(err) || errors.Is(err, errClose
 // FoundNobody reports whether a transport's dial has failed before anybody answered: the port is closed, or the
 // host is silent or has no route. A dial may include a handshake, so any other error counts as an answer.
 func FoundNobody(err error) bool {
-	if errors.As(err, new(*reason.Error)) {
+	if errors.As(err, new(*reason.Error)) || errors.Is(err, ErrAccepted) {
 		return false
 	}
 	if op, ok := backport.AsType[*net.OpError](err); ok && op.Op == "dial" {
@@ -47,25 +47,34 @@ func FoundNobody(err error) bool {
 	}
 	netErr, ok := backport.AsType[net.Error](err)
 	timedOut := ok && netErr.Timeout()
-	return timedOut || PortClosed(err) || errors.Is(err, errSilent)
+	noRoute := errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EHOSTUNREACH)
+	return timedOut || noRoute || PortClosed(err) || errors.Is(err, errOutOfReach)
 }
+
+// ErrAccepted matches the timeout of a dial whose connection was accepted, and then got no answer.
+var ErrAccepted = errors.New("has accepted the connection, but does not answer")
 
 var (
 	errClosedPort = errors.New("the port is closed")
-	errSilent     = errors.New("the host is silent")
+	errOutOfReach = errors.New("the host is silent or has no route")
 )
 
-// TypeDialError gives a type to the error of a program's own transport, if that has kept only the text of its cause.
-// The transports of this library return typed errors, which it leaves as they are.
+// TypeDialError gives a type to the error of a program's own transport or dialer, if that has kept only the text of its
+// cause, as a SOCKS proxy does. The transports of this library return typed errors, which need no such help.
 func TypeDialError(err error) error {
-	if err == nil || errors.As(err, new(net.Error)) || errors.As(err, new(*reason.Error)) {
+	cause := err
+	for errors.Unwrap(cause) != nil {
+		cause = errors.Unwrap(cause)
+	}
+	if _, isTyped := cause.(net.Error); cause == nil || isTyped || errors.As(err, new(*reason.Error)) {
 		return err
 	}
-	switch text := err.Error(); {
-	case strings.Contains(text, "connection refused"), strings.Contains(text, "actively refused"):
+	says := func(text string) bool { return strings.Contains(cause.Error(), text) }
+	switch {
+	case says("connection refused"), says("actively refused"):
 		return reason.Tag(err, errClosedPort)
-	case strings.Contains(text, "timeout"):
-		return reason.Tag(err, errSilent)
+	case says("timeout"), says("timed out"), says("unreachable"), says("no route to"):
+		return reason.Tag(err, errOutOfReach)
 	}
 	return err
 }

@@ -133,8 +133,11 @@ func (s *Streams) openStream(ctx context.Context, to swim.Endpoint, request wire
 	if r.conn == nil && r.err == nil {
 		r.err = errNoConnection
 	}
-	r.err = sockets.TypeDialError(r.err)
-	s.noteDial(to, request, r.err)
+	typed := sockets.TypeDialError(r.err)
+	s.noteDial(to, request, typed)
+	if request == wire.TypePushPull { // SendReliable returns the transport's error as it is
+		r.err = typed
+	}
 	select {
 	case results <- r:
 	case <-ctx.Done():
