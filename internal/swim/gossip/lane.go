@@ -15,9 +15,6 @@ import (
 // of them, to the members at fixed distances behind it in the order of ranks. So each member gets each broadcast from
 // that many others. The distances never change, because a broadcast that is under way would miss members then.
 //
-// forgetPathAfter is the pause after which a lane measures its round trip anew, because the path may have become longer.
-const forgetPathAfter = time.Minute
-
 // A lane sends one window of packets in each GossipInterval, and as many beyond the last ping that has its ack. Some
 // packets begin with such a ping. Its ack widens the window. If that ack is lost, or half of ProbeTimeout later than the
 // quickest, a link or the member may be full, and the window shrinks, down to 0. So a lane gives way before probes fail.
@@ -31,7 +28,12 @@ type lane struct {
 	pings    []lanePing
 	lastSent time.Time
 	quickest time.Duration // round trip; half of ProbeTimeout at most
+	timely   time.Time     // when an ack last came in time
 }
+
+// forgetPathAfter is how long acks must be late before a lane measures its round trip anew. Its window has shrunk by
+// then, so the lane is not the cause: the path has become longer.
+const forgetPathAfter = time.Minute
 
 type lanePing struct {
 	seq  uint32
@@ -66,12 +68,12 @@ func (p *Pacer) LanePacket(now time.Time, i int, m *table.Member, rng *rand.Rand
 	l, bytes, interval := &p.lanes[i], &p.backlog.Lanes[i], p.params.GossipInterval
 	pause := now.Sub(l.lastSent)
 	switch silent := pause >= 4*p.params.ProbeTimeout; {
-	case l.to != m, pause >= forgetPathAfter:
+	case l.to != m:
 		*l = lane{to: m, window: firstWindow, quickest: p.params.ProbeTimeout / 2}
 	case silent && l.sent-l.acked >= l.window:
-		*l = lane{to: m, window: 1, quickest: l.quickest}
+		*l = lane{to: m, window: 1, quickest: l.quickest, timely: l.timely}
 	case silent:
-		*l = lane{to: m, window: min(l.window, firstWindow), quickest: l.quickest}
+		*l = lane{to: m, window: min(l.window, firstWindow), quickest: l.quickest, timely: l.timely}
 	case m.State() != swim.Alive:
 		l.window = min(l.window, 1)
 	}
@@ -106,9 +108,16 @@ func (p *Pacer) LaneAck(received time.Time, seq uint32) {
 			continue
 		}
 		ping := l.pings[lost]
+		if received.Sub(l.timely) >= forgetPathAfter {
+			l.quickest = p.params.ProbeTimeout / 2
+		}
 		l.quickest = min(l.quickest, received.Sub(ping.at))
+		isLate := received.Sub(ping.at) > l.quickest+p.params.ProbeTimeout/2
+		if !isLate {
+			l.timely = received
+		}
 		switch {
-		case received.Sub(ping.at) > l.quickest+p.params.ProbeTimeout/2:
+		case isLate:
 			l.window /= 2
 		case l.pings[0].at.Before(ping.at): // a ping of the same tick may just have been overtaken
 			l.window = max(0, l.window-max(1, l.window*lost/(3+lost)))

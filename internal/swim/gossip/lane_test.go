@@ -14,14 +14,21 @@ func TestLaneForgetsARoundTripOfLongAgo(t *testing.T) {
 	params := swim.LAN()
 	now := time.Unix(1_000_000, 0)
 	p, rng := NewPacer(&params, nil), rand.New(rand.NewPCG(1, 1))
-	m := new(table.Member)
-	for _, roundTrip := range []time.Duration{time.Millisecond, 300 * time.Millisecond} {
-		now = now.Add(time.Hour)
-		p.backlog.Lanes[transmit.Ring] = 1 << 20
-		seq, _ := p.LanePacket(now, transmit.Ring, m, rng)
-		p.LaneAck(now.Add(roundTrip), seq)
-		if window := p.lanes[transmit.Ring].window; window <= firstWindow {
-			t.Errorf("an ack after %v leaves a window of %d", roundTrip, window)
+	m := new(table.Table).Insert(&swim.Record{Node: swim.Node{Name: "b"}}, 1, now)
+	flood := func(lasts, roundTrip time.Duration) (window int) {
+		for end := now.Add(lasts); now.Before(end); now = now.Add(time.Second) {
+			p.backlog.Lanes[transmit.Ring] = 1 << 20
+			if seq, ok := p.LanePacket(now, transmit.Ring, m, rng); ok {
+				p.LaneAck(now.Add(roundTrip), seq)
+			}
 		}
+		return p.lanes[transmit.Ring].window
+	}
+	flood(time.Second, time.Millisecond)
+	if window := flood(50*time.Second, 300*time.Millisecond); window > 1 {
+		t.Errorf("late acks leave a window of %d", window)
+	}
+	if window := flood(time.Minute, 300*time.Millisecond); window < firstWindow {
+		t.Errorf("the window stays at %d", window)
 	}
 }
