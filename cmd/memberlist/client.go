@@ -73,7 +73,7 @@ func (c *client) noAnswer(err error) error {
 }
 
 func (c *client) notAnAgent(answer any) error {
-	return fmt.Errorf("%s does not answer as an agent of this version does (%v); check -agent", c.agent, answer)
+	return fmt.Errorf("%s does not answer as an agent of this version does (%v); check -agent, and for a program also the path of its status page", c.agent, answer)
 }
 
 // open sends a request such as "GET /v1/info", and returns the body of a successful answer.
@@ -121,7 +121,7 @@ func (c *client) open(ctx context.Context, request string, body any) (io.ReadClo
 // agentInfo is a request that every agent answers, and no program that serves package status.
 const agentInfo = "GET /v1/agent/info"
 
-var errProgram = errors.New("that needs an agent, and -agent is the status page of a program; these work there: info, members, explain, map, rtt, watch, view, debug")
+var errProgram = errors.New("that needs an agent, and -agent is the status page of a program; there, use info, members, explain, map, rtt, view, or watch without -log")
 
 // needsAnAgent reports whether a request has failed because it is for agents only.
 func (c *client) needsAnAgent(ctx context.Context, request string, code int, refusal httpapi.Error) bool {

@@ -29,7 +29,8 @@ var leaveVerb = verb{
 var forgetVerb = verb{
 	name: "forget", summary: "remove a failed member (also: force-leave)", args: "MEMBER", least: 1, most: 1, timeout: time.Minute,
 	help: `Tells all members that a failed member has left. They stop reconnecting to it and
-reporting it. It may join again. The exit status is 4 if it still runs.`,
+reporting it. It may join again. The exit status is 4 if it still runs.
+An agent with -plain tells nobody, so repeat the command on each of them.`,
 	define: func(fs *flag.FlagSet) action {
 		var r agent.ForgetRequest
 		fs.BoolVar(&r.Prune, "prune", false, "remove it from the lists too")

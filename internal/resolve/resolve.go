@@ -161,9 +161,10 @@ func split(arg string, defaultPort uint16) (name, host string, port uint16, err 
 // RefuseDiscoveryPrefix returns an error with this library's spelling if an address has a prefix of Loki, Alloy or Thanos.
 func RefuseDiscoveryPrefix(address string) error {
 	switch prefix, rest, ok := strings.Cut(address, "+"); {
-	case ok && prefix == "dns":
+	case !ok || rest == "":
+	case prefix == "dns":
 		return fmt.Errorf("leave out dns+, because a host name stands for all its addresses: write %.253q", rest)
-	case ok && (prefix == "dnssrv" || prefix == "dnssrvnoa"):
+	case prefix == "dnssrv", prefix == "dnssrvnoa":
 		return fmt.Errorf("for SRV records write %.257q in -join or seeds.Parse", "srv:"+rest)
 	}
 	return nil

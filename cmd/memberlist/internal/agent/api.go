@@ -115,6 +115,9 @@ func (a *Agent) serveForget(ctx context.Context, r ForgetRequest) (_ any, err er
 			return nil, err
 		}
 	default:
+		if members[i].State == "suspect" {
+			return nil, httpapi.Errorf(StatusRefused, "%s is suspect; stop it first, or use -force. If it has just stopped, try again in a few seconds", name)
+		}
 		if sign := a.signOfLife(ctx, members[i]); sign != "" {
 			return nil, httpapi.Errorf(StatusRefused, "%s %s; stop it first, or use -force", name, sign)
 		}
@@ -123,9 +126,12 @@ func (a *Agent) serveForget(ctx context.Context, r ForgetRequest) (_ any, err er
 	case r.DryRun || ctx.Err() != nil:
 		return Done{name + " would be forgotten"}, ctx.Err()
 	case a.o.plain:
+		if _, listed := a.list.Member(r.Member); listed {
+			return Done{name + " is still listed, and with -plain only a failed member can be forgotten; repeat this when it has failed"}, nil
+		}
 		a.list.Forget(r.Member)
 		a.server.Forget(r.Member, r.Prune)
-		return Done{name + " is forgotten by this member only, because it runs with -plain"}, nil
+		return Done{name + " is forgotten by this member only, because it runs with -plain; repeat this on each agent"}, nil
 	case r.Prune:
 		err = a.node.RemoveFailedNodePrune(r.Member)
 	default:
@@ -147,8 +153,8 @@ func (a *Agent) checkLost(ctx context.Context, name string) error {
 // signOfLife returns why m counts as running, or "". If any member reaches m, then m is alive or suspect here, because
 // m refutes its failure through that member. The ping finds a member that runs but has not joined again.
 func (a *Agent) signOfLife(ctx context.Context, m status.Member) string {
-	if m.State == "alive" || m.State == "suspect" {
-		return "is " + m.State
+	if m.State == "alive" {
+		return "is alive"
 	}
 	for _, n := range a.list.RunningMembers() {
 		if n.Name == m.Name {
