@@ -15,6 +15,7 @@ import (
 type write struct {
 	at      time.Duration
 	knownBy []*replica // the writer first
+	apart   bool       // the writer was in a cluster of its own: see noteJoin
 }
 
 func (w *world) write(rng *rand.Rand) {
@@ -27,12 +28,10 @@ func (w *world) write(rng *rand.Rand) {
 		return
 	}
 	writer, row := oneOf(rng, writers...), len(w.writes)
-	w.writes = append(w.writes, &write{w.now(), []*replica{writer}})
+	w.writes = append(w.writes, &write{w.now(), []*replica{writer}, writer.joined == never})
 	w.owe(w.writes[row], writers)
-	// The clock of a new cluster is behind that of the old one, whose members drop events that are an EventBuffer too old.
-	mayBeTooOld := w.has("messages", "serf") && writer.joined == never
 	for _, r := range writers {
-		if r != writer && !mayBeTooOld {
+		if r != writer {
 			r.stale[w.writes[row]] = true
 		}
 	}

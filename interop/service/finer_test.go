@@ -6,6 +6,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/sim/scenario"
+	"github.com/swimguard/memberlist/serf"
 )
 
 // This file checks more than the page promises, for each replica that answers requests. Its exceptions are only here.
@@ -137,7 +138,9 @@ func (w *world) checkCaches(answering []*replica) {
 		onlySendsBadly := len(faults) == 1 && faults[0].Verb == "lossy" && faults[0].Word == "out" && r.ready < faults[0].At
 		var overdue *write
 		for changed := range r.stale {
-			if r.serf != nil && len(w.faults(changed.at-w.problemTime())) > 0 {
+			// The clock of a new cluster begins at 1, and the old one drops events that are an EventBuffer behind its own.
+			isTooOld := changed.apart && len(w.writes) > serf.DefaultConfig().EventBuffer
+			if r.serf != nil && (isTooOld || len(w.faults(changed.at-w.problemTime())) > 0) {
 				delete(r.stale, changed) // serf repairs only recent events, and tells of no loss
 			} else if slices.ContainsFunc(changed.knownBy, answers) && w.now()-changed.at > 30*time.Second {
 				overdue = changed

@@ -7,7 +7,7 @@ import (
 	"github.com/swimguard/memberlist/internal/sim/scenario"
 )
 
-// This file has the page's definition of a healthy member. It takes the faults only from the events that the day injects.
+// This file decides which members are healthy. It takes the faults only from the events that the day injects.
 
 // hits reports whether an event is a fault of a host.
 func (w *world) hits(f scenario.Fault, host int) bool {
