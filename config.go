@@ -27,7 +27,7 @@ const (
 	// ProtocolVersionMax is the newest protocol version that is understood.
 	ProtocolVersionMax = 5
 
-	// MetaMaxSize is the limit, in bytes, for the result of Delegate.NodeMeta.
+	// MetaMaxSize is the limit, in bytes, for the metadata of a node.
 	MetaMaxSize = 512
 
 	// LabelMaxSize is the limit, in bytes, for Config.Label.
@@ -395,6 +395,11 @@ type ConfigAdditions struct {
 	// level, and from WARN on the attribute advice. Nil means lines. Read at Create.
 	Slog *slog.Logger
 
+	// Meta is the metadata with which this node starts, such as a role or an HTTP port. Others find it in Node.Meta, and
+	// [Memberlist.SetMeta] changes it. It may have MetaMaxSize bytes. Create fails if Delegate.NodeMeta returns any
+	// bytes too, and so does package serf, whose metadata are its tags. Nil means none. Read at Create.
+	Meta []byte
+
 	// CompressionAlgorithm is used when EnableCompression is set. Empty means
 	// CompressionAlgorithmLZW, which all members understand. Read live.
 	CompressionAlgorithm CompressionAlgorithm
@@ -487,14 +492,14 @@ type ConfigAdditions struct {
 	// concerns only the list of this node, so give all members the same value. Read live.
 	KeepLossyMembers bool
 
-	// NoBroadcasts says that the Delegate has no broadcasts, as one that only supplies metadata or shared
+	// NoBroadcasts says that the Delegate has no broadcasts, as one that only receives messages or shares
 	// state. GetBroadcasts is then never called, and an idle node does not wake up for it in each
 	// GossipInterval. Read live.
 	NoBroadcasts bool
 
-	// MembersWait is how long Members, NumMembers and LocalNode wait for an event callback in progress, before
+	// MembersWait is how long Members, Member, NumMembers and LocalNode wait for an event callback in progress, before
 	// they show its change early. Zero means 1 s, and 100 ms for a minute after a callback has outlasted that. Raise it if
-	// NotifyJoin takes longer to set a member up. After a wait in vain, readers do not wait for a while: see the package documentation.
+	// NotifyJoin takes longer to set a member up. After a wait in vain, readers do not wait for a while: see [EventDelegate].
 	//
 	// With a negative value no reader waits, and none sees a change before its callback has returned. That is for
 	// programs that hold a lock around Members which their callbacks take too. A goroutine that a callback wakes may
@@ -622,6 +627,7 @@ func (c *Config) Clone() *Config {
 	}
 	clone := *c
 	clone.SecretKey = slices.Clone(c.SecretKey)
+	clone.Meta = slices.Clone(c.Meta)
 	clone.MetricLabels = slices.Clone(c.MetricLabels)
 	clone.CIDRsAllowed = slices.Clone(c.CIDRsAllowed)
 	for i := range clone.CIDRsAllowed {

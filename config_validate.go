@@ -44,6 +44,7 @@ func (c *Config) check() *validator {
 	v.timing()
 	v.numbers()
 	v.compression()
+	v.meta()
 	return v
 }
 
@@ -308,5 +309,11 @@ func (v *validator) compression() {
 	case "", CompressionAlgorithmLZW, CompressionAlgorithmSnappy:
 	default:
 		v.complain("CompressionAlgorithm", algo, `unknown CompressionAlgorithm "%s"`, algo)
+	}
+}
+
+func (v *validator) meta() {
+	if n := len(v.c.Meta); n > MetaMaxSize {
+		v.complainVerbatim("Meta", nil, "%w, in Config.Meta", metaTooLarge(n))
 	}
 }

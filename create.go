@@ -35,7 +35,7 @@ import (
 //
 // Create refuses a Config about which Config.Validate complains, except for the mistakes
 // that Config lists: about those it logs a warning. It returns
-// ErrMetaTooLarge if Delegate.NodeMeta returns too much. Other errors come from
+// ErrMetaTooLarge if the metadata is too large. Other errors come from
 // KeySource, the transport and its address. When Create fails, it leaves nothing running or bound. A
 // Transport that the caller supplied stays open and belongs to the caller.
 //
@@ -83,13 +83,14 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 	if _, aware := transport.(NodeAwareTransport); !aware {
 		log.Write(logs.TransportUnaware)
 	}
-	meta, err := p.nodeMeta()
+	set := nilIfEmpty(conf.Meta)
+	meta, err := p.nodeMeta(set)
 	if err != nil {
 		return nil, err
 	}
 	self := &Node{Name: conf.Name, Addr: ip, Port: port, Meta: meta}
 	self.setVersions(conf.BuildVsnArray())
-	m := &Memberlist{config: conf, name: conf.Name, transport: transport, keySource: keys, life: p.life}
+	m := &Memberlist{config: conf, name: conf.Name, transport: transport, keySource: keys, life: p.life, own: ownState{meta: set}}
 	m.connect(p, (*swim.Node)(self), log, metrics)
 	if t, ok := transport.(attachable); ok && t.Attach(m.name, log, metrics) {
 		m.channel.MutualTLS = true

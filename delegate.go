@@ -5,16 +5,60 @@ import "time"
 // Delegate supplies the metadata and user data of this node, and receives those of
 // others.
 //
-// The package documentation has a table of the goroutines on which the methods of all
-// delegates run, and of the methods of Memberlist that they may call. Calls may begin
+// A program that only has metadata needs no Delegate: see [ConfigAdditions.Meta]. A type that embeds [NopDelegate] needs only
+// some of the methods. A layer that must not share the Delegate with the program uses [Memberlist.OpenChannel].
+//
+// # Rules for all callbacks
+//
+// While the program's code runs, the library holds no lock that its own methods need. Calls may begin
 // before Create has returned, and none begins after Shutdown has returned. Each method of
 // a Delegate may be called at the same time as itself.
+//
+// A "tell" reports something, a "veto" may refuse it with an error, and an "ask" wants
+// an answer.
+//
+//	method                               kind  goroutine                       may call
+//	NotifyJoin, NotifyLeave,             tell  one event at a time, in the     everything
+//	NotifyVerdict, NotifyUpdate,               order of changes
+//	NotifyConflict, NotifyPingComplete
+//	NotifyMsg                            tell  one goroutine for UDP,          everything
+//	                                           one per TCP connection
+//	WatchConfig.Notify                   tell  one for each Watch              everything
+//	MergeRemoteState                     tell  push/pull, or caller of Join    everything
+//	NotifyAlive                          veto  packet reader, push/pull, Join, what does not wait
+//	                                           Create, UpdateNode
+//	NotifyMerge                          veto  push/pull, or caller of Join    what does not wait
+//	NodeMeta                             ask   caller of Create, UpdateNode    what does not wait
+//	LocalState, StateDigest              ask   push/pull                       what does not wait
+//	GetBroadcasts, AckPayload            ask   packet path: must not block     what does not wait
+//	SelectNodes, Config.Zone             ask   timers: must not block          what does not wait
+//
+// These methods wait: Join, JoinIf, JoinUntil, LookupSeeds, Leave, SetMeta, UpdateNode, Ping, Between, PeerProbes,
+// Readiness, ReloadKeys, SendReliable, Shutdown, and their forms with a context. SendBestEffort
+// and SendToAddress wait only for the transport; a NetTransport waits for DNS if the address has a
+// host name. Deprecated methods wait like their successors. The other methods, and those of
+// TransmitLimitedQueue, do not wait when a delegate calls them.
+//
+// Set the delegates up before Create. For programs that finish this after Join, gossip has a grace period: it calls
+// GetBroadcasts and NotifyMsg only one GossipInterval, or a second at most, after the first other member has appeared.
+// [Memberlist.GossipSoon] ends the period, and so do UpdateNode and Leave within it. NotifyMsg waits no longer once
+// a message arrives alone in its packet, as from SendBestEffort, many messages wait, or a member leaves. Messages
+// of SendReliable never wait.
+//
+// # Slow callbacks
+//
+// A slow "tell" delays only the calls behind it: the node goes on answering pings,
+// probing and refuting. The log names a callback that runs for more than ten seconds.
+// When more than a thousand events wait ([Status.EventBacklog]), the library merges further ones
+// (see [EventDelegate]), and leaves out conflicts and round trip times. User messages from UDP
+// wait up to HandoffQueueDepth, and user data from TCP up to 64 MiB. Further user data is
+// dropped and counted.
 type Delegate interface {
 	// NodeMeta returns metadata about this node, which others see in Node.Meta. It must not
 	// be longer than limit, which is MetaMaxSize; otherwise Create or UpdateNode fails with
-	// ErrMetaTooLarge. Nil and empty mean none. The result is copied. Only Create and
+	// ErrMetaTooLarge. Nil and empty mean none. The result is copied. Only Create, SetMeta and
 	// UpdateNode call NodeMeta, on the goroutine of their caller: call UpdateNode when the
-	// metadata has changed.
+	// metadata has changed. It must return none in a program that uses Config.Meta or SetMeta.
 	NodeMeta(limit int) []byte
 
 	// NotifyMsg receives a user message. msg is valid during the call only: copy what must
@@ -51,7 +95,7 @@ type Delegate interface {
 
 	// MergeRemoteState receives the user data of a push/pull, after the members that the
 	// other side sent have been merged and the events about them delivered. Join returns
-	// after it, with the exceptions in the package documentation. buf may be kept. join is
+	// after it, with the exceptions that [EventDelegate] lists. buf may be kept. join is
 	// as in LocalState. While calls block, up to 64 MiB of user data wait; more is dropped.
 	MergeRemoteState(buf []byte, join bool)
 }
@@ -115,15 +159,35 @@ func (NopDelegate) NotifyPingComplete(other *Node, rtt time.Duration, payload []
 // EventDelegate is told when members join, leave and change, one event at a time and in
 // order.
 //
-// Inside NotifyJoin(n), Members does not contain n yet. Other goroutines that call Members,
-// NumMembers or LocalNode meanwhile wait for the callback, for Config.MembersWait at most, and then see
-// the change. So a callback may wake a worker that rebuilds its list from Members, unless
-// MembersWait is negative.
+// To follow the members in a loop instead, use [Memberlist.Subscribe], or [Memberlist.FollowMembers] to see suspicions too.
 //
-// Create, Join, Leave and UpdateNode
-// return after the events that they caused have been delivered, with exceptions when they
-// are called from one of these methods, or when one of these methods takes more than ten
-// seconds: see the package documentation.
+// # Events and the member list
+//
+// Members, Member, NumMembers and LocalNode show a change as soon as its event has been
+// delivered. Inside NotifyJoin(n) the list does not contain n yet: for all delegates the list
+// is what the delivered events add up to, and their calls never wait. Any other goroutine waits
+// for the event callback in progress. So a worker that the callback wakes sees the change, and
+// a program that finds a new member knows that NotifyJoin has returned for it.
+//
+// That wait ends after 1 s, because the callback may be waiting for the reader. From then until
+// no more events wait, or for a minute if it happens twice, readers see each change while its
+// callback runs. The node logs one warning, and the waits of the next minute end after 100 ms.
+// [ConfigAdditions.MembersWait] sets another limit, or switches the wait off. With a [ChannelEventDelegate],
+// or a type that embeds one, the list changes first, and then the event is sent: a program
+// that receives the event finds the change in the list.
+//
+// [Create], Join, Leave, SetMeta and UpdateNode return after the events that they caused. There are
+// two exceptions, because a callback cannot wait for itself:
+//
+//   - When an event callback calls the method, or a goroutine that the callback has
+//     started, the method does not wait for events while that callback runs.
+//   - When one event callback takes longer than ten seconds, these methods
+//     wait for it no longer, because it may be waiting for them in a way that the library
+//     cannot see.
+//
+// In both cases the events follow later. MergeRemoteState always comes after the events
+// about the members of the same push/pull. So here it follows later too, and not before
+// Join returns.
 //
 // When more than a thousand events wait, because these methods are slow, further events
 // about one member are merged. If it joins and leaves meanwhile, neither is reported. But

@@ -27,6 +27,23 @@
 //		}
 //	}
 //
+// Most programs need only these:
+//
+//   - [DefaultLANConfig] returns the settings. Give each node a unique Name.
+//   - [Create] starts a node.
+//   - [Memberlist.Join] connects it with a cluster.
+//   - [Memberlist.Members] lists the members.
+//   - [Memberlist.Member] finds one by its name.
+//   - [Node] is a member, with its address and its metadata.
+//   - [Memberlist.FollowMembers] yields the list after each change.
+//   - [Memberlist.SetMeta] changes the metadata of this node.
+//   - [Memberlist.Leave] tells the others that this node is going.
+//   - [Memberlist.Shutdown] stops it.
+//
+// [Config] shows only the settings that hashicorp/memberlist has too. The further ones, such as Meta, Slog and KeySource,
+// are in [ConfigAdditions]. Set them like any other field, as in conf.Slog = logger, but look them up with
+// "go doc memberlist.ConfigAdditions".
+//
 // The protocol is SWIM with Lifeguard; the manual explains these [concepts] and the library's
 // [extensions]. The member list is eventually consistent, and includes suspect members
 // ([StateSuspect]). [Memberlist.Explain] says why a member is suspect or dead. The [guide] builds
@@ -40,7 +57,7 @@
 // This package has the member list, metadata, messages to one member, and shared state.
 // For other tasks:
 //
-//   - Find seeds in DNS or files, and wait for the join in a readiness probe: [github.com/swimguard/memberlist/seeds]
+//   - Find seeds in DNS or files, and answer a readiness probe: [github.com/swimguard/memberlist/seeds]
 //   - Shard keys by consistent hashing: [github.com/swimguard/memberlist/ring]
 //   - Send a message to every member: [github.com/swimguard/memberlist/broadcast]
 //   - Use tags, events and queries: [github.com/swimguard/memberlist/serf]
@@ -58,85 +75,10 @@
 //
 //	go run github.com/swimguard/memberlist/cmd/memberlist@latest demo
 //
-// # Delegates
+// # Callbacks
 //
-// A program takes part through the interfaces in [Config]. A type that embeds [NopDelegate]
-// needs only some of their methods. While the program's code runs, the library holds no lock
-// that its own methods need. To follow the members in a loop, without a delegate, use
-// [Memberlist.Subscribe], or [Memberlist.FollowMembers] to see suspicions too.
-//
-// A "tell" reports something, a "veto" may refuse it with an error, and an "ask" wants
-// an answer.
-//
-//	method                               kind  goroutine                       may call
-//	NotifyJoin, NotifyLeave,             tell  one event at a time, in the     everything
-//	NotifyVerdict, NotifyUpdate,               order of changes
-//	NotifyConflict, NotifyPingComplete
-//	NotifyMsg                            tell  one goroutine for UDP,          everything
-//	                                           one per TCP connection
-//	WatchConfig.Notify                   tell  one for each Watch              everything
-//	MergeRemoteState                     tell  push/pull, or caller of Join    everything
-//	NotifyAlive                          veto  packet reader, push/pull, Join, what does not wait
-//	                                           Create, UpdateNode
-//	NotifyMerge                          veto  push/pull, or caller of Join    what does not wait
-//	NodeMeta                             ask   caller of Create, UpdateNode    what does not wait
-//	LocalState, StateDigest              ask   push/pull                       what does not wait
-//	GetBroadcasts, AckPayload            ask   packet path: must not block     what does not wait
-//	SelectNodes, Config.Zone             ask   timers: must not block          what does not wait
-//
-// These methods wait: Join, JoinIf, JoinUntil, LookupSeeds, Leave, UpdateNode, Ping, Between, PeerProbes,
-// Readiness, ReloadKeys, SendReliable, Shutdown, and their forms with a context. SendBestEffort
-// and SendToAddress wait only for the transport; a NetTransport waits for DNS if the address has a
-// host name. Deprecated methods wait like their successors. The other methods, and those of
-// TransmitLimitedQueue, do not wait when a delegate calls them.
-//
-// Set the delegates up before Create. For programs that finish this after Join, gossip has a grace period: it calls
-// GetBroadcasts and NotifyMsg only one GossipInterval, or a second at most, after the first other member has appeared.
-// [Memberlist.GossipSoon] ends the period, and so do UpdateNode and Leave within it. NotifyMsg waits no longer once
-// a message arrives alone in its packet, as from SendBestEffort, many messages wait, or a member leaves. Messages
-// of SendReliable never wait.
-//
-// A [Node] that the program has received never changes. It may be kept and read from
-// any goroutine, but not modified. Ask the Memberlist again for newer data.
-//
-// A layer that must not share the Delegate with the program uses [Memberlist.OpenChannel].
-//
-// # Slow callbacks
-//
-// A slow "tell" delays only the calls behind it: the node goes on answering pings,
-// probing and refuting. The log names a callback that runs for more than ten seconds.
-// When more than a thousand events wait ([Status.EventBacklog]), the library merges further ones
-// (see [EventDelegate]), and leaves out conflicts and round trip times. User messages from UDP
-// wait up to HandoffQueueDepth, and user data from TCP up to 64 MiB. Further user data is
-// dropped and counted.
-//
-// # Events and the member list
-//
-// Members, NumMembers and LocalNode show a change as soon as its event has been
-// delivered. Inside NotifyJoin(n) the list does not contain n yet: for all delegates the list
-// is what the delivered events add up to, and their calls never wait. Any other goroutine waits
-// for the event callback in progress. So a worker that the callback wakes sees the change, and
-// a program that finds a new member knows that NotifyJoin has returned for it.
-//
-// That wait ends after 1 s, because the callback may be waiting for the reader. From then until
-// no more events wait, or for a minute if it happens twice, readers see each change while its
-// callback runs. The node logs one warning, and the waits of the next minute end after 100 ms.
-// [ConfigAdditions.MembersWait] sets another limit, or switches the wait off. With a [ChannelEventDelegate],
-// or a type that embeds one, the list changes first, and then the event is sent: a program
-// that receives the event finds the change in the list.
-//
-// [Create], Join, Leave and UpdateNode return after the events that they caused. There are
-// two exceptions, because a callback cannot wait for itself:
-//
-//   - When an event callback calls the method, or a goroutine that the callback has
-//     started, the method does not wait for events while that callback runs.
-//   - When one event callback takes longer than ten seconds, Join, Leave and UpdateNode
-//     wait for it no longer, because it may be waiting for them in a way that the library
-//     cannot see.
-//
-// In both cases the events follow later. MergeRemoteState always comes after the events
-// about the members of the same push/pull. So here it follows later too, and not before
-// Join returns.
+// A program that wants callbacks sets the delegates in [Config]. [Delegate] says on which goroutine each callback runs,
+// and what it may call. [EventDelegate] says when Members shows a change.
 //
 // # Security
 //

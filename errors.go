@@ -78,8 +78,8 @@ var (
 	// other side does not learn that, and has merged the members of this node.
 	ErrMergeRejected = reason.ErrMergeRejected
 
-	// ErrMetaTooLarge is returned by Create and UpdateNode when
-	// Delegate.NodeMeta returned more than MetaMaxSize bytes. The metadata
+	// ErrMetaTooLarge is returned by Create, SetMeta and UpdateNode for
+	// metadata of more than MetaMaxSize bytes. The metadata
 	// that the cluster knows did not change.
 	ErrMetaTooLarge = reason.ErrMetaTooLarge
 

@@ -22,12 +22,11 @@ func reply(list *memberlist.Memberlist, request message, text string) error {
 	if err != nil {
 		return err
 	}
-	for _, node := range list.Members() {
-		if node.Name == request.From {
-			return list.SendReliable(node, msg)
-		}
+	node, ok := list.Member(request.From)
+	if !ok {
+		return fmt.Errorf("%q is not a member", request.From)
 	}
-	return fmt.Errorf("%q is not a member", request.From)
+	return list.SendReliable(node, msg)
 }
 
 func waitForMembers(ctx context.Context, list *memberlist.Memberlist, n int) error {

@@ -175,37 +175,16 @@ func ExampleMemberlist_Subscribe() {
 	// disconnect from backend
 }
 
-// role is a Delegate for a member whose metadata changes.
-type role struct {
-	memberlist.NopDelegate
-	mu   sync.Mutex
-	role string
-}
-
-func (r *role) set(to string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.role = to
-}
-
-func (r *role) NodeMeta(limit int) []byte {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return []byte(r.role)
-}
-
-// Metadata is up to 512 bytes that every member knows about every other. To change it,
-// return something else from NodeMeta and call UpdateNode.
-func ExampleMemberlist_UpdateNode() {
+// Metadata is up to 512 bytes that every member knows about every other.
+func ExampleMemberlist_SetMeta() {
 	events := make(chan memberlist.NodeEvent, 16)
 	conf := exampleConfig("watcher")
 	conf.Events = &memberlist.ChannelEventDelegate{Ch: events}
 	watcher := start(conf)
 	defer watcher.Shutdown()
 
-	r := &role{role: "standby"}
 	conf = exampleConfig("worker")
-	conf.Delegate = r
+	conf.Meta = []byte("standby")
 	worker := start(conf, watcher)
 	defer worker.Shutdown()
 
@@ -213,8 +192,7 @@ func ExampleMemberlist_UpdateNode() {
 	joined := <-events
 	fmt.Printf("%s is %s\n", joined.Node, joined.Node.Meta)
 
-	r.set("active")
-	if err := worker.UpdateNode(10 * time.Second); err != nil {
+	if err := worker.SetMeta(context.Background(), []byte("active")); err != nil {
 		log.Fatal(err)
 	}
 	updated := <-events

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	metrics "github.com/hashicorp/go-metrics"
+
 	"github.com/swimguard/memberlist"
 )
 

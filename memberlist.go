@@ -26,7 +26,7 @@ import (
 
 // Memberlist is the membership of this node in a cluster. Create makes one; the zero
 // value must not be used. All methods may be called from any goroutine at any time. The
-// package documentation says which of them a delegate may call.
+// comment of [Delegate] says which of them a callback may call.
 type Memberlist struct {
 	config    *Config // the caller's, read at each use
 	name      string  // Config.Name at Create
@@ -50,9 +50,10 @@ type Memberlist struct {
 	policyChange sync.Mutex // held by SetSealPolicy, which takes the driver's lock under it
 }
 
-// ownState is what Leave, UpdateNode and Watch remember. The driver's lock guards it.
+// ownState is what Leave, SetMeta, UpdateNode and Watch remember. The driver's lock guards it.
 type ownState struct {
 	left        chan struct{} // not nil once Leave was called; closed when that call is over
+	meta        []byte        // of Config.Meta or SetMeta; nil if there is none
 	metaUpdates uint64        // how often UpdateNode has announced metadata
 	watches     map[swim.Watch]*Watch
 }
@@ -68,6 +69,14 @@ type ownState struct {
 // A call from a delegate does not wait. Members costs one allocation. With Config.HideSuspicions, it
 // shows suspects as alive, which costs one more for each.
 func (m *Memberlist) Members() []*Node { return asNodes(m.inbox.ReadMembers()) }
+
+// Member returns the entry of Members that has this name, and whether there is one. It copies no list and takes constant
+// time, except that the first call builds an index. Like Members, it waits for an event callback, but only for one about
+// this member. The node is shared and must not be modified.
+func (m *Memberlist) Member(name string) (node *Node, ok bool) {
+	node = (*Node)(m.inbox.ReadMember(name))
+	return node, node != nil
+}
 
 // NumMembers returns len(Members()), in constant time. It takes no lock unless an event callback runs.
 func (m *Memberlist) NumMembers() int { return m.inbox.ReadNumMembers() }
@@ -91,66 +100,6 @@ func (m *Memberlist) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "memberlist %q
 // ProtocolVersion returns the present value of Config.ProtocolVersion.
 func (m *Memberlist) ProtocolVersion() uint8 { return m.config.ProtocolVersion }
 
-// UpdateNode asks Delegate.NodeMeta for new metadata and advertises it. It returns when
-// the update has been sent as often as Config.RetransmitMult demands and the members have
-// had time to pass it on, or at once if no other member lives.
-//
-// It returns after timeout at the latest; zero or less means no limit. If the update has not been
-// sent often enough by then, the error matches ErrTimeout.
-// The record of this node has changed in that case too, and the cluster
-// is still being told. The other errors mean that nothing has changed: ErrMetaTooLarge,
-// ErrNotMember, ErrLeft, an error of the AliveDelegate, and ErrShutdown if Shutdown was
-// called before UpdateNode.
-func (m *Memberlist) UpdateNode(timeout time.Duration) error {
-	ctx, cancel := timeoutContext(timeout)
-	defer cancel()
-	return m.UpdateNodeContext(ctx)
-}
-
-// UpdateNodeContext is UpdateNode limited by ctx. An error that matches ErrTimeout
-// matches the cause of ctx as well.
-func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
-	within := m.inbox.CurrentCallback()
-	if err := m.usableAsMember(); err != nil {
-		return err
-	}
-	p := &program{config: m.config, life: m.life}
-	for {
-		asked := driver.Get(m.driver, func(*core.Core) uint64 { return m.own.metaUpdates })
-		meta, err := p.nodeMeta()
-		if err != nil {
-			return err
-		}
-		next := Node(*m.inbox.Self())
-		next.Meta, next.State = meta, StateAlive
-		if err := p.approveSelf(&next); err != nil {
-			return fmt.Errorf("memberlist: update refused: %w", err)
-		}
-		current, began := false, time.Now()
-		t, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
-			// If another call has announced metadata meanwhile, meta may be out of date.
-			current = m.own.metaUpdates == asked
-			if !current {
-				return 0
-			}
-			m.own.metaUpdates++
-			return s.UpdateMeta(now, meta)
-		})
-		if !current {
-			continue
-		}
-		if t != 0 {
-			m.inbox.Startup.End()
-		}
-		m.inbox.AwaitEvents(ctx, within, inbox.CallersPatience)
-		_, err = m.driver.Await(ctx, t, done)
-		if err == nil && t != 0 {
-			m.linger(ctx, func(s *core.Core) time.Duration { return s.SpreadTime(time.Since(began)) })
-		}
-		return waitError(err, errUpdateTimeout)
-	}
-}
-
 // Leave tells the cluster that this node is leaving, so that others do not take its
 // silence for a failure. In a healthy cluster it returns when no member lists this node any more, so
 // the program can then stop serving requests. That takes about half a second at most with DefaultLANConfig.
@@ -161,9 +110,9 @@ func (m *Memberlist) UpdateNodeContext(ctx context.Context) error {
 // This node has left in that case too, and the cluster is still being
 // told. Other errors are ErrNotMember and ErrShutdown.
 //
-// When Leave returns, NotifyLeave for this node has returned. The package documentation
+// When Leave returns, NotifyLeave for this node has returned. [EventDelegate]
 // has the exceptions, for example when an event callback calls Leave. This node answers its
-// peers until Shutdown, but cannot become a member again. A second call waits for the first
+// peers until Shutdown, but cannot become a member again: to return, call Shutdown and Create. A second call waits for the first
 // one, no longer than timeout, and returns nil.
 func (m *Memberlist) Leave(timeout time.Duration) error {
 	ctx, cancel := timeoutContext(timeout)
@@ -252,11 +201,11 @@ func (m *Memberlist) linger(ctx context.Context, duration func(*core.Core) time.
 // except for calls of the program's code that are still in progress. Shutdown waits only
 // 10 ms for these, because one of them may have called it, and 0.1 s more if one of them
 // holds up packets, connections or timers. It may be called more than once,
-// and from callbacks (see the package documentation).
+// and from callbacks (see [Delegate]).
 //
-// Call Leave first, or others take the silence for a failure after some seconds. A program that
-// restarts within that time stays a member. A process that ends without either has crashed,
-// and is reported at once: see Config.RestartTolerance.
+// Call Leave first. After Shutdown alone, the others report this node as failed when the suspicion timeout
+// has passed, and a program that restarts within that time stays a member. A process that ends without Leave and without
+// Shutdown has crashed, and is usually reported at once: see Config.RestartTolerance.
 //
 // No callback starts after Shutdown has returned. Other methods that are waiting return
 // ErrShutdown, except a Leave or UpdateNode that has sent its message.

@@ -82,7 +82,7 @@ func (m *Memberlist) SendToTCP(to *Node, msg []byte) error { return m.SendReliab
 // GossipSoon says that Delegate.GetBroadcasts has a new message. After a quiet time the message then
 // leaves within milliseconds, and not with the next GossipInterval. Frequent calls do not make
 // gossip more frequent on average. GossipSoon never waits. It also ends the grace period
-// after the first join: see the package documentation.
+// after the first join: see [Delegate].
 func (m *Memberlist) GossipSoon() {
 	m.inbox.Startup.End()
 	backlog := (&program{config: m.config}).Backlog(nil)

@@ -112,19 +112,6 @@ var noticeMethods = [...]string{
 	swim.NoticePong:     "NotifyPingComplete",
 }
 
-func (p *program) nodeMeta() (meta []byte, err error) {
-	if d := p.config.Delegate; d != nil {
-		p.life.Call("NodeMeta", "", time.Now(), func() {
-			if given := d.NodeMeta(MetaMaxSize); len(given) > MetaMaxSize {
-				err = metaTooLarge(len(given))
-			} else {
-				meta = bytes.Clone(given)
-			}
-		})
-	}
-	return meta, err
-}
-
 // AckPayload appends what the PingDelegate adds to an ack. It copies the bytes at
 // once, because the program may use their memory again.
 func (p *program) AckPayload(dst []byte) []byte {

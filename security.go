@@ -87,7 +87,7 @@ const (
 	readinessPause = time.Second / 200
 )
 
-// Readiness finds out which encryption keys the members have and use. (For a readiness probe, see [Status].) It pings
+// Readiness finds out which encryption keys the members have and use. (For a readiness probe, see [github.com/swimguard/memberlist/seeds.Ready].) It pings
 // each member under each key of this node: a member answers if it has that key, and encrypts the answer with its
 // primary key. So it works with members of any implementation. A member that lacks a key logs these pings as packets
 // that it cannot decrypt. No member is suspected because of them.

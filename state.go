@@ -23,7 +23,7 @@ type Node struct {
 	Name string // unique in the cluster, compared byte by byte
 	Addr net.IP // 4 or 16 bytes; both forms of an IPv4 address are the same address
 	Port uint16 // of UDP and TCP
-	Meta []byte // what Delegate.NodeMeta returned there; nil or empty if nothing
+	Meta []byte // from Config.Meta, SetMeta or Delegate.NodeMeta there; nil or empty if nothing
 
 	// State is what this node believes: StateAlive or StateSuspect for members, and
 	// StateDead or StateLeft in EventDelegate.NotifyLeave. In MergeDelegate.NotifyMerge it

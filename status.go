@@ -16,8 +16,8 @@ import (
 // and find it only when it is ready. So it must count as ready although it is Alone, or all nodes
 // wait for each other.
 //
-// Status does not say whether the first join is still to come. To keep a node unready until then, use
-// [github.com/swimguard/memberlist/seeds.OnReady].
+// Status does not say whether the first join is still to come. [github.com/swimguard/memberlist/seeds.Ready]
+// knows that too, and is a whole readiness probe.
 //
 // A liveness probe must not use it, because the other members, the network and the load
 // change every field. Restarting a node for such a reason takes a healthy member out of the

@@ -21,8 +21,7 @@ type cache struct {
 
 func open(conf *memberlist.Config, seeds []string) (*cache, error) {
 	c := new(cache)
-	conf.Label = "cache"     // the same on all members: it keeps these messages out of other clusters
-	conf.NoBroadcasts = true // unless your own Delegate uses GetBroadcasts
+	conf.Label = "cache" // the same on all members: it keeps these messages out of other clusters
 	bus, err := broadcast.Create(conf, broadcast.Options{
 		Receive: func(from string, key []byte) { c.entries.Delete(string(key)) },
 		Missed:  func(from string) { c.entries.Clear() },

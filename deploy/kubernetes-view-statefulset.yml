@@ -1,4 +1,4 @@
-# A StatefulSet for the first program of docs/view.md, without its roster and with
+# A StatefulSet for the Kubernetes program of docs/view.md, without its roster and with
 #
 #   view.Config{Expect: 3, Dir: "/var/lib/worker"}
 #
@@ -54,7 +54,7 @@ spec:
           readinessProbe: # needs no other pod, so it cannot block a first start
             tcpSocket: {port: 7946}
             periodSeconds: 5
-            successThreshold: 3 # 10 s to join: before Kubernetes 1.34, Parallel rollouts ignore minReadySeconds
+            successThreshold: 3 # usually 10 s to join: before Kubernetes 1.34, Parallel rollouts ignore minReadySeconds
           volumeMounts:
             - {name: keys, mountPath: /etc/worker, readOnly: true}
             - {name: state, mountPath: /var/lib/worker}

@@ -28,7 +28,7 @@ const ProtocolVersion2Compatible = real.ProtocolVersion2Compatible
 // ProtocolVersionMax is the newest protocol version that is understood.
 const ProtocolVersionMax = real.ProtocolVersionMax
 
-// MetaMaxSize is the limit, in bytes, for the result of Delegate.NodeMeta.
+// MetaMaxSize is the limit, in bytes, for the metadata of a node.
 const MetaMaxSize = real.MetaMaxSize
 
 // LabelMaxSize is the limit, in bytes, for Config.Label.
@@ -387,7 +387,7 @@ var ErrIdentity = real.ErrIdentity
 // ErrMergeRejected is matched by the error of Join when the MergeDelegate of either side refused the members of the other.
 var ErrMergeRejected = real.ErrMergeRejected
 
-// ErrMetaTooLarge is returned by Create and UpdateNode when Delegate.NodeMeta returned more than MetaMaxSize bytes.
+// ErrMetaTooLarge is returned by Create, SetMeta and UpdateNode for metadata of more than MetaMaxSize bytes.
 var ErrMetaTooLarge = real.ErrMetaTooLarge
 
 // ErrMessageTooLarge is returned when a message can never be delivered, because it is larger than a UDP packet can be, or than receivers accept over TCP.

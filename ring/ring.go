@@ -40,6 +40,7 @@ type Options struct {
 	// because the fault is then probably this node's, and if Filter admits only suspects. "Most" means more than half, so
 	// a cluster of two fails over at once.
 	//
+	// A member that can send but receives nothing keeps refuting, so it gets its keys back several times before it is declared dead.
 	// A member that is suspected repeatedly gets its keys back only after 10 s without a suspicion. This rule starts
 	// when its suspicions, each within 10 s of the last, have lasted 2 s in total. The rule is off while several members,
 	// and more than an eighth of all, were suspect in the last 10 s, because the network is then the likely cause.

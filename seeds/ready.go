@@ -1,38 +1,72 @@
 package seeds
 
 import (
+	"errors"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/peek"
 )
 
-// OnReady makes Follow call ready once, when the node has joined or appears to be the first member. Let a readiness
-// probe fail until then, because a node that has not joined lists only itself. The node is ready
+// Ready is a readiness probe. It returns nil if the node should get requests, and otherwise an error that says why not:
+//
+//	go seeds.Follow(ctx, list, source)
+//	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+//		if err := seeds.Ready(list); err != nil {
+//			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+//		}
+//	})
+//
+// A node that has not joined lists only itself, and would own every key. So it becomes ready only
 //
 //   - when it has another member;
-//   - when the source names no address but the node's own;
+//   - when the source of [Follow] names no address but the node's own;
 //   - when no other address has accepted a connection for a minute, if the source also names the node itself, or
 //     has no address at all. So neither a first start nor the loss of all members hangs, even if the others start only
 //     after this node is ready. The minute outlasts a DNS cache of 30 s, and is extended until each address has been tried.
 //
 // A load balancer that leads to the node itself may lead to others next time, so the node tries it for that minute.
 // A node that is not among its seeds, or that a seed refuses, stays unready until it has joined. So in Kubernetes the
-// seed must be a headless Service: a cluster IP leads only to ready pods.
+// seed must be a headless Service: a cluster IP leads only to ready pods. Without Follow only the first rule applies.
 //
-// ready runs on the goroutine of Follow, so use an atomic flag:
-//
-//	var joined atomic.Bool // the probe answers 503 while this is false
-//	go seeds.Follow(ctx, list, source, seeds.OnReady(func() { joined.Store(true) }))
-//
-// For faults after the join, the probe can also check [memberlist.Memberlist.Status].
+// Ready fails again once the node has begun to leave or is shut down, while another node has its name, and while the
+// others cannot reach it. It does not fail when the other members are gone. Ready never waits for the network or for
+// callbacks. Do not use it for a liveness probe.
+func Ready(list *memberlist.Memberlist) error {
+	state, s := peek.SeedsOf(list).Readiness(), list.Status()
+	state.Asked.Store(true)
+	if state.Follows.Load() == 0 && s.Members > 1 { // Follow would wait until its join has brought all members
+		state.Joined.Store(true)
+	}
+	switch {
+	case s.NotMember != "":
+		return errors.New("not ready: " + s.NotMember)
+	case state.Leaving.Load():
+		return errors.New("not ready: this node is leaving")
+	case s.NameTakenBy != "":
+		return errors.New("not ready: the members list another node under this name, at " + s.NameTakenBy)
+	case s.Unreachable:
+		return errors.New("not ready: the members cannot reach this node at " + s.Address)
+	case state.Joined.Load():
+		return nil
+	case s.JoinError != "":
+		return errors.New("not ready: this node has not joined yet: " + s.JoinError)
+	default:
+		return errors.New("not ready: this node has not joined yet")
+	}
+}
+
+// OnReady makes Follow call ready once, on its own goroutine, when the node has joined or appears to be the first
+// member, by the rules of [Ready].
 func OnReady(ready func()) Option { return func(f *follower) { f.readiness.ready = ready } }
 
 // aloneFor is how long a node that may be the first waits for others.
 const aloneFor = time.Minute
 
-// readiness decides when OnReady's function is called.
+// readiness decides when a node has joined, for Ready and OnReady.
 type readiness struct {
-	ready  func() // nil once it has been called
+	ready  func() // of OnReady, or nil
+	joined bool
 	node   peek.Seeds
 	began  time.Time
 	warned bool
@@ -40,7 +74,7 @@ type readiness struct {
 
 // balancers returns the addresses that have led a waiting node to itself, and may lead to another node next time.
 func (r *readiness) balancers(members int, isMember map[string]bool) (found []string) {
-	if r.ready == nil || members > 1 {
+	if r.joined || members > 1 {
 		return nil
 	}
 	for address, member := range isMember {
@@ -54,7 +88,7 @@ func (r *readiness) balancers(members int, isMember map[string]bool) (found []st
 // update follows a round. isMember is the result of LookupSeeds, and complete says that the source has not failed.
 // untried says that addresses wait for their first attempt.
 func (r *readiness) update(members int, isMember map[string]bool, complete, untried bool) {
-	if r.ready == nil {
+	if r.joined {
 		return
 	}
 	var own, perhapsOwn, others int
@@ -72,11 +106,15 @@ func (r *readiness) update(members int, isMember map[string]bool, complete, untr
 	mayBeFirst := own+perhapsOwn > 0 || others == 0
 	hasWaited := !untried && time.Since(r.began) >= aloneFor
 	nobodyRuns := hasWaited && time.Since(r.node.LastRefusal()) >= aloneFor
+	isWanted := r.ready != nil || r.node.Readiness().Asked.Load()
 	switch {
 	case members > 1, onlyOne, mayBeFirst && nobodyRuns:
-		r.ready()
-		r.ready = nil
-	case nobodyRuns && !r.warned:
+		r.joined = true
+		r.node.Readiness().Joined.Store(true)
+		if r.ready != nil {
+			r.ready()
+		}
+	case nobodyRuns && isWanted && !r.warned:
 		r.warned = true
 		r.node.WarnNotReady()
 	}

@@ -5,7 +5,7 @@
 // [memberlist.Memberlist.JoinUntil] asks a source until the node has another member. [Follow] asks it for as long
 // as the node runs, so that the cluster also becomes one again after all its seeds have been replaced.
 //
-// With [OnReady], Follow also tells a readiness probe when the node has joined.
+// [Ready] is a readiness probe: it fails until the node has joined, and again when it leaves.
 package seeds
 
 import (

@@ -41,3 +41,19 @@ func TestNodeWorksWithToleratedMistakes(t *testing.T) {
 		})
 	}
 }
+
+func TestMetadataOfMemberlistIsRefused(t *testing.T) {
+	for _, version := range []uint8{2, 5} { // version 2 has no metadata without a role
+		run(t, func(c cluster) {
+			conf := c.config("a")
+			conf.ProtocolVersion, conf.MemberlistConfig.Meta = version, []byte("x")
+			_, errCreate := Create(conf)
+			n := c.start("b", func(conf *Config) { conf.ProtocolVersion = version })
+			for _, err := range []error{errCreate, n.list.SetMeta(t.Context(), []byte("x"))} {
+				if err == nil || !strings.Contains(err.Error(), "SetTags") {
+					t.Errorf("version %d: %v", version, err)
+				}
+			}
+		})
+	}
+}

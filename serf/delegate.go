@@ -59,6 +59,9 @@ func (d delegate) NodeMeta(int) []byte {
 	return d.meta
 }
 
+// MetaHoldsTags implements peek.Tagged.
+func (delegate) MetaHoldsTags() {}
+
 // tags returns the encoded tags of this node.
 func (s *Serf) tags() []byte {
 	s.mu.Lock()

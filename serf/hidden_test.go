@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/serf/internal/core"
 )
@@ -201,5 +202,28 @@ func TestHiddenMemberThatLeavesWithoutAnIntentHasLeft(t *testing.T) {
 		c.must(held.list.Leave(time.Second))
 		pass(2 * time.Second)
 		c.allSee(others, held.name, StatusLeft)
+	})
+}
+
+func TestLeaveThatOvertakesTheEventOfAHidingCounts(t *testing.T) {
+	run(t, func(c cluster) {
+		n, x := c.form(1)[0], invented("x", 9)
+		n.below().NotifyJoin(x)
+		left, hidden := *x, *x
+		left.State, hidden.State = memberlist.StateLeft, memberlist.StateDead
+		n.records.Put("x", &left)
+		n.below().NotifyLeave(&hidden)
+		c.equal("status", n.status("x"), StatusLeft)
+	})
+}
+
+func TestHiddenMemberShowsItsTags(t *testing.T) {
+	run(t, func(c cluster) {
+		others, held := c.formWithHeld(3)
+		c.must(held.SetTags(map[string]string{"v": "2"}))
+		pass(5 * time.Second)
+		c.allSee(others, held.name, StatusFailed)
+		m, _ := others[0].member(held.name)
+		c.equal("metadata", m.Meta, held.list.LocalNode().Meta)
 	})
 }

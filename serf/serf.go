@@ -11,6 +11,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/pool"
@@ -140,6 +141,7 @@ func (s *Serf) LeaveContext(ctx context.Context) error {
 		return wordedError{"Leave called after Shutdown", memberlist.ErrShutdown}
 	}
 	defer s.advance(SerfLeft)
+	peek.SeedsOf(s.list).Readiness().Leaving.Store(true)
 	if s.snapshot != nil {
 		s.snapshot.Leave()
 	}

@@ -79,10 +79,11 @@ func TestMemberThatFlapDampingHidesIsSeenToLeave(t *testing.T) {
 			c.start("b2", func(*memberlist.Config) {})
 			time.Sleep(3 * time.Second)
 		}
+		c.nodes["b2"].SetTags(map[string]string{"rack": "new"})
 		c.nodes["b2"].Memberlist().Leave(time.Second)
 		time.Sleep(2 * time.Second)
-		if e := read[status.Explanation](c, "/v1/explain?member=b2"); e.State != "left" {
-			t.Errorf("b2 is %s", e.State)
+		if e := read[status.Explanation](c, "/v1/explain?member=b2"); e.State != "left" || e.Tags["rack"] != "new" {
+			t.Errorf("b2 is %s, with %v", e.State, e.Tags)
 		}
 	})
 }

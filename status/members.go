@@ -14,7 +14,6 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/peek"
-	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/linkmap"
 )
 
@@ -147,17 +146,22 @@ func (s *Server) catchUp(nodes []*memberlist.Node) {
 	}
 }
 
-// note records a member's new state or metadata, and returns the event for it.
-func (s *Server) note(n *memberlist.Node) Event {
+func (s *Server) describe(n *memberlist.Node) Member {
 	m := Member{Name: n.Name, Addr: n.Address(), Self: n.Name == s.self, Tags: s.members.tags.of(n)}
 	m.Group = s.groupOf(n, m.Tags)
 	if m.Tags == nil {
 		m.Meta, m.MetaBase64 = httpapi.TextOrBase64(n.Meta)
 	}
+	return m
+}
+
+// note records a member's new state or metadata, and returns the event for it.
+func (s *Server) note(n *memberlist.Node) Event {
+	m := s.describe(n)
 	e := Event{Event: "updated", Name: m.Name, Addr: m.Addr, Tags: m.Tags, Meta: m.Meta, MetaBase64: m.MetaBase64}
-	why, _ := s.list.Explain(n.Name)
 	s.members.mu.Lock()
 	defer s.members.mu.Unlock()
+	why, _ := s.list.Explain(n.Name) // under the lock, so that noteHidden gets each later change
 	r := cmp.Or(s.members.byName[n.Name], new(record))
 	r.Member, r.node, s.members.byName[n.Name] = m, n, r
 	s.members.version++
@@ -178,22 +182,6 @@ func (s *Server) note(n *memberlist.Node) Event {
 		r.change(memberlist.StateAlive, time.Now())
 	}
 	return e
-}
-
-// recordLoop shows a failed member as left if it leaves while it is hidden, which causes no event.
-func (s *Server) recordLoop(records *wait.Latest[*memberlist.Node]) {
-	for {
-		select {
-		case <-s.ctx.Done():
-			return
-		case <-records.Ready():
-		}
-		for _, n := range records.Take() {
-			if n.State == memberlist.StateLeft {
-				s.Forget(n.Name, false)
-			}
-		}
-	}
 }
 
 func (s *Server) groupOf(n *memberlist.Node, tags map[string]string) string {

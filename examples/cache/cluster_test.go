@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -142,34 +141,11 @@ func TestReplicaIsReadyWhenItHasJoined(t *testing.T) {
 	})
 }
 
-// pollCounter counts the calls of GetBroadcasts.
-type pollCounter struct {
-	memberlist.Delegate
-	polls *atomic.Int32
-}
-
-func (c pollCounter) GetBroadcasts(overhead, limit int) [][]byte {
-	c.polls.Add(1)
-	return c.Delegate.GetBroadcasts(overhead, limit)
-}
-
-func TestIdleReplicaPollsNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := memberlisttest.New(memberlisttest.Options{})
-		defer network.Close()
-		var polls atomic.Int32
-		for _, name := range []string{"a", "b"} {
-			conf, _, _ := parse([]string{"-name", name})
-			conf.Transport = network.Transport(name)
-			r := must(start(t.Context(), conf, "", listener{network.Transport(name + "-http"), make(chan struct{})}))
-			defer r.stop()
-			synctest.Wait()
-			conf.Delegate = pollCounter{conf.Delegate, &polls} // the node reads this field at each call
-			must(r.list.Join([]string{"10.0.0.1:7946"}))
-		}
-		time.Sleep(time.Minute)
-		if n := polls.Load(); n > 0 {
-			t.Errorf("%d calls of GetBroadcasts", n)
-		}
-	})
+func TestReplicaHasNoDelegateToPoll(t *testing.T) {
+	conf, _, _ := parse([]string{"-port=0"})
+	r := must(start(t.Context(), conf, "", must(net.Listen("tcp", "127.0.0.1:0"))))
+	defer r.stop()
+	if conf.Delegate != nil || len(r.list.LocalNode().Meta) == 0 {
+		t.Errorf("the Delegate is %v, and the metadata %q", conf.Delegate, r.list.LocalNode().Meta)
+	}
 }

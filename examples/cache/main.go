@@ -16,7 +16,6 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -63,19 +62,10 @@ func parse(args []string) (conf *memberlist.Config, join, httpAddr string) {
 	return conf, join, net.JoinHostPort(conf.BindAddr, *port)
 }
 
-// metadata tells the other members the HTTP address of this one.
-type metadata struct {
-	memberlist.NopDelegate
-	httpAddr string
-}
-
-func (m metadata) NodeMeta(limit int) []byte { return []byte(m.httpAddr) }
-
 // replica is one instance of the service.
 type replica struct {
 	list   *memberlist.Memberlist
 	server *http.Server
-	joined atomic.Bool
 }
 
 func start(ctx context.Context, conf *memberlist.Config, join string, listener net.Listener) (*replica, error) {
@@ -83,15 +73,14 @@ func start(ctx context.Context, conf *memberlist.Config, join string, listener n
 	if err != nil {
 		return nil, err
 	}
-	conf.Delegate, conf.Slog = metadata{httpAddr: listener.Addr().String()}, slog.Default()
-	conf.NoBroadcasts = true // the Delegate has only metadata
+	conf.Meta, conf.Slog = []byte(listener.Addr().String()), slog.Default()
 	list, err := memberlist.Create(conf)
 	if err != nil {
 		return nil, err
 	}
 	c, mux := shard(ctx, list), http.NewServeMux()
 	r := &replica{list: list, server: &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 8 << 10}}
-	go seeds.Follow(ctx, list, source, seeds.OnReady(func() { r.joined.Store(true) }))
+	go seeds.Follow(ctx, list, source)
 
 	mux.Handle("GET /cache/{key}", c)
 	mux.Handle("PUT /cache/{key}", c)
@@ -124,8 +113,8 @@ func shard(ctx context.Context, list *memberlist.Memberlist) *cache {
 
 // ready answers the readiness probe. A replica that has not joined yet would own every key.
 func (r *replica) ready(w http.ResponseWriter, _ *http.Request) {
-	if s := r.list.Status(); !r.joined.Load() || s.NotMember != "" || s.NameTakenBy != "" || s.Unreachable {
-		http.Error(w, s.String(), http.StatusServiceUnavailable)
+	if err := seeds.Ready(r.list); err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/seeds"
 )
 
 func must[T any](value T, err error) T {
@@ -42,7 +43,7 @@ func TestArgumentsAndProbesOfTheManifest(t *testing.T) {
 			t.Errorf("%s: status %d, want %d: %s", probe, got, want, body)
 		}
 	}
-	testkit.Await(t, "the seeds were read", time.Millisecond, time.Minute, func() (any, bool) { return nil, r.joined.Load() })
+	testkit.Await(t, "the seeds were read", time.Millisecond, time.Minute, func() (any, bool) { return nil, seeds.Ready(r.list) == nil })
 	check("readiness", http.StatusOK)
 	must(0, r.list.Leave(time.Minute))
 	check("readiness", http.StatusServiceUnavailable)

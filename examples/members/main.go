@@ -9,66 +9,47 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist"
 )
 
-// node is a member that tells the others its role.
-type node struct {
-	memberlist.NopDelegate
-	list *memberlist.Memberlist
-	role atomic.Value // a string
-}
-
-// NodeMeta is called by Create and UpdateNode. The others find the result in Node.Meta.
-func (n *node) NodeMeta(limit int) []byte { return []byte(n.role.Load().(string)) }
-
-func (n *node) setRole(ctx context.Context, role string) error {
-	n.role.Store(role)
-	return n.list.UpdateNodeContext(ctx)
-}
-
 // join tries until it has reached the cluster, or ctx ends. The address of any member will do.
-func (n *node) join(ctx context.Context, address string) error {
-	return n.list.JoinUntil(ctx, func(context.Context) ([]string, error) { return []string{address}, nil })
+func join(ctx context.Context, list *memberlist.Memberlist, address string) error {
+	return list.JoinUntil(ctx, func(context.Context) ([]string, error) { return []string{address}, nil })
 }
 
-func start(name, role string) (n *node, err error) {
-	n = &node{}
-	n.role.Store(role)
+func start(name, role string) (*memberlist.Memberlist, error) {
 	conf := memberlist.DefaultLANConfig()
 	conf.Name = name                              // unique in the cluster
+	conf.Meta = []byte(role)                      // the others find it in Node.Meta
 	conf.BindAddr, conf.BindPort = "127.0.0.1", 0 // the system chooses a port
 	conf.PushPullInterval = time.Second           // repairs what gossip has lost; the default is 30 s
 	conf.LogOutput = io.Discard                   // a real program keeps the log
-	conf.Delegate = n
-	n.list, err = memberlist.Create(conf)
-	return n, err
+	return memberlist.Create(conf)
 }
 
 func run(ctx context.Context) error {
-	var nodes []*node
+	var nodes []*memberlist.Memberlist
 	for _, name := range []string{"a", "b", "c"} {
 		n, err := start(name, "follower")
 		if err != nil {
 			return err
 		}
-		defer n.list.Shutdown()
+		defer n.Shutdown()
 		nodes = append(nodes, n)
 	}
 	a, b, c := nodes[0], nodes[1], nodes[2]
-	seed := a.list.LocalNode().Address()
+	seed := a.LocalNode().Address()
 
 	// No change is lost between the list and the first event.
-	members, events := a.list.Subscribe(ctx)
+	members, events := a.Subscribe(ctx)
 	for _, member := range members {
 		fmt.Printf("member %s (%s)\n", member.Name, member.Meta)
 	}
 
 	// Each change waits for the event of the one before it, so that the output has a fixed order.
-	if err := b.join(ctx, seed); err != nil {
+	if err := join(ctx, b, seed); err != nil {
 		return err
 	}
 	for event, err := range events {
@@ -76,15 +57,15 @@ func run(ctx context.Context) error {
 			return fmt.Errorf("waiting for an event: %w", err)
 		}
 		// A node that stops without Leave would be printed as "fail c".
-		fmt.Printf("%v (%s), members: %d\n", event, event.Node.Meta, a.list.NumMembers())
+		fmt.Printf("%v (%s), members: %d\n", event, event.Node.Meta, a.NumMembers())
 
 		switch {
 		case event.Event == memberlist.NodeJoin && event.Node.Name == "b":
-			err = c.join(ctx, seed)
+			err = join(ctx, c, seed)
 		case event.Event == memberlist.NodeJoin:
-			err = b.setRole(ctx, "leader")
+			err = b.SetMeta(ctx, []byte("leader"))
 		case event.Event == memberlist.NodeUpdate:
-			err = c.list.LeaveContext(ctx)
+			err = c.LeaveContext(ctx)
 		case event.Node.State == memberlist.StateLeft:
 			return nil
 		}

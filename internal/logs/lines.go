@@ -281,7 +281,7 @@ var (
 		"As the line says.").with("addr")
 	NotReady = event(warn, "not ready",
 		"Not ready: this node has joined none of its seeds, and is not among them. In Kubernetes, use a headless Service with publishNotReadyAddresses, because a cluster IP leads only to ready pods",
-		"`seeds.OnReady` has waited for a minute. Only a node that is among its own seeds may start a cluster.",
+		"`seeds.Ready` or `OnReady` has waited for a minute. Only a node that is among its own seeds may start a cluster.",
 		"Start a seed, or let the seeds name this node too.")
 	JoinRefused = lasting(warn, "join refused",
 		"Refused the join from {addr}: {err}",

@@ -22,3 +22,6 @@ func Members[Node any](list List[Node]) []Node {
 	}
 	return list.Members() // after Shutdown
 }
+
+// Tagged is the Delegate of package serf, which owns the metadata even while it has no tags.
+type Tagged interface{ MetaHoldsTags() }

@@ -1,6 +1,9 @@
 package peek
 
-import "time"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Seeds is what package seeds and the agent need to know about the joins of a node.
 type Seeds interface {
@@ -13,8 +16,19 @@ type Seeds interface {
 	// JoinError returns the error behind Status.JoinError, or nil.
 	JoinError() error
 
+	// Readiness returns what seeds.Follow and seeds.Ready share about this node.
+	Readiness() *Readiness
+
 	// WarnNotReady logs that the node waits for seeds that do not include it.
 	WarnNotReady()
+}
+
+// Readiness is the state behind seeds.Ready.
+type Readiness struct {
+	Follows atomic.Int32 // calls of seeds.Follow in progress
+	Asked   atomic.Bool  // the program has called seeds.Ready
+	Joined  atomic.Bool  // the node has joined, or has appeared to be the first member
+	Leaving atomic.Bool  // package serf has begun a leave, which reaches the Memberlist later
 }
 
 // SeedsOf takes a *memberlist.Memberlist. Package memberlist sets SeedsOf.

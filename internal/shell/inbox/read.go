@@ -72,6 +72,30 @@ func (b *Inbox) ReadMembers() []*swim.Node {
 	return b.withChange(b.membersForProgram(), b.events.unseen.Load())
 }
 
+// ReadMember returns the node of ReadMembers that has this name, or nil.
+func (b *Inbox) ReadMember(name string) *swim.Node {
+	var n *swim.Node
+	if changed := b.events.unseen.Load(); changed != nil && changed.Name == name && b.readsAhead() {
+		n = b.memberAhead(name)
+	} else {
+		n = b.view.named(name)
+	}
+	if n == nil || n.Gone() {
+		return nil
+	}
+	return b.shown(n)
+}
+
+// memberAhead returns the record of a member with the change that is not published yet, if there still is one.
+func (b *Inbox) memberAhead(name string) *swim.Node {
+	b.events.mu.Lock()
+	defer b.events.mu.Unlock()
+	if changed := b.events.unseen.Load(); changed != nil && changed.Name == name {
+		return &changed.Node
+	}
+	return b.view.named(name)
+}
+
 // ReadNumMembers is NumMembers for the program.
 func (b *Inbox) ReadNumMembers() int {
 	if b.events.unseen.Load() == nil {

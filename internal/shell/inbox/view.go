@@ -16,6 +16,7 @@ type view struct {
 
 	mu       sync.Mutex // leaf; held for one copy of the list at most
 	roster   swim.Roster
+	byName   map[string]*swim.Node // the nodes of roster; nil until the first call of named
 	suspects suspects
 	changed  chan struct{} // see nextChange; nil while no loop waits
 }
@@ -30,6 +31,11 @@ func (v *view) publish(n *swim.Notice, hideSuspicions bool) bool {
 	}
 	v.suspects.note(n)
 	v.roster.Publish(n.Was, n.Node, rand.IntN)
+	if n.Node.Gone() {
+		delete(v.byName, n.Node.Name)
+	} else if v.byName != nil {
+		v.byName[n.Node.Name] = &n.Node.Node
+	}
 	v.count.Store(int64(len(v.roster.Nodes)))
 	if v.changed != nil {
 		close(v.changed)
@@ -87,6 +93,23 @@ func (v *view) members(forProgram bool) (nodes []*swim.Node, suspects int) {
 		}
 		v.mu.Unlock()
 	}
+}
+
+// named returns the listed node with that name for the program, or nil.
+func (v *view) named(name string) *swim.Node {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.byName == nil {
+		v.byName = make(map[string]*swim.Node, len(v.roster.Nodes))
+		for _, n := range v.roster.Nodes {
+			v.byName[n.Name] = n
+		}
+	}
+	n := v.byName[name]
+	if n != nil && n.State == swim.Suspect {
+		v.suspects.reads++
+	}
+	return n
 }
 
 // Room returns how many nodes the list can hold before it grows.

@@ -108,7 +108,7 @@ func (e *Exchanger) Merge(remote *Remote) {
 	}
 	if two {
 		e.reportMerger(remote)
-		e.merger.remember(e.driver.Running())
+		e.merger.Store(newMerger(e.driver.Running()))
 	}
 	e.inbox.Reserve(members)
 	remote.sample = nil // or it would keep the frame in memory until the merge is over

@@ -2,7 +2,6 @@ package pushpull
 
 import (
 	"math/rand/v2"
-	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
@@ -15,20 +14,26 @@ import (
 // maxShared is how many members ShareState dials. In a larger cluster, regular push/pulls reach the rest.
 const maxShared = 32
 
-// lastMerger holds the names of the members that this node had before it last met another cluster.
-type lastMerger struct{ ownPart atomic.Pointer[[]string] }
+// shareWithin is how long after a merger a state counts as that of the other cluster.
+const shareWithin = time.Minute
 
-func (m *lastMerger) remember(members []*swim.Node) {
-	var names []string
+// merger is what a node remembers of its last meeting with another cluster.
+type merger struct {
+	at      time.Time
+	ownPart []string // members that it had before
+}
+
+func newMerger(members []*swim.Node) *merger {
+	m := &merger{at: time.Now()}
 	for _, i := range rand.Perm(len(members))[:min(len(members), maxShared)] {
-		names = append(names, members[i].Name)
+		m.ownPart = append(m.ownPart, members[i].Name)
 	}
-	m.ownPart.Store(&names)
+	return m
 }
 
 // ShareState implements peek.ShareState.
 func (e *Exchanger) ShareState() {
-	if names := e.merger.ownPart.Swap(nil); names != nil {
-		e.driver.Step(func(s *core.Core, now time.Time) { s.ShareState(now, *names) })
+	if m := e.merger.Swap(nil); m != nil && time.Since(m.at) < shareWithin {
+		e.driver.Step(func(s *core.Core, now time.Time) { s.ShareState(now, m.ownPart) })
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/swim/core"
@@ -20,6 +21,9 @@ func (e *Exchanger) LastRefusal() time.Time { return e.report.Seeds.LastRefusal(
 
 // JoinError implements peek.Seeds.
 func (e *Exchanger) JoinError() error { return e.report.JoinError() }
+
+// Readiness implements peek.Seeds.
+func (e *Exchanger) Readiness() *peek.Readiness { return &e.readiness }
 
 // WarnNotReady implements peek.Seeds.
 func (e *Exchanger) WarnNotReady() { e.report.Log.Write(logs.NotReady) }

@@ -18,7 +18,7 @@ type Member struct {
 	*swim.Record
 	Incarnation uint32
 	Shown       bool // users see the member
-	Forgotten   bool // it is dead, and MarkForgotten has been called since
+	Forgotten   bool // MarkForgotten has been called since it last died
 	update      *transmit.Entry[update]
 }
 

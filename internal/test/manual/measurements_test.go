@@ -21,20 +21,6 @@ func TestReadmeFigures(t *testing.T) {
 		}
 		return m[1], m[2]
 	}
-	table := "| | this library | `hashicorp/memberlist` v0.7.0 |\n|---|--:|--:|\n"
-	for _, r := range []struct{ inReadme, row string }{
-		{"sharded cache: failed requests in a rolling restart", "a rolling restart of all: failed requests"},
-		{"sharded cache: how long requests fail after `kill -9`", "`kill -9`: requests fail for"},
-		{"sharded cache: the same when a host falls silent", "a host falls silent: requests fail for"},
-		{"all of 128 members detect a killed process", "a process is killed: all of 128 members know"},
-		{"the same for a host that loses power", "a host loses power: all of 128 members know"},
-		{"false positives while 16 of 128 are overloaded for two minutes", "16 of 128 overloaded: false positives"},
-		{"gray failure: share of a minute for which a member with 65 % packet loss stays listed", "one loses 65 % both ways"},
-		{"recovery after a network partition of ten minutes", "16 of 32 partitioned for 600 s: reconverged"},
-	} {
-		ours, theirs := medians(r.row)
-		table += fmt.Sprintf("| %s | %s | %s |\n", r.inReadme, ours, theirs)
-	}
 	idle := func(row string) string {
 		m := regexp.MustCompile(`(?ms)^<!-- idle: .*?^\| ` + regexp.QuoteMeta(row) + ` \| ([\d,]+);`).FindStringSubmatch(page)
 		if m == nil {
@@ -42,13 +28,18 @@ func TestReadmeFigures(t *testing.T) {
 		}
 		return m[1] + " µs"
 	}
-	for _, r := range []struct{ inReadme, ours, theirs string }{
-		{"idle member: mean CPU time in a second", "this library", "v0.7.0"},
-		{"the same with a `Delegate`", "with a `Delegate`", "v0.7.0 with a `Delegate`"},
-		{"the same with a `Delegate` and our `NoBroadcasts`", "with a `Delegate` and `NoBroadcasts`", "v0.7.0 with a `Delegate`"},
+	table := "| | this library | `hashicorp/memberlist` v0.7.0 | cluster |\n|---|--:|--:|---|\n"
+	for _, r := range []struct{ inReadme, row, cluster string }{
+		{"all of 8 members detect a killed process", "1 of 8 processes killed: all know", "real"},
+		{"requests to a sharded cache fail after a host falls silent", "a host falls silent: requests fail for", "real"},
+		{"all of 128 members detect a host that loses power", "a host loses power: all of 128 members know", "simulated"},
+		{"false positives while 16 of 128 members are overloaded for two minutes", "16 of 128 overloaded: false positives", "simulated"},
+		{"recovery after a network partition of ten minutes", "16 of 32 partitioned for 600 s: reconverged", "simulated"},
 	} {
-		table += fmt.Sprintf("| %s | %s | %s |\n", r.inReadme, idle(r.ours), idle(r.theirs))
+		ours, theirs := medians(r.row)
+		table += fmt.Sprintf("| %s | %s | %s | %s |\n", r.inReadme, ours, theirs, r.cluster)
 	}
+	table += fmt.Sprintf("| CPU time of an idle member in a second | %s | %s | real |\n", idle("this library"), idle("v0.7.0"))
 	script.Section(t, "README.md", "figures", table)
 
 	seconds := func(cell string) float64 {

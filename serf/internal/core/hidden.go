@@ -14,14 +14,22 @@ import (
 
 // HandleRecord takes the new record of a member, hidden or not. It comes before the event for the same change, if there is one.
 func (c *Core) HandleRecord(now time.Time, n *Node) {
-	wasHidden := c.IsHidden(n.Name)
-	if !n.Gone() {
+	if n.Gone() {
+		delete(c.running, n.Name)
+	} else {
 		c.running[n.Name] = n
+	}
+	m := c.members[n.Name]
+	if m == nil {
 		return
 	}
-	delete(c.running, n.Name)
-	if m := c.members[n.Name]; wasHidden && n.State == swim.Left && m != nil && m.Status == Failed {
-		m.Status = Left // its intent may be lost
+	m.hasLeft = n.State == swim.Left
+	if m.Status != Failed {
+		return
+	}
+	m.Node = n
+	if m.hasLeft { // its intent may be lost
+		m.Status = Left
 		c.report(now, Change{Kind: KindLeave, Member: m.Member})
 	}
 }

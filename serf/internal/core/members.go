@@ -42,6 +42,7 @@ type member struct {
 	Member
 	statusTime uint64     // of the last intent about the member
 	guessed    bool       // that intent is a leave whose time a push/pull has guessed
+	hasLeft    bool       // by memberlist's newest record, which may be ahead of the events
 	departure  *departure // while it is leaving, or waits to be pruned
 }
 
@@ -124,7 +125,7 @@ func (c *Core) HandleLeave(now time.Time, n *Node) {
 	m.GoneAt = now
 	c.gone = append(c.gone, m)
 	announcedLeave := m.Status == Leaving && !m.guessed
-	if n.State == swim.Left || announcedLeave {
+	if n.State == swim.Left || m.hasLeft || announcedLeave {
 		m.Status = Left
 		if n.State != swim.Left { // then memberlist looks for it
 			c.fx.Abandoned = append(c.fx.Abandoned, m.Name)
