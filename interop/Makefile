@@ -4,7 +4,7 @@ TESTFLAGS ?=
 
 # "make test" leaves out these folders, and .ci/run tests each of them with a call of its own. One call of go test
 # would run them at the same time, which disturbs those that wait for sockets and the wall clock.
-APART = bench detect netns prometheus regress serfagent serfsuites serfvs viewvs
+APART = bench detect netns prometheus serfagent serfsuites serfvs viewvs
 LIST = $(GO) list ./... | grep -vE "/interop/($$(echo $(APART) | tr ' ' '|'))(/|$$)"
 
 test:

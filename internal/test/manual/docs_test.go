@@ -50,7 +50,7 @@ func TestRegressionTable(t *testing.T) {
 	}
 	for line := range strings.Lines(string(raw)) {
 		cells := strings.Split(strings.Trim(strings.TrimSpace(line), "|"), "|")
-		if len(cells) != 5 || !regexp.MustCompile(`^\| [A-Z]+\d`).MatchString(line) {
+		if len(cells) != 4 || !regexp.MustCompile(`^\| [A-Z]+\d`).MatchString(line) {
 			continue
 		}
 		ref, tests, state := strings.TrimSpace(cells[0]), strings.TrimSpace(cells[2]), strings.TrimSpace(cells[3])

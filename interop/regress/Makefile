@@ -1,9 +1,0 @@
-# .ci/run runs this. It vets the code with both libraries.
-GO ?= go
-
-test:
-	$(GO) vet ./...
-	$(GO) vet -modfile=ours.mod ./...
-	$(GO) test -count=1 -timeout 10m -parallel 8 ./...
-
-.PHONY: test
