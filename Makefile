@@ -148,7 +148,7 @@ sim:
 		$(if $(MINUTES),-sim.minutes=$(MINUTES),$(if $(SEED),-sim.v,-sim.minutes=5))
 	$(GO) test -count=1 -timeout 24h -run '^TestRandomClusters$$' -v ./internal/test/clustertest -cluster.seed=$(or $(SEED),$$(date +%s)00000) \
 		$(if $(MINUTES),-cluster.minutes=$(MINUTES),$(if $(SEED),,-cluster.minutes=5))
-	$(GO) test -C interop -count=1 -timeout 24h -v ./service -seed=$(or $(SEED),$$(date +%s)00000) \
+	$(GO) test -C test -count=1 -timeout 24h -v ./system/service -seed=$(or $(SEED),$$(date +%s)00000) \
 		$(if $(MINUTES),-minutes=$(MINUTES),$(if $(SEED),,-minutes=5))
 
 lifeguard:
@@ -158,7 +158,7 @@ scale:
 	$(GO) test -C internal/sim -count=1 -timeout 0 -run '^TestScale$$' -v -sim.members=$(MEMBERS) -sim.seed=$(or $(SEED),1) -sim.scenarios=$(SCENARIOS) -sim.borrowed=$(BORROWED)
 
 netns:
-	cd interop/netns && $(GO) test -count=1 -timeout 15m -parallel 6 -v . -netns=full
+	cd test/system/netns && $(GO) test -count=1 -timeout 15m -parallel 6 -v . -netns=full
 
 platforms:
 	.ci/platforms $(ON)
@@ -173,9 +173,9 @@ fuzz:
 bench:
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PKGS)
 
-# interop/bench is in a nested module, so that users do not depend on hashicorp/memberlist.
+# test/measure/bench is in a nested module, so that users do not depend on hashicorp/memberlist.
 bench-vs:
-	cd interop/bench && $(GO) run ./vs -rounds $(ROUNDS) $(BENCH_VS)
+	cd test/measure/bench && $(GO) run ./vs -rounds $(ROUNDS) $(BENCH_VS)
 
 # The README and the fit for a million members are made from the tables, also if one part has failed.
 measure:

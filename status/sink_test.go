@@ -7,7 +7,7 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 )
 
-// The text itself is checked with Prometheus' parser, in interop/prometheus.
+// The text itself is checked with Prometheus' parser, in test/system/prometheus.
 
 func TestSinkValues(t *testing.T) {
 	var s MetricSink

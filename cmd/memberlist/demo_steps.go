@@ -211,7 +211,7 @@ func (d *demo) kill() error {
 	for _, m := range survivors {
 		why, _ := m.list.Explain(demoVictim)
 		if slices.ContainsFunc(why.Evidence, func(e memberlist.Evidence) bool { return e.Kind == memberlist.EvidenceWireBroken }) {
-			d.tell.note("hashicorp/memberlist v0.7.0 takes 5s or more. To measure both: make~-C~interop~crash")
+			d.tell.note("hashicorp/memberlist v0.7.0 takes 5s or more. To measure both: make~-C~test~crash")
 			d.explain(m.name, why, begin)
 			return nil
 		}

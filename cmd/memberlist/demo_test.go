@@ -91,7 +91,7 @@ func TestDemoTellsTheWholeStory(t *testing.T) {
 		`hazel, a child process on 10\.0\.0\.9:7946, is known to all`,
 		`hazel is killed`,
 		`all 7 survivors know, after [\d.]+m?s`,
-		`v0\.7\.0 takes 5s or more.* make -C interop crash`,
+		`v0\.7\.0 takes 5s or more.* make -C test crash`,
 		`What Explain\("hazel"\) says on \w+`,
 		`\dm?s its connection to this node ended without a close notification`,
 		`\dm?s failed`,

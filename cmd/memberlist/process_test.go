@@ -163,7 +163,7 @@ func TestAgentsTellACrashFromALeave(t *testing.T) {
 	a.await(patience, "joined", "c")
 	b.await(patience, "joined", "c")
 
-	// interop/crash measures how long this takes.
+	// test/measure/crash measures how long this takes.
 	c.signal(syscall.SIGKILL)
 	for _, p := range []*process{a, b} {
 		if e := p.await(4*patience, "failed", "c"); e.Text == "" {

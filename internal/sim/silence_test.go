@@ -13,7 +13,7 @@ import (
 )
 
 // These scenarios have nodes that hear little or nothing. Each node must decide whether
-// the others are gone or the fault is its own. interop/detect has the same scenarios side
+// the others are gone or the fault is its own. test/measure/detect has the same scenarios side
 // by side with hashicorp/memberlist.
 
 // TestCrashIsNoticedWithoutUDP: X6. Gossip does not work here, so each member has to find

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
-// interop/serfsuites tests this client against the real agent. These tests add the rare cases.
+// test/compat/serfsuites tests this client against the real agent. These tests add the rare cases.
 
 // A script has the replies to each command. A string stands for a header with that error text,
 // and nil ends the connection. Other commands get a header without an error.

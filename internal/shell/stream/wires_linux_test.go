@@ -44,7 +44,7 @@ func keepAlives(t *testing.T, nodes []*memberlist.Memberlist) map[int]int {
 	return found
 }
 
-// The scenario "idle" in interop/netns counts the keepalives themselves.
+// The scenario "idle" in test/system/netns counts the keepalives themselves.
 func TestWiresOnSockets(t *testing.T) {
 	for name, stop := range plannedStops {
 		t.Run(name, func(t *testing.T) {

@@ -159,7 +159,7 @@ func TestDocsPointAtWhatExists(t *testing.T) {
 	testkit.NeedsCheckout(t, ".")
 	pages := docsAndRegister(t)
 	link := regexp.MustCompile(`\]\(([^):\s]*)\)`)
-	folder := regexp.MustCompile("`((cmd|docs|dropin|internal|interop|memberlisttest|testdata)/[\\w/.]+)`")
+	folder := regexp.MustCompile("`((cmd|docs|dropin|internal|test|memberlisttest|testdata)/[\\w/.]+)`")
 	file := regexp.MustCompile("`(\\w+\\.go)`")
 	for page, text := range pages {
 		for _, m := range link.FindAllStringSubmatch(text, -1) {

@@ -102,7 +102,7 @@ type publicPackage struct {
 // publicPackages returns the packages of the released modules, without examples, by import path.
 func publicPackages(t *testing.T) map[string]*publicPackage {
 	testkit.NeedsCheckout(t, ".")
-	skipped := []string{".git", "internal", "interop", "testdata", "example", "examples", "web"}
+	skipped := []string{".git", "internal", "test", "testdata", "example", "examples", "web"}
 	fset, files := token.NewFileSet(), map[string][]*ast.File{}
 	err := filepath.WalkDir(".", func(name string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() && slices.Contains(skipped, d.Name()) {

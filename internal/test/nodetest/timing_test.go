@@ -11,7 +11,7 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// The package interop/timing compares the same moments with hashicorp/memberlist.
+// The package test/compat/timing compares the same moments with hashicorp/memberlist.
 
 // talker always has a broadcast.
 type talker struct {

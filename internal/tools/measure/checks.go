@@ -4,15 +4,15 @@ package main
 // comments of their tests have the methods.
 var checks = []part{
 	// One silent host and many, without Wires, and the traffic of the next 30 s.
-	{"silent", "computes", "go test -C interop/detect -timeout 1h -full -v -run 'TestCrash'", 2},
+	{"silent", "computes", "go test -C test/measure/detect -timeout 1h -full -v -run 'TestCrash'", 2},
 	// One of three equal zones falls silent, or otherwise a random third of the members.
 	{"third", "computes", "go test ./internal/sim -v -run TestSilentThird -sim.detect", 2},
 	// Eight real processes in network namespaces, behind proxies and nftables. It needs root.
-	{"deployments", "quiet", "go test -C interop/netns -count=1 -timeout 15m -v . -netns=quick -run KillTimes -kills 5", 4},
+	{"deployments", "quiet", "go test -C test/system/netns -count=1 -timeout 15m -v . -netns=quick -run KillTimes -kills 5", 4},
 	// One member receives nothing for 20 s of every 40 s.
-	{"deaf", "computes", "go test -C interop/detect -full -v -run TestDeafHalfOfTheTime", 2},
+	{"deaf", "computes", "go test -C test/measure/detect -full -v -run TestDeafHalfOfTheTime", 2},
 	// Broadcasts under packet loss, a mass start, and many updates at once.
-	{"news", "computes", "go test -C interop/detect -timeout 1h -full -v -run 'TestJoinStorm|TestManyUpdates|TestBroadcastsUnderLoss'", 2},
+	{"news", "computes", "go test -C test/measure/detect -timeout 1h -full -v -run 'TestJoinStorm|TestManyUpdates|TestBroadcastsUnderLoss'", 2},
 	// Each mechanism in its own scenario, and switched off alone.
 	{"mechanisms", "computes", "go test ./internal/sim -v -run TestAblation -sim.ablation", 1},
 	// Unlike in the part "largest", each member has its own list. 10,000 members take 9 GB, without a mass start.
@@ -22,13 +22,13 @@ var checks = []part{
 	// The core of module view with up to 1,000 members, and a stand-in for memberlist.
 	{"view-failover", "computes", "go test -C view ./internal/core -v -full -run TestFailover", 2},
 	// Transports that are slow, block or fail, without TCP pings.
-	{"custom-transports", "computes", "go test -C interop/detect -timeout 1h -full -v -run 'TestTransports'", 4},
+	{"custom-transports", "computes", "go test -C test/measure/detect -timeout 1h -full -v -run 'TestTransports'", 4},
 	// The models of TCP under packet loss, beside Linux behind nftables. It needs root.
-	{"lossy-tcp", "quiet", "go test -C interop/netns -v . -netns=quick -run StreamLossModels -models", 1},
+	{"lossy-tcp", "quiet", "go test -C test/system/netns -v . -netns=quick -run StreamLossModels -models", 1},
 	// How soon every ring avoids a silent host, and whether packet loss moves a key.
 	{"ring-faults", "computes", "go test ./ring -v -run TestFaultTable -runs 21", 2},
 	// Package ring beside the sharders of grafana/ckit.
-	{"sharders", "quiet", "go test -C interop/sharding -timeout 1h -v -run SharderTable -runs 3 -benchtime 100ms", 5},
+	{"sharders", "quiet", "go test -C test/measure/sharding -timeout 1h -v -run SharderTable -runs 3 -benchtime 100ms", 5},
 	// Random faults in the core of module view.
 	{"view-schedules", "computes", "go test -C view ./internal/core -timeout 1h -v -run TestRandomSchedules -schedules 5000", 5},
 	// The CPU time for one packet, in both versions of the encryption.

@@ -235,7 +235,7 @@ func (c *Core) dropExpired(now time.Time) {
 // the traffic. From 10 members on, they are sent no more often than in Serf. They still miss fewer
 // members, because memberlist picks half of its targets by a pattern. From 100 members on they are sent
 // once less, which saves the bytes that reminders cost. With fewer than 8 the pattern loses much of its
-// effect. interop/serfvs has the measurements.
+// effect. test/compat/serfvs has the measurements.
 func (c *Core) transmitLimit(q *queue) int {
 	mult, n := c.p.RetransmitMult, c.NumLive()
 	limit := transmit.Limit(mult, n)

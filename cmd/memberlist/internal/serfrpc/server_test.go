@@ -18,7 +18,7 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// These tests are about bad clients. interop/serfagent tries each command with Serf's own client.
+// These tests are about bad clients. test/compat/serfagent tries each command with Serf's own client.
 
 func withServer(t *testing.T, test func(*testing.T, *Server)) {
 	synctest.Test(t, func(t *testing.T) {

@@ -1,9 +1,0 @@
-// Package timing runs one program on HashiCorp's memberlist and Serf, and on this library. The program records when each
-// callback first comes, and what the peers see at the moment when a method returns. Wherever a program could rely on the
-// original's timing, this library must be at least as safe.
-//
-//	go test -v ./timing              in memory and in virtual time; prints the table
-//	go test -v ./timing -loopback    the same table from real sockets, without checks (minutes)
-//
-// The program imports the original. The test compiles it a second time with the import paths changed.
-package timing

@@ -1,0 +1,35 @@
+# .ci/run runs "make test" and "make promises". The other targets take too long for CI.
+GO ?= go
+TESTFLAGS ?=
+
+# "make test" leaves out these folders, and .ci/run tests each of them with a call of its own. One call of go test
+# would run them at the same time, which disturbs those that wait for sockets and the wall clock.
+APART = compat/serfagent compat/serfsuites compat/serfvs measure/bench measure/detect measure/viewvs system/netns system/prometheus
+LIST = $(GO) list ./... | grep -vE "/test/($$(echo $(APART) | tr ' ' '|'))(/|$$)"
+
+test:
+	$(GO) vet $$($(LIST))
+	$(GO) test -count=1 -timeout 30m $(TESTFLAGS) $$($(LIST) | grep -v '/promises$$')
+
+full:
+	$(GO) test -count=1 -timeout 24h -v $(TESTFLAGS) ./compat -full
+
+# Checks that all that the commits in promises/releases.txt have offered still works.
+promises:
+	CGO_ENABLED=0 $(GO) test -count=1 -timeout 30m $(TESTFLAGS) ./promises
+
+# One part of the promises: the newest release's own tests on today's code. PKGS='. ring view' chooses folders.
+# RUN=regexp chooses tests, including the long ones.
+released:
+	CGO_ENABLED=0 $(GO) test -count=1 -timeout 1h -v -run '^TestReleasedTests$$' $(TESTFLAGS) ./promises -released.pkgs='$(PKGS)' -released.run='$(value RUN)'
+
+# Runs the tests in memory, with the commit REV of this library in the place of v0.7.0.
+previous:
+	GO='$(GO)' sh previous.sh '$(REV)' $(TESTFLAGS) ./compat
+
+# Kills real processes, and compares this library with v0.7.0.
+RUNS ?= 5
+crash:
+	$(GO) test -count=1 -timeout 2h -v -run Table $(TESTFLAGS) ./measure/crash -runs $(RUNS)
+
+.PHONY: test full promises released previous crash

@@ -1,0 +1,10 @@
+// Package large measures how soon a cluster of real processes knows of a crash. Each member is a process with
+// DefaultLANConfig and a loopback address of its own. Up to twenty start each second, and join two of three seeds. After a rest,
+// one member is killed, one leaves, one is frozen, and then one in twenty is killed. Times go to the last NotifyLeave.
+//
+//	go test -C test/measure/large                                           40 members, for CI; asserts no time
+//	go test -C test/measure/large -v -timeout 1h -ours 1000 -theirs 300     a table; theirs is hashicorp/memberlist v0.7.0
+//
+// The package has nothing but a test, which runs only on Linux. A table needs 6 MB for each member, and a machine that does
+// nothing else, because packets, connections and CPU time are those of the whole machine. The flag -logs keeps the members' logs.
+package large

@@ -1,0 +1,34 @@
+module github.com/swimguard/memberlist/test/older
+
+go 1.26.0
+
+// These versions are the subject of the tests. Do not raise them.
+require (
+	github.com/hashicorp/memberlist v0.5.0
+	github.com/hashicorp/serf v0.10.1
+	old.invalid/memberlist v0.3.1
+)
+
+require github.com/swimguard/memberlist v0.0.0
+
+require (
+	github.com/armon/go-metrics v0.3.6 // indirect
+	github.com/google/btree v1.1.3 // indirect
+	github.com/hashicorp/errwrap v1.0.0 // indirect
+	github.com/hashicorp/go-immutable-radix v1.0.0 // indirect
+	github.com/hashicorp/go-metrics v0.5.2 // indirect
+	github.com/hashicorp/go-msgpack v0.5.3 // indirect
+	github.com/hashicorp/go-multierror v1.1.0 // indirect
+	github.com/hashicorp/go-sockaddr v1.0.0 // indirect
+	github.com/hashicorp/golang-lru v0.5.0 // indirect
+	github.com/miekg/dns v1.1.41 // indirect
+	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
+	golang.org/x/crypto v0.55.0 // indirect
+	golang.org/x/net v0.57.0 // indirect
+	golang.org/x/sys v0.47.0 // indirect
+)
+
+// Serf v0.10.1 needs memberlist v0.5.0, so v0.3.1 is imported under another path.
+replace old.invalid/memberlist => github.com/hashicorp/memberlist v0.3.1
+
+replace github.com/swimguard/memberlist => ../..

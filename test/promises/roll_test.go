@@ -1,0 +1,47 @@
+package promises
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestViewRollsFromItsFirstRelease(t *testing.T) {
+	runBeside(t, "b868bd8", "view", "testdata/roll", ".")
+}
+
+// In that release, all messages wait for a write, and elections have other times.
+func TestViewRollsFromTheReleaseThatWaitsForEachWrite(t *testing.T) {
+	runBeside(t, "d042068", "view", "testdata/roll", "^TestUpgradeAndRollback$")
+}
+
+func TestBroadcastRollsFromItsFirstRelease(t *testing.T) {
+	runBeside(t, "d042068", "broadcast", "testdata/rollbus", ".")
+}
+
+func TestBroadcastRollsFromItsFirstReleaseWithRepair(t *testing.T) {
+	runBeside(t, "2b42d07", "broadcast", "testdata/rollbus", "TestRolloutAndBackWithLoss/names")
+}
+
+// runBeside runs tests that have members of two releases in one process, in virtual time. An overlay gives them a
+// folder of the release under another import path.
+func runBeside(t *testing.T, release, folder, tests, pattern string) {
+	all := releases(t)
+	module := filepath.Join(all[slices.IndexFunc(all, func(tr *tree) bool { return tr.name == release })].dir, folder)
+	moved := tests + "/released"
+	tmp, replace := t.TempDir(), map[string]string{}
+	must(t, fs.WalkDir(os.DirFS(module), ".", func(path string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
+			source := strings.ReplaceAll(readFile(t, module, path), project+"/"+folder+"/", project+"/test/promises/"+moved+"/")
+			replace[filepath.Join(moved, path)] = writeFile(t, tmp, path, source)
+		}
+		return err
+	}))
+	out, err := output(command(t.Context(), ".", "go", "test", "-count=1", "-vet=off", "-run", pattern, "-overlay", writeOverlay(t, replace), "./"+tests))
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}

@@ -1,0 +1,45 @@
+package promises
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func writeBroadcasts(t *testing.T, tr *tree, dir string, _ *content) {
+	runPacketTest(t, tr, "TestRecord", dir)
+}
+
+func openBroadcasts(t *testing.T, tr *tree, dir string, _ content) {
+	runPacketTest(t, tr, "TestReplay", dir)
+}
+
+// Today's code and each release with package broadcast understand each other. The stored packets are checked here too,
+// so that a change of that package needs only this test, which builds no command.
+func TestBroadcastPackets(t *testing.T) {
+	ours := t.TempDir()
+	writeBroadcasts(t, today, ours, nil)
+	for _, release := range releases(t) {
+		if !release.has("broadcast") {
+			continue
+		}
+		theirs, err := filepath.Abs(filepath.Join("testdata", release.name))
+		must(t, err)
+		t.Run("from "+release.name, func(t *testing.T) { openBroadcasts(t, today, theirs, content{}) })
+		t.Run("to "+release.name, func(t *testing.T) { openBroadcasts(t, release, ours, content{}) })
+	}
+}
+
+// runPacketTest runs a test of testdata/broadcast on the code of the tree, with the recording in dir.
+func runPacketTest(t *testing.T, tr *tree, test, dir string) {
+	t.Helper()
+	source := filepath.Join(today.dir, "test/promises/testdata/broadcast/packets_test.go")
+	overlay := writeOverlay(t, map[string]string{"promisespackets/packets_test.go": source})
+	binary := filepath.Join(scratch, "packets-"+tr.name+".exe")
+	_, err := tr.goBuild("test", "-c", "-vet=off", "-overlay", overlay, "-o", binary, "./promisespackets")
+	must(t, err)
+	out, err := output(command(t.Context(), dir, binary, "-test.v", "-test.run="+test, "-test.timeout="+patience.String(), "-file=broadcast.json"))
+	if err != nil || !strings.Contains(out, "--- PASS: "+test) {
+		t.Fatalf("%s does not pass on the code of %s: %v\n%s", test, tr.name, err, out)
+	}
+}

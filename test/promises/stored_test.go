@@ -1,0 +1,128 @@
+package promises
+
+import (
+	"encoding/json"
+	"flag"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var write = flag.Bool("write", false, "store the files of each release that has none in testdata")
+
+// contentFile says what the other files of a release contain.
+const contentFile = "content.json"
+
+// content is the contentFile. Fields may be added, but none may change.
+type content struct {
+	Note      string
+	Keys      []string                     `json:",omitempty"` // of each key file, in base64, the primary key first
+	Snapshots map[string]snapshotContent   `json:",omitempty"` // by file
+	Member    string                       `json:",omitempty"` // the public key of the identity
+	Authority string                       `json:",omitempty"` // the public key that has signed the certificate
+	Token     string                       `json:",omitempty"`
+	Seeds     []string                     `json:",omitempty"`
+	Tags      map[string]string            `json:",omitempty"`
+	Settings  map[string]map[string]string `json:",omitempty"` // by file and flag
+}
+
+// format is a kind of stored file.
+type format struct {
+	name string
+	flag string // a release has the format if its agent has this flag
+
+	// write lets the release write the files into dir, and notes their content. It copies a file that users write.
+	write func(t *testing.T, release *tree, dir string, c *content)
+
+	// open checks that tr finds all of that content. dir is a copy, which open may change.
+	open func(t *testing.T, tr *tree, dir string, c content)
+}
+
+var formats = []format{
+	{"key file of lines", "key-file", writeKeyLines, openKeyLines},
+	{"rewritten key files", "lock-keys", writeRotatedKeys, openRotatedKeys},
+	{"snapshots", "tag", writeSnapshots, openSnapshots}, // tags come with package serf
+	{"identity and certificate", "identity", writeIdentity, openIdentity},
+	{"token", "token-file", writeToken, openToken},
+	{"seeds", "config", writeSeeds, openSeeds}, // -join file:PATH is as old as -config
+	{"tags file", "tags-file", writeTags, openTags},
+	{"settings", "config", writeSettings, openSettings},
+	{"broadcast packets", "keep-lossy-members", writeBroadcasts, openBroadcasts}, // the flag is as old as the package
+}
+
+func TestStoredFilesOpenWhole(t *testing.T) {
+	eachRelease(t, func(t *testing.T, release *tree) {
+		dir := filepath.Join("testdata", release.name)
+		offered := slices.DeleteFunc(slices.Clone(formats), func(f format) bool { return !release.agentHas(t, f.flag) })
+		if _, err := os.Stat(dir); err != nil && *write {
+			store(t, release, offered, dir)
+		} else if err != nil {
+			t.Fatalf("the release has no files in %s. Write them once, and commit them:\n\tgo test -C test ./promises -run TestStored -write", dir)
+		}
+		openAll(t, today, offered, dir)
+	})
+}
+
+// store creates dir only if the release itself opens all that it has written.
+func store(t *testing.T, release *tree, formats []format, dir string) {
+	tmp, c := t.TempDir(), content{Note: "All keys and tokens in this folder are public, and for tests only."}
+	for _, f := range formats {
+		f.write(t, release, tmp, &c)
+	}
+	text, err := json.MarshalIndent(c, "", "\t")
+	must(t, err)
+	writeFile(t, tmp, contentFile, string(text)+"\n")
+	if !t.Run("the release itself", func(t *testing.T) { openAll(t, release, formats, tmp) }) || t.Failed() {
+		t.FailNow()
+	}
+	must(t, os.CopyFS(dir, os.DirFS(tmp)))
+}
+
+func openAll(t *testing.T, tr *tree, formats []format, dir string) {
+	var c content
+	must(t, json.Unmarshal([]byte(readFile(t, dir, contentFile)), &c))
+	files, err := os.ReadDir(dir)
+	must(t, err)
+	for _, f := range formats {
+		t.Run(f.name, func(t *testing.T) {
+			tmp := t.TempDir()
+			for _, file := range files {
+				if !file.IsDir() { // see TestStoredViewsOpenWhole
+					writeFile(t, tmp, file.Name(), readFile(t, dir, file.Name()))
+				}
+			}
+			f.open(t, tr, tmp, c)
+		})
+	}
+}
+
+// firstVersion matches a stored file in the output of git log --raw: its hash, its path below the module, and its
+// release, if it has one. The module was called interop when the first files were written.
+var firstVersion = regexp.MustCompile(`(?m) ([0-9a-f]{40}) A\t(?:interop|test)/(promises/testdata/(?:([0-9a-f]{7})|view-\d+)/.+)$`)
+
+// The judge is git's history, because whoever rewrites a file can also rewrite a list of sums.
+func TestStoredFilesAreNeverRewritten(t *testing.T) {
+	listed := releases(t)
+	log, err := git("log", "--reverse", "--format=", "--raw", "--no-abbrev", "--no-renames", "--diff-filter=A", "--", "interop/promises/testdata", "test/promises/testdata")
+	must(t, err)
+	seen := map[string]bool{}
+	for _, m := range firstVersion.FindAllStringSubmatch(log, -1) {
+		first, path, release := m[1], "test/"+m[2], m[3]
+		if seen[path] {
+			continue
+		}
+		if release != "" && !seen[release] && !slices.ContainsFunc(listed, func(tr *tree) bool { return tr.name == release }) {
+			t.Errorf("the release %s has been removed from releases.txt", release)
+		}
+		seen[path], seen[release] = true, true
+		if now, _ := git("hash-object", "--no-filters", path); strings.TrimSpace(now) != first {
+			t.Errorf("%s has been rewritten or deleted. Restore it:\n\tgit show %s >%[1]s", path, first)
+		}
+	}
+	if len(seen) == 0 {
+		t.Fatal("found no stored file in git's history")
+	}
+}

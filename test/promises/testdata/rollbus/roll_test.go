@@ -1,0 +1,171 @@
+// Package rollbus is run by TestBroadcastRollsFromItsFirstRelease, which supplies the package released.
+package rollbus
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/broadcast"
+	"github.com/swimguard/memberlist/memberlisttest"
+	released "github.com/swimguard/memberlist/test/promises/testdata/rollbus/released"
+)
+
+// magic begins the packets of both releases.
+const magic = "\xc1mlb"
+
+type bus interface {
+	Send([]byte) error
+	Flush(context.Context) error
+	Memberlist() *memberlist.Memberlist
+}
+
+type member struct {
+	bus
+	name      string
+	malformed func() uint64
+	want      []string
+	got       sync.Map
+	missed    atomic.Int64
+}
+
+type cluster struct {
+	*testing.T
+	network *memberlisttest.Network
+	members []*member // the oldest first
+	packets atomic.Int64
+}
+
+func (c *cluster) check(err error) {
+	c.Helper()
+	if err != nil {
+		c.Fatal(err)
+	}
+}
+
+func (c *cluster) start(name string, isOld bool) {
+	conf, m := memberlist.DefaultLANConfig(), &member{name: name}
+	conf.Name, conf.Transport, conf.LogOutput, conf.EnableCompression = name, c.network.Transport(name), io.Discard, false
+	missed := func(string) { m.missed.Add(1) }
+	receive := func(_ string, msg []byte) {
+		if _, twice := m.got.LoadOrStore(string(msg), true); twice {
+			c.Errorf("%s has got %s twice", name, msg)
+		}
+	}
+	if isOld {
+		b, err := released.Create(conf, released.Options{Receive: receive, Missed: missed})
+		c.check(err)
+		m.bus, m.malformed = b, func() uint64 { return b.Stats().Malformed }
+	} else {
+		b, err := broadcast.Create(conf, broadcast.Options{Receive: receive, Missed: missed})
+		c.check(err)
+		m.bus, m.malformed = b, func() uint64 { return b.Stats().Malformed }
+	}
+	c.Cleanup(func() { m.Memberlist().Shutdown() })
+	c.members = append(c.members, m)
+	_, err := m.Memberlist().Join([]string{c.members[0].Memberlist().LocalNode().Address()})
+	c.check(err)
+	time.Sleep(2 * time.Second) // the release misses what is sent before the others list the member
+}
+
+func (c *cluster) traffic() {
+	for i := range 40 {
+		from, text := c.members[i%len(c.members)], fmt.Sprint(time.Now().UnixMilli())
+		c.check(from.Send([]byte(text)))
+		for _, m := range c.members {
+			if m != from {
+				m.want = append(m.want, text)
+			}
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+func (c *cluster) verify(m *member) {
+	lacks := 0
+	for _, text := range m.want {
+		if _, ok := m.got.Load(text); !ok {
+			lacks++
+		}
+	}
+	if lacks > 0 || m.missed.Load() > 0 || m.malformed() > 0 {
+		c.Errorf("%s (%T) lacks %d of %d, with %d calls of Missed and %d malformed records",
+			m.name, m.bus, lacks, len(m.want), m.missed.Load(), m.malformed())
+	}
+}
+
+func (c *cluster) replaceOldest(suffix string, isOld bool) {
+	c.traffic()
+	time.Sleep(3 * time.Second)
+	m := c.members[0]
+	c.members = c.members[1:]
+	c.verify(m)
+	c.check(m.Memberlist().Leave(time.Minute))
+	c.check(m.Flush(c.Context()))
+	c.check(m.Memberlist().Shutdown())
+	c.traffic()
+	c.start(m.name+suffix, isOld)
+}
+
+// expectIdle checks that only the digests to old neighbours go on, which never acknowledge one. Without such a pair, nothing does.
+func (c *cluster) expectIdle() {
+	const neighbours, udpDigestPause, watched = 3, 10 * time.Second, 2 * time.Minute
+	old := 0
+	for _, m := range c.members {
+		if _, isOld := m.bus.(*released.Bus); isOld {
+			old++
+		}
+	}
+	pairs := neighbours * min(old, len(c.members)-old)
+	most := int64(pairs) * int64(watched/udpDigestPause)
+	time.Sleep(30 * time.Minute)
+	before := c.packets.Load()
+	time.Sleep(watched)
+	if sent := c.packets.Load() - before; before == 0 || sent > most {
+		c.Errorf("%d packets, and then %d in an idle time; want %d at most", before, sent, most)
+	}
+}
+
+func TestRolloutAndBackWithLoss(t *testing.T) {
+	const size = 10
+	for name, row := range map[string]struct {
+		suffix  string
+		onlyOld bool
+	}{"same names": {}, "new names": {suffix: "x"}, "only the release": {"x", true}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := &cluster{T: t}
+				c.network = memberlisttest.New(memberlisttest.Options{
+					Faults: memberlisttest.Faults{Latency: time.Millisecond, Jitter: time.Millisecond, Loss: 0.1},
+					Tap: func(_, _ string, packet []byte) {
+						if bytes.Contains(packet, []byte(magic)) {
+							c.packets.Add(1)
+						}
+					},
+				})
+				t.Cleanup(c.network.Close)
+				for i := range size {
+					c.start(fmt.Sprint("m", i), true)
+				}
+				for i := range 2 * size {
+					c.replaceOldest(row.suffix, row.onlyOld || i >= size)
+					if i == size/2 || i == size-1 { // mixed, and all new
+						c.expectIdle()
+					}
+				}
+				c.traffic()
+				time.Sleep(30 * time.Second)
+				for _, m := range c.members {
+					c.verify(m)
+				}
+			})
+		})
+	}
+}

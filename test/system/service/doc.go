@@ -1,0 +1,24 @@
+// Package service runs a whole service through a random day in virtual time, and checks docs/guarantees.md. The checks
+// use what the service and its operator see, which includes the keys of each replica, and take health from the injected faults.
+// Finer checks beside them ask for more than the page promises, and have exceptions of their own.
+//
+//	replica_test.go     the service, on the public API
+//	day_test.go         what a seed draws
+//	world_test.go       the hosts, and their faults
+//	operator_test.go    rollouts, scaling and key rotation
+//	events_test.go      what the replicas tell the checks
+//	health_test.go      which replicas are healthy, by the page's definition
+//	page_test.go        the checks of the page
+//	requests_test.go    which replicas answer requests
+//	finer_test.go       the finer checks, for those replicas
+//	shares_test.go      for what share of the time each check was in force, which each run prints
+//	planted_test.go     faults of the product that the checks must find; the flag -unmend plants them
+//
+// A failure prints its seed and a shrunk day. Goroutines do not run in the same order twice, so the day may pass when
+// it is repeated. The failure counts all the same. A day begins with a line such as "cluster nodes=3 ends=2m state=dir".
+// In it, n1 is a host, and n1-7 a replica on it. The line
+// "53s udp n1 share=0.7 for=2m in" drops 70 % of that host's inbound UDP from second 53 on. To run a day with all logs,
+// paste it into day.txt:
+//
+//	go test -C test ./system/service -run TestRandomDays -v -day="$(cat day.txt)"
+package service

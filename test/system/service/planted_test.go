@@ -1,0 +1,107 @@
+package service
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/swimguard/memberlist/internal/test/unmend"
+)
+
+var unmendFlag = flag.Bool("unmend", false, "plant faults in the product, and require that the checks find them; with -runs, list the seeds that do")
+
+// planted has faults of the product, each with one of CI's seeds and the check that finds the fault on that day.
+var planted = []struct {
+	fault string
+	seed  uint64
+	check string
+	edits []unmend.Edit
+}{
+	{"ring keeps dead members", 5, removed, []unmend.Edit{{
+		File: "ring/ring.go",
+		Old:  "members = next",
+		New: `for _, old := range members {
+			if unmended && !slices.ContainsFunc(next, func(n *memberlist.Node) bool { return n.Name == old.Name }) {
+				kept := *old
+				kept.State = memberlist.StateAlive
+				next = append(next, &kept)
+			}
+		}
+		members = next`,
+	}}},
+	{"Leave tells nobody", 1, cleanLeave, []unmend.Edit{{
+		File: "internal/swim/core/leave.go",
+		Old:  "if c.self == nil {",
+		New:  "if c.self == nil || unmended {",
+	}}},
+	{"OnReady fires at once", 2, joinsFirst, []unmend.Edit{{
+		File: "seeds/ready.go",
+		Old:  "f.readiness.ready = ready",
+		New:  "f.readiness.ready = ready; if unmended { ready(); f.readiness.ready = nil }",
+	}}},
+	{"nobody is ever suspected", 5, removed, []unmend.Edit{{
+		File: "internal/swim/core/state_suspect.go",
+		Old:  "if a.incarnation < m.Incarnation() || m.Gone() {",
+		New:  "if a.incarnation < m.Incarnation() || m.Gone() || (unmended && !a.witness) {",
+	}}},
+	{"a key request skips hidden members", 9, lockedOut, []unmend.Edit{{
+		File: "serf/ask.go",
+		Old:  "if matcher.Matches(m.Name, m.Meta) {",
+		New:  "if matcher.Matches(m.Name, m.Meta) && !(unmended && read(s, (*core.Core).Hidden)[m.Name] != nil) {",
+	}, {
+		File: "serf/keys.go",
+		Old:  "m.Status == core.Failed && why.LossPercent > 0",
+		New:  "m.Status == core.Failed && why.LossPercent > 0 && !unmended",
+	}}},
+	{"a constant token", 1, higherToken, []unmend.Edit{{
+		File: "view/own.go",
+		Old:  "err = f(held, mine.token)",
+		New:  "if unmended { err = f(held, 1) } else { err = f(held, mine.token) }",
+	}}},
+	{"a repair is delivered twice", 5, atMostOnce, []unmend.Edit{{
+		File: "broadcast/core.go",
+		Old:  "c.stats.Repaired++",
+		New:  "c.stats.Repaired++; if unmended { messages = append(messages, r) }",
+	}}},
+}
+
+func TestChecksFindPlantedFaults(t *testing.T) {
+	if !*unmendFlag {
+		t.Skip("needs -unmend")
+	}
+	var edits []unmend.Edit
+	for _, p := range planted {
+		for _, e := range p.edits {
+			e.Fault = p.fault
+			edits = append(edits, e)
+		}
+	}
+	program := unmend.Build(t, "../../..", edits)
+	for _, p := range planted {
+		t.Run(p.fault, func(t *testing.T) {
+			if p.seed > ciDays {
+				t.Fatalf("CI does not run the seed %d", p.seed)
+			}
+			days := fmt.Sprint("-seed=", p.seed)
+			if *runsFlag > 0 {
+				days = fmt.Sprint("-runs=", *runsFlag)
+			}
+			cmd := exec.CommandContext(t.Context(), program, "-test.run=^TestRandomDays$", "-shrink=0", days)
+			cmd.Env = append(os.Environ(), unmend.Variable+"="+p.fault, "GOMAXPROCS=1")
+			out, _ := cmd.CombinedOutput() // the program must fail, and its output says how
+			found := false
+			for line := range strings.Lines(string(out)) {
+				if strings.Contains(line, ": "+p.check+": ") {
+					t.Log(strings.TrimSpace(line))
+					found = true
+				}
+			}
+			if !found {
+				t.Errorf("the check %q does not fail. Add -runs=%d to list the seeds that find the fault.\n%s", p.check, ciDays, out)
+			}
+		})
+	}
+}
