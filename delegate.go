@@ -26,7 +26,7 @@ import "time"
 //	WatchConfig.Notify                   tell  one for each Watch              everything
 //	MergeRemoteState                     tell  push/pull, or caller of Join    everything
 //	NotifyAlive                          veto  packet reader, push/pull, Join, what does not wait
-//	                                           Create, UpdateNode
+//	                                           Create, SetMeta, UpdateNode
 //	NotifyMerge                          veto  push/pull, or caller of Join    what does not wait
 //	NodeMeta                             ask   caller of Create, UpdateNode    what does not wait
 //	LocalState, StateDigest              ask   push/pull                       what does not wait
@@ -41,7 +41,7 @@ import "time"
 //
 // Set the delegates up before Create. For programs that finish this after Join, gossip has a grace period: it calls
 // GetBroadcasts and NotifyMsg only one GossipInterval, or a second at most, after the first other member has appeared.
-// [Memberlist.GossipSoon] ends the period, and so do UpdateNode and Leave within it. NotifyMsg waits no longer once
+// [Memberlist.GossipSoon] ends the period, and so do SetMeta, UpdateNode and Leave within it. NotifyMsg waits no longer once
 // a message arrives alone in its packet, as from SendBestEffort, many messages wait, or a member leaves. Messages
 // of SendReliable never wait.
 //
@@ -219,7 +219,7 @@ type EventDelegate interface {
 type AliveDelegate interface {
 	// NotifyAlive is called for every claim that a node is alive, whether it comes by packet
 	// or push/pull and whether it changes anything or not. In a large cluster, a push/pull may carry
-	// only the members that differ. Create and UpdateNode call it about this
+	// only the members that differ. Create, SetMeta and UpdateNode call it about this
 	// node itself. peer is private to the call, and its State is always StateAlive.
 	//
 	// An error drops the claim and is logged. If it is about this node, Create succeeds

@@ -15,16 +15,14 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// description is the metadata of a member, and a Delegate that supplies it.
+// description is the metadata of a member.
 type description struct {
-	memberlist.NopDelegate `json:"-"`
-
 	Zone    string `json:"zone,omitempty"`
 	Pool    string `json:"pool,omitempty"`
 	Service string `json:"service,omitempty"`
 }
 
-func (d description) NodeMeta(limit int) []byte {
+func (d description) encode() []byte {
 	meta, _ := json.Marshal(d)
 	return meta
 }
@@ -40,7 +38,7 @@ func ExampleConfig_zone() {
 	var all []*memberlist.Memberlist
 	for i, zone := range []string{"east", "east", "east", "east", "east", "west"} {
 		conf := exampleConfig(fmt.Sprint("web-", i))
-		conf.Delegate = description{Zone: zone}
+		conf.Meta = description{Zone: zone}.encode()
 		conf.Zone = func(n *memberlist.Node) string { return describe(n).Zone } // "" if the member has none
 		list := start(conf, all...)
 		defer list.Shutdown()
@@ -67,7 +65,7 @@ func gatewayConfigs(pool string, poolKey, gatewayKey []byte, publicIP, service s
 	wide.Name = local.Name + "." + pool // unique among all gateways
 	wide.BindPort, wide.AdvertisePort = 7947, 7947
 	wide.AdvertiseAddr = publicIP // at which the gateways of other pools reach this host
-	wide.Delegate = description{Pool: pool, Service: service}
+	wide.Meta = description{Pool: pool, Service: service}.encode()
 	wide.MetricLabels = []metrics.Label{{Name: "pool", Value: "gateways"}}
 	return local, wide
 }

@@ -208,7 +208,7 @@ func (m *Memberlist) linger(ctx context.Context, duration func(*core.Core) time.
 // Shutdown has crashed, and is usually reported at once: see Config.RestartTolerance.
 //
 // No callback starts after Shutdown has returned. Other methods that are waiting return
-// ErrShutdown, except a Leave or UpdateNode that has sent its message.
+// ErrShutdown, except a Leave, SetMeta or UpdateNode that has sent its message.
 func (m *Memberlist) Shutdown() error {
 	end := life.Ending{StopQueues: m.inbox.Stop}
 	if t, ok := m.transport.(*NetTransport); ok {

@@ -17,8 +17,8 @@ import (
 // SetMeta replaces the metadata of this node, which began as [ConfigAdditions.Meta], and advertises it. Others
 // find it in Node.Meta, and get a NotifyUpdate. Nil and empty mean none. SetMeta copies meta, and does not change the Config.
 //
-// It waits as [Memberlist.UpdateNodeContext] does, and has the same errors. So after an error that matches ErrTimeout the metadata
-// has changed and is still spreading, and after any other it has not. More than MetaMaxSize bytes are ErrMetaTooLarge.
+// It waits as [Memberlist.UpdateNodeContext] does, and has the same errors. After an error that matches ErrTimeout the metadata
+// has changed, and is still spreading. More than MetaMaxSize bytes are ErrMetaTooLarge.
 // SetMeta also fails if Delegate.NodeMeta returns any bytes, and on a node of package serf, whose metadata are its tags.
 func (m *Memberlist) SetMeta(ctx context.Context, meta []byte) error {
 	if len(meta) > MetaMaxSize {
@@ -70,17 +70,20 @@ func (m *Memberlist) update(ctx context.Context, newMeta []byte) error {
 		if err := p.approveSelf(&next); err != nil {
 			return fmt.Errorf("memberlist: update refused: %w", err)
 		}
-		current, began := false, time.Now()
+		current, hasLeft, began := false, false, time.Now()
 		t, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
 			// If another call has announced metadata meanwhile, meta may be out of date.
-			current = m.own.metaUpdates == own.metaUpdates
-			if !current {
+			current, hasLeft = m.own.metaUpdates == own.metaUpdates, m.own.left != nil
+			if !current || hasLeft {
 				return 0
 			}
 			m.own.metaUpdates++
 			m.own.meta = nilIfEmpty(set)
 			return s.UpdateMeta(now, meta)
 		})
+		if hasLeft {
+			return ErrLeft
+		}
 		if !current {
 			continue
 		}

@@ -22,7 +22,14 @@ func route(s *ring.Snapshot, key string) (readFrom, writeTo []*memberlist.Node) 
 }
 
 // Nine members grow to twelve while all keys are overwritten. A new member gets writes at once, and reads only when it
-// has copied its keys. A service takes the snapshots from a Ring without a Filter.
+// has copied its keys. A service takes the snapshots from a Ring without a Filter, and with KeepSuspects, because
+// a member that the ring skips gets no writes. Its steps are:
+//
+//  1. The new member joins with a warm-up flag. It waits until all writers list it and their earlier writes have
+//     finished. The library does not confirm that, so ask them.
+//  2. It copies its keys from their present owners. Give values a version, so that a copy never replaces a newer
+//     write or deletion.
+//  3. It clears the flag with SetMeta. Several members may do so in any order.
 func Example_scaleOut() {
 	cluster := func(size, ready int) *ring.Snapshot {
 		members := make([]*memberlist.Node, size)

@@ -61,8 +61,6 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, options ...Option) error {
 	f := &follower{list: list, source: source, join: list.JoinContext, report: func(error) {}, known: map[string]time.Time{}}
 	f.readiness = readiness{node: peek.SeedsOf(list), began: time.Now()}
-	f.readiness.node.Readiness().Follows.Add(1)
-	defer f.readiness.node.Readiness().Follows.Add(-1)
 	for _, option := range options {
 		option(f)
 	}

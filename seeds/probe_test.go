@@ -3,11 +3,13 @@ package seeds
 import (
 	"context"
 	"io"
+	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/serf"
 )
@@ -83,4 +85,52 @@ func TestReadyFailsWhileSerfSendsItsLeaveIntent(t *testing.T) {
 		go node.LeaveContext(context.Background())
 		w.expectReady(time.Microsecond, node.Memberlist(), "is leaving")
 	})
+}
+
+func TestReadyWaitsForEventsButNotForSilentSeeds(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start(0)
+		w.start(1).Join(addresses(0, 1))
+		w.start(2).Join(addresses(0, 1))
+		w.start(3)
+		w.network.Partition([]string{"n3"})
+		list := w.start(4, func(c *memberlist.Config) {
+			c.Events = nodetest.JoinFunc(func(*memberlist.Node) { time.Sleep(time.Second) })
+		})
+		w.follow(list, fixed(addressOf(0), addressOf(3)))
+		w.expectReady(1500*time.Millisecond, list, "not joined")
+		w.expectReady(2*time.Second, list, "")
+	})
+}
+
+type misadvertised struct{ *memberlisttest.Transport }
+
+func (misadvertised) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
+	return net.IP{10, 1, 0, 99}, 7946, nil
+}
+
+func TestReadyFailsWhileTheNodeIsUnreachable(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start(0)
+		list := w.start(1, func(c *memberlist.Config) { c.Transport = misadvertised{c.Transport.(*memberlisttest.Transport)} })
+		list.Join(addresses(0, 1))
+		w.expectReady(20*time.Second, list, "cannot reach")
+	})
+}
+
+func TestNodeOutsideItsSeedsWarnsOnlyIfItIsProbed(t *testing.T) {
+	for _, probed := range []bool{false, true} {
+		inWorld(t, func(w *world) {
+			log := new(nodetest.LogLines)
+			list := w.start(0, func(c *memberlist.Config) { c.LogOutput = log })
+			w.follow(list, fixed(addressOf(1)))
+			if probed {
+				w.expectReady(0, list, "not joined")
+			}
+			time.Sleep(2 * time.Minute)
+			if strings.Contains(strings.ToLower(log.Text()), "ready") != probed {
+				w.t.Errorf("probed: %v\n%s", probed, log.Text())
+			}
+		})
+	}
 }

@@ -20,22 +20,24 @@ import (
 // A node that has not joined lists only itself, and would own every key. So it becomes ready only
 //
 //   - when it has another member;
-//   - when the source of [Follow] names no address but the node's own;
+//   - when the source of [Follow] names no address, or only the node's own;
 //   - when no other address has accepted a connection for a minute, if the source also names the node itself, or
 //     has no address at all. So neither a first start nor the loss of all members hangs, even if the others start only
 //     after this node is ready. The minute outlasts a DNS cache of 30 s, and is extended until each address has been tried.
 //
 // A load balancer that leads to the node itself may lead to others next time, so the node tries it for that minute.
-// A node that is not among its seeds, or that a seed refuses, stays unready until it has joined. So in Kubernetes the
+// A node that is not among its seeds, or whose join a seed refuses, stays unready until it has joined. So in Kubernetes the
 // seed must be a headless Service: a cluster IP leads only to ready pods. Without Follow only the first rule applies.
 //
 // Ready fails again once the node has begun to leave or is shut down, while another node has its name, and while the
 // others cannot reach it. It does not fail when the other members are gone. Ready never waits for the network or for
 // callbacks. Do not use it for a liveness probe.
 func Ready(list *memberlist.Memberlist) error {
-	state, s := peek.SeedsOf(list).Readiness(), list.Status()
+	node := peek.SeedsOf(list)
+	hasJoined := node.HasJoined()
+	state, s := node.Readiness(), list.Status()
 	state.Asked.Store(true)
-	if state.Follows.Load() == 0 && s.Members > 1 { // Follow would wait until its join has brought all members
+	if hasJoined && s.EventBacklog == 0 { // Members lacks the members whose events wait
 		state.Joined.Store(true)
 	}
 	switch {
@@ -56,7 +58,7 @@ func Ready(list *memberlist.Memberlist) error {
 	}
 }
 
-// OnReady makes Follow call ready once, on its own goroutine, when the node has joined or appears to be the first
+// OnReady makes Follow call ready once, on the goroutine of Follow, when the node has joined or appears to be the first
 // member, by the rules of [Ready].
 func OnReady(ready func()) Option { return func(f *follower) { f.readiness.ready = ready } }
 

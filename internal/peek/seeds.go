@@ -16,6 +16,9 @@ type Seeds interface {
 	// JoinError returns the error behind Status.JoinError, or nil.
 	JoinError() error
 
+	// HasJoined reports whether the node has ever listed another member.
+	HasJoined() bool
+
 	// Readiness returns what seeds.Follow and seeds.Ready share about this node.
 	Readiness() *Readiness
 
@@ -25,10 +28,9 @@ type Seeds interface {
 
 // Readiness is the state behind seeds.Ready.
 type Readiness struct {
-	Follows atomic.Int32 // calls of seeds.Follow in progress
-	Asked   atomic.Bool  // the program has called seeds.Ready
-	Joined  atomic.Bool  // the node has joined, or has appeared to be the first member
-	Leaving atomic.Bool  // package serf has begun a leave, which reaches the Memberlist later
+	Asked   atomic.Bool // the program has called seeds.Ready
+	Joined  atomic.Bool // the node has joined, or has appeared to be the first member
+	Leaving atomic.Bool // package serf has begun a leave, which reaches the Memberlist later
 }
 
 // SeedsOf takes a *memberlist.Memberlist. Package memberlist sets SeedsOf.

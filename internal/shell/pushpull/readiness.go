@@ -22,6 +22,9 @@ func (e *Exchanger) LastRefusal() time.Time { return e.report.Seeds.LastRefusal(
 // JoinError implements peek.Seeds.
 func (e *Exchanger) JoinError() error { return e.report.JoinError() }
 
+// HasJoined implements peek.Seeds.
+func (e *Exchanger) HasJoined() bool { return e.report.HasJoined() }
+
 // Readiness implements peek.Seeds.
 func (e *Exchanger) Readiness() *peek.Readiness { return &e.readiness }
 

@@ -2,9 +2,7 @@ package nodetest
 
 import (
 	"errors"
-	"fmt"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,7 +19,7 @@ func TestMetadataNeedsNoDelegate(t *testing.T) {
 		c.Meta = []byte("first")
 		a, b := Start(t, c), Start(t, MockConfig(network, "b"))
 		c.Meta[0] = 'x' // Create has copied it
-		if _, err := b.Join([]string{a.LocalNode().Address()}); err != nil {
+		if _, err := a.Join([]string{b.LocalNode().Address()}); err != nil {
 			t.Fatal(err)
 		}
 		second := []byte("second")
@@ -39,6 +37,9 @@ func TestMetadataNeedsNoDelegate(t *testing.T) {
 			{func() error { return a.UpdateNode(0) }, nil, ""},
 		} {
 			err := step.do()
+			if own := a.LocalNode().Meta; string(own) != step.want {
+				t.Fatalf("a has %q, want %q", own, step.want)
+			}
 			if n, _ := b.Member("a"); !errors.Is(err, step.err) || string(n.Meta) != step.want {
 				t.Fatalf("%v and %q, want %v and %q", err, n.Meta, step.err, step.want)
 			}
@@ -66,33 +67,59 @@ func TestMetadataHasOneSource(t *testing.T) {
 				t.Errorf("%v, and the metadata is %q", err, a.LocalNode().Meta)
 			}
 		}
+		d.SetMeta("")
+		cleared := a.SetMeta(t.Context(), nil)
+		d.SetMeta("given")
+		if err := errors.Join(cleared, a.UpdateNode(0)); err != nil || string(a.LocalNode().Meta) != "given" {
+			t.Errorf("after SetMeta has cleared the metadata: %v, and %q", err, a.LocalNode().Meta)
+		}
 	})
 }
 
-type refusesMeta string
+// vetoes refuses the metadata "bad", and takes a second to accept "slow".
+type vetoes struct{}
 
-func (r refusesMeta) NotifyAlive(n *memberlist.Node) error {
-	if string(n.Meta) == string(r) {
+func (vetoes) NotifyAlive(n *memberlist.Node) error {
+	switch string(n.Meta) {
+	case "bad":
 		return errors.New("refused")
+	case "slow":
+		time.Sleep(time.Second)
 	}
 	return nil
 }
 
-func TestUpdateNodeNeverBringsOlderOrRefusedMetadataBack(t *testing.T) {
+func TestOvertakenUpdatesChangeNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := MockConfig(new(memberlist.MockNetwork), "a")
-		c.Alive = refusesMeta("bad")
+		c.Alive, c.Meta = vetoes{}, []byte("slow")
 		a := Start(t, c)
-		for i := range 100 {
-			var both sync.WaitGroup
-			both.Go(func() { a.UpdateNode(0) })
-			both.Go(func() { a.SetMeta(t.Context(), fmt.Append(nil, i)) })
-			both.Wait()
-			refusal, err := a.SetMeta(t.Context(), []byte("bad")), a.UpdateNode(0)
-			if got := string(a.LocalNode().Meta); refusal == nil || err != nil || got != fmt.Sprint(i) {
-				t.Fatalf("round %d: %q, %v, %v", i, got, refusal, err)
-			}
+		result := make(chan error)
+		go func() { result <- a.UpdateNode(0) }()
+		synctest.Wait()
+		set, refusal := a.SetMeta(t.Context(), []byte("new")), a.SetMeta(t.Context(), []byte("bad"))
+		if err := errors.Join(set, <-result, a.UpdateNode(0)); err != nil || refusal == nil || string(a.LocalNode().Meta) != "new" {
+			t.Errorf("%v, %v, and the metadata is %q", err, refusal, a.LocalNode().Meta)
 		}
+		go func() { result <- a.SetMeta(t.Context(), []byte("slow")) }()
+		synctest.Wait()
+		a.Leave(0)
+		if err := <-result; !errors.Is(err, memberlist.ErrLeft) {
+			t.Errorf("after Leave: %v", err)
+		}
+	})
+}
+
+func TestMemberDoesNotWaitForACallbackAboutAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := startWith(t, func(*memberlist.Node) { time.Sleep(time.Second / 2) })
+		Feed(a, Alive(CrowdMember(0, 1)))
+		synctest.Wait()
+		began := time.Now()
+		if _, ok := a.Member("a"); !ok || time.Since(began) > 0 {
+			t.Errorf("%v after %v", ok, time.Since(began))
+		}
+		time.Sleep(time.Second)
 	})
 }
 

@@ -48,10 +48,15 @@ func run(ctx context.Context, conf *memberlist.Config, join, dir string) error {
 	if err != nil {
 		return err
 	}
-	go group.Lead(context.Background(), job) // returns after Leave
+	failed := make(chan error, 1)
+	go func() { failed <- group.Lead(context.Background(), job) }()
 
-	<-ctx.Done()
+	select {
+	case <-ctx.Done():
+	case err = <-failed: // the job has returned an error, so another replica must take over
+	}
 	return errors.Join(
+		err,
 		group.Leave(context.Background()), // waits for the job, and hands it over
 		group.Shutdown(),
 		list.Leave(5*time.Second),
@@ -60,7 +65,7 @@ func run(ctx context.Context, conf *memberlist.Config, join, dir string) error {
 
 // job runs on one replica at a time.
 func job(ctx context.Context, token uint64) error {
-	lease := view.Lease(ctx) // outlasts a handover, and ends before another member may start
+	lease := view.Lease(ctx) // ctx ends when the job should move, and lease when it must stop
 	for ctx.Err() == nil {
 		log.Println("batch with fencing token", token)
 		select {
