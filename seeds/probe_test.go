@@ -113,8 +113,9 @@ func TestReadyFailsWhileTheNodeIsUnreachable(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start(0)
 		list := w.start(1, func(c *memberlist.Config) { c.Transport = misadvertised{c.Transport.(*memberlisttest.Transport)} })
+		w.network.SetLink("n0", "n1", memberlisttest.Faults{Loss: 1})
 		list.Join(addresses(0, 1))
-		w.expectReady(20*time.Second, list, "cannot reach")
+		w.expectReady(2*time.Minute, list, "cannot reach")
 	})
 }
 

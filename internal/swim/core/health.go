@@ -12,6 +12,9 @@ import (
 // noteReception notes that a message has arrived. If this node was deaf, it gives the
 // other members the lost time back.
 func (c *Core) noteReception(now time.Time) {
+	if c.hasBeenSilent(now) {
+		c.markAllStale()
+	}
 	if lost, wasDeaf := c.health.Received(now); wasDeaf {
 		c.endAlarms()
 		c.giveBack(now, lost)

@@ -278,6 +278,7 @@ func (p *probe) countNack(now time.Time, from swim.Endpoint) bool {
 // probeAcked ends a probe whose target has answered, directly or through a helper.
 func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint, m *wire.Ack) {
 	c.health.Answered(now)
+	markFresh(p.member)
 	c.health.CountAck(m.Unknown || string(m.Got) == gotHidden)
 	sent := p.sent
 	if m.SeqNo == p.again {

@@ -27,6 +27,7 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 		return
 	}
 	if m != c.self {
+		markFresh(m)
 		c.keepAccusable(now, a)
 	}
 	port := c.p.PortOf(a.Port)

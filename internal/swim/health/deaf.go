@@ -49,6 +49,14 @@ func (h *Health) StreamsOnly() bool {
 // DeafSince returns the start of the first probe that has found this node deaf, or zero.
 func (h *Health) DeafSince() time.Time { return h.deafSince }
 
+// Silence returns for how long no message has arrived, or zero before the first one.
+func (h *Health) Silence(now time.Time) time.Duration {
+	if h.lastReceived.IsZero() {
+		return 0
+	}
+	return now.Sub(h.lastReceived)
+}
+
 // Received notes that a message has arrived. If this node was deaf, lost says for how long.
 func (h *Health) Received(now time.Time) (lost time.Duration, wasDeaf bool) {
 	h.lastReceived = now

@@ -20,6 +20,10 @@ func TestFoundDays(t *testing.T) {
 		"the only seed runs for a moment, and introduces new members to each other": `cluster nodes=5 seed=5000149 ends=8m messages=serf seeds=first writes=rare
 			24.388s scale n1 n0 n4 for=7m35.612s
 			53.239s scale n0 n3 for=3m43.317s`,
+		"an isolated member returns with members that have gone": `cluster nodes=12 seed=6000784 ends=5m defaults=dropin lease=10s timing=wan writes=rare
+			19.098s partition n2 for=4m40.902s
+			24.284s partition n0 for=4m35.716s
+			2m8.396s scale n11 n8 n0 n9 for=2.107s`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			day, err := parse(text)
