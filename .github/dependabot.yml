@@ -10,7 +10,7 @@ updates:
 
   # Only security updates, to which the limit does not apply: see "Dependencies" in CONTRIBUTING.md.
   - package-ecosystem: gomod
-    directories: [/, /dropin, /dropin/serf, /test, /test/compat/consumers, /test/older, /promcollector, /quictransport, /view]
+    directories: [/, /dropin, /dropin/serf, /test, /test/compat/consumers, /promcollector, /quictransport, /view]
     schedule:
       interval: weekly
     open-pull-requests-limit: 0

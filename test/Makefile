@@ -7,9 +7,19 @@ TESTFLAGS ?=
 APART = compat/serfagent compat/serfsuites compat/serfvs measure/bench measure/detect measure/viewvs system/netns system/prometheus
 LIST = $(GO) list ./... | grep -vE "/test/($$(echo $(APART) | tr ' ' '|'))(/|$$)"
 
-test:
+test: older
 	$(GO) vet $$($(LIST))
 	$(GO) test -count=1 -timeout 30m $(TESTFLAGS) $$($(LIST) | grep -v '/promises$$')
+
+# Mixed clusters with versions that many programs still require. A file in compat/older takes the place of go.mod.
+# v0.3.1 picks its relays at random and can miss the only one, so the checks that count on its relays are left out.
+OLDER = $(GO) test -count=1 $(TESTFLAGS) -modfile compat/older
+MODES = ^(plain|AES-128|AES-256,_label|key_rotation)$$
+older:
+	$(GO) list -modfile compat/older/memberlist-v0.3.1.mod -m github.com/hashicorp/memberlist | grep ' v0.3.1$$'
+	$(OLDER)/memberlist-v0.3.1.mod ./compat -run 'TestMemory/$(MODES)|TestRolling/memory/$(MODES)' -misses-relays
+	$(GO) list -modfile compat/older/serf-v0.10.1.mod -m github.com/hashicorp/serf | grep ' v0.10.1$$'
+	$(OLDER)/serf-v0.10.1.mod ./compat/serfvs -skip Figures
 
 full:
 	$(GO) test -count=1 -timeout 24h -v $(TESTFLAGS) ./compat -full
@@ -32,4 +42,4 @@ RUNS ?= 5
 crash:
 	$(GO) test -count=1 -timeout 2h -v -run Table $(TESTFLAGS) ./measure/crash -runs $(RUNS)
 
-.PHONY: test full promises released previous crash
+.PHONY: test older full promises released previous crash

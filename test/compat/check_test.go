@@ -178,7 +178,7 @@ func relayed(c *cluster, prober kind) (p, target node, relays []node) {
 	return nil, nil, nil
 }
 
-func canRelay(c *cluster) bool { return c.mixed() && len(c.nodes) >= 3 }
+func canRelay(c *cluster) bool { return c.mixed() && len(c.nodes) >= 3 && !*missesRelays }
 
 // checkRelay: neither packets nor streams pass between a prober and its target. Both stay alive
 // through relays of the other kind.
@@ -317,7 +317,8 @@ func checkCrash(c *cluster) {
 		worst, who := 0, node(nil)
 		c.eventually(time.Duration(10*len(c.nodes)+60)*c.pace.probe+c.pace.lasts(len(c.nodes)), "crash of "+victim.name(), func() string {
 			for _, n := range c.nodes {
-				if h := n.health(); h > worst {
+				mayLackRelay := *missesRelays && n.kind() == theirs
+				if h := n.health(); h > worst && !mayLackRelay {
 					worst, who = h, n
 				}
 			}

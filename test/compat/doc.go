@@ -3,9 +3,12 @@
 // proportion. It has nothing but tests; its dependencies stay out of the root
 // module.
 //
+// In the folder above this one:
+//
 //	make test   a sample: every mode, in memory and on sockets; two minutes
 //	make full   every proportion of 2 to 12 nodes in every mode: a quarter of
 //	            an hour in memory, hours on sockets
+//	make older  some modes with v0.3.1, and package serfvs with Serf v0.10.1
 //	make previous REV=7efac4d
 //	            the sample in memory, with that commit of this library in the place of v0.7.0
 //
@@ -16,9 +19,6 @@
 // mode_test.go defines the modes, and check_test.go the checks. On the virtual clock the checks are
 // exact: a needless suspicion, an ignored nack, or a leave that a probe finds first is a failure.
 // On the real clock a check waits long, because the machine may be busy.
-//
-// The folders below belong to this module, which has the original libraries. Only consumers is a module
-// of its own, because its programs run with this library in the place of the original.
 //
 // testdata/regressions.txt of the root module says, under "Interoperation", what the tests of this folder cover.
 package compat

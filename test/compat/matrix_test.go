@@ -13,7 +13,10 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
-var full = flag.Bool("full", false, "every proportion of 2 to 12 nodes in every mode")
+var (
+	full         = flag.Bool("full", false, "every proportion of 2 to 12 nodes in every mode")
+	missesRelays = flag.Bool("misses-relays", false, "the original can fail to find a relay, as v0.3.1 does")
+)
 
 // maxNodes is the size of the largest cluster.
 const maxNodes = 12
@@ -133,7 +136,8 @@ func live(t *testing.T, row *tallyRow, m medium, md mode, pc pace, p proportion)
 	defer c.close()
 	c.start()
 	for _, ck := range checks {
-		if ck.faults && !m.faults() || !ck.possible(c) {
+		needsOtherMedium := ck.faults && !m.faults()
+		if needsOtherMedium || !ck.possible(c) {
 			continue
 		}
 		held := results.try(row, ck.name, p)

@@ -24,6 +24,7 @@ type kind struct {
 type settings struct {
 	tags       map[string]string
 	key        []byte
+	label      string
 	snapshot   string
 	version    uint8
 	noPushPull bool

@@ -15,6 +15,7 @@ func startOurs(m *member, s settings) (library, error) {
 	c.NodeName, c.Tags, c.SnapshotPath, c.EventCh, c.LogOutput = m.name, s.tags, s.snapshot, events, m
 	list := c.MemberlistConfig
 	list.Transport, list.SecretKey, list.LogOutput = m.transport, s.key, m
+	list.Label = s.label
 	if s.version != 0 {
 		c.ProtocolVersion = s.version
 	}

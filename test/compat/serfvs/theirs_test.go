@@ -17,6 +17,7 @@ func startTheirs(m *member, s settings) (library, error) {
 	c.NodeName, c.Tags, c.SnapshotPath, c.EventCh, c.LogOutput = m.name, s.tags, s.snapshot, events, m
 	list := c.MemberlistConfig
 	list.Transport, list.SecretKey, list.LogOutput = theirnet.Adapt(m.transport), s.key, m
+	list.Label = s.label
 	if s.version != 0 {
 		c.ProtocolVersion = s.version
 	}

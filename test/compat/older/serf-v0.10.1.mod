@@ -1,15 +1,14 @@
-module github.com/swimguard/memberlist/test/older
+// This file stands in for go.mod, with -modfile: see the target "older" of the Makefile.
+// The version of the original is the subject of those tests. Do not raise it.
+module github.com/swimguard/memberlist/test
 
 go 1.26.0
 
-// These versions are the subject of the tests. Do not raise them.
 require (
 	github.com/hashicorp/memberlist v0.5.0
 	github.com/hashicorp/serf v0.10.1
-	old.invalid/memberlist v0.3.1
+	github.com/swimguard/memberlist v0.0.0
 )
-
-require github.com/swimguard/memberlist v0.0.0
 
 require (
 	github.com/armon/go-metrics v0.3.6 // indirect
@@ -28,7 +27,4 @@ require (
 	golang.org/x/sys v0.47.0 // indirect
 )
 
-// Serf v0.10.1 needs memberlist v0.5.0, so v0.3.1 is imported under another path.
-replace old.invalid/memberlist => github.com/hashicorp/memberlist v0.3.1
-
-replace github.com/swimguard/memberlist => ../..
+replace github.com/swimguard/memberlist => ../
