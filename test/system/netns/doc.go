@@ -12,7 +12,7 @@
 //	go test -v . -netns=quick -run GrayFailures -gray.for 1m    a measurement, for a quiet machine
 //
 // TestOutages, TestProxyReload, TestMarks and TestKillTimes compare libraries. In place of the agent they run
-// ./member, built on this library, on hashicorp/memberlist v0.7.0 and, in the full form, on the
+// program.Member, built on this library, on hashicorp/memberlist v0.7.0 and, in the full form, on the
 // releases 7efac4d and b868bd8, which they take from the history of the repository. Their deployments are in
 // sites_linux_test.go, and their faults in faults_linux_test.go.
 //

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -254,7 +253,7 @@ func newGrayCluster(t *testing.T, l library, setup graySetup) *network {
 		program, args := self, []string{fmt.Sprint("-gray.member=", h.number), fmt.Sprint("-gray.keep=", l == keepsLossy)}
 		args = append(args, fmt.Sprint("-gray.no-tcp-pings=", setup.noTCPPings))
 		if l == original {
-			program = filepath.Join(filepath.Dir(os.Getenv(agentVar)), string(l))
+			program = l.path(os.Getenv(agentVar))
 			args = []string{"-name", h.name(), "-bind", ip4(h.number), fmt.Sprint("-no-tcp-pings=", setup.noTCPPings)}
 		}
 		h.launch(h.ns, program, append(args, earlier...))

@@ -19,7 +19,7 @@ var (
 	grayNoTCPFlag  = flag.Bool("gray.no-tcp-pings", false, "internal: that member sets DisableTcpPings")
 )
 
-// printedEvents prints events as ../member does.
+// printedEvents prints events as program.Member does.
 type printedEvents struct{}
 
 func (printedEvents) NotifyJoin(n *memberlist.Node)  { printEvent("joined", n.Name, n.Address()) }
@@ -44,7 +44,7 @@ func printHidden(list *memberlist.Memberlist) {
 	}
 }
 
-// runGrayMember is ../member with a ring. After each change of the ring it prints "routed" or "avoided"
+// runGrayMember is program.Member with a ring. After each change of the ring it prints "routed" or "avoided"
 // about the last host. It never returns.
 func runGrayMember(number int) {
 	c := memberlist.DefaultLANConfig()

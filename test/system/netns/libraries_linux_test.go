@@ -1,17 +1,17 @@
 package netns
 
 import (
-	"bytes"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
-// library names a build of ../member. The builds lie beside the agent.
+// library names a build of program.Member.
 type library string
 
 const (
@@ -21,32 +21,20 @@ const (
 	smallMark library = "b868bd8" // a released commit, which marks its wires with a segment size of 500
 )
 
-// buildMembers builds ../member into dir. Only the full form builds the releases.
-func buildMembers(dir string) error {
-	source, err := os.ReadFile("member/main.go")
-	if err != nil {
-		return err
-	}
-	moved := filepath.Join(dir, "member.go")
-	source = bytes.ReplaceAll(source, []byte(`"github.com/hashicorp/memberlist"`), []byte(`"github.com/swimguard/memberlist"`))
-	if err := os.WriteFile(moved, source, 0o600); err != nil {
-		return err
-	}
-	build := func(l library, module, what string) *exec.Cmd {
-		return exec.Command("go", "build", "-C", module, "-buildvcs=false", "-ldflags=-s -w", "-o", filepath.Join(dir, string(l)), what)
-	}
-	steps := []*exec.Cmd{build(ours, "../../..", moved), build(original, ".", "./member")}
+// path is beside the agent, so that the tests find it inside their namespaces.
+func (l library) path(agent string) string { return filepath.Join(filepath.Dir(agent), string(l)) }
+
+// buildMembers builds the member on each library. Only the full form builds the releases.
+func buildMembers(agent string) error {
+	flags := map[library][]string{ours: nil, original: {program.Original()}}
 	if *mode == modeFull {
 		for _, l := range []library{release, smallMark} {
-			archive, tree := filepath.Join(dir, "release.tar"), "source-"+string(l)
-			steps = append(steps,
-				exec.Command("git", "-C", "../../..", "archive", "--prefix="+tree+"/", "-o", archive, string(l)),
-				exec.Command("tar", "-C", dir, "-xf", archive),
-				build(l, filepath.Join(dir, tree), moved))
+			flags[l] = []string{program.Release(string(l))}
 		}
 	}
-	for _, step := range steps {
-		if _, err := output(step); err != nil {
+	for l := range flags {
+		member := program.Build(program.Member, append(flags[l], "-buildvcs=false", "-ldflags=-s -w")...)
+		if err := os.Link(member, l.path(agent)); err != nil {
 			return err
 		}
 	}
@@ -94,7 +82,7 @@ func newSites(t *testing.T, l lineup, members, victims int, deploy deployment) (
 			sites = append(sites, s)
 		}
 		args := []string{"-name", h.name(), "-bind", s.bind, "-advertise", s.advertise, "-memory", strconv.Itoa(s.mebibytes)}
-		h.launch(s.inner, filepath.Join(filepath.Dir(os.Getenv(agentVar)), string(lib)), append(args, earlier...))
+		h.launch(s.inner, lib.path(os.Getenv(agentVar)), append(args, earlier...))
 		earlier = append(earlier, fmt.Sprint(s.advertise, ":7946"))
 	}
 	nw.know(failTime, nw.hosts, nw.everybody())

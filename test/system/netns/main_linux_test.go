@@ -8,11 +8,12 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
 // agentVar is the environment variable with the path of the agent's binary. If it is set, this
@@ -63,19 +64,9 @@ func run(m *testing.M) int {
 // inNamespaces builds the programs and runs this program again, in new network and process namespaces.
 // It returns an error if namespaces are not permitted.
 func inNamespaces() (status int, err error) {
-	dir, err := os.MkdirTemp("", "netns")
-	if err != nil {
-		return 1, err
-	}
-	defer os.RemoveAll(dir)
-	agent := filepath.Join(dir, "memberlist")
-	build := exec.Command("go", "build", "-o", agent, "./cmd/memberlist")
-	build.Dir = "../../.."
-	if out, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "building the agent: %v\n%s", err, out)
-		return 1, nil
-	}
-	if err := buildMembers(dir); err != nil {
+	defer program.Clean()
+	agent := program.Agent()
+	if err := buildMembers(agent); err != nil {
 		fmt.Fprintln(os.Stderr, "building the members:", err)
 		return 1, nil
 	}

@@ -1,6 +1,5 @@
-// Command member runs one member with DefaultLANConfig until it is killed. It prints events as
-// `memberlist agent -json` does. The tests in ../netns build it on hashicorp/memberlist v0.7.0 and,
-// with another import path, on this library. So it uses only what both have.
+// Command member runs one member with DefaultLANConfig until it is killed, and joins its arguments. It prints
+// events as `memberlist agent -json` does. Tests build it on several libraries, so it uses only what all have.
 package main
 
 import (
@@ -10,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/hashicorp/memberlist"
+	"github.com/swimguard/memberlist"
 )
 
 type events struct{}
@@ -20,7 +19,7 @@ func (events) NotifyLeave(n *memberlist.Node) { report("failed", n) }
 func (events) NotifyUpdate(*memberlist.Node)  {}
 
 func report(event string, n *memberlist.Node) {
-	json.NewEncoder(os.Stdout).Encode(map[string]string{"event": event, "name": n.Name, "addr": n.Address()})
+	json.NewEncoder(os.Stdout).Encode(map[string]any{"time": time.Now(), "event": event, "name": n.Name, "addr": n.Address()})
 }
 
 // ballast is memory that the kernel must free when the process ends.
@@ -31,8 +30,11 @@ func main() {
 	c.Events = events{}
 	flag.StringVar(&c.Name, "name", c.Name, "`name` of this member")
 	flag.StringVar(&c.BindAddr, "bind", "127.0.0.1", "listen on this `ip`")
+	flag.IntVar(&c.BindPort, "port", c.BindPort, "listen on this `port`")
 	flag.StringVar(&c.AdvertiseAddr, "advertise", "", "`ip` at which the others reach this member")
 	flag.BoolVar(&c.DisableTcpPings, "no-tcp-pings", false, "set DisableTcpPings")
+	flag.IntVar(&c.GossipNodes, "gossip-nodes", c.GossipNodes, "`number` of members that get each round of gossip")
+	flag.IntVar(&c.RetransmitMult, "retransmit-mult", c.RetransmitMult, "`number` that scales how often an update is sent")
 	mebibytes := flag.Int("memory", 0, "fill this many `MiB` of memory")
 	flag.Parse()
 
