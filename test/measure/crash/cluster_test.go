@@ -1,22 +1,20 @@
 package crash
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"log"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
-// library is the name of an agent's program.
+// library says which program an agent runs.
 type library string
 
 const (
@@ -38,29 +36,19 @@ const (
 	poll = 500 * time.Millisecond
 )
 
-var programs string // the folder into which TestMain builds the agents
+// programs are built before the first test, because a build would slow down the clusters that run.
+var programs map[library]string
 
 func TestMain(m *testing.M) {
-	var err error
-	programs, err = os.MkdirTemp("", "crash")
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer os.RemoveAll(programs)
-	for _, dir := range []string{"../../../cmd/memberlist", "incumbent"} {
-		if out, err := exec.Command("go", "build", "-C", dir, "-o", programs).CombinedOutput(); err != nil {
-			log.Panicf("building %s: %v\n%s", dir, err, out)
-		}
-	}
+	defer program.Clean()
+	programs = map[library]string{ours: program.Agent(), theirs: program.Build(program.Member, program.Original())}
 	m.Run()
 }
 
-// agent is a process. It writes to files, so that the test does not compete with it for a processor.
 type agent struct {
-	library     library
-	name, addr  string
-	cmd         *exec.Cmd
-	events, log *os.File
+	*program.Process
+	library    library
+	name, addr string
 }
 
 type event struct {
@@ -99,54 +87,32 @@ func freeAddress(t *testing.T) string { return fmt.Sprint("127.0.0.1:", testkit.
 
 // start returns when the new agent listens. The agent ends with the test.
 func (c *cluster) start(l library, name, addr string) *agent {
-	args := []string{"-name", name, "-bind", addr}
+	ip, port, _ := strings.Cut(addr, ":")
+	args := append([]string{"-name", name, "-bind", ip, "-port", port}, c.theirFlags...)
 	if l == ours {
-		args = append([]string{"agent", "-plain", "-json"}, args...) // the incumbent is plain too
-	} else {
-		args = append(args, c.theirFlags...)
+		args = []string{"agent", "-plain", "-json", "-name", name, "-bind", addr} // the incumbent is plain too
 	}
 	if len(c.agents) > 0 {
-		args = append(args, "-join", c.agents[0].addr)
+		if l == ours {
+			args = append(args, "-join")
+		}
+		args = append(args, c.agents[0].addr)
 	}
-	a := &agent{l, name, addr, exec.Command(filepath.Join(programs, string(l)), args...), c.newFile(), c.newFile()}
-	a.cmd.Stdout, a.cmd.Stderr = a.events, a.log
-	if err := a.cmd.Start(); err != nil {
-		c.t.Fatal(err)
-	}
+	a := &agent{program.Start(c.t, exec.Command(programs[l], args...)), l, name, addr}
 	c.t.Cleanup(func() {
 		if c.t.Failed() {
-			c.t.Logf("log of %s (%s):\n%s", name, l, c.read(a.log))
+			c.t.Logf("log of %s (%s):\n%s", name, l, a.Log())
 		}
-		a.cmd.Process.Kill()
-		a.cmd.Wait()
 	})
 	c.agents = append(c.agents, a)
 	testkit.Await(c.t, "the start of "+name, 10*time.Millisecond, patience, func() (any, bool) { return nil, len(c.latest(a)) > 0 })
 	return a
 }
 
-func (c *cluster) newFile() *os.File {
-	f, err := os.CreateTemp(programs, "output")
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(func() { f.Close() })
-	return f
-}
-
-// read returns the whole lines of a file.
-func (c *cluster) read(f *os.File) string {
-	b, err := os.ReadFile(f.Name())
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return string(b[:bytes.LastIndexByte(b, '\n')+1])
-}
-
 // latest returns the last event that a has printed about each member.
 func (c *cluster) latest(a *agent) map[string]event {
 	about := map[string]event{}
-	for line := range strings.Lines(c.read(a.events)) {
+	for line := range strings.Lines(a.Output()) {
 		var e event
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			c.t.Fatalf("%s printed %q: %v", a.name, line, err)
@@ -186,10 +152,10 @@ func (c *cluster) settle() {
 // kill sends SIGKILL to the victims, and waits for their end.
 func (c *cluster) kill(victims ...*agent) {
 	for _, v := range victims {
-		v.cmd.Process.Kill()
+		v.Signal(os.Kill)
 	}
 	for _, v := range victims {
-		v.cmd.Wait()
+		v.Wait()
 	}
 	c.agents = slices.DeleteFunc(slices.Clone(c.agents), func(a *agent) bool { return slices.Contains(victims, a) })
 }

@@ -25,7 +25,7 @@ func (c *cluster) checkTheirLogs(successors ...*agent) {
 	c.t.Helper()
 	for _, a := range c.agents {
 		asked := 0
-		for line := range strings.Lines(c.read(a.log)) {
+		for line := range strings.Lines(a.Log()) {
 			if slices.Contains(successors, a) && asked < 2 && strings.Contains(line, "invalid msgType (14)") {
 				asked++
 			} else if a.library == theirs && !usualLine.MatchString(line) {
@@ -146,7 +146,7 @@ func TestIncumbentReadsTheAccusationOfAWitness(t *testing.T) {
 	defer conn.Close()
 	conn.Write(wire.Suspect{Incarnation: 1, Node: []byte(a.name), From: []byte("witness"), Ended: true}.Append(nil))
 	testkit.Await(t, "a refutation", poll, patience, func() (any, bool) {
-		return nil, strings.Contains(c.read(a.log), "Refuting a suspect message (from: witness)")
+		return nil, strings.Contains(a.Log(), "Refuting a suspect message (from: witness)")
 	})
 	c.checkTheirLogs()
 }
