@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/serf"
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
 var pods = flag.Int("pods", 0, "`number` of short-lived members, such as 1000")
@@ -27,7 +28,7 @@ func TestChurn(t *testing.T) {
 	if *pods == 0 {
 		t.Skip("needs -pods, and two minutes")
 	}
-	ours, serfs := buildAgents(t)
+	ours, serfs := program.Agent(), program.Build(program.Serf)
 	commands := map[string][]string{
 		ourAgent:  {ours, "agent", "-name", name(0)},
 		collector: {ours, "agent", "-name", name(0), "-map", "always"},
@@ -63,7 +64,7 @@ func TestChurn(t *testing.T) {
 	fmt.Printf("| | members seen | own memory at the end, MB | %.0f s later |\n|---|--:|--:|--:|\n", settle.Seconds())
 	for _, kind := range rows {
 		later[kind] = agents[kind].usage(t).megabytes
-		seen, output := 0, read(t, agents[kind].output)
+		seen, output := 0, agents[kind].printed()
 		for i := range *pods {
 			if strings.Contains(output, podName(i)) {
 				seen++

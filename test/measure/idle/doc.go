@@ -2,7 +2,7 @@
 // All programs run at the same time, each kind in a cluster of its own and with its default settings:
 //
 //	floor/     only sends a ping each second, and answers pings
-//	member/    this library, also under package serf; with the build tag incumbent, hashicorp/memberlist v0.7.0
+//	member/    this library, also under package serf; or hashicorp/memberlist v0.7.0
 //	agents     cmd/memberlist, and that of hashicorp/serf v0.11.0
 //
 // With the flag -pods it measures the memory of the agents after that many members have joined and left.

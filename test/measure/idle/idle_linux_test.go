@@ -3,8 +3,6 @@ package idle
 import (
 	"flag"
 	"fmt"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,6 +11,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
 var (
@@ -52,12 +51,14 @@ type place struct {
 
 type cluster []process
 
+func TestMain(m *testing.M) { program.Main(m) }
+
 // TestIdle prints the table of docs/measurements.md, and fails if a figure misses its target.
 func TestIdle(t *testing.T) {
 	if *sizes == "" {
 		t.Skip("needs -members, and two minutes")
 	}
-	programs := buildAll(t)
+	programs := buildAll()
 	clusters, members := map[place]cluster{}, []int{}
 	for size := range strings.SplitSeq(*sizes, ",") {
 		n, err := strconv.Atoi(size)
@@ -139,7 +140,7 @@ func measure(t *testing.T, clusters map[place]cluster) map[place]usage {
 			u.micros += (now.micros - before[p].micros) / seconds / n
 			u.wakeups += (now.wakeups - before[p].wakeups) / seconds / n
 			u.megabytes = max(u.megabytes, now.megabytes)
-			if text := read(t, p.output); death.MatchString(text) {
+			if text := p.printed(); death.MatchString(text) {
 				t.Errorf("%v: the cluster was not idle:\n%s", row, text)
 			}
 		}
@@ -149,35 +150,24 @@ func measure(t *testing.T, clusters map[place]cluster) map[place]usage {
 }
 
 // buildAll returns the program of each kind.
-func buildAll(t *testing.T) map[string]string {
-	member, incumbent := build(t, "./member"), build(t, "./member", "-tags=incumbent")
-	ours, serfs := buildAgents(t)
+func buildAll() map[string]string {
+	const here = "github.com/swimguard/memberlist/test/measure/idle"
+	member := program.Build(here + "/member")
+	incumbent := program.Build(here+"/member", program.Original(), "-tags=incumbent")
 	return map[string]string{
-		floor: build(t, "./floor"), library: member, underSerf: member, original: incumbent,
+		floor: program.Build(here + "/floor"), library: member, underSerf: member, original: incumbent,
 		polled: member, notPolled: member, originalPolled: incumbent,
-		ourAgent: ours, serfAgent: serfs,
+		ourAgent: program.Agent(), serfAgent: program.Build(program.Serf),
 	}
 }
 
-func buildAgents(t *testing.T) (ours, serfs string) {
-	return build(t, "./cmd/memberlist", "-C", "../../.."), build(t, "github.com/hashicorp/serf/cmd/serf")
-}
-
-func build(t *testing.T, pkg string, flags ...string) string {
-	path := filepath.Join(t.TempDir(), "program")
-	if out, err := exec.Command("go", slices.Concat([]string{"build"}, flags, []string{"-o", path, pkg})...).CombinedOutput(); err != nil {
-		t.Fatalf("building %s: %v\n%s", pkg, err, out)
-	}
-	return path
-}
-
-func startFloor(t *testing.T, program string, n int) (c cluster) {
+func startFloor(t *testing.T, path string, n int) (c cluster) {
 	var addrs []string
 	for range n {
 		addrs = append(addrs, freeAddress(t))
 	}
 	for i, addr := range addrs {
-		c = append(c, start(t, program, slices.Concat([]string{"-bind", addr}, addrs[:i], addrs[i+1:])...))
+		c = append(c, start(t, path, slices.Concat([]string{"-bind", addr}, addrs[:i], addrs[i+1:])...))
 	}
 	for _, p := range c {
 		p.await(t, "answered")
@@ -186,7 +176,7 @@ func startFloor(t *testing.T, program string, n int) (c cluster) {
 }
 
 // startCluster returns when the first member knows all others.
-func startCluster(t *testing.T, kind, program string, n int) (c cluster) {
+func startCluster(t *testing.T, kind, path string, n int) (c cluster) {
 	seed := freeAddress(t)
 	for i := range n {
 		args := []string{"-name", name(i)}
@@ -207,7 +197,7 @@ func startCluster(t *testing.T, kind, program string, n int) (c cluster) {
 		} else {
 			args = append(args, "-bind", freeAddress(t), "-join", seed)
 		}
-		c = append(c, start(t, program, args...))
+		c = append(c, start(t, path, args...))
 		c[0].await(t, name(i))
 	}
 	return c

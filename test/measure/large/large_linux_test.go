@@ -4,13 +4,13 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
 var (
@@ -41,11 +41,15 @@ var faults = []struct {
 
 func one(int) int { return 1 }
 
+const memberPackage = "github.com/swimguard/memberlist/test/measure/large/member"
+
+func TestMain(m *testing.M) { program.Main(m) }
+
 func TestEveryMemberRemovesTheStoppedOnes(t *testing.T) {
 	if *ours != "" || *theirs != "" {
 		t.Skip("the table needs the whole machine")
 	}
-	c := startCluster(t, build(t), 40, time.Second/20)
+	c := startCluster(t, program.Build(memberPackage), 40, time.Second/20)
 	runFaults(c, timing{rest: 3 * time.Second})
 	for _, report := range c.reportedFalsely() {
 		t.Error("false positive:", report)
@@ -57,17 +61,18 @@ func TestTable(t *testing.T) {
 		t.Skip("needs -ours or -theirs")
 	}
 	for _, library := range []struct {
-		name, tags string
+		name       string
+		flags      []string
 		sizes      []int
 		startPause time.Duration
 	}{
-		{"this library", "", parseSizes(t, "-ours", *ours), time.Second / 20},
-		{"v0.7.0", "incumbent", parseSizes(t, "-theirs", *theirs), time.Second / 4}, // a quicker start can overload it for good
+		{"this library", nil, parseSizes(t, "-ours", *ours), time.Second / 20},
+		{"v0.7.0", []string{program.Original()}, parseSizes(t, "-theirs", *theirs), time.Second / 4}, // a quicker start can overload it for good
 	} {
 		for _, size := range library.sizes {
 			column := fmt.Sprintf("%s, %d members", library.name, size)
 			t.Run(column, func(t *testing.T) {
-				c := startCluster(t, build(t, "-tags", library.tags), size, library.startPause)
+				c := startCluster(t, program.Build(memberPackage, library.flags...), size, library.startPause)
 				rows := runFaults(c, timing{rest: 30 * time.Second, between: 10 * time.Second})
 				reports := c.reportedFalsely()
 				rows = append(rows, row{"false positives", strconv.Itoa(len(reports))})
@@ -75,7 +80,7 @@ func TestTable(t *testing.T) {
 				for _, r := range rows {
 					fmt.Printf("| %s | %s |\n", r.name, r.cell)
 				}
-				if len(reports) > 0 && library.tags == "" {
+				if len(reports) > 0 && library.flags == nil {
 					t.Errorf("%d false positives; the first: %s; the last: %s", len(reports), reports[0], reports[len(reports)-1])
 				}
 			})
@@ -151,13 +156,4 @@ func parseSizes(t *testing.T, flagName, list string) (sizes []int) {
 		sizes = append(sizes, size)
 	}
 	return sizes
-}
-
-func build(t *testing.T, flags ...string) string {
-	program := filepath.Join(t.TempDir(), "member")
-	args := append(append([]string{"build"}, flags...), "-o", program, "./member")
-	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return program
 }

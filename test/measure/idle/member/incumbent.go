@@ -6,16 +6,9 @@ import (
 	"errors"
 	"log"
 
-	"github.com/hashicorp/memberlist"
+	"github.com/swimguard/memberlist"
 )
 
-type (
-	config = memberlist.Config
-	node   = memberlist.Node
-)
+func setNoBroadcasts(*memberlist.Config) { log.Fatal("v0.7.0 has no NoBroadcasts") }
 
-var create, defaultConfig = memberlist.Create, memberlist.DefaultLANConfig
-
-func setNoBroadcasts(*config) { log.Fatal("v0.7.0 has no NoBroadcasts") }
-
-func startSerf(*config, string) error { return errors.ErrUnsupported }
+func startSerf(*memberlist.Config, string) error { return errors.ErrUnsupported }

@@ -1,5 +1,5 @@
 // Command member runs members with the default settings until it is killed. It prints the name of each member that
-// its first one learns of.
+// its first one learns of. The test builds it on both libraries. The build tag incumbent leaves out what v0.7.0 lacks.
 package main
 
 import (
@@ -8,13 +8,15 @@ import (
 	"io"
 	"log"
 	"net/netip"
+
+	"github.com/swimguard/memberlist"
 )
 
 type events struct{}
 
-func (events) NotifyJoin(n *node)  { fmt.Println("joined", n.Name) }
-func (events) NotifyLeave(n *node) { fmt.Println("failed", n.Name) }
-func (events) NotifyUpdate(*node)  {}
+func (events) NotifyJoin(n *memberlist.Node)  { fmt.Println("joined", n.Name) }
+func (events) NotifyLeave(n *memberlist.Node) { fmt.Println("failed", n.Name) }
+func (events) NotifyUpdate(*memberlist.Node)  {}
 
 // delegate has nothing to send.
 type delegate struct{}
@@ -36,8 +38,8 @@ func main() {
 	flag.Parse()
 
 	first := netip.MustParseAddrPort(*bind)
-	newConfig := func(name string, port uint16) *config {
-		c := defaultConfig()
+	newConfig := func(name string, port uint16) *memberlist.Config {
+		c := memberlist.DefaultLANConfig()
 		c.Name, c.BindAddr, c.BindPort, c.LogOutput = name, first.Addr().String(), int(port), io.Discard
 		if *more > 0 {
 			c.SecretKey = []byte("a key of thirty-two bytes, or so")
@@ -65,8 +67,8 @@ func main() {
 	select {}
 }
 
-func start(c *config, seed string) error {
-	list, err := create(c)
+func start(c *memberlist.Config, seed string) error {
+	list, err := memberlist.Create(c)
 	if err == nil && seed != "" {
 		_, err = list.Join([]string{seed})
 	}

@@ -9,16 +9,9 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-type (
-	config = memberlist.Config
-	node   = memberlist.Node
-)
+func setNoBroadcasts(c *memberlist.Config) { c.NoBroadcasts = true }
 
-var create, defaultConfig = memberlist.Create, memberlist.DefaultLANConfig
-
-func setNoBroadcasts(c *config) { c.NoBroadcasts = true }
-
-func startSerf(list *config, seed string) error {
+func startSerf(list *memberlist.Config, seed string) error {
 	c := serf.DefaultConfig()
 	c.MemberlistConfig, c.NodeName, c.LogOutput = list, list.Name, list.LogOutput
 	c.OnMemberEvent = func(e serf.MemberEvent) {

@@ -1,5 +1,5 @@
-// Command member runs one member with the default settings, and joins its arguments. It leaves after SIGTERM. With the build tag
-// incumbent it runs hashicorp/memberlist. It prints these lines, with the time in nanoseconds since 1970:
+// Command member runs one member with the default settings, and joins its arguments. It leaves after SIGTERM. The test builds
+// it on both libraries. It prints these lines, with the time in nanoseconds since 1970:
 //
 //	TIME joined ADDRESS    Join has succeeded; the address is that of this member
 //	TIME converged         it lists -size members
@@ -16,6 +16,8 @@ import (
 	"os/signal"
 	"syscall"
 	"time"
+
+	"github.com/swimguard/memberlist"
 )
 
 // events needs no lock, because both libraries make one call at a time.
@@ -25,7 +27,7 @@ type events struct {
 	gone   map[string]bool
 }
 
-func (e *events) NotifyJoin(n *node) {
+func (e *events) NotifyJoin(n *memberlist.Node) {
 	e.listed++
 	if e.gone[n.Name] {
 		delete(e.gone, n.Name)
@@ -36,13 +38,13 @@ func (e *events) NotifyJoin(n *node) {
 	}
 }
 
-func (e *events) NotifyLeave(n *node) {
+func (e *events) NotifyLeave(n *memberlist.Node) {
 	e.listed--
 	e.gone[n.Name] = true
 	say("gone " + n.Name)
 }
 
-func (*events) NotifyUpdate(*node) {}
+func (*events) NotifyUpdate(*memberlist.Node) {}
 
 func say(line string) { fmt.Println(time.Now().UnixNano(), line) }
 
@@ -55,14 +57,14 @@ func main() {
 
 	terminated := make(chan os.Signal, 1)
 	signal.Notify(terminated, syscall.SIGTERM)
-	conf := defaultConfig()
+	conf := memberlist.DefaultLANConfig()
 	conf.Name = *name
 	conf.BindAddr, conf.BindPort = *bind, 0
 	conf.Events = &events{size: *size, gone: map[string]bool{}}
 	if !*logs {
 		conf.LogOutput = io.Discard
 	}
-	list, err := create(conf)
+	list, err := memberlist.Create(conf)
 	if err != nil {
 		log.Fatal(err)
 	}
